@@ -88,6 +88,7 @@ enum snapshot_outcome snapshot_salvage(struct snapshot_salvage *salvage, const c
 
 	salvage->head = pass.reader.head;
 	salvage->items = 0;
+	salvage->partition_count = 0;
 	salvage->problem[0] = '\0';
 	note(&pass, outcome, pass.reader.problem);
 	if (outcome != SNAPSHOT_GOOD && outcome != SNAPSHOT_DAMAGED)
@@ -96,6 +97,9 @@ enum snapshot_outcome snapshot_salvage(struct snapshot_salvage *salvage, const c
 	note(&pass, outcome, pass.reader.problem);
 	pass.has_rows =
 		outcome == SNAPSHOT_GOOD || pass.info.row_count + pass.info.former_count > 0;
+	salvage->partition_count = pass.info.partition_count;
+	for (uint32_t i = 0; salvage->take_partition && i < pass.info.row_count; i++)
+		salvage->take_partition(salvage->context, pass.info.rows[i].partition);
 	if (outcome != SNAPSHOT_TOO_NEW)
 		take_sections(&pass);
 	snapshot_info_free(&pass.info);

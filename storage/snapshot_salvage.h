@@ -10,11 +10,14 @@ struct snapshot_salvage {
 	uint64_t now_ms; /* unix; items that have expired by then are left out */
 	/* Called for each item, which lives as long as the call. NULL: they are only counted. */
 	void (*take)(void *context, const struct snapshot_record *record);
+	/* Called for each partition that the file has. May be NULL. */
+	void (*take_partition)(void *context, uint32_t partition);
 	void *context;
 
 	/* The result: */
 	struct snapshot_head head; /* all 0 if it is damaged */
 	uint64_t items;
+	uint32_t partition_count;            /* of the cluster; 0 = not known */
 	char problem[SNAPSHOT_PROBLEM_SIZE]; /* the first one; "" = none */
 };
 

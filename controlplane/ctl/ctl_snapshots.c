@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/command.h"
@@ -13,6 +14,7 @@
 #include "controlplane/ctl/request_view.h"
 #include "controlplane/ctl/snapshot_spool.h"
 #include "controlplane/ctl/table.h"
+#include "controlplane/membership/partition_set.h"
 #include "storage/snapshot_salvage.h"
 
 #define PATH "/v1/snapshot"
@@ -180,21 +182,69 @@ static enum ctl_exit read_file(struct ctl *ctl, struct snapshot_salvage *salvage
 			    salvage->problem);
 }
 
+/* What several files have together. */
+struct coverage {
+	uint64_t items;
+	uint32_t partition_count; /* of their cluster */
+	uint32_t found;           /* of those, in any file */
+	struct partition_set partitions;
+};
+
+static void cover(void *context, uint32_t partition)
+{
+	struct coverage *coverage = context;
+
+	if (partition >= PARTITION_COUNT_MAX || partition_set_has(&coverage->partitions, partition))
+		return;
+	partition_set_add(&coverage->partitions, partition);
+	coverage->found++;
+}
+
+/* Scripts compare the one line that a single file has always given. */
+static void print_coverage(struct ctl *ctl, const struct coverage *coverage, const char *state,
+			   bool is_set)
+{
+	uint32_t found = coverage->found;
+
+	if (ctl->output == CTL_OUTPUT_JSON) {
+		fprintf(ctl->out,
+			"{\"state\": \"%s\", \"items\": %" PRIu64
+			", \"partitions\": %u, \"cluster_partitions\": %u}\n",
+			state, coverage->items, found, coverage->partition_count);
+		return;
+	}
+	fprintf(ctl->out, "%s: %" PRIu64 " items can be read\n", state, coverage->items);
+	if (is_set || ctl->is_wide || !ctl->is_redirected)
+		fprintf(ctl->out,
+			"%s %u of %u partitions. For a complete backup, run godwitctl backup.\n",
+			is_set ? "The files have" : "The file has", found,
+			coverage->partition_count);
+}
+
 static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 {
-	struct snapshot_salvage salvage = { .now_ms = command_unix_ms() };
-	enum ctl_exit code;
+	struct coverage coverage = { 0 };
+	struct snapshot_salvage salvage = { .now_ms = command_unix_ms(),
+					    .take_partition = cover,
+					    .context = &coverage };
+	const char *flaw = NULL;
 
-	if (argc != 2)
-		return command_usage(ctl, "snapshot check", "expected one file");
-	code = read_file(ctl, &salvage, argv[1]);
-	if (code == CTL_ERROR)
-		return code;
-	fprintf(ctl->out,
-		ctl->output == CTL_OUTPUT_JSON ? "{\"state\": \"%s\", \"items\": %" PRIu64 "}\n"
-					       : "%s: %" PRIu64 " items can be read\n",
-		code == CTL_OK ? "whole" : "damaged", salvage.items);
-	return code;
+	if (argc < 2)
+		return command_usage(ctl, "snapshot check", "expected one file, or several");
+	for (int i = 1; i < argc; i++) {
+		enum ctl_exit code = read_file(ctl, &salvage, argv[i]);
+
+		if (code == CTL_ERROR)
+			return code;
+		if (code != CTL_OK)
+			flaw = "damaged";
+		coverage.items += salvage.items;
+		coverage.partition_count = MAX(coverage.partition_count, salvage.partition_count);
+	}
+	if (!flaw && argc > 2 && coverage.found < coverage.partition_count)
+		flaw = "incomplete";
+	print_coverage(ctl, &coverage, flaw ? flaw : "whole", argc > 2);
+	return flaw ? CTL_NO : CTL_OK;
 }
 
 struct printer {
@@ -261,9 +311,12 @@ const struct command commands_snapshots[] = {
 	  "STATE is idle, saving, waiting (for the cluster) or off (no storage.snapshot).\n"
 	  "A line below the table says why the last save of a node has failed.\n",
 	  run_status, COMMAND_LOOKS },
-	{ "snapshot check", "FILE", "verify a snapshot file and count its items",
-	  "Needs no node. The exit code is 1 if the file is damaged.\n" PIPE_DETAILS, run_check,
-	  COMMAND_LOOKS },
+	{ "snapshot check", "FILE...", "verify snapshot files and count their items",
+	  "Needs no node. The exit code is 1 if a file is damaged, or if several files are given "
+	  "and none of them has some partition.\n"
+	  "A whole file is not a complete backup: it has only what its node owned at that moment. "
+	  "Use godwitctl backup for that.\n" PIPE_DETAILS,
+	  run_check, COMMAND_LOOKS },
 	{ "snapshot export", "FILE", "print the items of a snapshot file, a line of JSON each",
 	  "  godwitctl snapshot export FILE | godwitctl import\n"
 	  "Needs no node. Of a damaged file it prints what can be read, and exits with "
