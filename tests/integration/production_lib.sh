@@ -22,9 +22,18 @@
 
 # The page has 28 GiB for items. As there, the program and its buffers get over 1 GiB more. The arguments of production_form can give other sizes.
 PRODUCTION_OPTIONS=(--set storage.memory=256M --set node.memory_max=1536M)
+# A case may add the host d before production_form, and start a node there later.
+PRODUCTION_HOSTS=(a b c)
 
 # production_form [ARGUMENT...]: starts a, b and c, and waits until all is well. The nodes get the arguments at every start.
 production_form() {
+	production_prepare "$@"
+	production_start a b c
+	wait_until 60 are_well a b c
+}
+
+# production_prepare [ARGUMENT...]: the same without starting a node.
+production_prepare() {
 	local tool
 	for tool in integration/history_client shapes/stock_buffers.so ${PRODUCTION_DELAY_US:+bench/delay_line}; do
 		build_target "${BUILD#"$TOP"/}/tests/$tool"
@@ -39,8 +48,6 @@ production_form() {
 	fi
 	PRODUCTION_OPTIONS+=("$@")
 	export LD_PRELOAD=$BUILD/tests/shapes/stock_buffers.so
-	production_start a b c
-	wait_until 60 are_well a b c
 }
 
 # production_start NODE...: starts them together, and waits until their ports are open.
@@ -58,12 +65,12 @@ production_start() {
 # A veth would carry a batch of datagrams as one large packet, which takes less of a socket's buffer than the frames of a cable do.
 production_network() {
 	local node
-	cluster_net_create a b c
-	for node in a b c; do
-		in_net $node ip address add "$(data_address $node)/24" dev data
-		in_net $node ip route add default via 10.77.0.254
+	cluster_net_create "${PRODUCTION_HOSTS[@]}"
+	for node in "${PRODUCTION_HOSTS[@]}"; do
+		in_net "$node" ip address add "$(data_address "$node")/24" dev data
+		in_net "$node" ip route add default via 10.77.0.254
 		in_net hub ethtool -K "data-$node" tx-udp-segmentation off
-		in_net $node ethtool -K data tx-udp-segmentation off
+		in_net "$node" ethtool -K data tx-udp-segmentation off
 	done
 }
 
@@ -77,9 +84,9 @@ production_delay() {
 	in_net hub ip link set delay txqueuelen 32000 up
 	in_net hub ip route add default dev delay table 1
 	in_net hub ip rule add iif data table 1
-	for node in a b c; do
-		for other in a b c; do
-			[ $other = $node ] || in_net $node ip route add "$(data_address $other)" via 10.77.0.254
+	for node in "${PRODUCTION_HOSTS[@]}"; do
+		for other in "${PRODUCTION_HOSTS[@]}"; do
+			[ "$other" = "$node" ] || in_net "$node" ip route add "$(data_address "$other")" via 10.77.0.254
 		done
 	done
 }
@@ -87,10 +94,10 @@ production_delay() {
 # Only the addresses and the folders differ from the page. The folder $WORK/NODE is a node's disk.
 production_files() {
 	local node secrets=$WORK/secrets
-	"$GODWITCTL" secure init "$secrets" 10.77.0.{1,2,3} 127.0.0.1 >"$WORK/output"
+	"$GODWITCTL" secure init "$secrets" 10.77.0.{1,2,3,4} 127.0.0.1 >"$WORK/output"
 	"$GODWITCTL" user add "$secrets/users" web write session: >"$secrets/web.secret"
 	"$GODWITCTL" user add "$secrets/users" prometheus read >"$secrets/prometheus.secret" 2>"$WORK/output"
-	for node in a b c; do
+	for node in "${PRODUCTION_HOSTS[@]}"; do
 		mkdir "$WORK/$node"
 		sed -n '/^<!-- program godwitd.yaml/,/^```$/p' "$TOP/docs/production.md" |
 			sed "/^[<\`]/d; s,10\.0\.0\.,10.77.0.,g; s,/etc/godwit,$secrets,; s,/var/lib/godwit,$WORK/$node," >"$WORK/$node/godwitd.yaml"
