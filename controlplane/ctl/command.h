@@ -87,6 +87,7 @@ extern const struct command commands_items[];
 extern const struct command commands_keys[];
 extern const struct command commands_export[];
 extern const struct command commands_import[];
+extern const struct command commands_backup[];
 extern const struct command commands_snapshots[];
 extern const struct command commands_node[];
 extern const struct command commands_requests[];

@@ -15,9 +15,9 @@
 
 const struct command *const command_tables[] = {
 	commands_playground, commands_items,   commands_keys,       commands_export,
-	commands_import,     commands_node,    commands_top,        commands_requests,
-	commands_cluster,    commands_migrations, commands_snapshots, commands_secure,
-	NULL,
+	commands_import,     commands_backup,  commands_node,       commands_top,
+	commands_requests,   commands_cluster, commands_migrations, commands_snapshots,
+	commands_secure,     NULL,
 };
 
 /* In the list of all commands, each stands above a table and those that follow it. */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* godwitctl export: keys and times of expiry come from the admin address, page by page, and values from the data port. */
+#include "controlplane/ctl/ctl_export.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -8,11 +10,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "controlplane/ctl/item_line.h"
 #include "controlplane/ctl/json_path.h"
-#include "controlplane/ctl/key_listing.h"
-#include "controlplane/ctl/progress.h"
-#include "controlplane/ctl/transfer.h"
 #include "controlplane/util/json_bytes.h"
 #include "controlplane/util/key_pack.h"
 
@@ -37,7 +35,7 @@ struct export
 {
 	struct ctl *ctl;
 	struct transfer *transfer;
-	struct progress progress;
+	struct export_job *job;
 	enum godwit_opcode get; /* without client flags where the cluster does not know them */
 	int write_error;
 
@@ -141,6 +139,7 @@ static void print_item(struct export *export, const struct key_entry *listed,
 		       const struct godwit_result *result)
 {
 	uint64_t now_ms = export->transfer->now_ms;
+	uint64_t ttl_ms = MIN(MAX(listed->expires_at_ms, now_ms + 1) - now_ms, GODWIT_TTL_MS_MAX);
 	const struct item_line item = {
 		.key = listed->key,
 		.key_size = listed->key_size,
@@ -148,17 +147,19 @@ static void print_item(struct export *export, const struct key_entry *listed,
 		.value_size = result->value_size,
 		.flags = (uint32_t)result->number,
 		.expires_at_ms = listed->expires_at_ms,
-		.ttl_ms =
-			listed->expires_at_ms ? MAX(listed->expires_at_ms, now_ms + 1) - now_ms : 0,
+		.ttl_ms = listed->expires_at_ms ? ttl_ms : 0,
 	};
 
 	if (export->write_error != 0)
 		return;
-	item_line_write(&item, export->ctl->out);
-	if (ferror_unlocked(export->ctl->out))
+	if (export->job->backup)
+		backup_write_item(export->job->backup, &item, export->job->out);
+	else
+		item_line_write(&item, export->job->out);
+	if (ferror_unlocked(export->job->out))
 		export->write_error = errno;
-	export->progress.count++;
-	progress_show(&export->progress);
+	export->job->progress.count++;
+	progress_show(&export->job->progress);
 }
 
 /* An item that is gone by now is none. */
@@ -206,8 +207,8 @@ static bool get_values(struct export *export)
 /* What is left in the buffer is dropped: it would follow a gap. */
 static enum ctl_exit fail_to_write(struct export *export)
 {
-	__fpurge(export->ctl->out);
-	clearerr(export->ctl->out);
+	__fpurge(export->job->out);
+	clearerr(export->job->out);
 	return command_fail(export->ctl, CTL_ERROR,
 			    "cannot write the output, and its last line may be cut off: %s",
 			    strerror(export->write_error));
@@ -220,7 +221,7 @@ static enum ctl_exit export_page(struct export *export)
 	bool is_whole = get_values(export) && transfer_run(transfer, &ttls) && get_values(export);
 	const struct key_entry *failed = &export->entries[transfer->failed].listed;
 
-	if (export->write_error == 0 && fflush(export->ctl->out) != 0)
+	if (export->write_error == 0 && fflush(export->job->out) != 0)
 		export->write_error = errno;
 	if (export->write_error != 0)
 		return fail_to_write(export);
@@ -241,51 +242,64 @@ static uint64_t count_failed(const struct export *export)
 	return count;
 }
 
-/* A place within a partition would not outlast a restart of its node. */
 static enum ctl_exit export_pages(struct export *export, struct key_listing *listing)
 {
 	uint64_t asked_ms = command_unix_ms();
 	struct ctl *ctl = export->ctl;
 	enum ctl_exit code = CTL_OK;
-	bool has_begun = false;
 
-	progress_init(&export->progress, ctl, "exported", true);
 	for (; key_listing_next(listing, &code); asked_ms = command_unix_ms()) {
-		has_begun = true;
+		export->job->has_begun = true;
+		export->job->progress.step = listing->partition;
 		if (read_page(export, listing->page, asked_ms))
 			code = export_page(export);
 		else
 			code = command_fail(ctl, CTL_ERROR,
 					    "the list of keys from %s cannot be read", ctl->admin);
 	}
-	if (code != CTL_OK && has_begun)
-		command_fail(ctl, code,
-			     "the export is not complete; to continue, run it again with "
-			     "--from-partition %" PRIu32 ", and append the output",
-			     listing->partition);
-	if (code == CTL_OK || count_failed(export) > 0)
-		progress_end(&export->progress, count_failed(export));
 	return code;
 }
 
-static enum ctl_exit export_listing(struct ctl *ctl, struct key_listing *listing)
+enum ctl_exit export_run(struct transfer *transfer, struct key_listing *listing,
+			 struct export_job *job)
 {
 	struct export *export = calloc(1, sizeof(*export));
 	enum ctl_exit code;
 
 	if (!export)
-		return command_fail(ctl, CTL_ERROR, "out of memory");
-	export->ctl = ctl;
+		return command_fail(transfer->ctl, CTL_ERROR, "out of memory");
+	export->ctl = transfer->ctl;
+	export->transfer = transfer;
+	export->job = job;
 	export->get = GODWIT_OP_GET_FLAGS;
-	/* Values come from the data port, so this is needed also without --server. */
-	code = ctl->server_origin <= ctl->admin_origin ? key_listing_check_addresses(ctl) : CTL_OK;
-	if (code == CTL_OK)
-		export->transfer = transfer_open(ctl, &code);
-	if (code == CTL_OK)
-		code = export_pages(export, listing);
-	transfer_close(export->transfer);
+	code = export_pages(export, listing);
+	job->failed = count_failed(export);
 	free(export->packed);
 	free(export);
+	return code;
+}
+
+static enum ctl_exit export_listing(struct ctl *ctl, struct key_listing *listing)
+{
+	/* Values come from the data port, so this is needed also without --server. */
+	enum ctl_exit code =
+		ctl->server_origin <= ctl->admin_origin ? key_listing_check_addresses(ctl) : CTL_OK;
+	struct transfer *transfer = code == CTL_OK ? transfer_open(ctl, &code) : NULL;
+	struct export_job job = { .out = ctl->out };
+
+	if (!transfer)
+		return code;
+	progress_init(&job.progress, ctl, "exported", true);
+	code = export_run(transfer, listing, &job);
+	/* A place within a partition would not outlast a restart of its node. */
+	if (code != CTL_OK && job.has_begun)
+		command_fail(ctl, code,
+			     "the export is not complete; to continue, run it again with "
+			     "--from-partition %" PRIu32 ", and append the output",
+			     listing->partition);
+	if (code == CTL_OK || job.failed > 0)
+		progress_end(&job.progress, job.failed);
+	transfer_close(transfer);
 	return code;
 }
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* godwitctl import: lines are gathered in a batch that has each key once, and a batch is stored before the next is begun. */
+#include "controlplane/ctl/ctl_import.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,9 +9,6 @@
 #include <unistd.h>
 
 #include "controlplane/ctl/item_arguments.h"
-#include "controlplane/ctl/item_reader.h"
-#include "controlplane/ctl/progress.h"
-#include "controlplane/ctl/transfer.h"
 #include "dataplane/wire/wire_partition.h"
 
 #define HASH_COUNT (1u << 31)
@@ -22,19 +21,14 @@ struct entry {
 	uint64_t line;
 	uint64_t start_line; /* of the first line with this key */
 	uint32_t line_count; /* with this key */
-	bool has_expired;    /* so its key is deleted */
+	bool has_expired;    /* so its key is deleted, unless present keys are kept */
 	bool is_late;
 	bool is_done;
 };
 
 struct import {
-	struct ctl *ctl;
 	struct transfer *transfer;
-	struct item_reader *reader;
-	struct progress progress;
-	uint64_t expired;
-	uint64_t failed;    /* lines of the last batch that were not stored */
-	uint64_t stop_line; /* after a failure: all before it is stored */
+	struct import_job *job;
 
 	size_t count;
 	size_t used;                    /* of 'bytes' */
@@ -68,6 +62,38 @@ static void describe(const struct import *import, struct entry *entry, enum godw
 	operation->delta = item->flags;
 }
 
+static void finish_entry(struct import_job *job, struct entry *entry)
+{
+	entry->is_done = true;
+	job->expired += entry->has_expired;
+	job->progress.count += entry->line_count;
+	job->progress.step = job->progress.count;
+	progress_show(&job->progress);
+}
+
+static bool describe_add(void *context, size_t i, struct godwit_operation *operation,
+			 size_t *reply_size)
+{
+	struct import *import = context;
+	struct entry *entry = &import->entries[i];
+
+	(void)reply_size;
+	describe(import, entry, GODWIT_OP_ADD_FLAGS, operation);
+	if (entry->has_expired)
+		finish_entry(import->job, entry);
+	return !entry->has_expired;
+}
+
+/* The expiry of a late item is not set again, because the key may have a newer value by then. */
+static void take_add(void *context, size_t i, const struct godwit_result *result)
+{
+	struct import *import = context;
+
+	if (result->status == GODWIT_EXISTS_ALREADY)
+		import->job->kept += import->entries[i].line_count;
+	finish_entry(import->job, &import->entries[i]);
+}
+
 static bool describe_set(void *context, size_t i, struct godwit_operation *operation,
 			 size_t *reply_size)
 {
@@ -92,13 +118,9 @@ static bool describe_touch(void *context, size_t i, struct godwit_operation *ope
 static void take_touch(void *context, size_t i, const struct godwit_result *result)
 {
 	struct import *import = context;
-	struct entry *entry = &import->entries[i];
 
 	(void)result;
-	entry->is_done = true;
-	import->expired += entry->has_expired;
-	import->progress.count += entry->line_count;
-	progress_show(&import->progress);
+	finish_entry(import->job, &import->entries[i]);
 }
 
 static void take_set(void *context, size_t i, const struct godwit_result *result)
@@ -120,19 +142,21 @@ static enum ctl_exit fail_to_store(struct import *import)
 
 	while (first->is_done && first + 1 < import->entries + import->count)
 		first++;
-	import->stop_line = first->start_line;
+	import->job->stop_line = first->start_line;
 	for (size_t i = 0; i < import->count; i++)
-		import->failed += import->entries[i].is_done ? 0 : import->entries[i].line_count;
+		import->job->failed += import->entries[i].is_done ? 0 : import->entries[i].line_count;
 	snprintf(where, sizeof(where), "line %" PRIu64 ": ", failed->line);
 	return transfer_complain(import->transfer, where, failed->item.key, failed->item.key_size);
 }
 
 static enum ctl_exit store_batch(struct import *import)
 {
+	const struct transfer_job adds = { import->count, import, describe_add, take_add };
 	const struct transfer_job sets = { import->count, import, describe_set, take_set };
 	const struct transfer_job touches = { import->count, import, describe_touch, take_touch };
 
-	if (!transfer_run(import->transfer, &sets) || !transfer_run(import->transfer, &touches))
+	if (!transfer_run(import->transfer, import->job->keeps_present ? &adds : &sets) ||
+	    !transfer_run(import->transfer, &touches))
 		return fail_to_store(import);
 	import->count = 0;
 	import->used = 0;
@@ -158,7 +182,7 @@ static struct entry *entry_for(struct import *import, const struct item_line *it
 	}
 	entry = &import->entries[import->count++];
 	import->buckets[at] = (uint16_t)import->count;
-	*entry = (struct entry){ .start_line = import->reader->start_line };
+	*entry = (struct entry){ .start_line = import->job->reader->start_line };
 	return entry;
 }
 
@@ -174,11 +198,11 @@ static enum ctl_exit add_item(struct import *import, const struct item_line *ite
 	struct entry *entry = entry_for(import, item);
 
 	entry->item = *item;
-	entry->line = import->reader->line;
+	entry->line = import->job->reader->line;
 	entry->line_count++;
 	if (import->count == TRANSFER_COUNT_MAX ||
 	    import->used + item->key_size + item->value_size > sizeof(import->bytes) ||
-	    item_reader_is_dry(import->reader))
+	    item_reader_is_dry(import->job->reader))
 		return store_batch(import);
 	entry->item.key = keep(import, item->key, item->key_size);
 	entry->item.value = keep(import, item->value, item->value_size);
@@ -187,22 +211,31 @@ static enum ctl_exit add_item(struct import *import, const struct item_line *ite
 
 /* ---- the command ---- */
 
-static enum ctl_exit fail_to_read(const struct import *import)
+static enum ctl_exit fail_to_read(struct ctl *ctl, const struct import_job *job)
 {
-	const struct item_reader *reader = import->reader;
+	const struct item_reader *reader = job->reader;
 	char place[48] = "", member[32] = "";
 
 	if (transfer_is_interrupted())
-		return command_fail(import->ctl, CTL_ERROR, "interrupted by a signal");
+		return command_fail(ctl, CTL_ERROR, "interrupted by a signal");
 	if (reader->scan.input.error != 0)
-		return command_fail(import->ctl, CTL_ERROR, "cannot read standard input: %s",
+		return command_fail(ctl, CTL_ERROR, "cannot read %s: %s",
+				    job->backup ? "the backup" : "standard input",
 				    strerror(reader->scan.input.error));
+	if (job->backup)
+		return command_fail(ctl, CTL_ERROR, "%s", reader->scan.problem);
 	if (reader->place > 1 && reader->line == reader->scan.line)
 		snprintf(place, sizeof(place), ", object %" PRIu64 ",", reader->place);
 	if (reader->member)
 		snprintf(member, sizeof(member), "\"%s\": ", reader->member);
-	return command_fail(import->ctl, CTL_ERROR, "line %" PRIu64 "%s is not an item: %s%s",
+	return command_fail(ctl, CTL_ERROR, "line %" PRIu64 "%s is not an item: %s%s",
 			    reader->scan.line, place, member, reader->scan.problem);
+}
+
+static enum item_reader_outcome read_item(struct import_job *job, struct item_line *item)
+{
+	return job->backup ? backup_read(job->backup, job->reader, item)
+			   : item_reader_next(job->reader, item);
 }
 
 static enum ctl_exit import_lines(struct import *import)
@@ -210,63 +243,79 @@ static enum ctl_exit import_lines(struct import *import)
 	enum item_reader_outcome outcome;
 	struct item_line item;
 
-	while ((outcome = item_reader_next(import->reader, &item)) == ITEM_READER_ITEM) {
+	while ((outcome = read_item(import->job, &item)) == ITEM_READER_ITEM) {
 		if (add_item(import, &item) != CTL_OK)
 			return CTL_ERROR;
 	}
 	if (store_batch(import) != CTL_OK)
 		return CTL_ERROR;
-	import->stop_line = import->reader->start_line;
+	import->job->stop_line = import->job->reader->start_line;
 	/* Ctrl-C also ends the program that writes the input */
-	return outcome == ITEM_READER_END && !transfer_is_interrupted() ? CTL_OK
-									: fail_to_read(import);
+	if (outcome == ITEM_READER_END && !transfer_is_interrupted())
+		return CTL_OK;
+	return fail_to_read(import->transfer->ctl, import->job);
 }
 
-static void print_notes(const struct import *import)
+enum ctl_exit import_run(struct transfer *transfer, struct import_job *job)
 {
-	const struct item_reader *reader = import->reader;
+	struct import *import = calloc(1, sizeof(*import));
+	enum ctl_exit code;
+
+	if (!import)
+		return command_fail(transfer->ctl, CTL_ERROR, "out of memory");
+	import->transfer = transfer;
+	import->job = job;
+	code = import_lines(import);
+	free(import);
+	return code;
+}
+
+static void print_notes(struct ctl *ctl, const struct import_job *job)
+{
+	const struct item_reader *reader = job->reader;
 
 	for (size_t i = 0; i < reader->unknown_count; i++)
-		command_fail(import->ctl, CTL_OK,
+		command_fail(ctl, CTL_OK,
 			     "warning: line %" PRIu64
 			     ": the unknown member \"%s\" is left out, there and later%s; "
 			     "godwitctl help import lists the known ones",
 			     reader->unknown[i].line, reader->unknown[i].name,
 			     i + 1 == ITEM_READER_UNKNOWN_MAX ? ", and further ones are not named"
 							      : "");
-	if (import->expired > 0)
-		command_fail(import->ctl, CTL_OK,
+	if (job->expired > 0)
+		command_fail(ctl, CTL_OK,
 			     "%" PRIu64 " of the items had expired, so their keys are deleted",
-			     import->expired);
+			     job->expired);
 }
 
-static enum ctl_exit import_from(struct import *import, uint64_t line)
+static enum ctl_exit import_from(struct transfer *transfer, struct import_job *job, uint64_t line)
 {
+	struct ctl *ctl = transfer->ctl;
 	enum ctl_exit code;
 
-	if (!item_reader_start_at(import->reader, line))
-		return import->reader->scan.input.error
-			       ? fail_to_read(import)
-			       : command_fail(import->ctl, CTL_ERROR,
-					      "the input ends before line %" PRIu64, line);
-	progress_init(&import->progress, import->ctl, "imported", false);
-	code = import_lines(import);
-	print_notes(import);
+	if (!item_reader_start_at(job->reader, line))
+		return job->reader->scan.input.error
+			       ? fail_to_read(ctl, job)
+			       : command_fail(ctl, CTL_ERROR, "the input ends before line %" PRIu64,
+					      line);
+	progress_init(&job->progress, ctl, "imported", false);
+	job->stop_line = line;
+	code = import_run(transfer, job);
+	print_notes(ctl, job);
 	if (code != CTL_OK)
-		command_fail(import->ctl, code,
+		command_fail(ctl, code,
 			     "to continue, give the same input to: godwitctl import --from-line "
 			     "%" PRIu64,
-			     import->stop_line);
-	progress_end(&import->progress, import->failed);
+			     job->stop_line);
+	progress_end(&job->progress, job->failed);
 	return code;
 }
 
 static enum ctl_exit run_import(struct ctl *ctl, int argc, char **argv)
 {
 	const char *from = command_take_option(&argc, argv, "--from-line");
-	struct item_reader *reader;
+	struct import_job job = { 0 };
 	struct transfer *transfer;
-	struct import *import;
 	enum ctl_exit code;
 	int64_t line = 1;
 
@@ -280,18 +329,10 @@ static enum ctl_exit run_import(struct ctl *ctl, int argc, char **argv)
 	transfer = transfer_open(ctl, &code);
 	if (!transfer)
 		return code;
-	reader = item_reader_create(STDIN_FILENO, command_unix_ms());
-	import = calloc(1, sizeof(*import));
-	if (reader && import) {
-		import->ctl = ctl;
-		import->transfer = transfer;
-		import->reader = reader;
-		code = import_from(import, (uint64_t)line);
-	} else {
-		code = command_fail(ctl, CTL_ERROR, "out of memory");
-	}
-	free(import);
-	item_reader_destroy(reader);
+	job.reader = item_reader_create(STDIN_FILENO, command_unix_ms());
+	code = job.reader ? import_from(transfer, &job, (uint64_t)line)
+			  : command_fail(ctl, CTL_ERROR, "out of memory");
+	item_reader_destroy(job.reader);
 	transfer_close(transfer);
 	return code;
 }

@@ -79,7 +79,7 @@ static void write_number(const char *start, uint64_t number, FILE *out)
 	fwrite_unlocked(digits + at, 1, sizeof(digits) - at, out);
 }
 
-void item_line_write(const struct item_line *item, FILE *out)
+void item_line_write_open(const struct item_line *item, FILE *out)
 {
 	write_bytes("{\"key", item->key, item->key_size, out);
 	write_number(",\"expires_at_ms\":", item->expires_at_ms, out);
@@ -88,5 +88,10 @@ void item_line_write(const struct item_line *item, FILE *out)
 	write_number(",\"ttl_ms\":", item->ttl_ms, out);
 	write_number(",\"flags\":", item->flags, out);
 	write_bytes(",\"value", item->value, item->value_size, out);
+}
+
+void item_line_write(const struct item_line *item, FILE *out)
+{
+	item_line_write_open(item, out);
 	fputs_unlocked("}\n", out);
 }

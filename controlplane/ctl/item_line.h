@@ -25,4 +25,7 @@ struct item_line {
  */
 void item_line_write(const struct item_line *item, FILE *out);
 
+/* The same without the closing brace and the end of the line, so that more members can follow. */
+void item_line_write_open(const struct item_line *item, FILE *out);
+
 #endif

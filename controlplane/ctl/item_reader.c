@@ -26,6 +26,7 @@ struct member {
 		     struct item_line *item);
 	bool is_key;
 	bool is_base64;
+	enum item_backup_member backup;
 };
 
 struct item_reader *item_reader_create(int fd, uint64_t now_ms)
@@ -390,6 +391,20 @@ static bool skip_remark(struct item_reader *reader, const struct member *member,
 	return json_scan_skip_value(&reader->scan, &reader->other, WIRE_TRANSFER_SIZE_MAX);
 }
 
+/* Whatever is not a backup's number counts as absent, because an import has no use for it. */
+static bool read_backup(struct item_reader *reader, const struct member *member,
+			struct item_line *item)
+{
+	struct number number = { 0 };
+
+	if (!isdigit(json_scan_peek(&reader->scan)))
+		return skip_remark(reader, member, item);
+	json_scan_word(&reader->scan, number.word);
+	if (take_digits(&number))
+		reader->backup[member->backup] = (uint64_t)number.value;
+	return true;
+}
+
 /* ---- objects ---- */
 
 static const struct member members[] = {
@@ -404,6 +419,10 @@ static const struct member members[] = {
 	{ .name = "size", .read = skip_remark },
 	{ .name = "version", .read = skip_remark },
 	{ .name = "status", .read = skip_remark },
+	{ .name = "backup_check", .read = read_backup, .backup = ITEM_BACKUP_CHECK },
+	{ .name = "godwit_backup", .read = read_backup, .backup = ITEM_BACKUP_FORMAT },
+	{ .name = "backup_begun_ms", .read = read_backup, .backup = ITEM_BACKUP_BEGUN_MS },
+	{ .name = "backup_items", .read = read_backup, .backup = ITEM_BACKUP_ITEMS },
 };
 
 /* PowerShell writes Key and Value. */
@@ -533,6 +552,13 @@ static bool check_item(struct item_reader *reader, const struct item_line *item)
 						     : "it is missing or null");
 }
 
+static bool is_mark(const struct item_reader *reader, const struct item_line *item)
+{
+	return !item->key && !item->value &&
+	       (reader->backup[ITEM_BACKUP_FORMAT] != ITEM_BACKUP_ABSENT ||
+		reader->backup[ITEM_BACKUP_ITEMS] != ITEM_BACKUP_ABSENT);
+}
+
 /* The brace is next. */
 static bool read_object(struct item_reader *reader, struct item_line *item)
 {
@@ -541,6 +567,8 @@ static bool read_object(struct item_reader *reader, struct item_line *item)
 
 	*item = (struct item_line){ 0 };
 	reader->ttl_at_export_ms = 0;
+	for (size_t i = 0; i < ITEM_BACKUP_MEMBERS; i++)
+		reader->backup[i] = ITEM_BACKUP_ABSENT;
 	json_scan_take(scan);
 	while (json_scan_peek(scan) != '}') {
 		uint64_t line;
@@ -561,7 +589,7 @@ static bool read_object(struct item_reader *reader, struct item_line *item)
 	reader->end_line = scan->line;
 	if (reader->ttl_at_export_ms != 0 && reader->ttl_at_export_ms != item->ttl_ms)
 		item->expires_at_ms = 0; /* a script has changed or removed ttl_ms */
-	return check_item(reader, item) && check_unknown(reader, &seen);
+	return is_mark(reader, item) || (check_item(reader, item) && check_unknown(reader, &seen));
 }
 
 /* ---- between objects ---- */
@@ -606,7 +634,8 @@ static void note_start(struct item_reader *reader)
 		reader->start_line = reader->line;
 }
 
-enum item_reader_outcome item_reader_next(struct item_reader *reader, struct item_line *item)
+enum item_reader_outcome item_reader_next_or_mark(struct item_reader *reader,
+						  struct item_line *item)
 {
 	struct json_scan *scan = &reader->scan;
 	size_t unknown_before = reader->unknown_count;
@@ -614,7 +643,7 @@ enum item_reader_outcome item_reader_next(struct item_reader *reader, struct ite
 
 	note_start(reader);
 	if (c == '{' && read_object(reader, item))
-		return ITEM_READER_ITEM;
+		return is_mark(reader, item) ? ITEM_READER_MARK : ITEM_READER_ITEM;
 	reader->unknown_count = unknown_before; /* the whole item is refused */
 	if (scan->input.error != 0)
 		return ITEM_READER_UNREADABLE;
@@ -625,4 +654,14 @@ enum item_reader_outcome item_reader_next(struct item_reader *reader, struct ite
 						 ? "']'"
 						 : "JSON like {\"key\": ..., \"value\": ...}");
 	return ITEM_READER_BAD;
+}
+
+enum item_reader_outcome item_reader_next(struct item_reader *reader, struct item_line *item)
+{
+	enum item_reader_outcome outcome;
+
+	do
+		outcome = item_reader_next_or_mark(reader, item);
+	while (outcome == ITEM_READER_MARK);
+	return outcome;
 }

@@ -11,7 +11,18 @@ enum item_reader_outcome {
 	ITEM_READER_END,
 	ITEM_READER_BAD,        /* 'scan.line', 'member' and 'scan.problem' say why */
 	ITEM_READER_UNREADABLE, /* 'scan.input.error' says why */
+	ITEM_READER_MARK,       /* the first or the last line of a backup */
 };
+
+/* The members that only a backup has; see backup_format.h. */
+enum item_backup_member {
+	ITEM_BACKUP_FORMAT,
+	ITEM_BACKUP_BEGUN_MS,
+	ITEM_BACKUP_ITEMS,
+	ITEM_BACKUP_CHECK,
+	ITEM_BACKUP_MEMBERS,
+};
+#define ITEM_BACKUP_ABSENT UINT64_MAX
 
 #define ITEM_READER_NAME_SIZE 41u
 #define ITEM_READER_UNKNOWN_MAX 16u
@@ -23,6 +34,7 @@ struct item_reader {
 	uint64_t place;      /* 1 unless other items begin or end in that line before it */
 	uint64_t start_line; /* a reader that starts there comes to it */
 	const char *member;  /* that is wrong; NULL = none is to blame */
+	uint64_t backup[ITEM_BACKUP_MEMBERS];
 
 	/* The first few names of members that are left out, each with its first line. */
 	size_t unknown_count;
@@ -49,6 +61,10 @@ bool item_reader_start_at(struct item_reader *reader, uint64_t line);
 
 /* '*item' is valid until the next call. Call it no more after any outcome but ITEM. */
 enum item_reader_outcome item_reader_next(struct item_reader *reader, struct item_line *item);
+
+/* The same, but it does not skip the marks of a backup. It may be called again after MARK. */
+enum item_reader_outcome item_reader_next_or_mark(struct item_reader *reader,
+						  struct item_line *item);
 
 /* Whether the next call would wait for its first byte. */
 bool item_reader_is_dry(const struct item_reader *reader);

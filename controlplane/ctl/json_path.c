@@ -41,3 +41,14 @@ bool json_is_true_at(const json_t *at, const char *path)
 {
 	return json_is_true(json_value_at(at, path));
 }
+
+const json_t *json_find_named(const json_t *at, const char *path, const char *name)
+{
+	const json_t *array = json_value_at(at, path);
+
+	for (size_t i = 0; i < json_array_size(array); i++) {
+		if (strcmp(json_text_at(json_array_get(array, i), "name"), name) == 0)
+			return json_array_get(array, i);
+	}
+	return NULL;
+}

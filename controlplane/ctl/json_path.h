@@ -17,4 +17,7 @@ double json_number_at(const json_t *at, const char *path);
 uint64_t json_integer_at(const json_t *at, const char *path);
 bool json_is_true_at(const json_t *at, const char *path);
 
+/* The object of the array at 'path' whose member "name" is 'name', or NULL. */
+const json_t *json_find_named(const json_t *at, const char *path, const char *name);
+
 #endif

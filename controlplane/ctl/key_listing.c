@@ -15,6 +15,8 @@
 #define PATH_SIZE 1024u
 /* For a partition that nobody serves. A failover takes less. */
 #define WAIT_MS_MAX 30000u
+/* After so long another member is asked, because this one may be cut off. */
+#define TURN_MS 2000u
 
 /* Whether one of 'nodes' is in the client's map. */
 static bool share_a_node(const struct godwit *client, const json_t *nodes)
@@ -33,6 +35,17 @@ static bool share_a_node(const struct godwit *client, const json_t *nodes)
 	return false;
 }
 
+enum ctl_exit key_listing_check_client(struct ctl *ctl, const struct godwit *client,
+				       const json_t *nodes)
+{
+	if (share_a_node(client, json_object_get(nodes, "nodes")))
+		return CTL_OK;
+	return command_fail(ctl, CTL_USAGE,
+			    "the data port %s and the admin address %s are not of the same "
+			    "cluster: give both --server and --admin",
+			    ctl->server, ctl->admin);
+}
+
 enum ctl_exit key_listing_check_addresses(struct ctl *ctl)
 {
 	struct godwit *client;
@@ -45,11 +58,8 @@ enum ctl_exit key_listing_check_addresses(struct ctl *ctl)
 	if (code != CTL_OK)
 		return code;
 	code = admin_get(ctl, "/v1/nodes", &reply);
-	if (code == CTL_OK && !share_a_node(client, json_object_get(reply, "nodes")))
-		code = command_fail(ctl, CTL_USAGE,
-				    "the data port %s and the admin address %s are not of the same "
-				    "cluster: give both --server and --admin",
-				    ctl->server, ctl->admin);
+	if (code == CTL_OK)
+		code = key_listing_check_client(ctl, client, reply);
 	json_decref(reply);
 	godwit_close(client);
 	return code;
@@ -68,6 +78,14 @@ enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int
 	if (!listing->prefix)
 		return command_fail(ctl, CTL_ERROR, "out of memory");
 	return ctl->server_origin > ctl->admin_origin ? key_listing_check_addresses(ctl) : CTL_OK;
+}
+
+enum ctl_exit key_listing_open_all(struct key_listing *listing, struct admin_retry *retry)
+{
+	*listing = (struct key_listing){
+		.ctl = retry->ctl, .retry = retry, .form = KEY_LISTING_PACKED, .prefix = strdup("")
+	};
+	return listing->prefix ? CTL_OK : command_fail(retry->ctl, CTL_ERROR, "out of memory");
 }
 
 void key_listing_close(struct key_listing *listing)
@@ -96,6 +114,8 @@ static enum ctl_exit get_page(struct key_listing *listing)
 {
 	char path[PATH_SIZE];
 
+	if (listing->retry)
+		return admin_retry_get(listing->retry, path_of(listing, path), &listing->page);
 	if (listing->form == KEY_LISTING_PACKED) {
 		enum ctl_exit code =
 			admin_get_if_known(listing->ctl, path_of(listing, path), &listing->page);
@@ -121,6 +141,8 @@ static enum ctl_exit wait_if_asked(struct key_listing *listing)
 				    listing->partition, WAIT_MS_MAX / 1000);
 	if (wait_ms)
 		ctl->pause(ctl, wait_ms);
+	if (wait_ms && listing->retry && listing->waited_ms % TURN_MS < wait_ms)
+		admin_retry_turn(listing->retry);
 	return CTL_OK;
 }
 

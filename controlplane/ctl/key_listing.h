@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_CTL_KEY_LISTING_H
 #define CONTROLPLANE_CTL_KEY_LISTING_H
 
-#include "controlplane/ctl/command.h"
+#include "controlplane/ctl/admin_retry.h"
 
 #define KEY_LISTING_DETAILS                                                                        \
 	"The list is made while the cluster serves. Keys that are written or deleted meanwhile "   \
@@ -20,6 +20,7 @@ struct key_listing {
 	json_t *page;       /* the present one */
 	uint32_t partition; /* that it is about, or that could not be listed */
 
+	struct admin_retry *retry; /* NULL = the first failure ends the list */
 	struct ctl *ctl;
 	enum key_listing_form form;
 	char *prefix;   /* as it is in an address */
@@ -31,6 +32,8 @@ struct key_listing {
 /* The arguments are a prefix or nothing. Close it whatever the outcome is. */
 enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int argc, char **argv,
 			       enum key_listing_form form);
+/* The same for all keys, packed, and through failovers. */
+enum ctl_exit key_listing_open_all(struct key_listing *listing, struct admin_retry *retry);
 void key_listing_close(struct key_listing *listing);
 
 /* Leaves out the partitions before this one. */
@@ -41,5 +44,10 @@ bool key_listing_next(struct key_listing *listing, enum ctl_exit *code);
 
 /* Unless the user has given the admin address, it may be of another cluster than the data port: CTL_USAGE then. */
 enum ctl_exit key_listing_check_addresses(struct ctl *ctl);
+
+/* The same for an open client, wherever the addresses come from. 'nodes' is the answer to GET /v1/nodes. */
+struct godwit;
+enum ctl_exit key_listing_check_client(struct ctl *ctl, const struct godwit *client,
+				       const json_t *nodes);
 
 #endif

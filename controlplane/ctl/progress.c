@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #define INTERVAL_MS 200u
+#define LOGGED_INTERVAL_MS 2000u
 
 void progress_init(struct progress *progress, const struct ctl *ctl, const char *verb,
 		   bool prints_items)
@@ -16,12 +17,36 @@ void progress_init(struct progress *progress, const struct ctl *ctl, const char 
 						     (ctl->is_redirected || !prints_items) };
 }
 
+void progress_init_logged(struct progress *progress, const struct ctl *ctl, const char *verb,
+			  uint64_t step_count)
+{
+	progress_init(progress, ctl, verb, false);
+	progress->step_count = step_count;
+	progress->is_logged = !progress->is_watched;
+	if (progress->is_logged)
+		progress->due_ms = command_steady_ms() + LOGGED_INTERVAL_MS;
+}
+
+void progress_clear(const struct progress *progress)
+{
+	if (progress->is_watched)
+		fputs("\033[K", progress->err);
+}
+
 void progress_show(struct progress *progress)
 {
-	if (!progress->is_watched || progress->count == 0 || command_steady_ms() < progress->due_ms)
+	char share[32] = "";
+
+	if (!(progress->is_watched || progress->is_logged) || progress->count == 0 ||
+	    command_steady_ms() < progress->due_ms)
 		return;
-	fprintf(progress->err, "%" PRIu64 " items %s\033[K\r", progress->count, progress->verb);
-	progress->due_ms = command_steady_ms() + INTERVAL_MS;
+	if (progress->step_count > 0)
+		snprintf(share, sizeof(share), ", %" PRIu64 " %%",
+			 100 * progress->step / progress->step_count);
+	fprintf(progress->err, "%" PRIu64 " items %s%s%s", progress->count, progress->verb, share,
+		progress->is_logged ? "\n" : "\033[K\r");
+	progress->due_ms =
+		command_steady_ms() + (progress->is_logged ? LOGGED_INTERVAL_MS : INTERVAL_MS);
 }
 
 void progress_end(const struct progress *progress, uint64_t failed)

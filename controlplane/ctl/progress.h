@@ -7,15 +7,25 @@
 
 struct progress {
 	uint64_t count; /* the caller adds to it */
+	uint64_t step;  /* the caller sets it */
+	uint64_t step_count;
 	FILE *err;
 	const char *verb;
 	bool is_watched;
+	bool is_logged;
 	uint64_t due_ms;
 };
 
 /* 'verb' is "exported" or "imported". Nothing is shown between items that are printed to a terminal. */
 void progress_init(struct progress *progress, const struct ctl *ctl, const char *verb,
 		   bool prints_items);
+
+/* The same, but without a terminal, as under kubectl exec, it prints a line every two seconds. Unless 'step_count' is 0, it adds a percentage. */
+void progress_init_logged(struct progress *progress, const struct ctl *ctl, const char *verb,
+			  uint64_t step_count);
+
+/* Takes the count off a terminal. */
+void progress_clear(const struct progress *progress);
 
 /* Shows the count, a few times a second at most. The cursor stays before it, so a message overwrites it. */
 void progress_show(struct progress *progress);

@@ -13,7 +13,6 @@
 #define NO_LIST                                                                                    \
 	"keys cannot be listed; 'godwitctl status' tells how many there are, 'godwitctl exists "   \
 	"KEY' looks for one"
-#define NO_FILE "a node keeps its items in memory only"
 
 static const struct {
 	const char *words; /* names, each between blanks */
@@ -45,7 +44,7 @@ static const struct {
 	{ " claim ", "did you mean 'partition claim'?" },
 	{ " keys key scan ls list dump ", NO_LIST },
 	{ " flushall flushdb flush_all clear ", "'godwitctl flush' deletes all items" },
-	{ " save bgsave backup restore ", NO_FILE },
+	{ " save bgsave ", "run 'godwitctl snapshot save' or 'godwitctl backup FILE'" },
 	{ " config ", "options are given to godwitd: see 'godwitd --help'" },
 	{ " shutdown stop quit ", "send SIGTERM to godwitd, or run 'godwitctl cluster leave' to "
 				  "take the node out of its cluster" },

@@ -132,9 +132,11 @@ static size_t take_results(struct transfer *transfer, const struct transfer_job 
 		enum godwit_status status = transfer->results[i].status;
 		uint16_t index = transfer->indexes[i];
 
-		if (status == GODWIT_OK || status == GODWIT_NOT_FOUND) {
+		if (status == GODWIT_OK || status == GODWIT_NOT_FOUND ||
+		    status == GODWIT_EXISTS_ALREADY) {
 			job->take(job->context, index, &transfer->results[i]);
-		} else if (may_pass(status) && ++transfer->attempts[index] < ATTEMPTS_MAX) {
+		} else if (may_pass(status) && (transfer->stalled_ms < transfer->patience_ms ||
+						++transfer->attempts[index] < ATTEMPTS_MAX)) {
 			transfer->indexes[repeated++] = index;
 		} else if (transfer->status == GODWIT_OK) {
 			transfer->status = status;
@@ -163,6 +165,10 @@ static size_t run_slice(struct transfer *transfer, const struct transfer_job *jo
 	adapt(transfer, bytes, repeated > 0);
 	if (repeated > 0 && transfer->took_ms < slice_ms_of(transfer)) /* refused at once */
 		transfer->ctl->pause(transfer->ctl, (uint32_t)slice_ms_of(transfer));
+	if (repeated == transfer->count)
+		transfer->stalled_ms += command_steady_ms() - begun_ms;
+	else
+		transfer->stalled_ms = 0;
 	memcpy(transfer->queue + first - repeated, transfer->indexes, repeated * sizeof(uint16_t));
 	return first - repeated;
 }

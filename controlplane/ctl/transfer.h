@@ -19,11 +19,14 @@ struct transfer_job {
 	bool (*describe)(void *context, size_t i, struct godwit_operation *operation,
 			 size_t *reply_size);
 
-	/* Its outcome: GODWIT_OK or GODWIT_NOT_FOUND. The value is valid until the call returns. */
+	/* Its outcome: GODWIT_OK, GODWIT_NOT_FOUND or GODWIT_EXISTS_ALREADY. The value is valid until the call returns. */
 	void (*take)(void *context, size_t i, const struct godwit_result *result);
 };
 
 struct transfer {
+	/* The caller may set it: attempts count only when no operation has ended for so long. */
+	uint32_t patience_ms;
+
 	uint64_t took_ms; /* the last slice */
 	uint64_t now_ms;  /* unix; when it was made, for describe(), or answered, for take() */
 
@@ -34,6 +37,7 @@ struct transfer {
 	struct ctl *ctl;
 	struct godwit *client;
 	size_t slice_bytes;
+	uint64_t stalled_ms;                  /* since an operation has ended */
 	uint16_t queue[TRANSFER_COUNT_MAX];   /* the job's indexes in the order of their turns */
 	uint8_t attempts[TRANSFER_COUNT_MAX]; /* by index */
 

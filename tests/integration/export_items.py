@@ -73,7 +73,7 @@ def random_bytes(rng, size):
     return ("".join(rng.choices(letters, k=min(size, 500))).encode() * (size // 500 + 1))[:size]
 
 
-def round_trip(seed):
+def round_trip(seed, out="export", back="import"):
     rng, node, items = random.Random(int(seed)), Node(), {}
     for size in [rng.choice((0, 1, 2, 3, 50, 1400, 3072, rng.randrange(30000))) for _ in range(150)] + [1 << 20]:
         key = random_bytes(rng, rng.choice((1, 2, 17, 180)))
@@ -81,12 +81,15 @@ def round_trip(seed):
         node.set(key, random_bytes(rng, size), rng.choice((0, 1, 2**32 - 1)), seconds and int(time.time()) + seconds)
         items[key] = node.get(key)
     ctl("set", "over soon", "x", "--ttl", "1s")
-    lines, _ = ctl("export")
+    lines, _ = ctl(*out.split())
     while node.get(b"over soon"):
         time.sleep(0.05)
     node.flush()
     older = [{"key_base64": text(key), "value": "older" * rng.choice((1, 4000)), "flags": 9} for key in rng.sample(sorted(items), 20)]
-    ctl("import", given="".join(json.dumps(item) + "\n" for item in older).encode() + lines)
+    older_lines = "".join(json.dumps(item) + "\n" for item in older).encode()
+    if "--overwrite" in back:
+        ctl("import", given=older_lines)
+    ctl(*back.split(), given=older_lines + lines if back == "import" else lines)
     assert not node.get(b"over soon"), "what has expired is back"
     for key, item in items.items():
         expect_item(node, key, *item)

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* It compares what the admin address reports at the two moments. */
+#include "controlplane/ctl/loss_watch.h"
+
+#include <string.h>
+
+#include "controlplane/ctl/admin_client.h"
+#include "controlplane/ctl/json_path.h"
+
+/* A loss is in the table before its partition is served. In this time, four heartbeats of the leader bring it to the member that is asked. */
+#define NEWS_MS 1000u
+
+enum ctl_exit loss_watch_open(struct loss_watch *watch, struct ctl *ctl)
+{
+	struct ctl patient = *ctl;
+	enum ctl_exit code;
+
+	*watch = (struct loss_watch){ 0 };
+	code = admin_get(ctl, "/v1/cluster", &watch->cluster);
+	if (code == CTL_OK)
+		code = admin_get(ctl, "/v1/nodes", &watch->nodes);
+	patient.timeout_ms = ADMIN_RETRY_MS; /* the node waits for members that do not answer */
+	if (code == CTL_OK)
+		code = admin_get(&patient, "/v1/overview", &watch->overview);
+	admin_retry_init(&watch->retry, ctl, watch->cluster, watch->nodes, watch->overview);
+	return code;
+}
+
+void loss_watch_close(struct loss_watch *watch)
+{
+	json_decref(watch->cluster);
+	json_decref(watch->nodes);
+	json_decref(watch->overview);
+}
+
+static size_t count_reports(const json_t *cluster)
+{
+	const json_t *problems = json_value_at(cluster, "problems");
+	size_t count = 0;
+
+	for (size_t i = 0; i < json_array_size(problems); i++) {
+		const char *kind = json_text_at(json_array_get(problems, i), "kind");
+
+		count += strcmp(kind, "items_lost") == 0;
+	}
+	return count;
+}
+
+bool loss_watch_has_earlier_loss(const struct loss_watch *watch)
+{
+	return count_reports(watch->cluster) > 0;
+}
+
+static bool differs(const json_t *before, const json_t *now, const char *path)
+{
+	return strcmp(json_text_at(before, path), json_text_at(now, path)) != 0;
+}
+
+/* Returns NULL if nothing speaks of a loss. */
+static const char *find_loss(const json_t *before, const json_t *now)
+{
+	if (!json_is_object(json_value_at(now, "bus")) && differs(before, now, "node.generation"))
+		return "the node has restarted meanwhile";
+	if (differs(before, now, "cluster.id"))
+		return "the nodes have formed a new cluster meanwhile";
+	if (count_reports(now) > count_reports(before) ||
+	    json_integer_at(now, "loss.last_unix_ms") >
+		    json_integer_at(before, "loss.last_unix_ms"))
+		return "the cluster may have lost items meanwhile";
+	return NULL;
+}
+
+enum ctl_exit loss_watch_check(struct loss_watch *watch)
+{
+	uint64_t end_ms = command_steady_ms() + ADMIN_RETRY_MS;
+	struct ctl *ctl = watch->retry.ctl;
+
+	for (bool has_waited = false; command_steady_ms() < end_ms; has_waited = true) {
+		json_t *now = NULL;
+		enum ctl_exit code = admin_retry_get(&watch->retry, "/v1/cluster", &now);
+		bool is_serving = json_is_true_at(now, "node.serving");
+		bool has_new_owners = differs(watch->cluster, now, "cluster.map_version");
+		const char *loss = find_loss(watch->cluster, now);
+
+		json_decref(now);
+		if (code != CTL_OK)
+			return code;
+		if (is_serving && loss)
+			return command_fail(ctl, CTL_ERROR, "%s: run godwitctl cluster check",
+					    loss);
+		if (is_serving && (has_waited || !has_new_owners))
+			return CTL_OK;
+		ctl->pause(ctl, NEWS_MS);
+		if (!is_serving)
+			admin_retry_turn(&watch->retry);
+	}
+	return command_fail(ctl, CTL_ERROR,
+			    "%s does not serve, so it cannot tell whether items were lost "
+			    "meanwhile: run godwitctl cluster check",
+			    ctl->admin);
+}
+
+enum ctl_exit loss_watch_check_evictions(struct loss_watch *watch)
+{
+	json_t *overview = NULL;
+	enum ctl_exit code = admin_retry_get(&watch->retry, "/v1/overview", &overview);
+	const json_t *nodes = json_value_at(overview, "nodes");
+
+	for (size_t i = 0; code == CTL_OK && i < json_array_size(nodes); i++) {
+		const json_t *node = json_array_get(nodes, i);
+		const char *name = json_text_at(node, "name");
+		const json_t *before = json_find_named(watch->overview, "nodes", name);
+
+		if (json_integer_at(node, "evicted") > json_integer_at(before, "evicted"))
+			code = command_fail(watch->retry.ctl, CTL_ERROR,
+					    "all items were sent, but %s is full and has evicted "
+					    "some: raise storage.memory, or add nodes",
+					    name);
+	}
+	json_decref(overview);
+	return code;
+}

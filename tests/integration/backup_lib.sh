@@ -1,0 +1,50 @@
+# shellcheck shell=bash
+# SPDX-License-Identifier: BSD-3-Clause
+# These functions hold a backup or a restore halfway by its pipe, so that a case can break something meanwhile. They need cluster_lib.sh.
+
+# numbered_items COUNT: prints lines for an import. Each value has 1,000 bytes.
+numbered_items() {
+	seq "$1" | awk '{ printf "{\"key\":\"kept:%d\",\"value\":\"%01000d\"}\n", $1, $1 }'
+}
+
+# expect_numbered_items COUNT FILE: the backup or export has them all, each at least once.
+expect_numbered_items() {
+	grep '^{"key":"kept:' "$2" | sed 's/,"backup_check":[0-9]*//' | sort -u | cmp - <(numbered_items "$1" | sort) || fail "$2 lacks items"
+}
+
+# Passes 300 KB on, and the rest after let_pipe_go.
+held_pipe() {
+	head -c 300000
+	touch "$WORK/is-held"
+	while [ -e "$WORK/is-held" ]; do
+		sleep 0.1
+	done
+	cat
+}
+
+# hold_backup COMMAND...: the command is godwitctl with its options. The backup goes to $WORK/backup.
+hold_backup() {
+	(set -o pipefail && "$@" backup - | held_pipe >"$WORK/backup") >"$WORK/held.log" 2>&1 &
+	HELD=$!
+	wait_until 20 test -e "$WORK/is-held"
+}
+
+# hold_restore COMMAND...: the backup comes from $WORK/backup.
+hold_restore() {
+	(held_pipe <"$WORK/backup" | "$@" restore -) >"$WORK/held.log" 2>&1 &
+	HELD=$!
+	wait_until 20 test -e "$WORK/is-held"
+}
+
+let_pipe_go() {
+	rm -f "$WORK/is-held"
+}
+
+# expect_held_to_end CODE REGEX
+expect_held_to_end() {
+	local code=0
+	let_pipe_go
+	wait "$HELD" || code=$?
+	expect_match "messages" "$(cat "$WORK/held.log")" "$2"
+	expect_equal "exit code" $code "$1"
+}

@@ -1,0 +1,146 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# godwitctl backup and restore are complete, or say that they are not. The tests of procedures add crashes, cuts and pauses under load.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$(dirname "$0")/copies_lib.sh"
+# shellcheck source=tests/integration/production_lib.sh
+. "$(dirname "$0")/production_lib.sh"
+# shellcheck source=tests/integration/backup_lib.sh
+. "$(dirname "$0")/backup_lib.sh"
+
+# single NUMBER [ARGUMENT...]: starts a node without a cluster at 127.0.0.NUMBER.
+single() {
+	node_start "a/$1" --set data.address="127.0.0.$1/8" --set admin.listen="127.0.0.$1:7780" "${@:2}"
+}
+
+# at NUMBER ARGUMENT...
+at() {
+	ctl a --server "127.0.0.$1" --admin "http://127.0.0.$1:7780" "${@:2}"
+}
+
+# expect_outcome CODE REGEX COMMAND...
+expect_outcome() {
+	expect_equal "exit code of ${*:3}" "$(code_of "${@:3}")" "$1"
+	expect_match "output of ${*:3}" "$(cat "$WORK/output")" "$2"
+}
+
+# backed_up_single COUNT: node 1 has so many items, and so has $WORK/backup.
+backed_up_single() {
+	net_create a
+	single 1
+	numbered_items "$1" | at 1 import 2>"$WORK/output"
+	expect_outcome 0 "the backup is complete: $1 items" at 1 backup "$WORK/backup"
+}
+
+test_random_items_and_databases_come_back_the_same() {
+	local back
+	net_create a
+	single 1 --set memcached.listen=127.0.0.1:11211 --set resp.listen=6379
+	wait_until 10 logged a/1 'memcached: clients can connect'
+	for back in "restore -" "restore - --overwrite" import; do
+		in_net a python3 "$TOP/tests/integration/export_items.py" round_trip "$GODWITCTL" 3 "backup -" "$back"
+		at 1 flush
+	done
+	printf 'SET k zero\nSELECT 15\nSET k last\nSET "" empty\nSET %0400d long\n' 0 | in_net a redis-cli >"$WORK/output"
+	expect_outcome 0 '"state": "complete", "items": 4,' at 1 -o json backup "$WORK/backup"
+	at 1 flush
+	sed 's/$/\r/' "$WORK/backup" | iconv -t UTF-16 | expect_outcome 0 '4 items stored' at 1 restore -
+	expect_equal "values" "$(printf 'GET k\nSELECT 15\nGET k\nGET ""\nGET %0400d\n' 0 | in_net a redis-cli | xargs)" "zero OK last empty long"
+}
+
+test_a_restore_keeps_newer_values_and_can_be_repeated() {
+	backed_up_single 1000
+	at 1 set brief old --ttl 3s >/dev/null
+	at 1 backup "$WORK/backup" >/dev/null
+	wait_until 5 eval '! at 1 exists brief >/dev/null 2>&1'
+	single 2 --set storage.partitions=4
+	at 2 set kept:7 newer >/dev/null
+	at 2 set brief newer >/dev/null
+	head -n 500 "$WORK/backup" | expect_outcome 5 'lacks its end.*failed after 499 items' at 2 restore -
+	expect_outcome 0 'the restore is complete: .* 1 expired' at 2 restore "$WORK/backup"
+	expect_outcome 0 ' 0 items stored, 1000 kept' at 2 restore "$WORK/backup"
+	expect_equal "newer values" "$(at 2 get kept:7) $(at 2 get brief)" "newer newer"
+	expect_outcome 0 ' 1000 items stored, 0 kept' at 2 restore --overwrite "$WORK/backup"
+	at 2 export >"$WORK/export" 2>"$WORK/output"
+	expect_numbered_items 1000 "$WORK/export"
+}
+
+test_a_damaged_file_restores_nothing() {
+	backed_up_single 1000
+	at 1 flush
+	expect_outcome 0 'complete: 1000 items' "$GODWITCTL" backup check "$WORK/backup"
+	sed '900s/00000/00100/' "$WORK/backup" >"$WORK/damaged"
+	expect_outcome 1 'damaged at line 900' "$GODWITCTL" backup check "$WORK/damaged"
+	expect_outcome 5 'nothing was restored' at 1 restore "$WORK/damaged"
+	gzip <"$WORK/backup" | expect_outcome 5 'Unpack a compressed one' at 1 restore -
+	expect_outcome 5 'need -i' at 1 restore - </dev/null
+	expect_outcome 5 'Is a directory' at 1 restore "$WORK"
+	expect_outcome 2 "unexpected argument '--force'" at 1 restore --force "$WORK/backup"
+	expect_equal "keys" "$(at 1 keys)" ""
+}
+
+test_a_backup_that_fails_leaves_the_older_file() {
+	backed_up_single 1000
+	cp "$WORK/backup" "$WORK/good"
+	(ulimit -f 100 && expect_outcome 5 'File too large.*replaced no file' at 1 backup "$WORK/backup")
+	expect_outcome 5 'No space left on device' eval 'at 1 backup - >/dev/full'
+	expect_outcome 5 'No such file' at 1 backup "$WORK/none/backup"
+	single 2
+	expect_outcome 2 'not of the same cluster' at 1 --server 127.0.0.2 backup "$WORK/backup"
+	expect_outcome 2 'not of the same cluster' at 1 --server 127.0.0.2 restore "$WORK/backup"
+	cmp "$WORK/backup" "$WORK/good"
+	expect_equal "files" "$(echo "$WORK"/backup*)" "$WORK/backup"
+	hold_backup at 1
+	node_kill a/1
+	single 1
+	expect_held_to_end 5 'the node has restarted'
+	expect_outcome 1 'lacks its end' "$GODWITCTL" backup check "$WORK/backup"
+}
+
+test_a_full_target_is_an_error() {
+	backed_up_single 20000
+	single 2 --set storage.memory=16M
+	expect_outcome 5 'names the full node.*restore has failed' at 2 restore "$WORK/backup"
+	single 3 --set storage.memory=16M --set storage.mode=cache
+	expect_outcome 5 'has evicted.*restore has failed' at 3 restore "$WORK/backup"
+}
+
+test_a_loss_during_a_backup_or_a_restore_is_an_error() {
+	local hold
+	production_form --set cluster.copies=1 --set storage.snapshot=none
+	numbered_items 3000 | item a import 2>"$WORK/output"
+	item a backup "$WORK/backup" >"$WORK/output" 2>&1
+	for hold in hold_restore hold_backup; do
+		$hold item a
+		node_kill b
+		production_start b
+		expect_held_to_end 5 'may have lost items meanwhile'
+		wait_until 30 tells_only_loss a lost
+	done
+	expect_outcome 0 'earlier loss.*is complete' item a backup "$WORK/backup"
+}
+
+# The node that is asked stops, so its partitions move, and the list of keys has to go on at another one.
+test_a_backup_outlasts_its_node_and_is_restored_beside_the_cluster() {
+	PRODUCTION_DELAY_US=500 production_form
+	numbered_items 3000 | item a import 2>"$WORK/output"
+	store_sizes a
+	expect_outcome 5 403 item a --token-file "$WORK/secrets/web.secret" backup "$WORK/backup"
+	[ ! -e "$WORK/backup" ] || fail "a user with some keys has made a backup"
+	item a snapshot save >"$WORK/output"
+	expect_outcome 0 '^whole.* 64 of 64 partitions' "$GODWITCTL" snapshot check "$WORK"/{a,b,c}/snapshot
+	expect_outcome 1 '^incomplete.* 4. of 64 partitions' "$GODWITCTL" snapshot check "$WORK"/{a,b}/snapshot
+	hold_backup item b
+	node_stop b
+	sleep 2 # a line of progress is due
+	expect_held_to_end 0 'items saved, [0-9]+ %.*the backup is complete: 3006 items'
+	single 9 --set storage.partitions=8
+	expect_outcome 0 '3006 items stored' at 9 restore "$WORK/backup"
+	cmp <(at 9 export 2>/dev/null | sort) <(item a export 2>/dev/null | sort)
+}
+
+run_tests
