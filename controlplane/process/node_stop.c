@@ -42,6 +42,18 @@ static struct left count_left(const struct node_stop *stop)
 	return left;
 }
 
+static bool has_items(const struct node_stop *stop)
+{
+	for (uint32_t p = 0; p < gossip_map(cluster_gossip(stop->cluster))->partition_count; p++) {
+		struct partition_stats stats;
+
+		partition_stats(dataplane_partition(stop->dataplane, p), &stats);
+		if (stats.items > 0)
+			return true;
+	}
+	return false;
+}
+
 static void log_loss(const struct node_stop *stop)
 {
 	const struct left left = count_left(stop);
@@ -63,7 +75,7 @@ void node_stop_hand_over(const struct node_stop *stop)
 	bool is_saved = cluster_config_of(stop->cluster)->has_snapshots; /* what is left, later */
 
 	control_loop_guard_stop(stop->handover_ms / 1000 + GRACE_S);
-	cluster_stop(stop->cluster, stop->handover_ms, !is_saved && count_left(stop).items > 0);
+	cluster_stop(stop->cluster, stop->handover_ms, has_items(stop));
 	control_loop_run(stop->loop);
 	if (!is_saved)
 		log_loss(stop);

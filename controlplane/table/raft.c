@@ -372,19 +372,28 @@ static bool is_up_to_date(const struct raft *raft, const struct raft_position *c
 	       (!raft_is_voter(raft) && !begins_era(raft, &raft->saved.pending));
 }
 
+/* If neither this node nor the candidate remembers its votes, a vote can only serve to begin an era. */
+static bool may_elect(const struct raft *raft, const struct raft_message *question)
+{
+	if (raft->may_be_outdated && !raft_is_voter(raft) &&
+	    !raft_voters_have(&raft->saved.base.voters, question->from))
+		return false;
+	return is_up_to_date(raft, &question->position);
+}
+
 /* A node that hears another leader refuses, so that a node with a broken link cannot depose that leader. */
 static void on_poll(struct raft *raft, uint64_t now_ms, const struct raft_message *poll)
 {
 	bool has_leader =
 		raft->leader != 0 && raft->leader != poll->from.node && now_ms < raft->until_ms;
 
-	answer(raft, poll, RAFT_POLLED, !has_leader && is_up_to_date(raft, &poll->position));
+	answer(raft, poll, RAFT_POLLED, !has_leader && may_elect(raft, poll));
 }
 
 static void on_vote(struct raft *raft, uint64_t now_ms, const struct raft_message *vote)
 {
 	int order = raft_term_compare(vote->term, raft->saved.term);
-	bool is_granted = order >= 0 && is_up_to_date(raft, &vote->position);
+	bool is_granted = order >= 0 && may_elect(raft, vote);
 
 	if (is_granted && order > 0) {
 		promise(raft, vote->term);
@@ -501,6 +510,8 @@ static void on_appended(struct raft *raft, uint64_t now_ms, const struct raft_me
 	if (answer->memory != appended->from.memory)
 		*answer = (struct raft_answer){ .memory = appended->from.memory };
 	answer->round = appended->round;
+	if (!appended->is_unsaved)
+		answer->saved_round = appended->round;
 	answer->has_accepted |=
 		order == 0 && is_same(appended->position.pending_term, appended->term);
 	go_on_leading(raft, now_ms);

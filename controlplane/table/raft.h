@@ -115,6 +115,7 @@ struct raft_message {
 	struct raft_position position;  /* of the sender */
 	uint64_t round;                 /* APPEND, and the answer to it */
 	bool is_granted;                /* POLLED and VOTED */
+	bool is_unsaved; /* APPENDED: the host has sent it ahead of a save */
 	const struct raft_entry *entry; /* APPEND; NULL: none */
 };
 
@@ -137,6 +138,7 @@ struct raft_host {
 struct raft_answer {
 	uint64_t memory;   /* 0: it has not answered, or has refused */
 	uint64_t round;    /* the highest that it has answered */
+	uint64_t saved_round; /* the highest that it has answered with all its state on disk */
 	bool has_accepted; /* the proposal */
 };
 
@@ -145,6 +147,8 @@ struct raft {
 	struct raft_host host;
 	struct raft_saved saved;
 	bool is_unsaved;
+	/* The host sets this while a node that it has not heard may remember later voters. This node then helps to begin no era. */
+	bool may_be_outdated;
 
 	enum raft_role role;
 	uint64_t leader;   /* its node; 0: none is known */

@@ -389,6 +389,7 @@ size_t table_packet_encode(const struct table_packet *packet, uint8_t bytes[TABL
 	message.pending_term = term_encode(raft->position.pending_term, &terms[2]);
 	message.round = raft->round;
 	message.is_granted = raft->is_granted;
+	message.is_unsaved = raft->is_unsaved;
 	message.entry = raft->entry ? entry_encode(raft->entry, &entry) : NULL;
 	message.member = member_encode(&packet->member, &member);
 	message.asked_ms = packet->asked_ms;
@@ -445,6 +446,7 @@ int table_packet_decode(struct table_packet *packet, struct raft_entry *entry, c
 					term_decode(message->pending_term) },
 			  .round = message->round,
 			  .is_granted = message->is_granted,
+			  .is_unsaved = message->is_unsaved,
 			  .entry = message->entry ? entry : NULL },
 		.asked_ms = message->asked_ms,
 		.age_ms = message->age_ms,

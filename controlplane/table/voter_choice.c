@@ -7,11 +7,11 @@
 /* Lower costs are better. One more voter in the same zone weighs more than a missing disk. */
 #define COST_NO_DISK 1u
 #define COST_SAME_ZONE 2u
-/* The voter has lost its memory, or is stopping. It goes after the silent ones, because it may be needed to outvote them. */
+/* The voter has lost its memory, or has resigned. It goes after the silent ones, because it may be needed to outvote them. */
 #define COST_USELESS 100u
 #define COST_UNREACHABLE 200u
 #define COST_SILENT 300u
-/* It is silent, and was stopped or removed. */
+/* It is silent, and has resigned or was removed. */
 #define COST_GONE 400u
 
 /* What the member costs as a voter beside all voters but the one at 'except'. */
@@ -157,8 +157,12 @@ bool voter_choice_improve(struct raft_voters *voters, const struct cluster_table
 	if (cost == COST_SILENT && voters->count <= VOTER_COUNT_KEPT &&
 	    !has_voter(voters, table, reachable, COST_USELESS, COST_USELESS))
 		return false;
-	if (!keeps_majority(voters, worst, table, reachable))
-		return false;
-	voters->ids[worst] = voters->ids[--voters->count];
-	return true;
+	for (uint32_t place = worst; place < voters->count; place++) {
+		if (cost_of_voter(voters, place, table, reachable) == cost &&
+		    keeps_majority(voters, place, table, reachable)) {
+			voters->ids[place] = voters->ids[--voters->count];
+			return true;
+		}
+	}
+	return false;
 }

@@ -551,7 +551,7 @@ int sim_node_leave(struct sim_node *node, uint64_t now_us, bool is_leaving, char
 void sim_node_stop(struct sim_node *node, uint64_t now_us, uint32_t within_ms)
 {
 	set_clocks(node, now_us);
-	cluster_stop(node->cluster, within_ms, !node->snapshots);
+	cluster_stop(node->cluster, within_ms, true);
 	send_asks(node);
 }
 
