@@ -324,6 +324,10 @@ fast-simulate: ## build build/fast/simulate, optimized by a profile: for runs of
 soak-copies: all $(BUILD)/tests/integration/history_client ## break and kill one real node after the other under a checked load (SOAK_MINUTES=10)
 	BUILD=$(BUILD) tests/integration/soak_copies.sh
 
+.PHONY: procedures
+procedures: all $(INTEGRATION_BIN) $(LAST_RELEASE) ## break a node during each procedure of the manual, and print the table (root; VICTIM=b: the node that is worked on)
+	BUILD=$(BUILD) tests/integration/procedures
+
 .PHONY: many-nodes
 many-nodes: $(BUILD)/tests/simulation/many_nodes ## show that 200 simulated nodes make all their copies
 	$<

@@ -54,14 +54,15 @@ has_counted() {
 
 # checked_load_start [SIZE [HOT]]: on a, b and c; see history_client.c. The keys begin with LOAD_NAME.
 checked_load_start() {
-	local before
+	local before sets=1000
+	[ -z "${LOAD_RATE:-}" ] || sets=200 # the first round of a paced load brings a node fewer
 	before=$(counter a op_set)
 	ip netns exec "$(net_name hub)" env LD_LIBRARY_PATH="$BUILD/stage/usr/local/lib" \
 		"$BUILD/tests/integration/history_client" "$(data_address a),$(data_address b),$(data_address c)" \
 		86400 3000 8 "${LOAD_NAME:-key}" "$@" >"$WORK/history" 2>&1 &
 	LOAD=$!
 	echo $LOAD >>"$WORK/pids"
-	wait_until 20 has_counted a op_set $((before + 1000))
+	wait_until 20 has_counted a op_set $((before + sets))
 }
 
 # No answer was wrong, and all keys are as they must be. The client's last line is in OUTCOME, its longest wait in SLOWEST_MS.

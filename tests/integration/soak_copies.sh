@@ -77,7 +77,7 @@ kill_pairs() {
 		kill -KILL "$(node_pid "${pair[0]}")" "$(node_pid "${pair[1]}")"
 		for node in "${pair[@]}"; do
 			node_reap "$node"
-		done
+		done 2>/dev/null
 		sleep "${pauses[round % 3]}"
 		began=$SECONDS
 		for node in "${pair[@]}"; do
