@@ -48,6 +48,8 @@ struct room_need {
  */
 enum room_use {
 	ROOM_FOR_OWNER = 0,  /* a partition of a cluster with one copy */
+	/* A missing backup, at a node that has fewer copies than before. Writes may have filled that node into its last reserve. */
+	ROOM_FOR_REFILL = 0,
 	ROOM_FOR_WRITES = 1, /* further writes to the copies that a backup has */
 	ROOM_FOR_COPY = 2,   /* a new backup, or a move in a cluster with copies */
 };

@@ -140,6 +140,7 @@ bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t cop
 	apply->copy_count++;
 	apply->new_count++;
 	apply->taken[partition].keeps_reserve = keeps_reserve;
+	apply->taken[partition].is_refill = false;
 	apply->taken[partition].copy = copy;
 	apply->taken[partition].is_refused = false;
 	apply->taken[partition].is_whole = false;
@@ -151,6 +152,11 @@ bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t cop
 bool copy_apply_takes(const struct copy_apply *apply, uint32_t partition)
 {
 	return apply->taken[partition].copy != 0 && !apply->taken[partition].is_refused;
+}
+
+void copy_apply_refill(struct copy_apply *apply, uint32_t partition)
+{
+	apply->taken[partition].is_refill = true;
 }
 
 bool copy_apply_has_room(const struct copy_apply *apply, uint32_t partition)

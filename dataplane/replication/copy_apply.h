@@ -46,6 +46,8 @@ bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t cop
 		      struct copy_life life, bool keeps_reserve);
 /* Whether it does, and has not refused it. */
 bool copy_apply_takes(const struct copy_apply *apply, uint32_t partition);
+/* The copy that has just begun may use the reserves: see ROOM_FOR_REFILL. */
+void copy_apply_refill(struct copy_apply *apply, uint32_t partition);
 /* Whether a copy that is not whole yet may grow. */
 bool copy_apply_has_room(const struct copy_apply *apply, uint32_t partition);
 /* Copies that are taken, and are not whole yet. */

@@ -31,6 +31,7 @@ struct taken {
 	bool is_refused;
 	bool is_whole;
 	bool keeps_reserve;
+	bool is_refill;
 	struct answer_log answers;
 };
 
@@ -111,7 +112,7 @@ static inline void set_source(struct copy_apply *apply, struct taken *taken, uin
 
 static inline bool taken_has_room(const struct copy_apply *apply, uint32_t partition)
 {
-	return !apply->taken[partition].keeps_reserve ||
+	return !apply->taken[partition].keeps_reserve || apply->taken[partition].is_refill ||
 	       shard_find_limit(apply->shard, ROOM_FOR_COPY) == ROOM_NO_LIMIT;
 }
 
