@@ -97,6 +97,7 @@ struct daemon {
 	struct secrets_reload secrets;
 	struct seed_lookup *names;
 	struct service_manager manager;
+	bool has_told_settled;
 	bool starts_anew;
 	bool is_stopping;
 	uint64_t finish_by_ms;    /* once it stops */
@@ -426,6 +427,17 @@ static void tell_manager(const struct daemon *daemon)
 		service_manager_ask_for_time(&daemon->manager, 2 * STOP_S_MAX);
 }
 
+/* READY=1 and the line "ready" cannot wait for this, because who starts a cluster waits for them before starting the next node. */
+static void tell_settled(struct daemon *daemon)
+{
+	if (!daemon->probes.was_ready || daemon->has_told_settled || daemon->is_stopping ||
+	    !cluster_config_of(daemon->cluster)->has_bus)
+		return;
+	daemon->has_told_settled = true;
+	log_info(daemon->log, "node", "settled: a rolling restart may go on with the next node");
+	service_manager_tell(&daemon->manager, "STATUS=serving, and settled in its cluster");
+}
+
 static void sample(void *context)
 {
 	struct daemon *daemon = context;
@@ -434,6 +446,7 @@ static void sample(void *context)
 	watch_daemon_sample(&daemon->watches,
 			    rebalancer && rebalance_driver_lacks_room(rebalancer));
 	node_probes_look(&daemon->probes);
+	tell_settled(daemon);
 	migration_routes_look(&daemon->steering);
 	request_log_look(daemon->inspection.log);
 	front_daemon_look(daemon->front);
@@ -601,8 +614,7 @@ static int start_inspection(struct daemon *daemon, char *error)
 
 	daemon->probes = (struct node_probes){ .watch = daemon->watches.node,
 					       .cluster = daemon->cluster,
-					       .rebalancer = daemon->steering.rebalancer,
-					       .world = &daemon->process->world };
+					       .rebalancer = daemon->steering.rebalancer };
 	daemon->inspection = (struct inspection){
 		.library_bytes = daemon->library_bytes,
 		.read_throttled_s = read_throttled_s,

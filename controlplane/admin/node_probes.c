@@ -3,6 +3,7 @@
 #include "controlplane/admin/node_probes.h"
 
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_margin.h"
 #include "controlplane/cluster/cluster_room.h"
 #include "controlplane/cluster/cluster_service.h"
 
@@ -31,7 +32,9 @@ const char *probe_why_not_healthy(const struct probe_facts *facts)
 	return reason;
 }
 
-/* Once a node has been ready, only its own state counts. Otherwise one missing member would make
+/* A supervisor stops the next node when this one is ready, so no wait here has a time limit.
+ *
+ * Once a node has been ready, only its own state counts. Otherwise one missing member would make
  * all others unready, and leave the clients without any node.
  */
 const char *probe_why_not_ready(const struct probe_facts *facts)
@@ -43,19 +46,29 @@ const char *probe_why_not_ready(const struct probe_facts *facts)
 		return reason;
 	if (facts->lacks_share)
 		return "this node does not have its share yet: see godwitctl migrations";
-	if (facts->lacking_copies > 0 && facts->lacking_ms < NODE_PROBES_COPIES_MS)
+	if (facts->lacking_copies > 0)
 		return "some partitions still lack a copy: see godwitctl cluster check";
+	if (facts->lacks_voters)
+		return "the cluster is still choosing its voters: see godwitctl cluster status";
+	if (facts->lacks_room_for_stop)
+		return "the next stop of a node would lose items: see godwitctl cluster check";
 	return NULL;
 }
 
 /* ---- facts ---- */
 
-uint64_t probe_wait_ms(struct probe_wait *wait, uint32_t lacking_copies, uint64_t now_ms)
+static bool lacks_room_for_stop(const struct cluster *cluster)
 {
-	if (wait->lacking_copies == 0 || lacking_copies < wait->lacking_copies)
-		wait->since_ms = now_ms;
-	wait->lacking_copies = lacking_copies;
-	return now_ms - wait->since_ms;
+	const struct membership *members = gossip_membership(cluster_gossip(cluster));
+
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *member = membership_living_at(members, i);
+
+		if (member && member->node.health.full_taker != 0 &&
+		    !member->node.health.settings.is_cache)
+			return membership_self(members)->weight > 0;
+	}
+	return false;
 }
 
 /* A node of weight 0 keeps no copies, so it need not wait for them. */
@@ -103,8 +116,10 @@ static struct probe_facts gather(struct node_probes *probes)
 
 	if (facts.is_serving)
 		look_at_partitions(probes->cluster, &facts);
-	facts.lacking_ms =
-		probe_wait_ms(&probes->wait, facts.lacking_copies, world_now_ms(probes->world));
+	if (facts.is_serving && !facts.was_ready) {
+		facts.lacks_voters = !cluster_are_voters_chosen(probes->cluster);
+		facts.lacks_room_for_stop = lacks_room_for_stop(probes->cluster);
+	}
 	probes->was_ready |= !probe_why_not_ready(&facts);
 	return facts;
 }

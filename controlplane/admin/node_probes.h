@@ -10,9 +10,6 @@
 /* A node whose worker has stalled for so long is no longer live: it should be restarted. */
 #define NODE_PROBES_STALLED_MS 30000u
 
-/* When no copy has been added for so long, the members have no room for it, and a node stops waiting. */
-#define NODE_PROBES_COPIES_MS 300000u
-
 /* What the answers depend on. */
 struct probe_facts {
 	uint64_t stalled_ms; /* of the worker that has stalled longest; 0 = none has */
@@ -21,7 +18,8 @@ struct probe_facts {
 	bool lacks_most_partitions; /* of the cluster: no node serves them */
 	bool lacks_share;           /* it has not served all of its share since its start */
 	uint32_t lacking_copies;    /* of served partitions, as far as there are members for them */
-	uint64_t lacking_ms;        /* since that number last fell */
+	bool lacks_voters;          /* The cluster is admitting a node, or choosing its voters. */
+	bool lacks_room_for_stop;   /* A member of a store would lose items if it were stopped. */
 	bool was_ready;
 };
 
@@ -30,23 +28,12 @@ const char *probe_why_not_live(const struct probe_facts *facts);
 const char *probe_why_not_healthy(const struct probe_facts *facts);
 const char *probe_why_not_ready(const struct probe_facts *facts);
 
-/* All zero: no copy is lacking. */
-struct probe_wait {
-	uint32_t lacking_copies;
-	uint64_t since_ms;
-};
-
-/* Notes how many copies are lacking now. Returns the time since that number last fell, or was 0. */
-uint64_t probe_wait_ms(struct probe_wait *wait, uint32_t lacking_copies, uint64_t now_ms);
-
 /* The owner sets the borrowed pointers. Thread safety: the control thread owns it. */
 struct node_probes {
 	const struct node_watch *watch;
 	const struct cluster *cluster;
 	const struct rebalance_driver *rebalancer; /* NULL: the node has no bus */
-	const struct world *world;
 	bool was_ready;
-	struct probe_wait wait;
 };
 
 /* Notes whether the node has become ready, also while nobody asks. Call it about once a second. */

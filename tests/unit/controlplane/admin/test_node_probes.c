@@ -22,8 +22,8 @@ static void a_new_node_is_ready_with_its_share_and_its_copies(void)
 	CU_ASSERT_STRING_EQUAL(SERVING(.lacks_most_partitions = true), "L--");
 	CU_ASSERT_STRING_EQUAL(SERVING(.lacks_share = true), "LH-");
 	CU_ASSERT_STRING_EQUAL(SERVING(.lacking_copies = 1), "LH-");
-	CU_ASSERT_STRING_EQUAL(SERVING(.lacking_copies = 1, .lacking_ms = NODE_PROBES_COPIES_MS),
-			       "LHR");
+	CU_ASSERT_STRING_EQUAL(SERVING(.lacks_voters = true), "LH-");
+	CU_ASSERT_STRING_EQUAL(SERVING(.lacks_room_for_stop = true), "LH-");
 	CU_ASSERT_STRING_EQUAL(SERVING(.was_ready = false), "LHR");
 }
 
@@ -32,16 +32,6 @@ static void a_ready_node_stays_so_while_others_are_missing(void)
 	CU_ASSERT_STRING_EQUAL(SERVING(.was_ready = true, .lacking_copies = 1), "LHR");
 	CU_ASSERT_STRING_EQUAL(SERVING(.was_ready = true, .lacks_share = true), "LHR");
 	CU_ASSERT_STRING_EQUAL(SERVING(.was_ready = true, .lacks_most_partitions = true), "L-R");
-}
-
-static void the_wait_for_copies_begins_anew_with_each_copy(void)
-{
-	struct probe_wait wait = { 0 };
-
-	CU_ASSERT_EQUAL(probe_wait_ms(&wait, 5, 1000), 0);
-	CU_ASSERT_EQUAL(probe_wait_ms(&wait, 6, 3000), 2000);
-	CU_ASSERT_EQUAL(probe_wait_ms(&wait, 5, 4000), 0);
-	CU_ASSERT_EQUAL(probe_wait_ms(&wait, 5, 9000), 5000);
 }
 
 static void only_a_long_stall_ends_liveness(void)
@@ -59,7 +49,6 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_new_node_is_ready_with_its_share_and_its_copies),
 		UNIT_TEST(a_ready_node_stays_so_while_others_are_missing),
-		UNIT_TEST(the_wait_for_copies_begins_anew_with_each_copy),
 		UNIT_TEST(only_a_long_stall_ends_liveness),
 		{ NULL, NULL },
 	};
