@@ -78,7 +78,8 @@ static void ask_more(struct gathering *gathering)
 		return;
 	gathering->question.finish(gathering->question.context, gathering->answers,
 				   gathering->reply);
-	admin_reply_finish(gathering->reply);
+	if (!gathering->question.is_sent_by_finish)
+		admin_reply_finish(gathering->reply);
 	json_decref(gathering->answers);
 	json_decref((json_t *)(uintptr_t)gathering->question.body);
 	free(gathering);

@@ -14,6 +14,7 @@ struct admin_question {
 	const json_t *body; /* borrowed; NULL = none */
 	/* Makes the reply when all have answered. 'answers' is [{"name", "body"} or {"name", "error"}], this node's first. */
 	void (*finish)(void *context, json_t *answers, struct admin_reply *reply);
+	bool is_sent_by_finish; /* 'finish' sees to it that admin_reply_finish() is called. */
 	void *context;
 };
 

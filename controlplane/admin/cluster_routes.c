@@ -6,6 +6,7 @@
 
 #include "controlplane/admin/admin_body.h"
 #include "controlplane/admin/cluster_json.h"
+#include "controlplane/admin/order_reply.h"
 #include "controlplane/cluster/cluster_copies.h"
 
 /* The reply to something done or refused. */
@@ -97,9 +98,11 @@ static void handle_leave(void *context, const struct admin_request *request,
 	char error[CLUSTER_ERROR_SIZE];
 	int is_cancel = false;
 
-	if (admin_body_read(request, reply, "{} or {\"cancel\": true}", "{s?b !}", "cancel",
-			    &is_cancel))
-		reply_outcome(reply, cluster_leave(context, !is_cancel, error), error, context);
+	if (!admin_body_read(request, reply, "{} or {\"cancel\": true}", "{s?b !}", "cancel",
+			     &is_cancel))
+		return;
+	reply_outcome(reply, cluster_order_leave(context, !is_cancel, error), error, context);
+	order_reply_hold(reply, context, &(struct cluster_order){ .kind = CLUSTER_ORDER_LEAVE });
 }
 
 static void handle_remove(void *context, const struct admin_request *request,
@@ -117,6 +120,7 @@ static void handle_remove(void *context, const struct admin_request *request,
 		      is_off ? cluster_give_up(context, name, error)
 			     : cluster_remove(context, name, error),
 		      error, context);
+	order_reply_hold(reply, context, &(struct cluster_order){ .kind = CLUSTER_ORDER_REMOVAL });
 }
 
 static void handle_copies(void *context, const struct admin_request *request,
@@ -125,8 +129,12 @@ static void handle_copies(void *context, const struct admin_request *request,
 	char error[CLUSTER_ERROR_SIZE];
 	json_int_t copies;
 
-	if (admin_body_read(request, reply, "{\"copies\": NUMBER}", "{sI !}", "copies", &copies))
-		reply_outcome(reply, cluster_set_copies(context, copies, error), error, context);
+	if (!admin_body_read(request, reply, "{\"copies\": NUMBER}", "{sI !}", "copies", &copies))
+		return;
+	reply_outcome(reply, cluster_set_copies(context, copies, error), error, context);
+	order_reply_hold(reply, context,
+			 &(struct cluster_order){ .kind = CLUSTER_ORDER_COPIES,
+						  .number = (uint32_t)copies });
 }
 
 static void handle_accept_loss(void *context, const struct admin_request *request,
@@ -136,6 +144,8 @@ static void handle_accept_loss(void *context, const struct admin_request *reques
 		return;
 	cluster_accept_losses(context);
 	reply_outcome(reply, 0, "", context);
+	order_reply_hold(reply, context,
+			 &(struct cluster_order){ .kind = CLUSTER_ORDER_ACCEPT_LOSS });
 }
 
 static void handle_reload_keys(void *context, const struct admin_request *request,

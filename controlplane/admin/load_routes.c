@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "controlplane/admin/migration_routes_parts.h"
+#include "controlplane/admin/order_reply.h"
 
 /* True: another member plans, and makes the reply. */
 static bool ask_planner(const struct migration_routes *routes, enum admin_method method,
@@ -147,6 +148,10 @@ void routes_level_here(void *context, const struct admin_request *request,
 	}
 	reply->status = is_dry ? 200 : 202;
 	reply->json = answer_json(routes, &answer);
+	if (!is_dry && answer.number != 0)
+		order_reply_hold(reply, routes->cluster,
+				 &(struct cluster_order){ .kind = CLUSTER_ORDER_PLAN,
+							  .number = answer.number });
 }
 
 void routes_level(struct migration_routes *routes, const struct admin_request *request,

@@ -94,11 +94,85 @@ static uint32_t count_possible_voters(const struct cluster *cluster)
 	return count;
 }
 
+/* The running members with the lowest and the highest cluster.copies. */
+struct option_range {
+	const struct node *low, *high;
+};
+
+static struct option_range find_options(const struct findings *f)
+{
+	const struct node *self = gossip_self(f->cluster->gossip);
+	struct option_range range = { self, self };
+
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(f->cluster)); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (member && member->node.backups < range.low->backups)
+			range.low = &member->node;
+		if (member && member->node.backups > range.high->backups)
+			range.high = &member->node;
+	}
+	return range;
+}
+
+static bool follows_options(const struct cluster *cluster)
+{
+	return cluster_uses_table(cluster) && cluster_table_of(cluster)->copies_source != 0;
+}
+
+/* One member's option that finds no room gets only advice, because the cluster is as safe as the other members ask. */
+static void check_raise(struct findings *f, uint32_t wanted)
+{
+	const struct option_range range = find_options(f);
+	struct cluster_lack lack;
+
+	if (!follows_options(f->cluster) || range.high->backups <= wanted)
+		return;
+	lack = cluster_find_lack_for(f->cluster, range.high->backups);
+	if (!lack.node && cluster_do_all_know_orders(f->cluster))
+		cluster_check_found(
+			f, "copies_missing",
+			"cluster.copies is %u at %s, and the cluster still keeps %u: wait "
+			"a few seconds, and start members that are away",
+			range.high->backups + 1, range.high->name, wanted + 1);
+	else if (lack.node && range.low->backups > wanted)
+		cluster_check_found(
+			f, "copies_missing",
+			"cluster.copies is %u, but the cluster keeps %u, because %s would "
+			"lack %s (%s): add a node or delete items",
+			range.high->backups + 1, wanted + 1, lack.node->name,
+			room_limit_lack(lack.limit), room_limit_option(lack.limit));
+}
+
+void cluster_advise_copies(struct findings *f)
+{
+	const struct option_range range = find_options(f);
+	uint32_t wanted = cluster_backups_wanted(f->cluster);
+
+	if (range.low->backups != range.high->backups)
+		cluster_check_notice(
+			f, "settings_differ",
+			"cluster.copies is %u at %s and %u at %s, and the cluster keeps "
+			"%u%s: give all members the same value",
+			range.low->backups + 1, range.low->name, range.high->backups + 1,
+			range.high->name, wanted + 1,
+			follows_options(f->cluster) && range.high->backups > wanted
+				? " until it has room for more"
+				: "");
+	else if (follows_options(f->cluster) && range.high->backups < wanted)
+		cluster_check_notice(f, "settings_differ",
+				     "cluster.copies is %u at all running members, but the cluster "
+				     "keeps the %u that an absent one has asked for: raise the "
+				     "option, or run godwitctl cluster copies %u",
+				     range.high->backups + 1, wanted + 1, range.high->backups + 1);
+}
+
 void cluster_check_copies(struct findings *f)
 {
 	uint32_t wanted = cluster_backups_wanted(f->cluster);
 
 	check_minimum(f, wanted + 1);
+	check_raise(f, wanted);
 	if (wanted == 0)
 		return;
 	check_missing(f, wanted);

@@ -7,7 +7,7 @@
 
 /* --- The setting --- */
 
-/* Backups that each partition should have: the operator's last order, else the most that a member is configured for. */
+/* Backups that each partition should have, by the table. cluster_copy_count.c says how the number changes. */
 uint32_t cluster_backups_wanted(const struct cluster *cluster);
 /* The number of copies to show. It includes an order that the table does not have yet, on which no node may act. */
 uint32_t cluster_copies_ordered(const struct cluster *cluster);
@@ -64,7 +64,9 @@ enum cluster_vacancy {
 /* Whether this node wants to win the partition's vacancy. */
 enum cluster_vacancy cluster_vacancy(const struct cluster *cluster, uint32_t partition);
 
-/* Whether all living members have told what their snapshots offer, or have had this time for it. cluster_tick_offers() asks them. */
+/* Whether all living members have told what their snapshots offer, or have had this time for it. cluster_tick_offers() asks them.
+ * A store's partition of a removed owner waits until all have told, or until the operator claims it.
+ */
 #define CLUSTER_GATHER_MS 10000u
 bool cluster_gather_offers(const struct cluster *cluster, uint32_t partition, uint64_t since_ms);
 

@@ -6,6 +6,7 @@
 
 #include "controlplane/cluster/resize.h"
 #include "controlplane/table/table_leader.h"
+#include "dataplane/wire/wire_format.h"
 
 /* Whether 'member' may be given up; it is not NULL. */
 static int check_member(const struct cluster *cluster, const struct member *member, char *error)
@@ -28,7 +29,6 @@ static int check_member(const struct cluster *cluster, const struct member *memb
 /* The voters may be able to decide only when this one is known to be off. So its partitions are taken after the removal. */
 int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 {
-	const struct partition_map *map = gossip_map(cluster->gossip);
 	uint64_t id = cluster_id_of_name(cluster, name);
 	const struct member *member = membership_find(cluster_members(cluster), id);
 	uint32_t place = cluster_uses_table(cluster)
@@ -44,11 +44,6 @@ int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 		return result;
 	if (place < RAFT_VOTER_COUNT_MAX)
 		cluster->off[place] = id;
-	cluster->has_given_up_early |= !cluster_uses_table(cluster);
-	for (uint32_t p = 0; p < map->partition_count; p++) {
-		if (partition_map_owner(map, p) == id)
-			partition_set_add(&cluster->given_up, p);
-	}
 	log_warning(cluster->options.log, "cluster",
 		    cluster_backups_wanted(cluster) > 0
 			    ? "removes a member that the operator reported as off for good: its "
@@ -56,71 +51,94 @@ int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 			    : "removes a member that the operator reported as off for good: its "
 			      "data is lost",
 		    "node=%s partitions=%u", name, cluster_count_uncopied(cluster, id));
-	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_REMOVE, .id = id });
+	cluster_order_removal(cluster, id, TABLE_ORDER_OFF);
 	return 0;
 }
 
-void cluster_note_owner(struct cluster *cluster, const struct partition_owner *owner)
+/* ---- the partitions of removed owners ---- */
+
+/* A tombstone without an order in the table comes from a time with members of release 0.3.0, or from before the first table. It says nothing
+ * about a later life.
+ */
+static bool is_removed(const struct cluster *cluster, uint64_t id)
 {
-	for (uint32_t place = 0; place < RAFT_VOTER_COUNT_MAX; place++) {
-		if (cluster->off[place] == owner->owner)
-			partition_set_add(&cluster->given_up, owner->partition);
-	}
+	const struct member *member = membership_find(cluster_members(cluster), id);
+	const struct table_member *row;
+
+	if (member && member_state(member) != MEMBER_REMOVED)
+		return false;
+	row = cluster_table_find(cluster_table_of(cluster), id);
+	if (row && row->order >= TABLE_ORDER_REMOVE)
+		return true;
+	return member && (!row || row->life.generation <= member->rumor.generation);
 }
 
-/* Whether the partition's owner is still one that was removed, or that only the table knows. */
-static bool is_ownerless(const struct cluster *cluster, uint32_t partition)
+/* 0: the member cannot take partitions now. */
+static uint32_t rank_taker(const struct cluster *cluster, const struct member *member)
 {
-	const struct partition_map *map = gossip_map(cluster->gossip);
-	const struct member *owner =
-		membership_find(cluster_members(cluster), partition_map_owner(map, partition));
+	if (!member || member_state(member) != MEMBER_ALIVE || member->node.state != NODE_ACTIVE ||
+	    !(member->node.features & WIRE_FEATURE_ORDERS) ||
+	    !cluster_is_active(cluster,
+			       &(struct node_life){ member->node.id, member->node.generation }))
+		return 0;
+	return 1u + 2u * (member->node.weight > 0) +
+	       (member->node.id == cluster_raft(cluster)->leader);
+}
 
-	return !owner || member_state(owner) == MEMBER_REMOVED;
+/* The leader takes them. If it cannot, or keeps no items, the member with the lowest id does. Should two members try, the table lets one win. */
+static bool is_taker(const struct cluster *cluster)
+{
+	uint32_t own = rank_taker(cluster, membership_at(cluster_members(cluster), 0));
+
+	for (uint32_t i = 1; own > 0 && i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+		uint32_t rank = rank_taker(cluster, member);
+
+		if (rank > own || (rank == own && member->node.id < cluster->config.self.id))
+			return false;
+	}
+	return own > 0;
 }
 
 /* The operator says that it is off. Should it only be cut off from this node, it has stopped by then. */
-static bool may_serve(const struct cluster *cluster, uint32_t partition)
+static bool is_surely_off(const struct cluster *cluster, uint64_t id)
 {
-	const struct member *owner =
-		membership_find(cluster_members(cluster),
-				partition_map_owner(gossip_map(cluster->gossip), partition));
+	const struct table_member *row = cluster_table_find(cluster_table_of(cluster), id);
+	const struct member *member = membership_find(cluster_members(cluster), id);
 
-	return owner && cluster_now(cluster) <
-				owner->heard_ms + table_lease_wait_ms(cluster->config.fence_ms);
+	return row && row->order == TABLE_ORDER_OFF &&
+	       (!member ||
+		cluster_now(cluster) >=
+			member->heard_ms + table_lease_wait_ms(cluster->config.fence_ms));
 }
 
-/* A member that started after the operator's order may have brought a map in which the removed member owns further partitions. */
-static void give_up_by_first_table(struct cluster *cluster)
+/* A claim that is refused, as during a move, is repeated at the next tick. */
+static void take_ownerless(struct cluster *cluster, uint32_t partition)
 {
-	cluster->has_given_up_early = false;
-	for (uint32_t p = 0; p < cluster->config.partition_count; p++) {
-		const struct member *owner = membership_find(cluster_members(cluster),
-							     cluster_entry(cluster, p)->owner.id);
+	const struct node_life owner = cluster_entry(cluster, partition)->owner;
+	char error[CLUSTER_ERROR_SIZE];
 
-		if (owner && member_state(owner) == MEMBER_REMOVED)
-			partition_set_add(&cluster->given_up, p);
+	if (cluster_table_standing_of(cluster_table_of(cluster), &owner) != TABLE_EXPIRED) {
+		if (is_surely_off(cluster, owner.id))
+			cluster_propose(cluster, &(struct table_command){ .verb = TABLE_END_LIFE,
+									  .life = owner });
+	} else if (cluster_vacancy(cluster, partition) == CLUSTER_NO_VACANCY) {
+		cluster_claim_lost(cluster, partition, false, error);
 	}
 }
 
-void cluster_tick_given_up(struct cluster *cluster)
+void cluster_tick_ownerless(struct cluster *cluster)
 {
-	const struct partition_set *given_up = &cluster->given_up;
-	char error[CLUSTER_ERROR_SIZE];
+	bool takes = false;
 
-	if (!cluster_uses_table(cluster))
+	if (!cluster_uses_table(cluster) || !cluster_has_lease(cluster))
 		return;
-	if (cluster->has_given_up_early)
-		give_up_by_first_table(cluster);
-	for (uint32_t p = partition_set_next(given_up, 0); p < PARTITION_COUNT_MAX;
-	     p = partition_set_next(given_up, p + 1)) {
-		if (is_ownerless(cluster, p) && !may_serve(cluster, p))
-			cluster_propose(cluster,
-					&(struct table_command){
-						.verb = TABLE_END_LIFE,
-						.life = cluster_entry(cluster, p)->owner });
-		if (is_ownerless(cluster, p) &&
-		    (may_serve(cluster, p) || cluster_claim(cluster, p, error) != 0))
-			return; /* or there is no majority yet: others are dead as well */
-		partition_set_remove(&cluster->given_up, p);
+	for (uint32_t p = 0; p < cluster->config.partition_count; p++) {
+		if (!is_removed(cluster, cluster_entry(cluster, p)->owner.id))
+			continue;
+		takes = takes || is_taker(cluster);
+		if (!takes)
+			return;
+		take_ownerless(cluster, p);
 	}
 }

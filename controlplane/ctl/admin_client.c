@@ -30,6 +30,7 @@ struct exchange {
 	enum evhttp_request_error failure; /* why there is no answer */
 	int status;                        /* HTTP; 0 = no answer */
 	json_t *body;                      /* NULL = none, or not JSON */
+	uint32_t timeout_ms;
 	bool is_secure;
 	bool has_shaken_hands;
 	const char *tls_failure; /* a constant; NULL = TLS has refused nothing */
@@ -252,7 +253,8 @@ static void await_reply(struct exchange *exchange)
 static enum ctl_exit run_exchange(struct ctl *ctl, struct exchange *exchange,
 				  enum evhttp_cmd_type method, const char *path, const json_t *json)
 {
-	struct timeval timeout = { ctl->timeout_ms / 1000, (ctl->timeout_ms % 1000) * 1000 };
+	uint32_t timeout_ms = ctl->timeout_ms + (method == EVHTTP_REQ_POST ? ctl->order_ms : 0);
+	struct timeval timeout = { timeout_ms / 1000, (timeout_ms % 1000) * 1000 };
 	struct evhttp_connection *connection;
 	struct bufferevent *stream = NULL; /* libevent makes one in clear */
 	uint16_t port = ADMIN_PORT_DEFAULT;
@@ -268,6 +270,7 @@ static enum ctl_exit run_exchange(struct ctl *ctl, struct exchange *exchange,
 	if (admin_reach(host, port, ctl->timeout_ms, address) != 0)
 		return command_fail(ctl, CTL_UNREACHABLE,
 				    "cannot resolve '%s': check --admin HOST:PORT", host);
+	exchange->timeout_ms = timeout_ms;
 	exchange->is_secure = admin_is_secure(ctl);
 	code = exchange->is_secure ? open_tls(ctl, exchange, host, &stream) : CTL_OK;
 	if (code != CTL_OK)
@@ -313,12 +316,12 @@ static enum ctl_exit code_of_refusal(const struct exchange *exchange)
 }
 
 /* There was a connection, and no answer that can be read. */
-static enum ctl_exit fail_without_answer(struct ctl *ctl, enum evhttp_request_error failure)
+static enum ctl_exit fail_without_answer(struct ctl *ctl, const struct exchange *exchange)
 {
-	switch (failure) {
+	switch (exchange->failure) {
 	case EVREQ_HTTP_TIMEOUT:
 		return command_fail(ctl, CTL_UNKNOWN, "%s did not answer within %u ms", ctl->admin,
-				    ctl->timeout_ms);
+				    exchange->timeout_ms);
 	case EVREQ_HTTP_INVALID_HEADER:
 	case EVREQ_HTTP_DATA_TOO_LONG:
 		return command_fail(ctl, CTL_UNKNOWN,
@@ -348,7 +351,7 @@ static enum ctl_exit judge(struct ctl *ctl, struct exchange *exchange, json_t **
 				    ctl->admin,
 				    exchange->is_secure ? "; a node may also demand --cert-file" : "");
 	if (exchange->status == 0)
-		return fail_without_answer(ctl, exchange->failure);
+		return fail_without_answer(ctl, exchange);
 	if (exchange->status == 401 && ctl->token_file)
 		return command_fail(ctl, CTL_ERROR,
 				    "%s answered 401: the token in %s is not this node's: give "

@@ -53,6 +53,7 @@ struct ctl {
 	enum ctl_origin admin_origin;
 	enum ctl_output output;
 	uint32_t timeout_ms;
+	uint32_t order_ms;  /* An order may take so much longer, unless --timeout is given. */
 	uint32_t watch_ms;  /* repeat the command after so long; 0 = once */
 	bool is_wide;       /* a table keeps its columns; new ones appear only with --wide */
 	bool is_redirected; /* results go to a file or another program: exact bytes count */

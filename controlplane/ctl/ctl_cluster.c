@@ -10,11 +10,14 @@
 #include "controlplane/ctl/command.h"
 #include "controlplane/ctl/json_path.h"
 #include "controlplane/ctl/paragraph.h"
+#include "controlplane/util/deadline.h"
 
 #define POLL_MS 200
 #define JOIN_MS_MAX 30000
 #define NEWS_MS_MAX 3000 /* for news to reach other members */
 #define LEAVE_MISSED_MAX 3
+/* A node that leaves runs for longer than this after it has given its last partition away. */
+#define LEAVE_LINGER_MS 450
 
 static enum ctl_exit no_arguments(struct ctl *ctl, const char *name, int argc, char **argv)
 {
@@ -374,9 +377,12 @@ static enum ctl_exit run_join(struct ctl *ctl, int argc, char **argv)
 
 /* ---- leaving ---- */
 
-/* One look at a node that leaves; CTL_UNKNOWN: go on waiting, CTL_UNREACHABLE: it does not answer. */
-static enum ctl_exit look_at_leave(struct ctl *ctl)
+/* One look at a node that leaves; CTL_UNKNOWN: go on waiting, CTL_UNREACHABLE: it does not answer.
+ * The node cannot have left before '*earliest'.
+ */
+static enum ctl_exit look_at_leave(struct ctl *ctl, struct timespec *earliest)
 {
+	const struct timespec lingered = deadline_after_ms(LEAVE_LINGER_MS);
 	json_t *cluster;
 	enum ctl_exit code = admin_get_quietly(ctl, "/v1/cluster", &cluster);
 	bool is_leaving;
@@ -387,6 +393,8 @@ static enum ctl_exit look_at_leave(struct ctl *ctl)
 		return command_fail(ctl, code,
 				    "cannot see how far the node is: run godwitctl cluster status");
 	is_leaving = strncmp(json_text_at(cluster, "cluster.phase"), "le", 2) == 0;
+	*earliest = json_integer_at(cluster, "node.partitions") > 0 ? lingered
+								    : deadline_after_ms(0);
 	if (command_begin_progress(ctl) && is_leaving)
 		fprintf(ctl->out, "%u partitions left",
 			(unsigned)json_integer_at(cluster, "node.partitions"));
@@ -399,15 +407,24 @@ static enum ctl_exit look_at_leave(struct ctl *ctl)
 /* A busy node may miss one look; one that misses some in a row has ended. */
 static enum ctl_exit wait_for_leave(struct ctl *ctl)
 {
+	struct timespec earliest = deadline_after_ms(0);
+	bool is_early = false;
+
 	for (int missed = 0; missed < LEAVE_MISSED_MAX;) {
-		enum ctl_exit code = look_at_leave(ctl);
+		enum ctl_exit code = look_at_leave(ctl, &earliest);
 
 		if (code != CTL_UNKNOWN && code != CTL_UNREACHABLE)
 			return code;
 		missed = code == CTL_UNREACHABLE ? missed + 1 : 0;
+		if (missed == 1)
+			is_early = deadline_ms_left(&earliest) > 0;
 		ctl->pause(ctl, POLL_MS);
 	}
 	command_begin_progress(ctl);
+	if (is_early)
+		return command_fail(ctl, CTL_UNKNOWN,
+				    "the node has ended while it still had partitions: start it "
+				    "again, and it goes on leaving");
 	fputs("left: the node has given everything away and ended\n", ctl->out);
 	return CTL_OK;
 }
@@ -427,13 +444,20 @@ static enum ctl_exit run_leave(struct ctl *ctl, int argc, char **argv)
 static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 {
 	bool is_off = command_take_word(&argc, argv, "--is-off");
+	json_t *request, *reply = NULL;
 	enum ctl_exit code;
 
 	if (argc != 2)
 		return command_usage(ctl, "cluster remove", "expected the name of a dead node");
-	code = admin_order(ctl, "/v1/cluster/remove",
-			   is_off ? json_pack("{ss sb}", "node", argv[1], "is_off", true)
-				  : json_pack("{ss}", "node", argv[1]));
+	request = is_off ? json_pack("{ss sb}", "node", argv[1], "is_off", true)
+			 : json_pack("{ss}", "node", argv[1]);
+	code = admin_post(ctl, "/v1/cluster/remove", request, &reply);
+	if (json_is_true(json_object_get(reply, "awaits_voters")))
+		fputs("godwitctl: the voters cannot confirm this yet: if this node restarts "
+		      "before it serves again, repeat the command\n",
+		      ctl->err);
+	json_decref(request);
+	json_decref(reply);
 	if (code == CTL_OK)
 		fprintf(ctl->out, "removed: %s\n", argv[1]);
 	return code;

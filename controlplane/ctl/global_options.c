@@ -12,6 +12,8 @@
 
 #define WATCH_DEFAULT_MS 1000u
 #define TIMEOUT_DEFAULT_MS 2000u
+/* A node waits so long for the voters to confirm an order. */
+#define ORDER_DEFAULT_MS 8000u
 
 struct global_option {
 	const char *name;
@@ -77,6 +79,7 @@ static bool apply_output(struct ctl *ctl, const char *value)
 
 static bool apply_timeout(struct ctl *ctl, const char *value)
 {
+	ctl->order_ms = 0;
 	return duration_parse(value, &ctl->timeout_ms) == 0 && ctl->timeout_ms > 0;
 }
 
@@ -149,6 +152,7 @@ void global_options_init(struct ctl *ctl)
 		.server_origin = origin_of("GODWIT_SERVER"),
 		.admin_origin = origin_of("GODWIT_ADMIN"),
 		.timeout_ms = TIMEOUT_DEFAULT_MS,
+		.order_ms = ORDER_DEFAULT_MS,
 		.out = stdout,
 		.err = stderr,
 		.pause = command_pause,

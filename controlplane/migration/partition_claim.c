@@ -70,6 +70,8 @@ static int take(struct cluster *cluster, struct migrator *migrator, uint32_t par
 			result = cluster_claim(cluster, partition, claims->error);
 	}
 	claims->count += result == 0;
+	if (result == 0)
+		partition_set_add(&claims->partitions, partition);
 	return result;
 }
 

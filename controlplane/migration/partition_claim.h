@@ -5,6 +5,7 @@
 
 #include <stdint.h>
 
+#include "controlplane/membership/partition_set.h"
 #include "controlplane/util/refusal.h"
 
 struct cluster;
@@ -13,6 +14,7 @@ struct migrator;
 /* What became of it. */
 struct partition_claims {
 	uint32_t count; /* taken */
+	struct partition_set partitions;
 	uint32_t
 		wait_s; /* refused, but not in so many seconds; 0: for another reason, or not at all */
 	char error[REFUSAL_TEXT_SIZE]; /* why it was refused, and what to do */

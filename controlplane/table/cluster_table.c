@@ -85,6 +85,8 @@ static bool allows_life(const struct cluster_table *table, const struct table_co
 
 	if (!row || !node_life_equals(&row->life, &command->life))
 		return false;
+	if (command->verb == TABLE_SET_ORDER)
+		return row->order != command->order;
 	if (command->verb == TABLE_END_LIFE)
 		return row->standing != TABLE_EXPIRED;
 	if (command->verb == TABLE_RETIRE)
@@ -155,6 +157,7 @@ bool cluster_table_allows(const struct cluster_table *table, const struct table_
 	case TABLE_REMOVE_MEMBER:
 	case TABLE_END_LIFE:
 	case TABLE_RETIRE:
+	case TABLE_SET_ORDER:
 		return allows_life(table, command);
 	case TABLE_SET_BACKUPS:
 	case TABLE_TAKE_COPY:
@@ -183,10 +186,15 @@ static void set_member(struct cluster_table *table, uint64_t index,
 		       const struct table_member *member)
 {
 	uint32_t row = find_row(table, member->life.id);
+	enum table_order order = TABLE_NO_ORDER;
 
 	if (row == NODE_COUNT_MAX)
 		row = find_row(table, 0);
+	else if (table->members[row].order == TABLE_ORDER_LEAVE ||
+		 node_life_equals(&table->members[row].life, &member->life))
+		order = table->members[row].order;
 	table->members[row] = *member;
+	table->members[row].order = order;
 	table->members[row].version = index;
 	table->member_end = MAX(table->member_end, row + 1);
 }
@@ -247,8 +255,12 @@ bool cluster_table_apply(struct cluster_table *table, uint64_t index,
 	case TABLE_RETIRE:
 		change_life(table, index, command);
 		break;
+	case TABLE_SET_ORDER:
+		table->members[find_row(table, command->life.id)].order = command->order;
+		break;
 	case TABLE_SET_COPIES:
 		table->copies = command->copies;
+		table->copies_source = command->life.id;
 		table->copies_version = index;
 		break;
 	case TABLE_MERGE_LOSS:

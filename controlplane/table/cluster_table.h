@@ -26,6 +26,15 @@ enum table_standing {
 	TABLE_EXPIRED = 3,
 };
 
+/* What the operator has ordered about a member. The numbers are on the wire: never change one. */
+enum table_order {
+	TABLE_NO_ORDER = 0,
+	TABLE_ORDER_LEAVE = 1,  /* This order passes to the member's next life. */
+	TABLE_ORDER_REMOVE = 2, /* The life is removed. */
+	TABLE_ORDER_OFF =
+		3, /* The life is removed, and the operator has promised that it is off. */
+};
+
 struct table_member {
 	struct node_life life; /* id 0: the row is free */
 	uint64_t memory;       /* see struct raft_id */
@@ -35,6 +44,8 @@ struct table_member {
 	bool may_vote; /* false for a proxy, and for a node that is stopping or was removed */
 	bool has_disk;
 	enum table_standing standing;
+	/* Release 0.3.0 drops this field. So it does not change 'version', and only TABLE_SET_ORDER depends on it. */
+	enum table_order order;
 	uint64_t version; /* the index of the entry that last changed the row */
 };
 
@@ -71,7 +82,9 @@ struct table_piece {
 struct cluster_table {
 	uint32_t partition_count; /* 0: this node has no table yet */
 	bool is_settling; /* a new era has begun, and leases of the earlier one may still run */
-	uint32_t copies;  /* by the operator's last order; 0: there was none */
+	uint32_t copies; /* 0: release 0.3.0 has made the table, and goes by the members' records */
+	/* The member whose cluster.copies that number is; 0: the operator has ordered it. Release 0.3.0 drops this field. */
+	uint64_t copies_source;
 	uint64_t copies_version;
 	struct partition_loss loss;
 	struct table_plan plan;
@@ -93,12 +106,13 @@ enum table_verb {
 	TABLE_TAKE_GIVEN = 5,    /* by the target of a move, which the owner has handed over to */
 	TABLE_TAKE_VACANT = 6,   /* by any life, if the owner has expired or is that life */
 	TABLE_PASS_VACANT = 7,   /* likewise, by 'life', to the node that has the newest file */
-	TABLE_SET_COPIES = 8,
-	TABLE_MERGE_LOSS = 9, /* new losses, or the operator's acceptance */
-	TABLE_SETTLE = 10,    /* only the leader proposes it */
-	TABLE_END_LIFE = 11,  /* the process of 'life' has ended for certain */
-	TABLE_RETIRE = 12,    /* 'life' was removed or has left, so nobody waits for its vote */
-	TABLE_PLAN = 13,      /* a piece of a plan, a request for one, or the end of a goal */
+	TABLE_SET_COPIES = 8,    /* the id in 'life' is its source */
+	TABLE_MERGE_LOSS = 9,    /* new losses, or the operator's acceptance */
+	TABLE_SETTLE = 10,       /* only the leader proposes it */
+	TABLE_END_LIFE = 11,     /* the process of 'life' has ended for certain */
+	TABLE_RETIRE = 12,       /* 'life' was removed or has left, so nobody waits for its vote */
+	TABLE_PLAN = 13,         /* a piece of a plan, a request for one, or the end of a goal */
+	TABLE_SET_ORDER = 14,    /* about 'life'; it needs WIRE_FEATURE_ORDERS */
 	TABLE_VERB_END,
 };
 
@@ -109,6 +123,7 @@ struct table_command {
 	struct table_member member;
 	struct node_life life;
 	uint32_t copies;
+	enum table_order order;
 	union {
 		struct table_piece piece;
 		struct partition_loss loss;

@@ -106,6 +106,7 @@ static Godwit__TableMember *member_encode(const struct table_member *member,
 	message->may_vote = member->may_vote;
 	message->has_disk = member->has_disk;
 	message->standing = member->standing;
+	message->order = member->order;
 	message->version = member->version;
 	return member->life.id != 0 ? message : NULL;
 }
@@ -116,7 +117,7 @@ static bool member_decode(struct table_member *member, const Godwit__TableMember
 	if (!message)
 		return true;
 	if (message->id == 0 || message->memory == 0 || message->standing < TABLE_ACTIVE ||
-	    message->standing > TABLE_EXPIRED)
+	    message->standing > TABLE_EXPIRED || message->order > TABLE_ORDER_OFF)
 		return false;
 	*member = (struct table_member){ .life = { message->id, message->generation },
 					 .memory = message->memory,
@@ -126,6 +127,7 @@ static bool member_decode(struct table_member *member, const Godwit__TableMember
 					 .may_vote = message->may_vote,
 					 .has_disk = message->has_disk,
 					 .standing = (enum table_standing)message->standing,
+					 .order = (enum table_order)message->order,
 					 .version = message->version };
 	return true;
 }
@@ -276,7 +278,9 @@ void table_commands_encode(const struct table_command *commands, uint32_t count,
 		Godwit__TableCommand *message = pointers[i] = &messages[i];
 
 		godwit__table_command__init(message);
-		message->verb = command->verb;
+		message->verb = command->verb > TABLE_PLAN ? TABLE_SET_COPIES : command->verb;
+		message->later_verb = command->verb > TABLE_PLAN ? command->verb : 0;
+		message->order = command->order;
 		message->version = command->version;
 		message->member = member_encode(&command->member, &members[i]);
 		message->id = command->life.id;
@@ -304,10 +308,11 @@ void table_commands_encode(const struct table_command *commands, uint32_t count,
 static bool command_decode(struct table_command *command, const Godwit__TableCommand *message)
 {
 	const struct node_life life = { message->id, message->generation };
+	uint32_t verb = message->later_verb != 0 ? message->later_verb : message->verb;
 
-	if (message->verb < TABLE_SET_MEMBER || message->verb >= TABLE_VERB_END)
+	if (verb < TABLE_SET_MEMBER || verb >= TABLE_VERB_END || message->order > TABLE_ORDER_OFF)
 		return false;
-	*command = (struct table_command){ .verb = (enum table_verb)message->verb };
+	*command = (struct table_command){ .verb = (enum table_verb)verb };
 	switch (command->verb) {
 	case TABLE_SET_MEMBER:
 		command->version = message->version;
@@ -315,6 +320,11 @@ static bool command_decode(struct table_command *command, const Godwit__TableCom
 	case TABLE_SET_COPIES:
 		command->version = message->version;
 		command->copies = message->copies;
+		command->life.id = life.id;
+		return true;
+	case TABLE_SET_ORDER:
+		command->life = life;
+		command->order = (enum table_order)message->order;
 		return true;
 	case TABLE_PLAN:
 		command->version = message->version;
@@ -484,6 +494,7 @@ static void rows_encode(const struct cluster_table *table, struct state_message 
 					       room->loss };
 	message->is_settling = table->is_settling;
 	message->copies = table->copies;
+	message->copies_source = table->copies_source;
 	message->copies_version = table->copies_version;
 	message->members = room->member_pointers;
 	for (uint32_t row = 0; row < table->member_end; row++) {
@@ -573,6 +584,7 @@ static bool rows_decode(struct cluster_table *table, const Godwit__TableState *m
 {
 	table->is_settling = message->is_settling;
 	table->copies = message->copies;
+	table->copies_source = message->copies_source;
 	table->copies_version = message->copies_version;
 	for (size_t i = 0; i < message->n_members; i++) {
 		if (cluster_table_find(table, message->members[i]->id) ||

@@ -378,6 +378,7 @@ static void run_phases(struct sim *sim)
 	sim_tell(sim, "all is settled");
 	sim->is_settled = true;
 	sim_check_records(sim);
+	sim_check_copy_orders(sim);
 	sim_verify(sim);
 	sim_check_losses_told(sim);
 	if (sim->options.script && sim->options.script->end)

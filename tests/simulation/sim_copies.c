@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters with copies: how they are set up, and what must hold of them. */
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_orders.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "dataplane/replication/copy_core.h"
 #include "tests/simulation/sim_state.h"
@@ -18,6 +19,8 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 		return;
 	options->backups = sim->options.copies == SIM_COPIES_ANY ? (uint32_t)(sim->options.seed % 3)
 								 : sim->options.copies - 1;
+	if (sim->servers[options->index].copies_option != 0)
+		options->backups = sim->servers[options->index].copies_option - 1;
 	options->backups_min = RTE_MAX(sim->options.copies_min, 1u) - 1;
 	options->zone = sim->options.seed % 4 == 0 ? 1 + options->index % 2 : 0;
 	if (!layout)
@@ -35,15 +38,68 @@ uint32_t sim_keeper_count(const struct sim *sim)
 	       (layout ? (uint32_t)__builtin_popcount(layout->witnesses) : 0);
 }
 
+static void note_answer(void *context, enum cluster_outcome outcome)
+{
+	struct sim_copy_orders *orders = context;
+
+	if (outcome == CLUSTER_ORDER_HOLDS)
+		orders->acknowledged = orders->open;
+	else
+		orders->unknown |= orders->open;
+	if (--orders->open_count == 0)
+		orders->open = 0;
+}
+
 void sim_order_copies(struct sim *sim, uint32_t index)
 {
-	const struct server *server = &sim->servers[index];
+	struct cluster_order order = { .kind = CLUSTER_ORDER_COPIES };
+	struct server *server = &sim->servers[index];
 	char error[CLUSTER_ERROR_SIZE];
 
-	if (sim->options.copies == SIM_COPIES_ANY && server->node &&
-	    server->paused_us <= sim->now_us)
-		cluster_set_copies(server->node->cluster,
-				   1 + prng_below(&sim->copies_prng, 1 + BACKUP_COUNT_MAX), error);
+	if (sim->options.copies != SIM_COPIES_ANY || !server->node ||
+	    server->paused_us > sim->now_us)
+		return;
+	order.number = 1 + prng_below(&sim->copies_prng, 1 + BACKUP_COUNT_MAX);
+	/* In one seed of five the operators only edit files, because one command would override all options. */
+	server->copies_option = order.number;
+	if (sim->options.seed % 5 == 0 ||
+	    cluster_set_copies(server->node->cluster, order.number, error) != 0)
+		return;
+	sim->copy_orders.open_count++;
+	sim->copy_orders.open |= 1u << order.number;
+	cluster_await_order(server->node->cluster, &order, note_answer, &sim->copy_orders);
+}
+
+uint32_t sim_count_copies(const struct sim *sim, uint32_t partition)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct sim_node *node = sim->servers[i].node;
+
+		count += node &&
+			 (sim_node_serves(node, partition) ||
+			  partition_is_copy(unit_dataplane_partition(&node->dataplane, partition)));
+	}
+	return count;
+}
+
+/* A new era may forget commits. A node that evicts may be too small for any copy. */
+void sim_check_copy_orders(struct sim *sim)
+{
+	const struct sim_copy_orders *orders = &sim->copy_orders;
+	uint32_t allowed = orders->acknowledged | orders->unknown | orders->open;
+
+	if (orders->acknowledged == 0 || sim->result->counts.eras > 0 || sim->history.is_evicting)
+		return;
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		uint32_t count = sim_count_copies(sim, p);
+
+		if (count < sim_keeper_count(sim) ? !(allowed >> count & 1) : allowed >> count == 0)
+			sim_history_violate(&sim->history, 5,
+					    "partition %u has %u copies, against an acknowledged order",
+					    p, count);
+	}
 }
 
 void sim_change_copies(struct sim *sim)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster_orders.h"
 #include "controlplane/bus/bus_greeting.h"
 #include "controlplane/cluster/cluster_room.h"
 #include "dataplane/inspect/dataplane_memory.h"
@@ -319,7 +320,7 @@ static void make_self(struct sim_node *node, struct node *self)
 		.weight = options->weight,
 		.memory_mb = options->memory_mb,
 		.features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC |
-			    WIRE_FEATURE_TABLE | WIRE_FEATURE_ONLY_TABLE |
+			    WIRE_FEATURE_TABLE | WIRE_FEATURE_ONLY_TABLE | WIRE_FEATURE_ORDERS |
 			    (options->keys.count > 0 ? WIRE_FEATURE_SEALS : 0),
 		.fence_ms = SIM_FENCE_MS,
 		.backups = options->backups,
@@ -543,7 +544,7 @@ int sim_node_leave(struct sim_node *node, uint64_t now_us, bool is_leaving, char
 	int result;
 
 	set_clocks(node, now_us);
-	result = cluster_leave(node->cluster, is_leaving, error);
+	result = cluster_order_leave(node->cluster, is_leaving, error);
 	send_asks(node);
 	return result;
 }

@@ -80,6 +80,7 @@ struct server {
 	bool is_stopping;   /* was told to: it starts again afterwards */
 	bool is_away;       /* has left, or not joined yet: nobody misses it */
 	uint16_t weight;
+	uint32_t copies_option; /* cluster.copies of its next lives; 0 = that of the run */
 	uint32_t key_stage;   /* of the keys that it has read */
 	bool is_auto_changed; /* its cluster.auto_rebalance is not the others' */
 	uint64_t stalled_until_us[SIM_WORKER_MAX];
@@ -105,6 +106,14 @@ struct server {
 	uint64_t won_us[SIM_PARTITION_MAX]; /* and when it won that; 0 = without the offers of all members */
 	uint64_t vacating_us[SIM_PARTITION_MAX]; /* since then it has been at that vote; 0 = it is not */
 	struct partition_entry accepted[SIM_PARTITION_MAX]; /* when its last life ended */
+};
+
+/* What operators were told about their orders of a number of copies. Each set has a bit for each number. */
+struct sim_copy_orders {
+	uint32_t open_count;
+	uint32_t open;         /* were given since no order was last open */
+	uint32_t acknowledged; /* the last one, and those that overlapped with it */
+	uint32_t unknown;      /* got no answer, and may take effect at any time */
 };
 
 /* A fault that lasts. */
@@ -190,6 +199,7 @@ struct sim {
 	bool is_loss_accepted[SIM_PARTITION_MAX]; /* by a claim, in advance */
 	uint64_t disks_busy_until_us;             /* a series of crashes goes on */
 	struct prng copies_prng;
+	struct sim_copy_orders copy_orders;
 	struct prng fill_prng;
 	struct unit_client bulk; /* see sim_begin_bulk() */
 	bool forgives_nothing; /* a script has seen to it that fewer nodes fail than there are copies */
@@ -478,6 +488,10 @@ uint32_t sim_keeper_count(const struct sim *sim);
 void sim_change_copies(struct sim *sim);
 /* An operator sets it at that node, if the run allows changes. */
 void sim_order_copies(struct sim *sim, uint32_t index);
+/* The running nodes whose workers have the partition. */
+uint32_t sim_count_copies(const struct sim *sim, uint32_t partition);
+/* All is settled, so the workers have as many copies as the last acknowledged order says (invariant 5). */
+void sim_check_copy_orders(struct sim *sim);
 /* The node is about to die: as a process, whose kernel tells the others, or with its host. */
 void sim_announce_death(struct sim *sim, uint32_t index);
 /* As a process. */

@@ -4,7 +4,7 @@
 
 #include "controlplane/cluster/cluster_check.h"
 #include "controlplane/cluster/cluster_copies.h"
-#include "tests/simulation/scenes.h"
+#include "tests/simulation/disk_scenes.h"
 
 /* Three nodes, of which node 0 owns all partitions. */
 static struct sim_counts play(void (*scene)(void *context, struct sim *sim), uint32_t copies)
@@ -76,6 +76,35 @@ static void a_backup_with_a_full_index_keeps_its_copy(void)
 	CU_ASSERT(play(leave_no_memory_for_an_index, 3).full_index > 0);
 }
 
+/* The first restart of node 2 measures its copies. At the second it has memory for those and one reserve, as if writes had filled it. */
+static void restart_a_full_backup(void *context, struct sim *sim)
+{
+	const struct item_memory *memory;
+	uint32_t slabs;
+
+	(void)context;
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	set_idle(sim, true);
+	sim_run_for(sim, SECOND_US, NULL);
+	sim_crash_node(sim, 2);
+	sim_restart_node(sim, 2);
+	memory = sim->servers[2].node->dataplane.node.memory;
+	slabs = item_memory_slabs_free(memory);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	slabs -= item_memory_slabs_free(memory);
+	sim_crash_node(sim, 2);
+	sim_restart_node(sim, 2);
+	sim_squeeze(sim, 2, slabs + slabs / ROOM_RESERVE_SHARE);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		CU_ASSERT_EQUAL(sim_count_copies(sim, p), 3);
+}
+
+static void what_fitted_before_a_restart_fits_afterwards(void)
+{
+	play(restart_a_full_backup, 3);
+}
+
 /* ---- commands ---- */
 
 static bool warns_of_a_stop(const struct sim *sim, uint32_t at, const char *text)
@@ -143,6 +172,7 @@ int main(void)
 		UNIT_TEST(seeds_with_full_nodes_violate_nothing),
 		UNIT_TEST(a_backup_without_memory_keeps_its_copy),
 		UNIT_TEST(a_backup_with_a_full_index_keeps_its_copy),
+		UNIT_TEST(what_fitted_before_a_restart_fits_afterwards),
 		UNIT_TEST(what_does_not_fit_is_refused_until_there_is_room),
 		UNIT_TEST(one_full_member_is_no_reason_to_warn_of_a_stop),
 		{ 0 },

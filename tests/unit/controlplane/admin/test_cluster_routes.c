@@ -9,6 +9,7 @@
 
 #include "controlplane/admin/cluster_json.h"
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_orders.h"
 #include "tests/unit/unit.h"
 
 static struct stage {
@@ -57,11 +58,21 @@ int cluster_join(struct cluster *cluster, const struct node_address *seeds, uint
 	return order(error);
 }
 
-int cluster_leave(struct cluster *cluster, bool is_leaving, char *error)
+int cluster_order_leave(struct cluster *cluster, bool is_leaving, char *error)
 {
 	(void)cluster;
 	stage.is_leaving = is_leaving;
 	return order(error);
+}
+
+static enum cluster_outcome order_outcome;
+
+void cluster_await_order(struct cluster *cluster, const struct cluster_order *order,
+			 void (*done)(void *context, enum cluster_outcome outcome), void *context)
+{
+	(void)cluster;
+	(void)order;
+	done(context, order_outcome);
 }
 
 int cluster_remove(struct cluster *cluster, const char *name, char *error)
@@ -127,6 +138,11 @@ static void stage_fini(void)
 	json_decref(stage.reply.json);
 }
 
+static void note_finished(struct admin_reply *reply)
+{
+	reply->is_deferred = false;
+}
+
 /* Handles a request; 'body' is JSON, NULL = none. The reply's status. */
 static int call(enum admin_method method, const char *path, const char *body)
 {
@@ -136,7 +152,7 @@ static int call(enum admin_method method, const char *path, const char *body)
 		admin_route_find(cluster_routes, method, path, &request.rest);
 
 	json_decref(stage.reply.json);
-	memset(&stage.reply, 0, sizeof(stage.reply));
+	stage.reply = (struct admin_reply){ .finished = note_finished };
 	CU_ASSERT_PTR_NOT_NULL_FATAL(route);
 	CU_ASSERT_FATAL(!body || json);
 	route->handle((struct cluster *)&stage, &request, &stage.reply);
@@ -166,6 +182,22 @@ static bool says(const char *text)
 }
 
 /* ---- the tests ---- */
+
+static void an_order_that_the_table_lacks_is_not_acknowledged(void)
+{
+	stage_init();
+	order_outcome = CLUSTER_ORDER_UNKNOWN;
+	CU_ASSERT_EQUAL(post("/v1/cluster/copies", "{\"copies\": 2}"), 504);
+	CU_ASSERT_EQUAL(post("/v1/cluster/leave", "{}"), 504);
+	CU_ASSERT_EQUAL(post("/v1/cluster/accept-loss", "{}"), 504);
+	CU_ASSERT_EQUAL(post("/v1/cluster/remove", "{\"node\": \"b\"}"), 504);
+	order_outcome = CLUSTER_ORDER_AWAITS_VOTERS;
+	CU_ASSERT_EQUAL(post("/v1/cluster/remove", "{\"node\": \"b\", \"is_off\": true}"), 200);
+	CU_ASSERT(json_is_true(json_object_get(stage.reply.json, "awaits_voters")));
+	order_outcome = CLUSTER_ORDER_HOLDS;
+	acceptances = 0;
+	stage_fini();
+}
 
 static void what_is_asked_is_shown(void)
 {
@@ -304,6 +336,7 @@ static void as_many_seeds_as_there_is_room_for_are_taken(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(an_order_that_the_table_lacks_is_not_acknowledged),
 		UNIT_TEST(what_is_asked_is_shown),
 		UNIT_TEST(orders_are_carried_out_and_the_phase_is_told),
 		UNIT_TEST(refusals_of_the_cluster_have_their_status_and_its_words),

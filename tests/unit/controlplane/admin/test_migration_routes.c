@@ -14,6 +14,7 @@
 #include "controlplane/cluster/resize.h"
 #include "tests/unit/controlplane/membership/unit_member.h"
 #include "controlplane/admin/cluster_json.h"
+#include "controlplane/cluster/cluster_orders.h"
 #include "tests/unit/unit.h"
 #include "controlplane/cluster/cluster_entries.h"
 
@@ -137,6 +138,16 @@ bool cluster_is_active(const struct cluster *cluster, const struct node_life *li
 {
 	(void)cluster, (void)life;
 	return !stage.has_owner_expired;
+}
+
+static enum cluster_outcome order_outcome;
+
+void cluster_await_order(struct cluster *cluster, const struct cluster_order *order,
+			 void (*done)(void *context, enum cluster_outcome outcome), void *context)
+{
+	(void)cluster;
+	(void)order;
+	done(context, order_outcome);
 }
 
 int cluster_claim(struct cluster *cluster, uint32_t partition, char *error)

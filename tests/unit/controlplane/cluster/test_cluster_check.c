@@ -390,22 +390,32 @@ static void two_with_one_data_address_are_told(void)
 	stage_end(stage);
 }
 
+static bool advises_on(struct stage *stage, const char *text)
+{
+	for (uint32_t i = cluster_advise(stage->cluster, stage->problems); i-- > 0;) {
+		if (strstr(stage->problems[i].text, text))
+			return true;
+	}
+	return false;
+}
+
+/* A rolling restart waits for the check after each node, so they must not fail it. */
 static void settings_that_differ_are_told(void)
 {
 	struct stage *stage = stage_begin();
-	struct node other = node_of(1);
+	struct node first = node_of(1), second = node_of(2);
 
-	other.health.settings.probe_ms = 500;
-	other.health.settings.rebalancing = NODE_REBALANCING_ASKED;
-	tell(stage, &other);
-	CU_ASSERT_TRUE(has(stage, "settings_differ", "auto_rebalance is on at n0 and off at n1"));
-	CU_ASSERT_EQUAL(stage->problem_count, 1);
-	other.health.settings.probe_ms = 250;
-	other.health.settings.rebalancing = NODE_REBALANCING_AUTOMATIC;
-	other.record_version++;
-	tell(stage, &other);
-	CU_ASSERT_TRUE(has(stage, "settings_differ", "probe_ms is 500 at n0 and 250 at n1"));
-	CU_ASSERT_EQUAL(stage->problem_count, 1);
+	first.health.settings = (struct node_settings){ .value_size_max = 1, .probe_ms = 500 };
+	second.health.settings = (struct node_settings){ .value_size_max = 1,
+							 .probe_ms = 250,
+							 .rebalancing = NODE_REBALANCING_ASKED,
+							 .is_cache = true };
+	tell(stage, &first);
+	tell(stage, &second);
+	CU_ASSERT_FALSE(has(stage, "settings_differ", ""));
+	CU_ASSERT(advises_on(stage, "storage.mode differs between n1 and n2"));
+	CU_ASSERT(advises_on(stage, "cluster.probe_ms differs between n1 and n2"));
+	CU_ASSERT(advises_on(stage, "cluster.auto_rebalance differs between n1 and n2"));
 	stage_end(stage);
 }
 
@@ -523,7 +533,7 @@ static void items_lost_by_a_stop_are_told_once(void)
 	stage_end(stage);
 }
 
-static void this_node_tells_what_others_lost_for_an_hour(void)
+static void time_does_not_end_the_report_of_a_stop(void)
 {
 	struct stage *stage = stage_begin();
 	struct node loser = node_of(1);
@@ -538,6 +548,10 @@ static void this_node_tells_what_others_lost_for_an_hour(void)
 	CU_ASSERT_EQUAL(health.loss_count, 1);
 	CU_ASSERT_EQUAL(health.losses[0].items, 16);
 	stage->now_ms += CLUSTER_LOSS_MS;
+	health.loss_count = 0;
+	cluster_collect_losses(stage->cluster, &health);
+	CU_ASSERT_EQUAL(health.loss_count, 1);
+	cluster_accept_losses(stage->cluster);
 	health.loss_count = 0;
 	cluster_collect_losses(stage->cluster, &health);
 	CU_ASSERT_EQUAL(health.loss_count, 0);
@@ -727,7 +741,7 @@ int main(void)
 		UNIT_TEST(no_claim_is_advised_for_what_a_backup_has),
 		UNIT_TEST(items_lost_by_a_stop_are_told_once),
 		UNIT_TEST(lost_partitions_are_told_until_the_operator_accepts_it),
-		UNIT_TEST(this_node_tells_what_others_lost_for_an_hour),
+		UNIT_TEST(time_does_not_end_the_report_of_a_stop),
 		UNIT_TEST(losses_in_the_table_are_told_until_the_operator_accepts_them),
 		UNIT_TEST(a_node_that_is_refused_is_told),
 		UNIT_TEST(a_node_of_an_old_release_is_refused_and_reported),

@@ -7,6 +7,7 @@
 
 #define JOINING "{\"cluster\": {\"phase\": \"joining\"}}"
 #define LEAVING "{\"cluster\": {\"phase\": \"leaving\"}, \"node\": {\"partitions\": 3}}"
+#define DRAINED "{\"cluster\": {\"phase\": \"leaving\"}, \"node\": {\"partitions\": 0}}"
 #define MEMBER "{\"cluster\": {\"phase\": \"member\", \"alive\": 3}}"
 #define REFUSED "{\"error\": {\"message\": \"this node is in a cluster already\"}}"
 #define PARTITIONS                                                                                 \
@@ -482,7 +483,7 @@ static void leave_waits_until_nobody_answers_any_more(void)
 	static const struct fake_step steps[] = {
 		LEAVE_STEP,
 		LOOK(200, LEAVING, FAKE_REPLY, 2),
-		LOOK(200, LEAVING, FAKE_GONE, 1),
+		LOOK(200, DRAINED, FAKE_GONE, 1),
 		{ 0 },
 	};
 	struct ctl_run run;
@@ -500,7 +501,7 @@ static void leave_takes_one_look_without_an_answer_for_none(void)
 	static const struct fake_step steps[] = {
 		LEAVE_STEP,
 		LOOK(0, NULL, FAKE_CLOSE, 2),
-		LOOK(200, LEAVING, FAKE_REPLY, 1),
+		LOOK(200, DRAINED, FAKE_REPLY, 1),
 		LOOK(0, NULL, FAKE_CLOSE, 3),
 		{ 0 },
 	};

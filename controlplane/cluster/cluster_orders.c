@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Brings removals and leaves into the table, carries them out from there, and tells when the table has an order. */
+#include "controlplane/cluster/cluster_orders.h"
+
+#include <stdlib.h>
+
+#include "controlplane/cluster/cluster_state.h"
+#include "dataplane/wire/wire_format.h"
+
+/* The pause between two attempts to resume a leave. */
+#define RESUME_MS 1000u
+/* A removal may give the voters their majority back, which they use within this time. */
+#define ELECTION_MS 1500u
+
+struct cluster_waiter {
+	struct cluster_waiter *next;
+	struct cluster_order order;
+	uint64_t since_ms;
+	void (*done)(void *context, enum cluster_outcome outcome);
+	void *context;
+	uint32_t epochs[]; /* of all partitions when the order was given */
+};
+
+bool cluster_do_all_know_orders(const struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member && member_may_serve_again(member) &&
+		    !(member->node.features & WIRE_FEATURE_ORDERS))
+			return false;
+	}
+	return true;
+}
+
+static void propose_order(struct cluster *cluster, const struct table_member *row,
+			  enum table_order order)
+{
+	cluster_propose(cluster, &(struct table_command){ .verb = TABLE_SET_ORDER,
+							  .life = row->life,
+							  .order = order });
+}
+
+/* ---- removals ---- */
+
+void cluster_order_removal(struct cluster *cluster, uint64_t id, enum table_order order)
+{
+	struct cluster_orders *orders = &cluster->orders;
+	uint32_t i = 0;
+
+	while (i < orders->removal_count && orders->removals[i].id != id)
+		i++;
+	if (i < NODE_COUNT_MAX) {
+		orders->removals[i] = (struct cluster_removal){ id, order };
+		orders->removal_count += i == orders->removal_count;
+	}
+	table_driver_hurry(cluster);
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_REMOVE, .id = id });
+}
+
+/* A removal ends when the node turns up again. Beside members of release 0.3.0 only gossip spreads it. Without a lease the table may be outdated. */
+static void follow_removals(struct cluster *cluster, bool repeats)
+{
+	struct cluster_orders *orders = &cluster->orders;
+
+	for (uint32_t i = orders->removal_count; i-- > 0;) {
+		const struct cluster_removal removal = orders->removals[i];
+		const struct member *member = membership_find(cluster_members(cluster), removal.id);
+		const struct table_member *row =
+			cluster_table_find(cluster_table_of(cluster), removal.id);
+		bool is_possible = row && cluster_do_all_know_orders(cluster);
+
+		if ((member && member_state(member) != MEMBER_REMOVED) ||
+		    (is_possible ? row->order >= removal.order : cluster_has_lease(cluster)))
+			orders->removals[i] = orders->removals[--orders->removal_count];
+		else if (repeats && is_possible)
+			propose_order(cluster, row, removal.order);
+	}
+}
+
+/* The node that took the order may have ended before its gossip told anybody. */
+static void remove_as_ordered(struct cluster *cluster, const struct table_member *row)
+{
+	const struct member *member = membership_find(cluster_members(cluster), row->life.id);
+
+	if (member && member_state(member) != MEMBER_REMOVED &&
+	    member->node.generation <= row->life.generation)
+		cluster_step(cluster,
+			     &(struct gossip_event){ .kind = GOSSIP_REMOVE, .id = row->life.id });
+}
+
+/* ---- this node's leave ---- */
+
+int cluster_order_leave(struct cluster *cluster, bool is_leaving, char *error)
+{
+	int result = cluster_leave(cluster, is_leaving, error);
+
+	if (result != 0)
+		return result;
+	cluster->orders.is_leave_decided = true;
+	table_driver_hurry(cluster);
+	return 0;
+}
+
+/* NULL: the table has not admitted this life. */
+static const struct table_member *find_own_row(const struct cluster *cluster)
+{
+	const struct node_life self = cluster_life(cluster);
+	const struct table_member *row = cluster_table_find(cluster_table_of(cluster), self.id);
+
+	return row && node_life_equals(&row->life, &self) ? row : NULL;
+}
+
+/* What this node's row should say. A leave is done when the node sends its clients away, so that a later start joins as a new member. */
+static enum table_order find_own_order(const struct cluster *cluster,
+				       const struct table_member *row)
+{
+	const struct node *self = gossip_self(cluster->gossip);
+
+	/* A life that has a lease is not removed: the order was meant for the life before it. */
+	if (row->order >= TABLE_ORDER_REMOVE)
+		return cluster_has_lease(cluster) ? TABLE_NO_ORDER : row->order;
+	if (!cluster->orders.is_leave_decided)
+		return row->order;
+	if (self->state != NODE_LEAVING || self->is_returning || cluster->leaving.turns_away)
+		return TABLE_NO_ORDER;
+	return cluster_do_all_know_orders(cluster) ? TABLE_ORDER_LEAVE : row->order;
+}
+
+/* The leave has to pass its checks again, because the other members may have changed. */
+static void resume_leave(struct cluster *cluster)
+{
+	const struct table_member *row = find_own_row(cluster);
+	struct cluster_orders *orders = &cluster->orders;
+	char error[CLUSTER_ERROR_SIZE];
+
+	if (!row || row->order != TABLE_ORDER_LEAVE || orders->is_leave_decided ||
+	    cluster->leaving.is_stopping || cluster_now(cluster) < orders->resume_at_ms)
+		return;
+	if (orders->resume_at_ms == 0)
+		log_warning(cluster->options.log, "cluster",
+			    "was told to leave before it restarted, and does so as soon as it can: "
+			    "run godwitctl cluster leave --cancel to keep it");
+	orders->resume_at_ms = cluster_now(cluster) + RESUME_MS;
+	cluster_order_leave(cluster, true, error);
+}
+
+/* ---- waiting for the table ---- */
+
+static bool are_all_taken(const struct cluster *cluster, const struct cluster_waiter *waiter)
+{
+	for (uint32_t p = 0; p < cluster->config.partition_count; p++) {
+		if (partition_set_has(&waiter->order.partitions, p) &&
+		    cluster_entry(cluster, p)->epoch == waiter->epochs[p])
+			return false;
+	}
+	return true;
+}
+
+static bool is_in_table(const struct cluster *cluster, const struct cluster_waiter *waiter)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+	const struct table_member *row = find_own_row(cluster);
+
+	switch (waiter->order.kind) {
+	case CLUSTER_ORDER_COPIES:
+		return cluster->copies.ordered == 0 && table->copies == waiter->order.number &&
+		       table->copies_source == 0;
+	case CLUSTER_ORDER_REMOVAL:
+		return cluster->orders.removal_count == 0;
+	case CLUSTER_ORDER_LEAVE:
+		return row && row->order == find_own_order(cluster, row);
+	case CLUSTER_ORDER_CLAIM:
+		return are_all_taken(cluster, waiter);
+	case CLUSTER_ORDER_ACCEPT_LOSS:
+		return table->loss.accepted_ms >= cluster->loss.accepted_ms;
+	case CLUSTER_ORDER_REBALANCE:
+		return !cluster->goals.is_asking;
+	case CLUSTER_ORDER_PLAN:
+		return table->plan.number == waiter->order.number && table->plan.next == 0;
+	}
+	return false;
+}
+
+/* False: the waiter has to wait on. */
+static bool find_outcome(const struct cluster *cluster, const struct cluster_waiter *waiter,
+			 enum cluster_outcome *outcome)
+{
+	uint64_t waited_ms = cluster_now(cluster) - waiter->since_ms;
+
+	if (cluster_uses_table(cluster) && is_in_table(cluster, waiter)) {
+		*outcome = CLUSTER_ORDER_HOLDS;
+		return true;
+	}
+	if (waiter->order.kind == CLUSTER_ORDER_REMOVAL && !cluster_sees_majority(cluster)) {
+		*outcome = CLUSTER_ORDER_AWAITS_VOTERS;
+		return waited_ms >= ELECTION_MS;
+	}
+	*outcome = CLUSTER_ORDER_UNKNOWN;
+	return waited_ms >= CLUSTER_ORDER_MS;
+}
+
+static void answer_waiters(struct cluster *cluster, bool is_ending)
+{
+	for (struct cluster_waiter **link = &cluster->orders.waiters; *link;) {
+		enum cluster_outcome outcome = CLUSTER_ORDER_UNKNOWN;
+		struct cluster_waiter *waiter = *link;
+
+		if (!is_ending && !find_outcome(cluster, waiter, &outcome)) {
+			link = &waiter->next;
+			continue;
+		}
+		*link = waiter->next;
+		waiter->done(waiter->context, outcome);
+		free(waiter);
+	}
+}
+
+void cluster_await_order(struct cluster *cluster, const struct cluster_order *order,
+			 void (*done)(void *context, enum cluster_outcome outcome), void *context)
+{
+	uint32_t count = cluster->config.partition_count;
+	struct cluster_waiter *waiter;
+
+	/* A node that is alone has no table to wait for. */
+	if (!cluster->config.has_bus || !gossip_is_joined(cluster->gossip)) {
+		done(context, CLUSTER_ORDER_HOLDS);
+		return;
+	}
+	waiter = malloc(sizeof(*waiter) + count * sizeof(waiter->epochs[0]));
+	if (!waiter) {
+		done(context, CLUSTER_ORDER_UNKNOWN);
+		return;
+	}
+	*waiter = (struct cluster_waiter){ cluster->orders.waiters, *order, cluster_now(cluster),
+					   done, context };
+	for (uint32_t p = 0; p < count; p++)
+		waiter->epochs[p] = cluster_entry(cluster, p)->epoch;
+	cluster->orders.waiters = waiter;
+	answer_waiters(cluster, false);
+}
+
+void cluster_abandon_orders(struct cluster *cluster)
+{
+	answer_waiters(cluster, true);
+}
+
+/* ---- turns ---- */
+
+void cluster_follow_orders(struct cluster *cluster, bool repeats)
+{
+	const struct table_member *row = repeats ? find_own_row(cluster) : NULL;
+
+	follow_removals(cluster, repeats);
+	if (row && !cluster->is_excluded)
+		propose_order(cluster, row, find_own_order(cluster, row));
+	answer_waiters(cluster, false);
+}
+
+void cluster_tick_orders(struct cluster *cluster)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	answer_waiters(cluster, false);
+	if (!table || !cluster_has_lease(cluster))
+		return;
+	for (uint32_t row = 0; row < table->member_end; row++) {
+		if (table->members[row].order >= TABLE_ORDER_REMOVE)
+			remove_as_ordered(cluster, &table->members[row]);
+	}
+	resume_leave(cluster);
+}

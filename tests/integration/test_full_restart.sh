@@ -1,0 +1,99 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# What fitted before a restart fits afterwards, and a rolling restart can change the options that all members share.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$(dirname "$0")/copies_lib.sh"
+# shellcheck source=tests/integration/production_lib.sh
+. "$(dirname "$0")/production_lib.sh"
+
+form() {
+	PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=200 production_form "$@"
+	store_sizes a
+}
+
+# fill_up COUNT SIZE: offers more items than fit, and notes how many the store has.
+fill_up() {
+	in_net a "$BUILD/godwit-bench" --server 10.77.0.1 --follow-map --load "$1" --value-size "$2" --duration 0 >"$WORK/output" 2>&1 || true
+	ITEMS=$(item a count)
+	[ "$ITEMS" -gt 100 ] && [ "$ITEMS" -lt "$1" ] || fail "the store is not full with $ITEMS items: $(cat "$WORK/output")"
+}
+
+is_ready() {
+	ctl "$1" health --ready >/dev/null 2>&1
+}
+
+has_all_items() {
+	[ "$(item a count 2>/dev/null)" = "$ITEMS" ]
+}
+
+# return_whole NODE...
+return_whole() {
+	local node
+	production_start "$@"
+	for node in "$@"; do
+		wait_until 90 is_ready "$node"
+	done
+	wait_until 10 has_copies a 2
+	wait_until 10 has_all_items
+	check_sizes a
+}
+
+restart_in_every_way() {
+	local node
+	node_kill c
+	return_whole c
+	for node in a b; do
+		node_stop "$node"
+		return_whole "$node"
+	done
+	for node in a b c; do
+		ctl "$node" snapshot save >/dev/null
+	done
+	for node in a b c; do
+		node_kill "$node"
+	done
+	return_whole a b c
+}
+
+test_a_full_store_gets_all_its_copies_back() {
+	form --set storage.memory=32M --set cluster.handover_ms=5000
+	fill_up 60000 1000
+	restart_in_every_way
+}
+
+test_a_store_at_the_limit_of_its_process_gets_all_its_copies_back() {
+	form --set node.memory_max=256M --set cluster.handover_ms=5000
+	fill_up 3000 100000
+	restart_in_every_way
+}
+
+passes_strictly() {
+	ctl "$1" cluster check --strict >/dev/null
+}
+
+# roll ARGUMENT...: the rolling restart of docs/operating.md.
+roll() {
+	local node
+	PRODUCTION_OPTIONS+=("$@")
+	for node in a b c; do
+		node_stop "$node"
+		production_start "$node"
+		wait_until 60 passes_strictly "$node"
+		wait_until 30 logged "$node" 'node: settled'
+	done
+	check_sizes a
+}
+
+test_rolling_restarts_change_the_copies_and_the_mode() {
+	form
+	roll --set cluster.copies=3
+	has_copies a 3 || fail "$(ctl a partitions)"
+	roll --set cluster.copies=2 --set storage.mode=cache
+	wait_until 20 has_copies a 2
+}
+
+run_tests

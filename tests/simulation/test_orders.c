@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The number of copies and the operator's orders outlast restarts. The scenes judge by what the workers have. */
+#include "controlplane/cluster/cluster_orders.h"
+#include "controlplane/cluster/cluster_state.h"
+#include "tests/simulation/file_scenes.h"
+
+/* With this seed a run of SIM_COPIES_ANY begins with two copies. */
+#define CHANGING .copies = SIM_COPIES_ANY, .partition_count = 4
+#define LIMITED                                                                                    \
+	.worker_count = 1, .is_filling = true, .faults = SIM_FAULT_MEMORY, .is_every_fault = true
+
+static void begin(struct sim *sim)
+{
+	sim_run_for(sim, SECOND_US / 5, NULL);
+	sim_set_pauses(sim, 100 * MS);
+	sim_run_for(sim, 4 * SECOND_US, NULL);
+}
+
+static bool has_copies(const struct sim *sim, uint32_t count)
+{
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (sim_count_copies(sim, p) != count)
+			return false;
+	}
+	return true;
+}
+
+static void kill_node(struct sim *sim, uint32_t index)
+{
+	sim_prove_death(sim, index);
+	sim_crash_node(sim, index);
+}
+
+static void restart_with(struct sim *sim, uint32_t index, uint32_t copies)
+{
+	sim->servers[index].copies_option = copies;
+	CU_ASSERT(sim_tell_to_stop(sim, index, 10000));
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(sim->servers[index].node);
+}
+
+static bool advises(const struct sim *sim, const char *text)
+{
+	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
+
+	for (uint32_t i = cluster_advise(cluster_at(sim, 0), problems); i-- > 0;) {
+		if (strstr(problems[i].text, text))
+			return true;
+	}
+	return false;
+}
+
+/* ---- the number of copies ---- */
+
+SCENE(rolling_restarts_lower_and_raise_the_copies, CHANGING, .node_count = 3)
+{
+	begin(sim);
+	for (uint32_t i = 0; i < 3; i++) {
+		CU_ASSERT(has_copies(sim, 2));
+		restart_with(sim, i, 1);
+	}
+	CU_ASSERT(has_copies(sim, 1));
+	restart_with(sim, 1, 3);
+	CU_ASSERT(has_copies(sim, 3));
+	CU_ASSERT(advises(sim, "cluster.copies is 1 at node-0 and 3 at node-1"));
+}
+
+SCENE(copies_stay_when_the_member_that_asked_for_them_is_gone, CHANGING, .node_count = 4,
+      .forget_ms = 5000)
+{
+	begin(sim);
+	restart_with(sim, 3, 3);
+	CU_ASSERT(sim_tell_to_stop(sim, 3, 10000));
+	sim_node_say_goodbye(sim->servers[3].node, sim->now_us);
+	kill_node(sim, 3);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim_node_sees(sim->servers[0].node, 3), MEMBER_REMOVED);
+	CU_ASSERT(has_copies(sim, 3));
+	CU_ASSERT(advises(sim, "keeps the 3 that an absent one has asked for"));
+}
+
+/* Node 3 is a witness. Node 2 joins when the others have all copies, so that it needs room only for a third one. */
+SCENE(an_option_raises_the_copies_only_with_room, CHANGING, LIMITED, .node_count = 4,
+      .layout = &(struct sim_layout){ .witnesses = 1u << 3, .away = 1u << 2 })
+{
+	begin(sim);
+	sim_restart_node(sim, 2);
+	sim_squeeze(sim, 2, 0);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	restart_with(sim, 3, 3);
+	CU_ASSERT(advises(sim, "keeps 2 until it has room for more"));
+	sim_relieve(sim, 2);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(has_copies(sim, 3));
+}
+
+static void announce_features(struct sim *sim, uint32_t index, uint32_t features)
+{
+	struct node self = *gossip_self(sim->servers[index].node->gossip);
+
+	self.features = features;
+	cluster_run(cluster_at(sim, index),
+		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
+SCENE(new_commands_wait_for_a_member_of_the_last_release, CHANGING, .node_count = 3)
+{
+	uint32_t features = gossip_self(sim->servers[1].node->gossip)->features;
+
+	announce_features(sim, 1, features & ~(uint32_t)WIRE_FEATURE_ORDERS);
+	begin(sim);
+	restart_with(sim, 2, 3);
+	CU_ASSERT(has_copies(sim, 2));
+	announce_features(sim, 1, features);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(has_copies(sim, 3));
+}
+
+/* ---- orders ---- */
+
+static void note_outcome(void *context, enum cluster_outcome outcome)
+{
+	*(int *)context = (int)outcome;
+}
+
+/* The node is killed at the very step at which it acknowledges the order, and is started again. */
+static void restart_at_answer(struct sim *sim, uint32_t index, struct cluster_order order)
+{
+	int outcome = -1;
+
+	cluster_await_order(cluster_at(sim, index), &order, note_outcome, &outcome);
+	while (outcome < 0 && sim->history.violation.invariant == 0)
+		sim_run_for(sim, 1, NULL);
+	kill_node(sim, index);
+	CU_ASSERT_EQUAL(outcome, CLUSTER_ORDER_HOLDS);
+	sim->first_seed = 3;
+	sim_restart_node(sim, index);
+}
+
+SCENE(an_acknowledged_number_of_copies_outlasts_its_node, CHANGING, .node_count = 4)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	begin(sim);
+	CU_ASSERT_EQUAL(cluster_set_copies(cluster_at(sim, 1), 3, error), 0);
+	restart_at_answer(sim, 1,
+			  (struct cluster_order){ .kind = CLUSTER_ORDER_COPIES, .number = 3 });
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(has_copies(sim, 3));
+}
+
+static bool is_owner_dead(struct sim *sim)
+{
+	return sim_node_sees(sim->servers[1].node, 0) == MEMBER_DEAD;
+}
+
+static void lose_the_owner(struct sim *sim)
+{
+	begin(sim);
+	sim_crash_node(sim, 0);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_owner_dead));
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		sim->is_given_up[p] = true;
+}
+
+SCENE(an_acknowledged_removal_outlasts_its_node, .node_count = 5)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	lose_the_owner(sim);
+	CU_ASSERT_EQUAL(sim_node_remove(sim->servers[1].node, sim->now_us, "node-0", true, error),
+			0);
+	restart_at_answer(sim, 1, (struct cluster_order){ .kind = CLUSTER_ORDER_REMOVAL });
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT(has_copies(sim, 1));
+	CU_ASSERT(has_finding(cluster_at(sim, 3), "items_lost"));
+}
+
+SCENE(an_acknowledged_claim_outlasts_its_node, .node_count = 5)
+{
+	struct partition_claims claims;
+
+	lose_the_owner(sim);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(sim_node_claim_all_of(sim->servers[1].node, sim->now_us, "node-0", &claims),
+			0);
+	restart_at_answer(sim, 1,
+			  (struct cluster_order){ .kind = CLUSTER_ORDER_CLAIM,
+						  .partitions = claims.partitions });
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(has_copies(sim, 1));
+}
+
+static bool has_node_0_left(struct sim *sim)
+{
+	return sim->servers[0].is_away;
+}
+
+SCENE(an_acknowledged_leave_goes_on_after_a_restart_and_only_once, .copies = 2, .node_count = 4)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	begin(sim);
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[0].node, sim->now_us, true, error), 0);
+	restart_at_answer(sim, 0, (struct cluster_order){ .kind = CLUSTER_ORDER_LEAVE });
+	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, has_node_0_left));
+	sim_restart_node(sim, 0);
+	CU_ASSERT_FALSE(sim_run_for(sim, 10 * SECOND_US, has_node_0_left));
+}
+
+SCENE(a_stop_that_is_cut_short_is_no_loss_with_backups, .copies = 2, .node_count = 3)
+{
+	begin(sim);
+	cluster_set_load(cluster_at(sim, 0), &(struct node_load){ .items = 100 });
+	CU_ASSERT(sim_tell_to_stop(sim, 0, 10000));
+	sim_run_for(sim, 100 * MS, NULL);
+	kill_node(sim, 0);
+	sim->first_seed = 1;
+	sim_restart_node(sim, 0);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(has_finding(cluster_at(sim, 1), "items_lost"));
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(rolling_restarts_lower_and_raise_the_copies),
+		UNIT_TEST(copies_stay_when_the_member_that_asked_for_them_is_gone),
+		UNIT_TEST(an_option_raises_the_copies_only_with_room),
+		UNIT_TEST(new_commands_wait_for_a_member_of_the_last_release),
+		UNIT_TEST(an_acknowledged_number_of_copies_outlasts_its_node),
+		UNIT_TEST(an_acknowledged_removal_outlasts_its_node),
+		UNIT_TEST(an_acknowledged_claim_outlasts_its_node),
+		UNIT_TEST(an_acknowledged_leave_goes_on_after_a_restart_and_only_once),
+		UNIT_TEST(a_stop_that_is_cut_short_is_no_loss_with_backups),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("orders", tests);
+}
