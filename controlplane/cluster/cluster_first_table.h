@@ -7,7 +7,8 @@
  *
  * A majority would not be enough. Suppose that a and b were stopped, and c took their partitions over and served on. Only c's file has the
  * last map and the last writes, so a and b must wait for c, or for the operator to remove it. c does not need them, because its file has
- * their good-byes. A node says good-bye after its last save, so two nodes cannot both go on without the other.
+ * their good-byes. A node that still owns partitions says good-bye after its last save, so two owners cannot both go on without the other.
+ * A node that has handed everything over says it earlier. So no table is made before an owner runs, or all owners are removed.
  *
  * Thread safety: none; the control thread calls these.
  */

@@ -16,6 +16,8 @@
 
 /* What the records in the old files say. With NODE_WAY_NO_TABLE the files are of release 0.2.0, and else of 0.3.0 during its switch. */
 static uint32_t saved_way;
+/* Whether each old file has the good-byes of all members. */
+static bool have_all_left;
 
 /* Removes the table from a saved state in place, and returns its new size. */
 static uint32_t remove_table(const uint8_t *bytes, uint32_t size)
@@ -31,6 +33,10 @@ static uint32_t remove_table(const uint8_t *bytes, uint32_t size)
 		CU_ASSERT_FATAL(node_record_decode(&node, state.records[i].bytes,
 						   state.records[i].size) == 0);
 		node.way = saved_way;
+		if (have_all_left) {
+			node.state = NODE_LEFT;
+			node.is_returning = true;
+		}
 		if (saved_way == NODE_WAY_NO_TABLE) {
 			node.features &= ~(uint32_t)(WIRE_FEATURE_TABLE | WIRE_FEATURE_ONLY_TABLE);
 			node.health.troubles &= ~(uint32_t)NODE_TROUBLE_OFFERS;
@@ -432,6 +438,28 @@ static void a_node_exits_beside_a_member_that_may_vote_without_the_table(void)
 	play(meet_an_unswitched_member, 1, 2);
 }
 
+static void start_drained_node_first(void *context, struct sim *sim)
+{
+	(void)context;
+	begin(sim);
+	CU_ASSERT(sim_tell_to_stop(sim, 0, 10000));
+	sim->servers[0].is_away = true;
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	stop(sim, 6);
+	age_all_disks(sim);
+	start(sim, 0);
+	CU_ASSERT_FALSE(sim_run_for(sim, 15 * SECOND_US, has_any_table));
+	start(sim, 1);
+	start(sim, 2);
+}
+
+static void a_node_that_has_handed_over_waits_for_an_owner(void)
+{
+	have_all_left = true;
+	play(start_drained_node_first, 1, 1);
+	have_all_left = false;
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -445,6 +473,7 @@ int main(void)
 		UNIT_TEST(a_stopped_member_that_had_a_table_is_waited_for),
 		UNIT_TEST(all_partitions_of_a_removed_member_get_an_owner),
 		UNIT_TEST(the_cluster_goes_on_when_the_maker_of_its_table_never_returns),
+		UNIT_TEST(a_node_that_has_handed_over_waits_for_an_owner),
 		{ 0 },
 	};
 
