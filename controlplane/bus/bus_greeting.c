@@ -51,6 +51,7 @@ static void peer_encode(const struct bus_peer *peer, struct peer_message *room)
 	message->has_auto_partitions = peer->has_auto_partitions;
 	message->may_start_anew = peer->may_start_anew;
 	message->may_found = peer->may_found;
+	message->brings_items = peer->brings_items;
 	message->remembered = peer->remembered;
 	message->data = node_address_encode(&peer->data, &room->data);
 	message->workers = peer->workers;
@@ -74,6 +75,7 @@ static int peer_decode(struct bus_peer *peer, const Godwit__Peer *message)
 	peer->has_auto_partitions = message->has_auto_partitions;
 	peer->may_start_anew = message->may_start_anew;
 	peer->may_found = message->may_found;
+	peer->brings_items = message->brings_items;
 	peer->remembered = message->remembered;
 	peer->workers = (uint16_t)message->workers;
 	peer->features = message->features;

@@ -30,6 +30,7 @@ struct bus_peer {
 	bool has_auto_partitions; /* no option has set its partition_count */
 	bool may_start_anew;      /* with another partition_count */
 	bool may_found;           /* not a member yet, and founds a cluster when it finds none */
+	bool brings_items; /* not a member yet, and has the snapshot of a node that ran by itself */
 	/* It is going to continue the cluster of its snapshot, or waits for its members: bus_peer_bits() of each of them. 0 = neither. */
 	uint64_t remembered;
 };

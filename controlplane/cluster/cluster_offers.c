@@ -321,6 +321,8 @@ static bool shares_move(const struct cluster *cluster, const struct member *memb
 /* A vacancy needs the offers of all members. A move needs that of its other end, in case that has restarted from a file. */
 static bool awaits_member(const struct cluster *cluster, uint32_t index, bool is_vacant)
 {
+	if (old_state_awaits_member(cluster, index))
+		return membership_living_at(cluster_members(cluster), index) != NULL;
 	return is_untold(cluster, index) &&
 	       (is_vacant || shares_move(cluster, membership_at(cluster_members(cluster), index)));
 }

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dataplane/wire/wire_format.h"
+
 /* The operator's command may rely on a roll call for so long. It is repeated after a second. */
 #define ROLL_VALID_MS 2500u
 
@@ -58,14 +60,29 @@ void join_policy_meet_cluster(struct join_policy *policy, uint64_t now_ms)
 	policy->found_at_ms = now_ms + JOIN_DEFER_MS;
 }
 
-/* A cluster that is remembered goes before a new one. Of two that may found one, the one with the smaller id does. */
+/* A node of release 0.3.0 goes only by the ids. It must not be passed over, or both nodes would create a cluster. */
+static bool outranks(const struct join_policy *policy, const struct bus_peer *peer)
+{
+	return policy->brings_items && !peer->brings_items &&
+	       (peer->features & WIRE_FEATURE_ONLY_TABLE);
+}
+
+/* Only the creator of a cluster keeps its items. Among equals, the node with the smaller id creates it. */
+bool join_policy_defers_to(const struct join_policy *policy, const struct bus_peer *peer)
+{
+	if (peer->brings_items && !policy->brings_items)
+		return true;
+	return peer->may_found && peer->id < policy->self_id && !outranks(policy, peer);
+}
+
+/* A cluster that is remembered goes before a new one. */
 void join_policy_meet(struct join_policy *policy, uint64_t now_ms, const struct bus_peer *peer)
 {
 	if (policy->remembers)
 		return;
 	if (peer->remembered != 0)
 		join_policy_meet_cluster(policy, now_ms);
-	else if (peer->may_found && peer->id < policy->self_id)
+	else if (join_policy_defers_to(policy, peer))
 		policy->found_at_ms = now_ms + JOIN_DEFER_MS;
 }
 
@@ -94,10 +111,21 @@ static bool is_refusal(const struct bus_close *close, enum bus_refusal refusal)
 	return close && close->kind == BUS_CLOSE_REFUSED && close->refusal == refusal;
 }
 
-/* A node may have several addresses. */
-static void note_present(struct roll_call *roll, const struct bus_peer *peer)
+static void name_bringer(struct join_policy *policy, const struct bus_peer *peer)
 {
-	roll->has_founder |= peer->may_found;
+	snprintf(policy->reason, sizeof(policy->reason),
+		 "%s has items, and keeps them only if it creates the cluster: if it does not do so "
+		 "by itself, run godwitctl cluster create there",
+		 peer->name);
+}
+
+/* A node may have several addresses. */
+static void note_present(struct join_policy *policy, const struct bus_peer *peer)
+{
+	struct roll_call *roll = &policy->roll;
+
+	roll->has_founder |= peer->may_found && !outranks(policy, peer);
+	roll->is_spoiled |= peer->brings_items && !policy->brings_items;
 	for (uint32_t i = 0; i < roll->node_count; i++) {
 		if (roll->nodes[i] == peer->id)
 			return;
@@ -112,7 +140,7 @@ bool join_policy_count(struct join_policy *policy, uint32_t number, const struct
 	if (number != roll->number || roll->outstanding == 0)
 		return false;
 	if (is_refusal(close, BUS_REFUSED_NOT_MEMBER))
-		note_present(roll, &close->peer);
+		note_present(policy, &close->peer);
 	else if (is_refusal(close, BUS_REFUSED_SELF))
 		policy->is_listed = true;
 	else
@@ -203,6 +231,8 @@ static enum join_verdict judge_refusal(struct join_policy *policy, uint64_t now_
 	switch (close->refusal) {
 	case BUS_REFUSED_NOT_MEMBER:
 		policy->has_met_outsider = true;
+		if (close->peer.brings_items && !policy->brings_items)
+			name_bringer(policy, &close->peer);
 		join_policy_meet(policy, now_ms, &close->peer);
 		return join_policy_tick(policy, now_ms);
 	case BUS_REFUSED_NAME:

@@ -47,6 +47,7 @@ struct join_policy {
 	uint64_t self_id;
 	bool may_found;
 	bool remembers; /* a cluster, which it continues instead of founding one: it waits for nobody */
+	bool brings_items; /* see struct bus_peer */
 	/* cluster.expect; 0: it creates a cluster when the time is over, if it may. */
 	uint32_t expected;
 	bool is_listed; /* a roll call has reached this node: its own, or another node's */
@@ -81,6 +82,9 @@ bool join_policy_may_found(const struct join_policy *policy);
 
 /* There is a cluster, or will be one soon. The node creates none for JOIN_DEFER_MS. */
 void join_policy_meet_cluster(struct join_policy *policy, uint64_t now_ms);
+
+/* Whether 'peer' is to create the cluster rather than this node. */
+bool join_policy_defers_to(const struct join_policy *policy, const struct bus_peer *peer);
 
 /* 'peer' was met, and is in no cluster with this node. */
 void join_policy_meet(struct join_policy *policy, uint64_t now_ms, const struct bus_peer *peer);

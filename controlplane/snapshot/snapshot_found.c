@@ -75,6 +75,7 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 	bool is_own;
 
 	found->is_of_member = info->cluster && options->cluster_listen.port == 0;
+	found->kept.has_items = found->reader.head.items > 0;
 	if (!info->cluster || found->is_of_member)
 		return SNAPSHOT_GOOD;
 	found->kept = (struct cluster_kept){

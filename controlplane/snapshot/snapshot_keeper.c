@@ -47,6 +47,7 @@ struct snapshot_keeper {
 	uint64_t cluster_filed; /* the id that the file names; 0 = none */
 	bool is_ordered;
 	bool is_stopped;
+	bool was_stop_blocked;
 	uint32_t orphans_planned; /* snapshot_restore_orphans() when that save began */
 	uint32_t orphans_kept;    /* of those, in files that were put aside */
 	uint64_t save_at_ms;
@@ -622,6 +623,11 @@ void snapshot_keeper_tick(struct snapshot_keeper *keeper)
 
 	if (look_at_partitions(keeper) || has_grown)
 		keeper->change_at_ms = RTE_MIN(keeper->change_at_ms, now_of(keeper) + CHANGE_MS);
+	/* A service manager may kill a node that waits for the others, so that node saves first. */
+	if (!keeper->was_stop_blocked && cluster_is_stop_blocked(keeper->options.cluster)) {
+		keeper->was_stop_blocked = true;
+		keeper->is_ordered = true;
+	}
 	if (keeper->note.job.is_running && snapshot_job_is_done(&keeper->note.job))
 		end_note(keeper);
 	if (keeper->save) {

@@ -188,16 +188,14 @@ static void enter_in_table(struct stage *stage, const struct node *node,
 	commit(stage);
 }
 
-/* A packet with the record of 'node', from itself; with 'owned' that it owns that partition, too. */
-static void tell_owned(struct stage *stage, const struct node *node,
-		       const struct partition_owner *owned)
+static void pass_on(struct stage *stage, const struct node *sender, const struct node *node)
 {
 	uint8_t record[NODE_RECORD_SIZE_MAX], bytes[GOSSIP_PACKET_SIZE_MAX];
 	int record_size = node_record_encode(node, record, sizeof(record));
 	struct gossip_packet packet = {
 		.kind = GOSSIP_UPDATE,
-		.sender = node->id,
-		.generation = node->generation,
+		.sender = sender->id,
+		.generation = sender->generation,
 		.cluster_id = gossip_cluster_id(cluster_gossip(stage->cluster)),
 		.record_count = 1,
 	};
@@ -206,7 +204,14 @@ static void tell_owned(struct stage *stage, const struct node *node,
 	packet.records[0] = (struct gossip_slice){ record, (uint32_t)record_size };
 	size = gossip_packet_encode(&packet, bytes, sizeof(bytes));
 	CU_ASSERT_TRUE_FATAL(size > 0);
-	cluster_take_datagram(stage->cluster, &node->control, bytes, (size_t)size);
+	cluster_take_datagram(stage->cluster, &sender->control, bytes, (size_t)size);
+}
+
+/* A packet with the record of 'node', from itself; with 'owned' that it owns that partition, too. */
+static void tell_owned(struct stage *stage, const struct node *node,
+		       const struct partition_owner *owned)
+{
+	pass_on(stage, node, node);
 	enter_in_table(stage, node, owned);
 }
 
@@ -523,6 +528,7 @@ static void items_lost_by_a_stop_are_told_once(void)
 	tell(stage, &loser);
 	loser = node_of(1);
 	loser.generation = 2;
+	pass_on(stage, &witness, &loser);
 	tell(stage, &loser);
 	CU_ASSERT_TRUE(has(stage, "items_lost", "n1 lost 16 items"));
 	CU_ASSERT_EQUAL(stage->problem_count, 1);

@@ -453,10 +453,15 @@ static uint32_t epoch_at(const struct member_node *node, uint32_t partition)
 static void give(struct fleet *fleet, uint32_t to, uint32_t partition, uint32_t epoch)
 {
 	struct cluster *target = fleet->nodes[to].cluster;
+	bool was_given = false;
 
 	propose_as_target(target, partition, epoch);
-	run(fleet, 100);
-	CU_ASSERT_EQUAL(epoch_at(&fleet->nodes[to], partition), epoch);
+	/* The target has no items here, so it may soon take the partition again, empty. */
+	for (uint32_t ms = 0; ms < 100; ms += STEP_MS) {
+		run(fleet, STEP_MS);
+		was_given |= epoch_at(&fleet->nodes[to], partition) == epoch;
+	}
+	CU_ASSERT_TRUE(was_given);
 }
 
 /* Runs until others may take the partitions of a node that has just fallen silent. The table waits for an election, for the
@@ -820,12 +825,13 @@ static void save(struct member_node *node)
 				      sizeof(node->state));
 
 	CU_ASSERT_TRUE_FATAL(size > 0);
-	node->kept = (struct cluster_kept){ gossip_cluster_id(cluster_gossip(node->cluster)),
-					    node->state,
-					    (uint32_t)size,
-					    false,
-					    node->state,
-					    (uint32_t)size };
+	node->kept = (struct cluster_kept){
+		.cluster_id = gossip_cluster_id(cluster_gossip(node->cluster)),
+		.state = node->state,
+		.state_size = (uint32_t)size,
+		.latest = node->state,
+		.latest_size = (uint32_t)size,
+	};
 }
 
 static void what_was_kept_is_served_with_its_data(void)
@@ -1095,7 +1101,9 @@ static void who_stopped_a_moment_ago_is_waited_for(void)
 	run(fleet, 12000);
 	CU_ASSERT_FALSE(node->has_ended);
 	kill_node(&fleet->nodes[1]);
-	run(fleet, 20000);
+	run(fleet, 43000);
+	CU_ASSERT_FALSE(node->has_ended);
+	run(fleet, 1200);
 	CU_ASSERT_TRUE(node->has_ended);
 	destroy(fleet);
 }
@@ -1119,7 +1127,9 @@ static void who_is_cut_off_cannot_hand_over(void)
 
 	node->is_cut = true;
 	cluster_stop(node->cluster, 60000, true);
-	run(fleet, 12000);
+	run(fleet, 59000);
+	CU_ASSERT_FALSE(node->has_ended);
+	run(fleet, 1200);
 	CU_ASSERT_TRUE(node->has_ended);
 	CU_ASSERT_PTR_NOT_NULL(cluster_stop_obstacle(node->cluster));
 	destroy(fleet);
@@ -1157,7 +1167,9 @@ static void who_leaves_and_is_told_to_stop_has_its_time(void)
 	run(fleet, 1000);
 	CU_ASSERT_FALSE(node->has_ended);
 	CU_ASSERT_FALSE(gossip_self(cluster_gossip(node->cluster))->is_returning);
-	run(fleet, 1200);
+	run(fleet, 900);
+	CU_ASSERT_TRUE(raft_is_voter(cluster_raft(node->cluster)));
+	run(fleet, 400); /* It resigns only when its time is over, and that takes an election. */
 	CU_ASSERT_TRUE(node->has_ended);
 	destroy(fleet);
 }

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
 #define SELF 10u
@@ -250,6 +251,31 @@ static void test_a_stranger_ends_it_only_when_all_seeds_are_strangers(void)
 	CU_ASSERT_EQUAL(join_policy_failed(&policy, 0, &other, &close), JOIN_GIVE_UP);
 }
 
+static enum join_verdict meet(bool brings_items, struct bus_peer peer)
+{
+	const struct bus_close close = { .kind = BUS_CLOSE_REFUSED,
+					 .refusal = BUS_REFUSED_NOT_MEMBER,
+					 .peer = peer };
+
+	join_policy_init(&policy, SELF, true, JOIN_FOUND_MS, 0);
+	policy.brings_items = brings_items;
+	return join_policy_failed(&policy, JOIN_FOUND_MS, &seed, &close);
+}
+
+static void test_the_node_with_items_founds(void)
+{
+	struct bus_peer smaller = { .id = SELF - 1, .may_found = true };
+
+	CU_ASSERT_EQUAL(meet(false, (struct bus_peer){ .id = SELF + 1, .brings_items = true }),
+			JOIN_GO_ON);
+	/* A node of release 0.3.0 would not wait for this one. */
+	CU_ASSERT_EQUAL(meet(true, smaller), JOIN_GO_ON);
+	smaller.features = WIRE_FEATURE_ONLY_TABLE;
+	CU_ASSERT_EQUAL(meet(true, smaller), JOIN_FOUND);
+	smaller.brings_items = true;
+	CU_ASSERT_EQUAL(meet(true, smaller), JOIN_GO_ON);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -266,6 +292,7 @@ int main(void)
 		UNIT_TEST(test_a_stranger_ends_it_only_when_all_seeds_are_strangers),
 		UNIT_TEST(test_a_name_that_does_not_resolve_is_no_proof),
 		UNIT_TEST(test_the_operator_creates_only_when_all_seeds_have_no_cluster),
+		UNIT_TEST(test_the_node_with_items_founds),
 		{ NULL, NULL },
 	};
 

@@ -85,17 +85,23 @@ static struct gossip_actions give_packet(struct gossip *to, const struct gossip_
 }
 
 /* Gives one record to 'to', in a packet of its node. */
-static struct gossip_actions give_record(struct gossip *to, const struct node *node)
+static struct gossip_actions pass_record_on(struct gossip *to, const struct node *sender,
+					    const struct node *node)
 {
 	uint8_t bytes[NODE_RECORD_SIZE_MAX];
 	int size = node_record_encode(node, bytes, sizeof(bytes));
-	struct gossip_packet packet = { .sender = node->id,
-					.generation = node->generation,
+	struct gossip_packet packet = { .sender = sender->id,
+					.generation = sender->generation,
 					.kind = GOSSIP_UPDATE,
 					.record_count = 1 };
 
 	packet.records[0] = (struct gossip_slice){ bytes, (size_t)size };
 	return give_packet(to, &packet);
+}
+
+static struct gossip_actions give_record(struct gossip *to, const struct node *node)
+{
+	return pass_record_on(to, node, node);
 }
 
 static struct gossip_actions timer(struct gossip *gossip)
@@ -519,6 +525,9 @@ static void test_a_later_life_is_asked_who_it_is(void)
 	CU_ASSERT_PTR_NOT_NULL(find(give_packet(gossip, &packet), GOSSIP_PUSH_PULL));
 	peer.generation = 201;
 	give_record(gossip, &peer);
+	/* The restarted member's own word is not enough, but another member's is. */
+	CU_ASSERT_EQUAL(membership_find(gossip_membership(gossip), 2)->node.generation, 200);
+	pass_record_on(gossip, &(struct node){ .id = 3, .generation = 300 }, &peer);
 	now_ms += GOSSIP_LIFE_PULL_INTERVAL_MS;
 	CU_ASSERT_PTR_NULL(find(give_packet(gossip, &packet), GOSSIP_PUSH_PULL));
 	gossip_destroy(gossip);
