@@ -59,7 +59,7 @@ test_a_disk_that_was_set_back_gives_way_to_its_cluster() {
 	wait_until 30 sees_all_served a
 	fault a data-both off
 	wait_until 30 logged a 'joins without them'
-	wait_until 60 tells_only_loss a
+	wait_until 60 tells_only_loss a 'accept-loss'
 	check_sizes a
 }
 
@@ -70,7 +70,7 @@ test_the_clone_of_a_living_member_exits() {
 	ctl a snapshot save >"$WORK/output"
 	cp "$WORK/a/snapshot" "$WORK/d"
 	store_sizes a
-	start_with d --set node.name=a --set cluster.join=10.77.0.4:7800
+	start_with d --set node.name=a --set cluster.join=10.77.0.4:7800 --set cluster.expect=none
 	wait_until 90 logged d 'start it with another cluster.name'
 	! logged b 'a member has restarted' || fail "b has taken the clone for a"
 	wait_until 30 are_well a b c
