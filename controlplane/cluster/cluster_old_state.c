@@ -32,8 +32,9 @@ static bool may_be_alive(struct cluster *cluster, const struct member *member)
 		return is_heard && member_state(member) == MEMBER_ALIVE;
 	if (is_heard)
 		return true;
-	return cluster_sees_majority(cluster) ? cluster_is_active(cluster, &life)
-					      : may_yet_hear_members(cluster);
+	if (!cluster_sees_majority(cluster))
+		return may_yet_hear_members(cluster);
+	return member_state(member) != MEMBER_DEAD && cluster_is_active(cluster, &life);
 }
 
 /* A node that has not served yet outbids another process of its name, which may be its own earlier one with a clock that was ahead. */
@@ -76,6 +77,16 @@ static bool comes_with_namesakes(struct cluster *cluster, const struct gossip_st
 	return false;
 }
 
+/* A service manager must not start the clone again, or it would take the name at the member's next restart. */
+void old_state_end_clone(struct cluster *cluster)
+{
+	log_error(cluster->options.log, "cluster",
+		  "a running member has this node's name, so this node stops: to try out copied "
+		  "files beside their cluster, start it with another cluster.name");
+	cluster->is_excluded = true;
+	cluster_end_process(cluster, CLUSTER_END_EXCLUDED);
+}
+
 void old_state_note_name_refused(struct cluster *cluster)
 {
 	uint64_t *since_ms = &cluster->old_state.name_taken_since_ms;
@@ -84,13 +95,8 @@ void old_state_note_name_refused(struct cluster *cluster)
 		return;
 	if (*since_ms == 0)
 		*since_ms = cluster_now(cluster);
-	if (cluster_now(cluster) - *since_ms < JOIN_NAME_TAKEN_MS)
-		return;
-	log_error(cluster->options.log, "cluster",
-		  "a running member has this node's name, so this node stops: to try out copied "
-		  "files beside their cluster, start it with another cluster.name");
-	cluster->is_excluded = true;
-	cluster_end_process(cluster, CLUSTER_END_CANNOT_JOIN);
+	if (cluster_now(cluster) - *since_ms >= join_policy_name_wait_ms(cluster->config.fence_ms))
+		old_state_end_clone(cluster);
 }
 
 bool old_state_believes(const struct cluster *cluster, const struct bus_peer *peer)
@@ -139,12 +145,18 @@ static struct cluster_table *find_own(const struct cluster *cluster, uint64_t cl
 
 /* Both sides of a fork lack entries of the other. This node gives way only if it is alone, and the other side was there first: it ran
  * before this process, or has had a process of this name that is later than this node's snapshot.
+ *
+ * It must also still miss the other node. If it has removed that node or begun an era, an operator has chosen this side.
  */
 static bool has_old_files(const struct cluster *cluster, const struct table_copy *own,
 			  const struct table_copy *other)
 {
+	const struct table_member *missed = cluster_table_find(own->table, other->holder.id);
 	struct node saver;
 
+	if (!missed || node_life_equals(&missed->life, &other->holder) ||
+	    raft_term_compare(own->base.era, other->base.era) != 0)
+		return false;
 	if (!table_history_is_lone_fork(own, other) ||
 	    !cluster_recall_record(cluster->config.kept, own->holder.id, &saver))
 		return false;
@@ -171,7 +183,7 @@ static bool must_refuse(const struct cluster *cluster, const struct table_copy *
 	const int order = raft_term_compare(other->base.era, own->base.era);
 
 	if (order <= 0)
-		return order == 0;
+		return order == 0 || table_history_is_lone_fork(own, other);
 	if (!cluster->lease.was_held)
 		return table_history_is_lone_fork(other, own);
 	return cluster_sees_majority(cluster) ||

@@ -41,6 +41,9 @@ bool old_state_is_namesake(struct cluster *cluster, struct node_life life,
 /* Gossip has been given a state. This node starts anew if that state has shown that it went on from old files. */
 void old_state_follow_state(struct cluster *cluster);
 
+/* Ends the process, which has a member's files while that member runs elsewhere. */
+void old_state_end_clone(struct cluster *cluster);
+
 /* Another node has refused this member's name. The process exits if it has never served, and that goes on. */
 void old_state_note_name_refused(struct cluster *cluster);
 

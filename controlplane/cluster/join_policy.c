@@ -20,6 +20,11 @@ uint32_t join_policy_alone_ms(uint32_t probe_ms)
 	return look_ms < JOIN_FOUND_ALONE_MS_MAX ? look_ms : JOIN_FOUND_ALONE_MS_MAX;
 }
 
+uint32_t join_policy_name_wait_ms(uint32_t fence_ms)
+{
+	return 2 * fence_ms > JOIN_NAME_TAKEN_MS ? 2 * fence_ms : JOIN_NAME_TAKEN_MS;
+}
+
 void join_policy_init(struct join_policy *policy, uint64_t self_id, bool may_found,
 		      uint32_t look_ms, uint64_t now_ms)
 {
@@ -220,8 +225,9 @@ static enum join_verdict name_taken(struct join_policy *policy, uint64_t now_ms)
 	join_policy_meet_cluster(policy, now_ms);
 	if (policy->name_taken_since_ms == 0)
 		policy->name_taken_since_ms = now_ms;
-	return now_ms - policy->name_taken_since_ms >= JOIN_NAME_TAKEN_MS ? JOIN_GIVE_UP
-									  : JOIN_GO_ON;
+	return now_ms - policy->name_taken_since_ms >= join_policy_name_wait_ms(policy->fence_ms)
+		       ? JOIN_GIVE_UP
+		       : JOIN_GO_ON;
 }
 
 static enum join_verdict judge_refusal(struct join_policy *policy, uint64_t now_ms,

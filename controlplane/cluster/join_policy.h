@@ -61,6 +61,7 @@ struct join_policy {
 	uint32_t stranger_count; /* seeds that belong to another cluster, or have another key */
 	struct node_address strangers[JOIN_SEED_COUNT_MAX];
 	uint64_t found_at_ms;          /* when it founds a cluster, if it may */
+	uint32_t fence_ms;             /* cluster.fence_ms */
 	uint64_t name_taken_since_ms;  /* or the data address; 0 = not taken */
 	char reason[JOIN_REASON_SIZE]; /* of the last answer, or of giving up; "" = none yet */
 };
@@ -71,6 +72,9 @@ void join_policy_init(struct join_policy *policy, uint64_t self_id, bool may_fou
 
 /* The time to look without seeds, in a cluster of that probe interval. */
 uint32_t join_policy_alone_ms(uint32_t probe_ms);
+
+/* How long a node waits for its name. The members guard it for up to a lease after its last process has died. */
+uint32_t join_policy_name_wait_ms(uint32_t fence_ms);
 
 /* The node has other seeds than before. */
 void join_policy_set_seeds(struct join_policy *policy, uint32_t seed_count);

@@ -63,6 +63,28 @@ test_a_disk_that_was_set_back_gives_way_to_its_cluster() {
 	check_sizes a
 }
 
+# The operator has chosen the restored node, so it keeps its writes when the removed nodes are switched on again.
+test_removed_nodes_do_not_overrule_a_restored_one() {
+	local node
+	lose_a_after_copying_its_files
+	node_kill b
+	node_kill c
+	fault a data-both off
+	cp "$WORK/old/snapshot" "$WORK/a"
+	rm "$WORK/a/snapshot.votes"
+	production_start a
+	for node in b c; do
+		wait_until 30 ctl a cluster remove $node --is-off
+	done
+	wait_until 60 sees_all_served a
+	store_sizes a
+	production_start b c
+	wait_until 60 says a 'has another history'
+	sleep 10 # b and c become a majority of their own meanwhile.
+	! logged a 'starts anew' || fail "a has given way"
+	check_sizes a
+}
+
 test_the_clone_of_a_living_member_exits() {
 	PRODUCTION_HOSTS+=(d)
 	production_form
@@ -72,6 +94,8 @@ test_the_clone_of_a_living_member_exits() {
 	store_sizes a
 	start_with d --set node.name=a --set cluster.join=10.77.0.4:7800 --set cluster.expect=none
 	wait_until 90 logged d 'start it with another cluster.name'
+	node_end d
+	expect_equal "exit code of the clone" "$NODE_CODE" 3
 	! logged b 'a member has restarted' || fail "b has taken the clone for a"
 	wait_until 30 are_well a b c
 	check_sizes a
@@ -111,7 +135,7 @@ test_an_empty_node_waits_until_the_one_with_items_is_told_to_create() {
 	check_sizes b
 }
 
-test_a_witness_without_a_disk_gives_up_its_empty_cluster() {
+test_a_witness_without_a_disk_does_not_empty_the_others() {
 	local witness=(--set cluster.weight=0 --set storage.snapshot=none)
 	production_prepare
 	production_start a b
@@ -124,8 +148,9 @@ test_a_witness_without_a_disk_gives_up_its_empty_cluster() {
 	start_with c "${witness[@]}" --set cluster.expect=none --set cluster.bootstrap=on
 	wait_until 30 sees_all_served c
 	production_start a b
-	wait_until 60 are_well a b c
+	wait_until 60 sees_all_served a
 	check_sizes a
+	says a 'there is a second cluster' || fail "the check does not name the witness's cluster"
 }
 
 run_tests

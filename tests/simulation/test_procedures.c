@@ -143,6 +143,19 @@ SCENE(no_election_depends_on_a_hanging_disk, .node_count = 3, WITH_DISKS)
 	sim->servers[1].disk->is_hanging = false;
 }
 
+SCENE(a_leader_that_keeps_its_vote_is_replaced_at_once, STORE_OF(3), WITH_DISKS)
+{
+	uint32_t leader;
+
+	begin(sim);
+	leader = find_leader(sim);
+	stop(sim, leader, 0);
+	sim_run_for(sim, 300 * MS, NULL);
+	CU_ASSERT_PTR_NULL(sim->servers[leader].node);
+	CU_ASSERT(find_leader(sim) < sim->node_count);
+	start_all(sim);
+}
+
 static void a_stopped_node_returns_as_a_voter(void)
 {
 	try_rounds(PROCEDURE_REBOOT, PROCEDURE_CRASH, 2);
@@ -209,6 +222,7 @@ int main(void)
 		UNIT_TEST(a_whole_cluster_stops_at_once_and_keeps_its_voters),
 		UNIT_TEST(two_nodes_with_disks_stop_together_and_the_third_serves),
 		UNIT_TEST(no_election_depends_on_a_hanging_disk),
+		UNIT_TEST(a_leader_that_keeps_its_vote_is_replaced_at_once),
 		UNIT_TEST(a_stopped_node_returns_as_a_voter),
 		UNIT_TEST(a_snapshot_begins_no_era_before_its_members_are_heard_or_removed),
 		UNIT_TEST(an_old_snapshot_overrules_nobody),
