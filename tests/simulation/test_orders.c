@@ -191,6 +191,33 @@ SCENE(an_acknowledged_claim_outlasts_its_node, .node_count = 5)
 	CU_ASSERT(has_copies(sim, 1));
 }
 
+/* The partition goes from node 3 to node 1, which dies before it has saved. The leader then does not hear node 3 for a long time. */
+SCENE(a_removal_waits_for_the_file_of_a_silent_member, WITH_DISKS, .node_count = 5)
+{
+	char error[CLUSTER_ERROR_SIZE];
+	uint64_t version;
+
+	prepare(sim);
+	CU_ASSERT(sim_order(sim, 3, 0));
+	sim_run_for(sim, SECOND_US, NULL);
+	let_clients_rest(sim);
+	save_at(sim, 3);
+	version = served_version(sim);
+	sim->servers[1].disk->file.is_off = true;
+	CU_ASSERT(sim_order(sim, 1, 0));
+	sim_run_for(sim, SECOND_US, NULL);
+	sim_crash_node(sim, 1);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	sim_cut(sim, 3, find_leader(sim));
+	sim->is_given_up[0] = true;
+	CU_ASSERT_EQUAL(sim_node_remove(sim->servers[2].node, sim->now_us, "node-1", true, error),
+			0);
+	sim_run_for(sim, 2 * MS * CLUSTER_GATHER_MS, NULL);
+	sim_mend(sim);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(version != 0 && served_version(sim) == version);
+}
+
 static bool has_node_0_left(struct sim *sim)
 {
 	return sim->servers[0].is_away;
@@ -231,6 +258,7 @@ int main(void)
 		UNIT_TEST(an_acknowledged_number_of_copies_outlasts_its_node),
 		UNIT_TEST(an_acknowledged_removal_outlasts_its_node),
 		UNIT_TEST(an_acknowledged_claim_outlasts_its_node),
+		UNIT_TEST(a_removal_waits_for_the_file_of_a_silent_member),
 		UNIT_TEST(an_acknowledged_leave_goes_on_after_a_restart_and_only_once),
 		UNIT_TEST(a_stop_that_is_cut_short_is_no_loss_with_backups),
 		{ 0 },

@@ -260,13 +260,15 @@ static void partitions_are_listed_all_or_of_one_node(void)
 
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
-	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE      MOVES-TO  OPS/S  BYTES/S\n"
-					"        0  a          2  owned      -          1.5K   2.0KiB\n"
-					"        1  b          1  migrating  a             -        -\n");
+	CU_ASSERT_STRING_EQUAL(run.out,
+			       "PARTITION  OWNER  EPOCH  STATE      MOVES-TO  OPS/S  BYTES/S\n"
+			       "        0  a          2  owned      -          1.5K   2.0KiB\n"
+			       "        1  b          1  migrating  a             -        -\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "--of", "a"));
-	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE  MOVES-TO  OPS/S  BYTES/S\n"
-					"        0  a          2  owned  -          1.5K   2.0KiB\n");
+	CU_ASSERT_STRING_EQUAL(run.out,
+			       "PARTITION  OWNER  EPOCH  STATE  MOVES-TO  OPS/S  BYTES/S\n"
+			       "        0  a          2  owned  -          1.5K   2.0KiB\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "-o", "json"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"load\": 1502"));
@@ -312,7 +314,8 @@ static void a_node_without_partitions_is_not_one_that_is_not_there(void)
 
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "--of", "new"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
-	CU_ASSERT_STRING_EQUAL(run.out, "PARTITION  OWNER  EPOCH  STATE  MOVES-TO  OPS/S  BYTES/S\n");
+	CU_ASSERT_STRING_EQUAL(run.out,
+			       "PARTITION  OWNER  EPOCH  STATE  MOVES-TO  OPS/S  BYTES/S\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, steps, CTL_WORDS("partitions", "--of", "nobody"));
 	CU_ASSERT_EQUAL(run.code, CTL_NO);
@@ -494,6 +497,23 @@ static void leave_waits_until_nobody_answers_any_more(void)
 	CU_ASSERT_STRING_EQUAL(run.err, "");
 	CU_ASSERT_EQUAL(run.paused_ms, 6 * 200); /* three looks, three without an answer */
 	ctl_run_fini(&run);
+}
+
+/* If a busy machine delays the second look, the node could have left meanwhile. So the test has several tries. */
+static void leave_does_not_take_a_crash_for_its_end(void)
+{
+	static const struct fake_step steps[] = { LEAVE_STEP,
+						  LOOK(200, LEAVING, FAKE_GONE, 1),
+						  { 0 } };
+	bool is_told = false;
+	struct ctl_run run;
+
+	for (int i = 0; i < 20 && !is_told; i++) {
+		ctl_run_steps(&run, steps, CTL_WORDS("cluster", "leave"));
+		is_told = run.code == CTL_UNKNOWN && strstr(run.err, "still had partitions");
+		ctl_run_fini(&run);
+	}
+	CU_ASSERT(is_told);
 }
 
 static void leave_takes_one_look_without_an_answer_for_none(void)
@@ -721,6 +741,7 @@ int main(void)
 		UNIT_TEST(join_tells_why_it_was_refused_and_when_it_takes_too_long),
 		UNIT_TEST(join_is_in_doubt_when_the_node_falls_silent_meanwhile),
 		UNIT_TEST(leave_waits_until_nobody_answers_any_more),
+		UNIT_TEST(leave_does_not_take_a_crash_for_its_end),
 		UNIT_TEST(leave_takes_one_look_without_an_answer_for_none),
 		UNIT_TEST(leave_tells_when_the_node_stays_or_does_not_tell),
 		UNIT_TEST(leave_can_be_begun_only_and_cancelled),

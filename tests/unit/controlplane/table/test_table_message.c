@@ -9,6 +9,7 @@
 #include <sys/param.h>
 
 #include "controlplane/membership/partition_map.h"
+#include "controlplane/table/table.pb-c.h"
 #include "tests/unit/unit.h"
 
 #define ANY UINT64_MAX
@@ -24,6 +25,7 @@ static const struct table_member largest_member = {
 	.may_vote = true,
 	.has_disk = true,
 	.standing = TABLE_ACTIVE,
+	.order = TABLE_ORDER_OFF,
 	.version = ANY,
 };
 static const struct partition_entry largest_partition = {
@@ -71,7 +73,13 @@ static struct table_command largest_command(enum table_verb verb)
 					       .version = ANY,
 					       .member = largest_member };
 	case TABLE_SET_COPIES:
-		return (struct table_command){ .verb = verb, .version = ANY, .copies = UINT32_MAX };
+		return (struct table_command){
+			.verb = verb, .version = ANY, .copies = UINT32_MAX, .life.id = ANY
+		};
+	case TABLE_SET_ORDER:
+		return (struct table_command){ .verb = verb,
+					       .life = last_life,
+					       .order = TABLE_ORDER_OFF };
 	case TABLE_MERGE_LOSS:
 		return (struct table_command){ .verb = verb, .loss = largest_loss() };
 	case TABLE_PLAN:
@@ -102,12 +110,12 @@ static bool members_equal(const struct table_member *a, const struct table_membe
 	return node_life_equals(&a->life, &b->life) && a->memory == b->memory &&
 	       a->place == b->place && a->zone == b->zone && a->lease_ms == b->lease_ms &&
 	       a->may_vote == b->may_vote && a->has_disk == b->has_disk &&
-	       a->standing == b->standing && a->version == b->version;
+	       a->standing == b->standing && a->order == b->order && a->version == b->version;
 }
 
 static bool commands_equal(const struct table_command *a, const struct table_command *b)
 {
-	return a->verb == b->verb && a->version == b->version &&
+	return a->verb == b->verb && a->order == b->order && a->version == b->version &&
 	       members_equal(&a->member, &b->member) && node_life_equals(&a->life, &b->life) &&
 	       a->copies == b->copies && partition_loss_equals(&a->loss, &b->loss) &&
 	       a->partition == b->partition && a->epoch == b->epoch && a->change == b->change &&
@@ -237,12 +245,24 @@ static void an_entry_that_this_release_cannot_apply_is_refused(void)
 	CU_ASSERT_EQUAL(pass(&packet, &read), -EINVAL);
 }
 
+/* That release knows the verbs up to 13, and its table does not allow 0 copies. */
+static void release_0_3_0_reads_a_later_verb_as_a_command_without_effect(void)
+{
+	const struct raft_entry entry = entry_with(largest_command(TABLE_SET_ORDER));
+	Godwit__TableCommands *all =
+		godwit__table_commands__unpack(NULL, entry.size, entry.payload);
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(all);
+	CU_ASSERT(all->commands[0]->verb == TABLE_SET_COPIES && all->commands[0]->copies == 0);
+	godwit__table_commands__free_unpacked(all, NULL);
+}
+
 static struct cluster_table *largest_table(uint32_t partition_count)
 {
 	struct cluster_table *table = cluster_table_create(partition_count);
 
 	table->copies = UINT32_MAX;
-	table->copies_version = ANY;
+	table->copies_version = table->copies_source = ANY;
 	table->is_settling = true;
 	table->loss = largest_loss();
 	for (; table->member_end < NODE_COUNT_MAX; table->member_end++) {
@@ -280,7 +300,7 @@ static void check_largest_state(uint32_t partition_count)
 	read = table_state_decode(&back, bytes, size);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(read);
 	CU_ASSERT_TRUE(read->copies == UINT32_MAX && read->copies_version == ANY &&
-		       read->is_settling);
+		       read->copies_source == ANY && read->is_settling);
 	CU_ASSERT_TRUE(partition_loss_equals(&read->loss, &table->loss));
 	CU_ASSERT_EQUAL(read->member_end, NODE_COUNT_MAX);
 	for (uint32_t row = 0; row < NODE_COUNT_MAX; row++)
@@ -307,6 +327,7 @@ static void the_largest_state_is_within_its_bound_and_comes_back_whole(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(release_0_3_0_reads_a_later_verb_as_a_command_without_effect),
 		UNIT_TEST(a_batch_of_the_largest_commands_of_each_verb_fits_one_datagram),
 		UNIT_TEST(a_loss_takes_an_entry_of_its_own),
 		UNIT_TEST(the_largest_packet_is_within_its_bound),
