@@ -27,4 +27,7 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
  */
 uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *problems);
 
+/* Whether all copies of the partition are in one zone, although a member of another zone could take one. */
+bool cluster_lacks_second_zone(const struct cluster *cluster, uint32_t partition);
+
 #endif

@@ -45,14 +45,19 @@ static uint64_t find_only_zone(const struct cluster *cluster, uint32_t partition
 	return owner->node.zone;
 }
 
+bool cluster_lacks_second_zone(const struct cluster *cluster, uint32_t partition)
+{
+	uint64_t zone = find_only_zone(cluster, partition);
+
+	return zone != 0 && cluster_count_takers(cluster, 0, zone) > 0;
+}
+
 static void check_zones(struct findings *f)
 {
 	uint32_t count = 0, first = 0;
 
 	for (uint32_t p = 0; p < gossip_map(f->cluster->gossip)->partition_count; p++) {
-		uint64_t zone = find_only_zone(f->cluster, p);
-
-		if (zone != 0 && cluster_count_takers(f->cluster, 0, zone) > 0 && count++ == 0)
+		if (cluster_lacks_second_zone(f->cluster, p) && count++ == 0)
 			first = p;
 	}
 	if (count > 0)

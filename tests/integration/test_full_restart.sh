@@ -18,16 +18,16 @@ form() {
 # fill_up COUNT SIZE: offers more items than fit, and notes how many the store has.
 fill_up() {
 	in_net a "$BUILD/godwit-bench" --server 10.77.0.1 --follow-map --load "$1" --value-size "$2" --duration 0 >"$WORK/output" 2>&1 || true
-	ITEMS=$(item a count)
+	ITEMS=$(ctl a --server 10.77.0.1 count)
 	[ "$ITEMS" -gt 100 ] && [ "$ITEMS" -lt "$1" ] || fail "the store is not full with $ITEMS items: $(cat "$WORK/output")"
 }
 
 is_ready() {
-	ctl "$1" health --ready >/dev/null 2>&1
+	ctl "$1" health --ready >"$WORK/output" 2>&1
 }
 
 has_all_items() {
-	[ "$(item a count 2>/dev/null)" = "$ITEMS" ]
+	[ "$(ctl a --server 10.77.0.1 count 2>/dev/null)" = "$ITEMS" ]
 }
 
 # return_whole NODE...
@@ -42,6 +42,16 @@ return_whole() {
 	check_sizes a
 }
 
+crash_after_a_save() {
+	local node
+	for node in a b c; do
+		ctl "$node" snapshot save >/dev/null
+	done
+	for node in a b c; do
+		node_kill "$node"
+	done
+}
+
 restart_in_every_way() {
 	local node
 	node_kill c
@@ -50,12 +60,7 @@ restart_in_every_way() {
 		node_stop "$node"
 		return_whole "$node"
 	done
-	for node in a b c; do
-		ctl "$node" snapshot save >/dev/null
-	done
-	for node in a b c; do
-		node_kill "$node"
-	done
+	crash_after_a_save
 	return_whole a b c
 }
 
@@ -65,8 +70,15 @@ test_a_full_store_gets_all_its_copies_back() {
 	restart_in_every_way
 }
 
+# The limit is the least that the node accepts, so the index takes its memory from the items.
 test_a_store_at_the_limit_of_its_process_gets_all_its_copies_back() {
-	form --set node.memory_max=256M --set cluster.handover_ms=5000
+	local limit
+	form --set storage.memory=32M --set cluster.handover_ms=5000
+	crash_after_a_save
+	in_net a "$GODWITD" --config "$WORK/a/godwitd.yaml" "${PRODUCTION_OPTIONS[@]}" --set node.memory_max=256M >"$WORK/output" 2>&1 || true
+	limit=$(grep -oP 'needs at least \K[0-9]+M' "$WORK/output")
+	PRODUCTION_OPTIONS+=(--set node.memory_max="$limit")
+	ITEMS=${#VALUE_SIZES[@]} return_whole a b c
 	fill_up 3000 100000
 	restart_in_every_way
 }
