@@ -7,7 +7,7 @@
 #include "controlplane/cluster/cluster_orders.h"
 
 /* 'reply' is complete. A refusal goes at once. A success is deferred, and becomes 504 if the table does not get the order in time.
- * A removal that waits for voters keeps its status, and gets the field "awaits_voters".
+ * An order that waits for voters keeps its status, and gets the field "awaits_voters".
  */
 void order_reply_hold(struct admin_reply *reply, struct cluster *cluster,
 		      const struct cluster_order *order);

@@ -182,6 +182,13 @@ static bool is_in_table(const struct cluster *cluster, const struct cluster_wait
 	return false;
 }
 
+/* These orders take effect at this node at once, and it proposes them for as long as it runs. */
+static bool works_without_voters(enum cluster_order_kind kind)
+{
+	return kind == CLUSTER_ORDER_REMOVAL || kind == CLUSTER_ORDER_LEAVE ||
+	       kind == CLUSTER_ORDER_ACCEPT_LOSS;
+}
+
 /* False: the waiter has to wait on. */
 static bool find_outcome(const struct cluster *cluster, const struct cluster_waiter *waiter,
 			 enum cluster_outcome *outcome)
@@ -192,7 +199,7 @@ static bool find_outcome(const struct cluster *cluster, const struct cluster_wai
 		*outcome = CLUSTER_ORDER_HOLDS;
 		return true;
 	}
-	if (waiter->order.kind == CLUSTER_ORDER_REMOVAL && !cluster_sees_majority(cluster)) {
+	if (works_without_voters(waiter->order.kind) && !cluster_sees_majority(cluster)) {
 		*outcome = CLUSTER_ORDER_AWAITS_VOTERS;
 		return waited_ms >= ELECTION_MS;
 	}

@@ -27,7 +27,7 @@ struct cluster_order {
 
 enum cluster_outcome {
 	CLUSTER_ORDER_HOLDS,
-	/* A removal waits in this node's memory, because too few voters are left to decide. */
+	/* The order waits in this node's memory, because too few voters are left to decide. */
 	CLUSTER_ORDER_AWAITS_VOTERS,
 	/* The time is over, or the process ends. The order may still take effect. */
 	CLUSTER_ORDER_UNKNOWN,

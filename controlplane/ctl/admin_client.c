@@ -468,6 +468,10 @@ enum ctl_exit admin_order(struct ctl *ctl, const char *path, json_t *json)
 	json_t *reply = NULL;
 	enum ctl_exit code = admin_post(ctl, path, json, &reply);
 
+	if (json_is_true(json_object_get(reply, "awaits_voters")))
+		command_fail(ctl, code,
+			     "the voters cannot confirm this yet: if this node restarts before it "
+			     "serves again, repeat the command");
 	json_decref(json);
 	json_decref(reply);
 	return code;

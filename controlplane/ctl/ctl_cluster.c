@@ -444,20 +444,13 @@ static enum ctl_exit run_leave(struct ctl *ctl, int argc, char **argv)
 static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 {
 	bool is_off = command_take_word(&argc, argv, "--is-off");
-	json_t *request, *reply = NULL;
 	enum ctl_exit code;
 
 	if (argc != 2)
 		return command_usage(ctl, "cluster remove", "expected the name of a dead node");
-	request = is_off ? json_pack("{ss sb}", "node", argv[1], "is_off", true)
-			 : json_pack("{ss}", "node", argv[1]);
-	code = admin_post(ctl, "/v1/cluster/remove", request, &reply);
-	if (json_is_true(json_object_get(reply, "awaits_voters")))
-		fputs("godwitctl: the voters cannot confirm this yet: if this node restarts "
-		      "before it serves again, repeat the command\n",
-		      ctl->err);
-	json_decref(request);
-	json_decref(reply);
+	code = admin_order(ctl, "/v1/cluster/remove",
+			   is_off ? json_pack("{ss sb}", "node", argv[1], "is_off", true)
+				  : json_pack("{ss}", "node", argv[1]));
 	if (code == CTL_OK)
 		fprintf(ctl->out, "removed: %s\n", argv[1]);
 	return code;
