@@ -46,6 +46,9 @@ const char *probe_why_not_ready(const struct probe_facts *facts)
 		return reason;
 	if (facts->lacks_share)
 		return "this node does not have its share yet: see godwitctl migrations";
+	/* After a start of all nodes, the clients need one that is ready. The later ones still hold an update up. */
+	if (facts->is_first_without_room && !facts->lacks_voters)
+		return NULL;
 	if (facts->lacking_copies > 0)
 		return "some partitions still lack a copy: see godwitctl cluster check";
 	if (facts->lacks_voters)
@@ -56,6 +59,11 @@ const char *probe_why_not_ready(const struct probe_facts *facts)
 }
 
 /* ---- facts ---- */
+
+static bool lacks_room_for_copies(const struct cluster *cluster)
+{
+	return cluster_find_lack_for(cluster, cluster_backups_wanted(cluster)).node != NULL;
+}
 
 static bool lacks_room_for_stop(const struct cluster *cluster)
 {
@@ -119,6 +127,10 @@ static struct probe_facts gather(struct node_probes *probes)
 	if (facts.is_serving && !facts.was_ready) {
 		facts.lacks_voters = !cluster_are_voters_chosen(probes->cluster);
 		facts.lacks_room_for_stop = lacks_room_for_stop(probes->cluster);
+		facts.is_first_without_room =
+			!cluster_has_elder(probes->cluster, &probes->elder) &&
+			(facts.lacks_room_for_stop ||
+			 (facts.lacking_copies > 0 && lacks_room_for_copies(probes->cluster)));
 	}
 	probes->was_ready |= !probe_why_not_ready(&facts);
 	return facts;

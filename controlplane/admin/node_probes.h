@@ -5,6 +5,7 @@
 
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/admin/node_watch.h"
+#include "controlplane/cluster/cluster_elder.h"
 #include "controlplane/migration/rebalance_driver.h"
 
 /* A node whose worker has stalled for so long is no longer live: it should be restarted. */
@@ -20,6 +21,7 @@ struct probe_facts {
 	uint32_t lacking_copies;    /* of served partitions, as far as there are members for them */
 	bool lacks_voters;          /* The cluster is admitting a node, or choosing its voters. */
 	bool lacks_room_for_stop;   /* A member of a store would lose items if it were stopped. */
+	bool is_first_without_room; /* No member has run for longer, and the members lack room. */
 	bool was_ready;
 };
 
@@ -34,6 +36,7 @@ struct node_probes {
 	const struct cluster *cluster;
 	const struct rebalance_driver *rebalancer; /* NULL: the node has no bus */
 	bool was_ready;
+	struct cluster_elder elder;
 };
 
 /* Notes whether the node has become ready, also while nobody asks. Call it about once a second. */

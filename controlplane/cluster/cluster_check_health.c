@@ -244,6 +244,44 @@ void cluster_check_troubles(struct findings *f)
 
 /* ---- settings and shares ---- */
 
+static const char *rebalancing_name(uint32_t rebalancing)
+{
+	return rebalancing == NODE_REBALANCING_ASKED ? "off" : "on";
+}
+
+void cluster_check_settings(struct findings *f)
+{
+	const struct node *self = membership_self(members_of(f));
+	const struct node_settings *own = &self->health.settings;
+
+	for (uint32_t i = 1; i < end_of(f); i++) {
+		const struct member *member = cluster_check_living(f, i);
+		const struct node_settings *other = member ? &member->node.health.settings : own;
+
+		if (other->probe_ms != 0 && own->probe_ms != 0 && other->probe_ms != own->probe_ms)
+			cluster_check_found(f, "settings_differ",
+					    "cluster.probe_ms is %u at %s and %u at %s: start one "
+					    "of them again with the value of the other",
+					    own->probe_ms, self->name, other->probe_ms,
+					    member->node.name);
+		if (other->rebalancing != 0 && own->rebalancing != 0 &&
+		    other->rebalancing != own->rebalancing)
+			cluster_check_found(f, "settings_differ",
+					    "cluster.auto_rebalance is %s at %s and %s at %s: "
+					    "start one of them again with the value of the other",
+					    rebalancing_name(own->rebalancing), self->name,
+					    rebalancing_name(other->rebalancing),
+					    member->node.name);
+		if (other->is_cache != own->is_cache)
+			cluster_check_found(
+				f, "settings_differ",
+				"storage.mode is cache at %s and store at %s: start one "
+				"of them again with the value of the other",
+				own->is_cache ? self->name : member->node.name,
+				own->is_cache ? member->node.name : self->name);
+	}
+}
+
 #define SETTING(field)                                                                             \
 	offsetof(struct node_settings, field), sizeof(((struct node_settings *)0)->field)
 
@@ -253,12 +291,6 @@ static const struct advised_setting {
 	bool is_of_items; /* it matters only at a member that takes partitions */
 	const char *effect;
 } advised_settings[] = {
-	{ "storage.mode", SETTING(is_cache), false,
-	  "only one of them has its partitions taken over empty when it dies" },
-	{ "cluster.probe_ms", SETTING(probe_ms), false,
-	  "they declare a member dead after different times" },
-	{ "cluster.auto_rebalance", SETTING(rebalancing), false,
-	  "a new member may get no share" },
 	{ "storage.eviction", SETTING(evicts), true,
 	  "one of them deletes items that the other would keep" },
 	{ "storage.value_size_max", SETTING(value_size_max), true,

@@ -142,10 +142,23 @@ static void follow_source(struct cluster *cluster)
 		propose_copies(cluster, 1 + highest->backups, highest->id);
 }
 
+/* A member that has gone back to release 0.3.0 for a while has lost the source. Those that still have it enter it again. */
+static void repeat_source(struct cluster *cluster)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	if (!cluster_do_all_know_orders(cluster))
+		cluster->copies.mixed_version = 1 + table->copies_version;
+	else if (table->copies_source != 0 &&
+		 cluster->copies.mixed_version == 1 + table->copies_version)
+		propose_copies(cluster, table->copies, table->copies_source);
+}
+
 static void follow_options(struct cluster *cluster)
 {
 	const struct cluster_table *table = cluster_table_of(cluster);
 
+	repeat_source(cluster);
 	if (cluster_raft(cluster)->role != RAFT_LEADER || !cluster_has_lease(cluster) ||
 	    !cluster_do_all_know_orders(cluster) || !are_records_current(cluster))
 		return;

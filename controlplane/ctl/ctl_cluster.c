@@ -46,10 +46,10 @@ static enum ctl_exit run_status(struct ctl *ctl, int argc, char **argv)
 }
 
 /* Takes out what the operator knows, and accepts. */
-static void drop_losses(json_t *problems)
+static void drop_problems(json_t *problems, const char *kind)
 {
 	for (size_t i = json_array_size(problems); i-- > 0;) {
-		if (strcmp(json_text_at(json_array_get(problems, i), "kind"), "items_lost") == 0)
+		if (strcmp(json_text_at(json_array_get(problems, i), "kind"), kind) == 0)
 			json_array_remove(problems, i);
 	}
 }
@@ -142,6 +142,7 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 {
 	bool is_loss_accepted = command_take_word(&argc, argv, "--accept-data-loss");
+	bool is_mix_accepted = command_take_word(&argc, argv, "--accept-mixed-settings");
 	bool is_strict = command_take_word(&argc, argv, "--strict");
 	enum ctl_exit code = no_arguments(ctl, "cluster check", argc, argv);
 	/* Scripts compare the whole output with "all is well". */
@@ -155,7 +156,9 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 		return code;
 	advise_on_security(ctl, cluster, is_detailed);
 	if (is_loss_accepted)
-		drop_losses(json_object_get(cluster, "problems"));
+		drop_problems(json_object_get(cluster, "problems"), "items_lost");
+	if (is_mix_accepted)
+		drop_problems(json_object_get(cluster, "problems"), "settings_differ");
 	problems = json_object_get(cluster, "problems");
 	count = json_array_size(problems);
 	if (ctl->output == CTL_OUTPUT_JSON) {
@@ -424,7 +427,7 @@ static enum ctl_exit wait_for_leave(struct ctl *ctl)
 	if (is_early)
 		return command_fail(ctl, CTL_UNKNOWN,
 				    "the node has ended while it still had partitions: start it "
-				    "again, and it goes on leaving");
+				    "again, and repeat the command");
 	fputs("left: the node has given everything away and ended\n", ctl->out);
 	return CTL_OK;
 }
@@ -570,11 +573,12 @@ const struct command commands_cluster[] = {
 	  run_remove, COMMAND_CHANGES },
 	{ "cluster status", "", "show the cluster as this node sees it, and what is wrong", NULL,
 	  run_status, COMMAND_LOOKS },
-	{ "cluster check", "[--strict] [--accept-data-loss]",
+	{ "cluster check", "[--strict] [--accept-data-loss] [--accept-mixed-settings]",
 	  "say what is wrong and what to do; exit code 1 if there is anything",
 	  "A loss of items is reported until you run godwitctl cluster accept-loss.\n"
 	  "Partitions that have lost items give exit code 1 only with --strict.\n"
 	  "--accept-data-loss leaves losses out of this one check: for caches.\n"
+	  "--accept-mixed-settings leaves out settings that differ: for a rolling restart.\n"
 	  "On a terminal or with --wide, it also says how many failures the cluster survives,\n"
 	  "which node fills first, whether there is room to lose one, and which ports are open.\n"
 	  "Open ports and certificates that expire soon are advice, which leaves the exit code as it is.\n",

@@ -84,7 +84,7 @@ test_a_store_at_the_limit_of_its_process_gets_all_its_copies_back() {
 }
 
 passes_strictly() {
-	ctl "$1" cluster check --strict >/dev/null
+	ctl "$1" cluster check --strict --accept-mixed-settings >/dev/null
 }
 
 # roll ARGUMENT...: the rolling restart of docs/operating.md.

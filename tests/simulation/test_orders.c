@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The number of copies and the operator's orders outlast restarts. The scenes judge by what the workers have. */
+#include "controlplane/cluster/cluster_elder.h"
 #include "controlplane/cluster/cluster_orders.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/file_scenes.h"
@@ -114,6 +115,46 @@ SCENE(new_commands_wait_for_a_member_of_the_last_release, CHANGING, .node_count 
 	announce_features(sim, 1, features);
 	sim_run_for(sim, 10 * SECOND_US, NULL);
 	CU_ASSERT(has_copies(sim, 3));
+}
+
+/* The leader drops the source, as release 0.3.0 does. */
+SCENE(options_count_again_after_a_member_went_back_and_forth, CHANGING, .node_count = 3)
+{
+	uint32_t features = gossip_self(sim->servers[0].node->gossip)->features, leader;
+
+	begin(sim);
+	leader = find_leader(sim);
+	announce_features(sim, leader, features & ~(uint32_t)WIRE_FEATURE_ORDERS);
+	((struct cluster_table *)(uintptr_t)cluster_table_of(cluster_at(sim, leader)))
+		->copies_source = 0;
+	sim_run_for(sim, SECOND_US, NULL);
+	announce_features(sim, leader, features);
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT(cluster_table_of(cluster_at(sim, leader))->copies_source != 0);
+	restart_with(sim, (leader + 1) % 3, 3);
+	CU_ASSERT(has_copies(sim, 3));
+}
+
+/* ---- who may be ready without room ---- */
+
+static bool has_elder(const struct sim *sim, uint32_t index)
+{
+	return cluster_has_elder(cluster_at(sim, index), &(struct cluster_elder){ 0 });
+}
+
+SCENE(a_cold_start_has_a_first_node_and_a_rolling_restart_none, WITH_DISKS, .copies = 2,
+      .node_count = 3)
+{
+	begin(sim);
+	prepare(sim);
+	crash_all(sim);
+	start_all(sim);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(has_elder(sim, 0) && has_elder(sim, 1) && has_elder(sim, 2));
+	for (uint32_t i = 0; i < 3; i++) {
+		restart_with(sim, i, 2);
+		CU_ASSERT(has_elder(sim, i));
+	}
 }
 
 /* ---- orders ---- */
@@ -255,6 +296,8 @@ int main(void)
 		UNIT_TEST(copies_stay_when_the_member_that_asked_for_them_is_gone),
 		UNIT_TEST(an_option_raises_the_copies_only_with_room),
 		UNIT_TEST(new_commands_wait_for_a_member_of_the_last_release),
+		UNIT_TEST(options_count_again_after_a_member_went_back_and_forth),
+		UNIT_TEST(a_cold_start_has_a_first_node_and_a_rolling_restart_none),
 		UNIT_TEST(an_acknowledged_number_of_copies_outlasts_its_node),
 		UNIT_TEST(an_acknowledged_removal_outlasts_its_node),
 		UNIT_TEST(an_acknowledged_claim_outlasts_its_node),

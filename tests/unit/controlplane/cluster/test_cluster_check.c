@@ -395,32 +395,22 @@ static void two_with_one_data_address_are_told(void)
 	stage_end(stage);
 }
 
-static bool advises_on(struct stage *stage, const char *text)
-{
-	for (uint32_t i = cluster_advise(stage->cluster, stage->problems); i-- > 0;) {
-		if (strstr(stage->problems[i].text, text))
-			return true;
-	}
-	return false;
-}
-
-/* A rolling restart waits for the check after each node, so they must not fail it. */
 static void settings_that_differ_are_told(void)
 {
 	struct stage *stage = stage_begin();
-	struct node first = node_of(1), second = node_of(2);
+	struct node other = node_of(1);
 
-	first.health.settings = (struct node_settings){ .value_size_max = 1, .probe_ms = 500 };
-	second.health.settings = (struct node_settings){ .value_size_max = 1,
-							 .probe_ms = 250,
-							 .rebalancing = NODE_REBALANCING_ASKED,
-							 .is_cache = true };
-	tell(stage, &first);
-	tell(stage, &second);
-	CU_ASSERT_FALSE(has(stage, "settings_differ", ""));
-	CU_ASSERT(advises_on(stage, "storage.mode differs between n1 and n2"));
-	CU_ASSERT(advises_on(stage, "cluster.probe_ms differs between n1 and n2"));
-	CU_ASSERT(advises_on(stage, "cluster.auto_rebalance differs between n1 and n2"));
+	other.health.settings.probe_ms = 500;
+	other.health.settings.rebalancing = NODE_REBALANCING_ASKED;
+	tell(stage, &other);
+	CU_ASSERT_TRUE(has(stage, "settings_differ", "auto_rebalance is on at n0 and off at n1"));
+	CU_ASSERT_EQUAL(stage->problem_count, 1);
+	other.health.settings.probe_ms = 250;
+	other.health.settings.rebalancing = NODE_REBALANCING_AUTOMATIC;
+	other.record_version++;
+	tell(stage, &other);
+	CU_ASSERT_TRUE(has(stage, "settings_differ", "probe_ms is 500 at n0 and 250 at n1"));
+	CU_ASSERT_EQUAL(stage->problem_count, 1);
 	stage_end(stage);
 }
 
