@@ -96,9 +96,10 @@ void sim_check_copy_orders(struct sim *sim)
 		uint32_t count = sim_count_copies(sim, p);
 
 		if (count < sim_keeper_count(sim) ? !(allowed >> count & 1) : allowed >> count == 0)
-			sim_history_violate(&sim->history, 5,
-					    "partition %u has %u copies, against an acknowledged order",
-					    p, count);
+			sim_history_violate(
+				&sim->history, 5,
+				"partition %u has %u copies, against an acknowledged order", p,
+				count);
 	}
 }
 

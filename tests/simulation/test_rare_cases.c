@@ -17,7 +17,7 @@ static void play(void (*scene)(void *context, struct sim *sim))
 /* The operator's claim accepts a loss, but ends without one because a note of the owner arrives. The owner is removed later. */
 static void remove_after_a_claim_has_ended(void *context, struct sim *sim)
 {
-	struct sim_node *node = sim->servers[1].node;
+	struct sim_node *node;
 	struct note_packet notes = { 0 };
 	struct partition_claims claims;
 	struct partition_loss loss;
@@ -25,6 +25,7 @@ static void remove_after_a_claim_has_ended(void *context, struct sim *sim)
 	(void)context;
 	sim_crash_node(sim, 0);
 	sim_run_for(sim, 30 * SECOND_US, NULL);
+	node = sim->servers[find_leader(sim)].node; /* It takes the partitions after a removal. */
 	CU_ASSERT_EQUAL(sim_node_claim(node, sim->now_us, 0, &claims), 0);
 	cluster_hear_notes(node->cluster,
 			   &(struct gossip_action){ .id = sim_node_id(0), .notes = &notes });

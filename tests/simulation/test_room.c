@@ -79,8 +79,9 @@ static void a_backup_with_a_full_index_keeps_its_copy(void)
 /* The first restart of node 2 measures its copies. At the second it has memory for those and one reserve, as if writes had filled it. */
 static void restart_a_full_backup(void *context, struct sim *sim)
 {
-	const struct item_memory *memory;
-	uint32_t slabs;
+	struct item_slab *taken[128];
+	struct item_memory *memory;
+	uint32_t slabs, count = 0;
 
 	(void)context;
 	sim_run_for(sim, 3 * SECOND_US, NULL);
@@ -94,10 +95,15 @@ static void restart_a_full_backup(void *context, struct sim *sim)
 	slabs -= item_memory_slabs_free(memory);
 	sim_crash_node(sim, 2);
 	sim_restart_node(sim, 2);
-	sim_squeeze(sim, 2, slabs + slabs / ROOM_RESERVE_SHARE);
+	memory = sim->servers[2].node->dataplane.node.memory;
+	slabs += item_memory_slab_count(memory) / ROOM_RESERVE_SHARE;
+	while (item_memory_slabs_free(memory) > slabs && count < RTE_DIM(taken))
+		taken[count++] = item_memory_take(memory);
 	sim_run_for(sim, 10 * SECOND_US, NULL);
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		CU_ASSERT_EQUAL(sim_count_copies(sim, p), 3);
+	while (count > 0)
+		item_memory_give(memory, taken[--count]);
 }
 
 static void what_fitted_before_a_restart_fits_afterwards(void)
