@@ -83,6 +83,32 @@ test_a_store_at_the_limit_of_its_process_gets_all_its_copies_back() {
 	restart_in_every_way
 }
 
+is_a_or_b_ready() {
+	is_ready a || is_ready b
+}
+
+# Two nodes have no room for all copies. Clients need one of them after a cold start, but an update must not go on.
+test_without_room_only_the_first_node_is_ready() {
+	form --set storage.memory=32M --set cluster.handover_ms=5000
+	fill_up 3000 100000
+	node_kill c
+	wait_until 60 ctl a cluster remove c >/dev/null 2>&1
+	ctl a snapshot save >/dev/null
+	ctl b snapshot save >/dev/null
+	node_kill a
+	node_kill b
+	production_start a b
+	wait_until 60 is_a_or_b_ready
+	wait_until 30 has_all_items
+	node_kill b
+	production_start b
+	wait_until 60 waits_for_copies b
+}
+
+waits_for_copies() {
+	! is_ready "$1" && grep -q 'still lack a copy' "$WORK/output"
+}
+
 passes_strictly() {
 	ctl "$1" cluster check --strict --accept-mixed-settings >/dev/null
 }
