@@ -58,7 +58,13 @@ void cluster_order_removal(struct cluster *cluster, uint64_t id, enum table_orde
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_REMOVE, .id = id });
 }
 
-/* A removal ends when the node turns up again. Beside members of release 0.3.0 only gossip spreads it. Without a lease the table may be outdated. */
+/* While an era settles no node has a lease, but the leader confirms reads. */
+static bool is_table_current(const struct cluster *cluster)
+{
+	return cluster_sees_majority(cluster) && table_node_confirmed_ms(cluster->table.node) != 0;
+}
+
+/* A removal ends when the node turns up again. Beside members of release 0.3.0 only gossip spreads it. */
 static void follow_removals(struct cluster *cluster, bool repeats)
 {
 	struct cluster_orders *orders = &cluster->orders;
@@ -71,7 +77,7 @@ static void follow_removals(struct cluster *cluster, bool repeats)
 		bool is_possible = row && cluster_do_all_know_orders(cluster);
 
 		if ((member && member_state(member) != MEMBER_REMOVED) ||
-		    (is_possible ? row->order >= removal.order : cluster_has_lease(cluster)))
+		    (is_possible ? row->order >= removal.order : is_table_current(cluster)))
 			orders->removals[i] = orders->removals[--orders->removal_count];
 		else if (repeats && is_possible)
 			propose_order(cluster, row, removal.order);

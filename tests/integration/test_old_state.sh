@@ -73,8 +73,9 @@ test_removed_nodes_do_not_overrule_a_restored_one() {
 	cp "$WORK/old/snapshot" "$WORK/a"
 	rm "$WORK/a/snapshot.votes"
 	production_start a
+	wait_until 30 says a 'these voters do not answer'
 	for node in b c; do
-		wait_until 30 ctl a cluster remove $node --is-off
+		ctl a cluster remove $node --is-off
 	done
 	wait_until 60 sees_all_served a
 	store_sizes a

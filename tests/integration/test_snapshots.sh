@@ -537,8 +537,9 @@ test_a_founder_without_snapshots_keeps_its_items() {
 	cut_power
 	founder 1 --set storage.snapshot=none
 	wait_until 10 ctl a set meanwhile value >/dev/null 2>&1
-	member 2
-	accept_loss a 'A snapshot was of another cluster'
+	member 2 --set cluster.join=127.0.0.1:7800,127.0.0.3:7800
+	wait_until 30 logged a/2 'continues the cluster that this node knew'
+	logged a/1 'refused a node of another cluster' || fail "the founder does not name the old member"
 	expect_equal "the item" "$(ctl a get meanwhile)" value
 }
 
