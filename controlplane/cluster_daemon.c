@@ -17,6 +17,7 @@
 #include "controlplane/host/neighbours.h"
 #include "controlplane/process/control_loop.h"
 #include "controlplane/cluster/state_file.h"
+#include "dataplane/dataplane.h"
 
 static_assert(GOSSIP_PACKET_SIZE_MAX == BUS_PLAIN_SIZE_MAX, "gossip fills a datagram of the bus");
 
@@ -190,6 +191,21 @@ static void host_serve_until(void *context, uint64_t until_ms)
 		daemon->options.serve_until(daemon->options.context, until_ms);
 }
 
+static void host_set_clocks(void *context, int64_t item_ahead_ms, int64_t calendar_ahead_ms)
+{
+	const struct cluster_daemon *daemon = context;
+
+	dataplane_set_clocks(daemon->options.dataplane, item_ahead_ms, calendar_ahead_ms);
+}
+
+static uint64_t host_peer_clock_ms(void *context, uint32_t ipv4, uint64_t token)
+{
+	const struct cluster_daemon *daemon = context;
+
+	return dataplane_peer_clock_ms(daemon->options.dataplane, ipv4, token,
+				       world_now_ms(daemon->options.world));
+}
+
 static void host_wake(void *context)
 {
 	set_timer(context);
@@ -267,6 +283,8 @@ static int create_cluster(struct cluster_daemon *daemon)
 			  .count_bus = host_count_bus,
 			  .set_routes = host_set_routes,
 			  .serve_until = host_serve_until,
+			  .set_clocks = daemon->options.dataplane ? host_set_clocks : NULL,
+			  .peer_clock_ms = daemon->options.dataplane ? host_peer_clock_ms : NULL,
 			  .wake = host_wake,
 			  .end = host_end },
 	};

@@ -18,6 +18,7 @@ struct cluster_daemon_options {
 	/* Called with 'context'; as cluster_host.set_routes(). */
 	bool (*set_routes)(void *context, struct route_table *table);
 	void (*serve_until)(void *context, uint64_t until_ms); /* as cluster_host.serve_until() */
+	struct dataplane *dataplane;                           /* gets the clocks; may be NULL */
 	/* The process has to end; called once, from the loop. */
 	void (*end)(void *context, enum cluster_end end);
 	void *context;

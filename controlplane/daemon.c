@@ -305,6 +305,7 @@ static int start_cluster(struct daemon *daemon, char *error)
 		.snapshot_path = daemon->snapshots ? daemon->options->storage_snapshot : NULL,
 		.set_routes = set_routes,
 		.serve_until = serve_until,
+		.dataplane = daemon->dataplane,
 		.end = end_by_cluster,
 		.context = daemon
 	};

@@ -116,6 +116,11 @@ int dataplane_set_routes(struct dataplane *dataplane, struct route_table *table)
  * the control plane does meanwhile. 0 = for ever, as it is at the start.
  */
 void dataplane_serve_until(struct dataplane *dataplane, uint64_t until_ms);
+/* The item clock is 'item_ahead_ms' ahead of the monotonic clock, and the calendar 'calendar_ahead_ms' ahead of the item clock. A worker
+ * has them no later than the routes that are set afterwards.
+ */
+void dataplane_set_clocks(struct dataplane *dataplane, int64_t item_ahead_ms,
+			  int64_t calendar_ahead_ms);
 
 /* What requests for a partition meet, whatever the routes say, while it changes its owner. */
 enum partition_access {
@@ -138,6 +143,11 @@ bool dataplane_barrier_passed(const struct dataplane *dataplane, uint64_t barrie
  * those that do not, but answered NOT_OWNER.
  */
 void dataplane_ping_peers(struct dataplane *dataplane, uint64_t now_ms);
+/* Returns what the workers' clocks of that node show when the monotonic clock shows 'now_ms'. Only sealed PINGs and PONGs tell that. If
+ * none has come yet, it asks the node and returns 0.
+ */
+uint64_t dataplane_peer_clock_ms(struct dataplane *dataplane, uint32_t ipv4, uint64_t token,
+				 uint64_t now_ms);
 
 /* The data address and first port of a node that does not answer. */
 struct dataplane_peer {

@@ -48,7 +48,8 @@ bool dataplane_issue_ticket(const struct dataplane *dp, uint32_t lifetime_s, str
 	uint64_t now_ms =
 		(dp->shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
 
-	wire_put_u64(ticket->expiry_ms, now_ms + lifetime_s * UINT64_C(1000));
+	wire_put_u64(ticket->expiry_ms,
+		     core_shared_unix_ms(dp->shared, now_ms) + lifetime_s * UINT64_C(1000));
 	return client_access_issue(dp->shared->access, dp->cipher, ticket, sealed);
 }
 
@@ -113,6 +114,19 @@ void dataplane_serve_until(struct dataplane *dp, uint64_t until_ms)
 	if (until_ms != 0)
 		until_ms += shared->clock_epoch_ns / 1000000u;
 	__atomic_store_n(&shared->serves_until_ms, until_ms, __ATOMIC_RELAXED);
+}
+
+/* All workers read this cache line in each turn, so it is written only for a change. */
+void dataplane_set_clocks(struct dataplane *dp, int64_t item_ahead_ms, int64_t calendar_ahead_ms)
+{
+	struct core_shared *shared = dp->shared;
+	uint64_t item_shift_ms = (uint64_t)item_ahead_ms - shared->clock_epoch_ns / 1000000u;
+	uint64_t unix_shift_ms = item_shift_ms + (uint64_t)calendar_ahead_ms;
+
+	if (shared->item_shift_ms != item_shift_ms)
+		__atomic_store_n(&shared->item_shift_ms, item_shift_ms, __ATOMIC_RELAXED);
+	if (shared->unix_shift_ms != unix_shift_ms)
+		__atomic_store_n(&shared->unix_shift_ms, unix_shift_ms, __ATOMIC_RELAXED);
 }
 
 int dataplane_set_access(struct dataplane *dp, uint32_t partition, enum partition_access access)

@@ -77,7 +77,7 @@ enum item_stamp_mark {
 
 /* What an item has beside key and value; it costs memory only where it is not 0. */
 struct item_attributes {
-	uint64_t expires_at_ms; /* unix milliseconds by the node's clock, 48 bits; 0 = never */
+	uint64_t expires_at_ms; /* by the item clock, 48 bits; 0 = never */
 	uint32_t client_flags;  /* a number that clients give and get back */
 };
 
@@ -163,7 +163,7 @@ static inline uint32_t item_client_flags_size(uint32_t layout)
 	return layout & ITEM_HAS_CLIENT_FLAGS ? ITEM_CLIENT_FLAGS_SIZE : 0;
 }
 
-/* Unix milliseconds by the node's clock; 0 = never. */
+/* Milliseconds by the item clock; 0 = never. */
 static inline uint64_t item_expires_at_ms(const struct item *item)
 {
 	uint64_t expires_at_ms = 0;

@@ -20,10 +20,9 @@
 struct item_memory {
 	struct item_slab *slabs;
 	uint8_t *blocks;
-	struct mapping plain; /* none on huge pages */
-	size_t size;          /* of the region */
+	struct mapping plain; /* the whole region */
+	size_t size;          /* of its huge pages, if it has any */
 	uint32_t slab_count;
-	uint32_t overdraft_count; /* slabs behind those */
 	bool huge_pages;
 
 	/* Shared by the cores. 'free_top' is tag << 32 | slab number + 1; the tag changes with each
@@ -67,14 +66,26 @@ size_t item_memory_size(size_t limit_bytes, size_t page_bytes)
 	return mapping_round_up(header_size(slab_count) + slab_count * ITEM_SLAB_SIZE, page_bytes);
 }
 
-/* Reserves huge pages now, so that a missing one is an error here and not a signal later. */
-static void *map_huge(size_t size, size_t page_bytes)
+/* Puts huge pages at the start of a region of 'size' bytes. The rest, with the overdraft, keeps plain pages. They are reserved now, so that
+ * a missing one is an error here and not a signal later. A fixed mapping that fails may leave a hole, so the pages are first tried elsewhere.
+ */
+static uint8_t *map_huge(struct item_memory *memory, size_t size, size_t page_bytes)
 {
 	int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_HUGETLB |
 		    __builtin_ctzl(page_bytes) << MAP_HUGE_SHIFT;
-	void *mapping = mmap(NULL, size, PROT_READ | PROT_WRITE, flags, -1, 0);
+	uint8_t *start = mmap(NULL, memory->size, PROT_READ | PROT_WRITE, flags, -1, 0);
 
-	return mapping == MAP_FAILED ? NULL : mapping;
+	if (start == MAP_FAILED)
+		return NULL;
+	munmap(start, memory->size);
+	if (mapping_init(&memory->plain, MAX(size, memory->size) + page_bytes) != 0)
+		return NULL;
+	start = memory->plain.start + (0 - (uintptr_t)memory->plain.start) % page_bytes;
+	if (mmap(start, memory->size, PROT_READ | PROT_WRITE, flags | MAP_FIXED, -1, 0) !=
+	    MAP_FAILED)
+		return start;
+	mapping_fini(&memory->plain);
+	return NULL;
 }
 
 static int map_region(struct item_memory *memory, const struct item_memory_options *options)
@@ -82,16 +93,15 @@ static int map_region(struct item_memory *memory, const struct item_memory_optio
 	size_t page_bytes =
 		options->huge_page_bytes ? options->huge_page_bytes : MAPPING_HUGE_PAGE_SIZE;
 	size_t blocks_size = (size_t)memory->slab_count * ITEM_SLAB_SIZE;
-	size_t all_count;
+	size_t all_count = (size_t)memory->slab_count + OVERDRAFT_SLABS;
+	size_t size = all_count * ITEM_SLAB_SIZE + header_size(all_count);
 
 	memory->size = item_memory_size(options->limit_bytes, page_bytes);
 	if (options->huge_pages)
-		memory->blocks = map_huge(memory->size, page_bytes);
+		memory->blocks = map_huge(memory, size, page_bytes);
 	memory->huge_pages = memory->blocks != NULL;
-	memory->overdraft_count = memory->huge_pages ? 0 : OVERDRAFT_SLABS;
-	all_count = (size_t)memory->slab_count + memory->overdraft_count;
 	if (!memory->blocks && !options->needs_huge_pages &&
-	    mapping_init(&memory->plain, all_count * ITEM_SLAB_SIZE + header_size(all_count)) == 0)
+	    mapping_init(&memory->plain, size) == 0)
 		memory->blocks = memory->plain.start;
 	if (!memory->blocks)
 		return -ENOMEM;
@@ -146,8 +156,6 @@ void item_memory_destroy(struct item_memory *memory)
 		return;
 	assert(memory->slabs_free + memory->slabs_aside == memory->slab_count);
 	assert(memory->slabs_overdrawn == 0);
-	if (memory->huge_pages)
-		munmap(memory->blocks, memory->size);
 	mapping_fini(&memory->plain);
 	free(memory);
 }
@@ -214,7 +222,7 @@ static struct item_slab *take_untouched(struct item_memory *memory)
 }
 
 /* 'slabs_free' is lowered after a take and raised before a give: never too low. */
-struct item_slab *item_memory_take(struct item_memory *memory)
+static struct item_slab *take_free(struct item_memory *memory)
 {
 	struct item_slab *slab = pop(memory, &memory->free_top);
 
@@ -225,14 +233,22 @@ struct item_slab *item_memory_take(struct item_memory *memory)
 	return slab;
 }
 
-struct item_slab *item_memory_overdraw(struct item_memory *memory)
+/* One free slab stays free for each that is overdrawn. Else the items could grow by every slab that was ever borrowed. */
+struct item_slab *item_memory_take(struct item_memory *memory)
+{
+	uint32_t overdrawn = __atomic_load_n(&memory->slabs_overdrawn, __ATOMIC_RELAXED);
+
+	return item_memory_slabs_free(memory) > overdrawn ? take_free(memory) : NULL;
+}
+
+static struct item_slab *take_of_overdraft(struct item_memory *memory)
 {
 	struct item_slab *slab = pop(memory, &memory->returned_top);
 	uint32_t touched = __atomic_load_n(&memory->overdraft_touched, __ATOMIC_RELAXED);
 
 	if (!slab)
 		slab = pop(memory, &memory->overdraft_top);
-	while (!slab && touched < memory->overdraft_count) {
+	while (!slab && touched < OVERDRAFT_SLABS) {
 		if (__atomic_compare_exchange_n(&memory->overdraft_touched, &touched, touched + 1,
 						false, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
 			slab = &memory->slabs[memory->slab_count + touched];
@@ -242,11 +258,18 @@ struct item_slab *item_memory_overdraw(struct item_memory *memory)
 	return slab;
 }
 
+struct item_slab *item_memory_overdraw(struct item_memory *memory)
+{
+	struct item_slab *slab = take_free(memory);
+
+	return slab ? slab : take_of_overdraft(memory);
+}
+
 void item_memory_give(struct item_memory *memory, struct item_slab *slab)
 {
 	uint64_t number = (uint64_t)(slab - memory->slabs);
 
-	assert(number < (uint64_t)memory->slab_count + memory->overdraft_count);
+	assert(number < (uint64_t)memory->slab_count + OVERDRAFT_SLABS);
 	if (number < memory->slab_count) {
 		__atomic_fetch_add(&memory->slabs_free, 1, __ATOMIC_RELAXED);
 		push(memory, &memory->free_top, slab);

@@ -97,7 +97,7 @@ size_t item_memory_spare_bytes(const struct item_memory *memory);
 
 /* A slab for the caller alone, its header's content undefined; NULL when all are lent. */
 struct item_slab *item_memory_take(struct item_memory *memory);
-/* The same beyond the limit, for a backup that must not refuse a write. NULL when the overdraft is used up too. Reserved huge pages have none. */
+/* The same beyond the limit, for a write that must not be refused. NULL when the overdraft is used up too. */
 struct item_slab *item_memory_overdraw(struct item_memory *memory);
 /* Gives back a slab in which nothing is left that anybody may read. */
 void item_memory_give(struct item_memory *memory, struct item_slab *slab);

@@ -247,6 +247,7 @@ static uint32_t count_open(struct large_uploads *uploads, const struct large_upl
 static bool make_room(struct shard *shard, const struct large_upload_name *name, uint32_t size)
 {
 	struct large_uploads *uploads = shard->uploads;
+	uint64_t bytes_max = shard->loan.is_open ? uploads->value_size_max : uploads->bytes_max;
 	struct upload *idlest = NULL;
 
 	if (count_open(uploads, name, &idlest) >= LARGE_UPLOADS_PER_SENDER) {
@@ -254,7 +255,7 @@ static bool make_room(struct shard *shard, const struct large_upload_name *name,
 			return false;
 		drop(shard, idlest, UPLOAD_FREE);
 	}
-	while (uploads->stats.bytes + size > uploads->bytes_max) {
+	while (uploads->stats.bytes + size > bytes_max) {
 		if (count_open(uploads, NULL, &idlest) == 0 ||
 		    shard->now_ms < idlest->touched_ms + GIVEN_UP_MS)
 			return false;

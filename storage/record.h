@@ -11,7 +11,7 @@
 /* Key and value are borrowed. */
 struct record {
 	uint64_t version;
-	uint64_t expires_at_ms; /* unix milliseconds, 48 bits; 0 = never, and in a tombstone */
+	uint64_t expires_at_ms; /* by the item clock, 48 bits; 0 = never, and in a tombstone */
 	uint32_t client_flags;  /* see struct item_attributes; 0 in a tombstone */
 	const uint8_t *key;
 	const uint8_t *value; /* not looked at when value_size is 0 */

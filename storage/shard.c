@@ -402,6 +402,8 @@ struct item *shard_allocate_short(struct shard *shard, uint32_t size)
 
 	reclaim_poll(shard->reclaim, SHORTAGE_RECLAIM_MAX);
 	item = item_pool_alloc(shard->pool, size);
+	if (!item)
+		item = shard_loan_allocate(shard, size);
 	if (item)
 		return item;
 	shard->refused_size = size;

@@ -154,6 +154,21 @@ static inline struct item *shard_item_create(struct shard *shard, const struct k
 	return item;
 }
 
+/* The same if the pool has a block at once. Else it returns NULL, and does nothing about the shortage. */
+static inline struct item *shard_item_try(struct shard *shard, const struct key_ref *key,
+					  uint32_t value_size, struct item_attributes attributes)
+{
+	const struct shard_head *head = (const struct shard_head *)(const void *)shard;
+	struct item *item =
+		item_pool_alloc(head->pool, item_size_for(key->size, value_size, attributes));
+
+	if (item) {
+		item_lay_out(item, key->size, value_size, attributes);
+		bytes_copy(item->bytes, key->bytes, key->size);
+	}
+	return item;
+}
+
 /* Why shard_item_create() just returned NULL (owner). It is STATUS_RETRY if memory will become free: a grace period or a read of a large
  * value holds enough of it, a flush is under way, or the node is a cache that has slabs. The last is true even for a worker without items,
  * because the other workers evict for it. Otherwise it is STATUS_NO_SPACE.
@@ -241,6 +256,8 @@ bool shard_drop_slice(struct shard *shard, struct partition *partition, uint32_t
 
 /* The shard's time, by which uploads and reads age (owner; before requests that follow a rest). shard_background() sets it too. */
 void shard_set_now(struct shard *shard, uint64_t now_ms);
+/* Items expire, and flushes fall due, by a clock that is 'shift_ms' ahead of that one, modulo 2^64 (owner). */
+void shard_set_item_shift(struct shard *shard, uint64_t shift_ms);
 
 /* One bounded slice of background work: growth, expiry, freeing, compaction (owner; once per loop
  * turn). 'work_max' bounds the slots and entries touched. Returns how many were.
@@ -262,7 +279,7 @@ const struct large_uploads *shard_uploads(const struct shard *shard);
 /* The limit that the shard has reached for this use, if any. A shard that evicts reaches none. */
 enum room_limit shard_find_limit(const struct shard *shard, enum room_use use);
 
-/* While this is allowed, items may exceed the node's memory by one reserve, except on reserved huge pages (owner). Call it before each batch, since it looks at what is taken by then. */
+/* While this is allowed, items may exceed the node's memory by one reserve (owner). Call it before each batch, since it looks at what is taken by then. */
 void shard_allow_excess(struct shard *shard, bool is_allowed);
 
 /* The room of a node, whose shards these are. With 'only' set, the numbers of the index are those of that shard alone. */

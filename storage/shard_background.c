@@ -86,7 +86,7 @@ static void memory_state(const struct shard *shard, struct eviction_memory *memo
 uint32_t shard_evict(struct shard *shard, uint32_t work_max)
 {
 	struct eviction_choice choice;
-	uint32_t work = eviction_sweep(&shard->clock, shard->now_ms, work_max, &choice);
+	uint32_t work = eviction_sweep(&shard->clock, shard_item_ms(shard), work_max, &choice);
 
 	counter_add(&shard->evicted,
 		    shard_remove_all(shard, choice.partition, choice.items, choice.count));
@@ -110,8 +110,8 @@ static uint32_t sweep_expired(struct shard *shard, uint32_t work_max)
 
 	if (!expiry_has_items(&shard->expiry))
 		return 0;
-	passed = expiry_sweep(&shard->expiry, shard->now_ms, shard_slot_count(shard), work_max,
-			      items, &count);
+	passed = expiry_sweep(&shard->expiry, shard_item_ms(shard), shard_slot_count(shard),
+			      work_max, items, &count);
 	counter_add(&shard->expired,
 		    shard_remove_all(shard, shard->expiry.walk.partition, items, count));
 	return passed;
@@ -253,12 +253,17 @@ void shard_set_now(struct shard *shard, uint64_t now_ms)
 	shard->now_ms = now_ms;
 }
 
+void shard_set_item_shift(struct shard *shard, uint64_t shift_ms)
+{
+	shard->item_shift_ms = shift_ms;
+}
+
 uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_max)
 {
 	uint32_t work;
 
 	shard->now_ms = now_ms;
-	shard_flush_due(shard, now_ms);
+	shard_flush_due(shard, shard_item_ms(shard));
 	work = free_in_step(shard, work_max);
 	work += shard_sweep_flushed(shard, work_max);
 	work += grow(shard, work_max);
@@ -266,6 +271,7 @@ uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_ma
 	work += evict_ahead(shard, work_max);
 	work += evict_for_index(shard, work_max);
 	work += evict_for_backup(shard, work_max);
+	shard_loan_repay(shard);
 	work += compact(shard);
 	if (shard->slots.unvisited > 0)
 		work += shard_retire_chunks(shard, work_max);

@@ -48,7 +48,7 @@ bool shard_is_flushed(const struct shard *shard, uint32_t partition, const struc
 
 void shard_keep_clock(struct shard *shard, struct partition *partition, uint64_t clock_ms)
 {
-	if (clock_ms <= shard->now_ms)
+	if (clock_ms <= shard_item_ms(shard))
 		return;
 	partition_keep_clock(partition, clock_ms);
 	if (clock_ms > shard->flushes.former_clock_ms)

@@ -13,7 +13,8 @@
 
 static uint64_t tombstone_expiry(const struct shard *shard)
 {
-	return shard->now_ms > TOMBSTONE_AGE_MS ? shard->now_ms - TOMBSTONE_AGE_MS : 1;
+	return shard_item_ms(shard) > TOMBSTONE_AGE_MS ? shard_item_ms(shard) - TOMBSTONE_AGE_MS
+						       : 1;
 }
 
 struct item *shard_item_of_record(struct shard *shard, const struct key_ref *key,

@@ -47,6 +47,13 @@ static bool finds_work(struct shard_rest *rest, struct shard *shard, uint64_t no
 	return false;
 }
 
+/* Returns the shard's time when the item clock will show 'item_ms'. UINT64_MAX stands for never. */
+static uint64_t when_item_clock_shows(const struct shard *shard, uint64_t item_ms)
+{
+	return item_ms == UINT64_MAX ? item_ms
+				     : MAX(item_ms, shard_item_ms(shard)) - shard->item_shift_ms;
+}
+
 uint64_t shard_rest_due_ms(struct shard_rest *rest, struct shard *shard, uint64_t now_ms)
 {
 	uint64_t due_ms;
@@ -55,7 +62,8 @@ uint64_t shard_rest_due_ms(struct shard_rest *rest, struct shard *shard, uint64_
 		return now_ms;
 	due_ms = MIN(large_uploads_due_ms(shard), large_reads_due_ms(shard));
 	if (expiry_has_items(&shard->expiry))
-		due_ms = MIN(due_ms, MAX(expiry_paused_until_ms(&shard->expiry),
+		due_ms = MIN(due_ms, MAX(when_item_clock_shows(
+						 shard, expiry_paused_until_ms(&shard->expiry)),
 					 now_ms + SHARD_REST_EXPIRY_MS));
-	return MIN(due_ms, shard->flushes.due_ms);
+	return MIN(due_ms, when_item_clock_shows(shard, shard->flushes.due_ms));
 }

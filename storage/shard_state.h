@@ -13,6 +13,7 @@
 #include "storage/large_upload.h"
 #include "storage/large_value.h"
 #include "storage/shard.h"
+#include "storage/shard_loan.h"
 #include "storage/slot_space.h"
 
 /* The sweep of flushed items, partition by partition. */
@@ -46,10 +47,12 @@ struct shard {
 	struct eviction_clock clock;
 	struct eviction_reserve reserve;
 	struct flush_sweep flushes;
+	struct shard_loan loan;
 	struct slot_walk growth; /* over the items whose entries move to a larger table */
 	uint32_t growth_debt;    /* inserts since the last step of growth */
 	bool has_timed_versions; /* see version_first_sequence() */
 	uint64_t now_ms;         /* of the last background slice */
+	uint64_t item_shift_ms;  /* see shard_set_item_shift() */
 	uint64_t retired_bytes;  /* of items not yet free */
 	uint32_t retired_lately; /* since the last background slice */
 	uint64_t retired_ms;     /* when an item was last retired, by background slices */
@@ -69,6 +72,11 @@ struct shard {
 };
 
 static_assert(offsetof(struct shard, head) == 0, "shard_may_be_flushed() finds it there");
+
+static inline uint64_t shard_item_ms(const struct shard *shard)
+{
+	return shard->now_ms + shard->item_shift_ms;
+}
 
 /* Slots that the walks pass, about: whole chunks. */
 static inline uint64_t shard_slot_count(const struct shard *shard)

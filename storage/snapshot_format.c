@@ -65,7 +65,22 @@ void snapshot_head_write(uint8_t bytes[SNAPSHOT_HEAD_SIZE], const struct snapsho
 	put_u64(bytes + 48, head->items);
 	put_u64(bytes + 56, head->memory);
 	memcpy(bytes + 64, head->release, SNAPSHOT_RELEASE_SIZE);
+	put_u64(bytes + 96, (uint64_t)head->clock.calendar_ahead_ms);
+	put_u64(bytes + 104, head->clock.boot_id);
+	put_u64(bytes + 112, (uint64_t)head->clock.uptime_behind_ms);
 	put_u64(bytes + SNAPSHOT_HEAD_SIZE - 8, XXH3_64bits(bytes, SNAPSHOT_HEAD_SIZE - 8));
+}
+
+/* Times have 48 bits. A clock with larger distances counts as none, so the file's Unix times hold. */
+static struct snapshot_clock read_clock(const uint8_t *bytes)
+{
+	const uint64_t limit = UINT64_C(1) << 47;
+
+	if (get_u64(bytes) + limit > 2 * limit || get_u64(bytes + 16) + limit > 2 * limit)
+		return (struct snapshot_clock){ 0 };
+	return (struct snapshot_clock){ .calendar_ahead_ms = (int64_t)get_u64(bytes),
+					.boot_id = get_u64(bytes + 8),
+					.uptime_behind_ms = (int64_t)get_u64(bytes + 16) };
 }
 
 static bool head_makes_sense(const struct snapshot_head *head)
@@ -96,6 +111,7 @@ enum snapshot_outcome snapshot_head_read(struct snapshot_head *head, const uint8
 	head->items = get_u64(bytes + 48);
 	head->memory = get_u64(bytes + 56);
 	memcpy(head->release, bytes + 64, SNAPSHOT_RELEASE_SIZE - 1);
+	head->clock = read_clock(bytes + 96);
 	if (head->version > SNAPSHOT_VERSION)
 		return SNAPSHOT_TOO_NEW;
 	return head_makes_sense(head) ? SNAPSHOT_GOOD : SNAPSHOT_DAMAGED;
@@ -215,6 +231,20 @@ bool snapshot_record_next(const uint8_t *contents, size_t size, size_t *offset,
 	record->value = record->key + record->key_size;
 	*offset += head_size + record->key_size + record->value_size;
 	return true;
+}
+
+void snapshot_records_shift(uint8_t *contents, size_t size, int64_t shift_ms)
+{
+	struct snapshot_record record;
+
+	if (shift_ms == 0)
+		return;
+	for (size_t at = 0, next = 0; snapshot_record_next(contents, size, &next, &record);
+	     at = next) {
+		if (record.expires_at_ms != 0)
+			put_u64(contents + at + RECORD_HEAD_SIZE,
+				snapshot_shift_time(record.expires_at_ms, shift_ms));
+	}
 }
 
 /* ---- partitions ---- */

@@ -22,6 +22,25 @@
 #define SNAPSHOT_HEAD_SIZE 128u
 #define SNAPSHOT_RELEASE_SIZE 32u
 
+#define SNAPSHOT_BOOT_UNKNOWN UINT64_C(1)
+
+/* All times in a file are Unix times. This relates them to the item clock. It is all 0 in files up to release 0.3.0. */
+struct snapshot_clock {
+	int64_t calendar_ahead_ms; /* Unix time minus the item clock */
+	uint64_t boot_id;          /* of the machine that saved, or SNAPSHOT_BOOT_UNKNOWN */
+	int64_t uptime_behind_ms;  /* the item clock minus that machine's uptime */
+};
+
+/* Moves a time from one clock to another. 0 stands for never, so it stays 0, and no other time becomes 0. */
+static inline uint64_t snapshot_shift_time(uint64_t at_ms, int64_t shift_ms)
+{
+	uint64_t shifted_ms = at_ms + (uint64_t)shift_ms;
+
+	if (at_ms == 0)
+		return 0;
+	return (int64_t)shifted_ms > 0 ? shifted_ms : 1;
+}
+
 struct snapshot_head {
 	uint32_t version;       /* that a reader has to know */
 	uint32_t head_size;     /* where the first section is */
@@ -32,6 +51,7 @@ struct snapshot_head {
 	uint64_t items;
 	uint64_t memory;                     /* bytes of storage.memory that the items took */
 	char release[SNAPSHOT_RELEASE_SIZE]; /* that wrote it: "0.1.0" */
+	struct snapshot_clock clock;
 };
 
 /* What can be said of bytes that should be a snapshot's. */
@@ -121,6 +141,9 @@ uint8_t *snapshot_record_write(uint8_t *bytes, const struct snapshot_record *rec
  */
 bool snapshot_record_next(const uint8_t *contents, size_t size, size_t *offset,
 			  struct snapshot_record *record);
+
+/* Applies snapshot_shift_time() to the expiry of each record in a section's contents. */
+void snapshot_records_shift(uint8_t *contents, size_t size, int64_t shift_ms);
 
 /* ---- partitions ---- */
 

@@ -31,7 +31,7 @@ struct key_query {
 
 /* A page of the partition that the cursor names, which this node owns at 'epoch': {"keys": [...]}, {"count": N} or
  * {"packed": BYTES, "now_ms": N}, whose string is no text and cannot be dumped. Moves the cursor, to the next partition at the end of this one. A key that is there all the
- * time is in exactly one page, unless its partition moves to another node meanwhile: then it may be in two. 'now_ms' is unix
+ * time is in exactly one page, unless its partition moves to another node meanwhile: then it may be in two. 'now_ms' is the item clock's
  * time. NULL: out of memory.
  *
  * Thread safety: any registered reader, which is offline before and after.

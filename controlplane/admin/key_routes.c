@@ -8,6 +8,7 @@
 
 #include "controlplane/admin/key_page.h"
 #include "controlplane/admin/migration_routes_parts.h"
+#include "controlplane/cluster/cluster_clock.h"
 #include "controlplane/cluster/cluster_service.h"
 #include "controlplane/util/json_bytes.h"
 
@@ -45,9 +46,10 @@ static void answer(const struct migration_routes *routes, struct key_query *quer
 	    cluster_service_of(routes->cluster, partition) != CLUSTER_SERVED)
 		reply->json = empty_page(query);
 	else
-		reply->json = key_page_make(dataplane_partition(routes->dataplane, partition),
-					    routes->reader, partition_map_epoch(map, partition),
-					    world_unix_ms(routes->world), query);
+		reply->json =
+			key_page_make(dataplane_partition(routes->dataplane, partition),
+				      routes->reader, partition_map_epoch(map, partition),
+				      item_clock_now_ms(cluster_clock(routes->cluster)), query);
 	if (reply->json)
 		add_next(reply->json, &query->cursor, map->partition_count);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "controlplane/cluster/cluster_check.h"
+#include "controlplane/cluster/cluster_clock.h"
 #include "controlplane/cluster/cluster_entries.h"
 #include "controlplane/cluster/cluster_margin.h"
 
@@ -35,6 +36,13 @@ static void write_cluster(const struct cluster *cluster, struct metrics_text *te
 		  "Partitions that this node owns.");
 	write_one(text, "godwit_survivable_failures", "gauge", cluster_margin(cluster).failures,
 		  "Members that can crash at the same time without the need for an operator.");
+	write_one(text, "godwit_clock_offset_seconds", "gauge",
+		  (double)cluster_clock_offset_ms(cluster) / 1000,
+		  "How far this machine's clock is ahead of the time that most members have.");
+	write_one(text, "godwit_item_clock_behind_seconds", "gauge",
+		  (double)cluster_clock(cluster)->calendar_ahead_ms / 1000,
+		  "How far the clock that expires items is behind the date. Only members of "
+		  "release 0.3.0 mind that.");
 	write_one(text, "godwit_problems", "gauge", count,
 		  "Findings of godwitctl cluster check at this node.");
 	if (count > 0)

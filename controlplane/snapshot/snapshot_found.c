@@ -74,11 +74,13 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 	struct gossip_state state;
 	bool is_own;
 
+	found->kept.head = &found->reader.head;
 	found->is_of_member = info->cluster && options->cluster_listen.port == 0;
 	found->kept.has_items = found->reader.head.items > 0;
 	if (!info->cluster || found->is_of_member)
 		return SNAPSHOT_GOOD;
 	found->kept = (struct cluster_kept){
+		.head = &found->reader.head,
 		.state = info->cluster,
 		.state_size = info->cluster_size,
 		.is_outdated = info->is_outdated,

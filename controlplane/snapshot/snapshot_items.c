@@ -102,6 +102,8 @@ static void gather(struct scanner *scanner, const struct snapshot_scan *scan, si
 {
 	if (count == 0)
 		return;
+	snapshot_records_shift(contents_of(scanner, scanner->gathered), size,
+			       scanner->team->items->options->clock.calendar_ahead_ms);
 	scanner->sections[scanner->gathered++] = (struct snapshot_section){
 		.kind = SNAPSHOT_ITEMS,
 		.size = (uint32_t)size,
@@ -126,9 +128,12 @@ static void append_gathered(struct scanner *scanner)
 	scanner->gathered = 0;
 }
 
-static uint64_t unix_ms(const struct scanner *scanner)
+/* The item clock at the beginning of the save. */
+static uint64_t item_ms(const struct scanner *scanner)
 {
-	return world_unix_ms(scanner->team->items->options->world);
+	const struct snapshot_save_options *options = scanner->team->items->options;
+
+	return snapshot_shift_time(options->saved_ms, -options->clock.calendar_ahead_ms);
 }
 
 /* Each large value is a section of its own. */
@@ -137,7 +142,7 @@ static void save_large(struct scanner *scanner, struct snapshot_scan *scan)
 	int64_t size;
 
 	append_gathered(scanner);
-	size = snapshot_scan_large(scan, unix_ms(scanner), SNAPSHOT_ROOM_BEFORE, &scanner->buffer);
+	size = snapshot_scan_large(scan, item_ms(scanner), SNAPSHOT_ROOM_BEFORE, &scanner->buffer);
 	if (size < 0)
 		note_result(scanner->team, (int)size);
 	else
@@ -154,7 +159,7 @@ static void save_block(struct scanner *scanner, struct snapshot_scan *scan)
 	while (size + SNAPSHOT_SMALL_SIZE_MAX <= BLOCK_SIZE && !snapshot_scan_is_done(scan) &&
 	       scan->large_count == 0 && goes_on(scanner->team)) {
 		give_way(scanner);
-		size += snapshot_scan_next(scan, unix_ms(scanner), contents + size,
+		size += snapshot_scan_next(scan, item_ms(scanner), contents + size,
 					   MIN(BLOCK_SIZE - size, SLICE_SIZE), &count);
 	}
 	gather(scanner, scan, size, count);
@@ -175,7 +180,8 @@ static void conclude(struct snapshot_items *items, const struct snapshot_scan *s
 	partition_stats(scan->partition, &stats);
 	row->version = MAX(stats.version_last, row->version);
 	row->flushed = partition_flushed(scan->partition);
-	row->flush_at_ms = partition_flush_at_ms(scan->partition);
+	row->flush_at_ms = snapshot_shift_time(partition_flush_at_ms(scan->partition),
+					       items->options->clock.calendar_ahead_ms);
 	row->items = scan->items;
 	__atomic_fetch_add(&items->missed, scan->missed, __ATOMIC_RELAXED);
 }

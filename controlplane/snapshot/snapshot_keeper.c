@@ -10,6 +10,7 @@
 
 #include <rte_common.h>
 
+#include "controlplane/cluster/cluster_clock.h"
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/copies/last_copy.h"
@@ -22,6 +23,8 @@
 
 /* A node saves so long after a partition or a member has come or gone. Later changes do not put that save off. */
 #define CHANGE_MS 2000u
+/* A correction of the calendar by more than this counts as such a change. */
+#define MISDATED_MS 2000
 /* After a save or a note that failed. */
 #define RETRY_MS 30000u
 /* Saves in a row that are begun anew because somebody has interfered. */
@@ -386,6 +389,17 @@ static bool begin_note(struct snapshot_keeper *keeper, bool is_save_due)
 
 /* ---- saves ---- */
 
+/* Whether the calendar was corrected since the last save. After a power failure, the file would seem older or newer than it is. */
+static bool is_misdated(const struct snapshot_keeper *keeper)
+{
+	const struct snapshot_head *head = &keeper->status.head;
+
+	return head->saved_ms != 0 && !keeper->save && !is_waiting(keeper) &&
+	       keeper->status.error == 0 &&
+	       llabs(cluster_clock(keeper->options.cluster)->calendar_ahead_ms -
+		     head->clock.calendar_ahead_ms) > MISDATED_MS;
+}
+
 static void schedule(struct snapshot_keeper *keeper)
 {
 	uint32_t wait_ms = keeper->options.interval_ms;
@@ -464,12 +478,17 @@ static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result
 
 static void begin_save(struct snapshot_keeper *keeper)
 {
+	const struct snapshot_head date =
+		is_waiting(keeper) && keeper->options.head.saved_ms != 0
+			? keeper->options.head
+			: item_clock_date(cluster_clock(keeper->options.cluster));
 	const struct snapshot_save_options options = {
 		.file = keeper->options.file,
 		.dataplane = keeper->options.dataplane,
 		.world = keeper->options.world,
 		.partition_count = keeper->ledger.partition_count,
-		.saved_ms = is_waiting(keeper) ? keeper->options.head.saved_ms : 0,
+		.saved_ms = date.saved_ms,
+		.clock = date.clock,
 		.is_last = keeper->is_stopped,
 		.present_id = keeper->status.head.id,
 		.keeps_old = has_orphans(keeper),
@@ -621,7 +640,7 @@ void snapshot_keeper_tick(struct snapshot_keeper *keeper)
 	bool has_grown = look_at_members(keeper);
 	bool is_noted, is_save_due;
 
-	if (look_at_partitions(keeper) || has_grown)
+	if (look_at_partitions(keeper) || has_grown || is_misdated(keeper))
 		keeper->change_at_ms = RTE_MIN(keeper->change_at_ms, now_of(keeper) + CHANGE_MS);
 	/* A service manager may kill a node that waits for the others, so that node saves first. */
 	if (!keeper->was_stop_blocked && cluster_is_stop_blocked(keeper->options.cluster)) {
@@ -676,7 +695,8 @@ void snapshot_keeper_stop(struct snapshot_keeper *keeper)
 
 void snapshot_keeper_status(const struct snapshot_keeper *keeper, struct snapshot_status *status)
 {
-	uint64_t now_ms = world_unix_ms(keeper->options.world);
+	uint64_t now_ms = world_unix_ms(keeper->options.world) -
+			  (uint64_t)cluster_clock_offset_ms(keeper->options.cluster);
 
 	*status = keeper->status;
 	status->failure = status->error != 0 ? strerror(-status->error) : keeper->watch.trouble;

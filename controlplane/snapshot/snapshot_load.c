@@ -49,7 +49,6 @@ struct block {
 struct load {
 	const struct snapshot_load_options *options;
 	struct snapshot_loaded *loaded;
-	uint64_t now_ms; /* unix */
 	bool is_full;
 	struct block blocks[BLOCK_COUNT];
 	const struct snapshot_partition
@@ -162,22 +161,31 @@ static bool is_large(const struct snapshot_load_options *options,
 	       (options->item_value_size_max != 0 && size > options->item_value_size_max);
 }
 
-static bool has_expired(const struct snapshot_record *record, uint64_t now_ms)
+/* Turns a Unix time of the file into one of the item clock. */
+static uint64_t item_time(const struct snapshot_load_options *options, uint64_t unix_ms)
 {
-	return record->expires_at_ms != 0 && record->expires_at_ms <= now_ms;
+	return snapshot_shift_time(unix_ms, -options->reader->head.clock.calendar_ahead_ms);
+}
+
+static bool has_expired(const struct snapshot_load_options *options,
+			const struct snapshot_record *record)
+{
+	return record->expires_at_ms != 0 &&
+	       item_time(options, record->expires_at_ms) <= options->item_ms;
 }
 
 static void add_item(struct load *load, struct block *block, const struct snapshot_partition *row,
-		     const struct snapshot_record *record)
+		     struct snapshot_record *record)
 {
 	load->seen[row->partition]++;
 	if (record->version <= row->flushed)
 		return;
-	if (has_expired(record, load->now_ms)) {
+	if (has_expired(load->options, record)) {
 		load->loaded->expired++;
 		return;
 	}
 	load->loaded->items++;
+	record->expires_at_ms = item_time(load->options, record->expires_at_ms);
 	if (is_large(load->options, record))
 		add_large(block, row->partition, record);
 	else
@@ -351,7 +359,8 @@ static void apply_flushes(struct load *load)
 
 	for (uint32_t i = 0; i < info->row_count; i++) {
 		const struct snapshot_partition *row = &info->rows[i];
-		const struct record flush = record_of_flush(row->version, row->flush_at_ms);
+		const struct record flush =
+			record_of_flush(row->version, item_time(load->options, row->flush_at_ms));
 		struct partition_command command = { .kind = PARTITION_APPLY,
 						     .partition = row->partition,
 						     .records = &flush,
@@ -383,12 +392,11 @@ static uint32_t count_entries(const struct snapshot_load_options *options,
 			      const struct snapshot_partition *row, const uint8_t *contents,
 			      size_t size)
 {
-	uint64_t now_ms = world_unix_ms(options->world);
 	struct snapshot_record record;
 	uint32_t count = 0;
 
 	for (size_t offset = 0; snapshot_record_next(contents, size, &offset, &record);) {
-		if (record.version <= row->flushed || has_expired(&record, now_ms))
+		if (record.version <= row->flushed || has_expired(options, &record))
 			continue;
 		count++;
 		if (is_large(options, &record)) {
@@ -469,7 +477,6 @@ enum snapshot_outcome snapshot_load(const struct snapshot_load_options *options,
 	}
 	load->options = options;
 	load->loaded = loaded;
-	load->now_ms = world_unix_ms(options->world);
 	for (uint32_t i = 0; i < options->info->row_count; i++)
 		load->rows[options->info->rows[i].partition] = &options->info->rows[i];
 	outcome = run(load);
@@ -527,7 +534,8 @@ static void read_flush(struct snapshot_reload *reload, struct block *block)
 			partition_set_add(&reload->failed, row->partition);
 			continue;
 		}
-		*add_record(block) = record_of_flush(row->version, row->flush_at_ms);
+		*add_record(block) = record_of_flush(row->version,
+						     item_time(&reload->options, row->flush_at_ms));
 		prepare_command(block, row->partition);
 	}
 }
@@ -620,7 +628,6 @@ struct snapshot_reload *snapshot_reload_begin(const struct snapshot_load_options
 	reload->options.reader = &reload->former.reader;
 	reload->load.options = &reload->options;
 	reload->load.loaded = &reload->loaded;
-	reload->load.now_ms = world_unix_ms(options->world);
 	snprintf(reload->path, sizeof(reload->path), "%s", path);
 	reload->id = id;
 	reload->wanted = *wanted;

@@ -16,6 +16,7 @@ struct snapshot_load_options {
 	const struct snapshot_info *info; /* of that; it has as many partitions as the data plane */
 	struct dataplane *dataplane;
 	const struct world *world;
+	uint64_t item_ms; /* items that have expired when the item clock shows this are left out */
 	uint32_t
 		item_value_size_max; /* a larger value was in parts; 0 = as large as an item can be */
 	bool is_evicting;            /* what does not fit is left out, as eviction would do */
@@ -54,7 +55,7 @@ enum snapshot_outcome snapshot_load(const struct snapshot_load_options *options,
 struct snapshot_reload;
 
 /* Begins to load the 'wanted' partitions from the file at 'path', whose head has 'id'. Each must be an empty import. Of 'options', only
- * 'dataplane', 'world', 'item_value_size_max' and 'is_evicting' are used. All arguments are copied. NULL: there is no memory or thread.
+ * 'dataplane', 'item_ms', 'item_value_size_max' and 'is_evicting' are used. All arguments are copied. NULL: there is no memory or thread.
  */
 struct snapshot_reload *snapshot_reload_begin(const struct snapshot_load_options *options,
 					      const char *path, uint64_t id,

@@ -59,14 +59,22 @@ static int copy_section(struct snapshot_save *save, struct snapshot_section *sec
 	return is_cancelled(save) ? -ECANCELED : append(save, section);
 }
 
+/* The calendar may have been corrected since the present file was saved. */
+static int64_t correction_ms(const struct snapshot_save *save, const struct snapshot_former *former)
+{
+	return save->options.clock.calendar_ahead_ms - former->reader.head.clock.calendar_ahead_ms;
+}
+
 static int copy_sections(struct snapshot_save *save, struct snapshot_former *former)
 {
 	struct snapshot_buffer buffer = { 0 };
 	struct snapshot_section section;
 	int result = 0;
 
-	while (result == 0 && snapshot_former_next(former, &section, &buffer) == SNAPSHOT_GOOD)
+	while (result == 0 && snapshot_former_next(former, &section, &buffer) == SNAPSHOT_GOOD) {
+		snapshot_records_shift(buffer.bytes, section.size, correction_ms(save, former));
 		result = copy_section(save, &section, buffer.bytes);
+	}
 	free(buffer.bytes);
 	return result;
 }
@@ -92,6 +100,8 @@ static void add_former_rows(struct snapshot_save *save, const struct snapshot_fo
 		if (!row)
 			continue;
 		plan->rows[plan->count] = *row;
+		plan->rows[plan->count].flush_at_ms =
+			snapshot_shift_time(row->flush_at_ms, correction_ms(save, former));
 		plan->rows[plan->count++].first_section = first_section;
 	}
 	qsort(plan->rows, plan->count, sizeof(*plan->rows), compare_rows);
@@ -209,9 +219,8 @@ static int scan(struct snapshot_save *save, struct reader *reader)
 	uint64_t id = world_random_u64(save->options.world);
 	int result;
 
-	save->result.head.saved_ms = save->options.saved_ms != 0
-					     ? save->options.saved_ms
-					     : world_unix_ms(save->options.world);
+	save->result.head.saved_ms = save->options.saved_ms;
+	save->result.head.clock = save->options.clock;
 	result = snapshot_file_begin(save->options.file, id, save->options.is_last);
 	return result == 0 ? snapshot_items_save(&save->items, reader) : result;
 }

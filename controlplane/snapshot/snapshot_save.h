@@ -39,8 +39,8 @@ struct snapshot_save_options {
 	const struct world *world;
 	uint32_t partition_count;
 	uint64_t present_id; /* of the head of the present file */
-	uint64_t
-		saved_ms; /* unix: the time of the items, if they are as they were loaded; 0 = now */
+	uint64_t saved_ms;   /* unix, not 0: items that have expired by then are left out */
+	struct snapshot_clock clock;
 	bool is_last;   /* nobody is served any more: as fast as it can; and it will be read soon */
 	bool keeps_old; /* see snapshot_file_commit() */
 };

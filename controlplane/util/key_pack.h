@@ -20,7 +20,7 @@
 
 struct key_entry {
 	uint64_t version;
-	uint64_t expires_at_ms; /* unix; 0 = never */
+	uint64_t expires_at_ms; /* by the clock of the page's "now_ms"; 0 = never */
 	uint32_t value_size;
 	uint8_t key_size;
 	const uint8_t *key;

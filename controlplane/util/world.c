@@ -4,6 +4,8 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
 #include <time.h>
@@ -26,6 +28,24 @@ static uint64_t os_unix_ms(void *context)
 {
 	(void)context;
 	return clock_us(CLOCK_REALTIME) / 1000;
+}
+
+static uint64_t os_uptime_ms(void *context)
+{
+	(void)context;
+	return clock_us(CLOCK_BOOTTIME) / 1000;
+}
+
+/* The kernel's id is a random UUID. Its first group and its last one are enough. */
+static uint64_t read_boot_id(void)
+{
+	FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
+	char text[40] = "";
+	bool is_read = file && fgets(text, sizeof(text), file);
+
+	if (file)
+		fclose(file);
+	return is_read ? strtoull(text, NULL, 16) << 32 ^ strtoull(text + 24, NULL, 16) : 0;
 }
 
 static uint64_t os_cpu_us(void *context)
@@ -60,6 +80,8 @@ void world_os_init(struct world *world)
 		.unix_ms = os_unix_ms,
 		.random_bytes = os_random_bytes,
 		.cpu_us = os_cpu_us,
+		.uptime_ms = os_uptime_ms,
+		.boot_id = read_boot_id(),
 	};
 }
 

@@ -19,6 +19,9 @@ struct world {
 	void (*random_bytes)(void *context, void *bytes, size_t size);
 	uint64_t (*cpu_us)(void *context); /* that the calling thread has used so far */
 	void *context;
+	uint64_t (*uptime_ms)(
+		void *context); /* as now_ms, but counts a suspension; NULL = now_ms */
+	uint64_t boot_id;       /* differs after each boot of the machine; 0 = unknown */
 };
 
 /* The real clocks and the kernel's random numbers. */
@@ -32,6 +35,11 @@ static inline uint64_t world_now_ms(const struct world *world)
 static inline uint64_t world_unix_ms(const struct world *world)
 {
 	return world->unix_ms(world->context);
+}
+
+static inline uint64_t world_uptime_ms(const struct world *world)
+{
+	return world->uptime_ms ? world->uptime_ms(world->context) : world_now_ms(world);
 }
 
 static inline uint64_t world_cpu_us(const struct world *world)

@@ -229,8 +229,8 @@ enum drop_reason client_seal_grant(struct core *core, const struct packet_view *
 	struct ticket ticket;
 
 	*refusal = access ? client_access_check(access, core->client_sealer->cipher,
-						hello->payload + WIRE_HELLO_SIZE, core->now_ms,
-						&ticket)
+						hello->payload + WIRE_HELLO_SIZE,
+						core_unix_ms(core), &ticket)
 			  : "this node has no users.file";
 	if (*refusal)
 		return DROP_NONE;
@@ -352,7 +352,7 @@ void client_seal_decrypt(const struct core *core, struct packet_view *views,
 		if (i + KEYS_AHEAD < found)
 			prefetch(sessions[i + KEYS_AHEAD]);
 		rte_prefetch0(&core->sessions->sessions[session_slot(core->sessions, id)]);
-		if (likely(core->now_ms < sessions[i]->expiry_ms &&
+		if (likely(core_unix_ms(core) < sessions[i]->expiry_ms &&
 			   decrypt(core, key_of(sessions[i]), datagram, sealed[i]->payload_size)))
 			sealed[i]->kind = PACKET_KIND_CLIENT_OPENED;
 	}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A core's clock: unix milliseconds that only move forward, whatever is done to the system's clock. */
+/* A core's clock: milliseconds that only move forward, for timeouts. core_state.h derives the items' time and the date from it. */
 #ifndef DATAPLANE_CORE_CORE_CLOCK_H
 #define DATAPLANE_CORE_CORE_CLOCK_H
 
@@ -27,6 +27,8 @@ struct core_clock {
 };
 
 #define CORE_CLOCK_ANCHOR_NS UINT64_C(1000000000)
+/* A day. On a machine that starts in 1970, the epoch must not be negative, and the time 0 must be long ago. */
+#define CORE_CLOCK_EPOCH_NS_MIN (UINT64_C(86400) * 1000000000)
 #define CORE_CLOCK_SHIFT 32u
 #define CORE_CLOCK_DOUBT_NS UINT64_C(200000)
 #define CORE_CLOCK_DOUBTS_MAX 100u
@@ -42,7 +44,11 @@ static inline uint64_t core_clock_read_ns(clockid_t id)
 /* What core_clock_init() wants: read once per node. */
 static inline uint64_t core_clock_epoch(void)
 {
-	return core_clock_read_ns(CLOCK_REALTIME) - core_clock_read_ns(CLOCK_MONOTONIC);
+	uint64_t unix_ns = core_clock_read_ns(CLOCK_REALTIME);
+	uint64_t monotonic_ns = core_clock_read_ns(CLOCK_MONOTONIC);
+
+	return unix_ns > monotonic_ns + CORE_CLOCK_EPOCH_NS_MIN ? unix_ns - monotonic_ns
+								: CORE_CLOCK_EPOCH_NS_MIN;
 }
 
 /* Monotonic time by the counter. */
@@ -83,7 +89,7 @@ static inline void core_clock_init(struct core_clock *clock, uint64_t epoch_ns, 
 	core_clock_anchor(clock, tsc, core_clock_read_ns(CLOCK_MONOTONIC));
 }
 
-/* Unix milliseconds; never less than the last answer. */
+/* Never less than the last answer. */
 static inline uint64_t core_clock_now_ms(struct core_clock *clock, uint64_t tsc)
 {
 	uint64_t now_ms;

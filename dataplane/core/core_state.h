@@ -74,6 +74,8 @@ struct core_shared {
 	struct client_access *access; /* likewise; NULL until the node has users */
 	uint32_t command; /* enum core_command; naturally atomic, written by the control plane */
 	uint64_t serves_until_ms; /* by the cores' clocks; 0 = for ever. Likewise */
+	uint64_t item_shift_ms; /* the item clock minus the cores' clocks, modulo 2^64. Likewise */
+	uint64_t unix_shift_ms; /* the calendar minus the cores' clocks. Likewise */
 	uint8_t backups[PARTITION_COUNT_MAX]; /* in step, of this node's partitions. Likewise */
 	struct bell housekeeper;              /* open where workers may sleep */
 };
@@ -224,11 +226,14 @@ struct core {
 	struct replication *
 		replication; /* NULL until the node keeps copies; set once, by the control thread */
 	bool has_backups; /* likewise, after it: requests pass replication_hooks.h */
+	bool may_be_full; /* the next new item has to pass request_room.h */
+	enum status shortage; /* the answer to the last write that got no item there */
 	struct reader *reader;
 	struct core_clock clock;
 
 	/* This turn. */
-	uint64_t now_ms;                 /* unix milliseconds */
+	uint64_t now_ms;                 /* for timeouts; see core_clock.h */
+	uint64_t item_shift_ms;          /* as in 'shared' */
 	const struct route_table *route; /* found under RCU at its start */
 	uint64_t arrived_tsc; /* when the packets that are processed came: see request_watch.h */
 	uint64_t behind_ms;   /* since then each burst from the port was full; 0 = the last one was not */
@@ -269,6 +274,23 @@ struct core {
 static inline bool core_is_worker(const struct core *core)
 {
 	return core->shard != NULL;
+}
+
+/* The time by which items expire and delayed flushes fall due. All members have the same. */
+static inline uint64_t core_item_ms(const struct core *core)
+{
+	return core->now_ms + core->item_shift_ms;
+}
+
+/* The Unix time when a core's clock shows 'now_ms'. It may jump, and is only for dates that clients give or get. */
+static inline uint64_t core_shared_unix_ms(const struct core_shared *shared, uint64_t now_ms)
+{
+	return now_ms + __atomic_load_n(&shared->unix_shift_ms, __ATOMIC_RELAXED);
+}
+
+static inline uint64_t core_unix_ms(const struct core *core)
+{
+	return core_shared_unix_ms(core->shared, core->now_ms);
 }
 
 /* Whether this node may still answer for what it owns, by dataplane_serve_until(). */

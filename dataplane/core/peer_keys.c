@@ -74,11 +74,16 @@ bool peer_keys_hear_clock(struct peer_keys *keys, uint64_t clock_ms, uint64_t no
 	return true;
 }
 
-uint32_t peer_keys_stamp(const struct peer_keys *keys, uint64_t now_ms)
+uint64_t peer_keys_clock_ms(const struct peer_keys *keys, uint64_t now_ms)
 {
 	if (__atomic_load_n(&keys->heard_ms, __ATOMIC_ACQUIRE) == 0)
 		return 0;
-	return wire_seal_stamp_of(now_ms + __atomic_load_n(&keys->ahead_ms, __ATOMIC_RELAXED));
+	return now_ms + __atomic_load_n(&keys->ahead_ms, __ATOMIC_RELAXED);
+}
+
+uint32_t peer_keys_stamp(const struct peer_keys *keys, uint64_t now_ms)
+{
+	return wire_seal_stamp_of(peer_keys_clock_ms(keys, now_ms));
 }
 
 bool peer_keys_ask_clock(struct peer_keys *keys, uint64_t now_ms)

@@ -207,7 +207,7 @@ static bool lacks_value(const struct memcached_entry *entry)
 	       reply->value_size - WIRE_META_FOUND_SIZE != wire_meta_found_read(reply->value).size;
 }
 
-/* A value that no reply takes is read in parts, when all before it was told. gat touches it first; a full node cannot, and gives it all the same.
+/* A value that no reply takes is read in parts, when all before it was told. gat touches it first; a node that has no memory for that gives it all the same.
  * Any other read that needs a further step goes that way, too.
  * Returns what is to be asked next; 0 = nothing.
  */

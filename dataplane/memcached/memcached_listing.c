@@ -45,16 +45,16 @@ static bool is_word(const struct item *item)
 }
 
 /* Unix time; 0 = never. */
-static uint64_t expiry_s(const struct item *item)
+static uint64_t expiry_s(const struct core *core, const struct item *item)
 {
-	return (item_expires_at_ms(item) + 999) / 1000;
+	if (!item_has_expiry(item))
+		return 0;
+	return (item_expires_at_ms(item) - core_item_ms(core) + core_unix_ms(core) + 999) / 1000;
 }
 
 /* Items do not know when they were read last. */
-static uint8_t *write_metadump(uint8_t *at, const struct item *item)
+static uint8_t *write_metadump(uint8_t *at, const struct item *item, uint64_t expiry)
 {
-	uint64_t expiry = expiry_s(item);
-
 	at = write_encoded(memcached_write_text(at, "key="), item_key(item), item->key_size);
 	at = memcached_write_text(at, " exp=");
 	at = expiry == 0 ? memcached_write_text(at, "-1") : memcached_write_u64(at, expiry);
@@ -64,8 +64,9 @@ static uint8_t *write_metadump(uint8_t *at, const struct item *item)
 	return memcached_write_text(at, "\n");
 }
 
-static uint8_t *write_mgdump(uint8_t *at, const struct item *item)
+static uint8_t *write_mgdump(uint8_t *at, const struct item *item, uint64_t expiry)
 {
+	(void)expiry;
 	at = memcached_write_text(at, "mg ");
 	if (is_word(item))
 		return memcached_write_text(mempcpy(at, item_key(item), item->key_size), "\r\n");
@@ -74,18 +75,18 @@ static uint8_t *write_mgdump(uint8_t *at, const struct item *item)
 }
 
 /* This form has no way to encode a key. */
-static uint8_t *write_cachedump(uint8_t *at, const struct item *item)
+static uint8_t *write_cachedump(uint8_t *at, const struct item *item, uint64_t expiry)
 {
 	if (!is_word(item))
 		return at;
 	at = mempcpy(memcached_write_text(at, "ITEM "), item_key(item), item->key_size);
 	at = memcached_write_u64(memcached_write_text(at, " ["), key_walk_value_size(item));
-	at = memcached_write_u64(memcached_write_text(at, " b; "), expiry_s(item));
+	at = memcached_write_u64(memcached_write_text(at, " b; "), expiry);
 	return memcached_write_text(at, " s]\r\n");
 }
 
 static const struct {
-	uint8_t *(*write)(uint8_t *at, const struct item *item);
+	uint8_t *(*write)(uint8_t *at, const struct item *item, uint64_t expiry);
 	const char *end;
 } forms[] = {
 	[MEMCACHED_LIST_METADUMP] = { write_metadump, "END\r\n" },
@@ -103,14 +104,14 @@ static uint8_t *write_items(struct memcached_listing *listing, const struct core
 
 	key_walk_open(&walk, shard_partition(owner->shard, partition),
 		      core->route->epochs[partition], &listing->cursor, MEMCACHED_LISTING_SLOTS_MAX,
-		      core->now_ms);
+		      core_item_ms(core));
 	while (!key_walk_is_over(&walk) && (size_t)(end - at) >= GROUP_SIZE_MAX) {
 		uint32_t count = key_walk_next(&walk, items, GROUP);
 
 		for (uint32_t i = 0; i < count && listing->left > 0; i++) {
 			const uint8_t *before = at;
 
-			at = forms[listing->form].write(at, items[i]);
+			at = forms[listing->form].write(at, items[i], expiry_s(core, items[i]));
 			listing->left -= at != before;
 		}
 	}

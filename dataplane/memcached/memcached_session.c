@@ -50,7 +50,7 @@ static void set_expiry(struct wire_request_op *op, const struct memcached_expiry
 
 static struct memcached_expiry expiry_of(const struct memcached_session *session, int64_t said)
 {
-	uint64_t now_ms = session->front.host->core->now_ms;
+	uint64_t now_ms = core_unix_ms(session->front.host->core);
 
 	return session->parser.dialect == MEMCACHED_DIALECT_BINARY
 		       ? memcached_expiry_of_seconds(said, now_ms)

@@ -63,14 +63,12 @@ static void reset(struct front_node *node)
 
 static void say_process(struct page *page, const struct front_node *node)
 {
-	struct timespec now;
 	struct rusage usage;
 
-	clock_gettime(CLOCK_REALTIME, &now);
 	getrusage(RUSAGE_SELF, &usage);
 	say_number(page, "pid", (uint64_t)getpid());
 	say_number(page, "uptime", (front_node_now_ms(node) - node->shared->started_ms) / 1000);
-	say_number(page, "time", (uint64_t)now.tv_sec);
+	say_number(page, "time", core_shared_unix_ms(node->shared, front_node_now_ms(node)) / 1000);
 	say(page, "version", "%s", MEMCACHED_VERSION);
 	say(page, "godwit_version", "%s", GODWIT_VERSION);
 	say_number(page, "pointer_size", 8 * sizeof(void *));

@@ -417,8 +417,10 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 	    !copy_records_take(apply, body + WIRE_COPY_HEAD_SIZE, body + size))
 		return source;
 	source->number = head.number;
-	if (head.clock_ms > life->clock_ms)
+	if (head.clock_ms > life->clock_ms ||
+	    head.clock_ms < source->clock_ms) /* or it was set back */
 		life->clock_ms = head.clock_ms;
+	source->clock_ms = head.clock_ms;
 	return source;
 }
 

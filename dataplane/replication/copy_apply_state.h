@@ -48,6 +48,7 @@ struct copy_source {
 	uint32_t done;           /* records of the next, when it has found no memory */
 	uint64_t stuck_since_ms; /* 0 = it goes on */
 	uint64_t heard_ms;       /* when its last COPY was answered */
+	uint64_t clock_ms;       /* the item clock in that COPY */
 	bool has_gap;
 	bool has_double;
 	bool is_closed;

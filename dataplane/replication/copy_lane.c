@@ -25,6 +25,7 @@ struct kept {
 	struct queued queued;
 	uint64_t turn;    /* of its first record */
 	uint64_t sent_ms; /* for the first time */
+	uint64_t item_ms; /* the same moment by the item clock */
 	uint32_t last_ms; /* the last time, in 32 bits */
 	uint32_t backlog; /* bytes that are acknowledged with it */
 	uint16_t size;    /* bytes, once it is closed */
@@ -42,6 +43,7 @@ struct copy_lane {
 	uint32_t id;
 	uint32_t payload_size_max;
 
+	uint64_t item_shift_ms;
 	uint64_t acked;
 	uint64_t next; /* to be sent */
 	uint64_t closed_last;
@@ -374,7 +376,7 @@ static void write_head(struct copy_lane *lane, uint64_t number, struct kept *cop
 	const struct wire_copy_head head = {
 		.number = number,
 		.answered = lane->acked,
-		.clock_ms = copy->sent_ms,
+		.clock_ms = copy->item_ms,
 		.lane = lane->id,
 	};
 
@@ -386,6 +388,7 @@ static void note_sent(struct copy_lane *lane, struct kept *copy, uint64_t now_ms
 	if (lane->next > lane->sent_max) {
 		lane->sent_max = lane->next;
 		copy->sent_ms = now_ms;
+		copy->item_ms = now_ms + lane->item_shift_ms;
 	} else {
 		copy->is_repeated = true;
 		lane->stats.repeated++;
@@ -395,6 +398,11 @@ static void note_sent(struct copy_lane *lane, struct kept *copy, uint64_t now_ms
 		lane->progress_ms = now_ms;
 	lane->stats.sent_ms = now_ms;
 	lane->stats.sent++;
+}
+
+void copy_lane_set_item_shift(struct copy_lane *lane, uint64_t shift_ms)
+{
+	lane->item_shift_ms = shift_ms;
 }
 
 bool copy_lane_wants_use(const struct copy_lane *lane)
@@ -463,6 +471,7 @@ static void advance(struct copy_lane *lane, uint64_t number, uint64_t now_ms)
 
 	copy_window_advance(&lane->window, &progress, now_ms);
 	lane->stats.acked_sent_ms = copy->sent_ms;
+	lane->stats.acked_item_ms = copy->item_ms;
 	lane->stats.answered_ms = now_ms;
 	lane->acked = number;
 	if (lane->next <= number)

@@ -86,6 +86,8 @@ bool copy_lane_is_unheard(const struct copy_lane *lane);
 
 /* The next datagram to send, of '*size' bytes, or NULL. It stands in the lane until the next call; its first WIRE_HEADER_SIZE bytes are the caller's. */
 uint8_t *copy_lane_next(struct copy_lane *lane, uint64_t now_ms, uint32_t *size);
+/* The COPYs that are first sent from now on tell an item clock that is 'shift_ms' ahead of 'now_ms', modulo 2^64. */
+void copy_lane_set_item_shift(struct copy_lane *lane, uint64_t shift_ms);
 
 /* COPIED says so, with these enum wire_copied_flag. Numbers that were not sent are ignored. */
 void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, uint8_t flags, uint64_t now_ms);
@@ -99,6 +101,7 @@ struct copy_lane_stats {
 	uint64_t backlog; /* bytes that are not acknowledged */
 	uint64_t
 		acked_sent_ms; /* when the newest COPY was first sent that is acknowledged; 0 = none is */
+	uint64_t acked_item_ms; /* the same moment by the item clock */
 	uint64_t sent_ms;     /* when the last one was sent; 0 = never */
 	uint64_t answered_ms; /* when the last new acknowledgement came; 0 = never */
 	uint64_t sent;        /* datagrams, repeated ones too */

@@ -714,6 +714,7 @@ static void transmit(struct core *core, struct copy_way *way, const struct route
 
 	if (peer_resolve(core, peer, replication_queue(core), &address) != NEXT_HOP_KNOWN)
 		return;
+	copy_lane_set_item_shift(way->lane, core->item_shift_ms);
 	while (replication_may_send(core) &&
 	       (payload = copy_lane_next(way->lane, core->now_ms, &size))) {
 		struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->pool);

@@ -144,7 +144,8 @@ static uint64_t absent_since_ms(const struct core *core, uint32_t i)
 
 	if (!item)
 		return 0;
-	return item_is_expired(item, core->now_ms) ? item_expires_at_ms(item) : core->now_ms;
+	return item_is_expired(item, core_item_ms(core)) ? item_expires_at_ms(item)
+							 : core_item_ms(core);
 }
 
 uint64_t copy_wait_version(const struct core *core, uint32_t i, const uint8_t *answer)
@@ -178,7 +179,7 @@ static bool needs_fresh_ack(const struct core *core, uint32_t i, const struct co
 	return !copy_send_is_leased(core, out) ||
 	       (answer[WIRE_AT_REPLY_FLAGS] & WIRE_REPLY_NOT_SEEN) ||
 	       (answer[WIRE_AT_REPLY_STATUS] == WIRE_NOT_FOUND &&
-		absent_since_ms(core, i) > copy_lane_stats(lane)->acked_sent_ms);
+		absent_since_ms(core, i) > copy_lane_stats(lane)->acked_item_ms);
 }
 
 static __rte_noinline void judge(struct core *core, uint32_t i, const uint8_t *answer,

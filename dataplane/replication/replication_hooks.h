@@ -38,9 +38,10 @@ static inline bool replication_may_forward(const struct core *core, uint32_t par
 }
 
 /* WIRE_OK if the partition and its backups have memory for more items; else the answer to what needs some. */
-static inline enum wire_status replication_room(struct core *core, uint32_t partition)
+static inline enum wire_status replication_room(struct core *core, uint32_t partition,
+						bool adds_key)
 {
-	return core->has_backups ? copy_send_room(core, partition, true) : WIRE_OK;
+	return core->has_backups ? copy_send_room(core, partition, adds_key) : WIRE_OK;
 }
 
 /* Whether the operations of the request are to pass the next two. */
@@ -49,29 +50,20 @@ static inline bool replication_covers(const struct core *core, const struct requ
 	return unlikely(core->has_backups) && request->has_ticket;
 }
 
-/* Refuses operation 'i' of the batch if it may need memory that is not there, or if the lease is over. A backup may then have taken the partition, and
+/* Notes whether operation 'i' of the batch has to ask for room, and refuses it if the lease is over. A backup may then have taken the partition, and
  * told a client to send its write again. If this node executed that write twice, its copy would be wrong, and that copy is used when all others die.
  */
 static inline void replication_before_write(struct core *core, uint32_t i)
 {
 	uint32_t partition = core->batch.keys.keys[i].partition;
 	struct request_op *op = &core->batch.ops[i];
-	uint8_t opcode;
 
 	if (likely(core->now_ms < core->replication->writable_until_ms &&
 		   !core->replication->is_full))
 		return;
 	if (likely(op->refusal == WIRE_OK))
 		op->refusal = (uint8_t)copy_send_judge_lease(core, partition);
-	if (likely(!copy_send_may_be_full(core, partition)) || op->refusal != WIRE_OK)
-		return;
-	opcode = wire_meta_opcode(&op->wire);
-	if (wire_opcode_rule(opcode)->is_write && opcode != WIRE_DELETE && opcode != WIRE_FLUSH &&
-	    opcode != WIRE_TOUCH && opcode != WIRE_GET_AND_TOUCH)
-		op->refusal = (uint8_t)copy_send_room(
-			core, partition,
-			opcode == WIRE_PUT_PART || opcode == WIRE_UPLOAD ||
-				!shard_batch_item(core->shard, &core->batch.keys, i));
+	core->may_be_full |= copy_send_may_be_full(core, partition);
 }
 
 /* ---- after each operation ---- */

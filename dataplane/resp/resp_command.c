@@ -121,7 +121,7 @@ static uint16_t option_of(struct resp_word word, uint16_t allowed)
 static struct resp_reply read_time(struct front_host *host, const struct resp_command *command,
 				   struct resp_word word, struct resp_action *action)
 {
-	const int64_t now_ms = (int64_t)host->core->now_ms;
+	const int64_t now_ms = (int64_t)core_unix_ms(host->core);
 	int64_t at_ms;
 
 	if (!resp_word_number(word, &at_ms))

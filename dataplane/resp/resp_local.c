@@ -162,8 +162,8 @@ static struct resp_reply answer_time(const struct resp_session *session)
 	struct front_host *host = session->front.host;
 	const struct resp_reply replies[] = {
 		resp_number(RESP_ARRAY, 2),
-		resp_line(host, RESP_STRING, "%" PRIu64, host->core->now_ms / 1000),
-		resp_line(host, RESP_STRING, "%" PRIu64, host->core->now_ms % 1000 * 1000),
+		resp_line(host, RESP_STRING, "%" PRIu64, core_unix_ms(host->core) / 1000),
+		resp_line(host, RESP_STRING, "%" PRIu64, core_unix_ms(host->core) % 1000 * 1000),
 	};
 
 	return join(session, replies, RTE_DIM(replies));

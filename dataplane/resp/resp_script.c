@@ -123,7 +123,7 @@ static int redis_pcall(lua_State *lua)
 	for (int i = 0; i < count; i++)
 		words[i] = word_at(lua, i + 1);
 	if (resp_word_is(words[0], "time"))
-		return push_time(lua, run->host->core->now_ms);
+		return push_time(lua, core_unix_ms(run->host->core));
 	run->last = apply(lua, run, &command);
 	push_reply(lua, &run->last);
 	if (run->last.kind != RESP_ERROR && command.rule->fold == RESP_FOLD_ARRAY) {

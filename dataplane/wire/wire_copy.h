@@ -159,7 +159,7 @@ struct wire_copy_record {
 	uint16_t value_size;
 	uint32_t client_flags;
 	uint64_t version;
-	uint64_t expires_at_ms; /* unix milliseconds, at most WIRE_COPY_EXPIRY_MAX; 0 = never */
+	uint64_t expires_at_ms; /* by the item clock, at most WIRE_COPY_EXPIRY_MAX; 0 = never */
 	const uint8_t *key;
 	const uint8_t *value;
 };

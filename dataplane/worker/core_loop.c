@@ -350,10 +350,25 @@ static void adopt_epochs(struct core *core)
 	}
 }
 
+/* The control thread sets the clock before it publishes routes that serve, so this reads them in the opposite order. */
+static void take_item_clock(struct core *core)
+{
+	uint64_t shift_ms;
+
+	__atomic_thread_fence(__ATOMIC_ACQUIRE);
+	shift_ms = __atomic_load_n(&core->shared->item_shift_ms, __ATOMIC_RELAXED);
+	if (likely(shift_ms == core->item_shift_ms))
+		return;
+	core->item_shift_ms = shift_ms;
+	if (core_is_worker(core))
+		shard_set_item_shift(core->shard, shift_ms);
+}
+
 void core_take_route(struct core *core)
 {
 	const struct route_table *route = rcu_dereference(core->shared->route);
 
+	take_item_clock(core);
 	/* Not by its address, which another table may have had before. */
 	if (likely(core->route && route->serial == core->routes_seen))
 		return;

@@ -21,7 +21,7 @@ struct key_walk {
 	uint64_t now_ms;
 };
 
-/* Of the cursor's partition, which this node owns at 'epoch', over 'slot_max' slots at most. 'now_ms' is unix time. */
+/* Of the cursor's partition, which this node owns at 'epoch', over 'slot_max' slots at most. 'now_ms' is by the item clock. */
 void key_walk_open(struct key_walk *walk, const struct partition *partition, uint32_t epoch,
 		   struct key_cursor *cursor, uint32_t slot_max, uint64_t now_ms);
 

@@ -520,7 +520,7 @@ static __rte_always_inline bool admit(struct core *core, struct request *request
 static void look_up_foreign(struct core *core, uint32_t worker)
 {
 	struct shard *shard = core->shared->cores[worker]->shard;
-	const bool may_be_flushed = shard_may_be_flushed(shard, core->now_ms);
+	const bool may_be_flushed = shard_may_be_flushed(shard, core_item_ms(core));
 	struct request_batch *batch = &core->batch;
 	struct shard_batch *foreign = &core->foreign;
 	uint8_t at[SHARD_BATCH_MAX];
@@ -538,7 +538,7 @@ static void look_up_foreign(struct core *core, uint32_t worker)
 		struct item *item = foreign->items[i];
 
 		if (unlikely(may_be_flushed) && item &&
-		    shard_is_flushed(shard, foreign->keys[i].partition, item, core->now_ms))
+		    shard_is_flushed(shard, foreign->keys[i].partition, item, core_item_ms(core)))
 			item = NULL;
 		batch->keys.items[at[i]] = item;
 	}

@@ -67,7 +67,7 @@ static void execute_ttl(const struct execution *e)
 		return;
 	}
 	expires_at_ms = item_expires_at_ms(item);
-	reply_number(e, expires_at_ms == 0 ? WIRE_TTL_NEVER : expires_at_ms - e->core->now_ms,
+	reply_number(e, expires_at_ms == 0 ? WIRE_TTL_NEVER : expires_at_ms - core_item_ms(e->core),
 		     item->version);
 }
 
@@ -330,7 +330,7 @@ static inline bool is_simple_hit(const struct core *core, const struct item *ite
 		      (ITEM_USE | ITEM_RETIRED | ITEM_MANIFEST | ITEM_STAMPED)) != ITEM_USE)
 		return false;
 	return likely(!item_has_attributes(item)) ||
-	       (item_client_flags(item) == 0 && !item_is_expired(item, core->now_ms));
+	       (item_client_flags(item) == 0 && !item_is_expired(item, core_item_ms(core)));
 }
 
 /* Answers the GETs from 'first' on as long as they are such, with the request's state in registers. Returns how many. */
@@ -343,7 +343,8 @@ static inline uint32_t answer_hits(struct core *core, struct request *request, u
 	uint8_t *at = request->at;
 	uint32_t count = 0;
 
-	if (unlikely(op->worker != core->index || shard_may_be_flushed(core->shard, core->now_ms)))
+	if (unlikely(op->worker != core->index ||
+		     shard_may_be_flushed(core->shard, core_item_ms(core))))
 		return 0;
 	do {
 		const struct item *item = items[count];

@@ -8,6 +8,7 @@
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/core/core_state.h"
 #include "dataplane/core/request_reply.h"
+#include "dataplane/worker/request_room.h"
 #include "storage/bytes.h"
 #include "storage/large_value.h"
 
@@ -35,8 +36,9 @@ static inline bool is_flushed(const struct execution *e, const struct item *item
 	const struct shard *shard =
 		likely(worker == core->index) ? core->shard : core->shared->cores[worker]->shard;
 
-	return unlikely(shard_may_be_flushed(shard, core->now_ms)) &&
-	       shard_is_flushed(shard, core->batch.keys.keys[e->i].partition, item, core->now_ms);
+	return unlikely(shard_may_be_flushed(shard, core_item_ms(core))) &&
+	       shard_is_flushed(shard, core->batch.keys.keys[e->i].partition, item,
+				core_item_ms(core));
 }
 
 /* What the key maps to; an expired or flushed item is none. */
@@ -48,7 +50,7 @@ static inline struct item *peek_item(const struct execution *e)
 	/* only writes of the batch replace, or evict, what was found in it */
 	if (batch->has_writes && batch->ops[e->i].worker == e->core->index)
 		item = shard_batch_item(e->core->shard, &batch->keys, e->i);
-	if (!item || item_is_expired(item, e->core->now_ms))
+	if (!item || item_is_expired(item, core_item_ms(e->core)))
 		return NULL;
 	return is_flushed(e, item) ? NULL : item;
 }
@@ -153,7 +155,7 @@ static inline uint64_t expiry_of(const struct execution *e)
 
 	if (ttl_ms == 0)
 		return 0;
-	return e->core->now_ms +
+	return core_item_ms(e->core) +
 	       (unlikely(e->op->flags & WIRE_TTL_SECONDS) ? 1000 * ttl_ms : ttl_ms);
 }
 
@@ -165,15 +167,30 @@ static inline bool is_readable(const struct execution *e, uint32_t value_size,
 	       e->core->shared->value_size_max;
 }
 
+/* Every item that a request makes comes from here. */
+static inline struct item *allocate_item(const struct execution *e, uint32_t value_size,
+					 uint32_t body_size, struct item_attributes attributes)
+{
+	struct core *core = e->core;
+	const struct key_ref *key = &core->batch.keys.keys[e->i];
+	struct item *item = likely(!core->may_be_full)
+				    ? shard_item_try(core->shard, key, body_size, attributes)
+				    : NULL;
+
+	if (likely(item))
+		return item;
+	return request_room_create(core, key, peek_item(e),
+				   (struct item_shape){ value_size, body_size, attributes });
+}
+
 /* As create_item(), with a stamp unless that is all 0. */
 static inline struct item *create_stamped(const struct execution *e, uint32_t value_size,
 					  struct item_attributes attributes,
 					  struct item_stamp stamp)
 {
 	bool has_stamp = stamp.cas != 0 || stamp.marks != 0;
-	struct item *item =
-		shard_item_create(e->core->shard, &e->core->batch.keys.keys[e->i],
-				  value_size + (has_stamp ? ITEM_STAMP_SIZE : 0), attributes);
+	struct item *item = allocate_item(
+		e, value_size, value_size + (has_stamp ? ITEM_STAMP_SIZE : 0), attributes);
 
 	if (item && has_stamp)
 		item_stamp_write(item, stamp);
@@ -203,8 +220,7 @@ static inline struct item *create_item(const struct execution *e, uint32_t value
 			attributes.expires_at_ms = e->extra->expires_at_ms;
 		return create_stamped(e, value_size, attributes, e->extra->stamp);
 	}
-	return shard_item_create(e->core->shard, &e->core->batch.keys.keys[e->i], value_size,
-				 attributes);
+	return allocate_item(e, value_size, value_size, attributes);
 }
 
 /* Publishes 'item', or gives it back when it cannot be; NULL is no memory. '*version' is set on WIRE_OK. */
@@ -214,9 +230,9 @@ static inline enum wire_status publish(const struct execution *e, struct item *i
 	enum status status;
 
 	if (!item)
-		return (enum wire_status)shard_refusal(e->core->shard);
-	if (unlikely(shard_may_be_flushed(e->core->shard, e->core->now_ms)))
-		shard_flush_due(e->core->shard, e->core->now_ms);
+		return (enum wire_status)e->core->shortage;
+	if (unlikely(shard_may_be_flushed(e->core->shard, core_item_ms(e->core))))
+		shard_flush_due(e->core->shard, core_item_ms(e->core));
 	status = shard_put(e->core->shard, &e->core->batch.keys, e->i, item);
 	if (status != STATUS_OK) {
 		shard_item_discard(e->core->shard, item);

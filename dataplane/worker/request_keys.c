@@ -63,7 +63,7 @@ void request_keys(const struct execution *e)
 		return;
 	}
 	key_walk_open(&walk, shard_partition(core->shared->cores[op->worker]->shard, op->partition),
-		      page.epoch, &cursor, SLOTS_MAX, core->now_ms);
+		      page.epoch, &cursor, SLOTS_MAX, core_item_ms(core));
 	fill(&walk, &wanted, &page, keys, (uint32_t)MIN(room, WIRE_KEYS_PAGE_SIZE_MAX));
 	key_walk_close(&walk, &cursor);
 	page.next_slot = cursor.slot;

@@ -13,14 +13,15 @@
 
 static uint64_t past(const struct execution *e)
 {
-	return e->core->now_ms > PAST_MS ? e->core->now_ms - PAST_MS : 1;
+	return core_item_ms(e->core) > PAST_MS ? core_item_ms(e->core) - PAST_MS : 1;
 }
 
 static uint64_t initial_expiry(const struct execution *e, const struct wire_meta *meta)
 {
 	if (meta->initial_ttl_s == WIRE_META_OVER)
 		return past(e);
-	return meta->initial_ttl_s ? e->core->now_ms + UINT64_C(1000) * meta->initial_ttl_s : 0;
+	return meta->initial_ttl_s ? core_item_ms(e->core) + UINT64_C(1000) * meta->initial_ttl_s
+				   : 0;
 }
 
 /* What the operation says, or else 'before'. */
@@ -36,9 +37,9 @@ static uint32_t seconds_until(const struct execution *e, uint64_t expires_at_ms)
 {
 	if (expires_at_ms == 0)
 		return WIRE_META_NEVER;
-	if (expires_at_ms <= e->core->now_ms)
+	if (expires_at_ms <= core_item_ms(e->core))
 		return 0;
-	return (uint32_t)RTE_MIN((expires_at_ms - e->core->now_ms + 999) / 1000,
+	return (uint32_t)RTE_MIN((expires_at_ms - core_item_ms(e->core) + 999) / 1000,
 				 (uint64_t)WIRE_META_NEVER - 1);
 }
 

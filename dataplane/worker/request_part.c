@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #include "dataplane/wire/wire_part.h"
-#include "dataplane/replication/replication_hooks.h"
 #include "storage/large_read.h"
 
 static_assert(WIRE_PART_SIZE_MIN == LARGE_PIECE_SIZE_MIN &&
@@ -105,10 +104,9 @@ void request_put_part(const struct execution *e)
 		.size = e->op->value_size - WIRE_PUT_PART_SIZE,
 		.bytes = e->op->value + WIRE_PUT_PART_SIZE,
 	};
-	enum status status = (enum status)replication_room(e->core, key_of(e)->partition);
+	enum status status =
+		request_room_put_piece(e->core, key_of(e), peek_item(e), &name, &piece);
 
-	if (status == STATUS_OK)
-		status = large_upload_put(e->core->shard, key_of(e), &name, &piece);
 	if (status == STATUS_RETRY) {
 		count_refused_uploads(e->core);
 		request_reply_retry(e->core, e->request, WIRE_PUT_PART);

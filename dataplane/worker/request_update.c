@@ -193,7 +193,7 @@ void request_touch(const struct execution *e)
 		reply_undone(e, status);
 }
 
-/* Either both, or, when the value finds no room in the reply, neither. A full node cannot store the item anew, and gives its
+/* Either both, or, when the value finds no room in the reply, neither. A node that has no memory for a first expiry gives the
  * value alone.
  */
 void request_get_and_touch(const struct execution *e)

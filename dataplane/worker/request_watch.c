@@ -66,7 +66,7 @@ static void fill_note(const struct core *core, struct request_note *note,
 		      const struct wire_request_op *op)
 {
 	*note = (struct request_note){
-		.at_ms = core->now_ms,
+		.at_ms = core_unix_ms(core),
 		.client = packet_client(&core->shared->local, view),
 		.request_count = 1,
 		.kind = (uint8_t)kind,
@@ -274,7 +274,7 @@ static void note_slow(struct core *core, uint64_t ticks, uint64_t operations)
 	struct request_note *slow = &watch->slow;
 
 	if (slow->kind != REQUEST_NOTE_MOVE) {
-		slow->at_ms = core->now_ms;
+		slow->at_ms = core_unix_ms(core);
 		slow->kind = REQUEST_NOTE_WORKER;
 		slow->us = (uint32_t)(to_ns(core, ticks) / 1000u);
 		slow->request_count = (uint16_t)RTE_MIN(operations, (uint64_t)UINT16_MAX);

@@ -79,8 +79,13 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations: {summary: "The snapshot is older than three intervals."}
+      - alert: GodwitClockDiffers
+        expr: abs(godwit_clock_offset_seconds) > 2
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The machine's clock differs from those of the other members."}
       - alert: GodwitClusterProblem
-        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|voters_away|new_era|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost"}
+        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|voters_away|new_era|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost|clock_differs"}
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The cluster has a problem that no other alert covers."}

@@ -145,3 +145,11 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 40m
         exp_samples: [{labels: '{alertname="GodwitClusterProblem",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_clock_offset_seconds{job="godwit",instance="bad"}', values: -3+0x60}
+      - {series: 'godwit_clock_offset_seconds{job="godwit",instance="good"}', values: 1+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitClockDiffers",instance="bad"}', value: 1}]

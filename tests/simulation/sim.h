@@ -66,13 +66,16 @@
 	      "save")                                                                              \
 	FAULT(WIPE, wipe, 3, "a node crashes and loses its disk")                                  \
 	FAULT(BLACKOUT, blackout, 2, "nodes crash one after the other, up to all of them")         \
-	FAULT(LAST, last, 2, "the last node that has a copy of a partition is stopped")    \
-	FAULT(SPLIT, split, 3, "with one copy: two nodes do not reach each other on the data network") \
+	FAULT(LAST, last, 2, "the last node that has a copy of a partition is stopped")            \
+	FAULT(SPLIT, split, 3,                                                                     \
+	      "with one copy: two nodes do not reach each other on the data network")              \
 	FAULT(GROUP, group, 2, "for long, a group is cut off, in one direction or both")           \
 	FAULT(ONEWAY, oneway, 2, "for long, a node's bus or data port only sends or receives")     \
 	TRAIT(ORDERS, orders, "during these two, nodes join and operators act on both sides")      \
 	FAULT(MAJORITY, majority, 1, "without disks: a majority of the members crashes")           \
-	TRAIT(LARGE, large, "one cluster in eight has 6 to 21 nodes")
+	TRAIT(LARGE, large, "one cluster in eight has 6 to 21 nodes")                              \
+	FAULT(BOOT, boot, 5,                                                                       \
+	      "a node starts with a clock that is wrong by up to years, until it is set")
 
 #define SIM_FAULT_BIT(number) (UINT64_C(1) << (number))
 

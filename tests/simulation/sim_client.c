@@ -27,6 +27,7 @@
 /* Times to live are below 16 ms << 0..8: some end before the answer comes, some outlive a whole migration. */
 #define TTL_MS_MIN 16u
 #define TTL_SHIFTS 9u
+#define LONG_TTL_MS_MAX 600000u
 #define FLUSH_ONE_IN 50u
 /* Of clients that are stale. */
 #define SLEEP_ONE_IN 300u
@@ -383,6 +384,8 @@ static uint32_t choose_ttl(struct sim_client *client)
 {
 	if (!client->options.is_expiring || client->operation != SIM_SET || chance(client, 2) == 0)
 		return 0;
+	if (client->options.has_long_ttls && chance(client, 2) == 0)
+		return 1 + chance(client, LONG_TTL_MS_MAX);
 	return 1 + chance(client, TTL_MS_MIN << chance(client, TTL_SHIFTS));
 }
 

@@ -67,6 +67,7 @@ struct sim_client_options {
 	bool writes_whole; /* never in parts, which wait for room in the ring of deltas */
 	bool is_stale;     /* sleeps, keeps old owners, sends with sessions that are over */
 	bool is_expiring;  /* half of what it writes has a time to live */
+	bool has_long_ttls; /* some of these outlast a restart */
 	bool is_flushing;  /* flushes a partition now and then */
 	bool may_recall;   /* asks other nodes about writes without an answer */
 	bool sends_late;   /* the first datagram of a recalled write arrives seconds later */

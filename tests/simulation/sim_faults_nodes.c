@@ -25,6 +25,7 @@ static void set_wall(struct sim *sim, uint32_t index, int64_t wall_ms)
 {
 	struct server *server = sim_server_of(sim, index);
 
+	wall_ms = RTE_MAX(wall_ms, -(int64_t)SIM_UNIX_MS); /* no clock shows a time before 1970 */
 	sim_tell(sim, "the wall clock of node %u jumps by %.3f s", index,
 		 (double)(wall_ms - server->clock.wall_ms) / 1000);
 	server->clock.wall_ms = wall_ms;
@@ -38,6 +39,26 @@ bool sim_act_clock(struct sim *sim)
 	uint32_t node = sim_any_node(sim);
 
 	set_wall(sim, node, sim_below(sim, 2) ? wall_ms : -wall_ms);
+	return true;
+}
+
+/* Only one clock is wrong at a time: if there is one, it is corrected instead. */
+bool sim_act_boot(struct sim *sim)
+{
+	static const int64_t errors_ms[] = { 3000, 60000, WALL_MS_MAX, SIM_UNIX_MS - 1000 };
+	int64_t error_ms = errors_ms[sim_below(sim, RTE_DIM(errors_ms))];
+	uint32_t node = sim_any_node(sim);
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (sim->servers[i].clock.wall_ms == 0)
+			continue;
+		if (sim->servers[i].node)
+			set_wall(sim, i, 0);
+		return sim->servers[i].node != NULL;
+	}
+	if (!sim_kill(sim, node, 2000000))
+		return false;
+	set_wall(sim, node, sim_below(sim, 2) ? error_ms : -error_ms);
 	return true;
 }
 

@@ -218,6 +218,13 @@ static void cluster_serves_until(void *context, uint64_t until_ms)
 	dataplane_serve_until(&node->dataplane.dataplane, until_ms);
 }
 
+static void cluster_sets_clocks(void *context, int64_t item_ahead_ms, int64_t calendar_ahead_ms)
+{
+	struct sim_node *node = context;
+
+	dataplane_set_clocks(&node->dataplane.dataplane, item_ahead_ms, calendar_ahead_ms);
+}
+
 static void cluster_ends(void *context, enum cluster_end end)
 {
 	struct sim_node *node = context;
@@ -377,6 +384,7 @@ static void create_cluster(struct sim_node *node)
 			  .save_table = node->options.disk ? cluster_saves : NULL,
 			  .set_routes = cluster_routes,
 			  .serve_until = cluster_serves_until,
+			  .set_clocks = cluster_sets_clocks,
 			  .wake = wake,
 			  .end = cluster_ends },
 	};
@@ -489,7 +497,7 @@ struct sim_node *sim_node_create(const struct sim_node_options *options)
 	node->now_us = by_own_clock(node, options->now_us);
 	node->told_ms = node->now_us / 1000;
 	prng_init(&node->prng, options->seed);
-	node->world = (struct world){ now_ms, unix_ms, random_bytes, cpu_us, node };
+	node->world = (struct world){ now_ms, unix_ms, random_bytes, cpu_us, .context = node };
 	node->log = *options->log;
 	node->log.world = &node->world;
 	open_snapshots(node);

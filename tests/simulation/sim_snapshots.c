@@ -62,6 +62,8 @@ static struct snapshot_load_options load_options(struct sim_snapshots *snapshots
 		.info = &snapshots->found.info,
 		.dataplane = &snapshots->node->dataplane.dataplane,
 		.world = &snapshots->node->world,
+		.item_ms = item_clock_at_load_ms(&snapshots->node->world,
+						 &snapshots->found.reader.head, false),
 		.is_evicting = snapshots->node->options.is_evicting,
 		.signal = &no_signal,
 		.wait = turn_workers,

@@ -103,7 +103,7 @@ static struct stage *stage_begin_with(uint32_t copies_min)
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(stage);
 	stage->now_ms = 1000;
-	stage->world = (struct world){ now_ms, now_ms, random_bytes, now_ms, stage };
+	stage->world = (struct world){ now_ms, now_ms, random_bytes, now_ms, .context = stage };
 	stage->log = (struct log){ fopen("/dev/null", "w"), LOG_LEVEL_ERROR, &stage->world };
 	stage->config = (struct cluster_config){
 		.name = "unit",

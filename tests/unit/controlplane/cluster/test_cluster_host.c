@@ -394,7 +394,7 @@ static struct fleet *create_empty(void)
 	CU_ASSERT_FATAL(fleet != NULL);
 	fleet->now_ms = 1000;
 	fleet->forget_ms = 86400000;
-	fleet->world = (struct world){ now_ms, now_ms, random_bytes, now_ms, fleet };
+	fleet->world = (struct world){ now_ms, now_ms, random_bytes, now_ms, .context = fleet };
 	fleet->log = (struct log){ fopen("/dev/null", "w"), LOG_LEVEL_ERROR, &fleet->world };
 	return fleet;
 }

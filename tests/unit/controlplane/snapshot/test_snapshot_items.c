@@ -22,12 +22,12 @@ static uint64_t now_ms(void *context)
 	return clock_ms;
 }
 
-/* Each thread asks for the time when it scans. It waits here for up to a minute until all threads have done so. */
+/* Each thread of a save asks for the time before it scans. It waits here for up to a minute until all threads have done so. */
 static uint64_t meet_other_threads(void *context)
 {
 	static _Thread_local bool is_counted;
 
-	if (is_counted)
+	if (is_counted || gettid() == getpid())
 		return now_ms(context);
 	is_counted = true;
 	__atomic_fetch_add(&thread_count, 1, __ATOMIC_RELAXED);
@@ -139,8 +139,7 @@ int main(void)
 	};
 
 	world_os_init(&world);
-	world.now_ms = now_ms;
-	world.unix_ms = meet_other_threads;
+	world.now_ms = meet_other_threads;
 	unit_eal_init();
 	return unit_run("snapshot_items", tests);
 }

@@ -62,6 +62,7 @@ static void save(struct unit_dataplane *dataplane, uint64_t *items)
 	static struct snapshot_plan plan;
 	struct snapshot_file *file = open_place();
 	const struct snapshot_save_options options = { .file = file,
+						       .saved_ms = world_unix_ms(&world),
 						       .dataplane = &dataplane->dataplane,
 						       .world = &world,
 						       .partition_count = PARTITIONS,
@@ -101,6 +102,7 @@ static enum snapshot_outcome load(struct unit_dataplane *dataplane, struct snaps
 	struct snapshot_reader reader;
 	struct snapshot_info info;
 	struct snapshot_load_options options = { .reader = &reader,
+						 .item_ms = world_unix_ms(&world),
 						 .info = &info,
 						 .dataplane = &dataplane->dataplane,
 						 .world = &world,

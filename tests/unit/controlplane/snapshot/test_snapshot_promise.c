@@ -126,9 +126,10 @@ static void turn(void *context)
 static void it_has_its_items(void)
 {
 	static struct unit_dataplane dataplane;
-	const struct world world = { saved_ms, saved_ms, NULL, saved_ms, NULL };
+	const struct world world = { saved_ms, saved_ms, NULL, saved_ms, .context = NULL };
 	const int no_signal = 0;
 	const struct snapshot_load_options options = { .reader = &reader,
+						       .item_ms = saved_ms(NULL),
 						       .info = &info,
 						       .dataplane = &dataplane.dataplane,
 						       .world = &world,

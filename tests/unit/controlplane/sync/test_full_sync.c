@@ -50,7 +50,8 @@ static void keep(void *context, uint64_t node, const uint8_t *bytes, size_t size
 
 static void open_end(struct end *end, uint32_t number, size_t memory_bytes)
 {
-	static const struct world world = { tell_time, tell_time, NULL, tell_time, NULL };
+	static const struct world world = { tell_time, tell_time, NULL, tell_time,
+					    .context = NULL };
 
 	unit_dataplane_create(&end->data,
 			      &(struct unit_node_options){ .partition_count = 2,

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A record has the distance of a wall clock from the item clock, which does not depend on how long the record has travelled. */
+#include "controlplane/cluster/cluster_clock.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "controlplane/cluster/cluster_check_parts.h"
+#include "controlplane/cluster/cluster_state.h"
+#include "controlplane/membership/node_session.h"
+
+/* A node announces its wall clock again when that has moved by so much. */
+#define ANNOUNCE_MS 250
+/* The check names a clock that is further off than this, as the alert GodwitClockDiffers does. */
+#define DIFFERS_MS 2000
+#define NAMED_MAX 3u
+
+const struct item_clock *cluster_clock(const struct cluster *cluster)
+{
+	return &cluster->clock;
+}
+
+int64_t cluster_clock_offset_ms(const struct cluster *cluster)
+{
+	const struct item_clock *clock = &cluster->clock;
+
+	return item_clock_is_set(clock) ? item_clock_wall_ahead_ms(clock) - clock->calendar_ahead_ms
+					: 0;
+}
+
+void cluster_clock_init(struct cluster *cluster)
+{
+	const struct cluster_kept *kept = cluster->config.kept;
+
+	item_clock_init(&cluster->clock, cluster->options.world, kept ? kept->head : NULL,
+			kept ? kept->cluster_id : 0);
+	gossip_carry_clock(cluster->gossip, &cluster->clock);
+	cluster_clock_publish(cluster);
+}
+
+/* ---- members of release 0.3.0, which tell their clocks only in sealed PINGs and PONGs ---- */
+
+static bool can_read_fixed(const struct cluster *cluster, const struct node *node)
+{
+	return cluster->options.host.peer_clock_ms && cluster->config.keys.count > 0 &&
+	       (node->features & cluster->config.self.features & WIRE_FEATURE_SEALS);
+}
+
+/* Returns 0 if the clock is not known. */
+static uint64_t read_fixed_ms(const struct cluster *cluster, const struct node *node)
+{
+	const struct cluster_host *host = &cluster->options.host;
+
+	if (!can_read_fixed(cluster, node))
+		return 0;
+	return host->peer_clock_ms(host->context, node_address_to_ipv4(&node->data),
+				   node_session_token(gossip_self(cluster->gossip), node));
+}
+
+static void hear_fixed_clocks(struct cluster *cluster)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+		uint64_t now_ms;
+
+		if (!member || member->node.clock != NODE_CLOCK_FIXED)
+			continue;
+		now_ms = read_fixed_ms(cluster, &member->node);
+		if (now_ms != 0 || !can_read_fixed(cluster, &member->node))
+			item_clock_hear_fixed(&cluster->clock, member->node.id, now_ms);
+	}
+}
+
+/* Finds how far another member's wall clock is ahead of the item clock. Returns false if that is not known. */
+static bool find_ahead(const struct cluster *cluster, const struct node *node, int64_t *ahead_ms)
+{
+	uint64_t fixed_ms = node->clock == NODE_CLOCK_FIXED ? read_fixed_ms(cluster, node) : 0;
+
+	*ahead_ms = fixed_ms ? (int64_t)(fixed_ms - item_clock_now_ms(&cluster->clock))
+			     : node->wall_ahead_ms;
+	return (fixed_ms != 0 || node->clock == NODE_CLOCK_SET) &&
+	       *ahead_ms >= -ITEM_CLOCK_MS_MAX && *ahead_ms <= ITEM_CLOCK_MS_MAX;
+}
+
+/* ---- turns ---- */
+
+static void follow_walls(struct cluster *cluster)
+{
+	int64_t ahead_ms[NODE_COUNT_MAX + 1], before_ms = cluster->clock.calendar_ahead_ms;
+	uint32_t count = 0, silent = 0;
+
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (membership_living_at(cluster_members(cluster), i) &&
+		    find_ahead(cluster, &member->node, &ahead_ms[count]))
+			count++;
+		else if (member && member->node.clock != NODE_CLOCK_FIXED)
+			silent +=
+				member_state(member) < MEMBER_LEFT ||
+				(member_state(member) == MEMBER_LEFT && member->node.is_returning);
+	}
+	/* The last node that runs may be the one whose clock is wrong, so it keeps the calendar while others are expected back. */
+	if (count == 0 && silent > 0)
+		ahead_ms[count++] = before_ms;
+	item_clock_follow_walls(&cluster->clock, ahead_ms, count);
+	if (llabs(cluster->clock.calendar_ahead_ms - before_ms) > DIFFERS_MS)
+		log_info(cluster->options.log, "cluster",
+			 "follows a change of the date: items keep the time that they have left",
+			 "by_ms=%" PRId64, cluster->clock.calendar_ahead_ms - before_ms);
+}
+
+void cluster_clock_publish(struct cluster *cluster)
+{
+	const struct cluster_host *host = &cluster->options.host;
+	struct item_clock *clock = &cluster->clock;
+
+	if (!item_clock_is_set(clock) && gossip_is_joined(cluster->gossip)) {
+		hear_fixed_clocks(cluster);
+		if (!cluster->config.is_fencing || cluster_has_lease(cluster))
+			item_clock_decide(clock, membership_live_count(cluster_members(cluster)));
+	}
+	if (item_clock_is_set(clock) && !cluster->has_clock) {
+		follow_walls(cluster);
+		cluster->has_clock = true;
+		cluster->are_routes_old = true;
+	}
+	if (host->set_clocks)
+		host->set_clocks(host->context, item_clock_monotonic_behind_ms(clock),
+				 cluster->has_clock ? clock->calendar_ahead_ms
+						    : item_clock_wall_ahead_ms(clock));
+}
+
+void cluster_clock_tick(struct cluster *cluster)
+{
+	struct node self = *gossip_self(cluster->gossip);
+	int64_t ahead_ms;
+
+	item_clock_count_sleep(&cluster->clock);
+	if (!cluster->has_clock)
+		return;
+	follow_walls(cluster);
+	ahead_ms = item_clock_wall_ahead_ms(&cluster->clock);
+	if (self.clock == NODE_CLOCK_SET && llabs(ahead_ms - self.wall_ahead_ms) < ANNOUNCE_MS)
+		return;
+	self.clock = NODE_CLOCK_SET;
+	self.wall_ahead_ms = ahead_ms;
+	cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
+/* ---- the check ---- */
+
+void cluster_check_clocks(struct findings *f)
+{
+	const struct cluster *cluster = f->cluster;
+	uint32_t end = cluster->has_clock ? membership_index_end(cluster_members(cluster)) : 0;
+
+	for (uint32_t i = 0, named = 0; i < end && named < NAMED_MAX; i++) {
+		const struct member *member = cluster_check_living(f, i);
+		int64_t ahead_ms;
+		bool is_fixed;
+
+		if (!member || !find_ahead(cluster, &member->node, &ahead_ms))
+			continue;
+		is_fixed = member->node.clock == NODE_CLOCK_FIXED;
+		ahead_ms -= is_fixed ? 0 : cluster->clock.calendar_ahead_ms;
+		if (llabs(ahead_ms) <= DIFFERS_MS)
+			continue;
+		named++;
+		cluster_check_notice(
+			f, "clock_differs", "the clock of %s is %lld s %s the cluster's: %s",
+			member->node.name, (llabs(ahead_ms) + 500) / 1000,
+			ahead_ms > 0 ? "ahead of" : "behind",
+			is_fixed ? "its release expires items by that clock, so upgrade it"
+				 : "synchronize the machines' clocks (see timedatectl). Items "
+				   "keep their times to live, and no restart is needed");
+	}
+}

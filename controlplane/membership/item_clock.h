@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The clock by which items expire, and how the members of a cluster keep it equal. docs/decisions/0053-clocks.md has the reasons. */
+#ifndef CONTROLPLANE_MEMBERSHIP_ITEM_CLOCK_H
+#define CONTROLPLANE_MEMBERSHIP_ITEM_CLOCK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "controlplane/util/world.h"
+#include "storage/snapshot_format.h"
+
+/* The item clock counts the milliseconds that pass, and no correction of a wall clock moves it. A node sets it once, before it serves:
+ * from a member that has set it, or else from the members' guesses. Afterwards it catches up with any member that is ahead.
+ *
+ * The calendar is the Unix time that most members' wall clocks show. It is kept as its distance from the item clock.
+ */
+
+/* Two clocks agree if they are no further apart than this. */
+#define ITEM_CLOCK_AGREE_MS 1000
+/* A node that could serve waits so long for guesses that agree. */
+#define ITEM_CLOCK_WAIT_MS 2000u
+#define ITEM_CLOCK_GUESSES_MAX 16u
+/* No time and no distance is larger. An item has 48 bits for its expiry. */
+#define ITEM_CLOCK_MS_MAX (INT64_C(1) << 47)
+
+/* What a node tells of its clock in each message. Release 0.3.0 tells nothing, and all fields are 0 then. */
+struct clock_report {
+	bool is_told;
+	int64_t origin_ms; /* what the clock showed when it was set from guesses; 0 = it is not set */
+	int64_t item_ms;   /* until it is set: the earliest time that it can be; 0 = unknown */
+	int64_t guess_ms;      /* until it is set; 0 = the node has none */
+	int64_t wall_ahead_ms; /* of the item clock, as is the next */
+	int64_t calendar_ahead_ms;
+};
+
+struct clock_guess {
+	uint64_t member;
+	bool has_time;
+	bool is_fixed; /* the member is of release 0.3.0, and will keep this time */
+	int64_t lead_ms;
+};
+
+/* A lead is the distance of a time from the machine's uptime, so it stays the same while time passes.
+ *
+ * Thread safety: none; the control thread owns it.
+ */
+struct item_clock {
+	const struct world *world;
+	int64_t slept_ms;  /* the uptime minus the monotonic clock */
+	int64_t origin_ms; /* as in a report */
+	int64_t lead_ms;   /* until the clock is set, that of the earliest time that it can be */
+	int64_t calendar_ahead_ms;
+	bool is_rough; /* it is behind by the delay of the message that it was set from */
+
+	/* These count until the clock is set. */
+	struct snapshot_head file; /* saved_ms is 0 without one */
+	uint64_t file_cluster_id;
+	bool has_earliest;     /* 'lead_ms' comes from an item clock, and not from a wall clock */
+	uint64_t wait_ends_ms; /* monotonic; 0 = the wait has not begun */
+	uint32_t guess_count;
+	struct clock_guess guesses[ITEM_CLOCK_GUESSES_MAX];
+};
+
+/* 'file' is the head of the node's snapshot, or NULL. It is copied. */
+void item_clock_init(struct item_clock *clock, const struct world *world,
+		     const struct snapshot_head *file, uint64_t file_cluster_id);
+/* Returns the time up to which a load of 'file' leaves items out. A member trusts no wall clock before it has heard the others. */
+uint64_t item_clock_at_load_ms(const struct world *world, const struct snapshot_head *file,
+			       bool is_alone);
+
+static inline bool item_clock_is_set(const struct item_clock *clock)
+{
+	return clock->origin_ms != 0;
+}
+
+/* Both return a distance from the item clock. The first is that of the machine's wall clock. */
+int64_t item_clock_wall_ahead_ms(const struct item_clock *clock);
+int64_t item_clock_monotonic_behind_ms(const struct item_clock *clock);
+uint64_t item_clock_now_ms(const struct item_clock *clock);
+
+/* Counts the time for which the machine was suspended since the last call. */
+void item_clock_count_sleep(struct item_clock *clock);
+
+struct clock_report item_clock_report(const struct item_clock *clock);
+/* A member of this node's cluster, which has 'cluster_id', has sent 'report'. */
+void item_clock_hear(struct item_clock *clock, uint64_t cluster_id, uint64_t member,
+		     const struct clock_report *report);
+/* A member of release 0.3.0 expires items by a clock that shows 'now_ms'; 0 = this node cannot find that out. */
+void item_clock_hear_fixed(struct item_clock *clock, uint64_t member, uint64_t now_ms);
+/* The node could serve, and 'member_count' members are thought alive. Sets the clock from the guesses, unless more are worth a wait. */
+void item_clock_decide(struct item_clock *clock, uint32_t member_count);
+
+/* Sets the calendar from item_clock_wall_ahead_ms() of the 'count' other members. It reorders the array, which has room for one more. */
+void item_clock_follow_walls(struct item_clock *clock, int64_t *ahead_ms, uint32_t count);
+
+/* Returns a head that has only 'saved_ms' and 'clock', for a snapshot that begins now. */
+struct snapshot_head item_clock_date(const struct item_clock *clock);
+
+#endif

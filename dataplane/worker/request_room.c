@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A large value is judged by its whole size, with each piece. */
+#include "dataplane/worker/request_room.h"
+
+#include "dataplane/replication/replication_hooks.h"
+#include "dataplane/worker/key_walk.h"
+#include "storage/shard_loan.h"
+
+static bool is_longer(const struct item *old, uint32_t value_size)
+{
+	return !old || value_size > key_walk_value_size(old);
+}
+
+/* A value that grows within its block, as a counter does, takes no more memory. */
+static enum item_change change_of(const struct item *old, uint32_t value_size, uint32_t block_size)
+{
+	if (old && block_size <= item_pool_block_size(item_size(old)))
+		return ITEM_FITS;
+	if (is_longer(old, value_size))
+		return ITEM_GROWS;
+	return item_is_manifest(old) ? ITEM_FITS : ITEM_IS_LABELED;
+}
+
+static enum status room_to_grow(struct core *core, const struct key_ref *key, bool adds_key,
+				uint32_t size)
+{
+	enum status status = (enum status)replication_room(core, key->partition, adds_key);
+
+	return status == STATUS_OK ? shard_loan_room(core->shard, size) : status;
+}
+
+static void end_write(struct core *core)
+{
+	shard_loan_allow(core->shard, ITEM_GROWS);
+	core->may_be_full = shard_loan_is_open(core->shard);
+}
+
+struct item *request_room_create(struct core *core, const struct key_ref *key,
+				 const struct item *old, struct item_shape shape)
+{
+	uint32_t size = item_size_for(key->size, shape.body_size, shape.attributes);
+	enum item_change change = change_of(old, shape.value_size, item_pool_block_size(size));
+	struct item *item;
+
+	core->shortage = change == ITEM_GROWS ? room_to_grow(core, key, !old, size) : STATUS_OK;
+	if (core->shortage != STATUS_OK)
+		return NULL;
+	shard_loan_allow(core->shard, change);
+	item = shard_item_create(core->shard, key, shape.body_size, shape.attributes);
+	end_write(core);
+	if (!item)
+		core->shortage = shard_refusal(core->shard);
+	return item;
+}
+
+enum status request_room_put_piece(struct core *core, const struct key_ref *key,
+				   const struct item *old, const struct large_upload_name *name,
+				   const struct large_piece *piece)
+{
+	enum item_change change = is_longer(old, piece->total) ? ITEM_GROWS : ITEM_FITS;
+	enum status status =
+		change == ITEM_GROWS ? room_to_grow(core, key, true, piece->size) : STATUS_OK;
+
+	if (status != STATUS_OK)
+		return status;
+	shard_loan_allow(core->shard, change);
+	status = large_upload_put(core->shard, key, name, piece);
+	end_write(core);
+	return status;
+}

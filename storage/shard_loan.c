@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The slabs come from the overdraft of the node's item memory. */
+#include "storage/shard_loan.h"
+
+#include "storage/shard_state.h"
+
+/* While so many bytes wait for their grace period, a write waits for them instead of borrowing more. */
+#define RETIRED_BYTES_MAX (4 * (uint64_t)ITEM_SLAB_SIZE)
+/* Labels stay, so they get only so many slabs. The others are left for writes that give a block back. */
+#define LABEL_SLABS 16u
+#define PARTS_PER_SLAB (ITEM_SLAB_SIZE / (LARGE_PART_SIZE + LARGE_PART_OVERHEAD))
+
+void shard_loan_allow(struct shard *shard, enum item_change change)
+{
+	if (shard->policy == EVICTION_ON)
+		return;
+	shard->loan.change = change;
+	index_allow_overdraft(shard->index, change != ITEM_GROWS); /* each part takes an entry */
+}
+
+bool shard_loan_is_open(const struct shard *shard)
+{
+	return shard->loan.is_open;
+}
+
+static uint64_t bytes_allocated(const struct shard *shard)
+{
+	struct item_pool_stats stats;
+
+	item_pool_stats(shard->pool, &stats);
+	return stats.bytes_allocated;
+}
+
+enum status shard_loan_room(const struct shard *shard, uint32_t size)
+{
+	if (!shard->loan.is_open ||
+	    bytes_allocated(shard) + size <= shard->loan.bytes_before + shard->retired_bytes)
+		return STATUS_OK;
+	return shard->flushes.left > 0 ? STATUS_RETRY : STATUS_NO_SPACE;
+}
+
+/* Several uploads may have begun before the loan. Later ones take turns: see large_upload.c. */
+static uint64_t slabs_max(const struct shard *shard)
+{
+	struct large_upload_stats uploads;
+
+	if (shard->loan.change == ITEM_IS_LABELED)
+		return LABEL_SLABS;
+	large_uploads_stats(shard->uploads, &uploads);
+	return LABEL_SLABS + ITEM_CLASS_COUNT + uploads.bytes / LARGE_PART_SIZE / PARTS_PER_SLAB;
+}
+
+struct item *shard_loan_allocate(struct shard *shard, uint32_t size)
+{
+	struct shard_loan *loan = &shard->loan;
+	struct item *item;
+
+	if (loan->change == ITEM_GROWS || shard->retired_bytes >= RETIRED_BYTES_MAX)
+		return NULL;
+	if (!loan->is_open) {
+		loan->is_open = true;
+		loan->slabs_before = item_pool_slabs(shard->pool);
+		loan->bytes_before = bytes_allocated(shard);
+	}
+	if (item_pool_slabs(shard->pool) >= loan->slabs_before + slabs_max(shard))
+		return NULL;
+	item_pool_allow_overdraft(shard->pool, true);
+	item = item_pool_alloc(shard->pool, size);
+	item_pool_allow_overdraft(shard->pool, false);
+	return item;
+}
+
+void shard_loan_repay(struct shard *shard)
+{
+	int64_t left;
+
+	if (shard->policy == EVICTION_ON)
+		return;
+	left = item_memory_slabs_left(shard->memory);
+	shard->loan.is_open &= left < 0;
+	item_pool_want_slabs(shard->pool,
+			     left < 0 ? (uint32_t)(item_memory_slabs_free(shard->memory) - left)
+				      : 0);
+}

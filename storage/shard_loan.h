@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Memory beyond a store's limit, for writes that replace a value by one that is no larger. */
+#ifndef STORAGE_SHARD_LOAN_H
+#define STORAGE_SHARD_LOAN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "storage/status.h"
+
+struct shard;
+
+/* What a write does to the item of its key. */
+enum item_change {
+	ITEM_GROWS, /* the key is new, or gets a longer value */
+	ITEM_IS_LABELED, /* the value is no longer, but a first expiry, flags or a stamp need a larger block */
+	ITEM_FITS,
+};
+
+/* Items are immutable, so the new one exists beside the old one until a grace period has passed. A full shard borrows slabs for that: one
+ * for each class of sizes and those of one large value, at most. Until they are given back, it has no room for more bytes of items than
+ * it had before. Else new keys would take the borrowed blocks. A shard that evicts never borrows.
+ *
+ * Thread safety: owner core only.
+ */
+struct shard_loan {
+	bool is_open;
+	enum item_change change; /* of the write that is being made; ITEM_GROWS between writes */
+	uint64_t slabs_before;
+	uint64_t bytes_before;
+};
+
+/* Until the next call, new items and parts are for such a write. Call it with ITEM_GROWS when they are made. */
+void shard_loan_allow(struct shard *shard, enum item_change change);
+bool shard_loan_is_open(const struct shard *shard);
+/* Returns STATUS_OK if the loan lets the items grow by 'size' bytes, and else the answer to the write. */
+enum status shard_loan_room(const struct shard *shard, uint32_t size);
+
+/* --- For the shard's own files --- */
+
+/* As item_pool_alloc(), when that has failed. NULL: the write may not borrow, or not now. */
+struct item *shard_loan_allocate(struct shard *shard, uint32_t size);
+/* Has slabs emptied while the node is beyond its limit, and ends the loan when it no longer is. */
+void shard_loan_repay(struct shard *shard);
+
+#endif

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Nodes start with wrong wall clocks. The clients judge each time to live by true time, to the millisecond. Node 0 owns all partitions at first. */
+#include "tests/simulation/disk_scenes.h"
+
+#define HOUR_MS INT64_C(3600000)
+
+struct scene {
+	void (*act)(struct sim *sim, int64_t error_ms);
+	int64_t error_ms;
+};
+
+static void set_wall(struct sim *sim, uint32_t index, int64_t error_ms)
+{
+	sim->servers[index].clock.wall_ms = error_ms;
+	if (sim->servers[index].node)
+		sim_node_set_wall(sim->servers[index].node, error_ms);
+}
+
+static void run_scene(void *context, struct sim *sim)
+{
+	const struct scene *scene = context;
+
+	CU_ASSERT_FALSE(sim->history.is_evicting);
+	prepare(sim);
+	set_idle(sim, true);
+	sim_run_for(sim, SECOND_US / 5, NULL);
+	scene->act(sim, scene->error_ms);
+	set_idle(sim, false);
+	sim_run_for(sim, SECOND_US / 2, NULL);
+	CU_ASSERT_EQUAL(sim->history.clock_error_ms, 0);
+}
+
+static void play(void (*act)(struct sim *sim, int64_t error_ms), uint32_t copies)
+{
+	static const int64_t errors_ms[] = { HOUR_MS, -3000, 1000 - (int64_t)SIM_UNIX_MS };
+
+	for (size_t i = 0; i < RTE_DIM(errors_ms); i++) {
+		struct scene scene = { act, errors_ms[i] };
+
+		run(&(struct sim_options){
+			.seed = 5,
+			.copies = copies,
+			.node_count = 3,
+			.partition_count = 8,
+			.faults = SIM_FAULT_SNAPSHOT | SIM_FAULT_EXPIRY | SIM_FAULT_BOOT,
+			.is_every_fault = true,
+			.script = &(struct sim_script){ .run = run_scene, .context = &scene } });
+	}
+}
+
+/* Each node saves as in a stop, so no loss excuses a missing item. */
+static void stop_all(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim_snapshots_save_last(sim->servers[i].node->snapshots);
+	crash_all(sim);
+}
+
+static void boot_backup_and_fail_over(struct sim *sim, int64_t error_ms)
+{
+	sim_crash_node(sim, 1);
+	set_wall(sim, 1, error_ms);
+	sim_restart_node(sim, 1);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT_TRUE(are_all_copied(sim));
+	set_wall(sim, 1, 0);
+	sim_crash_node(sim, 0);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+}
+
+static void a_backup_with_a_wrong_clock_takes_over(void)
+{
+	play(boot_backup_and_fail_over, 2);
+}
+
+static void boot_all(struct sim *sim, int64_t error_ms)
+{
+	stop_all(sim);
+	set_wall(sim, 0, error_ms);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	start_all(sim);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+}
+
+static void the_owner_loads_its_file_with_a_wrong_clock(void)
+{
+	play(boot_all, 1);
+}
+
+static void change_date_and_boot_all(struct sim *sim, int64_t error_ms)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		set_wall(sim, i, error_ms);
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+	boot_all(sim, error_ms);
+}
+
+static void all_clocks_are_set_before_a_restart(void)
+{
+	play(change_date_and_boot_all, 1);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_backup_with_a_wrong_clock_takes_over),
+		UNIT_TEST(the_owner_loads_its_file_with_a_wrong_clock),
+		UNIT_TEST(all_clocks_are_set_before_a_restart),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("clocks", tests);
+}

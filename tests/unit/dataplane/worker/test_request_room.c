@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A full store takes each write that does not enlarge its item, and does not grow by that. */
+#include "storage/shard_copy.h"
+#include "tests/unit/dataplane/worker/story.h"
+
+#define VALUE_SIZE 1000u
+
+static struct story story;
+
+/* Repeats the write after RETRY, as a client does. */
+static uint8_t write_key(uint8_t opcode, uint32_t number, uint32_t size)
+{
+	char key[16], value[VALUE_SIZE + 301] = { 0 };
+	uint8_t status = WIRE_RETRY;
+
+	snprintf(key, sizeof(key), "k%06u", number);
+	memset(value, 'v', size);
+	for (uint32_t i = 0; i < 100 && status == WIRE_RETRY; i++) {
+		if (i > 0 || number % 8 == 0)
+			unit_node_settle_once(&story.node);
+		status = with_ttl(&story, opcode, key, size ? value : NULL, 900000).status;
+	}
+	return status;
+}
+
+/* Returns the number of the first key that finds no room. */
+static uint32_t fill_from(uint32_t number)
+{
+	while (write_key(WIRE_SET, number, VALUE_SIZE) == WIRE_OK)
+		number++;
+	return number;
+}
+
+static uint32_t count_refused(uint8_t opcode, uint32_t count, uint32_t size)
+{
+	uint32_t refused = 0;
+
+	for (uint32_t i = 0; i < count; i++)
+		refused += write_key(opcode, i, size) != WIRE_OK;
+	return refused;
+}
+
+static void a_full_store_renews_and_replaces_all_its_items(void)
+{
+	uint32_t count;
+
+	story_begin_sized(&story, 1u << 20);
+	count = fill_from(0);
+	CU_ASSERT_EQUAL(count_refused(WIRE_TOUCH, count, 0), 0);
+	CU_ASSERT_EQUAL(count_refused(WIRE_GET_AND_TOUCH, count, 0), 0);
+	CU_ASSERT_EQUAL(count_refused(WIRE_SET, count, VALUE_SIZE), 0);
+	CU_ASSERT_EQUAL(write_key(WIRE_SET, 0, VALUE_SIZE + 300), WIRE_NO_SPACE);
+	story_end(&story);
+}
+
+static void new_keys_do_not_get_what_was_borrowed(void)
+{
+	uint32_t count;
+
+	story_begin_sized(&story, 1u << 20);
+	count = fill_from(0);
+	for (uint32_t round = 0; round < 3; round++) {
+		CU_ASSERT_EQUAL(count_refused(WIRE_TOUCH, count, 0), 0);
+		CU_ASSERT_EQUAL(fill_from(count), count);
+	}
+	CHECK_STATUS(simple(&story, WIRE_DELETE, "k000001", NULL), WIRE_OK);
+	CU_ASSERT_EQUAL(write_key(WIRE_SET, 1, VALUE_SIZE), WIRE_OK);
+	story_end(&story);
+}
+
+/* The smaller items take more slabs than a loan has, so the slabs of the larger ones must come free meanwhile. */
+static void all_items_shrink_and_the_loan_is_repaid(void)
+{
+	uint32_t count;
+
+	story_begin_sized(&story, 8u << 20);
+	count = fill_from(0);
+	CU_ASSERT_EQUAL(count_refused(WIRE_SET, count, VALUE_SIZE - 150), 0);
+	unit_node_settle(&story.node);
+	CU_ASSERT(item_memory_slabs_left(shard_memory(story.node.cores[0]->shard)) >= 0);
+	CU_ASSERT(fill_from(count) > count + count / 20);
+	story_end(&story);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_full_store_renews_and_replaces_all_its_items),
+		UNIT_TEST(new_keys_do_not_get_what_was_borrowed),
+		UNIT_TEST(all_items_shrink_and_the_loan_is_repaid),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("request_room", tests);
+}
