@@ -34,7 +34,7 @@ expect_program() {
 old_cluster() {
 	local node
 	use_release "$LAST_RELEASE"
-	GODWITD=$OLD_GODWITD production_form "$@"
+	GODWITD=$OLD_GODWITD PRODUCTION_DELAY_US=500 production_form "$@"
 	for node in a b c; do
 		expect_program $node "$OLD_GODWITD"
 	done
