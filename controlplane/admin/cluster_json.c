@@ -40,13 +40,14 @@ static json_t *head_json(const struct cluster *cluster)
 	const struct partition_map *map = gossip_map(gossip);
 
 	return json_pack(
-		"{ss so ss si si si si so ss si}", "name", cluster_config_of(cluster)->name, "id",
+		"{ss so ss si si si si so ss si ss}", "name", cluster_config_of(cluster)->name, "id",
 		hex_json(gossip_cluster_id(gossip)), "phase",
 		cluster_phase_name(cluster_phase(cluster)), "alive",
 		count_in(membership, MEMBER_ALIVE), "suspect", count_in(membership, MEMBER_SUSPECT),
 		"dead", count_in(membership, MEMBER_DEAD), "partitions", map->partition_count,
 		"map_version", decimal_json(map->version), "join_reason",
-		cluster_join_reason(cluster), "copies", cluster_copies_ordered(cluster));
+		cluster_join_reason(cluster), "copies", cluster_copies_ordered(cluster), "mode",
+		gossip_self(gossip)->health.settings.is_cache ? "cache" : "store");
 }
 
 static json_t *self_json(const struct cluster *cluster)

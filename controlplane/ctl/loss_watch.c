@@ -70,6 +70,32 @@ static const char *find_loss(const json_t *before, const json_t *now)
 	return NULL;
 }
 
+/* A cache reports no loss. It may have had one if as many of its nodes have ended as it keeps copies. */
+static enum ctl_exit check_cache(struct loss_watch *watch)
+{
+	const json_t *members = json_value_at(watch->nodes, "nodes");
+	json_int_t ended = 0;
+	json_t *nodes = NULL;
+	enum ctl_exit code;
+
+	if (strcmp(json_text_at(watch->cluster, "cluster.mode"), "cache") != 0)
+		return CTL_OK;
+	code = admin_retry_get(&watch->retry, "/v1/nodes", &nodes);
+	for (size_t i = 0; code == CTL_OK && i < json_array_size(members); i++) {
+		const json_t *before = json_array_get(members, i);
+		const json_t *now = json_find_named(nodes, "nodes", json_text_at(before, "name"));
+
+		ended += differs(before, now, "generation") || differs(before, now, "state");
+	}
+	json_decref(nodes);
+	if (code != CTL_OK || ended < json_integer_at(watch->cluster, "cluster.copies"))
+		return code;
+	return command_fail(
+		watch->retry.ctl, CTL_ERROR,
+		"the cache may have lost items meanwhile, because nodes have ended: run "
+		"godwitctl cluster check");
+}
+
 enum ctl_exit loss_watch_check(struct loss_watch *watch)
 {
 	uint64_t end_ms = command_steady_ms() + ADMIN_RETRY_MS;
@@ -89,7 +115,7 @@ enum ctl_exit loss_watch_check(struct loss_watch *watch)
 			return command_fail(ctl, CTL_ERROR, "%s: run godwitctl cluster check",
 					    loss);
 		if (is_serving && (has_waited || !has_new_owners))
-			return CTL_OK;
+			return has_new_owners ? check_cache(watch) : CTL_OK;
 		ctl->pause(ctl, NEWS_MS);
 		if (!is_serving)
 			admin_retry_turn(&watch->retry);

@@ -124,6 +124,14 @@ test_a_loss_during_a_backup_or_a_restore_is_an_error() {
 	expect_outcome 0 'earlier loss.*is complete' item a backup "$WORK/backup"
 }
 
+test_a_cache_that_loses_a_node_makes_no_backup() {
+	production_form --set cluster.copies=1 --set storage.snapshot=none --set storage.mode=cache
+	numbered_items 3000 | item a import 2>"$WORK/output"
+	hold_backup item a
+	node_kill b
+	expect_held_to_end 5 'the cache may have lost items meanwhile'
+}
+
 # The node that is asked stops, so its partitions move, and the list of keys has to go on at another one.
 test_a_backup_outlasts_its_node_and_is_restored_beside_the_cluster() {
 	PRODUCTION_DELAY_US=500 production_form

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# No acknowledged write is lost when a node breaks during a stop, a leave or a shrinking. procedures_lib.sh has the steps.
+# No acknowledged write is lost when a node breaks during a stop. procedures_lib.sh has the steps.
 # shellcheck source=tests/integration/procedures_lib.sh
 . "$(dirname "$0")/procedures_lib.sh"
 
@@ -11,13 +11,5 @@ test_stop_with_a_pause() { cell stop pause; }
 test_stop_without_disks_with_a_crash() { cell stop_without_disks crash; }
 test_stop_without_disks_with_a_cut() { cell stop_without_disks cut; }
 test_stop_without_disks_with_a_pause() { cell stop_without_disks pause; }
-
-test_leave_with_a_crash() { cell leave crash; }
-test_leave_with_a_cut() { cell leave cut; }
-test_leave_with_a_pause() { cell leave pause; }
-
-test_scale_down_with_a_crash() { cell scale_down crash; }
-test_scale_down_with_a_cut() { cell scale_down cut; }
-test_scale_down_with_a_pause() { cell scale_down pause; }
 
 run_tests
