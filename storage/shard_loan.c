@@ -2,6 +2,7 @@
 /* The slabs come from the overdraft of the node's item memory. */
 #include "storage/shard_loan.h"
 
+#include "storage/room.h"
 #include "storage/shard_state.h"
 
 /* While so many bytes wait for their grace period, a write waits for them instead of borrowing more. */
@@ -23,18 +24,19 @@ bool shard_loan_is_open(const struct shard *shard)
 	return shard->loan.is_open;
 }
 
-static uint64_t bytes_allocated(const struct shard *shard)
+/* These are the sizes of the items, as in retired_bytes, and not those of their blocks. */
+static uint64_t bytes_requested(const struct shard *shard)
 {
 	struct item_pool_stats stats;
 
 	item_pool_stats(shard->pool, &stats);
-	return stats.bytes_allocated;
+	return stats.bytes_requested;
 }
 
 enum status shard_loan_room(const struct shard *shard, uint32_t size)
 {
 	if (!shard->loan.is_open ||
-	    bytes_allocated(shard) + size <= shard->loan.bytes_before + shard->retired_bytes)
+	    bytes_requested(shard) + size <= shard->loan.bytes_before + shard->retired_bytes)
 		return STATUS_OK;
 	return shard->flushes.left > 0 ? STATUS_RETRY : STATUS_NO_SPACE;
 }
@@ -50,6 +52,15 @@ static uint64_t slabs_max(const struct shard *shard)
 	return LABEL_SLABS + ITEM_CLASS_COUNT + uploads.bytes / LARGE_PART_SIZE / PARTS_PER_SLAB;
 }
 
+/* A snapshot loads only if its items exceed the node's limit by less than the reserve. Labels are saved, so all workers share half of that. */
+static bool would_label_load(const struct shard *shard)
+{
+	uint64_t total = (uint64_t)item_memory_slab_count(shard->memory) * ITEM_SLAB_SIZE;
+
+	return item_memory_slabs_left(shard->memory) >
+	       -(int64_t)(room_bytes_reserved(total, ROOM_FOR_WRITES) / ITEM_SLAB_SIZE / 2);
+}
+
 struct item *shard_loan_allocate(struct shard *shard, uint32_t size)
 {
 	struct shard_loan *loan = &shard->loan;
@@ -57,10 +68,12 @@ struct item *shard_loan_allocate(struct shard *shard, uint32_t size)
 
 	if (loan->change == ITEM_GROWS || shard->retired_bytes >= RETIRED_BYTES_MAX)
 		return NULL;
+	if (loan->change == ITEM_IS_LABELED && !would_label_load(shard))
+		return NULL;
 	if (!loan->is_open) {
 		loan->is_open = true;
 		loan->slabs_before = item_pool_slabs(shard->pool);
-		loan->bytes_before = bytes_allocated(shard);
+		loan->bytes_before = bytes_requested(shard);
 	}
 	if (item_pool_slabs(shard->pool) >= loan->slabs_before + slabs_max(shard))
 		return NULL;

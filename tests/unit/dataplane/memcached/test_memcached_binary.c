@@ -367,8 +367,7 @@ static void fill(struct story *story, uint32_t size)
 	CU_ASSERT(*refused > before);
 }
 
-/* A full node cannot store an item with a new expiry. gat has the value to give, touch nothing. */
-static void a_full_node_touches_nothing(void)
+static void a_full_node_touches_its_items(void)
 {
 	struct story *story = begin(1, 1);
 	char expected[128];
@@ -379,7 +378,7 @@ static void a_full_node_touches_nothing(void)
 	fill(story, 1300);
 	ASK(TOUCH, .key = "small", .expiry = 100);
 	ASK(GATQ, .key = "small", .expiry = 100);
-	sprintf(expected, "0:82, 1:0 c f7 '%.40s'", large);
+	sprintf(expected, "0:0 c f7, 1:0 c f7 '%.40s'", large);
 	exchange(story, expected);
 	end(story);
 }
@@ -605,7 +604,7 @@ int main(void)
 		UNIT_TEST(every_write_takes_a_cas_value),
 		UNIT_TEST(times_reach_beyond_2038),
 		UNIT_TEST(large_values_come_back),
-		UNIT_TEST(a_full_node_touches_nothing),
+		UNIT_TEST(a_full_node_touches_its_items),
 		UNIT_TEST(a_multi_get_fails_at_its_end),
 		UNIT_TEST(a_first_request_that_waits_stays_binary),
 		UNIT_TEST(failures_of_the_cluster_have_the_words_of_text),

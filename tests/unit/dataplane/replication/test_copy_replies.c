@@ -96,10 +96,12 @@ static void a_full_backup_stops_writes_until_it_has_room(void)
 	added_flags = WIRE_COPIED_FULL;
 	pass(200);
 	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "2")));
+	CU_ASSERT_EQUAL(reply.status, WIRE_OK);
+	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "a value that needs a larger block")));
 	CU_ASSERT_EQUAL(reply.status, WIRE_NO_SPACE);
 	added_flags = 0;
 	pass(200);
-	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "2")));
+	CU_ASSERT(ask(unit_operation(WIRE_SET, KEY, "a value that needs a larger block")));
 	CU_ASSERT_EQUAL(reply.status, WIRE_OK);
 	unit_cluster_destroy(&cluster);
 }

@@ -352,7 +352,7 @@ static void a_full_node_says_so_and_lives(void)
 	CU_ASSERT_EQUAL(unit_node_counter(&story.node, "status_no_space"), 2);
 	touch.flags = WIRE_HAS_TTL;
 	touched = one(&story, touch);
-	CHECK_STATUS(touched, WIRE_NO_SPACE);
+	CHECK_STATUS(touched, WIRE_OK);
 	CU_ASSERT_EQUAL_FATAL(touched.value_size, strlen(value));
 	CU_ASSERT_EQUAL(memcmp(touched.value, value, touched.value_size), 0);
 	for (uint32_t i = 0; i < stored; i++) {

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A full store takes each write that does not enlarge its item, and does not grow by that. */
+#include "storage/item_pool.h"
+#include "storage/room.h"
 #include "storage/shard_copy.h"
 #include "tests/unit/dataplane/worker/story.h"
 
@@ -82,12 +84,43 @@ static void all_items_shrink_and_the_loan_is_repaid(void)
 	story_end(&story);
 }
 
+/* Each item fills its block, so a first time to live needs a larger one. */
+static void first_times_to_live_borrow_no_more_than_a_load_may(void)
+{
+	const uint32_t head_size =
+		item_size_for(sizeof("k000000") - 1, 0, (struct item_attributes){ 0 });
+	const uint32_t size = item_pool_block_size(VALUE_SIZE) - head_size;
+	const int64_t reserve = (int64_t)room_bytes_reserved(8u << 20, ROOM_FOR_WRITES);
+	char key[16], value[2 * VALUE_SIZE] = { 0 };
+	struct wire_reply_op reply;
+	uint32_t count = 0;
+
+	story_begin_sized(&story, 8u << 20);
+	memset(value, 'v', size);
+	do {
+		unit_node_settle_once(&story.node);
+		snprintf(key, sizeof(key), "k%06u", count++);
+	} while (simple(&story, WIRE_SET, key, value).status == WIRE_OK);
+	for (count = 0; write_key(WIRE_TOUCH, count, 0) == WIRE_OK;)
+		count++;
+	CU_ASSERT(count > 0);
+	snprintf(key, sizeof(key), "k%06u", count);
+	reply = with_ttl(&story, WIRE_GET_AND_TOUCH, key, NULL, 900000);
+	CHECK_STATUS(reply, WIRE_NO_SPACE);
+	CU_ASSERT_EQUAL(reply.value_size, size);
+	CU_ASSERT(item_memory_slabs_left(shard_memory(story.node.cores[0]->shard)) *
+			  ITEM_SLAB_SIZE >
+		  -reserve);
+	story_end(&story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_full_store_renews_and_replaces_all_its_items),
 		UNIT_TEST(new_keys_do_not_get_what_was_borrowed),
 		UNIT_TEST(all_items_shrink_and_the_loan_is_repaid),
+		UNIT_TEST(first_times_to_live_borrow_no_more_than_a_load_may),
 		{ 0 },
 	};
 
