@@ -7,6 +7,7 @@
 #include "controlplane/admin/number_json.h"
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/cluster/cluster_check.h"
+#include "controlplane/cluster/cluster_clock.h"
 #include "controlplane/cluster/cluster_margin.h"
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_room.h"
@@ -33,6 +34,12 @@ static uint32_t count_in(const struct membership *membership, enum member_state 
 	return count;
 }
 
+/* Returns the Unix time that most members have, or 0 if this node does not know it yet. */
+static json_int_t find_date_ms(const struct item_clock *clock)
+{
+	return item_clock_is_set(clock) ? (json_int_t)item_clock_date(clock).saved_ms : 0;
+}
+
 static json_t *head_json(const struct cluster *cluster)
 {
 	const struct gossip *gossip = cluster_gossip(cluster);
@@ -40,14 +47,15 @@ static json_t *head_json(const struct cluster *cluster)
 	const struct partition_map *map = gossip_map(gossip);
 
 	return json_pack(
-		"{ss so ss si si si si so ss si ss}", "name", cluster_config_of(cluster)->name, "id",
+		"{ss so ss si si si si so ss si ss sI}", "name", cluster_config_of(cluster)->name, "id",
 		hex_json(gossip_cluster_id(gossip)), "phase",
 		cluster_phase_name(cluster_phase(cluster)), "alive",
 		count_in(membership, MEMBER_ALIVE), "suspect", count_in(membership, MEMBER_SUSPECT),
 		"dead", count_in(membership, MEMBER_DEAD), "partitions", map->partition_count,
 		"map_version", decimal_json(map->version), "join_reason",
 		cluster_join_reason(cluster), "copies", cluster_copies_ordered(cluster), "mode",
-		gossip_self(gossip)->health.settings.is_cache ? "cache" : "store");
+		gossip_self(gossip)->health.settings.is_cache ? "cache" : "store", "now_unix_ms",
+		find_date_ms(cluster_clock(cluster)));
 }
 
 static json_t *self_json(const struct cluster *cluster)

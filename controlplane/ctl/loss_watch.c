@@ -2,6 +2,7 @@
 /* It compares what the admin address reports at the two moments. */
 #include "controlplane/ctl/loss_watch.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "controlplane/ctl/admin_client.h"
@@ -9,14 +10,36 @@
 
 /* A loss is in the table before its partition is served. In this time, four heartbeats of the leader bring it to the member that is asked. */
 #define NEWS_MS 1000u
+/* The clock of this host may differ so much from the cluster's. */
+#define CLOCK_ERROR_MS_MAX 5000u
+
+/* A backup has dates by this host's clock, so a wrong one would make living items count as expired. Release 0.3.0 tells no time. */
+static enum ctl_exit check_clock(struct ctl *ctl, const json_t *cluster, uint64_t asked_ms)
+{
+	uint64_t there_ms = json_integer_at(cluster, "cluster.now_unix_ms");
+	uint64_t answered_ms = command_unix_ms();
+	bool is_ahead = asked_ms > there_ms + CLOCK_ERROR_MS_MAX;
+
+	if (there_ms == 0 || (!is_ahead && answered_ms + CLOCK_ERROR_MS_MAX >= there_ms))
+		return CTL_OK;
+	return command_fail(ctl, CTL_ERROR,
+			    "the clock of this host is %" PRIu64 " s %s the cluster's, so items "
+			    "would expire at the wrong time: set the clock that is wrong, or run "
+			    "this command on a node's machine",
+			    (is_ahead ? asked_ms - there_ms : there_ms - answered_ms) / 1000,
+			    is_ahead ? "ahead of" : "behind");
+}
 
 enum ctl_exit loss_watch_open(struct loss_watch *watch, struct ctl *ctl)
 {
+	const uint64_t asked_ms = command_unix_ms();
 	struct ctl patient = *ctl;
 	enum ctl_exit code;
 
 	*watch = (struct loss_watch){ 0 };
 	code = admin_get(ctl, "/v1/cluster", &watch->cluster);
+	if (code == CTL_OK)
+		code = check_clock(ctl, watch->cluster, asked_ms);
 	if (code == CTL_OK)
 		code = admin_get(ctl, "/v1/nodes", &watch->nodes);
 	patient.timeout_ms = ADMIN_RETRY_MS; /* the node waits for members that do not answer */
@@ -74,7 +97,7 @@ static const char *find_loss(const json_t *before, const json_t *now)
 static enum ctl_exit check_cache(struct loss_watch *watch)
 {
 	const json_t *members = json_value_at(watch->nodes, "nodes");
-	json_int_t ended = 0;
+	uint64_t ended = 0;
 	json_t *nodes = NULL;
 	enum ctl_exit code;
 

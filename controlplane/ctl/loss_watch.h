@@ -13,7 +13,7 @@ struct loss_watch {
 	json_t *overview;
 };
 
-/* It fails for a user who may not read all keys. Close it whatever the outcome is. All failures print a line to ctl->err. */
+/* It fails for a user who may not read all keys, and on a host with a wrong clock. Close it whatever the outcome is. All failures print a line to ctl->err. */
 enum ctl_exit loss_watch_open(struct loss_watch *watch, struct ctl *ctl);
 void loss_watch_close(struct loss_watch *watch);
 

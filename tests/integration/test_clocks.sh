@@ -84,7 +84,7 @@ check_says() {
 }
 
 names_no_clock() {
-	! check_says "$1" clock_differs
+	check_says "$1" problems && ! check_says "$1" clock_differs
 }
 
 serves_sessions() {
@@ -125,12 +125,26 @@ test_a_single_node_that_starts_in_1970_keeps_its_sessions() {
 	wait_until 10 is_flushed
 }
 
+test_a_host_with_a_wrong_clock_neither_backs_up_nor_restores() {
+	local seconds
+	net_create a
+	start_alone
+	store_sessions a before EX
+	ctl a backup "$WORK/backup" >"$WORK/output" 2>&1
+	for seconds in 7200 -7200; do
+		GODWITD=$GODWITCTL with_wrong_clock $seconds true
+		expect_equal "exit code of restore" "$(GODWITCTL=$WORK/faked code_of ctl a restore "$WORK/backup" --overwrite)" 5
+		expect_match "backup" "$(GODWITCTL=$WORK/faked ctl a backup "$WORK/backup" 2>&1 || true)" 'the clock of this host is 7(199|200) s'
+	done
+	expect_sessions a before
+}
+
 test_a_member_with_a_wrong_clock_is_named_and_costs_no_session() {
 	PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=500 production_form
 	store_sessions a before EX
 	node_stop c
 	with_wrong_clock 3600 production_start c
-	wait_until 60 are_well a b c
+	wait_until 60 ctl c health --ready >/dev/null 2>&1
 	wait_until 10 check_says a 'the clock of c is 3600 s ahead'
 	wait_until 10 check_says c 'the clock of c is 3600 s ahead'
 	expect_match "metric" "$(in_net c curl -s http://127.0.0.1:7780/metrics)" 'godwit_clock_offset_seconds (3599|3600)'
@@ -150,7 +164,7 @@ test_an_upgraded_member_takes_the_clock_of_the_last_release() {
 	store_sessions a before EX
 	node_stop c
 	with_wrong_clock 3600 production_start c
-	wait_until 60 are_well a b c
+	wait_until 60 ctl c health --ready >/dev/null 2>&1
 	wait_until 10 check_says c 'the clock of c is 3600 s ahead'
 	store_sessions c dated EXAT
 	expect_sessions a before dated
