@@ -174,6 +174,7 @@ static void disown_files(struct cluster *cluster)
 		    "snapshot keeps the writes that it took meanwhile, under another name");
 	cluster->config.kept = &of_no_cluster;
 	cluster->config.state_file.cluster_id = 0;
+	item_clock_init(&cluster->clock, cluster->options.world, NULL, 0);
 }
 
 /* A new era is meant to forget commits, but only those that no quorum remembers. */

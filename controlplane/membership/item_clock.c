@@ -90,6 +90,8 @@ static bool is_of_this_boot(const struct item_clock *clock)
 
 static int64_t own_guess_lead_ms(const struct item_clock *clock)
 {
+	if (clock->file.saved_ms == 0)
+		return wall_lead_ms(clock) - clock->calendar_ahead_ms;
 	return is_of_this_boot(clock) ? clock->file.clock.uptime_behind_ms
 				      : wall_lead_ms(clock) - clock->file.clock.calendar_ahead_ms;
 }
@@ -138,6 +140,12 @@ struct snapshot_head item_clock_date(const struct item_clock *clock)
 
 /* ---- guesses ---- */
 
+/* A node without a file learns from a member that has one how far the calendar is from the item clock. */
+static bool can_guess(const struct item_clock *clock)
+{
+	return clock->file.saved_ms != 0 || clock->has_earliest;
+}
+
 static void note_guess(struct item_clock *clock, struct clock_guess guess)
 {
 	uint32_t i = 0;
@@ -181,8 +189,8 @@ static bool is_possible(const struct item_clock *clock, int64_t lead_ms)
 	return !clock->has_earliest || lead_ms >= clock->lead_ms - ITEM_CLOCK_AGREE_MS;
 }
 
-/* Returns the number of possible guesses, and sorts them into 'leads_ms'. A node without a file does not know how far the calendar is
- * from the item clock. Beside members that cannot change their clocks, this node's guess only breaks a tie.
+/* Returns the number of possible guesses, and sorts them into 'leads_ms'.
+ * Beside members that cannot change their clocks, this node's guess only breaks a tie.
  */
 static uint32_t collect_guesses(const struct item_clock *clock, int64_t own_ms, int64_t *leads_ms)
 {
@@ -196,7 +204,7 @@ static uint32_t collect_guesses(const struct item_clock *clock, int64_t own_ms, 
 			leads_ms[count++] = guess->lead_ms;
 		has_fixed |= guess->is_fixed;
 	}
-	if ((has_fixed ? count % 2 == 0 : clock->file.saved_ms != 0) && is_possible(clock, own_ms))
+	if ((has_fixed ? count % 2 == 0 : can_guess(clock)) && is_possible(clock, own_ms))
 		leads_ms[count++] = own_ms;
 	qsort(leads_ms, count, sizeof(*leads_ms), compare_times);
 	return count;
@@ -238,7 +246,7 @@ struct clock_report item_clock_report(const struct item_clock *clock)
 		report.item_ms = (int64_t)item_clock_now_ms(clock);
 	if (item_clock_is_set(clock))
 		report.wall_ahead_ms = item_clock_wall_ahead_ms(clock);
-	else if (clock->file.saved_ms != 0)
+	else if (can_guess(clock))
 		report.guess_ms = MAX(uptime_of(clock) + own_guess_lead_ms(clock), 0);
 	return report;
 }

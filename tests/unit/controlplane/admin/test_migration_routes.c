@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster_clock.h"
 #include "controlplane/cluster/cluster_deaths.h"
 #include "controlplane/cluster/cluster_service.h"
 #include "controlplane/cluster/resize.h"
@@ -138,6 +139,13 @@ bool cluster_is_active(const struct cluster *cluster, const struct node_life *li
 {
 	(void)cluster, (void)life;
 	return !stage.has_owner_expired;
+}
+
+/* Only a page of keys needs the clock, and this node serves no partition. */
+const struct item_clock *cluster_clock(const struct cluster *cluster)
+{
+	(void)cluster;
+	abort();
 }
 
 static enum cluster_outcome order_outcome;

@@ -200,9 +200,27 @@ static void a_member_of_the_last_release_sets_the_clock(void)
 	}
 }
 
+static void a_member_without_a_file_helps_to_guess_the_downtime(void)
+{
+	struct snapshot_head file;
+	uint64_t saved_ms;
+
+	start_alone(&a, 0, NULL);
+	file = item_clock_date(&a.clock);
+	saved_ms = item_clock_now_ms(&a.clock);
+	true_ms += 60000;
+	boot(&a, HOUR_MS, &file);
+	boot(&b, 0, NULL);
+	tell(&a, &b);
+	tell(&b, &a);
+	item_clock_decide(&a.clock, 2);
+	CU_ASSERT_EQUAL(item_clock_now_ms(&a.clock), saved_ms + 60000);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(a_member_without_a_file_helps_to_guess_the_downtime),
 		UNIT_TEST(a_correction_moves_the_date_and_not_the_items),
 		UNIT_TEST(the_uptime_dates_a_file_of_this_boot),
 		UNIT_TEST(no_start_goes_back_before_the_save),

@@ -56,6 +56,7 @@ static void save_to(const char *path)
 	CU_ASSERT_EQUAL_FATAL(snapshot_file_open(&options.file, path, problem), 0);
 	CU_ASSERT_EQUAL_FATAL(snapshot_save_begin(&save, &options, &plan), 0);
 	CU_ASSERT_EQUAL_FATAL(snapshot_save_wait(save)->error, 0);
+	CU_ASSERT_EQUAL(thread_count, SNAPSHOT_SCANNERS_MAX);
 	snapshot_save_confirm(save, NULL, 0);
 	CU_ASSERT_EQUAL(snapshot_save_wait(save)->error, 0);
 	snapshot_save_destroy(save);
@@ -94,7 +95,6 @@ static void four_threads_save_each_item_once(void)
 		unit_dataplane_turn(&node);
 	}
 	save_to(path);
-	CU_ASSERT_EQUAL(thread_count, SNAPSHOT_SCANNERS_MAX);
 	expect_all_items(path);
 	unlink(path);
 	rmdir(folder);
