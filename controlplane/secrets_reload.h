@@ -32,11 +32,11 @@ struct secrets_reload {
 	struct admin_http *admin;   /* NULL = off */
 	struct front_daemon *front; /* likewise */
 
-	SSL_CTX *tls;                                    /* NULL = the node has no TLS */
-	struct users *users;                             /* of both files; NULL = there are none */
-	struct bus_keys ticket_keys;                     /* that the data plane has */
-	struct bus_keys read_keys;                       /* in force when their file was last read */
-	bool is_ordered;                                 /* SIGHUP has asked for this reading */
+	SSL_CTX *tls;                /* NULL = the node has no TLS */
+	struct users *users;         /* of both files; NULL = there are none */
+	struct bus_keys ticket_keys; /* that the data plane has */
+	struct bus_keys read_keys;   /* in force when their file was last read */
+	bool is_ordered;             /* SIGHUP has asked for this reading */
 	struct refusal_log refusals[CORE_REFUSAL_KINDS]; /* of the data port */
 	struct file_watch *watch;
 	struct event *event;

@@ -47,7 +47,7 @@ struct room_need {
  * a new copy only if twice the reserve stays free. The number is how many reserves have to stay free.
  */
 enum room_use {
-	ROOM_FOR_OWNER = 0,  /* a partition of a cluster with one copy */
+	ROOM_FOR_OWNER = 0, /* a partition of a cluster with one copy */
 	/* A missing backup, at a node that has fewer copies than before. Writes may have filled that node into its last reserve. */
 	ROOM_FOR_REFILL = 0,
 	ROOM_FOR_WRITES = 1, /* further writes to the copies that a backup has */

@@ -12,7 +12,7 @@
 
 static uint32_t add_bytes(struct backup *backup, const void *bytes, size_t size)
 {
-	backup->hash = XXH64(bytes, size, backup->hash);
+	backup->hash = XXH64(bytes ? bytes : "", size, backup->hash);
 	return (uint32_t)backup->hash;
 }
 

@@ -144,7 +144,8 @@ static enum ctl_exit fail_to_store(struct import *import)
 		first++;
 	import->job->stop_line = first->start_line;
 	for (size_t i = 0; i < import->count; i++)
-		import->job->failed += import->entries[i].is_done ? 0 : import->entries[i].line_count;
+		import->job->failed +=
+			import->entries[i].is_done ? 0 : import->entries[i].line_count;
 	snprintf(where, sizeof(where), "line %" PRIu64 ": ", failed->line);
 	return transfer_complain(import->transfer, where, failed->item.key, failed->item.key_size);
 }

@@ -115,7 +115,7 @@ struct raft_message {
 	struct raft_position position;  /* of the sender */
 	uint64_t round;                 /* APPEND, and the answer to it */
 	bool is_granted;                /* POLLED and VOTED */
-	bool is_unsaved; /* APPENDED: the host has sent it ahead of a save */
+	bool is_unsaved;                /* APPENDED: the host has sent it ahead of a save */
 	const struct raft_entry *entry; /* APPEND; NULL: none */
 };
 
@@ -136,10 +136,10 @@ struct raft_host {
 
 /* The last answer of the node that has a voter's place. */
 struct raft_answer {
-	uint64_t memory;   /* 0: it has not answered, or has refused */
-	uint64_t round;    /* the highest that it has answered */
+	uint64_t memory;      /* 0: it has not answered, or has refused */
+	uint64_t round;       /* the highest that it has answered */
 	uint64_t saved_round; /* the highest that it has answered with all its state on disk */
-	bool has_accepted; /* the proposal */
+	bool has_accepted;    /* the proposal */
 };
 
 /* Thread safety: none. The host may read all fields, and clears 'is_unsaved' when it begins a save. */

@@ -102,9 +102,9 @@ struct copy_lane_stats {
 	uint64_t
 		acked_sent_ms; /* when the newest COPY was first sent that is acknowledged; 0 = none is */
 	uint64_t acked_item_ms; /* the same moment by the item clock */
-	uint64_t sent_ms;     /* when the last one was sent; 0 = never */
-	uint64_t answered_ms; /* when the last new acknowledgement came; 0 = never */
-	uint64_t sent;        /* datagrams, repeated ones too */
+	uint64_t sent_ms;       /* when the last one was sent; 0 = never */
+	uint64_t answered_ms;   /* when the last new acknowledgement came; 0 = never */
+	uint64_t sent;          /* datagrams, repeated ones too */
 	uint64_t repeated;
 	uint32_t underway; /* COPYs sent and not acknowledged */
 };

@@ -48,7 +48,8 @@ def renew_by_redis(link: Link, keys: list[str], size: int) -> None:
 def renew_by_memcached(link: Link, key: bytes, size: int) -> None:
     value = b"m" * size
     with socket.create_connection(("127.0.0.1", 11211), timeout=60) as connection:
-        connection.sendall(b"set %s 0 600 %d\r\n%s\r\ntouch %s 700\r\nmg %s T800\r\ngat 1800 %s\r\nquit\r\n" % (key, size, value, key, key, key))
+        connection.sendall(b"set %s 0 600 %d\r\n%s\r\ntouch %s 700\r\nmg %s T800\r\ngat 1800 %s\r\nquit\r\n" % (key, size,
+                                                                                                                value, key, key, key))
         replies = connection.makefile("rb").read()
     assert replies == b"STORED\r\nTOUCHED\r\nHD\r\nVALUE %s 0 %d\r\n%s\r\nEND\r\n" % (key, size, value), replies[:100]
     assert link.number("TTL", key) > 900
@@ -63,7 +64,8 @@ def replace_by_http(link: Link, key: str, size: int) -> None:
 
 def renew_by_data_port(link: Link, key: str, size: int) -> None:
     for words in ["set", key, "-"], ["touch", key, "30m"]:
-        subprocess.run([sys.argv[1], "--timeout", "20s", "--server", sys.argv[2], *words], input=b"n" * size, stdout=subprocess.DEVNULL, check=True)
+        subprocess.run([sys.argv[1], "--timeout", "20s", "--server", sys.argv[2], *words], input=b"n" * size,
+                       stdout=subprocess.DEVNULL, check=True)
     expect(link, [("GET", key)], bulk(b"n" * size))
     assert link.number("TTL", key) > 900
 

@@ -97,6 +97,8 @@ static void rebalance_beside_a_silent_owner(void *context, struct sim *sim)
 	cluster_set_health(node->cluster, &health);
 	sim_node_rebalance(node, sim->now_us);
 	for (uint32_t i = 0; i < 500; i++) {
+		/* The node's own watch would replace this health once a second. */
+		sim->servers[1].watched_us = sim->now_us;
 		health.troubles = gossip_self(node->gossip)->health.troubles;
 		cluster_set_health(node->cluster, &health);
 		CU_ASSERT_FALSE_FATAL(sim_run_for(sim, 10000, has_share));

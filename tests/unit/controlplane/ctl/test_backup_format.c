@@ -19,9 +19,13 @@ static const struct item_line items[ITEM_COUNT] = {
 };
 
 /* Every later release has to read this. */
-#define BEGIN "{\"godwit_backup\":1,\"backup_begun_ms\":1800000000000,\"backup_check\":1801306668}\n"
+#define BEGIN                                                                                      \
+	"{\"godwit_backup\":1,\"backup_begun_ms\":1800000000000,\"backup_check\":1801306668}\n"
 #define FIRST "{\"key\":\"greeting\",\"value\":\"hello\",\"backup_check\":3476594247}\n"
-#define SECOND "{\"key_base64\":\"/wNr\",\"expires_at_ms\":1800000005000,\"ttl_at_export_ms\":5000,\"ttl_ms\":5000,\"flags\":4294967295,\"value_base64\":\"YQBi\",\"backup_check\":723182412}\n"
+#define SECOND                                                                                     \
+	"{\"key_base64\":\"/"                                                                      \
+	"wNr\",\"expires_at_ms\":1800000005000,\"ttl_at_export_ms\":5000,\"ttl_ms\":5000,"         \
+	"\"flags\":4294967295,\"value_base64\":\"YQBi\",\"backup_check\":723182412}\n"
 #define THIRD "{\"key\":\"empty\",\"flags\":7,\"value\":\"\",\"backup_check\":4004024859}\n"
 #define END "{\"backup_items\":3,\"backup_check\":1134704809}\n"
 #define WHOLE BEGIN FIRST SECOND THIRD END

@@ -42,7 +42,8 @@ static void boot(struct machine *machine, int64_t error_ms, const struct snapsho
 
 	*machine = (struct machine){ .error_ms = error_ms, .booted_ms = true_ms - 5000 };
 	machine->world = (struct world){ now_ms, unix_ms, .context = machine,
-					 .uptime_ms = uptime_ms, .boot_id = boot_id++ };
+					 .uptime_ms = uptime_ms, .boot_id = boot_id };
+	boot_id++;
 	item_clock_init(&machine->clock, &machine->world, file, CLUSTER);
 }
 
