@@ -83,10 +83,6 @@ check_says() {
 	[[ $(ctl "$1" -o json cluster check --strict) =~ $2 ]]
 }
 
-names_no_clock() {
-	check_says "$1" problems && ! check_says "$1" clock_differs
-}
-
 serves_sessions() {
 	[ "$(seq -f "EXISTS $2%g" $SESSIONS | redis "$1" | grep -cx '[01]')" = $SESSIONS ]
 }
@@ -151,7 +147,7 @@ test_a_member_with_a_wrong_clock_is_named_and_costs_no_session() {
 	store_sessions c dated EXAT
 	ctl c --server "$(data_address c)" export | expect_dates $((2 * SESSIONS))
 	set_clock 0
-	wait_until 10 names_no_clock a
+	wait_until 10 is_well a
 	wait_until 60 survive_a_failure a b c
 	node_kill a
 	wait_until 30 serves_sessions b before
