@@ -53,6 +53,7 @@ static void stop_all(struct sim *sim)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		sim_snapshots_save_last(sim->servers[i].node->snapshots);
+	sim->forgives_nothing = true;
 	crash_all(sim);
 }
 
