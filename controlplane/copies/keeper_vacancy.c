@@ -17,6 +17,17 @@ static bool learn(const struct keeper *keeper, struct vacancy_side *vacancy,
 	return true;
 }
 
+/* Generations cannot always tell: after a clock was set back, a later process has a lower one if no member's gossip remembers the earlier
+ * process. An entry names only lives that the table has admitted, so any other life in that node's row has come after them.
+ */
+static bool has_successor(const struct keeper *keeper, const struct node_life *life)
+{
+	const struct cluster_table *table = cluster_table_of(keeper->options.cluster);
+	const struct table_member *row = table ? cluster_table_find(table, life->id) : NULL;
+
+	return row && !node_life_equals(&row->life, life);
+}
+
 /* Whether the life's memory is gone, or the operator has given it up. */
 static bool is_gone(const struct keeper *keeper, const struct node_life *life,
 		    enum cluster_vacancy kind)
@@ -27,7 +38,8 @@ static bool is_gone(const struct keeper *keeper, const struct node_life *life,
 		return true;
 	if (!member)
 		return kind == CLUSTER_VACANCY_FORCED;
-	if (member->node.generation > life->generation || member_state(member) == MEMBER_REMOVED)
+	if (member->node.generation > life->generation || has_successor(keeper, life) ||
+	    member_state(member) == MEMBER_REMOVED)
 		return true;
 	return member->node.generation == life->generation &&
 	       (member_state(member) == MEMBER_LEFT ||

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Nodes start with wrong wall clocks. The clients judge each time to live by true time, to the millisecond. Node 0 owns all partitions at first. */
-#include "tests/simulation/disk_scenes.h"
+#include "controlplane/cluster/cluster_clock.h"
+#include "tests/simulation/file_scenes.h"
 
 #define HOUR_MS INT64_C(3600000)
 
@@ -101,12 +102,67 @@ static void all_clocks_are_set_before_a_restart(void)
 	play(change_date_and_boot_all, 1);
 }
 
+static int64_t lag_ms(const struct sim *sim, uint32_t index)
+{
+	return item_clock_monotonic_behind_ms(cluster_clock(cluster_at(sim, 0))) -
+	       item_clock_monotonic_behind_ms(cluster_clock(cluster_at(sim, index)));
+}
+
+static bool is_clock_of_node_1_set(struct sim *sim)
+{
+	return item_clock_is_set(cluster_clock(cluster_at(sim, 1)));
+}
+
+SCENE(a_clock_that_a_late_message_has_set_catches_up, .node_count = 3)
+{
+	let_clients_rest(sim);
+	sim_crash_node(sim, 1);
+	set_wall(sim, 1, HOUR_MS);
+	sim_set_level(sim, SIM_FAULT_NUMBER_DELAY, 9, SECOND_US);
+	sim_restart_node(sim, 1);
+	step_until(sim, is_clock_of_node_1_set);
+	CU_ASSERT(lag_ms(sim, 1) > 2);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	CU_ASSERT(lag_ms(sim, 1) >= 0 && lag_ms(sim, 1) <= 2);
+}
+
+static bool is_node_1_named(struct sim *sim)
+{
+	const struct node_life life = { sim_node_id(1),
+					gossip_self(sim->servers[1].node->gossip)->generation };
+
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (partition_entry_names(cluster_entry(cluster_at(sim, 0), p), &life))
+			return true;
+	}
+	return false;
+}
+
+/* Only the files of votes know node 1's second process. So its third one keeps a lower generation. */
+SCENE(a_backup_returns_with_an_earlier_clock_and_no_disk, WITH_DISKS, .copies = 3, .node_count = 3)
+{
+	prepare(sim);
+	let_clients_rest(sim);
+	sim_prove_death(sim, 1);
+	sim_crash_node(sim, 1);
+	set_wall(sim, 1, HOUR_MS);
+	sim_restart_node(sim, 1);
+	step_until(sim, is_node_1_named);
+	crash_all(sim);
+	sim_wipe(sim, 1);
+	set_wall(sim, 1, 0);
+	start_all(sim);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_backup_with_a_wrong_clock_takes_over),
 		UNIT_TEST(the_owner_loads_its_file_with_a_wrong_clock),
 		UNIT_TEST(all_clocks_are_set_before_a_restart),
+		UNIT_TEST(a_clock_that_a_late_message_has_set_catches_up),
+		UNIT_TEST(a_backup_returns_with_an_earlier_clock_and_no_disk),
 		{ 0 },
 	};
 
