@@ -117,6 +117,13 @@ static const struct table_member *find_own_row(const struct cluster *cluster)
 	return row && node_life_equals(&row->life, &self) ? row : NULL;
 }
 
+bool cluster_is_leave_ordered(const struct cluster *cluster)
+{
+	const struct table_member *row = cluster_uses_table(cluster) ? find_own_row(cluster) : NULL;
+
+	return row && row->order == TABLE_ORDER_LEAVE;
+}
+
 /* What this node's row should say. A leave is done when the node sends its clients away, so that a later start joins as a new member. */
 static enum table_order find_own_order(const struct cluster *cluster,
 				       const struct table_member *row)
@@ -136,11 +143,10 @@ static enum table_order find_own_order(const struct cluster *cluster,
 /* The leave has to pass its checks again, because the other members may have changed. */
 static void resume_leave(struct cluster *cluster)
 {
-	const struct table_member *row = find_own_row(cluster);
 	struct cluster_orders *orders = &cluster->orders;
 	char error[CLUSTER_ERROR_SIZE];
 
-	if (!row || row->order != TABLE_ORDER_LEAVE || orders->is_leave_decided ||
+	if (!cluster_is_leave_ordered(cluster) || orders->is_leave_decided ||
 	    cluster->leaving.is_stopping || cluster_now(cluster) < orders->resume_at_ms)
 		return;
 	if (orders->resume_at_ms == 0)

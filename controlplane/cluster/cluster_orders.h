@@ -40,4 +40,7 @@ void cluster_await_order(struct cluster *cluster, const struct cluster_order *or
 /* As cluster_leave(). A later life of this node goes on leaving, until it has left or is told to stay. */
 int cluster_order_leave(struct cluster *cluster, bool is_leaving, char *error);
 
+/* Whether the table says that this node is to leave. */
+bool cluster_is_leave_ordered(const struct cluster *cluster);
+
 #endif

@@ -276,6 +276,29 @@ SCENE(an_acknowledged_leave_goes_on_after_a_restart_and_only_once, .copies = 2, 
 	CU_ASSERT_FALSE(sim_run_for(sim, 10 * SECOND_US, has_node_0_left));
 }
 
+static bool has_node_0_resigned(struct sim *sim)
+{
+	return cluster_at(sim, 0)->leaving.gives_up_vote &&
+	       !table_node_is_needed(cluster_at(sim, 0)->table.node);
+}
+
+/* The node is cut off before it can tell the table that its leave is done. */
+SCENE(a_node_that_has_left_during_a_cut_can_join_again, .copies = 2, .node_count = 4)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	begin(sim);
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[0].node, sim->now_us, true, error), 0);
+	step_until(sim, has_node_0_resigned);
+	CU_ASSERT(cluster_is_leave_ordered(cluster_at(sim, 0)));
+	sim_cut_group_off(sim, 1);
+	sim_run_for(sim, 4 * SECOND_US, has_node_0_left);
+	sim_mend(sim);
+	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, has_node_0_left));
+	sim_restart_node(sim, 0);
+	CU_ASSERT_FALSE(sim_run_for(sim, 10 * SECOND_US, has_node_0_left));
+}
+
 SCENE(a_stop_that_is_cut_short_is_no_loss_with_backups, .copies = 2, .node_count = 3)
 {
 	begin(sim);
@@ -303,6 +326,7 @@ int main(void)
 		UNIT_TEST(an_acknowledged_claim_outlasts_its_node),
 		UNIT_TEST(a_removal_waits_for_the_file_of_a_silent_member),
 		UNIT_TEST(an_acknowledged_leave_goes_on_after_a_restart_and_only_once),
+		UNIT_TEST(a_node_that_has_left_during_a_cut_can_join_again),
 		UNIT_TEST(a_stop_that_is_cut_short_is_no_loss_with_backups),
 		{ 0 },
 	};
