@@ -372,7 +372,7 @@ static void run_phases(struct sim *sim)
 		 sim->partition_count, sim->client_count, sim->history.key_count);
 	trouble(sim);
 	heal(sim);
-	if (!settle(sim)) {
+	if (!settle(sim) || (sim_resume_leaves(sim) && !settle(sim))) {
 		sim_tell_unsettled(sim);
 		return;
 	}

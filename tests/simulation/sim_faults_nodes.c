@@ -54,11 +54,13 @@ bool sim_act_boot(struct sim *sim)
 			continue;
 		if (sim->servers[i].node)
 			set_wall(sim, i, 0);
+		sim->has_wrong_boot = !sim->servers[i].node;
 		return sim->servers[i].node != NULL;
 	}
 	if (!sim_kill(sim, node, 2000000))
 		return false;
 	set_wall(sim, node, sim_below(sim, 2) ? error_ms : -error_ms);
+	sim->has_wrong_boot = true;
 	return true;
 }
 

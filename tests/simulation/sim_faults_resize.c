@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters that change their size: operators have them rebalanced, nodes leave, come back, and join anew. */
 #include "controlplane/plan/plan.h"
+#include "controlplane/cluster/cluster_orders.h"
 #include "controlplane/cluster/resize.h"
 #include "tests/simulation/sim_state.h"
 
 #define WEIGHT_STEP 50u
 #define WEIGHTS 4u
 #define AWAY_US_MAX 8000000u
+/* A node tries to resume its leave within this time, also by the slowest clock. */
+#define RESUME_US 2000000u
 
 static struct prng *dice_of(struct sim *sim)
 {
@@ -211,4 +214,35 @@ void sim_end_resizes(struct sim *sim)
 	/* Nobody is there to take anything, or has room for it. */
 	if (!is_anyone_staying(sim) || sim->history.is_evicting)
 		take_back_leave(sim);
+}
+
+static bool owes_leave(const struct sim *sim, uint32_t index)
+{
+	const struct sim_node *node = sim->servers[index].node;
+
+	return node && cluster_phase(node->cluster) == CLUSTER_MEMBER &&
+	       cluster_is_leave_ordered(node->cluster);
+}
+
+static bool owes_nobody_leave(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (owes_leave(sim, i))
+			return false;
+	}
+	return true;
+}
+
+bool sim_resume_leaves(struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	if (owes_nobody_leave(sim))
+		return false;
+	sim_run_for(sim, RESUME_US, owes_nobody_leave);
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (owes_leave(sim, i))
+			sim_node_leave(sim->servers[i].node, sim->now_us, false, error);
+	}
+	return true;
 }

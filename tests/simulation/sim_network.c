@@ -15,9 +15,17 @@
 #define QUEUE_US_MAX 300000u /* of datagrams that wait for a clogged link */
 #define DELAY_US_MAX 200u    /* in fair weather */
 
+/* A node with a wrong wall clock learns the time from a message, and cannot know how late that is. So docs/guarantees.md lets it be behind by
+ * the delay of one message, which counts in whole milliseconds.
+ */
 static uint64_t delay(struct sim *sim)
 {
-	return 20 + sim_below(sim, DELAY_US_MAX << sim_level(sim, SIM_FAULT_NUMBER_DELAY));
+	uint32_t delay_us =
+		20 + sim_below(sim, DELAY_US_MAX << sim_level(sim, SIM_FAULT_NUMBER_DELAY));
+
+	if (sim->has_wrong_boot && sim->history.clock_error_ms <= delay_us / 1000)
+		sim->history.clock_error_ms = delay_us / 1000 + 1;
+	return delay_us;
 }
 
 /* 'index' may be a client's. */

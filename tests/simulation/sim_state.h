@@ -180,6 +180,7 @@ struct sim {
 	bool is_sealed;         /* the bus has a key */
 	uint32_t key_stage;     /* of the key files */
 	struct raft_term era;   /* the newest that a node has had */
+	bool has_wrong_boot;    /* the fault boot has set a wall clock that is not corrected yet */
 	bool is_healed;
 	bool is_settled;
 	struct server servers[SIM_NODE_MAX];
@@ -424,6 +425,10 @@ bool sim_let_leave(struct sim *sim);
 void sim_plan_return(struct sim *sim, uint32_t index);
 /* Faults are over: those who are missed come back, and somebody stays. */
 void sim_end_resizes(struct sim *sim);
+/* All seems settled, but a restarted node may be about to resume its leave. It gets the time for that, and an operator cancels a leave that
+ * is refused. Returns whether there was such a node.
+ */
+bool sim_resume_leaves(struct sim *sim);
 /* Whether a node other than that one is up, and does not leave. */
 bool sim_is_another_staying(const struct sim *sim, uint32_t index);
 
