@@ -55,10 +55,8 @@ static uint64_t slabs_max(const struct shard *shard)
 /* A snapshot loads only if its items exceed the node's limit by less than the reserve. Labels are saved, so all workers share half of that. */
 static bool would_label_load(const struct shard *shard)
 {
-	uint64_t total = (uint64_t)item_memory_slab_count(shard->memory) * ITEM_SLAB_SIZE;
-
 	return item_memory_slabs_left(shard->memory) >
-	       -(int64_t)(room_bytes_reserved(total, ROOM_FOR_WRITES) / ITEM_SLAB_SIZE / 2);
+	       -shard_reserve_slabs(shard, ROOM_FOR_WRITES) / 2;
 }
 
 struct item *shard_loan_allocate(struct shard *shard, uint32_t size)

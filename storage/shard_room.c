@@ -17,7 +17,7 @@ static uint64_t entries_max(const struct shard *shard)
 	return MIN(index_entries(shard->index) + left, INDEX_TABLE_ENTRY_MAX);
 }
 
-static int64_t reserve_slabs(const struct shard *shard, enum room_use use)
+int64_t shard_reserve_slabs(const struct shard *shard, enum room_use use)
 {
 	uint64_t total = (uint64_t)item_memory_slab_count(shard->memory) * ITEM_SLAB_SIZE;
 
@@ -30,7 +30,7 @@ enum room_limit shard_find_limit(const struct shard *shard, enum room_use use)
 
 	if (shard->policy == EVICTION_ON)
 		return ROOM_NO_LIMIT;
-	if (item_memory_slabs_left(shard->memory) < reserve_slabs(shard, use))
+	if (item_memory_slabs_left(shard->memory) < shard_reserve_slabs(shard, use))
 		return item_memory_spare_bytes(shard->memory) == 0 ? ROOM_PROCESS : ROOM_MEMORY;
 	if (entries > room_entries_usable(entries_max(shard), use))
 		return ROOM_WORKER;
@@ -42,9 +42,10 @@ enum room_limit shard_find_limit(const struct shard *shard, enum room_use use)
 
 void shard_allow_excess(struct shard *shard, bool is_allowed)
 {
-	item_pool_allow_overdraft(shard->pool,
-				  is_allowed && item_memory_slabs_left(shard->memory) >
-							-reserve_slabs(shard, ROOM_FOR_WRITES));
+	bool has_room = item_memory_slabs_left(shard->memory) >
+			-shard_reserve_slabs(shard, ROOM_FOR_WRITES);
+
+	item_pool_allow_overdraft(shard->pool, is_allowed && has_room);
 }
 
 void shard_room(struct shard *const *shards, uint32_t count, const struct shard *only,

@@ -139,6 +139,11 @@ static inline struct key_ref shard_key_of_record(const struct shard *shard,
 	};
 }
 
+/* --- shard_room.c --- */
+
+/* The slabs of the node's item memory that 'use' must leave free. */
+int64_t shard_reserve_slabs(const struct shard *shard, enum room_use use);
+
 /* --- shard_flush.c --- */
 
 /* Nothing was flushed yet. */

@@ -99,27 +99,6 @@ static uint32_t count_possible_voters(const struct cluster *cluster)
 	return count;
 }
 
-/* The running members with the lowest and the highest cluster.copies. */
-struct option_range {
-	const struct node *low, *high;
-};
-
-static struct option_range find_options(const struct findings *f)
-{
-	const struct node *self = gossip_self(f->cluster->gossip);
-	struct option_range range = { self, self };
-
-	for (uint32_t i = 1; i < membership_index_end(cluster_members(f->cluster)); i++) {
-		const struct member *member = cluster_check_living(f, i);
-
-		if (member && member->node.backups < range.low->backups)
-			range.low = &member->node;
-		if (member && member->node.backups > range.high->backups)
-			range.high = &member->node;
-	}
-	return range;
-}
-
 static bool follows_options(const struct cluster *cluster)
 {
 	return cluster_uses_table(cluster) && cluster_table_of(cluster)->copies_source != 0;
@@ -128,7 +107,7 @@ static bool follows_options(const struct cluster *cluster)
 /* One member's option that finds no room gets only advice, because the cluster is as safe as the other members ask. */
 static void check_raise(struct findings *f, uint32_t wanted)
 {
-	const struct option_range range = find_options(f);
+	const struct option_range range = cluster_find_copy_options(f->cluster, false);
 	struct cluster_lack lack;
 
 	if (!follows_options(f->cluster) || range.high->backups <= wanted)
@@ -151,7 +130,7 @@ static void check_raise(struct findings *f, uint32_t wanted)
 
 void cluster_advise_copies(struct findings *f)
 {
-	const struct option_range range = find_options(f);
+	const struct option_range range = cluster_find_copy_options(f->cluster, false);
 	uint32_t wanted = cluster_backups_wanted(f->cluster);
 
 	if (range.low->backups != range.high->backups)

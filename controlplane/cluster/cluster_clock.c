@@ -96,9 +96,7 @@ static void follow_walls(struct cluster *cluster)
 		    find_ahead(cluster, &member->node, &ahead_ms[count]))
 			count++;
 		else if (member && member->node.clock != NODE_CLOCK_FIXED)
-			silent +=
-				member_state(member) < MEMBER_LEFT ||
-				(member_state(member) == MEMBER_LEFT && member->node.is_returning);
+			silent += member_may_serve_again(member);
 	}
 	/* The last node that runs may be the one whose clock is wrong, so it keeps the calendar while others are expected back. */
 	if (count == 0 && silent > 0)

@@ -11,10 +11,16 @@
 
 /* ---- what is known ---- */
 
-/* The record with the highest cluster.copies, or with the last order that release 0.2.0 has taken. */
-static const struct node *find_highest(const struct cluster *cluster, bool counts_absent)
+static bool asks_for_more(const struct node *a, const struct node *b)
 {
-	const struct node *best = gossip_self(cluster->gossip);
+	return a->backups_serial != b->backups_serial ? a->backups_serial > b->backups_serial
+						      : a->backups > b->backups;
+}
+
+struct option_range cluster_find_copy_options(const struct cluster *cluster, bool counts_absent)
+{
+	const struct node *self = gossip_self(cluster->gossip);
+	struct option_range range = { self, self };
 
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
@@ -22,12 +28,12 @@ static const struct node *find_highest(const struct cluster *cluster, bool count
 		if (!member || !member_may_serve_again(member) ||
 		    (!counts_absent && member_state(member) >= MEMBER_DEAD))
 			continue;
-		if (member->node.backups_serial > best->backups_serial ||
-		    (member->node.backups_serial == best->backups_serial &&
-		     member->node.backups > best->backups))
-			best = &member->node;
+		if (asks_for_more(range.low, &member->node))
+			range.low = &member->node;
+		if (asks_for_more(&member->node, range.high))
+			range.high = &member->node;
 	}
-	return best;
+	return range;
 }
 
 uint32_t cluster_backups_wanted(const struct cluster *cluster)
@@ -35,7 +41,7 @@ uint32_t cluster_backups_wanted(const struct cluster *cluster)
 	const struct cluster_table *table = cluster_table_of(cluster);
 
 	return table && table->copies != 0 ? table->copies - 1
-					   : find_highest(cluster, true)->backups;
+					   : cluster_find_copy_options(cluster, true).high->backups;
 }
 
 uint32_t cluster_copies_ordered(const struct cluster *cluster)
@@ -46,7 +52,7 @@ uint32_t cluster_copies_ordered(const struct cluster *cluster)
 
 void cluster_found_copies(const struct cluster *cluster, struct cluster_table *table)
 {
-	const struct node *highest = find_highest(cluster, true);
+	const struct node *highest = cluster_find_copy_options(cluster, true).high;
 
 	table->copies = 1 + highest->backups;
 	table->copies_source = highest->backups_serial > 0 ? 0 : highest->id;
@@ -130,7 +136,7 @@ static void follow_source(struct cluster *cluster)
 	const struct cluster_table *table = cluster_table_of(cluster);
 	const struct member *source =
 		membership_find(cluster_members(cluster), table->copies_source);
-	const struct node *highest = find_highest(cluster, false);
+	const struct node *highest = cluster_find_copy_options(cluster, false).high;
 	uint32_t backups = table->copies - 1;
 	bool runs = source && member_state(source) < MEMBER_DEAD &&
 		    cluster_is_active(cluster, &(struct node_life){ source->node.id,
@@ -165,7 +171,7 @@ static void follow_options(struct cluster *cluster)
 	/* After an upgrade from release 0.3.0, the table gets the number that is in force. */
 	if (table->copies == 0)
 		propose_copies(cluster, 1 + cluster_backups_wanted(cluster),
-			       find_highest(cluster, true)->id);
+			       cluster_find_copy_options(cluster, true).high->id);
 	else if (table->copies_source != 0)
 		follow_source(cluster);
 }

@@ -86,7 +86,7 @@ static uint32_t rank_taker(const struct cluster *cluster, const struct member *m
 }
 
 /* The leader takes them. If it cannot, or keeps no items, the member with the lowest id does. Should two members try, the table lets one win. */
-static bool is_taker(const struct cluster *cluster)
+static bool is_first_taker(const struct cluster *cluster)
 {
 	uint32_t own = rank_taker(cluster, membership_at(cluster_members(cluster), 0));
 
@@ -127,16 +127,34 @@ static void take_ownerless(struct cluster *cluster, uint32_t partition)
 	}
 }
 
+static bool is_anybody_removed(const struct cluster *cluster)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	for (uint32_t row = 0; row < table->member_end; row++) {
+		if (table->members[row].order >= TABLE_ORDER_REMOVE)
+			return true;
+	}
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member && member_state(member) == MEMBER_REMOVED)
+			return true;
+	}
+	return false;
+}
+
 void cluster_tick_ownerless(struct cluster *cluster)
 {
 	bool takes = false;
 
-	if (!cluster_uses_table(cluster) || !cluster_has_lease(cluster))
+	if (!cluster_uses_table(cluster) || !cluster_has_lease(cluster) ||
+	    !is_anybody_removed(cluster))
 		return;
 	for (uint32_t p = 0; p < cluster->config.partition_count; p++) {
 		if (!is_removed(cluster, cluster_entry(cluster, p)->owner.id))
 			continue;
-		takes = takes || is_taker(cluster);
+		takes = takes || is_first_taker(cluster);
 		if (!takes)
 			return;
 		take_ownerless(cluster, p);
