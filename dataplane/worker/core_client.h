@@ -140,6 +140,9 @@ void core_client_answer(struct core_client *client, struct rte_mbuf *mbuf);
 /* Repeats and gives up what is due. To be called once each turn. */
 void core_client_poll(struct core_client *client);
 
+/* When core_client_poll() is needed next, unless an answer comes first. UINT64_MAX: no question is open. */
+uint64_t core_client_due_ms(const struct core_client *client);
+
 /* Questions that have no final answer. */
 uint32_t core_client_open(const struct core_client *client);
 

@@ -8,6 +8,9 @@
 #include "dataplane/wire/wire_recall.h"
 #include "dataplane/worker/core_client_ask.h"
 
+/* Deadlines and changes of owners are looked at so often, at least. */
+#define LOOK_MS 4u
+
 /* ---- time ---- */
 
 static void give_up(struct core_client *client, struct core_parcel *parcel)
@@ -196,4 +199,22 @@ void core_client_poll(struct core_client *client)
 	}
 	if (client->again)
 		look_at_questions(client);
+}
+
+uint64_t core_client_due_ms(const struct core_client *client)
+{
+	uint64_t now_ms = core_client_now_ms(client), due_ms = now_ms + LOOK_MS;
+	uint32_t count = RTE_MIN(client->sequence - client->sequence_first + 1, PLACES);
+
+	if (client->open_count == 0)
+		return UINT64_MAX;
+	if (client->again || client->closed || client->filling_count > 0)
+		return now_ms;
+	for (uint32_t i = 0; i < count; i++) {
+		const struct core_parcel *parcel = client->places[(client->sequence - i) % PLACES];
+
+		if (parcel && parcel->is_sent)
+			due_ms = RTE_MIN(due_ms, parcel->due_ms);
+	}
+	return RTE_MAX(due_ms, now_ms + 1);
 }
