@@ -46,6 +46,7 @@ struct upload {
 	uint32_t first; /* part that is not published; all before it are */
 	uint64_t
 		published; /* bit n % WINDOW: so is part n of the window that begins with 'first' */
+	uint64_t grown_ms; /* when it began, or last published a part */
 	uint64_t touched_ms;
 	uint64_t
 		gap_ends_ms; /* until then pieces beyond the window wait for those in it; 0 = none waits */
@@ -225,6 +226,22 @@ static struct upload *find_place(struct large_uploads *uploads)
 	return place;
 }
 
+/* Drops an upload that waits for a copy which takes nothing, so that a silent backup holds up only its own partitions. False: there is none. */
+static bool drop_blocked(struct shard *shard)
+{
+	for (uint32_t i = 0; i < LARGE_UPLOADS_MAX; i++) {
+		struct upload *upload = &shard->uploads->all[i];
+
+		if (upload->state == UPLOAD_OPEN &&
+		    shard->now_ms >= upload->grown_ms + GIVEN_UP_MS &&
+		    !partition_export_has_room(upload->partition)) {
+			drop(shard, upload, UPLOAD_FREE);
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Open uploads of a sender, or of all for NULL; '*idlest' had no piece for the longest time. */
 static uint32_t count_open(struct large_uploads *uploads, const struct large_upload_name *sender,
 			   struct upload **idlest)
@@ -256,12 +273,14 @@ static bool make_room(struct shard *shard, const struct large_upload_name *name,
 		drop(shard, idlest, UPLOAD_FREE);
 	}
 	while (uploads->stats.bytes + size > bytes_max) {
+		if (drop_blocked(shard))
+			continue;
 		if (count_open(uploads, NULL, &idlest) == 0 ||
 		    shard->now_ms < idlest->touched_ms + GIVEN_UP_MS)
 			return false;
 		drop(shard, idlest, UPLOAD_FREE);
 	}
-	return true;
+	return uploads->stats.open < LARGE_UPLOADS_MAX || drop_blocked(shard);
 }
 
 /* A new upload; NULL: there are too many. */
@@ -283,6 +302,7 @@ static struct upload *begin(struct shard *shard, const struct key_ref *key,
 		.manifest = large_manifest_plan(partition_version_next(partition), piece->total),
 		.epoch = partition_epoch(partition),
 		.piece_size = piece->piece_size,
+		.grown_ms = shard->now_ms,
 		.state = UPLOAD_OPEN,
 	};
 	upload->part_count = large_part_count(&upload->manifest);
@@ -321,6 +341,7 @@ static enum status publish_part(struct shard *shard, struct upload *upload, uint
 		return status;
 	}
 	part->item = NULL;
+	upload->grown_ms = shard->now_ms;
 	upload->published |= UINT64_C(1) << number % WINDOW;
 	while (upload->published & UINT64_C(1) << upload->first % WINDOW) {
 		upload->published &= ~(UINT64_C(1) << upload->first % WINDOW);
@@ -458,7 +479,7 @@ enum status large_upload_put(struct shard *shard, const struct key_ref *key,
 		drop(shard, upload, UPLOAD_FREE);
 		upload = NULL;
 	}
-	if (!upload)
+	if (!upload && partition_export_has_room(shard_partition(shard, key->partition)))
 		upload = begin(shard, key, name, piece);
 	return upload ? go_on(shard, upload, piece) : STATUS_RETRY;
 }

@@ -9,9 +9,16 @@
 
 #include "dataplane/replication/copy_window.h"
 
-#define PAYLOADS_MIN 128u /* full ones that it holds without borrowing */
-/* COPYs that a value in pieces may want. */
+/* Without borrowing, a lane holds so many full payloads, up to so many bytes. */
+#define PAYLOADS_MIN 128u
+#define OWN_SIZE_MAX (384u << 10)
+/* A value in pieces may want so many COPYs, but no more bytes than three of the longest ones have. */
 #define PIECES_MAX 12u
+#define PIECES_SIZE_MAX (28u << 10)
+/* For large values a lane grows up to so many times what it has carried in one measurement, within these sizes. */
+#define WIDE_MEASURES 16u
+#define WIDE_SIZE_FIRST (2u << 20)
+#define WIDE_SIZE_MAX (4u << 20)
 #define FIRST_SECTION (WIRE_HEADER_SIZE + WIRE_COPY_HEAD_SIZE)
 
 /* Without an answer for so long a lane does not move. */
@@ -52,9 +59,11 @@ struct copy_lane {
 	struct kept *sent_last; /* number next - 1, unless that is acknowledged */
 
 	/* Bytes. */
-	uint64_t wanted;  /* by the round trip */
-	uint64_t used;    /* by closed COPYs */
-	uint64_t carried; /* acknowledged since 'measured_ms' */
+	uint64_t wanted;         /* by the round trip */
+	uint64_t used;           /* by closed COPYs */
+	uint64_t carried;        /* acknowledged since 'measured_ms' */
+	uint64_t carried_before; /* in the last measurement */
+	uint64_t wide;           /* see copy_lane_widen(); 0 = no large value waits */
 	uint64_t measured_ms;
 	bool is_awaited;
 	bool is_short; /* of memory for 'wanted' and 'backlog' */
@@ -91,7 +100,7 @@ static struct kept *newest(const struct copy_lane *lane)
 
 uint32_t copy_lane_own_size(uint32_t payload_size_max)
 {
-	return PAYLOADS_MIN * rte_align32pow2(payload_size_max);
+	return RTE_MIN(PAYLOADS_MIN * rte_align32pow2(payload_size_max), OWN_SIZE_MAX);
 }
 
 struct copy_lane *copy_lane_create(uint32_t payload_size_max)
@@ -128,12 +137,12 @@ static void fit(struct copy_lane *lane)
 {
 	uint64_t backlog = lane->stats.backlog;
 	uint64_t held = backlog > 0 ? lane->used + lane->size + lane->own_size / 4 : 0;
-	uint64_t needed = RTE_MAX(lane->wanted + backlog, held);
+	uint64_t wanted = RTE_MAX(lane->wanted, lane->wide);
+	uint64_t needed = RTE_MAX(wanted + backlog, held);
 	uint64_t size = block_queue_fit(&lane->queue, lane->pool, needed);
 
 	lane->is_short = size < needed;
-	lane->stats.limit =
-		RTE_MIN(RTE_MAX(size, lane->own_size + backlog) - backlog, lane->wanted);
+	lane->stats.limit = RTE_MIN(RTE_MAX(size, lane->own_size + backlog) - backlog, wanted);
 }
 
 void copy_lane_begin(struct copy_lane *lane, uint32_t id, uint32_t other_size_max)
@@ -159,7 +168,7 @@ void copy_lane_begin(struct copy_lane *lane, uint32_t id, uint32_t other_size_ma
 /* Of so many bytes: each COPY has a head, and is half full on average, and a value that goes in pieces wants all its COPYs at once. */
 static uint32_t room_of(const struct copy_lane *lane, uint64_t left)
 {
-	uint64_t pieces = PIECES_MAX * (uint64_t)kept_size(lane->payload_size_max);
+	uint64_t pieces = RTE_MIN(PIECES_MAX * kept_size(lane->payload_size_max), PIECES_SIZE_MAX);
 
 	return left > pieces ? (uint32_t)((left - pieces) / 8 * 7) : 0;
 }
@@ -175,6 +184,25 @@ uint32_t copy_lane_room(const struct copy_lane *lane)
 uint32_t copy_lane_room_max(const struct copy_lane *lane)
 {
 	return room_of(lane, lane->stats.limit);
+}
+
+/* Parts may fill only half of a lane. Half of the pool is left to backlogs and to held replies. */
+void copy_lane_widen(struct copy_lane *lane, uint32_t size, bool is_paced)
+{
+	uint64_t carried = RTE_MAX(lane->carried, lane->carried_before);
+	uint64_t allowed = RTE_MAX(WIDE_MEASURES * carried, is_paced ? WIDE_SIZE_FIRST : 0);
+	uint64_t wide = RTE_MIN(2 * (lane->used + size) + lane->own_size, allowed);
+
+	if (wide <= lane->stats.limit || !lane->pool || lane->is_unheard ||
+	    lane->pool->lent >= lane->pool->count_max / 2 || copy_window_is_jammed(&lane->window))
+		return;
+	lane->wide = RTE_MIN(wide, WIDE_SIZE_MAX);
+	fit(lane);
+}
+
+uint64_t copy_lane_used(const struct copy_lane *lane)
+{
+	return lane->used + lane->size;
 }
 
 void copy_lane_set_awaited(struct copy_lane *lane, bool is_awaited)
@@ -202,6 +230,8 @@ static void measure(struct copy_lane *lane, uint64_t now_ms)
 	lane->wanted = RTE_MAX(2 * lane->carried * round_trip_ms / (now_ms - lane->measured_ms),
 			       lane->own_size);
 	lane->window.size_max = (uint32_t)(lane->wanted / lane->payload_size_max);
+	lane->wide = lane->used == 0 ? 0 : RTE_MIN(lane->wide, 2 * lane->used + lane->own_size);
+	lane->carried_before = lane->carried;
 	lane->carried = 0;
 	lane->measured_ms = now_ms;
 }

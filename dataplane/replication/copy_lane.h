@@ -17,7 +17,7 @@
  * The open COPY is closed when it is sent or full. It is sent at once unless COPYs enough are on their way: then it gathers more. What is not acknowledged
  * in time is sent again, with all that follows it, for the other end forgets what comes too early. copy_window.h says how many and when.
  *
- * The lane's size is twice what it carries in its shortest round trip, and 128 datagrams at least. So a long way costs no speed, and overload makes no
+ * The lane's size is twice what it carries in its shortest round trip, and its own size at least. So a long way costs no speed, and overload makes no
  * long queue. Records that no reply waits for are its backlog, which comes on top of that. It borrows the memory for both.
  *
  * A turn is one round of the worker's loop, counted by the caller: "all up to turn t is done" stands for any number of records and lanes.
@@ -51,6 +51,14 @@ uint32_t copy_lane_room(const struct copy_lane *lane);
 
 /* Bytes of records that an empty lane takes. */
 uint32_t copy_lane_room_max(const struct copy_lane *lane);
+
+/* Large values come in bursts, so the lane borrows room for 'size' more bytes of them, unless its link is slow. 'is_paced' says that their sender
+ * waits for this lane, which then need not have proved its speed.
+ */
+void copy_lane_widen(struct copy_lane *lane, uint32_t size, bool is_paced);
+
+/* Bytes that are not acknowledged. */
+uint64_t copy_lane_used(const struct copy_lane *lane);
 
 /* Adds a record, which is copied. One that fits no datagram goes in pieces. False: no room, and nothing was added. */
 bool copy_lane_put(struct copy_lane *lane, struct copy_name name,

@@ -172,7 +172,8 @@ static bool have_all_room(const struct partition_listener *listener)
 {
 	const struct copy_stream *stream = (const struct copy_stream *)(const void *)listener;
 
-	while (stream && (!stream->is_needed || copy_stream_has_room(stream)))
+	while (stream && (!stream->is_needed ||
+			  (copy_stream_has_room(stream) && !copy_lane_is_unheard(stream->lane))))
 		stream = stream->next;
 	return !stream;
 }

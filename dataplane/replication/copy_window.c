@@ -119,6 +119,11 @@ void copy_window_time_out(struct copy_window *window)
 	resize(window, 1);
 }
 
+bool copy_window_is_jammed(const struct copy_window *window)
+{
+	return queued_ms(window, window->recent_ms) >= QUEUE_LONG_MS;
+}
+
 uint32_t copy_window_wait_ms(const struct copy_window *window)
 {
 	uint32_t quick_ms = (2 * window->longest_ms + WAIT_MS_MIN) << window->patience;

@@ -50,6 +50,9 @@ void copy_window_note_double(struct copy_window *window, uint64_t now_ms);
 void copy_window_note_gap(struct copy_window *window, uint32_t underway);
 void copy_window_time_out(struct copy_window *window);
 
+/* Whether COPYs wait in long queues on their way. */
+bool copy_window_is_jammed(const struct copy_window *window);
+
 /* After so long without an answer a COPY is sent again. */
 uint32_t copy_window_wait_ms(const struct copy_window *window);
 
