@@ -61,6 +61,7 @@ static struct route_peer peer_of(const struct node *self, const struct node *oth
 	return (struct route_peer){ .token_in = node_session_token(other, self),
 				    .token_out = node_session_token(self, other),
 				    .datagram_size_max = other->datagram_size_max,
+				    .features = other->features,
 				    .is_sealed = seals(self) && seals(other),
 				    .life = life_of(other) };
 }

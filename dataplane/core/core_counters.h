@@ -50,6 +50,9 @@
 	X(REPLIES_HELD, replies_held, "replies that waited for a backup")                          \
 	X(REQUESTS_PARKED, requests_parked, "requests that waited for the end of a migration")     \
 	X(PARKED_REFUSED, parked_refused, "of those, answered RETRY: too many, or for too long")   \
+	X(KEYS_RESERVED, keys_reserved,                                                            \
+	  "times that a busy key was reserved for a script or a similar command")                  \
+	X(RESERVATION_WAITS, reservation_waits, "requests that waited for a reserved key")         \
 	X(SLOW_REQUESTS, slow_requests,                                                            \
 	  "requests that took longer than the limit of the slow log")                              \
 	X(LOCAL_ANSWERS, local_answers, "replies to the node's own control thread")                \

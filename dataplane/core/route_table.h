@@ -29,6 +29,7 @@ struct route_peer {
 	uint64_t token_in;          /* in what comes from it; 0 = there is no session with it */
 	uint64_t token_out;         /* in what goes to it */
 	uint32_t datagram_size_max; /* that it takes in a FORWARD; 0 = it does not say */
+	uint32_t features;          /* enum wire_feature */
 	struct neighbor *neighbor;  /* the next station on the way to it; NULL: not known */
 	struct peer_link *link;     /* whether it answers; NULL: not known */
 	struct peer_keys *keys;     /* in a published table: NULL unless 'is_sealed' */

@@ -120,6 +120,8 @@ enum wire_feature {
 	WIRE_FEATURE_ONLY_TABLE = 0x4000,
 	/* The node knows TABLE_SET_ORDER, and a number of copies that follows the members' options. Clients are not told. */
 	WIRE_FEATURE_ORDERS = 0x8000,
+	/* The node honours the terms of other nodes' requests: see wire_terms.h. Clients are not told. */
+	WIRE_FEATURE_TERMS = 0x40000,
 };
 
 /* Reply operation:
@@ -141,6 +143,7 @@ enum wire_reply_flag {
 		0x01, /* the value ends with a u32 of the item's client flags, which are not 0 */
 	WIRE_REPLY_NOT_SEEN = 0x02,       /* of RECALL: the node has no answer of that write */
 	WIRE_REPLY_TOO_FEW_COPIES = 0x04, /* of UNAVAILABLE: see WIRE_TOO_FEW_COPIES */
+	WIRE_REPLY_RESERVED = 0x02,       /* of RETRY, only to nodes: see wire_terms.h */
 	/* Of GET with BY_CAS, and of META's GET: the item as it was found. */
 	WIRE_REPLY_STALE = 0x08,
 	WIRE_REPLY_TAKEN = 0x10, /* another client was told to renew it */

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The terms of a request that a node has made itself: the order of its operations, or the reservation of its key. */
+#ifndef DATAPLANE_WIRE_WIRE_TERMS_H
+#define DATAPLANE_WIRE_WIRE_TERMS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The terms stand in the header's map_version, which nodes without WIRE_FEATURE_TERMS send as 0 and ignore. Every value is valid.
+ *
+ *      31                                       5 4        2    1     0
+ *      +------------------------------------------------------------+---+
+ *      | bit i: operation i is a follower                           | 0 |
+ *      +-----------------------------------------+----------+-------+---+
+ *      | holder                                  | level    | ends  | 1 |
+ *      +-----------------------------------------+----------+-------+---+
+ *
+ * A follower is answered RETRY if any operation before it in the request is left unfinished.
+ *
+ * The second form reserves the key of the first operation for a holder, which is a random number, or ends that reservation after the
+ * operation. Meanwhile the owner lets all other writes of the key wait.
+ */
+#define WIRE_TERMS_OPERATIONS_MAX 32u
+#define WIRE_TERMS_RESERVATION 1u
+#define WIRE_TERMS_ENDS 2u
+#define WIRE_TERMS_LEVEL_SHIFT 2u
+#define WIRE_TERMS_HOLDER_SHIFT 5u
+
+/* A reservation of level 0 ends by itself after so long. Each further level doubles the time. */
+#define WIRE_RESERVATION_MS 125u
+#define WIRE_RESERVATION_LEVEL_MAX 4u
+
+/* Returns terms that reserve a key. With WIRE_TERMS_ENDS added, they end that reservation. */
+static inline uint32_t wire_terms_reserving(uint32_t holder, uint32_t level)
+{
+	return holder << WIRE_TERMS_HOLDER_SHIFT | level << WIRE_TERMS_LEVEL_SHIFT |
+	       WIRE_TERMS_RESERVATION;
+}
+
+static inline bool wire_terms_reserve(uint32_t terms)
+{
+	return (terms & WIRE_TERMS_RESERVATION) && !(terms & WIRE_TERMS_ENDS);
+}
+
+static inline uint32_t wire_terms_followers(uint32_t terms)
+{
+	return terms & WIRE_TERMS_RESERVATION ? 0 : terms;
+}
+
+static inline uint32_t wire_terms_reservation_ms(uint32_t terms)
+{
+	uint32_t level = terms % (1u << WIRE_TERMS_HOLDER_SHIFT) >> WIRE_TERMS_LEVEL_SHIFT;
+
+	return WIRE_RESERVATION_MS
+	       << (level < WIRE_RESERVATION_LEVEL_MAX ? level : WIRE_RESERVATION_LEVEL_MAX);
+}
+
+#endif
