@@ -6,14 +6,11 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
-#include <sys/param.h>
 #include <time.h>
 #include <urcu-qsbr.h>
 
 #include "storage/thread_start.h"
 
-/* Turns before a rest: so cores that are busy never find it asleep. */
-#define QUIET_TURNS 10u
 #define REST_MS_MAX 2000
 
 struct grace_thread {
@@ -62,22 +59,19 @@ static void *grace_main(void *argument)
 	struct grace_thread *thread = argument;
 	const struct grace_thread_options *options = &thread->options;
 	bool may_rest = options->bell && options->bell->is_open;
-	uint32_t quiet_turns = 0;
+	bool is_quiet = false;
 
 	while (!__atomic_load_n(&thread->must_stop, __ATOMIC_ACQUIRE)) {
 		bool has_worked = options->housekeeping && options->housekeeping(options->context);
 
 		if (is_wanted(thread->period))
 			wait_for_readers(thread->period);
-		if (has_worked)
-			quiet_turns = 0;
-		else if (quiet_turns == QUIET_TURNS)
+		/* A pause follows each ring. It bounds the rate of grace periods, and a busy core rings meanwhile without a system call. */
+		if (!has_worked && is_quiet)
 			rest(options->bell);
-		else
+		else if (!has_worked)
 			sleep_us(options->sleep_us);
-		if (may_rest)
-			quiet_turns =
-				bell_reset(options->bell) ? 0 : MIN(quiet_turns + 1, QUIET_TURNS);
+		is_quiet = may_rest && !bell_reset(options->bell);
 	}
 	return NULL;
 }

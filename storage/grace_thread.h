@@ -10,7 +10,7 @@
 #include "storage/reclaim.h"
 
 /* Each turn: the housekeeping callback, then one grace period if somebody wants one, then a sleep.
- * Cores raise period->wanted, which it reads. With an open bell it rests after some turns without work or a ring, until the next ring.
+ * Cores raise period->wanted, which it reads. With an open bell it rests after a turn without work or a ring, until the next ring.
  *
  * It is not an RCU reader itself. A reader that stops passing quiescent states blocks it, and with
  * it housekeeping and the freeing of memory, until that reader goes on. The control thread reports

@@ -575,6 +575,11 @@ void index_allow_overdraft(struct index *index, bool is_allowed)
 	index->may_overdraw = is_allowed;
 }
 
+bool index_is_pressed(const struct index *index)
+{
+	return __atomic_load_n(&index->wanted, __ATOMIC_RELAXED) != 0 || index_awaits_reclaim(index);
+}
+
 bool index_is_urgent(const struct index *index)
 {
 	return __atomic_load_n(&index->is_urgent, __ATOMIC_RELAXED) &&

@@ -163,6 +163,9 @@ bool index_retries_build(const struct index *index);
  */
 bool index_awaits_reclaim(const struct index *index);
 
+/* Whether the index waits for a larger table, or for a grace period that inserts depend on (owner). */
+bool index_is_pressed(const struct index *index);
+
 /* Whether entries wait to be moved (owner). */
 bool index_is_moving(const struct index *index);
 

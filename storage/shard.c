@@ -400,6 +400,7 @@ struct item *shard_allocate_short(struct shard *shard, uint32_t size)
 {
 	struct item *item;
 
+	shard->shortages++;
 	reclaim_poll(shard->reclaim, SHORTAGE_RECLAIM_MAX);
 	item = item_pool_alloc(shard->pool, size);
 	if (!item)

@@ -7,14 +7,16 @@
 struct scene {
 	struct fixture fixture;
 	struct shard_rest rest;
+	bool is_eager; /* the housekeeper works after each turn */
 };
 
 static void scene_begin(struct scene *scene)
 {
 	struct fixture_options options = { .memory_bytes = 32 << 20, .partition_count = 4 };
 
+	*scene = (struct scene){ 0 };
 	fixture_open(&scene->fixture, &options);
-	scene->rest = (struct shard_rest){ 0 };
+	shard_set_now(scene->fixture.shard, scene->fixture.now_ms);
 }
 
 static void put(struct scene *scene, uint64_t number, uint64_t expires_at_ms)
@@ -45,6 +47,20 @@ static struct shard_stats stats_of(const struct scene *scene)
 	return stats;
 }
 
+/* The housekeeper works only if it is told. Returns whether it was. */
+static bool make_turn(struct scene *scene)
+{
+	struct fixture *fixture = &scene->fixture;
+
+	shard_background(fixture->shard, fixture->now_ms, FIXTURE_WORK_MAX);
+	if (!wants_housekeeping(scene) && !scene->is_eager)
+		return false;
+	fixture_grace(fixture);
+	while (shard_housekeeping(fixture->shard))
+		;
+	return true;
+}
+
 /* An owner that makes a turn only when the shard asks for one, until 'end_ms' at most. Returns how often it woke. */
 static uint32_t sleep_until(struct scene *scene, uint64_t end_ms)
 {
@@ -54,7 +70,7 @@ static uint32_t sleep_until(struct scene *scene, uint64_t end_ms)
 	for (uint32_t turn = 0; turn < 100000; turn++) {
 		uint64_t due;
 
-		fixture_turn(fixture);
+		make_turn(scene);
 		if (shard_rest_is_behind(fixture->shard))
 			continue;
 		due = due_ms(scene);
@@ -83,11 +99,96 @@ static void the_housekeeper_is_told_of_new_items_and_until_old_ones_are_free(voi
 	CU_ASSERT_FALSE(wants_housekeeping(&scene));
 	CU_ASSERT_EQUAL(due_ms(&scene), UINT64_MAX);
 	put(&scene, 1, 0);
-	CU_ASSERT_TRUE(wants_housekeeping(&scene));
-	CU_ASSERT_TRUE(wants_housekeeping(&scene));
-	CU_ASSERT_EQUAL(due_ms(&scene), scene.fixture.now_ms);
+	for (uint32_t i = 0; i < 2; i++) {
+		CU_ASSERT_FALSE(wants_housekeeping(&scene));
+		CU_ASSERT_EQUAL(due_ms(&scene), scene.fixture.now_ms + SHARD_REST_COLLECT_MS);
+		scene.fixture.now_ms += SHARD_REST_COLLECT_MS;
+		shard_set_now(scene.fixture.shard, scene.fixture.now_ms);
+		CU_ASSERT_TRUE(wants_housekeeping(&scene));
+	}
 	sleep_until_settled(&scene);
 	CU_ASSERT_EQUAL(stats_of(&scene).retired_pending, 0);
+	fixture_close(&scene.fixture);
+}
+
+struct load {
+	uint32_t per_ms; /* writes */
+	uint32_t keys;
+	uint64_t writes;
+	uint32_t refused;
+	uint32_t rings;
+};
+
+/* The owner would sleep after the writes of each millisecond. */
+static void write_for(struct scene *scene, struct load *load, uint32_t ms)
+{
+	struct fixture *fixture = &scene->fixture;
+
+	load->rings = 0;
+	for (uint64_t end_ms = fixture->now_ms + ms; fixture->now_ms < end_ms; fixture->now_ms++) {
+		for (uint32_t i = 0; i < load->per_ms; i++)
+			load->refused +=
+				fixture_put(fixture, load->writes++ % load->keys, 1) != STATUS_OK;
+		load->rings += make_turn(scene);
+		due_ms(scene);
+	}
+}
+
+static void a_light_load_seldom_wakes_the_housekeeper(void)
+{
+	struct load load = { .per_ms = 1, .keys = 100 };
+	struct scene scene;
+
+	scene_begin(&scene);
+	write_for(&scene, &load, 10000);
+	CU_ASSERT_EQUAL(load.refused, 0);
+	CU_ASSERT_TRUE(load.rings < 120);
+	CU_ASSERT_TRUE(stats_of(&scene).retired_pending <= UINT64_C(2) * SHARD_REST_COLLECT_MS);
+	fixture_close(&scene.fixture);
+}
+
+/* A heavy load overfills a cache, and a light one follows. The rings are those of the light one. */
+static struct load overfill_cache(bool is_eager)
+{
+	const struct fixture_options options = { .memory_bytes = 8 << 20,
+						 .partition_count = 4,
+						 .eviction = EVICTION_ON };
+	struct load load = { .per_ms = 50, .keys = UINT32_MAX };
+	struct scene scene = { .is_eager = is_eager };
+
+	fixture_open(&scene.fixture, &options);
+	write_for(&scene, &load, 6000);
+	CU_ASSERT_TRUE(stats_of(&scene).evicted > 0);
+	load.per_ms = 1;
+	write_for(&scene, &load, 10000);
+	fixture_close(&scene.fixture);
+	return load;
+}
+
+static void a_full_cache_collects_only_what_no_write_waits_for(void)
+{
+	const struct load collected = overfill_cache(false), eager = overfill_cache(true);
+
+	CU_ASSERT_TRUE(collected.refused <= eager.refused);
+	CU_ASSERT_TRUE(collected.rings < eager.rings / 20);
+}
+
+/* While anything is retired, such a store answers RETRY in place of NO_SPACE. */
+static void a_full_store_collects_nothing(void)
+{
+	const struct fixture_options options = { .memory_bytes = 8 << 20, .partition_count = 4 };
+	struct load load = { .per_ms = 50, .keys = UINT32_MAX };
+	struct scene scene = { 0 };
+
+	fixture_open(&scene.fixture, &options);
+	write_for(&scene, &load, 4000);
+	CU_ASSERT_TRUE(load.refused > 0);
+	for (uint64_t number = 0; number < UINT64_C(3) * SHARD_REST_COLLECT_MS; number++) {
+		CU_ASSERT_EQUAL(fixture_remove(&scene.fixture, number), STATUS_OK);
+		CU_ASSERT_TRUE(due_ms(&scene) <= scene.fixture.now_ms + 1);
+		CU_ASSERT_TRUE_FATAL(make_turn(&scene));
+		scene.fixture.now_ms++;
+	}
 	fixture_close(&scene.fixture);
 }
 
@@ -168,6 +269,7 @@ static void a_flush_that_is_to_come_ends_the_sleep(void)
 	put(&scene, 1, 0);
 	for (uint32_t p = 0; p < 4; p++)
 		shard_flush(scene.fixture.shard, p, at_ms);
+	make_turn(&scene);
 	CU_ASSERT_EQUAL(due_ms(&scene), at_ms);
 	sleep_until_settled(&scene);
 	CU_ASSERT_EQUAL(stats_of(&scene).pool.items, 0);
@@ -193,6 +295,9 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(the_housekeeper_is_told_of_new_items_and_until_old_ones_are_free),
+		UNIT_TEST(a_light_load_seldom_wakes_the_housekeeper),
+		UNIT_TEST(a_full_cache_collects_only_what_no_write_waits_for),
+		UNIT_TEST(a_full_store_collects_nothing),
 		UNIT_TEST(items_expire_while_their_owner_sleeps),
 		UNIT_TEST(distant_expiries_seldom_wake_their_owner),
 		UNIT_TEST(a_new_expiry_ends_the_pause_of_the_sweep),
