@@ -188,8 +188,10 @@ struct core_guest {
 	void (*answer)(void *context, struct rte_mbuf *mbuf); /* to one of its requests; takes it, and dispatches nothing */
 	/* When it needs a turn though no client asks, by the core's clock. 0: at once, without a nap before. */
 	uint64_t (*due_ms)(void *context);
-	/* Sleeps until a client asks, 'ns' at most, offline for RCU. With 0 it only notes who has. See core_sleep.h. */
-	void (*wait)(void *context, uint32_t ns);
+	/* Sleeps until a client asks, 'ns' at most, offline for RCU. With 0 it only notes who has. Returns whether the core's port may have
+	 * frames, if it watches that port. See core_sleep.h.
+	 */
+	bool (*wait)(void *context, uint32_t ns);
 	int fd; /* readable when a client asks */
 	void *context;
 };
@@ -237,6 +239,7 @@ struct core {
 	const struct route_table *route; /* found under RCU at its start */
 	uint64_t arrived_tsc; /* when the packets that are processed came: see request_watch.h */
 	uint64_t behind_ms;   /* since then each burst from the port was full; 0 = the last one was not */
+	bool is_port_empty;   /* it is not read until guest.wait() reports frames */
 	uint32_t watching;    /* enum request_watching: whether somebody wants to know about them */
 	uint32_t tx_count;
 	struct rte_mbuf *tx[CORE_TX_MAX];

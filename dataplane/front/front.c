@@ -96,13 +96,10 @@ static void fetch_events(struct front *front, int timeout_ms)
 
 static bool has_to_fetch(const struct front *front)
 {
-	if (front->event_count > 0)
+	/* A core that sleeps here calls wait_for_events() between its turns. */
+	if (front->event_count > 0 || core_sleep_is_in_guest(front->core))
 		return false;
-	if (front->connection_count == 0)
-		return front->core->now_ms >= front->looked_ms + LOOK_MS;
-	/* a core that has finished its work is about to sleep, and gets its events by that */
-	return !front->has_served || front->to_serve || front->host.needs_turn ||
-	       !core_sleep_is_in_guest(front->core);
+	return front->connection_count > 0 || front->core->now_ms >= front->looked_ms + LOOK_MS;
 }
 
 static void take_events(struct front *front)
@@ -137,7 +134,6 @@ static uint32_t turn(void *context)
 
 	take_events(front);
 	served = front_connections_serve(front);
-	front->has_served = served > 0;
 	front->has_served_since_alarm |= served > 0;
 	end_idle(front);
 	front_connections_end_stalled(front);
@@ -159,15 +155,22 @@ static uint64_t due_ms(void *context)
 	const struct front *front = context;
 	const struct connection *oldest = front->open.oldest;
 	uint32_t idle_ms = front->node->limits.idle_ms;
+	uint64_t due;
 
 	if (front->to_serve || front->host.needs_turn)
 		return 0;
-	if (core_client_open(front->host.client) > 0 || front->host.lacks_memory ||
-	    (oldest && front->turned_away_ms == front->core->now_ms))
+	if (oldest && front->turned_away_ms == front->core->now_ms)
 		return front->core->now_ms;
-	if (!oldest || idle_ms == 0)
-		return UINT64_MAX;
-	return RTE_MAX(oldest->active_ms + idle_ms, front->idle_looked_ms + IDLE_LOOK_MS);
+	due = core_client_due_ms(front->host.client);
+	if (front->host.lacks_memory)
+		due = RTE_MIN(due, front->stalled_looked_ms + IDLE_LOOK_MS);
+	if (oldest && idle_ms != 0) {
+		uint64_t kick_ms =
+			RTE_MAX(oldest->active_ms + idle_ms, front->idle_looked_ms + IDLE_LOOK_MS);
+
+		due = RTE_MIN(due, kick_ms);
+	}
+	return due;
 }
 
 /* A sleep with its own time-out programs the CPU's timer twice, which is slow in a virtual machine. One alarm serves many sleeps. */
@@ -186,13 +189,26 @@ static void set_alarm(struct front *front, uint32_t ns)
 	front->has_served_since_alarm = false;
 }
 
-static void wait_for_events(void *context, uint32_t ns)
+/* The port is level-triggered, so it is named for as long as it has frames. A full list may have left it out. */
+static bool may_have_frames(const struct front *front)
+{
+	const uint64_t port = tag(core_sleep_port_fd(front->core), EVENT_BELL);
+
+	for (int i = 0; i < front->event_count; i++) {
+		if (front->events[i].data.u64 == port)
+			return true;
+	}
+	return front->event_count < 0 || front->event_count == EVENTS_MAX;
+}
+
+static bool wait_for_events(void *context, uint32_t ns)
 {
 	struct front *front = context;
 
 	if (ns > 0)
 		set_alarm(front, ns);
 	fetch_events(front, ns > 0 && front->is_alarm_set ? -1 : 0);
+	return may_have_frames(front);
 }
 
 /* ---- life ---- */

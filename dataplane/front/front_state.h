@@ -79,7 +79,6 @@ struct front {
 	uint32_t listener_count;
 	int listeners[LISTENERS_MAX];
 	uint32_t connection_count;
-	bool has_served;           /* in the last turn */
 	bool has_unread_pipelines; /* a connection waits for room to read ahead */
 	struct connection *to_serve;
 	struct connection *to_serve_last;

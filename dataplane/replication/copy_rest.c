@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A lane at rest needs a turn only to say that its owner lives. */
+/* A lane at rest needs a turn only to repeat a COPY, or to say that its owner lives. */
 #include "dataplane/replication/copy_rest.h"
 
 #include "dataplane/replication/copy_send.h"
@@ -10,19 +10,25 @@ static const struct replication *replication_of(const struct core *core)
 	return __atomic_load_n(&core->replication, __ATOMIC_ACQUIRE);
 }
 
-/* Repeats and deadlines go by ticks of a millisecond. */
+/* An acknowledgement wakes the worker. Nothing wakes it for replies that wait for a buffer, or for room in another lane. */
 static uint64_t way_due_ms(const struct core *core, const struct copy_way *way, uint32_t idle_ms)
 {
-	if (copy_way_holds_replies(way))
+	bool awaits_answer = way->copies > 0 && copy_lane_done(way->lane) != UINT64_MAX;
+	uint64_t due_ms;
+
+	if (copy_way_holds_replies(way) &&
+	    (!awaits_answer || way->is_changed ||
+	     reply_hold_first(way->held)->turn <= copy_lane_done(way->lane)))
 		return core->now_ms;
 	if (way->copies == 0)
 		return way->lane ? RTE_MAX(way->ended_ms + COPY_WAY_UNUSED_MS, core->now_ms + 1)
 				 : UINT64_MAX;
 	if (way->copies > way->needed || way->is_tight || copy_lane_has_more(way->lane))
 		return core->now_ms;
-	if (copy_lane_done(way->lane) != UINT64_MAX)
-		return core->now_ms + 1;
-	return copy_lane_stats(way->lane)->sent_ms + idle_ms;
+	due_ms = copy_lane_stats(way->lane)->sent_ms + idle_ms;
+	if (awaits_answer)
+		due_ms = RTE_MIN(due_ms, core->now_ms + 1);
+	return RTE_MAX(due_ms, core->now_ms + 1);
 }
 
 /* Those with lanes fall silent unless all other workers make turns, too. */

@@ -10,6 +10,7 @@
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/replication/copy_rest.h"
 #include "dataplane/worker/core_sleep.h"
+#include "dataplane/worker/request_watch.h"
 #include "dataplane/worker/thread_slice.h"
 
 /* Adaptive idling: after so many turns without a packet nap, longer each time. Where the port cannot wake the core, a nap bounds the latency
@@ -30,10 +31,12 @@
  */
 #define MOVING_AFTER_MS 200u
 
-/* A core counts as busy for a while after so many turns with work, each soon after the one before. Pings and the signs of life of lanes are fewer. */
-#define SPELL_TURNS 16u
-#define SPELL_GAP_MS 2u
-#define BUSY_AFTER_MS 20u
+/* A wait for work is short below this time. A core that can be woken polls so long before it sleeps, but only after so many short waits. */
+#define POLL_US 50u
+#define SPELL_WAITS 8u
+
+/* What the kernel has brought may take so many further turns: one for the replies that the first has released, and one that finds nothing. */
+#define UNLOOKED_TURNS_MAX 2u
 
 #define REST_MS_MIN 4u
 #define NS_PER_MS 1000000u
@@ -47,14 +50,17 @@ static void offer_cpu(struct core_idle *idle)
 	idle->offer_at_tsc = back + move_share_turn(idle->round_ticks, back - left);
 }
 
-static void note_work(struct core_idle *idle, uint64_t now_ms)
+static void note_turn(struct core_idle *idle, const struct core *core, bool has_worked)
 {
-	idle->spell = now_ms <= idle->worked_ms + SPELL_GAP_MS
-			      ? RTE_MIN(idle->spell + 1, SPELL_TURNS)
-			      : 1;
-	idle->worked_ms = now_ms;
-	if (idle->spell == SPELL_TURNS)
-		idle->busy_until_ms = now_ms + BUSY_AFTER_MS;
+	uint64_t began_tsc = core->watch->turn_tsc;
+
+	if (!has_worked && idle->turns == 0)
+		idle->poll_until_tsc = began_tsc + idle->poll_ticks;
+	else if (has_worked && idle->turns > 0)
+		idle->spell = began_tsc < idle->poll_until_tsc
+				      ? RTE_MIN(idle->spell + 1, 2 * SPELL_WAITS)
+				      : idle->spell / 2;
+	idle->turns = has_worked ? 0 : RTE_MIN(idle->turns + 1, UINT32_C(1) << 16);
 }
 
 static void tell_housekeeper(struct core_idle *idle, struct core *core)
@@ -75,7 +81,7 @@ static bool has_unsent(const struct core *core)
 static bool may_rest(const struct core_idle *idle, const struct core *core)
 {
 	return core_sleep_is_woken(core) && !idle->is_woken_by_port &&
-	       core->now_ms >= RTE_MAX(idle->busy_until_ms, idle->moving_until_ms) &&
+	       core->now_ms >= idle->moving_until_ms &&
 	       core->command_seen == CORE_RUN && core->parking.count == 0 && !has_unsent(core);
 }
 
@@ -130,32 +136,60 @@ static uint32_t turns_before_sleep(const struct core_idle *idle, const struct co
 	/* memcached's threads need the CPU, and their mail wakes the worker */
 	if (core->shared->has_guest_cores && core->shared->port->datagrams)
 		return IDLE_TURNS_BEFORE_SLEEP_WOKEN;
-	return core->now_ms < idle->busy_until_ms ? IDLE_TURNS_BEFORE_SLEEP
-						  : IDLE_TURNS_BEFORE_SLEEP_WOKEN;
+	return idle->spell >= SPELL_WAITS && core->watch->turn_tsc < idle->poll_until_tsc
+		       ? IDLE_TURNS_BEFORE_SLEEP
+		       : IDLE_TURNS_BEFORE_SLEEP_WOKEN;
 }
 
-/* After a turn without anything to do. */
-static void be_idle(struct core_idle *idle, struct core *core)
+/* After a turn without anything to do. Returns whether it has called core_sleep(). */
+static bool be_idle(struct core_idle *idle, struct core *core)
 {
 	uint32_t turns = turns_before_sleep(idle, core);
 	uint64_t due_ms;
 
 	if (idle->turns < turns ||
 	    (core_is_worker(core) && port_wake_has_frames(core->shared->port, core->index)))
-		return;
+		return false;
 	due_ms = core->guest.due_ms ? core->guest.due_ms(core->guest.context) : UINT64_MAX;
 	if (due_ms == 0)
-		return;
+		return false;
 	due_ms = may_rest(idle, core) ? RTE_MIN(due_ms, due_ms_of(idle, core)) : core->now_ms;
 	if (due_ms > core->now_ms)
 		rest(idle, core, (uint32_t)(due_ms - core->now_ms));
 	else
 		nap(idle, core, idle->turns - turns);
+	return true;
+}
+
+/* After a turn without packets. Returns whether it has called core_sleep(). */
+static bool give_way(struct core_idle *idle, struct core *core, bool has_worked)
+{
+	if (!core_is_worker(core))
+		return be_idle(idle, core);
+	if (has_worked || shard_rest_is_behind(core->shard)) {
+		if (rte_rdtsc() >= idle->offer_at_tsc)
+			offer_cpu(idle);
+		return false;
+	}
+	if (!core->shared->idle_yields)
+		return be_idle(idle, core);
+	offer_cpu(idle);
+	return false;
+}
+
+/* Whether the turn has left no frame in the port, and the guest will report the next one. */
+static bool has_emptied_port(const struct core *core)
+{
+	const struct port *port = core->shared->port;
+
+	return core_sleep_is_in_guest(core) && port->wakes && !port->bypass &&
+	       core->behind_ms == 0 && !port_wake_has_frames(port, core->index);
 }
 
 void core_idle_init(struct core_idle *idle, const struct core *core)
 {
 	*idle = (struct core_idle){ .round_ticks = rte_get_tsc_hz() * MOVE_ROUND_NS / 1000000000u };
+	idle->poll_ticks = rte_get_tsc_hz() * POLL_US / US_PER_S;
 	prctl(PR_SET_TIMERSLACK, TIMER_SLACK_NS);
 	if (core->shared->idle_adaptive)
 		thread_slice_set(SLICE_NS);
@@ -166,29 +200,25 @@ void core_idle_after_turn(struct core_idle *idle, struct core *core, bool has_wo
 	const struct core_shared *shared = core->shared;
 	uint64_t busy_turns = core->counters.values[COUNT_BUSY_TURNS];
 	bool is_worker = core_is_worker(core);
-	bool had_packets = busy_turns != idle->busy_turns;
+	bool had_packets = is_worker ? busy_turns != idle->busy_turns : has_worked;
 
 	if (is_worker && !shared->idle_adaptive && !shared->idle_yields)
 		return;
 	idle->busy_turns = busy_turns;
-	idle->turns = has_worked ? 0 : RTE_MIN(idle->turns + 1, UINT32_C(1) << 16);
-	if (has_worked)
-		note_work(idle, core->now_ms);
+	note_turn(idle, core, has_worked);
 	if (core->lanes.moving > 0 || copy_core_is_syncing(core))
 		idle->moving_until_ms = core->now_ms + MOVING_AFTER_MS;
-	if (is_worker && shared->idle_adaptive)
+	if (is_worker && shared->idle_adaptive) {
 		tell_housekeeper(idle, core);
+		core->is_port_empty = has_emptied_port(core);
+	}
 	if (had_packets) {
 		idle->is_woken_by_port = false;
-	} else if (!is_worker) {
-		if (!has_worked)
-			be_idle(idle, core);
-	} else if (has_worked || shard_rest_is_behind(core->shard)) {
-		if (rte_rdtsc() >= idle->offer_at_tsc)
-			offer_cpu(idle);
-	} else if (shared->idle_yields) {
-		offer_cpu(idle);
-	} else {
-		be_idle(idle, core);
+		/* A turn with a slice of a move is too long to let requests wait for several. */
+		if (core->now_ms >= idle->moving_until_ms && ++idle->unlooked <= UNLOOKED_TURNS_MAX)
+			return;
 	}
+	idle->unlooked = 0;
+	if (had_packets || !give_way(idle, core, has_worked))
+		core_sleep_look(core);
 }

@@ -11,8 +11,8 @@
 
 /* A core that may sleep and has nothing to do:
  *
- *      polls on        shortly after much work: more is likely to come
- *      naps            after that; while it has work to come back to; and always if its port cannot wake it
+ *      polls on        for a moment, if work has often come that soon
+ *      naps            while it has work to come back to, and always if its port cannot wake it
  *      rests           otherwise: until it is woken, or the next thing is due
  *
  * Who gives a core work other than through its port or its guest's sockets rings its bell.
@@ -24,15 +24,16 @@
 /* Thread safety: the core's own. */
 struct core_idle {
 	uint32_t turns;        /* without anything to do, in a row */
-	uint32_t spell;        /* turns with work that came close together */
+	uint32_t spell;        /* grows with each short wait for work, and halves with a long one */
+	uint32_t unlooked;     /* turns since the last sleep or core_sleep_look() */
 	bool is_woken_by_port; /* and no frame has come since */
 	uint64_t busy_turns;   /* with packets, as counted after the turn before */
 	uint64_t round_ticks;  /* MOVE_ROUND_NS */
 	uint64_t
 		offer_at_tsc; /* when it next offers its CPU to other threads, although it has work */
-	uint64_t worked_ms;   /* by the core's clock, as the next three */
-	uint64_t asked_ms;
-	uint64_t busy_until_ms;
+	uint64_t poll_ticks;
+	uint64_t poll_until_tsc; /* the present wait for work is short until then */
+	uint64_t asked_ms;       /* by the core's clock, as the next one */
 	uint64_t moving_until_ms;
 	uint64_t asked;       /* requests, as counted before the last rest */
 	uint64_t copies_told; /* to the housekeeper */

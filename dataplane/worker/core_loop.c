@@ -257,6 +257,8 @@ static uint32_t receive(struct core *core)
 
 	if (core->index >= port_queues(port) || unlikely(core->command_seen != CORE_RUN))
 		return 0;
+	if (core->is_port_empty)
+		return 0;
 	count = port_receive(port, (uint16_t)core->index, mbufs, PORT_BURST_MAX);
 	if (count < PORT_BURST_MAX)
 		core->behind_ms = 0;

@@ -26,6 +26,18 @@ int core_sleep_port_fd(const struct core *core)
 	return core_is_worker(core) ? port_wake_fd(core->shared->port, core->index) : -1;
 }
 
+static void wait_in_guest(struct core *core, uint32_t ns)
+{
+	if (core->guest.wait(core->guest.context, ns))
+		core->is_port_empty = false;
+}
+
+void core_sleep_look(struct core *core)
+{
+	if (core->guest.wait && core_sleep_is_in_guest(core))
+		wait_in_guest(core, 0);
+}
+
 static bool wait_for_all(struct core *core, uint32_t ns, bool watches_port)
 {
 	enum { BELL, PORT, GUEST };
@@ -61,7 +73,7 @@ static bool wait_offline(struct core *core, uint32_t ns, bool watches_port)
 		__atomic_store_n(&core->routes_seen, UINT64_MAX, __ATOMIC_RELEASE);
 	reader_offline(core->reader);
 	if (core->guest.wait && core_sleep_is_in_guest(core))
-		core->guest.wait(core->guest.context, ns);
+		wait_in_guest(core, ns);
 	else
 		has_frames = wait_for_all(core, ns, watches_port);
 	__atomic_store_n(&core->routes_seen, routes_seen, __ATOMIC_RELAXED);
@@ -72,8 +84,12 @@ static bool wait_offline(struct core *core, uint32_t ns, bool watches_port)
 
 bool core_sleep(struct core *core, uint32_t ns, bool watches_port)
 {
-	bool has_frames = bell_begin_sleep(&core->bell) && wait_offline(core, ns, watches_port);
+	bool has_frames = false;
 
+	if (bell_begin_sleep(&core->bell))
+		has_frames = wait_offline(core, ns, watches_port);
+	else
+		core_sleep_look(core);
 	bell_reset(&core->bell);
 	return has_frames;
 }

@@ -20,6 +20,11 @@ bool core_sleep_is_in_guest(const struct core *core);
 /* Readable when the core's queue has frames; -1: there is no such thing. */
 int core_sleep_port_fd(const struct core *core);
 
+/* Notes the clients and frames that have come, without a sleep. A core that sleeps in its guest learns of them only by this and by core_sleep(),
+ * and makes a turn after each call of either.
+ */
+void core_sleep_look(struct core *core);
+
 /* Sleeps 'ns' at most (less than a second), offline for RCU, and not at all if the bell was rung. By the core's thread, between two turns.
  * Returns whether the port has ended it, which it can only with 'watches_port'.
  */
