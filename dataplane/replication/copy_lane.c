@@ -26,6 +26,8 @@
 
 /* What a lane carries is measured for so long, and a round trip: threads that wait for a CPU answer in bursts. */
 #define MEASURE_MS 16u
+/* The window counts a COPY once for each frame of this size that it needs. */
+#define FRAME_SIZE 1500u
 
 /* A COPY. */
 struct kept {
@@ -76,6 +78,9 @@ struct copy_lane {
 	uint32_t section_count; /* of the open COPY */
 
 	struct copy_window window;
+	uint32_t frames;      /* of the COPYs after 'acked' and before 'next' */
+	uint32_t frames_sent; /* likewise up to 'sent_max' */
+	uint32_t frames_max;  /* see copy_lane_limit_flight() */
 	uint64_t gap_at;      /* all from this number on was sent again because of a gap */
 	uint64_t progress_ms; /* since then the same COPY is the next to be acknowledged */
 	bool is_unheard;
@@ -86,6 +91,11 @@ struct copy_lane {
 static uint32_t kept_size(uint32_t size)
 {
 	return RTE_ALIGN((uint32_t)offsetof(struct kept, payload) + size, 8);
+}
+
+static uint32_t frames_of(const struct kept *copy)
+{
+	return (copy->size + FRAME_SIZE - 1) / FRAME_SIZE;
 }
 
 static struct kept *oldest(const struct copy_lane *lane)
@@ -158,6 +168,7 @@ void copy_lane_begin(struct copy_lane *lane, uint32_t id, uint32_t other_size_ma
 					 ? other_size_max
 					 : lane->own_size_max;
 	lane->next = 1;
+	lane->frames_max = UINT32_MAX;
 	lane->wanted = lane->own_size;
 	fit(lane);
 	copy_window_begin(&lane->window);
@@ -200,6 +211,16 @@ void copy_lane_widen(struct copy_lane *lane, uint32_t size, bool is_paced)
 	fit(lane);
 }
 
+void copy_lane_limit_flight(struct copy_lane *lane, uint64_t size)
+{
+	lane->frames_max = (uint32_t)(size / FRAME_SIZE) + 1;
+}
+
+uint32_t copy_lane_round_trip_ms(const struct copy_lane *lane)
+{
+	return lane->acked > 0 ? lane->window.shortest_ms : 0;
+}
+
 uint64_t copy_lane_used(const struct copy_lane *lane)
 {
 	return lane->used + lane->size;
@@ -223,13 +244,14 @@ bool copy_lane_is_cramped(const struct copy_lane *lane, uint32_t share)
 /* A clock of milliseconds shows a round trip as up to one shorter than it is. */
 static void measure(struct copy_lane *lane, uint64_t now_ms)
 {
-	uint64_t round_trip_ms = (lane->acked > 0 ? lane->window.shortest_ms : 0) + UINT64_C(1);
+	uint64_t round_trip_ms = copy_lane_round_trip_ms(lane) + UINT64_C(1);
 
 	if (now_ms < lane->measured_ms + MEASURE_MS + round_trip_ms)
 		return;
 	lane->wanted = RTE_MAX(2 * lane->carried * round_trip_ms / (now_ms - lane->measured_ms),
 			       lane->own_size);
-	lane->window.size_max = (uint32_t)(lane->wanted / lane->payload_size_max);
+	lane->window.size_max =
+		(uint32_t)(lane->wanted / RTE_MIN(lane->payload_size_max, FRAME_SIZE));
 	lane->wide = lane->used == 0 ? 0 : RTE_MIN(lane->wide, 2 * lane->used + lane->own_size);
 	lane->carried_before = lane->carried;
 	lane->carried = 0;
@@ -415,7 +437,9 @@ static void write_head(struct copy_lane *lane, uint64_t number, struct kept *cop
 
 static void note_sent(struct copy_lane *lane, struct kept *copy, uint64_t now_ms)
 {
+	lane->frames += frames_of(copy);
 	if (lane->next > lane->sent_max) {
+		lane->frames_sent += frames_of(copy);
 		lane->sent_max = lane->next;
 		copy->sent_ms = now_ms;
 		copy->item_ms = now_ms + lane->item_shift_ms;
@@ -443,7 +467,7 @@ bool copy_lane_wants_use(const struct copy_lane *lane)
 bool copy_lane_has_more(const struct copy_lane *lane)
 {
 	return (lane->next <= lane->closed_last || lane->size > 0) &&
-	       lane->next <= lane->acked + lane->window.size;
+	       lane->frames < RTE_MIN(lane->window.size, lane->frames_max);
 }
 
 bool copy_lane_is_unheard(const struct copy_lane *lane)
@@ -481,6 +505,7 @@ static const struct kept *forget(struct copy_lane *lane, uint64_t count)
 		copy = oldest(lane);
 		lane->used -= kept_size(copy->size);
 		lane->carried += kept_size(copy->size);
+		lane->frames_sent -= frames_of(copy);
 		lane->stats.backlog -= copy->backlog;
 		block_queue_pop(&lane->queue);
 	} while (--count > 0);
@@ -490,10 +515,11 @@ static const struct kept *forget(struct copy_lane *lane, uint64_t count)
 
 static void advance(struct copy_lane *lane, uint64_t number, uint64_t now_ms)
 {
+	const uint32_t frames_sent = lane->frames_sent;
 	const struct kept *copy = forget(lane, number - lane->acked);
 	const struct copy_progress progress = {
-		.count = (uint32_t)(number - lane->acked),
-		.underway = (uint32_t)(lane->sent_max - lane->acked),
+		.count = frames_sent - lane->frames_sent,
+		.underway = frames_sent,
 		.first_ms = (uint32_t)(now_ms - copy->sent_ms),
 		.last_ms = (uint32_t)now_ms - copy->last_ms,
 		.is_repeated = copy->is_repeated,
@@ -504,6 +530,7 @@ static void advance(struct copy_lane *lane, uint64_t number, uint64_t now_ms)
 	lane->stats.acked_item_ms = copy->item_ms;
 	lane->stats.answered_ms = now_ms;
 	lane->acked = number;
+	lane->frames -= RTE_MIN(lane->frames, progress.count);
 	if (lane->next <= number)
 		lane->next = number + 1;
 	lane->stats.underway = (uint32_t)(lane->next - 1 - number);
@@ -526,7 +553,8 @@ void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, uint8_t flag
 	if (!has_gap || lane->gap_at == number + 1 || lane->next == number + 1)
 		return;
 	lane->gap_at = number + 1;
-	copy_window_note_gap(&lane->window, lane->stats.underway);
+	copy_window_note_gap(&lane->window, lane->frames);
+	lane->frames = 0;
 	lane->next = lane->acked + 1;
 }
 
@@ -541,5 +569,6 @@ void copy_lane_tick(struct copy_lane *lane, uint64_t now_ms)
 	lane->progress_ms = now_ms;
 	lane->is_unheard = now_ms >= oldest(lane)->sent_ms + UNHEARD_MS &&
 			   now_ms >= lane->stats.answered_ms + UNHEARD_MS;
+	lane->frames = 0;
 	lane->next = lane->acked + 1;
 }

@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "dataplane/core/peer_room.h"
 #include "dataplane/core/peer_seal.h"
 #include "dataplane/core/peer_send.h"
 #include "dataplane/core/request_reply.h"
@@ -646,6 +647,8 @@ static void tick_way(struct core *core, struct copy_way *way)
 	bool is_tight = copy_lane_room(way->lane) < copy_lane_room_max(way->lane) / 8 * eighths;
 
 	copy_lane_set_awaited(way->lane, way->needed > 0);
+	copy_lane_limit_flight(way->lane, peer_room_share(core->replication->port_room, core->route,
+							  copy_lane_round_trip_ms(way->lane)));
 	copy_lane_tick(way->lane, core->now_ms);
 	if (core->now_ms >= copy_lane_stats(way->lane)->sent_ms + idle_ms)
 		copy_lane_ask(way->lane, core->replication->turn);

@@ -7,6 +7,7 @@
 #include "dataplane/core/request_local.h"
 #include "dataplane/core/request_reply.h"
 #include "dataplane/wire/wire_meta.h"
+#include "dataplane/wire/wire_opcode.h"
 #include "dataplane/replication/copy_send.h"
 
 /* After so long a reply is of no use: its client has given up, or soon will. */
@@ -19,6 +20,15 @@
 /* Records are so much longer than their operation: the heads of a section, a write and its answer, and that answer. */
 #define RECORD_MORE (WIRE_COPY_SECTION_SIZE + 2 * WIRE_COPY_RECORD_SIZE + 16u)
 
+/* Bytes of a reply's frame before and behind its answers, and of an answer that has no item's value, at most. */
+#define REPLY_MORE                                                                                 \
+	(PACKET_AT_UDP_PAYLOAD + WIRE_FORWARD_SIZE + WIRE_HEADER_SIZE + WIRE_FORWARD_TAIL_SIZE)
+#define ANSWER_SIZE_MAX (WIRE_REPLY_OP_SIZE + 32u)
+/* Operations of this mean size make a lane borrow room for a burst. */
+#define LARGE_OPERATION_SIZE 1024u
+/* The answers to parts wait for a lane that holds more bytes. */
+#define PACED_SIZE (128u << 10)
+
 /* ---- room ---- */
 
 /* Whether the lane takes so many bytes more than were let in since the last turn, and its list the replies of a whole batch. An empty lane takes any
@@ -30,11 +40,18 @@ static bool has_room(const struct core *core, const struct copy_way *way, uint32
 
 	return (copy_lane_room(way->lane) >= size + admitted ||
 		(admitted == 0 && copy_lane_done(way->lane) == UINT64_MAX)) &&
-	       reply_hold_has_room(way->held, SHARD_BATCH_MAX);
+	       reply_hold_has_room(way->held, core->replication->promised_size);
 }
 
-/* Bytes that its records take at most. */
-static uint32_t records_size(const struct core *core, const struct request *request)
+static bool may_answer_long(uint8_t opcode)
+{
+	return wire_opcode_rule(opcode)->returns_value || opcode == WIRE_META ||
+	       opcode == WIRE_GET_PART || opcode == WIRE_KEYS;
+}
+
+/* Bytes that its records take at most. '*answers_size' grows if an answer may be as long as a datagram. */
+static uint32_t records_size(const struct core *core, const struct request *request,
+			     uint32_t *answers_size)
 {
 	uint32_t size = request->view->payload_size;
 
@@ -42,6 +59,10 @@ static uint32_t records_size(const struct core *core, const struct request *requ
 		uint8_t opcode = core->batch.ops[i].wire.opcode;
 
 		size += RECORD_MORE;
+		if (likely(opcode == WIRE_SET && !wire_tells_cas(&core->batch.ops[i].wire)))
+			continue;
+		if (may_answer_long(opcode))
+			*answers_size = core->shared->datagram_size_max;
 		if (opcode == WIRE_APPEND || opcode == WIRE_PREPEND)
 			size += core->shared->value_size_max;
 		else if (wire_tells_cas(&core->batch.ops[i].wire))
@@ -89,23 +110,74 @@ static bool have_own_lanes_room(const struct core *core, const struct request *r
 	return true;
 }
 
+/* The nodes' own clients keep a window for each owner, so they send less when their answers wait. */
+static bool is_paced(const struct request *request)
+{
+	return request->view->source_ipv4 == REQUEST_LOCAL_IPV4;
+}
+
+void copy_wait_widen(struct core *core, const struct request *request, uint32_t partition,
+		     uint32_t size)
+{
+	struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		struct copy_way *way = out->is_needed ? &replication->ways[out->way] : NULL;
+
+		if (!way)
+			continue;
+		reply_hold_widen(way->held, &replication->pool, replication->promised_size);
+		if (size >= request->view->wire.op_count * LARGE_OPERATION_SIZE)
+			copy_lane_widen(way->lane, size + replication->admitted_size,
+					is_paced(request));
+	}
+}
+
+static __rte_noinline bool find_room(struct core *core, const struct request *request,
+				     uint32_t size)
+{
+	for (uint32_t i = request->op_first; i < request->op_end; i++)
+		copy_wait_widen(core, request, core->batch.keys.keys[i].partition, size);
+	return have_own_lanes_room(core, request, size);
+}
+
 bool copy_wait_may_write(struct core *core, const struct request *request)
 {
 	struct replication *replication = core->replication;
 	const uint32_t op_count = request->view->wire.op_count;
-	uint32_t size;
+	const uint32_t promised = core->batch.has_writes ? replication->promised_size : 0;
+	uint32_t size, answers_size = op_count * ANSWER_SIZE_MAX;
 
 	/* A request of several batches is not looked at one by one. */
-	if (unlikely(op_count > SHARD_BATCH_MAX))
+	if (unlikely(op_count > SHARD_BATCH_MAX)) {
+		replication->promised_size =
+			reply_hold_entry_size(REPLY_MORE + core->shared->datagram_size_max);
 		return have_all_lanes_room(core,
 					   request->view->payload_size + op_count * RECORD_MORE);
-	size = records_size(core, request);
+	}
+	size = records_size(core, request, &answers_size);
+	replication->promised_size = promised + reply_hold_entry_size(REPLY_MORE + answers_size);
 	/* Where lanes are fewer than operations, it is cheaper to ask all of them first. */
 	if (!(replication->way_count <= op_count && have_all_lanes_room(core, size)) &&
-	    !have_own_lanes_room(core, request, size))
+	    !have_own_lanes_room(core, request, size) && !find_room(core, request, size)) {
+		replication->promised_size = promised;
 		return false;
+	}
 	replication->admitted_size += size;
 	return true;
+}
+
+void copy_wait_pace(struct core *core, const struct request *request, uint16_t partition)
+{
+	struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->is_needed && is_paced(request) &&
+		    copy_lane_used(replication->ways[out->way].lane) > PACED_SIZE)
+			copy_need_add(&replication->noted, out->way, partition);
+	}
 }
 
 /* A lane that is full because its backup is silent is no overload. */
@@ -347,6 +419,15 @@ static size_t put_off(struct core *core, const struct request *request)
 	return (size_t)(to - request->reply);
 }
 
+/* The reply to a read leaves the room that writes were promised, and a block for further ones. */
+static bool may_hold_read(const struct core *core, const struct request *request, uint16_t way)
+{
+	uint32_t size = reply_hold_entry_size(REPLY_MORE + (uint32_t)(request->at - request->reply));
+
+	return reply_hold_has_room(core->replication->ways[way].held,
+				   size + core->replication->promised_size + BLOCK_SIZE_BYTES);
+}
+
 struct copy_need copy_wait_need(struct core *core, struct request *request)
 {
 	struct replication *replication = core->replication;
@@ -360,9 +441,7 @@ struct copy_need copy_wait_need(struct core *core, struct request *request)
 	if (likely(need.lanes == 0))
 		return need;
 	replication->noted = (struct copy_need){ 0 };
-	if (!request->has_ticket &&
-	    (need.has_no_room ||
-	     !reply_hold_has_room(replication->ways[need.way].held, SHARD_BATCH_MAX))) {
+	if (!request->has_ticket && (need.has_no_room || !may_hold_read(core, request, need.way))) {
 		request->at = request->reply + put_off(core, request);
 		return (struct copy_need){ 0 };
 	}
@@ -462,6 +541,7 @@ void copy_wait_release(struct core *core)
 	struct replication *replication = core->replication;
 
 	replication->admitted_size = 0;
+	replication->promised_size = 0;
 	for (uint32_t i = 0; i < replication->way_count; i++) {
 		if (copy_way_holds_replies(&replication->ways[i]))
 			release(core, (uint16_t)i);

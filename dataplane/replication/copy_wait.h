@@ -9,6 +9,11 @@
 bool copy_wait_may_write(struct core *core, const struct request *request);
 /* ... or dropped, if this says so. Acknowledgements wait in the port's queue behind such requests, and an answer costs nearly as much as a write. */
 bool copy_wait_sheds(struct core *core, const struct request *request);
+/* Lets the partition's lanes borrow for 'size' bytes of the request's records, if its values are large, and for the batch's replies. */
+void copy_wait_widen(struct core *core, const struct request *request, uint32_t partition,
+		     uint32_t size);
+/* A part was stored. If a lane is behind, the answer to a node's own client waits for it, so that the client sends no faster than the lane. */
+void copy_wait_pace(struct core *core, const struct request *request, uint16_t partition);
 /* Whether each copy of the partition has room for so many bytes of records. */
 bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size);
 /* The version that 'answer', to operation 'i' of the batch, tells of; 0 = none. Behind a CAS value that is the version of the item which the operation

@@ -15,6 +15,8 @@
  *      an answer, long queues; a gap      is halved
  *      no answer in time                  is one: the lane sends nothing new, so the other node sees that this one hears nothing
  *
+ * A long COPY counts as many times as it would fill frames of 1,500 bytes.
+ *
  * Thread safety: one thread. Time is the caller's.
  */
 struct copy_window {

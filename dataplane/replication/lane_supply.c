@@ -8,6 +8,8 @@
 
 /* Bytes of replies that wait for a lane: so many of the largest, and many more of writes. */
 #define HELD_FRAMES 256u
+/* A lane and its replies have no more bytes of their own, however long the datagrams are. */
+#define BOTH_SIZE_MAX (768u << 10)
 
 /* Of the largest datagram between nodes. */
 static uint32_t payload_size_max(const struct core *core)
@@ -18,7 +20,8 @@ static uint32_t payload_size_max(const struct core *core)
 
 static uint32_t held_size(uint32_t payload_size)
 {
-	return rte_align32pow2(HELD_FRAMES * payload_size);
+	return RTE_MIN(rte_align32pow2(HELD_FRAMES * payload_size),
+		       BOTH_SIZE_MAX - copy_lane_own_size(payload_size));
 }
 
 /* Each of the two queues has one block more than it asks for. */

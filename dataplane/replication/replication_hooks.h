@@ -66,7 +66,22 @@ static inline void replication_before_write(struct core *core, uint32_t i)
 	core->may_be_full |= copy_send_may_be_full(core, partition);
 }
 
+/* Before a piece of an upload is stored. It may complete parts of 'size' bytes. */
+static inline void replication_before_piece(struct core *core, const struct request *request,
+					    uint16_t partition, uint32_t size)
+{
+	if (core->has_backups)
+		copy_wait_widen(core, request, partition, size);
+}
+
 /* ---- after each operation ---- */
+
+static inline void replication_after_piece(struct core *core, const struct request *request,
+					   uint16_t partition)
+{
+	if (core->has_backups)
+		copy_wait_pace(core, request, partition);
+}
 
 /* The shard has put the write into the streams. Its 'answer' follows it there. */
 static inline void replication_after_operation(struct core *core, struct request *request,

@@ -145,6 +145,8 @@ struct replication {
 	uint64_t noted_ops;     /* bit i: 'noted' has what operation i of the batch waits for */
 	uint32_t
 		admitted_size; /* bytes of records of the requests that were let in since the last turn */
+	uint32_t promised_size; /* bytes that the held replies to the batch's writes may take */
+	uint32_t port_room;     /* see peer_room.h */
 	struct copy_way *ways;
 	uint32_t way_max;
 	uint32_t way_count; /* no later place has memory */

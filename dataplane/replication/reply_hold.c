@@ -11,8 +11,7 @@ struct reply_hold *reply_hold_create(uint32_t size, uint32_t frame_size_max)
 
 	if (!hold)
 		return NULL;
-	hold->entry_size_max = (uint32_t)sizeof(struct held_reply) + frame_size_max + 7;
-	if (block_queue_init(&hold->queue, size, hold->entry_size_max))
+	if (block_queue_init(&hold->queue, size, reply_hold_entry_size(frame_size_max)))
 		return hold;
 	reply_hold_destroy(hold);
 	return NULL;

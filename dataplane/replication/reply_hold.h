@@ -16,7 +16,6 @@
  */
 struct reply_hold {
 	struct block_queue queue;
-	uint32_t entry_size_max;
 	uint32_t count;
 };
 
@@ -58,10 +57,23 @@ void reply_hold_destroy(struct reply_hold *hold);
 /* Borrows what it may soon need, to have 'size_max' bytes at most, and gives the rest back. */
 void reply_hold_fit(struct reply_hold *hold, struct block_pool *pool, uint64_t size_max);
 
-/* Whether so many frames of any size are sure to find room. */
-static inline bool reply_hold_has_room(const struct reply_hold *hold, uint32_t count)
+/* Bytes that the entry of a frame takes at most. */
+static inline uint32_t reply_hold_entry_size(uint32_t frame_size)
 {
-	return block_queue_room(&hold->queue) >= (uint64_t)count * hold->entry_size_max;
+	return (uint32_t)sizeof(struct held_reply) + frame_size + 7;
+}
+
+/* Whether entries of so many bytes together are sure to find room. */
+static inline bool reply_hold_has_room(const struct reply_hold *hold, uint32_t size)
+{
+	return block_queue_room(&hold->queue) >= size;
+}
+
+/* Borrows until an empty list would have room for entries of 'size' bytes, as far as the pool allows. */
+static inline void reply_hold_widen(struct reply_hold *hold, struct block_pool *pool, uint32_t size)
+{
+	if (!reply_hold_has_room(hold, size))
+		block_queue_fit(&hold->queue, pool, size);
 }
 
 /* A new entry, last in the order, to be filled but for 'queued', 'size' and 'has_left'. NULL: no room. */

@@ -4,6 +4,7 @@
 
 #include <sys/param.h>
 
+#include "dataplane/replication/replication_hooks.h"
 #include "dataplane/wire/wire_part.h"
 #include "storage/large_read.h"
 
@@ -104,9 +105,12 @@ void request_put_part(const struct execution *e)
 		.size = e->op->value_size - WIRE_PUT_PART_SIZE,
 		.bytes = e->op->value + WIRE_PUT_PART_SIZE,
 	};
-	enum status status =
-		request_room_put_piece(e->core, key_of(e), peek_item(e), &name, &piece);
+	enum status status;
 
+	replication_before_piece(e->core, e->request, key_of(e)->partition, 2 * LARGE_PART_SIZE);
+	status = request_room_put_piece(e->core, key_of(e), peek_item(e), &name, &piece);
+	if (status == STATUS_OK)
+		replication_after_piece(e->core, e->request, key_of(e)->partition);
 	if (status == STATUS_RETRY) {
 		count_refused_uploads(e->core);
 		request_reply_retry(e->core, e->request, WIRE_PUT_PART);

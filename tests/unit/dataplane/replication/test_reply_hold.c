@@ -60,7 +60,7 @@ static void any_reply_may_leave_first(void)
 		struct held_reply *held;
 		uint64_t before = 0;
 
-		while (reply_hold_has_room(hold, 1)) {
+		while (reply_hold_has_room(hold, reply_hold_entry_size(FRAME_MAX))) {
 			held = reply_hold_add(hold, (uint32_t)(unit_random(&random) % FRAME_MAX));
 			CU_ASSERT_PTR_NOT_NULL_FATAL(held);
 			fill(held, ++last);
