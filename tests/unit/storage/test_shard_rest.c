@@ -147,6 +147,19 @@ static void a_light_load_seldom_wakes_the_housekeeper(void)
 	fixture_close(&scene.fixture);
 }
 
+static void a_heavy_load_leaves_little_retired(void)
+{
+	struct load load = { .per_ms = 200, .keys = 100 };
+	struct scene scene;
+
+	scene_begin(&scene);
+	for (uint32_t ms = 0; ms < 2000; ms++) {
+		write_for(&scene, &load, 1);
+		CU_ASSERT_TRUE_FATAL(stats_of(&scene).retired_pending < 1000);
+	}
+	fixture_close(&scene.fixture);
+}
+
 /* A heavy load overfills a cache, and a light one follows. The rings are those of the light one. */
 static struct load overfill_cache(bool is_eager)
 {
@@ -296,6 +309,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(the_housekeeper_is_told_of_new_items_and_until_old_ones_are_free),
 		UNIT_TEST(a_light_load_seldom_wakes_the_housekeeper),
+		UNIT_TEST(a_heavy_load_leaves_little_retired),
 		UNIT_TEST(a_full_cache_collects_only_what_no_write_waits_for),
 		UNIT_TEST(a_full_store_collects_nothing),
 		UNIT_TEST(items_expire_while_their_owner_sleeps),
