@@ -82,6 +82,41 @@ static inline struct wire_upload wire_upload_read(const uint8_t *value)
 	return (struct wire_upload){ wire_get_u32(value), wire_get_u32(value + 4) };
 }
 
+/* An owner outlines the value in its TOO_LARGE to the GET of a node's own client, if the reply has room. Release 0.3.0 neither sends nor
+ * reads this. The version is never a CAS value.
+ *
+ *      0 version u64 | 8 size u32 | 12 client_flags u32
+ */
+#define WIRE_OUTLINE_SIZE 16u
+
+struct wire_outline {
+	uint64_t version; /* 0 = there is no outline */
+	uint32_t size;
+	uint32_t client_flags;
+};
+
+static inline void wire_outline_write(uint8_t *value, const struct wire_outline *outline)
+{
+	wire_put_u64(value, outline->version);
+	wire_put_u32(value + 8, outline->size);
+	wire_put_u32(value + 12, outline->client_flags);
+}
+
+/* The largest value of any node, whatever its settings are today. */
+#define WIRE_TRANSFER_SIZE_MAX (16u << 20)
+
+/* All zero unless the reply has a valid one. */
+static inline struct wire_outline wire_outline_of(const struct wire_reply_op *reply)
+{
+	const uint8_t *value = reply->value;
+
+	if (reply->status != WIRE_TOO_LARGE || reply->value_size < WIRE_OUTLINE_SIZE ||
+	    wire_get_u64(value) == 0 || wire_get_u32(value + 8) - 1 >= WIRE_TRANSFER_SIZE_MAX)
+		return (struct wire_outline){ 0 };
+	return (struct wire_outline){ wire_get_u64(value), wire_get_u32(value + 8),
+				      wire_get_u32(value + 12) };
+}
+
 /* Bytes of the value that a PUT_PART of a key of 'key_size' bytes can bring in a datagram of 'datagram_size'. */
 static inline uint32_t wire_put_part_room(uint32_t datagram_size, uint32_t key_size)
 {

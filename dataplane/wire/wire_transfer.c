@@ -25,6 +25,15 @@ void wire_transfer_init_read(struct wire_transfer *transfer, struct wire_transfe
 					    .state = WIRE_TRANSFER_SIZING };
 }
 
+void wire_transfer_skip_sizing(struct wire_transfer *transfer, const struct wire_outline *outline)
+{
+	assert(transfer->state == WIRE_TRANSFER_SIZING && transfer->next == 0 && outline->size > 0);
+	transfer->state = WIRE_TRANSFER_READING;
+	transfer->total = outline->size;
+	transfer->version = outline->version;
+	transfer->client_flags = outline->client_flags;
+}
+
 void wire_transfer_init_write(struct wire_transfer *transfer, struct wire_transfer_limits limits,
 			      uint32_t total, uint32_t upload)
 {

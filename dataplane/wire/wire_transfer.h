@@ -27,8 +27,6 @@
 
 #define WIRE_TRANSFER_WINDOW_MAX 64u
 #define WIRE_TRANSFER_GAPS_MAX (2 * WIRE_TRANSFER_WINDOW_MAX)
-/* The largest value of any node, whatever its settings are today. */
-#define WIRE_TRANSFER_SIZE_MAX (16u << 20)
 
 enum wire_transfer_state {
 	WIRE_TRANSFER_SIZING,
@@ -100,6 +98,8 @@ struct wire_transfer_bytes {
  */
 void wire_transfer_init_read(struct wire_transfer *transfer, struct wire_transfer_limits limits);
 
+/* A read that has named no part yet begins with the outlined version, and asks for a whole window at once. No SIZED tells its size. */
+void wire_transfer_skip_sizing(struct wire_transfer *transfer, const struct wire_outline *outline);
 /* Writes 'total' bytes, 1 or more, without the client flags. 'upload' is a number that the session has not used. */
 void wire_transfer_init_write(struct wire_transfer *transfer, struct wire_transfer_limits limits,
 			      uint32_t total, uint32_t upload);

@@ -28,7 +28,7 @@ static void reply_unusual(const struct execution *e, const struct item *item)
 	if (value_fits(e, item))
 		reply_value(e, item, WIRE_OK, version_for(e, item));
 	else
-		reply(e, WIRE_TOO_LARGE, version_for(e, item));
+		request_reply_too_large(e, item);
 	if (e->op->flags & WIRE_BY_CAS)
 		answer[WIRE_AT_REPLY_FLAGS] |= reply_flags_of(item_stamp(item));
 }
@@ -47,7 +47,7 @@ static inline void execute_get(const struct execution *e)
 	else if (likely(bytes_fit(e, item, item_body_size(item))))
 		reply_bytes(e, item, item_body_size(item), WIRE_OK, item->version);
 	else
-		reply(e, WIRE_TOO_LARGE, item->version);
+		reply_unusual(e, item);
 }
 
 static void execute_exists(const struct execution *e)

@@ -4,6 +4,7 @@
 
 #include <sys/param.h>
 
+#include "dataplane/core/request_local.h"
 #include "dataplane/replication/replication_hooks.h"
 #include "dataplane/wire/wire_part.h"
 #include "storage/large_read.h"
@@ -15,6 +16,21 @@ static_assert(WIRE_PART_SIZE_MIN == LARGE_PIECE_SIZE_MIN &&
 static const struct key_ref *key_of(const struct execution *e)
 {
 	return &e->core->batch.keys.keys[e->i];
+}
+
+void request_reply_too_large(const struct execution *e, const struct item *item)
+{
+	const struct large_source source = large_read_present(item);
+	const struct wire_outline outline = { source.version, source.size,
+					      told_client_flags(e, item) };
+
+	if (e->request->view->source_ipv4 != REQUEST_LOCAL_IPV4 ||
+	    request_reply_room(e->request) < (int64_t)WIRE_OUTLINE_SIZE)
+		reply(e, WIRE_TOO_LARGE, version_for(e, item));
+	else
+		wire_outline_write(request_reply_open(e->core, e->request, WIRE_GET, WIRE_TOO_LARGE,
+						      version_for(e, item), WIRE_OUTLINE_SIZE),
+				   &outline);
 }
 
 /* ---- GET_PART ---- */

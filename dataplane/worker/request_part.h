@@ -12,6 +12,9 @@
  * Thread safety: the core's own.
  */
 
+/* Answers a GET whose item does not fit the reply. Any core that may read the item. */
+void request_reply_too_large(const struct execution *e, const struct item *item);
+
 void request_get_part(const struct execution *e);
 void request_put_part(const struct execution *e);
 
