@@ -15,9 +15,8 @@
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/core/request_local.h"
 
-/* Large values whose parts are under way, while the others wait; and those parts, of all and of one. */
+/* Large values whose parts are under way, while the others wait; and those parts of one. */
 #define TRANSFERS_MAX 8u
-#define PARTS_MAX 64u
 #define WINDOW_MAX 16u
 #define GONE_LOOK_MS 100u
 
@@ -39,6 +38,7 @@ struct control_request {
 	uint64_t look_ms;     /* when to ask whether the caller has gone */
 	struct wire_request_op op;
 	uint8_t *bytes; /* of a large value */
+	struct wire_outline outline;
 	struct core_transfer transfer;
 	uint8_t key[WIRE_KEY_SIZE_MAX];
 };
@@ -55,7 +55,7 @@ struct control_client {
 	uint32_t asked_count;
 	uint32_t upload_count; /* waiting ones too */
 	uint32_t transfer_count;
-	struct core_upload uploads[WIRE_UPLOADS_MAX];
+	struct core_transfers transfers;
 };
 
 static uint32_t client_flags_size(const struct wire_request_op *op)
@@ -81,7 +81,8 @@ static void post(void *context, struct rte_mbuf *mbuf, uint32_t worker)
 static uint8_t on_answer(void *context, struct core_question *question)
 {
 	(void)context;
-	(void)question;
+	if (question->is_part)
+		core_transfers_note_answer(question);
 	return 0;
 }
 
@@ -112,8 +113,8 @@ int control_client_create(struct control_client **result, const struct core_shar
 	}
 	client->shared = shared;
 	TAILQ_INIT(&client->requests);
-	for (uint32_t i = 0; i < WIRE_UPLOADS_MAX; i++)
-		client->uploads[i].token = core_client_draw_token(client->client);
+	core_transfers_init(&client->transfers, client->client, NULL);
+	client->transfers.parts_max = WINDOW_MAX;
 	*result = client;
 	return 0;
 }
@@ -227,6 +228,7 @@ static void take_question(struct control_client *client, struct control_request 
 		finish(client, request, answer_of_question(question));
 		return;
 	}
+	request->outline = wire_outline_of(&question->reply);
 	core_question_end(client->client, &request->question);
 	client->asked_count--;
 	request->state = REQUEST_WAITING;
@@ -244,11 +246,8 @@ static void run_transfer(struct control_client *client, struct control_request *
 {
 	struct core_transfer *transfer = &request->transfer;
 
-	core_transfer_take(transfer);
 	if (is_abandoned(client, request))
 		core_transfer_cancel(transfer);
-	transfer->machine.limits.window = MIN(PARTS_MAX / client->transfer_count, WINDOW_MAX);
-	core_transfer_ask(transfer, WINDOW_MAX);
 	if (core_transfer_is_over(transfer))
 		finish(client, request, answer_of_transfer(request));
 }
@@ -263,10 +262,10 @@ static void wait_for_turn(struct control_client *client, struct control_request 
 	if (client->transfer_count == TRANSFERS_MAX)
 		return;
 	if (!is_upload(request))
-		core_transfer_read(&request->transfer, &request->op, request->deadline_ms);
-	else if (!core_transfer_write(&request->transfer, &request->op, client->uploads,
-				      WIRE_UPLOADS_MAX, request->deadline_ms))
-		return;
+		core_transfer_read(&request->transfer, &request->op, &request->outline,
+				   request->deadline_ms);
+	else
+		core_transfer_write(&request->transfer, &request->op, request->deadline_ms);
 	request->state = REQUEST_TRANSFERRING;
 	client->transfer_count++;
 	run_transfer(client, request);
@@ -291,6 +290,7 @@ bool control_client_poll(struct control_client *client, uint64_t now_ms)
 	for (uint32_t i = 0; i < client->shared->worker_count; i++)
 		take_answers(client, client->shared->cores[i]->local_answers);
 	core_client_poll(client->client);
+	core_transfers_run(&client->transfers);
 	for (struct control_request *request = TAILQ_FIRST(&client->requests); request;
 	     request = next) {
 		next = TAILQ_NEXT(request, link);
@@ -366,7 +366,7 @@ int control_client_send(struct control_client *client, const struct wire_request
 	request->look_ms = now_ms + CONTROL_GONE_MS;
 	request->op = *op;
 	request->op.key = memcpy(request->key, op->key, op->key_size);
-	request->transfer.client = client->client;
+	request->transfer.all = &client->transfers;
 	request->transfer.room = make_room;
 	request->transfer.context = request;
 	error = core_client_fits(client->client, op) ? begin_question(client, request)

@@ -411,7 +411,7 @@ void partition_tell_parts_removed(struct partition *partition, uint64_t id, uint
 void partition_begin_copy(struct partition *partition, bool is_merging)
 {
 	partition_begin_import(partition);
-	partition->is_copy = true;
+	__atomic_store_n(&partition->is_copy, true, __ATOMIC_RELEASE);
 	partition->is_merging = is_merging;
 }
 
@@ -430,12 +430,12 @@ void partition_become_copy(struct partition *partition)
 {
 	assert(!partition->export && !partition->listener);
 	partition->mode = PARTITION_STAGING;
-	partition->is_copy = true;
+	__atomic_store_n(&partition->is_copy, true, __ATOMIC_RELEASE);
 }
 
 bool partition_is_copy(const struct partition *partition)
 {
-	return partition->is_copy;
+	return __atomic_load_n(&partition->is_copy, __ATOMIC_ACQUIRE); /* any reader asks */
 }
 
 void partition_keep_clock(struct partition *partition, uint64_t clock_ms)
@@ -498,7 +498,7 @@ void partition_finalize_import(struct partition *partition, uint32_t epoch, uint
 	partition_note_version(partition, version);
 	partition_set_epoch(partition, epoch);
 	partition->mode = PARTITION_LIVE;
-	partition->is_copy = false;
+	__atomic_store_n(&partition->is_copy, false, __ATOMIC_RELEASE);
 	partition->is_merging = false;
 }
 
@@ -515,7 +515,7 @@ bool partition_drop_close(struct partition *partition, const struct partition_sc
 	partition->drop_next = is_dropped || partition_scan_is_done(scan) ? 0 : scan->next;
 	if (is_dropped) {
 		partition->mode = PARTITION_LIVE;
-		partition->is_copy = false;
+		__atomic_store_n(&partition->is_copy, false, __ATOMIC_RELEASE);
 		partition->is_merging = false;
 		set_flushed(partition, 0, 0);
 	}

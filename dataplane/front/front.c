@@ -161,7 +161,7 @@ static uint64_t due_ms(void *context)
 		return 0;
 	if (oldest && front->turned_away_ms == front->core->now_ms)
 		return front->core->now_ms;
-	due = core_client_due_ms(front->host.client);
+	due = front_host_due_ms(&front->host);
 	if (front->host.lacks_memory)
 		due = RTE_MIN(due, front->stalled_looked_ms + IDLE_LOOK_MS);
 	if (oldest && idle_ms != 0) {

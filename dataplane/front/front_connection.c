@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "dataplane/front/front_large.h"
 #include "dataplane/front/front_state.h"
 #include "dataplane/worker/core_loop.h"
 
@@ -379,6 +380,34 @@ static void write_some(struct front *front, struct connection *connection,
 		memmove(output->bytes, output->bytes + sent, output->used);
 }
 
+/* As 'pass' of struct front_output. An error is left to the next write_some(), because the session is running. */
+static size_t pass_pieces(struct front_output *output, const struct iovec *pieces, uint32_t count)
+{
+	struct connection *connection = container_of(output->session, struct connection, session);
+	struct iovec all[FRONT_PIECES_MAX + 1];
+	const struct msghdr message = { .msg_iov = all, .msg_iovlen = count + 1 };
+	size_t size = output->used, own;
+	ssize_t sent;
+
+	if (connection->tls || !connection->is_writable)
+		return 0;
+	all[0] = (struct iovec){ output->bytes, output->used };
+	for (uint32_t i = 0; i < count; i++) {
+		all[i + 1] = pieces[i];
+		size += pieces[i].iov_len;
+	}
+	sent = sendmsg(connection->fd, &message, MSG_NOSIGNAL);
+	if (sent <= 0)
+		return 0;
+	connection->is_writable = (size_t)sent == size;
+	front_count_add(connection->session.counters, FRONT_COUNT_BYTES_WRITTEN, (uint64_t)sent);
+	note_activity(container_of(connection->session.host, struct front, host), connection);
+	own = RTE_MIN((size_t)sent, output->used);
+	output->used -= own;
+	memmove(output->bytes, output->bytes + own, output->used);
+	return (size_t)sent - own;
+}
+
 /* A reply without its end is kept as long as there is room: an error may take its place. */
 static void write_output(struct front *front, struct connection *connection,
 			 struct front_output *output, bool is_full)
@@ -433,6 +462,17 @@ static bool wants_input(const struct connection *connection)
 {
 	return !connection->session.first ||
 	       connection->session.dialect->is_filling(&connection->session);
+}
+
+/* Whether more is to be read now. A pipeline of large values fills many reads, which do not wait for answers while memory is ample. */
+static bool reads_on(const struct front *front, const struct connection *connection)
+{
+	const struct front_session *session = &connection->session;
+
+	return may_read(front, connection) &&
+	       (wants_input(connection) ||
+		(connection->input.size < RTE_MIN(session->need, (size_t)INPUT_SIZE) &&
+		 !session->is_over && front->host.large_size <= front->host.large_size_max / 4));
 }
 
 /* Whether replies wait for the client to read earlier ones. */
@@ -525,7 +565,10 @@ static bool begin_lingering(const struct front *front, struct connection *connec
 /* Returns whether it has something to do at once. */
 static bool serve(struct front *front, struct connection *connection)
 {
-	struct front_output output = { .bytes = front->output, .size = front->step_size };
+	struct front_output output = { .bytes = front->output,
+				       .size = front->step_size,
+				       .pass = pass_pieces,
+				       .session = &connection->session };
 	bool has_lingered = connection->lingers_until_tsc != 0;
 	size_t size, done;
 
@@ -549,7 +592,7 @@ static bool serve(struct front *front, struct connection *connection)
 		front_connection_lose(front, connection);
 	return connection->is_lost || connection->lingers_until_tsc != 0 ||
 	       lacks_room(connection) ||
-	       (connection->is_writable ? may_read(front, connection) && wants_input(connection)
+	       (connection->is_writable ? reads_on(front, connection)
 					: read_ahead(front, connection));
 }
 
@@ -580,6 +623,7 @@ uint32_t front_connections_serve(struct front *front)
 {
 	uint32_t served;
 
+	front_host_move_values(&front->host);
 	if (!front->to_serve || !front->to_serve->next)
 		return serve_listed(front);
 	front->host.is_gathering = true;

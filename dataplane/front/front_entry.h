@@ -82,7 +82,12 @@ static inline void front_entry_remove_first(struct front_session *session)
 	session->first = entry->next;
 	if (!session->first)
 		session->last = NULL;
-	session->large_count -= entry->is_large;
+	if (unlikely(entry->is_large)) {
+		session->large_count--;
+		session->ahead_size -= entry->ahead_size;
+		host->ahead_size -= entry->ahead_size;
+		entry->ahead_size = 0;
+	}
 	session->is_held &= !entry->holds;
 	session->entry_count--;
 	entry->next = host->free;

@@ -10,10 +10,13 @@
 
 static uint8_t pass_answer(void *context, struct core_question *question)
 {
-	struct front_asker *asker =
-		unlikely(question->is_part) ? core_transfer_context(question) : question->asker;
+	struct front_asker *asker = question->asker;
 
 	(void)context;
+	if (unlikely(question->is_part)) {
+		core_transfers_note_answer(question);
+		return 0;
+	}
 	return asker->answered(asker, question);
 }
 
@@ -29,8 +32,7 @@ int front_host_init(struct front_host *host, uint64_t seed)
 	    core_client_create(&host->client, &world, seed, pass_answer, NULL) != 0)
 		return -ENOMEM;
 	host->free_count = FRONT_ENTRIES_MAX;
-	for (uint32_t i = 0; i < FRONT_UPLOADS_MAX; i++)
-		host->uploads[i].token = core_client_draw_token(host->client);
+	core_transfers_init(&host->transfers, host->client, host->core);
 	wire_partition_keys(host->partition_keys, shared->partition_count);
 	for (uint32_t i = 0; i < FRONT_DIALECTS; i++) {
 		const struct front_dialect *dialect = host->node->dialects[i];
@@ -56,23 +58,23 @@ void front_host_fini(struct front_host *host)
 
 void front_host_turn(struct front_host *host)
 {
+	front_host_move_values(host);
 	for (uint32_t i = 0; i < FRONT_DIALECTS; i++) {
 		if (host->states[i])
 			host->node->dialects[i]->turn(host);
 	}
 	core_client_poll(host->client);
-	if (core_client_open(host->client) > 0)
+	if (core_client_open(host->client) > 0 || host->transfers.count > 0)
 		core_client_send(host->client, CORE_CLIENT_ALL);
 }
 
-uint32_t front_host_move_parts(struct front_host *host, struct core_transfer *transfer)
+uint64_t front_host_due_ms(const struct front_host *host)
 {
-	uint32_t asked;
+	uint64_t due_ms = core_client_due_ms(host->client);
 
-	host->part_count -= core_transfer_take(transfer);
-	asked = core_transfer_ask(transfer, FRONT_PARTS_MAX - host->part_count);
-	host->part_count += asked;
-	return asked;
+	return likely(host->transfers.count == 0)
+		       ? due_ms
+		       : RTE_MIN(due_ms, core_transfers_due_ms(&host->transfers));
 }
 
 void front_session_init(struct front_session *session, struct front_host *host,

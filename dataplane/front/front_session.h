@@ -25,10 +25,6 @@ struct front_node;
 /* That one command may need. */
 #define FRONT_COMMAND_ENTRIES_MAX 4u
 
-/* Values that are sent to their owners in parts at a time, and parts of all values that are on their way. */
-#define FRONT_UPLOADS_MAX 8u
-#define FRONT_PARTS_MAX 256u
-
 /* A large value has so long from its first part to its result, however often its owner puts it off or changes. */
 #define FRONT_TRANSFER_MS_MAX 30000u
 /* Bytes of output behind which the rest of a large value waits until they are sent. */
@@ -40,13 +36,18 @@ struct front_node;
 /* A session with so many operations on their way is worth waking other workers early, and polling for their answers. */
 #define FRONT_PIPELINE_MIN 8u
 
+struct iovec;
+
 struct front_output {
 	uint8_t *bytes;
 	size_t used;
 	size_t size;
+	/* Sends the used bytes and then 'pieces', as far as the client takes them now. Returns how many bytes of 'pieces'. May be NULL. */
+	size_t (*pass)(struct front_output *output, const struct iovec *pieces, uint32_t count);
+	struct front_session *session; /* for 'pass' */
 };
 
-/* The first member of whatever asks the node's client. A question's 'asker' and a transfer's 'context' point to it. */
+/* The first member of whatever asks the node's client. A question's 'asker' points to it. */
 struct front_asker {
 	core_question_done *answered; /* gets the asker as its context */
 };
@@ -69,10 +70,11 @@ struct front_entry {
 	struct front_entry *older;
 	struct front_entry *younger;
 	struct front_entry *next_line;
+	uint32_t ahead_size; /* see front_large_admit(); 0 in a free entry */
 	uint32_t hash;   /* of the key */
 	uint8_t use;     /* enum front_use */
 	bool is_waiting; /* for an older entry of its line */
-	bool is_large; /* the dialect goes on with it when it is the first entry, and tells it piece by piece */
+	bool is_large; /* the dialect moves its value apart from its question, and tells it piece by piece */
 	bool holds; /* no later command begins until it is told */
 };
 
@@ -139,8 +141,8 @@ struct front_host {
 	bool lacks_memory; /* for another large value; whoever makes room clears it */
 	bool needs_turn;   /* a dialect has work that no answer will wake */
 	void *states[FRONT_DIALECTS];
-	uint32_t part_count; /* on their way */
-	struct core_upload uploads[FRONT_UPLOADS_MAX];
+	uint64_t ahead_size; /* the sum of that of all entries */
+	struct core_transfers transfers;
 	struct front_counters counters[FRONT_DIALECTS];
 	struct client_refusal refusals[FRONT_DIALECTS][FRONT_REFUSAL_KINDS];
 	struct front_entry *lines[1u << FRONT_LINE_BITS]; /* by session and key */
@@ -157,6 +159,7 @@ struct front_session {
 	uint32_t open_count;    /* of operations on their way */
 	uint32_t waiting_count; /* of operations that wait for their keys */
 	uint32_t large_count;   /* of entries with 'is_large' */
+	uint32_t ahead_size;    /* the sum of that of its entries */
 	bool is_over;           /* the client said goodbye, or is refused: nothing more is read */
 	bool is_known;          /* the user has logged in */
 	bool is_starved; /* it waits for what others use, and is to be run in the next turn */
@@ -176,8 +179,17 @@ struct front_session {
 int front_host_init(struct front_host *host, uint64_t seed);
 void front_host_fini(struct front_host *host);
 
+/* Lets large values take the answers to their parts. Before sessions are served, this saves them a turn. */
+static inline void front_host_move_values(struct front_host *host)
+{
+	if (unlikely(host->transfers.count > 0))
+		core_transfers_run(&host->transfers);
+}
+
 /* Ends a turn of the core: the dialects do their own work, and all operations are sent, repeated or given up. */
 void front_host_turn(struct front_host *host);
+/* When the host needs its next turn, unless an answer comes first or it has 'needs_turn'. */
+uint64_t front_host_due_ms(const struct front_host *host);
 
 /* 'session' has the dialect's 'session_size'. The dialect's close() ends it. */
 void front_session_init(struct front_session *session, struct front_host *host,
@@ -233,8 +245,5 @@ bool front_session_may_wait(struct front_session *session);
 /* Counts a command as refused, and notes it for the log. 'answer' is a constant. */
 void front_count_refusal(struct front_session *session, enum front_refusal_kind kind,
 			 const char *answer);
-
-/* Takes the answered parts of a large value, and asks for as many more as the host allows. Returns how many it asked for. */
-uint32_t front_host_move_parts(struct front_host *host, struct core_transfer *transfer);
 
 #endif

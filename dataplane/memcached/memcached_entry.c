@@ -25,7 +25,6 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 {
 	struct memcached_entry *entry = memcached_entry_of(front_entry_add(&session->front));
 
-	entry->session = session;
 	entry->text = command->text;
 	entry->kind = (uint8_t)kind;
 	entry->refusal = MEMCACHED_DONE;
@@ -207,7 +206,7 @@ static bool lacks_value(const struct memcached_entry *entry)
 	       reply->value_size - WIRE_META_FOUND_SIZE != wire_meta_found_read(reply->value).size;
 }
 
-/* A value that no reply takes is read in parts, when all before it was told. gat touches it first; a node that has no memory for that gives it all the same.
+/* A value that no reply takes is read in parts. gat touches it first; a node that has no memory for that gives it all the same.
  * Any other read that needs a further step goes that way, too.
  * Returns what is to be asked next; 0 = nothing.
  */
@@ -230,7 +229,7 @@ static uint8_t find_large(struct memcached_entry *entry)
 				? lacks_value(entry)
 				: entry->removes_after || memcached_entry_has_to_claim(entry);
 	}
-	entry->session->front.large_count += entry->front.is_large;
+	memcached_session_of(entry)->front.large_count += entry->front.is_large;
 	return 0;
 }
 
@@ -241,7 +240,7 @@ static void find_large_result(struct memcached_entry *entry)
 	    entry->front.question.reply.status != WIRE_TOO_LARGE)
 		return;
 	entry->front.is_large = true;
-	entry->session->front.large_count++;
+	memcached_session_of(entry)->front.large_count++;
 }
 
 uint8_t memcached_entry_done(void *context, struct core_question *question)
@@ -367,7 +366,7 @@ static void count_result(struct front_counters *counters, const struct memcached
 	if (unlikely(entry->form.verb == MEMCACHED_DEBUG))
 		front_count(counters, MEMCACHED_COUNT_CMD_META);
 	if (unlikely(memcached_reply_error(result)))
-		count_error(entry->session, result);
+		count_error(memcached_session_of(entry), result);
 	switch (entry->form.verb) {
 	case MEMCACHED_GET:
 		front_count(counters, MEMCACHED_COUNT_CMD_GET);
@@ -722,8 +721,11 @@ bool memcached_entries_tell(struct front_session *front, struct front_output *ou
 	while (session->front.first) {
 		struct memcached_entry *entry = memcached_entry_of(session->front.first);
 
-		if (!is_due(session))
+		if (!is_due(session)) {
+			if (unlikely(front->large_count > 0))
+				memcached_transfers_run_ahead(front);
 			return true;
+		}
 		if (unlikely(output->size - output->used < size_min))
 			return false;
 		if (likely(!entry->front.is_large))

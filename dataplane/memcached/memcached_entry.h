@@ -26,7 +26,6 @@ enum memcached_entry_kind {
 
 struct memcached_entry {
 	struct front_entry front; /* the value of a large one comes or goes by 'transfer' */
-	struct memcached_session *session;
 	const char *text;
 	uint8_t kind; /* enum memcached_entry_kind */
 	uint8_t refusal; /* enum memcached_result that is told, whatever the operation was answered; DONE = none */
@@ -53,6 +52,11 @@ static_assert(MEMCACHED_REPLY_SIZE_MAX <= FRONT_REPLY_SIZE_MAX,
 static inline struct memcached_entry *memcached_entry_of(struct front_entry *entry)
 {
 	return (struct memcached_entry *)entry;
+}
+
+static inline struct memcached_session *memcached_session_of(const struct memcached_entry *entry)
+{
+	return entry->front.question.asker;
 }
 
 static inline bool memcached_entry_extends(const struct memcached_entry *entry)

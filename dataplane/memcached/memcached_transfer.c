@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "dataplane/front/front_large.h"
 #include "dataplane/memcached/memcached_expiry.h"
 
 #define VALUE_END "\r\n"
@@ -23,13 +24,13 @@ static uint32_t end_size_of(const struct memcached_transfer *transfer)
 
 /* ---- memory ---- */
 
-/* A value that has all memory for itself may be of any size. */
+/* A value may be of any size if it shares the memory only with those that went ahead, because they may be waiting for it. */
 static bool make_room(struct memcached_transfer *transfer, uint32_t total)
 {
 	struct front_host *host = host_of(transfer);
 	uint64_t size = (uint64_t)total + transfer->added_size + VALUE_END_SIZE;
 
-	if (host->large_size == transfer->added_size ||
+	if (host->large_size <= transfer->added_size + host->ahead_size ||
 	    host->large_size + size <= host->large_size_max)
 		transfer->bytes = malloc(size + WIRE_CLIENT_FLAGS_SIZE + WIRE_META_SIZE);
 	if (!transfer->bytes) {
@@ -66,18 +67,16 @@ static uint8_t *room_for_read(void *context, uint32_t total)
 	transfer->total = total;
 	if (!wants_bytes(transfer->entry))
 		wire_transfer_stop(&transfer->parts.machine, WIRE_OK);
-	else if (make_room(transfer, total))
+	else if (front_large_admit(&transfer->entry->front, total) && make_room(transfer, total))
 		memcpy(transfer->bytes + total, VALUE_END, VALUE_END_SIZE);
 	return transfer->bytes;
 }
 
-static uint8_t take_part(void *context, struct core_question *question)
+static void take_parts(void *context)
 {
 	const struct memcached_transfer *transfer = context;
 
-	(void)question;
 	front_session_answered(&transfer->session->front);
-	return 0;
 }
 
 static struct memcached_transfer *create(struct memcached_session *session, const uint8_t *key,
@@ -87,12 +86,12 @@ static struct memcached_transfer *create(struct memcached_session *session, cons
 
 	if (!transfer)
 		return NULL;
-	transfer->asker.answered = take_part;
 	transfer->session = session;
 	memcpy(transfer->key, key, key_size);
 	transfer->op.key = transfer->key;
 	transfer->op.key_size = (uint16_t)key_size;
-	transfer->parts.client = session->front.host->client;
+	transfer->parts.all = &session->front.host->transfers;
+	transfer->parts.done = take_parts;
 	transfer->parts.room = room_for_read;
 	transfer->parts.context = transfer;
 	return transfer;
@@ -217,13 +216,24 @@ static bool ask(struct memcached_transfer *transfer, uint8_t opcode, uint8_t fla
 	return ask_op(transfer, &op, next);
 }
 
-/* Returns whether the read or write is over. */
-static bool move_parts(struct memcached_transfer *transfer)
+/* A read or write in parts has begun. */
+static bool await_parts(struct memcached_transfer *transfer, enum memcached_transfer_state next)
 {
-	transfer->session->front.open_count +=
-		front_host_move_parts(host_of(transfer), &transfer->parts);
-	return core_transfer_is_over(&transfer->parts) ||
-	       (transfer->parts.open == 0 && starve(transfer));
+	transfer->session->front.open_count += !core_transfer_is_over(&transfer->parts);
+	return go_to(transfer, next);
+}
+
+static bool is_first(const struct memcached_transfer *transfer)
+{
+	return transfer->session->front.first == &transfer->entry->front;
+}
+
+/* The read begins again, with its full time, when its entry is the first one. */
+static bool defer(struct memcached_transfer *transfer)
+{
+	transfer->is_deferred = true;
+	transfer->state = TRANSFER_TO_READ;
+	return false;
 }
 
 /* Another attempt, after a want of memory or another client's write. */
@@ -413,17 +423,17 @@ static bool begin_reading(struct memcached_transfer *transfer)
 	drop_bytes(transfer);
 	if (host_of(transfer)->core->now_ms < transfer->wait_until_ms)
 		return starve(transfer);
-	core_transfer_read(&transfer->parts, &get, transfer->began_ms + FRONT_TRANSFER_MS_MAX);
-	if (!wants_bytes(transfer->entry))
-		wire_transfer_resize(&transfer->parts.machine, 1, 0);
-	return go_to(transfer, TRANSFER_READING);
+	core_transfer_read(&transfer->parts, &get, &transfer->outline,
+			   transfer->began_ms + FRONT_TRANSFER_MS_MAX);
+	transfer->outline = (struct wire_outline){ 0 };
+	return await_parts(transfer, TRANSFER_READING);
 }
 
 static bool go_on_reading(struct memcached_transfer *transfer)
 {
 	const struct wire_transfer *machine = &transfer->parts.machine;
 
-	if (!move_parts(transfer))
+	if (!core_transfer_is_over(&transfer->parts))
 		return false;
 	if (transfer->parts.outcome != CORE_ANSWERED)
 		return refuse(transfer, is_late(transfer) ? MEMCACHED_BUSY : MEMCACHED_NOT_YET);
@@ -432,7 +442,7 @@ static bool go_on_reading(struct memcached_transfer *transfer)
 	if (machine->status != WIRE_OK && machine->status != WIRE_RETRY)
 		return refuse(transfer, memcached_result_of_status(machine->status));
 	if (!transfer->bytes && wants_bytes(transfer->entry))
-		return read_again(transfer, 1);
+		return is_first(transfer) ? read_again(transfer, 1) : defer(transfer);
 	transfer->client_flags = machine->client_flags;
 	if (!transfer->added)
 		return compare_found(transfer);
@@ -454,6 +464,13 @@ static void keep_expiry(const struct memcached_transfer *transfer, struct wire_r
 	op->ttl_ms = expiry.ttl;
 }
 
+static void renew_expiry(void *context)
+{
+	struct memcached_transfer *transfer = context;
+
+	keep_expiry(transfer, &transfer->parts.whole);
+}
+
 static bool begin_writing(struct memcached_transfer *transfer)
 {
 	struct front_host *host = host_of(transfer);
@@ -472,10 +489,9 @@ static bool begin_writing(struct memcached_transfer *transfer)
 	/* what is stored in parts is no number for incr, however short it is */
 	if (transfer->added && core_client_fits(host->client, &op))
 		return ask_op(transfer, &op, TRANSFER_STORING);
-	if (core_transfer_write(&transfer->parts, &op, host->uploads, FRONT_UPLOADS_MAX,
-				transfer->began_ms + FRONT_TRANSFER_MS_MAX))
-		return go_to(transfer, TRANSFER_WRITING);
-	return is_late(transfer) ? refuse(transfer, MEMCACHED_BUSY) : starve(transfer);
+	transfer->parts.publishing = renew_expiry;
+	core_transfer_write(&transfer->parts, &op, transfer->began_ms + FRONT_TRANSFER_MS_MAX);
+	return await_parts(transfer, TRANSFER_WRITING);
 }
 
 /* Whether append or prepend have met another client's write, and begin again. */
@@ -504,8 +520,7 @@ static bool go_on_writing(struct memcached_transfer *transfer)
 	struct core_transfer *parts = &transfer->parts;
 	uint8_t status;
 
-	keep_expiry(transfer, &parts->whole);
-	if (!move_parts(transfer))
+	if (!core_transfer_is_over(parts))
 		return false;
 	status = parts->machine.status;
 	question->outcome = parts->outcome;
@@ -605,6 +620,8 @@ static bool begin(struct memcached_transfer *transfer)
 	if (transfer->bytes)
 		return go_to(transfer, TRANSFER_TO_WRITE);
 	note_found(transfer);
+	if (!memcached_entry_has_to_claim(transfer->entry) && !transfer->entry->removes_after)
+		transfer->outline = wire_outline_of(reply);
 	if (reply->opcode == WIRE_META) {
 		transfer->knows_ttl = true;
 		transfer->ttl_s = memcached_entry_ttl_s(transfer->entry,
@@ -663,17 +680,47 @@ bool memcached_transfer_run(struct memcached_entry *entry)
 		uint32_t key_size;
 		const uint8_t *key = core_question_key(&entry->front.question, &key_size);
 
-		entry->transfer = create(entry->session, key, key_size);
+		entry->transfer = create(memcached_session_of(entry), key, key_size);
 		if (!entry->transfer) {
-			entry->session->front.is_starved = true;
+			memcached_session_of(entry)->front.is_starved = true;
 			return false;
 		}
 		entry->transfer->entry = entry;
 		entry->transfer->op.opcode = WIRE_GET;
 	}
+	if (entry->transfer->is_deferred)
+		entry->transfer->began_ms = host_of(entry->transfer)->core->now_ms;
+	entry->transfer->is_deferred = false;
 	while (step(entry->transfer))
 		;
 	return entry->transfer->state == TRANSFER_DONE;
+}
+
+/* Whether a transfer only has to fetch the entry's value. */
+static bool only_fetches(const struct memcached_entry *entry)
+{
+	return !memcached_entry_extends(entry) && !entry->removes_after &&
+	       !memcached_entry_has_to_claim(entry);
+}
+
+void memcached_transfers_run_ahead(const struct front_session *front)
+{
+	bool has_room = true;
+
+	for (struct front_entry *next = front->first->next; next; next = next->next) {
+		struct memcached_entry *entry = memcached_entry_of(next);
+
+		if (entry->transfer) {
+			if (!entry->transfer->is_deferred)
+				memcached_transfer_run(entry);
+		} else if (next->is_large && has_room && only_fetches(entry)) {
+			uint32_t size = wire_outline_of(&next->question.reply).size;
+
+			has_room = front_large_admit(next, size ? size : FRONT_AHEAD_SIZE_GUESS);
+			if (has_room)
+				memcached_transfer_run(entry);
+		}
+	}
 }
 
 /* ---- telling ---- */
@@ -697,21 +744,13 @@ void memcached_transfer_answer(const struct memcached_transfer *transfer,
 
 bool memcached_transfer_write(struct memcached_transfer *transfer, struct front_output *output)
 {
-	/* a line may follow */
-	size_t room = MIN(output->size, FRONT_TRANSFER_OUTPUT_SIZE) - 16;
-	uint32_t left = transfer->total + end_size_of(transfer) - transfer->told;
+	struct iovec value = { transfer->bytes, transfer->total + end_size_of(transfer) };
 
 	if (!is_read(transfer) || !transfer->bytes || !wants_bytes(transfer->entry) ||
 	    transfer->entry->refusal != MEMCACHED_DONE)
 		return true;
 	transfer->session->front.gathered = 0;
-	room = output->used < room ? room - output->used : 0;
-	if (left < room)
-		room = left;
-	memcpy(output->bytes + output->used, transfer->bytes + transfer->told, room);
-	output->used += room;
-	transfer->told += (uint32_t)room;
-	return room == left;
+	return front_large_tell(output, &value, 1, &transfer->told, false);
 }
 
 /* ---- the end ---- */
@@ -720,7 +759,7 @@ void memcached_transfer_end(struct memcached_transfer *transfer)
 {
 	if (!transfer)
 		return;
-	host_of(transfer)->part_count -= core_transfer_fini(&transfer->parts);
+	core_transfer_fini(&transfer->parts);
 	if (transfer->session->store == transfer)
 		transfer->session->store = NULL;
 	drop_bytes(transfer);

@@ -15,8 +15,8 @@
  * Other reads that need a further step come here, too: an mg that has found a stale item claims it first, and a gat with a time that is
  * past removes the item afterwards.
  *
- * Each belongs to an entry, and is under way when that is the first one of its session. So what came before is done, and nothing that
- * comes behind a store, and no write of the same key behind a read, is begun.
+ * Each belongs to an entry, which keeps its place in the line of its key. Plain reads and stores of a session are under way together. The
+ * others begin when their entry is the first one.
  *
  * Without sockets and clocks, as the session.
  */
@@ -33,7 +33,7 @@ enum memcached_transfer_state {
 	TRANSFER_COMPARING,
 	TRANSFER_TO_TIME, /* append and prepend: the time to live is to be asked for */
 	TRANSFER_TIMING,
-	TRANSFER_TO_WRITE, /* when an upload is free */
+	TRANSFER_TO_WRITE,
 	TRANSFER_WRITING,
 	TRANSFER_STORING, /* instead, where the result of an append fits a datagram */
 	TRANSFER_TO_REMOVE, /* what the key had, since the value that was to replace it was refused, or its time is past */
@@ -42,7 +42,6 @@ enum memcached_transfer_state {
 };
 
 struct memcached_transfer {
-	struct front_asker asker;
 	struct memcached_session *session;
 	struct memcached_entry *entry;
 	enum memcached_transfer_state state;
@@ -60,6 +59,8 @@ struct memcached_transfer {
 	uint64_t cas;        /* that the value must have to which they add; 0 = any */
 	uint64_t found_cas;  /* of a read: what the owner has told of the item, ... */
 	uint8_t found_marks; /* ... with enum wire_reply_flag */
+	struct wire_outline outline; /* for the first attempt to read */
+	bool is_deferred;            /* it found no memory, and waits to be the first entry */
 	bool knows_ttl;
 	int64_t ttl_s;
 	bool is_wrapped; /* 'op' goes in a META */
@@ -86,6 +87,8 @@ bool memcached_transfer_is_filling(const struct memcached_transfer *transfer);
 /* Goes on with the value of a session's first entry, and begins if it is a read. Returns whether the reply can be told. */
 bool memcached_transfer_run(struct memcached_entry *entry);
 
+/* Goes on with the values behind the session's first entry, as far as front_large_admit() allows. */
+void memcached_transfers_run_ahead(const struct front_session *front);
 /* Fills in what the reply tells of the value, but for 'result'. */
 void memcached_transfer_answer(const struct memcached_transfer *transfer,
 			       struct memcached_answer *answer);

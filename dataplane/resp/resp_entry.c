@@ -3,6 +3,7 @@
 #include "dataplane/resp/resp_entry.h"
 
 #include "dataplane/resp/resp_batch.h"
+#include "dataplane/resp/resp_fetch.h"
 #include "dataplane/resp/resp_step.h"
 #include "dataplane/resp/resp_walk.h"
 
@@ -114,7 +115,8 @@ uint8_t resp_entry_answered(void *context, struct core_question *question)
 		entry->is_done = true;
 		front_entry_leave_line(&entry->front);
 	} else {
-		/* It goes to a step when it is the first entry, so that a pipeline of GETs has one large value in memory at a time. */
+		entry->is_fetching = entry->is_near = false;
+		entry->fetch = NULL;
 		entry->front.is_large = true;
 		session->front.large_count++;
 	}
@@ -123,12 +125,15 @@ uint8_t resp_entry_answered(void *context, struct core_question *question)
 }
 
 /* Goes on with a first entry that is not done. Returns whether it is done now. */
-static __rte_noinline bool go_on(struct resp_session *session, struct resp_entry *entry)
+static __rte_noinline bool go_on(struct resp_session *session, struct resp_entry *entry,
+				 struct front_output *output)
 {
 	struct core_question *question = &entry->front.question;
 	struct resp_word key;
 
-	if (entry->front.is_large && question->parcel) {
+	if (resp_fetch_is_wanted(entry)) {
+		resp_fetch_first(entry, output);
+	} else if (entry->front.is_large && question->parcel) {
 		key.at = core_question_key(question, &key.size);
 		resp_step_join(entry, key);
 		core_question_end(session->front.host->client, question);
@@ -222,6 +227,8 @@ static inline void remove_first(struct front_session *front)
 	resp_reply_replace(front->host, &entry->own.reply, resp_nothing());
 	if (unlikely(entry->kind == RESP_ENTRY_BATCH))
 		resp_batch_destroy(front->host, entry->batch);
+	if (unlikely(entry->front.is_large))
+		resp_fetch_forget(entry);
 	front_entry_remove_first(front);
 }
 
@@ -231,11 +238,13 @@ bool resp_entries_tell(struct front_session *front, struct front_output *output)
 	struct resp_entry *entry;
 
 	while ((entry = (struct resp_entry *)front->first) &&
-	       (entry->is_done || go_on(session, entry))) {
+	       (entry->is_done || go_on(session, entry, output))) {
 		if (!tell(session, entry, output))
 			return false;
 		remove_first(front);
 	}
+	if (unlikely(front->large_count > 0))
+		resp_fetch_ahead(front);
 	return true;
 }
 

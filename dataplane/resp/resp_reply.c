@@ -5,7 +5,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define HEAD_SIZE_MAX (DECIMAL_SIZE_MAX + 3)
+#include "dataplane/front/front_large.h"
+
+static_assert(DECIMAL_SIZE_MAX + 3 <= RESP_HEAD_SIZE_MAX, "a mark, a number and CRLF");
 
 struct resp_reply resp_line(struct front_host *host, enum resp_kind kind, const char *format, ...)
 {
@@ -115,7 +117,7 @@ static inline uint8_t *write_head(uint8_t *at, const struct resp_reply *reply, b
 void resp_reply_encode(struct front_host *host, struct resp_buffer *buffer, struct resp_reply reply,
 		       bool is_resp3)
 {
-	uint8_t head[HEAD_SIZE_MAX] = { 0 };
+	uint8_t head[RESP_HEAD_SIZE_MAX] = { 0 };
 
 	resp_buffer_add(host, buffer, head, (size_t)(write_head(head, &reply, is_resp3) - head));
 	resp_buffer_add(host, buffer, reply.bytes, reply.size);
@@ -138,31 +140,41 @@ struct resp_reply resp_reply_of_buffer(struct front_host *host, struct resp_buff
 	return reply;
 }
 
+bool resp_reply_write_pieces(const struct resp_reply *reply, struct iovec *pieces, uint32_t count,
+			     uint32_t *told, struct front_output *output)
+{
+	const struct front_session *session = output->session;
+	uint8_t head[RESP_HEAD_SIZE_MAX], end[] = { '\r', '\n' };
+
+	pieces[0] = (struct iovec){ head, (size_t)(write_head(head, reply, false) - head) };
+	pieces[count - 1] = (struct iovec){ end, sizeof(end) };
+	if (!front_large_tell(output, pieces, count, told, session && session->entry_count == 1))
+		return false;
+	*told = 0;
+	return true;
+}
+
+static __rte_noinline bool write_large(const struct resp_reply *reply, uint32_t *told,
+				       struct front_output *output)
+{
+	struct iovec pieces[3] = { [1] = { (void *)(uintptr_t)reply->bytes, reply->size } };
+
+	return resp_reply_write_pieces(reply, pieces, RTE_DIM(pieces), told, output);
+}
+
 bool resp_reply_write(const struct resp_reply *reply, bool is_resp3, uint32_t *told,
 		      struct front_output *output)
 {
 	uint8_t *at = output->bytes + output->used;
-	uint32_t size = reply->size - *told;
-	bool ends = true;
 
 	if (unlikely(reply->kind == RESP_NOTHING))
 		return true;
-	if (unlikely(reply->size > FRONT_PAGE_SIZE_MAX)) {
-		size_t end = RTE_MIN(output->size, (size_t)FRONT_TRANSFER_OUTPUT_SIZE) -
-			     HEAD_SIZE_MAX - 2;
-
-		if (output->used >= end)
-			return false;
-		ends = size <= end - output->used;
-		size = ends ? size : (uint32_t)(end - output->used);
-	}
-	if (likely(*told == 0))
-		at = write_head(at, reply, is_resp3);
-	if (size > 0)
-		at = mempcpy(at, reply->bytes + *told, size);
-	if (ends)
-		at = mempcpy(at, "\r\n", 2);
-	*told = ends ? 0 : *told + size;
+	if (unlikely(reply->size > FRONT_PAGE_SIZE_MAX))
+		return write_large(reply, told, output);
+	at = write_head(at, reply, is_resp3);
+	if (reply->size > 0)
+		at = mempcpy(at, reply->bytes, reply->size);
+	at = mempcpy(at, "\r\n", 2);
 	output->used = (size_t)(at - output->bytes);
-	return ends;
+	return true;
 }

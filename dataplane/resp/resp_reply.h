@@ -32,6 +32,9 @@ struct resp_reply {
 	};
 };
 
+/* Bytes before those of a reply, at most. */
+#define RESP_HEAD_SIZE_MAX 24u
+
 #define RESP_SYNTAX "ERR syntax error"
 #define RESP_NO_INTEGER "ERR value is not an integer or out of range"
 
@@ -114,5 +117,8 @@ struct resp_reply resp_reply_of_buffer(struct front_host *host, struct resp_buff
 /* Adds the reply to an output that has front_output_size_min() left. '*told' is 0 at first. False: a large reply goes on in the next call. */
 bool resp_reply_write(const struct resp_reply *reply, bool is_resp3, uint32_t *told,
 		      struct front_output *output);
+/* Does the same for a large reply whose bytes are in 'pieces'. The first and the last piece are left free for this function. */
+bool resp_reply_write_pieces(const struct resp_reply *reply, struct iovec *pieces, uint32_t count,
+			     uint32_t *told, struct front_output *output);
 
 #endif

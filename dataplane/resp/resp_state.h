@@ -16,6 +16,7 @@
  *        resp_walk     visits all partitions for it
  *        resp_batch    splits it, or a transaction, into calls, and joins their replies
  *      resp_entry      carries out the calls for one key, by one operation or else by
+ *        resp_fetch    fetching the large value of a GET, or
  *        resp_step     reading the key, running them and their scripts on its image, and writing it back
  */
 
@@ -30,6 +31,7 @@ struct resp_host {
 		uint64_t first_ms;
 		uint64_t last_ms;
 	} streaks[RESP_STEP_BUCKETS];
+	struct resp_fetch *fetches[RESP_STEP_BUCKETS]; /* the newest one for each hash, or NULL */
 	struct resp_step *ready; /* steps that can go on, oldest first */
 	struct resp_step *ready_last;
 	/* See find_room() in resp_session.c. */
@@ -88,6 +90,10 @@ struct resp_entry {
 	uint8_t kind; /* enum resp_entry_kind */
 	bool is_resp3;
 	bool is_done; /* its calls have their replies */
+	/* Only an entry with 'is_large' has these three. */
+	bool is_fetching;         /* it waits for its own fetch, or for that of another entry */
+	bool is_near;             /* this node had its value when it last looked */
+	struct resp_fetch *fetch; /* is owned; may be NULL */
 	struct resp_call *calls;
 	struct resp_batch *batch; /* or NULL */
 	struct resp_call own;

@@ -75,6 +75,8 @@ struct core_question {
 	uint16_t unanswered_at;
 	uint8_t unanswered_index;
 	uint8_t number[sizeof(uint64_t)]; /* in the reply that was recalled */
+	uint8_t refusal_count;            /* of RETRYs so far */
+	bool takes_retry;                 /* of a part: RETRY is an answer, and is not repeated */
 	void *asker;                      /* the asker's own */
 	uint64_t token;                   /* of the parcels that hold it; 0 = the client's */
 	uint64_t due_ms;
@@ -122,8 +124,11 @@ bool core_client_ask(struct core_client *client, uint32_t hash, struct core_ques
 bool core_client_ask_alone(struct core_client *client, struct core_question *question,
 			   const struct wire_request_op *op, uint64_t token);
 
-/* A random token for that. Each write by it is answered before the next one is asked. */
-uint64_t core_client_draw_token(struct core_client *client);
+/* Such a token. Each write by it is answered before the next one is asked. */
+struct core_token {
+	uint64_t token;
+	uint32_t upload; /* the number of its last one */
+};
 
 enum core_client_whom {
 	CORE_CLIENT_SELF,    /* what this worker is likely to answer at once */

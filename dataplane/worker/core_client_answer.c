@@ -10,13 +10,19 @@
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_partition.h"
+#include "dataplane/wire/wire_part.h"
 #include "dataplane/wire/wire_recall.h"
 #include "dataplane/worker/core_client_ask.h"
+#include "dataplane/worker/core_client_pace.h"
 #include "dataplane/worker/core_client_probe.h"
 #include "dataplane/worker/request_forward.h"
 
 /* Refused by a node that is not the owner, or not any more: who is it will be known soon. */
 #define REFUSED_WAIT_MS 5u
+/* A large value that is put off waits twice as long after every fourth time, up to this count. */
+#define REFUSALS_MAX 12u
+/* A reply leaves room for values that are a quarter longer than the recent ones, but by no more bytes than this. */
+#define VALUE_MARGIN_MAX 256u
 
 /* The question is its write again. */
 static void end_recall(struct core_client *client, struct core_question *question)
@@ -82,17 +88,43 @@ static void take_refusal(struct core_client *client, struct core_question *quest
 		core_client_ask_again(client, question, wait_ms);
 }
 
-/* What answers are likely to take: a moving average that is quick to grow. */
-static void learn_value_size(struct core_client *client, const struct core_question *question)
+static uint32_t retry_wait_ms(struct core_question *question)
 {
-	uint32_t size = question->reply.value_size;
+	if (question->parcel->window && question->refusal_count < REFUSALS_MAX)
+		question->refusal_count++;
+	return request_local_wait_ms(&question->reply) << question->refusal_count / 4;
+}
 
-	if (!wire_opcode_rule(question->reply.opcode)->returns_value ||
-	    question->reply.status != WIRE_OK || wire_opcode_is_part(question->reply.opcode))
+/* What answers are likely to take: a moving average that is quick to grow. */
+static void learn_value_size(struct core_client *client, uint32_t size)
+{
+	if (size == client->value_size)
 		return;
 	client->value_size = size > client->value_size
 				     ? (client->value_size + size + 1) / 2
 				     : client->value_size - (client->value_size - size) / 16;
+	client->value_room = client->value_size + MIN(client->value_size / 4, VALUE_MARGIN_MAX);
+}
+
+static bool has_value(const struct wire_reply_op *reply)
+{
+	if (reply->status != WIRE_OK || wire_opcode_is_part(reply->opcode))
+		return false;
+	return wire_opcode_rule(reply->opcode)->returns_value ||
+	       (reply->opcode == WIRE_META && reply->value_size > WIRE_META_FOUND_SIZE);
+}
+
+/* Whether a read was perhaps TOO_LARGE only beside the others of its parcel. */
+static bool may_fit_alone(struct core_client *client, const struct core_question *question)
+{
+	const struct wire_outline outline = wire_outline_of(&question->reply);
+
+	if (question->is_write || question->is_alone || question->parcel->count == 1 ||
+	    outline.size > core_client_datagram_size(client))
+		return false;
+	if (outline.version != 0)
+		learn_value_size(client, outline.size);
+	return true;
 }
 
 /* Makes the reply of a RECALL that of its write. False: the outcome stays unknown. */
@@ -125,7 +157,10 @@ static void take_reply(struct core_client *client, struct core_question *questio
 	switch (reply->status) {
 	case WIRE_RETRY:
 		note_sign(client, question);
-		take_refusal(client, question, request_local_wait_ms(reply));
+		if (question->is_part && question->takes_retry)
+			core_client_finish(client, question, CORE_ANSWERED);
+		else
+			take_refusal(client, question, retry_wait_ms(question));
 		break;
 	case WIRE_NOT_OWNER:
 		/* two nodes may each think for a while that the other one has it */
@@ -140,15 +175,15 @@ static void take_reply(struct core_client *client, struct core_question *questio
 		take_refusal(client, question, REFUSED_WAIT_MS);
 		break;
 	case WIRE_TOO_LARGE:
-		/* perhaps only beside the others: then its answer teaches how much they take */
-		if (!question->is_write && !question->is_alone && question->parcel->count > 1) {
+		if (may_fit_alone(client, question)) {
 			question->is_alone = true;
 			core_client_ask_again(client, question, 0);
 			break;
 		}
 		/* fall through */
 	default:
-		learn_value_size(client, question);
+		if (has_value(reply))
+			learn_value_size(client, reply->value_size);
 		core_client_finish(client, question, CORE_ANSWERED);
 	}
 }
@@ -182,6 +217,7 @@ static bool read_replies(const struct core_parcel *parcel, const uint8_t *payloa
 static void settle(struct core_client *client, struct core_parcel *parcel)
 {
 	client->places[parcel->sequence % PLACES] = NULL;
+	core_client_leave_window(parcel);
 	parcel->held++; /* until all were told */
 	for (uint32_t i = 0; i < parcel->count; i++)
 		take_reply(client, parcel->questions[i]);
@@ -212,12 +248,13 @@ void core_client_answer(struct core_client *client, struct rte_mbuf *mbuf)
 		return;
 	}
 	parcel->is_unanswered = false;
+	if (unlikely(parcel->window))
+		core_client_note_reply(client, parcel);
 	if (unlikely(is_open_still(parcel))) {
 		for (uint32_t i = 0; i < parcel->count; i++)
 			note_sign(client, parcel->questions[i]);
 		parcel->interval_ms = REQUEST_LOCAL_REPEAT_MS;
-		parcel->due_ms = core_client_now_ms(client) +
-				 request_local_wait_ms(&parcel->questions[0]->reply);
+		parcel->due_ms = core_client_now_ms(client) + retry_wait_ms(parcel->questions[0]);
 		rte_pktmbuf_free(mbuf);
 		return;
 	}

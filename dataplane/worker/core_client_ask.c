@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "dataplane/core/request_local.h"
+#include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_part.h"
 #include "dataplane/wire/wire_partition.h"
 
 /* ---- whom to ask ---- */
@@ -48,8 +50,12 @@ static uint32_t reply_size_of(const struct core_client *client, const struct wir
 {
 	const struct wire_opcode_rule *rule = wire_opcode_rule(op->opcode);
 
+	if (unlikely(op->opcode == WIRE_GET_PART))
+		return WIRE_REPLY_OP_SIZE + wire_get_part_read(op->value).size;
+	if (unlikely(op->opcode == WIRE_META) && wire_meta_opcode(op) == WIRE_GET)
+		return WIRE_REPLY_OP_SIZE + rule->number_size + client->value_room;
 	return WIRE_REPLY_OP_SIZE + rule->number_size +
-	       (rule->returns_value ? client->value_size + client->value_size / 4 : 0);
+	       (rule->returns_value ? client->value_room : 0);
 }
 
 static bool has_room(const struct core_client *client, const struct core_parcel *parcel,
@@ -110,6 +116,13 @@ static struct core_parcel *open_parcel(struct core_client *client, uint32_t dest
 	parcel->interval_ms = REQUEST_LOCAL_REPEAT_MS;
 	client->places[parcel->sequence % PLACES] = parcel;
 	return parcel;
+}
+
+void core_client_renumber(struct core_client *client, struct core_parcel *parcel)
+{
+	client->places[parcel->sequence % PLACES] = NULL;
+	parcel->sequence = next_sequence(client);
+	client->places[parcel->sequence % PLACES] = parcel;
 }
 
 void core_client_close_parcel(struct core_client *client, uint32_t index)
@@ -203,6 +216,7 @@ static void begin_question(struct core_client *client, struct core_question *que
 {
 	core_client_begin_time(client, question, opcode, partition);
 	question->unanswered = NULL;
+	question->refusal_count = 0;
 	client->open_count++;
 }
 
@@ -309,9 +323,4 @@ bool core_client_ask_alone(struct core_client *client, struct core_question *que
 	begin_question(client, question, op->opcode, partition);
 	core_client_put_into(client, parcel, question, op);
 	return true;
-}
-
-uint64_t core_client_draw_token(struct core_client *client)
-{
-	return core_client_draw(client);
 }

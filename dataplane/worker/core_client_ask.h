@@ -8,6 +8,8 @@
 /* Nothing more is put into the parcel at 'index' of those being filled. */
 void core_client_close_parcel(struct core_client *client, uint32_t index);
 
+/* Gives a parcel that was never sent the newest sequence. The caller then sets its token. */
+void core_client_renumber(struct core_client *client, struct core_parcel *parcel);
 /* Adds the operation of a question to the parcel. */
 void core_client_put_into(struct core_client *client, struct core_parcel *parcel,
 			  struct core_question *question, const struct wire_request_op *op);

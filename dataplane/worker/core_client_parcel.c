@@ -8,8 +8,10 @@
 #include <sys/param.h>
 
 #include "dataplane/core/core_outbox.h"
+#include "dataplane/core/peer_room.h"
 #include "dataplane/core/request_local.h"
 #include "dataplane/wire/wire_partition.h"
+#include "dataplane/worker/core_client_pace.h"
 #include "dataplane/worker/core_loop.h"
 #include "dataplane/worker/request_dispatch.h"
 
@@ -92,6 +94,7 @@ int core_client_create(struct core_client **result, const struct core_client_wor
 		return -ENOMEM;
 	}
 	client->world = *world;
+	client->port_room = peer_room_of_port(world->shared->port);
 	client->done = done;
 	client->context = context;
 	prng_init(&client->random, seed);
@@ -120,6 +123,8 @@ void core_client_release(struct core_client *client, struct core_parcel *parcel)
 	if (--parcel->held > 0)
 		return;
 	rte_pktmbuf_free(parcel->reply);
+	if (unlikely(parcel->has_borrowed))
+		core_client_return_token(client, parcel->borrowed);
 	if (client->keeping == parcel)
 		client->keeping = NULL;
 	client->used_count--;

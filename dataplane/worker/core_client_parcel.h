@@ -6,6 +6,7 @@
 #include "dataplane/worker/core_client.h"
 #include "dataplane/core/route_table.h"
 #include "dataplane/wire/wire_partition.h"
+#include "dataplane/worker/core_window.h"
 #include "storage/prng.h"
 
 /* Parcels in use, and those of them that are being filled. */
@@ -13,6 +14,9 @@
 #define FILLING_MAX 32u
 
 #define PLACES (2 * PARCELS_MAX) /* by sequence */
+
+/* In a larger cluster, several nodes share a window. */
+#define WINDOWS_MAX 64u
 
 /* Whom the operations of a parcel are for. */
 enum destination {
@@ -42,9 +46,15 @@ struct core_parcel {
 	bool is_sent;
 	bool is_unanswered; /* a copy is on its way */
 	bool is_ambiguous;  /* so were two at a time: an answer may be to either */
+	bool has_borrowed;  /* its token */
 	struct rte_mbuf *reply;
+	struct core_window *window; /* NULL: it has no large values */
 	struct core_question *questions[CORE_PARCEL_OPERATIONS_MAX];
 	uint8_t *bytes; /* of the datagram */
+	/* Only a parcel with a window has these. */
+	struct core_claim claim;
+	struct core_token borrowed;
+	uint64_t first_sent_ms;
 };
 
 /* Asks a silent partition again and again, until its owner answers. */
@@ -65,6 +75,7 @@ struct core_client {
 	uint32_t sequence_first; /* no parcel of this token before it is open */
 	uint32_t open_count;     /* questions */
 	uint32_t value_size;     /* that answers are likely to have */
+	uint32_t value_room;     /* that a reply leaves for each of them */
 	uint32_t filling_count;
 	struct core_parcel *filling[FILLING_MAX];
 	struct core_parcel *closed; /* full, not sent */
@@ -80,6 +91,11 @@ struct core_client {
 	struct core_question *again;
 	bool has_more; /* of these, to be asked at once */
 	uint64_t looked_ms;
+	uint64_t awaited_windows; /* bit i: claims may wait in window i */
+	uint32_t port_room;       /* see peer_room.h */
+	uint32_t spare_count;
+	struct core_token spare_tokens[PARCELS_MAX];
+	struct core_window windows[WINDOWS_MAX]; /* by node */
 	struct core_parcel
 		*places[PLACES]; /* by sequence: those that are sent and have no final answer */
 	struct core_parcel parcels[PARCELS_MAX];

@@ -7,6 +7,7 @@
 #include "dataplane/core/request_local.h"
 #include "dataplane/wire/wire_recall.h"
 #include "dataplane/worker/core_client_ask.h"
+#include "dataplane/worker/core_client_pace.h"
 
 /* Deadlines and changes of owners are looked at so often, at least. */
 #define LOOK_MS 4u
@@ -18,6 +19,7 @@ static void give_up(struct core_client *client, struct core_parcel *parcel)
 	bool is_known = !parcel->is_unanswered && !parcel->is_ambiguous;
 
 	client->places[parcel->sequence % PLACES] = NULL;
+	core_client_leave_window(parcel);
 	parcel->held++;
 	for (uint32_t i = 0; i < parcel->count; i++) {
 		struct core_question *question = parcel->questions[i];
@@ -40,6 +42,7 @@ static bool has_successor(struct core_client *client, const struct core_parcel *
 static void recall_all(struct core_client *client, struct core_parcel *parcel)
 {
 	client->places[parcel->sequence % PLACES] = NULL;
+	core_client_leave_window(parcel);
 	for (uint8_t i = 0; i < parcel->count; i++) {
 		struct core_question *question = parcel->questions[i];
 
@@ -71,7 +74,7 @@ static void look_at_parcels(struct core_client *client)
 	for (uint32_t i = 0; i < PLACES; i++) {
 		struct core_parcel *parcel = client->places[i];
 
-		if (!parcel || !parcel->is_sent)
+		if (!parcel || (!parcel->is_sent && !parcel->window))
 			continue;
 		if (now_ms >= deadline_of(client, parcel)) {
 			/* the answer to a write that has just left tells more than "unknown" */
@@ -80,10 +83,14 @@ static void look_at_parcels(struct core_client *client)
 				give_up(client, parcel);
 			continue;
 		}
+		if (!parcel->is_sent) /* it waits for its window */
+			continue;
 		/* A limited wait may end before the next repetition, so a RECALL does not wait for that. */
 		if (now_ms < parcel->due_ms &&
 		    !(client->wait_ms != 0 && has_successor(client, parcel)))
 			continue;
+		if (parcel->window && parcel->is_unanswered)
+			core_window_note_trouble(parcel->window, now_ms);
 		if (has_successor(client, parcel))
 			recall_all(client, parcel);
 		else
@@ -161,6 +168,25 @@ static void look_at_questions(struct core_client *client)
 
 /* ---- turns ---- */
 
+/* The parts of a value leave in their order, by which its owner knows when a read has ended. */
+static void send_closed(struct core_client *client)
+{
+	struct core_parcel *oldest = NULL, *parcel;
+
+	while ((parcel = client->closed)) {
+		client->closed = parcel->next;
+		parcel->next = oldest;
+		oldest = parcel;
+	}
+	while ((parcel = oldest)) {
+		oldest = parcel->next;
+		if (likely((uint32_t)parcel->size + parcel->reply_size <= PACE_LIGHT_SIZE))
+			core_client_transmit(client, parcel);
+		else
+			core_client_pace(client, parcel);
+	}
+}
+
 static void send_filled(struct core_client *client, enum core_client_whom whom)
 {
 	for (uint32_t i = client->filling_count; i-- > 0;) {
@@ -170,12 +196,10 @@ static void send_filled(struct core_client *client, enum core_client_whom whom)
 		    destination >> 24 == (whom == CORE_CLIENT_SELF ? TO_SELF : TO_WORKER) >> 24)
 			core_client_close_parcel(client, i);
 	}
-	while (client->closed) {
-		struct core_parcel *parcel = client->closed;
-
-		client->closed = parcel->next;
-		core_client_transmit(client, parcel);
-	}
+	if (unlikely(client->awaited_windows) && whom == CORE_CLIENT_ALL)
+		core_client_grant(client);
+	while (client->closed)
+		send_closed(client);
 	if (client->world.flush)
 		client->world.flush(client->world.context);
 }
@@ -208,8 +232,10 @@ uint64_t core_client_due_ms(const struct core_client *client)
 
 	if (client->open_count == 0)
 		return UINT64_MAX;
-	if (client->again || client->closed || client->filling_count > 0)
+	if (client->has_more || client->closed || client->filling_count > 0)
 		return now_ms;
+	for (const struct core_question *again = client->again; again; again = again->next)
+		due_ms = RTE_MIN(due_ms, again->due_ms);
 	for (uint32_t i = 0; i < count; i++) {
 		const struct core_parcel *parcel = client->places[(client->sequence - i) % PLACES];
 

@@ -6,52 +6,31 @@
 
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/core/core_state.h"
-#include "storage/large_value.h"
+#include "dataplane/worker/core_client_pace.h"
+#include "dataplane/worker/near_value.h"
+
+/* A transfer without open parts is looked at so often, for its deadline and for a free parcel. */
+#define IDLE_LOOK_MS 4u
 
 static_assert(CORE_TRANSFER_PARTS_MAX == 32, "a bit for each");
 static_assert(LARGE_VALUE_SIZE_MAX < WIRE_TRANSFER_SIZE_MAX + 1, "all that is stored can be read");
 
 static uint32_t put_part_size(const struct core_transfer *transfer)
 {
-	return wire_put_part_room(core_client_datagram_size(transfer->client),
+	return wire_put_part_room(core_client_datagram_size(transfer->all->client),
 				  transfer->whole.key_size);
 }
 
-void core_transfer_read(struct core_transfer *transfer, const struct wire_request_op *get,
-			uint64_t deadline_ms)
+/* 'list' may be NULL. */
+static void move_to(struct core_transfer *transfer, struct core_transfer_list *list)
 {
-	const struct wire_transfer_limits limits = { wire_get_part_room(core_client_datagram_size(
-							     transfer->client)),
-						     CORE_TRANSFER_PARTS_MAX, deadline_ms };
-
-	assert(transfer->open == 0);
-	transfer->whole = *get;
-	transfer->outcome = CORE_ANSWERED;
-	wire_transfer_init_read(&transfer->machine, limits);
-	if (get->flags & WIRE_CLIENT_FLAGS)
-		wire_transfer_resize(&transfer->machine, limits.part_size - WIRE_CLIENT_FLAGS_SIZE,
-				     0);
-}
-
-bool core_transfer_write(struct core_transfer *transfer, const struct wire_request_op *write,
-			 struct core_upload *uploads, uint32_t upload_count, uint64_t deadline_ms)
-{
-	struct wire_transfer_limits limits = { 0, CORE_TRANSFER_PARTS_MAX, deadline_ms };
-	struct core_upload *upload = uploads;
-
-	assert(transfer->open == 0 && !transfer->upload);
-	while (upload->is_taken) {
-		if (++upload == uploads + upload_count)
-			return false;
-	}
-	upload->is_taken = true;
-	transfer->upload = upload;
-	transfer->whole = *write;
-	transfer->outcome = CORE_ANSWERED;
-	limits.part_size = put_part_size(transfer);
-	wire_transfer_init_write(&transfer->machine, limits,
-				 write->value_size - wire_trailer_size(write), ++upload->number);
-	return true;
+	if (transfer->list == list)
+		return;
+	if (transfer->list)
+		TAILQ_REMOVE(transfer->list, transfer, link);
+	if (list)
+		TAILQ_INSERT_TAIL(list, transfer, link);
+	transfer->list = list;
 }
 
 /* ---- the end ---- */
@@ -70,42 +49,52 @@ static void fail(struct core_transfer *transfer, enum core_outcome outcome, uint
 	wire_transfer_stop(&transfer->machine, status);
 }
 
-/* Nothing waits for the parts of a transfer that has its result. */
-static void end_if_over(struct core_transfer *transfer)
-{
-	if (!wire_transfer_is_over(&transfer->machine))
-		return;
-	if (transfer->machine.state == WIRE_TRANSFER_LATE) {
-		transfer->outcome = CORE_NOT_APPLIED;
-		transfer->machine.status = WIRE_RETRY;
-	}
-	give_up_parts(transfer);
-	if (transfer->open == 0)
-		core_transfer_fini(transfer);
-}
-
 void core_transfer_cancel(struct core_transfer *transfer)
 {
 	bool is_sent = transfer->machine.state == WIRE_TRANSFER_PUBLISHING;
 
+	if (!transfer->is_moving)
+		return;
 	fail(transfer, is_sent ? CORE_UNKNOWN : CORE_NOT_APPLIED, WIRE_RETRY);
-	end_if_over(transfer);
+	give_up_parts(transfer);
+	move_to(transfer, &transfer->all->ready);
 }
 
-uint32_t core_transfer_fini(struct core_transfer *transfer)
+void core_transfer_fini(struct core_transfer *transfer)
 {
-	uint32_t count = (uint32_t)__builtin_popcount(transfer->open);
-
+	if (!transfer->is_moving)
+		return;
 	for (; transfer->open != 0; transfer->open &= transfer->open - 1)
-		core_question_end(transfer->client,
+		core_question_end(transfer->all->client,
 				  &transfer->parts[__builtin_ctz(transfer->open)].question);
-	if (transfer->upload)
-		transfer->upload->is_taken = false;
-	transfer->upload = NULL;
-	return count;
+	if (transfer->token.token != 0)
+		core_client_return_token(transfer->all->client, transfer->token);
+	core_window_release(transfer->window, &transfer->claim);
+	move_to(transfer, NULL);
+	transfer->token.token = 0;
+	transfer->is_moving = false;
+	transfer->all->count--;
 }
 
-/* ---- parts ---- */
+/* ---- answers ---- */
+
+/* The version and the size of a read are known. Makes room for it, and ends it if this node has its bytes. */
+static void take_size(struct core_transfer *transfer)
+{
+	struct wire_transfer *machine = &transfer->machine;
+	const struct wire_outline outline = { .version = machine->version, .size = machine->total };
+	struct near_value near;
+
+	transfer->bytes = transfer->room(transfer->context, machine->total);
+	if (!transfer->bytes)
+		wire_transfer_stop(machine, WIRE_RETRY);
+	if (wire_transfer_is_over(machine) || !transfer->all->core ||
+	    !near_value_find(transfer->all->core, transfer->whole.key, transfer->whole.key_size,
+			     &outline, &near))
+		return;
+	near_value_copy(&near, 0, transfer->bytes);
+	wire_transfer_stop(machine, WIRE_OK);
+}
 
 static void take_part(struct core_transfer *transfer, const struct core_part *part)
 {
@@ -123,32 +112,52 @@ static void take_part(struct core_transfer *transfer, const struct core_part *pa
 		return;
 	}
 	verdict = wire_transfer_take(machine, &part->part, &question->reply, &got);
+	if (verdict == WIRE_TRANSFER_AGAIN || !question->takes_retry)
+		transfer->is_refused = verdict == WIRE_TRANSFER_AGAIN;
 	if (verdict == WIRE_TRANSFER_SIZED)
-		transfer->bytes = transfer->room(transfer->context, machine->total);
-	if (verdict != WIRE_TRANSFER_SIZED && verdict != WIRE_TRANSFER_BYTES)
-		return;
-	if (transfer->bytes)
+		take_size(transfer);
+	if (transfer->bytes && (verdict == WIRE_TRANSFER_SIZED || verdict == WIRE_TRANSFER_BYTES))
 		memcpy(transfer->bytes + got.offset, got.bytes, got.size);
-	else
-		wire_transfer_stop(machine, WIRE_RETRY);
 }
 
-uint32_t core_transfer_take(struct core_transfer *transfer)
+/* Returns whether there were some. */
+static bool take_parts(struct core_transfer *transfer)
 {
-	uint32_t count = 0;
+	const uint32_t open = transfer->open;
 
-	for (uint32_t left = transfer->open; left != 0; left &= left - 1) {
+	for (uint32_t left = open; left != 0; left &= left - 1) {
 		struct core_part *part = &transfer->parts[__builtin_ctz(left)];
 
 		if (part->question.outcome == CORE_OPEN)
 			continue;
 		take_part(transfer, part);
-		core_question_end(transfer->client, &part->question);
+		core_question_end(transfer->all->client, &part->question);
 		transfer->open &= ~(left & -left);
-		count++;
 	}
-	end_if_over(transfer);
-	return count;
+	return transfer->open != open;
+}
+
+/* ---- asking ---- */
+
+/* Bytes that it could have under way now. */
+static uint32_t wanted_size(const struct core_transfer *transfer)
+{
+	const struct wire_transfer *machine = &transfer->machine;
+
+	if (transfer->is_refused || machine->state == WIRE_TRANSFER_SIZING)
+		return 0;
+	return RTE_MIN(machine->total - machine->done,
+		       machine->limits.window * machine->limits.part_size);
+}
+
+/* One part may always be open. Further ones need bytes of the claim, and leave half of the parcels to others. */
+static bool may_ask(const struct core_transfer *transfer)
+{
+	const struct wire_transfer *machine = &transfer->machine;
+
+	return machine->open == 0 ||
+	       (!transfer->is_refused && !core_client_is_crowded(transfer->all->client) &&
+		machine->open * machine->limits.part_size < transfer->claim.size);
 }
 
 static bool ask_part(struct core_transfer *transfer, struct core_part *part)
@@ -160,9 +169,10 @@ static bool ask_part(struct core_transfer *transfer, struct core_part *part)
 
 	part->transfer = transfer;
 	part->question.is_part = true;
+	part->question.takes_retry = op.opcode == WIRE_PUT_PART && !transfer->is_refused;
 	part->question.reply = (struct wire_reply_op){ .status = WIRE_RETRY };
-	if (!core_client_ask_alone(transfer->client, &part->question, &op,
-				   transfer->upload ? transfer->upload->token : 0))
+	if (!core_client_ask_alone(transfer->all->client, &part->question, &op,
+				   transfer->token.token))
 		return false;
 	if (wire_transfer_is_publication(&part->part))
 		end_ms += CORE_TRANSFER_LAST_MS;
@@ -170,34 +180,181 @@ static bool ask_part(struct core_transfer *transfer, struct core_part *part)
 	return true;
 }
 
-uint32_t core_transfer_ask(struct core_transfer *transfer, uint32_t count_max)
+static void prepare_upload(struct core_transfer *transfer)
 {
 	struct wire_transfer *machine = &transfer->machine;
-	uint64_t now_ms = core_client_now_ms(transfer->client);
-	struct wire_transfer_part next;
-	uint32_t count = 0;
 
+	if (transfer->token.token == 0) {
+		transfer->token = core_client_borrow_token(transfer->all->client);
+		machine->upload = ++transfer->token.upload;
+	}
 	/* a member with a smaller MTU has joined */
-	if (machine->state == WIRE_TRANSFER_WRITING &&
-	    put_part_size(transfer) < machine->limits.part_size) {
-		wire_transfer_resize(machine, put_part_size(transfer), ++transfer->upload->number);
+	if (put_part_size(transfer) < machine->limits.part_size) {
+		wire_transfer_resize(machine, put_part_size(transfer), ++transfer->token.upload);
 		give_up_parts(transfer);
 	}
 	/* a long key in a small datagram leaves no room for a part */
-	if (machine->state == WIRE_TRANSFER_WRITING &&
-	    machine->limits.part_size < WIRE_PART_SIZE_MIN)
+	if (machine->limits.part_size < WIRE_PART_SIZE_MIN)
 		fail(transfer, CORE_ANSWERED, WIRE_TOO_LARGE);
-	while (wire_transfer_next(machine, now_ms, &next)) {
+}
+
+static void ask_parts(struct core_transfer *transfer, uint64_t now_ms)
+{
+	struct wire_transfer *machine = &transfer->machine;
+	struct wire_transfer_part next;
+
+	if (machine->state == WIRE_TRANSFER_WRITING)
+		prepare_upload(transfer);
+	while (may_ask(transfer) && wire_transfer_next(machine, now_ms, &next)) {
 		uint32_t i = (uint32_t)__builtin_ctz(~transfer->open);
 
+		if (wire_transfer_is_publication(&next) && transfer->publishing)
+			transfer->publishing(transfer->context);
 		transfer->parts[i].part = next;
-		if (count == count_max || !ask_part(transfer, &transfer->parts[i])) {
+		if (!ask_part(transfer, &transfer->parts[i])) {
 			wire_transfer_put_back(machine, &next);
 			break;
 		}
 		transfer->open |= UINT32_C(1) << i;
-		count++;
 	}
-	end_if_over(transfer);
-	return count;
+}
+
+/* ---- moving ---- */
+
+/* Asks what may be asked, and lists the transfer by what it waits for then. */
+static void go_on(struct core_transfer *transfer)
+{
+	const struct wire_transfer *machine = &transfer->machine;
+	uint64_t now_ms = core_client_now_ms(transfer->all->client);
+	struct core_transfer_list *list = &transfer->all->idle;
+
+	if (now_ms >= machine->limits.deadline && machine->state < WIRE_TRANSFER_PUBLISHING)
+		fail(transfer, CORE_NOT_APPLIED, WIRE_RETRY);
+	if (transfer->claim.state != CORE_CLAIM_WAITING)
+		ask_parts(transfer, now_ms);
+	assert(machine->state != WIRE_TRANSFER_LATE);
+	if (wire_transfer_is_over(machine)) {
+		give_up_parts(transfer);
+		list = &transfer->all->ready;
+	}
+	move_to(transfer, transfer->open == 0 ? list : &transfer->all->busy);
+}
+
+static void take_grant(struct core_claim *claim, void *context)
+{
+	(void)context;
+	go_on(container_of(claim, struct core_transfer, claim));
+}
+
+static void start(struct core_transfer *transfer)
+{
+	assert(!transfer->is_moving && transfer->open == 0);
+	transfer->is_moving = true;
+	transfer->is_refused = false;
+	transfer->all->count++;
+	transfer->claim = (struct core_claim){ .granted = take_grant,
+					       .size = wanted_size(transfer),
+					       .size_min = transfer->machine.limits.part_size,
+					       .kind = CORE_CLAIM_TRANSFER };
+	transfer->window =
+		core_client_claim(transfer->all->client, &transfer->whole, &transfer->claim);
+	go_on(transfer);
+}
+
+static struct wire_transfer_limits limits_of(const struct core_transfer *transfer,
+					     uint32_t part_size, uint64_t deadline_ms)
+{
+	return (struct wire_transfer_limits){ part_size, transfer->all->parts_max, deadline_ms };
+}
+
+void core_transfer_read(struct core_transfer *transfer, const struct wire_request_op *get,
+			const struct wire_outline *outline, uint64_t deadline_ms)
+{
+	uint32_t part_size = wire_get_part_room(core_client_datagram_size(transfer->all->client));
+
+	if (get->flags & WIRE_CLIENT_FLAGS)
+		part_size -= WIRE_CLIENT_FLAGS_SIZE;
+	transfer->whole = *get;
+	transfer->outcome = CORE_ANSWERED;
+	wire_transfer_init_read(&transfer->machine, limits_of(transfer, part_size, deadline_ms));
+	if (outline->version != 0) {
+		wire_transfer_skip_sizing(&transfer->machine, outline);
+		take_size(transfer);
+	}
+	if (!wire_transfer_is_over(&transfer->machine))
+		start(transfer);
+}
+
+void core_transfer_write(struct core_transfer *transfer, const struct wire_request_op *write,
+			 uint64_t deadline_ms)
+{
+	transfer->whole = *write;
+	transfer->outcome = CORE_ANSWERED;
+	/* The upload gets its number together with its token, when the window admits it. */
+	wire_transfer_init_write(&transfer->machine,
+				 limits_of(transfer, put_part_size(transfer), deadline_ms),
+				 write->value_size - wire_trailer_size(write), 0);
+	start(transfer);
+}
+
+/* ---- all transfers ---- */
+
+void core_transfers_init(struct core_transfers *all, struct core_client *client,
+			 const struct core *core)
+{
+	*all = (struct core_transfers){ .client = client,
+					.core = core,
+					.parts_max = CORE_TRANSFER_PARTS_MAX };
+	TAILQ_INIT(&all->ready);
+	TAILQ_INIT(&all->idle);
+	TAILQ_INIT(&all->busy);
+}
+
+void core_transfers_note_answer(struct core_question *question)
+{
+	struct core_transfer *transfer = ((struct core_part *)question)->transfer;
+
+	move_to(transfer, &transfer->all->ready);
+}
+
+uint64_t core_transfers_due_ms(const struct core_transfers *all)
+{
+	if (!TAILQ_EMPTY(&all->ready))
+		return 0;
+	return TAILQ_EMPTY(&all->idle) ? UINT64_MAX : all->looked_ms + IDLE_LOOK_MS;
+}
+
+static void look_at_idle(struct core_transfers *all)
+{
+	for (struct core_transfer *transfer = TAILQ_FIRST(&all->idle), *next; transfer;
+	     transfer = next) {
+		next = TAILQ_NEXT(transfer, link);
+		go_on(transfer);
+	}
+}
+
+void core_transfers_run(struct core_transfers *all)
+{
+	uint32_t datagram_size = core_client_datagram_size(all->client);
+	uint64_t now_ms = core_client_now_ms(all->client);
+	struct core_transfer *transfer;
+
+	if (now_ms != all->looked_ms)
+		look_at_idle(all);
+	all->looked_ms = now_ms;
+	/* Parts that have become too long for their owner will get no answer. */
+	while (datagram_size != all->datagram_size && (transfer = TAILQ_FIRST(&all->busy)))
+		move_to(transfer, &all->ready);
+	all->datagram_size = datagram_size;
+	while ((transfer = TAILQ_FIRST(&all->ready))) {
+		if (take_parts(transfer))
+			core_window_renew(transfer->window, &transfer->claim, wanted_size(transfer),
+					  now_ms);
+		go_on(transfer);
+		if (transfer->open != 0 || !wire_transfer_is_over(&transfer->machine))
+			continue;
+		core_transfer_fini(transfer);
+		if (transfer->done)
+			transfer->done(transfer->context);
+	}
 }

@@ -5,9 +5,10 @@
 
 #include "dataplane/wire/wire_transfer.h"
 #include "dataplane/worker/core_client.h"
+#include "dataplane/worker/core_window.h"
 
-/* Its owner calls core_transfer_take() and core_transfer_ask() whenever a part was answered, until core_transfer_is_over(). That is so at the
- * deadline at the latest, and for a write that was sent by then CORE_TRANSFER_LAST_MS later.
+/* A transfer waits for room in the window of its key's owner, and then moves by itself. It is over at the deadline at the latest, and for a
+ * write that was sent by then CORE_TRANSFER_LAST_MS later.
  *
  * Thread safety: that of its client.
  */
@@ -15,14 +16,20 @@
 #define CORE_TRANSFER_PARTS_MAX 32u
 #define CORE_TRANSFER_LAST_MS 1500u
 
-/* By what an upload is known to its owner. One transfer has it at a time. */
-struct core_upload {
-	uint64_t token;  /* from core_client_draw_token() */
-	uint32_t number; /* of the last one */
-	bool is_taken;
-};
+TAILQ_HEAD(core_transfer_list, core_transfer);
 
-struct core_transfer;
+/* All transfers of one client. */
+struct core_transfers {
+	struct core_client *client;
+	const struct core *core;         /* NULL: the thread may not read this node's items */
+	struct core_transfer_list ready; /* those with answers to take */
+	struct core_transfer_list idle;  /* those that wait for a window or a parcel */
+	struct core_transfer_list busy;  /* those that wait for answers */
+	uint32_t datagram_size;          /* at the last run */
+	uint32_t count;                  /* that are not over */
+	uint32_t parts_max;              /* that each may have open; the caller may lower it */
+	uint64_t looked_ms;
+};
 
 struct core_part {
 	struct core_question question; /* first, so that it leads to the part; 'is_part' is set */
@@ -37,48 +44,55 @@ typedef uint8_t *core_transfer_room(void *context, uint32_t total);
 
 struct core_transfer {
 	/* The owner sets these, and the rest to zero. */
-	struct core_client *client;
+	struct core_transfers *all;
 	core_transfer_room *room;
+	/* Called when it is over, unless it was over as soon as it began. It may free the transfer. May be NULL. */
+	void (*done)(void *context);
+	/* Called before the write itself is asked. It may change the time to live in 'whole'. May be NULL. */
+	void (*publishing)(void *context);
 	void *context;
 
-	struct wire_transfer machine; /* has the result; the owner may change its window */
+	struct wire_transfer machine; /* has the result */
 	uint8_t outcome; /* enum core_outcome; unless ANSWERED, the status is the last refusal */
 	struct wire_request_op whole;
-	struct core_upload *upload; /* of a write, until it is over */
+	bool is_moving;
+	bool is_refused;            /* it asks one part at a time until one is accepted */
+	struct core_window *window; /* of its claim */
+	struct core_claim claim;
+	struct core_transfer_list *list; /* that it is in, or NULL */
+	TAILQ_ENTRY(core_transfer) link;
+	struct core_token token;    /* of a write that has sent parts */
 	uint8_t *bytes;             /* of a read */
 	uint32_t open;              /* bit i: parts[i] is in use */
 	struct core_part parts[CORE_TRANSFER_PARTS_MAX];
 };
 
-/* Begins to read the key of 'get', with its client flags if that asks for them. The key outlives the transfer. No part is open. */
+void core_transfers_init(struct core_transfers *all, struct core_client *client,
+			 const struct core *core);
+/* The client's core_question_done passes each question with 'is_part' on to this. */
+void core_transfers_note_answer(struct core_question *question);
+/* Takes answers and asks for further parts. While 'count' is not 0, each turn calls this, and later sends all parcels. */
+void core_transfers_run(struct core_transfers *all);
+/* When that is needed next, unless an answer comes first. 0: at once. */
+uint64_t core_transfers_due_ms(const struct core_transfers *all);
+
+/* Begins to read the key of 'get', with its client flags if that asks for them. The key outlives the transfer. 'outline' is what such a GET
+ * was answered, and may be all zero. A version that this node has is copied from its memory.
+ */
 void core_transfer_read(struct core_transfer *transfer, const struct wire_request_op *get,
-			uint64_t deadline_ms);
+			const struct wire_outline *outline, uint64_t deadline_ms);
+/* Begins a write, whose key and value outlive the transfer. */
+void core_transfer_write(struct core_transfer *transfer, const struct wire_request_op *write,
+			 uint64_t deadline_ms);
 
-/* Likewise a write, whose value outlives the transfer, by one of 'uploads'. False: all are taken, and nothing has changed. */
-bool core_transfer_write(struct core_transfer *transfer, const struct wire_request_op *write,
-			 struct core_upload *uploads, uint32_t upload_count, uint64_t deadline_ms);
-
-/* Takes the parts that were answered. Returns how many. */
-uint32_t core_transfer_take(struct core_transfer *transfer);
-
-/* Asks for up to 'count_max' more. Returns how many; if that leaves none open, it has to be called again without an answer. */
-uint32_t core_transfer_ask(struct core_transfer *transfer, uint32_t count_max);
-
-/* Gives it up: it is over after the client's next poll. */
+/* Gives it up: it is over after the client's next poll and the next run. */
 void core_transfer_cancel(struct core_transfer *transfer);
-
-/* Forgets the open parts, none of which will be answered any more, and gives its upload back. Returns how many there were. */
-uint32_t core_transfer_fini(struct core_transfer *transfer);
+/* Ends it at once, without a call of done(). Its open parts will not be answered any more. */
+void core_transfer_fini(struct core_transfer *transfer);
 
 static inline bool core_transfer_is_over(const struct core_transfer *transfer)
 {
-	return wire_transfer_is_over(&transfer->machine) && transfer->open == 0;
-}
-
-/* The context of the transfer whose part it is. */
-static inline void *core_transfer_context(const struct core_question *question)
-{
-	return ((const struct core_part *)question)->transfer->context;
+	return !transfer->is_moving;
 }
 
 #endif

@@ -96,7 +96,8 @@ static inline void end(struct story *story)
 	CU_ASSERT_EQUAL(story->front.open_count, 0);
 	story->front.dialect->close(&story->front);
 	CU_ASSERT_EQUAL(story->host.large_size, 0);
-	CU_ASSERT_EQUAL(story->host.part_count, 0);
+	CU_ASSERT_EQUAL(story->host.transfers.count, 0);
+	CU_ASSERT_EQUAL(story->host.ahead_size, 0);
 	CU_ASSERT_EQUAL(story->host.waiting_count, 0);
 	CU_ASSERT_EQUAL(story->host.free_count, FRONT_ENTRIES_MAX);
 	CU_ASSERT_EQUAL(mbufs_left(), story->mbufs_before);

@@ -95,8 +95,9 @@ static void a_list_comes_in_pieces_and_waits_for_its_reader(void)
 
 	fill(story);
 	give(story, line, strlen(line));
-	CU_ASSERT_TRUE(front_session_run(&story->session.front, story->input, strlen(line), &done,
-					 &(struct front_output){ story->bytes, 0, HEARD_SIZE }));
+	CU_ASSERT_TRUE(front_session_run(
+		&story->session.front, story->input, strlen(line), &done,
+		&(struct front_output){ .bytes = story->bytes, .size = HEARD_SIZE }));
 	CU_ASSERT_TRUE(story->session.front.is_starved && story->session.listing.is_open);
 	for (uint32_t i = 0; i < 1000; i++)
 		front_session_run(&story->session.front, story->input, done, &done, &story->output);

@@ -341,7 +341,7 @@ static void a_partition_moves_while_a_value_is_read(void)
 	struct talk *talk;
 	char key[16];
 
-	store(story, key_in(2, key), LARGE, 1);
+	store(story, key_in(1, key), LARGE, 1);
 	talk = begin_talk(&talk_now);
 	add(&talk->input, "get %s\r\n", key);
 	add(&talk->expected, "VALUE %s 7 %u\r\n", key, LARGE);
@@ -351,7 +351,7 @@ static void a_partition_moves_while_a_value_is_read(void)
 	for (uint32_t i = 0; i < 5; i++)
 		turn(story);
 	CU_ASSERT_EQUAL(heard(story), 0);
-	move(story, 2, 0, 1, 3);
+	move(story, 1, 1, 0, 3);
 	expect_text(story, &talk->expected);
 	end(story);
 }
@@ -431,7 +431,7 @@ static void a_touched_value_that_goes_while_it_is_read_keeps_its_cas_value(void)
 static void a_value_is_overwritten_while_it_is_read(void)
 {
 	char key[16], get[32], expected[64];
-	struct story *story = overwrite_during("get", key_in(2, key));
+	struct story *story = overwrite_during("get", key_in(1, key));
 
 	add(&talk_now.expected, "VALUE %s 7 %u\r\n", key, LARGE);
 	add_value(&talk_now.expected, LARGE, 1);
@@ -446,7 +446,7 @@ static void a_value_is_overwritten_while_it_is_read(void)
 static void a_gat_with_a_past_time_answers_with_the_value_that_it_removes(void)
 {
 	char key[16], get[32];
-	struct story *story = overwrite_during("gat -1", key_in(2, key));
+	struct story *story = overwrite_during("gat -1", key_in(1, key));
 
 	add(&talk_now.expected, "VALUE %s 0 3\r\nnew\r\nEND\r\n", key);
 	expect_text(story, &talk_now.expected);
@@ -554,11 +554,11 @@ static void want_of_memory_is_said(void)
 /* The client is gone in the midst of one value that it reads, and one that it sends. */
 static void who_leaves_leaves_nothing(void)
 {
-	static const char said_last[] = "get a\r\nset a 0 0 5000\r\nxxx";
-	struct story *story = begin(1, 1);
+	struct story *story = begin_spread(2, 1);
+	char key[16];
 
-	store(story, "a", 100000, 1);
-	give(story, said_last, strlen(said_last));
+	store(story, key_in(1, key), 100000, 1);
+	give_text(story, "get %s\r\nset %s 0 0 5000\r\nxxx", key, key);
 	for (uint32_t i = 0; i < 3; i++)
 		turn(story);
 	CU_ASSERT_EQUAL(story->session.front.large_count, 1);

@@ -102,7 +102,7 @@ static inline const char *set_large(const char *key, int size)
 static inline void interfere(struct story *story, const char *input)
 {
 	static uint8_t bytes[OUTPUT_SIZE];
-	struct front_output output = { bytes, 0, sizeof(bytes) };
+	struct front_output output = { .bytes = bytes, .size = sizeof(bytes) };
 	struct resp_session other;
 	size_t done = 0;
 

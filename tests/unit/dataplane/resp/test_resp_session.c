@@ -273,7 +273,7 @@ static void check_rivals(struct story *story, const char *input, size_t expected
 	for (uint32_t i = 0; i < CORE_CLIENT_DEADLINE_MS && finished < RIVAL_COUNT; i++) {
 		finished = 0;
 		for (struct rival *rival = rivals; rival < rivals + RIVAL_COUNT; rival++) {
-			struct front_output output = { bytes, 0, sizeof(bytes) };
+			struct front_output output = { .bytes = bytes, .size = sizeof(bytes) };
 
 			front_session_run(&rival->session.front, (const uint8_t *)input,
 					  RTE_MIN(size, rival->done + 65536), &rival->done,

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The budget of values that go ahead, and replies in pieces. */
+#include "dataplane/front/front_large.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+/* Bytes of the output that stay free for a line behind a value. */
+#define LINE_SIZE 16u
+
+/* ---- going ahead ---- */
+
+static uint32_t cost_of(uint32_t size)
+{
+	return size + (uint32_t)sizeof(struct core_transfer);
+}
+
+static bool has_room(const struct front_session *session, uint32_t size)
+{
+	const struct front_host *host = session->host;
+
+	return session->ahead_size + size <= FRONT_AHEAD_SIZE_MAX &&
+	       host->ahead_size + size <= host->large_size_max / 4 &&
+	       host->large_size + size <= host->large_size_max / 4 * 3;
+}
+
+bool front_large_has_room(const struct front_session *session, uint32_t size)
+{
+	return has_room(session, cost_of(size));
+}
+
+bool front_large_admit(struct front_entry *entry, uint32_t size)
+{
+	struct front_session *session = entry->question.asker;
+	uint32_t more = cost_of(size) - MIN(cost_of(size), entry->ahead_size);
+
+	assert(entry->is_large);
+	if (session->first == entry || more == 0)
+		return true;
+	if (!has_room(session, more))
+		return false;
+	entry->ahead_size += more;
+	session->ahead_size += more;
+	session->host->ahead_size += more;
+	return true;
+}
+
+/* ---- telling ---- */
+
+/* Removes the first 'size' bytes of the pieces. Returns how many are left. */
+static size_t skip(struct iovec *pieces, uint32_t count, size_t size)
+{
+	size_t left = 0;
+
+	for (struct iovec *piece = pieces; piece < pieces + count; piece++) {
+		size_t skipped = MIN(size, piece->iov_len);
+
+		piece->iov_base = (uint8_t *)piece->iov_base + skipped;
+		piece->iov_len -= skipped;
+		size -= skipped;
+		left += piece->iov_len;
+	}
+	return left;
+}
+
+static size_t room_of(const struct front_output *output)
+{
+	size_t end = MIN(output->size, FRONT_TRANSFER_OUTPUT_SIZE) - LINE_SIZE;
+
+	return end - MIN(end, output->used);
+}
+
+bool front_large_tell(struct front_output *output, struct iovec *pieces, uint32_t count,
+		      uint32_t *told, bool is_last)
+{
+	size_t left = skip(pieces, count, *told);
+
+	assert(count <= FRONT_PIECES_MAX);
+	if (output->pass && (is_last || left > room_of(output))) {
+		size_t sent = output->pass(output, pieces, count);
+
+		left = skip(pieces, count, sent);
+		*told += (uint32_t)sent;
+	}
+	for (uint32_t i = 0; i < count && left > 0; i++) {
+		size_t size = MIN(pieces[i].iov_len, room_of(output));
+
+		memcpy(output->bytes + output->used, pieces[i].iov_base, size);
+		output->used += size;
+		*told += (uint32_t)size;
+		left -= size;
+	}
+	return left == 0;
+}

@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Between parcels and the windows of their owners. */
+#include "dataplane/worker/core_client_pace.h"
+
+#include <sys/param.h>
+
+#include "dataplane/core/peer_room.h"
+#include "dataplane/worker/core_client_ask.h"
+
+/* Operations of a smaller mean size never wait for a window. */
+#define LARGE_OPERATION_SIZE 512u
+/* A window has at most so many bytes for each millisecond of its round trip, which the owner's lanes can borrow. */
+#define WINDOW_SIZE_PER_MS (1u << 20)
+/* A window has at most so many full datagrams, so that one node leaves parcels to the others. */
+#define WINDOW_DATAGRAMS_MAX (PARCELS_MAX / 4)
+#define LONG_REPLY_SIZE (REPLAY_RING_SIZE / 16)
+
+/* ---- tokens ---- */
+
+struct core_token core_client_borrow_token(struct core_client *client)
+{
+	if (client->spare_count == 0)
+		return (struct core_token){ .token = core_client_draw(client) };
+	return client->spare_tokens[--client->spare_count];
+}
+
+void core_client_return_token(struct core_client *client, struct core_token token)
+{
+	if (client->spare_count < RTE_DIM(client->spare_tokens))
+		client->spare_tokens[client->spare_count++] = token;
+}
+
+/* An owner keeps REPLAY_RING_SIZE bytes of replies for each token. Under a shared token, a few long replies to writes would displace
+ * one that was lost. The sequence is renewed because those of a token must grow.
+ */
+static void give_own_token(struct core_client *client, struct core_parcel *parcel)
+{
+	core_client_renumber(client, parcel);
+	parcel->borrowed = core_client_borrow_token(client);
+	parcel->has_borrowed = true;
+	parcel->token = parcel->borrowed.token ^ client->wraps;
+}
+
+/* ---- windows ---- */
+
+static struct core_window *window_of(struct core_client *client, uint32_t partition)
+{
+	const struct route_table *route = route_of(client);
+	uint32_t index = route->owners[partition] % WINDOWS_MAX;
+	struct core_window *window = &client->windows[index];
+	uint64_t size = WINDOW_SIZE_PER_MS;
+
+	if (!route_is_own(route, partition))
+		size = MIN(size * (window->shortest_ms + 1),
+			   peer_room_share(client->port_room, route, window->shortest_ms));
+	size = MIN(size, (uint64_t)WINDOW_DATAGRAMS_MAX * core_client_datagram_size(client));
+	core_window_limit(window, (uint32_t)size);
+	return window;
+}
+
+static bool claim_in(struct core_client *client, struct core_window *window,
+		     struct core_claim *claim)
+{
+	if (core_window_claim(window, claim, core_client_now_ms(client)))
+		return true;
+	client->awaited_windows |= UINT64_C(1) << (window - client->windows);
+	return false;
+}
+
+struct core_window *core_client_claim(struct core_client *client, const struct wire_request_op *op,
+				      struct core_claim *claim)
+{
+	struct core_window *window =
+		window_of(client, wire_partition_of(op->key, op->key_size,
+						    client->world.shared->partition_count));
+
+	claim_in(client, window, claim);
+	return window;
+}
+
+void core_client_grant(struct core_client *client)
+{
+	for (uint64_t left = client->awaited_windows; left != 0; left &= left - 1) {
+		if (!core_window_grant(&client->windows[__builtin_ctzll(left)],
+				       core_client_now_ms(client), client))
+			client->awaited_windows &= ~(left & -left);
+	}
+}
+
+/* ---- parcels ---- */
+
+static uint32_t weight_of(const struct core_parcel *parcel)
+{
+	return MAX(parcel->size, parcel->reply_size);
+}
+
+static void send_first(struct core_claim *claim, void *context)
+{
+	struct core_parcel *parcel = container_of(claim, struct core_parcel, claim);
+	struct core_client *client = context;
+
+	if (parcel->has_write && parcel->reply_size > LONG_REPLY_SIZE &&
+	    parcel->questions[0]->token == 0)
+		give_own_token(client, parcel);
+	parcel->first_sent_ms = core_client_now_ms(client);
+	parcel->interval_ms = core_window_wait_ms(parcel->window);
+	core_client_transmit(client, parcel);
+}
+
+void core_client_pace(struct core_client *client, struct core_parcel *parcel)
+{
+	const struct core_question *first = parcel->questions[0];
+	const uint32_t weight = weight_of(parcel);
+	bool leaves_node = is_remote(parcel) || parcel->destination >> 24 == TO_NODE >> 24;
+
+	if (!first->is_part && (!leaves_node || weight < parcel->count * LARGE_OPERATION_SIZE)) {
+		core_client_transmit(client, parcel);
+		return;
+	}
+	parcel->window = window_of(client, core_client_partition_of(client, first));
+	parcel->claim = (struct core_claim){
+		.granted = send_first, .size = weight, .size_min = weight, .kind = CORE_CLAIM_PARCEL
+	};
+	/* The transfer of a part has claimed its bytes already. */
+	if (first->is_part || claim_in(client, parcel->window, &parcel->claim))
+		send_first(&parcel->claim, client);
+}
+
+void core_client_note_reply(const struct core_client *client, struct core_parcel *parcel)
+{
+	uint64_t now_ms = core_client_now_ms(client);
+
+	if (parcel->questions[0]->reply.status == WIRE_RETRY)
+		core_window_note_trouble(parcel->window, now_ms);
+	else
+		core_window_note_answer(parcel->window, weight_of(parcel), parcel->first_sent_ms,
+					now_ms);
+}

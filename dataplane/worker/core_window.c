@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Queues of claims, and the size of a window. */
+#include "dataplane/worker/core_window.h"
+
+#include <assert.h>
+#include <sys/param.h>
+
+#include "dataplane/core/request_local.h"
+
+#define SHORTEST_KEPT_MS 1000u
+
+/* ---- its size ---- */
+
+void core_window_limit(struct core_window *window, uint32_t size_max)
+{
+	window->size_max = MAX(size_max, CORE_WINDOW_SIZE_MIN);
+	if (window->size == 0) {
+		window->size = window->size_max;
+		TAILQ_INIT(&window->held);
+		for (uint32_t kind = 0; kind < CORE_CLAIM_KINDS; kind++)
+			TAILQ_INIT(&window->waiting[kind]);
+	}
+	window->size = MIN(window->size, window->size_max);
+}
+
+/* A write takes two round trips, one of them to the backup. */
+uint32_t core_window_wait_ms(const struct core_window *window)
+{
+	uint32_t wait_ms = MAX(3 * window->round_trip_us / 1000, REQUEST_LOCAL_REPEAT_MS);
+
+	return MIN(wait_ms, REQUEST_LOCAL_REPEAT_MS_MAX);
+}
+
+void core_window_note_answer(struct core_window *window, uint32_t size, uint64_t sent_ms,
+			     uint64_t now_ms)
+{
+	uint32_t ms = (uint32_t)MIN(now_ms - sent_ms, REQUEST_LOCAL_REPEAT_MS_MAX);
+
+	window->round_trip_us = (7 * window->round_trip_us + 1000 * ms) / 8;
+	if (ms <= window->shortest_ms || now_ms >= window->shortest_until_ms) {
+		/* One late answer after a pause says little about the way. */
+		window->shortest_ms = MIN(ms, window->round_trip_us / 1000);
+		window->shortest_until_ms = now_ms + SHORTEST_KEPT_MS;
+	}
+	window->size = MIN(window->size + size / 4, window->size_max);
+	window->is_doubtful = false;
+}
+
+void core_window_note_trouble(struct core_window *window, uint64_t now_ms)
+{
+	window->is_doubtful = true;
+	if (now_ms < window->calm_until_ms)
+		return;
+	window->calm_until_ms = now_ms + core_window_wait_ms(window);
+	window->size = MAX(window->size / 2, CORE_WINDOW_SIZE_MIN);
+}
+
+/* ---- claims ---- */
+
+static uint32_t room_for(const struct core_window *window, uint8_t kind)
+{
+	uint32_t others =
+		window->used[kind == CORE_CLAIM_PARCEL ? CORE_CLAIM_TRANSFER : CORE_CLAIM_PARCEL];
+	uint32_t taken = window->used[kind] + MAX(others, window->size / 4);
+
+	return window->size - MIN(taken, window->size);
+}
+
+/* A transfer to a node that may be silent begins with one part, so that it ties up only one parcel. */
+static uint32_t first_size_of(const struct core_window *window, const struct core_claim *claim)
+{
+	uint32_t size = window->is_doubtful ? 0 : MIN(claim->size, window->size / 4);
+
+	return MAX(size, claim->size_min);
+}
+
+static bool admits(const struct core_window *window, const struct core_claim *claim)
+{
+	if (claim->kind == CORE_CLAIM_TRANSFER &&
+	    window->transfer_count >= CORE_WINDOW_TRANSFERS_MAX)
+		return false;
+	return window->used[claim->kind] == 0 ||
+	       first_size_of(window, claim) <= room_for(window, claim->kind);
+}
+
+void core_window_release(struct core_window *window, struct core_claim *claim)
+{
+	if (claim->state == CORE_CLAIM_WAITING) {
+		TAILQ_REMOVE(&window->waiting[claim->kind], claim, link);
+	} else if (claim->state == CORE_CLAIM_HELD) {
+		assert(window->used[claim->kind] >= claim->size);
+		TAILQ_REMOVE(&window->held, claim, link);
+		window->used[claim->kind] -= claim->size;
+		window->transfer_count -= claim->kind == CORE_CLAIM_TRANSFER;
+	}
+	claim->state = CORE_CLAIM_NONE;
+}
+
+void core_window_renew(struct core_window *window, struct core_claim *claim, uint32_t size,
+		       uint64_t now_ms)
+{
+	core_window_release(window, claim);
+	size = MIN(size, room_for(window, claim->kind));
+	size = MIN(size, window->size / 2);
+	claim->size = MAX(size, claim->size_min);
+	claim->state = CORE_CLAIM_HELD;
+	claim->due_ms = now_ms + core_window_wait_ms(window);
+	TAILQ_INSERT_TAIL(&window->held, claim, link);
+	window->used[claim->kind] += claim->size;
+	window->transfer_count += claim->kind == CORE_CLAIM_TRANSFER;
+}
+
+static void admit(struct core_window *window, struct core_claim *claim, uint64_t now_ms)
+{
+	core_window_renew(window, claim, window->is_doubtful ? 0 : claim->size, now_ms);
+}
+
+bool core_window_claim(struct core_window *window, struct core_claim *claim, uint64_t now_ms)
+{
+	assert(claim->state == CORE_CLAIM_NONE && claim->size_min > 0);
+	if (TAILQ_EMPTY(&window->waiting[claim->kind]) && admits(window, claim)) {
+		admit(window, claim, now_ms);
+		return true;
+	}
+	claim->state = CORE_CLAIM_WAITING;
+	TAILQ_INSERT_TAIL(&window->waiting[claim->kind], claim, link);
+	return false;
+}
+
+bool core_window_grant(struct core_window *window, uint64_t now_ms, void *context)
+{
+	struct core_claim *claim;
+	bool has_waiting = false;
+
+	while ((claim = TAILQ_FIRST(&window->held)) && now_ms >= claim->due_ms)
+		core_window_release(window, claim);
+	for (uint32_t kind = 0; kind < CORE_CLAIM_KINDS; kind++) {
+		while ((claim = TAILQ_FIRST(&window->waiting[kind])) && admits(window, claim)) {
+			admit(window, claim, now_ms);
+			claim->granted(claim, context);
+		}
+		has_waiting |= claim != NULL;
+	}
+	return has_waiting;
+}

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The bytes of large values that the node's own client has under way, in one window for each node. */
+#ifndef DATAPLANE_WORKER_CORE_WINDOW_H
+#define DATAPLANE_WORKER_CORE_WINDOW_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+/* A parcel with large values, or a value in parts, claims bytes of its owner's window before it is sent. Claims that find no room wait
+ * in their order. Each kind has its own queue and leaves a quarter of the window to the other, so a parcel never waits behind megabytes.
+ *
+ *      event                                   the window
+ *      an answer                               grows by a quarter of the answered bytes, up to what the sockets hold
+ *      a refusal, or no answer in time         is halved, at most once in that time
+ *      a claim makes no progress in time       gets the claim's bytes back
+ *
+ * The last rule keeps an owner's window open while some of its answers wait for a silent backup.
+ *
+ * Thread safety: one thread. Time is the caller's.
+ */
+#define CORE_WINDOW_SIZE_MIN (64u << 10)
+/* A window admits so many transfers at most, however short they are, because an owner has few places for uploads. */
+#define CORE_WINDOW_TRANSFERS_MAX 32u
+
+enum core_claim_kind {
+	CORE_CLAIM_PARCEL,
+	CORE_CLAIM_TRANSFER,
+	CORE_CLAIM_KINDS,
+};
+
+enum core_claim_state {
+	CORE_CLAIM_NONE,
+	CORE_CLAIM_WAITING,
+	CORE_CLAIM_HELD,
+};
+
+/* The claimant sets the first four fields. */
+struct core_claim {
+	void (*granted)(struct core_claim *claim, void *context); /* after it has waited */
+	uint32_t size;     /* bytes that it wants; once it is granted, those that it got */
+	uint32_t size_min; /* bytes of one datagram, which it gets in any case */
+	uint8_t kind;      /* enum core_claim_kind */
+	uint8_t state;     /* enum core_claim_state */
+	uint64_t due_ms;   /* when it loses its bytes */
+	TAILQ_ENTRY(core_claim) link;
+};
+
+TAILQ_HEAD(core_claims, core_claim);
+
+struct core_window {
+	uint32_t size; /* bytes */
+	uint32_t size_max;
+	uint32_t used[CORE_CLAIM_KINDS];
+	uint32_t transfer_count;
+	uint32_t round_trip_us; /* a moving average */
+	uint32_t shortest_ms;   /* of the recent round trips */
+	bool is_doubtful;       /* nothing has succeeded since the last refusal or loss */
+	uint64_t shortest_until_ms;
+	uint64_t calm_until_ms; /* it is not halved again before */
+	struct core_claims held;
+	struct core_claims waiting[CORE_CLAIM_KINDS];
+};
+
+/* Sets the most bytes that it may have. The first call opens a window that is all zero, at that size. */
+void core_window_limit(struct core_window *window, uint32_t size_max);
+
+/* Returns whether the claim is granted at once. Otherwise it waits. */
+bool core_window_claim(struct core_window *window, struct core_claim *claim, uint64_t now_ms);
+/* A claim that was granted has made progress, and now wants 'size' bytes. It gets what there is room for, ahead of those that wait. */
+void core_window_renew(struct core_window *window, struct core_claim *claim, uint32_t size,
+		       uint64_t now_ms);
+/* Ends a claim in any state. */
+void core_window_release(struct core_window *window, struct core_claim *claim);
+/* Grants the waiting claims that have room, and calls them with 'context'. Returns whether some still wait. */
+bool core_window_grant(struct core_window *window, uint64_t now_ms, void *context);
+
+/* A datagram that was first sent at 'sent_ms' has moved 'size' bytes. */
+void core_window_note_answer(struct core_window *window, uint32_t size, uint64_t sent_ms,
+			     uint64_t now_ms);
+/* A datagram was refused, or got no answer in time. */
+void core_window_note_trouble(struct core_window *window, uint64_t now_ms);
+/* How long an answer may take. */
+uint32_t core_window_wait_ms(const struct core_window *window);
+
+#endif
