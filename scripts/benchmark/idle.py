@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from benchmark.move_rig import bridge_ports, plug_in
-from benchmark.pair import ALL_NAMES, Pair, pair
+from benchmark.pair import ALL_NAMES, pair
 from benchmark.peers import GODWIT, SOCKET_PORT, cache, installed_peers
 from benchmark.process import Server, cpu_ns
 from benchmark.run import Run
@@ -70,10 +70,7 @@ def nodes_of(run: Run, shape: Shape) -> Iterator[tuple[list[Server], str]]:
         if shape.kind != "socket":
             plug_in(shape.kind, names)
         if shape.nodes > 1:
-            for at, name in enumerate(names):
-                members.move(name, range(at, PARTITIONS, shape.nodes))
-            members.set_copies(shape.copies)
-            Pair.settle(members)  # that of three nodes waits for two copies
+            members.share_out(shape.copies)
         yield servers, str(ports[0]["data.address"]).split("/", maxsplit=1)[0]
 
 

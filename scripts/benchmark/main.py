@@ -10,6 +10,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     workers      2, 4 and 8 workers, where there are two CPUs for each
     kernel       what passes through the kernel: Godwit over tap and UDP sockets, memcached, Redis
     clients      memcached's and Redis' protocols over TCP: Godwit beside memcached, Redis and Valkey; one busy connection
+    production   three nodes with two copies beside a Valkey cluster: CPU time by request, size and port; round trips
     idle         CPU time and memory of nodes without requests, alone and in clusters, beside memcached, Redis and Valkey
     bytes        resident bytes for each of 4 to 8 million small items, beside the same
     full         items in a full cache of 70 and 280 MB, beside the same
@@ -24,7 +25,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     move_ratios  the cost and the speed of moving small items, beside the last release
     migration    the same rounds, idle and over af_packet, compared with aims; scripts/bench-migration runs only this part
     timeline     latency while partitions move
-    plots        draws batches, latency, moves and timeline from the result, as SVG
+    plots        draws batches, latency, production, moves and timeline from the result, as SVG
 
 Figures of different machines, or of different hours of a shared one, do not compare: the ratios to the echoes beside them do. When those
 two differ, the machine changed its pace meanwhile, and the figure is measured again. docs/performance.md explains the result.
@@ -55,6 +56,7 @@ from benchmark.move_ratios import measure_move_ratios
 from benchmark.moves import ROWS, measure_moves
 from benchmark.plots import draw
 from benchmark.process import Failed, output_of
+from benchmark.production import measure_production
 from benchmark.run import BIG_KEYS, KEY_SIZE, KEYS, VALUE_SIZE, Run
 from benchmark.secure import measure_secure
 from benchmark.stages import measure_stages
@@ -96,7 +98,8 @@ PARTS = {"cycles": measure_cycles, "peak": measure_peak, "latency": measure_late
          "kernel": measure_kernel, "clients": measure_all_clients, "idle": measure_idle, "bytes": measure_bytes, "full": measure_full,
          "misses": measure_misses, "large": measure_large, "copies": measure_copies, "secure": measure_secure,
          "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "moves": measure_moves,
-         "move_ratios": measure_move_ratios, "migration": measure_migration, "timeline": measure_timeline, "plots": draw_plots}
+         "move_ratios": measure_move_ratios, "migration": measure_migration, "timeline": measure_timeline,
+         "production": measure_production, "plots": draw_plots}
 
 
 def numbers(text: str) -> list[int]:
@@ -114,14 +117,14 @@ def parse() -> argparse.Namespace:
                         version="%(prog)s " + (SCRIPTS.parent / "VERSION").read_text())
     parser.add_argument("--build", default="build")
     parser.add_argument("--rounds", type=int, help="5, quick 2")
-    parser.add_argument("--seconds", type=float, help="of each measured run: 3, for moves 2; quick 1")
+    parser.add_argument("--seconds", type=float, help="of each measured run: 3, for moves 2; quick 1; for production 0.5")
     parser.add_argument("--keys", type=int, default=KEYS, help="of the parts with one node, but big, tables and stages (%(default)s)")
     parser.add_argument("--quick", action="store_true", help="two rounds of one second")
     parser.add_argument("--workers", type=numbers, default=[], help="numbers of workers for that part (2,4,8 as far as there are CPUs)")
     parser.add_argument("--plots", help="folder for drawings (BUILD/bench)")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--only", default=",".join(PARTS), help="parts to run (%(default)s)")
-    parser.add_argument("--node-build", metavar="BUILD", help="for clients and moves: take godwitd from there, to compare releases")
+    parser.add_argument("--node-build", metavar="BUILD", help="for clients, production and moves: take godwitd from there")
     parser.add_argument("--protocols", type=lambda text: text.split(","), default=list(PROTOCOLS),
                         help=f"of the part clients ({','.join(PROTOCOLS)})")
     moves = parser.add_argument_group("of the parts moves, migration and copies")
@@ -157,7 +160,7 @@ def main() -> None:
         figures.try_to_write(run.results)
         if run.has_network:
             output_of(["ip", "link", "set", "lo", "up"])
-        if args.only not in ("moves", "migration"):
+        if args.only not in ("moves", "migration", "production"):
             print(f"{KEY_SIZE}-byte keys, {VALUE_SIZE}-byte values, uniform; server on CPU {run.server_cpu}, generator on CPU "
                   f"{run.generator_cpu}")
         if run.machine["load_average"] > 0.5:

@@ -164,6 +164,13 @@ class Pair:
             raise Failed(f"the cluster does not take {copies} copies: {body.decode()}")
         wait_until(f"{copies} copies of each partition", lambda: self.has_copies(copies), MOVE_S_MAX, POLL_S)
 
+    def share_out(self, copies: int) -> None:
+        """Until the nodes own equal shares, and each partition has so many copies."""
+        for at, name in enumerate(self.nodes):
+            self.move(name, range(at, self.partitions, len(self.nodes)))
+        self.set_copies(copies)
+        Pair.settle(self)  # that of three nodes waits for two copies
+
 
 class Trio(Pair):
     """With two copies. A move to the backup would carry no items, so each partition moves to the node that has no copy of it."""

@@ -108,8 +108,28 @@ set yrange [*:*]""", [background, line(0, "median", "with lines"), line(1, "99th
         [moved, *latencies]) + "unset multiplot\n")
 
 
+def draw_costs(found: dict[str, dict[str, dict[str, float]]], path: pathlib.Path) -> None:
+    """A panel for each command, all with one scale."""
+    costs = [cost for ways in found.values() for by_size in ways.values() for cost in by_size.values()]
+    panels = [panel(f'set title "{command}" offset 0,-0.8', [line(number, name) for number, name in enumerate(ways)],
+                    [[(float(size), cost) for size, cost in by_size.items()] for by_size in ways.values()])
+              for command, ways in found.items()]
+    draw_file(path, f"""
+set multiplot layout 1,{len(panels)} margins 0.12,0.96,0.22,0.85 spacing 0.08 \
+    title "CPU time of all servers for one request, with two copies" textcolor rgb "{TEXT}"
+set key at screen 0.52,0.04 center horizontal maxrows 1 width -4
+set logscale xy
+set format y "%g"
+set yrange [{min(costs) / 1.5}:{max(costs) * 1.5}]
+set xtics ("100 B" 1e2, "1 KB" 1e3, "10 KB" 1e4, "100 KB" 1e5, "1 MB" 1e6)
+set xlabel "size of the value"
+set ylabel "microseconds (logarithmic)"
+""" + 'unset key\nunset ylabel\nset format y ""\n'.join(panels) + "unset multiplot\n")
+
+
 DRAWINGS = {"gets_by_batch": (draw_batches, "gets-by-batch.svg"), "latency_by_load": (draw_latency, "latency-by-load.svg"),
-            "migration_timeline": (draw_timeline, "migration-timeline.svg"), "move_timeline": (draw_timeline, "move.svg")}
+            "migration_timeline": (draw_timeline, "migration-timeline.svg"), "move_timeline": (draw_timeline, "move.svg"),
+            "cost_by_size": (draw_costs, "cost-by-size.svg")}
 
 
 def draw(result: dict[str, Any], folder: pathlib.Path) -> None:

@@ -32,10 +32,10 @@ def godwitd(folder: pathlib.Path, build: pathlib.Path, options: Mapping[str, obj
     return Server(folder / "godwitd.log", argv, lambda log: " ready " in log)
 
 
-def is_listening(port: int) -> bool:
+def is_listening(port: int, host: str = "127.0.0.1") -> bool:
     """For a server that says nothing."""
     with socket.socket() as client:
-        return client.connect_ex(("127.0.0.1", port)) == 0
+        return client.connect_ex((host, port)) == 0
 
 
 def memcached(folder: pathlib.Path, inside: Sequence[str]) -> Server:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Measurements. Included by the Makefile; `make help-all` prints the text after '##'.
-.PHONY: build-bench bench bench-quick bench-stages bench-sharing bench-commit check-instructions record-instructions
+.PHONY: build-bench bench bench-quick bench-production bench-stages bench-sharing bench-commit check-instructions record-instructions
 
 # These know neither DPDK nor the node.
 BENCH_TOOLS := $(BUILD)/tests/bench/bench_pace $(BUILD)/tests/bench/memcached_load $(BUILD)/tests/bench/delay_line
@@ -9,6 +9,11 @@ $(BENCH_TOOLS): $(BUILD)/tests/bench/%: tests/bench/%.c
 	@mkdir -p $(@D)
 	$(call say,CC,$@)
 	$(Q)$(CC) $(CFLAGS_COMMON) $(LDFLAGS) $< -o $@ -lpthread $(if $(filter %/memcached_load,$@),-lssl)
+
+$(BUILD)/tests/bench/sized_load: tests/bench/sized_load.c $(LIB_CLIENT)
+	@mkdir -p $(@D)
+	$(call say,CC,$@)
+	$(Q)$(CC) $(CFLAGS_COMMON) $(LDFLAGS) $< $(LIB_CLIENT) -o $@ -lpthread
 
 # With this, the program brings its own functions in place of a socket port.
 BENCH_OWN_PORT := -Wl,--wrap=port_datagrams_receive,--wrap=port_datagrams_transmit,--wrap=port_datagrams_take_refused
@@ -93,7 +98,7 @@ $(BUILD)/releases/optimized: $(BUILD)/releases/$(RELEASE_COMMIT)-source/build/li
 	$(Q)ln -sfn $(RELEASE_COMMIT)-source/build $@
 
 BENCH_PROGRAMS := $(if $(HAS_RELEASE),$(BUILD)/releases/optimized) $(BENCH_TOOLS) $(addprefix $(BUILD)/tests/bench/bench_,copies cycles cycles_beside_release) \
-	$(BUILD)/tests/bench/bench_stages $(BUILD)/tests/bench/bench_table $(BUILD)/tests/bench/redis_load
+	$(BUILD)/tests/bench/bench_stages $(BUILD)/tests/bench/bench_table $(BUILD)/tests/bench/redis_load $(BUILD)/tests/bench/sized_load
 BENCH = scripts/install-deps bench && $(MAKE) all $(BENCH_PROGRAMS) && scripts/bench --build $(BUILD)
 
 # Nothing else notices when a change keeps a benchmark from compiling, against this tree or against the last release.
@@ -104,6 +109,9 @@ bench: ## measure a node beside the echo ceiling of this machine, memcached and 
 
 bench-quick: ## measure the same, but for migrations, in a few minutes (root)
 	+$(BENCH) --quick --rounds 1 --only cycles,tables,peak,latency,big,workers,kernel
+
+bench-production: all $(BUILD)/tests/bench/sized_load $(BUILD)/tests/bench/delay_line ## measure a cluster with two copies beside one of Valkey (root)
+	scripts/bench --build $(BUILD) --only production
 
 bench-stages: ## print the cycles that a request takes in each stage of a burst (root)
 	+$(BENCH) --only stages
