@@ -19,7 +19,9 @@ static bool may_yet_hear_members(struct cluster *cluster)
 	return cluster_now(cluster) - *since_ms < MEMBERSHIP_MAJORITY_WINDOW_MS;
 }
 
-/* In a large cluster two members rarely hear each other, but the table says whether the leader hears the member. */
+/* In a large cluster two members rarely hear each other, but the table says whether the leader hears the member.
+ * A suspicion says nothing, because clones suspect the members that refuse them.
+ */
 static bool may_be_alive(struct cluster *cluster, const struct member *member)
 {
 	const struct node_life life = { member->node.id, member->node.generation };
@@ -29,7 +31,7 @@ static bool may_be_alive(struct cluster *cluster, const struct member *member)
 	if (member_state(member) > MEMBER_DEAD || cluster_is_end_proven(cluster, &life))
 		return false;
 	if (!cluster->lease.was_held || !cluster_uses_table(cluster))
-		return is_heard && member_state(member) == MEMBER_ALIVE;
+		return is_heard && member_state(member) != MEMBER_DEAD;
 	if (is_heard)
 		return true;
 	if (!cluster_sees_majority(cluster))

@@ -206,6 +206,32 @@ static void members_that_have_stood_still_admit_no_clone(void)
 	try_rounds(PROCEDURE_CLONE_IMAGES, PROCEDURE_PAUSE_OF_ALL, 4);
 }
 
+static const struct member *node_2_at_node_0(const struct sim *sim)
+{
+	return membership_find(cluster_members(cluster_at(sim, 0)), sim_node_id(2));
+}
+
+static bool is_node_2_suspected(struct sim *sim)
+{
+	return member_state(node_2_at_node_0(sim)) == MEMBER_SUSPECT;
+}
+
+/* Such a node may be the clone of a dead member, which the clones of the living ones call. */
+SCENE(a_node_without_a_lease_guards_the_name_of_a_suspect, STORE_OF(3))
+{
+	const struct node_address elsewhere = node_address_ipv4(0x0a00c803, 7800);
+	struct cluster *cluster = sim->servers[0].node->cluster;
+	struct node_life clone = { .id = sim_node_id(2) };
+
+	begin(sim);
+	sim->servers[2].paused_us = sim->now_us + 2 * SECOND_US;
+	CU_ASSERT(sim_run_for(sim, 2 * SECOND_US, is_node_2_suspected));
+	clone.generation = node_2_at_node_0(sim)->node.generation + 1;
+	cluster->lease.was_held = false;
+	CU_ASSERT(old_state_is_namesake(cluster, clone, &elsewhere));
+	cluster->lease.was_held = true;
+}
+
 static void every_procedure_survives_every_fault(void)
 {
 	for (uint32_t i = 0; i < PROCEDURE_COUNT * PROCEDURE_FAULT_COUNT; i++)
@@ -229,6 +255,7 @@ int main(void)
 		UNIT_TEST(an_old_image_gives_way_to_its_cluster),
 		UNIT_TEST(clones_displace_no_member),
 		UNIT_TEST(members_that_have_stood_still_admit_no_clone),
+		UNIT_TEST(a_node_without_a_lease_guards_the_name_of_a_suspect),
 		UNIT_TEST(every_procedure_survives_every_fault),
 		{ 0 },
 	};
