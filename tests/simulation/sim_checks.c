@@ -289,17 +289,20 @@ static uint32_t away(const struct sim *sim)
 	return places;
 }
 
-/* Nodes with copies talk all the time, so waiting would be much of the cost of a seed. Their sessions are dated back instead. */
+/* Nodes with copies talk all the time, so waiting would be much of the cost of a seed. Their sessions are dated back instead.
+ * That is not enough at a node that has started with a wall clock of 1970.
+ */
 static void let_sessions_age(struct sim *sim)
 {
-	if (!sim_has_copies(sim)) {
+	bool are_old = sim_has_copies(sim);
+
+	for (uint32_t i = 0; are_old && i < sim->node_count; i++) {
+		struct sim_node *node = sim->servers[i].node;
+
+		are_old = !node || sim_node_age_sessions(node) * 1000 >= SESSIONS_IDLE_US;
+	}
+	if (!are_old)
 		sim_run_for(sim, SESSIONS_IDLE_US, NULL);
-		return;
-	}
-	for (uint32_t i = 0; i < sim->node_count; i++) {
-		if (sim->servers[i].node)
-			sim_node_age_sessions(sim->servers[i].node);
-	}
 }
 
 void sim_verify(struct sim *sim)

@@ -139,7 +139,7 @@ void sim_node_set_wall(struct sim_node *node, int64_t wall_ms)
 	node->options.clock.wall_ms = wall_ms;
 }
 
-void sim_node_age_sessions(struct sim_node *node)
+uint64_t sim_node_age_sessions(struct sim_node *node)
 {
 	for (uint32_t worker = 0; worker < node->options.worker_count; worker++) {
 		const struct session_table *table = node->dataplane.node.cores[worker]->sessions;
@@ -147,6 +147,7 @@ void sim_node_age_sessions(struct sim_node *node)
 		for (uint32_t i = 0; i < table->count_max; i++)
 			table->sessions[i].touched_ms = table->sessions[i].foreign_touched_ms = 0;
 	}
+	return node->dataplane.node.cores[0]->now_ms;
 }
 
 /* ---- what the cluster wants ---- */

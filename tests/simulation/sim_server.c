@@ -419,6 +419,9 @@ bool sim_put_off(struct sim *sim, struct sim_event *event)
 		return false;
 	if (event->kind == EVENT_FRAME && until_us - sim->now_us > RING_US_MAX)
 		return true;
+	/* The datagram waits in a socket, which ends with its process. */
+	if (event->kind == EVENT_GOSSIP)
+		event->life = server->life;
 	/* Workers that wake answer at once; an event loop takes what has arrived before it looks at the time. */
 	if (event->kind == EVENT_TURN) {
 		until_us += WAKE_US;

@@ -126,6 +126,20 @@ SCENE(a_clock_that_a_late_message_has_set_catches_up, .node_count = 3)
 	CU_ASSERT(lag_ms(sim, 1) >= 0 && lag_ms(sim, 1) <= 2);
 }
 
+SCENE(a_node_dies_in_a_pause_and_starts_first, WITH_DISKS, .copies = 2, .node_count = 3)
+{
+	prepare(sim);
+	let_clients_rest(sim);
+	sim->servers[1].paused_us = sim->now_us + 6 * SECOND_US;
+	sim_run_for(sim, SECOND_US, NULL);
+	stop_all(sim);
+	sim_restart_node(sim, 1);
+	sim_run_for(sim, 7 * SECOND_US, NULL);
+	start_all(sim);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
+	CU_ASSERT(llabs(item_clock_wall_ahead_ms(cluster_clock(cluster_at(sim, 1)))) <= 2);
+}
+
 static bool is_node_1_named(struct sim *sim)
 {
 	const struct node_life life = { sim_node_id(1),
@@ -162,6 +176,7 @@ int main(void)
 		UNIT_TEST(the_owner_loads_its_file_with_a_wrong_clock),
 		UNIT_TEST(all_clocks_are_set_before_a_restart),
 		UNIT_TEST(a_clock_that_a_late_message_has_set_catches_up),
+		UNIT_TEST(a_node_dies_in_a_pause_and_starts_first),
 		UNIT_TEST(a_backup_returns_with_an_earlier_clock_and_no_disk),
 		{ 0 },
 	};
