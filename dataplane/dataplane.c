@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "dataplane/core/client_seal.h"
+#include "dataplane/core/long_datagram.h"
 #include "dataplane/dataplane_state.h"
 #include "dataplane/net/failure.h"
 #include "dataplane/net/port_link.h"
@@ -218,7 +219,6 @@ static void fill_shared(struct dataplane *dp, struct core_shared *shared)
 	const uint32_t tail_size = is_ipv6 ? WIRE_FORWARD_TAIL_SIZE : 0;
 	uint32_t datagram_size = dp->port->mtu - (is_ipv6 ? PACKET_IPV6_SIZE : PACKET_IPV4_SIZE) -
 				 PACKET_UDP_SIZE - WIRE_FORWARD_SIZE - tail_size;
-	uint32_t value_size = datagram_size - WIRE_HEADER_SIZE - WIRE_REPLY_OP_SIZE;
 
 	packet_local_init(&shared->local, dp->port->mac, o->port.ipv4, o->udp_port_base,
 			  (uint16_t)o->worker_count);
@@ -227,22 +227,20 @@ static void fill_shared(struct dataplane *dp, struct core_shared *shared)
 	shared->forward_tail_size = tail_size;
 	shared->worker_count = o->worker_count;
 	shared->partition_count = o->partition_count;
-	shared->datagram_size_max = datagram_size;
-	shared->value_size_max = value_size < VALUE_SIZE_MAX ? value_size : VALUE_SIZE_MAX;
 	shared->large_value_size_max = o->value_size_max;
+	long_datagram_set_sizes(shared, datagram_size);
 	shared->backups_min = o->backups_min;
 	shared->clock_epoch_ns = core_clock_epoch();
 	shared->started_ms =
 		(shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
 	shared->parked_max = parked_max(&o->port);
 	shared->polls_kernel = o->port.kind == PORT_SOCKET || o->port.kind == PORT_TAP;
+	shared->gathers = o->port.kind == PORT_SOCKET;
 	shared->idle_adaptive = o->idle == IDLE_ADAPTIVE;
 	shared->idle_yields = o->idle == IDLE_YIELD;
 	shared->has_guest_cores = o->guest_core_count > 0;
 	shared->skips_samples = o->skips_samples;
 	shared->refuses_clear = o->refuses_clear;
-	shared->port = dp->port;
-	shared->pool = dp->port->pool;
 	for (uint32_t p = 0; p < o->partition_count; p++)
 		shared->worker_of[p] = (uint8_t)(p % o->worker_count);
 }
@@ -258,6 +256,10 @@ static int create_shared(const struct building *b)
 	dp->shared = rte_zmalloc(NULL, sizeof(*dp->shared), RTE_CACHE_LINE_SIZE);
 	if (!dp->shared)
 		return no_memory(b, "the node");
+	dp->shared->port = dp->port;
+	dp->shared->pool = dp->port->pool;
+	if (long_buffers_init(&dp->long_buffers, dp->shared, dp->options.name, core_count) < 0)
+		return no_memory(b, "long datagrams");
 	fill_shared(dp, dp->shared);
 	result = draw_secrets(b, dp->shared);
 	if (result == 0)
@@ -473,12 +475,12 @@ int dataplane_create(struct dataplane **dataplane, const struct dataplane_option
 
 uint32_t dataplane_datagram_size_max(const struct dataplane *dp)
 {
-	return dp->shared->datagram_size_max;
+	return dp->shared->short_size_max;
 }
 
 uint32_t dataplane_item_value_size_max(const struct dataplane *dp)
 {
-	return dp->shared->value_size_max;
+	return dp->shared->item_value_size_max;
 }
 
 static void destroy_worker(struct worker *worker)
@@ -509,6 +511,7 @@ void dataplane_destroy(struct dataplane *dp)
 		route_table_destroy(dp->shared->route);
 		rte_free(dp->shared);
 	}
+	long_buffers_fini(&dp->long_buffers);
 	port_close(dp->port);
 	item_memory_destroy(dp->memory);
 	reader_registry_destroy(dp->readers);
@@ -572,6 +575,7 @@ static bool keep_house(void *context)
 			bell_ring(&worker->core->bell);
 		worked |= has_made;
 	}
+	long_buffers_account(&dp->long_buffers, dp->shared, dp->memory);
 	watch_slabs(dp);
 	return worked;
 }

@@ -13,6 +13,7 @@
 #include "dataplane/net/port_thread.h"
 #include "dataplane/net/port_trial.h"
 #include "dataplane/core/core_state.h"
+#include "dataplane/core/long_buffers.h"
 #include "storage/grace_thread.h"
 #include "storage/item_memory.h"
 #include "storage/reclaim.h"
@@ -32,6 +33,7 @@ struct worker {
 struct dataplane {
 	struct dataplane_options options;
 	struct core_shared *shared;
+	struct long_buffers long_buffers;
 	struct port *port;
 	struct port_thread *port_thread; /* NULL = the port needs none */
 	uint64_t reading_serial;         /* of the thread's reading that the trial has seen last */

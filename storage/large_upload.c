@@ -126,13 +126,10 @@ static struct upload *find(struct large_uploads *uploads, const struct large_upl
 static bool remove_parts(struct shard *shard, const struct upload *upload)
 {
 	uint32_t count = smaller(upload->first + WINDOW, upload->part_count);
-	uint64_t version;
 
 	if (partition_is_resting(upload->partition))
 		return false;
-	version = partition_version_next(upload->partition);
-	large_parts_remove(shard, upload->partition, upload->manifest.id, count, version);
-	partition_tell_parts_removed(upload->partition, upload->manifest.id, count, version);
+	large_parts_withdraw(shard, upload->partition, upload->manifest.id, count);
 	return true;
 }
 
@@ -329,17 +326,11 @@ static bool is_of(const struct upload *upload, const struct key_ref *key)
 static enum status publish_part(struct shard *shard, struct upload *upload, uint32_t number)
 {
 	struct growing_part *part = &upload->parts[number % WINDOW];
-	struct large_part_key bytes;
-	struct key_ref key =
-		large_part_key(shard, upload->partition, upload->manifest.id, number, &bytes);
-	enum status status;
+	enum status status = large_part_publish(shard, upload->partition, upload->manifest.id,
+						number, part->item);
 
-	part->item->version = partition_version_next(upload->partition);
-	status = shard_insert_item(shard, upload->partition, &key, part->item);
-	if (status != STATUS_OK) {
-		part->item->slot = SLOT_NONE;
+	if (status != STATUS_OK)
 		return status;
-	}
 	part->item = NULL;
 	upload->grown_ms = shard->now_ms;
 	upload->published |= UINT64_C(1) << number % WINDOW;
@@ -351,22 +342,17 @@ static enum status publish_part(struct shard *shard, struct upload *upload, uint
 	return STATUS_OK;
 }
 
-/* Not yet published, which its slot tells: compaction leaves it where it is. */
 static bool begin_part(struct shard *shard, struct upload *upload, uint32_t number,
 		       struct large_range range)
 {
 	struct growing_part *part = &upload->parts[number % WINDOW];
 	uint32_t first = range.offset / upload->piece_size;
 	uint32_t last = (range.offset + range.size - 1) / upload->piece_size;
-	struct large_part_key bytes;
-	struct key_ref key =
-		large_part_key(shard, upload->partition, upload->manifest.id, number, &bytes);
 
-	part->item = shard_item_create(shard, &key, range.size, (struct item_attributes){ 0 });
+	part->item = large_part_create(shard, upload->partition, upload->manifest.id, number,
+				       range.size);
 	if (!part->item)
 		return false;
-	part->item->flags |= ITEM_PART;
-	part->item->slot = SLOT_NONE;
 	part->missing = (UINT64_C(2) << (last - first)) - 1;
 	return true;
 }

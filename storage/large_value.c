@@ -2,6 +2,8 @@
 /* Sizes of parts that fill their blocks; parts by their keys. */
 #include "storage/large_value.h"
 
+#include <assert.h>
+
 #include "storage/item_class.h"
 #include "storage/partition_listener.h"
 #include "storage/shard_state.h"
@@ -210,6 +212,75 @@ void large_parts_remove(struct shard *shard, struct partition *partition, uint64
 			uint32_t count, uint64_t version)
 {
 	remove_parts(shard, partition, id, count, version, NULL);
+}
+
+void large_parts_withdraw(struct shard *shard, struct partition *partition, uint64_t id,
+			  uint32_t count)
+{
+	const uint64_t version = partition_version_next(partition);
+
+	large_parts_remove(shard, partition, id, count, version);
+	partition_tell_parts_removed(partition, id, count, version);
+}
+
+struct item *large_part_create(struct shard *shard, const struct partition *partition, uint64_t id,
+			       uint32_t number, uint32_t size)
+{
+	struct large_part_key bytes;
+	const struct key_ref key = large_part_key(shard, partition, id, number, &bytes);
+	struct item *part = shard_item_create(shard, &key, size, (struct item_attributes){ 0 });
+
+	if (part) {
+		part->flags |= ITEM_PART;
+		part->slot = SLOT_NONE;
+	}
+	return part;
+}
+
+enum status large_part_publish(struct shard *shard, struct partition *partition, uint64_t id,
+			       uint32_t number, struct item *part)
+{
+	struct large_part_key bytes;
+	struct key_ref key = large_part_key(shard, partition, id, number, &bytes);
+	enum status status;
+
+	part->version = partition_version_next(partition);
+	status = shard_insert_item(shard, partition, &key, part);
+	if (status != STATUS_OK)
+		part->slot = SLOT_NONE;
+	return status;
+}
+
+/* All parts get their memory first, so that a write that has to wait for memory sends nothing to the backups. */
+enum status large_parts_put(struct shard *shard, struct partition *partition, const uint8_t *bytes,
+			    uint32_t size, struct large_manifest *manifest)
+{
+	struct item *parts[LARGE_PARTS_AT_ONCE_MAX];
+	uint32_t made = 0, published = 0;
+	enum status status = STATUS_OK;
+
+	*manifest = large_manifest_plan(partition_version_next(partition), size);
+	assert(large_part_count(manifest) <= LARGE_PARTS_AT_ONCE_MAX);
+	for (; made < large_part_count(manifest); made++) {
+		const struct large_range range = large_part_range(manifest, made);
+
+		parts[made] = large_part_create(shard, partition, manifest->id, made, range.size);
+		if (!parts[made]) {
+			status = shard_refusal(shard);
+			break;
+		}
+		memcpy(item_value_unpublished(parts[made]), bytes + range.offset, range.size);
+	}
+	while (status == STATUS_OK && published < made) {
+		status = large_part_publish(shard, partition, manifest->id, published,
+					    parts[published]);
+		published += status == STATUS_OK;
+	}
+	for (uint32_t i = published; i < made; i++)
+		shard_item_discard(shard, parts[i]);
+	if (status != STATUS_OK && published > 0)
+		large_parts_withdraw(shard, partition, manifest->id, published);
+	return status;
 }
 
 void large_value_released(struct shard *shard, struct partition *partition, const struct item *old,

@@ -10,6 +10,7 @@
 
 #include "storage/item.h"
 #include "storage/key.h"
+#include "storage/status.h"
 
 /* All of them are ordinary items of the key's partition, in its slots and in the index:
  *
@@ -36,6 +37,9 @@
 #define LARGE_PART_SIZE (8192u - LARGE_PART_OVERHEAD)
 /* Of a value that large_manifest_plan() has laid out. */
 #define LARGE_PARTS_MAX (LARGE_VALUE_SIZE_MAX / LARGE_PART_SIZE + 2)
+
+/* A value that comes or goes in one datagram has at most one full part, and two for its end. */
+#define LARGE_PARTS_AT_ONCE_MAX 3u
 
 struct large_manifest {
 	uint64_t id;
@@ -158,6 +162,24 @@ struct large_part_key {
 /* The key of part 'number' of value 'id', written to 'bytes', which outlives it. */
 struct key_ref large_part_key(const struct shard *shard, const struct partition *partition,
 			      uint64_t id, uint32_t number, struct large_part_key *bytes);
+
+/* Returns a part of 'size' bytes that is still to be filled and published, or NULL without memory. Compaction leaves it where it is. */
+struct item *large_part_create(struct shard *shard, const struct partition *partition, uint64_t id,
+			       uint32_t number, uint32_t size);
+
+/* The caller keeps 'part' unless the result is STATUS_OK. */
+enum status large_part_publish(struct shard *shard, struct partition *partition, uint64_t id,
+			       uint32_t number, struct item *part);
+
+/* Publishes all parts of a value of at most VALUE_SIZE_MAX bytes, or none. After STATUS_OK the caller publishes '*manifest', or
+ * withdraws the parts.
+ */
+enum status large_parts_put(struct shard *shard, struct partition *partition, const uint8_t *bytes,
+			    uint32_t size, struct large_manifest *manifest);
+
+/* Removes the first 'count' parts of a value that got no manifest, and tells the partition's listener. */
+void large_parts_withdraw(struct shard *shard, struct partition *partition, uint64_t id,
+			  uint32_t count);
 
 /* Copies 'range' of the value, which has it, to 'bytes'. False: a part is missing, and the value is lost. */
 bool large_value_read(const struct shard *shard, const struct partition *partition,

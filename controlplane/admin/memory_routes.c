@@ -33,8 +33,7 @@ static json_t *memory_here(const struct inspection *inspection)
 
 	dataplane_memory(inspection->dataplane, &memory);
 	process_memory(&process);
-	if (!memory.has_packets_apart)
-		process.heaps -= MIN(process.heaps, memory.packets);
+	process.heaps -= MIN(process.heaps, memory.packets_in_dpdk);
 	memory.packets += process.rings;
 	process.files += inspection->library_bytes;
 	return json_pack("{sI sI sI sI sI sI sI sI sI so}", "data_bytes", (json_int_t)memory.data,

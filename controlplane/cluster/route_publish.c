@@ -58,12 +58,15 @@ static struct peer_life life_of(const struct node *node)
 
 static struct route_peer peer_of(const struct node *self, const struct node *other)
 {
-	return (struct route_peer){ .token_in = node_session_token(other, self),
-				    .token_out = node_session_token(self, other),
-				    .datagram_size_max = other->datagram_size_max,
-				    .features = other->features,
-				    .is_sealed = seals(self) && seals(other),
-				    .life = life_of(other) };
+	struct route_peer peer = { .token_in = node_session_token(other, self),
+				   .token_out = node_session_token(self, other),
+				   .features = other->features,
+				   .is_sealed = seals(self) && seals(other),
+				   .life = life_of(other) };
+
+	route_peer_set_sizes(&peer, other->datagram_size_max, self->datagram_size_max,
+			     self->features & other->features & WIRE_FEATURE_SEGMENTS);
+	return peer;
 }
 
 static void fill_secrets(struct peer_secrets *secrets, const struct node *self,

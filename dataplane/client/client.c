@@ -17,7 +17,7 @@
 static_assert(GODWIT_TIMEOUT_MS_MAX <= WIRE_RETRANSMIT_MS_MAX,
 	      "nothing is sent again later than a node expects");
 /* Bursts received in one round, so that a flood cannot keep a caller from its own work. */
-#define RECEIVE_ROUNDS_MAX 64u
+#define RECEIVE_ROUNDS_MAX 256u
 /* When the kernel takes no more datagrams, try again after this time. */
 #define SEND_RETRY_US 1000u
 
@@ -213,6 +213,7 @@ void godwit_close(struct godwit *client)
 	end_all(client);
 	client_values_free(client);
 	client_socket_close(&client->socket);
+	free(client->joiner);
 	free(client->login.burst);
 	explicit_bzero(&client->login, sizeof(client->login));
 	free(client);
@@ -494,21 +495,30 @@ static bool on_received(struct godwit *client, struct client_datagram *datagram)
 	return on_datagram(client, datagram, true);
 }
 
+static bool on_packet(struct godwit *client, struct client_datagram *packet)
+{
+	return wire_is_segment(packet->bytes, packet->size)
+		       ? client_segment_take(client, packet, on_received)
+		       : on_received(client, packet);
+}
+
+/* It leaves nothing in the inbox, of which the caller's poll() would not tell. */
 static void receive(struct godwit *client)
 {
 	struct client_datagram datagrams[CLIENT_SOCKET_BURST];
 
-	for (uint32_t round = 0; round < RECEIVE_ROUNDS_MAX; round++) {
+	for (uint32_t round = 0;
+	     round < RECEIVE_ROUNDS_MAX || udp_inbox_has_packets(&client->socket.inbox); round++) {
 		size_t count = client_socket_receive(&client->socket, datagrams);
 
 		for (size_t i = 0; i < count; i++) {
-			if (on_received(client, &datagrams[i]))
+			if (on_packet(client, &datagrams[i]))
 				client->heard_us = client->now_us;
 			else
 				client->stats.replies_ignored++;
 		}
 		client->stats.datagrams_received += count;
-		if (count < CLIENT_SOCKET_BURST)
+		if (count == 0 || !client_socket_has_more(&client->socket))
 			return;
 	}
 }

@@ -11,6 +11,7 @@
 #include "dataplane/client/client_operation.h"
 #include "dataplane/client/client_request.h"
 #include "dataplane/client/client_seeds.h"
+#include "dataplane/client/client_segment.h"
 #include "dataplane/client/client_session.h"
 #include "dataplane/client/client_socket.h"
 #include "dataplane/client/client_transfer.h"
@@ -53,6 +54,7 @@ struct godwit {
 	uint32_t pending_max;
 
 	struct client_socket socket;
+	struct client_joiner *joiner;
 	struct client_seeds seeds;
 	struct client_login login;
 	uint32_t greeted;  /* seeds and nodes so far, to go on from there */

@@ -37,7 +37,11 @@ static struct client_request_list *list_of(struct godwit *client, struct client_
 
 void client_request_charge(struct godwit *client, struct client_request *request)
 {
-	request->charge = client_socket_charge(MAX(request->size, request->reply_size_max));
+	const uint32_t reply_size =
+		MIN(request->reply_size_max, request->session->datagram_size_max);
+
+	request->charge =
+		request->reply_frames * client_socket_charge(MAX(request->size, reply_size));
 	client->charged += request->charge;
 }
 
@@ -277,6 +281,8 @@ void client_request_send_again(struct godwit *client, struct client_request *req
 {
 	struct client_session *session = request->session;
 
+	if (request->transmissions > 1 && request->reply_size_max > session->datagram_size_max)
+		client_segment_suspect(client, session);
 	if (!review(client, request))
 		return;
 	if (request->place == CLIENT_REQUEST_WAITING)

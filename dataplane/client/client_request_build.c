@@ -53,7 +53,7 @@ static bool fits_alone(const struct client_session *session,
 {
 	if (operation->opcode == WIRE_GET_PART)
 		return operation->part.size + WIRE_CLIENT_FLAGS_SIZE <=
-		       wire_get_part_room(session->path.size_max);
+		       wire_get_part_room(client_segment_reply_size(session));
 	return WIRE_HEADER_SIZE + operation->wire_size <= session->path.size_max &&
 	       operation->value_size <= session->value_size_max;
 }
@@ -79,12 +79,14 @@ static bool load_add(struct load *load, const struct client_session *session,
 	bool is_limited = operation->opcode == WIRE_GET && must_limit_replies(session);
 	uint32_t reply_size =
 		wire_opcode_reply_size(operation->opcode) + (is_limited ? PART_EXTRA_SIZE : 0);
+	uint32_t value_size =
+		operation->opcode == WIRE_GET_PART ? operation->part.size : load->value_size;
 	struct load sum = *load;
 
 	sum.count++;
 	sum.size += operation->wire_size + (is_limited ? WIRE_GET_PART_SIZE : 0);
 	sum.reply_size += reply_size;
-	sum.reply_size_guess += reply_size + (has_value ? MAX(load->value_size, is_limited) : 0);
+	sum.reply_size_guess += reply_size + (has_value ? MAX(value_size, is_limited) : 0);
 	sum.has_write |= operation->is_write;
 	sum.value_count += has_value;
 	sum.limited_count += is_limited;
@@ -100,7 +102,15 @@ static uint32_t reply_size_max_of(const struct client_session *session, const st
 {
 	if (load->value_count == 0)
 		return load->reply_size;
-	return must_limit_replies(session) ? session->path.size_max : session->datagram_size_max;
+	if (must_limit_replies(session))
+		return session->path.size_max;
+	return load->has_write ? session->datagram_size_max : session->long_size_max;
+}
+
+static uint32_t reply_frames_of(const struct client_session *session, const struct load *load)
+{
+	return howmany(MIN(load->reply_size_guess, reply_size_max_of(session, load)),
+		       session->datagram_size_max);
 }
 
 /* Its count is 0 when nothing can be sent now. */
@@ -150,6 +160,7 @@ static struct client_request *create(struct client_session *session, const struc
 					    .op_count = load->count,
 					    .live_count = load->count,
 					    .reply_size_max = reply_size_max_of(session, load),
+					    .reply_frames = reply_frames_of(session, load),
 					    .size = load->size };
 	request->operations = (struct client_operation **)(request + 1);
 	request->opcodes = (uint8_t *)(request->operations + load->count);

@@ -6,10 +6,10 @@
 #include "dataplane/client/client.h"
 #include "dataplane/client/client_request.h"
 
-/* A node fills a reply up to its own size. On a narrower path only GET_PART, which names a size, may ask for a value. */
+/* A node fills a reply up to its own size. On a narrower path, or one that loses segments, only GET_PART, which names a size, may ask for a value. */
 static inline bool must_limit_replies(const struct client_session *session)
 {
-	return session->path.size_max < session->datagram_size_max &&
+	return client_segment_reply_size(session) < session->long_size_max &&
 	       session->large_value_size_max > 0;
 }
 

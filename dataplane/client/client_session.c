@@ -104,7 +104,7 @@ static void send_hello(struct godwit *client, struct client_session *session)
 	size_t size = WIRE_HELLO_SIZE;
 	struct wire_header header = { .kind = WIRE_HELLO, .map_version = client->map.version };
 	struct wire_hello hello = { session->nonce, session->challenge,
-				    (uint32_t)(client->timeout_us / 1000) };
+				    (uint32_t)(client->timeout_us / 1000), true };
 
 	wire_header_write(bytes, &header);
 	wire_hello_write(bytes + WIRE_HEADER_SIZE, &hello);
@@ -253,6 +253,8 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	session->large_value_size_max = grant->large_value_size_max;
 	session->datagram_size_max =
 		MIN(grant->datagram_size_max, CLIENT_DATAGRAM_SIZE_MAX - client_path_growth(client));
+	session->long_size_max =
+		MAX(session->datagram_size_max, MIN(grant->long_size_max, WIRE_LONG_SIZE));
 	session->span_max = MIN(grant->replay_window_size / 2, CLIENT_SPAN_MAX);
 	/* A lost HELLO makes a step longer than the round trip, but seldom both steps. */
 	client_pace_assume(&session->pace,
@@ -662,6 +664,7 @@ void client_session_tick(struct godwit *client, struct client_session *session)
 		client_session_start(client, session); /* who carried for it may be lost */
 	else if (session->state == CLIENT_SESSION_OPEN)
 		client_path_tick(client, session);
+	client_segment_tick(client, session);
 	tick_silence(client, session);
 	tick_overtaken(client, session);
 	tick_lists(client, session);

@@ -16,6 +16,7 @@ static int configure(struct client_socket *sock, int fd, const struct node_addre
 	socklen_t size = sizeof(bytes);
 	int discover = IP_PMTUDISC_DO;
 
+	udp_inbox_attach(&sock->inbox, fd);
 	(void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes));
 	(void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
 	if (getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, &size) < 0 ||
@@ -63,8 +64,7 @@ enum godwit_status client_socket_open(struct client_socket *sock, const struct n
 				      uint32_t buffer_bytes)
 {
 	*sock = (struct client_socket){ .fd = -1, .local = *local, .buffer_bytes = buffer_bytes };
-	sock->buffers = malloc((size_t)CLIENT_SOCKET_BURST * CLIENT_DATAGRAM_SIZE_MAX);
-	if (!sock->buffers)
+	if (!udp_inbox_init(&sock->inbox))
 		return GODWIT_NO_MEMORY;
 	sock->fd = node_address_socket(local, SOCK_DGRAM | SOCK_NONBLOCK);
 	if (sock->fd < 0 || configure(sock, sock->fd, local) < 0 || mark_as_own(sock) < 0) {
@@ -79,11 +79,11 @@ enum godwit_status client_socket_open(struct client_socket *sock, const struct n
 
 void client_socket_close(struct client_socket *sock)
 {
-	if (sock->buffers && sock->fd >= 0)
+	if (sock->inbox.buffers && sock->fd >= 0)
 		close(sock->fd);
 	if (sock->is_own)
 		munmap(sock->is_own, 1);
-	free(sock->buffers);
+	udp_inbox_fini(&sock->inbox);
 	*sock = (struct client_socket){ .fd = -1 };
 }
 
@@ -119,28 +119,18 @@ int client_socket_send(struct client_socket *sock, const struct client_datagram 
 
 size_t client_socket_receive(struct client_socket *sock, struct client_datagram *datagrams)
 {
-	struct mmsghdr messages[CLIENT_SOCKET_BURST];
-	union socket_name names[CLIENT_SOCKET_BURST];
-	struct iovec vectors[CLIENT_SOCKET_BURST];
-	int received;
+	size_t count = 0;
 
 	if (!client_socket_is_own(sock))
 		return 0;
-	for (size_t i = 0; i < CLIENT_SOCKET_BURST; i++) {
-		vectors[i] = (struct iovec){ sock->buffers + i * CLIENT_DATAGRAM_SIZE_MAX,
-					     CLIENT_DATAGRAM_SIZE_MAX };
-		messages[i] = (struct mmsghdr){ .msg_hdr = { .msg_name = &names[i],
-							     .msg_namelen = sizeof(names[i]),
-							     .msg_iov = &vectors[i],
-							     .msg_iovlen = 1 } };
-	}
-	received = recvmmsg(sock->fd, messages, CLIENT_SOCKET_BURST, MSG_DONTWAIT, NULL);
-	for (int i = 0; i < received; i++) {
-		bool is_cut = messages[i].msg_hdr.msg_flags & MSG_TRUNC;
+	udp_inbox_fetch(&sock->inbox, sock->fd);
+	while (count < CLIENT_SOCKET_BURST && udp_inbox_has_packets(&sock->inbox)) {
+		const struct udp_packet packet = udp_inbox_take(&sock->inbox);
 
-		datagrams[i] = (struct client_datagram){ node_address_of_socket(&names[i].any),
-							 vectors[i].iov_base,
-							 is_cut ? 0 : messages[i].msg_len };
+		datagrams[count++] = (struct client_datagram){
+			node_address_of_socket(&packet.from->any), packet.bytes,
+			packet.size > CLIENT_DATAGRAM_SIZE_MAX ? 0 : packet.size
+		};
 	}
-	return received < 0 ? 0 : (size_t)received;
+	return count;
 }

@@ -9,6 +9,7 @@
 
 #include "dataplane/client/client_address.h"
 #include "dataplane/client/godwit.h"
+#include "dataplane/wire/udp_inbox.h"
 
 /* Datagrams per system call. */
 #define CLIENT_SOCKET_BURST 32u
@@ -22,7 +23,7 @@ struct client_socket {
 	uint32_t room;         /* for datagrams under way, as client_socket_charge() counts */
 	uint8_t *is_own;  /* a page that the kernel clears in a child process */
 	pid_t owner;      /* where the kernel cannot: the process; otherwise 0 */
-	uint8_t *buffers; /* CLIENT_SOCKET_BURST x CLIENT_DATAGRAM_SIZE_MAX */
+	struct udp_inbox inbox;
 };
 
 struct client_datagram {
@@ -67,5 +68,11 @@ int client_socket_send(struct client_socket *socket, const struct client_datagra
  * until the next call. A datagram that was longer than CLIENT_DATAGRAM_SIZE_MAX has size 0.
  */
 size_t client_socket_receive(struct client_socket *socket, struct client_datagram *datagrams);
+
+/* Whether another call of client_socket_receive() is likely to bring more. */
+static inline bool client_socket_has_more(const struct client_socket *socket)
+{
+	return udp_inbox_has_packets(&socket->inbox) || udp_inbox_was_filled(&socket->inbox);
+}
 
 #endif

@@ -130,7 +130,8 @@ static uint32_t part_size_of(const struct client_session *session,
 			WIRE_PUT_PART_SIZE + WIRE_PART_SIZE_MIN;
 
 	if (!wire_opcode_rule(operation->opcode)->stores_value)
-		return wire_get_part_room(session->path.size_max) - WIRE_CLIENT_FLAGS_SIZE;
+		return wire_get_part_room(client_segment_reply_size(session)) -
+		       WIRE_CLIENT_FLAGS_SIZE;
 	if (session->path.size_max < size ||
 	    session->value_size_max < WIRE_PUT_PART_SIZE + WIRE_PART_SIZE_MIN)
 		return 0;

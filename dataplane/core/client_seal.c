@@ -420,8 +420,7 @@ static bool is_for_sealed_session(const uint8_t *frame)
 
 	return (wire_get_u32(datagram + WIRE_AT_SESSION_ID) & WIRE_SESSION_SEALED) &&
 	       (kind == WIRE_REPLY || kind == WIRE_HELLO_REPLY || kind == WIRE_MAP_REPLY) &&
-	       wire_get_u16(frame + PACKET_AT_ETHERTYPE) == PACKET_ETHERTYPE_IPV4 &&
-	       frame[PACKET_AT_IPV4_PROTOCOL] == PACKET_PROTOCOL_UDP;
+	       packet_is_udp(frame);
 }
 
 /* Returns the key for a reply; NULL: its session has been replaced. */

@@ -46,6 +46,8 @@
 	X(DATAGRAMS_OPENED, datagrams_opened, "encrypted datagrams accepted from other nodes")     \
 	X(DATAGRAMS_UNSEALED, datagrams_unsealed,                                                  \
 	  "datagrams sent in clear, because the other node does not seal as this one does")        \
+	X(SEGMENTS_SENT, segments_sent, "frames sent with fragments of datagrams")                 \
+	X(SEGMENTS_RECEIVED, segments_received, "such frames received from members")               \
 	X(WRITES_SHED, writes_shed, "requests dropped because writes overload the node")           \
 	X(REPLIES_HELD, replies_held, "replies that waited for a backup")                          \
 	X(REQUESTS_PARKED, requests_parked, "requests that waited for the end of a migration")     \
@@ -103,7 +105,7 @@
 	  "writes answered NO_SPACE because a backup on another node is full")                     \
 	X(LANES_IN_FULL, lanes_in_full, "copies and COPYs refused: too many lanes lead here")      \
 	X(RECALL_LIST_FULL, recall_list_full, "recalled writes that found no room to be noted")    \
-	X(PACKET_BUFFERS_FULL, packet_buffers_full, "COPYs and held replies that found no buffer") \
+	X(PACKET_BUFFERS_FULL, packet_buffers_full, "datagrams and segments that found no buffer") \
 	X(UPLOADS_FULL, uploads_full, "pieces of large values put off: too many uploads")          \
 	X(HEARTBEATS, heartbeats, "rounds of the polling loop")                                    \
 	X(BUSY_TURNS, busy_turns, "rounds that found a packet")                                    \

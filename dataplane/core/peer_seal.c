@@ -176,12 +176,6 @@ static bool seal(struct core *core, struct rte_mbuf *mbuf, const struct peer_key
 	return true;
 }
 
-static bool is_datagram(const uint8_t *frame)
-{
-	return wire_get_u16(frame + PACKET_AT_ETHERTYPE) == PACKET_ETHERTYPE_IPV4 &&
-	       frame[PACKET_AT_IPV4_PROTOCOL] == PACKET_PROTOCOL_UDP;
-}
-
 /* Seals the frame if it is for a sealed peer. Returns whether it may leave. */
 static __rte_noinline bool make_ready(struct core *core, struct rte_mbuf *mbuf)
 {
@@ -190,7 +184,7 @@ static __rte_noinline bool make_ready(struct core *core, struct rte_mbuf *mbuf)
 	const struct route_peer *peer;
 	bool is_pong;
 
-	if (!is_datagram(frame) || !is_of_nodes(datagram[WIRE_AT_KIND]))
+	if (!packet_is_udp(frame) || !is_of_nodes(datagram[WIRE_AT_KIND]))
 		return true;
 	/* A PONG has the token of its PING. With a token that no peer has, it is for a client. */
 	is_pong = datagram[WIRE_AT_KIND] == WIRE_PONG;

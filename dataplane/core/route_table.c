@@ -5,9 +5,11 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <urcu-qsbr.h>
 
 #include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_segment.h"
 
 /* Places per node in the table of addresses, at least: most are empty. */
 #define PLACES_PER_NODE 2u
@@ -238,9 +240,9 @@ int route_meet_keys(struct route_table *table, const struct route_table *before,
 		if (!peer->is_sealed || peer->keys)
 			continue;
 		known = find_keys(before, &table->nodes[i], &peer->life);
-		peer->keys = known && is_same
-				     ? peer_keys_acquire(known)
-				     : peer_keys_create(cipher, &table->secrets, &peer->life, known);
+		peer->keys = known && is_same ? peer_keys_acquire(known)
+					      : peer_keys_create(cipher, &table->secrets,
+								 &peer->life, known);
 		if (!peer->keys)
 			return -ENOMEM;
 	}
@@ -286,11 +288,15 @@ struct route_table *route_publish(struct route_table **current, struct route_tab
 		table->serves_all &= table->access[i] == ROUTE_SERVED;
 	}
 	table->datagram_size_min = 0;
+	table->short_size_min = UINT16_MAX;
 	for (uint32_t i = 0; i < table->node_count; i++) {
 		assert(table->peers[i].is_sealed == (table->peers[i].keys != NULL));
 		if (table->peers[i].datagram_size_max != 0)
 			table->datagram_size_min =
 				route_datagram_size(table, table->peers[i].datagram_size_max);
+		if (table->peers[i].short_size_max != 0)
+			table->short_size_min =
+				MIN(table->short_size_min, table->peers[i].short_size_max);
 	}
 	index_peers(table);
 	rcu_assign_pointer(*current, table);
@@ -298,6 +304,19 @@ struct route_table *route_publish(struct route_table **current, struct route_tab
 }
 
 /* ---- peers ---- */
+
+void route_peer_set_sizes(struct route_peer *peer, uint32_t short_size_max, uint32_t own_size,
+			  bool takes_segments)
+{
+	peer->short_size_max = short_size_max;
+	peer->takes_segments = takes_segments && short_size_max != 0;
+	if (peer->takes_segments)
+		peer->datagram_size_max = MAX(short_size_max, WIRE_LONG_SIZE);
+	else if (short_size_max != 0 && own_size != 0)
+		peer->datagram_size_max = MIN(short_size_max, own_size);
+	else
+		peer->datagram_size_max = MAX(short_size_max, own_size);
+}
 
 const struct route_peer *route_find_peer(const struct route_table *table, uint32_t ipv4,
 					 uint64_t token, enum route_side side)

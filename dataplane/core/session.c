@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/wire/wire_format.h"
+#include "dataplane/wire/wire_segment.h"
 
 #define NONE UINT32_MAX
 
@@ -183,7 +183,7 @@ static void unlink_endpoint(struct session_table *table, uint32_t slot)
 
 /* ---- grants ---- */
 
-static uint64_t draw_token(struct session_table *table)
+static uint64_t draw_token(struct session_table *table, const struct session_greeting *greeting)
 {
 	uint64_t token;
 
@@ -191,8 +191,9 @@ static uint64_t draw_token(struct session_table *table)
 		uint64_t counter = table->tokens_drawn++;
 
 		token = siphash(table->token_root, &counter, sizeof(counter));
+		token &= ~WIRE_TOKEN_TAKES_SEGMENTS;
 	} while (token == 0);
-	return token;
+	return token | (greeting->takes_segments ? WIRE_TOKEN_TAKES_SEGMENTS : 0);
 }
 
 static uint64_t word_of(const uint8_t *ipv6, size_t index)
@@ -303,7 +304,7 @@ static uint32_t open_session(struct session_table *table, uint64_t endpoint,
 	*bucket = slot;
 	age_list_add(&table->ages, slot);
 	count(table, endpoint, 1);
-	publish(table, session, endpoint, greeting->ipv6, draw_token(table));
+	publish(table, session, endpoint, greeting->ipv6, draw_token(table, greeting));
 	return slot;
 }
 
@@ -316,7 +317,7 @@ static void renew(struct session_table *table, struct session *session,
 	session->nonces_ended[0] = (uint32_t)session->client_nonce;
 	session->client_nonce = greeting->client_nonce;
 	session->idle_min_ms = idle_min_ms(greeting->repeat_ms);
-	publish(table, session, session->endpoint, NULL, draw_token(table));
+	publish(table, session, session->endpoint, NULL, draw_token(table, greeting));
 }
 
 /* The slot of the endpoint's session for this nonce: the one it has, or a new one; NONE when the
@@ -395,7 +396,8 @@ enum session_hello_result session_hello(struct session_table *table,
 					const struct session_greeting *greeting, uint64_t now_ms,
 					struct session_answer *answer)
 {
-	enum session_hello_result result = session_challenge(table, greeting, false, now_ms, answer);
+	enum session_hello_result result =
+		session_challenge(table, greeting, false, now_ms, answer);
 
 	return result == SESSION_GRANTED ? session_grant(table, greeting, false, now_ms, answer)
 					 : result;

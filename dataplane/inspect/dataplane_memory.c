@@ -18,8 +18,11 @@ void dataplane_memory(const struct dataplane *dp, struct dataplane_memory *memor
 		.ready = items.resident_bytes > lent ? items.resident_bytes - lent : 0,
 		.packets = port_buffers_resident_bytes(dp->port->pool) +
 			   port_bypass_bytes(dp->port->bypass),
-		.has_packets_apart = port_buffers_are_lazy(dp->port->kind),
 	};
+	if (!port_buffers_are_lazy(dp->port->kind))
+		memory->packets_in_dpdk = memory->packets;
+	if (dp->long_buffers.pool)
+		memory->packets += port_buffers_resident_bytes(dp->long_buffers.pool);
 	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
 		struct shard_stats stats;
 

@@ -15,11 +15,11 @@ struct dataplane_memory {
 	uint64_t data; /* keys and values */
 	uint64_t
 		overhead; /* what items take beside these: headers, rounding, blocks that wait to be used again */
-	uint64_t free;          /* left of the limit */
-	uint64_t ready;         /* the part of that which is resident */
-	uint64_t index;         /* tables and slots, as far as they are resident */
-	uint64_t packets;       /* buffers, likewise */
-	bool has_packets_apart; /* they are in a mapping of their own, not among DPDK's memory */
+	uint64_t free;            /* left of the limit */
+	uint64_t ready;           /* the part of that which is resident */
+	uint64_t index;           /* tables and slots, as far as they are resident */
+	uint64_t packets;         /* buffers, likewise */
+	uint64_t packets_in_dpdk; /* those of them that are among DPDK's memory */
 };
 
 /* Numbers of about one moment. Any thread. */

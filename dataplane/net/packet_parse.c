@@ -9,6 +9,7 @@
 #include "dataplane/net/checksum.h"
 #include "dataplane/wire/wire_client_seal.h"
 #include "dataplane/wire/wire_copy.h"
+#include "dataplane/wire/wire_segment.h"
 
 #ifndef likely
 #define likely(x) __builtin_expect(!!(x), 1)
@@ -131,6 +132,10 @@ enum drop_reason packet_parse_payload(struct packet_view *view)
 	const uint8_t *payload = view->payload;
 	uint8_t kind;
 
+	if (wire_is_segment(payload, view->payload_size)) {
+		view->kind = PACKET_KIND_SEGMENT;
+		return DROP_NONE;
+	}
 	if (view->payload_size < WIRE_HEADER_SIZE)
 		return DROP_WIRE_SHORT;
 	if (payload[WIRE_AT_MAGIC] != WIRE_MAGIC)

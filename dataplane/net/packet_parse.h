@@ -40,6 +40,7 @@ enum packet_kind {
 	PACKET_KIND_SEALED, /* as a datagram, but with the version of wire_seal.h; 'wire' is not set */
 	PACKET_KIND_CLIENT_SEALED, /* likewise with that of wire_client_seal.h */
 	PACKET_KIND_CLIENT_OPENED, /* one of those that is authentic; see client_seal.h */
+	PACKET_KIND_SEGMENT,       /* see wire_segment.h; 'wire' is not set */
 };
 
 /* Everything in host byte order. Borrows the frame. */
@@ -64,6 +65,13 @@ static_assert(sizeof(struct packet_view) <= 64, "one cache line");
 static inline const uint8_t *packet_source_mac(const struct packet_view *view)
 {
 	return view->frame + PACKET_AT_SOURCE_MAC;
+}
+
+/* For a frame that this node has built. */
+static inline bool packet_is_udp(const uint8_t *frame)
+{
+	return wire_get_u16(frame + PACKET_AT_ETHERTYPE) == PACKET_ETHERTYPE_IPV4 &&
+	       frame[PACKET_AT_IPV4_PROTOCOL] == PACKET_PROTOCOL_UDP;
 }
 
 /* Where a datagram's frame came from, or goes to. Only on a port of IPv6. */

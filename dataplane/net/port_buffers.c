@@ -125,6 +125,15 @@ struct rte_mempool *port_buffers_create_lazy(const char *name, uint32_t count, u
 	return pool;
 }
 
+struct port_buffers_growth port_buffers_growth(const struct rte_mempool *pool)
+{
+	const struct lazy_pool *lazy = pool->pool_data;
+	const uint32_t made = __atomic_load_n(&lazy->made, __ATOMIC_RELAXED);
+
+	return (struct port_buffers_growth){ made * lazy->stride,
+					     (pool->size - made) * lazy->stride };
+}
+
 static void add_chunk(struct rte_mempool *pool, void *sum, struct rte_mempool_memhdr *chunk,
 		      unsigned number)
 {

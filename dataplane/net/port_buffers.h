@@ -24,6 +24,14 @@ static inline bool port_buffers_are_lazy(enum port_kind kind)
 struct rte_mempool *port_buffers_create_lazy(const char *name, uint32_t count, uint32_t cache_size,
 					     uint16_t private_size, uint16_t data_room);
 
+struct port_buffers_growth {
+	uint64_t made_bytes;
+	uint64_t unmade_bytes;
+};
+
+/* Tells how far a lazy pool has grown. Any thread. */
+struct port_buffers_growth port_buffers_growth(const struct rte_mempool *pool);
+
 /* What any pool of packet buffers has in memory. Any thread. */
 uint64_t port_buffers_resident_bytes(struct rte_mempool *pool);
 

@@ -14,12 +14,13 @@
 
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/packet_parse.h"
+#include "dataplane/wire/udp_inbox.h"
 #include "dataplane/wire/wire_codec.h"
 #include "storage/counter.h"
 #include "storage/limits.h"
 
-/* Datagrams of one system call. */
-#define BURST 32u
+/* One system call sends so many datagrams. */
+#define BURST 96u
 /* Frames that the port answers itself and that the queue has not received yet. More are lost, and asked for again. */
 #define ANSWERS_MAX 8u
 /* What the kernel takes in one message of several datagrams. */
@@ -31,11 +32,10 @@ static_assert(RTE_PKTMBUF_HEADROOM >= WIRE_FORWARD_SIZE + PACKET_BEFORE_CLIENT_I
 
 struct datagram_queue {
 	_Alignas(64) int fd;
-	uint16_t spare_count;
 	uint16_t answer_count;
 	struct port_refused refused;
-	uint64_t unsegmented;           /* a counter */
-	struct rte_mbuf *spares[BURST]; /* to be received into */
+	uint64_t unsegmented; /* a counter */
+	struct udp_inbox inbox;
 	struct rte_mbuf *answers[ANSWERS_MAX];
 };
 
@@ -98,6 +98,9 @@ static int open_queue(struct port_datagrams *datagrams, uint16_t queue,
 	if (q->fd < 0)
 		return failure_set(failure, -errno, "cannot open a UDP socket: %s",
 				   strerror(errno));
+	if (!udp_inbox_init(&q->inbox))
+		return failure_set(failure, -ENOMEM, "no memory for the buffers of a UDP socket");
+	udp_inbox_attach(&q->inbox, q->fd);
 	make_room(q->fd, datagrams->options.room);
 	return bind_queue(datagrams, queue, failure);
 }
@@ -132,7 +135,7 @@ void port_datagrams_close(struct port_datagrams *datagrams)
 	for (uint16_t i = 0; i < datagrams->options.queues; i++) {
 		struct datagram_queue *queue = &datagrams->queues[i];
 
-		rte_pktmbuf_free_bulk(queue->spares, queue->spare_count);
+		udp_inbox_fini(&queue->inbox);
 		rte_pktmbuf_free_bulk(queue->answers, queue->answer_count);
 		if (queue->fd >= 0)
 			close(queue->fd);
@@ -191,66 +194,40 @@ static uint16_t take_answers(struct datagram_queue *queue, struct rte_mbuf **mbu
 	return taken;
 }
 
-/* Packet buffers for the next call; those that a call leaves over stay for the one after it. */
-static void fill_spares(struct port_datagrams *datagrams, struct datagram_queue *queue)
+/* A packet that is too long for the buffer is cut. It is still longer than the MTU allows, and is dropped for that reason. */
+static void take_packet(struct port_datagrams *datagrams, uint16_t index, struct rte_mbuf *mbuf)
 {
-	uint16_t missing = (uint16_t)(BURST - queue->spare_count);
+	const struct udp_packet packet = udp_inbox_take(&datagrams->queues[index].inbox);
+	const uint16_t size =
+		(uint16_t)RTE_MIN(packet.size, rte_pktmbuf_tailroom(mbuf) - PACKET_HEADERS_SIZE);
+	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
 
-	if (missing > 0 && rte_pktmbuf_alloc_bulk(datagrams->options.pool,
-						  queue->spares + queue->spare_count, missing) == 0)
-		queue->spare_count = BURST;
-}
-
-static int receive_burst(struct datagram_queue *queue, uint16_t count, struct mmsghdr *messages,
-			 union socket_name *senders)
-{
-	struct iovec parts[BURST];
-
-	for (uint16_t i = 0; i < count; i++) {
-		struct rte_mbuf *mbuf = queue->spares[i];
-
-		parts[i] =
-			(struct iovec){ rte_pktmbuf_mtod_offset(mbuf, void *, PACKET_HEADERS_SIZE),
-					rte_pktmbuf_tailroom(mbuf) - PACKET_HEADERS_SIZE };
-		messages[i] = (struct mmsghdr){ .msg_hdr = { .msg_name = &senders[i],
-							     .msg_namelen = sizeof(senders[i]),
-							     .msg_iov = &parts[i],
-							     .msg_iovlen = 1 } };
-	}
-	return recvmmsg(queue->fd, messages, count, MSG_DONTWAIT, NULL);
+	write_headers(datagrams, index, packet.from, frame, size);
+	memcpy(frame + PACKET_HEADERS_SIZE, packet.bytes, size);
+	mbuf->data_len = (uint16_t)(PACKET_HEADERS_SIZE + size);
+	mbuf->pkt_len = mbuf->data_len;
+	mbuf->ol_flags = RTE_MBUF_F_RX_IP_CKSUM_GOOD | RTE_MBUF_F_RX_L4_CKSUM_GOOD;
 }
 
 uint16_t port_datagrams_receive(struct port_datagrams *datagrams, uint16_t index,
 				struct rte_mbuf **mbufs, uint16_t count)
 {
 	struct datagram_queue *queue = &datagrams->queues[index];
-	struct mmsghdr messages[BURST];
-	union socket_name senders[BURST];
-	int received;
+	uint16_t received = 0;
 
 	if (unlikely(queue->answer_count > 0))
 		return take_answers(queue, mbufs, count);
-	fill_spares(datagrams, queue);
-	if (count > queue->spare_count)
-		count = queue->spare_count;
-	received = count > 0 ? receive_burst(queue, count, messages, senders) : 0;
-	if (received <= 0)
-		return 0;
-	for (int i = 0; i < received; i++) {
-		struct rte_mbuf *mbuf = queue->spares[i];
-		uint16_t size = (uint16_t)messages[i].msg_len;
-
-		write_headers(datagrams, index, &senders[i], rte_pktmbuf_mtod(mbuf, uint8_t *),
-			      size);
-		mbuf->data_len = (uint16_t)(PACKET_HEADERS_SIZE + size);
-		mbuf->pkt_len = mbuf->data_len;
-		mbuf->ol_flags = RTE_MBUF_F_RX_IP_CKSUM_GOOD | RTE_MBUF_F_RX_L4_CKSUM_GOOD;
-		mbufs[i] = mbuf;
+	for (; received < count; received++) {
+		if (received == 0 || udp_inbox_was_filled(&queue->inbox))
+			udp_inbox_fetch(&queue->inbox, queue->fd);
+		if (!udp_inbox_has_packets(&queue->inbox))
+			break;
+		mbufs[received] = rte_pktmbuf_alloc(datagrams->options.pool);
+		if (unlikely(!mbufs[received]))
+			break;
+		take_packet(datagrams, index, mbufs[received]);
 	}
-	queue->spare_count = (uint16_t)(queue->spare_count - received);
-	for (uint16_t i = 0; i < queue->spare_count; i++)
-		queue->spares[i] = queue->spares[i + received];
-	return (uint16_t)received;
+	return received;
 }
 
 int port_datagrams_socket(const struct port_datagrams *datagrams, uint16_t queue)
@@ -260,7 +237,8 @@ int port_datagrams_socket(const struct port_datagrams *datagrams, uint16_t queue
 
 bool port_datagrams_has_answers(const struct port_datagrams *datagrams, uint16_t queue)
 {
-	return datagrams->queues[queue].answer_count > 0;
+	return datagrams->queues[queue].answer_count > 0 ||
+	       udp_inbox_has_packets(&datagrams->queues[queue].inbox);
 }
 
 /* ---- transmitting ---- */
@@ -469,9 +447,11 @@ static uint32_t send_all(const struct port_datagrams *datagrams, struct sending 
 static uint16_t transmit_run(struct port_datagrams *datagrams, struct datagram_queue *queue,
 			     struct rte_mbuf **mbufs, uint16_t count)
 {
-	struct sending sending = { .queue = queue };
+	struct sending sending; /* clearing its arrays would take longer than filling them */
 	uint32_t done;
 
+	sending.queue = queue;
+	sending.messages = sending.frames = 0;
 	for (uint16_t i = 0; i < count && i < BURST && !is_arp(mbufs[i]); i++)
 		add_frame(&sending, mbufs[i], datagrams->is_ipv6);
 	done = send_all(datagrams, &sending);

@@ -48,7 +48,7 @@ uint16_t port_datagrams_transmit(struct port_datagrams *datagrams, uint16_t queu
 				 struct rte_mbuf **mbufs, uint16_t count);
 struct port_refused port_datagrams_take_refused(struct port_datagrams *datagrams, uint16_t queue);
 
-/* Whether answers to ARP requests wait to be received. */
+/* Whether frames wait of which the socket does not tell: answers to ARP requests, or the rest of a long message. */
 bool port_datagrams_has_answers(const struct port_datagrams *datagrams, uint16_t queue);
 /* The queue's socket, for a worker that sleeps. */
 int port_datagrams_socket(const struct port_datagrams *datagrams, uint16_t queue);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "dataplane/core/peer_room.h"
+#include "dataplane/core/long_datagram.h"
 #include "dataplane/core/peer_seal.h"
 #include "dataplane/core/peer_send.h"
 #include "dataplane/core/request_reply.h"
@@ -720,7 +721,8 @@ static void transmit(struct core *core, struct copy_way *way, const struct route
 	copy_lane_set_item_shift(way->lane, core->item_shift_ms);
 	while (replication_may_send(core) &&
 	       (payload = copy_lane_next(way->lane, core->now_ms, &size))) {
-		struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->pool);
+		struct rte_mbuf *mbuf =
+			long_datagram_allocate(core->shared, PACKET_HEADERS_SIZE + size);
 
 		if (unlikely(!mbuf)) {
 			core_count(&core->counters, COUNT_PACKET_BUFFERS_FULL);

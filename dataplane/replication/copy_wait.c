@@ -4,11 +4,13 @@
 
 #include <rte_cycles.h>
 
+#include "dataplane/core/long_datagram.h"
 #include "dataplane/core/request_local.h"
 #include "dataplane/core/request_reply.h"
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/replication/copy_send.h"
+#include "storage/large_value.h"
 
 /* After so long a reply is of no use: its client has given up, or soon will. */
 #define HELD_MS_MAX 20000u
@@ -59,12 +61,14 @@ static uint32_t records_size(const struct core *core, const struct request *requ
 		uint8_t opcode = core->batch.ops[i].wire.opcode;
 
 		size += RECORD_MORE;
+		if (core->batch.ops[i].wire.value_size > core->shared->item_value_size_max)
+			size += LARGE_PARTS_AT_ONCE_MAX * RECORD_MORE;
 		if (likely(opcode == WIRE_SET && !wire_tells_cas(&core->batch.ops[i].wire)))
 			continue;
 		if (may_answer_long(opcode))
 			*answers_size = core->shared->datagram_size_max;
 		if (opcode == WIRE_APPEND || opcode == WIRE_PREPEND)
-			size += core->shared->value_size_max;
+			size += core->shared->item_value_size_max;
 		else if (wire_tells_cas(&core->batch.ops[i].wire))
 			size += ITEM_STAMP_SIZE + sizeof(uint64_t); /* and the answer's CAS value */
 	}
@@ -422,7 +426,8 @@ static size_t put_off(struct core *core, const struct request *request)
 /* The reply to a read leaves the room that writes were promised, and a block for further ones. */
 static bool may_hold_read(const struct core *core, const struct request *request, uint16_t way)
 {
-	uint32_t size = reply_hold_entry_size(REPLY_MORE + (uint32_t)(request->at - request->reply));
+	uint32_t size =
+		reply_hold_entry_size(REPLY_MORE + (uint32_t)(request->at - request->reply));
 
 	return reply_hold_has_room(core->replication->ways[way].held,
 				   size + core->replication->promised_size + BLOCK_SIZE_BYTES);
@@ -471,7 +476,7 @@ static void send_local(struct core *core, const struct held_reply *held, struct 
 /* False: there is no buffer now. */
 static bool send_held(struct core *core, const struct held_reply *held)
 {
-	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->pool);
+	struct rte_mbuf *mbuf = long_datagram_allocate(core->shared, held->size);
 
 	if (unlikely(!mbuf)) {
 		core_count(&core->counters, COUNT_PACKET_BUFFERS_FULL);

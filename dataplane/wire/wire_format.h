@@ -51,14 +51,15 @@ enum wire_kind {
 
 /* HELLO and HELLO_REPLY have a body of the same size, so an answer is never longer than the question.
  *
- * HELLO:       0 client_nonce u64 | 8 challenge u64 (0 at first) | 16 repeat_ms u32 | 20 zeros
+ * HELLO:       0 client_nonce u64 | 8 challenge u64 (0 at first) | 16 repeat_ms u32 | 20 takes_segments u8 | 21 zeros
  * HELLO_REPLY: 0 client_nonce u64 | 8 challenge u64 | 16 stage u8 | 17 version_max u8 | 18 worker_count u16 |
  *              20 partition_count u16 | 22 value_size_max u16 | 24 datagram_size_max u32 (UDP payload bytes) |
  *              28 boot_id u64 | 36 base_port u16 | 38 worker_index u16 | 40 replay_window u32 (sequences) |
- *              44 uptime_ms u32 | 48 ipv4 u32 | 52 features u32 | 56 large_value_size_max u32 | 60 zeros
+ *              44 uptime_ms u32 | 48 ipv4 u32 | 52 features u32 | 56 large_value_size_max u32 | 60 long_size_max u32
  *
  * ipv4 is the alias of the node's address: see node_address.h.
  * repeat_ms, uptime_ms and ipv4 may be 0: a client or node that does not tell. features and large_value_size_max may be 0: there are none.
+ * long_size_max is the size of the longest reply that a client with takes_segments = 1 may get: see wire_segment.h. Other clients get 0.
  * stage 1: 'challenge' is to be echoed in a second HELLO from the same address and port.
  * stage 2: the header carries the granted session_id and token.
  * stage 3: the node refuses clients in clear, or the ticket of this one: see wire_client_seal.h.
@@ -120,6 +121,8 @@ enum wire_feature {
 	WIRE_FEATURE_ONLY_TABLE = 0x4000,
 	/* The node knows TABLE_SET_ORDER, and a number of copies that follows the members' options. Clients are not told. */
 	WIRE_FEATURE_ORDERS = 0x8000,
+	/* The node takes segments from members: see wire_segment.h. Clients are not told. */
+	WIRE_FEATURE_SEGMENTS = 0x10000,
 	/* The node honours the terms of other nodes' requests: see wire_terms.h. Clients are not told. */
 	WIRE_FEATURE_TERMS = 0x40000,
 };

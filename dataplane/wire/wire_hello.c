@@ -9,7 +9,8 @@
 enum hello_offset {
 	AT_CLIENT_NONCE = 0,
 	AT_CHALLENGE = 8,
-	AT_REPEAT_MS = 16, /* HELLO */
+	AT_REPEAT_MS = 16,      /* HELLO */
+	AT_TAKES_SEGMENTS = 20, /* HELLO */
 	AT_STAGE = 16,
 	AT_VERSION_MAX = 17,
 	AT_WORKER_COUNT = 18,
@@ -24,7 +25,8 @@ enum hello_offset {
 	AT_IPV4 = 48,
 	AT_FEATURES = 52,
 	AT_LARGE_VALUE_SIZE_MAX = 56,
-	AT_END = 60,
+	AT_LONG_SIZE_MAX = 60,
+	AT_END = 64,
 };
 static_assert(AT_END <= WIRE_HELLO_BODY_SIZE, "the fields fit the body");
 
@@ -34,6 +36,7 @@ void wire_hello_write(uint8_t *body, const struct wire_hello *hello)
 	wire_put_u64(body + AT_CLIENT_NONCE, hello->client_nonce);
 	wire_put_u64(body + AT_CHALLENGE, hello->challenge);
 	wire_put_u32(body + AT_REPEAT_MS, hello->repeat_ms);
+	body[AT_TAKES_SEGMENTS] = hello->takes_segments;
 }
 
 bool wire_hello_read(const uint8_t *body, size_t size, struct wire_hello *hello)
@@ -43,6 +46,7 @@ bool wire_hello_read(const uint8_t *body, size_t size, struct wire_hello *hello)
 	hello->client_nonce = wire_get_u64(body + AT_CLIENT_NONCE);
 	hello->challenge = wire_get_u64(body + AT_CHALLENGE);
 	hello->repeat_ms = wire_get_u32(body + AT_REPEAT_MS);
+	hello->takes_segments = body[AT_TAKES_SEGMENTS] == 1;
 	return true;
 }
 
@@ -65,6 +69,7 @@ void wire_hello_reply_write(uint8_t *body, const struct wire_hello_reply *reply)
 	wire_put_u32(body + AT_IPV4, reply->ipv4);
 	wire_put_u32(body + AT_FEATURES, reply->features);
 	wire_put_u32(body + AT_LARGE_VALUE_SIZE_MAX, reply->large_value_size_max);
+	wire_put_u32(body + AT_LONG_SIZE_MAX, reply->long_size_max);
 }
 
 bool wire_hello_reply_read(const uint8_t *body, size_t size, struct wire_hello_reply *reply)
@@ -87,5 +92,6 @@ bool wire_hello_reply_read(const uint8_t *body, size_t size, struct wire_hello_r
 	reply->ipv4 = wire_get_u32(body + AT_IPV4);
 	reply->features = wire_get_u32(body + AT_FEATURES);
 	reply->large_value_size_max = wire_get_u32(body + AT_LARGE_VALUE_SIZE_MAX);
+	reply->long_size_max = wire_get_u32(body + AT_LONG_SIZE_MAX);
 	return true;
 }

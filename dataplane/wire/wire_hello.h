@@ -13,6 +13,7 @@ struct wire_hello {
 	uint64_t client_nonce; /* random, chosen by the client for this session */
 	uint64_t challenge;    /* 0 at first; then what HELLO_REPLY brought */
 	uint32_t repeat_ms;    /* a request is sent again for so long; 0 = WIRE_RETRANSMIT_MS_MAX */
+	bool takes_segments;
 };
 
 struct wire_hello_reply {
@@ -33,6 +34,7 @@ struct wire_hello_reply {
 	uint32_t features; /* enum wire_feature: those that all nodes of the cluster have */
 	uint32_t
 		large_value_size_max; /* bytes of a value that comes and goes in parts; 0 = none does */
+	uint32_t long_size_max;       /* bytes of a reply in segments; 0 = there are none */
 };
 
 /* Writers fill WIRE_HELLO_BODY_SIZE bytes. Readers return false when 'size' is less, and judge

@@ -8,7 +8,9 @@
 
 #include "dataplane/core/client_seal.h"
 #include "dataplane/core/core_outbox.h"
+#include "dataplane/core/long_datagram.h"
 #include "dataplane/core/peer_seal.h"
+#include "dataplane/core/segment_join.h"
 #include "dataplane/worker/request_control.h"
 #include "dataplane/worker/request_dispatch.h"
 #include "dataplane/core/request_reply.h"
@@ -41,9 +43,8 @@ static enum drop_reason parse(const struct core *core, const struct rte_mbuf *mb
 	if (unlikely(mbuf->nb_segs != 1))
 		return DROP_FRAME_SEGMENTED;
 	/* its answer would be as large, and no device would take it */
-	if (unlikely(mbuf->data_len > core->shared->datagram_size_max + WIRE_FORWARD_SIZE +
-					      core->shared->forward_tail_size +
-					      PACKET_HEADERS_SIZE))
+	if (unlikely(mbuf->data_len >
+		     long_datagram_frame_size(core->shared, core->shared->short_size_max)))
 		return DROP_FRAME_OVERSIZED;
 	return packet_parse(&core->shared->local, rte_pktmbuf_mtod(mbuf, const uint8_t *),
 			    mbuf->data_len, checked_by_port(core, mbuf), view);
@@ -131,7 +132,7 @@ static void process_arp_reply(struct core *core, struct rte_mbuf *mbuf,
 {
 	notice_rival(core, view->frame);
 	if (!route_learn(core->route, view->source_ipv4, view->frame + PACKET_AT_ARP_SENDER_MAC,
-		    core->now_ms)) {
+			 core->now_ms)) {
 		core_drop(core, mbuf, DROP_ARP_UNASKED);
 		return;
 	}
@@ -174,7 +175,8 @@ static __rte_noinline void process_other(struct core *core, struct rte_mbuf *mbu
 	case PACKET_KIND_CLIENT_SEALED:
 		process_sealed(core, mbuf, view);
 		break;
-	case PACKET_KIND_DATAGRAM: /* the caller takes these two */
+	case PACKET_KIND_DATAGRAM: /* the callers take these three */
+	case PACKET_KIND_SEGMENT:
 	case PACKET_KIND_CLIENT_OPENED:
 		break;
 	}
@@ -187,24 +189,15 @@ static __rte_noinline void drop(struct core *core, struct rte_mbuf *mbuf, enum d
 	core_drop(core, mbuf, reason);
 }
 
-void core_process_burst(struct core *core, struct rte_mbuf **mbufs, uint32_t count)
+/* The views of the frames are in core->views. */
+static __rte_always_inline void process_parsed(struct core *core, struct rte_mbuf **mbufs,
+					       const enum drop_reason *reasons, uint32_t count)
 {
 	const uint32_t own_port = core->shared->local.port_base + core->index;
-	enum drop_reason reasons[PORT_BURST_MAX];
 	struct packet_view *view = core->views;
 
-	for (size_t i = 0; i < PREFETCH_AHEAD && i < count; i++)
-		rte_prefetch0(rte_pktmbuf_mtod(mbufs[i], void *));
-	for (size_t i = 0; i < count; i++, view++) {
-		if (i + PREFETCH_AHEAD < count)
-			rte_prefetch0(rte_pktmbuf_mtod(mbufs[i + PREFETCH_AHEAD], void *));
-		reasons[i] = parse(core, mbufs[i], view);
-		if (likely(reasons[i] == DROP_NONE && view->kind == PACKET_KIND_DATAGRAM))
-			request_session_prefetch(core, view);
-	}
 	if (client_seal_is_on(core) && count > 0)
 		client_seal_decrypt(core, core->views, reasons, count);
-	view = core->views;
 	for (size_t i = 0; i < count; i++, view++) {
 		if (unlikely(reasons[i] != DROP_NONE)) {
 			drop(core, mbufs[i], reasons[i]);
@@ -220,6 +213,39 @@ void core_process_burst(struct core *core, struct rte_mbuf **mbufs, uint32_t cou
 		}
 	}
 	request_flush(core);
+}
+
+__rte_noinline void core_process_backlog(struct core *core)
+{
+	enum drop_reason reasons[PORT_BURST_MAX];
+	struct rte_mbuf *mbufs[PORT_BURST_MAX];
+
+	process_parsed(core, mbufs, reasons, segment_join_burst(core, mbufs, reasons));
+}
+
+void core_process_burst(struct core *core, struct rte_mbuf **mbufs, uint32_t count)
+{
+	enum drop_reason reasons[PORT_BURST_MAX];
+	struct packet_view *view = core->views;
+	bool has_segments = false;
+
+	for (size_t i = 0; i < PREFETCH_AHEAD && i < count; i++)
+		rte_prefetch0(rte_pktmbuf_mtod(mbufs[i], void *));
+	for (size_t i = 0; i < count; i++, view++) {
+		if (i + PREFETCH_AHEAD < count)
+			rte_prefetch0(rte_pktmbuf_mtod(mbufs[i + PREFETCH_AHEAD], void *));
+		reasons[i] = parse(core, mbufs[i], view);
+		if (likely(reasons[i] == DROP_NONE && view->kind == PACKET_KIND_DATAGRAM))
+			request_session_prefetch(core, view);
+		else
+			has_segments |= view->kind == PACKET_KIND_SEGMENT;
+	}
+	if (unlikely(has_segments)) {
+		segment_join_begin(core, mbufs, reasons, count);
+		core_process_backlog(core);
+	} else {
+		process_parsed(core, mbufs, reasons, count);
+	}
 	core_count_add(&core->counters, COUNT_FRAMES_RECEIVED, count);
 }
 

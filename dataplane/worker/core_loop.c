@@ -13,6 +13,8 @@
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/core/peer_seal.h"
 #include "dataplane/core/request_local.h"
+#include "dataplane/core/segment_cut.h"
+#include "dataplane/core/segment_join.h"
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/worker/core_burst.h"
 #include "dataplane/worker/core_commands.h"
@@ -45,6 +47,8 @@ static void free_core(struct core *core)
 	request_watch_destroy(core->watch);
 	peer_sealer_destroy(core->sealer);
 	client_sealer_destroy(core->client_sealer);
+	segment_cutter_destroy(core->cutter);
+	segment_joiner_destroy(core->joiner);
 	rte_free(core->commands);
 	rte_free(core->local_answers);
 	rte_free(core);
@@ -52,7 +56,8 @@ static void free_core(struct core *core)
 
 static uint32_t slice_ns_of(const struct core_shared *shared)
 {
-	bool answers_at_once = !shared->polls_kernel && !shared->idle_adaptive && !shared->idle_yields;
+	bool answers_at_once =
+		!shared->polls_kernel && !shared->idle_adaptive && !shared->idle_yields;
 
 	return answers_at_once ? MOVE_SLICE_NS : MOVE_SLICE_LONG_NS;
 }
@@ -68,7 +73,9 @@ int core_create(struct core **result, const struct core_parts *parts)
 	move_share_init(&core->lanes.share, rte_get_tsc_hz(), slice_ns_of(parts->shared));
 	core->commands = create_ring("commands", PARTITION_COMMANDS_MAX + 1);
 	core->local_answers = create_ring("local", REQUEST_LOCAL_ANSWERS_MAX + 1);
-	if (!core->commands || !core->local_answers ||
+	core->cutter = segment_cutter_create();
+	core->joiner = segment_joiner_create();
+	if (!core->commands || !core->local_answers || !core->cutter || !core->joiner ||
 	    request_watch_create(&core->watch, &core->clock) < 0) {
 		free_core(core);
 		return -ENOMEM;
@@ -162,7 +169,7 @@ static __rte_noinline uint32_t wait_for_ring(struct core *core, uint32_t sent)
 	return sent;
 }
 
-static void transmit(struct core *core)
+static void transmit(struct core *core, void *context __rte_unused)
 {
 	uint64_t bytes = bytes_of(core->tx, core->tx_count);
 	uint32_t sent = transmit_from(core, 0);
@@ -182,7 +189,10 @@ static void transmit(struct core *core)
 	}
 	core_count_add(&core->counters, COUNT_FRAMES_TRANSMITTED, sent);
 	core_count_add(&core->counters, COUNT_BYTES_TRANSMITTED, bytes);
+	core->tx_count = 0;
 }
+
+static const struct segment_sink to_port = { .transmit = transmit };
 
 static void flush_tx(struct core *core)
 {
@@ -190,8 +200,16 @@ static void flush_tx(struct core *core)
 		return;
 	client_seal_frames(core);
 	peer_seal_frames(core);
-	transmit(core);
-	core->tx_count = 0;
+	if (segment_cut_is_needed(core))
+		segment_cut_frames(core, &to_port);
+	else
+		transmit(core, NULL);
+}
+
+static void flush_gathered(struct core *core)
+{
+	if (core->has_uncut)
+		segment_cut_finish(core, &to_port);
 }
 
 /* The queue for the answer to a packet that came by mail. */
@@ -249,12 +267,31 @@ static uint64_t read_clock(struct core *core)
 	return tsc;
 }
 
+static void end_burst(struct core *core)
+{
+	if (likely(has_transmit_queue(core)))
+		flush_tx(core);
+	else
+		flush_tx_of_mail(core);
+	request_watch_end(core, rte_rdtsc());
+}
+
+static uint32_t take_backlog(struct core *core)
+{
+	request_watch_burst(core, read_clock(core), PORT_BURST_MAX);
+	core_process_backlog(core);
+	end_burst(core);
+	return PORT_BURST_MAX;
+}
+
 static uint32_t receive(struct core *core)
 {
 	struct port *port = core->shared->port;
 	struct rte_mbuf *mbufs[PORT_BURST_MAX];
 	uint32_t count;
 
+	if (unlikely(core->has_backlog))
+		return take_backlog(core);
 	if (core->index >= port_queues(port) || unlikely(core->command_seen != CORE_RUN))
 		return 0;
 	if (core->is_port_empty)
@@ -269,11 +306,7 @@ static uint32_t receive(struct core *core)
 	request_watch_burst(core, read_clock(core), count);
 	core_count_add(&core->counters, COUNT_BYTES_RECEIVED, bytes_of(mbufs, count));
 	core_process_burst(core, mbufs, count);
-	if (likely(has_transmit_queue(core)))
-		flush_tx(core);
-	else
-		flush_tx_of_mail(core);
-	request_watch_end(core, rte_rdtsc());
+	end_burst(core);
 	return count;
 }
 
@@ -437,8 +470,11 @@ bool core_turn(struct core *core)
 	core_outbox_flush(core);
 	if (packets > 0)
 		core_count(&core->counters, COUNT_BUSY_TURNS);
-	has_command = partition_command_turn(core, packets == 0);
+	if (core->had_command) /* requests must not wait for the next slice of a move */
+		flush_gathered(core);
+	core->had_command = has_command = partition_command_turn(core, packets == 0);
 	core_replicate(core);
+	flush_gathered(core);
 	shard_background(core->shard, core->now_ms,
 			 packets > 0   ? BACKGROUND_WORK_BUSY
 			 : has_command ? BACKGROUND_WORK_MOVING

@@ -54,8 +54,8 @@ static void write_hello_reply(const struct core *core, uint8_t *payload,
 		.version_max = WIRE_VERSION,
 		.worker_count = (uint16_t)shared->worker_count,
 		.partition_count = (uint16_t)shared->partition_count,
-		.value_size_max = (uint16_t)shared->value_size_max,
-		.datagram_size_max = shared->datagram_size_max,
+		.value_size_max = (uint16_t)shared->item_value_size_max,
+		.datagram_size_max = shared->short_size_max,
 		.base_port = shared->local.port_base,
 		.worker_index = (uint16_t)core->index,
 		.replay_window_size = REPLAY_WINDOW_SIZE,
@@ -63,6 +63,7 @@ static void write_hello_reply(const struct core *core, uint8_t *payload,
 		.ipv4 = shared->local.ipv4,
 		.features = core->route->features,
 		.large_value_size_max = shared->large_value_size_max,
+		.long_size_max = hello->takes_segments ? shared->datagram_size_max : 0,
 	};
 
 	wire_put_u32(payload + WIRE_AT_SESSION_ID, answer->session_id);
@@ -120,6 +121,7 @@ static void answer_hello(struct core *core, struct rte_mbuf *mbuf, const struct 
 		.client_nonce = hello.client_nonce,
 		.challenge = hello.challenge,
 		.repeat_ms = hello.repeat_ms,
+		.takes_segments = hello.takes_segments,
 		.ipv6 = core->shared->local.is_ipv6 ? packet_remote_ipv6(view->frame) : NULL,
 	};
 	result = session_challenge(core->sessions, &greeting, client_seal_has_ticket(view),
@@ -193,7 +195,7 @@ static void answer_map_request(struct core *core, struct rte_mbuf *mbuf,
 	wire_map_request_read(body, view->payload_size - WIRE_HEADER_SIZE, &first_partition);
 	core_count(&core->counters, COUNT_MAP_REQUESTS);
 	size = wire_map_request_room(body, view->payload_size - WIRE_HEADER_SIZE,
-				     core->shared->datagram_size_max);
+				     core->shared->short_size_max);
 	size = wire_map_reply_write(body, size, &map, first_partition);
 	core_send_reply(core, mbuf, view, WIRE_MAP_REPLY, WIRE_HEADER_SIZE + size);
 }

@@ -12,6 +12,7 @@
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/replication/replication_hooks.h"
 #include "dataplane/core/core_outbox.h"
+#include "dataplane/core/long_datagram.h"
 #include "dataplane/worker/request_execute.h"
 #include "dataplane/worker/request_forward.h"
 #include "dataplane/core/request_local.h"
@@ -192,18 +193,49 @@ static __rte_always_inline const uint8_t *read_ops(struct core *core, const stru
 
 /* ---- replies ---- */
 
+static bool is_of_node(const struct request *request)
+{
+	return request->view->source_ipv4 == REQUEST_LOCAL_IPV4;
+}
+
+/* Whether the request, or its shortest reply, may have 'size' bytes. Only those of nodes may be long. */
+static inline bool is_size_allowed(const struct core *core, const struct request *request,
+				   uint32_t size)
+{
+	return likely(size <= core->shared->short_size_max) ||
+	       (is_of_node(request) && size <= core->shared->datagram_size_max);
+}
+
+/* A client's write gets a short reply, because the client can ask a read again in another way if segments do not reach it. */
+static __rte_noinline uint32_t reply_size_max(const struct core *core,
+					      const struct request *request,
+					      const struct request_summary *summary)
+{
+	const bool may_be_long =
+		is_of_node(request) || ((request->view->wire.token & WIRE_TOKEN_TAKES_SEGMENTS) &&
+					summary->write_count == 0);
+
+	/* it goes back through a node whose MTU may be smaller */
+	if (request->view->is_forwarded)
+		return RTE_MAX(request_forward_reply_size_max(core, request, may_be_long),
+			       WIRE_HEADER_SIZE + summary->reply_size_min);
+	return may_be_long ? core->shared->datagram_size_max : core->shared->short_size_max;
+}
+
 /* Starts the reply: in place when no operation is to be read after the reply of one before it was written, else in the
- * core's scratch.
+ * core's scratch. One that may be long is built there, too.
  */
 static inline void open_reply(struct core *core, struct request *request,
 			      const struct request_summary *summary, bool in_place)
 {
-	uint32_t size = core->shared->datagram_size_max;
+	const struct packet_view *view = request->view;
+	uint32_t size = core->shared->short_size_max;
 
-	/* it goes back through a node whose MTU may be smaller */
-	if (unlikely(request->view->is_forwarded))
-		size = RTE_MAX(request_forward_reply_size_max(core, request),
-			       RTE_MIN(WIRE_HEADER_SIZE + summary->reply_size_min, size));
+	if (view->is_forwarded || view->is_local ||
+	    (view->wire.token & WIRE_TOKEN_TAKES_SEGMENTS)) {
+		size = reply_size_max(core, request, summary);
+		in_place &= size <= core->shared->short_size_max;
+	}
 	request->reply = in_place ? request->payload + WIRE_HEADER_SIZE : core->scratch;
 	request->at = request->reply;
 	request->end = request->reply + size - WIRE_HEADER_SIZE;
@@ -244,14 +276,21 @@ static __rte_always_inline void send_reply(struct core *core, const struct reque
 		core_send_frame(core, request->mbuf);
 }
 
-/* Puts what was built since open_reply() into the request's mbuf. Returns its size. */
-static inline size_t close_reply(const struct core *core, const struct request *request)
+/* Puts 'size' bytes of replies from the core's scratch into the request's mbuf. False: no buffer is free, and it was dropped. */
+static bool take_scratch(struct core *core, struct request *request, size_t size)
 {
-	size_t size = (size_t)(request->at - request->reply);
+	if (WIRE_HEADER_SIZE + size > core->shared->short_size_max &&
+	    !long_datagram_make_room(core, request))
+		return false;
+	memcpy(request->payload + WIRE_HEADER_SIZE, core->scratch, size);
+	return true;
+}
 
-	if (request->reply == core->scratch)
-		memcpy(request->payload + WIRE_HEADER_SIZE, core->scratch, size);
-	return size;
+/* Puts what was built since open_reply() into the request's mbuf, and sets its size. False: as take_scratch(). */
+static inline bool close_reply(struct core *core, struct request *request, size_t *size)
+{
+	*size = (size_t)(request->at - request->reply);
+	return request->reply != core->scratch || take_scratch(core, request, *size);
 }
 
 static __rte_noinline void refuse_whole(struct core *core, const struct request *request)
@@ -269,6 +308,7 @@ static void refuse_each(struct core *core, struct request *request,
 	const uint8_t *end = request->payload + request->view->payload_size;
 	const uint8_t *at = request->payload + WIRE_HEADER_SIZE;
 	struct wire_request_op op;
+	size_t size;
 
 	open_reply_beside(core, request, summary);
 	while ((at = wire_request_op_read(at, end, &op)) != NULL) {
@@ -282,7 +322,8 @@ static void refuse_each(struct core *core, struct request *request,
 		else
 			request_reply_status(core, request, op.opcode, status, 0);
 	}
-	send_reply(core, request, close_reply(core, request));
+	if (close_reply(core, request, &size))
+		send_reply(core, request, size);
 }
 
 /* The same bytes may come again. */
@@ -293,15 +334,15 @@ static void retry_whole(struct core *core, struct request *request,
 	refuse_each(core, request, summary, WIRE_RETRY);
 }
 
-static __rte_noinline void repeat_reply(struct core *core, const struct request *request)
+static __rte_noinline void repeat_reply(struct core *core, struct request *request)
 {
 	uint8_t op_count;
-	size_t size = replay_reply_copy(core->replay, request->ticket,
-					request->payload + WIRE_HEADER_SIZE, &op_count);
+	size_t size = replay_reply_copy(core->replay, request->ticket, core->scratch, &op_count);
 
 	core_count(&core->counters, COUNT_REQUESTS_REPEATED);
 	request->payload[WIRE_AT_OP_COUNT] = op_count;
-	send_reply(core, request, size);
+	if (take_scratch(core, request, size))
+		send_reply(core, request, size);
 }
 
 /* ---- elsewhere ---- */
@@ -319,7 +360,8 @@ static bool is_foreign_whole(const struct request *request, const struct request
 static bool fits_owner(const struct core *core, const struct request *request,
 		       const struct request_summary *summary)
 {
-	uint32_t size = core->route->peers[summary->foreign_node].datagram_size_max;
+	const struct route_peer *owner = &core->route->peers[summary->foreign_node];
+	uint32_t size = is_of_node(request) ? owner->datagram_size_max : owner->short_size_max;
 
 	return size == 0 || (request->view->payload_size <= size &&
 			     WIRE_HEADER_SIZE + summary->reply_size_min <= size);
@@ -494,7 +536,7 @@ static __rte_always_inline bool admit(struct core *core, struct request *request
 				      const struct request_summary *summary)
 {
 	/* larger than clients are told: it could not be forwarded, and is refused whoever owns its keys */
-	if (unlikely(request->view->payload_size > core->shared->datagram_size_max)) {
+	if (unlikely(!is_size_allowed(core, request, request->view->payload_size))) {
 		core_count(&core->counters, COUNT_REQUESTS_REFUSED);
 		refuse_each(core, request, summary, WIRE_TOO_LARGE);
 		return false;
@@ -644,17 +686,18 @@ static __rte_always_inline void finish(struct core *core, struct request *reques
 {
 	struct copy_need need;
 	bool is_held = replication_before_reply(core, request, &need);
+	bool has_reply;
 	size_t size;
 
 	core_count(&core->counters, COUNT_REQUESTS);
 	if (request->has_ticket)
 		remember(core, request, is_held);
-	size = close_reply(core, request);
-	if (likely(!is_held))
+	has_reply = close_reply(core, request, &size);
+	if (likely(has_reply && !is_held))
 		send_reply(core, request, size);
-	else if (build_frame(core, request, size))
+	else if (has_reply && build_frame(core, request, size))
 		replication_hold(core, request, &need);
-	else if (request->has_ticket && !request->is_open)
+	else if (is_held && request->has_ticket && !request->is_open)
 		replay_commit_unknown(core->replay, request->ticket);
 }
 
@@ -682,7 +725,7 @@ static bool is_whole(const struct core *core, const struct request *request, con
 {
 	return request->view->wire.op_count != 0 &&
 	       end == request->payload + request->view->payload_size &&
-	       WIRE_HEADER_SIZE + summary->reply_size_min <= core->shared->datagram_size_max;
+	       is_size_allowed(core, request, WIRE_HEADER_SIZE + summary->reply_size_min);
 }
 
 /* A request whose operations fit one batch joins those that are already in it. */

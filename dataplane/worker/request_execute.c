@@ -24,9 +24,10 @@ static_assert((int)STATUS_OK == WIRE_OK && (int)STATUS_NOT_FOUND == WIRE_NOT_FOU
 static void reply_unusual(const struct execution *e, const struct item *item)
 {
 	uint8_t *answer = e->request->at;
+	struct request_value value;
 
-	if (value_fits(e, item))
-		reply_value(e, item, WIRE_OK, version_for(e, item));
+	if (request_value_fits(e, item, &value))
+		request_value_reply(e, &value, WIRE_OK, version_for(e, item));
 	else
 		request_reply_too_large(e, item);
 	if (e->op->flags & WIRE_BY_CAS)
@@ -80,7 +81,7 @@ static inline void store(const struct execution *e, uint32_t size, uint32_t clie
 	struct item *item;
 
 	if (unlikely(!is_readable(e, size, client_flags))) {
-		reply(e, WIRE_TOO_LARGE, 0);
+		request_value_store_parts(*e, size, client_flags);
 		return;
 	}
 	item = create_item(e, size, attributes);

@@ -110,29 +110,25 @@ static inline bool bytes_fit(const struct execution *e, const struct item *item,
 	return size + flags_size <= request_reply_room(e->request);
 }
 
-static inline bool value_fits(const struct execution *e, const struct item *item)
-{
-	return bytes_fit(e, item, item_value_size(item)) && !item_is_manifest(item);
-}
-
-static inline void reply_bytes(const struct execution *e, const struct item *item, uint32_t size,
-			       enum wire_status status, uint64_t version)
+/* Adds a reply with the item's client flags, and returns where its value of 'size' bytes is to be written. */
+static inline uint8_t *reply_open_value(const struct execution *e, const struct item *item,
+					uint32_t size, enum wire_status status, uint64_t version)
 {
 	uint32_t client_flags = told_client_flags(e, item);
 	uint8_t *value = request_reply_open(e->core, e->request, e->op->opcode, status, version,
 					    size + (client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0));
 
-	bytes_copy(value, item_value(item), size);
 	if (unlikely(client_flags)) {
 		(value - WIRE_REPLY_OP_SIZE)[WIRE_AT_REPLY_FLAGS] = WIRE_REPLY_CLIENT_FLAGS;
 		wire_put_u32(value + size, client_flags);
 	}
+	return value;
 }
 
-static inline void reply_value(const struct execution *e, const struct item *item,
+static inline void reply_bytes(const struct execution *e, const struct item *item, uint32_t size,
 			       enum wire_status status, uint64_t version)
 {
-	reply_bytes(e, item, item_value_size(item), status, version);
+	bytes_copy(reply_open_value(e, item, size, status, version), item_value(item), size);
 }
 
 /* The reply to a write that was not done. */
@@ -159,12 +155,12 @@ static inline uint64_t expiry_of(const struct execution *e)
 	       (unlikely(e->op->flags & WIRE_TTL_SECONDS) ? 1000 * ttl_ms : ttl_ms);
 }
 
-/* Whether a reply has room for such a value, with the client flags behind it. */
+/* Whether a short reply has room for such a value, with the client flags behind it. */
 static inline bool is_readable(const struct execution *e, uint32_t value_size,
 			       uint32_t client_flags)
 {
 	return value_size + (client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0) <=
-	       e->core->shared->value_size_max;
+	       e->core->shared->item_value_size_max;
 }
 
 /* Every item that a request makes comes from here. */
@@ -223,6 +219,25 @@ static inline struct item *create_item(const struct execution *e, uint32_t value
 	return allocate_item(e, value_size, value_size, attributes);
 }
 
+static inline struct item *create_manifest(const struct execution *e,
+					   const struct large_manifest *manifest,
+					   struct item_attributes attributes)
+{
+	struct item *item = create_item(e, LARGE_MANIFEST_SIZE, attributes);
+
+	if (item) {
+		large_manifest_write(item_value_unpublished(item), manifest);
+		item->flags |= ITEM_MANIFEST;
+	}
+	return item;
+}
+
+static inline void flush_if_due(const struct execution *e)
+{
+	if (unlikely(shard_may_be_flushed(e->core->shard, core_item_ms(e->core))))
+		shard_flush_due(e->core->shard, core_item_ms(e->core));
+}
+
 /* Publishes 'item', or gives it back when it cannot be; NULL is no memory. '*version' is set on WIRE_OK. */
 static inline enum wire_status publish(const struct execution *e, struct item *item,
 				       uint64_t *version)
@@ -231,8 +246,7 @@ static inline enum wire_status publish(const struct execution *e, struct item *i
 
 	if (!item)
 		return (enum wire_status)e->core->shortage;
-	if (unlikely(shard_may_be_flushed(e->core->shard, core_item_ms(e->core))))
-		shard_flush_due(e->core->shard, core_item_ms(e->core));
+	flush_if_due(e);
 	status = shard_put(e->core->shard, &e->core->batch.keys, e->i, item);
 	if (status != STATUS_OK) {
 		shard_item_discard(e->core->shard, item);

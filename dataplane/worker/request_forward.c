@@ -191,15 +191,17 @@ static const struct route_peer *forwarder_of(const struct core *core, const stru
 			       ROUTE_IN);
 }
 
-uint32_t request_forward_reply_size_max(const struct core *core, const struct request *request)
+uint32_t request_forward_reply_size_max(const struct core *core, const struct request *request,
+					bool may_be_long)
 {
-	uint32_t size = core->shared->datagram_size_max;
-	const struct route_peer *peer;
+	const struct core_shared *shared = core->shared;
+	const struct route_peer *peer = forwarder_of(core, request);
 
-	if (likely(route_datagram_size(core->route, size) == size))
-		return size;
-	peer = forwarder_of(core, request);
-	return peer && peer->datagram_size_max != 0 ? RTE_MIN(peer->datagram_size_max, size) : size;
+	if (!peer || peer->short_size_max == 0)
+		return shared->short_size_max;
+	if (may_be_long && peer->takes_segments)
+		return RTE_MIN(peer->datagram_size_max, shared->datagram_size_max);
+	return RTE_MIN(peer->short_size_max, shared->short_size_max);
 }
 
 bool request_forward_build_answer(struct core *core, const struct request *request,
@@ -266,8 +268,7 @@ static void send_to_client(struct core *core, struct rte_mbuf *mbuf,
 
 		packet_set_remote_ipv6(frame, frame + PACKET_AT_UDP_PAYLOAD + payload_size);
 	}
-	core_send_flow(core, mbuf, &flow, payload_size,
-		       body->flags & WIRE_FORWARD_CHECKSUM_ABSENT);
+	core_send_flow(core, mbuf, &flow, payload_size, body->flags & WIRE_FORWARD_CHECKSUM_ABSENT);
 }
 
 void request_forward_return(struct core *core, struct rte_mbuf *mbuf,

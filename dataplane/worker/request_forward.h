@@ -68,8 +68,9 @@ bool request_forward_build_answer(struct core *core, const struct request *reque
 /* The ownership by which the other node forwarded the request. */
 uint32_t request_forward_ownership(const struct request *request);
 
-/* Bytes of the largest reply that both this node and the other one take. */
-uint32_t request_forward_reply_size_max(const struct core *core, const struct request *request);
+/* Bytes of the largest reply that both this node and the other one take, in segments if 'may_be_long'. */
+uint32_t request_forward_reply_size_max(const struct core *core, const struct request *request,
+					bool may_be_long);
 
 /* A FORWARD. True: the view in the private area of 'mbuf' is that of the request in it, to be dispatched. False: it was dropped. */
 bool request_forward_receive(struct core *core, struct rte_mbuf *mbuf,

@@ -3,7 +3,7 @@
 #include "dataplane/worker/request_meta.h"
 
 #include "dataplane/wire/wire_meta.h"
-#include "dataplane/worker/request_execution.h"
+#include "dataplane/worker/request_part.h"
 #include "dataplane/worker/request_update.h"
 
 /* An item that expires at once did so this long ago: the clocks of other threads and of backups may be behind. */
@@ -46,7 +46,7 @@ static uint32_t seconds_until(const struct execution *e, uint64_t expires_at_ms)
 /* ---- GET ---- */
 
 static void reply_found(const struct execution *e, const struct wire_meta_found *found,
-			const uint8_t *value, uint64_t cas, uint8_t flags)
+			const struct request_value *value, uint64_t cas, uint8_t flags)
 {
 	uint8_t *answer = e->request->at;
 	uint8_t *at = request_reply_open(e->core, e->request, WIRE_META, WIRE_OK, cas,
@@ -55,7 +55,7 @@ static void reply_found(const struct execution *e, const struct wire_meta_found 
 	answer[WIRE_AT_REPLY_FLAGS] = flags;
 	wire_meta_found_write(at, found);
 	if (value)
-		rte_memcpy(at + WIRE_META_FOUND_SIZE, value, found->size);
+		request_value_copy(value, at + WIRE_META_FOUND_SIZE);
 }
 
 /* The client that makes the item is to renew it. Without memory for it the key is missing, as with memcached. */
@@ -114,6 +114,7 @@ static void get(const struct execution *e, struct wire_meta *meta)
 	const struct item *item = peek_item(e);
 	const struct item *touched = item;
 	struct wire_meta_found found;
+	struct request_value value;
 	enum wire_status status;
 	bool has_value, is_won;
 	uint8_t flags;
@@ -132,8 +133,8 @@ static void get(const struct execution *e, struct wire_meta *meta)
 					       : item_value_size(item),
 		.client_flags = item_client_flags(item),
 	};
-	has_value = (meta->mode & WIRE_META_VALUE) && !item_is_manifest(item) &&
-		    WIRE_META_FOUND_SIZE + found.size <= request_reply_room(e->request);
+	has_value = (meta->mode & WIRE_META_VALUE) &&
+		    request_value_find(e, item, WIRE_META_FOUND_SIZE, &value);
 	is_won = wins(e, meta, item);
 	if ((meta->mode & WIRE_META_VALUE) && !has_value)
 		meta->mode &= (uint8_t)~WIRE_META_EXPIRE;
@@ -141,7 +142,7 @@ static void get(const struct execution *e, struct wire_meta *meta)
 	if (status == WIRE_RETRY)
 		reply_undone(e, status);
 	else
-		reply_found(e, &found, has_value ? item_value(item) : NULL, item_stamp(touched).cas,
+		reply_found(e, &found, has_value ? &value : NULL, item_stamp(touched).cas,
 			    flags | (is_won && status == WIRE_OK ? WIRE_REPLY_WON : 0));
 }
 

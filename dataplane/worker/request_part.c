@@ -6,6 +6,7 @@
 
 #include "dataplane/core/request_local.h"
 #include "dataplane/replication/replication_hooks.h"
+#include "dataplane/core/request_local.h"
 #include "dataplane/wire/wire_part.h"
 #include "storage/large_read.h"
 
@@ -162,7 +163,6 @@ void request_store_upload(const struct execution *e)
 	struct item_attributes attributes = { .expires_at_ms = expiry_of(e) };
 	uint32_t flags_size = e->op->flags & WIRE_CLIENT_FLAGS ? WIRE_CLIENT_FLAGS_SIZE : 0;
 	struct large_manifest manifest;
-	struct item *item;
 	uint32_t missing;
 
 	if (e->op->value_size != WIRE_UPLOAD_SIZE + flags_size) {
@@ -176,12 +176,7 @@ void request_store_upload(const struct execution *e)
 	}
 	if (flags_size)
 		attributes.client_flags = wire_get_u32(e->op->value + WIRE_UPLOAD_SIZE);
-	item = create_item(e, LARGE_MANIFEST_SIZE, attributes);
-	if (item) {
-		large_manifest_write(item_value_unpublished(item), &manifest);
-		item->flags |= ITEM_MANIFEST;
-	}
-	publish_and_reply(e, item);
+	publish_and_reply(e, create_manifest(e, &manifest, attributes));
 }
 
 /* What is to be asked again needs its parts. */
@@ -190,4 +185,74 @@ void request_end_upload(struct core *core, const struct large_upload_name *name,
 {
 	if (status != WIRE_RETRY && status != WIRE_NO_UPLOAD)
 		large_upload_end(core->shard, name, status == WIRE_OK);
+}
+
+/* ---- values that travel in one datagram, although they may be stored in parts ---- */
+
+bool request_value_find(const struct execution *e, const struct item *item, uint32_t beside_size,
+			struct request_value *value)
+{
+	const struct request_op *op = &e->core->batch.ops[e->i];
+	struct shard *shard = e->core->shared->cores[op->worker]->shard;
+	const int64_t room = request_reply_room(e->request) - beside_size;
+	struct large_manifest manifest;
+
+	value->item = item;
+	value->size = item_value_size(item);
+	if (!item_is_manifest(item))
+		return value->size <= room;
+	manifest = large_manifest_of(item);
+	value->size = manifest.size;
+	return value->size <= room && large_part_count(&manifest) <= LARGE_PARTS_AT_ONCE_MAX &&
+	       large_parts_find(shard, shard_partition(shard, op->partition), &manifest,
+				value->parts);
+}
+
+void request_value_copy(const struct request_value *value, uint8_t *to)
+{
+	if (item_is_manifest(value->item)) {
+		const struct large_manifest manifest = large_manifest_of(value->item);
+
+		large_parts_copy(&manifest, value->parts, (struct large_range){ 0, value->size },
+				 to);
+	} else {
+		bytes_copy(to, item_value(value->item), value->size);
+	}
+}
+
+static enum wire_status store_parts(const struct execution *e, uint32_t size,
+				    struct item_attributes attributes, uint64_t *version)
+{
+	const struct key_ref *key = key_of(e);
+	struct shard *shard = e->core->shard;
+	struct large_manifest manifest;
+	enum wire_status status;
+
+	/* A client keeps the limit that HELLO_REPLY has told it. */
+	if (e->request->view->source_ipv4 != REQUEST_LOCAL_IPV4 ||
+	    size > RTE_MIN(e->core->shared->large_value_size_max, VALUE_SIZE_MAX))
+		return WIRE_TOO_LARGE;
+	flush_if_due(
+		e); /* a flush between the parts and their manifest would take only the parts */
+	status = (enum wire_status)request_room_put_parts(e->core, key, peek_item(e), e->op->value,
+							  size, &manifest);
+	if (status != WIRE_OK)
+		return status;
+	status = publish(e, create_manifest(e, &manifest, attributes), version);
+	if (status != WIRE_OK)
+		large_parts_withdraw(shard, shard_partition(shard, key->partition), manifest.id,
+				     large_part_count(&manifest));
+	return status;
+}
+
+void request_value_store_parts(struct execution e, uint32_t size, uint32_t client_flags)
+{
+	const struct item_attributes attributes = { expiry_of(&e), client_flags };
+	uint64_t version = 0;
+	const enum wire_status status = store_parts(&e, size, attributes, &version);
+
+	if (status == WIRE_OK)
+		reply(&e, WIRE_OK, version);
+	else
+		reply_undone(&e, status);
 }

@@ -29,4 +29,42 @@ struct large_upload_name request_upload_name(const struct core *core, const stru
 void request_end_upload(struct core *core, const struct large_upload_name *name,
 			enum wire_status status);
 
+/* ---- values that travel in one datagram, although they may be stored in parts ---- */
+
+/* The size of a value alone decides how it is stored, and not the way by which it came. So it takes the same memory after a restart, a
+ * restore or a write through another port, and a full store can keep it.
+ */
+
+/* The bytes stay readable until the turn ends, even if the item is replaced. */
+struct request_value {
+	const struct item *item;
+	uint32_t size;
+	struct item *parts[LARGE_PARTS_AT_ONCE_MAX]; /* if the item is a manifest */
+};
+
+/* Finds the bytes of 'item', which may be another worker's. Returns false if they do not fit the reply beside 'beside_size' other bytes,
+ * or if a part is gone. The asker then reads the value with GET_PART.
+ */
+bool request_value_find(const struct execution *e, const struct item *item, uint32_t beside_size,
+			struct request_value *value);
+
+void request_value_copy(const struct request_value *value, uint8_t *to);
+
+/* As request_value_find(), for request_value_reply(). */
+static inline bool request_value_fits(const struct execution *e, const struct item *item,
+				      struct request_value *value)
+{
+	return request_value_find(e, item, told_client_flags(e, item) ? WIRE_CLIENT_FLAGS_SIZE : 0,
+				  value);
+}
+
+static inline void request_value_reply(const struct execution *e, const struct request_value *value,
+				       enum wire_status status, uint64_t version)
+{
+	request_value_copy(value, reply_open_value(e, value->item, value->size, status, version));
+}
+
+/* Stores the first 'size' bytes of the operation's value, which are too many for one item, and replies. */
+void request_value_store_parts(struct execution e, uint32_t size, uint32_t client_flags);
+
 #endif

@@ -53,17 +53,40 @@ struct item *request_room_create(struct core *core, const struct key_ref *key,
 	return item;
 }
 
+/* Begins a write of 'size' bytes of a value in parts. After STATUS_OK, end_write() must follow. */
+static enum status begin_parts(struct core *core, const struct key_ref *key, const struct item *old,
+			       uint32_t total, uint32_t size)
+{
+	enum item_change change = is_longer(old, total) ? ITEM_GROWS : ITEM_FITS;
+	enum status status = change == ITEM_GROWS ? room_to_grow(core, key, true, size) : STATUS_OK;
+
+	if (status == STATUS_OK)
+		shard_loan_allow(core->shard, change);
+	return status;
+}
+
+enum status request_room_put_parts(struct core *core, const struct key_ref *key,
+				   const struct item *old, const uint8_t *bytes, uint32_t size,
+				   struct large_manifest *manifest)
+{
+	enum status status = begin_parts(core, key, old, size, size);
+
+	if (status != STATUS_OK)
+		return status;
+	status = large_parts_put(core->shard, shard_partition(core->shard, key->partition), bytes,
+				 size, manifest);
+	end_write(core);
+	return status;
+}
+
 enum status request_room_put_piece(struct core *core, const struct key_ref *key,
 				   const struct item *old, const struct large_upload_name *name,
 				   const struct large_piece *piece)
 {
-	enum item_change change = is_longer(old, piece->total) ? ITEM_GROWS : ITEM_FITS;
-	enum status status =
-		change == ITEM_GROWS ? room_to_grow(core, key, true, piece->size) : STATUS_OK;
+	enum status status = begin_parts(core, key, old, piece->total, piece->size);
 
 	if (status != STATUS_OK)
 		return status;
-	shard_loan_allow(core->shard, change);
 	status = large_upload_put(core->shard, key, name, piece);
 	end_write(core);
 	return status;

@@ -26,4 +26,9 @@ enum status request_room_put_piece(struct core *core, const struct key_ref *key,
 				   const struct item *old, const struct large_upload_name *name,
 				   const struct large_piece *piece);
 
+/* The same for large_parts_put(). */
+enum status request_room_put_parts(struct core *core, const struct key_ref *key,
+				   const struct item *old, const uint8_t *bytes, uint32_t size,
+				   struct large_manifest *manifest);
+
 #endif

@@ -3,6 +3,7 @@
 #include "dataplane/worker/request_update.h"
 
 #include "dataplane/worker/decimal.h"
+#include "dataplane/worker/request_part.h"
 #include "dataplane/worker/request_execution.h"
 
 /* ---- numbers ---- */
@@ -199,6 +200,7 @@ void request_touch(const struct execution *e)
 void request_get_and_touch(const struct execution *e)
 {
 	const struct item *old = live_item(e);
+	struct request_value value;
 	uint64_t version = 0;
 	enum wire_status status;
 
@@ -207,16 +209,16 @@ void request_get_and_touch(const struct execution *e)
 		reply(e, WIRE_NOT_FOUND, 0);
 		return;
 	}
-	if (!value_fits(e, old)) {
+	if (!request_value_fits(e, old, &value)) {
 		reply(e, WIRE_TOO_LARGE, version_for(e, old));
 		return;
 	}
 	status = touch(e, old, &version);
 	if (status == WIRE_OK)
 		/* 'old' is retired, and ours to read until the turn's end */
-		reply_value(e, old, WIRE_OK, version);
+		request_value_reply(e, &value, WIRE_OK, version);
 	else if (status == WIRE_NO_SPACE)
-		reply_value(e, old, WIRE_NO_SPACE, version_for(e, old));
+		request_value_reply(e, &value, WIRE_NO_SPACE, version_for(e, old));
 	else
 		reply_undone(e, status);
 }

@@ -7,6 +7,7 @@ local godwit = Proto("godwit", "Godwit")
 local MAGIC, VERSION = 0x47, 1
 local CLIENT_SEALED_VERSION = 0xc1
 local SEALED_VERSIONS, SEALED_SIZE_MIN = { [0x81] = true, [CLIENT_SEALED_VERSION] = true }, 32
+local SEGMENT_VERSION, SEGMENT_HEADER_SIZE, FRAGMENT_HEADER_SIZE = 0x41, 4, 8
 local HEADER_SIZE, FORWARD_SIZE = 24, 24
 local IPV6_SIZE, MAP_IPV6 = 16, 0x8000
 
@@ -519,7 +520,35 @@ local function dissect_sealed(tvb, pinfo, tree)
 	return tvb:len()
 end
 
+local function is_segment(tvb)
+	return tvb:len() > SEGMENT_HEADER_SIZE + FRAGMENT_HEADER_SIZE and tvb(0, 1):uint() == MAGIC and tvb(1, 1):uint() == SEGMENT_VERSION
+end
+
+-- A datagram that lies wholly in the segment is dissected. Of the others, only the fragment's place is shown.
+local function dissect_segment(tvb, pinfo, tree)
+	local subtree = tree:add(godwit, tvb(), "Godwit segment")
+	local at, all = SEGMENT_HEADER_SIZE, {}
+	while tvb:len() - at > FRAGMENT_HEADER_SIZE do
+		local total, offset = tvb(at + 4, 2):uint(), tvb(at + 6, 2):uint()
+		local size = math.min(total - offset, tvb:len() - at - FRAGMENT_HEADER_SIZE)
+		if size <= 0 then
+			subtree:add_proto_expert_info(malformed)
+			break
+		end
+		local words = string.format("bytes %d-%d of %d", offset, offset + size - 1, total)
+		local fragment = subtree:add(tvb(at, FRAGMENT_HEADER_SIZE + size), "Datagram " .. tvb(at, 4):bytes():tohex() .. ", " .. words)
+		local bytes = tvb(at + FRAGMENT_HEADER_SIZE, size):tvb()
+		if size == total and is_godwit(bytes) then words = dissect_datagram(bytes, fragment) end
+		all[#all + 1] = words
+		at = at + FRAGMENT_HEADER_SIZE + size
+	end
+	pinfo.cols.protocol = "Godwit"
+	pinfo.cols.info = "SEGMENT " .. table.concat(all, "; ")
+	return tvb:len()
+end
+
 function godwit.dissector(tvb, pinfo, tree)
+	if is_segment(tvb) then return dissect_segment(tvb, pinfo, tree) end
 	if is_sealed(tvb) then return dissect_sealed(tvb, pinfo, tree) end
 	if not is_godwit(tvb) then return 0 end
 	local kind = KINDS[tvb(2, 1):uint()]
@@ -534,5 +563,5 @@ end
 -- Worker w of a node listens on port 7700 + w; nodes with other ports are known by their datagrams.
 DissectorTable.get("udp.port"):add("7700-7763", godwit)
 godwit:register_heuristic("udp", function(tvb, pinfo, tree)
-	return (is_godwit(tvb) or is_sealed(tvb)) and godwit.dissector(tvb, pinfo, tree) > 0
+	return (is_godwit(tvb) or is_sealed(tvb) or is_segment(tvb)) and godwit.dissector(tvb, pinfo, tree) > 0
 end)

@@ -108,7 +108,7 @@ static void set_routes(enum kind kind, enum role role)
 	}
 	table->peers[other].token_in = TOKEN + other;
 	table->peers[other].token_out = TOKEN + role;
-	table->peers[other].datagram_size_max = UNIT_NODE_DATAGRAM_MAX;
+	route_peer_set_sizes(&table->peers[other], UNIT_NODE_DATAGRAM_MAX, 0, false);
 	if (kind == SEALED) {
 		table->secrets = (struct peer_secrets){ 1, { "a key" }, { { (uint8_t)role } } };
 		table->peers[other].life = (struct peer_life){ { (uint8_t)other } };

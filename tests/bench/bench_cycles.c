@@ -398,6 +398,7 @@ static void start_hashed(void)
 					RTE_MBUF_DEFAULT_BUF_SIZE, 0);
 	if (!hashed.pool)
 		bench_fail("no memory for packet buffers");
+	port.pool = hashed.pool;
 	hashed.workers[0] = (struct bench_node){ .name = "hashed", .keys = 3000, .port = &port };
 	bench_workers_start(hashed.workers, HASHED_WORKERS);
 	/* Keys are sampled by the clock, so their share would depend on how fast callgrind runs. */

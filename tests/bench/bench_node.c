@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/core/long_datagram.h"
 #include "dataplane/net/packet_build.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/worker/core_burst.h"
@@ -163,10 +164,10 @@ static struct core_shared *create_shared(struct bench_node *node, uint8_t worker
 	for (uint32_t p = 0; p < PARTITIONS; p++)
 		shared->worker_of[p] = (uint8_t)(p % worker_count);
 	shared->partition_count = PARTITIONS;
-	shared->datagram_size_max = 1472;
-	shared->value_size_max = 1432;
+	long_datagram_set_sizes(shared, 1472);
 	shared->clock_epoch_ns = core_clock_epoch();
 	shared->port = node->port;
+	shared->pool = node->port ? node->port->pool : NULL;
 	for (uint32_t i = 0; i < KEY_SECRET_SIZE; i++)
 		shared->key_secret.bytes[i] = (uint8_t)prng_next(&random);
 	route_publish(&shared->route, route_table_create(PARTITIONS, &self, 1, 0));

@@ -93,7 +93,7 @@ static void open_session(struct fuzz_node *node, struct fuzz_client *client, uin
 			session_hello(core->sessions,
 				      &(struct session_greeting){ client->is.ipv4, client->is.port,
 								  nonce, answer.challenge, 0,
-								  NULL },
+								  NULL, false },
 				      core->now_ms, &answer);
 		FUZZ_CHECK(answer.session_id != 0);
 		client->is.session_id = answer.session_id;

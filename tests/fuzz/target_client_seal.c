@@ -62,7 +62,7 @@ static struct unit_client begin(void)
 {
 	const struct user shop = unit_user("shop", USER_WRITE, "shop:");
 	struct unit_client owner = { .ipv4 = 0x0a010165, .port = 40000 };
-	struct session_greeting greeting = { owner.ipv4, owner.port, 1, 0, 0, NULL };
+	struct session_greeting greeting = { owner.ipv4, owner.port, 1, 0, 0, NULL, false };
 	struct session_answer answer;
 	struct unit_datagram set;
 	size_t size;

@@ -99,7 +99,8 @@ static void check_answer(const struct packet_local *local, const struct packet_v
 		check_arp(local, view, copy, size);
 		break;
 	case PACKET_KIND_ARP_REPLY:
-	case PACKET_KIND_SEALED: /* these three have targets of their own */
+	case PACKET_KIND_SEALED: /* these four have targets of their own */
+	case PACKET_KIND_SEGMENT:
 	case PACKET_KIND_CLIENT_SEALED:
 	case PACKET_KIND_CLIENT_OPENED:
 		break;

@@ -7,6 +7,8 @@
 . "$(dirname "$0")/cluster_lib.sh"
 # shellcheck source=tests/integration/copies_lib.sh
 . "$(dirname "$0")/copies_lib.sh"
+# shellcheck source=tests/integration/segments_lib.sh
+. "$(dirname "$0")/segments_lib.sh"
 
 # The addresses are too long for the fields of struct godwit_info.
 NET=fd00:1111:2222:3333
@@ -146,6 +148,12 @@ test_large_values_and_sealed_clients_at_mtu_1280() {
 	for node in a b c hub; do
 		expect_equal "fragments at $node" "$(in_net $node nstat -asz Ip6FragCreates)" "$(cat "$WORK/$node.fragments")"
 	done
+}
+
+test_long_datagrams_at_mtu_1280() {
+	six_network 1280 a b c
+	six_form
+	expect_values_without_parts
 }
 
 test_python_in_clear_and_sealed() {

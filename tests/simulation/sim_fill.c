@@ -149,16 +149,13 @@ void sim_step_fill(struct sim *sim)
 
 /* ---- invariant 22 ---- */
 
-void sim_check_copy_kept(struct sim *sim, uint32_t from, const uint8_t *frame, size_t size)
+static void check_copied(struct sim *sim, uint32_t from, const uint8_t *datagram, size_t size)
 {
-	const size_t head_size = PACKET_HEADERS_SIZE + WIRE_HEADER_SIZE;
 	struct wire_header header;
 	struct wire_copied copied;
 
-	if (from >= sim->node_count || sim->history.is_evicting || size < head_size ||
-	    !wire_header_read(frame + PACKET_HEADERS_SIZE, WIRE_HEADER_SIZE, &header) ||
-	    header.kind != WIRE_COPIED ||
-	    !wire_copied_read(frame + head_size, size - head_size, &copied))
+	if (!wire_header_read(datagram, size, &header) || header.kind != WIRE_COPIED ||
+	    !wire_copied_read(datagram + WIRE_HEADER_SIZE, size - WIRE_HEADER_SIZE, &copied))
 		return;
 	sim->result->counts.full_memory += (copied.flags & WIRE_COPIED_FULL) != 0;
 	sim->result->counts.full_index += (copied.flags & WIRE_COPIED_NO_NEW_KEYS) != 0;
@@ -173,5 +170,26 @@ void sim_check_copy_kept(struct sim *sim, uint32_t from, const uint8_t *frame, s
 				&sim->history, 22,
 				"node %u gives up its copy of partition %u for lack of room", from,
 				refusal->partition);
+	}
+}
+
+void sim_check_copy_kept(struct sim *sim, uint32_t from, const uint8_t *frame, size_t size)
+{
+	/* A node sends the fragments of a datagram one after the other. */
+	static uint8_t joined[WIRE_JOINED_SIZE_MAX];
+	const uint8_t *at = frame + PACKET_HEADERS_SIZE, *end = frame + size;
+	struct wire_fragment fragment;
+
+	if (from >= sim->node_count || sim->history.is_evicting || size <= PACKET_HEADERS_SIZE)
+		return;
+	if (!wire_is_segment(at, (size_t)(end - at))) {
+		check_copied(sim, from, at, (size_t)(end - at));
+		return;
+	}
+	at += WIRE_SEGMENT_HEADER_SIZE;
+	while (wire_segment_goes_on(at, end) && (at = wire_fragment_read(at, end, &fragment))) {
+		memcpy(joined + fragment.offset, fragment.bytes, fragment.size);
+		if (fragment.offset + fragment.size == fragment.total)
+			check_copied(sim, from, joined, fragment.total);
 	}
 }

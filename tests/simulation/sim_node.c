@@ -329,7 +329,9 @@ static void make_self(struct sim_node *node, struct node *self)
 		.memory_mb = options->memory_mb,
 		.features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC |
 			    WIRE_FEATURE_TABLE | WIRE_FEATURE_ONLY_TABLE | WIRE_FEATURE_ORDERS |
+			    (options->has_segments ? WIRE_FEATURE_SEGMENTS : 0) |
 			    (options->keys.count > 0 ? WIRE_FEATURE_SEALS : 0),
+		.datagram_size_max = UNIT_NODE_DATAGRAM_MAX,
 		.fence_ms = SIM_FENCE_MS,
 		.backups = options->backups,
 		.zone = options->zone,
@@ -465,6 +467,8 @@ static void create_dataplane(struct sim_node *node)
 	};
 
 	unit_dataplane_create(&node->dataplane, &options);
+	if (node->options.has_segments)
+		unit_node_use_segments(&node->dataplane.node, node->options.gathers);
 	node->dataplane.node.shared->backups_min = node->options.backups_min;
 	unit_node_advance(&node->dataplane.node,
 			  node->told_ms + (uint64_t)node->options.clock.wall_ms);

@@ -20,14 +20,10 @@ static uint32_t below(struct sim *sim, uint32_t bound)
 
 /* ---- which may be repeated ---- */
 
-/* The client's request in a frame; NULL: there is none. */
-static const uint8_t *find_request(const struct sim_event *event, uint32_t *client_ipv4)
+/* The client's request in a datagram of the frame; NULL: there is none. */
+static const uint8_t *find_request(const struct sim_event *event, const uint8_t *payload,
+				   uint32_t *client_ipv4)
 {
-	const uint8_t *payload = event->bytes + PACKET_AT_UDP_PAYLOAD;
-
-	if (event->size < PACKET_HEADERS_SIZE + WIRE_HEADER_SIZE ||
-	    wire_get_u16(event->bytes + PACKET_AT_ETHERTYPE) != PACKET_ETHERTYPE_IPV4)
-		return NULL;
 	if (payload[WIRE_AT_KIND] == WIRE_REQUEST) {
 		*client_ipv4 = wire_get_u32(event->bytes + PACKET_AT_IPV4_SOURCE);
 		return payload;
@@ -39,20 +35,41 @@ static const uint8_t *find_request(const struct sim_event *event, uint32_t *clie
 }
 
 /* A write that its client gave up may be executed when any copy of it arrives: that is what UNKNOWN means, and no fault. */
-static bool is_harmless(struct sim *sim, const struct sim_event *event)
+static bool is_harmless_datagram(struct sim *sim, const struct sim_event *event,
+				 const uint8_t *payload)
 {
 	const uint8_t *request;
 	uint32_t ipv4, client;
 
-	if (event->kind != EVENT_FRAME)
-		return true;
-	request = find_request(event, &ipv4);
+	request = find_request(event, payload, &ipv4);
 	if (!request)
 		return true;
 	client = sim_client_of_ipv4(ipv4);
 	return client < sim->client_count && sim->now_us - event->at_us <= REQUEST_US_MAX &&
 	       sim_client_is_settled(&sim->clients[client], wire_get_u64(request + WIRE_AT_TOKEN),
 				     wire_get_u32(request + WIRE_AT_SEQUENCE));
+}
+
+/* A fragment that does not show the headers of its datagram may be of any write. */
+static bool is_harmless(struct sim *sim, const struct sim_event *event)
+{
+	const uint8_t *at, *end = event->bytes + event->size;
+	struct wire_fragment fragment;
+
+	if (event->kind != EVENT_FRAME || event->size <= PACKET_HEADERS_SIZE ||
+	    !packet_is_udp(event->bytes))
+		return true;
+	at = event->bytes + PACKET_HEADERS_SIZE;
+	if (!wire_is_segment(at, (size_t)(end - at)))
+		return end - at < WIRE_HEADER_SIZE || is_harmless_datagram(sim, event, at);
+	at += WIRE_SEGMENT_HEADER_SIZE;
+	while (wire_segment_goes_on(at, end) && (at = wire_fragment_read(at, end, &fragment))) {
+		if (fragment.offset > 0 ||
+		    fragment.size < RTE_MIN(fragment.total, WIRE_FORWARD_SIZE + WIRE_HEADER_SIZE) ||
+		    !is_harmless_datagram(sim, event, fragment.bytes))
+			return false;
+	}
+	return true;
 }
 
 /* ---- keeping and repeating ---- */

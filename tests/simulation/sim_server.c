@@ -142,6 +142,9 @@ void sim_start_node(struct sim *sim, uint32_t index)
 	migration_options_default(&options.migration);
 	sim_configure_copies(sim, &options);
 	sim_make_unequal(sim, &options);
+	/* One life in seven takes no segments, as release 0.3.0. One in three has a card. */
+	options.has_segments = (sim->options.seed + index + server->life) % 7 != 0;
+	options.gathers = (sim->options.seed + index + server->life) % 3 != 0;
 	/* One life in five has cluster.seal off. */
 	if (sim->options.is_sealing && (sim->options.seed + index + server->life) % 5 != 0)
 		options.keys = sim_keys_at(sim->key_stage);

@@ -29,8 +29,11 @@ static void fill_peers(const struct unit_cluster *cluster, uint32_t node, struct
 		table->peers[other].features |= WIRE_FEATURE_TERMS;
 		table->peers[other].token_in = token_of(other, node);
 		table->peers[other].token_out = token_of(node, other);
-		table->peers[other].datagram_size_max =
-			cluster->nodes[other].shared->datagram_size_max;
+		route_peer_set_sizes(&table->peers[other],
+				     cluster->nodes[other].shared->short_size_max,
+				     cluster->nodes[node].shared->short_size_max,
+				     cluster->nodes[node].shared->long_pool &&
+					     cluster->nodes[other].shared->long_pool);
 		table->peers[other].is_sealed =
 			cluster->secrets[node].key_count > 0 && cluster->secrets[other].key_count > 0;
 		table->peers[other].life = cluster->secrets[other].self;

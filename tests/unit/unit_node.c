@@ -9,6 +9,7 @@
 #include <urcu-qsbr.h>
 
 #include "dataplane/net/packet_build.h"
+#include "dataplane/net/port_buffers.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/replication/copy_core.h"
@@ -18,6 +19,7 @@
 #include "dataplane/core/client_seal.h"
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/core/peer_seal.h"
+#include "dataplane/core/segment_cut.h"
 #include "dataplane/worker/request_dispatch.h"
 #include "storage/item_memory.h"
 #include "tests/unit/unit.h"
@@ -37,6 +39,17 @@ static struct rte_mempool *mbuf_pool(void)
 		pool = rte_pktmbuf_pool_create("unit_node", 2047, 16, sizeof(struct core_mail),
 					       RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
 	require(pool, "no mbuf pool");
+	return pool;
+}
+
+static struct rte_mempool *long_pool(void)
+{
+	struct rte_mempool *pool = rte_mempool_lookup("unit_node_long");
+
+	if (!pool)
+		pool = port_buffers_create_lazy("unit_node_long", 4095, 16,
+						sizeof(struct core_mail), LONG_DATAGRAM_ROOM);
+	require(pool, "no pool of long buffers");
 	return pool;
 }
 
@@ -78,9 +91,8 @@ static void create_shared(struct unit_node *node, const struct unit_node_options
 	node->shared = shared;
 	shared->worker_count = self.worker_count;
 	shared->partition_count = or_default(options->partition_count, 64);
-	shared->datagram_size_max = UNIT_NODE_DATAGRAM_MAX;
-	shared->value_size_max = UNIT_NODE_DATAGRAM_MAX - WIRE_HEADER_SIZE - WIRE_REPLY_OP_SIZE;
 	shared->large_value_size_max = UNIT_NODE_LARGE_VALUE_MAX;
+	long_datagram_set_sizes(shared, UNIT_NODE_DATAGRAM_MAX);
 	shared->boot_id = 77 + options->life;
 	unit_node_mac(mac, options->number);
 	packet_local_init(&shared->local, mac, self.ipv4, UNIT_NODE_PORT, self.worker_count);
@@ -161,6 +173,13 @@ void unit_node_create(struct unit_node *node, const struct unit_node_options *op
 		create_core(node, options, i);
 }
 
+void unit_node_use_segments(struct unit_node *node, bool gathers)
+{
+	node->shared->long_pool = long_pool();
+	node->shared->gathers = gathers;
+	long_datagram_set_sizes(node->shared, node->shared->short_size_max);
+}
+
 void unit_node_destroy(struct unit_node *node)
 {
 	client_access_destroy(node->shared->access);
@@ -194,17 +213,28 @@ void unit_node_settle_once(struct unit_node *node)
 	}
 }
 
-static void take_frames(struct unit_node *node, struct core *core)
+static void transmit(struct core *core, void *context)
 {
-	if (core->tx_count > 0) {
-		client_seal_frames(core);
-		peer_seal_frames(core);
-	}
+	struct unit_node *node = context;
+
 	for (uint32_t i = 0; i < core->tx_count; i++) {
 		require(node->reply_count < UNIT_NODE_REPLY_MAX, "too many answers");
+		require(core->tx[i]->pool != node->shared->long_pool, "a long buffer at the port");
 		node->replies[node->reply_count++] = core->tx[i];
 	}
 	core->tx_count = 0;
+}
+
+static void take_frames(struct unit_node *node, struct core *core)
+{
+	if (core->tx_count == 0)
+		return;
+	client_seal_frames(core);
+	peer_seal_frames(core);
+	if (node->shared->long_pool && segment_cut_is_needed(core))
+		segment_cut_frames(core, &(struct segment_sink){ transmit, node });
+	else
+		transmit(core, node);
 }
 
 /* What the core has to send, its copies included. */
@@ -217,6 +247,8 @@ static void collect(struct unit_node *node, struct core *core)
 		has_more = copy_core_turn(core);
 		take_frames(node, core);
 	}
+	if (core->has_uncut)
+		segment_cut_finish(core, &(struct segment_sink){ transmit, node });
 	core_outbox_flush(core);
 }
 
@@ -381,6 +413,10 @@ void unit_node_receive(struct unit_node *node, uint32_t worker, const uint8_t *c
 	}
 	core_process_burst(node->cores[worker], mbufs, count);
 	collect(node, node->cores[worker]);
+	while (node->cores[worker]->has_backlog) {
+		core_process_backlog(node->cores[worker]);
+		collect(node, node->cores[worker]);
+	}
 	deliver(node);
 }
 
@@ -465,7 +501,9 @@ size_t unit_exchange(struct unit_node *node, const struct unit_client *client, u
 static bool hello(struct unit_node *node, struct unit_client *client, uint32_t worker,
 		  uint64_t challenge, struct wire_hello_reply *reply)
 {
-	struct wire_hello body = { .client_nonce = 99, .challenge = challenge };
+	struct wire_hello body = { .client_nonce = 99,
+				   .challenge = challenge,
+				   .takes_segments = client->takes_segments };
 	struct wire_header header = { .kind = WIRE_HELLO };
 	struct unit_datagram datagram = { .size = WIRE_HEADER_SIZE + WIRE_HELLO_BODY_SIZE };
 	uint8_t payload[2048];

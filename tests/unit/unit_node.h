@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "dataplane/core/core_state.h"
+#include "dataplane/core/long_datagram.h"
 #include "dataplane/core/partition_command.h"
 
 #define UNIT_NODE_IPV4 0x0a010101u
@@ -61,6 +62,9 @@ struct unit_node {
 /* Aborts when anything fails. */
 void unit_node_create(struct unit_node *node, const struct unit_node_options *options);
 void unit_node_destroy(struct unit_node *node);
+
+/* Lets datagrams be long, as on every real node. 'gathers' as a port of sockets does. Call it before the node has peers or clients. */
+void unit_node_use_segments(struct unit_node *node, bool gathers);
 
 /* Takes 'table' for the node's routes, as dataplane_set_routes() does; cores see it at once. */
 void unit_node_set_routes(struct unit_node *node, struct route_table *table);
@@ -116,6 +120,7 @@ struct unit_client {
 	uint64_t token;
 	uint32_t sequence; /* of the last request */
 	uint32_t node;     /* number of the node that it talks to */
+	bool takes_segments;
 };
 
 /* Opens a session with 'worker' by both HELLOs; false when the node does not grant one. */

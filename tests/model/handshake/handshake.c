@@ -273,7 +273,7 @@ static void start_node(void)
 static void end_node(void)
 {
 	struct unit_client reader = { .ipv4 = CLIENT_IPV4, .port = 9 };
-	struct session_greeting greeting = { reader.ipv4, reader.port, 1, 0, 0, NULL };
+	struct session_greeting greeting = { reader.ipv4, reader.port, 1, 0, 0, NULL, false };
 	struct core *core = run.node.cores[0];
 	struct session_answer answer;
 	uint8_t frame[2048];

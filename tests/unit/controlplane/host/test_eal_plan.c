@@ -526,7 +526,9 @@ static void a_member_keeps_room_for_batches_and_lanes(void)
 	CU_ASSERT_EQUAL(usual - member_reserve_mib("migration.jobs=3"), (2 * 2 + 3) * 4);
 	CU_ASSERT_EQUAL(member_reserve_mib("cluster.copies=2") - usual, 4 * 2 * 4);
 	CU_ASSERT(usual - member_reserve_mib("cluster.listen=none") >= 4 * 28 + 16);
-	CU_ASSERT(member_reserve_mib("data.mtu=9000") - usual >= 8 * 5);
+	/* Only the packet buffers grow with the MTU: over 2,303 of them, by 7,000 bytes each. */
+	CU_ASSERT(member_reserve_mib("data.mtu=9000") - usual >= 15);
+	CU_ASSERT(member_reserve_mib("data.mtu=9000") - usual <= 20);
 }
 
 static uint32_t threads_on(uint32_t cpus, uint64_t huge_pages, const char *pair)

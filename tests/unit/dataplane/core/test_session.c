@@ -32,7 +32,7 @@ static enum session_hello_result hello(struct session_table *table, uint32_t ipv
 				       uint64_t nonce, uint64_t challenge, uint64_t now_ms,
 				       struct session_answer *answer)
 {
-	const struct session_greeting greeting = { ipv4, port, nonce, challenge, 0, NULL };
+	const struct session_greeting greeting = { ipv4, port, nonce, challenge, 0, NULL, false };
 
 	return session_hello(table, &greeting, now_ms, answer);
 }
@@ -327,7 +327,7 @@ static void longest_idle_session_is_replaced(void)
 static void the_client_tells_how_long_it_repeats(void)
 {
 	struct session_table *table = make(0, 2);
-	struct session_greeting brief = { IPV4 + 1, PORT, NONCE, 0, 1000, NULL };
+	struct session_greeting brief = { IPV4 + 1, PORT, NONCE, 0, 1000, NULL, false };
 	uint64_t later = T0 + 1000 + SESSION_IDLE_MARGIN_MS;
 	struct session_answer slow, quick, late;
 
@@ -442,7 +442,7 @@ static uint64_t token_to_come(const struct session_table *table)
 {
 	uint64_t counter = table->tokens_drawn;
 
-	return siphash(table->token_root, &counter, sizeof(counter));
+	return siphash(table->token_root, &counter, sizeof(counter)) & ~UINT64_C(1);
 }
 
 /* Gives the slot to 'who'. */

@@ -95,8 +95,8 @@ static const struct {
 	{ WIRE_HELLO, 0, 64 },      { WIRE_HELLO_REPLY, 0, 64 }, { WIRE_REQUEST, 1, 9 },
 	{ WIRE_REPLY, 1, 16 },      { WIRE_FORWARD, 0, 48 },     { WIRE_FORWARD_REPLY, 0, 48 },
 	{ WIRE_MAP_REQUEST, 0, 8 }, { WIRE_MAP_REPLY, 0, 8 },    { WIRE_PING, 0, 0 },
-	{ WIRE_PONG, 0, 0 },        { WIRE_GOODBYE, 0, 0 },
-	{ WIRE_COPY, 0, 32 },       { WIRE_COPIED, 0, 16 },
+	{ WIRE_PONG, 0, 0 },        { WIRE_GOODBYE, 0, 0 },      { WIRE_COPY, 0, 32 },
+	{ WIRE_COPIED, 0, 16 },
 };
 #define KIND_COUNT (sizeof(kinds) / sizeof(kinds[0]))
 
@@ -578,8 +578,10 @@ static bool promises_hold(const struct frame *frame, const struct packet_view *v
 	if (view->kind == PACKET_KIND_ICMP_ECHO)
 		return frame_sum(0, view->payload, view->payload_size) == 0xffff;
 	return (view->udp_checksum_absent || frame_udp_sum(frame) == 0xffff) &&
-	       view->payload_size >= WIRE_HEADER_SIZE &&
-	       frame_get(frame, 42, 2) == (view->kind == PACKET_KIND_SEALED ? 0x4781 : 0x4701) &&
+	       view->payload_size >= (view->kind == PACKET_KIND_SEGMENT ? 4 : WIRE_HEADER_SIZE) &&
+	       frame_get(frame, 42, 2) == (view->kind == PACKET_KIND_SEALED    ? 0x4781
+					   : view->kind == PACKET_KIND_SEGMENT ? 0x4741
+									       : 0x4701) &&
 	       view->destination_port >= 7700 && view->destination_port <= 7703;
 }
 
@@ -629,7 +631,8 @@ static void mutated_frames_keep_the_promises(void)
 			continue;
 		accepted++;
 		broken += !promises_hold(&frame, &view) ||
-			  (view.kind != PACKET_KIND_SEALED && !answer_right(&frame, &view));
+			  (view.kind != PACKET_KIND_SEALED && view.kind != PACKET_KIND_SEGMENT &&
+			   !answer_right(&frame, &view));
 		if (view.kind == PACKET_KIND_DATAGRAM)
 			(void)datagram_valid(&frame);
 	}

@@ -10,7 +10,8 @@
 
 static void hello_goes_there_and_back(void)
 {
-	struct wire_hello hello = { 0x0102030405060708, 0x1112131415161718, 0x21222324 }, got = { 0 };
+	struct wire_hello hello = { 0x0102030405060708, 0x1112131415161718, 0x21222324, false },
+			  got = { 0 };
 	uint8_t body[WIRE_HELLO_BODY_SIZE];
 
 	memset(body, 0xee, sizeof(body));
@@ -41,7 +42,8 @@ static void hello_reply_stands_as_drawn(void)
 					  .uptime_ms = 0x51525354,
 					  .ipv4 = 0x61626364,
 					  .features = 0x71727374,
-					  .large_value_size_max = 0x81828384 };
+					  .large_value_size_max = 0x81828384,
+					  .long_size_max = 0x91929394 };
 	struct wire_hello_reply got;
 	uint8_t body[WIRE_HELLO_BODY_SIZE];
 
@@ -64,8 +66,7 @@ static void hello_reply_stands_as_drawn(void)
 	CU_ASSERT_EQUAL(wire_get_u32(body + 48), 0x61626364);
 	CU_ASSERT_EQUAL(wire_get_u32(body + 52), 0x71727374);
 	CU_ASSERT_EQUAL(wire_get_u32(body + 56), 0x81828384);
-	for (size_t i = 60; i < sizeof(body); i++)
-		CU_ASSERT_EQUAL(body[i], 0);
+	CU_ASSERT_EQUAL(wire_get_u32(body + 60), 0x91929394);
 	CU_ASSERT_TRUE(wire_hello_reply_read(body, sizeof(body), &got));
 	CU_ASSERT_EQUAL(got.client_nonce, reply.client_nonce);
 	CU_ASSERT_EQUAL(got.challenge, reply.challenge);

@@ -370,8 +370,7 @@ static void narrow(struct story *story, uint32_t node)
 {
 	struct core_shared *shared = story->cluster.nodes[node].shared;
 
-	shared->datagram_size_max = 512;
-	shared->value_size_max = 512 - WIRE_HEADER_SIZE - WIRE_REPLY_OP_SIZE;
+	long_datagram_set_sizes(shared, 512);
 	unit_cluster_agree(&story->cluster, 1, B, 2);
 }
 

@@ -242,11 +242,11 @@ static void a_reply_is_as_large_as_its_way_back_allows(void)
 
 	memset(value, 'v', sizeof(value) - 1);
 	nth_key_in(1, 0, key);
-	story->cluster.nodes[C].shared->datagram_size_max = 600;
+	long_datagram_set_sizes(story->cluster.nodes[C].shared, 600);
 	unit_cluster_agree(&story->cluster, 1, B, 2);
 	CU_ASSERT_EQUAL(one(story, unit_operation(WIRE_SET, key, value)).status, WIRE_OK);
 	CU_ASSERT_TRUE(has_value(one(story, unit_operation(WIRE_GET, key, NULL)), value));
-	story->cluster.nodes[A].shared->datagram_size_max = 600;
+	long_datagram_set_sizes(story->cluster.nodes[A].shared, 600);
 	unit_cluster_publish(&story->cluster, B);
 	CU_ASSERT_EQUAL(one(story, unit_operation(WIRE_GET, key, NULL)).status, WIRE_TOO_LARGE);
 	story_end(story);
@@ -403,9 +403,9 @@ static void only_nodes_of_the_cluster_may_forward(void)
 	begin(story);
 	add(story, unit_operation(WIRE_SET, nth_key_in(0, 0, key), "forged"));
 	for (uint32_t i = 0; i < 3; i++) {
-		unit_cluster_send(&story->cluster, frame,
-				  forge(frame, WIRE_FORWARD, tokens[i], &story->client,
-					&story->datagram));
+		unit_cluster_send(
+			&story->cluster, frame,
+			forge(frame, WIRE_FORWARD, tokens[i], &story->client, &story->datagram));
 		unit_cluster_send(&story->cluster, frame,
 				  forge(frame, WIRE_FORWARD_REPLY, tokens[i], &story->client,
 					&story->datagram));

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The sizes and buffers of datagrams that are longer than a frame of the port. */
+#ifndef DATAPLANE_CORE_LONG_DATAGRAM_H
+#define DATAPLANE_CORE_LONG_DATAGRAM_H
+
+#include "dataplane/core/core_state.h"
+#include "dataplane/wire/wire_segment.h"
+
+/* Inside a node, a long datagram is one frame in a buffer of the long pool. No device sees such a buffer: segment_cut.h copies from it,
+ * and segment_join.h into it. Long are COPYs, the requests of nodes and their replies, and replies to the reads of clients that take
+ * segments.
+ */
+#define LONG_DATAGRAM_ROOM                                                                         \
+	(RTE_PKTMBUF_HEADROOM + PACKET_HEADERS_SIZE + WIRE_JOINED_SIZE_MAX + 2 * WIRE_FORWARD_SIZE)
+
+/* Sets the sizes of datagrams and values in 'shared', which has its large_value_size_max and its pools. Without a long pool, all
+ * datagrams are short.
+ */
+void long_datagram_set_sizes(struct core_shared *shared, uint32_t short_size_max);
+
+/* Returns the size of a frame that forwards a request of 'short_size' bytes. */
+static inline uint32_t long_datagram_frame_size(const struct core_shared *shared,
+						uint32_t short_size)
+{
+	return PACKET_HEADERS_SIZE + WIRE_FORWARD_SIZE + short_size + shared->forward_tail_size;
+}
+
+/* Returns a buffer for a frame of 'frame_size' bytes, which has room to be forwarded or sealed, or NULL. Any thread may call it. */
+static inline struct rte_mbuf *long_datagram_allocate(const struct core_shared *shared,
+						      size_t frame_size)
+{
+	const bool is_long =
+		frame_size > PACKET_HEADERS_SIZE + shared->short_size_max && shared->long_pool;
+
+	return rte_pktmbuf_alloc(is_long ? shared->long_pool : shared->pool);
+}
+
+/* Copies the first 'size' bytes of a frame, and the IPv6 addresses before it. */
+void long_datagram_copy(const struct core_shared *shared, struct rte_mbuf *to,
+			const struct rte_mbuf *from, size_t size);
+
+/* Gives the request a long buffer for its reply, and keeps only its headers. False: there is none, and the request was dropped. */
+bool long_datagram_make_room(struct core *core, struct request *request);
+
+#endif

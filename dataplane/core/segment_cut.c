@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Sorts frames by their flow, and writes each flow as a series of segments. */
+#include "dataplane/core/segment_cut.h"
+
+#include <stdlib.h>
+
+#include "dataplane/core/request_reply.h"
+#include "dataplane/core/siphash.h"
+#include "dataplane/wire/wire_client_seal.h"
+
+/* Both addresses and both ports follow each other in a frame. */
+#define FLOW_SIZE ((size_t)PACKET_AT_UDP_LENGTH - PACKET_AT_IPV4_SOURCE)
+
+struct segment_cutter {
+	uint32_t cut_count; /* datagrams so far */
+	uint32_t waiting_count;
+	struct rte_mbuf *waiting[2 * CORE_TX_MAX];
+};
+
+/* The segments of one flow, while they are written. */
+struct series {
+	struct core *core;
+	const struct segment_sink *sink;
+	uint32_t frame_size; /* of each segment but the last */
+	uint32_t number_base;
+	struct rte_mbuf *segment; /* NULL: the next fragment begins one */
+	uint8_t *at;
+	uint8_t *end;
+};
+
+struct segment_cutter *segment_cutter_create(void)
+{
+	return calloc(1, sizeof(struct segment_cutter));
+}
+
+void segment_cutter_destroy(struct segment_cutter *cutter)
+{
+	if (cutter)
+		rte_pktmbuf_free_bulk(cutter->waiting, cutter->waiting_count);
+	free(cutter);
+}
+
+/* ---- for whom a frame is ---- */
+
+static uint8_t *frame_of(const struct rte_mbuf *mbuf)
+{
+	return rte_pktmbuf_mtod(mbuf, uint8_t *);
+}
+
+/* Returns 0 for ARP and ICMP. Sealed datagrams show their kind in the same place as clear ones. */
+static uint8_t kind_of(const struct rte_mbuf *mbuf)
+{
+	const uint8_t *frame = frame_of(mbuf);
+
+	return packet_is_udp(frame) ? frame[PACKET_AT_UDP_PAYLOAD + WIRE_AT_KIND] : 0;
+}
+
+/* A client has tried its path with datagrams of this size. */
+static uint32_t frame_size_for_client(const struct core *core, const uint8_t *frame)
+{
+	const bool is_sealed =
+		frame[PACKET_AT_UDP_PAYLOAD + WIRE_AT_VERSION] == WIRE_CLIENT_SEAL_VERSION;
+
+	return PACKET_HEADERS_SIZE + core->shared->short_size_max +
+	       (is_sealed ? WIRE_CLIENT_SEAL_GROWTH : 0);
+}
+
+/* An old and a new life of a node may have the same address. The result suits both. */
+static uint32_t frame_size_for_peer(const struct core *core, const uint8_t *frame,
+				    bool *takes_segments)
+{
+	const uint32_t ipv4 = wire_get_u32(frame + PACKET_AT_IPV4_DESTINATION);
+	const uint16_t port = wire_get_u16(frame + PACKET_AT_UDP_DESTINATION);
+	uint32_t size = core->shared->short_size_max, step = 0;
+	const struct route_peer *peer = route_next_peer(core->route, ipv4, port, &step);
+
+	*takes_segments = peer != NULL;
+	for (; peer; peer = route_next_peer(core->route, ipv4, port, &step)) {
+		*takes_segments &= peer->takes_segments;
+		if (peer->takes_segments)
+			size = RTE_MIN(size, peer->short_size_max);
+	}
+	return long_datagram_frame_size(core->shared, size);
+}
+
+/* ---- writing ---- */
+
+static void emit(const struct series *series, struct rte_mbuf *mbuf)
+{
+	if (series->core->tx_count == CORE_TX_MAX)
+		series->sink->transmit(series->core, series->sink->context);
+	core_send_frame(series->core, mbuf);
+}
+
+/* Returns a buffer of the port with the first 'size' bytes of the frame, or NULL. */
+static struct rte_mbuf *copy_for_port(struct core *core, const struct rte_mbuf *mbuf, size_t size)
+{
+	struct rte_mbuf *copy = rte_pktmbuf_alloc(core->shared->pool);
+
+	if (likely(copy))
+		long_datagram_copy(core->shared, copy, mbuf, size);
+	else
+		core_count(&core->counters, COUNT_PACKET_BUFFERS_FULL);
+	return copy;
+}
+
+/* The short answer to a long datagram stands in a long buffer. */
+static void emit_uncut(const struct series *series, struct rte_mbuf *mbuf)
+{
+	struct rte_mbuf *copy;
+
+	if (mbuf->pool == series->core->shared->pool) {
+		emit(series, mbuf);
+		return;
+	}
+	copy = copy_for_port(series->core, mbuf, mbuf->data_len);
+	if (likely(copy)) {
+		core_set_frame(copy, mbuf->data_len);
+		copy->ol_flags = mbuf->ol_flags;
+		copy->tx_offload = mbuf->tx_offload;
+		emit(series, copy);
+	}
+	rte_pktmbuf_free(mbuf);
+}
+
+static void close_segment(struct series *series)
+{
+	const enum udp_checksum checksum = core_checksum(series->core, false);
+	struct rte_mbuf *segment = series->segment;
+	size_t size;
+
+	if (!segment)
+		return;
+	size = (size_t)(series->at - frame_of(segment)) - PACKET_HEADERS_SIZE;
+	core_set_frame(segment, packet_build_resized(frame_of(segment), size, checksum));
+	if (checksum == UDP_CHECKSUM_OFFLOAD)
+		core_offload_checksums(segment);
+	core_count(&series->core->counters, COUNT_SEGMENTS_SENT);
+	emit(series, segment);
+	series->segment = NULL;
+}
+
+/* Makes room for a fragment of 'datagram'. Returns false if there is no buffer. */
+static bool open_segment(struct series *series, const struct rte_mbuf *datagram)
+{
+	if (series->segment && wire_segment_goes_on(series->at, series->end))
+		return true;
+	if (series->segment) {
+		memset(series->at, 0, (size_t)(series->end - series->at));
+		series->at = series->end;
+		close_segment(series);
+	}
+	series->segment = copy_for_port(series->core, datagram, PACKET_HEADERS_SIZE);
+	if (unlikely(!series->segment))
+		return false;
+	series->at = wire_segment_begin(frame_of(series->segment) + PACKET_HEADERS_SIZE,
+					(uint8_t)series->core->index);
+	series->end = frame_of(series->segment) + series->frame_size;
+	return true;
+}
+
+static void cut(struct series *series, struct rte_mbuf *datagram)
+{
+	const uint16_t size = (uint16_t)(datagram->data_len - PACKET_HEADERS_SIZE);
+	struct wire_fragment rest = { .number = series->number_base +
+						series->core->cutter->cut_count++,
+				      .total = size,
+				      .size = size,
+				      .bytes = frame_of(datagram) + PACKET_HEADERS_SIZE };
+
+	while (rest.size > 0 && open_segment(series, datagram))
+		series->at = wire_fragment_write(series->at, series->end, &rest);
+	rte_pktmbuf_free(datagram);
+}
+
+/* Only the first fragment has the datagram's token. So the numbers of a flow must be hard to guess for whoever does not see that flow, or
+ * they could forge the other fragments. The numbers also differ from those of the node's last life.
+ */
+static uint32_t number_base_of(const struct core *core, const uint8_t *frame)
+{
+	return (uint32_t)siphash(siphash_key_load(core->shared->key_secret.bytes),
+				 frame + PACKET_AT_IPV4_SOURCE, FLOW_SIZE) +
+	       (uint32_t)core->shared->boot_id;
+}
+
+/* ---- flows ---- */
+
+/* Returns the next frame from 'at' on that has the flow of 'mbuf', or 'end'. */
+static struct rte_mbuf **next_of_flow(const struct rte_mbuf *mbuf, struct rte_mbuf **at,
+				      struct rte_mbuf **end)
+{
+	while (at < end && (!*at || memcmp(frame_of(*at) + PACKET_AT_IPV4_SOURCE,
+					   frame_of(mbuf) + PACKET_AT_IPV4_SOURCE, FLOW_SIZE) != 0))
+		at++;
+	return at;
+}
+
+/* Sends the frame at 'at', and those up to 'end' that may share its segments. Their places become NULL. */
+static void send_flow(struct core *core, const struct segment_sink *sink, struct rte_mbuf **at,
+		      struct rte_mbuf **end)
+{
+	struct series series = { .core = core, .sink = sink, .frame_size = UINT16_MAX };
+	const uint8_t kind = kind_of(*at);
+	bool takes_segments = false;
+
+	if (wire_kind_is_of_members(kind))
+		series.frame_size = frame_size_for_peer(core, frame_of(*at), &takes_segments);
+	else if (kind == WIRE_REPLY)
+		series.frame_size = frame_size_for_client(core, frame_of(*at));
+	if (!takes_segments || !core->shared->gathers)
+		end = at + 1;
+	if ((*at)->data_len <= series.frame_size && next_of_flow(*at, at + 1, end) == end) {
+		emit_uncut(&series, *at);
+		return;
+	}
+	series.number_base = number_base_of(core, frame_of(*at));
+	while (at < end) {
+		struct rte_mbuf **next = next_of_flow(*at, at + 1, end);
+
+		cut(&series, *at);
+		*at = NULL;
+		at = next;
+	}
+	close_segment(&series);
+}
+
+static void send_all(struct core *core, const struct segment_sink *sink, struct rte_mbuf **mbufs,
+		     uint32_t count)
+{
+	assert(core->tx_count == 0);
+	for (uint32_t i = 0; i < count; i++) {
+		if (mbufs[i])
+			send_flow(core, sink, mbufs + i, mbufs + count);
+	}
+	if (core->tx_count > 0)
+		sink->transmit(core, sink->context);
+}
+
+void segment_cut_finish(struct core *core, const struct segment_sink *sink)
+{
+	send_all(core, sink, core->cutter->waiting, core->cutter->waiting_count);
+	core->cutter->waiting_count = 0;
+	core->has_uncut = false;
+}
+
+void segment_cut_frames(struct core *core, const struct segment_sink *sink)
+{
+	struct segment_cutter *cutter = core->cutter;
+	struct rte_mbuf *others[CORE_TX_MAX];
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < core->tx_count; i++) {
+		if (core->shared->gathers && wire_kind_is_of_members(kind_of(core->tx[i])))
+			cutter->waiting[cutter->waiting_count++] = core->tx[i];
+		else
+			others[count++] = core->tx[i];
+	}
+	core->tx_count = 0;
+	core->has_uncut = cutter->waiting_count > 0;
+	send_all(core, sink, others, count);
+	if (cutter->waiting_count > RTE_DIM(cutter->waiting) - CORE_TX_MAX)
+		segment_cut_finish(core, sink);
+}
