@@ -2,8 +2,9 @@
 /* A long way between programs of one host, for kernels without netem. Each IPv4 packet that goes into a tun interface comes back after the delay, with its
  * addresses swapped. So what is sent to the interface's peer address reaches the same port of its own address.
  * With "onward" the addresses stay as they are, so that a router can send packets through the line on their way to another host.
+ * It then loses LOSS percent of the packets at random.
  *
- * Usage: delay_line INTERFACE MICROSECONDS [onward]
+ * Usage: delay_line INTERFACE MICROSECONDS [onward [LOSS]]
  */
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE
@@ -38,6 +39,7 @@ struct packet {
 static struct packet packets[PACKETS_MAX];
 /* The one that was freed last is used first: it is in the cache. */
 static struct packet *unused, *first, **end = &first;
+static long loss_percent;
 
 static uint64_t now_ns(void)
 {
@@ -62,7 +64,7 @@ static void take(int tun, uint64_t delay_ns, bool is_onward)
 	struct packet *packet = unused;
 	ssize_t size = packet ? read(tun, packet->bytes, sizeof(packet->bytes)) : 0;
 
-	if (size < IPV4_SIZE || packet->bytes[0] >> 4 != 4)
+	if (size < IPV4_SIZE || packet->bytes[0] >> 4 != 4 || lrand48() % 100 < loss_percent)
 		return;
 	if (!is_onward)
 		swap_addresses(packet);
@@ -105,13 +107,14 @@ static void serve(int tun, uint64_t delay_ns, bool is_onward)
 int main(int argc, char **argv)
 {
 	struct ifreq request = { .ifr_flags = IFF_TUN | IFF_NO_PI };
-	const bool is_onward = argc == 4 && strcmp(argv[3], "onward") == 0;
+	const bool is_onward = (argc == 4 || argc == 5) && strcmp(argv[3], "onward") == 0;
 	int tun;
 
 	if (argc != 3 && !is_onward) {
-		fprintf(stderr, "usage: delay_line INTERFACE MICROSECONDS [onward]\n");
+		fprintf(stderr, "usage: delay_line INTERFACE MICROSECONDS [onward [LOSS]]\n");
 		return EXIT_FAILURE;
 	}
+	loss_percent = argc == 5 ? strtol(argv[4], NULL, 10) : 0;
 	snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", argv[1]);
 	tun = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
 	if (tun < 0 || ioctl(tun, TUNSETIFF, &request) < 0 ||

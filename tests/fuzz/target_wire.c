@@ -5,6 +5,7 @@
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
+#include "dataplane/wire/wire_part.h"
 #include "storage/limits.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -42,6 +43,17 @@ static void check_request_ops(const uint8_t *data, size_t size)
 	}
 }
 
+static void check_outline(const struct wire_reply_op *op)
+{
+	const struct wire_outline outline = wire_outline_of(op);
+	uint8_t copy[WIRE_OUTLINE_SIZE];
+
+	FUZZ_CHECK((outline.version == 0) == (outline.size == 0));
+	FUZZ_CHECK(outline.size <= WIRE_TRANSFER_SIZE_MAX);
+	wire_outline_write(copy, &outline);
+	FUZZ_CHECK(outline.version == 0 || memcmp(copy, op->value, sizeof(copy)) == 0);
+}
+
 static void check_reply_ops(const uint8_t *data, size_t size)
 {
 	const uint8_t *end = data + size;
@@ -60,6 +72,7 @@ static void check_reply_ops(const uint8_t *data, size_t size)
 			   copy + sizeof(copy));
 		FUZZ_CHECK(again.opcode == op.opcode && again.status == op.status &&
 			   again.version == op.version);
+		check_outline(&op);
 	}
 }
 

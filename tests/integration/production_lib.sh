@@ -17,6 +17,7 @@
 # These variables change the set-up:
 #
 #	PRODUCTION_DELAY_US    Each packet from one node to another takes so many microseconds longer. Clients have no delay.
+#	PRODUCTION_LOSS_PERCENT  With a delay, so many of 100 such packets are lost.
 #	PRODUCTION_PLAIN       If it is set, clients need no TLS and no login: Redis' on port 6379, memcached's on 11211, and those of the
 #	                       data port. HTTP is then on 127.0.0.1:7780 of each node. The nodes still seal what they send each other.
 
@@ -77,7 +78,7 @@ production_network() {
 # production_delay MICROSECONDS: the nodes reach each other through the hub, which routes their packets through a delay_line.
 production_delay() {
 	local node other
-	ip netns exec "$(net_name hub)" "$BUILD/tests/bench/delay_line" delay "$1" onward 2>"$WORK/delay.log" &
+	ip netns exec "$(net_name hub)" "$BUILD/tests/bench/delay_line" delay "$1" onward "${PRODUCTION_LOSS_PERCENT:-0}" 2>"$WORK/delay.log" &
 	echo $! | tee "$WORK/delay.pid" >>"$WORK/pids"
 	wait_until 10 logged delay ready
 	in_net hub sysctl -q net.ipv4.ip_forward=1 net.ipv4.conf.{all,data,delay}.rp_filter=0

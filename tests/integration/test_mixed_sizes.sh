@@ -1,0 +1,87 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Values of 100 bytes to 1 MB go through both TCP ports of the cluster of docs/production.md, and mixed_sizes.py compares every byte.
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/integration/cluster_lib.sh
+. "$(dirname "$0")/cluster_lib.sh"
+# shellcheck source=tests/integration/copies_lib.sh
+. "$(dirname "$0")/copies_lib.sh"
+# shellcheck source=tests/integration/migration_lib.sh
+. "$(dirname "$0")/migration_lib.sh"
+# shellcheck source=tests/integration/release_lib.sh
+. "$(dirname "$0")/release_lib.sh"
+# shellcheck source=tests/integration/production_lib.sh
+. "$(dirname "$0")/production_lib.sh"
+
+# shellcheck disable=SC2034 # production_form reads them
+PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=500
+
+mixed_load_start() {
+	ip netns exec "$(net_name hub)" python3 "$TOP/tests/integration/mixed_sizes.py" "$WORK" 10.77.0.{1,2,3} >"$WORK/mixed" 2>&1 &
+	MIXED_PID=$!
+	echo $MIXED_PID >>"$WORK/pids"
+	await_rounds
+}
+
+have_all_made_rounds() {
+	[ ! -e "$WORK/stop" ] || mixed_load_end
+	[ "$(sort "$WORK/rounds" | uniq -c | awk '$1 >= 4' | wc -l)" = 4 ]
+}
+
+# Waits until each of the four clients has finished four more rounds.
+await_rounds() {
+	: >"$WORK/rounds"
+	wait_until 90 have_all_made_rounds
+}
+
+mixed_load_end() {
+	touch "$WORK/stop"
+	wait "$MIXED_PID" || fail "the clients have failed: $(tail -n 12 "$WORK/mixed")"
+}
+
+# A node that stops hands all its partitions over, and gets its share back when it returns.
+restart_under_load() {
+	touch "$WORK/restarted"
+	node_stop "$1"
+	come_back "$1"
+}
+
+come_back() {
+	production_start "$1"
+	wait_until 90 has_share "$1"
+	wait_until 90 are_well a b c
+	await_rounds
+}
+
+moves_and_a_failover() {
+	production_form "$@"
+	mixed_load_start
+	restart_under_load b
+	touch "$WORK/killed"
+	node_kill c
+	await_rounds
+	come_back c
+	mixed_load_end
+}
+
+test_values_survive_moves_and_a_failover() {
+	moves_and_a_failover --set memcached.threads=1
+}
+
+test_values_survive_moves_and_a_failover_with_one_percent_loss() {
+	PRODUCTION_LOSS_PERCENT=1 moves_and_a_failover
+}
+
+test_values_survive_the_upgrade() {
+	local node
+	use_release "$LAST_RELEASE"
+	GODWITD=$OLD_GODWITD production_form
+	mixed_load_start
+	for node in c b a; do
+		restart_under_load $node
+	done
+	mixed_load_end
+}
+
+run_tests
