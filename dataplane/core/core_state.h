@@ -122,6 +122,9 @@ static inline struct core_mail *core_mail(struct rte_mbuf *mbuf)
 	return rte_mbuf_to_priv(mbuf);
 }
 
+/* A refusal beside those of enum wire_status: the key is reserved, and the answer is RETRY. */
+#define REFUSAL_RESERVED WIRE_STATUS_COUNT
+
 /* One operation of a batch; its key is the batch's key of the same index. */
 struct request_op {
 	struct wire_request_op wire;
@@ -170,10 +173,16 @@ struct request_batch {
 /* ... and so long at most. The control plane ends the wait before that. */
 #define PARKED_MS_MAX 50u
 
+/* What a parked request waits for. */
+struct parked_cause {
+	bool is_reservation;
+	uint32_t index; /* of the reservation's slot, or of the partition that moves */
+};
+
 struct parked_request {
 	struct rte_mbuf *mbuf; /* its view is in its private area */
 	uint64_t since_ms;
-	uint32_t partition; /* that it waits for */
+	struct parked_cause cause;
 };
 
 struct core_parking {
@@ -184,6 +193,20 @@ struct core_parking {
 	uint32_t pass_next; /* while the list is looked through: the next to be read ... */
 	uint32_t pass_end;  /* ... of so many */
 	struct parked_request requests[PARKED_BYPASS_MAX];
+};
+
+/* See request_reserve.h. */
+#define RESERVATION_SLOTS 256u
+struct core_reservations {
+	uint64_t until_ms; /* no slot is held any longer */
+	uint64_t passes;   /* over the parked requests */
+	bool has_passing;  /* a slot waits for the next pass */
+	struct reservation {
+		uint32_t digest; /* of the key */
+		uint32_t terms;  /* of the last request that reserved the slot */
+		uint64_t until_ms;
+		uint64_t free_at_pass;
+	} slots[RESERVATION_SLOTS];
 };
 
 /* Packets on their way to one other worker. */
@@ -269,6 +292,7 @@ struct core {
 
 	struct core_guest guest;
 	struct core_parking parking;
+	struct core_reservations reservations;
 	struct rte_ring *commands;    /* of struct partition_command, from the control plane */
 	struct partition_lanes lanes; /* those that were looked at and are not done */
 	struct core_ring_wait ring_wait;

@@ -480,7 +480,7 @@ bool core_turn(struct core *core)
 			 : has_command ? BACKGROUND_WORK_MOVING
 				       : BACKGROUND_WORK_IDLE);
 	core_count(&core->counters, COUNT_HEARTBEATS);
-	return packets > 0 || has_command;
+	return packets > 0 || has_command || core->reservations.has_passing;
 }
 
 /* ---- the loop ---- */

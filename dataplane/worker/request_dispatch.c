@@ -18,6 +18,7 @@
 #include "dataplane/core/request_local.h"
 #include "dataplane/worker/request_park.h"
 #include "dataplane/core/request_reply.h"
+#include "dataplane/worker/request_reserve.h"
 #include "dataplane/worker/request_watch.h"
 
 /* What the operations of a datagram amount to. The last part is about those that are not simply served
@@ -379,6 +380,10 @@ static bool forward(struct core *core, struct request *request,
 
 	if (!is_foreign_whole(request, summary) || !fits_owner(core, request, summary))
 		return false;
+	/* The key has moved to a node that would ignore the order. Its front asks again, one operation at a time. */
+	if (wire_terms_followers(request_terms(request->view)) != 0 &&
+	    !(core->route->peers[summary->foreign_node].features & WIRE_FEATURE_TERMS))
+		return false;
 	if (writes && !replication_may_forward(core, summary->foreign_partition))
 		return false;
 	switch (request_forward_to_owner(core, summary->foreign_node, summary->foreign_partition,
@@ -447,6 +452,25 @@ static bool is_rightly_here(struct core *core, struct request *request,
 
 /* ---- admission ---- */
 
+/* Parks the request for the reservation in 'slot'. False: it is RESERVATION_NONE, or the request cannot wait. */
+static bool await_reservation(struct core *core, const struct request *request, uint32_t slot)
+{
+	return slot != RESERVATION_NONE &&
+	       request_park(core, request->mbuf, request->view,
+			    (struct parked_cause){ .is_reservation = true, .index = slot });
+}
+
+/* Parks a request that writes a reserved key. If it cannot wait, only its operations on such keys are put off. */
+static __rte_noinline bool park_reserved_write(struct core *core, const struct request *request)
+{
+	uint32_t slot = request_refuse_reserved(core, request, request->op_first, request->op_end);
+
+	if (!await_reservation(core, request, slot))
+		return false;
+	replay_cancel(core->replay, request->ticket);
+	return true;
+}
+
 /* A write that was never executed here: is it to be? */
 static __rte_always_inline bool admit_new(struct core *core, struct request *request,
 					  const struct request_summary *summary)
@@ -456,6 +480,8 @@ static __rte_always_inline bool admit_new(struct core *core, struct request *req
 	if (unlikely(request->view->is_forwarded) && !is_rightly_here(core, request, summary))
 		return false;
 	if (unlikely(summary->foreign_count > 0) && forward(core, request, summary))
+		return false;
+	if (unlikely(request_may_meet_reservation(core)) && park_reserved_write(core, request))
 		return false;
 	admission = replication_admit(core, request);
 	if (unlikely(admission != WRITE_ADMITTED)) {
@@ -527,7 +553,8 @@ static bool hand_to_owner(struct core *core, const struct request *request,
 
 static void park(struct core *core, struct request *request, const struct request_summary *summary)
 {
-	if (!request_park(core, request->mbuf, request->view, summary->parked_partition))
+	if (!request_park(core, request->mbuf, request->view,
+			  (struct parked_cause){ .index = summary->parked_partition }))
 		retry_whole(core, request, summary);
 }
 
@@ -652,8 +679,8 @@ static __rte_noinline void execute_replicated(struct core *core, struct request 
 	}
 }
 
-/* Executes operations first..end-1 of the batch, all of one request. */
-static __rte_always_inline void execute(struct core *core, struct request *request, uint32_t first,
+/* Prepares operations first..end-1 of the batch, all of one request, for execute_prepared(). */
+static __rte_always_inline void prepare(struct core *core, struct request *request, uint32_t first,
 					uint32_t end)
 {
 	if (unlikely(core->watching))
@@ -663,10 +690,58 @@ static __rte_always_inline void execute(struct core *core, struct request *reque
 		renew_replaced(core, first, end);
 	if (request->has_ticket && unlikely(core->shared->backups_min > 0))
 		refuse_uncopied(core, first, end);
+}
+
+static __rte_always_inline void execute_prepared(struct core *core, struct request *request,
+						 uint32_t first, uint32_t end)
+{
 	if (replication_covers(core, request))
 		execute_replicated(core, request, first, end);
 	else
 		request_execute(core, request, first, end);
+}
+
+static __rte_always_inline void execute(struct core *core, struct request *request, uint32_t first,
+					uint32_t end)
+{
+	prepare(core, request, first, end);
+	execute_prepared(core, request, first, end);
+}
+
+/* Whether a front needs no further operation for the command that got this answer. It does after a refusal, for a value that did not fit,
+ * to claim a stale item, and to remove an item that could not be replaced.
+ */
+static bool is_finished(const struct wire_request_op *op, const uint8_t *answer)
+{
+	const uint8_t status = answer[WIRE_AT_REPLY_STATUS];
+	struct wire_request_op inner;
+
+	if (unlikely(status != WIRE_OK))
+		return status == WIRE_NOT_FOUND || status == WIRE_EXISTS_ALREADY ||
+		       status == WIRE_VERSION_MISMATCH;
+	if (likely(op->opcode != WIRE_META))
+		return !(answer[WIRE_AT_REPLY_FLAGS] & WIRE_REPLY_STALE);
+	inner = *op;
+	return !(wire_meta_unwrap(&inner).mode & WIRE_META_VALUE) ||
+	       wire_get_u32(answer + 4) > WIRE_META_FOUND_SIZE;
+}
+
+/* Executes the only request of the batch, and puts off its followers behind an unfinished operation. */
+static void execute_in_order(struct core *core, struct request *request, uint32_t followers)
+{
+	enum wire_status refusal = WIRE_OK;
+
+	prepare(core, request, 0, request->op_end);
+	for (uint32_t i = 0; i < request->op_end; i++, followers >>= 1) {
+		struct request_op *op = &core->batch.ops[i];
+		const uint8_t *answer = request->at;
+
+		if (unlikely(refusal != WIRE_OK) && (followers & 1))
+			refuse(op, refusal);
+		execute_prepared(core, request, i, i + 1);
+		if (unlikely(!is_finished(&op->wire, answer)) && refusal == WIRE_OK)
+			refusal = op->refusal == REFUSAL_RESERVED ? REFUSAL_RESERVED : WIRE_RETRY;
+	}
 }
 
 /* The replay window remembers the reply unless each of its writes was put off: then the same request
@@ -773,13 +848,18 @@ static __rte_noinline void dispatch_large(struct core *core, struct request *req
 	struct request_summary summary = { 0 };
 	struct request_summary again = { 0 };
 	const uint8_t *at = request->payload + WIRE_HEADER_SIZE;
+	const bool may_wait = request_may_meet_reservation(core);
+	uint32_t slot = RESERVATION_NONE;
 
 	request->op_first = request->op_end = 0;
-	for (uint32_t read = 0; read < op_count && at; read += keys->count)
+	for (uint32_t read = 0; read < op_count && at; read += keys->count) {
 		at = read_chunk(core, request, at, op_count - read, &summary);
+		if (may_wait && at && slot == RESERVATION_NONE)
+			slot = request_refuse_reserved(core, request, 0, keys->count);
+	}
 	if (!is_whole(core, request, at, &summary)) {
 		refuse_whole(core, request);
-	} else if (admit(core, request, &summary)) {
+	} else if (!await_reservation(core, request, slot) && admit(core, request, &summary)) {
 		open_reply(core, request, &summary, false);
 		at = request->payload + WIRE_HEADER_SIZE;
 		for (uint32_t read = 0; read < op_count; read += keys->count) {
@@ -787,10 +867,56 @@ static __rte_noinline void dispatch_large(struct core *core, struct request *req
 
 			at = read_chunk(core, request, at, op_count - read, &again);
 			core->batch.has_writes = request->has_ticket;
+			if (slot != RESERVATION_NONE)
+				request_refuse_reserved(core, request, 0, keys->count);
 			look_up_all_foreign(core);
 			execute(core, request, 0, keys->count);
 			replication_note_batch(core, request, answers);
 		}
+		finish(core, request);
+	}
+	empty_batch(&core->batch);
+}
+
+/* Reserves the key of a request that only reads, if its terms ask for that. False: the request was parked. */
+static bool reserve(struct core *core, const struct request *request)
+{
+	uint32_t slot;
+
+	if (!wire_terms_reserve(request_terms(request->view)) || request->has_ticket ||
+	    core->batch.ops[0].refusal != WIRE_OK)
+		return true;
+	slot = request_reserve(core, request);
+	if (slot != RESERVATION_NONE)
+		core->batch.ops[0].refusal = REFUSAL_RESERVED;
+	return !await_reservation(core, request, slot);
+}
+
+/* A request with terms has the batch to itself, so that other requests pay nothing for them. */
+static __rte_noinline void dispatch_with_terms(struct core *core, struct request *request)
+{
+	const uint32_t terms = request_terms(request->view);
+	const bool has_reservation = terms & WIRE_TERMS_RESERVATION;
+	/* Like a part, a reservation is for the worker of its key. */
+	struct request_summary summary = { .has_part = has_reservation };
+	const uint8_t *end;
+
+	static_assert(WIRE_TERMS_OPERATIONS_MAX <= SHARD_BATCH_MAX, "a longer one is refused");
+	request_flush(core);
+	end = read_chunk(core, request, request->payload + WIRE_HEADER_SIZE,
+			 request->view->wire.op_count, &summary);
+	request->op_first = 0;
+	request->op_end = (uint16_t)core->batch.keys.count;
+	if (request->view->wire.op_count > WIRE_TERMS_OPERATIONS_MAX ||
+	    !is_whole(core, request, end, &summary)) {
+		refuse_whole(core, request);
+	} else if (admit(core, request, &summary) && reserve(core, request)) {
+		open_reply(core, request, &summary, false);
+		look_up_all_foreign(core);
+		execute_in_order(core, request, wire_terms_followers(terms));
+		if (has_reservation && (terms & WIRE_TERMS_ENDS) &&
+		    request->reply[WIRE_AT_REPLY_STATUS] != WIRE_RETRY)
+			request_end_reservation(core, request);
 		finish(core, request);
 	}
 	empty_batch(&core->batch);
@@ -808,10 +934,16 @@ void request_dispatch(struct core *core, struct rte_mbuf *mbuf, const struct pac
 	request->mbuf = mbuf;
 	request->view = view;
 	request->payload = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD);
-	if (unlikely(view->is_forwarded))
-		request->payload += WIRE_FORWARD_SIZE;
 	request->has_ticket = false;
 	request->is_open = false;
+	if (unlikely(view->is_forwarded || view->is_local)) {
+		if (view->is_forwarded)
+			request->payload += WIRE_FORWARD_SIZE;
+		if (request_terms(view) != 0) {
+			dispatch_with_terms(core, request);
+			return;
+		}
+	}
 	if (likely(op_count <= SHARD_BATCH_MAX))
 		dispatch_small(core, request);
 	else
@@ -840,13 +972,15 @@ void request_resume(struct core *core, struct rte_mbuf *mbuf)
 
 bool request_unpark(struct core *core)
 {
+	struct parked_cause cause;
 	struct rte_mbuf *mbuf;
 
 	if (!request_park_begin_burst(core))
 		return false;
-	for (uint32_t count = 1; count <= PORT_BURST_MAX && (mbuf = request_park_next(core));
-	     count++) {
-		request_watch_unparked(core, mbuf, count);
+	for (uint32_t count = 1;
+	     count <= PORT_BURST_MAX && (mbuf = request_park_next(core, &cause)); count++) {
+		if (!cause.is_reservation)
+			request_watch_unparked(core, mbuf, count);
 		request_resume(core, mbuf);
 	}
 	request_flush(core);

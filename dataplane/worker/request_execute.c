@@ -2,6 +2,7 @@
 /* Reads, whole new values, removals, and which handler executes what. */
 #include "dataplane/worker/request_execute.h"
 
+#include "dataplane/core/request_local.h"
 #include "dataplane/replication/copy_recall.h"
 #include "dataplane/worker/request_execution.h"
 #include "dataplane/worker/request_forward.h"
@@ -195,9 +196,14 @@ static void execute_refused(const struct execution *e, enum wire_status refusal)
 	if (refusal == WIRE_NOT_OWNER) {
 		request_reply_not_owner(e->core, e->request, e->op->opcode,
 					e->core->batch.keys.keys[e->i].partition);
-	} else if (refusal == WIRE_RETRY) {
+	} else if (refusal == WIRE_RETRY || refusal == REFUSAL_RESERVED) {
+		uint8_t *answer = e->request->at;
+
 		e->request->writes_open -= wire_opcode_rule(e->op->opcode)->is_write;
 		request_reply_retry(e->core, e->request, e->op->opcode);
+		if (refusal == REFUSAL_RESERVED &&
+		    e->request->view->source_ipv4 == REQUEST_LOCAL_IPV4)
+			answer[WIRE_AT_REPLY_FLAGS] = WIRE_REPLY_RESERVED;
 	} else {
 		reply(e, refusal, 0);
 	}

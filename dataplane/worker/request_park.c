@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A list in order of arrival, looked through when there is a new route table or somebody has waited for too long. */
+/* A list in order of arrival, looked through when there is a new route table, a reservation has ended, or somebody has waited for too long. */
 #include "dataplane/worker/request_park.h"
 
 #include <rte_branch_prediction.h>
 
 #include "dataplane/core/core_outbox.h"
+#include "dataplane/worker/request_reserve.h"
 
 static void set_count(struct core_parking *parking, uint32_t count)
 {
@@ -17,24 +18,28 @@ static bool is_over(const struct core *core, uint64_t since_ms)
 }
 
 bool request_park(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view,
-		  uint32_t partition)
+		  struct parked_cause cause)
 {
 	struct core_parking *parking = &core->parking;
 	uint64_t since_ms = parking->since_ms ? parking->since_ms : core->now_ms;
 	uint32_t parked_max = core->shared->parked_max ? core->shared->parked_max : PARKED_MAX;
 
+	/* A request waits for one reservation only, because several busy keys may never be free together. Half of the places stay for moves. */
+	if (cause.is_reservation && (parking->since_ms != 0 || parking->count >= parked_max / 2))
+		return false;
 	if (parking->count == parked_max || is_over(core, since_ms)) {
 		core_count(&core->counters, COUNT_PARKED_REFUSED);
 		return false;
 	}
 	core_stow(core, mbuf, view);
 	if (parking->since_ms == 0) {
-		core_count(&core->counters, COUNT_REQUESTS_PARKED);
+		core_count(&core->counters,
+			   cause.is_reservation ? COUNT_RESERVATION_WAITS : COUNT_REQUESTS_PARKED);
 		core_mail(mbuf)->arrived = core_stamp(core->arrived_tsc);
 	}
 	if (parking->count == 0 || since_ms + PARKED_MS_MAX < parking->due_ms)
 		parking->due_ms = since_ms + PARKED_MS_MAX;
-	parking->requests[parking->count] = (struct parked_request){ mbuf, since_ms, partition };
+	parking->requests[parking->count] = (struct parked_request){ mbuf, since_ms, cause };
 	set_count(parking, parking->count + 1);
 	return true;
 }
@@ -51,7 +56,13 @@ static bool is_parked(const struct core *core, uint32_t partition)
  */
 static bool may_go(const struct core *core, const struct parked_request *parked)
 {
-	return !is_parked(core, parked->partition) || is_over(core, parked->since_ms);
+	const uint32_t index = parked->cause.index;
+
+	if (is_over(core, parked->since_ms))
+		return true;
+	return parked->cause.is_reservation
+		       ? !request_awaits_reservation(core, &core_mail(parked->mbuf)->view, index)
+		       : !is_parked(core, index);
 }
 
 static void keep(struct core_parking *parking, const struct parked_request *parked)
@@ -71,7 +82,8 @@ bool request_park_begin_burst(struct core *core)
 
 	if (parking->pass_next < parking->pass_end)
 		return true;
-	if (likely(parking->looked_at == core->route->serial && core->now_ms < parking->due_ms))
+	if (likely(parking->looked_at == core->route->serial && core->now_ms < parking->due_ms &&
+		   !core->reservations.has_passing))
 		return false;
 	parking->pass_next = 0;
 	parking->pass_end = parking->count;
@@ -79,7 +91,7 @@ bool request_park_begin_burst(struct core *core)
 	return true;
 }
 
-struct rte_mbuf *request_park_next(struct core *core)
+struct rte_mbuf *request_park_next(struct core *core, struct parked_cause *cause)
 {
 	struct core_parking *parking = &core->parking;
 
@@ -88,6 +100,7 @@ struct rte_mbuf *request_park_next(struct core *core)
 
 		if (may_go(core, &parked)) {
 			parking->since_ms = parked.since_ms;
+			*cause = parked.cause;
 			return parked.mbuf;
 		}
 		keep(parking, &parked);
@@ -102,6 +115,11 @@ bool request_park_end_burst(struct core *core)
 	parking->since_ms = 0;
 	if (parking->pass_next < parking->pass_end)
 		return true;
+	/* The writes that waited for a reservation have run. Another pass gives the key to its next holder. */
+	if (request_free_reservations(core)) {
+		parking->due_ms = 0;
+		return true;
+	}
 	parking->looked_at = core->route->serial;
 	return false;
 }

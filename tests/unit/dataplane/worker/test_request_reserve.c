@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What an owner makes of the terms of requests. Each request has a letter, and each answer is noted as that letter and its statuses. */
+#include "dataplane/worker/request_reserve.h"
+
+#include <stdio.h>
+
+#include "dataplane/worker/request_dispatch.h"
+#include "tests/unit/dataplane/worker/story.h"
+
+#define FIRST wire_terms_reserving(1, 0)
+#define SECOND wire_terms_reserving(2, 0)
+
+static struct story story;
+static char answers[512];
+
+/* A status is '+' for OK and NOT_FOUND, 'w' for a RETRY because of a reservation, 'r' for another RETRY, and '!' otherwise. */
+static void note_answer(void *context, struct rte_mbuf *mbuf)
+{
+	const uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+	const uint8_t *at = frame + PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE;
+	char *to = answers + strlen(answers);
+	struct wire_reply_op op;
+
+	(void)context;
+	*to++ = (char)wire_get_u32(frame + PACKET_AT_UDP_PAYLOAD + WIRE_AT_SEQUENCE);
+	while ((at = wire_reply_op_read(at, frame + mbuf->data_len, &op))) {
+		if (op.status == WIRE_RETRY)
+			*to++ = op.flags & WIRE_REPLY_RESERVED ? 'w' : 'r';
+		else
+			*to++ = op.status <= WIRE_NOT_FOUND ? '+' : '!';
+	}
+	*to = '\0';
+	rte_pktmbuf_free(mbuf);
+}
+
+static void begin(void)
+{
+	story_begin(&story);
+	story.node.cores[0]->guest.answer = note_answer;
+}
+
+/* Each letter of 'keys' is an operation: a capital sets its key, and a small one gets it. A '?' is an invalid operation. */
+static void request(char name, const char *keys, uint32_t terms)
+{
+	uint8_t bytes[1400] = { 0 }, *at = bytes + WIRE_HEADER_SIZE;
+	struct request_local local = { .port = request_local_port(0),
+				       .datagram = bytes,
+				       .header = { .kind = WIRE_REQUEST,
+						   .op_count = (uint8_t)strlen(keys),
+						   .token = 1,
+						   .sequence = (uint8_t)name,
+						   .map_version = terms } };
+	struct rte_mbuf *mbuf;
+
+	for (; *keys; keys++) {
+		const char key[2] = { (char)(*keys | 0x20) };
+		const uint8_t write = *keys == '?' ? WIRE_CAS : WIRE_SET;
+		const struct wire_request_op op =
+			unit_operation(*keys >= 'a' ? WIRE_GET : write, key, NULL);
+
+		at = wire_request_op_write(at, &op);
+	}
+	local.size = (uint16_t)(at - bytes);
+	mbuf = request_local_packet(story.node.shared, &local);
+	request_dispatch(story.node.cores[0], mbuf, &core_mail(mbuf)->view);
+	request_flush(story.node.cores[0]);
+}
+
+static void expect_after(uint32_t ms, const char *expected)
+{
+	unit_node_advance(&story.node, ms);
+	unit_node_unpark(&story.node);
+	CU_ASSERT_STRING_EQUAL(answers, expected);
+	if (strcmp(answers, expected) != 0)
+		fprintf(stderr, "  %s instead of %s\n", answers, expected);
+	answers[0] = '\0';
+}
+
+static void only_writes_of_the_key_wait_for_its_holder(void)
+{
+	begin();
+	request('A', "k", FIRST);
+	request('B', "K", 0);
+	request('C', "kX", 0);
+	request('D', "k", SECOND | WIRE_TERMS_ENDS);
+	expect_after(1, "A+C++D+");
+	request('E', "K", FIRST | WIRE_TERMS_ENDS);
+	expect_after(0, "E+B+");
+	story_end(&story);
+}
+
+static void waiting_writes_run_between_two_holders(void)
+{
+	begin();
+	request('A', "k", FIRST);
+	request('B', "k", SECOND);
+	request('C', "K", 0);
+	request('D', "K", FIRST | WIRE_TERMS_ENDS);
+	request('E', "k", wire_terms_reserving(3, 0));
+	expect_after(0, "A+D+C+B+");
+	request('F', "k", SECOND | WIRE_TERMS_ENDS);
+	expect_after(0, "F+E+");
+	story_end(&story);
+}
+
+static void a_reservation_ends_by_its_time(void)
+{
+	begin();
+	request('A', "k", FIRST);
+	request('B', "KkX", 0);
+	request('C', "k", SECOND);
+	expect_after(PARKED_MS_MAX, "A+Bww+Cw");
+	request('D', "k", FIRST);
+	expect_after(WIRE_RESERVATION_MS - PARKED_MS_MAX, "D+");
+	request('E', "k", FIRST);
+	request('F', "K", 0);
+	expect_after(0, "E+F+");
+	CU_ASSERT_EQUAL(unit_node_counter(&story.node, "parked_refused"), 0);
+	CU_ASSERT_EQUAL(wire_terms_reservation_ms(UINT32_MAX), 2000);
+	story_end(&story);
+}
+
+static void a_request_waits_for_one_key_only(void)
+{
+	begin();
+	request('A', "k", FIRST);
+	request('B', "x", SECOND);
+	request('C', "KX", 0);
+	request('D', "K", FIRST | WIRE_TERMS_ENDS);
+	expect_after(0, "A+B+D+C+w");
+	story_end(&story);
+}
+
+static void a_request_of_several_batches_waits_too(void)
+{
+	char keys[SHARD_BATCH_MAX + 2] = "K", expected[SHARD_BATCH_MAX + 3] = "Bw";
+
+	memset(keys + 1, 'X', SHARD_BATCH_MAX);
+	memset(expected + 2, '+', SHARD_BATCH_MAX);
+	begin();
+	request('A', "k", FIRST);
+	request('B', keys, 0);
+	request('C', keys, 2);
+	expect_after(0, "A+C!");
+	expect_after(PARKED_MS_MAX, expected);
+	story_end(&story);
+}
+
+static void the_map_version_of_a_client_is_no_terms(void)
+{
+	struct packet_view view = { .wire.map_version = FIRST, .is_forwarded = true };
+
+	CU_ASSERT_EQUAL(request_terms(&view), FIRST);
+	view.source_ipv4 = 0x0a010102;
+	CU_ASSERT_EQUAL(request_terms(&view), 0);
+}
+
+static void followers_stop_behind_an_unfinished_operation(void)
+{
+	begin();
+	request('A', "KK?KX", 0x0e);
+	expect_after(0, "A++!r+");
+	story_end(&story);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(only_writes_of_the_key_wait_for_its_holder),
+		UNIT_TEST(waiting_writes_run_between_two_holders),
+		UNIT_TEST(a_reservation_ends_by_its_time),
+		UNIT_TEST(a_request_waits_for_one_key_only),
+		UNIT_TEST(a_request_of_several_batches_waits_too),
+		UNIT_TEST(the_map_version_of_a_client_is_no_terms),
+		UNIT_TEST(followers_stop_behind_an_unfinished_operation),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("request_reserve", tests);
+}
