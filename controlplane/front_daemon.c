@@ -232,6 +232,8 @@ static void make_settings(struct front_settings *settings, const struct options 
 {
 	settings->forbids_flush = !options->memcached_flush_all;
 	settings->forbids_listing = !options->memcached_list_keys;
+	settings->orders_connection[FRONT_MEMCACHED] = options->tcp_order != OPTION_ORDER_KEY;
+	settings->orders_connection[FRONT_RESP] = options->tcp_order == OPTION_ORDER_CONNECTION;
 	settings->evicts = options->storage_eviction != EVICTION_NONE;
 	settings->has_tls = options_front_has_tls(options);
 	settings->backlog = BACKLOG;

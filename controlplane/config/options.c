@@ -357,6 +357,11 @@ static const struct option table[] = {
 	  .words = { { "auto", OPTION_PERMISSION_AUTO }, { "off", OPTION_PERMISSION_OFF }, { "on", OPTION_PERMISSION_ON } },
 	  .help = "Whether `MSET` and `MULTI` may use several keys, although they are atomic only for each key. `auto`: on in a cache, off in a store." },
 
+	{ .key = "tcp.order", FIELD(OPTION_WORD, tcp_order),
+	  .value_default = "auto",
+	  .words = { { "auto", OPTION_ORDER_AUTO }, { "connection", OPTION_ORDER_CONNECTION }, { "key", OPTION_ORDER_KEY } },
+	  .help = "Which pipelined commands of a memcached or Redis connection take effect in their order: all, or only those for the same key. `key` is faster with several nodes or workers. `auto`: `connection` on memcached's port, `key` on Redis'." },
+
 	{ .key = "tls.certificate_file", FIELD(OPTION_TEXT, tls_certificate_file),
 	  BOUNDS(1, TEXT_MAX), .value_default = "none",
 	  .words = { { "none", OPTION_NONE } },

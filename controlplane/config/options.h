@@ -154,6 +154,12 @@ enum option_permission {
 	OPTION_PERMISSION_ON,
 };
 
+enum option_order {
+	OPTION_ORDER_AUTO,
+	OPTION_ORDER_CONNECTION,
+	OPTION_ORDER_KEY,
+};
+
 struct options {
 	char node_name[OPTION_TEXT_SIZE];
 	uint64_t node_memory_max; /* 0 = none; memory_plan_choose_limit() replaces OPTION_MEMORY_AUTO */
@@ -249,6 +255,8 @@ struct options {
 	struct option_listeners resp_tls_listen;
 	uint32_t resp_scripts;      /* enum option_permission */
 	uint32_t resp_several_keys; /* enum option_permission */
+
+	uint32_t tcp_order; /* enum option_order */
 
 	char tls_certificate_file[OPTION_TEXT_SIZE];
 	char tls_key_file[OPTION_TEXT_SIZE];

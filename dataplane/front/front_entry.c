@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The lines of keys. Keys are told apart by 32 bits of their hash: two that share them only wait for each other without need. */
+/* The lines of entries. Keys are told apart by 32 bits of their hash: two that share them only wait for each other without need. */
 #include "dataplane/front/front_entry.h"
 
 #include "dataplane/wire/wire_opcode.h"
@@ -7,18 +7,60 @@
 /* Returns the link to the youngest entry of the line, or the empty link at which a new line is added. */
 static inline struct front_entry **find_line(const struct front_session *session, uint32_t hash)
 {
-	uint64_t mixed = ((uintptr_t)session + hash) * UINT64_C(0x9e3779b97f4a7c15);
+	uint64_t mixed =
+		((uintptr_t)session + (hash & session->line_mask)) * UINT64_C(0x9e3779b97f4a7c15);
 	struct front_entry **link = &session->host->lines[mixed >> (64 - FRONT_LINE_BITS)];
 
-	while (*link && ((*link)->hash != hash || (*link)->question.asker != session))
+	while (*link && ((((*link)->hash ^ hash) & session->line_mask) != 0 ||
+			 (*link)->question.asker != session))
 		link = &(*link)->next_line;
 	return link;
 }
 
-static inline bool may_go(const struct front_entry *older, uint8_t use)
+/* Whether the entry was asked behind older ones that are not finished. */
+static inline bool is_following(const struct front_entry *entry)
 {
-	return likely(!older) ||
-	       (!older->is_waiting && older->use == use && use != FRONT_USE_WRITE);
+	return (entry->question.marks & CORE_MARK_FOLLOWS) && entry->older;
+}
+
+/* Whether an entry behind 'older' may go on by itself. */
+static inline bool may_go(const struct front_entry *older, uint8_t use, uint32_t hash)
+{
+	if (likely(!older))
+		return true;
+	if (older->is_waiting || use == FRONT_USE_WRITE)
+		return false;
+	if (use == FRONT_USE_QUEUED)
+		return older->use == use && older->hash == hash;
+	return (older->use == use ||
+		(use == FRONT_USE_WRITE_MORE && older->use == FRONT_USE_WRITE)) &&
+	       !is_following(older);
+}
+
+/* Asks the entry behind all older ones of its line, if they are in one parcel that has not left. 'op' is as for core_client_follow(). */
+static bool follow(const struct front_entry *older, struct front_entry *entry, uint32_t hash,
+		   const struct wire_request_op *op)
+{
+	const struct front_session *session = entry->question.asker;
+
+	for (const struct front_entry *other = older; other; other = other->older) {
+		if (other->is_waiting || other->is_large || other->use == FRONT_USE_QUEUED ||
+		    other->question.parcel != older->question.parcel ||
+		    other->use == FRONT_USE_WRITE_MORE)
+			return false;
+		if (is_following(other))
+			break;
+	}
+	return core_client_follow(session->host->client,
+				  (struct core_lead){ &older->question, older->hash, hash },
+				  &entry->question, op);
+}
+
+static void begin_waiting(struct front_session *session, struct front_entry *entry)
+{
+	entry->is_waiting = true;
+	session->waiting_count++;
+	session->host->waiting_count++;
 }
 
 static inline void join_line(struct front_entry **link, struct front_entry *entry, uint32_t hash,
@@ -36,8 +78,8 @@ static inline void join_line(struct front_entry **link, struct front_entry *entr
 	*link = entry;
 }
 
-/* Removes the last entry, which was never asked. Returns false. */
-static bool take_back(struct front_session *session)
+/* Removes the last entry, which was never asked. Returns 'result'. */
+static enum front_asked take_back(struct front_session *session, enum front_asked result)
 {
 	struct front_entry *entry = session->last;
 	struct front_entry **link = &session->first;
@@ -49,32 +91,40 @@ static bool take_back(struct front_session *session)
 	entry->next = session->host->free;
 	session->host->free = entry;
 	session->host->free_count++;
-	return false;
+	return result;
 }
 
-bool front_entry_ask(struct front_session *session, const struct wire_request_op *op)
+enum front_asked front_entry_ask(struct front_session *session, const struct wire_request_op *op,
+				 uint32_t leave)
 {
 	struct front_host *host = session->host;
 	struct front_entry *entry = session->last;
 	uint8_t use = wire_opcode_rule(op->opcode)->is_write ? FRONT_USE_WRITE : FRONT_USE_READ;
 	uint32_t hash = wire_key_hash(op->key, op->key_size);
 	struct front_entry **link = find_line(session, hash);
+	const struct front_entry *older = *link;
 
-	if (may_go(*link, use)) {
+	if (older && (leave & FRONT_SAME_COMMAND) && use == FRONT_USE_WRITE &&
+	    session->line_mask == 0)
+		use = FRONT_USE_WRITE_MORE;
+	if (may_go(older, use, hash)) {
 		if (unlikely(!core_client_ask(host->client, hash, &entry->question, op)))
-			return take_back(session);
+			return take_back(session, FRONT_NOT_NOW);
 		session->open_count++;
+	} else if (follow(older, entry, hash, op)) {
+		session->open_count++;
+	} else if ((leave & FRONT_MAY_QUEUE) && older->is_waiting && older->use != use &&
+		   older->hash == hash && core_client_has_terms(host->client, hash)) {
+		return take_back(session, FRONT_TO_QUEUE);
 	} else {
-		if (session->waiting_count == FRONT_SESSION_WAITING_MAX ||
-		    host->waiting_count == FRONT_WAITING_MAX ||
+		if (session->waiting_count >= FRONT_SESSION_WAITING_MAX ||
+		    host->waiting_count >= FRONT_WAITING_MAX ||
 		    !core_client_keep(host->client, &entry->question, op))
-			return take_back(session);
-		entry->is_waiting = true;
-		session->waiting_count++;
-		host->waiting_count++;
+			return take_back(session, FRONT_NOT_NOW);
+		begin_waiting(session, entry);
 	}
 	join_line(link, entry, hash, use);
-	return true;
+	return FRONT_ASKED;
 }
 
 void front_entry_queue(struct front_session *session, const uint8_t *key, uint32_t key_size)
@@ -83,25 +133,42 @@ void front_entry_queue(struct front_session *session, const uint8_t *key, uint32
 	uint32_t hash = wire_key_hash(key, key_size);
 
 	join_line(find_line(session, hash), entry, hash, FRONT_USE_QUEUED);
-	entry->is_waiting = !may_go(entry->older, entry->use);
+	entry->is_waiting = !may_go(entry->older, entry->use, hash);
 	if (!entry->is_waiting)
 		session->dialect->begin(entry);
 }
 
 static __rte_noinline void let_go(struct front_session *session, struct front_entry *entry)
 {
-	for (; entry && entry->is_waiting && may_go(entry->older, entry->use);
-	     entry = entry->younger) {
-		entry->is_waiting = false;
+	for (; entry && entry->is_waiting; entry = entry->younger) {
+		const bool goes = may_go(entry->older, entry->use, entry->hash);
+
 		if (entry->use == FRONT_USE_QUEUED) {
+			if (!goes)
+				return;
+			entry->is_waiting = false;
 			session->dialect->begin(entry);
 			continue;
 		}
+		if (goes)
+			core_client_ask_kept(session->host->client, &entry->question);
+		else if (!follow(entry->older, entry, entry->hash, NULL))
+			return;
+		entry->is_waiting = false;
 		session->waiting_count--;
 		session->host->waiting_count--;
 		session->open_count++;
-		core_client_ask_kept(session->host->client, &entry->question);
 	}
+}
+
+void front_entry_put_back(struct core_question *question)
+{
+	struct front_entry *entry = (struct front_entry *)question;
+	struct front_session *session = question->asker;
+
+	begin_waiting(session, entry);
+	let_go(session, entry);
+	front_session_answered(session);
 }
 
 void front_entry_leave_line(struct front_entry *entry)
@@ -121,7 +188,8 @@ void front_entry_leave_line(struct front_entry *entry)
 		return;
 	}
 	entry->younger->older = older;
-	let_go(session, entry->younger);
+	if (entry->younger->is_waiting)
+		let_go(session, entry->younger);
 }
 
 void front_entries_abandon(struct front_session *session)

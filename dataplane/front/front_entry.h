@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A session's entries: their order for replies, and their order for each key. */
+/* A session's entries: their order for replies, and the order in which they take effect. */
 #ifndef DATAPLANE_FRONT_FRONT_ENTRY_H
 #define DATAPLANE_FRONT_FRONT_ENTRY_H
 
@@ -48,15 +48,31 @@ static inline struct front_entry *front_entry_add(struct front_session *session)
 	return entry;
 }
 
-/* Asks the operation for the session's last entry, as soon as the older entries for its key allow that. The operation is copied.
- * False: there is no room for it now, and the entry was removed.
+/* What a dialect allows for an operation that has an older entry in its line. */
+enum front_leave {
+	FRONT_MAY_QUEUE = 0x01,    /* the dialect can carry it out by front_entry_queue(), too */
+	FRONT_SAME_COMMAND = 0x02, /* it needs no order with the entry before it, unless by key */
+};
+
+enum front_asked {
+	FRONT_ASKED,
+	FRONT_NOT_NOW,  /* there is no room for it */
+	FRONT_TO_QUEUE, /* its line alternates between uses, each of which would cost a round trip */
+};
+
+/* Asks the operation for the session's last entry, as soon as the older entries of its line allow that. The operation is copied.
+ * 'leave' is of enum front_leave. Unless the result is FRONT_ASKED, the entry was removed.
  */
-bool front_entry_ask(struct front_session *session, const struct wire_request_op *op);
+enum front_asked front_entry_ask(struct front_session *session, const struct wire_request_op *op,
+				 uint32_t leave);
+
+/* For core_client_allow_followers(): the entry waits in its line again. */
+void front_entry_put_back(struct core_question *question);
 
 /* Puts the session's last entry into the line of a key. The dialect's begin() gets it when its turn has come, perhaps at once. */
 void front_entry_queue(struct front_session *session, const uint8_t *key, uint32_t key_size);
 
-/* The entry has finished with its key, so younger entries for that key go on. */
+/* The entry has finished with its key, so younger entries of its line go on. */
 void front_entry_leave_line(struct front_entry *entry);
 
 /* No later command begins until the entry is removed. */

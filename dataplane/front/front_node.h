@@ -23,6 +23,7 @@ struct front_limits {
 struct front_settings {
 	bool forbids_flush;
 	bool forbids_listing;
+	bool orders_connection[FRONT_DIALECTS]; /* see front_session.h */
 	bool evicts;
 	bool has_tls;
 	uint16_t port;        /* of the first address; 0 = there is none */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "dataplane/core/core_outbox.h"
+#include "dataplane/front/front_entry.h"
 #include "dataplane/front/front_node.h"
 
 static uint8_t pass_answer(void *context, struct core_question *question)
@@ -31,6 +32,7 @@ int front_host_init(struct front_host *host, uint64_t seed)
 	if (!host->entries || !host->partition_keys || !host->scratch ||
 	    core_client_create(&host->client, &world, seed, pass_answer, NULL) != 0)
 		return -ENOMEM;
+	core_client_allow_followers(host->client, front_entry_put_back);
 	host->free_count = FRONT_ENTRIES_MAX;
 	core_transfers_init(&host->transfers, host->client, host->core);
 	wire_partition_keys(host->partition_keys, shared->partition_count);
@@ -86,6 +88,8 @@ void front_session_init(struct front_session *session, struct front_host *host,
 	session->host = host;
 	session->counters = &host->counters[dialect->index];
 	session->need = 1;
+	session->line_mask =
+		host->node->settings.orders_connection[dialect->index] ? 0 : UINT32_MAX;
 	dialect->open(session);
 }
 

@@ -8,10 +8,12 @@
 #include "dataplane/front/front_counters.h"
 #include "dataplane/front/front_refusal.h"
 #include "dataplane/wire/wire_partition.h"
+#include "dataplane/worker/core_client_terms.h"
 #include "dataplane/worker/core_transfer.h"
 
-/* The commands of a session for one key are carried out in their order. Commands for different keys are under way together, so other
- * clients may see them in another order. Replies leave in the order of the commands.
+/* The commands of a line take effect in their order, except that neighbouring reads may pass each other. With order by connection, a session
+ * has one line. With order by key it has one for each key, and other clients may see its commands for different keys in another order.
+ * Replies leave in the order of the commands.
  *
  * Thread safety: a host, its sessions and their entries belong to one core.
  */
@@ -52,11 +54,12 @@ struct front_asker {
 	core_question_done *answered; /* gets the asker as its context */
 };
 
-/* How an entry uses its key. Neighbours in a key's line go together if both read, or if both are queued. */
+/* How an entry uses its key. Neighbours in a line need not wait for each other if both read, or if both are queued for one key. */
 enum front_use {
 	FRONT_USE_NONE, /* it stands in no line */
 	FRONT_USE_READ,
 	FRONT_USE_WRITE,
+	FRONT_USE_WRITE_MORE, /* by connection: it writes a further key of the older entry's command */
 	FRONT_USE_QUEUED, /* the dialect carries it out, and keeps the order among such entries */
 };
 
@@ -66,14 +69,14 @@ struct front_entry {
 	struct core_question
 		question; /* is first, so that it leads to the entry; its asker is the session */
 	struct front_entry *next;
-	/* The session's unfinished entries for one key form a line. The youngest one is in the host's 'lines'. */
+	/* The session's unfinished entries form lines. The youngest one of each is in the host's 'lines'. */
 	struct front_entry *older;
 	struct front_entry *younger;
 	struct front_entry *next_line;
 	uint32_t ahead_size; /* see front_large_admit(); 0 in a free entry */
-	uint32_t hash;   /* of the key */
-	uint8_t use;     /* enum front_use */
-	bool is_waiting; /* for an older entry of its line */
+	uint32_t hash;       /* of the key */
+	uint8_t use;         /* enum front_use */
+	bool is_waiting;     /* for an older entry of its line */
 	bool is_large; /* the dialect moves its value apart from its question, and tells it piece by piece */
 	bool holds; /* no later command begins until it is told */
 };
@@ -160,6 +163,7 @@ struct front_session {
 	uint32_t waiting_count; /* of operations that wait for their keys */
 	uint32_t large_count;   /* of entries with 'is_large' */
 	uint32_t ahead_size;    /* the sum of that of its entries */
+	uint32_t line_mask;     /* the bits of a key's hash that choose its line: all or none */
 	bool is_over;           /* the client said goodbye, or is refused: nothing more is read */
 	bool is_known;          /* the user has logged in */
 	bool is_starved; /* it waits for what others use, and is to be run in the next turn */

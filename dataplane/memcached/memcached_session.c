@@ -30,7 +30,10 @@ static bool ask(struct memcached_session *session, const struct question *questi
 
 	entry->is_over = question->is_over;
 	entry->removes_if_refused = question->removes_if_refused;
-	return front_entry_ask(&session->front, &question->op);
+	/* Only flush_all is silent, and it begins when all earlier commands are finished. */
+	return front_entry_ask(&session->front, &question->op,
+			       question->kind == ENTRY_SILENT ? FRONT_SAME_COMMAND : 0) ==
+	       FRONT_ASKED;
 }
 
 static struct question question_of(const struct memcached_command *command, uint8_t opcode)

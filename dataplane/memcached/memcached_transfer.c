@@ -197,8 +197,8 @@ static bool ask_op(struct memcached_transfer *transfer, const struct wire_reques
 {
 	if (transfer->entry->front.question.parcel)
 		core_question_end(host_of(transfer)->client, &transfer->entry->front.question);
-	if (!core_client_ask_alone(host_of(transfer)->client, &transfer->entry->front.question, op,
-				   0))
+	if (!core_reservation_ask(host_of(transfer)->client, &transfer->reservation,
+				  &transfer->entry->front.question, op))
 		return is_late(transfer) ? refuse(transfer, MEMCACHED_BUSY) : starve(transfer);
 	transfer->session->front.open_count++;
 	return go_to(transfer, next);
@@ -243,6 +243,24 @@ static bool read_again(struct memcached_transfer *transfer, uint32_t wait_ms)
 		return refuse(transfer, MEMCACHED_BUSY);
 	transfer->wait_until_ms = host_of(transfer)->core->now_ms + wait_ms;
 	return go_to(transfer, TRANSFER_TO_READ);
+}
+
+static void end_reservation(struct memcached_transfer *transfer)
+{
+	core_reservation_end(host_of(transfer)->client, &transfer->reservation, transfer->key,
+			     transfer->op.key_size);
+}
+
+/* Another client's write has overtaken the command. Its next attempt reserves the key. */
+static bool meet_conflict(struct memcached_transfer *transfer)
+{
+	core_reservation_note_conflict(&transfer->reservation);
+	end_reservation(transfer);
+	if (has_lasted(transfer, CORE_CLIENT_DEADLINE_MS))
+		return refuse(transfer, MEMCACHED_BUSY);
+	core_reservation_begin(host_of(transfer)->client, &transfer->reservation);
+	transfer->parts.last_terms = core_reservation_last_terms(&transfer->reservation);
+	return go_to(transfer, TRANSFER_TO_RESERVE);
 }
 
 /* What became of the entry's own question, which is not open. */
@@ -387,7 +405,7 @@ static bool take_removal(struct memcached_transfer *transfer)
 	result = result_of_question(transfer);
 	if (!is_read(transfer) || result == MEMCACHED_DONE)
 		return go_to(transfer, TRANSFER_DONE);
-	return result == MEMCACHED_CHANGED ? read_again(transfer, 0) : refuse(transfer, result);
+	return result == MEMCACHED_CHANGED ? meet_conflict(transfer) : refuse(transfer, result);
 }
 
 /* ms with N has found nothing to add to, and stores its own bytes. */
@@ -511,7 +529,7 @@ static bool take_stored(struct memcached_transfer *transfer)
 {
 	if (is_asking(transfer))
 		return false;
-	return is_overtaken(transfer) ? read_again(transfer, 0) : go_to(transfer, TRANSFER_DONE);
+	return is_overtaken(transfer) ? meet_conflict(transfer) : go_to(transfer, TRANSFER_DONE);
 }
 
 static bool go_on_writing(struct memcached_transfer *transfer)
@@ -532,7 +550,7 @@ static bool go_on_writing(struct memcached_transfer *transfer)
 	if (parts->outcome != CORE_ANSWERED)
 		return go_to(transfer, TRANSFER_DONE);
 	if (is_overtaken(transfer))
-		return read_again(transfer, 0);
+		return meet_conflict(transfer);
 	if (status == WIRE_TOO_LARGE || status == WIRE_NO_SPACE)
 		return refuse(transfer, memcached_result_of_status(status));
 	return go_to(transfer, TRANSFER_DONE);
@@ -566,7 +584,7 @@ static bool take_comparison(struct memcached_transfer *transfer)
 	if (is_asking(transfer))
 		return false;
 	if (is_overtaken(transfer))
-		return read_again(transfer, 0);
+		return meet_conflict(transfer);
 	if (result_of_question(transfer) != MEMCACHED_DONE)
 		return go_to(transfer, TRANSFER_DONE);
 	return transfer->entry->front.question.reply.version == transfer->cas
@@ -584,7 +602,7 @@ static bool extend(struct memcached_transfer *transfer)
 	if (question->outcome == CORE_OPEN)
 		return false;
 	if (is_overtaken(transfer))
-		return read_again(transfer, 0);
+		return meet_conflict(transfer);
 	if (question->outcome != CORE_ANSWERED || question->reply.status != WIRE_OK)
 		return go_to(transfer, TRANSFER_DONE);
 	ttl_ms = wire_get_u64(question->reply.value);
@@ -642,6 +660,10 @@ static bool step(struct memcached_transfer *transfer)
 		return claim(transfer);
 	case TRANSFER_CLAIMING:
 		return take_claim(transfer);
+	case TRANSFER_TO_RESERVE:
+		return ask(transfer, WIRE_EXISTS, 0, TRANSFER_RESERVING);
+	case TRANSFER_RESERVING:
+		return !is_asking(transfer) && go_to(transfer, TRANSFER_TO_READ);
 	case TRANSFER_TO_READ:
 		return begin_reading(transfer);
 	case TRANSFER_READING:
@@ -669,6 +691,7 @@ static bool step(struct memcached_transfer *transfer)
 	case TRANSFER_REMOVING:
 		return take_removal(transfer);
 	case TRANSFER_DONE:
+		end_reservation(transfer);
 		break;
 	}
 	return false;

@@ -25,6 +25,8 @@ enum memcached_transfer_state {
 	TRANSFER_FILLING, /* the client's bytes gather */
 	TRANSFER_TO_CLAIM,
 	TRANSFER_CLAIMING,
+	TRANSFER_TO_RESERVE, /* another client's write came between the read and the write */
+	TRANSFER_RESERVING,
 	TRANSFER_TO_READ, /* when the time has come */
 	TRANSFER_READING,
 	TRANSFER_TO_CHECK, /* whether the CAS value that was found first is that of the value */
@@ -67,6 +69,7 @@ struct memcached_transfer {
 	struct wire_meta meta;
 	uint64_t expires_at_ms;    /* of the value that they add to; 0 = never */
 	struct wire_request_op op; /* that stores the value, or a GET */
+	struct core_reservation reservation;
 	struct core_transfer parts;
 	uint8_t key[MEMCACHED_KEY_SIZE_MAX];
 };

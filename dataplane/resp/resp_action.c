@@ -19,6 +19,7 @@ static void set_ttl(struct resp_image *image, int64_t ttl_ms)
 
 static void set_value(struct resp_image *image, struct resp_word value)
 {
+	image->is_replaced |= !image->value.at || value.at != image->digits;
 	if (!image->value.at)
 		set_ttl(image, RESP_TTL_NONE);
 	image->value = value;
@@ -65,6 +66,8 @@ static bool apply_time(const struct resp_action *action, struct resp_image *imag
 	bool has_ttl = image->ttl_ms != RESP_TTL_NONE;
 	int64_t left_ms = has_ttl ? image->ttl_ms : INT64_MAX;
 
+	if (action->options & (RESP_NX | RESP_XX | RESP_GT | RESP_LT | RESP_ENDS_TTL))
+		image->has_used_ttl = true;
 	if (!image->value.at || (action->options & (has_ttl ? RESP_NX : RESP_XX | RESP_ENDS_TTL)) ||
 	    ((action->options & RESP_GT) && action->number <= left_ms) ||
 	    ((action->options & RESP_LT) && action->number >= left_ms))
@@ -93,6 +96,7 @@ struct resp_reply resp_action_apply(const struct resp_action *action, struct res
 	case RESP_TYPE:
 		return resp_status(is_there ? "string" : "none");
 	case RESP_TTL:
+		image->has_used_ttl = true;
 		return reply_to_ttl(action, is_there ? image->ttl_ms : -2);
 	case RESP_STRLEN:
 		return resp_integer(image->value.size);

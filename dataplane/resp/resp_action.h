@@ -82,7 +82,9 @@ struct resp_image {
 	int64_t ttl_ms;         /* or RESP_TTL_NONE */
 	bool is_changed;
 	bool has_new_ttl;
-	uint8_t digits[DECIMAL_SIZE_MAX];
+	bool has_used_ttl; /* a reply or a change depends on 'ttl_ms' */
+	bool is_replaced;  /* the item that was read is gone, and its client flags with it */
+	uint8_t digits[DECIMAL_SIZE_MAX + WIRE_CLIENT_FLAGS_SIZE];
 };
 
 static inline bool resp_action_is_read(const struct resp_action *action)

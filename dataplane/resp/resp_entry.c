@@ -30,8 +30,8 @@ void resp_entry_say(struct resp_session *session, struct resp_reply reply)
 	entry->is_done = true;
 }
 
-enum resp_asked resp_entry_ask(struct resp_session *session, struct resp_word key,
-			       const struct resp_action *action)
+enum front_asked resp_entry_ask(struct resp_session *session, struct resp_word key,
+				const struct resp_action *action, uint32_t leave)
 {
 	uint8_t room[WIRE_KEY_SIZE_MAX], numbers[16];
 	const struct resp_word stored = resp_key_stored(session->database, key, room);
@@ -40,21 +40,22 @@ enum resp_asked resp_entry_ask(struct resp_session *session, struct resp_word ke
 
 	if (!resp_action_shortcut(action, &op, numbers) ||
 	    (action->verb == RESP_SET && !core_client_fits(session->front.host->client, &op)))
-		return RESP_NO_SHORTCUT;
+		return FRONT_TO_QUEUE;
 	entry = add(session, RESP_ENTRY_SINGLE);
 	entry->own.action.verb = action->verb;
 	entry->own.action.options = action->options;
 	entry->own.action.number = action->number;
 	entry->own.next = NULL;
 	entry->calls = &entry->own;
-	return front_entry_ask(&session->front, &op) ? RESP_ASKED : RESP_NOT_NOW;
+	return front_entry_ask(&session->front, &op, leave);
 }
 
 bool resp_entry_add_next(struct resp_session *session)
 {
 	struct resp_batch *batch = session->batch;
 	struct resp_call *call = &batch->calls[batch->begun];
-	enum resp_asked asked = RESP_NO_SHORTCUT;
+	const bool is_same_command = !batch->is_transaction && batch->begun > 0 && call[-1].key.at;
+	enum front_asked asked = FRONT_TO_QUEUE;
 	struct resp_entry *entry;
 
 	for (; batch->begun < batch->count && (!call->key.at || call->follows); call++)
@@ -65,15 +66,16 @@ bool resp_entry_add_next(struct resp_session *session)
 		return true;
 	}
 	if (!call->next && !batch->is_watching)
-		asked = resp_entry_ask(session, call->key, &call->action);
-	if (asked == RESP_NOT_NOW)
+		asked = resp_entry_ask(session, call->key, &call->action,
+				       is_same_command ? FRONT_SAME_COMMAND : FRONT_MAY_QUEUE);
+	if (asked == FRONT_NOT_NOW)
 		return false;
 	batch->begun++;
-	entry = asked == RESP_ASKED ? (struct resp_entry *)session->front.last
-				    : add(session, RESP_ENTRY_PART);
+	entry = asked == FRONT_ASKED ? (struct resp_entry *)session->front.last
+				     : add(session, RESP_ENTRY_PART);
 	entry->kind = RESP_ENTRY_PART;
 	entry->calls = call;
-	if (asked == RESP_NO_SHORTCUT) {
+	if (asked == FRONT_TO_QUEUE) {
 		uint8_t room[WIRE_KEY_SIZE_MAX];
 		const struct resp_word stored = resp_key_stored(batch->database, call->key, room);
 
@@ -97,6 +99,19 @@ void resp_entry_begin(struct front_entry *front)
 	resp_step_join(entry, resp_key_stored(entry->batch->database, entry->calls->key, room));
 }
 
+static __rte_noinline void remember_added(const struct resp_entry *entry)
+{
+	const struct core_question *question = &entry->front.question;
+	const struct front_host *host = resp_session_of(entry)->front.host;
+	struct resp_word value;
+
+	if (question->outcome != CORE_ANSWERED || question->reply.status != WIRE_OK)
+		return;
+	value.at = core_question_value(question, &value.size);
+	resp_hint_item(&resp_host_of(host)->hints, host->core, entry->front.hash, value,
+		       question->reply.version);
+}
+
 uint8_t resp_entry_answered(void *context, struct core_question *question)
 {
 	struct resp_entry *entry = (struct resp_entry *)question;
@@ -107,6 +122,8 @@ uint8_t resp_entry_answered(void *context, struct core_question *question)
 		call->reply = resp_action_conclude(&call->action, &question->reply);
 	else
 		resp_calls_go_unanswered(entry, question->outcome);
+	if (unlikely(question->reply.opcode == WIRE_ADD))
+		remember_added(entry);
 	if (unlikely(call->action.verb == RESP_WATCH)) {
 		session->watch.version = question->reply.version;
 		session->watch.is_unanswered = call->reply.kind == RESP_ERROR;

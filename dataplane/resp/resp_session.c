@@ -221,8 +221,8 @@ static bool watch(struct resp_session *session, const struct resp_command *comma
 	}
 	if (is_watching)
 		return say(session, resp_status("OK"));
-	if (resp_entry_ask(session, command->words[1],
-			   &(struct resp_action){ .verb = RESP_WATCH }) != RESP_ASKED)
+	if (resp_entry_ask(session, command->words[1], &(struct resp_action){ .verb = RESP_WATCH },
+			   0) != FRONT_ASKED)
 		return false;
 	front_entry_hold(&session->front, session->front.last);
 	session->watch.has_failed |= is_other;
@@ -285,12 +285,12 @@ static bool begin_on_one_key(struct resp_session *session, const struct arrival 
 	struct resp_word key;
 	const struct resp_reply error =
 		resp_command_read(session->front.host, &arrival->command, 0, &key, &action);
-	enum resp_asked asked;
+	enum front_asked asked;
 
 	if (unlikely(error.kind != RESP_NOTHING))
 		return say(session, error);
-	asked = resp_entry_ask(session, key, &action);
-	return asked == RESP_NO_SHORTCUT ? begin_lasting(session, arrival) : asked == RESP_ASKED;
+	asked = resp_entry_ask(session, key, &action, FRONT_MAY_QUEUE);
+	return asked == FRONT_TO_QUEUE ? begin_lasting(session, arrival) : asked == FRONT_ASKED;
 }
 
 static __rte_noinline bool begin_other(struct resp_session *session, const struct arrival *arrival)

@@ -5,6 +5,7 @@
 
 #include "dataplane/front/front_entry.h"
 #include "dataplane/resp/resp_command.h"
+#include "dataplane/resp/resp_hint.h"
 #include "dataplane/resp/resp_key.h"
 #include "dataplane/resp/resp_node.h"
 #include "dataplane/resp/resp_sandbox.h"
@@ -25,14 +26,9 @@
 struct resp_host {
 	struct resp_node *node;
 	struct resp_step *steps[RESP_STEP_BUCKETS]; /* by the hash of their keys */
-	/* For each bucket, the key that steps wrote last, and since when they have done so without a break. */
-	struct resp_streak {
-		uint32_t hash;
-		uint64_t first_ms;
-		uint64_t last_ms;
-	} streaks[RESP_STEP_BUCKETS];
+	struct resp_hints hints;
 	struct resp_fetch *fetches[RESP_STEP_BUCKETS]; /* the newest one for each hash, or NULL */
-	struct resp_step *ready; /* steps that can go on, oldest first */
+	struct resp_step *ready;                       /* steps that can go on, oldest first */
 	struct resp_step *ready_last;
 	/* See find_room() in resp_session.c. */
 	uint64_t unfinished_size; /* the sum of that of all sessions */

@@ -11,6 +11,8 @@
  *
  * A core has one step for each key. The entries that wait when a round begins share its read and its write, so a hot key costs two round
  * trips for many commands. A write whose outcome is unknown is never repeated.
+ *
+ * After a conflict, the read reserves the key at its owner until the write. A round that can guess the item skips the read.
  */
 
 /* Bytes of a step at most. There is one for each entry at worst. */

@@ -60,6 +60,12 @@ enum core_outcome {
 	CORE_UNKNOWN,     /* no answer: it may or may not have been applied, or may yet be */
 };
 
+/* See core_client_terms.h. */
+enum core_mark {
+	CORE_MARK_FOLLOWS = 0x01,
+	CORE_MARK_MET_RESERVATION = 0x02,
+};
+
 /* An operation and its answer, in the asker's memory. */
 struct core_question {
 	uint8_t outcome; /* enum core_outcome */
@@ -67,6 +73,7 @@ struct core_question {
 	bool is_alone;              /* it, or its answer, needs a datagram of its own */
 	bool is_part;               /* the asker's: what it has around the question */
 	uint8_t becomes;            /* enum wire_opcode that is asked next; 0 = as it was */
+	uint8_t marks;              /* enum core_mark */
 	uint16_t at;                /* in its parcel's bytes */
 	struct core_parcel *parcel; /* that holds it, and its reply */
 	struct core_question *next; /* that is to be asked again */

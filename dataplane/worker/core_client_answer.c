@@ -69,9 +69,15 @@ static bool has_owner(const struct core_client *client, const struct core_questi
 	       (node == route->self || request_forward_reaches(&route->peers[node]));
 }
 
-/* Its owner lives, and puts it off. */
+/* Its owner lives, and puts it off. Waiting for a reserved key is no silence, so it may take longer than a limited wait. */
 static void note_sign(const struct core_client *client, struct core_question *question)
 {
+	if (question->reply.status == WIRE_RETRY && (question->reply.flags & WIRE_REPLY_RESERVED) &&
+	    !(question->marks & CORE_MARK_MET_RESERVATION) && client->wait_ms != 0 &&
+	    question->end_ms != 0) {
+		question->marks |= CORE_MARK_MET_RESERVATION;
+		question->end_ms = core_client_now_ms(client) + CORE_CLIENT_DEADLINE_MS;
+	}
 	question->deadline_ms = MIN(
 		core_client_now_ms(client) +
 			core_client_silence_ms(client, core_client_partition_of(client, question)),
@@ -154,6 +160,12 @@ static void take_reply(struct core_client *client, struct core_question *questio
 		core_client_finish(client, question, CORE_UNKNOWN);
 		return;
 	}
+	if (unlikely(wire_status_is_refusal(reply->status)) &&
+	    (question->marks & CORE_MARK_FOLLOWS) && !question->unanswered) {
+		client->open_count--;
+		client->put_back(question);
+		return;
+	}
 	switch (reply->status) {
 	case WIRE_RETRY:
 		note_sign(client, question);
@@ -177,6 +189,7 @@ static void take_reply(struct core_client *client, struct core_question *questio
 	case WIRE_TOO_LARGE:
 		if (may_fit_alone(client, question)) {
 			question->is_alone = true;
+			question->marks &= (uint8_t)~CORE_MARK_FOLLOWS;
 			core_client_ask_again(client, question, 0);
 			break;
 		}

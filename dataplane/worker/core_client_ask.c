@@ -129,6 +129,7 @@ void core_client_close_parcel(struct core_client *client, uint32_t index)
 {
 	struct core_parcel *parcel = client->filling[index];
 
+	parcel->takes_followers = false;
 	client->filling[index] = client->filling[--client->filling_count];
 	parcel->next = client->closed;
 	client->closed = parcel;
@@ -186,6 +187,7 @@ struct core_parcel *core_client_parcel_for(struct core_client *client, uint32_t 
 	if (client->filling_count == FILLING_MAX)
 		core_client_close_parcel(client, 0);
 	client->filling[client->filling_count++] = parcel;
+	parcel->takes_followers = true;
 	return parcel;
 }
 
@@ -207,6 +209,7 @@ void core_client_begin_time(const struct core_client *client, struct core_questi
 			(core_client_is_impatient(client, partition) && opcode != WIRE_PUT_PART);
 
 	question->is_write = wire_opcode_rule(opcode)->is_write;
+	question->marks = 0;
 	question->deadline_ms = now_ms + core_client_silence_ms(client, partition);
 	question->end_ms = is_brief ? question->deadline_ms : now_ms + CORE_CLIENT_DEADLINE_MS;
 }
@@ -252,14 +255,41 @@ bool core_client_keep(struct core_client *client, struct core_question *question
 	return true;
 }
 
+/* The question goes into its parcel at once, so that others can follow it. */
 void core_client_ask_kept(struct core_client *client, struct core_question *question)
 {
-	uint32_t partition = core_client_partition_of(client, question);
+	const struct wire_request_op op = core_client_operation_of(question);
+	const uint32_t partition = partition_of(client, &op);
+	struct core_parcel *kept = question->parcel, *parcel = NULL;
 
-	begin_question(client, question, question->reply.opcode, partition);
+	begin_question(client, question, op.opcode, partition);
 	if (is_silent(client, partition))
 		core_question_limit(question, 0);
-	core_client_ask_again(client, question, 0);
+	else
+		parcel = core_client_parcel_for(
+			client, destination_of(client, partition, question->is_write), &op);
+	if (!parcel) {
+		core_client_ask_again(client, question, 0);
+		return;
+	}
+	core_client_put_into(client, parcel, question, &op);
+	core_client_release(client, kept);
+	client->has_more = true;
+}
+
+__attribute__((flatten)) bool core_client_ask_in(struct core_client *client,
+						 struct core_parcel *parcel, uint32_t partition,
+						 struct core_question *question,
+						 const struct wire_request_op *op)
+{
+	if (parcel->destination != destination_of(client, partition, true) ||
+	    !has_room(client, parcel, op) || is_silent(client, partition))
+		return false;
+	question->token = 0;
+	question->is_alone = false;
+	begin_question(client, question, op->opcode, partition);
+	core_client_put_into(client, parcel, question, op);
+	return true;
 }
 
 /* The question is for a silent partition. It ends at the next core_client_send(), without having been sent. */

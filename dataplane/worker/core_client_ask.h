@@ -18,6 +18,10 @@ void core_client_put_into(struct core_client *client, struct core_parcel *parcel
 struct core_parcel *core_client_parcel_for(struct core_client *client, uint32_t destination,
 					   const struct wire_request_op *op);
 
+/* Asks the operation in this parcel. False: the parcel has no room, or does not go to the worker that writes the partition. */
+bool core_client_ask_in(struct core_client *client, struct core_parcel *parcel, uint32_t partition,
+			struct core_question *question, const struct wire_request_op *op);
+
 /* Asks the question again after 'wait_ms'. */
 void core_client_ask_again(struct core_client *client, struct core_question *question,
 			   uint64_t wait_ms);

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "dataplane/core/peer_room.h"
+#include "dataplane/wire/wire_terms.h"
 #include "dataplane/worker/core_client_ask.h"
 
 /* Operations of a smaller mean size never wait for a window. */
@@ -112,8 +113,11 @@ void core_client_pace(struct core_client *client, struct core_parcel *parcel)
 	const struct core_question *first = parcel->questions[0];
 	const uint32_t weight = weight_of(parcel);
 	bool leaves_node = is_remote(parcel) || parcel->destination >> 24 == TO_NODE >> 24;
+	/* The writes that fill the window may be waiting for this parcel. */
+	bool has_reservation = parcel->terms & WIRE_TERMS_RESERVATION;
 
-	if (!first->is_part && (!leaves_node || weight < parcel->count * LARGE_OPERATION_SIZE)) {
+	if (!first->is_part &&
+	    (!leaves_node || has_reservation || weight < parcel->count * LARGE_OPERATION_SIZE)) {
 		core_client_transmit(client, parcel);
 		return;
 	}

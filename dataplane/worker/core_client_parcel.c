@@ -188,7 +188,8 @@ static struct rte_mbuf *make_packet(const struct core_client *client,
 			    .op_count = parcel->count,
 			    .session_id = REQUEST_LOCAL_SESSION_ID,
 			    .token = parcel->token,
-			    .sequence = parcel->sequence },
+			    .sequence = parcel->sequence,
+			    .map_version = parcel->terms },
 	};
 
 	return request_local_packet(client->world.shared, &request);

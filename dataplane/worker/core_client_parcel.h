@@ -43,10 +43,12 @@ struct core_parcel {
 	uint8_t count;
 	uint8_t held; /* questions that still need it */
 	bool has_write;
+	bool takes_followers; /* it is being filled, and all its operations begin their commands */
 	bool is_sent;
 	bool is_unanswered; /* a copy is on its way */
 	bool is_ambiguous;  /* so were two at a time: an answer may be to either */
 	bool has_borrowed;  /* its token */
+	uint32_t terms;     /* see wire_terms.h */
 	struct rte_mbuf *reply;
 	struct core_window *window; /* NULL: it has no large values */
 	struct core_question *questions[CORE_PARCEL_OPERATIONS_MAX];
@@ -67,6 +69,7 @@ struct core_probe {
 struct core_client {
 	struct core_client_world world;
 	core_question_done *done;
+	void (*put_back)(struct core_question *question);
 	void *context;
 	struct prng random;
 	uint64_t token;

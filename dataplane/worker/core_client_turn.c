@@ -6,6 +6,7 @@
 
 #include "dataplane/core/request_local.h"
 #include "dataplane/wire/wire_recall.h"
+#include "dataplane/wire/wire_terms.h"
 #include "dataplane/worker/core_client_ask.h"
 #include "dataplane/worker/core_client_pace.h"
 
@@ -141,6 +142,10 @@ static bool move_question(struct core_client *client, struct core_question *ques
 			: core_client_parcel_for(client, core_client_destination(client, &op), &op);
 	if (!parcel)
 		return false;
+	/* The owner cannot know whether such an operation finishes its command. */
+	parcel->takes_followers = false;
+	if ((before->terms & WIRE_TERMS_RESERVATION) && !question->unanswered)
+		parcel->terms = before->terms;
 	core_client_put_into(client, parcel, question, &op);
 	core_client_release(client, before);
 	return true;

@@ -7,6 +7,7 @@
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/core/core_state.h"
 #include "dataplane/worker/core_client_pace.h"
+#include "dataplane/worker/core_client_terms.h"
 #include "dataplane/worker/near_value.h"
 
 /* A transfer without open parts is looked at so often, for its deadline and for a free parcel. */
@@ -174,8 +175,10 @@ static bool ask_part(struct core_transfer *transfer, struct core_part *part)
 	if (!core_client_ask_alone(transfer->all->client, &part->question, &op,
 				   transfer->token.token))
 		return false;
-	if (wire_transfer_is_publication(&part->part))
+	if (wire_transfer_is_publication(&part->part)) {
 		end_ms += CORE_TRANSFER_LAST_MS;
+		core_question_set_terms(&part->question, transfer->last_terms);
+	}
 	core_question_limit(&part->question, end_ms);
 	return true;
 }
@@ -258,6 +261,10 @@ static void start(struct core_transfer *transfer)
 					       .kind = CORE_CLAIM_TRANSFER };
 	transfer->window =
 		core_client_claim(transfer->all->client, &transfer->whole, &transfer->claim);
+	/* The writes that fill the window may be waiting for this transfer's reservation. */
+	if (transfer->last_terms != 0 && transfer->claim.state == CORE_CLAIM_WAITING)
+		core_window_renew(transfer->window, &transfer->claim, transfer->claim.size,
+				  core_client_now_ms(transfer->all->client));
 	go_on(transfer);
 }
 

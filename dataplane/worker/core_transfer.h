@@ -51,6 +51,7 @@ struct core_transfer {
 	/* Called before the write itself is asked. It may change the time to live in 'whole'. May be NULL. */
 	void (*publishing)(void *context);
 	void *context;
+	uint32_t last_terms; /* core_reservation_last_terms(), if its key is reserved for it */
 
 	struct wire_transfer machine; /* has the result */
 	uint8_t outcome; /* enum core_outcome; unless ANSWERED, the status is the last refusal */

@@ -35,6 +35,9 @@
   {{- $_ := set $options (printf "%s.%s" $door $listen) (printf "[::]:%d" $port) -}}
 {{- end -}}
 
+{{- if eq $values.mode "cache" -}}
+  {{- $_ := set $options "tcp.order" "key" -}}
+{{- end -}}
 {{- if $values.tls.enabled -}}
   {{- /* The node reserves 64 KiB for each connection with TLS. This gives them at most an eighth of the memory. */ -}}
   {{- $_ := set $options "memcached.connections" (include "godwit.memoryMiB" . | mul 2 | min 10000) -}}

@@ -166,7 +166,8 @@ static inline void turn(struct story *story)
 {
 	size_t done = 0;
 
-	unit_node_unpark(&story->cluster.nodes[0]);
+	for (uint32_t i = 0; i < story->cluster.node_count; i++)
+		unit_node_unpark(&story->cluster.nodes[i]);
 	while (!front_session_run(&story->front, story->input, story->input_size, &done,
 				  &story->output))
 		hear(story);
@@ -205,6 +206,31 @@ static inline void pass_ms(struct story *story, uint32_t ms)
 		turn(story);
 		unit_cluster_advance(&story->cluster, 1);
 	}
+}
+
+/* Another client repeats 'command' until the story's own client has all its replies. Both must finish while the clock stands still. */
+static inline void run_beside(struct story *story, const char *command)
+{
+	static uint8_t bytes[OUTPUT_SIZE];
+	union {
+		struct front_session front;
+		struct memcached_session session;
+		struct resp_session resp;
+	} other;
+	bool is_busy = true;
+
+	front_session_init(&other.front, &story->host, story->front.dialect);
+	for (uint32_t i = 0; i < 200 && (is_busy || other.front.first); i++) {
+		struct front_output output = { .bytes = bytes, .size = sizeof(bytes) };
+		size_t done = 0;
+
+		front_session_run(&other.front, (const uint8_t *)command,
+				  is_busy ? strlen(command) : 0, &done, &output);
+		turn(story);
+		is_busy = story->front.first || story->input_size > 0;
+	}
+	CU_ASSERT_FATAL(!is_busy && !other.front.first);
+	other.front.dialect->close(&other.front);
 }
 
 /* Deals the partitions out to the nodes in turn. */

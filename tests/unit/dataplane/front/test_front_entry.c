@@ -122,6 +122,164 @@ static void a_new_owner_is_asked_at_once(void)
 	end(story);
 }
 
+/* ---- followers ---- */
+
+/* Returns how many requests node 0 sends for 64 increments of a key of node 1. */
+static uint64_t requests_for_increments(struct story *story)
+{
+	const uint64_t before = story->cluster.delivered;
+	char key[16], expected[512], *at = expected;
+
+	give_text(story, "ms %s 1 q\r\n0\r\n", key_in(1, key));
+	for (uint32_t i = 1; i < 64; i++) {
+		give_text(story, "incr %s 1\r\n", key);
+		at += sprintf(at, "%u\r\n", i);
+	}
+	talk(story, "", expected);
+	return (story->cluster.delivered - before) / 2;
+}
+
+static void writes_of_one_key_travel_together_to_owners_that_keep_their_order(void)
+{
+	struct story *story = begin_three();
+
+	CU_ASSERT_EQUAL(requests_for_increments(story), 2);
+	story->cluster.nodes[0].route->peers[1].features = 0;
+	CU_ASSERT_EQUAL(requests_for_increments(story), 64);
+	end(story);
+}
+
+static void followers_are_not_forwarded_to_an_older_node(void)
+{
+	struct story *story = begin_three();
+	size_t done = 0;
+	char key[16];
+
+	key_in(1, key);
+	give_text(story, "ms %s 1\r\n1\r\nincr %s 1\r\nincr %s 1\r\n", key, key, key);
+	front_session_run(&story->front, story->input, story->input_size, &done, &story->output);
+	story->input_size = 0;
+	story->cluster.nodes[0].route->peers[1].features = 0;
+	talk(story, "", "HD\r\n2\r\n3\r\n");
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[0], "forwards_sent"), 3);
+	end(story);
+}
+
+/* The owner cannot append to a large value, so the front does that by further operations. */
+static void a_follower_waits_for_a_command_that_needs_more_operations(void)
+{
+	struct story *story = begin_three();
+	char key[16];
+
+	give_text(story, "ms %s 20000\r\n%020000d\r\n", key_in(1, key), 0);
+	talk(story, "", "HD\r\n");
+	give_text(story, "ms %s 1 MA\r\n7\r\nms %s 1\r\n1\r\nincr %s 1\r\nmg %s v\r\n", key, key,
+		  key, key);
+	talk(story, "", "HD\r\nHD\r\n2\r\nVA 1\r\n2\r\n");
+	end(story);
+}
+
+/* ---- order by connection ---- */
+
+static struct story *begin_in_order(void)
+{
+	struct story *story = begin_three();
+
+	story->node.settings.orders_connection[FRONT_MEMCACHED] = true;
+	front_session_init(&story->front, &story->host, &memcached_dialect);
+	return story;
+}
+
+static void a_lock_is_not_released_before_the_write_that_it_guards(void)
+{
+	for (int size = 1; size <= 20000; size *= 20000) {
+		struct story *story = begin_in_order();
+		char key[16], lock[16];
+
+		story->cluster.decide = silence_node_1;
+		give_text(story, "ms %s %d\r\n%0*d\r\nmd %s\r\n", key_in(1, key), size, size, 0,
+			  key_in(2, lock));
+		pass_ms(story, 10);
+		CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[2], "op_delete"), 0);
+		story->cluster.decide = NULL;
+		talk(story, "", "HD\r\nNF\r\n");
+		end(story);
+	}
+}
+
+static void with_copies_only_writes_of_one_partition_travel_together(void)
+{
+	for (uint32_t has_copies = 0; has_copies < 2; has_copies++) {
+		struct story *story = begin_in_order();
+		char keys[3][16];
+
+		story->cluster.nodes[0].route->keeps_copies = has_copies;
+		give_text(story, "md %s\r\nmd %s\r\nmd %s\r\n", key_in(1, keys[0]),
+			  nth_key_in(1, 1, keys[1]), key_in(4, keys[2]));
+		talk(story, "", "NF\r\nNF\r\nNF\r\n");
+		CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[0], "forwards_sent"),
+				1 + has_copies);
+		end(story);
+	}
+}
+
+static void reads_and_the_parts_of_a_flush_do_not_wait_for_each_other(void)
+{
+	struct story *story = begin_in_order();
+
+	give_text(story, "get a b c d e f g h i j\r\n");
+	pass_ms(story, 2);
+	expect(story, "END\r\n");
+	give_text(story, "flush_all\r\n");
+	pass_ms(story, 2);
+	expect(story, "OK\r\n");
+	end(story);
+}
+
+/* ---- reservations ---- */
+
+static uint8_t ignore_answer(void *context, struct core_question *question)
+{
+	(void)context, (void)question;
+	return 0;
+}
+
+static void a_cache_does_not_take_a_reservation_for_silence(void)
+{
+	struct core_reservation reservation = { .level = 2 };
+	struct front_asker asker = { ignore_answer };
+	struct core_question question = { .asker = &asker };
+	struct story *story = begin_three();
+	char key[16];
+	const struct wire_request_op op = unit_operation(WIRE_EXISTS, key_in(1, key), NULL);
+
+	CU_ASSERT_EQUAL_FATAL(core_client_limit_wait(story->host.client, WAIT_MS), 0);
+	core_reservation_begin(story->host.client, &reservation);
+	CU_ASSERT_FATAL(core_reservation_ask(story->host.client, &reservation, &question, &op));
+	turn(story);
+	core_question_end(story->host.client, &question);
+	give_text(story, "ms %s 1\r\n1\r\nincr %s 1\r\n", key, key);
+	pass_ms(story, 4 * WIRE_RESERVATION_MS - 1);
+	expect(story, "");
+	talk(story, "", "HD\r\n2\r\n");
+	end(story);
+}
+
+static void a_large_append_finishes_beside_plain_writes(void)
+{
+	struct story *story = begin_three();
+	char key[16], touch[32];
+
+	give_text(story, "ms %s 20000\r\n%020000d\r\n", key_in(1, key), 0);
+	talk(story, "", "HD\r\n");
+	snprintf(touch, sizeof(touch), "touch %s 100\r\n", key);
+	give_text(story, "ms %s 1 MA\r\n7\r\nmg %s s\r\n", key, key);
+	run_beside(story, touch);
+	talk(story, "", "HD\r\nHD s20001\r\n");
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[1], "keys_reserved"), 1);
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -131,6 +289,14 @@ int main(void)
 		UNIT_TEST(more_commands_than_may_wait_keep_their_order),
 		UNIT_TEST(a_cache_waits_once_for_a_silent_owner),
 		UNIT_TEST(a_new_owner_is_asked_at_once),
+		UNIT_TEST(writes_of_one_key_travel_together_to_owners_that_keep_their_order),
+		UNIT_TEST(followers_are_not_forwarded_to_an_older_node),
+		UNIT_TEST(a_follower_waits_for_a_command_that_needs_more_operations),
+		UNIT_TEST(a_lock_is_not_released_before_the_write_that_it_guards),
+		UNIT_TEST(with_copies_only_writes_of_one_partition_travel_together),
+		UNIT_TEST(reads_and_the_parts_of_a_flush_do_not_wait_for_each_other),
+		UNIT_TEST(a_cache_does_not_take_a_reservation_for_silence),
+		UNIT_TEST(a_large_append_finishes_beside_plain_writes),
 		{ NULL, NULL },
 	};
 

@@ -399,6 +399,7 @@ static void a_step_begins_again_after_another_write(void)
 	turn(story);
 	interfere(story, "SET k 10\n");
 	check(story, "GET k\nDEL k\n", "+OK +QUEUED +QUEUED *2 :11 :12 $2 12 :1 ");
+	unit_cluster_advance(&story->cluster, RESP_BUSY_MS);
 	give_text(story, "SET k mine NX GET\n");
 	turn(story);
 	interfere(story, "SET k other\n");
@@ -434,22 +435,85 @@ static void steps_share_a_write_and_keep_the_expiry(void)
 	end(story);
 }
 
-static void a_hot_key_gets_breaks_for_other_cores(void)
+static void a_step_finishes_beside_plain_writes(void)
+{
+	struct story *story = begin(2, 2);
+
+	for (int size = 1; size <= 20000; size *= 20000) {
+		check(story, set_large("k", size), "+OK ");
+		check(story, "EXPIRE k 9\n", ":1 ");
+		give_text(story, "PERSIST k\n");
+		run_beside(story, "EXPIRE k 9\n");
+		expect(story, ":1\r\n");
+	}
+	CU_ASSERT(story->front.counters->values[RESP_COUNT_STEP_CONFLICTS] <= 2);
+
+	/* This one reserves the busy key, and then has nothing to write. */
+	give_text(story, "SET k v NX KEEPTTL\n");
+	run_beside(story, "EXPIRE k 9\n");
+	expect(story, "$-1\r\n");
+	CU_ASSERT(unit_node_counter(&story->cluster.nodes[1], "keys_reserved") >= 3);
+	end(story);
+}
+
+static void reads_between_writes_share_their_step(void)
 {
 	struct story *story = begin(2, 1);
-	const uint64_t *writes = &story->front.counters->values[RESP_COUNT_STEP_WRITES];
-	uint32_t quiet_ms = 0;
+	char expected[1024], *at = expected;
 
-	for (uint32_t ms = 0; ms < 60; ms++) {
-		uint64_t before = *writes;
-
-		give_text(story, "GETSET k v\n");
-		for (uint32_t i = 0; i < 4; i++)
-			turn(story);
-		quiet_ms += *writes == before;
-		unit_cluster_advance(&story->cluster, 1);
+	check(story, "SET k 9\n", "+OK ");
+	for (uint32_t i = 10; i < 60; i++) {
+		give_text(story, "INCR k\nGET k\n");
+		at += sprintf(at, ":%u $2 %u ", i, i);
 	}
-	CU_ASSERT_EQUAL(quiet_ms, 3);
+	check(story, "", expected);
+	CU_ASSERT(unit_node_counter(&story->cluster.nodes[0], "forwards_sent") <= 5);
+	story->cluster.nodes[1].shared->backups_min = 1;
+	check(story, "INCR k\nGET k\nINCR k\nGET k\n", "-TRYAGAIN ~ $2 59 -TRYAGAIN ~ $2 59 ");
+	end(story);
+}
+
+#define RELEASE                                                                                    \
+	"EVAL 'return redis.call(\"get\", KEYS[1]) == ARGV[1] and "                                \
+	"redis.call(\"del\", KEYS[1]) or 0' 1 k "
+
+static void a_lock_is_extended_and_released_without_a_read(void)
+{
+	struct story *story = begin(2, 1);
+
+	check(story, "SET k a NX PX 900\nSET k b KEEPTTL\n", "+OK +OK ");
+	check(story, "PTTL k\n" RELEASE "b\n", ":900 :1 ");
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[1], "op_get"), 0);
+	check(story, "EXISTS k\n", ":0 ");
+	end(story);
+}
+
+static void a_wrong_guess_changes_no_reply(void)
+{
+	struct story *story = begin(2, 1);
+
+	check(story, "SET k a NX\nSET k b\n" RELEASE "b\n", "+OK +OK :1 ");
+	check(story, "SET k a NX\nSET k b\n" RELEASE "a\n", "+OK +OK :0 ");
+	check(story, "DEL k\nSET k a NX\nPERSIST k\n", ":1 +OK :0 ");
+	check(story, "DEL k\nSET k a NX PX 10\n", ":1 +OK ");
+	unit_cluster_advance(&story->cluster, 11);
+	check(story, RELEASE "a\n", ":0 ");
+	end(story);
+}
+
+static void by_connection_a_step_holds_up_later_commands(void)
+{
+	struct story *story = begin(3, 1);
+	char key[16];
+
+	story->front.line_mask = 0;
+	key_in(wire_partition_of("k", 1, UNIT_CLUSTER_PARTITIONS) == 2 ? 5 : 2, key);
+	story->cluster.decide = silence_node_1;
+	give_text(story, "GETSET k v\nGETSET %s v\nDEL %s k %s\n", key, key, key);
+	pass_ms(story, 10);
+	CU_ASSERT_EQUAL(unit_node_counter(&story->cluster.nodes[2], "requests"), 0);
+	story->cluster.decide = NULL;
+	check(story, "", "$-1 $-1 :2 ");
 	end(story);
 }
 
@@ -493,7 +557,11 @@ int main(void)
 		UNIT_TEST(a_step_begins_again_after_another_write),
 		UNIT_TEST(a_watched_key_must_not_change),
 		UNIT_TEST(steps_share_a_write_and_keep_the_expiry),
-		UNIT_TEST(a_hot_key_gets_breaks_for_other_cores),
+		UNIT_TEST(a_step_finishes_beside_plain_writes),
+		UNIT_TEST(reads_between_writes_share_their_step),
+		UNIT_TEST(a_lock_is_extended_and_released_without_a_read),
+		UNIT_TEST(a_wrong_guess_changes_no_reply),
+		UNIT_TEST(by_connection_a_step_holds_up_later_commands),
 		UNIT_TEST(a_write_without_an_answer_is_not_repeated),
 		{ NULL, NULL },
 	};
