@@ -11,7 +11,7 @@
 
 #include "dataplane/dataplane_state.h"
 #include "dataplane/core/core_mailbox.h"
-#include "dataplane/worker/core_transfer.h"
+#include "dataplane/own_client/core_transfer.h"
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/core/request_local.h"
 

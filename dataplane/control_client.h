@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/worker/core_client.h"
+#include "dataplane/own_client/core_client.h"
 
 /*      control thread                         a worker
  *        | packet with a REQUEST  --mailbox-->  | dispatched as if it had come by the port: executed, parked,

@@ -9,7 +9,7 @@
 #include "controlplane/admin/item_flush.h"
 #include "controlplane/admin/item_http.h"
 #include "dataplane/control_client.h"
-#include "dataplane/worker/core_transfer.h"
+#include "dataplane/own_client/core_transfer.h"
 
 struct item_service {
 	const struct world *world;

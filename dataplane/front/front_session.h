@@ -8,8 +8,8 @@
 #include "dataplane/front/front_counters.h"
 #include "dataplane/front/front_refusal.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/worker/core_client_terms.h"
-#include "dataplane/worker/core_transfer.h"
+#include "dataplane/own_client/core_client_terms.h"
+#include "dataplane/own_client/core_transfer.h"
 
 /* The commands of a line take effect in their order, except that neighbouring reads may pass each other. With order by connection, a session
  * has one line. With order by key it has one for each key, and other clients may see its commands for different keys in another order.

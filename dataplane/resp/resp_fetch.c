@@ -5,7 +5,7 @@
 #include "dataplane/front/front_entry.h"
 #include "dataplane/front/front_large.h"
 #include "dataplane/resp/resp_step.h"
-#include "dataplane/worker/near_value.h"
+#include "dataplane/own_client/near_value.h"
 
 struct resp_fetch {
 	struct resp_entry *entry; /* that owns it; those that share it follow by 'next_in_step' */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Creates the client, sends and frees its parcels, and shows askers their answers. */
-#include "dataplane/worker/core_client_parcel.h"
+#include "dataplane/own_client/core_client_parcel.h"
 
 #include <errno.h>
 #include <rte_branch_prediction.h>
@@ -11,7 +11,6 @@
 #include "dataplane/core/peer_room.h"
 #include "dataplane/core/request_local.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/worker/core_client_pace.h"
 #include "dataplane/worker/core_loop.h"
 #include "dataplane/worker/request_dispatch.h"
 
@@ -71,6 +70,19 @@ uint64_t core_client_draw(struct core_client *client)
 	uint64_t token = prng_next(&client->random);
 
 	return token ? token : 1;
+}
+
+struct core_token core_client_borrow_token(struct core_client *client)
+{
+	if (client->spare_count == 0)
+		return (struct core_token){ .token = core_client_draw(client) };
+	return client->spare_tokens[--client->spare_count];
+}
+
+void core_client_return_token(struct core_client *client, struct core_token token)
+{
+	if (client->spare_count < RTE_DIM(client->spare_tokens))
+		client->spare_tokens[client->spare_count++] = token;
 }
 
 void core_client_add_parcel(struct core_client *client)

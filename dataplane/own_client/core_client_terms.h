@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How the node's client uses the terms of wire_terms.h: operations that follow each other in a parcel, and reservations of busy keys. */
-#ifndef DATAPLANE_WORKER_CORE_CLIENT_TERMS_H
-#define DATAPLANE_WORKER_CORE_CLIENT_TERMS_H
+#ifndef DATAPLANE_OWN_CLIENT_CORE_CLIENT_TERMS_H
+#define DATAPLANE_OWN_CLIENT_CORE_CLIENT_TERMS_H
 
 #include "dataplane/wire/wire_terms.h"
-#include "dataplane/worker/core_client.h"
+#include "dataplane/own_client/core_client.h"
 
 /* Whether the owner of the key with this hash honours terms. */
 bool core_client_has_terms(const struct core_client *client, uint32_t hash);

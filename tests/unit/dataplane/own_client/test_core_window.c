@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Who gets the bytes of a window, and how its size follows answers and losses. */
-#include "dataplane/worker/core_window.h"
+#include "dataplane/own_client/core_window.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Judges the answers in a reply. */
-#include "dataplane/worker/core_client_answer.h"
+#include "dataplane/own_client/core_client_answer.h"
 
 #include <rte_branch_prediction.h>
 #include <string.h>
@@ -12,9 +12,9 @@
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_part.h"
 #include "dataplane/wire/wire_recall.h"
-#include "dataplane/worker/core_client_ask.h"
-#include "dataplane/worker/core_client_pace.h"
-#include "dataplane/worker/core_client_probe.h"
+#include "dataplane/own_client/core_client_ask.h"
+#include "dataplane/own_client/core_client_pace.h"
+#include "dataplane/own_client/core_client_probe.h"
 #include "dataplane/worker/request_forward.h"
 
 /* Refused by a node that is not the owner, or not any more: who is it will be known soon. */

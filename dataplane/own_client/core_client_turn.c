@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Sends what is filled, repeats what is unanswered, and gives up what is late. */
-#include "dataplane/worker/core_client_answer.h"
+#include "dataplane/own_client/core_client_answer.h"
 
 #include <rte_branch_prediction.h>
 
 #include "dataplane/core/request_local.h"
 #include "dataplane/wire/wire_recall.h"
 #include "dataplane/wire/wire_terms.h"
-#include "dataplane/worker/core_client_ask.h"
-#include "dataplane/worker/core_client_pace.h"
+#include "dataplane/own_client/core_client_ask.h"
+#include "dataplane/own_client/core_client_pace.h"
 
 /* Deadlines and changes of owners are looked at so often, at least. */
 #define LOOK_MS 4u

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Between parcels and the windows of their owners. */
-#include "dataplane/worker/core_client_pace.h"
+#include "dataplane/own_client/core_client_pace.h"
 
 #include <sys/param.h>
 
 #include "dataplane/core/peer_room.h"
 #include "dataplane/wire/wire_terms.h"
-#include "dataplane/worker/core_client_ask.h"
+#include "dataplane/own_client/core_client_ask.h"
 
 /* Operations of a smaller mean size never wait for a window. */
 #define LARGE_OPERATION_SIZE 512u
@@ -17,19 +17,6 @@
 #define LONG_REPLY_SIZE (REPLAY_RING_SIZE / 16)
 
 /* ---- tokens ---- */
-
-struct core_token core_client_borrow_token(struct core_client *client)
-{
-	if (client->spare_count == 0)
-		return (struct core_token){ .token = core_client_draw(client) };
-	return client->spare_tokens[--client->spare_count];
-}
-
-void core_client_return_token(struct core_client *client, struct core_token token)
-{
-	if (client->spare_count < RTE_DIM(client->spare_tokens))
-		client->spare_tokens[client->spare_count++] = token;
-}
 
 /* An owner keeps REPLAY_RING_SIZE bytes of replies for each token. Under a shared token, a few long replies to writes would displace
  * one that was lost. The sequence is renewed because those of a token must grow.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The bytes of large values that the node's own client has under way, in one window for each node. */
-#ifndef DATAPLANE_WORKER_CORE_WINDOW_H
-#define DATAPLANE_WORKER_CORE_WINDOW_H
+#ifndef DATAPLANE_OWN_CLIENT_CORE_WINDOW_H
+#define DATAPLANE_OWN_CLIENT_CORE_WINDOW_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How the node's own client sends large values: within the window of their owner, and under tokens of their own. */
-#ifndef DATAPLANE_WORKER_CORE_CLIENT_PACE_H
-#define DATAPLANE_WORKER_CORE_CLIENT_PACE_H
+#ifndef DATAPLANE_OWN_CLIENT_CORE_CLIENT_PACE_H
+#define DATAPLANE_OWN_CLIENT_CORE_CLIENT_PACE_H
 
-#include "dataplane/worker/core_client_parcel.h"
+#include "dataplane/own_client/core_client_parcel.h"
 
 /* A parcel whose request and expected reply have no more bytes together needs no window. */
 #define PACE_LIGHT_SIZE 1024u
@@ -24,9 +24,5 @@ static inline void core_client_leave_window(struct core_parcel *parcel)
 	if (parcel->window)
 		core_window_release(parcel->window, &parcel->claim);
 }
-
-/* Lends a token that nothing else uses until it is returned. Tokens are used again, because each takes a replay window at its owners. */
-struct core_token core_client_borrow_token(struct core_client *client);
-void core_client_return_token(struct core_client *client, struct core_token token);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The node's one client, for the TCP front and HTTP: requests are packed, sent, repeated, matched with their answers. */
-#ifndef DATAPLANE_WORKER_CORE_CLIENT_H
-#define DATAPLANE_WORKER_CORE_CLIENT_H
+#ifndef DATAPLANE_OWN_CLIENT_CORE_CLIENT_H
+#define DATAPLANE_OWN_CLIENT_CORE_CLIENT_H
 
 #include <stdbool.h>
 #include <stdint.h>

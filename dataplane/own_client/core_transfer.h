@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A large value on its way through the node's client: wire_transfer names the parts, core_client brings them there. */
-#ifndef DATAPLANE_WORKER_CORE_TRANSFER_H
-#define DATAPLANE_WORKER_CORE_TRANSFER_H
+#ifndef DATAPLANE_OWN_CLIENT_CORE_TRANSFER_H
+#define DATAPLANE_OWN_CLIENT_CORE_TRANSFER_H
 
 #include "dataplane/wire/wire_transfer.h"
-#include "dataplane/worker/core_client.h"
-#include "dataplane/worker/core_window.h"
+#include "dataplane/own_client/core_client.h"
+#include "dataplane/own_client/core_window.h"
 
 /* A transfer waits for room in the window of its key's owner, and then moves by itself. It is over at the deadline at the latest, and for a
  * write that was sent by then CORE_TRANSFER_LAST_MS later.

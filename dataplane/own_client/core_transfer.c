@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Parts of a large value as questions of the node's client. */
-#include "dataplane/worker/core_transfer.h"
+#include "dataplane/own_client/core_transfer.h"
 
 #include <assert.h>
 
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/core/core_state.h"
-#include "dataplane/worker/core_client_pace.h"
-#include "dataplane/worker/core_client_terms.h"
-#include "dataplane/worker/near_value.h"
+#include "dataplane/own_client/core_client_pace.h"
+#include "dataplane/own_client/core_client_terms.h"
+#include "dataplane/own_client/near_value.h"
 
 /* A transfer without open parts is looked at so often, for its deadline and for a free parcel. */
 #define IDLE_LOOK_MS 4u

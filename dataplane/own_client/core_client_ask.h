@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How the node's own client puts questions into parcels. */
-#ifndef DATAPLANE_WORKER_CORE_CLIENT_ASK_H
-#define DATAPLANE_WORKER_CORE_CLIENT_ASK_H
+#ifndef DATAPLANE_OWN_CLIENT_CORE_CLIENT_ASK_H
+#define DATAPLANE_OWN_CLIENT_CORE_CLIENT_ASK_H
 
-#include "dataplane/worker/core_client_parcel.h"
+#include "dataplane/own_client/core_client_parcel.h"
 
 /* Nothing more is put into the parcel at 'index' of those being filled. */
 void core_client_close_parcel(struct core_client *client, uint32_t index);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Chooses whom to ask, and fills parcels. */
-#include "dataplane/worker/core_client_ask.h"
+#include "dataplane/own_client/core_client_ask.h"
 
 #include <rte_branch_prediction.h>
 #include <string.h>

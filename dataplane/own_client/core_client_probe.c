@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Silence is noted for each partition, because a healthy owner also holds the replies of those partitions whose backup is silent. */
-#include "dataplane/worker/core_client_probe.h"
+#include "dataplane/own_client/core_client_probe.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
 #include "dataplane/core/core_state.h"
-#include "dataplane/worker/core_client_ask.h"
+#include "dataplane/own_client/core_client_ask.h"
 
 /* So many probes have a parcel each. Further ones share parcels, and are answered when all partitions in their parcel are. */
 #define ALONE_MAX 64u

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A value that this node has in its own memory, as the owner or as a backup. */
-#ifndef DATAPLANE_WORKER_NEAR_VALUE_H
-#define DATAPLANE_WORKER_NEAR_VALUE_H
+#ifndef DATAPLANE_OWN_CLIENT_NEAR_VALUE_H
+#define DATAPLANE_OWN_CLIENT_NEAR_VALUE_H
 
 #include <sys/uio.h>
 

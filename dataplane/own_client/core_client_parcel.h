@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The state of the node's own client, and the parcels in which it sends operations. */
-#ifndef DATAPLANE_WORKER_CORE_CLIENT_PARCEL_H
-#define DATAPLANE_WORKER_CORE_CLIENT_PARCEL_H
+#ifndef DATAPLANE_OWN_CLIENT_CORE_CLIENT_PARCEL_H
+#define DATAPLANE_OWN_CLIENT_CORE_CLIENT_PARCEL_H
 
-#include "dataplane/worker/core_client.h"
+#include "dataplane/own_client/core_client.h"
 #include "dataplane/core/route_table.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/worker/core_window.h"
+#include "dataplane/own_client/core_window.h"
 #include "storage/prng.h"
 
 /* Parcels in use, and those of them that are being filled. */
@@ -122,6 +122,9 @@ static inline bool is_remote(const struct core_parcel *parcel)
 /* A random number that is not 0. */
 uint64_t core_client_draw(struct core_client *client);
 
+/* Lends a token that nothing else uses until it is returned. Tokens are used again, because each takes a replay window at its owners. */
+struct core_token core_client_borrow_token(struct core_client *client);
+void core_client_return_token(struct core_client *client, struct core_token token);
 /* The last free parcel is replaced as long as there are new ones. */
 void core_client_add_parcel(struct core_client *client);
 

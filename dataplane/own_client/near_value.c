@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Looks a value up in the shard of any worker, as a reader under RCU. */
-#include "dataplane/worker/near_value.h"
+#include "dataplane/own_client/near_value.h"
 
 #include "dataplane/wire/wire_partition.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Queues of claims, and the size of a window. */
-#include "dataplane/worker/core_window.h"
+#include "dataplane/own_client/core_window.h"
 
 #include <assert.h>
 #include <sys/param.h>

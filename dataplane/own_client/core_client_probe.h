@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How the node's own client learns that a partition is silent, and that it answers again. */
-#ifndef DATAPLANE_WORKER_CORE_CLIENT_PROBE_H
-#define DATAPLANE_WORKER_CORE_CLIENT_PROBE_H
+#ifndef DATAPLANE_OWN_CLIENT_CORE_CLIENT_PROBE_H
+#define DATAPLANE_OWN_CLIENT_CORE_CLIENT_PROBE_H
 
-#include "dataplane/worker/core_client_parcel.h"
+#include "dataplane/own_client/core_client_parcel.h"
 
 /* The question has ended without an answer. If it has waited for all of 'wait_ms', its partition counts as silent from now on. */
 void core_client_note_silence(struct core_client *client, const struct core_question *question);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How the node's own client ends questions. */
-#ifndef DATAPLANE_WORKER_CORE_CLIENT_ANSWER_H
-#define DATAPLANE_WORKER_CORE_CLIENT_ANSWER_H
+#ifndef DATAPLANE_OWN_CLIENT_CORE_CLIENT_ANSWER_H
+#define DATAPLANE_OWN_CLIENT_CORE_CLIENT_ANSWER_H
 
-#include "dataplane/worker/core_client_parcel.h"
+#include "dataplane/own_client/core_client_parcel.h"
 
 /* Ends the question, and tells its asker. */
 void core_client_finish(struct core_client *client, struct core_question *question,
