@@ -240,9 +240,9 @@ int route_meet_keys(struct route_table *table, const struct route_table *before,
 		if (!peer->is_sealed || peer->keys)
 			continue;
 		known = find_keys(before, &table->nodes[i], &peer->life);
-		peer->keys = known && is_same ? peer_keys_acquire(known)
-					      : peer_keys_create(cipher, &table->secrets,
-								 &peer->life, known);
+		peer->keys = known && is_same
+				     ? peer_keys_acquire(known)
+				     : peer_keys_create(cipher, &table->secrets, &peer->life, known);
 		if (!peer->keys)
 			return -ENOMEM;
 	}

@@ -31,12 +31,12 @@ struct route_peer {
 	uint32_t datagram_size_max; /* that it takes in a FORWARD; 0 = it does not say */
 	uint32_t short_size_max;    /* the same for one frame */
 	bool takes_segments;
-	uint32_t features;         /* enum wire_feature */
-	struct neighbor *neighbor; /* the next station on the way to it; NULL: not known */
-	struct peer_link *link;    /* whether it answers; NULL: not known */
-	struct peer_keys *keys;    /* in a published table: NULL unless 'is_sealed' */
-	bool is_sealed;            /* both nodes seal what they send each other */
-	struct peer_life life;     /* if they do */
+	uint32_t features;          /* enum wire_feature */
+	struct neighbor *neighbor;  /* the next station on the way to it; NULL: not known */
+	struct peer_link *link;     /* whether it answers; NULL: not known */
+	struct peer_keys *keys;     /* in a published table: NULL unless 'is_sealed' */
+	bool is_sealed;             /* both nodes seal what they send each other */
+	struct peer_life life;      /* if they do */
 };
 
 /* 'short_size_max' is what the peer has announced, and 'own_size' the same of this node. 0 = not known. */
@@ -52,7 +52,7 @@ struct route_table {
 	uint32_t features;    /* enum wire_feature: those that clients are told */
 	uint32_t
 		datagram_size_min; /* the least of the peers' datagram_size_max; 0 = none says it */
-	uint32_t short_size_min;   /* the least of their short_size_max, or UINT16_MAX */
+	uint32_t short_size_min; /* the least of their short_size_max, or UINT16_MAX */
 	uint16_t partition_count;
 	uint16_t node_count;
 	uint16_t self;   /* this node's index in 'nodes' */

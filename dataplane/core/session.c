@@ -396,8 +396,7 @@ enum session_hello_result session_hello(struct session_table *table,
 					const struct session_greeting *greeting, uint64_t now_ms,
 					struct session_answer *answer)
 {
-	enum session_hello_result result =
-		session_challenge(table, greeting, false, now_ms, answer);
+	enum session_hello_result result = session_challenge(table, greeting, false, now_ms, answer);
 
 	return result == SESSION_GRANTED ? session_grant(table, greeting, false, now_ms, answer)
 					 : result;

@@ -78,10 +78,10 @@ struct session_table {
 	uint32_t *buckets; /* endpoint -> first slot */
 	uint32_t bucket_mask;
 	uint32_t count_max;
-	uint32_t count;       /* naturally atomic */
+	uint32_t count;     /* naturally atomic */
 	uint32_t clear_count; /* of those, the ones that are not sealed; likewise */
-	uint32_t free;        /* first free slot that was used before */
-	uint32_t untouched;   /* slots from this one on never were, and need not be resident */
+	uint32_t free;      /* first free slot that was used before */
+	uint32_t untouched; /* slots from this one on never were, and need not be resident */
 	uint32_t worker;
 	uint64_t tokens_drawn;
 	uint64_t secret_epoch; /* now_ms / SESSION_SECRET_PERIOD_MS when 'secret' was drawn */
@@ -138,7 +138,7 @@ struct session_greeting {
 	uint16_t port;
 	uint64_t client_nonce;
 	uint64_t challenge;
-	uint32_t repeat_ms;  /* how long the client repeats a request; 0 = WIRE_RETRANSMIT_MS_MAX */
+	uint32_t repeat_ms; /* how long the client repeats a request; 0 = WIRE_RETRANSMIT_MS_MAX */
 	const uint8_t *ipv6; /* in a table for IPv6, the address whose alias is 'ipv4'; else NULL */
 	bool takes_segments;
 };

@@ -43,7 +43,7 @@
 	  "a kind of datagram that nodes do not accept")                                           \
 	X(ARP_UNASKED, arp_unasked, "an ARP reply from a host that was not asked")                 \
 	X(NEED_HELLO_LIMITED, need_hello_limited, "no valid session, too many NEED_HELLOs sent")   \
-	X(HELLO_NOT_ALLOWED, hello_not_allowed, "a HELLO of a host that is not in data.allow")     \
+	X(HELLO_NOT_ALLOWED, hello_not_allowed, "a HELLO of a host that is not in data.allow")      \
 	X(HELLO_LIMITED, hello_limited, "a HELLO with a ticket while too many others came")        \
 	X(SESSION_TABLE_FULL, session_table_full, "a HELLO while all sessions are in use")         \
 	X(SESSION_OVER, session_over, "a GOODBYE for a session that has ended")                    \
@@ -57,8 +57,7 @@
 	X(FORWARD_LATE, forward_late, "a second or outdated reply to a forwarded write")           \
 	X(FORWARD_NO_PEER, forward_no_peer, "a copy of a write that was forwarded to a lost node") \
 	X(FORWARD_NO_ROOM, forward_no_room, "a buffer without room for a FORWARD's headers")       \
-	X(COPY_FOREIGN, copy_foreign,                                                              \
-	  "COPY or COPIED, not from a node that is expected to send it")                           \
+	X(COPY_FOREIGN, copy_foreign, "COPY or COPIED, not from a node that is expected to send it") \
 	X(COPY_BAD, copy_bad, "COPIED that makes no sense")                                        \
 	X(SEGMENT_FOREIGN, segment_foreign, "a segment that is not from a member")                 \
 	X(SEGMENT_BAD, segment_bad, "a segment with an impossible or repeated fragment")           \
@@ -76,7 +75,7 @@ enum drop_reason {
 #define DROP_REASON_ENUM(constant, name, help) DROP_##constant,
 	DROP_REASONS(DROP_REASON_ENUM)
 #undef DROP_REASON_ENUM
-		DROP_REASON_COUNT,
+	DROP_REASON_COUNT,
 };
 
 #endif

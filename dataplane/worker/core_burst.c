@@ -132,7 +132,7 @@ static void process_arp_reply(struct core *core, struct rte_mbuf *mbuf,
 {
 	notice_rival(core, view->frame);
 	if (!route_learn(core->route, view->source_ipv4, view->frame + PACKET_AT_ARP_SENDER_MAC,
-			 core->now_ms)) {
+		    core->now_ms)) {
 		core_drop(core, mbuf, DROP_ARP_UNASKED);
 		return;
 	}

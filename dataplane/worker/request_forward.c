@@ -268,7 +268,8 @@ static void send_to_client(struct core *core, struct rte_mbuf *mbuf,
 
 		packet_set_remote_ipv6(frame, frame + PACKET_AT_UDP_PAYLOAD + payload_size);
 	}
-	core_send_flow(core, mbuf, &flow, payload_size, body->flags & WIRE_FORWARD_CHECKSUM_ABSENT);
+	core_send_flow(core, mbuf, &flow, payload_size,
+		       body->flags & WIRE_FORWARD_CHECKSUM_ABSENT);
 }
 
 void request_forward_return(struct core *core, struct rte_mbuf *mbuf,

@@ -95,8 +95,8 @@ static const struct {
 	{ WIRE_HELLO, 0, 64 },      { WIRE_HELLO_REPLY, 0, 64 }, { WIRE_REQUEST, 1, 9 },
 	{ WIRE_REPLY, 1, 16 },      { WIRE_FORWARD, 0, 48 },     { WIRE_FORWARD_REPLY, 0, 48 },
 	{ WIRE_MAP_REQUEST, 0, 8 }, { WIRE_MAP_REPLY, 0, 8 },    { WIRE_PING, 0, 0 },
-	{ WIRE_PONG, 0, 0 },        { WIRE_GOODBYE, 0, 0 },      { WIRE_COPY, 0, 32 },
-	{ WIRE_COPIED, 0, 16 },
+	{ WIRE_PONG, 0, 0 },        { WIRE_GOODBYE, 0, 0 },
+	{ WIRE_COPY, 0, 32 },       { WIRE_COPIED, 0, 16 },
 };
 #define KIND_COUNT (sizeof(kinds) / sizeof(kinds[0]))
 

@@ -403,9 +403,9 @@ static void only_nodes_of_the_cluster_may_forward(void)
 	begin(story);
 	add(story, unit_operation(WIRE_SET, nth_key_in(0, 0, key), "forged"));
 	for (uint32_t i = 0; i < 3; i++) {
-		unit_cluster_send(
-			&story->cluster, frame,
-			forge(frame, WIRE_FORWARD, tokens[i], &story->client, &story->datagram));
+		unit_cluster_send(&story->cluster, frame,
+				  forge(frame, WIRE_FORWARD, tokens[i], &story->client,
+					&story->datagram));
 		unit_cluster_send(&story->cluster, frame,
 				  forge(frame, WIRE_FORWARD_REPLY, tokens[i], &story->client,
 					&story->datagram));
