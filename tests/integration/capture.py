@@ -7,6 +7,7 @@ import json
 import re
 import select
 import signal
+import struct
 import sys
 
 import frame as eth
@@ -16,6 +17,21 @@ VALUE = re.compile(b"|".join(bytes([letter]) * 32 for letter in b"abcdefg"))
 HUB, SEALED, UNUSED_PROTOCOL = 254, 0x81, 0x88b5
 BUS_PORT = 7800
 CLIENT_SEALED, HANDSHAKE_KINDS = 0xc1, (1, 2, 9, 10)
+SEGMENT, HEADERS_SIZE = b"\x47\x41", 42
+
+
+def joined(frame, fragments):
+    """Yields the frame, or for a segment one frame for each datagram that it completes. 'fragments' keeps the others."""
+    if eth.word(frame, 12) != eth.IPV4 or frame[23] != eth.UDP or frame[42:44] != SEGMENT or eth.word(frame, 36) == BUS_PORT:
+        yield frame
+        return
+    rest = frame[46:34 + eth.word(frame, 38)]
+    while len(rest) > 8:
+        number, total, offset = struct.unpack_from(">IHH", rest)
+        name = frame[26:38], frame[44], number
+        fragments[name][offset], rest = rest[8:8 + total - offset], rest[8 + total - offset:]
+        if sum(map(len, fragments[name].values())) == total:
+            yield frame[:HEADERS_SIZE] + b"".join(piece for _, piece in sorted(fragments.pop(name).items()))
 
 
 def look_at_client(frame, key_prefix, counts, nonces):
@@ -58,16 +74,21 @@ def main():
     sockets = [eth.Wire(port).socket for port in sys.argv[2:]]
     counts = collections.Counter(dict.fromkeys(["keys", "values", "bus", "clear", "repeated_nonces", *KINDS.values(),
                                                "client_readable", "client_sealed", "client_clear"], 0))
-    nonces = set()
+    nonces, fragments = set(), collections.defaultdict(dict)
+
+    def read(port):
+        for frame in joined(port.recv(65536), fragments):
+            look_at(frame, sys.argv[1].encode(), counts, nonces)
+
     print("listening", flush=True)
     while not stops:
         for ready in select.select(sockets, [], [], 0.1)[0]:
-            look_at(ready.recv(65536), sys.argv[1].encode(), counts, nonces)
+            read(ready)
     # Frames that came before the signal may still wait. A socket that is bound to an unused protocol gets no further ones.
     for one in sockets:
         one.bind((one.getsockname()[0], UNUSED_PROTOCOL))
         while select.select([one], [], [], 0)[0]:
-            look_at(one.recv(65536), sys.argv[1].encode(), counts, nonces)
+            read(one)
     print(json.dumps(counts))
 
 
