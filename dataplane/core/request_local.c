@@ -3,7 +3,7 @@
 #include "dataplane/core/request_local.h"
 
 #include <rte_branch_prediction.h>
-#include <rte_memcpy.h>
+#include <string.h>
 
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/core/long_datagram.h"
@@ -38,7 +38,7 @@ struct rte_mbuf *request_local_packet(const struct core_shared *shared,
 	mbuf->data_len = (uint16_t)(PACKET_AT_UDP_PAYLOAD + request->size);
 	mbuf->pkt_len = mbuf->data_len;
 	memset(frame, 0, PACKET_AT_UDP_PAYLOAD);
-	rte_memcpy(frame + PACKET_AT_UDP_PAYLOAD, request->datagram, request->size);
+	memcpy(frame + PACKET_AT_UDP_PAYLOAD, request->datagram, request->size);
 	wire_header_write(frame + PACKET_AT_UDP_PAYLOAD, &request->header);
 	mail = core_mail(mbuf);
 	mail->kind = MAIL_REQUEST;

@@ -13,6 +13,7 @@
 #include "dataplane/wire/wire_part.h"
 #include "dataplane/wire/wire_recall.h"
 #include "dataplane/own_client/core_client_ask.h"
+#include "dataplane/own_client/core_client_near.h"
 #include "dataplane/own_client/core_client_pace.h"
 #include "dataplane/own_client/core_client_probe.h"
 #include "dataplane/worker/request_forward.h"
@@ -187,7 +188,7 @@ static void take_reply(struct core_client *client, struct core_question *questio
 		take_refusal(client, question, REFUSED_WAIT_MS);
 		break;
 	case WIRE_TOO_LARGE:
-		if (may_fit_alone(client, question)) {
+		if (!core_client_fill_near(client, question) && may_fit_alone(client, question)) {
 			question->is_alone = true;
 			question->marks &= (uint8_t)~CORE_MARK_FOLLOWS;
 			core_client_ask_again(client, question, 0);

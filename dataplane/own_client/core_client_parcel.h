@@ -40,6 +40,7 @@ struct core_parcel {
 	uint64_t due_ms;
 	uint16_t size;       /* of 'bytes' */
 	uint16_t reply_size; /* that its answers are expected to take */
+	uint16_t near_size;  /* of the values behind the request: see core_client_near.h */
 	uint8_t count;
 	uint8_t held; /* questions that still need it */
 	bool has_write;

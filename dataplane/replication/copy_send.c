@@ -369,6 +369,18 @@ bool copy_send_may_be_full(const struct core *core, uint32_t partition)
 	return replication->is_full;
 }
 
+bool copy_send_is_backup(const struct core *core, uint32_t partition, uint32_t ipv4)
+{
+	const struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->is_needed && replication->ways[out->way].life.ipv4 == ipv4)
+			return true;
+	}
+	return false;
+}
+
 static enum wire_status answer_by_flags(uint8_t flags, bool adds_key)
 {
 	if (!(flags & WIRE_COPIED_FULL) || (!adds_key && (flags & WIRE_COPIED_NO_NEW_KEYS)))
@@ -728,8 +740,8 @@ static void transmit(struct core *core, struct copy_way *way, const struct route
 			core_count(&core->counters, COUNT_PACKET_BUFFERS_FULL);
 			continue;
 		}
-		rte_memcpy(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD), payload,
-			   size);
+		memcpy(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD), payload,
+		       size);
 		core_mail(mbuf)->queue = replication_queue(core);
 		core_count(&core->counters, COUNT_COPIES_SENT);
 		peer_send(core, mbuf, &address, WIRE_COPY, size);

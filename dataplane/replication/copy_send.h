@@ -26,6 +26,8 @@ enum wire_status copy_send_judge_lease(const struct core *core, uint32_t partiti
 void copy_send_end_leases(struct core *core);
 /* Whether this node or a backup of the partition has said that it is full. Only then is the next function needed. */
 bool copy_send_may_be_full(const struct core *core, uint32_t partition);
+/* Whether the node at 'ipv4' has a backup of the partition that replies wait for. */
+bool copy_send_is_backup(const struct core *core, uint32_t partition, uint32_t ipv4);
 /* The answer to a write that needs memory, and perhaps a new entry in the index. WIRE_OK if this node and the partition's backups have room for it.
  * Else WIRE_RETRY if all that have none are freeing some, or WIRE_NO_SPACE. It counts a NO_SPACE whose cause is a backup.
  */

@@ -27,7 +27,7 @@ static void reply_unusual(const struct execution *e, const struct item *item)
 	uint8_t *answer = e->request->at;
 	struct request_value value;
 
-	if (request_value_fits(e, item, &value))
+	if (!request_needs_no_bytes(e, item) && request_value_fits(e, item, &value))
 		request_value_reply(e, &value, WIRE_OK, version_for(e, item));
 	else
 		request_reply_too_large(e, item);

@@ -19,6 +19,18 @@ static const struct key_ref *key_of(const struct execution *e)
 	return &e->core->batch.keys.keys[e->i];
 }
 
+/* Release 0.3.0 expects TOO_LARGE for every manifest. A request with terms gets the bytes, because TOO_LARGE would put its followers off. */
+bool request_needs_no_bytes(const struct execution *e, const struct item *item)
+{
+	const struct packet_view *view = e->request->view;
+
+	return view->is_forwarded && view->source_ipv4 == REQUEST_LOCAL_IPV4 &&
+	       view->source_port != REQUEST_LOCAL_CONTROL && view->wire.map_version == 0 &&
+	       item_is_manifest(item) && e->core->has_backups &&
+	       copy_send_is_backup(e->core, key_of(e)->partition,
+				   wire_get_u32(view->frame + PACKET_AT_IPV4_SOURCE));
+}
+
 void request_reply_too_large(const struct execution *e, const struct item *item)
 {
 	const struct large_source source = large_read_present(item);

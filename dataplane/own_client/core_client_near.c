@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The values stand behind the request, which is not sent again once it has its reply. */
+#include "dataplane/own_client/core_client_near.h"
+
+#include "dataplane/own_client/near_value.h"
+
+bool core_client_fill_near(const struct core_client *client, struct core_question *question)
+{
+	struct wire_reply_op *reply = &question->reply;
+	struct core_parcel *parcel = question->parcel;
+	const struct wire_outline outline = wire_outline_of(reply);
+	const uint32_t size = outline.size + (outline.client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0);
+	const uint32_t at = (uint32_t)parcel->size + parcel->near_size;
+	struct wire_request_op op;
+	struct near_value near;
+
+	if (is_control(client) || outline.version == 0 || at + size > client->parcel_size)
+		return false;
+	op = core_client_operation_of(question);
+	if (op.opcode != WIRE_GET ||
+	    !near_value_find(client->world.shared->cores[client->world.index], op.key, op.key_size,
+			     &outline, &near))
+		return false;
+	near_value_copy(&near, 0, parcel->bytes + at);
+	if (outline.client_flags) {
+		wire_put_u32(parcel->bytes + at + outline.size, outline.client_flags);
+		reply->flags |= WIRE_REPLY_CLIENT_FLAGS;
+	}
+	parcel->near_size = (uint16_t)(parcel->near_size + size);
+	reply->status = WIRE_OK;
+	reply->value = parcel->bytes + at;
+	reply->value_size = size;
+	return true;
+}
