@@ -157,11 +157,13 @@ static uint64_t due_ms(void *context)
 	uint32_t idle_ms = front->node->limits.idle_ms;
 	uint64_t due;
 
-	if (front->to_serve || front->host.needs_turn)
+	if ((front->to_serve && front->has_work) || front->host.needs_turn)
 		return 0;
 	if (oldest && front->turned_away_ms == front->core->now_ms)
 		return front->core->now_ms;
 	due = front_host_due_ms(&front->host);
+	if (front->to_serve)
+		due = RTE_MIN(due, front->core->now_ms + FRONT_STARVED_MS);
 	if (front->host.lacks_memory)
 		due = RTE_MIN(due, front->stalled_looked_ms + IDLE_LOOK_MS);
 	if (oldest && idle_ms != 0) {

@@ -562,7 +562,7 @@ static bool begin_lingering(const struct front *front, struct connection *connec
 	return true;
 }
 
-/* Returns whether it has something to do at once. */
+/* Returns whether it has to be served again without an event. */
 static bool serve(struct front *front, struct connection *connection)
 {
 	struct front_output output = { .bytes = front->output,
@@ -596,6 +596,13 @@ static bool serve(struct front *front, struct connection *connection)
 					: read_ahead(front, connection));
 }
 
+/* Whether such a connection can do nothing until others free memory, entries or parcels. */
+static bool is_starved(const struct connection *connection)
+{
+	return !connection->is_lost && !connection->session.has_yielded &&
+	       connection->lingers_until_tsc == 0 && lacks_room(connection);
+}
+
 /* Those that are listed now; who is listed meanwhile comes next turn. */
 static uint32_t serve_listed(struct front *front)
 {
@@ -603,13 +610,19 @@ static uint32_t serve_listed(struct front *front)
 	uint32_t served = 0;
 
 	front->to_serve = NULL;
-	for (struct connection *next; connection; connection = next, served++) {
+	front->has_work = false;
+	for (struct connection *next; connection; connection = next) {
 		bool goes_on = false;
 
 		next = connection->next;
 		if (likely(!connection->is_lost))
 			goes_on = serve(front, connection); /* is not listed by its own answers */
 		connection->is_listed = false;
+		if (unlikely(goes_on) && is_starved(connection)) {
+			serve_some_time(front, connection);
+			continue;
+		}
+		served++;
 		if (goes_on)
 			serve_later(front, connection);
 		else if (connection->is_lost)

@@ -127,6 +127,12 @@ enum front_asked front_entry_ask(struct front_session *session, const struct wir
 	return FRONT_ASKED;
 }
 
+bool front_entry_is_line_empty(const struct front_session *session, const uint8_t *key,
+			       uint32_t key_size)
+{
+	return !*find_line(session, wire_key_hash(key, key_size));
+}
+
 void front_entry_queue(struct front_session *session, const uint8_t *key, uint32_t key_size)
 {
 	struct front_entry *entry = session->last;
@@ -134,7 +140,7 @@ void front_entry_queue(struct front_session *session, const uint8_t *key, uint32
 
 	join_line(find_line(session, hash), entry, hash, FRONT_USE_QUEUED);
 	entry->is_waiting = !may_go(entry->older, entry->use, hash);
-	if (!entry->is_waiting)
+	if (!entry->is_waiting && session->dialect->begin)
 		session->dialect->begin(entry);
 }
 

@@ -69,6 +69,9 @@ enum front_asked front_entry_ask(struct front_session *session, const struct wir
 /* For core_client_allow_followers(): the entry waits in its line again. */
 void front_entry_put_back(struct core_question *question);
 
+/* Whether no unfinished entry of the session stands in the line of the key. */
+bool front_entry_is_line_empty(const struct front_session *session, const uint8_t *key,
+			       uint32_t key_size);
 /* Puts the session's last entry into the line of a key. The dialect's begin() gets it when its turn has come, perhaps at once. */
 void front_entry_queue(struct front_session *session, const uint8_t *key, uint32_t key_size);
 

@@ -29,19 +29,32 @@ bool front_large_has_room(const struct front_session *session, uint32_t size)
 	return has_room(session, cost_of(size));
 }
 
-bool front_large_admit(struct front_entry *entry, uint32_t size)
+/* Bytes by which the entry's count would grow. */
+static uint32_t growth_of(const struct front_entry *entry, uint32_t size)
+{
+	const struct front_session *session = entry->question.asker;
+
+	return session->first == entry ? 0 : cost_of(size) - MIN(cost_of(size), entry->ahead_size);
+}
+
+void front_large_count(struct front_entry *entry, uint32_t size)
 {
 	struct front_session *session = entry->question.asker;
-	uint32_t more = cost_of(size) - MIN(cost_of(size), entry->ahead_size);
+	uint32_t more = growth_of(entry, size);
 
 	assert(entry->is_large);
-	if (session->first == entry || more == 0)
-		return true;
-	if (!has_room(session, more))
-		return false;
 	entry->ahead_size += more;
 	session->ahead_size += more;
 	session->host->ahead_size += more;
+}
+
+bool front_large_admit(struct front_entry *entry, uint32_t size)
+{
+	uint32_t more = growth_of(entry, size);
+
+	if (more > 0 && !has_room(entry->question.asker, more))
+		return false;
+	front_large_count(entry, size);
 	return true;
 }
 

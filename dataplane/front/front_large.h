@@ -20,6 +20,8 @@
 bool front_large_admit(struct front_entry *entry, uint32_t size);
 /* Whether a further entry of the session would be admitted. */
 bool front_large_has_room(const struct front_session *session, uint32_t size);
+/* Counts the value of such an entry without judging it again. */
+void front_large_count(struct front_entry *entry, uint32_t size);
 
 /* Tells a reply that consists of 'pieces', from its byte '*told' on, and moves '*told'. It changes 'pieces'. What the client's socket
  * takes at once is not copied. 'is_last' says that no other reply could share that system call. False: the output has no room for the rest.

@@ -74,6 +74,8 @@ uint64_t front_host_due_ms(const struct front_host *host)
 {
 	uint64_t due_ms = core_client_due_ms(host->client);
 
+	if (unlikely(host->is_starved))
+		due_ms = RTE_MIN(due_ms, host->core->now_ms + FRONT_STARVED_MS);
 	return likely(host->transfers.count == 0)
 		       ? due_ms
 		       : RTE_MIN(due_ms, core_transfers_due_ms(&host->transfers));
@@ -96,7 +98,7 @@ void front_session_init(struct front_session *session, struct front_host *host,
 bool front_session_run(struct front_session *session, const uint8_t *bytes, size_t size,
 		       size_t *done, struct front_output *output)
 {
-	session->is_starved = false;
+	session->is_starved = session->has_yielded = false;
 	for (;;) {
 		size_t taken = session->dialect->take(session, bytes + *done, size - *done);
 		uint32_t open_count = session->open_count;

@@ -27,6 +27,8 @@ struct front_node;
 /* That one command may need. */
 #define FRONT_COMMAND_ENTRIES_MAX 4u
 
+/* While something is starved, the core sleeps no longer. Whoever frees what it needs does so in a turn, and another turn follows. */
+#define FRONT_STARVED_MS 2u
 /* A large value has so long from its first part to its result, however often its owner puts it off or changes. */
 #define FRONT_TRANSFER_MS_MAX 30000u
 /* Bytes of output behind which the rest of a large value waits until they are sent. */
@@ -101,7 +103,7 @@ struct front_dialect {
 	size_t (*take)(struct front_session *session, const uint8_t *bytes, size_t size);
 	/* Takes the answer to an entry's operation; its context is the session. */
 	core_question_done *answered;
-	/* Begins an entry of FRONT_USE_QUEUED when its turn has come. */
+	/* Begins an entry of FRONT_USE_QUEUED when its turn has come. NULL: the dialect queues entries only in empty lines. */
 	void (*begin)(struct front_entry *entry);
 	/* Adds the replies that are due to 'output'. False: there are more, for which it has no room. */
 	bool (*tell)(struct front_session *session, struct front_output *output);
@@ -142,6 +144,7 @@ struct front_host {
 	uint64_t large_size; /* bytes of values that no datagram can carry, whole in memory */
 	bool is_gathering; /* a single operation is not sent: the caller sends those of many sessions together */
 	bool lacks_memory; /* for another large value; whoever makes room clears it */
+	bool is_starved;   /* a dialect waits for what others use, as a starved session does */
 	bool needs_turn;   /* a dialect has work that no answer will wake */
 	void *states[FRONT_DIALECTS];
 	uint64_t ahead_size; /* the sum of that of all entries */
@@ -166,7 +169,8 @@ struct front_session {
 	uint32_t line_mask;     /* the bits of a key's hash that choose its line: all or none */
 	bool is_over;           /* the client said goodbye, or is refused: nothing more is read */
 	bool is_known;          /* the user has logged in */
-	bool is_starved; /* it waits for what others use, and is to be run in the next turn */
+	bool is_starved;        /* it waits for what others use, and is to be run in each turn */
+	bool has_yielded;       /* it is starved only of time, so the core must not sleep */
 	bool is_held;    /* an entry has 'holds' */
 	size_t need;     /* bytes of input with which it could go on */
 	size_t gathered; /* bytes at the end of the output that are a reply without its end */

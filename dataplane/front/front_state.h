@@ -80,6 +80,7 @@ struct front {
 	int listeners[LISTENERS_MAX];
 	uint32_t connection_count;
 	bool has_unread_pipelines; /* a connection waits for room to read ahead */
+	bool has_work;             /* one of those to be served is not merely starved */
 	struct connection *to_serve;
 	struct connection *to_serve_last;
 	struct ages open;
@@ -128,7 +129,8 @@ static inline struct front_arrival *arrival_of(const struct epoll_event *event)
 	return (void *)(uintptr_t)(event->data.u64 & ~(uint64_t)EVENT_TAGS);
 }
 
-static inline void serve_later(struct front *front, struct connection *connection)
+/* The connection is served in the next turn, but the core may sleep before that. */
+static inline void serve_some_time(struct front *front, struct connection *connection)
 {
 	if (connection->is_listed)
 		return;
@@ -139,6 +141,12 @@ static inline void serve_later(struct front *front, struct connection *connectio
 	else
 		front->to_serve = connection;
 	front->to_serve_last = connection;
+}
+
+static inline void serve_later(struct front *front, struct connection *connection)
+{
+	front->has_work = true;
+	serve_some_time(front, connection);
 }
 
 /* ---- front_connection.c ---- */

@@ -646,7 +646,7 @@ static void tell_list(struct memcached_session *session, struct front_output *ou
 
 	static_assert(MEMCACHED_LISTING_ROOM_MIN <= FRONT_PAGE_SIZE_MAX, "there is room");
 	output->used += (size_t)(end - at);
-	session->front.is_starved = true;
+	session->front.is_starved = session->front.has_yielded = true;
 }
 
 static void tell(struct memcached_session *session, struct memcached_entry *entry,

@@ -5,6 +5,7 @@
 #include <rte_branch_prediction.h>
 #include <sys/param.h>
 
+#include "dataplane/front/front_large.h"
 #include "dataplane/memcached/memcached_entry.h"
 #include "dataplane/memcached/memcached_expiry.h"
 #include "dataplane/memcached/memcached_login.h"
@@ -321,6 +322,15 @@ static bool act_refuse_value(struct memcached_session *session,
 	return true;
 }
 
+/* Whether a large store may begin while earlier commands are under way. append and prepend need memory for a value of unknown size. */
+static bool may_store_ahead(const struct memcached_session *session,
+			    const struct memcached_command *command)
+{
+	return !memcached_verb_extends(command->verb) &&
+	       front_entry_is_line_empty(&session->front, command->key, command->key_size) &&
+	       front_large_has_room(&session->front, command->value_size);
+}
+
 /* The bytes of the value are behind the command, or still to come: then the session takes them instead of the parser, which would throw them
  * away.
  */
@@ -330,8 +340,7 @@ static bool act_store_large(struct memcached_session *session, const struct ques
 	struct memcached_transfer *transfer;
 	struct memcached_entry *entry;
 
-	/* a client has one large value in memory at a time */
-	if (session->front.first)
+	if (session->front.first && !may_store_ahead(session, command))
 		return false;
 	transfer = memcached_transfer_begin_store(session, &question->op, command);
 	if (!transfer && front_session_may_wait(&session->front)) {

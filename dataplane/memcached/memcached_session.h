@@ -18,7 +18,7 @@ struct memcached_session {
 	bool awaits_step;   /* SASL has asked the client for its name and password */
 	bool has_tried_set; /* see memcached_judge() */
 	bool is_broken;     /* an error was said instead of the reply that is being written */
-	/* A large value that the client sends. No later command begins before it is stored. */
+	/* A large value that the client sends. No later command begins before all its bytes are here. */
 	struct memcached_transfer *store;
 	uint8_t aside_result; /* enum memcached_result of operations that have no reply of their own */
 	bool may_have_flushed; /* one of those, its partition */

@@ -128,7 +128,10 @@ void memcached_transfer_attach(struct memcached_transfer *transfer, struct memca
 	entry->front.question.outcome = CORE_ANSWERED;
 	entry->front.question.reply = (struct wire_reply_op){ .opcode = transfer->op.opcode };
 	transfer->session->front.large_count++;
-	transfer->session->store = transfer;
+	transfer->session->store = transfer->missing > 0 ? transfer : NULL;
+	front_large_count(&entry->front, transfer->total);
+	front_entry_queue(&transfer->session->front, transfer->key, transfer->op.key_size);
+	assert(!entry->front.is_waiting);
 }
 
 size_t memcached_transfer_fill(struct memcached_transfer *transfer, const uint8_t *bytes,
@@ -142,6 +145,8 @@ size_t memcached_transfer_fill(struct memcached_transfer *transfer, const uint8_
 		return 0;
 	memcpy(end - transfer->missing, bytes, size);
 	transfer->missing -= (uint32_t)size;
+	if (transfer->missing == 0)
+		transfer->session->store = NULL;
 	if (transfer->missing == 0 &&
 	    memcmp(transfer->bytes + transfer->total, VALUE_END, end_size_of(transfer)) != 0)
 		transfer->entry->refusal = MEMCACHED_BAD_DATA;

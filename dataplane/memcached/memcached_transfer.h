@@ -79,7 +79,7 @@ struct memcached_transfer *memcached_transfer_begin_store(struct memcached_sessi
 							  const struct wire_request_op *op,
 							  const struct memcached_command *command);
 
-/* Makes it the entry's, and the one that the session has to finish first. */
+/* Makes it the entry's, and puts that into the line of its key, which is empty. */
 void memcached_transfer_attach(struct memcached_transfer *transfer, struct memcached_entry *entry);
 
 /* Takes what is missing of a store from the client's bytes; returns how many it took. */
@@ -87,7 +87,7 @@ size_t memcached_transfer_fill(struct memcached_transfer *transfer, const uint8_
 			       size_t size);
 bool memcached_transfer_is_filling(const struct memcached_transfer *transfer);
 
-/* Goes on with the value of a session's first entry, and begins if it is a read. Returns whether the reply can be told. */
+/* Goes on with the entry's value, and begins if it is a read. Returns whether the reply can be told. */
 bool memcached_transfer_run(struct memcached_entry *entry);
 
 /* Goes on with the values behind the session's first entry, as far as front_large_admit() allows. */

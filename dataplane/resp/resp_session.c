@@ -300,7 +300,7 @@ static __rte_noinline bool begin_other(struct resp_session *session, const struc
 
 	if ((verb == RESP_EVAL || verb == RESP_SCRIPT || verb == RESP_EXEC) &&
 	    resp_scripts_must_wait(session->front.host)) {
-		session->front.is_starved = true;
+		session->front.is_starved = session->front.has_yielded = true;
 		return false;
 	}
 	/* SCRIPT FLUSH must not overtake an EVALSHA that waits for its key. */

@@ -237,6 +237,12 @@ static void take_frames(struct unit_node *node, struct core *core)
 		transmit(core, node);
 }
 
+void unit_node_make_tx_room(struct unit_node *node, struct core *core)
+{
+	if (core->tx_count + 2 > CORE_TX_MAX)
+		take_frames(node, core);
+}
+
 /* What the core has to send, its copies included. */
 static void collect(struct unit_node *node, struct core *core)
 {

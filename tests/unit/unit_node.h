@@ -66,6 +66,9 @@ void unit_node_destroy(struct unit_node *node);
 /* Lets datagrams be long, as on every real node. 'gathers' as a port of sockets does. Call it before the node has peers or clients. */
 void unit_node_use_segments(struct unit_node *node, bool gathers);
 
+/* Takes the frames of a core that has no room for more, as its port would. */
+void unit_node_make_tx_room(struct unit_node *node, struct core *core);
+
 /* Takes 'table' for the node's routes, as dataplane_set_routes() does; cores see it at once. */
 void unit_node_set_routes(struct unit_node *node, struct route_table *table);
 

@@ -12,6 +12,7 @@
 #include "controlplane/config/users_file.h"
 #include "dataplane/front/front_node.h"
 #include "dataplane/memcached/memcached_session.h"
+#include "dataplane/own_client/core_client_parcel.h"
 #include "dataplane/resp/resp_state.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/core/request_local.h"
@@ -59,8 +60,18 @@ static inline void answer(void *context, struct rte_mbuf *mbuf)
 	core_client_answer(story->host.client, mbuf);
 }
 
-static inline struct story *begin_in(const struct front_dialect *dialect, uint32_t node_count,
-				     uint32_t worker_count)
+static inline void send_with_room(void *context, struct rte_mbuf *mbuf, uint32_t dispatcher)
+{
+	struct core *core = context;
+	struct story *story = core->guest.context;
+
+	unit_node_make_tx_room(&story->cluster.nodes[0], core);
+	core_client_world_of(core).send(core, mbuf, dispatcher);
+}
+
+/* With 'has_segments', the nodes exchange long datagrams. */
+static inline struct story *begin_sized(const struct front_dialect *dialect, uint32_t node_count,
+					uint32_t worker_count, bool has_segments)
 {
 	struct story *story = aligned_alloc(64, (sizeof(*story) + 63) / 64 * 64);
 	struct core *core;
@@ -68,6 +79,8 @@ static inline struct story *begin_in(const struct front_dialect *dialect, uint32
 	CU_ASSERT_PTR_NOT_NULL_FATAL(story);
 	memset(story, 0, sizeof(*story));
 	unit_cluster_create(&story->cluster, node_count, worker_count);
+	for (uint32_t i = 0; has_segments && i < node_count; i++)
+		unit_node_use_segments(&story->cluster.nodes[i], true);
 	unit_cluster_introduce(&story->cluster);
 	story->mbufs_before = mbufs_left();
 	core = story->cluster.nodes[0].cores[0];
@@ -84,11 +97,18 @@ static inline struct story *begin_in(const struct front_dialect *dialect, uint32
 					   .line_size_max = MEMCACHED_LINE_SIZE_MAX,
 					   .large_size_max = HEARD_SIZE };
 	CU_ASSERT_EQUAL_FATAL(front_host_init(&story->host, 7), 0);
+	story->host.client->world.send = send_with_room;
 	core->guest = (struct core_guest){ .answer = answer, .context = story };
 	front_session_init(&story->front, &story->host, dialect);
 	story->output.bytes = story->bytes;
 	story->output.size = OUTPUT_SIZE;
 	return story;
+}
+
+static inline struct story *begin_in(const struct front_dialect *dialect, uint32_t node_count,
+				     uint32_t worker_count)
+{
+	return begin_sized(dialect, node_count, worker_count, false);
 }
 
 static inline void end(struct story *story)

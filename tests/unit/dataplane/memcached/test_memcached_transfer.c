@@ -274,9 +274,9 @@ static void a_partition_moves_while_a_value_comes(void)
 	begin_upload(story, talk, key, LARGE);
 	for (uint32_t i = 0; i < 3; i++)
 		turn(story);
-	CU_ASSERT_PTR_NOT_NULL_FATAL(story->session.store);
-	CU_ASSERT(story->session.store->parts.machine.done > 0 &&
-		  story->session.store->parts.machine.done < LARGE);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(story->front.first);
+	CU_ASSERT(memcached_entry_of(story->front.first)->transfer->parts.machine.done - 1 <
+		  LARGE - 1);
 	move(story, 2, 0, 1, 3);
 	expect_text(story, &talk->expected);
 	expect_value(story, key, LARGE, 1);
@@ -309,7 +309,7 @@ static void a_slow_upload_survives_the_move(void)
 		hold_up(story, 6000);
 		pass(story, 40);
 	}
-	CU_ASSERT_PTR_NOT_NULL(story->session.store);
+	CU_ASSERT_EQUAL(story->host.transfers.count, 1);
 	move(story, 2, 0, 1, 3);
 	pass(story, 1000);
 	expect_text(story, &talk->expected);

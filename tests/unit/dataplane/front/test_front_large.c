@@ -1,0 +1,419 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Large values in both dialects: they travel together, within windows, and not at all if this node has them. */
+#include "dataplane/front/front_large.h"
+
+#include "dataplane/own_client/near_value.h"
+#include "dataplane/replication/copy_core.h"
+#include "dataplane/resp/resp_session.h"
+#include "tests/unit/dataplane/front/front_story.h"
+
+/* Partition 1 is of node 1, and partition 2 of node 2. */
+#define FOR_EACH_DIALECT(story)                                                                    \
+	for (struct story *story = begin(&resp_dialect); story; story = next_story(story))
+
+struct text {
+	size_t size;
+	char bytes[HEARD_SIZE];
+};
+
+static struct text input, expected;
+static uint64_t bytes_to[3];
+static uint32_t deaf_node;
+
+static enum unit_fate count_bytes(struct unit_cluster *cluster, uint32_t from, uint32_t to,
+				  const uint8_t *frame, size_t size)
+{
+	(void)cluster, (void)from, (void)frame;
+	if (to < RTE_DIM(bytes_to))
+		bytes_to[to] += size;
+	return to == deaf_node ? UNIT_LOSE : UNIT_DELIVER;
+}
+
+static struct story *begin(const struct front_dialect *dialect)
+{
+	struct story *story = begin_sized(dialect, 3, 1, true);
+
+	share_partitions(story);
+	for (uint32_t i = 0; i < 3; i++)
+		unit_node_turn(&story->cluster.nodes[i]);
+	story->host.large_size_max = 64u << 20;
+	story->cluster.decide = count_bytes;
+	deaf_node = UNIT_CLUSTER_NODES_MAX;
+	return story;
+}
+
+static bool is_resp(const struct story *story)
+{
+	return story->front.dialect == &resp_dialect;
+}
+
+static struct story *next_story(struct story *story)
+{
+	bool has_next = is_resp(story);
+
+	end(story);
+	return has_next ? begin(&memcached_dialect) : NULL;
+}
+
+__attribute__((format(printf, 2, 3))) static void add(struct text *text, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	text->size += (size_t)vsprintf(text->bytes + text->size, format, arguments);
+	va_end(arguments);
+}
+
+static void add_value(struct text *text, uint32_t size, uint64_t seed)
+{
+	for (uint32_t i = 0; i < size; i++)
+		text->bytes[text->size++] = (char)('a' + unit_random(&seed) % 26);
+	add(text, "\r\n");
+}
+
+/* The result lasts until the next call. */
+static const char *key_of(uint32_t partition, uint32_t number)
+{
+	static char key[32];
+	uint32_t attempt = 0;
+
+	do
+		sprintf(key, "%u-%u", number, attempt++);
+	while (wire_partition_of(key, strlen(key), UNIT_CLUSTER_PARTITIONS) != partition);
+	return key;
+}
+
+static void add_sets(const struct story *story, uint32_t partition, uint32_t count, uint32_t size)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		const char *key = key_of(partition, i);
+
+		if (is_resp(story))
+			add(&input, "*3\r\n$3\r\nSET\r\n$%zu\r\n%s\r\n$%u\r\n", strlen(key), key,
+			    size);
+		else
+			add(&input, "set %s 7 0 %u\r\n", key, size);
+		add_value(&input, size, size + i);
+		add(&expected, is_resp(story) ? "+OK\r\n" : "STORED\r\n");
+	}
+}
+
+static void add_reads(const struct story *story, const char *verb, uint32_t count, uint32_t size)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		add(&input, "%s %s\r\n", verb, key_of(1, i));
+		if (is_resp(story))
+			add(&expected, "$%u\r\n", size);
+		else
+			add(&expected, "VALUE %s 7 %u\r\n", key_of(1, i), size);
+		add_value(&expected, size, size + i);
+		add(&expected, "%s", is_resp(story) ? "" : "END\r\n");
+	}
+}
+
+/* A millisecond, in which the nodes make one round trip. */
+static void make_trip(struct story *story)
+{
+	size_t done = 0;
+
+	while (!front_session_run(&story->front, (uint8_t *)input.bytes, input.size, &done,
+				  &story->output))
+		hear(story);
+	input.size -= done;
+	memmove(input.bytes, input.bytes + done, input.size);
+	pass_ms(story, 1);
+	for (uint32_t i = 0; i < 3; i++)
+		unit_node_turn(&story->cluster.nodes[i]);
+	unit_cluster_pump(&story->cluster);
+}
+
+static void make_trips(struct story *story, uint32_t count)
+{
+	memset(bytes_to, 0, sizeof(bytes_to));
+	while (count-- > 0)
+		make_trip(story);
+}
+
+/* Compares all replies, and returns how many round trips they took. */
+static uint32_t finish(struct story *story)
+{
+	uint32_t count = 0;
+
+	memset(bytes_to, 0, sizeof(bytes_to));
+	for (; count < 20000 && (input.size > 0 || story->front.first); count++)
+		make_trip(story);
+	CU_ASSERT(strcmp(said(story), expected.bytes) == 0);
+	expected.size = 0;
+	return count;
+}
+
+/* 'node' is the owner of partition 1, or node 'backup'. */
+static void order(struct story *story, uint32_t node, uint32_t backup,
+		  enum partition_command_kind kind)
+{
+	struct partition_command command = {
+		.kind = kind,
+		.partition = 1,
+		.copy = 1,
+		.token = story->cluster.nodes[1].route->peers[backup].token_out,
+		.ipv4 = UNIT_NODE_IPV4 + (node == 1 ? backup : 1),
+	};
+
+	unit_node_submit(&story->cluster.nodes[node], &command);
+	while (!partition_command_is_done(&command))
+		make_trip(story);
+	CU_ASSERT_FATAL(command.is_ok);
+	make_trips(story, 10);
+}
+
+static void add_backup(struct story *story, uint32_t backup)
+{
+	story->cluster.keeps_copies = true;
+	for (uint32_t i = 0; i < 3; i++)
+		copy_core_prepare(story->cluster.nodes[i].cores[0],
+				  &(struct copy_settings){ 1500, false, 4u << 20 }, true);
+	share_partitions(story);
+	order(story, backup, backup, PARTITION_BEGIN_COPY);
+	order(story, 1, backup, PARTITION_COPY_TO);
+	order(story, 1, backup, PARTITION_COPY_SYNCED);
+	order(story, 1, backup, PARTITION_COPY_NEED);
+}
+
+static uint64_t count_at(const struct story *story, uint32_t node, enum core_counter counter)
+{
+	return core_counter_read(&story->cluster.nodes[node].cores[0]->counters, counter);
+}
+
+static void the_values_of_a_pipeline_travel_together(void)
+{
+	FOR_EACH_DIALECT(story)
+	{
+		add_sets(story, 1, 20, 20000);
+		CU_ASSERT(finish(story) <= 5);
+		add_reads(story, "get", 20, 20000);
+		CU_ASSERT(finish(story) <= 5);
+	}
+}
+
+static void the_commands_of_one_key_keep_their_order(void)
+{
+	static const uint32_t sizes[] = { 300000, 20000, 100, 50000, 4000 };
+
+	FOR_EACH_DIALECT(story)
+	{
+		for (uint32_t i = 0; i < 10; i++) {
+			add_sets(story, 1, 2, sizes[i % 5]);
+			if (i % 2 == 1)
+				add_reads(story, "get", 2, sizes[i % 5]);
+		}
+		finish(story);
+	}
+}
+
+static void values_go_ahead_only_within_their_share_of_the_memory(void)
+{
+	FOR_EACH_DIALECT(story)
+	{
+		add_sets(story, 1, 20, 100000);
+		finish(story);
+		story->host.large_size_max = 1000000;
+		add_reads(story, "get", 20, 100000);
+		make_trips(story, 2);
+		CU_ASSERT(story->host.large_size > 200000 && story->host.large_size < 400000);
+		finish(story);
+	}
+}
+
+static void readers_of_one_version_share_a_transfer(void)
+{
+	struct story *story = begin(&resp_dialect);
+
+	add_sets(story, 1, 1, 100000);
+	finish(story);
+	for (uint32_t i = 0; i < 10; i++)
+		add_reads(story, "get", 1, 100000);
+	finish(story);
+	CU_ASSERT(bytes_to[0] < 120000);
+	end(story);
+}
+
+static void a_backup_takes_the_bytes_from_its_own_memory(void)
+{
+	FOR_EACH_DIALECT(story)
+	{
+		add_backup(story, 0);
+		for (uint32_t size = 2000; size < 300000; size *= 2) {
+			add_sets(story, 1, 5, size);
+			finish(story);
+			add_reads(story, "get", 5, size);
+			finish(story);
+			CU_ASSERT(bytes_to[0] < 2000);
+		}
+	}
+}
+
+static void only_the_outlined_version_of_a_copy_is_near(void)
+{
+	static struct near_value near;
+	struct story *story = begin(&resp_dialect);
+	const struct core *core = story->host.core;
+	const char *key = key_of(0, 0);
+	const uint32_t size = (uint32_t)strlen(key);
+	struct wire_outline outline = { .size = 20000 };
+
+	add_sets(story, 0, 1, outline.size);
+	finish(story);
+	outline.version = partition_version(shard_partition(core->shard, 0)) + 1;
+	CU_ASSERT_FALSE(near_value_find(core, (const uint8_t *)key, size, &outline, &near));
+	outline.version--;
+	CU_ASSERT(near_value_find(core, (const uint8_t *)key, size, &outline, &near));
+	unit_cluster_agree(&story->cluster, 0, 1, 3);
+	CU_ASSERT_FALSE(near_value_find(core, (const uint8_t *)key, size, &outline, &near));
+	end(story);
+}
+
+static void a_silent_owner_gets_one_window_and_holds_up_no_other(void)
+{
+	FOR_EACH_DIALECT(story)
+	{
+		for (uint32_t size = 8000; size <= 128000; size *= 16) {
+			uint64_t before = count_at(story, 2, COUNT_OP_SET);
+
+			deaf_node = 1;
+			add_sets(story, 1, 2560000 / size, size);
+			add_sets(story, 2, 1, size);
+			make_trips(story, 10);
+			CU_ASSERT(bytes_to[1] > 0 && bytes_to[1] < 1000000);
+			CU_ASSERT_EQUAL(count_at(story, 2, COUNT_OP_SET), before + 1);
+			CU_ASSERT(front_host_due_ms(&story->host) >= story->host.core->now_ms &&
+				  !story->host.needs_turn && !story->front.is_starved);
+			deaf_node = UNIT_CLUSTER_NODES_MAX;
+			finish(story);
+		}
+	}
+}
+
+/* Node 1 owns partition 4 too, which has no backup. */
+static void parts_wait_for_a_silent_backup_and_let_others_pass(void)
+{
+	struct story *story = begin(&resp_dialect);
+
+	add_backup(story, 2);
+	deaf_node = 2;
+	add_sets(story, 1, 3, 290000);
+	add_sets(story, 4, 1, 150000);
+	make_trips(story, 40);
+	CU_ASSERT(count_at(story, 1, COUNT_REPLIES_HELD) > 0);
+	make_trips(story, 100);
+	CU_ASSERT_EQUAL(count_at(story, 1, COUNT_OP_SET), 1);
+	deaf_node = UNIT_CLUSTER_NODES_MAX;
+	finish(story);
+	end(story);
+}
+
+static void a_refused_value_asks_with_one_part(void)
+{
+	struct story *story = begin(&resp_dialect);
+
+	unit_node_set_access(&story->cluster.nodes[1], 1, ROUTE_REFUSED);
+	add_sets(story, 1, 1, 1000000);
+	make_trips(story, 500);
+	CU_ASSERT(count_at(story, 1, COUNT_STATUS_RETRY) < CORE_TRANSFER_PARTS_MAX + 35);
+	unit_node_set_access(&story->cluster.nodes[1], 1, ROUTE_BY_OWNER);
+	CU_ASSERT(finish(story) < 40);
+	end(story);
+}
+
+/* The replies have more bytes than an owner remembers for one token. */
+static void long_replies_to_writes_are_repeated_after_a_loss(void)
+{
+	struct story *story = begin(&memcached_dialect);
+
+	add_sets(story, 1, 20, 4000);
+	add_reads(story, "get", 20, 4000);
+	finish(story);
+	deaf_node = 0;
+	add_reads(story, "gat 100", 20, 4000);
+	make_trips(story, 5);
+	deaf_node = UNIT_CLUSTER_NODES_MAX;
+	CU_ASSERT(finish(story) < 100);
+	end(story);
+}
+
+/* Others hold all memory for a while. */
+static void a_read_without_memory_lets_the_core_sleep(void)
+{
+	FOR_EACH_DIALECT(story)
+	{
+		add_sets(story, 1, 3, 100000);
+		finish(story);
+		story->host.large_size += 1u << 30;
+		add_reads(story, "get", 3, 100000);
+		make_trips(story, 5);
+		for (uint32_t i = 0; i < 10; i++)
+			turn(story);
+		CU_ASSERT(story->host.is_starved || story->front.is_starved);
+		CU_ASSERT(!story->host.needs_turn && !story->front.has_yielded);
+		story->host.large_size -= 1u << 30;
+		CU_ASSERT(finish(story) < 20);
+	}
+}
+
+static size_t socket_room;
+
+/* A socket that takes 'socket_room' bytes, and then nothing. */
+static size_t pass_some(struct front_output *output, const struct iovec *pieces, uint32_t count)
+{
+	size_t sent = 0;
+
+	output->bytes += output->used;
+	output->used = 0;
+	for (uint32_t i = 0; i < count; i++) {
+		size_t size = RTE_MIN(pieces[i].iov_len, socket_room - sent);
+
+		output->bytes = mempcpy(output->bytes, pieces[i].iov_base, size);
+		sent += size;
+	}
+	socket_room -= sent;
+	return sent;
+}
+
+static void a_socket_may_take_any_share_of_a_reply(void)
+{
+	static const size_t rooms[] = { 0, 3, 9, 16000, 134490, 200001, 200009, 200010, 300000 };
+
+	FOR_EACH_DIALECT(story)
+	{
+		add_backup(story, 0);
+		story->output.pass = pass_some;
+		for (uint32_t i = 0; i < RTE_DIM(rooms); i++) {
+			socket_room = rooms[i];
+			add_sets(story, 1, 2, 200000);
+			add_reads(story, "get", 2, 200000);
+			finish(story);
+			CU_ASSERT_EQUAL(socket_room, 0);
+		}
+	}
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(the_values_of_a_pipeline_travel_together),
+		UNIT_TEST(the_commands_of_one_key_keep_their_order),
+		UNIT_TEST(values_go_ahead_only_within_their_share_of_the_memory),
+		UNIT_TEST(readers_of_one_version_share_a_transfer),
+		UNIT_TEST(a_backup_takes_the_bytes_from_its_own_memory),
+		UNIT_TEST(only_the_outlined_version_of_a_copy_is_near),
+		UNIT_TEST(a_silent_owner_gets_one_window_and_holds_up_no_other),
+		UNIT_TEST(parts_wait_for_a_silent_backup_and_let_others_pass),
+		UNIT_TEST(a_refused_value_asks_with_one_part),
+		UNIT_TEST(long_replies_to_writes_are_repeated_after_a_loss),
+		UNIT_TEST(a_read_without_memory_lets_the_core_sleep),
+		UNIT_TEST(a_socket_may_take_any_share_of_a_reply),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("front_large", tests);
+}
