@@ -167,6 +167,9 @@ test_items_of_a_single_node_that_joins_are_reported_as_lost() {
 	node_start a/b "${b[@]}" "${bus[@]}" --set cluster.listen=127.0.0.2:7800 --set cluster.join=127.0.0.1:7800
 	wait_until 20 tells a '1 partitions .* lost their items, on b .* a single node'
 	wait_until 20 logged a/b 'godwitctl snapshot export FILE'
+	wait_until 20 logged a/b 'kept a file'
+	ctl a snapshot export "$WORK"/snapshot.[0-9]* | ctl a --server 127.0.0.1 import 2>"$WORK/output"
+	expect_equal "the value after that advice" "$(ctl a --server 127.0.0.1 get earlier)" value
 }
 
 says_it_stops() {
