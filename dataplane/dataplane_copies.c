@@ -4,6 +4,7 @@
 
 #include "dataplane/dataplane_state.h"
 #include "dataplane/replication/copy_core.h"
+#include "storage/shard_copy.h"
 
 /* NULL: the partition's worker has nothing to do with copies yet. */
 static struct replication *copies_of(const struct dataplane *dp, uint32_t partition)
@@ -94,6 +95,12 @@ void dataplane_set_backups(struct dataplane *dp, uint32_t partition, uint32_t co
 uint64_t dataplane_copies_bytes_max(uint32_t mtu)
 {
 	return copy_core_bytes_max(mtu);
+}
+
+void dataplane_open_reserves(struct dataplane *dp, bool is_open)
+{
+	for (uint32_t i = 0; i < dp->options.worker_count; i++)
+		shard_open_reserve(dp->workers[i].shard, is_open);
 }
 
 int dataplane_keep_copies(struct dataplane *dp, const struct copy_settings *settings,

@@ -51,4 +51,7 @@ uint64_t dataplane_copies_bytes_max(uint32_t mtu);
 int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_settings *settings,
 			  bool has_backups);
 
+/* Calls shard_open_reserve() for each worker. */
+void dataplane_open_reserves(struct dataplane *dataplane, bool is_open);
+
 #endif

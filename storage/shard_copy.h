@@ -73,4 +73,7 @@ void shard_keep_clock(struct shard *shard, struct partition *partition, uint64_t
  */
 void shard_begin_epoch(const struct shard *shard, struct partition *partition, uint32_t epoch);
 
+/* While the reserve is open, shard_find_limit() keeps only a quarter of it free for ROOM_FOR_WRITES. Any thread. */
+void shard_open_reserve(struct shard *shard, bool is_open);
+
 #endif

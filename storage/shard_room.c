@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "storage/index_table.h"
+#include "storage/shard_copy.h"
 #include "storage/shard_state.h"
 
 /* The most entries that the shard can have. Each partition may need a chunk of slots for its next item, so that many chunks do not count. */
@@ -24,13 +25,16 @@ int64_t shard_reserve_slabs(const struct shard *shard, enum room_use use)
 	return (int64_t)(room_bytes_reserved(total, use) / ITEM_SLAB_SIZE);
 }
 
-enum room_limit shard_find_limit(const struct shard *shard, enum room_use use)
+/* It judges as if the shard had so many more free slabs, and so many fewer entries. */
+static inline enum room_limit find_limit(const struct shard *shard, enum room_use use,
+					 int64_t more_slabs, uint64_t fewer_entries)
 {
 	uint64_t entries = index_entries(shard->index);
 
+	entries -= MIN(entries, fewer_entries);
 	if (shard->policy == EVICTION_ON)
 		return ROOM_NO_LIMIT;
-	if (item_memory_slabs_left(shard->memory) < shard_reserve_slabs(shard, use))
+	if (item_memory_slabs_left(shard->memory) + more_slabs < shard_reserve_slabs(shard, use))
 		return item_memory_spare_bytes(shard->memory) == 0 ? ROOM_PROCESS : ROOM_MEMORY;
 	if (entries > room_entries_usable(entries_max(shard), use))
 		return ROOM_WORKER;
@@ -38,6 +42,22 @@ enum room_limit shard_find_limit(const struct shard *shard, enum room_use use)
 	    entries > room_entries_usable(index_capacity(shard->index), use))
 		return ROOM_INDEX;
 	return ROOM_NO_LIMIT;
+}
+
+enum room_limit shard_find_limit(const struct shard *shard, enum room_use use)
+{
+	enum room_limit limit = find_limit(shard, use, 0, 0);
+
+	if (limit == ROOM_NO_LIMIT || use != ROOM_FOR_WRITES ||
+	    !__atomic_load_n(&shard->is_reserve_open, __ATOMIC_RELAXED))
+		return limit;
+	return find_limit(shard, use, shard_reserve_slabs(shard, use) * 3 / 4,
+			  index_capacity(shard->index) / ROOM_RESERVE_SHARE * 3 / 4);
+}
+
+void shard_open_reserve(struct shard *shard, bool is_open)
+{
+	__atomic_store_n(&shard->is_reserve_open, is_open, __ATOMIC_RELAXED);
 }
 
 void shard_allow_excess(struct shard *shard, bool is_allowed)

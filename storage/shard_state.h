@@ -61,6 +61,7 @@ struct shard {
 	uint64_t
 		slots_borrowed; /* bytes, beyond what the index has borrowed for slots (housekeeper) */
 	uint64_t shortages;     /* allocations that found no free block at first */
+	bool is_reserve_open;   /* naturally atomic */
 	uint32_t refused_size;  /* bytes of the item that last found no memory */
 	uint64_t full_until_ms; /* it had to evict shortly before */
 	bool is_asked_to_evict; /* by a backup */

@@ -8,6 +8,7 @@
 #include "controlplane/admin/cluster_json.h"
 #include "controlplane/admin/order_reply.h"
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/restore_notice.h"
 
 /* The reply to something done or refused. */
 static void reply_outcome(struct admin_reply *reply, int result, const char *error,
@@ -148,6 +149,15 @@ static void handle_accept_loss(void *context, const struct admin_request *reques
 			 &(struct cluster_order){ .kind = CLUSTER_ORDER_ACCEPT_LOSS });
 }
 
+static void handle_restore_notice(void *context, const struct admin_request *request,
+				 struct admin_reply *reply)
+{
+	if (!admin_body_read(request, reply, "{}", "{!}"))
+		return;
+	restore_notice_give(context);
+	reply->json = json_pack("{si}", "holds_ms", RESTORE_NOTICE_MS);
+}
+
 static void handle_reload_keys(void *context, const struct admin_request *request,
 			       struct admin_reply *reply)
 {
@@ -167,6 +177,7 @@ const struct admin_route cluster_routes[] = {
 	{ ADMIN_POST, "/v1/cluster/remove", handle_remove },
 	{ ADMIN_POST, "/v1/cluster/copies", handle_copies },
 	{ ADMIN_POST, "/v1/cluster/accept-loss", handle_accept_loss },
+	{ ADMIN_POST, "/v1/cluster/restore-notice", handle_restore_notice },
 	{ ADMIN_POST, "/v1/cluster/reload-keys", handle_reload_keys },
 	{ ADMIN_GET, NULL, NULL },
 };

@@ -8,6 +8,7 @@
 
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_room.h"
+#include "controlplane/cluster/restore_notice.h"
 #include "controlplane/config/option_value.h"
 #include "controlplane/copies/keeper.h"
 #include "controlplane/migration/migrator_host.h"
@@ -319,5 +320,7 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 		health.troubles |= NODE_TROUBLE_STALLED;
 	if (source->is_snapshot_failing)
 		health.troubles |= NODE_TROUBLE_SNAPSHOT;
+	restore_notice_collect(source->cluster, &health);
 	cluster_set_health(source->cluster, &health);
+	dataplane_open_reserves(source->dataplane, restore_notice_holds(source->cluster));
 }

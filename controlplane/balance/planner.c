@@ -11,6 +11,7 @@
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_facts.h"
 #include "controlplane/cluster/resize.h"
+#include "controlplane/cluster/restore_notice.h"
 #include "storage/prng.h"
 
 /* So long after the last move, the room that members announce is current. */
@@ -18,6 +19,8 @@
 #define TEND_MS 500u
 /* Each member has announced its room again after so long. */
 #define ANNOUNCE_MS 1500u
+/* Members are being emptied if together they lose this share of what one of them holds, between two looks. */
+#define EMPTIED_SHARE 16u
 /* A new leader has heard the sizes of all partitions after so long. */
 #define LEARN_MS ((LOAD_IDLE_ROW_S + 1) * UINT64_C(1000))
 /* A plan by load ends when nothing of it is under way for so long. */
@@ -271,6 +274,20 @@ static bool is_newly_full(struct planner *planner, const struct plan_facts *fact
 	return now_ms < planner->relieve_at_ms;
 }
 
+/* Likewise after a flush: the first member that says it is empty is no emptier than the others. */
+static bool is_newly_emptied(struct planner *planner, const struct plan_facts *facts,
+			     uint64_t now_ms)
+{
+	uint64_t before = planner->used_bytes;
+
+	planner->used_bytes = 0;
+	for (uint32_t i = 0; i < facts->member_count; i++)
+		planner->used_bytes += facts->members[i].used;
+	if (planner->used_bytes + before / MAX(facts->member_count, 1) / EMPTIED_SHARE < before)
+		planner->emptied_until_ms = now_ms + CALM_MS;
+	return now_ms < planner->emptied_until_ms;
+}
+
 /* The table is calm, or the number of copies has changed. */
 static void tend(const struct planner *planner, const struct traffic *traffic, bool is_calm,
 		 struct cluster_draft *draft)
@@ -328,6 +345,8 @@ static void plan_by_count(struct planner *planner, uint64_t now_ms)
 	if (!draft)
 		return;
 	is_calm &= !is_newly_full(planner, &draft->facts, now_ms);
+	is_calm &= !is_newly_emptied(planner, &draft->facts, now_ms);
+	is_calm &= !restore_notice_holds(planner->cluster);
 	if (shares_are_due)
 		plan_shares(planner, &traffic, draft);
 	else

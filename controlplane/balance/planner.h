@@ -33,9 +33,12 @@ struct planner {
 	/* Of the leader: */
 	uint64_t tend_at_ms;
 	uint64_t relieve_at_ms; /* 0: no member is too full */
-	uint64_t tended;        /* a digest of what the last look has seen */
-	uint32_t copies;        /* of the last plan that it has made */
-	uint64_t going_on_ms;   /* when a move by load was last under way */
+	uint64_t used_bytes;    /* by all members, at the last look */
+	uint64_t
+		emptied_until_ms; /* they are being emptied, and nobody is relieved before this time */
+	uint64_t tended;          /* a digest of what the last look has seen */
+	uint32_t copies;          /* of the last plan that it has made */
+	uint64_t going_on_ms;     /* when a move by load was last under way */
 };
 
 /* Call it a few times a second, while the cluster uses its table. */

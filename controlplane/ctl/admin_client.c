@@ -407,17 +407,34 @@ enum ctl_exit admin_get(struct ctl *ctl, const char *path, json_t **reply)
 	return code == CTL_UNKNOWN ? CTL_UNREACHABLE : code;
 }
 
-enum ctl_exit admin_get_quietly(struct ctl *ctl, const char *path, json_t **reply)
+/* It POSTs 'json', or else GETs. */
+static enum ctl_exit ask_quietly(struct ctl *ctl, const char *path, const json_t *json,
+				 json_t **reply)
 {
 	FILE *err = ctl->err, *nowhere = fopen("/dev/null", "we");
 	enum ctl_exit code;
 
 	if (nowhere)
 		ctl->err = nowhere;
-	code = admin_get(ctl, path, reply);
+	code = json ? admin_post(ctl, path, json, reply) : admin_get(ctl, path, reply);
 	ctl->err = err;
 	if (nowhere)
 		fclose(nowhere);
+	return code;
+}
+
+enum ctl_exit admin_get_quietly(struct ctl *ctl, const char *path, json_t **reply)
+{
+	return ask_quietly(ctl, path, NULL, reply);
+}
+
+enum ctl_exit admin_notify(struct ctl *ctl, const char *path)
+{
+	json_t *json = json_object(), *reply = NULL;
+	enum ctl_exit code = json ? ask_quietly(ctl, path, json, &reply) : CTL_ERROR;
+
+	json_decref(json);
+	json_decref(reply);
 	return code;
 }
 

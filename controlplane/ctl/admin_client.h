@@ -33,6 +33,9 @@ enum ctl_exit admin_post(struct ctl *ctl, const char *path, const json_t *reques
 /* The same for an order whose reply does not matter. It releases 'request'. */
 enum ctl_exit admin_order(struct ctl *ctl, const char *path, json_t *request);
 
+/* POSTs {} without a word about failures, and drops the reply. */
+enum ctl_exit admin_notify(struct ctl *ctl, const char *path);
+
 /* DELETE 'path'. Like admin_post(). */
 enum ctl_exit admin_delete(struct ctl *ctl, const char *path, json_t **reply);
 

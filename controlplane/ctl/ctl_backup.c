@@ -219,6 +219,7 @@ static enum ctl_exit store_backup(struct ctl *ctl, struct link *link, int fd, ui
 	if (!job.reader)
 		return command_fail(ctl, CTL_ERROR, "out of memory");
 	progress_init_logged(&job.progress, ctl, "restored", item_count);
+	link->transfer->is_restore = true;
 	code = import_run(link->transfer, &job);
 	item_reader_destroy(job.reader);
 	progress_clear(&job.progress);

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "controlplane/cluster/restore_notice.h"
+#include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/data_client.h"
 #include "controlplane/util/printable.h"
 
@@ -17,6 +19,8 @@
 /* Bytes of an operation and its reply beside key and value, roughly. */
 #define OVERHEAD_SIZE 24u
 #define ATTEMPTS_MAX 3u
+/* A restore gives notice so often, and all members have heard it within this time. */
+#define NOTICE_MS (RESTORE_NOTICE_MS / 3)
 /* A datagram of the smallest MTU has room for a part of a large value beside such a key. */
 #define KEY_SIZE_AT_ANY_MTU 196u
 
@@ -123,6 +127,31 @@ static bool may_pass(enum godwit_status status)
 	       status == GODWIT_UNAVAILABLE || status == GODWIT_TOO_FEW_COPIES;
 }
 
+/* A restore goes on without a notice, because only a nearly full cluster needs one, and release 0.3.0 takes none. */
+static void give_notice(struct transfer *transfer)
+{
+	const uint64_t asked_ms = command_steady_ms();
+	enum ctl_exit code;
+
+	if (!transfer->is_restore || asked_ms < transfer->notice_due_ms)
+		return;
+	code = admin_notify(transfer->ctl, "/v1/cluster/restore-notice");
+	transfer->notice_due_ms = command_steady_ms() + NOTICE_MS;
+	if (code != CTL_OK)
+		return;
+	if (asked_ms >= transfer->notice_ends_ms)
+		transfer->notice_known_ms = transfer->notice_due_ms;
+	transfer->notice_ends_ms = asked_ms + RESTORE_NOTICE_MS;
+}
+
+static bool is_to_repeat(struct transfer *transfer, enum godwit_status status, uint16_t index)
+{
+	if (status == GODWIT_NO_SPACE)
+		return command_steady_ms() - transfer->took_ms < transfer->notice_known_ms;
+	return may_pass(status) && (transfer->stalled_ms < transfer->patience_ms ||
+				    ++transfer->attempts[index] < ATTEMPTS_MAX);
+}
+
 /* Hands out the results. Returns how many are to be repeated; their indexes are moved to the front. */
 static size_t take_results(struct transfer *transfer, const struct transfer_job *job)
 {
@@ -135,8 +164,7 @@ static size_t take_results(struct transfer *transfer, const struct transfer_job 
 		if (status == GODWIT_OK || status == GODWIT_NOT_FOUND ||
 		    status == GODWIT_EXISTS_ALREADY) {
 			job->take(job->context, index, &transfer->results[i]);
-		} else if (may_pass(status) && (transfer->stalled_ms < transfer->patience_ms ||
-						++transfer->attempts[index] < ATTEMPTS_MAX)) {
+		} else if (is_to_repeat(transfer, status, index)) {
 			transfer->indexes[repeated++] = index;
 		} else if (transfer->status == GODWIT_OK) {
 			transfer->status = status;
@@ -182,8 +210,10 @@ bool transfer_run(struct transfer *transfer, const struct transfer_job *job)
 	memset(transfer->attempts, 0, job->count);
 	for (size_t i = 0; i < job->count; i++)
 		transfer->queue[i] = (uint16_t)i;
-	while (first < job->count && transfer->status == GODWIT_OK && !caught_signal)
+	while (first < job->count && transfer->status == GODWIT_OK && !caught_signal) {
+		give_notice(transfer);
 		first = run_slice(transfer, job, first);
+	}
 	return first == job->count && transfer->status == GODWIT_OK;
 }
 

@@ -26,6 +26,8 @@ struct transfer_job {
 struct transfer {
 	/* The caller may set it: attempts count only when no operation has ended for so long. */
 	uint32_t patience_ms;
+	/* The caller may set it: ctl->admin is given notice while jobs run (restore_notice.h). */
+	bool is_restore;
 
 	uint64_t took_ms; /* the last slice */
 	uint64_t now_ms;  /* unix; when it was made, for describe(), or answered, for take() */
@@ -37,6 +39,9 @@ struct transfer {
 	struct ctl *ctl;
 	struct godwit *client;
 	size_t slice_bytes;
+	uint64_t notice_due_ms;
+	uint64_t notice_ends_ms;
+	uint64_t notice_known_ms;             /* by then all members have heard it */
 	uint64_t stalled_ms;                  /* since an operation has ended */
 	uint16_t queue[TRANSFER_COUNT_MAX];   /* the job's indexes in the order of their turns */
 	uint8_t attempts[TRANSFER_COUNT_MAX]; /* by index */

@@ -109,6 +109,28 @@ test_a_full_target_is_an_error() {
 	expect_outcome 5 'has evicted.*restore has failed' at 3 restore "$WORK/backup"
 }
 
+refuses_new_keys() {
+	! numbered_items 20 | sed "s/kept:/new$RANDOM:/" | item a import 2>"$WORK/output" && grep -q 'memory is full' "$WORK/output"
+}
+
+test_a_full_store_takes_its_own_backup_again() {
+	local count
+	production_form --set storage.memory=48M
+	numbered_items 90000 >"$WORK/items"
+	expect_outcome 5 'memory is full' item a import <"$WORK/items"
+	item a backup "$WORK/backup" >"$WORK/output" 2>&1
+	count=$(grep -c '^{"key"' "$WORK/backup")
+	item a flush >"$WORK/output"
+	expect_outcome 0 "is complete: $count items stored" item a restore "$WORK/backup"
+	sleep 17 # the notice ends, and the reserves close
+	wait_until 10 refuses_new_keys
+	node_kill b
+	production_start b
+	wait_until 60 ctl b health --ready >"$WORK/output" 2>&1
+	wait_until 10 has_copies a 2
+	expect_outcome 0 "is complete: 0 items stored, $count kept" item a restore "$WORK/backup"
+}
+
 test_a_loss_during_a_backup_or_a_restore_is_an_error() {
 	local hold
 	production_form --set cluster.copies=1 --set storage.snapshot=none

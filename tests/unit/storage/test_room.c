@@ -2,6 +2,7 @@
 /* What a shard's room predicts is what happens when the shard is filled. */
 #include "storage/room.h"
 
+#include "storage/shard_copy.h"
 #include "tests/unit/storage/shard_fixture.h"
 
 /* A key has 16 bytes, and a value 60 on average. */
@@ -85,6 +86,34 @@ static void a_new_copy_leaves_two_reserves(void)
 			ROOM_WORKER);
 }
 
+static uint64_t fill_as_backup(struct fixture *fixture, uint64_t count)
+{
+	while (shard_find_limit(fixture->shard, ROOM_FOR_WRITES) == ROOM_NO_LIMIT) {
+		CU_ASSERT_EQUAL_FATAL(fill(fixture, count, 16), 16);
+		count += 16;
+	}
+	return count;
+}
+
+static void an_open_reserve_takes_writes_up_to_its_last_quarter(void)
+{
+	struct fixture fixture;
+	uint64_t count;
+
+	fixture_open(&fixture,
+		     &(struct fixture_options){ .memory_bytes = 16 << 20, .partition_count = 4 });
+	count = fill_as_backup(&fixture, 0);
+	shard_open_reserve(fixture.shard, true);
+	CU_ASSERT_EQUAL(shard_find_limit(fixture.shard, ROOM_FOR_WRITES), ROOM_NO_LIMIT);
+	CU_ASSERT_EQUAL(shard_find_limit(fixture.shard, ROOM_FOR_COPY), ROOM_MEMORY);
+	shard_open_reserve(fixture.shard, false);
+	CU_ASSERT_EQUAL(shard_find_limit(fixture.shard, ROOM_FOR_WRITES), ROOM_MEMORY);
+	shard_open_reserve(fixture.shard, true);
+	fill_as_backup(&fixture, count);
+	CU_ASSERT_EQUAL(item_memory_slabs_left(fixture.memory), 3);
+	fixture_close(&fixture);
+}
+
 static void everything_fits_a_cache_and_a_node_that_says_nothing(void)
 {
 	const struct room_need need = { UINT32_MAX, UINT32_MAX };
@@ -101,6 +130,7 @@ int main(void)
 		UNIT_TEST(the_index_takes_its_growth_from_the_items),
 		UNIT_TEST(an_index_that_cannot_grow_is_the_limit),
 		UNIT_TEST(a_new_copy_leaves_two_reserves),
+		UNIT_TEST(an_open_reserve_takes_writes_up_to_its_last_quarter),
 		UNIT_TEST(everything_fits_a_cache_and_a_node_that_says_nothing),
 		{ NULL, NULL },
 	};
