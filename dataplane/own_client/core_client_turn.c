@@ -10,8 +10,9 @@
 #include "dataplane/own_client/core_client_ask.h"
 #include "dataplane/own_client/core_client_pace.h"
 
-/* Deadlines and changes of owners are looked at so often, at least. */
-#define LOOK_MS 4u
+/* Deadlines and changes of owners are looked at so often at least, and so many times within a limited wait. */
+#define LOOK_MS 20u
+#define LOOKS_PER_WAIT 16u
 
 /* ---- time ---- */
 
@@ -230,9 +231,14 @@ void core_client_poll(struct core_client *client)
 		look_at_questions(client);
 }
 
+static uint32_t look_ms(const struct core_client *client)
+{
+	return client->wait_ms ? RTE_MIN(client->wait_ms / LOOKS_PER_WAIT, LOOK_MS) : LOOK_MS;
+}
+
 uint64_t core_client_due_ms(const struct core_client *client)
 {
-	uint64_t now_ms = core_client_now_ms(client), due_ms = now_ms + LOOK_MS;
+	uint64_t now_ms = core_client_now_ms(client), due_ms = now_ms + look_ms(client);
 	uint32_t count = RTE_MIN(client->sequence - client->sequence_first + 1, PLACES);
 
 	if (client->open_count == 0)

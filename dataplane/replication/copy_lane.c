@@ -558,12 +558,16 @@ void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, uint8_t flag
 	lane->next = lane->acked + 1;
 }
 
+uint64_t copy_lane_repeat_ms(const struct copy_lane *lane)
+{
+	return lane->progress_ms + copy_window_wait_ms(&lane->window);
+}
+
 void copy_lane_tick(struct copy_lane *lane, uint64_t now_ms)
 {
 	measure(lane, now_ms);
 	fit(lane);
-	if (lane->next == lane->acked + 1 ||
-	    now_ms < lane->progress_ms + copy_window_wait_ms(&lane->window))
+	if (lane->next == lane->acked + 1 || now_ms < copy_lane_repeat_ms(lane))
 		return;
 	copy_window_time_out(&lane->window);
 	lane->progress_ms = now_ms;

@@ -106,6 +106,8 @@ void copy_lane_acknowledge(struct copy_lane *lane, uint64_t number, uint8_t flag
 
 /* To be called when the clock moves: sends again what waits for too long, and adjusts the size. */
 void copy_lane_tick(struct copy_lane *lane, uint64_t now_ms);
+/* When copy_lane_tick() sends the COPYs that are under way again, unless an answer comes first. */
+uint64_t copy_lane_repeat_ms(const struct copy_lane *lane);
 
 struct copy_lane_stats {
 	uint64_t done;    /* see copy_lane_done() */

@@ -27,7 +27,7 @@ static uint64_t way_due_ms(const struct core *core, const struct copy_way *way, 
 		return core->now_ms;
 	due_ms = copy_lane_stats(way->lane)->sent_ms + idle_ms;
 	if (awaits_answer)
-		due_ms = RTE_MIN(due_ms, core->now_ms + 1);
+		due_ms = RTE_MIN(due_ms, copy_lane_repeat_ms(way->lane));
 	return RTE_MAX(due_ms, core->now_ms + 1);
 }
 

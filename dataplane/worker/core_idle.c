@@ -38,7 +38,8 @@
 /* What the kernel has brought may take so many further turns: one for the replies that the first has released, and one that finds nothing. */
 #define UNLOOKED_TURNS_MAX 2u
 
-#define REST_MS_MIN 4u
+/* A rest after a request takes so long at least. Each rest that ends by its timer costs as much CPU time as a request. */
+#define REST_MS_MIN 20u
 #define NS_PER_MS 1000000u
 
 static void offer_cpu(struct core_idle *idle)
@@ -81,8 +82,8 @@ static bool has_unsent(const struct core *core)
 static bool may_rest(const struct core_idle *idle, const struct core *core)
 {
 	return core_sleep_is_woken(core) && !idle->is_woken_by_port &&
-	       core->now_ms >= idle->moving_until_ms &&
-	       core->command_seen == CORE_RUN && core->parking.count == 0 && !has_unsent(core);
+	       core->now_ms >= idle->moving_until_ms && core->command_seen == CORE_RUN &&
+	       core->parking.count == 0 && !has_unsent(core);
 }
 
 /* Requests that wait for a core without a CPU are noticed only if it oversleeps. So a rest is no longer than the time since the last request. */

@@ -14,7 +14,7 @@ import time
 import urllib.request
 from collections.abc import Callable
 
-# A thread that naps wakes 1,000 times a second or more. The rests after a request end after 4, 12, 28 ... 124 and 252 ms.
+# A thread that naps wakes 1,000 times a second or more. The rests after a request end after 20, 60, 140 and 300 ms.
 WAKE_UPS_MAX = 300
 LOOK_S, PAUSE_S, WOKEN_S = 0.4, 0.15, 0.05
 IN_A_ROW, ATTEMPTS_MAX = 2, 30
@@ -81,7 +81,28 @@ def memcached_wakes() -> None:
         is_woken(ask)
 
 
-CASES: tuple[Callable[..., None], ...] = (sleeps, datagrams_wake, http_wakes, memcached_wakes)
+def writes_are_light(*pids: str) -> None:
+    """The way of a write needs five wake-ups at most, and timers a few more. A busy machine lengthens the time in which those count."""
+    def count() -> int:
+        texts = [path.read_text() for pid in pids for path in pathlib.Path(f"/proc/{pid}/task").glob("*/status")]
+        return sum(int(text.split("\nvoluntary_ctxt_switches:")[1].split()[0]) for text in texts
+                   if "worker" in text.split()[1] or text.split()[1] == "grace")
+
+    writes, wake_ups = 300, 0.0
+    with socket.create_connection(("127.0.0.1", 11211), timeout=30) as client, client.makefile("rb") as answers:
+        for _ in range(ATTEMPTS_MAX):
+            before, began = count(), time.monotonic()
+            for number in range(writes):
+                client.sendall(b"set key%d 0 60 100\r\n%0100d\r\n" % (number % 100, number))
+                assert answers.readline() == b"STORED\r\n"
+                time.sleep(0.003)
+            wake_ups = count() - before - WAKE_UPS_MAX * (time.monotonic() - began)
+            if 0 < wake_ups <= 9 * writes:
+                return
+    raise AssertionError(f"a write causes {wake_ups / writes:.1f} wake-ups")
+
+
+CASES: tuple[Callable[..., None], ...] = (sleeps, datagrams_wake, http_wakes, memcached_wakes, writes_are_light)
 
 if __name__ == "__main__":
     {case.__name__: case for case in CASES}[sys.argv[1]](*sys.argv[2:])

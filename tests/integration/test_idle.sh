@@ -119,4 +119,19 @@ test_a_cluster_with_copies_sleeps_and_keeps_its_backups() {
 	! logged a/1 'is stalled' || fail "a worker was taken for a stalled one"
 }
 
+test_a_light_load_wakes_few_threads_also_in_a_full_cache() {
+	local cache=(--set cluster.copies=2 --set storage.mode=cache --set storage.memory=32M --set data.workers=1) pids
+	net_create a
+	socket_node 1 "${cache[@]}" --set cluster.bootstrap=on --set memcached.listen=11211 --set memcached.threads=0
+	socket_node 2 "${cache[@]}" --set cluster.join=127.0.0.1:7800
+	socket_node 3 "${cache[@]}" --set cluster.join=127.0.0.1:7800
+	wait_until 40 has_share n3
+	wait_until 40 has_copies a 2
+	pids=("$(node_pid a/1)" "$(node_pid a/2)" "$(node_pid a/3)")
+	look a writes_are_light "${pids[@]}"
+	in_net a "$BUILD/godwit-bench" --server 127.0.0.1 --follow-map --load 100k --value-size 1000 --duration 0 --quiet >"$WORK/output"
+	[ "$(ctl a --server 127.0.0.1 count)" -lt 60000 ] || fail "the cache has evicted too little to be full"
+	look a writes_are_light "${pids[@]}"
+}
+
 run_tests
