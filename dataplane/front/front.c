@@ -164,6 +164,8 @@ static uint64_t due_ms(void *context)
 	due = front_host_due_ms(&front->host);
 	if (front->to_serve)
 		due = RTE_MIN(due, front->core->now_ms + FRONT_STARVED_MS);
+	if (!LIST_EMPTY(&front->collecting))
+		due = RTE_MIN(due, front->collects_until_ms);
 	if (front->host.lacks_memory)
 		due = RTE_MIN(due, front->stalled_looked_ms + IDLE_LOOK_MS);
 	if (oldest && idle_ms != 0) {

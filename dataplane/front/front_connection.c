@@ -20,6 +20,9 @@
 /* With 'spares_kernel': bytes that a socket takes beyond what its client has room for. */
 #define UNSENT_SIZE 65536
 #define LINGER_US 100u
+/* See collect(). */
+#define COLLECT_MS 4u
+#define COLLECTED_SIZE_MAX 1024u
 
 /* ---- lists ---- */
 
@@ -210,11 +213,20 @@ void front_connection_open(struct front *front, const struct front_dialect *dial
 	front_count_add(connection->session.counters, FRONT_COUNT_TLS_CONNECTIONS, tls != NULL);
 }
 
+static void end_collecting(struct connection *connection)
+{
+	if (likely(!connection->is_collecting))
+		return;
+	LIST_REMOVE(connection, collecting);
+	connection->is_collecting = false;
+}
+
 void front_connection_lose(struct front *front, struct connection *connection)
 {
 	if (connection->is_lost)
 		return;
 	connection->is_lost = true;
+	end_collecting(connection);
 	show(front, connection->fd, NODE_ADDRESS_NONE);
 	tls_stream_destroy(connection->tls);
 	connection->tls = NULL;
@@ -550,6 +562,41 @@ static __attribute__((noinline)) bool catch_up(struct front *front, struct conne
 	return !connection->is_lost && connection->is_writable;
 }
 
+/* With order by connection, a pipeline's writes are answered one by one. While further commands wait, short replies are collected for
+ * at most COLLECT_MS, so that not each of them costs a send(). Returns whether the output waits.
+ */
+static bool collect(struct front *front, struct connection *connection, size_t input_size,
+		    const struct front_output *output)
+{
+	const struct front_session *session = &connection->session;
+
+	if (likely(session->open_count == 0) || session->line_mask != 0 ||
+	    (session->waiting_count == 0 && input_size < session->need) || output->used == 0 ||
+	    output->used > COLLECTED_SIZE_MAX || !connection->is_writable) {
+		end_collecting(connection);
+		return false;
+	}
+	if (connection->is_collecting)
+		return true;
+	if (LIST_EMPTY(&front->collecting))
+		front->collects_until_ms = front->core->now_ms + COLLECT_MS;
+	LIST_INSERT_HEAD(&front->collecting, connection, collecting);
+	connection->is_collecting = true;
+	return true;
+}
+
+/* These connections then count as behind, so serve() sends their output first. */
+static void send_collected(struct front *front)
+{
+	struct connection *connection;
+
+	while ((connection = LIST_FIRST(&front->collecting)) &&
+	       front->core->now_ms >= front->collects_until_ms) {
+		end_collecting(connection);
+		serve_later(front, connection);
+	}
+}
+
 /* A pipeline whose rest is with other workers of this node is answered within microseconds. If no other client waits, the core polls for
  * these answers, and sends all replies together. That saves a send() and a wake-up.
  */
@@ -577,13 +624,14 @@ static bool serve(struct front *front, struct connection *connection)
 		return true;
 	connection->lingers_until_tsc = 0;
 	/* No further command begins while the client does not read. */
-	if (unlikely(is_behind(connection)) && !has_lingered && !catch_up(front, connection))
+	if (unlikely(is_behind(connection)) && !has_lingered && !connection->is_collecting &&
+	    !catch_up(front, connection))
 		return connection->is_lost || read_ahead(front, connection) ||
 		       (connection->session.first && connection->session.is_starved);
 	output.used = take_held(front, &connection->output, front->output);
 	size = read_more(front, connection, take_held(front, &connection->input, front->input));
 	done = run(front, connection, size, &output);
-	if (!connection->is_lost &&
+	if (!connection->is_lost && !collect(front, connection, size - done, &output) &&
 	    (has_lingered || done == 0 || !begin_lingering(front, connection)))
 		write_output(front, connection, &output, false);
 	if (!connection->is_lost &&
@@ -636,6 +684,7 @@ uint32_t front_connections_serve(struct front *front)
 {
 	uint32_t served;
 
+	send_collected(front);
 	front_host_move_values(&front->host);
 	if (!front->to_serve || !front->to_serve->next)
 		return serve_listed(front);

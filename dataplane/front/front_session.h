@@ -163,8 +163,8 @@ struct front_session {
 	struct front_entry *last;
 	uint32_t entry_count;
 	uint32_t open_count;    /* of operations on their way */
-	uint32_t waiting_count; /* of operations that wait for their keys */
-	uint32_t large_count;   /* of entries with 'is_large' */
+	uint16_t waiting_count; /* of operations that wait for their keys */
+	uint16_t large_count;   /* of entries with 'is_large' */
 	uint32_t ahead_size;    /* the sum of that of its entries */
 	uint32_t line_mask;     /* the bits of a key's hash that choose its line: all or none */
 	bool is_over;           /* the client said goodbye, or is refused: nothing more is read */

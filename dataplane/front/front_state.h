@@ -8,6 +8,7 @@
 #define DATAPLANE_FRONT_FRONT_STATE_H
 
 #include <sys/epoll.h>
+#include <sys/queue.h>
 #include <sys/socket.h>
 
 #include "dataplane/front/front.h"
@@ -37,10 +38,11 @@ struct connection {
 	int fd;
 	bool is_readable;
 	bool is_writable;
-	bool is_shut;   /* the end of its input has arrived: no further event will tell it */
-	bool has_ended; /* the client sends nothing more */
-	bool is_lost;   /* nor does it read */
-	bool is_listed; /* as one that is to be served */
+	bool is_shut;       /* the end of its input has arrived: no further event will tell it */
+	bool has_ended;     /* the client sends nothing more */
+	bool is_lost;       /* nor does it read */
+	bool is_listed;     /* as one that is to be served */
+	bool is_collecting; /* its output waits for further replies of its pipeline */
 	struct tls_stream *tls;     /* NULL: it is in clear */
 	uint64_t lingers_until_tsc; /* 0: it does not wait for other workers with its output */
 	struct held input;
@@ -48,6 +50,7 @@ struct connection {
 	struct spool spool;
 	uint64_t active_ms;      /* when it last sent or read something */
 	struct connection *next; /* that is to be served */
+	LIST_ENTRY(connection) collecting;
 	struct connection *older;
 	struct connection *younger;
 	struct front_session
@@ -83,6 +86,8 @@ struct front {
 	bool has_work;             /* one of those to be served is not merely starved */
 	struct connection *to_serve;
 	struct connection *to_serve_last;
+	LIST_HEAD(, connection) collecting; /* those with 'is_collecting', which all send ... */
+	uint64_t collects_until_ms;         /* ... at this time */
 	struct ages open;
 	struct ages lost; /* those that wait for answers nobody reads */
 	uint8_t *input;
