@@ -86,6 +86,13 @@ test_values_reach_the_objects() {
 	expect_equal "a certificate of the chart" "$(rendered Secret/godwit-tls it)" None
 }
 
+test_a_cache_keeps_order_by_key() {
+	render --set mode=cache >"$WORK/rendered"
+	expect_match "options" "$(options)" 'tcp.order=key'
+	render --set mode=cache,options.tcp.order=connection >"$WORK/rendered"
+	expect_match "options" "$(options)" 'tcp.order=connection'
+}
+
 test_a_second_network_is_rendered() {
 	local network=(--set 'dataNetwork.attachment=fast,dataNetwork.allow={192.0.2.0/24}')
 	render "${network[@]}" --set dataNetwork.kind=af_xdp >"$WORK/rendered"
