@@ -107,7 +107,7 @@ enum front_asked front_entry_ask(struct front_session *session, const struct wir
 	if (older && (leave & FRONT_SAME_COMMAND) && use == FRONT_USE_WRITE &&
 	    session->line_mask == 0)
 		use = FRONT_USE_WRITE_MORE;
-	if (may_go(older, use, hash)) {
+	if (!older || may_go(older, use, hash)) {
 		if (unlikely(!core_client_ask(host->client, hash, &entry->question, op)))
 			return take_back(session, FRONT_NOT_NOW);
 		session->open_count++;

@@ -166,18 +166,18 @@ struct front_session {
 	uint16_t waiting_count; /* of operations that wait for their keys */
 	uint16_t large_count;   /* of entries with 'is_large' */
 	uint32_t ahead_size;    /* the sum of that of its entries */
-	uint32_t line_mask;     /* the bits of a key's hash that choose its line: all or none */
 	bool is_over;           /* the client said goodbye, or is refused: nothing more is read */
 	bool is_known;          /* the user has logged in */
 	bool is_starved;        /* it waits for what others use, and is to be run in each turn */
 	bool has_yielded;       /* it is starved only of time, so the core must not sleep */
-	bool is_held;    /* an entry has 'holds' */
-	size_t need;     /* bytes of input with which it could go on */
+	bool is_held;           /* an entry has 'holds' */
+	size_t need;            /* bytes of input with which it could go on */
 	size_t gathered; /* bytes at the end of the output that are a reply without its end */
 	uint64_t
 		short_since_ms; /* since then a command has found no memory; 0 = none waits for it */
 	struct node_address client; /* see front_refusal.h; set by whoever knows it */
 	struct node_address server; /* the address that the client has reached, in the same form */
+	uint32_t line_mask;         /* the bits of a key's hash that choose its line: all or none */
 	uint64_t users_serial;      /* of the set that 'user' is in; 0 = it has to be found */
 	const struct user *user;
 	struct user_proof proof;

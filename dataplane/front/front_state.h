@@ -57,6 +57,8 @@ struct connection {
 		session; /* is last, because the rest of the dialect's session follows it */
 };
 
+LIST_HEAD(connections, connection);
+
 /* Connections by their last activity. */
 struct ages {
 	struct connection *oldest;
@@ -86,8 +88,8 @@ struct front {
 	bool has_work;             /* one of those to be served is not merely starved */
 	struct connection *to_serve;
 	struct connection *to_serve_last;
-	LIST_HEAD(, connection) collecting; /* those with 'is_collecting', which all send ... */
-	uint64_t collects_until_ms;         /* ... at this time */
+	struct connections collecting; /* those with 'is_collecting', which all send ... */
+	uint64_t collects_until_ms;    /* ... at this time */
 	struct ages open;
 	struct ages lost; /* those that wait for answers nobody reads */
 	uint8_t *input;

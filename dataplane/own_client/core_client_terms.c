@@ -50,7 +50,7 @@ bool core_client_follow(struct core_client *client, struct core_lead lead,
 	struct core_parcel *parcel = lead.question->parcel, *kept = op ? NULL : question->parcel;
 	struct wire_request_op kept_op;
 
-	if (kept) {
+	if (!op) {
 		kept_op = core_client_operation_of(question);
 		op = &kept_op;
 	}

@@ -59,7 +59,8 @@ def beside(connect: Callable[[str], Link], load: Callable[[Link], None], work: C
 
 def resets(key: str) -> None:
     """GETSET, a script and a transaction each empty a counter that others increment all the time. No increment is lost."""
-    ways: list[list[Command]] = [[("GETSET", key, 0)], [("EVAL", TAKE, 1, key)], [("MULTI",), ("INCRBY", key, 0), ("GETSET", key, 0), ("EXEC",)]]
+    ways: list[list[Command]] = [[("GETSET", key, 0)], [("EVAL", TAKE, 1, key)],
+                                 [("MULTI",), ("INCRBY", key, 0), ("GETSET", key, 0), ("EXEC",)]]
     taken: list[int] = []
 
     def count(link: Link) -> None:
@@ -103,7 +104,8 @@ def pipelines(key: str) -> None:
 def locks(key: str) -> None:
     """A client releases its own lock, and not the one that has replaced it."""
     for mine, other in itertools.permutations(map(redis, HOSTS), 2):
-        assert mine.ask_all([("SET", key, "a", "NX"), ("EVAL", RELEASE, 1, key, "a"), ("SET", key, "a", "NX")]) == [b"+OK\r\n", b":1\r\n", b"+OK\r\n"]
+        replies = mine.ask_all([("SET", key, "a", "NX"), ("EVAL", RELEASE, 1, key, "a"), ("SET", key, "a", "NX")])
+        assert replies == [b"+OK\r\n", b":1\r\n", b"+OK\r\n"]
         other.ask("SET", key, "b")
         assert [mine.number("EVAL", RELEASE, 1, key, token) for token in "ab"] == [0, 1]
 
