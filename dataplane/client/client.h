@@ -55,6 +55,7 @@ struct godwit {
 
 	struct client_socket socket;
 	struct client_joiner *joiner;
+	uint32_t cut_number; /* of the next datagram in segments */
 	struct client_seeds seeds;
 	struct client_login login;
 	uint32_t greeted;  /* seeds and nodes so far, to go on from there */

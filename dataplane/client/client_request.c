@@ -37,11 +37,10 @@ static struct client_request_list *list_of(struct godwit *client, struct client_
 
 void client_request_charge(struct godwit *client, struct client_request *request)
 {
-	const uint32_t reply_size =
-		MIN(request->reply_size_max, request->session->datagram_size_max);
+	const uint32_t size = MAX(request->size, request->reply_size_max);
 
-	request->charge =
-		request->reply_frames * client_socket_charge(MAX(request->size, reply_size));
+	request->charge = request->frames *
+			  client_socket_charge(MIN(size, request->session->datagram_size_max));
 	client->charged += request->charge;
 }
 
@@ -243,7 +242,7 @@ static void make_fence(const struct godwit *client, struct client_request *reque
 static bool review(struct godwit *client, struct client_request *request)
 {
 	struct client_session *session = request->session;
-	bool is_too_long = request->size > session->path.size_max;
+	bool is_too_long = !request->cut && request->size > session->path.size_max;
 	bool is_too_wide = is_too_long || (must_limit_replies(session) &&
 					   request->reply_size_max > session->path.size_max);
 
@@ -314,10 +313,11 @@ static void mark_sent(struct godwit *client, struct client_request *request, boo
 /* The kernel knows that the path takes no datagram of this size. One that was sent before counts as lost. */
 static void on_too_long(struct godwit *client, struct client_request *request)
 {
-	bool can_shrink = request->size > CLIENT_PATH_SIZE_MIN;
+	uint32_t size = request->cut ? request->cut->path_size : request->size;
+	bool can_shrink = size > CLIENT_PATH_SIZE_MIN;
 
 	if (can_shrink)
-		client_path_refused(client, request->session, request->size);
+		client_path_refused(client, request->session, size);
 	if (can_shrink && request->transmissions == 0)
 		client_request_dissolve(client, request);
 	else
@@ -340,25 +340,46 @@ static struct client_datagram datagram_of(struct godwit *client, struct client_r
 							 sealed, request->size, request->stamp) };
 }
 
-/* One system call. False: nothing more can be sent now. */
-static bool flush_burst(struct godwit *client)
+/* As send_short(), for one long request. Segments that the kernel does not take count as lost. */
+static int send_long(struct godwit *client, struct client_request *request)
+{
+	const uint32_t path_size = request->session->path.size_max;
+	struct client_segments *cut = request->cut;
+	int sent;
+
+	if (cut->path_size != path_size)
+		client_segment_cut(client, cut, datagram_of(client, request, 0), path_size);
+	sent = cut->count ? client_socket_send(&client->socket, cut->segments, cut->count) : 1;
+	return MIN(sent, 1);
+}
+
+/* Sends the requests of the outbox up to the first long one. Returns how many the kernel took, or -errno. */
+static int send_short(struct godwit *client)
 {
 	struct client_datagram datagrams[CLIENT_SOCKET_BURST];
 	struct client_request *request;
 	size_t count = 0;
-	int sent;
 
 	TAILQ_FOREACH(request, &client->outbox, link)
 	{
-		if (count == CLIENT_SOCKET_BURST)
+		if (count == CLIENT_SOCKET_BURST || request->cut)
 			break;
 		wire_put_u32(request->bytes + WIRE_AT_MAP_VERSION, client->map.version);
 		datagrams[count] = datagram_of(client, request, count);
 		count++;
 	}
-	if (count == 0)
+	return client_socket_send(&client->socket, datagrams, count);
+}
+
+/* One system call. False: nothing more can be sent now. */
+static bool flush_burst(struct godwit *client)
+{
+	struct client_request *first = TAILQ_FIRST(&client->outbox);
+	int sent;
+
+	if (!first)
 		return false;
-	sent = client_socket_send(&client->socket, datagrams, count);
+	sent = first->cut ? send_long(client, first) : send_short(client);
 	for (int i = 0; i < sent; i++)
 		mark_sent(client, TAILQ_FIRST(&client->outbox), true);
 	if (sent > 0)

@@ -48,7 +48,8 @@ struct client_request {
 	bool has_value;         /* in its reply */
 	bool is_fence;
 	uint32_t reply_size_max;
-	uint32_t reply_frames; /* that its reply is expected to take */
+	uint32_t frames; /* that it or its reply is expected to take */
+	struct client_segments *cut; /* NULL unless it is long */
 	uint32_t charge; /* its part of the client's 'charged' */
 	uint32_t op_count;
 	uint32_t live_count;                  /* operations not yet resolved */

@@ -70,6 +70,7 @@ struct load {
 	uint32_t value_count;   /* replies with a value ... */
 	uint32_t limited_count; /* ... and those among them that are GETs, sent as GET_PART */
 	bool has_write;
+	bool is_long; /* it is one write that travels in segments */
 };
 
 static bool load_add(struct load *load, const struct client_session *session,
@@ -107,16 +108,19 @@ static uint32_t reply_size_max_of(const struct client_session *session, const st
 	return load->has_write ? session->datagram_size_max : session->long_size_max;
 }
 
-static uint32_t reply_frames_of(const struct client_session *session, const struct load *load)
+static uint32_t frames_of(const struct client_session *session, const struct load *load)
 {
-	return howmany(MIN(load->reply_size_guess, reply_size_max_of(session, load)),
-		       session->datagram_size_max);
+	const uint32_t reply_size = MIN(load->reply_size_guess, reply_size_max_of(session, load));
+
+	return howmany(MAX(load->size, reply_size), session->datagram_size_max);
 }
 
 /* Its count is 0 when nothing can be sent now. */
 static struct load measure(struct godwit *client, const struct client_session *owner,
 			   struct client_session *session)
 {
+	/* A carrier cannot forward a long write to an older node. Only an upload shows progress on a slow network. */
+	bool may_be_long = owner == session && client->parts_max == 0;
 	bool may_write = client_session_may_write(client, owner, session);
 	struct load load = { .value_size = value_size_guess(client),
 			     .size = WIRE_HEADER_SIZE,
@@ -137,6 +141,11 @@ static struct load measure(struct godwit *client, const struct client_session *o
 		}
 		if (load.count || !client_path_may_risk(&session->path, operation->wire_size))
 			break;
+		load.is_long = may_be_long && client_segment_suits(session, operation);
+		if (load.is_long) {
+			load_add(&load, session, operation);
+			break;
+		}
 		client_transfer_split(client, session, operation);
 		operation = TAILQ_FIRST(&owner->queue);
 	}
@@ -150,8 +159,9 @@ static struct load measure(struct godwit *client, const struct client_session *o
 static struct client_request *create(struct client_session *session, const struct load *load)
 {
 	size_t operations_size = load->count * sizeof(struct client_operation *);
+	size_t cut_size = load->is_long ? sizeof(struct client_segments) : 0;
 	struct client_request *request =
-		malloc(sizeof(*request) + operations_size + load->count + load->size);
+		malloc(sizeof(*request) + cut_size + operations_size + load->count + load->size);
 
 	if (!request)
 		return NULL;
@@ -160,9 +170,13 @@ static struct client_request *create(struct client_session *session, const struc
 					    .op_count = load->count,
 					    .live_count = load->count,
 					    .reply_size_max = reply_size_max_of(session, load),
-					    .reply_frames = reply_frames_of(session, load),
+					    .frames = frames_of(session, load),
 					    .size = load->size };
-	request->operations = (struct client_operation **)(request + 1);
+	if (load->is_long) {
+		request->cut = (struct client_segments *)(request + 1);
+		request->cut->path_size = 0;
+	}
+	request->operations = (struct client_operation **)((char *)(request + 1) + cut_size);
 	request->opcodes = (uint8_t *)(request->operations + load->count);
 	request->bytes = request->opcodes + load->count;
 	return request;

@@ -1,17 +1,59 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps a buffer for each place of a joiner. */
+/* Keeps the bytes of segments: those of a request, and a buffer for each place of a joiner. */
 #include "dataplane/client/client_segment.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "dataplane/client/client.h"
+#include "dataplane/wire/wire_opcode.h"
 
 #define SHORT_REPLIES_US 5000000u
+#define HEADERS_SIZE (WIRE_SEGMENT_HEADER_SIZE + WIRE_FRAGMENT_HEADER_SIZE)
+/* With shorter segments a datagram could have too many fragments. No node has so small an MTU. */
+#define SEGMENT_SIZE_MIN (HEADERS_SIZE + howmany(WIRE_JOINED_SIZE_MAX, WIRE_JOINER_FRAGMENTS_MAX))
+
+static_assert(WIRE_JOINER_FRAGMENTS_MAX <= CLIENT_SOCKET_BURST, "one call sends a long request");
 
 struct client_joiner {
 	struct wire_joiner fragments;
 	uint8_t datagrams[WIRE_JOINER_PLACES][WIRE_JOINED_SIZE_MAX]; /* resident as far as used */
 };
+
+bool client_segment_suits(const struct client_session *session,
+			  const struct client_operation *operation)
+{
+	const uint32_t size = WIRE_HEADER_SIZE + operation->wire_size;
+
+	return size > session->datagram_size_max && size <= session->long_size_max &&
+	       wire_opcode_rule(operation->opcode)->stores_value &&
+	       operation->value_size <= WIRE_LONG_VALUE_SIZE &&
+	       operation->value_size <= session->large_value_size_max;
+}
+
+void client_segment_cut(struct godwit *client, struct client_segments *cut,
+			struct client_datagram datagram, uint32_t path_size)
+{
+	struct wire_fragment rest = { .total = (uint16_t)datagram.size,
+				      .size = (uint16_t)datagram.size,
+				      .bytes = datagram.bytes };
+	const uint32_t size_max = MAX(path_size, SEGMENT_SIZE_MIN);
+	uint8_t *at = cut->bytes;
+
+	/* The first number is random, so that nobody else can add a fragment, and so that it differs from an earlier handle's. */
+	if (client->cut_number == 0)
+		client->cut_number = (uint32_t)client->world.random(client->world.context);
+	rest.number = client->cut_number++;
+	cut->path_size = path_size;
+	for (cut->count = 0; rest.size > 0; cut->count++) {
+		uint8_t *segment = at;
+
+		at = wire_fragment_write(wire_segment_begin(segment, 0),
+					 segment + MIN(size_max, HEADERS_SIZE + rest.size), &rest);
+		cut->segments[cut->count] = (struct client_datagram){ datagram.address, segment,
+								      (size_t)(at - segment) };
+	}
+}
 
 static bool take_fragment(struct godwit *client, const struct client_datagram *segment,
 			  const struct wire_fragment *fragment, client_datagram_handler *handle)

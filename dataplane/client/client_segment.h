@@ -1,11 +1,29 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Joins the segments of long replies, and gives them up on a path that loses them. */
+/* Cuts long writes into segments, joins those of long replies, and gives up such replies on a path that loses them. */
 #ifndef DATAPLANE_CLIENT_CLIENT_SEGMENT_H
 #define DATAPLANE_CLIENT_CLIENT_SEGMENT_H
 
 #include "dataplane/client/client_session.h"
 #include "dataplane/client/client_socket.h"
 #include "dataplane/wire/wire_segment.h"
+
+/* The segments of a long request. Each transmission sends the same ones, so the node can join those of several. */
+struct client_segments {
+	uint32_t path_size; /* for which they were cut; 0 = they were not yet */
+	uint32_t count;
+	struct client_datagram segments[WIRE_JOINER_FRAGMENTS_MAX];
+	uint8_t bytes[WIRE_JOINED_SIZE_MAX +
+		      WIRE_JOINER_FRAGMENTS_MAX *
+			      (WIRE_SEGMENT_HEADER_SIZE + WIRE_FRAGMENT_HEADER_SIZE)];
+};
+
+/* Whether the operation fits no frame of the node, but may be sent to it in segments. */
+bool client_segment_suits(const struct client_session *session,
+			  const struct client_operation *operation);
+
+/* Cuts a datagram, sealed if the handle is, for a path that takes 'path_size' bytes. */
+void client_segment_cut(struct godwit *client, struct client_segments *cut,
+			struct client_datagram datagram, uint32_t path_size);
 
 /* It is allocated for the first segment, and free() ends it. */
 struct client_joiner;

@@ -81,7 +81,7 @@ struct client_session {
 	uint64_t boot_id;   /* 0 = no session was ever granted */
 	uint32_t node_ipv4; /* the alias of the node's address in the map; 0 = not told */
 	uint32_t datagram_size_max;
-	uint32_t long_size_max; /* of the reply to a read; at least datagram_size_max */
+	uint32_t long_size_max; /* of a write, or the reply to a read; at least datagram_size_max */
 	uint32_t value_size_max;
 	uint32_t large_value_size_max; /* of a value in parts; 0 = none may be */
 	uint32_t span_max;
@@ -94,6 +94,7 @@ struct client_session {
 	struct client_operation_list queue; /* not yet in a datagram */
 	uint32_t queue_count;
 	uint32_t queue_bytes;
+	uint32_t uploads; /* whose turn has come */
 
 	uint32_t next_sequence;
 	uint32_t oldest_sequence; /* none before it is outstanding */

@@ -95,8 +95,11 @@ static void send_parts(struct godwit *client, struct client_transfer *transfer)
 {
 	struct wire_transfer_part named;
 
-	if (client->parts_max != 0)
-		transfer->machine.limits.window = client->parts_max;
+	transfer->machine.limits.window =
+		client->parts_max != 0
+			? client->parts_max
+			: CLIENT_PARTS_MAX * CLIENT_TRANSFERS_FEW /
+				  MAX(client->transfers_active, CLIENT_TRANSFERS_FEW);
 	while (wire_transfer_next(&transfer->machine, client->now_us, &named)) {
 		if (wire_transfer_is_publication(&named))
 			publish(client, transfer, &named);
@@ -107,15 +110,26 @@ static void send_parts(struct godwit *client, struct client_transfer *transfer)
 
 /* ---- turns ---- */
 
+/* start_next() looks past so many values that wait for a worker, so that a long queue does not cost time for each of its values. */
+#define PASSED_OVER_MAX 64u
+
 static void start_next(struct godwit *client)
 {
+	const uint32_t active_max = client->parts_max ? CLIENT_TRANSFERS_FEW : CLIENT_TRANSFERS_MAX;
 	struct client_transfer *transfer;
+	uint32_t passed_over = 0;
 
 	TAILQ_FOREACH (transfer, &client->transfers, link) {
-		if (client->transfers_active == CLIENT_TRANSFERS_MAX)
+		if (client->transfers_active >= active_max || passed_over == PASSED_OVER_MAX)
 			return;
 		if (transfer->is_active)
 			continue;
+		if (transfer->uploads_to && transfer->uploads_to->uploads == WIRE_UPLOADS_MAX) {
+			passed_over++;
+			continue;
+		}
+		if (transfer->uploads_to)
+			transfer->uploads_to->uploads++;
 		transfer->is_active = true;
 		client->transfers_active++;
 		send_parts(client, transfer);
@@ -164,6 +178,8 @@ static void begin(struct godwit *client, const struct client_session *session,
 					 ++client->upload_number);
 	else
 		wire_transfer_init_read(&transfer->machine, limits);
+	if (wire_opcode_rule(operation->opcode)->stores_value)
+		transfer->uploads_to = client_session_lookup(client, session->address);
 	transfer->operation = operation;
 	operation->transfer = transfer;
 	TAILQ_INIT(&transfer->parts);
@@ -179,6 +195,8 @@ void client_transfer_end(struct godwit *client, struct client_operation *operati
 	take_back(client, transfer, true);
 	TAILQ_REMOVE(&client->transfers, transfer, link);
 	client->transfers_active -= transfer->is_active;
+	if (transfer->uploads_to)
+		transfer->uploads_to->uploads -= transfer->is_active;
 	free(transfer->value);
 	free(transfer);
 	if (client->pending_max > 0) /* the handle is not being closed */

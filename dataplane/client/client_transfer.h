@@ -16,15 +16,18 @@
  * same as GET.
  */
 
-/* Parts of one value under way, and values at a time; others wait for their turn. */
+/* So many parts of one value are under way at most, and so many values. Others wait for their turn. */
 #define CLIENT_PARTS_MAX 32u
-#define CLIENT_TRANSFERS_MAX WIRE_UPLOADS_MAX
+#define CLIENT_TRANSFERS_MAX 32u
+/* More values than these share the parts that these may have. With client_transfer_follow_progress() no more begin. */
+#define CLIENT_TRANSFERS_FEW 4u
 
 struct client_transfer {
 	TAILQ_ENTRY(client_transfer) link;
 	struct client_operation *operation; /* the caller's ... */
 	struct wire_request_op whole;       /* ... as it was submitted */
 	struct client_operation_list parts; /* under way */
+	struct client_session *uploads_to;  /* when it began; NULL for a read */
 	bool is_active;                     /* its turn has come */
 	uint8_t *value;                     /* that is read */
 	uint8_t publication[WIRE_REQUEST_OP_SIZE + 12 + WIRE_KEY_SIZE_MAX + WIRE_UPLOAD_SIZE +

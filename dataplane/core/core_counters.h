@@ -47,7 +47,7 @@
 	X(DATAGRAMS_UNSEALED, datagrams_unsealed,                                                  \
 	  "datagrams sent in clear, because the other node does not seal as this one does")        \
 	X(SEGMENTS_SENT, segments_sent, "frames sent with fragments of datagrams")                 \
-	X(SEGMENTS_RECEIVED, segments_received, "such frames received from members")               \
+	X(SEGMENTS_RECEIVED, segments_received, "such frames received")                            \
 	X(WRITES_SHED, writes_shed, "requests dropped because writes overload the node")           \
 	X(REPLIES_HELD, replies_held, "replies that waited for a backup")                          \
 	X(REQUESTS_PARKED, requests_parked, "requests that waited for the end of a migration")     \

@@ -10,6 +10,8 @@
 static_assert(WIRE_JOINED_SIZE_MAX == DATAGRAM_SIZE_MAX,
 	      "a joined datagram fits the buffers of a core");
 
+static_assert(WIRE_LONG_VALUE_SIZE == VALUE_SIZE_MAX, "clients know what one operation can store");
+
 static uint32_t value_size_of(uint32_t reply_size)
 {
 	return MIN(reply_size - WIRE_HEADER_SIZE - WIRE_REPLY_OP_SIZE, VALUE_SIZE_MAX);

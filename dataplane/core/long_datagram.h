@@ -7,8 +7,8 @@
 #include "dataplane/wire/wire_segment.h"
 
 /* Inside a node, a long datagram is one frame in a buffer of the long pool. No device sees such a buffer: segment_cut.h copies from it,
- * and segment_join.h into it. Long are COPYs, the requests of nodes and their replies, and replies to the reads of clients that take
- * segments.
+ * and segment_join.h into it. Long are COPYs, the requests of nodes and their replies, and, for clients that take segments, their
+ * requests and the replies to their reads.
  */
 #define LONG_DATAGRAM_ROOM                                                                         \
 	(RTE_PKTMBUF_HEADROOM + PACKET_HEADERS_SIZE + WIRE_JOINED_SIZE_MAX + 2 * WIRE_FORWARD_SIZE)

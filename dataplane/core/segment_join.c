@@ -11,6 +11,14 @@ struct arrival {
 	struct rte_mbuf *mbuf;
 	struct packet_view view;
 	enum drop_reason reason;
+	bool is_from_member; /* for a segment */
+};
+
+/* Datagrams of which some fragments have come. */
+struct unfinished {
+	struct wire_joiner fragments;
+	/* Each place in use has a buffer. One that was given up keeps it until the place is used again. */
+	struct rte_mbuf *datagrams[WIRE_JOINER_PLACES];
 };
 
 struct segment_joiner {
@@ -18,9 +26,9 @@ struct segment_joiner {
 	uint32_t count;
 	const uint8_t *at; /* the next fragment of that segment; NULL: none was read yet */
 	struct arrival backlog[PORT_BURST_MAX];
-	struct wire_joiner fragments;
-	/* Each place in use has a buffer. One that was given up keeps it until the place is used again. */
-	struct rte_mbuf *datagrams[WIRE_JOINER_PLACES];
+	struct unfinished of_members;
+	/* A session shows only in the joined datagram, so any host can take these places. */
+	struct unfinished of_others;
 };
 
 struct segment_joiner *segment_joiner_create(void)
@@ -34,11 +42,11 @@ void segment_joiner_destroy(struct segment_joiner *joiner)
 		return;
 	for (uint32_t i = joiner->next; i < joiner->count; i++)
 		rte_pktmbuf_free(joiner->backlog[i].mbuf);
-	rte_pktmbuf_free_bulk(joiner->datagrams, WIRE_JOINER_PLACES);
+	rte_pktmbuf_free_bulk(joiner->of_members.datagrams, WIRE_JOINER_PLACES);
+	rte_pktmbuf_free_bulk(joiner->of_others.datagrams, WIRE_JOINER_PLACES);
 	free(joiner);
 }
 
-/* Strangers must not take the places of the joiner. */
 static bool is_from_member(const struct core *core, const struct packet_view *view)
 {
 	uint32_t step = 0;
@@ -46,8 +54,7 @@ static bool is_from_member(const struct core *core, const struct packet_view *vi
 	if (core->shared->local.is_ipv6 &&
 	    route_is_impostor(core->route, view->source_ipv4, packet_remote_ipv6(view->frame)))
 		return false;
-	return core->shared->long_pool &&
-	       route_next_peer(core->route, view->source_ipv4, view->source_port, &step);
+	return route_next_peer(core->route, view->source_ipv4, view->source_port, &step);
 }
 
 static bool is_segment(const struct arrival *arrival)
@@ -64,9 +71,11 @@ void segment_join_begin(struct core *core, struct rte_mbuf *const *mbufs,
 	for (uint32_t i = 0; i < count; i++) {
 		struct arrival *arrival = &joiner->backlog[i];
 
-		*arrival = (struct arrival){ mbufs[i], core->views[i], reasons[i] };
-		if (is_segment(arrival) && !is_from_member(core, &arrival->view))
-			arrival->reason = DROP_SEGMENT_FOREIGN;
+		*arrival = (struct arrival){ mbufs[i], core->views[i], reasons[i], false };
+		if (is_segment(arrival) && !core->shared->long_pool)
+			arrival->reason = DROP_WIRE_BAD_VERSION;
+		arrival->is_from_member =
+			is_segment(arrival) && is_from_member(core, &arrival->view);
 	}
 	joiner->next = 0;
 	joiner->count = count;
@@ -93,19 +102,20 @@ static bool store(struct core *core, struct rte_mbuf **datagram,
 }
 
 /* Returns the datagram that the fragment completes, without its headers, or NULL. */
-static struct rte_mbuf *join(struct core *core, const struct packet_view *segment,
+static struct rte_mbuf *join(struct core *core, const struct arrival *segment,
 			     const struct wire_fragment *fragment)
 {
-	const struct node_address from =
-		node_address_ipv4(segment->source_ipv4, segment->source_port);
-	struct wire_joiner *fragments = &core->joiner->fragments;
-	struct rte_mbuf **datagrams = core->joiner->datagrams, *whole = NULL;
+	const struct node_address from = packet_client(&core->shared->local, &segment->view);
+	struct unfinished *unfinished =
+		segment->is_from_member ? &core->joiner->of_members : &core->joiner->of_others;
+	struct wire_joiner *fragments = &unfinished->fragments;
+	struct rte_mbuf **datagrams = unfinished->datagrams, *whole = NULL;
 	const uint64_t begun = fragments->begun, lost = fragments->lost;
 	int place;
 
 	if (fragment->size == fragment->total)
 		return store(core, &whole, fragment, true) ? whole : NULL;
-	place = wire_joiner_add(fragments, &from, segment->payload[WIRE_AT_SEGMENT_SENDER],
+	place = wire_joiner_add(fragments, &from, segment->view.payload[WIRE_AT_SEGMENT_SENDER],
 				fragment, core->now_ms);
 	core_count_add(&core->counters, COUNT_DROP_FIRST + DROP_SEGMENT_MISSING - 1,
 		       fragments->lost - lost);
@@ -120,6 +130,11 @@ static struct rte_mbuf *join(struct core *core, const struct packet_view *segmen
 	return whole;
 }
 
+static bool may_send(const struct arrival *segment, uint8_t kind)
+{
+	return segment->is_from_member ? wire_kind_is_of_members(kind) : kind == WIRE_REQUEST;
+}
+
 /* Gives the datagram the headers of its last segment, and judges it as if it had come in one frame. */
 static enum drop_reason restore(const struct core *core, struct rte_mbuf *datagram, uint16_t size,
 				const struct arrival *segment, struct packet_view *view)
@@ -131,8 +146,7 @@ static enum drop_reason restore(const struct core *core, struct rte_mbuf *datagr
 	view->frame = rte_pktmbuf_mtod(datagram, uint8_t *);
 	view->payload = view->frame + PACKET_HEADERS_SIZE;
 	view->payload_size = size;
-	if (!wire_kind_is_of_members(view->payload[WIRE_AT_KIND]) ||
-	    wire_is_segment(view->payload, size))
+	if (!may_send(segment, view->payload[WIRE_AT_KIND]) || wire_is_segment(view->payload, size))
 		return DROP_SEGMENT_BAD;
 	if (datagram->data_len >
 	    long_datagram_frame_size(core->shared, core->shared->datagram_size_max))
@@ -158,7 +172,7 @@ static struct rte_mbuf *next_datagram(struct core *core, const struct arrival *s
 			core_count_drop(&core->counters, DROP_SEGMENT_BAD);
 			return NULL;
 		}
-		datagram = join(core, &segment->view, &fragment);
+		datagram = join(core, segment, &fragment);
 		if (datagram) {
 			*reason = restore(core, datagram, fragment.total, segment, view);
 			return datagram;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Turns the segments of other nodes back into datagrams, before anything else reads them. */
+/* Turns the segments of members and clients back into datagrams, before anything else reads them. */
 #ifndef DATAPLANE_CORE_SEGMENT_JOIN_H
 #define DATAPLANE_CORE_SEGMENT_JOIN_H
 

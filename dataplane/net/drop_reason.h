@@ -59,8 +59,7 @@
 	X(FORWARD_NO_ROOM, forward_no_room, "a buffer without room for a FORWARD's headers")       \
 	X(COPY_FOREIGN, copy_foreign, "COPY or COPIED, not from a node that is expected to send it") \
 	X(COPY_BAD, copy_bad, "COPIED that makes no sense")                                        \
-	X(SEGMENT_FOREIGN, segment_foreign, "a segment that is not from a member")                 \
-	X(SEGMENT_BAD, segment_bad, "a segment with an impossible or repeated fragment")           \
+	X(SEGMENT_BAD, segment_bad, "an impossible, repeated or unexpected fragment")              \
 	X(SEGMENT_MISSING, segment_missing, "a datagram of which a segment did not come")          \
 	X(SEAL_FORGED, seal_forged, "a sealed datagram that no member or session has sealed")      \
 	X(SEAL_STALE, seal_stale, "a sealed datagram that was held up for seconds, or replayed")   \

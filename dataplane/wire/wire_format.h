@@ -59,7 +59,7 @@ enum wire_kind {
  *
  * ipv4 is the alias of the node's address: see node_address.h.
  * repeat_ms, uptime_ms and ipv4 may be 0: a client or node that does not tell. features and large_value_size_max may be 0: there are none.
- * long_size_max is the size of the longest reply that a client with takes_segments = 1 may get: see wire_segment.h. Other clients get 0.
+ * long_size_max is the size of the longest datagram of a client with takes_segments = 1: see wire_segment.h. Other clients get 0.
  * stage 1: 'challenge' is to be echoed in a second HELLO from the same address and port.
  * stage 2: the header carries the granted session_id and token.
  * stage 3: the node refuses clients in clear, or the ticket of this one: see wire_client_seal.h.

@@ -34,7 +34,7 @@ struct wire_hello_reply {
 	uint32_t features; /* enum wire_feature: those that all nodes of the cluster have */
 	uint32_t
 		large_value_size_max; /* bytes of a value that comes and goes in parts; 0 = none does */
-	uint32_t long_size_max;       /* bytes of a reply in segments; 0 = there are none */
+	uint32_t long_size_max;       /* bytes of a datagram in segments; 0 = there are none */
 };
 
 /* Writers fill WIRE_HELLO_BODY_SIZE bytes. Readers return false when 'size' is less, and judge

@@ -24,7 +24,7 @@
  * offset  the place of 'bytes' in it. They go on to the end of the datagram, or to the end of the segment if that comes first.
  *
  * A rest that is too short for a fragment is padding. So all segments of a series but the last have one size, and Linux can send and
- * receive the series as one message. A datagram is sealed before it is cut. Segments are never repeated: the datagram is.
+ * receive the series as one message. A datagram is sealed before it is cut. Nobody asks for a lost segment: the sender repeats the datagram.
  */
 #define WIRE_SEGMENT_VERSION (0x40u | WIRE_VERSION)
 #define WIRE_SEGMENT_HEADER_SIZE 4u
@@ -33,13 +33,15 @@
 
 /* The longest REQUEST or REPLY that may travel in segments. With its FORWARD it fills a jumbo frame of IPv6. */
 #define WIRE_LONG_SIZE 8888u
+/* The largest value in such a request, with its client flags. */
+#define WIRE_LONG_VALUE_SIZE 8192u
 /* The largest 'total' is the payload of a jumbo frame of IPv4. */
 #define WIRE_JOINED_SIZE_MAX 8972u
 
 /* A node sets this bit in the token of a client that takes segments, and clears it in all others. So the owner of a key sees it, too. */
 #define WIRE_TOKEN_TAKES_SEGMENTS UINT64_C(1)
 
-/* A node takes only these kinds in segments. PINGs are left out, because they measure single frames. */
+/* Members send each other only these kinds in segments. PINGs are left out, because they measure single frames. */
 static inline bool wire_kind_is_of_members(uint8_t kind)
 {
 	return kind == WIRE_FORWARD || kind == WIRE_FORWARD_REPLY || kind == WIRE_COPY ||

@@ -199,9 +199,19 @@ static bool is_of_node(const struct request *request)
 	return request->view->source_ipv4 == REQUEST_LOCAL_IPV4;
 }
 
-/* Whether the request, or its shortest reply, may have 'size' bytes. Only those of nodes may be long. */
-static inline bool is_size_allowed(const struct core *core, const struct request *request,
-				   uint32_t size)
+/* A long request is a node's own, or has come in segments. */
+static inline bool is_size_allowed(const struct core *core, const struct request *request)
+{
+	const uint32_t size = request->view->payload_size;
+
+	return likely(size <= core->shared->short_size_max) ||
+	       (request->mbuf->pool == core->shared->long_pool &&
+		size <= core->shared->datagram_size_max);
+}
+
+/* Whether the shortest reply to the request may have 'size' bytes. */
+static inline bool is_reply_allowed(const struct core *core, const struct request *request,
+				    uint32_t size)
 {
 	return likely(size <= core->shared->short_size_max) ||
 	       (is_of_node(request) && size <= core->shared->datagram_size_max);
@@ -362,7 +372,9 @@ static bool fits_owner(const struct core *core, const struct request *request,
 		       const struct request_summary *summary)
 {
 	const struct route_peer *owner = &core->route->peers[summary->foreign_node];
-	uint32_t size = is_of_node(request) ? owner->datagram_size_max : owner->short_size_max;
+	const bool is_long = request->view->payload_size > core->shared->short_size_max;
+	const uint32_t size =
+		is_of_node(request) || is_long ? owner->datagram_size_max : owner->short_size_max;
 
 	return size == 0 || (request->view->payload_size <= size &&
 			     WIRE_HEADER_SIZE + summary->reply_size_min <= size);
@@ -563,7 +575,7 @@ static __rte_always_inline bool admit(struct core *core, struct request *request
 				      const struct request_summary *summary)
 {
 	/* larger than clients are told: it could not be forwarded, and is refused whoever owns its keys */
-	if (unlikely(!is_size_allowed(core, request, request->view->payload_size))) {
+	if (unlikely(!is_size_allowed(core, request))) {
 		core_count(&core->counters, COUNT_REQUESTS_REFUSED);
 		refuse_each(core, request, summary, WIRE_TOO_LARGE);
 		return false;
@@ -800,7 +812,7 @@ static bool is_whole(const struct core *core, const struct request *request, con
 {
 	return request->view->wire.op_count != 0 &&
 	       end == request->payload + request->view->payload_size &&
-	       is_size_allowed(core, request, WIRE_HEADER_SIZE + summary->reply_size_min);
+	       is_reply_allowed(core, request, WIRE_HEADER_SIZE + summary->reply_size_min);
 }
 
 /* A request whose operations fit one batch joins those that are already in it. */

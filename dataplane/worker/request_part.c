@@ -8,6 +8,7 @@
 #include "dataplane/replication/replication_hooks.h"
 #include "dataplane/core/request_local.h"
 #include "dataplane/wire/wire_part.h"
+#include "dataplane/wire/wire_segment.h"
 #include "storage/large_read.h"
 
 static_assert(WIRE_PART_SIZE_MIN == LARGE_PIECE_SIZE_MIN &&
@@ -232,6 +233,13 @@ void request_value_copy(const struct request_value *value, uint8_t *to)
 	}
 }
 
+/* A client without segments keeps the limit that HELLO_REPLY has told it. */
+static bool may_send_long(const struct packet_view *view)
+{
+	return view->source_ipv4 == REQUEST_LOCAL_IPV4 ||
+	       (view->wire.token & WIRE_TOKEN_TAKES_SEGMENTS);
+}
+
 static enum wire_status store_parts(const struct execution *e, uint32_t size,
 				    struct item_attributes attributes, uint64_t *version)
 {
@@ -240,8 +248,7 @@ static enum wire_status store_parts(const struct execution *e, uint32_t size,
 	struct large_manifest manifest;
 	enum wire_status status;
 
-	/* A client keeps the limit that HELLO_REPLY has told it. */
-	if (e->request->view->source_ipv4 != REQUEST_LOCAL_IPV4 ||
+	if (!may_send_long(e->request->view) ||
 	    size > RTE_MIN(e->core->shared->large_value_size_max, VALUE_SIZE_MAX))
 		return WIRE_TOO_LARGE;
 	flush_if_due(

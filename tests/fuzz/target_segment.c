@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Any segments, at a node that takes them from a member, and at a handle of libgodwit. */
+/* Any segments, at a node that takes them from a member and a stranger, and at a handle of libgodwit. */
 #include "dataplane/client/client.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/unit_cluster.h"
 
 enum { NODE, PEER };
 
-/* An input is a list of segments: u8 tens of milliseconds that pass, u16 size, and the bytes from 'sender' on. */
+/* An input is a list of segments: u8 tens of milliseconds that pass, u16 size, and the bytes from 'sender' on. An odd time marks the stranger's. */
 #define BYTES_MAX (UNIT_NODE_PAYLOAD_MAX - WIRE_AT_SEGMENT_SENDER)
 
 static struct unit_cluster cluster;
@@ -30,8 +30,9 @@ static bool check_joined(struct godwit *client, struct client_datagram *datagram
 
 static void step(struct fuzz_reader *reader, struct godwit *client, struct node_address address)
 {
-	const struct unit_client peer = { .ipv4 = UNIT_NODE_IPV4 + PEER, .port = UNIT_NODE_PORT };
 	const uint64_t passed_ms = UINT64_C(10) * fuzz_u8(reader);
+	const struct unit_client peer = { .ipv4 = UNIT_NODE_IPV4 + PEER,
+					  .port = passed_ms % 20 ? 40000 : UNIT_NODE_PORT };
 	size_t size = fuzz_u16(reader) % (BYTES_MAX + 1);
 	const uint8_t *bytes = fuzz_bytes(reader, size, &size);
 	struct unit_datagram segment = { WIRE_AT_SEGMENT_SENDER + size,

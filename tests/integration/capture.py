@@ -41,9 +41,8 @@ def look_at_client(frame, key_prefix, counts, nonces):
         return
     if frame[43] == CLIENT_SEALED:
         counts["client_sealed"] += 1
-        nonce = frame[26:34] + frame[46:58]
-        counts["repeated_nonces"] += nonce in nonces
-        nonces.add(nonce)
+        # A long write is repeated byte for byte, which does not use its nonce for a second text.
+        counts["repeated_nonces"] += nonces.setdefault(frame[26:34] + frame[46:58], frame[-16:]) != frame[-16:]
     else:
         counts["client_clear"] += frame[44] not in HANDSHAKE_KINDS and frame[45] != 0
 
@@ -63,7 +62,7 @@ def look_at(frame, key_prefix, counts, nonces):
         counts[KINDS[frame[44]]] += 1
         nonce = frame[26:34] + frame[45:46] + frame[50:58]  # from whom to whom, sealer, counter
         counts["repeated_nonces"] += nonce in nonces
-        nonces.add(nonce)
+        nonces[nonce] = frame[-16:]
     else:
         counts["clear"] += 1
 
@@ -74,7 +73,7 @@ def main():
     sockets = [eth.Wire(port).socket for port in sys.argv[2:]]
     counts = collections.Counter(dict.fromkeys(["keys", "values", "bus", "clear", "repeated_nonces", *KINDS.values(),
                                                "client_readable", "client_sealed", "client_clear"], 0))
-    nonces, fragments = set(), collections.defaultdict(dict)
+    nonces, fragments = {}, collections.defaultdict(dict)
 
     def read(port):
         for frame in joined(port.recv(65536), fragments):

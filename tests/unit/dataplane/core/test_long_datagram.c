@@ -337,28 +337,76 @@ static void gathered_datagrams_keep_their_order(void)
 	end();
 }
 
-/* Sends a PING in a segment. */
-static void send_segment(const struct unit_client *sender)
+/* Sends the next segment of a datagram to the sender's node. */
+static void send_segment(const struct unit_client *sender, struct wire_fragment *rest, size_t size)
 {
-	uint8_t ping[WIRE_HEADER_SIZE], payload[2048];
-	struct wire_fragment rest = { .total = sizeof(ping), .size = sizeof(ping), .bytes = ping };
-	struct unit_datagram segment = { .size = WIRE_SEGMENT_HEADER_SIZE +
-						 WIRE_FRAGMENT_HEADER_SIZE + sizeof(ping) };
+	struct unit_datagram segment;
+	uint8_t *at = wire_segment_begin(segment.payload, 0), frame[2048];
 
-	wire_header_write(ping, &(struct wire_header){ .kind = WIRE_PING });
-	wire_fragment_write(wire_segment_begin(segment.payload, 0), segment.payload + segment.size,
-			    &rest);
-	CU_ASSERT_EQUAL(unit_exchange(&cluster.nodes[OWNER], sender, 0, &segment, payload), 0);
+	segment.size =
+		(size_t)(wire_fragment_write(at, segment.payload + size, rest) - segment.payload);
+	unit_cluster_send(&cluster, frame, unit_frame(frame, sender, 0, &segment));
+	unit_cluster_pump(&cluster);
 }
 
-static void segments_of_strangers_and_other_kinds_are_dropped(void)
+static enum wire_status set_in_segments(struct unit_client *client, uint32_t size)
 {
+	struct wire_request_op op = unit_operation(WIRE_SET, "k", NULL);
+	uint8_t bytes[WIRE_JOINED_SIZE_MAX];
+	struct wire_fragment rest = { .bytes = bytes };
+	struct unit_datagram head;
+
+	op.value = memset(story.value, (int)size + 1, size);
+	op.value_size = size;
+	unit_request_begin(&head, client);
+	memcpy(bytes, head.payload, WIRE_HEADER_SIZE);
+	bytes[WIRE_AT_OP_COUNT] = 1;
+	wire_request_op_write(bytes + WIRE_HEADER_SIZE, &op);
+	rest.size = rest.total = (uint16_t)(WIRE_HEADER_SIZE + wire_request_op_size(&op));
+	while (rest.size > 0)
+		send_segment(client, &rest, 1000);
+	CU_ASSERT(unit_cluster_take(&cluster, client, 0, bytes) > WIRE_HEADER_SIZE);
+	return (enum wire_status)bytes[WIRE_HEADER_SIZE + WIRE_AT_REPLY_STATUS];
+}
+
+static void the_long_write_of_a_client_reaches_only_an_owner_that_takes_it(void)
+{
+	struct unit_client client;
+
+	for (uint32_t node = OWNER; node <= ENTRY; node++) {
+		begin(0);
+		client = greet(node, 40000, true);
+		CU_ASSERT_EQUAL(set_in_segments(&client, WIRE_LONG_VALUE_SIZE + 1), WIRE_TOO_LARGE);
+		CU_ASSERT_EQUAL(set_in_segments(&client, WIRE_LONG_SIZE), WIRE_TOO_LARGE);
+		CU_ASSERT_EQUAL(set_in_segments(&client, WIRE_LONG_VALUE_SIZE), WIRE_OK);
+		check_read(unit_operation(WIRE_GET, "k", NULL), WIRE_LONG_VALUE_SIZE);
+		end();
+	}
+	begin(OLD_OWNER);
+	client = greet(ENTRY, 40000, true);
+	CU_ASSERT_EQUAL(set_in_segments(&client, 2000), WIRE_NOT_OWNER);
+	end();
+}
+
+/* The datagram is a FORWARD with a wrong token, which is counted when it was joined. */
+static void strangers_displace_no_datagram_of_a_member(void)
+{
+	const struct unit_client member = { .ipv4 = UNIT_NODE_IPV4 + ENTRY,
+					    .port = UNIT_NODE_PORT };
+	const struct unit_client stranger = { .ipv4 = member.ipv4, .port = 40000 };
+	const uint8_t forward[100] = { WIRE_MAGIC, WIRE_VERSION, WIRE_FORWARD };
+	struct wire_fragment rest = { 0, sizeof(forward), 0, sizeof(forward), forward }, other;
+
 	begin(0);
-	send_segment(&(struct unit_client){ .ipv4 = UNIT_NODE_IPV4 + ENTRY, .port = 40000 });
-	CU_ASSERT_EQUAL(counter(OWNER, "drop_segment_foreign"), 1);
-	send_segment(
-		&(struct unit_client){ .ipv4 = UNIT_NODE_IPV4 + ENTRY, .port = UNIT_NODE_PORT });
+	send_segment(&member, &rest, 70);
+	for (uint32_t i = 0; i < 2 * WIRE_JOINER_PLACES; i++) {
+		other = (struct wire_fragment){ i, sizeof(forward), 0, sizeof(forward), forward };
+		send_segment(&stranger, &other, 70);
+	}
+	send_segment(&stranger, &other, 70);
 	CU_ASSERT_EQUAL(counter(OWNER, "drop_segment_bad"), 1);
+	send_segment(&member, &rest, 70);
+	CU_ASSERT_EQUAL(counter(OWNER, "drop_forward_foreign"), 1);
 	end();
 }
 
@@ -373,7 +421,8 @@ int main(void)
 		UNIT_TEST(a_lower_limit_of_values_holds),
 		UNIT_TEST(only_reads_of_clients_that_asked_get_segments),
 		UNIT_TEST(gathered_datagrams_keep_their_order),
-		UNIT_TEST(segments_of_strangers_and_other_kinds_are_dropped),
+		UNIT_TEST(the_long_write_of_a_client_reaches_only_an_owner_that_takes_it),
+		UNIT_TEST(strangers_displace_no_datagram_of_a_member),
 		{ NULL, NULL },
 	};
 
