@@ -19,6 +19,7 @@
 #include "tests/unit/unit_require.h"
 #include "controlplane/cluster/cluster_margin.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/restore_notice.h"
 #include "controlplane/membership/node_session.h"
 #include "dataplane/dataplane_copies.h"
 
@@ -737,6 +738,7 @@ void sim_node_tell_health(struct sim_node *node, uint32_t troubles)
 		cluster_collect_lack(node->cluster, &health);
 	}
 	cluster_collect_losses(node->cluster, &health);
+	restore_notice_collect(node->cluster, &health);
 	cluster_set_health(node->cluster, &health);
 	send_asks(node);
 }

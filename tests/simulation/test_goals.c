@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Whole clusters that follow the plan in their table. */
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/restore_notice.h"
 #include "tests/simulation/cluster_scenes.h"
 
 static const struct sim_layout fourth_away = { .away = 1u << 3 };
@@ -238,6 +239,28 @@ SCENE(a_node_that_fills_up_is_relieved_for_good, .node_count = 3, .partition_cou
 	CU_ASSERT(stays_calm(sim));
 }
 
+SCENE(a_node_is_relieved_only_after_a_restore, .node_count = 3, .partition_count = 32,
+      .worker_count = 1, .is_auto = true, .is_filling = true, .balance = BALANCE_COUNT,
+      .balancing.lasting_ms = 20000)
+{
+	uint32_t full, owned, round = 0;
+	const struct room *room;
+
+	begin(sim);
+	full = (find_leader(sim) + 1) % 3;
+	owned = owned_by(sim, full);
+	room = &gossip_self(sim->servers[full].node->gossip)->health.room;
+	for (; round < 40 && room->used_bytes <= 9 * room->free_bytes; round++) {
+		restore_notice_give(sim->servers[full].node->cluster);
+		fill(sim, full, 50, round);
+		wait_s(sim, 1);
+	}
+	wait_s(sim, 10);
+	CU_ASSERT_EQUAL(owned_by(sim, full), owned);
+	wait_s(sim, 15);
+	CU_ASSERT(owned_by(sim, full) < owned);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -251,6 +274,7 @@ int main(void)
 		UNIT_TEST(moves_that_are_under_way_go_on_when_a_node_joins),
 		UNIT_TEST(a_plan_whose_leader_dies_between_two_pieces_is_made_again),
 		UNIT_TEST(a_node_that_fills_up_is_relieved_for_good),
+		UNIT_TEST(a_node_is_relieved_only_after_a_restore),
 		{ 0 },
 	};
 
