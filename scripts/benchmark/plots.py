@@ -115,9 +115,10 @@ def draw_costs(found: dict[str, dict[str, dict[str, float]]], path: pathlib.Path
                     [[(float(size), cost) for size, cost in by_size.items()] for by_size in ways.values()])
               for command, ways in found.items()]
     draw_file(path, f"""
-set multiplot layout 1,{len(panels)} margins 0.12,0.96,0.22,0.85 spacing 0.08 \
+set multiplot layout 1,{len(panels)} margins 0.12,0.96,0.15,0.85 spacing 0.08 \
     title "CPU time of all servers for one request, with two copies" textcolor rgb "{TEXT}"
-set key at screen 0.52,0.04 center horizontal maxrows 1 width -4
+set key inside top left vertical Left reverse
+set xrange [90:1.1e6]
 set logscale xy
 set format y "%g"
 set yrange [{min(costs) / 1.5}:{max(costs) * 1.5}]

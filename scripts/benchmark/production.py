@@ -6,7 +6,6 @@ import functools
 import json
 import shutil
 import statistics
-import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -84,14 +83,14 @@ def store(run: Run, system: System, size: int) -> None:
 
 
 class RowLoad:
-    """One valkey-benchmark for each host. It takes a number of requests, which is chosen by the rate of the run before."""
+    """One valkey-benchmark for each host. It takes a number of requests, which is chosen by their cost in the run before."""
 
     def __init__(self, run: Run, system: System, row: Row) -> None:
         self.system, self.row = system, row
         (self.unlock,) = {ask(host, "script", "load", UNLOCK) for host in system.hosts}
-        self.rate = 0.0
+        self.rate = 0.0  # requests in a CPU second of the servers
         store(run, system, row.size)
-        for _ in range(3):
+        for _ in range(2):
             self.cost_us(SECONDS / 2)
 
     def argv(self, host: str, tag: str, pipelines: int) -> list[str]:
@@ -107,11 +106,12 @@ class RowLoad:
         system, row = self.system, self.row
         pipelines = max(round((row.rate or self.rate) * seconds / row.depth), 4 * row.clients) // len(system.hosts)
         requests = pipelines * row.depth * len(system.hosts)
-        before, began = system.cpu_us(), time.monotonic()
+        before = system.cpu_us()
         with concurrent.futures.ThreadPoolExecutor() as pool:
             list(pool.map(output_of, map(functools.partial(self.argv, pipelines=pipelines), system.hosts, system.tags)))
-        self.rate = requests / (time.monotonic() - began)
-        return (system.cpu_us() - before) / requests
+        cost_us = (system.cpu_us() - before) / requests
+        self.rate = 1e6 / cost_us
+        return cost_us
 
 
 def take_turns(run: Run, loads: Mapping[str, Callable[[float], float]]) -> dict[str, list[float]]:
