@@ -150,7 +150,7 @@ static void handle_accept_loss(void *context, const struct admin_request *reques
 }
 
 static void handle_restore_notice(void *context, const struct admin_request *request,
-				 struct admin_reply *reply)
+				  struct admin_reply *reply)
 {
 	if (!admin_body_read(request, reply, "{}", "{!}"))
 		return;
