@@ -10,7 +10,8 @@
 
 /* Each parked request may be long. The others are in bursts, mailboxes and the joiner, or are replies that a front has not sent yet. */
 #define BUFFERS_PER_CORE (PARKED_MAX + 1024u)
-#define CACHE_SIZE 32u
+/* A core reuses the buffers that it freed last, which the CPU still has in its cache. The pool itself gives out the oldest. */
+#define CACHE_SIZE 128u
 
 int long_buffers_init(struct long_buffers *buffers, struct core_shared *shared, const char *name,
 		      uint32_t core_count)

@@ -229,10 +229,24 @@ static bool takes_verdict(const struct resp_batch *batch)
 	return batch->is_transaction && !batch->has_several_keys;
 }
 
+/* Whether the batch is an MGET in which no key after 'last' can fail any more. Its further values then need not be kept. */
+static bool is_rest_sound(struct resp_batch *batch, const struct resp_call *last)
+{
+	const struct resp_call *call = &batch->calls[batch->count - 1 - batch->sound];
+
+	if (batch->calls[0].fold != RESP_FOLD_ARRAY)
+		return false;
+	for (; call > last && (call->reply.kind == RESP_STRING || call->reply.kind == RESP_NULL);
+	     call--)
+		batch->sound++;
+	return call <= last;
+}
+
 void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 			   const struct resp_call *last)
 {
-	if (host->large_size > resp_room_half(host) && !batch->stays_whole && !takes_verdict(batch))
+	if ((host->large_size > resp_room_half(host) || is_rest_sound(batch, last)) &&
+	    !batch->stays_whole && !takes_verdict(batch))
 		join_until(host, batch, last + 1);
 }
 

@@ -68,6 +68,7 @@ struct resp_batch {
 	uint32_t begun;  /* calls that were given to entries */
 	uint32_t joined; /* calls whose replies may be told */
 	uint32_t told;
+	uint32_t sound; /* the last so many calls of an MGET are known to have succeeded */
 	uint32_t count;
 	struct resp_call calls[];
 };
