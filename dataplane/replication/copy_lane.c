@@ -39,6 +39,7 @@ struct kept {
 	uint32_t backlog; /* bytes that are acknowledged with it */
 	uint16_t size;    /* bytes, once it is closed */
 	bool is_repeated;
+	bool is_single; /* it is one frame, and was first sent when no other was on its way */
 	uint8_t payload[];
 };
 
@@ -218,7 +219,7 @@ void copy_lane_limit_flight(struct copy_lane *lane, uint64_t size)
 
 uint32_t copy_lane_round_trip_ms(const struct copy_lane *lane)
 {
-	return lane->acked > 0 ? lane->window.shortest_ms : 0;
+	return lane->window.way_ms;
 }
 
 uint64_t copy_lane_used(const struct copy_lane *lane)
@@ -244,7 +245,7 @@ bool copy_lane_is_cramped(const struct copy_lane *lane, uint32_t share)
 /* A clock of milliseconds shows a round trip as up to one shorter than it is. */
 static void measure(struct copy_lane *lane, uint64_t now_ms)
 {
-	uint64_t round_trip_ms = copy_lane_round_trip_ms(lane) + UINT64_C(1);
+	uint64_t round_trip_ms = (lane->acked > 0 ? lane->window.shortest_ms : 0) + UINT64_C(1);
 
 	if (now_ms < lane->measured_ms + MEASURE_MS + round_trip_ms)
 		return;
@@ -440,6 +441,7 @@ static void note_sent(struct copy_lane *lane, struct kept *copy, uint64_t now_ms
 	lane->frames += frames_of(copy);
 	if (lane->next > lane->sent_max) {
 		lane->frames_sent += frames_of(copy);
+		copy->is_single = lane->frames_sent == 1;
 		lane->sent_max = lane->next;
 		copy->sent_ms = now_ms;
 		copy->item_ms = now_ms + lane->item_shift_ms;
@@ -523,6 +525,7 @@ static void advance(struct copy_lane *lane, uint64_t number, uint64_t now_ms)
 		.first_ms = (uint32_t)(now_ms - copy->sent_ms),
 		.last_ms = (uint32_t)now_ms - copy->last_ms,
 		.is_repeated = copy->is_repeated,
+		.is_single = copy->is_single,
 	};
 
 	copy_window_advance(&lane->window, &progress, now_ms);

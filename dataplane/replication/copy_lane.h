@@ -59,7 +59,7 @@ void copy_lane_widen(struct copy_lane *lane, uint32_t size, bool is_paced);
 
 /* From now on it has about 'size' bytes on their way at most, whatever its window allows. */
 void copy_lane_limit_flight(struct copy_lane *lane, uint64_t size);
-/* The shortest round trip so far; 0 before the first answer. */
+/* The round trip without queues, as far as that is known; 0 before the first answer. */
 uint32_t copy_lane_round_trip_ms(const struct copy_lane *lane);
 /* Bytes that are not acknowledged. */
 uint64_t copy_lane_used(const struct copy_lane *lane);

@@ -87,11 +87,18 @@ void copy_window_advance(struct copy_window *window, const struct copy_progress 
 	note_shortest(window, progress, now_ms);
 	window->doubtful_ms = progress->is_repeated ? progress->first_ms : 0;
 	note_round_trip(window, ms, now_ms);
+	if (progress->is_single && !progress->is_repeated) {
+		window->single_ms = ms;
+		window->way_ms += ms / 8;
+	}
+	window->way_ms = RTE_MIN(window->way_ms, progress->first_ms);
+	window->way_ms = RTE_MAX(window->way_ms, window->shortest_ms);
 	window->patience = 0;
 	window->credit += progress->count;
 	if (queued_ms(window, ms) >= QUEUE_LONG_MS)
 		resize(window, RTE_MIN(window->size, progress->underway) / 2);
-	else if (queued_ms(window, RTE_MAX(ms, window->recent_ms)) < QUEUE_SHORT_MS)
+	else if (RTE_MAX(ms, window->recent_ms) <
+		 RTE_MAX(window->shortest_ms, window->single_ms) + QUEUE_SHORT_MS)
 		resize(window, window->size + progress->count);
 	else if (window->credit >= window->size)
 		resize(window, RTE_MIN(window->size, progress->underway) + 1);

@@ -15,6 +15,7 @@
  *      an answer, long queues; a gap      is halved
  *      no answer in time                  is one: the lane sends nothing new, so the other node sees that this one hears nothing
  *
+ * Queues count as short while the lane adds little to what a single COPY meets. So a way that has become longer does not keep it small.
  * A long COPY counts as many times as it would fill frames of 1,500 bytes.
  *
  * Thread safety: one thread. Time is the caller's.
@@ -28,6 +29,8 @@ struct copy_window {
 	uint32_t shortest_ms;
 	uint32_t recent_ms;  /* rises at once, and falls with each answer */
 	uint32_t longest_ms; /* rises at once, and falls with time */
+	uint32_t single_ms;  /* of the last COPY that was on its way alone */
+	uint32_t way_ms;     /* falls at once, and rises slowly with 'single_ms' */
 	uint64_t forgotten_ms;
 	uint64_t risen_ms;    /* when 'recent_ms' last did */
 	uint64_t alone_ms;    /* since then one COPY at a time was answered late; 0 = not so */
@@ -41,6 +44,7 @@ struct copy_progress {
 	uint32_t first_ms; /* since the newest of them was first sent */
 	uint32_t last_ms;  /* and last: the round trip took at least so long */
 	bool is_repeated;  /* that COPY: nobody knows which sending is answered */
+	bool is_single;    /* that COPY: none was on its way before it */
 };
 
 void copy_window_begin(struct copy_window *window);

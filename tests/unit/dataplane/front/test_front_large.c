@@ -8,7 +8,7 @@
 #include "tests/unit/dataplane/front/front_story.h"
 
 /* Partition 1 is of node 1, and partition 2 of node 2. */
-#define FOR_EACH_DIALECT(story)                                                                    \
+#define FOR_EACH_DIALECT()                                                                         \
 	for (struct story *story = begin(&resp_dialect); story; story = next_story(story))
 
 struct text {
@@ -186,7 +186,7 @@ static uint64_t count_at(const struct story *story, uint32_t node, enum core_cou
 
 static void the_values_of_a_pipeline_travel_together(void)
 {
-	FOR_EACH_DIALECT(story)
+	FOR_EACH_DIALECT()
 	{
 		add_sets(story, 1, 20, 20000);
 		CU_ASSERT(finish(story) <= 5);
@@ -199,7 +199,7 @@ static void the_commands_of_one_key_keep_their_order(void)
 {
 	static const uint32_t sizes[] = { 300000, 20000, 100, 50000, 4000 };
 
-	FOR_EACH_DIALECT(story)
+	FOR_EACH_DIALECT()
 	{
 		for (uint32_t i = 0; i < 10; i++) {
 			add_sets(story, 1, 2, sizes[i % 5]);
@@ -212,7 +212,7 @@ static void the_commands_of_one_key_keep_their_order(void)
 
 static void values_go_ahead_only_within_their_share_of_the_memory(void)
 {
-	FOR_EACH_DIALECT(story)
+	FOR_EACH_DIALECT()
 	{
 		add_sets(story, 1, 20, 100000);
 		finish(story);
@@ -239,7 +239,7 @@ static void readers_of_one_version_share_a_transfer(void)
 
 static void a_backup_takes_the_bytes_from_its_own_memory(void)
 {
-	FOR_EACH_DIALECT(story)
+	FOR_EACH_DIALECT()
 	{
 		add_backup(story, 0);
 		for (uint32_t size = 2000; size < 300000; size *= 2) {
@@ -274,7 +274,7 @@ static void only_the_outlined_version_of_a_copy_is_near(void)
 
 static void a_silent_owner_gets_one_window_and_holds_up_no_other(void)
 {
-	FOR_EACH_DIALECT(story)
+	FOR_EACH_DIALECT()
 	{
 		for (uint32_t size = 8000; size <= 128000; size *= 16) {
 			uint64_t before = count_at(story, 2, COUNT_OP_SET);
@@ -340,10 +340,27 @@ static void long_replies_to_writes_are_repeated_after_a_loss(void)
 	end(story);
 }
 
+/* The replies have more bytes than the lane's list holds, so some writes have to be put off. */
+static void long_replies_that_wait_for_a_backup_are_not_lost(void)
+{
+	struct story *story = begin(&memcached_dialect);
+
+	add_backup(story, 2);
+	add_sets(story, 1, 60, 8000);
+	add_reads(story, "get", 60, 8000);
+	finish(story);
+	deaf_node = 2;
+	add_reads(story, "gat 100", 60, 8000);
+	make_trips(story, 200);
+	deaf_node = UNIT_CLUSTER_NODES_MAX;
+	finish(story);
+	end(story);
+}
+
 /* Others hold all memory for a while. */
 static void a_read_without_memory_lets_the_core_sleep(void)
 {
-	FOR_EACH_DIALECT(story)
+	FOR_EACH_DIALECT()
 	{
 		add_sets(story, 1, 3, 100000);
 		finish(story);
@@ -382,7 +399,7 @@ static void a_socket_may_take_any_share_of_a_reply(void)
 {
 	static const size_t rooms[] = { 0, 3, 9, 16000, 134490, 200001, 200009, 200010, 300000 };
 
-	FOR_EACH_DIALECT(story)
+	FOR_EACH_DIALECT()
 	{
 		add_backup(story, 0);
 		story->output.pass = pass_some;
@@ -409,6 +426,7 @@ int main(void)
 		UNIT_TEST(parts_wait_for_a_silent_backup_and_let_others_pass),
 		UNIT_TEST(a_refused_value_asks_with_one_part),
 		UNIT_TEST(long_replies_to_writes_are_repeated_after_a_loss),
+		UNIT_TEST(long_replies_that_wait_for_a_backup_are_not_lost),
 		UNIT_TEST(a_read_without_memory_lets_the_core_sleep),
 		UNIT_TEST(a_socket_may_take_any_share_of_a_reply),
 		{ NULL, NULL },

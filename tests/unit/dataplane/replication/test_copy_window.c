@@ -207,6 +207,32 @@ static void a_long_way_is_no_queue(void)
 	}
 }
 
+static void a_way_that_has_become_longer_takes_a_burst(void)
+{
+	begin();
+	way.backlog = 1;
+	run(100);
+	way.delay_ms = 60;
+	run(1000);
+	CU_ASSERT_EQUAL(copy_lane_round_trip_ms(way.lanes[0]), 60);
+	way.backlog = 128;
+	run(5 * 61);
+	CU_ASSERT(way.useful >= (uint64_t)LANE_COUNT * way.backlog * VALUE_SIZE);
+	end();
+}
+
+static void long_copies_stay_within_the_bytes_of_a_flight(void)
+{
+	begin();
+	copy_lane_destroy(way.lanes[0]);
+	way.lanes[0] = copy_lane_create(8900);
+	copy_lane_limit_flight(way.lanes[0], 50000);
+	way.backlog = 200;
+	send_all(0);
+	CU_ASSERT(way.offered > 40000 && way.offered < 60000);
+	end();
+}
+
 /* How long a write takes whose COPY is lost. */
 static uint32_t lose_one(void)
 {
@@ -297,6 +323,8 @@ int main(void)
 		UNIT_TEST(a_narrow_link_carries_mostly_news),
 		UNIT_TEST(a_deep_queue_is_not_filled),
 		UNIT_TEST(a_long_way_is_no_queue),
+		UNIT_TEST(a_way_that_has_become_longer_takes_a_burst),
+		UNIT_TEST(long_copies_stay_within_the_bytes_of_a_flight),
 		UNIT_TEST(a_link_that_is_quick_again_repeats_quickly),
 		UNIT_TEST(late_answers_after_a_pause_cost_no_lease),
 		UNIT_TEST(losses_are_not_taken_for_a_long_round_trip),
