@@ -19,6 +19,7 @@ void resp_batch_join(struct front_host *host, struct resp_batch *batch);
 
 /* Half-built replies would wait for each other's room. So while half of the room is used, this joins the calls up to 'last', which are
  * done, as far as they can be told. A key of such an MGET that fails afterwards is an error within the array.
+ * It also joins them if all later keys of an MGET have succeeded.
  */
 void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 			   const struct resp_call *last);
