@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <netinet/tcp.h>
 #include <rte_branch_prediction.h>
-#include <rte_cycles.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -19,10 +18,9 @@
 #define SPARING_FILL_SIZE 8192u
 /* With 'spares_kernel': bytes that a socket takes beyond what its client has room for. */
 #define UNSENT_SIZE 65536
-#define LINGER_US 100u
 /* See collect(). */
 #define COLLECT_MS 4u
-#define COLLECTED_SIZE_MAX 1024u
+#define COLLECTED_SIZE_MAX 8192u
 
 /* ---- lists ---- */
 
@@ -562,16 +560,27 @@ static __attribute__((noinline)) bool catch_up(struct front *front, struct conne
 	return !connection->is_lost && connection->is_writable;
 }
 
-/* With order by connection, a pipeline's writes are answered one by one. While further commands wait, short replies are collected for
- * at most COLLECT_MS, so that not each of them costs a send(). Returns whether the output waits.
+/* Whether the client is likely to wait for further replies before it uses those that are ready. A client that keeps sending may be many
+ * threads, each of which waits for one reply. But with order by connection they wait for each other anyway.
+ */
+static bool awaits_more(const struct connection *connection, size_t input_size)
+{
+	const struct front_session *session = &connection->session;
+
+	if (likely(wants_input(connection)))
+		return false;
+	return connection->has_one_batch ||
+	       (session->line_mask == 0 &&
+		(session->waiting_count > 0 || input_size >= session->need));
+}
+
+/* The answers to a pipeline come one by one, from several owners. Short replies are collected for at most COLLECT_MS, so that not each
+ * of them costs a send(). Returns whether the output waits.
  */
 static bool collect(struct front *front, struct connection *connection, size_t input_size,
 		    const struct front_output *output)
 {
-	const struct front_session *session = &connection->session;
-
-	if (likely(session->open_count == 0) || session->line_mask != 0 ||
-	    (session->waiting_count == 0 && input_size < session->need) || output->used == 0 ||
+	if (output->used == 0 || !awaits_more(connection, input_size) ||
 	    output->used > COLLECTED_SIZE_MAX || !connection->is_writable) {
 		end_collecting(connection);
 		return false;
@@ -597,18 +606,6 @@ static void send_collected(struct front *front)
 	}
 }
 
-/* A pipeline whose rest is with other workers of this node is answered within microseconds. If no other client waits, the core polls for
- * these answers, and sends all replies together. That saves a send() and a wake-up.
- */
-static bool begin_lingering(const struct front *front, struct connection *connection)
-{
-	if (likely(connection->session.open_count < FRONT_PIPELINE_MIN) ||
-	    front->host.is_gathering || !front->core->route->serves_all || !connection->is_writable)
-		return false;
-	connection->lingers_until_tsc = rte_rdtsc() + rte_get_tsc_hz() * LINGER_US / US_PER_S;
-	return true;
-}
-
 /* Returns whether it has to be served again without an event. */
 static bool serve(struct front *front, struct connection *connection)
 {
@@ -616,30 +613,26 @@ static bool serve(struct front *front, struct connection *connection)
 				       .size = front->step_size,
 				       .pass = pass_pieces,
 				       .session = &connection->session };
-	bool has_lingered = connection->lingers_until_tsc != 0;
-	size_t size, done;
+	size_t held, size, done;
 
-	if (unlikely(has_lingered) && connection->session.open_count > 0 &&
-	    rte_rdtsc() < connection->lingers_until_tsc)
-		return true;
-	connection->lingers_until_tsc = 0;
 	/* No further command begins while the client does not read. */
-	if (unlikely(is_behind(connection)) && !has_lingered && !connection->is_collecting &&
+	if (unlikely(is_behind(connection)) && !connection->is_collecting &&
 	    !catch_up(front, connection))
 		return connection->is_lost || read_ahead(front, connection) ||
 		       (connection->session.first && connection->session.is_starved);
 	output.used = take_held(front, &connection->output, front->output);
-	size = read_more(front, connection, take_held(front, &connection->input, front->input));
+	held = take_held(front, &connection->input, front->input);
+	size = read_more(front, connection, held);
+	if (size > held)
+		connection->has_one_batch = !connection->session.first;
 	done = run(front, connection, size, &output);
-	if (!connection->is_lost && !collect(front, connection, size - done, &output) &&
-	    (has_lingered || done == 0 || !begin_lingering(front, connection)))
+	if (!connection->is_lost && !collect(front, connection, size - done, &output))
 		write_output(front, connection, &output, false);
 	if (!connection->is_lost &&
 	    (!hold_rest(front, connection, front->input + done, size - done, &output) ||
 	     is_finished(connection)))
 		front_connection_lose(front, connection);
-	return connection->is_lost || connection->lingers_until_tsc != 0 ||
-	       lacks_room(connection) ||
+	return connection->is_lost || lacks_room(connection) ||
 	       (connection->is_writable ? reads_on(front, connection)
 					: read_ahead(front, connection));
 }
@@ -647,8 +640,7 @@ static bool serve(struct front *front, struct connection *connection)
 /* Whether such a connection can do nothing until others free memory, entries or parcels. */
 static bool is_starved(const struct connection *connection)
 {
-	return !connection->is_lost && !connection->session.has_yielded &&
-	       connection->lingers_until_tsc == 0 && lacks_room(connection);
+	return !connection->is_lost && !connection->session.has_yielded && lacks_room(connection);
 }
 
 /* Those that are listed now; who is listed meanwhile comes next turn. */

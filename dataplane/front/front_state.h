@@ -43,8 +43,8 @@ struct connection {
 	bool is_lost;       /* nor does it read */
 	bool is_listed;     /* as one that is to be served */
 	bool is_collecting; /* its output waits for further replies of its pipeline */
-	struct tls_stream *tls;     /* NULL: it is in clear */
-	uint64_t lingers_until_tsc; /* 0: it does not wait for other workers with its output */
+	bool has_one_batch; /* all its open commands have arrived together */
+	struct tls_stream *tls; /* NULL: it is in clear */
 	struct held input;
 	struct held output;
 	struct spool spool;
