@@ -106,7 +106,8 @@ static void take_part(struct core_transfer *transfer, const struct core_part *pa
 
 	/* the client has asked again for as long as that made sense */
 	if (question->outcome != CORE_ANSWERED) {
-		if (part->part.round == machine->round)
+		if (part->part.round == machine->round &&
+		    !wire_transfer_is_overtaken(machine, &part->part))
 			fail(transfer, (enum core_outcome)question->outcome,
 			     question->reply.status);
 		wire_transfer_put_back(machine, &part->part);
@@ -151,14 +152,15 @@ static uint32_t wanted_size(const struct core_transfer *transfer)
 		       machine->limits.window * machine->limits.part_size);
 }
 
-/* One part may always be open. Further ones need bytes of the claim, and leave half of the parcels to others. */
+/* One part may always be open. Further ones need bytes of the claim, and leave half of the parcels to others. The write needs no bytes. */
 static bool may_ask(const struct core_transfer *transfer)
 {
 	const struct wire_transfer *machine = &transfer->machine;
 
 	return machine->open == 0 ||
 	       (!transfer->is_refused && !core_client_is_crowded(transfer->all->client) &&
-		machine->open * machine->limits.part_size < transfer->claim.size);
+		(machine->open * machine->limits.part_size < transfer->claim.size ||
+		 (machine->next == machine->total && machine->gap_count == 0)));
 }
 
 static bool ask_part(struct core_transfer *transfer, struct core_part *part)
@@ -301,6 +303,7 @@ void core_transfer_write(struct core_transfer *transfer, const struct wire_reque
 	wire_transfer_init_write(&transfer->machine,
 				 limits_of(transfer, put_part_size(transfer), deadline_ms),
 				 write->value_size - wire_trailer_size(write), 0);
+	transfer->machine.is_eager = true;
 	start(transfer);
 }
 

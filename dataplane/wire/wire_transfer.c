@@ -104,7 +104,9 @@ bool wire_transfer_next(struct wire_transfer *transfer, uint64_t now,
 	} else if (transfer->next < transfer->total) {
 		part->size = MIN(transfer->total - transfer->next, transfer->limits.part_size);
 		transfer->next += part->size;
-	} else if (transfer->state == WIRE_TRANSFER_WRITING && transfer->done == transfer->total) {
+	} else if (transfer->state == WIRE_TRANSFER_WRITING &&
+		   (transfer->done == transfer->total || transfer->is_eager)) {
+		transfer->is_eager = transfer->done < transfer->total;
 		transfer->state = WIRE_TRANSFER_PUBLISHING;
 	} else {
 		return false;
@@ -182,7 +184,7 @@ static void name_again(struct wire_transfer *transfer, const struct wire_transfe
 {
 	if (transfer->state == WIRE_TRANSFER_SIZING)
 		transfer->next = 0;
-	else if (transfer->state == WIRE_TRANSFER_PUBLISHING)
+	else if (wire_transfer_is_publication(part))
 		transfer->state = WIRE_TRANSFER_WRITING;
 	else
 		add_gap(transfer, part->offset, part->size);
@@ -251,16 +253,22 @@ enum wire_transfer_verdict wire_transfer_take(struct wire_transfer *transfer,
 
 	if (!close_part(transfer, part))
 		return WIRE_TRANSFER_TAKEN;
-	if (status == WIRE_RETRY || status == WIRE_NOT_OWNER || status == WIRE_UNAVAILABLE) {
+	if (status == WIRE_RETRY || status == WIRE_NOT_OWNER || status == WIRE_UNAVAILABLE ||
+	    (status != WIRE_OK && wire_transfer_is_overtaken(transfer, part))) {
 		name_again(transfer, part);
 		return WIRE_TRANSFER_AGAIN;
+	}
+	if (status == WIRE_NO_UPLOAD && transfer->is_eager && wire_transfer_is_publication(part)) {
+		transfer->is_eager = false;
+		name_again(transfer, part);
+		return WIRE_TRANSFER_TAKEN;
 	}
 	if ((status == WIRE_VERSION_MISMATCH && transfer->state == WIRE_TRANSFER_READING) ||
 	    (status == WIRE_NO_UPLOAD && transfer->state == WIRE_TRANSFER_PUBLISHING)) {
 		begin_round(transfer);
 		return WIRE_TRANSFER_ANEW;
 	}
-	if (status != WIRE_OK || transfer->state == WIRE_TRANSFER_PUBLISHING) {
+	if (status != WIRE_OK || wire_transfer_is_publication(part)) {
 		transfer->version = reply->version;
 		return end(transfer, status);
 	}

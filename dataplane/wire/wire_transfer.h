@@ -58,6 +58,10 @@ struct wire_transfer_limits {
 struct wire_transfer {
 	/* The caller may change 'window' and 'deadline' at any time, and 'part_size' by wire_transfer_resize(). */
 	struct wire_transfer_limits limits;
+	/* The caller may set this after wire_transfer_init_write(). The write then follows its last part at once, which saves a round trip.
+	 * If a part is late or refused, the write gets NO_UPLOAD, and is named again when all parts are answered.
+	 */
+	bool is_eager;
 
 	/* The caller may read these. */
 	bool is_read;
@@ -146,6 +150,13 @@ static inline bool wire_transfer_is_over(const struct wire_transfer *transfer)
 static inline bool wire_transfer_is_publication(const struct wire_transfer_part *part)
 {
 	return part->size == 0;
+}
+
+/* Whether an eager write was named while this part is open. Only the answer to that write may end the transfer then. */
+static inline bool wire_transfer_is_overtaken(const struct wire_transfer *transfer,
+					      const struct wire_transfer_part *part)
+{
+	return transfer->state == WIRE_TRANSFER_PUBLISHING && !wire_transfer_is_publication(part);
 }
 
 #endif

@@ -162,6 +162,40 @@ static void finish(void)
 	CU_ASSERT(memcmp(world.mine, world.stored, world.total) == 0);
 }
 
+/* All parts are open, and the write is the last request. */
+static void begin_eagerly(void)
+{
+	begin(WIRE_SET);
+	world.transfer.is_eager = true;
+	world.transfer.limits.window = WIRE_TRANSFER_WINDOW_MAX;
+	send_all();
+	CU_ASSERT_FATAL(wire_transfer_is_publication(&world.open[world.open_count - 1].part));
+}
+
+static void an_eager_write_that_came_too_early_repeats_only_what_is_missing(void)
+{
+	uint32_t requests;
+
+	begin_eagerly();
+	requests = world.requests;
+	answer(world.open_count - 2, WIRE_RETRY);
+	answer(world.open_count - 1, WIRE_NO_UPLOAD);
+	finish();
+	CU_ASSERT_EQUAL(world.requests, requests + 2);
+	CU_ASSERT_EQUAL(world.writes, 1);
+}
+
+/* The repetition of a part may be refused after the write has succeeded. */
+static void only_its_own_answer_ends_an_eager_write(void)
+{
+	begin_eagerly();
+	answer(world.open_count - 2, WIRE_NO_SPACE);
+	answer(world.open_count - 2, WIRE_OK);
+	CU_ASSERT_EQUAL(world.transfer.state, WIRE_TRANSFER_PUBLISHING);
+	answer(world.open_count - 1, WIRE_OK);
+	CU_ASSERT(wire_transfer_is_over(&world.transfer) && world.transfer.status == WIRE_OK);
+}
+
 static void a_read_asks_for_each_part_once(void)
 {
 	begin(WIRE_GET);
@@ -304,6 +338,8 @@ static void any_order_and_any_trouble_give_the_value(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(an_eager_write_that_came_too_early_repeats_only_what_is_missing),
+		UNIT_TEST(only_its_own_answer_ends_an_eager_write),
 		UNIT_TEST(a_read_asks_for_each_part_once),
 		UNIT_TEST(short_parts_do_not_restart_a_read),
 		UNIT_TEST(a_replaced_value_is_read_anew),
