@@ -7,9 +7,12 @@
 
 #include "dataplane/core/long_datagram.h"
 #include "dataplane/net/port_buffers.h"
+#include "storage/item_class.h"
 
 /* Each parked request may be long. The others are in bursts, mailboxes and the joiner, or are replies that a front has not sent yet. */
 #define BUFFERS_PER_CORE (PARKED_MAX + 1024u)
+/* A node needs this share of them to serve at all, so it makes them also when it is full. */
+#define NEEDED_SHARE 4u
 /* A core reuses the buffers that it freed last, which the CPU still has in its cache. The pool itself gives out the oldest. */
 #define CACHE_SIZE 128u
 
@@ -35,18 +38,31 @@ void long_buffers_fini(struct long_buffers *buffers)
 	rte_mempool_free(buffers->pool);
 }
 
+/* The last tenth of the slabs is left to the items. A cache keeps some free, and would evict for each that it lends. */
+static uint64_t unused_bytes(const struct item_memory *memory)
+{
+	const uint32_t free_count = item_memory_slabs_free(memory);
+	const uint32_t kept_count = RTE_MIN(item_memory_slab_count(memory) / 10, free_count);
+
+	return item_memory_spare_bytes(memory) +
+	       (uint64_t)(free_count - kept_count) * ITEM_SLAB_SIZE;
+}
+
 void long_buffers_account(struct long_buffers *buffers, const struct core_shared *shared,
 			  struct item_memory *memory)
 {
 	uint64_t made, covered = buffers->borrowed_bytes;
 
-	if (!buffers->pool)
+	if (!buffers->pool || item_memory_spare_bytes(memory) == SIZE_MAX)
 		return;
 	made = port_buffers_growth(buffers->pool).made_bytes;
 	if (port_buffers_are_lazy(shared->port->kind))
 		covered += port_buffers_growth(shared->pool).unmade_bytes;
-	if (made <= covered)
-		return;
-	item_memory_borrow_anyway(memory, made - covered);
-	buffers->borrowed_bytes += made - covered;
+	if (made > covered) {
+		item_memory_borrow_anyway(memory, made - covered);
+		buffers->borrowed_bytes += made - covered;
+		covered = made;
+	}
+	port_buffers_limit(buffers->pool, covered + unused_bytes(memory),
+			   buffers->pool->size / NEEDED_SHARE);
 }

@@ -15,7 +15,8 @@ struct lazy_pool {
 	struct rte_ring *used;
 	struct mapping mapping;
 	size_t stride;
-	uint32_t made; /* the first so many are buffers; naturally atomic */
+	uint32_t made;     /* the first so many are buffers; naturally atomic */
+	uint32_t made_max; /* likewise */
 };
 
 static void pool_free(struct rte_mempool *pool)
@@ -38,6 +39,7 @@ static int pool_alloc(struct rte_mempool *pool)
 	pool->pool_data = lazy;
 	if (!lazy)
 		return -ENOMEM;
+	lazy->made_max = pool->size;
 	lazy->stride = mapping_round_up(size, RTE_CACHE_LINE_SIZE) | RTE_CACHE_LINE_SIZE;
 	lazy->used = rte_ring_create(pool->name, pool->size, SOCKET_ID_ANY, RING_F_EXACT_SZ);
 	return lazy->used ? mapping_init(&lazy->mapping, pool->size * lazy->stride) : -ENOMEM;
@@ -67,7 +69,7 @@ static bool make_buffers(struct rte_mempool *pool, void **buffers, uint32_t coun
 	uint32_t first = __atomic_load_n(&lazy->made, __ATOMIC_RELAXED);
 
 	do {
-		if (count > pool->size - first)
+		if (first + count > __atomic_load_n(&lazy->made_max, __ATOMIC_RELAXED))
 			return false;
 	} while (!__atomic_compare_exchange_n(&lazy->made, &first, first + count, false,
 					      __ATOMIC_RELAXED, __ATOMIC_RELAXED));
@@ -132,6 +134,14 @@ struct port_buffers_growth port_buffers_growth(const struct rte_mempool *pool)
 
 	return (struct port_buffers_growth){ made * lazy->stride,
 					     (pool->size - made) * lazy->stride };
+}
+
+void port_buffers_limit(struct rte_mempool *pool, uint64_t bytes, uint32_t count_min)
+{
+	struct lazy_pool *lazy = pool->pool_data;
+	const uint64_t count = RTE_MAX(bytes / lazy->stride, count_min);
+
+	__atomic_store_n(&lazy->made_max, (uint32_t)RTE_MIN(count, pool->size), __ATOMIC_RELAXED);
 }
 
 static void add_chunk(struct rte_mempool *pool, void *sum, struct rte_mempool_memhdr *chunk,

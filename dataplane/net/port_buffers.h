@@ -32,6 +32,9 @@ struct port_buffers_growth {
 /* Tells how far a lazy pool has grown. Any thread. */
 struct port_buffers_growth port_buffers_growth(const struct rte_mempool *pool);
 
+/* Lets a lazy pool grow only to so many bytes, or to 'count_min' buffers if that is more. Any thread. */
+void port_buffers_limit(struct rte_mempool *pool, uint64_t bytes, uint32_t count_min);
+
 /* What any pool of packet buffers has in memory. Any thread. */
 uint64_t port_buffers_resident_bytes(struct rte_mempool *pool);
 
