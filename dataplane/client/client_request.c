@@ -280,8 +280,8 @@ void client_request_send_again(struct godwit *client, struct client_request *req
 {
 	struct client_session *session = request->session;
 
-	if (request->transmissions > 1 && request->reply_size_max > session->datagram_size_max)
-		client_segment_suspect(client, session);
+	if (request->transmissions > 1 && request->place != CLIENT_REQUEST_WAITING)
+		client_segment_suspect(client, request);
 	if (!review(client, request))
 		return;
 	if (request->place == CLIENT_REQUEST_WAITING)
@@ -349,6 +349,8 @@ static int send_long(struct godwit *client, struct client_request *request)
 
 	if (cut->path_size != path_size)
 		client_segment_cut(client, cut, datagram_of(client, request, 0), path_size);
+	else
+		client_segment_shuffle(client, cut);
 	sent = cut->count ? client_socket_send(&client->socket, cut->segments, cut->count) : 1;
 	return MIN(sent, 1);
 }

@@ -131,7 +131,8 @@ static struct load measure(struct godwit *client, const struct client_session *o
 	while (operation && (may_write || !operation->is_write)) {
 		bool fits = fits_alone(session, operation);
 
-		if (operation->opcode == WIRE_GET_AND_TOUCH && must_limit_replies(session))
+		if (operation->opcode == WIRE_GET_AND_TOUCH && must_limit_replies(session) &&
+		    session->path.size_max < session->datagram_size_max)
 			client_transfer_touch_first(operation);
 		if (fits && (!load_add(&load, session, operation) || operation->is_alone))
 			break;

@@ -8,7 +8,7 @@
 #include "dataplane/client/client.h"
 #include "dataplane/wire/wire_opcode.h"
 
-#define SHORT_REPLIES_US 5000000u
+#define SHORT_US 5000000u
 #define HEADERS_SIZE (WIRE_SEGMENT_HEADER_SIZE + WIRE_FRAGMENT_HEADER_SIZE)
 /* With shorter segments a datagram could have too many fragments. No node has so small an MTU. */
 #define SEGMENT_SIZE_MIN (HEADERS_SIZE + howmany(WIRE_JOINED_SIZE_MAX, WIRE_JOINER_FRAGMENTS_MAX))
@@ -25,7 +25,8 @@ bool client_segment_suits(const struct client_session *session,
 {
 	const uint32_t size = WIRE_HEADER_SIZE + operation->wire_size;
 
-	return size > session->datagram_size_max && size <= session->long_size_max &&
+	return session->short_until_us == 0 && size > session->datagram_size_max &&
+	       size <= session->long_size_max &&
 	       wire_opcode_rule(operation->opcode)->stores_value &&
 	       operation->value_size <= WIRE_LONG_VALUE_SIZE &&
 	       operation->value_size <= session->large_value_size_max;
@@ -52,6 +53,17 @@ void client_segment_cut(struct godwit *client, struct client_segments *cut,
 					 segment + MIN(size_max, HEADERS_SIZE + rest.size), &rest);
 		cut->segments[cut->count] = (struct client_datagram){ datagram.address, segment,
 								      (size_t)(at - segment) };
+	}
+}
+
+void client_segment_shuffle(struct godwit *client, struct client_segments *cut)
+{
+	for (uint32_t left = cut->count; left > 1; left--) {
+		const uint64_t chosen = client->world.random(client->world.context) % left;
+		const struct client_datagram segment = cut->segments[chosen];
+
+		cut->segments[chosen] = cut->segments[left - 1];
+		cut->segments[left - 1] = segment;
 	}
 }
 
@@ -95,11 +107,14 @@ bool client_segment_take(struct godwit *client, const struct client_datagram *se
 	return is_useful;
 }
 
-void client_segment_suspect(struct godwit *client, struct client_session *session)
+void client_segment_suspect(struct godwit *client, const struct client_request *request)
 {
-	if (client->joiner && wire_joiner_waits_for(&client->joiner->fragments, &session->address,
-						    client->now_us / 1000))
-		session->short_until_us = client->now_us + SHORT_REPLIES_US;
+	struct client_session *session = request->session;
+
+	if (request->cut ||
+	    (client->joiner && wire_joiner_waits_for(&client->joiner->fragments, &session->address,
+						     client->now_us / 1000)))
+		session->short_until_us = client->now_us + SHORT_US;
 }
 
 void client_segment_tick(const struct godwit *client, struct client_session *session)

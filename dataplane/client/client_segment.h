@@ -25,6 +25,9 @@ bool client_segment_suits(const struct client_session *session,
 void client_segment_cut(struct godwit *client, struct client_segments *cut,
 			struct client_datagram datagram, uint32_t path_size);
 
+/* Changes their order for a repetition, because a full queue on the way drops the end of every burst. */
+void client_segment_shuffle(struct godwit *client, struct client_segments *cut);
+
 /* It is allocated for the first segment, and free() ends it. */
 struct client_joiner;
 
@@ -35,12 +38,10 @@ typedef bool client_datagram_handler(struct godwit *client, struct client_datagr
 bool client_segment_take(struct godwit *client, const struct client_datagram *segment,
 			 client_datagram_handler *handle);
 
-/* A request got no reply twice. A long reply is lost with any of its segments, so if some are missing, the session asks for short
- * replies for a while.
- */
-void client_segment_suspect(struct godwit *client, struct client_session *session);
+/* The request got no reply twice. If it is long, or if segments of a reply are missing, its session uses short datagrams for a while. */
+void client_segment_suspect(struct godwit *client, const struct client_request *request);
 
-/* Ends that while when it is over. */
+/* Allows long datagrams again when that time has passed. */
 void client_segment_tick(const struct godwit *client, struct client_session *session);
 
 /* Returns the bytes of the longest reply that a read may ask for now. */

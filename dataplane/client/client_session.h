@@ -89,7 +89,7 @@ struct client_session {
 
 	struct client_pace pace;
 	struct client_path path;
-	uint64_t short_until_us; /* see client_segment_suspect(); 0 = replies may be long */
+	uint64_t short_until_us; /* see client_segment_suspect(); 0 = datagrams may be long */
 
 	struct client_operation_list queue; /* not yet in a datagram */
 	uint32_t queue_count;

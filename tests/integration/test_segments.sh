@@ -41,14 +41,14 @@ test_nodes_that_make_their_own_frames() {
 	expect_no_parts_of_anybody
 }
 
-# A relay drops the second segment of every reply, whose fragment has the offset 1,412. Of a write it drops the first and the second
-# segment by turns, so that no transmission is complete.
+# A relay drops the second segment of every reply, whose fragment has the offset 1,412. Of a write it drops the last segment of each
+# transmission.
 test_a_client_gets_through_although_every_datagram_loses_a_segment() {
 	local size
 	net_create a
 	node_start a --set data.port.kind=socket --set data.mtu=1500 --set data.workers=1
 	ip netns exec "$(net_name a)" python3 -uc '
-import collections, socket
+import collections, math, socket
 seen = collections.Counter()
 node, relay = ("127.0.0.1", 7700), socket.socket(type=socket.SOCK_DGRAM)
 relay.bind(("127.0.0.2", 7700))
@@ -57,8 +57,8 @@ while True:
     packet, sender = relay.recvfrom(2000)
     if sender != node:
         client = sender
-        seen[packet[:12]] += 1
-        if packet[1] != 0x41 or int.from_bytes(packet[10:12], "big") != seen[packet[:12]] % 2 * 1412:
+        seen[packet[:8]] += 1
+        if packet[1] != 0x41 or seen[packet[:8]] % math.ceil(int.from_bytes(packet[8:10], "big") / 1412):
             relay.sendto(packet, node)
     elif packet[1] == 0x41 and int.from_bytes(packet[10:12], "big") == 1412:
         print("dropped")
