@@ -34,9 +34,8 @@ def joined(frame, fragments):
             yield frame[:HEADERS_SIZE] + b"".join(piece for _, piece in sorted(fragments.pop(name).items()))
 
 
-def look_at_client(frame, key_prefix, counts, nonces):
+def look_at_client(frame, counts, nonces):
     """Frames from and to the hub. Only handshakes, PINGs and NEED_HELLOs of a sealed client are in clear."""
-    counts["client_readable"] += key_prefix in frame or VALUE.search(frame) is not None
     if frame[23] != eth.UDP:
         return
     if frame[43] == CLIENT_SEALED:
@@ -47,15 +46,23 @@ def look_at_client(frame, key_prefix, counts, nonces):
         counts["client_clear"] += frame[44] not in HANDSHAKE_KINDS and frame[45] != 0
 
 
-def look_at(frame, key_prefix, counts, nonces):
+def search(frame, key_prefix, counts):
+    """Each frame is searched as it came, so also a segment whose datagram stays incomplete."""
+    if eth.word(frame, 12) != eth.IPV4:
+        return
+    has_key, has_value = key_prefix in frame, VALUE.search(frame) is not None
+    if HUB not in (frame[29], frame[33]):
+        counts.update(keys=int(has_key), values=int(has_value))
+    elif frame[23] != eth.ICMP:
+        counts["client_readable"] += has_key or has_value
+
+
+def look_at(frame, counts, nonces):
     if eth.word(frame, 12) != eth.IPV4:
         return
     if HUB in (frame[29], frame[33]):
-        if frame[23] != eth.ICMP:
-            look_at_client(frame, key_prefix, counts, nonces)
+        look_at_client(frame, counts, nonces)
         return
-    counts["keys"] += key_prefix in frame
-    counts["values"] += VALUE.search(frame) is not None
     if frame[23] != eth.UDP or frame[31] != 77 or eth.word(frame, 36) == BUS_PORT:
         counts["bus"] += 1
     elif frame[43] == SEALED:
@@ -76,8 +83,10 @@ def main():
     nonces, fragments = {}, collections.defaultdict(dict)
 
     def read(port):
-        for frame in joined(port.recv(65536), fragments):
-            look_at(frame, sys.argv[1].encode(), counts, nonces)
+        frame = port.recv(65536)
+        search(frame, sys.argv[1].encode(), counts)
+        for whole in joined(frame, fragments):
+            look_at(whole, counts, nonces)
 
     print("listening", flush=True)
     while not stops:
