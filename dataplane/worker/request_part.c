@@ -6,9 +6,9 @@
 
 #include "dataplane/core/request_local.h"
 #include "dataplane/replication/replication_hooks.h"
-#include "dataplane/core/request_local.h"
 #include "dataplane/wire/wire_part.h"
 #include "dataplane/wire/wire_segment.h"
+#include "dataplane/worker/request_reserve.h"
 #include "storage/large_read.h"
 
 static_assert(WIRE_PART_SIZE_MIN == LARGE_PIECE_SIZE_MIN &&
@@ -20,13 +20,15 @@ static const struct key_ref *key_of(const struct execution *e)
 	return &e->core->batch.keys.keys[e->i];
 }
 
-/* Release 0.3.0 expects TOO_LARGE for every manifest. A request with terms gets the bytes, because TOO_LARGE would put its followers off. */
+/* This suits a backup of any release, because 0.3.0 gets TOO_LARGE for every value in parts anyway.
+ * A request with terms gets the bytes, because TOO_LARGE would put its followers off.
+ */
 bool request_needs_no_bytes(const struct execution *e, const struct item *item)
 {
 	const struct packet_view *view = e->request->view;
 
 	return view->is_forwarded && view->source_ipv4 == REQUEST_LOCAL_IPV4 &&
-	       view->source_port != REQUEST_LOCAL_CONTROL && view->wire.map_version == 0 &&
+	       view->source_port != REQUEST_LOCAL_CONTROL && request_terms(view) == 0 &&
 	       item_is_manifest(item) && e->core->has_backups &&
 	       copy_send_is_backup(e->core, key_of(e)->partition,
 				   wire_get_u32(view->frame + PACKET_AT_IPV4_SOURCE));

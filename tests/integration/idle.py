@@ -82,7 +82,9 @@ def memcached_wakes() -> None:
 
 
 def writes_are_light(*pids: str) -> None:
-    """The way of a write needs five wake-ups at most, and timers a few more. A busy machine lengthens the time in which those count."""
+    """The way of a write needs five wake-ups at most, and the timers that it starts up to four more. Release 0.3.0 needed over 20.
+
+    A busy machine lengthens the time in which timers count, so the best attempt decides."""
     def count() -> int:
         texts = [path.read_text() for pid in pids for path in pathlib.Path(f"/proc/{pid}/task").glob("*/status")]
         return sum(int(text.split("\nvoluntary_ctxt_switches:")[1].split()[0]) for text in texts
