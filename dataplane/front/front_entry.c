@@ -95,7 +95,7 @@ static enum front_asked take_back(struct front_session *session, enum front_aske
 }
 
 enum front_asked front_entry_ask(struct front_session *session, const struct wire_request_op *op,
-				 uint32_t leave)
+				 uint32_t permits)
 {
 	struct front_host *host = session->host;
 	struct front_entry *entry = session->last;
@@ -104,7 +104,7 @@ enum front_asked front_entry_ask(struct front_session *session, const struct wir
 	struct front_entry **link = find_line(session, hash);
 	const struct front_entry *older = *link;
 
-	if (older && (leave & FRONT_SAME_COMMAND) && use == FRONT_USE_WRITE &&
+	if (older && (permits & FRONT_SAME_COMMAND) && use == FRONT_USE_WRITE &&
 	    session->line_mask == 0)
 		use = FRONT_USE_WRITE_MORE;
 	if (!older || may_go(older, use, hash)) {
@@ -113,7 +113,7 @@ enum front_asked front_entry_ask(struct front_session *session, const struct wir
 		session->open_count++;
 	} else if (follow(older, entry, hash, op)) {
 		session->open_count++;
-	} else if ((leave & FRONT_MAY_QUEUE) && older->is_waiting && older->use != use &&
+	} else if ((permits & FRONT_MAY_QUEUE) && older->is_waiting && older->use != use &&
 		   older->hash == hash && core_client_has_terms(host->client, hash)) {
 		return take_back(session, FRONT_TO_QUEUE);
 	} else {

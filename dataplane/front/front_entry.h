@@ -49,7 +49,7 @@ static inline struct front_entry *front_entry_add(struct front_session *session)
 }
 
 /* What a dialect allows for an operation that has an older entry in its line. */
-enum front_leave {
+enum front_permit {
 	FRONT_MAY_QUEUE = 0x01,    /* the dialect can carry it out by front_entry_queue(), too */
 	FRONT_SAME_COMMAND = 0x02, /* it needs no order with the entry before it, unless by key */
 };
@@ -61,10 +61,10 @@ enum front_asked {
 };
 
 /* Asks the operation for the session's last entry, as soon as the older entries of its line allow that. The operation is copied.
- * 'leave' is of enum front_leave. Unless the result is FRONT_ASKED, the entry was removed.
+ * 'permits' is of enum front_permit. Unless the result is FRONT_ASKED, the entry was removed.
  */
 enum front_asked front_entry_ask(struct front_session *session, const struct wire_request_op *op,
-				 uint32_t leave);
+				 uint32_t permits);
 
 /* For core_client_allow_followers(): the entry waits in its line again. */
 void front_entry_put_back(struct core_question *question);

@@ -31,7 +31,7 @@ void resp_entry_say(struct resp_session *session, struct resp_reply reply)
 }
 
 enum front_asked resp_entry_ask(struct resp_session *session, struct resp_word key,
-				const struct resp_action *action, uint32_t leave)
+				const struct resp_action *action, uint32_t permits)
 {
 	uint8_t room[WIRE_KEY_SIZE_MAX], numbers[16];
 	const struct resp_word stored = resp_key_stored(session->database, key, room);
@@ -47,7 +47,7 @@ enum front_asked resp_entry_ask(struct resp_session *session, struct resp_word k
 	entry->own.action.number = action->number;
 	entry->own.next = NULL;
 	entry->calls = &entry->own;
-	return front_entry_ask(&session->front, &op, leave);
+	return front_entry_ask(&session->front, &op, permits);
 }
 
 bool resp_entry_add_next(struct resp_session *session)

@@ -8,11 +8,11 @@
 /* Adds an entry that only tells 'reply', and takes what that owns. */
 void resp_entry_say(struct resp_session *session, struct resp_reply reply);
 
-/* Adds an entry that carries out the action by one operation, and tells its reply. It borrows nothing. 'leave' is of enum front_leave.
+/* Adds an entry that carries out the action by one operation, and tells its reply. It borrows nothing. 'permits' is of enum front_permit.
  * FRONT_TO_QUEUE: the action needs a step.
  */
 enum front_asked resp_entry_ask(struct resp_session *session, struct resp_word key,
-				const struct resp_action *action, uint32_t leave);
+				const struct resp_action *action, uint32_t permits);
 
 /* Adds the next entry of the session's 'batch', which is NULL after the last one. False: it has to wait. */
 bool resp_entry_add_next(struct resp_session *session);

@@ -720,7 +720,7 @@ static __rte_always_inline void execute(struct core *core, struct request *reque
 	execute_prepared(core, request, first, end);
 }
 
-/* Whether a front needs no further operation for the command that got this answer. It does after a refusal, for a value that did not fit,
+/* Whether this answer finishes its command. A front needs a further operation after a refusal, for a value that did not fit,
  * to claim a stale item, and to remove an item that could not be replaced.
  */
 static bool is_finished(const struct wire_request_op *op, const uint8_t *answer)
