@@ -103,12 +103,13 @@ static __rte_noinline void remember_added(const struct resp_entry *entry)
 {
 	const struct core_question *question = &entry->front.question;
 	const struct front_host *host = resp_session_of(entry)->front.host;
-	struct resp_word value;
+	struct resp_word key, value;
 
 	if (question->outcome != CORE_ANSWERED || question->reply.status != WIRE_OK)
 		return;
 	value.at = core_question_value(question, &value.size);
-	resp_hint_item(&resp_host_of(host)->hints, host->core, entry->front.hash, value,
+	key.at = core_question_key(question, &key.size);
+	resp_hint_item(&resp_host_of(host)->hints, host->core, entry->front.hash, key, value,
 		       question->reply.version);
 }
 

@@ -531,6 +531,20 @@ static void a_write_without_an_answer_is_not_repeated(void)
 	end(story);
 }
 
+static void a_script_never_sees_the_guess_of_another_key(void)
+{
+	struct story *story = begin(2, 1);
+
+	CU_ASSERT_EQUAL(wire_key_hash("k53003", 6), wire_key_hash("k9870", 5));
+	check(story, "SET k53003 secret NX\n", "+OK ");
+	check(story,
+	      "EVAL 'return redis.call(\"get\", KEYS[1]) and redis.call(\"del\", KEYS[1]) or 0' "
+	      "1 k9870\n",
+	      ":0 ");
+	CU_ASSERT_EQUAL(story->front.counters->values[RESP_COUNT_STEP_WRITES], 0);
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -563,6 +577,7 @@ int main(void)
 		UNIT_TEST(a_wrong_guess_changes_no_reply),
 		UNIT_TEST(by_connection_a_step_holds_up_later_commands),
 		UNIT_TEST(a_write_without_an_answer_is_not_repeated),
+		UNIT_TEST(a_script_never_sees_the_guess_of_another_key),
 		{ NULL, NULL },
 	};
 
