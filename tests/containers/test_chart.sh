@@ -93,6 +93,16 @@ test_a_cache_keeps_order_by_key() {
 	expect_match "options" "$(options)" 'tcp.order=connection'
 }
 
+test_an_image_that_may_be_older_gets_no_order() {
+	local value
+	for value in image.tag={0.3.0,v0.3.0-2,latest,2026.01.05} "image.digest=sha256:$(printf %064d 0)" options.tcp.order={null,auto} 'options.tcp\.order=null'; do
+		render --set "mode=cache,$value" >"$WORK/rendered"
+		[[ $(options) != *tcp.order* ]] || fail "tcp.order is set with $value"
+	done
+	render --set mode=cache,image.tag=0.4.0 >"$WORK/rendered"
+	expect_match "options" "$(options)" 'tcp.order=key'
+}
+
 test_a_second_network_is_rendered() {
 	local network=(--set 'dataNetwork.attachment=fast,dataNetwork.allow={192.0.2.0/24}')
 	render "${network[@]}" --set dataNetwork.kind=af_xdp >"$WORK/rendered"

@@ -35,7 +35,13 @@
   {{- $_ := set $options (printf "%s.%s" $door $listen) (printf "[::]:%d" $port) -}}
 {{- end -}}
 
-{{- if eq $values.mode "cache" -}}
+{{- /* Release 0.3.0 refuses tcp.order, and a digest or a tag that is no version may name that release. */ -}}
+{{- $tag := $values.image.tag | default "" | toString -}}
+{{- $version := regexFind "^v?[0-9]([.](0|[1-9][0-9]?)){2}" $tag | default "0.3.0" -}}
+{{- $knowsOrder := and (not $values.image.digest) (or (not $tag) (semverCompare ">0.3.0" $version)) -}}
+{{- $given := $values.options | default dict -}}
+{{- $namesOrder := or (hasKey $given "tcp.order") (hasKey ($given.tcp | default dict) "order") -}}
+{{- if and (eq $values.mode "cache") $knowsOrder (not $namesOrder) -}}
   {{- $_ := set $options "tcp.order" "key" -}}
 {{- end -}}
 {{- if $values.tls.enabled -}}
@@ -74,6 +80,9 @@
 {{- end -}}
 
 {{- include "godwit.flatten" (list $options "" $values.options) -}}
+{{- if eq (get $options "tcp.order") "auto" -}}
+  {{- $_ := unset $options "tcp.order" -}}
+{{- end -}}
 {{- range $key, $value := $options -}}
   {{- $_ := set $options $key (toString $value) -}}
 {{- end -}}
