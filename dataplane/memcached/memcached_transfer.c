@@ -788,6 +788,9 @@ void memcached_transfer_end(struct memcached_transfer *transfer)
 	if (!transfer)
 		return;
 	core_transfer_fini(&transfer->parts);
+	/* A core that stops sends nothing more. */
+	if (host_of(transfer)->core->command_seen == CORE_RUN)
+		end_reservation(transfer);
 	if (transfer->session->store == transfer)
 		transfer->session->store = NULL;
 	drop_bytes(transfer);

@@ -280,6 +280,36 @@ static void a_large_append_finishes_beside_plain_writes(void)
 	end(story);
 }
 
+static void a_closed_connection_ends_its_reservation(void)
+{
+	struct story *story = begin_three();
+	struct unit_node *owner = &story->cluster.nodes[1];
+	struct front_asker asker = { ignore_answer };
+	char key[16];
+	struct wire_request_op touch = unit_operation(WIRE_TOUCH, key_in(1, key), NULL);
+
+	touch.flags = WIRE_HAS_TTL;
+	touch.ttl_ms = 100000;
+	give_text(story, "ms %s 20000\r\n%020000d\r\n", key, 0);
+	talk(story, "", "HD\r\n");
+	give_text(story, "ms %s 1 MA\r\n7\r\n", key);
+	for (uint32_t i = 0; i < 100 && unit_node_counter(owner, "keys_reserved") == 0; i++) {
+		struct core_question question = { .asker = &asker };
+
+		CU_ASSERT_FATAL(core_client_ask_alone(story->host.client, &question, &touch, 0));
+		turn(story);
+		CU_ASSERT_FATAL(question.outcome == CORE_ANSWERED);
+		core_question_end(story->host.client, &question);
+	}
+	CU_ASSERT_FATAL(unit_node_counter(owner, "keys_reserved") == 1);
+	story->front.dialect->close(&story->front);
+	front_session_init(&story->front, &story->host, &memcached_dialect);
+	give_text(story, "md %s\r\n", key);
+	pass_ms(story, 5);
+	expect(story, "HD\r\n");
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -297,6 +327,7 @@ int main(void)
 		UNIT_TEST(reads_and_the_parts_of_a_flush_do_not_wait_for_each_other),
 		UNIT_TEST(a_cache_does_not_take_a_reservation_for_silence),
 		UNIT_TEST(a_large_append_finishes_beside_plain_writes),
+		UNIT_TEST(a_closed_connection_ends_its_reservation),
 		{ NULL, NULL },
 	};
 
