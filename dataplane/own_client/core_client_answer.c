@@ -12,6 +12,7 @@
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_part.h"
 #include "dataplane/wire/wire_recall.h"
+#include "dataplane/wire/wire_terms.h"
 #include "dataplane/own_client/core_client_ask.h"
 #include "dataplane/own_client/core_client_near.h"
 #include "dataplane/own_client/core_client_pace.h"
@@ -70,14 +71,14 @@ static bool has_owner(const struct core_client *client, const struct core_questi
 	       (node == route->self || request_forward_reaches(&route->peers[node]));
 }
 
-/* Its owner lives, and puts it off. Waiting for a reserved key is no silence, so it may take longer than a limited wait. */
+/* Its owner lives, and puts it off. Those who reserve a key take turns as uploads do, so they may exceed a limited wait. */
 static void note_sign(const struct core_client *client, struct core_question *question)
 {
-	if (question->reply.status == WIRE_RETRY && (question->reply.flags & WIRE_REPLY_RESERVED) &&
-	    !(question->marks & CORE_MARK_MET_RESERVATION) && client->wait_ms != 0 &&
-	    question->end_ms != 0) {
+	if (is_put_off_by_reservation(question) && !(question->marks & CORE_MARK_MET_RESERVATION)) {
 		question->marks |= CORE_MARK_MET_RESERVATION;
-		question->end_ms = core_client_now_ms(client) + CORE_CLIENT_DEADLINE_MS;
+		if (wire_terms_reserve(question->parcel->terms) && client->wait_ms != 0 &&
+		    question->end_ms != 0)
+			question->end_ms = core_client_now_ms(client) + CORE_CLIENT_DEADLINE_MS;
 	}
 	question->deadline_ms = MIN(
 		core_client_now_ms(client) +

@@ -120,6 +120,12 @@ static inline bool is_remote(const struct core_parcel *parcel)
 	return parcel->destination >> 24 == TO_NODE_WORKER >> 24;
 }
 
+static inline bool is_put_off_by_reservation(const struct core_question *question)
+{
+	return question->reply.status == WIRE_RETRY &&
+	       (question->reply.flags & WIRE_REPLY_RESERVED);
+}
+
 /* A random number that is not 0. */
 uint64_t core_client_draw(struct core_client *client);
 

@@ -69,6 +69,13 @@ static uint64_t deadline_of(const struct core_client *client, const struct core_
 	return deadline_ms;
 }
 
+/* The answer to a write that has just left tells more than "unknown". A read that reserves its key may be parked, as a write may. */
+static bool is_answer_near(const struct core_parcel *parcel, uint64_t now_ms)
+{
+	return (parcel->has_write || wire_terms_reserve(parcel->terms)) && parcel->is_unanswered &&
+	       now_ms < parcel->sent_ms + REQUEST_LOCAL_REPEAT_MS;
+}
+
 static void look_at_parcels(struct core_client *client)
 {
 	uint64_t now_ms = core_client_now_ms(client);
@@ -79,9 +86,7 @@ static void look_at_parcels(struct core_client *client)
 		if (!parcel || (!parcel->is_sent && !parcel->window))
 			continue;
 		if (now_ms >= deadline_of(client, parcel)) {
-			/* the answer to a write that has just left tells more than "unknown" */
-			if (!parcel->has_write || !parcel->is_unanswered ||
-			    now_ms >= parcel->sent_ms + REQUEST_LOCAL_REPEAT_MS)
+			if (!is_answer_near(parcel, now_ms))
 				give_up(client, parcel);
 			continue;
 		}

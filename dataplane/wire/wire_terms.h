@@ -29,6 +29,8 @@
 /* A reservation of level 0 ends by itself after so long. Each further level doubles the time. */
 #define WIRE_RESERVATION_MS 125u
 #define WIRE_RESERVATION_LEVEL_MAX 4u
+/* An owner lets a request wait so long for a reserved key, and then answers it. */
+#define WIRE_RESERVATION_WAIT_MS 30u
 
 /* Returns terms that reserve a key. With WIRE_TERMS_ENDS added, they end that reservation. */
 static inline uint32_t wire_terms_reserving(uint32_t holder, uint32_t level)

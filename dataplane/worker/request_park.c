@@ -12,9 +12,26 @@ static void set_count(struct core_parking *parking, uint32_t count)
 	__atomic_store_n(&parking->count, count, __ATOMIC_RELAXED);
 }
 
-static bool is_over(const struct core *core, uint64_t since_ms)
+static_assert(WIRE_RESERVATION_WAIT_MS < REQUEST_LOCAL_REPEAT_MS,
+	      "a front hears of a reservation before it repeats its request or gives it up");
+
+static uint64_t due_ms_of(const struct parked_request *parked)
 {
-	return core->now_ms >= since_ms + PARKED_MS_MAX;
+	return parked->since_ms +
+	       (parked->cause.is_reservation ? WIRE_RESERVATION_WAIT_MS : PARKED_MS_MAX);
+}
+
+static bool is_over(const struct core *core, const struct parked_request *parked)
+{
+	return core->now_ms >= due_ms_of(parked);
+}
+
+static void keep(struct core_parking *parking, const struct parked_request *parked)
+{
+	if (parking->count == 0 || due_ms_of(parked) < parking->due_ms)
+		parking->due_ms = due_ms_of(parked);
+	parking->requests[parking->count] = *parked;
+	set_count(parking, parking->count + 1);
 }
 
 bool request_park(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view,
@@ -23,11 +40,12 @@ bool request_park(struct core *core, struct rte_mbuf *mbuf, const struct packet_
 	struct core_parking *parking = &core->parking;
 	uint64_t since_ms = parking->since_ms ? parking->since_ms : core->now_ms;
 	uint32_t parked_max = core->shared->parked_max ? core->shared->parked_max : PARKED_MAX;
+	const struct parked_request parked = { mbuf, since_ms, cause };
 
 	/* A request waits for one reservation only, because several busy keys may never be free together. Half of the places stay for moves. */
 	if (cause.is_reservation && (parking->since_ms != 0 || parking->count >= parked_max / 2))
 		return false;
-	if (parking->count == parked_max || is_over(core, since_ms)) {
+	if (parking->count == parked_max || is_over(core, &parked)) {
 		core_count(&core->counters, COUNT_PARKED_REFUSED);
 		return false;
 	}
@@ -37,10 +55,7 @@ bool request_park(struct core *core, struct rte_mbuf *mbuf, const struct packet_
 			   cause.is_reservation ? COUNT_RESERVATION_WAITS : COUNT_REQUESTS_PARKED);
 		core_mail(mbuf)->arrived = core_stamp(core->arrived_tsc);
 	}
-	if (parking->count == 0 || since_ms + PARKED_MS_MAX < parking->due_ms)
-		parking->due_ms = since_ms + PARKED_MS_MAX;
-	parking->requests[parking->count] = (struct parked_request){ mbuf, since_ms, cause };
-	set_count(parking, parking->count + 1);
+	keep(parking, &parked);
 	return true;
 }
 
@@ -58,19 +73,11 @@ static bool may_go(const struct core *core, const struct parked_request *parked)
 {
 	const uint32_t index = parked->cause.index;
 
-	if (is_over(core, parked->since_ms))
+	if (is_over(core, parked))
 		return true;
 	return parked->cause.is_reservation
 		       ? !request_awaits_reservation(core, &core_mail(parked->mbuf)->view, index)
 		       : !is_parked(core, index);
-}
-
-static void keep(struct core_parking *parking, const struct parked_request *parked)
-{
-	if (parking->count == 0 || parked->since_ms + PARKED_MS_MAX < parking->due_ms)
-		parking->due_ms = parked->since_ms + PARKED_MS_MAX;
-	parking->requests[parking->count] = *parked;
-	set_count(parking, parking->count + 1);
 }
 
 /* The list is written anew from its start, never beyond what was read of it: each request read is kept, or parked again, at

@@ -244,25 +244,39 @@ static uint8_t ignore_answer(void *context, struct core_question *question)
 	return 0;
 }
 
+static void ask_to_reserve(struct story *story, struct core_question *question, const char *key)
+{
+	static struct front_asker asker = { ignore_answer };
+	const struct wire_request_op op = unit_operation(WIRE_EXISTS, key, NULL);
+	struct core_reservation reservation = { .level = 2 };
+
+	*question = (struct core_question){ .asker = &asker };
+	core_reservation_begin(story->host.client, &reservation);
+	CU_ASSERT_FATAL(core_reservation_ask(story->host.client, &reservation, question, &op));
+	turn(story);
+}
+
+/* A plain write ends in time, the next holder waits for its turn, and the partition never counts as silent. */
 static void a_cache_does_not_take_a_reservation_for_silence(void)
 {
-	struct core_reservation reservation = { .level = 2 };
-	struct front_asker asker = { ignore_answer };
-	struct core_question question = { .asker = &asker };
-	struct story *story = begin_three();
-	char key[16];
-	const struct wire_request_op op = unit_operation(WIRE_EXISTS, key_in(1, key), NULL);
+	for (uint32_t wait_ms = 10; wait_ms <= WAIT_MS; wait_ms *= 5) {
+		struct story *story = begin_three();
+		struct core_question first, second;
+		char key[16];
 
-	CU_ASSERT_EQUAL_FATAL(core_client_limit_wait(story->host.client, WAIT_MS), 0);
-	core_reservation_begin(story->host.client, &reservation);
-	CU_ASSERT_FATAL(core_reservation_ask(story->host.client, &reservation, &question, &op));
-	turn(story);
-	core_question_end(story->host.client, &question);
-	give_text(story, "ms %s 1\r\n1\r\nincr %s 1\r\n", key, key);
-	pass_ms(story, 4 * WIRE_RESERVATION_MS - 1);
-	expect(story, "");
-	talk(story, "", "HD\r\n2\r\n");
-	end(story);
+		CU_ASSERT_EQUAL_FATAL(core_client_limit_wait(story->host.client, wait_ms), 0);
+		ask_to_reserve(story, &first, key_in(1, key));
+		ask_to_reserve(story, &second, key);
+		give_text(story, "ms %s 1\r\n1\r\n", key);
+		pass_ms(story, wait_ms + REQUEST_LOCAL_REPEAT_MS);
+		expect(story, "SERVER_ERROR not done, try again\r\n");
+		pass_ms(story, 5 * WIRE_RESERVATION_MS);
+		CU_ASSERT_EQUAL(second.outcome, CORE_ANSWERED);
+		CU_ASSERT_PTR_NULL(story->host.client->probes[1].question.asker);
+		core_question_end(story->host.client, &first);
+		core_question_end(story->host.client, &second);
+		end(story);
+	}
 }
 
 static void a_large_append_finishes_beside_plain_writes(void)
