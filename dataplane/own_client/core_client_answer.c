@@ -153,6 +153,13 @@ static bool take_recalled(struct core_client *client, struct core_question *ques
 	return true;
 }
 
+static void ask_alone(struct core_client *client, struct core_question *question)
+{
+	question->is_alone = true;
+	question->marks &= (uint8_t)~CORE_MARK_FOLLOWS;
+	core_client_ask_again(client, question, 0);
+}
+
 static void take_reply(struct core_client *client, struct core_question *question)
 {
 	const struct wire_reply_op *reply = &question->reply;
@@ -173,6 +180,8 @@ static void take_reply(struct core_client *client, struct core_question *questio
 		note_sign(client, question);
 		if (question->is_part && question->takes_retry)
 			core_client_finish(client, question, CORE_ANSWERED);
+		else if (is_put_off_by_reservation(question) && !question->is_alone)
+			ask_alone(client, question); /* so that its owner can park it */
 		else
 			take_refusal(client, question, retry_wait_ms(question));
 		break;
@@ -190,9 +199,7 @@ static void take_reply(struct core_client *client, struct core_question *questio
 		break;
 	case WIRE_TOO_LARGE:
 		if (!core_client_fill_near(client, question) && may_fit_alone(client, question)) {
-			question->is_alone = true;
-			question->marks &= (uint8_t)~CORE_MARK_FOLLOWS;
-			core_client_ask_again(client, question, 0);
+			ask_alone(client, question);
 			break;
 		}
 		/* fall through */

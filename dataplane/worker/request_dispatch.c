@@ -472,12 +472,26 @@ static bool await_reservation(struct core *core, const struct request *request, 
 			    (struct parked_cause){ .is_reservation = true, .index = slot });
 }
 
+/* Whether a node's request has operations that need not wait. They may be of other clients than those that must. */
+static bool has_bystanders(const struct core *core, const struct request *request)
+{
+	uint32_t followers = wire_terms_followers(request_terms(request->view));
+
+	if (!is_of_node(request))
+		return false;
+	for (uint32_t i = request->op_first; i < request->op_end; i++, followers >>= 1) {
+		if (core->batch.ops[i].refusal == WIRE_OK && !(followers & 1))
+			return true;
+	}
+	return false;
+}
+
 /* Parks a request that writes a reserved key. If it cannot wait, only its operations on such keys are put off. */
 static __rte_noinline bool park_reserved_write(struct core *core, const struct request *request)
 {
 	uint32_t slot = request_refuse_reserved(core, request, request->op_first, request->op_end);
 
-	if (!await_reservation(core, request, slot))
+	if (has_bystanders(core, request) || !await_reservation(core, request, slot))
 		return false;
 	replay_cancel(core->replay, request->ticket);
 	return true;

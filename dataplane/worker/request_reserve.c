@@ -86,13 +86,16 @@ uint32_t request_refuse_reserved(struct core *core, const struct request *reques
 		const uint32_t digest = digest_of(core, i), slot = digest % RESERVATION_SLOTS;
 		const struct reservation *reservation = &core->reservations.slots[slot];
 		struct request_op *op = &core->batch.ops[i];
+		const bool is_write = wire_opcode_rule(op->wire.opcode)->is_write;
 
 		if (op->refusal != WIRE_OK || reservation->digest != digest ||
 		    !is_held(core, reservation) || is_named(reservation, request->view))
 			continue;
-		if (awaited == RESERVATION_NONE && wire_opcode_rule(op->wire.opcode)->is_write)
+		if (awaited == RESERVATION_NONE && is_write)
 			awaited = slot;
-		if (awaited != RESERVATION_NONE)
+		/* A client's read stays behind its write. A node marks such a read as a follower. */
+		if (is_write || (awaited != RESERVATION_NONE &&
+				 request->view->source_ipv4 != REQUEST_LOCAL_IPV4))
 			op->refusal = REFUSAL_RESERVED;
 	}
 	return awaited;

@@ -34,7 +34,7 @@ uint32_t request_reserve(struct core *core, const struct request *request);
 /* Ends the reservation that the request names, if it still holds. */
 void request_end_reservation(struct core *core, const struct request *request);
 
-/* Gives REFUSAL_RESERVED to the writes among operations first..end-1 of the batch whose keys others hold, and to later reads of such keys.
+/* Gives REFUSAL_RESERVED to the writes among operations first..end-1 of the batch whose keys others hold, and to a client's later reads of such keys.
  * Returns the slot of the first such write, or RESERVATION_NONE.
  */
 uint32_t request_refuse_reserved(struct core *core, const struct request *request, uint32_t first,

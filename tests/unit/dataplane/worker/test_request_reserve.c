@@ -107,9 +107,9 @@ static void a_reservation_ends_by_its_time(void)
 {
 	begin();
 	request('A', "k", FIRST);
-	request('B', "KkX", 0);
+	request('B', "Kk", 2);
 	request('C', "k", SECOND);
-	expect_after(PARKED_MS_MAX, "A+Bww+Cw");
+	expect_after(PARKED_MS_MAX, "A+BwwCw");
 	request('D', "k", FIRST);
 	expect_after(WIRE_RESERVATION_MS - PARKED_MS_MAX, "D+");
 	request('E', "k", FIRST);
@@ -163,6 +163,17 @@ static void followers_stop_behind_an_unfinished_operation(void)
 	story_end(&story);
 }
 
+static void the_other_clients_of_a_node_do_not_wait(void)
+{
+	begin();
+	request('A', "k", FIRST);
+	request('B', "KkxX", 0);
+	request('C', "KX", 2);
+	expect_after(0, "A+Bw+++");
+	expect_after(WIRE_RESERVATION_WAIT_MS, "Cww");
+	story_end(&story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -173,6 +184,7 @@ int main(void)
 		UNIT_TEST(a_request_of_several_batches_waits_too),
 		UNIT_TEST(the_map_version_of_a_client_is_no_terms),
 		UNIT_TEST(followers_stop_behind_an_unfinished_operation),
+		UNIT_TEST(the_other_clients_of_a_node_do_not_wait),
 		{ NULL, NULL },
 	};
 
