@@ -104,7 +104,7 @@ static uint32_t retry_wait_ms(struct core_question *question)
 }
 
 /* What answers are likely to take: a moving average that is quick to grow. */
-static void learn_value_size(struct core_client *client, uint32_t size)
+static inline void learn_value_size(struct core_client *client, uint32_t size)
 {
 	if (size == client->value_size)
 		return;
@@ -112,6 +112,12 @@ static void learn_value_size(struct core_client *client, uint32_t size)
 				     ? (client->value_size + size + 1) / 2
 				     : client->value_size - (client->value_size - size) / 16;
 	client->value_room = client->value_size + MIN(client->value_size / 4, VALUE_MARGIN_MAX);
+}
+
+void core_client_note_value_size(struct core_client *client, uint32_t size)
+{
+	if (size <= core_client_datagram_size(client))
+		learn_value_size(client, size);
 }
 
 static bool has_value(const struct wire_reply_op *reply)

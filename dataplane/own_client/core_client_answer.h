@@ -9,4 +9,7 @@
 void core_client_finish(struct core_client *client, struct core_question *question,
 			enum core_outcome outcome);
 
+/* A value is fetched in parts. If a datagram could have carried it, later replies leave room for such values. */
+void core_client_note_value_size(struct core_client *client, uint32_t size);
+
 #endif

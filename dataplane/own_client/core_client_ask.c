@@ -10,6 +10,7 @@
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_part.h"
 #include "dataplane/wire/wire_partition.h"
+#include "dataplane/wire/wire_terms.h"
 
 /* ---- whom to ask ---- */
 
@@ -71,7 +72,7 @@ static bool has_room(const struct core_client *client, const struct core_parcel 
 
 static void renew_token(struct core_client *client)
 {
-	client->token = core_client_draw(client);
+	client->token = core_client_draw(client) | WIRE_TOKEN_IS_SHARED;
 	client->sequence_first = client->sequence;
 }
 

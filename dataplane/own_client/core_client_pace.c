@@ -14,15 +14,15 @@
 #define WINDOW_SIZE_PER_MS (1u << 20)
 /* A window has at most so many full datagrams, so that one node leaves parcels to the others. */
 #define WINDOW_DATAGRAMS_MAX (PARCELS_MAX / 4)
-#define LONG_REPLY_SIZE (REPLAY_RING_SIZE / 16)
 
 /* ---- tokens ---- */
 
-/* An owner keeps REPLAY_RING_SIZE bytes of replies for each token. Under a shared token, a few long replies to writes would displace
- * one that was lost. The sequence is renewed because those of a token must grow.
- */
-static void give_own_token(struct core_client *client, struct core_parcel *parcel)
+/* A write gets a long reply only under a token of its own. The sequence is renewed because those of a token must grow. */
+static void choose_token(struct core_client *client, struct core_parcel *parcel)
 {
+	if (parcel->reply_size <= WIRE_SHARED_REPLY_SIZE_MAX || !is_remote(parcel) ||
+	    parcel->questions[0]->token != 0)
+		return;
 	core_client_renumber(client, parcel);
 	parcel->borrowed = core_client_borrow_token(client);
 	parcel->has_borrowed = true;
@@ -87,9 +87,7 @@ static void send_first(struct core_claim *claim, void *context)
 	struct core_parcel *parcel = container_of(claim, struct core_parcel, claim);
 	struct core_client *client = context;
 
-	if (parcel->has_write && parcel->reply_size > LONG_REPLY_SIZE &&
-	    parcel->questions[0]->token == 0)
-		give_own_token(client, parcel);
+	choose_token(client, parcel);
 	parcel->first_sent_ms = core_client_now_ms(client);
 	parcel->interval_ms = core_window_wait_ms(parcel->window);
 	core_client_transmit(client, parcel);
@@ -105,6 +103,7 @@ void core_client_pace(struct core_client *client, struct core_parcel *parcel)
 
 	if (!first->is_part &&
 	    (!leaves_node || has_reservation || weight < parcel->count * LARGE_OPERATION_SIZE)) {
+		choose_token(client, parcel);
 		core_client_transmit(client, parcel);
 		return;
 	}

@@ -11,6 +11,7 @@
 #include "dataplane/core/peer_room.h"
 #include "dataplane/core/request_local.h"
 #include "dataplane/wire/wire_partition.h"
+#include "dataplane/wire/wire_terms.h"
 #include "dataplane/worker/core_loop.h"
 #include "dataplane/worker/request_dispatch.h"
 
@@ -67,7 +68,7 @@ struct core_client_world core_client_world_of(struct core *core)
 
 uint64_t core_client_draw(struct core_client *client)
 {
-	uint64_t token = prng_next(&client->random);
+	uint64_t token = prng_next(&client->random) & ~WIRE_TOKEN_IS_SHARED;
 
 	return token ? token : 1;
 }
@@ -110,7 +111,7 @@ int core_client_create(struct core_client **result, const struct core_client_wor
 	client->done = done;
 	client->context = context;
 	prng_init(&client->random, seed);
-	client->token = core_client_draw(client);
+	client->token = core_client_draw(client) | WIRE_TOKEN_IS_SHARED;
 	client->parcels[0].bytes = bytes;
 	client->parcel_size = size;
 	core_client_add_parcel(client);

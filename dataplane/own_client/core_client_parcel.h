@@ -126,7 +126,7 @@ static inline bool is_put_off_by_reservation(const struct core_question *questio
 	       (question->reply.flags & WIRE_REPLY_RESERVED);
 }
 
-/* A random number that is not 0. */
+/* A random number that is not 0, and lacks WIRE_TOKEN_IS_SHARED. */
 uint64_t core_client_draw(struct core_client *client);
 
 /* Lends a token that nothing else uses until it is returned. Tokens are used again, because each takes a replay window at its owners. */

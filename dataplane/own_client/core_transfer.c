@@ -6,6 +6,7 @@
 
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/core/core_state.h"
+#include "dataplane/own_client/core_client_answer.h"
 #include "dataplane/own_client/core_client_pace.h"
 #include "dataplane/own_client/core_client_terms.h"
 #include "dataplane/own_client/near_value.h"
@@ -86,6 +87,7 @@ static void take_size(struct core_transfer *transfer)
 	const struct wire_outline outline = { .version = machine->version, .size = machine->total };
 	struct near_value near;
 
+	core_client_note_value_size(transfer->all->client, machine->total);
 	transfer->bytes = transfer->room(transfer->context, machine->total);
 	if (!transfer->bytes)
 		wire_transfer_stop(machine, WIRE_RETRY);

@@ -32,6 +32,12 @@
 /* An owner lets a request wait so long for a reserved key, and then answers it. */
 #define WIRE_RESERVATION_WAIT_MS 30u
 
+/* A node sets this bit in a token that many of its requests use at a time. An owner remembers few bytes of replies for each token,
+ * so it answers such a request with at most so many bytes if it writes.
+ */
+#define WIRE_TOKEN_IS_SHARED (UINT64_C(1) << 63)
+#define WIRE_SHARED_REPLY_SIZE_MAX 2048u
+
 /* Returns terms that reserve a key. With WIRE_TERMS_ENDS added, they end that reservation. */
 static inline uint32_t wire_terms_reserving(uint32_t holder, uint32_t level)
 {

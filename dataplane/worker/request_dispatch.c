@@ -225,12 +225,16 @@ static __rte_noinline uint32_t reply_size_max(const struct core *core,
 	const bool may_be_long =
 		is_of_node(request) || ((request->view->wire.token & WIRE_TOKEN_TAKES_SEGMENTS) &&
 					summary->write_count == 0);
+	uint32_t size;
 
+	if (!request->view->is_forwarded)
+		return may_be_long ? core->shared->datagram_size_max : core->shared->short_size_max;
 	/* it goes back through a node whose MTU may be smaller */
-	if (request->view->is_forwarded)
-		return RTE_MAX(request_forward_reply_size_max(core, request, may_be_long),
-			       WIRE_HEADER_SIZE + summary->reply_size_min);
-	return may_be_long ? core->shared->datagram_size_max : core->shared->short_size_max;
+	size = request_forward_reply_size_max(core, request, may_be_long);
+	if (summary->write_count > 0 && is_of_node(request) &&
+	    (request->view->wire.token & WIRE_TOKEN_IS_SHARED))
+		size = RTE_MIN(size, WIRE_SHARED_REPLY_SIZE_MAX);
+	return RTE_MAX(size, WIRE_HEADER_SIZE + summary->reply_size_min);
 }
 
 /* Starts the reply: in place when no operation is to be read after the reply of one before it was written, else in the

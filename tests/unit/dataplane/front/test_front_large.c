@@ -413,6 +413,28 @@ static void a_socket_may_take_any_share_of_a_reply(void)
 	}
 }
 
+static void unexpected_long_replies_displace_no_lost_one(void)
+{
+	struct story *story = begin(&memcached_dialect);
+
+	add_sets(story, 1, 10, 8000);
+	finish(story);
+	deaf_node = 0;
+	for (uint32_t i = 0; i < 10; i++) {
+		add(&input, "gat 100 %s\r\n", key_of(1, i));
+		make_trip(story);
+	}
+	add_reads(story, "gat 100", 10, 8000);
+	input.size = 0; /* these commands are under way */
+	deaf_node = UNIT_CLUSTER_NODES_MAX;
+	CU_ASSERT(finish(story) < 100);
+
+	/* Now the front expects such values. */
+	add_reads(story, "gat 100", 10, 8000);
+	CU_ASSERT(finish(story) <= 2);
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -429,6 +451,7 @@ int main(void)
 		UNIT_TEST(long_replies_that_wait_for_a_backup_are_not_lost),
 		UNIT_TEST(a_read_without_memory_lets_the_core_sleep),
 		UNIT_TEST(a_socket_may_take_any_share_of_a_reply),
+		UNIT_TEST(unexpected_long_replies_displace_no_lost_one),
 		{ NULL, NULL },
 	};
 
