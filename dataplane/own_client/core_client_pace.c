@@ -69,8 +69,10 @@ struct core_window *core_client_claim(struct core_client *client, const struct w
 void core_client_grant(struct core_client *client)
 {
 	for (uint64_t left = client->awaited_windows; left != 0; left &= left - 1) {
-		if (!core_window_grant(&client->windows[__builtin_ctzll(left)],
-				       core_client_now_ms(client), client))
+		struct core_window *window = &client->windows[__builtin_ctzll(left)];
+
+		window->spares_parcels = core_client_is_crowded(client);
+		if (!core_window_grant(window, core_client_now_ms(client), client))
 			client->awaited_windows &= ~(left & -left);
 	}
 }
@@ -120,7 +122,10 @@ void core_client_note_reply(const struct core_client *client, struct core_parcel
 {
 	uint64_t now_ms = core_client_now_ms(client);
 
-	if (parcel->questions[0]->reply.status == WIRE_RETRY)
+	/* A reserved key says nothing about the way to its owner. */
+	if (is_put_off_by_reservation(parcel->questions[0]))
+		core_client_leave_window(parcel);
+	else if (parcel->questions[0]->reply.status == WIRE_RETRY)
 		core_window_note_trouble(parcel->window, now_ms);
 	else
 		core_window_note_answer(parcel->window, weight_of(parcel), parcel->first_sent_ms,

@@ -51,6 +51,8 @@ void core_client_note_silence(struct core_client *client, const struct core_ques
 
 	if (!core_client_is_impatient(client, partition) || question->deadline_ms == 0)
 		return;
+	if (!question->parcel->is_sent) /* it has only waited in this node */
+		return;
 	if (question->marks & CORE_MARK_MET_RESERVATION)
 		return;
 	begin_probe(client, partition);

@@ -97,7 +97,7 @@ static void look_at_parcels(struct core_client *client)
 		    !(client->wait_ms != 0 && has_successor(client, parcel)))
 			continue;
 		if (parcel->window && parcel->is_unanswered)
-			core_window_note_trouble(parcel->window, now_ms);
+			core_window_note_silence(parcel->window, now_ms);
 		if (has_successor(client, parcel))
 			recall_all(client, parcel);
 		else
@@ -250,6 +250,8 @@ uint64_t core_client_due_ms(const struct core_client *client)
 		return UINT64_MAX;
 	if (client->has_more || client->closed || client->filling_count > 0)
 		return now_ms;
+	if (client->awaited_windows) /* a stalled claim may lose its bytes */
+		return now_ms + 1;
 	for (const struct core_question *again = client->again; again; again = again->next)
 		due_ms = RTE_MIN(due_ms, again->due_ms);
 	for (uint32_t i = 0; i < count; i++) {

@@ -8,6 +8,8 @@
 #include "dataplane/core/request_local.h"
 
 #define SHORTEST_KEPT_MS 1000u
+/* The clock counts whole milliseconds, so this is at least one. */
+#define HASTY_MS_MIN 2u
 
 /* ---- its size ---- */
 
@@ -44,6 +46,8 @@ void core_window_note_answer(struct core_window *window, uint32_t size, uint64_t
 	}
 	window->size = MIN(window->size + size / 4, window->size_max);
 	window->is_doubtful = false;
+	if (ms >= REQUEST_LOCAL_REPEAT_MS) /* a missing answer has come */
+		window->hasty_until_ms = 0;
 }
 
 void core_window_note_trouble(struct core_window *window, uint64_t now_ms)
@@ -53,6 +57,12 @@ void core_window_note_trouble(struct core_window *window, uint64_t now_ms)
 		return;
 	window->calm_until_ms = now_ms + core_window_wait_ms(window);
 	window->size = MAX(window->size / 2, CORE_WINDOW_SIZE_MIN);
+}
+
+void core_window_note_silence(struct core_window *window, uint64_t now_ms)
+{
+	window->hasty_until_ms = now_ms + REQUEST_LOCAL_REPEAT_MS_MAX;
+	core_window_note_trouble(window, now_ms);
 }
 
 /* ---- claims ---- */
@@ -104,7 +114,7 @@ void core_window_renew(struct core_window *window, struct core_claim *claim, uin
 	size = MIN(size, window->size / 2);
 	claim->size = MAX(size, claim->size_min);
 	claim->state = CORE_CLAIM_HELD;
-	claim->due_ms = now_ms + core_window_wait_ms(window);
+	claim->since_ms = now_ms;
 	TAILQ_INSERT_TAIL(&window->held, claim, link);
 	window->used[claim->kind] += claim->size;
 	window->transfer_count += claim->kind == CORE_CLAIM_TRANSFER;
@@ -127,13 +137,33 @@ bool core_window_claim(struct core_window *window, struct core_claim *claim, uin
 	return false;
 }
 
+/* Each transfer that is admitted in place of a stalled one takes another parcel. */
+static void release_stalled(struct core_window *window, uint64_t now_ms)
+{
+	const uint32_t wait_ms = core_window_wait_ms(window);
+	uint32_t held_ms = wait_ms;
+
+	if (now_ms < window->hasty_until_ms)
+		held_ms = MIN(2 * window->round_trip_us / 1000 + HASTY_MS_MIN, wait_ms);
+	for (struct core_claim *claim = TAILQ_FIRST(&window->held), *next;
+	     claim && now_ms >= claim->since_ms + held_ms; claim = next) {
+		const bool is_overdue = now_ms >= claim->since_ms + wait_ms;
+
+		next = TAILQ_NEXT(claim, link);
+		/* The last request of an upload is short, so only its claim shows that it has no answer. */
+		if (is_overdue)
+			window->hasty_until_ms = now_ms + REQUEST_LOCAL_REPEAT_MS_MAX;
+		if (is_overdue || claim->kind == CORE_CLAIM_PARCEL || !window->spares_parcels)
+			core_window_release(window, claim);
+	}
+}
+
 bool core_window_grant(struct core_window *window, uint64_t now_ms, void *context)
 {
 	struct core_claim *claim;
 	bool has_waiting = false;
 
-	while ((claim = TAILQ_FIRST(&window->held)) && now_ms >= claim->due_ms)
-		core_window_release(window, claim);
+	release_stalled(window, now_ms);
 	for (uint32_t kind = 0; kind < CORE_CLAIM_KINDS; kind++) {
 		while ((claim = TAILQ_FIRST(&window->waiting[kind])) && admits(window, claim)) {
 			admit(window, claim, now_ms);

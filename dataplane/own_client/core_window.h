@@ -15,7 +15,8 @@
  *      a refusal, or no answer in time         is halved, at most once in that time
  *      a claim makes no progress in time       gets the claim's bytes back
  *
- * The last rule keeps an owner's window open while some of its answers wait for a silent backup.
+ * The last rule keeps an owner's window open while some of its answers wait for a silent backup. After a missing answer that time
+ * is short, so that a queue of such claims moves almost as fast as if they were answered.
  *
  * Thread safety: one thread. Time is the caller's.
  */
@@ -42,7 +43,7 @@ struct core_claim {
 	uint32_t size_min; /* bytes of one datagram, which it gets in any case */
 	uint8_t kind;      /* enum core_claim_kind */
 	uint8_t state;     /* enum core_claim_state */
-	uint64_t due_ms;   /* when it loses its bytes */
+	uint64_t since_ms; /* of its last progress */
 	TAILQ_ENTRY(core_claim) link;
 };
 
@@ -56,7 +57,9 @@ struct core_window {
 	uint32_t round_trip_us; /* a moving average */
 	uint32_t shortest_ms;   /* of the recent round trips */
 	bool is_doubtful;       /* nothing has succeeded since the last refusal or loss */
+	bool spares_parcels;    /* set by the caller: transfers never get the short time */
 	uint64_t shortest_until_ms;
+	uint64_t hasty_until_ms; /* claims have the short time until then */
 	uint64_t calm_until_ms; /* it is not halved again before */
 	struct core_claims held;
 	struct core_claims waiting[CORE_CLAIM_KINDS];
@@ -78,7 +81,9 @@ bool core_window_grant(struct core_window *window, uint64_t now_ms, void *contex
 /* A datagram that was first sent at 'sent_ms' has moved 'size' bytes. */
 void core_window_note_answer(struct core_window *window, uint32_t size, uint64_t sent_ms,
 			     uint64_t now_ms);
-/* A datagram was refused, or got no answer in time. */
+/* A datagram got no answer in time. */
+void core_window_note_silence(struct core_window *window, uint64_t now_ms);
+/* A datagram was refused. */
 void core_window_note_trouble(struct core_window *window, uint64_t now_ms);
 /* How long an answer may take. */
 uint32_t core_window_wait_ms(const struct core_window *window);

@@ -324,6 +324,39 @@ static void a_closed_connection_ends_its_reservation(void)
 	end(story);
 }
 
+static void a_wait_in_the_window_is_no_silence(void)
+{
+	struct core_claim claim = { .size_min = 1u << 30 };
+	struct story *story = begin_three();
+	struct core_client *client = story->host.client;
+	char key[16];
+
+	CU_ASSERT_EQUAL_FATAL(core_client_limit_wait(client, 10), 0);
+	core_window_limit(&client->windows[1], 0);
+	CU_ASSERT(core_window_claim(&client->windows[1], &claim, core_client_now_ms(client)));
+	give_text(story, "ms %s 1200\r\n%01200d\r\n", key_in(1, key), 0);
+	pass_ms(story, 15);
+	expect(story, "SERVER_ERROR not done, try again\r\n");
+	CU_ASSERT_PTR_NULL(client->probes[1].question.asker);
+	end(story);
+}
+
+static void a_reserved_key_does_not_shrink_the_window(void)
+{
+	struct story *story = begin_three();
+	const struct core_window *window = &story->host.client->windows[1];
+	struct core_question holder;
+	char key[16];
+
+	ask_to_reserve(story, &holder, key_in(1, key));
+	core_question_end(story->host.client, &holder);
+	give_text(story, "ms %s 1200\r\n%01200d\r\n", key, 0);
+	pass_ms(story, 200);
+	CU_ASSERT(window->size > 0 && window->size == window->size_max && !window->is_doubtful);
+	talk(story, "", "HD\r\n");
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -342,6 +375,8 @@ int main(void)
 		UNIT_TEST(a_cache_does_not_take_a_reservation_for_silence),
 		UNIT_TEST(a_large_append_finishes_beside_plain_writes),
 		UNIT_TEST(a_closed_connection_ends_its_reservation),
+		UNIT_TEST(a_wait_in_the_window_is_no_silence),
+		UNIT_TEST(a_reserved_key_does_not_shrink_the_window),
 		{ NULL, NULL },
 	};
 

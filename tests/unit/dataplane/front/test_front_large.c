@@ -435,6 +435,27 @@ static void unexpected_long_replies_displace_no_lost_one(void)
 	end(story);
 }
 
+static void hundreds_of_writes_for_a_silent_backup_let_others_pass(void)
+{
+	for (uint32_t size = 4000; size <= 10000; size += 6000) {
+		struct story *story = begin(&resp_dialect);
+		const struct core *owner = story->cluster.nodes[1].cores[0];
+		const uint64_t version = partition_version(shard_partition(owner->shard, 4));
+		const uint32_t count = size == 4000 ? 400 : 30;
+
+		story->host.client->port_room = CORE_WINDOW_SIZE_MIN;
+		add_backup(story, 2);
+		deaf_node = 2;
+		add_sets(story, 1, count, size);
+		add_sets(story, 4, 1, size);
+		make_trips(story, 150);
+		CU_ASSERT(partition_version(shard_partition(owner->shard, 4)) > version);
+		deaf_node = UNIT_CLUSTER_NODES_MAX;
+		finish(story);
+		end(story);
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -452,6 +473,7 @@ int main(void)
 		UNIT_TEST(a_read_without_memory_lets_the_core_sleep),
 		UNIT_TEST(a_socket_may_take_any_share_of_a_reply),
 		UNIT_TEST(unexpected_long_replies_displace_no_lost_one),
+		UNIT_TEST(hundreds_of_writes_for_a_silent_backup_let_others_pass),
 		{ NULL, NULL },
 	};
 
