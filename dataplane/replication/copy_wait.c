@@ -236,11 +236,14 @@ uint64_t copy_wait_version(const struct core *core, uint32_t i, const uint8_t *a
 		       : partition_version(shard_partition(core->shard, keys->keys[i].partition));
 }
 
-/* An answer that names no version, such as NOT_A_NUMBER, may tell of the newest. */
-static uint64_t version_told(const struct copy_out *out, const uint8_t *answer, uint64_t version)
+/* An answer that names no version, such as NOT_A_NUMBER, may tell of the newest. A miss tells of the last removal, or of the write whose
+ * item was 'found' and has expired: without that write, the backup would still have the key's earlier value.
+ */
+static uint64_t version_told(const struct copy_out *out, const uint8_t *answer, uint64_t version,
+			     const struct item *found)
 {
 	if (answer[WIRE_AT_REPLY_STATUS] == WIRE_NOT_FOUND)
-		return out->stream.removed;
+		return RTE_MAX(out->stream.removed, found ? found->version : 0);
 	return version ? version : partition_version(out->stream.partition);
 }
 
@@ -276,7 +279,8 @@ static __rte_noinline void judge(struct core *core, uint32_t i, const uint8_t *a
 			replication->noted.has_no_room |=
 				!copy_lane_ask(replication->ways[out->way].lane, replication->turn);
 		else if (replication->settings.answers_at_once ||
-			 version_told(out, answer, version) <= out->status.version_acked)
+			 version_told(out, answer, version, core->batch.keys.items[i]) <=
+				 out->status.version_acked)
 			continue;
 		copy_need_add(&replication->noted, out->way, partition);
 	}

@@ -164,6 +164,29 @@ static void a_removal_without_its_answer_may_be_of_a_meta(void)
 	}
 }
 
+static void a_miss_waits_for_the_write_that_has_expired(void)
+{
+	struct wire_request_op set = unit_operation(WIRE_SET, KEY, "2");
+	struct copy_lane_stats *lane;
+
+	begin();
+	set.flags = WIRE_HAS_TTL;
+	set.ttl_ms = 5;
+	withholds = true;
+	CU_ASSERT_FALSE(ask(set));
+	unit_cluster_advance(&cluster, 10);
+	/* On a slow link, an earlier COPY leaves only now, and is acknowledged. */
+	lane = (struct copy_lane_stats *)copy_lane_stats(
+		cluster.nodes[OWNER].cores[0]->replication->ways[0].lane);
+	lane->acked_item_ms = core_item_ms(cluster.nodes[OWNER].cores[0]);
+	CU_ASSERT_FALSE(ask(unit_operation(WIRE_GET, KEY, NULL)));
+	withholds = false;
+	pass(200);
+	CU_ASSERT(take() && reply.status == WIRE_OK);
+	CU_ASSERT(take() && reply.status == WIRE_NOT_FOUND);
+	unit_cluster_destroy(&cluster);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -173,6 +196,7 @@ int main(void)
 		UNIT_TEST(a_touch_that_the_copy_lacks_is_forgotten),
 		UNIT_TEST(a_removal_without_its_answer_may_be_of_a_meta),
 		UNIT_TEST(a_set_carries_its_answer_to_a_backup_that_knows_how),
+		UNIT_TEST(a_miss_waits_for_the_write_that_has_expired),
 		{ NULL, NULL },
 	};
 
