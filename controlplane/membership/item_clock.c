@@ -254,15 +254,22 @@ struct clock_report item_clock_report(const struct item_clock *clock)
 /* Members that have set their clocks apart from each other take the one with the earlier origin. So a node that has started alone with a
  * wall clock that is ahead does not pull the others forward.
  */
+bool item_clock_would_adopt(const struct item_clock *clock, const struct clock_report *report)
+{
+	const bool is_near = agree(report->item_ms - uptime_of(clock), clock->lead_ms);
+
+	return report->origin_ms != 0 &&
+	       (!item_clock_is_set(clock) || (report->origin_ms < clock->origin_ms && !is_near));
+}
+
 static void follow(struct item_clock *clock, const struct clock_report *report)
 {
 	int64_t told_ms = report->item_ms - uptime_of(clock);
 	int64_t by_walls_ms = wall_lead_ms(clock) - report->wall_ahead_ms;
-	bool is_near = agree(told_ms, clock->lead_ms);
 
 	if (item_clock_is_set(clock) && report->origin_ms > clock->origin_ms)
 		return;
-	if (!item_clock_is_set(clock) || (report->origin_ms < clock->origin_ms && !is_near)) {
+	if (item_clock_would_adopt(clock, report)) {
 		clock->lead_ms = told_ms;
 		clock->calendar_ahead_ms = report->calendar_ahead_ms;
 		clock->is_rough = true;

@@ -96,4 +96,7 @@ void item_clock_follow_walls(struct item_clock *clock, int64_t *ahead_ms, uint32
 /* Returns a head that has only 'saved_ms' and 'clock', for a snapshot that begins now. */
 struct snapshot_head item_clock_date(const struct item_clock *clock);
 
+/* Whether item_clock_hear() would replace this clock by that of the report. An old report would then make all items live longer. */
+bool item_clock_would_adopt(const struct item_clock *clock, const struct clock_report *report);
+
 #endif

@@ -140,6 +140,29 @@ SCENE(a_node_dies_in_a_pause_and_starts_first, WITH_DISKS, .copies = 2, .node_co
 	CU_ASSERT(llabs(item_clock_wall_ahead_ms(cluster_clock(cluster_at(sim, 1)))) <= 2);
 }
 
+/* Node 1 knows only the former processes of the others, so it takes their old datagrams. */
+SCENE(datagrams_from_before_a_blackout_set_no_clock,
+      .faults = SIM_FAULT_SNAPSHOT | SIM_FAULT_REPLAY, .is_every_fault = true, .node_count = 3)
+{
+	prepare(sim);
+	let_clients_rest(sim);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	stop_all(sim);
+	sim_restart_node(sim, 1);
+	sim_run_for(sim, 7 * SECOND_US, NULL);
+	for (uint32_t i = 0; i < SIM_KEPT_MAX; i++) {
+		struct sim_event event = sim->kept[i];
+
+		event.life = 0;
+		if (event.bytes && event.kind == EVENT_GOSSIP)
+			sim_push(sim, event, 1, event.bytes, event.size);
+	}
+	sim_run_for(sim, SECOND_US, NULL);
+	start_all(sim);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
+	CU_ASSERT(llabs(item_clock_wall_ahead_ms(cluster_clock(cluster_at(sim, 1)))) <= 2);
+}
+
 static bool is_node_1_named(struct sim *sim)
 {
 	const struct node_life life = { sim_node_id(1),
@@ -178,6 +201,7 @@ int main(void)
 		UNIT_TEST(a_clock_that_a_late_message_has_set_catches_up),
 		UNIT_TEST(a_node_dies_in_a_pause_and_starts_first),
 		UNIT_TEST(a_backup_returns_with_an_earlier_clock_and_no_disk),
+		UNIT_TEST(datagrams_from_before_a_blackout_set_no_clock),
 		{ 0 },
 	};
 
