@@ -283,6 +283,8 @@ def without_session(p):
     p.send("FORWARD", [p.datagram(wire.header(k) + struct.pack(">4sHH6sBBII", bytes((10, 77, 0, 1)), 4000, 7700, bytes(6), hops, 1, 1, 0) +
                                   wire.header(wire.REQUEST, 1, 1, 2, 3) + operation("SET", b"witness:1", b"harmed"))
                        for k in (wire.FORWARD, wire.FORWARD_REPLY) for hops in (0, 1, 2, 255)])
+    p.send("segments", [p.datagram(struct.pack(">BBxxIHH", 0x47, 0x41, 1, total, offset) + bytes(100))
+                        for total, offset in ((0, 0), (23, 0), (8973, 0), (200, 200), (65535, 65534))])
     p.send("noise", [p.datagram(p.rng.randbytes(p.rng.randrange(1473))) for _ in range(300)])
 
 
@@ -409,13 +411,13 @@ def jumbo(p):
 def every_reason(p):
     """The cases before this one have raised every counter of a drop that a sender alone can raise. forward_bad, _late and _no_peer
     take another node: see forwarding.py. So does copy_bad. hello_not_allowed takes data.allow: see test_ports.sh.
-    The seal_ reasons take a key, and ipv6_bad_source a port of IPv6."""
+    The seal_ reasons take a key, and ipv6_bad_source a port of IPv6. segment_missing counts no frame: see test_long_datagram.c."""
     quiet = {name[5:] for name, value in p.admin.counters().items() if name.startswith("drop_") and value == 0}
     assert quiet == {"frame_segmented", "frame_oversized", "need_hello_limited", "hello_limited", "session_table_full",
                      "replay_in_progress", "replay_forgotten", "replay_old", "forward_bad", "forward_late", "forward_no_peer",
                      "forward_no_room", "copy_bad", "hello_not_allowed", "replay_evicted",
                      "mailbox_full", "local_full", "tx_full", "ipv6_bad_source", "seal_forged", "seal_stale", "seal_missing",
-                     "seal_no_key"}, quiet
+                     "seal_no_key", "segment_missing"}, quiet
 
 
 def mixed(p, count=3000):

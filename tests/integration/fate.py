@@ -150,6 +150,10 @@ class Node:
     # ---- datagrams ----
 
     def judge_datagram(self, payload, sender, port):
+        if payload[:2] == b"\x47\x41" and len(payload) > 12:
+            total, offset = struct.unpack_from(">HH", payload, 8)
+            if not HEADER.size <= total <= 8972 or offset >= total:
+                return drop("segment_bad")
         if len(payload) < HEADER.size:
             return drop("wire_short")
         if payload[0] != 0x47:
