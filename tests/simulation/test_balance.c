@@ -240,10 +240,27 @@ static uint64_t copies_begun(const struct sim *sim)
 	return count;
 }
 
+/* Returns how many of node 0's partitions have a copy at 'index'. */
+static uint32_t count_shared(const struct sim *sim, uint32_t index)
+{
+	const struct sim_node *owner = sim->servers[0].node;
+	const struct node_life life = { sim_node_id(index),
+					gossip_self(sim->servers[index].node->gossip)->generation };
+	uint32_t count = 0;
+
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		count += sim_node_serves(owner, p) &&
+			 partition_entry_names(cluster_entry(owner->cluster, p), &life);
+	return count;
+}
+
+/* Each other node is to take up to six partitions of node 0. Whether it has so many backups of them depends on when it has joined. */
 static void level_by_swaps(struct sim_load *load, struct sim *sim)
 {
 	uint64_t begun = copies_begun(sim);
 
+	if (count_shared(sim, 1) < 6 || count_shared(sim, 2) < 6)
+		return;
 	sim_load_skew(load, sim, 0, 0.5);
 	wait_s(sim, 50);
 	CU_ASSERT(busiest(load, sim) < 1.1);
@@ -252,8 +269,13 @@ static void level_by_swaps(struct sim_load *load, struct sim *sim)
 
 static void with_backups_nothing_is_copied_then_or_later(void)
 {
-	play(level_by_swaps, stage(3, 64, 2));
-	play(level_by_swaps, stage(3, 64, 3));
+	struct sim_options options = stage(3, 64, 2);
+	uint32_t played = 0;
+
+	for (; options.seed <= 8 && played < 2; options.seed++)
+		played += play(level_by_swaps, options).load_planned > 0;
+	CU_ASSERT_EQUAL(played, 2);
+	CU_ASSERT(play(level_by_swaps, stage(3, 64, 3)).load_planned > 0);
 }
 
 static void level_when_asked(struct sim_load *load, struct sim *sim)

@@ -237,6 +237,8 @@ static bool has_scanned_again(struct sim *sim)
 /* The lane has room for a few writes, and is slow. */
 static void overrun_the_lane(struct sim *sim)
 {
+	sim_link_of(sim, 0, 1)->bytes_per_s = 10000; /* so that each scan takes its time */
+	sim_link_of(sim, 0, 1)->clogged_until_us = sim->now_us + 8 * SECOND_US;
 	sim_set_pauses(sim, 200);
 	sim_run_for(sim, SECOND_US / 10, NULL);
 	sim->servers[1].queue_us = 20000;
@@ -404,8 +406,6 @@ static bool is_at_last_scan(struct sim *sim)
 static void write_too_fast(void *context, struct sim *sim)
 {
 	(void)context;
-	sim_link_of(sim, 0, 1)->bytes_per_s = 10000; /* so that each scan takes its time */
-	sim_link_of(sim, 0, 1)->clogged_until_us = sim->now_us + 8 * SECOND_US;
 	overrun_the_lane(sim);
 	CU_ASSERT(sim_run_for(sim, 8 * SECOND_US, is_at_last_scan));
 	CU_ASSERT(sim_run_for(sim, SECOND_US, has_lane_run_over));

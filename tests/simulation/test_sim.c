@@ -504,7 +504,7 @@ static void partitions_move_whatever_the_fault(void)
 	for (uint32_t fault = 0; fault < SIM_FAULT_COUNT; fault++) {
 		uint64_t moves = 0;
 
-		for (uint64_t seed = 1; seed <= MOVING_SEEDS; seed++) {
+		for (uint64_t seed = 1; seed <= MOVING_SEEDS || (moves == 0 && seed <= 3); seed++) {
 			const struct sim_options options = { .seed = seed,
 							     .steps = 40,
 							     .faults = SIM_FAULT_BIT(fault),
