@@ -178,7 +178,7 @@ void copy_wait_pace(struct core *core, const struct request *request, uint16_t p
 	const struct copy_outs *outs = &replication->out[partition];
 
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-		if (out->is_needed && is_paced(request) &&
+		if (out->is_needed && is_paced(request) && !replication->settings.answers_at_once &&
 		    copy_lane_used(replication->ways[out->way].lane) > PACED_SIZE)
 			copy_need_add(&replication->noted, out->way, partition);
 	}
