@@ -376,6 +376,66 @@ static void a_read_without_memory_lets_the_core_sleep(void)
 	}
 }
 
+/* The replies of the first round fill the room, and another client's write makes that round void. */
+static void a_step_that_begins_again_frees_its_replies(void)
+{
+	static struct resp_session clients[8];
+	static uint8_t bytes[OUTPUT_SIZE];
+	struct story *story = begin(&resp_dialect);
+	char command[128];
+	size_t done[RTE_DIM(clients)] = { 0 };
+
+	add_sets(story, 1, 1, 1000000);
+	finish(story);
+	story->host.large_size_max = 1000000;
+	sprintf(command, "multi\r\nget %1$s\r\nexpire %1$s 99\r\nexec\r\n", key_of(1, 0));
+	for (uint32_t i = 0; i < RTE_DIM(clients); i++)
+		front_session_init(&clients[i].front, &story->host, &resp_dialect);
+	for (uint32_t trip = 0; trip < 500; trip++) {
+		for (uint32_t i = 0; i < RTE_DIM(clients); i++) {
+			struct front_output output = { .bytes = bytes, .size = sizeof(bytes) };
+
+			while (!front_session_run(&clients[i].front, (uint8_t *)command,
+						  strlen(command), &done[i], &output))
+				output.used = 0;
+		}
+		if (story->host.large_size > 3000000 && expected.size == 0) {
+			add(&input, "expire %s 50\r\n", key_of(1, 0));
+			add(&expected, ":1\r\n");
+		}
+		make_trip(story);
+	}
+	finish(story);
+	CU_ASSERT(count_at(story, 1, COUNT_KEYS_RESERVED) > 0);
+	for (uint32_t i = 0; i < RTE_DIM(clients); i++) {
+		CU_ASSERT_PTR_NULL_FATAL(clients[i].front.first);
+		resp_dialect.close(&clients[i].front);
+	}
+	end(story);
+}
+
+static void replies_that_cannot_leave_yet_leave_room_for_the_first_one(void)
+{
+	struct story *story = begin(&resp_dialect);
+
+	add_sets(story, 1, 1, 100000);
+	add_sets(story, 2, 1, 100000);
+	finish(story);
+	story->host.large_size_max = 100000;
+	story->host.core->shared->large_value_size_max = 100000;
+	deaf_node = 2;
+	for (uint32_t i = 0; i < 30; i++) {
+		add(&input, "eval \"return redis.call('get',KEYS[1])\" 1 %s\r\n",
+		    key_of(i == 0 ? 2 : 1, 0));
+		add(&expected, "$100000\r\n");
+		add_value(&expected, 100000, 100000);
+	}
+	make_trips(story, 20);
+	deaf_node = UNIT_CLUSTER_NODES_MAX;
+	CU_ASSERT(finish(story) < 500);
+	end(story);
+}
+
 static size_t socket_room;
 
 /* A socket that takes 'socket_room' bytes, and then nothing. */
@@ -471,6 +531,8 @@ int main(void)
 		UNIT_TEST(long_replies_to_writes_are_repeated_after_a_loss),
 		UNIT_TEST(long_replies_that_wait_for_a_backup_are_not_lost),
 		UNIT_TEST(a_read_without_memory_lets_the_core_sleep),
+		UNIT_TEST(a_step_that_begins_again_frees_its_replies),
+		UNIT_TEST(replies_that_cannot_leave_yet_leave_room_for_the_first_one),
 		UNIT_TEST(a_socket_may_take_any_share_of_a_reply),
 		UNIT_TEST(unexpected_long_replies_displace_no_lost_one),
 		UNIT_TEST(hundreds_of_writes_for_a_silent_backup_let_others_pass),
