@@ -152,6 +152,9 @@ struct front_host {
 	struct front_counters counters[FRONT_DIALECTS];
 	struct client_refusal refusals[FRONT_DIALECTS][FRONT_REFUSAL_KINDS];
 	struct front_entry *lines[1u << FRONT_LINE_BITS]; /* by session and key */
+	/* Appends and prepends that read and write a value, or wait to do so. The youngest one is first. */
+	LIST_HEAD(front_extensions, memcached_transfer) extensions;
+	uint64_t added_size; /* the share of 'large_size' that such commands have brought */
 };
 
 struct front_session {

@@ -24,14 +24,16 @@ static uint32_t end_size_of(const struct memcached_transfer *transfer)
 
 /* ---- memory ---- */
 
-/* A value may be of any size if it shares the memory only with those that went ahead, because they may be waiting for it. */
+/* A value may be of any size if it shares the memory only with those that may be waiting for it: values that went ahead, and
+ * the bytes of queued appends.
+ */
 static bool make_room(struct memcached_transfer *transfer, uint32_t total)
 {
 	struct front_host *host = host_of(transfer);
 	uint64_t size = (uint64_t)total + transfer->added_size + VALUE_END_SIZE;
+	uint64_t waiting_size = host->ahead_size + (transfer->added ? host->added_size : 0);
 
-	if (host->large_size <= transfer->added_size + host->ahead_size ||
-	    host->large_size + size <= host->large_size_max)
+	if (host->large_size <= waiting_size || host->large_size + size <= host->large_size_max)
 		transfer->bytes = malloc(size + WIRE_CLIENT_FLAGS_SIZE + WIRE_META_SIZE);
 	if (!transfer->bytes) {
 		host->lacks_memory = true;
@@ -256,6 +258,13 @@ static void end_reservation(struct memcached_transfer *transfer)
 			     transfer->op.key_size);
 }
 
+static bool reserve(struct memcached_transfer *transfer)
+{
+	core_reservation_begin(host_of(transfer)->client, &transfer->reservation);
+	transfer->parts.last_terms = core_reservation_last_terms(&transfer->reservation);
+	return go_to(transfer, TRANSFER_TO_RESERVE);
+}
+
 /* Another client's write has overtaken the command. Its next attempt reserves the key. */
 static bool meet_conflict(struct memcached_transfer *transfer)
 {
@@ -263,9 +272,7 @@ static bool meet_conflict(struct memcached_transfer *transfer)
 	end_reservation(transfer);
 	if (has_lasted(transfer, CORE_CLIENT_DEADLINE_MS))
 		return refuse(transfer, MEMCACHED_BUSY);
-	core_reservation_begin(host_of(transfer)->client, &transfer->reservation);
-	transfer->parts.last_terms = core_reservation_last_terms(&transfer->reservation);
-	return go_to(transfer, TRANSFER_TO_RESERVE);
+	return reserve(transfer);
 }
 
 /* What became of the entry's own question, which is not open. */
@@ -563,6 +570,43 @@ static bool go_on_writing(struct memcached_transfer *transfer)
 
 /* ---- append and prepend ---- */
 
+static bool has_older_rival(const struct memcached_transfer *transfer)
+{
+	const struct memcached_transfer *older = LIST_NEXT(transfer, link);
+
+	while (older && older->entry->front.hash != transfer->entry->front.hash)
+		older = LIST_NEXT(older, link);
+	return older != NULL;
+}
+
+/* A thread sends one contender for a key to its owner, which keeps the order of only a few. Only a session's first entry joins the
+ * queue, because that one goes on even if its client does not read. One that had to wait knows that the key is busy, and reserves it.
+ */
+static bool await_turn(struct memcached_transfer *transfer)
+{
+	const bool has_waited = transfer->is_queued;
+
+	if (!is_first(transfer))
+		return false;
+	if (!has_waited) {
+		LIST_INSERT_HEAD(&host_of(transfer)->extensions, transfer, link);
+		transfer->is_queued = true;
+		transfer->began_ms = host_of(transfer)->core->now_ms;
+	}
+	if (has_lasted(transfer, CORE_CLIENT_DEADLINE_MS))
+		return refuse(transfer, MEMCACHED_BUSY);
+	if (has_older_rival(transfer))
+		return starve(transfer);
+	return has_waited ? reserve(transfer) : go_to(transfer, TRANSFER_TO_READ);
+}
+
+static void leave_queue(struct memcached_transfer *transfer)
+{
+	if (transfer->is_queued)
+		LIST_REMOVE(transfer, link);
+	transfer->is_queued = false;
+}
+
 /* Takes the client's bytes: those that have gathered, or those of the operation that was refused. */
 static bool begin_extending(struct memcached_transfer *transfer)
 {
@@ -578,9 +622,11 @@ static bool begin_extending(struct memcached_transfer *transfer)
 	memcpy(transfer->added, bytes, size);
 	transfer->added_size = size;
 	host_of(transfer)->large_size += size;
+	host_of(transfer)->added_size += size;
 	if (!transfer->bytes)
 		core_question_end(host_of(transfer)->client, question);
-	return go_to(transfer, TRANSFER_TO_READ);
+	drop_bytes(transfer);
+	return go_to(transfer, TRANSFER_QUEUED);
 }
 
 /* The client's CAS value is compared here, and the store compares the version: a touch changes only that, and must not be undone. */
@@ -661,6 +707,8 @@ static bool step(struct memcached_transfer *transfer)
 	switch (transfer->state) {
 	case TRANSFER_FILLING:
 		return begin(transfer);
+	case TRANSFER_QUEUED:
+		return await_turn(transfer);
 	case TRANSFER_TO_CLAIM:
 		return claim(transfer);
 	case TRANSFER_CLAIMING:
@@ -696,6 +744,7 @@ static bool step(struct memcached_transfer *transfer)
 	case TRANSFER_REMOVING:
 		return take_removal(transfer);
 	case TRANSFER_DONE:
+		leave_queue(transfer);
 		end_reservation(transfer);
 		break;
 	}
@@ -795,6 +844,8 @@ void memcached_transfer_end(struct memcached_transfer *transfer)
 		transfer->session->store = NULL;
 	drop_bytes(transfer);
 	host_of(transfer)->large_size -= transfer->added_size;
+	host_of(transfer)->added_size -= transfer->added_size;
+	leave_queue(transfer);
 	free(transfer->added);
 	free(transfer);
 }

@@ -23,6 +23,7 @@
 
 enum memcached_transfer_state {
 	TRANSFER_FILLING, /* the client's bytes gather */
+	TRANSFER_QUEUED,  /* append and prepend: older ones of the same key go first */
 	TRANSFER_TO_CLAIM,
 	TRANSFER_CLAIMING,
 	TRANSFER_TO_RESERVE, /* another client's write came between the read and the write */
@@ -69,6 +70,8 @@ struct memcached_transfer {
 	struct wire_meta meta;
 	uint64_t expires_at_ms;    /* of the value that they add to; 0 = never */
 	struct wire_request_op op; /* that stores the value, or a GET */
+	LIST_ENTRY(memcached_transfer) link; /* in the host's 'extensions', with 'is_queued' */
+	bool is_queued;
 	struct core_reservation reservation;
 	struct core_transfer parts;
 	uint8_t key[MEMCACHED_KEY_SIZE_MAX];

@@ -436,6 +436,52 @@ static void replies_that_cannot_leave_yet_leave_room_for_the_first_one(void)
 	end(story);
 }
 
+#define RIVAL_COUNT 60u
+
+/* All clients send the input at once, and must get their replies in that order. */
+static void expect_turns(struct story *story)
+{
+	static struct memcached_session clients[RIVAL_COUNT];
+	static uint8_t bytes[OUTPUT_SIZE];
+	const size_t size = input.size;
+	size_t done[RIVAL_COUNT] = { 0 };
+	uint32_t served = 0;
+
+	input.size = 0;
+	for (uint32_t i = 0; i < RIVAL_COUNT; i++)
+		front_session_init(&clients[i].front, &story->host, &memcached_dialect);
+	for (uint32_t trip = 0; trip < 20 * RIVAL_COUNT && served < RIVAL_COUNT; trip++) {
+		for (uint32_t i = 0; i < RIVAL_COUNT; i++) {
+			struct front_output output = { .bytes = bytes, .size = sizeof(bytes) };
+
+			front_session_run(&clients[i].front, (uint8_t *)input.bytes, size, &done[i],
+					  &output);
+			served += i == served && output.used > 0 && !memcmp(bytes, "STORED", 6);
+		}
+		make_trip(story);
+	}
+	CU_ASSERT_EQUAL_FATAL(served, RIVAL_COUNT);
+	for (uint32_t i = 0; i < RIVAL_COUNT; i++)
+		memcached_dialect.close(&clients[i].front);
+}
+
+/* The longer additions would fill the room together. */
+static void appends_to_one_value_take_turns(void)
+{
+	for (uint32_t size = 1; size <= 10000; size *= 10000) {
+		struct story *story = begin(&memcached_dialect);
+
+		add_sets(story, 1, 1, 30000);
+		finish(story);
+		story->host.large_size_max = 300000;
+		add(&input, "append %s 0 0 %u\r\n", key_of(1, 0), size);
+		add_value(&input, size, 1);
+		expect_turns(story);
+		CU_ASSERT_EQUAL(count_at(story, 1, COUNT_OP_CAS), RIVAL_COUNT);
+		end(story);
+	}
+}
+
 static size_t socket_room;
 
 /* A socket that takes 'socket_room' bytes, and then nothing. */
@@ -533,6 +579,7 @@ int main(void)
 		UNIT_TEST(a_read_without_memory_lets_the_core_sleep),
 		UNIT_TEST(a_step_that_begins_again_frees_its_replies),
 		UNIT_TEST(replies_that_cannot_leave_yet_leave_room_for_the_first_one),
+		UNIT_TEST(appends_to_one_value_take_turns),
 		UNIT_TEST(a_socket_may_take_any_share_of_a_reply),
 		UNIT_TEST(unexpected_long_replies_displace_no_lost_one),
 		UNIT_TEST(hundreds_of_writes_for_a_silent_backup_let_others_pass),
