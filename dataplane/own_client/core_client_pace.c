@@ -14,6 +14,8 @@
 #define WINDOW_SIZE_PER_MS (1u << 20)
 /* A window has at most so many full datagrams, so that one node leaves parcels to the others. */
 #define WINDOW_DATAGRAMS_MAX (PARCELS_MAX / 4)
+/* A datagram is repeated after three round trips, and its answer takes another one. */
+#define GRACE_ROUND_TRIPS 4u
 
 /* ---- tokens ---- */
 
@@ -116,6 +118,17 @@ void core_client_pace(struct core_client *client, struct core_parcel *parcel)
 	/* The transfer of a part has claimed its bytes already. */
 	if (first->is_part || claim_in(client, parcel->window, &parcel->claim))
 		send_first(&parcel->claim, client);
+}
+
+uint32_t core_client_grace_ms(const struct core_client *client, const struct core_parcel *parcel)
+{
+	const uint32_t partition = core_client_partition_of(client, parcel->questions[0]);
+	const struct core_window *window =
+		&client->windows[route_of(client)->owners[partition] % WINDOWS_MAX];
+
+	if (client->wait_ms == 0)
+		return 0;
+	return GRACE_ROUND_TRIPS * core_window_longest_ms(window, core_client_now_ms(client));
 }
 
 void core_client_note_reply(const struct core_client *client, struct core_parcel *parcel)

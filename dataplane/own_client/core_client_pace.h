@@ -25,4 +25,7 @@ static inline void core_client_leave_window(struct core_parcel *parcel)
 		core_window_release(parcel->window, &parcel->claim);
 }
 
+/* Milliseconds that the parcel may exceed a limited wait, because large values queue on the way to its owner. */
+uint32_t core_client_grace_ms(const struct core_client *client, const struct core_parcel *parcel);
+
 #endif

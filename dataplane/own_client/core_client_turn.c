@@ -69,6 +69,16 @@ static uint64_t deadline_of(const struct core_client *client, const struct core_
 	return deadline_ms;
 }
 
+/* The deadline 0 says that the asker has given up. */
+static bool is_late(const struct core_client *client, const struct core_parcel *parcel,
+		    uint64_t now_ms)
+{
+	const uint64_t deadline_ms = deadline_of(client, parcel);
+
+	return now_ms >= deadline_ms &&
+	       (deadline_ms == 0 || now_ms >= deadline_ms + core_client_grace_ms(client, parcel));
+}
+
 /* The answer to a write that has just left tells more than "unknown". A read that reserves its key may be parked, as a write may. */
 static bool is_answer_near(const struct core_parcel *parcel, uint64_t now_ms)
 {
@@ -85,7 +95,7 @@ static void look_at_parcels(struct core_client *client)
 
 		if (!parcel || (!parcel->is_sent && !parcel->window))
 			continue;
-		if (now_ms >= deadline_of(client, parcel)) {
+		if (is_late(client, parcel, now_ms)) {
 			if (!is_answer_near(parcel, now_ms))
 				give_up(client, parcel);
 			continue;

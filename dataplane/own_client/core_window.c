@@ -8,6 +8,8 @@
 #include "dataplane/core/request_local.h"
 
 #define SHORTEST_KEPT_MS 1000u
+/* The longest round trip loses a millisecond in this time. */
+#define LONGEST_FADE_MS 16u
 /* The clock counts whole milliseconds, so this is at least one. */
 #define HASTY_MS_MIN 2u
 
@@ -33,6 +35,11 @@ uint32_t core_window_wait_ms(const struct core_window *window)
 	return MIN(wait_ms, REQUEST_LOCAL_REPEAT_MS_MAX);
 }
 
+uint32_t core_window_longest_ms(const struct core_window *window, uint64_t now_ms)
+{
+	return (uint32_t)(MAX(window->slow_until_ms, now_ms) - now_ms) / LONGEST_FADE_MS;
+}
+
 void core_window_note_answer(struct core_window *window, uint32_t size, uint64_t sent_ms,
 			     uint64_t now_ms)
 {
@@ -46,6 +53,7 @@ void core_window_note_answer(struct core_window *window, uint32_t size, uint64_t
 	}
 	window->size = MIN(window->size + size / 4, window->size_max);
 	window->is_doubtful = false;
+	window->slow_until_ms = MAX(window->slow_until_ms, now_ms + (uint64_t)ms * LONGEST_FADE_MS);
 	if (ms >= REQUEST_LOCAL_REPEAT_MS) /* a missing answer has come */
 		window->hasty_until_ms = 0;
 }

@@ -58,6 +58,7 @@ struct core_window {
 	uint32_t shortest_ms;   /* of the recent round trips */
 	bool is_doubtful;       /* nothing has succeeded since the last refusal or loss */
 	bool spares_parcels;    /* set by the caller: transfers never get the short time */
+	uint64_t slow_until_ms; /* when the longest round trip is forgotten */
 	uint64_t shortest_until_ms;
 	uint64_t hasty_until_ms; /* claims have the short time until then */
 	uint64_t calm_until_ms; /* it is not halved again before */
@@ -85,6 +86,8 @@ void core_window_note_answer(struct core_window *window, uint32_t size, uint64_t
 void core_window_note_silence(struct core_window *window, uint64_t now_ms);
 /* A datagram was refused. */
 void core_window_note_trouble(struct core_window *window, uint64_t now_ms);
+/* The longest of the recent round trips. It fades with time. */
+uint32_t core_window_longest_ms(const struct core_window *window, uint64_t now_ms);
 /* How long an answer may take. */
 uint32_t core_window_wait_ms(const struct core_window *window);
 

@@ -482,6 +482,32 @@ static void appends_to_one_value_take_turns(void)
 	}
 }
 
+static void store_after_ms(struct story *story, uint32_t ms)
+{
+	deaf_node = 1;
+	add_sets(story, 1, 1, 30000);
+	make_trips(story, ms);
+	deaf_node = UNIT_CLUSTER_NODES_MAX;
+	finish(story);
+}
+
+static void a_limited_wait_allows_for_an_owner_that_is_slow_now(void)
+{
+	FOR_EACH_DIALECT()
+	{
+		CU_ASSERT_EQUAL_FATAL(core_client_limit_wait(story->host.client, 250), 0);
+		store_after_ms(story, 100);
+		store_after_ms(story, 320);
+		make_trips(story, 6500);
+		deaf_node = 1;
+		add(&input, "get %s\r\n", key_of(1, 0));
+		make_trips(story, 260);
+		CU_ASSERT_PTR_NULL(story->front.first);
+		deaf_node = UNIT_CLUSTER_NODES_MAX;
+		make_trips(story, 500);
+	}
+}
+
 static size_t socket_room;
 
 /* A socket that takes 'socket_room' bytes, and then nothing. */
@@ -580,6 +606,7 @@ int main(void)
 		UNIT_TEST(a_step_that_begins_again_frees_its_replies),
 		UNIT_TEST(replies_that_cannot_leave_yet_leave_room_for_the_first_one),
 		UNIT_TEST(appends_to_one_value_take_turns),
+		UNIT_TEST(a_limited_wait_allows_for_an_owner_that_is_slow_now),
 		UNIT_TEST(a_socket_may_take_any_share_of_a_reply),
 		UNIT_TEST(unexpected_long_replies_displace_no_lost_one),
 		UNIT_TEST(hundreds_of_writes_for_a_silent_backup_let_others_pass),
