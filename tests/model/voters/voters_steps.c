@@ -233,8 +233,9 @@ static void load(struct run *run, struct model *model, uint8_t index)
 	raft->answered_round = node->answered_round;
 	for (uint32_t i = 0; i < NODES_MAX; i++)
 		raft->answers[i] =
-			(struct raft_answer){ node->answers[i].memory, node->answers[i].round,
-					      node->answers[i].has_accepted };
+			(struct raft_answer){ .memory = node->answers[i].memory,
+					      .round = node->answers[i].round,
+					      .has_accepted = node->answers[i].has_accepted };
 }
 
 static void store(struct run *run)
