@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The checks run inside a step of gossip, so they only take notes. old_state_follow_state() acts on those. */
+/* The checks run inside a step of gossip, so they only take notes. old_state_follow_state() and old_state_tick() act on those. */
 #include "controlplane/cluster/cluster_old_state.h"
 
 #include <stdlib.h>
@@ -34,8 +34,10 @@ static bool may_be_alive(struct cluster *cluster, const struct member *member)
 		return is_heard && member_state(member) != MEMBER_DEAD;
 	if (is_heard)
 		return true;
-	if (!cluster_sees_majority(cluster))
+	if (!cluster_sees_majority(cluster)) {
+		cluster->old_state.member_to_ask = member->node.control;
 		return may_yet_hear_members(cluster);
+	}
 	return member_state(member) != MEMBER_DEAD && cluster_is_active(cluster, &life);
 }
 
@@ -50,6 +52,18 @@ bool old_state_is_namesake(struct cluster *cluster, struct node_life life,
 		return false;
 	return life.id == cluster->config.self.id ? cluster->lease.was_held
 						  : may_be_alive(cluster, member);
+}
+
+/* Members do not call a node that they have replaced. So this node asks the silent member, which answers or says that this node must end. */
+void old_state_tick(struct cluster *cluster)
+{
+	const struct node_address to = cluster->old_state.member_to_ask;
+
+	if (node_address_is_none(&to))
+		return;
+	cluster->old_state.member_to_ask = (struct node_address){ 0 };
+	cluster_exchange(cluster, &to, GOSSIP_SCOPE_ALL,
+			 (struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
 }
 
 static bool admits_record(void *context, const struct node *node)

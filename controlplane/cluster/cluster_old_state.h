@@ -29,6 +29,7 @@ struct old_state {
 	uint64_t
 		namesake_since_ms; /* Namesakes have called since then, while this node saw no majority. */
 	uint64_t name_taken_since_ms; /* Members have refused this node's own name since then. */
+	struct node_address member_to_ask; /* A namesake waits for the name of this member. */
 };
 
 /* Returns the checks that gossip makes before it takes anything. */
@@ -37,6 +38,9 @@ struct gossip_guard old_state_guard(struct cluster *cluster);
 /* Whether that process, which has the bus address 'control', would displace a living member. */
 bool old_state_is_namesake(struct cluster *cluster, struct node_life life,
 			   const struct node_address *control);
+
+/* Calls the silent member for whose name a namesake waits, if there is one. */
+void old_state_tick(struct cluster *cluster);
 
 /* Gossip has been given a state. This node starts anew if that state has shown that it went on from old files. */
 void old_state_follow_state(struct cluster *cluster);

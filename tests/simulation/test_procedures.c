@@ -206,6 +206,15 @@ static void members_that_have_stood_still_admit_no_clone(void)
 	try_rounds(PROCEDURE_CLONE_IMAGES, PROCEDURE_PAUSE_OF_ALL, 4);
 }
 
+/* In this seed a member is replaced by its clone while it is cut off. Then the clones of the other members call it. */
+static void a_replaced_member_ends_before_it_admits_clones(void)
+{
+	struct sim_options options = { .seed = 650014429 };
+
+	procedures_choose(&options);
+	run(&options);
+}
+
 static const struct member *node_2_at_node_0(const struct sim *sim)
 {
 	return membership_find(cluster_members(cluster_at(sim, 0)), sim_node_id(2));
@@ -255,6 +264,7 @@ int main(void)
 		UNIT_TEST(an_old_image_gives_way_to_its_cluster),
 		UNIT_TEST(clones_displace_no_member),
 		UNIT_TEST(members_that_have_stood_still_admit_no_clone),
+		UNIT_TEST(a_replaced_member_ends_before_it_admits_clones),
 		UNIT_TEST(a_node_without_a_lease_guards_the_name_of_a_suspect),
 		UNIT_TEST(every_procedure_survives_every_fault),
 		{ 0 },
