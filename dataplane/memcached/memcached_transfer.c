@@ -570,11 +570,21 @@ static bool go_on_writing(struct memcached_transfer *transfer)
 
 /* ---- append and prepend ---- */
 
+/* A command holds up younger ones for so long while its connection is not served, for example because the client has left. */
+#define RIVAL_IDLE_MS_MAX 200u
+
+static bool is_rival(const struct memcached_transfer *older,
+		     const struct memcached_transfer *transfer)
+{
+	return older->entry->front.hash == transfer->entry->front.hash &&
+	       transfer->stepped_ms - older->stepped_ms < RIVAL_IDLE_MS_MAX;
+}
+
 static bool has_older_rival(const struct memcached_transfer *transfer)
 {
 	const struct memcached_transfer *older = LIST_NEXT(transfer, link);
 
-	while (older && older->entry->front.hash != transfer->entry->front.hash)
+	while (older && !is_rival(older, transfer))
 		older = LIST_NEXT(older, link);
 	return older != NULL;
 }
@@ -704,6 +714,7 @@ static bool begin(struct memcached_transfer *transfer)
 
 static bool step(struct memcached_transfer *transfer)
 {
+	transfer->stepped_ms = host_of(transfer)->core->now_ms;
 	switch (transfer->state) {
 	case TRANSFER_FILLING:
 		return begin(transfer);

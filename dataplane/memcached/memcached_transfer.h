@@ -59,19 +59,20 @@ struct memcached_transfer {
 	uint8_t *bytes;         /* the value, and its end or what follows it in a request */
 	uint8_t *added;         /* what append or prepend brought; NULL = the command is neither */
 	uint32_t added_size;
-	uint64_t cas;        /* that the value must have to which they add; 0 = any */
-	uint64_t found_cas;  /* of a read: what the owner has told of the item, ... */
-	uint8_t found_marks; /* ... with enum wire_reply_flag */
+	uint64_t cas;                /* that the value must have to which they add; 0 = any */
+	uint64_t found_cas;          /* of a read: what the owner has told of the item, ... */
+	uint8_t found_marks;         /* ... with enum wire_reply_flag */
 	struct wire_outline outline; /* for the first attempt to read */
 	bool is_deferred;            /* it found no memory, and waits to be the first entry */
 	bool knows_ttl;
 	int64_t ttl_s;
 	bool is_wrapped; /* 'op' goes in a META */
 	struct wire_meta meta;
-	uint64_t expires_at_ms;    /* of the value that they add to; 0 = never */
-	struct wire_request_op op; /* that stores the value, or a GET */
+	uint64_t expires_at_ms;              /* of the value that they add to; 0 = never */
+	struct wire_request_op op;           /* that stores the value, or a GET */
 	LIST_ENTRY(memcached_transfer) link; /* in the host's 'extensions', with 'is_queued' */
 	bool is_queued;
+	uint64_t stepped_ms; /* when its session last tried to go on with it */
 	struct core_reservation reservation;
 	struct core_transfer parts;
 	uint8_t key[MEMCACHED_KEY_SIZE_MAX];

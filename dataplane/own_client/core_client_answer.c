@@ -90,7 +90,7 @@ static void note_sign(const struct core_client *client, struct core_question *qu
 static void take_refusal(struct core_client *client, struct core_question *question,
 			 uint64_t wait_ms)
 {
-	if (core_client_now_ms(client) + wait_ms >= question->deadline_ms)
+	if (core_client_is_late(client, question, core_client_now_ms(client) + wait_ms))
 		core_client_finish(client, question, CORE_NOT_APPLIED);
 	else
 		core_client_ask_again(client, question, wait_ms);

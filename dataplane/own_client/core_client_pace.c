@@ -120,15 +120,25 @@ void core_client_pace(struct core_client *client, struct core_parcel *parcel)
 		send_first(&parcel->claim, client);
 }
 
-uint32_t core_client_grace_ms(const struct core_client *client, const struct core_parcel *parcel)
+static uint32_t grace_ms(const struct core_client *client, const struct core_question *question)
 {
-	const uint32_t partition = core_client_partition_of(client, parcel->questions[0]);
+	const uint32_t partition = core_client_partition_of(client, question);
 	const struct core_window *window =
 		&client->windows[route_of(client)->owners[partition] % WINDOWS_MAX];
 
 	if (client->wait_ms == 0)
 		return 0;
 	return GRACE_ROUND_TRIPS * core_window_longest_ms(window, core_client_now_ms(client));
+}
+
+/* The deadline 0 says that the asker has given up. */
+bool core_client_is_late(const struct core_client *client, const struct core_question *question,
+			 uint64_t at_ms)
+{
+	const uint64_t deadline_ms = question->deadline_ms;
+
+	return at_ms >= deadline_ms &&
+	       (deadline_ms == 0 || at_ms >= deadline_ms + grace_ms(client, question));
 }
 
 void core_client_note_reply(const struct core_client *client, struct core_parcel *parcel)
@@ -140,7 +150,7 @@ void core_client_note_reply(const struct core_client *client, struct core_parcel
 		core_client_leave_window(parcel);
 	else if (parcel->questions[0]->reply.status == WIRE_RETRY)
 		core_window_note_trouble(parcel->window, now_ms);
-	else
+	else if (!(parcel->questions[0]->marks & CORE_MARK_MET_RESERVATION))
 		core_window_note_answer(parcel->window, weight_of(parcel), parcel->first_sent_ms,
 					now_ms);
 }

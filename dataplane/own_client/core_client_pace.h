@@ -25,7 +25,8 @@ static inline void core_client_leave_window(struct core_parcel *parcel)
 		core_window_release(parcel->window, &parcel->claim);
 }
 
-/* Milliseconds that the parcel may exceed a limited wait, because large values queue on the way to its owner. */
-uint32_t core_client_grace_ms(const struct core_client *client, const struct core_parcel *parcel);
+/* Whether the question's time is over at 'at_ms'. A limited wait is longer while large values queue on the way to the owner. */
+bool core_client_is_late(const struct core_client *client, const struct core_question *question,
+			 uint64_t at_ms);
 
 #endif

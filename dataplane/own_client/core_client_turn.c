@@ -60,23 +60,16 @@ static void recall_all(struct core_client *client, struct core_parcel *parcel)
 }
 
 /* Under a limited wait, a question that was asked again must not get the time of a newer one in its parcel. */
-static uint64_t deadline_of(const struct core_client *client, const struct core_parcel *parcel)
-{
-	uint64_t deadline_ms = parcel->questions[0]->deadline_ms;
-
-	for (uint32_t i = 1; client->wait_ms != 0 && i < parcel->count; i++)
-		deadline_ms = RTE_MIN(deadline_ms, parcel->questions[i]->deadline_ms);
-	return deadline_ms;
-}
-
-/* The deadline 0 says that the asker has given up. */
 static bool is_late(const struct core_client *client, const struct core_parcel *parcel,
 		    uint64_t now_ms)
 {
-	const uint64_t deadline_ms = deadline_of(client, parcel);
+	const struct core_question *earliest = parcel->questions[0];
 
-	return now_ms >= deadline_ms &&
-	       (deadline_ms == 0 || now_ms >= deadline_ms + core_client_grace_ms(client, parcel));
+	for (uint32_t i = 1; client->wait_ms != 0 && i < parcel->count; i++) {
+		if (parcel->questions[i]->deadline_ms < earliest->deadline_ms)
+			earliest = parcel->questions[i];
+	}
+	return core_client_is_late(client, earliest, now_ms);
 }
 
 /* The answer to a write that has just left tells more than "unknown". A read that reserves its key may be parked, as a write may. */
@@ -177,7 +170,7 @@ static void look_at_questions(struct core_client *client)
 	while (question) {
 		struct core_question *next = question->next;
 
-		if (now_ms >= question->deadline_ms) {
+		if (core_client_is_late(client, question, now_ms)) {
 			core_client_finish(client, question, CORE_NOT_APPLIED);
 		} else if (now_ms < question->due_ms || !move_question(client, question)) {
 			question->next = client->again;

@@ -354,6 +354,7 @@ static void a_reserved_key_does_not_shrink_the_window(void)
 	pass_ms(story, 200);
 	CU_ASSERT(window->size > 0 && window->size == window->size_max && !window->is_doubtful);
 	talk(story, "", "HD\r\n");
+	CU_ASSERT_EQUAL(core_window_longest_ms(window, story->host.core->now_ms), 0);
 	end(story);
 }
 

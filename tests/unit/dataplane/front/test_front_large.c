@@ -482,6 +482,28 @@ static void appends_to_one_value_take_turns(void)
 	}
 }
 
+static void an_append_whose_client_has_left_loses_its_turn(void)
+{
+	struct story *story = begin(&memcached_dialect);
+	static struct memcached_session left;
+	static uint8_t bytes[OUTPUT_SIZE];
+	struct front_output output = { .bytes = bytes, .size = sizeof(bytes) };
+	size_t done = 0;
+
+	add_sets(story, 1, 1, 30000);
+	finish(story);
+	add(&input, "append %s 0 0 20000\r\n", key_of(1, 0));
+	add_value(&input, 20000, 1);
+	front_session_init(&left.front, &story->host, &memcached_dialect);
+	front_session_run(&left.front, (uint8_t *)input.bytes, input.size, &done, &output);
+	CU_ASSERT_FATAL(!LIST_EMPTY(&story->host.extensions));
+	make_trips(story, 300);
+	CU_ASSERT_EQUAL(count_at(story, 1, COUNT_OP_CAS), 1);
+	memcached_dialect.close(&left.front);
+	make_trips(story, 100);
+	end(story);
+}
+
 static void store_after_ms(struct story *story, uint32_t ms)
 {
 	deaf_node = 1;
@@ -505,6 +527,24 @@ static void a_limited_wait_allows_for_an_owner_that_is_slow_now(void)
 		CU_ASSERT_PTR_NULL(story->front.first);
 		deaf_node = UNIT_CLUSTER_NODES_MAX;
 		make_trips(story, 500);
+	}
+}
+
+/* The values do not fit into one reply, so some are asked for again after the limit of the wait. */
+static void a_slow_owner_is_asked_again_for_what_did_not_fit(void)
+{
+	FOR_EACH_DIALECT()
+	{
+		CU_ASSERT_EQUAL_FATAL(core_client_limit_wait(story->host.client, 250), 0);
+		store_after_ms(story, 100);
+		add_sets(story, 1, 4, 5000);
+		finish(story);
+		story->host.client->value_size = story->host.client->value_room = 10;
+		deaf_node = 1;
+		add_reads(story, "get", 4, 5000);
+		make_trips(story, 300);
+		deaf_node = UNIT_CLUSTER_NODES_MAX;
+		finish(story);
 	}
 }
 
@@ -607,6 +647,8 @@ int main(void)
 		UNIT_TEST(replies_that_cannot_leave_yet_leave_room_for_the_first_one),
 		UNIT_TEST(appends_to_one_value_take_turns),
 		UNIT_TEST(a_limited_wait_allows_for_an_owner_that_is_slow_now),
+		UNIT_TEST(a_slow_owner_is_asked_again_for_what_did_not_fit),
+		UNIT_TEST(an_append_whose_client_has_left_loses_its_turn),
 		UNIT_TEST(a_socket_may_take_any_share_of_a_reply),
 		UNIT_TEST(unexpected_long_replies_displace_no_lost_one),
 		UNIT_TEST(hundreds_of_writes_for_a_silent_backup_let_others_pass),
