@@ -425,10 +425,11 @@ static void replies_that_cannot_leave_yet_leave_room_for_the_first_one(void)
 	story->host.core->shared->large_value_size_max = 100000;
 	deaf_node = 2;
 	for (uint32_t i = 0; i < 30; i++) {
-		add(&input, "eval \"return redis.call('get',KEYS[1])\" 1 %s\r\n",
+		add(&input, "multi\r\nget %1$s\r\nexists %1$s\r\nexec\r\n",
 		    key_of(i == 0 ? 2 : 1, 0));
-		add(&expected, "$100000\r\n");
+		add(&expected, "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n$100000\r\n");
 		add_value(&expected, 100000, 100000);
+		add(&expected, ":1\r\n");
 	}
 	make_trips(story, 20);
 	deaf_node = UNIT_CLUSTER_NODES_MAX;
