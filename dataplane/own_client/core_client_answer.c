@@ -150,6 +150,7 @@ static bool take_recalled(struct core_client *client, struct core_question *ques
 
 	wire_request_op_read(write->bytes + question->unanswered_at, write->bytes + write->size,
 			     &op);
+	assert(op.value); /* This client has written the operation itself. */
 	if (!wire_recall_conclude(reply, wire_meta_opcode(&op),
 				  core_client_now_ms(client) - write->opened_ms))
 		return false;

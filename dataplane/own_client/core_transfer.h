@@ -62,9 +62,9 @@ struct core_transfer {
 	struct core_claim claim;
 	struct core_transfer_list *list; /* that it is in, or NULL */
 	TAILQ_ENTRY(core_transfer) link;
-	struct core_token token;    /* of a write that has sent parts */
-	uint8_t *bytes;             /* of a read */
-	uint32_t open;              /* bit i: parts[i] is in use */
+	struct core_token token; /* of a write that has sent parts */
+	uint8_t *bytes;          /* of a read */
+	uint32_t open;           /* bit i: parts[i] is in use */
 	struct core_part parts[CORE_TRANSFER_PARTS_MAX];
 };
 

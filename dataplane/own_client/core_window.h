@@ -61,7 +61,7 @@ struct core_window {
 	uint64_t slow_until_ms; /* when the longest round trip is forgotten */
 	uint64_t shortest_until_ms;
 	uint64_t hasty_until_ms; /* claims have the short time until then */
-	uint64_t calm_until_ms; /* it is not halved again before */
+	uint64_t calm_until_ms;  /* it is not halved again before */
 	struct core_claims held;
 	struct core_claims waiting[CORE_CLAIM_KINDS];
 };

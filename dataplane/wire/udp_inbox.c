@@ -60,7 +60,7 @@ void udp_inbox_fetch(struct udp_inbox *inbox, int fd)
 					 .msg_namelen = sizeof(union socket_name),
 					 .msg_iov = &vectors[i],
 					 .msg_iovlen = 1,
-					 .msg_control = controls[i].bytes,
+					 .msg_control = &controls[i],
 					 .msg_controllen = sizeof(controls[i].bytes) };
 	}
 	count = recvmmsg(fd, messages, UDP_INBOX_MESSAGES, MSG_DONTWAIT, NULL);
