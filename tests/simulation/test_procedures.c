@@ -37,17 +37,27 @@ static uint32_t count_voters(const struct sim *sim)
 	return cluster_raft(cluster_at(sim, 0))->saved.base.voters.count;
 }
 
+static void try_seed(uint64_t seed)
+{
+	struct sim_options options = { .seed = seed };
+
+	procedures_choose(&options);
+	run(&options);
+}
+
 static void try_rounds(enum procedure procedure, enum procedure_fault fault, uint64_t rounds)
 {
-	for (uint64_t round = 1; round <= rounds; round++) {
-		struct sim_options options = { .seed = procedures_seed(procedure, fault, round) };
-
-		procedures_choose(&options);
-		run(&options);
-	}
+	for (uint64_t round = 1; round <= rounds; round++)
+		try_seed(procedures_seed(procedure, fault, round));
 }
 
 /* ---- stops ---- */
+
+/* In this seed two of five voters finish their stops just before the leader drops a third one, which has crashed. */
+static void stopping_nodes_do_not_rely_on_a_suspect(void)
+{
+	try_seed(650019713);
+}
 
 SCENE(a_crash_during_a_hand_over_stops_nothing, STORE_OF(3))
 {
@@ -209,10 +219,7 @@ static void members_that_have_stood_still_admit_no_clone(void)
 /* In this seed a member is replaced by its clone while it is cut off. Then the clones of the other members call it. */
 static void a_replaced_member_ends_before_it_admits_clones(void)
 {
-	struct sim_options options = { .seed = 650014429 };
-
-	procedures_choose(&options);
-	run(&options);
+	try_seed(650014429);
 }
 
 static const struct member *node_2_at_node_0(const struct sim *sim)
@@ -262,6 +269,7 @@ int main(void)
 		UNIT_TEST(a_snapshot_begins_no_era_before_its_members_are_heard_or_removed),
 		UNIT_TEST(an_old_snapshot_overrules_nobody),
 		UNIT_TEST(an_old_image_gives_way_to_its_cluster),
+		UNIT_TEST(stopping_nodes_do_not_rely_on_a_suspect),
 		UNIT_TEST(clones_displace_no_member),
 		UNIT_TEST(members_that_have_stood_still_admit_no_clone),
 		UNIT_TEST(a_replaced_member_ends_before_it_admits_clones),
