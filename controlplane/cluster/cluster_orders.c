@@ -176,8 +176,9 @@ static bool is_in_table(const struct cluster *cluster, const struct cluster_wait
 
 	switch (waiter->order.kind) {
 	case CLUSTER_ORDER_COPIES:
-		return cluster->copies.ordered == 0 && table->copies == waiter->order.number &&
-		       table->copies_source == 0;
+		/* A node without a lease has given the order up, and its table may be old. */
+		return cluster_has_lease(cluster) && cluster->copies.ordered == 0 &&
+		       table->copies == waiter->order.number && table->copies_source == 0;
 	case CLUSTER_ORDER_REMOVAL:
 		return cluster->orders.removal_count == 0;
 	case CLUSTER_ORDER_LEAVE:
