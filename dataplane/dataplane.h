@@ -194,6 +194,8 @@ bool dataplane_issue_ticket(const struct dataplane *dataplane, uint32_t lifetime
 struct client_refusal;
 void dataplane_refusals(const struct dataplane *dataplane, uint32_t kind,
 			uint64_t seen[WORKER_COUNT_MAX], struct client_refusal *news);
+/* Does client_flushes_take() for all cores. */
+bool dataplane_take_flush(struct dataplane *dataplane, struct client_refusal *flush);
 
 /* What one worker did; a copy of naturally atomic counters, any thread. */
 struct worker_status {

@@ -61,6 +61,15 @@ void dataplane_refusals(const struct dataplane *dp, uint32_t kind, uint64_t seen
 		client_refusal_gather(news, &dp->workers[i].core->refusals[kind], &seen[i]);
 }
 
+bool dataplane_take_flush(struct dataplane *dp, struct client_refusal *flush)
+{
+	for (uint32_t i = 0; i < dataplane_core_count(dp); i++) {
+		if (client_flushes_take(&dp->shared->cores[i]->flushes, flush))
+			return true;
+	}
+	return false;
+}
+
 /* ---- routes ---- */
 
 static uint8_t access_of(enum partition_access access)

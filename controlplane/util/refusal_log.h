@@ -23,7 +23,7 @@ static inline bool refusal_log_is_due(const struct refusal_log *refusals, const 
 	return world_now_ms(log->world) >= refusals->due_ms;
 }
 
-/* Each line counts those since the one before, and names the client of one of the last. */
+/* Each line counts those since the one before, and names the client, the user and the command of one of the last. */
 static inline void refusal_log_write(struct refusal_log *refusals, const struct log *log,
 				     const char *module, const char *message,
 				     struct client_refusal news)
@@ -33,9 +33,11 @@ static inline void refusal_log_write(struct refusal_log *refusals, const struct 
 	if (news.count == 0)
 		return;
 	refusals->due_ms = world_now_ms(log->world) + REFUSAL_LOG_MS;
-	log_warning(log, module, message, "count=%" PRIu64 " client=%s answer=\"%.*s\"", news.count,
+	log_warning(log, module, message,
+		    "count=%" PRIu64 " client=%s answer=\"%.*s\" user=%.*s command=%s", news.count,
 		    front_client_text(address_cell_read(&news.client), client),
-		    (int)strcspn(news.answer, "\r"), news.answer);
+		    (int)strcspn(news.answer, "\r"), news.answer, (int)sizeof(news.user),
+		    news.user[0] ? news.user : "-", news.command ? news.command : "-");
 }
 
 #endif

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What was refused, and to whom last: cores note it, and the control thread logs it. */
+/* What was refused to whom, and who has asked for a flush: cores note it, and the control thread logs it. */
 #ifndef DATAPLANE_ACCESS_CLIENT_REFUSAL_H
 #define DATAPLANE_ACCESS_CLIENT_REFUSAL_H
 
 #include <stdint.h>
 
+#include "dataplane/access/users.h"
 #include "dataplane/wire/node_address.h"
 
 /* An address that one thread writes while others read it. All zero: none.
@@ -54,34 +55,49 @@ static inline struct node_address address_cell_read(const struct address_cell *c
 
 /* Of one kind. It holds no byte that a client has sent: a line that is refused may be a password.
  *
- * Thread safety: one core writes; any thread reads. 'client' and 'answer' may be of two refusals that follow each other.
+ * Thread safety: one core writes; any thread reads by client_refusal_gather(). 'begun' is ahead of 'count' while the core writes, so a
+ * reader never pairs one client's address with another's user.
  */
 struct client_refusal {
 	uint64_t count;
+	uint64_t begun;
 	struct address_cell client;
-	const char *answer; /* a constant; may end with a line's end */
+	const char *answer;            /* a constant; may end with a line's end */
+	const char *command;           /* a constant; NULL: it is not known */
+	char user[USER_NAME_SIZE_MAX]; /* ends with a zero if it is shorter; "": nobody */
 };
+
+/* 'user' and 'command' may be NULL. */
+void client_refusal_note_by(struct client_refusal *refusal, struct node_address client,
+			    const char *answer, const struct user *user, const char *command);
 
 static inline void client_refusal_note(struct client_refusal *refusal, struct node_address client,
 				       const char *answer)
 {
-	address_cell_write(&refusal->client, client);
-	__atomic_store_n(&refusal->answer, answer, __ATOMIC_RELAXED);
-	__atomic_store_n(&refusal->count, refusal->count + 1, __ATOMIC_RELEASE);
+	client_refusal_note_by(refusal, client, answer, NULL, NULL);
 }
 
-/* Adds to 'news' what one core has noted since its count was '*seen', which is moved on. */
-static inline void client_refusal_gather(struct client_refusal *news,
-					 const struct client_refusal *refusal, uint64_t *seen)
-{
-	const uint64_t count = __atomic_load_n(&refusal->count, __ATOMIC_ACQUIRE);
+/* Adds to 'news' what one core has noted since its count was '*seen', which is moved on. If the core is writing all the time, that is
+ * left to the next call.
+ */
+void client_refusal_gather(struct client_refusal *news, const struct client_refusal *refusal,
+			   uint64_t *seen);
 
-	if (count == *seen)
-		return;
-	news->count += count - *seen;
-	address_cell_write(&news->client, address_cell_read(&refusal->client));
-	news->answer = __atomic_load_n(&refusal->answer, __ATOMIC_RELAXED);
-	*seen = count;
-}
+#define CLIENT_FLUSHES_MAX 8u
+
+/* The last flushes that one core was asked for. In each note, 'answer' is the port's name in the log. */
+struct client_flushes {
+	struct client_refusal notes[CLIENT_FLUSHES_MAX];
+	uint32_t last; /* these two belong to the core */
+	uint64_t last_ms;
+	uint64_t seen[CLIENT_FLUSHES_MAX]; /* belongs to the reader */
+};
+
+/* The same request of the same client is noted once a second, because the data port gets one for each partition. */
+void client_flushes_note(struct client_flushes *flushes, struct node_address client,
+			 const char *port, const struct user *user, const char *command,
+			 uint64_t now_ms);
+/* Takes a note that was not taken yet, whose count includes those that it has replaced. False: there is none. */
+bool client_flushes_take(struct client_flushes *flushes, struct client_refusal *flush);
 
 #endif

@@ -18,7 +18,7 @@ static_assert(WORKER_COUNT_MAX << SESSION_WORKER_SHIFT <= WIRE_SESSION_SEALED &&
 /* How many datagrams ahead of the cipher their keys are fetched. */
 #define KEYS_AHEAD 2u
 
-/* Thread safety: any worker reads 'token' and 'key' under RCU. The rest belongs to the worker that granted it. */
+/* Thread safety: any worker reads 'token', 'proof' and 'key' under RCU. The rest belongs to the worker that granted it. */
 struct sealed_session {
 	_Alignas(64) uint64_t token;
 	uint64_t expiry_ms;
@@ -266,6 +266,14 @@ static bool may_ask(const struct user *user, const struct wire_request_op *op)
 	return user_may_use_key(user, right, op->key, op->key_size);
 }
 
+/* NULL: there is no such operation. */
+static const char *name_of_opcode(uint32_t opcode)
+{
+	if (opcode < WIRE_GET || opcode >= WIRE_OPCODE_COUNT)
+		return NULL;
+	return core_counter_table.rows[COUNT_OP_GET + opcode - WIRE_GET].name + strlen("op_");
+}
+
 /* Marks the operations that 'user' may not ask for; NULL may ask for none. The request then goes its usual way, so the replay window
  * remembers a refusal, and a change of rights between two copies of a write cannot make it happen twice. Returns whether one writes.
  */
@@ -281,8 +289,9 @@ static bool judge_operations(struct core *core, const struct user *user, uint8_t
 		if (user && may_ask(user, &op))
 			continue;
 		datagram[at - datagram + 1] |= WIRE_IS_DENIED;
-		client_refusal_note(&core->refusals[CORE_REFUSAL_DENIED],
-				    packet_client(&core->shared->local, view), "DENIED");
+		client_refusal_note_by(&core->refusals[CORE_REFUSAL_DENIED],
+				       packet_client(&core->shared->local, view), "DENIED", user,
+				       name_of_opcode(op.opcode));
 	}
 	return writes;
 }
@@ -308,6 +317,19 @@ static enum drop_reason judge_request(struct core *core, struct sealed_session *
 		return DROP_NONE;
 	return judge_operations(core, session->user, datagram, view) && !is_fresh ? DROP_SEAL_STALE
 										  : DROP_NONE;
+}
+
+const struct user *client_seal_user(const struct core *core, const struct packet_view *view)
+{
+	const uint32_t id = view->wire.session_id;
+	const struct sealed_session *session;
+
+	if (!(id & WIRE_SESSION_SEALED) || !access_of(core))
+		return NULL;
+	session = find(core->shared->cores[session_worker(id & ~WIRE_SESSION_SEALED)], id);
+	return session && session->token == view->wire.token
+		       ? users_find(access_of(core)->users, &session->proof)
+		       : NULL;
 }
 
 /* ---- opening ---- */

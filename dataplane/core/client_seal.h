@@ -58,6 +58,9 @@ void client_seal_decrypt(const struct core *core, struct packet_view *views,
  */
 bool client_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view);
 
+/* Returns the user who has sent an opened datagram, to any worker. NULL: its session is in clear or over, or the user was removed. */
+const struct user *client_seal_user(const struct core *core, const struct packet_view *view);
+
 /* The part of client_seal_frames() for a node with users. */
 void client_seal_each_frame(struct core *core);
 

@@ -303,6 +303,7 @@ struct core {
 	struct core_counters counters;
 	uint64_t rests;   /* long sleeps: see core_idle.h */
 	struct bell bell; /* open if it may sleep */
+	struct client_flushes flushes;
 	_Alignas(64) struct partition_traffic
 		traffic[]; /* by partition, also those of other workers */
 };

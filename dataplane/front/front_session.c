@@ -176,11 +176,30 @@ void front_session_log_out(struct front_session *session)
 	session->users_serial = 0;
 }
 
+/* Unlike front_session_user(), this never ends the session. */
+static const struct user *user_for_log(const struct front_session *session)
+{
+	const struct users *users = front_users_of(session->host);
+
+	if (!users)
+		return NULL;
+	return session->users_serial == users->serial ? session->user
+						      : find_by_proof(users, &session->proof);
+}
+
+void front_note_flush(const struct front_session *session, const char *command)
+{
+	struct core *core = session->host->core;
+
+	client_flushes_note(&core->flushes, session->client, session->dialect->name,
+			    user_for_log(session), command, core->now_ms);
+}
+
 void front_count_refusal(struct front_session *session, enum front_refusal_kind kind,
-			 const char *answer)
+			 const char *answer, const char *command)
 {
 	front_count(session->counters, FRONT_COUNT_ERRORS);
 	front_count_add(session->counters, FRONT_COUNT_DENIED, kind == FRONT_REFUSAL_DENIED);
-	client_refusal_note(&session->host->refusals[session->dialect->index][kind],
-			    session->client, answer);
+	client_refusal_note_by(&session->host->refusals[session->dialect->index][kind],
+			       session->client, answer, user_for_log(session), command);
 }

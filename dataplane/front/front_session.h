@@ -253,8 +253,10 @@ void front_session_log_out(struct front_session *session);
 /* Whether a command that found no memory waits for it a little longer. The caller clears 'short_since_ms' when the wait ends. */
 bool front_session_may_wait(struct front_session *session);
 
-/* Counts a command as refused, and notes it for the log. 'answer' is a constant. */
+/* Counts a command as refused, and notes it for the log. 'answer' is a constant, and so is the name 'command', which may be NULL. */
 void front_count_refusal(struct front_session *session, enum front_refusal_kind kind,
-			 const char *answer);
+			 const char *answer, const char *command);
+/* Notes for the log that the session begins a flush. */
+void front_note_flush(const struct front_session *session, const char *command);
 
 #endif

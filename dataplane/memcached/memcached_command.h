@@ -88,6 +88,7 @@ struct memcached_command {
 	bool is_too_large;    /* its value is thrown away */
 	uint8_t list_form;    /* enum memcached_list_form */
 	uint8_t refusal_kind; /* enum front_refusal_kind, if what it is told is an error */
+	uint8_t refused_verb; /* that it had before it was refused; MEMCACHED_NOTHING: none */
 	uint8_t key_size;
 	uint32_t value_size;
 	uint32_t client_flags;

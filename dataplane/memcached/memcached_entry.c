@@ -318,7 +318,19 @@ static void read_answer(const struct memcached_session *session,
 
 /* ---- counters ---- */
 
-static void count_error(struct memcached_session *session, uint8_t result)
+/* The log calls meta commands and binary ones by the names of their classic forms. */
+static const char *const verb_names[MEMCACHED_SERVERS + 1] = {
+	[MEMCACHED_GET] = "get",        [MEMCACHED_SET] = "set",
+	[MEMCACHED_ADD] = "add",        [MEMCACHED_REPLACE] = "replace",
+	[MEMCACHED_APPEND] = "append",  [MEMCACHED_PREPEND] = "prepend",
+	[MEMCACHED_DELETE] = "delete",  [MEMCACHED_COUNT] = "incr/decr",
+	[MEMCACHED_TOUCH] = "touch",    [MEMCACHED_DEBUG] = "me",
+	[MEMCACHED_STATS] = "stats",    [MEMCACHED_FLUSH] = "flush_all",
+	[MEMCACHED_SASL] = "sasl",      [MEMCACHED_LIST] = "metadump",
+	[MEMCACHED_SERVERS] = "config",
+};
+
+static void count_error(struct memcached_session *session, uint8_t verb, uint8_t result)
 {
 	enum front_refusal_kind kind = FRONT_REFUSAL_CLUSTER;
 
@@ -331,7 +343,7 @@ static void count_error(struct memcached_session *session, uint8_t result)
 	} else if (result == MEMCACHED_NO_NUMBER || result == MEMCACHED_BAD_DATA) {
 		kind = FRONT_REFUSAL_COMMAND;
 	}
-	front_count_refusal(&session->front, kind, memcached_reply_error(result));
+	front_count_refusal(&session->front, kind, memcached_reply_error(result), verb_names[verb]);
 }
 
 static void count_hit(struct front_counters *counters, uint8_t result, enum memcached_counter hits,
@@ -366,7 +378,7 @@ static void count_result(struct front_counters *counters, const struct memcached
 	if (unlikely(entry->form.verb == MEMCACHED_DEBUG))
 		front_count(counters, MEMCACHED_COUNT_CMD_META);
 	if (unlikely(memcached_reply_error(result)))
-		count_error(memcached_session_of(entry), result);
+		count_error(memcached_session_of(entry), entry->form.verb, result);
 	switch (entry->form.verb) {
 	case MEMCACHED_GET:
 		front_count(counters, MEMCACHED_COUNT_CMD_GET);
@@ -526,7 +538,7 @@ static void tell_result(struct memcached_session *session, const struct memcache
 	session->aside_result = MEMCACHED_DONE;
 	session->may_have_flushed = false;
 	if (memcached_reply_error(answer.result))
-		count_error(session, answer.result);
+		count_error(session, entry->form.verb, answer.result);
 	if (entry->form.is_binary)
 		at = memcached_binary_reply_write(at, &entry->form, &answer);
 	else
@@ -566,7 +578,8 @@ static void tell_text(struct memcached_session *session, const struct memcached_
 		      struct front_output *output)
 {
 	if (is_error(entry->text))
-		front_count_refusal(&session->front, entry->refusal_kind, entry->text);
+		front_count_refusal(&session->front, entry->refusal_kind, entry->text,
+				    verb_names[entry->refused_verb]);
 	if (entry->form.is_quiet)
 		return;
 	if (!entry->breaks_reply) {
@@ -585,7 +598,8 @@ static void tell_binary_text(struct memcached_session *session, const struct mem
 	uint8_t *at = output->bytes + output->used;
 
 	if (request->status != BINARY_OK && request->status != BINARY_AUTH_GOES_ON)
-		front_count_refusal(&session->front, entry->refusal_kind, "a binary status");
+		front_count_refusal(&session->front, entry->refusal_kind, "a binary status",
+				    verb_names[entry->refused_verb]);
 	if (unlikely(session->keys_result != MEMCACHED_DONE) && entry->form.verb == MEMCACHED_SAY &&
 	    request->opcode == BINARY_NOOP) {
 		at = memcached_binary_reply_fail(at, request, session->keys_result);
@@ -601,7 +615,7 @@ static void count_refused_page(struct memcached_session *session, const uint8_t 
 {
 	if (memcmp(page, "ERR", 3) == 0 || memcmp(page, "CLI", 3) == 0)
 		front_count_refusal(&session->front, FRONT_REFUSAL_COMMAND,
-				    "an error to stats or config");
+				    "an error to stats or config", NULL);
 }
 
 /* Not inlined: its page would be on the stack of every reply. */

@@ -30,6 +30,7 @@ struct memcached_entry {
 	uint8_t kind; /* enum memcached_entry_kind */
 	uint8_t refusal; /* enum memcached_result that is told, whatever the operation was answered; DONE = none */
 	uint8_t refusal_kind; /* of ENTRY_TEXT: the command's */
+	uint8_t refused_verb; /* likewise */
 	bool is_over;
 	bool creates; /* mg has N */
 	bool removes_if_refused;

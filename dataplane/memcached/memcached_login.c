@@ -123,6 +123,7 @@ void memcached_judge(struct memcached_session *session, const struct users *user
 {
 	const struct user *user = front_session_user(&session->front, users);
 
+	command->refused_verb = command->verb;
 	if (!user && command->is_binary)
 		judge_binary(command);
 	else if (!user || is_needless_login(session, users, command))

@@ -493,6 +493,8 @@ static bool act_flush(struct memcached_session *session, const struct memcached_
 
 	if (session->step == 0 && (session->front.open_count > 0 || session->front.large_count > 0))
 		return false;
+	if (session->step == 0)
+		front_note_flush(&session->front, "flush_all");
 	if (command->expiry > 0)
 		delay = expiry_of(session, command->expiry);
 	for (; session->step < host->core->shared->partition_count; session->step++) {
@@ -524,7 +526,7 @@ static bool act_say(struct memcached_session *session, const struct memcached_co
 
 	if (said.text == memcached_no_tls && session->front.host->has_tls)
 		said.text = "OK\r\n";
-	memcached_entry_add(session, ENTRY_TEXT, &said);
+	memcached_entry_add(session, ENTRY_TEXT, &said)->refused_verb = said.refused_verb;
 	return true;
 }
 
@@ -558,9 +560,10 @@ static bool act_stats(struct memcached_session *session, const struct memcached_
 static bool act_quit(struct memcached_session *session, const struct memcached_command *command)
 {
 	if (command->is_binary)
-		memcached_entry_add(session, ENTRY_TEXT, command);
+		memcached_entry_add(session, ENTRY_TEXT, command)->refused_verb =
+			command->refused_verb;
 	else if (command->text)
-		front_count_refusal(&session->front, FRONT_REFUSAL_COMMAND, command->text);
+		front_count_refusal(&session->front, FRONT_REFUSAL_COMMAND, command->text, NULL);
 	session->front.is_over = true;
 	return true;
 }
@@ -600,6 +603,7 @@ static void forbid(const struct front_host *host, struct memcached_command *comm
 					: "ERROR metadump not allowed\r\n";
 	else
 		return;
+	command->refused_verb = command->verb;
 	command->verb = MEMCACHED_SAY;
 	command->refusal_kind = FRONT_REFUSAL_FORBIDDEN;
 	if (!command->is_binary)

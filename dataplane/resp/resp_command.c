@@ -64,6 +64,25 @@ static const struct resp_rule rules[] = {
 	{ "host:", -1, RESP_QUIT, RESP_FOLD_NONE, 0 },
 };
 
+/* An error that is no constant may hold the client's bytes, which the log must not show. */
+void resp_count_error(struct front_session *session, const struct resp_reply *error,
+		      const struct resp_rule *rule)
+{
+	if (error->refusal < FRONT_REFUSAL_KINDS)
+		front_count_refusal(session, error->refusal,
+				    error->is_owned ? "ERR" : (const char *)error->bytes,
+				    rule ? rule->name : NULL);
+}
+
+const struct resp_rule *resp_rule_of_verb(uint8_t verb)
+{
+	for (const struct resp_rule *rule = rules; rule < rules + RTE_DIM(rules); rule++) {
+		if (rule->verb == verb)
+			return rule;
+	}
+	return NULL;
+}
+
 struct resp_reply resp_wrong_arity(struct front_host *host, const struct resp_command *command)
 {
 	return resp_line(host, RESP_ERROR, "ERR wrong number of arguments for '%s' command",

@@ -33,6 +33,12 @@ struct resp_command {
 /* Sets the command's rule by its first word, and checks the number of words. Returns RESP_NOTHING, or the error. */
 struct resp_reply resp_command_identify(struct front_host *host, struct resp_command *command);
 
+/* Counts an error, and notes it for the log. 'rule' is NULL if the command is not known. */
+void resp_count_error(struct front_session *session, const struct resp_reply *error,
+		      const struct resp_rule *rule);
+/* Returns the rule of the most usual command with that enum resp_verb. */
+const struct resp_rule *resp_rule_of_verb(uint8_t verb);
+
 struct resp_reply resp_wrong_arity(struct front_host *host, const struct resp_command *command);
 
 /* The next two are for verbs below RESP_EVAL. */

@@ -184,10 +184,11 @@ static inline bool tell_reply(struct resp_session *session, const struct resp_en
 	if (unlikely(output->size - output->used < front_output_size_min(session->front.host)) ||
 	    !resp_reply_write(reply, entry->is_resp3, &session->told, output))
 		return false;
-	/* An error that is no constant may hold the client's bytes, which the log must not show. */
-	if (unlikely(reply->kind == RESP_ERROR) && reply->refusal < FRONT_REFUSAL_KINDS)
-		front_count_refusal(&session->front, reply->refusal,
-				    reply->is_owned ? "ERR" : (const char *)reply->bytes);
+	if (unlikely(reply->kind == RESP_ERROR))
+		resp_count_error(&session->front, reply,
+				 entry->kind == RESP_ENTRY_SINGLE && entry->calls
+					 ? resp_rule_of_verb(entry->calls->action.verb)
+					 : NULL);
 	return true;
 }
 

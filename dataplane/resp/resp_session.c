@@ -35,6 +35,17 @@ static bool say(struct resp_session *session, struct resp_reply reply)
 	return true;
 }
 
+/* Counts an error while its command and its user are still known. The result is not counted again when it is told. */
+static __rte_noinline struct resp_reply
+counted(struct resp_session *session, const struct resp_rule *rule, struct resp_reply reply)
+{
+	if (reply.kind == RESP_ERROR) {
+		resp_count_error(&session->front, &reply, rule);
+		reply.refusal = FRONT_REFUSAL_KINDS;
+	}
+	return reply;
+}
+
 static bool must_log_in(struct resp_session *session)
 {
 	const struct users *users = front_users_of(session->front.host);
@@ -236,8 +247,9 @@ static bool watch(struct resp_session *session, const struct resp_command *comma
 static bool begin_without_key(struct resp_session *session, const struct resp_command *command)
 {
 	if (command->rule->verb < RESP_SCAN)
-		return say(session, resp_local_answer(session, command));
-	say(session, resp_walk_create(session, command));
+		return say(session,
+			   counted(session, command->rule, resp_local_answer(session, command)));
+	say(session, counted(session, command->rule, resp_walk_create(session, command)));
 	if (session->walk)
 		resp_entry_add_walk(session);
 	return true;
@@ -268,7 +280,7 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 	error = judge(session, command, command->count);
 	if (error.kind != RESP_NOTHING) {
 		resp_commands_destroy(host, command);
-		return refuse(session, error);
+		return refuse(session, counted(session, arrival->command.rule, error));
 	}
 	if (session->transaction.is_open)
 		return queue(session, command, size);
@@ -288,7 +300,7 @@ static bool begin_on_one_key(struct resp_session *session, const struct arrival 
 	enum front_asked asked;
 
 	if (unlikely(error.kind != RESP_NOTHING))
-		return say(session, error);
+		return say(session, counted(session, arrival->command.rule, error));
 	asked = resp_entry_ask(session, key, &action, FRONT_MAY_QUEUE);
 	return asked == FRONT_TO_QUEUE ? begin_lasting(session, arrival) : asked == FRONT_ASKED;
 }
@@ -329,14 +341,14 @@ static bool choose_way(struct resp_session *session, struct arrival *arrival)
 	uint8_t verb;
 
 	if (unlikely(error.kind != RESP_NOTHING))
-		return refuse(session, error);
+		return refuse(session, counted(session, command->rule, error));
 	verb = command->rule->verb;
 	if (unlikely(front_users_of(session->front.host))) {
 		error = judge(session, command, SHORT_WORDS_MAX);
 		session->watch.has_failed |=
 			verb == RESP_WATCH && error.refusal == FRONT_REFUSAL_DENIED;
 		if (error.kind != RESP_NOTHING)
-			return refuse(session, error);
+			return refuse(session, counted(session, command->rule, error));
 	}
 	if (likely(verb < RESP_EVAL && verb != RESP_WATCH && !session->transaction.is_open &&
 		   command->count <= SHORT_WORDS_MAX && command->rule->fold != RESP_FOLD_ARRAY &&

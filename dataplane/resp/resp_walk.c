@@ -147,6 +147,8 @@ struct resp_reply resp_walk_create(struct resp_session *session, const struct re
 	}
 	walk->pattern.at = memcpy(walk->pattern_bytes, walk->pattern.at, walk->pattern.size);
 	resp_key_select(&walk->selection, session->database, walk->pattern, walk->prefix);
+	if (walk->verb >= RESP_FLUSHDB)
+		front_note_flush(walk->front, command->rule->name);
 	session->walk = walk;
 	return error;
 }

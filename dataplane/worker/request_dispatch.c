@@ -11,6 +11,7 @@
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/replication/replication_hooks.h"
+#include "dataplane/core/client_seal.h"
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/core/long_datagram.h"
 #include "dataplane/worker/request_execute.h"
@@ -118,8 +119,16 @@ static __rte_noinline void judge_owner(struct core *core, struct request_op *op,
 		core->batch.foreign_workers |= UINT64_C(1) << op->worker;
 }
 
+/* Only the node that a client has asked knows its user, so that node logs the flush. */
+static __rte_noinline void note_flush(struct core *core, const struct packet_view *view)
+{
+	if (!view->is_forwarded && !view->is_local)
+		client_flushes_note(&core->flushes, packet_client(&core->shared->local, view),
+				    "data", client_seal_user(core, view), "flush", core->now_ms);
+}
+
 /* For an operation that is not plain. */
-static __rte_noinline void judge_opcode(const struct core *core, const struct request *request,
+static __rte_noinline void judge_opcode(struct core *core, const struct request *request,
 					struct request_op *op, struct request_summary *summary)
 {
 	const struct wire_opcode_rule *rule;
@@ -135,9 +144,13 @@ static __rte_noinline void judge_opcode(const struct core *core, const struct re
 	    (request->view->wire.session_id & WIRE_SESSION_SEALED))
 		op->refusal = WIRE_DENIED;
 	summary->write_count += rule->is_write;
+	summary->reply_size_min += rule->number_size;
+	if (op->wire.opcode < WIRE_GET_PART)
+		return;
 	summary->has_part |= wire_opcode_is_part(op->wire.opcode) ||
 			     op->wire.opcode == WIRE_RECALL || op->wire.opcode == WIRE_KEYS;
-	summary->reply_size_min += rule->number_size;
+	if (op->wire.opcode == WIRE_FLUSH && op->refusal == WIRE_OK)
+		note_flush(core, request->view);
 }
 
 /* wire_partition_of(). For short keys the compiler keeps only their branch of XXH3, which takes half the instructions without its calls. */
