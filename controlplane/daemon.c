@@ -591,8 +591,16 @@ static void read_security(const void *context, struct security_facts *facts)
 		.options = secrets->options,
 		.users = secrets->users,
 		.now_s = (int64_t)(world_unix_ms(secrets->log->world) / 1000),
-		.expiry_s = secrets->tls ? tls_context_expiry_s(secrets->tls) : 0,
 	};
+	if (secrets->tls) {
+		const struct tls_validity validity =
+			tls_context_validity(secrets->tls, facts->now_s);
+
+		facts->begin_s = validity.begin_s;
+		facts->expiry_s = validity.expiry_s;
+		facts->authority_expiry_s =
+			tls_context_authority_expiry_s(secrets->tls, facts->now_s);
+	}
 	for (uint32_t kind = 0; kind < SECRET_KINDS; kind++)
 		facts->problems[kind] = secrets->problems[kind];
 }
@@ -619,6 +627,7 @@ static int start_inspection(struct daemon *daemon, char *error)
 	daemon->inspection = (struct inspection){
 		.library_bytes = daemon->library_bytes,
 		.read_throttled_s = read_throttled_s,
+		.security = &daemon->security,
 		.dataplane = daemon->dataplane,
 		.watch = daemon->watches.node,
 		.balancer = daemon->balancer,

@@ -12,8 +12,9 @@
 #include "controlplane/config/users_file.h"
 #include "dataplane/dataplane.h"
 
-/* A changed file is tried so often, since its reading may fail only for a moment. */
-#define TRIES_MAX 5u
+/* A file that cannot be used is tried at each of the first looks, and then now and again, since its reading may fail only for a time. */
+#define FIRST_LOOKS 5u
+#define LOOKS_BETWEEN_TRIES 30u
 
 /* Each kind has a function that returns 0, or -errno after writing into 'error' why nothing has changed. */
 
@@ -113,26 +114,35 @@ static int reload_users(struct secrets_reload *reload, char *error)
 	return read_users(reload, SECRET_FILE_RUNNING_MS, error);
 }
 
+static int64_t now_s_of(const struct secrets_reload *reload)
+{
+	return (int64_t)(world_unix_ms(reload->log->world) / 1000);
+}
+
 /* A node starts also with a certificate that is not valid now, because its other ports and its copies are still of use. */
 static int read_tls(struct secrets_reload *reload, uint32_t ms_max, char *error)
 {
 	const struct tls_files files = options_tls_files(reload->options);
-	const int64_t now_s = (int64_t)(world_unix_ms(reload->log->world) / 1000);
+	const int64_t now_s = now_s_of(reload);
+	struct tls_validity validity;
 	SSL_CTX *context;
 	int result;
 
 	if (!files.certificate.path[0])
 		return 0;
+	reload->tls_begin_s = 0;
 	result = tls_context_create(&context, &files, ms_max, error, CLUSTER_ERROR_SIZE);
 	if (result != 0)
 		return result;
-	if (tls_context_expiry_s(context) <= now_s || tls_context_begin_s(context) > now_s) {
+	validity = tls_context_validity(context, now_s);
+	if (validity.expiry_s <= now_s || validity.begin_s > now_s) {
 		snprintf(error, CLUSTER_ERROR_SIZE, "%s: %.200s: a certificate in it %s",
 			 files.certificate.option, files.certificate.path,
-			 tls_context_expiry_s(context) <= now_s
-				 ? "has expired"
-				 : "is not valid yet: check the clock, and send SIGHUP when it is");
+			 validity.expiry_s <= now_s ? "has expired"
+						    : "is not valid yet, and is used as soon as it "
+						      "is: check the clock");
 		if (reload->tls) {
+			reload->tls_begin_s = validity.begin_s > now_s ? validity.begin_s : 0;
 			SSL_CTX_free(context);
 			return -EINVAL;
 		}
@@ -225,24 +235,48 @@ static void log_refusals(struct secrets_reload *reload)
 	}
 }
 
+static void log_flushes(const struct secrets_reload *reload)
+{
+	uint32_t left = dataplane_core_count(reload->dataplane) * CLIENT_FLUSHES_MAX;
+	char client[FRONT_CLIENT_TEXT_SIZE];
+	struct client_refusal flush;
+
+	while (left-- > 0 && dataplane_take_flush(reload->dataplane, &flush))
+		log_info(reload->log, flush.answer, "a client has asked for a flush",
+			 "user=%.*s client=%s command=%s count=%" PRIu64, (int)sizeof(flush.user),
+			 flush.user[0] ? flush.user : "-",
+			 front_client_text(address_cell_read(&flush.client), client), flush.command,
+			 flush.count);
+}
+
+static bool is_worth_another_try(const struct secrets_reload *reload, enum secret_kind kind)
+{
+	const uint32_t looks = reload->looks[kind];
+
+	if (kind == SECRET_TLS && reload->tls_begin_s != 0)
+		return now_s_of(reload) >= reload->tls_begin_s;
+	return reload->problems[kind][0] &&
+	       (looks < FIRST_LOOKS || looks % LOOKS_BETWEEN_TRIES == 0);
+}
+
 void secrets_reload_look(struct secrets_reload *reload)
 {
+	bool has_changed[SECRET_KINDS] = { false };
 	uint32_t changed;
 
 	if (!reload->event)
 		return;
 	log_refusals(reload);
+	log_flushes(reload);
 	forget_solved_key_problem(reload);
 	changed = file_watch_take(reload->watch);
-	for (uint32_t i = 0; i < FILE_COUNT; i++) {
-		if (changed >> i & 1)
-			reload->tries_left[files[i].kind] = TRIES_MAX;
-	}
+	for (uint32_t i = 0; i < FILE_COUNT; i++)
+		has_changed[files[i].kind] |= changed >> i & 1;
 	for (enum secret_kind kind = 0; kind < SECRET_KINDS; kind++) {
-		if (reload->tries_left[kind] == 0 ||
-		    !reload_kind(reload, kind, reload->tries_left[kind]-- < TRIES_MAX))
+		reload->looks[kind] = has_changed[kind] ? 0 : reload->looks[kind] + 1;
+		if (!(has_changed[kind] || is_worth_another_try(reload, kind)) ||
+		    !reload_kind(reload, kind, !has_changed[kind]))
 			continue;
-		reload->tries_left[kind] = 0;
 		log_info(reload->log, "secrets", "uses a file that has changed", "kind=%s",
 			 kinds[kind].name);
 	}
@@ -288,7 +322,9 @@ int secrets_reload_start(struct secrets_reload *reload, struct event_base *base)
 
 void secrets_reload_stop(struct secrets_reload *reload)
 {
-	if (reload->event)
-		event_free(reload->event);
+	if (!reload->event)
+		return;
+	log_flushes(reload);
+	event_free(reload->event);
 	reload->event = NULL;
 }

@@ -41,7 +41,8 @@ struct secrets_reload {
 	struct file_watch *watch;
 	struct event *event;
 	char problems[SECRET_KINDS][CLUSTER_ERROR_SIZE]; /* why the last reading failed; or "" */
-	uint32_t tries_left[SECRET_KINDS];
+	uint32_t looks[SECRET_KINDS]; /* since the files of that kind have changed */
+	int64_t tls_begin_s; /* when the certificate that was too early becomes valid; or 0 */
 };
 
 /* Begins to watch the files, so it comes before any of them is read. Reads those that several ports share. 0, or -errno after writing
@@ -61,7 +62,7 @@ int secrets_reload_start(struct secrets_reload *reload, struct event_base *base)
 /* SIGHUP does again what it did before. Accepts one that is all zeros. */
 void secrets_reload_stop(struct secrets_reload *reload);
 
-/* To be called about once a second: does the same for the files that have changed, and logs whom the data port has refused. Does nothing unless it is started. */
+/* To be called about once a second: does the same for the files that have changed, and logs whom the data port has refused, and who has asked for flushes. Does nothing unless it is started. */
 void secrets_reload_look(struct secrets_reload *reload);
 
 #endif

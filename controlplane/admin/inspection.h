@@ -12,6 +12,8 @@
 #include "controlplane/migration/migrator.h"
 #include "controlplane/snapshot/snapshot_keeper.h"
 
+struct security_routes;
+
 /* What the routes look at: their context; borrowed. */
 struct inspection {
 	const struct dataplane *dataplane;
@@ -19,11 +21,12 @@ struct inspection {
 	struct request_log *log;
 	const struct cluster *cluster;
 	const struct migrator *migrator;
-	struct admin_relay *relay;         /* NULL without a bus */
-	struct snapshot_keeper *snapshots; /* NULL = off */
-	uint64_t library_bytes;            /* see process_library_bytes() */
-	const struct balancer *balancer;   /* NULL = none */
-	double (*read_throttled_s)(void);  /* by a limit of CPU time; NULL = never */
+	struct admin_relay *relay;              /* NULL without a bus */
+	struct snapshot_keeper *snapshots;      /* NULL = off */
+	uint64_t library_bytes;                 /* see process_library_bytes() */
+	const struct balancer *balancer;        /* NULL = none */
+	double (*read_throttled_s)(void);       /* by a limit of CPU time; NULL = never */
+	const struct security_routes *security; /* NULL = none */
 };
 
 /* For the operator, at any node: /metrics and /v1/latency are about this one, the others about all. */

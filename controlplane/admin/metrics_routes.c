@@ -7,6 +7,7 @@
 #include "controlplane/admin/metrics_health.h"
 #include "controlplane/admin/metrics_load.h"
 #include "controlplane/admin/metrics_page.h"
+#include "controlplane/admin/security_routes.h"
 
 /* Too large for the stack. */
 struct measured {
@@ -45,6 +46,8 @@ void inspect_metrics(void *context, const struct admin_request *request, struct 
 	if (inspection->balancer)
 		metrics_load_write(inspection, &text);
 	metrics_health_write(inspection->cluster, inspection->snapshots, &text);
+	if (inspection->security)
+		security_metrics_write(inspection->security, &text);
 	free(measured);
 	if (!text.has_failed)
 		reply->content_type = METRICS_PAGE_CONTENT_TYPE;

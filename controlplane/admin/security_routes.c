@@ -2,6 +2,7 @@
 /* Each node judges itself, when it is asked. Nothing of this travels by gossip. */
 #include "controlplane/admin/security_routes.h"
 
+#include <inttypes.h>
 #include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@
 #define PATH_SECURITY "/v1/security"
 #define PATH_SECURITY_HERE "/v1/security/local"
 #define DAY_S 86400
+#define USERS_DIGEST "users_digest"
 
 /* A path in the text may have any bytes, which JSON could not carry. */
 __attribute__((format(printf, 3, 4))) static void add(json_t *findings, const char *kind,
@@ -130,27 +132,49 @@ static void judge_ports(json_t *findings, const struct security_facts *facts)
 
 /* ---- secrets ---- */
 
-static void judge_certificate(json_t *findings, const struct security_facts *facts)
+static void mark_last_as_problem(json_t *findings)
 {
-	const time_t expiry = (time_t)facts->expiry_s;
+	json_object_set_new(json_array_get(findings, json_array_size(findings) - 1), "is_problem",
+			    json_true());
+}
+
+static void judge_expiry(json_t *findings, const char *path, time_t expiry_s, int64_t now_s,
+			 const char *remedy)
+{
 	char date[32];
 	struct tm time;
 
-	if (facts->expiry_s == 0 || facts->expiry_s - facts->now_s > SECURITY_EXPIRY_DAYS * DAY_S ||
-	    !gmtime_r(&expiry, &time))
+	if (expiry_s == 0 || expiry_s - now_s > SECURITY_EXPIRY_DAYS * DAY_S ||
+	    !gmtime_r(&expiry_s, &time))
 		return;
 	strftime(date, sizeof(date), "%Y-%m-%d %H:%M UTC", &time);
-	add(findings, "certificate_expires",
-	    "a certificate in %s %s at %s: renew it, for example by godwitctl secure init",
-	    facts->options->tls_certificate_file,
-	    facts->expiry_s > facts->now_s ? "expires" : "has expired", date);
+	add(findings, "certificate_expires", "a certificate in %s %s at %s: %s", path,
+	    expiry_s > now_s ? "expires" : "has expired", date, remedy);
+	if (expiry_s <= now_s)
+		mark_last_as_problem(findings);
+}
+
+static void judge_certificates(json_t *findings, const struct security_facts *facts)
+{
+	const struct options *options = facts->options;
+
+	judge_expiry(findings, options->tls_certificate_file, facts->expiry_s, facts->now_s,
+		     "renew it, for example by godwitctl secure init");
+	judge_expiry(findings, options->tls_client_ca_file, facts->authority_expiry_s, facts->now_s,
+		     "move its clients to a new authority, and remove it");
+	if (facts->begin_s <= facts->now_s)
+		return;
+	add(findings, "certificate_early",
+	    "a certificate in %s is valid only in %" PRId64 " s: check the clock",
+	    options->tls_certificate_file, facts->begin_s - facts->now_s);
+	mark_last_as_problem(findings);
 }
 
 json_t *security_findings(const struct security_facts *facts)
 {
 	json_t *findings = json_array();
 
-	judge_certificate(findings, facts);
+	judge_certificates(findings, facts);
 	for (uint32_t i = 0; i < SECURITY_PROBLEMS_MAX; i++) {
 		if (facts->problems[i] && facts->problems[i][0])
 			add(findings, "secret_file_unusable",
@@ -162,37 +186,84 @@ json_t *security_findings(const struct security_facts *facts)
 	return findings;
 }
 
-/* ---- routes ---- */
+static bool have_same_users(const json_t *one, const json_t *other)
+{
+	return json_equal(json_object_get(one, USERS_DIGEST), json_object_get(other, USERS_DIGEST));
+}
 
-static json_t *report_here(const struct security_routes *routes)
+/* NULL: no node has told of its users. */
+static const json_t *find_usual_node(const json_t *nodes)
+{
+	const json_t *usual = NULL;
+	size_t count_max = 0;
+
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		size_t count = 0;
+
+		for (size_t k = 0; k < json_array_size(nodes); k++)
+			count +=
+				have_same_users(json_array_get(nodes, i), json_array_get(nodes, k));
+		if (count > count_max) {
+			count_max = count;
+			usual = json_array_get(nodes, i);
+		}
+	}
+	return usual;
+}
+
+/* A node without any users gets only advice, because a cluster takes users on by a rolling restart. */
+void security_compare_users(json_t *nodes)
+{
+	const json_t *usual = find_usual_node(nodes);
+	const char *name = json_string_value(json_object_get(usual, "name"));
+
+	for (size_t i = 0; name && i < json_array_size(nodes); i++) {
+		const json_t *node = json_array_get(nodes, i);
+		json_t *findings = json_object_get(node, "findings");
+
+		if (json_is_false(json_object_get(node, "has_users"))) {
+			add(findings, "users_missing",
+			    "it has no users, but %s has: set users.file", name);
+		} else if (json_object_get(node, USERS_DIGEST) && !have_same_users(node, usual)) {
+			add(findings, "users_differ",
+			    "its users differ from those of %s: give all nodes the same users.file",
+			    name);
+			mark_last_as_problem(findings);
+		}
+	}
+	for (size_t i = 0; i < json_array_size(nodes); i++)
+		json_object_del(json_array_get(nodes, i), USERS_DIGEST);
+}
+
+/* ---- metrics ---- */
+
+static void write_time_left(struct metrics_text *text, const char *option, int64_t expiry_s,
+			    int64_t now_s)
+{
+	if (expiry_s != 0)
+		metrics_print(text, "godwit_certificate_left_seconds{file=\"%s\"} %" PRId64 "\n",
+			      option, expiry_s - now_s);
+}
+
+void security_metrics_write(const struct security_routes *routes, struct metrics_text *text)
 {
 	struct security_facts facts;
+	uint32_t unusable = 0;
 
 	routes->read_facts(routes->context, &facts);
-	return json_pack("{sb sb so? so}", "has_tls", facts.expiry_s != 0, "has_users",
-			 facts.options->users_file[0] != '\0', "certificate_expires_unix_s",
-			 facts.expiry_s ? json_integer(facts.expiry_s) : NULL, "findings",
-			 security_findings(&facts));
+	metrics_begin(text, "godwit_certificate_left_seconds", "gauge",
+		      "Time until a certificate in use expires; negative afterwards.");
+	write_time_left(text, "tls.certificate_file", facts.expiry_s, facts.now_s);
+	write_time_left(text, "tls.client_ca_file", facts.authority_expiry_s, facts.now_s);
+	for (uint32_t i = 0; i < SECURITY_PROBLEMS_MAX; i++)
+		unusable += facts.problems[i] && facts.problems[i][0];
+	metrics_begin(
+		text, "godwit_secret_files_unusable", "gauge",
+		"Changed files with keys, a token, users or certificates that are not in use.");
+	metrics_print(text, "godwit_secret_files_unusable %u\n", unusable);
 }
 
-static void handle_here(void *context, const struct admin_request *request,
-			struct admin_reply *reply)
-{
-	(void)request;
-	reply->json = report_here(context);
-}
-
-static void handle_all(void *context, const struct admin_request *request,
-		       struct admin_reply *reply)
-{
-	const struct security_routes *routes = context;
-	const struct admin_question about = { .method = ADMIN_GET,
-					      .path = PATH_SECURITY_HERE,
-					      .finish = inspection_list_nodes };
-
-	(void)request;
-	inspection_ask_all(routes->inspection, &about, report_here(routes), reply);
-}
+/* ---- routes ---- */
 
 static json_t *hex_of(const uint8_t *bytes, size_t size)
 {
@@ -201,6 +272,56 @@ static json_t *hex_of(const uint8_t *bytes, size_t size)
 
 	sodium_memzero(text, sizeof(text));
 	return hex;
+}
+
+/* The report is for members, since it has the digest of the users. */
+static json_t *report_here(const struct security_routes *routes)
+{
+	uint8_t digest[USER_DIGEST_SIZE];
+	struct security_facts facts;
+	bool has_users;
+
+	routes->read_facts(routes->context, &facts);
+	has_users = facts.options->users_file[0] != '\0';
+	if (has_users)
+		users_digest(facts.users, digest);
+	return json_pack("{sb sb so? so so*}", "has_tls", facts.expiry_s != 0, "has_users",
+			 has_users, "certificate_expires_unix_s",
+			 facts.expiry_s ? json_integer(facts.expiry_s) : NULL, "findings",
+			 security_findings(&facts), USERS_DIGEST,
+			 has_users ? hex_of(digest, sizeof(digest)) : NULL);
+}
+
+static void handle_member(void *context, const struct admin_request *request,
+			  struct admin_reply *reply)
+{
+	(void)request;
+	reply->json = report_here(context);
+}
+
+static void handle_here(void *context, const struct admin_request *request,
+			struct admin_reply *reply)
+{
+	handle_member(context, request, reply);
+	json_object_del(reply->json, USERS_DIGEST);
+}
+
+static void finish_all(void *context, json_t *answers, struct admin_reply *reply)
+{
+	inspection_list_nodes(context, answers, reply);
+	security_compare_users(json_object_get(reply->json, "nodes"));
+}
+
+static void handle_all(void *context, const struct admin_request *request,
+		       struct admin_reply *reply)
+{
+	const struct security_routes *routes = context;
+	const struct admin_question about = { .method = ADMIN_GET,
+					      .path = PATH_SECURITY_HERE,
+					      .finish = finish_all };
+
+	(void)request;
+	inspection_ask_all(routes->inspection, &about, report_here(routes), reply);
 }
 
 static void issue_ticket(const struct dataplane *dataplane, const struct user *user,
@@ -246,6 +367,6 @@ const struct admin_route security_routes[] = {
 };
 
 const struct admin_route security_relay_routes[] = {
-	{ ADMIN_GET, PATH_SECURITY_HERE, handle_here },
+	{ ADMIN_GET, PATH_SECURITY_HERE, handle_member },
 	{ ADMIN_GET, NULL, NULL },
 };

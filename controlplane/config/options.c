@@ -378,6 +378,9 @@ static const struct option table[] = {
 	  .value_default = "required",
 	  .words = { { "required", true }, { "optional", false } },
 	  .help = "With `tls.client_ca_file`: whether a client without any certificate is refused." },
+	{ .key = "tls.version_min", FIELD(OPTION_WORD, tls_admits_1_2), .value_default = "1.3",
+	  .words = { { "1.3", false }, { "1.2", true } },
+	  .help = "Oldest version of TLS that clients may use. `1.2` is for clients and proxies that lack 1.3." },
 
 	{ .key = "users.file", FIELD(OPTION_TEXT, users_file),
 	  BOUNDS(1, TEXT_MAX), .value_default = "none",

@@ -199,6 +199,7 @@ struct options {
 
 	struct node_address admin_listen;
 	struct node_address admin_tls_listen;
+	uint64_t admin_extra_memory; /* bytes */
 	char admin_token_file[OPTION_TEXT_SIZE];
 	uint32_t admin_hot_keys; /* bool */
 
@@ -262,6 +263,7 @@ struct options {
 	char tls_key_file[OPTION_TEXT_SIZE];
 	char tls_client_ca_file[OPTION_TEXT_SIZE];
 	uint32_t tls_requires_client_certificates; /* bool */
+	uint32_t tls_admits_1_2;                   /* bool */
 
 	char users_file[OPTION_TEXT_SIZE];
 

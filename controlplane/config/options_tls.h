@@ -15,6 +15,7 @@ static inline struct tls_files options_tls_files(const struct options *options)
 		.authorities = { options->tls_client_ca_file, "tls.client_ca_file" },
 		.is_server = true,
 		.admits_anonymous = !options->tls_requires_client_certificates,
+		.admits_tls_1_2 = options->tls_admits_1_2,
 	};
 }
 

@@ -72,6 +72,7 @@ static const char *read_right(struct user *user, struct word word)
 static const char *read_proof(struct user *user, struct word word)
 {
 	const size_t head_size = strlen(USERS_FILE_SECRET);
+	const size_t name_at = strlen(USERS_FILE_ALTERNATIVE_NAME);
 	const struct user_proof empty = user_proof_of(USER_BY_SECRET, "", 0);
 
 	if (word_is(word, "none"))
@@ -79,6 +80,11 @@ static const char *read_proof(struct user *user, struct word word)
 						 : NULL;
 	if (word_is(word, "certificate")) {
 		user->proof = user_proof_of(USER_BY_CERTIFICATE, user->name, strlen(user->name));
+		return NULL;
+	}
+	if (word.size > name_at && memcmp(word.text, USERS_FILE_ALTERNATIVE_NAME, name_at) == 0) {
+		user->proof =
+			user_proof_of_alternative_name(word.text + name_at, word.size - name_at);
 		return NULL;
 	}
 	user->proof.kind = USER_BY_SECRET;

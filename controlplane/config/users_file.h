@@ -6,12 +6,13 @@
 #include "controlplane/util/secret_file.h"
 #include "dataplane/access/users.h"
 
-/*      NAME  read|write|admin  sha256:DIGEST|certificate|none  [* | PREFIX...]
+/*      NAME  read|write|admin  sha256:DIGEST|certificate[:ALTERNATIVE_NAME]|none  [* | PREFIX...]
  *
  * A name may have several lines, each with its own secret. A line has no keys unless it names them, so one that is cut off between
  * two words gains nothing.
  */
 #define USERS_FILE_SECRET "sha256:"
+#define USERS_FILE_ALTERNATIVE_NAME "certificate:"
 
 /* Adds the users of 'text'. Returns NULL, or a constant that says what is wrong in line '*line_number'; 0 stands for the whole text. */
 const char *users_file_parse(struct users *users, const char *text, size_t size,

@@ -97,7 +97,7 @@ static void advise(json_t *advice, const json_t *node, const char *kind, const c
 						json_sprintf("%s: %s", json_text_at(node, "name"), text)));
 }
 
-/* Adds what the nodes say of their secrets to the advice. The data port is always open, so ports are named only in detail. */
+/* Adds what the nodes say of their secrets to the problems and the advice. The data port is always open, so ports are named only in detail. */
 static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detailed)
 {
 	json_t *advice = json_object_get(cluster, "advice");
@@ -131,7 +131,10 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 		{
 			const char *kind = json_text_at(finding, "kind");
 
-			if (is_detailed || strncmp(kind, "port_", strlen("port_")) != 0)
+			if (json_is_true_at(finding, "is_problem"))
+				advise(json_object_get(cluster, "problems"), node, kind,
+				       json_text_at(finding, "text"));
+			else if (is_detailed || strncmp(kind, "port_", strlen("port_")) != 0)
 				advise(advice, node, kind, json_text_at(finding, "text"));
 		}
 	}
@@ -157,8 +160,10 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	advise_on_security(ctl, cluster, is_detailed);
 	if (is_loss_accepted)
 		drop_problems(json_object_get(cluster, "problems"), "items_lost");
-	if (is_mix_accepted)
+	if (is_mix_accepted) {
 		drop_problems(json_object_get(cluster, "problems"), "settings_differ");
+		drop_problems(json_object_get(cluster, "problems"), "users_differ");
+	}
 	problems = json_object_get(cluster, "problems");
 	count = json_array_size(problems);
 	if (ctl->output == CTL_OUTPUT_JSON) {
@@ -578,7 +583,7 @@ const struct command commands_cluster[] = {
 	  "A loss of items is reported until you run godwitctl cluster accept-loss.\n"
 	  "Partitions that have lost items give exit code 1 only with --strict.\n"
 	  "--accept-data-loss leaves losses out of this one check: for caches.\n"
-	  "--accept-mixed-settings leaves out settings that differ: for a rolling restart.\n"
+	  "--accept-mixed-settings leaves out settings and users that differ: for a rolling restart.\n"
 	  "On a terminal or with --wide, it also says how many failures the cluster survives,\n"
 	  "which node fills first, whether there is room to lose one, and which ports are open.\n"
 	  "Open ports and certificates that expire soon are advice, which leaves the exit code as it is.\n",

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/config/users_file.h"
 #include "controlplane/ctl/secure_files.h"
 #include "controlplane/util/printable.h"
 #include "dataplane/access/users.h"
@@ -94,7 +95,8 @@ static enum ctl_exit run_client(struct ctl *ctl, int argc, char **argv)
 }
 
 /* Returns the line for the file, which the caller frees; NULL without memory. argv is FILE NAME RIGHT PREFIX..., from 1 on. */
-static char *make_line(int argc, char **argv, const char *proof, bool has_all_keys)
+static char *make_line(int argc, char **argv, const char *proof, const char *alternative_name,
+		       bool has_all_keys)
 {
 	char *line = NULL;
 	size_t size;
@@ -102,7 +104,9 @@ static char *make_line(int argc, char **argv, const char *proof, bool has_all_ke
 
 	if (!out)
 		return NULL;
-	fprintf(out, "%s %s %s%s", argv[2], argv[3], proof, has_all_keys ? " *" : "");
+	fprintf(out, "%s %s %s%s%s", argv[2], argv[3],
+		alternative_name ? USERS_FILE_ALTERNATIVE_NAME : proof,
+		alternative_name ? alternative_name : "", has_all_keys ? " *" : "");
 	for (int i = 4; i < argc; i++)
 		fprintf(out, " %s", argv[i]);
 	fclose(out);
@@ -128,18 +132,22 @@ static enum ctl_exit check_user(struct ctl *ctl, int argc, char **argv, bool has
 
 static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
 {
-	bool has_certificate = command_take_word(&argc, argv, "--certificate");
+	const char *name = command_take_option(&argc, argv, "--alternative-name");
+	bool has_certificate = command_take_word(&argc, argv, "--certificate") || name;
 	bool has_all_keys = command_take_word(&argc, argv, "--all-keys") ||
 			    (argc > 3 && strcmp(argv[3], "admin") == 0);
 	struct secure_secret secret = { .proof = "certificate" };
 	enum ctl_exit code = check_user(ctl, argc, argv, has_all_keys);
 	char *line;
 
+	if (code == CTL_OK && name && (!name[0] || name[0] == '-' || strpbrk(name, " \t\r\n")))
+		code = command_usage(ctl, "user add",
+				     "--alternative-name takes a URI or a DNS name");
 	if (code == CTL_OK && !has_certificate)
 		code = secure_secret_make(ctl, &secret);
 	if (code != CTL_OK)
 		return code;
-	line = make_line(argc, argv, secret.proof, has_all_keys);
+	line = make_line(argc, argv, secret.proof, name, has_all_keys);
 	code = line ? secure_files_add_user(ctl, argv[1], line)
 		    : command_fail(ctl, CTL_ERROR, "out of memory");
 	free(line);
@@ -174,6 +182,7 @@ const struct command commands_secure[] = {
 	  "The file keeps only a digest, so save the secret. For a name that exists, it adds a "
 	  "second secret.\n"
 	  "With --certificate the user has no secret, and is known by a certificate of that name.\n"
+	  "If the certificate has no common name, give its URI or DNS name by --alternative-name.\n"
 	  "Copy the file to every node, which reads it again by itself.\n",
 	  run_add, COMMAND_CHANGES },
 	{ "user remove", "FILE NAME", "remove a user from a users.file",

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +15,11 @@
 
 #define NO_CERTIFICATES                                                                            \
 	"expected whole certificates, each beginning with -----BEGIN CERTIFICATE-----"
+
+/* Like those of TLS 1.3, these have forward secrecy and authenticated encryption. */
+#define CIPHERS_OF_TLS_1_2 "ECDHE+AESGCM:ECDHE+CHACHA20"
+/* The names of more authorities would make a message that some clients refuse. */
+#define NAMED_AUTHORITIES_MAX 32u
 
 /* Puts the text of a file into the context. Returns NULL, or what is wrong with it. */
 typedef const char *use_fn(SSL_CTX *context, BIO *text);
@@ -59,17 +65,22 @@ static const char *use_key(SSL_CTX *context, BIO *text)
 	return is_used ? NULL : "this key does not belong to the first certificate of its chain";
 }
 
+/* A server names its authorities, so that a client with several certificates can choose one, or none. */
 static const char *use_authorities(SSL_CTX *context, BIO *text)
 {
 	uint32_t count = 0;
 
+	X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
 	for (X509 *one; (one = PEM_read_bio_X509(text, NULL, NULL, "")); count++) {
-		bool is_used = X509_STORE_add_cert(SSL_CTX_get_cert_store(context), one);
+		bool is_used = X509_STORE_add_cert(SSL_CTX_get_cert_store(context), one) &&
+			       SSL_CTX_add_client_CA(context, one);
 
 		X509_free(one);
 		if (!is_used)
 			return reason_of_openssl();
 	}
+	if (count > NAMED_AUTHORITIES_MAX)
+		SSL_CTX_set_client_CA_list(context, NULL);
 	return count > 0 && is_at_good_end() ? NULL : NO_CERTIFICATES;
 }
 
@@ -108,6 +119,9 @@ static int use_file(SSL_CTX *context, const struct tls_file *file, use_fn *use, 
 static void set_rules(SSL_CTX *context, const struct tls_files *files)
 {
 	SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
+	if (files->admits_tls_1_2 && SSL_CTX_set_cipher_list(context, CIPHERS_OF_TLS_1_2))
+		SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+	SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
 	/* No session is resumed, so each connection is judged by the files of its own time. */
 	SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
 	SSL_CTX_set_num_tickets(context, 0);
@@ -160,35 +174,58 @@ static int64_t seconds_of(const ASN1_TIME *date)
 	return ASN1_TIME_to_tm(date, &time) ? timegm(&time) : 0;
 }
 
-/* The time in which all certificates of the context's own chain are valid. */
-static void validity_of(SSL_CTX *context, int64_t *begin_s, int64_t *expiry_s)
+static struct tls_validity validity_of(const X509 *certificate)
 {
+	return (struct tls_validity){ seconds_of(X509_get0_notBefore(certificate)),
+				      seconds_of(X509_get0_notAfter(certificate)) };
+}
+
+/* Of several issuers, the one that lasts longest is returned. NULL: the chain has none. */
+static X509 *issuer_of(X509 *subject, const STACK_OF(X509) * chain)
+{
+	X509 *best = NULL;
+
+	for (int i = 0; i < sk_X509_num(chain); i++) {
+		X509 *one = sk_X509_value(chain, i);
+
+		if (X509_check_issued(one, subject) == X509_V_OK &&
+		    (!best || validity_of(one).expiry_s > validity_of(best).expiry_s))
+			best = one;
+	}
+	return best;
+}
+
+struct tls_validity tls_context_validity(SSL_CTX *context, int64_t now_s)
+{
+	X509 *one = SSL_CTX_get0_certificate(context);
+	struct tls_validity all = validity_of(one);
 	STACK_OF(X509) *chain = NULL;
 
-	*begin_s = INT64_MIN;
-	*expiry_s = INT64_MAX;
 	SSL_CTX_get0_chain_certs(context, &chain);
-	for (int i = 0; i <= MAX(sk_X509_num(chain), 0); i++) {
-		const X509 *one =
-			i == 0 ? SSL_CTX_get0_certificate(context) : sk_X509_value(chain, i - 1);
+	for (int depth = 0; depth < sk_X509_num(chain) && (one = issuer_of(one, chain)); depth++) {
+		const struct tls_validity own = validity_of(one);
+		const bool is_needed = depth == 0 && X509_self_signed(one, 0) != 1;
 
-		*begin_s = MAX(*begin_s, seconds_of(X509_get0_notBefore(one)));
-		*expiry_s = MIN(*expiry_s, seconds_of(X509_get0_notAfter(one)));
+		if (is_needed)
+			all.begin_s = MAX(all.begin_s, own.begin_s);
+		if (is_needed || own.expiry_s > now_s)
+			all.expiry_s = MIN(all.expiry_s, own.expiry_s);
 	}
+	return all;
 }
 
-int64_t tls_context_begin_s(SSL_CTX *context)
+int64_t tls_context_authority_expiry_s(const SSL_CTX *context, int64_t now_s)
 {
-	int64_t begin_s, expiry_s;
+	STACK_OF(X509) *all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
+	int64_t next_s = INT64_MAX, last_s = 0;
 
-	validity_of(context, &begin_s, &expiry_s);
-	return begin_s;
-}
+	for (int i = 0; i < sk_X509_num(all); i++) {
+		const int64_t expiry_s = validity_of(sk_X509_value(all, i)).expiry_s;
 
-int64_t tls_context_expiry_s(SSL_CTX *context)
-{
-	int64_t begin_s, expiry_s;
-
-	validity_of(context, &begin_s, &expiry_s);
-	return expiry_s;
+		last_s = MAX(last_s, expiry_s);
+		if (expiry_s > now_s)
+			next_s = MIN(next_s, expiry_s);
+	}
+	sk_X509_pop_free(all, X509_free);
+	return MIN(next_s, last_s);
 }

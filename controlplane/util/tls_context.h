@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From PEM files to OpenSSL's contexts, for the node and for godwitctl. Both speak only TLS 1.3. */
+/* From PEM files to OpenSSL's contexts, for the node and for godwitctl. */
 #ifndef CONTROLPLANE_UTIL_TLS_CONTEXT_H
 #define CONTROLPLANE_UTIL_TLS_CONTEXT_H
 
@@ -17,21 +17,30 @@ struct tls_file {
 struct tls_files {
 	struct tls_file certificate; /* the own one, followed by its chain */
 	struct tls_file key;         /* without a passphrase */
-	/* The authorities that may sign the other side's certificate. Without them a server asks for no certificate, and a client
-	 * trusts those of the system.
+	/* The authorities that may sign the other side's certificate; they need not be roots. Without them a server asks for no
+	 * certificate, and a client trusts those of the system.
 	 */
 	struct tls_file authorities;
 	bool is_server;
 	bool admits_anonymous; /* a server lets clients in that show no certificate at all */
+	bool admits_tls_1_2;   /* otherwise only TLS 1.3 is spoken */
 };
 
 /* Reading a file may take 'ms_max'. Returns 0 and a context for SSL_CTX_free(), or -errno after writing what is wrong into 'error'. */
 int tls_context_create(SSL_CTX **context, const struct tls_files *files, uint32_t ms_max,
 		       char *error, size_t error_size);
 
-/* Returns the Unix time at which the first certificate of the context's own chain expires. */
-int64_t tls_context_expiry_s(SSL_CTX *context);
-/* Returns the Unix time from which all of them are valid. */
-int64_t tls_context_begin_s(SSL_CTX *context);
+/* In Unix time. */
+struct tls_validity {
+	int64_t begin_s;
+	int64_t expiry_s;
+};
+
+/* Returns when the context's own certificate and the intermediate one that has signed it are valid. Clients may have other ways to a root,
+ * so a certificate further up shortens that time only until it has expired. One that signs nothing in the chain does not count.
+ */
+struct tls_validity tls_context_validity(SSL_CTX *context, int64_t now_s);
+/* Returns when the next authority expires, or, if all have expired, when the last one did. 0: the context has none. */
+int64_t tls_context_authority_expiry_s(const SSL_CTX *context, int64_t now_s);
 
 #endif

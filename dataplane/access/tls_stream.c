@@ -3,15 +3,22 @@
 #include "dataplane/access/tls_stream.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <pthread.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 
 /* Calls of recv() in one read. Each takes up to a record's size. */
 #define RECEIVES_MAX 4u
+/* Bytes of a stream without its buffers, and what a client's certificate adds. */
+#define STATE_SIZE (16u << 10)
+#define CERTIFICATE_SIZE (8u << 10)
 
 struct tls_stream {
 	SSL *ssl;
@@ -131,6 +138,8 @@ int tls_stream_shake(struct tls_stream *stream, const char **failure)
 
 	ERR_clear_error();
 	error = SSL_get_error(stream->ssl, SSL_do_handshake(stream->ssl));
+	/* No ticket follows the client's last message. A client with Nagle's algorithm would hold its first command until the delayed ACK. */
+	setsockopt(stream->fd, IPPROTO_TCP, TCP_QUICKACK, &(int){ 1 }, sizeof(int));
 	if (error == SSL_ERROR_NONE) {
 		/* Nothing was read ahead so far, so the socket tells of the client's first command. */
 		SSL_set_read_ahead(stream->ssl, 1);
@@ -141,6 +150,8 @@ int tls_stream_shake(struct tls_stream *stream, const char **failure)
 	if ((error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) && !stream->has_ended)
 		return -EAGAIN;
 	*failure = error == SSL_ERROR_SSL ? ERR_reason_error_string(ERR_peek_error()) : NULL;
+	if (SSL_get_verify_result(stream->ssl) != X509_V_OK)
+		*failure = X509_verify_cert_error_string(SSL_get_verify_result(stream->ssl));
 	if (!*failure)
 		*failure = "the client has closed the connection";
 	return -EPROTO;
@@ -226,7 +237,43 @@ bool tls_stream_has_more(const struct tls_stream *stream)
 	return stream->has_more;
 }
 
+/* OpenSSL before 3.0.14 would also free the buffer of a record of which only the header has come. */
+size_t tls_stream_shrink(struct tls_stream *stream)
+{
+	if (SSL_has_pending(stream->ssl) || strcmp(SSL_rstate_string(stream->ssl), "RH") != 0 ||
+	    !SSL_free_buffers(stream->ssl))
+		return TLS_STREAM_SIZE_MAX;
+	return STATE_SIZE + (SSL_get0_peer_certificate(stream->ssl) ? CERTIFICATE_SIZE : 0);
+}
+
 /* ---- the client ---- */
+
+static const ASN1_STRING *first_of_type(const GENERAL_NAMES *names, int wanted)
+{
+	for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+		int type;
+		const void *value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
+
+		if (type == wanted)
+			return value;
+	}
+	return NULL;
+}
+
+static struct user_proof proof_of_alternative_name(const X509 *certificate)
+{
+	GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+	const ASN1_STRING *name = first_of_type(names, GEN_URI);
+	struct user_proof proof = { USER_BY_NOTHING, { 0 } };
+
+	if (!name)
+		name = first_of_type(names, GEN_DNS);
+	if (name)
+		proof = user_proof_of_alternative_name(ASN1_STRING_get0_data(name),
+						       (size_t)ASN1_STRING_length(name));
+	GENERAL_NAMES_free(names);
+	return proof;
+}
 
 struct user_proof tls_proof_of(const SSL *ssl)
 {
@@ -240,7 +287,9 @@ struct user_proof tls_proof_of(const SSL *ssl)
 		return proof;
 	subject = X509_get_subject_name(certificate);
 	at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-	if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
+	if (at < 0)
+		return proof_of_alternative_name(certificate);
+	if (X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
 		return proof;
 	size = ASN1_STRING_to_UTF8(&name,
 				   X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));

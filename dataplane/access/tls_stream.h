@@ -38,7 +38,14 @@ ssize_t tls_stream_write(struct tls_stream *stream, const void *bytes, size_t si
 /* Returns whether another read may get somewhere although no event of the socket has come since the last one. */
 bool tls_stream_has_more(const struct tls_stream *stream);
 
-/* Returns the common name of the client's verified certificate as a proof; USER_BY_NOTHING if there is not exactly one such name. */
+/* Frees the buffers that hold no part of a record, and returns the bytes that the stream still takes. The next read or write allocates
+ * them again, so this is not for workers.
+ */
+size_t tls_stream_shrink(struct tls_stream *stream);
+
+/* Returns the name of the client's verified certificate as a proof: its only common name, or, if it has none, its first URI or else its
+ * first DNS name. USER_BY_NOTHING: there is no such name.
+ */
 struct user_proof tls_proof_of(const SSL *ssl);
 struct user_proof tls_stream_proof(const struct tls_stream *stream);
 

@@ -56,6 +56,44 @@ struct user_proof user_proof_of(enum user_proof_kind kind, const void *bytes, si
 	return proof;
 }
 
+/* A common name is UTF-8, which never has the byte 0xff. */
+struct user_proof user_proof_of_alternative_name(const void *bytes, size_t size)
+{
+	uint8_t marked[1 + USER_DIGEST_SIZE] = { 0xff };
+
+	crypto_hash_sha256(marked + 1, bytes, size);
+	return user_proof_of(USER_BY_CERTIFICATE, marked, sizeof(marked));
+}
+
+/* Members of different releases compare the sum, so these bytes must stay as they are. */
+static void add_grant(uint8_t sum[USER_DIGEST_SIZE], const struct user *user, const uint8_t *prefix,
+		      size_t prefix_size)
+{
+	const uint8_t head[] = { user->proof.kind, user->right, user->has_all_keys };
+	uint8_t digest[USER_DIGEST_SIZE];
+	crypto_hash_sha256_state state;
+
+	crypto_hash_sha256_init(&state);
+	crypto_hash_sha256_update(&state, head, sizeof(head));
+	crypto_hash_sha256_update(&state, user->proof.digest, USER_DIGEST_SIZE);
+	crypto_hash_sha256_update(&state, (const uint8_t *)user->name, strlen(user->name) + 1);
+	crypto_hash_sha256_update(&state, prefix, prefix_size);
+	crypto_hash_sha256_final(&state, digest);
+	sodium_add(sum, digest, USER_DIGEST_SIZE);
+}
+
+void users_digest(const struct users *users, uint8_t digest[USER_DIGEST_SIZE])
+{
+	memset(digest, 0, USER_DIGEST_SIZE);
+	for (const struct user *user = users->items; user < users->items + users->count; user++) {
+		if (user->proof.kind == USER_BY_PASSWORD)
+			continue;
+		add_grant(digest, user, (const uint8_t *)"", 0);
+		for (uint32_t i = 0; i < user->prefix_count; i++)
+			add_grant(digest, user, user->prefixes[i].bytes, user->prefixes[i].size);
+	}
+}
+
 const struct user *users_find(const struct users *users, const struct user_proof *proof)
 {
 	const struct user *found = NULL;

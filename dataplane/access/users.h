@@ -25,7 +25,7 @@ enum user_right {
 enum user_proof_kind {
 	USER_BY_NOTHING,     /* the user of all who have not logged in; the digest is zeros */
 	USER_BY_SECRET,      /* the digest is the SHA-256 of the secret */
-	USER_BY_CERTIFICATE, /* of the common name */
+	USER_BY_CERTIFICATE, /* of the common name, or of an alternative name */
 	USER_BY_PASSWORD,    /* of "name password", from memcached.password_file */
 };
 
@@ -67,6 +67,11 @@ bool users_add(struct users *users, const struct user *user);
 
 /* Makes the proof of a secret, a common name or a "name password". */
 struct user_proof user_proof_of(enum user_proof_kind kind, const void *bytes, size_t size);
+/* Makes the proof of a certificate's URI or DNS name. It differs from that of every common name. */
+struct user_proof user_proof_of_alternative_name(const void *bytes, size_t size);
+
+/* Sets have the same digest if they give the same rights to the same users of users.file, in any order of lines and prefixes. */
+void users_digest(const struct users *users, uint8_t digest[USER_DIGEST_SIZE]);
 
 /* These return NULL if there is no such user. Their time does not depend on how nearly a secret is right. */
 const struct user *users_find(const struct users *users, const struct user_proof *proof);

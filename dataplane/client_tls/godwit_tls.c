@@ -131,6 +131,8 @@ static SSL_CTX *create_context(struct tls_login *login)
 	else if (key_file && !SSL_CTX_use_PrivateKey_file(context, key_file, SSL_FILETYPE_PEM))
 		culprit = key_file;
 	if (!culprit) {
+		/* An issuing authority is trusted without its root. */
+		X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
 		SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
 		return context;
 	}

@@ -84,6 +84,21 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "The machine's clock differs from those of the other members."}
+      - alert: GodwitCertificateExpiring
+        expr: 0 < godwit_certificate_left_seconds < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "A certificate expires within 14 days."}
+      - alert: GodwitCertificateExpired
+        expr: godwit_certificate_left_seconds <= 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "A certificate has expired, so clients cannot connect with TLS."}
+      - alert: GodwitSecretFileUnusable
+        expr: godwit_secret_files_unusable > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The node cannot use a changed file with keys, a token, users or certificates."}
       - alert: GodwitClusterProblem
         expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|voters_away|new_era|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost|clock_differs"}
         for: 10m

@@ -48,6 +48,83 @@ test_clients_need_a_certificate_if_the_node_says_so() {
 	node_stop a/1
 }
 
+test_an_issuing_authority_is_trusted_without_its_root() {
+	local name
+	prepare
+	for name in theirs ours; do
+		certify $name -CA "$WORK/ca.pem" -CAkey "$WORK/ca.key"
+		certify app -CA "$WORK/$name.pem" -CAkey "$WORK/$name.key" -subj /O=shop -addext subjectAltName=DNS:ann,URI:spiffe://shop/app
+		cat "$WORK/app.pem" "$WORK/$name.pem" "$WORK/app.key" >"$WORK/$name.all"
+	done
+	certify ann -CA "$WORK/ours.pem" -CAkey "$WORK/ours.key" -subj /O=shop -addext subjectAltName=DNS:ann
+	sign node -CA "$WORK/ours.pem" -CAkey "$WORK/ours.key"
+	cat "$WORK/ours.pem" >>"$WORK/node.pem"
+	echo 'ann admin certificate *' >"$WORK/users"
+	ctl a user add "$WORK/users" app write --all-keys --alternative-name spiffe://shop/app
+	tls_node --set tls.client_ca_file="$WORK/ours.pem" --set users.file="$WORK/users" --set data.clear=refuse
+	ctl a --ca-file "$WORK/ours.pem" --cert-file "$WORK/ours.all" -a 127.0.0.1:7781 set greeting hello >"$WORK/output"
+	expect_equal "our client" "$(tls_cli --cert "$WORK/ours.all" --key "$WORK/ours.all" get greeting)" hello
+	expect_match "a DNS name is no common name" "$(tls_cli --cert "$WORK/ann.pem" --key "$WORK/ann.key" get greeting)" NOAUTH
+	[ "$(tls_cli --cert "$WORK/theirs.all" --key "$WORK/theirs.all" get greeting)" != hello ] || fail "a sibling authority's client got in"
+	wait_until 5 logged a/1 'TLS handshakes have failed .*unable to get local issuer'
+	expect_match "names" "$(in_net a openssl s_client -connect 127.0.0.1:6380 </dev/null 2>&1)" 'client certificate CA names.CN ?= ?ours'
+	node_stop a/1
+}
+
+test_tls_1_2_is_admitted_by_an_option() {
+	prepare
+	tls_node
+	expect_equal "by default" "$(code_of https /v1/live --tls-max 1.2)" 35
+	node_stop a/1
+	tls_node --set tls.version_min=1.2
+	expect_match "HTTPS" "$(https /v1/live --tls-max 1.2)" true
+	expect_equal "an old cipher" "$(code_of https /v1/live --tls-max 1.2 --ciphers ECDHE-ECDSA-AES128-SHA)" 35
+	expect_match "Redis" "$(printf 'PING\r\nQUIT\r\n' | in_net a timeout 60 openssl s_client -quiet -tls1_2 -connect 127.0.0.1:6380 2>&1)" PONG
+	node_stop a/1
+}
+
+test_the_first_command_waits_for_no_acknowledgement() {
+	prepare
+	tls_node
+	in_net a python3 "$HERE/tls_clients.py" acknowledged "$WORK" >"$WORK/output" 2>&1 || fail "$(cat "$WORK/output")"
+	node_stop a/1
+}
+
+# redate NAME BEGIN END: the authority signs that certificate again, for a time that is given in seconds from now.
+redate() (
+	cd "$WORK" || exit
+	: >index
+	printf '%s\n' '[ca]' default_ca=ca database=index new_certs_dir=. rand_serial=yes default_md=sha256 policy=names '[names]' commonName=supplied >ca.cnf
+	openssl req -new -key "$1.key" -subj "/CN=$1" -out request
+	openssl ca -batch -notext -config ca.cnf -cert ca.pem -keyfile ca.key -in request -out "$1.pem" \
+		-startdate "$(date -ud "$2 seconds" +%Y%m%d%H%M%SZ)" -enddate "$(date -ud "$3 seconds" +%Y%m%d%H%M%SZ)" 2>output
+)
+
+has_metric() {
+	[[ $(in_net a curl -s http://127.0.0.1:7780/metrics) =~ $1 ]]
+}
+
+test_expiry_is_seen_and_an_early_renewal_is_taken() {
+	prepare
+	certify old
+	redate old -600 -60
+	redate node -600 -60
+	cp "$WORK/old.pem" "$WORK/authorities.pem"
+	tls_node --set tls.client_ca_file="$WORK/authorities.pem"
+	has_metric 'left_seconds.file="tls.certificate_file". -.*left_seconds.file="tls.client_ca_file". -' || fail "no metric tells of the expiry"
+	expect_equal "exit code" "$(code_of ctl a cluster check)" 1
+	expect_match "check" "$(cat "$WORK/output")" 'problem .*node.pem has expired.*problem .*authorities.pem has expired'
+	redate node 12 8640000
+	cp "$WORK/node.pem" "$WORK/renewed.pem"
+	cat "$WORK/old.pem" >>"$WORK/node.pem"
+	cat "$WORK/ca.pem" >>"$WORK/authorities.pem"
+	wait_until 10 has_metric 'files_unusable 1'
+	wait_until 22 shows "$WORK/renewed.pem" 6380
+	has_metric 'files_unusable 0' || fail "the file still counts as unusable"
+	expect_equal "check" "$(ctl a cluster check --strict)" "all is well"
+	node_stop a/1
+}
+
 test_a_handshake_holds_up_no_worker() {
 	prepare
 	tls_node

@@ -82,6 +82,44 @@ test_godwitctl_makes_the_files_and_checks_them() {
 	node_stop a/1
 }
 
+test_the_log_names_who_and_what_but_no_key() {
+	local port client='client=127.0.0.1:[0-9]*'
+	prepare
+	printf '%s\n' "app write $(proof one) app:" "nightly admin $(proof two) *" >"$WORK/users"
+	echo one >"$WORK/app"
+	echo two >"$WORK/nightly"
+	tls_node --set users.file="$WORK/users" --set memcached.listen=11211 --set data.workers=2
+	export GODWIT_CA_FILE=$WORK/ca.pem GODWIT_ADMIN=127.0.0.1:7781
+	expect_match "Redis" "$(REDISCLI_AUTH=one tls_cli get 4f9a17c2) $(REDISCLI_AUTH=two tls_cli flushall)" 'NOPERM.*OK'
+	expect_match "memcached" "$(say 'set x 0 0 7\r\napp one\r\nget 4f9a17c2') $(say 'set x 0 0 11\r\nnightly two\r\nflush_all')" 'denied.*OK'
+	expect_match "data" "$(ctl a --token-file "$WORK/app" get 4f9a17c2 2>&1)" denied
+	ctl a --token-file "$WORK/nightly" flush >"$WORK/output"
+	for port in resp memcached data; do
+		wait_until 5 logged a/1 "$port: refused .* $client .* user=app command=get"
+		wait_until 5 logged a/1 "$port: a client has asked for a flush user=nightly $client command=flush"
+	done
+	! logged a/1 4f9a17c2 || fail "the log has a key"
+	node_stop a/1
+}
+
+test_users_that_differ_fail_the_check() {
+	net_create a
+	printf '%s\n' "app write $(proof one) a: b:" "root admin $(proof two) *" >"$WORK/users1"
+	printf '%s\n' "root admin $(proof two) *" "# The order does not count." "app write $(proof one) b: a:" >"$WORK/users2"
+	echo two >"$WORK/token"
+	export GODWIT_TOKEN_FILE=$WORK/token
+	socket_node 1 --set cluster.bootstrap=on --set users.file="$WORK/users1"
+	socket_node 2 --set cluster.join=127.0.0.1:7800 --set users.file="$WORK/users2"
+	wait_until 30 logged a/2 'cluster: member '
+	wait_until 60 is_well a
+	sed -i 's/ b:$//' "$WORK/users1"
+	wait_until 10 logged a/1 'uses a file that has changed kind=users'
+	expect_equal "exit code" "$(code_of ctl a cluster check)" 1
+	expect_match "check" "$(cat "$WORK/output")" 'problem +n2: its users differ from those of n1'
+	wait_until 60 ctl a cluster check --accept-mixed-settings >"$WORK/output"
+	[[ $(in_net a curl -sf -u root:two http://127.0.0.1:7780/v1/security{,/local}) != *digest* ]] || fail "a client can read the digest"
+}
+
 test_a_cluster_gets_users_under_load() {
 	prepare
 	printf '%s\n' "all write none *" "app write $(proof one) app:" "root admin $(proof two) *" >"$WORK/users"

@@ -4,6 +4,7 @@
 
     tls_clients.py values FOLDER   values of all sizes and a long pipeline come back from 127.0.0.1
     tls_clients.py held FOLDER     connects, and once FOLDER/held exists, is still served while a new handshake gets no answer
+    tls_clients.py acknowledged FOLDER   the end of a handshake does not wait for a delayed ACK
     tls_clients.py load FOLDER     counts through the ports that FOLDER/route names, until FOLDER/stop exists
 """
 import pathlib
@@ -60,6 +61,21 @@ def held():
         assert first.set("a", "2") and second.get("a") == b"2"
 
 
+def delayed_acks() -> int:
+    names, numbers = pathlib.Path("/proc/net/netstat").read_text().splitlines()[:2]
+    return int(numbers.split()[names.split().index("DelayedACKs")])
+
+
+def acknowledged() -> None:
+    """These sockets have Nagle's algorithm. A busy host delays some ACKs anyway."""
+    before, trusting = delayed_acks(), context()
+    for _ in range(40):
+        with trusting.wrap_socket(socket.create_connection(("127.0.0.1", 6380), 60), server_hostname="127.0.0.1") as client:
+            client.sendall(b"PING\r\n")
+            assert client.recv(7) == b"+PONG\r\n"
+    assert delayed_acks() - before < 20, delayed_acks() - before
+
+
 def load():
     """Any error ends it. It writes the route that it follows to FOLDER/followed."""
     route, count = None, 0
@@ -76,4 +92,4 @@ def load():
     print(f"{count} commands, 0 failed")
 
 
-{"values": values, "held": held, "load": load}[sys.argv[1]]()
+{"values": values, "held": held, "acknowledged": acknowledged, "load": load}[sys.argv[1]]()

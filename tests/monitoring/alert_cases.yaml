@@ -153,3 +153,27 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 40m
         exp_samples: [{labels: '{alertname="GodwitClockDiffers",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_certificate_left_seconds{job="godwit",instance="bad"}', values: 86400+0x60}
+      - {series: 'godwit_certificate_left_seconds{job="godwit",instance="good"}', values: 8640000+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitCertificateExpiring",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_certificate_left_seconds{job="godwit",instance="bad"}', values: -60+0x60}
+      - {series: 'godwit_certificate_left_seconds{job="godwit",instance="good"}', values: 8640000+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitCertificateExpired",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_secret_files_unusable{job="godwit",instance="bad"}', values: 1+0x60}
+      - {series: 'godwit_secret_files_unusable{job="godwit",instance="good"}', values: 0+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitSecretFileUnusable",instance="bad"}', value: 1}]
