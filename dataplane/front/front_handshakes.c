@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <openssl/ssl.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -18,6 +19,10 @@
 #define EVENTS (EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET)
 /* How often deadlines are looked at while there are arrivals. */
 #define LOOK_MS 50
+/* While most handshakes turn out to be slow, each keeps its place for only this part of the usual time. */
+#define HASTE 5u
+
+#define LEFT "the client left before its handshake began"
 
 enum state {
 	STATE_NEW,
@@ -42,6 +47,7 @@ struct front_handshakes {
 	struct arrivals waiting;
 	struct arrivals shaking;
 	uint32_t shaking_count;
+	uint32_t slow_count; /* grows with each slow handshake, and falls with each finished one */
 };
 
 static uint64_t now_ms(void)
@@ -101,6 +107,7 @@ static bool shake(struct front_handshakes *handshakes, struct front_arrival *arr
 	const char *failure = "out of memory";
 	int result = arrival->tls ? tls_stream_shake(arrival->tls, &failure) : -ENOMEM;
 
+	handshakes->slow_count -= result == 0 && handshakes->slow_count > 0;
 	if (result == 0)
 		give_back(handshakes, arrival);
 	else if (result != -EAGAIN)
@@ -108,8 +115,20 @@ static bool shake(struct front_handshakes *handshakes, struct front_arrival *arr
 	return result == -EAGAIN;
 }
 
+/* A client that has closed its sending side can never finish a handshake. */
+static bool has_left(const struct front_arrival *arrival)
+{
+	struct pollfd end = { .fd = arrival->fd, .events = POLLRDHUP };
+
+	return poll(&end, 1, 0) > 0;
+}
+
 static void take_place(struct front_handshakes *handshakes, struct front_arrival *arrival)
 {
+	if (has_left(arrival)) {
+		fail(handshakes, arrival, LEFT);
+		return;
+	}
 	TAILQ_REMOVE(&handshakes->waiting, arrival, in_state);
 	TAILQ_INSERT_TAIL(&handshakes->shaking, arrival, in_state);
 	handshakes->shaking_count++;
@@ -129,7 +148,10 @@ static void hear_first_byte(struct front_handshakes *handshakes, struct front_ar
 
 	if (count > 0) {
 		arrival->state = STATE_WAITING;
-		TAILQ_INSERT_TAIL(&handshakes->waiting, arrival, in_state);
+		if (arrival->is_urgent)
+			TAILQ_INSERT_HEAD(&handshakes->waiting, arrival, in_state);
+		else
+			TAILQ_INSERT_TAIL(&handshakes->waiting, arrival, in_state);
 	} else if (count == 0 || errno != EAGAIN) {
 		fail(handshakes, arrival, NULL);
 	}
@@ -146,6 +168,8 @@ static void take_event(struct front_handshakes *handshakes, struct front_arrival
 		hear_first_byte(handshakes, arrival);
 	else if (arrival->state == STATE_SHAKING)
 		shake(handshakes, arrival);
+	else if (has_left(arrival))
+		fail(handshakes, arrival, LEFT);
 }
 
 /* ---- the thread ---- */
@@ -163,13 +187,16 @@ static void end_late(struct front_handshakes *handshakes)
 static bool make_room(struct front_handshakes *handshakes)
 {
 	struct front_arrival *oldest = TAILQ_FIRST(&handshakes->shaking);
+	uint32_t haste = handshakes->slow_count > handshakes->limits.count_max / 2 ? HASTE : 1;
 
 	if (handshakes->shaking_count < handshakes->limits.count_max)
 		return true;
-	if (now_ms() < oldest->begun_ms + handshakes->limits.crowded_ms_max)
+	if (now_ms() < oldest->begun_ms + handshakes->limits.crowded_ms_max / haste)
 		return false;
-	if (shake(handshakes, oldest))
+	if (shake(handshakes, oldest)) {
+		handshakes->slow_count += handshakes->slow_count < handshakes->limits.count_max;
 		fail(handshakes, oldest, "the handshake was slow while others waited");
+	}
 	return true;
 }
 
@@ -177,11 +204,11 @@ static void *run(void *context)
 {
 	struct front_handshakes *handshakes = context;
 	struct epoll_event events[EVENTS_MAX];
+	int wait_ms = -1;
 
 	pthread_setname_np(pthread_self(), "godwit-tls");
 	for (bool is_stopped = false; !is_stopped;) {
-		int count = epoll_wait(handshakes->epoll, events, EVENTS_MAX,
-				       TAILQ_EMPTY(&handshakes->all) ? -1 : LOOK_MS);
+		int count = epoll_wait(handshakes->epoll, events, EVENTS_MAX, wait_ms);
 
 		for (int i = 0; i < count; i++) {
 			if (events[i].data.u64 == 0)
@@ -190,8 +217,14 @@ static void *run(void *context)
 				take_event(handshakes, (void *)(uintptr_t)events[i].data.u64);
 		}
 		end_late(handshakes);
-		while (!TAILQ_EMPTY(&handshakes->waiting) && make_room(handshakes))
+		wait_ms = TAILQ_EMPTY(&handshakes->all) ? -1 : LOOK_MS;
+		/* Each round signs once, so that handshakes which have begun finish before their clients give up. */
+		if (TAILQ_EMPTY(&handshakes->waiting)) {
+			handshakes->slow_count = 0;
+		} else if (make_room(handshakes)) {
 			take_place(handshakes, TAILQ_FIRST(&handshakes->waiting));
+			wait_ms = 0;
+		}
 	}
 	return NULL;
 }

@@ -12,6 +12,7 @@
 /*      accepted --> silent --first byte--> waiting --a place is free--> shaking --> back at a front
  *
  * A connection takes a place, and OpenSSL's memory, only once its client has sent something. In every state it fails at its deadline.
+ * Places go by age, and none goes to a client that has left.
  */
 struct front_handshake_limits {
 	uint32_t count_max;      /* places */
@@ -31,6 +32,7 @@ struct front_arrival {
 	/* When the handshake has ended, 'fd' is added to this epoll with 'event'. Who takes that event owns the arrival. */
 	int epoll;
 	uint64_t event;
+	bool is_urgent;         /* it passes those that wait for a place */
 	struct tls_stream *tls; /* NULL: the handshake has failed */
 	const char *failure;    /* why, as a constant; NULL: the client left without a word */
 

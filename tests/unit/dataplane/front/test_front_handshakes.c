@@ -144,10 +144,30 @@ static void a_slow_handshake_gives_way(void)
 	SSL_free(left_over);
 }
 
+static void a_client_that_has_left_gets_no_signature(void)
+{
+	struct stage stage;
+	SSL *first, *second;
+
+	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, NEVER_MS });
+	first = connect_client(&stage);
+	second = connect_client(&stage);
+	CU_ASSERT_TRUE(is_answered(first, PATIENCE_MS));
+	is_answered(second, 0);
+	shutdown(SSL_get_fd(second), SHUT_WR);
+	SSL_free(first);
+	expect_arrival(&stage, "");
+	expect_arrival(&stage, "");
+	CU_ASSERT(read(SSL_get_fd(second), &(char){ 0 }, 1) <= 0);
+	SSL_free(second);
+	end(&stage);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_handshake_has_a_deadline),
+		UNIT_TEST(a_client_that_has_left_gets_no_signature),
 		UNIT_TEST(further_handshakes_wait_for_a_place),
 		UNIT_TEST(a_slow_handshake_gives_way),
 		{ NULL, NULL },
