@@ -37,6 +37,7 @@ GODWIT_COMMIT ?= $(if $(wildcard .git),$(shell git rev-parse -q --short=8 HEAD 2
 # Ends make with what to do when something is missing; else nothing. What is not built needs nothing.
 missing = $(eval missing := $(shell \
 	for package in $(PKGS_DPDK) $(PKGS_CONTROL) liburcu-qsbr libxxhash; do $(PKG_CONFIG) --exists $$package 2>/dev/null || echo $$package; done; \
+	$(CC) -E -include http_parser.h -xc /dev/null >/dev/null 2>&1 || echo http-parser; \
 	command -v $(PROTOC_C) >/dev/null || echo $(PROTOC_C)))$(missing)
 needed = $(if $(missing),$(error missing: $(missing). 'make deps' installs what the build needs on Debian, as root or by sudo))
 
@@ -65,7 +66,7 @@ LINK_TEST := $(LINK) $(if $(and $(UNIT_CFLAGS)$(findstring address,$(SANITIZE)),
 IPSEC_MB ?= $(if $(filter x86_64-%,$(shell $(CC) -dumpmachine 2>/dev/null)),$(filter /%,$(shell $(CC) -print-file-name=libIPSec_MB.so)))
 LIBS_SEAL = $(if $(IPSEC_MB),-lIPSec_MB) -lssl -lcrypto -lsodium
 LIBS_SERVER = $(dpdk_libs) $(LIBS_SEAL) -lurcu-qsbr -lurcu-common -lpthread -lm
-LIBS_CONTROL = $(control_libs) $(LIBS_SERVER)
+LIBS_CONTROL = $(control_libs) -lhttp_parser $(LIBS_SERVER)
 
 # ---- sources: one noun per file, found by folder ----
 STORAGE_SRC := $(wildcard storage/*.c)

@@ -666,6 +666,8 @@ static struct admin_http *listen_for_http(const struct daemon *daemon, struct ev
 		.token_file = token_file,
 		.log = daemon->log,
 		.value_size_max = daemon->options->storage_value_size_max,
+		.extra_memory = daemon->options->admin_extra_memory,
+		.has_memory_limit = daemon->options->node_memory_max != 0,
 	};
 	struct admin_http *http = NULL;
 	int result = admin_http_create(&http, base, &options, error, ERROR_SIZE);

@@ -43,6 +43,8 @@ struct control_caller {
 	void (*done)(void *context, const struct control_answer *answer);
 	bool (*has_gone)(void *context); /* NULL = never */
 	void *context;
+	/* Is asked at each poll before a large value is read. 0: go on; -EAGAIN: wait; another -errno ends the read. NULL = always go on. */
+	int (*reserve)(void *context, uint32_t size);
 };
 
 /* A client of the node that 'shared' belongs to and that outlives it. 0 or -errno. */

@@ -38,7 +38,7 @@ const struct user *admin_access_user(const struct users *users, const struct adm
 	const char *given;
 
 	if (!call->authorization && call->tls)
-		proof = tls_proof_of(call->tls);
+		proof = tls_stream_proof(call->tls);
 	else if (call->authorization && (given = behind(call->authorization, "Bearer ")))
 		proof = user_proof_of(USER_BY_SECRET, given, strlen(given));
 	else if (call->authorization && (given = behind(call->authorization, "Basic ")))

@@ -16,6 +16,7 @@
 #include "controlplane/util/secret_file.h"
 #include "dataplane/core/counter_table.h"
 
+struct tls_stream;
 struct user;
 
 enum admin_method {
@@ -83,7 +84,7 @@ const struct admin_route *admin_route_find(const struct admin_route *routes,
 					   const char **rest);
 
 /* Sends a reply that was deferred, which is gone afterwards; the asker may have gone before, and so may
- * the server. May be called by the handler itself. Within ADMIN_TIMEOUT_S, or the connection is closed.
+ * the server. May be called by the handler itself. The handler needs a deadline of its own.
  */
 void admin_reply_finish(struct admin_reply *reply);
 
@@ -91,6 +92,14 @@ void admin_reply_finish(struct admin_reply *reply);
  * direction, and still waits.
  */
 bool admin_reply_is_abandoned(const struct admin_reply *reply);
+
+/* Asks for the memory of a deferred reply of 'size' bytes, before that is allocated. 0; -EAGAIN: it is in line, so ask again; -ENOBUFS:
+ * too many wait, so finish the reply with an error.
+ */
+int admin_reply_reserve(struct admin_reply *reply, size_t size);
+
+/* Adds a copy of the bytes to the reply's text. evbuffer_add() would round their memory up to a power of two. False without memory. */
+bool admin_reply_add_bytes(struct admin_reply *reply, const void *bytes, size_t size);
 
 /* Makes the reply {"error": {"code": status, "message": ...}}. */
 void admin_reply_error(struct admin_reply *reply, int status, const char *format, ...)
@@ -109,8 +118,9 @@ int admin_status_of(int result);
 /* After admin_reply_error(): the same request may succeed in so many seconds. */
 void admin_reply_retry_after(struct admin_reply *reply, uint32_t wait_s);
 
-#define ADMIN_BODY_SIZE_MIN (1u << 20) /* bytes of the smallest limit of a body */
-#define ADMIN_HEADERS_SIZE_MAX (16u << 10)
+#define ADMIN_BODY_SIZE_MIN (64u << 10) /* bytes of the smallest limit of a value's body */
+/* Bytes of any other body. Parsed JSON can take eighty times the memory of its text. */
+#define ADMIN_JSON_SIZE_MAX (16u << 10)
 #define ADMIN_TIMEOUT_S 10
 #define ADMIN_TOKEN_SIZE_MIN 16u
 
@@ -122,6 +132,8 @@ struct admin_http_options {
 	const char *token_file; /* "" = no token is asked for; outlives the server */
 	const struct log *log;  /* outlives the server */
 	size_t value_size_max; /* bytes of an item's value: a body may have as many, or ADMIN_BODY_SIZE_MIN */
+	uint64_t extra_memory; /* these two are for http_limits_of() */
+	bool has_memory_limit;
 };
 
 /* Listens. On failure returns -errno and writes one line, what failed and what to do, into 'error'.
@@ -187,7 +199,7 @@ struct admin_call {
 	const struct evkeyvalq *headers; /* all of them, for raw routes */
 	const char *body;
 	size_t body_size;
-	const SSL *tls; /* of its connection; NULL = it came in clear */
+	const struct tls_stream *tls; /* of its connection; NULL = it came in clear */
 };
 void admin_http_call(const struct admin_http *http, const struct admin_call *call,
 		     struct admin_reply *reply);

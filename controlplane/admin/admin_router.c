@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Nothing here knows libevent's server, so tests and fuzzers call it directly. */
+/* Nothing here knows a connection, so tests and fuzzers call it directly. */
 #include "controlplane/admin/admin_router.h"
 
 #include <arpa/inet.h>
@@ -9,11 +9,35 @@
 #include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "controlplane/admin/admin_access.h"
 
 /* ---- replies ---- */
+
+void admin_reply_finish(struct admin_reply *reply)
+{
+	reply->finished(reply);
+}
+
+static void free_copy(const void *bytes, size_t size, void *copy)
+{
+	(void)bytes, (void)size;
+	free(copy);
+}
+
+bool admin_reply_add_bytes(struct admin_reply *reply, const void *bytes, size_t size)
+{
+	void *copy = size > 0 ? malloc(size) : NULL;
+
+	if (copy && evbuffer_add_reference(reply->text, memcpy(copy, bytes, size), size, free_copy,
+					   copy) == 0)
+		return true;
+	free(copy);
+	return size == 0;
+}
 
 int admin_status_of(int result)
 {
@@ -198,37 +222,100 @@ static bool admit(const struct admin_router *router, const struct admin_call *ca
 	return true;
 }
 
-/* Finds the route; the reply is made when there is none for path or method. */
-static const struct admin_route *find_route(const struct admin_router *router,
-					    const struct admin_call *call,
-					    struct admin_request *request,
-					    const struct admin_route_table **found,
-					    struct admin_reply *reply)
+/* Where a request leads. */
+struct destination {
+	struct admin_request request;
+	const struct admin_route_table *table;
+	const struct admin_route *route; /* NULL: there is none for path and method */
+	const char *pattern;             /* of a route for the path; NULL: there is none */
+	char allowed[64];                /* the other methods of the path */
+};
+
+static void find_route(const struct admin_router *router, const struct admin_call *call,
+		       struct destination *to)
 {
-	char allowed[64] = "";
-
 	for (uint32_t t = 0; t < router->table_count; t++) {
-		const struct admin_route_table *table = &router->tables[t];
+		to->table = &router->tables[t];
+		for (const struct admin_route *route = to->table->routes; route->path; route++) {
+			size_t used = strlen(to->allowed);
 
-		for (const struct admin_route *route = table->routes; route->path; route++) {
-			size_t used = strlen(allowed);
-
-			if (!route_matches(route, call->path, request->path_size, &request->rest))
+			if (!route_matches(route, call->path, to->request.path_size,
+					   &to->request.rest))
 				continue;
-			*found = table;
-			if (call->is_method_known && route->method == call->method)
-				return route;
-			snprintf(allowed + used, sizeof(allowed) - used, "%s%s", used ? ", " : "",
-				 method_name(route->method));
+			to->pattern = route->path;
+			if (call->is_method_known && route->method == call->method) {
+				to->route = route;
+				return;
+			}
+			snprintf(to->allowed + used, sizeof(to->allowed) - used, "%s%s",
+				 used ? ", " : "", method_name(route->method));
 		}
 	}
-	if (allowed[0])
-		admin_reply_error(reply, 405, "this path takes %s", allowed);
+}
+
+/* False after making the reply. True without a route: the request is for the page. */
+static bool find_destination(const struct admin_router *router, const struct admin_call *call,
+			     struct destination *to, struct admin_reply *reply)
+{
+	const bool is_page = asks_for_page(router, call);
+
+	*to = (struct destination){
+		.request.method = call->method,
+		.request.path = call->path,
+		.request.path_size = call->path_size ? call->path_size : strlen(call->path),
+		.request.is_over_tls = call->tls != NULL,
+	};
+	if (!is_page)
+		find_route(router, call, to);
+	if (!admit(router, call, is_page || is_probe(call), &to->request, reply))
+		return false;
+	if (is_page || to->route)
+		return true;
+	if (to->pattern)
+		admin_reply_error(reply, 405, "this path takes %s", to->allowed);
 	else
 		admin_reply_error(reply, 404,
 				  "no such path; there are /v1/status, /v1/counters, "
 				  "/metrics, ...");
-	return NULL;
+	return false;
+}
+
+/* Programs repeat these two by themselves, and neither changes anything that lasts. */
+static bool is_routine(const struct admin_route *route)
+{
+	return strcmp(route->path, "/v1/tickets") == 0 ||
+	       strcmp(route->path, "/v1/cluster/restore-notice") == 0;
+}
+
+bool admin_router_judge(const struct admin_router *router, const struct admin_call *call,
+			struct admin_verdict *verdict, struct admin_reply *reply)
+{
+	struct destination to;
+	const bool is_admitted = find_destination(router, call, &to, reply);
+
+	*verdict = (struct admin_verdict){
+		.route = to.pattern,
+		.body_size_max = to.route && to.table->is_raw && call->method == ADMIN_PUT
+					 ? MAX(router->value_size_max, ADMIN_BODY_SIZE_MIN)
+					 : ADMIN_JSON_SIZE_MAX,
+		.is_probe = is_probe(call),
+		.is_command = to.route && !to.table->is_raw && call->method != ADMIN_GET &&
+			      !is_routine(to.route),
+	};
+	if (to.request.user || (router->token.size && is_token_right(router, call->authorization)))
+		snprintf(verdict->user, sizeof(verdict->user), "%s",
+			 to.request.user ? to.request.user->name : "(token)");
+	return is_admitted;
+}
+
+void admin_router_refuse_body(const struct admin_router *router,
+			      const struct admin_verdict *verdict, struct admin_reply *reply)
+{
+	const bool is_value = verdict->body_size_max > ADMIN_JSON_SIZE_MAX;
+
+	admin_reply_error(reply, 413, "the body is too large: at most %zu bytes are allowed%s",
+			  is_value ? router->value_size_max : verdict->body_size_max,
+			  is_value ? " (storage.value_size_max)" : "");
 }
 
 /* The body as JSON; false after making the reply when it is none. A browser cannot send this
@@ -290,29 +377,16 @@ static void call_raw(const struct admin_route *route, void *context, const struc
 void admin_router_call(const struct admin_router *router, const struct admin_call *call,
 		       struct admin_reply *reply)
 {
-	struct admin_request request = {
-		.method = call->method,
-		.path = call->path,
-		.path_size = call->path_size ? call->path_size : strlen(call->path),
-		.is_over_tls = call->tls != NULL,
-	};
-	const bool is_page = asks_for_page(router, call);
-	const struct admin_route_table *table;
-	const struct admin_route *route;
+	struct destination to;
 
-	if (!admit(router, call, is_page || is_probe(call), &request, reply))
+	if (!find_destination(router, call, &to, reply))
 		return;
-	if (is_page) {
+	if (!to.route)
 		router->page(reply);
-		return;
-	}
-	route = find_route(router, call, &request, &table, reply);
-	if (!route)
-		return;
-	if (table->is_raw)
-		call_raw(route, table->context, call, &request, reply);
+	else if (to.table->is_raw)
+		call_raw(to.route, to.table->context, call, &to.request, reply);
 	else
-		call_json(route, table->context, call, &request, reply);
+		call_json(to.route, to.table->context, call, &to.request, reply);
 	if (!reply->json && !reply->content_type && !reply->is_deferred)
 		admin_reply_error(reply, 500, "out of memory");
 }

@@ -1,186 +1,137 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* libevent owns the connections. This file follows their handshakes by OpenSSL's callbacks, and ends one by shutting its socket down. */
+/* HTTPS has its own instance of the TCP ports' thread, so that a storm on those ports delays no probe. */
 #include "controlplane/admin/admin_tls.h"
 
-#include <event2/bufferevent_ssl.h>
-#include <openssl/err.h>
-#include <openssl/ssl.h>
 #include <stdlib.h>
-#include <sys/socket.h>
+#include <sys/epoll.h>
+#include <unistd.h>
 
 #include "dataplane/front/front_refusal.h"
 
-/* The SSL points to its handshake until that has ended. */
-struct handshake {
-	struct admin_tls *tls;
-	SSL *ssl;        /* NULL: the place is free */
-	uint64_t number; /* among all that were accepted */
-	uint64_t end_ms;
-	struct node_address client; /* none: it has sent nothing yet */
-	const char *failure;        /* a constant; NULL: OpenSSL has named none */
+#define EVENTS_MAX 32
+
+struct prober {
+	struct node_address host;
+	uint32_t urgent_left;
+	uint64_t noted; /* the number of its last probe; 0: the place is free */
 };
 
 struct admin_tls {
-	struct event_base *base;
-	SSL_CTX *context;
-	struct listener_guard *guard;
+	struct front_handshakes *handshakes;
+	int epoll; /* has the sockets whose handshakes have ended */
+	struct event *event;
+	admin_tls_adopt *adopt;
+	void *owner;
 	const struct log *log;
-	struct event *timer; /* runs while there are handshakes or accepts */
-	int index;           /* of OpenSSL's extra data */
-	uint32_t handshake_ms_max;
-	uint32_t period_accepts;
-	uint64_t accepts;
+	uint32_t lost; /* is written by the thread, and never read */
 	uint64_t errors;
-	struct handshake handshakes[ADMIN_TLS_HANDSHAKES_MAX];
+	uint64_t probes;
+	struct prober probers[ADMIN_TLS_PROBERS_MAX];
 };
 
-static void forget(struct handshake *handshake)
+static struct prober *find_prober(struct admin_tls *tls, struct node_address client)
 {
-	SSL_set_ex_data(handshake->ssl, handshake->tls->index, NULL);
-	SSL_set_app_data(handshake->ssl, NULL);
-	handshake->ssl = NULL;
-}
-
-static void count_failure(const struct handshake *handshake, const char *reason)
-{
-	char client[FRONT_CLIENT_TEXT_SIZE];
-
-	handshake->tls->errors++;
-	log_warning(handshake->tls->log, "admin", "a TLS handshake has failed",
-		    "reason=\"%s\" client=%s", reason,
-		    front_client_text(handshake->client, client));
-}
-
-static void end(struct handshake *handshake, const char *reason)
-{
-	int fd = SSL_get_fd(handshake->ssl);
-
-	handshake->client = front_client_at(fd);
-	count_failure(handshake, reason);
-	forget(handshake);
-	shutdown(fd, SHUT_RDWR);
-}
-
-static void on_progress(const SSL *ssl, int where, int result)
-{
-	struct handshake *handshake = SSL_get_app_data(ssl);
-
-	if (!handshake || where != SSL_CB_ACCEPT_EXIT)
-		return;
-	if (node_address_is_none(&handshake->client) && BIO_number_read(SSL_get_rbio(ssl)) > 0)
-		handshake->client = front_client_at(SSL_get_fd(ssl));
-	handshake->failure = ERR_reason_error_string(ERR_peek_error());
-	if (result > 0)
-		forget(handshake);
-}
-
-/* libevent has given the connection up. A load balancer that only connects and leaves has not failed. */
-static void on_freed(void *ssl, void *data, CRYPTO_EX_DATA *all, int index, long number,
-		     void *pointer)
-{
-	struct handshake *handshake = data;
-
-	(void)ssl, (void)all, (void)index, (void)number, (void)pointer;
-	if (!handshake)
-		return;
-	if (!node_address_is_none(&handshake->client))
-		count_failure(handshake, handshake->failure
-						 ? handshake->failure
-						 : "the client has closed the connection");
-	handshake->ssl = NULL;
-}
-
-static void on_period(evutil_socket_t fd, short events, void *context)
-{
-	struct admin_tls *tls = context;
-	uint64_t now_ms = world_now_ms(tls->log->world);
-	bool is_busy = false;
-
-	(void)fd, (void)events;
-	for (uint32_t i = 0; i < ADMIN_TLS_HANDSHAKES_MAX; i++) {
-		struct handshake *handshake = &tls->handshakes[i];
-
-		if (handshake->ssl && handshake->end_ms <= now_ms)
-			end(handshake, "the handshake took too long");
-		is_busy |= handshake->ssl != NULL;
+	for (uint32_t i = 0; i < ADMIN_TLS_PROBERS_MAX; i++) {
+		if (tls->probers[i].noted && node_address_same_host(&tls->probers[i].host, &client))
+			return &tls->probers[i];
 	}
-	tls->period_accepts = 0;
-	listener_guard_pause(tls->guard, false);
-	if (!is_busy)
-		event_del(tls->timer);
+	return NULL;
 }
 
-/* A client that has sent nothing gives its place up first, and otherwise the one that came first. */
-static bool yields_before(const struct handshake *one, const struct handshake *other)
+static struct prober *find_oldest_place(struct admin_tls *tls)
 {
-	if (node_address_is_none(&one->client) != node_address_is_none(&other->client))
-		return node_address_is_none(&one->client);
-	return one->number < other->number;
-}
+	struct prober *oldest = tls->probers;
 
-static struct handshake *find_place(struct admin_tls *tls)
-{
-	struct handshake *oldest = &tls->handshakes[0];
-
-	for (uint32_t i = 0; i < ADMIN_TLS_HANDSHAKES_MAX; i++) {
-		if (!tls->handshakes[i].ssl)
-			return &tls->handshakes[i];
-		if (yields_before(&tls->handshakes[i], oldest))
-			oldest = &tls->handshakes[i];
+	for (struct prober *one = tls->probers; one < tls->probers + ADMIN_TLS_PROBERS_MAX; one++) {
+		if (one->noted < oldest->noted)
+			oldest = one;
 	}
-	end(oldest, "the handshake was slow while others waited");
 	return oldest;
 }
 
-struct bufferevent *admin_tls_accept(struct admin_tls *tls)
+void admin_tls_note_prober(struct admin_tls *tls, struct node_address client)
 {
-	static const struct timeval period = { 0, ADMIN_TLS_PERIOD_MS * 1000 };
-	struct handshake *handshake = find_place(tls);
-	SSL *ssl = SSL_new(tls->context);
-	struct bufferevent *connection;
+	struct prober *prober = find_prober(tls, client);
 
-	if (++tls->period_accepts >= ADMIN_TLS_ACCEPTS_MAX)
-		listener_guard_pause(tls->guard, true);
-	if (!event_pending(tls->timer, EV_TIMEOUT, NULL))
-		event_add(tls->timer, &period);
-	if (!ssl || !SSL_set_ex_data(ssl, tls->index, handshake) ||
-	    !SSL_set_app_data(ssl, handshake)) {
-		SSL_free(ssl);
-		return NULL;
+	if (!prober)
+		prober = find_oldest_place(tls);
+	*prober = (struct prober){ client, ADMIN_TLS_URGENT_MAX, ++tls->probes };
+}
+
+void admin_tls_accept(struct admin_tls *tls, int fd)
+{
+	const struct node_address client = front_client_at(fd);
+	struct prober *prober = find_prober(tls, client);
+	const bool is_urgent = prober && prober->urgent_left > 0;
+	struct front_arrival *arrival = malloc(sizeof(*arrival));
+
+	if (!arrival) {
+		close(fd);
+		return;
 	}
-	*handshake = (struct handshake){
-		.tls = tls,
-		.ssl = ssl,
-		.number = tls->accepts++,
-		.end_ms = world_now_ms(tls->log->world) + tls->handshake_ms_max,
-	};
-	SSL_set_info_callback(ssl, on_progress);
-	/* Otherwise one read would go on for as long as the client sends changes of its keys. */
-	SSL_clear_mode(ssl, SSL_MODE_AUTO_RETRY);
-	/* It takes the SSL, also if it fails. */
-	connection = bufferevent_openssl_socket_new(tls->base, -1, ssl, BUFFEREVENT_SSL_ACCEPTING,
-						    BEV_OPT_CLOSE_ON_FREE);
-	if (connection)
-		bufferevent_openssl_set_allow_dirty_shutdown(connection, 1);
-	return connection;
+	*arrival = (struct front_arrival){ .fd = fd,
+					   .client = client,
+					   .epoll = tls->epoll,
+					   .event = (uintptr_t)arrival,
+					   .is_urgent = is_urgent };
+	if (!front_handshakes_begin(tls->handshakes, arrival))
+		front_arrival_destroy(arrival);
+	else if (is_urgent)
+		prober->urgent_left--;
+}
+
+/* NULL: no handshake has ended. */
+static struct front_arrival *take_arrival(struct admin_tls *tls)
+{
+	struct front_arrival *arrival;
+	struct epoll_event event;
+
+	if (epoll_wait(tls->epoll, &event, 1, 0) != 1)
+		return NULL;
+	arrival = (struct front_arrival *)(uintptr_t)event.data.u64;
+	epoll_ctl(tls->epoll, EPOLL_CTL_DEL, arrival->fd, NULL);
+	return arrival;
+}
+
+static void on_arrivals(evutil_socket_t fd, short events, void *context)
+{
+	struct admin_tls *tls = context;
+	char client[FRONT_CLIENT_TEXT_SIZE];
+	struct front_arrival *arrival;
+
+	(void)fd, (void)events;
+	for (int i = 0; i < EVENTS_MAX && (arrival = take_arrival(tls)); i++) {
+		if (arrival->tls) {
+			tls->adopt(tls->owner, arrival->fd, arrival->tls);
+			free(arrival);
+			continue;
+		}
+		if (arrival->failure) {
+			tls->errors++;
+			log_warning(tls->log, "admin", "a TLS handshake has failed",
+				    "reason=\"%s\" client=%s", arrival->failure,
+				    front_client_text(arrival->client, client));
+		}
+		front_arrival_destroy(arrival);
+	}
 }
 
 struct admin_tls *admin_tls_create(struct event_base *base, SSL_CTX *context,
-				   struct listener_guard *guard, uint32_t handshake_ms_max,
-				   const struct log *log)
+				   admin_tls_adopt *adopt, void *owner, const struct log *log)
 {
-	struct admin_tls *tls = calloc(1, sizeof(*tls));
+	static const struct front_handshake_limits limits = { ADMIN_TLS_HANDSHAKES_MAX,
+							      FRONT_HANDSHAKE_MS_MAX,
+							      FRONT_HANDSHAKE_CROWDED_MS_MAX };
+	struct admin_tls *tls = malloc(sizeof(*tls));
 
 	if (!tls)
 		return NULL;
-	tls->base = base;
-	tls->guard = guard;
-	tls->log = log;
-	tls->handshake_ms_max = handshake_ms_max;
-	tls->index = SSL_get_ex_new_index(0, NULL, NULL, NULL, on_freed);
-	tls->timer = event_new(base, -1, EV_PERSIST, on_period, tls);
-	admin_tls_set_context(tls, context);
-	if (tls->index >= 0 && tls->timer)
+	*tls = (struct admin_tls){ .adopt = adopt, .owner = owner, .log = log };
+	tls->epoll = epoll_create1(EPOLL_CLOEXEC);
+	if (tls->epoll >= 0)
+		tls->event = event_new(base, tls->epoll, EV_READ | EV_PERSIST, on_arrivals, tls);
+	if (tls->event && event_add(tls->event, NULL) == 0 &&
+	    front_handshakes_create(&tls->handshakes, context, &limits, &tls->lost) == 0)
 		return tls;
 	admin_tls_destroy(tls);
 	return NULL;
@@ -190,24 +141,19 @@ void admin_tls_destroy(struct admin_tls *tls)
 {
 	if (!tls)
 		return;
-	/* libevent frees the SSL of a closed connection only in a later turn. */
-	for (uint32_t i = 0; i < ADMIN_TLS_HANDSHAKES_MAX; i++) {
-		if (tls->handshakes[i].ssl)
-			forget(&tls->handshakes[i]);
-	}
-	if (tls->index >= 0)
-		CRYPTO_free_ex_index(CRYPTO_EX_INDEX_SSL, tls->index);
-	if (tls->timer)
-		event_free(tls->timer);
-	SSL_CTX_free(tls->context);
+	front_handshakes_destroy(tls->handshakes);
+	for (struct front_arrival *arrival; (arrival = take_arrival(tls));)
+		front_arrival_destroy(arrival);
+	if (tls->event)
+		event_free(tls->event);
+	if (tls->epoll >= 0)
+		close(tls->epoll);
 	free(tls);
 }
 
 void admin_tls_set_context(struct admin_tls *tls, SSL_CTX *context)
 {
-	SSL_CTX_up_ref(context);
-	SSL_CTX_free(tls->context);
-	tls->context = context;
+	front_handshakes_set_context(tls->handshakes, context);
 }
 
 uint64_t admin_tls_errors(const struct admin_tls *tls)

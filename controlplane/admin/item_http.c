@@ -294,7 +294,7 @@ static void reply_ok(enum wire_opcode opcode, const struct control_answer *answe
 		reply->content_type = "text/plain";
 	} else if (is_write(opcode)) {
 		reply->json = json_pack("{sI}", "version", (json_int_t)answer->version);
-	} else if (evbuffer_add(reply->text, answer->value, answer->value_size) == 0) {
+	} else if (admin_reply_add_bytes(reply, answer->value, answer->value_size)) {
 		reply->content_type = "application/octet-stream";
 	}
 }

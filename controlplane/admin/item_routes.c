@@ -19,7 +19,7 @@ struct item_service {
 };
 
 static_assert(CONTROL_LARGE_MS_MAX + CORE_TRANSFER_LAST_MS < ADMIN_TIMEOUT_S * 1000,
-	      "the reply comes before the connection is closed");
+	      "no request waits longer for its reply than the server waits for a client");
 
 /* An open request. */
 struct item_request {
@@ -86,6 +86,13 @@ static bool has_gone(void *context)
 	return admin_reply_is_abandoned(request->reply);
 }
 
+static int reserve(void *context, uint32_t size)
+{
+	const struct item_request *request = context;
+
+	return admin_reply_reserve(request->reply, size);
+}
+
 static void start_timer(struct item_service *service)
 {
 	static const struct timeval interval = { 0, ITEM_SERVICE_POLL_MS * 1000 };
@@ -98,7 +105,7 @@ static void send_request(struct item_service *service, const struct wire_request
 			 struct item_request *request)
 {
 	struct admin_reply *reply = request->reply;
-	const struct control_caller caller = { on_answer, has_gone, request };
+	const struct control_caller caller = { on_answer, has_gone, request, reserve };
 
 	switch (control_client_send(service->client, op, world_now_ms(service->world), &caller)) {
 	case 0:

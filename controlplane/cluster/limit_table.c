@@ -77,6 +77,10 @@ const struct limit_row limit_rows[] = {
 	  "all file descriptors are in use or reserved, so new HTTP connections have to wait: "
 	  "close some, or start the node with a higher limit (ulimit -n, LimitNOFILE=)",
 	  NULL },
+	{ "http_memory_full", 1, 0, 1, LIMIT_BIT(7), "admin.extra_memory", "admin",
+	  "the memory for HTTP is in use, so requests are refused and connections closed: find the "
+	  "slow clients in the log, or raise admin.extra_memory",
+	  NULL },
 	{ "memcached_connections_full", 1, 0, 1, LIMIT_BIT(14), "memcached.connections",
 	  "memcached",
 	  "there are too many connections, so new ones are refused: raise memcached.connections "

@@ -14,10 +14,10 @@
 
 #define MIB ((uint64_t)1 << 20)
 
-/* Code, the libraries' data, DPDK, stacks and the log. */
+/* Code, the libraries' data, DPDK, stacks, the log, and the small pool of http_memory.h. */
 #define PROGRAM_SIZE (16 * MIB)
-/* Values on their way by HTTP, at a time. Each is there twice. */
-#define HTTP_VALUES 2u
+/* The large pool of http_memory.h, and one value that is being copied. */
+#define HTTP_VALUES 4u
 #define SNAPSHOT_SIZE (4 * MIB)
 /* The least for items, as storage.memory. */
 #define ITEMS_SIZE_MIN (16 * MIB)
@@ -62,7 +62,7 @@ uint64_t memory_plan_reserve(const struct options *options)
 	size += dataplane_bytes_max(&dataplane) + memcached_size(options, &dataplane) +
 		cluster_size(options, &dataplane);
 	if (options_serve_http(options))
-		size += HTTP_VALUES * 2 * options->storage_value_size_max;
+		size += HTTP_VALUES * options->storage_value_size_max + options->admin_extra_memory;
 	if (options->storage_snapshot[0])
 		size += SNAPSHOT_SIZE;
 	return (size + MIB - 1) / MIB * MIB;

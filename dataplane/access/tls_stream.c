@@ -275,15 +275,15 @@ static struct user_proof proof_of_alternative_name(const X509 *certificate)
 	return proof;
 }
 
-struct user_proof tls_proof_of(const SSL *ssl)
+struct user_proof tls_stream_proof(const struct tls_stream *stream)
 {
-	const X509 *certificate = SSL_get0_peer_certificate(ssl);
+	const X509 *certificate = SSL_get0_peer_certificate(stream->ssl);
 	struct user_proof proof = { USER_BY_NOTHING, { 0 } };
 	const X509_NAME *subject;
 	unsigned char *name;
 	int at, size;
 
-	if (!certificate || SSL_get_verify_result(ssl) != X509_V_OK)
+	if (!certificate || SSL_get_verify_result(stream->ssl) != X509_V_OK)
 		return proof;
 	subject = X509_get_subject_name(certificate);
 	at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
@@ -298,9 +298,4 @@ struct user_proof tls_proof_of(const SSL *ssl)
 	proof = user_proof_of(USER_BY_CERTIFICATE, name, (size_t)size);
 	OPENSSL_free(name);
 	return proof;
-}
-
-struct user_proof tls_stream_proof(const struct tls_stream *stream)
-{
-	return tls_proof_of(stream->ssl);
 }

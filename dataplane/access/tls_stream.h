@@ -46,7 +46,6 @@ size_t tls_stream_shrink(struct tls_stream *stream);
 /* Returns the name of the client's verified certificate as a proof: its only common name, or, if it has none, its first URI or else its
  * first DNS name. USER_BY_NOTHING: there is no such name.
  */
-struct user_proof tls_proof_of(const SSL *ssl);
 struct user_proof tls_stream_proof(const struct tls_stream *stream);
 
 #endif

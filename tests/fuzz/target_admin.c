@@ -76,7 +76,7 @@ static struct cluster *make_cluster(void)
 static struct admin_http *make_http(struct cluster *cluster)
 {
 	const struct admin_http_options options = { node_address_ipv4(0x7f000001, 0), "", &quiet,
-						    0 };
+						    .value_size_max = 0 };
 	struct admin_http *http;
 	char error[256];
 

@@ -33,7 +33,7 @@ test_keys_and_paths_cannot_steer_a_terminal_or_a_log() {
 	ctl a set $'two\nlines\e[2J' value >/dev/null
 	expect_equal "largest, through a pipe" "$(ctl a largest)" '       5B  two\x0alines\x1b[2J'
 	in_net a curl -s -o /dev/null 'http://127.0.0.1:7780/v1/no"such"'
-	wait_until 5 logged a 'path="/v1/no%22such%22"$'
+	wait_until 5 logged a 'refused status=404 path="-" method=GET client=127.0.0.1:[0-9]* user=-$'
 }
 
 test_times_slow_requests_and_hot_keys() {

@@ -20,6 +20,8 @@ test_every_tcp_port_speaks_tls() {
 	in_net a python3 "$HERE/tls_clients.py" values "$WORK" >"$WORK/output" 2>&1 || fail "values"
 	head -c 2000000 /dev/zero >"$WORK/large"
 	expect_match "too large a body" "$(https /v1/items/a -X PUT --data-binary "@$WORK/large")" '"code": 413'
+	printf 'GET /v1/live HTTP/1.0\r\n\r\n' | in_net a timeout 60 openssl s_client -quiet -connect 127.0.0.1:7781 >"$WORK/output" 2>&1 ||
+		fail "HTTPS ends without close_notify"
 	expect_match "godwitctl" "$(ctl a --ca-file "$WORK/ca.pem" -a https://127.0.0.1:7781 keys)" greeting
 
 	expect_equal "an unknown authority" "$(code_of ctl a -a https://127.0.0.1:7781 status)" 3

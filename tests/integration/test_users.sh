@@ -98,8 +98,30 @@ test_the_log_names_who_and_what_but_no_key() {
 		wait_until 5 logged a/1 "$port: refused .* $client .* user=app command=get"
 		wait_until 5 logged a/1 "$port: a client has asked for a flush user=nightly $client command=flush"
 	done
+	expect_equal "HTTP" "$(status_of /v1/items/4f9a17c2 -u app:one) $(status_of /v1/flush -u nightly:two --json '{"delay_ms":1}')" "403 200"
+	wait_until 5 logged a/1 "admin: refused status=403 .* $client user=app"
+	wait_until 5 logged a/1 "admin: a client has given a command $client user=nightly .*/v1/flush.*delay_ms.:1"
 	! logged a/1 4f9a17c2 || fail "the log has a key"
 	node_stop a/1
+}
+
+# careless memory|storm: runs those clients of http_careless.py at a node with a limit of memory.
+careless() {
+	prepare
+	echo "app write $(proof one) *" >"$WORK/users"
+	tls_node --set users.file="$WORK/users" --set node.memory_max=320M --set memcached.connections=16
+	in_net a python3 "$HERE/http_careless.py" "$1" "$WORK" "$(node_pid a/1)" >"$WORK/output" 2>&1 || fail "$(cat "$WORK/output")"
+	sed 's/^/# /' "$WORK/output"
+	node_stop a/1
+}
+
+test_careless_http_clients_take_little_memory() {
+	skip_when_sanitized
+	careless memory
+}
+
+test_probes_pass_a_storm_of_handshakes() {
+	careless storm
 }
 
 test_users_that_differ_fail_the_check() {

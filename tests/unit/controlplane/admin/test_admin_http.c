@@ -95,10 +95,10 @@ struct fixture {
 /* 'port' 0: any, for a server that nobody connects to. */
 static int fixture_listen(struct fixture *f, uint16_t port)
 {
-	return admin_http_create(
-		&f->http, f->base,
-		&(struct admin_http_options){ node_address_ipv4(0x7f000001, port), "", &f->log, 0 },
-		f->error, sizeof(f->error));
+	return admin_http_create(&f->http, f->base,
+				 &(struct admin_http_options){ node_address_ipv4(0x7f000001, port),
+							       "", .log = &f->log },
+				 f->error, sizeof(f->error));
 }
 
 static int fixture_open(struct fixture *f, const char *token_file)
@@ -110,7 +110,7 @@ static int fixture_open(struct fixture *f, const char *token_file)
 	f->reply.text = evbuffer_new();
 	return admin_http_create(&f->http, f->base,
 				 &(struct admin_http_options){ node_address_ipv4(0x7f000001, 0),
-							       token_file, &f->log, 0 },
+							       token_file, .log = &f->log },
 				 f->error, sizeof(f->error));
 }
 

@@ -212,7 +212,7 @@ static void the_bus(void)
 static void *make_admin(void)
 {
 	const struct admin_http_options options = { node_address_ipv4(LOOPBACK, 0), "", &stage.log,
-						    0 };
+						    .value_size_max = 0 };
 	struct admin_http *http = NULL;
 
 	return admin_http_create(&http, stage.base, &options, stage.error, sizeof(stage.error)) == 0

@@ -61,10 +61,32 @@ static void secrets_that_need_the_operator_are_named(void)
 
 	CU_ASSERT_FALSE(says(&facts, "kind"));
 	facts.now_s = 2 * DAY_S;
-	CU_ASSERT(says(&facts, "expires at 1970-02-01 00:00 UTC"));
+	CU_ASSERT(says(&facts, "expires at 1970-02-01 00:00 UTC") && !says(&facts, "is_problem"));
 	facts.now_s = 32 * DAY_S;
 	facts.problems[2] = "users.file: \xff";
 	CU_ASSERT(says(&facts, "has expired") && says(&facts, "stays in force: users.file"));
+	CU_ASSERT(says(&facts, "is_problem"));
+}
+
+static void the_node_with_other_users_is_named(void)
+{
+	json_t *nodes = json_array();
+	char *text;
+
+	for (const char *name = "abc"; *name; name++)
+		json_array_append_new(nodes,
+				      json_pack("{ss# ss s[]}", "name", name, 1, "users_digest",
+						*name == 'a' ? "old" : "new", "findings"));
+	json_array_append_new(nodes, json_pack("{ss s[]}", "name", "of 0.3.0", "findings"));
+	security_compare_users(nodes);
+	for (size_t i = 0; i < json_array_size(nodes); i++)
+		CU_ASSERT_EQUAL(
+			json_array_size(json_object_get(json_array_get(nodes, i), "findings")),
+			i == 0);
+	text = json_dumps(nodes, 0);
+	CU_ASSERT(strstr(text, "differ from those of b") && !strstr(text, "digest"));
+	free(text);
+	json_decref(nodes);
 }
 
 int main(void)
@@ -72,6 +94,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(open_ports_are_named),
 		UNIT_TEST(secrets_that_need_the_operator_are_named),
+		UNIT_TEST(the_node_with_other_users_is_named),
 		{ NULL, NULL },
 	};
 

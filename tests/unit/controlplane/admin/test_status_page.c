@@ -21,7 +21,7 @@ static struct admin_reply reply;
 static struct admin_http *open_server(struct event_base *base, const char *token_file)
 {
 	const struct admin_http_options options = { node_address_ipv4(0x7f000001, 0), token_file,
-						    &quiet, 0 };
+						    .log = &quiet };
 	struct admin_http *http = NULL;
 	char error[256];
 

@@ -97,15 +97,17 @@ static int refusal_of(const char *authorization, enum admin_method method, const
 					 .path = path,
 					 .authorization = authorization };
 	struct admin_reply reply = { 0 };
+	struct event_base *base = event_base_new();
 	struct admin_http *http;
 	char error[256];
 
-	CU_ASSERT_FATAL(admin_http_create(&http, NULL,
+	CU_ASSERT_FATAL(admin_http_create(&http, base,
 					  &(struct admin_http_options){ .token_file = "" }, error,
 					  sizeof(error)) == 0);
 	admin_http_set_users(http, users);
 	admin_http_call(http, &call, &reply);
 	admin_http_destroy(http);
+	event_base_free(base);
 	json_decref(reply.json);
 	return reply.status == 404 ? 0 : reply.status; /* this server has no routes */
 }

@@ -82,7 +82,7 @@ static bool has_gone(void *context)
 static int send_op(struct story *story, const struct wire_request_op *op)
 {
 	return control_client_send(story->client, op, story->now_ms,
-				   &(struct control_caller){ done, has_gone, story });
+				   &(struct control_caller){ done, has_gone, story, NULL });
 }
 
 /* Of the largest value in one SET. */

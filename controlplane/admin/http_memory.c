@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Two sums and a line. */
+#include "controlplane/admin/http_memory.h"
+
+#include <assert.h>
+#include <stddef.h>
+#include <sys/param.h>
+
+/* memory_plan.c counts the small pool as a part of the program, and reserves four values. The fourth is for the moment of a copy. */
+#define SMALL_POOL_SIZE (UINT64_C(4) << 20)
+#define LARGE_POOL_VALUES 3u
+#define UNLIMITED_POOL_SIZE (UINT64_C(64) << 20)
+#define UNLIMITED_POOL_VALUES 32u
+/* A connection without an admitted request ages so many times faster. */
+#define UNKNOWN_WEIGHT 16u
+
+struct http_limits http_limits_of(uint64_t body_size_max, uint64_t extra_size, bool is_limited)
+{
+	const uint64_t small = is_limited ? SMALL_POOL_SIZE : UNLIMITED_POOL_SIZE;
+	const uint64_t large =
+		is_limited ? LARGE_POOL_VALUES * body_size_max
+			   : MAX(UNLIMITED_POOL_VALUES * body_size_max, UNLIMITED_POOL_SIZE);
+
+	return (struct http_limits){ small + extra_size / 2, large + extra_size / 2 };
+}
+
+void http_memory_init(struct http_memory *memory, struct http_limits limits)
+{
+	*memory = (struct http_memory){ .limits = limits };
+	TAILQ_INIT(&memory->all);
+	TAILQ_INIT(&memory->line);
+}
+
+void http_memory_join(struct http_memory *memory, struct http_share *share)
+{
+	TAILQ_INSERT_TAIL(&memory->all, share, among_all);
+}
+
+void http_memory_leave(struct http_memory *memory, struct http_share *share)
+{
+	http_memory_release(memory, share);
+	http_memory_set_small(memory, share, 0, HTTP_UNKNOWN);
+	TAILQ_REMOVE(&memory->all, share, among_all);
+	assert(!TAILQ_EMPTY(&memory->all) ||
+	       (memory->small_size | memory->working_size | memory->large_size) == 0);
+}
+
+void http_memory_set_small(struct http_memory *memory, struct http_share *share, uint64_t size,
+			   enum http_standing standing)
+{
+	memory->small_size += size - share->small_size;
+	memory->working_size -= share->standing == HTTP_WORKING ? share->small_size : 0;
+	memory->working_size += standing == HTTP_WORKING ? size : 0;
+	share->small_size = size;
+	share->standing = standing;
+}
+
+void http_memory_ask(struct http_memory *memory, struct http_share *share, uint64_t size)
+{
+	assert(size > 0 && share->large_size == 0 && share->wanted_size == 0);
+	share->wanted_size = size;
+	TAILQ_INSERT_TAIL(&memory->line, share, in_line);
+}
+
+static void set_large(struct http_memory *memory, struct http_share *share, uint64_t size)
+{
+	if (share->wanted_size > 0)
+		TAILQ_REMOVE(&memory->line, share, in_line);
+	share->wanted_size = 0;
+	memory->large_size += size - share->large_size;
+	share->large_size = size;
+}
+
+/* Another member may have a value that is larger than the whole pool. That one is served alone. */
+struct http_share *http_memory_grant(struct http_memory *memory, uint64_t now_ms)
+{
+	struct http_share *first = TAILQ_FIRST(&memory->line);
+
+	if (!first || (memory->large_size > 0 &&
+		       memory->large_size + first->wanted_size > memory->limits.large_size_max))
+		return NULL;
+	set_large(memory, first, first->wanted_size);
+	first->progress_ms = now_ms;
+	return first;
+}
+
+void http_memory_release(struct http_memory *memory, struct http_share *share)
+{
+	set_large(memory, share, 0);
+}
+
+void http_memory_hold_reply(struct http_memory *memory, struct http_share *share, uint64_t size)
+{
+	const bool has_room =
+		share->large_size > 0 || memory->large_size <= memory->limits.large_size_max;
+
+	set_large(memory, share, size > HTTP_SMALL_SIZE && has_room ? size : 0);
+}
+
+struct http_share *http_memory_find_excess(const struct http_memory *memory, uint64_t now_ms)
+{
+	struct http_share *share, *worst = NULL;
+	uint64_t cost_max = 0;
+
+	if (memory->small_size <= memory->limits.small_size_max)
+		return NULL;
+	TAILQ_FOREACH (share, &memory->all, among_all) {
+		const uint64_t cost = share->small_size * (now_ms - share->progress_ms + 1) *
+				      (share->standing == HTTP_UNKNOWN ? UNKNOWN_WEIGHT : 1);
+
+		if (share->standing != HTTP_WORKING && cost > cost_max) {
+			cost_max = cost;
+			worst = share;
+		}
+	}
+	return worst;
+}
+
+bool http_memory_is_in_the_way(const struct http_memory *memory, const struct http_share *share,
+			       uint64_t now_ms)
+{
+	return !TAILQ_EMPTY(&memory->line) && share->large_size > 0 &&
+	       share->standing != HTTP_WORKING && now_ms >= share->progress_ms + HTTP_STALL_MS;
+}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The memory of all HTTP connections: who holds how much, who is next, and who has to give way. It allocates nothing. */
+#ifndef CONTROLPLANE_ADMIN_HTTP_MEMORY_H
+#define CONTROLPLANE_ADMIN_HTTP_MEMORY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+/* There are two pools, so that large values never take what a probe or a small request needs.
+ *
+ *   small: connections, TLS, heads, and bodies and replies up to HTTP_SMALL_SIZE. Nobody waits for it. When it is overdrawn, the
+ *          connection that has held most for longest without progress gives way.
+ *   large: the other bodies and replies. Each is reserved whole, in the order of asking, so no two halves wait for each other. While
+ *          somebody waits, a holder gives way if it has made no progress for HTTP_STALL_MS.
+ */
+#define HTTP_SMALL_SIZE (16u << 10)
+#define HTTP_STALL_MS 2000u
+
+/* In bytes. */
+struct http_limits {
+	uint64_t small_size_max;
+	uint64_t large_size_max;
+};
+
+/* Returns the limits of a node with that admin.extra_memory, which has a node.memory_max or not. */
+struct http_limits http_limits_of(uint64_t body_size_max, uint64_t extra_size, bool is_limited);
+
+enum http_standing {
+	HTTP_UNKNOWN,  /* it has no request that was admitted */
+	HTTP_ADMITTED, /* it has one, so it is spared for longer */
+	HTTP_WORKING,  /* a handler has its request, so it cannot give way */
+};
+
+/* The part of one connection. Its owner sets 'progress_ms', and only reads the rest. */
+struct http_share {
+	uint64_t progress_ms;
+	uint64_t small_size;
+	uint64_t large_size;
+	uint64_t wanted_size; /* 0: it does not wait */
+	enum http_standing standing;
+	TAILQ_ENTRY(http_share) among_all;
+	TAILQ_ENTRY(http_share) in_line;
+};
+
+/* It must not move. Thread safety: one thread at a time. */
+struct http_memory {
+	struct http_limits limits;
+	uint64_t small_size;
+	uint64_t working_size; /* the part of that which cannot give way */
+	uint64_t large_size;
+	TAILQ_HEAD(, http_share) all;
+	TAILQ_HEAD(, http_share) line;
+};
+
+void http_memory_init(struct http_memory *memory, struct http_limits limits);
+/* 'share' is all zeros, but for its time. */
+void http_memory_join(struct http_memory *memory, struct http_share *share);
+void http_memory_leave(struct http_memory *memory, struct http_share *share);
+
+void http_memory_set_small(struct http_memory *memory, struct http_share *share, uint64_t size,
+			   enum http_standing standing);
+
+/* Puts a share that holds nothing of the large pool in line. */
+void http_memory_ask(struct http_memory *memory, struct http_share *share, uint64_t size);
+/* Serves the first in line, and returns it. NULL: nobody waits, or there is no room. */
+struct http_share *http_memory_grant(struct http_memory *memory, uint64_t now_ms);
+/* Gives back what the share holds of the large pool, or its place in line. */
+void http_memory_release(struct http_memory *memory, struct http_share *share);
+/* Does the same, and then counts a reply that exists already. One reply may overdraw the large pool. If 'large_size' is 0 afterwards, the
+ * caller counts the reply as small.
+ */
+void http_memory_hold_reply(struct http_memory *memory, struct http_share *share, uint64_t size);
+
+/* Returns who has to give way in the small pool; NULL: nobody. */
+struct http_share *http_memory_find_excess(const struct http_memory *memory, uint64_t now_ms);
+/* Returns whether the share has to give way in the large pool. */
+bool http_memory_is_in_the_way(const struct http_memory *memory, const struct http_share *share,
+			       uint64_t now_ms);
+
+/* Handlers may hold half of the small pool, and may begin to wait for the large one while they hold less than a quarter. */
+static inline bool http_memory_may_work(const struct http_memory *memory, bool will_wait)
+{
+	return memory->working_size < memory->limits.small_size_max / (will_wait ? 4 : 2);
+}
+
+#endif

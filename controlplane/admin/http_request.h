@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Reads one request of HTTP/1.0 or 1.1 from pieces of any size, and stops between its head and its body. It knows no socket. */
+#ifndef CONTROLPLANE_ADMIN_HTTP_REQUEST_H
+#define CONTROLPLANE_ADMIN_HTTP_REQUEST_H
+
+#include <http_parser.h>
+
+#include "controlplane/admin/admin_http.h"
+
+#define HTTP_HEAD_SIZE_MAX (16u << 10)
+#define HTTP_FIELDS_MAX 256u
+
+enum http_step {
+	HTTP_STEP_MORE,
+	HTTP_STEP_HEAD, /* 'call' has all but the body; http_request_allow_body() must follow */
+	HTTP_STEP_FULL, /* the body is larger than was allowed; likewise */
+	HTTP_STEP_END,  /* 'call' is whole */
+	HTTP_STEP_BAD,  /* 'problem' says why */
+};
+
+/* It must not move. Thread safety: one thread at a time. */
+struct http_request {
+	struct admin_call call; /* its path is NULL until the head is whole */
+	const char *method_name;
+	const char *problem;
+	uint64_t announced_size; /* of the body, unless it is chunked */
+	bool is_chunked;
+	bool is_head;
+	bool is_version_1_0;
+	bool keeps_alive;
+	bool awaits_continue;
+	size_t head_size; /* bytes of the head that were taken */
+	size_t body_size_allowed;
+
+	/* The rest is private. */
+	http_parser parser;
+	enum http_step step;
+	char *text; /* the target, and each field's name and value, all with a zero behind them */
+	size_t text_size, text_capacity;
+	uint32_t word; /* the number of the last of these, from 0 */
+	struct evkeyvalq headers;
+	struct evkeyval *fields;
+	struct evhttp_uri *uri;
+	char *path;
+	char *body;
+};
+
+void http_request_init(struct http_request *request);
+void http_request_fini(struct http_request *request);
+
+/* Takes bytes up to the next step, which may be fewer than 'size' also for HTTP_STEP_MORE. 'size' is not 0. */
+enum http_step http_request_take(struct http_request *request, const char *bytes, size_t size,
+				 size_t *taken);
+
+/* Allocates room for a body of 'size' bytes, which is more than was allowed before. False without memory. */
+bool http_request_allow_body(struct http_request *request, size_t size);
+void http_request_drop_body(struct http_request *request);
+
+/* Returns the bytes of memory that the head takes. */
+size_t http_request_head_memory(const struct http_request *request);
+
+#endif

@@ -1,0 +1,345 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Careless clients of the HTTP server, on pairs of sockets and with a clock that the test moves. */
+#include "controlplane/admin/http_server.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "tests/unit/unit.h"
+
+#define CLIENTS_MAX 64u
+#define VALUE_SIZE 100000u
+#define TOKEN "0123456789abcdef"
+#define LOGIN " HTTP/1.1\r\nAuthorization: Bearer " TOKEN "\r\n"
+#define PUT "PUT /items/4f9a17c2" LOGIN
+#define PUT_LARGE PUT "Content-Length: 100000\r\n\r\n"
+#define PUT_CHUNKS PUT "Transfer-Encoding: chunked\r\n\r\n"
+#define PUT_SMALL PUT "Content-Length: 2\r\n\r\nab"
+#define PROBE "GET /v1/live HTTP/1.1\r\n\r\n"
+
+static struct stage {
+	uint64_t now_ms;
+	uint32_t call_ms; /* that each handler takes */
+	uint32_t calls;
+	struct world world;
+	struct log log;
+	char *logged;
+	size_t logged_size;
+	struct event_base *base;
+	struct admin_router router;
+	struct http_server *server;
+	int clients[CLIENTS_MAX];
+	uint32_t client_count;
+	struct admin_reply *kept[CLIENTS_MAX];
+	uint32_t kept_count;
+	char heard[4096];
+} stage;
+
+static char filler[VALUE_SIZE + 1];
+
+static uint64_t read_clock(void *context)
+{
+	(void)context;
+	return stage.now_ms;
+}
+
+static void handle(void *context, const struct admin_request *request, struct admin_reply *reply)
+{
+	(void)context;
+	stage.calls++;
+	stage.now_ms += stage.call_ms;
+	reply->content_type = "text/plain";
+	evbuffer_add_printf(reply->text, "got %zu.", request->size);
+	if (strcmp(request->rest, "large") == 0)
+		evbuffer_add(reply->text, filler, VALUE_SIZE);
+	reply->is_deferred = strcmp(request->rest, "later") == 0;
+	if (reply->is_deferred)
+		stage.kept[stage.kept_count++] = reply;
+}
+
+/* The large pool has room for one value. */
+static void begin(void)
+{
+	static const struct admin_route raw[] = { { ADMIN_PUT, "/items/*", handle },
+						  { ADMIN_GET, "/items/*", handle },
+						  { ADMIN_GET, NULL, NULL } };
+	static const struct admin_route json[] = { { ADMIN_GET, "/v1/live", handle },
+						   { ADMIN_POST, "/order", handle },
+						   { ADMIN_GET, NULL, NULL } };
+	const struct http_server_options options = { &stage.router, &stage.log,
+						     .limits = { 128 << 10, VALUE_SIZE * 3 / 2 } };
+
+	stage = (struct stage){ .world = { .now_ms = read_clock, .unix_ms = read_clock },
+				.base = event_base_new(),
+				.router = { .value_size_max = VALUE_SIZE,
+					    .table_count = 2,
+					    .tables = { { raw, NULL, true },
+							{ json, NULL, false } } } };
+	stage.log = (struct log){ open_memstream(&stage.logged, &stage.logged_size), LOG_LEVEL_INFO,
+				  &stage.world };
+	secret_token_set(&stage.router.token, TOKEN, strlen(TOKEN));
+	stage.server = http_server_create(stage.base, &options);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(stage.server);
+}
+
+static void end(void)
+{
+	http_server_destroy(stage.server);
+	while (stage.kept_count > 0)
+		admin_reply_finish(stage.kept[--stage.kept_count]);
+	for (uint32_t i = 0; i < stage.client_count; i++)
+		close(stage.clients[i]);
+	event_base_free(stage.base);
+	fclose(stage.log.stream);
+	free(stage.logged);
+}
+
+static void send_bytes(int client, const char *bytes, size_t size)
+{
+	CU_ASSERT_EQUAL(send(client, bytes, size, MSG_NOSIGNAL), (ssize_t)size);
+	event_base_loop(stage.base, EVLOOP_NONBLOCK);
+}
+
+static void say(int client, const char *text)
+{
+	send_bytes(client, text, strlen(text));
+}
+
+/* A new client sends 'text', and so many bytes behind it. */
+static int client_with(const char *text, size_t filler_size)
+{
+	int pair[2];
+
+	CU_ASSERT_FATAL(stage.client_count < CLIENTS_MAX &&
+			socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) == 0);
+	setsockopt(pair[1], SOL_SOCKET, SO_SNDBUF, &(int){ 16384 }, sizeof(int));
+	stage.clients[stage.client_count++] = pair[0];
+	http_server_adopt(stage.server, pair[1], NULL);
+	say(pair[0], text);
+	send_bytes(pair[0], filler, filler_size);
+	return pair[0];
+}
+
+static bool hears(int client, const char *part)
+{
+	const ssize_t size = recv(client, stage.heard, sizeof(stage.heard) - 1, 0);
+
+	stage.heard[size > 0 ? size : 0] = '\0';
+	return strstr(stage.heard, part) != NULL;
+}
+
+static bool is_closed(int client)
+{
+	return send(client, "", 0, MSG_NOSIGNAL) < 0;
+}
+
+static bool has_logged(const char *part)
+{
+	fflush(stage.log.stream);
+	return strstr(stage.logged, part) != NULL;
+}
+
+/* Once nothing else is to do, the next event is the look at the deadlines. */
+static void pass(uint32_t ms)
+{
+	event_base_loop(stage.base, EVLOOP_NONBLOCK);
+	stage.now_ms += ms;
+	event_base_loop(stage.base, EVLOOP_ONCE);
+	event_base_loop(stage.base, EVLOOP_NONBLOCK);
+}
+
+static void the_head_is_judged_before_the_body(void)
+{
+	int client;
+
+	begin();
+	client = client_with("PUT /items/a HTTP/1.1\r\nContent-Length: 100000\r\n\r\n", 0);
+	CU_ASSERT(hears(client, " 401 "));
+	send_bytes(client, filler, VALUE_SIZE);
+	CU_ASSERT(hears(client_with(PUT "Content-Length: 100001\r\n\r\n", 0), "at most 100000"));
+	CU_ASSERT(hears(client_with("POST /order" LOGIN "Content-Length: 16385\r\n\r\n", 0),
+			" 413 "));
+	client = client_with("GET /items/a HTTP/1.1\r\n\r\n", 0);
+	CU_ASSERT(hears(client, " 401 ") && stage.calls == 0);
+	say(client, PUT "Expect: 100-continue\r\nContent-Length: 2\r\n\r\n");
+	CU_ASSERT(hears(client, " 100 "));
+	say(client, "ab");
+	CU_ASSERT(hears(client, "got 2."));
+	end();
+}
+
+static void chunks_and_heads_have_limits(void)
+{
+	int client;
+
+	begin();
+	client = client_with(PUT_CHUNKS "1\r\na\r\n1869f\r\n", VALUE_SIZE - 1);
+	say(client, "\r\n0\r\nAuthorization: none\r\n\r\n");
+	CU_ASSERT(hears(client, "got 100000."));
+	CU_ASSERT(hears(client_with(PUT_CHUNKS "ffffff\r\n", VALUE_SIZE + 1), " 413 "));
+	CU_ASSERT(hears(client_with(PUT "Long: ", 16384), "at most 16384 bytes"));
+	CU_ASSERT(
+		hears(client_with(PUT "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n", 0),
+		      " 400 "));
+	end();
+}
+
+static void requests_come_in_all_forms(void)
+{
+	int client;
+
+	begin();
+	client = client_with("", 0);
+	for (const char *at = PUT "Empty:\r\nContent-Length: 2 \r\n\r\nab"; *at; at++)
+		send_bytes(client, at, 1);
+	CU_ASSERT(hears(client, "got 2."));
+	say(client,
+	    PUT "Connection: Upgrade\r\nUpgrade: h2c\r\nContent-Length: 1\r\n\r\na" PUT_SMALL);
+	CU_ASSERT(hears(client, "got 1.HTTP/1.1 200") && strstr(stage.heard, "got 2."));
+	say(client, "GET /items/\xc3\xa4\"" LOGIN "\r\n");
+	CU_ASSERT(hears(client, "got 0."));
+	say(client, "GET /v1/live HTTP/1.0\r\n\r\n");
+	CU_ASSERT(hears(client, "Content-Length: 6\r\n") && recv(client, stage.heard, 1, 0) == 0);
+	end();
+}
+
+static void large_bodies_wait_in_line_and_small_ones_pass(void)
+{
+	int stalled, second, third;
+
+	begin();
+	stalled = client_with(PUT_LARGE, VALUE_SIZE / 2);
+	second = client_with(PUT_LARGE, VALUE_SIZE - 1);
+	third = client_with(PUT_LARGE, VALUE_SIZE);
+	CU_ASSERT(hears(client_with(PUT_SMALL, 0), "got 2.") && stage.calls == 1);
+	pass(HTTP_STALL_MS - 1);
+	say(stalled, "a");
+	CU_ASSERT_FALSE(hears(stalled, "HTTP"));
+	pass(1);
+	CU_ASSERT(hears(stalled, "not applied") && stage.calls == 1);
+	say(second, "a");
+	CU_ASSERT(hears(second, "got 100000.") && hears(third, "got 100000."));
+	end();
+}
+
+static void an_unread_reply_stops_its_pipeline_and_gives_way(void)
+{
+	int deaf, writer;
+
+	begin();
+	deaf = client_with("GET /items/large" LOGIN "\r\n" PROBE, 0);
+	pass(HTTP_STALL_MS);
+	CU_ASSERT(stage.calls == 1 && !is_closed(deaf));
+	writer = client_with(PUT_LARGE, VALUE_SIZE);
+	pass(0);
+	CU_ASSERT(is_closed(deaf) && hears(writer, "got 100000.") && has_logged("closed a slow"));
+	end();
+}
+
+static void a_large_reply_is_reserved_before_it_is_made(void)
+{
+	int writer;
+
+	begin();
+	client_with("GET /items/later" LOGIN "\r\n", 0);
+	writer = client_with(PUT_LARGE, VALUE_SIZE - 1);
+	CU_ASSERT_EQUAL(admin_reply_reserve(stage.kept[0], VALUE_SIZE), -EAGAIN);
+	say(writer, "a");
+	CU_ASSERT_EQUAL(admin_reply_reserve(stage.kept[0], VALUE_SIZE), 0);
+	writer = client_with(PUT_LARGE, VALUE_SIZE);
+	pass(ADMIN_TIMEOUT_S * 1000);
+	CU_ASSERT(hears(writer, " 503 "));
+	end();
+}
+
+static void unfinished_heads_give_way_to_all_others(void)
+{
+	uint32_t open_count = 0;
+	int writer;
+
+	begin();
+	writer = client_with(PUT "Content-Length: 16000\r\n\r\n", 15999);
+	for (uint32_t i = 0; i < 40; i++, stage.now_ms++)
+		client_with("GET /", 16000);
+	for (uint32_t i = 0; i < stage.client_count; i++)
+		open_count += !is_closed(stage.clients[i]);
+	CU_ASSERT(open_count <= 8);
+	say(writer, "a");
+	CU_ASSERT(hears(writer, "got 16000.") && hears(client_with(PROBE, 0), " 200 "));
+	end();
+}
+
+static void open_requests_leave_room_for_probes(void)
+{
+	begin();
+	for (uint32_t i = 0; i < 20; i++)
+		say(client_with("GET /items/later" LOGIN "Long: ", 15000), "\r\n\r\n");
+	CU_ASSERT(hears(stage.clients[19], " 503 ") && hears(client_with(PROBE, 0), " 200 "));
+	end();
+}
+
+static void a_head_cannot_trickle(void)
+{
+	int head, body;
+
+	begin();
+	head = client_with("GET /", 0);
+	body = client_with(PUT_LARGE, 1);
+	pass(ADMIN_TIMEOUT_S * 1000 - 1);
+	say(head, "a");
+	say(body, "a");
+	pass(1);
+	CU_ASSERT(is_closed(head) && !is_closed(body));
+	end();
+}
+
+static void a_pipeline_leaves_the_thread_to_other_work(void)
+{
+	static const char pipeline[] = PROBE PROBE PROBE PROBE PROBE PROBE;
+
+	begin();
+	stage.call_ms = HTTP_TURN_MS;
+	CU_ASSERT(send(client_with("", 0), pipeline, strlen(pipeline), 0) > 0);
+	event_base_loop(stage.base, EVLOOP_ONCE);
+	CU_ASSERT(stage.calls <= 2);
+	event_base_loop(stage.base, EVLOOP_NONBLOCK);
+	CU_ASSERT_EQUAL(stage.calls, 6);
+	end();
+}
+
+static void the_log_has_commands_and_refusals_but_no_key(void)
+{
+	begin();
+	client_with("GET /items/4f9a17c2 HTTP/1.1\r\n\r\nGET /item/4f9a17c2" LOGIN "\r\n"
+		    "GET /v1/live?prefix=4f9a17c2" LOGIN "\r\n" PUT_SMALL "POST /order" LOGIN
+		    "Content-Type: application/json\r\nContent-Length: 7\r\n\r\n{\"n\":1}",
+		    0);
+	CU_ASSERT(has_logged("refused status=401 path=\"/items/*\" method=GET client=unix user=-"));
+	CU_ASSERT(has_logged("user=(token) method=POST path=\"/order\" status=200 body={\"n\":1}"));
+	CU_ASSERT_FALSE(has_logged("4f9a17c2"));
+	end();
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(the_head_is_judged_before_the_body),
+		UNIT_TEST(chunks_and_heads_have_limits),
+		UNIT_TEST(requests_come_in_all_forms),
+		UNIT_TEST(large_bodies_wait_in_line_and_small_ones_pass),
+		UNIT_TEST(an_unread_reply_stops_its_pipeline_and_gives_way),
+		UNIT_TEST(a_large_reply_is_reserved_before_it_is_made),
+		UNIT_TEST(unfinished_heads_give_way_to_all_others),
+		UNIT_TEST(open_requests_leave_room_for_probes),
+		UNIT_TEST(a_head_cannot_trickle),
+		UNIT_TEST(a_pipeline_leaves_the_thread_to_other_work),
+		UNIT_TEST(the_log_has_commands_and_refusals_but_no_key),
+		{ NULL, NULL },
+	};
+
+	memset(filler, 'x', sizeof(filler));
+	return unit_run("http_server", tests);
+}
