@@ -18,9 +18,10 @@
 #define NAME_SIZE 20
 #define LINE_SIZE 64u
 
-/* Entries left when the next table is asked for: a quarter of the table, more for small ones,
- * because building takes about the same time for all of them.
- */
+/* So many bytes of an item are fetched ahead of a read. The processor follows a longer copy by itself. */
+#define FETCHED_SIZE_MAX (8 * LINE_SIZE)
+
+/* At least so many entries are left when the next table is asked for, because building takes about the same time for all small tables. */
 #define ENTRIES_LEFT_AT_REQUEST (1u << 15)
 
 /* Keys that are stored under their high half are counted by its last bits. */
@@ -60,16 +61,23 @@ struct index {
 	struct generation *previous;
 	struct reclaim *reclaim;
 	struct item_memory *memory;
+	const struct item_pool *pool;
+	struct index_budget budget;
 	uint32_t entries_planned;
+	uint32_t expected; /* the capacity for announced entries; 0 = none. Naturally atomic */
+	bool has_asked_for_expected;
 	bool owner_evicts;
 	bool may_overdraw;
 	struct index_stats stats;
 	uint64_t alternate_groups[ALTERNATE_GROUPS];
 	struct index_tables tables;
+	/* By partition: during a growth, the owner last found one of its keys in the current table. */
+	bool was_in_current[PARTITION_COUNT_MAX];
 
 	/* Between the owner and the housekeeper. */
 	_Alignas(64) uint32_t wanted; /* entries; set by the owner, cleared when built */
 	bool is_urgent;               /* set by the owner: it may exceed the node's limit */
+	bool is_optional;             /* set by the owner: the current table has room yet */
 	struct generation *built;     /* set by the housekeeper, taken by the owner */
 	struct generation *unused;    /* a stack: pushed by the owner, emptied by the housekeeper */
 
@@ -87,18 +95,9 @@ struct index {
 
 /* --- Life --- */
 
-static uint32_t table_size_for(uint32_t entries)
-{
-	uint32_t size = INDEX_TABLE_ENTRY_MIN;
-
-	while (size < entries && size < INDEX_TABLE_ENTRY_MAX)
-		size = size * 2 + 1;
-	return size;
-}
-
 uint64_t index_bytes_max(uint32_t capacity)
 {
-	return ((uint64_t)table_size_for(capacity) + 1) * INDEX_BYTES_PER_ENTRY;
+	return ((uint64_t)index_plan_capacity(capacity) + 1) * INDEX_BYTES_PER_ENTRY;
 }
 
 static void repay(const struct index *index, uint64_t bytes)
@@ -154,7 +153,7 @@ static uint64_t bytes_to_build(uint32_t entry_max)
 
 uint64_t index_build_bytes_max(uint32_t capacity)
 {
-	return bytes_to_build(table_size_for(capacity));
+	return bytes_to_build(index_plan_capacity(capacity));
 }
 
 static bool borrow(const struct index *index, uint32_t entry_max)
@@ -217,9 +216,12 @@ int index_create(struct index **result, const struct index_options *options)
 		return -ENOMEM;
 	*index = (struct index){ .reclaim = options->reclaim, .memory = options->memory };
 	index->entries_planned = options->entries_planned;
+	index->pool = options->pool;
+	index->budget = options->budget;
 	index->owner_evicts = options->owner_evicts;
 	snprintf(index->name, sizeof(index->name), "%s", options->name);
-	index->current = generation_create_built(index, table_size_for(options->capacity_initial));
+	index->current =
+		generation_create_built(index, index_plan_capacity(options->capacity_initial));
 	if (!index->current) {
 		free(index);
 		return -ENOMEM;
@@ -323,16 +325,24 @@ static void find_all(const struct index_view *view, const struct key_ref *keys, 
 	index_table_find_missing(view->current, digests, count, items);
 }
 
-/* Makes what the keys map to of what is under the low halves of their digests. If a value is longer than 'near' bytes, counted from the
- * start of its key, the item's second cache line is fetched.
- */
-static void compare_keys(const struct index *index, const struct key_ref *keys, uint32_t count,
-			 struct item **items, uint32_t near)
+/* Fetches an item from its second LINE_SIZE bytes up to byte 'size_max', and its end, where the expiry is. */
+static inline void fetch_rest(const struct item *item, uint32_t size_max)
+{
+	uint32_t last = ITEM_HEADER_SIZE + item_payload_size(item) + ITEM_EXPIRY_SIZE - 1;
+
+	for (uint32_t at = 2 * LINE_SIZE - 1; at < RTE_MIN(last, size_max); at += LINE_SIZE)
+		rte_prefetch0(RTE_PTR_ADD(item, at));
+	rte_prefetch0(RTE_PTR_ADD(item, last));
+}
+
+/* Makes what the keys map to of what is under the low halves of their digests. 'size_max' is for fetch_rest(). */
+static __rte_always_inline void compare_keys(const struct index *index, const struct key_ref *keys,
+					     uint32_t count, struct item **items, uint32_t size_max)
 {
 	for (const struct key_ref *key = keys; key < keys + count; key++, items++) {
 		if (likely(*items && is_item_of(*items, key))) {
-			if (item_payload_size(*items) > near)
-				rte_prefetch0((const uint8_t *)*items + LINE_SIZE);
+			if (item_may_exceed(*items, LINE_SIZE))
+				fetch_rest(*items, size_max);
 		} else if (*items || counter_read(&index->alternates) > 0) {
 			*items = find_otherwise(index, key, *items);
 		}
@@ -345,7 +355,7 @@ void index_lookup(const struct index *index, const struct key_ref *keys, uint32_
 	if (count == 0)
 		return;
 	find_all(rcu_dereference(index->view), keys, count, items);
-	compare_keys(index, keys, count, items, UINT32_MAX);
+	compare_keys(index, keys, count, items, FETCHED_SIZE_MAX);
 }
 
 /* --- Lookup by the owner --- */
@@ -401,7 +411,7 @@ static void read_entries(const struct index_buckets *all, const struct key_ref *
 			item = index_buckets_guessed(&buckets, digest, positions[i]);
 		}
 		items[i] = item;
-		rte_prefetch0(item);
+		item_prefetch(item);
 	}
 }
 
@@ -420,35 +430,6 @@ static void forget_positions(struct group group, int32_t *positions)
 		positions[i] = -1;
 }
 
-void index_lookup_step(const struct index *index, const struct key_ref *keys, uint32_t count,
-		       uint32_t step, struct item **items, int32_t *positions, bool reads_values)
-{
-	const struct index_buckets *buckets = own_buckets(index);
-	struct group last = group_at(step, INDEX_LAST_STAGE, count);
-
-	if (last.first < last.end)
-		compare_keys(index, keys + last.first, (uint32_t)(last.end - last.first),
-			     items + last.first,
-			     reads_values ? LINE_SIZE - ITEM_HEADER_SIZE : UINT32_MAX);
-	if (unlikely(!buckets)) {
-		find_items(index, keys, group_at(step, 2, count), items);
-		forget_positions(group_at(step, 2, count), positions);
-		forget_positions(group_at(step, 1, count), positions);
-		return;
-	}
-	read_entries(buckets, keys, group_at(step, 2, count), items, positions);
-	read_buckets(*buckets, keys, group_at(step, 1, count), positions);
-	fetch_buckets(*buckets, keys, group_at(step, 0, count));
-}
-
-static bool has_entry(const struct index *index, uint64_t digest)
-{
-	const struct index_buckets *buckets = own_buckets(index);
-
-	return buckets ? index_buckets_search(buckets, digest) >= 0
-		       : find(index->view, digest) != NULL;
-}
-
 /* An insert reads both buckets of the key. A removal mostly finds the key in the first. */
 static void fetch_for(const struct index_buckets *buckets, uint64_t digest, bool inserts)
 {
@@ -459,6 +440,105 @@ static void fetch_for(const struct index_buckets *buckets, uint64_t digest, bool
 		rte_prefetch0(&buckets->first[index_secondary(buckets, digest)]);
 }
 
+static const struct index_buckets *buckets_of(const struct index *index, bool is_current)
+{
+	return &(is_current ? index->current : index->previous)->table->buckets;
+}
+
+/* Stage 2 of one key while the index grows. It reads the bucket again, because the entry may have moved since stage 1. */
+static inline struct item *find_in_either(struct index *index, const struct key_ref *key,
+					  int32_t *position)
+{
+	bool is_current = index->was_in_current[key->partition];
+	const struct index_buckets *buckets = buckets_of(index, is_current);
+	const uint64_t digest = key->digest.low;
+	int32_t found = index_buckets_guess(buckets, digest);
+	struct item *item = index_buckets_guessed(buckets, digest, found);
+
+	if (unlikely(!item)) {
+		found = index_buckets_search(buckets, digest);
+		if (found < 0) {
+			is_current = !is_current;
+			buckets = buckets_of(index, is_current);
+			found = index_buckets_search(buckets, digest);
+		}
+		item = index_buckets_guessed(buckets, digest, found);
+		if (item)
+			index->was_in_current[key->partition] = is_current;
+	}
+	*position = is_current ? found : -1;
+	return item;
+}
+
+/* Stages 0 to 2 while the index grows. Entries move partition by partition, so a key is nearly always in the table where the last key of
+ * its partition was. Asking that table first keeps a hit at three misses of the cache.
+ */
+static void step_in_two_tables(struct index *index, const struct key_ref *keys, uint32_t count,
+			       uint32_t step, struct item **items, int32_t *positions)
+{
+	const struct index_buckets both[] = { *buckets_of(index, false), *buckets_of(index, true) };
+	struct group group = group_at(step, 2, count);
+
+	for (size_t i = group.first; i < group.end; i++) {
+		items[i] = find_in_either(index, &keys[i], &positions[i]);
+		item_prefetch(items[i]);
+	}
+	group = group_at(step, 1, count);
+	for (size_t i = group.first; i < group.end; i++) {
+		bool is_current = index->was_in_current[keys[i].partition];
+
+		if (index_buckets_guess(&both[is_current], keys[i].digest.low) < 0)
+			fetch_for(&both[!is_current], keys[i].digest.low, true);
+	}
+	group = group_at(step, 0, count);
+	for (size_t i = group.first; i < group.end; i++)
+		index_buckets_prefetch(&both[index->was_in_current[keys[i].partition]],
+				       keys[i].digest.low);
+}
+
+/* Stages 0 to 2 without own_buckets(). Stage 1 leaves no position, because the next step may have one table again. */
+static __rte_noinline void step_otherwise(struct index *index, const struct key_ref *keys,
+					  uint32_t count, uint32_t step, struct item **items,
+					  int32_t *positions)
+{
+	if (index->previous && buckets_of(index, false)->first && buckets_of(index, true)->first) {
+		step_in_two_tables(index, keys, count, step, items, positions);
+	} else {
+		find_items(index, keys, group_at(step, 2, count), items);
+		forget_positions(group_at(step, 2, count), positions);
+	}
+	forget_positions(group_at(step, 1, count), positions);
+}
+
+void index_lookup_step(struct index *index, const struct key_ref *keys, uint32_t count,
+		       uint32_t step, struct item **items, int32_t *positions, bool reads_values)
+{
+	const struct index_buckets *buckets = own_buckets(index);
+	struct group last = group_at(step, INDEX_LAST_STAGE, count);
+
+	if (last.first < last.end)
+		compare_keys(index, keys + last.first, (uint32_t)(last.end - last.first),
+			     items + last.first, reads_values ? FETCHED_SIZE_MAX : 3 * LINE_SIZE);
+	if (unlikely(!buckets)) {
+		step_otherwise(index, keys, count, step, items, positions);
+		return;
+	}
+	read_entries(buckets, keys, group_at(step, 2, count), items, positions);
+	read_buckets(*buckets, keys, group_at(step, 1, count), positions);
+	fetch_buckets(*buckets, keys, group_at(step, 0, count));
+}
+
+static inline bool has_entry(const struct index *index, uint64_t digest)
+{
+	const struct index_buckets *buckets = own_buckets(index);
+
+	if (likely(buckets))
+		return index_buckets_may_have(buckets, digest) &&
+		       index_buckets_search(buckets, digest) >= 0;
+	return index_table_position(index->current->table, digest) >= 0 ||
+	       (index->previous && index_table_position(index->previous->table, digest) >= 0);
+}
+
 void index_prefetch(const struct index *index, struct key_digest digest, bool inserts)
 {
 	if (index->previous)
@@ -466,11 +546,13 @@ void index_prefetch(const struct index *index, struct key_digest digest, bool in
 	fetch_for(&index->current->table->buckets, digest.low, inserts);
 }
 
-struct item *index_lookup_new(const struct index *index, const struct key_ref *key)
+struct item *index_lookup_new(const struct index *index, const struct key_ref *key,
+			      int32_t *position)
 {
 	struct item *item = NULL;
 
-	if (has_entry(index, key->digest.low) || may_be_alternate(index, key->digest))
+	*position = has_entry(index, key->digest.low) ? -1 : INDEX_VACANT;
+	if (*position != INDEX_VACANT || may_be_alternate(index, key->digest))
 		index_lookup(index, key, 1, &item);
 	return item;
 }
@@ -486,27 +568,53 @@ static uint32_t taken(const struct index *index)
 	return current->entry_count + current->entry_retired + to_move;
 }
 
-/* With fewer entries taken than this, the next table is neither asked for nor used. */
-static uint32_t taken_at_request(const struct index_table *table)
+/* With fewer entries taken than this, a table of that capacity asks for no larger one. Under a limit it asks earlier, because the items
+ * are taking the memory to build that.
+ */
+static uint32_t taken_at_request(const struct index *index, uint32_t capacity)
 {
-	return table->entry_max -
-	       RTE_MAX(RTE_MIN(ENTRIES_LEFT_AT_REQUEST, table->entry_max / 2), table->entry_max / 4);
+	return capacity - RTE_MAX(RTE_MIN(ENTRIES_LEFT_AT_REQUEST, capacity / 2),
+				  index->budget.shared_bytes ? capacity / 4 : capacity / 8);
+}
+
+/* Whether a table is wanted or built. 'built' is stored before 'wanted' is cleared, so they are read in the opposite order. */
+static bool has_asked(const struct index *index)
+{
+	return __atomic_load_n(&index->wanted, __ATOMIC_ACQUIRE) != 0 ||
+	       __atomic_load_n(&index->built, __ATOMIC_ACQUIRE);
+}
+
+static void ask_for(struct index *index, uint32_t capacity)
+{
+	index->has_asked_for_expected = true;
+	__atomic_store_n(&index->is_urgent, false, __ATOMIC_RELAXED);
+	__atomic_store_n(&index->wanted, RTE_MAX(capacity, index->expected), __ATOMIC_RELEASE);
+}
+
+/* A store makes no guess from its present items: if larger ones followed, it would refuse some for the sake of an empty table. */
+static uint32_t next_capacity(const struct index *index, uint32_t capacity)
+{
+	struct item_pool_stats pool;
+
+	if (!index->owner_evicts)
+		return capacity * 2 + 1;
+	item_pool_stats(index->pool, &pool);
+	return index_plan_next(index->budget, pool.bytes_allocated / RTE_MAX(pool.items, 1u),
+			       capacity);
 }
 
 /* Asks the housekeeper for the next table in time. */
 static void request_table(struct index *index)
 {
-	const struct index_table *table = index->current->table;
+	const uint32_t capacity = index->current->table->entry_max;
 
-	if (taken(index) < taken_at_request(table) || taken(index) <= index->entries_planned ||
-	    table->entry_max >= INDEX_TABLE_ENTRY_MAX)
+	if (taken(index) < taken_at_request(index, capacity) ||
+	    taken(index) <= index->entries_planned || capacity >= INDEX_TABLE_ENTRY_MAX)
 		return;
-	/* 'built' is stored before 'wanted' is cleared: read them in the opposite order. */
-	if (__atomic_load_n(&index->wanted, __ATOMIC_ACQUIRE) != 0 ||
-	    __atomic_load_n(&index->built, __ATOMIC_ACQUIRE))
-		return;
-	__atomic_store_n(&index->is_urgent, false, __ATOMIC_RELAXED);
-	__atomic_store_n(&index->wanted, table->entry_max * 2 + 1, __ATOMIC_RELEASE);
+	if (index->is_optional)
+		__atomic_store_n(&index->is_optional, false, __ATOMIC_RELAXED);
+	if (!has_asked(index))
+		ask_for(index, next_capacity(index, capacity));
 }
 
 /* Makes the table that was built the current one. False when there is none, or the last growth
@@ -608,12 +716,13 @@ bool index_is_moving(const struct index *index)
 	return index->previous && index->current->is_settled;
 }
 
-static uint32_t locate(const struct index *index, uint64_t half)
+/* Adds an entry to the current table. False: that has no room. */
+static bool add(struct index *index, uint64_t half, struct item *item, uint32_t *locator)
 {
-	int32_t position = index_table_position(index->current->table, half);
+	int32_t position = index_table_add(index->current->table, half, item);
 
-	assert(position >= 0);
-	return index_locator(index->current->number, position);
+	*locator = index_locator(index->current->number, position);
+	return position >= 0;
 }
 
 /* Readers ask previous first: until the removal they find the entry there, after it in current. Likewise the old locator is valid until
@@ -622,9 +731,11 @@ static uint32_t locate(const struct index *index, uint64_t half)
 static void move_entry(struct index *index, uint64_t digest, struct item *item,
 		       const struct index_mover *mover)
 {
-	if (!index_table_add(index->current->table, digest, item))
+	uint32_t locator;
+
+	if (!add(index, digest, item, &locator))
 		return;
-	mover->moved(mover->context, item, locate(index, digest));
+	mover->moved(mover->context, item, locator);
 	index_table_remove(index->previous->table, digest);
 	counter_add(&index->stats.moved, 1);
 }
@@ -635,15 +746,13 @@ void index_move(struct index *index, const struct key_digest *digests, struct it
 	struct index_table *previous = index->previous->table;
 	uint64_t low[SHARD_BATCH_MAX];
 	struct item *found[SHARD_BATCH_MAX];
-	struct item *ignored[SHARD_BATCH_MAX];
 
-	for (uint32_t i = 0; i < count; i++)
+	for (uint32_t i = 0; i < count; i++) {
 		low[i] = digests[i].low;
-	if (count > 0) {
-		index_table_find_bulk(previous, low, count, found);
-		/* Nothing is there: this fetches the buckets that the entries go to. */
-		index_table_find_bulk(index->current->table, low, count, ignored);
+		fetch_for(&index->current->table->buckets, low[i], true);
 	}
+	if (count > 0)
+		index_table_find_bulk(previous, low, count, found);
 	for (uint32_t i = 0; i < count; i++) {
 		if (found[i] == items[i])
 			move_entry(index, digests[i].low, items[i], mover);
@@ -669,19 +778,62 @@ static bool leaves_room(const struct index *index)
 	       !index_is_cramped(index) || index->may_overdraw;
 }
 
+/* A smaller table that is on its way is used first. The expected one is asked for once, whatever comes of that. */
+static __rte_noinline void grow_to_expected(struct index *index)
+{
+	start_growth(index);
+	if (index_capacity(index) >= index->expected ||
+	    (index->has_asked_for_expected && !has_asked(index))) {
+		__atomic_store_n(&index->expected, 0, __ATOMIC_RELAXED);
+	} else if (!has_asked(index)) {
+		__atomic_store_n(&index->is_optional, true, __ATOMIC_RELAXED);
+		ask_for(index, index->expected);
+	}
+}
+
 void index_grow_when_due(struct index *index)
 {
-	if (taken(index) >= index->current->table->entry_max / 4 * 3)
+	if (unlikely(index->expected != 0))
+		grow_to_expected(index);
+	else if (taken(index) >= index->current->table->entry_max / 4 * 3)
 		start_growth(index);
 }
 
-/* Adds to the current table, and starts to use a larger one when it is time or there is no room. */
-static bool add_to_current(struct index *index, uint64_t digest, struct item *item)
+void index_expect(struct index *index, uint64_t count, uint64_t item_size)
 {
+	const uint64_t entries = index_entries(index) + RTE_MIN(count, INDEX_TABLE_ENTRY_MAX);
+	/* A store under a limit takes only a table without which the entries cannot fit. */
+	const bool is_tight = index->budget.shared_bytes != 0 && !index->owner_evicts;
+	uint32_t capacity = index_plan_capacity(entries);
+
+	if (!is_tight && entries >= taken_at_request(index, capacity))
+		capacity = capacity * 2 + 1;
+	capacity = RTE_MIN(capacity, index_plan_last(index->budget, item_size));
+	if (capacity <= index_capacity(index) || capacity <= index->expected ||
+	    index_cannot_grow(index))
+		return;
+	__atomic_store_n(&index->expected, capacity, __ATOMIC_RELAXED);
+	index->has_asked_for_expected = false;
+	grow_to_expected(index);
+}
+
+bool index_is_about_to_grow(const struct index *index)
+{
+	return has_asked(index) && !index->previous && !index_cannot_grow(index) &&
+	       (index->expected != 0 || index_entries(index) >= index_capacity(index) / 8 * 7);
+}
+
+/* Adds to the current table, and starts to use a larger one when it is time or there is no room. */
+static __rte_noinline bool add_or_grow(struct index *index, uint64_t digest, struct item *item,
+				       uint32_t *locator)
+{
+	bool is_added;
+
 	index_grow_when_due(index);
-	if (leaves_room(index) && index_table_add(index->current->table, digest, item))
-		return true;
-	return start_growth(index) && index_table_add(index->current->table, digest, item);
+	is_added = (leaves_room(index) && add(index, digest, item, locator)) ||
+		   (start_growth(index) && add(index, digest, item, locator));
+	request_table(index);
+	return is_added;
 }
 
 /* Whether an insert refused now may soon succeed: the last growth still runs, a larger table is built,
@@ -698,6 +850,7 @@ static bool awaits_table(const struct index *index)
 /* Lets the housekeeper build the wanted table beyond the node's limit. False: none is wanted, or the host has no memory for it. */
 static bool urge_table(struct index *index)
 {
+	request_table(index); /* an optional one may have been given up just now */
 	if (__atomic_load_n(&index->wanted, __ATOMIC_ACQUIRE) == 0)
 		return awaits_table(index); /* it may have been built just now */
 	__atomic_store_n(&index->is_urgent, true, __ATOMIC_RELAXED);
@@ -715,17 +868,14 @@ static enum status refuse_insert(struct index *index)
 }
 
 /* Stores the entry under a half that no other key has. */
-static enum status insert_half(struct index *index, uint64_t digest, struct item *item)
+static inline enum status insert_half(struct index *index, uint64_t digest, struct item *item,
+				      uint32_t *locator)
 {
-	struct index_table *table = index->current->table;
-	bool is_roomy = !index->previous && taken(index) + 1 < taken_at_request(table);
-	bool added = is_roomy && index_table_add(table, digest, item);
+	const uint32_t capacity = index->current->table->entry_max;
+	bool is_roomy = !index->previous && taken(index) + 1 < taken_at_request(index, capacity);
 
-	if (unlikely(!added)) {
-		added = add_to_current(index, digest, item);
-		request_table(index);
-	}
-	if (!added)
+	if (unlikely(!is_roomy || !add(index, digest, item, locator)) &&
+	    !add_or_grow(index, digest, item, locator))
 		return refuse_insert(index);
 	counter_add(&index->stats.entries, 1);
 	return STATUS_OK;
@@ -738,12 +888,13 @@ static void count_alternate(struct index *index, struct key_digest digest, uint6
 	counter_add(&index->alternate_groups[digest.high % ALTERNATE_GROUPS], count);
 }
 
-enum status index_insert(struct index *index, const struct key_ref *key, struct item *item)
+enum status index_insert(struct index *index, const struct key_ref *key, int32_t position,
+			 struct item *item, uint32_t *locator)
 {
 	enum status status;
 
-	if (!has_entry(index, key->digest.low))
-		return insert_half(index, key->digest.low, item);
+	if (likely(position == INDEX_VACANT) || !has_entry(index, key->digest.low))
+		return insert_half(index, key->digest.low, item, locator);
 	if (has_entry(index, key->digest.high)) {
 		counter_add(&index->stats.collisions, 1);
 		return STATUS_NO_SPACE;
@@ -751,7 +902,7 @@ enum status index_insert(struct index *index, const struct key_ref *key, struct 
 	/* Before the entry, so that no reader finds the low half taken and does not look further.
 	 */
 	count_alternate(index, key->digest, 1);
-	status = insert_half(index, key->digest.high, item);
+	status = insert_half(index, key->digest.high, item, locator);
 	if (status != STATUS_OK)
 		count_alternate(index, key->digest, UINT64_MAX);
 	return status;
@@ -766,12 +917,6 @@ static uint64_t half_of(const struct index *index, struct key_digest digest,
 	return digest.high;
 }
 
-uint32_t index_locate_new(const struct index *index, struct key_digest digest,
-			  const struct item *item)
-{
-	return locate(index, half_of(index, digest, item));
-}
-
 const struct index_tables *index_tables(const struct index *index)
 {
 	return &index->tables;
@@ -781,21 +926,23 @@ __attribute__((noinline)) void index_replace(struct index *index, struct key_dig
 					     const struct item *old, struct item *item)
 {
 	uint64_t half = half_of(index, digest, old);
-
-	if (index->previous && index_table_find(index->previous->table, half))
-		index_table_update(index->previous->table, half, item);
-	else
+	bool is_updated =
+		(index->previous && index_table_update(index->previous->table, half, item)) ||
 		index_table_update(index->current->table, half, item);
+
+	assert(is_updated);
+	(void)is_updated;
 }
 
-/* Why the position is the entry's when that points to 'old'. It was found while there was one table, and there still is
- * one: the same, because a growth cannot begin and end without a quiescent state of the owner. An item has one live
+/* Why the position is the entry's when that points to 'old'. It was found in the current table, or a growth has begun since. In that case
+ * the current table has only new keys, because nothing moves before a quiescent state of the owner. An item has one live
  * entry; one that was removed is not used for another key before a grace period, and what it points to is retired.
  */
 void index_replace_at(struct index *index, struct key_digest digest, int32_t position,
 		      const struct item *old, struct item *item)
 {
-	if (index->previous || !index_table_update_at(index->current->table, position, old, item))
+	if (!index->current->table->entries ||
+	    !index_table_update_at(index->current->table, position, old, item))
 		index_replace(index, digest, old, item);
 }
 
@@ -871,6 +1018,29 @@ static void pause_building(struct index *index)
 	index->build_skip = pause;
 }
 
+/* Borrows for the largest table up to 'wanted' that there is memory for, and returns its capacity, or 0. Beyond the node's limit the index
+ * only doubles.
+ */
+static uint32_t borrow_up_to(const struct index *index, uint32_t wanted)
+{
+	const uint32_t twice = (uint32_t)index_capacity(index) * 2 + 1;
+
+	for (; wanted > twice; wanted /= 2) {
+		if (!index->memory || item_memory_borrow(index->memory, bytes_to_build(wanted)))
+			return wanted;
+	}
+	return borrow(index, twice) ? twice : 0;
+}
+
+/* Gives up a table that could not be built, if the owner can do without it. The owner asks again when its table fills up. */
+static void forget_if_optional(struct index *index)
+{
+	if (!__atomic_load_n(&index->is_optional, __ATOMIC_RELAXED))
+		return;
+	set_pause(index, 0);
+	__atomic_store_n(&index->wanted, 0, __ATOMIC_RELEASE);
+}
+
 /* One step towards the table that the owner wants. */
 static bool build_wanted(struct index *index)
 {
@@ -888,18 +1058,24 @@ static bool build_wanted(struct index *index)
 		__atomic_store_n(&index->build_pause, 0, __ATOMIC_RELAXED);
 		return false;
 	}
-	if (!index->unfinished && !borrow(index, wanted)) {
-		/* a failure, but it has cost nothing, and the next call may ask again */
-		set_pause(index, 1);
-		return false;
+	if (!index->unfinished) {
+		/* After a failure the items have taken the memory that a larger step was planned with. */
+		uint32_t capacity = borrow_up_to(index, index->last_pause == 0 ? wanted : 0);
+
+		if (capacity == 0) {
+			/* a failure, but it has cost nothing, and the next call may ask again */
+			set_pause(index, 1);
+			forget_if_optional(index);
+			return false;
+		}
+		index->unfinished = generation_create(index, capacity);
 	}
-	if (!index->unfinished)
-		index->unfinished = generation_create(index, wanted);
 	error = index->unfinished ? build_table(index, index->unfinished) : -ENOMEM;
 	if (error == -EAGAIN)
 		return true;
 	if (error != 0) {
 		pause_building(index);
+		forget_if_optional(index);
 		return false;
 	}
 	set_pause(index, 0);
@@ -930,6 +1106,7 @@ struct index_progress index_progress(const struct index *index)
 		.is_building = index->unfinished != NULL,
 		.has_two_tables = index->table_count > 1,
 		.is_due = index_entries(index) >= index_capacity(index) / 4 * 3 ||
+			  __atomic_load_n(&index->expected, __ATOMIC_RELAXED) != 0 ||
 			  (index->table_count > 1 && !has_unused_table),
 	};
 }

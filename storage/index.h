@@ -7,15 +7,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "storage/index_plan.h"
 #include "storage/item.h"
 #include "storage/item_memory.h"
+#include "storage/item_pool.h"
 #include "storage/key.h"
 #include "storage/reclaim.h"
 #include "storage/status.h"
 
 /* Growth, in the order it happens:
  *
- *      owner        asks for a table twice as large when the current one fills up
+ *      owner        asks for a larger table when the current one fills up, or when entries are announced
  *      housekeeper  builds it; nobody waits for that
  *      owner        publishes {previous, current}: inserts go to current, lookups ask previous,
  *                   then current
@@ -42,6 +44,8 @@ struct index_options {
 	struct reclaim *reclaim;   /* the owner's; its free function calls index_reclaimed() */
 	struct item_memory
 		*memory; /* lends index_bytes_max() for each table; NULL = nobody has to */
+	struct index_budget budget;
+	const struct item_pool *pool; /* has the items of an owner that evicts */
 };
 
 struct index_stats {
@@ -81,14 +85,14 @@ void index_lookup(const struct index *index, const struct key_ref *keys, uint32_
  *      stage 1   reads the bucket, fetches the entry
  *      stage 2   reads the entry, fetches the item
  *      stage 3   compares the item's key: items[i] is what the key maps to, or NULL, and positions[i] is for index_replace_at().
- *                With 'reads_values' it fetches the item's second cache line
+ *                It fetches the item's end, and with 'reads_values' the value too
  *
  * Steps are numbered from 0, one after the other. Keys may be added to a group until its stage 0, and keys be written between
  * steps: each stage sees the index as it is then.
  */
 #define INDEX_GROUP_KEYS 16u
 #define INDEX_LAST_STAGE 3u
-void index_lookup_step(const struct index *index, const struct key_ref *keys, uint32_t count,
+void index_lookup_step(struct index *index, const struct key_ref *keys, uint32_t count,
 		       uint32_t step, struct item **items, int32_t *positions, bool reads_values);
 
 /* Fetches the buckets of a key that is about to be inserted or removed (owner). Call it INDEX_PREFETCH_KEYS keys ahead: a processor
@@ -97,18 +101,28 @@ void index_lookup_step(const struct index *index, const struct key_ref *keys, ui
 #define INDEX_PREFETCH_KEYS 4u
 void index_prefetch(const struct index *index, struct key_digest digest, bool inserts);
 
-/* Looks up one key that is probably not there (owner). */
-struct item *index_lookup_new(const struct index *index, const struct key_ref *key);
+/* Looks up one key that is probably not there (owner). '*position' becomes INDEX_VACANT or -1. */
+#define INDEX_VACANT (-2)
+struct item *index_lookup_new(const struct index *index, const struct key_ref *key,
+			      int32_t *position);
 
 /* Maps a key that index_lookup() did not find to 'item' (owner). On another outcome than STATUS_OK
  * nothing changed: STATUS_RETRY when there is no room and a larger table is on its way or the owner evicts,
  * STATUS_NO_SPACE when there is no room otherwise, or both halves of the key's digest belong to other keys.
+ * 'position' is -1, or what index_lookup_new() has told since the last insert, which spares a search. See index_table.h for '*locator'.
  */
-enum status index_insert(struct index *index, const struct key_ref *key, struct item *item);
+enum status index_insert(struct index *index, const struct key_ref *key, int32_t position,
+			 struct item *item, uint32_t *locator);
 
-/* The locator of the entry that the last index_insert() has made (owner). See index_table.h for locators. */
-uint32_t index_locate_new(const struct index *index, struct key_digest digest,
-			  const struct item *item);
+/* Announces 'count' more entries, of items that take 'item_size' bytes each (owner). The index grows to their table in one step, as far as
+ * the budget holds them. If there is no memory for that, it forgets them.
+ */
+void index_expect(struct index *index, uint64_t count, uint64_t item_size);
+
+/* Whether a table is being built that will be used at once (owner). Entries that can wait should: each would have to be moved, and would
+ * take a place from those that cannot wait.
+ */
+bool index_is_about_to_grow(const struct index *index);
 
 /* The tables that its locators name. They stay at this address. */
 struct index_tables;
@@ -133,7 +147,7 @@ void index_remove(struct index *index, struct key_digest digest, const struct it
 #define INDEX_ARGUMENT_MAX (UINT32_C(1) << 31)
 void index_reclaimed(struct index *index, void *object, uint32_t argument);
 
-/* Publishes the larger table when it is built and the current one three quarters full (owner). Inserts do it too; called
+/* Publishes the larger table when it is built, if it was announced or the current one is three quarters full (owner). Inserts do it too; called
  * now and then, growth does not wait for the next one.
  */
 void index_grow_when_due(struct index *index);

@@ -88,6 +88,13 @@ static inline uint32_t index_equal_tags(const struct index_bucket *bucket, uint6
 #endif
 }
 
+/* False if neither bucket of 'digest' has its tag, as for nearly all new keys. */
+static inline bool index_buckets_may_have(const struct index_buckets *buckets, uint64_t digest)
+{
+	return (index_equal_tags(&buckets->first[index_primary(buckets, digest)], digest) |
+		index_equal_tags(&buckets->first[index_secondary(buckets, digest)], digest)) != 0;
+}
+
 /* The position in the first place of 'equal', or -1. rte_hash writes an entry before the place that names it. */
 static inline int32_t index_first_position(const struct index_bucket *bucket, uint32_t equal)
 {

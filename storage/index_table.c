@@ -253,21 +253,44 @@ static int put(struct index_table *table, uint64_t digest, const struct item *it
 					       (void *)(uintptr_t)index_entry_make(digest, item));
 }
 
-bool index_table_add(struct index_table *table, uint64_t digest, struct item *item)
+static void set_entry(struct index_table *table, int32_t position, uint64_t digest,
+		      struct item *item)
 {
-	index_positions_provide(&table->positions, table->hash);
-	if (put(table, digest, item) != 0)
-		return false;
-	table->entry_count++;
-	return true;
+	NOTE_ITEM_PUBLISHED(item);
+	__atomic_store_n(&table->entries[position], index_entry_make(digest, item),
+			 __ATOMIC_RELEASE);
 }
 
-void index_table_update(struct index_table *table, uint64_t digest, struct item *item)
+/* rte_hash tells the position only of a key that is added without data. Its entry is then 0, in which no reader finds an item. */
+int32_t index_table_add(struct index_table *table, uint64_t digest, struct item *item)
 {
-	int error = put(table, digest, item);
+	const struct index_key key = index_key_of(digest);
+	int32_t position;
 
-	assert(error == 0); /* the key is there: nothing is allocated */
-	(void)error;
+	index_positions_provide(&table->positions, table->hash);
+	if (likely(table->entries))
+		position = rte_hash_add_key_with_hash(table->hash, &key.digest,
+						      key_digest_signature(digest));
+	else
+		position = put(table, digest, item) == 0 ? index_table_position(table, digest) : -1;
+	if (unlikely(position < 0))
+		return -1;
+	if (likely(table->entries))
+		set_entry(table, position, digest, item);
+	table->entry_count++;
+	return position;
+}
+
+bool index_table_update(struct index_table *table, uint64_t digest, struct item *item)
+{
+	int32_t position = index_table_position(table, digest);
+
+	if (position < 0)
+		return false;
+	if (!table->entries)
+		return put(table, digest, item) == 0;
+	set_entry(table, position, digest, item);
+	return true;
 }
 
 int32_t index_table_remove(struct index_table *table, uint64_t digest)

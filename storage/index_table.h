@@ -95,13 +95,11 @@ void index_table_find_bulk(const struct index_table *table, const uint64_t *dige
 void index_table_find_missing(const struct index_table *table, const uint64_t *digests,
 			      uint32_t count, struct item **items);
 
-/* Maps 'digest', which has no entry yet, to 'item' (owner). False when there is no room: nothing
- * changed.
- */
-bool index_table_add(struct index_table *table, uint64_t digest, struct item *item);
+/* Maps 'digest', which has no entry yet, to 'item', and returns the entry's position (owner). -1 when there is no room: nothing changed. */
+int32_t index_table_add(struct index_table *table, uint64_t digest, struct item *item);
 
-/* Points the entry of 'digest', which exists, to 'item' (owner). */
-void index_table_update(struct index_table *table, uint64_t digest, struct item *item);
+/* Points the entry of 'digest' to 'item' (owner). False when there is none. */
+bool index_table_update(struct index_table *table, uint64_t digest, struct item *item);
 
 /* The same for the entry at 'position', found in this table since the last quiescent state, if it still points to 'old'; else
  * false, and nothing changed (owner). Spares another lookup.

@@ -208,6 +208,19 @@ static inline uint32_t item_size(const struct item *item)
 	       (item_has_expiry(item) ? ITEM_EXPIRY_SIZE : 0);
 }
 
+/* A cheaper test than item_size() > size. It is also true of every item with attributes. */
+static inline bool item_may_exceed(const struct item *item, uint32_t size)
+{
+	return (uint32_t)item->layout + item->key_size > size - ITEM_HEADER_SIZE;
+}
+
+/* Fetches the first 64 bytes, which lie in two cache lines for most sizes of blocks. Accepts NULL. */
+static inline __attribute__((always_inline)) void item_prefetch(const struct item *item)
+{
+	__builtin_prefetch(item);
+	__builtin_prefetch((const void *)((uintptr_t)item + 63));
+}
+
 /* --- The builder of an item that is not yet published --- */
 
 static inline uint16_t item_layout(uint32_t value_size, struct item_attributes attributes)

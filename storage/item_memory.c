@@ -22,6 +22,7 @@ struct item_memory {
 	uint8_t *blocks;
 	struct mapping plain; /* the whole region */
 	size_t size;          /* of its huge pages, if it has any */
+	size_t shared_bytes;
 	uint32_t slab_count;
 	bool huge_pages;
 
@@ -135,6 +136,7 @@ int item_memory_create(struct item_memory **memory_out, const struct item_memory
 		return -ENOMEM;
 	*memory = (struct item_memory){
 		.slab_count = (uint32_t)slab_count,
+		.shared_bytes = options->shared_bytes,
 		.untouched = (uint64_t)slab_count << 32,
 		.slabs_free = (uint32_t)slab_count,
 		.spare_bytes = spare_bytes(options),
@@ -169,6 +171,7 @@ void item_memory_stats(const struct item_memory *memory, struct item_memory_stat
 
 	*stats = (struct item_memory_stats){
 		.limit_bytes = memory->slab_count * (size_t)ITEM_SLAB_SIZE,
+		.shared_bytes = memory->shared_bytes,
 		.slab_size_bytes = ITEM_SLAB_SIZE,
 		.slab_count = item_memory_slab_count(memory),
 		.slabs_free = item_memory_slabs_free(memory),

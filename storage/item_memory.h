@@ -60,6 +60,7 @@ size_t item_memory_size(size_t limit_bytes, size_t page_bytes);
 
 struct item_memory_stats {
 	size_t limit_bytes;
+	size_t shared_bytes; /* as in the options */
 	size_t slab_size_bytes;
 	uint32_t slab_count; /* without those that are set aside for what is borrowed */
 	uint32_t slabs_free;

@@ -357,14 +357,17 @@ static inline struct item *cache_take(struct item_pool *pool, struct size_class 
 /* Fetches the blocks that come next. Those above them were fetched the last time, unless blocks were freed since. */
 static void cache_fetch(struct size_class *class)
 {
+	const size_t last = class->block_size - 1u;
 	uint32_t top = class->cached;
 	uint32_t bottom;
 
 	if (class->fetch_at == top && top >= CACHE_FETCH / 2)
 		top -= CACHE_FETCH / 2;
 	bottom = top > CACHE_FETCH ? top - CACHE_FETCH : 0;
-	for (struct item **at = class->cache + top; at > class->cache + bottom;)
+	for (struct item **at = class->cache + top; at > class->cache + bottom;) {
 		rte_prefetch0(*--at);
+		rte_prefetch0((const uint8_t *)*at + last);
+	}
 	class->fetch_at = (uint16_t)(bottom > 0 ? bottom + CACHE_FETCH / 2 : 0);
 }
 

@@ -245,7 +245,7 @@ enum status large_part_publish(struct shard *shard, struct partition *partition,
 	enum status status;
 
 	part->version = partition_version_next(partition);
-	status = shard_insert_item(shard, partition, &key, part);
+	status = shard_insert_item(shard, partition, &key, -1, part);
 	if (status != STATUS_OK)
 		part->slot = SLOT_NONE;
 	return status;

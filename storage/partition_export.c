@@ -89,26 +89,32 @@ void partition_mark_key_migrated(struct partition *partition, uint32_t slot)
 	__atomic_thread_fence(__ATOMIC_SEQ_CST);
 }
 
-/* A hint: what is there when the scan comes may be something else. */
-static void prefetch_item(const struct partition *partition, uint32_t slot)
+/* The words of up to '*count' slots, as far as they are in the scan and in one chunk. */
+static const uint32_t *words_from(const struct partition *partition, uint32_t first,
+				  uint32_t *count)
 {
-	const struct item *item = partition_slot_item(partition, slot);
+	uint32_t end = RTE_MIN((first | (SLOT_CHUNK_SLOTS - 1)) + 1, partition->scan_end);
 
-	if (!item)
-		return;
-	__builtin_prefetch(item);
-	__builtin_prefetch((const uint8_t *)item + 64);
+	*count = first < end ? RTE_MIN(*count, end - first) : 0;
+	return first < end ? partition_slot_at(partition, first) : NULL;
 }
 
-/* Fetches the items of the next 'count' slots, and the entries of as many behind them. */
+/* Fetches the items of the next 'count' slots, and the entries of as many behind them. A hint: what is there when the scan comes may be something else. */
 static void prefetch_from(const struct partition *partition, uint32_t first, uint32_t count)
 {
-	uint32_t left = partition->scan_end - first;
+	const struct index_tables *tables = partition->tables;
+	uint32_t later = count;
+	const uint32_t *words = words_from(partition, first + count, &later);
 
-	for (uint32_t i = count; i < left && i / 2 < count; i++)
-		partition_slot_prefetch_entry(partition, first + i);
-	for (uint32_t i = 0; i < left && i < count; i++)
-		prefetch_item(partition, first + i);
+	for (uint32_t i = 0; i < later; i++) {
+		uint32_t word = __atomic_load_n(&words[i], __ATOMIC_ACQUIRE);
+
+		if (word & SLOT_USED)
+			index_locator_prefetch(tables, word >> 1);
+	}
+	words = words_from(partition, first, &count);
+	for (uint32_t i = 0; i < count; i++)
+		item_prefetch(partition_word_item(partition, &words[i]));
 }
 
 static bool is_wanted(const struct item *item, uint64_t since)
@@ -138,11 +144,15 @@ uint32_t partition_export_take(struct partition *partition, uint32_t slot_max,
 		since = partition->scan_since;
 	partition_mark_key_migrated(partition, end - 1);
 	prefetch_from(partition, end, slot_max);
-	for (uint32_t slot = first; slot < end; slot++) {
-		const struct item *item = partition_slot_item(partition, slot);
+	for (uint32_t run; (run = end - first) > 0; first += run) {
+		const uint32_t *words = words_from(partition, first, &run);
 
-		if (item && is_wanted(item, since))
-			items[count++] = item;
+		for (uint32_t i = 0; i < run; i++) {
+			const struct item *item = partition_word_item(partition, &words[i]);
+
+			if (item && is_wanted(item, since))
+				items[count++] = item;
+		}
 	}
 	return is_flushed(partition) ? 0 : count;
 }

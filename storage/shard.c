@@ -144,6 +144,15 @@ uint32_t shard_planned_capacity(uint32_t capacity_initial, uint32_t items_planne
 	return MAX(capacity, capacity_for(items_planned));
 }
 
+static struct index_budget budget_of(const struct shard_options *options)
+{
+	struct item_memory_stats memory;
+
+	item_memory_stats(options->memory, &memory);
+	return (struct index_budget){ .item_bytes = memory.limit_bytes / options->worker_count,
+				      .shared_bytes = memory.shared_bytes / options->worker_count };
+}
+
 static int create_parts(struct shard *shard, const struct shard_options *options)
 {
 	struct index_options index_options = {
@@ -153,6 +162,7 @@ static int create_parts(struct shard *shard, const struct shard_options *options
 		.entries_planned = options->items_planned,
 		.owner_evicts = options->eviction == EVICTION_ON,
 		.memory = options->memory,
+		.budget = budget_of(options),
 	};
 	int error = create_slots(shard, options->worker_count);
 
@@ -161,6 +171,7 @@ static int create_parts(struct shard *shard, const struct shard_options *options
 	if (error == 0)
 		error = reclaim_create(&shard->reclaim, options->period, free_retired, shard);
 	shard->head.pool = shard->pool;
+	index_options.pool = shard->pool;
 	index_options.reclaim = shard->reclaim;
 	if (error == 0)
 		error = index_create(&shard->index, &index_options);
@@ -356,27 +367,8 @@ void shard_mark_used(const struct shard *shard, uint32_t partition, struct item 
 
 struct item *shard_lookup_again(const struct shard *shard, struct shard_batch *batch, uint32_t i)
 {
-	index_lookup(shard->index, &batch->keys[i], 1, &batch->items[i]);
+	batch->items[i] = index_lookup_new(shard->index, &batch->keys[i], &batch->positions[i]);
 	return batch->items[i];
-}
-
-static bool is_same_key(const struct key_ref *a, const struct key_ref *b)
-{
-	return a->digest.low == b->digest.low && a->digest.high == b->digest.high &&
-	       key_bytes_equal(a->bytes, a->size, b->bytes, b->size);
-}
-
-/* The batch's other entries of a key that was just inserted. Those of a key that was replaced or removed need nothing:
- * they hold an item that is retired.
- */
-void shard_note_inserted(struct shard_batch *batch, uint32_t i, struct item *item)
-{
-	const struct key_ref key = batch->keys[i];
-
-	for (uint32_t j = 0, count = batch->count; j < count; j++) {
-		if (unlikely(is_same_key(&batch->keys[j], &key)) && !batch->items[j])
-			batch->items[j] = item;
-	}
 }
 
 /* --- Writes --- */
@@ -458,19 +450,20 @@ shard_replace_item(struct shard *shard, struct partition *partition,
 }
 
 enum status shard_insert_item(struct shard *shard, struct partition *partition,
-			      const struct key_ref *key, struct item *item)
+			      const struct key_ref *key, int32_t position, struct item *item)
 {
 	enum status status;
+	uint32_t locator;
 
 	item->slot = partition_slot_take(partition);
 	if (item->slot == SLOT_NONE)
 		return STATUS_NO_SPACE;
-	status = index_insert(shard->index, key, item);
+	status = index_insert(shard->index, key, position, item, &locator);
 	if (status != STATUS_OK) {
 		partition_slot_return(partition, item->slot);
 		return status;
 	}
-	partition_slot_link(partition, item, index_locate_new(shard->index, key->digest, item));
+	partition_slot_link(partition, item, locator);
 	partition_note_put(partition, item, NULL);
 	count_expiring(shard, item, NULL);
 	if (likely(!shard->clock.is_arriving) || !partition_is_importing(partition))
@@ -494,9 +487,9 @@ enum status shard_put(struct shard *shard, struct shard_batch *batch, uint32_t i
 		batch->items[i] = item;
 		return STATUS_OK;
 	}
-	status = shard_insert_item(shard, partition, &batch->keys[i], item);
+	status = shard_insert_item(shard, partition, &batch->keys[i], batch->positions[i], item);
 	if (status == STATUS_OK)
-		shard_note_inserted(batch, i, item);
+		batch->items[i] = item;
 	return status;
 }
 

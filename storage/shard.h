@@ -120,14 +120,15 @@ static inline uint32_t shard_lookup_steps(uint32_t count)
 struct item *shard_lookup_again(const struct shard *shard, struct shard_batch *batch, uint32_t i);
 
 /* What keys[i] maps to now (owner): items[i], unless a write to the same key in the batch has replaced or removed that,
- * or it was evicted since the lookup.
+ * or it was evicted since the lookup. A key that was absent is looked up again, because the batch may have inserted it.
  */
 static inline struct item *shard_batch_item(const struct shard *shard, struct shard_batch *batch,
 					    uint32_t i)
 {
 	struct item *item = batch->items[i];
 
-	return item && (item_flags(item) & ITEM_RETIRED) ? shard_lookup_again(shard, batch, i) : item;
+	return !item || (item_flags(item) & ITEM_RETIRED) ? shard_lookup_again(shard, batch, i)
+							  : item;
 }
 
 /* For shard_item_create(), when the pool has no block. */
@@ -224,6 +225,11 @@ void shard_mark_used(const struct shard *shard, uint32_t partition, struct item 
 
 /* --- Migration: what the target does with the records it gets --- */
 
+/* Announces items that are about to arrive, so that the index grows once, and before they do (owner). */
+void shard_expect(struct shard *shard, struct room_need need);
+/* Whether records should wait for a larger table, which the housekeeper is building (owner). */
+bool shard_awaits_table(const struct shard *shard);
+
 /* Applies 'count' records, at most SHARD_BATCH_MAX and no flush among them, to an importing partition, in order (owner):
  * the newer version of a key wins, a tombstone is kept as an item that looks expired. Returns how
  * many were applied; when fewer than 'count', '*status' tells why: STATUS_RETRY (memory, or a
@@ -260,8 +266,10 @@ void shard_set_now(struct shard *shard, uint64_t now_ms);
 void shard_set_item_shift(struct shard *shard, uint64_t shift_ms);
 
 /* One bounded slice of background work: growth, expiry, freeing, compaction (owner; once per loop
- * turn). 'work_max' bounds the slots and entries touched. Returns how many were.
+ * turn). 'work_max' bounds the slots and entries touched. Returns how many were. SHARD_WORK_BUSY says that requests are
+ * waiting: the growth of the index then gives way to them.
  */
+#define SHARD_WORK_BUSY 16u
 uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_max);
 
 /* Builds the next table if the owner asked for one, destroys the one it left (housekeeper). Returns

@@ -17,6 +17,9 @@
 #define SLICE_EVICTION_FACTOR 4u /* demand decides about eviction: it may take more than others */
 #define SLICE_CRAMPED_FACTOR 32u /* an item must go for each that a burst of packets has brought */
 
+/* Beside requests only one slice in so many moves entries. That ends a growth even if the worker is never idle and gets no new keys. */
+#define BUSY_SLICES_PER_GROWTH 64u
+
 #define SMALL_ITEM_SIZE 64u
 
 /* A shard counts as full so long after it had to evict. */
@@ -59,6 +62,8 @@ static uint32_t grow(struct shard *shard, uint32_t work_max)
 		shard->growth.scan = (struct partition_scan){ 0 };
 		return 0;
 	}
+	if (work_max == SHARD_WORK_BUSY && ++shard->busy_slices % BUSY_SLICES_PER_GROWTH != 0)
+		return 0;
 	while (work < work_max && index_is_moving(shard->index))
 		work += shard_move_some(shard, work_max - work);
 	return work;

@@ -22,9 +22,9 @@ static enum status publish(struct shard *shard, struct shard_batch *batch, uint3
 		batch->items[i] = item;
 		return STATUS_OK;
 	}
-	status = shard_insert_item(shard, partition, &batch->keys[i], item);
+	status = shard_insert_item(shard, partition, &batch->keys[i], batch->positions[i], item);
 	if (status == STATUS_OK)
-		shard_note_inserted(batch, i, item);
+		batch->items[i] = item;
 	else
 		shard_item_discard(shard, item);
 	return status;
@@ -118,7 +118,7 @@ static enum status merge(struct shard *shard, struct shard_batch *batch, uint32_
 	if (write->kind == COPIED_TOUCH || write->kind == COPIED_PARTS)
 		return STATUS_BAD_REQUEST;
 	record.is_tombstone = write->kind == COPIED_REMOVE;
-	return shard_merge(shard, batch, i, &record, true);
+	return shard_merge(shard, batch, i, &record);
 }
 
 static bool changes_items(enum copied_kind kind)
@@ -166,6 +166,34 @@ static enum status write_one(struct shard *shard, struct shard_batch *batch, uin
 	return status;
 }
 
+/* What nearly all writes are: a whole copy gets a new value for a key that it has, and neither value is large or stamped. False: the write
+ * is another one, or no block is free at once, and nothing was done.
+ */
+static inline bool replace_plain(struct shard *shard, struct shard_batch *batch, uint32_t i,
+				 const struct copied_write *write)
+{
+	struct partition *partition = shard->by_number[write->partition];
+	const struct record *record = &write->record;
+	struct item *old = batch->items[i], *item;
+
+	if (write->kind != COPIED_PUT || record->large || record->is_stamped || !old ||
+	    (item_flags(old) & (ITEM_RETIRED | ITEM_LARGE)) || partition_is_merging(partition) ||
+	    record->version <= partition_flushed(partition))
+		return false;
+	item = shard_item_try(
+		shard, &batch->keys[i], record->value_size,
+		(struct item_attributes){ record->expires_at_ms, record->client_flags });
+	if (!item)
+		return false;
+	if (record->value_size > 0)
+		bytes_copy(item->bytes + record->key_size, record->value, record->value_size);
+	item->version = record->version;
+	item->flags = record->marks;
+	shard_replace_item(shard, partition, batch, i, item, old);
+	partition_note_version(partition, record->version);
+	return true;
+}
+
 uint32_t shard_copy_writes(struct shard *shard, const struct copied_write *writes, uint32_t count,
 			   enum status *status)
 {
@@ -180,9 +208,12 @@ uint32_t shard_copy_writes(struct shard *shard, const struct copied_write *write
 	for (uint32_t step = 0; step < shard_lookup_steps(count); step++)
 		shard_lookup_step(shard, &batch, step, true);
 	*status = STATUS_OK;
-	while (done < count && *status == STATUS_OK) {
+	for (; done < count; done++) {
+		if (replace_plain(shard, &batch, done, &writes[done]))
+			continue;
 		*status = write_one(shard, &batch, done, &writes[done]);
-		done += *status == STATUS_OK;
+		if (*status != STATUS_OK)
+			break;
 	}
 	return done;
 }

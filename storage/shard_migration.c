@@ -42,7 +42,7 @@ struct item *shard_item_of_record(struct shard *shard, const struct key_ref *key
 }
 
 enum status shard_merge(struct shard *shard, struct shard_batch *batch, uint32_t i,
-			const struct record *record, bool may_repeat)
+			const struct record *record)
 {
 	struct partition *partition = shard->by_number[batch->keys[i].partition];
 	struct item *old = shard_batch_item(shard, batch, i);
@@ -57,16 +57,14 @@ enum status shard_merge(struct shard *shard, struct shard_batch *batch, uint32_t
 	if (old)
 		shard_replace_item(shard, partition, batch, i, item, old);
 	else
-		status = shard_insert_item(shard, partition, &batch->keys[i], item);
+		status = shard_insert_item(shard, partition, &batch->keys[i], batch->positions[i],
+					   item);
 	if (status != STATUS_OK) {
 		shard_item_discard(shard, item);
 		return status;
 	}
 	partition_note_version(partition, record->version);
-	if (old || !may_repeat)
-		batch->items[i] = item;
-	else
-		shard_note_inserted(batch, i, item);
+	batch->items[i] = item;
 	return STATUS_OK;
 }
 
@@ -93,13 +91,23 @@ uint32_t shard_apply(struct shard *shard, struct partition *partition, const str
 		/* the source may have read it just before it was flushed */
 		if (!version_is_newer(records[i].version, flushed))
 			continue;
-		batch.items[i] = index_lookup_new(shard->index, &batch.keys[i]);
-		batch.positions[i] = -1;
-		*status = shard_merge(shard, &batch, i, &records[i], false);
+		batch.items[i] = NULL;
+		*status = shard_merge(shard, &batch, i, &records[i]);
 		if (*status != STATUS_OK)
 			return i;
 	}
 	return count;
+}
+
+void shard_expect(struct shard *shard, struct room_need need)
+{
+	if (need.entries > 0)
+		index_expect(shard->index, need.entries, need.bytes / need.entries);
+}
+
+bool shard_awaits_table(const struct shard *shard)
+{
+	return index_is_about_to_grow(shard->index);
 }
 
 void shard_check_import(struct shard *shard, struct partition *partition)

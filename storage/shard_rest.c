@@ -55,7 +55,8 @@ bool shard_rest_wants_housekeeping(struct shard_rest *rest, const struct shard *
 	struct item_pool_stats pool;
 	bool has_grown;
 
-	if (index_retries_build(shard->index) || index_is_urgent(shard->index))
+	if (index_retries_build(shard->index) || index_is_urgent(shard->index) ||
+	    index_is_about_to_grow(shard->index))
 		return true;
 	if (!has_news(rest, shard))
 		return false;

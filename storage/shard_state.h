@@ -50,6 +50,7 @@ struct shard {
 	struct shard_loan loan;
 	struct slot_walk growth; /* over the items whose entries move to a larger table */
 	uint32_t growth_debt;    /* inserts since the last step of growth */
+	uint32_t busy_slices;    /* that have left the growth alone */
 	bool has_timed_versions; /* see version_first_sequence() */
 	uint64_t now_ms;         /* of the last background slice */
 	uint64_t item_shift_ms;  /* see shard_set_item_shift() */
@@ -112,20 +113,18 @@ uint32_t shard_remove_all(struct shard *shard, struct partition *partition, stru
 void shard_replace_item(struct shard *shard, struct partition *partition,
 			const struct shard_batch *batch, uint32_t i, struct item *item,
 			struct item *old);
-/* STATUS_OK, or STATUS_NO_SPACE and others of index_insert(): nothing changed then. */
+/* STATUS_OK, or STATUS_NO_SPACE and others of index_insert(), which also explains 'position': nothing changed then. */
 enum status shard_insert_item(struct shard *shard, struct partition *partition,
-			      const struct key_ref *key, struct item *item);
-/* The batch's other entries of a key that was just inserted. */
-void shard_note_inserted(struct shard_batch *batch, uint32_t i, struct item *item);
+			      const struct key_ref *key, int32_t position, struct item *item);
 
 /* --- shard_migration.c --- */
 
 /* An item for the record, not yet published; NULL without memory. */
 struct item *shard_item_of_record(struct shard *shard, const struct key_ref *key,
 				  const struct record *record);
-/* Puts the record under key 'i' of the batch, unless that has a newer one. 'may_repeat': later keys of the batch are looked up already, and may be the same. */
+/* Puts the record under key 'i' of the batch, unless that has a newer one. */
 enum status shard_merge(struct shard *shard, struct shard_batch *batch, uint32_t i,
-			const struct record *record, bool may_repeat);
+			const struct record *record);
 /* Its key in the partition. */
 static inline struct key_ref shard_key_of_record(const struct shard *shard,
 						 const struct partition *partition,

@@ -80,16 +80,24 @@ static void check_locator(void *index, const struct item *item, uint32_t locator
 	CU_ASSERT_PTR_EQUAL(index_locator_item(index_tables(index), locator), item);
 }
 
+static enum status insert_item(struct index *index, const struct key_ref *key, struct item *item)
+{
+	enum status status;
+	int32_t position;
+	uint32_t locator;
+
+	CU_ASSERT_PTR_NULL(index_lookup_new(index, key, &position));
+	status = index_insert(index, key, position, item, &locator);
+	if (status == STATUS_OK)
+		check_locator(index, item, locator);
+	return status;
+}
+
 static enum status insert_status(struct fixture *fixture, uint64_t number)
 {
 	struct key_ref key = key_of(fixture, number);
-	struct item *item = item_of(fixture, number);
-	enum status status = index_insert(fixture->index, &key, item);
 
-	if (status == STATUS_OK)
-		check_locator(fixture->index, item,
-			      index_locate_new(fixture->index, key.digest, item));
-	return status;
+	return insert_item(fixture->index, &key, item_of(fixture, number));
 }
 
 static bool insert(struct fixture *fixture, uint64_t number)
@@ -466,16 +474,16 @@ static void keys_that_share_half_a_digest_are_both_stored(void)
 	y = collide(&fixture, 1001, 499, false, 1);
 	CU_ASSERT_EQUAL_FATAL(x.key.digest.low, y.key.digest.low);
 	CU_ASSERT_NOT_EQUAL_FATAL(x.key.digest.high, y.key.digest.high);
-	CU_ASSERT_EQUAL(index_insert(fixture.index, &x.key, x.item), STATUS_OK);
+	CU_ASSERT_EQUAL(insert_item(fixture.index, &x.key, x.item), STATUS_OK);
 	CU_ASSERT_PTR_NULL(look_up(&fixture, &y.key));
-	CU_ASSERT_EQUAL(index_insert(fixture.index, &y.key, y.item), STATUS_OK);
+	CU_ASSERT_EQUAL(insert_item(fixture.index, &y.key, y.item), STATUS_OK);
 	CU_ASSERT_PTR_EQUAL(look_up(&fixture, &x.key), x.item);
 	CU_ASSERT_PTR_EQUAL(look_up(&fixture, &y.key), y.item);
 	/* The one under the high half stays reachable when the other goes. */
 	index_remove(fixture.index, x.key.digest, x.item);
 	CU_ASSERT_PTR_NULL(look_up(&fixture, &x.key));
 	CU_ASSERT_PTR_EQUAL(look_up(&fixture, &y.key), y.item);
-	CU_ASSERT_EQUAL(index_insert(fixture.index, &x.key, x.item), STATUS_OK);
+	CU_ASSERT_EQUAL(insert_item(fixture.index, &x.key, x.item), STATUS_OK);
 	index_remove(fixture.index, y.key.digest, y.item);
 	CU_ASSERT_PTR_EQUAL(look_up(&fixture, &x.key), x.item);
 	CU_ASSERT_PTR_NULL(look_up(&fixture, &y.key));
@@ -495,10 +503,10 @@ static void a_key_whose_whole_digest_is_taken_is_refused(void)
 	CU_ASSERT_EQUAL_FATAL(twin.key.digest.low, y.key.digest.low);
 	CU_ASSERT_EQUAL_FATAL(twin.key.digest.high, y.key.digest.high);
 	CU_ASSERT_NOT_EQUAL_FATAL(memcmp(twin.key.bytes, y.key.bytes, COLLIDING_KEY_SIZE), 0);
-	CU_ASSERT_EQUAL(index_insert(fixture.index, &x.key, x.item), STATUS_OK);
-	CU_ASSERT_EQUAL(index_insert(fixture.index, &y.key, y.item), STATUS_OK);
+	CU_ASSERT_EQUAL(insert_item(fixture.index, &x.key, x.item), STATUS_OK);
+	CU_ASSERT_EQUAL(insert_item(fixture.index, &y.key, y.item), STATUS_OK);
 	CU_ASSERT_PTR_NULL(look_up(&fixture, &twin.key));
-	CU_ASSERT_EQUAL(index_insert(fixture.index, &twin.key, twin.item), STATUS_NO_SPACE);
+	CU_ASSERT_EQUAL(insert_item(fixture.index, &twin.key, twin.item), STATUS_NO_SPACE);
 	CU_ASSERT_EQUAL(stats_of(&fixture).collisions, 1);
 	CU_ASSERT_PTR_EQUAL(look_up(&fixture, &x.key), x.item);
 	CU_ASSERT_PTR_EQUAL(look_up(&fixture, &y.key), y.item);
@@ -515,8 +523,8 @@ static void growth_moves_keys_that_collide(void)
 	open_fixture(&fixture);
 	x = collide(&fixture, 7, 8, false, 10000);
 	y = collide(&fixture, 8, 7, false, 10001);
-	CU_ASSERT_EQUAL(index_insert(fixture.index, &x.key, x.item), STATUS_OK);
-	CU_ASSERT_EQUAL(index_insert(fixture.index, &y.key, y.item), STATUS_OK);
+	CU_ASSERT_EQUAL(insert_item(fixture.index, &x.key, x.item), STATUS_OK);
+	CU_ASSERT_EQUAL(insert_item(fixture.index, &y.key, y.item), STATUS_OK);
 	while (!stats_of(&fixture).is_growing) {
 		CU_ASSERT(insert(&fixture, count++));
 		keep_house(&fixture);
@@ -547,7 +555,7 @@ static void keys_that_a_table_cannot_tell_apart_are_both_stored(void)
 		keys[i] = key_of(&fixture, 10000 + i);
 		keys[i].digest.low = keys[0].digest.low ^ (i > 0 ? differences[i - 1] : 0);
 		CU_ASSERT_PTR_NULL(look_up(&fixture, &keys[i]));
-		CU_ASSERT_EQUAL(index_insert(fixture.index, &keys[i], item_of(&fixture, 10000 + i)),
+		CU_ASSERT_EQUAL(insert_item(fixture.index, &keys[i], item_of(&fixture, 10000 + i)),
 				STATUS_OK);
 	}
 	while (!stats_of(&fixture).is_growing) {

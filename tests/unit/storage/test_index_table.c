@@ -76,7 +76,7 @@ static void entries_become_resident_ahead_of_their_use(void)
 	CU_ASSERT(fresh < (BUCKETS_MIB + 3) * MIB); /* and the first huge page of entries */
 	CU_ASSERT_FALSE(index_table_prefault(table)); /* nothing was added */
 	for (uint64_t i = 0; i < count; i++) {
-		refused += !index_table_add(table, digest_of(i), item_of(i));
+		refused += index_table_add(table, digest_of(i), item_of(i)) < 0;
 		if (i % 1000 == 0)
 			index_table_prefault(table);
 		late += table->positions.reached * sizeof(uint64_t) > table->resident_entries.resident;
@@ -100,7 +100,7 @@ static void entries_that_come_and_go_use_the_same_memory(void)
 	uint64_t wrong = 0;
 
 	for (uint64_t i = 0; i < 2 * (uint64_t)ENTRY_MAX; i++) {
-		wrong += !index_table_add(table, digest_of(i), item_of(i));
+		wrong += index_table_add(table, digest_of(i), item_of(i)) < 0;
 		if (i < window)
 			continue;
 		wrong += index_table_find(table, digest_of(i - window)) != item_of(i - window);
@@ -122,7 +122,7 @@ static void a_table_can_be_filled(void)
 	uint64_t refused = 0;
 
 	for (uint64_t i = 0; i < ENTRY_MAX + 1000ull; i++)
-		refused += !index_table_add(table, digest_of(i), item_of(i));
+		refused += index_table_add(table, digest_of(i), item_of(i)) < 0;
 	CU_ASSERT(table->entry_count > ENTRY_MAX / 100 * 97 && table->entry_count <= ENTRY_MAX);
 	CU_ASSERT_EQUAL(table->entry_count + refused, ENTRY_MAX + 1000ull);
 	index_table_destroy(table);
@@ -144,8 +144,8 @@ static void an_entry_is_updated_at_its_position(void)
 	struct index_table *table = built_table();
 	int32_t positions[3];
 
-	CU_ASSERT(index_table_add(table, digest_of(0), item_of(0)));
-	CU_ASSERT(index_table_add(table, digest_of(1), item_of(1)));
+	CU_ASSERT(index_table_add(table, digest_of(0), item_of(0)) >= 0);
+	CU_ASSERT(index_table_add(table, digest_of(1), item_of(1)) >= 0);
 	for (uint32_t i = 0; i < 3; i++)
 		positions[i] = position_of(table, i);
 	CU_ASSERT(positions[0] >= 0 && positions[1] >= 0 && positions[0] != positions[1]);
@@ -171,7 +171,7 @@ static void the_owner_finds_what_everybody_finds(uint32_t entry_max)
 		;
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table->buckets.first);
 	for (uint32_t i = 0; i < count; i++)
-		wrong += !index_table_add(table, digest_of(i), item_of(i));
+		wrong += index_table_add(table, digest_of(i), item_of(i)) < 0;
 	for (uint32_t i = 0; i < count; i++) {
 		int32_t position = position_of(table, i);
 
@@ -208,7 +208,7 @@ static void digests_differ_by_entry_or_by_place(void)
 	struct index_table *table = built_table();
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table->entries);
-	CU_ASSERT(index_table_add(table, digest, last));
+	CU_ASSERT(index_table_add(table, digest, last) >= 0);
 	for (uint32_t bit = 0; bit < 64; bit++) {
 		bool is_kept = bit < 32 || bit >= INDEX_ENTRY_ITEM_BITS;
 
@@ -227,8 +227,8 @@ static void no_digest_is_taken_for_an_empty_place(void)
 		const uint64_t neighbour = digests[i] | UINT64_C(1) << 63;
 		struct index_table *table = built_table();
 
-		CU_ASSERT(index_table_add(table, neighbour, item_of(0)));
-		CU_ASSERT(index_table_add(table, digests[i], item_of(1)));
+		CU_ASSERT(index_table_add(table, neighbour, item_of(0)) >= 0);
+		CU_ASSERT(index_table_add(table, digests[i], item_of(1)) >= 0);
 		CU_ASSERT(index_table_remove(table, neighbour) >= 0);
 		index_table_update(table, digests[i], item_of(2));
 		CU_ASSERT_PTR_EQUAL(index_table_find(table, digests[i]), item_of(2));
@@ -250,7 +250,7 @@ static void many_tables_have_memory_of_their_own(void)
 		tables[i] = index_table_create(name, 2000);
 		CU_ASSERT_PTR_NOT_NULL_FATAL(tables[i]);
 		CU_ASSERT_EQUAL_FATAL(index_table_build(tables[i]), 0);
-		CU_ASSERT(index_table_add(tables[i], digest_of(i), item_of(i)));
+		CU_ASSERT(index_table_add(tables[i], digest_of(i), item_of(i)) >= 0);
 		without += tables[i]->memory.mapping.start == NULL;
 	}
 	CU_ASSERT_EQUAL(without, 0);
