@@ -183,6 +183,7 @@ int dataplane_submit(struct dataplane *dp, struct partition_command *command)
 	command->is_finished = false;
 	command->records_applied = 0;
 	command->stuck_since_ms = 0;
+	command->table_due_ms = 0;
 	if (rte_ring_sp_enqueue(core->commands, command) != 0)
 		return -EAGAIN;
 	bell_ring(&core->bell);

@@ -438,11 +438,37 @@ void snapshot_load_count(const struct snapshot_load_options *options, uint32_t *
 
 /* ---- all ---- */
 
+/* Tells each worker how many items the file has for it. A store under a limit has its tables already, by snapshot_load_count(): it has no
+ * memory for the entries of items that have expired.
+ */
+static void announce_items(struct load *load)
+{
+	const struct snapshot_load_options *options = load->options;
+	const uint32_t worker_count = dataplane_worker_count(options->dataplane);
+	const struct snapshot_info *info = options->info;
+	uint64_t entries[WORKER_COUNT_MAX] = { 0 }, total = 0;
+
+	if (options->is_limited && !options->is_evicting)
+		return;
+	for (uint32_t i = 0; i < info->row_count; i++) {
+		entries[info->rows[i].partition % worker_count] += info->rows[i].items;
+		total += info->rows[i].items;
+	}
+	for (uint32_t i = 0; i < info->row_count && total > 0; i++) {
+		uint64_t count = entries[info->rows[i].partition % worker_count];
+
+		load->commands[i].expected =
+			(struct room_need){ options->reader->head.memory / total * count, count };
+	}
+}
+
 static enum snapshot_outcome run(struct load *load)
 {
 	enum snapshot_outcome outcome, last = SNAPSHOT_GOOD;
-	bool is_begun = command_all(load, PARTITION_BEGIN_IMPORT);
+	bool is_begun;
 
+	announce_items(load);
+	is_begun = command_all(load, PARTITION_BEGIN_IMPORT);
 	assert(is_begun);
 	(void)is_begun;
 	outcome = load_sections(load);

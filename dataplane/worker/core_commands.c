@@ -9,6 +9,8 @@
 
 /* A record that finds no memory waits so long for what is being freed or built. */
 #define APPLY_PATIENCE_MS 2000u
+/* Records wait so long for a larger index. One thread builds those of all workers, at about a gigabyte a second. */
+#define TABLE_PATIENCE_MS 60000u
 /* So many bytes of a value count as one more record. */
 #define BYTES_PER_WORK 384u
 
@@ -108,6 +110,8 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		uint32_t work_max)
 {
 	command->is_ok = true;
+	if (command->kind == PARTITION_BEGIN_IMPORT || command->kind == PARTITION_BEGIN_COPY)
+		shard_expect(core->shard, command->expected);
 	switch (command->kind) {
 	case PARTITION_FREEZE:
 		if (!partition_is_importing(partition))
@@ -204,10 +208,33 @@ static void take_command(struct core *core)
 		line_up(&core->lanes, command);
 }
 
-/* One step of the partition whose turn it is. False: no command waits. */
+static bool waits_for_table(const struct core *core, struct partition_command *command)
+{
+	if (command->kind != PARTITION_APPLY || !shard_awaits_table(core->shard))
+		return false;
+	if (command->table_due_ms == 0)
+		command->table_due_ms = core->now_ms + TABLE_PATIENCE_MS;
+	return core->now_ms < command->table_due_ms;
+}
+
+/* Takes the first command that can go on. Those before it go to the end of the line. */
+static struct partition_command *pop_ready(struct core *core)
+{
+	const struct partition_command *last = core->lanes.last;
+	struct partition_command *command;
+
+	while ((command = pop_lane(&core->lanes)) && waits_for_table(core, command)) {
+		push_lane(&core->lanes, command);
+		if (command == last)
+			return NULL;
+	}
+	return command;
+}
+
+/* One step of the partition whose turn it is. False: no command can go on. */
 static bool run_next(struct core *core, uint32_t work_max)
 {
-	struct partition_command *command = pop_lane(&core->lanes);
+	struct partition_command *command = pop_ready(core);
 	struct partition *partition;
 	bool was_moving, is_over;
 
@@ -231,14 +258,19 @@ static bool run_slice(struct core *core, bool is_idle)
 {
 	struct partition_lanes *lanes = &core->lanes;
 	uint64_t start = rte_rdtsc(), now = start, before;
+	bool has_run = false;
 
 	if (lanes->pressing == 0 && !move_share_is_due(&lanes->share, start, is_idle))
 		return false;
 	do {
 		before = now;
-		run_next(core, lanes->share.step_work);
+		if (!run_next(core, lanes->share.step_work))
+			break;
+		has_run = true;
 		now = rte_rdtsc();
 	} while (lanes->first && move_share_has_room(&lanes->share, now - start, now - before));
+	if (!has_run)
+		return !rte_ring_empty(core->commands);
 	move_share_charge(&lanes->share, start, now);
 	request_watch_slice(core, now - start);
 	return true;
