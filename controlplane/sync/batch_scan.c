@@ -3,6 +3,7 @@
 #include "controlplane/sync/batch_scan.h"
 
 #include <rte_common.h>
+#include <rte_prefetch.h>
 #include <stdlib.h>
 
 #include "storage/partition_export.h"
@@ -58,13 +59,13 @@ static void add(struct sync_batch_writer *writer, struct record record)
 	(void)is_added;
 }
 
-/* All of it but the first two cache lines, which were fetched with the group. */
+/* Fetches all but the lines of the first 64 bytes, which came with the group. A group of long items does not fit the first cache. */
 static void prefetch_rest(const struct item *item)
 {
-	const uint8_t *end = (const uint8_t *)item + item_size(item);
+	const uintptr_t end = (uintptr_t)item + item_size(item);
 
-	for (const uint8_t *at = (const uint8_t *)item + 128; at < end; at += 64)
-		__builtin_prefetch(at);
+	for (uintptr_t at = RTE_ALIGN_CEIL((uintptr_t)item + 64, 64); at < end; at += 64)
+		rte_prefetch1((const void *)at);
 }
 
 /* Passes slots whose items have room in the frame, however large they are. Returns how many. */
@@ -75,13 +76,9 @@ static uint32_t add_group(struct sync_batch_writer *writer, struct partition *pa
 	const struct item *items[SCAN_GROUP_MAX];
 	uint32_t count = partition_export_take(partition, slots, items);
 
-	if (count > 0)
-		prefetch_rest(items[0]);
-	for (uint32_t i = 0; i < count; i++) {
-		if (i + 1 < count)
-			prefetch_rest(items[i + 1]);
-		add(writer, record_of_item(items[i]));
-	}
+	for (uint32_t i = 0; i < count; i++)
+		prefetch_rest(items[i]);
+	sync_batch_writer_add_items(writer, items, count);
 	return slots;
 }
 

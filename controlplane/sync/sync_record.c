@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "dataplane/wire/wire_codec.h"
+#include "storage/bytes.h"
 #include "storage/large_value.h"
 #include "storage/record.h"
 
@@ -85,14 +86,30 @@ bool sync_batch_writer_add(struct sync_batch_writer *writer, const struct record
 	at[AT_KEY_SIZE] = record->key_size;
 	at[AT_FLAGS] = flags_of(record);
 	at += SYNC_RECORD_HEADER_SIZE;
-	memcpy(at, record->key, record->key_size);
+	bytes_copy(at, record->key, record->key_size);
 	if (record->value_size > 0)
-		memcpy(at + record->key_size, record->value, record->value_size);
+		bytes_copy(at + record->key_size, record->value, record->value_size);
 	if (record->client_flags)
 		wire_put_u32(at + record->key_size + record->value_size, record->client_flags);
 	writer->size += size;
 	writer->count++;
 	return true;
+}
+
+/* Flattened, so that each record goes from its item to the frame through registers. */
+__attribute__((flatten)) void sync_batch_writer_add_items(struct sync_batch_writer *writer,
+							  const struct item *const *items,
+							  uint32_t count)
+{
+	struct sync_batch_writer local = *writer;
+
+	for (uint32_t i = 0; i < count; i++) {
+		const struct record record = record_of_item(items[i]);
+
+		sync_batch_writer_add(&local, &record);
+	}
+	assert(local.count == writer->count + count);
+	*writer = local;
 }
 
 size_t sync_batch_writer_finish(struct sync_batch_writer *writer, const struct sync_batch *batch)
@@ -146,12 +163,12 @@ static bool split_client_flags(struct record *record, uint32_t value_size)
 	return record->client_flags != 0;
 }
 
-/* The record at 'at' of which 'size' bytes are there. Returns its size, 0 when it is malformed. */
-static size_t read_record(const uint8_t *at, size_t size, struct record *record)
+static size_t read_with_flags(const uint8_t *restrict at, size_t size,
+			      struct record *restrict record, uint8_t flags)
 {
 	size_t record_size;
 
-	if (size < SYNC_RECORD_HEADER_SIZE || at[AT_FLAGS] & ~RECORD_FLAGS_KNOWN)
+	if (flags & ~RECORD_FLAGS_KNOWN)
 		return 0;
 	record->version = wire_get_u64(at + AT_VERSION);
 	record->expires_at_ms = (uint64_t)wire_get_u16(at + AT_EXPIRES_HIGH) << 32 |
@@ -160,21 +177,32 @@ static size_t read_record(const uint8_t *at, size_t size, struct record *record)
 	record->value_size = wire_get_u16(at + AT_VALUE_SIZE) & VALUE_SIZE_MASK;
 	record->marks = (uint8_t)(wire_get_u16(at + AT_VALUE_SIZE) >> USE_SHIFT);
 	record->key_size = at[AT_KEY_SIZE];
-	record->large = (uint8_t)((at[AT_FLAGS] & RECORD_PART ? ITEM_PART : 0) |
-				  (at[AT_FLAGS] & RECORD_MANIFEST ? ITEM_MANIFEST : 0));
-	record->is_tombstone = at[AT_FLAGS] & RECORD_TOMBSTONE;
-	record->is_stamped = at[AT_FLAGS] & RECORD_STAMPED;
-	record->is_flush = at[AT_FLAGS] & RECORD_FLUSH;
+	record->large = (uint8_t)((flags & RECORD_PART ? ITEM_PART : 0) |
+				  (flags & RECORD_MANIFEST ? ITEM_MANIFEST : 0));
+	record->is_tombstone = flags & RECORD_TOMBSTONE;
+	record->is_stamped = flags & RECORD_STAMPED;
+	record->is_flush = flags & RECORD_FLUSH;
 	record->key = at + SYNC_RECORD_HEADER_SIZE;
 	record->value = record->key + record->key_size;
 	record_size = SYNC_RECORD_HEADER_SIZE + (size_t)record->key_size + record->value_size;
 	if (record_size > size ||
-	    (at[AT_FLAGS] & RECORD_CLIENT_FLAGS && !split_client_flags(record, record->value_size)))
+	    (flags & RECORD_CLIENT_FLAGS && !split_client_flags(record, record->value_size)))
 		return 0;
 	return record_is_valid(record) ? record_size : 0;
 }
 
-static bool records_are_valid(const struct sync_batch *batch)
+/* The record at 'at' of which 'size' bytes are there. Returns its size, 0 when it is malformed. Most records have no flags, and in a
+ * flattened caller the compiler makes a short path for those.
+ */
+static size_t read_record(const uint8_t *at, size_t size, struct record *record)
+{
+	if (size < SYNC_RECORD_HEADER_SIZE)
+		return 0;
+	return at[AT_FLAGS] == 0 ? read_with_flags(at, size, record, 0)
+				 : read_with_flags(at, size, record, at[AT_FLAGS]);
+}
+
+__attribute__((flatten)) static bool records_are_valid(const struct sync_batch *batch)
 {
 	struct record record;
 	size_t offset = 0;
@@ -209,7 +237,8 @@ int sync_batch_decode(struct sync_batch *batch, const struct sync_frame *frame)
 	return records_are_valid(batch) ? 0 : -EINVAL;
 }
 
-bool sync_batch_next(const struct sync_batch *batch, size_t *offset, struct record *record)
+__attribute__((flatten)) bool sync_batch_next(const struct sync_batch *batch, size_t *offset,
+					      struct record *record)
 {
 	size_t size = read_record(batch->records + *offset, batch->records_size - *offset, record);
 

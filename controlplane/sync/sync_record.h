@@ -72,6 +72,9 @@ void sync_batch_writer_init(struct sync_batch_writer *writer, uint8_t *bytes, si
 
 /* False, and nothing changed, when the record does not fit any more. */
 bool sync_batch_writer_add(struct sync_batch_writer *writer, const struct record *record);
+/* Adds the records of 'count' items, which must fit. */
+void sync_batch_writer_add_items(struct sync_batch_writer *writer, const struct item *const *items,
+				 uint32_t count);
 
 /* Completes the frame: 'batch' says job, attempt, partition and first. Returns its size. */
 size_t sync_batch_writer_finish(struct sync_batch_writer *writer, const struct sync_batch *batch);
