@@ -49,6 +49,26 @@ static inline uint64_t checksum_tail(const void *at, size_t count)
 #endif
 }
 
+#define CHECKSUM_BLOCK_SIZE 64u
+
+/* Adds up the halves of all words in 'count' blocks. Whole words may overflow: their sum less that of the upper halves is still the sum of
+ * the lower ones.
+ */
+static inline uint64_t checksum_of_blocks(const uint8_t *at, size_t count)
+{
+	uint64_t __attribute__((vector_size(16))) words, whole = { 0 }, high = { 0 };
+
+	for (; count > 0; count--, at += CHECKSUM_BLOCK_SIZE) {
+		for (size_t i = 0; i < CHECKSUM_BLOCK_SIZE; i += sizeof(words)) {
+			memcpy(&words, at + i, sizeof(words));
+			whole += words;
+			high += words >> 32;
+		}
+	}
+	whole += high - (high << 32);
+	return whole[0] + whole[1];
+}
+
 /* 'sum' (under 2^48: a few words, or what this function returned) plus the 'size' bytes at
  * 'bytes', which stand at an even offset of what is summed. At most 64 KB per sum.
  */
@@ -62,6 +82,11 @@ static inline uint64_t checksum_add(uint64_t sum, const void *bytes, size_t size
 		if (size > 0)
 			memcpy(&word, at, size);
 		return sum + (word & UINT32_MAX) + (word >> 32);
+	}
+	if (size >= 2 * CHECKSUM_BLOCK_SIZE) {
+		sum += checksum_of_blocks(at, size / CHECKSUM_BLOCK_SIZE);
+		at += size - size % CHECKSUM_BLOCK_SIZE;
+		size %= CHECKSUM_BLOCK_SIZE;
 	}
 	/* Halves of 32 bits cannot overflow 64 bits, so there is no carry to wait for. */
 	for (; size >= 16; size -= 16, at += 16) {

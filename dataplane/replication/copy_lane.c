@@ -8,6 +8,8 @@
 #include <string.h>
 
 #include "dataplane/replication/copy_window.h"
+#include "storage/bytes.h"
+#include "storage/item.h"
 
 /* Without borrowing, a lane holds so many full payloads, up to so many bytes. */
 #define PAYLOADS_MIN 128u
@@ -380,6 +382,26 @@ bool copy_lane_put(struct copy_lane *lane, struct copy_name name,
 	if (wire_copy_record_size(record) <= record_size_max(lane))
 		return put_whole(lane, name, record, turn);
 	return put_in_pieces(lane, name, record, turn);
+}
+
+bool copy_lane_put_item(struct copy_lane *lane, struct copy_name name, const struct item *item)
+{
+	const uint32_t size = item_payload_size(item);
+	uint8_t *at;
+
+	if (lane->size == 0 || !fits(lane, name, WIRE_COPY_RECORD_SIZE + size + WIRE_COPY_TAG_SIZE))
+		return false;
+	at = add_record(lane, name, WIRE_COPY_RECORD_SIZE + size);
+	at = wire_copy_record_write_head(
+		at, &(struct wire_copy_record){ .kind = WIRE_COPY_PUT,
+						.marks = item_flags(item) & ITEM_MARKS,
+						.key_size = item->key_size,
+						.value_size = (uint16_t)item_body_size(item),
+						.client_flags = item_client_flags(item),
+						.version = item->version,
+						.expires_at_ms = item_expires_at_ms(item) });
+	bytes_copy(at, item->bytes, size);
+	return true;
 }
 
 bool copy_lane_put_backlog(struct copy_lane *lane, struct copy_name name,

@@ -82,6 +82,12 @@ bool copy_lane_is_cramped(const struct copy_lane *lane, uint32_t share);
 bool copy_lane_join_answer(struct copy_lane *lane, struct copy_name name, uint64_t version,
 			   uint64_t tag);
 
+/* Adds the PUT of an item that is neither large nor stamped, straight from the item. False: no COPY is open that has room for it and for its
+ * answer, and nothing was added.
+ */
+struct item;
+bool copy_lane_put_item(struct copy_lane *lane, struct copy_name name, const struct item *item);
+
 /* Makes sure that a COPY is sent that was closed in this turn or later, though it may be empty: its acknowledgement tells that the other node still takes
  * what is sent. False: no room.
  */

@@ -49,24 +49,30 @@ static __rte_noinline void tell_answer(const struct core *core, uint32_t i, uint
 /* The write 'version' is in the open COPY of the lane, so its reply has to wait for that lane. Noting this here spares copy_wait_note() its
  * judgement.
  */
-static void await_write(struct replication *replication, struct copy_out *out, uint64_t version)
+static inline void await_write(struct replication *replication, struct copy_out *out,
+			       uint64_t version)
 {
 	if (copy_lane_done(out->stream.lane) >= out->marked_turn)
 		copy_out_move_mark(out, version, replication->turn);
 	copy_need_add(&replication->noted, out->way, out->stream.name.partition);
 }
 
+/* Whether the answer to operation 'i' of the batch is OK with its version, and tells nothing else. */
+static bool is_plain_answer(const struct core *core, uint32_t i, const uint8_t *answer)
+{
+	return answer[WIRE_AT_REPLY_STATUS] == WIRE_OK &&
+	       wire_get_u32(answer + 4) != sizeof(uint64_t) &&
+	       (!wire_tells_cas(&core->batch.ops[i].wire) ||
+		copy_wait_version(core, i, answer) == wire_get_u64(answer + 8));
+}
+
 /* Of operation 'i' of the batch. */
-static void tell_backups(const struct core *core, uint32_t i, uint64_t tag, const uint8_t *answer)
+static __rte_always_inline void tell_backups(const struct core *core, uint32_t i, uint64_t tag,
+					     const uint8_t *answer, bool is_plain)
 {
 	struct replication *replication = core->replication;
 	struct copy_outs *outs = &replication->out[core->batch.keys.keys[i].partition];
 	const uint64_t version = wire_get_u64(answer + 8);
-	/* The answer is OK with its version, and tells nothing else. */
-	const bool is_plain = answer[WIRE_AT_REPLY_STATUS] == WIRE_OK &&
-			      wire_get_u32(answer + 4) != sizeof(uint64_t) &&
-			      (!wire_tells_cas(&core->batch.ops[i].wire) ||
-			       copy_wait_version(core, i, answer) == version);
 	bool is_noted = !replication->settings.answers_at_once;
 
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
@@ -90,12 +96,13 @@ void copy_recall_note(const struct core *core, struct request *request, uint32_t
 {
 	const struct wire_header *wire = &request->view->wire;
 	const struct request_op *op = &core->batch.ops[i];
+	const uint64_t tag = tag_of(wire->token, wire->sequence, request->executed++);
 
-	if (op->refusal == WIRE_OK && wire_opcode_rule(op->wire.opcode)->is_write &&
-	    answer[WIRE_AT_REPLY_STATUS] != WIRE_RETRY)
-		tell_backups(core, i, tag_of(wire->token, wire->sequence, request->executed),
-			     answer);
-	request->executed++;
+	if (likely(op->wire.opcode == WIRE_SET && answer[WIRE_AT_REPLY_STATUS] == WIRE_OK))
+		tell_backups(core, i, tag, answer, true);
+	else if (op->refusal == WIRE_OK && wire_opcode_rule(op->wire.opcode)->is_write &&
+		 answer[WIRE_AT_REPLY_STATUS] != WIRE_RETRY)
+		tell_backups(core, i, tag, answer, is_plain_answer(core, i, answer));
 }
 
 bool copy_recall_may_forward(const struct core *core, uint32_t partition)

@@ -2,6 +2,7 @@
 /* From writes of a partition to records of a lane. */
 #include "dataplane/replication/copy_stream.h"
 
+#include <rte_common.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -98,7 +99,20 @@ static void put_parts(struct copy_stream *stream, uint64_t id, uint32_t count, u
 	put(stream, &record);
 }
 
-static void put_write(struct copy_stream *stream, const struct item *item, const struct item *old)
+/* Whether the item is neither large nor stamped, and has another value than 'old'. That is so for most writes. */
+static bool is_plain_and_new(const struct item *item, const struct item *old)
+{
+	const uint32_t size = item_body_size(item);
+
+	if ((item_flags(item) & (ITEM_LARGE | ITEM_STAMPED)) || (old && item_is_stamped(old)))
+		return false;
+	return !old || item_body_size(old) != size ||
+	       (size >= 8 && memcmp(item_value(old), item_value(item), 8) != 0) ||
+	       memcmp(item_value(old), item_value(item), size) != 0;
+}
+
+static __rte_noinline void put_write(struct copy_stream *stream, const struct item *item,
+				     const struct item *old)
 {
 	if (keeps_value(stream, item, old))
 		put_touch(stream, item);
@@ -139,8 +153,14 @@ static struct copy_stream *in_order(struct copy_stream *stream)
 static void on_put(struct partition_listener *listener, const struct item *item,
 		   const struct item *old)
 {
+	const bool is_plain = is_plain_and_new(item, old);
+
 	FOR_EACH_IN_ORDER(listener)
-	put_write(stream, item, old);
+	{
+		if (!is_plain || !stream->is_needed || stream->is_broken ||
+		    !copy_lane_put_item(stream->lane, stream->name, item))
+			put_write(stream, item, old);
+	}
 }
 
 static void on_removed(struct partition_listener *listener, const struct item *item,

@@ -304,6 +304,11 @@ static __rte_always_inline void note(struct core *core, uint32_t first, uint32_t
 	}
 }
 
+static bool are_all_noted(uint64_t noted_ops, uint32_t first, uint32_t end)
+{
+	return first == end || ~noted_ops >> first << (64 - (end - first)) == 0;
+}
+
 void copy_wait_note(struct core *core, const struct request *request, uint32_t first, uint32_t end,
 		    const uint8_t *answer)
 {
@@ -311,7 +316,7 @@ void copy_wait_note(struct core *core, const struct request *request, uint32_t f
 		copy_send_end_leases(core);
 	if (unlikely(request->tells_cas))
 		note(core, first, end, answer, true);
-	else
+	else if (!are_all_noted(core->replication->noted_ops, first, end))
 		note(core, first, end, answer, false);
 	core->replication->noted_ops = 0;
 }

@@ -169,15 +169,22 @@ static inline size_t wire_copy_record_size(const struct wire_copy_record *record
 	return (size_t)WIRE_COPY_RECORD_SIZE + record->key_size + record->value_size;
 }
 
-/* Writes wire_copy_record_size() bytes; returns the byte behind them. */
-static inline uint8_t *wire_copy_record_write(uint8_t *at, const struct wire_copy_record *record)
+/* Writes a record without key and value; returns where these belong. */
+static inline uint8_t *wire_copy_record_write_head(uint8_t *at,
+						   const struct wire_copy_record *record)
 {
 	wire_put_u64(at, (uint64_t)record->kind << 56 | (uint64_t)record->flags << 48 |
 				 (uint64_t)record->value_size << 32 | record->client_flags);
 	wire_put_u64(at + 8, record->version);
 	wire_put_u64(at + 16, (uint64_t)record->key_size << 56 | (uint64_t)record->marks << 48 |
 				      record->expires_at_ms);
-	at += WIRE_COPY_RECORD_SIZE;
+	return at + WIRE_COPY_RECORD_SIZE;
+}
+
+/* Writes wire_copy_record_size() bytes; returns the byte behind them. */
+static inline uint8_t *wire_copy_record_write(uint8_t *at, const struct wire_copy_record *record)
+{
+	at = wire_copy_record_write_head(at, record);
 	if (record->key_size > 0)
 		memcpy(at, record->key, record->key_size);
 	at += record->key_size;
