@@ -9,6 +9,7 @@ import statistics
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
+from benchmark import instructions
 from benchmark.machine import eal_memory
 from benchmark.move_round import CALM_S, Figures, GodwitRounds, medians
 from benchmark.moves import data_of, judge, rig_of
@@ -175,6 +176,11 @@ def set_cycles(run: Run) -> Figures:
                   f"this build x {row['ratio_to_release']:.3f}", flush=True)
         else:
             print("bench: this clone lacks the last release, so there is no ratio to it: `git fetch --unshallow` gets it")
+    counts = instructions.count_in(program, "--lcores", f"0@{run.server_cpu}", "--no-huge", "-m", CYCLES_MEMORY_MB, "--no-shconf",
+                                   "--no-pci", "--no-telemetry", "--log-level", 3, "--", instructions.KEYS, 16, 1)
+    print("  owner and backup, for each of 16 SETs: " + ", ".join(f"{name} {count:,.0f}" for name, count in sorted(counts.items())))
+    found["set16"] |= counts
+    run.efficiency["copy_set16_instructions"] = counts["instructions"]
     return {"set_cycles": found}
 
 

@@ -19,7 +19,9 @@ EFFICIENCY = {"get1_cycles_ratio": (1.0, 0.88), "get16_cycles_ratio": (1.0, 0.86
               "move_writes_p99_ms": (10, 2),
               "items_to_memcached": (1.0, 1.15), "idle_resident_mb": (30, 15), "idle_cpu_percent": (0.3, 0.1),
               "copy_set1_cycles_ratio": (0.92, 0.69), "copy_set16_cycles_ratio": (0.85, 0.61),
-              "hashed_32_instructions": (1250, 1050)}
+              "hashed_32_instructions": (1250, 1050), "new16_instructions": (1300, 1000), "copy_set16_instructions": (2250, 1900),
+              "mixed_cycles_ratio": (0.92, 0.8), "arrival_p99_ms": (2, 0.5), "first_move_cpu_ratio": (0.6, 0.3),
+              "million_items_in_320m": (2.3, 3.3)}
 BYPASS = "memif, no kernel"
 LOST_SHARE_MAX = 0.03
 

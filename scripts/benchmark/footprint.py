@@ -20,6 +20,7 @@ POLL_S = 0.1
 SMALL_BATCH, MIXED_BATCH = 5000, 100
 MILLIONS = (4, 5, 6, 7, 8)
 ROOMY_MB = 2048
+LIMITS_MB, KEYS_PER_MB = (160, 240, 320, 480), 13_000
 RESIDENT_MB = (70, 280)
 # Values of 20 to 2,000 bytes, as many in each doubling. A key has the size at its number modulo the count, a prime.
 SIZES = [int(math.exp(size)) for size in map(random.Random(1).uniform, [math.log(20)] * 9973, [math.log(2000)] * 9973)]
@@ -36,15 +37,19 @@ def row_of(figure: str, name: str) -> str:
     return figure if name == GODWIT else f"{figure}_{name}"
 
 
+def store_small(peer: Cache, start: int, end: int) -> None:
+    for first in range(start, end, SMALL_BATCH):
+        keys = range(first, min(first + SMALL_BATCH, end))
+        peer.store(keys, [VALUE_SIZE] * len(keys))
+
+
 def bytes_per_item(run: Run, name: str) -> list[float]:
     """Beside key and value, with all of the process, at each of MILLIONS."""
     found, stored = [], 0
     with cache(run, name, ROOMY_MB) as peer:
         for millions in MILLIONS:
             count = millions * 1_000_000 // run.fewer_keys
-            for first in range(stored, count, SMALL_BATCH):
-                keys = range(first, min(first + SMALL_BATCH, count))
-                peer.store(keys, [VALUE_SIZE] * len(keys))
+            store_small(peer, stored, count)
             stored = count
             if peer.count() != count:
                 raise Failed(f"{name} holds {peer.count()} of {count} items")
@@ -130,6 +135,18 @@ def measure_full(run: Run) -> None:
     found = [compare(run, "full", resident_mb, functools.partial(fill, resident_mb)) for resident_mb in RESIDENT_MB]
     if MEMCACHED in found[0]:
         run.efficiency["items_to_memcached"] = min(each[GODWIT].items_per_mb() / each[MEMCACHED].items_per_mb() for each in found)
+
+
+def measure_limit(run: Run) -> None:
+    """The limits span more than one doubling of the index."""
+    found = run.others["small_items_by_limit"] = {}
+    for limit_mb in LIMITS_MB:
+        with cache(run, GODWIT, limit_mb, "node.memory_max") as peer:
+            store_small(peer, 0, limit_mb * KEYS_PER_MB)
+            full = Full(limit_mb, peer.server.settled_resident_bytes(POLL_S) / MB, peer.count(), None)
+        print(f"  node.memory_max={limit_mb}M: {full.items:9,d} small items, resident {full.resident_mb:.0f} MB", flush=True)
+        found[limit_mb] = dataclasses.asdict(full)
+    run.efficiency["million_items_in_320m"] = found[320]["items"] / 1e6
 
 
 def measure_misses(run: Run) -> None:

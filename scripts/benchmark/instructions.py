@@ -24,19 +24,25 @@ GROWTH_MAX = 0.03
 RECORD = "run `make record-instructions` with the same CC, and commit tests/bench/instructions.json"
 
 
-def count(build: pathlib.Path) -> dict[str, float]:
-    """Instructions of one operation, by test."""
+def count_in(program: str, *arguments: object) -> dict[str, float]:
+    """Instructions of one operation, by the names that the program gives its counts."""
     if not shutil.which("valgrind"):
         raise Failed("valgrind counts the instructions, and is missing: `scripts/install-deps test` installs it")
     counts = {}
     with tempfile.TemporaryDirectory(prefix="godwit-instructions.") as folder:
         # valgrind 3.19 cannot read the debug information of clang 14
-        output_of(["objcopy", "--strip-debug", program_of(build, "bench_cycles"), f"{folder}/program"])
+        output_of(["objcopy", "--strip-debug", program, f"{folder}/program"])
         output_of(["valgrind", "--quiet", "--tool=callgrind", "--instr-atstart=no", "--collect-atstart=no",
-                   f"--callgrind-out-file={folder}/counts", f"{folder}/program", str(KEYS), str(SLICES)])
+                   f"--callgrind-out-file={folder}/counts", f"{folder}/program", *map(str, arguments)])
         for path in pathlib.Path(folder).glob("counts.*"):
             if found := re.search(r"Client Request: (\w+) (\d+)$.*^totals: (\d+)", path.read_text(), re.MULTILINE | re.DOTALL):
                 counts[found[1]] = round(int(found[3]) / int(found[2]), 1)
+    return counts
+
+
+def count(build: pathlib.Path) -> dict[str, float]:
+    """The same for TESTS."""
+    counts = count_in(program_of(build, "bench_cycles"), KEYS, SLICES)
     if missing := [test for test in TESTS if not counts.get(test)]:
         raise Failed(f"callgrind counted nothing for {', '.join(missing)}")
     return {test: counts[test] for test in TESTS}

@@ -3,7 +3,7 @@
 
 The server gets the first CPU, the generator the second. Parts (--only):
 
-    cycles       cycles and instructions of an operation in one process, beside the last release and an echo
+    cycles       cycles and instructions of an operation in one process, beside the last release and an echo; waits while an index grows
     peak         throughput over memif, bypassing the kernel, each figure between two echoes of the same frames
     latency      at half the peak, and up to the knee
     big          8 million keys: memory per item, and GETs that miss every cache
@@ -14,6 +14,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     idle         CPU time and memory of nodes without requests, alone and in clusters, beside memcached, Redis and Valkey
     bytes        resident bytes for each of 4 to 8 million small items, beside the same
     full         items in a full cache of 70 and 280 MB, beside the same
+    limit        small items in a cache under node.memory_max
     misses       miss ratio of a skewed load in 70 MB, beside the same
     large        latency of small GETs beside values of 1 MB
     copies       what a backup costs: the speed of a new copy, cycles of a SET, and requests through the kernel
@@ -23,6 +24,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     stages       cycles of a request by stages of a burst
     moves        partitions move between two nodes that serve: over memif, and through the kernel beside Redis and Valkey
     move_ratios  the cost and the speed of moving small items, beside the last release
+    arrivals     a first move, a join and a failover into an index that has to grow, beside the last release
     migration    the same rounds, idle and over af_packet, compared with aims; scripts/bench-migration runs only this part
     timeline     latency while partitions move
     plots        draws batches, latency, production, moves and timeline from the result, as SVG
@@ -42,10 +44,11 @@ import subprocess
 import sys
 
 from benchmark import figures
+from benchmark.arrivals import ARRIVAL_ROWS, measure_arrivals
 from benchmark.clients import PROTOCOLS, measure_clients
 from benchmark.copies import COPY_ROWS, measure_copies
 from benchmark.cycles import measure_cycles
-from benchmark.footprint import measure_bytes, measure_full, measure_misses
+from benchmark.footprint import measure_bytes, measure_full, measure_limit, measure_misses
 from benchmark.fronts import measure_fronts
 from benchmark.idle import measure_idle
 from benchmark.kernel import kernel, measure_kernel
@@ -99,7 +102,7 @@ PARTS = {"cycles": measure_cycles, "peak": measure_peak, "latency": measure_late
          "misses": measure_misses, "large": measure_large, "copies": measure_copies, "secure": measure_secure,
          "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "moves": measure_moves,
          "move_ratios": measure_move_ratios, "migration": measure_migration, "timeline": measure_timeline,
-         "production": measure_production, "plots": draw_plots}
+         "arrivals": measure_arrivals, "limit": measure_limit, "production": measure_production, "plots": draw_plots}
 
 
 def numbers(text: str) -> list[int]:
@@ -128,7 +131,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--protocols", type=lambda text: text.split(","), default=list(PROTOCOLS),
                         help=f"of the part clients ({','.join(PROTOCOLS)})")
     moves = parser.add_argument_group("of the parts moves, migration and copies")
-    rows = [*ROWS, *COPY_ROWS]
+    rows = [*ROWS, *COPY_ROWS, *ARRIVAL_ROWS]
     moves.add_argument("--rows", type=lambda text: rows if text == "all" else text.split(","), default=[],
                        help=f"all, or some of {', '.join(rows)} (all but kernel-v100, valkey-v100 and redis-v100)")
     moves.add_argument("--fewer-keys", type=int, default=1, metavar="N", help="divide the keys by N, to try the rows out")

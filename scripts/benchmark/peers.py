@@ -78,10 +78,10 @@ class RedisCache(Cache):
         return int(self.ask_all(b"DBSIZE\r\n").split()[0][1:])
 
 
-def server_of(run: Run, folder: pathlib.Path, name: str, limit_mb: int) -> Server:
+def server_of(run: Run, folder: pathlib.Path, name: str, limit_mb: int, option: str = "storage.memory") -> Server:
     """With one thread that serves, and otherwise as it comes."""
     if name == GODWIT:
-        options = {**SOCKET_PORT, "storage.mode": "cache", "storage.memory": f"{limit_mb}M", "storage.huge_pages": "off",
+        options = {**SOCKET_PORT, "storage.mode": "cache", option: f"{limit_mb}M", "storage.huge_pages": "off",
                    "memcached.listen": f"127.0.0.1:{MEMCACHED_PORT}", "memcached.threads": 0, **run.node_options}
         server = godwitd(folder, run.node_build, options)
         server.ready = lambda _: is_listening(MEMCACHED_PORT)
@@ -93,8 +93,8 @@ def server_of(run: Run, folder: pathlib.Path, name: str, limit_mb: int) -> Serve
 
 
 @contextlib.contextmanager
-def cache(run: Run, name: str, limit_mb: int) -> Iterator[Cache]:
-    """'limit_mb' is what its own option for memory says."""
+def cache(run: Run, name: str, limit_mb: int, option: str = "storage.memory") -> Iterator[Cache]:
+    """'limit_mb' is what its own option for memory says; that of a node is 'option'."""
     kind = Cache if name in (GODWIT, MEMCACHED) else RedisCache
-    with run.folder() as folder, server_of(run, folder, name, limit_mb) as server, contextlib.closing(kind(server)) as found:
+    with run.folder() as folder, server_of(run, folder, name, limit_mb, option) as server, contextlib.closing(kind(server)) as found:
         yield found

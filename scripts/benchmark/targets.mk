@@ -18,7 +18,7 @@ $(BUILD)/tests/bench/sized_load: tests/bench/sized_load.c $(LIB_CLIENT)
 # With this, the program brings its own functions in place of a socket port.
 BENCH_OWN_PORT := -Wl,--wrap=port_datagrams_receive,--wrap=port_datagrams_transmit,--wrap=port_datagrams_take_refused
 BENCH_NODE := $(BUILD)/obj/tests/bench/bench_node.o $(LIB_DATAPLANE) $(LIB_STORAGE)
-BENCH_CYCLES := $(BUILD)/obj/tests/bench/bench_cycles.o $(BUILD)/obj/tests/unit/unit_eal.o $(BENCH_NODE)
+BENCH_CYCLES := $(BUILD)/obj/tests/bench/bench_cycles.o $(BUILD)/obj/tests/bench/bench_arrival.o $(BUILD)/obj/tests/unit/unit_eal.o $(BENCH_NODE)
 
 $(BUILD)/tests/bench/bench_core: $(BUILD)/obj/tests/bench/bench_core.o $(BENCH_NODE)
 $(BUILD)/tests/bench/bench_cycles: $(BENCH_CYCLES)

@@ -3,6 +3,8 @@
  * workers on memif ports. One thread is all of the workers, their clients and their switch. The cases take turns, so they meet the same pace of
  * the machine. Prints JSON, with medians over the third of the rounds that others disturbed least.
  *
+ * Under callgrind it counts the instructions of owner and backup instead.
+ *
  * This file is compiled against the last release too, with BENCH_OF_RELEASE.
  *
  * Usage: bench_copies EAL-ARGUMENTS -- KEYS OPERATIONS-IN-A-DATAGRAM ROUNDS
@@ -13,6 +15,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include <urcu-qsbr.h>
+#include <valgrind/callgrind.h>
 
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/worker/core_loop.h"
@@ -31,7 +34,9 @@
 #define TOKEN UINT64_C(0x70ce)
 /* A turn that takes longer was interrupted, and counts as the one before it. */
 #define TURN_US_MAX 700u
-#define PATIENCE_S 10u
+/* Under callgrind the clocks are so much slower, or the work of timers would count too often. */
+#define SLOWNESS (RUNNING_ON_VALGRIND ? 200u : 1u)
+#define PATIENCE_S (10u * SLOWNESS)
 /* No lease ends while the other cases are loaded or measured. */
 #define LEASE_MS 3600000u
 
@@ -108,7 +113,11 @@ static void set_routes(enum kind kind, enum role role)
 	}
 	table->peers[other].token_in = TOKEN + other;
 	table->peers[other].token_out = TOKEN + role;
+#ifdef BENCH_OF_RELEASE
+	table->peers[other].datagram_size_max = UNIT_NODE_DATAGRAM_MAX;
+#else
 	route_peer_set_sizes(&table->peers[other], UNIT_NODE_DATAGRAM_MAX, 0, false);
+#endif
 	if (kind == SEALED) {
 		table->secrets = (struct peer_secrets){ 1, { "a key" }, { { (uint8_t)role } } };
 		table->peers[other].life = (struct peer_life){ { (uint8_t)other } };
@@ -128,9 +137,11 @@ static struct unit_client open_session(struct core *core, uint32_t number, uint1
 	greeting.challenge = answer.challenge;
 	require(session_hello(core->sessions, &greeting, core->now_ms, &answer) == SESSION_GRANTED,
 		"no session");
-	return (struct unit_client){
-		CLIENT_IPV4, port, answer.session_id, answer.token, 0, number
-	};
+	return (struct unit_client){ .ipv4 = CLIENT_IPV4,
+				     .port = port,
+				     .session_id = answer.session_id,
+				     .token = answer.token,
+				     .node = number };
 }
 
 static void create_node(enum kind kind, enum role role)
@@ -148,7 +159,7 @@ static void create_node(enum kind kind, enum role role)
 	core = node->unit.cores[0];
 	replay_table_destroy(core->replay);
 	require(replay_table_create(&core->replay, NULL) == 0, "no memory");
-	core_clock_init(&core->clock, core_clock_epoch(), rte_rdtsc(), rte_get_tsc_hz());
+	core_clock_init(&core->clock, core_clock_epoch(), rte_rdtsc(), rte_get_tsc_hz() * SLOWNESS);
 	core->now_ms = core_clock_now_ms(&core->clock, rte_rdtsc());
 	for (uint32_t i = 0; i < SESSIONS; i++)
 		node->clients[i] = open_session(core, number, (uint16_t)(5000 + i));
@@ -184,7 +195,9 @@ static uint32_t turn(struct node *node)
 	uint64_t start = rte_rdtsc(), cycles;
 	uint32_t replies = 0, count;
 
+	CALLGRIND_TOGGLE_COLLECT;
 	core_turn(node->unit.cores[0]);
+	CALLGRIND_TOGGLE_COLLECT;
 	cycles = rte_rdtsc() - start;
 	if (cycles < rte_get_tsc_hz() / 1000000 * TURN_US_MAX)
 		node->turn_cycles = cycles;
@@ -430,6 +443,22 @@ static const struct bench_copies_calls *calls_of(enum kind kind)
 	return kind == RELEASE ? &bench_copies_calls_of_release : &bench_copies_calls;
 }
 
+/* Callgrind writes a file that has the name and the number of SETs. */
+static void count_instructions(enum kind kind, const char *name)
+{
+	char label[64];
+
+	calls_of(kind)->start(kind, keys, op_count);
+	calls_of(kind)->run_round(kind);
+	CALLGRIND_START_INSTRUMENTATION;
+	for (uint32_t i = 0; i < rounds; i++)
+		calls_of(kind)->run_round(kind);
+	snprintf(label, sizeof(label), "%s %u", name, rounds * ROUND_SETS);
+	CALLGRIND_DUMP_STATS_AT(label);
+	CALLGRIND_STOP_INSTRUMENTATION;
+	calls_of(kind)->stop(kind);
+}
+
 int main(int argc, char **argv)
 {
 	const uint32_t kind_count = calls_of(RELEASE) ? KIND_COUNT : RELEASE;
@@ -443,6 +472,12 @@ int main(int argc, char **argv)
 	require(keys > 0 && op_count > 0 && op_count <= 16 && rounds > 0 && rounds <= ROUNDS_MAX,
 		"needs a key or more, 1 to 16 operations, and 1 to 1000 rounds");
 	rcu_register_thread();
+	if (RUNNING_ON_VALGRIND) {
+		count_instructions(COPIED, "instructions");
+		if (kind_count > RELEASE)
+			count_instructions(RELEASE, "release_instructions");
+		return 0;
+	}
 	for (uint32_t kind = 0; kind < kind_count; kind++)
 		calls_of(kind)->start(kind, keys, op_count);
 	for (uint32_t i = 0; i < rounds; i++) {

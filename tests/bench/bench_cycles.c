@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What a worker spends on an operation between receiving and transmitting: cycles, or under callgrind instructions.
  *
- * Usage: bench_cycles [--sealed] [KEYS [ROUNDS]]
+ * Usage: bench_cycles [--sealed | --mixed | --arrival] [KEYS [ROUNDS]]
  *
  * One thread gives full bursts to this build, to the last release if that is linked in, and to an echo. They take turns of a few
  * milliseconds, so all meet the same moods of the machine. A turn has slices of one grace period, so each slice has its share of freeing. The
@@ -9,6 +9,8 @@
  * the ratios within a round, over the third of the rounds that others disturbed least.
  *
  * With --sealed, two workers of this build take turns. Each has 1,000 sessions, which are in clear at one and sealed at the other.
+ *
+ * With --mixed, items have many sizes and an expiry. With --arrival, it measures waits instead: see bench_arrival.h.
  *
  * Under callgrind it also counts whole turns of 32 workers behind a card that spreads packets by a hash.
  */
@@ -24,6 +26,7 @@
 #include "dataplane/worker/core_burst.h"
 #include "dataplane/worker/core_loop.h"
 #include "storage/prng.h"
+#include "tests/bench/bench_arrival.h"
 #include "tests/bench/bench_median.h"
 #include "tests/bench/bench_node.h"
 #include "tests/unit/unit.h"
@@ -52,15 +55,31 @@ struct round {
 	double sum;
 };
 
-static const struct {
-	const char *name;
+struct test {
+	const char *name; /* NULL ends a list */
 	struct bench_request request;
-} tests[] = {
-	{ "get1", { WIRE_GET, 1 } },
-	{ "get16", { WIRE_GET, 16 } },
-	{ "set1", { WIRE_SET, 1 } },
-	{ "set16", { WIRE_SET, 16 } },
+	bool has_new_keys; /* they are deleted after each slice */
 };
+
+#define TESTS_MAX 5u
+
+static const struct test small_tests[TESTS_MAX + 1] = {
+	{ "get1", { WIRE_GET, 1 }, false },  { "get16", { WIRE_GET, 16 }, false },
+	{ "set1", { WIRE_SET, 1 }, false },  { "set16", { WIRE_SET, 16 }, false },
+	{ "new16", { WIRE_SET, 16 }, true },
+};
+
+static const struct test mixed_tests[TESTS_MAX + 1] = {
+	{ "get1", { WIRE_GET, 1 }, false },
+	{ "get8", { WIRE_GET, 8 }, false },
+	{ "set1", { WIRE_SET, 1 }, false },
+	{ "set8", { WIRE_SET, 8 }, false },
+};
+
+static const struct test *tests_of(const struct subject *subject)
+{
+	return subject->node.is_mixed ? mixed_tests : small_tests;
+}
 
 /* ---- the echo ---- */
 
@@ -87,7 +106,9 @@ static uint32_t echo_turn(struct bench_node *node, struct rte_mbuf **mbufs)
 	return op_count;
 }
 
-static const struct bench_node_calls echo_calls = { do_nothing, echo_turn, do_nothing };
+static const struct bench_node_calls echo_calls = { .start = do_nothing,
+						    .turn = echo_turn,
+						    .pass_time = do_nothing };
 
 /* ---- many sessions, in clear or sealed ---- */
 
@@ -205,9 +226,32 @@ static double mean(double *bursts, uint32_t count)
 	return sum / taken;
 }
 
-/* Cycles per operation. */
-static double run_slice(struct subject *subject, struct bench_request request)
+static void write_burst(struct subject *subject, struct bench_request request, uint64_t *next_key,
+			struct rte_mbuf **mbufs)
 {
+	for (uint32_t i = 0; i < BENCH_BURST; i++) {
+		bench_node_ask(&subject->node, request, next_key, mbufs[i]);
+		if (subject->crowd)
+			give_to_crowd(subject, mbufs[i]);
+	}
+}
+
+static void delete_keys(struct subject *subject, uint64_t first, uint64_t end)
+{
+	while (first < end) {
+		struct rte_mbuf **mbufs = bench_burst();
+
+		write_burst(subject, (struct bench_request){ WIRE_DELETE, 16 }, &first, mbufs);
+		subject->calls->turn(&subject->node, mbufs);
+	}
+}
+
+/* Cycles per operation. */
+static double run_slice(struct subject *subject, const struct test *test)
+{
+	const struct bench_request request = test->request;
+	const uint64_t first_new = KEYS_MAX + (uint64_t)subject->node.sequence * SLICE_OPS;
+	uint64_t next_key = first_new;
 	const uint32_t burst_ops = BENCH_BURST * request.op_count;
 	struct rte_mbuf **mbufs = bench_burst();
 	struct bench_node *node = &subject->node;
@@ -217,12 +261,7 @@ static double run_slice(struct subject *subject, struct bench_request request)
 		uint64_t start;
 		uint32_t ok_count;
 
-		for (uint32_t i = 0; i < BENCH_BURST; i++) {
-			bench_node_write(node, request, mbufs[i]);
-			bench_node_renew(node, request, rte_pktmbuf_mtod(mbufs[i], uint8_t *));
-			if (subject->crowd)
-				give_to_crowd(subject, mbufs[i]);
-		}
+		write_burst(subject, request, test->has_new_keys ? &next_key : NULL, mbufs);
 		start = rte_rdtsc_precise();
 		CALLGRIND_TOGGLE_COLLECT;
 		ok_count = subject->calls->turn(node, mbufs);
@@ -232,31 +271,32 @@ static double run_slice(struct subject *subject, struct bench_request request)
 			bench_fail("an operation was not answered OK");
 	}
 	subject->calls->pass_time(node);
+	delete_keys(subject, first_new, next_key);
 	return mean(bursts, SLICE_OPS / burst_ops) / burst_ops;
 }
 
-static void warm(struct subject *subject, struct bench_request request)
+static void warm(struct subject *subject, const struct test *test)
 {
 	for (uint32_t i = 0; i < SLICES_TO_WARM; i++)
-		run_slice(subject, request);
+		run_slice(subject, test);
 }
 
-static double take_turn(struct subject *subject, struct bench_request request)
+static double take_turn(struct subject *subject, const struct test *test)
 {
 	double least = INFINITY;
 
-	warm(subject, request);
+	warm(subject, test);
 	for (uint32_t i = 0; i < SLICES_TIMED; i++)
-		least = fmin(least, run_slice(subject, request));
+		least = fmin(least, run_slice(subject, test));
 	return least;
 }
 
-static void run_rounds(struct subject *subjects, uint32_t subject_count,
-		       struct bench_request request, struct round *rounds, uint32_t count)
+static void run_rounds(struct subject *subjects, uint32_t subject_count, const struct test *test,
+		       struct round *rounds, uint32_t count)
 {
 	for (struct round *round = rounds; round < rounds + count; round++) {
 		for (uint32_t i = 0; i < subject_count; i++) {
-			round->cycles[i] = take_turn(&subjects[i], request);
+			round->cycles[i] = take_turn(&subjects[i], test);
 			round->sum += round->cycles[i];
 		}
 	}
@@ -306,15 +346,16 @@ static void print_sealed(const char *name, struct round *rounds, uint32_t count)
 
 static void count_cycles(struct subject *subjects, uint32_t subject_count, uint32_t count)
 {
-	static struct round rounds[RTE_DIM(tests)][ROUNDS_MAX];
+	static struct round rounds[TESTS_MAX][ROUNDS_MAX];
+	const struct test *tests = tests_of(subjects);
 
 	for (uint32_t first = 0; first < count; first += ROUNDS_IN_A_ROW) {
-		for (size_t t = 0; t < RTE_DIM(tests); t++)
-			run_rounds(subjects, subject_count, tests[t].request, &rounds[t][first],
+		for (size_t t = 0; tests[t].name; t++)
+			run_rounds(subjects, subject_count, &tests[t], &rounds[t][first],
 				   RTE_MIN(count - first, ROUNDS_IN_A_ROW));
 	}
 	printf("{\"keys\": %lu", subjects[NOW].node.keys);
-	for (size_t t = 0; t < RTE_DIM(tests); t++) {
+	for (size_t t = 0; tests[t].name; t++) {
 		if (subjects[NOW].crowd)
 			print_sealed(tests[t].name, rounds[t], count);
 		else
@@ -326,15 +367,17 @@ static void count_cycles(struct subject *subjects, uint32_t subject_count, uint3
 /* Callgrind writes a file for each test, which names it and its operations. */
 static void count_instructions(struct subject *subject, uint32_t slices)
 {
+	const struct test *tests = tests_of(subject);
+
 	CALLGRIND_START_INSTRUMENTATION;
-	for (size_t t = 0; t < RTE_DIM(tests); t++) {
+	for (size_t t = 0; tests[t].name; t++) {
 		char label[64];
 
 		snprintf(label, sizeof(label), "%s %u", tests[t].name, slices * SLICE_OPS);
-		warm(subject, tests[t].request);
+		warm(subject, &tests[t]);
 		CALLGRIND_ZERO_STATS;
 		for (uint32_t i = 0; i < slices; i++)
-			run_slice(subject, tests[t].request);
+			run_slice(subject, &tests[t]);
 		CALLGRIND_DUMP_STATS_AT(label);
 	}
 }
@@ -473,14 +516,15 @@ static uint64_t argument(int argc, char **argv, int i, uint64_t usual, uint64_t 
 	uint64_t number = argc > i ? strtoull(argv[i], &end, 10) : usual;
 
 	if (*end || number == 0 || number > max)
-		bench_fail("usage: bench_cycles [--sealed] [KEYS [ROUNDS]]");
+		bench_fail("usage: bench_cycles [--sealed | --mixed | --arrival] [KEYS [ROUNDS]]");
 	return number;
 }
 
 static void compare_sealed(uint64_t keys, uint32_t rounds)
 {
-	const struct bench_node_calls sealed_calls = { bench_node_calls.start, sealed_turn,
-						       bench_node_calls.pass_time };
+	const struct bench_node_calls sealed_calls = { .start = bench_node_calls.start,
+						       .turn = sealed_turn,
+						       .pass_time = bench_node_calls.pass_time };
 	struct subject subjects[] = {
 		[NOW] = { .calls = &bench_node_calls, .node = { .name = "clear", .keys = keys } },
 		[SEALED] = { .calls = &sealed_calls, .node = { .name = "sealed", .keys = keys } },
@@ -496,6 +540,17 @@ static void compare_sealed(uint64_t keys, uint32_t rounds)
 		count_cycles(subjects, RTE_DIM(subjects), rounds);
 }
 
+static void compare_arrivals(const struct subject *subjects, uint64_t keys)
+{
+	printf("{");
+	bench_arrival_print(subjects[NOW].calls, "now", keys);
+	if (subjects[RELEASE].calls) {
+		printf(", ");
+		bench_arrival_print(subjects[RELEASE].calls, "release", keys);
+	}
+	printf("}\n");
+}
+
 int main(int argc, char **argv)
 {
 	static struct subject subjects[SUBJECTS] = {
@@ -504,20 +559,28 @@ int main(int argc, char **argv)
 		[RELEASE] = { .calls = &bench_node_calls_of_release,
 			      .node = { .name = "release" } },
 	};
-	const int sealed = argc > 1 && strcmp(argv[1], "--sealed") == 0;
-	const uint64_t keys = argument(argc, argv, 1 + sealed, 1000000, KEYS_MAX);
-	const uint32_t rounds = (uint32_t)argument(argc, argv, 2 + sealed, 150, ROUNDS_MAX);
+	const bool is_sealed = argc > 1 && strcmp(argv[1], "--sealed") == 0;
+	const bool is_mixed = argc > 1 && strcmp(argv[1], "--mixed") == 0;
+	const bool is_arrival = argc > 1 && strcmp(argv[1], "--arrival") == 0;
+	const int first = 1 + (is_sealed || is_mixed || is_arrival);
+	const uint64_t keys = argument(argc, argv, first, 1000000, KEYS_MAX);
+	const uint32_t rounds = (uint32_t)argument(argc, argv, first + 1, 150, ROUNDS_MAX);
 	const uint32_t count = RUNNING_ON_VALGRIND       ? 1
 			       : subjects[RELEASE].calls ? SUBJECTS
 							 : RELEASE;
 
 	unit_eal_init();
-	if (sealed) {
+	if (is_arrival) {
+		compare_arrivals(subjects, keys);
+		return EXIT_SUCCESS;
+	}
+	if (is_sealed) {
 		compare_sealed(keys, rounds);
 		return EXIT_SUCCESS;
 	}
 	for (uint32_t i = 0; i < count; i++) {
 		subjects[i].node.keys = keys;
+		subjects[i].node.is_mixed = is_mixed;
 		subjects[i].calls->start(&subjects[i].node);
 	}
 	if (RUNNING_ON_VALGRIND) {

@@ -3,15 +3,19 @@
 #include "tests/bench/bench_node.h"
 
 #include <errno.h>
+#include <math.h>
 #include <rte_malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#ifndef BENCH_OF_RELEASE
 #include "dataplane/core/long_datagram.h"
+#endif
 #include "dataplane/net/packet_build.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/worker/core_burst.h"
+#include "dataplane/worker/core_commands.h"
 #include "dataplane/worker/core_loop.h"
 #include "storage/item_memory.h"
 #include "storage/prng.h"
@@ -24,7 +28,17 @@
 #define PARTITIONS 64u
 #define MAILBOX_CAPACITY 127u
 #define SESSIONS 1024u
-#define BACKGROUND_WORK 16u /* as in a busy turn */
+/* As in core_turn(). */
+#define BACKGROUND_WORK 16u
+#define BACKGROUND_WORK_MOVING 64u
+#define BACKGROUND_WORK_IDLE 256u
+
+#define MIXED_KEY_MIN 20u
+#define MIXED_KEY_MAX 44u
+#define MIXED_VALUE_MIN 16u
+#define MIXED_VALUE_MAX 160u
+#define MIXED_TTL_MS 3600000u
+#define PAYLOAD_SIZE_MAX 1400
 
 static_assert(BENCH_BURST == PORT_BURST_MAX, "a full burst");
 
@@ -108,6 +122,56 @@ void bench_node_renew(struct bench_node *node, struct bench_request request, uin
 	node->random = random.state;
 }
 
+/* A key's number decides its sizes. Those of mixed values are log-uniform. */
+static uint8_t *write_op(const struct bench_node *node, uint8_t opcode, uint64_t number,
+			 uint8_t *at)
+{
+	static const uint8_t value[MIXED_VALUE_MAX] = "the value";
+	uint8_t key[MIXED_KEY_MAX] = KEY_TEXT;
+	struct wire_request_op op = { .opcode = opcode,
+				      .key_size = KEY_SIZE,
+				      .key = key,
+				      .value_size = opcode == WIRE_SET ? VALUE_SIZE : 0,
+				      .value = value };
+	const uint64_t hash = prng_next(&(struct prng){ number });
+
+	if (node->is_mixed)
+		op.key_size = (uint8_t)(MIXED_KEY_MIN + hash % (MIXED_KEY_MAX - MIXED_KEY_MIN + 1));
+	if (node->is_mixed && opcode == WIRE_SET) {
+		op.value_size =
+			(uint32_t)(MIXED_VALUE_MIN * pow((double)MIXED_VALUE_MAX / MIXED_VALUE_MIN,
+							 (double)hash * 0x1p-64));
+		op.flags = WIRE_HAS_TTL;
+		op.ttl_ms = MIXED_TTL_MS;
+	}
+	memcpy(key + op.key_size - sizeof(number), &number, sizeof(number));
+	return wire_request_op_write(at, &op);
+}
+
+void bench_node_ask(struct bench_node *node, struct bench_request request, uint64_t *next_key,
+		    struct rte_mbuf *mbuf)
+{
+	struct prng random = { node->random };
+	uint8_t *frame, *payload, *at;
+
+	bench_node_write(node, (struct bench_request){ request.opcode, 0 }, mbuf);
+	frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+	payload = frame + PACKET_AT_UDP_PAYLOAD;
+	do { /* a few draws of mixed keys do not fit */
+		at = payload + WIRE_HEADER_SIZE;
+		for (uint32_t i = 0; i < request.op_count; i++) {
+			uint64_t drawn = (prng_next(&random) >> 32) * node->keys >> 32;
+
+			at = write_op(node, request.opcode, next_key ? (*next_key)++ : drawn, at);
+		}
+	} while (at - payload > PAYLOAD_SIZE_MAX);
+	node->random = random.state;
+	payload[WIRE_AT_OP_COUNT] = (uint8_t)request.op_count;
+	wire_put_u32(payload + WIRE_AT_SEQUENCE, ++node->sequence);
+	mbuf->pkt_len = mbuf->data_len =
+		(uint16_t)packet_build_resized(frame, (size_t)(at - payload), UDP_CHECKSUM_ABSENT);
+}
+
 void bench_echo(struct rte_mbuf *mbuf)
 {
 	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
@@ -164,7 +228,12 @@ static struct core_shared *create_shared(struct bench_node *node, uint8_t worker
 	for (uint32_t p = 0; p < PARTITIONS; p++)
 		shared->worker_of[p] = (uint8_t)(p % worker_count);
 	shared->partition_count = PARTITIONS;
+#ifdef BENCH_OF_RELEASE
+	shared->datagram_size_max = 1472;
+	shared->value_size_max = 1432;
+#else
 	long_datagram_set_sizes(shared, 1472);
+#endif
 	shared->clock_epoch_ns = core_clock_epoch();
 	shared->port = node->port;
 	shared->pool = node->port ? node->port->pool : NULL;
@@ -176,8 +245,11 @@ static struct core_shared *create_shared(struct bench_node *node, uint8_t worker
 
 static void create_memory(struct bench_node *node)
 {
-	const struct item_memory_options memory = { .limit_bytes = 128u * (node->keys + (1u << 20)),
-						    .huge_pages = true };
+	const struct item_memory_options memory = {
+		.limit_bytes =
+			(node->is_mixed ? 512u : 128u) * (node->keys + node->arriving + (1u << 20)),
+		.huge_pages = true,
+	};
 
 	node->period = rte_zmalloc(NULL, sizeof(*node->period), RTE_CACHE_LINE_SIZE);
 	if (!node->period || item_memory_create(&node->memory, &memory) < 0)
@@ -193,8 +265,8 @@ static void create_core(struct bench_node *node, struct core_shared *shared)
 		.name = name,
 		.worker_index = node->worker,
 		.worker_count = shared->worker_count,
-		.partition_count = PARTITIONS,
-		.capacity_initial = (uint32_t)(node->keys + node->keys / 2),
+		.partition_count = node->arriving ? 2 * PARTITIONS : PARTITIONS,
+		.capacity_initial = (uint32_t)(node->keys + (node->arriving ? 0 : node->keys / 2)),
 		.memory = node->memory,
 		.period = node->period,
 		.secret = &shared->key_secret,
@@ -232,17 +304,12 @@ static void ask_each_key(struct bench_node *node, uint8_t opcode)
 	const struct bench_request request = { opcode, 1 };
 	struct rte_mbuf **mbufs = bench_burst();
 
-	for (uint64_t first = 0; first < node->keys; first += BENCH_BURST) {
-		for (uint32_t i = 0; i < BENCH_BURST; i++) {
-			uint8_t *frame = rte_pktmbuf_mtod(mbufs[i], uint8_t *);
-
-			bench_node_write(node, request, mbufs[i]);
-			bench_node_renew(node, request, frame);
-			set_key(frame + PACKET_AT_UDP_PAYLOAD + WIRE_HEADER_SIZE, first + i);
-		}
+	for (uint64_t next_key = 0; next_key < node->keys;) {
+		for (uint32_t i = 0; i < BENCH_BURST; i++)
+			bench_node_ask(node, request, &next_key, mbufs[i]);
 		if (turn(node, mbufs) != BENCH_BURST)
 			bench_fail("a key was not stored");
-		if (first % 1024 == 0)
+		if (next_key % 1024 == 0)
 			pass_time(node);
 	}
 }
@@ -257,7 +324,73 @@ static void start(struct bench_node *node)
 	ask_each_key(node, WIRE_GET); /* the first read of an item marks it */
 }
 
-const struct bench_node_calls bench_node_calls = { start, turn, pass_time };
+/* ---- items that arrive ---- */
+
+static void begin_arrival(struct bench_node *node)
+{
+	static const uint8_t value[VALUE_SIZE];
+	struct partition_command *commands = calloc(2, sizeof(*commands));
+	struct record *records = calloc(node->arriving, sizeof(*records));
+	uint8_t(*keys)[KEY_SIZE] = calloc(node->arriving, sizeof(*keys));
+
+	if (!commands || !records || !keys)
+		bench_fail("no memory");
+	for (uint32_t i = 0; i < node->arriving; i++) {
+		memcpy(keys[i], &i, sizeof(i));
+		records[i] = (struct record){ .version = i + 1,
+					      .key = keys[i],
+					      .key_size = KEY_SIZE,
+					      .value = value,
+					      .value_size = VALUE_SIZE };
+	}
+	commands[0].kind = PARTITION_BEGIN_IMPORT;
+#ifndef BENCH_OF_RELEASE
+	commands[0].expected =
+		room_need_of(node->arriving, (uint64_t)node->arriving * (KEY_SIZE + VALUE_SIZE));
+#endif
+	commands[1].kind = PARTITION_APPLY;
+	commands[1].records = records;
+	commands[1].record_count = node->arriving;
+	node->arrival = &commands[1];
+	for (uint32_t i = 0; i < 2; i++) {
+		commands[i].partition = PARTITIONS;
+		rte_ring_sp_enqueue(node->core->commands, &commands[i]);
+	}
+}
+
+static uint32_t turn_beside_move(struct bench_node *node, struct rte_mbuf **mbufs, uint32_t count,
+				 uint64_t now_tsc)
+{
+	struct core *core = node->core;
+	uint64_t before = core_counter_read(&core->counters, COUNT_STATUS_OK);
+	uint32_t work;
+
+	if (core->lanes.share.due_at != 0)
+		core->lanes.share.due_at += now_tsc - node->left_tsc;
+	if (count > 0)
+		core_process_burst(core, mbufs, count);
+	core->tx_count = 0;
+	work = partition_command_turn(core, count == 0) ? BACKGROUND_WORK_MOVING
+							: BACKGROUND_WORK_IDLE;
+	shard_background(core->shard, core->now_ms, count > 0 ? BACKGROUND_WORK : work);
+	return (uint32_t)(core_counter_read(&core->counters, COUNT_STATUS_OK) - before);
+}
+
+static bool has_arrived(const struct bench_node *node)
+{
+	struct shard_stats stats;
+
+	if (node->arrival && !partition_command_is_done(node->arrival))
+		return false;
+	if (node->arrival && node->arrival->stats.items != node->arriving)
+		bench_fail("items have not arrived");
+	shard_stats(node->core->shard, &stats);
+	return !stats.is_growing;
+}
+
+const struct bench_node_calls bench_node_calls = {
+	start, turn, pass_time, begin_arrival, turn_beside_move, has_arrived,
+};
 
 /* ---- several workers ---- */
 

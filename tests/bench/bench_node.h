@@ -4,6 +4,7 @@
 #define TESTS_BENCH_BENCH_NODE_H
 
 #include <rte_mbuf.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #define BENCH_SERVER_IPV4 0x0a4d0001u
@@ -17,6 +18,8 @@ struct port;
 struct bench_node {
 	const char *name; /* at most 10 characters, unique in the process */
 	uint64_t keys;
+	bool is_mixed;     /* keys have 20 to 44 bytes, values 16 to 160, and items expire */
+	uint32_t arriving; /* items for begin_arrival(); the first table has no room for them */
 	struct port *port; /* NULL: bursts come by turn() */
 	uint8_t client_mac[6];
 	uint32_t worker; /* its number; 0 unless bench_workers_start() made it */
@@ -30,16 +33,25 @@ struct bench_node {
 	uint64_t token;
 	uint32_t sequence;
 	uint64_t random;
+	struct partition_command *arrival;
+	uint64_t left_tsc; /* the caller sets it after each turn_beside_move() */
 };
 
 /* The only symbol that is left of the release's copy of this module and of all that it calls. */
 struct bench_node_calls {
-	/* Makes the worker, and stores its keys: 16 bytes, with values of 32. */
+	/* Makes the worker, and stores its keys: 16 bytes, with values of 32, unless they are mixed. */
 	void (*start)(struct bench_node *node);
 	/* A turn without a port: the answers stand in the mbufs. Returns how many operations were answered OK. */
 	uint32_t (*turn)(struct bench_node *node, struct rte_mbuf **mbufs);
 	/* For a node without other threads: a millisecond passes, and a grace period. */
 	void (*pass_time)(struct bench_node *node);
+	/* Gives the worker the commands of a move into a partition that gets no requests. */
+	void (*begin_arrival)(struct bench_node *node);
+	/* A turn with 'count' requests, which may be 0, and with the worker's share of the move. The time since the last one does not count. */
+	uint32_t (*turn_beside_move)(struct bench_node *node, struct rte_mbuf **mbufs,
+				     uint32_t count, uint64_t now_tsc);
+	/* Whether no items are arriving, and the index has one table. */
+	bool (*has_arrived)(const struct bench_node *node);
 };
 
 extern const struct bench_node_calls bench_node_calls;
@@ -56,6 +68,10 @@ void bench_node_write(const struct bench_node *node, struct bench_request reques
 
 /* Gives the frame the next sequence and new random keys. */
 void bench_node_renew(struct bench_node *node, struct bench_request request, uint8_t *frame);
+
+/* Writes a frame that can be sent, with the node's sizes. It has random keys, or those from number '*next_key' on if that is not NULL. */
+void bench_node_ask(struct bench_node *node, struct bench_request request, uint64_t *next_key,
+		    struct rte_mbuf *mbuf);
 
 /* Makes 'count' workers of one node, each with a session and with room for workers[0].keys keys. They have no keys yet. */
 void bench_workers_start(struct bench_node *workers, uint32_t count);
