@@ -16,6 +16,7 @@ struct cluster_waiter {
 	struct cluster_waiter *next;
 	struct cluster_order order;
 	uint64_t since_ms;
+	uint64_t asked_ms; /* when this node last asked for a lease before the order */
 	void (*done)(void *context, enum cluster_outcome outcome);
 	void *context;
 	uint32_t epochs[]; /* of all partitions when the order was given */
@@ -176,9 +177,8 @@ static bool is_in_table(const struct cluster *cluster, const struct cluster_wait
 
 	switch (waiter->order.kind) {
 	case CLUSTER_ORDER_COPIES:
-		/* A node without a lease has given the order up, and its table may be old. */
-		return cluster_has_lease(cluster) && cluster->copies.ordered == 0 &&
-		       table->copies == waiter->order.number && table->copies_source == 0;
+		return cluster->copies.ordered == 0 && table->copies == waiter->order.number &&
+		       table->copies_source == 0;
 	case CLUSTER_ORDER_REMOVAL:
 		return cluster->orders.removal_count == 0;
 	case CLUSTER_ORDER_LEAVE:
@@ -195,6 +195,13 @@ static bool is_in_table(const struct cluster *cluster, const struct cluster_wait
 	return false;
 }
 
+/* An older table may agree with the order only because it lacks a contrary one, which another node has taken meanwhile. */
+static bool is_table_newer(const struct cluster *cluster, const struct cluster_waiter *waiter)
+{
+	return cluster_uses_table(cluster) &&
+	       table_node_confirmed_ms(cluster->table.node) > waiter->asked_ms;
+}
+
 /* These orders take effect at this node at once, and it proposes them for as long as it runs. */
 static bool works_without_voters(enum cluster_order_kind kind)
 {
@@ -208,7 +215,7 @@ static bool find_outcome(const struct cluster *cluster, const struct cluster_wai
 {
 	uint64_t waited_ms = cluster_now(cluster) - waiter->since_ms;
 
-	if (cluster_uses_table(cluster) && is_in_table(cluster, waiter)) {
+	if (is_table_newer(cluster, waiter) && is_in_table(cluster, waiter)) {
 		*outcome = CLUSTER_ORDER_HOLDS;
 		return true;
 	}
@@ -252,8 +259,13 @@ void cluster_await_order(struct cluster *cluster, const struct cluster_order *or
 		done(context, CLUSTER_ORDER_UNKNOWN);
 		return;
 	}
-	*waiter = (struct cluster_waiter){ cluster->orders.waiters, *order, cluster_now(cluster),
-					   done, context };
+	*waiter = (struct cluster_waiter){
+		cluster->orders.waiters, *order, cluster_now(cluster), 0, done, context
+	};
+	if (cluster_uses_table(cluster)) {
+		waiter->asked_ms = table_node_ask(cluster->table.node);
+		table_driver_hurry(cluster);
+	}
 	for (uint32_t p = 0; p < count; p++)
 		waiter->epochs[p] = cluster_entry(cluster, p)->epoch;
 	cluster->orders.waiters = waiter;

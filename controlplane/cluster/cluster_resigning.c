@@ -37,19 +37,16 @@ bool cluster_may_another_vote(const struct cluster *cluster, bool is_now)
 	return false;
 }
 
-/* Only voters whose state in gossip is 'worst' or better count. */
-static bool does_majority_stay(const struct cluster *cluster, enum member_state worst)
+static bool does_majority_stay(const struct cluster *cluster)
 {
 	const struct raft_voters *voters = &cluster_raft(cluster)->saved.base.voters;
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < voters->count; i++) {
-		const struct member *member =
-			membership_find(cluster_members(cluster), voters->ids[i].node);
-		const struct table_member *row = find_willing(cluster, member);
+		const struct table_member *row = find_willing(
+			cluster, membership_find(cluster_members(cluster), voters->ids[i].node));
 
-		count += row && member_state(member) <= worst && is_running(cluster, row) &&
-			 row->memory == voters->ids[i].memory;
+		count += row && is_running(cluster, row) && row->memory == voters->ids[i].memory;
 	}
 	return 2 * count > voters->count;
 }
@@ -72,10 +69,8 @@ bool cluster_settle_vote(struct cluster *cluster)
 		return true;
 	if (leaving->gives_up_vote)
 		return !table_node_is_needed(cluster->table.node);
-	/* If the majority depends on a suspect, this node waits for the verdict, because the leader may be about to drop that voter. */
-	if (returns_as_voter(cluster) && does_majority_stay(cluster, MEMBER_SUSPECT))
-		return cluster_now(cluster) - leaving->told_ms >= NEWS_MS &&
-		       does_majority_stay(cluster, MEMBER_ALIVE);
+	if (returns_as_voter(cluster) && does_majority_stay(cluster))
+		return cluster_now(cluster) - leaving->told_ms >= NEWS_MS;
 	leaving->gives_up_vote = true;
 	table_driver_hurry(cluster);
 	return !table_node_is_needed(cluster->table.node);

@@ -120,22 +120,28 @@ static bool improve_spread(struct raft_voters *voters, const struct cluster_tabl
 	return false;
 }
 
-/* Whether the reachable voters are a majority without the one at 'except'. */
+/* Whether the voters that can be relied on are a majority without the one at 'except'. A stopping voter may end at any moment, unless it has
+ * resigned: then it waits until it is no longer needed.
+ *
+ * For example, c of five voters has crashed, and d and e stop. If c were dropped, a and b would have no majority even after c has returned.
+ */
 static bool keeps_majority(const struct raft_voters *voters, uint32_t except,
-			   const struct cluster_table *table, const bool *reachable)
+			   const struct cluster_table *table, const bool *reachable,
+			   const bool *stopping)
 {
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < voters->count; i++) {
 		const struct table_member *member = cluster_table_find(table, voters->ids[i].node);
 
-		count += i != except && member && reachable[member - table->members];
+		count += i != except && member && reachable[member - table->members] &&
+			 !(stopping[member - table->members] && member->may_vote);
 	}
 	return 2 * count > voters->count - 1;
 }
 
 bool voter_choice_improve(struct raft_voters *voters, const struct cluster_table *table,
-			  const bool reachable[NODE_COUNT_MAX])
+			  const bool reachable[NODE_COUNT_MAX], const bool stopping[NODE_COUNT_MAX])
 {
 	uint32_t worst = find_worst(voters, table, reachable);
 	uint32_t cost = cost_of_voter(voters, worst, table, reachable);
@@ -159,7 +165,7 @@ bool voter_choice_improve(struct raft_voters *voters, const struct cluster_table
 		return false;
 	for (uint32_t place = worst; place < voters->count; place++) {
 		if (cost_of_voter(voters, place, table, reachable) == cost &&
-		    keeps_majority(voters, place, table, reachable)) {
+		    keeps_majority(voters, place, table, reachable, stopping)) {
 			voters->ids[place] = voters->ids[--voters->count];
 			return true;
 		}

@@ -11,8 +11,10 @@
 
 /* Makes one step towards five active voters, in as many zones as possible and with disks where possible. A step adds one voter,
  * drops one, or does both. Only members that are 'reachable', by their rows, are added. False: 'voters' stay as they are.
+ * 'stopping' marks the rows of members whose process is about to end.
  */
 bool voter_choice_improve(struct raft_voters *voters, const struct cluster_table *table,
-			  const bool reachable[NODE_COUNT_MAX]);
+			  const bool reachable[NODE_COUNT_MAX],
+			  const bool stopping[NODE_COUNT_MAX]);
 
 #endif

@@ -139,7 +139,7 @@ static void run_for(struct host *host, double duration_us)
 static void start(struct host *host, uint32_t index, const char *folder)
 {
 	const struct table_options options = {
-		.host = { host, on_send, on_send_state, folder ? on_save : NULL, NULL },
+		.host = { host, on_send, on_send_state, folder ? on_save : NULL, NULL, NULL },
 		.self = { .life = { index + 1, 1 },
 			  .memory = index + 1,
 			  .lease_ms = 5000,

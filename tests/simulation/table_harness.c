@@ -449,7 +449,8 @@ void table_harness_start(struct table_harness *harness, uint32_t index)
 {
 	struct table_site *site = &harness->sites[index];
 	const struct table_options options = {
-		.host = { site, on_send, on_send_state, site->has_disk ? on_save : NULL, NULL },
+		.host = { site, on_send, on_send_state, site->has_disk ? on_save : NULL, NULL,
+			  NULL },
 		.self = { .life = { site->life.id, ++site->life.generation },
 			  .memory = unit_random(&harness->random) | 1,
 			  .zone = site->zone,

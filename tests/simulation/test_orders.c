@@ -66,25 +66,40 @@ SCENE(rolling_restarts_lower_and_raise_the_copies, CHANGING, .node_count = 3)
 	CU_ASSERT(advises(sim, "cluster.copies is 1 at node-0 and 3 at node-1"));
 }
 
-static void note_refusal(void *context, enum cluster_outcome outcome)
+static void count_refusal(void *context, enum cluster_outcome outcome)
 {
-	*(bool *)context = outcome != CLUSTER_ORDER_HOLDS;
+	*(uint32_t *)context += outcome != CLUSTER_ORDER_HOLDS;
 }
 
-SCENE(an_old_table_confirms_no_number_of_copies, CHANGING, .node_count = 3)
+/* The table of the node that is cut off agrees with each of these orders. */
+SCENE(an_old_table_confirms_no_order, CHANGING, .node_count = 3)
 {
-	static bool is_refused;
-	const struct cluster_order order = { .kind = CLUSTER_ORDER_COPIES, .number = 2 };
+	static uint32_t refusals;
 	char error[CLUSTER_ERROR_SIZE];
+	struct cluster *cluster;
 
 	begin(sim);
+	cluster = sim->servers[2].node->cluster;
 	CU_ASSERT_EQUAL(cluster_set_copies(sim->servers[0].node->cluster, 2, error), 0);
 	sim_run_for(sim, SECOND_US, NULL);
 	sim_cut_group_off(sim, 1u << 2);
-	CU_ASSERT_EQUAL(cluster_set_copies(sim->servers[2].node->cluster, 2, error), 0);
-	cluster_await_order(sim->servers[2].node->cluster, &order, note_refusal, &is_refused);
+	CU_ASSERT_EQUAL(cluster_set_copies(cluster, 2, error), 0);
+
+	const struct cluster_order orders[] = {
+		{ .kind = CLUSTER_ORDER_COPIES, .number = 2 },
+		{ .kind = CLUSTER_ORDER_PLAN, .number = cluster_table_of(cluster)->plan.number },
+		{ .kind = CLUSTER_ORDER_REMOVAL },
+		{ .kind = CLUSTER_ORDER_LEAVE },
+		{ .kind = CLUSTER_ORDER_CLAIM },
+		{ .kind = CLUSTER_ORDER_ACCEPT_LOSS },
+		{ .kind = CLUSTER_ORDER_REBALANCE },
+	};
+
+	refusals = 0;
+	for (size_t i = 0; i < RTE_DIM(orders); i++)
+		cluster_await_order(cluster, &orders[i], count_refusal, &refusals);
 	sim_run_for(sim, 10 * SECOND_US, NULL);
-	CU_ASSERT(is_refused);
+	CU_ASSERT_EQUAL(refusals, RTE_DIM(orders));
 }
 
 SCENE(copies_stay_when_the_member_that_asked_for_them_is_gone, CHANGING, .node_count = 4,
@@ -337,7 +352,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(rolling_restarts_lower_and_raise_the_copies),
-		UNIT_TEST(an_old_table_confirms_no_number_of_copies),
+		UNIT_TEST(an_old_table_confirms_no_order),
 		UNIT_TEST(copies_stay_when_the_member_that_asked_for_them_is_gone),
 		UNIT_TEST(an_option_raises_the_copies_only_with_room),
 		UNIT_TEST(new_commands_wait_for_a_member_of_the_last_release),

@@ -54,7 +54,7 @@ static void try_rounds(enum procedure procedure, enum procedure_fault fault, uin
 /* ---- stops ---- */
 
 /* In this seed two of five voters finish their stops just before the leader drops a third one, which has crashed. */
-static void stopping_nodes_do_not_rely_on_a_suspect(void)
+static void the_leader_does_not_rely_on_stopping_voters(void)
 {
 	try_seed(650019713);
 }
@@ -269,7 +269,7 @@ int main(void)
 		UNIT_TEST(a_snapshot_begins_no_era_before_its_members_are_heard_or_removed),
 		UNIT_TEST(an_old_snapshot_overrules_nobody),
 		UNIT_TEST(an_old_image_gives_way_to_its_cluster),
-		UNIT_TEST(stopping_nodes_do_not_rely_on_a_suspect),
+		UNIT_TEST(the_leader_does_not_rely_on_stopping_voters),
 		UNIT_TEST(clones_displace_no_member),
 		UNIT_TEST(members_that_have_stood_still_admit_no_clone),
 		UNIT_TEST(a_replaced_member_ends_before_it_admits_clones),

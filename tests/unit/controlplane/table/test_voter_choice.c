@@ -20,7 +20,8 @@ static void a_restarted_voter_gets_its_vote_while_the_other_leaves(void)
 		.life = { 2, 2 }, .memory = 21, .may_vote = true, .standing = TABLE_ACTIVE
 	};
 	table->member_end = 2;
-	CU_ASSERT_TRUE(voter_choice_improve(&voters, table, reachable));
+	CU_ASSERT_TRUE(
+		voter_choice_improve(&voters, table, reachable, (bool[NODE_COUNT_MAX]){ 0 }));
 	CU_ASSERT_EQUAL(voters.count, 2);
 	CU_ASSERT_EQUAL(voters.ids[1].memory, 21);
 	free(table);
