@@ -288,6 +288,15 @@ static bool is_newly_emptied(struct planner *planner, const struct plan_facts *f
 	return now_ms < planner->emptied_until_ms;
 }
 
+/* Members announce their room in turn, so the announcements can be compared only while the amount of data is steady. */
+static bool is_fill_steady(struct planner *planner, const struct plan_facts *facts, uint64_t now_ms)
+{
+	bool is_filling = is_newly_full(planner, facts, now_ms);
+	bool is_emptying = is_newly_emptied(planner, facts, now_ms);
+
+	return !is_filling && !is_emptying && !restore_notice_holds(planner->cluster);
+}
+
 /* The table is calm, or the number of copies has changed. */
 static void tend(const struct planner *planner, const struct traffic *traffic, bool is_calm,
 		 struct cluster_draft *draft)
@@ -344,9 +353,7 @@ static void plan_by_count(struct planner *planner, uint64_t now_ms)
 						 : NULL;
 	if (!draft)
 		return;
-	is_calm &= !is_newly_full(planner, &draft->facts, now_ms);
-	is_calm &= !is_newly_emptied(planner, &draft->facts, now_ms);
-	is_calm &= !restore_notice_holds(planner->cluster);
+	is_calm &= is_fill_steady(planner, &draft->facts, now_ms);
 	if (shares_are_due)
 		plan_shares(planner, &traffic, draft);
 	else
