@@ -125,7 +125,6 @@ stop_with_fault() {
 
 restart() {
 	node_stop "$1"
-	unset "PROGRAMS[$1]"
 	start_node "$1"
 }
 
@@ -148,31 +147,48 @@ procedure_scale_down() {
 	wait_until 30 eval 'ctl a cluster remove b >"$WORK/output" 2>&1'
 }
 
-procedure_leave() {
-	form_loaded d
+order_leave() {
+	ctl "$1" cluster leave --no-wait >"$WORK/output" 2>&1
+}
+
+leave_with_fault() {
 	choose_victim
-	wait_until 30 eval 'ctl b cluster leave --no-wait >"$WORK/output" 2>&1'
+	wait_until 30 order_leave b
 	strike is_still_member b
 	if has_b_crashed; then
 		settle
-		wait_until 30 eval 'ctl b cluster leave --no-wait >"$WORK/output" 2>&1'
+		wait_until 30 order_leave b
 	fi
 	END_S_MAX=60 node_end b
+}
+
+procedure_leave() {
+	form_loaded d
+	leave_with_fault
 	MEMBERS=(a c d)
 }
 
-# The fault falls into the stop of the second node, when the cluster has both releases.
+start_upgraded() {
+	unset "PROGRAMS[$1]"
+	start_node "$1"
+	settle
+}
+
+upgrade() {
+	wait_until 30 order_leave "$1"
+	END_S_MAX=60 node_end "$1"
+	start_upgraded "$1"
+}
+
+# Each node leaves and joins again, as docs/upgrading.md advises for a store. The fault hits the second one's turn, when the cluster has both releases.
 procedure_upgrade() {
 	use_release "$LAST_RELEASE"
 	PROGRAMS=([a]=$OLD_GODWITD [b]=$OLD_GODWITD [c]=$OLD_GODWITD)
 	form_loaded
-	restart c
-	settle
-	stop_with_fault
-	unset 'PROGRAMS[b]'
-	start_node b
-	settle
-	restart a
+	upgrade c
+	leave_with_fault
+	start_upgraded b
+	upgrade a
 }
 
 # ---- moves and new copies ----
