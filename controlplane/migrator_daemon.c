@@ -205,6 +205,13 @@ static void host_send(void *context, uint64_t node, const uint8_t *bytes, size_t
 		sync_links_send(daemon->links, node, bytes, size);
 }
 
+static bool host_is_backlogged(void *context, uint64_t node)
+{
+	const struct migrator_daemon *daemon = context;
+
+	return daemon->links && sync_links_is_backlogged(daemon->links, node);
+}
+
 static void host_reset(void *context, uint64_t node)
 {
 	struct migrator_daemon *daemon = context;
@@ -251,7 +258,7 @@ static int create_migrator(struct migrator_daemon *daemon)
 		.source_max = sync_sources_max(options->migration_jobs),
 		.target_max = options->migration_jobs,
 		.backlog_max = (uint32_t)(options->migration_ring / 2),
-		.host = { daemon, host_send, host_reset, host_wake, host_load },
+		.host = { daemon, host_send, host_reset, host_wake, host_load, host_is_backlogged },
 	};
 
 	migration_options_default(&migrator.migration);

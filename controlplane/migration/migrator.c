@@ -60,8 +60,12 @@ void migrator_take_frame(struct migrator *migrator, uint64_t sender, const uint8
 			 size_t size)
 {
 	struct sync_frame frame;
+	int result = sync_frame_decode(&frame, bytes, size);
 
-	if (sync_frame_decode(&frame, bytes, size) != 0) {
+	/* The end of the channel tells the sender that a frame is lost. */
+	if (result == -EBADMSG)
+		migrator->options.host.reset(migrator->options.host.context, sender);
+	if (result != 0) {
 		migrator->counters.malformed++;
 		return;
 	}
@@ -111,6 +115,7 @@ int migrator_create(struct migrator **migrator, const struct migrator_options *o
 					  .reader = options->reader,
 					  .world = options->world,
 					  .send = options->host.send,
+					  .is_backlogged = options->host.is_backlogged,
 					  .context = options->host.context };
 	copy_budget_init(&new->budget, options->migration.cpu_permille, migrator_now(new));
 	new->keeper = create_keeper(new);

@@ -20,12 +20,14 @@ struct migrator_host {
 	void *context;
 	/* A frame for 'node', copied. It may get lost; migrator_connected() says that this may have happened. */
 	void (*send)(void *context, uint64_t node, const uint8_t *bytes, size_t size);
-	/* The channels to 'node' are to end: it is dead, or lives anew. */
+	/* The channels to 'node' are to end: it is dead, lives anew, or a frame was damaged. */
 	void (*reset)(void *context, uint64_t node);
 	/* A turn is over: migrator_wait_us() may be less than it was. */
 	void (*wake)(void *context);
 	/* What the node's threads have to do, and how they fare; NULL = nobody ever asks anything of this node. */
 	void (*load)(void *context, struct copy_load *load);
+	/* Whether enough frames wait to keep the link to 'node' busy. More would only delay the ACKs behind them. It may be NULL. */
+	bool (*is_backlogged)(void *context, uint64_t node);
 };
 
 struct migrator_options {

@@ -78,8 +78,6 @@ static struct full_sync *find_end(struct full_syncs *all, struct full_sync_name 
 static void begin_waiting(struct full_sync *sync)
 {
 	sync->source.waiting_ms = now_of(sync);
-	sync->source.resend_at_ms = now_of(sync) + sync->all->options->retry_ms;
-	sync->source.resendings = 0;
 }
 
 static void ask_for_batch(struct full_sync *sync)
@@ -105,26 +103,9 @@ static void send_scanned(struct full_sync *sync, const struct scanned *scanned)
 	send_batch(sync, ++sync->batch_last);
 }
 
-static void resend(struct full_sync *sync)
-{
-	const struct migration_options *options = sync->all->options;
-
-	if (now_of(sync) >= sync->source.waiting_ms + options->silence_ms_max) {
-		fail(sync, MIGRATION_PEER_SILENT);
-		return;
-	}
-	if (now_of(sync) < sync->source.resend_at_ms)
-		return;
-	for (uint64_t batch = sync->batch_acked + 1; batch <= sync->batch_last; batch++)
-		send_batch(sync, batch);
-	sync->source.resend_at_ms =
-		now_of(sync) + migration_backoff_ms(options->retry_ms, ++sync->source.resendings,
-						    options->retry_ms_max);
-}
-
 static enum migration_pace poll_source(struct full_sync *sync, bool may_scan)
 {
-	if (may_scan && sync->source.is_batch_due) {
+	if (may_scan && full_sync_wants_scan(sync)) {
 		const struct scanned scanned =
 			batch_scan_step(&sync->source.scan, sync->batch_last + 1);
 
@@ -134,7 +115,8 @@ static enum migration_pace poll_source(struct full_sync *sync, bool may_scan)
 			send_scanned(sync, &scanned);
 	}
 	if (sync->state <= FULL_SYNC_SCANNED && sync->batch_acked < sync->batch_last) {
-		resend(sync);
+		if (now_of(sync) >= sync->source.waiting_ms + sync->all->options->silence_ms_max)
+			fail(sync, MIGRATION_PEER_SILENT);
 	} else if (sync->state == FULL_SYNC_SCANNED) {
 		begin_waiting(sync);
 		set_state(sync, FULL_SYNC_APPLIED);
@@ -142,7 +124,7 @@ static enum migration_pace poll_source(struct full_sync *sync, bool may_scan)
 	ask_for_batch(sync);
 	if (sync->state == FULL_SYNC_ENDING)
 		return MIGRATION_RESTS;
-	return may_scan && sync->source.is_batch_due ? MIGRATION_HURRIES : MIGRATION_WAITS;
+	return may_scan && full_sync_wants_scan(sync) ? MIGRATION_HURRIES : MIGRATION_WAITS;
 }
 
 void full_syncs_take_ack(struct full_syncs *all, uint64_t sender, const struct sync_ack *ack)
@@ -164,11 +146,21 @@ void full_syncs_take_ack(struct full_syncs *all, uint64_t sender, const struct s
 	sync->pace = MIGRATION_HURRIES;
 }
 
+static void resend(struct full_sync *sync)
+{
+	for (uint64_t batch = sync->batch_acked + 1; batch <= sync->batch_last; batch++)
+		send_batch(sync, batch);
+}
+
 void full_syncs_connected(struct full_syncs *all, uint64_t node)
 {
 	for (struct full_sync *sync = all->first; sync; sync = sync->next) {
-		if (sync->is_source && sync->name.peer == node)
-			sync->source.resend_at_ms = 0;
+		if (sync->name.peer != node || sync->state == FULL_SYNC_ENDING)
+			continue;
+		if (sync->is_source)
+			resend(sync);
+		else if (sync->batch_acked > 0 || sync->state == FULL_SYNC_FAILED)
+			answer(all, sync->name, sync->batch_acked, sync->reason);
 	}
 }
 
@@ -190,7 +182,10 @@ void full_syncs_follow_rate(struct full_syncs *all)
 
 bool full_sync_wants_scan(const struct full_sync *sync)
 {
-	return sync->is_source && sync->source.is_batch_due;
+	const struct full_syncs *all = sync->all;
+
+	return sync->is_source && sync->source.is_batch_due &&
+	       !(all->is_backlogged && all->is_backlogged(all->context, sync->name.peer));
 }
 
 void full_sync_scan_again(struct full_sync *sync)

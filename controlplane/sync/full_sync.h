@@ -13,7 +13,8 @@
  *      scans the next slots    BATCH n ----------> a worker applies it; the newer version of a key wins
  *      a window is under way   <---------- ACK n   all up to n is applied
  *
- * Batches are taken in order, and those that are not acknowledged in time are sent again. The keeper begins a full sync at both ends and ends it.
+ * Batches are taken in order. They travel over a reliable stream, so they are sent again only when that may have lost frames, and never
+ * because an ACK is late: a repetition would lengthen the queue that delays it. The keeper begins a full sync at both ends and ends it.
  * New writes go beside it, from worker to worker (copy_stream.h).
  *
  * Thread safety: none; the control thread owns all of it. It knows no socket. Members are for reading.
@@ -56,8 +57,6 @@ struct full_sync {
 			bool is_batch_due; /* the window and the rate allow the next one */
 			struct token_bucket rate;
 			uint64_t waiting_ms; /* for the same ACK, or since it is APPLIED */
-			uint64_t resend_at_ms;
-			uint32_t resendings;
 		} source;
 		struct {
 			/* by the batch's number, in turn */
@@ -84,6 +83,8 @@ struct full_syncs {
 	struct reader *reader;
 	const struct world *world;
 	void (*send)(void *context, uint64_t node, const uint8_t *bytes, size_t size);
+	/* As in struct migrator_host. */
+	bool (*is_backlogged)(void *context, uint64_t node);
 	void *context;
 
 	struct full_sync *first;
@@ -116,7 +117,7 @@ void full_sync_end(struct full_syncs *all, uint32_t partition);
 void full_syncs_take_batch(struct full_syncs *all, uint64_t sender, const struct sync_batch *batch);
 void full_syncs_take_ack(struct full_syncs *all, uint64_t sender, const struct sync_ack *ack);
 
-/* What was sent to the node may be lost. */
+/* What was sent to the node may be lost. Sources repeat their open batches, and targets their last ACK. */
 void full_syncs_connected(struct full_syncs *all, uint64_t node);
 /* options->bytes_per_s has changed. */
 void full_syncs_follow_rate(struct full_syncs *all);

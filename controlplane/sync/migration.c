@@ -67,8 +67,6 @@ void migration_options_default(struct migration_options *options)
 		.cpu_permille = 0,
 		.batch_size = 256 * 1024,
 		.window = 8,
-		.retry_ms = 200,
-		.retry_ms_max = 5000,
 		.silence_ms_max = 10000,
 		.attempts_max = 5,
 		.prepare_ms_max = 30000,

@@ -46,8 +46,6 @@ struct migration_options {
 	uint32_t cpu_permille; /* of one CPU, for all copying while there are requests; 0 = no limit */
 	uint32_t batch_size;  /* bytes of records in a batch */
 	uint32_t window;      /* batches; 1..MIGRATION_WINDOW_MAX */
-	uint32_t retry_ms;    /* until something is sent again; doubled up to retry_ms_max */
-	uint32_t retry_ms_max;
 	uint32_t silence_ms_max; /* silence after which an undecided attempt is given up */
 	uint32_t attempts_max;
 	uint32_t prepare_ms_max;   /* how long a target waits while its move makes no progress */

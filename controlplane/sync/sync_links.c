@@ -14,6 +14,7 @@ struct sync_link {
 	struct bus_channel *theirs; /* opened there; frames may be sent once one came */
 	bool is_theirs_open;
 	bool is_wanted; /* something was to be said, or the channel broke meanwhile */
+	bool has_lost;  /* a channel has ended or refused a frame, and the host has not heard of that */
 	uint64_t used_ms;
 	uint64_t retry_at_ms;
 	uint32_t retry_ms;
@@ -62,6 +63,11 @@ static struct bus_channel *channel_of(const struct sync_link *link)
 	return link->is_theirs_open ? link->theirs : NULL;
 }
 
+static bool is_backlogged(const struct sync_link *link)
+{
+	return channel_of(link) && bus_channel_pending(channel_of(link)) >= SYNC_LINKS_BACKLOG_SIZE;
+}
+
 static void touch(struct sync_link *link)
 {
 	link->used_ms = world_now_ms(link->links->world);
@@ -69,6 +75,7 @@ static void touch(struct sync_link *link)
 
 static void close_own(struct sync_link *link)
 {
+	link->has_lost |= link->is_own_open;
 	bus_channel_close(link->own);
 	link->own = NULL;
 	link->is_own_open = false;
@@ -76,6 +83,7 @@ static void close_own(struct sync_link *link)
 
 static void close_theirs(struct sync_link *link)
 {
+	link->has_lost |= link->is_theirs_open;
 	bus_channel_close(link->theirs);
 	link->theirs = NULL;
 	link->is_theirs_open = false;
@@ -85,6 +93,7 @@ static void close_theirs(struct sync_link *link)
 
 static void tell_connected(struct sync_link *link)
 {
+	link->has_lost = false;
 	link->is_wanted = false;
 	link->retry_ms = SYNC_LINKS_RETRY_MS;
 	link->links->host.connected(link->links->host.context, link->node);
@@ -132,6 +141,7 @@ static void on_closed(void *context, struct bus_channel *channel, const struct b
 
 	(void)close;
 	link->links->counters.broken++;
+	link->has_lost |= channel == channel_of(link);
 	if (channel == link->theirs) {
 		link->theirs = NULL;
 		link->is_theirs_open = false;
@@ -196,8 +206,17 @@ void sync_links_send(struct sync_links *links, uint64_t node, const uint8_t *byt
 	if (channel && bus_channel_send(channel, bytes, size) == 0)
 		return;
 	links->counters.lost++;
-	if (link && !channel)
+	if (channel)
+		link->has_lost = true;
+	else if (link)
 		want(link);
+}
+
+bool sync_links_is_backlogged(const struct sync_links *links, uint64_t node)
+{
+	const struct sync_link *link = find(links, node);
+
+	return link && is_backlogged(link);
 }
 
 /* ---- time ---- */
@@ -212,6 +231,9 @@ static void tick(struct sync_link *link, uint64_t now_ms)
 		close_own(link);
 	if (link->is_wanted && !link->own && now_ms >= link->retry_at_ms)
 		open_own(link);
+	/* If a channel is being opened, the host hears of the loss when that is done. */
+	if (link->has_lost && (channel_of(link) ? !is_backlogged(link) : !link->own && !link->is_wanted))
+		tell_connected(link);
 }
 
 void sync_links_tick(struct sync_links *links)
@@ -230,6 +252,7 @@ void sync_links_reset(struct sync_links *links, uint64_t node)
 		return;
 	close_own(link);
 	close_theirs(link);
+	link->has_lost = true;
 	link->is_wanted = false;
 	link->retry_at_ms = 0;
 	link->retry_ms = SYNC_LINKS_RETRY_MS;

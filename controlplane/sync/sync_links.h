@@ -15,13 +15,15 @@
 #define SYNC_LINKS_RETRY_MAX_MS 2000u
 /* A channel that carried nothing for so long is closed, and none is opened for what was said so long ago. */
 #define SYNC_LINKS_IDLE_MS 30000u
+/* A channel is backlogged while so many bytes wait for room in the kernel's buffer. */
+#define SYNC_LINKS_BACKLOG_SIZE (512u * 1024u)
 
 struct sync_links_host {
 	void *context;
 	/* Where the node's bus is. False: nobody knows, or it is dead. */
 	bool (*find_address)(void *context, uint64_t node, struct node_address *address);
 	void (*frame)(void *context, uint64_t node, const uint8_t *bytes, size_t size);
-	/* Frames for 'node' travel (again). */
+	/* Frames for 'node' may have been lost, and can be sent again now. This call follows every loss. */
 	void (*connected)(void *context, uint64_t node);
 };
 
@@ -46,6 +48,8 @@ void sync_links_destroy(struct sync_links *links);
 
 /* Queues a frame for 'node'. Without a channel the frame is lost, and one is opened. */
 void sync_links_send(struct sync_links *links, uint64_t node, const uint8_t *bytes, size_t size);
+
+bool sync_links_is_backlogged(const struct sync_links *links, uint64_t node);
 
 /* Ends the channels to a node that is dead, or lives anew. */
 void sync_links_reset(struct sync_links *links, uint64_t node);

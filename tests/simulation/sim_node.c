@@ -411,7 +411,7 @@ static void create_migrator(struct sim_node *node)
 		.target_max = node->options.job_max,
 		.backlog_max = node->options.backlog_max,
 		.migration = node->options.migration,
-		.host = { node, migrator_sends, migrator_resets, wake, NULL },
+		.host = { node, migrator_sends, migrator_resets, wake, NULL, NULL },
 	};
 
 	require(migrator_create(&node->migrator, &options) == 0, "no migrator");

@@ -302,7 +302,7 @@ static inline void create_migrator(struct peer *peer)
 		.target_max = net->jobs_max,
 		.backlog_max = BACKLOG_MAX,
 		.migration = net->migration,
-		.host = { peer, migrator_sends, migrator_resets, wake, NULL },
+		.host = { peer, migrator_sends, migrator_resets, wake, NULL, NULL },
 	};
 
 	CU_ASSERT_EQUAL_FATAL(migrator_create(&peer->migrator, &options), 0);

@@ -287,26 +287,54 @@ static void bytes_per_second_hold_the_scan_back(void)
 	finish();
 }
 
-static void lost_batches_are_sent_again_less_often_until_one_is_acknowledged(void)
+static void a_lost_acknowledgement_is_sent_again(void)
+{
+	begin(1);
+	sent_at(1000);
+	deliver_batch(source.delivered++);
+	step(&target, 10);
+	target.delivered = target.sent;
+	full_syncs_connected(&target.syncs, source.self.id);
+	pass(10);
+	CU_ASSERT_EQUAL(sync_of(&source)->state, FULL_SYNC_APPLIED);
+	CU_ASSERT_EQUAL(source.sent, 1);
+	finish();
+}
+
+static bool has_undelivered_frame(void *context, uint64_t node)
+{
+	const struct end *end = context;
+
+	(void)node;
+	return end->delivered < end->sent;
+}
+
+static void the_scan_waits_for_a_backlogged_link(void)
+{
+	begin(WINDOW);
+	source.syncs.is_backlogged = has_undelivered_frame;
+	CU_ASSERT_EQUAL(sent_at(1000), 1);
+	CU_ASSERT_EQUAL(sync_of(&source)->pace, MIGRATION_WAITS);
+	pass(20);
+	CU_ASSERT_EQUAL(sync_of(&source)->state, FULL_SYNC_APPLIED);
+	finish();
+}
+
+static void batches_are_sent_again_only_after_a_loss(void)
 {
 	begin(WINDOW);
 	CU_ASSERT_EQUAL(sent_at(1000), 4);
-	CU_ASSERT_EQUAL(sent_at(1199), 4);
-	CU_ASSERT_EQUAL(sent_at(1200), 8);
-	CU_ASSERT_EQUAL(sent_at(1599), 8);
-	CU_ASSERT_EQUAL(sent_at(1600), 12);
-	deliver_batch(8);
+	CU_ASSERT_EQUAL(sent_at(10000), 4);
+	deliver_batch(0);
 	step(&target, 10);
 	deliver_answers();
-	CU_ASSERT_EQUAL(sent_at(1799), 12);
-	CU_ASSERT_EQUAL(sent_at(1800), 15);
-	CU_ASSERT_EQUAL(batch_at(12).first, 2);
+	source.delivered = source.sent;
 
-	/* A new channel to that node does not wait for the time. */
 	full_syncs_connected(&source.syncs, target.self.id + 1);
-	CU_ASSERT_EQUAL(sent_at(1801), 15);
+	CU_ASSERT_EQUAL(sent_at(10001), 4);
 	full_syncs_connected(&source.syncs, target.self.id);
-	CU_ASSERT_EQUAL(sent_at(1801), 18);
+	CU_ASSERT_EQUAL(sent_at(10001), 7);
+	CU_ASSERT_EQUAL(batch_at(4).first, 2);
 	CU_ASSERT_EQUAL(sync_of(&source)->state, FULL_SYNC_SCANNED);
 	pass(10);
 	CU_ASSERT_EQUAL(sync_of(&source)->state, FULL_SYNC_APPLIED);
@@ -511,7 +539,9 @@ int main(void)
 		UNIT_TEST(an_empty_partition_needs_no_frame),
 		UNIT_TEST(the_window_bounds_what_is_under_way),
 		UNIT_TEST(bytes_per_second_hold_the_scan_back),
-		UNIT_TEST(lost_batches_are_sent_again_less_often_until_one_is_acknowledged),
+		UNIT_TEST(batches_are_sent_again_only_after_a_loss),
+		UNIT_TEST(a_lost_acknowledgement_is_sent_again),
+		UNIT_TEST(the_scan_waits_for_a_backlogged_link),
 		UNIT_TEST(acknowledged_is_what_was_applied),
 		UNIT_TEST(what_comes_twice_or_too_early_is_not_applied),
 		UNIT_TEST(acknowledgements_that_are_old_or_for_nothing_sent_change_nothing),

@@ -82,8 +82,7 @@ static void on_frame(void *context, uint64_t node, const uint8_t *bytes, size_t 
 	struct end *end = context;
 
 	CU_ASSERT_EQUAL(node, other_of(end)->id);
-	CU_ASSERT_FATAL(size <= sizeof(end->last));
-	memcpy(end->last, bytes, size);
+	memcpy(end->last, bytes, size < sizeof(end->last) ? size : sizeof(end->last));
 	end->frames++;
 	if (end->answers)
 		sync_links_send(end->links, node, (const uint8_t *)"answer", sizeof("answer"));
@@ -233,6 +232,38 @@ static void a_broken_channel_is_opened_again(void)
 	net_close(net);
 }
 
+static void the_side_that_did_not_open_a_channel_hears_of_its_end(void)
+{
+	struct net *net = net_open();
+	struct end *a = &net->ends[0], *b = &net->ends[1];
+
+	say(a, "lost");
+	run_until(net, &a->connected, 1);
+	say(a, "one");
+	run_until(net, &b->connected, 1);
+	sync_links_reset(a->links, b->id);
+	run_until(net, &b->connected, 2);
+	net_close(net);
+}
+
+static void a_refused_frame_is_reported_when_the_channel_has_room_again(void)
+{
+	static const uint8_t batch[256 * 1024];
+	struct net *net = net_open();
+	struct end *a = &net->ends[0], *b = &net->ends[1];
+
+	say(a, "lost");
+	run_until(net, &a->connected, 1);
+	while (sync_links_counters(a->links)->lost == 1)
+		sync_links_send(a->links, b->id, batch, sizeof(batch));
+	CU_ASSERT_TRUE(sync_links_is_backlogged(a->links, b->id));
+	sync_links_tick(a->links);
+	CU_ASSERT_EQUAL(a->connected, 1);
+	run_until(net, &a->connected, 2);
+	CU_ASSERT_FALSE(sync_links_is_backlogged(a->links, b->id));
+	net_close(net);
+}
+
 static void a_node_that_refuses_is_asked_again_with_pauses(void)
 {
 	struct net *net = net_open();
@@ -278,6 +309,8 @@ int main(void)
 		UNIT_TEST(the_answer_goes_over_the_same_channel),
 		UNIT_TEST(two_that_begin_at_once_understand_each_other),
 		UNIT_TEST(a_broken_channel_is_opened_again),
+		UNIT_TEST(the_side_that_did_not_open_a_channel_hears_of_its_end),
+		UNIT_TEST(a_refused_frame_is_reported_when_the_channel_has_room_again),
 		UNIT_TEST(a_node_that_refuses_is_asked_again_with_pauses),
 		UNIT_TEST(a_node_that_nobody_knows_is_looked_for_later),
 		{ NULL, NULL },
