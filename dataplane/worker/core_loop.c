@@ -29,6 +29,8 @@
 #define BACKGROUND_WORK_MOVING 64u
 /* In one turn a worker waits so long for room in a device's ring. That covers the turns of other threads on a shared CPU. */
 #define RING_WAIT_MS_MAX 5u
+/* The longest datagram has so many segments at an MTU of 1,500. */
+#define SEGMENT_BURSTS_MAX 7u
 
 /* Of 'slots' - 1 pointers, a power of two. In plain memory: memzones are few. */
 static struct rte_ring *create_ring(const char *name, uint32_t slots)
@@ -284,7 +286,7 @@ static uint32_t take_backlog(struct core *core)
 	return PORT_BURST_MAX;
 }
 
-static uint32_t receive(struct core *core)
+static uint32_t receive_burst(struct core *core)
 {
 	struct port *port = core->shared->port;
 	struct rte_mbuf *mbufs[PORT_BURST_MAX];
@@ -308,6 +310,24 @@ static uint32_t receive(struct core *core)
 	core_process_burst(core, mbufs, count);
 	end_burst(core);
 	return count;
+}
+
+/* A burst of segments has only a few long datagrams. Each turn costs a poll of the clients' sockets and a message to each peer, so a turn
+ * goes on until it has taken as many long datagrams as it would take short ones.
+ */
+static uint32_t receive(struct core *core)
+{
+	for (uint32_t total = 0;;) {
+		const uint64_t segments = core->counters.values[COUNT_SEGMENTS_RECEIVED];
+		const uint32_t count = receive_burst(core);
+
+		total += count;
+		if (core->counters.values[COUNT_SEGMENTS_RECEIVED] - segments <= PORT_BURST_MAX / 2 ||
+		    count < PORT_BURST_MAX || total == SEGMENT_BURSTS_MAX * PORT_BURST_MAX)
+			return total;
+		/* The COPYs of a burst point into core->views, which the next burst overwrites. */
+		core_replicate(core);
+	}
 }
 
 static void process_mail(struct core *core, struct rte_mbuf **mbufs, uint32_t count)
