@@ -15,6 +15,8 @@
 /* A full backup compares sizes so often. It minds copies that are larger than its own partitions by this share. */
 #define WEIGH_MS 4u
 #define CROWDING_SHARE 4u
+/* The batches of a new copy then wait until the owner has evicted this share. */
+#define AWAITED_SHARE 32u
 
 static_assert(WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX, "all copies of a COPY may be refused");
 static_assert(PARTITION_COUNT_MAX + COPY_SOURCES_SPARE <= NOBODY, "places have numbers of 16 bits");
@@ -442,15 +444,35 @@ static uint64_t mean_copy_bytes(const struct copy_apply *apply, const struct lif
 /* Whether the copies of the life take more than their share of a full shard. */
 static bool is_crowding(const struct copy_apply *apply, struct life *life, uint64_t now_ms)
 {
-	if (!shard_is_full(apply->shard))
+	if (!shard_is_full(apply->shard) && now_ms >= life->awaited_until_ms)
 		return false;
 	if (now_ms >= life->weighed_ms + WEIGH_MS) {
 		uint64_t owned = shard_mean_owned_bytes(apply->shard);
+		uint64_t copied = mean_copy_bytes(apply, life);
 
-		life->is_crowding = mean_copy_bytes(apply, life) > owned + owned / CROWDING_SHARE;
+		life->is_crowding = copied > owned + owned / CROWDING_SHARE;
+		if (copied <= life->awaited_bytes)
+			life->awaited_until_ms = 0;
 		life->weighed_ms = now_ms;
 	}
 	return life->is_crowding;
+}
+
+/* A shard counts as full only while it evicts. The request to the owner has to outlast that, because the batches now wait. */
+bool copy_apply_await_eviction(struct copy_apply *apply, uint32_t partition, uint64_t now_ms)
+{
+	uint16_t place = apply->taken[partition].life;
+	struct life *life = place != NOBODY ? &apply->lives[place] : NULL;
+
+	if (!life || !is_crowding(apply, life, now_ms))
+		return false;
+	if (now_ms >= life->awaited_until_ms && shard_is_full(apply->shard)) {
+		uint64_t copied = mean_copy_bytes(apply, life);
+
+		life->awaited_bytes = copied - copied / AWAITED_SHARE;
+		life->awaited_until_ms = now_ms + COPY_EVICTION_PATIENCE_MS;
+	}
+	return true;
 }
 
 void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,

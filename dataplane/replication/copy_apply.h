@@ -27,6 +27,8 @@ struct copy_apply;
 #define COPY_SOURCES_SPARE 64u
 /* The place of a lane that carries no copy may go to another lane when it has been silent for so long. */
 #define COPY_SOURCE_IDLE_MS 5000u
+/* A batch of a new copy waits so long at most for its owner to evict. */
+#define COPY_EVICTION_PATIENCE_MS 1000u
 
 /* NULL: no memory. The shard, the list and the worker's counters outlive it. The worker has one in 'worker_count' of the partitions. */
 struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
@@ -50,6 +52,8 @@ bool copy_apply_takes(const struct copy_apply *apply, uint32_t partition);
 void copy_apply_refill(struct copy_apply *apply, uint32_t partition);
 /* Whether a copy that is not whole yet may grow. */
 bool copy_apply_has_room(const struct copy_apply *apply, uint32_t partition);
+/* Returns whether the next batch of this copy should wait, because the shard is full and asks the copy's owner to evict. */
+bool copy_apply_await_eviction(struct copy_apply *apply, uint32_t partition, uint64_t now_ms);
 /* Copies that are taken, and are not whole yet. */
 uint32_t copy_apply_new_count(const struct copy_apply *apply);
 

@@ -17,6 +17,8 @@ struct life {
 	bool is_open;
 	bool is_crowding;
 	uint64_t weighed_ms;
+	uint64_t awaited_until_ms; /* batches wait until then for this life to evict, */
+	uint64_t awaited_bytes;    /* or until its copies have this mean size */
 	uint32_t copies;
 	uint64_t clock_ms;    /* its own, as last heard */
 	uint64_t answered_ms; /* naturally atomic */

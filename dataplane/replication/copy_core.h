@@ -25,6 +25,11 @@ bool copy_core_command(struct core *core, struct partition *partition,
 
 /* Whether the import may take a batch: a new backup does not get the reserve of shard_copy.h. */
 bool copy_core_may_apply(const struct core *core, const struct partition *partition);
+/* Whether a PARTITION_APPLY has to wait. A full cache can evict only from the partitions that it owns. If a new copy arrived faster than its
+ * owner evicts, those partitions would pay for all of it, also with items that are in use.
+ */
+bool copy_core_awaits_eviction(const struct core *core, const struct partition *partition,
+			       struct partition_command *command);
 /* Whether the worker sends or takes a copy that is not whole yet. */
 bool copy_core_is_syncing(const struct core *core);
 

@@ -125,7 +125,8 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		break;
 	case PARTITION_APPLY:
 		if (partition_is_importing(partition) && copy_core_may_apply(core, partition))
-			return apply(core, partition, command, work_max);
+			return !copy_core_awaits_eviction(core, partition, command) &&
+			       apply(core, partition, command, work_max);
 		command->is_ok = false;
 		break;
 	case PARTITION_FINALIZE:

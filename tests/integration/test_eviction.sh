@@ -67,10 +67,9 @@ test_the_node_that_stays_keeps_what_is_used() {
 }
 
 # The others make new copies of two thirds of the partitions, and evict a third of all items for them.
-# A backup asks the owners to evict, and their workers share the CPUs here. So the copies are slowed down to a pace that these can follow.
 test_full_backups_keep_what_is_used() {
 	local before
-	form 3 2 --set migration.rate=1M
+	form 3 2
 	before=$(load fill 15000 50000)
 	node_stop a/3
 	wait_until 40 is_settled 2 2
