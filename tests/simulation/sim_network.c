@@ -15,15 +15,20 @@
 #define QUEUE_US_MAX 300000u /* of datagrams that wait for a clogged link */
 #define DELAY_US_MAX 200u    /* in fair weather */
 
-/* A node with a wrong wall clock learns the time from a message, and cannot know how late that is. So docs/guarantees.md lets it be behind by
- * the delay of one message, which counts in whole milliseconds.
- */
 static uint64_t delay(struct sim *sim)
 {
-	uint32_t delay_us =
-		20 + sim_below(sim, DELAY_US_MAX << sim_level(sim, SIM_FAULT_NUMBER_DELAY));
+	return 20 + sim_below(sim, DELAY_US_MAX << sim_level(sim, SIM_FAULT_NUMBER_DELAY));
+}
 
-	if (sim->has_wrong_boot && sim->history.clock_error_ms <= delay_us / 1000)
+/* A node with a wrong wall clock learns the time from a state, and cannot know how late that is. So docs/guarantees.md lets it be behind by
+ * that delay, which counts in whole milliseconds.
+ */
+static uint64_t delay_of_state(struct sim *sim, uint32_t to)
+{
+	uint32_t delay_us = (uint32_t)delay(sim);
+
+	if (sim->has_wrong_boot && sim_server_of(sim, to)->node && sim_server_of(sim, to)->clock.wall_ms != 0 &&
+	    sim->history.clock_error_ms <= delay_us / 1000)
 		sim->history.clock_error_ms = delay_us / 1000 + 1;
 	return delay_us;
 }
@@ -213,7 +218,7 @@ static void send_ask(void *context, uint32_t from, uint32_t address, enum sim_pu
 				     .partition = purpose,
 				     .number = round,
 				     .life = sim_server_of(sim, from)->life },
-		 queue(sim, from, to, size) + delay(sim), renewed, size);
+		 queue(sim, from, to, size) + delay_of_state(sim, to), renewed, size);
 }
 
 static void send_answer(void *context, uint32_t from, const uint8_t *bytes, size_t size)
@@ -231,7 +236,7 @@ static void send_answer(void *context, uint32_t from, const uint8_t *bytes, size
 				     .partition = (uint32_t)(sim->asked & 3),
 				     .number = sim->asked >> 2,
 				     .life = sim->asker_life },
-		 queue(sim, from, sim->asker, size) + delay(sim), renewed, size);
+		 queue(sim, from, sim->asker, size) + delay_of_state(sim, sim->asker), renewed, size);
 }
 
 void sim_reconnect_later(struct sim *sim, uint32_t from, uint32_t to)
