@@ -6,6 +6,9 @@
 #include <stdlib.h>
 
 /* One exchange under way, begun here or there. */
+/* So many states may be on their way to one node. The second has what has changed since the first was sent. */
+#define UNANSWERED_MAX 2u
+
 struct exchange {
 	struct cluster_exchange *owner;
 	struct exchange *next;
@@ -13,6 +16,7 @@ struct exchange {
 	struct bus_channel *channel;
 	struct event *timeout;
 	bool is_own;
+	bool has_sent; /* its own state, as a request */
 	struct node_address to;
 	enum gossip_scope scope;
 	struct cluster_exchange_purpose purpose;
@@ -89,6 +93,7 @@ static void on_opened(void *context, struct bus_channel *channel)
 {
 	struct exchange *exchange = context;
 
+	exchange->has_sent = true;
 	(void)channel;
 	start_clock(exchange);
 	if (send_state(exchange, true, exchange->scope) != 0)
@@ -166,6 +171,16 @@ static enum bus_refusal accept_exchange(void *context, struct bus_channel *chann
 	return BUS_ACCEPTED;
 }
 
+/* Timers repeat an exchange of gossip until it has had its effect. On a slow link, further states would only delay those under way. */
+static bool is_repetition(const struct cluster_exchange *owner, const struct node_address *to, enum gossip_scope scope)
+{
+	uint32_t count = 0;
+
+	for (const struct exchange *other = owner->exchanges; other; other = other->next)
+		count += other->has_sent && other->scope == scope && node_address_equals(&other->to, to);
+	return count >= UNANSWERED_MAX;
+}
+
 int cluster_exchange_begin(struct cluster_exchange *owner, const struct node_address *to,
 			   enum gossip_scope scope, const struct cluster_exchange_purpose *purpose)
 {
@@ -174,6 +189,8 @@ int cluster_exchange_begin(struct cluster_exchange *owner, const struct node_add
 							      .closed = on_closed };
 	struct exchange *exchange;
 
+	if (purpose->kind == CLUSTER_EXCHANGE_GOSSIP && is_repetition(owner, to, scope))
+		return -ENOBUFS;
 	if (owner->own_count == CLUSTER_EXCHANGE_COUNT_MAX) {
 		bus_transport_count_full(owner->transport, BUS_LIMIT_EXCHANGES);
 		return -ENOBUFS;

@@ -141,7 +141,8 @@ static void on_closed(void *context, struct bus_channel *channel, const struct b
 
 	(void)close;
 	link->links->counters.broken++;
-	link->has_lost |= channel == channel_of(link);
+	/* The other side's channel counts too, because a node of release 0.3.0 repeats an ACK only for a repeated batch. */
+	link->has_lost |= channel == link->theirs ? link->is_theirs_open : link->is_own_open;
 	if (channel == link->theirs) {
 		link->theirs = NULL;
 		link->is_theirs_open = false;
