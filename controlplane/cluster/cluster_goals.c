@@ -38,6 +38,20 @@ uint64_t cluster_next_owner(const struct cluster *cluster, uint32_t partition)
 		       : 0;
 }
 
+bool cluster_expects_moves(const struct cluster *cluster)
+{
+	uint64_t self = cluster->config.self.id;
+
+	for (uint32_t p = 0; p < cluster->config.partition_count; p++) {
+		const struct partition_goal *goal = cluster_goal(cluster, p);
+
+		if (goal && goal->moves_owner &&
+		    (goal->nodes[0] == self) != partition_set_has(&cluster->held, p))
+			return true;
+	}
+	return cluster_is_leaving(cluster);
+}
+
 bool cluster_is_plan_pending(const struct cluster *cluster)
 {
 	const struct table_plan *plan = cluster_plan(cluster);
@@ -130,17 +144,24 @@ void cluster_ask_for_plan(struct cluster *cluster, bool is_by_count)
 
 	goals->asks_by_count = is_by_count || (goals->is_asking && goals->asks_by_count);
 	goals->is_asking = true;
-	goals->requests_before = cluster_plan(cluster)->requests;
+	goals->knows_requests = false;
+	goals->asked_ms = cluster_uses_table(cluster) ? table_node_ask(cluster->table.node) : 0;
 	table_driver_hurry(cluster);
 }
 
-/* Another member's request does as well, if it has come later. */
+/* Another member's request does as well, if it has come later. An old table may lack earlier ones, so counting begins with a confirmed table. */
 static void follow_request(struct cluster *cluster, bool repeats)
 {
 	struct table_command command = begin_command(cluster);
 	struct table_plan *plan = &command.piece.plan;
 	struct cluster_goals *goals = &cluster->goals;
 
+	if (!goals->knows_requests) {
+		if (table_node_confirmed_ms(cluster->table.node) <= goals->asked_ms)
+			return;
+		goals->knows_requests = repeats = true;
+		goals->requests_before = plan->requests;
+	}
 	goals->is_asking = plan->requests == goals->requests_before ||
 			   (goals->asks_by_count && plan->is_shifted);
 	plan->requests++;

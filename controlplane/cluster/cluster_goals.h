@@ -14,6 +14,9 @@ const struct partition_goal *cluster_goal(const struct cluster *cluster, uint32_
 /* The node that is to ask for the partition now; 0: none is. */
 uint64_t cluster_next_owner(const struct cluster *cluster, uint32_t partition);
 
+/* Whether this node is leaving, or the plan still has a partition to move to it or away from it. */
+bool cluster_expects_moves(const struct cluster *cluster);
+
 /* Whether this node has a plan or a request that the table lacks, or the table has a request or a plan that is not complete. */
 bool cluster_is_plan_pending(const struct cluster *cluster);
 

@@ -97,14 +97,25 @@ static bool awaits_save(const struct cluster *cluster, const struct member *leav
 	return false;
 }
 
+static bool has_copies(const struct cluster *cluster, uint64_t id)
+{
+	for (uint32_t p = 0; p < map_of(cluster)->partition_count; p++) {
+		for (uint32_t i = 0; i < COPY_COUNT_MAX; i++) {
+			if (partition_entry_life(cluster_entry(cluster, p), i)->id == id)
+				return true;
+		}
+	}
+	return false;
+}
+
+/* A leaving member waits for saves only when all its copies are replaced. An earlier save would have to be repeated after each further move. */
 bool cluster_is_save_awaited(const struct cluster *cluster)
 {
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_living_at(cluster_members(cluster), i);
 
 		if (member && member->node.state == NODE_LEAVING &&
-		    partition_map_count_owned(map_of(cluster), member->node.id) == 0 &&
-		    awaits_save(cluster, member))
+		    !has_copies(cluster, member->node.id) && awaits_save(cluster, member))
 			return true;
 	}
 	return false;
@@ -372,7 +383,7 @@ void cluster_tick_offers(struct cluster *cluster)
 {
 	const struct node_health health = gossip_self(cluster->gossip)->health;
 	bool is_drained = cluster_is_in(cluster, CLUSTER_LEAVING) &&
-			  partition_map_count_owned(map_of(cluster), cluster->config.self.id) == 0;
+			  !has_copies(cluster, cluster->config.self.id);
 	bool is_vacant;
 
 	if (cluster_may_offer(cluster) != ((health.troubles & NODE_TROUBLE_OFFERS) != 0))

@@ -12,6 +12,7 @@
 
 #include "controlplane/cluster/cluster_clock.h"
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_goals.h"
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/copies/last_copy.h"
 #include "controlplane/membership/gossip_message.h"
@@ -21,8 +22,10 @@
 #include "controlplane/snapshot/snapshot_watch.h"
 #include "dataplane/inspect/dataplane_shard.h"
 
-/* A node saves so long after a partition or a member has come or gone. Later changes do not put that save off. */
+/* A node saves so long after a partition has come or gone. Later changes do not put that save off. */
 #define CHANGE_MS 2000u
+/* While a plan has further moves for this node, that save waits for the last of them, but for so long at most. */
+#define PLAN_MS 300000u
 /* A correction of the calendar by more than this counts as such a change. */
 #define MISDATED_MS 2000
 /* After a save or a note that failed. */
@@ -56,9 +59,11 @@ struct snapshot_keeper {
 	uint64_t save_at_ms;
 	uint64_t change_at_ms;                    /* when the save after a change is due */
 	uint32_t departures[PARTITION_COUNT_MAX]; /* how often each partition has left */
-	uint64_t note_at_ms;                      /* earliest */
-	bool is_marked;                           /* the file says that it is outdated */
-	uint64_t versions[PARTITION_COUNT_MAX];   /* the file has all writes up to these */
+	uint64_t givers
+		[PARTITION_COUNT_MAX]; /* the last other node that owned each partition; 0 = none */
+	uint64_t note_at_ms;           /* earliest */
+	bool is_marked;                /* the file says that it is outdated */
+	uint64_t versions[PARTITION_COUNT_MAX]; /* the file has all writes up to these */
 	uint64_t versions_planned[PARTITION_COUNT_MAX];
 	struct snapshot_watch watch;
 	/* Copies of what the file tells, which a save may change meanwhile. */
@@ -107,19 +112,23 @@ static struct snapshot_tenure find_tenure(const struct snapshot_keeper *keeper, 
 	};
 }
 
-/* Returns whether a partition has come or gone. */
+/* Returns whether a partition has come or gone. A save that is not confirmed yet takes account of those that go, so they do not count then. */
 static bool look_at_partitions(struct snapshot_keeper *keeper)
 {
-	bool has_moved = false;
+	const struct gossip *gossip = cluster_gossip(keeper->options.cluster);
+	bool counts_departures = !keeper->save || keeper->is_confirmed, has_moved = false;
 
 	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
 		struct snapshot_tenure *known = &keeper->ledger.present[p];
 		const struct snapshot_tenure found = find_tenure(keeper, p);
 
-		has_moved |=
-			(known->epoch == 0) != (found.epoch == 0) || known->breaks != found.breaks;
+		if (found.epoch != 0 || counts_departures)
+			has_moved |= (known->epoch == 0) != (found.epoch == 0) ||
+				     known->breaks != found.breaks;
 		keeper->departures[p] += known->epoch != 0 && found.epoch == 0;
 		*known = found;
+		if (partition_map_owner(gossip_map(gossip), p) != gossip_self(gossip)->id)
+			keeper->givers[p] = partition_map_owner(gossip_map(gossip), p);
 	}
 	return has_moved;
 }
@@ -616,6 +625,12 @@ static bool spares_file(const struct snapshot_keeper *keeper)
 	return is_borrowed(keeper) && keeper->status.error == 0 && !keeper->watch.trouble;
 }
 
+static bool is_awaited(const struct snapshot_keeper *keeper)
+{
+	return keeper->status.error == 0 && !keeper->save &&
+	       cluster_is_save_awaited(keeper->options.cluster);
+}
+
 static bool is_due(const struct snapshot_keeper *keeper)
 {
 	uint64_t now_ms = now_of(keeper);
@@ -630,18 +645,51 @@ static bool is_due(const struct snapshot_keeper *keeper)
 	if (keeper->is_ordered || keeper->is_stopped)
 		return keeper->is_ordered;
 	return now_ms >= RTE_MIN(keeper->save_at_ms, keeper->change_at_ms) ||
-	       (keeper->status.error == 0 && cluster_is_save_awaited(keeper->options.cluster));
+	       (is_awaited(keeper) && !cluster_expects_moves(keeper->options.cluster));
 }
 
 /* ---- all ---- */
 
+/* Each save writes all partitions, so the moves of one plan share a save. That is safe while the former owners keep those partitions in their
+ * files, which cannot be assumed of one that has failed or has no snapshot.
+ */
+static bool may_await_plan(const struct snapshot_keeper *keeper)
+{
+	const struct membership *members =
+		gossip_membership(cluster_gossip(keeper->options.cluster));
+	const struct snapshot_ledger *ledger = &keeper->ledger;
+
+	for (uint32_t p = 0; p < ledger->partition_count; p++) {
+		const struct member *giver;
+
+		if (ledger->present[p].epoch_last == 0 || ledger->filed[p].epoch_last != 0)
+			continue;
+		giver = membership_find(members, keeper->givers[p]);
+		if (!giver || member_state(giver) != MEMBER_ALIVE ||
+		    !(giver->node.health.troubles & NODE_TROUBLE_OFFERS))
+			return false;
+	}
+	return cluster_expects_moves(keeper->options.cluster);
+}
+
+static void follow_changes(struct snapshot_keeper *keeper)
+{
+	bool lacks_member = look_at_members(keeper) && !must_note_members(keeper);
+	bool has_moved = look_at_partitions(keeper);
+	bool is_urgent = lacks_member || is_misdated(keeper) || is_awaited(keeper);
+	uint32_t wait_ms;
+
+	if (!is_urgent && !has_moved && keeper->change_at_ms == NEVER)
+		return;
+	wait_ms = !is_urgent && may_await_plan(keeper) ? PLAN_MS : CHANGE_MS;
+	keeper->change_at_ms = RTE_MIN(keeper->change_at_ms, now_of(keeper) + wait_ms);
+}
+
 void snapshot_keeper_tick(struct snapshot_keeper *keeper)
 {
-	bool has_grown = look_at_members(keeper);
 	bool is_noted, is_save_due;
 
-	if (look_at_partitions(keeper) || has_grown || is_misdated(keeper))
-		keeper->change_at_ms = RTE_MIN(keeper->change_at_ms, now_of(keeper) + CHANGE_MS);
+	follow_changes(keeper);
 	/* A service manager may kill a node that waits for the others, so that node saves first. */
 	if (!keeper->was_stop_blocked && cluster_is_stop_blocked(keeper->options.cluster)) {
 		keeper->was_stop_blocked = true;

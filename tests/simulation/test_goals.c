@@ -2,7 +2,7 @@
 /* Whole clusters that follow the plan in their table. */
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/restore_notice.h"
-#include "tests/simulation/cluster_scenes.h"
+#include "tests/simulation/file_scenes.h"
 
 static const struct sim_layout fourth_away = { .away = 1u << 3 };
 
@@ -89,6 +89,84 @@ SCENE(a_node_that_joins_gets_its_share_by_one_copy_each, .copies = 2, .node_coun
 	CU_ASSERT_EQUAL(copies_begun(sim) - begun, 32);
 	CU_ASSERT_FALSE(has_finding(cluster_at(sim, 0), "no_share"));
 	CU_ASSERT(stays_calm(sim));
+}
+
+#define JOIN_WITH_DISKS                                                                            \
+	.faults = SIM_FAULT_SNAPSHOT, .is_every_fault = true, .copies = 2, .node_count = 4,        \
+	.partition_count = 64, .worker_count = 1, .is_auto = true, .layout = &fourth_away
+
+static uint64_t saves_at(const struct sim *sim, uint32_t index)
+{
+	struct snapshot_status status;
+
+	snapshot_keeper_status(sim->servers[index].node->snapshots->keeper, &status);
+	return status.saves;
+}
+
+static bool has_first_partition(struct sim *sim)
+{
+	return owned_by(sim, 3) > 0;
+}
+
+/* Node 3 has owned a part of its share for some seconds, and the rest is still on its way. Returns how often that node has saved. */
+static uint64_t join_slowly(struct sim *sim)
+{
+	uint64_t saves;
+
+	prepare(sim);
+	begin(sim);
+	for (uint32_t i = 0; i < 3; i++) {
+		fill(sim, i, 20, 1);
+		save_at(sim, i);
+	}
+	set_rate(sim, 2000);
+	sim->servers[3].disk->interval_ms = 0;
+	sim_restart_node(sim, 3);
+	CU_ASSERT(sim_run_for(sim, 60 * SECOND_US, has_first_partition));
+	saves = saves_at(sim, 3);
+	wait_s(sim, 4);
+	CU_ASSERT(owned_by(sim, 3) < 16);
+	CU_ASSERT_EQUAL(saves_at(sim, 3), saves);
+	return saves;
+}
+
+SCENE(the_moves_of_a_join_share_one_save, JOIN_WITH_DISKS)
+{
+	uint64_t saves = join_slowly(sim);
+
+	set_rate(sim, 0);
+	wait_s(sim, 10);
+	CU_ASSERT_EQUAL(owned_by(sim, 3), 16);
+	CU_ASSERT_EQUAL(saves_at(sim, 3), saves + 1);
+}
+
+SCENE(no_save_waits_for_a_plan_when_a_former_owner_has_failed, JOIN_WITH_DISKS)
+{
+	uint64_t saves = join_slowly(sim);
+
+	set_rate(sim, 500);
+	sim_crash_node(sim, 1);
+	wait_s(sim, 8);
+	CU_ASSERT(cluster_expects_moves(cluster_at(sim, 3)));
+	CU_ASSERT(saves_at(sim, 3) > saves);
+	set_rate(sim, 0);
+}
+
+SCENE(an_earlier_request_does_not_count_for_a_node_that_has_missed_it, .node_count = 3)
+{
+	uint32_t leader, other, requests;
+
+	begin(sim);
+	leader = find_leader(sim);
+	other = (leader + 1) % 3;
+	requests = cluster_plan(cluster_at(sim, leader))->requests;
+	sim_cut_group_off(sim, 1u << other);
+	cluster_ask_for_plan(cluster_at(sim, leader), true);
+	wait_s(sim, 1);
+	cluster_ask_for_plan(cluster_at(sim, other), true);
+	sim_mend(sim);
+	wait_s(sim, 3);
+	CU_ASSERT_EQUAL(cluster_plan(cluster_at(sim, leader))->requests, requests + 2);
 }
 
 SCENE(nobody_lacks_a_share_where_there_are_too_few_partitions, .node_count = 5,
@@ -265,6 +343,9 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_node_that_joins_gets_its_share_by_one_copy_each),
+		UNIT_TEST(the_moves_of_a_join_share_one_save),
+		UNIT_TEST(no_save_waits_for_a_plan_when_a_former_owner_has_failed),
+		UNIT_TEST(an_earlier_request_does_not_count_for_a_node_that_has_missed_it),
 		UNIT_TEST(nobody_lacks_a_share_where_there_are_too_few_partitions),
 		UNIT_TEST(backups_are_level_again_after_a_death),
 		UNIT_TEST(a_move_by_hand_stays_and_its_backup_finds_another_zone),
