@@ -328,6 +328,10 @@ soak-copies: all $(BUILD)/tests/integration/history_client ## break and kill one
 procedures: all $(INTEGRATION_BIN) $(LAST_RELEASE) ## break a node during each procedure of the manual, and print the table (root; VICTIM=b: the node that is worked on)
 	BUILD=$(BUILD) tests/integration/procedures
 
+.PHONY: scale-test
+scale-test: all $(INTEGRATION_BIN) ## take 2 and 20 million items through a join, a kill, restarts and a backup (root; 12 GB of memory; SCALE_ITEMS="1000000")
+	BUILD=$(BUILD) tests/integration/scale
+
 .PHONY: many-nodes
 many-nodes: $(BUILD)/tests/simulation/many_nodes ## show that 200 simulated nodes make all their copies
 	$<

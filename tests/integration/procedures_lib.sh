@@ -59,14 +59,7 @@ choose_victim() {
 
 # settle: waits as the manual says, until the check passes at every member.
 settle() {
-	local node
-	for node in "${MEMBERS[@]}"; do
-		wait_until 60 passes_the_check "$node"
-	done
-}
-
-passes_the_check() {
-	ctl "$1" cluster check --strict >"$WORK/check.log" 2>&1 || { sleep 0.5 && false; }
+	await_check 60 "${MEMBERS[@]}"
 }
 
 # form_loaded [NODE]: starts the members, and NODE when they have formed the cluster. Each has its own files with secrets.

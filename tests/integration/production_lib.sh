@@ -63,6 +63,18 @@ production_start() {
 	done
 }
 
+# await_check SECONDS NODE...: waits until the strict check passes at each node.
+await_check() {
+	local node
+	for node in "${@:2}"; do
+		wait_until "$1" passes_the_check "$node"
+	done
+}
+
+passes_the_check() {
+	ctl "$1" cluster check --strict >"$WORK/check.log" 2>&1 || { sleep 0.5 && false; }
+}
+
 # A veth would carry a batch of datagrams as one large packet, which takes less of a socket's buffer than the frames of a cable do.
 production_network() {
 	local node
