@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Careless clients of HTTP beside a careful one, at 127.0.0.1. FOLDER has ca.pem, and the user's secret is 'one'.
 
-    http_careless.py memory FOLDER PID   prints by how many MiB each kind lets that node grow
+    http_careless.py memory FOLDER PID   fills that cache, and prints its peak of memory after each kind
     http_careless.py storm FOLDER        prints how long probes take while 2,000 clients wait for their handshakes
 """
 import concurrent.futures
@@ -27,8 +27,7 @@ KINDS = {
     "unread pages": b"GET / HTTP/1.1\r\nAccept: text/html\r\n\r\n" * 20000,
     "unread values": (b"GET /v1/items/large" + LOGIN + b"\r\n") * 50,
 }
-# Both pools, a value that is being copied, the handshakes, and what the allocator keeps.
-GROWTH_MIB_MAX = 16
+LIMIT_MIB = 128
 
 
 def ask(method: str, path: str, body: bytes | None = None) -> tuple[int, bytes]:
@@ -54,8 +53,10 @@ def stall(text: bytes, has_tls: bool) -> socket.socket:
 
 
 def memory() -> None:
+    for number in range(LIMIT_MIB):
+        assert ask("PUT", f"/v1/items/{number}", VALUE)[0] == 200
     assert ask("PUT", "/v1/items/small", b"1")[0] == ask("PUT", "/v1/items/large", VALUE)[0] == 200
-    before = peak_mib()
+    print(f"the full cache: {peak_mib():.1f} MiB")
     with concurrent.futures.ThreadPoolExecutor(16) as pool:
         assert all(pool.map(lambda _: ask("GET", "/v1/items/large") == (200, VALUE), range(64)))
     for has_tls in False, True:
@@ -64,8 +65,8 @@ def memory() -> None:
             for _ in range(20):
                 assert ask("GET", "/v1/live")[0] == 200, name
             assert ask("GET", "/v1/items/small") == (200, b"1"), name
-            print(f"{name}{' with TLS' * has_tls}: {peak_mib() - before:.1f} MiB")
-            assert peak_mib() - before < GROWTH_MIB_MAX
+            print(f"{name}{' with TLS' * has_tls}: {peak_mib():.1f} MiB")
+            assert peak_mib() < LIMIT_MIB
             for client in clients:
                 client.close()
     deadline = time.monotonic() + 60

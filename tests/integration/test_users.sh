@@ -109,13 +109,16 @@ test_the_log_names_who_and_what_but_no_key() {
 careless() {
 	prepare
 	echo "app write $(proof one) *" >"$WORK/users"
-	tls_node --set users.file="$WORK/users" --set node.memory_max=320M --set memcached.connections=16
+	tls_options 1
+	NODE_DEFAULTS=(--set data.idle=adaptive) # The limit decides how much memory the items get.
+	node_start a/1 --set data.port.kind=socket "${TLS_OPTIONS[@]}" --set memcached.tls_listen=off --set resp.tls_listen=off \
+		--set users.file="$WORK/users" --set node.memory_max=128M --set storage.mode=cache --set storage.huge_pages=off
 	in_net a python3 "$HERE/http_careless.py" "$1" "$WORK" "$(node_pid a/1)" >"$WORK/output" 2>&1 || fail "$(cat "$WORK/output")"
 	sed 's/^/# /' "$WORK/output"
 	node_stop a/1
 }
 
-test_careless_http_clients_take_little_memory() {
+test_careless_http_clients_stay_within_the_limit() {
 	skip_when_sanitized
 	careless memory
 }
