@@ -14,7 +14,7 @@
 #define HELD_SHARE 16u
 
 /* A connection without its session, and a parcel without its datagram. */
-#define CONNECTION_BYTES 152u
+#define CONNECTION_BYTES 144u
 #define PARCEL_BYTES 512u
 
 static int make_fronts(struct front_node *node, const struct dataplane_options *options)

@@ -80,8 +80,13 @@ static void take_event(struct front *front, const struct epoll_event *event)
 	default:
 		break;
 	}
-	if (event->events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
+	if (unlikely(event->events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))) {
 		connection->is_shut = true;
+		/* A client that has reset its connection awaits nothing. One that has only closed it may still expect its writes. */
+		if ((event->events & EPOLLERR) &&
+		    (connection->session.waiter || connection->session.first))
+			front_connection_lose(front, connection);
+	}
 	if (event->events & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR))
 		connection->is_readable = true;
 	if (event->events & (EPOLLOUT | EPOLLHUP | EPOLLERR))
@@ -136,7 +141,10 @@ static uint32_t turn(void *context)
 	served = front_connections_serve(front);
 	front->has_served_since_alarm |= served > 0;
 	end_idle(front);
-	front_connections_end_stalled(front);
+	if (unlikely(front->core->now_ms >= front->stalled_looked_ms + STALL_LOOK_MS)) {
+		front->stalled_looked_ms = front->core->now_ms;
+		front_stall_look(front);
+	}
 	turn_away(front);
 	served += front->host.needs_turn;
 	front_host_turn(&front->host);
@@ -166,7 +174,7 @@ static uint64_t due_ms(void *context)
 		due = RTE_MIN(due, front->core->now_ms + FRONT_STARVED_MS);
 	if (!LIST_EMPTY(&front->collecting))
 		due = RTE_MIN(due, front->collects_until_ms);
-	if (front->host.lacks_memory)
+	if (front->has_unread_pipelines)
 		due = RTE_MIN(due, front->stalled_looked_ms + IDLE_LOOK_MS);
 	if (oldest && idle_ms != 0) {
 		uint64_t kick_ms =

@@ -11,8 +11,6 @@
 #include "dataplane/front/front_state.h"
 #include "dataplane/worker/core_loop.h"
 
-/* A connection that stands still for so long is closed if others wait for what it holds. */
-#define STALLED_MS 1000u
 /* The sizes of reads while the room for slow clients is half used: for a new command, and for a value that has its room. */
 #define SPARING_READ_SIZE 512u
 #define SPARING_FILL_SIZE 8192u
@@ -50,8 +48,12 @@ static void show(const struct front *front, int fd, struct node_address client)
 	address_cell_write(&front->node->peers[fd].client, client);
 }
 
-static void note_activity(struct front *front, struct connection *connection)
+/* 'counter' is that of the bytes that were read, or written. */
+static inline void note_activity(struct front *front, struct connection *connection,
+				 enum front_counter counter, ssize_t size)
 {
+	front_count_add(connection->session.counters, counter, (uint64_t)size);
+	connection->moved_size += (uint32_t)size;
 	if (connection->active_ms == front->core->now_ms)
 		return;
 	if (connection->active_ms / 1000 != front->core->now_ms / 1000)
@@ -167,14 +169,6 @@ void front_count_rejected(struct front *front, const struct front_dialect *diale
 			    answer ? answer : "none");
 }
 
-static void count_slow(struct front *front, const struct connection *connection)
-{
-	front_count(connection->session.counters, FRONT_COUNT_SLOW_KICKS);
-	client_refusal_note(
-		&front->host.refusals[connection->session.dialect->index][FRONT_REFUSAL_SLOW],
-		connection->session.client, "none");
-}
-
 void front_connection_open(struct front *front, const struct front_dialect *dialect, int fd,
 			   struct tls_stream *tls, int operation)
 {
@@ -199,6 +193,7 @@ void front_connection_open(struct front *front, const struct front_dialect *dial
 		setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof(unsent));
 	connection->fd = fd;
 	connection->tls = tls;
+	connection->progress_ms = front->core->now_ms;
 	front_session_init(&connection->session, &front->host, dialect);
 	connection->session.client = client;
 	if (tls)
@@ -223,7 +218,7 @@ void front_connection_lose(struct front *front, struct connection *connection)
 {
 	if (connection->is_lost)
 		return;
-	connection->is_lost = true;
+	connection->is_lost = connection->session.has_left = true;
 	end_collecting(connection);
 	show(front, connection->fd, NODE_ADDRESS_NONE);
 	tls_stream_destroy(connection->tls);
@@ -242,8 +237,11 @@ void front_connection_lose(struct front *front, struct connection *connection)
 
 static void end_lost(struct front *front, struct connection *connection)
 {
-	if (connection->session.open_count > 0)
+	if (connection->session.open_count > 0) {
+		front_place_leave(&front->host, &connection->session.waiter);
+		connection->session.dialect->leave(&connection->session);
 		return;
+	}
 	connection->session.dialect->close(&connection->session);
 	leave(&front->lost, connection);
 	front->connection_count--;
@@ -270,8 +268,7 @@ receive_by_tls(struct front *front, struct connection *connection, size_t size, 
 				  (tls_stream_has_more(connection->tls) || connection->is_shut);
 	if (count_read <= 0)
 		return size;
-	front_count_add(connection->session.counters, FRONT_COUNT_BYTES_READ, (uint64_t)count_read);
-	note_activity(front, connection);
+	note_activity(front, connection, FRONT_COUNT_BYTES_READ, count_read);
 	return size + (size_t)count_read;
 }
 
@@ -285,9 +282,7 @@ static size_t receive(struct front *front, struct connection *connection, size_t
 	count_read = recv(connection->fd, front->input + size, room, 0);
 	if (count_read > 0) {
 		connection->is_readable = (size_t)count_read == room || connection->is_shut;
-		front_count_add(connection->session.counters, FRONT_COUNT_BYTES_READ,
-				(uint64_t)count_read);
-		note_activity(front, connection);
+		note_activity(front, connection, FRONT_COUNT_BYTES_READ, count_read);
 		return size + (size_t)count_read;
 	}
 	if (count_read == 0 || (errno != EAGAIN && errno != EINTR))
@@ -306,10 +301,10 @@ static size_t read_more(struct front *front, struct connection *connection, size
 	if (unlikely(connection->spool.first))
 		return size + take_piece(front, &connection->spool, front->input + size,
 					 INPUT_SIZE - size);
-	if (likely(front->held_size <= front->held_size_max / 2))
+	if (likely(front->held_size <= front->held_size_max / 2 && !connection->session.waiter))
 		return receive(front, connection, size, INPUT_SIZE - size);
 	/* Input that has to wait stays in the socket, so that no client is closed for it. */
-	if (size > 0 && size >= connection->session.need)
+	if ((size > 0 || connection->session.waiter) && size >= connection->session.need)
 		return size;
 	room = connection->session.dialect->is_filling(&connection->session) ? SPARING_FILL_SIZE
 									     : SPARING_READ_SIZE;
@@ -337,6 +332,7 @@ static bool read_ahead(struct front *front, struct connection *connection)
 		return false;
 	}
 	size = receive(front, connection, 0, INPUT_SIZE);
+	connection->moved_size -= (uint32_t)size; /* only reading is progress for this client */
 	if (size > 0 && !add_piece(front, &connection->spool, front->input, size))
 		front_connection_lose(front, connection);
 	return connection->is_readable || connection->is_lost;
@@ -350,7 +346,7 @@ static void resume_pipelines(struct front *front)
 	front->has_unread_pipelines = false;
 	for (struct connection *connection = front->open.oldest; connection;
 	     connection = connection->younger) {
-		if (connection->is_readable && !connection->is_writable)
+		if (wants_to_be_read_ahead(connection))
 			serve_later(front, connection);
 	}
 }
@@ -383,8 +379,7 @@ static void write_some(struct front *front, struct connection *connection,
 		return;
 	}
 	connection->is_writable = (size_t)sent == size;
-	front_count_add(connection->session.counters, FRONT_COUNT_BYTES_WRITTEN, (uint64_t)sent);
-	note_activity(front, connection);
+	note_activity(front, connection, FRONT_COUNT_BYTES_WRITTEN, sent);
 	output->used -= (size_t)sent;
 	if (output->used > 0)
 		memmove(output->bytes, output->bytes + sent, output->used);
@@ -410,8 +405,8 @@ static size_t pass_pieces(struct front_output *output, const struct iovec *piece
 	if (sent <= 0)
 		return 0;
 	connection->is_writable = (size_t)sent == size;
-	front_count_add(connection->session.counters, FRONT_COUNT_BYTES_WRITTEN, (uint64_t)sent);
-	note_activity(container_of(connection->session.host, struct front, host), connection);
+	note_activity(container_of(connection->session.host, struct front, host), connection,
+		      FRONT_COUNT_BYTES_WRITTEN, sent);
 	own = RTE_MIN((size_t)sent, output->used);
 	output->used -= own;
 	memmove(output->bytes, output->bytes + own, output->used);
@@ -431,7 +426,7 @@ static void write_output(struct front *front, struct connection *connection,
 
 /* ---- serving ---- */
 
-/* A client that does not read keeps only bytes, which make_room() limits. Entries and parcels are few, and all clients need them. */
+/* A client that does not read keeps only bytes, which hold_rest() limits. Entries and parcels are few, and all clients need them. */
 static void settle(const struct front *front, struct connection *connection,
 		   struct front_output *output)
 {
@@ -463,8 +458,9 @@ static bool lacks_room(const struct connection *connection)
 	const struct front_session *session = &connection->session;
 
 	/* Gathered output waits for the rest of its reply, so no event of the socket follows it. */
-	return session->is_starved || (connection->input.size >= session->need && !session->first &&
-				       connection->output.size == session->gathered);
+	return session->is_starved ||
+	       (connection->input.size >= session->need && !session->first &&
+		connection->output.size == session->gathered && !session->waiter);
 }
 
 /* Whether it waits for the client alone. */
@@ -479,16 +475,10 @@ static bool reads_on(const struct front *front, const struct connection *connect
 {
 	const struct front_session *session = &connection->session;
 
-	return may_read(front, connection) &&
+	return may_read(front, connection) && !session->waiter &&
 	       (wants_input(connection) ||
 		(connection->input.size < RTE_MIN(session->need, (size_t)INPUT_SIZE) &&
 		 !session->is_over && front->host.large_size <= front->host.large_size_max / 4));
-}
-
-/* Whether replies wait for the client to read earlier ones. */
-static bool is_behind(const struct connection *connection)
-{
-	return connection->output.size > connection->session.gathered;
 }
 
 /* Gathered output belongs to a command whose end will not come any more, so it is never sent. */
@@ -502,39 +492,19 @@ static bool is_finished(const struct connection *connection)
 		(connection->input.size < session->need && !connection->spool.first));
 }
 
-static size_t held_size_of(const struct connection *connection)
-{
-	return connection->input.size + connection->output.size + connection->spool.size;
-}
-
-/* Makes room for 'size' bytes of 'connection' by closing the one that holds most, if that holds as many. False: there is no room. */
-static bool make_room(struct front *front, struct connection *connection, size_t size)
-{
-	struct connection *largest = connection; /* holds only its spool while it is served */
-
-	if (likely(front->held_size + size <= front->held_size_max))
-		return true;
-	for (struct connection *other = front->open.oldest; other; other = other->younger) {
-		if (held_size_of(other) > held_size_of(largest))
-			largest = other;
-	}
-	if (largest == connection || held_size_of(largest) < size)
-		return false;
-	count_slow(front, largest);
-	front_connection_lose(front, largest);
-	return true;
-}
-
 /* Keeps what could not be read or written now. False: too much waits, and this connection would hold most. */
 static bool hold_rest(struct front *front, struct connection *connection, const uint8_t *input,
 		      size_t input_size, const struct front_output *output)
 {
-	if (make_room(front, connection, input_size + output->used) &&
-	    hold(front, &connection->input, input, input_size) &&
-	    hold(front, &connection->output, output->bytes, output->used))
+	const size_t size = input_size + output->used;
+
+	if (likely(size == 0))
 		return true;
-	count_slow(front, connection);
-	return false;
+	if (front->held_size + size > front->held_size_max &&
+	    !front_stall_make_room(front, connection, size))
+		return false;
+	return hold(front, &connection->input, input, input_size) &&
+	       hold(front, &connection->output, output->bytes, output->used);
 }
 
 /* Sends those replies, or adds the answers that have come since. Returns whether all are sent. */
@@ -637,10 +607,10 @@ static bool serve(struct front *front, struct connection *connection)
 					: read_ahead(front, connection));
 }
 
-/* Whether such a connection can do nothing until others free memory, entries or parcels. */
+/* Whether such a connection can do nothing until others free entries or parcels. */
 static bool is_starved(const struct connection *connection)
 {
-	return !connection->is_lost && !connection->session.has_yielded && lacks_room(connection);
+	return !connection->is_lost && lacks_room(connection);
 }
 
 /* Those that are listed now; who is listed meanwhile comes next turn. */
@@ -685,50 +655,6 @@ uint32_t front_connections_serve(struct front *front)
 	front->host.is_gathering = false;
 	core_client_send(front->host.client, CORE_CLIENT_SELF);
 	return served + serve_listed(front);
-}
-
-/* ---- stalled clients ---- */
-
-/* Whether something is short that an upload holds: memory, or an entry. */
-static bool needs_uploads_room(const struct front_host *host)
-{
-	return host->lacks_memory || host->free_count < FRONT_COMMAND_ENTRIES_MAX;
-}
-
-/* Whether it has replies that settle() could not take, or room for a large value that others lack, and waits for its client alone. */
-static bool is_in_the_way(const struct connection *connection, bool ends_uploads)
-{
-	const struct front_session *session = &connection->session;
-	/* A client whose value had to wait for room has not stalled, although nothing was read from it for long. */
-	bool has_input =
-		(connection->is_readable || connection->spool.first) && !is_behind(connection);
-
-	return session->open_count == 0 && !has_input &&
-	       ((ends_uploads && connection->session.dialect->is_filling(session)) ||
-		(session->first && is_behind(connection)));
-}
-
-void front_connections_end_stalled(struct front *front)
-{
-	uint64_t now_ms = front->core->now_ms;
-	struct connection *connection = front->open.oldest;
-	bool ends_uploads = needs_uploads_room(&front->host);
-
-	if (now_ms < front->stalled_looked_ms + IDLE_LOOK_MS)
-		return;
-	front->stalled_looked_ms = now_ms;
-	if (!ends_uploads && !core_client_is_full(front->host.client))
-		return;
-	front->host.lacks_memory = false;
-	while (connection && connection->active_ms + STALLED_MS <= now_ms) {
-		struct connection *younger = connection->younger;
-
-		if (is_in_the_way(connection, ends_uploads)) {
-			count_slow(front, connection);
-			front_connection_lose(front, connection);
-		}
-		connection = younger;
-	}
 }
 
 void front_connections_close(struct front *front)

@@ -198,8 +198,26 @@ void front_entry_leave_line(struct front_entry *entry)
 		let_go(session, entry->younger);
 }
 
+void front_entries_set_aside(struct front_session *session)
+{
+	for (struct front_entry *entry = session->first; entry;) {
+		struct core_question *questions[CORE_PARCEL_OPERATIONS_MAX];
+		uint32_t count = 0;
+
+		for (; entry && count < RTE_DIM(questions); entry = entry->next) {
+			if (!entry->is_waiting && core_question_ties_parcel(&entry->question))
+				questions[count++] = &entry->question;
+		}
+		if (count > 0)
+			core_client_set_aside(session->host->client, questions, count);
+		for (uint32_t i = 0; i < count && session->dialect->moved; i++)
+			session->dialect->moved((struct front_entry *)questions[i]);
+	}
+}
+
 void front_entries_abandon(struct front_session *session)
 {
+	front_place_leave(session->host, &session->waiter);
 	for (struct front_entry *entry = session->first; entry; entry = entry->next)
 		entry->is_waiting = false;
 	session->host->waiting_count -= session->waiting_count;

@@ -16,8 +16,8 @@
  */
 static inline bool front_entry_has_room(const struct front_session *session, bool has_begun)
 {
-	if (unlikely(session->host->free_count < FRONT_COMMAND_ENTRIES_MAX))
-		return false;
+	if (unlikely(session->host->free_count < FRONT_ENTRIES_RESERVE))
+		return !session->first && session->host->free_count >= FRONT_COMMAND_ENTRIES_MAX;
 	if (!has_begun && session->first && core_client_is_crowded(session->host->client))
 		return false;
 	return likely(session->entry_count < CORE_PARCEL_OPERATIONS_MAX) ||
@@ -85,7 +85,10 @@ static inline void front_entry_hold(struct front_session *session, struct front_
 	session->is_held = true;
 }
 
-/* Dissolves the lines of a session that ends, so that removing its entries begins nothing. */
+/* Moves the answers that the session has not told yet out of their parcels. */
+void front_entries_set_aside(struct front_session *session);
+
+/* Dissolves the lines of a session that ends, so that removing its entries begins nothing. It also leaves its queue. */
 void front_entries_abandon(struct front_session *session);
 
 /* Frees the first entry, and its operation. */

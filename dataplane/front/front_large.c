@@ -21,7 +21,7 @@ static bool has_room(const struct front_session *session, uint32_t size)
 
 	return session->ahead_size + size <= FRONT_AHEAD_SIZE_MAX &&
 	       host->ahead_size + size <= host->large_size_max / 4 &&
-	       host->large_size + size <= host->large_size_max / 4 * 3;
+	       front_room_is_spare(host, size + host->large_size_max / 4);
 }
 
 bool front_large_has_room(const struct front_session *session, uint32_t size)

@@ -26,6 +26,7 @@ int front_host_init(struct front_host *host, uint64_t seed)
 	const struct core_shared *shared = host->core->shared;
 	const struct core_client_world world = core_client_world_of(host->core);
 
+	front_pools_init(&host->pools);
 	host->entries = calloc(FRONT_ENTRIES_MAX, FRONT_ENTRY_SIZE);
 	host->partition_keys = calloc(shared->partition_count, sizeof(*host->partition_keys));
 	host->scratch = malloc(shared->datagram_size_max);
@@ -61,6 +62,8 @@ void front_host_fini(struct front_host *host)
 void front_host_turn(struct front_host *host)
 {
 	front_host_move_values(host);
+	/* Sessions and the dialects' own work each get a share of time, so that neither starves the other. */
+	front_pools_renew_time(&host->pools);
 	for (uint32_t i = 0; i < FRONT_DIALECTS; i++) {
 		if (host->states[i])
 			host->node->dialects[i]->turn(host);
@@ -68,13 +71,15 @@ void front_host_turn(struct front_host *host)
 	core_client_poll(host->client);
 	if (core_client_open(host->client) > 0 || host->transfers.count > 0)
 		core_client_send(host->client, CORE_CLIENT_ALL);
+	if (unlikely(host->pools.is_busy))
+		front_pools_turn(host);
 }
 
 uint64_t front_host_due_ms(const struct front_host *host)
 {
 	uint64_t due_ms = core_client_due_ms(host->client);
 
-	if (unlikely(host->is_starved))
+	if (unlikely(host->is_starved || host->pools.is_busy))
 		due_ms = RTE_MIN(due_ms, host->core->now_ms + FRONT_STARVED_MS);
 	return likely(host->transfers.count == 0)
 		       ? due_ms
@@ -98,7 +103,7 @@ void front_session_init(struct front_session *session, struct front_host *host,
 bool front_session_run(struct front_session *session, const uint8_t *bytes, size_t size,
 		       size_t *done, struct front_output *output)
 {
-	session->is_starved = session->has_yielded = false;
+	session->is_starved = false;
 	for (;;) {
 		size_t taken = session->dialect->take(session, bytes + *done, size - *done);
 		uint32_t open_count = session->open_count;
@@ -121,15 +126,6 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 		    session->entry_count >= entry_count)
 			return true;
 	}
-}
-
-bool front_session_may_wait(struct front_session *session)
-{
-	uint64_t now_ms = session->host->core->now_ms;
-
-	if (session->short_since_ms == 0)
-		session->short_since_ms = now_ms;
-	return now_ms < session->short_since_ms + CORE_CLIENT_DEADLINE_MS;
 }
 
 /* A password of memcached.password_file counts only at the login, so a connection outlives its change. */
@@ -200,6 +196,12 @@ void front_count_refusal(struct front_session *session, enum front_refusal_kind 
 {
 	front_count(session->counters, FRONT_COUNT_ERRORS);
 	front_count_add(session->counters, FRONT_COUNT_DENIED, kind == FRONT_REFUSAL_DENIED);
+	front_note_refusal(session, kind, answer, command);
+}
+
+void front_note_refusal(const struct front_session *session, enum front_refusal_kind kind,
+			const char *answer, const char *command)
+{
 	client_refusal_note_by(&session->host->refusals[session->dialect->index][kind],
 			       session->client, answer, user_for_log(session), command);
 }

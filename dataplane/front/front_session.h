@@ -6,6 +6,7 @@
 #include "dataplane/access/users.h"
 #include "dataplane/core/core_state.h"
 #include "dataplane/front/front_counters.h"
+#include "dataplane/front/front_pool.h"
 #include "dataplane/front/front_refusal.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/own_client/core_client_terms.h"
@@ -24,6 +25,8 @@ struct front_node;
 /* Commands, and keys of them, that wait for their answers: of all sessions of a core, and of one. */
 #define FRONT_ENTRIES_MAX 16384u
 #define FRONT_SESSION_ENTRIES_MAX 512u
+/* The last so many are only for sessions that have none. */
+#define FRONT_ENTRIES_RESERVE (FRONT_ENTRIES_MAX / 2)
 /* That one command may need. */
 #define FRONT_COMMAND_ENTRIES_MAX 4u
 
@@ -111,6 +114,12 @@ struct front_dialect {
 	void (*settle)(struct front_session *session, struct front_output *output);
 	/* Whether the session holds memory for an incomplete command, and waits only for its client. */
 	bool (*is_filling)(const struct front_session *session);
+	/* Bytes of the memory in transit that the session holds, without small overheads. */
+	uint64_t (*held_size)(const struct front_session *session);
+	/* The value of the entry's answer has moved. NULL: the dialect keeps no pointer to it. */
+	void (*moved)(struct front_entry *entry);
+	/* Frees what it can of a session with 'has_left' that still has open operations. It is called after each answer. */
+	void (*leave)(struct front_session *session);
 	/* A dialect that keeps something in the host's 'states' has these three. start() returns 0 or -errno. */
 	int (*start)(struct front_host *host);
 	void (*turn)(struct front_host *host);
@@ -132,7 +141,7 @@ struct front_host {
 	bool has_tls;
 	uint32_t line_size_max;
 	uint32_t wait_ms;        /* see core_client_limit_wait(); 0 = no such limit */
-	uint64_t large_size_max; /* of 'large_size'; a single value may have more */
+	uint64_t large_size_max; /* of 'large_size'; the reserves of front_pool.h come on top */
 
 	struct core_client *client;
 	struct front_entry *free; /* of those that were used before */
@@ -143,10 +152,10 @@ struct front_host {
 	uint8_t *scratch;                                   /* has room for a datagram */
 	uint64_t large_size; /* bytes of values that no datagram can carry, whole in memory */
 	bool is_gathering; /* a single operation is not sent: the caller sends those of many sessions together */
-	bool lacks_memory; /* for another large value; whoever makes room clears it */
-	bool is_starved;   /* a dialect waits for what others use, as a starved session does */
-	bool needs_turn;   /* a dialect has work that no answer will wake */
+	bool is_starved; /* a dialect waits for what others use, as a starved session does */
+	bool needs_turn; /* a dialect has work that no answer will wake */
 	void *states[FRONT_DIALECTS];
+	struct front_pools pools;
 	uint64_t ahead_size; /* the sum of that of all entries */
 	struct core_transfers transfers;
 	struct front_counters counters[FRONT_DIALECTS];
@@ -171,19 +180,20 @@ struct front_session {
 	uint32_t ahead_size;    /* the sum of that of its entries */
 	bool is_over;           /* the client said goodbye, or is refused: nothing more is read */
 	bool is_known;          /* the user has logged in */
-	bool is_starved;        /* it waits for what others use, and is to be run in each turn */
-	bool has_yielded;       /* it is starved only of time, so the core must not sleep */
-	bool is_held;           /* an entry has 'holds' */
-	size_t need;            /* bytes of input with which it could go on */
+	bool is_starved; /* it waits for a parcel or a rival, and is to be run in each turn */
+	bool has_left;   /* its connection is closed */
+	bool is_held;    /* an entry has 'holds' */
+	size_t need;     /* bytes of input with which it could go on */
 	size_t gathered; /* bytes at the end of the output that are a reply without its end */
-	uint64_t
-		short_since_ms; /* since then a command has found no memory; 0 = none waits for it */
+	struct front_waiter *waiter; /* its place in a queue of the pools, or NULL */
+	uint64_t request_count;
 	struct node_address client; /* see front_refusal.h; set by whoever knows it */
 	struct node_address server; /* the address that the client has reached, in the same form */
 	uint32_t line_mask;         /* the bits of a key's hash that choose its line: all or none */
 	uint64_t users_serial;      /* of the set that 'user' is in; 0 = it has to be found */
 	const struct user *user;
 	struct user_proof proof;
+	uint32_t busy_until_us; /* see front_time_count() */
 };
 
 /* Fills the rest of 'host', of which everything above 'client' is set. 0 or -ENOMEM; front_host_fini() follows in both cases. */
@@ -220,6 +230,12 @@ static inline size_t front_output_size_min(const struct front_host *host)
 	       FRONT_REPLY_SIZE_MAX;
 }
 
+static inline uint32_t front_value_size_max(const struct front_host *host)
+{
+	return RTE_MAX(host->core->shared->large_value_size_max,
+		       host->core->shared->value_size_max);
+}
+
 /* Notes that an operation of the session has its answer. */
 static inline void front_session_answered(struct front_session *session)
 {
@@ -250,12 +266,12 @@ bool front_session_log_in(struct front_session *session, const struct users *use
 			  const uint8_t *text, uint32_t size);
 void front_session_log_out(struct front_session *session);
 
-/* Whether a command that found no memory waits for it a little longer. The caller clears 'short_since_ms' when the wait ends. */
-bool front_session_may_wait(struct front_session *session);
-
 /* Counts a command as refused, and notes it for the log. 'answer' is a constant, and so is the name 'command', which may be NULL. */
 void front_count_refusal(struct front_session *session, enum front_refusal_kind kind,
 			 const char *answer, const char *command);
+/* Only notes it for the log. */
+void front_note_refusal(const struct front_session *session, enum front_refusal_kind kind,
+			const char *answer, const char *command);
 /* Notes for the log that the session begins a flush. */
 void front_note_flush(const struct front_session *session, const char *command);
 

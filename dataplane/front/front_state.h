@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The state that the three files of a front share. front.c waits for events and takes turns, front_accept.c admits
- * clients, and front_connection.c serves them.
+/* The state that the files of a front share. front.c waits for events and takes turns, front_accept.c admits clients,
+ * front_connection.c serves them, and front_stall.c closes those that hold others up.
  *
  * Thread safety: only the front's core uses it. Another front only adds descriptors to its epoll.
  */
@@ -17,8 +17,9 @@
 /* Events of one call, and connections that a turn serves. */
 #define EVENTS_MAX 64u
 #define INPUT_SIZE 65536u
-/* How often connections are searched for idle and stalled ones. */
+/* How often connections are searched for idle ones, and how often the pools are looked at. */
 #define IDLE_LOOK_MS 100u
+#define STALL_LOOK_MS 5u
 #define LISTENERS_MAX (2 * 8u * FRONT_DIALECTS) /* in clear, and with TLS */
 
 /* Bytes that wait between two turns. */
@@ -38,17 +39,19 @@ struct connection {
 	int fd;
 	bool is_readable;
 	bool is_writable;
-	bool is_shut;       /* the end of its input has arrived: no further event will tell it */
-	bool has_ended;     /* the client sends nothing more */
-	bool is_lost;       /* nor does it read */
-	bool is_listed;     /* as one that is to be served */
-	bool is_collecting; /* its output waits for further replies of its pipeline */
-	bool has_one_batch; /* all its open commands have arrived together */
+	bool is_shut;        /* the end of its input has arrived: no further event will tell it */
+	bool has_ended;      /* the client sends nothing more */
+	bool is_lost;        /* nor does it read */
+	bool is_listed;      /* as one that is to be served */
+	bool is_collecting;  /* its output waits for further replies of its pipeline */
+	bool has_one_batch;  /* all its open commands have arrived together */
+	uint32_t moved_size; /* bytes that its client has sent or read since 'progress_ms' */
 	struct tls_stream *tls; /* NULL: it is in clear */
 	struct held input;
 	struct held output;
 	struct spool spool;
 	uint64_t active_ms;      /* when it last sent or read something */
+	uint64_t progress_ms;    /* is kept up only while a pool is short */
 	struct connection *next; /* that is to be served */
 	LIST_ENTRY(connection) collecting;
 	struct connection *older;
@@ -80,6 +83,9 @@ struct front {
 	uint64_t looked_ms;
 	uint64_t idle_looked_ms;
 	uint64_t stalled_looked_ms;
+	uint64_t scanned_ms;
+	uint64_t hasty_until_ms;
+	uint64_t aside_size; /* the share of 'held_size' that is not in the connections' buffers */
 	uint64_t turned_away_ms;
 	uint32_t listener_count;
 	int listeners[LISTENERS_MAX];
@@ -156,6 +162,33 @@ static inline void serve_later(struct front *front, struct connection *connectio
 	serve_some_time(front, connection);
 }
 
+/* Whether replies wait for the client to read earlier ones. */
+static inline bool is_behind(const struct connection *connection)
+{
+	return connection->output.size > connection->session.gathered;
+}
+
+static inline bool wants_to_be_read_ahead(const struct connection *connection)
+{
+	return connection->session.dialect->reads_ahead && connection->is_readable &&
+	       !connection->is_writable;
+}
+
+static inline uint64_t held_size_of(const struct connection *connection)
+{
+	return connection->input.size + connection->output.size + connection->spool.size;
+}
+
+/* ---- front_stall.c ---- */
+
+/* To be called every STALL_LOOK_MS while the core is awake. */
+void front_stall_look(struct front *front);
+
+/* The buffers have no room for 'size' bytes of the connection that is being served, and these cannot wait. So the connection that holds
+ * most is closed at once. False: it was this one.
+ */
+bool front_stall_make_room(struct front *front, struct connection *connection, size_t size);
+
 /* ---- front_connection.c ---- */
 
 /* Notes the own address of a socket for "stats conns", and returns it. */
@@ -174,9 +207,6 @@ void front_connection_lose(struct front *front, struct connection *connection);
 
 /* Clients that send one command at a time share a lookup, so that their cache misses overlap: all are read first, then all are answered. */
 uint32_t front_connections_serve(struct front *front);
-
-/* Makes room where a client has left off in the midst of a large value. */
-void front_connections_end_stalled(struct front *front);
 
 void front_connections_close(struct front *front);
 

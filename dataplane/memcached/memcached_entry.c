@@ -651,16 +651,21 @@ static void tell_page(struct memcached_session *session, const struct memcached_
 	output->used += (size_t)(end - at);
 }
 
-/* One piece; then other clients have their turn. */
+/* Adds one piece, if the session has time for it. */
 static void tell_list(struct memcached_session *session, struct front_output *output)
 {
+	struct front_session *front = &session->front;
+	const uint64_t began_ns = core_clock_read_ns(CLOCK_MONOTONIC);
 	uint8_t *at = output->bytes + output->used;
-	const uint8_t *end = memcached_listing_write(&session->listing, session->front.host->core,
-						     at, output->bytes + output->size);
+	const uint8_t *end;
 
 	static_assert(MEMCACHED_LISTING_ROOM_MIN <= FRONT_PAGE_SIZE_MAX, "there is room");
+	if (!front_time_ask(front, front_place_of_entry(front)))
+		return;
+	end = memcached_listing_write(&session->listing, front->host->core, at,
+				      output->bytes + output->size);
 	output->used += (size_t)(end - at);
-	session->front.is_starved = session->front.has_yielded = true;
+	front_time_count(front, core_clock_read_ns(CLOCK_MONOTONIC) - began_ns);
 }
 
 static void tell(struct memcached_session *session, struct memcached_entry *entry,
@@ -746,8 +751,11 @@ bool memcached_entries_tell(struct front_session *front, struct front_output *ou
 			tell(session, entry, output);
 		else if (!tell_large(session, entry, output))
 			return false;
-		if (unlikely(entry->kind == ENTRY_LIST) && session->listing.is_open)
-			return true;
+		if (unlikely(entry->kind == ENTRY_LIST) && session->listing.is_open) {
+			if (front->waiter)
+				return true;
+			continue;
+		}
 		remove_first(front);
 	}
 	return true;

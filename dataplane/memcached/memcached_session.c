@@ -339,19 +339,14 @@ static bool act_store_large(struct memcached_session *session, const struct ques
 	const struct memcached_command *command = question->command;
 	struct memcached_transfer *transfer;
 	struct memcached_entry *entry;
+	enum front_verdict verdict;
 
 	if (session->front.first && !may_store_ahead(session, command))
 		return false;
-	transfer = memcached_transfer_begin_store(session, &question->op, command);
-	if (!transfer && front_session_may_wait(&session->front)) {
-		session->front.is_starved = true;
-		return false;
-	}
-	if (!transfer && !act_refuse_value(session, command, MEMCACHED_NO_MEMORY))
-		return false;
-	session->front.short_since_ms = 0;
+	transfer = memcached_transfer_begin_store(session, &question->op, command, &verdict);
 	if (!transfer)
-		return true;
+		return verdict == FRONT_REFUSED &&
+		       act_refuse_value(session, command, MEMCACHED_NO_MEMORY);
 	if (stores_stamp(command) || command->creates)
 		transfer->meta = meta_of(session, command);
 	transfer->is_wrapped = stores_stamp(command);
@@ -500,7 +495,7 @@ static bool act_flush(struct memcached_session *session, const struct memcached_
 	for (; session->step < host->core->shared->partition_count; session->step++) {
 		struct question question = question_of(command, WIRE_FLUSH);
 
-		if (host->free_count < 2)
+		if (host->free_count < (session->front.first ? FRONT_ENTRIES_RESERVE : 2))
 			return false;
 		question.op.key = host->partition_keys[session->step];
 		question.op.key_size = WIRE_PARTITION_KEY_SIZE;
@@ -625,6 +620,7 @@ static bool act(struct memcached_session *session, struct memcached_command *com
 	if (!acts[command->verb](session, command))
 		return false;
 	session->step = 0;
+	session->front.request_count++;
 	return true;
 }
 
@@ -693,4 +689,6 @@ const struct front_dialect memcached_dialect = {
 	.tell = memcached_entries_tell,
 	.settle = memcached_entries_settle,
 	.is_filling = is_filling,
+	.held_size = memcached_transfers_size,
+	.leave = memcached_transfers_leave,
 };

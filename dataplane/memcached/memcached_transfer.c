@@ -24,24 +24,28 @@ static uint32_t end_size_of(const struct memcached_transfer *transfer)
 
 /* ---- memory ---- */
 
-/* A value may be of any size if it shares the memory only with those that may be waiting for it: values that went ahead, and
- * the bytes of queued appends.
- */
-static bool make_room(struct memcached_transfer *transfer, uint32_t total)
+static bool is_first(const struct memcached_transfer *transfer)
 {
-	struct front_host *host = host_of(transfer);
-	uint64_t size = (uint64_t)total + transfer->added_size + VALUE_END_SIZE;
-	uint64_t waiting_size = host->ahead_size + (transfer->added ? host->added_size : 0);
+	return transfer->session->front.first == &transfer->entry->front;
+}
 
-	if (host->large_size <= waiting_size || host->large_size + size <= host->large_size_max)
-		transfer->bytes = malloc(size + WIRE_CLIENT_FLAGS_SIZE + WIRE_META_SIZE);
-	if (!transfer->bytes) {
-		host->lacks_memory = true;
+/* Bytes that it needs for a value of 'total' bytes. */
+static struct front_wish wish_of(const struct memcached_transfer *transfer)
+{
+	return (struct front_wish){ .size = (uint64_t)transfer->total + transfer->added_size +
+					    VALUE_END_SIZE,
+				    .key = transfer->key,
+				    .key_size = transfer->op.key_size };
+}
+
+static bool take_room(struct memcached_transfer *transfer, const struct front_wish *wish)
+{
+	transfer->bytes = malloc(wish->size + WIRE_CLIENT_FLAGS_SIZE + WIRE_META_SIZE);
+	if (!transfer->bytes)
 		return false;
-	}
-	host->large_size += size;
-	transfer->room = (uint32_t)size;
-	transfer->total = total;
+	transfer->room = (uint32_t)wish->size;
+	transfer->room_kind = wish->kind;
+	front_room_count(host_of(transfer), wish->kind, transfer->room);
 	return true;
 }
 
@@ -49,9 +53,30 @@ static void drop_bytes(struct memcached_transfer *transfer)
 {
 	if (!transfer->bytes)
 		return;
-	host_of(transfer)->large_size -= transfer->room;
+	front_room_count(host_of(transfer), transfer->room_kind, -(int64_t)transfer->room);
 	free(transfer->bytes);
 	transfer->bytes = NULL;
+}
+
+/* Finds room for a value that is read, without waiting. The room that it has waited for before will do if it is large enough. */
+static bool make_room(struct memcached_transfer *transfer, uint32_t total)
+{
+	struct front_wish wish;
+	bool is_admitted;
+
+	transfer->total = total;
+	wish = wish_of(transfer);
+	if (transfer->bytes && wish.size <= transfer->room)
+		return true;
+	drop_bytes(transfer);
+	if (is_first(transfer))
+		is_admitted = front_room_ask_for_value(host_of(transfer), FRONT_NO_PLACE, &wish) ==
+			      FRONT_GO;
+	else
+		is_admitted = front_large_admit(&transfer->entry->front, total) &&
+			      front_room_is_spare(host_of(transfer), wish.size);
+	transfer->lacks_room = !is_admitted || !take_room(transfer, &wish);
+	return !transfer->lacks_room;
 }
 
 /* Whether the reply has the value, or append or prepend need it; otherwise its size will do. */
@@ -65,11 +90,10 @@ static uint8_t *room_for_read(void *context, uint32_t total)
 {
 	struct memcached_transfer *transfer = context;
 
-	drop_bytes(transfer);
 	transfer->total = total;
 	if (!wants_bytes(transfer->entry))
 		wire_transfer_stop(&transfer->parts.machine, WIRE_OK);
-	else if (front_large_admit(&transfer->entry->front, total) && make_room(transfer, total))
+	else if (make_room(transfer, total))
 		memcpy(transfer->bytes + total, VALUE_END, VALUE_END_SIZE);
 	return transfer->bytes;
 }
@@ -103,16 +127,24 @@ static struct memcached_transfer *create(struct memcached_session *session, cons
 
 struct memcached_transfer *memcached_transfer_begin_store(struct memcached_session *session,
 							  const struct wire_request_op *op,
-							  const struct memcached_command *command)
+							  const struct memcached_command *command,
+							  enum front_verdict *verdict)
 {
-	struct memcached_transfer *transfer = create(session, op->key, op->key_size);
+	struct front_wish wish = { .size = (uint64_t)command->value_size + VALUE_END_SIZE,
+				   .key = op->key,
+				   .key_size = op->key_size };
+	struct memcached_transfer *transfer;
 
-	if (!transfer)
+	*verdict = front_room_ask_for_command(&session->front, &wish);
+	if (*verdict != FRONT_GO)
 		return NULL;
-	if (!make_room(transfer, command->value_size)) {
+	transfer = create(session, op->key, op->key_size);
+	if (!transfer || !take_room(transfer, &wish)) {
+		*verdict = FRONT_REFUSED;
 		free(transfer);
 		return NULL;
 	}
+	transfer->total = command->value_size;
 	transfer->op = *op;
 	transfer->op.key = transfer->key;
 	transfer->missing = command->value_size + end_size_of(transfer);
@@ -230,11 +262,6 @@ static bool await_parts(struct memcached_transfer *transfer, enum memcached_tran
 	return go_to(transfer, next);
 }
 
-static bool is_first(const struct memcached_transfer *transfer)
-{
-	return transfer->session->front.first == &transfer->entry->front;
-}
-
 /* The read begins again, with its full time, when its entry is the first one. */
 static bool defer(struct memcached_transfer *transfer)
 {
@@ -244,11 +271,10 @@ static bool defer(struct memcached_transfer *transfer)
 }
 
 /* Another attempt, after a want of memory or another client's write. */
-static bool read_again(struct memcached_transfer *transfer, uint32_t wait_ms)
+static bool read_again(struct memcached_transfer *transfer)
 {
 	if (has_lasted(transfer, CORE_CLIENT_DEADLINE_MS))
 		return refuse(transfer, MEMCACHED_BUSY);
-	transfer->wait_until_ms = host_of(transfer)->core->now_ms + wait_ms;
 	return go_to(transfer, TRANSFER_TO_READ);
 }
 
@@ -374,7 +400,7 @@ static bool find_again(struct memcached_transfer *transfer)
 	if (memcached_entry_has_to_claim(transfer->entry) &&
 	    !has_lasted(transfer, CORE_CLIENT_DEADLINE_MS))
 		return go_to(transfer, TRANSFER_TO_CLAIM);
-	return read_again(transfer, 0);
+	return read_again(transfer);
 }
 
 static bool take_check(struct memcached_transfer *transfer)
@@ -430,9 +456,8 @@ static bool begin_creating(struct memcached_transfer *transfer)
 		transfer->entry->front.question.reply = (struct wire_reply_op){ .status = WIRE_OK };
 		return go_to(transfer, TRANSFER_DONE);
 	}
-	drop_bytes(transfer);
 	if (!make_room(transfer, 0))
-		return read_again(transfer, 1);
+		return read_again(transfer);
 	memcpy(transfer->bytes, transfer->added, transfer->added_size);
 	transfer->total = transfer->added_size;
 	transfer->client_flags = transfer->meta.client_flags;
@@ -443,6 +468,22 @@ static bool begin_creating(struct memcached_transfer *transfer)
 	return go_to(transfer, TRANSFER_TO_WRITE);
 }
 
+static bool await_room(struct memcached_transfer *transfer)
+{
+	struct front_wish wish = wish_of(transfer);
+	enum front_verdict verdict;
+
+	assert(is_first(transfer) && !transfer->bytes);
+	verdict = front_room_ask_for_value(host_of(transfer),
+					   front_place_of_entry(&transfer->session->front), &wish);
+	if (verdict == FRONT_WAIT)
+		return false;
+	transfer->lacks_room = false;
+	if (verdict == FRONT_REFUSED || !take_room(transfer, &wish))
+		return refuse(transfer, MEMCACHED_BUSY);
+	return true;
+}
+
 static bool begin_reading(struct memcached_transfer *transfer)
 {
 	const struct wire_request_op get = { .opcode = WIRE_GET,
@@ -450,9 +491,8 @@ static bool begin_reading(struct memcached_transfer *transfer)
 					     .key = transfer->key,
 					     .key_size = transfer->op.key_size };
 
-	drop_bytes(transfer);
-	if (host_of(transfer)->core->now_ms < transfer->wait_until_ms)
-		return starve(transfer);
+	if (transfer->lacks_room)
+		return await_room(transfer);
 	core_transfer_read(&transfer->parts, &get, &transfer->outline,
 			   transfer->began_ms + FRONT_TRANSFER_MS_MAX);
 	transfer->outline = (struct wire_outline){ 0 };
@@ -472,7 +512,7 @@ static bool go_on_reading(struct memcached_transfer *transfer)
 	if (machine->status != WIRE_OK && machine->status != WIRE_RETRY)
 		return refuse(transfer, memcached_result_of_status(machine->status));
 	if (!transfer->bytes && wants_bytes(transfer->entry))
-		return is_first(transfer) ? read_again(transfer, 1) : defer(transfer);
+		return is_first(transfer) ? read_again(transfer) : defer(transfer);
 	transfer->client_flags = machine->client_flags;
 	if (!transfer->added)
 		return compare_found(transfer);
@@ -631,7 +671,8 @@ static bool begin_extending(struct memcached_transfer *transfer)
 		return refuse(transfer, MEMCACHED_NO_MEMORY);
 	memcpy(transfer->added, bytes, size);
 	transfer->added_size = size;
-	host_of(transfer)->large_size += size;
+	transfer->added_kind = transfer->room_kind;
+	front_room_count(host_of(transfer), transfer->added_kind, size);
 	host_of(transfer)->added_size += size;
 	if (!transfer->bytes)
 		core_question_end(host_of(transfer)->client, question);
@@ -841,7 +882,32 @@ bool memcached_transfer_write(struct memcached_transfer *transfer, struct front_
 	return front_large_tell(output, &value, 1, &transfer->told, false);
 }
 
+uint64_t memcached_transfers_size(const struct front_session *front)
+{
+	uint64_t size = 0;
+
+	for (struct front_entry *entry = front->first; entry; entry = entry->next) {
+		const struct memcached_transfer *transfer = memcached_entry_of(entry)->transfer;
+
+		if (transfer)
+			size += (transfer->bytes ? transfer->room : 0) + transfer->added_size;
+	}
+	return size;
+}
+
 /* ---- the end ---- */
+
+void memcached_transfers_leave(struct front_session *front)
+{
+	for (struct front_entry *entry = front->first; entry; entry = entry->next) {
+		struct memcached_transfer *transfer = memcached_entry_of(entry)->transfer;
+
+		if (transfer && core_transfer_is_over(&transfer->parts))
+			drop_bytes(transfer);
+		else if (transfer && transfer->state == TRANSFER_READING)
+			core_transfer_cancel(&transfer->parts);
+	}
+}
 
 void memcached_transfer_end(struct memcached_transfer *transfer)
 {
@@ -854,7 +920,7 @@ void memcached_transfer_end(struct memcached_transfer *transfer)
 	if (transfer->session->store == transfer)
 		transfer->session->store = NULL;
 	drop_bytes(transfer);
-	host_of(transfer)->large_size -= transfer->added_size;
+	front_room_count(host_of(transfer), transfer->added_kind, -(int64_t)transfer->added_size);
 	host_of(transfer)->added_size -= transfer->added_size;
 	leave_queue(transfer);
 	free(transfer->added);

@@ -53,11 +53,13 @@ struct memcached_transfer {
 	uint32_t missing; /* bytes that the client has not sent yet, with the value's end */
 	uint32_t told;    /* bytes that have gone to the client */
 	uint32_t client_flags;
-	uint64_t began_ms;      /* 0 = not under way yet */
-	uint64_t wait_until_ms; /* before it reads again */
-	uint32_t room;          /* bytes of 'bytes' that count against the host's limit */
-	uint8_t *bytes;         /* the value, and its end or what follows it in a request */
-	uint8_t *added;         /* what append or prepend brought; NULL = the command is neither */
+	uint64_t began_ms; /* 0 = not under way yet */
+	bool lacks_room;   /* for 'total' bytes, which it waits for before it reads again */
+	uint8_t room_kind; /* enum front_kind */
+	uint8_t added_kind;
+	uint32_t room;  /* bytes of 'bytes' that count against the host's limit */
+	uint8_t *bytes; /* the value, and its end or what follows it in a request */
+	uint8_t *added; /* what append or prepend brought; NULL = the command is neither */
 	uint32_t added_size;
 	uint64_t cas;                /* that the value must have to which they add; 0 = any */
 	uint64_t found_cas;          /* of a read: what the owner has told of the item, ... */
@@ -78,10 +80,11 @@ struct memcached_transfer {
 	uint8_t key[MEMCACHED_KEY_SIZE_MAX];
 };
 
-/* Makes room for the value of 'command', which 'op' stores. NULL: there is no memory, now. */
+/* Makes room for the value of 'command', which 'op' stores. NULL: the command has to wait, or is refused, as '*verdict' says. */
 struct memcached_transfer *memcached_transfer_begin_store(struct memcached_session *session,
 							  const struct wire_request_op *op,
-							  const struct memcached_command *command);
+							  const struct memcached_command *command,
+							  enum front_verdict *verdict);
 
 /* Makes it the entry's, and puts that into the line of its key, which is empty. */
 void memcached_transfer_attach(struct memcached_transfer *transfer, struct memcached_entry *entry);
@@ -102,6 +105,11 @@ void memcached_transfer_answer(const struct memcached_transfer *transfer,
 
 /* Adds the value that follows the reply's first line, if one does. False: there is more, for which 'output' has no room. */
 bool memcached_transfer_write(struct memcached_transfer *transfer, struct front_output *output);
+
+/* This is held_size() of struct front_dialect. */
+uint64_t memcached_transfers_size(const struct front_session *front);
+/* This is its leave(): values that were read are freed, and those that are being read are given up. */
+void memcached_transfers_leave(struct front_session *front);
 
 /* Accepts NULL. */
 void memcached_transfer_end(struct memcached_transfer *transfer);

@@ -173,6 +173,17 @@ const uint8_t *core_question_key(const struct core_question *question, uint32_t 
 /* Likewise its value. */
 const uint8_t *core_question_value(const struct core_question *question, uint32_t *size);
 
+/* Whether the question has its outcome, and still keeps one of the client's parcels in use. */
+bool core_question_ties_parcel(const struct core_question *question);
+
+/* Moves up to CORE_PARCEL_OPERATIONS_MAX such questions, with their operations and replies, from their parcels into a block of the heap.
+ * 'reply.value' changes. Questions for which there is no room stay where they are.
+ */
+void core_client_set_aside(struct core_client *client, struct core_question *const *questions,
+			   uint32_t count);
+/* Bytes of these blocks. */
+uint64_t core_client_aside_size(const struct core_client *client);
+
 /* The asker has read the answer. */
 void core_question_end(struct core_client *client, struct core_question *question);
 

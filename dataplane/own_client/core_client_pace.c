@@ -48,6 +48,15 @@ static struct core_window *window_of(struct core_client *client, uint32_t partit
 	return window;
 }
 
+uint64_t core_client_window_bit(const struct core_client *client, const uint8_t *key,
+				uint32_t key_size)
+{
+	uint32_t partition =
+		wire_partition_of(key, key_size, client->world.shared->partition_count);
+
+	return UINT64_C(1) << route_of(client)->owners[partition] % WINDOWS_MAX;
+}
+
 static bool claim_in(struct core_client *client, struct core_window *window,
 		     struct core_claim *claim)
 {

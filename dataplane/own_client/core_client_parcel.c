@@ -135,6 +135,11 @@ void core_client_release(struct core_client *client, struct core_parcel *parcel)
 {
 	if (--parcel->held > 0)
 		return;
+	if (unlikely(parcel->is_aside)) {
+		client->aside_size -= parcel->claim.size;
+		free(parcel);
+		return;
+	}
 	rte_pktmbuf_free(parcel->reply);
 	if (unlikely(parcel->has_borrowed))
 		core_client_return_token(client, parcel->borrowed);
@@ -225,6 +230,67 @@ void core_client_transmit(struct core_client *client, struct core_parcel *parcel
 	parcel->is_ambiguous |= parcel->is_unanswered;
 	parcel->is_unanswered = true;
 	client->world.send(client->world.context, mbuf, dispatcher);
+}
+
+/* ---- answers that wait for long ---- */
+
+bool core_question_ties_parcel(const struct core_question *question)
+{
+	return question->parcel && question->outcome != CORE_OPEN && !question->parcel->is_aside;
+}
+
+static uint32_t reply_size_of(const struct core_question *question)
+{
+	return question->outcome == CORE_ANSWERED ? question->reply.value_size : 0;
+}
+
+static void move_into(struct core_client *client, struct core_parcel *block,
+		      struct core_question *question, uint8_t *value)
+{
+	const struct wire_request_op op = core_client_operation_of(question);
+
+	if (reply_size_of(question) > 0)
+		memcpy(value, question->reply.value, reply_size_of(question));
+	question->reply.value = value;
+	question->reply.value_size = reply_size_of(question);
+	question->at = block->size;
+	block->size =
+		(uint16_t)(wire_request_op_write(block->bytes + block->size, &op) - block->bytes);
+	core_client_release(client, question->parcel);
+	question->parcel = block;
+}
+
+void core_client_set_aside(struct core_client *client, struct core_question *const *questions,
+			   uint32_t count)
+{
+	size_t ops_size = 0, size = sizeof(struct core_parcel);
+	struct core_parcel *block;
+	uint8_t *value, taken = 0;
+
+	for (; taken < count; taken++) {
+		const struct wire_request_op op = core_client_operation_of(questions[taken]);
+
+		if (ops_size + wire_request_op_size(&op) > UINT16_MAX)
+			break;
+		ops_size += wire_request_op_size(&op);
+		size += wire_request_op_size(&op) + reply_size_of(questions[taken]);
+	}
+	block = taken > 0 ? malloc(size) : NULL;
+	if (!block)
+		return;
+	*block = (struct core_parcel){ .held = taken,
+				       .is_aside = true,
+				       .bytes = (uint8_t *)(block + 1),
+				       .claim.size = (uint32_t)size };
+	client->aside_size += size;
+	value = block->bytes + ops_size;
+	for (uint32_t i = 0; i < taken; value += reply_size_of(questions[i++]))
+		move_into(client, block, questions[i], value);
+}
+
+uint64_t core_client_aside_size(const struct core_client *client)
+{
+	return client->aside_size;
 }
 
 /* ---- what askers see ---- */

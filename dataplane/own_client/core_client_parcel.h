@@ -49,6 +49,7 @@ struct core_parcel {
 	bool is_unanswered; /* a copy is on its way */
 	bool is_ambiguous;  /* so were two at a time: an answer may be to either */
 	bool has_borrowed;  /* its token */
+	bool is_aside;      /* it is a block of core_client_set_aside(), of 'claim.size' bytes */
 	uint32_t terms;     /* see wire_terms.h */
 	struct rte_mbuf *reply;
 	struct core_window *window; /* NULL: it has no large values */
@@ -91,6 +92,7 @@ struct core_client {
 	struct core_probe *probes;   /* by partition */
 	uint8_t (*probe_keys)[WIRE_PARTITION_KEY_SIZE];
 	size_t parcel_size;
+	uint64_t aside_size;
 	uint32_t made_count; /* parcels after so many were never used, and need not be resident */
 	struct core_question *again;
 	bool has_more; /* of these, to be asked at once */

@@ -77,15 +77,13 @@ static bool link_calls(struct front_host *host, struct resp_batch *batch)
 /* The watched key is checked by a last call, whose reply is not told. So a transaction that names no key is checked, too.
  * False: the transaction names another key.
  */
-static bool add_watch(struct resp_batch *batch, const struct resp_watch *watch)
+static bool add_watch(struct resp_batch *batch)
 {
 	struct resp_call *check = &batch->calls[batch->count++];
-	const struct resp_word stored = { memcpy(check + 1, watch->key, watch->key_size),
-					  watch->key_size };
+	const struct resp_word stored = { (const uint8_t *)(check + 1), batch->watched_size };
 	uint8_t room[WIRE_KEY_SIZE_MAX];
 
 	batch->is_watching = true;
-	batch->watched_version = watch->version;
 	check->action.verb = RESP_EXISTS;
 	check->key = resp_key_listed(stored);
 	for (const struct resp_call *call = batch->calls; call < check; call++) {
@@ -96,10 +94,9 @@ static bool add_watch(struct resp_batch *batch, const struct resp_watch *watch)
 }
 
 /* Returns RESP_NOTHING if the keys of a transaction, or of MSET, may be used together. */
-static struct resp_reply check_keys(struct front_host *host, struct resp_batch *batch,
-				    const struct resp_watch *watch)
+static struct resp_reply check_keys(struct front_host *host, struct resp_batch *batch)
 {
-	bool has_other_key = watch && watch->key_size > 0 && !add_watch(batch, watch);
+	bool has_other_key = batch->watched_size > 0 && !add_watch(batch);
 
 	if (!link_calls(host, batch))
 		return resp_no_room();
@@ -117,7 +114,6 @@ struct resp_reply resp_batch_create(struct resp_session *session, struct resp_co
 				    const struct resp_watch *watch)
 {
 	struct front_host *host = session->front.host;
-	struct resp_reply error = resp_nothing();
 	size_t count = watch ? 2 : 0;
 	int64_t command_count = 0;
 	struct resp_batch *batch;
@@ -131,22 +127,55 @@ struct resp_reply resp_batch_create(struct resp_session *session, struct resp_co
 		resp_commands_destroy(host, commands);
 		return resp_no_room();
 	}
-	batch->commands = commands;
+	batch->unsplit = batch->commands = commands;
 	batch->database = session->database;
 	batch->is_transaction = watch != NULL;
-	if (batch->is_transaction)
+	if (watch) {
 		batch->calls[batch->count++].reply = resp_number(RESP_ARRAY, command_count);
-	for (const struct resp_command *command = commands; command; command = command->next) {
-		split(session, command, &batch->calls[batch->count]);
-		batch->count += call_count_of(command);
+		batch->watched_version = watch->version;
+		batch->watched_size = watch->key_size;
+		memcpy(&batch->calls[count], watch->key, watch->key_size);
 	}
+	session->batch = batch;
+	return resp_nothing();
+}
+
+struct resp_reply resp_batch_split(struct resp_session *session)
+{
+	struct front_session *front = &session->front;
+	struct resp_batch *batch = session->batch;
+	struct resp_reply error = resp_nothing();
+
+	for (; batch->unsplit; batch->unsplit = batch->unsplit->next) {
+		const uint8_t verb = batch->unsplit->rule->verb;
+
+		if ((verb == RESP_EVAL || verb == RESP_SCRIPT) &&
+		    !front_time_ask(front, front_place_of_command(front)))
+			return error;
+		split(session, batch->unsplit, &batch->calls[batch->count]);
+		batch->count += call_count_of(batch->unsplit);
+	}
+	batch->is_split = true;
 	if (batch->is_transaction || batch->calls[0].fold == RESP_FOLD_OK)
-		error = check_keys(host, batch, watch);
-	if (error.kind == RESP_NOTHING)
-		session->batch = batch;
-	else
-		resp_batch_destroy(host, batch);
+		error = check_keys(front->host, batch);
+	if (error.kind != RESP_NOTHING) {
+		resp_batch_destroy(front->host, batch);
+		session->batch = NULL;
+	}
 	return error;
+}
+
+uint64_t resp_batch_size(const struct resp_batch *batch)
+{
+	uint64_t size = resp_room_size(batch);
+
+	if (!batch)
+		return 0;
+	for (const struct resp_command *command = batch->commands; command; command = command->next)
+		size += resp_room_size(command) + resp_room_size(command->text);
+	for (uint32_t i = batch->told; i < batch->count; i++)
+		size += batch->calls[i].reply.is_owned ? batch->calls[i].reply.size : 0;
+	return size;
 }
 
 static void drop_replies(struct front_host *host, struct resp_call *calls, uint32_t count)
@@ -245,7 +274,7 @@ static bool is_rest_sound(struct resp_batch *batch, const struct resp_call *last
 void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 			   const struct resp_call *last)
 {
-	if ((host->large_size > resp_room_half(host) || is_rest_sound(batch, last)) &&
+	if ((host->large_size > host->large_size_max / 2 || is_rest_sound(batch, last)) &&
 	    !batch->stays_whole && !takes_verdict(batch))
 		join_until(host, batch, last + 1);
 }

@@ -11,6 +11,14 @@
 struct resp_reply resp_batch_create(struct resp_session *session, struct resp_command *commands,
 				    const struct resp_watch *watch);
 
+/* Makes the calls of the session's new batch, as far as it has time for their scripts. Returns RESP_NOTHING, or the error that is told
+ * instead; the session then has no batch.
+ */
+struct resp_reply resp_batch_split(struct resp_session *session);
+
+/* Bytes of the batch, with its commands and replies. Accepts NULL. */
+uint64_t resp_batch_size(const struct resp_batch *batch);
+
 /* Accepts NULL. */
 void resp_batch_destroy(struct front_host *host, struct resp_batch *batch);
 

@@ -211,6 +211,13 @@ static bool tell_calls(struct resp_session *session, const struct resp_entry *en
 	return true;
 }
 
+static bool is_last_part(const struct resp_entry *entry)
+{
+	const struct resp_entry *next = (const struct resp_entry *)entry->front.next;
+
+	return next && next->kind == RESP_ENTRY_BATCH;
+}
+
 /* False: the output has no room for the rest. */
 static inline bool tell(struct resp_session *session, const struct resp_entry *entry,
 			struct front_output *output)
@@ -230,6 +237,10 @@ static inline bool tell(struct resp_session *session, const struct resp_entry *e
 			count_hit(&session->front, call);
 			resp_reply_keep(session->front.host, &call->reply);
 			batch->reply_size += call->reply.size;
+			/* The batch's next value may need the reserve that this one came from. */
+			if (call->reply.is_owned && !is_last_part(entry))
+				resp_room_assign(session->front.host, call->reply.bytes,
+						 FRONT_SPARE);
 		}
 	} else {
 		if (!batch->is_joined)
@@ -275,6 +286,46 @@ void resp_entries_settle(struct front_session *front, struct front_output *outpu
 	       !entry->front.is_large && tell((struct resp_session *)front, entry, output))
 		remove_first(front);
 	front->is_starved = false;
+}
+
+void resp_entry_moved(struct front_entry *front)
+{
+	struct resp_reply *reply = &((struct resp_entry *)front)->calls->reply;
+
+	if (reply->kind == RESP_STRING && !reply->is_owned)
+		reply->bytes = front->question.reply.value;
+}
+
+uint64_t resp_entries_size(const struct front_session *front)
+{
+	uint64_t size = 0;
+
+	for (const struct front_entry *next = front->first; next; next = next->next) {
+		const struct resp_entry *entry = (const struct resp_entry *)next;
+
+		size += entry->own.reply.is_owned ? entry->own.reply.size : 0;
+		if (entry->kind == RESP_ENTRY_BATCH)
+			size += resp_batch_size(entry->batch);
+		if (next->is_large)
+			size += resp_fetch_size(entry);
+	}
+	return size;
+}
+
+void resp_entries_leave(struct front_session *front)
+{
+	while (front->first && ((struct resp_entry *)front->first)->is_done)
+		remove_first(front);
+	for (struct front_entry *next = front->first; next; next = next->next) {
+		struct resp_entry *entry = (struct resp_entry *)next;
+
+		if (entry->is_done)
+			continue;
+		if (next->is_large)
+			resp_fetch_give_up(entry);
+		if (next->use != FRONT_USE_NONE && !next->is_waiting && !next->question.parcel)
+			resp_step_note_leaver(entry);
+	}
 }
 
 void resp_entries_forget(struct front_session *front)

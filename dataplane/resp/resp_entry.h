@@ -26,6 +26,11 @@ void resp_entry_begin(struct front_entry *front);
 bool resp_entries_tell(struct front_session *front, struct front_output *output);
 void resp_entries_settle(struct front_session *front, struct front_output *output);
 
+/* The entries' share of moved(), held_size() and leave() of struct front_dialect. */
+void resp_entry_moved(struct front_entry *front);
+uint64_t resp_entries_size(const struct front_session *front);
+void resp_entries_leave(struct front_session *front);
+
 /* Removes all entries of a session that ends. */
 void resp_entries_forget(struct front_session *front);
 

@@ -11,6 +11,7 @@ struct resp_fetch {
 	struct resp_entry *entry; /* that owns it; those that share it follow by 'next_in_step' */
 	uint64_t version;         /* that their GETs have found; 0 = it is not known */
 	uint8_t *value;
+	uint32_t room_size; /* of 'value' */
 	struct resp_word key;
 	uint8_t key_bytes[WIRE_KEY_SIZE_MAX];
 	struct core_transfer parts;
@@ -34,15 +35,25 @@ static struct resp_fetch **place_of(const struct resp_entry *entry)
 	return &resp_host_of(host_of(entry))->fetches[entry->front.hash % RESP_STEP_BUCKETS];
 }
 
-/* NULL: the entry may not have so many bytes now. */
+static uint8_t *take_granted(struct front_host *host, const struct front_wish *wish)
+{
+	uint8_t *value = resp_room_resize(host, NULL, wish->size);
+
+	resp_room_assign(host, value, wish->kind);
+	return value;
+}
+
+/* NULL: the entry may not have so many bytes without waiting. */
 static uint8_t *take_room(struct resp_entry *entry, uint32_t size)
 {
-	bool is_first = resp_session_of(entry)->front.first == &entry->front;
+	struct front_host *host = host_of(entry);
+	struct front_wish wish = { .size = size };
+	bool is_admitted =
+		resp_session_of(entry)->front.first == &entry->front
+			? front_room_ask_for_value(host, FRONT_NO_PLACE, &wish) == FRONT_GO
+			: front_large_admit(&entry->front, size) && front_room_is_spare(host, size);
 
-	if (!front_large_admit(&entry->front, size) ||
-	    !resp_room_has(host_of(entry), size, is_first ? RESP_STAGE_VALUE : RESP_STAGE_COMMAND))
-		return NULL;
-	return resp_room_resize(host_of(entry), NULL, size);
+	return is_admitted ? take_granted(host, &wish) : NULL;
 }
 
 static void end_question(struct resp_entry *entry)
@@ -82,7 +93,7 @@ static bool tell_near(const struct resp_entry *entry, const struct near_value *n
 
 /* The items may be gone after this turn, so the room for what the client does not take is made first. */
 static bool read_near(struct resp_entry *entry, const struct wire_outline *outline,
-		      struct front_output *output)
+		      const struct front_wish *granted, struct front_output *output)
 {
 	struct resp_session *session = resp_session_of(entry);
 	const struct resp_word key = key_of(entry);
@@ -91,7 +102,7 @@ static bool read_near(struct resp_entry *entry, const struct wire_outline *outli
 
 	if (!near_value_find(host_of(entry)->core, key.at, key.size, outline, &near))
 		return false;
-	value = take_room(entry, outline->size);
+	value = take_granted(host_of(entry), granted);
 	if (!value)
 		return false;
 	finish_with(entry, value, outline->size);
@@ -122,12 +133,28 @@ void resp_fetch_forget(struct resp_entry *entry)
 	entry->fetch = NULL;
 }
 
+uint32_t resp_fetch_size(const struct resp_entry *entry)
+{
+	return entry->fetch ? resp_room_size(entry->fetch->value) : 0;
+}
+
+void resp_fetch_give_up(struct resp_entry *entry)
+{
+	if (!entry->fetch || entry->next_in_step)
+		return;
+	entry->fetch->version = 0; /* nobody may share its failure */
+	core_transfer_cancel(&entry->fetch->parts);
+}
+
 /* As core_transfer_room. */
 static uint8_t *room_for_value(void *context, uint32_t size)
 {
 	struct resp_fetch *fetch = context;
 
+	if (fetch->value && size <= fetch->room_size)
+		return fetch->value;
 	resp_room_free(host_of(fetch->entry), fetch->value);
+	fetch->room_size = size;
 	fetch->value = take_room(fetch->entry, size);
 	return fetch->value;
 }
@@ -139,7 +166,8 @@ static void conclude(struct resp_fetch *fetch, struct resp_entry *entry)
 	const bool has_value = machine->status == WIRE_OK && fetch->value;
 
 	if (fetch->parts.outcome != CORE_ANSWERED) {
-		resp_calls_go_unanswered(entry, fetch->parts.outcome);
+		if (!resp_session_of(entry)->front.has_left)
+			resp_calls_go_unanswered(entry, fetch->parts.outcome);
 		finish(entry);
 	} else if (machine->status == WIRE_NOT_FOUND) {
 		entry->calls->reply = resp_null();
@@ -185,15 +213,16 @@ static bool share(struct resp_entry *entry, uint64_t version)
 	if (!fetch || version == 0 || fetch->version != version ||
 	    core_transfer_is_over(&fetch->parts) ||
 	    resp_word_compare(fetch->key, key_of(entry)) != 0 ||
-	    core_client_is_crowded(host_of(entry)->client))
+	    core_client_is_crowded(host_of(entry)->client) || host_of(entry)->pools.wanted > 0)
 		return false;
 	await(entry, fetch->entry->next_in_step);
 	fetch->entry->next_in_step = entry;
 	return true;
 }
 
-/* Without memory it leaves the entry as it is. */
-static void begin_fetch(struct resp_entry *entry, const struct wire_outline *outline)
+/* Without memory it leaves the entry as it is. 'granted' may be NULL. */
+static void begin_fetch(struct resp_entry *entry, const struct wire_outline *outline,
+			const struct front_wish *granted)
 {
 	struct front_host *host = host_of(entry);
 	const struct resp_word key = key_of(entry);
@@ -207,6 +236,10 @@ static void begin_fetch(struct resp_entry *entry, const struct wire_outline *out
 		return;
 	get.key = memcpy(fetch->key_bytes, key.at, key.size);
 	fetch->key = (struct resp_word){ get.key, key.size };
+	if (granted) {
+		fetch->value = take_granted(host, granted);
+		fetch->room_size = outline->size;
+	}
 	fetch->entry = entry;
 	fetch->version = outline->version;
 	fetch->parts.all = &host->transfers;
@@ -224,16 +257,37 @@ static void begin_fetch(struct resp_entry *entry, const struct wire_outline *out
 
 /* ---- entries ---- */
 
+/* False: the entry waits for memory. */
+static bool begin_first(struct resp_entry *entry, struct front_output *output)
+{
+	const struct wire_outline outline = wire_outline_of(&entry->front.question.reply);
+	const struct resp_word key = key_of(entry);
+	struct front_session *front = &resp_session_of(entry)->front;
+	struct front_wish wish = { .size = outline.size, .key = key.at, .key_size = key.size };
+	enum front_verdict verdict = FRONT_REFUSED;
+
+	if (outline.version == 0) {
+		begin_fetch(entry, &outline, NULL);
+		return true;
+	}
+	if (!entry->batch || entry->batch->reply_size + wish.size <=
+				     front_room_limit(front->host, FRONT_STAGE_VALUE))
+		verdict = front_room_ask_for_value(front->host, front_place_of_entry(front), &wish);
+	if (verdict == FRONT_REFUSED) {
+		resp_calls_lack_room(entry);
+		finish(entry);
+	} else if (verdict == FRONT_GO && !read_near(entry, &outline, &wish, output)) {
+		begin_fetch(entry, &outline, &wish);
+	}
+	return verdict != FRONT_WAIT;
+}
+
 void resp_fetch_first(struct resp_entry *entry, struct front_output *output)
 {
 	const struct core_question *question = &entry->front.question;
 
-	if (!entry->is_fetching && question->parcel) {
-		const struct wire_outline outline = wire_outline_of(&question->reply);
-
-		if (!read_near(entry, &outline, output))
-			begin_fetch(entry, &outline);
-	}
+	if (!entry->is_fetching && question->parcel && !begin_first(entry, output))
+		return;
 	if (entry->is_done || entry->is_fetching || (!entry->fetch && !question->parcel))
 		return;
 	resp_step_join(entry, entry->fetch ? entry->fetch->key : key_of(entry));
@@ -254,7 +308,7 @@ static bool go_ahead(struct resp_entry *entry)
 	if (!front_large_admit(&entry->front,
 			       outline.version ? outline.size : FRONT_AHEAD_SIZE_GUESS))
 		return false;
-	begin_fetch(entry, &outline);
+	begin_fetch(entry, &outline, NULL);
 	return true;
 }
 

@@ -5,8 +5,8 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/* Entries that want the same version of a key share one transfer. A value that finds no memory goes to a step when its entry is the first
- * one, because steps can wait for memory.
+/* Entries that want the same version of a key share one transfer. Only a session's first entry waits for memory. If its
+ * value has outgrown that memory meanwhile, it goes to a step.
  */
 
 /* Whether the entry is such a GET, and is not done. */
@@ -19,7 +19,11 @@ static inline bool resp_fetch_is_wanted(const struct resp_entry *entry)
 void resp_fetch_first(struct resp_entry *entry, struct front_output *output);
 /* Begins to fetch the values behind the session's first entry, as far as front_large_admit() allows. */
 void resp_fetch_ahead(const struct front_session *front);
-/* For an entry with 'is_large' that is removed. */
+/* The next three are for entries with 'is_large'. */
+uint32_t resp_fetch_size(const struct resp_entry *entry);
+/* The entry's client has left, so its transfer ends unless others share it. */
+void resp_fetch_give_up(struct resp_entry *entry);
+/* The entry is removed. */
 void resp_fetch_forget(struct resp_entry *entry);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Each block begins with its size, so that it is counted out exactly as it was counted in. */
+/* Each block begins with its size and kind, so that it is counted out exactly as it was counted in. */
 #include "dataplane/resp/resp_room.h"
 
 #include <stdlib.h>
@@ -8,36 +8,34 @@
 /* Sizes of replies have 32 bits. */
 #define BLOCK_SIZE_MAX (1u << 30)
 
-uint64_t resp_room_limit(const struct front_host *host, enum resp_stage stage)
-{
-	return host->large_size_max +
-	       ((uint64_t)stage + 1) * (resp_value_size_max(host) + RESP_STAGE_SIZE);
-}
+struct head {
+	uint32_t size;
+	uint8_t kind;
+};
 
-bool resp_room_has(struct front_host *host, size_t size, enum resp_stage stage)
+static_assert(sizeof(struct head) == sizeof(uint64_t), "blocks are aligned");
+
+static struct head *head_of(const void *block)
 {
-	if (host->large_size + size <= resp_room_limit(host, stage))
-		return true;
-	host->lacks_memory = true;
-	return false;
+	return (struct head *)block - 1;
 }
 
 void *resp_room_resize(struct front_host *host, void *block, size_t size)
 {
-	uint64_t *old = block ? (uint64_t *)block - 1 : NULL;
-	uint64_t before = old ? *old : 0;
-	uint64_t *head;
+	struct head *old = block ? head_of(block) : NULL;
+	const struct head before = old ? *old : (struct head){ 0, FRONT_SPARE };
+	struct head *head;
 
 	if (size > BLOCK_SIZE_MAX)
 		return NULL;
 	size += sizeof(*head);
-	if (size > before && !resp_room_has(host, size - before, RESP_STAGE_REPLY))
+	if (size > before.size && !front_room_has(host, size - before.size))
 		return NULL;
 	head = realloc(old, size);
 	if (!head)
 		return NULL;
-	host->large_size += size - before;
-	*head = size;
+	front_room_count(host, before.kind, (int64_t)size - before.size);
+	*head = (struct head){ (uint32_t)size, before.kind };
 	return head + 1;
 }
 
@@ -50,13 +48,24 @@ void *resp_room_take(struct front_host *host, size_t size)
 
 void resp_room_free(struct front_host *host, const void *block)
 {
-	uint64_t *head;
-
 	if (!block)
 		return;
-	head = (uint64_t *)block - 1;
-	host->large_size -= *head;
-	free(head);
+	front_room_count(host, head_of(block)->kind, -(int64_t)head_of(block)->size);
+	free(head_of(block));
+}
+
+void resp_room_assign(struct front_host *host, const void *block, uint8_t kind)
+{
+	if (!block || head_of(block)->kind == kind)
+		return;
+	front_room_count(host, head_of(block)->kind, -(int64_t)head_of(block)->size);
+	front_room_count(host, kind, head_of(block)->size);
+	head_of(block)->kind = kind;
+}
+
+uint32_t resp_room_size(const void *block)
+{
+	return block ? head_of(block)->size : 0;
 }
 
 bool resp_buffer_reserve(struct front_host *host, struct resp_buffer *buffer, size_t size)

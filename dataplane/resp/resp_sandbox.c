@@ -11,8 +11,10 @@
 
 #define HOOK_INSTRUCTIONS 100
 #define HEAVY_SIZE 4096u
+/* The compiler gets a source in such pieces, and the clock is read between them. */
+#define SOURCE_PIECE_SIZE 256u
 #define UNPACK_MAX 1000
-/* Reading the CPU clock is a system call, so only a run that has lasted this long begins to look at it. */
+/* Reading the CPU clock is a system call, so only a run that is heavy or has lasted this long begins to look at it. */
 #define UNTIMED_NS 100000u
 #define ENVIRONMENT "environment"
 
@@ -32,17 +34,24 @@ void *resp_sandbox_context(lua_State *lua)
 /* ---- limits ---- */
 
 /* The limit is on CPU time, so that a script does not fail because its thread had to wait for a CPU. */
-static bool is_late(struct resp_sandbox *sandbox)
+static bool is_late(struct resp_sandbox *sandbox, uint64_t ns_max)
 {
 	uint64_t passed_ns = core_clock_read_ns(CLOCK_MONOTONIC) - sandbox->began_ns;
 
-	if (passed_ns >= UNTIMED_NS && sandbox->cpu_began_ns == 0)
+	if ((passed_ns >= UNTIMED_NS || sandbox->is_heavy) && sandbox->cpu_began_ns == 0)
 		sandbox->cpu_began_ns = core_clock_read_ns(CLOCK_THREAD_CPUTIME_ID);
-	if (passed_ns < RESP_SCRIPT_NS_MAX)
+	if (passed_ns < ns_max)
 		return false;
 	passed_ns = core_clock_read_ns(CLOCK_THREAD_CPUTIME_ID) - sandbox->cpu_began_ns;
 	sandbox->began_ns = core_clock_read_ns(CLOCK_MONOTONIC) - passed_ns;
-	return passed_ns >= RESP_SCRIPT_NS_MAX;
+	sandbox->overrun_ns = passed_ns >= ns_max ? passed_ns : 0;
+	return sandbox->overrun_ns > 0;
+}
+
+static void start_clock(struct resp_sandbox *sandbox)
+{
+	sandbox->cpu_began_ns = 0;
+	sandbox->began_ns = core_clock_read_ns(CLOCK_MONOTONIC);
 }
 
 static void check_limits(lua_State *lua, lua_Debug *where)
@@ -55,7 +64,7 @@ static void check_limits(lua_State *lua, lua_Debug *where)
 	if (sandbox->instructions > RESP_INSTRUCTIONS_MAX)
 		luaL_error(lua, "the script took more than %d instructions",
 			   (int)RESP_INSTRUCTIONS_MAX);
-	if (is_late(sandbox))
+	if (is_late(sandbox, RESP_SCRIPT_NS_MAX))
 		luaL_error(lua, "the script took more than %d ms",
 			   (int)(RESP_SCRIPT_NS_MAX / 1000000));
 	sandbox->has_met_limit = false;
@@ -209,6 +218,34 @@ static int furnish(lua_State *lua)
 
 /* ---- runs ---- */
 
+struct source {
+	const char *at;
+	size_t size;
+};
+
+static const char *read_source(lua_State *lua, void *context, size_t *size)
+{
+	struct source *source = context;
+
+	sandbox_of(lua)->has_met_limit = is_late(sandbox_of(lua), RESP_COMPILE_NS_MAX);
+	if (sandbox_of(lua)->has_met_limit)
+		luaL_error(lua, "it took more than %d ms: use shorter chains of conditions",
+			   (int)(RESP_COMPILE_NS_MAX / 1000000));
+	*size = source->size < SOURCE_PIECE_SIZE ? source->size : SOURCE_PIECE_SIZE;
+	source->at += *size;
+	source->size -= *size;
+	return source->at - *size;
+}
+
+/* Lua does not check bytecode, so only text is accepted. */
+bool resp_sandbox_compile(lua_State *lua, const char *source, size_t size)
+{
+	struct source rest = { source, size };
+
+	start_clock(sandbox_of(lua));
+	return lua_load(lua, read_source, &rest, "@user_script", "t") == LUA_OK;
+}
+
 void resp_sandbox_call(lua_State *lua)
 {
 	struct resp_sandbox *sandbox = sandbox_of(lua);
@@ -217,8 +254,7 @@ void resp_sandbox_call(lua_State *lua)
 	lua_getfield(lua, LUA_REGISTRYINDEX, ENVIRONMENT);
 	lua_setupvalue(lua, -2, 1);
 	sandbox->instructions = 0;
-	sandbox->cpu_began_ns = 0;
-	sandbox->began_ns = core_clock_read_ns(CLOCK_MONOTONIC);
+	start_clock(sandbox);
 	set_hook(sandbox);
 	lua_call(lua, 0, 1);
 }
@@ -247,6 +283,7 @@ bool resp_sandbox_run(struct resp_sandbox *sandbox, lua_CFunction function, void
 	sandbox->context = context;
 	sandbox->size_max = sandbox->size + sandbox->run_size_max;
 	sandbox->has_met_limit = false;
+	sandbox->overrun_ns = 0;
 	sandbox->is_heavy = false;
 	if (!sandbox->lua) {
 		sandbox->lua = lua_newstate(allocate, sandbox);
@@ -265,6 +302,6 @@ bool resp_sandbox_run(struct resp_sandbox *sandbox, lua_CFunction function, void
 	}
 	if (sandbox->size > RESP_SANDBOX_KEPT_SIZE)
 		resp_sandbox_reset(sandbox);
-	sandbox->spent_ns += core_clock_read_ns(CLOCK_MONOTONIC) - began_ns;
+	sandbox->spent_ns = core_clock_read_ns(CLOCK_MONOTONIC) - began_ns;
 	return status == LUA_OK;
 }

@@ -9,6 +9,7 @@
 
 #define RESP_INSTRUCTIONS_MAX 10000u
 #define RESP_SCRIPT_NS_MAX 2000000u
+#define RESP_COMPILE_NS_MAX 5000000u
 /* Bytes of compiled scripts and garbage that a state keeps between two runs. */
 #define RESP_SANDBOX_KEPT_SIZE (4u << 20)
 
@@ -19,7 +20,8 @@ struct luaL_Reg;
 struct resp_sandbox {
 	const struct luaL_Reg *functions; /* of the table 'redis' */
 	size_t run_size_max;              /* bytes that one run may add to the state */
-	uint64_t spent_ns;                /* by all runs; the owner may reset it */
+	uint64_t spent_ns;                /* by the last run */
+	uint64_t overrun_ns;              /* its CPU time if that was too long, else 0 */
 	bool has_met_limit;               /* in the last run */
 	char error[224];                  /* of the last run */
 
@@ -43,6 +45,9 @@ void resp_sandbox_reset(struct resp_sandbox *sandbox);
 /* ---- within such a function ---- */
 
 void *resp_sandbox_context(struct lua_State *lua);
+
+/* Pushes the compiled source. False: it has pushed an error instead. */
+bool resp_sandbox_compile(struct lua_State *lua, const char *source, size_t size);
 
 /* Calls the compiled script on top of the stack, and replaces it by its result. It can read the state's globals. */
 void resp_sandbox_call(struct lua_State *lua);

@@ -14,6 +14,7 @@
 #define ANCHOR "value"
 
 struct run {
+	struct front_session *front;
 	struct front_host *host;
 	struct resp_digest digest;
 	struct resp_word source; /* 'at' NULL: the node is to have it */
@@ -95,7 +96,7 @@ static struct resp_reply apply(lua_State *lua, const struct run *run, struct res
 		fail(lua,
 		     resp_error(
 			     "CROSSSLOT a script may use only one key, which has to be KEYS[1]"));
-	if (action.value.size > resp_value_size_max(run->host))
+	if (action.value.size > front_value_size_max(run->host))
 		return resp_failure(CORE_ANSWERED, WIRE_TOO_LARGE);
 	return resp_action_apply(&action, run->image);
 }
@@ -177,7 +178,7 @@ void resp_script_init(struct front_host *host)
 	struct resp_sandbox *sandbox = &resp_host_of(host)->sandbox;
 
 	sandbox->functions = functions;
-	sandbox->run_size_max = (size_t)4 * resp_value_size_max(host) + RESP_SCRIPT_SPARE_SIZE;
+	sandbox->run_size_max = (size_t)4 * front_value_size_max(host) + RESP_SCRIPT_SPARE_SIZE;
 }
 
 /* ---- results ---- */
@@ -271,9 +272,7 @@ static int compile(lua_State *lua)
 						 "NOSCRIPT No matching script. Please use EVAL."));
 		source = (struct resp_word){ copy, (uint32_t)size };
 	}
-	/* Lua does not check bytecode, so only text is accepted. */
-	if (luaL_loadbufferx(lua, (const char *)source.at, source.size, "@user_script", "t") !=
-	    LUA_OK)
+	if (!resp_sandbox_compile(lua, (const char *)source.at, source.size))
 		return luaL_error(lua, "Error compiling script (new function): %s",
 				  lua_tostring(lua, -1));
 	lua_pushvalue(lua, -1);
@@ -335,17 +334,24 @@ static struct resp_reply enter(struct run *run, lua_CFunction function)
 		resp_reply_replace(
 			run->host, &run->last,
 			resp_line(run->host, RESP_ERROR, "ERR %s", state->sandbox.error));
+	front_time_count(run->front, state->sandbox.spent_ns);
+	if (state->sandbox.overrun_ns > 0)
+		front_time_rest(run->host, state->sandbox.overrun_ns);
 	if (state->sandbox.has_met_limit)
 		front_count(&run->host->counters[FRONT_RESP], RESP_COUNT_SCRIPTS_STOPPED);
 	return run->last;
 }
 
-struct resp_reply resp_script_run(struct front_host *host, const struct resp_call *call,
+struct resp_reply resp_script_run(struct front_session *front, const struct resp_call *call,
 				  bool is_resp3, struct resp_image *image, struct resp_made **made)
 {
-	struct run run = {
-		.host = host, .call = call, .is_resp3 = is_resp3, .image = image, .made = made
-	};
+	struct front_host *host = front->host;
+	struct run run = { .front = front,
+			   .host = host,
+			   .call = call,
+			   .is_resp3 = is_resp3,
+			   .image = image,
+			   .made = made };
 	const struct resp_word script = call->action.command->words[1];
 	const struct resp_image before = *image;
 	struct resp_reply error;
@@ -366,10 +372,11 @@ struct resp_reply resp_script_run(struct front_host *host, const struct resp_cal
 }
 
 /* Compiles a source, and makes it known to the whole node. Returns RESP_NOTHING, or the error. */
-static struct resp_reply load(struct front_host *host, struct resp_word source,
+static struct resp_reply load(struct front_session *front, struct resp_word source,
 			      struct resp_digest *digest)
 {
-	struct run run = { .host = host, .source = source };
+	struct front_host *host = front->host;
+	struct run run = { .front = front, .host = host, .source = source };
 	struct resp_reply error;
 
 	if (source.size > RESP_SOURCE_SIZE_MAX)
@@ -402,8 +409,8 @@ static struct resp_reply check_access(const struct front_session *front)
 			: "NOPERM scripts are switched off by resp.scripts");
 }
 
-static struct resp_reply check_eval(const struct front_session *front,
-				    const struct resp_command *command, int64_t *key_count)
+static struct resp_reply check_eval(struct front_session *front, const struct resp_command *command,
+				    int64_t *key_count)
 {
 	struct resp_reply error = check_access(front);
 	struct resp_digest digest;
@@ -424,9 +431,8 @@ static struct resp_reply check_eval(const struct front_session *front,
 			return resp_error("CROSSSLOT a script may use only one key, because Godwit "
 					  "cannot change several keys atomically");
 	}
-	return command->rule->options & RESP_BY_DIGEST
-		       ? error
-		       : load(front->host, command->words[1], &digest);
+	return command->rule->options & RESP_BY_DIGEST ? error
+						       : load(front, command->words[1], &digest);
 }
 
 void resp_script_prepare(struct resp_session *session, const struct resp_command *command,
@@ -444,7 +450,7 @@ void resp_script_prepare(struct resp_session *session, const struct resp_command
 		call->key = command->words[3];
 	else
 		call->reply =
-			resp_script_run(session->front.host, call, session->is_resp3, &none, NULL);
+			resp_script_run(&session->front, call, session->is_resp3, &none, NULL);
 }
 
 static struct resp_reply tell_known(struct front_host *host, const struct resp_command *command)
@@ -482,6 +488,6 @@ struct resp_reply resp_script_manage(struct resp_session *session,
 	if (!resp_word_is(command->words[1], "load") || command->count != 3)
 		return resp_error("ERR unknown subcommand or wrong number of arguments: SCRIPT has "
 				  "LOAD, EXISTS and FLUSH");
-	reply = load(host, command->words[2], &digest);
+	reply = load(&session->front, command->words[2], &digest);
 	return reply.kind == RESP_NOTHING ? resp_line(host, RESP_STRING, "%s", digest.text) : reply;
 }

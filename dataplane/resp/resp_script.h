@@ -16,7 +16,7 @@ struct resp_made {
 
 void resp_script_init(struct front_host *host);
 
-/* Answers SCRIPT. */
+/* The next three need time from front_time_ask(), and count what they use. This one answers SCRIPT. */
 struct resp_reply resp_script_manage(struct resp_session *session,
 				     const struct resp_command *command);
 
@@ -25,7 +25,7 @@ void resp_script_prepare(struct resp_session *session, const struct resp_command
 			 struct resp_call *call);
 
 /* Runs such a call, and returns its reply. The image's new value may be added to '*made'. A script that fails leaves the image as it was. */
-struct resp_reply resp_script_run(struct front_host *host, const struct resp_call *call,
+struct resp_reply resp_script_run(struct front_session *front, const struct resp_call *call,
 				  bool is_resp3, struct resp_image *image, struct resp_made **made);
 
 #endif

@@ -19,6 +19,9 @@
 /* An incomplete command waits in the connection's input up to this size. A client that has to log in first gets no more. */
 #define SHORT_SIZE_MAX RESP_LINE_SIZE_MAX
 
+/* Bytes of the options that follow the value of a valid SET. */
+#define OPTIONS_SIZE_MAX 128u
+
 /* A whole command, in the input or in the session's 'text'. */
 struct arrival {
 	struct resp_command command;
@@ -66,65 +69,26 @@ judge(struct resp_session *session, const struct resp_command *command, uint32_t
 
 /* ---- memory ---- */
 
-enum finding {
-	FINDING_NOW,
-	FINDING_LATER,
-	FINDING_NEVER,
-};
-
-/* Tells the host what the session holds for a long command or a transaction that has not begun. */
-static void count_unfinished(struct resp_session *session)
+/* Tells the host what the session holds for a long command or a transaction that will ask for more. */
+static __rte_noinline void count_unfinished(struct resp_session *session)
 {
-	struct resp_host *state = resp_host_of(session->front.host);
-	uint64_t size = session->transaction.size + session->text.capacity;
+	uint64_t size = 0;
 
-	state->unfinished_size += size - session->unfinished_size;
+	if (session->transaction.is_open || session->parser.begun < session->parser.count)
+		size = session->transaction.size + session->text.capacity;
+	front_room_note_unfinished(&session->front, session->unfinished_size, size);
 	session->unfinished_size = size;
-	if (size == 0 && unlikely(state->leader == session)) {
-		state->former_leader = session;
-		state->leader = NULL;
-	}
+	session->is_unfinished = size > 0;
 }
 
-/* Whether the session may hold 'size' more bytes while it is unfinished. A leader that has finished lets the others go first. */
-static bool may_grow(const struct resp_session *session, size_t size)
+static enum front_verdict find_room(struct resp_session *session, struct front_wish *wish)
 {
-	struct front_host *host = session->front.host;
-	struct resp_host *state = resp_host_of(host);
-	uint64_t led_size = state->leader ? state->leader->unfinished_size : 0;
-
-	if (state->unfinished_size - led_size + size <= resp_room_half(host))
-		return true;
-	if (!state->leader && state->former_leader != session)
-		state->leader = session;
-	host->lacks_memory |= state->leader != session;
-	return state->leader == session;
-}
-
-/* Unfinished commands and transactions hold memory while they wait for more, so they could all wait for each other. To prevent that,
- * they share only half of the room, and one session at a time, the leader, may use the rest. A session that needs more than this rest
- * does not wait. 'is_last' says that the session can begin its command with these bytes.
- */
-static enum finding find_room(struct resp_session *session, size_t size, bool is_last)
-{
-	struct front_session *front = &session->front;
-	const uint64_t limit = resp_room_limit(front->host, RESP_STAGE_COMMAND);
-	enum finding room = FINDING_NEVER;
-
-	count_unfinished(session);
-	if (session->unfinished_size + size <= limit) {
-		if (resp_room_has(front->host, size, RESP_STAGE_COMMAND) &&
-		    ((is_last && !session->transaction.is_open) || may_grow(session, size)))
-			room = FINDING_NOW;
-		else if (session->unfinished_size + size <= limit - resp_room_half(front->host) &&
-			 front_session_may_wait(front))
-			room = FINDING_LATER;
-	}
-	if (room == FINDING_LATER)
-		front->is_starved = true;
-	else
-		front->short_since_ms = 0;
-	return room;
+	if (session->is_unfinished)
+		count_unfinished(session);
+	wish->held_size = session->unfinished_size;
+	wish->is_unfinished |= session->transaction.is_open;
+	session->is_unfinished |= wish->is_unfinished;
+	return front_room_ask_for_command(&session->front, wish);
 }
 
 /* Bytes that a lasting command and its calls take beside its text. */
@@ -133,7 +97,8 @@ static size_t overhead_of(const struct resp_command *command)
 	size_t call_count = command->rule->fold == RESP_FOLD_NONE ? 1 : command->count;
 
 	return 128 + command->count * sizeof(struct resp_word) +
-	       call_count * sizeof(struct resp_call);
+	       (command->rule->verb >= RESP_SCAN ? resp_walk_size(command)
+						 : call_count * sizeof(struct resp_call));
 }
 
 /* ---- transactions ---- */
@@ -259,19 +224,21 @@ static bool begin_without_key(struct resp_session *session, const struct resp_co
 static bool begin_lasting(struct resp_session *session, const struct arrival *arrival)
 {
 	struct front_host *host = session->front.host;
-	enum finding room = FINDING_NOW;
+	struct front_wish wish = { .size = arrival->size + overhead_of(&arrival->command) };
+	enum front_verdict room = FRONT_GO;
 	struct resp_command *command = NULL;
 	const size_t size = RTE_MAX(arrival->size, session->text.capacity);
 	struct resp_reply error;
 
 	/* A command that has gathered does not wait again, because others may wait for its memory. */
 	if (!session->text.bytes) {
-		room = find_room(session, arrival->size + overhead_of(&arrival->command), true);
-		if (room == FINDING_LATER)
+		room = find_room(session, &wish);
+		if (room == FRONT_WAIT)
 			return false;
 		resp_buffer_add(host, &session->text, arrival->bytes, arrival->size);
+		resp_room_assign(host, session->text.bytes, wish.kind);
 	}
-	if (room == FINDING_NOW)
+	if (room == FRONT_GO)
 		command = resp_command_create(host, &arrival->command, &session->text);
 	resp_buffer_clear(host, &session->text);
 	if (!command)
@@ -284,9 +251,13 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 	}
 	if (session->transaction.is_open)
 		return queue(session, command, size);
-	if (command->rule->verb <= RESP_EVAL)
-		return say(session, resp_batch_create(session, command, NULL));
+	if (command->rule->verb <= RESP_EVAL || command->rule->verb == RESP_SCRIPT) {
+		say(session, resp_batch_create(session, command, NULL));
+		resp_room_assign(host, session->batch, wish.kind);
+		return true;
+	}
 	begin_without_key(session, command);
+	resp_room_assign(host, session->walk, wish.kind);
 	resp_commands_destroy(host, command);
 	return true;
 }
@@ -310,11 +281,6 @@ static __rte_noinline bool begin_other(struct resp_session *session, const struc
 	const struct resp_command *command = &arrival->command;
 	const uint8_t verb = command->rule->verb;
 
-	if ((verb == RESP_EVAL || verb == RESP_SCRIPT || verb == RESP_EXEC) &&
-	    resp_scripts_must_wait(session->front.host)) {
-		session->front.is_starved = session->front.has_yielded = true;
-		return false;
-	}
 	/* SCRIPT FLUSH must not overtake an EVALSHA that waits for its key. */
 	if (verb == RESP_SCRIPT && session->front.first)
 		return false;
@@ -329,7 +295,8 @@ static __rte_noinline bool begin_other(struct resp_session *session, const struc
 						 command->rule->name));
 	if (session->transaction.has_failed)
 		return say(session, resp_status("QUEUED"));
-	if (session->transaction.is_open || verb <= RESP_EVAL || command->count > SHORT_WORDS_MAX)
+	if (session->transaction.is_open || verb <= RESP_EVAL || verb == RESP_SCRIPT ||
+	    verb >= RESP_SCAN || command->count > SHORT_WORDS_MAX)
 		return begin_lasting(session, arrival);
 	return begin_without_key(session, command);
 }
@@ -366,9 +333,14 @@ static size_t begin(struct resp_session *session, struct resp_parser *parser, co
 	arrival.bytes = bytes;
 	arrival.size = resp_parse(parser, bytes, size, arrival.words, SHORT_WORDS_MAX);
 	arrival.command = (struct resp_command){ .words = arrival.words, .count = parser->count };
-	if (!parser->is_whole || (parser->count > 0 && !choose_way(session, &arrival)))
+	if (!parser->is_whole)
 		return 0;
-	front_count_add(session->front.counters, RESP_COUNT_COMMANDS, parser->count > 0);
+	if (unlikely(parser->count == 0))
+		return arrival.size;
+	if (!choose_way(session, &arrival))
+		return 0;
+	front_count(session->front.counters, RESP_COUNT_COMMANDS);
+	session->front.request_count++;
 	return arrival.size;
 }
 
@@ -381,29 +353,63 @@ static size_t end_with(struct resp_session *session, const char *error)
 	return 0;
 }
 
+/* Whether only a few short words can follow the one that 'parser' is in, as in SET key value EX 10. */
+static bool is_nearly_whole(const struct resp_parser *parser, struct resp_word name)
+{
+	return parser->begun == 3 && parser->count <= SHORT_WORDS_MAX && resp_word_is(name, "set");
+}
+
+/* Makes room for 'size' more bytes of a long command, or sets its refusal. 'words' has its name and its first key, or is NULL.
+ * False: it has to wait.
+ */
+static bool enlarge(struct resp_session *session, const struct resp_parser *parser,
+		    const struct resp_word *words, size_t size)
+{
+	struct front_wish wish = { .size = size, .is_unfinished = parser->begun < parser->count };
+	uint8_t room[WIRE_KEY_SIZE_MAX];
+	enum front_verdict verdict;
+
+	if (words) {
+		const struct resp_word key = resp_key_stored(session->database, words[1], room);
+
+		wish.key = key.at;
+		wish.key_size = key.size;
+	}
+	if (words && is_nearly_whole(parser, words[0])) {
+		wish.size += OPTIONS_SIZE_MAX;
+		wish.is_unfinished = false;
+	}
+	verdict = find_room(session, &wish);
+	if (verdict == FRONT_WAIT)
+		return false;
+	if (verdict == FRONT_GO &&
+	    resp_buffer_reserve(session->front.host, &session->text, wish.size))
+		resp_room_assign(session->front.host, session->text.bytes, wish.kind);
+	else
+		session->refusal = resp_no_room();
+	return true;
+}
+
 /* Adds to a long command. Room for a word is taken when its length is known. A command that gets none is skipped, and then refused. */
 static size_t gather(struct resp_session *session, const uint8_t *bytes, size_t size)
 {
 	struct front_host *host = session->front.host;
 	struct resp_buffer *text = &session->text;
 	struct resp_parser parser = session->parser;
-	size_t taken = resp_parse(&parser, bytes, size, NULL, 0);
+	struct resp_word words[2];
+	size_t taken = resp_parse(&parser, bytes, size, words, RTE_DIM(words));
+	bool has_words = session->parser.begun == 0 && parser.begun > RTE_DIM(words);
 	size_t wanted = taken + parser.missing;
 
 	if (parser.error)
 		return end_with(session, parser.error);
 	if (must_log_in(session))
 		return end_with(session, "NOAUTH Authentication required.");
-	if (parser.size_max > RTE_MAX(resp_value_size_max(host), SHORT_SIZE_MAX))
+	if (parser.size_max > RTE_MAX(front_value_size_max(host), SHORT_SIZE_MAX))
 		session->refusal = resp_failure(CORE_ANSWERED, WIRE_TOO_LARGE);
-	if (session->refusal.kind == RESP_NOTHING && text->size + wanted > text->capacity) {
-		enum finding room = find_room(session, wanted, parser.begun == parser.count);
-
-		if (room == FINDING_LATER)
-			return 0;
-		if (room == FINDING_NEVER || !resp_buffer_reserve(host, text, wanted))
-			session->refusal = resp_no_room();
-	}
+	if (session->refusal.kind == RESP_NOTHING && text->size + wanted > text->capacity &&
+	    !enlarge(session, &parser, has_words ? words : NULL, wanted))
+		return 0;
 	if (session->refusal.kind == RESP_NOTHING)
 		resp_buffer_add(host, text, bytes, taken);
 	else
@@ -443,6 +449,10 @@ static bool go_on(struct resp_session *session)
 {
 	struct resp_parser parser = { 0 };
 
+	if (session->batch && !session->batch->is_split) {
+		say(session, resp_batch_split(session));
+		return !session->batch || session->batch->is_split;
+	}
 	if (session->batch)
 		return resp_entry_add_next(session);
 	if (session->refusal.kind != RESP_NOTHING)
@@ -483,7 +493,8 @@ static size_t take(struct front_session *front, const uint8_t *bytes, size_t siz
 	}
 	if (has_command(session))
 		front->need = 0;
-	count_unfinished(session);
+	if (unlikely(session->is_unfinished))
+		count_unfinished(session);
 	return front->is_over ? size : done;
 }
 
@@ -497,6 +508,13 @@ static void open_session(struct front_session *front)
 		      front->host->core->index;
 }
 
+static void drop_unfinished(struct resp_session *session)
+{
+	resp_buffer_clear(session->front.host, &session->text);
+	end_transaction(session);
+	count_unfinished(session);
+}
+
 static void close_session(struct front_session *front)
 {
 	struct resp_session *session = (struct resp_session *)front;
@@ -504,18 +522,29 @@ static void close_session(struct front_session *front)
 	resp_entries_forget(front);
 	resp_batch_destroy(front->host, session->batch);
 	resp_walk_destroy(session->walk);
-	resp_buffer_clear(front->host, &session->text);
-	end_transaction(session);
-	count_unfinished(session);
-	resp_host_of(front->host)->former_leader = NULL;
+	drop_unfinished(session);
 }
 
 static bool is_filling(const struct front_session *front)
 {
 	const struct resp_session *session = (const struct resp_session *)front;
 
-	return !front->first && !front->is_starved && !has_command(session) &&
+	return !front->first && !front->waiter && !has_command(session) &&
 	       (session->text.bytes || session->transaction.first);
+}
+
+static uint64_t held_size(const struct front_session *front)
+{
+	const struct resp_session *session = (const struct resp_session *)front;
+
+	return session->text.capacity + session->transaction.size + resp_room_size(session->walk) +
+	       resp_batch_size(session->batch) + resp_entries_size(front);
+}
+
+static void leave(struct front_session *front)
+{
+	drop_unfinished((struct resp_session *)front);
+	resp_entries_leave(front);
 }
 
 static int start(struct front_host *host)
@@ -526,17 +555,9 @@ static int start(struct front_host *host)
 		return -ENOMEM;
 	state->node = host->node->states[FRONT_RESP];
 	host->states[FRONT_RESP] = state;
+	host->pools.has_stages = true;
 	resp_script_init(host);
 	return 0;
-}
-
-/* Sessions and steps each get their own share of time for scripts, so that neither starves the other. */
-static void turn(struct front_host *host)
-{
-	resp_host_of(host)->sandbox.spent_ns = 0;
-	resp_steps_run(host);
-	resp_host_of(host)->sandbox.spent_ns = 0;
-	resp_host_of(host)->former_leader = NULL;
 }
 
 static void stop(struct front_host *host)
@@ -560,14 +581,17 @@ const struct front_dialect resp_dialect = {
 	.tell = resp_entries_tell,
 	.settle = resp_entries_settle,
 	.is_filling = is_filling,
+	.held_size = held_size,
+	.moved = resp_entry_moved,
+	.leave = leave,
 	.start = start,
-	.turn = turn,
+	.turn = resp_steps_run,
 	.stop = stop,
 };
 
 uint64_t resp_bytes_max(uint64_t front_count, uint64_t value_size_max)
 {
-	uint64_t room = (RESP_STAGE_REPLY + 1) * (value_size_max + RESP_STAGE_SIZE);
+	uint64_t room = (FRONT_STAGE_REPLY + 1) * (value_size_max + FRONT_STAGE_SIZE);
 	uint64_t sandbox = RESP_SANDBOX_KEPT_SIZE + 4 * value_size_max + RESP_SCRIPT_SPARE_SIZE;
 
 	return front_count * (sizeof(struct resp_host) + room + sandbox +

@@ -30,12 +30,8 @@ struct resp_host {
 	struct resp_fetch *fetches[RESP_STEP_BUCKETS]; /* the newest one for each hash, or NULL */
 	struct resp_step *ready;                       /* steps that can go on, oldest first */
 	struct resp_step *ready_last;
-	/* See find_room() in resp_session.c. */
-	uint64_t unfinished_size; /* the sum of that of all sessions */
-	const struct resp_session *leader;
-	const struct resp_session *former_leader; /* in this turn */
-	uint64_t session_count;                   /* since the start */
-	uint32_t flushes; /* of the node's scripts, as the sandbox has seen them */
+	uint64_t session_count; /* since the start */
+	uint32_t flushes;       /* of the node's scripts, as the sandbox has seen them */
 	struct resp_sandbox sandbox;
 	uint8_t line_array[RESP_LINE_ARRAY_SIZE];
 };
@@ -53,7 +49,10 @@ struct resp_call {
 
 /* The calls of a transaction, or of a command that is more than one operation, in the order of their replies. */
 struct resp_batch {
-	struct resp_command *commands; /* are owned */
+	struct resp_command *commands;      /* are owned */
+	const struct resp_command *unsplit; /* the next of them that has no calls yet */
+	bool is_split;                      /* resp_batch_split() has finished */
+	uint8_t watched_size;               /* of the watched key, which follows the calls */
 	uint8_t database;
 	bool is_transaction;
 	bool has_several_keys;
@@ -106,7 +105,8 @@ struct resp_session {
 	struct front_session front;
 	bool is_resp3;
 	uint8_t database;
-	uint32_t told; /* bytes of a large reply */
+	bool is_unfinished; /* it has asked for the memory of an unfinished command or transaction */
+	uint32_t told;      /* bytes of a large reply */
 	uint64_t id;
 	uint64_t
 		unfinished_size; /* bytes of 'text' and 'transaction', as the host has counted them */
@@ -144,12 +144,6 @@ static inline struct resp_host *resp_host_of(const struct front_host *host)
 static inline struct resp_session *resp_session_of(const struct resp_entry *entry)
 {
 	return entry->front.question.asker;
-}
-
-/* Whether scripts have had their share of this turn. Further ones wait for the next turn, so that the worker serves others. */
-static inline bool resp_scripts_must_wait(const struct front_host *host)
-{
-	return resp_host_of(host)->sandbox.spent_ns >= RESP_SCRIPT_NS_MAX;
 }
 
 #endif

@@ -21,6 +21,9 @@
 /* Lets the step of the stored key carry out the entry's calls. The entry counts as open in its session until it is done. */
 void resp_step_join(struct resp_entry *entry, struct resp_word key);
 
+/* The entry's client has left. If the entry waits in a step, that step drops it before its next round. */
+void resp_step_note_leaver(const struct resp_entry *entry);
+
 /* Lets the steps go on that can. */
 void resp_steps_run(struct front_host *host);
 
@@ -29,5 +32,7 @@ void resp_steps_destroy(struct front_host *host);
 
 /* Gives the entry's calls their replies for an operation that was not answered. In a cache, an entry that only reads finds its key absent. */
 void resp_calls_go_unanswered(struct resp_entry *entry, uint8_t outcome);
+/* Gives them the error for a lack of memory. The rest of their batch will not wait for memory again. */
+void resp_calls_lack_room(struct resp_entry *entry);
 
 #endif

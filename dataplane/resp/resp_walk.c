@@ -6,11 +6,14 @@
 
 #define VISITS_MAX 8u
 #define PAGE_KEYS_MAX 64u
+#define SHORT_PATTERN_SIZE 32u
 #define RESTARTS_MAX 100u
 #define SCAN_COUNT_DEFAULT 10
 #define SCAN_COUNT_MAX 10000
 /* A SCAN that finds few keys ends after so many pages. */
 #define SCAN_PAGES_MAX 256u
+/* Each page counts as so much time, which stands for its owner's work, and limits the parcels that walks take in a turn. */
+#define PAGE_NS 10000u
 
 /* SCAN's cursor has 53 bits, which JavaScript's numbers hold:   epoch 13 | slot 28 | partition 12 */
 #define SLOT_SHIFT 12
@@ -29,8 +32,8 @@ struct visit {
 	uint64_t found_count;
 	struct resp_buffer found; /* keys, as replies */
 	struct core_question question;
-	/* FLUSHDB deletes the keys of a page before it asks for the next one. */
-	uint32_t deleted_size; /* bytes of 'keys' */
+	/* The keys of a page are matched, or deleted by FLUSHDB, before the next page is asked for. */
+	uint32_t done_size; /* bytes of 'keys' */
 	uint32_t keys_size;
 	uint32_t delete_count;
 	uint8_t keys[WIRE_KEYS_PAGE_SIZE_MAX];
@@ -42,6 +45,7 @@ struct resp_walk {
 	struct front_session *front;
 	uint8_t verb; /* enum resp_verb */
 	bool may_have_written;
+	uint64_t starved_ms; /* since then it has found no parcel; 0 = it has one */
 	uint32_t next_partition;
 	uint32_t page_count;
 	int64_t keys_left;    /* that SCAN still looks at */
@@ -121,12 +125,20 @@ static struct resp_reply read_command(struct resp_walk *walk, const struct resp_
 	return resp_nothing();
 }
 
+static uint32_t visit_count_of(const struct resp_command *command)
+{
+	return command->rule->verb == RESP_SCAN ? 1 : VISITS_MAX;
+}
+
+size_t resp_walk_size(const struct resp_command *command)
+{
+	return sizeof(struct resp_walk) + visit_count_of(command) * sizeof(struct visit);
+}
+
 struct resp_reply resp_walk_create(struct resp_session *session, const struct resp_command *command)
 {
 	struct front_host *host = session->front.host;
-	uint32_t visit_count = command->rule->verb == RESP_SCAN ? 1 : VISITS_MAX;
-	struct resp_walk *walk =
-		resp_room_take(host, sizeof(*walk) + visit_count * sizeof(walk->visits[0]));
+	struct resp_walk *walk = resp_room_take(host, resp_walk_size(command));
 	struct resp_reply error;
 
 	if (!walk)
@@ -134,7 +146,7 @@ struct resp_reply resp_walk_create(struct resp_session *session, const struct re
 	walk->asker.answered = take_answer;
 	walk->front = &session->front;
 	walk->verb = command->rule->verb;
-	walk->visit_count = visit_count;
+	walk->visit_count = visit_count_of(command);
 	walk->keys_left = INT64_MAX;
 	walk->pattern = (struct resp_word){ (const uint8_t *)"*", 1 };
 	error = read_command(walk, command);
@@ -187,19 +199,33 @@ static bool is_good(struct resp_walk *walk, const struct core_question *question
 	return is_done;
 }
 
-static void note_keys(const struct resp_walk *walk, struct visit *visit,
-		      const struct wire_keys_page *page)
+static void match_key(const struct resp_walk *walk, struct visit *visit)
 {
-	for (uint32_t at = 0; at < page->size; at += 1u + page->keys[at]) {
-		const struct resp_word key =
-			resp_key_listed((struct resp_word){ page->keys + at + 1, page->keys[at] });
+	const uint8_t *at = visit->keys + visit->done_size;
+	const struct resp_word key = resp_key_listed((struct resp_word){ at + 1, *at });
 
-		if (!resp_key_matches(key, walk->pattern))
-			continue;
-		resp_reply_encode(walk->front->host, &visit->found, resp_string(key.at, key.size),
-				  false);
-		visit->found_count++;
+	visit->done_size += 1u + *at;
+	if (!resp_key_matches(key, walk->pattern))
+		return;
+	resp_reply_encode(walk->front->host, &visit->found, resp_string(key.at, key.size), false);
+	visit->found_count++;
+}
+
+/* False: the walk waits for time. Only a long pattern makes it worth while to ask again after each key. */
+static bool match_keys(const struct resp_walk *walk, struct visit *visit)
+{
+	while (walk->verb != RESP_FLUSHDB && visit->done_size < visit->keys_size) {
+		const uint64_t began_ns = core_clock_read_ns(CLOCK_MONOTONIC);
+
+		if (!front_time_ask(walk->front, front_place_of_entry(walk->front)))
+			return false;
+		do
+			match_key(walk, visit);
+		while (walk->pattern.size <= SHORT_PATTERN_SIZE &&
+		       visit->done_size < visit->keys_size);
+		front_time_count(walk->front, core_clock_read_ns(CLOCK_MONOTONIC) - began_ns);
 	}
+	return true;
 }
 
 static void take_page(struct resp_walk *walk, struct visit *visit)
@@ -225,12 +251,10 @@ static void take_page(struct resp_walk *walk, struct visit *visit)
 	walk->keys_left -= page.count;
 	if (walk->verb == RESP_DBSIZE) {
 		visit->found_count += page.count;
-	} else if (walk->verb == RESP_FLUSHDB && page.size > 0) {
+	} else if (page.size > 0) {
 		memcpy(visit->keys, page.keys, page.size);
 		visit->keys_size = page.size;
-		visit->deleted_size = 0;
-	} else {
-		note_keys(walk, visit, &page);
+		visit->done_size = 0;
 	}
 }
 
@@ -244,7 +268,6 @@ static void collect(struct resp_walk *walk, struct visit *visit)
 	resp_buffer_clear(walk->front->host, &visit->found);
 }
 
-/* Takes the visit's answers, and turns to the next partition at the end of its own. */
 static void take_answers(struct resp_walk *walk, struct visit *visit)
 {
 	const struct front_host *host = walk->front->host;
@@ -258,7 +281,14 @@ static void take_answers(struct resp_walk *walk, struct visit *visit)
 			take_page(walk, visit);
 		core_question_end(host->client, &visit->question);
 	}
-	if (visit->is_open && (!visit->has_last_page || visit->deleted_size < visit->keys_size))
+}
+
+/* Turns to the next partition at the end of the visit's own. */
+static void move_on(struct resp_walk *walk, struct visit *visit)
+{
+	const struct front_host *host = walk->front->host;
+
+	if (visit->is_open && (!visit->has_last_page || visit->done_size < visit->keys_size))
 		return;
 	collect(walk, visit);
 	visit->is_open = walk->next_partition < host->core->shared->partition_count;
@@ -272,8 +302,8 @@ static void take_answers(struct resp_walk *walk, struct visit *visit)
 
 static void ask_deletes(struct resp_walk *walk, struct visit *visit)
 {
-	while (visit->deleted_size < visit->keys_size && visit->delete_count < PAGE_KEYS_MAX) {
-		const uint8_t *at = visit->keys + visit->deleted_size;
+	while (visit->done_size < visit->keys_size && visit->delete_count < PAGE_KEYS_MAX) {
+		const uint8_t *at = visit->keys + visit->done_size;
 		const struct wire_request_op op = { .opcode = WIRE_DELETE,
 						    .key = at + 1,
 						    .key_size = *at };
@@ -283,7 +313,7 @@ static void ask_deletes(struct resp_walk *walk, struct visit *visit)
 		if (!core_client_ask(walk->front->host->client, wire_key_hash(op.key, op.key_size),
 				     question, &op))
 			return;
-		visit->deleted_size += 1u + op.key_size;
+		visit->done_size += 1u + op.key_size;
 		visit->delete_count++;
 		walk->front->open_count++;
 	}
@@ -320,7 +350,6 @@ static struct resp_reply conclude(struct resp_walk *walk)
 			  (uint64_t)visit->slot << SLOT_SHIFT | visit->partition;
 	struct resp_buffer reply = { 0 };
 
-	walk->front->short_since_ms = 0;
 	collect(walk, visit);
 	if (walk->error.kind != RESP_NOTHING)
 		return walk->may_have_written ? resp_failure(CORE_UNKNOWN, 0) : walk->error;
@@ -347,24 +376,33 @@ struct resp_reply resp_walk_run(struct resp_walk *walk)
 
 	if (front->open_count > 0)
 		return resp_nothing();
-	for (uint32_t i = 0; i < walk->visit_count; i++) {
+	for (uint32_t i = 0; i < walk->visit_count; i++)
 		take_answers(walk, &walk->visits[i]);
+	for (uint32_t i = 0; i < walk->visit_count; i++) {
+		if (!match_keys(walk, &walk->visits[i]))
+			return resp_nothing();
+		move_on(walk, &walk->visits[i]);
 		is_open |= walk->visits[i].is_open;
 	}
 	if (!is_open || walk->error.kind != RESP_NOTHING || walk->keys_left <= 0 ||
 	    (walk->verb == RESP_SCAN && walk->page_count >= SCAN_PAGES_MAX))
 		return conclude(walk);
+	if (!front_time_ask(front, front_place_of_entry(front)))
+		return resp_nothing();
+	front_time_count(front, (uint64_t)walk->visit_count * PAGE_NS);
 	for (struct visit *visit = walk->visits; visit < walk->visits + walk->visit_count;
 	     visit++) {
-		if (visit->deleted_size < visit->keys_size)
+		if (visit->done_size < visit->keys_size)
 			ask_deletes(walk, visit);
 		else if (visit->is_open)
 			ask_page(walk, visit);
 	}
 	front->is_starved = front->open_count == 0;
 	if (!front->is_starved)
-		front->short_since_ms = 0;
-	else if (!front_session_may_wait(front))
+		walk->starved_ms = 0;
+	else if (walk->starved_ms == 0)
+		walk->starved_ms = front->host->core->now_ms;
+	else if (front->host->core->now_ms >= walk->starved_ms + CORE_CLIENT_DEADLINE_MS)
 		walk->error = resp_failure(CORE_NOT_APPLIED, 0);
 	return resp_nothing();
 }

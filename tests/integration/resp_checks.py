@@ -140,7 +140,7 @@ def long_pipeline() -> None:
 
 
 def room_returns() -> None:
-    """One client uses up the room for pipelines. Another one stands still behind it, and must go on when the first one leaves."""
+    """One client uses up the room for pipelines. It keeps that room until another one needs it."""
     def send_while_taken(link: Link, data: memoryview) -> memoryview:
         """The node has stopped reading if it answers another client ten times while this socket stays full."""
         while data and any(other.ask("PING") and select.select([], [link.socket], [], 0.05)[1] for _ in range(10)):
@@ -149,11 +149,11 @@ def room_returns() -> None:
     first, second, other, value = Link(NODES[0]), Link(NODES[0]), Link(NODES[0]), b"v" * 10000
     pair = encode(["SET", "k", value]) + b"GET k\r\n"
     assert send_while_taken(first, memoryview(pair * 10000)), "the node has taken more than its room"
-    rest = send_while_taken(second, memoryview(pair * 3000))
-    assert rest, "the second client did not have to wait"
-    first.replies.close()
-    first.socket.close()
-    second.socket.sendall(rest)
+    end = select.poll()
+    end.register(first.socket, select.POLLRDHUP)
+    assert not end.poll(1500), "the first client was closed although nobody waited"
+    second.socket.sendall(pair * 3000)
+    assert end.poll(60000), "the first client is still connected"
     assert all(second.read() + second.read() == OK + encode([value])[4:] for _ in range(3000))
 
 

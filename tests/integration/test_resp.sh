@@ -62,15 +62,15 @@ test_the_tools_of_redis_work() {
 
 # redis-benchmark fails at the first error or closed connection.
 test_many_clients_with_large_values_wait_for_each_other() {
-	# About 60 values fit in transit, and a command waits at most 10 s for room. A slower build admits fewer clients in that time.
-	local clients=$((900 / TIME_FACTOR))
 	prefer_this_case
 	net_create a
 	lone_node --set storage.mode=cache --set storage.memory=64M
 	head -c 1000000 /dev/zero | cli -x set v >/dev/null
 	in_net a timeout 60 redis-benchmark -q -c 10 -n 10 mget v v v v v v v v v v >"$WORK/output" 2>&1
 	expect_equal "bytes" "$(cli mget v v v v v v v v v v absent v v v v v v v v v v | wc -c)" 20000021
-	in_net a timeout 60 redis-benchmark -q -c $clients -n $((2 * clients)) -r 9999 -d 100000 -t set >"$WORK/output" 2>&1
+	# About 40 values fit in transit. The load lasts longer than the 10 s for which a command may wait, so a client that starves fails.
+	expect_equal "exit code of the writers" "$(code_of in_net a timeout 12 redis-benchmark -q -c 900 -n 100000000 -r 9999 -d 100000 -t set)" 124
+	expect_at_most "commands that 900 clients need for two each" 1800 "$(counter a resp_commands)"
 	expect_match "metrics" "$(in_net a curl -s http://127.0.0.1:7780/metrics)" 'godwit_resp_get_hits_total 120'
 	node_stop a/1
 }

@@ -118,6 +118,7 @@ static inline void end(struct story *story)
 	CU_ASSERT_EQUAL(story->host.large_size, 0);
 	CU_ASSERT_EQUAL(story->host.transfers.count, 0);
 	CU_ASSERT_EQUAL(story->host.ahead_size, 0);
+	CU_ASSERT_EQUAL(story->host.pools.waiter_count + story->host.pools.unfinished_size, 0);
 	CU_ASSERT_EQUAL(story->host.waiting_count, 0);
 	CU_ASSERT_EQUAL(story->host.free_count, FRONT_ENTRIES_MAX);
 	CU_ASSERT_EQUAL(mbufs_left(), story->mbufs_before);

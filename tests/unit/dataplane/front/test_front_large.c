@@ -369,8 +369,8 @@ static void a_read_without_memory_lets_the_core_sleep(void)
 		make_trips(story, 5);
 		for (uint32_t i = 0; i < 10; i++)
 			turn(story);
-		CU_ASSERT(story->host.is_starved || story->front.is_starved);
-		CU_ASSERT(!story->host.needs_turn && !story->front.has_yielded);
+		CU_ASSERT(story->front.waiter != NULL);
+		CU_ASSERT(!story->host.needs_turn && !story->front.is_starved);
 		story->host.large_size -= 1u << 30;
 		CU_ASSERT(finish(story) < 20);
 	}

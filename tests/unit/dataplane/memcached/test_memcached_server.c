@@ -95,14 +95,18 @@ static void a_list_comes_in_pieces_and_waits_for_its_reader(void)
 
 	fill(story);
 	give(story, line, strlen(line));
+	story->host.pools.queues[FRONT_BRIEF_TIME].used = FRONT_TURN_NS - 1;
+	story->host.pools.queues[FRONT_TIME].used = FRONT_TURN_NS;
 	CU_ASSERT_TRUE(front_session_run(
 		&story->session.front, story->input, strlen(line), &done,
 		&(struct front_output){ .bytes = story->bytes, .size = HEARD_SIZE }));
-	CU_ASSERT_TRUE(story->session.front.is_starved && story->session.listing.is_open);
-	for (uint32_t i = 0; i < 1000; i++)
+	CU_ASSERT_TRUE(story->session.front.waiter && story->session.listing.is_open);
+	for (uint32_t i = 0; i < 1000; i++) {
+		front_host_turn(&story->host);
 		front_session_run(&story->session.front, story->input, done, &done, &story->output);
+	}
 	CU_ASSERT(story->output.used > 0 && story->output.used <= OUTPUT_SIZE);
-	CU_ASSERT_TRUE(!story->session.front.is_starved && story->session.listing.is_open);
+	CU_ASSERT_TRUE(!story->session.front.waiter && story->session.listing.is_open);
 	end(story); /* the client has gone */
 }
 

@@ -537,7 +537,7 @@ static void want_of_memory_is_said(void)
 	store(story, "b", 5000, 1);
 	story->cluster.nodes[0].route->is_cache = true; /* which must not call it a miss */
 	story->host.large_size_max = 10000;
-	story->host.large_size = 6000;
+	story->host.large_size = 1u << 30;
 	talk = begin_talk(&talk_now);
 	add(&talk->input, "set a 0 0 5000\r\n");
 	add_value(&talk->input, 5000, 2);
@@ -545,7 +545,7 @@ static void want_of_memory_is_said(void)
 	add(&talk->expected, "SERVER_ERROR out of memory storing object\r\nEND\r\n"
 			     "SERVER_ERROR not done, try again\r\nMN\r\n");
 	end_talk(story, talk);
-	CU_ASSERT(story->host.lacks_memory);
+	CU_ASSERT_EQUAL(story->host.pools.tickets, 2);
 	story->host.large_size = 0;
 	expect_value(story, "b", 5000, 1);
 	end(story);
