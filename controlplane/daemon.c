@@ -627,6 +627,7 @@ static int start_inspection(struct daemon *daemon, char *error)
 	daemon->inspection = (struct inspection){
 		.library_bytes = daemon->library_bytes,
 		.read_throttled_s = read_throttled_s,
+		.front = front_daemon_node(daemon->front),
 		.security = &daemon->security,
 		.dataplane = daemon->dataplane,
 		.watch = daemon->watches.node,

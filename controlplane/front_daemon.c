@@ -339,7 +339,8 @@ static void log_refusals(struct front_daemon *daemon, enum front_dialect_index d
 		[FRONT_REFUSAL_CLUSTER] = "commands have failed in the cluster: see godwitctl cluster check",
 		[FRONT_REFUSAL_STRANGER] = "refused connections from outside memcached.allow",
 		[FRONT_REFUSAL_TOO_MANY] = "refused connections: raise memcached.connections, or the limit of open files",
-		[FRONT_REFUSAL_SLOW] = "closed connections of slow clients, whose bytes took too much memory",
+		[FRONT_REFUSAL_SLOW] = "closed connections of slow clients that held up others: see godwitctl clients",
+		[FRONT_REFUSAL_FENCED] = "sent clients away, because this node has no lease: see godwitctl cluster check",
 		[FRONT_REFUSAL_HANDSHAKE] = "TLS handshakes have failed",
 		/* clang-format on */
 	};
@@ -409,6 +410,11 @@ static void read_counters(const struct front_daemon *daemon, enum front_dialect_
 void front_daemon_memcached_counters(const void *context, uint64_t *values)
 {
 	read_counters(context, FRONT_MEMCACHED, &memcached_counter_table, values);
+}
+
+const struct front_node *front_daemon_node(const struct front_daemon *daemon)
+{
+	return daemon ? daemon->node : NULL;
 }
 
 void front_daemon_resp_counters(const void *context, uint64_t *values)

@@ -42,6 +42,9 @@ void front_daemon_set_tls(struct front_daemon *daemon, SSL_CTX *context);
 /* Copies 'users', by which all commands are judged from now on. 0, or -ENOMEM: nothing changed. Accepts NULL for either. */
 int front_daemon_set_users(struct front_daemon *daemon, const struct users *users);
 
+/* Accepts NULL, and then returns it. */
+const struct front_node *front_daemon_node(const struct front_daemon *daemon);
+
 /* These fill the values of memcached_counter_table and resp_counter_table. 'context' is the daemon; NULL: all are 0. */
 void front_daemon_memcached_counters(const void *context, uint64_t *values);
 void front_daemon_resp_counters(const void *context, uint64_t *values);

@@ -13,7 +13,7 @@
 /* Share of the memory for items that may wait for slow clients besides. */
 #define HELD_SHARE 16u
 
-/* A connection without its session, and a parcel without its datagram. */
+/* A connection without its session, and a parcel without its datagram. The parcels' margin covers the census. */
 #define CONNECTION_BYTES 144u
 #define PARCEL_BYTES 512u
 
@@ -154,6 +154,14 @@ void dataplane_front_counters(const struct front_node *node, enum front_dialect_
 	memset(sums, 0, sizeof(*sums));
 	for (uint32_t i = 0; i < node->front_count; i++)
 		front_counters_sum(sums, &node->hosts[i]->counters[dialect]);
+}
+
+void dataplane_front_clients(const struct front_node *node,
+			     struct front_client clients[FRONT_CENSUS_CLIENTS])
+{
+	memset(clients, 0, FRONT_CENSUS_CLIENTS * sizeof(*clients));
+	for (uint32_t i = 0; i < node->front_count; i++)
+		front_read_clients(node->fronts[i], clients);
 }
 
 struct client_refusal dataplane_front_refusals(const struct front_node *node,

@@ -48,6 +48,10 @@ int dataplane_front_set_users(struct front_node *node, const struct users *users
 void dataplane_front_counters(const struct front_node *node, enum front_dialect_index dialect,
 			      struct front_counters *sums);
 
+/* Fills 'clients' with those of the last second. Some of its rows stay free. */
+void dataplane_front_clients(const struct front_node *node,
+			     struct front_client clients[FRONT_CENSUS_CLIENTS]);
+
 /* What the fronts have refused of one kind since 'seen', which has a count for each front, is zero at first, and is moved on. */
 struct client_refusal dataplane_front_refusals(const struct front_node *node,
 					       enum front_dialect_index dialect,

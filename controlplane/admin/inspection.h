@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The routes that look inside: /metrics, /v1/latency, /v1/slow, /v1/hot, /v1/memory, /v1/overview, /v1/snapshot. */
+/* The routes that look inside: /metrics, /v1/latency, /v1/slow, /v1/hot, /v1/clients, /v1/memory, /v1/overview, /v1/snapshot. */
 #ifndef CONTROLPLANE_ADMIN_INSPECTION_H
 #define CONTROLPLANE_ADMIN_INSPECTION_H
 
@@ -12,6 +12,7 @@
 #include "controlplane/migration/migrator.h"
 #include "controlplane/snapshot/snapshot_keeper.h"
 
+struct front_node;
 struct security_routes;
 
 /* What the routes look at: their context; borrowed. */
@@ -27,6 +28,7 @@ struct inspection {
 	const struct balancer *balancer;        /* NULL = none */
 	double (*read_throttled_s)(void);       /* by a limit of CPU time; NULL = never */
 	const struct security_routes *security; /* NULL = none */
+	const struct front_node *front;         /* NULL: no TCP port is open */
 };
 
 /* For the operator, at any node: /metrics and /v1/latency are about this one, the others about all. */

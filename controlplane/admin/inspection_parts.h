@@ -9,6 +9,8 @@
 /* Each node knows of itself alone: whoever is asked at PATH asks the others at PATH/local. */
 #define PATH_HOT "/v1/hot"
 #define PATH_HOT_HERE "/v1/hot/local"
+#define PATH_CLIENTS "/v1/clients"
+#define PATH_CLIENTS_HERE "/v1/clients/local"
 #define PATH_SLOW "/v1/slow"
 #define PATH_SLOW_HERE "/v1/slow/local"
 #define PATH_MEMORY "/v1/memory"
@@ -34,6 +36,9 @@ void inspect_latency(void *context, const struct admin_request *request, struct 
 void inspect_hot(void *context, const struct admin_request *request, struct admin_reply *reply);
 void inspect_hot_here(void *context, const struct admin_request *request,
 		      struct admin_reply *reply);
+void inspect_clients(void *context, const struct admin_request *request, struct admin_reply *reply);
+void inspect_clients_here(void *context, const struct admin_request *request,
+			  struct admin_reply *reply);
 void inspect_slow(void *context, const struct admin_request *request, struct admin_reply *reply);
 void inspect_slow_here(void *context, const struct admin_request *request,
 		       struct admin_reply *reply);

@@ -8,6 +8,7 @@
 
 #include "controlplane/admin/inspection_parts.h"
 #include "controlplane/util/json_bytes.h"
+#include "dataplane/dataplane_front.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/core/request_local.h"
 
@@ -85,6 +86,49 @@ json_t *hot_keys_json(const struct request_log *log, uint32_t partition_count)
 	free(keys);
 	return json_pack("{sf so}", "operations_per_s", request_log_operations_per_s(log), "keys",
 			 array);
+}
+
+/* ---- clients ---- */
+
+static json_t *tcp_client_json(const struct front_client *client)
+{
+	char text[FRONT_CLIENT_TEXT_SIZE];
+	json_t *object = json_pack(
+		"{ss ss si sI sI}", "address", front_client_text(client->address, text), "protocol",
+		client->protocol, "connections", client->connection_count, "requests_per_s",
+		(json_int_t)client->requests, "held_bytes", (json_int_t)client->held_size);
+
+	json_bytes_set(object, "user", client->user, strlen(client->user));
+	return object;
+}
+
+/* Whether the client is among the first TCP_CLIENTS_MAX in either order. */
+static bool stands_out(const struct front_client *client, const struct front_client *clients)
+{
+	uint32_t busier = 0, larger = 0;
+
+	for (const struct front_client *other = clients; other < clients + FRONT_CENSUS_CLIENTS;
+	     other++) {
+		const bool wins_tie = other->protocol && other < client;
+
+		busier += other->requests + wins_tie > client->requests;
+		larger += other->held_size + wins_tie > client->held_size;
+	}
+	return busier < TCP_CLIENTS_MAX || larger < TCP_CLIENTS_MAX;
+}
+
+json_t *tcp_clients_json(const struct front_node *front)
+{
+	struct front_client clients[FRONT_CENSUS_CLIENTS];
+	json_t *array = json_array();
+
+	if (front)
+		dataplane_front_clients(front, clients);
+	for (uint32_t i = 0; front && i < FRONT_CENSUS_CLIENTS; i++) {
+		if (clients[i].protocol && stands_out(&clients[i], clients))
+			json_array_append_new(array, tcp_client_json(&clients[i]));
+	}
+	return json_pack("{so}", "clients", array);
 }
 
 /* ---- slow requests ---- */
@@ -190,6 +234,14 @@ json_t *hot_keys_merge_json(const json_t *answers)
 		json_object_get(json_object_get(answer, "body"), "operations_per_s"));
 	return json_pack("{sf so so}", "operations_per_s", per_second, "keys",
 			 merge(answers, "keys", "per_second", HOT_KEYS_MAX), "nodes",
+			 inspection_nodes_json(answers));
+}
+
+json_t *tcp_clients_merge_json(const json_t *answers)
+{
+	return json_pack("{so so so}", "by_requests",
+			 merge(answers, "clients", "requests_per_s", TCP_CLIENTS_MAX), "by_memory",
+			 merge(answers, "clients", "held_bytes", TCP_CLIENTS_MAX), "nodes",
 			 inspection_nodes_json(answers));
 }
 

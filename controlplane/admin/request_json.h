@@ -44,4 +44,13 @@ json_t *request_rates_json(const struct request_histogram *times, uint64_t ms, d
  */
 json_t *request_rates_merge_json(const json_t *nodes);
 
+#define TCP_CLIENTS_MAX 20u
+
+struct front_node;
+
+/* {"clients"}: those of this node's TCP ports. 'front' may be NULL. */
+json_t *tcp_clients_json(const struct front_node *front);
+/* {"by_requests", "by_memory", "nodes"}: the first TCP_CLIENTS_MAX of all nodes in each order. */
+json_t *tcp_clients_merge_json(const json_t *answers);
+
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Commands that look at requests: how long they take, slow ones, and keys that are asked for most. */
+/* Commands that look at requests: how long they take, slow ones, keys that are asked for most, and who asks. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -119,6 +119,27 @@ static enum ctl_exit run_hot(struct ctl *ctl, int argc, char **argv)
 	return show(ctl, "/v1/hot", all ? view_all : view_some);
 }
 
+/* ---- clients ---- */
+
+static int view_busiest(const json_t *clients, FILE *out)
+{
+	return request_view_clients(clients, "by_requests", out);
+}
+
+static int view_largest(const json_t *clients, FILE *out)
+{
+	return request_view_clients(clients, "by_memory", out);
+}
+
+static enum ctl_exit run_clients(struct ctl *ctl, int argc, char **argv)
+{
+	bool by_memory = command_take_word(&argc, argv, "--memory");
+
+	if (argc > 1)
+		return command_usage(ctl, "clients", "unexpected argument '%s'", argv[1]);
+	return show(ctl, "/v1/clients", by_memory ? view_largest : view_busiest);
+}
+
 const struct command commands_requests[] = {
 	{ "latency", "[--total]", "show how long the requests of a node take, by operation",
 	  "From the arrival of a request at the node to its reply, in the last seconds; --total: "
@@ -142,5 +163,11 @@ const struct command commands_requests[] = {
 	  "The first 20 keys, or with --all up to 100 that have at least 0.2 % of their node's "
 	  "requests.\n",
 	  run_hot, COMMAND_LOOKS },
+	{ "clients", "[--memory]", "show the TCP clients with the most requests or memory",
+	  "The 20 clients of memcached's and Redis' ports that sent most in the last second;\n"
+	  "--memory: those for which a node holds the most commands, replies and values.\n"
+	  "A row adds up the connections of one host and user to one node and protocol.\n"
+	  "ADDRESS has the port of the connection that weighs most.\n",
+	  run_clients, COMMAND_LOOKS },
 	{ 0 },
 };

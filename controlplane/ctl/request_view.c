@@ -72,10 +72,10 @@ int request_view_times(const json_t *latency, bool is_total, FILE *out)
 
 /* ---- keys of users ---- */
 
-char *request_view_key(const json_t *object)
+static char *printable_at(const json_t *object, const char *name)
 {
 	size_t size = 0, text_size;
-	char *bytes = json_bytes_get(object, "key", &size);
+	char *bytes = json_bytes_get(object, name, &size);
 	char *text = NULL;
 	FILE *out = open_memstream(&text, &text_size);
 
@@ -85,6 +85,11 @@ char *request_view_key(const json_t *object)
 	}
 	free(bytes);
 	return text;
+}
+
+char *request_view_key(const json_t *object)
+{
+	return printable_at(object, "key");
 }
 
 void request_view_silent(const json_t *reply, FILE *out)
@@ -154,6 +159,44 @@ int request_view_slow(const json_t *slow, FILE *out)
 			result = add_slow(table, request);
 	}
 	if (result == 0)
+		table_print(table, out);
+	table_destroy(table);
+	return result;
+}
+
+/* ---- clients ---- */
+
+static int add_client(struct table *table, const json_t *client)
+{
+	char rate[TABLE_NUMBER_SIZE], size[TABLE_NUMBER_SIZE];
+	char *user = printable_at(client, "user");
+	int result = -ENOMEM;
+
+	if (user)
+		result = table_add(table, "%s\t%s\t%" PRIu64 "\t%s\t%s\t%s\t%s",
+				   table_count(rate, json_number_at(client, "requests_per_s")),
+				   table_bytes(size, json_number_at(client, "held_bytes")),
+				   json_integer_at(client, "connections"),
+				   json_text_at(client, "node"), json_text_at(client, "protocol"),
+				   json_text_at(client, "address"), user[0] ? user : "-");
+	free(user);
+	return result;
+}
+
+int request_view_clients(const json_t *clients, const char *order, FILE *out)
+{
+	static const char *const heads[] = { ">REQUESTS/S", ">MEMORY", ">CONNECTIONS", "NODE",
+					     "PROTOCOL",    "ADDRESS", "USER" };
+	const json_t *array = json_value_at(clients, order);
+	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
+	int result = table ? 0 : -ENOMEM;
+
+	request_view_silent(clients, out);
+	for (size_t i = 0; i < json_array_size(array) && result == 0; i++)
+		result = add_client(table, json_array_get(array, i));
+	if (json_array_size(array) == 0)
+		fputs("no client has used memcached's or Redis' port in the last second\n", out);
+	else if (result == 0)
 		table_print(table, out);
 	table_destroy(table);
 	return result;

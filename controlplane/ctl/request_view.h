@@ -19,4 +19,7 @@ char *request_view_key(const json_t *object);
 /* A line for each of "nodes" that did not answer. */
 void request_view_silent(const json_t *reply, FILE *out);
 
+/* Prints the list 'order' of a reply of GET /v1/clients. 0, or -ENOMEM. */
+int request_view_clients(const json_t *clients, const char *order, FILE *out);
+
 #endif

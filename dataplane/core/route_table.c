@@ -83,6 +83,7 @@ struct route_table *route_table_copy(const struct route_table *table)
 	copy->map_version = table->map_version;
 	copy->features = table->features;
 	copy->self = table->self;
+	copy->is_long_fenced = table->is_long_fenced;
 	copy->turns_away = table->turns_away;
 	copy->is_cache = table->is_cache;
 	copy->secrets = table->secrets;

@@ -61,6 +61,8 @@ struct route_table {
 	 * them reach the others through this one alone.
 	 */
 	bool turns_away;
+	/* This node has served nothing for seconds, so the TCP ports send their clients to other nodes. */
+	bool is_long_fenced;
 	/* Partitions may have backups. Only a partition's worker knows what they have, so no other one reads it. */
 	bool keeps_copies;
 	bool is_cache; /* storage.mode: what nobody answers for counts as missing */

@@ -21,7 +21,7 @@
 /* With 'spares_kernel': bytes of replies that are made before they are sent. */
 #define STEP_SIZE (FRONT_TRANSFER_OUTPUT_SIZE + FRONT_PAGE_SIZE_MAX)
 
-/* ---- before the node ends ---- */
+/* ---- sending clients away ---- */
 
 /* Whether the client has all its answers and has asked for nothing since. */
 static bool is_at_rest(const struct connection *connection)
@@ -35,7 +35,7 @@ static bool is_at_rest(const struct connection *connection)
 	       recv(connection->fd, &byte, sizeof(byte), MSG_PEEK | MSG_DONTWAIT) < 0;
 }
 
-/* Closes connections between two commands, so that a command without an answer was not carried out. */
+/* The node is about to end. This closes connections between two commands, so that a command without an answer was not carried out. */
 static void turn_away(struct front *front)
 {
 	struct connection *connection = front->open.oldest;
@@ -51,6 +51,43 @@ static void turn_away(struct front *front)
 			front_connection_lose(front, connection);
 		connection = younger;
 	}
+}
+
+/* The node has no lease. Each connection gets the replies to the commands that have begun, and is then closed. */
+static void send_away(struct front *front)
+{
+	for (struct connection *connection = front->open.oldest; connection;
+	     connection = connection->younger) {
+		if (connection->session.is_over)
+			continue;
+		connection->session.is_over = true;
+		front_note_refusal(&connection->session, FRONT_REFUSAL_FENCED, "none", NULL);
+		serve_later(front, connection);
+	}
+}
+
+/* ---- the census ---- */
+
+/* A front that has rested for two counts has nothing new to show. */
+static void take_census(struct front *front)
+{
+	const uint64_t ms = front->core->now_ms - front->counted_ms;
+
+	front->counted_ms = front->core->now_ms;
+	if (front->open.youngest)
+		front->changed_ms = RTE_MAX(front->changed_ms, front->open.youngest->active_ms);
+	if (front->changed_ms < front->shown_since_ms && front->host.large_size == 0)
+		return;
+	for (struct connection *connection = front->open.oldest; connection;
+	     connection = connection->younger)
+		front_connection_count(front, connection);
+	front_census_publish(front->census, ms);
+	front->shown_since_ms = front->counted_ms - ms;
+}
+
+void front_read_clients(const struct front *front, struct front_client *clients)
+{
+	front_census_read(front->census, clients);
 }
 
 /* ---- turns ---- */
@@ -82,9 +119,9 @@ static void take_event(struct front *front, const struct epoll_event *event)
 	}
 	if (unlikely(event->events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))) {
 		connection->is_shut = true;
-		/* A client that has reset its connection awaits nothing. One that has only closed it may still expect its writes. */
-		if ((event->events & EPOLLERR) &&
-		    (connection->session.waiter || connection->session.first))
+		/* A reset ends a read that waits in a queue. Writes go on until a reply fails, because some clients expect no reply. */
+		if ((event->events & EPOLLERR) && connection->session.waiter &&
+		    connection->session.first)
 			front_connection_lose(front, connection);
 	}
 	if (event->events & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR))
@@ -132,6 +169,16 @@ static void end_idle(struct front *front)
 	}
 }
 
+static __rte_noinline void look_around(struct front *front)
+{
+	front->stalled_looked_ms = front->core->now_ms;
+	front_stall_look(front);
+	if (front->core->route->is_long_fenced)
+		send_away(front);
+	if (front->core->now_ms >= front->counted_ms + FRONT_CENSUS_MS)
+		take_census(front);
+}
+
 static uint32_t turn(void *context)
 {
 	struct front *front = context;
@@ -141,10 +188,8 @@ static uint32_t turn(void *context)
 	served = front_connections_serve(front);
 	front->has_served_since_alarm |= served > 0;
 	end_idle(front);
-	if (unlikely(front->core->now_ms >= front->stalled_looked_ms + STALL_LOOK_MS)) {
-		front->stalled_looked_ms = front->core->now_ms;
-		front_stall_look(front);
-	}
+	if (unlikely(front->core->now_ms >= front->stalled_looked_ms + STALL_LOOK_MS))
+		look_around(front);
 	turn_away(front);
 	served += front->host.needs_turn;
 	front_host_turn(&front->host);
@@ -176,6 +221,8 @@ static uint64_t due_ms(void *context)
 		due = RTE_MIN(due, front->collects_until_ms);
 	if (front->has_unread_pipelines)
 		due = RTE_MIN(due, front->stalled_looked_ms + IDLE_LOOK_MS);
+	else if (oldest || front->changed_ms >= front->shown_since_ms)
+		due = RTE_MIN(due, front->stalled_looked_ms + FRONT_CENSUS_MS);
 	if (oldest && idle_ms != 0) {
 		uint64_t kick_ms =
 			RTE_MAX(oldest->active_ms + idle_ms, front->idle_looked_ms + IDLE_LOOK_MS);
@@ -267,7 +314,9 @@ static int make(struct front *front)
 	front->output = malloc(limits->output_size_max + FRONT_SETTLED_SIZE);
 	front->step_size = limits->spares_kernel ? RTE_MIN(limits->output_size_max, STEP_SIZE)
 						 : limits->output_size_max;
-	if (!front->input || !front->output)
+	front->census = front_census_create();
+	front->shown_since_ms = 1;
+	if (!front->input || !front->output || !front->census)
 		return -ENOMEM;
 	if (getrandom(&seed, sizeof(seed), 0) != (ssize_t)sizeof(seed))
 		return -EIO;
@@ -351,6 +400,7 @@ void front_destroy(struct front *front)
 		close(front->spare);
 	if (front->alarm >= 0)
 		close(front->alarm);
+	front_census_destroy(front->census);
 	free(front->input);
 	free(front->output);
 	front->core->guest = (struct core_guest){ 0 };

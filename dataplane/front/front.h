@@ -3,6 +3,7 @@
 #ifndef DATAPLANE_FRONT_FRONT_H
 #define DATAPLANE_FRONT_FRONT_H
 
+#include "dataplane/front/front_census.h"
 #include "dataplane/front/front_node.h"
 
 /* Makes the node's next front, as the guest of 'core'. 0 or -errno. */
@@ -12,5 +13,8 @@ void front_destroy(struct front *front);
 
 /* Accepts what connects to the listening socket 'fd', which stays the caller's, and deals it out to all workers. Any thread. 0 or -errno. */
 int front_listen(struct front *front, int fd, enum front_dialect_index dialect, bool is_tls);
+
+/* As front_census_read(). Any thread. */
+void front_read_clients(const struct front *front, struct front_client *clients);
 
 #endif

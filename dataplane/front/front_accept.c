@@ -126,10 +126,13 @@ void front_accept_some(struct front *front, const struct front_dialect *dialect,
 				refuse_by_spare(front, dialect, listener, is_tls);
 			return;
 		}
-		if (is_allowed(&front->node->networks, &address))
-			deal(front, dialect, fd, is_tls);
-		else
+		if (!is_allowed(&front->node->networks, &address))
 			refuse(front, dialect, fd, FRONT_REFUSAL_STRANGER, NULL);
+		else if (front->core->route->is_long_fenced)
+			refuse(front, dialect, fd, FRONT_REFUSAL_FENCED,
+			       is_tls ? NULL : dialect->fenced);
+		else
+			deal(front, dialect, fd, is_tls);
 	}
 }
 

@@ -214,11 +214,31 @@ static void end_collecting(struct connection *connection)
 	connection->is_collecting = false;
 }
 
+void front_connection_count(struct front *front, struct connection *connection)
+{
+	struct front_session *session = &connection->session;
+	const struct user *user = front_session_shown_user(session);
+	struct front_client client = { .address = session->client,
+				       .protocol = session->dialect->name,
+				       .connection_count = !connection->is_lost,
+				       .requests = session->request_count };
+
+	if (user)
+		memcpy(client.user, user->name, sizeof(client.user));
+	if (!connection->is_lost)
+		client.held_size = held_size_of(connection) + session->dialect->held_size(session);
+	session->request_count = 0;
+	front_census_add(front->census, client);
+}
+
 void front_connection_lose(struct front *front, struct connection *connection)
 {
 	if (connection->is_lost)
 		return;
 	connection->is_lost = connection->session.has_left = true;
+	front->changed_ms = front->core->now_ms;
+	if (connection->session.request_count > 0)
+		front_connection_count(front, connection);
 	end_collecting(connection);
 	show(front, connection->fd, NODE_ADDRESS_NONE);
 	tls_stream_destroy(connection->tls);

@@ -13,11 +13,11 @@
 	X(TOTAL_CONNECTIONS, total_connections, "connections of clients")                          \
 	X(CLOSED_CONNECTIONS, closed_connections, "of those, closed")                              \
 	X(REJECTED_CONNECTIONS, rejected_connections,                                              \
-	  "connections refused: too many, or not in memcached.allow")                              \
+	  "connections refused: too many, not in memcached.allow, or no lease")                    \
 	X(CONNECTIONS_FULL, connections_full,                                                      \
 	  "connections of any protocol refused because there were too many")                       \
 	X(IDLE_KICKS, idle_kicks, "connections closed because they were idle for too long")        \
-	X(SLOW_KICKS, slow_kicks, "connections closed because too many answers waited for them")   \
+	X(SLOW_KICKS, slow_kicks, "connections closed because they held up other clients")         \
 	X(AUTH_CMDS, auth_cmds, "attempts to log in")                                              \
 	X(AUTH_ERRORS, auth_errors, "of those, refused")                                           \
 	X(DENIED, denied, "commands refused because their user lacks the right or the key")        \

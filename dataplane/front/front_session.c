@@ -172,8 +172,7 @@ void front_session_log_out(struct front_session *session)
 	session->users_serial = 0;
 }
 
-/* Unlike front_session_user(), this never ends the session. */
-static const struct user *user_for_log(const struct front_session *session)
+const struct user *front_session_shown_user(const struct front_session *session)
 {
 	const struct users *users = front_users_of(session->host);
 
@@ -188,7 +187,7 @@ void front_note_flush(const struct front_session *session, const char *command)
 	struct core *core = session->host->core;
 
 	client_flushes_note(&core->flushes, session->client, session->dialect->name,
-			    user_for_log(session), command, core->now_ms);
+			    front_session_shown_user(session), command, core->now_ms);
 }
 
 void front_count_refusal(struct front_session *session, enum front_refusal_kind kind,
@@ -203,5 +202,5 @@ void front_note_refusal(const struct front_session *session, enum front_refusal_
 			const char *answer, const char *command)
 {
 	client_refusal_note_by(&session->host->refusals[session->dialect->index][kind],
-			       session->client, answer, user_for_log(session), command);
+			       session->client, answer, front_session_shown_user(session), command);
 }

@@ -92,13 +92,16 @@ enum front_dialect_index {
 	FRONT_DIALECTS,
 };
 
+#define FRONT_FENCED_TEXT "this node has no lease from its cluster: connect to another node"
+
 /* A protocol that clients speak. Each listener names one. */
 struct front_dialect {
 	const char *name; /* of its options and its lines in the log */
 	enum front_dialect_index index;
 	const char *too_many; /* is sent to a connection that is one too many */
-	bool reads_ahead;     /* its clients may send a whole pipeline before they read any reply */
-	size_t session_size;  /* of its session, which begins with a front_session */
+	const char *fenced; /* is sent to a new connection while the routes have 'is_long_fenced' */
+	bool reads_ahead;   /* its clients may send a whole pipeline before they read any reply */
+	size_t session_size; /* of its session, which begins with a front_session */
 	void (*open)(struct front_session *session);
 	/* Forgets the entries. No operation is on its way, or none will be answered. */
 	void (*close)(struct front_session *session);
@@ -186,11 +189,11 @@ struct front_session {
 	size_t need;     /* bytes of input with which it could go on */
 	size_t gathered; /* bytes at the end of the output that are a reply without its end */
 	struct front_waiter *waiter; /* its place in a queue of the pools, or NULL */
-	uint64_t request_count;
-	struct node_address client; /* see front_refusal.h; set by whoever knows it */
-	struct node_address server; /* the address that the client has reached, in the same form */
-	uint32_t line_mask;         /* the bits of a key's hash that choose its line: all or none */
-	uint64_t users_serial;      /* of the set that 'user' is in; 0 = it has to be found */
+	uint64_t request_count;      /* since the last census */
+	struct node_address client;  /* see front_refusal.h; set by whoever knows it */
+	struct node_address server;  /* the address that the client has reached, in the same form */
+	uint32_t line_mask;    /* the bits of a key's hash that choose its line: all or none */
+	uint64_t users_serial; /* of the set that 'user' is in; 0 = it has to be found */
 	const struct user *user;
 	struct user_proof proof;
 	uint32_t busy_until_us; /* see front_time_count() */
@@ -260,6 +263,9 @@ static inline const struct user *front_session_user(struct front_session *sessio
 		front_session_find_user(session, users);
 	return session->user;
 }
+
+/* The same for a report. It never ends the session. */
+const struct user *front_session_shown_user(const struct front_session *session);
 
 /* Counts an attempt to log in. If 'text' is the "name secret" of a user, the session becomes that user's, and true is returned. */
 bool front_session_log_in(struct front_session *session, const struct users *users,

@@ -87,6 +87,10 @@ struct front {
 	uint64_t hasty_until_ms;
 	uint64_t aside_size; /* the share of 'held_size' that is not in the connections' buffers */
 	uint64_t turned_away_ms;
+	struct front_census *census;
+	uint64_t counted_ms;
+	uint64_t changed_ms; /* when a client last did something, as far as the census has seen */
+	uint64_t shown_since_ms; /* when the published count began */
 	uint32_t listener_count;
 	int listeners[LISTENERS_MAX];
 	uint32_t connection_count;
@@ -201,6 +205,9 @@ void front_count_rejected(struct front *front, const struct front_dialect *diale
 /* Takes the descriptor, and its stream if it has one. */
 void front_connection_open(struct front *front, const struct front_dialect *dialect, int fd,
 			   struct tls_stream *tls, int operation);
+
+/* Adds the connection to the census. */
+void front_connection_count(struct front *front, struct connection *connection);
 
 /* The socket is closed at once, the rest when no operation is on its way. */
 void front_connection_lose(struct front *front, struct connection *connection);

@@ -681,6 +681,7 @@ const struct front_dialect memcached_dialect = {
 	.name = "memcached",
 	.index = FRONT_MEMCACHED,
 	.too_many = "ERROR Too many open connections\r\n",
+	.fenced = "SERVER_ERROR " FRONT_FENCED_TEXT "\r\n",
 	.session_size = sizeof(struct memcached_session),
 	.open = open_session,
 	.close = memcached_entries_forget,

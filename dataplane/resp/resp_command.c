@@ -74,6 +74,52 @@ void resp_count_error(struct front_session *session, const struct resp_reply *er
 				    rule ? rule->name : NULL);
 }
 
+/* The commands of Redis that Godwit lacks. The log names only these, because any other word may be a secret. */
+static const char *const missing_names[] = {
+	/* clang-format off */
+	"acl", "append", "bgrewriteaof", "bgsave", "bitcount", "bitfield", "bitfield_ro", "bitop",
+	"bitpos", "blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax",
+	"bzpopmin", "cluster", "command", "config", "copy", "debug", "dump", "eval_ro",
+	"evalsha_ro", "expiretime", "failover", "fcall", "fcall_ro", "function", "geoadd",
+	"geodist", "geohash", "geopos", "georadius", "georadiusbymember", "geosearch",
+	"geosearchstore", "getbit", "getrange", "hdel", "hexists", "hexpire", "hget", "hgetall",
+	"hgetdel", "hgetex", "hincrby", "hincrbyfloat", "hkeys", "hlen", "hmget", "hmset",
+	"hpersist", "hpexpire", "hrandfield", "hscan", "hset", "hsetex", "hsetnx", "hstrlen",
+	"httl", "hvals", "incrbyfloat", "lastsave", "latency", "lcs", "lindex", "linsert", "llen",
+	"lmove", "lmpop", "lpop", "lpos", "lpush", "lpushx", "lrange", "lrem", "lset", "ltrim",
+	"memory", "migrate", "module", "monitor", "move", "msetnx", "object", "pexpiretime",
+	"pfadd", "pfcount", "pfmerge", "psubscribe", "psync", "publish", "pubsub", "punsubscribe",
+	"randomkey", "readwrite", "rename", "renamenx", "replconf", "replicaof", "reset", "restore",
+	"role", "rpop", "rpoplpush", "rpush", "rpushx", "sadd", "save", "scard", "sdiff",
+	"sdiffstore", "sentinel", "setbit", "setrange", "shutdown", "sinter", "sintercard",
+	"sinterstore", "sismember", "slaveof", "slowlog", "smembers", "smismember", "smove", "sort",
+	"sort_ro", "spop", "spublish", "srandmember", "srem", "sscan", "ssubscribe", "subscribe",
+	"substr", "sunion", "sunionstore", "sunsubscribe", "swapdb", "sync", "touch", "unsubscribe",
+	"wait", "waitaof", "xack", "xadd", "xautoclaim", "xclaim", "xdel", "xgroup", "xinfo",
+	"xlen", "xpending", "xrange", "xread", "xreadgroup", "xrevrange", "xtrim", "zadd", "zcard",
+	"zcount", "zdiff", "zdiffstore", "zincrby", "zinter", "zintercard", "zinterstore",
+	"zlexcount", "zmpop", "zmscore", "zpopmax", "zpopmin", "zrandmember", "zrange",
+	"zrangebylex", "zrangebyscore", "zrangestore", "zrank", "zrem", "zremrangebylex",
+	"zremrangebyrank", "zremrangebyscore", "zrevrange", "zrevrangebylex", "zrevrangebyscore",
+	"zrevrank", "zscan", "zscore", "zunion", "zunionstore",
+	/* clang-format on */
+};
+
+struct resp_reply resp_count_unidentified(struct front_session *session,
+					  const struct resp_command *command,
+					  struct resp_reply error)
+{
+	const char *name = command->rule ? command->rule->name : NULL;
+
+	for (size_t i = 0; i < RTE_DIM(missing_names) && !name; i++) {
+		if (resp_word_is(command->words[0], missing_names[i]))
+			name = missing_names[i];
+	}
+	front_count_refusal(session, error.refusal, "ERR", name);
+	error.refusal = FRONT_REFUSAL_KINDS;
+	return error;
+}
+
 const struct resp_rule *resp_rule_of_verb(uint8_t verb)
 {
 	for (const struct resp_rule *rule = rules; rule < rules + RTE_DIM(rules); rule++) {

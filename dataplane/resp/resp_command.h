@@ -36,6 +36,10 @@ struct resp_reply resp_command_identify(struct front_host *host, struct resp_com
 /* Counts an error, and notes it for the log. 'rule' is NULL if the command is not known. */
 void resp_count_error(struct front_session *session, const struct resp_reply *error,
 		      const struct resp_rule *rule);
+/* Does the same for an error of resp_command_identify(). The result is not counted again when it is told. */
+struct resp_reply resp_count_unidentified(struct front_session *session,
+					  const struct resp_command *command,
+					  struct resp_reply error);
 /* Returns the rule of the most usual command with that enum resp_verb. */
 const struct resp_rule *resp_rule_of_verb(uint8_t verb);
 

@@ -85,7 +85,7 @@ static struct resp_reply apply(lua_State *lua, const struct run *run, struct res
 	struct resp_word key;
 
 	if (error.kind != RESP_NOTHING)
-		return error;
+		return resp_count_unidentified(run->front, command, error);
 	if (command->rule->verb >= RESP_EVAL || command->rule->verb == RESP_WATCH)
 		return resp_error("ERR a script may call only TIME and commands for its key");
 	error = resp_command_read(run->host, command, 0, &key, &action);

@@ -308,7 +308,7 @@ static bool choose_way(struct resp_session *session, struct arrival *arrival)
 	uint8_t verb;
 
 	if (unlikely(error.kind != RESP_NOTHING))
-		return refuse(session, counted(session, command->rule, error));
+		return refuse(session, resp_count_unidentified(&session->front, command, error));
 	verb = command->rule->verb;
 	if (unlikely(front_users_of(session->front.host))) {
 		error = judge(session, command, SHORT_WORDS_MAX);
@@ -571,6 +571,7 @@ const struct front_dialect resp_dialect = {
 	.name = "resp",
 	.index = FRONT_RESP,
 	.too_many = "-ERR max number of clients reached\r\n",
+	.fenced = "-CLUSTERDOWN " FRONT_FENCED_TEXT "\r\n",
 	.reads_ahead = true,
 	.session_size = sizeof(struct resp_session),
 	.open = open_session,

@@ -112,6 +112,53 @@ test_rude_clients_harm_nobody() {
 	node_stop a/1
 }
 
+test_careless_clients_of_all_kinds_fail_no_other() {
+	local kind
+	prefer_this_case
+	resp_cluster --set storage.memory=512M --set data.workers=1
+	for kind in loops:10 loops_on_keys:10 comparisons:2 transactions:2 patterns:10 deaf:4 writers:200 \
+		{stalled,stalled_memcached,stalled_steps,stalled_mget,trickling,slow,slow_memcached,unfinished}:300; do
+		expect_match "$kind" "$(in_net a python3 "$HERE/careless.py" "${kind%:*}" "${kind#*:}" 2 127.0.0.1)" '"failed": 0,.*"failed": 0,.*"refused": 0'
+	done
+	wait_until 10 logged a/1 'closed connections of slow clients.* client=127.0.0.1:[0-9]'
+}
+
+shows_client() {
+	[[ $(ctl a clients "${@:2}" | sed -n 2p) =~ $1 ]]
+}
+
+test_the_operator_sees_the_busiest_and_the_largest_client() {
+	resp_cluster
+	start_server busy 6379 redis-cli -h 127.0.0.2 -r -1 -i 0.01 get a
+	start_server large 6379 bash -c 'exec 3<>/dev/tcp/127.0.0.3/11211 && printf "set a 0 0 900000\r\n" >&3 && exec sleep 100'
+	wait_until 20 shows_client '^ *[1-9].* 1 +n2 +resp +127.0.0.1:[0-9]+ +-'
+	wait_until 20 shows_client ' 1 +n3 +memcached ' --memory
+	expect_match "JSON" "$(ctl a -o json clients)" '"by_memory".*"held_bytes": 900002'
+}
+
+answers_ping() {
+	[ "$(cli -h "$1" ping)" = PONG ]
+}
+
+test_only_a_node_without_a_lease_sends_its_clients_away() {
+	local port
+	prefer_this_case
+	resp_cluster
+	for port in 6379 11211; do
+		start_client $port bash -c "exec cat </dev/tcp/127.0.0.2/$port"
+	done
+	# The founder leads, so its pause causes an election and a failover.
+	kill -STOP "$(node_pid a/1)"
+	wait_until 60 in_net a redis-benchmark -q -h 127.0.0.2 -c 1 -n 200 -r 1000 -t set >/dev/null 2>&1
+	[ ! -e "$WORK/6379.code" ] && [ ! -e "$WORK/11211.code" ] || fail "a healthy node has closed a connection"
+	kill -STOP "$(node_pid a/3)"
+	wait_until 30 test -e "$WORK/6379.code" -a -e "$WORK/11211.code"
+	expect_match "a new client" "$(in_net a bash -c 'cat </dev/tcp/127.0.0.2/6379')" '^-CLUSTERDOWN .* another node'
+	expect_match "a new client" "$(in_net a bash -c 'cat </dev/tcp/127.0.0.2/11211')" '^SERVER_ERROR .* another node'
+	kill -CONT "$(node_pid a/1)" "$(node_pid a/3)"
+	wait_until 60 answers_ping 127.0.0.2
+}
+
 test_limiters_locks_and_scans_hold_through_moves_and_a_death() {
 	local check
 	resp_cluster

@@ -58,6 +58,33 @@ static void time_is_limited(void)
 	end(story);
 }
 
+/* Lua's compiler walks the whole chain for each further condition. */
+static void compiling_is_limited(void)
+{
+	static char chain[16000];
+	struct story *story = begin(1, 1);
+
+	for (char *at = chain; at + sizeof(" or a") < chain + sizeof(chain);)
+		at = stpcpy(at, " or a");
+	check(story, text("SCRIPT LOAD \"local a return a%s\"\n", chain), "-ERR ~more than 5 ms~");
+	end(story);
+}
+
+static void the_log_names_only_commands_of_redis(void)
+{
+	struct story *story = begin(1, 1);
+	const struct client_refusal *note =
+		&story->host.refusals[FRONT_RESP][FRONT_REFUSAL_COMMAND];
+
+	check(story, "secret\n", "-ERR unknown~");
+	CU_ASSERT(note->count == 1 && !note->command);
+	check(story, "ZAdd a 1 b\n", "-ERR unknown~");
+	CU_ASSERT(note->command && strcmp(note->command, "zadd") == 0);
+	check(story, "EVAL \"redis.call('HMSET', KEYS[1], 1, 2)\" 1 k\n", "-ERR unknown~");
+	CU_ASSERT(note->count == 3 && note->command && strcmp(note->command, "hmset") == 0);
+	end(story);
+}
+
 /* One instruction asks for all of it, so that the time does not run out first. */
 static void memory_is_limited(void)
 {
@@ -159,6 +186,8 @@ int main(void)
 		UNIT_TEST(a_script_has_one_key),
 		UNIT_TEST(instructions_are_limited),
 		UNIT_TEST(time_is_limited),
+		UNIT_TEST(compiling_is_limited),
+		UNIT_TEST(the_log_names_only_commands_of_redis),
 		UNIT_TEST(memory_is_limited),
 		UNIT_TEST(replies_are_limited),
 		UNIT_TEST(sources_are_limited_in_size_and_number),

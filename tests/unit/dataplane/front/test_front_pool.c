@@ -1,0 +1,348 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Many clients of one real front, over pairs of sockets and on a clock that the case moves. */
+#include <poll.h>
+#include <unistd.h>
+
+#include "dataplane/front/front_entry.h"
+#include "dataplane/front/front_state.h"
+#include "tests/unit/dataplane/resp/resp_story.h"
+
+#define CLIENTS_MAX 400u
+#define ROOM_SIZE (8u << 20)
+#define LARGE 1000000
+#define LOOP "EVAL \"while true do end\" "
+
+static struct story *story;
+static struct front *front;
+static int clients[CLIENTS_MAX];
+static uint32_t client_count;
+
+static void send_by_front(void *context, struct rte_mbuf *mbuf, uint32_t dispatcher)
+{
+	unit_node_make_tx_room(&story->cluster.nodes[0], context);
+	core_client_world_of(context).send(context, mbuf, dispatcher);
+}
+
+/* Node 0 owns the key "own". With two nodes, node 1 owns "k". Both keys have a large value. */
+static void open_front(uint32_t node_count)
+{
+	story = begin(node_count, 1);
+	unit_cluster_agree(&story->cluster, wire_partition_of("own", 3, UNIT_CLUSTER_PARTITIONS), 0,
+			   2);
+	check(story, set_large("k", LARGE), "+OK ");
+	check(story, set_large("own", LARGE), "+OK ");
+	check(story, set_large("page", 100000), "+OK ");
+	check(story, "SET a 1\n", "+OK ");
+	settings_of(story)->lets_others_script = true;
+	story->node.dialects[FRONT_MEMCACHED] = &memcached_dialect;
+	story->node.limits = (struct front_limits){ .line_size_max = MEMCACHED_LINE_SIZE_MAX,
+						    .output_size_max = 1u << 20,
+						    .held_size_max = ROOM_SIZE,
+						    .spares_kernel = true };
+	CU_ASSERT_EQUAL_FATAL(front_create(&story->node, story->host.core), 0);
+	front = story->node.fronts[1];
+	front->host.client->world.send = send_by_front;
+	front->core->guest.wait = NULL; /* each turn fetches its own events */
+	client_count = 0;
+}
+
+static void take_turns(uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		front->core->guest.turn(front);
+		unit_node_receive(&story->cluster.nodes[0], 0, NULL, NULL, 0);
+		unit_cluster_pump(&story->cluster);
+		unit_cluster_advance(&story->cluster, 1);
+	}
+}
+
+/* All pools must be whole again when the clients have left. */
+static void close_front(void)
+{
+	story->cluster.decide = NULL;
+	while (front->open.oldest)
+		front_connection_lose(front, front->open.oldest);
+	while (client_count > 0)
+		close(clients[--client_count]);
+	take_turns(1000);
+	CU_ASSERT_EQUAL(front->connection_count + front->held_size + front->host.large_size, 0);
+	CU_ASSERT_EQUAL(front->host.pools.waiter_count + front->host.pools.promised, 0);
+	CU_ASSERT_EQUAL(front->host.client->used_count, 0);
+	front_destroy(front);
+	end(story);
+}
+
+static int connect_saying(const struct front_dialect *dialect, const char *input, uint32_t times)
+{
+	static char bytes[INPUT_SIZE];
+	const int buffer_size = 100000;
+	char *end = bytes;
+	int fds[2];
+
+	CU_ASSERT_FATAL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds) == 0);
+	setsockopt(fds[0], SOL_SOCKET, SO_SNDBUF, &buffer_size, sizeof(buffer_size));
+	front_connection_open(front, dialect, fds[0], NULL, EPOLL_CTL_ADD);
+	for (uint32_t i = 0; i < times; i++)
+		end = stpcpy(end, input);
+	CU_ASSERT_EQUAL(write(fds[1], bytes, (size_t)(end - bytes)), end - bytes);
+	return clients[client_count++] = fds[1];
+}
+
+static void crowd(const struct front_dialect *dialect, uint32_t count, const char *input,
+		  uint32_t times)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		connect_saying(dialect, input, times);
+		take_turns(1);
+	}
+}
+
+/* Sends 'input', and returns whether replies that end with 'end' come within 'ms'. */
+static bool hears(int client, const char *input, const char *end, uint32_t ms)
+{
+	static char bytes[2 * LARGE];
+	size_t size = 0;
+
+	for (uint32_t i = 0; i < ms; i++) {
+		input += RTE_MAX(send(client, input, strlen(input), MSG_NOSIGNAL), 0);
+		take_turns(1);
+		size += (size_t)RTE_MAX(read(client, bytes + size, sizeof(bytes) - size), 0);
+		if (size >= strlen(end) &&
+		    memcmp(bytes + size - strlen(end), end, strlen(end)) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool is_served(const char *input, const char *end, uint32_t ms)
+{
+	return hears(connect_saying(&resp_dialect, "", 0), input, end, ms);
+}
+
+static bool is_closed(int client)
+{
+	return poll(&(struct pollfd){ .fd = client, .events = POLLRDHUP }, 1, 0) == 1;
+}
+
+static uint64_t script_count(void)
+{
+	return front->host.counters[FRONT_RESP].values[RESP_COUNT_SCRIPTS];
+}
+
+static void expect_reserves(void)
+{
+	CU_ASSERT_TRUE(is_served("GET a\n", "$1\r\n1\r\n", 20));
+	CU_ASSERT_TRUE(is_served("MULTI\nGET a\nTTL a\nEXEC\n", ":-1\r\n", 20));
+	CU_ASSERT_TRUE(is_served("GET page\n", "07\r\n", 20));
+	CU_ASSERT_TRUE(is_served(set_large("page", 100000), "+OK\r\n", 50));
+}
+
+static void stalled_readers_leave_the_reserves_to_others(void)
+{
+	static const char *const inputs[] = { "get k\r\nget a\r\n", "GET k\nGET a\n",
+					      "MGET k k k\n", "MULTI\nGET k\nTTL k\nEXEC\n" };
+
+	for (uint32_t i = 0; i < RTE_DIM(inputs); i++) {
+		open_front(1);
+		crowd(i == 0 ? &memcached_dialect : &resp_dialect, 350, inputs[i], 100);
+		expect_reserves();
+		close_front();
+	}
+}
+
+static void answers_that_wait_leave_their_parcels_and_stay_the_same(void)
+{
+	int client;
+
+	open_front(1);
+	client = connect_saying(&resp_dialect, "GET k\nGET a\nGET none\nGET a\n", 1);
+	crowd(&resp_dialect, 350, text("GET k\nSET b %01000d\n", 2), 5);
+	take_turns(20);
+	CU_ASSERT_FALSE(core_client_is_crowded(front->host.client));
+	CU_ASSERT(core_client_aside_size(front->host.client) > 0);
+	CU_ASSERT_TRUE(hears(client, "", "07\r\n$1\r\n1\r\n$-1\r\n$1\r\n1\r\n", 50));
+	close_front();
+}
+
+static void a_trickling_client_is_closed_only_when_others_wait(void)
+{
+	const char *start = "set slow 0 0 1000000\r\n";
+
+	open_front(1);
+	crowd(&memcached_dialect, ROOM_SIZE / LARGE, start, 1);
+	for (uint32_t i = 0; i < 60; i++) {
+		if (i == 30) {
+			CU_ASSERT_EQUAL(front->connection_count, client_count);
+			connect_saying(&memcached_dialect, start, 1);
+			expect_reserves();
+		}
+		for (uint32_t j = 0; j < ROOM_SIZE / LARGE; j++)
+			send(clients[j], "x", 1, MSG_NOSIGNAL);
+		take_turns(100);
+	}
+	CU_ASSERT_EQUAL(front->connection_count, client_count - 1);
+	CU_ASSERT_EQUAL(front->host.pools.waiter_count, 0);
+	CU_ASSERT_EQUAL(front->host.refusals[FRONT_MEMCACHED][FRONT_REFUSAL_SLOW].count, 1);
+	close_front();
+}
+
+/* The younger request would fit beside the eight values, and the older one does not. */
+static void memory_goes_to_the_oldest_request_of_any_dialect(void)
+{
+	int older, younger;
+
+	open_front(1);
+	CU_ASSERT_TRUE(is_served(set_large("fifth", LARGE / 5), "+OK\r\n", 50));
+	crowd(&resp_dialect, ROOM_SIZE / LARGE, "GET k\n", 1);
+	older = connect_saying(&memcached_dialect, "get k\r\n", 1);
+	take_turns(5);
+	younger = connect_saying(&resp_dialect, "GET fifth\n", 1);
+	CU_ASSERT_FALSE(hears(younger, "", "07\r\n", 50));
+	CU_ASSERT_TRUE(hears(clients[1], "", "07\r\n", 50));
+	CU_ASSERT_TRUE(hears(older, "", "07\r\nEND\r\n", 50));
+	CU_ASSERT_TRUE(hears(younger, "", "07\r\n", 50));
+	close_front();
+}
+
+static void a_large_value_gets_its_turn_behind_many_stalled_readers(void)
+{
+	open_front(1);
+	crowd(&resp_dialect, 100, "GET k\n", 1);
+	CU_ASSERT_TRUE(is_served("GET k\n", "07\r\n", 6000));
+	close_front();
+}
+
+/* Node 1 tells the size of its value, and then no part of it. */
+static void values_that_wait_for_a_silent_node_leave_room(void)
+{
+	open_front(2);
+	for (uint32_t i = 0; i < 20; i++)
+		connect_saying(&memcached_dialect, "get k\r\n", 1);
+	take_turns(1);
+	story->cluster.decide = silence_node_1;
+	take_turns(10);
+	CU_ASSERT(front->host.pools.wanted > 0);
+	CU_ASSERT_TRUE(is_served("GET own\n", "07\r\n", 500));
+	close_front();
+}
+
+static void scripts_take_turns(void)
+{
+	static const char *const inputs[] = { LOOP "0\n", LOOP "1 x\n" LOOP "1 y\n" };
+
+	for (uint32_t i = 0; i < RTE_DIM(inputs); i++) {
+		open_front(1);
+		crowd(&resp_dialect, 40, inputs[i], 1000);
+		CU_ASSERT_TRUE(is_served("EVAL \"return 5\" 1 a\n", ":5\r\n", 100));
+		CU_ASSERT(script_count() < 40000);
+		close_front();
+	}
+}
+
+/* Each script runs until its limit of time. */
+static void a_transaction_yields_between_its_scripts(void)
+{
+	for (int key_count = 0; key_count <= 1; key_count++) {
+		int client;
+
+		open_front(1);
+		client = connect_saying(&resp_dialect, "MULTI\nINCR n\n", 1);
+		for (uint32_t i = 0; i < 20; i++)
+			hears(client,
+			      text("EVAL \"local s = '1' for i = 1, 17 do s = s .. s end "
+				   "while true do tonumber(s) end\" %d n\n",
+				   key_count),
+			      "+QUEUED\r\n", 5);
+		CU_ASSERT_FALSE(hears(client, "INCR n\nEXEC\n", ":2\r\n", 3));
+		CU_ASSERT(script_count() < 10);
+		CU_ASSERT_TRUE(is_served("SET n 10\n", "+OK\r\n", 3));
+		CU_ASSERT_TRUE(hears(client, "", ":12\r\n", 9000));
+		close_front();
+	}
+}
+
+static void a_pattern_waits_for_time(void)
+{
+	char class[481] = "";
+
+	open_front(1);
+	for (uint32_t i = 0; i < 300; i++)
+		is_served(text("SET %0240u 1\n", i), "+OK\r\n", 5);
+	memset(class, 'z', sizeof(class) - 1);
+	CU_ASSERT_TRUE(is_served(text("KEYS *[%sk]\n", class), "*1\r\n$1\r\nk\r\n", 5000));
+	CU_ASSERT(front->host.pools.tickets > 5);
+	close_front();
+}
+
+static void scripts_of_a_client_that_has_left_do_not_run(void)
+{
+	uint64_t before;
+
+	open_front(1);
+	crowd(&resp_dialect, 20, LOOP "1 x\n", 1000);
+	CU_ASSERT(front->host.free_count < FRONT_ENTRIES_MAX - 100);
+	while (front->open.oldest)
+		front_connection_lose(front, front->open.oldest);
+	before = script_count();
+	take_turns(100);
+	CU_ASSERT_EQUAL(script_count(), before);
+	close_front();
+}
+
+static void a_node_without_a_lease_closes_its_connections(void)
+{
+	open_front(1);
+	crowd(&resp_dialect, 1, "MULTI\nGET a\n", 1);
+	crowd(&memcached_dialect, 1, "set slow 0 0 1000000\r\n", 1);
+	story->cluster.nodes[0].route->is_long_fenced = true;
+	take_turns(10);
+	CU_ASSERT(is_closed(clients[0]) && is_closed(clients[1]));
+	close_front();
+}
+
+static struct front_client counted_client(void)
+{
+	struct front_client all[FRONT_CENSUS_CLIENTS] = { 0 };
+	uint32_t i = 0;
+
+	front_read_clients(front, all);
+	while (i < FRONT_CENSUS_CLIENTS - 1 && !all[i].protocol)
+		i++;
+	return all[i];
+}
+
+static void the_census_adds_up_the_connections_of_a_client(void)
+{
+	open_front(1);
+	take_turns(1);
+	crowd(&resp_dialect, 3, "GET a\n", 100);
+	front_connection_lose(front, front->open.oldest);
+	crowd(&resp_dialect, 1, "GET k\n", 1);
+	take_turns(FRONT_CENSUS_MS);
+	CU_ASSERT(counted_client().requests == 301 && counted_client().connection_count == 3);
+	take_turns(3 * FRONT_CENSUS_MS);
+	CU_ASSERT(counted_client().requests == 0 && counted_client().held_size > LARGE);
+	close_front();
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(stalled_readers_leave_the_reserves_to_others),
+		UNIT_TEST(answers_that_wait_leave_their_parcels_and_stay_the_same),
+		UNIT_TEST(a_trickling_client_is_closed_only_when_others_wait),
+		UNIT_TEST(memory_goes_to_the_oldest_request_of_any_dialect),
+		UNIT_TEST(a_large_value_gets_its_turn_behind_many_stalled_readers),
+		UNIT_TEST(values_that_wait_for_a_silent_node_leave_room),
+		UNIT_TEST(scripts_take_turns),
+		UNIT_TEST(a_transaction_yields_between_its_scripts),
+		UNIT_TEST(a_pattern_waits_for_time),
+		UNIT_TEST(scripts_of_a_client_that_has_left_do_not_run),
+		UNIT_TEST(a_node_without_a_lease_closes_its_connections),
+		UNIT_TEST(the_census_adds_up_the_connections_of_a_client),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("front_pool", tests);
+}
