@@ -11,6 +11,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     kernel       what passes through the kernel: Godwit over tap and UDP sockets, memcached, Redis
     clients      memcached's and Redis' protocols over TCP: Godwit beside memcached, Redis and Valkey; one busy connection
     production   three nodes with two copies beside a Valkey cluster: CPU time by request, size and port; round trips
+    careless     the same nodes under a limit of memory: latency beside clients that stall, flood or loop; a storm of TLS clients
     idle         CPU time and memory of nodes without requests, alone and in clusters, beside memcached, Redis and Valkey
     bytes        resident bytes for each of 4 to 8 million small items, beside the same
     full         items in a full cache of 70 and 280 MB, beside the same
@@ -45,6 +46,7 @@ import sys
 
 from benchmark import figures
 from benchmark.arrivals import ARRIVAL_ROWS, measure_arrivals
+from benchmark.careless import measure_careless
 from benchmark.clients import PROTOCOLS, measure_clients
 from benchmark.copies import COPY_ROWS, measure_copies
 from benchmark.cycles import measure_cycles
@@ -102,7 +104,7 @@ PARTS = {"cycles": measure_cycles, "peak": measure_peak, "latency": measure_late
          "misses": measure_misses, "large": measure_large, "copies": measure_copies, "secure": measure_secure,
          "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "moves": measure_moves,
          "move_ratios": measure_move_ratios, "migration": measure_migration, "timeline": measure_timeline,
-         "arrivals": measure_arrivals, "limit": measure_limit, "production": measure_production, "plots": draw_plots}
+         "arrivals": measure_arrivals, "limit": measure_limit, "production": measure_production, "careless": measure_careless, "plots": draw_plots}
 
 
 def numbers(text: str) -> list[int]:
@@ -120,14 +122,14 @@ def parse() -> argparse.Namespace:
                         version="%(prog)s " + (SCRIPTS.parent / "VERSION").read_text())
     parser.add_argument("--build", default="build")
     parser.add_argument("--rounds", type=int, help="5, quick 2")
-    parser.add_argument("--seconds", type=float, help="of each measured run: 3, for moves 2; quick 1; for production 0.5")
+    parser.add_argument("--seconds", type=float, help="of each measured run: 3, for moves 2; quick 1; production 0.5; careless 6")
     parser.add_argument("--keys", type=int, default=KEYS, help="of the parts with one node, but big, tables and stages (%(default)s)")
     parser.add_argument("--quick", action="store_true", help="two rounds of one second")
     parser.add_argument("--workers", type=numbers, default=[], help="numbers of workers for that part (2,4,8 as far as there are CPUs)")
     parser.add_argument("--plots", help="folder for drawings (BUILD/bench)")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--only", default=",".join(PARTS), help="parts to run (%(default)s)")
-    parser.add_argument("--node-build", metavar="BUILD", help="for clients, production and moves: take godwitd from there")
+    parser.add_argument("--node-build", metavar="BUILD", help="for clients, production, careless and moves: take godwitd from there")
     parser.add_argument("--protocols", type=lambda text: text.split(","), default=list(PROTOCOLS),
                         help=f"of the part clients ({','.join(PROTOCOLS)})")
     moves = parser.add_argument_group("of the parts moves, migration and copies")
@@ -163,7 +165,7 @@ def main() -> None:
         figures.try_to_write(run.results)
         if run.has_network:
             output_of(["ip", "link", "set", "lo", "up"])
-        if args.only not in ("moves", "migration", "production"):
+        if args.only not in ("moves", "migration", "production", "careless"):
             print(f"{KEY_SIZE}-byte keys, {VALUE_SIZE}-byte values, uniform; server on CPU {run.server_cpu}, generator on CPU "
                   f"{run.generator_cpu}")
         if run.machine["load_average"] > 0.5:

@@ -4,7 +4,7 @@ import contextlib
 import dataclasses
 import itertools
 import pathlib
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 
 from benchmark.move_rig import ip
 from benchmark.pair import pair
@@ -63,17 +63,18 @@ def delay(run: Run, round_trip_us: int) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def godwit(run: Run, count: int) -> Iterator[System]:
-    """One node, or three with equal shares, two copies and sealing."""
+def godwit(run: Run, count: int, more: Mapping[str, object] | None = None, inside: Sequence[Sequence[str]] = ()) -> Iterator[System]:
+    """One node, or three with equal shares, two copies and sealing. 'more' replaces storage.memory, and may name {host}."""
     hosts = [f"127.1.{count}.{at + 1}" for at in range(count)]
-    options = [{"data.port.kind": "socket", "data.address": f"{data}/24", "storage.memory": "1G", "storage.huge_pages": "off",
+    options = [{"data.port.kind": "socket", "data.address": f"{data}/24", "storage.huge_pages": "off",
+                **{name: str(value).format(host=host) for name, value in (more or {"storage.memory": "1G"}).items()},
                 "resp.listen": f"{host}:{RESP_PORT}", "memcached.listen": f"{host}:{MEMCACHED_PORT}", **run.node_options}
                for host, data in zip(hosts, DATA_HOSTS)]
     with run.folder() as folder, contextlib.ExitStack() as stack:
         if count == 1:
             servers = [stack.enter_context(godwitd(folder, run.node_build, options[0]))]
         else:
-            members = stack.enter_context(pair(run.node_build, folder, options, [()] * count, PARTITIONS))
+            members = stack.enter_context(pair(run.node_build, folder, options, inside or [()] * count, PARTITIONS))
             servers = [node.server for node in members.nodes.values()]
             members.share_out(2)
         wait_until("the TCP ports", lambda: all(is_listening(port, host) for host in hosts for port in (RESP_PORT, MEMCACHED_PORT)))

@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What careless clients cost a well-behaved one, in a cluster whose nodes have a limit of memory. docs/performance.md has the method."""
+import contextlib
+import json
+import os
+import pathlib
+import re
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+from benchmark.pair import ADMIN_PORT
+from benchmark.process import Failed, output_of
+from benchmark.production import show
+from benchmark.production_rig import System, godwit, network
+from benchmark.run import Run
+from benchmark.secure import tls_options
+
+CLIENTS = pathlib.Path(__file__).resolve().parents[2] / "tests" / "integration"
+SECONDS = 6
+LIMIT = "1G"  # of the chart's default pod
+P99_MS_MAX, P99_FACTOR_MAX = 50, 10
+STORM_CLIENTS, ATTEMPTS_MAX, TLS_PORT = 2000, 1.5, 6380
+# The kinds of tests/integration/careless.py. Each runs with this number of clients, and with ten times as many.
+ROWS = {
+    "stop reading": ("stalled", 300),
+    "stop reading, memcached": ("stalled_memcached", 300),
+    "send slowly": ("slow", 300),
+    "never read": ("deaf", 1),
+    "write 100 KB": ("writers", 200),
+    "loop": ("loops", 1),
+    "loop on 1,000 keys": ("loops_on_keys", 1),
+    "compare 1 MiB": ("comparisons", 1),
+    "run long transactions": ("transactions", 1),
+    "match long patterns": ("patterns", 1),
+    "stall in an HTTP upload": ("uploads", 250),
+}
+
+
+@contextlib.contextmanager
+def memory_limit(number: int) -> Iterator[list[str]]:
+    """Makes a control group, and yields the command that runs a program in it."""
+    own = re.search(r"^\d+:memory:(.*)", pathlib.Path("/proc/self/cgroup").read_text(encoding="utf-8"), re.MULTILINE)
+    group = pathlib.Path("/sys/fs/cgroup" + (f"/memory{own[1]}" if own else ""), f"godwit-bench-{os.getpid()}-{number}")
+    with contextlib.ExitStack() as stack:
+        try:
+            group.mkdir()
+            stack.callback(group.rmdir)
+            (group / ("memory.limit_in_bytes" if own else "memory.max")).write_text(LIMIT, encoding="ascii")
+        except OSError as error:
+            raise Failed(f"the part careless needs a control group for memory; leave it out with --only: {error}") from error
+        yield ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(group / "cgroup.procs")]
+
+
+def result_of(program: str, *arguments: object) -> dict[str, Any]:
+    found: dict[str, Any] = json.loads(output_of([sys.executable, "-B", str(CLIENTS / program), *map(str, arguments)]))
+    return found
+
+
+def measure_row(run: Run, system: System, name: str, kind: str, count: int) -> dict[str, Any]:
+    found = result_of("careless.py", kind, count, run.seconds_given or SECONDS, system.hosts[0], f"127.0.0.1:{ADMIN_PORT}")
+    status = pathlib.Path(f"/proc/{system.servers[0].process.pid}/status").read_text(encoding="utf-8")
+    found["peak_mib"] = int(status.partition("VmHWM:")[2].split()[0]) // 1024
+    small, medium = found["small"], found["medium"]
+    show(f"  {name}", small["p99_ms"], small["max_ms"], medium["p99_ms"], f"{small['failed']}, {medium['failed']}", str(found["peak_mib"]))
+    return found
+
+
+def measure_careless(run: Run) -> None:
+    run.need_network()
+    with run.folder() as folder, network(), contextlib.ExitStack() as stack:
+        files = folder / "secure"
+        output_of([str(run.build / "godwitctl"), "secure", "init", str(files), "127.1.3.1"])
+        options = {**tls_options(files), "node.memory_max": "auto", "resp.tls_listen": f"{{host}}:{TLS_PORT}"}
+        system = stack.enter_context(godwit(run, 3, options, [stack.enter_context(memory_limit(number)) for number in range(3)]))
+        show("milliseconds beside clients that", "small: p99", "longest", "100 KB: p99", "failed", "peak MiB")
+        rows = {"alone": measure_row(run, system, "alone", "stalled", 0)}
+        for title, (kind, usual) in ROWS.items():
+            for count in usual, 10 * usual:
+                rows[f"{title}: {count}"] = measure_row(run, system, f"{title}: {count}", kind, count)
+        storm = result_of("tls_storm.py", STORM_CLIENTS, system.hosts[0], TLS_PORT, files / "ca.pem")
+    print(f"{storm['served']} of {STORM_CLIENTS} TLS clients were served in {storm['seconds']:.1f} s, with {storm['attempts']} attempts")
+    aim_ms = max(P99_MS_MAX, P99_FACTOR_MAX * rows["alone"]["small"]["p99_ms"])
+    missed = [name for name, row in rows.items() if row["small"]["failed"] or row["small"]["p99_ms"] > aim_ms]
+    if storm["served"] < STORM_CLIENTS or storm["attempts"] > ATTEMPTS_MAX * STORM_CLIENTS:
+        missed.append("TLS")
+    print(f"careless: missed the aim: {'; '.join(missed)}" if missed else "careless: all aims are met")
+    run.others |= {"careless": rows, "tls_storm": storm}
