@@ -71,7 +71,7 @@ def measure_careless(run: Run) -> None:
     with run.folder() as folder, network(), contextlib.ExitStack() as stack:
         files = folder / "secure"
         output_of([str(run.build / "godwitctl"), "secure", "init", str(files), "127.1.3.1"])
-        options = {**tls_options(files), "node.memory_max": "auto", "resp.tls_listen": f"{{host}}:{TLS_PORT}"}
+        options: dict[str, object] = {**tls_options(files), "node.memory_max": "auto", "resp.tls_listen": f"{{host}}:{TLS_PORT}"}
         system = stack.enter_context(godwit(run, 3, options, [stack.enter_context(memory_limit(number)) for number in range(3)]))
         show("milliseconds beside clients that", "small: p99", "longest", "100 KB: p99", "failed", "peak MiB")
         rows = {"alone": measure_row(run, system, "alone", "stalled", 0)}

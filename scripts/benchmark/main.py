@@ -104,7 +104,8 @@ PARTS = {"cycles": measure_cycles, "peak": measure_peak, "latency": measure_late
          "misses": measure_misses, "large": measure_large, "copies": measure_copies, "secure": measure_secure,
          "batches": measure_all_batches, "tables": measure_tables, "stages": measure_stages, "moves": measure_moves,
          "move_ratios": measure_move_ratios, "migration": measure_migration, "timeline": measure_timeline,
-         "arrivals": measure_arrivals, "limit": measure_limit, "production": measure_production, "careless": measure_careless, "plots": draw_plots}
+         "arrivals": measure_arrivals, "limit": measure_limit, "production": measure_production,
+         "careless": measure_careless, "plots": draw_plots}
 
 
 def numbers(text: str) -> list[int]:

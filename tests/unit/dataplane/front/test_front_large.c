@@ -421,7 +421,7 @@ static void replies_that_cannot_leave_yet_leave_room_for_the_first_one(void)
 	add_sets(story, 1, 1, 100000);
 	add_sets(story, 2, 1, 100000);
 	finish(story);
-	story->host.large_size_max = 100000;
+	story->host.large_size_max = 300000;
 	story->host.core->shared->large_value_size_max = 100000;
 	deaf_node = 2;
 	for (uint32_t i = 0; i < 30; i++) {
