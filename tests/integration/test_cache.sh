@@ -159,8 +159,9 @@ test_a_node_without_a_majority_keeps_no_client_waiting() {
 	cache_form 16
 	node_kill a/2
 	node_kill a/3
-	wait_until 20 logged a/1 'cannot reach a majority'
-	expect_equal "misses" "$(in_net a timeout 20 ruby -rdalli -e 'c = Dalli::Client.new("127.0.0.1"); p (1..40).count { |i| c.get("k#{i}").nil? }')" 40
+	# The node sends its clients away 3 s after that line, so the client watches the log itself.
+	expect_equal "misses" "$(in_net a timeout 40 ruby -rdalli -e 'sleep 0.02 until File.read(ARGV[0]).include?("cannot reach a majority")
+		c = Dalli::Client.new("127.0.0.1"); p (1..40).count { |i| c.get("k#{i}").nil? }' "$(node_log a/1)")" 40
 }
 
 run_tests

@@ -58,7 +58,7 @@ static void own(uint32_t partition, uint64_t owner, uint32_t epoch)
 static struct route_table *make(bool is_serving)
 {
 	const struct membership_options options = { .seed = 1, .node_count_max = 8 };
-	const struct route_view view = { &map, NULL, &held, is_serving, false, NULL, false, NULL };
+	const struct route_view view = { .map = &map, .held = &held, .is_serving = is_serving };
 	struct route_view whole = view;
 	struct node self = node_of(1);
 
@@ -114,7 +114,7 @@ static struct route_table *routes_between(const struct node *self, const struct 
 {
 	const struct membership_options options = { .seed = 1, .node_count_max = 2 };
 	const struct membership_event record = { .kind = MEMBERSHIP_RECORD, .node = other };
-	struct route_view view = { &map, NULL, &held, true, false, NULL, false, NULL };
+	struct route_view view = { .map = &map, .held = &held, .is_serving = true };
 	struct membership_actions actions;
 	struct route_table *table;
 
@@ -219,7 +219,7 @@ static void test_without_a_map_there_are_no_routes(void)
 {
 	const struct membership_options options = { .seed = 1, .node_count_max = 8 };
 	struct node self = node_of(1);
-	struct route_view view = { &map, NULL, &held, true, false, NULL, false, NULL };
+	struct route_view view = { .map = &map, .held = &held, .is_serving = true };
 
 	CU_ASSERT_EQUAL_FATAL(membership_create(&membership, &options, &self, 1000), 0);
 	partition_map_init(&map, 0);
