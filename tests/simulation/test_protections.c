@@ -2,6 +2,7 @@
 /* Scenes for the negative controls: each brings about the situation that one protection is for. Node 0 owns all partitions at first.
  * The simulation's invariants judge what the clients see.
  */
+#include "controlplane/copies/epoch_renewal.h"
 #include "controlplane/copies/keeper_state.h"
 #include "controlplane/membership/membership_parts.h"
 #include "tests/simulation/disk_scenes.h"
@@ -64,6 +65,51 @@ SCENE(an_owner_that_is_cut_off_is_replaced_after_its_lease, .copies = 2, .node_c
 {
 	begin(sim);
 	sim_cut_group_off(sim, 1);
+	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_taken_over));
+	sim_run_for(sim, SECOND_US, NULL);
+}
+
+static void spend_sequences(struct sim *sim)
+{
+	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		partition_note_version(
+			dataplane_partition(keeper->options.dataplane, p),
+			version_make(partition_map_epoch(keeper->map, p), RENEWAL_SEQUENCE));
+}
+
+static void renew_epochs(struct sim *sim)
+{
+	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+	uint64_t begun;
+	uint32_t epoch;
+
+	begin(sim);
+	sim->forgives_nothing = true;
+	begun = keeper->counters.begun;
+	epoch = partition_map_epoch(keeper->map, 0);
+	spend_sequences(sim);
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(sim->servers[0].node, 0) && keeper->counters.begun == begun);
+	CU_ASSERT_EQUAL(partition_epoch(dataplane_partition(keeper->options.dataplane, 0)),
+			epoch + 1);
+	CU_ASSERT(!sim_has_copies(sim) || are_all_copied(sim));
+}
+
+SCENE(a_spent_sequence_gets_a_new_epoch, .node_count = 3)
+{
+	renew_epochs(sim);
+}
+
+SCENE(backups_follow_a_new_epoch_and_survive_its_owner, .copies = 3, .node_count = 3)
+{
+	renew_epochs(sim);
+	spend_sequences(sim);
+	for (uint32_t i = 0; i < 20000 && kept_is(kept_at_owner(sim), KEEPER_OWNING); i++)
+		sim_run_for(sim, MS / 10, NULL);
+	CU_ASSERT_FALSE(kept_is(kept_at_owner(sim), KEEPER_OWNING));
+	kill_node(sim, 0);
 	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_taken_over));
 	sim_run_for(sim, SECOND_US, NULL);
 }
@@ -428,6 +474,8 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(an_owner_that_is_cut_off_is_replaced_after_its_lease),
+		UNIT_TEST(a_spent_sequence_gets_a_new_epoch),
+		UNIT_TEST(backups_follow_a_new_epoch_and_survive_its_owner),
 		UNIT_TEST(a_write_that_the_backup_lacks_is_not_acknowledged),
 		UNIT_TEST(a_backup_that_differs_from_the_new_owner_is_copied_anew),
 		UNIT_TEST(no_write_is_taken_after_the_backup_has_died),

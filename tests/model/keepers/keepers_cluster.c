@@ -238,6 +238,12 @@ void cluster_hold(struct cluster *cluster, uint32_t partition __rte_unused, bool
 
 /* ---- what never changes here ---- */
 
+/* Every node of the model has a bus. */
+void cluster_renew_alone(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused)
+{
+	abort();
+}
+
 const struct gossip *cluster_gossip(const struct cluster *cluster)
 {
 	return (const struct gossip *)cluster;
