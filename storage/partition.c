@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <rte_prefetch.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <urcu-qsbr.h>
 
 #include "storage/counter.h"
@@ -150,10 +151,10 @@ void partition_slot_link(struct partition *partition, const struct item *item, u
 			 __ATOMIC_RELEASE);
 }
 
-/* Of an item with an expiry. The minute that means "never" is given as the one before it. */
-static uint16_t minute_of(const struct item *item)
+/* The minute that means "never" is given as the one before it. */
+static uint16_t minute_of(uint64_t at_ms)
 {
-	uint16_t minute = (uint16_t)(item_expires_at_ms(item) >> MINUTE_MS_BITS);
+	uint16_t minute = (uint16_t)(at_ms >> MINUTE_MS_BITS);
 
 	return minute == SLOT_MINUTE_NEVER ? UINT16_MAX : minute;
 }
@@ -165,7 +166,8 @@ static __attribute__((noinline)) void note_expiry(struct partition *partition,
 
 	if (old && item_has_expiry(old) && item_expires_at_ms(old) <= item_expires_at_ms(item))
 		return;
-	space->minutes[partition_slot_place(partition, item->slot)] = minute_of(item);
+	space->minutes[partition_slot_place(partition, item->slot)] =
+		minute_of(item_expires_at_ms(item));
 	if (!space->has_minutes)
 		__atomic_store_n(&space->has_minutes, true, __ATOMIC_RELAXED);
 }
@@ -185,6 +187,7 @@ static void count_unusual(struct partition *partition, const struct item *item, 
 		counter_add(&partition->parts, count);
 		return;
 	}
+	partition->databases.present |= 1u << database_of(item);
 	counter_add(&partition->manifests, count);
 	counter_add(&partition->items, count);
 	counter_add(&partition->item_bytes,
@@ -197,6 +200,7 @@ static void count_in(struct partition *partition, const struct item *item)
 		count_unusual(partition, item, 1);
 		return;
 	}
+	partition->databases.present |= 1u << database_of(item);
 	counter_add(&partition->items, 1);
 	counter_add(&partition->item_bytes, item_payload_size(item));
 	counter_add(&partition->digest, version_digest(item->version));
@@ -276,6 +280,7 @@ void partition_note_put(struct partition *partition, const struct item *item,
 static void forget_slots(struct partition *partition)
 {
 	partition->free_first = SLOT_NONE;
+	partition->databases.present = 0;
 	__atomic_store_n(&partition->slot_count, 0, __ATOMIC_RELEASE);
 	if (partition->chunk_count > 1)
 		partition->space->unvisited = partition->space->partition_count;
@@ -315,7 +320,7 @@ bool partition_is_flushed(const struct partition *partition, const struct item *
 	__atomic_thread_fence(__ATOMIC_ACQUIRE);
 	at_ms = __atomic_load_n(&partition->flush_at_ms, __ATOMIC_ACQUIRE);
 	return (at_ms != 0 && at_ms <= now_ms) || item->version <= partition_flushed(partition) ||
-	       has_expired_before(partition, item);
+	       has_expired_before(partition, item) || partition_hides(partition, item);
 }
 
 uint64_t partition_flushed(const struct partition *partition)
@@ -338,9 +343,12 @@ static void set_flushed(struct partition *partition, uint64_t version, uint64_t 
 /* All its items are older, so that their counts change as a whole. */
 void partition_flush(struct partition *partition, uint64_t version, uint64_t at_ms)
 {
+	const struct record record = record_of_flush(version, at_ms);
+
 	set_flushed(partition, version, at_ms);
 	if (at_ms == 0) {
 		partition->is_flushing = true;
+		partition->databases.present = 0;
 		counter_add(&partition->tombstones, partition->items + partition->parts);
 		counter_subtract(&partition->items, partition->items);
 		counter_subtract(&partition->item_bytes, partition->item_bytes);
@@ -351,7 +359,7 @@ void partition_flush(struct partition *partition, uint64_t version, uint64_t at_
 	if (partition->export)
 		partition_export_flush(partition, version, at_ms);
 	if (partition->listener)
-		partition->listener->flushed(partition->listener, version, at_ms);
+		partition->listener->flushed(partition->listener, &record);
 }
 
 bool partition_is_flushing(const struct partition *partition)
@@ -479,6 +487,7 @@ void partition_begin_import(struct partition *partition)
 	partition->mode = PARTITION_STAGING;
 	__atomic_store_n(&partition->version_last, 0, __ATOMIC_RELAXED);
 	set_flushed(partition, 0, 0);
+	partition_forget_databases(partition);
 }
 
 bool partition_is_importing(const struct partition *partition)
@@ -518,6 +527,7 @@ bool partition_drop_close(struct partition *partition, const struct partition_sc
 		__atomic_store_n(&partition->is_copy, false, __ATOMIC_RELEASE);
 		partition->is_merging = false;
 		set_flushed(partition, 0, 0);
+		partition_forget_databases(partition);
 	}
 	return is_dropped;
 }
@@ -546,7 +556,10 @@ static const struct item *item_if_due(const struct partition *partition, uint32_
 	if (!is_due(*minute, now_ms))
 		return NULL;
 	item = partition_slot_item(partition, slot);
-	*minute = item && item_has_expiry(item) ? minute_of(item) : SLOT_MINUTE_NEVER;
+	*minute = SLOT_MINUTE_NEVER;
+	if (item && item_has_expiry(item))
+		*minute = minute_of(MIN(item_expires_at_ms(item),
+					now_ms + ((uint64_t)MINUTES_AHEAD_MAX << MINUTE_MS_BITS)));
 	return is_due(*minute, now_ms) ? item : NULL;
 }
 

@@ -117,7 +117,7 @@ bool partition_is_resting(const struct partition *partition);
 
 /* --- Flushes: see shard_flush(). --- */
 
-/* Whether the item counts as absent, because it was there when its partition was flushed, or would have been by now. Any reader. */
+/* Whether the item counts as absent, because it was there when its partition or database was flushed, or would have been by now. Any reader. */
 bool partition_is_flushed(const struct partition *partition, const struct item *item,
 			  uint64_t now_ms);
 
@@ -200,7 +200,7 @@ bool partition_drop_close(struct partition *partition, const struct partition_sc
 
 /* Like partition_scan_next(), but leaves out items that are certain not to be expired at 'now_ms',
  * which is not 0; the caller looks at the others (owner). Those it returns too early are within two minutes of
- * their expiry, or more than 24 days away from it.
+ * their expiry.
  */
 uint32_t partition_scan_next_expired(const struct partition *partition, struct partition_scan *scan,
 				     uint64_t now_ms, uint32_t slot_max, const struct item **items,

@@ -14,6 +14,8 @@
 void partition_begin_export(struct partition *partition, struct partition_export *export,
 			    uint64_t since)
 {
+	struct record flushes[DATABASE_COUNT];
+
 	assert(!partition->export);
 	partition->export = export;
 	partition->scan_cursor = 0;
@@ -24,6 +26,8 @@ void partition_begin_export(struct partition *partition, struct partition_export
 	partition_note_watchers(partition);
 	if (partition->flush_at_ms != 0)
 		partition_export_flush(partition, partition->version_last, partition->flush_at_ms);
+	for (uint32_t i = partition_unswept_flushes(partition, flushes); i > 0; i--)
+		export->ship(export, &flushes[i - 1]);
 }
 
 void partition_end_export(struct partition *partition)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The inside of a partition, for partition.c and partition_export.c alone. */
+/* The inside of a partition, for the files partition*.c alone. */
 #ifndef STORAGE_PARTITION_LAYOUT_H
 #define STORAGE_PARTITION_LAYOUT_H
 
@@ -9,6 +9,7 @@
 
 #include "storage/index_table.h"
 #include "storage/item.h"
+#include "storage/partition_databases.h"
 #include "storage/slot_space.h"
 
 struct partition_export;
@@ -27,6 +28,8 @@ struct partition_listener;
 #define SLOT_COUNT_MAX (UINT32_MAX >> 1)
 #define SLOT_MINUTE_NEVER 0u
 #define MINUTE_MS_BITS 16
+/* A minute that is further ahead than half a cycle would look like the past. This leaves 3 days for a clock that is set back. */
+#define MINUTES_AHEAD_MAX 0x7000u
 
 static_assert(INDEX_LOCATOR_MAX <= UINT32_MAX >> 1, "a word has room for a locator");
 
@@ -62,6 +65,8 @@ struct partition {
 	uint64_t sequence_first;             /* see version_first_sequence() */
 	uint64_t former_version; /* items up to this version expire by a clock that has reached at least ... */
 	uint64_t former_clock_ms; /* ... this: that of the partition's former owner. Naturally atomic, as is that */
+
+	struct partition_databases databases;
 
 	/* The scan of partition_export.h. */
 	uint64_t scan_since;

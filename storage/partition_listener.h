@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/item.h"
+#include "storage/record.h"
 
 /* What it is told is all that changes the partition, in the order in which it happens: whoever does the same to a copy (shard_copy.h) has the same
  * items. Moving an item in memory is no write, and neither is freeing what was flushed.
@@ -20,8 +20,8 @@ struct partition_listener {
 	/* 'item' was removed by the write 'version'. The parts of a large value go with its manifest: of them nothing is told. */
 	void (*removed)(struct partition_listener *listener, const struct item *item,
 			uint64_t version);
-	/* All items were flushed by the write 'version', or will be at 'at_ms' when that is not 0. */
-	void (*flushed)(struct partition_listener *listener, uint64_t version, uint64_t at_ms);
+	/* The partition or one of its databases was flushed, or will be. */
+	void (*flushed)(struct partition_listener *listener, const struct record *flush);
 	/* Parts 0..'count'-1 of the value 'id', which has no manifest, were removed by the write 'version'. */
 	void (*parts_removed)(struct partition_listener *listener, uint64_t id, uint32_t count,
 			      uint64_t version);

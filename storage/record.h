@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "storage/database.h"
 #include "storage/item.h"
 
 /* Key and value are borrowed. */
@@ -71,6 +72,24 @@ static inline struct record record_of_flush(uint64_t version, uint64_t at_ms)
 		.key_size = sizeof(no_key),
 		.is_flush = true,
 	};
+}
+
+/* The flush of one database has its number as the value: see partition_databases.h. */
+static inline struct record record_of_database_flush(uint64_t version, uint32_t database)
+{
+	static const uint8_t numbers[DATABASE_COUNT] = { 0, 1, 2,  3,  4,  5,  6,  7,
+							 8, 9, 10, 11, 12, 13, 14, 15 };
+	struct record record = record_of_flush(version, 0);
+
+	record.value = &numbers[database];
+	record.value_size = 1;
+	return record;
+}
+
+/* Of the record of a flush. */
+static inline bool record_flushes_database(const struct record *record)
+{
+	return record->value_size == 1 && record->value[0] < DATABASE_COUNT;
 }
 
 #endif

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "storage/partition_databases.h"
 #include "storage/shard_state.h"
 
 /* 'item' takes the place of whatever the key has. */
@@ -123,7 +124,7 @@ static enum status merge(struct shard *shard, struct shard_batch *batch, uint32_
 
 static bool changes_items(enum copied_kind kind)
 {
-	return kind <= COPIED_PARTS && kind != COPIED_FLUSH;
+	return kind <= COPIED_PARTS && kind != COPIED_FLUSH && kind != COPIED_DATABASE_FLUSH;
 }
 
 static enum status write_one(struct shard *shard, struct shard_batch *batch, uint32_t i,
@@ -150,6 +151,9 @@ static enum status write_one(struct shard *shard, struct shard_batch *batch, uin
 		break;
 	case COPIED_FLUSH:
 		flush(shard, partition, record);
+		break;
+	case COPIED_DATABASE_FLUSH:
+		partition_flush_database(partition, record);
 		break;
 	case COPIED_PARTS:
 		large_parts_remove(shard, partition, write->part_id, write->part_count,
@@ -232,7 +236,12 @@ enum status shard_copy_overdraw(struct shard *shard, const struct copied_write *
 
 bool shard_is_freeing(const struct shard *shard)
 {
-	return shard->flushes.left > 0 || shard->retired_bytes > 0;
+	return shard_is_sweeping(shard) || shard->retired_bytes > 0;
+}
+
+bool shard_hides_items(const struct shard *shard)
+{
+	return shard->hidden.left > 0;
 }
 
 struct item_memory *shard_memory(const struct shard *shard)

@@ -21,9 +21,10 @@ enum copied_kind {
 	COPIED_TOUCH, /* the key's item has the record's version and attributes, and keeps its value */
 	COPIED_REMOVE, /* the key has none */
 	COPIED_FLUSH,  /* all items are flushed: now, or at 'expires_at_ms' when that is not 0 */
-	COPIED_PARTS,  /* parts 0..part_count-1 of the value 'part_id' are gone */
-	COPIED_MARK,   /* nothing but the version */
-	COPIED_USE,    /* the key's item was used; no write, and without a version */
+	COPIED_DATABASE_FLUSH, /* see record_of_database_flush() */
+	COPIED_PARTS,          /* parts 0..part_count-1 of the value 'part_id' are gone */
+	COPIED_MARK,           /* nothing but the version */
+	COPIED_USE,            /* the key's item was used; no write, and without a version */
 };
 
 struct copied_write {
@@ -51,6 +52,8 @@ enum status shard_copy_overdraw(struct shard *shard, const struct copied_write *
 
 /* Whether the room may grow by itself soon: flushed or removed items are not free yet. */
 bool shard_is_freeing(const struct shard *shard);
+/* Whether it is about to remove the items of a flushed database, which gives its backups room, too. */
+bool shard_hides_items(const struct shard *shard);
 
 /* The node's memory for items, from which lanes borrow. */
 struct item_memory *shard_memory(const struct shard *shard);

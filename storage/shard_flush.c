@@ -1,14 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Flushes: one number makes all older items of a partition absent; a sweep gives their memory back. */
+#include "storage/partition_databases.h"
+#include "storage/partition_export.h"
 #include "storage/shard_copy.h"
 #include "storage/shard_state.h"
 #include "storage/version.h"
+
+/* The removal of a hidden item is a write, which shares the lanes with those of clients. The flushes of the other partitions go first. */
+#define HIDDEN_SLOTS_PER_MS 256u
+#define HIDDEN_DELAY_MS 100u
 
 /* From when on readers have to ask. */
 static void publish(struct shard *shard)
 {
 	const struct flush_sweep *flushes = &shard->flushes;
-	uint64_t from_ms = flushes->left > 0 || flushes->former_clock_ms ? 0 : flushes->due_ms;
+	uint64_t from_ms =
+		shard_is_sweeping(shard) || flushes->former_clock_ms ? 0 : flushes->due_ms;
 
 	__atomic_store_n(&shard->head.flushed_from_ms, from_ms, __ATOMIC_RELEASE);
 }
@@ -19,12 +26,23 @@ void shard_flush_init(struct shard *shard)
 	publish(shard);
 }
 
+static bool needs_hidden_sweep(const struct partition *partition)
+{
+	return partition_has_hidden_items(partition) && !partition_is_importing(partition);
+}
+
 void shard_note_flush(struct shard *shard, const struct partition *partition)
 {
 	uint64_t at_ms = partition_flush_at_ms(partition);
 
 	if (at_ms != 0 && at_ms < shard->flushes.due_ms)
 		shard->flushes.due_ms = at_ms;
+	if (needs_hidden_sweep(partition)) {
+		if (shard->hidden.left == 0)
+			shard->hidden =
+				(struct hidden_sweep){ .due_ms = shard->now_ms + HIDDEN_DELAY_MS };
+		shard->hidden.left = shard->owned_count;
+	}
 	publish(shard);
 }
 
@@ -38,6 +56,24 @@ uint64_t shard_flush(struct shard *shard, uint32_t number, uint64_t at_ms)
 	partition_flush(partition, version, at_ms);
 	shard_note_flush(shard, partition);
 	return version;
+}
+
+/* A flush of the whole partition is cheaper, but would replace one that is yet to come. */
+uint64_t shard_flush_database(struct shard *shard, uint32_t number, uint32_t database,
+			      bool may_hide)
+{
+	struct partition *partition = shard->by_number[number];
+	struct record record;
+
+	if ((partition_present_databases(partition) & ~(1u << database)) == 0 &&
+	    partition_flush_at_ms(partition) == 0)
+		return shard_flush(shard, number, 0);
+	if (!may_hide)
+		return 0;
+	record = record_of_database_flush(partition_version_next(partition), database);
+	partition_flush_database(partition, &record);
+	shard_note_flush(shard, partition);
+	return record.version;
 }
 
 bool shard_is_flushed(const struct shard *shard, uint32_t partition, const struct item *item,
@@ -140,6 +176,44 @@ static void sweep_slots(struct shard *shard, struct partition *partition, uint32
 		    ((item_flags(item) & ITEM_TOMBSTONE) && !partition_is_merging(partition)))
 			shard_unpublish(shard, partition, item, shard_digest_of(shard, item), 0);
 	}
+}
+
+/* A partition that has to wait is passed, and costs the sweep another round. */
+static void step_hidden(struct shard *shard)
+{
+	struct hidden_sweep *sweep = &shard->hidden;
+	struct partition *partition = shard->partitions[sweep->next];
+	struct item *items[SLOT_WALK_ITEMS];
+
+	if (!needs_hidden_sweep(partition)) {
+		sweep->left--;
+	} else if (partition_is_resting(partition) || !partition_export_has_room(partition)) {
+		sweep->left = shard->owned_count;
+	} else {
+		shard_remove_all(shard, partition, items,
+				 partition_next_hidden(partition, SLOT_WALK_ITEMS, items));
+		return;
+	}
+	sweep->next = (sweep->next + 1) % shard->owned_count;
+	if (sweep->left == 0)
+		publish(shard);
+}
+
+uint32_t shard_sweep_hidden(struct shard *shard, uint32_t slot_max)
+{
+	struct hidden_sweep *sweep = &shard->hidden;
+	uint32_t passed = 0;
+
+	if (shard->now_ms >= sweep->due_ms) {
+		sweep->due_ms = shard->now_ms + 1;
+		sweep->slots_left = HIDDEN_SLOTS_PER_MS;
+	}
+	while (sweep->left > 0 && sweep->slots_left >= SLOT_WALK_ITEMS && passed < slot_max) {
+		step_hidden(shard);
+		sweep->slots_left -= SLOT_WALK_ITEMS;
+		passed += SLOT_WALK_ITEMS;
+	}
+	return passed;
 }
 
 uint32_t shard_sweep_flushed(struct shard *shard, uint32_t slot_max)

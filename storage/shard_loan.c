@@ -38,7 +38,7 @@ enum status shard_loan_room(const struct shard *shard, uint32_t size)
 	if (!shard->loan.is_open ||
 	    bytes_requested(shard) + size <= shard->loan.bytes_before + shard->retired_bytes)
 		return STATUS_OK;
-	return shard->flushes.left > 0 ? STATUS_RETRY : STATUS_NO_SPACE;
+	return shard_is_sweeping(shard) ? STATUS_RETRY : STATUS_NO_SPACE;
 }
 
 /* Several uploads may have begun before the loan. Later ones take turns: see large_upload.c. */

@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "storage/bytes.h"
+#include "storage/partition_databases.h"
 #include "storage/shard_state.h"
 #include "storage/version.h"
 
@@ -112,6 +113,7 @@ bool shard_awaits_table(const struct shard *shard)
 
 void shard_check_import(struct shard *shard, struct partition *partition)
 {
+	shard_note_flush(shard, partition);
 	large_check_begin(shard, partition);
 	if (shard->policy == EVICTION_ON)
 		eviction_note_owned(&shard->clock, partition, shard->now_ms);
@@ -160,6 +162,10 @@ bool shard_apply_flush(struct shard *shard, struct partition *partition,
 	struct partition_scan scan;
 
 	assert(record->is_flush && partition_is_importing(partition));
+	if (record_flushes_database(record)) {
+		partition_flush_database(partition, record);
+		return true;
+	}
 	partition_drop_open(partition, &scan);
 	if (record->expires_at_ms == 0)
 		drop_slots(shard, partition, &scan, slot_max, record->version);

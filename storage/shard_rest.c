@@ -124,5 +124,7 @@ uint64_t shard_rest_due_ms(struct shard_rest *rest, struct shard *shard, uint64_
 		due_ms = MIN(due_ms, MAX(when_item_clock_shows(
 						 shard, expiry_paused_until_ms(&shard->expiry)),
 					 now_ms + SHARD_REST_EXPIRY_MS));
+	if (shard->hidden.left > 0)
+		due_ms = MIN(due_ms, shard->hidden.due_ms);
 	return MIN(due_ms, when_item_clock_shows(shard, shard->flushes.due_ms));
 }

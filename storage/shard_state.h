@@ -28,6 +28,14 @@ struct flush_sweep {
 	uint64_t former_clock_ms;
 };
 
+/* The sweep of the items that flushes of databases hide: see partition_databases.h. */
+struct hidden_sweep {
+	uint32_t left;       /* partitions to pass until none that is read hides any */
+	uint32_t next;       /* index of the partition whose turn it is */
+	uint32_t slots_left; /* before 'due_ms' */
+	uint64_t due_ms;
+};
+
 struct shard {
 	struct shard_head head; /* first: others read it */
 	struct index *index;
@@ -47,6 +55,7 @@ struct shard {
 	struct eviction_clock clock;
 	struct eviction_reserve reserve;
 	struct flush_sweep flushes;
+	struct hidden_sweep hidden;
 	struct shard_loan loan;
 	struct slot_walk growth; /* over the items whose entries move to a larger table */
 	uint32_t growth_debt;    /* inserts since the last step of growth */
@@ -153,6 +162,14 @@ void shard_flush_init(struct shard *shard);
 void shard_note_flush(struct shard *shard, const struct partition *partition);
 /* Removes flushed items from the next slots. Returns the slots passed. */
 uint32_t shard_sweep_flushed(struct shard *shard, uint32_t slot_max);
+/* The same for hidden items, at a pace that backups can follow. */
+uint32_t shard_sweep_hidden(struct shard *shard, uint32_t slot_max);
+
+/* Whether a flush is about to free memory. */
+static inline bool shard_is_sweeping(const struct shard *shard)
+{
+	return shard->flushes.left > 0 || shard->hidden.left > 0;
+}
 
 /* --- shard_background.c --- */
 

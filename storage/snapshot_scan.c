@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "storage/large_value.h"
+#include "storage/partition_databases.h"
 #include "storage/shard_state.h"
 
 /* Slots passed by one call that finds few items. */
@@ -27,11 +28,12 @@ static bool is_large(const struct item *item)
 }
 
 /* A snapshot has no stamps: an item that is stale or vacant would come back as a good one. */
-static bool is_wanted(const struct item *item, uint64_t flushed, uint64_t now_ms)
+static bool is_wanted(const struct item *item, const struct partition *partition, uint64_t now_ms)
 {
 	uint8_t flags = item_flags(item);
 
-	return !(flags & (ITEM_TOMBSTONE | ITEM_PART)) && item->version > flushed &&
+	return !(flags & (ITEM_TOMBSTONE | ITEM_PART)) &&
+	       item->version > partition_flushed(partition) && !partition_hides(partition, item) &&
 	       !item_is_expired(item, now_ms) &&
 	       !(item_stamp(item).marks & (STAMP_STALE | STAMP_VACANT));
 }
@@ -84,13 +86,12 @@ static size_t scan_group(struct snapshot_scan *scan, uint64_t now_ms, uint8_t *b
 			 uint32_t group, uint32_t *written)
 {
 	const struct item *items[SNAPSHOT_SCAN_GROUP];
-	uint64_t flushed = partition_flushed(scan->partition);
 	uint32_t count = partition_scan_next(scan->partition, &scan->slots, group, items, group);
 	size_t size = 0;
 
 	prefetch(items, count);
 	for (uint32_t i = 0; i < count; i++) {
-		if (!is_wanted(items[i], flushed, now_ms))
+		if (!is_wanted(items[i], scan->partition, now_ms))
 			continue;
 		if (is_large(items[i])) {
 			note_large(scan, items[i]);
@@ -161,7 +162,7 @@ static int64_t write_present(const struct snapshot_scan *scan, const struct snap
 	struct snapshot_record record;
 	size_t size;
 
-	if (!item || !is_wanted(item, partition_flushed(scan->partition), now_ms))
+	if (!item || !is_wanted(item, scan->partition, now_ms))
 		return 0;
 	record = record_of(item);
 	if (is_large(item))
@@ -173,10 +174,8 @@ static int64_t write_present(const struct snapshot_scan *scan, const struct snap
 		return (int64_t)size;
 	/* a write replaces the manifest before it removes the parts, and a flush is announced before its sweep */
 	__atomic_thread_fence(__ATOMIC_ACQUIRE);
-	return find(scan, key) == item &&
-			       is_wanted(item, partition_flushed(scan->partition), now_ms)
-		       ? -ENODATA
-		       : -EAGAIN;
+	return find(scan, key) == item && is_wanted(item, scan->partition, now_ms) ? -ENODATA
+										   : -EAGAIN;
 }
 
 int64_t snapshot_scan_large(struct snapshot_scan *scan, uint64_t now_ms, size_t offset,

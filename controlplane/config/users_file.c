@@ -8,8 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Redis' databases are stored behind this byte, so a prefix with it would reach the keys of other users. */
-#define DATABASE_MARK 0xffu
+#include "storage/database.h"
 
 struct word {
 	const char *text;
@@ -118,6 +117,7 @@ static const char *read_prefix(struct user_prefix *prefix, struct word word)
 		i += word.text[i] == '%' ? 2 : 0;
 		prefix->bytes[prefix->size++] = byte;
 	}
+	/* Redis' databases are stored behind this byte, so a prefix with it would reach the keys of other users. */
 	return prefix->bytes[0] == DATABASE_MARK ? "a prefix may not begin with %FF" : NULL;
 }
 

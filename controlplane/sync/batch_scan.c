@@ -6,6 +6,7 @@
 #include <rte_prefetch.h>
 #include <stdlib.h>
 
+#include "storage/partition_databases.h"
 #include "storage/partition_export.h"
 
 /* Slots passed by one step that finds few items. */
@@ -82,18 +83,29 @@ static uint32_t add_group(struct sync_batch_writer *writer, struct partition *pa
 	return slots;
 }
 
+static void add_flushes(struct sync_batch_writer *writer, const struct partition *partition)
+{
+	const uint64_t at_ms = partition_flush_at_ms(partition);
+	struct record flushes[DATABASE_COUNT + 1];
+	uint32_t count = partition_unswept_flushes(partition, flushes);
+
+	if (at_ms != 0)
+		flushes[count++] = record_of_flush(partition_version(partition), at_ms);
+	for (uint32_t i = 0; i < count; i++)
+		add(writer, flushes[i]);
+}
+
 struct scanned batch_scan_step(struct batch_scan *scan, uint64_t batch)
 {
 	const struct batch_scan_options *options = &scan->options;
 	struct partition *partition = options->partition;
 	struct batch_frame *frame = find_frame(scan, 0);
-	uint64_t flush_at_ms = partition_flush_at_ms(partition);
 	struct sync_batch_writer writer;
 	uint32_t slots = 0;
 
 	sync_batch_writer_init(&writer, frame->bytes, batch_room(options->batch_size));
-	if (options->adds_flush && batch == 1 && flush_at_ms != 0)
-		add(&writer, record_of_flush(partition_version(partition), flush_at_ms));
+	if (options->adds_flush && batch == 1)
+		add_flushes(&writer, partition);
 	reader_online(options->reader);
 	while (slots < SCAN_SLOTS_MAX &&
 	       writer.size + SYNC_RECORD_SIZE_MAX <= options->batch_size &&

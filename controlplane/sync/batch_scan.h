@@ -11,7 +11,7 @@ struct batch_scan_options {
 	struct reader *reader; /* the control thread's; offline between calls */
 	uint64_t job;          /* these two are in each batch */
 	uint32_t attempt;
-	bool adds_flush; /* no write is shipped, so the first batch tells of a flush that is yet to come */
+	bool adds_flush; /* no write is shipped, so the first batch tells of the flushes that are not over */
 	uint32_t batch_size; /* these two as in struct migration_options */
 	uint32_t window;
 };

@@ -149,7 +149,8 @@ static bool record_is_valid(const struct record *record)
 	if (record_bare_size(record->value_size, record->is_stamped) > VALUE_SIZE_MAX)
 		return false;
 	if (record->is_flush)
-		return record->value_size == 0 && !record->is_tombstone;
+		return (record->value_size == 0 || record_flushes_database(record)) &&
+		       !record->is_tombstone;
 	return !record->is_tombstone || (record->value_size == 0 && record->expires_at_ms == 0);
 }
 

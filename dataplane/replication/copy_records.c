@@ -132,7 +132,7 @@ static __rte_always_inline struct copied_write *add_write(struct copy_apply *app
 
 	if (kind == COPIED_REMOVE)
 		apply->taken[partition].answers.has_open_removal = true;
-	else if (kind <= COPIED_FLUSH && !(record->flags & WIRE_COPY_PART))
+	else if (kind <= COPIED_DATABASE_FLUSH && !(record->flags & WIRE_COPY_PART))
 		apply->taken[partition].answers.has_open_write = true;
 	apply->places[apply->count++] =
 		(struct record_place){ apply->source->number + 1, apply->position };
@@ -390,6 +390,11 @@ static __rte_noinline bool take_other(struct copy_apply *apply, uint16_t partiti
 		return take_keyed(apply, partition, COPIED_REMOVE, record);
 	case WIRE_COPY_FLUSH:
 		add_write(apply, partition, COPIED_FLUSH, record);
+		return true;
+	case WIRE_COPY_DATABASE_FLUSH:
+		if (record->value_size != 1 || record->value[0] >= DATABASE_COUNT)
+			break;
+		add_write(apply, partition, COPIED_DATABASE_FLUSH, record);
 		return true;
 	case WIRE_COPY_PARTS:
 		return take_parts(apply, partition, record);

@@ -401,6 +401,8 @@ enum wire_status copy_send_room(struct core *core, uint32_t partition, bool adds
 		const struct copy_way *way = out->is_needed ? &replication->ways[out->way] : NULL;
 		enum wire_status answer = way ? answer_by_flags(way->flags, adds_key) : WIRE_OK;
 
+		if (answer == WIRE_NO_SPACE && shard_hides_items(core->shard))
+			answer = WIRE_RETRY;
 		if (answer != WIRE_OK)
 			room = answer;
 		if (answer != WIRE_NO_SPACE)

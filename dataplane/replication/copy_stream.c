@@ -128,13 +128,19 @@ static void put_removal(struct copy_stream *stream, const struct item *item, uin
 	put_record(stream, WIRE_COPY_REMOVE, &record);
 }
 
-static void put_flush(struct copy_stream *stream, uint64_t version, uint64_t at_ms)
+static void put_flush(struct copy_stream *stream, const struct record *flush)
 {
-	const struct wire_copy_record record = { .kind = WIRE_COPY_FLUSH,
-						 .version = version,
-						 .expires_at_ms = at_ms };
+	const struct wire_copy_record record = {
+		.kind = record_flushes_database(flush) ? WIRE_COPY_DATABASE_FLUSH : WIRE_COPY_FLUSH,
+		.version = flush->version,
+		.expires_at_ms = flush->expires_at_ms,
+		.value = flush->value,
+		.value_size = flush->value_size,
+	};
 
-	stream->removed = version;
+	/* An export begins with earlier flushes. */
+	if (flush->version > stream->removed)
+		stream->removed = flush->version;
 	put(stream, &record);
 }
 
@@ -170,10 +176,10 @@ static void on_removed(struct partition_listener *listener, const struct item *i
 	put_removal(stream, item, version);
 }
 
-static void on_flushed(struct partition_listener *listener, uint64_t version, uint64_t at_ms)
+static void on_flushed(struct partition_listener *listener, const struct record *flush)
 {
 	FOR_EACH_IN_ORDER(listener)
-	put_flush(stream, version, at_ms);
+	put_flush(stream, flush);
 }
 
 static void on_parts_removed(struct partition_listener *listener, uint64_t id, uint32_t count,
@@ -239,7 +245,7 @@ static void ship(struct partition_export *export, const struct record *record)
 
 	if (record->is_flush) {
 		stream->flushed_turn = *stream->turn;
-		put_flush(stream, record->version, record->expires_at_ms);
+		put_flush(stream, record);
 	} else if (record->is_tombstone) {
 		stream->removed = record->version;
 		put_record(stream, WIRE_COPY_REMOVE, record);

@@ -5,12 +5,13 @@
 
 #include "dataplane/resp/resp_parser.h"
 #include "dataplane/wire/wire_keys.h"
+#include "storage/database.h"
 
 /* A key of database n is stored behind the bytes 0xff and n. A key of database 0 is stored as it is, so that all other clients share it,
  * unless it is empty or begins with 0xff. What would be longer than 250 bytes becomes its first 217, 0xff and the key's SHA-256.
  */
-#define RESP_DATABASES 16u
-#define RESP_KEY_MARK 0xffu
+#define RESP_DATABASES DATABASE_COUNT
+#define RESP_KEY_MARK DATABASE_MARK
 #define RESP_PATTERN_SIZE_MAX 512u
 
 struct resp_word resp_key_build(uint8_t database, struct resp_word key,

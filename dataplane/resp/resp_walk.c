@@ -32,6 +32,7 @@ struct visit {
 	uint64_t found_count;
 	struct resp_buffer found; /* keys, as replies */
 	struct core_question question;
+	bool reads_pages; /* its owner has refused FLUSHDB, as it may beside members of 0.3.0 */
 	/* The keys of a page are matched, or deleted by FLUSHDB, before the next page is asked for. */
 	uint32_t done_size; /* bytes of 'keys' */
 	uint32_t keys_size;
@@ -44,6 +45,7 @@ struct resp_walk {
 	struct front_asker asker;
 	struct front_session *front;
 	uint8_t verb; /* enum resp_verb */
+	uint8_t database;
 	bool may_have_written;
 	uint64_t starved_ms; /* since then it has found no parcel; 0 = it has one */
 	uint32_t next_partition;
@@ -146,6 +148,7 @@ struct resp_reply resp_walk_create(struct resp_session *session, const struct re
 	walk->asker.answered = take_answer;
 	walk->front = &session->front;
 	walk->verb = command->rule->verb;
+	walk->database = session->database;
 	walk->visit_count = visit_count_of(command);
 	walk->keys_left = INT64_MAX;
 	walk->pattern = (struct resp_word){ (const uint8_t *)"*", 1 };
@@ -185,6 +188,20 @@ void resp_walk_destroy(struct resp_walk *walk)
 }
 
 /* ---- answers ---- */
+
+static bool asks_for_flush(const struct resp_walk *walk, const struct visit *visit)
+{
+	return walk->verb >= RESP_FLUSHDB && !visit->reads_pages;
+}
+
+static bool is_flush_refused(const struct resp_walk *walk, const struct visit *visit)
+{
+	const uint8_t status = visit->question.reply.status;
+
+	return walk->verb == RESP_FLUSHDB && !visit->reads_pages &&
+	       visit->question.outcome == CORE_ANSWERED &&
+	       (status == WIRE_BAD_REQUEST || status == WIRE_UNSUPPORTED);
+}
 
 static bool is_good(struct resp_walk *walk, const struct core_question *question)
 {
@@ -232,7 +249,7 @@ static void take_page(struct resp_walk *walk, struct visit *visit)
 {
 	struct wire_keys_page page = { 0 };
 
-	if (walk->verb != RESP_FLUSHALL && !wire_keys_page_read(&visit->question.reply, &page)) {
+	if (!asks_for_flush(walk, visit) && !wire_keys_page_read(&visit->question.reply, &page)) {
 		walk->error = resp_failure(CORE_ANSWERED, WIRE_BAD_REQUEST);
 		return;
 	}
@@ -277,7 +294,9 @@ static void take_answers(struct resp_walk *walk, struct visit *visit)
 		core_question_end(host->client, &visit->deletes[visit->delete_count]);
 	}
 	if (visit->question.parcel) {
-		if (is_good(walk, &visit->question))
+		if (is_flush_refused(walk, visit))
+			visit->reads_pages = true;
+		else if (is_good(walk, &visit->question))
 			take_page(walk, visit);
 		core_question_end(host->client, &visit->question);
 	}
@@ -293,7 +312,7 @@ static void move_on(struct resp_walk *walk, struct visit *visit)
 	collect(walk, visit);
 	visit->is_open = walk->next_partition < host->core->shared->partition_count;
 	visit->partition = walk->next_partition;
-	visit->has_last_page = false;
+	visit->has_last_page = visit->reads_pages = false;
 	visit->restarts = 0;
 	walk->next_partition += visit->is_open;
 }
@@ -324,9 +343,11 @@ static void ask_page(struct resp_walk *walk, struct visit *visit)
 	const struct front_host *host = walk->front->host;
 	struct wire_request_op op = { .opcode = WIRE_FLUSH,
 				      .key = host->partition_keys[visit->partition],
-				      .key_size = WIRE_PARTITION_KEY_SIZE };
+				      .key_size = WIRE_PARTITION_KEY_SIZE,
+				      .value = &walk->database,
+				      .value_size = walk->verb == RESP_FLUSHDB };
 
-	if (walk->verb != RESP_FLUSHALL) {
+	if (!asks_for_flush(walk, visit)) {
 		walk->selection.slot = visit->slot;
 		walk->selection.count_max =
 			walk->verb == RESP_DBSIZE

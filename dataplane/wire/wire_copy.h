@@ -48,6 +48,8 @@ enum wire_copy_kind {
 	WIRE_COPY_PUT_STAMPED = 11,
 	/* PUT, and the ANSWER "OK" with its version, whose tag u64 follows the value; only after WIRE_COPIED_JOINS. */
 	WIRE_COPY_PUT_ANSWERED = 12,
+	/* The older items of a database count as absent; value: its number u8; no key. An older release refuses the copy. */
+	WIRE_COPY_DATABASE_FLUSH = 13,
 };
 
 enum wire_copy_flag {

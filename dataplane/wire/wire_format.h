@@ -125,6 +125,8 @@ enum wire_feature {
 	WIRE_FEATURE_SEGMENTS = 0x10000,
 	/* The node honours the terms of other nodes' requests: see wire_terms.h. Clients are not told. */
 	WIRE_FEATURE_TERMS = 0x40000,
+	/* The node knows WIRE_COPY_DATABASE_FLUSH. Clients are not told. */
+	WIRE_FEATURE_DATABASES = 0x100000,
 };
 
 /* Reply operation:

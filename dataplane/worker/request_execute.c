@@ -166,11 +166,32 @@ static void execute_delete(const struct execution *e)
 	reply(e, (enum wire_status)status, version);
 }
 
+/* Any member may be a backup, or become one. */
+static bool do_all_know_databases(const struct route_table *route)
+{
+	for (uint32_t i = 0; i < route->node_count; i++) {
+		if (i != route->self && !(route->peers[i].features & WIRE_FEATURE_DATABASES))
+			return false;
+	}
+	return true;
+}
+
+/* A node may name a database as the value. */
 static void execute_flush(const struct execution *e)
 {
 	uint32_t partition = e->core->batch.keys.keys[e->i].partition;
+	uint64_t version;
 
-	reply(e, WIRE_OK, shard_flush(e->core->shard, partition, expiry_of(e)));
+	if (e->op->value_size == 0) {
+		reply(e, WIRE_OK, shard_flush(e->core->shard, partition, expiry_of(e)));
+	} else if (e->request->view->source_ipv4 != REQUEST_LOCAL_IPV4 || e->op->flags != 0 ||
+		   e->op->value[0] >= DATABASE_COUNT) {
+		reply(e, WIRE_BAD_REQUEST, 0);
+	} else {
+		version = shard_flush_database(e->core->shard, partition, e->op->value[0],
+					       do_all_know_databases(e->core->route));
+		reply(e, version != 0 ? WIRE_OK : WIRE_UNSUPPORTED, version);
+	}
 }
 
 /* ---- the table ---- */

@@ -35,6 +35,34 @@ static void let_pass(struct fixture *fixture, uint64_t ms)
 		fixture_turn(fixture);
 }
 
+static uint32_t count_due(const struct fixture *fixture, uint64_t now_ms)
+{
+	const struct item *items[400];
+	struct partition_scan scan;
+
+	partition_scan_open(fixture_partition(fixture), &scan);
+	return partition_scan_next_expired(fixture_partition(fixture), &scan, now_ms, 400, items,
+					   400);
+}
+
+/* One item expires on each of 400 days. */
+static void the_sweep_passes_items_that_live_for_months(void)
+{
+	const uint64_t day_ms = 86400000;
+	struct fixture fixture;
+
+	fixture_open(&fixture,
+		     &(struct fixture_options){ .memory_bytes = 8 << 20, .partition_count = 1 });
+	for (uint64_t day = 1; day <= 400; day++)
+		put_until(&fixture, day, fixture.now_ms + day * day_ms);
+	CU_ASSERT_EQUAL(count_due(&fixture, fixture.now_ms), 0);
+	for (uint64_t day = 1; day <= 400; day++) {
+		CU_ASSERT_EQUAL(count_due(&fixture, fixture.now_ms + day * day_ms), 1);
+		fixture_remove(&fixture, day);
+	}
+	fixture_close(&fixture);
+}
+
 static void an_item_expires_to_the_millisecond(void)
 {
 	struct fixture fixture;
@@ -178,6 +206,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(an_item_expires_to_the_millisecond),
+		UNIT_TEST(the_sweep_passes_items_that_live_for_months),
 		UNIT_TEST(the_sweep_removes_what_is_expired),
 		UNIT_TEST(items_that_lost_their_expiry_stay),
 		UNIT_TEST(an_expired_key_is_written_again),
