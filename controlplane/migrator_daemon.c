@@ -121,11 +121,16 @@ static void return_heap(struct migrator_daemon *daemon)
 static void give_way(struct migrator_daemon *daemon)
 {
 	uint64_t now_us = core_clock_read_ns(CLOCK_MONOTONIC) / 1000;
+	uint64_t offered_us, back_us = now_us;
 
 	if (!give_way_is_due(&daemon->way, now_us) || !migrator_gives_way(daemon->migrator))
 		return;
-	sched_yield();
-	give_way_note(&daemon->way, now_us, core_clock_read_ns(CLOCK_MONOTONIC) / 1000);
+	do {
+		offered_us = back_us;
+		sched_yield();
+		back_us = core_clock_read_ns(CLOCK_MONOTONIC) / 1000;
+	} while (give_way_goes_on(now_us, offered_us, back_us));
+	give_way_note(&daemon->way, now_us, back_us);
 }
 
 static void tell_ended(struct migrator_daemon *daemon)

@@ -13,6 +13,12 @@
 /* A longer absence earns no more: the machine stalled. */
 #define GIVE_WAY_ABSENCE_US_MAX 10000u
 
+/* One offer gives another thread one turn of the scheduler, which is little more than a batch takes. So the thread repeats its offer as
+ * long as it is taken. An offer that ends within the first time was not taken, and messages should not wait longer than the second.
+ */
+#define GIVE_WAY_UNTAKEN_US 50u
+#define GIVE_WAY_REPEAT_US_MAX 5000u
+
 /* All zero at the start. Thread safety: none. */
 struct give_way {
 	uint64_t due_us;
@@ -23,7 +29,14 @@ static inline bool give_way_is_due(const struct give_way *way, uint64_t now_us)
 	return now_us >= way->due_us;
 }
 
-/* An offer was made at 'left_us', and the thread had its CPU back at 'back_us'. */
+/* Whether to offer the CPU again. The first offer was made at 'left_us', and the last one lasted from 'offered_us' to 'back_us'. */
+static inline bool give_way_goes_on(uint64_t left_us, uint64_t offered_us, uint64_t back_us)
+{
+	return back_us - offered_us > GIVE_WAY_UNTAKEN_US &&
+	       back_us - left_us < GIVE_WAY_REPEAT_US_MAX;
+}
+
+/* The first offer was made at 'left_us', and the thread had its CPU back at 'back_us'. */
 static inline void give_way_note(struct give_way *way, uint64_t left_us, uint64_t back_us)
 {
 	uint64_t away_us = back_us - left_us;

@@ -34,6 +34,25 @@ static void beside_a_busy_thread_a_move_keeps_its_floor(void)
 	CU_ASSERT(copied >= SECOND_US * 5 / 100 && copied < SECOND_US * 6 / 100);
 }
 
+/* Returns how long the thread stays away from a CPU that others want for 'wanted_us', in turns of 700 us. */
+static uint64_t stay_away(uint64_t wanted_us)
+{
+	uint64_t offered_us, back_us = 0;
+
+	do {
+		offered_us = back_us;
+		back_us += back_us < wanted_us ? 700 : 1;
+	} while (give_way_goes_on(0, offered_us, back_us));
+	return back_us;
+}
+
+static void an_offer_is_repeated_while_it_is_taken(void)
+{
+	CU_ASSERT_EQUAL(stay_away(0), 1);
+	CU_ASSERT_EQUAL(stay_away(2100), 2101);
+	CU_ASSERT_EQUAL(stay_away(SECOND_US), 5600);
+}
+
 static void a_stall_of_the_machine_earns_little(void)
 {
 	struct give_way way = { 0 };
@@ -47,6 +66,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_cpu_that_nobody_wants_is_the_moves),
 		UNIT_TEST(beside_a_busy_thread_a_move_keeps_its_floor),
+		UNIT_TEST(an_offer_is_repeated_while_it_is_taken),
 		UNIT_TEST(a_stall_of_the_machine_earns_little),
 		{ NULL, NULL },
 	};
