@@ -11,7 +11,7 @@
 #include "storage/mapping.h"
 #include "storage/resident_range.h"
 
-/* Bytes of slabs kept resident ahead of the cores, at least. */
+/* Bytes of slabs kept resident ahead of the cores: see struct resident_range. */
 #define SLABS_LEAD MAPPING_HUGE_PAGE_SIZE
 /* Slabs of the overdraft: 256 MiB, for the largest values of 16 owners at once. They take address space, and no memory until they are used. */
 #define OVERDRAFT_SLABS 4096u

@@ -14,7 +14,10 @@
 /* The lead is a share of what is used. A small page is made in microseconds, so little will do there. */
 #define SMALL_LEAD_MIN ((size_t)64 << 10)
 #define SMALL_LEAD_SHARE 8u
-#define HUGE_LEAD_SHARE 128u
+#define HUGE_LEAD_SHARE 512u
+/* In huge pages the lead also lasts for so many calls at the pace since the last one. */
+#define HUGE_LEAD_CALLS 4u
+#define HUGE_LEAD_DIVISOR_MAX 4u
 #define HUGE_LEAD_FACTOR_MAX 8u
 
 static void use_huge_pages(const struct resident_range *range)
@@ -43,9 +46,12 @@ void resident_range_init(struct resident_range *range, uint8_t *start, size_t si
 
 static size_t lead_at(const struct resident_range *range, size_t used)
 {
+	size_t by_pace = HUGE_LEAD_CALLS * (used - MIN(used, range->used));
+	size_t least = MAX(used / HUGE_LEAD_SHARE, range->lead / HUGE_LEAD_DIVISOR_MAX);
+
 	if (used < range->small_size)
 		return SMALL_LEAD_MIN + MIN(used / SMALL_LEAD_SHARE, range->lead);
-	return MIN(MAX(used / HUGE_LEAD_SHARE, range->lead), HUGE_LEAD_FACTOR_MAX * range->lead);
+	return MIN(MAX(by_pace, least), HUGE_LEAD_FACTOR_MAX * range->lead);
 }
 
 /* Of the page in which the first 'size' bytes end. */
@@ -62,6 +68,7 @@ bool resident_range_advance(struct resident_range *range, size_t used)
 	size_t first = range->resident;
 	size_t end = page_end(range, MIN(used + lead_at(range, used), first + STEP_SIZE_MAX));
 
+	range->used = used;
 	if (first >= end)
 		return false;
 	mapping_touch(range->start + first, end - first);

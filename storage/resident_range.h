@@ -10,7 +10,7 @@
 #include "storage/mapping.h"
 
 /* A worker that writes to a new page waits while the kernel clears it: milliseconds, when a hypervisor has to find a huge one. But what
- * is resident ahead is memory that holds nothing. So the lead grows with what is used, and the first pages may be small ones.
+ * is resident ahead is memory that holds nothing. So the lead grows with what is used and with how fast that grows, and the first pages may be small ones.
  *
  * Thread safety: one thread, the housekeeper; any may call resident_range_bytes().
  */
@@ -18,7 +18,8 @@ struct resident_range {
 	uint8_t *start;
 	size_t size;
 	size_t small_size; /* the first so many bytes are in small pages until all are resident */
-	size_t lead;       /* bytes ahead in huge pages, at least */
+	size_t lead;       /* bytes ahead in huge pages: from a quarter to 8 times this */
+	size_t used;       /* at the last advance */
 	size_t resident;   /* the first so many bytes are; naturally atomic */
 	bool is_reserved;  /* it lies in reserved huge pages; its owner sets this */
 };

@@ -108,6 +108,21 @@ static void a_range_that_shrinks_keeps_reserved_pages(void)
 	}
 }
 
+static void the_lead_follows_the_pace(void)
+{
+	struct resident_range range;
+	struct mapping mapping;
+
+	CU_ASSERT_EQUAL_FATAL(mapping_init(&mapping, 32 * MIB), 0);
+	resident_range_init(&range, mapping.start, 32 * MIB, 0, 2 * MIB);
+	for (size_t used = 0; used <= 5 * MIB; used += ITEM_SLAB_SIZE)
+		resident_range_advance(&range, used);
+	CU_ASSERT_EQUAL(resident_range_bytes(&range), 6 * MIB);
+	resident_range_advance(&range, 6 * MIB);
+	CU_ASSERT_EQUAL(resident_range_bytes(&range), 10 * MIB);
+	mapping_fini(&mapping);
+}
+
 /* Of 39 slabs the table borrows 6, its items take 8, and the next table would need 14. */
 static void open_cramped(struct fixture *fixture, enum eviction eviction)
 {
@@ -295,6 +310,7 @@ int main(void)
 		UNIT_TEST(slabs_that_are_set_aside_are_not_resident),
 		UNIT_TEST(a_debt_is_paid_slab_by_slab),
 		UNIT_TEST(a_range_that_shrinks_keeps_reserved_pages),
+		UNIT_TEST(the_lead_follows_the_pace),
 		UNIT_TEST(a_store_whose_table_cannot_grow_refuses_until_it_can),
 		UNIT_TEST(a_cache_whose_table_cannot_grow_evicts),
 		UNIT_TEST(a_cache_waits_for_the_entries_that_it_has_evicted),
