@@ -72,16 +72,21 @@ ARRIVAL_ROWS = {"first-move": Arrival(first_move, (0, 100)), "by-hand": Arrival(
 
 @contextlib.contextmanager
 def loaded(run: Run, build: pathlib.Path, arrival: Arrival, keys: int) -> Iterator[tuple[Pair, Load]]:
-    """Every key is read and compared when the block has ended."""
+    """Every key is read and compared when the block has ended. The generator would go on asking a dead node, so it ends before a failover,
+    and the items are counted instead."""
     options = [{"data.port.kind": "socket", "data.address": f"127.0.0.{11 + number}/8", "cluster.weight": weight, **run.node_options}
                for number, weight in enumerate(arrival.weights)]
     generator = [run.build / "godwit-bench", "--steps", "--quiet", "--verify", "--load", keys, "--value-size", VALUE_SIZE, "--server",
                  "127.0.0.11", "--mix", WITH_WRITES, "--take-turns", "--follow-map", *LIKE_LIBGODWIT]
-    with scratch() as folder, pair(build, folder, options, [()] * len(options), PARTITIONS) as nodes:
-        if len(options) > 2:
+    with scratch() as folder, pair(build, folder, options, [()] * len(options), PARTITIONS) as nodes, contextlib.ExitStack() as stack:
+        if arrival.cause is failover:
             nodes.share_out(2)
-        with stepped_load(generator, folder, keys) as load:
-            yield nodes, load
+        load = stack.enter_context(stepped_load(generator, folder, keys))
+        if arrival.cause is failover:
+            stack.close()
+        yield nodes, load
+        load.wrong += abs(keys - sum(each["items"] for name, node in nodes.nodes.items() for each in node.partitions()
+                                     if each["owner"] == name))
 
 
 def settled_cpu_ns(nodes: Pair) -> int:
@@ -97,13 +102,13 @@ def one_round(run: Run, build: pathlib.Path, arrival: Arrival) -> Figures:
     keys = KEYS // run.fewer_keys
     with loaded(run, build, arrival, keys) as (nodes, load):
         before_ns, start = settled_cpu_ns(nodes), time.monotonic()
-        load.tell(f"rate {arrival.rate}" if arrival.rate else "pause")
+        if arrival.rate:
+            load.tell(f"rate {arrival.rate}")
         share = arrival.cause(nodes)
         seconds = time.monotonic() - start
-        during = load.tell("pause")
+        p99_us = load.tell("pause")["latency_us"]["p99"] if arrival.rate else None
         key_ns = (settled_cpu_ns(nodes) - before_ns) / (share * keys)
-    return {"key_ns": key_ns, "seconds": seconds, "p99_us": during["latency_us"]["p99"] if arrival.rate else None,
-            "failed": load.failed, "wrong": load.wrong}
+    return {"key_ns": key_ns, "seconds": seconds, "p99_us": p99_us, "failed": load.failed, "wrong": load.wrong}
 
 
 def measure_row(run: Run, name: str) -> Figures:
