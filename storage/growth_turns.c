@@ -12,6 +12,7 @@ void growth_turns_count(struct growth_turns *turns, const struct shard *shard)
 	turns->building += index.is_building;
 	turns->due += index.has_two_tables && index.is_due;
 	turns->in_advance += index.has_two_tables && !index.is_due;
+	turns->has_waiting |= !index.has_two_tables && index.is_due && index.is_wanted;
 }
 
 /* An index that does not need its table yet also waits for those that do. */
@@ -29,6 +30,7 @@ bool growth_turns_housekeeping(struct growth_turns *turns, struct shard *shard)
 	bool has_worked;
 
 	index_hold_back(shard->index, !may_begin(turns, &before));
+	index_hurry(shard->index, turns->has_waiting && turns->due >= GROWTH_SECOND_TABLES_MAX);
 	has_worked = shard_housekeeping(shard);
 	if (!before.has_two_tables)
 		growth_turns_count(turns, shard);

@@ -20,12 +20,15 @@ struct growth_turns {
 	uint32_t building;
 	uint32_t due;
 	uint32_t in_advance;
+	bool has_waiting; /* an index needs a table that it has not begun */
 };
 
 /* A round begins with zeroed turns and counts every shard. */
 void growth_turns_count(struct growth_turns *turns, const struct shard *shard);
 
-/* Works like shard_housekeeping(), but the shard begins a table only within the limits above. */
+/* Works like shard_housekeeping(), but the shard begins a table only within the limits above. While an index waits for the end of a growth,
+ * no growth gives way to requests: that index would soon refuse new keys.
+ */
 bool growth_turns_housekeeping(struct growth_turns *turns, struct shard *shard);
 
 #endif

@@ -89,6 +89,7 @@ struct index {
 	uint32_t tables_made;
 	uint32_t table_count; /* that exist now */
 	bool is_held_back;
+	bool is_hurried;         /* naturally atomic */
 	uint64_t resident_bytes; /* naturally atomic */
 	char name[NAME_SIZE - 7];
 };
@@ -1103,6 +1104,8 @@ struct index_progress index_progress(const struct index *index)
 		index->unfinished || __atomic_load_n(&index->built, __ATOMIC_RELAXED);
 
 	return (struct index_progress){
+		.is_wanted = __atomic_load_n(&index->wanted, __ATOMIC_RELAXED) != 0 &&
+			     index->last_pause == 0,
 		.is_building = index->unfinished != NULL,
 		.has_two_tables = index->table_count > 1,
 		.is_due = index_entries(index) >= index_capacity(index) / 4 * 3 ||
@@ -1114,6 +1117,16 @@ struct index_progress index_progress(const struct index *index)
 void index_hold_back(struct index *index, bool is_held_back)
 {
 	index->is_held_back = is_held_back;
+}
+
+void index_hurry(struct index *index, bool is_hurried)
+{
+	__atomic_store_n(&index->is_hurried, is_hurried, __ATOMIC_RELAXED);
+}
+
+bool index_is_hurried(const struct index *index)
+{
+	return __atomic_load_n(&index->is_hurried, __ATOMIC_RELAXED);
 }
 
 void index_stats(const struct index *index, struct index_stats *stats)

@@ -203,6 +203,7 @@ bool index_housekeeping(struct index *index);
 
 /* This is how far an index has come on its way to a larger table. */
 struct index_progress {
+	bool is_wanted; /* the owner has asked for a table, and no attempt has failed */
 	bool is_building;
 	bool has_two_tables; /* from the start of the building until the old table is destroyed */
 	bool is_due; /* it will use the larger table as soon as that is built, or has begun to */
@@ -211,6 +212,10 @@ struct index_progress {
 /* The housekeeper calls these two. While an index is held back, index_housekeeping() begins no new table. */
 struct index_progress index_progress(const struct index *index);
 void index_hold_back(struct index *index, bool is_held_back);
+
+/* The housekeeper says that other indexes wait for the end of this one's growth, and the owner asks. */
+void index_hurry(struct index *index, bool is_hurried);
+bool index_is_hurried(const struct index *index);
 
 void index_stats(const struct index *index, struct index_stats *stats);
 

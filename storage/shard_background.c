@@ -62,7 +62,8 @@ static uint32_t grow(struct shard *shard, uint32_t work_max)
 		shard->growth.scan = (struct partition_scan){ 0 };
 		return 0;
 	}
-	if (work_max == SHARD_WORK_BUSY && ++shard->busy_slices % BUSY_SLICES_PER_GROWTH != 0)
+	if (work_max == SHARD_WORK_BUSY && !index_is_hurried(shard->index) &&
+	    ++shard->busy_slices % BUSY_SLICES_PER_GROWTH != 0)
 		return 0;
 	while (work < work_max && index_is_moving(shard->index))
 		work += shard_move_some(shard, work_max - work);

@@ -9,8 +9,10 @@
 
 /* A record that finds no memory waits so long for what is being freed or built. */
 #define APPLY_PATIENCE_MS 2000u
-/* Records wait so long for a larger index. One thread builds those of all workers, at about a gigabyte a second. */
-#define TABLE_PATIENCE_MS 60000u
+/* A batch waits so long for a larger index, and then goes into the present one. Its acknowledgement keeps the source from giving up while
+ * a very large table is built.
+ */
+#define TABLE_PATIENCE_MS 4000u
 /* So many bytes of a value count as one more record. */
 #define BYTES_PER_WORK 384u
 

@@ -119,6 +119,37 @@ test_a_target_counts_what_its_index_has_borrowed() {
 		"migration_records_received 0"
 }
 
+# worker_has NODE-NUMBER FIELD COMPARISON NUMBER
+worker_has() {
+	test "$(ctl a --admin "127.0.0.$1" -o json status | grep -oP "\"$2\": *\K[0-9]+" | head -n 1)" "$3" "$4"
+}
+
+# Doubling would take eight steps. The first invitation may cost one of its own.
+test_a_node_that_joins_builds_its_index_ahead() {
+	local members=(--set data.workers=1 --set storage.capacity=1 --set cluster.handover_ms=0)
+	net_create a
+	socket_node 1 "${members[@]}" --set cluster.bootstrap=on
+	wait_until $READY_S_MAX logged a/1 'cluster: member '
+	load 300k 32 --server 127.0.0.1
+	socket_node 2 "${members[@]}" --set cluster.join=127.0.0.1:7800
+	wait_until 60 worker_has 2 items -gt 140000
+	worker_has 2 index_capacity -eq 262143 || fail "the index has another size than its items need"
+	worker_has 2 index_grown -le 2 || fail "the index has grown step by step"
+}
+
+test_a_snapshot_is_loaded_into_one_table() {
+	local node=("${SOCKET[@]}" --set data.workers=1 --set storage.capacity=1 --set storage.snapshot="$WORK/snapshot")
+	net_create a
+	node_start a "${node[@]}"
+	load 150k 32 --server 127.0.0.1
+	node_stop a
+	node_start a "${node[@]}"
+	wait_until 30 worker_has 1 items -eq 150000
+	worker_has 1 index_capacity -eq 262143 || fail "the index has another size than its items need"
+	worker_has 1 index_grown -le 1 || fail "the index has grown step by step"
+	node_stop a
+}
+
 test_a_snapshot_that_is_too_large_names_the_limit() {
 	local node=("${SOCKET[@]}" --set storage.huge_pages=off --set storage.snapshot="$WORK/snapshot")
 	net_create a

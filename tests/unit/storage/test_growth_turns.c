@@ -93,6 +93,22 @@ static void unused_tables_keep_no_full_index_waiting(void)
 	close_shards(SHARDS);
 }
 
+static void busy_workers_hurry_while_an_index_waits_for_them(void)
+{
+	const uint32_t count = GROWTH_SECOND_TABLES_MAX + 1;
+	uint64_t capacity = open_shards(count, 4095);
+
+	CU_ASSERT_TRUE(fill(0, count, capacity * 9 / 10));
+	for (uint32_t round = 0; !index_is_moving(fixtures[0].shard->index); round++) {
+		run_round(count);
+		CU_ASSERT_FATAL(round < ROUNDS_MAX);
+	}
+	for (uint32_t turn = 0; turn < capacity / SHARD_WORK_BUSY; turn++)
+		shard_background(fixtures[0].shard, FIXTURE_NOW_MS, SHARD_WORK_BUSY);
+	CU_ASSERT_FALSE(index_is_moving(fixtures[0].shard->index));
+	close_shards(count);
+}
+
 /* Tables of this size take several rounds to build. */
 static void two_tables_are_built_at_a_time(void)
 {
@@ -137,6 +153,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(few_indexes_have_two_tables_at_once),
 		UNIT_TEST(unused_tables_keep_no_full_index_waiting),
+		UNIT_TEST(busy_workers_hurry_while_an_index_waits_for_them),
 		UNIT_TEST(two_tables_are_built_at_a_time),
 		UNIT_TEST(an_index_that_waits_for_its_turn_has_not_failed),
 		{ NULL, NULL },

@@ -153,15 +153,18 @@ static void *scan_for_ever(void *context)
 	return NULL;
 }
 
-/* On a busy host the thread that builds tables may get its CPU late. */
-static bool is_done(const struct fixture *fixture, uint64_t step)
+static uint64_t growths_of(const struct fixture *fixture)
 {
 	struct shard_stats stats;
 
-	if (step <= OWNER_STEPS)
-		return false;
 	shard_stats(fixture->shard, &stats);
-	return stats.index_grown >= GROWTHS || step > 100 * OWNER_STEPS;
+	return stats.index_grown;
+}
+
+/* On a busy host the thread that builds tables may get its CPU late. */
+static bool is_done(const struct fixture *fixture, uint64_t step)
+{
+	return step > OWNER_STEPS && (growths_of(fixture) > GROWTHS || step > 100 * OWNER_STEPS);
 }
 
 /* Overwrites everything, inserts and removes what is not permanent. */
@@ -180,6 +183,9 @@ static void write_for_a_while(struct world *world)
 			fixture_remove(fixture, number);
 		else
 			put(fixture, number, step);
+		if (step % 4096 == 0 &&
+		    growths_of(fixture) == GROWTHS) /* one more, which skips sizes */
+			shard_expect(fixture->shard, room_need_of(KEYS, KEYS));
 		if (step % 16 == 0) {
 			shard_background(fixture->shard, fixture->now_ms, FIXTURE_WORK_MAX);
 			rcu_quiescent_state();

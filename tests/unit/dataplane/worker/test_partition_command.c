@@ -155,6 +155,28 @@ static void batches_wait_for_idle_time_and_hand_overs_do_not(void)
 	scene_close(scene);
 }
 
+/* No housekeeper runs in take_turns(). */
+static void records_wait_for_an_announced_table_but_not_for_ever(void)
+{
+	struct scene *scene = scene_open();
+	struct core *core = scene->data.node.cores[0];
+	struct partition_command *first, *second, *other;
+
+	submit(scene, 0, PARTITION_BEGIN_IMPORT)->expected = room_need_of(100000, 100000);
+	first = submit(scene, 0, PARTITION_APPLY);
+	second = submit(scene, 0, PARTITION_APPLY);
+	other = submit(scene, 1, PARTITION_BEGIN_IMPORT);
+	take_turns(scene, true);
+	CU_ASSERT_TRUE(is_done(other) && !is_done(first));
+	CU_ASSERT_FALSE(partition_command_turn(core, true)); /* the worker may sleep */
+	core->now_ms += 4000;
+	take_turns(scene, true);
+	CU_ASSERT_TRUE(is_done(first) && first->is_ok && !is_done(second));
+	wait_for(scene, second);
+	CU_ASSERT_TRUE(second->is_ok);
+	scene_close(scene);
+}
+
 static void others_pass_one_that_waits_for_memory(void)
 {
 	struct scene *scene = scene_open();
@@ -317,6 +339,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(batches_wait_for_idle_time_and_hand_overs_do_not),
+		UNIT_TEST(records_wait_for_an_announced_table_but_not_for_ever),
 		UNIT_TEST(others_pass_one_that_waits_for_memory),
 		UNIT_TEST(many_may_wait_for_memory_at_once),
 		UNIT_TEST(one_that_waits_too_long_fails),
