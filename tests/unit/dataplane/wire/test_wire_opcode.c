@@ -29,7 +29,8 @@ static void plain_operations_agree_with_the_table(void)
 			plain++;
 		}
 	}
-	CU_ASSERT_EQUAL(plain, 7); /* GETs with four sets of flags, and SETs of three sizes */
+	/* These are GETs with four sets of flags, and SETs of three sizes with and without a ttl. */
+	CU_ASSERT_EQUAL(plain, 10);
 }
 
 int main(void)
