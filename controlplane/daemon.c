@@ -593,13 +593,11 @@ static void read_security(const void *context, struct security_facts *facts)
 		.now_s = (int64_t)(world_unix_ms(secrets->log->world) / 1000),
 	};
 	if (secrets->tls) {
-		const struct tls_validity validity =
-			tls_context_validity(secrets->tls, facts->now_s);
+		const struct tls_validity validity = tls_context_validity(secrets->tls);
 
 		facts->begin_s = validity.begin_s;
-		facts->expiry_s = validity.expiry_s;
-		facts->authority_expiry_s =
-			tls_context_authority_expiry_s(secrets->tls, facts->now_s);
+		facts->expiry_s = validity.path_expiry_s;
+		facts->authority_expiry_s = tls_context_authority_expiry_s(secrets->tls);
 	}
 	for (uint32_t kind = 0; kind < SECRET_KINDS; kind++)
 		facts->problems[kind] = secrets->problems[kind];
@@ -710,6 +708,15 @@ static void end_stand_in(struct daemon *daemon)
 	daemon->stand_in = NULL;
 }
 
+static uint64_t borrow_for_http(void *context, bool is_wanted)
+{
+	const struct daemon *daemon = context;
+
+	return dataplane_borrow(daemon->dataplane,
+				is_wanted ? admin_http_loan_size(daemon->options->node_memory_max)
+					  : 0);
+}
+
 static int start_admin(struct daemon *daemon, char *error)
 {
 	if (!options_serve_http(daemon->options))
@@ -728,6 +735,7 @@ static int start_admin(struct daemon *daemon, char *error)
 	admin_http_add_routes(daemon->admin, migration_routes, &daemon->steering);
 	admin_http_add_raw_routes(daemon->admin, key_routes, &daemon->steering);
 	admin_http_add_raw_routes(daemon->admin, node_history_routes, &daemon->watches.history);
+	admin_http_set_lender(daemon->admin, (struct admin_lender){ borrow_for_http, daemon });
 	admin_http_set_page(daemon->admin, status_page_reply);
 	return 0;
 }

@@ -134,7 +134,7 @@ static int read_tls(struct secrets_reload *reload, uint32_t ms_max, char *error)
 	result = tls_context_create(&context, &files, ms_max, error, CLUSTER_ERROR_SIZE);
 	if (result != 0)
 		return result;
-	validity = tls_context_validity(context, now_s);
+	validity = tls_context_validity(context);
 	if (validity.expiry_s <= now_s || validity.begin_s > now_s) {
 		snprintf(error, CLUSTER_ERROR_SIZE, "%s: %.200s: a certificate in it %s",
 			 files.certificate.option, files.certificate.path,
@@ -190,8 +190,11 @@ static const struct {
 static bool reload_kind(struct secrets_reload *reload, enum secret_kind kind, bool is_repetition)
 {
 	char error[CLUSTER_ERROR_SIZE] = "";
+	const uint64_t begin_ms = world_now_ms(reload->log->world);
 	bool is_done = kinds[kind].reload(reload, error) == 0;
 
+	reload->has_hung[kind] =
+		world_now_ms(reload->log->world) + 1 >= begin_ms + SECRET_FILE_RUNNING_MS;
 	if (!is_done && !(is_repetition && strcmp(error, reload->problems[kind]) == 0))
 		log_warning(reload->log, "secrets",
 			    "cannot use a file: the node keeps the keys, the token, the users and "
@@ -256,7 +259,8 @@ static bool is_worth_another_try(const struct secrets_reload *reload, enum secre
 	if (kind == SECRET_TLS && reload->tls_begin_s != 0)
 		return now_s_of(reload) >= reload->tls_begin_s;
 	return reload->problems[kind][0] &&
-	       (looks < FIRST_LOOKS || looks % LOOKS_BETWEEN_TRIES == 0);
+	       (looks < FIRST_LOOKS ||
+		(looks % LOOKS_BETWEEN_TRIES == 0 && !reload->has_hung[kind]));
 }
 
 void secrets_reload_look(struct secrets_reload *reload)

@@ -42,6 +42,7 @@ struct secrets_reload {
 	struct event *event;
 	char problems[SECRET_KINDS][CLUSTER_ERROR_SIZE]; /* why the last reading failed; or "" */
 	uint32_t looks[SECRET_KINDS]; /* since the files of that kind have changed */
+	bool has_hung[SECRET_KINDS];  /* the last reading; each such one leaves a thread behind */
 	int64_t tls_begin_s; /* when the certificate that was too early becomes valid; or 0 */
 };
 

@@ -576,8 +576,19 @@ static bool keep_house(void *context)
 		worked |= has_made;
 	}
 	long_buffers_account(&dp->long_buffers, dp->shared, dp->memory);
+	if (control_loan_settle(&dp->control_loan, dp->memory, dp->options.eviction == EVICTION_ON))
+		dataplane_wake(dp);
 	watch_slabs(dp);
 	return worked;
+}
+
+uint64_t dataplane_borrow(struct dataplane *dataplane, uint64_t wanted)
+{
+	struct control_loan *loan = &dataplane->control_loan;
+
+	if (__atomic_exchange_n(&loan->wanted, wanted, __ATOMIC_RELAXED) != wanted)
+		bell_ring(&dataplane->shared->housekeeper);
+	return RTE_MIN(wanted, __atomic_load_n(&loan->granted, __ATOMIC_RELAXED));
 }
 
 static void give_command(struct dataplane *dp, enum core_command command)

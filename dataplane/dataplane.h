@@ -197,6 +197,9 @@ void dataplane_refusals(const struct dataplane *dataplane, uint32_t kind,
 /* Does client_flushes_take() for all cores. */
 bool dataplane_take_flush(struct dataplane *dataplane, struct client_refusal *flush);
 
+/* Says how many bytes the control thread wants of the items' memory, and returns how many it may use now: see control_loan.h. */
+uint64_t dataplane_borrow(struct dataplane *dataplane, uint64_t wanted);
+
 /* What one worker did; a copy of naturally atomic counters, any thread. */
 struct worker_status {
 	uint64_t rests;       /* long sleeps, each in the place of many turns without a packet */

@@ -15,6 +15,7 @@
 #include "dataplane/core/core_state.h"
 #include "dataplane/core/long_buffers.h"
 #include "storage/grace_thread.h"
+#include "storage/control_loan.h"
 #include "storage/item_memory.h"
 #include "storage/reclaim.h"
 
@@ -39,6 +40,7 @@ struct dataplane {
 	uint64_t reading_serial;         /* of the thread's reading that the trial has seen last */
 	uint32_t port_restarts;          /* that have been reported */
 	struct item_memory *memory;
+	struct control_loan control_loan;
 	struct grace_period *period;
 	struct grace_thread *grace_thread;
 	struct reclaim *old_routes; /* the control thread's, as are those two: no worker looks at them */

@@ -20,6 +20,8 @@
 #define ACCEPTS_MAX 64u
 /* The kernel would otherwise keep megabytes for each client that does not read, and charge them to the node's control group. */
 #define UNSENT_SIZE_MAX (64 << 10)
+#define LOAN_SHARE 32u
+#define LOAN_SIZE_MAX (UINT64_C(128) << 20)
 
 /* An address at which the server listens. */
 struct door {
@@ -56,7 +58,7 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
 		admin_tls_accept(door->tls, fd);
 	else
 		http_server_adopt(door->http->server, fd, NULL);
-	if (++door->accepts % ACCEPTS_MAX == 0 &&
+	if (++door->accepts % (door->http->is_refusing ? LISTEN_BACKLOG : ACCEPTS_MAX) == 0 &&
 	    event_add(door->resume, &(struct timeval){ 0 }) == 0)
 		listener_guard_pause(&door->guard, true);
 }
@@ -196,6 +198,16 @@ int admin_http_listen_tls(struct admin_http *http, struct node_address address, 
 	return door->tls ? open_door(http, door, address, error, error_size) : -ENOMEM;
 }
 
+void admin_http_set_lender(struct admin_http *http, struct admin_lender lender)
+{
+	http_server_set_lender(http->server, lender);
+}
+
+uint64_t admin_http_loan_size(uint64_t memory_max)
+{
+	return MIN(memory_max / LOAN_SHARE, LOAN_SIZE_MAX);
+}
+
 void admin_http_set_users(struct admin_http *http, const struct users *users)
 {
 	http->router.users = users;
@@ -211,8 +223,12 @@ void admin_http_refuse(struct admin_http *http)
 {
 	if (!http || http->is_refusing)
 		return;
-	event_base_loop(http->base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
 	http->is_refusing = true;
+	for (struct door *door = http->doors; door < http->doors + DOOR_COUNT; door++) {
+		door->accepts = 0;
+		listener_guard_pause(&door->guard, false);
+	}
+	event_base_loop(http->base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
 	http_server_wind_down(http->server);
 	for (struct door *door = http->doors; door < http->doors + DOOR_COUNT; door++)
 		close_door(door);

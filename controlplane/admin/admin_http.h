@@ -63,6 +63,7 @@ struct admin_reply {
 	uint32_t header_count;
 	struct admin_reply_header headers[ADMIN_REPLY_HEADERS_MAX];
 	bool is_routine; /* an answer like any other, though an error to HTTP: not logged */
+	bool is_constant; /* 'text' only refers to bytes of the program, and takes no memory */
 	bool is_deferred;
 	/* For admin_reply_finish(); set by who made the reply. */
 	void (*finished)(struct admin_reply *reply);
@@ -158,6 +159,15 @@ int admin_http_reload_token(struct admin_http *http, char *error, size_t error_s
 /* From now on a request needs the token or one of 'users', which are borrowed until the next call. */
 struct users;
 void admin_http_set_users(struct admin_http *http, const struct users *users);
+
+/* Gives the server more memory while it is busy. 'borrow' is called often, and returns the bytes that may be used now. */
+struct admin_lender {
+	uint64_t (*borrow)(void *context, bool is_wanted);
+	void *context;
+};
+void admin_http_set_lender(struct admin_http *http, struct admin_lender lender);
+/* Returns how much to lend under that node.memory_max. */
+uint64_t admin_http_loan_size(uint64_t memory_max);
 
 /* Refuses new connections from here on, and ends those there are behind their next reply. Runs one turn
  * of the event loop, so that who has connected before is served. Accepts NULL.

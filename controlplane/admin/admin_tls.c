@@ -4,11 +4,19 @@
 
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/param.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "dataplane/front/front_refusal.h"
 
 #define EVENTS_MAX 32
+/* Unfinished handshakes may have so many descriptors, and a quarter of all. */
+#define PENDING_MAX 4096u
+#define HOST_BUCKETS 4096u
+/* So often a connection goes first although its host is not known for probes: if the host has no other one in line, and if it has. */
+#define LONE_PASS_MS 20u
+#define CROWDED_PASS_MS 200u
 
 struct prober {
 	struct node_address host;
@@ -23,7 +31,9 @@ struct admin_tls {
 	admin_tls_adopt *adopt;
 	void *owner;
 	const struct log *log;
-	uint32_t lost; /* is written by the thread, and never read */
+	uint32_t pending; /* atomic, since the thread lowers it for an arrival that it loses */
+	uint16_t pending_by_host[HOST_BUCKETS];
+	uint64_t lone_pass_ms, crowded_pass_ms; /* the next ones */
 	uint64_t errors;
 	uint64_t probes;
 	struct prober probers[ADMIN_TLS_PROBERS_MAX];
@@ -58,14 +68,60 @@ void admin_tls_note_prober(struct admin_tls *tls, struct node_address client)
 	*prober = (struct prober){ client, ADMIN_TLS_URGENT_MAX, ++tls->probes };
 }
 
+static uint16_t *pending_of(struct admin_tls *tls, struct node_address client)
+{
+	uint32_t hash = 0;
+
+	for (size_t i = 0; i < sizeof(client.ip); i++)
+		hash = hash * 257 + ((const uint8_t *)client.ip)[i];
+	return &tls->pending_by_host[hash % HOST_BUCKETS];
+}
+
+/* A first probe is alone among the many connections of a storm's hosts, or comes after their burst. */
+static bool may_go_first(struct admin_tls *tls, struct node_address client)
+{
+	struct prober *prober = find_prober(tls, client);
+	const bool is_lone = *pending_of(tls, client) == 0;
+	uint64_t *pass_ms = is_lone ? &tls->lone_pass_ms : &tls->crowded_pass_ms;
+	const uint64_t now_ms = world_now_ms(tls->log->world);
+
+	if (prober && prober->urgent_left > 0) {
+		prober->urgent_left--;
+		return true;
+	}
+	if (now_ms < *pass_ms)
+		return false;
+	*pass_ms = now_ms + (is_lone ? LONE_PASS_MS : CROWDED_PASS_MS);
+	return true;
+}
+
+static bool is_line_full(const struct admin_tls *tls)
+{
+	struct rlimit files = { RLIM_INFINITY, RLIM_INFINITY };
+
+	getrlimit(RLIMIT_NOFILE, &files);
+	return __atomic_load_n(&tls->pending, __ATOMIC_RELAXED) >=
+	       MIN(files.rlim_cur / 4, PENDING_MAX);
+}
+
+static void count_failure(struct admin_tls *tls, struct node_address client, const char *reason)
+{
+	char text[FRONT_CLIENT_TEXT_SIZE];
+
+	tls->errors++;
+	log_warning(tls->log, "admin", "a TLS handshake has failed", "reason=\"%s\" client=%s",
+		    reason, front_client_text(client, text));
+}
+
 void admin_tls_accept(struct admin_tls *tls, int fd)
 {
 	const struct node_address client = front_client_at(fd);
-	struct prober *prober = find_prober(tls, client);
-	const bool is_urgent = prober && prober->urgent_left > 0;
-	struct front_arrival *arrival = malloc(sizeof(*arrival));
+	const bool is_urgent = may_go_first(tls, client);
+	struct front_arrival *arrival =
+		is_urgent || !is_line_full(tls) ? malloc(sizeof(*arrival)) : NULL;
 
 	if (!arrival) {
+		count_failure(tls, client, "too many wait for theirs");
 		close(fd);
 		return;
 	}
@@ -74,10 +130,12 @@ void admin_tls_accept(struct admin_tls *tls, int fd)
 					   .epoll = tls->epoll,
 					   .event = (uintptr_t)arrival,
 					   .is_urgent = is_urgent };
-	if (!front_handshakes_begin(tls->handshakes, arrival))
+	if (!front_handshakes_begin(tls->handshakes, arrival)) {
 		front_arrival_destroy(arrival);
-	else if (is_urgent)
-		prober->urgent_left--;
+		return;
+	}
+	__atomic_add_fetch(&tls->pending, 1, __ATOMIC_RELAXED);
+	++*pending_of(tls, client);
 }
 
 /* NULL: no handshake has ended. */
@@ -90,13 +148,14 @@ static struct front_arrival *take_arrival(struct admin_tls *tls)
 		return NULL;
 	arrival = (struct front_arrival *)(uintptr_t)event.data.u64;
 	epoll_ctl(tls->epoll, EPOLL_CTL_DEL, arrival->fd, NULL);
+	__atomic_sub_fetch(&tls->pending, 1, __ATOMIC_RELAXED);
+	--*pending_of(tls, arrival->client);
 	return arrival;
 }
 
 static void on_arrivals(evutil_socket_t fd, short events, void *context)
 {
 	struct admin_tls *tls = context;
-	char client[FRONT_CLIENT_TEXT_SIZE];
 	struct front_arrival *arrival;
 
 	(void)fd, (void)events;
@@ -106,12 +165,8 @@ static void on_arrivals(evutil_socket_t fd, short events, void *context)
 			free(arrival);
 			continue;
 		}
-		if (arrival->failure) {
-			tls->errors++;
-			log_warning(tls->log, "admin", "a TLS handshake has failed",
-				    "reason=\"%s\" client=%s", arrival->failure,
-				    front_client_text(arrival->client, client));
-		}
+		if (arrival->failure)
+			count_failure(tls, arrival->client, arrival->failure);
 		front_arrival_destroy(arrival);
 	}
 }
@@ -131,7 +186,7 @@ struct admin_tls *admin_tls_create(struct event_base *base, SSL_CTX *context,
 	if (tls->epoll >= 0)
 		tls->event = event_new(base, tls->epoll, EV_READ | EV_PERSIST, on_arrivals, tls);
 	if (tls->event && event_add(tls->event, NULL) == 0 &&
-	    front_handshakes_create(&tls->handshakes, context, &limits, &tls->lost) == 0)
+	    front_handshakes_create(&tls->handshakes, context, &limits, &tls->pending) == 0)
 		return tls;
 	admin_tls_destroy(tls);
 	return NULL;

@@ -9,6 +9,7 @@
 /* memory_plan.c counts the small pool as a part of the program, and reserves four values. The fourth is for the moment of a copy. */
 #define SMALL_POOL_SIZE (UINT64_C(4) << 20)
 #define LARGE_POOL_VALUES 3u
+#define SMALL_VALUE_SIZE_MAX (128u << 10)
 #define UNLIMITED_POOL_SIZE (UINT64_C(64) << 20)
 #define UNLIMITED_POOL_VALUES 32u
 /* A connection without an admitted request ages so many times faster. */
@@ -21,14 +22,27 @@ struct http_limits http_limits_of(uint64_t body_size_max, uint64_t extra_size, b
 		is_limited ? LARGE_POOL_VALUES * body_size_max
 			   : MAX(UNLIMITED_POOL_VALUES * body_size_max, UNLIMITED_POOL_SIZE);
 
-	return (struct http_limits){ small + extra_size / 2, large + extra_size / 2 };
+	return (struct http_limits){ small + extra_size / 2, large + extra_size / 2,
+				     SMALL_VALUE_SIZE_MAX };
 }
 
 void http_memory_init(struct http_memory *memory, struct http_limits limits)
 {
-	*memory = (struct http_memory){ .limits = limits };
+	*memory = (struct http_memory){ .limits = limits, .own_limits = limits };
 	TAILQ_INIT(&memory->all);
 	TAILQ_INIT(&memory->line);
+}
+
+void http_memory_set_loan(struct http_memory *memory, uint64_t size)
+{
+	memory->limits.small_size_max = memory->own_limits.small_size_max + size / 2;
+	memory->limits.large_size_max = memory->own_limits.large_size_max + size / 2;
+}
+
+bool http_memory_wants_loan(const struct http_memory *memory)
+{
+	return memory->small_size > memory->own_limits.small_size_max / 2 ||
+	       memory->large_size > memory->own_limits.large_size_max / 2;
 }
 
 void http_memory_join(struct http_memory *memory, struct http_share *share)
@@ -55,10 +69,12 @@ void http_memory_set_small(struct http_memory *memory, struct http_share *share,
 	share->standing = standing;
 }
 
-void http_memory_ask(struct http_memory *memory, struct http_share *share, uint64_t size)
+void http_memory_ask(struct http_memory *memory, struct http_share *share, uint64_t size,
+		     uint64_t now_ms)
 {
 	assert(size > 0 && share->large_size == 0 && share->wanted_size == 0);
 	share->wanted_size = size;
+	share->asked_ms = now_ms;
 	TAILQ_INSERT_TAIL(&memory->line, share, in_line);
 }
 
@@ -92,9 +108,10 @@ void http_memory_release(struct http_memory *memory, struct http_share *share)
 void http_memory_hold_reply(struct http_memory *memory, struct http_share *share, uint64_t size)
 {
 	const bool has_room =
-		share->large_size > 0 || memory->large_size <= memory->limits.large_size_max;
+		share->large_size > 0 ||
+		(TAILQ_EMPTY(&memory->line) && memory->large_size <= memory->limits.large_size_max);
 
-	set_large(memory, share, size > HTTP_SMALL_SIZE && has_room ? size : 0);
+	set_large(memory, share, size > memory->limits.small_value_size_max && has_room ? size : 0);
 }
 
 struct http_share *http_memory_find_excess(const struct http_memory *memory, uint64_t now_ms)
@@ -119,6 +136,9 @@ struct http_share *http_memory_find_excess(const struct http_memory *memory, uin
 bool http_memory_is_in_the_way(const struct http_memory *memory, const struct http_share *share,
 			       uint64_t now_ms)
 {
-	return !TAILQ_EMPTY(&memory->line) && share->large_size > 0 &&
-	       share->standing != HTTP_WORKING && now_ms >= share->progress_ms + HTTP_STALL_MS;
+	const struct http_share *first = TAILQ_FIRST(&memory->line);
+	const bool is_crowded = first && now_ms >= first->asked_ms + HTTP_STALL_MS;
+
+	return first && share->large_size > 0 && share->standing != HTTP_WORKING &&
+	       now_ms >= share->progress_ms + (is_crowded ? HTTP_CROWDED_STALL_MS : HTTP_STALL_MS);
 }

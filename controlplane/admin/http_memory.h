@@ -9,18 +9,20 @@
 
 /* There are two pools, so that large values never take what a probe or a small request needs.
  *
- *   small: connections, TLS, heads, and bodies and replies up to HTTP_SMALL_SIZE. Nobody waits for it. When it is overdrawn, the
- *          connection that has held most for longest without progress gives way.
+ *   small: connections, TLS, heads, what waits in their sockets, and small bodies and replies. Nobody waits for it. When it is overdrawn,
+ *          the connection that has held most for longest without progress gives way.
  *   large: the other bodies and replies. Each is reserved whole, in the order of asking, so no two halves wait for each other. While
- *          somebody waits, a holder gives way if it has made no progress for HTTP_STALL_MS.
+ *          somebody waits, a holder gives way if it has made no progress for HTTP_STALL_MS. Once the first has waited that long,
+ *          HTTP_CROWDED_STALL_MS is enough.
  */
-#define HTTP_SMALL_SIZE (16u << 10)
 #define HTTP_STALL_MS 2000u
+#define HTTP_CROWDED_STALL_MS 250u
 
 /* In bytes. */
 struct http_limits {
 	uint64_t small_size_max;
 	uint64_t large_size_max;
+	uint64_t small_value_size_max; /* of one body or reply in the small pool */
 };
 
 /* Returns the limits of a node with that admin.extra_memory, which has a node.memory_max or not. */
@@ -38,6 +40,7 @@ struct http_share {
 	uint64_t small_size;
 	uint64_t large_size;
 	uint64_t wanted_size; /* 0: it does not wait */
+	uint64_t asked_ms;
 	enum http_standing standing;
 	TAILQ_ENTRY(http_share) among_all;
 	TAILQ_ENTRY(http_share) in_line;
@@ -45,7 +48,8 @@ struct http_share {
 
 /* It must not move. Thread safety: one thread at a time. */
 struct http_memory {
-	struct http_limits limits;
+	struct http_limits limits; /* with the loan */
+	struct http_limits own_limits;
 	uint64_t small_size;
 	uint64_t working_size; /* the part of that which cannot give way */
 	uint64_t large_size;
@@ -54,6 +58,11 @@ struct http_memory {
 };
 
 void http_memory_init(struct http_memory *memory, struct http_limits limits);
+/* Each pool gets half of a loan. */
+void http_memory_set_loan(struct http_memory *memory, uint64_t size);
+/* A loan takes a moment, so it is wanted when half of a pool is used. */
+bool http_memory_wants_loan(const struct http_memory *memory);
+
 /* 'share' is all zeros, but for its time. */
 void http_memory_join(struct http_memory *memory, struct http_share *share);
 void http_memory_leave(struct http_memory *memory, struct http_share *share);
@@ -62,13 +71,14 @@ void http_memory_set_small(struct http_memory *memory, struct http_share *share,
 			   enum http_standing standing);
 
 /* Puts a share that holds nothing of the large pool in line. */
-void http_memory_ask(struct http_memory *memory, struct http_share *share, uint64_t size);
+void http_memory_ask(struct http_memory *memory, struct http_share *share, uint64_t size,
+		     uint64_t now_ms);
 /* Serves the first in line, and returns it. NULL: nobody waits, or there is no room. */
 struct http_share *http_memory_grant(struct http_memory *memory, uint64_t now_ms);
 /* Gives back what the share holds of the large pool, or its place in line. */
 void http_memory_release(struct http_memory *memory, struct http_share *share);
-/* Does the same, and then counts a reply that exists already. One reply may overdraw the large pool. If 'large_size' is 0 afterwards, the
- * caller counts the reply as small.
+/* Does the same, and then counts a reply that exists already. One reply may overdraw the large pool, but none passes the line. If
+ * 'large_size' is 0 afterwards, the caller counts the reply as small.
  */
 void http_memory_hold_reply(struct http_memory *memory, struct http_share *share, uint64_t size);
 

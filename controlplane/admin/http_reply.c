@@ -82,7 +82,7 @@ void http_reply_log(const struct admin_reply *reply, const struct http_request *
 {
 	const struct admin_call *call = &request->call;
 	const char *user = verdict->user[0] ? verdict->user : "-";
-	const int status = status_of(reply);
+	const int status = reply->is_deferred ? 0 : status_of(reply);
 	char text[FRONT_CLIENT_TEXT_SIZE];
 
 	if (verdict->is_command && call->body && status / 100 != 4)

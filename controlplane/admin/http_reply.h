@@ -10,7 +10,7 @@
 bool http_reply_write(struct admin_reply *reply, const struct http_request *request, bool is_last,
 		      struct evbuffer *output);
 
-/* Logs the reply if it refuses the request, or answers a command. */
+/* Logs the reply if it refuses the request, or answers a command. A command whose reply is deferred is logged with status 0. */
 void http_reply_log(const struct admin_reply *reply, const struct http_request *request,
 		    const struct admin_verdict *verdict, struct node_address client,
 		    const struct log *log);

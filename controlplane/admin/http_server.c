@@ -5,9 +5,11 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <linux/sockios.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -19,6 +21,15 @@
 #define EVENTS_MAX 256
 #define LOOK_MS 250
 #define TIMEOUT_MS (ADMIN_TIMEOUT_S * UINT64_C(1000))
+/* The rest of a refused request is discarded until it pauses for so long, and for so long at most. */
+#define DISCARD_PAUSE_MS 500u
+#define DISCARD_MS_MAX 60000u
+/* A pipeline that gets 503 while values wait for memory rests, and each look lets only a few go on. Otherwise its refused requests would
+ * take all places of the handlers.
+ */
+#define REST_MS 1000u
+#define WAKES_MAX 16u
+#define LOAN_KEPT_MS 10000u
 /* Bytes of one read, and of one write. */
 #define INPUT_SIZE (16u << 10)
 #define WRITE_SIZE_MAX (128u << 10)
@@ -28,7 +39,7 @@
 #define OVERHEAD_SIZE 1024u
 #define CONTINUE "HTTP/1.1 100 Continue\r\n\r\n"
 
-enum state { HEAD, BODY, WAITING, WORKING, SENDING, LINGERING, CLOSED };
+enum state { HEAD, BODY, WAITING, WORKING, SENDING, DISCARDING, LINGERING, CLOSED };
 
 struct connection {
 	struct admin_reply reply; /* first, so that it leads to the connection */
@@ -41,6 +52,8 @@ struct connection {
 	bool is_ready; /* it is in the line */
 	bool is_in_handler;
 	bool is_admitted;
+	bool is_broken_off; /* the rest of its request may still come */
+	bool is_resting;
 	bool is_last; /* it ends behind this reply */
 	TAILQ_ENTRY(connection) in_line;
 	uint64_t deadline_ms;
@@ -50,7 +63,8 @@ struct connection {
 	struct http_request request;
 	struct admin_verdict verdict;
 	struct evbuffer *output;
-	size_t reply_size; /* its memory is freed only with its last byte */
+	size_t reply_size;  /* its memory is freed only with its last byte */
+	size_t socket_size; /* unread and unsent bytes in the kernel, when it last had to wait */
 };
 
 struct http_server {
@@ -58,10 +72,12 @@ struct http_server {
 	int epoll;
 	struct event *news; /* of the epoll */
 	struct event *turn;
-	struct event *look; /* at the deadlines; runs while there are connections */
+	struct event *look; /* at the deadlines; runs while there are connections or a loan */
 	TAILQ_HEAD(, connection) ready;
 	struct http_memory memory;
 	struct http_counts counts;
+	struct admin_lender lender;
+	uint64_t loan_until_ms; /* 0: none is wanted */
 	bool is_winding_down;
 };
 
@@ -161,7 +177,7 @@ static bool transmit(struct connection *connection)
 
 	if (left == 0)
 		return true;
-	bytes = evbuffer_pullup(output, (ssize_t)MIN(left, HTTP_SMALL_SIZE));
+	bytes = evbuffer_pullup(output, (ssize_t)MIN(left, INPUT_SIZE));
 	size = MIN(evbuffer_get_contiguous_space(output), WRITE_SIZE_MAX);
 	if (bytes)
 		sent = connection->tls
@@ -182,18 +198,42 @@ static bool transmit(struct connection *connection)
 /* To close a socket with unread input resets it, and a client that is still sending would lose its reply. So the last reply is followed
  * by lingering, which throws the input away.
  */
-static void end_reply(struct connection *connection)
+static void linger(struct connection *connection)
 {
-	http_memory_release(&connection->server->memory, &connection->share);
-	connection->reply_size = 0;
-	connection->is_admitted = false;
-	enter(connection, connection->is_last ? LINGERING : HEAD);
-	if (!connection->is_last)
-		return;
-	drop_input(connection);
+	enter(connection, LINGERING);
 	tls_stream_destroy(connection->tls);
 	connection->tls = NULL;
 	shutdown(connection->fd, SHUT_WR);
+}
+
+/* Some clients do not read their reply if the connection ends while they still send. */
+static void end_reply(struct connection *connection)
+{
+	http_memory_release(&connection->server->memory, &connection->share);
+	connection->reply_size = connection->socket_size = 0;
+	connection->is_admitted = false;
+	if (!connection->is_last) {
+		enter(connection, HEAD);
+		return;
+	}
+	drop_input(connection);
+	if (!connection->is_broken_off) {
+		linger(connection);
+		return;
+	}
+	enter(connection, DISCARDING);
+	connection->deadline_ms = connection->share.progress_ms + DISCARD_PAUSE_MS;
+}
+
+static void discard_input(struct connection *connection)
+{
+	if (!receive(connection))
+		return;
+	drop_input(connection);
+	make_ready(connection);
+	if (connection->state == DISCARDING)
+		connection->deadline_ms = MIN(now_ms_of(connection->server) + DISCARD_PAUSE_MS,
+					      connection->share.progress_ms + DISCARD_MS_MAX);
 }
 
 static void begin_reply(struct connection *connection)
@@ -201,9 +241,12 @@ static void begin_reply(struct connection *connection)
 	struct http_server *server = connection->server;
 	struct http_request *request = &connection->request;
 	struct admin_reply *reply = &connection->reply;
+	const bool is_constant = reply->is_constant;
 	bool is_written;
 
 	server->counts.auth_errors += reply->status == 401;
+	connection->is_resting =
+		reply->status == 503 && connection->input && !TAILQ_EMPTY(&server->memory.line);
 	server->counts.denied += reply->status == 403;
 	http_reply_log(reply, request, &connection->verdict, connection->client,
 		       server->options.log);
@@ -212,7 +255,7 @@ static void begin_reply(struct connection *connection)
 	http_request_fini(request);
 	http_request_init(request);
 	connection->verdict = (struct admin_verdict){ 0 };
-	connection->reply_size = evbuffer_get_length(connection->output);
+	connection->reply_size = is_constant ? INPUT_SIZE : evbuffer_get_length(connection->output);
 	http_memory_hold_reply(&server->memory, &connection->share, connection->reply_size);
 	enter(connection, is_written ? SENDING : CLOSED);
 	if (is_written && transmit(connection))
@@ -223,7 +266,7 @@ static void begin_reply(struct connection *connection)
 static void break_off(struct connection *connection)
 {
 	http_request_drop_body(&connection->request);
-	connection->is_last = true;
+	connection->is_last = connection->is_broken_off = true;
 	begin_reply(connection);
 }
 
@@ -285,20 +328,26 @@ static void judge_head(struct connection *connection)
 	} else {
 		if (has_body && request->awaits_continue)
 			evbuffer_add(connection->output, CONTINUE, strlen(CONTINUE));
-		read_body(connection, MIN(body_size_max_of(connection), HTTP_SMALL_SIZE));
+		read_body(connection, MIN(body_size_max_of(connection), INPUT_SIZE));
 	}
 }
 
-/* A body asks for the large pool only when its first part has come, so a client that just announces one takes nothing of it. */
+/* A body gets its room only when its first part has come, so a client that just announces one takes little. Chunks begin as a small body. */
 static void enlarge_body(struct connection *connection)
 {
-	if (connection->request.call.body_size > connection->verdict.body_size_max) {
+	const struct http_request *request = &connection->request;
+	struct http_memory *memory = &connection->server->memory;
+	const uint64_t small_size = memory->limits.small_value_size_max;
+	const uint64_t size = body_size_max_of(connection);
+
+	if (request->call.body_size > connection->verdict.body_size_max) {
 		refuse_for_size(connection);
-		return;
+	} else if (request->announced_size <= small_size && request->call.body_size <= small_size) {
+		read_body(connection, MIN(size, small_size));
+	} else {
+		http_memory_ask(memory, &connection->share, size, now_ms_of(connection->server));
+		enter(connection, WAITING);
 	}
-	http_memory_ask(&connection->server->memory, &connection->share,
-			body_size_max_of(connection));
-	enter(connection, WAITING);
 }
 
 /* A handler that defers its reply has copied a large body, so the body's share of the pool stays until the reply. */
@@ -318,6 +367,9 @@ static void call_handler(struct connection *connection)
 		http_request_drop_body(&connection->request);
 	if (!connection->reply.is_deferred)
 		begin_reply(connection);
+	else
+		http_reply_log(&connection->reply, &connection->request, &connection->verdict,
+			       connection->client, server->options.log);
 }
 
 /* Only the first byte of a head moves its deadline, so a head cannot trickle for ever. */
@@ -370,7 +422,7 @@ static void take_step(struct connection *connection)
 	switch (connection->state) {
 	case HEAD:
 	case BODY:
-		if (transmit(connection))
+		if (!connection->is_resting && transmit(connection))
 			take_input(connection);
 		break;
 	case WAITING:
@@ -381,10 +433,9 @@ static void take_step(struct connection *connection)
 		if (transmit(connection))
 			end_reply(connection);
 		break;
+	case DISCARDING:
 	case LINGERING:
-		if (receive(connection))
-			make_ready(connection);
-		drop_input(connection);
+		discard_input(connection);
 		break;
 	case WORKING:
 	case CLOSED:
@@ -419,12 +470,28 @@ static void close_connection(struct http_server *server, struct connection *conn
 		free_connection(connection);
 }
 
+/* The node's control group pays for these bytes. A handler's time is short and limited, so its connection is not charged for a pipeline. */
+static size_t measure_socket(const struct connection *connection)
+{
+	int unread = 0, unsent = 0;
+
+	if (connection->state == WORKING)
+		return 0;
+	if (connection->state == WAITING || connection->state == SENDING || connection->is_resting)
+		ioctl(connection->fd, SIOCINQ, &unread);
+	ioctl(connection->fd, SIOCOUTQNSD, &unsent);
+	return (size_t)unread + (size_t)unsent;
+}
+
 static void count_memory(struct connection *connection)
 {
 	enum http_standing standing = connection->is_admitted ? HTTP_ADMITTED : HTTP_UNKNOWN;
 	size_t size = sizeof(*connection) + OVERHEAD_SIZE + connection->input_size +
 		      http_request_head_memory(&connection->request);
 
+	if (!connection->is_ready)
+		connection->socket_size = measure_socket(connection);
+	size += connection->socket_size;
 	if (connection->tls)
 		size += tls_stream_shrink(connection->tls);
 	if (connection->share.large_size == 0)
@@ -449,6 +516,10 @@ static void give_way(struct http_server *server, struct connection *connection)
 		    "option=admin.extra_memory client=%s bytes=%" PRIu64,
 		    front_client_text(connection->client, client),
 		    connection->share.small_size + connection->share.large_size);
+	/* After an orderly close, the kernel would keep what is unsent. */
+	if (measure_socket(connection) > 0)
+		setsockopt(connection->fd, SOL_SOCKET, SO_LINGER, &(struct linger){ .l_onoff = 1 },
+			   sizeof(struct linger));
 	close_connection(server, connection);
 }
 
@@ -459,10 +530,25 @@ static void grant_memory(struct http_server *server)
 		make_ready(connection_of(next));
 }
 
+static void adjust_loan(struct http_server *server)
+{
+	const struct admin_lender *lender = &server->lender;
+
+	if (!lender->borrow)
+		return;
+	if (http_memory_wants_loan(&server->memory))
+		server->loan_until_ms = now_ms_of(server) + LOAN_KEPT_MS;
+	else if (server->loan_until_ms <= now_ms_of(server))
+		server->loan_until_ms = 0;
+	http_memory_set_loan(&server->memory,
+			     lender->borrow(lender->context, server->loan_until_ms != 0));
+}
+
 static void share_memory_out(struct http_server *server)
 {
 	struct http_share *excess;
 
+	adjust_loan(server);
 	while ((excess = http_memory_find_excess(&server->memory, now_ms_of(server))))
 		give_way(server, connection_of(excess));
 	grant_memory(server);
@@ -503,11 +589,12 @@ int admin_reply_reserve(struct admin_reply *reply, size_t size)
 	struct connection *connection = (struct connection *)reply;
 	struct http_server *server = reply->finished == on_finished ? connection->server : NULL;
 
-	if (!server || size <= HTTP_SMALL_SIZE || connection->share.large_size > 0)
+	if (!server || size <= server->memory.limits.small_value_size_max ||
+	    connection->share.large_size > 0)
 		return 0;
 	if (connection->share.wanted_size > 0)
 		return -EAGAIN;
-	http_memory_ask(&server->memory, &connection->share, size);
+	http_memory_ask(&server->memory, &connection->share, size, now_ms_of(server));
 	grant_memory(server);
 	plan_turn(server);
 	if (connection->share.large_size > 0)
@@ -557,28 +644,43 @@ static void end_if_late(struct http_server *server, struct connection *connectio
 {
 	const bool is_late = connection->state != WORKING && now_ms >= connection->deadline_ms;
 
-	if (is_late && connection->state != WAITING)
+	if (connection->socket_size > 0)
+		count_memory(connection);
+	if (is_late && connection->state == DISCARDING)
+		linger(connection);
+	else if (is_late && connection->state != WAITING)
 		close_connection(server, connection);
 	else if (is_late || http_memory_is_in_the_way(&server->memory, &connection->share, now_ms))
 		give_way(server, connection);
+}
+
+static bool end_rest(struct connection *connection, uint64_t now_ms)
+{
+	if (!connection->is_resting || now_ms < connection->share.progress_ms + REST_MS)
+		return false;
+	connection->is_resting = false;
+	make_ready(connection);
+	return true;
 }
 
 static void on_look(evutil_socket_t fd, short events, void *context)
 {
 	struct http_server *server = context;
 	const uint64_t now_ms = now_ms_of(server);
+	uint32_t wakes = 0;
 
 	/* A connection may only have waited for this thread. */
 	on_turn(fd, events, server);
 	for (struct http_share *share = TAILQ_FIRST(&server->memory.all), *next; share;
 	     share = next) {
 		next = TAILQ_NEXT(share, among_all);
+		wakes += wakes < WAKES_MAX && end_rest(connection_of(share), now_ms);
 		end_if_late(server, connection_of(share), now_ms);
 	}
-	grant_memory(server);
+	share_memory_out(server);
 	if (!TAILQ_EMPTY(&server->ready))
 		plan_turn(server);
-	if (TAILQ_EMPTY(&server->memory.all))
+	if (TAILQ_EMPTY(&server->memory.all) && server->loan_until_ms == 0)
 		event_del(server->look);
 }
 
@@ -654,6 +756,11 @@ void http_server_destroy(struct http_server *server)
 	free(server);
 }
 
+void http_server_set_lender(struct http_server *server, struct admin_lender lender)
+{
+	server->lender = lender;
+}
+
 void http_server_wind_down(struct http_server *server)
 {
 	server->is_winding_down = true;
@@ -666,7 +773,7 @@ bool http_server_is_busy(const struct http_server *server)
 	TAILQ_FOREACH (share, &server->memory.all, among_all) {
 		const struct connection *connection = connection_of(share);
 
-		if (connection->state < LINGERING &&
+		if (connection->state <= SENDING &&
 		    (connection->is_ready || connection->state >= WAITING))
 			return true;
 	}

@@ -9,7 +9,7 @@
 /*                       WAITING (for the large pool)
  *                         ^ |
  *                         | v
- *      HEAD --admitted--> BODY --> WORKING --> SENDING --> HEAD, or LINGERING until the client closes
+ *      HEAD --admitted--> BODY --> WORKING --> SENDING --> HEAD, or DISCARDING --> LINGERING
  *        |                 |                      ^
  *        +-----refused-----+----------------------+
  *
@@ -46,6 +46,8 @@ void http_server_destroy(struct http_server *server);
 
 /* Takes a connected socket, and its stream unless that is NULL. */
 void http_server_adopt(struct http_server *server, int fd, struct tls_stream *tls);
+
+void http_server_set_lender(struct http_server *server, struct admin_lender lender);
 
 /* From now on each connection ends behind its next reply. */
 void http_server_wind_down(struct http_server *server);

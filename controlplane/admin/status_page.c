@@ -11,6 +11,7 @@ void status_page_reply(struct admin_reply *reply)
 		admin_reply_error(reply, 500, "out of memory");
 		return;
 	}
+	reply->is_constant = true;
 	reply->content_type = "text/html; charset=utf-8";
 	admin_reply_constant_header(reply, "Content-Security-Policy", status_page_policy);
 	admin_reply_constant_header(reply, "X-Content-Type-Options", "nosniff");

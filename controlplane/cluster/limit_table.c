@@ -77,6 +77,7 @@ const struct limit_row limit_rows[] = {
 	  "all file descriptors are in use or reserved, so new HTTP connections have to wait: "
 	  "close some, or start the node with a higher limit (ulimit -n, LimitNOFILE=)",
 	  NULL },
+	/* No release that can be a member beside this one sets this bit for another reason. */
 	{ "http_memory_full", 1, 0, 1, LIMIT_BIT(7), "admin.extra_memory", "admin",
 	  "the memory for HTTP is in use, so requests are refused and connections closed: find the "
 	  "slow clients in the log, or raise admin.extra_memory",

@@ -98,12 +98,14 @@ static void advise(json_t *advice, const json_t *node, const char *kind, const c
 }
 
 /* Adds what the nodes say of their secrets to the problems and the advice. The data port is always open, so ports are named only in detail. */
-static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detailed)
+static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detailed, bool is_strict)
 {
 	json_t *advice = json_object_get(cluster, "advice");
+	/* A strict check does not pass what it could not look at. */
+	json_t *doubts = is_strict ? json_object_get(cluster, "problems") : is_detailed ? advice : NULL;
 	json_t *own = NULL, *all = NULL, *node, *finding;
 	size_t i, k;
-	bool has_bad_file = false;
+	bool has_bad_file = false, needs_all;
 
 	if (!json_is_true_at(cluster, "reports_security"))
 		return;
@@ -113,18 +115,19 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 	{
 		has_bad_file |= strcmp(json_text_at(finding, "kind"), "secret_file_unusable") == 0;
 	}
-	if (is_detailed || has_bad_file || json_is_true_at(own, "has_tls") ||
-	    json_is_true_at(own, "has_users"))
+	needs_all = !own || has_bad_file || json_is_true_at(own, "has_tls") ||
+		    json_is_true_at(own, "has_users");
+	if (needs_all)
 		admin_get_quietly(ctl, "/v1/security", &all);
-	if (is_detailed && !all)
+	if (doubts && needs_all && !all)
 		json_array_append_new(
-			advice, json_pack("{ss ss}", "kind", "ports_unknown", "text",
+			doubts, json_pack("{ss ss}", "kind", "ports_unknown", "text",
 					  "the nodes' ports and certificates are not known: "
 					  "try again with a longer --timeout"));
 	json_array_foreach(json_value_at(all, "nodes"), i, node)
 	{
-		if (is_detailed && json_is_string(json_object_get(node, "error")))
-			advise(advice, node, "ports_unknown",
+		if (doubts && json_is_string(json_object_get(node, "error")))
+			advise(doubts, node, "ports_unknown",
 			       "its ports and certificates are not known: it does not answer, or "
 			       "runs an older release");
 		json_array_foreach(json_value_at(node, "findings"), k, finding)
@@ -157,7 +160,7 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 		code = get_settled(ctl, awaits_only_members, &cluster);
 	if (code != CTL_OK)
 		return code;
-	advise_on_security(ctl, cluster, is_detailed);
+	advise_on_security(ctl, cluster, is_detailed, is_strict);
 	if (is_loss_accepted)
 		drop_problems(json_object_get(cluster, "problems"), "items_lost");
 	if (is_mix_accepted) {

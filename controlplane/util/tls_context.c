@@ -176,8 +176,10 @@ static int64_t seconds_of(const ASN1_TIME *date)
 
 static struct tls_validity validity_of(const X509 *certificate)
 {
-	return (struct tls_validity){ seconds_of(X509_get0_notBefore(certificate)),
-				      seconds_of(X509_get0_notAfter(certificate)) };
+	const int64_t expiry_s = seconds_of(X509_get0_notAfter(certificate));
+
+	return (struct tls_validity){ seconds_of(X509_get0_notBefore(certificate)), expiry_s,
+				      expiry_s };
 }
 
 /* Of several issuers, the one that lasts longest is returned. NULL: the chain has none. */
@@ -195,7 +197,7 @@ static X509 *issuer_of(X509 *subject, const STACK_OF(X509) * chain)
 	return best;
 }
 
-struct tls_validity tls_context_validity(SSL_CTX *context, int64_t now_s)
+struct tls_validity tls_context_validity(SSL_CTX *context)
 {
 	X509 *one = SSL_CTX_get0_certificate(context);
 	struct tls_validity all = validity_of(one);
@@ -204,28 +206,37 @@ struct tls_validity tls_context_validity(SSL_CTX *context, int64_t now_s)
 	SSL_CTX_get0_chain_certs(context, &chain);
 	for (int depth = 0; depth < sk_X509_num(chain) && (one = issuer_of(one, chain)); depth++) {
 		const struct tls_validity own = validity_of(one);
-		const bool is_needed = depth == 0 && X509_self_signed(one, 0) != 1;
 
-		if (is_needed)
+		all.path_expiry_s = MIN(all.path_expiry_s, own.expiry_s);
+		if (depth == 0 && X509_self_signed(one, 0) != 1) {
 			all.begin_s = MAX(all.begin_s, own.begin_s);
-		if (is_needed || own.expiry_s > now_s)
-			all.expiry_s = MIN(all.expiry_s, own.expiry_s);
+			all.expiry_s = all.path_expiry_s;
+		}
 	}
 	return all;
 }
 
-int64_t tls_context_authority_expiry_s(const SSL_CTX *context, int64_t now_s)
+static int64_t last_expiry_of_name(const X509 *named, const STACK_OF(X509) * all)
 {
-	STACK_OF(X509) *all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
-	int64_t next_s = INT64_MAX, last_s = 0;
+	int64_t last_s = 0;
 
 	for (int i = 0; i < sk_X509_num(all); i++) {
-		const int64_t expiry_s = validity_of(sk_X509_value(all, i)).expiry_s;
+		if (X509_subject_name_cmp(named, sk_X509_value(all, i)) == 0)
+			last_s = MAX(last_s, validity_of(sk_X509_value(all, i)).expiry_s);
+	}
+	return last_s;
+}
 
-		last_s = MAX(last_s, expiry_s);
-		if (expiry_s > now_s)
-			next_s = MIN(next_s, expiry_s);
+int64_t tls_context_authority_expiry_s(const SSL_CTX *context)
+{
+	STACK_OF(X509) *all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
+	int64_t first_s = 0;
+
+	for (int i = 0; i < sk_X509_num(all); i++) {
+		const int64_t expiry_s = last_expiry_of_name(sk_X509_value(all, i), all);
+
+		first_s = i == 0 ? expiry_s : MIN(first_s, expiry_s);
 	}
 	sk_X509_pop_free(all, X509_free);
-	return MIN(next_s, last_s);
+	return first_s;
 }

@@ -34,13 +34,14 @@ int tls_context_create(SSL_CTX **context, const struct tls_files *files, uint32_
 struct tls_validity {
 	int64_t begin_s;
 	int64_t expiry_s;
+	int64_t path_expiry_s; /* also counts the certificates further up, which clients may not need */
 };
 
-/* Returns when the context's own certificate and the intermediate one that has signed it are valid. Clients may have other ways to a root,
- * so a certificate further up shortens that time only until it has expired. One that signs nothing in the chain does not count.
+/* Returns when the context's own certificate and the intermediate one that has signed it are valid. One that signs nothing in the chain
+ * does not count at all.
  */
-struct tls_validity tls_context_validity(SSL_CTX *context, int64_t now_s);
-/* Returns when the next authority expires, or, if all have expired, when the last one did. 0: the context has none. */
-int64_t tls_context_authority_expiry_s(const SSL_CTX *context, int64_t now_s);
+struct tls_validity tls_context_validity(SSL_CTX *context);
+/* Returns when the first authority expires that no other of its name outlasts. 0: the context has none. */
+int64_t tls_context_authority_expiry_s(const SSL_CTX *context);
 
 #endif

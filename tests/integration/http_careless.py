@@ -3,6 +3,7 @@
 """Careless clients of HTTP beside a careful one, at 127.0.0.1. FOLDER has ca.pem, and the user's secret is 'one'.
 
     http_careless.py memory FOLDER PID   fills that cache, and prints its peak of memory after each kind
+    http_careless.py many FOLDER         keeps 500 connections open
     http_careless.py storm FOLDER        prints how long probes take while 2,000 clients wait for their handshakes
 """
 import concurrent.futures
@@ -42,6 +43,11 @@ def peak_mib() -> float:
     return int(pathlib.Path(f"/proc/{sys.argv[3]}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
 
 
+def socket_mib() -> float:
+    rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()[1:]]
+    return sum(int(size, 16) for row in rows if int(row[1][-4:], 16) in (7780, 7781) for size in row[4].split(":")) / (1 << 20)
+
+
 def stall(text: bytes, has_tls: bool) -> socket.socket:
     client = socket.create_connection(("127.0.0.1", 7780 + has_tls), 60)
     if has_tls:
@@ -65,8 +71,10 @@ def memory() -> None:
             for _ in range(20):
                 assert ask("GET", "/v1/live")[0] == 200, name
             assert ask("GET", "/v1/items/small") == (200, b"1"), name
-            print(f"{name}{' with TLS' * has_tls}: {peak_mib():.1f} MiB")
-            assert peak_mib() < LIMIT_MIB
+            assert ask("PUT", "/v1/items/middling", VALUE[:100000])[0] == 200, name
+            assert ask("GET", "/v1/items/middling") == (200, VALUE[:100000]), name
+            print(f"{name}{' with TLS' * has_tls}: {peak_mib():.1f} MiB, and {socket_mib():.1f} in sockets")
+            assert peak_mib() + socket_mib() < LIMIT_MIB
             for client in clients:
                 client.close()
     deadline = time.monotonic() + 60
@@ -74,12 +82,19 @@ def memory() -> None:
         assert time.monotonic() < deadline
 
 
+def many() -> None:
+    clients = [http.client.HTTPSConnection("127.0.0.1", 7781, timeout=60, context=CONTEXT) for _ in range(500)]
+    for count in range(100, 501, 100):  # No connection is idle for long.
+        for client in clients[:count]:
+            client.request("GET", "/v1/live")
+            assert b"true" in client.getresponse().read()
+
+
 def storm() -> None:
     hello = ssl.MemoryBIO()
     with contextlib.suppress(ssl.SSLWantReadError):
         CONTEXT.wrap_bio(ssl.MemoryBIO(), hello, server_hostname="127.0.0.1").do_handshake()
     text = hello.read()
-    assert ask("GET", "/v1/live")[0] == 200
     with contextlib.ExitStack() as clients:
         for _ in range(2000):
             clients.enter_context(socket.create_connection(("127.0.0.1", 7781), 60)).sendall(text)
@@ -91,4 +106,4 @@ def storm() -> None:
 
 
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-{"memory": memory, "storm": storm}[sys.argv[1]]()
+{"memory": memory, "many": many, "storm": storm}[sys.argv[1]]()

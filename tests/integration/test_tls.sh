@@ -111,7 +111,7 @@ test_expiry_is_seen_and_an_early_renewal_is_taken() {
 	certify old
 	redate old -600 -60
 	redate node -600 -60
-	cp "$WORK/old.pem" "$WORK/authorities.pem"
+	cat "$WORK"/{ca,old}.pem >"$WORK/authorities.pem"
 	tls_node --set tls.client_ca_file="$WORK/authorities.pem"
 	has_metric 'left_seconds.file="tls.certificate_file". -.*left_seconds.file="tls.client_ca_file". -' || fail "no metric tells of the expiry"
 	expect_equal "exit code" "$(code_of ctl a cluster check)" 1
@@ -119,7 +119,8 @@ test_expiry_is_seen_and_an_early_renewal_is_taken() {
 	redate node 12 8640000
 	cp "$WORK/node.pem" "$WORK/renewed.pem"
 	cat "$WORK/old.pem" >>"$WORK/node.pem"
-	cat "$WORK/ca.pem" >>"$WORK/authorities.pem"
+	certify old
+	cat "$WORK/old.pem" >>"$WORK/authorities.pem"
 	wait_until 10 has_metric 'files_unusable 1'
 	wait_until 22 shows "$WORK/renewed.pem" 6380
 	has_metric 'files_unusable 0' || fail "the file still counts as unusable"

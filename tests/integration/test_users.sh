@@ -105,14 +105,14 @@ test_the_log_names_who_and_what_but_no_key() {
 	node_stop a/1
 }
 
-# careless memory|storm: runs those clients of http_careless.py at a node with a limit of memory.
+# careless memory|many|storm [ARGUMENT...]: runs those clients of http_careless.py at a node with a limit of memory.
 careless() {
 	prepare
 	echo "app write $(proof one) *" >"$WORK/users"
 	tls_options 1
 	NODE_DEFAULTS=(--set data.idle=adaptive) # The limit decides how much memory the items get.
 	node_start a/1 --set data.port.kind=socket "${TLS_OPTIONS[@]}" --set memcached.tls_listen=off --set resp.tls_listen=off \
-		--set users.file="$WORK/users" --set node.memory_max=128M --set storage.mode=cache --set storage.huge_pages=off
+		--set users.file="$WORK/users" --set node.memory_max=128M --set storage.mode=cache --set storage.huge_pages=off "${@:2}"
 	in_net a python3 "$HERE/http_careless.py" "$1" "$WORK" "$(node_pid a/1)" >"$WORK/output" 2>&1 || fail "$(cat "$WORK/output")"
 	sed 's/^/# /' "$WORK/output"
 	node_stop a/1
@@ -121,6 +121,10 @@ careless() {
 test_careless_http_clients_stay_within_the_limit() {
 	skip_when_sanitized
 	careless memory
+}
+
+test_a_large_limit_has_room_for_many_https_connections() {
+	careless many --set node.memory_max=972M --set storage.mode=store
 }
 
 test_probes_pass_a_storm_of_handshakes() {

@@ -8,9 +8,15 @@
 #include "dataplane/front/front_refusal.h"
 #include "tests/unit/tls_fixture.h"
 
-#define STALLED_COUNT (8 * ADMIN_TLS_HANDSHAKES_MAX)
+#define STALLED_COUNT (7 * ADMIN_TLS_HANDSHAKES_MAX)
 
 static struct tls_fixture fixture;
+
+static uint64_t read_still_clock(void *context)
+{
+	(void)context;
+	return 0;
+}
 
 static void adopt(void *count, int fd, struct tls_stream *stream)
 {
@@ -34,7 +40,8 @@ static void a_prober_passes_a_storm_without_the_control_thread(void)
 {
 	SSL_CTX *context = tls_fixture_context(&fixture, tls_fixture_files(&fixture, PEM_NODE));
 	struct event_base *base = event_base_new();
-	const struct log log = { stderr, LOG_LEVEL_ERROR, NULL };
+	const struct world world = { .now_ms = read_still_clock };
+	const struct log log = { stderr, LOG_LEVEL_ERROR, &world };
 	uint32_t adopted = 0;
 	struct admin_tls *tls = admin_tls_create(base, context, adopt, &adopted, &log);
 	int stalled[STALLED_COUNT];

@@ -69,8 +69,9 @@ static void begin(void)
 	static const struct admin_route json[] = { { ADMIN_GET, "/v1/live", handle },
 						   { ADMIN_POST, "/order", handle },
 						   { ADMIN_GET, NULL, NULL } };
-	const struct http_server_options options = { &stage.router, &stage.log,
-						     .limits = { 128 << 10, VALUE_SIZE * 3 / 2 } };
+	const struct http_server_options options = {
+		&stage.router, &stage.log, .limits = { 256 << 10, VALUE_SIZE * 3 / 2, 20000 }
+	};
 
 	stage = (struct stage){ .world = { .now_ms = read_clock, .unix_ms = read_clock },
 				.base = event_base_new(),
@@ -159,6 +160,9 @@ static void the_head_is_judged_before_the_body(void)
 	client = client_with("PUT /items/a HTTP/1.1\r\nContent-Length: 100000\r\n\r\n", 0);
 	CU_ASSERT(hears(client, " 401 "));
 	send_bytes(client, filler, VALUE_SIZE);
+	CU_ASSERT(recv(client, stage.heard, 1, 0) < 0);
+	pass(1000);
+	CU_ASSERT(recv(client, stage.heard, 1, 0) == 0);
 	CU_ASSERT(hears(client_with(PUT "Content-Length: 100001\r\n\r\n", 0), "at most 100000"));
 	CU_ASSERT(hears(client_with("POST /order" LOGIN "Content-Length: 16385\r\n\r\n", 0),
 			" 413 "));
@@ -215,11 +219,12 @@ static void large_bodies_wait_in_line_and_small_ones_pass(void)
 	second = client_with(PUT_LARGE, VALUE_SIZE - 1);
 	third = client_with(PUT_LARGE, VALUE_SIZE);
 	CU_ASSERT(hears(client_with(PUT_SMALL, 0), "got 2.") && stage.calls == 1);
+	CU_ASSERT(hears(client_with(PUT "Content-Length: 20000\r\n\r\n", 20000), "got 20000."));
 	pass(HTTP_STALL_MS - 1);
 	say(stalled, "a");
 	CU_ASSERT_FALSE(hears(stalled, "HTTP"));
 	pass(1);
-	CU_ASSERT(hears(stalled, "not applied") && stage.calls == 1);
+	CU_ASSERT(hears(stalled, "not applied") && stage.calls == 2);
 	say(second, "a");
 	CU_ASSERT(hears(second, "got 100000.") && hears(third, "got 100000."));
 	end();
@@ -266,9 +271,37 @@ static void unfinished_heads_give_way_to_all_others(void)
 		client_with("GET /", 16000);
 	for (uint32_t i = 0; i < stage.client_count; i++)
 		open_count += !is_closed(stage.clients[i]);
-	CU_ASSERT(open_count <= 8);
+	CU_ASSERT(open_count <= 16);
 	say(writer, "a");
 	CU_ASSERT(hears(writer, "got 16000.") && hears(client_with(PROBE, 0), " 200 "));
+	end();
+}
+
+static void what_waits_in_sockets_counts(void)
+{
+	begin();
+	for (uint32_t i = 0; i < 6; i++, stage.now_ms++)
+		client_with(PUT_LARGE, VALUE_SIZE - 1);
+	CU_ASSERT(hears(stage.clients[1], " 503 "));
+	end();
+}
+
+static uint64_t lend(void *is_lent, bool is_wanted)
+{
+	*(bool *)is_lent = is_wanted;
+	return is_wanted ? 4 * VALUE_SIZE : 0;
+}
+
+static void a_busy_server_borrows_and_repays(void)
+{
+	bool is_lent = false;
+
+	begin();
+	http_server_set_lender(stage.server, (struct admin_lender){ lend, &is_lent });
+	client_with(PUT_LARGE, VALUE_SIZE - 1);
+	CU_ASSERT(hears(client_with(PUT_LARGE, VALUE_SIZE), "got 100000.") && is_lent);
+	pass(60000);
+	CU_ASSERT_FALSE(is_lent);
 	end();
 }
 
@@ -337,6 +370,8 @@ int main(void)
 		UNIT_TEST(a_head_cannot_trickle),
 		UNIT_TEST(a_pipeline_leaves_the_thread_to_other_work),
 		UNIT_TEST(the_log_has_commands_and_refusals_but_no_key),
+		UNIT_TEST(what_waits_in_sockets_counts),
+		UNIT_TEST(a_busy_server_borrows_and_repays),
 		{ NULL, NULL },
 	};
 
