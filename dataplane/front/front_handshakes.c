@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -47,7 +48,7 @@ struct front_handshakes {
 	struct arrivals waiting;
 	struct arrivals shaking;
 	uint32_t shaking_count;
-	uint32_t slow_count; /* grows with each slow handshake, and falls with each finished one */
+	uint32_t haste_credit; /* see make_room() */
 };
 
 static uint64_t now_ms(void)
@@ -107,7 +108,8 @@ static bool shake(struct front_handshakes *handshakes, struct front_arrival *arr
 	const char *failure = "out of memory";
 	int result = arrival->tls ? tls_stream_shake(arrival->tls, &failure) : -ENOMEM;
 
-	handshakes->slow_count -= result == 0 && handshakes->slow_count > 0;
+	if (result == 0)
+		handshakes->haste_credit -= MIN(handshakes->haste_credit, HASTE - 1);
 	if (result == 0)
 		give_back(handshakes, arrival);
 	else if (result != -EAGAIN)
@@ -183,18 +185,23 @@ static void end_late(struct front_handshakes *handshakes)
 		fail(handshakes, oldest, "the handshake took too long");
 }
 
-/* Returns whether a place is free. The oldest handshake may only have waited for this thread, so it gets one more try. */
+/* Returns whether a place is free. The oldest handshake may only have waited for this thread, so it gets one more try.
+ * Only a handshake that had the full time earns haste, and each hasty end spends some. So haste cannot keep distant clients out.
+ */
 static bool make_room(struct front_handshakes *handshakes)
 {
 	struct front_arrival *oldest = TAILQ_FIRST(&handshakes->shaking);
-	uint32_t haste = handshakes->slow_count > handshakes->limits.count_max / 2 ? HASTE : 1;
+	uint32_t haste = handshakes->haste_credit > 2 * handshakes->limits.count_max ? HASTE : 1;
 
 	if (handshakes->shaking_count < handshakes->limits.count_max)
 		return true;
 	if (now_ms() < oldest->begun_ms + handshakes->limits.crowded_ms_max / haste)
 		return false;
 	if (shake(handshakes, oldest)) {
-		handshakes->slow_count += handshakes->slow_count < handshakes->limits.count_max;
+		if (now_ms() < oldest->begun_ms + handshakes->limits.crowded_ms_max)
+			handshakes->haste_credit--;
+		else if (handshakes->haste_credit < HASTE * handshakes->limits.count_max)
+			handshakes->haste_credit += HASTE - 1;
 		fail(handshakes, oldest, "the handshake was slow while others waited");
 	}
 	return true;
@@ -220,7 +227,7 @@ static void *run(void *context)
 		wait_ms = TAILQ_EMPTY(&handshakes->all) ? -1 : LOOK_MS;
 		/* Each round signs once, so that handshakes which have begun finish before their clients give up. */
 		if (TAILQ_EMPTY(&handshakes->waiting)) {
-			handshakes->slow_count = 0;
+			handshakes->haste_credit = 0;
 		} else if (make_room(handshakes)) {
 			take_place(handshakes, TAILQ_FIRST(&handshakes->waiting));
 			wait_ms = 0;

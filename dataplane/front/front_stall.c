@@ -5,8 +5,11 @@
 
 #define SCAN_MS 50u
 #define STALLED_MS 1000u
-/* After stalled connections were found to hold half of a pool, the next ones get only so long. */
+/* After stalled connections were found to hold half of a pool, the next ones get less time for a while. Only a connection that had the
+ * full time begins such a while, so that it cannot go on at the cost of distant clients.
+ */
 #define HASTY_STALLED_MS 200u
+#define HASTE_MS 3000u
 /* A client makes progress when it has moved this part of what it holds, or else so many bytes. */
 #define PROGRESS_SHARE 8u
 #define PROGRESS_SIZE_MAX 65536u
@@ -115,8 +118,9 @@ static void relieve(struct front *front, struct shortage shortage)
 	if (!heaviest)
 		return;
 	freed = shortage.held_by(heaviest);
-	if (stalled - freed >= shortage.size / 2)
-		front->hasty_until_ms = front->core->now_ms + STALLED_MS;
+	if (stalled - freed >= shortage.size / 2 &&
+	    heaviest->progress_ms + STALLED_MS <= front->core->now_ms)
+		front->hasty_until_ms = front->core->now_ms + HASTE_MS;
 	close_for(front, heaviest, shortage.name);
 	for (connection = front->open.oldest; connection && freed < shortage.missing;
 	     connection = younger) {

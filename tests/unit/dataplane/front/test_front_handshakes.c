@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The thread of the handshakes, with this test as its front. */
+#include "dataplane/core/core_clock.h"
 #include "dataplane/front/front_handshakes.h"
 
 #include <poll.h>
@@ -163,10 +164,32 @@ static void a_client_that_has_left_gets_no_signature(void)
 	end(&stage);
 }
 
+/* Of four slow handshakes, the first and the last one get the full time. */
+static void haste_comes_to_an_end(void)
+{
+	struct stage stage;
+	SSL *clients[5];
+	uint64_t began_ns;
+
+	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, 500 });
+	began_ns = core_clock_read_ns(CLOCK_MONOTONIC);
+	for (uint32_t i = 0; i < 5; i++) {
+		clients[i] = connect_client(&stage);
+		is_answered(clients[i], 0);
+	}
+	for (uint32_t i = 0; i < 4; i++)
+		expect_arrival(&stage, "while others waited");
+	CU_ASSERT((core_clock_read_ns(CLOCK_MONOTONIC) - began_ns) / 1000000 > 1150);
+	end(&stage);
+	for (uint32_t i = 0; i < 5; i++)
+		SSL_free(clients[i]);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_handshake_has_a_deadline),
+		UNIT_TEST(haste_comes_to_an_end),
 		UNIT_TEST(a_client_that_has_left_gets_no_signature),
 		UNIT_TEST(further_handshakes_wait_for_a_place),
 		UNIT_TEST(a_slow_handshake_gives_way),
