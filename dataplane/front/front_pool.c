@@ -183,7 +183,7 @@ static uint8_t kind_of(bool is_value, uint64_t size)
 	if (size > MEDIUM_SIZE_MAX)
 		return is_value ? FRONT_LONG_VALUE : FRONT_LONG_COMMAND;
 	if (is_value)
-		return FRONT_VALUE;
+		return size > SMALL_SIZE_MAX ? FRONT_VALUE : FRONT_SHORT_VALUE;
 	return size > SMALL_SIZE_MAX ? FRONT_COMMAND : FRONT_SHORT_COMMAND;
 }
 
@@ -234,7 +234,7 @@ static bool may_grow(const struct front_host *host, uint64_t size, uint64_t tick
 /* Whether the oldest request of a kind fits. */
 static bool fits(const struct front_host *host, uint8_t kind, uint64_t size, uint64_t ticket)
 {
-	const bool is_value = kind == FRONT_VALUE || kind == FRONT_LONG_VALUE;
+	const bool is_value = kind >= FRONT_SHORT_VALUE && kind <= FRONT_LONG_VALUE;
 	const uint64_t limit =
 		front_room_limit(host, is_value ? FRONT_STAGE_VALUE : FRONT_STAGE_COMMAND);
 
@@ -379,13 +379,15 @@ static uint32_t debt_us_of(const struct front_session *session)
 
 static uint8_t time_kind_of(const struct front_session *session)
 {
+	if (session->has_overrun)
+		return FRONT_OVERTIME;
 	return debt_us_of(session) < BRIEF_SHARE * BRIEF_BURST_US ? FRONT_BRIEF_TIME : FRONT_TIME;
 }
 
 static bool has_time(const struct front_host *host, uint8_t kind)
 {
 	return host->pools.queues[kind].used < FRONT_TURN_NS &&
-	       (kind == FRONT_BRIEF_TIME || host->core->now_ms >= host->pools.rests_until_ms);
+	       (kind != FRONT_OVERTIME || host->core->now_ms >= host->pools.rests_until_ms);
 }
 
 bool front_time_ask(const struct front_session *session, struct front_place place)
@@ -395,7 +397,7 @@ bool front_time_ask(const struct front_session *session, struct front_place plac
 	uint8_t kind = time_kind_of(session);
 
 	/* A session's debt fades while it waits, but that must not move it to the reserve. */
-	if (waiter && waiter->kind == FRONT_TIME)
+	if (waiter && waiter->kind == FRONT_TIME && kind == FRONT_BRIEF_TIME)
 		kind = FRONT_TIME;
 	else if (waiter && waiter->kind != kind)
 		front_place_leave(host, place.waiter);
@@ -423,9 +425,12 @@ void front_time_count(struct front_session *session, uint64_t ns)
 }
 
 /* The core's clock still tells the time before the run. */
-void front_time_rest(struct front_host *host, uint64_t ns)
+void front_time_rest(struct front_session *session, uint64_t ns)
 {
-	if (host->pools.running == FRONT_TIME)
+	struct front_host *host = session->host;
+
+	session->has_overrun = true;
+	if (host->pools.running == FRONT_OVERTIME)
 		host->pools.rests_until_ms =
 			host->core->now_ms + (1 + REST_FACTOR) * (ns / 1000000);
 }
@@ -513,6 +518,7 @@ void front_pools_turn(struct front_host *host)
 		survey(host);
 	deal_time(host, FRONT_BRIEF_TIME);
 	deal_time(host, FRONT_TIME);
+	deal_time(host, FRONT_OVERTIME);
 	while (deal_memory(host))
 		;
 }

@@ -29,11 +29,13 @@ enum front_kind {
 	FRONT_SHORT_COMMAND,
 	FRONT_COMMAND,
 	FRONT_LONG_COMMAND,
-	FRONT_VALUE, /* a value that is read for a session's first entry */
+	FRONT_SHORT_VALUE, /* a value that is read for a session's first entry */
+	FRONT_VALUE,
 	FRONT_LONG_VALUE,
 	FRONT_STUCK,      /* a command or a value whose owner does not answer at present */
 	FRONT_BRIEF_TIME, /* time for a session that has lately used little of it */
 	FRONT_TIME,
+	FRONT_OVERTIME, /* time for a session of which a run has once exceeded its limit */
 	FRONT_KINDS,
 };
 
@@ -100,6 +102,7 @@ void front_pools_init(struct front_pools *pools);
 static inline void front_pools_renew_time(struct front_pools *pools)
 {
 	pools->queues[FRONT_BRIEF_TIME].used = pools->queues[FRONT_TIME].used = 0;
+	pools->queues[FRONT_OVERTIME].used = 0;
 }
 
 /* Ends a turn of a host whose pools are busy: wakes the requests whose turn has come. */
@@ -154,7 +157,7 @@ void front_room_count(struct front_host *host, uint8_t kind, int64_t size);
 bool front_time_ask(const struct front_session *session, struct front_place place);
 /* Counts the run that has followed such a request. */
 void front_time_count(struct front_session *session, uint64_t ns);
-/* A run that met its limit has held the thread for 'ns'. The sessions that use much time then pause for a multiple of that. */
-void front_time_rest(struct front_host *host, uint64_t ns);
+/* A run that met its limit has held the thread for 'ns'. All sessions with such runs then pause for a multiple of that. */
+void front_time_rest(struct front_session *session, uint64_t ns);
 
 #endif

@@ -183,11 +183,12 @@ struct front_session {
 	uint32_t ahead_size;    /* the sum of that of its entries */
 	bool is_over;           /* the client said goodbye, or is refused: nothing more is read */
 	bool is_known;          /* the user has logged in */
-	bool is_starved; /* it waits for a parcel or a rival, and is to be run in each turn */
-	bool has_left;   /* its connection is closed */
-	bool is_held;    /* an entry has 'holds' */
-	size_t need;     /* bytes of input with which it could go on */
-	size_t gathered; /* bytes at the end of the output that are a reply without its end */
+	bool is_starved;  /* it waits for a parcel or a rival, and is to be run in each turn */
+	bool has_left;    /* its connection is closed */
+	bool has_overrun; /* see FRONT_OVERTIME */
+	bool is_held;     /* an entry has 'holds' */
+	size_t need;      /* bytes of input with which it could go on */
+	size_t gathered;  /* bytes at the end of the output that are a reply without its end */
 	struct front_waiter *waiter; /* its place in a queue of the pools, or NULL */
 	uint64_t request_count;      /* since the last census */
 	struct node_address client;  /* see front_refusal.h; set by whoever knows it */

@@ -13,14 +13,17 @@
 /* A client makes progress when it has moved this part of what it holds, or else so many bytes. */
 #define PROGRESS_SHARE 8u
 #define PROGRESS_SIZE_MAX 65536u
+/* Stalled connections that together hold less than this part of a pool are not the cause of its shortage. */
+#define BLAMED_SHARE 8u
 
 /* A pool, and what others lack of it. */
 struct shortage {
 	uint64_t (*held_by)(const struct connection *connection);
 	uint64_t size;
 	uint64_t missing;
-	const char *name;                /* for the log */
-	const struct connection *spared; /* is the only one that waits for the pool */
+	const char *name;                   /* for the log */
+	const struct connection *spared;    /* is the only one that waits for the pool */
+	const struct front_session *leader; /* holds others up however little it has */
 };
 
 static uint64_t room_of(const struct connection *connection)
@@ -93,9 +96,10 @@ static uint64_t weight_of(const struct front *front, const struct connection *co
 			  const struct shortage *shortage)
 {
 	const uint64_t now_ms = front->core->now_ms, ms = now_ms - connection->progress_ms;
+	const bool is_hasty = now_ms < front->hasty_until_ms &&
+			      connection->active_ms + HASTY_STALLED_MS <= now_ms;
 
-	if (connection == shortage->spared ||
-	    ms < (now_ms < front->hasty_until_ms ? HASTY_STALLED_MS : STALLED_MS))
+	if (connection == shortage->spared || ms < (is_hasty ? HASTY_STALLED_MS : STALLED_MS))
 		return 0;
 	return shortage->held_by(connection) * ms;
 }
@@ -105,17 +109,22 @@ static void relieve(struct front *front, struct shortage shortage)
 {
 	struct connection *heaviest = NULL, *connection, *younger;
 	uint64_t weight_max = 0, stalled = 0, freed;
+	bool has_leader = false;
 
 	for (connection = front->open.oldest; connection && shortage.missing > 0;
 	     connection = connection->younger) {
 		uint64_t weight = weight_of(front, connection, &shortage);
 
-		if (connection->progress_ms + HASTY_STALLED_MS <= front->core->now_ms)
+		has_leader |= weight > 0 && &connection->session == shortage.leader;
+		if (connection != shortage.spared &&
+		    connection->progress_ms + HASTY_STALLED_MS <= front->core->now_ms)
 			stalled += shortage.held_by(connection);
 		heaviest = weight > weight_max ? connection : heaviest;
 		weight_max = RTE_MAX(weight_max, weight);
 	}
-	if (!heaviest)
+	if (!heaviest || (stalled < shortage.size / BLAMED_SHARE && !has_leader))
+		return;
+	if (shortage.spared && stalled < shortage.held_by(shortage.spared))
 		return;
 	freed = shortage.held_by(heaviest);
 	if (stalled - freed >= shortage.size / 2 &&
@@ -145,7 +154,7 @@ static void scan(struct front *front)
 {
 	struct front_host *host = &front->host;
 	const bool is_new = front->core->now_ms >= front->scanned_ms + HASTY_STALLED_MS;
-	struct shortage buffers = { held_size_of, front->held_size_max, 0, BUFFERS, NULL };
+	struct shortage buffers = { held_size_of, front->held_size_max, 0, BUFFERS, NULL, NULL };
 
 	front->scanned_ms = front->core->now_ms;
 	for (struct connection *connection = front->open.oldest; connection;
@@ -158,9 +167,10 @@ static void scan(struct front *front)
 	}
 	relieve(front, (struct shortage){ room_of, host->large_size_max,
 					  host->pools.wanted + host->pools.refused,
-					  "closed: it held memory for values in transit", NULL });
+					  "closed: it held memory for values in transit", NULL,
+					  host->pools.leader });
 	relieve(front, (struct shortage){ entries_of, FRONT_ENTRIES_RESERVE, missing_entries(host),
-					  "closed: it held open commands", NULL });
+					  "closed: it held open commands", NULL, NULL });
 	relieve(front, buffers);
 	host->pools.refused = 0;
 }

@@ -253,9 +253,10 @@ static void move_into(struct core_client *client, struct core_parcel *block,
 		memcpy(value, question->reply.value, reply_size_of(question));
 	question->reply.value = value;
 	question->reply.value_size = reply_size_of(question);
+	memcpy(block->bytes + block->size, question->parcel->bytes + question->at,
+	       wire_request_op_size(&op));
 	question->at = block->size;
-	block->size =
-		(uint16_t)(wire_request_op_write(block->bytes + block->size, &op) - block->bytes);
+	block->size = (uint16_t)(block->size + wire_request_op_size(&op));
 	core_client_release(client, question->parcel);
 	question->parcel = block;
 }
@@ -265,7 +266,8 @@ void core_client_set_aside(struct core_client *client, struct core_question *con
 {
 	size_t ops_size = 0, size = sizeof(struct core_parcel);
 	struct core_parcel *block;
-	uint8_t *value, taken = 0;
+	uint32_t taken = 0;
+	uint8_t *value;
 
 	for (; taken < count; taken++) {
 		const struct wire_request_op op = core_client_operation_of(questions[taken]);
@@ -278,7 +280,7 @@ void core_client_set_aside(struct core_client *client, struct core_question *con
 	block = taken > 0 ? malloc(size) : NULL;
 	if (!block)
 		return;
-	*block = (struct core_parcel){ .held = taken,
+	*block = (struct core_parcel){ .held = (uint8_t)taken,
 				       .is_aside = true,
 				       .bytes = (uint8_t *)(block + 1),
 				       .claim.size = (uint32_t)size };

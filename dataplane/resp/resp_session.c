@@ -537,8 +537,9 @@ static uint64_t held_size(const struct front_session *front)
 {
 	const struct resp_session *session = (const struct resp_session *)front;
 
-	return session->text.capacity + session->transaction.size + resp_room_size(session->walk) +
-	       resp_batch_size(session->batch) + resp_entries_size(front);
+	return session->text.capacity + session->transaction.size +
+	       resp_walk_held_size(session->walk) + resp_batch_size(session->batch) +
+	       resp_entries_size(front);
 }
 
 static void leave(struct front_session *front)

@@ -137,6 +137,15 @@ size_t resp_walk_size(const struct resp_command *command)
 	return sizeof(struct resp_walk) + visit_count_of(command) * sizeof(struct visit);
 }
 
+uint64_t resp_walk_held_size(const struct resp_walk *walk)
+{
+	uint64_t size = walk ? resp_room_size(walk) + walk->found.capacity : 0;
+
+	for (uint32_t i = 0; walk && i < walk->visit_count; i++)
+		size += walk->visits[i].found.capacity;
+	return size;
+}
+
 struct resp_reply resp_walk_create(struct resp_session *session, const struct resp_command *command)
 {
 	struct front_host *host = session->front.host;

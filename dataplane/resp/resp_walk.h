@@ -8,6 +8,9 @@
 /* Bytes that the command's walk takes beside the keys that it finds. */
 size_t resp_walk_size(const struct resp_command *command);
 
+/* Bytes that the walk holds now. Accepts NULL. */
+uint64_t resp_walk_held_size(const struct resp_walk *walk);
+
 /* Makes the session's 'walk'. Returns RESP_NOTHING, or the reply that is told instead. */
 struct resp_reply resp_walk_create(struct resp_session *session,
 				   const struct resp_command *command);

@@ -4,11 +4,13 @@
     careless.py KIND COUNT SECONDS HOST [HTTP_HOST:PORT]
 
 The node serves Redis' and memcached's clients at their usual ports. A careless client whose connection is closed connects again.
+A small request also counts as failed if it takes half of the run, because the careless clients may leave before it is refused.
 """
 import contextlib
 import dataclasses
 import itertools
 import json
+import math
 import resource
 import select
 import socket
@@ -149,13 +151,13 @@ def medium_requests(link: Link, memcached: Link) -> Iterator[bool]:
         yield is_in_memcached(memcached, key, MEDIUM)
 
 
-def behave(requests: Callable[[Link, Link], Iterator[bool]], end: float, host: str, pause_s: float) -> dict[str, float]:
+def behave(requests: Callable[[Link, Link], Iterator[bool]], end: float, host: str, pause_s: float, limit_s: float) -> dict[str, float]:
     results = requests(Link(f"{host}:{RESP}"), Link(f"{host}:{MEMCACHED}"))
     times_ms, failed = [], 0
     while (began := time.monotonic()) < end or not times_ms:
         failed += 1
         with contextlib.suppress(OSError):
-            failed -= next(results, False)
+            failed -= next(results, False) and time.monotonic() - began < limit_s
         times_ms.append(round((time.monotonic() - began) * 1000, 1))
         time.sleep(pause_s)
     times_ms.sort()
@@ -170,8 +172,8 @@ def main(name: str, count: str, seconds: str, host: str, http: str = "") -> None
         assert set(link.ask_all([["SET", f"{number:0240}", 1] for number in range(1000)] + [["SET", "small", "s" * 100]])) == {OK}
     end = time.monotonic() + float(seconds)
     with ProcessPoolExecutor(3) as pool:
-        small = pool.submit(behave, small_requests, end, host, 0.002)
-        medium = pool.submit(behave, medium_requests, end, host, 0.02)
+        small = pool.submit(behave, small_requests, end, host, 0.002, float(seconds) / 2)
+        medium = pool.submit(behave, medium_requests, end, host, 0.02, math.inf)
         careless = pool.submit(be_careless, name, int(count), end, host, http)
         print(json.dumps({"small": small.result(), "medium": medium.result(), "careless": careless.result()}))
 

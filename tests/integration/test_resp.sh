@@ -118,7 +118,7 @@ test_careless_clients_of_all_kinds_fail_no_other() {
 	resp_cluster --set storage.memory=512M --set data.workers=1
 	for kind in loops:10 loops_on_keys:10 comparisons:2 transactions:2 patterns:10 deaf:4 writers:200 \
 		{stalled,stalled_memcached,stalled_steps,stalled_mget,trickling,slow,slow_memcached,unfinished}:300; do
-		expect_match "$kind" "$(in_net a python3 "$HERE/careless.py" "${kind%:*}" "${kind#*:}" 2 127.0.0.1)" '"failed": 0,.*"failed": 0,.*"refused": 0'
+		expect_match "$kind" "$(in_net a python3 "$HERE/careless.py" "${kind%:*}" "${kind#*:}" $((4 * TIME_FACTOR)) 127.0.0.1)" '"failed": 0,.*"failed": 0,.*"refused": 0'
 	done
 	wait_until 10 logged a/1 'closed connections of slow clients.* client=127.0.0.1:[0-9]'
 }

@@ -226,6 +226,45 @@ static void values_that_wait_for_a_silent_node_leave_room(void)
 	close_front();
 }
 
+static void a_short_value_passes_stalled_readers_of_longer_ones(void)
+{
+	open_front(1);
+	CU_ASSERT_TRUE(is_served(set_large("session", 12000), "+OK\r\n", 20));
+	front->host.large_size_max = 1u << 20;
+	crowd(&resp_dialect, 60, "GET page\n", 10);
+	CU_ASSERT(front->host.pools.wanted > 0);
+	CU_ASSERT_TRUE(is_served("GET session\n", "07\r\n", 5));
+	close_front();
+}
+
+static void nobody_is_closed_for_a_client_that_never_reads(void)
+{
+	static const char filler[INPUT_SIZE];
+
+	open_front(1);
+	crowd(&resp_dialect, 2, "GET k\n", 1);
+	for (uint32_t i = 0; i < 3000; i++) {
+		send(clients[0], filler, sizeof(filler), MSG_NOSIGNAL);
+		take_turns(1);
+	}
+	CU_ASSERT_TRUE(front->has_unread_pipelines);
+	CU_ASSERT_TRUE(hears(clients[1], "", "07\r\n", 50));
+	close_front();
+}
+
+/* Clients that make progress hold all memory. */
+static void a_pause_in_a_short_transaction_is_not_blamed(void)
+{
+	open_front(1);
+	crowd(&resp_dialect, 1, "MULTI\nGET a\n", 1);
+	front->host.large_size += 1u << 30;
+	crowd(&resp_dialect, 1, "GET k\n", 1);
+	take_turns(3000);
+	front->host.large_size -= 1u << 30;
+	CU_ASSERT_TRUE(hears(clients[0], "EXEC\n", "$1\r\n1\r\n", 5));
+	close_front();
+}
+
 static void scripts_take_turns(void)
 {
 	static const char *const inputs[] = { LOOP "0\n", LOOP "1 x\n" LOOP "1 y\n" };
@@ -334,6 +373,9 @@ int main(void)
 		UNIT_TEST(memory_goes_to_the_oldest_request_of_any_dialect),
 		UNIT_TEST(a_large_value_gets_its_turn_behind_many_stalled_readers),
 		UNIT_TEST(values_that_wait_for_a_silent_node_leave_room),
+		UNIT_TEST(a_short_value_passes_stalled_readers_of_longer_ones),
+		UNIT_TEST(nobody_is_closed_for_a_client_that_never_reads),
+		UNIT_TEST(a_pause_in_a_short_transaction_is_not_blamed),
 		UNIT_TEST(scripts_take_turns),
 		UNIT_TEST(a_transaction_yields_between_its_scripts),
 		UNIT_TEST(a_pattern_waits_for_time),
