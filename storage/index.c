@@ -14,6 +14,7 @@
 #include "storage/counter.h"
 #include "storage/index_table.h"
 #include "storage/room.h"
+#include "storage/slot_space.h"
 
 #define NAME_SIZE 20
 #define LINE_SIZE 64u
@@ -107,6 +108,17 @@ static void repay(const struct index *index, uint64_t bytes)
 		item_memory_repay(index->memory, bytes);
 }
 
+/* What a built table keeps of its loan. A cache that skips a size has a small table to destroy, and needs no margin for that. */
+static uint64_t bytes_to_keep(const struct index *index, uint32_t entry_max)
+{
+	const uint64_t before = index_capacity(index);
+
+	if (!index->owner_evicts || before == 0 || before > entry_max / 4)
+		return index_bytes_max(entry_max);
+	return ((uint64_t)entry_max + 1) *
+	       (sizeof(struct index_bucket) / INDEX_BUCKET_KEYS + sizeof(uint64_t) + SLOT_BYTES);
+}
+
 static int build_table(struct index *index, struct generation *generation)
 {
 	struct index_table *table = generation->table;
@@ -115,7 +127,8 @@ static int build_table(struct index *index, struct generation *generation)
 
 	counter_add(&index->resident_bytes, index_table_resident_bytes(table) - before);
 	if (error == 0) {
-		uint64_t kept = index_bytes_max(table->entry_max);
+		uint64_t kept = table->buckets.first ? bytes_to_keep(index, table->entry_max)
+						     : index_bytes_max(table->entry_max);
 
 		repay(index, generation->borrowed_bytes - kept);
 		generation->borrowed_bytes = kept;
