@@ -68,10 +68,11 @@ static inline bool wire_value_is_valid(const struct wire_request_op *op,
 /* A GET without flags, or a SET with at most a ttl, as most operations are: every release executes it, and its reply has no number. Needs no look at the table. */
 static inline bool wire_opcode_is_plain(const struct wire_request_op *op)
 {
-	if (op->opcode == WIRE_GET)
-		return op->flags == 0 && op->value_size == 0;
-	return op->opcode == WIRE_SET && (op->flags & ~WIRE_HAS_TTL) == 0 &&
-	       op->value_size <= UINT16_MAX;
+	if (__builtin_expect(op->flags == 0, 1))
+		return op->opcode == WIRE_GET
+			       ? op->value_size == 0
+			       : op->opcode == WIRE_SET && op->value_size <= UINT16_MAX;
+	return op->flags == WIRE_HAS_TTL && op->value_size <= UINT16_MAX && op->opcode == WIRE_SET;
 }
 
 /* A GET with any of the flags that it allows, as memcached's clients cause. It needs no look at the table either. */
