@@ -85,8 +85,8 @@ def loaded(run: Run, build: pathlib.Path, arrival: Arrival, keys: int) -> Iterat
         if arrival.cause is failover:
             stack.close()
         yield nodes, load
-        load.wrong += abs(keys - sum(each["items"] for name, node in nodes.nodes.items() for each in node.partitions()
-                                     if each["owner"] == name))
+        stored = sum(count for name, count in nodes.metrics().items() if name.partition("{")[0] == "godwit_items")
+        load.wrong += abs(round(stored) - keys * (len(options) - 1))
 
 
 def settled_cpu_ns(nodes: Pair) -> int:
