@@ -18,7 +18,7 @@ static uint32_t unswept_of(const struct partition *partition)
 
 uint32_t partition_present_databases(const struct partition *partition)
 {
-	return partition->databases.present;
+	return partition->databases.present | partition->databases.unseen;
 }
 
 void partition_flush_database(struct partition *partition, const struct record *record)
@@ -77,6 +77,7 @@ static void end_scan(struct partition_databases *databases)
 		unswept |= (uint32_t)(databases->flushed[i] > databases->scan_version) << i;
 	__atomic_store_n(&databases->unswept, unswept, __ATOMIC_RELAXED);
 	databases->scan_version = 0;
+	databases->unseen = 0;
 }
 
 uint32_t partition_next_hidden(struct partition *partition, uint32_t slot_max, struct item **items)
@@ -86,6 +87,8 @@ uint32_t partition_next_hidden(struct partition *partition, uint32_t slot_max, s
 
 	if (databases->scan_version == 0) {
 		databases->scan_version = partition_version(partition);
+		databases->unseen |= databases->present;
+		databases->present = 0;
 		partition_scan_open(partition, &databases->scan);
 	}
 	if (partition_scan_is_done(&databases->scan)) {
@@ -97,11 +100,20 @@ uint32_t partition_next_hidden(struct partition *partition, uint32_t slot_max, s
 	for (uint32_t i = 0; i < count; i++)
 		__builtin_prefetch(items[i]);
 	for (uint32_t i = 0; i < count; i++) {
-		if (items[i]->version > partition_flushed(partition) &&
-		    partition_hides(partition, items[i]))
+		if (items[i]->version <= partition_flushed(partition))
+			continue;
+		if (partition_hides(partition, items[i]))
 			items[hidden++] = items[i];
+		else if (!(item_flags(items[i]) & (ITEM_PART | ITEM_TOMBSTONE)))
+			databases->present |= 1u << database_of(items[i]);
 	}
 	return hidden;
+}
+
+void partition_note_swept(struct partition *partition)
+{
+	__atomic_store_n(&partition->databases.unswept, 0, __ATOMIC_RELAXED);
+	partition->databases.scan_version = 0;
 }
 
 void partition_forget_databases(struct partition *partition)

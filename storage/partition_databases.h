@@ -15,6 +15,7 @@
 struct partition_databases {
 	uint32_t present; /* a bit for each result of database_of() that a counted item may have */
 	uint32_t unswept; /* a bit for each database that may have hidden items; naturally atomic */
+	uint32_t unseen;  /* what 'present' was before the scan, which finds its bits anew */
 	struct partition_scan scan;
 	uint64_t scan_version; /* of the partition when that scan began; 0: there is none */
 	/* Naturally atomic. It outlasts the sweep, since a reader may still hold a hidden item. */
@@ -35,6 +36,9 @@ uint32_t partition_unswept_flushes(const struct partition *partition,
 
 /* Passes up to 'slot_max' further slots, and stores their hidden items, which the caller removes before the next call. Returns how many. */
 uint32_t partition_next_hidden(struct partition *partition, uint32_t slot_max, struct item **items);
+
+/* For a copy that is equal to a partition without hidden items. */
+void partition_note_swept(struct partition *partition);
 
 /* For a partition that is empty, and whose versions may begin anew. */
 void partition_forget_databases(struct partition *partition);

@@ -272,7 +272,8 @@ uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_ma
 	shard_flush_due(shard, shard_item_ms(shard));
 	work = free_in_step(shard, work_max);
 	if (shard_is_sweeping(shard))
-		work += shard_sweep_flushed(shard, work_max) + shard_sweep_hidden(shard, work_max);
+		work += shard_sweep_flushed(shard, work_max) +
+			shard_sweep_hidden(shard, work_max, memory_runs_out(shard));
 	work += grow(shard, work_max);
 	work += sweep_expired(shard, work_max);
 	work += evict_ahead(shard, work_max);

@@ -59,21 +59,24 @@ uint64_t shard_flush(struct shard *shard, uint32_t number, uint64_t at_ms)
 }
 
 /* A flush of the whole partition is cheaper, but would replace one that is yet to come. */
-uint64_t shard_flush_database(struct shard *shard, uint32_t number, uint32_t database,
-			      bool may_hide)
+bool shard_flush_database(struct shard *shard, uint32_t number, uint32_t database, bool may_hide)
 {
 	struct partition *partition = shard->by_number[number];
+	const uint32_t present = partition_present_databases(partition);
 	struct record record;
 
-	if ((partition_present_databases(partition) & ~(1u << database)) == 0 &&
-	    partition_flush_at_ms(partition) == 0)
-		return shard_flush(shard, number, 0);
+	if (!(present >> database & 1))
+		return true;
+	if (present == 1u << database && partition_flush_at_ms(partition) == 0) {
+		shard_flush(shard, number, 0);
+		return true;
+	}
 	if (!may_hide)
-		return 0;
+		return false;
 	record = record_of_database_flush(partition_version_next(partition), database);
 	partition_flush_database(partition, &record);
 	shard_note_flush(shard, partition);
-	return record.version;
+	return true;
 }
 
 bool shard_is_flushed(const struct shard *shard, uint32_t partition, const struct item *item,
@@ -199,12 +202,14 @@ static void step_hidden(struct shard *shard)
 		publish(shard);
 }
 
-uint32_t shard_sweep_hidden(struct shard *shard, uint32_t slot_max)
+uint32_t shard_sweep_hidden(struct shard *shard, uint32_t slot_max, bool is_urgent)
 {
 	struct hidden_sweep *sweep = &shard->hidden;
 	uint32_t passed = 0;
 
-	if (shard->now_ms >= sweep->due_ms) {
+	if (is_urgent)
+		slot_max = HIDDEN_SLOTS_PER_MS;
+	if (is_urgent || shard->now_ms >= sweep->due_ms) {
 		sweep->due_ms = shard->now_ms + 1;
 		sweep->slots_left = HIDDEN_SLOTS_PER_MS;
 	}

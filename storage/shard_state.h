@@ -162,8 +162,8 @@ void shard_flush_init(struct shard *shard);
 void shard_note_flush(struct shard *shard, const struct partition *partition);
 /* Removes flushed items from the next slots. Returns the slots passed. */
 uint32_t shard_sweep_flushed(struct shard *shard, uint32_t slot_max);
-/* The same for hidden items, at a pace that backups can follow. */
-uint32_t shard_sweep_hidden(struct shard *shard, uint32_t slot_max);
+/* The same for hidden items, at a pace that backups can follow. If memory is short, only their lanes limit it. */
+uint32_t shard_sweep_hidden(struct shard *shard, uint32_t slot_max, bool is_urgent);
 
 /* Whether a flush is about to free memory. */
 static inline bool shard_is_sweeping(const struct shard *shard)

@@ -9,6 +9,7 @@
 
 #include "dataplane/replication/copy_apply_state.h"
 #include "storage/large_value.h"
+#include "storage/partition_databases.h"
 
 static_assert((int)WIRE_COPY_PART == ITEM_PART && (int)WIRE_COPY_MANIFEST == ITEM_MANIFEST,
 	      "flags of items go on the wire as they are");
@@ -293,6 +294,8 @@ static bool take_check(struct copy_apply *apply, uint16_t partition,
 		return true;
 	apply->new_count -= !apply->taken[partition].is_whole;
 	apply->taken[partition].is_whole = true;
+	if (record->marks & WIRE_COPY_SWEPT)
+		partition_note_swept(shard_partition(apply->shard, partition));
 	shard_end_merging(apply->shard, shard_partition(apply->shard, partition));
 	answer_log_confirm(&apply->taken[partition].answers, apply->now_ms);
 	return true;

@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "storage/partition_databases.h"
+
 /* A copy that no reply waits for leaves this share of a lane to the others. */
 #define NEEDED_SHARE 4u
 
@@ -329,8 +331,10 @@ void copy_stream_tell(struct copy_stream *stream, const struct wire_copy_record 
 
 void copy_stream_check(struct copy_stream *stream)
 {
+	const bool is_swept = !partition_has_hidden_items(stream->partition);
 	uint8_t value[WIRE_COPY_CHECK_SIZE];
 	const struct wire_copy_record record = { .kind = WIRE_COPY_CHECK,
+						 .marks = is_swept ? WIRE_COPY_SWEPT : 0,
 						 .version = partition_version(stream->partition),
 						 .value = value,
 						 .value_size = sizeof(value) };

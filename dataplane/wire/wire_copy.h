@@ -62,6 +62,7 @@ enum wire_copy_flag {
 enum wire_copy_mark {
 	WIRE_COPY_USED = 0x01,    /* since the key was inserted */
 	WIRE_COPY_VISITED = 0x02, /* lately */
+	WIRE_COPY_SWEPT = 0x04,   /* of CHECK alone: no DATABASE_FLUSH hides an item any more */
 };
 
 #define WIRE_COPY_TAG_SIZE 8u

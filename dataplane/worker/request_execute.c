@@ -180,17 +180,17 @@ static bool do_all_know_databases(const struct route_table *route)
 static void execute_flush(const struct execution *e)
 {
 	uint32_t partition = e->core->batch.keys.keys[e->i].partition;
-	uint64_t version;
 
 	if (e->op->value_size == 0) {
 		reply(e, WIRE_OK, shard_flush(e->core->shard, partition, expiry_of(e)));
 	} else if (e->request->view->source_ipv4 != REQUEST_LOCAL_IPV4 || e->op->flags != 0 ||
 		   e->op->value[0] >= DATABASE_COUNT) {
 		reply(e, WIRE_BAD_REQUEST, 0);
+	} else if (shard_flush_database(e->core->shard, partition, e->op->value[0],
+					do_all_know_databases(e->core->route))) {
+		reply(e, WIRE_OK, partition_version(shard_partition(e->core->shard, partition)));
 	} else {
-		version = shard_flush_database(e->core->shard, partition, e->op->value[0],
-					       do_all_know_databases(e->core->route));
-		reply(e, version != 0 ? WIRE_OK : WIRE_UNSUPPORTED, version);
+		reply(e, WIRE_UNSUPPORTED, 0);
 	}
 }
 

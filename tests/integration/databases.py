@@ -15,7 +15,7 @@ from resp_link import Link
 
 FOLDER = pathlib.Path(sys.argv[3])
 OK, KEYS = b"+OK\r\n", 500
-KEPT, FLUSHED = Link(f"{sys.argv[1]}:6379"), Link(f"{sys.argv[1]}:6379")
+KEPT, FLUSHED, EMPTY = (Link(f"{sys.argv[1]}:6379") for _ in range(3))
 
 
 def insist(link: Link, *command: bytes | str | int) -> bytes:
@@ -39,6 +39,7 @@ def rounds() -> None:
         assert insist(FLUSHED, "DBSIZE") == b":%d\r\n" % KEYS
         assert insist(FLUSHED, "FLUSHDB", "ASYNC") == OK
         assert insist(FLUSHED, "EXISTS", *keys) == b":0\r\n"
+        assert insist(EMPTY, "FLUSHDB") == OK
         (FOLDER / "databases.ready").touch()
         if sys.argv[2] == "once" or (FOLDER / "stop").exists():
             print(f"{number} flushes")
@@ -53,7 +54,7 @@ def full() -> None:
     assert set(replies := FLUSHED.ask_all([("SET", i, bytes(1000)) for i in range(1000)])) == {OK}, set(replies)
 
 
-assert FLUSHED.ask("SELECT", 1) == OK
+assert FLUSHED.ask("SELECT", 1) == EMPTY.ask("SELECT", 2) == OK
 KEPT_KEYS = fill(KEPT, 0)
 (full if sys.argv[2] == "full" else rounds)()
 assert insist(KEPT, "EXISTS", *KEPT_KEYS) == b":%d\r\n" % KEYS

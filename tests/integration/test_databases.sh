@@ -45,4 +45,15 @@ test_a_flush_works_beside_the_last_release() {
 	wait_until 30 has_swept
 }
 
+test_the_last_release_joins_after_a_flush() {
+	use_release "$LAST_RELEASE"
+	resp_cluster
+	databases 127.0.0.1 once
+	node_stop a/3
+	GODWITD=$OLD_GODWITD resp_node 3 --set cluster.copies=2
+	wait_until 60 has_share n3
+	wait_until 60 is_safe
+	expect_equal "keys" "$(in_net a redis-cli -h 127.0.0.3 dbsize) $(in_net a redis-cli -h 127.0.0.3 -n 1 dbsize)" "500 0"
+}
+
 run_tests

@@ -92,7 +92,9 @@ static void a_single_database_is_flushed_with_its_partition(void)
 	begin(&fixture, "owner", 1);
 	CU_ASSERT(shard_flush_database(fixture.shard, 0, 0, false) && fixture_items(&fixture) == 0);
 	put(&fixture, 0, 1); /* It replaces a flushed item. */
-	CU_ASSERT_EQUAL(shard_flush_database(fixture.shard, 0, 1, false), 0);
+	CU_ASSERT(shard_flush_database(fixture.shard, 0, 1, true) &&
+		  count_present(&fixture, 0) == 1);
+	CU_ASSERT_FALSE(partition_has_hidden_items(fixture_partition(&fixture)));
 	shard_flush(fixture.shard, 0, fixture.now_ms + 5000);
 	shard_flush_database(fixture.shard, 0, 0, true);
 	CU_ASSERT(partition_flush_at_ms(fixture_partition(&fixture)) != 0);
@@ -111,6 +113,7 @@ static void a_flush_behind_the_sweep_gets_another_one(void)
 	shard_flush_database(fixture.shard, 0, 0, true);
 	pass(&fixture, 1000);
 	CU_ASSERT(count_present(&fixture, 0) == 0 && fixture_items(&fixture) == KEYS);
+	CU_ASSERT_EQUAL(partition_present_databases(fixture_partition(&fixture)), 1u << 2);
 	fixture_close(&fixture);
 }
 
