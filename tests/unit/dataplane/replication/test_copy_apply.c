@@ -3,6 +3,7 @@
 #include "dataplane/replication/copy_apply.h"
 
 #include "dataplane/replication/copy_send.h"
+#include "storage/shard_state.h"
 #include "tests/unit/dataplane/replication/copy_pair.h"
 
 #define PLACES (PARTITIONS + COPY_SOURCES_SPARE)
@@ -283,6 +284,8 @@ static void a_backup_keeps_its_copy_beyond_its_index(void)
 	pair_end(pair);
 }
 
+static struct shard written_shard;
+
 /* What a write meets at a node that keeps the copies of 'apply', if any, and whose two backups have answered with these flags. */
 static enum wire_status room_for(struct copy_apply *apply, uint8_t first, uint8_t second,
 				 bool adds_key)
@@ -294,6 +297,7 @@ static enum wire_status room_for(struct copy_apply *apply, uint8_t first, uint8_
 						    { .is_needed = true, .way = 1 } },
 					 .slot_end = 2 };
 
+	core.shard = &written_shard;
 	core.replication = &replication;
 	replication.out = &outs;
 	replication.apply = apply;
@@ -315,6 +319,9 @@ static void a_full_index_refuses_only_new_keys(void)
 	CU_ASSERT_EQUAL(room_for(NULL, 0, index_full, true), WIRE_NO_SPACE);
 	CU_ASSERT_EQUAL(room_for(NULL, 0, index_full, false), WIRE_OK);
 	CU_ASSERT_EQUAL(room_for(NULL, WIRE_COPIED_FULL, index_full, false), WIRE_NO_SPACE);
+	written_shard.hidden.left = 1; /* Its sweep will give the backup room. */
+	CU_ASSERT_EQUAL(room_for(NULL, 0, index_full, true), WIRE_RETRY);
+	written_shard.hidden.left = 0;
 }
 
 /* From the flush until the memory is back, neither the backup nor its owner says NO_SPACE. */
