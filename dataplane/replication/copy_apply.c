@@ -459,12 +459,11 @@ static bool is_crowding(const struct copy_apply *apply, struct life *life, uint6
 }
 
 /* A shard counts as full only while it evicts. The request to the owner has to outlast that, because the batches now wait. */
-bool copy_apply_await_eviction(struct copy_apply *apply, uint32_t partition, uint64_t now_ms)
+static bool press_owner(const struct copy_apply *apply, struct life *life, uint64_t now_ms)
 {
-	uint16_t place = apply->taken[partition].life;
-	struct life *life = place != NOBODY ? &apply->lives[place] : NULL;
-
-	if (!life || !is_crowding(apply, life, now_ms))
+	/* An owner without a working lane cannot hear the request. */
+	if (now_ms >= life->answered_ms + COPY_EVICTION_PATIENCE_MS ||
+	    !is_crowding(apply, life, now_ms))
 		return false;
 	if (now_ms >= life->awaited_until_ms && shard_is_full(apply->shard)) {
 		uint64_t copied = mean_copy_bytes(apply, life);
@@ -473,6 +472,18 @@ bool copy_apply_await_eviction(struct copy_apply *apply, uint32_t partition, uin
 		life->awaited_until_ms = now_ms + COPY_EVICTION_PATIENCE_MS;
 	}
 	return true;
+}
+
+bool copy_apply_await_eviction(struct copy_apply *apply, uint32_t partition, uint64_t now_ms)
+{
+	struct taken *taken = &apply->taken[partition];
+
+	if (taken->waits_until_ms == 0)
+		taken->waits_until_ms = now_ms + COPY_EVICTION_PATIENCE_MS;
+	if (taken->life == NOBODY || now_ms >= taken->waits_until_ms ||
+	    !press_owner(apply, &apply->lives[taken->life], now_ms))
+		taken->waits_until_ms = 0;
+	return taken->waits_until_ms != 0;
 }
 
 void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,

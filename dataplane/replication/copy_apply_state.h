@@ -34,6 +34,7 @@ struct taken {
 	bool is_whole;
 	bool keeps_reserve;
 	bool is_refill;
+	uint64_t waits_until_ms; /* its next batch, for the owner to evict; 0: it does not wait */
 	struct answer_log answers;
 };
 
