@@ -24,7 +24,8 @@ struct unfinished {
 struct segment_joiner {
 	uint32_t next; /* in 'backlog' */
 	uint32_t count;
-	const uint8_t *at; /* the next fragment of that segment; NULL: none was read yet */
+	uint32_t joined_count; /* what segment_join_burst() has last returned */
+	const uint8_t *at;     /* the next fragment of that segment; NULL: none was read yet */
 	struct arrival backlog[PORT_BURST_MAX];
 	struct unfinished of_members;
 	/* A session shows only in the joined datagram, so any host can take these places. */
@@ -207,5 +208,11 @@ uint32_t segment_join_burst(struct core *core, struct rte_mbuf **mbufs, enum dro
 		joiner->next++;
 	}
 	core->has_backlog = joiner->next < joiner->count;
+	joiner->joined_count = count;
 	return count;
+}
+
+uint32_t segment_join_last_count(const struct core *core)
+{
+	return core->joiner->joined_count;
 }

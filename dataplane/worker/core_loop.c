@@ -317,13 +317,15 @@ static uint32_t receive_burst(struct core *core)
  */
 static uint32_t receive(struct core *core)
 {
-	for (uint32_t total = 0;;) {
+	for (uint32_t total = 0, datagrams = 0;;) {
 		const uint64_t segments = core->counters.values[COUNT_SEGMENTS_RECEIVED];
 		const uint32_t count = receive_burst(core);
 
 		total += count;
-		if (core->counters.values[COUNT_SEGMENTS_RECEIVED] - segments <= PORT_BURST_MAX / 2 ||
-		    count < PORT_BURST_MAX || total == SEGMENT_BURSTS_MAX * PORT_BURST_MAX)
+		if (core->counters.values[COUNT_SEGMENTS_RECEIVED] == segments || count < PORT_BURST_MAX)
+			return total;
+		datagrams += segment_join_last_count(core);
+		if (datagrams >= PORT_BURST_MAX || total == SEGMENT_BURSTS_MAX * PORT_BURST_MAX)
 			return total;
 		/* The COPYs of a burst point into core->views, which the next burst overwrites. */
 		core_replicate(core);
