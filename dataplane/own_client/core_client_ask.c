@@ -278,6 +278,16 @@ void core_client_ask_kept(struct core_client *client, struct core_question *ques
 	client->has_more = true;
 }
 
+static void ask_with_others(struct core_client *client, struct core_parcel *parcel,
+			    uint32_t partition, struct core_question *question,
+			    const struct wire_request_op *op)
+{
+	question->token = 0;
+	question->is_alone = false;
+	begin_question(client, question, op->opcode, partition);
+	core_client_put_into(client, parcel, question, op);
+}
+
 __attribute__((flatten)) bool core_client_ask_in(struct core_client *client,
 						 struct core_parcel *parcel, uint32_t partition,
 						 struct core_question *question,
@@ -286,10 +296,7 @@ __attribute__((flatten)) bool core_client_ask_in(struct core_client *client,
 	if (parcel->destination != destination_of(client, partition, true) ||
 	    !has_room(client, parcel, op) || is_silent(client, partition))
 		return false;
-	question->token = 0;
-	question->is_alone = false;
-	begin_question(client, question, op->opcode, partition);
-	core_client_put_into(client, parcel, question, op);
+	ask_with_others(client, parcel, partition, question, op);
 	return true;
 }
 
@@ -317,10 +324,7 @@ __attribute__((flatten)) bool core_client_ask(struct core_client *client, uint32
 	parcel = core_client_parcel_for(client, destination_of(client, partition, is_write), op);
 	if (unlikely(!parcel))
 		return false;
-	question->token = 0;
-	question->is_alone = false;
-	begin_question(client, question, op->opcode, partition);
-	core_client_put_into(client, parcel, question, op);
+	ask_with_others(client, parcel, partition, question, op);
 	return true;
 }
 
