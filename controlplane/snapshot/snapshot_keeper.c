@@ -651,7 +651,7 @@ static bool is_due(const struct snapshot_keeper *keeper)
 /* ---- all ---- */
 
 /* Each save writes all partitions, so the moves of one plan share a save. That is safe while the former owners keep those partitions in their
- * files, which cannot be assumed of one that has failed or has no snapshot.
+ * files, which cannot be assumed of one that has failed or cannot save.
  */
 static bool may_await_plan(const struct snapshot_keeper *keeper)
 {
@@ -666,7 +666,8 @@ static bool may_await_plan(const struct snapshot_keeper *keeper)
 			continue;
 		giver = membership_find(members, keeper->givers[p]);
 		if (!giver || member_state(giver) != MEMBER_ALIVE ||
-		    !(giver->node.health.troubles & NODE_TROUBLE_OFFERS))
+		    !(giver->node.health.troubles & NODE_TROUBLE_OFFERS) ||
+		    (giver->node.health.troubles & NODE_TROUBLE_SNAPSHOT))
 			return false;
 	}
 	return cluster_expects_moves(keeper->options.cluster);
