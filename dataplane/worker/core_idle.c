@@ -42,6 +42,13 @@
 #define REST_MS_MIN 20u
 #define NS_PER_MS 1000000u
 
+/* A core lets requests gather after it has served so many without a pause. If that kept it from its CPU for longer than GATHER_US_MAX, it does
+ * without for GATHER_PAUSE_FACTOR times as long.
+ */
+#define GATHER_REQUESTS_MIN 2u
+#define GATHER_US_MAX 1000u
+#define GATHER_PAUSE_FACTOR 16u
+
 static void offer_cpu(struct core_idle *idle)
 {
 	uint64_t left = rte_rdtsc(), back;
@@ -142,6 +149,24 @@ static uint32_t turns_before_sleep(const struct core_idle *idle, const struct co
 		       : IDLE_TURNS_BEFORE_SLEEP_WOKEN;
 }
 
+/* A sleeping core interrupts the other threads of its CPU for each single request. So under load it first lets them finish their turns, and
+ * then finds several requests at once. On a CPU of its own this returns immediately.
+ */
+static void let_requests_gather(struct core_idle *idle, const struct core *core)
+{
+	const uint64_t asked = core_counters_asked(&core->counters), left = rte_rdtsc();
+	const bool is_loaded = asked - idle->asked_at_pause >= GATHER_REQUESTS_MIN;
+	uint64_t away;
+
+	idle->asked_at_pause = asked;
+	if (!is_loaded || left < idle->gather_at_tsc || core->now_ms < idle->moving_until_ms)
+		return;
+	sched_yield();
+	away = rte_rdtsc() - left;
+	if (away > rte_get_tsc_hz() * GATHER_US_MAX / US_PER_S)
+		idle->gather_at_tsc = left + away * GATHER_PAUSE_FACTOR;
+}
+
 /* After a turn without anything to do. Returns whether it has called core_sleep(). */
 static bool be_idle(struct core_idle *idle, struct core *core)
 {
@@ -154,6 +179,8 @@ static bool be_idle(struct core_idle *idle, struct core *core)
 	due_ms = core->guest.due_ms ? core->guest.due_ms(core->guest.context) : UINT64_MAX;
 	if (due_ms == 0)
 		return false;
+	if (idle->turns == 1)
+		let_requests_gather(idle, core);
 	due_ms = may_rest(idle, core) ? RTE_MIN(due_ms, due_ms_of(idle, core)) : core->now_ms;
 	if (due_ms > core->now_ms)
 		rest(idle, core, (uint32_t)(due_ms - core->now_ms));

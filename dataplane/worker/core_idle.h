@@ -35,8 +35,10 @@ struct core_idle {
 	uint64_t poll_until_tsc; /* the present wait for work is short until then */
 	uint64_t asked_ms;       /* by the core's clock, as the next one */
 	uint64_t moving_until_ms;
-	uint64_t asked;       /* requests, as counted before the last rest */
-	uint64_t copies_told; /* to the housekeeper */
+	uint64_t asked;          /* requests, as counted before the last rest */
+	uint64_t asked_at_pause; /* requests, as counted when the core last ran out of work */
+	uint64_t gather_at_tsc;  /* from then on it may let requests gather */
+	uint64_t copies_told;    /* to the housekeeper */
 	struct shard_rest shard;
 };
 
