@@ -29,6 +29,7 @@ def measure_waits(run: Run, program: str) -> None:
     for build in rounds[0]:
         print(f"  {build:10s}" + "; ".join(f"{each[build]['p99_before_us']:,} and {each[build]['p99_during_us']:,}" for each in rounds))
     run.efficiency["arrival_p99_ms"] = statistics.median(each["now"]["p99_during_us"] for each in rounds) / 1000
+    run.efficiency["arrival_worst_p99_ms"] = max(each["now"]["p99_during_us"] for each in rounds) / 1000
 
 
 def measure_cycles(run: Run) -> None:

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <time.h>
 
 #include "dataplane/wire/wire_format.h"
 #include "storage/prng.h"
@@ -35,6 +36,7 @@ struct queue {
 	double mean_gap;
 	double last_turn;
 	long switches;
+	double cpu_us; /* of the thread, at the last look */
 	uint64_t served;
 	uint64_t next_peak; /* by 'served' */
 	uint32_t *waits;    /* requests, by microseconds */
@@ -45,14 +47,19 @@ static double us_since(uint64_t tsc)
 	return (double)(rte_rdtsc() - tsc) * 1e6 / (double)rte_get_tsc_hz();
 }
 
-static bool has_lost_cpu(struct queue *queue)
+/* Whether another thread had the CPU since the last look, or the host had it during a turn that 'took' so long. */
+static bool has_lost_cpu(struct queue *queue, double took)
 {
-	long before = queue->switches;
+	const long switches = queue->switches;
+	const double cpu_us = queue->cpu_us;
+	struct timespec used;
 	struct rusage usage;
 
 	getrusage(RUSAGE_THREAD, &usage);
+	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
 	queue->switches = usage.ru_nivcsw;
-	return queue->switches != before;
+	queue->cpu_us = (double)used.tv_sec * 1e6 + (double)used.tv_nsec / 1e3;
+	return queue->switches != switches || queue->cpu_us - cpu_us < took;
 }
 
 static void write_request(struct queue *queue, struct bench_node *node, struct rte_mbuf *mbuf)
@@ -98,7 +105,7 @@ static void run_turn(struct queue *queue, struct rte_mbuf **mbufs)
 		bench_fail("an operation was not answered OK");
 	queue->node.left_tsc = rte_rdtsc();
 	took = (double)(queue->node.left_tsc - start) * 1e6 / (double)rte_get_tsc_hz();
-	if (took < TURN_US_USUAL || !has_lost_cpu(queue))
+	if (took < TURN_US_USUAL || !has_lost_cpu(queue, took))
 		queue->last_turn = took;
 	queue->now += queue->last_turn;
 	for (uint32_t i = 0; i < count; i++)
@@ -127,7 +134,7 @@ static uint32_t serve(struct queue *queue, uint64_t count)
 		queue->next_tick = queue->now + 1000;
 		queue->calls->pass_time(&queue->node);
 		is_over = queue->served >= count && queue->calls->has_arrived(&queue->node);
-		has_lost_cpu(queue);
+		has_lost_cpu(queue, 0);
 	}
 	for (uint64_t seen = 0; seen * 100 < queue->served * 99; p99_us++)
 		seen += queue->waits[p99_us];
