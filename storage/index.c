@@ -823,6 +823,10 @@ void index_expect(struct index *index, uint64_t count, uint64_t item_size)
 	if (!is_tight && entries >= taken_at_request(index, capacity))
 		capacity = capacity * 2 + 1;
 	capacity = RTE_MIN(capacity, index_plan_last(index->budget, item_size));
+	/* An announcement may be wrong, and a table never shrinks. */
+	while (capacity > INDEX_TABLE_ENTRY_MIN &&
+	       index_bytes_max(capacity) > index->budget.item_bytes / 2)
+		capacity /= 2;
 	if (capacity <= index_capacity(index) || capacity <= index->expected ||
 	    index_cannot_grow(index))
 		return;

@@ -27,7 +27,7 @@ static void lend(struct room *room, uint64_t bytes)
 	room->free_bytes -= MIN(bytes - spare, room->free_bytes);
 }
 
-/* Doubles the index. A larger table is asked for when the present one is three quarters full, so only the part of 'need' that has arrived by then
+/* Doubles the index. Under a limit a larger table is asked for when the present one is three quarters full, so only the part of 'need' that has arrived by then
  * competes with it for memory. False: there is no memory to build it.
  */
 static bool grow(struct room *room, struct room_need need)

@@ -53,6 +53,19 @@ uint32_t shard_move_some(struct shard *shard, uint32_t slot_max)
 	return passed;
 }
 
+static bool memory_runs_out(const struct shard *shard)
+{
+	return item_memory_slabs_free(shard->memory) <=
+	       item_memory_slab_count(shard->memory) / SHARD_SLABS_LOW_SHARE;
+}
+
+/* Whether another index waits for this one's turn to end, or the items for the memory of the old table. */
+static bool is_growth_awaited(const struct shard *shard)
+{
+	return index_is_hurried(shard->index) ||
+	       (item_memory_spare_bytes(shard->memory) == 0 && memory_runs_out(shard));
+}
+
 static uint32_t grow(struct shard *shard, uint32_t work_max)
 {
 	uint32_t work = 0;
@@ -62,7 +75,7 @@ static uint32_t grow(struct shard *shard, uint32_t work_max)
 		shard->growth.scan = (struct partition_scan){ 0 };
 		return 0;
 	}
-	if (work_max == SHARD_WORK_BUSY && !index_is_hurried(shard->index) &&
+	if (work_max == SHARD_WORK_BUSY && !is_growth_awaited(shard) &&
 	    ++shard->busy_slices % BUSY_SLICES_PER_GROWTH != 0)
 		return 0;
 	while (work < work_max && index_is_moving(shard->index))
@@ -121,12 +134,6 @@ static uint32_t sweep_expired(struct shard *shard, uint32_t work_max)
 	counter_add(&shard->expired,
 		    shard_remove_all(shard, shard->expiry.walk.partition, items, count));
 	return passed;
-}
-
-static bool memory_runs_out(const struct shard *shard)
-{
-	return item_memory_slabs_free(shard->memory) <=
-	       item_memory_slab_count(shard->memory) / SHARD_SLABS_LOW_SHARE;
 }
 
 /* Evicts ahead of demand, when the node has few slabs to spare. */

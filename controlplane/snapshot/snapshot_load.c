@@ -438,8 +438,8 @@ void snapshot_load_count(const struct snapshot_load_options *options, uint32_t *
 
 /* ---- all ---- */
 
-/* Tells each worker how many items the file has for it. A store under a limit has its tables already, by snapshot_load_count(): it has no
- * memory for the entries of items that have expired.
+/* Tells each worker how many items the file has for it. Many may have expired, so under a limit no memory is spent on that number.
+ * A store has its tables by snapshot_load_count() then.
  */
 static void announce_items(struct load *load)
 {
@@ -448,7 +448,7 @@ static void announce_items(struct load *load)
 	const struct snapshot_info *info = options->info;
 	uint64_t entries[WORKER_COUNT_MAX] = { 0 }, total = 0;
 
-	if (options->is_limited && !options->is_evicting)
+	if (options->is_limited)
 		return;
 	for (uint32_t i = 0; i < info->row_count; i++) {
 		entries[info->rows[i].partition % worker_count] += info->rows[i].items;

@@ -211,12 +211,17 @@ static void take_command(struct core *core)
 		line_up(&core->lanes, command);
 }
 
+/* A pressing batch waits only when it has found no room. The wait does not count against its patience for memory. */
 static bool waits_for_table(const struct core *core, struct partition_command *command)
 {
-	if (command->kind != PARTITION_APPLY || !shard_awaits_table(core->shard))
+	if (command->kind != PARTITION_APPLY || !shard_awaits_table(core->shard) ||
+	    (command->is_pressing && command->stuck_since_ms == 0))
 		return false;
 	if (command->table_due_ms == 0)
 		command->table_due_ms = core->now_ms + TABLE_PATIENCE_MS;
+	if (command->stuck_since_ms != 0)
+		command->stuck_since_ms = RTE_MIN(
+			core->now_ms, RTE_MAX(command->stuck_since_ms, command->table_due_ms));
 	return core->now_ms < command->table_due_ms;
 }
 

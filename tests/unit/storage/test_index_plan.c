@@ -92,7 +92,9 @@ static void no_table_is_built_for_items_that_the_memory_cannot_hold(void)
 	struct fixture fixture;
 
 	open_shard(&fixture, 8 * MIB, false, EVICTION_ON);
-	announce(&fixture, 1000000);
+	shard_expect(fixture.shard, (struct room_need){ 1000000000, 1000000 });
+	CU_ASSERT_EQUAL(settle(&fixture), 16383);
+	shard_expect(fixture.shard, (struct room_need){ 0, UINT64_MAX });
 	CU_ASSERT_EQUAL(settle(&fixture), 131071);
 	fixture_close(&fixture);
 }
@@ -159,7 +161,7 @@ static void each_step_of_a_plan_has_its_memory(void)
 
 static void begin_growth(struct fixture *fixture, uint64_t keys)
 {
-	open_shard(fixture, 64 * MIB, false, EVICTION_NONE);
+	open_shard(fixture, 64 * MIB, true, EVICTION_NONE);
 	fill(fixture, 0, keys);
 	announce(fixture, 20000);
 	for (uint32_t turn = 0; !index_is_moving(fixture->shard->index); turn++) {
@@ -177,6 +179,19 @@ static void growth_gives_way_to_requests_and_still_ends(void)
 	for (; stats_of(&fixture).is_growing && turns < TURNS_MAX; turns++)
 		shard_background(fixture.shard, fixture.now_ms, SHARD_WORK_BUSY);
 	CU_ASSERT(turns > 2000 && turns < TURNS_MAX);
+	fixture_close(&fixture);
+}
+
+static void growth_hurries_when_the_items_need_the_old_tables_memory(void)
+{
+	struct fixture fixture;
+
+	begin_growth(&fixture, 2000);
+	while (item_memory_borrow(fixture.memory, ITEM_SLAB_SIZE))
+		continue;
+	for (uint32_t turn = 0; turn < 200; turn++)
+		shard_background(fixture.shard, fixture.now_ms, SHARD_WORK_BUSY);
+	CU_ASSERT_FALSE(stats_of(&fixture).is_growing);
 	fixture_close(&fixture);
 }
 
@@ -227,6 +242,7 @@ int main(void)
 		UNIT_TEST(a_cache_builds_its_last_table_in_time),
 		UNIT_TEST(each_step_of_a_plan_has_its_memory),
 		UNIT_TEST(growth_gives_way_to_requests_and_still_ends),
+		UNIT_TEST(growth_hurries_when_the_items_need_the_old_tables_memory),
 		UNIT_TEST(batches_find_their_keys_in_both_tables),
 		{ NULL, NULL },
 	};

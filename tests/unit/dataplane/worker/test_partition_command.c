@@ -165,7 +165,8 @@ static void records_wait_for_an_announced_table_but_not_for_ever(void)
 	submit(scene, 0, PARTITION_BEGIN_IMPORT)->expected = room_need_of(100000, 100000);
 	first = submit(scene, 0, PARTITION_APPLY);
 	second = submit(scene, 0, PARTITION_APPLY);
-	other = submit(scene, 1, PARTITION_BEGIN_IMPORT);
+	other = begin_apply(scene, 1);
+	other->is_pressing = true;
 	take_turns(scene, true);
 	CU_ASSERT_TRUE(is_done(other) && !is_done(first));
 	CU_ASSERT_FALSE(partition_command_turn(core, true)); /* the worker may sleep */
