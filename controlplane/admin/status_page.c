@@ -6,8 +6,8 @@
 
 void status_page_reply(struct admin_reply *reply)
 {
-	if (evbuffer_add_reference(reply->text, status_page_text, sizeof(status_page_text) - 1, NULL,
-				   NULL) != 0) {
+	if (evbuffer_add_reference(reply->text, status_page_text, sizeof(status_page_text) - 1,
+				   NULL, NULL) != 0) {
 		admin_reply_error(reply, 500, "out of memory");
 		return;
 	}
