@@ -129,6 +129,22 @@ SCENE(a_whole_cluster_stops_at_once_and_keeps_its_voters, STORE_OF(3), WITH_DISK
 	start_all(sim);
 }
 
+/* The others end without a good-bye of node 2, which a real node says only after its save. */
+SCENE(the_last_node_of_a_whole_stop_tells_the_others_before_it_ends, STORE_OF(3), WITH_DISKS)
+{
+	begin(sim);
+	stop(sim, 0, HANDOVER_MS);
+	stop(sim, 1, HANDOVER_MS);
+	sim_run_for(sim, SECOND_US / 20, NULL);
+	stop(sim, 2, HANDOVER_MS);
+	sim_run_for(sim, SECOND_US * 19 / 100, NULL);
+	CU_ASSERT(sim->servers[2].node && !cluster_at(sim, 2)->is_ended);
+	for (uint32_t i = 0; i < 2; i++)
+		CU_ASSERT(!sim->servers[i].node || cluster_stop_obstacle(cluster_at(sim, i)));
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	start_all(sim);
+}
+
 SCENE(two_nodes_with_disks_stop_together_and_the_third_serves, STORE_OF(3), WITH_DISKS)
 {
 	begin(sim);
@@ -262,6 +278,7 @@ int main(void)
 		UNIT_TEST(the_last_node_waits_for_one_that_restarts_slowly),
 		UNIT_TEST(a_node_saves_before_it_waits),
 		UNIT_TEST(a_whole_cluster_stops_at_once_and_keeps_its_voters),
+		UNIT_TEST(the_last_node_of_a_whole_stop_tells_the_others_before_it_ends),
 		UNIT_TEST(two_nodes_with_disks_stop_together_and_the_third_serves),
 		UNIT_TEST(no_election_depends_on_a_hanging_disk),
 		UNIT_TEST(a_leader_that_keeps_its_vote_is_replaced_at_once),
