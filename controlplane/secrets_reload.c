@@ -3,6 +3,7 @@
 #include "controlplane/secrets_reload.h"
 
 #include <errno.h>
+#include <openssl/x509v3.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -119,6 +120,27 @@ static int64_t now_s_of(const struct secrets_reload *reload)
 	return (int64_t)(world_unix_ms(reload->log->world) / 1000);
 }
 
+/* Whether 'next' is not valid for a host name or an address of 'last'. A node cannot know which of them its clients use. */
+static bool drops_a_name(X509 *next, const X509 *last)
+{
+	GENERAL_NAMES *names = X509_get_ext_d2i(last, NID_subject_alt_name, NULL, NULL);
+	bool drops = false;
+
+	for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+		int type;
+		const void *name = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
+
+		if (type == GEN_DNS)
+			drops |= X509_check_host(next, (const char *)ASN1_STRING_get0_data(name),
+						 (size_t)ASN1_STRING_length(name), 0, NULL) == 0;
+		else if (type == GEN_IPADD)
+			drops |= X509_check_ip(next, ASN1_STRING_get0_data(name),
+					       (size_t)ASN1_STRING_length(name), 0) == 0;
+	}
+	GENERAL_NAMES_free(names);
+	return drops;
+}
+
 /* A node starts also with a certificate that is not valid now, because its other ports and its copies are still of use. */
 static int read_tls(struct secrets_reload *reload, uint32_t ms_max, char *error)
 {
@@ -150,6 +172,12 @@ static int read_tls(struct secrets_reload *reload, uint32_t ms_max, char *error)
 			    "clients will refuse this node: renew its certificate", "reason=\"%s\"",
 			    error);
 	}
+	if (reload->tls &&
+	    drops_a_name(SSL_CTX_get0_certificate(context), SSL_CTX_get0_certificate(reload->tls)))
+		log_warning(reload->log, "secrets",
+			    "the new certificate lacks a name or an address of the last one: "
+			    "clients that connect by it will refuse this node",
+			    "option=%s", files.certificate.option);
 	front_daemon_set_tls(reload->front, context);
 	admin_http_set_tls(reload->admin, context);
 	SSL_CTX_free(reload->tls);

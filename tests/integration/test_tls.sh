@@ -128,6 +128,19 @@ test_expiry_is_seen_and_an_early_renewal_is_taken() {
 	node_stop a/1
 }
 
+test_a_certificate_that_drops_a_name_is_logged() {
+	net_create a
+	"$BUILD/godwitctl" secure init "$WORK/first" 127.0.0.1 old.example >/dev/null
+	"$BUILD/godwitctl" secure init "$WORK/second" 127.0.0.1 new.example >/dev/null
+	node_start a/1 --set data.port.kind=socket --set resp.tls_listen=6380 \
+		--set tls.certificate_file="$WORK/first/node.pem" --set tls.key_file="$WORK/first/node.key"
+	echo >>"$WORK/first/node.pem"
+	wait_until 20 logged a/1 'has changed kind=certificates'
+	! logged a/1 'lacks a name' || fail "the same names draw a warning"
+	cp "$WORK"/second/node.{pem,key} "$WORK/first"
+	wait_until 20 logged a/1 'lacks a name'
+}
+
 test_a_handshake_holds_up_no_worker() {
 	prepare
 	tls_node
