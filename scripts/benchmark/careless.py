@@ -9,7 +9,6 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-from benchmark.pair import ADMIN_PORT
 from benchmark.process import Failed, output_of
 from benchmark.production import show
 from benchmark.production_rig import System, godwit, network
@@ -17,7 +16,7 @@ from benchmark.run import Run
 from benchmark.secure import tls_options
 
 CLIENTS = pathlib.Path(__file__).resolve().parents[2] / "tests" / "integration"
-SECONDS = 6
+SECONDS = 2  # after the last careless client has connected
 LIMIT = "1G"  # of the chart's default pod
 P99_MS_MAX, P99_FACTOR_MAX = 50, 10
 STORM_CLIENTS, ATTEMPTS_MAX, TLS_PORT = 2000, 1.5, 6380
@@ -25,6 +24,7 @@ STORM_CLIENTS, ATTEMPTS_MAX, TLS_PORT = 2000, 1.5, 6380
 ROWS = {
     "stop reading": ("stalled", 300),
     "stop reading, memcached": ("stalled_memcached", 300),
+    "stop reading transactions": ("stalled_steps", 300),
     "send slowly": ("slow", 300),
     "never read": ("deaf", 1),
     "write 100 KB": ("writers", 200),
@@ -34,6 +34,7 @@ ROWS = {
     "run long transactions": ("transactions", 1),
     "match long patterns": ("patterns", 1),
     "stall in an HTTP upload": ("uploads", 250),
+    "stop reading, HTTP": ("stalled_http", 50),
 }
 
 
@@ -57,12 +58,15 @@ def result_of(program: str, *arguments: object) -> dict[str, Any]:
     return found
 
 
-def measure_row(run: Run, system: System, name: str, kind: str, count: int) -> dict[str, Any]:
-    found = result_of("careless.py", kind, count, run.seconds_given or SECONDS, system.hosts[0], f"127.0.0.1:{ADMIN_PORT}")
+def measure_row(run: Run, system: System, files: pathlib.Path, title: str, count: int) -> dict[str, Any]:
+    name, kind = (f"{title}: {count}", ROWS[title][0]) if count else (title, "idle")
+    found = result_of("careless.py", kind, count, run.seconds_given or SECONDS, system.hosts[0], files)
+    found["count"] = count
     status = pathlib.Path(f"/proc/{system.servers[0].process.pid}/status").read_text(encoding="utf-8")
     found["peak_mib"] = int(status.partition("VmHWM:")[2].split()[0]) // 1024
-    small, medium = found["small"], found["medium"]
-    show(f"  {name}", small["p99_ms"], small["max_ms"], medium["p99_ms"], f"{small['failed']}, {medium['failed']}", str(found["peak_mib"]))
+    small, http, medium = found["small"], found["http"], found["medium"]
+    show(f"  {name}", str(found["careless"]["connected"]), small["p99_ms"], small["max_ms"], http["p99_ms"], medium["p99_ms"],
+         f"{small['failed']}, {http['failed']}, {medium['failed']}", str(found["peak_mib"]))
     return found
 
 
@@ -71,17 +75,21 @@ def measure_careless(run: Run) -> None:
     with run.folder() as folder, network(), contextlib.ExitStack() as stack:
         files = folder / "secure"
         output_of([str(run.build / "godwitctl"), "secure", "init", str(files), "127.1.3.1"])
-        options: dict[str, object] = {**tls_options(files), "node.memory_max": "auto", "resp.tls_listen": f"{{host}}:{TLS_PORT}"}
+        options: dict[str, object] = {**tls_options(files), "node.memory_max": "auto", "resp.tls_listen": f"{{host}}:{TLS_PORT}",
+                                      "memcached.tls_listen": "{host}:11212", "admin.tls_listen": "{host}:7781",
+                                      "users.file": files / "users", "data.clear": "refuse"}
         system = stack.enter_context(godwit(run, 3, options, [stack.enter_context(memory_limit(number)) for number in range(3)]))
-        show("milliseconds beside clients that", "small: p99", "longest", "100 KB: p99", "failed", "peak MiB")
-        rows = {"alone": measure_row(run, system, "alone", "stalled", 0)}
-        for title, (kind, usual) in ROWS.items():
+        show("milliseconds beside clients that", "connected", "small: p99", "longest", "HTTP: p99", "100 KB: p99", "failed", "peak MiB")
+        rows = {"alone": measure_row(run, system, files, "alone", 0)}
+        for title, (_, usual) in ROWS.items():
             for count in usual, 10 * usual:
-                rows[f"{title}: {count}"] = measure_row(run, system, f"{title}: {count}", kind, count)
-        storm = result_of("tls_storm.py", STORM_CLIENTS, system.hosts[0], TLS_PORT, files / "ca.pem")
+                rows[f"{title}: {count}"] = measure_row(run, system, files, title, count)
+        storm = result_of("tls_storm.py", STORM_CLIENTS, system.hosts[0], TLS_PORT, files)
     print(f"{storm['served']} of {STORM_CLIENTS} TLS clients were served in {storm['seconds']:.1f} s, with {storm['attempts']} attempts")
-    aim_ms = max(P99_MS_MAX, P99_FACTOR_MAX * rows["alone"]["small"]["p99_ms"])
-    missed = [name for name, row in rows.items() if row["small"]["failed"] or row["small"]["p99_ms"] > aim_ms]
+    aims_ms = {client: max(P99_MS_MAX, P99_FACTOR_MAX * rows["alone"][client]["p99_ms"]) for client in ("small", "http")}
+    missed = [name for name, row in rows.items()
+              if any(row[client]["failed"] or row[client]["p99_ms"] > ms for client, ms in aims_ms.items())]
+    missed += [f"{name} (not all connected)" for name, row in rows.items() if row["careless"]["connected"] < row["count"]]
     if storm["served"] < STORM_CLIENTS or storm["attempts"] > ATTEMPTS_MAX * STORM_CLIENTS:
         missed.append("TLS")
     print(f"careless: missed the aim: {'; '.join(missed)}" if missed else "careless: all aims are met")

@@ -26,7 +26,10 @@ ANSWER_S_MAX = 10
 class Node:
     """Asked over one connection and with little parsing: who asks shares a CPU with the control threads."""
 
-    def __init__(self, name: str, server: Server) -> None:
+    def __init__(self, name: str, server: Server, users: object = None) -> None:
+        """'users' is the node's users.file, beside which 'godwitctl secure init' has put the admin's secret."""
+        secret = pathlib.Path(str(users)).with_name("admin.secret").read_text(encoding="ascii").strip() if users else ""
+        self.login = f"Authorization: Bearer {secret}\r\n" if secret else ""
         self.name, self.server = name, server
         self.port = ADMIN_PORT + ALL_NAMES.index(name)
         self.connection: socket.socket | None = None
@@ -52,7 +55,7 @@ class Node:
         """Status and body of the answer to a GET, or with 'body' to a POST."""
         text = "" if body is None else json.dumps(body)
         request = (f"{'POST' if text else 'GET'} {path} HTTP/1.1\r\nHost: 127.0.0.1:{self.port}\r\nContent-Type: application/json\r\n"
-                   f"Content-Length: {len(text)}\r\n\r\n{text}").encode()
+                   f"{self.login}Content-Length: {len(text)}\r\n\r\n{text}").encode()
         try:
             return self.exchange(request)
         except ConnectionError:  # a node closes connections that are idle
@@ -214,7 +217,7 @@ def pair(build: pathlib.Path, folder: pathlib.Path, options: Sequence[Mapping[st
             server = stack.enter_context(godwitd(folder / name, build, {
                 **common, **enters, "node.name": name, "admin.listen": f"127.0.0.1:{ADMIN_PORT + number}",
                 "cluster.listen": f"127.0.0.1:{BUS_PORT + number}", **options[number]}, inside[number]))
-            nodes.append(stack.enter_context(contextlib.closing(Node(name, server))))
+            nodes.append(stack.enter_context(contextlib.closing(Node(name, server, options[number].get("users.file")))))
         wait_until("the other nodes to receive the partition map",
                    lambda: all(len(node.owned(by=NAMES[0])) == partitions for node in nodes))
         yield (Pair if len(nodes) == len(NAMES) else Trio)(nodes, partitions)

@@ -1,19 +1,25 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Runs careless clients of one kind against a test's node, and prints as JSON how well-behaved clients fare beside them.
 
-    careless.py KIND COUNT SECONDS HOST [HTTP_HOST:PORT]
+    careless.py KIND COUNT SECONDS HOST [FOLDER]
 
-The node serves Redis' and memcached's clients at their usual ports. A careless client whose connection is closed connects again.
-A small request also counts as failed if it takes half of the run, because the careless clients may leave before it is refused.
+The node has its usual ports. With the FOLDER of 'godwitctl secure init', all clients use TLS and log in as its admin.
+The seconds begin when all careless clients have connected, and the well-behaved ones are measured from the start. A careless client whose
+connection is closed connects again. A small request also counts as failed if it takes over a second, times TIME_FACTOR.
 """
 import contextlib
 import dataclasses
+import http.client
 import itertools
 import json
 import math
+import multiprocessing
+import os
+import pathlib
 import resource
 import select
 import socket
+import ssl
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -21,7 +27,16 @@ from concurrent.futures import ProcessPoolExecutor
 
 from resp_link import Link, encode
 
-RESP, MEMCACHED, HTTP = 6379, 11211, 0
+HOST = sys.argv[4]
+SECRET = pathlib.Path(sys.argv[5], "admin.secret").read_bytes().strip() if sys.argv[5:] else b""
+TLS = ssl.create_default_context(cafile=f"{sys.argv[5]}/ca.pem") if SECRET else None
+RESP, MEMCACHED, HTTP = (6380, 11212, 7781) if TLS else (6379, 11211, 7780)
+LOGINS = {RESP: encode(["AUTH", "admin", SECRET]), MEMCACHED: b"set auth 0 0 %d\r\nadmin %s\r\n" % (6 + len(SECRET), SECRET)} if TLS else {}
+HEADERS = {"Host": HOST} | ({"Authorization": f"Bearer {SECRET.decode()}"} if TLS else {})
+PROCESSES = multiprocessing.get_context("fork")
+OVER = PROCESSES.Event()
+STARVED_S = float(os.environ.get("TIME_FACTOR", "1"))
+CONNECTING_S_MAX = 10
 OK = b"+OK\r\n"
 LARGE, MEDIUM = b"l" * (1 << 20), b"m" * 100_000
 LARGE_COUNT = 20
@@ -46,6 +61,11 @@ def reads(form: bytes) -> list[bytes]:
     return [b"".join(form % (number % LARGE_COUNT) for number in range(50))]
 
 
+def by_http(method: str, key: str, body: bytes = b"") -> bytes:
+    lines = [f"{method} /v1/items/{key} HTTP/1.1", *map(": ".join, HEADERS.items()), f"Content-Length: {len(body)}", "", ""]
+    return "\r\n".join(lines).encode() + body
+
+
 KINDS: dict[str, Callable[[], Kind]] = {
     "stalled": lambda: Kind(RESP, reads(b"GET large%d\r\nGET small\r\n"), read_size=0),
     "stalled_memcached": lambda: Kind(MEMCACHED, reads(b"get large%d\r\n"), read_size=0),
@@ -63,18 +83,24 @@ KINDS: dict[str, Callable[[], Kind]] = {
     "transactions": lambda: Kind(RESP, [b"MULTI\r\n" + encode(["EVAL", COMPARE % 12, keys, "t"]) * 100 + b"EXEC\r\n" for keys in (1, 0)],
                                  repeats=True),
     "patterns": lambda: Kind(RESP, [encode(["KEYS", "*[" + "z" * 480 + "]"])], repeats=True),
-    "uploads": lambda: Kind(HTTP, [b"PUT /v1/items/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000\r\n\r\n" + LARGE[:999_000]]),
+    "idle": lambda: Kind(RESP, [b"PING\r\n"]),
+    "uploads": lambda: Kind(HTTP, [by_http("PUT", "a", LARGE)[:-1000]]),
+    "stalled_http": lambda: Kind(HTTP, [by_http("GET", "medium") * 50], read_size=0),
+    "writers_http": lambda: Kind(HTTP, [by_http("PUT", f"w{key}", MEDIUM) for key in range(50)], repeats=True),
 }
 
 
 class Crowd:
-    def __init__(self, kind: Kind, address: tuple[str, int]) -> None:
-        self.kind, self.address = kind, address
+    def __init__(self, kind: Kind) -> None:
+        self.kind = kind
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # It checks no certificate, so that one process connects as fast as many.
+        self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
+        self.arriving: dict[int, bytes | None] = {}  # the login that is still to be sent; None: its reply is awaited
         self.requests = itertools.cycle(map(memoryview, kind.requests))
         self.epoll = select.epoll()
         self.sockets: dict[int, socket.socket] = {}
         self.unsent: dict[int, memoryview] = {}
-        self.counts = {"closed": 0, "served": 0, "refused": 0}
+        self.counts = {"connected": 0, "closed": 0, "served": 0, "refused": 0}
 
     def events_of(self, fd: int) -> int:
         return ((select.EPOLLIN if self.kind.read_size is None else 0) |
@@ -84,13 +110,35 @@ class Crowd:
         client = socket.socket()
         client.setblocking(False)
         client.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 65536)  # thousands of sockets share this host's memory with the node's
-        client.connect_ex(self.address)
+        if TLS:
+            client = self.tls.wrap_socket(client, do_handshake_on_connect=False)
+            client.settimeout(60)
+        client.connect_ex((HOST, self.kind.port))
+        client.setblocking(False)
         fd = client.fileno()
         self.sockets[fd], self.unsent[fd] = client, next(self.requests)
-        self.epoll.register(fd, self.events_of(fd))
+        self.arriving[fd] = LOGINS.get(self.kind.port, b"")
+        self.epoll.register(fd, select.EPOLLOUT)
+
+    def arrive(self, fd: int) -> None:
+        """Goes on with the handshake and the login, and raises an exception if it has to wait."""
+        client = self.sockets[fd]
+        self.epoll.modify(fd, select.EPOLLIN)
+        if isinstance(client, ssl.SSLSocket):
+            client.do_handshake()
+        if login := self.arriving[fd]:
+            client.send(login)
+            self.arriving[fd] = None
+        if self.arriving[fd] is None and client.recv(100) not in (OK, b"STORED\r\n"):
+            raise ConnectionError("the login has failed")
+        del self.arriving[fd]
+        self.counts["connected"] += 1
 
     def serve(self, fd: int, read_size: int | None, send_size: int | None) -> None:
         try:
+            if fd in self.arriving:
+                self.arrive(fd)
+                read_size = send_size = 0
             if read_size and not (reply := self.sockets[fd].recv(read_size)):
                 raise ConnectionError("the node has closed the connection")
             if read_size and self.kind.waits:
@@ -101,15 +149,16 @@ class Crowd:
             if self.kind.repeats and not self.unsent[fd]:
                 self.unsent[fd] = next(self.requests)
             self.epoll.modify(fd, self.events_of(fd))
-        except BlockingIOError:
+        except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
             pass
         except OSError:
             self.sockets.pop(fd).close()
+            self.arriving.pop(fd, None)
             self.counts["closed"] += 1
 
     def tick(self, count: int) -> None:
         end = time.monotonic() + TICK_S
-        for _ in range(min(count - len(self.sockets), CONNECTS_PER_TICK)):
+        for _ in range(min(count - len(self.sockets), CONNECTS_PER_TICK - len(self.arriving))):
             self.connect()
         for fd in list(self.sockets) if self.kind.read_size or self.kind.send_size else []:
             self.serve(fd, self.kind.read_size, self.kind.send_size)
@@ -120,11 +169,12 @@ class Crowd:
                 return
 
 
-def be_careless(name: str, count: int, end: float, host: str, http: str) -> dict[str, int]:
-    kind, (http_host, _, http_port) = KINDS[name](), http.partition(":")
-    crowd = Crowd(kind, (http_host, int(http_port)) if kind.port == HTTP else (host, kind.port))
+def be_careless(name: str, count: int, seconds: float) -> dict[str, int]:
+    crowd, end = Crowd(KINDS[name]()), time.monotonic() + CONNECTING_S_MAX + seconds
     while time.monotonic() < end:
         crowd.tick(count)
+        if crowd.counts["connected"] >= count:
+            end = min(end, time.monotonic() + seconds)
     for client in crowd.sockets.values():
         client.close()
     return crowd.counts
@@ -135,7 +185,25 @@ def is_in_memcached(link: Link, key: str, value: bytes) -> bool:
     return link.read() == b"VA %d\r\n" % len(value) and link.read() == value + b"\r\n"
 
 
-def small_requests(link: Link, memcached: Link) -> Iterator[bool]:
+def link_to(port: int) -> Link:
+    link = Link(f"{HOST}:{port}", TLS)
+    if TLS:
+        link.socket.sendall(LOGINS[port])
+        assert link.read() in (OK, b"STORED\r\n")
+    return link
+
+
+def http_requests() -> Iterator[bool]:
+    client = http.client.HTTPSConnection(HOST, HTTP, timeout=60, context=TLS) if TLS else http.client.HTTPConnection(HOST, HTTP, 60)
+    for number in itertools.cycle(range(100)):
+        for method, body in ("PUT", b"mine"), ("GET", None):
+            client.request(method, f"/v1/items/web{number}", body, HEADERS)
+            reply = client.getresponse()
+            yield (reply.read() == b"mine" or method == "PUT") and reply.status == 200
+
+
+def small_requests() -> Iterator[bool]:
+    link, memcached = link_to(RESP), link_to(MEMCACHED)
     for key in itertools.cycle(f"good{number}" for number in range(100)):
         yield link.ask("SET", key, "mine") == OK
         yield link.ask("GET", key) == b"$4\r\nmine\r\n"
@@ -144,17 +212,20 @@ def small_requests(link: Link, memcached: Link) -> Iterator[bool]:
         yield link.ask("EVAL", RELEASE, 1, key, "mine") == b":1\r\n"
 
 
-def medium_requests(link: Link, memcached: Link) -> Iterator[bool]:
+def medium_requests() -> Iterator[bool]:
+    link, memcached = link_to(RESP), link_to(MEMCACHED)
     for key in itertools.cycle(f"page{number}" for number in range(10)):
         yield link.ask("SET", key, MEDIUM, "EX", 100) == OK
         yield link.ask("GET", key) == encode([MEDIUM])[4:]
         yield is_in_memcached(memcached, key, MEDIUM)
 
 
-def behave(requests: Callable[[Link, Link], Iterator[bool]], end: float, host: str, pause_s: float, limit_s: float) -> dict[str, float]:
-    results = requests(Link(f"{host}:{RESP}"), Link(f"{host}:{MEMCACHED}"))
-    times_ms, failed = [], 0
-    while (began := time.monotonic()) < end or not times_ms:
+def behave(requests: Callable[[], Iterator[bool]], pause_s: float, limit_s: float) -> dict[str, float]:
+    results = requests()
+    times_ms: list[float] = []
+    failed = 0
+    while not OVER.is_set() or not times_ms:
+        began = time.monotonic()
         failed += 1
         with contextlib.suppress(OSError):
             failed -= next(results, False) and time.monotonic() - began < limit_s
@@ -164,19 +235,24 @@ def behave(requests: Callable[[Link, Link], Iterator[bool]], end: float, host: s
     return {"requests": len(times_ms), "failed": failed, "p99_ms": times_ms[len(times_ms) * 99 // 100], "max_ms": times_ms[-1]}
 
 
-def main(name: str, count: str, seconds: str, host: str, http: str = "") -> None:
+def main(name: str, count: str, seconds: str) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    link = Link(f"{host}:{RESP}")
+    link = link_to(RESP)
     if not link.number("EXISTS", "small"):
         assert all(link.ask("SET", f"large{number}", LARGE) == OK for number in range(LARGE_COUNT))
+        assert link.ask("SET", "medium", MEDIUM) == OK
         assert set(link.ask_all([["SET", f"{number:0240}", 1] for number in range(1000)] + [["SET", "small", "s" * 100]])) == {OK}
-    end = time.monotonic() + float(seconds)
-    with ProcessPoolExecutor(3) as pool:
-        small = pool.submit(behave, small_requests, end, host, 0.002, float(seconds) / 2)
-        medium = pool.submit(behave, medium_requests, end, host, 0.02, math.inf)
-        careless = pool.submit(be_careless, name, int(count), end, host, http)
-        print(json.dumps({"small": small.result(), "medium": medium.result(), "careless": careless.result()}))
+    with ProcessPoolExecutor(3, PROCESSES) as pool:
+        good = {"small": pool.submit(behave, small_requests, 0.002, STARVED_S),
+                "http": pool.submit(behave, http_requests, 0.005, STARVED_S),
+                "medium": pool.submit(behave, medium_requests, 0.02, math.inf)}
+        try:
+            time.sleep(TICK_S)
+            careless = be_careless(name, int(count), float(seconds))
+        finally:
+            OVER.set()
+        print(json.dumps({kind: each.result() for kind, each in good.items()} | {"careless": careless}))
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main(*sys.argv[1:4])

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A connection in Redis' protocol that returns each reply as the bytes that it came in."""
 import socket
+import ssl
 from collections.abc import Sequence
 
 Command = Sequence[bytes | str | int]
@@ -12,10 +13,12 @@ def encode(command: Command) -> bytes:
 
 
 class Link:
-    def __init__(self, address: str) -> None:
+    def __init__(self, address: str, tls: ssl.SSLContext | None = None) -> None:
         host, port = address.split(":")
         self.socket = socket.create_connection((host, int(port)), timeout=60)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_hostname=host)
         self.replies = self.socket.makefile("rb")
 
     def read(self) -> bytes:
