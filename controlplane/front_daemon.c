@@ -340,7 +340,7 @@ static void log_refusals(struct front_daemon *daemon, enum front_dialect_index d
 		[FRONT_REFUSAL_STRANGER] = "refused connections from outside memcached.allow",
 		[FRONT_REFUSAL_TOO_MANY] = "refused connections: raise memcached.connections, or the limit of open files",
 		[FRONT_REFUSAL_SLOW] = "closed connections of slow clients that held up others: see godwitctl clients",
-		[FRONT_REFUSAL_FENCED] = "sent clients away, because this node has no lease: see godwitctl cluster check",
+		[FRONT_REFUSAL_FENCED] = "sent clients away, because this node has no lease or no data network: see godwitctl cluster check",
 		[FRONT_REFUSAL_HANDSHAKE] = "TLS handshakes have failed",
 		/* clang-format on */
 	};

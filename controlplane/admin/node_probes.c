@@ -116,7 +116,8 @@ static struct probe_facts gather(struct node_probes *probes)
 	struct probe_facts facts = {
 		.stalled_ms = node_watch_stalled_ms(probes->watch),
 		.is_leaving = cluster_is_leaving(probes->cluster),
-		.is_serving = cluster_is_serving(probes->cluster),
+		.is_serving = cluster_is_serving(probes->cluster) &&
+			      !cluster_sends_clients_away(probes->cluster),
 		.lacks_share =
 			probes->rebalancer && !rebalance_driver_has_had_share(probes->rebalancer),
 		.was_ready = probes->was_ready,

@@ -18,4 +18,7 @@ enum cluster_service {
 /* For reports only: no decision about ownership may depend on it. Thread safety: the control thread. */
 enum cluster_service cluster_service_of(const struct cluster *cluster, uint32_t partition);
 
+/* Whether this node has been of no use to clients for some seconds: it has no lease, or its data network is cut. In cluster_lease.c. */
+bool cluster_sends_clients_away(const struct cluster *cluster);
+
 #endif

@@ -126,7 +126,7 @@ static struct route_table *make(const struct route_view *view, struct route_node
 		return NULL;
 	table->map_version = partition_map_version32(view->map);
 	table->turns_away = view->turns_away;
-	table->is_long_fenced = view->is_long_fenced && !view->is_serving;
+	table->is_long_fenced = view->is_long_fenced;
 	table->is_cache = membership_self(view->membership)->health.settings.is_cache;
 	if (seals(membership_self(view->membership)))
 		fill_secrets(&table->secrets, membership_self(view->membership), view->keys);

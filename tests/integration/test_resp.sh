@@ -117,8 +117,8 @@ test_careless_clients_of_all_kinds_fail_no_other() {
 	prefer_this_case
 	resp_cluster --set storage.memory=512M --set data.workers=1
 	for kind in loops:10 loops_on_keys:10 comparisons:2 transactions:2 patterns:10 deaf:4 writers:200 \
-		{stalled,stalled_memcached,stalled_steps,stalled_mget,trickling,slow,slow_memcached,unfinished}:300; do
-		expect_match "$kind" "$(in_net a python3 "$HERE/careless.py" "${kind%:*}" "${kind#*:}" $((4 * TIME_FACTOR)) 127.0.0.1)" '"failed": 0,.*"failed": 0,.*"refused": 0'
+		{stalled,stalled_memcached,stalled_steps,stalled_mget,trickling,slow,slow_memcached,unfinished,stalled_http,writers_http}:300; do
+		expect_match "$kind" "$(in_net a env TIME_FACTOR="$TIME_FACTOR" python3 "$HERE/careless.py" "${kind%:*}" "${kind#*:}" $((3 * TIME_FACTOR)) 127.0.0.1)" '("failed": 0,.*){3}"refused": 0'
 	done
 	wait_until 10 logged a/1 'closed connections of slow clients.* client=127.0.0.1:[0-9]'
 }
@@ -157,6 +157,20 @@ test_only_a_node_without_a_lease_sends_its_clients_away() {
 	expect_match "a new client" "$(in_net a bash -c 'cat </dev/tcp/127.0.0.2/11211')" '^SERVER_ERROR .* another node'
 	kill -CONT "$(node_pid a/1)" "$(node_pid a/3)"
 	wait_until 60 answers_ping 127.0.0.2
+}
+
+test_a_node_without_a_data_network_sends_its_clients_away() {
+	local number
+	resp_cluster
+	for number in 1 3; do
+		start_client "at$number" bash -c "exec cat </dev/tcp/127.0.0.$number/6379"
+	done
+	in_net a ip -batch - <<<$'rule add pref 2 table local\nrule del pref 0\nrule add pref 1 to 127.0.0.3 dport 7700-7701 blackhole'
+	wait_until 60 test -e "$WORK/at3.code"
+	expect_match "health" "$(in_net a curl -s http://127.0.0.3:7780/v1/health)" 'does not serve'
+	in_net a ip rule del pref 1
+	wait_until 60 answers_ping 127.0.0.3
+	[ ! -e "$WORK/at1.code" ] || fail "a healthy node has closed a connection"
 }
 
 test_limiters_locks_and_scans_hold_through_moves_and_a_death() {
