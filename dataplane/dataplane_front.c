@@ -72,8 +72,11 @@ static void free_users(void *context, void *users, uint32_t argument)
 int dataplane_front_create(struct front_node **result, struct dataplane *dp,
 			   const struct dataplane_front_options *options)
 {
-	static const struct front_handshake_limits handshake_limits = {
-		FRONT_HANDSHAKES_MAX, FRONT_HANDSHAKE_MS_MAX, FRONT_HANDSHAKE_CROWDED_MS_MAX
+	const struct front_handshake_limits handshake_limits = {
+		FRONT_HANDSHAKES_MAX,
+		FRONT_HANDSHAKE_MS_MAX,
+		FRONT_HANDSHAKE_CROWDED_MS_MAX,
+		options->limits.connections_max,
 	};
 	struct front_node *node = aligned_alloc(64, (sizeof(*node) + 63) / 64 * 64);
 	int status;

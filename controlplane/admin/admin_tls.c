@@ -176,7 +176,7 @@ struct admin_tls *admin_tls_create(struct event_base *base, SSL_CTX *context,
 {
 	static const struct front_handshake_limits limits = { ADMIN_TLS_HANDSHAKES_MAX,
 							      FRONT_HANDSHAKE_MS_MAX,
-							      FRONT_HANDSHAKE_CROWDED_MS_MAX };
+							      FRONT_HANDSHAKE_CROWDED_MS_MAX, 0 };
 	struct admin_tls *tls = malloc(sizeof(*tls));
 
 	if (!tls)

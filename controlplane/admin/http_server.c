@@ -38,8 +38,19 @@
 /* What libevent's buffers and the allocator take for a connection. */
 #define OVERHEAD_SIZE 1024u
 #define CONTINUE "HTTP/1.1 100 Continue\r\n\r\n"
+/* See queue_of(). */
+#define SHORT_BODY_SIZE 1024u
+#define LIGHT_SIZE_MAX 8192u
 
-enum state { HEAD, BODY, WAITING, WORKING, SENDING, DISCARDING, LINGERING, CLOSED };
+enum state { HEAD, BODY, WAITING, QUEUED, WORKING, SENDING, DISCARDING, LINGERING, CLOSED };
+
+enum { QUEUE_LIGHT, QUEUE_HEAVY, QUEUE_LIGHT_BODY, QUEUE_HEAVY_BODY, QUEUES };
+
+/* Requests that wait for the handlers, by age. The queues take turns. */
+struct queue {
+	TAILQ_HEAD(, connection) connections;
+	bool is_blocked; /* no request has ended since one of this queue found no place */
+};
 
 struct connection {
 	struct admin_reply reply; /* first, so that it leads to the connection */
@@ -51,11 +62,16 @@ struct connection {
 	enum state state;
 	bool is_ready; /* it is in the line */
 	bool is_in_handler;
+	bool is_put_off; /* by the handler that runs */
 	bool is_admitted;
+	bool is_known;      /* its last request was admitted, and was no probe */
+	bool was_heavy;     /* its last reply was large, or found no room */
 	bool is_broken_off; /* the rest of its request may still come */
 	bool is_resting;
 	bool is_last; /* it ends behind this reply */
 	TAILQ_ENTRY(connection) in_line;
+	struct queue *queue; /* NULL: it is in none */
+	TAILQ_ENTRY(connection) in_queue;
 	uint64_t deadline_ms;
 	size_t moved_size; /* since its last progress */
 	char *input;       /* NULL: all that was read has been taken */
@@ -74,6 +90,8 @@ struct http_server {
 	struct event *turn;
 	struct event *look; /* at the deadlines; runs while there are connections or a loan */
 	TAILQ_HEAD(, connection) ready;
+	struct queue queues[QUEUES];
+	uint32_t last_queue; /* whose request got the last place */
 	struct http_memory memory;
 	struct http_counts counts;
 	struct admin_lender lender;
@@ -113,8 +131,16 @@ static void leave_line(struct http_server *server, struct connection *connection
 	assert(TAILQ_FIRST(&server->ready) != connection);
 }
 
+static void leave_queue(struct connection *connection)
+{
+	if (connection->queue)
+		TAILQ_REMOVE(&connection->queue->connections, connection, in_queue);
+	connection->queue = NULL;
+}
+
 static void enter(struct connection *connection, enum state state)
 {
+	leave_queue(connection);
 	connection->state = state;
 	connection->share.progress_ms = now_ms_of(connection->server);
 	connection->deadline_ms = connection->share.progress_ms + TIMEOUT_MS;
@@ -241,12 +267,12 @@ static void begin_reply(struct connection *connection)
 	struct http_server *server = connection->server;
 	struct http_request *request = &connection->request;
 	struct admin_reply *reply = &connection->reply;
-	const bool is_constant = reply->is_constant;
+	const bool is_constant = reply->is_constant, is_refused = reply->status == 503;
 	bool is_written;
 
 	server->counts.auth_errors += reply->status == 401;
 	connection->is_resting =
-		reply->status == 503 && connection->input && !TAILQ_EMPTY(&server->memory.line);
+		is_refused && connection->input && !TAILQ_EMPTY(&server->memory.line);
 	server->counts.denied += reply->status == 403;
 	http_reply_log(reply, request, &connection->verdict, connection->client,
 		       server->options.log);
@@ -256,6 +282,7 @@ static void begin_reply(struct connection *connection)
 	http_request_init(request);
 	connection->verdict = (struct admin_verdict){ 0 };
 	connection->reply_size = is_constant ? INPUT_SIZE : evbuffer_get_length(connection->output);
+	connection->was_heavy = is_refused || connection->reply_size > LIGHT_SIZE_MAX;
 	http_memory_hold_reply(&server->memory, &connection->share, connection->reply_size);
 	enter(connection, is_written ? SENDING : CLOSED);
 	if (is_written && transmit(connection))
@@ -283,7 +310,10 @@ static void refuse_for_memory(struct connection *connection)
 	json_object_set_new(json_object_get(reply->json, "error"), "outcome",
 			    json_string(is_read ? "not read" : "not applied"));
 	admin_reply_retry_after(reply, 1);
-	break_off(connection);
+	if (connection->state == QUEUED) /* It was read to its end, so its connection can stay. */
+		begin_reply(connection);
+	else
+		break_off(connection);
 }
 
 static void refuse_for_size(struct connection *connection)
@@ -319,6 +349,7 @@ static void judge_head(struct connection *connection)
 	request->call.tls = connection->tls;
 	connection->is_admitted = admin_router_judge(options->router, &request->call,
 						     &connection->verdict, &connection->reply);
+	connection->is_known = connection->is_admitted && !connection->verdict.is_probe;
 	if (connection->verdict.is_probe && connection->tls)
 		options->note_prober(options->context, connection->client);
 	if (has_body && !connection->is_admitted) {
@@ -350,19 +381,66 @@ static void enlarge_body(struct connection *connection)
 	}
 }
 
-/* A handler that defers its reply has copied a large body, so the body's share of the pool stays until the reply. */
-static void call_handler(struct connection *connection)
+/* Bodies that no datagram carries need other places than reads. Nobody knows the size of a reply yet, so the last one stands for it. */
+static uint32_t queue_of(const struct connection *connection)
 {
-	const struct http_server *server = connection->server;
+	const size_t body_size = connection->request.call.body_size;
 
-	if (!connection->verdict.is_probe && !http_memory_may_work(&server->memory, false)) {
+	if (body_size > SHORT_BODY_SIZE)
+		return body_size > LIGHT_SIZE_MAX ? QUEUE_HEAVY_BODY : QUEUE_LIGHT_BODY;
+	return connection->was_heavy || connection->input ? QUEUE_HEAVY : QUEUE_LIGHT;
+}
+
+/* A request that waits already keeps its place and its deadline. */
+static void wait_for_handler(struct connection *connection)
+{
+	if (connection->server->is_winding_down) {
 		refuse_for_memory(connection);
 		return;
 	}
-	enter(connection, WORKING);
+	if (!connection->queue) {
+		enter(connection, QUEUED);
+		connection->queue = &connection->server->queues[queue_of(connection)];
+		TAILQ_INSERT_TAIL(&connection->queue->connections, connection, in_queue);
+	}
+	connection->state = QUEUED;
+	connection->queue->is_blocked = true;
+}
+
+static void unblock_queues(struct http_server *server)
+{
+	for (uint32_t i = 0; i < QUEUES; i++)
+		server->queues[i].is_blocked = false;
+}
+
+/* Returns whether a handler has taken the request. */
+static bool offer_request(struct connection *connection)
+{
+	const struct http_server *server = connection->server;
+
+	if (!connection->verdict.is_probe && !http_memory_may_work(&server->memory, false))
+		return false;
+	connection->state = WORKING;
+	connection->is_put_off = false;
 	connection->is_in_handler = true;
 	admin_router_call(server->options.router, &connection->request.call, &connection->reply);
 	connection->is_in_handler = false;
+	connection->reply.is_deferred &= !connection->is_put_off;
+	return !connection->is_put_off;
+}
+
+/* A handler that defers its reply has copied a large body, so the body's share of the pool stays until the reply. */
+static void call_handler(struct connection *connection)
+{
+	struct http_server *server = connection->server;
+
+	if (!offer_request(connection)) {
+		wait_for_handler(connection);
+		return;
+	}
+	if (connection->queue)
+		server->last_queue = (uint32_t)(connection->queue - server->queues);
+	enter(connection, WORKING);
 	if (!connection->verdict.is_command)
 		http_request_drop_body(&connection->request);
 	if (!connection->reply.is_deferred)
@@ -429,6 +507,13 @@ static void take_step(struct connection *connection)
 		if (connection->share.large_size > 0)
 			read_body(connection, connection->share.large_size);
 		break;
+	case QUEUED:
+		if (connection->request.call.method == ADMIN_GET &&
+		    admin_reply_is_abandoned(&connection->reply))
+			enter(connection, CLOSED);
+		else if (!connection->queue->is_blocked)
+			call_handler(connection);
+		break;
 	case SENDING:
 		if (transmit(connection))
 			end_reply(connection);
@@ -461,6 +546,7 @@ static void free_connection(struct connection *connection)
 static void close_connection(struct http_server *server, struct connection *connection)
 {
 	leave_line(server, connection);
+	leave_queue(connection);
 	http_memory_leave(&server->memory, &connection->share);
 	tls_stream_destroy(connection->tls);
 	epoll_ctl(server->epoll, EPOLL_CTL_DEL, connection->fd, NULL);
@@ -470,6 +556,11 @@ static void close_connection(struct http_server *server, struct connection *conn
 		free_connection(connection);
 }
 
+static bool waits_for_node(const struct connection *connection)
+{
+	return connection->state == WAITING || connection->state == QUEUED;
+}
+
 /* The node's control group pays for these bytes. A handler's time is short and limited, so its connection is not charged for a pipeline. */
 static size_t measure_socket(const struct connection *connection)
 {
@@ -477,7 +568,7 @@ static size_t measure_socket(const struct connection *connection)
 
 	if (connection->state == WORKING)
 		return 0;
-	if (connection->state == WAITING || connection->state == SENDING || connection->is_resting)
+	if (waits_for_node(connection) || connection->state == SENDING || connection->is_resting)
 		ioctl(connection->fd, SIOCINQ, &unread);
 	ioctl(connection->fd, SIOCOUTQNSD, &unsent);
 	return (size_t)unread + (size_t)unsent;
@@ -485,7 +576,8 @@ static size_t measure_socket(const struct connection *connection)
 
 static void count_memory(struct connection *connection)
 {
-	enum http_standing standing = connection->is_admitted ? HTTP_ADMITTED : HTTP_UNKNOWN;
+	enum http_standing standing =
+		connection->is_admitted || connection->is_known ? HTTP_ADMITTED : HTTP_UNKNOWN;
 	size_t size = sizeof(*connection) + OVERHEAD_SIZE + connection->input_size +
 		      http_request_head_memory(&connection->request);
 
@@ -505,7 +597,7 @@ static void give_way(struct http_server *server, struct connection *connection)
 {
 	char client[FRONT_CLIENT_TEXT_SIZE];
 
-	if (connection->state == BODY || connection->state == WAITING) {
+	if (connection->state == BODY || waits_for_node(connection)) {
 		refuse_for_memory(connection);
 		count_memory(connection);
 		return;
@@ -570,8 +662,20 @@ static void on_finished(struct admin_reply *reply)
 	} else if (!connection->is_in_handler) {
 		begin_reply(connection);
 		count_memory(connection);
+		unblock_queues(connection->server);
 		plan_turn(connection->server);
 	}
+}
+
+bool http_server_put_off(struct admin_reply *reply)
+{
+	struct connection *connection = (struct connection *)reply;
+
+	if (reply->finished != on_finished)
+		return false;
+	assert(connection->is_in_handler);
+	connection->is_put_off = reply->is_deferred = true;
+	return true;
 }
 
 bool admin_reply_is_abandoned(const struct admin_reply *reply)
@@ -616,6 +720,18 @@ static void take_news(const struct http_server *server)
 		make_ready(events[i].data.ptr);
 }
 
+/* Queued requests come first, so that no new one takes a place before them. */
+static struct connection *next_connection(const struct http_server *server)
+{
+	for (uint32_t i = 1; i <= QUEUES; i++) {
+		const struct queue *queue = &server->queues[(server->last_queue + i) % QUEUES];
+
+		if (!queue->is_blocked && !TAILQ_EMPTY(&queue->connections))
+			return TAILQ_FIRST(&queue->connections);
+	}
+	return TAILQ_FIRST(&server->ready);
+}
+
 static void on_turn(evutil_socket_t fd, short events, void *context)
 {
 	struct http_server *server = context;
@@ -624,7 +740,7 @@ static void on_turn(evutil_socket_t fd, short events, void *context)
 
 	(void)fd, (void)events;
 	take_news(server);
-	while ((connection = TAILQ_FIRST(&server->ready))) {
+	while ((connection = next_connection(server))) {
 		leave_line(server, connection);
 		take_step(connection);
 		if (connection->state == CLOSED)
@@ -648,7 +764,7 @@ static void end_if_late(struct http_server *server, struct connection *connectio
 		count_memory(connection);
 	if (is_late && connection->state == DISCARDING)
 		linger(connection);
-	else if (is_late && connection->state != WAITING)
+	else if (is_late && !waits_for_node(connection))
 		close_connection(server, connection);
 	else if (is_late || http_memory_is_in_the_way(&server->memory, &connection->share, now_ms))
 		give_way(server, connection);
@@ -669,6 +785,7 @@ static void on_look(evutil_socket_t fd, short events, void *context)
 	const uint64_t now_ms = now_ms_of(server);
 	uint32_t wakes = 0;
 
+	unblock_queues(server);
 	/* A connection may only have waited for this thread. */
 	on_turn(fd, events, server);
 	for (struct http_share *share = TAILQ_FIRST(&server->memory.all), *next; share;
@@ -726,6 +843,8 @@ struct http_server *http_server_create(struct event_base *base,
 		return NULL;
 	server->options = *options;
 	TAILQ_INIT(&server->ready);
+	for (uint32_t i = 0; i < QUEUES; i++)
+		TAILQ_INIT(&server->queues[i].connections);
 	http_memory_init(&server->memory, options->limits);
 	server->epoll = epoll_create1(EPOLL_CLOEXEC);
 	if (server->epoll >= 0)
@@ -764,6 +883,8 @@ void http_server_set_lender(struct http_server *server, struct admin_lender lend
 void http_server_wind_down(struct http_server *server)
 {
 	server->is_winding_down = true;
+	unblock_queues(server);
+	plan_turn(server);
 }
 
 bool http_server_is_busy(const struct http_server *server)

@@ -13,6 +13,7 @@
  *        |                 |                      ^
  *        +-----refused-----+----------------------+
  *
+ * A whole request for which the handlers have no place is QUEUED between BODY and WORKING.
  * A connection reads only in HEAD and BODY, so a pipeline waits in the kernel, and there is one reply at a time.
  *
  * Thread safety: the event loop's thread.
@@ -48,6 +49,11 @@ void http_server_destroy(struct http_server *server);
 void http_server_adopt(struct http_server *server, int fd, struct tls_stream *tls);
 
 void http_server_set_lender(struct http_server *server, struct admin_lender lender);
+
+/* For a handler that has no place for its request, and has not touched 'reply'. It is called again when another request has ended.
+ * False: the request cannot wait, so the handler must answer it.
+ */
+bool http_server_put_off(struct admin_reply *reply);
 
 /* From now on each connection ends behind its next reply. */
 void http_server_wind_down(struct http_server *server);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/admin/http_server.h"
 #include "controlplane/admin/item_flush.h"
 #include "controlplane/admin/item_http.h"
 #include "dataplane/control_client.h"
@@ -116,6 +117,10 @@ static void send_request(struct item_service *service, const struct wire_request
 		item_http_too_large(request->value_size,
 				    control_client_value_size_max(service->client, op->key_size),
 				    reply);
+		break;
+	case -EAGAIN:
+		if (!http_server_put_off(reply))
+			item_http_too_many(request->opcode, reply);
 		break;
 	default:
 		item_http_too_many(request->opcode, reply);

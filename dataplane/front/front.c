@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/timerfd.h>
@@ -20,6 +21,11 @@
 #define LOOK_MS 1u
 /* With 'spares_kernel': bytes of replies that are made before they are sent. */
 #define STEP_SIZE (FRONT_TRANSFER_OUTPUT_SIZE + FRONT_PAGE_SIZE_MAX)
+/* Scripts and patterns make turns long. A request then must not wait one turn for each list of events before its own. */
+#define BUSY_FETCHES_MAX 16u
+/* See has_given_up(). The alert that ends a stream of TLS has at most so many bytes. */
+#define GIVING_UP_MS 200u
+#define TLS_ALERT_SIZE 31
 
 /* ---- sending clients away ---- */
 
@@ -53,7 +59,7 @@ static void turn_away(struct front *front)
 	}
 }
 
-/* The node has no lease. Each connection gets the replies to the commands that have begun, and is then closed. */
+/* The node cannot serve. Each connection gets the replies to the commands that have begun, and is then closed. */
 static void send_away(struct front *front)
 {
 	for (struct connection *connection = front->open.oldest; connection;
@@ -92,6 +98,37 @@ void front_read_clients(const struct front *front, struct front_client *clients)
 
 /* ---- turns ---- */
 
+/* Whether all that the client still waits for is a listing, or reads that queue for memory. */
+static bool awaits_only_reads(const struct connection *connection)
+{
+	const struct front_session *session = &connection->session;
+	int unread = 0;
+
+	if (!session->is_listing && !front_room_is_value_awaited(session))
+		return false;
+	for (const struct front_entry *entry = session->first; entry; entry = entry->next) {
+		if (entry->use > FRONT_USE_READ)
+			return false;
+	}
+	ioctl(connection->fd, FIONREAD, &unread);
+	return session->need > 0 && connection->input.size == 0 && !connection->spool.first &&
+	       !connection->is_readable && unread <= (connection->tls ? TLS_ALERT_SIZE : 0);
+}
+
+/* A client that only closes its sending side does so right behind its last command. One that closes later has met its time-out.
+ * Writes go on until a reply fails, because some clients expect no reply.
+ */
+static __rte_noinline bool has_given_up(const struct front *front,
+					const struct connection *connection, bool is_reset)
+{
+	if (is_reset)
+		return (connection->session.waiter && connection->session.first) ||
+		       awaits_only_reads(connection);
+	return !connection->is_shut &&
+	       connection->active_ms + GIVING_UP_MS <= front->core->now_ms &&
+	       awaits_only_reads(connection);
+}
+
 static void take_event(struct front *front, const struct epoll_event *event)
 {
 	struct connection *connection = (struct connection *)(uintptr_t)event->data.u64;
@@ -118,11 +155,9 @@ static void take_event(struct front *front, const struct epoll_event *event)
 		break;
 	}
 	if (unlikely(event->events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))) {
-		connection->is_shut = true;
-		/* A reset ends a read that waits in a queue. Writes go on until a reply fails, because some clients expect no reply. */
-		if ((event->events & EPOLLERR) && connection->session.waiter &&
-		    connection->session.first)
+		if (has_given_up(front, connection, event->events & EPOLLERR))
 			front_connection_lose(front, connection);
+		connection->is_shut = true;
 	}
 	if (event->events & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR))
 		connection->is_readable = true;
@@ -150,8 +185,14 @@ static void take_events(struct front *front)
 		front->looked_ms = front->core->now_ms;
 		fetch_events(front, 0);
 	}
-	for (int i = 0; i < front->event_count; i++)
-		take_event(front, &front->events[i]);
+	for (uint32_t fetches = 1;; fetches++) {
+		for (int i = 0; i < front->event_count; i++)
+			take_event(front, &front->events[i]);
+		if (likely(front->event_count != EVENTS_MAX) || !front->host.pools.is_busy ||
+		    fetches == BUSY_FETCHES_MAX)
+			break;
+		fetch_events(front, 0);
+	}
 	front->event_count = 0;
 }
 

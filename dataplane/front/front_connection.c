@@ -508,7 +508,7 @@ static bool is_finished(const struct connection *connection)
 
 	return (connection->has_ended || session->is_over) && wants_input(connection) &&
 	       session->open_count == 0 && !is_behind(connection) &&
-	       (session->is_over ||
+	       ((session->is_over && session->need > 0) ||
 		(connection->input.size < session->need && !connection->spool.first));
 }
 

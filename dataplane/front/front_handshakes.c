@@ -22,6 +22,8 @@
 #define LOOK_MS 50
 /* While most handshakes turn out to be slow, each keeps its place for only this part of the usual time. */
 #define HASTE 5u
+/* Connections are scarce when at most this part of them is unused. */
+#define SCARCE_SHARE 16u
 
 #define LEFT "the client left before its handshake began"
 
@@ -30,6 +32,7 @@ enum state {
 	STATE_SILENT,
 	STATE_WAITING,
 	STATE_SHAKING,
+	STATE_SLOW, /* it goes on without a place */
 };
 
 TAILQ_HEAD(arrivals, front_arrival);
@@ -45,9 +48,11 @@ struct front_handshakes {
 	SSL_CTX *context; /* under the lock */
 	/* Each list has its oldest arrival first. */
 	struct arrivals all;
+	struct arrivals silent;
 	struct arrivals waiting;
 	struct arrivals shaking;
 	uint32_t shaking_count;
+	uint32_t slow_count;
 	uint32_t haste_credit; /* see make_room() */
 };
 
@@ -75,13 +80,17 @@ void front_arrival_destroy(struct front_arrival *arrival)
 static void give_back(struct front_handshakes *handshakes, struct front_arrival *arrival)
 {
 	TAILQ_REMOVE(&handshakes->all, arrival, by_age);
+	if (arrival->state == STATE_SILENT)
+		TAILQ_REMOVE(&handshakes->silent, arrival, in_state);
 	if (arrival->state == STATE_WAITING)
 		TAILQ_REMOVE(&handshakes->waiting, arrival, in_state);
 	if (arrival->state == STATE_SHAKING) {
 		TAILQ_REMOVE(&handshakes->shaking, arrival, in_state);
 		handshakes->shaking_count--;
 	}
+	handshakes->slow_count -= arrival->state == STATE_SLOW;
 	assert(TAILQ_FIRST(&handshakes->all) != arrival &&
+	       TAILQ_FIRST(&handshakes->silent) != arrival &&
 	       TAILQ_FIRST(&handshakes->waiting) != arrival &&
 	       TAILQ_FIRST(&handshakes->shaking) != arrival);
 	epoll_ctl(handshakes->epoll, EPOLL_CTL_DEL, arrival->fd, NULL);
@@ -149,6 +158,7 @@ static void hear_first_byte(struct front_handshakes *handshakes, struct front_ar
 	ssize_t count = recv(arrival->fd, &byte, sizeof(byte), MSG_PEEK | MSG_DONTWAIT);
 
 	if (count > 0) {
+		TAILQ_REMOVE(&handshakes->silent, arrival, in_state);
 		arrival->state = STATE_WAITING;
 		if (arrival->is_urgent)
 			TAILQ_INSERT_HEAD(&handshakes->waiting, arrival, in_state);
@@ -165,16 +175,31 @@ static void take_event(struct front_handshakes *handshakes, struct front_arrival
 		arrival->state = STATE_SILENT;
 		arrival->arrived_ms = now_ms();
 		TAILQ_INSERT_TAIL(&handshakes->all, arrival, by_age);
+		TAILQ_INSERT_TAIL(&handshakes->silent, arrival, in_state);
 	}
 	if (arrival->state == STATE_SILENT)
 		hear_first_byte(handshakes, arrival);
-	else if (arrival->state == STATE_SHAKING)
+	else if (arrival->state >= STATE_SHAKING)
 		shake(handshakes, arrival);
 	else if (has_left(arrival))
 		fail(handshakes, arrival, LEFT);
 }
 
 /* ---- the thread ---- */
+
+static uint32_t unused_connections(const struct front_handshakes *handshakes)
+{
+	const uint32_t max = handshakes->limits.connections_max;
+	const uint32_t count = __atomic_load_n(handshakes->connection_count, __ATOMIC_RELAXED);
+
+	return max - MIN(count, max);
+}
+
+static bool are_connections_scarce(const struct front_handshakes *handshakes)
+{
+	return handshakes->limits.connections_max > 0 &&
+	       unused_connections(handshakes) <= handshakes->limits.connections_max / SCARCE_SHARE;
+}
 
 static void end_late(struct front_handshakes *handshakes)
 {
@@ -183,6 +208,22 @@ static void end_late(struct front_handshakes *handshakes)
 	while ((oldest = TAILQ_FIRST(&handshakes->all)) &&
 	       oldest->arrived_ms + handshakes->limits.ms_max <= now_ms())
 		fail(handshakes, oldest, "the handshake took too long");
+	while ((oldest = TAILQ_FIRST(&handshakes->silent)) && are_connections_scarce(handshakes) &&
+	       oldest->arrived_ms + handshakes->limits.crowded_ms_max <= now_ms())
+		fail(handshakes, oldest, "the client sent nothing while connections were scarce");
+}
+
+/* Some clients begin all handshakes of a pool before they finish one. So a slow one is ended only if there is no memory for it. */
+static void give_up_place(struct front_handshakes *handshakes, struct front_arrival *arrival)
+{
+	if (handshakes->slow_count >= unused_connections(handshakes)) {
+		fail(handshakes, arrival, "the handshake was slow while others waited");
+		return;
+	}
+	TAILQ_REMOVE(&handshakes->shaking, arrival, in_state);
+	handshakes->shaking_count--;
+	handshakes->slow_count++;
+	arrival->state = STATE_SLOW;
 }
 
 /* Returns whether a place is free. The oldest handshake may only have waited for this thread, so it gets one more try.
@@ -192,8 +233,9 @@ static bool make_room(struct front_handshakes *handshakes)
 {
 	struct front_arrival *oldest = TAILQ_FIRST(&handshakes->shaking);
 	uint32_t haste = handshakes->haste_credit > 2 * handshakes->limits.count_max ? HASTE : 1;
+	const uint32_t places = handshakes->limits.count_max;
 
-	if (handshakes->shaking_count < handshakes->limits.count_max)
+	if (handshakes->shaking_count < places)
 		return true;
 	if (now_ms() < oldest->begun_ms + handshakes->limits.crowded_ms_max / haste)
 		return false;
@@ -202,7 +244,7 @@ static bool make_room(struct front_handshakes *handshakes)
 			handshakes->haste_credit--;
 		else if (handshakes->haste_credit < HASTE * handshakes->limits.count_max)
 			handshakes->haste_credit += HASTE - 1;
-		fail(handshakes, oldest, "the handshake was slow while others waited");
+		give_up_place(handshakes, oldest);
 	}
 	return true;
 }
@@ -250,6 +292,7 @@ int front_handshakes_create(struct front_handshakes **result, SSL_CTX *context,
 	handshakes->limits = *limits;
 	handshakes->connection_count = connection_count;
 	TAILQ_INIT(&handshakes->all);
+	TAILQ_INIT(&handshakes->silent);
 	TAILQ_INIT(&handshakes->waiting);
 	TAILQ_INIT(&handshakes->shaking);
 	pthread_mutex_init(&handshakes->lock, NULL);

@@ -18,6 +18,8 @@ struct front_handshake_limits {
 	uint32_t count_max;      /* places */
 	uint32_t ms_max;         /* from the arrival to the end of the handshake */
 	uint32_t crowded_ms_max; /* for which a handshake keeps its place while others wait */
+	/* Memory is planned for so many connections, so each unused one lets a slow handshake go on. 0: none is planned. */
+	uint32_t connections_max;
 };
 
 #define FRONT_HANDSHAKES_MAX 256u

@@ -23,6 +23,11 @@
 /* A session uses little time while it stays within this part of the thread's time, apart from a burst. */
 #define BRIEF_SHARE 16u
 #define BRIEF_BURST_US 500u
+/* A short run earns one credit, and a longer one costs several. So one run that the kernel has interrupted does not spoil a record. */
+#define SHORT_RUN_NS 200000u
+#define LONG_RUN_CREDITS 4u
+#define CREDIT_MIN 2u
+#define CREDIT_MAX 16u
 #define DEBT_US_MAX 1000000u
 #define REST_FACTOR 3u
 
@@ -173,9 +178,14 @@ uint64_t front_room_limit(const struct front_host *host, enum front_stage stage)
 	return host->large_size_max + ((uint64_t)stage + 1) * (value + FRONT_STAGE_SIZE);
 }
 
+uint64_t front_room_lent(const struct front_host *host)
+{
+	return RTE_MIN(host->pools.queues[FRONT_SMALL].used, host->pools.loan_size_max);
+}
+
 static uint64_t total_with(const struct front_host *host, uint64_t size)
 {
-	return host->large_size + host->pools.promised + size;
+	return host->large_size - front_room_lent(host) + host->pools.promised + size;
 }
 
 static uint8_t kind_of(bool is_value, uint64_t size)
@@ -185,6 +195,16 @@ static uint8_t kind_of(bool is_value, uint64_t size)
 	if (is_value)
 		return size > SMALL_SIZE_MAX ? FRONT_VALUE : FRONT_SHORT_VALUE;
 	return size > SMALL_SIZE_MAX ? FRONT_COMMAND : FRONT_SHORT_COMMAND;
+}
+
+static bool is_for_value(uint8_t kind)
+{
+	return kind >= FRONT_SHORT_VALUE && kind <= FRONT_LONG_VALUE;
+}
+
+bool front_room_is_value_awaited(const struct front_session *session)
+{
+	return session->waiter && is_for_value(session->waiter->kind);
 }
 
 static bool is_oldest(const struct front_pools *pools, uint64_t ticket)
@@ -231,10 +251,18 @@ static bool may_grow(const struct front_host *host, uint64_t size, uint64_t tick
 	       is_oldest(pools, ticket);
 }
 
+/* Without stages all reserves share the size of one value, so a long one leaves these bytes to shorter ones. */
+static uint64_t left_by(const struct front_host *host, uint64_t size)
+{
+	if (host->pools.has_stages || size <= MEDIUM_SIZE_MAX)
+		return 0;
+	return RTE_MIN(host->large_size_max / 8, (uint64_t)RESERVE_SIZE);
+}
+
 /* Whether the oldest request of a kind fits. */
 static bool fits(const struct front_host *host, uint8_t kind, uint64_t size, uint64_t ticket)
 {
-	const bool is_value = kind >= FRONT_SHORT_VALUE && kind <= FRONT_LONG_VALUE;
+	const bool is_value = is_for_value(kind);
 	const uint64_t limit =
 		front_room_limit(host, is_value ? FRONT_STAGE_VALUE : FRONT_STAGE_COMMAND);
 
@@ -245,7 +273,7 @@ static bool fits(const struct front_host *host, uint8_t kind, uint64_t size, uin
 	/* A value of any size fits beside the bytes that may be waiting for it. */
 	if (is_value && total_with(host, 0) <= host->ahead_size + host->added_size)
 		return true;
-	if (total_with(host, size) > limit)
+	if (total_with(host, size) + left_by(host, size) > limit)
 		return false;
 	return kind == FRONT_GROWTH ? may_grow(host, size, ticket)
 				    : has_share(host, kind, size, ticket);
@@ -261,7 +289,8 @@ bool front_room_has(struct front_host *host, uint64_t size)
 {
 	uint64_t reserve = size > SHORT_BLOCK_SIZE ? RESERVE_SIZE : 0;
 
-	if (host->large_size + size + reserve <= front_room_limit(host, FRONT_STAGE_REPLY))
+	if (host->large_size - front_room_lent(host) + size + reserve <=
+	    front_room_limit(host, FRONT_STAGE_REPLY))
 		return true;
 	host->pools.refused += size;
 	return false;
@@ -313,14 +342,15 @@ static bool admit_small(const struct front_session *session, struct front_wish *
 	const struct front_host *host = session->host;
 	const struct front_pools *pools = &host->pools;
 	const uint64_t total = total_with(host, wish->size), weight = SMALL_SHARE * wish->size;
+	const uint64_t used = pools->queues[FRONT_SMALL].used;
+	const bool may_hold = !wish->is_unfinished ||
+			      unled_size(pools) + weight <= host->large_size_max / 2 + RESERVE_SIZE;
 
-	if (session->first || wish->held_size + wish->size > SMALL_SIZE_MAX ||
-	    (wish->is_unfinished &&
-	     unled_size(pools) + weight > host->large_size_max / 2 + RESERVE_SIZE))
+	if (session->first || wish->held_size + wish->size > SMALL_SIZE_MAX)
 		return false;
-	wish->kind = total <= host->large_size_max ? FRONT_SPARE : FRONT_SMALL;
+	wish->kind = may_hold && total <= host->large_size_max ? FRONT_SPARE : FRONT_SMALL;
 	return wish->kind == FRONT_SPARE ||
-	       (pools->queues[FRONT_SMALL].used + weight <= RESERVE_SIZE &&
+	       (used + weight <= pools->loan_size_max + (may_hold ? RESERVE_SIZE : 0) &&
 		total <= front_room_limit(host, FRONT_STAGE_REPLY));
 }
 
@@ -339,6 +369,8 @@ enum front_verdict front_room_ask_for_command(struct front_session *session,
 		return FRONT_GO;
 	}
 	wish->kind = wish->is_unfinished ? FRONT_GROWTH : kind_of(false, wish->size);
+	if (wish->is_walk)
+		wish->kind = FRONT_WALK;
 	if (pools->leader == session)
 		wish->kind = FRONT_LEADER;
 	if (whole <= limit)
@@ -381,7 +413,9 @@ static uint8_t time_kind_of(const struct front_session *session)
 {
 	if (session->has_overrun)
 		return FRONT_OVERTIME;
-	return debt_us_of(session) < BRIEF_SHARE * BRIEF_BURST_US ? FRONT_BRIEF_TIME : FRONT_TIME;
+	if (session->is_listing || debt_us_of(session) >= BRIEF_SHARE * BRIEF_BURST_US)
+		return FRONT_TIME;
+	return session->credit >= CREDIT_MIN ? FRONT_BRIEF_TIME : FRONT_TRIAL_TIME;
 }
 
 static bool has_time(const struct front_host *host, uint8_t kind)
@@ -397,7 +431,7 @@ bool front_time_ask(const struct front_session *session, struct front_place plac
 	uint8_t kind = time_kind_of(session);
 
 	/* A session's debt fades while it waits, but that must not move it to the reserve. */
-	if (waiter && waiter->kind == FRONT_TIME && kind == FRONT_BRIEF_TIME)
+	if (waiter && waiter->kind == FRONT_TIME && kind < FRONT_TIME)
 		kind = FRONT_TIME;
 	else if (waiter && waiter->kind != kind)
 		front_place_leave(host, place.waiter);
@@ -417,7 +451,11 @@ void front_time_count(struct front_session *session, uint64_t ns)
 	assert(pools->running >= FRONT_BRIEF_TIME);
 	if (pools->running == FRONT_TIME)
 		debt_us = RTE_MAX(debt_us, BRIEF_SHARE * BRIEF_BURST_US);
-	debt_us += BRIEF_SHARE * ns / 1000;
+	if (ns <= SHORT_RUN_NS)
+		session->credit = (uint8_t)RTE_MIN(session->credit + 1u, CREDIT_MAX);
+	else
+		session->credit -= (uint8_t)RTE_MIN((uint32_t)session->credit, LONG_RUN_CREDITS);
+	debt_us += BRIEF_SHARE * (session->credit > 0 ? RTE_MIN(ns, SHORT_RUN_NS) : ns) / 1000;
 	pools->queues[pools->running].used += ns;
 	pools->is_busy = true;
 	session->busy_until_us = (uint32_t)(session->host->core->now_ms * 1000 +
@@ -516,9 +554,8 @@ void front_pools_turn(struct front_host *host)
 		return;
 	if (host->core->now_ms >= pools->surveyed_ms + SURVEY_MS)
 		survey(host);
-	deal_time(host, FRONT_BRIEF_TIME);
-	deal_time(host, FRONT_TIME);
-	deal_time(host, FRONT_OVERTIME);
+	for (uint32_t kind = FRONT_BRIEF_TIME; kind < FRONT_KINDS; kind++)
+		deal_time(host, (uint8_t)kind);
 	while (deal_memory(host))
 		;
 }

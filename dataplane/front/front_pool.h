@@ -29,11 +29,13 @@ enum front_kind {
 	FRONT_SHORT_COMMAND,
 	FRONT_COMMAND,
 	FRONT_LONG_COMMAND,
+	FRONT_WALK, /* a command that visits all partitions, and so keeps its memory for long */
 	FRONT_SHORT_VALUE, /* a value that is read for a session's first entry */
 	FRONT_VALUE,
 	FRONT_LONG_VALUE,
 	FRONT_STUCK,      /* a command or a value whose owner does not answer at present */
-	FRONT_BRIEF_TIME, /* time for a session that has lately used little of it */
+	FRONT_BRIEF_TIME, /* time for a session that has lately used little of it, in short runs */
+	FRONT_TRIAL_TIME, /* the same for one that has no record of short runs */
 	FRONT_TIME,
 	FRONT_OVERTIME, /* time for a session of which a run has once exceeded its limit */
 	FRONT_KINDS,
@@ -73,6 +75,7 @@ struct front_pools {
 	bool has_stages; /* a dialect builds replies in memory; it sets this at its start */
 	uint8_t running; /* the kind of time that was last given */
 	uint32_t waiter_count;
+	uint64_t loan_size_max; /* that a dialect lends to FRONT_SMALL from memory of its own */
 	uint64_t tickets;
 	uint64_t promised;
 	uint64_t wanted;  /* bytes, by the requests in the queues */
@@ -101,8 +104,8 @@ void front_pools_init(struct front_pools *pools);
 /* Gives each kind a new share of time. */
 static inline void front_pools_renew_time(struct front_pools *pools)
 {
-	pools->queues[FRONT_BRIEF_TIME].used = pools->queues[FRONT_TIME].used = 0;
-	pools->queues[FRONT_OVERTIME].used = 0;
+	for (uint32_t kind = FRONT_BRIEF_TIME; kind < FRONT_KINDS; kind++)
+		pools->queues[kind].used = 0;
 }
 
 /* Ends a turn of a host whose pools are busy: wakes the requests whose turn has come. */
@@ -120,9 +123,10 @@ struct front_wish {
 	uint64_t size;
 	const uint8_t *key; /* NULL: it is not known */
 	uint32_t key_size;
-	/* Only a command has these two. */
+	/* Only a command has these three. */
 	uint64_t held_size; /* bytes that it has already */
 	bool is_unfinished; /* it will ask for more before it begins */
+	bool is_walk;
 	/* With FRONT_GO, the caller takes the bytes at once, and counts them under this enum front_kind. */
 	uint8_t kind;
 };
@@ -143,6 +147,10 @@ void front_room_note_unfinished(const struct front_session *session, uint64_t be
 enum front_verdict front_room_ask_for_value(struct front_host *host, struct front_place place,
 					    struct front_wish *wish);
 
+/* Bytes of the loan that are in use. They take nothing from the room or from the other reserves. */
+uint64_t front_room_lent(const struct front_host *host);
+/* Whether the session's first entry waits for the memory of a value. */
+bool front_room_is_value_awaited(const struct front_session *session);
 /* Whether the common room has 'size' bytes that no request waits for. */
 bool front_room_is_spare(const struct front_host *host, uint64_t size);
 /* Whether a command that was admitted may take a further block of 'size' bytes. Short blocks have a reserve. */

@@ -92,7 +92,7 @@ enum front_dialect_index {
 	FRONT_DIALECTS,
 };
 
-#define FRONT_FENCED_TEXT "this node has no lease from its cluster: connect to another node"
+#define FRONT_FENCED_TEXT "this node is cut off from its cluster: connect to another node"
 
 /* A protocol that clients speak. Each listener names one. */
 struct front_dialect {
@@ -186,6 +186,8 @@ struct front_session {
 	bool is_starved;  /* it waits for a parcel or a rival, and is to be run in each turn */
 	bool has_left;    /* its connection is closed */
 	bool has_overrun; /* see FRONT_OVERTIME */
+	bool is_listing;  /* its last entry lists or counts keys, and changes nothing */
+	uint8_t credit;   /* grows with each short run; see front_time_count() */
 	bool is_held;     /* an entry has 'holds' */
 	size_t need;      /* bytes of input with which it could go on */
 	size_t gathered;  /* bytes at the end of the output that are a reply without its end */

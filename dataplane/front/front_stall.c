@@ -104,7 +104,7 @@ static uint64_t weight_of(const struct front *front, const struct connection *co
 	return shortage->held_by(connection) * ms;
 }
 
-/* Closes the heaviest connection, and then those of at least half its weight until enough is free. */
+/* Closes the heaviest connection, and those of at least half its weight until enough is free. */
 static void relieve(struct front *front, struct shortage shortage)
 {
 	struct connection *heaviest = NULL, *connection, *younger;
@@ -130,15 +130,16 @@ static void relieve(struct front *front, struct shortage shortage)
 	if (stalled - freed >= shortage.size / 2 &&
 	    heaviest->progress_ms + STALLED_MS <= front->core->now_ms)
 		front->hasty_until_ms = front->core->now_ms + HASTE_MS;
-	close_for(front, heaviest, shortage.name);
 	for (connection = front->open.oldest; connection && freed < shortage.missing;
 	     connection = younger) {
 		younger = connection->younger;
-		if (weight_of(front, connection, &shortage) <= weight_max / 2)
+		if (connection == heaviest ||
+		    weight_of(front, connection, &shortage) <= weight_max / 2)
 			continue;
 		freed += shortage.held_by(connection);
 		close_for(front, connection, shortage.name);
 	}
+	close_for(front, heaviest, shortage.name); /* The log names the last one. */
 }
 
 /* ---- the pools ---- */

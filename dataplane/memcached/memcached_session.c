@@ -624,6 +624,12 @@ static bool act(struct memcached_session *session, struct memcached_command *com
 	return true;
 }
 
+/* A session that is over still finishes the line of keys that it has begun. */
+static bool has_ended(const struct memcached_session *session)
+{
+	return unlikely(session->front.is_over) && !session->parser.place.has_keys;
+}
+
 /* Asks what commands ask, until one has to wait, or is not whole. Returns how many bytes are done with. */
 static size_t take_commands(struct memcached_session *session, const uint8_t *bytes, size_t size)
 {
@@ -632,7 +638,7 @@ static size_t take_commands(struct memcached_session *session, const uint8_t *by
 
 	if (unlikely(session->store))
 		return memcached_transfer_fill(session->store, bytes, size);
-	while (!session->front.is_over && !session->store && !session->front.is_held &&
+	while (!has_ended(session) && !session->store && !session->front.is_held &&
 	       !session->listing.is_open && front_entry_has_room(&session->front, done > 0)) {
 		struct memcached_place before = parser->place;
 		struct memcached_command command;
@@ -646,7 +652,7 @@ static size_t take_commands(struct memcached_session *session, const uint8_t *by
 		}
 		done += taken;
 	}
-	return session->front.is_over ? size : done;
+	return has_ended(session) ? size : done;
 }
 
 /* ---- the dialect ---- */

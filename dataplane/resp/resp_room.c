@@ -63,6 +63,11 @@ void resp_room_assign(struct front_host *host, const void *block, uint8_t kind)
 	head_of(block)->kind = kind;
 }
 
+uint8_t resp_room_kind(const void *block)
+{
+	return block ? head_of(block)->kind : FRONT_SPARE;
+}
+
 uint32_t resp_room_size(const void *block)
 {
 	return block ? head_of(block)->size : 0;

@@ -16,6 +16,8 @@ void resp_room_free(struct front_host *host, const void *block);
 void resp_room_assign(struct front_host *host, const void *block, uint8_t kind);
 /* Accepts NULL. */
 uint32_t resp_room_size(const void *block);
+/* Returns its enum front_kind. Accepts NULL. */
+uint8_t resp_room_kind(const void *block);
 
 /* Bytes that grow. A buffer is all zero at first. */
 struct resp_buffer {

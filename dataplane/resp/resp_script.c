@@ -335,7 +335,7 @@ static struct resp_reply enter(struct run *run, lua_CFunction function)
 			run->host, &run->last,
 			resp_line(run->host, RESP_ERROR, "ERR %s", state->sandbox.error));
 	front_time_count(run->front, state->sandbox.spent_ns);
-	if (state->sandbox.overrun_ns > 0)
+	if (state->sandbox.overrun_ns > 0 || state->sandbox.has_met_limit)
 		front_time_rest(run->front, state->sandbox.overrun_ns);
 	if (state->sandbox.has_met_limit)
 		front_count(&run->host->counters[FRONT_RESP], RESP_COUNT_SCRIPTS_STOPPED);

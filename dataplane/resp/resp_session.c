@@ -144,6 +144,8 @@ static struct resp_reply execute(struct resp_session *session)
 {
 	struct resp_command *commands = session->transaction.first;
 	const struct resp_watch watch = session->watch;
+	const uint8_t kind = resp_room_kind(session->transaction.last);
+	struct resp_reply reply;
 
 	if (session->transaction.has_failed || watch.has_failed || watch.is_unanswered)
 		return resp_error("EXECABORT Transaction discarded because of previous errors.");
@@ -155,7 +157,9 @@ static struct resp_reply execute(struct resp_session *session)
 			return error;
 	}
 	session->transaction.first = NULL;
-	return resp_batch_create(session, commands, &watch);
+	reply = resp_batch_create(session, commands, &watch);
+	resp_room_assign(session->front.host, session->batch, kind);
+	return reply;
 }
 
 static struct resp_reply control(struct resp_session *session, uint8_t verb)
@@ -224,7 +228,8 @@ static bool begin_without_key(struct resp_session *session, const struct resp_co
 static bool begin_lasting(struct resp_session *session, const struct arrival *arrival)
 {
 	struct front_host *host = session->front.host;
-	struct front_wish wish = { .size = arrival->size + overhead_of(&arrival->command) };
+	struct front_wish wish = { .size = arrival->size + overhead_of(&arrival->command),
+				   .is_walk = arrival->command.rule->verb >= RESP_SCAN };
 	enum front_verdict room = FRONT_GO;
 	struct resp_command *command = NULL;
 	const size_t size = RTE_MAX(arrival->size, session->text.capacity);
@@ -243,6 +248,7 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 	resp_buffer_clear(host, &session->text);
 	if (!command)
 		return refuse(session, resp_no_room());
+	resp_room_assign(host, command, wish.kind);
 	/* Only now are the words behind the first ones known. */
 	error = judge(session, command, command->count);
 	if (error.kind != RESP_NOTHING) {
@@ -476,7 +482,8 @@ static size_t take(struct front_session *front, const uint8_t *bytes, size_t siz
 	size_t done = 0, taken;
 
 	front->need = 1;
-	while (!front->is_over && !front->is_held && front_entry_has_room(front, done > 0)) {
+	while ((likely(!front->is_over) || has_command(session)) && !front->is_held &&
+	       front_entry_has_room(front, done > 0)) {
 		if (has_command(session)) {
 			if (!go_on(session))
 				break;
@@ -557,6 +564,7 @@ static int start(struct front_host *host)
 	state->node = host->node->states[FRONT_RESP];
 	host->states[FRONT_RESP] = state;
 	host->pools.has_stages = true;
+	host->pools.loan_size_max = RESP_STEPS_LOAN_SIZE;
 	resp_script_init(host);
 	return 0;
 }
@@ -596,7 +604,6 @@ uint64_t resp_bytes_max(uint64_t front_count, uint64_t value_size_max)
 	uint64_t room = (FRONT_STAGE_REPLY + 1) * (value_size_max + FRONT_STAGE_SIZE);
 	uint64_t sandbox = RESP_SANDBOX_KEPT_SIZE + 4 * value_size_max + RESP_SCRIPT_SPARE_SIZE;
 
-	return front_count * (sizeof(struct resp_host) + room + sandbox +
-			      (uint64_t)FRONT_ENTRIES_MAX * RESP_STEP_SIZE) +
+	return front_count * (sizeof(struct resp_host) + room + sandbox + RESP_STEPS_SIZE) +
 	       (uint64_t)RESP_SCRIPTS_MAX * RESP_SOURCE_SIZE_MAX;
 }

@@ -30,6 +30,7 @@ struct resp_host {
 	struct resp_fetch *fetches[RESP_STEP_BUCKETS]; /* the newest one for each hash, or NULL */
 	struct resp_step *ready;                       /* steps that can go on, oldest first */
 	struct resp_step *ready_last;
+	uint64_t steps_size;    /* RESP_STEP_SIZE for each step */
 	uint64_t session_count; /* since the start */
 	uint32_t flushes;       /* of the node's scripts, as the sandbox has seen them */
 	struct resp_sandbox sandbox;

@@ -17,6 +17,9 @@
 
 /* Bytes of a step at most. There is one for each entry at worst. */
 #define RESP_STEP_SIZE 768u
+#define RESP_STEPS_SIZE ((uint64_t)FRONT_ENTRIES_MAX * RESP_STEP_SIZE)
+/* So many steps are rare, so small commands may borrow this much of their memory. */
+#define RESP_STEPS_LOAN_SIZE (RESP_STEPS_SIZE / 2)
 
 /* Lets the step of the stored key carry out the entry's calls. The entry counts as open in its session until it is done. */
 void resp_step_join(struct resp_entry *entry, struct resp_word key);

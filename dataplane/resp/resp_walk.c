@@ -173,6 +173,7 @@ struct resp_reply resp_walk_create(struct resp_session *session, const struct re
 	resp_key_select(&walk->selection, session->database, walk->pattern, walk->prefix);
 	if (walk->verb >= RESP_FLUSHDB)
 		front_note_flush(walk->front, command->rule->name);
+	session->front.is_listing = walk->verb < RESP_FLUSHDB;
 	session->walk = walk;
 	return error;
 }
@@ -184,6 +185,7 @@ void resp_walk_destroy(struct resp_walk *walk)
 	if (!walk)
 		return;
 	host = walk->front->host;
+	walk->front->is_listing = false;
 	for (struct visit *visit = walk->visits; visit < walk->visits + walk->visit_count;
 	     visit++) {
 		if (visit->question.parcel)

@@ -24,6 +24,7 @@ static struct stage {
 	uint64_t now_ms;
 	uint32_t call_ms; /* that each handler takes */
 	uint32_t calls;
+	uint32_t places; /* of the handler; 0: it has no limit */
 	struct world world;
 	struct log log;
 	char *logged;
@@ -49,6 +50,8 @@ static uint64_t read_clock(void *context)
 static void handle(void *context, const struct admin_request *request, struct admin_reply *reply)
 {
 	(void)context;
+	if (stage.places > 0 && stage.kept_count == stage.places && http_server_put_off(reply))
+		return;
 	stage.calls++;
 	stage.now_ms += stage.call_ms;
 	reply->content_type = "text/plain";
@@ -308,9 +311,10 @@ static void a_busy_server_borrows_and_repays(void)
 static void open_requests_leave_room_for_probes(void)
 {
 	begin();
-	for (uint32_t i = 0; i < 20; i++)
+	for (uint32_t i = 0; i < 20; i++, stage.now_ms += 20)
 		say(client_with("GET /items/later" LOGIN "Long: ", 15000), "\r\n\r\n");
-	CU_ASSERT(hears(stage.clients[19], " 503 ") && hears(client_with(PROBE, 0), " 200 "));
+	CU_ASSERT(hears(stage.clients[stage.kept_count], " 503 "));
+	CU_ASSERT(hears(client_with(PROBE, 0), " 200 "));
 	end();
 }
 
@@ -356,6 +360,43 @@ static void the_log_has_commands_and_refusals_but_no_key(void)
 	end();
 }
 
+static void a_small_request_waits_for_a_place_apart_from_pipelines(void)
+{
+	int client;
+
+	begin();
+	stage.places = 1;
+	for (uint32_t i = 0; i < 20; i++)
+		client_with("GET /items/later" LOGIN "\r\nGET /items/later" LOGIN "\r\n", 0);
+	client = client_with(PUT_SMALL, 0);
+	CU_ASSERT_FALSE(hears(client, "HTTP"));
+	for (uint32_t i = 0; i < 2; i++) {
+		admin_reply_finish(stage.kept[--stage.kept_count]);
+		event_base_loop(stage.base, EVLOOP_NONBLOCK);
+	}
+	CU_ASSERT(hears(client, "got 2."));
+	pass(ADMIN_TIMEOUT_S * 1000);
+	CU_ASSERT(hears(stage.clients[19], " 503 "));
+	client = client_with(PUT_SMALL, 0);
+	http_server_wind_down(stage.server);
+	event_base_loop(stage.base, EVLOOP_NONBLOCK);
+	CU_ASSERT(hears(client, "not applied"));
+	end();
+}
+
+static void a_connection_between_small_requests_is_spared(void)
+{
+	int client;
+
+	begin();
+	client = client_with(PUT_SMALL, 0);
+	stage.now_ms += 1000;
+	for (uint32_t i = 0; i < 6; i++)
+		client_with(PUT_LARGE, VALUE_SIZE - 1);
+	CU_ASSERT(http_server_counts(stage.server).memory_full > 0 && !is_closed(client));
+	end();
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -372,6 +413,8 @@ int main(void)
 		UNIT_TEST(the_log_has_commands_and_refusals_but_no_key),
 		UNIT_TEST(what_waits_in_sockets_counts),
 		UNIT_TEST(a_busy_server_borrows_and_repays),
+		UNIT_TEST(a_small_request_waits_for_a_place_apart_from_pipelines),
+		UNIT_TEST(a_connection_between_small_requests_is_spared),
 		{ NULL, NULL },
 	};
 

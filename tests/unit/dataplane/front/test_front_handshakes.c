@@ -25,6 +25,7 @@ static void begin(struct stage *stage, struct front_handshake_limits limits)
 {
 	SSL_CTX *context = tls_fixture_context(&fixture, tls_fixture_files(&fixture, PEM_NODE));
 
+	stage->connection_count = 0;
 	stage->epoll = epoll_create1(0);
 	CU_ASSERT_FATAL(front_handshakes_create(&stage->handshakes, context, &limits,
 						&stage->connection_count) == 0);
@@ -43,6 +44,7 @@ static SSL *connect_client(struct stage *stage)
 	int fds[2];
 
 	CU_ASSERT_FATAL(arrival && socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds) == 0);
+	__atomic_add_fetch(&stage->connection_count, 1, __ATOMIC_RELAXED);
 	arrival->fd = fds[0];
 	arrival->epoll = stage->epoll;
 	arrival->event = (uintptr_t)arrival;
@@ -91,7 +93,7 @@ static void a_handshake_has_a_deadline(void)
 	struct stage stage;
 	SSL *client;
 
-	begin(&stage, (struct front_handshake_limits){ 4, 100, NEVER_MS });
+	begin(&stage, (struct front_handshake_limits){ 4, 100, NEVER_MS, 0 });
 	client = connect_client(&stage);
 	expect_arrival(&stage, "too long");
 	SSL_free(client);
@@ -107,7 +109,7 @@ static void further_handshakes_wait_for_a_place(void)
 	struct stage stage;
 	SSL *silent, *first, *second;
 
-	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, NEVER_MS });
+	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, NEVER_MS, 0 });
 	silent = connect_client(&stage);
 	first = connect_client(&stage);
 	second = connect_client(&stage);
@@ -129,7 +131,7 @@ static void a_slow_handshake_gives_way(void)
 	struct stage stage;
 	SSL *slow, *next, *left_over;
 
-	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, 50 });
+	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, 50, 0 });
 	slow = connect_client(&stage);
 	next = connect_client(&stage);
 	left_over = connect_client(&stage);
@@ -150,7 +152,7 @@ static void a_client_that_has_left_gets_no_signature(void)
 	struct stage stage;
 	SSL *first, *second;
 
-	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, NEVER_MS });
+	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, NEVER_MS, 0 });
 	first = connect_client(&stage);
 	second = connect_client(&stage);
 	CU_ASSERT_TRUE(is_answered(first, PATIENCE_MS));
@@ -171,7 +173,7 @@ static void haste_comes_to_an_end(void)
 	SSL *clients[5];
 	uint64_t began_ns;
 
-	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, 500 });
+	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, 500, 0 });
 	began_ns = core_clock_read_ns(CLOCK_MONOTONIC);
 	for (uint32_t i = 0; i < 5; i++) {
 		clients[i] = connect_client(&stage);
@@ -185,6 +187,40 @@ static void haste_comes_to_an_end(void)
 		SSL_free(clients[i]);
 }
 
+/* Such a client begins all handshakes of its pool before it finishes one. */
+static void a_slow_handshake_goes_on_while_connections_are_unused(void)
+{
+	struct stage stage;
+	SSL *clients[4];
+
+	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, 20, 7 });
+	for (uint32_t i = 0; i < 4; i++) {
+		clients[i] = connect_client(&stage);
+		CU_ASSERT_TRUE(is_answered(clients[i], PATIENCE_MS));
+	}
+	finish(clients[0]);
+	expect_arrival(&stage, "done");
+	end(&stage);
+	for (uint32_t i = 0; i < 4; i++)
+		SSL_free(clients[i]);
+}
+
+static void silent_clients_give_way_when_connections_are_scarce(void)
+{
+	struct stage stage;
+	SSL *first, *second;
+
+	begin(&stage, (struct front_handshake_limits){ 1, NEVER_MS, 10, 2 });
+	first = connect_client(&stage);
+	CU_ASSERT_EQUAL(epoll_wait(stage.epoll, &(struct epoll_event){ 0 }, 1, 150), 0);
+	second = connect_client(&stage);
+	expect_arrival(&stage, "scarce");
+	expect_arrival(&stage, "scarce");
+	SSL_free(first);
+	SSL_free(second);
+	end(&stage);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -193,6 +229,8 @@ int main(void)
 		UNIT_TEST(a_client_that_has_left_gets_no_signature),
 		UNIT_TEST(further_handshakes_wait_for_a_place),
 		UNIT_TEST(a_slow_handshake_gives_way),
+		UNIT_TEST(a_slow_handshake_goes_on_while_connections_are_unused),
+		UNIT_TEST(silent_clients_give_way_when_connections_are_scarce),
 		{ NULL, NULL },
 	};
 	int code;

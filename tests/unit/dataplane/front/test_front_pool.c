@@ -364,6 +364,128 @@ static void the_census_adds_up_the_connections_of_a_client(void)
 	close_front();
 }
 
+static void waiting_transactions_leave_room_for_a_small_one(void)
+{
+	open_front(1);
+	front->host.large_size_max = 1u << 20;
+	crowd(&resp_dialect, 390, text("MULTI\nGET k\nECHO %08000d\nEXEC\n", 0), 1);
+	CU_ASSERT_TRUE(is_served(text("MULTI\nECHO %08000d\nTTL a\nEXEC\n", 0), ":-1\r\n", 20));
+	close_front();
+}
+
+static void walks_wait_apart_from_writes(void)
+{
+	open_front(2);
+	front->host.large_size_max = 1u << 20;
+	story->cluster.decide = silence_node_1;
+	crowd(&resp_dialect, 50, "KEYS *\n", 1);
+	CU_ASSERT(front->host.pools.wanted > 0);
+	CU_ASSERT_TRUE(is_served(set_large("own", 100000), "+OK\r\n", 50));
+	close_front();
+}
+
+static void long_pipelines_that_wait_leave_entries_to_others(void)
+{
+	open_front(2);
+	story->cluster.decide = silence_node_1;
+	crowd(&resp_dialect, 100, "GETDEL k\n", FRONT_SESSION_ENTRIES_MAX);
+	take_turns(20);
+	CU_ASSERT(front->host.free_count <= FRONT_ENTRIES_RESERVE);
+	CU_ASSERT_TRUE(is_served("EXISTS own\n", ":1\r\n", 20));
+	close_front();
+}
+
+static void without_stages_long_values_leave_room_for_shorter_ones(void)
+{
+	open_front(1);
+	front->host.pools.has_stages = false;
+	front->host.large_size_max = 4 * LARGE + 10000;
+	crowd(&memcached_dialect, 10, "get k\r\n", 1);
+	crowd(&memcached_dialect, 1,
+	      text("set slow 0 0 %u\r\n", front_value_size_max(&front->host)), 1);
+	CU_ASSERT_TRUE(hears(connect_saying(&memcached_dialect, "", 0), "get page\r\n",
+			     "07\r\nEND\r\n", 20));
+	close_front();
+}
+
+static void a_value_fits_beside_the_appends_that_wait_for_it(void)
+{
+	struct front_wish wish = { .size = LARGE };
+	struct front_host *host;
+
+	open_front(1);
+	host = &front->host;
+	host->pools.has_stages = false;
+	host->large_size = front_room_limit(host, FRONT_STAGE_COMMAND) - LARGE / 2;
+	CU_ASSERT_EQUAL(front_room_ask_for_value(host, FRONT_NO_PLACE, &wish), FRONT_WAIT);
+	host->added_size = host->large_size;
+	CU_ASSERT_EQUAL(front_room_ask_for_value(host, FRONT_NO_PLACE, &wish), FRONT_GO);
+	host->added_size = host->large_size = 0;
+	close_front();
+}
+
+static bool runs_for(struct front_session *session, uint64_t ns)
+{
+	if (!front_time_ask(session, FRONT_NO_PLACE))
+		return false;
+	front_time_count(session, ns);
+	return true;
+}
+
+/* The long run stands for one that the kernel has interrupted. */
+static void a_record_of_short_runs_passes_new_and_busy_sessions(void)
+{
+	struct front_session known, busy, fresh;
+
+	open_front(1);
+	known = busy = fresh = (struct front_session){ .host = &front->host };
+	for (uint32_t i = 0; i < 10; i++)
+		CU_ASSERT_TRUE(runs_for(&known, i < 9 ? 1000 : 5 * FRONT_TURN_NS));
+	front_pools_renew_time(&front->host.pools);
+	while (runs_for(&busy, FRONT_TURN_NS))
+		;
+	CU_ASSERT_FALSE(runs_for(&fresh, 1000));
+	CU_ASSERT_TRUE(runs_for(&known, 1000));
+	close_front();
+}
+
+/* The first client closes its sending side at once, as nc does. The second one does so after a time-out. */
+static void a_client_that_gives_up_loses_its_read(void)
+{
+	static const char *const inputs[] = { "GET own\n", "KEYS *\n" };
+
+	for (uint32_t i = 0; i < RTE_DIM(inputs); i++) {
+		open_front(2);
+		story->cluster.decide = silence_node_1;
+		front->host.large_size += i == 0 ? 1u << 30 : 0;
+		crowd(&resp_dialect, 2, inputs[i], 1);
+		shutdown(clients[0], SHUT_WR);
+		take_turns(300);
+		shutdown(clients[1], SHUT_WR);
+		take_turns(2);
+		CU_ASSERT(!is_closed(clients[0]) && is_closed(clients[1]));
+		front->host.large_size -= i == 0 ? 1u << 30 : 0;
+		close_front();
+	}
+}
+
+static void a_client_that_is_sent_away_gets_its_whole_reply(void)
+{
+	char keys[1601] = "";
+
+	for (uint32_t i = 0; i < sizeof(keys) - 1; i++)
+		keys[i] = " z"[i % 2];
+	open_front(1);
+	crowd(&resp_dialect, 1, text("MGET k%s a\n", keys), 1);
+	crowd(&memcached_dialect, 1, text("get k%s a\r\n", keys), 1);
+	story->cluster.nodes[0].route->is_long_fenced = true;
+	take_turns(10);
+	CU_ASSERT_TRUE(hears(clients[0], "", "$-1\r\n$1\r\n1\r\n", 200));
+	CU_ASSERT_TRUE(hears(clients[1], "", "\r\n1\r\nEND\r\n", 200));
+	CU_ASSERT(is_closed(clients[0]) && is_closed(clients[1]));
+	close_front();
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -382,6 +504,14 @@ int main(void)
 		UNIT_TEST(scripts_of_a_client_that_has_left_do_not_run),
 		UNIT_TEST(a_node_without_a_lease_closes_its_connections),
 		UNIT_TEST(the_census_adds_up_the_connections_of_a_client),
+		UNIT_TEST(waiting_transactions_leave_room_for_a_small_one),
+		UNIT_TEST(walks_wait_apart_from_writes),
+		UNIT_TEST(long_pipelines_that_wait_leave_entries_to_others),
+		UNIT_TEST(without_stages_long_values_leave_room_for_shorter_ones),
+		UNIT_TEST(a_value_fits_beside_the_appends_that_wait_for_it),
+		UNIT_TEST(a_record_of_short_runs_passes_new_and_busy_sessions),
+		UNIT_TEST(a_client_that_gives_up_loses_its_read),
+		UNIT_TEST(a_client_that_is_sent_away_gets_its_whole_reply),
 		{ NULL, NULL },
 	};
 
