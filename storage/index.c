@@ -31,6 +31,9 @@
 /* Housekeeping calls between two attempts to build a table that failed: doubles up to this. */
 #define BUILD_PAUSE_MAX 1024u
 
+/* An announced size leaves out the expiry, which can put a small item into the next class of blocks. */
+#define UNANNOUNCED_ITEM_BYTES 8u
+
 /* What can be retired, told by the argument: a whole generation, the views before it, else a
  * position of its table.
  */
@@ -78,7 +81,6 @@ struct index {
 	/* Between the owner and the housekeeper. */
 	_Alignas(64) uint32_t wanted; /* entries; set by the owner, cleared when built */
 	bool is_urgent;               /* set by the owner: it may exceed the node's limit */
-	bool is_optional;             /* set by the owner: the current table has room yet */
 	struct generation *built;     /* set by the housekeeper, taken by the owner */
 	struct generation *unused;    /* a stack: pushed by the owner, emptied by the housekeeper */
 
@@ -605,16 +607,20 @@ static void ask_for(struct index *index, uint32_t capacity)
 	__atomic_store_n(&index->wanted, RTE_MAX(capacity, index->expected), __ATOMIC_RELEASE);
 }
 
-/* A store makes no guess from its present items: if larger ones followed, it would refuse some for the sake of an empty table. */
-static uint32_t next_capacity(const struct index *index, uint32_t capacity)
+static uint64_t mean_item_size(const struct index *index)
 {
 	struct item_pool_stats pool;
 
+	item_pool_stats(index->pool, &pool);
+	return pool.bytes_allocated / RTE_MAX(pool.items, 1u);
+}
+
+/* A store makes no guess from its present items: if larger ones followed, it would refuse some for the sake of an empty table. */
+static uint32_t next_capacity(const struct index *index, uint32_t capacity)
+{
 	if (!index->owner_evicts)
 		return capacity * 2 + 1;
-	item_pool_stats(index->pool, &pool);
-	return index_plan_next(index->budget, pool.bytes_allocated / RTE_MAX(pool.items, 1u),
-			       capacity);
+	return index_plan_next(index->budget, mean_item_size(index), capacity);
 }
 
 /* Asks the housekeeper for the next table in time. */
@@ -625,8 +631,6 @@ static void request_table(struct index *index)
 	if (taken(index) < taken_at_request(index, capacity) ||
 	    taken(index) <= index->entries_planned || capacity >= INDEX_TABLE_ENTRY_MAX)
 		return;
-	if (index->is_optional)
-		__atomic_store_n(&index->is_optional, false, __ATOMIC_RELAXED);
 	if (!has_asked(index))
 		ask_for(index, next_capacity(index, capacity));
 }
@@ -800,7 +804,6 @@ static __rte_noinline void grow_to_expected(struct index *index)
 	    (index->has_asked_for_expected && !has_asked(index))) {
 		__atomic_store_n(&index->expected, 0, __ATOMIC_RELAXED);
 	} else if (!has_asked(index)) {
-		__atomic_store_n(&index->is_optional, true, __ATOMIC_RELAXED);
 		ask_for(index, index->expected);
 	}
 }
@@ -815,13 +818,18 @@ void index_grow_when_due(struct index *index)
 
 void index_expect(struct index *index, uint64_t count, uint64_t item_size)
 {
-	const uint64_t entries = index_entries(index) + RTE_MIN(count, INDEX_TABLE_ENTRY_MAX);
+	const bool is_limited = index->budget.shared_bytes != 0;
+	const uint64_t arriving = RTE_MIN(count, INDEX_TABLE_ENTRY_MAX);
+	/* Under a limit the present entries do not count, because they may be evicted or given away meanwhile. */
+	const uint64_t entries = arriving + (is_limited ? 0 : index_entries(index));
 	/* A store under a limit takes only a table without which the entries cannot fit. */
-	const bool is_tight = index->budget.shared_bytes != 0 && !index->owner_evicts;
+	const bool is_tight = is_limited && !index->owner_evicts;
 	uint32_t capacity = index_plan_capacity(entries);
 
 	if (!is_tight && entries >= taken_at_request(index, capacity))
 		capacity = capacity * 2 + 1;
+	if (is_limited && index->owner_evicts)
+		item_size = RTE_MAX(item_size + UNANNOUNCED_ITEM_BYTES, mean_item_size(index));
 	capacity = RTE_MIN(capacity, index_plan_last(index->budget, item_size));
 	/* An announcement may be wrong, and a table never shrinks. */
 	while (capacity > INDEX_TABLE_ENTRY_MIN &&
@@ -868,7 +876,7 @@ static bool awaits_table(const struct index *index)
 /* Lets the housekeeper build the wanted table beyond the node's limit. False: none is wanted, or the host has no memory for it. */
 static bool urge_table(struct index *index)
 {
-	request_table(index); /* an optional one may have been given up just now */
+	request_table(index); /* the request may have been given up just now */
 	if (__atomic_load_n(&index->wanted, __ATOMIC_ACQUIRE) == 0)
 		return awaits_table(index); /* it may have been built just now */
 	__atomic_store_n(&index->is_urgent, true, __ATOMIC_RELAXED);
@@ -1050,13 +1058,24 @@ static uint32_t borrow_up_to(const struct index *index, uint32_t wanted)
 	return borrow(index, twice) ? twice : 0;
 }
 
-/* Gives up a table that could not be built, if the owner can do without it. The owner asks again when its table fills up. */
-static void forget_if_optional(struct index *index)
+/* Whether the owner can do without the table that it has asked for. */
+static bool is_needless(const struct index *index)
 {
-	if (!__atomic_load_n(&index->is_optional, __ATOMIC_RELAXED))
-		return;
+	const uint64_t entries = index_entries(index);
+
+	return !index_is_urgent(index) &&
+	       (entries <= index->entries_planned ||
+		entries < taken_at_request(index, (uint32_t)index_capacity(index)));
+}
+
+/* Gives up a needless table that could not be built, and returns whether it did. The owner asks again when its table fills up. */
+static bool forget_if_needless(struct index *index)
+{
+	if (index->last_pause == 0 || !is_needless(index))
+		return false;
 	set_pause(index, 0);
 	__atomic_store_n(&index->wanted, 0, __ATOMIC_RELEASE);
+	return true;
 }
 
 /* One step towards the table that the owner wants. */
@@ -1071,6 +1090,9 @@ static bool build_wanted(struct index *index)
 		index->build_skip--;
 		return false;
 	}
+	/* The memory for another attempt may be free only because the items that needed the table have left. */
+	if (!index->unfinished && forget_if_needless(index))
+		return false;
 	if (!index->unfinished && index->is_held_back) {
 		/* A failure counts until the next attempt is due, because its cause may be gone by then. */
 		__atomic_store_n(&index->build_pause, 0, __ATOMIC_RELAXED);
@@ -1083,7 +1105,7 @@ static bool build_wanted(struct index *index)
 		if (capacity == 0) {
 			/* a failure, but it has cost nothing, and the next call may ask again */
 			set_pause(index, 1);
-			forget_if_optional(index);
+			forget_if_needless(index);
 			return false;
 		}
 		index->unfinished = generation_create(index, capacity);
@@ -1093,7 +1115,7 @@ static bool build_wanted(struct index *index)
 		return true;
 	if (error != 0) {
 		pause_building(index);
-		forget_if_optional(index);
+		forget_if_needless(index);
 		return false;
 	}
 	set_pause(index, 0);

@@ -128,6 +128,61 @@ static void an_announcement_without_memory_is_forgotten(void)
 	fixture_close(&fixture);
 }
 
+static void check_refill(enum eviction eviction)
+{
+	const uint64_t count = 102000; /* more than three quarters of the table */
+	struct fixture fixture;
+	uint32_t slabs;
+
+	open_shard(&fixture, 14 * MIB, true, eviction);
+	fill(&fixture, 0, count);
+	CU_ASSERT_EQUAL(settle(&fixture), 131071);
+	CU_ASSERT(index_cannot_grow(fixture.shard->index));
+	slabs = item_memory_slab_count(fixture.memory);
+	for (uint64_t key = 0; key < count; key++) {
+		fixture_remove(&fixture, key);
+		if (key % 32 == 0)
+			fixture_turn(&fixture);
+	}
+	settle(&fixture);
+	CU_ASSERT_EQUAL_FATAL(item_memory_slab_count(fixture.memory), slabs);
+	fill(&fixture, 0, count);
+	CU_ASSERT_EQUAL(index_entries(fixture.shard->index), count);
+	CU_ASSERT(index_cannot_grow(fixture.shard->index)); /* it has asked again */
+	fixture_close(&fixture);
+}
+
+static void no_table_is_built_for_items_that_have_left(void)
+{
+	check_refill(EVICTION_ON);
+	check_refill(EVICTION_NONE);
+}
+
+static void arrivals_under_a_limit_may_replace_the_present_items(void)
+{
+	struct fixture fixture;
+
+	open_shard(&fixture, 64 * MIB, true, EVICTION_ON);
+	announce(&fixture, 90000);
+	CU_ASSERT_EQUAL(settle(&fixture), 131071);
+	fill(&fixture, 0, 90000);
+	announce(&fixture, 90000);
+	CU_ASSERT_EQUAL(settle(&fixture), 131071);
+	CU_ASSERT_EQUAL(stats_of(&fixture).index_grown, 1);
+	fixture_close(&fixture);
+}
+
+static void small_arrivals_do_not_size_the_table_of_larger_items(void)
+{
+	struct fixture fixture;
+
+	open_shard(&fixture, 14 * MIB, true, EVICTION_ON);
+	fill(&fixture, 0, 1000);
+	shard_expect(fixture.shard, (struct room_need){ 32000000, 1000000 });
+	CU_ASSERT_EQUAL(settle(&fixture), 131071);
+	fixture_close(&fixture);
+}
+
 /* The limits span a doubling. At 19 MiB a table that only doubles is one size too small. */
 static void a_cache_builds_its_last_table_in_time(void)
 {
@@ -239,6 +294,9 @@ int main(void)
 		UNIT_TEST(no_table_is_built_for_items_that_the_memory_cannot_hold),
 		UNIT_TEST(a_store_under_a_limit_takes_the_smallest_table),
 		UNIT_TEST(an_announcement_without_memory_is_forgotten),
+		UNIT_TEST(no_table_is_built_for_items_that_have_left),
+		UNIT_TEST(arrivals_under_a_limit_may_replace_the_present_items),
+		UNIT_TEST(small_arrivals_do_not_size_the_table_of_larger_items),
 		UNIT_TEST(a_cache_builds_its_last_table_in_time),
 		UNIT_TEST(each_step_of_a_plan_has_its_memory),
 		UNIT_TEST(growth_gives_way_to_requests_and_still_ends),
