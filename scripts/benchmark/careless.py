@@ -65,7 +65,7 @@ def measure_row(run: Run, system: System, files: pathlib.Path, title: str, count
     status = pathlib.Path(f"/proc/{system.servers[0].process.pid}/status").read_text(encoding="utf-8")
     found["peak_mib"] = int(status.partition("VmHWM:")[2].split()[0]) // 1024
     small, http, medium = found["small"], found["http"], found["medium"]
-    show(f"  {name}", str(found["careless"]["connected"]), small["p99_ms"], small["max_ms"], http["p99_ms"], medium["p99_ms"],
+    show(f"  {name}", str(found["careless"]["at_once"]), small["p99_ms"], small["max_ms"], http["p99_ms"], medium["p99_ms"],
          f"{small['failed']}, {http['failed']}, {medium['failed']}", str(found["peak_mib"]))
     return found
 
@@ -79,7 +79,7 @@ def measure_careless(run: Run) -> None:
                                       "memcached.tls_listen": "{host}:11212", "admin.tls_listen": "{host}:7781",
                                       "users.file": files / "users", "data.clear": "refuse"}
         system = stack.enter_context(godwit(run, 3, options, [stack.enter_context(memory_limit(number)) for number in range(3)]))
-        show("milliseconds beside clients that", "connected", "small: p99", "longest", "HTTP: p99", "100 KB: p99", "failed", "peak MiB")
+        show("milliseconds beside clients that", "at once", "small: p99", "longest", "HTTP: p99", "100 KB: p99", "failed", "peak MiB")
         rows = {"alone": measure_row(run, system, files, "alone", 0)}
         for title, (_, usual) in ROWS.items():
             for count in usual, 10 * usual:

@@ -100,7 +100,7 @@ class Crowd:
         self.epoll = select.epoll()
         self.sockets: dict[int, socket.socket] = {}
         self.unsent: dict[int, memoryview] = {}
-        self.counts = {"connected": 0, "closed": 0, "served": 0, "refused": 0}
+        self.counts = {"connected": 0, "at_once": 0, "closed": 0, "served": 0, "refused": 0}
 
     def events_of(self, fd: int) -> int:
         return ((select.EPOLLIN if self.kind.read_size is None else 0) |
@@ -133,6 +133,7 @@ class Crowd:
             raise ConnectionError("the login has failed")
         del self.arriving[fd]
         self.counts["connected"] += 1
+        self.counts["at_once"] = max(self.counts["at_once"], len(self.sockets) - len(self.arriving))
 
     def serve(self, fd: int, read_size: int | None, send_size: int | None) -> None:
         try:
