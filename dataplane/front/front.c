@@ -23,8 +23,7 @@
 #define STEP_SIZE (FRONT_TRANSFER_OUTPUT_SIZE + FRONT_PAGE_SIZE_MAX)
 /* Scripts and patterns make turns long. A request then must not wait one turn for each list of events before its own. */
 #define BUSY_FETCHES_MAX 16u
-/* See has_given_up(). The alert that ends a stream of TLS has at most so many bytes. */
-#define GIVING_UP_MS 200u
+/* The alert that ends a stream of TLS has at most so many bytes. */
 #define TLS_ALERT_SIZE 31
 
 /* ---- sending clients away ---- */
@@ -115,18 +114,12 @@ static bool awaits_only_reads(const struct connection *connection)
 	       !connection->is_readable && unread <= (connection->tls ? TLS_ALERT_SIZE : 0);
 }
 
-/* A client that only closes its sending side does so right behind its last command. One that closes later has met its time-out.
- * Writes go on until a reply fails, because some clients expect no reply.
- */
-static __rte_noinline bool has_given_up(const struct front *front,
-					const struct connection *connection, bool is_reset)
+/* A client that has only closed its sending side may still read, as nc does. Writes go on until a reply fails, because some clients expect no reply. */
+static __rte_noinline bool has_given_up(const struct connection *connection, uint32_t events)
 {
-	if (is_reset)
-		return (connection->session.waiter && connection->session.first) ||
-		       awaits_only_reads(connection);
-	return !connection->is_shut &&
-	       connection->active_ms + GIVING_UP_MS <= front->core->now_ms &&
-	       awaits_only_reads(connection);
+	if ((events & EPOLLERR) && connection->session.waiter && connection->session.first)
+		return true;
+	return (events & (EPOLLERR | EPOLLHUP)) && awaits_only_reads(connection);
 }
 
 static void take_event(struct front *front, const struct epoll_event *event)
@@ -155,7 +148,7 @@ static void take_event(struct front *front, const struct epoll_event *event)
 		break;
 	}
 	if (unlikely(event->events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))) {
-		if (has_given_up(front, connection, event->events & EPOLLERR))
+		if (has_given_up(connection, event->events))
 			front_connection_lose(front, connection);
 		connection->is_shut = true;
 	}

@@ -449,21 +449,23 @@ static void a_record_of_short_runs_passes_new_and_busy_sessions(void)
 	close_front();
 }
 
-/* The first client closes its sending side at once, as nc does. The second one does so after a time-out. */
+/* After a while the first client closes only its sending side, and the second one ends its connection. */
 static void a_client_that_gives_up_loses_its_read(void)
 {
 	static const char *const inputs[] = { "GET own\n", "KEYS *\n" };
+	uint32_t count;
 
 	for (uint32_t i = 0; i < RTE_DIM(inputs); i++) {
 		open_front(2);
 		story->cluster.decide = silence_node_1;
 		front->host.large_size += i == 0 ? 1u << 30 : 0;
 		crowd(&resp_dialect, 2, inputs[i], 1);
-		shutdown(clients[0], SHUT_WR);
 		take_turns(300);
-		shutdown(clients[1], SHUT_WR);
+		count = front->node->connection_count;
+		shutdown(clients[0], SHUT_WR);
+		shutdown(clients[1], SHUT_RDWR);
 		take_turns(2);
-		CU_ASSERT(!is_closed(clients[0]) && is_closed(clients[1]));
+		CU_ASSERT(!is_closed(clients[0]) && front->node->connection_count == count - 1);
 		front->host.large_size -= i == 0 ? 1u << 30 : 0;
 		close_front();
 	}
