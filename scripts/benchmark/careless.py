@@ -6,10 +6,11 @@ import os
 import pathlib
 import re
 import sys
+import time
 from collections.abc import Iterator
 from typing import Any
 
-from benchmark.process import Failed, output_of
+from benchmark.process import Failed, output_of, wait_until
 from benchmark.production import show
 from benchmark.production_rig import System, godwit, network
 from benchmark.run import Run
@@ -58,8 +59,15 @@ def result_of(program: str, *arguments: object) -> dict[str, Any]:
     return found
 
 
+def is_idle(system: System) -> bool:
+    before = system.cpu_us()
+    time.sleep(0.1)
+    return system.cpu_us() - before < 20_000
+
+
 def measure_row(run: Run, system: System, files: pathlib.Path, title: str, count: int) -> dict[str, Any]:
     name, kind = (f"{title}: {count}", ROWS[title][0]) if count else (title, "idle")
+    wait_until("the end of the last row's work", lambda: is_idle(system), 10)
     found = result_of("careless.py", kind, count, run.seconds_given or SECONDS, system.hosts[0], files)
     found["count"] = count
     status = pathlib.Path(f"/proc/{system.servers[0].process.pid}/status").read_text(encoding="utf-8")
