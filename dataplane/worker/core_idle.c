@@ -45,7 +45,7 @@
 /* A core lets requests gather after it has served so many without a pause. If that kept it from its CPU for longer than GATHER_US_MAX, it does
  * without for GATHER_PAUSE_FACTOR times as long.
  */
-#define GATHER_REQUESTS_MIN 2u
+#define GATHER_REQUESTS_MIN 3u
 #define GATHER_US_MAX 1000u
 #define GATHER_PAUSE_FACTOR 16u
 
