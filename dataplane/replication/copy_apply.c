@@ -426,9 +426,11 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 	return source;
 }
 
+/* Copies that are still arriving would lower the mean. While there are only such copies, the largest stands for all. */
 static uint64_t mean_copy_bytes(const struct copy_apply *apply, const struct life *life)
 {
-	uint64_t bytes = 0;
+	uint64_t bytes = 0, largest = 0;
+	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < apply->partition_count; i++) {
 		struct partition_stats stats;
@@ -436,9 +438,11 @@ static uint64_t mean_copy_bytes(const struct copy_apply *apply, const struct lif
 		if (apply->taken[i].life != life - apply->lives)
 			continue;
 		partition_stats(shard_partition(apply->shard, i), &stats);
-		bytes += stats.item_bytes;
+		largest = stats.item_bytes > largest ? stats.item_bytes : largest;
+		bytes += apply->taken[i].is_whole ? stats.item_bytes : 0;
+		count += apply->taken[i].is_whole;
 	}
-	return life->copies > 0 ? bytes / life->copies : 0;
+	return count > 0 ? bytes / count : largest;
 }
 
 /* Whether the copies of the life take more than their share of a full shard. */
@@ -461,9 +465,11 @@ static bool is_crowding(const struct copy_apply *apply, struct life *life, uint6
 /* A shard counts as full only while it evicts. The request to the owner has to outlast that, because the batches now wait. */
 static bool press_owner(const struct copy_apply *apply, struct life *life, uint64_t now_ms)
 {
-	/* An owner without a working lane cannot hear the request. */
-	if (now_ms >= life->answered_ms + COPY_EVICTION_PATIENCE_MS ||
-	    !is_crowding(apply, life, now_ms))
+	/* An owner whose lane was silent for a whole wait cannot hear the request. */
+	bool is_deaf = now_ms >= life->awaited_until_ms &&
+		       life->answered_ms + COPY_EVICTION_PATIENCE_MS <= life->awaited_until_ms;
+
+	if (is_deaf || !is_crowding(apply, life, now_ms))
 		return false;
 	if (now_ms >= life->awaited_until_ms && shard_is_full(apply->shard)) {
 		uint64_t copied = mean_copy_bytes(apply, life);
