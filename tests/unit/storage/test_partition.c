@@ -23,9 +23,10 @@ struct fixture {
 	struct item items[SLOT_MAX];
 };
 
+/* A partition reads the first two bytes of a key, which for the last item lie behind the struct. */
 static struct fixture *open_fixture(void)
 {
-	struct fixture *fixture = calloc(1, sizeof(*fixture));
+	struct fixture *fixture = calloc(1, sizeof(*fixture) + 2);
 
 	CU_ASSERT_EQUAL_FATAL(slot_space_init(&fixture->space, SLOT_MAX, 2), 0);
 	fixture->table.entries = fixture->entries;

@@ -113,13 +113,15 @@ static bool members_equal(const struct table_member *a, const struct table_membe
 	       a->standing == b->standing && a->order == b->order && a->version == b->version;
 }
 
+/* A loss shares its memory with the piece, and leaves the rest of that undefined. */
 static bool commands_equal(const struct table_command *a, const struct table_command *b)
 {
 	return a->verb == b->verb && a->order == b->order && a->version == b->version &&
 	       members_equal(&a->member, &b->member) && node_life_equals(&a->life, &b->life) &&
 	       a->copies == b->copies && partition_loss_equals(&a->loss, &b->loss) &&
 	       a->partition == b->partition && a->epoch == b->epoch && a->change == b->change &&
-	       a->piece.count == b->piece.count && memcmp(&a->next, &b->next, sizeof(a->next)) == 0;
+	       (a->verb == TABLE_MERGE_LOSS || a->piece.count == b->piece.count) &&
+	       memcmp(&a->next, &b->next, sizeof(a->next)) == 0;
 }
 
 /* An entry with as many copies of the command as fit. */
