@@ -67,7 +67,7 @@ def is_idle(system: System) -> bool:
 
 def measure_row(run: Run, system: System, files: pathlib.Path, title: str, count: int) -> dict[str, Any]:
     name, kind = (f"{title}: {count}", ROWS[title][0]) if count else (title, "idle")
-    wait_until("the end of the last row's work", lambda: is_idle(system), 10)
+    wait_until("the end of the last row's work", lambda: is_idle(system))
     found = result_of("careless.py", kind, count, run.seconds_given or SECONDS, system.hosts[0], files)
     found["count"] = count
     status = pathlib.Path(f"/proc/{system.servers[0].process.pid}/status").read_text(encoding="utf-8")
