@@ -113,14 +113,36 @@ static bool members_equal(const struct table_member *a, const struct table_membe
 	       a->standing == b->standing && a->order == b->order && a->version == b->version;
 }
 
-/* A loss shares its memory with the piece, and leaves the rest of that undefined. */
+static bool plans_equal(const struct table_plan *a, const struct table_plan *b)
+{
+	return a->members == b->members && a->number == b->number && a->next == b->next &&
+	       a->requests == b->requests && a->answered == b->answered &&
+	       a->is_asked == b->is_asked && a->is_by_load == b->is_by_load &&
+	       a->is_shifted == b->is_shifted && a->before_percent == b->before_percent &&
+	       a->after_percent == b->after_percent;
+}
+
+static bool pieces_equal(const struct table_piece *a, const struct table_piece *b)
+{
+	for (uint32_t i = 0; i < a->count; i++) {
+		if (a->partitions[i] != b->partitions[i] ||
+		    !partition_goal_equals(&a->goals[i], &b->goals[i]) ||
+		    a->goals[i].load != b->goals[i].load ||
+		    a->goals[i].moves_owner != b->goals[i].moves_owner)
+			return false;
+	}
+	return a->count == b->count && plans_equal(&a->plan, &b->plan);
+}
+
+/* A loss shares its memory with the piece, whose padding is undefined. */
 static bool commands_equal(const struct table_command *a, const struct table_command *b)
 {
 	return a->verb == b->verb && a->order == b->order && a->version == b->version &&
 	       members_equal(&a->member, &b->member) && node_life_equals(&a->life, &b->life) &&
-	       a->copies == b->copies && partition_loss_equals(&a->loss, &b->loss) &&
-	       a->partition == b->partition && a->epoch == b->epoch && a->change == b->change &&
-	       (a->verb == TABLE_MERGE_LOSS || a->piece.count == b->piece.count) &&
+	       a->copies == b->copies && a->partition == b->partition && a->epoch == b->epoch &&
+	       a->change == b->change &&
+	       (a->verb == TABLE_MERGE_LOSS ? partition_loss_equals(&a->loss, &b->loss)
+					    : pieces_equal(&a->piece, &b->piece)) &&
 	       memcmp(&a->next, &b->next, sizeof(a->next)) == 0;
 }
 
