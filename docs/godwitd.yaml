@@ -1,5 +1,5 @@
 # A configuration of godwitd that says what it would do without one. `godwitd --check-config --config FILE` checks a file,
-# docs/configuration.md explains each key. What is left out keeps its default.
+# docs/reference/configuration.md explains each key. What is left out keeps its default.
 node:
   name: godwit
 

@@ -11,7 +11,7 @@ explain = grep -hE '^$(1):.*\#\#' $(filter-out %.d,$(MAKEFILE_LIST)) | awk -F':.
 
 help: ## explain the main targets
 	@$(foreach target,$(MAIN_TARGETS),$(call explain,$(target),8);)
-	@echo "'make help-all' explains all targets, and docs/testing.md says what each test proves."
+	@echo "'make help-all' explains all targets, and docs/internals/testing.md says what each test proves."
 
 help-all: ## explain all targets
 	@$(call explain,[a-z-]+,20)
@@ -121,11 +121,11 @@ monitoring-test: ## install what is missing, and try the status page in Chromium
 	BUILD=$(BUILD) tests/integration/run tests/monitoring/test_*.sh
 
 .PHONY: status-picture
-status-picture: ## install what is missing, and make docs/status-page.png anew from a playground (root)
+status-picture: ## install what is missing, and make docs/pictures/status-page.png anew from a playground (root)
 	scripts/install-deps monitoring
 	$(MAKE) all
 	BUILD=$(BUILD) IS_FOR_README=1 CASES=test_the_moves_of_a_playground_can_be_watched tests/integration/run tests/monitoring/test_status_page.sh
-	pngquant --force --nofs --strip --speed 1 --output docs/status-page.png 96 $(BUILD)/pictures/status-page-readme.png
+	pngquant --force --nofs --strip --speed 1 --output docs/pictures/status-page.png 96 $(BUILD)/pictures/status-page-readme.png
 
 .PHONY: clients-test
 clients-test: ## install what is missing, and run client libraries for Redis and memcached from Debian and npm through moves and a death (root)
@@ -187,9 +187,13 @@ install-service: all ## install the systemd unit, its configuration, man pages a
 # The folder of this machine's Wireshark; without one that the user may write to, or for a package, that of one in the same place.
 WIRESHARK_PLUGINS := $(or $(WIRESHARK_PLUGINS),$(if $(DESTDIR),,$(call writable,$(firstword $(wildcard /usr/lib/*/wireshark/plugins)))),$(LIBDIR)/wireshark/plugins)
 
+# /etc/godwit/godwitd.yaml names operating.md. A change of that comment would make dpkg ask a question in each upgrade.
 install-manual: ## install the pages of docs/
 	for file in $$(find docs -type f); do install -D -m 644 $$file $(DESTDIR)$(PREFIX)/share/doc/godwit/$${file#docs/} || exit 1; done
 	sed -i -E 's|\[([^]]*)\]\(\.\./([^)#]*)[^)]*\)|\1 (`\2` in the sources)|g' $(DESTDIR)$(PREFIX)/share/doc/godwit/*.md
+	sed -i -E 's|\[([^]]*)\]\(\.\./\.\./([^)#]*)[^)]*\)|\1 (`\2` in the sources)|g' $(DESTDIR)$(PREFIX)/share/doc/godwit/*/*.md
+	echo 'See [A node](reference/node.md) and [Network cards](reference/nics.md).' >$(DESTDIR)$(PREFIX)/share/doc/godwit/operating.md
+	chmod 644 $(DESTDIR)$(PREFIX)/share/doc/godwit/operating.md
 
 install-monitoring: install-manual ## install the Wireshark dissector, the Grafana dashboard and the alert rules
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/godwit scripts/monitoring/dashboard.json scripts/monitoring/alerts.yaml
@@ -246,7 +250,7 @@ $(BUILD)/install/libgodwit.a $(BUILD)/install/libgodwit-tls.a:
 	$(Q)objcopy --localize-hidden $(@:.a=.o)
 	$(Q)$(AR) rcs $@ $(@:.a=.o)
 
-# The examples are built as docs/client.md shows it: no flag makes up for what a source lacks.
+# The examples are built as docs/reference/client.md shows it: no flag makes up for what a source lacks.
 EXAMPLES := $(patsubst docs/examples/%.c,$(BUILD)/examples/%,$(wildcard docs/examples/*.c))
 STAGE := $(BUILD)/stage
 STAGE_PKG_CONFIG := PKG_CONFIG_SYSROOT_DIR=$(STAGE) PKG_CONFIG_PATH=$(STAGE)/usr/local/lib/pkgconfig $(PKG_CONFIG)
@@ -274,7 +278,7 @@ $(STAGE)/installed: $(LIB_CLIENT_SO) $(BUILD)/install/libgodwit.a dataplane/clie
 check-includes: ## fail on an include of a higher layer, a circle of modules, or a folder that is too full
 	@scripts/check-includes
 
-check-specification: ## fail if docs/specification.md names something that does not exist, or a test that does not run
+check-specification: ## fail if docs/internals/specification.md names something that does not exist, or a test that does not run
 	@scripts/check-specification
 
 .PHONY: check-manual

@@ -8,7 +8,7 @@
 #define LIMIT_ROW_COUNT_MAX 24u
 
 /* A node looks at its counters once a second. A look counts if the counter has grown by 'least'. An episode begins with such a look,
- * and ends when there was none for a while. docs/limits.md describes the limits.
+ * and ends when there was none for a while. docs/reference/limits.md describes the limits.
  */
 struct limit_row {
 	const char *counter;

@@ -53,7 +53,7 @@ struct migration_options {
 
 void migration_options_default(struct migration_options *options);
 
-/* The phases of a move: docs/migration.md says what happens in each. Their names are in JSON and metrics: never change one. */
+/* The phases of a move: docs/internals/migration.md says what happens in each. Their names are in JSON and metrics: never change one. */
 enum migration_source_state {
 	SOURCE_CHECKING,
 	SOURCE_MARKING,

@@ -150,7 +150,8 @@ struct resp_reply resp_command_identify(struct front_host *host, struct resp_com
 	}
 	return resp_line(host, RESP_ERROR,
 			 "ERR unknown command '%.*s': Godwit has strings and counters, but no "
-			 "hashes, lists or sets; resp.md in its manual lists the commands",
+			 "hashes, lists or sets; reference/resp.md in its manual lists the "
+			 "commands",
 			 (int)RTE_MIN(name.size, 64u), name.at);
 }
 

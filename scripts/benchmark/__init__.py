@@ -1,2 +1,3 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What scripts/bench is made of: servers and generators, measured beside each other. docs/performance.md explains the results."""
+"""What scripts/bench is made of: servers and generators, measured beside each other.
+docs/reference/performance.md explains the results."""

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What careless clients cost a well-behaved one, in a cluster whose nodes have a limit of memory. docs/performance.md has the method."""
+"""What careless clients cost a well-behaved one, in a cluster whose nodes have a limit of memory.
+docs/reference/performance.md has the method."""
 import contextlib
 import json
 import os

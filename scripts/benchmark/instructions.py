@@ -76,7 +76,7 @@ def judge(counts: dict[str, float], record: dict[str, float]) -> int:
         print(f"{'FAILED' if test in failed else 'ok':6s} {test:9s} {counts[test]:7.1f} instructions, {record[test]:7.1f} recorded "
               f"({counts[test] / record[test] - 1:+.1%})")
     if failed:
-        print(f"Over {GROWTH_MAX:.0%} more than recorded. docs/testing.md says how to see where. If it is worth it, {RECORD}.")
+        print(f"Over {GROWTH_MAX:.0%} more than recorded. docs/internals/testing.md says how to see where. If it is worth it, {RECORD}.")
     elif grown(record, counts):
         print(f"Fewer than recorded. To keep the gain, {RECORD}.")
     return len(failed)

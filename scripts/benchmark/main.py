@@ -31,7 +31,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     plots        draws batches, latency, production, moves and timeline from the result, as SVG
 
 Figures of different machines, or of different hours of a shared one, do not compare: the ratios to the echoes beside them do. When those
-two differ, the machine changed its pace meanwhile, and the figure is measured again. docs/performance.md explains the result.
+two differ, the machine changed its pace meanwhile, and the figure is measured again. docs/reference/performance.md explains the result.
 
 Writes BUILD/bench/results.json, keeping what others wrote there, and prints a table. Exits 0 when every run was valid.
 """

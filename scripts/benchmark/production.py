@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What a request costs in a cluster with two copies, beside a Valkey cluster. docs/performance.md has the method."""
+"""What a request costs in a cluster with two copies, beside a Valkey cluster. docs/reference/performance.md has the method."""
 import concurrent.futures
 import dataclasses
 import functools

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# Alert rules for Prometheus. docs/runbook.md has a section for each. The name of the scrape job must begin with "godwit".
+# Alert rules for Prometheus. docs/operations.md has a section for each. The name of the scrape job must begin with "godwit".
 groups:
   - name: godwit
     rules:

@@ -1,5 +1,5 @@
 -- SPDX-License-Identifier: BSD-3-Clause
--- Shows Godwit's UDP protocol in Wireshark and tshark; docs/protocol.md describes it. Wireshark loads this file from a folder that
+-- Shows Godwit's UDP protocol in Wireshark and tshark; docs/internals/protocol.md describes it. Wireshark loads this file from a folder that
 -- 'tshark -G folders' calls Lua plugins.
 
 local godwit = Proto("godwit", "Godwit")

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Client libraries from Debian and npm, with the settings that docs/resp.md and docs/memcached.md give. `make clients-test` installs them.
+# Client libraries from Debian and npm, with the settings that docs/reference/resp.md and docs/reference/memcached.md give. `make clients-test` installs them.
 . "$(dirname "$0")/../integration/lib.sh"
 # shellcheck source=tests/integration/resp_lib.sh
 . "$TOP/tests/integration/resp_lib.sh"
@@ -29,7 +29,7 @@ start_redis_jobs() {
 
 # start_balancer PORT: HAProxy at 127.0.0.1:16000, with the configuration of the manual.
 start_balancer() {
-	sed -n '/^    listen godwit/,/^$/p' "$TOP/docs/resp.md" |
+	sed -n '/^    listen godwit/,/^$/p' "$TOP/docs/reference/resp.md" |
 		sed "s/bind .*/bind 127.0.0.1:16000/; s/10\.0\.0\./127.0.0./; s/:6379/:$1/" >"$WORK/haproxy.cfg"
 	start_server haproxy 16000 /usr/sbin/haproxy -n 500 -f "$WORK/haproxy.cfg"
 }

@@ -68,7 +68,7 @@ pods_answer() {
 	done
 }
 
-# The key changes in the three steps of docs/security.md. Each step has a new token, too, which shows that the nodes have read it.
+# The key changes in the three steps of docs/reference/security.md. Each step has a new token, too, which shows that the nodes have read it.
 test_a_changed_secret_is_used_without_a_restart() {
 	local old new keys token=the-token-of-step-0 step=0
 	old=$("$GODWITCTL" cluster key) new=$("$GODWITCTL" cluster key)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What a node must do with any frame: the one counter it raises and the answer it gets. Written from docs/protocol.md, as
+"""What a node must do with any frame: the one counter it raises and the answer it gets. Written from docs/internals/protocol.md, as
 a second opinion on the C code."""
 
 import socket

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A client that knows one node of a cluster and nothing of maps, and a forger who has a tap on the cluster's switch. Usage:
-forwarding.py CASE ENTRY [ARGUMENT...]; ENTRY is a node's address. Written from docs/protocol.md."""
+forwarding.py CASE ENTRY [ARGUMENT...]; ENTRY is a node's address. Written from docs/internals/protocol.md."""
 
 import json
 import socket

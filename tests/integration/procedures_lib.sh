@@ -173,7 +173,7 @@ upgrade() {
 	start_upgraded "$1"
 }
 
-# Each node leaves and joins again, as docs/upgrading.md advises for a store. The fault hits the second one's turn, when the cluster has both releases.
+# Each node leaves and joins again, as docs/reference/upgrading.md advises for a store. The fault hits the second one's turn, when the cluster has both releases.
 procedure_upgrade() {
 	use_release "$LAST_RELEASE"
 	PROGRAMS=([a]=$OLD_GODWITD [b]=$OLD_GODWITD [c]=$OLD_GODWITD)

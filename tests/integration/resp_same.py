@@ -3,7 +3,7 @@
 
     resp_same.py REDIS NODE SEED PIPELINES     each server is HOST:PORT
 
-It leaves out what docs/resp-reference.md lists under "What differs". Times to live are compared to 1,000 s, and KEYS in any order.
+It leaves out what docs/reference/resp.md lists under "What differs". Times to live are compared to 1,000 s, and KEYS in any order.
 """
 import random
 import sys

@@ -35,18 +35,18 @@ test_a_page_that_is_not_true_fails() {
 
 test_the_operators_page() {
 	net_create a
-	run_page operating.md
+	run_page reference/node.md
 }
 
 test_the_page_about_http() {
 	net_create a
-	run_page http.md
+	run_page reference/http.md
 }
 
 test_the_page_about_clusters() {
 	net_create a
 	start_playground
-	run_page cluster.md
+	run_page reference/cluster.md
 }
 
 test_the_pages_about_reasons_and_guarantees() {
@@ -118,18 +118,18 @@ test_the_configuration_for_production() {
 
 test_the_page_about_snapshots() {
 	net_create a
-	run_page snapshots.md
+	run_page reference/snapshots.md
 }
 
 test_the_page_about_security() {
 	net_create a
-	run_page security.md
+	run_page reference/security.md
 }
 
 test_the_runbook() {
 	net_create a
 	node_start a --set storage.snapshot="$WORK/snapshot"
-	run_page runbook.md
+	run_page operations.md
 	expect_match "output" "$(cat "$WORK/page.log")" 'all is well'
 }
 
@@ -141,7 +141,7 @@ test_the_page_about_memcached() {
 	head -c 200000 /dev/urandom >"$WORK/large"
 	printf 'two\r\nlines' >"$WORK/small"
 	in_net a memccp --servers=127.0.0.1:11211 --flags=7 --expire=7200 "$WORK/large" "$WORK/small"
-	run_page memcached.md
+	run_page reference/memcached.md
 	ctl a get large --raw | cmp - "$WORK/large" || fail "other bytes came out of the dump"
 	expect_match "flags and time to live" "$(ctl a export small 2>&1)" '"ttl_ms":7[0-9]{6},"flags":7,"value":"two.r.nlines"'
 }
@@ -153,7 +153,7 @@ test_the_page_about_redis() {
 	wait_until 10 grep -qs 'eady to accept' "$WORK/redis.log"
 	printf 'SET k%s "a\\x00b" EX 7200\n' {1..250} | in_net a redis-cli -p 6390 -n 1 >/dev/null
 	ln -s "$TOP/docs" "$WORK"
-	run_page resp.md
+	run_page reference/resp.md
 	expect_match "size and time to live" "$(printf 'STRLEN k7\nTTL k7\n' | in_net a redis-cli -n 1 | xargs)" '^3 7[0-9]{3}$'
 }
 

@@ -113,7 +113,7 @@ passes_strictly() {
 	ctl "$1" cluster check --strict --accept-mixed-settings >/dev/null
 }
 
-# roll ARGUMENT...: the rolling restart of docs/operating.md.
+# roll ARGUMENT...: the rolling restart of docs/operations.md.
 roll() {
 	local node
 	PRODUCTION_OPTIONS+=("$@")

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # What clients wrote, removed and counted stays true while partitions move: history_client.c checks every answer (invariants 2,
-# 3 and 6 of docs/migration.md).
+# 3 and 6 of docs/internals/migration.md).
 #
 #	+-- hub --------------+          +-- a, b, c ---------------+
 #	| history_client      |-- data --| godwitd                  |

@@ -82,7 +82,7 @@ test_metrics_are_as_prometheus_wants_them() {
 
 # The node is in no cluster, so that it has a problem to tell.
 test_dashboard_alerts_and_runbook_use_names_that_exist() {
-	local name files=("$TOP"/scripts/monitoring/{dashboard.json,alerts.yaml} "$TOP/docs/monitoring.md")
+	local name files=("$TOP"/scripts/monitoring/{dashboard.json,alerts.yaml} "$TOP/docs/reference/monitoring.md")
 	net_create a
 	socket_node 1 --set storage.snapshot="$WORK/snapshot"
 	expect_equal "its problem" "$(metric 'godwit_problem{kind="no_cluster"}')" 1
@@ -94,7 +94,7 @@ test_dashboard_alerts_and_runbook_use_names_that_exist() {
 	while read -r name; do
 		grep -qF "\"$name\"" "$WORK/metrics" "$TOP"/controlplane/cluster/*.c || fail "no label has the value $name"
 	done < <(grep -ohP '(kind|reason|result|role|status)[=!]~?\\?"\K[a-z_|]+' "${files[@]}" | tr '|' '\n' | sort -u)
-	expect_equal "sections of the runbook" "$(sed -n 's/^## //p' "$TOP/docs/runbook.md")" "$(sed -n 's/.*- alert: //p' "${files[1]}")"
+	expect_equal "sections of the runbook" "$(sed -n '/^## Alerts/,/^## /s/^### //p' "$TOP/docs/operations.md")" "$(sed -n 's/.*- alert: //p' "${files[1]}")"
 }
 
 # Whether the moves are over: a partition takes memory at both nodes until its source has dropped it.

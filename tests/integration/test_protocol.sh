@@ -39,11 +39,11 @@ test_sessions_prove_the_address() {
 	case_of sessions
 }
 
-# The program of docs/protocol.md, as it stands there, so often that sessions which are over would stand in the way.
+# The program of docs/internals/protocol.md, as it stands there, so often that sessions which are over would stand in the way.
 test_the_smallest_client_does_what_the_page_says() {
 	local zeros='\x00\x00\x00\x00\x00\x00\x00' last
 	net_create a
-	run_page protocol.md # saves its program
+	run_page internals/protocol.md # saves its program
 	node_start a --set data.workers=2 --set data.sessions=16
 	for last in {d..t}; do # 100..116: one client more than there are sessions
 		in_net a python3 "$WORK/smallest_client.py" >"$WORK/output" || fail "smallest_client.py"

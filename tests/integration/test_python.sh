@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The Python client, installed as docs/python.md says, against nodes on sockets of this host. What each case does is in python_client.py.
+# The Python client, installed as docs/reference/python.md says, against nodes on sockets of this host. What each case does is in python_client.py.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -25,7 +25,7 @@ test_the_page_about_python() {
 	expect_equal "py.typed and LICENSE" "$(find "$WORK/env" -path '*/site-packages/godwit*' \( -name py.typed -o -name LICENSE \) | wc -l)" 2
 	net_create a
 	lone_node
-	PATH=$WORK/env/bin:$PATH run_page python.md
+	PATH=$WORK/env/bin:$PATH run_page reference/python.md
 	expect_match "expiry after hello.py" "$(in_net a "$GODWITCTL" ttl user:7)" '^[0-9]+ms$'
 	node_stop a
 }

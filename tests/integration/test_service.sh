@@ -78,7 +78,7 @@ as_user() {
 make_clone() {
 	chmod 755 "$WORK"
 	mkdir -p "$WORK/clone/"{build/install,build/tests/shapes,tests/unit} "$WORK/fakes"
-	(cd "$TOP" && cp -r --parents Makefile VERSION scripts docs/runbook.md dataplane/client/godwit.{h,pc.in} \
+	(cd "$TOP" && cp -r --parents Makefile VERSION scripts docs/{operations,reference/node}.md dataplane/client/godwit.{h,pc.in} \
 		dataplane/client_tls/*.{h,pc.in} tests/shapes tests/integration/{run,slow_cases,*.sh} "$WORK/clone")
 	chown -R 65534 "$WORK/clone"
 }
@@ -100,7 +100,7 @@ test_an_ordinary_user_installs_into_a_folder_of_their_own() {
 	expect_equal "exit code for its configuration" \
 		"$(code_of as_user "$prefix/bin/godwitd" --check-config --config "$prefix/etc/godwit/godwitd.yaml")" 0
 	expect_match "snapshot" "$(cat "$prefix/etc/godwit/godwitd.yaml")" "snapshot: $prefix/var/lib/godwit/"
-	[ -s "$prefix/share/doc/godwit/runbook.md" ] || fail "no manual"
+	[ -s "$prefix/share/doc/godwit/operations.md" ] || fail "no manual"
 	as_user "${make[@]}" uninstall PREFIX="$prefix"
 	expect_equal "what is left" "$(find "$prefix" ! -type d)" ""
 }

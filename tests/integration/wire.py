@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The data-plane protocol over a kernel UDP socket, written from docs/protocol.md alone: a second opinion on the C code."""
+"""The data-plane protocol over a kernel UDP socket, written from docs/internals/protocol.md alone: a second opinion on the C code."""
 
 import random
 import socket

@@ -13,12 +13,12 @@ ANSWERS = (2, 4, 6, 8, 10)  # kinds
 
 
 def vectors():
-    """(name, datagram) of docs/examples/datagrams.txt, then of the example in docs/protocol.md."""
+    """(name, datagram) of docs/examples/datagrams.txt, then of the example in docs/internals/protocol.md."""
     for line in (TOP / "docs/examples/datagrams.txt").read_text(encoding="utf-8").splitlines():
         if line and line[0] != "#":
             name, text = line.split()
             yield name, bytes.fromhex(text)
-    page = (TOP / "docs/protocol.md").read_text(encoding="utf-8")
+    page = (TOP / "docs/internals/protocol.md").read_text(encoding="utf-8")
     for name, block in re.findall(r"<!-- example (\w+) -->\n```\n(.*?)```", page, re.S):
         yield f"example_{name}", bytes.fromhex("".join(line.split("|")[0] for line in block.splitlines()))
 

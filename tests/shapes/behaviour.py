@@ -48,7 +48,7 @@ def operations(t):
 
 
 def boundaries(t, key):
-    """Sizes of a value at which something changes. docs/protocol.md has the numbers."""
+    """Sizes of a value at which something changes. docs/internals/protocol.md has the numbers."""
     sizes = []
     for mtu in {node.get("/v1/status")["data"]["port"]["mtu"] for node in t.cluster.nodes} | {int(os.environ["CLIENT_MTU"])}:
         datagram = min(mtu, 9000) - 76

@@ -7,7 +7,7 @@
 
 #define SECOND_US UINT64_C(1000000)
 #define CLIENT_PAUSE_US 100000u
-/* What docs/cluster.md promises. */
+/* What docs/guarantees.md promises. */
 #define OUTAGE_US_MAX (5 * SECOND_US)
 /* A lane that works has answered within this time. */
 #define LIVELY_MS 400u

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One fault at one step of a move with one copy. It must end as docs/migration.md says. */
+/* One fault at one step of a move with one copy. It must end as docs/internals/migration.md says. */
 #ifndef TESTS_SIMULATION_HEIR_FAILPOINT_H
 #define TESTS_SIMULATION_HEIR_FAILPOINT_H
 

@@ -9,7 +9,7 @@
 #define CLIENT_PAUSE_US 100000u
 /* This is the default of cluster.handover_ms. */
 #define HANDOVER_MS 60000u
-/* The invariants that docs/migration.md has for lost writes, and for the time of a failover. */
+/* The invariants that docs/internals/migration.md has for lost writes, and for the time of a failover. */
 #define INVARIANT_LOSS 9u
 #define INVARIANT_SERVICE 12u
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A client of simulated nodes: one operation after the other, over datagrams that get lost, as docs/protocol.md wants it. */
+/* A client of simulated nodes: one operation after the other, over datagrams that get lost, as docs/internals/protocol.md wants it. */
 #ifndef TESTS_SIMULATION_SIM_CLIENT_H
 #define TESTS_SIMULATION_SIM_CLIENT_H
 

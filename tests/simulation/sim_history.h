@@ -93,7 +93,7 @@ struct sim_key {
 #define SIM_INVARIANT_REFUSAL 8u
 
 struct sim_violation {
-	uint32_t invariant; /* of docs/migration.md, or the one below; 0 = none so far */
+	uint32_t invariant; /* of docs/internals/migration.md, or the one below; 0 = none so far */
 	uint64_t at_us;
 	char story[SIM_STORY_SIZE];
 };

@@ -8,7 +8,7 @@
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_codec.h"
 
-/* Nobody promises anything about copies of requests that are older; see docs/protocol.md. */
+/* Nobody promises anything about copies of requests that are older; see docs/internals/protocol.md. */
 #define REQUEST_US_MAX (UINT64_C(25) * 1000000)
 #define DELAY_US_MAX 1000u
 #define KEPT_OF 8u /* one of so many that arrive */

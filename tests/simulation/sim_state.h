@@ -37,7 +37,7 @@ enum sim_event_kind {
 /* Arrivals that may happen again. */
 #define SIM_KEPT_MAX 64u
 
-/* Clocks may run so much slower or faster than true time: docs/migration.md says what that must hold for. */
+/* Clocks may run so much slower or faster than true time: docs/internals/migration.md says what that must hold for. */
 #define SIM_RATE_PPM_MIN (-250000)
 #define SIM_RATE_PPM_MAX 400000
 

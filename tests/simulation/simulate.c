@@ -25,7 +25,7 @@ static const char usage[] =
 	"Runs clusters of 2 to 21 nodes in one thread on virtual time: production code, faults "
 	"drawn from the seed,\n"
 	"clients that check every answer. Exits with 1 when a seed violates an invariant of "
-	"docs/migration.md.\n"
+	"docs/internals/migration.md.\n"
 	"  --seed S          one seed; prints the hash of its trace, the same each time\n"
 	"  --seeds FROM..TO  all of these\n"
 	"  --minutes M       ends after so long, however many seeds that was\n"

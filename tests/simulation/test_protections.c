@@ -7,7 +7,7 @@
 #include "controlplane/membership/membership_parts.h"
 #include "tests/simulation/disk_scenes.h"
 
-/* What docs/cluster.md promises. */
+/* What docs/guarantees.md promises. */
 #define OUTAGE_US_MAX (5 * SECOND_US)
 
 /* Defines a test, whose body is the scene. The arguments are fields of struct sim_options. */

@@ -87,7 +87,7 @@ disruptionBudget:
 # Whether pods must be on different hosts (required), or are where possible (preferred). `affinity` takes the place of this.
 separateHosts: preferred
 
-# Further options of godwitd, as in docs/configuration.md:
+# Further options of godwitd, as in docs/reference/configuration.md:
 #   cluster.copies_min: 2
 #   resp.scripts: "on"
 options: {}

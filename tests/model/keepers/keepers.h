@@ -20,7 +20,7 @@
  *   - a node dies, with or without proof: the first broken one, if there is one;
  *   - the message is held back; a message that was held back arrives. One that never does is lost.
  *
- * What is checked after each step, by the numbers of docs/migration.md:
+ * What is checked after each step, by the numbers of docs/internals/migration.md:
  *    9  a node that may answer has the last acknowledged write; with one copy, unless the node is dead that acknowledged it
  *       with the table and backups, each node that the committed entry names has that write, or had it when it died
  *   11  at most one node may answer

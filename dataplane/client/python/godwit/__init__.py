@@ -7,7 +7,7 @@
         client.set("user:7", b"Ada", ttl=3600)
         print(client.get("user:7"))
 
-Client waits for results, AsyncClient is for asyncio. docs/python.md in Godwit's sources has more.
+Client waits for results, AsyncClient is for asyncio. docs/reference/python.md in Godwit's sources has more.
 """
 from godwit.aio import AsyncClient
 from godwit.client import Client

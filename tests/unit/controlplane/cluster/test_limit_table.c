@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The table of limits and docs/limits.md name only counters and options that exist, and agree with each other. */
+/* The table of limits and docs/reference/limits.md name only counters and options that exist, and agree with each other. */
 #include "controlplane/cluster/limit_table.h"
 
 #include <stdio.h>
@@ -61,7 +61,8 @@ static uint32_t check_cell(char *cell, bool has_counters)
 					   : !strchr(name, '.') || options_has_key(name);
 
 		if (!exists)
-			fprintf(stderr, "docs/limits.md names %s, which does not exist\n", name);
+			fprintf(stderr, "docs/reference/limits.md names %s, which does not exist\n",
+				name);
 		CU_ASSERT_TRUE(exists);
 		for (uint32_t i = 0; i < limit_row_count && has_counters; i++) {
 			if (strstr(name, limit_rows[i].counter))
@@ -88,7 +89,7 @@ static uint32_t check_line(char *line)
 static void the_page_has_each_limit_and_names_only_what_exists(void)
 {
 	static char page[PAGE_SIZE_MAX];
-	FILE *file = fopen("docs/limits.md", "r");
+	FILE *file = fopen("docs/reference/limits.md", "r");
 	uint32_t troubles = 0;
 	char *rest = page, *line;
 

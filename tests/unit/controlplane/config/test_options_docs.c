@@ -27,7 +27,7 @@ static char *text_of(const char *path, void (*print)(FILE *out))
 
 static void the_manual_holds_the_reference_table(void)
 {
-	char *manual = text_of("docs/configuration.md", NULL);
+	char *manual = text_of("docs/reference/configuration.md", NULL);
 	char *reference = text_of(NULL, options_print_reference);
 
 	CU_ASSERT(strlen(reference) > 0);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* docs/protocol.md says what the code says: its examples and its numbers. Runs in the
+/* docs/internals/protocol.md says what the code says: its examples and its numbers. Runs in the
  * project's top folder.
  */
 #include <ctype.h>
@@ -23,11 +23,11 @@ static char prose[65536]; /* the same with one blank for each run of white space
 
 static void load_manual(void)
 {
-	FILE *file = fopen("docs/protocol.md", "r");
+	FILE *file = fopen("docs/internals/protocol.md", "r");
 	size_t size;
 
 	if (!file) {
-		perror("docs/protocol.md");
+		perror("docs/internals/protocol.md");
 		exit(EXIT_FAILURE);
 	}
 	size = fread(manual, 1, sizeof(manual) - 1, file);
@@ -43,7 +43,7 @@ static void load_manual(void)
 static void says_in(const char *page, const char *text)
 {
 	if (!strstr(page, text)) {
-		printf("docs/protocol.md does not say: %s\n", text);
+		printf("docs/internals/protocol.md does not say: %s\n", text);
 		CU_FAIL("missing");
 	}
 }
