@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The cipher works between the frame and a buffer of the worker, so the frame never holds text that is not authentic. */
+/* A datagram is sealed where it stands. It is opened into a buffer of the worker, so a frame never holds text that is not authentic. */
 #include "dataplane/core/peer_seal.h"
 
 #include <errno.h>
@@ -94,24 +94,27 @@ static bool is_of_nodes(uint8_t kind)
 	return is_forward(kind) || is_copy(kind) || is_probe(kind);
 }
 
-/* Returns the bytes written to 'plain'. */
-static size_t pack(uint8_t *plain, const uint8_t *datagram, size_t size, uint64_t now_ms)
+/* Packs the clear datagram in its own place. Returns where the text begins, and turns '*size' into the size of the text. */
+static uint8_t *pack(uint8_t *datagram, size_t *size, uint64_t now_ms)
 {
-	const uint8_t *body = datagram + WIRE_HEADER_SIZE;
+	uint8_t *body = datagram + WIRE_HEADER_SIZE, *text;
 
 	if (is_probe(datagram[WIRE_AT_KIND])) {
-		wire_put_u32(plain, wire_get_u32(datagram + WIRE_AT_SEQUENCE));
-		wire_put_u64(plain + PROBE_AT_CLOCK, now_ms);
-		return PROBE_SIZE;
+		text = datagram + WIRE_SEAL_HEADER_SIZE;
+		wire_put_u32(text, wire_get_u32(datagram + WIRE_AT_SEQUENCE));
+		wire_put_u64(text + PROBE_AT_CLOCK, now_ms);
+		*size = PROBE_SIZE;
+		return text;
 	}
 	if (is_copy(datagram[WIRE_AT_KIND])) {
-		memcpy(plain, body, size - WIRE_HEADER_SIZE);
-		return size - WIRE_HEADER_SIZE;
+		*size -= WIRE_HEADER_SIZE;
+		return body;
 	}
-	memcpy(plain, body, FORWARD_CLIENT_SIZE);
-	memcpy(plain + FORWARD_CLIENT_SIZE, body + WIRE_AT_FORWARD_FLAGS, FORWARD_STATE_SIZE);
-	memcpy(plain + FORWARD_PACKED_SIZE, datagram + FORWARD_AT_REST, size - FORWARD_AT_REST);
-	return size - WIRE_SEAL_OVERHEAD;
+	text = datagram + FORWARD_AT_REST - FORWARD_PACKED_SIZE;
+	memmove(text + FORWARD_CLIENT_SIZE, body + WIRE_AT_FORWARD_FLAGS, FORWARD_STATE_SIZE);
+	memmove(text, body, FORWARD_CLIENT_SIZE);
+	*size -= WIRE_SEAL_OVERHEAD;
+	return text;
 }
 
 static bool is_well_packed(uint8_t kind, size_t size)
@@ -147,6 +150,23 @@ static size_t unpack(uint8_t *datagram, struct wire_header header, const uint8_t
 
 /* ---- sealing ---- */
 
+/* A sealed datagram has a shorter header than a clear one. This closes the gap before its text. Moving the frame's headers up is cheaper
+ * than moving a long text down, but the tag then needs room behind the clear datagram.
+ */
+static void close_gap(const struct core *core, struct rte_mbuf *mbuf, uint8_t *text, size_t size)
+{
+	const size_t before = core->shared->local.is_ipv6 ? PACKET_BEFORE_CLIENT_IPV6 : 0;
+	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+	const size_t gap = (size_t)(text - frame) - PACKET_HEADERS_SIZE - WIRE_SEAL_HEADER_SIZE;
+
+	if (rte_pktmbuf_tailroom(mbuf) < WIRE_SEAL_TAG_SIZE) {
+		memmove(text - gap, text, size);
+		return;
+	}
+	memmove(frame - before + gap, frame - before, before + PACKET_HEADERS_SIZE);
+	rte_pktmbuf_adj(mbuf, (uint16_t)gap);
+}
+
 /* Returns false if the cipher has failed. */
 static bool seal(struct core *core, struct rte_mbuf *mbuf, const struct peer_keys *keys)
 {
@@ -157,17 +177,20 @@ static bool seal(struct core *core, struct rte_mbuf *mbuf, const struct peer_key
 						 .sealer = (uint8_t)core->index,
 						 .stamp = peer_keys_stamp(keys, core->now_ms),
 						 .counter = sealer->counter++ };
-	size_t size =
-		pack(sealer->plain, datagram, mbuf->data_len - PACKET_HEADERS_SIZE, core->now_ms);
+	size_t size = mbuf->data_len - PACKET_HEADERS_SIZE;
+	uint8_t *text = pack(datagram, &size, core->now_ms);
 	enum udp_checksum checksum = core_checksum(core, false);
 	struct wire_seal_context context;
 
+	close_gap(core, mbuf, text, size);
+	frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+	datagram = frame + PACKET_AT_UDP_PAYLOAD;
+	text = datagram + WIRE_SEAL_HEADER_SIZE;
 	assert(mbuf->data_off + PACKET_HEADERS_SIZE + WIRE_SEAL_OVERHEAD + size <= mbuf->buf_len);
 	wire_seal_header_write(datagram, &header);
 	context = wire_seal_context_of(datagram, wire_get_u16(frame + PACKET_AT_UDP_SOURCE),
 				       wire_get_u16(frame + PACKET_AT_UDP_DESTINATION));
-	if (!seal_encrypt(sealer->cipher, keys->out, &context, sealer->plain, size,
-			  datagram + WIRE_SEAL_HEADER_SIZE))
+	if (!seal_encrypt(sealer->cipher, keys->out, &context, text, size, text))
 		return false;
 	core_set_frame(mbuf, packet_build_resized(frame, size + WIRE_SEAL_OVERHEAD, checksum));
 	if (checksum == UDP_CHECKSUM_OFFLOAD)

@@ -44,7 +44,7 @@ struct seal_key *seal_key_derive(const struct seal_cipher *cipher,
 /* Fetches what the following functions read of the key for a short datagram. */
 void seal_key_prefetch(const struct seal_key *key);
 
-/* The next two functions neither allocate nor call the kernel. Their 'plain' and 'sealed' must not overlap. */
+/* The next two functions neither allocate nor call the kernel. Their 'plain' and 'sealed' are the same, or do not overlap. */
 
 /* Writes 'size' encrypted bytes and the tag to 'sealed'. If it returns false, the library has failed and nothing may be sent. */
 bool seal_encrypt(struct seal_cipher *cipher, const struct seal_key *key,
