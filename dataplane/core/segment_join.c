@@ -12,6 +12,8 @@ struct arrival {
 	struct packet_view view;
 	enum drop_reason reason;
 	bool is_from_member; /* for a segment */
+	struct udp_series
+		rest; /* further segments that have no frames: see port_datagrams_series() */
 };
 
 /* Datagrams of which some fragments have come. */
@@ -24,8 +26,7 @@ struct unfinished {
 struct segment_joiner {
 	uint32_t next; /* in 'backlog' */
 	uint32_t count;
-	uint32_t joined_count; /* what segment_join_burst() has last returned */
-	const uint8_t *at;     /* the next fragment of that segment; NULL: none was read yet */
+	const uint8_t *at; /* the next fragment of that segment; NULL: none was read yet */
 	struct arrival backlog[PORT_BURST_MAX];
 	struct unfinished of_members;
 	/* A session shows only in the joined datagram, so any host can take these places. */
@@ -66,17 +67,21 @@ static bool is_segment(const struct arrival *arrival)
 void segment_join_begin(struct core *core, struct rte_mbuf *const *mbufs,
 			const enum drop_reason *reasons, uint32_t count)
 {
+	const struct port *port = core->shared->port;
 	struct segment_joiner *joiner = core->joiner;
 
 	assert(!core->has_backlog && count <= PORT_BURST_MAX);
 	for (uint32_t i = 0; i < count; i++) {
 		struct arrival *arrival = &joiner->backlog[i];
 
-		*arrival = (struct arrival){ mbufs[i], core->views[i], reasons[i], false };
+		*arrival = (struct arrival){ mbufs[i], core->views[i], .reason = reasons[i] };
 		if (is_segment(arrival) && !core->shared->long_pool)
 			arrival->reason = DROP_WIRE_BAD_VERSION;
 		arrival->is_from_member =
 			is_segment(arrival) && is_from_member(core, &arrival->view);
+		if (is_segment(arrival) && port && port->datagrams)
+			arrival->rest = port_datagrams_series(port->datagrams,
+							      (uint16_t)core->index, mbufs[i]);
 	}
 	joiner->next = 0;
 	joiner->count = count;
@@ -183,13 +188,26 @@ static struct rte_mbuf *next_datagram(struct core *core, const struct arrival *s
 	return NULL;
 }
 
+/* Puts the next segment of the series in the place of the one that was read. Both have the same headers. */
+static void advance_series(struct core *core, struct arrival *arrival)
+{
+	const uint32_t size = RTE_MIN(arrival->rest.size, arrival->rest.packet_size);
+
+	arrival->view.payload = arrival->rest.bytes;
+	arrival->view.payload_size = (uint16_t)size;
+	arrival->rest.bytes += size;
+	arrival->rest.size -= size;
+	core_count(&core->counters, COUNT_FRAMES_RECEIVED);
+	core_count_add(&core->counters, COUNT_BYTES_RECEIVED, PACKET_HEADERS_SIZE + size);
+}
+
 uint32_t segment_join_burst(struct core *core, struct rte_mbuf **mbufs, enum drop_reason *reasons)
 {
 	struct segment_joiner *joiner = core->joiner;
 	uint32_t count = 0;
 
 	while (count < PORT_BURST_MAX && joiner->next < joiner->count) {
-		const struct arrival *arrival = &joiner->backlog[joiner->next];
+		struct arrival *arrival = &joiner->backlog[joiner->next];
 
 		if (!is_segment(arrival)) {
 			mbufs[count] = arrival->mbuf;
@@ -204,15 +222,13 @@ uint32_t segment_join_burst(struct core *core, struct rte_mbuf **mbufs, enum dro
 			continue;
 		}
 		core_count(&core->counters, COUNT_SEGMENTS_RECEIVED);
+		if (arrival->rest.size > 0) {
+			advance_series(core, arrival);
+			continue;
+		}
 		rte_pktmbuf_free(arrival->mbuf);
 		joiner->next++;
 	}
 	core->has_backlog = joiner->next < joiner->count;
-	joiner->joined_count = count;
 	return count;
-}
-
-uint32_t segment_join_last_count(const struct core *core)
-{
-	return core->joiner->joined_count;
 }

@@ -25,7 +25,4 @@ void segment_join_begin(struct core *core, struct rte_mbuf *const *mbufs,
 /* Makes a parsed burst of at most PORT_BURST_MAX frames, none of which is a segment. Returns their number. */
 uint32_t segment_join_burst(struct core *core, struct rte_mbuf **mbufs, enum drop_reason *reasons);
 
-/* Returns how many datagrams the last call of segment_join_burst() has given. */
-uint32_t segment_join_last_count(const struct core *core);
-
 #endif

@@ -360,6 +360,8 @@ static int open_datagrams(struct port_opening *o)
 		.queues = port->queues,
 		.room = o->rings.receive * (port->mtu + 1024u),
 		.pool = port->pool,
+		/* A bypass does not read its sockets in every burst, so it would find the series of an earlier one. */
+		.keeps_series = !o->options.bypass,
 	};
 
 	port_setup_choose_mac(o, &none);

@@ -14,8 +14,7 @@
 
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/packet_parse.h"
-#include "dataplane/wire/udp_inbox.h"
-#include "dataplane/wire/wire_codec.h"
+#include "dataplane/wire/wire_segment.h"
 #include "storage/counter.h"
 #include "storage/limits.h"
 
@@ -36,6 +35,11 @@ struct datagram_queue {
 	struct port_refused refused;
 	uint64_t unsegmented; /* a counter */
 	struct udp_inbox inbox;
+	uint32_t series_count;
+	struct {
+		const struct rte_mbuf *first;
+		struct udp_series rest;
+	} series[UDP_INBOX_MESSAGES];
 	struct rte_mbuf *answers[ANSWERS_MAX];
 };
 
@@ -194,6 +198,22 @@ static uint16_t take_answers(struct datagram_queue *queue, struct rte_mbuf **mbu
 	return taken;
 }
 
+static void take_series(struct datagram_queue *queue, const struct rte_mbuf *first)
+{
+	const struct udp_series rest = udp_inbox_rest(&queue->inbox);
+
+	if (rest.size == 0)
+		return;
+	for (uint32_t at = 0; at < rest.size; at += rest.packet_size) {
+		if (!wire_is_segment(rest.bytes + at, rest.size - at))
+			return;
+	}
+	udp_inbox_skip_rest(&queue->inbox);
+	assert(queue->series_count < RTE_DIM(queue->series));
+	queue->series[queue->series_count].first = first;
+	queue->series[queue->series_count++].rest = rest;
+}
+
 /* A packet that is too long for the buffer is cut. It is still longer than the MTU allows, and is dropped for that reason. */
 static void take_packet(struct port_datagrams *datagrams, uint16_t index, struct rte_mbuf *mbuf)
 {
@@ -207,6 +227,8 @@ static void take_packet(struct port_datagrams *datagrams, uint16_t index, struct
 	mbuf->data_len = (uint16_t)(PACKET_HEADERS_SIZE + size);
 	mbuf->pkt_len = mbuf->data_len;
 	mbuf->ol_flags = RTE_MBUF_F_RX_IP_CKSUM_GOOD | RTE_MBUF_F_RX_L4_CKSUM_GOOD;
+	if (datagrams->options.keeps_series && wire_is_segment(packet.bytes, packet.size))
+		take_series(&datagrams->queues[index], mbuf);
 }
 
 uint16_t port_datagrams_receive(struct port_datagrams *datagrams, uint16_t index,
@@ -215,10 +237,12 @@ uint16_t port_datagrams_receive(struct port_datagrams *datagrams, uint16_t index
 	struct datagram_queue *queue = &datagrams->queues[index];
 	uint16_t received = 0;
 
+	queue->series_count = 0;
 	if (unlikely(queue->answer_count > 0))
 		return take_answers(queue, mbufs, count);
 	for (; received < count; received++) {
-		if (received == 0 || udp_inbox_was_filled(&queue->inbox))
+		if (received == 0 ||
+		    (udp_inbox_was_filled(&queue->inbox) && queue->series_count == 0))
 			udp_inbox_fetch(&queue->inbox, queue->fd);
 		if (!udp_inbox_has_packets(&queue->inbox))
 			break;
@@ -228,6 +252,25 @@ uint16_t port_datagrams_receive(struct port_datagrams *datagrams, uint16_t index
 		take_packet(datagrams, index, mbufs[received]);
 	}
 	return received;
+}
+
+struct udp_series port_datagrams_series(const struct port_datagrams *datagrams, uint16_t index,
+					const struct rte_mbuf *mbuf)
+{
+	const struct datagram_queue *queue = &datagrams->queues[index];
+
+	for (uint32_t i = 0; i < queue->series_count; i++) {
+		if (queue->series[i].first == mbuf)
+			return queue->series[i].rest;
+	}
+	return (struct udp_series){ 0 };
+}
+
+bool port_datagrams_is_behind(const struct port_datagrams *datagrams, uint16_t index)
+{
+	const struct datagram_queue *queue = &datagrams->queues[index];
+
+	return queue->series_count > 0 && udp_inbox_was_filled(&queue->inbox);
 }
 
 int port_datagrams_socket(const struct port_datagrams *datagrams, uint16_t queue)

@@ -11,6 +11,7 @@
 #include "dataplane/net/port_link.h"
 #include "dataplane/net/port_socket.h"
 #include "dataplane/wire/node_address.h"
+#include "dataplane/wire/udp_inbox.h"
 
 /* The kernel keeps Ethernet, IPv4 and UDP headers to itself, and the data plane works on frames. So this port writes headers before each
  * datagram that it receives, sends the payload of each frame to the address in its headers, and answers ARP requests itself.
@@ -32,6 +33,7 @@ struct port_datagram_options {
 	uint8_t mac[6]; /* that frames for this node have */
 	uint32_t room;  /* bytes that the kernel may hold for each queue */
 	struct rte_mempool *pool;
+	bool keeps_series; /* see port_datagrams_series() */
 };
 
 /* 0, or -errno and what to do in 'failure'. */
@@ -47,6 +49,16 @@ uint16_t port_datagrams_receive(struct port_datagrams *datagrams, uint16_t queue
 uint16_t port_datagrams_transmit(struct port_datagrams *datagrams, uint16_t queue,
 				 struct rte_mbuf **mbufs, uint16_t count);
 struct port_refused port_datagrams_take_refused(struct port_datagrams *datagrams, uint16_t queue);
+
+/* The kernel delivers a series of segments as one message, and a buffer for each segment would only cost time.
+ *
+ * With 'keeps_series', a message that has nothing but segments makes one frame, which has the first segment. This function returns the
+ * others. 'mbuf' is any frame of the queue's last port_datagrams_receive(), and the result is valid until the next one.
+ */
+struct udp_series port_datagrams_series(const struct port_datagrams *datagrams, uint16_t queue,
+					const struct rte_mbuf *mbuf);
+/* Whether the last port_datagrams_receive() has left messages in the socket, in order to keep such series valid. */
+bool port_datagrams_is_behind(const struct port_datagrams *datagrams, uint16_t queue);
 
 /* Whether frames wait of which the socket does not tell: answers to ARP requests, or the rest of a long message. */
 bool port_datagrams_has_answers(const struct port_datagrams *datagrams, uint16_t queue);

@@ -88,3 +88,20 @@ struct udp_packet udp_inbox_take(struct udp_inbox *inbox)
 	}
 	return packet;
 }
+
+struct udp_series udp_inbox_rest(const struct udp_inbox *inbox)
+{
+	const struct udp_message *message = &inbox->messages[inbox->next];
+
+	if (inbox->offset == 0)
+		return (struct udp_series){ 0 };
+	return (struct udp_series){ inbox->buffers + inbox->next * BUFFER_SIZE + inbox->offset,
+				    message->size - inbox->offset, message->packet_size };
+}
+
+void udp_inbox_skip_rest(struct udp_inbox *inbox)
+{
+	assert(inbox->offset > 0);
+	inbox->next++;
+	inbox->offset = 0;
+}

@@ -30,6 +30,13 @@ struct udp_packet {
 	uint32_t size;
 };
 
+/* Packets of one message, which follow each other in memory. They are valid until the next udp_inbox_fetch(). */
+struct udp_series {
+	const uint8_t *bytes;
+	uint32_t size;
+	uint32_t packet_size; /* of all but the last */
+};
+
 /* Returns false if there is no memory. */
 bool udp_inbox_init(struct udp_inbox *inbox);
 /* Accepts an inbox of zeros. */
@@ -55,5 +62,10 @@ void udp_inbox_fetch(struct udp_inbox *inbox, int fd);
 
 /* Takes the next packet. The inbox must have one. */
 struct udp_packet udp_inbox_take(struct udp_inbox *inbox);
+
+/* Returns the packets behind the one that was taken last, as far as they are in its message. */
+struct udp_series udp_inbox_rest(const struct udp_inbox *inbox);
+/* Takes those packets. There must be some. */
+void udp_inbox_skip_rest(struct udp_inbox *inbox);
 
 #endif

@@ -29,7 +29,7 @@
 #define BACKGROUND_WORK_MOVING 64u
 /* In one turn a worker waits so long for room in a device's ring. That covers the turns of other threads on a shared CPU. */
 #define RING_WAIT_MS_MAX 5u
-/* The longest datagram has so many segments at an MTU of 1,500. */
+/* A turn takes at most so many bursts of segments. The longest datagram has as many segments at an MTU of 1,500. */
 #define SEGMENT_BURSTS_MAX 7u
 
 /* Of 'slots' - 1 pointers, a power of two. In plain memory: memzones are few. */
@@ -299,7 +299,8 @@ static uint32_t receive_burst(struct core *core)
 	if (core->is_port_empty)
 		return 0;
 	count = port_receive(port, (uint16_t)core->index, mbufs, PORT_BURST_MAX);
-	if (count < PORT_BURST_MAX)
+	if (count < PORT_BURST_MAX &&
+	    !(port->datagrams && port_datagrams_is_behind(port->datagrams, (uint16_t)core->index)))
 		core->behind_ms = 0;
 	else if (core->behind_ms == 0)
 		core->behind_ms = core->now_ms;
@@ -312,20 +313,17 @@ static uint32_t receive_burst(struct core *core)
 	return count;
 }
 
-/* A burst of segments has only a few long datagrams. Each turn costs a poll of the clients' sockets and a message to each peer, so a turn
- * goes on until it has taken as many long datagrams as it would take short ones.
+/* A burst of segments may have only a few long datagrams. Each turn costs a poll of the clients' sockets and a message to each peer, so a
+ * turn goes on while further segments wait.
  */
 static uint32_t receive(struct core *core)
 {
-	for (uint32_t total = 0, datagrams = 0;;) {
+	for (uint32_t total = 0, bursts = 1;; bursts++) {
 		const uint64_t segments = core->counters.values[COUNT_SEGMENTS_RECEIVED];
-		const uint32_t count = receive_burst(core);
 
-		total += count;
-		if (core->counters.values[COUNT_SEGMENTS_RECEIVED] == segments || count < PORT_BURST_MAX)
-			return total;
-		datagrams += segment_join_last_count(core);
-		if (datagrams >= PORT_BURST_MAX || total == SEGMENT_BURSTS_MAX * PORT_BURST_MAX)
+		total += receive_burst(core);
+		if (core->counters.values[COUNT_SEGMENTS_RECEIVED] == segments ||
+		    (core->behind_ms == 0 && !core->has_backlog) || bursts == SEGMENT_BURSTS_MAX)
 			return total;
 		/* The COPYs of a burst point into core->views, which the next burst overwrites. */
 		core_replicate(core);

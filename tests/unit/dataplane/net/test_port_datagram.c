@@ -12,6 +12,7 @@
 #include "dataplane/net/packet_parse.h"
 #include "dataplane/net/port.h"
 #include "dataplane/net/port_wake.h"
+#include "dataplane/wire/wire_segment.h"
 #include "tests/unit/unit.h"
 
 #define NODE 0x7f000009u
@@ -110,6 +111,47 @@ static void a_request_arrives_at_its_workers_queue(void)
 	CU_ASSERT_EQUAL(view.wire.sequence, 77);
 	rte_pktmbuf_free(mbuf);
 	CU_ASSERT_EQUAL(port_receive(port, 0, &mbuf, 1), 0);
+	close(fd);
+	port_close(port);
+}
+
+/* Sends packets of 100, 100 and 50 bytes as one message. The first 'segments' of them are segments. */
+static void client_sends_series(int fd, uint32_t segments, uint8_t fill)
+{
+	uint8_t bytes[250];
+
+	memset(bytes, fill, sizeof(bytes));
+	for (size_t i = 0; i < segments; i++)
+		wire_segment_begin(bytes + 100 * i, 0);
+	CU_ASSERT_EQUAL_FATAL(setsockopt(fd, SOL_UDP, UDP_SEGMENT, &(int){ 100 }, sizeof(int)), 0);
+	client_sends(fd, 0, bytes, sizeof(bytes));
+}
+
+static void series_of_segments_stay_valid_until_the_next_burst(void)
+{
+	struct rte_mbuf *mbufs[PORT_BURST_MAX];
+	struct port *port = open_port();
+	struct sockaddr_in client;
+	int fd = open_client(&client);
+
+	for (uint8_t i = 0; i < UDP_INBOX_MESSAGES; i++)
+		client_sends_series(fd, 3, i);
+	client_sends_series(fd, 2, 99);
+	CU_ASSERT_EQUAL_FATAL(port_receive(port, 0, mbufs, PORT_BURST_MAX), UDP_INBOX_MESSAGES);
+	CU_ASSERT(port_datagrams_is_behind(port->datagrams, 0));
+	for (uint8_t i = 0; i < UDP_INBOX_MESSAGES; i++) {
+		const struct udp_series rest = port_datagrams_series(port->datagrams, 0, mbufs[i]);
+
+		CU_ASSERT(rest.size == 150 && rest.packet_size == 100 && rest.bytes[149] == i);
+	}
+	rte_pktmbuf_free_bulk(mbufs, UDP_INBOX_MESSAGES);
+
+	/* The last message ends in another datagram, so each of its packets makes a frame. */
+	CU_ASSERT_EQUAL_FATAL(port_receive(port, 0, mbufs, PORT_BURST_MAX), 3);
+	CU_ASSERT_FALSE(port_datagrams_is_behind(port->datagrams, 0));
+	for (uint32_t i = 0; i < 3; i++)
+		CU_ASSERT_EQUAL(port_datagrams_series(port->datagrams, 0, mbufs[i]).size, 0);
+	rte_pktmbuf_free_bulk(mbufs, 3);
 	close(fd);
 	port_close(port);
 }
@@ -284,6 +326,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_request_arrives_at_its_workers_queue),
+		UNIT_TEST(series_of_segments_stay_valid_until_the_next_burst),
 		UNIT_TEST(answers_leave_from_the_port_that_was_asked),
 		UNIT_TEST(what_the_kernel_refuses_is_told_and_stops_nobody),
 		UNIT_TEST(a_refused_message_leaves_later_ones_whole),
