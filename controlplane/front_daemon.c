@@ -177,7 +177,7 @@ void front_daemon_set_tls(struct front_daemon *daemon, SSL_CTX *context)
 
 /* ---- life ---- */
 
-/* memcached.connections, or as many as the limit of open files allows. */
+/* tcp.connections, or as many as the limit of open files allows. */
 static uint32_t connections_max(const struct options *options, const struct log *log)
 {
 	uint64_t kept = options_listener_count(options) +
@@ -197,7 +197,7 @@ static uint32_t connections_max(const struct options *options, const struct log 
 		return options->memcached_connections;
 	left = MAX(left, 1);
 	log_warning(log, "memcached",
-		    "takes fewer connections than memcached.connections, because this process may "
+		    "takes fewer connections than tcp.connections, because this process may "
 		    "open too few files: raise the limit (ulimit -n, LimitNOFILE=, docker run "
 		    "--ulimit nofile)",
 		    "connections=%" PRIu64 " files=%" PRIu64 " files_needed=%" PRIu64, left,
@@ -331,14 +331,14 @@ static void log_refusals(struct front_daemon *daemon, enum front_dialect_index d
 	static const char *const messages[FRONT_REFUSAL_KINDS] = {
 		/* clang-format off */
 		[FRONT_REFUSAL_COMMAND] = "refused commands that are unknown or malformed",
-		[FRONT_REFUSAL_FORBIDDEN] = "refused commands that memcached.flush_all, memcached.list_keys, resp.scripts or resp.several_keys forbids",
-		[FRONT_REFUSAL_LOGIN] = "refused clients without a name and password of memcached.password_file or users.file",
+		[FRONT_REFUSAL_FORBIDDEN] = "refused commands that tcp.flush_all, tcp.list_keys, resp.scripts or resp.several_keys forbids",
+		[FRONT_REFUSAL_LOGIN] = "refused clients without a name and password of tcp.password_file or users.file",
 		[FRONT_REFUSAL_DENIED] = "refused commands for which users.file does not give the right or the key",
 		[FRONT_REFUSAL_TOO_LARGE] = "refused values that are larger than storage.value_size_max",
 		[FRONT_REFUSAL_NO_MEMORY] = "refused values for lack of memory: godwitctl cluster check names the full node and the option to raise",
 		[FRONT_REFUSAL_CLUSTER] = "commands have failed in the cluster: see godwitctl cluster check",
-		[FRONT_REFUSAL_STRANGER] = "refused connections from outside memcached.allow",
-		[FRONT_REFUSAL_TOO_MANY] = "refused connections: raise memcached.connections, or the limit of open files",
+		[FRONT_REFUSAL_STRANGER] = "refused connections from outside tcp.allow",
+		[FRONT_REFUSAL_TOO_MANY] = "refused connections: raise tcp.connections, or the limit of open files",
 		[FRONT_REFUSAL_SLOW] = "closed connections of slow clients that held up others: see godwitctl clients",
 		[FRONT_REFUSAL_FENCED] = "sent clients away, because this node has no lease or no data network: see godwitctl cluster check",
 		[FRONT_REFUSAL_HANDSHAKE] = "TLS handshakes have failed",

@@ -84,8 +84,8 @@ const struct limit_row limit_rows[] = {
 	  NULL },
 	{ "memcached_connections_full", 1, 0, 1, LIMIT_BIT(14), "memcached.connections",
 	  "memcached",
-	  "there are too many connections, so new ones are refused: raise memcached.connections "
-	  "and the limit of open files, or set memcached.idle_ms",
+	  "there are too many connections, so new ones are refused: raise tcp.connections "
+	  "and the limit of open files, or set tcp.idle_ms",
 	  NULL },
 	{ "member_refused_full", 1, 1, 1, LIMIT_BIT(15), NULL, "cluster",
 	  "the table of members is full, so new nodes stay unknown: run godwitctl cluster remove "

@@ -292,62 +292,33 @@ static const struct option table[] = {
 	{ .key = "memcached.listen", FIELD(OPTION_LISTENERS, memcached_listen),
 	  BOUNDS(1, UINT16_MAX), .value_default = "off",
 	  .words = { { "off", OPTION_NONE } },
-	  .help = "Where memcached's clients connect, usually port 11211. A port alone is on `localhost`, and an address alone has port 11211. A path is that of a Unix socket. An address that is not loopback needs `memcached.allow`, `users.file` or `memcached.password_file`." },
+	  .help = "Where memcached's clients connect, usually port 11211. A port alone is on `localhost`, and an address alone has port 11211. A path is that of a Unix socket. An address that is not loopback needs `tcp.allow`, `users.file` or `tcp.password_file`." },
 	{ .key = "memcached.tls_listen", FIELD(OPTION_LISTENERS, memcached_tls_listen),
 	  BOUNDS(1, UINT16_MAX), .value_default = "off",
 	  .words = { { "off", OPTION_NONE } },
 	  .help = "Where memcached's clients connect with TLS. It is written like `memcached.listen`." },
-	{ .key = "memcached.socket_mode", FIELD(OPTION_WORD, memcached_socket_mode),
-	  .value_default = "auto",
-	  .words = { { "auto", OPTION_AUTO }, { "owner", OPTION_SOCKET_OWNER },
-		      { "group", OPTION_SOCKET_GROUP }, { "all", OPTION_SOCKET_ALL } },
-	  .help = "Who may use the Unix sockets of `memcached.listen`: the node's user (mode 0600), also its group (0660), or all (0666). `auto`: user and group, and others if the umask lets them." },
+	{ .key = "memcached.socket_mode", .new_key = "tcp.socket_mode" },
 	{ .key = "memcached.servers", FIELD(OPTION_ENDPOINTS, memcached_servers),
 	  BOUNDS(1, UINT16_MAX), .value_default = "auto",
 	  .words = { { "auto", OPTION_AUTO } },
 	  .help = "The servers that `config get cluster` tells clients to use. `auto`: the address at which the client has reached this node." },
-	{ .key = "memcached.flush_all", FIELD(OPTION_WORD, memcached_flush_all),
-	  .value_default = "on",
-	  .words = { { "off", false }, { "on", true } },
-	  .help = "Whether these clients may empty the cluster by `flush_all`, `FLUSHALL` and `FLUSHDB`." },
-	{ .key = "memcached.list_keys", FIELD(OPTION_WORD, memcached_list_keys),
-	  .value_default = "on",
-	  .words = { { "off", false }, { "on", true } },
-	  .help = "Whether they may list keys by `lru_crawler metadump`, `stats cachedump`, `SCAN` and `KEYS`." },
-	{ .key = "memcached.threads", FIELD(OPTION_NUMBER, memcached_threads),
-	  BOUNDS(0, WORKER_COUNT_MAX - 1), .value_default = "auto",
-	  .words = { { "auto", OPTION_THREADS_AUTO } },
-	  .help = "Threads for these clients alone; with 0 the workers serve them. `auto`: where workers bypass the kernel (`pci`, `memif`, `af_xdp`), one for every two free CPUs, from 1 to 16, as far as memory allows; else 0." },
-	{ .key = "memcached.allow", FIELD(OPTION_NETWORKS, memcached_allow), BOUNDS(0, 32),
-	  .value_default = "none",
-	  .words = { { "none", OPTION_NONE } },
-	  .help = "Networks whose hosts may connect; this host always may. `none`: all may, if they have a password." },
-	{ .key = "memcached.password_file", FIELD(OPTION_TEXT, memcached_password_file),
-	  BOUNDS(1, TEXT_MAX), .value_default = "none",
-	  .words = { { "none", OPTION_NONE } },
-	  .help = "File with a line `NAME:PASSWORD` for each user, as for memcached's `-Y`. Clients have to log in then." },
-	{ .key = "memcached.connections", FIELD(OPTION_NUMBER, memcached_connections),
-	  BOUNDS(1, 1000000), .value_default = "10000",
-	  .help = "Most connections at the same time, or fewer if the limit of open files is too low. Others are refused." },
-	{ .key = "memcached.idle_ms", FIELD(OPTION_TIME, memcached_idle_ms),
-	  BOUNDS(1000, UINT32_MAX), .value_default = "none",
-	  .words = { { "none", OPTION_NONE } },
-	  .help = "Milliseconds after which an idle connection is closed." },
-	{ .key = "memcached.wait_ms", FIELD(OPTION_TIME, memcached_wait_ms),
-	  BOUNDS(10, 10000), .value_default = "auto",
-	  .words = { { "auto", OPTION_AUTO } },
-	  .help = "Milliseconds that a command waits for another node. After one such wait, commands for that node are answered at once until it speaks again. `auto`: 250 in a cache; in a store, each command waits 2 s, or 6 s with copies." },
+	{ .key = "memcached.flush_all", .new_key = "tcp.flush_all" },
+	{ .key = "memcached.list_keys", .new_key = "tcp.list_keys" },
+	{ .key = "memcached.threads", .new_key = "tcp.threads" },
+	{ .key = "memcached.allow", .new_key = "tcp.allow" },
+	{ .key = "memcached.password_file", .new_key = "tcp.password_file" },
+	{ .key = "memcached.connections", .new_key = "tcp.connections" },
+	{ .key = "memcached.idle_ms", .new_key = "tcp.idle_ms" },
+	{ .key = "memcached.wait_ms", .new_key = "tcp.wait_ms" },
 	{ .key = "memcached.line_size", FIELD(OPTION_NUMBER, memcached_line_size),
 	  BOUNDS(512, 32768), .value_default = "2048",
 	  .help = "Longest line of a command in bytes. Lines of `get` may be longer: their keys are read one by one." },
-	{ .key = "memcached.unread_size", FIELD(OPTION_SIZE, memcached_unread_size),
-	  BOUNDS(64ull << 10, 64ull << 20), .value_default = "1M",
-	  .help = "With so many unread replies, the node reads no more commands of a client." },
+	{ .key = "memcached.unread_size", .new_key = "tcp.unread_size" },
 
 	{ .key = "resp.listen", FIELD(OPTION_LISTENERS, resp_listen),
 	  BOUNDS(1, UINT16_MAX), .value_default = "off",
 	  .words = { { "off", OPTION_NONE } },
-	  .help = "Where clients of Redis' protocol connect, usually port 6379. It is written like `memcached.listen`, and the options `memcached.*` for access, limits and threads apply to it too." },
+	  .help = "Where clients of Redis' protocol connect, usually port 6379. It is written like `memcached.listen`. The options `tcp.*` apply to both ports." },
 	{ .key = "resp.tls_listen", FIELD(OPTION_LISTENERS, resp_tls_listen),
 	  BOUNDS(1, UINT16_MAX), .value_default = "off",
 	  .words = { { "off", OPTION_NONE } },
@@ -361,6 +332,45 @@ static const struct option table[] = {
 	  .words = { { "auto", OPTION_PERMISSION_AUTO }, { "off", OPTION_PERMISSION_OFF }, { "on", OPTION_PERMISSION_ON } },
 	  .help = "Whether `MSET` and `MULTI` may use several keys, although they are atomic only for each key. `auto`: on in a cache, off in a store." },
 
+	{ .key = "tcp.socket_mode", FIELD(OPTION_WORD, memcached_socket_mode),
+	  .value_default = "auto",
+	  .words = { { "auto", OPTION_AUTO }, { "owner", OPTION_SOCKET_OWNER },
+		      { "group", OPTION_SOCKET_GROUP }, { "all", OPTION_SOCKET_ALL } },
+	  .help = "Who may use the Unix sockets of `memcached.listen` and `resp.listen`: the node's user (mode 0600), also its group (0660), or all (0666). `auto`: user and group, and others if the umask lets them." },
+	{ .key = "tcp.flush_all", FIELD(OPTION_WORD, memcached_flush_all),
+	  .value_default = "on",
+	  .words = { { "off", false }, { "on", true } },
+	  .help = "Whether memcached's and Redis' clients may empty the cluster by `flush_all`, `FLUSHALL` and `FLUSHDB`." },
+	{ .key = "tcp.list_keys", FIELD(OPTION_WORD, memcached_list_keys),
+	  .value_default = "on",
+	  .words = { { "off", false }, { "on", true } },
+	  .help = "Whether they may list keys by `lru_crawler metadump`, `stats cachedump`, `SCAN` and `KEYS`." },
+	{ .key = "tcp.threads", FIELD(OPTION_NUMBER, memcached_threads),
+	  BOUNDS(0, WORKER_COUNT_MAX - 1), .value_default = "auto",
+	  .words = { { "auto", OPTION_THREADS_AUTO } },
+	  .help = "Threads for these clients alone; with 0 the workers serve them. `auto`: where workers bypass the kernel (`pci`, `memif`, `af_xdp`), one for every two free CPUs, from 1 to 16, as far as memory allows; else 0." },
+	{ .key = "tcp.allow", FIELD(OPTION_NETWORKS, memcached_allow), BOUNDS(0, 32),
+	  .value_default = "none",
+	  .words = { { "none", OPTION_NONE } },
+	  .help = "Networks whose hosts may connect; this host always may. `none`: all may, if they have a password." },
+	{ .key = "tcp.password_file", FIELD(OPTION_TEXT, memcached_password_file),
+	  BOUNDS(1, TEXT_MAX), .value_default = "none",
+	  .words = { { "none", OPTION_NONE } },
+	  .help = "File with a line `NAME:PASSWORD` for each user, as for memcached's `-Y`. Clients have to log in then." },
+	{ .key = "tcp.connections", FIELD(OPTION_NUMBER, memcached_connections),
+	  BOUNDS(1, 1000000), .value_default = "10000",
+	  .help = "Most connections at the same time, or fewer if the limit of open files is too low. Others are refused." },
+	{ .key = "tcp.idle_ms", FIELD(OPTION_TIME, memcached_idle_ms),
+	  BOUNDS(1000, UINT32_MAX), .value_default = "none",
+	  .words = { { "none", OPTION_NONE } },
+	  .help = "Milliseconds after which an idle connection is closed." },
+	{ .key = "tcp.wait_ms", FIELD(OPTION_TIME, memcached_wait_ms),
+	  BOUNDS(10, 10000), .value_default = "auto",
+	  .words = { { "auto", OPTION_AUTO } },
+	  .help = "Milliseconds that a command waits for another node. After one such wait, commands for that node are answered at once until it speaks again. `auto`: 250 in a cache; in a store, each command waits 2 s, or 6 s with copies." },
+	{ .key = "tcp.unread_size", FIELD(OPTION_SIZE, memcached_unread_size),
+	  BOUNDS(64ull << 10, 64ull << 20), .value_default = "1M",
+	  .help = "With so many unread replies, the node reads no more commands of a client." },
 	{ .key = "tcp.order", FIELD(OPTION_WORD, tcp_order),
 	  .value_default = "auto",
 	  .words = { { "auto", OPTION_ORDER_AUTO }, { "connection", OPTION_ORDER_CONNECTION }, { "key", OPTION_ORDER_KEY } },
@@ -405,13 +415,32 @@ static const struct option table[] = {
 #define TABLE_SIZE (sizeof(table) / sizeof(table[0]))
 static_assert(TABLE_SIZE <= OPTION_COUNT_MAX, "struct options has an origin for each option");
 
-static const struct option *option_find(const char *key)
+static const struct option *row_find(const char *key)
 {
 	for (size_t i = 0; i < TABLE_SIZE; i++) {
 		if (strcmp(table[i].key, key) == 0)
 			return &table[i];
 	}
 	return NULL;
+}
+
+/* Finds an option by its name, or by its older one. */
+static const struct option *option_find(const char *key)
+{
+	const struct option *row = row_find(key);
+
+	return row && row->new_key ? row_find(row->new_key) : row;
+}
+
+/* Returns the row of the name by which the option was last set. The row of an older name has an origin only in that case. */
+static const struct option *row_as_given(const struct options *options, const struct option *option)
+{
+	for (size_t i = 0; i < TABLE_SIZE; i++) {
+		if (table[i].new_key && options->origins[i].source &&
+		    strcmp(table[i].new_key, option->key) == 0)
+			return &table[i];
+	}
+	return option;
 }
 
 static void *value_of(struct options *options, const struct option *option)
@@ -430,6 +459,8 @@ void options_init(struct options *options)
 	for (size_t i = 0; i < TABLE_SIZE; i++) {
 		int result;
 
+		if (table[i].new_key)
+			continue;
 		assert(table[i].size == option_value_size(table[i].type));
 		assert(!table[i].words[OPTION_WORDS_MAX - 1].text);
 		result = option_value_parse(&table[i], table[i].value_default,
@@ -491,7 +522,7 @@ static const char *nearest_key(const char *key)
 		}
 	}
 	for (size_t i = 0; !nearest && i < TABLE_SIZE; i++) {
-		if (strcasecmp(last_part(key), last_part(table[i].key)) == 0)
+		if (!table[i].new_key && strcasecmp(last_part(key), last_part(table[i].key)) == 0)
 			nearest = table[i].key;
 	}
 	return nearest;
@@ -516,7 +547,9 @@ static uint64_t section_bit(const char *key)
 
 void options_note_mistake(struct options *options, const char *key)
 {
-	options->mistaken |= *key ? section_bit(key) : UINT64_MAX;
+	const struct option *option = option_find(key);
+
+	options->mistaken |= *key ? section_bit(option ? option->key : key) : UINT64_MAX;
 }
 
 bool options_is_mistaken(const struct options *options, const char *section)
@@ -553,12 +586,11 @@ void options_refuse_unknown(struct options *options, const char *key, FILE *erro
 	fputs("godwitd --help-config lists all keys\n", errors);
 }
 
-static void refuse_value(const struct option *option, const char *text, FILE *errors)
+static void refuse_value(const char *key, const char *text, FILE *errors)
 {
 	char expected[OPTION_EXPECTED_SIZE];
 
-	fprintf(errors, "%s: expected %s, not '", option->key,
-		option_value_expected(option, expected));
+	fprintf(errors, "%s: expected %s, not '", key, options_expected(key, expected));
 	if (options_print_visibly(text, errors))
 		fputs("': it has a control character\n", errors);
 	else if (option_doubt_is_pasted(text))
@@ -581,10 +613,12 @@ int options_set_as(struct options *options, const char *key, const char *text,
 	}
 	if (option_value_parse(option, text, value_of(options, option)) != 0) {
 		print_origin(errors, origin, key);
-		refuse_value(option, text, errors);
+		refuse_value(key, text, errors);
 		options_note_mistake(options, key);
 		return -EINVAL;
 	}
+	options->origins[row_as_given(options, option) - table].source = NULL;
+	options->origins[row_find(key) - table] = origin;
 	options->origins[option - table] = origin;
 	options->has_star[option - table] = strchr(text, '*') != NULL;
 	options->doubts[option - table] =
@@ -628,15 +662,16 @@ void options_warn(const struct options *options, const struct log *log)
 {
 	for (size_t i = 0; i < TABLE_SIZE; i++) {
 		char value[OPTION_VALUE_SIZE], name[VARIABLE_SIZE], line[16] = "";
-		struct option_origin origin = name_origin(options->origins[i], table[i].key, name);
+		const char *key = row_as_given(options, &table[i])->key;
+		struct option_origin origin = name_origin(options->origins[i], key, name);
 
 		if (!options->doubts[i])
 			continue;
 		if (origin.line)
 			snprintf(line, sizeof(line), ":%u", origin.line);
 		log_warning(log, "config", options->doubts[i],
-			    "key=%s value=\"%.200s\" at=\"%.200s%s\"", table[i].key,
-			    options_value_text(options, table[i].key, value),
+			    "key=%s value=\"%.200s\" at=\"%.200s%s\"", key,
+			    options_value_text(options, key, value),
 			    origin.source ? origin.source : "", line);
 	}
 }
@@ -723,6 +758,7 @@ void options_mistake(const struct options *options, FILE *errors, const char *ke
 	va_list arguments;
 
 	assert(option);
+	key = row_as_given(options, option)->key;
 	print_origin(errors, options->origins[option - table], key);
 	fprintf(errors, "%s: ", key);
 	va_start(arguments, format);
@@ -842,14 +878,18 @@ void options_print(const struct options *options, FILE *out)
 	char text[OPTION_VALUE_SIZE];
 
 	for (size_t i = 0; i < TABLE_SIZE; i++) {
-		int depth = print_sections(table[i].key, previous, out);
+		const struct option *option = option_find(table[i].key);
+		int depth;
 
+		if (row_as_given(options, option) != &table[i])
+			continue;
+		depth = print_sections(table[i].key, previous, out);
 		fprintf(out, "%*s%s: ", depth * 2, "", strrchr(table[i].key, '.') + 1);
-		option_value_format(&table[i], value_of_const(options, &table[i]), text);
-		print_scalar(text, table[i].type == OPTION_TEXT || table[i].type == OPTION_MAC,
-			     table[i].type == OPTION_TEXT &&
-				     option_doubt(&table[i], text, OPTION_FORM_PLAIN,
-						  value_of_const(options, &table[i])),
+		option_value_format(option, value_of_const(options, option), text);
+		print_scalar(text, option->type == OPTION_TEXT || option->type == OPTION_MAC,
+			     option->type == OPTION_TEXT &&
+				     option_doubt(option, text, OPTION_FORM_PLAIN,
+						  value_of_const(options, option)),
 			     out);
 		fputc('\n', out);
 		previous = table[i].key;
@@ -861,8 +901,14 @@ void options_print_reference(FILE *out)
 	char expected[OPTION_EXPECTED_SIZE];
 
 	fputs("| key | value | default | meaning |\n|---|---|---|---|\n", out);
-	for (size_t i = 0; i < TABLE_SIZE; i++)
-		fprintf(out, "| `%s` | %s | `%s` | %s |\n", table[i].key,
-			option_value_expected(&table[i], expected), table[i].value_default,
-			table[i].help);
+	for (size_t i = 0; i < TABLE_SIZE; i++) {
+		const struct option *option = option_find(table[i].key);
+
+		fprintf(out, "| `%s` | %s | `%s` | ", table[i].key,
+			option_value_expected(option, expected), option->value_default);
+		if (table[i].new_key)
+			fprintf(out, "The older name of `%s`. |\n", option->key);
+		else
+			fprintf(out, "%s |\n", option->help);
+	}
 }

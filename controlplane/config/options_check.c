@@ -402,7 +402,7 @@ static uint32_t check_memcached_threads(struct options *options, FILE *errors)
 
 	if (options_memcached_threads(options) <= left)
 		return 0;
-	options_mistake(options, errors, "memcached.threads",
+	options_mistake(options, errors, "tcp.threads",
 			"expected at most %u: together with data.workers they may be %u", left,
 			WORKER_COUNT_MAX);
 	return 1;
@@ -421,8 +421,8 @@ static uint32_t check_listeners(const struct options *options, FILE *errors, str
 			continue;
 		options_mistake(options, errors, door.key,
 				"expected loopback addresses or paths; any other address needs "
-				"memcached.allow (the networks of its clients), users.file or "
-				"memcached.password_file");
+				"tcp.allow (the networks of its clients), users.file or "
+				"tcp.password_file");
 		return 1;
 	}
 	return 0;
@@ -633,10 +633,10 @@ uint32_t options_check(struct options *options, FILE *errors)
 		{ check_port, { "data", "storage" } },
 		{ apply_mode, { "storage", "" } },
 		{ check_admin, { "admin", "" } },
-		{ check_memcached, { "memcached", "" } },
-		{ check_resp, { "resp", "memcached" } },
+		{ check_memcached, { "memcached", "tcp" } },
+		{ check_resp, { "resp", "tcp" } },
 		{ check_tls, { "tls", "admin" } },
-		{ check_memcached_threads, { "memcached", "data" } },
+		{ check_memcached_threads, { "tcp", "data" } },
 		{ check_cluster, { "cluster", "node" } },
 		{ check_migration, { "migration", "" } },
 	};

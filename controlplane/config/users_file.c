@@ -161,7 +161,7 @@ static const char *add_line(struct users *users, struct word line)
 	if (problem)
 		return problem;
 	if (user.proof.kind == USER_BY_NOTHING && has_passwords(users))
-		return "none would let in clients that memcached.password_file keeps out: "
+		return "none would let in clients that tcp.password_file keeps out: "
 		       "remove this line, or that option";
 	if (users_find(users, &user.proof))
 		return "an earlier line has the same secret, certificate or none";

@@ -155,7 +155,7 @@ static uint32_t check_users(const struct check *check)
 		mistakes += judge_file(check,
 				       memcached_users_read(users, passwords, SECRET_FILE_START_MS,
 							    check->log, error, sizeof(error)),
-				       "memcached.password_file", error);
+				       "tcp.password_file", error);
 	if (users && file[0] && can_be_read_twice(file))
 		mistakes += judge_file(
 			check,

@@ -100,7 +100,7 @@ static void refuse(const struct options *options, FILE *errors)
 
 	snprintf(advice, sizeof(advice),
 		 "lower %s%sdata.workers, storage.capacity or storage.value_size_max",
-		 options_listener_count(options) > 0 ? "memcached.connections, " : "",
+		 options_listener_count(options) > 0 ? "tcp.connections, " : "",
 		 options->cluster_listen.port != 0 ? "migration.jobs, " : "");
 	options_mistake(options, errors, "node.memory_max",
 			"this node needs at least %" PRIu64 "M, of which %" PRIu64

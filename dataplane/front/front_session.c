@@ -129,7 +129,7 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 	}
 }
 
-/* A password of memcached.password_file counts only at the login, so a connection outlives its change. */
+/* A password of tcp.password_file counts only at the login, so a connection outlives its change. */
 static const struct user *find_by_proof(const struct users *users, const struct user_proof *proof)
 {
 	static const struct user of_passwords = { .right = USER_WRITE, .has_all_keys = true };

@@ -26,7 +26,7 @@ static struct resp_reply log_in(struct front_session *front, struct resp_word na
 		return resp_refusal(
 			FRONT_REFUSAL_LOGIN,
 			"ERR AUTH <password> called without any password configured for the "
-			"default user. Set users.file or memcached.password_file, or send none.");
+			"default user. Set users.file or tcp.password_file, or send none.");
 	if (name.size + 1 + password.size <= sizeof(text)) {
 		memcpy(mempcpy(mempcpy(text, name.at, name.size), " ", 1), password.at,
 		       password.size);

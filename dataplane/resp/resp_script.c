@@ -405,7 +405,7 @@ static struct resp_reply check_access(const struct front_session *front)
 		FRONT_REFUSAL_FORBIDDEN,
 		settings->lets_trusted_script
 			? "NOPERM scripts are for clients that have logged in or come from this "
-			  "host: set memcached.password_file, or resp.scripts: on"
+			  "host: set tcp.password_file, or resp.scripts: on"
 			: "NOPERM scripts are switched off by resp.scripts");
 }
 

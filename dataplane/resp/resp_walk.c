@@ -112,10 +112,10 @@ static struct resp_reply read_command(struct resp_walk *walk, const struct resp_
 
 	if (walk->verb >= RESP_FLUSHDB && host->forbids_flush)
 		return resp_refusal(FRONT_REFUSAL_FORBIDDEN,
-				    "NOPERM flushing is switched off by memcached.flush_all");
+				    "NOPERM flushing is switched off by tcp.flush_all");
 	if (walk->verb <= RESP_KEYS && host->forbids_listing)
 		return resp_refusal(FRONT_REFUSAL_FORBIDDEN,
-				    "NOPERM listing keys is switched off by memcached.list_keys");
+				    "NOPERM listing keys is switched off by tcp.list_keys");
 	if (walk->verb == RESP_SCAN)
 		return read_scan(walk, command);
 	if (walk->verb == RESP_KEYS)

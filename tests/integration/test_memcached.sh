@@ -250,7 +250,7 @@ test_one_client_has_its_limits_on_a_small_node() {
 test_beyond_loopback_somebody_has_to_be_named() {
 	net_create a
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set memcached.listen=0.0.0.0:11211)" 2
-	expect_match "message" "$(cat "$WORK/output")" 'memcached.listen: expected loopback .* memcached.allow .* memcached.password_file'
+	expect_match "message" "$(cat "$WORK/output")" 'memcached.listen: expected loopback .* tcp.allow .* tcp.password_file'
 	echo nobody >"$WORK/users"
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set memcached.listen=10.9.9.9:11211 \
 		--set memcached.password_file="$WORK/users")" 1

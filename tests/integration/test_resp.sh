@@ -78,7 +78,7 @@ test_many_clients_with_large_values_wait_for_each_other() {
 test_options_decide_who_may_do_what() {
 	net_create a
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set resp.listen=0.0.0.0)" 2
-	expect_match "message" "$(cat "$WORK/output")" 'resp.listen: expected loopback .* memcached.allow'
+	expect_match "message" "$(cat "$WORK/output")" 'resp.listen: expected loopback .* tcp.allow'
 	expect_equal "exit code" "$(code_of in_net a "$GODWITD" --check-config --set resp.listen=6379 --set memcached.listen=6379)" 2
 	ip -n "$(net_name a)" address add 10.9.0.1/24 dev lo
 	lone_node --set resp.listen=0.0.0.0 --set memcached.allow=10.9.0.0/24

@@ -386,8 +386,8 @@ static void what_has_no_equal_is_named(void)
 		"--memcached: -m: its value is missing\n",
 		"--memcached", "-Z", "-U", "11211", "-a", "rw", "-q", "\x1b", "-m");
 	REFUSED("--memcached: memcached.listen: expected loopback addresses or paths; any other "
-		"address needs memcached.allow (the networks of its clients), users.file or "
-		"memcached.password_file\n",
+		"address needs tcp.allow (the networks of its clients), users.file or "
+		"tcp.password_file\n",
 		"--memcached", "-l", "0.0.0.0");
 	REFUSED("/none: cannot read the file: No such file or directory\n", "--memcached-config",
 		"/none");
@@ -642,7 +642,7 @@ static void listeners_and_networks_take_ipv6(void)
 	resolve(&f, 1, "", WORDS("admin.listen=[::]:80"));
 	says(&f, "needs admin.token_file");
 	resolve(&f, 1, "", WORDS("memcached.listen=fd00::1"));
-	says(&f, "needs memcached.allow");
+	says(&f, "needs tcp.allow");
 	resolve(&f, 1, "",
 		WORDS("memcached.listen=127.0.0.1:1", "resp.listen=[::]:1",
 		      "memcached.allow=::/0"));

@@ -592,8 +592,24 @@ static void memcached_listens_where_it_is_safe(void)
 	refused("memcached:\n  listen: 10.0.0.1:11211\n",
 		"f:2: memcached.listen: expected loopback addresses or paths; any other address "
 		"needs "
-		"memcached.allow (the networks of its clients), users.file or "
-		"memcached.password_file\n");
+		"tcp.allow (the networks of its clients), users.file or "
+		"tcp.password_file\n");
+}
+
+static void a_shared_option_has_two_names(void)
+{
+	struct fixture f;
+	char *text;
+
+	fixture_load(&f, "memcached:\n  connections: 7\ntcp:\n  idle_ms: 5s\n");
+	CU_ASSERT(f.options.memcached_connections == 7 && f.options.memcached_idle_ms == 5000);
+	text = printed(&f.options);
+	CU_ASSERT(strstr(text, "connections: 7") < strstr(text, "\ntcp:"));
+	CU_ASSERT(strstr(text, "idle_ms: 5000") > strstr(text, "\ntcp:"));
+	free(text);
+	fixture_fini(&f);
+	refused("memcached.connections: 7\ntcp.connections: 8\n",
+		"f:2: tcp.connections: given twice, first in line 1\n");
 }
 
 int main(void)
@@ -619,6 +635,7 @@ int main(void)
 		UNIT_TEST(a_missing_file_is_named),
 		UNIT_TEST(the_command_line_sets_pairs),
 		UNIT_TEST(what_is_printed_reads_back_the_same),
+		UNIT_TEST(a_shared_option_has_two_names),
 		UNIT_TEST(memcached_listens_where_it_is_safe),
 		{ NULL, NULL },
 	};
