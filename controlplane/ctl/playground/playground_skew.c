@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A second of load, a look at what the nodes have measured, and so on. */
-#include "controlplane/ctl/playground_skew.h"
+#include "controlplane/ctl/playground/playground_skew.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -9,9 +9,9 @@
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/global_options.h"
 #include "controlplane/ctl/json_path.h"
-#include "controlplane/ctl/playground_node.h"
+#include "controlplane/ctl/playground/playground_node.h"
 #include "controlplane/util/printable.h"
-#include "controlplane/ctl/skewed_load.h"
+#include "controlplane/ctl/playground/skewed_load.h"
 
 #define RUN_S_MAX 120u
 /* The load is level when no node has more than this times the mean, for so many seconds in a row. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The godwitd process of one node of a playground: its options, its start, its log. */
-#ifndef CONTROLPLANE_CTL_PLAYGROUND_NODE_H
-#define CONTROLPLANE_CTL_PLAYGROUND_NODE_H
+#ifndef CONTROLPLANE_CTL_PLAYGROUND_PLAYGROUND_NODE_H
+#define CONTROLPLANE_CTL_PLAYGROUND_PLAYGROUND_NODE_H
 
-#include "controlplane/ctl/playground_site.h"
+#include "controlplane/ctl/playground/playground_site.h"
 
 #define PLAYGROUND_SETTING_COUNT_MAX 32u
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A round chooses partitions, fills them, orders their moves, and sends load until they have arrived. */
-#include "controlplane/ctl/playground_move.h"
+#include "controlplane/ctl/playground/playground_move.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -8,8 +8,8 @@
 
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/json_path.h"
-#include "controlplane/ctl/playground_site.h"
-#include "controlplane/ctl/skewed_load.h"
+#include "controlplane/ctl/playground/playground_site.h"
+#include "controlplane/ctl/playground/skewed_load.h"
 #include "controlplane/util/printable.h"
 #include "dataplane/wire/wire_partition.h"
 

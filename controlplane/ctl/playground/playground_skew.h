@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Shows how a playground levels a skewed load. */
-#ifndef CONTROLPLANE_CTL_PLAYGROUND_SKEW_H
-#define CONTROLPLANE_CTL_PLAYGROUND_SKEW_H
+#ifndef CONTROLPLANE_CTL_PLAYGROUND_PLAYGROUND_SKEW_H
+#define CONTROLPLANE_CTL_PLAYGROUND_PLAYGROUND_SKEW_H
 
 #include "controlplane/ctl/command.h"
 

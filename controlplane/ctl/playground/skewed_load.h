@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Reads and writes of which most go to the partitions of one node. Each value that is read is verified. */
-#ifndef CONTROLPLANE_CTL_SKEWED_LOAD_H
-#define CONTROLPLANE_CTL_SKEWED_LOAD_H
+#ifndef CONTROLPLANE_CTL_PLAYGROUND_SKEWED_LOAD_H
+#define CONTROLPLANE_CTL_PLAYGROUND_SKEWED_LOAD_H
 
 #include "controlplane/ctl/transfer.h"
 

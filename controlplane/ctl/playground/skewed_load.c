@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The keys take turns, so no key is hot, and each batch is as skewed as the whole. */
-#include "controlplane/ctl/skewed_load.h"
+#include "controlplane/ctl/playground/skewed_load.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What a playground takes of the host: loopback addresses, ports, its socket, and a folder. */
-#ifndef CONTROLPLANE_CTL_PLAYGROUND_SITE_H
-#define CONTROLPLANE_CTL_PLAYGROUND_SITE_H
+#ifndef CONTROLPLANE_CTL_PLAYGROUND_PLAYGROUND_SITE_H
+#define CONTROLPLANE_CTL_PLAYGROUND_PLAYGROUND_SITE_H
 
 #include <limits.h>
 #include <sys/types.h>

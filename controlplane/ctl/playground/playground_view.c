@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Lines that begin with four blanks are commands, which work when they are pasted in their order. */
-#include "controlplane/ctl/playground_view.h"
+#include "controlplane/ctl/playground/playground_view.h"
 
 #include "controlplane/ctl/table.h"
 

@@ -2,9 +2,9 @@
 /* godwitctl playground, and the commands that change a playground that runs. */
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/data_client.h"
-#include "controlplane/ctl/playground.h"
-#include "controlplane/ctl/playground_move.h"
-#include "controlplane/ctl/playground_skew.h"
+#include "controlplane/ctl/playground/playground.h"
+#include "controlplane/ctl/playground/playground_move.h"
+#include "controlplane/ctl/playground/playground_skew.h"
 #include "controlplane/util/printable.h"
 
 #define NODE_COUNT_DEFAULT 3u

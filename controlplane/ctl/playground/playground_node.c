@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* All options are on the command line, so that `ps` shows how such a node is made. */
-#include "controlplane/ctl/playground_node.h"
+#include "controlplane/ctl/playground/playground_node.h"
 
 #include <fcntl.h>
 #include <signal.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* One loop over signals and requests. It asks the nodes only while it waits for one of them. */
-#include "controlplane/ctl/playground.h"
+#include "controlplane/ctl/playground/playground.h"
 
 #include <poll.h>
 #include <signal.h>
@@ -11,7 +11,7 @@
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/cluster_view.h"
 #include "controlplane/ctl/json_path.h"
-#include "controlplane/ctl/playground_view.h"
+#include "controlplane/ctl/playground/playground_view.h"
 #include "controlplane/ctl/secure_files.h"
 
 #define LOOK_MS 100

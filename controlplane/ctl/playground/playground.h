@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A cluster on loopback addresses, whose nodes are children of this process. */
-#ifndef CONTROLPLANE_CTL_PLAYGROUND_H
-#define CONTROLPLANE_CTL_PLAYGROUND_H
+#ifndef CONTROLPLANE_CTL_PLAYGROUND_PLAYGROUND_H
+#define CONTROLPLANE_CTL_PLAYGROUND_PLAYGROUND_H
 
-#include "controlplane/ctl/playground_node.h"
+#include "controlplane/ctl/playground/playground_node.h"
 
 /* For a node to join, and for the first nodes to share the partitions. */
 #define PLAYGROUND_START_S_MAX 60u

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Moves partitions of a playground so slowly that people can watch them. */
-#ifndef CONTROLPLANE_CTL_PLAYGROUND_MOVE_H
-#define CONTROLPLANE_CTL_PLAYGROUND_MOVE_H
+#ifndef CONTROLPLANE_CTL_PLAYGROUND_PLAYGROUND_MOVE_H
+#define CONTROLPLANE_CTL_PLAYGROUND_PLAYGROUND_MOVE_H
 
 #include "controlplane/ctl/command.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The socket is taken first: who has it has the addresses of that number, so two playgrounds that start at once do not collide. */
-#include "controlplane/ctl/playground_site.h"
+#include "controlplane/ctl/playground/playground_site.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
