@@ -8,8 +8,9 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
+
+#include "controlplane/ctl/command.h"
 
 #define ADDRESS_COUNT_MAX 64
 
@@ -66,17 +67,9 @@ static const struct addrinfo *race_look(struct race *race)
 	return NULL;
 }
 
-static int64_t now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 static const struct addrinfo *first_to_answer(const struct addrinfo *found, uint32_t timeout_ms)
 {
-	int64_t end_ms = now_ms() + timeout_ms, left_ms = timeout_ms;
+	int64_t end_ms = (int64_t)command_steady_ms() + timeout_ms, left_ms = timeout_ms;
 	const struct addrinfo *winner = NULL;
 	struct race race;
 
@@ -84,7 +77,7 @@ static const struct addrinfo *first_to_answer(const struct addrinfo *found, uint
 	while (!winner && race.left && left_ms > 0) {
 		if (poll(race.fds, race.count, left_ms < 1000 ? (int)left_ms : 1000) > 0)
 			winner = race_look(&race);
-		left_ms = end_ms - now_ms();
+		left_ms = end_ms - (int64_t)command_steady_ms();
 	}
 	for (nfds_t i = 0; i < race.count; i++)
 		if (race.fds[i].fd >= 0)

@@ -37,6 +37,7 @@ enum ctl_origin {
  * environment.
  */
 struct ctl {
+	const struct command *command; /* the one that runs; dispatch() sets it */
 	const char *server;     /* data address of a node, "HOST[:PORT]": item commands */
 	const char *admin;      /* HTTP address of a node, "HOST:PORT": node and cluster commands */
 	const char *token_file; /* its first line is sent as the bearer token; NULL = none */
@@ -81,7 +82,7 @@ struct command {
 	enum command_effect effect;
 };
 
-/* Each file of commands exports one table, terminated by a NULL name; commands.c lists the tables.
+/* Each file of commands exports one table, terminated by a NULL name; command_list.c lists the tables.
  */
 extern const struct command commands_playground[];
 extern const struct command commands_items[];
@@ -97,31 +98,12 @@ extern const struct command commands_cluster[];
 extern const struct command commands_migrations[];
 extern const struct command commands_secure[];
 
-/* All tables, terminated by NULL. */
-extern const struct command *const command_tables[];
-
-/* The command that argv[0] (and argv[1]) name; '*words' = how many of them. NULL when there is
- * none.
- */
-const struct command *command_find(int argc, char **argv, int *words);
-
-/* Whether commands of two words begin with 'word', as those of "cluster" do. */
-bool command_is_group(const char *word);
-
 /* Where help begins to explain a command or an option. */
 #define COMMAND_HELP_COLUMN 30u
 
-/* The list of commands under their headings; only those of 'group', without headings, unless it is NULL. */
-void command_print_all(FILE *out, const char *group);
-
-/* Usage and details of one command. */
-void command_print(FILE *out, const struct command *command);
-
-/* Prints what is wrong with the arguments and the command's usage to ctl->err; returns CTL_USAGE.
- * 'name' is a command of the table.
- */
-enum ctl_exit command_usage(struct ctl *ctl, const char *name, const char *format, ...)
-	__attribute__((format(printf, 3, 4)));
+/* Prints what is wrong with the arguments and the usage of ctl->command to ctl->err; returns CTL_USAGE. */
+enum ctl_exit command_usage(struct ctl *ctl, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
 
 /* Takes 'word' out of argv[1..], which becomes shorter; whether it was there. */
 bool command_take_word(int *argc, char **argv, const char *word);

@@ -39,14 +39,13 @@ static void link_close(struct link *link)
 	transfer_close(link->transfer);
 }
 
-static enum ctl_exit expect_file(struct ctl *ctl, const char *command, int argc, char **argv)
+static enum ctl_exit expect_file(struct ctl *ctl, int argc, char **argv)
 {
 	for (int i = 1; i < argc; i++) {
 		if (i > 1 || (argv[i][0] == '-' && argv[i][1]))
-			return command_usage(ctl, command, "unexpected argument '%s'", argv[i]);
+			return command_usage(ctl, "unexpected argument '%s'", argv[i]);
 	}
-	return argc == 2 && argv[1][0] ? CTL_OK
-				       : command_usage(ctl, command, "expected a file, or -");
+	return argc == 2 && argv[1][0] ? CTL_OK : command_usage(ctl, "expected a file, or -");
 }
 
 static void print_complete(const struct ctl *ctl, const struct backup *backup, FILE *out)
@@ -115,13 +114,13 @@ static enum ctl_exit back_up_to(struct ctl *ctl, struct link *link, const char *
 
 static enum ctl_exit run_backup(struct ctl *ctl, int argc, char **argv)
 {
-	enum ctl_exit code = expect_file(ctl, "backup", argc, argv);
+	enum ctl_exit code = expect_file(ctl, argc, argv);
 	struct link link;
 
 	if (code != CTL_OK)
 		return code;
 	if (strcmp(argv[1], "-") == 0 && !ctl->is_redirected)
-		return command_usage(ctl, "backup",
+		return command_usage(ctl,
 				     "standard output is a terminal: redirect it, and run kubectl "
 				     "exec or podman exec without -t");
 	/* With these ignored, a write that fails is reported. */
@@ -137,10 +136,9 @@ static enum ctl_exit run_backup(struct ctl *ctl, int argc, char **argv)
 /* ---- check ---- */
 
 /* On CTL_OK the caller closes '*fd'. */
-static enum ctl_exit open_input(struct ctl *ctl, const char *command, int argc, char **argv,
-				int *fd)
+static enum ctl_exit open_input(struct ctl *ctl, int argc, char **argv, int *fd)
 {
-	enum ctl_exit code = expect_file(ctl, command, argc, argv);
+	enum ctl_exit code = expect_file(ctl, argc, argv);
 
 	if (code != CTL_OK)
 		return code;
@@ -180,7 +178,7 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 {
 	struct backup backup = { 0 };
 	int fd = -1;
-	enum ctl_exit code = open_input(ctl, "backup check", argc, argv, &fd);
+	enum ctl_exit code = open_input(ctl, argc, argv, &fd);
 
 	if (code != CTL_OK)
 		return code;
@@ -257,7 +255,7 @@ static enum ctl_exit run_restore(struct ctl *ctl, int argc, char **argv)
 {
 	bool overwrites = command_take_word(&argc, argv, "--overwrite");
 	int fd = -1;
-	enum ctl_exit code = open_input(ctl, "restore", argc, argv, &fd);
+	enum ctl_exit code = open_input(ctl, argc, argv, &fd);
 
 	if (code != CTL_OK)
 		return code;

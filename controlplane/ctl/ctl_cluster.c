@@ -19,16 +19,16 @@
 /* A node that leaves runs for longer than this after it has given its last partition away. */
 #define LEAVE_LINGER_MS 450
 
-static enum ctl_exit no_arguments(struct ctl *ctl, const char *name, int argc, char **argv)
+static enum ctl_exit no_arguments(struct ctl *ctl, int argc, char **argv)
 {
-	return argc == 1 ? CTL_OK : command_usage(ctl, name, "unexpected argument '%s'", argv[1]);
+	return argc == 1 ? CTL_OK : command_usage(ctl, "unexpected argument '%s'", argv[1]);
 }
 
 /* ---- looking ---- */
 
 static enum ctl_exit run_status(struct ctl *ctl, int argc, char **argv)
 {
-	enum ctl_exit code = no_arguments(ctl, "cluster status", argc, argv);
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
 	json_t *cluster;
 
 	if (code == CTL_OK)
@@ -150,7 +150,7 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	bool is_loss_accepted = command_take_word(&argc, argv, "--accept-data-loss");
 	bool is_mix_accepted = command_take_word(&argc, argv, "--accept-mixed-settings");
 	bool is_strict = command_take_word(&argc, argv, "--strict");
-	enum ctl_exit code = no_arguments(ctl, "cluster check", argc, argv);
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
 	/* Scripts compare the whole output with "all is well". */
 	bool is_detailed = ctl->is_wide || paragraph_terminal_width(ctl->out) != 0;
 	json_t *cluster, *problems;
@@ -207,7 +207,7 @@ static void refresh_load(struct ctl *ctl, const json_t *nodes)
 
 static enum ctl_exit run_nodes(struct ctl *ctl, int argc, char **argv)
 {
-	enum ctl_exit code = no_arguments(ctl, "nodes", argc, argv);
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
 	json_t *nodes;
 
 	if (code == CTL_OK)
@@ -284,7 +284,7 @@ static enum ctl_exit run_partitions(struct ctl *ctl, int argc, char **argv)
 	json_t *partitions;
 
 	if (argc != 1 && !owner)
-		return command_usage(ctl, "partitions", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	code = admin_get(ctl, "/v1/partitions", &partitions);
 	if (code != CTL_OK)
 		return code;
@@ -303,7 +303,7 @@ static enum ctl_exit run_partitions(struct ctl *ctl, int argc, char **argv)
 
 static enum ctl_exit run_key(struct ctl *ctl, int argc, char **argv)
 {
-	enum ctl_exit code = no_arguments(ctl, "cluster key", argc, argv);
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
 	char key[CLUSTER_KEY_TEXT_SIZE];
 
 	if (code != CTL_OK)
@@ -316,7 +316,7 @@ static enum ctl_exit run_key(struct ctl *ctl, int argc, char **argv)
 
 static enum ctl_exit run_create(struct ctl *ctl, int argc, char **argv)
 {
-	enum ctl_exit code = no_arguments(ctl, "cluster create", argc, argv);
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
 
 	if (code == CTL_OK)
 		code = admin_order(ctl, "/v1/cluster/create", json_object());
@@ -378,7 +378,7 @@ static enum ctl_exit run_join(struct ctl *ctl, int argc, char **argv)
 
 	if (argc < 2) {
 		json_decref(seeds);
-		return command_usage(ctl, "cluster join", "expected the bus address of a member");
+		return command_usage(ctl, "expected the bus address of a member");
 	}
 	for (int i = 1; i < argc; i++)
 		json_array_append_new(seeds, json_string(argv[i]));
@@ -447,7 +447,7 @@ static enum ctl_exit run_leave(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc > 1 && is_waiting && !is_cancel)
-		return command_usage(ctl, "cluster leave", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	code = admin_order(ctl, "/v1/cluster/leave", json_pack("{sb}", "cancel", is_cancel));
 	return code == CTL_OK && is_waiting && !is_cancel ? wait_for_leave(ctl) : code;
 }
@@ -458,7 +458,7 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc != 2)
-		return command_usage(ctl, "cluster remove", "expected the name of a dead node");
+		return command_usage(ctl, "expected the name of a dead node");
 	code = admin_order(ctl, "/v1/cluster/remove",
 			   is_off ? json_pack("{ss sb}", "node", argv[1], "is_off", true)
 				  : json_pack("{ss}", "node", argv[1]));
@@ -470,21 +470,21 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 static enum ctl_exit run_copies(struct ctl *ctl, int argc, char **argv)
 {
 	if (argc != 2 || strlen(argv[1]) != 1 || !strchr("123", argv[1][0]))
-		return command_usage(ctl, "cluster copies", "expected 1, 2 or 3");
+		return command_usage(ctl, "expected 1, 2 or 3");
 	return admin_order(ctl, "/v1/cluster/copies",
 			   json_pack("{si}", "copies", argv[1][0] - '0'));
 }
 
 static enum ctl_exit run_accept_loss(struct ctl *ctl, int argc, char **argv)
 {
-	enum ctl_exit code = no_arguments(ctl, "cluster accept-loss", argc, argv);
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
 
 	return code == CTL_OK ? admin_order(ctl, "/v1/cluster/accept-loss", json_object()) : code;
 }
 
 static enum ctl_exit run_reload_keys(struct ctl *ctl, int argc, char **argv)
 {
-	enum ctl_exit code = no_arguments(ctl, "cluster reload-keys", argc, argv);
+	enum ctl_exit code = no_arguments(ctl, argc, argv);
 
 	return code == CTL_OK ? admin_order(ctl, "/v1/cluster/reload-keys", json_object()) : code;
 }
@@ -530,13 +530,12 @@ static enum ctl_exit run_claim(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (!request)
-		return command_usage(ctl, "partition claim",
+		return command_usage(ctl,
 				     "expected a partition's number, or --of and a node's name");
 	if (!is_accepted) {
 		json_decref(request);
-		return command_usage(ctl, "partition claim",
-				     "this gives up the data of the dead owner: add "
-				     "--accept-data-loss if you accept that");
+		return command_usage(ctl, "this gives up the data of the dead owner: add "
+					  "--accept-data-loss if you accept that");
 	}
 	code = admin_post(ctl, "/v1/partitions/claim", request, &reply);
 	json_decref(request);

@@ -311,7 +311,7 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (from && !command_read_partition(from, &partition))
-		return command_usage(ctl, "export", "--from-partition %s: expected a number", from);
+		return command_usage(ctl, "--from-partition %s: expected a number", from);
 	code = key_listing_open(&listing, ctl, argc, argv, KEY_LISTING_PACKED);
 	if (from)
 		key_listing_start_at(&listing, (uint32_t)partition);

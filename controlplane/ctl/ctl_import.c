@@ -321,12 +321,10 @@ static enum ctl_exit run_import(struct ctl *ctl, int argc, char **argv)
 	int64_t line = 1;
 
 	if (from && (!item_number_read(from, &line) || line < 1))
-		return command_usage(ctl, "import", "--from-line %s: expected a number from 1",
-				     from);
+		return command_usage(ctl, "--from-line %s: expected a number from 1", from);
 	if (argc > 1)
-		return command_usage(ctl, "import",
-				     "unexpected argument '%s': items come from standard input",
-				     argv[1]);
+		return command_usage(
+			ctl, "unexpected argument '%s': items come from standard input", argv[1]);
 	transfer = transfer_open(ctl, &code);
 	if (!transfer)
 		return code;

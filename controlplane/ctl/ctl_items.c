@@ -103,22 +103,19 @@ static enum ctl_exit fill_operation(struct ctl *ctl, const struct item_command *
 		operation->delta = arguments->client_flags;
 	}
 	if (operation->key_size == 0 || operation->key_size > GODWIT_KEY_SIZE_MAX)
-		return command_usage(ctl, command->name, "a key has 1 to %d bytes, not %zu",
-				     GODWIT_KEY_SIZE_MAX, operation->key_size);
+		return command_usage(ctl, "a key has 1 to %d bytes, not %zu", GODWIT_KEY_SIZE_MAX,
+				     operation->key_size);
 	if (command->version_at > 0 &&
 	    !item_version_read(words[command->version_at], &operation->version))
-		return command_usage(ctl, command->name, "'%s' is not a version",
-				     words[command->version_at]);
+		return command_usage(ctl, "'%s' is not a version", words[command->version_at]);
 	if (command->delta_at > 0 && words[command->delta_at] &&
 	    !item_number_read(words[command->delta_at], &operation->delta))
-		return command_usage(ctl, command->name, "'%s' is not a number",
-				     words[command->delta_at]);
+		return command_usage(ctl, "'%s' is not a number", words[command->delta_at]);
 	if (command->ttl_at > 0 && !item_ttl_read(words[command->ttl_at], &arguments->ttl_ms))
-		return command_usage(ctl, command->name, "%s: expected " ITEM_TTL_TEXT,
-				     words[command->ttl_at]);
+		return command_usage(ctl, "%s: expected " ITEM_TTL_TEXT, words[command->ttl_at]);
 	if (arguments->ttl_ms && operation->opcode == GODWIT_OP_INCREMENT &&
 	    !operation->has_initial)
-		return command_usage(ctl, command->name,
+		return command_usage(ctl,
 				     "--ttl needs --initial: an existing item keeps its expiry");
 	return command->value_at > 0 ? set_value(ctl, words[command->value_at], operation, input)
 				     : CTL_OK;
@@ -178,18 +175,17 @@ static bool is_value_in_file(const struct item_command *command,
 }
 
 /* Names the first word that is missing, as the command's usage does. */
-static enum ctl_exit fail_for_missing(struct ctl *ctl, char **argv, uint32_t word_count)
+static enum ctl_exit fail_for_missing(struct ctl *ctl, uint32_t word_count)
 {
-	int words;
-	const char *name = command_find(1, argv, &words)->arguments;
+	const char *name = ctl->command->arguments;
 	int size;
 
 	for (uint32_t i = 0; i < word_count; i++)
 		name += strcspn(name, " ") + 1;
 	size = (int)strcspn(name, " ");
 	if (strncmp(name, "VALUE", (size_t)size) != 0)
-		return command_usage(ctl, argv[0], "%.*s is missing", size, name);
-	return command_usage(ctl, argv[0],
+		return command_usage(ctl, "%.*s is missing", size, name);
+	return command_usage(ctl,
 			     "VALUE is missing: '-' reads it from standard input; put a value that "
 			     "looks like an option after '--'");
 }
@@ -207,9 +203,9 @@ static enum ctl_exit run_item(struct ctl *ctl, int argc, char **argv)
 	if (is_value_in_file(command, &arguments))
 		arguments.words[arguments.word_count++] = "-";
 	if (arguments.word_count < command->word_min)
-		return fail_for_missing(ctl, argv, arguments.word_count);
+		return fail_for_missing(ctl, arguments.word_count);
 	if (arguments.word_count > command->word_max)
-		return command_usage(ctl, argv[0], "unexpected argument '%s'",
+		return command_usage(ctl, "unexpected argument '%s'",
 				     arguments.words[command->word_max]);
 	code = fill_operation(ctl, command, &arguments, &operation, &input);
 	if (code == CTL_OK)
@@ -226,11 +222,10 @@ static enum ctl_exit run_flush(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc > 2)
-		return command_usage(ctl, argv[0], "unexpected argument '%s'", argv[2]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[2]);
 	if (argc == 2 && (duration_parse(argv[1], &delay_ms) != 0 || delay_ms == 0))
 		return command_usage(
-			ctl, argv[0],
-			"%s: expected a time such as 10s or 5m, at most " DURATION_MAX_TEXT,
+			ctl, "%s: expected a time such as 10s or 5m, at most " DURATION_MAX_TEXT,
 			argv[1]);
 	code = data_client_open_cluster(ctl, &client);
 	if (code != CTL_OK)
@@ -261,7 +256,7 @@ static enum ctl_exit run_ping(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc != 1)
-		return command_usage(ctl, argv[0], "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	code = data_client_open(ctl, true, &client);
 	if (code != CTL_OK)
 		return code;
@@ -280,7 +275,7 @@ static enum ctl_exit run_info(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc != 1)
-		return command_usage(ctl, argv[0], "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	code = data_client_open(ctl, false, &client);
 	if (code != CTL_OK)
 		return code;

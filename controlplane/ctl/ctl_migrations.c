@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdbool.h>
 #include <string.h>
-#include <time.h>
 
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/command.h"
@@ -19,15 +18,6 @@
 #define IDLE_LOOKS_MAX 100
 #define MAP_LOOKS_MAX 15
 
-/* Milliseconds of a clock that never jumps. */
-static uint64_t now_ms(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_MONOTONIC, &time);
-	return (uint64_t)time.tv_sec * 1000 + (uint64_t)time.tv_nsec / 1000000;
-}
-
 /* ---- migrations ---- */
 
 static enum ctl_exit run_migrations(struct ctl *ctl, int argc, char **argv)
@@ -36,7 +26,7 @@ static enum ctl_exit run_migrations(struct ctl *ctl, int argc, char **argv)
 	json_t *list;
 
 	if (argc != 1)
-		return command_usage(ctl, "migrations", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	code = admin_get(ctl, "/v1/migrations", &list);
 	if (code != CTL_OK)
 		return code;
@@ -77,7 +67,7 @@ static bool look(struct ctl *ctl, struct wait *wait, const json_t *list, enum ct
 	const json_t *job =
 		migration_view_find(json_value_at(list, "jobs"), partition, wait->to, UINT64_MAX);
 	const json_t *past = migration_view_find(json_value_at(list, "past"), partition, wait->to,
-						 now_ms() - wait->since_ms);
+						 command_steady_ms() - wait->since_ms);
 
 	if (job) {
 		wait->blind_looks = 0;
@@ -139,12 +129,11 @@ static enum ctl_exit begin_migration(struct ctl *ctl, const struct wait *wait, b
 static enum ctl_exit run_migrate(struct ctl *ctl, int argc, char **argv)
 {
 	bool is_waiting = !command_take_word(&argc, argv, "--no-wait");
-	struct wait wait = { .since_ms = now_ms() };
+	struct wait wait = { .since_ms = command_steady_ms() };
 	enum ctl_exit code;
 
 	if (argc != 3 || !command_read_partition(argv[1], &wait.partition))
-		return command_usage(ctl, "migrate",
-				     "expected a partition's number and a node's name");
+		return command_usage(ctl, "expected a partition's number and a node's name");
 	wait.to = argv[2];
 	code = begin_migration(ctl, &wait, is_waiting);
 	return code == CTL_OK && is_waiting ? wait_for_migration(ctl, &wait) : code;
@@ -160,7 +149,7 @@ static enum ctl_exit run_cancel(struct ctl *ctl, int argc, char **argv)
 	json_t *reply;
 
 	if (argc != 2 || !command_read_partition(argv[1], &partition))
-		return command_usage(ctl, "cancel", "expected a partition's number");
+		return command_usage(ctl, "expected a partition's number");
 	snprintf(path, sizeof(path), "/v1/migrations/%" JSON_INTEGER_FORMAT, partition);
 	code = admin_delete(ctl, path, &reply);
 	if (code != CTL_OK)
@@ -184,7 +173,7 @@ static enum ctl_exit run_rate(struct ctl *ctl, int argc, char **argv)
 	json_t *reply;
 
 	if (!request)
-		return command_usage(ctl, "migrations rate", "expected a size, or none");
+		return command_usage(ctl, "expected a size, or none");
 	code = admin_post(ctl, "/v1/migrations/rate", request, &reply);
 	json_decref(request);
 	if (code != CTL_OK)
@@ -337,9 +326,9 @@ static enum ctl_exit run_rebalance(struct ctl *ctl, int argc, char **argv)
 	const json_t *moves;
 
 	if (argc != 1)
-		return command_usage(ctl, "rebalance", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	if (by && !is_by_load && strcmp(by, "count") != 0)
-		return command_usage(ctl, "rebalance", "--by %s: expected count or load", by);
+		return command_usage(ctl, "--by %s: expected count or load", by);
 	/* Older releases refuse the field "by". */
 	request = json_pack("{sb ss*}", "dry_run", is_dry, "by", is_by_load ? by : NULL);
 	code = admin_post(ctl, "/v1/rebalance", request, &reply);

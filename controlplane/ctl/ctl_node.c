@@ -14,7 +14,7 @@ static enum ctl_exit run_status(struct ctl *ctl, int argc, char **argv)
 	json_t *status;
 
 	if (argc != 1)
-		return command_usage(ctl, "status", "unexpected argument '%s'", argv[argc - 1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[argc - 1]);
 	code = admin_get(ctl, "/v1/status", &status);
 	if (code != CTL_OK)
 		return code;
@@ -40,7 +40,7 @@ static enum ctl_exit run_health(struct ctl *ctl, int argc, char **argv)
 		yes = "ready";
 	}
 	if (argc > 1)
-		return command_usage(ctl, "health", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	code = admin_probe(ctl, path, &answer);
 	if (code != CTL_OK)
 		return code;
@@ -59,7 +59,7 @@ static enum ctl_exit run_counters(struct ctl *ctl, int argc, char **argv)
 	json_t *counters;
 
 	if (argc > 1 + all)
-		return command_usage(ctl, "counters", "unexpected argument '%s'", argv[argc - 1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[argc - 1]);
 	code = admin_get(ctl, "/v1/counters", &counters);
 	if (code != CTL_OK)
 		return code;
@@ -79,7 +79,7 @@ static enum ctl_exit run_memory(struct ctl *ctl, int argc, char **argv)
 	int result;
 
 	if (argc > 1)
-		return command_usage(ctl, "memory", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	code = admin_get(ctl, "/v1/memory", &memory);
 	if (code != CTL_OK)
 		return code;

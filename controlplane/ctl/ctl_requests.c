@@ -52,7 +52,7 @@ static enum ctl_exit run_latency(struct ctl *ctl, int argc, char **argv)
 	bool is_total = command_take_word(&argc, argv, "--total");
 
 	if (argc > 1)
-		return command_usage(ctl, "latency", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	return show(ctl, "/v1/latency", is_total ? view_total : view_recent);
 }
 
@@ -83,11 +83,10 @@ static enum ctl_exit run_slow(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc > 1)
-		return command_usage(ctl, "slow", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	if (limit && !read_limit(limit, &limit_us))
-		return command_usage(ctl, "slow",
-				     "--limit: expected a time like 500us, 10ms or 1s, not '%s'",
-				     limit);
+		return command_usage(
+			ctl, "--limit: expected a time like 500us, 10ms or 1s, not '%s'", limit);
 	if (!limit && !clears)
 		return show(ctl, "/v1/slow", request_view_slow);
 	order = json_pack("{sb}", "clear", clears);
@@ -115,7 +114,7 @@ static enum ctl_exit run_hot(struct ctl *ctl, int argc, char **argv)
 	bool all = command_take_word(&argc, argv, "--all");
 
 	if (argc > 1)
-		return command_usage(ctl, "hot", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	return show(ctl, "/v1/hot", all ? view_all : view_some);
 }
 
@@ -136,7 +135,7 @@ static enum ctl_exit run_clients(struct ctl *ctl, int argc, char **argv)
 	bool by_memory = command_take_word(&argc, argv, "--memory");
 
 	if (argc > 1)
-		return command_usage(ctl, "clients", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	return show(ctl, "/v1/clients", by_memory ? view_largest : view_busiest);
 }
 

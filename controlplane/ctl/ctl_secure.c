@@ -26,12 +26,11 @@ static bool is_host(const char *text)
 			  HOST_SIZE_MAX);
 }
 
-static enum ctl_exit check_name(struct ctl *ctl, const char *command, const char *name)
+static enum ctl_exit check_name(struct ctl *ctl, const char *name)
 {
 	if (is_made_of(name, LETTERS_AND_DIGITS "-_.@", USER_NAME_SIZE_MAX))
 		return CTL_OK;
-	return command_usage(ctl, command,
-			     "'%s': expected a name of at most %u letters, digits and - _ . @",
+	return command_usage(ctl, "'%s': expected a name of at most %u letters, digits and - _ . @",
 			     name, USER_NAME_SIZE_MAX);
 }
 
@@ -40,13 +39,13 @@ static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc < 3 || argv[1][0] == '-')
-		return command_usage(ctl, "secure init",
+		return command_usage(ctl,
 				     "expected a folder, and the names or addresses of the nodes");
 	for (int i = 2; i < argc; i++) {
 		if (!is_host(argv[i]))
 			return command_usage(
-				ctl, "secure init",
-				"'%s': expected a host's name or address, without a port", argv[i]);
+				ctl, "'%s': expected a host's name or address, without a port",
+				argv[i]);
 	}
 	code = secure_files_init(ctl, argv[1], (const char *const *)argv + 2, (uint32_t)argc - 2);
 	if (code != CTL_OK)
@@ -84,8 +83,8 @@ static enum ctl_exit run_client(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc != 3)
-		return command_usage(ctl, "secure client", "expected a folder and a name");
-	code = check_name(ctl, "secure client", argv[2]);
+		return command_usage(ctl, "expected a folder and a name");
+	code = check_name(ctl, argv[2]);
 	if (code == CTL_OK)
 		code = secure_files_certify(ctl, argv[1], argv[2]);
 	if (code == CTL_OK)
@@ -116,18 +115,18 @@ static char *make_line(int argc, char **argv, const char *proof, const char *alt
 static enum ctl_exit check_user(struct ctl *ctl, int argc, char **argv, bool has_all_keys)
 {
 	if (argc < 4)
-		return command_usage(ctl, "user add", "expected a file, a name and a right");
+		return command_usage(ctl, "expected a file, a name and a right");
 	if (has_all_keys && argc > 4)
-		return command_usage(ctl, "user add", "a user with all keys takes no prefix");
+		return command_usage(ctl, "a user with all keys takes no prefix");
 	for (int i = 3; i < argc; i++) {
 		if (!argv[i][0] || argv[i][0] == '-' || strpbrk(argv[i], " \t\r\n"))
 			return command_usage(
-				ctl, "user add",
+				ctl,
 				"unexpected argument '%s'; in a prefix, write a blank as "
 				"%%20 and a leading - as %%2D",
 				argv[i]);
 	}
-	return check_name(ctl, "user add", argv[2]);
+	return check_name(ctl, argv[2]);
 }
 
 static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
@@ -141,8 +140,7 @@ static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
 	char *line;
 
 	if (code == CTL_OK && name && (!name[0] || name[0] == '-' || strpbrk(name, " \t\r\n")))
-		code = command_usage(ctl, "user add",
-				     "--alternative-name takes a URI or a DNS name");
+		code = command_usage(ctl, "--alternative-name takes a URI or a DNS name");
 	if (code == CTL_OK && !has_certificate)
 		code = secure_secret_make(ctl, &secret);
 	if (code != CTL_OK)
@@ -162,7 +160,7 @@ static enum ctl_exit run_add(struct ctl *ctl, int argc, char **argv)
 static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 {
 	if (argc != 3)
-		return command_usage(ctl, "user remove", "expected a file and a name");
+		return command_usage(ctl, "expected a file and a name");
 	return secure_files_remove_user(ctl, argv[1], argv[2]);
 }
 

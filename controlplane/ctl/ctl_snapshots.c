@@ -76,7 +76,7 @@ static enum ctl_exit run_status(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc > 1)
-		return command_usage(ctl, "snapshot status", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	code = admin_get(ctl, PATH, &reply);
 	if (code == CTL_OK)
 		code = print_nodes(ctl, reply);
@@ -144,8 +144,7 @@ static enum ctl_exit run_save(struct ctl *ctl, int argc, char **argv)
 
 	if (argc > 1)
 		return command_usage(
-			ctl, "snapshot save",
-			"unexpected argument '%s': each node saves to its storage.snapshot",
+			ctl, "unexpected argument '%s': each node saves to its storage.snapshot",
 			argv[1]);
 	order = json_object();
 	code = admin_post(ctl, PATH, order, &reply);
@@ -230,7 +229,7 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	const char *flaw = NULL;
 
 	if (argc < 2)
-		return command_usage(ctl, "snapshot check", "expected one file, or several");
+		return command_usage(ctl, "expected one file, or several");
 	for (int i = 1; i < argc; i++) {
 		enum ctl_exit code = read_file(ctl, &salvage, argv[i]);
 
@@ -285,7 +284,7 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc != 2)
-		return command_usage(ctl, "snapshot export", "expected one file");
+		return command_usage(ctl, "expected one file");
 	progress_init(&printer.progress, ctl, "exported", true);
 	code = read_file(ctl, &salvage, argv[1]);
 	if (fflush(ctl->out) != 0)

@@ -87,7 +87,7 @@ static enum ctl_exit run_top(struct ctl *ctl, int argc, char **argv)
 	bool is_once = command_take_word(&argc, argv, "--once");
 
 	if (argc > 1)
-		return command_usage(ctl, "top", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	if (is_once || ctl->watch_ms || ctl->output == CTL_OUTPUT_JSON || !isatty(fileno(ctl->out)))
 		return show(ctl);
 	return run_live(ctl);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/command_list.h"
 #include "controlplane/ctl/data_client.h"
 #include "controlplane/ctl/global_options.h"
 #include "controlplane/ctl/suggestion.h"
@@ -125,6 +126,7 @@ static enum ctl_exit run_once(struct ctl *ctl, int argc, char **argv)
 	if (!command)
 		return fail_to_find(ctl, argc, argv);
 	global_options_follow_playground(ctl);
+	ctl->command = command;
 	code = command->run(ctl, argc - words + 1, argv + words - 1);
 	data_client_forget_login(ctl);
 	return code;

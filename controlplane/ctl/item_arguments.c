@@ -106,16 +106,15 @@ static enum ctl_exit read_option(struct ctl *ctl, int argc, char **argv, int *at
 	const char *value = equals ? equals + 1 : NULL;
 
 	if (!row)
-		return command_usage(ctl, argv[0], "%s has no option %s", argv[0], argv[*at]);
+		return command_usage(ctl, "%s has no option %s", argv[0], argv[*at]);
 	if (!row->argument && value)
-		return command_usage(ctl, argv[0], "%s takes no value", row->name);
+		return command_usage(ctl, "%s takes no value", row->name);
 	if (row->argument && !value && *at + 1 < argc)
 		value = argv[++*at];
 	if (row->argument && !value)
-		return command_usage(ctl, argv[0], "%s needs %s", row->name, row->argument);
+		return command_usage(ctl, "%s needs %s", row->name, row->argument);
 	if (!row->apply(arguments, value))
-		return command_usage(ctl, argv[0], "%s %s: expected %s", row->name, value,
-				     row->argument);
+		return command_usage(ctl, "%s %s: expected %s", row->name, value, row->argument);
 	return CTL_OK;
 }
 

@@ -70,10 +70,9 @@ enum ctl_exit key_listing_open(struct key_listing *listing, struct ctl *ctl, int
 {
 	*listing = (struct key_listing){ .ctl = ctl, .form = form };
 	if (argc > 2)
-		return command_usage(ctl, argv[0], "unexpected argument '%s'", argv[2]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[2]);
 	if (argc == 2 && strlen(argv[1]) > GODWIT_KEY_SIZE_MAX)
-		return command_usage(ctl, argv[0], "a key has at most %d bytes",
-				     GODWIT_KEY_SIZE_MAX);
+		return command_usage(ctl, "a key has at most %d bytes", GODWIT_KEY_SIZE_MAX);
 	listing->prefix = evhttp_uriencode(argc == 2 ? argv[1] : "", -1, 0);
 	if (!listing->prefix)
 		return command_fail(ctl, CTL_ERROR, "out of memory");

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controlplane/ctl/command.h"
+#include "controlplane/ctl/command_list.h"
 #include "controlplane/util/spelling.h"
 
 #define NAME_SIZE_MAX 24u

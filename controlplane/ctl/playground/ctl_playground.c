@@ -28,11 +28,10 @@ static enum ctl_exit take_settings(struct ctl *ctl, int *argc, char **argv,
 
 	while ((setting = command_take_option(argc, argv, "--set"))) {
 		if (playground_node_is_fixed(setting))
-			return command_usage(ctl, "playground",
-					     "--set %s: the playground sets this option itself",
-					     setting);
+			return command_usage(
+				ctl, "--set %s: the playground sets this option itself", setting);
 		if (plan->setting_count == PLAYGROUND_SETTING_COUNT_MAX)
-			return command_usage(ctl, "playground", "expected --set at most %u times",
+			return command_usage(ctl, "expected --set at most %u times",
 					     PLAYGROUND_SETTING_COUNT_MAX);
 		plan->settings[plan->setting_count++] = setting;
 	}
@@ -49,16 +48,15 @@ static enum ctl_exit run_playground(struct ctl *ctl, int argc, char **argv)
 	if (take_settings(ctl, &argc, argv, &plan) != CTL_OK)
 		return CTL_USAGE;
 	if (argc > 1)
-		return command_usage(ctl, "playground", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	if (nodes && !read_count(nodes, PLAYGROUND_NODE_COUNT_MAX, &plan.node_count))
-		return command_usage(ctl, "playground", "--nodes %s: expected 1 to %u", nodes,
+		return command_usage(ctl, "--nodes %s: expected 1 to %u", nodes,
 				     PLAYGROUND_NODE_COUNT_MAX);
 	plan.copies = plan.node_count < COPIES_DEFAULT ? plan.node_count : COPIES_DEFAULT;
 	if (copies && !read_count(copies, COPIES_MAX, &plan.copies))
-		return command_usage(ctl, "playground", "--copies %s: expected 1, 2 or 3", copies);
+		return command_usage(ctl, "--copies %s: expected 1, 2 or 3", copies);
 	if (plan.copies > plan.node_count)
-		return command_usage(ctl, "playground", "each copy needs a node: use --nodes %u",
-				     plan.copies);
+		return command_usage(ctl, "each copy needs a node: use --nodes %u", plan.copies);
 	return playground_run(ctl, &plan);
 }
 
@@ -96,11 +94,9 @@ static enum ctl_exit run_change(struct ctl *ctl, int argc, char **argv)
 	char text[32], answer[CLIENT_PLAYGROUND_MESSAGE_SIZE];
 	enum ctl_exit code;
 
-	if (argc > 2 || !(is_name || (argc == 1 && strcmp(argv[0], "add") == 0))) {
-		snprintf(text, sizeof(text), "playground %s", argv[0]);
-		return command_usage(ctl, text, "expected the name of a node, a to %c",
+	if (argc > 2 || !(is_name || (argc == 1 && strcmp(argv[0], "add") == 0)))
+		return command_usage(ctl, "expected the name of a node, a to %c",
 				     playground_node_name(PLAYGROUND_NODE_COUNT_MAX - 1));
-	}
 	snprintf(text, sizeof(text), "%s %s", argv[0], name);
 	code = send_request(ctl, text, answer);
 	if (code == CTL_OK)
@@ -129,7 +125,7 @@ static enum ctl_exit run_skew(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc > 2 || (argc == 2 && argv[1][0] == '-'))
-		return command_usage(ctl, "playground skew", "expected at most the name of a node");
+		return command_usage(ctl, "expected at most the name of a node");
 	code = aim_at_playground(&there, answer);
 	if (code == CTL_OK)
 		code = playground_skew(&there, argc == 2 ? argv[1] : NULL);
@@ -146,10 +142,9 @@ static enum ctl_exit run_move(struct ctl *ctl, int argc, char **argv)
 	enum ctl_exit code;
 
 	if (argc > 1)
-		return command_usage(ctl, "playground move", "unexpected argument '%s'", argv[1]);
+		return command_usage(ctl, "unexpected argument '%s'", argv[1]);
 	if (rounds && !read_count(rounds, ROUND_COUNT_MAX, &round_count))
-		return command_usage(ctl, "playground move", "--rounds %s: expected 1 to %u",
-				     rounds, ROUND_COUNT_MAX);
+		return command_usage(ctl, "--rounds %s: expected 1 to %u", rounds, ROUND_COUNT_MAX);
 	code = aim_at_playground(&there, answer);
 	if (code == CTL_OK)
 		code = playground_move(&there, round_count);

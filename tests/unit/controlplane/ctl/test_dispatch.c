@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* godwitctl as a whole: help, version, words that name nothing, watching, and answers of the admin address that are none. */
+#include "controlplane/ctl/command_list.h"
 #include "tests/unit/controlplane/ctl/fake_admin.h"
 #include "tests/unit/unit.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* godwitctl's command line: global options anywhere, commands by longest name. */
 #include "controlplane/ctl/admin_client.h"
-#include "controlplane/ctl/command.h"
+#include "controlplane/ctl/command_list.h"
 #include "controlplane/ctl/duration.h"
 #include "controlplane/ctl/global_options.h"
 #include "dataplane/client/client_default.h"

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/ctl/command_list.h"
 #include "tests/unit/unit.h"
 
 #define ALL_OPTIONS (ITEM_OPTION_TTL | ITEM_OPTION_RAW | ITEM_OPTION_INITIAL | ITEM_OPTION_VERSION)
@@ -17,7 +18,8 @@ static enum ctl_exit read_line(const char *line, unsigned int allowed)
 {
 	static char copy[256];
 	char *argv[16] = { (char *)"set" };
-	struct ctl ctl = { .out = stdout };
+	int words;
+	struct ctl ctl = { .command = command_find(1, argv, &words), .out = stdout };
 	enum ctl_exit code;
 	size_t size;
 	int argc = 1;

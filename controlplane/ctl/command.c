@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What every command uses to read its arguments, to wait, and to report. */
+#include "controlplane/ctl/command.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "controlplane/util/printable.h"
+
+static void print_line(struct ctl *ctl, const char *format, va_list arguments)
+{
+	fputs("godwitctl: ", ctl->err);
+	printable_vprint(ctl->err, format, arguments);
+	fputc('\n', ctl->err);
+}
+
+enum ctl_exit command_usage(struct ctl *ctl, const char *format, ...)
+{
+	const struct command *command = ctl->command;
+	va_list arguments;
+
+	va_start(arguments, format);
+	print_line(ctl, format, arguments);
+	va_end(arguments);
+	fprintf(ctl->err, "usage: godwitctl %s%s%s\n", command->name,
+		command->arguments[0] ? " " : "", command->arguments);
+	return CTL_USAGE;
+}
+
+enum ctl_exit command_fail(struct ctl *ctl, enum ctl_exit code, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	print_line(ctl, format, arguments);
+	va_end(arguments);
+	return code;
+}
+
+bool command_take_word(int *argc, char **argv, const char *word)
+{
+	for (int i = 1; i < *argc; i++) {
+		if (strcmp(argv[i], word) != 0)
+			continue;
+		memmove(argv + i, argv + i + 1, (size_t)(*argc - i) * sizeof(*argv));
+		--*argc;
+		return true;
+	}
+	return false;
+}
+
+const char *command_take_option(int *argc, char **argv, const char *option)
+{
+	size_t size = strlen(option);
+
+	for (int i = 1; i < *argc; i++) {
+		bool is_joined = strncmp(argv[i], option, size) == 0 && argv[i][size] == '=';
+		const char *value = is_joined ? argv[i] + size + 1 : argv[i + 1];
+		int words = is_joined ? 1 : 2;
+
+		if (!is_joined && (strcmp(argv[i], option) != 0 || i + 1 == *argc))
+			continue;
+		*argc -= words;
+		memmove(argv + i, argv + i + words, (size_t)(*argc - i + 1) * sizeof(*argv));
+		return value;
+	}
+	return NULL;
+}
+
+bool command_read_partition(const char *text, json_int_t *partition)
+{
+	char *end;
+
+	errno = 0;
+	*partition = strtoll(text, &end, 10);
+	return errno == 0 && text[0] >= '0' && text[0] <= '9' && *end == '\0';
+}
+
+void command_pause(struct ctl *ctl, uint32_t ms)
+{
+	const struct timespec time = { ms / 1000, (long)(ms % 1000) * 1000000 };
+
+	(void)ctl;
+	nanosleep(&time, NULL);
+}
+
+static uint64_t clock_ms(clockid_t clock)
+{
+	struct timespec now;
+
+	clock_gettime(clock, &now);
+	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+uint64_t command_unix_ms(void)
+{
+	return clock_ms(CLOCK_REALTIME);
+}
+
+uint64_t command_steady_ms(void)
+{
+	return clock_ms(CLOCK_MONOTONIC);
+}
+
+bool command_begin_progress(struct ctl *ctl)
+{
+	if (ctl->output != CTL_OUTPUT_TABLE || !isatty(fileno(ctl->out)))
+		return false;
+	fputs("\r\033[K", ctl->out);
+	return true;
+}
+
+enum ctl_exit command_print_json(struct ctl *ctl, const json_t *json)
+{
+	if (json_dumpf(json, ctl->out, JSON_INDENT(2)) != 0)
+		return command_fail(ctl, CTL_ERROR, "cannot write the output");
+	fputc('\n', ctl->out);
+	return CTL_OK;
+}
