@@ -3,6 +3,7 @@
 #include "controlplane/ctl/global_options.h"
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,9 +21,19 @@ struct global_option {
 	char letter;          /* 0 = none */
 	const char *argument; /* as help shows it; NULL = none */
 	const char *help;
-	bool (*apply)(struct ctl *ctl, const char *value); /* false = 'value' is not 'argument' */
+	/* An option with an argument stores it at this offset of struct ctl. One without sets the bool there. */
+	size_t offset;
+	bool may_be_empty;
+	/* An option that does more has this function instead. It returns false for a bad value. */
+	bool (*apply)(struct ctl *ctl, const char *value);
 	const char *accepted; /* for errors; NULL = 'argument' says it */
 };
+
+/* A row does not compile if its member has another type. */
+#define TEXT(member)                                                                               \
+	.offset = _Generic((struct ctl){ 0 }.member, const char * : offsetof(struct ctl, member))
+#define FLAG(member)                                                                               \
+	.offset = _Generic((struct ctl){ 0 }.member, bool : offsetof(struct ctl, member))
 
 static bool apply_server(struct ctl *ctl, const char *value)
 {
@@ -35,37 +46,6 @@ static bool apply_admin(struct ctl *ctl, const char *value)
 {
 	ctl->admin = value;
 	ctl->admin_origin = CTL_BY_OPTION;
-	return true;
-}
-
-static bool apply_token_file(struct ctl *ctl, const char *value)
-{
-	ctl->token_file = value;
-	return true;
-}
-
-static bool apply_ca_file(struct ctl *ctl, const char *value)
-{
-	ctl->ca_file = value;
-	return value[0] != '\0';
-}
-
-static bool apply_certificate_file(struct ctl *ctl, const char *value)
-{
-	ctl->certificate_file = value;
-	return value[0] != '\0';
-}
-
-static bool apply_key_file(struct ctl *ctl, const char *value)
-{
-	ctl->key_file = value;
-	return value[0] != '\0';
-}
-
-static bool apply_clear_data(struct ctl *ctl, const char *value)
-{
-	(void)value;
-	ctl->has_clear_data = true;
 	return true;
 }
 
@@ -83,13 +63,6 @@ static bool apply_timeout(struct ctl *ctl, const char *value)
 	return duration_parse(value, &ctl->timeout_ms) == 0 && ctl->timeout_ms > 0;
 }
 
-static bool apply_wide(struct ctl *ctl, const char *value)
-{
-	(void)value;
-	ctl->is_wide = true;
-	return true;
-}
-
 static bool apply_watch(struct ctl *ctl, const char *value)
 {
 	(void)value;
@@ -99,27 +72,27 @@ static bool apply_watch(struct ctl *ctl, const char *value)
 
 static const struct global_option options[] = {
 	{ "server", 's', "HOST[:PORT]",
-	  "data address of a node ($GODWIT_SERVER, or this host's node)", apply_server, NULL },
+	  "data address of a node ($GODWIT_SERVER, or this host's node)", .apply = apply_server },
 	{ "admin", 'a', "HOST:PORT", "admin address of a node (127.0.0.1:7780, $GODWIT_ADMIN)",
-	  apply_admin, NULL },
+	  .apply = apply_admin },
 	{ "token-file", 0, "FILE", "the admin token, or a user's secret ($GODWIT_TOKEN_FILE)",
-	  apply_token_file, NULL },
+	  TEXT(token_file), .may_be_empty = true },
 	{ "ca-file", 0, "FILE", "use HTTPS, and trust this authority ($GODWIT_CA_FILE)",
-	  apply_ca_file, NULL },
+	  TEXT(ca_file) },
 	{ "cert-file", 0, "FILE", "client certificate for HTTPS ($GODWIT_CERT_FILE)",
-	  apply_certificate_file, NULL },
-	{ "key-file", 0, "FILE", "its key, if that is apart ($GODWIT_KEY_FILE)", apply_key_file,
-	  NULL },
+	  TEXT(certificate_file) },
+	{ "key-file", 0, "FILE", "its key, if that is apart ($GODWIT_KEY_FILE)", TEXT(key_file) },
 	{ "clear-data", 0, NULL, "with HTTPS, use the data port in clear and without a login",
-	  apply_clear_data, NULL },
+	  FLAG(has_clear_data) },
 	{ "output", 'o', "table|json", "how to print (table); scripts should use json",
-	  apply_output, NULL },
+	  .apply = apply_output },
 	{ "timeout", 0, "TIME",
 	  "time to wait for an answer: 250ms, 2s, ...; a plain number is seconds (2s)",
-	  apply_timeout,
-	  "a time of more than 0 and at most " DURATION_MAX_TEXT ", such as 250ms or 2s" },
-	{ "wide", 0, NULL, "add the further columns of a table, if it has any", apply_wide, NULL },
-	{ "watch", 'w', NULL, "repeat every second until interrupted", apply_watch, NULL },
+	  .apply = apply_timeout,
+	  .accepted =
+		  "a time of more than 0 and at most " DURATION_MAX_TEXT ", such as 250ms or 2s" },
+	{ "wide", 0, NULL, "add the further columns of a table, if it has any", FLAG(is_wide) },
+	{ "watch", 'w', NULL, "repeat every second until interrupted", .apply = apply_watch },
 };
 #define OPTION_COUNT (sizeof(options) / sizeof(options[0]))
 
@@ -191,6 +164,20 @@ static const struct global_option *option_find(const char *word, const char **va
 	return NULL;
 }
 
+static bool option_store(struct ctl *ctl, const struct global_option *option, const char *value)
+{
+	void *field = (char *)ctl + option->offset;
+
+	if (option->apply)
+		return option->apply(ctl, value);
+	if (!value) {
+		*(bool *)field = true;
+		return true;
+	}
+	*(const char **)field = value;
+	return value[0] != '\0' || option->may_be_empty;
+}
+
 static enum ctl_exit option_apply(struct ctl *ctl, const struct global_option *option,
 				  const char *value)
 {
@@ -199,7 +186,7 @@ static enum ctl_exit option_apply(struct ctl *ctl, const struct global_option *o
 				    option->argument);
 	if (!option->argument && value)
 		return command_fail(ctl, CTL_USAGE, "--%s takes no value", option->name);
-	if (!option->apply(ctl, value))
+	if (!option_store(ctl, option, value))
 		return command_fail(ctl, CTL_USAGE, "--%s %s: expected %s", option->name, value,
 				    option->accepted ? option->accepted : option->argument);
 	return CTL_OK;

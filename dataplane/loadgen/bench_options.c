@@ -20,6 +20,7 @@
 #include "storage/large_value.h"
 
 #define KEYS_MAX (UINT64_C(1) << 40)
+#define LARGE_SIZE_MIN 10000u /* A value of this size fits no datagram. */
 
 /* 10.77.0.0/24, where a node is that was started without configuration. */
 #define DATA_NETWORK (UINT32_C(10) << 24 | UINT32_C(77) << 16)
@@ -91,12 +92,6 @@ static bool take_server(struct parse *parse, const char *text)
 	return true;
 }
 
-static bool take_follow_map(struct parse *parse, const char *text)
-{
-	(void)text;
-	return parse->options->follow_map = true;
-}
-
 /* Leaves the first socket of a list in port.device. */
 static bool split_sockets(struct parse *parse, const char *list)
 {
@@ -152,24 +147,6 @@ static bool take_port(struct parse *parse, const char *text)
 				     text);
 }
 
-static bool take_round_trip(struct parse *parse, const char *text)
-{
-	return bench_argument_time(&parse->argument, text, "us", 0, 1e6,
-				   &parse->options->round_trip_us);
-}
-
-static bool take_loss(struct parse *parse, const char *text)
-{
-	return bench_argument_number(&parse->argument, text, 0.0, 100.0,
-				     &parse->options->loss_percent);
-}
-
-static bool take_turns(struct parse *parse, const char *text)
-{
-	(void)text;
-	return parse->options->takes_turns = true;
-}
-
 static bool take_ip(struct parse *parse, const char *text)
 {
 	struct port_options *port = &parse->options->port;
@@ -196,33 +173,6 @@ static bool take_server_mac(struct parse *parse, const char *text)
 	return bench_argument_mac(&parse->argument, text, parse->options->server_mac);
 }
 
-static bool take_mtu(struct parse *parse, const char *text)
-{
-	uint32_t mtu;
-	bool good = bench_argument_u32(&parse->argument, text, 576, 9000, &mtu);
-
-	parse->options->port.mtu = (uint16_t)mtu;
-	return good;
-}
-
-static bool take_checksum(struct parse *parse, const char *text)
-{
-	(void)text;
-	return parse->options->checksum = true;
-}
-
-static bool take_echo(struct parse *parse, const char *text)
-{
-	(void)text;
-	return parse->options->echo = true;
-}
-
-static bool take_workers(struct parse *parse, const char *text)
-{
-	return bench_argument_u32(&parse->argument, text, 1, LOAD_WORKERS_MAX,
-				  &parse->options->worker_count);
-}
-
 static bool take_cpus(struct parse *parse, const char *text)
 {
 	struct bench_options *options = parse->options;
@@ -245,75 +195,13 @@ static bool take_cpus(struct parse *parse, const char *text)
 	return true;
 }
 
-static bool take_queues(struct parse *parse, const char *text)
-{
-	return bench_argument_u32(&parse->argument, text, 1, 64, &parse->options->queues);
-}
-
-static bool take_sessions(struct parse *parse, const char *text)
-{
-	return bench_argument_u32(&parse->argument, text, 1, TRANSPORT_FLOW_COUNT_MAX,
-				  &parse->options->sessions);
-}
-
-static bool take_spread(struct parse *parse, const char *text)
-{
-	(void)text;
-	return parse->options->spreads = true;
-}
-
-static bool take_admin(struct parse *parse, const char *text)
-{
-	parse->options->login.admin = text;
-	return true;
-}
-
-static bool take_ca_file(struct parse *parse, const char *text)
-{
-	parse->options->login.ca_file = text;
-	return true;
-}
-
-static bool take_token_file(struct parse *parse, const char *text)
-{
-	parse->options->token_file = text;
-	return true;
-}
-
-static bool take_cert_file(struct parse *parse, const char *text)
-{
-	parse->options->login.cert_file = text;
-	return true;
-}
-
-static bool take_key_file(struct parse *parse, const char *text)
-{
-	parse->options->login.key_file = text;
-	return true;
-}
-
 /* ---- what ---- */
-
-static bool take_keys(struct parse *parse, const char *text)
-{
-	return bench_argument_whole(&parse->argument, text, 1, KEYS_MAX,
-				    &parse->options->workload.key_count);
-}
 
 static bool take_load(struct parse *parse, const char *text)
 {
 	parse->options->load = true;
-	return take_keys(parse, text);
-}
-
-static bool take_key_size(struct parse *parse, const char *text)
-{
-	uint32_t size;
-	bool good = bench_argument_u32(&parse->argument, text, OPERATION_KEY_SIZE_MIN,
-				       WIRE_KEY_SIZE_MAX, &size);
-
-	parse->options->workload.format.key_size = (uint16_t)size;
-	return good;
+	return bench_argument_whole(&parse->argument, text, 1, KEYS_MAX,
+				    &parse->options->workload.key_count);
 }
 
 static bool take_value_size(struct parse *parse, const char *text)
@@ -332,13 +220,6 @@ static bool take_value_size(struct parse *parse, const char *text)
 	return !mark ||
 	       bench_argument_u32(&parse->argument, mark + (dots ? 2 : 1), format->value_size_min,
 				  LARGE_VALUE_SIZE_MAX, &format->value_size_max);
-}
-
-/* From 10k on, which fits no datagram. */
-static bool take_large_size(struct parse *parse, const char *text)
-{
-	return bench_argument_u32(&parse->argument, text, 10000, LARGE_VALUE_SIZE_MAX,
-				  &parse->options->workload.format.large_size);
 }
 
 static bool take_workload(struct parse *parse, const char *text)
@@ -386,11 +267,6 @@ static bool take_no_scramble(struct parse *parse, const char *text)
 	return true;
 }
 
-static bool take_ops(struct parse *parse, const char *text)
-{
-	return bench_argument_u32(&parse->argument, text, 1, LOAD_OPS_MAX, &parse->options->ops);
-}
-
 static bool take_ttl(struct parse *parse, const char *text)
 {
 	double ttl_ms = 0;
@@ -401,106 +277,7 @@ static bool take_ttl(struct parse *parse, const char *text)
 	return good;
 }
 
-static bool take_seed(struct parse *parse, const char *text)
-{
-	return bench_argument_whole(&parse->argument, text, 0, UINT64_C(1) << 52,
-				    &parse->options->seed);
-}
-
-/* ---- how, judging, output ---- */
-
-static bool take_rate(struct parse *parse, const char *text)
-{
-	return bench_argument_number(&parse->argument, text, 1.0, 1e10, &parse->options->rate);
-}
-
-static bool take_outstanding(struct parse *parse, const char *text)
-{
-	return bench_argument_u32(&parse->argument, text, 1, 16384, &parse->options->outstanding);
-}
-
-static bool take_warmup(struct parse *parse, const char *text)
-{
-	return bench_argument_time(&parse->argument, text, "s", 0, 86400,
-				   &parse->options->warmup_seconds);
-}
-
-static bool take_duration(struct parse *parse, const char *text)
-{
-	return bench_argument_time(&parse->argument, text, "s", 0, 864000,
-				   &parse->options->duration_seconds);
-}
-
-static bool take_interval(struct parse *parse, const char *text)
-{
-	return bench_argument_time(&parse->argument, text, "s", 0.05, 86400,
-				   &parse->options->interval_seconds);
-}
-
-static bool take_timeout(struct parse *parse, const char *text)
-{
-	return bench_argument_time(&parse->argument, text, "ms", 1, 60000,
-				   &parse->options->timeout_ms);
-}
-
-static bool take_retries(struct parse *parse, const char *text)
-{
-	return bench_argument_u32(&parse->argument, text, 0, 200, &parse->options->retries);
-}
-
-static bool take_repeat_after(struct parse *parse, const char *text)
-{
-	return bench_argument_time(&parse->argument, text, "ms", 1, 60000,
-				   &parse->options->repeat_ms);
-}
-
-static bool take_steps(struct parse *parse, const char *text)
-{
-	(void)text;
-	return parse->options->steps = true;
-}
-
-static bool take_verify(struct parse *parse, const char *text)
-{
-	(void)text;
-	return parse->options->verify = true;
-}
-
-static bool take_allow_missing(struct parse *parse, const char *text)
-{
-	(void)text;
-	return parse->options->missing_allowed = true;
-}
-
-static bool take_loss_limit(struct parse *parse, const char *text)
-{
-	return bench_argument_number(&parse->argument, text, 0.0, 100.0,
-				     &parse->options->loss_limit_percent);
-}
-
-static bool take_late_limit(struct parse *parse, const char *text)
-{
-	return bench_argument_time(&parse->argument, text, "us", 1, 1e7,
-				   &parse->options->late_limit_us);
-}
-
-static bool take_late_share(struct parse *parse, const char *text)
-{
-	return bench_argument_number(&parse->argument, text, 0.0, 100.0,
-				     &parse->options->late_share_percent);
-}
-
-static bool take_json(struct parse *parse, const char *text)
-{
-	parse->options->json = text;
-	return true;
-}
-
-static bool take_quiet(struct parse *parse, const char *text)
-{
-	(void)text;
-	return parse->options->quiet = true;
-}
+/* ---- output ---- */
 
 static bool take_help(struct parse *parse, const char *text)
 {
@@ -518,126 +295,183 @@ static bool take_version(struct parse *parse, const char *text)
 
 /* ---- the table ---- */
 
+enum row_type { ROW_CALL, ROW_FLAG, ROW_TEXT, ROW_U16, ROW_U32, ROW_U64, ROW_NUMBER, ROW_TIME };
+
 struct row {
 	const char *name;     /* NULL: 'help' is a heading */
 	const char *argument; /* what it is called in the help, NULL = none */
-	bool (*take)(struct parse *parse, const char *text);
 	const char *help;
+	enum row_type type;
+	size_t offset; /* of the field in struct bench_options */
+	double min, max;
+	const char *unit; /* ROW_TIME: of the field, of its bounds, and of a plain number */
+	bool (*take)(struct parse *parse, const char *text); /* ROW_CALL */
 };
 
+/* The type of a row follows from that of its member, so a row with a wrong member does not compile. */
+/* clang-format off */
+#define FIELD(member, ...) \
+	.offset = offsetof(struct bench_options, member), \
+	.type = _Generic(((struct bench_options *)0)->member, __VA_ARGS__)
+#define FLAG(member) FIELD(member, bool: ROW_FLAG)
+#define TEXT(member) FIELD(member, const char *: ROW_TEXT)
+#define INTEGER(member, lowest, highest) \
+	FIELD(member, uint16_t: ROW_U16, uint32_t: ROW_U32, uint64_t: ROW_U64), \
+	.min = (lowest), .max = (highest)
+#define NUMBER(member, lowest, highest) \
+	FIELD(member, double: ROW_NUMBER), .min = (lowest), .max = (highest)
+#define TIME(member, its_unit, lowest, highest) \
+	FIELD(member, double: ROW_TIME), .unit = (its_unit), .min = (lowest), .max = (highest)
+#define CALL(function) .type = ROW_CALL, .take = (function)
+/* clang-format on */
+
 static const struct row rows[] = {
-	{ NULL, NULL, NULL, "Where" },
-	{ "server", "HOST[:PORT],...", take_server,
+	{ .help = "Where" },
+	{ "server", "HOST[:PORT],...",
 	  "the server's address and first UDP port ($GODWIT_SERVER, or this host's node); of "
-	  "several, the first that answers, or on a DPDK port the first" },
-	{ "follow-map", NULL, take_follow_map,
+	  "several, the first that answers, or on a DPDK port the first",
+	  CALL(take_server) },
+	{ "follow-map", NULL,
 	  "ask each partition's owner, as libgodwit does; without it --server gets all requests, "
-	  "and forwards those for other nodes" },
-	{ "port", "KIND[:DEVICE]", take_port,
+	  "and forwards those for other nodes",
+	  FLAG(follow_map) },
+	{ "port", "KIND[:DEVICE]",
 	  "socket (default), or a DPDK port: memif:SOCKET, pci:ADDRESS, af_packet:INTERFACE, "
-	  "af_xdp:INTERFACE; with memif:SOCKET,SOCKET... it is the switch between these nodes" },
-	{ "round-trip", "TIME", take_round_trip,
+	  "af_xdp:INTERFACE; with memif:SOCKET,SOCKET... it is the switch between these nodes",
+	  CALL(take_port) },
+	{ "round-trip", "TIME",
 	  "as a switch: time from one node to another and back; a plain number is microseconds "
-	  "(0)" },
-	{ "loss", "PERCENT", take_loss,
-	  "as a switch: share of the frames between nodes that it loses (0)" },
-	{ "ip", "ADDRESS[/BITS]", take_ip,
-	  "address of godwit-bench on a DPDK port (10.77.0.1/24)" },
-	{ "mac", "MAC", take_mac, "MAC address of godwit-bench on a DPDK port (that of the port)" },
-	{ "server-mac", "MAC", take_server_mac,
-	  "MAC address of the server, or of the router on the way to it (found by ARP)" },
-	{ "mtu", "BYTES", take_mtu, "MTU of the DPDK port (1500)" },
-	{ "checksum", NULL, take_checksum,
-	  "send UDP checksums on a DPDK port (without: the field is 0, which IPv4 allows)" },
-	{ "echo", NULL, take_echo,
+	  "(0)",
+	  TIME(round_trip_us, "us", 0, 1e6) },
+	{ "loss", "PERCENT", "as a switch: share of the frames between nodes that it loses (0)",
+	  NUMBER(loss_percent, 0.0, 100.0) },
+	{ "ip", "ADDRESS[/BITS]", "address of godwit-bench on a DPDK port (10.77.0.1/24)",
+	  CALL(take_ip) },
+	{ "mac", "MAC", "MAC address of godwit-bench on a DPDK port (that of the port)",
+	  CALL(take_mac) },
+	{ "server-mac", "MAC",
+	  "MAC address of the server, or of the router on the way to it (found by ARP)",
+	  CALL(take_server_mac) },
+	{ "mtu", "BYTES", "MTU of the DPDK port (1500)", INTEGER(port.mtu, 576, 9000) },
+	{ "checksum", NULL,
+	  "send UDP checksums on a DPDK port (without: the field is 0, which IPv4 allows)",
+	  FLAG(checksum) },
+	{ "echo", NULL,
 	  "the server is a reflector (testpmd 5tswap): each frame that comes back counts as "
-	  "answered" },
-	{ "workers", "N", take_workers,
-	  "threads of the generator, each with its own queue and sessions (1)" },
-	{ "cpus", "LIST", take_cpus, "CPUs to pin the workers to, such as 1,2,3" },
-	{ "take-turns", NULL, take_turns,
+	  "answered",
+	  FLAG(echo) },
+	{ "workers", "N", "threads of the generator, each with its own queue and sessions (1)",
+	  INTEGER(worker_count, 1, LOAD_WORKERS_MAX) },
+	{ "cpus", "LIST", "CPUs to pin the workers to, such as 1,2,3", CALL(take_cpus) },
+	{ "take-turns", NULL,
 	  "share the CPU with the server: give it up when there is nothing to do, and on a DPDK "
-	  "port also every 400 us" },
-	{ "queues", "N", take_queues,
-	  "memif: number of queues, as many as the server has workers (same as --workers)" },
-	{ "sessions", "N", take_sessions,
+	  "port also every 400 us",
+	  FLAG(takes_turns) },
+	{ "queues", "N",
+	  "memif: number of queues, as many as the server has workers (same as --workers)",
+	  INTEGER(queues, 1, 64) },
+	{ "sessions", "N",
 	  "sessions that each worker opens with each worker of the server (4); each allows 512 "
-	  "unanswered datagrams" },
-	{ "spread", NULL, take_spread,
-	  "send each datagram in the next session; without it a session is used while it has room" },
-	{ NULL, NULL, NULL, "Login, for sealed sessions" },
-	{ "admin", "HOST:PORT,...", take_admin,
-	  "admin.tls_listen of nodes, where it gets its tickets ($GODWIT_ADMIN, 127.0.0.1:7780)" },
-	{ "ca-file", "FILE", take_ca_file, "authority to trust ($GODWIT_CA_FILE, or the system's)" },
-	{ "token-file", "FILE", take_token_file,
-	  "a user's secret ($GODWIT_TOKEN_FILE, if there is an authority or an https:// address)" },
-	{ "cert-file", "FILE", take_cert_file, "a user's certificate ($GODWIT_CERT_FILE)" },
-	{ "key-file", "FILE", take_key_file, "its key, if that is apart ($GODWIT_KEY_FILE)" },
-	{ NULL, NULL, NULL, "What" },
-	{ "load", "N", take_load,
-	  "first store keys 0..N-1, and repeat each SET until it is acknowledged" },
-	{ "keys", "N", take_keys, "use keys 0..N-1, which must exist already (1M)" },
-	{ "key-size", "BYTES", take_key_size, "bytes, 5..250 (16)" },
-	{ "value-size", "MIN[-MAX]", take_value_size,
-	  "bytes; MIN-MAX is spread evenly, MIN..MAX as in Facebook's caches: mostly small (32)" },
-	{ "large-size", "BYTES", take_large_size, "of the values of get_large and set_large (1M)" },
-	{ "workload", "LETTER", take_workload,
-	  "YCSB workload a, b, c, d or f: sets the mix and the distribution" },
-	{ "mix", "KIND=W,...", take_mix,
+	  "unanswered datagrams",
+	  INTEGER(sessions, 1, TRANSPORT_FLOW_COUNT_MAX) },
+	{ "spread", NULL,
+	  "send each datagram in the next session; without it a session is used while it has room",
+	  FLAG(spreads) },
+	{ .help = "Login, for sealed sessions" },
+	{ "admin", "HOST:PORT,...",
+	  "admin.tls_listen of nodes, where it gets its tickets ($GODWIT_ADMIN, 127.0.0.1:7780)",
+	  TEXT(login.admin) },
+	{ "ca-file", "FILE", "authority to trust ($GODWIT_CA_FILE, or the system's)",
+	  TEXT(login.ca_file) },
+	{ "token-file", "FILE",
+	  "a user's secret ($GODWIT_TOKEN_FILE, if there is an authority or an https:// address)",
+	  TEXT(token_file) },
+	{ "cert-file", "FILE", "a user's certificate ($GODWIT_CERT_FILE)", TEXT(login.cert_file) },
+	{ "key-file", "FILE", "its key, if that is apart ($GODWIT_KEY_FILE)",
+	  TEXT(login.key_file) },
+	{ .help = "What" },
+	{ "load", "N", "first store keys 0..N-1, and repeat each SET until it is acknowledged",
+	  CALL(take_load) },
+	{ "keys", "N", "use keys 0..N-1, which must exist already (1M)",
+	  INTEGER(workload.key_count, 1, KEYS_MAX) },
+	{ "key-size", "BYTES", "bytes, 5..250 (16)",
+	  INTEGER(workload.format.key_size, OPERATION_KEY_SIZE_MIN, WIRE_KEY_SIZE_MAX) },
+	{ "value-size", "MIN[-MAX]",
+	  "bytes; MIN-MAX is spread evenly, MIN..MAX as in Facebook's caches: mostly small (32)",
+	  CALL(take_value_size) },
+	{ "large-size", "BYTES", "of the values of get_large and set_large (1M)",
+	  INTEGER(workload.format.large_size, LARGE_SIZE_MIN, LARGE_VALUE_SIZE_MAX) },
+	{ "workload", "LETTER", "YCSB workload a, b, c, d or f: sets the mix and the distribution",
+	  CALL(take_workload) },
+	{ "mix", "KIND=W,...",
 	  "weights of get, set, insert, delete, add, replace, cas, increment, append, touch, "
-	  "get_and_touch, exists, ttl, get_large, set_large (get=1)" },
-	{ "distribution", "NAME", take_distribution,
-	  "uniform (default), zipf[:EXPONENT] (0.99), latest" },
-	{ "no-scramble", NULL, take_no_scramble,
-	  "zipf: the most used keys are 0, 1, 2 ... instead of being spread out" },
-	{ "ops", "N", take_ops, "operations per datagram, 1..64 (1)" },
-	{ "ttl", "TIME", take_ttl,
+	  "get_and_touch, exists, ttl, get_large, set_large (get=1)",
+	  CALL(take_mix) },
+	{ "distribution", "NAME", "uniform (default), zipf[:EXPONENT] (0.99), latest",
+	  CALL(take_distribution) },
+	{ "no-scramble", NULL,
+	  "zipf: the most used keys are 0, 1, 2 ... instead of being spread out",
+	  CALL(take_no_scramble) },
+	{ "ops", "N", "operations per datagram, 1..64 (1)", INTEGER(ops, 1, LOAD_OPS_MAX) },
+	{ "ttl", "TIME",
 	  "time to live of everything written, at most 49.7 days; a plain number is milliseconds "
-	  "(none)" },
-	{ "seed", "N", take_seed, "seed of all random choices (1)" },
-	{ NULL, NULL, NULL, "How" },
-	{ "rate", "OPS", take_rate,
+	  "(none)",
+	  CALL(take_ttl) },
+	{ "seed", "N", "seed of all random choices (1)", INTEGER(seed, 0, UINT64_C(1) << 52) },
+	{ .help = "How" },
+	{ "rate", "OPS",
 	  "open loop: operations per second of all workers together, at random (Poisson) times "
-	  "planned ahead; latency counts from the planned time" },
-	{ "outstanding", "N", take_outstanding,
+	  "planned ahead; latency counts from the planned time",
+	  NUMBER(rate, 1.0, 1e10) },
+	{ "outstanding", "N",
 	  "closed loop, without --rate: unanswered datagrams that each worker keeps in flight "
-	  "(256)" },
-	{ "warmup", "TIME", take_warmup,
-	  "time before the measurement; a plain number is seconds (1s)" },
-	{ "duration", "TIME", take_duration,
-	  "the measured time; a plain number is seconds (10s); 0 = only load and verify" },
-	{ "timeout", "TIME", take_timeout,
+	  "(256)",
+	  INTEGER(outstanding, 1, 16384) },
+	{ "warmup", "TIME", "time before the measurement; a plain number is seconds (1s)",
+	  TIME(warmup_seconds, "s", 0, 86400) },
+	{ "duration", "TIME",
+	  "the measured time; a plain number is seconds (10s); 0 = only load and verify",
+	  TIME(duration_seconds, "s", 0, 864000) },
+	{ "timeout", "TIME",
 	  "time after which a request without reply counts as lost, or is sent again; a plain "
-	  "number is milliseconds, unlike in godwitctl (1000ms)" },
-	{ "retries", "N", take_retries, "how often a request without reply is sent again (0)" },
-	{ "repeat-after", "TIME", take_repeat_after,
+	  "number is milliseconds, unlike in godwitctl (1000ms)",
+	  TIME(timeout_ms, "ms", 1, 60000) },
+	{ "retries", "N", "how often a request without reply is sent again (0)",
+	  INTEGER(retries, 0, 200) },
+	{ "repeat-after", "TIME",
 	  "in place of --retries, as libgodwit does with 20ms: send again after this time, then "
-	  "after 2, 4, 8, 8 ... times as long, until --timeout is over" },
-	{ "steps", NULL, take_steps,
+	  "after 2, 4, 8, 8 ... times as long, until --timeout is over",
+	  TIME(repeat_ms, "ms", 1, 60000) },
+	{ "steps", NULL,
 	  "in place of --rate, --warmup and --duration: read pause, peak, rate OPS or mark from "
-	  "standard input, and answer each line with the figures since the last one, as JSON" },
-	{ NULL, NULL, NULL, "Checks: a result that fails one of these is INVALID (exit code 3)" },
-	{ "verify", NULL, take_verify,
+	  "standard input, and answer each line with the figures since the last one, as JSON",
+	  FLAG(steps) },
+	{ .help = "Checks: a result that fails one of these is INVALID (exit code 3)" },
+	{ "verify", NULL,
 	  "check every value and version returned, and at the end read back every key; needs "
-	  "--load" },
-	{ "allow-missing", NULL, take_allow_missing,
-	  "a loaded key may be missing, because the server evicts" },
-	{ "loss-limit", "PERCENT", take_loss_limit,
-	  "largest share of datagrams without reply (0.1)" },
-	{ "late-limit", "TIME", take_late_limit,
+	  "--load",
+	  FLAG(verify) },
+	{ "allow-missing", NULL, "a loaded key may be missing, because the server evicts",
+	  FLAG(missing_allowed) },
+	{ "loss-limit", "PERCENT", "largest share of datagrams without reply (0.1)",
+	  NUMBER(loss_limit_percent, 0.0, 100.0) },
+	{ "late-limit", "TIME",
 	  "open loop: a datagram sent this long after its planned time is late; a plain number is "
-	  "microseconds (100us; sockets 1000us)" },
-	{ "late-share", "PERCENT", take_late_share,
-	  "open loop: largest share of late datagrams (1)" },
-	{ NULL, NULL, NULL, "Output" },
-	{ "json", "FILE", take_json,
-	  "write the result as JSON too; - writes it to standard output instead of the table" },
-	{ "interval", "TIME", take_interval,
+	  "microseconds (100us; sockets 1000us)",
+	  TIME(late_limit_us, "us", 1, 1e7) },
+	{ "late-share", "PERCENT", "open loop: largest share of late datagrams (1)",
+	  NUMBER(late_share_percent, 0.0, 100.0) },
+	{ .help = "Output" },
+	{ "json", "FILE",
+	  "write the result as JSON too; - writes it to standard output instead of the table",
+	  TEXT(json) },
+	{ "interval", "TIME",
 	  "add throughput and latency of each such part of the measured time to the JSON; a plain "
-	  "number is seconds (none)" },
-	{ "quiet", NULL, take_quiet, "no progress lines" },
-	{ "help", NULL, take_help, "this text; also -h" },
-	{ "version", NULL, take_version, "the version; also -V" },
+	  "number is seconds (none)",
+	  TIME(interval_seconds, "s", 0.05, 86400) },
+	{ "quiet", NULL, "no progress lines", FLAG(quiet) },
+	{ "help", NULL, "this text; also -h", CALL(take_help) },
+	{ "version", NULL, "the version; also -V", CALL(take_version) },
 };
 #define ROW_COUNT (sizeof(rows) / sizeof(rows[0]))
 
@@ -677,6 +511,50 @@ void bench_options_print_help(void)
 }
 
 /* ---- parsing ---- */
+
+static bool store_integer(const struct parse *parse, const struct row *row, const char *text,
+			  void *field)
+{
+	uint64_t number;
+
+	if (!bench_argument_whole(&parse->argument, text, (uint64_t)row->min, (uint64_t)row->max,
+				  &number))
+		return false;
+	if (row->type == ROW_U16)
+		*(uint16_t *)field = (uint16_t)number;
+	else if (row->type == ROW_U32)
+		*(uint32_t *)field = (uint32_t)number;
+	else
+		*(uint64_t *)field = number;
+	return true;
+}
+
+static bool store_option(struct parse *parse, const struct row *row, const char *text)
+{
+	void *field = (char *)parse->options + row->offset;
+
+	parse->argument.option = row->name;
+	switch (row->type) {
+	case ROW_FLAG:
+		*(bool *)field = true;
+		return true;
+	case ROW_TEXT:
+		*(const char **)field = text;
+		return true;
+	case ROW_U16:
+	case ROW_U32:
+	case ROW_U64:
+		return store_integer(parse, row, text, field);
+	case ROW_NUMBER:
+		return bench_argument_number(&parse->argument, text, row->min, row->max, field);
+	case ROW_TIME:
+		return bench_argument_time(&parse->argument, text, row->unit, row->min, row->max,
+					   field);
+	case ROW_CALL:
+		break;
+	}
+	return row->take(parse, text);
+}
 
 static void set_defaults(struct bench_options *options)
 {
@@ -839,8 +717,7 @@ int bench_options_parse(struct bench_options *options, int argc, char **argv, ch
 			explain(&parse, code, argv);
 			return -1;
 		}
-		parse.argument.option = rows[code - ROW_CODE_FIRST].name;
-		if (!rows[code - ROW_CODE_FIRST].take(&parse, optarg))
+		if (!store_option(&parse, &rows[code - ROW_CODE_FIRST], optarg))
 			return -1;
 	}
 	if (options->action != BENCH_RUN)
