@@ -2,32 +2,40 @@
 /* Clusters as text. */
 #include "controlplane/ctl/cluster_view.h"
 
-#include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/json_table.h"
 #include "controlplane/ctl/paragraph.h"
-#include "controlplane/ctl/table.h"
 
 #define LABEL_WIDTH 12u
+
+static void write_names(const json_t *names, const char *separator, FILE *out)
+{
+	for (size_t i = 0; i < json_array_size(names); i++) {
+		const char *name = json_string_value(json_array_get(names, i));
+
+		fprintf(out, "%s%s", i > 0 ? separator : "", name ? name : "?");
+	}
+}
 
 /* A node of an earlier release, or one beside it, has no table. */
 static void print_voters(const json_t *cluster, FILE *out)
 {
-	const json_t *voters = json_value_at(cluster, "table.voters"), *voter;
 	const char *leader = json_string_value(json_value_at(cluster, "table.leader"));
-	char names[256] = "";
-	size_t i;
+	char *names = NULL;
+	size_t size;
+	FILE *list = open_memstream(&names, &size);
 
-	json_array_foreach(voters, i, voter)
-	{
-		snprintf(names + strlen(names), sizeof(names) - strlen(names), "%s%s",
-			 i > 0 ? ", " : "", json_is_string(voter) ? json_string_value(voter) : "?");
-	}
-	if (json_array_size(voters) > 0)
+	if (!list)
+		return;
+	write_names(json_value_at(cluster, "table.voters"), ", ", list);
+	if (fclose(list) == 0 && names && size > 0)
 		paragraph_print_field(out, "voters", LABEL_WIDTH, "%s; %s leads", names,
 				      leader ? leader : "none");
+	free(names);
 }
 
 void cluster_view_status(const json_t *cluster, FILE *out)
@@ -111,46 +119,39 @@ const char *cluster_view_state(const json_t *node)
 }
 
 /* What a member told before it fell silent is not shown. */
-static int add_node(struct table *table, const json_t *node)
+static bool is_alive(const json_t *node)
 {
-	char items[TABLE_NUMBER_SIZE] = "", bytes[TABLE_NUMBER_SIZE] = "";
-	char rate[TABLE_NUMBER_SIZE] = "", moves[2 * TABLE_NUMBER_SIZE] = "\t";
-
-	if (strcmp(json_text_at(node, "state"), "alive") == 0) {
-		snprintf(moves, sizeof(moves), "%" PRIu64 "\t%" PRIu64,
-			 json_integer_at(node, "importing"), json_integer_at(node, "migrating"));
-		table_count(items, json_number_at(node, "items"));
-		table_bytes(bytes, json_number_at(node, "item_bytes"));
-		table_count(rate, json_number_at(node, "operations_per_s"));
-	}
-	return table_add(table, "%s\t%s\t%s\t%" PRIu64 "\t%s\t%s\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%s",
-			 json_text_at(node, "name"), cluster_view_state(node),
-			 json_text_at(node, "data"), json_integer_at(node, "partitions"), moves,
-			 items, bytes, rate, json_integer_at(node, "workers"),
-			 json_integer_at(node, "weight"), json_text_at(node, "control"));
+	return strcmp(json_text_at(node, "state"), "alive") == 0;
 }
+
+static void format_state(const struct json_cell *cell)
+{
+	fputs(cluster_view_state(cell->row), cell->out);
+}
+
+static const struct json_column node_columns[] = {
+	{ "NODE", "name", .format = json_cell_text },
+	{ "STATE", "", .format = format_state },
+	{ "DATA", "data", .format = json_cell_text },
+	{ ">OWNS", "partitions", .format = json_cell_integer },
+	{ ">IN", "importing", .format = json_cell_integer, .is_known = is_alive },
+	{ ">OUT", "migrating", .format = json_cell_integer, .is_known = is_alive },
+	{ ">ITEMS", "items", .format = json_cell_count, .is_known = is_alive },
+	{ ">BYTES", "item_bytes", .format = json_cell_bytes, .is_known = is_alive },
+	{ ">OPS/S", "operations_per_s", .format = json_cell_count, .is_known = is_alive },
+	{ ">WORKERS", "workers", .format = json_cell_integer, .is_optional = true },
+	{ ">WEIGHT", "weight", .format = json_cell_integer, .is_optional = true },
+	{ "BUS", "control", .format = json_cell_text, .is_optional = true },
+	{ 0 },
+};
 
 static int print_nodes(const json_t *nodes, bool is_wide, FILE *out)
 {
-	static const char *const heads[] = { "NODE",   "STATE",  "DATA",   ">OWNS",    ">IN",     ">OUT",
-					     ">ITEMS", ">BYTES", ">OPS/S", ">WORKERS", ">WEIGHT", "BUS" };
-	struct table *table =
-		table_create(heads, sizeof(heads) / sizeof(heads[0]) - (is_wide ? 0 : 3));
-	const json_t *node;
-	int result = 0;
-	size_t i;
+	const struct json_table table = { .columns = node_columns,
+					  .rows = json_value_at(nodes, "nodes"),
+					  .has_optional_columns = is_wide };
 
-	if (!table)
-		return -ENOMEM;
-	json_array_foreach(json_value_at(nodes, "nodes"), i, node)
-	{
-		if (result == 0)
-			result = add_node(table, node);
-	}
-	if (result == 0)
-		table_print(table, out);
-	table_destroy(table);
-	return result;
+	return json_table_print(&table, out);
 }
 
 int cluster_view_nodes(const json_t *nodes, FILE *out)
@@ -163,73 +164,45 @@ int cluster_view_nodes_wide(const json_t *nodes, FILE *out)
 	return print_nodes(nodes, true, out);
 }
 
-#define BACKUPS_TEXT_SIZE 96u
-
-/* Two cells of a row, "2/2" and "b"; nothing in a cluster without copies. Returns 'text'. */
-static const char *backups_cells(const json_t *partition, uint64_t copies,
-				 char text[BACKUPS_TEXT_SIZE])
+static void format_copies(const struct json_cell *cell)
 {
-	const json_t *backups = json_value_at(partition, "backups");
-	const char *first = json_string_value(json_array_get(backups, 0));
-	const char *second = json_string_value(json_array_get(backups, 1));
-	bool has_owner = strcmp(json_text_at(partition, "state"), "lost") != 0;
+	bool has_owner = strcmp(json_text_at(cell->row, "state"), "lost") != 0;
 
-	text[0] = '\0';
-	if (copies > 1)
-		snprintf(text, BACKUPS_TEXT_SIZE, "\t%zu/%" PRIu64 "\t%s%s%s",
-			 has_owner + json_array_size(backups), copies, first ? first : "-",
-			 second ? "," : "", second ? second : "");
-	return text;
+	fprintf(cell->out, "%zu/%" PRIu64, has_owner + json_array_size(cell->value),
+		json_integer_at(cell->reply, "copies"));
 }
 
-static int add_partition(struct table *table, const json_t *partition, uint64_t copies)
+static void format_names(const struct json_cell *cell)
 {
-	char operations[TABLE_NUMBER_SIZE] = "", bytes[TABLE_NUMBER_SIZE] = "";
-	char backups[BACKUPS_TEXT_SIZE];
-
-	if (json_is_number(json_value_at(partition, "operations_per_s"))) {
-		table_count(operations, json_number_at(partition, "operations_per_s"));
-		table_bytes(bytes, json_number_at(partition, "bytes_per_s"));
-	}
-	return table_add(table, "%" PRIu64 "\t%s\t%" PRIu64 "\t%s\t%s%s\t%s\t%s",
-			 json_integer_at(partition, "partition"), json_text_at(partition, "owner"),
-			 json_integer_at(partition, "epoch"), json_text_at(partition, "state"),
-			 json_text_at(partition, "importer"),
-			 backups_cells(partition, copies, backups), operations, bytes);
+	write_names(cell->value, ",", cell->out);
 }
 
-static struct table *create_partition_table(uint64_t copies)
+static bool has_load(const json_t *partition)
 {
-	const char *heads[TABLE_COLUMN_MAX] = { ">PARTITION", "OWNER", ">EPOCH", "STATE",
-						"MOVES-TO" };
-	uint32_t count = 5;
-
-	if (copies > 1) {
-		heads[count++] = "COPIES";
-		heads[count++] = "IN-STEP";
-	}
-	heads[count++] = ">OPS/S";
-	heads[count++] = ">BYTES/S";
-	return table_create(heads, count);
+	return json_is_number(json_value_at(partition, "operations_per_s"));
 }
+
+static const struct json_column partition_columns[] = {
+	{ ">PARTITION", "partition", .format = json_cell_integer },
+	{ "OWNER", "owner", .format = json_cell_text },
+	{ ">EPOCH", "epoch", .format = json_cell_integer },
+	{ "STATE", "state", .format = json_cell_text },
+	{ "MOVES-TO", "importer", .format = json_cell_text },
+	{ "COPIES", "backups", .format = format_copies, .is_optional = true },
+	{ "IN-STEP", "backups", .format = format_names, .is_optional = true },
+	{ ">OPS/S", "operations_per_s", .format = json_cell_count, .is_known = has_load },
+	{ ">BYTES/S", "bytes_per_s", .format = json_cell_bytes, .is_known = has_load },
+	{ 0 },
+};
 
 int cluster_view_partitions(const json_t *partitions, FILE *out)
 {
-	uint64_t copies = json_integer_at(partitions, "copies");
-	struct table *table = create_partition_table(copies);
-	const json_t *partition;
-	int result = 0;
-	size_t i;
+	const struct json_table table = {
+		.columns = partition_columns,
+		.rows = json_value_at(partitions, "partitions"),
+		.has_optional_columns = json_integer_at(partitions, "copies") > 1,
+		.reply = partitions,
+	};
 
-	if (!table)
-		return -ENOMEM;
-	json_array_foreach(json_value_at(partitions, "partitions"), i, partition)
-	{
-		if (result == 0)
-			result = add_partition(table, partition, copies);
-	}
-	if (result == 0)
-		table_print(table, out);
-	table_destroy(table);
-	return result;
+	return json_table_print(&table, out);
 }

@@ -9,11 +9,11 @@
 #include "controlplane/ctl/command.h"
 #include "controlplane/ctl/item_line.h"
 #include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/json_table.h"
 #include "controlplane/ctl/progress.h"
 #include "controlplane/util/printable.h"
 #include "controlplane/ctl/request_view.h"
 #include "controlplane/ctl/snapshot_spool.h"
-#include "controlplane/ctl/table.h"
 #include "controlplane/membership/partition_set.h"
 #include "storage/snapshot_salvage.h"
 
@@ -27,39 +27,39 @@ static bool is_in_state(const json_t *node, const char *state)
 	return strcmp(json_text_at(node, "state"), state) == 0;
 }
 
-static int add_node(struct table *table, const json_t *node)
+static bool has_answered(const json_t *node)
 {
-	char age[TABLE_NUMBER_SIZE] = "-", size[TABLE_NUMBER_SIZE];
-
-	if (json_text_at(node, "error")[0])
-		return 0;
-	if (json_value_at(node, "file.age_ms"))
-		table_duration(age, json_integer_at(node, "file.age_ms"));
-	return table_add(
-		table, "%s\t%s\t%s\t%" PRIu64 "\t%" PRIu64 "\t%s\t%s", json_text_at(node, "name"),
-		json_text_at(node, "state"), age, json_integer_at(node, "file.partitions"),
-		json_integer_at(node, "file.items"),
-		table_bytes(size, json_number_at(node, "file.bytes")), json_text_at(node, "path"));
+	return !json_text_at(node, "error")[0];
 }
+
+static bool has_file(const json_t *node)
+{
+	return json_value_at(node, "file.age_ms") != NULL;
+}
+
+static const struct json_column node_columns[] = {
+	{ "NODE", "name", .format = json_cell_text },
+	{ "STATE", "state", .format = json_cell_text },
+	{ ">AGE", "file.age_ms", .format = json_cell_duration, .is_known = has_file },
+	{ ">PARTITIONS", "file.partitions", .format = json_cell_integer },
+	{ ">ITEMS", "file.items", .format = json_cell_integer },
+	{ ">SIZE", "file.bytes", .format = json_cell_bytes },
+	{ "FILE", "path", .format = json_cell_text },
+	{ 0 },
+};
 
 static enum ctl_exit print_nodes(struct ctl *ctl, const json_t *reply)
 {
-	static const char *const heads[] = { "NODE",   "STATE", ">AGE", ">PARTITIONS",
-					     ">ITEMS", ">SIZE", "FILE" };
 	const json_t *nodes = json_value_at(reply, "nodes");
-	struct table *table;
-	int result = 0;
+	const struct json_table table = { .columns = node_columns,
+					  .rows = nodes,
+					  .has_row = has_answered };
+	int result;
 
 	if (ctl->output == CTL_OUTPUT_JSON)
 		return command_print_json(ctl, reply);
-	table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
-	if (!table)
-		return command_fail(ctl, CTL_ERROR, "out of memory");
 	request_view_silent(reply, ctl->out);
-	for (size_t i = 0; i < json_array_size(nodes) && result == 0; i++)
-		result = add_node(table, json_array_get(nodes, i));
-	table_print(table, ctl->out);
-	table_destroy(table);
+	result = json_table_print(&table, ctl->out);
 	for (size_t i = 0; i < json_array_size(nodes); i++) {
 		const json_t *node = json_array_get(nodes, i);
 

@@ -3,9 +3,9 @@
 #include "controlplane/ctl/memory_view.h"
 
 #include <errno.h>
-#include <inttypes.h>
 
 #include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/json_table.h"
 #include "controlplane/ctl/request_view.h"
 #include "controlplane/ctl/table.h"
 
@@ -30,108 +30,112 @@ static void read_kinds(const json_t *node, double *bytes)
 	bytes[UNKNOWN] = rest_of(bytes[OTHER], bytes[READY] + bytes[PROGRAM] + bytes[HEAP]);
 }
 
-/* 'others' tells what OTHER is. Nodes of earlier versions do not say. */
-struct tables {
-	struct table *all;
-	struct table *others;
-	bool has_others;
+static const struct json_column node_columns[] = {
+	{ "NODE", "name", .format = json_cell_text },
+	{ ">DATA", "data_bytes", .format = json_cell_bytes },
+	{ ">OVERHEAD", "overhead_bytes", .format = json_cell_bytes },
+	{ ">FREE", "free_bytes", .format = json_cell_bytes },
+	{ ">INDEX", "index_bytes", .format = json_cell_bytes },
+	{ ">PACKETS", "packet_bytes", .format = json_cell_bytes },
+	{ ">OTHER", "other_bytes", .format = json_cell_bytes },
+	{ ">RESIDENT", "resident_bytes", .format = json_cell_bytes },
+	{ 0 },
 };
 
-static int add_rows(struct tables *tables, const char *name, const double *bytes)
-{
-	char text[KIND_COUNT][TABLE_NUMBER_SIZE];
-	int result;
+/* This table tells what OTHER is. Nodes of earlier versions do not say. */
+static const struct json_column other_columns[] = {
+	{ "OTHER-OF", "name", .format = json_cell_text },
+	{ ">READY", "ready_bytes", .format = json_cell_bytes },
+	{ ">PROGRAM", "program_bytes", .format = json_cell_bytes },
+	{ ">HEAP", "heap_bytes", .format = json_cell_bytes },
+	{ ">UNKNOWN", "unknown_bytes", .format = json_cell_bytes },
+	{ 0 },
+};
 
-	for (size_t i = 0; i < KIND_COUNT; i++)
-		table_bytes(text[i], bytes[i]);
-	tables->has_others |= bytes[PROGRAM] > 0;
-	result = table_add(tables->all, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s", name, text[DATA],
-			   text[OVERHEAD], text[FREE], text[INDEX], text[PACKETS], text[OTHER],
-			   text[RESIDENT]);
-	if (result != 0)
-		return result;
-	return table_add(tables->others, "%s\t%s\t%s\t%s\t%s", name, text[READY], text[PROGRAM],
-			 text[HEAP], text[UNKNOWN]);
+static int add_row(json_t *rows, const char *name, const double *bytes)
+{
+	json_t *row = json_pack("{ss}", "name", name);
+
+	for (size_t kind = 0; kind < KIND_COUNT; kind++)
+		json_object_set_new(row, kinds[kind], json_real(bytes[kind]));
+	return json_array_append_new(rows, row) == 0 ? 0 : -ENOMEM;
 }
 
-static int add_nodes(struct tables *tables, const json_t *nodes)
+/* Adds a row for each node that has answered, and one with 'sums' if there are several. */
+static int add_nodes(json_t *rows, const json_t *nodes, double sums[KIND_COUNT])
 {
-	double sums[KIND_COUNT] = { 0 };
 	const json_t *node;
-	size_t i, answers = 0;
-	int result = 0;
+	size_t i;
 
 	json_array_foreach(nodes, i, node)
 	{
 		double bytes[KIND_COUNT];
 
-		if (result != 0 || json_text_at(node, "error")[0])
+		if (json_text_at(node, "error")[0])
 			continue;
 		read_kinds(node, bytes);
 		for (size_t kind = 0; kind < KIND_COUNT; kind++)
 			sums[kind] += bytes[kind];
-		result = add_rows(tables, json_text_at(node, "name"), bytes);
-		answers++;
+		if (add_row(rows, json_text_at(node, "name"), bytes) != 0)
+			return -ENOMEM;
 	}
-	return result != 0 || answers < 2 ? result : add_rows(tables, "all", sums);
+	return json_array_size(rows) < 2 ? 0 : add_row(rows, "all", sums);
 }
 
 int memory_view_nodes(const json_t *memory, FILE *out)
 {
-	static const char *const heads[] = { "NODE",   ">DATA",    ">OVERHEAD", ">FREE",
-					     ">INDEX", ">PACKETS", ">OTHER",    ">RESIDENT" };
-	static const char *const others[] = { "OTHER-OF", ">READY", ">PROGRAM", ">HEAP",
-					      ">UNKNOWN" };
-	struct tables tables = { table_create(heads, sizeof(heads) / sizeof(heads[0])),
-				 table_create(others, sizeof(others) / sizeof(others[0])), false };
-	int result = tables.all && tables.others ? 0 : -ENOMEM;
+	json_t *rows = json_array();
+	const struct json_table table = { .columns = node_columns, .rows = rows };
+	const struct json_table others = { .columns = other_columns, .rows = rows };
+	double sums[KIND_COUNT] = { 0 };
+	int result = add_nodes(rows, json_value_at(memory, "nodes"), sums);
 
 	if (result == 0)
-		result = add_nodes(&tables, json_value_at(memory, "nodes"));
-	if (result == 0)
-		table_print(tables.all, out);
-	if (result == 0 && tables.has_others) {
+		result = json_table_print(&table, out);
+	if (result == 0 && sums[PROGRAM] > 0) {
 		fputc('\n', out);
-		table_print(tables.others, out);
+		result = json_table_print(&others, out);
 	}
-	table_destroy(tables.all);
-	table_destroy(tables.others);
+	json_decref(rows);
 	return result;
 }
 
-static int add_partition(struct table *table, const json_t *partition, const char *node)
+static void format_mean(const struct json_cell *cell)
 {
-	char bytes[TABLE_NUMBER_SIZE], mean[TABLE_NUMBER_SIZE];
-	double items = json_number_at(partition, "items");
+	double items = json_number_at(cell->value, "items");
+	char mean[TABLE_NUMBER_SIZE];
 
-	return table_add(
-		table, "%" PRIu64 "\t%s\t%" PRIu64 "\t%s\t%s",
-		json_integer_at(partition, "partition"), node, json_integer_at(partition, "items"),
-		table_bytes(bytes, json_number_at(partition, "bytes")),
-		table_bytes(mean, items > 0 ? json_number_at(partition, "bytes") / items : 0));
+	fputs(table_bytes(mean, items > 0 ? json_number_at(cell->value, "bytes") / items : 0),
+	      cell->out);
 }
+
+static const struct json_column partition_columns[] = {
+	{ ">PARTITION", "copy.partition", .format = json_cell_integer },
+	{ "NODE", "node.name", .format = json_cell_text },
+	{ ">ITEMS", "copy.items", .format = json_cell_integer },
+	{ ">DATA", "copy.bytes", .format = json_cell_bytes },
+	{ ">PER-ITEM", "copy", .format = format_mean },
+	{ 0 },
+};
 
 int memory_view_partitions(const json_t *memory, FILE *out)
 {
-	static const char *const heads[] = { ">PARTITION", "NODE", ">ITEMS", ">DATA", ">PER ITEM" };
-	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
-	const json_t *node, *partition;
+	json_t *rows = json_array(), *node, *copy;
+	const struct json_table table = { .columns = partition_columns, .rows = rows };
 	int result = 0;
 	size_t i, p;
 
-	if (!table)
-		return -ENOMEM;
 	json_array_foreach(json_value_at(memory, "nodes"), i, node)
 	{
-		json_array_foreach(json_value_at(node, "partitions"), p, partition)
+		json_array_foreach(json_value_at(node, "partitions"), p, copy)
 		{
-			if (result == 0)
-				result =
-					add_partition(table, partition, json_text_at(node, "name"));
+			if (json_array_append_new(
+				    rows, json_pack("{sO sO}", "node", node, "copy", copy)) != 0)
+				result = -ENOMEM;
 		}
 	}
 	if (result == 0)
-		table_print(table, out);
-	table_destroy(table);
+		result = json_table_print(&table, out);
+	json_decref(rows);
 	return result;
 }

@@ -2,11 +2,11 @@
 /* Migrations as text. */
 #include "controlplane/ctl/migration_view.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/json_table.h"
 #include "controlplane/ctl/paragraph.h"
 #include "controlplane/util/printable.h"
 #include "controlplane/ctl/table.h"
@@ -17,20 +17,27 @@
 #define PAST_MAX 10u
 #define NOTE_SIZE 128u
 
-static const char *bar_of(char text[MIGRATION_BAR_SIZE], double share, int width, bool is_cell)
+/* Returns how many of 'steps' a share fills. */
+static int steps_of(double share, int steps)
 {
-	double bounded = share < 0 ? 0 : share > 1 ? 1 : share;
-	int filled = (int)(bounded * width);
+	return (int)((share < 0 ? 0 : share > 1 ? 1 : share) * steps);
+}
 
-	snprintf(text, MIGRATION_BAR_SIZE, is_cell ? "[%.*s%.*s]\t%d%%" : "[%.*s%.*s] %3d%%", filled,
-		 "####################", width - filled, "--------------------",
-		 (int)(bounded * 100));
+static const char *bar_of(char text[MIGRATION_BAR_SIZE], double share, int width)
+{
+	int filled = steps_of(share, width);
+
+	snprintf(text, MIGRATION_BAR_SIZE, "[%.*s%.*s]", filled, "####################",
+		 width - filled, "--------------------");
 	return text;
 }
 
 const char *migration_view_bar(char text[MIGRATION_BAR_SIZE], double share)
 {
-	return bar_of(text, share, BAR_WIDTH, false);
+	size_t length = strlen(bar_of(text, share, BAR_WIDTH));
+
+	snprintf(text + length, MIGRATION_BAR_SIZE - length, " %3d%%", steps_of(share, 100));
+	return text;
 }
 
 /* Of the bytes there are; what is copied is not yet committed. */
@@ -71,55 +78,77 @@ static const char *note_of(char text[NOTE_SIZE], const json_t *job)
 	return text;
 }
 
-static int add_job(struct table *table, const json_t *job)
+static void format_bar(const struct json_cell *cell)
 {
-	char bar[MIGRATION_BAR_SIZE], rate[TABLE_NUMBER_SIZE], left[TABLE_NUMBER_SIZE];
+	char bar[MIGRATION_BAR_SIZE];
+
+	fputs(bar_of(bar, share_of(cell->row), CELL_BAR_WIDTH), cell->out);
+}
+
+static void format_done(const struct json_cell *cell)
+{
+	fprintf(cell->out, "%d%%", steps_of(share_of(cell->row), 100));
+}
+
+static void format_rate(const struct json_cell *cell)
+{
+	json_cell_bytes(cell);
+	fputs("/s", cell->out);
+}
+
+static void format_left(const struct json_cell *cell)
+{
+	char left[TABLE_NUMBER_SIZE];
+
+	fputs(time_left(left, cell->row), cell->out);
+}
+
+static void format_note(const struct json_cell *cell)
+{
 	char note[NOTE_SIZE];
 
-	return table_add(table, "%" PRIu64 "\t%s\t%s\t%s\t%s\t%s/s\t%s\t%s",
-			 json_integer_at(job, "partition"), json_text_at(job, "from"),
-			 json_text_at(job, "to"), json_text_at(job, "phase"),
-			 bar_of(bar, share_of(job), CELL_BAR_WIDTH, true),
-			 table_bytes(rate, json_number_at(job, "bytes_per_s")),
-			 time_left(left, job), note_of(note, job));
+	fputs(note_of(note, cell->row), cell->out);
 }
 
-static int add_past(struct table *table, const json_t *past)
+static const struct json_column job_columns[] = {
+	{ ">PARTITION", "partition", .format = json_cell_integer },
+	{ "FROM", "from", .format = json_cell_text },
+	{ "TO", "to", .format = json_cell_text },
+	{ "PHASE", "phase", .format = json_cell_text },
+	{ "COPIED", "", .format = format_bar },
+	{ ">DONE", "", .format = format_done },
+	{ ">RATE", "bytes_per_s", .format = format_rate },
+	{ ">LEFT", "", .format = format_left },
+	{ "NOTE", "", .format = format_note },
+	{ 0 },
+};
+
+static void format_end(const struct json_cell *cell)
 {
-	char items[TABLE_NUMBER_SIZE], bytes[TABLE_NUMBER_SIZE], took[TABLE_NUMBER_SIZE];
-	char ago[TABLE_NUMBER_SIZE];
-	bool is_ok = json_is_true_at(past, "ok");
-
-	return table_add(table, "%" PRIu64 "\t%s\t%s\t%s\t%s\t%s\t%s\t%s",
-			 json_integer_at(past, "partition"), json_text_at(past, "from"),
-			 json_text_at(past, "to"), table_count(items, json_number_at(past, "items")),
-			 table_bytes(bytes, json_number_at(past, "bytes")),
-			 table_duration(took, json_integer_at(past, "took_ms")),
-			 table_duration(ago, json_integer_at(past, "ended_ms_ago")),
-			 is_ok ? "moved" : json_text_at(past, "reason"));
+	fputs(json_is_true(cell->value) ? "moved" : json_text_at(cell->row, "reason"), cell->out);
 }
+
+static const struct json_column past_columns[] = {
+	{ ">PARTITION", "partition", .format = json_cell_integer },
+	{ "FROM", "from", .format = json_cell_text },
+	{ "TO", "to", .format = json_cell_text },
+	{ ">ITEMS", "items", .format = json_cell_count },
+	{ ">BYTES", "bytes", .format = json_cell_bytes },
+	{ ">TOOK", "took_ms", .format = json_cell_duration },
+	{ ">AGO", "ended_ms_ago", .format = json_cell_duration },
+	{ "ENDED", "ok", .format = format_end },
+	{ 0 },
+};
 
 /* Prints a table of up to 'count_max' elements of 'array', unless it is empty. */
-static int print_table(const json_t *array, size_t count_max, const char *const *heads,
-		       uint32_t head_count, int (*add)(struct table *table, const json_t *element),
+static int print_table(const json_t *array, size_t count_max, const struct json_column *columns,
 		       FILE *out)
 {
-	struct table *table = table_create(heads, head_count);
-	const json_t *element;
-	int result = 0;
-	size_t i;
+	const struct json_table table = { .columns = columns,
+					  .rows = array,
+					  .row_count_max = count_max };
 
-	if (!table)
-		return -ENOMEM;
-	json_array_foreach(array, i, element)
-	{
-		if (result == 0 && i < count_max)
-			result = add(table, element);
-	}
-	if (result == 0 && json_array_size(array) > 0)
-		table_print(table, out);
-	table_destroy(table);
-	return result;
+	return json_array_size(array) > 0 ? json_table_print(&table, out) : 0;
 }
 
 static void print_rebalance(const json_t *list, FILE *out)
@@ -148,16 +177,11 @@ static void print_silent(const json_t *list, FILE *out)
 
 int migration_view_jobs(const json_t *jobs, size_t count_max, FILE *out)
 {
-	static const char *const heads[] = { ">PARTITION", "FROM",  "TO",    "PHASE", "COPIED",
-					     ">DONE",      ">RATE", ">LEFT", "NOTE" };
-
-	return print_table(jobs, count_max, heads, sizeof(heads) / sizeof(heads[0]), add_job, out);
+	return print_table(jobs, count_max, job_columns, out);
 }
 
 int migration_view_list(const json_t *list, FILE *out)
 {
-	static const char *const past_heads[] = { ">PARTITION", "FROM",  "TO",   ">ITEMS",
-						  ">BYTES",     ">TOOK", ">AGO", "ENDED" };
 	const json_t *jobs = json_value_at(list, "jobs"), *past = json_value_at(list, "past");
 	int result;
 
@@ -170,8 +194,7 @@ int migration_view_list(const json_t *list, FILE *out)
 		return result;
 	if (json_array_size(past) > 0)
 		fputc('\n', out);
-	return print_table(past, PAST_MAX, past_heads, sizeof(past_heads) / sizeof(past_heads[0]),
-			   add_past, out);
+	return print_table(past, PAST_MAX, past_columns, out);
 }
 
 void migration_view_job(const json_t *job, FILE *out)
@@ -235,32 +258,40 @@ bool migration_view_has_move(const json_t *jobs)
 	return false;
 }
 
-static int add_move(struct table *table, const json_t *move)
-{
-	return table_add(table, "%" PRIu64 "\t%s\t%s", json_integer_at(move, "partition"),
-			 json_text_at(move, "from"), json_text_at(move, "to"));
-}
+static const struct json_column move_columns[] = {
+	{ ">PARTITION", "partition", .format = json_cell_integer },
+	{ "FROM", "from", .format = json_cell_text },
+	{ "TO", "to", .format = json_cell_text },
+	{ 0 },
+};
 
 static int print_moves_by_count(const json_t *moves, FILE *out)
 {
-	static const char *const heads[] = { ">PARTITION", "FROM", "TO" };
-
 	if (json_array_size(moves) == 0)
 		fputs("balanced: nothing to move\n", out);
-	return print_table(moves, SIZE_MAX, heads, sizeof(heads) / sizeof(heads[0]), add_move, out);
+	return print_table(moves, SIZE_MAX, move_columns, out);
 }
 
-static int add_move_by_load(struct table *table, const json_t *move)
+static bool is_copied(const json_t *move)
 {
-	char load[TABLE_NUMBER_SIZE], bytes[TABLE_NUMBER_SIZE];
-	bool is_swap = json_is_true_at(move, "swap");
-
-	return table_add(table, "%" PRIu64 "\t%s\t%s\t%s\t%s\t%s",
-			 json_integer_at(move, "partition"), json_text_at(move, "from"),
-			 json_text_at(move, "to"), table_count(load, json_number_at(move, "load")),
-			 is_swap ? "" : table_bytes(bytes, json_number_at(move, "copy_bytes")),
-			 is_swap ? "changes places with its backup" : "");
+	return !json_is_true_at(move, "swap");
 }
+
+static void format_swap(const struct json_cell *cell)
+{
+	if (json_is_true(cell->value))
+		fputs("changes places with its backup", cell->out);
+}
+
+static const struct json_column move_by_load_columns[] = {
+	{ ">PARTITION", "partition", .format = json_cell_integer },
+	{ "FROM", "from", .format = json_cell_text },
+	{ "TO", "to", .format = json_cell_text },
+	{ ">LOAD", "load", .format = json_cell_count },
+	{ ">COPY", "copy_bytes", .format = json_cell_bytes, .is_known = is_copied },
+	{ "NOTE", "swap", .format = format_swap },
+	{ 0 },
+};
 
 static void print_gain_and_cost(const json_t *plan, FILE *out)
 {
@@ -283,12 +314,10 @@ static void print_gain_and_cost(const json_t *plan, FILE *out)
 
 static int print_moves_by_load(const json_t *plan, FILE *out)
 {
-	static const char *const heads[] = { ">PARTITION", "FROM", "TO", ">LOAD", ">COPY", "NOTE" };
 	const json_t *moves = json_value_at(plan, "moves");
 	const char *reason = json_text_at(plan, "reason");
 	bool has_moves = json_array_size(moves) > 0;
-	int result = print_table(moves, SIZE_MAX, heads, sizeof(heads) / sizeof(heads[0]),
-				 add_move_by_load, out);
+	int result = print_table(moves, SIZE_MAX, move_by_load_columns, out);
 
 	if (has_moves)
 		fputc('\n', out);

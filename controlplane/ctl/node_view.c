@@ -2,11 +2,11 @@
 /* A node's status and counters as text. */
 #include "controlplane/ctl/node_view.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/json_table.h"
 #include "controlplane/ctl/paragraph.h"
 #include "controlplane/ctl/table.h"
 
@@ -58,74 +58,62 @@ static void print_slow_paths(const json_t *paths, FILE *out)
 		paragraph_print_field(out, "slower", LABEL_WIDTH, "%s", json_text_at(json_array_get(paths, i), "text"));
 }
 
-static int add_worker(struct table *table, const json_t *worker)
+static void format_index(const struct json_cell *cell)
 {
-	char items[TABLE_NUMBER_SIZE], bytes[TABLE_NUMBER_SIZE];
-	char capacity[TABLE_NUMBER_SIZE];
-
-	return table_add(table,
-			 "%" PRIu64 "\t%" PRIu64 "\t%s\t%.0f%%\t%s\t%s\t%s%s\t%" PRIu64
-			 "\t%" PRIu64 "\t%" PRIu64,
-			 json_integer_at(worker, "worker"), json_integer_at(worker, "lcore"),
-			 json_text_at(worker, "state"), json_number_at(worker, "busy_share") * 100,
-			 table_count(items, json_number_at(worker, "items")),
-			 table_bytes(bytes, json_number_at(worker, "item_bytes")),
-			 table_count(capacity, json_number_at(worker, "index_capacity")),
-			 json_is_true_at(worker, "is_growing") ? "+" : "",
-			 json_integer_at(worker, "sessions"), json_integer_at(worker, "evicted"),
-			 json_integer_at(worker, "expired"));
+	json_cell_count(cell);
+	if (json_is_true_at(cell->row, "is_growing"))
+		fputc('+', cell->out);
 }
+
+static const struct json_column worker_columns[] = {
+	{ ">WORKER", "worker", .format = json_cell_integer },
+	{ ">LCORE", "lcore", .format = json_cell_integer },
+	{ "STATE", "state", .format = json_cell_text },
+	{ ">BUSY", "busy_share", .format = json_cell_percent },
+	{ ">ITEMS", "items", .format = json_cell_count },
+	{ ">BYTES", "item_bytes", .format = json_cell_bytes },
+	{ ">INDEX", "index_capacity", .format = format_index },
+	{ ">SESSIONS", "sessions", .format = json_cell_integer },
+	{ ">EVICTED", "evicted", .format = json_cell_integer },
+	{ ">EXPIRED", "expired", .format = json_cell_integer },
+	{ 0 },
+};
 
 int node_view_status(const json_t *status, FILE *out)
 {
-	static const char *const heads[] = { ">WORKER",   ">LCORE",   "STATE",   ">BUSY",
-					     ">ITEMS",   ">BYTES",  ">INDEX",
-					     ">SESSIONS", ">EVICTED", ">EXPIRED" };
-	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
-	const json_t *workers = json_value_at(status, "workers");
-	const json_t *worker;
-	int result = 0;
-	size_t i;
+	const struct json_table table = { .columns = worker_columns,
+					  .rows = json_value_at(status, "workers") };
 
-	if (!table)
-		return -ENOMEM;
-	json_array_foreach(workers, i, worker)
-	{
-		if (result == 0)
-			result = add_worker(table, worker);
-	}
-	if (result == 0) {
-		print_head(status, out);
-		print_items(status, out);
-		print_slow_paths(json_value_at(status, "slow_paths"), out);
-		fputc('\n', out);
-		table_print(table, out);
-	}
-	table_destroy(table);
-	return result;
+	print_head(status, out);
+	print_items(status, out);
+	print_slow_paths(json_value_at(status, "slow_paths"), out);
+	fputc('\n', out);
+	return json_table_print(&table, out);
+}
+
+static void format_rounded(const struct json_cell *cell)
+{
+	fprintf(cell->out, "%.0f", json_number_value(cell->value));
+}
+
+static const struct json_column counter_columns[] = {
+	{ "COUNTER", "name", .format = json_cell_text },
+	{ ">VALUE", "value", .format = json_cell_integer },
+	{ ">PER-S", "per_second", .format = format_rounded },
+	{ "WHAT", "help", .format = json_cell_text },
+	{ 0 },
+};
+
+static bool has_counted(const json_t *counter)
+{
+	return json_integer_at(counter, "value") != 0;
 }
 
 int node_view_counters(const json_t *counters, bool all, FILE *out)
 {
-	static const char *const heads[] = { "COUNTER", ">VALUE", ">PER-S", "WHAT" };
-	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
-	const json_t *counter;
-	int result = 0;
-	size_t i;
+	const struct json_table table = { .columns = counter_columns,
+					  .rows = json_value_at(counters, "counters"),
+					  .has_row = all ? NULL : has_counted };
 
-	if (!table)
-		return -ENOMEM;
-	json_array_foreach(json_value_at(counters, "counters"), i, counter)
-	{
-		if (result != 0 || (!all && json_integer_at(counter, "value") == 0))
-			continue;
-		result = table_add(table, "%s\t%" PRIu64 "\t%.0f\t%s",
-				   json_text_at(counter, "name"), json_integer_at(counter, "value"),
-				   json_number_at(counter, "per_second"),
-				   json_text_at(counter, "help"));
-	}
-	if (result == 0)
-		table_print(table, out);
-	table_destroy(table);
-	return result;
+	return json_table_print(&table, out);
 }

@@ -13,9 +13,6 @@ int request_view_times(const json_t *latency, bool is_total, FILE *out);
 int request_view_slow(const json_t *slow, FILE *out);
 int request_view_hot(const json_t *hot, size_t count_max, FILE *out);
 
-/* The key of an object as printable text, which the caller frees; "" when it has none, NULL when out of memory. */
-char *request_view_key(const json_t *object);
-
 /* A line for each of "nodes" that did not answer. */
 void request_view_silent(const json_t *reply, FILE *out);
 

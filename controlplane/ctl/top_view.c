@@ -9,6 +9,7 @@
 
 #include "controlplane/ctl/cluster_view.h"
 #include "controlplane/ctl/json_path.h"
+#include "controlplane/ctl/json_table.h"
 #include "controlplane/ctl/migration_view.h"
 #include "controlplane/util/printable.h"
 #include "controlplane/ctl/request_view.h"
@@ -169,74 +170,76 @@ static void print_head(const json_t *replies, FILE *out)
 
 /* ---- nodes ---- */
 
-/* It takes the cluster some seconds to suspect a node. */
-static int add_silent_node(struct table *table, const json_t *node)
+/* A row has the cluster's record of a member as "node", and its own answer, if any, as "says". */
+static bool has_answered(const json_t *row)
 {
-	bool is_thought_alive = strcmp(json_text_at(node, "state"), "alive") == 0;
+	return json_value_at(row, "says") != NULL;
+}
 
-	return table_add(table, "%s\t%s\t%" PRIu64, json_text_at(node, "name"),
-			 is_thought_alive ? "no answer" : cluster_view_state(node),
-			 json_integer_at(node, "partitions"));
+/* It takes the cluster some seconds to suspect a node. */
+static void format_state(const struct json_cell *cell)
+{
+	if (!has_answered(cell->row) && strcmp(json_text_at(cell->value, "state"), "alive") == 0)
+		fputs("no answer", cell->out);
+	else if (strcmp(json_text_at(cell->row, "says.state"), "stalled") == 0)
+		fputs("stalled", cell->out);
+	else
+		fputs(cluster_view_state(cell->value), cell->out);
 }
 
 /* A node without requests says 0. */
-static const char *latency(char text[TABLE_NUMBER_SIZE], double us)
+static void format_time(const struct json_cell *cell)
 {
-	return us > 0 ? table_latency(text, us) : "-";
+	if (json_number_value(cell->value) > 0)
+		json_cell_latency(cell);
 }
 
-static const char *percent(char text[TABLE_NUMBER_SIZE], const json_t *share)
+static void format_share(const struct json_cell *cell)
 {
-	if (json_is_number(share))
-		snprintf(text, TABLE_NUMBER_SIZE, "%.0f%%", json_number_value(share) * 100);
-	else
-		strcpy(text, "-");
-	return text;
+	if (json_is_number(cell->value))
+		json_cell_percent(cell);
 }
 
-static int add_node(struct table *table, const json_t *node, const json_t *says)
+static void format_fill(const struct json_cell *cell)
 {
-	char rate[TABLE_NUMBER_SIZE], hits[TABLE_NUMBER_SIZE], p50[TABLE_NUMBER_SIZE];
-	char p99[TABLE_NUMBER_SIZE], items[TABLE_NUMBER_SIZE], used[TABLE_NUMBER_SIZE];
-	char busy[TABLE_NUMBER_SIZE];
-	double limit = json_number_at(says, "limit_bytes");
-	bool is_stalled = strcmp(json_text_at(says, "state"), "stalled") == 0;
+	double limit = json_number_at(cell->row, "says.limit_bytes");
 
-	return table_add(table, "%s\t%s\t%" PRIu64 "\t%s\t%s\t%s\t%s\t%s\t%s\t%.0f%%\t%s",
-			 json_text_at(node, "name"),
-			 is_stalled ? "stalled" : cluster_view_state(node),
-			 json_integer_at(node, "partitions"),
-			 table_count(rate, json_number_at(says, "operations_per_s")),
-			 percent(hits, json_value_at(says, "hit_ratio")),
-			 latency(p50, json_number_at(says, "p50_us")),
-			 latency(p99, json_number_at(says, "p99_us")),
-			 table_count(items, json_number_at(says, "items")),
-			 table_bytes(used, json_number_at(says, "allocated_bytes")),
-			 limit > 0 ? json_number_at(says, "allocated_bytes") / limit * 100 : 0,
-			 percent(busy, json_value_at(says, "busy_share")));
+	fprintf(cell->out, "%.0f%%", limit > 0 ? json_number_value(cell->value) / limit * 100 : 0);
 }
+
+static const struct json_column node_columns[] = {
+	{ "NODE", "node.name", .format = json_cell_text },
+	{ "STATE", "node", .format = format_state },
+	{ ">OWNS", "node.partitions", .format = json_cell_integer },
+	{ ">OPS/S", "says.operations_per_s", .format = json_cell_count, .is_known = has_answered },
+	{ ">HITS", "says.hit_ratio", .format = format_share },
+	{ ">P50", "says.p50_us", .format = format_time },
+	{ ">P99", "says.p99_us", .format = format_time },
+	{ ">ITEMS", "says.items", .format = json_cell_count, .is_known = has_answered },
+	{ ">MEMORY", "says.allocated_bytes", .format = json_cell_bytes, .is_known = has_answered },
+	{ ">FULL", "says.allocated_bytes", .format = format_fill, .is_known = has_answered },
+	{ ">BUSY", "says.busy_share", .format = format_share },
+	{ 0 },
+};
 
 static int print_nodes(const json_t *replies, FILE *out)
 {
-	static const char *const heads[] = { "NODE", "STATE",  ">OWNS",   ">OPS/S", ">HITS", ">P50",
-					     ">P99", ">ITEMS", ">MEMORY", ">FULL",  ">BUSY" };
-	struct table *table = table_create(heads, sizeof(heads) / sizeof(heads[0]));
-	const json_t *node;
+	json_t *rows = json_array(), *node;
+	const struct json_table table = { .columns = node_columns, .rows = rows };
 	int result = 0;
 	size_t i;
 
-	if (!table)
-		return -ENOMEM;
 	json_array_foreach(json_value_at(replies, "nodes.nodes"), i, node)
 	{
 		const json_t *says = find_overview(replies, json_text_at(node, "name"));
 
-		if (result == 0)
-			result = says ? add_node(table, node, says) : add_silent_node(table, node);
+		if (json_array_append_new(rows,
+					  json_pack("{sO sO*}", "node", node, "says", says)) != 0)
+			result = -ENOMEM;
 	}
 	if (result == 0)
-		table_print(table, out);
-	table_destroy(table);
+		result = json_table_print(&table, out);
+	json_decref(rows);
 	return result;
 }
 
