@@ -69,7 +69,7 @@ def backups(browser):
     browser.run(f"{CELL.format(5)}.click(), document.querySelector('#partition-table').open = true")
     browser.wait(f"{detail}.startsWith('Partition 5 belongs to a. Epoch')")
     order("v1/cluster/copies", {"copies": 2})
-    browser.wait(f"{detail}.includes('2 of 2 copies, backed up by b.')", 30)
+    browser.wait(f"{detail}.includes('2 of 2 copies, replicated to b.')", 30)
     browser.wait("document.querySelector('#partition-rows').rows[5]?.cells[2].textContent === 'b'")
     browser.wait("/^Survives 0 more failures; a takeover needs a majority/.test(document.querySelector('#margin').textContent)")
     browser.wait("/^Voters: (a, b|b, a); [ab] leads[.]$/.test(document.querySelector('#voters').innerText)")
@@ -98,7 +98,7 @@ def take_pictures(browser, name):
 
 
 def kill(browser, godwitctl):
-    """Of three nodes with two copies and 20,000 keys, c is killed. New backups are slow until the operator lifts their limit."""
+    """Of three nodes with two copies and 20,000 keys, c is killed. New replicas are slow until the operator lifts their limit."""
     browser.resize(1280, 900)
     browser.open(REAL)
     browser.wait(f"{ITEMS} === '20.0K' && {HAS_ALL_COPIES}")
@@ -112,13 +112,15 @@ def kill(browser, godwitctl):
 
     subprocess.run([godwitctl, "playground", "kill", "c"], check=True)
     browser.wait(f"{ROWS}[2] === 'c c dead 0 – – –'", 60)
-    browser.wait("document.querySelector('#moves li')?.innerText.includes('new backup')")
+    browser.wait("document.querySelector('#moves li')?.innerText.includes('new replica')")
     browser.wait("document.querySelector('#partitions .short')?.ariaLabel.includes('1 of 2 copies')")
     browser.wait("document.querySelector('#lacking').innerText === "
                  "`${document.querySelectorAll('#partitions .short').length} of 64 have fewer than 2 copies`")
     browser.wait("[...document.querySelector('#failovers').innerText.matchAll(/took over (\\d+) partitions? from c/g)]"
                  ".reduce((sum, found) => sum + Number(found[1]), 0) === 21")
     wait_for_text(browser, "#short-of-copies.warn dd", "^[1-4][0-9] of 64 partitions$")
+    wait_for_text(browser, "#verdict.warn", "^! 1 problem, all partitions are served$")
+    wait_for_text(browser, "#problem-list > li:not(.bad)", "^c is dead .* related findings?$")
     take_pictures(browser, "kill")
 
     for host in ("127.0.0.1", "127.0.0.2"):
@@ -140,7 +142,34 @@ def loss(browser, godwitctl):
     browser.wait(f"/without 2[12] partitions/.test(document.querySelector('#plots').innerText) && {ITEMS}.startsWith('13.')")
     browser.wait("/^2[12] of 64 are not served$/.test(document.querySelector('#lacking').innerText)")
     wait_for_text(browser, "#ownerless.bad dd", "^2[12] of 64 partitions$")
+    wait_for_text(browser, "#verdict.bad", "^✕ 2[12] of 64 partitions are not served$")
     take_pictures(browser, "loss")
+
+
+def outage(browser: Browser, godwitctl: str) -> None:
+    """Two of three nodes are killed. One notice names the cause, and has all other findings."""
+    browser.open(REAL)
+    wait_for_text(browser, "#verdict.good", "all is well")
+    for name in "bc":
+        subprocess.run([godwitctl, "playground", "kill", name], check=True)
+    wait_for_text(browser, "#verdict.bad", "^✕ no partition is served$", 60)
+    wait_for_text(browser, "#problem-list > .bad:only-child", "^this node cannot reach a majority .* [4-9] related findings$", 60)
+    take_pictures(browser, "outage")
+    browser.run("document.querySelector('#problem-list summary').click()")
+    wait_for_text(browser, "#problem-list ul", "these voters do not answer: [bc], [bc]")
+
+
+def balancer(browser: Browser) -> None:
+    """Nodes of different ages answer in turn. The plot keeps its ten minutes, and goes on."""
+    line = "document.querySelector('#plots .first')?.getAttribute('d')"
+    browser.open(PLAYED)
+    browser.wait(line)
+    for _ in range(5):
+        before = browser.run(line)
+        assert before.count("L") > 290, f"only {before.count('L')} samples are left"
+        browser.wait(f"{line} !== {json.dumps(before)}")
+    wait_for_text(browser, "#plots .keys", "^all nodes answering node ")
+    take_pictures(browser, "balancer")
 
 
 def own_death(browser, godwitctl):

@@ -3,11 +3,12 @@
 """Plays a node's admin address, for looks at the status page that real nodes do not give at will: many nodes, odd names, trouble.
 
     played_node.py PORT [--nodes N] [--partitions N] [--name NAME] [--moves N] [--problem TEXT] [--token TOKEN] [--loads N]
-                        [--listen 'HTTP HTTPS BUS']...
+                        [--listen 'HTTP HTTPS BUS']... [--balancer]
 
 Then open http://127.0.0.1:PORT/.
 """
 import argparse
+import collections
 import http.server
 import json
 import math
@@ -36,7 +37,13 @@ class Cluster:
     def __init__(self, options):
         self.options = options
         self.loads_left = options.loads
+        self.turns: collections.Counter[str] = collections.Counter()
         self.names = [f"{options.name}{i}" for i in range(1, options.nodes + 1)]
+
+    def answering(self, route: str) -> int:
+        """Returns the number of the node that answers. With --balancer the nodes take turns."""
+        self.turns[route] += 1
+        return (self.turns[route] - 1) % len(self.names) if self.options.balancer else 0
 
     def owner(self, partition):
         """Each partition that moves goes to the next node and back, without an end."""
@@ -68,7 +75,7 @@ class Cluster:
 
     def nodes(self):
         owners = [self.owner(p)[0] for p in range(self.options.partitions)]
-        return {"self": self.names[0], "nodes": [
+        return {"self": self.names[self.answering("nodes")], "nodes": [
             {"name": name, "state": "alive", "says": "active", "returning": False, "importing": 0, "migrating": 0,
              "control": self.addresses(i)[2], "data": f"198.51.100.{i + 1}:7700",
              "partitions": owners.count(name), "items": 2400000 + 9000 * i, "item_bytes": 140000000, "operations_per_s": 410000 + 3100 * i}
@@ -130,16 +137,19 @@ class Cluster:
                 "memory": {"allocated_bytes": 210000000, "limit_bytes": 1 << 30},
                 "listen": {"memcached": "off", "resp": "127.0.0.1:6379"}, "sessions": 24, "workers": [worker, worker]}
 
-    def history(self):
+    def history(self, after_ms=0):
+        """Each node has started 200 s after the one before it."""
+        late_ms = 200000 * self.answering("history")
+        after_ms = after_ms if after_ms <= up_ms() - late_ms else 0
         samples = []
         for ms in range(up_ms() // 2000 * 2000 - 598000, up_ms(), 2000):
             wave = 1 + 0.08 * math.sin(ms / 37000) + 0.03 * math.sin(ms / 4100)
             samples.append({
-                "uptime_ms": ms, "operations_per_s": int(410000 * wave), "hit_ratio": 0.93 + 0.02 * math.sin(ms / 50000),
+                "uptime_ms": ms - late_ms, "operations_per_s": int(410000 * wave), "hit_ratio": 0.93 + 0.02 * math.sin(ms / 50000),
                 "latency_p50_ns": int(9000 * wave), "latency_p99_ns": int(31000 * wave + 2000 * math.sin(ms / 900)),
                 "items": 2400000 + ms, "item_bytes": 140000000, "moving": int(200000 < ms % 400000 < 290000), "moved": 0,
                 "cluster": {"operations_per_s": int(410000 * wave * len(self.names)), "items": (2400000 + ms) * len(self.names)}})
-        return {"started_unix_ms": 1, "interval_ms": 2000, "samples": samples}
+        return {"started_unix_ms": 1 + late_ms, "interval_ms": 2000, "samples": [one for one in samples if one["uptime_ms"] > after_ms]}
 
 
 def handler_of(cluster):
@@ -164,7 +174,8 @@ def handler_of(cluster):
             elif name == "load" and cluster.loads_left <= 0:
                 self.answer(503, "application/json", b'{"error": {"code": 503, "message": "the planner does not answer"}}')
             else:
-                self.answer(200, "application/json", json.dumps(getattr(cluster, name)()).encode())
+                after_ms = map(int, self.path.split("?after=")[1:])
+                self.answer(200, "application/json", json.dumps(getattr(cluster, name)(*after_ms)).encode())
 
         def log_message(self, *_):
             pass
@@ -182,6 +193,7 @@ def main():
     parser.add_argument("--problem", action="append", default=[])
     parser.add_argument("--listen", action="append", default=[])
     parser.add_argument("--no-snapshots", action="store_true", help="snapshots are off, and the last node does not answer about them")
+    parser.add_argument("--balancer", action="store_true", help="the nodes take turns to tell their history")
     parser.add_argument("--token", default="")
     parser.add_argument("--loads", type=int, default=math.inf, help="how often /v1/load is answered")
     options = parser.parse_args()

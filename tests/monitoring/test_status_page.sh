@@ -64,6 +64,17 @@ test_lost_partitions_are_not_counted() {
 	look loss "$GODWITCTL"
 }
 
+test_an_outage_is_red_and_has_one_notice() {
+	playground
+	look outage "$GODWITCTL"
+}
+
+test_the_plots_stay_behind_a_balancer() {
+	net_create a
+	played --balancer
+	look balancer
+}
+
 test_a_link_outlives_the_node_of_the_page() {
 	playground --set storage.eviction=on --set storage.memory=16M --set storage.snapshot=snapshot
 	in_net a "$BUILD/godwit-bench" --load 50k --value-size 1000 --duration 0 --follow-map --quiet >"$WORK/load.log" 2>&1

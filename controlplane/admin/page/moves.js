@@ -1,4 +1,4 @@
-// Partitions on their way, new backups, and partitions that have arrived lately.
+// Partitions on their way, new replicas, and partitions that have arrived lately.
 
 const MOVES_MAX = 8;
 const PAST_MAX = 5;
@@ -11,7 +11,7 @@ function drawRoute(element, job) {
 	const { partition, from, to } = job;
 	const [source, target] = element.querySelectorAll(".chip");
 	write(element.querySelector("strong"), `Partition ${partition}`);
-	write(element.querySelector(".unseen"), isMove(job) ? "moves to" : "gets a new backup at");
+	write(element.querySelector(".unseen"), isMove(job) ? "moves to" : "gets a new replica at");
 	drawChip(source, from);
 	drawChip(target, to);
 }
@@ -24,7 +24,7 @@ function drawMove(item, job) {
 	const progress = item.querySelector("progress");
 	const facts = [job.phase, `${bytes(job.bytes)} of ${bytes(job.bytes_expected)}`, `${bytes(job.bytes_per_s)}/s`];
 	if (!isMove(job))
-		facts.unshift("new backup");
+		facts.unshift("new replica");
 	if (job.eta_ms !== null)
 		facts.push(`${duration(job.eta_ms)} left`);
 	if (job.reason !== null)

@@ -62,5 +62,5 @@ function drawNodes(members) {
 	const shown = members.filter(isShown).sort((a, b) => byName(a.name, b.name));
 	list(at("node-rows"), shown, (member) => member.name, createNode, drawNode);
 	list(at("node-sums"), shown.length > 1 ? [shown] : [], () => "all", () => make("tr", {}, make("th", { scope: "row" }, "All nodes"), ...cells()), drawSums);
-	write(at("items-head"), grid.copies > 1 ? "Items with backups" : "Items");
+	write(at("items-head"), grid.copies > 1 ? "Items with replicas" : "Items");
 }

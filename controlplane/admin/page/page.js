@@ -1,15 +1,13 @@
 // The page: what the node answers goes into 'shown', and draw() shows that.
 
-const shown = { cluster: null, members: [], self: "", migrations: { jobs: [], past: [] }, status: null };
-
-/** The state of the cluster in a few words; what to do about it is below them. */
-function drawVerdict(isSilent) {
-	const { problems } = shown.cluster;
-	const text = isSilent ? "no answer" : problems.length === 0 ? "✓ all is well" : `! ${plural(problems.length, "problem")}`;
-	mark(at("verdict"), { class: `verdict ${isSilent ? "bad" : problems.length === 0 ? "good" : "warn"}` });
-	write(at("verdict"), text);
-	document.title = `${text} · ${shown.cluster.cluster.name} · Godwit`;
-}
+const shown = {
+	cluster : null,
+	members : [],
+	self : "",
+	hasBalancer : false,
+	migrations : { jobs : [], past : [] },
+	status : null
+};
 
 function drawMargin()
 {
@@ -25,12 +23,6 @@ function drawVoters()
 	if (table)
 		write(at("voters"),
 		      `Voters: ${table.voters.join(", ")}; ${table.leader ?? "none"} leads.`);
-}
-
-function drawProblems() {
-	const { problems } = shown.cluster;
-	at("problems").hidden = problems.length === 0;
-	list(at("problem-list"), problems, (problem) => problem.text, () => make("li"), (item, problem) => write(item, problem.text));
 }
 
 function drawSelf() {
@@ -62,8 +54,7 @@ function draw() {
 			write(at("viewpoint"), `${plural(shown.cluster.cluster.alive, "node")} alive, as ${shown.cluster.node.name} sees it · set to keep ${copiesText(grid.copies)}`);
 			drawMargin();
 			drawVoters();
-			drawVerdict(isSilent);
-			drawProblems();
+			drawProblems(isSilent);
 		}
 		if (shown.status)
 			drawSelf();
@@ -110,6 +101,7 @@ const SOURCES = [
 	["v1/load", 1000, takeLoad],
 	["v1/nodes", 1000, (answer) => {
 		shown.members = answer.nodes;
+		shown.hasBalancer ||= shown.self !== "" && shown.self !== answer.self;
 		shown.self = answer.self;
 		nameOwners(answer.nodes.map((member) => member.name));
 	}],
@@ -139,7 +131,10 @@ startPartitions();
 for (const [path, pauseMs, take] of SOURCES)
 	follow(() => path, pauseMs, (answer) => { take(answer); draw(); });
 follow(() => (isMapNew() ? "v1/partitions" : null), 500, (answer) => { takePartitions(answer); draw(); });
-follow(() => `v1/history?after=${history.samples.at(-1)?.uptime_ms ?? 0}`, 2000, (answer) => { takeHistory(answer); draw(); });
+follow(() => `v1/history?after=${historyKnownUntil()}`, 2000, (answer) => {
+	takeHistory(answer);
+	draw();
+});
 setInterval(draw, 1000);
 addEventListener("resize", draw);
 draw();

@@ -25,7 +25,7 @@ function describeBackups(partition) {
 	const { backups } = partition;
 	if (grid.copies === 1)
 		return "";
-	return ` ${copiesOf(partition)} of ${grid.copies} copies${backups.length > 0 ? `, backed up by ${backups.join(" and ")}` : ""}.`;
+	return ` ${copiesOf(partition)} of ${grid.copies} copies${backups.length > 0 ? `, replicated to ${backups.join(" and ")}` : ""}.`;
 }
 
 function drawCell(cell, partition) {

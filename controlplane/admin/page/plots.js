@@ -3,6 +3,7 @@
 const HISTORY_MS = 600000;
 const MINUTE_MS = 60000;
 const SAMPLES_AT_ONCE_MAX = 5; // more come only after the page was hidden
+const GAP_MS = 10000;          // no line joins samples that are further apart, as around a restart
 const WIDTH = 300;
 const HEIGHT = 60;
 
@@ -52,16 +53,34 @@ const PLOTS = [
 	},
 ];
 
-const history = { started: 0, samples: [], now: 0, span: MINUTE_MS, back: 0 };
+/** Behind a balancer each answer may come from another node, and their clocks differ. So a sample's 'time' is that of the browser.
+ * 'starts' says when each process began by the browser's clock; its key is the start by the process's own clock.
+ */
+const history = {
+	starts : new Map(),
+	samples : [],
+	now : 0,
+	span : MINUTE_MS,
+	back : 0
+};
 
-/** Adds what is new; a node that started again begins anew. */
+/** Returns the uptime that the youngest node had at the last sample. Whichever node answers, nothing new is older than that. */
+const historyKnownUntil = () => Math.max(0, history.now - Math.max(0, ...history.starts.values()));
+
+/** Adds the samples that are later than those that the page has. */
 function takeHistory(answer) {
-	const before = history.started === answer.started_unix_ms ? history.samples : [];
-	const samples = before.concat(answer.samples);
-	history.started = answer.started_unix_ms;
-	history.now = samples.at(-1)?.uptime_ms ?? 0;
-	history.samples = samples.filter((sample) => history.now - sample.uptime_ms < HISTORY_MS);
-	history.span = MINUTE_MS * Math.max(1, Math.ceil((history.now - (history.samples[0]?.uptime_ms ?? 0)) / MINUTE_MS));
+	if (answer.samples.length === 0)
+		return;
+	const start = history.starts.get(answer.started_unix_ms) ??
+		      Date.now() - answer.samples.at(-1).uptime_ms;
+	const timed =
+		answer.samples.map((sample) => ({...sample, time : start + sample.uptime_ms }));
+	const samples = history.samples.concat(timed.filter((sample) => sample.time > history.now));
+	history.starts.set(answer.started_unix_ms, start);
+	history.now = samples.at(-1).time;
+	history.samples = samples.filter((sample) => history.now - sample.time < HISTORY_MS);
+	history.span = MINUTE_MS *
+		       Math.max(1, Math.ceil((history.now - history.samples[0].time) / MINUTE_MS));
 }
 
 /** A node's history has what the others last told it, with their backups. While the page is open it knows better. */
@@ -81,7 +100,7 @@ const svg = (tag, attributes) => {
 	return element;
 };
 
-const placeOf = (sample) => WIDTH * (1 - (history.now - sample.uptime_ms) / history.span);
+const placeOf = (sample) => WIDTH * (1 - (history.now - sample.time) / history.span);
 
 /** The smallest round number that is not below 'number'. */
 function roundUp(number) {
@@ -92,8 +111,10 @@ function roundUp(number) {
 /** The outline of a line, in pieces where values are missing; 'isArea' closes each piece at the bottom. A single value is a dot. */
 function outline(line, top, isArea) {
 	const pieces = [[]];
-	for (const sample of history.samples) {
+	for (const [place, sample] of history.samples.entries()) {
 		const value = line.of(sample);
+		if (place > 0 && sample.time - history.samples[place - 1].time > GAP_MS)
+			pieces.push([]);
 		if (value === null || value === undefined)
 			pieces.push([]);
 		else
@@ -140,9 +161,13 @@ function createPlot(plot) {
 /** The sample that people look at: the last one, or one of the past. */
 function sampleInView() {
 	const wanted = history.now - history.back;
-	return history.back === 0 ? history.samples.at(-1) : history.samples.findLast((sample) => sample.uptime_ms <= wanted) ?? history.samples[0];
+	return history.back === 0 ? history.samples.at(-1)
+				  : history.samples.findLast((sample) => sample.time <= wanted) ??
+					    history.samples[0];
 }
 
+const nameOfLine = ({ name }) =>
+	(name === "this node" && shown.hasBalancer ? "answering node" : name);
 const written = (plot, value) => (value === null || value === undefined ? "–" : plot.write(value));
 
 function drawPlot(figure, plot) {
@@ -155,7 +180,10 @@ function drawPlot(figure, plot) {
 	write(figure.querySelector(".value"), written(plot, first));
 	write(figure.querySelector(".aside"), sample && plot.aside?.of(sample) ? `${plot.aside.name} ${plot.write(plot.aside.of(sample))}` : "");
 	write(figure.querySelector(".doubt"), sample && plot.doubt ? plot.doubt(sample) : "");
-	figure.querySelectorAll(".keys span").forEach((key, i) => write(key, i ? `${plot.lines[i].name} ${written(plot, second)}` : plot.lines[i].name));
+	figure.querySelectorAll(".keys span")
+		.forEach((key, i) => write(
+				 key, i ? `${nameOfLine(plot.lines[i])} ${written(plot, second)}`
+					: plot.lines[i].name));
 	mark(drawing.querySelector(".area"), { d: outline(plot.lines[0], top, true) });
 	mark(drawing.querySelector(".first"), { d: outline(plot.lines[0], top, false) });
 	if (plot.lines[1])

@@ -1,0 +1,116 @@
+// The verdict in the head of the page, and one notice for each cause of trouble.
+
+const AFTER_ABSENCE = [ "unserved", "copies_missing", "voters_changing", "rebalancing", "unwell" ];
+const WITHOUT_SERVICE = [...AFTER_ABSENCE, "fenced", "fence_waits", "member_fenced" ];
+
+/** Kinds of findings of `cluster check`, each with the kinds that it explains. The deepest cause comes first. */
+const CAUSES = [
+	[ "no_cluster", [...WITHOUT_SERVICE, "voters_away" ] ],
+	[ "joining", [...WITHOUT_SERVICE, "voters_away" ] ],
+	[ "switching", WITHOUT_SERVICE ],
+	[
+		"no_majority",
+		[
+			...WITHOUT_SERVICE, "voters_away", "member_dead", "member_suspect",
+			"stopped", "data_unreachable"
+		]
+	],
+	[ "new_era", WITHOUT_SERVICE ],
+	[ "ownerless", AFTER_ABSENCE ],
+	[ "member_dead", AFTER_ABSENCE ],
+	[ "member_suspect", AFTER_ABSENCE ],
+	[ "stopped", AFTER_ABSENCE ],
+	[ "fence_waits", [ "fenced", "unserved" ] ],
+	[ "fenced", [ "unserved" ] ],
+	[ "member_fenced", [ "unserved" ] ],
+	[ "awaited", [ "unserved" ] ],
+];
+
+/** With these findings requests may fail although every partition has an owner that serves it. */
+const HINDRANCES = [
+	"full", "sessions_full", "data_unreachable", "data_address_taken", "awaited",
+	"move_in_doubt"
+];
+
+/** Returns the findings that no other one explains, each with its 'effects'. Every finding appears once. */
+function groupByCause(problems)
+{
+	let notices = problems.map((problem) => ({...problem, effects : [] }));
+	for (const [kind, explained] of CAUSES) {
+		const cause = notices.find((notice) => notice.kind === kind);
+		if (cause) {
+			cause.effects = notices.filter((notice) => explained.includes(notice.kind));
+			notices = notices.filter((notice) => !cause.effects.includes(notice));
+		}
+	}
+	return notices;
+}
+
+const isLoss = (problem) => problem.kind === "items_lost" && !problem.notice;
+const isGrave = (notice) => [notice, ...notice.effects].some(
+	(problem) => problem.kind === "unserved" || isLoss(problem));
+
+/** Says in a few words what clients suffer; null if nothing is known to fail. */
+function findOutage()
+{
+	const { cluster, problems } = shown.cluster;
+	const all = grid.partitions.length;
+	const out = grid.partitions.filter(isOut).length;
+	const readOnly =
+		grid.partitions
+			.filter((partition) => copiesOf(partition) < (cluster.copies_min ?? 1))
+			.length;
+	if (problems.some(({ kind }) => kind === "no_cluster" || kind === "joining"))
+		return "this node is in no cluster";
+	if (out > 0)
+		return out === all ? "no partition is served"
+				   : `${out} of ${all} partitions ${
+					     out === 1 ? "is" : "are"} not served`;
+	if (readOnly > 0)
+		return `writes are refused in ${readOnly} of ${plural(all, "partition")}`;
+	return problems.some(isLoss) ? "items were lost" : null;
+}
+
+/** Returns the tone and the text of the verdict. */
+function findVerdict(notices)
+{
+	const outage = findOutage();
+	const isServed = shown.cluster.survives.limit !== "service" &&
+			 !notices.some(({ kind }) => HINDRANCES.includes(kind));
+	if (outage)
+		return [ "bad", `✕ ${outage}` ];
+	if (notices.length === 0)
+		return [ "good", "✓ all is well" ];
+	return [
+		"warn", `! ${plural(notices.length, "problem")}${
+				isServed ? ", all partitions are served" : ""}`
+	];
+}
+
+const createNotice = () =>
+	make("li", {}, make("p"), make("details", {}, make("summary"), make("ul")));
+
+function drawNotice(item, notice)
+{
+	const { text, effects } = notice;
+	mark(item, { class : isGrave(notice) ? "bad" : null });
+	write(item.firstChild, text);
+	item.lastChild.hidden = effects.length === 0;
+	write(item.querySelector("summary"),
+	      effects.length > 0 ? plural(effects.length, "related finding") : "");
+	list(item.querySelector("ul"), effects, (_, place) => place, () => make("li"),
+	     (line, effect) => write(line, effect.text));
+}
+
+function drawProblems(isSilent)
+{
+	const notices =
+		groupByCause(shown.cluster.problems).sort((a, b) => isGrave(b) - isGrave(a));
+	const [tone, text] = isSilent ? [ "bad", "no answer" ] : findVerdict(notices);
+	mark(at("verdict"), { class : `verdict ${tone}` });
+	write(at("verdict"), text);
+	document.title = `${text} · ${shown.cluster.cluster.name} · Godwit`;
+	at("problems").hidden = notices.length === 0;
+	list(at("problem-list"), notices, (notice, place) => `${place} ${notice.kind}`,
+	     createNotice, drawNotice);
+}
