@@ -53,6 +53,9 @@ static void migrator_measure(const struct migrator *migrator, struct migrator_ra
 
 	if (!begins && ms < (bytes > bytes_before ? RATE_MS : RATE_MS_MAX))
 		return;
+	if (bytes == 0)
+		rate->empty_ms = now_ms;
+	rate->is_measured = !begins;
 	rate->bytes_per_s = begins ? 0 : (bytes - rate->sampled_bytes) * 1000 / ms;
 	rate->sampled_ms = now_ms;
 	rate->sampled_bytes = bytes;

@@ -13,6 +13,8 @@
 
 /* Bytes a second, lately. */
 struct migrator_rate {
+	uint64_t empty_ms; /* when the attempt was last seen without bytes */
+	bool is_measured;  /* A period has passed since the first batch. */
 	uint64_t sampled_ms;
 	uint64_t sampled_bytes;
 	uint64_t bytes_per_s;

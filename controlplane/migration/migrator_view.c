@@ -2,13 +2,30 @@
 /* What is known of the migrations, for people. */
 #include "controlplane/migration/migrator_state.h"
 
+#include <rte_common.h>
+
+/* A small partition is almost copied before its rate is first measured. Until then its mean counts. The first batch does not wait for
+ * migration.rate, but the next one waits in its place, so that limit bounds the mean.
+ */
+static uint64_t find_rate(const struct migrator *migrator, const struct migrator_job *job,
+			  uint64_t bytes)
+{
+	uint64_t ms = migrator_now(migrator) - RTE_MAX(job->rate.empty_ms, job->started_ms);
+	uint64_t limit = migrator->options.migration.bytes_per_s;
+	uint64_t mean = bytes * 1000 / (ms + 1);
+
+	if (job->rate.is_measured)
+		return job->rate.bytes_per_s;
+	return limit > 0 ? RTE_MIN(mean, limit) : mean;
+}
+
 /* Adds what the keeper does not know: times, the name of the phase, and whether the job gives way to requests. */
 static void complete(const struct migrator *migrator, struct migration_view *view)
 {
 	const struct migrator_job *job = migrator_find_job(migrator, view);
 
 	if (job) {
-		view->bytes_per_s = job->rate.bytes_per_s;
+		view->bytes_per_s = find_rate(migrator, job, view->bytes);
 		view->started_ms = migrator_now(migrator) - job->started_ms;
 	}
 	if (view->is_source) {

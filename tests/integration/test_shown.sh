@@ -30,4 +30,20 @@ test_no_partition_is_shown_as_served_without_a_majority() {
 	wait_until 20 shows_states "n1=owned n2=owned n3=owned n4=owned"
 }
 
+has_begun_move() {
+	ctl a migrations | grep -E 'copying +\[#' >"$WORK/move"
+}
+
+# At this rate the second batch comes seconds after the first one.
+test_a_move_has_a_rate_and_a_time_from_its_first_batch() {
+	net_create a
+	start_playground --nodes 2 --copies 1 --set storage.partitions=4 --set migration.rate=64K
+	in_net a "$BUILD/godwit-bench" --load 4k --value-size 1000 --duration 0 --follow-map --quiet >"$WORK/load.log" 2>&1
+	ctl a migrate "$(ctl a partitions | awk '$2 == "a" { p = $1 } END { print p }')" b >/dev/null &
+	wait_until 20 has_begun_move
+	expect_match "the move" "$(cat "$WORK/move")" '% +[0-9.]+KiB/s +[0-9]+m?s '
+	ctl a migrations rate none >/dev/null
+	wait $!
+}
+
 run_tests
