@@ -2,7 +2,9 @@
 /* Looks up the host name, the environment, the interfaces and the default route. */
 #include "controlplane/config/options_machine.h"
 
+#include <arpa/inet.h>
 #include <limits.h>
+#include <linux/in6.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -165,16 +167,70 @@ static void find_connected(const struct ifaddrs *interfaces, int family, struct 
 	}
 }
 
+/* Connecting a UDP socket sends nothing, but makes the kernel choose the source. Only a default route leads to the first global address,
+ * which nobody has. A multicast group of global scope has a route on every interface.
+ */
+static struct node_address ask_for_ipv6_source(const char *interface)
+{
+	struct sockaddr_in6 name = { .sin6_family = AF_INET6 };
+	const unsigned int index = interface ? if_nametoindex(interface) : 0;
+	const int lasting = IPV6_PREFER_SRC_PUBLIC;
+	int fd = socket(AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	struct node_address source = { 0 };
+	socklen_t size = sizeof(name);
+
+	if (fd < 0)
+		return source;
+	inet_pton(AF_INET6, interface ? "ff0e::1" : "2000::", &name.sin6_addr);
+	if (setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting, sizeof(lasting)) == 0 &&
+	    setsockopt(fd, IPPROTO_IPV6, IPV6_MULTICAST_IF, &index, sizeof(index)) == 0 &&
+	    connect(fd, (struct sockaddr *)&name, size) == 0 &&
+	    getsockname(fd, (struct sockaddr *)&name, &size) == 0)
+		source = node_address_of_ip(name.sin6_addr.s6_addr, 0);
+	close(fd);
+	return source;
+}
+
+/* Returns false if the kernel has no source there that a data port can use. */
+static bool find_ipv6_source(const struct machine *machine, const char *interface,
+			     struct option_address *source)
+{
+	*source = (struct option_address){ .host = machine->ipv6_source(interface) };
+	return !node_address_is_none(&source->host) &&
+	       find_address(machine->interfaces, AF_INET6, source) &&
+	       strcmp(source->interface, "lo") != 0;
+}
+
+/* Completes 'wanted' as find_address() does. IPv6 lists an interface's newest address first, which may be a floating or temporary one.
+ * So the kernel's choice counts: that for the default route if it is on this interface, and else that for the interface.
+ */
+static bool find_ipv6_address(const struct machine *machine, struct option_address *wanted)
+{
+	const char *const ways[] = { NULL, wanted->interface };
+	struct option_address source;
+
+	for (size_t i = 0; i < 2 && node_address_is_none(&wanted->host); i++) {
+		if (find_ipv6_source(machine, ways[i], &source) &&
+		    strcmp(source.interface, wanted->interface) == 0)
+			wanted->host = source.host;
+	}
+	return find_address(machine->interfaces, AF_INET6, wanted);
+}
+
 /* Writes the interface that `auto` stands for into data.address. */
 static bool choose_interface(struct options *options, const struct machine *machine, FILE *errors)
 {
 	const char *reason = "have equal default routes";
 	struct candidates found = { 0 };
+	struct option_address source;
 
 	if (options_use_interface(options) && options->port_device[0])
 		add_candidate(&found, options->port_device);
 	else
 		find_default_routes(machine->interfaces, machine->routes, &ipv4_format, &found);
+	/* The list of IPv6 routes mixes all routing tables, so it counts only if the kernel names no source. */
+	if (found.count == 0 && find_ipv6_source(machine, NULL, &source))
+		add_candidate(&found, source.interface);
 	if (found.count == 0)
 		find_default_routes(machine->interfaces, machine->ipv6_routes, &ipv6_format,
 				    &found);
@@ -210,8 +266,7 @@ static uint32_t resolve_address(struct options *options, const struct machine *m
 	    !choose_interface(options, machine, errors))
 		return give_up(options, "data.address");
 	if (find_address(machine->interfaces, AF_INET, address) ||
-	    find_address(machine->interfaces, AF_INET6, address) ||
-	    !node_address_is_none(&address->host))
+	    find_ipv6_address(machine, address) || !node_address_is_none(&address->host))
 		return 0;
 	options_mistake(options, errors, "data.address",
 			"this host has no interface '%s' with an IP address: 'ip address' lists "
@@ -235,7 +290,7 @@ uint32_t options_resolve_on(struct options *options, const struct machine *machi
 uint32_t options_resolve(struct options *options, FILE *errors)
 {
 	char host_name[HOST_NAME_MAX + 1] = "";
-	struct machine machine = { .host_name = host_name };
+	struct machine machine = { .host_name = host_name, .ipv6_source = ask_for_ipv6_source };
 	struct ifaddrs *interfaces = NULL;
 	uint32_t missing;
 

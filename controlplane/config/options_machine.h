@@ -14,6 +14,8 @@ struct machine {
 	const struct ifaddrs *interfaces;
 	FILE *routes;      /* in the format of /proc/net/route; NULL = there are none */
 	FILE *ipv6_routes; /* likewise, /proc/net/ipv6_route */
+	/* Returns the IPv6 address that the kernel sends from on that interface, or with NULL by the default route. It may be none. */
+	struct node_address (*ipv6_source)(const char *interface);
 };
 
 /* Replaces `node.name: auto`, `data.port.device: env:NAME`, and a data.address that is `auto`, an

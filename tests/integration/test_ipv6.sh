@@ -275,4 +275,29 @@ test_two_nodes_on_one_address() {
 	has_counted a forward_replies 1 || fail "nothing was forwarded"
 }
 
+# chosen_for VALUE: prints the address that this data.address stands for in network a.
+chosen_for() {
+	in_net a "$GODWITD" --set data.address="$1" --print-config | awk '$1 == "address:" { print $2 }'
+}
+
+test_an_interface_gives_the_address_that_the_kernel_sends_from() {
+	net_create a
+	in_net a ip -batch - <<-END
+		link add v0 type veth peer name v1
+		link set v0 up
+		link set v1 up
+		address add fd00:1::5/64 dev v0 nodad
+		address add fd00:1::100/128 dev v0 nodad preferred_lft 0
+		address add fd00:2::5/64 dev v1 nodad
+		address add fd00:2::100/128 dev v1 nodad preferred_lft 0
+		route add ::/0 via fd00:1::1
+		route add ::/0 via fd00:2::1 table 100 metric 10
+	END
+	expect_equal "auto" "$(chosen_for auto)" fd00:1::5/64
+	expect_equal "the interface without the default route" "$(chosen_for v1)" fd00:2::5/64
+	expect_equal "a floating address by its name" "$(chosen_for fd00:1::100)" fd00:1::100/128
+	in_net a ip route replace ::/0 via fd00:1::1 src fd00:1::100
+	expect_equal "auto with a source in the route" "$(chosen_for auto)" fd00:1::100/128
+}
+
 run_tests

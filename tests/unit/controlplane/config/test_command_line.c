@@ -478,6 +478,12 @@ static void every_option_has_a_variable_of_its_own(void)
 #define ROUTE(name, metric, mask) name "\t00000000\t0100000A\t0003\t0\t0\t" metric "\t" mask "\t0\n"
 #define DEFAULT_ROUTE(name, metric) ROUTE(name, metric, "00000000")
 
+static struct node_address no_source(const char *interface)
+{
+	(void)interface;
+	return (struct node_address){ 0 };
+}
+
 /* Takes 'pairs' on a host with the first 'count' of lo, eth0 (twice), net1, the IPv6 addresses of eth0 and six (twice), and egress. */
 static void resolve(struct fixture *f, size_t count, const char *routes, const char *const *pairs)
 {
@@ -494,7 +500,7 @@ static void resolve(struct fixture *f, size_t count, const char *routes, const c
 		     { "egress", { "169.254.172.2", "255.255.252.0" } } };
 	union socket_name addresses[8][2] = { 0 };
 	struct ifaddrs entries[8];
-	struct machine machine = { "pod-0", entries, tmpfile(), tmpfile() };
+	struct machine machine = { "pod-0", entries, tmpfile(), tmpfile(), no_source };
 	FILE *errors;
 
 	for (size_t i = 0; i < count; i++) {
