@@ -282,7 +282,7 @@ check-specification: ## fail if docs/internals/specification.md names something 
 	@scripts/check-specification
 
 .PHONY: check-manual
-check-manual: ## fail if a link of the manual leads nowhere
+check-manual: ## fail if a link of the manual leads nowhere, or an index leaves a page out
 	@scripts/check-manual
 
 format: ## format all C sources by .clang-format

@@ -12,7 +12,7 @@ AIMS = {"get1_ops": (0.70, 0.80), "get16_ops": (1.8, 2.2), "set1_ops": (0.52, 0.
         "get16_8m_ops": (1.5, 1.9)}
 # The rows under "efficiency": what each reaches at least, and what is aimed at. Where the aim is the smaller number, less is better.
 # The ratios to the last release are those to 0.3.0. Their goals were set against 0.2.0, so they are divided by the ratios that
-# docs/reference/performance.md gives for 0.3.0. None of them allows a build to be slower than 0.3.0.
+# were measured for 0.3.0. None of them allows a build to be slower than 0.3.0.
 EFFICIENCY = {"get1_cycles_ratio": (1.0, 0.88), "get16_cycles_ratio": (1.0, 0.86), "set1_cycles_ratio": (1.0, 0.8),
               "set16_cycles_ratio": (1.0, 0.85), "engine_to_rte_hash": (0.9, 0.7), "bytes_per_item": (44, 33),
               "move_key_cycles_ratio": (0.75, 0.44), "move_loaded_ratio": (1.33, 2.5), "move_to_valkey": (1.5, 3),

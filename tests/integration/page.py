@@ -3,7 +3,8 @@
 """Runs the commands of a page of the manual in one shell, on a terminal, and compares what they print with the page.
 
 A command is an indented line that begins with `$ `. It must succeed. If indented lines follow it, it must print their words; blanks
-and line breaks do not count, and `...` stands for any words. The rows of a table of nodes may come in any order.
+and line breaks do not count, and `...` stands for any words. The rows of a table of nodes may come in any order. A word before the `$`
+names a machine, which matters only with --machines.
 
 Comments directly before a block, which a reader does not see, say more:
 
@@ -20,6 +21,7 @@ import os
 import pathlib
 import re
 import select
+import shlex
 import struct
 import subprocess
 import sys
@@ -34,6 +36,7 @@ PROGRAM = re.compile(r"^<!-- program (\S+) -->\n```\w*\n(.*?)^```$", re.M | re.S
 
 @dataclasses.dataclass
 class Command:
+    machine: str
     text: str
     shown: list[str]
     marks: list[tuple[str, str]]
@@ -78,8 +81,8 @@ def blocks_of(text: str) -> list[list[Command]]:
         marks = re.findall(r"<!-- (\w+): (.*) -->", comments)
         if unknown := {name for name, _ in marks} - {"varies", "wait", "fails"}:
             sys.exit(f"unknown marks: {' '.join(unknown)}")
-        parts = (part.split("\n") for part in re.split(r"^    [a-z]*\$ ", lines, flags=re.M)[1:])
-        blocks.append([Command(part[0], part[1:], marks) for part in parts])
+        parts = re.split(r"^    ([a-z]*)\$ (.*)\n", lines, flags=re.M)
+        blocks.append([Command(parts[at], parts[at + 1], parts[at + 2].split("\n"), marks) for at in range(1, len(parts), 3)])
     return blocks
 
 
@@ -113,7 +116,7 @@ def fault_of(command: Command, code: int, output: str) -> str:
     return ""
 
 
-def run_page(text: str, wait_s: float) -> int:
+def run_page(text: str, wait_s: float, machines: str | None) -> int:
     commands = [command for block in blocks_of(text) for command in block]
     if not commands and not PROGRAM.search(text):
         sys.exit("the page has no commands and no program")
@@ -122,13 +125,14 @@ def run_page(text: str, wait_s: float) -> int:
     shell = Shell()
     for command in commands:
         deadline = time.monotonic() + wait_s
+        line = shlex.join([machines, command.machine, command.text]) if machines else command.text
         while True:
-            status, output = shell.run(command.text, time.monotonic() + wait_s + 60)
+            status, output = shell.run(line, time.monotonic() + wait_s + 60)
             fault = fault_of(command, status, output)
             if not fault or not command.is_marked("wait") or time.monotonic() > deadline:
                 break
             time.sleep(0.2)
-        print(f"$ {command.text}\n{as_seen(output)}".rstrip("\n"), flush=True)
+        print(f"{command.machine}$ {command.text}\n{as_seen(output)}".rstrip("\n"), flush=True)
         if fault:
             print(f"FAULT: {fault}\n{shell.background.read()}")
             return 1
@@ -141,14 +145,11 @@ def main() -> int:
     parser.add_argument("--only", default="", metavar="REGEX", help="take only the sections whose heading (##) begins so")
     parser.add_argument("--skip", default="$.", metavar="REGEX", help="leave out those whose heading begins so")
     parser.add_argument("--wait", type=float, default=60, metavar="SECONDS", help="how long a command is repeated")
-    parser.add_argument("--compare", type=int, metavar="N", help="run nothing, but compare standard input with block N, from 1")
+    parser.add_argument("--machines", metavar="PROGRAM", help="run each command as PROGRAM MACHINE COMMAND")
     options = parser.parse_args()
     sections = re.split(r"^## ", options.page.read_text(encoding="utf-8"), flags=re.M)
     text = "## ".join(part for part in sections if re.match(options.only, part) and not re.match(options.skip, part))
-    if options.compare is None:
-        return run_page(text, options.wait)
-    pattern = "".join(command.pattern() for command in blocks_of(text)[options.compare - 1])
-    return 0 if re.fullmatch(pattern, words_of(sys.stdin.read())) else 1
+    return run_page(text, options.wait, options.machines)
 
 
 if __name__ == "__main__":

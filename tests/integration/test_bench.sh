@@ -217,7 +217,7 @@ test_a_run_without_its_keys_is_told() {
 
 test_the_page_about_measuring() {
 	net_create a
-	run_page reference/performance.md
+	run_page reference/bench.md
 	expect_equal "valid" "$(json valid)" true
 }
 

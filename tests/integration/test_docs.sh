@@ -30,7 +30,6 @@ test_a_page_that_is_not_true_fails() {
 	judged_as 0 'fails: false' 'echo no; false' no
 	judged_as 1 'fails: echo' 'echo no' no
 	judged_as 1 'wait: echo' 'echo no' yes
-	expect_equal "exit code for other output" "$(code_of python3 "$TOP/tests/integration/page.py" "$WORK/page.md" --compare 1 <<<no)" 1
 }
 
 test_the_operators_page() {
@@ -49,10 +48,15 @@ test_the_page_about_clusters() {
 	run_page reference/cluster.md
 }
 
-test_the_pages_about_reasons_and_guarantees() {
+test_the_first_playground() {
 	net_create a
 	start_playground
-	run_page why.md
+	run_page start.md --only 'A playground'
+}
+
+test_the_page_about_guarantees() {
+	net_create a
+	start_playground
 	run_page guarantees.md
 }
 
@@ -72,7 +76,8 @@ test_the_recipes() {
 	export GODWIT_LIBRARY=$BUILD/libgodwit.so PYTHONPATH=$TOP/dataplane/client/python PYTHONDONTWRITEBYTECODE=1
 	net_create a
 	start_playground
-	run_page recipes.md --skip 'In other languages' # make clients-test runs those
+	run_page recipes.md
+	run_page reference/languages.md --skip 'In other languages' # make clients-test runs those
 
 	add_locks >"$WORK/before"
 	TMPDIR=$WORK ctl a playground kill b >/dev/null
@@ -83,37 +88,22 @@ test_the_recipes() {
 	expect_match "tokens from a new owner" "$(awk '$2 - $1 > 2 ^ 39' "$WORK/tokens.log")" .
 }
 
+both_survivors_hold() {
+	[ "$(ctl a nodes | awk -v items="$1" '$2 == "alive" && $7 == items' | wc -l)" = 2 ]
+}
+
 test_the_page_about_production() {
 	net_create a
 	start_playground --set "$(grep -oP 'playground --set \Kstorage.memory=\w+' "$TOP/docs/production.md")"
-	run_page production.md
+	run_page production.md --skip 'TLS and users' # test_start.sh runs that
 	expect_match "the overhead, on which the sizing rests" "$(cat "$WORK/page.log")" 'all +167.8MiB +(9|10)\.[0-9]MiB'
-}
 
-# The page's file on three machines, with less memory.
-test_the_configuration_for_production() {
-	local number
-	net_create a
-	run_page production.md --only 'TLS and users'
-	ip -n "$(net_name a)" link add switch up type bridge
-	ip -n "$(net_name a)" address add 10.0.0.9/24 dev switch
-	for number in 1 2 3; do
-		net_create n$number
-		link_create n$number eth0 a n$number
-		ip -n "$(net_name a)" link set n$number master switch
-		ip -n "$(net_name n$number)" address add 10.0.0.$number/24 dev eth0
-		sed "s,/etc/godwit,$WORK/secrets,; s,/var/lib/godwit/,$WORK/n$number.," "$WORK/godwitd.yaml" >"$WORK/n$number.yaml"
-		node_launch n$number --config "$WORK/n$number.yaml" --set node.name=n$number
-	done
-	eval "$(sed -n "s,=secrets,=$WORK/secrets,g; s/^    export /export /p" "$TOP/docs/production.md")"
-	wait_until 30 ctl a cluster check --strict >"$WORK/output" 2>&1
-	expect_equal "ports" "$(in_net n2 ss -Hltun | awk '{ sub(/.*:/, "", $5); print $1, $5 }' | sort | xargs)" \
-		"tcp 6380 tcp 7781 tcp 7800 udp 7700 udp 7800"
-	ctl a --token-file "$WORK/web.secret" set session:1 ada >/dev/null
-	expect_equal "a session" "$(REDISCLI_AUTH=$(cat "$WORK/web.secret") in_net a redis-cli -h 10.0.0.2 -p 6380 --tls --cacert "$GODWIT_CA_FILE" \
-		--user web get session:1)" ada
-	expect_match "metrics" "$(in_net a curl -s --cacert "$GODWIT_CA_FILE" -H "Authorization: Bearer $(cat "$WORK/prometheus.secret")" \
-		https://10.0.0.3:7781/metrics)" 'godwit_survivable_failures [01]'
+	TMPDIR=$WORK ctl a playground kill b >/dev/null
+	wait_until 60 both_survivors_hold 200.0K
+	TMPDIR=$WORK ctl a playground add >/dev/null
+	wait_until 60 ctl a cluster remove b >"$WORK/output" 2>&1
+	wait_until 60 ctl a cluster check --strict >"$WORK/output" 2>&1
+	expect_equal "items after the machine was replaced" "$(ctl a count)" 200000
 }
 
 test_the_page_about_snapshots() {
@@ -129,7 +119,7 @@ test_the_page_about_security() {
 test_the_runbook() {
 	net_create a
 	node_start a --set storage.snapshot="$WORK/snapshot"
-	run_page operations.md
+	run_page operations.md --only Alerts # test_start.sh runs the procedures
 	expect_match "output" "$(cat "$WORK/page.log")" 'all is well'
 }
 
@@ -159,9 +149,13 @@ test_the_page_about_redis() {
 
 test_the_readme() {
 	net_create a
+	ip netns exec "$(net_name a)" redis-server --save '' --dir "$WORK" >"$WORK/redis.log" 2>&1 &
+	echo $! >>"$WORK/pids"
+	wait_until 10 grep -qs 'eady to accept' "$WORK/redis.log"
 	start_playground
 	ln -s "$GODWITCTL" "$WORK/godwitctl"
 	run_page ../README.md
+	expect_equal "keys in the Redis that ran before" "$(in_net a redis-cli dbsize)" 0
 }
 
 run_tests

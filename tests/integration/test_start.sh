@@ -1,100 +1,54 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# docs/start.md, followed from its first key on. A machine is a namespace and a folder, which has its /etc/godwit and /var/lib/godwit.
-# The user nobody stands in for godwit, and a function for systemd; `make deb-test` covers the packages.
+# One cluster follows docs/start.md, docs/production.md and docs/operations.md. at_machine says what stands in for a machine.
 #
-#	a 10.0.0.1 --+
-#	b 10.0.0.2 --+-- bridge in namespace hub
-#	c 10.0.0.3 --+
+#	a, b, c   10.0.0.1 to .3 --+
+#	d, e      10.0.0.4, .5   --+-- bridge in namespace hub
+#	spare     10.0.0.8       --+
+#	admin     10.0.0.9       --+
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
-PAGE=$TOP/docs/start.md
-declare -A NUMBERS=([a]=1 [b]=2 [c]=3)
+AT=$TOP/tests/integration/at_machine
+declare -A NUMBERS=([a]=1 [b]=2 [c]=3 [d]=4 [e]=5 [spare]=8 [admin]=9)
 
-# localize MACHINE: a filter for files and commands.
-localize() {
-	sed -E -e "s,/(etc|var/lib)/godwit,$WORK/$1&,g" -e 's/-o godwit/-o nobody/'
-}
-
-configuration() {
-	echo "$WORK/$1/etc/godwit/godwitd.yaml"
-}
-
-# page_yaml NUMBER: that block of the page.
-page_yaml() {
-	awk -v number="$1" '/^```$/ { is_in = 0 } is_in; /^```yaml$/ { is_in = ++count == number }' "$PAGE"
-}
-
-# page_commands NUMBER: the lines with a prompt in that block.
-page_commands() {
-	awk -v number="$1" '{ is_command = /^    [a-z]*\$ /; count += is_command && !is_in; is_in = is_command || (is_in && /^    /) }
-		is_command && count == number' "$PAGE"
-}
-
-# ---- machines ----
-
-service_start() {
-	: >"$(node_log "$1")"
-	ip netns exec "$(net_name "$1")" env RUNTIME_DIRECTORY="$WORK/$1/var/lib/godwit" setpriv --reuid=nobody --regid=nogroup \
-		--clear-groups "$WORK/bin/$(basename "$GODWITD")" --config "$(configuration "$1")" >"$(node_log "$1")" 2>&1 &
-	echo $! >"$WORK/$1.pid"
-	echo $! >>"$WORK/pids"
-	wait_until $READY_S_MAX node_is_ready "$1"
-}
-
-# As the package leaves it.
 machine_create() {
 	net_create "$1"
 	link_create "$1" eth0 hub "$1"0
 	ip -n "$(net_name hub)" link set "$1"0 master switch
 	ip -n "$(net_name "$1")" address add "10.0.0.${NUMBERS[$1]}/24" dev eth0
 	mkdir -p "$WORK/$1/etc/godwit"
+}
+
+# server_create MACHINE: a machine as the package leaves it.
+server_create() {
+	machine_create "$1"
 	install -d -o nobody "$WORK/$1/var/lib/godwit"
-	localize "$1" <"$TOP/scripts/service/godwitd.yaml" >"$(configuration "$1")"
-	: >"$WORK/$1/exports"
-	service_start "$1"
+	"$AT" "$1" "cat >/etc/godwit/godwitd.yaml <<'END'"$'\n'"$(cat "$TOP/scripts/service/godwitd.yaml")"$'\nEND'
+	"$AT" "$1" 'systemctl start godwitd'
 }
 
-# type_at MACHINE COMMAND: in its shell, which remembers exports.
-type_at() {
-	case $2 in
-	'sudo systemctl restart godwitd')
-		node_stop "$1"
-		service_start "$1"
-		;;
-	export*) echo "$2" >>"$WORK/$1/exports" ;;
-	*)
-		in_net "$1" env -C "$WORK/$1" PATH="$WORK/bin:$PATH" BASH_ENV=exports timeout 90 \
-			bash -eo pipefail -c "$(localize "$1" <<<"${2#sudo }")" >>"$WORK/output" 2>&1
-		;;
-	esac
+# switch_off MACHINE: nothing tells the others that its process has ended.
+switch_off() {
+	ip -n "$(net_name hub)" link set "$1"0 down
+	node_kill "$1"
 }
 
-# block_is_true: runs the current block of commands, with its output in $WORK/output, and compares that with the page.
-block_is_true() {
-	local prompt command machine
-	page_commands "$BLOCK" >"$WORK/block"
-	[ -s "$WORK/block" ] || fail "the page has no block $BLOCK"
-	: >"$WORK/output"
-	while read -r -u 3 prompt command; do
-		case $prompt in '$') prompt=a ;; 'all$') prompt='a b c' ;; esac
-		for machine in ${prompt%$}; do
-			type_at "$machine" "$command" || return 1
-		done
-	done 3<"$WORK/block"
-	python3 "$TOP/tests/integration/page.py" "$PAGE" --compare "$BLOCK" <"$WORK/output"
+# configure MACHINE '>'|'>>' PAGE NUMBER: writes or appends that block of YAML to the machine's configuration.
+configure() {
+	local text
+	text=$(awk -v number="$4" '/^```$/ { is_in = 0 } is_in; /^```yaml$/ { is_in = ++count == number }' "$TOP/docs/$3")
+	"$AT" "$1" "cat $2/etc/godwit/godwitd.yaml <<'END'"$'\n'"$text"$'\nEND'
 }
 
-# follow: the next block.
+# follow PAGE HEADING: runs the commands of the sections whose heading begins so.
 follow() {
-	BLOCK=$((BLOCK + 1))
-	block_is_true || fail "block $BLOCK of the page is not true"
+	run_page "$1" --only "$2" --machines "$AT"
+	cat "$WORK/page.log" >>"$WORK/followed-$1"
 }
 
-# follow_patiently: the next block, which the reader may have to repeat.
-follow_patiently() {
-	BLOCK=$((BLOCK + 1))
-	wait_until 30 block_is_true
+# expect_all_followed PAGE
+expect_all_followed() {
+	expect_equal "commands of $1 that have run" "$(grep -cE '^[a-z]+\$ ' "$WORK/followed-$1")" "$(grep -cE '^    [a-z]+\$ ' "$TOP/docs/$1")"
 }
 
 # has_shares MACHINE "21 21 22": and all is well.
@@ -102,49 +56,80 @@ has_shares() {
 	[ "$(ctl "$1" nodes | awk 'NR > 1 { print $4 }' | sort -n | paste -sd ' ')" = "$2" ] && ctl "$1" cluster check >/dev/null
 }
 
-test_the_first_page_leads_to_a_cluster_that_survives_a_machine() {
+form_the_first_cluster() {
 	local machine
-	BLOCK=0
+	NET_PREFIX=$(net_name '')
+	export WORK NET_PREFIX NODES='a b c'
 	chmod 755 "$WORK"
 	install -D -t "$WORK/bin" "$GODWITD" "$GODWITCTL"
 	net_create hub
 	ip -n "$(net_name hub)" link add switch up type bridge
-	for machine in a b c; do
-		machine_create $machine
+	machine_create admin
+	for machine in $NODES; do
+		server_create "$machine"
 	done
-	follow
-	page_yaml 1 >>"$(configuration a)"
-	follow
+	configure a '>>' start.md 1
+	follow start.md 'One server'
 	expect_equal "Redis' port" "$(in_net a redis-cli get greeting)" hello
+	configure all '>' start.md 2
+	follow start.md 'Three machines'
+}
 
-	follow
-	cp -p "$WORK/a/cluster.key" "$WORK/b"
-	cp -p "$WORK/a/cluster.key" "$WORK/c"
-	for machine in a b c; do
-		page_yaml 2 | sed -E "/# own/ { s/: a /: $machine /; s/10.0.0.1/10.0.0.${NUMBERS[$machine]}/ }" | localize $machine \
-			>"$(configuration $machine)"
-	done
-	follow
-	follow_patiently
-	follow_patiently
+test_the_first_page_leads_to_a_cluster_that_survives_a_machine() {
+	form_the_first_cluster
 	expect_equal "without an address" "$(in_net a "$GODWITCTL" --timeout 10s get greeting)" hello
-	follow
 	wait_until 30 has_shares b "21 21 22"
 	expect_match "memcached's port of c" "$(printf 'get visits\r\nquit\r\n' | in_net b nc 10.0.0.3 11211)" '^VALUE visits'
 	in_net b env GODWIT_SERVER=10.0.0.1,10.0.0.2,10.0.0.3 "$BUILD/godwit-bench" --load 1k --duration 0 --quiet >"$WORK/load.log" 2>&1
 
-	# Nothing tells the others that the process has ended.
-	ip -n "$(net_name hub)" link set a0 down
-	node_kill a
-	follow
-	expect_equal "commands that were not run" "$(page_commands $((BLOCK + 1)))" ""
+	switch_off a
+	follow start.md 'Lose a machine'
+	expect_all_followed start.md
 	expect_equal "keys" "$(ctl c --server 10.0.0.3 --timeout 30s count)" 1002
 	ctl c --server 10.0.0.3 --timeout 30s set greeting again >/dev/null
 
 	ip -n "$(net_name hub)" link set a0 up
-	service_start a
+	"$AT" a 'systemctl start godwitd'
 	wait_until 30 has_shares a "21 21 22"
 	expect_equal "what was written while it was off" "$(ctl a --server 10.0.0.1 get greeting)" again
+}
+
+# add_node_e: takes the steps to which "Add or remove a node" refers.
+add_node_e() {
+	server_create e
+	"$AT" admin 'godwitctl secure init secrets 10.0.0.{1,3,4,5}; scp a:/etc/godwit/godwitd.yaml secrets/{cluster.key,node.*,users} e:' >/dev/null
+	"$AT" e 'install -o godwit -m 400 godwitd.yaml cluster.key node.* users /etc/godwit/'
+	"$AT" e 'systemctl restart godwitd'
+	wait_until 60 "$AT" admin 'godwitctl --admin 10.0.0.5:7781 health --ready' >"$WORK/output" 2>&1
+}
+
+test_the_same_cluster_goes_through_production_and_operations() {
+	local secrets=$WORK/admin/secrets
+	form_the_first_cluster
+	configure all '>' production.md 1
+	follow production.md 'TLS and users'
+	expect_all_followed production.md
+	expect_equal "ports" "$(in_net b ss -Hltun | awk '{ sub(/.*:/, "", $5); print $1, $5 }' | sort | xargs)" \
+		"tcp 6380 tcp 7781 tcp 7800 udp 7700 udp 7800"
+	expect_match "metrics" "$(in_net admin curl -s --cacert "$secrets/ca.pem" -H "Authorization: Bearer $(cat "$secrets/prometheus.secret")" \
+		https://10.0.0.3:7781/metrics)" 'godwit_survivable_failures [01]'
+
+	follow operations.md 'Restart or upgrade'
+	switch_off b
+	server_create d
+	NODES='a c d'
+	follow operations.md 'Replace a dead host'
+	add_node_e
+	follow operations.md 'Add or remove'
+	wait_until 60 "$AT" admin 'godwitctl cluster check --strict' >"$WORK/output" 2>&1
+	server_create spare
+	cp "$secrets/ca.pem" "$WORK/both.pem"
+	follow operations.md 'More memory|Back up|Restore|Renew|Replace the authority'
+	expect_all_followed operations.md
+	expect_match "the raised memory" "$("$AT" admin 'godwitctl status')" 'of 400.0 MiB for items'
+	expect_equal "exit code with the old authority" "$(code_of "$AT" admin "godwitctl --ca-file $WORK/both.pem health")" 3
+	cat "$secrets/ca.pem" >>"$WORK/both.pem"
+	expect_equal "with both authorities" "$("$AT" admin "godwitctl --ca-file $WORK/both.pem get visits")" 1
 }
 
 health() {
