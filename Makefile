@@ -76,7 +76,7 @@ DATAPLANE_SRC := $(wildcard dataplane/*.c dataplane/wire/*.c dataplane/net/*.c d
 WIRE_SRC := $(wildcard dataplane/wire/*.c)
 CLIENT_SRC := $(wildcard dataplane/client/*.c)
 LOADGEN_SRC := $(filter-out dataplane/loadgen/main.c,$(wildcard dataplane/loadgen/*.c)) dataplane/client/client_login.c
-CONTROLPLANE_SRC := $(filter-out controlplane/main.c controlplane/ctl/%,$(wildcard controlplane/*.c controlplane/*/*.c controlplane/*/*/*.c))
+CONTROLPLANE_SRC := $(filter-out controlplane/daemon/main.c controlplane/ctl/%,$(wildcard controlplane/*.c controlplane/*/*.c controlplane/*/*/*.c))
 # godwitctl reads tokens and snapshots, and writes bytes in JSON, as godwitd does.
 CTL_SRC := $(filter-out controlplane/ctl/main.c,$(wildcard controlplane/ctl/*.c controlplane/ctl/*/*.c)) controlplane/util/json_bytes.c controlplane/util/secret_file.c \
 	controlplane/util/printable.c controlplane/util/timed_read.c $(addprefix storage/snapshot_,format.c reader.c salvage.c)
@@ -115,7 +115,7 @@ LIB_CLIENT := $(BUILD)/libgodwit.a
 LIB_CLIENT_SO := $(BUILD)/libgodwit.so
 LIB_CLIENT_TLS_SO := $(BUILD)/libgodwit-tls.so
 
-PROGRAMS := $(if $(wildcard controlplane/main.c),$(BUILD)/godwitd) \
+PROGRAMS := $(if $(wildcard controlplane/daemon/main.c),$(BUILD)/godwitd) \
 	$(if $(wildcard controlplane/ctl/main.c),$(BUILD)/godwitctl) \
 	$(if $(wildcard dataplane/loadgen/main.c),$(BUILD)/godwit-bench)
 
@@ -213,7 +213,7 @@ $(BUILD)/gen/commit.o: $(BUILD)/gen/commit.c
 
 $(PROGRAMS): $(BUILD)/gen/commit.o
 
-$(BUILD)/godwitd: $(BUILD)/obj/controlplane/main.o $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
+$(BUILD)/godwitd: $(BUILD)/obj/controlplane/daemon/main.o $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE)
 	$(call say,LINK,$@)
 	$(Q)$(LINK) -o $@ $^ $(LIBS_CONTROL)
 

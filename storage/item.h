@@ -85,7 +85,7 @@ struct item_attributes {
 #define ITEM_USE (ITEM_USED | ITEM_VISITED)
 
 /* The flags that travel with an item to other nodes: in record.marks, the ring of deltas and the records of copies, all as they are here. A new
- * one is added here, and gets a bit in controlplane/sync/sync_record.c.
+ * one is added here, and gets a bit in controlplane/migration/sync/sync_record.c.
  */
 #define ITEM_MARKS ITEM_USE
 

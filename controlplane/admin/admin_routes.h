@@ -6,8 +6,8 @@
 #include <jansson.h>
 
 #include "controlplane/admin/admin_http.h"
-#include "controlplane/admin/node_report.h"
-#include "controlplane/admin/node_watch.h"
+#include "controlplane/health/node_report.h"
+#include "controlplane/health/node_watch.h"
 
 /* GET /v1/status, GET /v1/counters; the context of all is a struct node_watch.
  * Terminated by a NULL path.

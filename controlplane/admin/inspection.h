@@ -5,9 +5,9 @@
 
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/admin/admin_relay.h"
-#include "controlplane/admin/node_watch.h"
+#include "controlplane/health/node_watch.h"
 #include "controlplane/admin/request_log.h"
-#include "controlplane/balance/balancer.h"
+#include "controlplane/placement/balance/balancer.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/migration/migrator.h"
 #include "controlplane/snapshot/snapshot_keeper.h"

@@ -4,7 +4,7 @@
 #define CONTROLPLANE_ADMIN_METRICS_PAGE_H
 
 #include "controlplane/admin/metrics_text.h"
-#include "controlplane/admin/node_report.h"
+#include "controlplane/health/node_report.h"
 
 #define METRICS_PAGE_CONTENT_TYPE "text/plain; version=0.0.4; charset=utf-8"
 

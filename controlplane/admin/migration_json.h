@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "controlplane/plan/plan.h"
+#include "controlplane/placement/plan/plan.h"
 #include "controlplane/migration/migrator.h"
 
 /* What numbers of nodes are called. Returns 'text', or a constant. */

@@ -7,7 +7,7 @@
 #include "controlplane/admin/admin_relay.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/migration/migrator.h"
-#include "controlplane/balance/balancer.h"
+#include "controlplane/placement/balance/balancer.h"
 #include "controlplane/migration/rebalance_driver.h"
 #include "controlplane/util/world.h"
 #include "dataplane/dataplane.h"

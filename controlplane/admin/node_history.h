@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "controlplane/admin/admin_http.h"
-#include "controlplane/admin/node_report.h"
+#include "controlplane/health/node_report.h"
 #include "controlplane/membership/membership.h"
 #include "controlplane/membership/partition_map.h"
 #include "dataplane/worker/request_times.h"

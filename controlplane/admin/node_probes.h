@@ -4,7 +4,7 @@
 #define CONTROLPLANE_ADMIN_NODE_PROBES_H
 
 #include "controlplane/admin/admin_http.h"
-#include "controlplane/admin/node_watch.h"
+#include "controlplane/health/node_watch.h"
 #include "controlplane/cluster/cluster_elder.h"
 #include "controlplane/migration/rebalance_driver.h"
 

@@ -4,7 +4,7 @@
 #define CONTROLPLANE_CLUSTER_CLUSTER_FACTS_H
 
 #include "controlplane/cluster/cluster.h"
-#include "controlplane/plan/plan.h"
+#include "controlplane/placement/plan/plan.h"
 
 /* The facts for a plan, and room for it. */
 struct cluster_draft {

@@ -5,7 +5,7 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_deaths.h"
-#include "controlplane/copies/backup_choice.h"
+#include "controlplane/migration/copies/backup_choice.h"
 #include "controlplane/migration/migrator_host.h"
 #include "controlplane/migration/partition_claim.h"
 

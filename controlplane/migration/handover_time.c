@@ -2,7 +2,7 @@
 /* A fixed time for the plan, then work divided by speed. */
 #include "controlplane/migration/handover_time.h"
 
-#include "controlplane/balance/planner.h"
+#include "controlplane/placement/balance/planner.h"
 
 /* To move an item costs as much as to move so many more bytes. */
 #define WORK_PER_ITEM 150u

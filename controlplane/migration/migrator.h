@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "controlplane/membership/node.h"
-#include "controlplane/sync/migration.h"
+#include "controlplane/migration/sync/migration.h"
 #include "controlplane/util/refusal.h"
 #include "dataplane/core/counter_table.h"
 

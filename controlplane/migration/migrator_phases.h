@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "controlplane/sync/migration.h"
+#include "controlplane/migration/sync/migration.h"
 
 struct migrator;
 

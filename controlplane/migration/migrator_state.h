@@ -4,9 +4,9 @@
 #ifndef CONTROLPLANE_MIGRATION_MIGRATOR_STATE_H
 #define CONTROLPLANE_MIGRATION_MIGRATOR_STATE_H
 
-#include "controlplane/copies/keeper.h"
+#include "controlplane/migration/copies/keeper.h"
 #include "controlplane/migration/copy_budget.h"
-#include "controlplane/sync/full_sync.h"
+#include "controlplane/migration/sync/full_sync.h"
 #include "controlplane/migration/handover_time.h"
 #include "controlplane/migration/migrator_host.h"
 #include "controlplane/migration/migrator_phases.h"

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "controlplane/cluster/cluster.h"
-#include "controlplane/plan/plan.h"
+#include "controlplane/placement/plan/plan.h"
 #include "controlplane/migration/migrator.h"
 
 struct rebalance_driver_options {

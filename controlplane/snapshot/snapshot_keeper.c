@@ -14,7 +14,7 @@
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_goals.h"
 #include "controlplane/cluster/cluster_host.h"
-#include "controlplane/copies/last_copy.h"
+#include "controlplane/migration/copies/last_copy.h"
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/snapshot/snapshot_ledger.h"

@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_KEEPER_H
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_KEEPER_H
 
-#include "controlplane/copies/keeper.h"
+#include "controlplane/migration/copies/keeper.h"
 #include "controlplane/snapshot/snapshot_restore.h"
 #include "storage/snapshot_file.h"
 

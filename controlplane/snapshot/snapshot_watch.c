@@ -2,7 +2,7 @@
 /* Only the save ever waits: looks go on, and the trouble is known from the first look to the next good save. */
 #include "controlplane/snapshot/snapshot_watch.h"
 
-#include "controlplane/sync/migration.h"
+#include "controlplane/migration/sync/migration.h"
 
 static uint32_t wait_ms_after(uint32_t repairs)
 {

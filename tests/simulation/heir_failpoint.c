@@ -2,7 +2,7 @@
 /* What may be lost, and who has to serve, follows from what the two ends have when the fault strikes. The clients judge the rest. */
 #include "tests/simulation/heir_failpoint.h"
 
-#include "controlplane/copies/keeper_state.h"
+#include "controlplane/migration/copies/keeper_state.h"
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/sim_state.h"
 

@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "controlplane/balance/balancer.h"
+#include "controlplane/placement/balance/balancer.h"
 #include "tests/simulation/sim_client.h"
 #include "tests/simulation/sim_history.h"
 

@@ -5,7 +5,7 @@
 #include "controlplane/cluster/cluster_state.h"
 #include "dataplane/replication/copy_core.h"
 #include "tests/simulation/sim_state.h"
-#include "controlplane/copies/keeper_state.h"
+#include "controlplane/migration/copies/keeper_state.h"
 
 #define CHANGE_STEPS 12u
 #define PROOF_US_MAX 20000u

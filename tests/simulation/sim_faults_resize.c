@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters that change their size: operators have them rebalanced, nodes leave, come back, and join anew. */
-#include "controlplane/plan/plan.h"
+#include "controlplane/placement/plan/plan.h"
 #include "controlplane/cluster/cluster_orders.h"
 #include "controlplane/cluster/resize.h"
 #include "tests/simulation/sim_state.h"

@@ -3,7 +3,7 @@
 #ifndef TESTS_SIMULATION_SIM_STATE_H
 #define TESTS_SIMULATION_SIM_STATE_H
 
-#include "controlplane/admin/node_watch.h"
+#include "controlplane/health/node_watch.h"
 #include "controlplane/bus/bus_crypto.h"
 #include "tests/simulation/event_heap.h"
 #include "tests/simulation/sim.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/copies/keeper_state.h"
+#include "controlplane/migration/copies/keeper_state.h"
 #include "storage/partition_export.h"
 #include "storage/partition_layout.h"
 #include "tests/simulation/disk_scenes.h"

@@ -2,8 +2,8 @@
 /* Scenes for the negative controls: each brings about the situation that one protection is for. Node 0 owns all partitions at first.
  * The simulation's invariants judge what the clients see.
  */
-#include "controlplane/copies/epoch_renewal.h"
-#include "controlplane/copies/keeper_state.h"
+#include "controlplane/migration/copies/epoch_renewal.h"
+#include "controlplane/migration/copies/keeper_state.h"
 #include "controlplane/membership/membership_parts.h"
 #include "tests/simulation/disk_scenes.h"
 

@@ -2,7 +2,7 @@
 /* What random seeds meet too seldom to show a protection: each case is made by a script, or is a seed that has met it. */
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_state.h"
-#include "controlplane/copies/keeper_state.h"
+#include "controlplane/migration/copies/keeper_state.h"
 #include "tests/simulation/cluster_scenes.h"
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/scenes.h"

@@ -3,7 +3,7 @@
 #include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/disk_scenes.h"
-#include "controlplane/copies/keeper_state.h"
+#include "controlplane/migration/copies/keeper_state.h"
 
 #define NODE_COUNT 5u
 #define JOINER 4u

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters with many lanes make all copies, and many partitions cost the keeper neither work nor time. */
-#include "controlplane/copies/keeper_state.h"
+#include "controlplane/migration/copies/keeper_state.h"
 #include "tests/simulation/wide_cluster.h"
 #include "tests/unit/unit.h"
 

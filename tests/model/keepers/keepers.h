@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "controlplane/copies/keeper_state.h"
+#include "controlplane/migration/copies/keeper_state.h"
 #include "tests/model/model_visited.h"
 
 /* Keepers, polls and the rules of the table are the product's. Gossip, Raft, workers and full syncs are a few lines each.

@@ -2,7 +2,7 @@
 /* godwitd's command line, and how it becomes options for the data plane. */
 #include "controlplane/config/command_line.h"
 #include "controlplane/config/options_machine.h"
-#include "controlplane/host/dataplane_options.h"
+#include "controlplane/daemon/host/dataplane_options.h"
 #include "tests/unit/unit.h"
 
 #include <arpa/inet.h>

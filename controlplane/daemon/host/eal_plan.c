@@ -1,0 +1,448 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The EAL's arguments, from options and machine. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include "controlplane/daemon/host/dataplane_options.h"
+#include "controlplane/daemon/host/eal.h"
+#include "controlplane/daemon/host/memory_plan.h"
+#include "controlplane/daemon/host/placement.h"
+#include "dataplane/net/port.h"
+#include "dataplane/net/port_buffers.h"
+#include "dataplane/net/port_wake.h"
+#include "storage/item_memory.h"
+
+/* "1023," for each second CPU, and "64@1023," for each worker */
+#define CPU_LIST_SIZE (5u * HOST_CPU_MAX / 2)
+#define PINS_SIZE (8u * WORKER_COUNT_MAX)
+#define MIB ((uint64_t)1 << 20)
+#define HUGE_PAGE_USUAL (2 * MIB)
+
+/* Threads of a node that are no workers: control and housekeeping. */
+#define OTHER_THREADS 2u
+#define AUTO_THREADS_MAX 16u
+
+/* What DPDK allocates beside packet buffers: rings, mailboxes, devices, the EAL itself. */
+#define DPDK_MIB_BASE 64u
+#define DPDK_MIB_PER_WORKER 16u
+/* Enough where no NIC or other process takes part. */
+#define LAZY_MIB_BASE 6u
+#define LAZY_MIB_PER_WORKER 2u
+
+/* Packet buffers of one worker: those in both rings of its queue, and those it holds. */
+#define BUFFERS_HELD_MAX 2048u
+#define BUFFER_OVERHEAD_MIN 256u
+#define BUFFER_OVERHEAD_MAX 768u /* bytes: headers of the buffer, headroom, link layer */
+#define BUFFER_DATA_MIN 2048u
+#define BUFFER_ROUNDING_MAX 1024u
+
+/* One plan being made. */
+struct planning {
+	struct eal_plan *plan;
+	const struct options *options;
+	const struct host *host;
+	FILE *errors;
+	uint32_t mistakes;
+};
+
+/* Appends one argument; the last ones are dropped when there are too many, which eal_plan_make()
+ * reports.
+ */
+__attribute__((format(printf, 2, 3))) static void add(struct eal_plan *plan, const char *format,
+						      ...)
+{
+	char *at = plan->text + plan->text_used;
+	size_t room = sizeof(plan->text) - plan->text_used;
+	va_list arguments;
+	int size;
+
+	va_start(arguments, format);
+	size = vsnprintf(at, room, format, arguments);
+	va_end(arguments);
+	if (size < 0 || (size_t)size >= room || plan->argc == (int)EAL_ARGUMENT_MAX)
+		return;
+	plan->text_used += (size_t)size + 1;
+	plan->argv[plan->argc++] = at;
+}
+
+/* Bytes of packet that a buffer has room for; those for a NIC are rounded up. */
+static uint64_t buffer_data(const struct options *options)
+{
+	struct port_options port;
+	uint64_t size;
+
+	port_options_make(&port, options);
+	size = RTE_MAX(port_mtu_max(&port), BUFFER_DATA_MIN);
+	return options->port_kind == PORT_PCI && size > BUFFER_DATA_MIN ? size + BUFFER_ROUNDING_MAX
+									: size;
+}
+
+/* Memory for DPDK. Without huge pages it is address space until it is used, so it may be generous. */
+static uint64_t dpdk_bytes(const struct options *options)
+{
+	uint64_t ring = options->port_ring_size ? options->port_ring_size : PORT_RING_SIZE_DEFAULT;
+	uint64_t data = buffer_data(options);
+	uint64_t buffers = (2 * ring + BUFFERS_HELD_MAX) * (data + BUFFER_OVERHEAD_MAX);
+	uint32_t cores = options->data_workers + options_memcached_threads(options);
+
+	return DPDK_MIB_BASE * MIB +
+	       cores * (DPDK_MIB_PER_WORKER * MIB + (buffers + MIB - 1) / MIB * MIB);
+}
+
+/* Without huge pages. DPDK keeps 48 bytes for each page, used or not. A lazy pool has memory of its own. */
+static uint64_t dpdk_heap_mib(const struct options *options)
+{
+	uint32_t cores = options->data_workers + options_memcached_threads(options);
+
+	if (options_has_sockets(options) || port_buffers_are_lazy((enum port_kind)options->port_kind))
+		return LAZY_MIB_BASE + cores * LAZY_MIB_PER_WORKER;
+	return dpdk_bytes(options) / MIB;
+}
+
+/* Whether data.idle is auto, and finds a CPU for each thread. */
+static bool has_cpus_to_spare(const struct planning *p)
+{
+	uint32_t threads =
+		p->options->data_workers + options_memcached_threads(p->options) + OTHER_THREADS;
+
+	return p->options->data_idle == OPTION_IDLE_AUTO && p->options->port_kind != PORT_SOCKET &&
+	       host_cpu_time(p->host) >= threads;
+}
+
+static void plan_idle(struct planning *p)
+{
+	bool is_woken = port_wake_is_possible((enum port_kind)p->options->port_kind);
+
+	if (p->options->data_idle == OPTION_IDLE_AUTO)
+		p->plan->idle = has_cpus_to_spare(p) && !is_woken ? IDLE_SPIN : IDLE_ADAPTIVE;
+	else if (p->options->data_idle == OPTION_IDLE_YIELD)
+		p->plan->idle = IDLE_YIELD;
+	else
+		p->plan->idle =
+			p->options->data_idle == OPTION_IDLE_SPIN ? IDLE_SPIN : IDLE_ADAPTIVE;
+}
+
+/* Whether each worker has a CPU of its own; else all threads may run anywhere. */
+static bool is_pinned(const struct planning *p)
+{
+	return p->options->data_cores.count != 0 || has_cpus_to_spare(p) ||
+	       (p->plan->idle == IDLE_SPIN && p->host->cpu_count >= p->options->data_workers);
+}
+
+static void note_shared_cpus(struct planning *p, const struct placement *placement)
+{
+	uint32_t cpus = host_cpu_time(p->host), workers = p->options->data_workers;
+
+	p->plan->are_workers_apart = is_pinned(p) && cpus > workers;
+	cpus -= p->plan->are_workers_apart ? workers : 0;
+	p->plan->shared_cpus = RTE_MIN(placement->control_count, cpus);
+}
+
+static void plan_cores(struct planning *p)
+{
+	uint32_t worker_count = p->options->data_workers;
+	char list[CPU_LIST_SIZE], pins[PINS_SIZE] = "";
+	struct placement placement;
+	size_t used = 0;
+
+	if (!is_pinned(p)) {
+		placement_share(&placement, p->host);
+		note_shared_cpus(p, &placement);
+		host_cpu_list(placement.control, placement.control_count, list, sizeof(list));
+		add(p->plan, "--lcores=(0-%u)@(%s)", worker_count, list);
+		return;
+	}
+	placement_pin(&placement, p->host, worker_count, &p->options->data_cores);
+	note_shared_cpus(p, &placement);
+	host_cpu_list(placement.control, placement.control_count, list, sizeof(list));
+	for (uint32_t worker = 0; worker < worker_count && used < sizeof(pins); worker++)
+		used += (size_t)snprintf(pins + used, sizeof(pins) - used, ",%u@%u",
+					 eal_worker_lcore(worker), placement.workers[worker]);
+	add(p->plan, "--lcores=0@(%s)%s", list, pins);
+}
+
+static void check_cores(struct planning *p)
+{
+	char all[CPU_LIST_SIZE];
+
+	for (uint32_t i = 0; i < p->options->data_cores.count; i++) {
+		uint32_t cpu = p->options->data_cores.cpus[i];
+
+		if (host_has_cpu(p->host, cpu))
+			continue;
+		options_mistake(p->options, p->errors, "data.cores",
+				"expected CPUs that this process may use (%s), not %u",
+				host_cpu_list(p->host->cpus, p->host->cpu_count, all, sizeof(all)),
+				cpu);
+		p->mistakes++;
+	}
+}
+
+/* Items and DPDK share no page: with large ones that counts. */
+static uint64_t huge_pages_for(const struct options *options, uint64_t page)
+{
+	uint64_t dpdk = dpdk_bytes(options);
+
+	if (page == 0)
+		return 0;
+	if (page <= HUGE_PAGE_USUAL)
+		return (options->storage_memory + dpdk + page - 1) / page;
+	return item_memory_size(options->storage_memory, page) / page + (dpdk + page - 1) / page;
+}
+
+enum fit { FITS_NOWHERE, FITS_MEMORY, FITS_HUGE_PAGES };
+
+static enum fit fit_of(const struct options *options, const struct host *host)
+{
+	if (host->huge_page_bytes && options->storage_huge_pages != OPTION_SWITCH_OFF &&
+	    huge_pages_for(options, host->huge_page_bytes) <= host->huge_pages_free)
+		return FITS_HUGE_PAGES;
+	if (options->port_kind == PORT_PCI || options->storage_huge_pages == OPTION_SWITCH_ON)
+		return FITS_NOWHERE;
+	return options->storage_memory + dpdk_bytes(options) <= host->memory_bytes ? FITS_MEMORY
+										   : FITS_NOWHERE;
+}
+
+/* Only workers use isolated CPUs. */
+static uint32_t free_cpus(const struct options *options, const struct host *host)
+{
+	uint32_t cpus = host_cpu_time(host), isolated = 0, taken;
+
+	for (uint32_t i = 0; i < host->cpu_count; i++)
+		isolated += host->is_isolated[host->cpus[i]];
+	taken = RTE_MAX(options->data_workers, isolated) + OTHER_THREADS;
+	return cpus > taken ? cpus - taken : 0;
+}
+
+/* Half of the free CPUs are left to the kernel, which handles the TCP packets of these threads. */
+void eal_plan_add_threads(struct options *options, const struct host *host)
+{
+	const enum fit fit = fit_of(options, host);
+	uint32_t threads = free_cpus(options, host) / 2;
+
+	threads = RTE_MIN(threads, AUTO_THREADS_MAX);
+	threads = RTE_MIN(threads, WORKER_COUNT_MAX - options->data_workers);
+	if (threads == 0 || options->node_memory_max || fit == FITS_NOWHERE)
+		return;
+	options->memcached_threads_added = threads - 1;
+	while (fit_of(options, host) != fit)
+		options->memcached_threads_added--;
+}
+
+/* Each slab has a header. Reserved huge pages count whole: the last one of the items, and that of DPDK. */
+static void plan_limit(struct planning *p)
+{
+	uint64_t limit = p->options->node_memory_max;
+	uint64_t taken = memory_plan_reserve(p->options) +
+			 limit / ITEM_SLAB_SIZE * sizeof(struct item_slab) +
+			 (p->plan->huge_pages ? 2 * p->plan->huge_page_bytes : 0);
+
+	p->plan->shared_bytes = limit > taken ? limit - taken : 0;
+	if (p->plan->huge_pages && p->plan->shared_bytes < p->options->storage_memory / 2) {
+		options_mistake(p->options, p->errors, "node.memory_max",
+				"huge pages of %" PRIu64 " MiB leave too little of it for items: "
+				"raise the limit by two of them, or set storage.huge_pages=off",
+				p->plan->huge_page_bytes / MIB);
+		p->mistakes++;
+	}
+	if (p->plan->huge_pages || !p->host->memory_bytes || limit <= p->host->memory_bytes)
+		return;
+	options_mistake(p->options, p->errors, "node.memory_max",
+			"this %s has only %" PRIu64 " MiB of memory: expected at most that",
+			p->host->memory_is_limited ? "container or control group" : "machine",
+			p->host->memory_bytes / MIB);
+	p->mistakes++;
+}
+
+static void plan_memory(struct planning *p)
+{
+	uint64_t wanted = p->options->storage_memory + dpdk_bytes(p->options);
+	uint64_t page = p->host->huge_page_bytes;
+	uint64_t pages = huge_pages_for(p->options, page);
+	bool is_enough = page && p->host->huge_pages_free >= pages;
+	bool is_needed = p->options->storage_huge_pages == OPTION_SWITCH_ON ||
+			 p->options->port_kind == PORT_PCI;
+
+	p->plan->huge_page_bytes = page;
+	p->plan->huge_pages_needed = pages;
+	if (is_needed && !is_enough) {
+		options_mistake(p->options, p->errors, "storage.huge_pages",
+				"%" PRIu64 " free huge pages are needed, there are %" PRIu64
+				": run scripts/godwit-setup hugepages %" PRIu64
+				"%s, or lower storage.memory",
+				pages, p->host->huge_pages_free, pages,
+				page > HUGE_PAGE_USUAL ? " --size 1G" : "");
+		p->mistakes++;
+		return;
+	}
+	p->plan->huge_pages = is_enough && p->options->storage_huge_pages != OPTION_SWITCH_OFF;
+	if (p->options->node_memory_max)
+		plan_limit(p);
+	if (p->plan->huge_pages || p->options->node_memory_max)
+		return;
+	if (p->host->memory_bytes && wanted > p->host->memory_bytes) {
+		options_mistake(
+			p->options, p->errors, "storage.memory",
+			"this %s has %" PRIu64 " MiB of memory; %" PRIu64
+			" MiB for items and %" PRIu64 " MiB for packets are more%s",
+			p->host->memory_is_limited ? "container or control group" : "machine",
+			p->host->memory_bytes / MIB, p->options->storage_memory / MIB,
+			dpdk_bytes(p->options) / MIB,
+			p->host->memory_is_limited ? ": lower storage.memory, or raise the limit"
+						   : "");
+		p->mistakes++;
+	}
+}
+
+/* What the kernel locks at least: the packet buffers of each worker. */
+static uint64_t locked_bytes(const struct options *options)
+{
+	uint64_t ring = options->port_ring_size ? options->port_ring_size : PORT_RING_SIZE_DEFAULT;
+	uint64_t data = options->data_mtu > BUFFER_DATA_MIN ? options->data_mtu : BUFFER_DATA_MIN;
+
+	return options->data_workers * (2 * ring + BUFFERS_HELD_MAX) * (data + BUFFER_OVERHEAD_MIN);
+}
+
+/* DPDK's drivers say no more than that something failed. */
+static void check_lock_limit(struct planning *p)
+{
+	uint64_t needed = locked_bytes(p->options);
+
+	if (!p->host->nic_locks_memory || p->host->lockable_bytes == 0 ||
+	    p->host->lockable_bytes >= needed)
+		return;
+	options_mistake(p->options, p->errors, "data.port.kind",
+			"%s needs more than %" PRIu64
+			" MiB of locked memory, and this process may lock %" PRIu64
+			" MiB: run it as root, or raise the limit (ulimit -l unlimited, "
+			"LimitMEMLOCK=infinity of systemd, docker run --ulimit memlock=-1)",
+			p->options->port_device, needed / MIB, p->host->lockable_bytes / MIB);
+	p->mistakes++;
+}
+
+uint32_t eal_plan_check_memory(const struct options *options, const struct host *host, FILE *errors)
+{
+	struct eal_plan plan = { 0 };
+	struct planning p = { &plan, options, host, errors, 0 };
+
+	plan_memory(&p);
+	return p.mistakes;
+}
+
+/* --in-memory and --no-shconf leave no file behind, so a killed node starts again without cleaning.
+ * They exclude --no-huge and --in-memory together, which the EAL rejects.
+ */
+static void plan_memory_arguments(struct planning *p)
+{
+	if (p->plan->huge_pages) {
+		add(p->plan, "--in-memory");
+		return;
+	}
+	add(p->plan, "--no-huge");
+	add(p->plan, "--no-shconf");
+	add(p->plan, "-m");
+	add(p->plan, "%" PRIu64, dpdk_heap_mib(p->options));
+}
+
+/* The EAL would probe every NIC it has a driver for, or those named to it, before anybody could look
+ * whether the kernel still uses them. The data plane looks, then plugs the NIC in itself; so the EAL
+ * is given a list of devices that names none: the address of the root of the PCI bus. Without the NIC it cannot see which addresses that
+ * needs, either.
+ */
+static void plan_devices(struct planning *p)
+{
+	if (p->options->port_kind == PORT_PCI) {
+		add(p->plan, "-a");
+		add(p->plan, "0000:00:00.0");
+		if (p->host->nic_needs_physical)
+			add(p->plan, "--iova-mode=pa");
+		return;
+	}
+	add(p->plan, "--no-pci");
+	add(p->plan, "--iova-mode=va");
+}
+
+/* Arguments that godwitd decides itself, and the option that changes them. */
+static const struct {
+	const char *argument;
+	const char *option;
+} owned[] = {
+	{ "--no-huge", "storage.huge_pages=off" },
+	{ "--in-memory", "storage.huge_pages=on" },
+	{ "--lcores", "data.cores" },
+	{ "-l", "data.cores" },
+	{ "-c", "data.cores" },
+	{ "--no-telemetry", "dpdk.telemetry=off" },
+	{ "--file-prefix", "node.name" },
+};
+
+/* "--proc-type=secondary", also in two arguments; getopt takes shorter names, too. */
+static bool is_secondary(const char *argument, const char *next)
+{
+	const char *value = strchr(argument, '=');
+
+	if (strncmp(argument, "--pr", 4) != 0)
+		return false;
+	value = value ? value + 1 : next;
+	return value && strcmp(value, "secondary") == 0;
+}
+
+/* It would wait for its primary process, which a node never is to others. */
+static void refuse_secondary(struct planning *p)
+{
+	fputs("EAL argument --proc-type=secondary: godwitd can only be a primary process; remove "
+	      "this argument\n",
+	      p->errors);
+	p->mistakes++;
+}
+
+static void plan_extra(struct planning *p, int extra_count, char **extra)
+{
+	for (int i = 0; i < extra_count; i++) {
+		for (size_t o = 0; o < sizeof(owned) / sizeof(owned[0]); o++) {
+			size_t size = strlen(owned[o].argument);
+
+			if (strncmp(extra[i], owned[o].argument, size) != 0 ||
+			    (size > 2 && extra[i][size] != '\0' && extra[i][size] != '='))
+				continue;
+			fprintf(p->errors,
+				"EAL argument %s: godwitd decides this; set %s instead\n", extra[i],
+				owned[o].option);
+			p->mistakes++;
+			break;
+		}
+		if (is_secondary(extra[i], i + 1 < extra_count ? extra[i + 1] : NULL))
+			refuse_secondary(p);
+		add(p->plan, "%s", extra[i]);
+	}
+}
+
+uint32_t eal_plan_make(struct eal_plan *plan, const struct options *options,
+		       const struct host *host, int extra_count, char **extra, FILE *errors)
+{
+	struct planning p = { plan, options, host, errors, 0 };
+
+	memset(plan, 0, sizeof(*plan));
+	check_cores(&p);
+	plan_idle(&p);
+	plan_memory(&p);
+	check_lock_limit(&p);
+	add(plan, "godwitd");
+	plan_cores(&p);
+	plan_memory_arguments(&p);
+	plan_devices(&p);
+	if (!options->dpdk_telemetry)
+		add(plan, "--no-telemetry");
+	add(plan, "--file-prefix=godwit-%s", options->node_name);
+	if (options->log_level == LOG_LEVEL_DEBUG)
+		add(plan, "--log-level=lib.eal:info");
+	if (extra_count > (int)EAL_ARGUMENT_MAX - plan->argc) {
+		fprintf(errors, "EAL arguments: expected at most %d\n",
+			(int)EAL_ARGUMENT_MAX - plan->argc);
+		p.mistakes++;
+		extra_count = 0;
+	}
+	plan_extra(&p, extra_count, extra);
+	return p.mistakes;
+}

@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The most that each part of a node takes, added up. */
+#include "controlplane/daemon/host/memory_plan.h"
+
+#include <inttypes.h>
+
+#include "controlplane/daemon/host/dataplane_options.h"
+#include "controlplane/migration/sync/sync_sizes.h"
+#include "dataplane/core/session.h"
+#include "dataplane/dataplane_copies.h"
+#include "dataplane/dataplane_front.h"
+#include "dataplane/net/port.h"
+#include "storage/shard.h"
+
+#define MIB ((uint64_t)1 << 20)
+
+/* Code, the libraries' data, DPDK, stacks, the log, and the small pool of http_memory.h. */
+#define PROGRAM_SIZE (16 * MIB)
+/* The large pool of http_memory.h, and one value that is being copied. */
+#define HTTP_VALUES 4u
+#define SNAPSHOT_SIZE (4 * MIB)
+/* The least for items, as storage.memory. */
+#define ITEMS_SIZE_MIN (16 * MIB)
+/* The rest of a control group's limit is for what the kernel charges to it: sockets, page tables, cached files. */
+#define GROUP_PERCENT 95u
+/* The index of the smallest items, with a table that is being replaced, takes less than twice the memory of these items. */
+#define INDEX_PER_ITEMS_MAX 2u
+#define SMALL_RING_SIZE MIB
+
+static uint64_t cluster_size(const struct options *options,
+			     const struct dataplane_options *dataplane)
+{
+	uint64_t worker = dataplane_copies_bytes_max(port_mtu_max(&dataplane->port)) +
+			  options->migration_ring;
+
+	if (options->cluster_listen.port == 0)
+		return 0;
+	return sync_batch_bytes(options->migration_jobs, options->cluster_copies > 1) +
+	       options->data_workers * worker;
+}
+
+static uint64_t memcached_size(const struct options *options,
+			       const struct dataplane_options *dataplane)
+{
+	const struct front_limits limits = {
+		.connections_max = options->memcached_connections,
+		.output_size_max = (uint32_t)options->memcached_unread_size,
+	};
+
+	return options_listener_count(options)
+		       ? dataplane_front_bytes_max(dataplane, &limits, options_serve_resp(options),
+						   options_front_has_tls(options))
+		       : 0;
+}
+
+uint64_t memory_plan_reserve(const struct options *options)
+{
+	struct dataplane_options dataplane;
+	uint64_t size = PROGRAM_SIZE;
+
+	dataplane_options_make(&dataplane, options, &(struct eal_plan){ 0 });
+	size += dataplane_bytes_max(&dataplane) + memcached_size(options, &dataplane) +
+		cluster_size(options, &dataplane);
+	if (options_serve_http(options))
+		size += HTTP_VALUES * options->storage_value_size_max + options->admin_extra_memory;
+	if (options->storage_snapshot[0])
+		size += SNAPSHOT_SIZE;
+	return (size + MIB - 1) / MIB * MIB;
+}
+
+/* The first tables may take half of what items and index share. */
+static uint64_t shared_size_min(const struct options *options)
+{
+	uint64_t tables = options->data_workers * shard_index_bytes_max(options->storage_capacity);
+	bool is_set = options_origin(options, "storage.memory").source != NULL;
+
+	return RTE_MAX(is_set ? options->storage_memory : ITEMS_SIZE_MIN, 2 * tables);
+}
+
+/* Some buffers grow with the limit. */
+static uint64_t limit_min(const struct options *given)
+{
+	struct options options = *given;
+	uint64_t needed = 0;
+
+	do {
+		options.node_memory_max = needed ? needed : MIB;
+		needed = memory_plan_reserve(&options) + shared_size_min(&options);
+	} while (needed > options.node_memory_max);
+	return (options.node_memory_max + MIB - 1) / MIB * MIB;
+}
+
+/* The advice names only options that this node reserves memory for. */
+static void refuse(const struct options *options, FILE *errors)
+{
+	uint64_t limit = limit_min(options), shared = shared_size_min(options);
+	bool is_for_items = options_origin(options, "storage.memory").source &&
+			    shared == options->storage_memory;
+	char advice[160];
+
+	snprintf(advice, sizeof(advice),
+		 "lower %s%sdata.workers, storage.capacity or storage.value_size_max",
+		 options_listener_count(options) > 0 ? "tcp.connections, " : "",
+		 options->cluster_listen.port != 0 ? "migration.jobs, " : "");
+	options_mistake(options, errors, "node.memory_max",
+			"this node needs at least %" PRIu64 "M, of which %" PRIu64
+			" MiB are for the program and its buffers: raise the limit, or %s",
+			limit / MIB, (limit - shared) / MIB,
+			is_for_items ? "lower storage.memory, or leave it out" : advice);
+}
+
+static bool is_left_out(const struct options *options, const char *key)
+{
+	return !options_origin(options, key).source;
+}
+
+static bool reserves_too_much(const struct options *options)
+{
+	uint64_t reserve = memory_plan_reserve(options);
+
+	return reserve > options->node_memory_max / 3 ||
+	       reserve + shared_size_min(options) > options->node_memory_max;
+}
+
+/* The defaults for moves suit a machine, and would leave a small container nothing for items. */
+static void shrink_defaults(struct options *options)
+{
+	if (options->cluster_listen.port == 0)
+		return;
+	while (is_left_out(options, "migration.jobs") && options->migration_jobs > 1 &&
+	       reserves_too_much(options))
+		options->migration_jobs--;
+	while (is_left_out(options, "migration.ring") &&
+	       options->migration_ring > SMALL_RING_SIZE && reserves_too_much(options))
+		options->migration_ring /= 2;
+}
+
+/* A store is left as it is: under a limit it could refuse items that it holds today. */
+static void protect_cache(struct options *options, uint64_t limit)
+{
+	uint64_t reserve;
+
+	if (options->storage_eviction != EVICTION_ON)
+		return;
+	options->node_memory_max = limit;
+	reserve = memory_plan_reserve(options);
+	if (limit < reserve + RTE_MAX(options->storage_memory, shared_size_min(options)) ||
+	    limit >= reserve + (1 + INDEX_PER_ITEMS_MAX) * options->storage_memory)
+		options->node_memory_max = 0;
+}
+
+void memory_plan_choose_limit(struct options *options, const struct host *host)
+{
+	/* Huge pages do not count against a control group's limit of memory. */
+	bool needs_huge_pages =
+		options->storage_huge_pages == OPTION_SWITCH_ON || options->port_kind == PORT_PCI;
+	uint64_t limit = 0;
+
+	if (host->memory_is_limited && !needs_huge_pages)
+		limit = RTE_MAX(host->memory_bytes / 100 * GROUP_PERCENT / MIB * MIB, MIB);
+	if (options->node_memory_max == OPTION_MEMORY_AUTO) {
+		options->node_memory_max = limit;
+		if (limit)
+			shrink_defaults(options);
+	} else if (limit && is_left_out(options, "node.memory_max") &&
+		   (host->huge_pages_free == 0 ||
+		    options->storage_huge_pages == OPTION_SWITCH_OFF)) {
+		protect_cache(options, limit);
+	}
+}
+
+uint32_t memory_plan_apply(struct options *options, FILE *errors)
+{
+	uint64_t reserve;
+
+	if (options->node_memory_max == 0)
+		return 0;
+	while (options->partitions_origin == PARTITIONS_BY_WORKERS &&
+	       options->storage_partitions > OPTION_PARTITIONS_USUAL &&
+	       options->node_memory_max < memory_plan_reserve(options) + shared_size_min(options))
+		options->storage_partitions /= 2;
+	reserve = memory_plan_reserve(options);
+	if (options->node_memory_max < reserve + shared_size_min(options)) {
+		refuse(options, errors);
+		return 1;
+	}
+	if (is_left_out(options, "storage.memory") && !is_left_out(options, "node.memory_max"))
+		options->storage_memory = (options->node_memory_max - reserve) / MIB * MIB;
+	return 0;
+}
+
+void memory_plan_warn(const struct options *options, const struct log *log)
+{
+	const uint32_t sessions =
+		options->data_sessions ? options->data_sessions : SESSION_COUNT_DEFAULT;
+	struct dataplane_options dataplane;
+	uint32_t writers;
+
+	dataplane_options_make(&dataplane, options, &(struct eal_plan){ 0 });
+	writers = dataplane_writers_max(&dataplane);
+	if (writers < sessions)
+		log_warning(
+			log, "sessions",
+			"node.memory_max lets fewer sessions write at a time than data.sessions "
+			"allows: raise node.memory_max, or lower data.sessions",
+			"writers_per_worker=%u data.sessions=%u", writers, sessions);
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How node.memory_max is divided. */
+#ifndef CONTROLPLANE_DAEMON_HOST_MEMORY_PLAN_H
+#define CONTROLPLANE_DAEMON_HOST_MEMORY_PLAN_H
+
+#include <stdint.h>
+#include <stdio.h>
+
+#include "controlplane/config/options.h"
+#include "controlplane/daemon/host/host.h"
+#include "controlplane/util/log.h"
+
+/* Replaces `node.memory_max: auto` by a share of the limit of the control groups, or by none. A cache that leaves the option out gets
+ * that limit too, if it needs one and its storage.memory fits. The kind of port must be chosen. Pure.
+ */
+void memory_plan_choose_limit(struct options *options, const struct host *host);
+
+/* What is kept for the program and its buffers. Items and the index share the rest of the limit, which is set. Pure. */
+uint64_t memory_plan_reserve(const struct options *options);
+
+/* Where there is a limit: gives storage.memory that rest unless it was set, and reports on 'errors' what does not fit. Returns the
+ * number of mistakes. The kind of port must be chosen.
+ */
+uint32_t memory_plan_apply(struct options *options, FILE *errors);
+
+/* Logs a warning if the limit lets fewer sessions write than data.sessions allows. */
+void memory_plan_warn(const struct options *options, const struct log *log);
+
+#endif

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* godwitd: what the command line asks for; a node runs with its log and signals around it. */
+#include <errno.h>
+#include <limits.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "controlplane/daemon/daemon.h"
+#include "controlplane/daemon/host/config_check.h"
+#include "controlplane/daemon/process/signals.h"
+#include "controlplane/util/event_log.h"
+#include "storage/release.h"
+
+/* What the log's readers have left after that. */
+#define LOG_MS_MAX 200u
+
+/* Each client of the admin address and each channel to another node takes a descriptor. */
+static void raise_file_limit(void)
+{
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+		return;
+	limit.rlim_cur = limit.rlim_max;
+	setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+/* Whatever holds up those who read the log, the node starts, runs and ends without them. */
+static enum exit_code run_logged(struct process *process)
+{
+	enum exit_code code;
+
+	signals_prepare();
+	world_os_init(&process->world);
+	process->log =
+		(struct log){ stderr, (enum log_level)process->options.log_level, &process->world };
+	if (log_writer_create(&process->log_writer, &process->log, STDERR_FILENO) != 0) {
+		log_error(&process->log, "log", "cannot start the thread that writes the log");
+		return EXIT_CANNOT_START;
+	}
+	event_log_catch(&process->log);
+	options_warn(&process->options, &process->log);
+	raise_file_limit();
+	code = daemon_run(process);
+	event_log_catch(NULL);
+	log_writer_destroy(process->log_writer, LOG_MS_MAX);
+	return code;
+}
+
+static enum exit_code check_config(const struct options *options)
+{
+	bool has_doubts;
+
+	if (config_check_machine(options, stderr, &has_doubts) != 0)
+		return EXIT_CANNOT_START;
+	puts("the configuration is good"); /* scripts match this */
+	fflush(stdout);
+	if (has_doubts)
+		fputs("the node may not start: the options are correct, but see whether the lines "
+		      "above apply to the user that it runs as\n",
+		      stderr);
+	return EXIT_STOPPED;
+}
+
+static enum exit_code print_config(struct process *process)
+{
+	const struct log log = { stderr, LOG_LEVEL_WARNING, &process->world };
+
+	world_os_init(&process->world);
+	options_warn(&process->options, &log);
+	options_print(&process->options, stdout);
+	return EXIT_STOPPED;
+}
+
+static void take_partitions_found(struct options *options)
+{
+	const char *text = getenv(OPTION_PARTITIONS_VARIABLE);
+	uint64_t count = text ? strtoull(text, NULL, 10) : 0;
+
+	options->are_partitions_fixed = text != NULL;
+	if (options_allow_partitions(count, options->data_workers)) {
+		options->storage_partitions = (uint32_t)count;
+		options->partitions_origin = PARTITIONS_OF_CLUSTER;
+	}
+	unsetenv(OPTION_PARTITIONS_VARIABLE);
+}
+
+static enum exit_code act(struct process *process)
+{
+	int result;
+
+	process->line.environment = environ;
+	result = command_line_options(&process->line, &process->options, stderr);
+	if (result != 0)
+		return result == -ENODEV ? EXIT_CANNOT_START : EXIT_USAGE;
+	switch (process->line.action) {
+	case COMMAND_LINE_CHECK_CONFIG:
+		return check_config(&process->options);
+	case COMMAND_LINE_PRINT_CONFIG:
+		return print_config(process);
+	default:
+		take_partitions_found(&process->options);
+		return run_logged(process);
+	}
+}
+
+/* A configuration that was printed to a full disk is not a good one. */
+static enum exit_code end_output(const struct process *process, enum exit_code code)
+{
+	if (process->line.action == COMMAND_LINE_RUN || (fflush(stdout) == 0 && !ferror(stdout)))
+		return code;
+	fputs("godwitd: cannot write to standard output: is the disk full?\n", stderr);
+	return EXIT_CANNOT_START;
+}
+
+/* 'argv' with more words, behind all options and before what is for DPDK. NULL: out of memory. */
+static char **add_options(const struct command_line *line, char **argv, char *const *added,
+			  size_t added_count)
+{
+	size_t at = (size_t)(line->eal - argv), count = at + (size_t)line->eal_count;
+	char **words = calloc(count + added_count + 1, sizeof(*words));
+
+	if (!words)
+		return NULL;
+	at -= strcmp(argv[at - 1], "--") == 0;
+	memcpy(words, argv, at * sizeof(*words));
+	memcpy(words + at, added, added_count * sizeof(*words));
+	memcpy(words + at + added_count, argv + at, (count - at) * sizeof(*words));
+	return words;
+}
+
+/* In the same process, so that it needs nobody who starts it. The next life cannot create a cluster, or takes no other number of
+ * partitions, so this does not repeat. DPDK has changed the CPUs of this thread, and leaves descriptors open.
+ */
+static enum exit_code start_anew(const struct process *process, char **argv, const cpu_set_t *cpus)
+{
+	char path[PATH_MAX] = "", join[CLUSTER_SEEDS_TEXT_SIZE + 32];
+	char bootstrap[] = "--set=cluster.bootstrap=off", expect[] = "--set=cluster.expect=none";
+	char *const added[] = { bootstrap, expect, join };
+	size_t added_count = process->rejoin[0] ? sizeof(added) / sizeof(*added) : 0;
+	char **words = add_options(&process->line, argv, added, added_count);
+	char partitions[16];
+
+	snprintf(partitions, sizeof(partitions), "%u", process->partitions_found);
+	if (process->partitions_found != 0)
+		setenv(OPTION_PARTITIONS_VARIABLE, partitions, 1);
+	snprintf(join, sizeof(join), "--set=cluster.join=%s", process->rejoin);
+	alarm(0);
+	signals_hold_stop();
+	sched_setaffinity(0, sizeof(*cpus), cpus);
+	close_range(STDERR_FILENO + 1, UINT_MAX, CLOSE_RANGE_CLOEXEC);
+	if (words && readlink("/proc/self/exe", path, sizeof(path) - 1) > 0)
+		execv(path, words);
+	if (words)
+		execvp(words[0], words); /* an upgrade has replaced the program */
+	free(words);
+	fputs("godwitd: cannot start anew by itself: start it again with", stderr);
+	for (size_t i = 0; i < added_count; i++)
+		fprintf(stderr, " %s", added[i]);
+	if (process->partitions_found != 0)
+		fprintf(stderr, " --set=storage.partitions=%s", partitions);
+	fputc('\n', stderr);
+	return EXIT_CANNOT_START;
+}
+
+int main(int argc, char **argv)
+{
+	struct process *process = calloc(1, sizeof(*process));
+	enum exit_code code = EXIT_STOPPED;
+	cpu_set_t cpus = { 0 };
+
+	if (!process)
+		return EXIT_CANNOT_START;
+	sched_getaffinity(0, sizeof(cpus), &cpus);
+	if (command_line_parse(&process->line, argc, argv, stderr) != 0)
+		code = EXIT_USAGE;
+	else if (process->line.action == COMMAND_LINE_HELP)
+		command_line_print_help(stdout);
+	else if (process->line.action == COMMAND_LINE_HELP_CONFIG)
+		options_print_reference(stdout);
+	else if (process->line.action == COMMAND_LINE_VERSION)
+		release_print(stdout, "godwitd", GODWIT_VERSION);
+	else
+		code = act(process);
+	if (code == EXIT_STOPPED && process->starts_anew)
+		code = start_anew(process, argv, &cpus);
+	code = end_output(process, code);
+	free(process);
+	return (int)code;
+}

@@ -1,0 +1,357 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What happens on the bus goes to the migrator, what it wants goes there; and it gets its time. */
+#include "controlplane/daemon/migrator_daemon.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <malloc.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "controlplane/migration/give_way.h"
+#include "controlplane/daemon/process/control_loop.h"
+#include "controlplane/migration/sync/sync_links.h"
+#include "controlplane/migration/sync/sync_sizes.h"
+#include "dataplane/core/core_clock.h"
+
+static_assert(OPTION_MIGRATION_JOBS_MAX <= MIGRATION_JOBS_MAX, "as many as an operator asks for");
+static_assert(CONTROL_LOOP_BEAT_MS <= MIGRATOR_TICK_MS, "the next beat is soon enough");
+
+/* Between two looks at the channels. */
+#define LINKS_TICK_MS 100u
+/* Frames from this size on are batches: the thread gives way after each. */
+#define BATCH_SIZE_MIN 16384u
+
+/* Buffers up to this size come from the heap, not from a mapping of their own. */
+#define HEAP_BUFFER_SIZE_MAX (16 << 20)
+/* Freed memory that stays in the heap while partitions move. */
+#define HEAP_KEPT_SIZE_MAX (256 << 20)
+/* The kernel gets that memory back so long after the last move. */
+#define HEAP_KEPT_MS 1000u
+
+struct migrator_daemon {
+	struct migrator_daemon_options options;
+	struct migrator *migrator;
+	struct reader *reader;
+	struct sync_links *links; /* NULL = a node by itself */
+	struct event *timer;
+	uint64_t ticked_ms;
+	struct give_way way;
+	bool has_copied;   /* a batch, since the last offer of the CPU */
+	uint32_t ended;    /* jobs that the owner knows of */
+	bool is_heap_kept; /* partitions have moved since the kernel last got memory back */
+	uint64_t moved_ms; /* when one last did */
+	bool is_running; /* run() is on the stack: it sets the timer itself */
+};
+
+static uint64_t now_of(const struct migrator_daemon *daemon)
+{
+	return world_now_ms(daemon->options.world);
+}
+
+static const struct membership *members_of(const struct migrator_daemon *daemon)
+{
+	return gossip_membership(cluster_gossip(daemon->options.cluster));
+}
+
+/* ---- time ---- */
+
+/* Whether the timer comes within 'wait_us' anyway. */
+static bool is_timer_set(const struct migrator_daemon *daemon, uint64_t wait_us)
+{
+	struct timeval now, at;
+	int64_t left_us;
+
+	if (!event_pending(daemon->timer, EV_TIMEOUT, &at) ||
+	    event_base_gettimeofday_cached(daemon->options.base, &now) != 0)
+		return false;
+	left_us = (int64_t)(at.tv_sec - now.tv_sec) * 1000000 + (at.tv_usec - now.tv_usec);
+	return left_us <= (int64_t)wait_us;
+}
+
+/* Never later than it is set already: whoever wakes the migrator often must not keep it from its turn. */
+static void set_timer(struct migrator_daemon *daemon)
+{
+	bool has_ended = migrator_ended(daemon->migrator) != daemon->ended;
+	uint64_t wait_us = has_ended ? 0 : migrator_wait_us(daemon->migrator);
+	struct timeval time;
+
+	if (daemon->is_running || is_timer_set(daemon, wait_us))
+		return;
+	time = (struct timeval){ 0, (suseconds_t)wait_us };
+	if (wait_us < MIGRATOR_TICK_MS * 1000)
+		event_add(daemon->timer, &time);
+	else
+		control_loop_set_to_beat(daemon->timer, 0);
+}
+
+static void tick(struct migrator_daemon *daemon)
+{
+	uint64_t now_ms = now_of(daemon);
+
+	if (!daemon->links || now_ms - daemon->ticked_ms < LINKS_TICK_MS)
+		return;
+	daemon->ticked_ms = now_ms;
+	sync_links_tick(daemon->links);
+}
+
+/* Each partition needs megabytes of buffers for some milliseconds. If the heap returned them every time, the next partition would pay for
+ * thousands of page faults: up to half of the control thread's time.
+ */
+static void keep_heap(void)
+{
+	mallopt(M_MMAP_THRESHOLD, HEAP_BUFFER_SIZE_MAX);
+	mallopt(M_TRIM_THRESHOLD, HEAP_KEPT_SIZE_MAX);
+}
+
+static void return_heap(struct migrator_daemon *daemon)
+{
+	uint64_t now_ms = now_of(daemon);
+
+	if (!migrator_is_idle(daemon->migrator)) {
+		daemon->is_heap_kept = true;
+		daemon->moved_ms = now_ms;
+	} else if (daemon->is_heap_kept && now_ms - daemon->moved_ms >= HEAP_KEPT_MS) {
+		daemon->is_heap_kept = false;
+		malloc_trim(0);
+	}
+}
+
+static void give_way(struct migrator_daemon *daemon)
+{
+	uint64_t now_us = core_clock_read_ns(CLOCK_MONOTONIC) / 1000;
+	uint64_t offered_us, back_us = now_us;
+
+	if (!give_way_is_due(&daemon->way, now_us) || !migrator_gives_way(daemon->migrator))
+		return;
+	do {
+		offered_us = back_us;
+		sched_yield();
+		back_us = core_clock_read_ns(CLOCK_MONOTONIC) / 1000;
+	} while (give_way_goes_on(now_us, offered_us, back_us));
+	give_way_note(&daemon->way, now_us, back_us);
+}
+
+static void tell_ended(struct migrator_daemon *daemon)
+{
+	uint32_t ended = migrator_ended(daemon->migrator);
+
+	if (ended == daemon->ended)
+		return;
+	daemon->ended = ended;
+	daemon->options.ended(daemon->options.context);
+}
+
+/* The offer of the CPU comes first: by now the last batch is in the socket, or with a worker. */
+static void on_timer(evutil_socket_t fd, short events, void *context)
+{
+	struct migrator_daemon *daemon = context;
+
+	(void)fd;
+	(void)events;
+	daemon->is_running = true;
+	if (daemon->has_copied)
+		give_way(daemon);
+	daemon->has_copied = false;
+	tick(daemon);
+	migrator_run(daemon->migrator);
+	tell_ended(daemon);
+	return_heap(daemon);
+	daemon->is_running = false;
+	set_timer(daemon);
+}
+
+/* ---- the bus ---- */
+
+static bool find_address(void *context, uint64_t node, struct node_address *address)
+{
+	const struct member *member = membership_find(members_of(context), node);
+
+	if (!member || member_state(member) > MEMBER_SUSPECT)
+		return false;
+	*address = member->node.control;
+	return true;
+}
+
+static void on_frame(void *context, uint64_t node, const uint8_t *bytes, size_t size)
+{
+	struct migrator_daemon *daemon = context;
+
+	daemon->has_copied |= size >= BATCH_SIZE_MIN;
+	migrator_take_frame(daemon->migrator, node, bytes, size);
+}
+
+static void on_connected(void *context, uint64_t node)
+{
+	struct migrator_daemon *daemon = context;
+
+	migrator_connected(daemon->migrator, node);
+}
+
+static int create_links(struct migrator_daemon *daemon)
+{
+	const struct migrator_daemon_options *options = &daemon->options;
+	const struct sync_links_host host = { daemon, find_address, on_frame, on_connected };
+
+	if (!options->bus)
+		return 0;
+	return sync_links_create(&daemon->links, options->bus, options->world, &host);
+}
+
+/* ---- what the migrator wants ---- */
+
+static void host_send(void *context, uint64_t node, const uint8_t *bytes, size_t size)
+{
+	struct migrator_daemon *daemon = context;
+
+	daemon->has_copied |= size >= BATCH_SIZE_MIN;
+	if (daemon->links)
+		sync_links_send(daemon->links, node, bytes, size);
+}
+
+static bool host_is_backlogged(void *context, uint64_t node)
+{
+	const struct migrator_daemon *daemon = context;
+
+	return daemon->links && sync_links_is_backlogged(daemon->links, node);
+}
+
+static void host_reset(void *context, uint64_t node)
+{
+	struct migrator_daemon *daemon = context;
+
+	if (daemon->links)
+		sync_links_reset(daemon->links, node);
+}
+
+static void host_wake(void *context)
+{
+	set_timer(context);
+}
+
+/* 0 = no limit: none was set, or all of a CPU. */
+static uint32_t cpu_permille_of(const struct options *options)
+{
+	return options->migration_cpu == OPTION_AUTO || options->migration_cpu == 100
+		       ? 0
+		       : options->migration_cpu * 10;
+}
+
+static void host_load(void *context, struct copy_load *load)
+{
+	struct migrator_daemon *daemon = context;
+	struct core_counters counters;
+
+	dataplane_counters(daemon->options.dataplane, &counters);
+	*load = (struct copy_load){ .requests = core_counters_asked(&counters) };
+	if (cpu_permille_of(daemon->options.options) != 0)
+		load->cpu_us = world_cpu_us(daemon->options.world);
+}
+
+/* ---- life ---- */
+
+static int create_migrator(struct migrator_daemon *daemon)
+{
+	const struct options *options = daemon->options.options;
+	struct migrator_options migrator = {
+		.cluster = daemon->options.cluster,
+		.dataplane = daemon->options.dataplane,
+		.reader = daemon->reader,
+		.world = daemon->options.world,
+		.log = daemon->options.log,
+		.source_max = sync_sources_max(options->migration_jobs),
+		.target_max = options->migration_jobs,
+		.backlog_max = (uint32_t)(options->migration_ring / 2),
+		.host = { daemon, host_send, host_reset, host_wake, host_load, host_is_backlogged },
+	};
+
+	migration_options_default(&migrator.migration);
+	migrator.migration.window =
+		sync_window(options->migration_jobs, migrator.migration.batch_size);
+	migrator.migration.bytes_per_s = options->migration_rate;
+	migrator.migration.cpu_permille = cpu_permille_of(options);
+	return migrator_create(&daemon->migrator, &migrator);
+}
+
+static int create_parts(struct migrator_daemon *daemon)
+{
+	daemon->reader = dataplane_reader_register(daemon->options.dataplane, "migrator");
+	daemon->timer = evtimer_new(daemon->options.base, on_timer, daemon);
+	if (!daemon->reader || !daemon->timer)
+		return -ENOMEM;
+	return create_migrator(daemon);
+}
+
+int migrator_daemon_create(struct migrator_daemon **daemon,
+			   const struct migrator_daemon_options *options, char *error,
+			   size_t error_size)
+{
+	struct migrator_daemon *new = calloc(1, sizeof(*new));
+	int result;
+
+	snprintf(error, error_size, "out of memory");
+	if (!new)
+		return -ENOMEM;
+	new->options = *options;
+	result = create_parts(new);
+	if (result != 0) {
+		migrator_daemon_destroy(new);
+		return result;
+	}
+	*daemon = new;
+	return 0;
+}
+
+int migrator_daemon_start(struct migrator_daemon *daemon)
+{
+	int result = create_links(daemon);
+
+	if (result != 0)
+		return result;
+	keep_heap();
+	migrator_start(daemon->migrator);
+	set_timer(daemon);
+	return 0;
+}
+
+/* Whether another node does not know yet what it needs to know. */
+static bool is_awaited(const struct migrator_daemon *daemon)
+{
+	return !migrator_is_decided(daemon->migrator) ||
+	       (daemon->links && sync_links_pending(daemon->links) > 0);
+}
+
+void migrator_daemon_stop(struct migrator_daemon *daemon, uint32_t ms_max)
+{
+	uint64_t until_ms = now_of(daemon) + ms_max;
+
+	migrator_stop(daemon->migrator);
+	while (is_awaited(daemon) && now_of(daemon) < until_ms) {
+		set_timer(daemon);
+		event_base_loop(daemon->options.base, EVLOOP_ONCE);
+	}
+}
+
+void migrator_daemon_destroy(struct migrator_daemon *daemon)
+{
+	if (!daemon)
+		return;
+	sync_links_destroy(daemon->links);
+	migrator_destroy(daemon->migrator);
+	if (daemon->timer)
+		event_free(daemon->timer);
+	if (daemon->reader)
+		dataplane_reader_unregister(daemon->reader);
+	free(daemon);
+}
+
+struct migrator *migrator_daemon_migrator(const struct migrator_daemon *daemon)
+{
+	return daemon->migrator;
+}
+
+struct reader *migrator_daemon_reader(const struct migrator_daemon *daemon)
+{
+	return daemon->reader;
+}

@@ -1,0 +1,411 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The steps that the control thread waits for. */
+#include "controlplane/daemon/snapshot_daemon.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <time.h>
+
+#include "controlplane/cluster/cluster_host.h"
+#include "controlplane/snapshot/snapshot_advice.h"
+#include "controlplane/snapshot/snapshot_found.h"
+#include "controlplane/snapshot/snapshot_load.h"
+#include "storage/index.h"
+
+/* A load or a last save that makes no progress for so long hangs. */
+#define STALL_S_MAX 120u
+/* Between two requests for more time, and between two attempts at the last save. */
+#define REPEAT_MS 1000u
+/* Between two lines of the log about a load. */
+#define TELL_MS 2000u
+#define PAUSE_NS 200000
+
+struct snapshot_daemon {
+	struct snapshot_daemon_options options;
+	struct snapshot_file *file;
+	struct snapshot_found found;
+	bool is_loaded_in_part;
+	struct snapshot_restore *restore;
+	struct snapshot_keeper *keeper;
+	struct cluster *cluster;
+	struct event *timer; /* of a node by itself, between the beats */
+	uint64_t asked_ms;   /* for more time, */
+	uint64_t progress;   /* at so many items or bytes */
+	uint64_t told_ms;    /* the log, of the load */
+};
+
+static uint64_t now_of(const struct snapshot_daemon *daemon)
+{
+	return world_now_ms(daemon->options.world);
+}
+
+static void pause_shortly(void)
+{
+	nanosleep(&(struct timespec){ 0, PAUSE_NS }, NULL);
+}
+
+/* Now and then, as long as 'progress' changes. Returns whether it has asked. */
+static bool ask_for_time(struct snapshot_daemon *daemon, uint64_t progress)
+{
+	if (progress == daemon->progress || now_of(daemon) - daemon->asked_ms < REPEAT_MS)
+		return false;
+	daemon->asked_ms = now_of(daemon);
+	daemon->progress = progress;
+	service_manager_ask_for_time(daemon->options.manager, STALL_S_MAX);
+	return true;
+}
+
+/* ---- the file at the start ---- */
+
+/* The reader has the problem. */
+static int refuse_file(const struct snapshot_daemon *daemon, enum snapshot_outcome outcome,
+		       char *error, size_t error_size)
+{
+	snapshot_found_refuse(&daemon->found, outcome, snapshot_file_path(daemon->file),
+			      world_unix_ms(daemon->options.world), error, error_size);
+	return -1;
+}
+
+static int open_file(struct snapshot_daemon *daemon, char *error, size_t error_size)
+{
+	char problem[SNAPSHOT_FILE_PROBLEM_SIZE];
+	int result = snapshot_file_open(&daemon->file, daemon->options.options->storage_snapshot,
+					problem);
+	enum snapshot_outcome outcome;
+
+	if (result != 0) {
+		snprintf(error, error_size, "storage.snapshot: %s%s", problem,
+			 result == -EROFS ? ". Under systemd, name it in ReadWritePaths=" : "");
+		return -1;
+	}
+	outcome = snapshot_found_open(&daemon->found, snapshot_file_path(daemon->file),
+				      daemon->options.options);
+	if (outcome != SNAPSHOT_GOOD)
+		return refuse_file(daemon, outcome, error, error_size);
+	snapshot_found_warn(&daemon->found, snapshot_file_path(daemon->file), daemon->options.log);
+	if (daemon->found.exists)
+		snapshot_file_adopt(daemon->file, daemon->found.reader.fd,
+				    daemon->found.reader.head.id);
+	return 0;
+}
+
+int snapshot_daemon_create(struct snapshot_daemon **daemon,
+			   const struct snapshot_daemon_options *options, char *error,
+			   size_t error_size)
+{
+	struct snapshot_daemon *made;
+
+	*daemon = NULL;
+	if (options->options->storage_snapshot[0] == '\0')
+		return 0;
+	snprintf(error, error_size, "out of memory");
+	made = calloc(1, sizeof(*made));
+	if (!made)
+		return -1;
+	made->options = *options;
+	if (open_file(made, error, error_size) != 0) {
+		snapshot_daemon_destroy(made);
+		return -1;
+	}
+	*daemon = made;
+	return 0;
+}
+
+void snapshot_daemon_destroy(struct snapshot_daemon *daemon)
+{
+	if (!daemon)
+		return;
+	if (daemon->timer)
+		event_free(daemon->timer);
+	snapshot_restore_destroy(daemon->restore);
+	snapshot_found_close(&daemon->found);
+	snapshot_file_close(daemon->file);
+	free(daemon);
+}
+
+const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *daemon)
+{
+	return daemon && daemon->found.exists ? &daemon->found.kept : NULL;
+}
+
+/* ---- the start ---- */
+
+static bool is_signalled(const struct snapshot_daemon *daemon)
+{
+	return __atomic_load_n(&daemon->options.guard->signal, __ATOMIC_RELAXED) != 0;
+}
+
+static void wait_for_workers(void *context)
+{
+	(void)context;
+	pause_shortly();
+}
+
+static void note_progress(void *context, uint64_t items)
+{
+	struct snapshot_daemon *daemon = context;
+	uint64_t at = daemon->found.reader.at;
+
+	(void)items;
+	__atomic_store_n(&daemon->options.guard->progress, at, __ATOMIC_RELAXED);
+	ask_for_time(daemon, at);
+}
+
+static void tell_progress(void *context, uint64_t items)
+{
+	struct snapshot_daemon *daemon = context;
+	const struct snapshot_reader *reader = &daemon->found.reader;
+
+	note_progress(daemon, items);
+	if (now_of(daemon) - daemon->told_ms < TELL_MS)
+		return;
+	daemon->told_ms = now_of(daemon);
+	log_info(daemon->options.log, "snapshot", "loading", "percent=%" PRIu64 " items=%" PRIu64,
+		 reader->at * 100 / reader->file_size, items);
+}
+
+static struct snapshot_load_options load_options(struct snapshot_daemon *daemon,
+						 struct dataplane *dataplane)
+{
+	return (struct snapshot_load_options){
+		.reader = &daemon->found.reader,
+		.info = &daemon->found.info,
+		.dataplane = dataplane,
+		.world = daemon->options.world,
+		.item_ms = item_clock_at_load_ms(daemon->options.world, &daemon->found.reader.head,
+						 daemon->options.options->cluster_listen.port == 0),
+		.item_value_size_max = dataplane_item_value_size_max(dataplane),
+		.is_evicting = daemon->options.options->storage_eviction != EVICTION_NONE,
+		.is_limited = daemon->options.options->node_memory_max != 0,
+		.signal = &daemon->options.guard->signal,
+		.wait = wait_for_workers,
+		.tell = tell_progress,
+		.context = daemon,
+	};
+}
+
+/* No tables are planned that the limit cannot hold beside the items. Many of these may have expired, so the load may still succeed. */
+static void plan(void *context, struct dataplane *dataplane, struct dataplane_options *options)
+{
+	struct snapshot_daemon *daemon = context;
+	struct snapshot_load_options counting = load_options(daemon, dataplane);
+	uint32_t entries[WORKER_COUNT_MAX] = { 0 };
+	uint64_t kept_bytes = daemon->found.reader.head.memory, build_bytes = 0;
+
+	counting.tell = note_progress;
+	snapshot_load_count(&counting, entries, options->worker_count);
+	for (uint32_t i = 0; i < options->worker_count; i++) {
+		uint32_t capacity = shard_planned_capacity(options->capacity_initial, entries[i]);
+
+		kept_bytes += index_bytes_max(capacity);
+		build_bytes += index_build_bytes_max(capacity);
+	}
+	if (kept_bytes <= options->shared_bytes &&
+	    build_bytes <= MIN(options->shared_bytes, options->memory_limit_bytes))
+		memcpy(options->items_planned, entries, sizeof(entries));
+}
+
+void snapshot_daemon_plan(struct snapshot_daemon *daemon, struct dataplane_options *options)
+{
+	if (!snapshot_daemon_kept(daemon) || options->shared_bytes == 0 ||
+	    options->eviction != EVICTION_NONE)
+		return;
+	options->plan = plan;
+	options->plan_context = daemon;
+}
+
+static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct dataplane *dataplane)
+{
+	const struct snapshot_load_options options = load_options(daemon, dataplane);
+	struct snapshot_loaded loaded;
+	enum snapshot_outcome outcome;
+
+	daemon->told_ms = now_of(daemon);
+	__atomic_store_n(&daemon->options.guard->step, "load the snapshot", __ATOMIC_RELAXED);
+	outcome = snapshot_load(&options, &loaded);
+	snapshot_reader_close(&daemon->found.reader);
+	if (outcome != SNAPSHOT_GOOD || is_signalled(daemon))
+		return outcome;
+	log_info(daemon->options.log, "snapshot", "loaded",
+		 "items=%" PRIu64 " expired=%" PRIu64 " ms=%" PRIu64, loaded.items, loaded.expired,
+		 loaded.took_ms);
+	daemon->is_loaded_in_part = loaded.left_out > 0;
+	if (loaded.left_out > 0)
+		log_warning(
+			daemon->options.log, "snapshot",
+			"items were evicted, because storage.memory is too small for all of them. "
+			"The next save keeps the file, with its date added to its name",
+			"items=%" PRIu64, loaded.left_out);
+	return outcome;
+}
+
+/* A check that follows a failed save, or the save that mends it, must not wait for the next look at the node's health. */
+static void tell_health(const struct snapshot_daemon *daemon)
+{
+	const struct node *self = gossip_self(cluster_gossip(daemon->cluster));
+	bool is_told = self->health.troubles & NODE_TROUBLE_SNAPSHOT;
+	struct node_health health;
+
+	if (is_told == snapshot_daemon_is_failing(daemon))
+		return;
+	health = self->health;
+	health.troubles ^= NODE_TROUBLE_SNAPSHOT;
+	cluster_set_health(daemon->cluster, &health);
+}
+
+static void tick(void *context)
+{
+	const struct snapshot_daemon *daemon = context;
+
+	if (!daemon->keeper)
+		return;
+	snapshot_keeper_tick(daemon->keeper);
+	tell_health(daemon);
+	if (daemon->timer && snapshot_keeper_is_working(daemon->keeper))
+		event_add(daemon->timer, &(struct timeval){ 0, SNAPSHOT_KEEPER_TICK_MS * 1000 });
+}
+
+static void on_timer(evutil_socket_t fd, short events, void *context)
+{
+	(void)fd;
+	(void)events;
+	tick(context);
+}
+
+/* The partitions of a node by itself stay, so only its saves need every tick. */
+static int start_ticks(struct snapshot_daemon *daemon)
+{
+	struct control_loop *loop = daemon->options.loop;
+
+	if (cluster_config_of(daemon->cluster)->has_bus)
+		return control_loop_every(loop, SNAPSHOT_KEEPER_TICK_MS, tick, daemon);
+	daemon->timer = evtimer_new(control_loop_base(loop), on_timer, daemon);
+	return daemon->timer ? control_loop_every(loop, CONTROL_LOOP_BEAT_MS, tick, daemon)
+			     : -ENOMEM;
+}
+
+static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *dataplane,
+			struct cluster *cluster, const struct keeper *copies)
+{
+	const struct snapshot_load_options loading = load_options(daemon, dataplane);
+	const struct snapshot_keeper_options options = {
+		.file = daemon->file,
+		.restore = snapshot_restore_create(&loading, cluster, daemon->options.log),
+		.head = daemon->found.reader.head,
+		.is_without_cluster = daemon->found.kept.cluster_id == 0,
+		.is_of_member = daemon->found.is_of_member,
+		.is_loaded_in_part = daemon->is_loaded_in_part,
+		.cluster = cluster,
+		.copies = copies,
+		.dataplane = dataplane,
+		.world = daemon->options.world,
+		.log = daemon->options.log,
+		.interval_ms = daemon->options.options->storage_snapshot_interval_ms,
+	};
+
+	daemon->cluster = cluster;
+	daemon->restore = options.restore;
+	daemon->keeper = options.restore ? snapshot_keeper_create(&options) : NULL;
+	if (!daemon->keeper)
+		return -1;
+	while (!cluster_config_of(cluster)->has_bus && !snapshot_restore_is_done(daemon->restore)) {
+		tick(daemon);
+		pause_shortly();
+	}
+	return start_ticks(daemon) == 0 ? 0 : -1;
+}
+
+int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,
+			  struct cluster_daemon *cluster, const struct keeper *copies, char *error,
+			  size_t error_size)
+{
+	if (!daemon)
+		return 0;
+	if (daemon->found.exists) {
+		enum snapshot_outcome outcome = load(daemon, dataplane);
+
+		if (outcome != SNAPSHOT_GOOD)
+			return refuse_file(daemon, outcome, error, error_size);
+		if (is_signalled(daemon))
+			return 0; /* without a keeper, so that half a load is never saved */
+		cluster_daemon_start(cluster);
+	}
+	snprintf(error, error_size, "out of memory");
+	return start_keeper(daemon, dataplane, cluster_daemon_cluster(cluster), copies);
+}
+
+/* ---- the end ---- */
+
+/* 0 or -errno. */
+static int save_and_wait(struct snapshot_daemon *daemon)
+{
+	struct snapshot_status status;
+
+	service_manager_ask_for_time(daemon->options.manager, STALL_S_MAX);
+	control_loop_guard_stop(STALL_S_MAX);
+	snapshot_keeper_order(daemon->keeper);
+	do {
+		snapshot_keeper_tick(daemon->keeper);
+		pause_shortly();
+		snapshot_keeper_status(daemon->keeper, &status);
+		if (ask_for_time(daemon, status.bytes_written))
+			control_loop_guard_stop(STALL_S_MAX);
+	} while (status.activity == SNAPSHOT_SAVING);
+	return status.error;
+}
+
+/* The items are still in memory, so the operator gets time to make room for them. */
+static bool save_last(struct snapshot_daemon *daemon)
+{
+	uint32_t patience_ms = daemon->options.options->cluster_handover_ms;
+	int error = save_and_wait(daemon);
+	uint64_t end_ms = now_of(daemon) + patience_ms;
+	char text[LOG_LINE_SIZE];
+
+	snprintf(text, sizeof(text), "waits with its exit until it can save: %s now",
+		 snapshot_remedy(error));
+	if (error != 0 && patience_ms > 0)
+		log_error(daemon->options.log, "snapshot", text, "seconds=%u reason=\"%s\"",
+			  patience_ms / 1000, strerror(-error));
+	while (error != 0 && now_of(daemon) < end_ms) {
+		nanosleep(&(struct timespec){ REPEAT_MS / 1000, 0 }, NULL);
+		error = save_and_wait(daemon);
+	}
+	if (error != 0)
+		log_error(daemon->options.log, "snapshot",
+			  "exits without saving: what was written since the last snapshot is lost",
+			  "reason=\"%s\"", strerror(-error));
+	return error == 0;
+}
+
+bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves)
+{
+	bool is_ok;
+
+	if (!snapshot_daemon_keeper(daemon))
+		return true;
+	control_loop_guard_stop(STALL_S_MAX);
+	snapshot_keeper_stop(daemon->keeper);
+	is_ok = !saves || save_last(daemon);
+	snapshot_keeper_destroy(daemon->keeper);
+	daemon->keeper = NULL;
+	return is_ok;
+}
+
+struct snapshot_keeper *snapshot_daemon_keeper(const struct snapshot_daemon *daemon)
+{
+	return daemon ? daemon->keeper : NULL;
+}
+
+bool snapshot_daemon_is_failing(const struct snapshot_daemon *daemon)
+{
+	struct snapshot_status status = { 0 };
+
+	if (snapshot_daemon_keeper(daemon))
+		snapshot_keeper_status(daemon->keeper, &status);
+	return status.failure != NULL;
+}

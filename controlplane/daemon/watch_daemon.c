@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Connects the watches of controlplane/admin/ to the node's parts and to the loop's timers. */
+#include "controlplane/daemon/watch_daemon.h"
+
+#include "controlplane/cluster/cluster_counters.h"
+#include "controlplane/daemon/migrator_daemon.h"
+#include "dataplane/inspect/dataplane_watch.h"
+#include "dataplane/memcached/memcached_counters.h"
+#include "dataplane/resp/resp_node.h"
+
+static void tell_load(struct watch_daemon *daemon)
+{
+	struct node_report *report = &daemon->report;
+	struct report_totals totals;
+
+	node_watch_report(daemon->node, report);
+	node_report_totals(report, &totals);
+	cluster_set_load(daemon->options.cluster,
+			 &(struct node_load){
+				 .items = totals.items,
+				 .item_bytes = totals.item_bytes,
+				 .operations_per_s = (uint64_t)report->operations_per_s,
+			 });
+}
+
+static void look_at_health(struct watch_daemon *daemon, bool lacks_room_for_moves)
+{
+	const struct watch_daemon_options *o = &daemon->options;
+	const struct health_source source = {
+		.dataplane = o->dataplane,
+		.migrator = o->migrator,
+		.cluster = o->cluster,
+		.options = o->facts.options,
+		.log = o->facts.log,
+		.counted_troubles = node_watch_troubles(daemon->node),
+		.is_stalled = node_watch_is_stalled(daemon->node),
+		.is_snapshot_failing = snapshot_daemon_is_failing(o->snapshots),
+		.lacks_room_for_moves = lacks_room_for_moves,
+		.now_ms = world_now_ms(o->facts.world),
+	};
+
+	health_watch_look(&daemon->health, &source);
+}
+
+void watch_daemon_sample(struct watch_daemon *daemon, bool lacks_room_for_moves)
+{
+	node_watch_sample(daemon->node);
+	cluster_set_stalled(daemon->options.cluster, node_watch_is_stalled(daemon->node));
+	/* A new load alone is not announced. It is set first, so that it travels with a new room. */
+	tell_load(daemon);
+	look_at_health(daemon, lacks_room_for_moves);
+}
+
+static void remember(void *context)
+{
+	struct watch_daemon *daemon = context;
+	const struct gossip *gossip = cluster_gossip(daemon->options.cluster);
+	struct history_reading reading;
+	struct request_times times;
+
+	node_watch_report(daemon->node, &daemon->report);
+	history_reading_make(&reading, &daemon->report, gossip_membership(gossip),
+			     gossip_map(gossip));
+	dataplane_request_times(daemon->options.dataplane, &times);
+	request_times_sum(&times, &reading.times);
+	daemon->history.started_unix_ms = daemon->report.started_unix_ms;
+	node_history_add(&daemon->history, &reading);
+}
+
+static void look_at_port(void *context)
+{
+	struct watch_daemon *daemon = context;
+	struct dataplane *dataplane = daemon->options.dataplane;
+	struct dataplane_link link;
+
+	dataplane_link(dataplane, &link);
+	dataplane_send_arp(dataplane, port_watch_look(&daemon->port, &link));
+	queue_watch_look(&daemon->queues, dataplane, &link);
+}
+
+static void read_dataplane_counters(const void *context, uint64_t *values)
+{
+	struct core_counters sums;
+
+	dataplane_counters(context, &sums);
+	counter_table_read(&core_counter_table, &sums, values);
+}
+
+static struct node_watch *create_node_watch(const struct watch_daemon_options *o)
+{
+	const struct node_source source = {
+		dataplane_worker_status,
+		dataplane_port_status,
+		o->dataplane,
+		o->facts.options->data_workers,
+		{ { &core_counter_table, read_dataplane_counters, o->dataplane },
+		  { &cluster_counter_table, cluster_counters, o->cluster },
+		  { &migrator_counter_table, migrator_counters, o->migrator },
+		  { &memcached_counter_table, front_daemon_memcached_counters, o->front },
+		  { &resp_counter_table, front_daemon_resp_counters, o->front },
+		  { &log_counter_table, log_counters, o->log_writer },
+		  o->http_counters },
+		cluster_is_serving,
+		o->cluster,
+	};
+
+	return node_watch_create(&o->facts, &source);
+}
+
+int watch_daemon_init(struct watch_daemon *daemon, const struct watch_daemon_options *options)
+{
+	const struct node_facts *facts = &options->facts;
+
+	daemon->options = *options;
+	daemon->node = create_node_watch(options);
+	if (!daemon->node)
+		return -1;
+	port_watch_init(&daemon->port, (enum port_kind)facts->options->port_kind,
+			facts->options->port_host_address, facts->log);
+	daemon->queues = (struct queue_watch){ .log = facts->log };
+	if (control_loop_every(options->loop, NODE_HISTORY_INTERVAL_MS, remember, daemon) == 0 &&
+	    control_loop_every(options->loop, PORT_WATCH_INTERVAL_MS, look_at_port, daemon) == 0)
+		return 0;
+	watch_daemon_fini(daemon);
+	return -1;
+}
+
+void watch_daemon_fini(struct watch_daemon *daemon)
+{
+	node_watch_destroy(daemon->node);
+}

@@ -1,0 +1,326 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* From counters, the port and PINGs to a node's health. */
+#include "controlplane/health/health_watch.h"
+
+#include <inttypes.h>
+#include <rte_common.h>
+#include <stdio.h>
+
+#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_room.h"
+#include "controlplane/cluster/restore_notice.h"
+#include "controlplane/config/option_value.h"
+#include "controlplane/migration/copies/keeper.h"
+#include "controlplane/migration/migrator_host.h"
+#include "dataplane/core/peer_link.h"
+#include "dataplane/dataplane_copies.h"
+#include "dataplane/inspect/dataplane_memory.h"
+
+bool health_event_happens(struct health_event *event, uint64_t value, uint64_t now_ms)
+{
+	if (value != event->value) {
+		if (event->seen_ms == 0)
+			event->before = event->value;
+		event->value = value;
+		event->seen_ms = now_ms;
+	} else if (event->seen_ms != 0 && now_ms - event->seen_ms >= HEALTH_WATCH_MS) {
+		event->seen_ms = 0;
+	}
+	return event->seen_ms != 0;
+}
+
+/* The living member that has a worker at that address; 0: none. */
+static uint64_t find_member(const struct cluster *cluster, const struct dataplane_peer *peer)
+{
+	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
+
+	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
+		const struct member *member = membership_at(membership, i);
+
+		if (member && member_state(member) <= MEMBER_SUSPECT &&
+		    node_address_alias(&member->node.data) == peer->ipv4 &&
+		    peer->port >= member->node.data.port &&
+		    peer->port - member->node.data.port < RTE_MAX(member->node.workers, 1))
+			return member->node.id;
+	}
+	return 0;
+}
+
+static void look_at_presences(struct health_watch *watch, const struct cluster *cluster)
+{
+	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
+
+	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
+		const struct member *member = membership_at(membership, i);
+		struct presence *presence = &watch->presences[i];
+
+		if (!member || member_state(member) != MEMBER_ALIVE ||
+		    cluster_is_end_proven(cluster, &(struct node_life){ member->node.id,
+									member->node.generation }))
+			*presence = (struct presence){ 0 };
+		else if (presence->generation != member->node.generation)
+			*presence = (struct presence){ .generation = member->node.generation };
+		else if (presence->look_count < PEER_LINK_MISSED_MAX)
+			presence->look_count++;
+	}
+}
+
+/* A member that was stopped or paused has missed PINGs for that reason. Its silence is a fault of the data network only after it has been
+ * running for as many PINGs as make a node silent.
+ */
+static bool had_time_to_answer(const struct health_watch *watch, const struct cluster *cluster,
+			       uint64_t id)
+{
+	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
+
+	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
+		const struct member *member = membership_at(membership, i);
+
+		if (member && member->node.id == id)
+			return watch->presences[i].look_count == PEER_LINK_MISSED_MAX;
+	}
+	return false;
+}
+
+static void add_silent(const struct health_watch *watch, const struct cluster *cluster,
+		       struct node_health *health, uint64_t id)
+{
+	if (id != 0 && health->silent_count < NODE_SILENT_MAX && !node_health_misses(health, id) &&
+	    had_time_to_answer(watch, cluster, id))
+		health->silent[health->silent_count++] = id;
+}
+
+/* PINGs are small. A path that loses only large frames shows in the lanes. */
+static void look_at_lanes(const struct health_watch *watch, const struct health_source *source,
+			  struct node_health *health)
+{
+	const struct keeper *keeper = migrator_keeper(source->migrator);
+	uint32_t count = gossip_map(cluster_gossip(source->cluster))->partition_count;
+
+	for (uint32_t partition = 0; partition < count; partition++)
+		add_silent(watch, source->cluster, health, keeper_find_awaited(keeper, partition));
+}
+
+static void look_at_peers(const struct health_watch *watch, const struct health_source *source,
+			  struct node_health *health)
+{
+	struct dataplane_peer peers[NODE_SILENT_MAX];
+	uint32_t count;
+
+	dataplane_ping_peers(source->dataplane, source->now_ms);
+	count = dataplane_silent_peers(source->dataplane, peers, NODE_SILENT_MAX);
+	for (uint32_t i = 0; i < count; i++)
+		add_silent(watch, source->cluster, health, find_member(source->cluster, &peers[i]));
+}
+
+static void tell_full(const struct refusal_watch *watch, const struct refusal_facts *facts)
+{
+	const char *option = room_limit_option(watch->limit);
+	char message[160], value[OPTION_VALUE_SIZE];
+
+	snprintf(message, sizeof(message),
+		 "full: writes are refused; raise %s, set storage.eviction: on, or add nodes",
+		 option);
+	log_warning(facts->log, "memory", message, "count=%" PRIu64 " %s=%.64s lacks=\"%s\"",
+		    watch->own.value - watch->own.before, option,
+		    options_value_text(facts->options, option, value),
+		    room_limit_lack(watch->limit));
+}
+
+/* Whether the node that caused the refusals is still full. Its items take 'used_bytes' now. Scattered deletes may free no slab, so
+ * it must also be below its limits.
+ */
+static bool stays_full(struct health_event *event, uint64_t count, uint64_t *peak_bytes,
+		       uint64_t used_bytes, enum room_limit limit, uint64_t now_ms)
+{
+	*peak_bytes = RTE_MAX(*peak_bytes, used_bytes);
+	if (count == event->value && limit == ROOM_NO_LIMIT &&
+	    *peak_bytes - used_bytes > room_bytes_reserved(*peak_bytes, ROOM_FOR_WRITES))
+		event->seen_ms = 0;
+	if (health_event_happens(event, count, now_ms))
+		return true;
+	*peak_bytes = used_bytes;
+	return false;
+}
+
+static void look_at_own_refusals(struct refusal_watch *watch, const struct refusal_facts *facts,
+				 struct node_health *health)
+{
+	/* A worker counts a refusal for a backup before it counts the answer, so the difference is never too large. */
+	uint64_t count = RTE_MAX(facts->no_space - RTE_MIN(facts->for_backup, facts->no_space),
+				 watch->own.value);
+	enum room_limit before = watch->limit;
+
+	if (!stays_full(&watch->own, count, &watch->own_peak_bytes, facts->used_bytes, facts->limit,
+			facts->now_ms)) {
+		if (before != ROOM_NO_LIMIT)
+			log_info(facts->log, "memory",
+				 facts->limit == ROOM_NO_LIMIT
+					 ? "there is room again"
+					 : "has refused no write lately, but is still nearly full",
+				 "count=%" PRIu64, watch->own.value - watch->own.before);
+		watch->limit = ROOM_NO_LIMIT;
+		return;
+	}
+	if (facts->limit != ROOM_NO_LIMIT)
+		watch->limit = facts->limit;
+	else if (before == ROOM_NO_LIMIT) /* a large value did not fit, or items have gone since */
+		watch->limit = ROOM_MEMORY;
+	if (watch->limit != before)
+		tell_full(watch, facts);
+	health->troubles |= NODE_TROUBLE_FULL;
+	health->limit = watch->limit;
+	health->writes_refused = watch->own.value - watch->own.before;
+}
+
+void refusal_watch_look(struct refusal_watch *watch, const struct refusal_facts *facts,
+			struct node_health *health)
+{
+	struct health_event *event = &watch->for_backup;
+
+	look_at_own_refusals(watch, facts, health);
+	if (facts->backup != 0 && facts->backup != watch->backup)
+		watch->backup_peak_bytes = 0;
+	if (!stays_full(event, facts->for_backup, &watch->backup_peak_bytes,
+			facts->backup_used_bytes, facts->backup_limit, facts->now_ms)) {
+		if (watch->backup != 0)
+			log_info(facts->log, "memory",
+				 facts->backup_limit == ROOM_NO_LIMIT
+					 ? "the backups have room again"
+					 : "has refused no write lately, but a backup is still "
+					   "nearly full",
+				 "count=%" PRIu64, event->value - event->before);
+		watch->backup = 0;
+		return;
+	}
+	if (watch->backup == 0 && facts->backup != 0)
+		log_warning(facts->log, "memory",
+			    "a backup is full, so writes to the partitions that it keeps are "
+			    "refused: run godwitctl cluster check to see what that node lacks",
+			    "backup=%s count=%" PRIu64, facts->backup_name,
+			    event->value - event->before);
+	if (facts->backup != 0)
+		watch->backup = facts->backup;
+	health->full_backup = watch->backup;
+}
+
+static void look_at_refusals(struct health_watch *watch, const struct health_source *source,
+			     const struct core_counters *sums, struct node_health *health)
+{
+	struct refusal_facts facts = { .no_space = sums->values[COUNT_STATUS_NO_SPACE],
+				       .for_backup = sums->values[COUNT_NO_SPACE_AT_BACKUP],
+				       .limit = dataplane_find_limit(source->dataplane),
+				       .options = source->options,
+				       .log = source->log,
+				       .now_ms = source->now_ms };
+	const struct membership *membership = gossip_membership(cluster_gossip(source->cluster));
+	const struct member *backup;
+	char name[NODE_NAME_SIZE];
+	struct room room;
+
+	for (uint32_t i = 0; i < dataplane_worker_count(source->dataplane); i++) {
+		const struct dataplane_peer peer = dataplane_take_full_backup(source->dataplane, i);
+
+		if (peer.ipv4 != 0)
+			facts.backup = find_member(source->cluster, &peer);
+	}
+	facts.backup_name = membership_name(membership, facts.backup, name);
+	backup = membership_find(membership, facts.backup ? facts.backup : watch->refusals.backup);
+	if (backup) {
+		room = backup->node.health.room;
+		facts.backup_used_bytes = room.used_bytes;
+		facts.backup_limit = room_take(&room, (struct room_need){ 0 }, ROOM_FOR_WRITES);
+	}
+	dataplane_room(source->dataplane, DATAPLANE_ANY_PARTITION, &room);
+	facts.used_bytes = room.used_bytes;
+	refusal_watch_look(&watch->refusals, &facts, health);
+}
+
+/* Each change of the record goes to all members, so they are told only of changes that matter. */
+static void look_at_room(struct health_watch *watch, const struct health_source *source,
+			 struct node_health *health)
+{
+	struct room room;
+
+	for (uint32_t p = 0; p < gossip_map(cluster_gossip(source->cluster))->partition_count; p++)
+		cluster_note_size(source->cluster, p, dataplane_room_needed(source->dataplane, p));
+	dataplane_room(source->dataplane, DATAPLANE_ANY_PARTITION, &room);
+	if (room.evicts)
+		return;
+	room.loose_bytes = 0;
+	if (!room_is_close(&watch->room, &room))
+		watch->room = room;
+	health->room = watch->room;
+}
+
+static void look_at_counters(struct health_watch *watch, const struct health_source *source,
+			     struct node_health *health)
+{
+	struct core_counters sums;
+
+	dataplane_counters(source->dataplane, &sums);
+	look_at_refusals(watch, source, &sums, health);
+	health->troubles |= source->counted_troubles;
+}
+
+static void look_at_port(const struct health_source *source, struct node_health *health)
+{
+	struct dataplane_port_status port;
+
+	dataplane_port_status(source->dataplane, &port);
+	if (!port.link_up)
+		health->troubles |= NODE_TROUBLE_PORT_DOWN;
+}
+
+/* Also when it stops serving: others hear of it when they hear this node again. */
+static void look_at_cluster(const struct health_source *source, struct node_health *health)
+{
+	if (cluster_phase(source->cluster) >= CLUSTER_MEMBER &&
+	    !cluster_is_serving(source->cluster))
+		health->troubles |= NODE_TROUBLE_FENCED;
+	cluster_collect_losses(source->cluster, health);
+}
+
+/* Nothing is at stake where backups or a snapshot keep the items, where the operator wants no hand-over, or where nobody could take them. */
+static void look_at_handover(const struct health_source *source, struct node_health *health)
+{
+	const struct cluster *cluster = source->cluster;
+	uint32_t handover_ms = source->options->cluster_handover_ms;
+	uint64_t needed_ms;
+
+	health->hands_over = handover_ms != 0 && !cluster_config_of(cluster)->has_snapshots;
+	if (!health->hands_over || cluster_backups_wanted(cluster) > 0 ||
+	    membership_live_count(gossip_membership(cluster_gossip(cluster))) < 2)
+		return;
+	needed_ms = migrator_handover_ms(source->migrator);
+	if (needed_ms <= handover_ms)
+		return;
+	health->handover_needed_s = (uint32_t)((needed_ms + 999) / 1000);
+	health->handover_ms = handover_ms;
+}
+
+void health_watch_look(struct health_watch *watch, const struct health_source *source)
+{
+	struct node_health health = { 0 };
+
+	look_at_presences(watch, source->cluster);
+	look_at_peers(watch, source, &health);
+	look_at_lanes(watch, source, &health);
+	look_at_counters(watch, source, &health);
+	look_at_room(watch, source, &health);
+	look_at_port(source, &health);
+	look_at_cluster(source, &health);
+	look_at_handover(source, &health);
+	cluster_collect_lack(source->cluster, &health);
+	if (source->lacks_room_for_moves)
+		health.troubles |= NODE_TROUBLE_MOVES_NO_MEMORY;
+	if (migrator_has_move_in_doubt(source->migrator))
+		health.troubles |= NODE_TROUBLE_MOVE_IN_DOUBT;
+	if (source->is_stalled)
+		health.troubles |= NODE_TROUBLE_STALLED;
+	if (source->is_snapshot_failing)
+		health.troubles |= NODE_TROUBLE_SNAPSHOT;
+	restore_notice_collect(source->cluster, &health);
+	cluster_set_health(source->cluster, &health);
+	dataplane_open_reserves(source->dataplane, restore_notice_holds(source->cluster));
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Tells when a network card was reset, and when its queues do not do what its driver says. */
+#ifndef CONTROLPLANE_HEALTH_QUEUE_WATCH_H
+#define CONTROLPLANE_HEALTH_QUEUE_WATCH_H
+
+#include <stdbool.h>
+
+#include "controlplane/util/log.h"
+#include "dataplane/dataplane_port.h"
+
+/* Thread safety: control thread only. */
+struct queue_watch {
+	const struct log *log;
+	bool is_failing; /* the card could not be set up at the last attempt */
+	bool told_mixed;
+};
+
+/* Looks after the port, with what dataplane_link() found; to be called as often as port_watch_look(). */
+void queue_watch_look(struct queue_watch *watch, struct dataplane *dataplane,
+		      const struct dataplane_link *link);
+
+#endif

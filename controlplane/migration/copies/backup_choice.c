@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Weighted rendezvous hashing over the first candidates of the best zones. */
+#include "controlplane/migration/copies/backup_choice.h"
+
+#include <math.h>
+#include <stddef.h>
+
+#include "storage/prng.h"
+
+#define HOLDS UINT32_MAX
+
+/* Holders in the candidate's zone; HOLDS: it is one itself. */
+static uint32_t count_neighbours(const struct backup_question *question,
+				 const struct backup_candidate *candidate)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < question->holder_count; i++) {
+		if (question->holders[i].id == candidate->id)
+			return HOLDS;
+		count += candidate->zone != 0 && question->holders[i].zone == candidate->zone;
+	}
+	return count;
+}
+
+double backup_draw(const struct backup_candidate *candidate, uint32_t partition)
+{
+	struct prng prng = { candidate->id ^ prng_next(&(struct prng){ partition }) };
+
+	return -log((double)((prng_next(&prng) >> 12) + 1) / 0x1p52) / candidate->weight;
+}
+
+static const struct backup_candidate *find_best(const struct backup_question *question)
+{
+	const struct backup_candidate *best = NULL;
+	uint32_t least = HOLDS, seen = 0;
+
+	for (uint32_t i = 0; i < question->candidate_count; i++) {
+		const struct backup_candidate *candidate = &question->candidates[i];
+		uint32_t neighbours = count_neighbours(question, candidate);
+
+		if (neighbours < least) {
+			least = neighbours;
+			seen = 1;
+			best = candidate;
+		} else if (best && neighbours == least && seen++ < BACKUP_SPREAD_MAX &&
+			   backup_draw(candidate, question->partition) <
+				   backup_draw(best, question->partition)) {
+			best = candidate;
+		}
+	}
+	return best;
+}
+
+const struct backup_candidate *backup_choose(const struct backup_question *question)
+{
+	const struct backup_candidate *best = find_best(question);
+	size_t at;
+
+	if (!best)
+		return NULL;
+	at = ((size_t)(best - question->candidates) + question->turn) % question->candidate_count;
+	while (count_neighbours(question, &question->candidates[at]) == HOLDS)
+		at = (at + 1) % question->candidate_count;
+	return &question->candidates[at];
+}

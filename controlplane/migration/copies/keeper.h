@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Keeps the copies of partitions: finds backups for this node's, is a backup of others', hands over and takes over. */
+#ifndef CONTROLPLANE_MIGRATION_COPIES_KEEPER_H
+#define CONTROLPLANE_MIGRATION_COPIES_KEEPER_H
+
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/migration/copies/failover_log.h"
+#include "controlplane/migration/sync/migration.h"
+#include "controlplane/util/log.h"
+#include "controlplane/util/world.h"
+
+struct dataplane;
+struct full_syncs;
+
+/* What this node does for one partition:
+ *
+ *              invited                    the owner is silent,              its lease
+ *      IDLE ------------> FOLLOWING ----- has ended, or lets go ---> CLOSED - is over --> CLAIMING
+ *       | ^                 |   ^                                    |  ^  ^                 |
+ *       | |    dismissed,   |   +------- a new owner goes on --------+  |  |                 | the table
+ *       | +--- or voted out-+                                           |  +-- voted out --+ | agrees
+ *       |      (also from CLOSED and CLAIMING)       hands over, or     |                  | v
+ *       +--- owns it ---> OWNING ------------------- is voted out ------+               PROMOTING
+ *                           ^                                                                |
+ *                           +------------ the other backups follow, or are voted out --------+
+ *
+ * Four rules keep every acknowledged write:
+ * 1. Replies wait for a backup from before an entry names it until the table has one that does not.
+ * 2. Only a life that the newest entry names takes the partition with data.
+ * 3. It claims only when the owner cannot answer any more.
+ * 4. No node gives up another one that has the data, unless that has ended, says so itself, is replaced, or is lost to a majority.
+ *
+ * Without backups the target of a move, the heir, is named by no entry before its own, and no reply waits for it: see keeper_heir.c.
+ * held_copy.h has the states of a node that holds items which it does not serve, and ownership.h the way to change an entry.
+ */
+enum keeper_role {
+	KEEPER_IDLE,
+	KEEPER_OWNING,
+	KEEPER_FOLLOWING,
+	KEEPER_CLOSED,
+	KEEPER_CLAIMING,
+	KEEPER_PROMOTING,
+	KEEPER_DROPPING, /* on the way to IDLE */
+	KEEPER_VACATING, /* has no data, and finds out whether anybody has */
+	KEEPER_ROLE_COUNT,
+};
+
+/* An owner answers for so long after it sent a datagram that its backups have acknowledged. */
+#define KEEPER_LEASE_MS 1500u
+/* A backup claims so long after its last acknowledgement: the owner's clock may run half as fast. */
+#define KEEPER_CLAIM_MS (2 * KEEPER_LEASE_MS + 250u)
+
+/* None of them calls the keeper, except to look. */
+struct keeper_host {
+	void *context;
+	/* keeper_wait_us() is less than it was. */
+	void (*wake)(void *context);
+};
+
+struct keeper_options {
+	struct cluster *cluster;
+	struct dataplane *dataplane;
+	const struct world *world;
+	struct log *log;
+	struct full_syncs *syncs;
+	uint32_t
+		sending_max; /* full syncs that this node sends at once, if one is for a new backup ... */
+	uint32_t giving_max;  /* ... and if it is for a move */
+	uint32_t backlog_max; /* see struct copy_settings */
+	struct keeper_host host;
+};
+
+struct keeper_counters {
+	uint64_t begun;
+	uint64_t resumed;
+	uint64_t failed;
+	uint64_t
+		differed; /* copies that were not equal to their partition: never, unless there is a fault */
+	uint64_t failovers;
+	uint64_t
+		forgotten; /* partitions that another node took while this one served them without backups */
+	uint64_t deltas_sent;
+	uint64_t refused_busy; /* these two count WANTs */
+	uint64_t refused_owner;
+	/* Partitions that were taken from this node without a hand-over. They count once it reaches others again, and can take them back. */
+	uint64_t deposals;
+};
+
+/* Does nothing, and takes little memory, until the cluster wants copies or a partition moves.
+ *
+ * Thread safety: none; the control thread owns it. It knows no socket and no clock.
+ */
+struct keeper;
+
+/* NULL: no memory. */
+struct keeper *keeper_create(const struct keeper_options *options);
+/* Once the workers are stopped. Accepts NULL. */
+void keeper_destroy(struct keeper *keeper);
+
+/* Does what is due; false: nothing was. To be called several times a second, and when keeper_wait_us() is over. */
+bool keeper_run(struct keeper *keeper);
+uint64_t keeper_wait_us(const struct keeper *keeper);
+/* The partitions that get a step in the next run. Every move and every new backup is among them. */
+const struct partition_set *keeper_due(const struct keeper *keeper);
+/* A full sync has news. */
+void keeper_hurry(struct keeper *keeper);
+/* Whether requests wait for a hand-over that this node takes part in, and that is not stalled. */
+bool keeper_is_handing_over(const struct keeper *keeper);
+
+/* This node asks the partition's owner to hand it over, by the move of that number; 0 = no longer. False: there is no memory. */
+bool keeper_want(struct keeper *keeper, uint32_t partition, uint64_t job);
+/* It wants it no longer, and the owner is told why. */
+void keeper_give_up(struct keeper *keeper, uint32_t partition, enum migration_reason reason);
+/* This node, the owner, ends the move that is asked of it. */
+void keeper_refuse(struct keeper *keeper, uint32_t partition);
+/* The other end of a move is dead, and the operator accepts the loss of what only that has: this node takes the partition with its own items. */
+void keeper_insist(struct keeper *keeper, uint32_t partition);
+
+struct keeper_view {
+	enum keeper_role role;
+	bool is_in_step;  /* an entry names this node */
+	bool is_settled;  /* no vote, command or first copy is under way */
+	bool has_heir;    /* it is an heir, or has handed over to one */
+	bool is_doubted;  /* a cache is about to delete the items, which may be outdated */
+	bool may_be_last; /* it has all items of a partition that is between two owners */
+};
+
+struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition);
+/* What operators see, without times, rates and names. False: this node gives the partition to nobody. */
+bool keeper_view_giving(const struct keeper *keeper, uint32_t partition,
+			struct migration_view *view);
+/* Of a partition that is wanted. 'reason' is the last obstacle. Returns when its owner last said that it is at work. */
+uint64_t keeper_view_taking(const struct keeper *keeper, uint32_t partition,
+			    struct migration_view *view);
+/* False: this node neither sends nor takes a new backup of it, apart from a move. */
+bool keeper_view_backup(const struct keeper *keeper, uint32_t partition,
+			struct migration_view *view);
+/* A member that writes of the partition wait for: its lane is not answered; 0 = none. */
+uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition);
+const struct keeper_counters *keeper_counters(const struct keeper *keeper);
+/* '*now_ms' is the present on the clock of its times. */
+const struct failover_log *keeper_failovers(const struct keeper *keeper, uint64_t *now_ms);
+
+#endif

@@ -1,0 +1,566 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A partition's backup: takes the copy, watches the owner, and claims the partition when that has gone. */
+#include "controlplane/cluster/cluster_goals.h"
+#include "controlplane/migration/copies/keeper_state.h"
+#include "dataplane/inspect/dataplane_memory.h"
+
+/* Between two times that the owner is told of the copy. */
+#define HOLDING_MS 1000u
+/* A backup that the table names tells it that often with up to so many partitions, and in proportion less often with more. */
+#define HOLDING_PARTITIONS 256u
+/* An owner whose end is proven must have been silent for longer than one that lives ever is. */
+#define ENDED_MS 200u
+/* The second backup lets the first one claim. */
+#define SECOND_MS 300u
+
+static void decline(struct keeper *keeper, uint64_t to, const struct copy_note *offer,
+		    enum copy_reason reason)
+{
+	keeper_tell(keeper, to,
+		    &(struct copy_note){ .kind = COPY_NOTE_DECLINE,
+					 .partition = offer->partition,
+					 .copy = offer->copy,
+					 .reason = reason });
+}
+
+void backup_drop(struct keeper *keeper, struct kept *kept)
+{
+	if (kept_has_heir(kept) && !held_is_releasing(&kept->held))
+		keeper_say(keeper, kept->held.peer.life.id, COPY_NOTE_DECLINE, kept,
+			   kept->held.number);
+	full_sync_end(keeper->options.syncs, kept->partition);
+	kept->entry = (struct partition_entry){ 0 };
+	keeper_move(keeper, kept, KEEPER_DROPPING);
+	keeper_command(keeper, kept, PARTITION_DROP)->slot_max = UINT32_MAX;
+}
+
+/* ---- offers ---- */
+
+/* The copy that is offered takes the place of the present one. */
+static void turn_to_offer(const struct keeper *keeper, struct held_copy *held)
+{
+	const struct copy_note offer = held->offer;
+	const struct keeper_peer offerer = held->offerer;
+	uint64_t version = held->version;
+	bool is_resumed = offer.kind == COPY_NOTE_RESUME;
+
+	held_begin(held, offer.kind_of_copy == COPY_HEIR ? HEIR_RECEIVING : BACKUP_WATCHING);
+	held->peer = offerer;
+	held->number = offer.copy;
+	held->first = (struct partition_entry){ .epoch = offer.epoch,
+						.change = is_resumed ? 0 : offer.change + 1 };
+	held->version = version;
+	held->heard_ms = keeper->now_ms;
+	held->claim_at_ms = keeper->now_ms + KEEPER_CLAIM_MS;
+	held->tell_at_ms = keeper->now_ms + HOLDING_MS;
+	held->is_whole = is_resumed;
+	held->has_peer_served = !is_resumed;
+}
+
+static void follow(struct keeper *keeper, struct kept *kept, enum partition_command_kind kind)
+{
+	struct partition_command *command = keeper_command(keeper, kept, kind);
+
+	command->copy = kept->held.number;
+	command->token = kept->held.peer.token_in;
+	command->ipv4 = kept->held.peer.ipv4;
+	command->keeps_reserve = held_by_backup(&kept->held);
+	command->is_refill = refill_covers(keeper, kept->partition);
+	keeper_move(keeper, kept, KEEPER_FOLLOWING);
+}
+
+/* What is still to come of a copy that this node has begun to take. */
+static struct room_need find_rest(const struct kept *kept)
+{
+	const struct sync_progress *progress = &kept->progress;
+
+	if (!kept_is(kept, KEEPER_FOLLOWING) || kept->entry.epoch != 0 ||
+	    progress->items >= progress->items_expected)
+		return (struct room_need){ 0 };
+	return room_need_of(progress->items_expected - progress->items,
+			    progress->bytes_expected -
+				    RTE_MIN(progress->bytes, progress->bytes_expected));
+}
+
+/* Whether the copy fits beside all that are on their way here. Those of other workers take the node's memory, but not this worker's index. */
+static bool has_room_for(const struct keeper *keeper, uint32_t partition, enum copy_kind kind,
+			 struct room_need need)
+{
+	uint32_t worker_count = dataplane_worker_count(keeper->options.dataplane);
+	const struct partition_set *due = keeper_due(keeper);
+	enum room_use use = refill_covers(keeper, partition) ? ROOM_FOR_REFILL : ROOM_FOR_COPY;
+	struct room room;
+
+	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(due, p + 1)) {
+		const struct room_need rest = find_rest(&keeper->kept[p]);
+
+		need.bytes += rest.bytes;
+		if (p % worker_count == partition % worker_count)
+			need.entries += rest.entries;
+	}
+	dataplane_room(keeper->options.dataplane, partition, &room);
+	return room_take(&room, need, kind == COPY_HEIR ? ROOM_FOR_OWNER : use) == ROOM_NO_LIMIT;
+}
+
+static bool is_planned_here(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct partition_goal *goal = cluster_goal(keeper->options.cluster, kept->partition);
+
+	if (!kept_is(kept, KEEPER_IDLE) || kept_is_mine(keeper, kept))
+		return false;
+	for (uint32_t i = 0; goal && i < COPY_COUNT_MAX; i++) {
+		if (goal->nodes[i] == keeper->self.id)
+			return true;
+	}
+	/* Without a plan, a missing copy is sure to come only if every member needs one. */
+	return kept->taking.job != 0 || keeper->candidate_count <= keeper->backups_wanted;
+}
+
+/* Estimates what the worker of an invitation is about to get. Keys spread evenly, so a partition that is only planned counts like the
+ * smaller one of the last two invitations. One unusual partition then misleads nobody.
+ */
+static struct room_need expect_arrivals(struct keeper *keeper, const struct kept *invited)
+{
+	const uint32_t worker_count = dataplane_worker_count(keeper->options.dataplane);
+	const struct room_need own = find_rest(invited);
+	struct room_need usual = { 0 }, sum = { 0 };
+
+	if (keeper->invited_partition != invited->partition)
+		usual = own.entries < keeper->invited_need.entries ? own : keeper->invited_need;
+	keeper->invited_partition = invited->partition;
+	keeper->invited_need = own;
+	for (uint32_t p = invited->partition % worker_count; p < keeper->map->partition_count;
+	     p += worker_count) {
+		const struct kept *kept = &keeper->kept[p];
+		const struct room_need need =
+			is_planned_here(keeper, kept) ? usual : find_rest(kept);
+
+		sum.entries += need.entries;
+		sum.bytes += need.bytes;
+	}
+	return sum;
+}
+
+static enum copy_reason judge_invitation(struct keeper *keeper, struct kept *kept)
+{
+	const struct copy_note *offer = &kept->held.offer;
+	enum copy_kind kind = (enum copy_kind)offer->kind_of_copy;
+	bool is_heir = offer->kind_of_copy == COPY_HEIR;
+
+	if (offer->kind != COPY_NOTE_INVITE || (!is_heir && offer->kind_of_copy != COPY_BACKUP) ||
+	    (is_heir && kept->taking.job == 0) || !keeper->is_able ||
+	    cluster_phase(keeper->options.cluster) != CLUSTER_MEMBER ||
+	    offer->epoch != partition_map_epoch(keeper->map, offer->partition))
+		return COPY_REASON_BUSY;
+	return !has_room_for(keeper, kept->partition, kind,
+			     room_need_of(offer->items, offer->bytes)) ||
+			       !keeper_prepare(keeper, kind)
+		       ? COPY_REASON_NO_MEMORY
+		       : COPY_REASON_NONE;
+}
+
+void backup_take_offer(struct keeper *keeper, struct kept *kept)
+{
+	struct held_copy *held = &kept->held;
+	enum copy_reason reason;
+
+	if (full_sync_find(keeper->options.syncs, kept->partition))
+		return; /* an earlier one is ending */
+	reason = judge_invitation(keeper, kept);
+	if (reason != COPY_REASON_NONE) {
+		if (reason == COPY_REASON_NO_MEMORY)
+			kept->taking.obstacle = MIGRATION_OUT_OF_MEMORY;
+		decline(keeper, held->offerer.life.id, &held->offer, reason);
+		held->offer.kind = 0;
+		return;
+	}
+	kept->entry = (struct partition_entry){ 0 };
+	kept->progress = (struct sync_progress){ .items_expected = held->offer.items,
+						 .bytes_expected = held->offer.bytes };
+	kept->taking.attempt++;
+	turn_to_offer(keeper, held);
+	follow(keeper, kept, PARTITION_BEGIN_COPY);
+	kept->command.expected = expect_arrivals(keeper, kept);
+}
+
+/* The worker is ready for the copy. */
+static void begin_taking(struct keeper *keeper, struct kept *kept)
+{
+	const struct held_copy *held = &kept->held;
+	const struct full_sync_name name = { kept->partition, held->number, held->peer.life.id };
+
+	if (kept->command.kind == PARTITION_BEGIN_COPY &&
+	    !full_sync_receive(keeper->options.syncs, name))
+		backup_drop(keeper, kept);
+	else
+		keeper_say(keeper, name.peer, COPY_NOTE_READY, kept, name.copy);
+}
+
+/* Notes how far it has come, and ends it when the owner has gone on. False: it has failed. */
+static bool watch_sync(struct keeper *keeper, struct kept *kept)
+{
+	const struct full_sync *sync = full_sync_find(keeper->options.syncs, kept->partition);
+
+	if (!sync || sync->is_source || sync->state == FULL_SYNC_ENDING)
+		return true;
+	kept->progress.items = sync->items;
+	kept->progress.bytes = sync->bytes;
+	if (sync->state == FULL_SYNC_FAILED) {
+		kept->taking.obstacle = sync->reason;
+		return false;
+	}
+	if (kept->entry.epoch != 0 || !kept_proposal_is(kept, PROPOSAL_NONE) ||
+	    !kept_is(kept, KEEPER_FOLLOWING))
+		full_sync_end(keeper->options.syncs, kept->partition);
+	return true;
+}
+
+/* Whether a later owner than the present one has won with an entry that names this node, and wants to go on with its copy. */
+static bool is_asked_to_resume(const struct kept *kept)
+{
+	const struct held_copy *held = &kept->held;
+
+	return held->offer.kind == COPY_NOTE_RESUME && held->offer.epoch > held->first.epoch &&
+	       held->offer.epoch == kept->entry.epoch &&
+	       node_life_equals(&kept->entry.owner, &held->offerer.life);
+}
+
+/* Two backups may differ in writes that were not acknowledged. Then this one keeps its data until it is voted out. */
+static void resume(struct keeper *keeper, struct kept *kept)
+{
+	const struct copy_note offer = kept->held.offer;
+
+	turn_to_offer(keeper, &kept->held);
+	kept->giving.target = 0;
+	if (offer.version == kept->held.version)
+		follow(keeper, kept, PARTITION_RESUME_COPY);
+	else
+		decline(keeper, kept->held.peer.life.id, &offer, COPY_REASON_NONE);
+}
+
+/* ---- watching the owner ---- */
+
+static uint64_t answered_ms(const struct keeper *keeper, const struct kept *kept)
+{
+	return dataplane_copy_answered_ms(keeper->options.dataplane, kept->partition);
+}
+
+/* An owner may still send although it serves no more: when it is troubled, or when its word that it has handed over does not come. */
+static bool is_owner_gone(struct keeper *keeper, const struct kept *kept)
+{
+	const struct held_copy *held = &kept->held;
+	uint64_t quiet_ms = RTE_MAX(answered_ms(keeper, kept), kept->since_ms);
+
+	if (keeper_has_ended(keeper, &held->peer))
+		return keeper->now_ms >= quiet_ms + ENDED_MS;
+	if (!cluster_is_active(keeper->options.cluster, &held->peer.life))
+		return true;
+	if (held->expecting_ms != 0)
+		return keeper_is_lost(keeper, &held->peer.life, held->expecting_ms);
+	return keeper_is_lost(keeper, &held->peer.life, quiet_ms) &&
+	       (keeper->now_ms >= RTE_MAX(quiet_ms, keeper->awake_ms) + KEEPER_CLAIM_MS ||
+		keeper_is_troubled(keeper_find(keeper, &held->peer.life)));
+}
+
+/* A lane that was closed or forgotten while its owner was lost is never opened again. */
+static bool is_lane_closed(const struct keeper *keeper, const struct kept *kept)
+{
+	uint64_t ignored_ms = dataplane_copy_ignored_ms(keeper->options.dataplane, kept->partition);
+
+	return ignored_ms != 0 && keeper->now_ms < ignored_ms + KEEPER_LEASE_MS;
+}
+
+/* A hand-over to this node is due, or the next owner has not begun to serve. Its lane may carry other partitions meanwhile, so it is never quiet. */
+static bool expects_new_owner(const struct kept *kept)
+{
+	if (kept->taking.job != 0 && kept->entry.epoch != 0)
+		return true;
+	return !kept->held.has_peer_served;
+}
+
+/* This node could win a claim and end before it serves. The snapshot of the stopped owner would then count as outdated, and as a loss. */
+static bool stops_after_owner(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct member *owner;
+
+	if (!cluster_is_about_to_end(keeper->options.cluster))
+		return false;
+	owner = membership_find(keeper->members, kept->held.peer.life.id);
+	return owner && member_state(owner) == MEMBER_LEFT;
+}
+
+static void step_following(struct keeper *keeper, struct kept *kept)
+{
+	if (!expects_new_owner(kept))
+		kept->held.expecting_ms = 0;
+	else if (kept->held.expecting_ms == 0)
+		kept->held.expecting_ms = keeper->now_ms;
+	if (held_is(&kept->held, BACKUP_RELEASED) || is_asked_to_resume(kept))
+		keeper_command(keeper, kept, PARTITION_STOP_COPY);
+	else if (held_is(&kept->held, BACKUP_SHUT_OUT) ||
+		 (is_owner_gone(keeper, kept) && !stops_after_owner(keeper, kept)))
+		keeper_command(keeper, kept, PARTITION_CLOSE_COPY);
+}
+
+/* The worker acknowledges nothing more. It may have done so until a moment ago, so the lease is counted anew. */
+static void close_copy(struct keeper *keeper, struct kept *kept)
+{
+	struct held_copy *held = &kept->held;
+
+	held->is_whole |= kept->command.is_done;
+	if (kept->command.kind == PARTITION_CLOSE_COPY) {
+		held_advance(held, BACKUP_ABANDONED);
+		keeper_note_closed(keeper, &held->peer.life);
+	}
+	held->version = kept->command.stats.version_last;
+	held->heard_ms = RTE_MAX(held->heard_ms, answered_ms(keeper, kept));
+	held->claim_at_ms = answered_ms(keeper, kept) + KEEPER_CLAIM_MS;
+	keeper_move(keeper, kept, KEEPER_CLOSED);
+}
+
+/* ---- claims ---- */
+
+/* Whether another backup has won the partition, and is about to ask this node to go on. */
+static bool has_rival(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct node_life *owner = &kept->entry.owner;
+
+	return owner->id != kept->held.peer.life.id && owner->id != keeper->self.id &&
+	       !cluster_is_end_proven(keeper->options.cluster, owner);
+}
+
+static bool may_claim(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct held_copy *held = &kept->held;
+
+	if (held_is(held, BACKUP_RELEASED))
+		return true;
+	if ((kept->entry.backups[1].id == keeper->self.id || has_rival(keeper, kept)) &&
+	    keeper->now_ms < kept->since_ms + SECOND_MS)
+		return false;
+	return keeper->now_ms >= held->claim_at_ms || keeper_has_ended(keeper, &held->peer);
+}
+
+/* Whether a life that has all of the partition should stay in step after this node's claim. */
+static bool may_stay(struct keeper *keeper, const struct kept *kept, const struct node_life *life)
+{
+	const struct held_copy *held = &kept->held;
+
+	return life->id != keeper->self.id &&
+	       !cluster_is_end_proven(keeper->options.cluster, life) &&
+	       (life->id != held->peer.life.id || held_is_released(held) ||
+		held_is_releasing(held)) &&
+	       !keeper_is_lost(keeper, life, keeper->now_ms);
+}
+
+/* The table shows the new owner to the other nodes before it serves. Their requests wait here meanwhile. */
+void backup_begin_claiming(struct keeper *keeper, struct kept *kept)
+{
+	keeper_move(keeper, kept, KEEPER_CLAIMING);
+	owner_park(keeper, kept, PARTITION_ALL_FENCED);
+}
+
+void backup_claim(struct keeper *keeper, struct kept *kept)
+{
+	struct node_life backups[BACKUP_COUNT_MAX] = { 0 };
+	uint32_t count = 0;
+
+	assert(kept_is(kept, KEEPER_CLOSED) && kept->held.is_whole); /* rules 2 and 3 of keeper.h */
+	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX && count < BACKUP_COUNT_MAX; i++) {
+		const struct node_life *life = partition_entry_life(&kept->entry, i);
+
+		if (may_stay(keeper, kept, life))
+			backups[count++] = *life;
+	}
+	backup_begin_claiming(keeper, kept);
+	ownership_take(keeper, kept, &kept->entry);
+	ownership_set_backups(keeper, kept, backups);
+}
+
+/* The owner's proposal may still be on its way. If this node were named without the data, the backup that it replaces could never claim. */
+static bool may_be_named(const struct keeper *keeper, const struct kept *kept)
+{
+	const struct cluster *cluster = keeper->options.cluster;
+	const struct node_life *owner = &kept->held.peer.life;
+
+	return (keeper_find(keeper, owner) ||
+		cluster_table_standing_of(cluster_table_of(cluster), owner) != TABLE_EXPIRED) &&
+	       cluster_vacancy(cluster, kept->partition) == CLUSTER_NO_VACANCY;
+}
+
+static void step_closed(struct keeper *keeper, struct kept *kept)
+{
+	if (!kept->held.is_whole || (kept->entry.epoch == 0 && !may_be_named(keeper, kept)))
+		backup_drop(keeper, kept);
+	else if (kept->entry.epoch == 0)
+		return;
+	else if (is_asked_to_resume(kept))
+		resume(keeper, kept);
+	else if (may_claim(keeper, kept))
+		backup_claim(keeper, kept);
+}
+
+static void leave_out_silent(struct keeper *keeper, struct kept *kept)
+{
+	struct node_life backups[BACKUP_COUNT_MAX] = { 0 };
+
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		if (may_stay(keeper, kept, &kept->proposal.next.backups[i]))
+			backups[i] = kept->proposal.next.backups[i];
+	}
+	ownership_set_backups(keeper, kept, backups);
+}
+
+static void step_claiming(struct keeper *keeper, struct kept *kept)
+{
+	if (kept_proposal_is(kept, PROPOSAL_LOST))
+		backup_drop(keeper, kept);
+	else if (is_asked_to_resume(kept) && !kept->proposal.may_be_decided)
+		keeper_move(keeper, kept, KEEPER_CLOSED);
+	else if (kept_proposal_is(kept, PROPOSAL_DECIDED))
+		owner_promote(keeper, kept);
+	else
+		leave_out_silent(keeper, kept);
+}
+
+/* ---- steps ---- */
+
+/* A backup knows each entry that names it before the map has that epoch. So a later epoch does without it. */
+static bool is_left_out(const struct keeper *keeper, const struct kept *kept)
+{
+	return partition_map_epoch(keeper->map, kept->partition) >
+		       RTE_MAX(kept->entry.epoch, kept->held.first.epoch) &&
+	       !heir_awaits_winner(keeper, kept);
+}
+
+static bool is_named_by_table(const struct keeper *keeper, const struct kept *kept)
+{
+	return kept_is(kept, KEEPER_FOLLOWING) && kept->held.expecting_ms == 0 &&
+	       cluster_own_entry(keeper->options.cluster, kept->partition)->epoch != 0;
+}
+
+static uint32_t find_reminder_ms(const struct keeper *keeper, const struct kept *kept)
+{
+	if (held_is_releasing(&kept->held))
+		return KEEPER_REPEAT_MS;
+	return is_named_by_table(keeper, kept)
+		       ? HOLDING_MS * RTE_MAX(keeper->map->partition_count / HOLDING_PARTITIONS, 1u)
+		       : HOLDING_MS;
+}
+
+static void remind_peer(struct keeper *keeper, struct kept *kept)
+{
+	struct held_copy *held = &kept->held;
+
+	if (held_is_releasing(held) && !kept_is(kept, KEEPER_CLOSED) &&
+	    !heir_awaits_winner(keeper, kept))
+		return;
+	if (!is_named_by_table(keeper, kept))
+		held->tell_at_ms = RTE_MIN(held->tell_at_ms, keeper->now_ms + HOLDING_MS);
+	if (!keeper_is_due(keeper, &held->tell_at_ms, find_reminder_ms(keeper, kept)) ||
+	    !keeper_find(keeper, &held->peer.life))
+		return;
+	if (held_is_releasing(held) && held_has_heir(held))
+		keeper_tell(keeper, held->peer.life.id, &held->hand_over);
+	else if (held_is_releasing(held))
+		keeper_say(keeper, held->peer.life.id, COPY_NOTE_RELEASE, kept, held->number);
+	else
+		keeper_tell(keeper, held->peer.life.id,
+			    &(struct copy_note){
+				    .kind = COPY_NOTE_HOLDING,
+				    .partition = kept->partition,
+				    .copy = held->number,
+				    .epoch = held->has_peer_served ? 0 : held->first.epoch });
+}
+
+void backup_step(struct keeper *keeper, struct kept *kept)
+{
+	const struct partition_entry *own =
+		cluster_own_entry(keeper->options.cluster, kept->partition);
+
+	if (partition_entry_compare(own, &kept->held.first) >= 0 &&
+	    partition_entry_compare(own, &kept->entry) > 0)
+		kept->entry = *own;
+	if (kept->held.is_dismissed || is_left_out(keeper, kept) || !watch_sync(keeper, kept)) {
+		backup_drop(keeper, kept);
+		return;
+	}
+	remind_peer(keeper, kept);
+	if (kept_has_heir(kept))
+		heir_step(keeper, kept);
+	else if (kept_is(kept, KEEPER_FOLLOWING))
+		step_following(keeper, kept);
+	else if (kept_is(kept, KEEPER_CLOSED))
+		step_closed(keeper, kept);
+	else
+		step_claiming(keeper, kept);
+}
+
+void backup_done(struct keeper *keeper, struct kept *kept)
+{
+	const struct partition_command *command = &kept->command;
+
+	switch (command->kind) {
+	case PARTITION_DROP:
+		kept->giving.target = 0;
+		kept->is_doubted = false;
+		keeper_move(keeper, kept, KEEPER_IDLE);
+		break;
+	case PARTITION_VERIFY:
+		heir_verified(keeper, kept);
+		break;
+	case PARTITION_STOP_COPY:
+	case PARTITION_CLOSE_COPY:
+		close_copy(keeper, kept);
+		break;
+	case PARTITION_COPY_DRAIN: /* to an heir */
+	case PARTITION_DEMOTE:
+		if (!command->is_ok)
+			keeper_command(keeper, kept, PARTITION_DEMOTE)->is_handed_over = true;
+		break;
+	default:
+		if (command->is_ok)
+			begin_taking(keeper, kept);
+		else
+			keeper_move(keeper, kept,
+				    command->kind == PARTITION_RESUME_COPY ? KEEPER_CLOSED
+									   : KEEPER_IDLE);
+		break;
+	}
+}
+
+/* A DECLINE would then let the owner go on alone. */
+static bool is_about_to_claim(const struct kept *kept)
+{
+	return held_is(&kept->held, HEIR_VERIFIED) ||
+	       (held_is(&kept->held, BACKUP_ABANDONED) && kept->entry.epoch != 0);
+}
+
+void backup_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+		 const struct copy_note *note)
+{
+	struct held_copy *held = &kept->held;
+	bool is_present = note->copy == held->number && from == held->peer.life.id &&
+			  keeper_find(keeper, &held->peer.life);
+
+	if (note->kind == COPY_NOTE_DISMISS) {
+		held->is_dismissed |= is_present;
+		if (note->copy == held->offer.copy)
+			held->offer.kind = 0;
+	} else if (note->kind == COPY_NOTE_RELEASE) {
+		if (is_present)
+			held_advance(held, BACKUP_RELEASED);
+	} else if (note->kind == COPY_NOTE_SEARCH) {
+		if (is_present && is_lane_closed(keeper, kept))
+			held_advance(held, held_by_heir(held) ? HEIR_SHUT_OUT : BACKUP_SHUT_OUT);
+	} else if (!is_present) {
+		held->offer = *note;
+		held->offerer = keeper_peer_of(keeper, from);
+	} else if (!kept_is(kept, KEEPER_FOLLOWING)) {
+		if (!is_about_to_claim(kept))
+			decline(keeper, from, note, COPY_REASON_BUSY);
+	} else if (!kept->has_command) {
+		keeper_say(keeper, from, COPY_NOTE_READY, kept, held->number);
+	}
+}

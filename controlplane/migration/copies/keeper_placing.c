@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Which copies an owner keeps, and where it begins the next one. A backup goes only when its successor is in step. */
+#include <string.h>
+
+#include "controlplane/cluster/cluster_goals.h"
+#include "controlplane/migration/copies/keeper_state.h"
+
+/* Failures are forgotten so long after the last pause that they caused. */
+#define FORGET_MS 60000u
+
+/* Who has the partition. */
+struct holders {
+	uint32_t count;
+	struct backup_candidate items[1 + COPY_SLOTS];
+};
+
+static void add_holder(const struct keeper *keeper, struct holders *holders, uint64_t id)
+{
+	const struct member *member = membership_find(keeper->members, id);
+
+	holders->items[holders->count++] =
+		(struct backup_candidate){ .id = id, .zone = member ? member->node.zone : 0 };
+}
+
+/* 0: there is nobody. */
+static uint64_t choose(const struct keeper *keeper, const struct kept *kept,
+		       const struct holders *holders, uint32_t turn)
+{
+	const struct backup_question question = { kept->partition,         keeper->candidates,
+						  keeper->candidate_count, holders->items,
+						  holders->count,          turn };
+	const struct backup_candidate *chosen = backup_choose(&question);
+
+	return chosen ? chosen->id : 0;
+}
+
+static bool is_candidate(const struct keeper *keeper, uint64_t id)
+{
+	for (uint32_t i = 0; i < keeper->candidate_count; i++) {
+		if (keeper->candidates[i].id == id)
+			return true;
+	}
+	return false;
+}
+
+/* A member that the plan wants to have a copy, and that gets none yet; 0: there is none, or none that can take it now. */
+static uint64_t find_planned(const struct keeper *keeper, struct kept *kept)
+{
+	const struct partition_goal *goal = cluster_goal(keeper->options.cluster, kept->partition);
+
+	for (uint32_t i = 0; goal && i < COPY_COUNT_MAX; i++) {
+		if (!sending_find(kept, goal->nodes[i]) && is_candidate(keeper, goal->nodes[i]))
+			return goal->nodes[i];
+	}
+	return 0;
+}
+
+/* What has failed may work with other members. */
+static void watch_candidates(const struct keeper *keeper, struct owner_side *owner)
+{
+	if (owner->candidates_stamp == keeper->candidates_stamp)
+		return;
+	owner->candidates_stamp = keeper->candidates_stamp;
+	owner->failures = 0;
+	owner->invite_at_ms = 0;
+}
+
+static bool is_leaving(const struct keeper *keeper, const struct sent_copy *copy)
+{
+	const struct member *member = keeper_find(keeper, &copy->peer.life);
+
+	return !member || member->node.state != NODE_ACTIVE;
+}
+
+static bool is_usable(const struct sent_copy *copy)
+{
+	return !copy->is_given_up && (copy->state == SENT_NEEDED || copy->is_named);
+}
+
+/* The member for a copy that is missing or silent; 0: none is, or there is nobody. */
+static uint64_t find_missing(const struct keeper *keeper, const struct kept *kept)
+{
+	struct holders holders = { 0 };
+	uint32_t silent = 0;
+
+	add_holder(keeper, &holders, keeper->self.id);
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+		const struct sent_copy *copy = &kept->owner.copies[slot];
+
+		if (!is_usable(copy) || is_leaving(keeper, copy))
+			continue;
+		add_holder(keeper, &holders, copy->peer.life.id);
+		silent += copy->is_silent;
+	}
+	return holders.count - silent > keeper->backups_wanted
+		       ? 0
+		       : choose(keeper, kept, &holders, kept->owner.failures / 2);
+}
+
+/* The higher ones stay. */
+enum rank {
+	RANK_NONE,
+	RANK_SILENT,
+	RANK_LEAVING,
+	RANK_NEW,
+	RANK_NAMED,
+	RANK_PLANNED,
+	RANK_TARGET,
+};
+
+static enum rank rank_of(const struct keeper *keeper, const struct kept *kept,
+			 const struct sent_copy *copy)
+{
+	const struct partition_goal *goal = cluster_goal(keeper->options.cluster, kept->partition);
+
+	if (!is_usable(copy))
+		return RANK_NONE;
+	if (is_leaving(keeper, copy))
+		return find_missing(keeper, kept) ? RANK_LEAVING : RANK_NONE;
+	if (copy->is_silent)
+		return RANK_SILENT;
+	if (copy->peer.life.id == kept->giving.target)
+		return RANK_TARGET;
+	if (goal && partition_goal_names(goal, copy->peer.life.id))
+		return RANK_PLANNED;
+	return copy->is_named ? RANK_NAMED : RANK_NEW;
+}
+
+void placing_select(struct keeper *keeper, struct kept *kept,
+		    struct node_life backups[BACKUP_COUNT_MAX])
+{
+	enum rank ranks[COPY_SLOTS];
+	uint32_t count = 0;
+
+	watch_candidates(keeper, &kept->owner);
+	memset(backups, 0, BACKUP_COUNT_MAX * sizeof(*backups));
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
+		ranks[slot] = rank_of(keeper, kept, &kept->owner.copies[slot]);
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+		uint32_t better = 0;
+
+		for (uint32_t other = 0; other < COPY_SLOTS; other++)
+			better += ranks[other] > ranks[slot] ||
+				  (other < slot && ranks[other] == ranks[slot]);
+		if (ranks[slot] != RANK_NONE && better < keeper->backups_wanted)
+			backups[count++] = kept->owner.copies[slot].peer.life;
+	}
+}
+
+/* A missing copy does not wait for a plan, and goes elsewhere if the planned member fails. Others move one at a time, once the owner stays. */
+static uint64_t find_next_backup(const struct keeper *keeper, struct kept *kept)
+{
+	uint64_t drawn = find_missing(keeper, kept), planned = find_planned(keeper, kept);
+	const struct partition_goal *goal = cluster_goal(keeper->options.cluster, kept->partition);
+
+	if (drawn != 0)
+		return planned != 0 && kept->owner.failures < 2 ? planned : drawn;
+	if (planned == 0 || keeper->sending_count > 0 || goal->moves_owner)
+		return 0;
+	/* With fewer copies than the goal has, the new one would be dropped at once. */
+	return keeper->backups_wanted == BACKUP_COUNT_MAX ||
+			       goal->nodes[1 + keeper->backups_wanted] == 0
+		       ? planned
+		       : 0;
+}
+
+void placing_invite(struct keeper *keeper, struct kept *kept)
+{
+	struct owner_side *owner = &kept->owner;
+	uint64_t id = sending_find(kept, kept->giving.target) ? 0 : kept->giving.target;
+	struct sent_copy *copy;
+
+	if (keeper->now_ms < owner->invite_at_ms ||
+	    (id != 0 && keeper->sending_count >= keeper->options.giving_max))
+		return;
+	if (keeper->now_ms > owner->invite_at_ms + FORGET_MS)
+		owner->failures = 0;
+	if (id == 0 && keeper->sending_count < keeper->options.sending_max)
+		id = find_next_backup(keeper, kept);
+	if (id == 0 || sending_find(kept, id) ||
+	    (keeper->backups_wanted == 0 && !membership_find(keeper->members, id)) ||
+	    !keeper_prepare(keeper, keeper->backups_wanted == 0 ? COPY_HEIR : COPY_BACKUP))
+		return;
+	copy = sending_begin(keeper, kept, keeper_peer_of(keeper, id));
+	if (!copy)
+		return;
+	copy->is_for_move = id == kept->giving.target;
+	kept->giving.attempt += copy->is_for_move;
+	keeper->sending_count++;
+}

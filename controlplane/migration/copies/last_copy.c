@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The keeper's role, and the owner of the newest entry that names this node. */
+#include "controlplane/migration/copies/last_copy.h"
+
+#include "controlplane/cluster/cluster_copies.h"
+
+bool last_copy_is_here(const struct keeper *keeper, const struct cluster *cluster,
+		       uint32_t partition, bool is_stopping)
+{
+	const struct gossip *gossip = cluster_gossip(cluster);
+	const struct node_life *life = &cluster_own_entry(cluster, partition)->owner;
+	const struct member *owner;
+
+	if (keeper_view(keeper, partition).may_be_last)
+		return true;
+	if (life->id == 0 || partition_set_has(cluster_held(cluster), partition) ||
+	    !keeper_view(keeper, partition).is_in_step)
+		return false;
+	/* it is taking the partition over, or handing it over */
+	if (life->id == gossip_self(gossip)->id)
+		return true;
+	owner = membership_find(gossip_membership(gossip), life->id);
+	if (!owner || owner->node.generation != life->generation)
+		return true;
+	if (member_state(owner) == MEMBER_LEFT)
+		return false;
+	return member_state(owner) >= (is_stopping ? MEMBER_SUSPECT : MEMBER_DEAD) ||
+	       cluster_is_end_proven(cluster, life);
+}

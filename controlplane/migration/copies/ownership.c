@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A proposal is a command for the table. Its outcome is read from the partition's entry. */
+#include "controlplane/migration/copies/ownership.h"
+
+#include <string.h>
+
+#include "controlplane/cluster/cluster_offers.h"
+#include "controlplane/migration/copies/keeper_state.h"
+
+/* A command is repeated after so long. */
+#define REPEAT_MS 50u
+/* Another backup that has just taken over gets this time to ask this one to go on. */
+#define RIVAL_MS 300u
+
+/* ---- proposals ---- */
+
+static void open_proposal(const struct keeper *keeper, struct proposal *proposal)
+{
+	proposal->state = PROPOSAL_OPEN;
+	proposal->asked_ms = keeper->now_ms;
+	proposal->send_at_ms = 0;
+}
+
+/* A new owner can keep only those backups that the entry before names. */
+static void build_take_on(const struct keeper *keeper, struct proposal *proposal,
+			  struct partition_entry expected)
+{
+	proposal->is_take = true;
+	proposal->may_be_decided = false;
+	proposal->expected = expected;
+	proposal->next.epoch = expected.epoch + 1;
+	proposal->next.change = 0;
+	proposal->next.owner = keeper->self;
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		if (!partition_entry_names(&expected, &proposal->next.backups[i]))
+			proposal->next.backups[i] = (struct node_life){ 0 };
+	}
+	open_proposal(keeper, proposal);
+}
+
+/* 'expected' is an entry of this node's own. The backups stay those of the proposal. */
+static void build_change_on(const struct keeper *keeper, struct proposal *proposal,
+			    struct partition_entry expected)
+{
+	proposal->is_take = false;
+	proposal->expected = expected;
+	proposal->next.epoch = expected.epoch;
+	proposal->next.change = expected.change + 1;
+	proposal->next.owner = keeper->self;
+	open_proposal(keeper, proposal);
+}
+
+void ownership_take(struct keeper *keeper, struct kept *kept,
+		    const struct partition_entry *expected)
+{
+	const struct partition_entry known = *expected; /* it may be a part of the last proposal */
+
+	kept->proposal = (struct proposal){ .state = PROPOSAL_NONE };
+	build_take_on(keeper, &kept->proposal, known);
+}
+
+void ownership_prepare(struct keeper *keeper, struct kept *kept,
+		       const struct partition_entry *expected)
+{
+	ownership_take(keeper, kept, expected);
+	kept->proposal.is_held = true;
+}
+
+void ownership_go_on(struct keeper *keeper, struct kept *kept)
+{
+	kept->proposal.is_held = false;
+	if (kept_proposal_is(kept, PROPOSAL_PREPARED) || kept_proposal_is(kept, PROPOSAL_OPEN))
+		open_proposal(keeper, &kept->proposal);
+}
+
+/* A command that was sent may be committed yet. So a proposal that is changed back is not decided until the entry has moved on. */
+void ownership_set_backups(struct keeper *keeper, struct kept *kept,
+			   const struct node_life backups[BACKUP_COUNT_MAX])
+{
+	struct proposal *proposal = &kept->proposal;
+	const struct partition_entry last =
+		kept_proposal_is(kept, PROPOSAL_NONE) ? kept->entry : proposal->next;
+
+	if (memcmp(backups, last.backups, sizeof(last.backups)) == 0)
+		return;
+	memcpy(proposal->next.backups, backups, sizeof(last.backups));
+	if (kept_is_decided(kept))
+		build_change_on(keeper, proposal, last);
+	else
+		open_proposal(keeper, proposal);
+}
+
+void ownership_withdraw(struct kept *kept)
+{
+	kept->proposal.state = PROPOSAL_NONE;
+}
+
+void ownership_follow_role(struct kept *kept)
+{
+	if (!kept_is_owner(kept) && !(kept->proposal.is_held && (kept_is(kept, KEEPER_CLOSED) ||
+								 kept_is(kept, KEEPER_CLAIMING))))
+		ownership_withdraw(kept);
+}
+
+/* ---- outcomes ---- */
+
+/* 'entry' is the result of one of this node's commands. No other that it has sent can have an effect any more. */
+static void conclude(const struct keeper *keeper, struct proposal *proposal,
+		     const struct partition_entry *entry)
+{
+	if (memcmp(entry->backups, proposal->next.backups, sizeof(entry->backups)) != 0) {
+		build_change_on(keeper, proposal, *entry);
+		return;
+	}
+	proposal->next = *entry;
+	proposal->state = PROPOSAL_DECIDED;
+}
+
+static void follow_entry(const struct keeper *keeper, struct kept *kept,
+			 const struct partition_entry *entry)
+{
+	struct proposal *proposal = &kept->proposal;
+	bool is_own = node_life_equals(&entry->owner, &keeper->self);
+
+	if (is_own && entry->epoch == proposal->next.epoch && !kept_is(kept, KEEPER_VACATING)) {
+		conclude(keeper, proposal, entry);
+	} else if (kept_is(kept, KEEPER_CLAIMING) && partition_entry_names(entry, &keeper->self)) {
+		build_take_on(keeper, proposal, *entry);
+		proposal->send_at_ms = is_own ? 0 : keeper->now_ms + RIVAL_MS;
+	} else {
+		proposal->rival = *entry;
+		proposal->state = PROPOSAL_LOST;
+	}
+}
+
+/* A lease outlasts a cut by seconds, so only a new one shows that this node is not cut off: its claim is likely to be committed, and
+ * its announcement of the move is likely to have spread.
+ */
+static bool is_prepared(const struct cluster *cluster, const struct proposal *proposal,
+			const struct partition_entry *entry)
+{
+	return cluster_has_lease(cluster) && cluster_sees_majority(cluster) &&
+	       cluster_has_reached_voters(cluster, proposal->asked_ms) &&
+	       partition_entry_compare(entry, &proposal->expected) == 0;
+}
+
+/* A vacancy is won without a command: the one that takes the partition afterwards expects the same entry. */
+void ownership_follow(struct keeper *keeper, struct kept *kept)
+{
+	const struct cluster *cluster = keeper->options.cluster;
+	const struct partition_entry *entry = cluster_entry(cluster, kept->partition);
+	struct proposal *proposal = &kept->proposal;
+
+	if (kept_proposal_is(kept, PROPOSAL_NONE) || kept_proposal_is(kept, PROPOSAL_LOST) ||
+	    (kept_proposal_is(kept, PROPOSAL_DECIDED) && !kept_is(kept, KEEPER_VACATING)))
+		return;
+	if (partition_entry_compare(entry, &proposal->expected) > 0)
+		follow_entry(keeper, kept, entry);
+	else if (kept_is(kept, KEEPER_VACATING))
+		proposal->state =
+			cluster_vacancy(cluster, kept->partition) != CLUSTER_NO_VACANCY &&
+					cluster_table_is_vacant(cluster_table_of(cluster),
+								kept->partition, &keeper->self)
+				? PROPOSAL_DECIDED
+				: PROPOSAL_OPEN;
+	else if (proposal->is_held)
+		proposal->state =
+			is_prepared(cluster, proposal, entry) ? PROPOSAL_PREPARED : PROPOSAL_OPEN;
+}
+
+/* ---- commands ---- */
+
+/* An heir that has not got the owner's word, or either end of a move after the other one has won, has to wait until the other has expired. */
+static enum table_verb choose_verb(const struct keeper *keeper, const struct kept *kept)
+{
+	if (!kept->proposal.is_take)
+		return TABLE_SET_BACKUPS;
+	if (partition_entry_names(&kept->proposal.expected, &keeper->self))
+		return TABLE_TAKE_COPY;
+	return held_is(&kept->held, HEIR_VERIFIED) ? TABLE_TAKE_GIVEN : TABLE_TAKE_VACANT;
+}
+
+void ownership_run(struct keeper *keeper, struct kept *kept)
+{
+	struct proposal *proposal = &kept->proposal;
+
+	if (!kept_proposal_is(kept, PROPOSAL_OPEN) || kept_is(kept, KEEPER_VACATING) ||
+	    !keeper_is_due(keeper, &proposal->send_at_ms, REPEAT_MS))
+		return;
+	if (proposal->is_held) {
+		/* Only an heir that still follows its owner has a use for the answer. */
+		if (kept_is(kept, KEEPER_FOLLOWING))
+			cluster_ask_voters(keeper->options.cluster);
+		return;
+	}
+	proposal->may_be_decided = true;
+	cluster_propose(keeper->options.cluster,
+			&(struct table_command){ .verb = choose_verb(keeper, kept),
+						 .partition = kept->partition,
+						 .epoch = proposal->expected.epoch,
+						 .change = proposal->expected.change,
+						 .next = proposal->next });
+}
+
+/* ---- what follows from a decision ---- */
+
+/* The table names an owner before it serves. The other end of a move keeps its items until then, and backups watch it more closely. */
+bool ownership_announce(struct keeper *keeper, const struct kept *kept)
+{
+	if (cluster_entry(keeper->options.cluster, kept->partition)->epoch != kept->entry.epoch)
+		return false;
+	if (held_has_heir(&kept->held))
+		owner_tell_serving(keeper, kept, kept->held.peer.life.id);
+	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
+		if (kept->entry.backups[i].id != 0)
+			owner_tell_serving(keeper, kept, kept->entry.backups[i].id);
+	}
+	return true;
+}
+
+bool ownership_fill_vacancy(struct keeper *keeper, const struct kept *kept)
+{
+	if (!cluster_gather_offers(keeper->options.cluster, kept->partition,
+				   kept->proposal.asked_ms))
+		return false;
+	cluster_fill_vacancy(keeper->options.cluster, kept->partition, kept->proposal.next.epoch);
+	return true;
+}

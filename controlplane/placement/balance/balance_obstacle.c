@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A look at each member, and at each partition. */
+#include "controlplane/placement/balance/balance_obstacle.h"
+
+#include <sys/param.h>
+
+#include "controlplane/cluster/cluster_balance.h"
+#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_goals.h"
+
+#define TROUBLES (NODE_TROUBLE_STALLED | NODE_TROUBLE_FENCED | NODE_TROUBLE_RESTORING)
+
+/* A witness need not be on the data network. */
+static bool lacks_data_network(const struct membership *members, const struct node *node)
+{
+	bool lacks = node->health.troubles & NODE_TROUBLE_PORT_DOWN;
+
+	for (uint32_t i = 0; i < node->health.silent_count; i++) {
+		const struct member *other = membership_find(members, node->health.silent[i]);
+
+		lacks |= other && other->node.weight > 0;
+	}
+	return lacks && node->weight > 0;
+}
+
+static bool takes_others(const struct partition_map *map, const struct node *node,
+			 const struct partition_set *planned)
+{
+	const struct partition_set *taken = &node->importing_partitions;
+
+	for (uint32_t p = partition_set_next(taken, 0); p < map->partition_count;
+	     p = partition_set_next(taken, p + 1)) {
+		if (!partition_set_has(planned, p) && partition_map_owner(map, p) != node->id)
+			return true;
+	}
+	return false;
+}
+
+/* A plan by load would end the goals of the backups that still wait for their turn. */
+static bool takes_planned_backup(const struct cluster *cluster, const struct node *node)
+{
+	const struct partition_set *taken = &node->syncing_partitions;
+
+	for (uint32_t p = partition_set_next(taken, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(taken, p + 1)) {
+		if (cluster_goal(cluster, p))
+			return !cluster_plan(cluster)->is_by_load;
+	}
+	return false;
+}
+
+static const char *look_at_member(const struct cluster *cluster, const struct member *member,
+				  const struct partition_set *planned)
+{
+	const struct gossip *gossip = cluster_gossip(cluster);
+	const struct node *node = &member->node;
+
+	if (node->balance.mode == BALANCE_UNKNOWN)
+		return "a member reports no load";
+	if (node->state != NODE_ACTIVE)
+		return "a member is leaving";
+	if (member_state(member) != MEMBER_ALIVE || (node->health.troubles & TROUBLES) ||
+	    lacks_data_network(gossip_membership(gossip), node) ||
+	    cluster_is_end_proven(cluster, &(struct node_life){ node->id, node->generation }))
+		return "a member does not serve or does not answer";
+	if (cluster_moves_left(cluster) > 0 || takes_others(gossip_map(gossip), node, planned) ||
+	    takes_planned_backup(cluster, node))
+		return "other moves are under way";
+	return NULL;
+}
+
+static const char *look_at_partitions(const struct cluster *cluster, uint32_t copies,
+				      const struct partition_set *planned)
+{
+	const struct gossip *gossip = cluster_gossip(cluster);
+	const struct partition_map *map = gossip_map(gossip);
+	const struct node *backups[BACKUP_COUNT_MAX];
+
+	for (uint32_t p = 0; p < map->partition_count; p++) {
+		const struct member *owner =
+			membership_find(gossip_membership(gossip), partition_map_owner(map, p));
+
+		if (!owner || member_state(owner) != MEMBER_ALIVE)
+			return "a partition has no living owner";
+		if (copies > 1 && !partition_set_has(planned, p) &&
+		    1 + cluster_find_backups(cluster, p, backups) < copies)
+			return "copies are missing";
+	}
+	return NULL;
+}
+
+const char *balance_find_obstacle(const struct cluster *cluster)
+{
+	const struct partition_set *planned = cluster_yielding(cluster);
+	const struct membership *members = gossip_membership(cluster_gossip(cluster));
+	uint32_t keepers = 0;
+
+	if (!cluster_is_serving(cluster) || !cluster_sees_majority(cluster))
+		return "the planner reaches no majority";
+	if (cluster_is_plan_pending(cluster))
+		return "other moves are under way";
+	if (cluster_uses_table(cluster) && !cluster_may_plan(cluster))
+		return "the voters are electing their leader";
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *member = membership_living_at(members, i);
+		const char *obstacle = member ? look_at_member(cluster, member, planned) : NULL;
+
+		if (obstacle)
+			return obstacle;
+		keepers += member && member->node.weight > 0;
+	}
+	return look_at_partitions(cluster, MIN(keepers, 1 + cluster_backups_wanted(cluster)),
+				  planned);
+}

@@ -1,0 +1,411 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Watches the members and the table, chooses the facts for a plan, and enters it. */
+#include "controlplane/placement/balance/planner.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "controlplane/placement/balance/balance_obstacle.h"
+#include "controlplane/cluster/cluster_balance.h"
+#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_facts.h"
+#include "controlplane/cluster/resize.h"
+#include "controlplane/cluster/restore_notice.h"
+#include "storage/prng.h"
+
+/* So long after the last move, the room that members announce is current. */
+#define CALM_MS 2500u
+#define TEND_MS 500u
+/* Each member has announced its room again after so long. */
+#define ANNOUNCE_MS 1500u
+/* Members are being emptied if together they lose this share of what one of them holds, between two looks. */
+#define EMPTIED_SHARE 16u
+/* A new leader has heard the sizes of all partitions after so long. */
+#define LEARN_MS ((LOAD_IDLE_ROW_S + 1) * UINT64_C(1000))
+/* A plan by load ends when nothing of it is under way for so long. */
+#define PATIENCE_MS 5000u
+
+static const struct membership *members_of(const struct planner *planner)
+{
+	return gossip_membership(cluster_gossip(planner->cluster));
+}
+
+static const struct partition_map *map_of(const struct planner *planner)
+{
+	return gossip_map(cluster_gossip(planner->cluster));
+}
+
+/* ---- what every member watches ---- */
+
+static uint32_t count_movable(const struct planner *planner)
+{
+	const struct partition_map *map = map_of(planner);
+	uint32_t count = 0;
+
+	for (uint32_t p = 0; p < map->partition_count; p++) {
+		const struct member *owner =
+			membership_find(members_of(planner), partition_map_owner(map, p));
+
+		count += owner && member_state(owner) <= MEMBER_SUSPECT;
+	}
+	return count;
+}
+
+/* A dead member's partitions count once they have living owners. */
+static void watch(struct planner *planner, uint64_t now_ms)
+{
+	uint64_t index = cluster_raft(planner->cluster)->saved.base.index, lives = 0, members;
+
+	if (index != planner->table_index)
+		planner->calm_since_ms = now_ms;
+	planner->table_index = index;
+	for (uint32_t i = 0; i < membership_index_end(members_of(planner)); i++) {
+		const struct member *member = membership_living_at(members_of(planner), i);
+
+		if (member)
+			lives += prng_digest(
+				prng_digest(member->node.id, member->node.generation),
+				2 * member->node.state +
+					cluster_is_planned_with(planner->cluster, member));
+	}
+	if (lives == planner->lives && map_of(planner)->stamp == planner->map_stamp)
+		return;
+	planner->lives = lives;
+	planner->map_stamp = map_of(planner)->stamp;
+	members = prng_digest(lives, count_movable(planner));
+	if (members != planner->members)
+		planner->members_since_ms = now_ms;
+	planner->members = members;
+}
+
+static bool have_members_changed(const struct planner *planner)
+{
+	return planner->members != cluster_plan(planner->cluster)->members;
+}
+
+/* The members should all have the same setting, and cluster check says so if they do not. */
+static bool rebalances_by_itself(const struct planner *planner)
+{
+	for (uint32_t i = 0; i < membership_index_end(members_of(planner)); i++) {
+		const struct member *member = membership_living_at(members_of(planner), i);
+
+		if (member &&
+		    member->node.health.settings.rebalancing == NODE_REBALANCING_AUTOMATIC)
+			return true;
+	}
+	return false;
+}
+
+bool planner_is_settling(const struct planner *planner)
+{
+	return cluster_is_plan_pending(planner->cluster) ||
+	       (have_members_changed(planner) &&
+		(rebalances_by_itself(planner) || resize_find_leaving(members_of(planner))));
+}
+
+/* The leader may see other members than this node does, so the pause has an end. */
+bool planner_wants_pause(const struct planner *planner, uint64_t now_ms)
+{
+	const struct table_plan *plan = cluster_plan(planner->cluster);
+
+	return plan->next != 0 || (have_members_changed(planner) &&
+				   now_ms < planner->members_since_ms + 2 * PLANNER_SETTLE_MS);
+}
+
+/* ---- what is under way ---- */
+
+struct traffic {
+	struct partition_set moving; /* to another owner, or to a new backup */
+	bool has_planned_move;
+	bool has_other_move; /* by hand, or of an earlier plan */
+};
+
+/* A member's marks may lag behind the table, so those of a move that has ended do not count. */
+static void add_traffic(const struct planner *planner, const struct node *node,
+			struct traffic *traffic)
+{
+	struct partition_set marks;
+
+	for (uint32_t w = 0; w < PARTITION_SET_WORD_COUNT; w++)
+		marks.words[w] = node->importing_partitions.words[w] |
+				 node->migrating_partitions.words[w] |
+				 node->syncing_partitions.words[w];
+	for (uint32_t p = partition_set_next(&marks, 0); p < map_of(planner)->partition_count;
+	     p = partition_set_next(&marks, p + 1)) {
+		bool is_owner = partition_map_owner(map_of(planner), p) == node->id;
+		uint64_t next = cluster_next_owner(planner->cluster, p);
+
+		if (is_owner ? node_is_migrating(node, p) : node_is_importing(node, p)) {
+			bool is_planned = is_owner ? next != 0 : next == node->id;
+
+			traffic->has_planned_move |= is_planned;
+			traffic->has_other_move |= !is_planned;
+			partition_set_add(&traffic->moving, p);
+		} else if (partition_set_has(&node->syncing_partitions, p) &&
+			   cluster_goal(planner->cluster, p)) {
+			partition_set_add(&traffic->moving, p);
+		}
+	}
+}
+
+static struct traffic find_traffic(const struct planner *planner)
+{
+	struct traffic traffic = { 0 };
+
+	for (uint32_t i = 0; i < membership_index_end(members_of(planner)); i++) {
+		const struct member *member = membership_living_at(members_of(planner), i);
+
+		if (member)
+			add_traffic(planner, &member->node, &traffic);
+	}
+	return traffic;
+}
+
+static uint32_t count_moves_left(const struct planner *planner)
+{
+	uint32_t count = 0;
+
+	for (uint32_t p = 0; p < map_of(planner)->partition_count; p++)
+		count += cluster_next_owner(planner->cluster, p) != 0;
+	return count;
+}
+
+/* ---- plans by count ---- */
+
+/* PLAN_NO_HOLDERS: the goal is of no use any more. */
+static struct plan_holders find_aimed(const struct plan_facts *facts,
+				      const struct partition_goal *goal)
+{
+	struct plan_holders aimed = PLAN_NO_HOLDERS;
+
+	for (uint32_t i = 0; goal && i < facts->copies && goal->nodes[i] != 0; i++) {
+		aimed.members[i] = plan_find_member(facts, goal->nodes[i]);
+		if (aimed.members[i] == PLAN_NOBODY || facts->members[aimed.members[i]].is_leaving)
+			return PLAN_NO_HOLDERS;
+	}
+	return aimed;
+}
+
+/* What is under way goes on. With 'keeps_goals', so does what has not begun. */
+static void add_goals(const struct planner *planner, const struct traffic *traffic,
+		      bool keeps_goals, struct plan_facts *facts)
+{
+	for (uint32_t p = 0; p < facts->partition_count; p++) {
+		const struct partition_goal *goal = cluster_goal(planner->cluster, p);
+		struct plan_partition *partition = &facts->partitions[p];
+		bool is_moving = partition_set_has(&traffic->moving, p);
+
+		if (is_moving || keeps_goals)
+			partition->aimed = find_aimed(facts, goal);
+		partition->is_pinned =
+			is_moving && (!goal || partition->aimed.members[0] != PLAN_NOBODY);
+	}
+}
+
+/* A member with cluster.auto_rebalance: off takes partitions only when it is asked, or from a member that leaves. */
+static void spare_unwilling(const struct planner *planner, struct plan *plan)
+{
+	for (uint32_t i = 0; i < plan->owners.move_count; i++) {
+		const struct rebalance_move *move = &plan->owners.moves[i];
+		const struct node *from = &membership_find(members_of(planner), move->from)->node;
+		const struct node *to = &membership_find(members_of(planner), move->to)->node;
+
+		if (from->state == NODE_ACTIVE &&
+		    to->health.settings.rebalancing == NODE_REBALANCING_ASKED)
+			plan->goals[move->partition] = (struct partition_goal){ 0 };
+	}
+}
+
+static uint32_t count_changes(const struct planner *planner, const struct plan *plan)
+{
+	const struct cluster_table *table = cluster_table_of(planner->cluster);
+	uint32_t count = 0;
+
+	for (uint32_t p = 0; p < table->partition_count; p++)
+		count += !partition_goal_equals(&plan->goals[p], &table->goals[p]);
+	return count;
+}
+
+static void enter(const struct planner *planner, const struct table_plan *head,
+		  const struct plan *plan, const char *reason)
+{
+	uint32_t changes = count_changes(planner, plan);
+	uint32_t number = cluster_enter_plan(planner->cluster, head, plan->goals);
+
+	if (changes > 0)
+		log_info(planner->log, "rebalance", "has a new plan",
+			 "plan=%u owners=%u copies=%u reason=\"%s\"", number,
+			 plan->owners.move_count, plan->copy_count, reason);
+}
+
+/* The members have changed, or somebody has asked. */
+static void plan_shares(const struct planner *planner, const struct traffic *traffic,
+			struct cluster_draft *draft)
+{
+	const struct table_plan *last = cluster_plan(planner->cluster);
+	bool is_asked = last->requests != last->answered ||
+			(last->is_asked && (last->next != 0 || count_moves_left(planner) > 0));
+	struct table_plan head = { .members = planner->members,
+				   .requests = last->requests,
+				   .answered = last->requests,
+				   .is_asked = is_asked };
+	struct plan_facts *facts = &draft->facts;
+
+	facts->fixes_owners = !is_asked && !rebalances_by_itself(planner);
+	facts->keeps_shares = head.is_shifted =
+		last->is_shifted && cluster_balances_load(planner->cluster);
+	facts->relieves = facts->relieves_owners = last->requests != last->answered;
+	add_goals(planner, traffic, facts->keeps_shares, facts);
+	if (plan_make(&draft->plan, facts) == -ENOMEM)
+		return;
+	if (!is_asked && !facts->fixes_owners)
+		spare_unwilling(planner, &draft->plan);
+	enter(planner, &head, &draft->plan, is_asked ? "a request" : "the members have changed");
+}
+
+/* In a burst of writes, the first member that says it is full is no fuller than the others, which have not spoken yet. */
+static bool is_newly_full(struct planner *planner, const struct plan_facts *facts, uint64_t now_ms)
+{
+	if (plan_find_outlook(facts, NULL).fill <= PLAN_FILL_HIGH)
+		planner->relieve_at_ms = 0;
+	else if (planner->relieve_at_ms == 0)
+		planner->relieve_at_ms = now_ms + ANNOUNCE_MS;
+	return now_ms < planner->relieve_at_ms;
+}
+
+/* Likewise after a flush: the first member that says it is empty is no emptier than the others. */
+static bool is_newly_emptied(struct planner *planner, const struct plan_facts *facts,
+			     uint64_t now_ms)
+{
+	uint64_t before = planner->used_bytes;
+
+	planner->used_bytes = 0;
+	for (uint32_t i = 0; i < facts->member_count; i++)
+		planner->used_bytes += facts->members[i].used;
+	if (planner->used_bytes + before / MAX(facts->member_count, 1) / EMPTIED_SHARE < before)
+		planner->emptied_until_ms = now_ms + CALM_MS;
+	return now_ms < planner->emptied_until_ms;
+}
+
+/* Members announce their room in turn, so the announcements can be compared only while the amount of data is steady. */
+static bool is_fill_steady(struct planner *planner, const struct plan_facts *facts, uint64_t now_ms)
+{
+	bool is_filling = is_newly_full(planner, facts, now_ms);
+	bool is_emptying = is_newly_emptied(planner, facts, now_ms);
+
+	return !is_filling && !is_emptying && !restore_notice_holds(planner->cluster);
+}
+
+/* The table is calm, or the number of copies has changed. */
+static void tend(const struct planner *planner, const struct traffic *traffic, bool is_calm,
+		 struct cluster_draft *draft)
+{
+	struct table_plan head = *cluster_plan(planner->cluster);
+	struct plan_facts *facts = &draft->facts;
+
+	head.is_asked &= count_moves_left(planner) > 0;
+	facts->fixes_owners = true;
+	facts->keeps_shares = head.is_shifted;
+	facts->relieves = is_calm;
+	facts->relieves_owners =
+		rebalances_by_itself(planner) || cluster_balances_load(planner->cluster);
+	add_goals(planner, traffic, true, facts);
+	if (plan_make(&draft->plan, facts) != -ENOMEM && count_changes(planner, &draft->plan) > 0)
+		enter(planner, &head, &draft->plan, "memory or zones are used unevenly");
+}
+
+/* Whether the table or a member's record has changed since the last look. */
+static bool has_news(struct planner *planner)
+{
+	uint64_t seen = prng_digest(planner->table_index, planner->members),
+		 before = planner->tended;
+
+	for (uint32_t i = 0; i < membership_index_end(members_of(planner)); i++) {
+		const struct member *member = membership_living_at(members_of(planner), i);
+
+		if (member)
+			seen = prng_digest(seen, member->node.record_version);
+	}
+	planner->tended = seen;
+	return seen != before;
+}
+
+/* Shares wait for moves by hand. A member that leaves is emptied meanwhile all the same. */
+static void plan_by_count(struct planner *planner, uint64_t now_ms)
+{
+	const struct table_plan *last = cluster_plan(planner->cluster);
+	uint32_t copies = 1 + cluster_backups_wanted(planner->cluster);
+	bool is_settled = now_ms >= planner->members_since_ms + PLANNER_SETTLE_MS;
+	bool is_calm = now_ms >= planner->calm_since_ms + CALM_MS;
+	bool shares_are_due = last->requests != last->answered || last->next != 0 ||
+			      (have_members_changed(planner) && is_settled);
+	bool tending_is_due = is_settled && now_ms >= planner->tend_at_ms &&
+			      (is_calm || copies != planner->copies) && has_news(planner);
+	struct cluster_draft *draft;
+	struct traffic traffic;
+
+	if (!shares_are_due && !tending_is_due)
+		return;
+	traffic = find_traffic(planner);
+	shares_are_due &= !traffic.has_other_move;
+	draft = shares_are_due || tending_is_due ? cluster_begin_draft(planner->cluster, copies)
+						 : NULL;
+	if (!draft)
+		return;
+	is_calm &= is_fill_steady(planner, &draft->facts, now_ms);
+	if (shares_are_due)
+		plan_shares(planner, &traffic, draft);
+	else
+		tend(planner, &traffic, is_calm, draft);
+	if (!is_calm)
+		planner->tended = 0;
+	planner->tend_at_ms = MAX(planner->tend_at_ms, now_ms + TEND_MS);
+	planner->copies = copies;
+	free(draft);
+}
+
+/* ---- plans by load ---- */
+
+/* Why the plan has to end now; NULL: it goes on. */
+static const char *find_obstacle(struct planner *planner, uint64_t now_ms)
+{
+	if (find_traffic(planner).has_planned_move)
+		planner->going_on_ms = now_ms;
+	if (have_members_changed(planner))
+		return "the members have changed";
+	if (now_ms >= MAX(planner->going_on_ms, planner->calm_since_ms) + PATIENCE_MS)
+		return "moves have failed or were cancelled";
+	return balance_find_obstacle(planner->cluster);
+}
+
+static void watch_plan_by_load(struct planner *planner, uint64_t now_ms)
+{
+	struct table_plan head = *cluster_plan(planner->cluster);
+	uint32_t left = count_moves_left(planner);
+	const char *obstacle = left > 0 ? find_obstacle(planner, now_ms) : NULL;
+
+	if (obstacle)
+		log_info(planner->log, "balance", "ends its plan early",
+			 "plan=%u moves_left=%u reason=\"%s\"", head.number, left, obstacle);
+	else if (left == 0)
+		log_info(planner->log, "balance", "has carried out its plan", "plan=%u",
+			 head.number);
+	else
+		return;
+	head.is_by_load = head.is_asked = false;
+	cluster_enter_plan(planner->cluster, &head, NULL);
+}
+
+void planner_run(struct planner *planner, uint64_t now_ms)
+{
+	watch(planner, now_ms);
+	if (cluster_raft(planner->cluster)->role != RAFT_LEADER)
+		planner->tend_at_ms = now_ms + LEARN_MS;
+	if (!cluster_may_plan(planner->cluster))
+		return;
+	if (cluster_plan(planner->cluster)->is_by_load)
+		watch_plan_by_load(planner, now_ms);
+	else
+		plan_by_count(planner, now_ms);
+}

@@ -1,0 +1,594 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How a node is fitted onto a machine: cores, memory, EAL arguments. */
+#include "controlplane/daemon/host/eal.h"
+#include "controlplane/daemon/host/dataplane_options.h"
+#include "controlplane/daemon/host/memory_plan.h"
+#include "tests/unit/unit.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define GIB ((uint64_t)1 << 30)
+
+/* A machine of the test's choice and the plan for it. */
+struct fixture {
+	struct options options;
+	struct host host;
+	struct eal_plan plan;
+	char line[EAL_TEXT_SIZE]; /* the arguments with spaces between */
+	char *errors;
+	size_t size;
+	uint32_t mistakes;
+};
+
+static void fixture_init(struct fixture *f, uint32_t cpus, uint64_t huge_pages)
+{
+	memset(f, 0, sizeof(*f));
+	options_init(&f->options);
+	f->host.cpu_count = cpus;
+	for (uint32_t i = 0; i < cpus; i++)
+		f->host.cpus[i] = (uint16_t)i;
+	f->host.memory_bytes = 8 * GIB;
+	f->host.huge_page_bytes = 2 << 20;
+	f->host.huge_pages_free = huge_pages;
+}
+
+static void set(struct fixture *f, const char *pair)
+{
+	CU_ASSERT_EQUAL(options_set_pair(&f->options, pair, stderr), 0);
+}
+
+/* 'extra' ends with NULL. */
+static void plan(struct fixture *f, char **extra)
+{
+	FILE *errors = open_memstream(&f->errors, &f->size);
+	int extra_count = 0;
+
+	while (extra[extra_count])
+		extra_count++;
+	CU_ASSERT_EQUAL(options_check(&f->options, errors), 0);
+	f->mistakes = eal_plan_make(&f->plan, &f->options, &f->host, extra_count, extra, errors);
+	fclose(errors);
+	for (int i = 0; i < f->plan.argc; i++) {
+		strcat(f->line, f->plan.argv[i]);
+		strcat(f->line, " ");
+	}
+	CU_ASSERT_PTR_NULL(f->plan.argv[f->plan.argc]);
+}
+
+static void fixture_fini(struct fixture *f)
+{
+	free(f->errors);
+}
+
+static char *no_extra[] = { NULL };
+
+static void two_cpus_are_shared_without_huge_pages(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 2, 0);
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.mistakes, 0);
+	CU_ASSERT_EQUAL(f.plan.idle, IDLE_ADAPTIVE);
+	CU_ASSERT_FALSE(f.plan.huge_pages);
+	CU_ASSERT_STRING_EQUAL(
+		f.line, "godwitd --lcores=(0-1)@(0-1) --no-huge --no-shconf -m 8 "
+			"--no-pci --iova-mode=va --no-telemetry --file-prefix=godwit-godwit ");
+	fixture_fini(&f);
+}
+
+static void enough_cpus_and_huge_pages_are_used(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 8, 2048);
+	set(&f, "data.workers=3");
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.mistakes, 0);
+	CU_ASSERT_EQUAL(f.plan.idle, IDLE_ADAPTIVE); /* a tap wakes its workers */
+	CU_ASSERT_TRUE(f.plan.huge_pages);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.line, "--lcores=0@(0-4),1@5,2@6,3@7 --in-memory "));
+	CU_ASSERT_PTR_NULL(strstr(f.line, "--no-huge"));
+	fixture_fini(&f);
+}
+
+static void spinning_on_two_cpus_leaves_one_to_control(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 2, 0);
+	set(&f, "data.idle=spin");
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.plan.idle, IDLE_SPIN);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.line, "--lcores=0@(0),1@1 "));
+	fixture_fini(&f);
+}
+
+static void one_cpu_serves_all_threads(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 1, 0);
+	set(&f, "data.workers=2");
+	set(&f, "data.idle=spin");
+	plan(&f, no_extra);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.line, "--lcores=(0-2)@(0) "));
+	fixture_fini(&f);
+}
+
+static void the_operators_cores_are_kept_in_order(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 4, 0);
+	set(&f, "data.workers=2");
+	set(&f, "data.cores=3,1");
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.mistakes, 0);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.line, "--lcores=0@(0,2),1@3,2@1 "));
+	fixture_fini(&f);
+}
+
+static void a_cpu_the_process_may_not_use_is_named(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 2, 0);
+	set(&f, "data.cores=9");
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.mistakes, 1);
+	CU_ASSERT_STRING_EQUAL(f.errors,
+			       "--set: data.cores: expected CPUs that this process may use "
+			       "(0-1), not 9\n");
+	fixture_fini(&f);
+}
+
+static void too_few_huge_pages_are_not_used_by_halves(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 2, 557); /* 1 GiB + 91 MiB are 558 */
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.mistakes, 0);
+	CU_ASSERT_FALSE(f.plan.huge_pages);
+	fixture_fini(&f);
+	fixture_init(&f, 2, 558);
+	plan(&f, no_extra);
+	CU_ASSERT_TRUE(f.plan.huge_pages);
+	fixture_fini(&f);
+	fixture_init(&f, 2, 558);
+	set(&f, "storage.huge_pages=off");
+	plan(&f, no_extra);
+	CU_ASSERT_FALSE(f.plan.huge_pages);
+	fixture_fini(&f);
+}
+
+static void demanded_huge_pages_that_are_missing_are_a_mistake(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 2, 100);
+	set(&f, "storage.huge_pages=on");
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.mistakes, 1);
+	CU_ASSERT_STRING_EQUAL(
+		f.errors,
+		"--set: storage.huge_pages: 558 free huge pages are needed, there are 100: "
+		"run scripts/godwit-setup hugepages 558, or lower storage.memory\n");
+	fixture_fini(&f);
+}
+
+static void a_nic_needs_huge_pages_and_is_not_probed_by_the_eal(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 4, 0);
+	set(&f, "data.port.kind=pci");
+	set(&f, "data.port.device=0000:01:00.0");
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.mistakes, 1);
+	fixture_fini(&f);
+	fixture_init(&f, 4, 1024);
+	set(&f, "data.port.kind=pci");
+	set(&f, "data.port.device=0000:01:00.0");
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.mistakes, 0);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.line, "-a 0000:00:00.0 "));
+	CU_ASSERT_PTR_NULL(strstr(f.line, "--no-pci"));
+	fixture_fini(&f);
+}
+
+static void memory_that_may_not_be_locked_is_told(void)
+{
+	struct fixture f;
+
+	for (uint64_t mib = 0; mib <= 64; mib += 8) {
+		fixture_init(&f, 4, 1024);
+		set(&f, "data.port.kind=pci");
+		set(&f, "data.port.device=0000:01:00.0");
+		f.host.nic_locks_memory = true;
+		f.host.lockable_bytes = mib << 20; /* 0 = no limit */
+		plan(&f, no_extra);
+		CU_ASSERT_EQUAL(f.mistakes, mib == 8);
+		if (f.mistakes)
+			CU_ASSERT_PTR_NOT_NULL(
+				strstr(f.errors, "0000:01:00.0 needs more than 9 MiB of locked "
+						 "memory, and this process may lock 8 MiB: run "
+						 "it as root"));
+		fixture_fini(&f);
+	}
+}
+
+static void a_nic_without_an_iommu_gets_physical_addresses(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 4, 1024);
+	set(&f, "data.port.kind=pci");
+	set(&f, "data.port.device=0000:01:00.0");
+	f.host.nic_needs_physical = true;
+	plan(&f, no_extra);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.line, "-a 0000:00:00.0 --iova-mode=pa "));
+	fixture_fini(&f);
+}
+
+/* Items and DPDK have pages of their own then. */
+static void huge_pages_of_1_GiB_are_counted_whole(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 2, 2);
+	f.host.huge_page_bytes = GIB;
+	plan(&f, no_extra);
+	CU_ASSERT_FALSE(f.plan.huge_pages);
+	CU_ASSERT_EQUAL(f.plan.huge_pages_needed,
+			3); /* 1 GiB of items and their headers, and DPDK */
+	fixture_fini(&f);
+	fixture_init(&f, 2, 3);
+	f.host.huge_page_bytes = GIB;
+	plan(&f, no_extra);
+	CU_ASSERT_TRUE(f.plan.huge_pages);
+	CU_ASSERT_EQUAL(f.plan.huge_page_bytes, GIB);
+	fixture_fini(&f);
+}
+
+static void workers_are_pinned_near_the_nic(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 8, 0);
+	host_mark_cpus(f.host.is_isolated, "2");
+	for (int cpu = 4; cpu < 8; cpu++)
+		f.host.node_of[cpu] = 1;
+	set(&f, "data.workers=2");
+	plan(&f, no_extra);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.line, "--lcores=0@(0-1),1@2,2@3 "));
+	fixture_fini(&f);
+}
+
+static void more_memory_than_the_machine_has_is_a_mistake(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 2, 0);
+	set(&f, "storage.memory=64G");
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.mistakes, 1);
+	CU_ASSERT_STRING_EQUAL(f.errors,
+			       "--set: storage.memory: this machine has 8192 MiB of memory; 65536 "
+			       "MiB for items and 91 MiB for packets are more\n");
+	fixture_fini(&f);
+}
+
+static void limits_of_a_container_count_like_a_smaller_machine(void)
+{
+	const struct cgroup_limits limits = { 200 << 20, 200, UINT64_MAX };
+	struct fixture f;
+
+	fixture_init(&f, 4, 0);
+	set(&f, "data.port.kind=memif");
+	set(&f, "data.port.device=/run/godwit.sock");
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.plan.idle, IDLE_SPIN);
+	fixture_fini(&f);
+	fixture_init(&f, 4, 0);
+	set(&f, "data.port.kind=memif");
+	set(&f, "data.port.device=/run/godwit.sock");
+	host_apply_limits(&f.host, &limits);
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.plan.idle, IDLE_ADAPTIVE);
+	fixture_fini(&f);
+	fixture_init(&f, 4, 0);
+	host_apply_limits(&f.host, &limits);
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.plan.idle, IDLE_ADAPTIVE);
+	CU_ASSERT_EQUAL(f.mistakes, 1);
+	CU_ASSERT_STRING_EQUAL(f.errors,
+			       "storage.memory: this container or control group has 200 MiB of "
+			       "memory; 1024 MiB for items and 91 MiB for packets are more: lower "
+			       "storage.memory, or raise the limit\n");
+	fixture_fini(&f);
+}
+
+static void extra_arguments_come_last_and_may_not_contradict(void)
+{
+	char log[] = "--log-level=8", huge[] = "--no-huge", list[] = "-l0", same[] = "--lcores=0";
+	char *good[] = { log, NULL };
+	char *bad[] = { huge, list, same, NULL };
+	struct fixture f;
+
+	fixture_init(&f, 2, 0);
+	set(&f, "node.name=n1");
+	set(&f, "dpdk.telemetry=on");
+	plan(&f, good);
+	CU_ASSERT_EQUAL(f.mistakes, 0);
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(f.line, "--iova-mode=va --file-prefix=godwit-n1 --log-level=8 "));
+	fixture_fini(&f);
+	fixture_init(&f, 2, 0);
+	plan(&f, bad);
+	CU_ASSERT_EQUAL(f.mistakes, 3);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "EAL argument --no-huge: godwitd decides this; set "
+						"storage.huge_pages=off instead\n"));
+	fixture_fini(&f);
+}
+
+/* DPDK would wait for a primary process for ever. */
+static void a_node_is_no_secondary_process(void)
+{
+	char joined[] = "--proc-type=secondary", name[] = "--proc-type", value[] = "secondary";
+	char primary[] = "--proc-type=primary";
+	char *bad[] = { joined, name, value, NULL }, *good[] = { primary, NULL };
+	struct fixture f;
+
+	fixture_init(&f, 2, 0);
+	plan(&f, bad);
+	CU_ASSERT_EQUAL(f.mistakes, 2);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.errors, "remove this argument\n"));
+	fixture_fini(&f);
+	fixture_init(&f, 2, 0);
+	plan(&f, good);
+	CU_ASSERT_EQUAL(f.mistakes, 0);
+	fixture_fini(&f);
+}
+
+static void too_many_extra_arguments_are_refused(void)
+{
+	char word[] = "x";
+	char *many[EAL_ARGUMENT_MAX + 1] = { NULL };
+	struct fixture f;
+
+	for (uint32_t i = 0; i < EAL_ARGUMENT_MAX; i++)
+		many[i] = word;
+	fixture_init(&f, 2, 0);
+	plan(&f, many);
+	CU_ASSERT_EQUAL(f.mistakes, 1);
+	fixture_fini(&f);
+}
+
+static void the_longest_lists_fit_their_buffers(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 512, 0);
+	for (uint32_t i = 0; i < 512; i++)
+		f.host.cpus[i] = (uint16_t)(2 * i); /* no ranges */
+	set(&f, "data.workers=64");
+	set(&f, "data.idle=adaptive");
+	plan(&f, no_extra);
+	CU_ASSERT_EQUAL(f.mistakes, 0);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.line, ",1022) --no-huge"));
+	fixture_fini(&f);
+	f.line[0] = '\0';
+	set(&f, "data.idle=spin");
+	plan(&f, no_extra);
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.line, ",894),1@896,2@898,"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.line, ",64@1022 --no-huge"));
+	fixture_fini(&f);
+}
+
+static void packet_buffers_decide_the_memory_of_dpdk(void)
+{
+	struct fixture f;
+
+	fixture_init(&f, 2, 0);
+	set(&f, "data.workers=2");
+	set(&f, "data.port.kind=memif");
+	set(&f, "data.port.device=/run/memif.sock");
+	set(&f, "data.mtu=9000");
+	set(&f, "data.port.ring_size=16384");
+	plan(&f, no_extra);
+	/* 64 + 2 * (16 + 34,816 buffers of 9,768 bytes) */
+	CU_ASSERT_PTR_NOT_NULL(strstr(f.line, "-m 746 "));
+	fixture_fini(&f);
+}
+
+static void meminfo_is_understood(void)
+{
+	struct host host = { 0 };
+	char text[64];
+
+	host_read_meminfo(&host, "MemTotal:       24000 kB\nMemFree: 1 kB\n"
+				 "HugePages_Total:     512\nHugePages_Free:      500\n"
+				 "HugePages_Rsvd:       20\nHugepagesize:       2048 kB\n");
+	CU_ASSERT_EQUAL(host.memory_bytes, 24000 * 1024);
+	CU_ASSERT_EQUAL(host.huge_page_bytes, 2 << 20);
+	CU_ASSERT_EQUAL(host.huge_pages_free, 480);
+	host_read(&host);
+	CU_ASSERT(host.cpu_count > 0);
+	CU_ASSERT(host.memory_bytes > 0);
+	host_cpu_list((const uint16_t[]){ 0, 1, 2, 5, 7, 8 }, 6, text, sizeof(text));
+	CU_ASSERT_STRING_EQUAL(text, "0-2,5,7-8");
+}
+
+/* The container would be too small for the default of storage.memory. */
+static void a_limit_of_the_process_must_fit_the_machine(void)
+{
+	for (uint32_t mib = 255; mib <= 256; mib++) {
+		struct fixture f;
+
+		fixture_init(&f, 2, 0);
+		f.host.memory_bytes = (uint64_t)mib << 20;
+		f.host.memory_is_limited = true;
+		set(&f, "node.memory_max=256M");
+		plan(&f, no_extra);
+		CU_ASSERT_EQUAL(f.mistakes, mib < 256);
+		CU_ASSERT_EQUAL(strstr(f.errors, "control group has only 255 MiB") != NULL,
+				mib < 256);
+		CU_ASSERT(f.plan.shared_bytes > 128 << 20 && f.plan.shared_bytes < 240 << 20);
+		fixture_fini(&f);
+	}
+}
+
+/* The options of a node on sockets in a control group of 'mib'; 0 = without a limit. */
+static struct options in_group(uint64_t mib, const char *const *pairs)
+{
+	struct fixture f;
+
+	fixture_init(&f, 2, 0);
+	if (mib)
+		host_apply_limits(&f.host,
+				  &(struct cgroup_limits){ mib << 20, UINT64_MAX, UINT64_MAX });
+	set(&f, "data.port.kind=socket");
+	for (; *pairs; pairs++)
+		set(&f, *pairs);
+	CU_ASSERT_EQUAL(options_check(&f.options, stderr), 0);
+	memory_plan_choose_limit(&f.options, &f.host);
+	CU_ASSERT_EQUAL(memory_plan_apply(&f.options, stderr), 0);
+	return f.options;
+}
+
+#define IN_GROUP(mib, ...) in_group(mib, (const char *const[]){ __VA_ARGS__, NULL })
+#define AUTO "node.memory_max=auto"
+#define MEMBER "cluster.listen=127.0.0.1:7800", "cluster.insecure_bus=on", "cluster.copies=2"
+
+static void auto_takes_the_limit_of_the_control_group(void)
+{
+	CU_ASSERT_EQUAL(IN_GROUP(256, AUTO).node_memory_max >> 20, 243);
+	CU_ASSERT(IN_GROUP(256, AUTO).storage_memory >> 20 > 180);
+	CU_ASSERT(IN_GROUP(4096, AUTO).storage_memory >> 20 > 3600);
+	CU_ASSERT_EQUAL(IN_GROUP(512, AUTO, "storage.memory=64M").storage_memory >> 20, 64);
+	CU_ASSERT_EQUAL(IN_GROUP(0, AUTO).node_memory_max, 0);
+	CU_ASSERT_EQUAL(IN_GROUP(0, AUTO).storage_memory, GIB);
+	CU_ASSERT_EQUAL(IN_GROUP(256, AUTO, "storage.huge_pages=on").node_memory_max, 0);
+}
+
+static void a_member_in_a_small_group_makes_fewer_moves_at_once(void)
+{
+	const struct options small =
+		IN_GROUP(256, AUTO, MEMBER, "memcached.listen=11211", "resp.listen=6379");
+
+	CU_ASSERT_EQUAL(small.migration_jobs, 1);
+	CU_ASSERT(small.storage_memory >> 20 >= 64);
+	CU_ASSERT_EQUAL(IN_GROUP(256, AUTO, MEMBER, "migration.jobs=2").migration_jobs, 2);
+	CU_ASSERT_EQUAL(IN_GROUP(4096, AUTO, MEMBER).migration_jobs, 4);
+	CU_ASSERT_EQUAL(IN_GROUP(4096, AUTO, MEMBER).migration_ring >> 20, 8);
+}
+
+static void a_cache_that_could_outgrow_its_group_is_limited_unasked(void)
+{
+	const struct options tight = IN_GROUP(512, "storage.mode=cache", "storage.memory=384M");
+	struct port_options port;
+
+	CU_ASSERT_EQUAL(tight.node_memory_max >> 20, 486);
+	CU_ASSERT_EQUAL(tight.storage_memory >> 20, 384);
+	port_options_make(&port, &tight);
+	CU_ASSERT_EQUAL(port.mtu_max, 0);
+	CU_ASSERT_EQUAL(IN_GROUP(2048, "storage.mode=cache").storage_memory, GIB);
+	CU_ASSERT_EQUAL(IN_GROUP(512, "storage.mode=cache", "storage.memory=64M").node_memory_max, 0);
+	CU_ASSERT_EQUAL(IN_GROUP(512, "storage.mode=cache", "storage.memory=384M",
+				 "node.memory_max=none").node_memory_max, 0);
+	CU_ASSERT_EQUAL(IN_GROUP(512, "storage.memory=384M").node_memory_max, 0);
+	/* This one started without a limit, and would not with one. */
+	CU_ASSERT_EQUAL(
+		IN_GROUP(256, MEMBER, "storage.mode=cache", "storage.memory=128M").node_memory_max, 0);
+}
+
+static uint64_t member_reserve_mib(const char *pair)
+{
+	struct fixture f;
+
+	fixture_init(&f, 2, 0);
+	set(&f, "node.memory_max=1G");
+	set(&f, "data.port.kind=socket");
+	set(&f, "cluster.listen=127.0.0.1:7800");
+	set(&f, pair);
+	return memory_plan_reserve(&f.options) >> 20;
+}
+
+/* Windows of 16 batches are 4 MiB. Lanes, which moves have too, borrow from one ring. */
+static void a_member_keeps_room_for_batches_and_lanes(void)
+{
+	uint64_t usual = member_reserve_mib("migration.jobs=4");
+
+	CU_ASSERT_EQUAL(member_reserve_mib("migration.ring=64M") - usual, 64 - 8);
+	CU_ASSERT_EQUAL(usual - member_reserve_mib("migration.jobs=3"), (2 * 2 + 3) * 4);
+	CU_ASSERT_EQUAL(member_reserve_mib("cluster.copies=2") - usual, 4 * 2 * 4);
+	CU_ASSERT(usual - member_reserve_mib("cluster.listen=none") >= 4 * 28 + 16);
+	/* Only the packet buffers grow with the MTU: over 2,303 of them, by 7,000 bytes each. */
+	CU_ASSERT(member_reserve_mib("data.mtu=9000") - usual >= 15);
+	CU_ASSERT(member_reserve_mib("data.mtu=9000") - usual <= 20);
+}
+
+static uint32_t threads_on(uint32_t cpus, uint64_t huge_pages, const char *pair)
+{
+	struct fixture f;
+
+	fixture_init(&f, cpus, huge_pages);
+	set(&f, "data.port.kind=pci");
+	set(&f, "memcached.listen=127.0.0.1:11211");
+	set(&f, pair);
+	eal_plan_add_threads(&f.options, &f.host);
+	return options_memcached_threads(&f.options);
+}
+
+static void memcached_threads_grow_with_the_free_cpus(void)
+{
+	CU_ASSERT_EQUAL(threads_on(2, 4000, "data.workers=4"), 1);
+	CU_ASSERT_EQUAL(threads_on(16, 4000, "data.workers=4"), 5);
+	CU_ASSERT_EQUAL(threads_on(128, 4000, "data.workers=4"), 16);
+	CU_ASSERT_EQUAL(threads_on(128, 4000, "data.workers=62"), 2);
+	CU_ASSERT_EQUAL(threads_on(128, 4000, "memcached.threads=3"), 3);
+	CU_ASSERT_EQUAL(threads_on(128, 4000, "data.port.kind=socket"), 0);
+	CU_ASSERT_EQUAL(threads_on(128, 4000, "node.memory_max=2G"), 1);
+	/* One worker and one thread need 571 pages, and a second thread 14 more. */
+	CU_ASSERT_EQUAL(threads_on(128, 571, "data.workers=1"), 1);
+	CU_ASSERT_EQUAL(threads_on(128, 585, "data.workers=1"), 2);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(two_cpus_are_shared_without_huge_pages),
+		UNIT_TEST(enough_cpus_and_huge_pages_are_used),
+		UNIT_TEST(spinning_on_two_cpus_leaves_one_to_control),
+		UNIT_TEST(one_cpu_serves_all_threads),
+		UNIT_TEST(the_operators_cores_are_kept_in_order),
+		UNIT_TEST(a_cpu_the_process_may_not_use_is_named),
+		UNIT_TEST(too_few_huge_pages_are_not_used_by_halves),
+		UNIT_TEST(demanded_huge_pages_that_are_missing_are_a_mistake),
+		UNIT_TEST(a_nic_needs_huge_pages_and_is_not_probed_by_the_eal),
+		UNIT_TEST(memory_that_may_not_be_locked_is_told),
+		UNIT_TEST(a_nic_without_an_iommu_gets_physical_addresses),
+		UNIT_TEST(huge_pages_of_1_GiB_are_counted_whole),
+		UNIT_TEST(workers_are_pinned_near_the_nic),
+		UNIT_TEST(more_memory_than_the_machine_has_is_a_mistake),
+		UNIT_TEST(limits_of_a_container_count_like_a_smaller_machine),
+		UNIT_TEST(extra_arguments_come_last_and_may_not_contradict),
+		UNIT_TEST(a_node_is_no_secondary_process),
+		UNIT_TEST(too_many_extra_arguments_are_refused),
+		UNIT_TEST(the_longest_lists_fit_their_buffers),
+		UNIT_TEST(packet_buffers_decide_the_memory_of_dpdk),
+		UNIT_TEST(a_limit_of_the_process_must_fit_the_machine),
+		UNIT_TEST(a_member_keeps_room_for_batches_and_lanes),
+		UNIT_TEST(meminfo_is_understood),
+		UNIT_TEST(memcached_threads_grow_with_the_free_cpus),
+		UNIT_TEST(auto_takes_the_limit_of_the_control_group),
+		UNIT_TEST(a_member_in_a_small_group_makes_fewer_moves_at_once),
+		UNIT_TEST(a_cache_that_could_outgrow_its_group_is_limited_unasked),
+		{ NULL, NULL },
+	};
+
+	return unit_run("eal_plan", tests);
+}
