@@ -6,13 +6,12 @@
 
 #include "controlplane/admin/number_json.h"
 #include "controlplane/bus/bus_transport.h"
-#include "controlplane/cluster/cluster_check.h"
-#include "controlplane/cluster/cluster_clock.h"
-#include "controlplane/cluster/cluster_margin.h"
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_room.h"
-#include "controlplane/cluster/cluster_service.h"
-#include "controlplane/cluster/cluster_entries.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/cluster_check.h"
+#include "controlplane/health/margin.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
 
 static json_t *address_json(const struct node_address *address)
 {
@@ -44,16 +43,16 @@ static json_t *head_json(const struct cluster *cluster)
 {
 	const struct gossip *gossip = cluster_gossip(cluster);
 	const struct membership *membership = gossip_membership(gossip);
-	const struct partition_map *map = gossip_map(gossip);
+	const struct cluster_table *owners = cluster_owners(cluster);
 
 	return json_pack(
 		"{ss so ss si si si si so ss si ss sI}", "name", cluster_config_of(cluster)->name, "id",
 		hex_json(gossip_cluster_id(gossip)), "phase",
 		cluster_phase_name(cluster_phase(cluster)), "alive",
 		count_in(membership, MEMBER_ALIVE), "suspect", count_in(membership, MEMBER_SUSPECT),
-		"dead", count_in(membership, MEMBER_DEAD), "partitions", map->partition_count,
-		"map_version", decimal_json(map->version), "join_reason",
-		cluster_join_reason(cluster), "copies", cluster_copies_ordered(cluster), "mode",
+		"dead", count_in(membership, MEMBER_DEAD), "partitions", owners->partition_count,
+		"map_version", decimal_json(cluster_table_map_version(owners)), "join_reason",
+		cluster_join_reason(cluster), "copies", placement_copies_ordered(cluster), "mode",
 		gossip_self(gossip)->health.settings.is_cache ? "cache" : "store", "now_unix_ms",
 		find_date_ms(cluster_clock(cluster)));
 }
@@ -72,7 +71,7 @@ static json_t *self_json(const struct cluster *cluster)
 			 "fence_waits_for", cluster_fence_waits_for(cluster), "sees_majority",
 			 cluster_sees_majority(cluster), "health",
 			 membership_health(gossip_membership(gossip)), "partitions",
-			 partition_map_count_owned(gossip_map(gossip), self->id));
+			 cluster_table_count_owned(cluster_owners(cluster), self->id));
 }
 
 static json_t *refused_json(const struct bus_counters *counters)
@@ -111,7 +110,7 @@ static json_t *gossip_json(const struct cluster *cluster)
 {
 	const struct gossip_counters *gossip = gossip_counters(cluster_gossip(cluster));
 	const struct membership_counters *membership =
-		membership_counters(gossip_membership(cluster_gossip(cluster)));
+		membership_counters(cluster_members(cluster));
 
 	return json_pack("{sI sI sI sI sI sI sI sI sI sI sI}", "probes",
 			 (json_int_t)membership->probes, "probes_failed",
@@ -146,7 +145,7 @@ static json_t *loss_json(const struct cluster *cluster)
 	struct partition_loss loss;
 	json_t *partitions;
 
-	cluster_find_loss(cluster, &loss);
+	recovery_find_loss(cluster, &loss);
 	if (loss.last_ms == 0)
 		return json_null();
 	partitions = json_array();
@@ -169,7 +168,7 @@ static json_t *name_json(const struct cluster *cluster, uint64_t id)
 {
 	char name[NODE_NAME_SIZE];
 
-	return id != 0 ? json_string(membership_name(gossip_membership(cluster_gossip(cluster)), id,
+	return id != 0 ? json_string(membership_name(cluster_members(cluster), id,
 						     name))
 		       : json_null();
 }
@@ -193,10 +192,10 @@ static json_t *table_json(const struct cluster *cluster)
 
 json_t *cluster_room_json(const struct cluster *cluster, bool is_rebalanced)
 {
-	struct cluster_draft *draft = cluster_begin_present_draft(cluster);
-	const struct cluster_outlook outlook = cluster_find_outlook(cluster, draft, is_rebalanced);
+	struct placement_draft *draft = placement_begin_present_draft(cluster);
+	const struct placement_outlook outlook = placement_find_outlook(cluster, draft, is_rebalanced);
 	const struct node *needed =
-		outlook.first ? cluster_find_indispensable(cluster, draft) : NULL;
+		outlook.first ? placement_find_indispensable(cluster, draft) : NULL;
 
 	free(draft);
 	if (!outlook.first)
@@ -212,22 +211,22 @@ json_t *cluster_json(struct cluster *cluster)
 			 "node", self_json(cluster), "bus", bus_json(cluster), "gossip",
 			 gossip_json(cluster), "problems", problems_json(cluster, cluster_check),
 			 "advice", problems_json(cluster, cluster_advise), "loss",
-			 loss_json(cluster), "claims_pending", (int)cluster_claims_pending(cluster),
+			 loss_json(cluster), "claims_pending", (int)recovery_claims_pending(cluster),
 			 "survives", margin_json(cluster), "table", table_json(cluster), "room",
 			 cluster_room_json(cluster, false));
 }
 
 /* Moves, and new backups: their owner sends them, and any other node takes them. */
-static uint32_t count_marks(const struct partition_map *map, const struct node *node,
+static uint32_t count_marks(const struct cluster_table *owners, const struct node *node,
 			    bool is_source)
 {
 	const struct partition_set *syncing = &node->syncing_partitions;
 	struct partition_set marks =
 		is_source ? node->migrating_partitions : node->importing_partitions;
 
-	for (uint32_t p = partition_set_next(syncing, 0); p < map->partition_count;
+	for (uint32_t p = partition_set_next(syncing, 0); p < owners->partition_count;
 	     p = partition_set_next(syncing, p + 1)) {
-		if ((partition_map_owner(map, p) == node->id) == is_source)
+		if ((cluster_table_owner(owners, p) == node->id) == is_source)
 			partition_set_add(&marks, p);
 	}
 	return partition_set_count(&marks);
@@ -235,7 +234,7 @@ static uint32_t count_marks(const struct partition_map *map, const struct node *
 
 static json_t *node_json(const struct cluster *cluster, const struct member *member)
 {
-	const struct partition_map *map = gossip_map(cluster_gossip(cluster));
+	const struct cluster_table *owners = cluster_owners(cluster);
 	const struct node *node = &member->node;
 	const struct room *room = &node->health.room;
 
@@ -252,9 +251,9 @@ static json_t *node_json(const struct cluster *cluster, const struct member *mem
 			 "data", address_json(&node->data),
 			 "workers", node->workers,
 			 "weight", node->weight,
-			 "partitions", partition_map_count_owned(map, node->id),
-			 "importing", count_marks(map, node, false),
-			 "migrating", count_marks(map, node, true),
+			 "partitions", cluster_table_count_owned(owners, node->id),
+			 "importing", count_marks(owners, node, false),
+			 "migrating", count_marks(owners, node, true),
 			 "items", (json_int_t)node->load.items,
 			 "item_bytes", (json_int_t)node->load.item_bytes,
 			 "operations_per_s", (json_int_t)node->load.operations_per_s,
@@ -264,7 +263,7 @@ static json_t *node_json(const struct cluster *cluster, const struct member *mem
 
 json_t *cluster_nodes_json(const struct cluster *cluster)
 {
-	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
+	const struct membership *membership = cluster_members(cluster);
 	json_t *nodes = json_array();
 
 	for (uint32_t i = 0; nodes && i < membership_index_end(membership); i++) {
@@ -314,14 +313,14 @@ static json_t *backups_json(const struct cluster *cluster, uint32_t partition)
 
 static json_t *partition_json(const struct cluster *cluster, uint32_t partition)
 {
-	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
-	const struct partition_map *map = gossip_map(cluster_gossip(cluster));
+	const struct membership *membership = cluster_members(cluster);
+	const struct cluster_table *owners = cluster_owners(cluster);
 	const struct member *owner =
-		membership_find(membership, partition_map_owner(map, partition));
+		membership_find(membership, cluster_table_owner(owners, partition));
 
 	return json_pack("{si ss? si ss ss? so}", "partition", partition, "owner",
 			 owner ? owner->node.name : NULL, "epoch",
-			 partition_map_epoch(map, partition), "state",
+			 cluster_table_epoch(owners, partition), "state",
 			 state_of(cluster, partition, owner), "importer",
 			 announcer(membership, partition, node_is_importing), "backups",
 			 backups_json(cluster, partition));
@@ -329,11 +328,11 @@ static json_t *partition_json(const struct cluster *cluster, uint32_t partition)
 
 json_t *cluster_partitions_json(const struct cluster *cluster)
 {
-	const struct partition_map *map = gossip_map(cluster_gossip(cluster));
+	const struct cluster_table *owners = cluster_owners(cluster);
 	json_t *partitions = json_array();
 
-	for (uint32_t p = 0; partitions && p < map->partition_count; p++)
+	for (uint32_t p = 0; partitions && p < owners->partition_count; p++)
 		json_array_append_new(partitions, partition_json(cluster, p));
-	return json_pack("{so si so}", "map_version", decimal_json(map->version), "copies",
+	return json_pack("{so si so}", "map_version", decimal_json(cluster_table_map_version(owners)), "copies",
 			 1 + cluster_backups_wanted(cluster), "partitions", partitions);
 }

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 
 /* Bodies of GET /v1/cluster, /v1/nodes, /v1/partitions; new references, NULL when out of memory. */
 json_t *cluster_json(struct cluster *cluster);

@@ -7,8 +7,10 @@
 #include "controlplane/admin/admin_body.h"
 #include "controlplane/admin/cluster_json.h"
 #include "controlplane/admin/order_reply.h"
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/restore_notice.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
 
 /* The reply to something done or refused. */
 static void reply_outcome(struct admin_reply *reply, int result, const char *error,
@@ -132,7 +134,7 @@ static void handle_copies(void *context, const struct admin_request *request,
 
 	if (!admin_body_read(request, reply, "{\"copies\": NUMBER}", "{sI !}", "copies", &copies))
 		return;
-	reply_outcome(reply, cluster_set_copies(context, copies, error), error, context);
+	reply_outcome(reply, placement_set_copies(context, copies, error), error, context);
 	order_reply_hold(reply, context,
 			 &(struct cluster_order){ .kind = CLUSTER_ORDER_COPIES,
 						  .number = (uint32_t)copies });
@@ -143,7 +145,7 @@ static void handle_accept_loss(void *context, const struct admin_request *reques
 {
 	if (!admin_body_read(request, reply, "{}", "{!}"))
 		return;
-	cluster_accept_losses(context);
+	recovery_accept_losses(context);
 	reply_outcome(reply, 0, "", context);
 	order_reply_hold(reply, context,
 			 &(struct cluster_order){ .kind = CLUSTER_ORDER_ACCEPT_LOSS });

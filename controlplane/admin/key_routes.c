@@ -8,8 +8,7 @@
 
 #include "controlplane/admin/key_page.h"
 #include "controlplane/admin/migration_routes_parts.h"
-#include "controlplane/cluster/cluster_clock.h"
-#include "controlplane/cluster/cluster_service.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/util/json_bytes.h"
 
 /* A partition that is changing its owner is asked for again after so long. */
@@ -39,19 +38,19 @@ static json_t *empty_page(const struct key_query *query)
 static void answer(const struct migration_routes *routes, struct key_query *query,
 		   struct admin_reply *reply)
 {
-	const struct partition_map *map = routes_map(routes);
+	const struct cluster_table *owners = routes_owners(routes);
 	uint32_t partition = query->cursor.partition;
 
-	if (partition_map_owner(map, partition) != routes_self(routes)->id ||
+	if (cluster_table_owner(owners, partition) != routes_self(routes)->id ||
 	    cluster_service_of(routes->cluster, partition) != CLUSTER_SERVED)
 		reply->json = empty_page(query);
 	else
 		reply->json =
 			key_page_make(dataplane_partition(routes->dataplane, partition),
-				      routes->reader, partition_map_epoch(map, partition),
+				      routes->reader, cluster_table_epoch(owners, partition),
 				      item_clock_now_ms(cluster_clock(routes->cluster)), query);
 	if (reply->json)
-		add_next(reply->json, &query->cursor, map->partition_count);
+		add_next(reply->json, &query->cursor, owners->partition_count);
 }
 
 /* Takes packed keys out of the page; NULL if it has none. */
@@ -136,22 +135,22 @@ static void relay_query(const struct migration_routes *routes, const struct node
 static void find_page(const struct migration_routes *routes, struct key_query *query,
 		      struct admin_reply *reply)
 {
-	const struct partition_map *map = routes_map(routes);
+	const struct cluster_table *owners = routes_owners(routes);
 	uint32_t partition = query->cursor.partition;
 	const struct member *owner;
 	uint64_t id;
 
-	if (map->partition_count == 0) {
+	if (owners->partition_count == 0) {
 		admin_reply_error(reply, 409, "this node is not in a cluster at present");
 		return;
 	}
-	if (partition >= map->partition_count) {
+	if (partition >= owners->partition_count) {
 		admin_reply_error(reply, 400,
 				  "a list cannot begin at partition %u: this cluster has 0 to %u",
-				  partition, map->partition_count - 1);
+				  partition, owners->partition_count - 1);
 		return;
 	}
-	id = partition_map_owner(map, partition);
+	id = cluster_table_owner(owners, partition);
 	owner = membership_find(routes_members(routes), id);
 	if (id == routes_self(routes)->id) {
 		answer(routes, query, reply);
@@ -215,7 +214,7 @@ void routes_keys_here(void *context, const struct admin_request *request, struct
 
 	query.prefix = prefix;
 	if (after && prefix && key_cursor_read(&query.cursor, after) &&
-	    query.cursor.partition < routes_map(routes)->partition_count)
+	    query.cursor.partition < routes_owners(routes)->partition_count)
 		answer(routes, &query, reply);
 	else
 		admin_reply_error(reply, 400,

@@ -4,12 +4,14 @@
 
 #include "controlplane/admin/migration_routes_parts.h"
 #include "controlplane/admin/order_reply.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/placement/contract.h"
 
 /* True: another member plans, and makes the reply. */
 static bool ask_planner(const struct migration_routes *routes, enum admin_method method,
 			const struct admin_request *request, struct admin_reply *reply)
 {
-	const struct node *planner = cluster_planner(routes->cluster);
+	const struct node *planner = placement_planner(routes->cluster);
 
 	if (planner->id == routes_self(routes)->id)
 		return false;
@@ -37,7 +39,7 @@ static json_t *partitions_json(const struct migration_routes *routes)
 {
 	json_t *array = json_array();
 
-	for (uint32_t p = 0; p < routes_map(routes)->partition_count; p++) {
+	for (uint32_t p = 0; p < routes_owners(routes)->partition_count; p++) {
 		const struct load_row *row = balancer_load(routes->balancer, p);
 		json_t *json = json_pack("{si sn sn sn}", "partition", p, "operations_per_s",
 					 "bytes_per_s", "load");
@@ -51,12 +53,12 @@ static json_t *partitions_json(const struct migration_routes *routes)
 
 static json_t *node_json(const struct migration_routes *routes, const struct node *node)
 {
-	const struct partition_map *map = routes_map(routes);
+	const struct cluster_table *owners = routes_owners(routes);
 	json_t *json = json_pack("{ss}", "name", node->name);
 
 	add_load(json, &(struct load_row){ 0 });
-	for (uint32_t p = 0; p < map->partition_count; p++) {
-		const struct load_row *row = partition_map_owner(map, p) == node->id
+	for (uint32_t p = 0; p < owners->partition_count; p++) {
+		const struct load_row *row = cluster_table_owner(owners, p) == node->id
 						     ? balancer_load(routes->balancer, p)
 						     : NULL;
 
@@ -81,7 +83,7 @@ void routes_load_here(void *context, const struct admin_request *request, struct
 	}
 	reply->json = json_pack(
 		"{ss ss ss si si so so}", "planner", routes_self(routes)->name, "balance",
-		cluster_balances_load(routes->cluster) ? "load" : "count", "state", view.state,
+		placement_balances_load(routes->cluster) ? "load" : "count", "state", view.state,
 		"moves_last_hour", view.moves_last_hour, "moves_per_hour", view.moves_per_hour,
 		"nodes", nodes, "partitions", partitions_json(routes));
 }

@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "controlplane/admin/inspection_parts.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/util/process_usage.h"
 #include "dataplane/inspect/dataplane_memory.h"
 
@@ -10,14 +11,14 @@
 static json_t *partitions_json(const struct inspection *inspection)
 {
 	const struct gossip *gossip = cluster_gossip(inspection->cluster);
-	const struct partition_map *map = gossip_map(gossip);
+	const struct cluster_table *owners = cluster_owners(inspection->cluster);
 	json_t *partitions = json_array();
 
-	for (uint32_t p = 0; p < map->partition_count; p++) {
+	for (uint32_t p = 0; p < owners->partition_count; p++) {
 		struct partition_stats stats;
 
 		partition_stats(dataplane_partition(inspection->dataplane, p), &stats);
-		if (partition_map_owner(map, p) == gossip_self(gossip)->id || stats.items > 0)
+		if (cluster_table_owner(owners, p) == gossip_self(gossip)->id || stats.items > 0)
 			json_array_append_new(partitions,
 					      json_pack("{si sI sI}", "partition", p, "items",
 							(json_int_t)stats.items, "bytes",

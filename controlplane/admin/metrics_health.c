@@ -4,10 +4,10 @@
 
 #include <string.h>
 
-#include "controlplane/cluster/cluster_check.h"
-#include "controlplane/cluster/cluster_clock.h"
-#include "controlplane/cluster/cluster_entries.h"
-#include "controlplane/cluster/cluster_margin.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/cluster_check.h"
+#include "controlplane/health/margin.h"
+#include "controlplane/recovery/contract.h"
 
 static void write_one(struct metrics_text *text, const char *name, const char *type, double value,
 		      const char *help)
@@ -32,7 +32,7 @@ static void write_cluster(const struct cluster *cluster, struct metrics_text *te
 	uint32_t count = cluster_check(cluster, problems);
 
 	write_one(text, "godwit_partitions", "gauge",
-		  partition_map_count_owned(gossip_map(gossip), gossip_self(gossip)->id),
+		  cluster_table_count_owned(cluster_owners(cluster), gossip_self(gossip)->id),
 		  "Partitions that this node owns.");
 	write_one(text, "godwit_survivable_failures", "gauge", cluster_margin(cluster).failures,
 		  "Members that can crash at the same time without the need for an operator.");
@@ -80,7 +80,7 @@ static void write_loss(const struct cluster *cluster, struct metrics_text *text)
 	char list[PARTITION_LOSS_TEXT_SIZE];
 	struct partition_loss loss;
 
-	cluster_find_loss(cluster, &loss);
+	recovery_find_loss(cluster, &loss);
 	write_one(text, "godwit_loss_partitions", "gauge", partition_set_count(&loss.partitions),
 		  "Partitions of the cluster that have lost items, until that is accepted.");
 	metrics_begin(text, "godwit_loss_time_seconds", "gauge",

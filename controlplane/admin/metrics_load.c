@@ -5,6 +5,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "controlplane/cluster/contract.h"
+
 /* A node may own thousands, and Prometheus drops a page that has more series than its sample_limit. */
 #define SHOWN_MAX 50u
 

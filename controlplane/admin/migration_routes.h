@@ -5,7 +5,7 @@
 
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/admin/admin_relay.h"
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator.h"
 #include "controlplane/placement/balance/balancer.h"
 #include "controlplane/migration/rebalance_driver.h"

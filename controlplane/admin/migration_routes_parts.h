@@ -5,6 +5,7 @@
 
 #include "controlplane/admin/migration_json.h"
 #include "controlplane/admin/migration_routes.h"
+#include "controlplane/cluster/contract.h"
 
 #define PATH_MIGRATIONS "/v1/migrations"
 #define PATH_LOCAL "/v1/migrations/local"
@@ -16,19 +17,19 @@
 #define PATH_LOAD "/v1/load"
 #define PATH_KEYS "/v1/keys"
 
-static inline const struct partition_map *routes_map(const struct migration_routes *routes)
+static inline const struct cluster_table *routes_owners(const struct migration_routes *routes)
 {
-	return gossip_map(cluster_gossip(routes->cluster));
+	return cluster_owners(routes->cluster);
 }
 
 static inline const struct membership *routes_members(const struct migration_routes *routes)
 {
-	return gossip_membership(cluster_gossip(routes->cluster));
+	return cluster_members(routes->cluster);
 }
 
 static inline const struct node *routes_self(const struct migration_routes *routes)
 {
-	return gossip_self(cluster_gossip(routes->cluster));
+	return cluster_self(routes->cluster);
 }
 
 /* The reply is what 'to' answers. */
@@ -39,9 +40,9 @@ void routes_relay(const struct migration_routes *routes, const struct node *to,
 /* False after making the reply: this node is in no cluster, or has no bus. */
 bool routes_need_cluster(const struct migration_routes *routes, struct admin_reply *reply);
 
-/* --- rebalance_routes.c --- */
-
 struct migration_names routes_names(struct migration_routes *routes);
+
+/* --- rebalance_routes.c --- */
 
 void routes_list(void *context, const struct admin_request *request, struct admin_reply *reply);
 void routes_list_here(void *context, const struct admin_request *request,

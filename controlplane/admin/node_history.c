@@ -23,7 +23,7 @@ static void add_members(struct history_level *now, const struct membership *memb
 }
 
 void history_reading_make(struct history_reading *reading, const struct node_report *report,
-			  const struct membership *members, const struct partition_map *map)
+			  const struct membership *members, const struct cluster_table *owners)
 {
 	struct report_totals totals;
 
@@ -36,8 +36,8 @@ void history_reading_make(struct history_reading *reading, const struct node_rep
 		.now = { .items = totals.items, .item_bytes = totals.item_bytes },
 	};
 	add_members(&reading->now, members);
-	for (uint32_t p = 0; p < map->partition_count; p++)
-		reading->epochs += partition_map_epoch(map, p);
+	for (uint32_t p = 0; p < owners->partition_count; p++)
+		reading->epochs += cluster_table_epoch(owners, p);
 }
 
 void node_history_add(struct node_history *history, const struct history_reading *reading)

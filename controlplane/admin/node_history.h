@@ -9,7 +9,7 @@
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/health/node_report.h"
 #include "controlplane/membership/membership.h"
-#include "controlplane/membership/partition_map.h"
+#include "controlplane/table/cluster_table.h"
 #include "dataplane/worker/request_times.h"
 
 /* How often node_history_add() is called, and how many samples are kept. */
@@ -51,7 +51,7 @@ struct node_history {
 
 /* What 'report', the members and the partition map say now; 'times' are for the caller. */
 void history_reading_make(struct history_reading *reading, const struct node_report *report,
-			  const struct membership *members, const struct partition_map *map);
+			  const struct membership *members, const struct cluster_table *owners);
 
 /* Adds what happened since the last reading; the first one has nothing before it, and only begins the history. */
 void node_history_add(struct node_history *history, const struct history_reading *reading);

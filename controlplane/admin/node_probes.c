@@ -2,10 +2,9 @@
 /* Gathers facts from the workers and the cluster, and judges them. */
 #include "controlplane/admin/node_probes.h"
 
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_margin.h"
-#include "controlplane/cluster/cluster_room.h"
-#include "controlplane/cluster/cluster_service.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/margin.h"
+#include "controlplane/placement/contract.h"
 
 #define TEXT_STALLED "a worker is stalled: see godwitctl status"
 
@@ -62,12 +61,12 @@ const char *probe_why_not_ready(const struct probe_facts *facts)
 
 static bool lacks_room_for_copies(const struct cluster *cluster)
 {
-	return cluster_find_lack_for(cluster, cluster_backups_wanted(cluster)).node != NULL;
+	return placement_find_lack_for(cluster, cluster_backups_wanted(cluster)).node != NULL;
 }
 
 static bool lacks_room_for_stop(const struct cluster *cluster)
 {
-	const struct membership *members = gossip_membership(cluster_gossip(cluster));
+	const struct membership *members = cluster_members(cluster);
 
 	for (uint32_t i = 0; i < membership_index_end(members); i++) {
 		const struct member *member = membership_living_at(members, i);
@@ -85,7 +84,7 @@ static uint32_t count_backups_due(const struct cluster *cluster)
 	uint32_t takers = cluster_count_takers(cluster, 0, 0);
 	uint32_t wanted = cluster_backups_wanted(cluster);
 
-	if (takers == 0 || gossip_self(cluster_gossip(cluster))->weight == 0)
+	if (takers == 0 || cluster_self(cluster)->weight == 0)
 		return 0;
 	return wanted < takers ? wanted : takers - 1;
 }
@@ -93,22 +92,22 @@ static uint32_t count_backups_due(const struct cluster *cluster)
 static void look_at_partitions(const struct cluster *cluster, struct probe_facts *facts)
 {
 	const struct gossip *gossip = cluster_gossip(cluster);
-	const struct partition_map *map = gossip_map(gossip);
+	const struct cluster_table *owners = cluster_owners(cluster);
 	uint32_t due = count_backups_due(cluster), unserved = 0;
 	const struct node *backups[BACKUP_COUNT_MAX];
 
-	for (uint32_t p = 0; p < map->partition_count; p++) {
+	for (uint32_t p = 0; p < owners->partition_count; p++) {
 		if (cluster_service_of(cluster, p) == CLUSTER_SERVED) {
 			uint32_t count = cluster_find_backups(cluster, p, backups);
 
 			facts->lacking_copies += count < due ? due - count : 0;
 		} else {
 			facts->lacks_share |=
-				partition_map_owner(map, p) == gossip_self(gossip)->id;
+				cluster_table_owner(owners, p) == gossip_self(gossip)->id;
 			unserved++;
 		}
 	}
-	facts->lacks_most_partitions = 2 * unserved > map->partition_count;
+	facts->lacks_most_partitions = 2 * unserved > owners->partition_count;
 }
 
 static struct probe_facts gather(struct node_probes *probes)

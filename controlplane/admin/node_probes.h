@@ -5,7 +5,7 @@
 
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/health/node_watch.h"
-#include "controlplane/cluster/cluster_elder.h"
+#include "controlplane/health/elder.h"
 #include "controlplane/migration/rebalance_driver.h"
 
 /* A node whose worker has stalled for so long is no longer live: it should be restarted. */

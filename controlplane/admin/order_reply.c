@@ -2,6 +2,8 @@
 /* Turns the outcome of an order into HTTP. */
 #include "controlplane/admin/order_reply.h"
 
+#include "controlplane/join/contract.h"
+
 static_assert(CLUSTER_ORDER_MS < ADMIN_TIMEOUT_S * 1000, "the connection outlasts the wait");
 
 static void finish_reply(void *context, enum cluster_outcome outcome)

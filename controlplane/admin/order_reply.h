@@ -4,7 +4,8 @@
 #define CONTROLPLANE_ADMIN_ORDER_REPLY_H
 
 #include "controlplane/admin/admin_http.h"
-#include "controlplane/cluster/cluster_orders.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
 
 /* 'reply' is complete. A refusal goes at once. A success is deferred, and becomes 504 if the table does not get the order in time.
  * An order that waits for voters keeps its status, and gets the field "awaits_voters".

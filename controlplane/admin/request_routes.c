@@ -3,6 +3,7 @@
 #include "controlplane/admin/admin_body.h"
 #include "controlplane/admin/inspection_parts.h"
 #include "controlplane/admin/request_json.h"
+#include "controlplane/cluster/contract.h"
 
 void inspect_latency(void *context, const struct admin_request *request, struct admin_reply *reply)
 {
@@ -16,8 +17,7 @@ void inspect_latency(void *context, const struct admin_request *request, struct 
 
 static json_t *hot_here(const struct inspection *inspection)
 {
-	return hot_keys_json(inspection->log,
-			     gossip_map(cluster_gossip(inspection->cluster))->partition_count);
+	return hot_keys_json(inspection->log, cluster_owners(inspection->cluster)->partition_count);
 }
 
 static void finish_hot(void *context, json_t *answers, struct admin_reply *reply)

@@ -4,6 +4,7 @@
 
 #include "controlplane/admin/admin_body.h"
 #include "controlplane/admin/inspection_parts.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/util/json_bytes.h"
 
 static json_t *file_json(const struct snapshot_status *status)

@@ -5,16 +5,17 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "controlplane/cluster/cluster_check_parts.h"
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_host.h"
+#include "controlplane/cluster/cluster_lease.h"
+#include "controlplane/cluster/cluster_snapshot.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/membership/item_clock.h"
 #include "controlplane/membership/node_session.h"
+#include "dataplane/wire/wire_format.h"
 
 /* A node announces its wall clock again when that has moved by so much. */
 #define ANNOUNCE_MS 250
-/* The check names a clock that is further off than this, as the alert GodwitClockDiffers does. */
-#define DIFFERS_MS 2000
-#define NAMED_MAX 3u
-
 const struct item_clock *cluster_clock(const struct cluster *cluster)
 {
 	return &cluster->clock;
@@ -30,10 +31,10 @@ int64_t cluster_clock_offset_ms(const struct cluster *cluster)
 
 void cluster_clock_init(struct cluster *cluster)
 {
-	const struct cluster_kept *kept = cluster->config.kept;
+	const struct cluster_snapshot *snapshot = cluster->config.snapshot;
 
-	item_clock_init(&cluster->clock, cluster->options.world, kept ? kept->head : NULL,
-			kept ? kept->cluster_id : 0);
+	item_clock_init(&cluster->clock, cluster->options.world, snapshot ? snapshot->head : NULL,
+			snapshot ? snapshot->cluster_id : 0);
 	gossip_carry_clock(cluster->gossip, &cluster->clock);
 	cluster_clock_publish(cluster);
 }
@@ -71,8 +72,8 @@ static void hear_fixed_clocks(struct cluster *cluster)
 	}
 }
 
-/* Finds how far another member's wall clock is ahead of the item clock. Returns false if that is not known. */
-static bool find_ahead(const struct cluster *cluster, const struct node *node, int64_t *ahead_ms)
+bool cluster_find_clock_ahead(const struct cluster *cluster, const struct node *node,
+			      int64_t *ahead_ms)
 {
 	uint64_t fixed_ms = node->clock == NODE_CLOCK_FIXED ? read_fixed_ms(cluster, node) : 0;
 
@@ -93,7 +94,7 @@ static void follow_walls(struct cluster *cluster)
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
 		if (membership_living_at(cluster_members(cluster), i) &&
-		    find_ahead(cluster, &member->node, &ahead_ms[count]))
+		    cluster_find_clock_ahead(cluster, &member->node, &ahead_ms[count]))
 			count++;
 		else if (member && member->node.clock != NODE_CLOCK_FIXED)
 			silent += member_may_serve_again(member);
@@ -102,7 +103,7 @@ static void follow_walls(struct cluster *cluster)
 	if (count == 0 && silent > 0)
 		ahead_ms[count++] = before_ms;
 	item_clock_follow_walls(&cluster->clock, ahead_ms, count);
-	if (llabs(cluster->clock.calendar_ahead_ms - before_ms) > DIFFERS_MS)
+	if (llabs(cluster->clock.calendar_ahead_ms - before_ms) > CLUSTER_CLOCK_DIFFERS_MS)
 		log_info(cluster->options.log, "cluster",
 			 "follows a change of the date: items keep the time that they have left",
 			 "by_ms=%" PRId64, cluster->clock.calendar_ahead_ms - before_ms);
@@ -144,33 +145,4 @@ void cluster_clock_tick(struct cluster *cluster)
 	self.clock = NODE_CLOCK_SET;
 	self.wall_ahead_ms = ahead_ms;
 	cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
-}
-
-/* ---- the check ---- */
-
-void cluster_check_clocks(struct findings *f)
-{
-	const struct cluster *cluster = f->cluster;
-	uint32_t end = cluster->has_clock ? membership_index_end(cluster_members(cluster)) : 0;
-
-	for (uint32_t i = 0, named = 0; i < end && named < NAMED_MAX; i++) {
-		const struct member *member = cluster_check_living(f, i);
-		int64_t ahead_ms;
-		bool is_fixed;
-
-		if (!member || !find_ahead(cluster, &member->node, &ahead_ms))
-			continue;
-		is_fixed = member->node.clock == NODE_CLOCK_FIXED;
-		ahead_ms -= is_fixed ? 0 : cluster->clock.calendar_ahead_ms;
-		if (llabs(ahead_ms) <= DIFFERS_MS)
-			continue;
-		named++;
-		cluster_check_notice(
-			f, "clock_differs", "the clock of %s is %lld s %s the cluster's: %s",
-			member->node.name, (llabs(ahead_ms) + 500) / 1000,
-			ahead_ms > 0 ? "ahead of" : "behind",
-			is_fixed ? "its release expires items by that clock, so upgrade it"
-				 : "synchronize the machines' clocks (see timedatectl). Items "
-				   "keep their times to live, and no restart is needed");
-	}
 }

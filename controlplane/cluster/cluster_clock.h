@@ -3,17 +3,14 @@
 #ifndef CONTROLPLANE_CLUSTER_CLUSTER_CLOCK_H
 #define CONTROLPLANE_CLUSTER_CLUSTER_CLOCK_H
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/membership/item_clock.h"
 
 /* Thread safety: none; the control thread owns the cluster. */
-struct cluster;
-struct findings;
 
 const struct item_clock *cluster_clock(const struct cluster *cluster);
 /* How far this machine's wall clock is ahead of the cluster's calendar; 0 until the item clock is set. */
 int64_t cluster_clock_offset_ms(const struct cluster *cluster);
-
-/* --- For the other files of this folder --- */
 
 /* Call this when the gossip machine was created. */
 void cluster_clock_init(struct cluster *cluster);
@@ -21,7 +18,11 @@ void cluster_clock_init(struct cluster *cluster);
 void cluster_clock_publish(struct cluster *cluster);
 /* Follows the members' wall clocks, and announces this node's. */
 void cluster_clock_tick(struct cluster *cluster);
-/* Names the members whose clocks differ from the cluster's. */
-void cluster_check_clocks(struct findings *findings);
+/* The check names a clock that is further off than this, as the alert GodwitClockDiffers does. */
+#define CLUSTER_CLOCK_DIFFERS_MS 2000
+
+/* Finds how far another member's wall clock is ahead of the item clock. Returns false if that is not known. */
+bool cluster_find_clock_ahead(const struct cluster *cluster, const struct node *node,
+			      int64_t *ahead_ms);
 
 #endif

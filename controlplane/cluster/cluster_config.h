@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "controlplane/bus/bus_crypto.h"
-#include "controlplane/cluster/cluster_restoring.h"
+#include "controlplane/cluster/cluster_snapshot.h"
 #include "controlplane/config/options.h"
 #include "controlplane/membership/node.h"
 #include "controlplane/util/world.h"
@@ -29,7 +29,7 @@ struct cluster_config {
 	struct node self; /* the first record */
 	uint32_t partition_count;
 	bool has_auto_partitions; /* no option has set that number */
-	bool may_start_anew;      /* with the number of the cluster: see cluster_partitions.h */
+	bool may_start_anew;      /* with the number of the cluster: see greeting.h */
 	bool has_bus;         /* false: a node by itself; what follows is not looked at */
 	struct node_address listen;
 	char key_file[OPTION_TEXT_SIZE]; /* "" = insecure */
@@ -52,7 +52,7 @@ struct cluster_config {
 	uint32_t forget_ms;        /* cluster.forget_ms */
 	struct cluster_state_file state_file;
 	bool has_snapshots;              /* what this node has survives its process */
-	const struct cluster_kept *kept; /* by an earlier life of this node; outlives the cluster. NULL = nothing */
+	const struct cluster_snapshot *snapshot; /* by an earlier life of this node; outlives the cluster. NULL = nothing */
 };
 
 /* Fills '*config' from options that are checked. The generation is the present moment and chance: a

@@ -2,9 +2,14 @@
 /* The table. */
 #include "controlplane/cluster/cluster_counters.h"
 
+#include <stddef.h>
+#include <string.h>
+
+#include "controlplane/bus/bus_crypto.h"
 #include "controlplane/bus/bus_transport.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "dataplane/core/counter_table.h"
 
 /* Everything that is counted, at one moment. */
 struct cluster_counts {
@@ -93,4 +98,11 @@ void cluster_counters(const void *context, uint64_t *values)
 	counts.gossip.refused_malformed += cluster->table.malformed;
 	cluster_bus_counters(cluster, &counts.bus);
 	counter_table_read(&cluster_counter_table, &counts, values);
+}
+
+void cluster_bus_counters(const struct cluster *cluster, struct bus_counters *counters)
+{
+	memset(counters, 0, sizeof(*counters));
+	if (cluster->config.has_bus)
+		cluster->options.host.count_bus(cluster->options.host.context, counters);
 }

@@ -3,8 +3,8 @@
 #ifndef CONTROLPLANE_CLUSTER_CLUSTER_COUNTERS_H
 #define CONTROLPLANE_CLUSTER_CLUSTER_COUNTERS_H
 
-#include <stdint.h>
-
+#include "controlplane/bus/bus_transport.h"
+#include "controlplane/cluster/cluster.h"
 #include "dataplane/core/counter_table.h"
 
 extern const struct counter_table cluster_counter_table;
@@ -13,5 +13,8 @@ extern const struct counter_table cluster_counter_table;
  * counters are 0. Control thread.
  */
 void cluster_counters(const void *context, uint64_t *values);
+
+/* All 0 without a bus. */
+void cluster_bus_counters(const struct cluster *cluster, struct bus_counters *counters);
 
 #endif

@@ -4,11 +4,11 @@
 #define CONTROLPLANE_CLUSTER_CLUSTER_ENTRIES_H
 
 #include "controlplane/cluster/cluster.h"
+#include "controlplane/membership/partition_entry.h"
 #include "controlplane/table/cluster_table.h"
-#include "controlplane/table/raft.h"
 
 /* This node's copy of the table, valid until the cluster's next event. The map is a copy of its owners.
- * NULL: the node has no bus or is in no cluster, or its cluster has no table yet (cluster_first_table.h).
+ * NULL: the node has no bus or is in no cluster, or its cluster has no table yet (first_table.h).
  */
 const struct cluster_table *cluster_table_of(const struct cluster *cluster);
 
@@ -29,9 +29,6 @@ const struct partition_entry *cluster_own_entry(const struct cluster *cluster, u
 /* Whether this node must not serve the items that it holds: the partition has another owner, or a later epoch. */
 bool cluster_is_voted_out(const struct cluster *cluster, uint32_t partition);
 
-/* Whether the life may have a lease. Without the table that is not known, and the answer is yes. */
-bool cluster_is_active(const struct cluster *cluster, const struct node_life *life);
-
 /* The node that an operator means; 0: none. One that only the table knows is shown, and named, by its id. */
 uint64_t cluster_id_of_name(const struct cluster *cluster, const char *name);
 
@@ -46,5 +43,37 @@ void cluster_ask_voters(struct cluster *cluster);
 
 /* Whether a quorum of the voters has confirmed an ask that this node sent at 'since_ms' or later. */
 bool cluster_has_reached_voters(const struct cluster *cluster, uint64_t since_ms);
+
+/* Release 0.3.0 gave this memory to each member of its first table, until the member had asked. No node draws this number. */
+#define TABLE_STORAGE_ID_UNKNOWN 1u
+
+/* This node wants something new of the table. */
+void cluster_hurry_table(struct cluster *cluster);
+
+/* Whether this node is a member of a cluster, and has no table yet. */
+bool cluster_awaits_first_table(const struct cluster *cluster);
+
+/* Whether the table says that this node is to leave. */
+bool cluster_is_leave_ordered(const struct cluster *cluster);
+
+/* NULL: the table has not admitted this life. */
+const struct table_member *cluster_own_row(const struct cluster *cluster);
+
+/* Returns the table from which all modules read owners and epochs. It is valid until the cluster's next event, and is never NULL.
+ *
+ * This is the agreed table if the node has one. A node without a bus has a table of its own instead, which only it writes. So has a member
+ * that still waits for the agreed table, and serves nothing. Such a local table has only owners and epochs. Until the node is in a cluster,
+ * its 'partition_count' is 0.
+ */
+const struct cluster_table *cluster_owners(const struct cluster *cluster);
+
+/* Whether the table names this node as the owner. That may mean an earlier process of this node. */
+bool cluster_is_mine(const struct cluster *cluster, uint32_t partition);
+
+/* A node without a bus has nobody to ask, so it enters the partition's next epoch in its local table. */
+void cluster_set_local_epoch(struct cluster *cluster, uint32_t partition, uint32_t epoch);
+
+/* Returns this node's part in the table's machine. Only if cluster_uses_table(). */
+struct table_node *cluster_table_node(const struct cluster *cluster);
 
 #endif

@@ -2,14 +2,22 @@
 /* Combines the map with what is known about each partition's owner. */
 #include "controlplane/cluster/cluster_service.h"
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/cluster_entries.h"
+#include "controlplane/cluster/cluster_lease.h"
+#include "controlplane/cluster/cluster_settings.h"
+#include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/member_status.h"
+#include "controlplane/table/cluster_table.h"
+
+/* By then it is known whether a backup has taken over, or whom a member that has left gave its partitions. */
+#define SUCCESSION_MS 3000u
 
 /* A suspect owner usually still serves. Without a majority, though, this node is slow to declare anybody dead, and cannot reach that owner meanwhile. */
 static bool is_lost(const struct cluster *cluster, const struct member *owner)
 {
-	const struct node_life life = { owner->node.id, owner->node.generation };
-
-	return member_state(owner) > MEMBER_SUSPECT || cluster_is_end_proven(cluster, &life) ||
+	return !member_may_run(cluster, owner) ||
 	       (member_state(owner) == MEMBER_SUSPECT && !cluster_sees_majority(cluster));
 }
 
@@ -17,7 +25,7 @@ enum cluster_service cluster_service_of(const struct cluster *cluster, uint32_t 
 {
 	const struct gossip *gossip = cluster_gossip(cluster);
 	const struct member *owner = membership_find(
-		gossip_membership(gossip), partition_map_owner(gossip_map(gossip), partition));
+		gossip_membership(gossip), cluster_table_owner(cluster_owners(cluster), partition));
 	bool serves;
 
 	if (!owner || is_lost(cluster, owner))
@@ -27,4 +35,98 @@ enum cluster_service cluster_service_of(const struct cluster *cluster, uint32_t 
 	else
 		serves = !(owner->node.health.troubles & NODE_TROUBLE_FENCED);
 	return serves ? CLUSTER_SERVED : CLUSTER_OWNER_FENCED;
+}
+
+/* The keeper gives up a partition that was voted out at its next step. The lease may come before that. */
+bool cluster_may_serve(const struct cluster *cluster, uint32_t partition)
+{
+	return partition_set_has(&cluster->held, partition) &&
+	       !cluster_is_voted_out(cluster, partition) &&
+	       !partition_set_has(&cluster->unreported, partition);
+}
+
+const struct partition_set *cluster_held(const struct cluster *cluster)
+{
+	return &cluster->held;
+}
+
+/* Whether a cache's process has surely ended. */
+static bool has_ended(const struct cluster *cluster, const struct member *member)
+{
+	return member->node.health.settings.is_cache && member_is_end_proven(cluster, member);
+}
+
+bool cluster_is_lost(const struct cluster *cluster, uint32_t partition)
+{
+	const struct member *owner = membership_find(
+		cluster_members(cluster), cluster_table_owner(cluster_owners(cluster), partition));
+	const struct node *backups[BACKUP_COUNT_MAX];
+
+	if (owner && cluster_cache_standing(cluster, owner) != TABLE_ACTIVE &&
+	    cluster_find_backups(cluster, partition, backups) == 0)
+		return true;
+	if (!owner || member_state(owner) == MEMBER_ALIVE)
+		return false;
+	if (member_state(owner) <= MEMBER_DEAD && cluster_backups_wanted(cluster) == 0 &&
+	    cluster_entry(cluster, partition)->backups[0].id == 0)
+		return member_state(owner) == MEMBER_DEAD || has_ended(cluster, owner);
+	return member_state(owner) >= MEMBER_DEAD &&
+	       cluster_now(cluster) >= owner->since_ms + SUCCESSION_MS &&
+	       cluster_find_backups(cluster, partition, backups) == 0;
+}
+
+/* cluster_is_lost() is false for every partition then. */
+static bool are_all_alive(const struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member && (member_state(member) != MEMBER_ALIVE ||
+			       cluster_cache_standing(cluster, member) != TABLE_ACTIVE))
+			return false;
+	}
+	return true;
+}
+
+void cluster_collect_lost(const struct cluster *cluster, struct partition_set *lost)
+{
+	partition_set_clear(lost);
+	if (are_all_alive(cluster))
+		return;
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		if (cluster_is_lost(cluster, p))
+			partition_set_add(lost, p);
+	}
+}
+
+bool cluster_doubts_all(const struct cluster *cluster)
+{
+	return cluster->doubts_all;
+}
+
+void cluster_end_doubt(struct cluster *cluster)
+{
+	cluster->doubts_all = false;
+	cluster->are_routes_old = true;
+}
+
+void cluster_set_held(struct cluster *cluster, uint32_t partition, bool is_held)
+{
+	partition_set_remove(&cluster->outdated, partition);
+	if (is_held)
+		partition_set_add(&cluster->held, partition);
+	else
+		partition_set_remove(&cluster->held, partition);
+	cluster->are_routes_old = true;
+}
+
+void cluster_withhold(struct cluster *cluster, uint32_t partition)
+{
+	partition_set_add(&cluster->unreported, partition);
+}
+
+void cluster_end_withholding(struct cluster *cluster)
+{
+	cluster->are_routes_old |= !partition_set_is_empty(&cluster->unreported);
+	partition_set_clear(&cluster->unreported);
 }

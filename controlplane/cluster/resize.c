@@ -42,21 +42,21 @@ void resize_collect_moving(const struct membership *membership, struct partition
 	}
 }
 
-bool resize_find_move(const struct membership *membership, const struct partition_map *map,
+bool resize_find_move(const struct membership *membership, const struct cluster_table *owners,
 		      uint64_t except, uint32_t first, struct resize_move *move)
 {
 	const struct member *excepted = membership_find(membership, except);
 	struct partition_set moving;
 
 	resize_collect_moving(membership, &moving);
-	for (uint32_t p = partition_set_next(&moving, first); p < map->partition_count;
+	for (uint32_t p = partition_set_next(&moving, first); p < owners->partition_count;
 	     p = partition_set_next(&moving, p + 1)) {
 		const struct member *owner;
 
 		if (excepted && concerns(&excepted->node, p))
 			continue;
 		find_ends(membership, p, move);
-		owner = membership_find(membership, partition_map_owner(map, p));
+		owner = membership_find(membership, cluster_table_owner(owners, p));
 		if (!move->from && owner && &owner->node != move->to)
 			move->from = &owner->node;
 		return true;
@@ -75,7 +75,7 @@ const struct node *resize_find_leaving(const struct membership *membership)
 	return NULL;
 }
 
-int resize_check(const struct membership *membership, const struct partition_map *map,
+int resize_check(const struct membership *membership, const struct cluster_table *owners,
 		 uint64_t except, const struct partition_set *yielding, char *error,
 		 size_t error_size)
 {
@@ -97,7 +97,7 @@ int resize_check(const struct membership *membership, const struct partition_map
 		return -EBUSY;
 	}
 	do {
-		if (!resize_find_move(membership, map, except, first, &move))
+		if (!resize_find_move(membership, owners, except, first, &move))
 			return 0;
 		first = move.partition + 1;
 	} while (yielding && partition_set_has(yielding, move.partition));

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "controlplane/membership/membership.h"
-#include "controlplane/membership/partition_map.h"
+#include "controlplane/table/cluster_table.h"
 
 /* A partition on its way, as living members announce it. */
 struct resize_move {
@@ -23,7 +23,7 @@ struct resize_move {
  * are skipped (0 = none are): a dead node's own jobs do not stand in the way of its removal. False: there
  * is none.
  */
-bool resize_find_move(const struct membership *membership, const struct partition_map *map,
+bool resize_find_move(const struct membership *membership, const struct cluster_table *owners,
 		      uint64_t except, uint32_t first, struct resize_move *move);
 
 /* A living member that leaves; NULL = none does. */
@@ -35,7 +35,7 @@ void resize_collect_moving(const struct membership *membership, struct partition
 /* Whether the size may be changed now: 0, or -EBUSY and a sentence in 'error' that names the partition on
  * its way, or the node that leaves, and says what to do. Moves of the partitions in 'yielding' (NULL = none) are not in the way.
  */
-int resize_check(const struct membership *membership, const struct partition_map *map,
+int resize_check(const struct membership *membership, const struct cluster_table *owners,
 		 uint64_t except, const struct partition_set *yielding, char *error,
 		 size_t error_size);
 

@@ -104,7 +104,7 @@ static void collect(const struct membership *membership, struct route_nodes *nod
 static uint16_t owner_of(const struct route_view *view, uint32_t partition,
 			 const struct route_nodes *nodes)
 {
-	struct route_node wanted = { partition_map_owner(view->map, partition), 0 };
+	struct route_node wanted = { cluster_table_owner(view->owners, partition), 0 };
 	const struct route_node *found =
 		bsearch(&wanted, nodes->index, nodes->count, sizeof(*nodes->index), compare_ids);
 
@@ -120,11 +120,11 @@ static struct route_table *make(const struct route_view *view, struct route_node
 	struct route_table *table;
 
 	collect(view->membership, nodes);
-	table = route_table_create((uint16_t)view->map->partition_count, nodes->wire, nodes->count,
+	table = route_table_create((uint16_t)view->owners->partition_count, nodes->wire, nodes->count,
 				   0);
 	if (!table)
 		return NULL;
-	table->map_version = partition_map_version32(view->map);
+	table->map_version = (uint32_t)cluster_table_map_version(view->owners);
 	table->turns_away = view->turns_away;
 	table->is_long_fenced = view->is_long_fenced;
 	table->is_cache = membership_self(view->membership)->health.settings.is_cache;
@@ -136,7 +136,7 @@ static struct route_table *make(const struct route_view *view, struct route_node
 
 		table->is_lost[p] = is_lost || view->is_cut_off;
 		table->owners[p] = is_lost ? WIRE_MAP_NO_OWNER : owner_of(view, p, nodes);
-		table->epochs[p] = partition_map_epoch(view->map, p);
+		table->epochs[p] = cluster_table_epoch(view->owners, p);
 	}
 	return table;
 }
@@ -151,7 +151,7 @@ struct route_table *route_publish_make(const struct route_view *view)
 	};
 	struct route_table *table = NULL;
 
-	if (nodes.wire && nodes.peers && nodes.index && view->map->partition_count > 0)
+	if (nodes.wire && nodes.peers && nodes.index && view->owners->partition_count > 0)
 		table = make(view, &nodes);
 	free(nodes.wire);
 	free(nodes.peers);

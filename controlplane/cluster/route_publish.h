@@ -7,13 +7,13 @@
 
 #include "controlplane/bus/bus_crypto.h"
 #include "controlplane/membership/membership.h"
-#include "controlplane/membership/partition_map.h"
+#include "controlplane/table/cluster_table.h"
 #include "controlplane/membership/partition_set.h"
 #include "dataplane/core/route_table.h"
 
 /* What decides where requests go; borrowed. */
 struct route_view {
-	const struct partition_map *map;
+	const struct cluster_table *owners;
 	const struct membership *membership;
 	/* The partitions whose data this node has. The map may name it as the owner of others: those
 	 * that an earlier life of it had.

@@ -135,7 +135,7 @@ void state_file_save(struct state_file *file, uint64_t cluster_id, uint8_t *byte
 
 /* ---- opening ---- */
 
-static bool is_whole(const struct state_file *file, const uint8_t *slot)
+static bool is_valid(const struct state_file *file, const uint8_t *slot)
 {
 	uint32_t size = wire_get_u32(slot + AT_SIZE);
 
@@ -158,7 +158,7 @@ static bool is_blank(const struct state_file *file, const uint8_t *slot)
 /* Says why the slot cannot be used. Returns NULL if it is whole, or was never written. */
 static const char *slot_fault(const struct state_file *file, const uint8_t *slot)
 {
-	if (is_whole(file, slot) || is_blank(file, slot))
+	if (is_valid(file, slot) || is_blank(file, slot))
 		return NULL;
 	if (!has_magic(slot))
 		return "it is damaged, or has a format that this release does not know";
@@ -173,7 +173,7 @@ static int load(struct state_file *file, const uint8_t *slots, struct cluster_st
 
 	for (const uint8_t *slot = slots; slot <= slots + file->slot_size;
 	     slot += file->slot_size) {
-		if (is_whole(file, slot) && wire_get_u64(slot + AT_NUMBER) > file->number) {
+		if (is_valid(file, slot) && wire_get_u64(slot + AT_NUMBER) > file->number) {
 			newest = slot;
 			file->number = wire_get_u64(slot + AT_NUMBER);
 		}

@@ -213,7 +213,7 @@ struct options {
 	uint32_t cluster_expect;    /* 0: none */
 	uint32_t cluster_weight;
 	uint32_t cluster_auto_rebalance; /* bool */
-	uint32_t cluster_balances_load;
+	uint32_t placement_balances_load;
 	uint32_t cluster_balance_ms;
 	uint32_t cluster_balance_moves; /* or OPTION_AUTO */
 	uint32_t cluster_balance_floor;

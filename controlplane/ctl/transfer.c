@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "controlplane/cluster/restore_notice.h"
+#include "controlplane/placement/restore_notice.h"
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/data_client.h"
 #include "controlplane/util/printable.h"

@@ -10,13 +10,14 @@
 #include <limits.h>
 #include <string.h>
 
+#include "controlplane/cluster/contract.h"
+#include "controlplane/daemon/cluster_dispatch.h"
 #include "controlplane/daemon/cluster_exchange.h"
-#include "controlplane/cluster/cluster_host.h"
-#include "controlplane/cluster/cluster_seeds.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/migration/copies/end_watch.h"
 #include "controlplane/daemon/host/neighbours.h"
 #include "controlplane/daemon/process/control_loop.h"
-#include "controlplane/cluster/state_file.h"
+#include "controlplane/recovery/contract.h"
 #include "dataplane/dataplane.h"
 
 static_assert(GOSSIP_PACKET_SIZE_MAX == BUS_PLAIN_SIZE_MAX, "gossip fills a datagram of the bus");
@@ -84,7 +85,7 @@ static void on_timer(evutil_socket_t fd, short events, void *context)
 	(void)fd;
 	(void)events;
 	cluster_turn(daemon->cluster);
-	cluster_publish_losses(daemon->cluster);
+	recovery_publish_losses(daemon->cluster);
 	ask_neighbours(daemon);
 	if (daemon->ends)
 		end_watch_tick(daemon->ends);
@@ -360,7 +361,7 @@ int cluster_daemon_create(struct cluster_daemon **daemon,
 		return result;
 	}
 	new->options.config = cluster_config_of(new->cluster);
-	if (!options->config->kept)
+	if (!options->config->snapshot)
 		cluster_daemon_start(new);
 	*daemon = new;
 	return 0;

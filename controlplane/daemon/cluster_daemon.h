@@ -7,7 +7,7 @@
 #include <stddef.h>
 
 #include "controlplane/bus/bus_transport.h"
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 
 struct cluster_daemon_options {
 	const struct cluster_config *config; /* copied */
@@ -33,7 +33,7 @@ struct cluster_daemon;
 int cluster_daemon_create(struct cluster_daemon **daemon,
 			  const struct cluster_daemon_options *options, char *error,
 			  size_t error_size);
-/* With config->kept it joins or founds only after this call: loading a snapshot must not use up the time in which it looks for members. */
+/* With config->snapshot it joins or founds only after this call: loading a snapshot must not use up the time in which it looks for members. */
 void cluster_daemon_start(struct cluster_daemon *daemon);
 /* Accepts NULL. */
 void cluster_daemon_destroy(struct cluster_daemon *daemon);

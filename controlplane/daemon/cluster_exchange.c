@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "controlplane/cluster/contract.h"
+
 /* One exchange under way, begun here or there. */
 /* So many states may be on their way to one node. The second has what has changed since the first was sent. */
 #define UNANSWERED_MAX 2u

@@ -22,8 +22,8 @@
 #include "controlplane/admin/node_probes.h"
 #include "controlplane/admin/security_routes.h"
 #include "controlplane/admin/status_page.h"
-#include "controlplane/cluster/cluster_partitions.h"
-#include "controlplane/cluster/seed_lookup.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/daemon/cluster_daemon.h"
 #include "controlplane/daemon/process/control_loop.h"
 #include "controlplane/daemon/host/dataplane_options.h"
@@ -316,7 +316,7 @@ static int start_cluster(struct daemon *daemon, char *error)
 				     ERROR_SIZE);
 	config.self.datagram_size_max = dataplane_datagram_size_max(daemon->dataplane);
 	config.has_snapshots = daemon->snapshots != NULL;
-	config.kept = snapshot_daemon_kept(daemon->snapshots);
+	config.snapshot = snapshot_daemon_kept(daemon->snapshots);
 	if (result == 0)
 		result = cluster_daemon_create(&daemon->membership, &options, error, ERROR_SIZE);
 	if (result == 0)

@@ -3,9 +3,10 @@
 #ifndef CONTROLPLANE_DAEMON_DAEMON_H
 #define CONTROLPLANE_DAEMON_DAEMON_H
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/config/command_line.h"
 #include "controlplane/config/options.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/log_writer.h"
 #include "controlplane/util/world.h"

@@ -17,6 +17,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/util/listener_guard.h"
 #include "controlplane/util/refusal_log.h"
 #include "dataplane/dataplane_front.h"

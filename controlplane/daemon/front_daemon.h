@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/config/options.h"
 #include "controlplane/util/log.h"
 #include "dataplane/access/users.h"

@@ -12,6 +12,7 @@
 #include "controlplane/daemon/daemon.h"
 #include "controlplane/daemon/host/config_check.h"
 #include "controlplane/daemon/process/signals.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/util/event_log.h"
 #include "storage/release.h"
 

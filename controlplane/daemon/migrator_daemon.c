@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/give_way.h"
 #include "controlplane/daemon/process/control_loop.h"
 #include "controlplane/migration/sync/sync_links.h"
@@ -52,7 +53,7 @@ static uint64_t now_of(const struct migrator_daemon *daemon)
 
 static const struct membership *members_of(const struct migrator_daemon *daemon)
 {
-	return gossip_membership(cluster_gossip(daemon->options.cluster));
+	return cluster_members(daemon->options.cluster);
 }
 
 /* ---- time ---- */

@@ -5,7 +5,7 @@
 
 #include <event2/event.h>
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/config/options.h"
 #include "controlplane/migration/migrator_host.h"
 

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/config/memcached_users.h"
 #include "controlplane/config/options_tls.h"
 #include "controlplane/config/users_file.h"

@@ -10,7 +10,8 @@
 #include <sys/param.h>
 #include <time.h>
 
-#include "controlplane/cluster/cluster_host.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot/snapshot_load.h"
@@ -127,7 +128,7 @@ void snapshot_daemon_destroy(struct snapshot_daemon *daemon)
 	free(daemon);
 }
 
-const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *daemon)
+const struct cluster_snapshot *snapshot_daemon_kept(const struct snapshot_daemon *daemon)
 {
 	return daemon && daemon->found.exists ? &daemon->found.kept : NULL;
 }
@@ -246,7 +247,7 @@ static enum snapshot_outcome load(struct snapshot_daemon *daemon, struct datapla
 /* A check that follows a failed save, or the save that mends it, must not wait for the next look at the node's health. */
 static void tell_health(const struct snapshot_daemon *daemon)
 {
-	const struct node *self = gossip_self(cluster_gossip(daemon->cluster));
+	const struct node *self = cluster_self(daemon->cluster);
 	bool is_told = self->health.troubles & NODE_TROUBLE_SNAPSHOT;
 	struct node_health health;
 
@@ -254,7 +255,7 @@ static void tell_health(const struct snapshot_daemon *daemon)
 		return;
 	health = self->health;
 	health.troubles ^= NODE_TROUBLE_SNAPSHOT;
-	cluster_set_health(daemon->cluster, &health);
+	recovery_announce_health(daemon->cluster, &health);
 }
 
 static void tick(void *context)

@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_DAEMON_SNAPSHOT_DAEMON_H
 #define CONTROLPLANE_DAEMON_SNAPSHOT_DAEMON_H
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/cluster_daemon.h"
 #include "controlplane/daemon/process/control_loop.h"
 #include "controlplane/daemon/process/service_manager.h"
@@ -31,8 +32,8 @@ int snapshot_daemon_create(struct snapshot_daemon **daemon,
 			   size_t error_size);
 void snapshot_daemon_destroy(struct snapshot_daemon *daemon);
 
-/* For cluster_config.kept. NULL: there is no file. */
-const struct cluster_kept *snapshot_daemon_kept(const struct snapshot_daemon *daemon);
+/* For cluster_config.snapshot. NULL: there is no file. */
+const struct cluster_snapshot *snapshot_daemon_kept(const struct snapshot_daemon *daemon);
 
 /* Tells the workers of a store under node.memory_max how many items and parts are to come. Their index then takes no more memory than
  * it had when the file was saved. If it grew at other moments than before, it could find no room, or take that of items.

@@ -2,7 +2,7 @@
 /* Connects the watches of controlplane/admin/ to the node's parts and to the loop's timers. */
 #include "controlplane/daemon/watch_daemon.h"
 
-#include "controlplane/cluster/cluster_counters.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/migrator_daemon.h"
 #include "dataplane/inspect/dataplane_watch.h"
 #include "dataplane/memcached/memcached_counters.h"
@@ -60,7 +60,7 @@ static void remember(void *context)
 
 	node_watch_report(daemon->node, &daemon->report);
 	history_reading_make(&reading, &daemon->report, gossip_membership(gossip),
-			     gossip_map(gossip));
+			     cluster_owners(daemon->options.cluster));
 	dataplane_request_times(daemon->options.dataplane, &times);
 	request_times_sum(&times, &reading.times);
 	daemon->history.started_unix_ms = daemon->report.started_unix_ms;

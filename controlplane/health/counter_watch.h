@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "controlplane/cluster/limit_table.h"
+#include "controlplane/health/limit_table.h"
 #include "controlplane/config/options.h"
 #include "controlplane/util/log.h"
 

@@ -6,12 +6,12 @@
 #include <rte_common.h>
 #include <stdio.h>
 
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_room.h"
-#include "controlplane/cluster/restore_notice.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/placement/contract.h"
 #include "controlplane/config/option_value.h"
 #include "controlplane/migration/copies/keeper.h"
 #include "controlplane/migration/migrator_host.h"
+#include "controlplane/recovery/contract.h"
 #include "dataplane/core/peer_link.h"
 #include "dataplane/dataplane_copies.h"
 #include "dataplane/inspect/dataplane_memory.h"
@@ -32,7 +32,7 @@ bool health_event_happens(struct health_event *event, uint64_t value, uint64_t n
 /* The living member that has a worker at that address; 0: none. */
 static uint64_t find_member(const struct cluster *cluster, const struct dataplane_peer *peer)
 {
-	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
+	const struct membership *membership = cluster_members(cluster);
 
 	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
 		const struct member *member = membership_at(membership, i);
@@ -48,15 +48,13 @@ static uint64_t find_member(const struct cluster *cluster, const struct dataplan
 
 static void look_at_presences(struct health_watch *watch, const struct cluster *cluster)
 {
-	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
+	const struct membership *membership = cluster_members(cluster);
 
 	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
 		const struct member *member = membership_at(membership, i);
 		struct presence *presence = &watch->presences[i];
 
-		if (!member || member_state(member) != MEMBER_ALIVE ||
-		    cluster_is_end_proven(cluster, &(struct node_life){ member->node.id,
-									member->node.generation }))
+		if (!member_answers(cluster, member))
 			*presence = (struct presence){ 0 };
 		else if (presence->generation != member->node.generation)
 			*presence = (struct presence){ .generation = member->node.generation };
@@ -71,7 +69,7 @@ static void look_at_presences(struct health_watch *watch, const struct cluster *
 static bool had_time_to_answer(const struct health_watch *watch, const struct cluster *cluster,
 			       uint64_t id)
 {
-	const struct membership *membership = gossip_membership(cluster_gossip(cluster));
+	const struct membership *membership = cluster_members(cluster);
 
 	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
 		const struct member *member = membership_at(membership, i);
@@ -95,7 +93,7 @@ static void look_at_lanes(const struct health_watch *watch, const struct health_
 			  struct node_health *health)
 {
 	const struct keeper *keeper = migrator_keeper(source->migrator);
-	uint32_t count = gossip_map(cluster_gossip(source->cluster))->partition_count;
+	uint32_t count = cluster_owners(source->cluster)->partition_count;
 
 	for (uint32_t partition = 0; partition < count; partition++)
 		add_silent(watch, source->cluster, health, keeper_find_awaited(keeper, partition));
@@ -213,7 +211,7 @@ static void look_at_refusals(struct health_watch *watch, const struct health_sou
 				       .options = source->options,
 				       .log = source->log,
 				       .now_ms = source->now_ms };
-	const struct membership *membership = gossip_membership(cluster_gossip(source->cluster));
+	const struct membership *membership = cluster_members(source->cluster);
 	const struct member *backup;
 	char name[NODE_NAME_SIZE];
 	struct room room;
@@ -242,8 +240,9 @@ static void look_at_room(struct health_watch *watch, const struct health_source 
 {
 	struct room room;
 
-	for (uint32_t p = 0; p < gossip_map(cluster_gossip(source->cluster))->partition_count; p++)
-		cluster_note_size(source->cluster, p, dataplane_room_needed(source->dataplane, p));
+	for (uint32_t p = 0; p < cluster_owners(source->cluster)->partition_count; p++)
+		placement_note_size(source->cluster, p,
+				    dataplane_room_needed(source->dataplane, p));
 	dataplane_room(source->dataplane, DATAPLANE_ANY_PARTITION, &room);
 	if (room.evicts)
 		return;
@@ -278,7 +277,7 @@ static void look_at_cluster(const struct health_source *source, struct node_heal
 	if (cluster_phase(source->cluster) >= CLUSTER_MEMBER &&
 	    !cluster_is_serving(source->cluster))
 		health->troubles |= NODE_TROUBLE_FENCED;
-	cluster_collect_losses(source->cluster, health);
+	recovery_collect_losses(source->cluster, health);
 }
 
 /* Nothing is at stake where backups or a snapshot keep the items, where the operator wants no hand-over, or where nobody could take them. */
@@ -290,7 +289,7 @@ static void look_at_handover(const struct health_source *source, struct node_hea
 
 	health->hands_over = handover_ms != 0 && !cluster_config_of(cluster)->has_snapshots;
 	if (!health->hands_over || cluster_backups_wanted(cluster) > 0 ||
-	    membership_live_count(gossip_membership(cluster_gossip(cluster))) < 2)
+	    membership_live_count(cluster_members(cluster)) < 2)
 		return;
 	needed_ms = migrator_handover_ms(source->migrator);
 	if (needed_ms <= handover_ms)
@@ -311,7 +310,7 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	look_at_port(source, &health);
 	look_at_cluster(source, &health);
 	look_at_handover(source, &health);
-	cluster_collect_lack(source->cluster, &health);
+	placement_collect_lack(source->cluster, &health);
 	if (source->lacks_room_for_moves)
 		health.troubles |= NODE_TROUBLE_MOVES_NO_MEMORY;
 	if (migrator_has_move_in_doubt(source->migrator))
@@ -321,6 +320,6 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	if (source->is_snapshot_failing)
 		health.troubles |= NODE_TROUBLE_SNAPSHOT;
 	restore_notice_collect(source->cluster, &health);
-	cluster_set_health(source->cluster, &health);
+	recovery_announce_health(source->cluster, &health);
 	dataplane_open_reserves(source->dataplane, restore_notice_holds(source->cluster));
 }

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/config/options.h"
 #include "controlplane/migration/migrator.h"
 #include "dataplane/dataplane.h"

@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Who claims which partition. Members may differ on that: the vote of cluster_claim() lets one of them win. */
+/* Who claims which partition. Members may differ on that: the vote of recovery_claim() lets one of them win. */
 #include "controlplane/migration/cache_takeover.h"
 
-#include "controlplane/cluster/cluster.h"
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_deaths.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/backup_choice.h"
 #include "controlplane/migration/migrator_host.h"
 #include "controlplane/migration/partition_claim.h"
+#include "controlplane/recovery/contract.h"
 
 /* If the heir has not taken a partition for so long, it is drawn anew. */
 #define TURN_MS 20000u
 
 static bool is_heir(const struct cluster *cluster, uint32_t partition, uint64_t turn)
 {
-	const struct membership *members = gossip_membership(cluster_gossip(cluster));
+	const struct membership *members = cluster_members(cluster);
 	uint32_t lot = partition + (uint32_t)turn * PARTITION_COUNT_MAX;
 	const struct member *best = NULL;
 	double least = 0;
@@ -23,16 +22,13 @@ static bool is_heir(const struct cluster *cluster, uint32_t partition, uint64_t 
 		const struct member *member = membership_at(members, i);
 		double drawn;
 
-		if (!member || member_state(member) != MEMBER_ALIVE ||
-		    member->node.state != NODE_ACTIVE || member->node.weight == 0 ||
+		if (!member_may_take_over(cluster, member) || member->node.weight == 0 ||
 		    !node_health_allows_takeover(&member->node.health))
 			continue;
 		drawn = backup_draw(&(struct backup_candidate){ .id = member->node.id,
 								.weight = member->node.weight },
 				    lot);
-		if ((!best || drawn < least) &&
-		    cluster_is_active(cluster, &(struct node_life){ member->node.id,
-								    member->node.generation })) {
+		if (!best || drawn < least) {
 			best = member;
 			least = drawn;
 		}
@@ -42,15 +38,15 @@ static bool is_heir(const struct cluster *cluster, uint32_t partition, uint64_t 
 
 static bool falls_here(const struct cluster *cluster, uint32_t partition)
 {
-	const struct node *self = gossip_self(cluster_gossip(cluster));
+	const struct node *self = cluster_self(cluster);
 	uint64_t dead_ms;
 
-	if (!cluster_is_left_by_caches(cluster, partition, &dead_ms) ||
-	    cluster_vacancy(cluster, partition) == CLUSTER_VACANCY_FORCED)
+	if (!recovery_is_left_by_caches(cluster, partition, &dead_ms) ||
+	    recovery_reason(cluster, partition) == RECOVERY_AFTER_CLAIM)
 		return false;
 	/* Nobody else may claim what this node is moving or owns. */
 	if (node_is_importing(self, partition) || node_is_migrating(self, partition) ||
-	    cluster_is_lost_here(cluster, partition))
+	    recovery_is_lost_here(cluster, partition))
 		return true;
 	return cluster_is_lost(cluster, partition) &&
 	       is_heir(cluster, partition, dead_ms / TURN_MS);
@@ -75,7 +71,7 @@ void cache_takeover_run(struct cluster *cluster, struct migrator *migrator,
 	partition_set_clear(claimed);
 	if (!cluster_takes_over_caches(cluster))
 		return;
-	for (uint32_t p = 0; p < gossip_map(cluster_gossip(cluster))->partition_count; p++) {
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
 		if (falls_here(cluster, p) && !cancel_import(migrator, p) &&
 		    partition_claim(cluster, migrator, p, &claims) == 0)
 			partition_set_add(claimed, p);

@@ -3,13 +3,14 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator_state.h"
 
 /* ---- this node and the others ---- */
 
 static const struct membership *members_of(const struct migrator *migrator)
 {
-	return gossip_membership(cluster_gossip(migrator->options.cluster));
+	return cluster_members(migrator->options.cluster);
 }
 
 const char *migrator_name(const struct migrator *migrator, uint64_t node, char text[NODE_NAME_SIZE])
@@ -108,7 +109,6 @@ int migrator_create(struct migrator **migrator, const struct migrator_options *o
 		return -ENOMEM;
 	new->options = *options;
 	new->self = gossip_self(gossip)->id;
-	new->map = gossip_map(gossip);
 	new->held = cluster_held(options->cluster);
 	new->syncs = (struct full_syncs){ .options = &new->options.migration,
 					  .dataplane = options->dataplane,
@@ -171,7 +171,7 @@ bool migrator_is_decided(const struct migrator *migrator)
 {
 	struct migration_view move;
 
-	for (uint32_t p = 0; p < migrator->map->partition_count; p++) {
+	for (uint32_t p = 0; p < cluster_owners(migrator->options.cluster)->partition_count; p++) {
 		if (migrator_view_move(migrator, p, &move) &&
 		    !(move.is_source && move.phase == SOURCE_DROPPING))
 			return false;

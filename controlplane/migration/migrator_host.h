@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper.h"
 #include "controlplane/migration/copy_budget.h"
 #include "controlplane/migration/migrator.h"

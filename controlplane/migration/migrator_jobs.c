@@ -5,7 +5,7 @@
 #include <rte_common.h>
 #include <stdlib.h>
 
-#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator_state.h"
 
 /* The bytes per second of a job are measured from one batch to a later one, over RATE_MS at least. Under migration.rate a batch may come
@@ -210,7 +210,7 @@ struct migrator_job *migrator_find_job(const struct migrator *migrator,
 bool migrator_view_move(const struct migrator *migrator, uint32_t partition,
 			struct migration_view *move)
 {
-	if (partition >= migrator->map->partition_count)
+	if (partition >= cluster_owners(migrator->options.cluster)->partition_count)
 		return false;
 	if (!partition_set_has(&migrator->importing, partition))
 		return keeper_view_giving(migrator->keeper, partition, move);
@@ -238,11 +238,13 @@ void migrator_cancel_move(struct migrator *migrator, const struct migration_view
 
 int migrator_begin_move(struct migrator *migrator, uint32_t partition, uint64_t generation)
 {
-	const struct migration_view view = { .partition = partition,
-					     .job = world_random_u64(migrator->options.world) | 2,
-					     .attempt = 1,
-					     .peer = partition_map_owner(migrator->map, partition),
-					     .phase = TARGET_PREPARING };
+	const struct migration_view view = {
+		.partition = partition,
+		.job = world_random_u64(migrator->options.world) | 2,
+		.attempt = 1,
+		.peer = cluster_table_owner(cluster_owners(migrator->options.cluster), partition),
+		.phase = TARGET_PREPARING
+	};
 	struct migrator_job *job;
 
 	if (partition_set_count(&migrator->importing) >= migrator->options.target_max)
@@ -267,7 +269,8 @@ static enum migration_reason find_obstacle(const struct migrator *migrator,
 
 	if (migrator->is_stopping || cluster_phase(migrator->options.cluster) != CLUSTER_MEMBER)
 		return MIGRATION_CANCELLED;
-	if (partition_map_owner(migrator->map, view->partition) != view->peer)
+	if (cluster_table_owner(cluster_owners(migrator->options.cluster), view->partition) !=
+	    view->peer)
 		return MIGRATION_SUPERSEDED;
 	if (!source || source->node.generation != move->generation)
 		return keeper_view(migrator->keeper, view->partition).has_heir
@@ -290,7 +293,8 @@ static enum migration_reason find_obstacle(const struct migrator *migrator,
 static void follow_owner(const struct migrator *migrator, struct migrator_job *move)
 {
 	const struct member *owner = migrator_find_living(
-		migrator, partition_map_owner(migrator->map, move->seen.partition));
+		migrator, cluster_table_owner(cluster_owners(migrator->options.cluster),
+					      move->seen.partition));
 
 	if (!owner || owner->node.id == migrator->self || owner->node.id == move->seen.peer ||
 	    move->seen.phase != TARGET_PREPARING || move->seen.reason != MIGRATION_NO_REASON)
@@ -307,7 +311,8 @@ static void follow_taking(struct migrator *migrator, struct migrator_job *move)
 	enum migration_reason reason;
 
 	if (partition_set_has(migrator->held, partition) &&
-	    partition_map_owner(migrator->map, partition) == migrator->self) {
+	    cluster_table_owner(cluster_owners(migrator->options.cluster), partition) ==
+		    migrator->self) {
 		end(migrator, move, MIGRATION_NO_REASON);
 		return;
 	}

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* When a node's migrations have their turn, and how much they copy then: requests have the right of way. */
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator_state.h"
 
 #include <rte_common.h>

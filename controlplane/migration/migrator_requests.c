@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator_state.h"
 #include "controlplane/util/refusal.h"
 
@@ -13,25 +13,25 @@
 
 static int need_owner(const struct migrator *migrator, uint32_t partition, char *error)
 {
-	const struct partition_map *map = migrator->map;
+	const struct cluster_table *owners = cluster_owners(migrator->options.cluster);
 
-	if (map->partition_count == 0)
+	if (owners->partition_count == 0)
 		return refuse(error, -ENOENT, "this node is not in a cluster");
-	if (partition >= map->partition_count)
+	if (partition >= owners->partition_count)
 		return refuse(error, -ENOENT, "there is no such partition: the numbers are 0 to %u",
-			      map->partition_count - 1);
-	if (partition_map_owner(map, partition) == 0)
+			      owners->partition_count - 1);
+	if (cluster_table_owner(owners, partition) == 0)
 		return refuse(error, -ENOENT,
 			      "the owner of partition %u is not known yet: try again in a second",
 			      partition);
-	if (partition_map_owner(map, partition) == migrator->self)
+	if (cluster_table_owner(owners, partition) == migrator->self)
 		return refuse(error, -EALREADY, "this node already owns partition %u", partition);
 	return 0;
 }
 
 static int need_living(const struct migrator *migrator, uint32_t partition, char *error)
 {
-	uint64_t owner = partition_map_owner(migrator->map, partition);
+	uint64_t owner = cluster_table_owner(cluster_owners(migrator->options.cluster), partition);
 	char name[NODE_NAME_SIZE];
 
 	if (migrator_find_living(migrator, owner))
@@ -70,7 +70,7 @@ static int explain(const struct migrator *migrator, int result, uint32_t partiti
 static int begin(struct migrator *migrator, uint32_t partition, char *error)
 {
 	uint64_t generation =
-		migrator_find_living(migrator, partition_map_owner(migrator->map, partition))
+		migrator_find_living(migrator, cluster_table_owner(cluster_owners(migrator->options.cluster), partition))
 			->node.generation;
 	int result = migrator_begin_move(migrator, partition, generation);
 
@@ -116,8 +116,8 @@ int migrator_cancel(struct migrator *migrator, uint32_t partition, char *error)
 /* Until this node hears who serves a partition that it has handed to a backup, the map names this node, and the partition looks lost. */
 static bool is_handing_over(const struct migrator *migrator, uint32_t partition)
 {
-	return partition < migrator->map->partition_count &&
-	       partition_map_owner(migrator->map, partition) == migrator->self &&
+	return partition < cluster_owners(migrator->options.cluster)->partition_count &&
+	       cluster_table_owner(cluster_owners(migrator->options.cluster), partition) == migrator->self &&
 	       keeper_view(migrator->keeper, partition).is_in_step &&
 	       !partition_set_has(migrator->held, partition);
 }
@@ -134,7 +134,7 @@ bool migrator_has_move_in_doubt(const struct migrator *migrator)
 
 	if (cluster_backups_wanted(migrator->options.cluster) > 0)
 		return false;
-	for (uint32_t p = 0; p < migrator->map->partition_count; p++) {
+	for (uint32_t p = 0; p < cluster_owners(migrator->options.cluster)->partition_count; p++) {
 		if (migrator_view_move(migrator, p, &move) && is_stranded(migrator, &move))
 			return true;
 	}

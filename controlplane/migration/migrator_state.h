@@ -54,7 +54,6 @@ struct migrator_counters {
 struct migrator {
 	struct migrator_options options;
 	uint64_t self;                    /* node id */
-	const struct partition_map *map;  /* the cluster's */
 	const struct partition_set *held; /* likewise */
 	struct migrator_counters counters;
 	struct migrator_phases phases;

@@ -6,23 +6,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controlplane/cluster/cluster.h"
-#include "controlplane/cluster/cluster_deaths.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator.h"
-#include "controlplane/cluster/cluster_entries.h"
-
-static const struct partition_map *map_of(const struct cluster *cluster)
-{
-	return gossip_map(cluster_gossip(cluster));
-}
+#include "controlplane/recovery/contract.h"
 
 /* A member that has just joined may be in the map before its record comes. */
 static int need_known_owner(const struct cluster *cluster, uint32_t partition,
 			    struct partition_claims *claims)
 {
-	uint64_t owner = partition_map_owner(map_of(cluster), partition);
+	uint64_t owner = cluster_table_owner(cluster_owners(cluster), partition);
 
-	if (owner == 0 || membership_find(gossip_membership(cluster_gossip(cluster)), owner) ||
+	if (owner == 0 || membership_find(cluster_members(cluster), owner) ||
 	    !cluster_is_active(cluster, &cluster_entry(cluster, partition)->owner))
 		return 0;
 	claims->wait_s = 1;
@@ -37,7 +31,7 @@ static int need_abandoned(const struct cluster *cluster, uint32_t partition,
 			  struct partition_claims *claims)
 {
 	uint64_t left_ms;
-	const struct member *server = cluster_find_unheard_server(cluster, partition, &left_ms);
+	const struct member *server = recovery_find_unheard_server(cluster, partition, &left_ms);
 
 	if (!server)
 		return 0;
@@ -60,14 +54,14 @@ static int take(struct cluster *cluster, struct migrator *migrator, uint32_t par
 {
 	int result = 0;
 
-	if (partition < map_of(cluster)->partition_count)
+	if (partition < cluster_owners(cluster)->partition_count)
 		result = need_known_owner(cluster, partition, claims);
-	if (result == 0 && partition < map_of(cluster)->partition_count)
+	if (result == 0 && partition < cluster_owners(cluster)->partition_count)
 		result = need_abandoned(cluster, partition, claims);
 	if (result == 0) {
 		result = migrator_claim(migrator, partition, claims->error);
 		if (result == -ENOENT)
-			result = cluster_claim(cluster, partition, claims->error);
+			result = recovery_claim(cluster, partition, claims->error);
 	}
 	claims->count += result == 0;
 	if (result == 0)
@@ -94,13 +88,13 @@ static void add_count(struct partition_claims *claims)
 int partition_claim_all_of(struct cluster *cluster, struct migrator *migrator, const char *name,
 			   struct partition_claims *claims)
 {
-	const struct partition_map *map = map_of(cluster);
+	const struct cluster_table *owners = cluster_owners(cluster);
 	uint64_t id = cluster_id_of_name(cluster, name);
 	int result = 0;
 
 	*claims = (struct partition_claims){ 0 };
-	for (uint32_t p = 0; id != 0 && result == 0 && p < map->partition_count; p++) {
-		if (partition_map_owner(map, p) == id)
+	for (uint32_t p = 0; id != 0 && result == 0 && p < owners->partition_count; p++) {
+		if (cluster_table_owner(owners, p) == id)
 			result = take(cluster, migrator, p, claims);
 	}
 	if (result != 0)

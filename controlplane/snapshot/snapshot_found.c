@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/snapshot/snapshot_advice.h"
 
@@ -79,7 +80,7 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 	found->kept.has_items = found->reader.head.items > 0;
 	if (!info->cluster || found->is_of_member)
 		return SNAPSHOT_GOOD;
-	found->kept = (struct cluster_kept){
+	found->kept = (struct cluster_snapshot){
 		.head = &found->reader.head,
 		.state = info->cluster,
 		.state_size = info->cluster_size,

@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_FOUND_H
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_FOUND_H
 
-#include "controlplane/cluster/cluster_restoring.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/config/options.h"
 #include "controlplane/util/log.h"
 #include "storage/snapshot_salvage.h"
@@ -13,7 +13,7 @@ struct snapshot_found {
 	bool exists; /* else the rest is nothing */
 	struct snapshot_reader reader;
 	struct snapshot_info info;
-	struct cluster_kept kept;
+	struct cluster_snapshot kept;
 	bool is_of_member; /* a member has saved it, and this node has no bus */
 	bool is_verified;  /* else the next is nothing */
 	struct snapshot_salvage salvage;

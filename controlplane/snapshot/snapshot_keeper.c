@@ -10,12 +10,12 @@
 
 #include <rte_common.h>
 
-#include "controlplane/cluster/cluster_clock.h"
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_goals.h"
-#include "controlplane/cluster/cluster_host.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/placement/contract.h"
 #include "controlplane/migration/copies/last_copy.h"
 #include "controlplane/membership/gossip_message.h"
+#include "controlplane/recovery/contract.h"
 #include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/snapshot/snapshot_ledger.h"
 #include "controlplane/snapshot/snapshot_note.h"
@@ -90,8 +90,9 @@ static struct snapshot_tenure find_tenure(const struct snapshot_keeper *keeper, 
 	uint32_t breaks = dataplane_drops(keeper->options.dataplane, p) + keeper->departures[p];
 	bool is_held = partition_set_has(cluster_held(keeper->options.cluster), p);
 	bool is_owned = gossip_is_joined(gossip) &&
-			partition_map_owner(gossip_map(gossip), p) == gossip_self(gossip)->id;
-	uint32_t epoch = partition_map_epoch(gossip_map(gossip), p);
+			cluster_table_owner(cluster_owners(keeper->options.cluster), p) ==
+				gossip_self(gossip)->id;
+	uint32_t epoch = cluster_table_epoch(cluster_owners(keeper->options.cluster), p);
 
 	if (row)
 		return (struct snapshot_tenure){ row->epoch, row->epoch_last, breaks };
@@ -127,8 +128,10 @@ static bool look_at_partitions(struct snapshot_keeper *keeper)
 				     known->breaks != found.breaks;
 		keeper->departures[p] += known->epoch != 0 && found.epoch == 0;
 		*known = found;
-		if (partition_map_owner(gossip_map(gossip), p) != gossip_self(gossip)->id)
-			keeper->givers[p] = partition_map_owner(gossip_map(gossip), p);
+		if (cluster_table_owner(cluster_owners(keeper->options.cluster), p) !=
+		    gossip_self(gossip)->id)
+			keeper->givers[p] =
+				cluster_table_owner(cluster_owners(keeper->options.cluster), p);
 	}
 	return has_moved;
 }
@@ -138,8 +141,7 @@ static bool look_at_partitions(struct snapshot_keeper *keeper)
  */
 static bool look_at_members(struct snapshot_keeper *keeper)
 {
-	const struct membership *members =
-		gossip_membership(cluster_gossip(keeper->options.cluster));
+	const struct membership *members = cluster_members(keeper->options.cluster);
 	bool has_come = false, has_gone = false;
 
 	for (uint32_t i = 1; i < membership_index_end(members); i++) {
@@ -231,7 +233,7 @@ static void forget_file(struct snapshot_keeper *keeper, bool is_gone)
 	memset(keeper->ledger.filed, 0, sizeof(keeper->ledger.filed));
 	for (uint32_t p = 0; is_gone && p < keeper->ledger.partition_count; p++) {
 		if (!snapshot_restore_row(keeper->options.restore, p))
-			cluster_offer_kept(keeper->options.cluster, p, 0);
+			recovery_offer_snapshot(keeper->options.cluster, p, 0);
 	}
 }
 
@@ -310,8 +312,7 @@ static bool must_mark(const struct snapshot_keeper *keeper, bool is_save_due)
 static bool stays_member(const struct cluster *cluster)
 {
 	return cluster_config_of(cluster)->has_bus &&
-	       (cluster_phase(cluster) != CLUSTER_LEFT ||
-		gossip_self(cluster_gossip(cluster))->is_returning);
+	       (cluster_phase(cluster) != CLUSTER_LEFT || cluster_self(cluster)->is_returning);
 }
 
 /* A save may be far off, and none is made during a restore. */
@@ -443,10 +444,10 @@ static void fail(struct snapshot_keeper *keeper, int error)
 static void offer_file(struct snapshot_keeper *keeper, const struct snapshot_plan *plan)
 {
 	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++)
-		cluster_offer_kept(keeper->options.cluster, p, 0);
+		recovery_offer_snapshot(keeper->options.cluster, p, 0);
 	for (uint32_t i = 0; i < plan->count; i++)
-		cluster_offer_kept(keeper->options.cluster, plan->rows[i].partition,
-				   snapshot_partition_rank(&plan->rows[i]));
+		recovery_offer_snapshot(keeper->options.cluster, plan->rows[i].partition,
+					snapshot_partition_rank(&plan->rows[i]));
 }
 
 static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result *result)
@@ -526,7 +527,7 @@ static void begin_save(struct snapshot_keeper *keeper)
 /* The file says of the cluster what the loaded one did: the node may be in none yet, or in another one. */
 static void confirm_rewrite(struct snapshot_keeper *keeper)
 {
-	const struct cluster_kept *kept = cluster_config_of(keeper->options.cluster)->kept;
+	const struct cluster_snapshot *kept = cluster_config_of(keeper->options.cluster)->snapshot;
 
 	keeper->member_changes_planned = 0;
 	keeper->cluster_planned = kept->cluster_id;
@@ -571,9 +572,10 @@ static void confirm_save(struct snapshot_keeper *keeper)
 	keeper->is_confirmed = true;
 	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
 		/* A node that still waits cannot know what the new owners have saved. */
-		if (keeper->is_rewriting ? cluster_offers_items(keeper->options.cluster, p)
-					 : stays_member(keeper->options.cluster) &&
-						   cluster_needs_kept(keeper->options.cluster, p))
+		if (keeper->is_rewriting
+			    ? recovery_offers_items(keeper->options.cluster, p)
+			    : stays_member(keeper->options.cluster) &&
+				      recovery_needs_snapshot(keeper->options.cluster, p))
 			partition_set_add(&plan->former, p);
 	}
 	snapshot_ledger_confirm(&keeper->ledger, plan);
@@ -628,7 +630,7 @@ static bool spares_file(const struct snapshot_keeper *keeper)
 static bool is_awaited(const struct snapshot_keeper *keeper)
 {
 	return keeper->status.error == 0 && !keeper->save &&
-	       cluster_is_save_awaited(keeper->options.cluster);
+	       recovery_is_save_awaited(keeper->options.cluster);
 }
 
 static bool is_due(const struct snapshot_keeper *keeper)
@@ -645,7 +647,7 @@ static bool is_due(const struct snapshot_keeper *keeper)
 	if (keeper->is_ordered || keeper->is_stopped)
 		return keeper->is_ordered;
 	return now_ms >= RTE_MIN(keeper->save_at_ms, keeper->change_at_ms) ||
-	       (is_awaited(keeper) && !cluster_expects_moves(keeper->options.cluster));
+	       (is_awaited(keeper) && !placement_expects_moves(keeper->options.cluster));
 }
 
 /* ---- all ---- */
@@ -655,8 +657,7 @@ static bool is_due(const struct snapshot_keeper *keeper)
  */
 static bool may_await_plan(const struct snapshot_keeper *keeper)
 {
-	const struct membership *members =
-		gossip_membership(cluster_gossip(keeper->options.cluster));
+	const struct membership *members = cluster_members(keeper->options.cluster);
 	const struct snapshot_ledger *ledger = &keeper->ledger;
 
 	for (uint32_t p = 0; p < ledger->partition_count; p++) {
@@ -670,7 +671,7 @@ static bool may_await_plan(const struct snapshot_keeper *keeper)
 		    (giver->node.health.troubles & NODE_TROUBLE_SNAPSHOT))
 			return false;
 	}
-	return cluster_expects_moves(keeper->options.cluster);
+	return placement_expects_moves(keeper->options.cluster);
 }
 
 static void follow_changes(struct snapshot_keeper *keeper)
@@ -773,8 +774,8 @@ struct snapshot_keeper *snapshot_keeper_create(const struct snapshot_keeper_opti
 	keeper->status.interval_ms = options->interval_ms;
 	keeper->status.head = options->head;
 	keeper->change_at_ms = NEVER;
-	if (cluster_config_of(options->cluster)->kept)
-		keeper->cluster_filed = cluster_config_of(options->cluster)->kept->cluster_id;
+	if (cluster_config_of(options->cluster)->snapshot)
+		keeper->cluster_filed = cluster_config_of(options->cluster)->snapshot->cluster_id;
 	keeper->ledger.partition_count = cluster_config_of(options->cluster)->partition_count;
 	look_at_partitions(keeper);
 	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {

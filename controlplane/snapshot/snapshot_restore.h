@@ -5,7 +5,7 @@
 #ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_RESTORE_H
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_RESTORE_H
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/snapshot/snapshot_load.h"
 #include "dataplane/dataplane.h"
 #include "storage/snapshot_reader.h"

@@ -289,3 +289,34 @@ void cluster_table_begin_era(struct cluster_table *table)
 		entry->change = 0;
 	}
 }
+
+/* ---- owners ---- */
+
+uint32_t cluster_table_count_owned(const struct cluster_table *table, uint64_t id)
+{
+	uint32_t count = 0;
+
+	for (uint32_t p = 0; p < table->partition_count; p++)
+		count += cluster_table_owner(table, p) == id;
+	return count;
+}
+
+uint64_t cluster_table_map_version(const struct cluster_table *table)
+{
+	uint64_t sum = 0;
+
+	for (uint32_t p = 0; p < table->partition_count; p++)
+		sum += cluster_table_epoch(table, p);
+	return sum;
+}
+
+void cluster_table_take_map(struct cluster_table *table, const struct partition_map *map,
+			    uint64_t generation)
+{
+	table->partition_count = map->partition_count;
+	for (uint32_t p = 0; p < table->partition_count; p++)
+		table->entries[p] = (struct partition_entry){
+			.epoch = partition_map_epoch(map, p),
+			.owner = { partition_map_owner(map, p), generation },
+		};
+}

@@ -6,6 +6,7 @@
 #include "controlplane/membership/node.h"
 #include "controlplane/membership/partition_entry.h"
 #include "controlplane/membership/partition_loss.h"
+#include "controlplane/membership/partition_map.h"
 #include "controlplane/table/partition_goal.h"
 
 /*              it asks for a lease             it has been silent
@@ -37,7 +38,7 @@ enum table_order {
 
 struct table_member {
 	struct node_life life; /* id 0: the row is free */
-	uint64_t memory;       /* see struct raft_id */
+	uint64_t storage_id;   /* see struct raft_id */
 	uint64_t place;        /* a hash of its bus address, which only one process can have */
 	uint32_t zone;         /* 0: none */
 	uint32_t lease_ms;
@@ -165,5 +166,25 @@ bool cluster_table_apply(struct cluster_table *table, uint64_t index,
 
 /* Committed commands may be forgotten. All epochs rise, so each owner has to take its partitions again. */
 void cluster_table_begin_era(struct cluster_table *table);
+
+/* Returns the id of the node that owns the partition, or 0 if none does. */
+static inline uint64_t cluster_table_owner(const struct cluster_table *table, uint32_t partition)
+{
+	return table->entries[partition].owner.id;
+}
+
+static inline uint32_t cluster_table_epoch(const struct cluster_table *table, uint32_t partition)
+{
+	return table->entries[partition].epoch;
+}
+
+uint32_t cluster_table_count_owned(const struct cluster_table *table, uint64_t id);
+
+/* Returns the sum of all epochs, which grows with every change of an owner. Clients and operators know it as the version of the map. */
+uint64_t cluster_table_map_version(const struct cluster_table *table);
+
+/* Fills the entries from gossip's map, and gives every owner 'generation'. The table must have been created for at least as many partitions. */
+void cluster_table_take_map(struct cluster_table *table, const struct partition_map *map,
+			    uint64_t generation);
 
 #endif

@@ -19,7 +19,8 @@ static int compare(uint64_t a, uint64_t b)
 
 int raft_term_compare(struct raft_term a, struct raft_term b)
 {
-	return a.number != b.number ? compare(a.number, b.number) : compare(a.memory, b.memory);
+	return a.number != b.number ? compare(a.number, b.number)
+				    : compare(a.storage_id, b.storage_id);
 }
 
 static bool is_same(struct raft_term a, struct raft_term b)
@@ -53,7 +54,7 @@ bool raft_voters_have(const struct raft_voters *voters, struct raft_id id)
 {
 	uint32_t place = raft_voters_find(voters, id.node);
 
-	return place < voters->count && voters->ids[place].memory == id.memory;
+	return place < voters->count && voters->ids[place].storage_id == id.storage_id;
 }
 
 bool raft_voters_equal(const struct raft_voters *a, const struct raft_voters *b)
@@ -78,10 +79,10 @@ static struct tally count(const struct raft *raft, uint64_t round, bool needs_ac
 	for (uint32_t i = 0; i < voters->count; i++) {
 		const struct raft_answer *answer = &raft->answers[i];
 
-		if (answer->memory != 0 && answer->round >= round &&
+		if (answer->storage_id != 0 && answer->round >= round &&
 		    (answer->has_accepted || !needs_acceptance)) {
 			has_answer = true;
-			tally.remembering += answer->memory == voters->ids[i].memory;
+			tally.remembering += answer->storage_id == voters->ids[i].storage_id;
 		} else if (!raft->host.is_off(raft->host.context, voters->ids[i].node)) {
 			tally.is_complete = false;
 		}
@@ -146,7 +147,7 @@ static struct raft_message message_of(const struct raft *raft, enum raft_kind ki
 /* Puts the question of the present role to all voters. A thousand nodes that are no voters may poll at once, so they do it rarely. */
 static void ask_voters(struct raft *raft, uint64_t now_ms)
 {
-	static const enum raft_kind kinds[] = { [RAFT_POLLING] = RAFT_POLL,
+	static const enum raft_kind kinds[] = { [RAFT_PRE_CANDIDATE] = RAFT_PRE_VOTE,
 						[RAFT_CANDIDATE] = RAFT_VOTE,
 						[RAFT_LEADER] = RAFT_APPEND };
 	const struct raft_voters *voters = &raft->saved.base.voters;
@@ -159,9 +160,9 @@ static void ask_voters(struct raft *raft, uint64_t now_ms)
 	}
 	for (uint32_t i = 0; i < voters->count; i++)
 		raft->host.send(raft->host.context, voters->ids[i].node, &message);
-	raft->due_ms =
-		now_ms + (raft->role == RAFT_POLLING && !raft_is_voter(raft) ? RAFT_ELECTION_MS
-									     : raft->retry_ms);
+	raft->due_ms = now_ms + (raft->role == RAFT_PRE_CANDIDATE && !raft_is_voter(raft)
+					 ? RAFT_ELECTION_MS
+					 : raft->retry_ms);
 	raft->retry_ms = MIN(2 * raft->retry_ms, RAFT_HEARTBEAT_MS);
 }
 
@@ -193,7 +194,8 @@ static void follow(struct raft *raft, uint64_t leader, uint64_t until_ms)
 			until_ms + (uint64_t)STAGGER_MS *
 					   raft_voters_find(&saved->base.voters, saved->id.node);
 	else
-		raft->due_ms = until_ms + RAFT_ELECTION_MS + saved->id.memory % RAFT_ELECTION_MS;
+		raft->due_ms =
+			until_ms + RAFT_ELECTION_MS + saved->id.storage_id % RAFT_ELECTION_MS;
 }
 
 static void promise(struct raft *raft, struct raft_term term)
@@ -218,7 +220,7 @@ void raft_campaign(struct raft *raft, uint64_t now_ms)
 
 	assert(saved->base.voters.count > 0);
 	promise(raft, (struct raft_term){ MAX(saved->term.number, saved->base.era.number) + 1,
-					  saved->id.memory });
+					  saved->id.storage_id });
 	take_role(raft, RAFT_CANDIDATE, 0, find_election_end(raft, now_ms));
 	ask_voters(raft, now_ms);
 }
@@ -247,9 +249,10 @@ static void begin_era_entry(struct raft *raft)
 	struct raft_voters voters = { 0 };
 
 	for (uint32_t i = 0; i < former->count; i++) {
-		if (raft->answers[i].memory != 0)
+		if (raft->answers[i].storage_id != 0)
 			voters.ids[voters.count++] =
-				(struct raft_id){ former->ids[i].node, raft->answers[i].memory };
+				(struct raft_id){ former->ids[i].node,
+						  raft->answers[i].storage_id };
 	}
 	begin_entry(raft, &voters);
 	raft->proposal.era = raft->saved.term;
@@ -355,7 +358,7 @@ static void answer(struct raft *raft, const struct raft_message *question, enum 
 
 static bool is_own(const struct raft *raft, const struct raft_message *message)
 {
-	return message->from.memory == raft->saved.id.memory;
+	return message->from.storage_id == raft->saved.id.storage_id;
 }
 
 /* Whether a candidate at that position has all that this node has, committed or not. What a node has accepted without being a voter
@@ -382,12 +385,14 @@ static bool may_elect(const struct raft *raft, const struct raft_message *questi
 }
 
 /* A node that hears another leader refuses, so that a node with a broken link cannot depose that leader. */
-static void on_poll(struct raft *raft, uint64_t now_ms, const struct raft_message *poll)
+static void on_pre_vote(struct raft *raft, uint64_t now_ms,
+			const struct raft_message *ask_for_pre_votes)
 {
-	bool has_leader =
-		raft->leader != 0 && raft->leader != poll->from.node && now_ms < raft->until_ms;
+	bool has_leader = raft->leader != 0 && raft->leader != ask_for_pre_votes->from.node &&
+			  now_ms < raft->until_ms;
 
-	answer(raft, poll, RAFT_POLLED, !has_leader && may_elect(raft, poll));
+	answer(raft, ask_for_pre_votes, RAFT_PRE_VOTED,
+	       !has_leader && may_elect(raft, ask_for_pre_votes));
 }
 
 static void on_vote(struct raft *raft, uint64_t now_ms, const struct raft_message *vote)
@@ -457,7 +462,7 @@ static struct raft_answer *answer_of(struct raft *raft, const struct raft_messag
 
 static void go_on_with_election(struct raft *raft, uint64_t now_ms)
 {
-	if (raft->role == RAFT_POLLING && has_won(raft))
+	if (raft->role == RAFT_PRE_CANDIDATE && has_won(raft))
 		raft_campaign(raft, now_ms);
 	else if (raft->role == RAFT_CANDIDATE && has_won(raft))
 		lead(raft, now_ms);
@@ -467,13 +472,13 @@ static void on_ballot(struct raft *raft, uint64_t now_ms, const struct raft_mess
 {
 	struct raft_answer *answer = answer_of(raft, ballot);
 	bool is_awaited =
-		ballot->kind == RAFT_POLLED
-			? raft->role == RAFT_POLLING
+		ballot->kind == RAFT_PRE_VOTED
+			? raft->role == RAFT_PRE_CANDIDATE
 			: raft->role == RAFT_CANDIDATE && is_same(ballot->term, raft->saved.term);
 
 	if (!answer || !is_awaited || !ballot->is_granted)
 		return;
-	answer->memory = ballot->from.memory;
+	answer->storage_id = ballot->from.storage_id;
 	go_on_with_election(raft, now_ms);
 }
 
@@ -507,8 +512,8 @@ static void on_appended(struct raft *raft, uint64_t now_ms, const struct raft_me
 	if (!answer || raft->role != RAFT_LEADER || !is_same(appended->term, raft->saved.term) ||
 	    order > 0 || appended->round < answer->round)
 		return;
-	if (answer->memory != appended->from.memory)
-		*answer = (struct raft_answer){ .memory = appended->from.memory };
+	if (answer->storage_id != appended->from.storage_id)
+		*answer = (struct raft_answer){ .storage_id = appended->from.storage_id };
 	answer->round = appended->round;
 	if (!appended->is_unsaved)
 		answer->saved_round = appended->round;
@@ -528,19 +533,19 @@ static bool is_sender_behind(const struct raft *raft, const struct raft_message 
 
 void raft_take(struct raft *raft, uint64_t now_ms, const struct raft_message *message)
 {
-	bool is_answer = message->kind == RAFT_POLLED || message->kind == RAFT_VOTED ||
+	bool is_answer = message->kind == RAFT_PRE_VOTED || message->kind == RAFT_VOTED ||
 			 message->kind == RAFT_APPENDED;
 
 	if (is_sender_behind(raft, message))
 		raft->host.catch_up(raft->host.context, message->from.node, &message->position);
 	if (is_answer && raft_term_compare(message->term, raft->saved.term) > 0) {
 		promise(raft, message->term);
-		if (raft->role > RAFT_POLLING)
+		if (raft->role > RAFT_PRE_CANDIDATE)
 			follow(raft, 0, now_ms + RAFT_RETRY_MS);
 	}
 	switch (message->kind) {
-	case RAFT_POLL:
-		on_poll(raft, now_ms, message);
+	case RAFT_PRE_VOTE:
+		on_pre_vote(raft, now_ms, message);
 		break;
 	case RAFT_VOTE:
 		on_vote(raft, now_ms, message);
@@ -548,7 +553,7 @@ void raft_take(struct raft *raft, uint64_t now_ms, const struct raft_message *me
 	case RAFT_APPEND:
 		on_append(raft, now_ms, message);
 		break;
-	case RAFT_POLLED:
+	case RAFT_PRE_VOTED:
 	case RAFT_VOTED:
 		on_ballot(raft, now_ms, message);
 		break;
@@ -563,7 +568,7 @@ void raft_take(struct raft *raft, uint64_t now_ms, const struct raft_message *me
 void raft_init(struct raft *raft, uint64_t now_ms, const struct raft_host *host,
 	       const struct raft_saved *saved)
 {
-	assert(saved->id.node != 0 && saved->id.memory != 0);
+	assert(saved->id.node != 0 && saved->id.storage_id != 0);
 	*raft = (struct raft){ .host = *host, .saved = *saved };
 	follow(raft, 0, now_ms);
 }
@@ -573,7 +578,7 @@ void raft_found(struct raft *raft, uint64_t now_ms)
 	const struct raft_id id = raft->saved.id;
 
 	assert(raft->saved.base.voters.count == 0);
-	set_base(raft, &(struct raft_base){ .era = { 1, id.memory }, .voters = { 1, { id } } });
+	set_base(raft, &(struct raft_base){ .era = { 1, id.storage_id }, .voters = { 1, { id } } });
 	raft_campaign(raft, now_ms);
 }
 
@@ -595,22 +600,22 @@ void raft_tick(struct raft *raft, uint64_t now_ms)
 		go_on_with_election(raft, now_ms);
 	if (now_ms < raft->due_ms)
 		return;
-	if (raft->role == RAFT_POLLING)
+	if (raft->role == RAFT_PRE_CANDIDATE)
 		memset(raft->answers, 0, sizeof(raft->answers));
 	else if (raft->role == RAFT_FOLLOWER || now_ms >= raft->until_ms)
-		take_role(raft, RAFT_POLLING, 0, 0);
+		take_role(raft, RAFT_PRE_CANDIDATE, 0, 0);
 	ask_voters(raft, now_ms);
 }
 
 void raft_hear_leader(struct raft *raft, uint64_t now_ms, uint64_t node)
 {
-	if (raft->role <= RAFT_POLLING && !raft_is_voter(raft))
+	if (raft->role <= RAFT_PRE_CANDIDATE && !raft_is_voter(raft))
 		follow(raft, node, now_ms + RAFT_ELECTION_MS);
 }
 
 void raft_hear_end(struct raft *raft, uint64_t now_ms, uint64_t node)
 {
-	const struct raft_id candidate = { node, raft->saved.term.memory };
+	const struct raft_id candidate = { node, raft->saved.term.storage_id };
 	bool is_awaited = raft->leader != 0 ? raft->leader == node
 					    : raft_voters_have(&raft->saved.base.voters, candidate);
 

@@ -8,7 +8,7 @@
 
 /*                no leader was heard            a quorum has no            a quorum
  *                for RAFT_ELECTION_MS           leader either              has voted
- *      FOLLOWER ---------------------> POLLING ----------------> CANDIDATE ---------> LEADER
+ *      FOLLOWER ------------------> PRE_CANDIDATE -------------> CANDIDATE ---------> LEADER
  *         ^                               ^                       |     ^               | |
  *         |                               +--- no quorum in time -+     +- the voters --+ |
  *         |                                                                have changed   |
@@ -31,7 +31,7 @@
  */
 enum raft_role {
 	RAFT_FOLLOWER,
-	RAFT_POLLING, /* Raft's pre-vote: it changes nothing at the nodes that are asked */
+	RAFT_PRE_CANDIDATE, /* Raft's pre-vote: it changes nothing at the nodes that are asked */
 	RAFT_CANDIDATE,
 	RAFT_LEADER,
 };
@@ -45,8 +45,8 @@ enum raft_role {
 #define RAFT_ELECTION_MS 1000u
 
 struct raft_id {
-	uint64_t node;   /* never 0 */
-	uint64_t memory; /* a random number, drawn when the node begins without a state file */
+	uint64_t node;       /* never 0 */
+	uint64_t storage_id; /* a random number, drawn when the node begins without a state file */
 };
 
 struct raft_voters {
@@ -60,7 +60,7 @@ struct raft_voters {
 /* Terms are ordered by number, and then by memory. Number 0 means "none". */
 struct raft_term {
 	uint64_t number;
-	uint64_t memory; /* of the candidate */
+	uint64_t storage_id; /* of the candidate */
 };
 
 /* What is committed. A node that has never been in a cluster has all zero. */
@@ -99,8 +99,8 @@ struct raft_position {
 
 /* The numbers are on the wire: never change one. */
 enum raft_kind {
-	RAFT_POLL = 1,
-	RAFT_POLLED = 2,
+	RAFT_PRE_VOTE = 1,
+	RAFT_PRE_VOTED = 2,
 	RAFT_VOTE = 3,
 	RAFT_VOTED = 4,
 	RAFT_APPEND = 5, /* without an entry it is a heartbeat */
@@ -114,7 +114,7 @@ struct raft_message {
 	struct raft_term term;          /* of the sender */
 	struct raft_position position;  /* of the sender */
 	uint64_t round;                 /* APPEND, and the answer to it */
-	bool is_granted;                /* POLLED and VOTED */
+	bool is_granted;                /* PRE_VOTED and VOTED */
 	bool is_unsaved;                /* APPENDED: the host has sent it ahead of a save */
 	const struct raft_entry *entry; /* APPEND; NULL: none */
 };
@@ -136,7 +136,7 @@ struct raft_host {
 
 /* The last answer of the node that has a voter's place. */
 struct raft_answer {
-	uint64_t memory;      /* 0: it has not answered, or has refused */
+	uint64_t storage_id;  /* 0: it has not answered, or has refused */
 	uint64_t round;       /* the highest that it has answered */
 	uint64_t saved_round; /* the highest that it has answered with all its state on disk */
 	bool has_accepted;    /* the proposal */

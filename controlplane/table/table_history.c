@@ -55,7 +55,7 @@ bool table_history_is_lone_fork(const struct table_copy *lone, const struct tabl
 		return false;
 	return is_same_era(lone, other) ||
 	       (raft_term_compare(lone->base.era, other->base.era) > 0 && row->has_disk &&
-		row->memory != voter.memory);
+		row->storage_id != voter.storage_id);
 }
 
 bool table_history_has_lost_voters(const struct table_copy *earlier, const struct table_copy *later)
@@ -68,7 +68,7 @@ bool table_history_has_lost_voters(const struct table_copy *earlier, const struc
 		const struct table_member *then = cluster_table_find(earlier->table, voter.node);
 		const struct table_member *now = cluster_table_find(later->table, voter.node);
 
-		lost += now && now->memory != voter.memory &&
+		lost += now && now->storage_id != voter.storage_id &&
 			(!then || now->life.generation >= then->life.generation);
 	}
 	return 2 * lost > voters->count;

@@ -41,14 +41,14 @@ static Godwit__TableTerm *term_encode(struct raft_term term, Godwit__TableTerm *
 {
 	godwit__table_term__init(message);
 	message->number = term.number;
-	message->memory = term.memory;
+	message->storage_id = term.storage_id;
 	return term.number != 0 ? message : NULL;
 }
 
 static struct raft_term term_decode(const Godwit__TableTerm *message)
 {
 	return message && message->number != 0
-		       ? (struct raft_term){ message->number, message->memory }
+		       ? (struct raft_term){ message->number, message->storage_id }
 		       : (struct raft_term){ 0 };
 }
 
@@ -62,7 +62,7 @@ static Godwit__TableEntry *entry_encode(const struct raft_entry *entry, struct e
 	message->voters = room->voters;
 	for (uint32_t i = 0; i < entry->voters.count; i++) {
 		room->voters[message->n_voters++] = entry->voters.ids[i].node;
-		room->voters[message->n_voters++] = entry->voters.ids[i].memory;
+		room->voters[message->n_voters++] = entry->voters.ids[i].storage_id;
 	}
 	message->payload =
 		(ProtobufCBinaryData){ entry->size, (uint8_t *)(uintptr_t)entry->payload };
@@ -81,7 +81,7 @@ static bool entry_decode(struct raft_entry *entry, const Godwit__TableEntry *mes
 	for (size_t i = 0; i < message->n_voters; i += 2) {
 		const struct raft_id id = { message->voters[i], message->voters[i + 1] };
 
-		if (id.node == 0 || id.memory == 0 ||
+		if (id.node == 0 || id.storage_id == 0 ||
 		    raft_voters_find(&entry->voters, id.node) < RAFT_VOTER_COUNT_MAX)
 			return false;
 		entry->voters.ids[entry->voters.count++] = id;
@@ -99,7 +99,7 @@ static Godwit__TableMember *member_encode(const struct table_member *member,
 	godwit__table_member__init(message);
 	message->id = member->life.id;
 	message->generation = member->life.generation;
-	message->memory = member->memory;
+	message->storage_id = member->storage_id;
 	message->place = member->place;
 	message->zone = member->zone;
 	message->lease_ms = member->lease_ms;
@@ -116,11 +116,11 @@ static bool member_decode(struct table_member *member, const Godwit__TableMember
 	*member = (struct table_member){ 0 };
 	if (!message)
 		return true;
-	if (message->id == 0 || message->memory == 0 || message->standing < TABLE_ACTIVE ||
+	if (message->id == 0 || message->storage_id == 0 || message->standing < TABLE_ACTIVE ||
 	    message->standing > TABLE_EXPIRED || message->order > TABLE_ORDER_OFF)
 		return false;
 	*member = (struct table_member){ .life = { message->id, message->generation },
-					 .memory = message->memory,
+					 .storage_id = message->storage_id,
 					 .place = message->place,
 					 .zone = message->zone,
 					 .lease_ms = message->lease_ms,
@@ -392,7 +392,7 @@ size_t table_packet_encode(const struct table_packet *packet, uint8_t bytes[TABL
 
 	message.kind = packet->kind;
 	message.node = raft->from.node;
-	message.memory = raft->from.memory;
+	message.storage_id = raft->from.storage_id;
 	message.term = term_encode(raft->term, &terms[0]);
 	message.era = term_encode(raft->position.era, &terms[1]);
 	message.index = raft->position.index;
@@ -415,7 +415,7 @@ static bool is_complete(const struct table_packet *packet)
 {
 	const struct raft_message *raft = &packet->raft;
 
-	if (raft->from.node == 0 || raft->from.memory == 0 ||
+	if (raft->from.node == 0 || raft->from.storage_id == 0 ||
 	    raft->term.number > RAFT_TERM_NUMBER_MAX)
 		return false;
 	switch (packet->kind) {
@@ -431,7 +431,7 @@ static bool is_complete(const struct table_packet *packet)
 	case TABLE_COMMITTED:
 		return raft->entry && is_applicable(raft->entry);
 	default:
-		return packet->kind >= RAFT_POLL && packet->kind <= TABLE_COMMITTED;
+		return packet->kind >= RAFT_PRE_VOTE && packet->kind <= TABLE_COMMITTED;
 	}
 }
 
@@ -450,7 +450,7 @@ int table_packet_decode(struct table_packet *packet, struct raft_entry *entry, c
 		.kind = message->kind,
 		.raft = { .kind = message->kind <= RAFT_APPENDED ? (enum raft_kind)message->kind
 								 : 0,
-			  .from = { message->node, message->memory },
+			  .from = { message->node, message->storage_id },
 			  .term = term_decode(message->term),
 			  .position = { term_decode(message->era), message->index,
 					term_decode(message->pending_term) },
@@ -532,7 +532,7 @@ uint8_t *table_state_encode(const struct raft_saved *saved, const struct cluster
 	message->committed = entry_encode(&base, &room->base);
 	message->era_index = saved->base.era_index;
 	message->node = saved->id.node;
-	message->memory = saved->id.memory;
+	message->storage_id = saved->id.storage_id;
 	message->term = term_encode(saved->term, &room->term);
 	message->pending_term = term_encode(saved->pending_term, &room->pending_term);
 	if (message->pending_term)
@@ -551,10 +551,10 @@ static bool saved_decode(struct raft_saved *saved, const Godwit__TableState *mes
 	struct raft_entry base;
 
 	if (!entry_decode(&base, message->committed) || message->node == 0 ||
-	    message->memory == 0 || (base.voters.count > 0) != (message->n_partitions > 0))
+	    message->storage_id == 0 || (base.voters.count > 0) != (message->n_partitions > 0))
 		return false;
 	*saved = (struct raft_saved){
-		.id = { message->node, message->memory },
+		.id = { message->node, message->storage_id },
 		.term = term_decode(message->term),
 		.base = { base.era, message->era_index, base.index, base.voters },
 		.pending_term = term_decode(message->pending_term),

@@ -36,7 +36,7 @@ static uint32_t cost_of_voter(const struct raft_voters *voters, uint32_t place,
 
 	if (member && member->standing != TABLE_ACTIVE)
 		return member->may_vote ? COST_SILENT : COST_GONE;
-	if (!member || !member->may_vote || member->memory != voters->ids[place].memory)
+	if (!member || !member->may_vote || member->storage_id != voters->ids[place].storage_id)
 		return COST_USELESS;
 	return reachable[member - table->members] ? cost_of(voters, place, table, member)
 						  : COST_UNREACHABLE;
@@ -101,7 +101,7 @@ static bool put_better(struct raft_voters *voters, uint32_t place, uint32_t cost
 
 	if (!best || cost_of(voters, place, table, best) >= cost)
 		return false;
-	voters->ids[place] = (struct raft_id){ best->life.id, best->memory };
+	voters->ids[place] = (struct raft_id){ best->life.id, best->storage_id };
 	voters->count += place == voters->count;
 	return true;
 }

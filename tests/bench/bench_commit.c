@@ -141,7 +141,7 @@ static void start(struct host *host, uint32_t index, const char *folder)
 	const struct table_options options = {
 		.host = { host, on_send, on_send_state, folder ? on_save : NULL, NULL, NULL },
 		.self = { .life = { index + 1, 1 },
-			  .memory = index + 1,
+			  .storage_id = index + 1,
 			  .lease_ms = 5000,
 			  .may_vote = true },
 	};

@@ -6,7 +6,9 @@
 
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/admin/cluster_routes.h"
-#include "controlplane/cluster/cluster_host.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/daemon/cluster_dispatch.h"
+#include "controlplane/join/contract.h"
 #include "tests/fuzz/fuzz.h"
 
 static struct event_base *base;

@@ -64,7 +64,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	static struct mail mail;
 	const struct table_options options = {
 		.host = { &mail, on_send, on_send_state, NULL, NULL, NULL },
-		.self = { .life = { SELF, 1 }, .memory = 1, .lease_ms = 5000, .may_vote = true },
+		.self = { .life = { SELF, 1 },
+			  .storage_id = 1,
+			  .lease_ms = 5000,
+			  .may_vote = true },
 	};
 	struct cluster_table *table = cluster_table_create(4);
 	struct table_node *node;

@@ -3,7 +3,8 @@
 #ifndef TESTS_SIMULATION_CLUSTER_SCENES_H
 #define TESTS_SIMULATION_CLUSTER_SCENES_H
 
-#include "controlplane/cluster/cluster_check.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/cluster_check.h"
 #include "tests/simulation/scenes.h"
 
 /* Defines a test, whose body is the scene. The arguments are fields of struct sim_options. */

@@ -118,15 +118,15 @@ static const struct keeper *keeper_of(const struct sim *sim, uint32_t index)
 	return migrator_keeper(sim->servers[index].node->migrator);
 }
 
-static const struct kept *kept_of(const struct sim *sim, uint32_t index)
+static const struct replica *kept_of(const struct sim *sim, uint32_t index)
 {
-	static const struct kept idle;
+	static const struct replica idle;
 	const struct keeper *keeper = keeper_of(sim, index);
 
-	return keeper->kept ? &keeper->kept[PARTITION] : &idle;
+	return keeper->replica ? &keeper->replica[PARTITION] : &idle;
 }
 
-static bool is_told(const struct kept *heir)
+static bool is_told(const struct replica *heir)
 {
 	return held_by_heir(&heir->held) && heir->held.machine.state >= HEIR_TOLD;
 }
@@ -134,7 +134,7 @@ static bool is_told(const struct kept *heir)
 /* Roles and votes do not tell the steps of the two ends apart. */
 static uint64_t state_of(const struct sim *sim)
 {
-	const struct kept *source = kept_of(sim, SOURCE), *target = kept_of(sim, TARGET);
+	const struct replica *source = kept_of(sim, SOURCE), *target = kept_of(sim, TARGET);
 	const struct sent_copy *copy = &source->owner.copies[0];
 	const uint32_t parts[] = {
 		copy->state,
@@ -142,7 +142,7 @@ static uint64_t state_of(const struct sim *sim)
 		source->is_parking,
 		source->has_command,
 		target->progress.items != 0,
-		kept_proposal_is(target, PROPOSAL_PREPARED),
+		replica_proposal_is(target, PROPOSAL_PREPARED),
 		is_told(target),
 		held_is(&target->held, HEIR_VERIFIED),
 	};
@@ -202,7 +202,7 @@ static bool may_lose(const struct sim *sim, const struct choice *choice)
 /* While one end is away. Of two nodes one is no majority; without a fence it serves on, unless it hands over. */
 static enum role expect_without(const struct sim *sim, const struct choice *choice)
 {
-	const struct kept *target = kept_of(sim, TARGET);
+	const struct replica *target = kept_of(sim, TARGET);
 	bool has_majority = choice->plot < PLOT_TWO_NODES;
 
 	if (!has_majority && choice->plot != PLOT_UNFENCED)
@@ -212,7 +212,7 @@ static enum role expect_without(const struct sim *sim, const struct choice *choi
 										     : NOBODY;
 	if (has_target_served(sim) || held_is(&target->held, HEIR_VERIFIED))
 		return NOBODY;
-	return has_majority || !kept_proposal_is(target, PROPOSAL_PREPARED) ? SOURCE : NOBODY;
+	return has_majority || !replica_proposal_is(target, PROPOSAL_PREPARED) ? SOURCE : NOBODY;
 }
 
 /* Who has to take writes after the outage. */
@@ -402,7 +402,7 @@ static void run(void *context, struct sim *sim)
 	(void)context;
 	begin_move(sim, choice.plot);
 	while (step < choice.step &&
-	       !(has_target_served(sim) && kept_is(kept_of(sim, SOURCE), KEEPER_IDLE)) &&
+	       !(has_target_served(sim) && replica_is(kept_of(sim, SOURCE), KEEPER_IDLE)) &&
 	       copy_failpoint_take_step(sim, state_of))
 		step++;
 	sim_tell(sim, "plot %d, step %u of %u: %s, node %d", (int)choice.plot, step, choice.step,

@@ -2,6 +2,7 @@
 /* Each procedure is a script. The seed chooses the nodes, and the moment and length of the fault. */
 #include "tests/simulation/procedures.h"
 
+#include "controlplane/cluster/contract.h"
 #include "tests/simulation/sim_checks_saved.h"
 #include "tests/simulation/sim_clones.h"
 

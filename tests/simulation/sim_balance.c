@@ -2,7 +2,7 @@
 /* Counters that grow by a model, and seeds whose faults meet moves by load. */
 #include "tests/simulation/sim_balance.h"
 
-#include "controlplane/cluster/cluster_goals.h"
+#include "controlplane/placement/contract.h"
 #include "dataplane/wire/wire_partition.h"
 
 #define ADD_US 20000u
@@ -29,10 +29,10 @@ static void add_load(struct sim_load *load, const struct sim *sim, struct sim_no
 
 static void count_moves(struct sim_load *load, const struct sim *sim, const struct sim_node *node)
 {
-	const struct table_plan *plan = cluster_plan(node->cluster);
+	const struct table_plan *plan = placement_plan(node->cluster);
 
 	for (uint32_t p = 0; plan->is_by_load && p < sim->partition_count; p++) {
-		if (cluster_next_owner(node->cluster, p) != node->id ||
+		if (placement_next_owner(node->cluster, p) != node->id ||
 		    load->planned[p].plan == plan->number)
 			continue;
 		load->planned[p].plan = plan->number;
@@ -87,7 +87,8 @@ void sim_load_skew(struct sim_load *load, const struct sim *sim, uint32_t index,
 bool sim_is_balancing(struct sim *sim)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
-		if (sim->servers[i].node && cluster_plan(sim->servers[i].node->cluster)->is_by_load)
+		if (sim->servers[i].node &&
+		    placement_plan(sim->servers[i].node->cluster)->is_by_load)
 			return true;
 	}
 	return false;

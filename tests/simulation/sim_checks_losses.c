@@ -2,9 +2,10 @@
 /* What must hold when the lives of a partition end: the newest file counts, and what is lost is told. Versions say what is newer. */
 #include <inttypes.h>
 
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_offers.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/recovery/recovery_state.h"
 #include "storage/version.h"
 #include "tests/simulation/sim_checks_saved.h"
 #include "tests/simulation/sim_state.h"
@@ -147,7 +148,7 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 {
 	const struct sim_node *node = sim->servers[index].node;
 	const struct sim_fate *fate = &sim->history.fates[partition];
-	bool is_from_file = partition_set_has(&node->cluster->unserved, partition);
+	bool is_from_file = partition_set_has(&recovery_of(node->cluster)->unserved, partition);
 	uint64_t version = is_from_file ? version_at(node, partition) : 0;
 
 	sim_tell(sim, "node %u takes partition %u %s", index, partition,
@@ -181,7 +182,7 @@ static enum keeper_role role_of(const struct sim_node *node, uint32_t partition)
  */
 static void see_report(struct sim *sim, struct server *server)
 {
-	const struct partition_loss *loss = &server->node->cluster->loss;
+	const struct partition_loss *loss = &recovery_of(server->node->cluster)->loss;
 	const struct partition_map *map = gossip_map(server->node->gossip);
 	bool is_new = loss->last_ms != server->noted_ms;
 
@@ -190,7 +191,7 @@ static void see_report(struct sim *sim, struct server *server)
 		return;
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		bool is_taken = role_of(server->node, p) == KEEPER_PROMOTING ||
-				partition_set_has(&server->node->cluster->taken, p) ||
+				partition_set_has(&recovery_of(server->node->cluster)->taken, p) ||
 				(partition_map_owner(map, p) == loss->node &&
 				 (partition_map_epoch(map, p) != server->served[p] ||
 				  sim->history.fates[p].server != server->node->id));
@@ -222,13 +223,13 @@ static void note_vote(const struct sim *sim, struct server *server, uint32_t par
 	const struct cluster *cluster = server->node->cluster;
 	uint64_t *vacating_us = &server->vacating_us[partition];
 
-	if (server->won[partition] != cluster->copies.won[partition]) {
-		bool is_late = *vacating_us != 0 && cluster_find_untold(cluster) &&
-			       sim->now_us >= *vacating_us + CLUSTER_GATHER_MS * 1000 / 2;
+	if (server->won[partition] != recovery_of(cluster)->won[partition]) {
+		bool is_late = *vacating_us != 0 && recovery_find_untold(cluster) &&
+			       sim->now_us >= *vacating_us + RECOVERY_OFFERS_MS * 1000 / 2;
 
 		server->won_us[partition] = is_late ? 0 : sim->now_us;
 	}
-	server->won[partition] = cluster->copies.won[partition];
+	server->won[partition] = recovery_of(cluster)->won[partition];
 	if (role_of(server->node, partition) != KEEPER_VACATING)
 		*vacating_us = 0;
 	else if (*vacating_us == 0)
@@ -268,7 +269,7 @@ void sim_check_taken(struct sim *sim, uint32_t index)
 	note_heirs(sim, server);
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		note_vote(sim, server, p);
-	taken = server->node->cluster->taken.words[0];
+	taken = recovery_of(server->node->cluster)->taken.words[0];
 	begun = taken & ~server->taken;
 	server->taken = taken;
 	for (; begun != 0; begun &= begun - 1) {
@@ -356,8 +357,8 @@ void sim_accept_losses(struct sim *sim, uint32_t index)
 	if (!server->node || server->paused_us > sim->now_us)
 		return;
 	sim_tell(sim, "the operator accepts the losses at node %u", index);
-	cluster_find_loss(server->node->cluster, &loss);
-	cluster_accept_losses(server->node->cluster);
+	recovery_find_loss(server->node->cluster, &loss);
+	recovery_accept_losses(server->node->cluster);
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		struct sim_fate *fate = &sim->history.fates[p];
 
@@ -377,7 +378,7 @@ static uint32_t find_untold(const struct sim *sim, uint32_t *index)
 
 		if (!node)
 			continue;
-		cluster_find_loss(node->cluster, &loss);
+		recovery_find_loss(node->cluster, &loss);
 		for (uint32_t p = 0; p < sim->partition_count; p++) {
 			if (sim->history.fates[p].must_be_told &&
 			    !partition_set_has(&loss.partitions, p))

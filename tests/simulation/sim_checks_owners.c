@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Invariant 19: two nodes never answer for one partition, and a minority does not become a majority. */
+#include "controlplane/cluster/contract.h"
 #include "dataplane/replication/copy_send.h"
 #include "tests/simulation/sim_state.h"
-#include "controlplane/cluster/cluster_entries.h"
 
 /* The fence of the slowest clock has closed by then; a second is for what was under way, and for the node's next tick. */
 #define FENCED_US (UINT64_C(1000000000) * SIM_FENCE_MS / (1000000 + SIM_RATE_PPM_MIN) + 1000000)

@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "controlplane/cluster/contract.h"
+
 /* No member moves so often that it gets this home. */
 #define CLONE_HOME 200u
 #define DELAY_US 200u

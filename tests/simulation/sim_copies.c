@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters with copies: how they are set up, and what must hold of them. */
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_orders.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/placement/contract.h"
+#include "controlplane/recovery/recovery_state.h"
 #include "dataplane/replication/copy_core.h"
 #include "tests/simulation/sim_state.h"
 #include "controlplane/migration/copies/keeper_state.h"
@@ -63,7 +65,7 @@ void sim_order_copies(struct sim *sim, uint32_t index)
 	/* In one seed of five the operators only edit files, because one command would override all options. */
 	server->copies_option = order.number;
 	if (sim->options.seed % 5 == 0 ||
-	    cluster_set_copies(server->node->cluster, order.number, error) != 0)
+	    placement_set_copies(server->node->cluster, order.number, error) != 0)
 		return;
 	sim->copy_orders.open_count++;
 	sim->copy_orders.open |= 1u << order.number;
@@ -220,12 +222,13 @@ void sim_note_proposals(struct sim *sim, uint32_t index)
 
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		judge_late_commit(sim, index, p);
-	for (uint32_t p = 0; keeper->kept && sim_has_copies(sim) && p < sim->partition_count; p++) {
-		const struct kept *kept = &keeper->kept[p];
+	for (uint32_t p = 0; keeper->replica && sim_has_copies(sim) && p < sim->partition_count;
+	     p++) {
+		const struct replica *replica = &keeper->replica[p];
 
-		if (kept_proposal_is(kept, PROPOSAL_OPEN) && !kept->proposal.is_held &&
-		    !kept_is(kept, KEEPER_VACATING))
-			note_proposal(&sim->proposals[p], &kept->proposal);
+		if (replica_proposal_is(replica, PROPOSAL_OPEN) && !replica->proposal.is_held &&
+		    !replica_is(replica, KEEPER_VACATING))
+			note_proposal(&sim->proposals[p], &replica->proposal);
 	}
 }
 
@@ -295,7 +298,7 @@ bool sim_is_vacated(const struct sim *sim, uint32_t partition, uint32_t epoch)
 
 		if (node && node->migrator &&
 		    (view_of(node, partition).role == KEEPER_VACATING ||
-		     node->cluster->copies.won[partition] > epoch))
+		     recovery_of(node->cluster)->won[partition] > epoch))
 			return true;
 	}
 	return false;

@@ -5,12 +5,12 @@
 #ifndef TESTS_SIMULATION_SIM_DISK_H
 #define TESTS_SIMULATION_SIM_DISK_H
 
+#include "controlplane/cluster/contract.h"
 #include "storage/prng.h"
 #include "storage/reader.h"
 #include "storage/snapshot_file.h"
 #include "storage/snapshot_reader.h"
 #include "tests/simulation/sim_history.h"
-#include "controlplane/cluster/cluster_host.h"
 
 struct snapshot_file {
 	int fd;      /* -1: there is none */
@@ -45,7 +45,7 @@ struct sim_disk {
 	uint32_t work_ticks;  /* it does its work when so many are left */
 	bool holds_scans;     /* a save reads the items, and then stands still */
 	/* A script may set this, to change what a starting node reads of its cluster. */
-	void (*edit_kept)(struct cluster_kept *kept);
+	void (*edit_kept)(struct cluster_snapshot *kept);
 
 	/* For sim_checks_saved.c: */
 	struct sim_version saved[SIM_KEY_MAX]; /* the last item of each key that was saved here */

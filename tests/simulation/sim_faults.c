@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The fault phase: moves and faults, drawn from the seed; the table of faults is here. */
+#include "controlplane/cluster/contract.h"
 #include "controlplane/cluster/resize.h"
 #include "tests/simulation/sim_state.h"
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Operators give up the data of a node that looks dead: they take its partitions as soon as they can. */
+#include "controlplane/cluster/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "tests/simulation/sim_state.h"
 
 #include <stdio.h>
-
-#include "controlplane/cluster/cluster_copies.h"
 
 #define ALL_PARTITIONS UINT32_MAX
 #define NO_PARTITION (UINT32_MAX - 1) /* the node is to be removed */
@@ -20,8 +20,8 @@ static void check_taken(struct sim *sim, uint32_t at, uint32_t partition)
 {
 	sim->is_given_up[partition] = true;
 	sim->is_loss_accepted[partition] = true;
-	if (cluster_vacancy(sim_server_of(sim, at)->node->cluster, partition) ==
-	    CLUSTER_VACANCY_FORCED)
+	if (recovery_reason(sim_server_of(sim, at)->node->cluster, partition) ==
+	    RECOVERY_AFTER_CLAIM)
 		return;
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct server *server = sim_server_of(sim, i);

@@ -2,6 +2,7 @@
 /* Faults that last until the others may have taken over: a group that is cut off, a port that works in one direction, and a majority that
  * crashes without disks. Operators go on giving commands meanwhile, on both sides.
  */
+#include "controlplane/cluster/contract.h"
 #include "tests/simulation/sim_state.h"
 
 #define SECOND_US 1000000u

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Faults of nodes that have snapshots. With them a cluster outlives any number of its nodes. */
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/join/join_state.h"
 #include "tests/simulation/sim_checks_saved.h"
 #include "tests/simulation/sim_state.h"
 
@@ -78,7 +81,8 @@ void sim_continue_alone(struct sim *sim)
 
 		if (node && gossip_is_joined(node->gossip))
 			return;
-		if (node && sim_snapshots_kept(node->snapshots) && node->cluster->remembered == 0 &&
+		if (node && sim_snapshots_kept(node->snapshots) &&
+		    join_of(node->cluster)->remembered == 0 &&
 		    node->snapshots->found.kept.cluster_id != 0)
 			alone = node;
 	}

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters that change their size: operators have them rebalanced, nodes leave, come back, and join anew. */
+#include "controlplane/cluster/contract.h"
 #include "controlplane/placement/plan/plan.h"
-#include "controlplane/cluster/cluster_orders.h"
 #include "controlplane/cluster/resize.h"
 #include "tests/simulation/sim_state.h"
 
@@ -69,7 +69,7 @@ static bool rebalance(struct sim *sim)
 
 	if (!is_awake(sim, at) || !sim_node_is_open(node) ||
 	    rebalance_driver_plan(node->rebalancer, &plan) != 0 ||
-	    resize_check(gossip_membership(node->gossip), gossip_map(node->gossip), 0, NULL, error,
+	    resize_check(gossip_membership(node->gossip), cluster_owners(node->cluster), 0, NULL, error,
 			 sizeof(error)) != 0)
 		return false;
 	sim_tell(sim, "a rebalance is wanted of node %u%s, %u moves", at,

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Operators change keys, and what nodes do when their members change; and order a member to found or join a cluster. */
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/join/join_state.h"
 #include "tests/simulation/sim_state.h"
 
 #define STAGES_PER_KEY 3u
@@ -66,7 +69,8 @@ static bool order_cluster(struct sim *sim)
 		return false;
 	if (cluster_phase(node->cluster) == CLUSTER_JOINING && sim_snapshots_kept(node->snapshots))
 		return false; /* it would continue the cluster of its file */
-	if (cluster_phase(node->cluster) == CLUSTER_JOINING && node->cluster->join.has_met_outsider)
+	if (cluster_phase(node->cluster) == CLUSTER_JOINING &&
+	    join_of(node->cluster)->policy.has_met_outsider)
 		return false; /* it would create a cluster if none of its seeds has one */
 	if (cluster_found(node->cluster, error) == 0 ||
 	    cluster_join(node->cluster, &seed, 1, error) == 0)

@@ -7,9 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/cluster/cluster_orders.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/daemon/cluster_dispatch.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/bus/bus_greeting.h"
-#include "controlplane/cluster/cluster_room.h"
+#include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "dataplane/inspect/dataplane_memory.h"
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_codec.h"
@@ -17,9 +20,8 @@
 #include "storage/version.h"
 #include "tests/simulation/sim_client.h"
 #include "tests/unit/unit_require.h"
-#include "controlplane/cluster/cluster_margin.h"
+#include "controlplane/health/margin.h"
 #include "controlplane/cluster/cluster_state.h"
-#include "controlplane/cluster/restore_notice.h"
 #include "controlplane/membership/node_session.h"
 #include "dataplane/dataplane_copies.h"
 
@@ -364,7 +366,7 @@ static void make_config(struct sim_node *node, struct cluster_config *config)
 				.bytes = node->loaded.bytes,
 				.size = node->loaded.size },
 		.has_snapshots = node->snapshots != NULL,
-		.kept = sim_snapshots_kept(node->snapshots),
+		.snapshot = sim_snapshots_kept(node->snapshots),
 	};
 	make_self(node, &config->self);
 	for (uint32_t i = 0; i < node->options.node_count; i++) {
@@ -657,7 +659,7 @@ void sim_node_turn(struct sim_node *node, uint64_t now_us)
 		cluster_table_saved(node->cluster, node->options.disk->next_save);
 	}
 	cluster_turn(node->cluster);
-	cluster_publish_losses(node->cluster);
+	recovery_publish_losses(node->cluster);
 	rebalance(node);
 	migrator_run(node->migrator);
 	sim_snapshots_turn(node->snapshots);
@@ -734,12 +736,12 @@ void sim_node_tell_health(struct sim_node *node, uint32_t troubles)
 		health.room.loose_bytes = 0;
 		health.hands_over = !node->snapshots;
 		for (uint32_t p = 0; p < node->options.partition_count; p++)
-			cluster_note_size(node->cluster, p, dataplane_room_needed(&node->dataplane.dataplane, p));
-		cluster_collect_lack(node->cluster, &health);
+			placement_note_size(node->cluster, p, dataplane_room_needed(&node->dataplane.dataplane, p));
+		placement_collect_lack(node->cluster, &health);
 	}
-	cluster_collect_losses(node->cluster, &health);
+	recovery_collect_losses(node->cluster, &health);
 	restore_notice_collect(node->cluster, &health);
-	cluster_set_health(node->cluster, &health);
+	recovery_announce_health(node->cluster, &health);
 	send_asks(node);
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/snapshot/snapshot_load.h"
 #include "tests/simulation/sim_node.h"
 #include "tests/unit/unit_require.h"
@@ -38,7 +39,7 @@ struct sim_snapshots *sim_snapshots_create(struct sim_node *node, const char *na
 	return snapshots;
 }
 
-const struct cluster_kept *sim_snapshots_kept(const struct sim_snapshots *snapshots)
+const struct cluster_snapshot *sim_snapshots_kept(const struct sim_snapshots *snapshots)
 {
 	return snapshots && snapshots->found.exists ? &snapshots->found.kept : NULL;
 }

@@ -3,6 +3,7 @@
 #ifndef TESTS_SIMULATION_SIM_SNAPSHOTS_H
 #define TESTS_SIMULATION_SIM_SNAPSHOTS_H
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot/snapshot_keeper.h"
 #include "tests/simulation/sim_disk.h"
@@ -22,7 +23,7 @@ struct sim_snapshots {
 
 /* Opens the file on the node's disk. All abort when anything fails, and all others accept NULL. */
 struct sim_snapshots *sim_snapshots_create(struct sim_node *node, const char *name);
-const struct cluster_kept *sim_snapshots_kept(const struct sim_snapshots *snapshots);
+const struct cluster_snapshot *sim_snapshots_kept(const struct sim_snapshots *snapshots);
 /* Before the cluster is started, and after. */
 void sim_snapshots_load(struct sim_snapshots *snapshots);
 void sim_snapshots_start(struct sim_snapshots *snapshots);

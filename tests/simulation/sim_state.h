@@ -3,12 +3,12 @@
 #ifndef TESTS_SIMULATION_SIM_STATE_H
 #define TESTS_SIMULATION_SIM_STATE_H
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/health/node_watch.h"
 #include "controlplane/bus/bus_crypto.h"
 #include "tests/simulation/event_heap.h"
 #include "tests/simulation/sim.h"
 #include "tests/simulation/sim_node.h"
-#include "controlplane/cluster/cluster_entries.h"
 
 enum sim_event_kind {
 	EVENT_TURN,

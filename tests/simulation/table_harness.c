@@ -181,7 +181,7 @@ static uint64_t digest_of(const struct cluster_table *table)
 	for (const struct table_member *m = table->members; m < table->members + table->member_end;
 	     m++) {
 		if (m->life.id != 0)
-			digest += mix(mix(mix(m->memory, m->life.generation), m->version),
+			digest += mix(mix(mix(m->storage_id, m->life.generation), m->version),
 				      m->standing);
 	}
 	return digest;
@@ -203,7 +203,7 @@ static void check_agreement(struct table_site *site)
 {
 	const struct raft_position position = raft_position(table_node_raft(site->node));
 	struct table_digest *known =
-		&site->harness->digests[(position.era.memory + position.index) % DIGEST_COUNT];
+		&site->harness->digests[(position.era.storage_id + position.index) % DIGEST_COUNT];
 	uint64_t digest;
 
 	if (raft_position_compare(&position, &site->checked) == 0)
@@ -452,7 +452,7 @@ void table_harness_start(struct table_harness *harness, uint32_t index)
 		.host = { site, on_send, on_send_state, site->has_disk ? on_save : NULL, NULL,
 			  NULL },
 		.self = { .life = { site->life.id, ++site->life.generation },
-			  .memory = unit_random(&harness->random) | 1,
+			  .storage_id = unit_random(&harness->random) | 1,
 			  .zone = site->zone,
 			  .lease_ms = TABLE_HARNESS_LEASE_MS,
 			  .may_vote = !site->is_proxy },

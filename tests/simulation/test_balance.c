@@ -3,8 +3,9 @@
 #include <inttypes.h>
 #include <math.h>
 
-#include "controlplane/cluster/cluster_check.h"
-#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/cluster_check.h"
+#include "controlplane/placement/contract.h"
 #include "dataplane/wire/wire_partition.h"
 #include "tests/simulation/sim_balance.h"
 #include "tests/simulation/scenes.h"
@@ -310,7 +311,7 @@ static uint32_t planner_of(const struct sim *sim)
 {
 	uint32_t i = 0;
 
-	while (sim_node_id(i) != cluster_planner(sim->servers[0].node->cluster)->id)
+	while (sim_node_id(i) != placement_planner(sim->servers[0].node->cluster)->id)
 		i++;
 	return i;
 }
@@ -488,7 +489,8 @@ static void repair_first(struct sim_load *load, struct sim *sim)
 	struct sim_node *owner = sim->servers[0].node;
 
 	slow_down(sim);
-	CU_ASSERT_EQUAL(cluster_set_copies(owner->cluster, 2, (char[CLUSTER_ERROR_SIZE]){ 0 }), 0);
+	CU_ASSERT_EQUAL(placement_set_copies(owner->cluster, 2, (char[CLUSTER_ERROR_SIZE]){ 0 }),
+			0);
 	sim_load_skew(load, sim, 1, 0.9);
 	wait_s(sim, 40);
 	CU_ASSERT_EQUAL(planned(sim), 0);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* storage.mode: cache. The survivors take a dead owner's partitions over, and never beside it. */
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/recovery/contract.h"
 #include "tests/simulation/scenes.h"
 
 #define ONE_COPY_SEED 3u /* of SIM_COPIES_ANY */
@@ -50,7 +51,7 @@ static void kill_the_owner(void *context, struct sim *sim)
 	CU_ASSERT_FALSE(is_known_as_lost(sim));
 	for (uint32_t i = 1; i < 3; i++)
 		CU_ASSERT_FALSE(sim->servers[i].node->dataplane.node.shared->route->keeps_copies);
-	cluster_find_loss(sim->servers[1].node->cluster, &loss);
+	recovery_find_loss(sim->servers[1].node->cluster, &loss);
 	CU_ASSERT_EQUAL(loss.last_ms, 0);
 }
 
@@ -92,7 +93,7 @@ static void lose_an_owner(struct sim *sim, bool is_cache, bool is_unfenced)
 
 	owner->config.self.health.settings.is_cache = is_cache;
 	owner->config.self.health.settings.is_unfenced = is_unfenced;
-	cluster_set_health(owner, &health);
+	recovery_announce_health(owner, &health);
 	sim_run_for(sim, 2 * SECOND_US, NULL);
 	sim_crash_node(sim, 0);
 	sim_run_for(sim, 20 * SECOND_US, NULL);

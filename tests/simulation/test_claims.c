@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Claims of partitions and removals of members, by a node that does not know all that has happened. */
-#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "tests/simulation/file_scenes.h"
 
 static bool has_owner_handed_over(struct sim *sim)
@@ -68,7 +69,7 @@ SCENE(a_waiting_claim_ends_when_the_owner_is_heard, WITH_DISKS, .node_count = 5)
 	cluster_tell_notes(cluster_at(sim, 0), sim_node_id(2), &packet);
 	sim_run_for(sim, 10 * MS, NULL);
 	sim_cut(sim, 0, 2);
-	sim_run_for(sim, CLUSTER_GATHER_MS * MS, NULL);
+	sim_run_for(sim, RECOVERY_OFFERS_MS * MS, NULL);
 	sim_mend(sim);
 	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
 	CU_ASSERT(version != 0 && served_version(sim) == version);

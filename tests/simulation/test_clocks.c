@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Nodes start with wrong wall clocks. The clients judge each time to live by true time, to the millisecond. Node 0 owns all partitions at first. */
-#include "controlplane/cluster/cluster_clock.h"
+#include "controlplane/cluster/contract.h"
 #include "tests/simulation/file_scenes.h"
 
 #define HOUR_MS INT64_C(3600000)

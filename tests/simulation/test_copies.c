@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters with copies: a sample of the seeds and failpoints of build/simulate. */
-#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "dataplane/dataplane_copies.h"
 #include "dataplane/replication/copy_core.h"
 #include "tests/simulation/broken_node.h"
@@ -94,17 +95,17 @@ static void rebalance_beside_a_silent_owner(void *context, struct sim *sim)
 
 	(void)context;
 	sim_run_for(sim, 2000000, NULL);
-	cluster_set_health(node->cluster, &health);
+	recovery_announce_health(node->cluster, &health);
 	sim_node_rebalance(node, sim->now_us);
 	for (uint32_t i = 0; i < 500; i++) {
 		/* The node's own watch would replace this health once a second. */
 		sim->servers[1].watched_us = sim->now_us;
 		health.troubles = gossip_self(node->gossip)->health.troubles;
-		cluster_set_health(node->cluster, &health);
+		recovery_announce_health(node->cluster, &health);
 		CU_ASSERT_FALSE_FATAL(sim_run_for(sim, 10000, has_share));
 	}
 	health.silent_count = 0;
-	cluster_set_health(node->cluster, &health);
+	recovery_announce_health(node->cluster, &health);
 	CU_ASSERT(sim_run_for(sim, 3000000, has_share));
 }
 

@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters with copies and snapshots: a sample of seeds, and scripts for what seeds have found. */
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/join/join_state.h"
+#include "controlplane/recovery/contract.h"
+#include "controlplane/recovery/recovery_state.h"
 #include "dataplane/replication/replication_state.h"
 #include "tests/simulation/broken_node.h"
 #include "tests/simulation/disk_scenes.h"
@@ -154,7 +159,7 @@ static void expect_no_report(struct sim *sim)
 	struct partition_loss loss;
 
 	CU_ASSERT_FATAL(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
-	cluster_find_loss(sim->servers[0].node->cluster, &loss);
+	recovery_find_loss(sim->servers[0].node->cluster, &loss);
 	CU_ASSERT_EQUAL(loss.last_ms, 0);
 }
 
@@ -186,7 +191,7 @@ static void stop_during_a_claim(void *context, struct sim *sim)
 	stop_at_once(sim, 0);
 	for (uint32_t i = 0; i < 100000 && !is_claiming; i++) {
 		sim_run_for(sim, 20, NULL);
-		is_claiming = sim->servers[1].node->cluster->copies.is_claiming;
+		is_claiming = join_of(sim->servers[1].node->cluster)->is_claiming;
 	}
 	CU_ASSERT(is_claiming);
 	for (uint32_t worker = 0; worker < sim->worker_count; worker++)
@@ -329,8 +334,8 @@ static void pass_a_partition_twice(void *context, struct sim *sim)
 	for (uint32_t i = 0; i < 3; i++)
 		hold_snapshots(sim, i, true);
 	newest = sim->servers[2].node;
-	version = newest->cluster->offers.ranks[0];
-	cluster_offer_kept(newest->cluster, 0, 0);
+	version = recovery_of(newest->cluster)->offers.ranks[0];
+	recovery_offer_snapshot(newest->cluster, 0, 0);
 	sim_run_for(sim, 10 * SECOND_US, NULL);
 	hold_snapshots(sim, 0, false);
 	for (uint32_t i = 0; i < 500 && !is_passed(sim); i++) {
@@ -338,7 +343,7 @@ static void pass_a_partition_twice(void *context, struct sim *sim)
 		sim_run_for(sim, SECOND_US / 100, NULL);
 	}
 	CU_ASSERT(is_passed(sim));
-	cluster_offer_kept(newest->cluster, 0, version);
+	recovery_offer_snapshot(newest->cluster, 0, version);
 	cluster_exchange(newest->cluster, &gossip_self(sim->servers[1].node->gossip)->control,
 			 GOSSIP_SCOPE_ALL,
 			 (struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
@@ -417,7 +422,7 @@ static bool is_node_2_about_to_take(struct sim *sim)
 	const struct sim_node *node = sim->servers[2].node;
 	const struct partition *partition = unit_dataplane_partition(&node->dataplane, 0);
 
-	return cluster_is_lost_here(node->cluster, 0) && !partition_is_importing(partition) &&
+	return recovery_is_lost_here(node->cluster, 0) && !partition_is_importing(partition) &&
 	       partition_epoch(partition) > partition_map_epoch(gossip_map(node->gossip), 0);
 }
 

@@ -2,6 +2,7 @@
 /* What a snapshot must have by the time of a crash, and which file counts afterwards. */
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/recovery/contract.h"
 #include "tests/simulation/file_scenes.h"
 
 /* The node starts again with storage.snapshot_interval_ms: 0, so that no periodic save hides a missing one. */
@@ -71,7 +72,7 @@ SCENE(a_crash_right_after_a_save_reports_the_writes_behind_its_scan, WITH_DISKS,
 	sim_crash_node(sim, 0);
 	sim_restart_node(sim, 0);
 	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
-	cluster_find_loss(cluster_at(sim, 0), &loss);
+	recovery_find_loss(cluster_at(sim, 0), &loss);
 	CU_ASSERT(loss.causes & LOSS_OLDER_FILE);
 }
 
@@ -79,7 +80,7 @@ static bool has_heir_bid(struct sim *sim)
 {
 	const struct keeper *heir = migrator_keeper(sim->servers[1].node->migrator);
 
-	return heir->kept && !kept_proposal_is(&heir->kept[0], PROPOSAL_NONE);
+	return heir->replica && !replica_proposal_is(&heir->replica[0], PROPOSAL_NONE);
 }
 
 static void restart_owner_elsewhere(struct sim *sim, struct sim_disk *disk)

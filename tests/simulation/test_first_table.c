@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "tests/simulation/disk_scenes.h"
 
 #define NODE_COUNT 3u
@@ -51,7 +53,7 @@ static uint32_t remove_table(const uint8_t *bytes, uint32_t size)
 	return (uint32_t)new_size;
 }
 
-static void make_old(struct cluster_kept *kept)
+static void make_old(struct cluster_snapshot *kept)
 {
 	kept->state_size = remove_table(kept->state, kept->state_size);
 	kept->latest_size = kept->latest == kept->state
@@ -155,7 +157,7 @@ static uint32_t count_lost_when_served(struct sim *sim, uint32_t index)
 
 	CU_ASSERT(sim_run_for(sim, RETURN_US_MAX, is_everything_served));
 	sim_run_for(sim, SECOND_US, NULL);
-	cluster_find_loss(sim->servers[index].node->cluster, &loss);
+	recovery_find_loss(sim->servers[index].node->cluster, &loss);
 	return partition_set_count(&loss.partitions);
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Whole clusters that follow the plan in their table. */
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/restore_notice.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/placement/contract.h"
 #include "tests/simulation/file_scenes.h"
 
 static const struct sim_layout fourth_away = { .away = 1u << 3 };
@@ -147,7 +147,7 @@ SCENE(no_save_waits_for_a_plan_when_a_former_owner_has_failed, JOIN_WITH_DISKS)
 	set_rate(sim, 500);
 	sim_crash_node(sim, 1);
 	wait_s(sim, 8);
-	CU_ASSERT(cluster_expects_moves(cluster_at(sim, 3)));
+	CU_ASSERT(placement_expects_moves(cluster_at(sim, 3)));
 	CU_ASSERT(saves_at(sim, 3) > saves);
 	set_rate(sim, 0);
 }
@@ -159,14 +159,14 @@ SCENE(an_earlier_request_does_not_count_for_a_node_that_has_missed_it, .node_cou
 	begin(sim);
 	leader = find_leader(sim);
 	other = (leader + 1) % 3;
-	requests = cluster_plan(cluster_at(sim, leader))->requests;
+	requests = placement_plan(cluster_at(sim, leader))->requests;
 	sim_cut_group_off(sim, 1u << other);
-	cluster_ask_for_plan(cluster_at(sim, leader), true);
+	placement_ask_for_plan(cluster_at(sim, leader), true);
 	wait_s(sim, 1);
-	cluster_ask_for_plan(cluster_at(sim, other), true);
+	placement_ask_for_plan(cluster_at(sim, other), true);
 	sim_mend(sim);
 	wait_s(sim, 3);
-	CU_ASSERT_EQUAL(cluster_plan(cluster_at(sim, leader))->requests, requests + 2);
+	CU_ASSERT_EQUAL(placement_plan(cluster_at(sim, leader))->requests, requests + 2);
 }
 
 SCENE(nobody_lacks_a_share_where_there_are_too_few_partitions, .node_count = 5,
@@ -249,7 +249,7 @@ static void begin_slow_rebalance(struct sim *sim)
 	set_rate(sim, 2000);
 	sim_node_rebalance(sim->servers[0].node, sim->now_us);
 	wait_s(sim, 1);
-	CU_ASSERT(cluster_moves_left(cluster_at(sim, 0)) > 0);
+	CU_ASSERT(placement_moves_left(cluster_at(sim, 0)) > 0);
 }
 
 SCENE(a_move_that_the_operator_cancels_is_not_begun_again, .node_count = 2, .partition_count = 4)
@@ -288,9 +288,9 @@ SCENE(a_plan_whose_leader_dies_between_two_pieces_is_made_again, .copies = 2, .n
 	begin(sim);
 	leader = find_leader(sim);
 	sim_node_rebalance(sim->servers[leader].node, sim->now_us);
-	for (uint32_t i = 0; i < 10000 && cluster_plan(cluster_at(sim, leader))->next == 0; i++)
+	for (uint32_t i = 0; i < 10000 && placement_plan(cluster_at(sim, leader))->next == 0; i++)
 		sim_run_for(sim, 1, NULL);
-	CU_ASSERT_NOT_EQUAL(cluster_plan(cluster_at(sim, leader))->next, 0);
+	CU_ASSERT_NOT_EQUAL(placement_plan(cluster_at(sim, leader))->next, 0);
 	sim_prove_death(sim, leader);
 	sim_crash_node(sim, leader);
 	wait_s(sim, 15);

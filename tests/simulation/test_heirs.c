@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 #include "storage/partition_export.h"
 #include "storage/partition_layout.h"
@@ -53,7 +54,7 @@ static const struct sent_copy *copy_of(const struct sim *sim)
 	static const struct sent_copy none;
 	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
 
-	return keeper->kept ? &keeper->kept[0].owner.copies[0] : &none;
+	return keeper->replica ? &keeper->replica[0].owner.copies[0] : &none;
 }
 
 static void move_until_checking(struct sim *sim)
@@ -73,7 +74,7 @@ static bool has_lane_run_over(struct sim *sim)
 
 	if (!partition_export_has_room(unit_dataplane_partition(&node->dataplane, 0)))
 		sim_history_violate(&sim->history, 4, "writes wait for the heir");
-	return migrator_keeper(node->migrator)->kept[0].giving.obstacle == MIGRATION_DELTAS_LOST;
+	return migrator_keeper(node->migrator)->replica[0].giving.obstacle == MIGRATION_DELTAS_LOST;
 }
 
 /* The heir takes writes in order by then, so that none is left out. */
@@ -100,15 +101,15 @@ static void silence_the_lane_at_the_hand_over(void *context, struct sim *sim)
 	struct sim_node *owner = sim->servers[0].node;
 	const struct partition *partition = unit_dataplane_partition(&owner->dataplane, 0);
 	uint64_t end_us = sim->now_us + 3 * SECOND_US;
-	const struct kept *kept;
+	const struct replica *replica;
 	bool was_live = false;
 
 	(void)context;
 	sim_set_pauses(sim, 30000);
 	sim_run_for(sim, SECOND_US / 10, NULL);
 	move_until_checking(sim);
-	kept = &migrator_keeper(owner->migrator)->kept[0];
-	while (!kept_is(kept, KEEPER_CLOSED) && sim->now_us < end_us &&
+	replica = &migrator_keeper(owner->migrator)->replica[0];
+	while (!replica_is(replica, KEEPER_CLOSED) && sim->now_us < end_us &&
 	       sim->history.violation.invariant == 0)
 		sim_run_for(sim, 1, NULL);
 	split(sim);
@@ -163,7 +164,7 @@ static void move_until_handed_over(struct sim *sim)
 
 	sim_set_pauses(sim, 30000);
 	move_until_checking(sim);
-	while (heir->kept[0].held.hand_over.kind == 0 && sim->now_us < end_us &&
+	while (heir->replica[0].held.hand_over.kind == 0 && sim->now_us < end_us &&
 	       sim->history.violation.invariant == 0)
 		sim_run_for(sim, 1, NULL);
 }
@@ -394,7 +395,8 @@ static void write_in_a_burst(void *context, struct sim *sim)
 	overrun_the_lane(sim);
 	sim_set_pauses(sim, SECOND_US / 10);
 	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, has_moved));
-	CU_ASSERT_EQUAL(migrator_keeper(sim->servers[0].node->migrator)->kept[0].giving.attempt, 1);
+	CU_ASSERT_EQUAL(migrator_keeper(sim->servers[0].node->migrator)->replica[0].giving.attempt,
+			1);
 	sim_repair(sim);
 }
 

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A cluster's life with its table: nodes that die and are replaced, proxies, elections and broken links. */
-#include "controlplane/cluster/cluster_check.h"
-#include "controlplane/cluster/cluster_margin.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/cluster_check.h"
+#include "controlplane/health/margin.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "tests/simulation/disk_scenes.h"
 #include "tests/simulation/cluster_scenes.h"
 #include "tests/simulation/copy_failpoint.h"
-#include "controlplane/cluster/cluster_check_parts.h"
+#include "controlplane/health/findings.h"
 #include "controlplane/table/table_message.h"
 
 #define CALM_PAUSE_US 20000u
@@ -209,7 +212,7 @@ SCENE(a_node_that_has_just_joined_does_not_count_as_cut_off, .node_count = 3)
 static void take_late_ask(struct sim *sim, const struct table_member *member, uint64_t asked_ms)
 {
 	const struct table_packet ask = { .kind = TABLE_ASK,
-					  .raft.from = { member->life.id, member->memory },
+					  .raft.from = { member->life.id, member->storage_id },
 					  .member = *member,
 					  .asked_ms = asked_ms };
 	uint8_t bytes[TABLE_PACKET_SIZE_MAX];
@@ -366,10 +369,10 @@ SCENE(an_order_from_a_node_that_was_cut_off_overrides_no_later_one, .copies = 2,
 
 	begin(sim);
 	sim_cut_group_off(sim, 1u << 4);
-	CU_ASSERT_EQUAL(cluster_set_copies(cluster_at(sim, 4), 1, error), 0);
+	CU_ASSERT_EQUAL(placement_set_copies(cluster_at(sim, 4), 1, error), 0);
 	CU_ASSERT_EQUAL(cluster_backups_wanted(cluster_at(sim, 4)), 1);
 	sim_run_for(sim, 8 * SECOND_US, NULL);
-	CU_ASSERT_EQUAL(cluster_set_copies(cluster_at(sim, 1), 3, error), 0);
+	CU_ASSERT_EQUAL(placement_set_copies(cluster_at(sim, 1), 3, error), 0);
 	sim_run_for(sim, SECOND_US, NULL);
 	sim_mend(sim);
 	sim_run_for(sim, 10 * SECOND_US, NULL);
@@ -433,7 +436,7 @@ static bool reports_loss(const struct sim *sim)
 {
 	struct partition_loss loss;
 
-	cluster_find_loss(cluster_at(sim, 1), &loss);
+	recovery_find_loss(cluster_at(sim, 1), &loss);
 	return loss.last_ms != 0;
 }
 
@@ -454,7 +457,7 @@ SCENE(a_loss_and_its_acceptance_outlive_a_power_failure, WITH_DISKS, .node_count
 	sim_run_for(sim, 5 * SECOND_US, NULL);
 	CU_ASSERT(reports_loss(sim));
 	hold_snapshots(sim);
-	cluster_accept_losses(cluster_at(sim, 2));
+	recovery_accept_losses(cluster_at(sim, 2));
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		sim->history.fates[p].must_be_told = false;
 	sim_run_for(sim, 200 * MS, NULL);
@@ -547,7 +550,7 @@ SCENE(a_partition_is_served_only_when_the_table_has_its_loss, .node_count = 3)
 	while (!sim_node_serves(sim->servers[0].node, 0) && sim->now_us < 30 * SECOND_US)
 		sim_run_for(sim, 1, NULL); /* one event */
 	CU_ASSERT(is_loss_in_table(sim, 0));
-	cluster_note_loss(cluster_at(sim, 0), 0, LOSS_UNFINISHED_MOVE, 0);
+	recovery_note_loss(cluster_at(sim, 0), 0, LOSS_UNFINISHED_MOVE, 0);
 	cluster_publish(cluster_at(sim, 0));
 	CU_ASSERT_FALSE(sim_node_serves(sim->servers[0].node, 0));
 	CU_ASSERT(sim_run_for(sim, 200 * MS, is_all_served));

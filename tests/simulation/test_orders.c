@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The number of copies and the operator's orders outlast restarts. The scenes judge by what the workers have. */
-#include "controlplane/cluster/cluster_elder.h"
-#include "controlplane/cluster/cluster_orders.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/cluster_check.h"
+#include "controlplane/health/elder.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "tests/simulation/file_scenes.h"
 
 /* With this seed a run of SIM_COPIES_ANY begins with two copies. */
@@ -80,10 +84,10 @@ SCENE(an_old_table_confirms_no_order, CHANGING, .node_count = 3)
 
 	begin(sim);
 	cluster = sim->servers[2].node->cluster;
-	CU_ASSERT_EQUAL(cluster_set_copies(sim->servers[0].node->cluster, 2, error), 0);
+	CU_ASSERT_EQUAL(placement_set_copies(sim->servers[0].node->cluster, 2, error), 0);
 	sim_run_for(sim, SECOND_US, NULL);
 	sim_cut_group_off(sim, 1u << 2);
-	CU_ASSERT_EQUAL(cluster_set_copies(cluster, 2, error), 0);
+	CU_ASSERT_EQUAL(placement_set_copies(cluster, 2, error), 0);
 
 	const struct cluster_order orders[] = {
 		{ .kind = CLUSTER_ORDER_COPIES, .number = 2 },
@@ -219,7 +223,7 @@ SCENE(an_acknowledged_number_of_copies_outlasts_its_node, CHANGING, .node_count 
 	char error[CLUSTER_ERROR_SIZE];
 
 	begin(sim);
-	CU_ASSERT_EQUAL(cluster_set_copies(cluster_at(sim, 1), 3, error), 0);
+	CU_ASSERT_EQUAL(placement_set_copies(cluster_at(sim, 1), 3, error), 0);
 	restart_at_answer(sim, 1,
 			  (struct cluster_order){ .kind = CLUSTER_ORDER_COPIES, .number = 3 });
 	sim_run_for(sim, 10 * SECOND_US, NULL);
@@ -289,7 +293,7 @@ SCENE(a_removal_waits_for_the_file_of_a_silent_member, WITH_DISKS, .node_count =
 	sim->is_given_up[0] = true;
 	CU_ASSERT_EQUAL(sim_node_remove(sim->servers[2].node, sim->now_us, "node-1", true, error),
 			0);
-	sim_run_for(sim, 2 * MS * CLUSTER_GATHER_MS, NULL);
+	sim_run_for(sim, 2 * MS * RECOVERY_OFFERS_MS, NULL);
 	sim_mend(sim);
 	sim_run_for(sim, 10 * SECOND_US, NULL);
 	CU_ASSERT(version != 0 && served_version(sim) == version);
@@ -314,7 +318,7 @@ SCENE(an_acknowledged_leave_goes_on_after_a_restart_and_only_once, .copies = 2, 
 
 static bool has_node_0_resigned(struct sim *sim)
 {
-	return cluster_at(sim, 0)->leaving.gives_up_vote &&
+	return cluster_at(sim, 0)->intent.gives_up_vote &&
 	       !table_node_is_needed(cluster_at(sim, 0)->table.node);
 }
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Polls in situations that the faults of broken_node.c do not bring about. Node 0 owns all partitions, and is the broken one. */
-#include "controlplane/cluster/cluster_check.h"
-#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/cluster_check.h"
+#include "controlplane/recovery/contract.h"
 #include "dataplane/replication/copy_core.h"
 #include "tests/simulation/scenes.h"
 
@@ -245,8 +246,8 @@ static void cut_off_the_target(void *context, struct sim *sim)
 		sim_run_for(sim, 1, NULL);
 	sim->servers[1].defects = SIM_DEFECT_BUS;
 	sim_run_for(sim, 15 * SECOND_US, NULL);
-	CU_ASSERT(cluster_is_lost_here(cluster, 0));
-	CU_ASSERT_PTR_NOT_NULL(cluster_find_bringer(cluster, 0));
+	CU_ASSERT(recovery_is_lost_here(cluster, 0));
+	CU_ASSERT_PTR_NOT_NULL(recovery_find_possible_holder(cluster, 0));
 	count = cluster_check(cluster, problems);
 	CU_ASSERT(count > 0);
 	for (uint32_t i = 0; i < count; i++)

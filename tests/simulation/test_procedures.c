@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A stop is never worse than a crash, and old state never wins over newer state. `simulate --procedures` tries further moments. */
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/join/old_state.h"
 #include "tests/simulation/cluster_scenes.h"
 #include "tests/simulation/disk_scenes.h"
 #include "tests/simulation/procedures.h"

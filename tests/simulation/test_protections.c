@@ -2,6 +2,7 @@
 /* Scenes for the negative controls: each brings about the situation that one protection is for. Node 0 owns all partitions at first.
  * The simulation's invariants judge what the clients see.
  */
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/epoch_renewal.h"
 #include "controlplane/migration/copies/keeper_state.h"
 #include "controlplane/membership/membership_parts.h"
@@ -54,9 +55,9 @@ static void kill_node(struct sim *sim, uint32_t index)
 	sim_crash_node(sim, index);
 }
 
-static const struct kept *kept_at_owner(const struct sim *sim)
+static const struct replica *kept_at_owner(const struct sim *sim)
 {
-	return &migrator_keeper(sim->servers[0].node->migrator)->kept[0];
+	return &migrator_keeper(sim->servers[0].node->migrator)->replica[0];
 }
 
 /* ---- copies ---- */
@@ -76,7 +77,9 @@ static void spend_sequences(struct sim *sim)
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		partition_note_version(
 			dataplane_partition(keeper->options.dataplane, p),
-			version_make(partition_map_epoch(keeper->map, p), RENEWAL_SEQUENCE));
+			version_make(
+				cluster_table_epoch(cluster_owners(keeper->options.cluster), p),
+				RENEWAL_SEQUENCE));
 }
 
 static void renew_epochs(struct sim *sim)
@@ -88,7 +91,7 @@ static void renew_epochs(struct sim *sim)
 	begin(sim);
 	sim->forgives_nothing = true;
 	begun = keeper->counters.begun;
-	epoch = partition_map_epoch(keeper->map, 0);
+	epoch = cluster_table_epoch(cluster_owners(keeper->options.cluster), 0);
 	spend_sequences(sim);
 	sim_run_for(sim, 2 * SECOND_US, NULL);
 	CU_ASSERT(sim_node_serves(sim->servers[0].node, 0) && keeper->counters.begun == begun);
@@ -106,9 +109,9 @@ SCENE(backups_follow_a_new_epoch_and_survive_its_owner, .copies = 3, .node_count
 {
 	renew_epochs(sim);
 	spend_sequences(sim);
-	for (uint32_t i = 0; i < 20000 && kept_is(kept_at_owner(sim), KEEPER_OWNING); i++)
+	for (uint32_t i = 0; i < 20000 && replica_is(kept_at_owner(sim), KEEPER_OWNING); i++)
 		sim_run_for(sim, MS / 10, NULL);
-	CU_ASSERT_FALSE(kept_is(kept_at_owner(sim), KEEPER_OWNING));
+	CU_ASSERT_FALSE(replica_is(kept_at_owner(sim), KEEPER_OWNING));
 	kill_node(sim, 0);
 	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_taken_over));
 	sim_run_for(sim, SECOND_US, NULL);
@@ -384,7 +387,7 @@ static bool has_moved(struct sim *sim)
 
 static bool is_owner_freezing(const struct sim *sim)
 {
-	return migrator_keeper(sim->servers[0].node->migrator)->kept &&
+	return migrator_keeper(sim->servers[0].node->migrator)->replica &&
 	       kept_at_owner(sim)->has_command &&
 	       kept_at_owner(sim)->command.kind == PARTITION_FREEZE;
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What random seeds meet too seldom to show a protection: each case is made by a script, or is a seed that has met it. */
-#include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/recovery/contract.h"
 #include "tests/simulation/cluster_scenes.h"
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/scenes.h"
@@ -27,12 +28,14 @@ static void remove_after_a_claim_has_ended(void *context, struct sim *sim)
 	sim_run_for(sim, 30 * SECOND_US, NULL);
 	node = sim->servers[find_leader(sim)].node; /* It takes the partitions after a removal. */
 	CU_ASSERT_EQUAL(sim_node_claim(node, sim->now_us, 0, &claims), 0);
-	cluster_hear_notes(node->cluster,
-			   &(struct gossip_action){ .id = sim_node_id(0), .notes = &notes });
+	cluster_upper(node->cluster)
+		->act(node->cluster, &(struct gossip_action){ .kind = GOSSIP_NOTES_TOLD,
+							      .id = sim_node_id(0),
+							      .notes = &notes });
 	sim_run_for(sim, SECOND_US, NULL);
 	CU_ASSERT_EQUAL(sim_node_remove(node, sim->now_us, "node-0", true, claims.error), 0);
 	sim_run_for(sim, 15 * SECOND_US, NULL);
-	cluster_find_loss(node->cluster, &loss);
+	recovery_find_loss(node->cluster, &loss);
 	CU_ASSERT(partition_set_has(&loss.partitions, 0));
 }
 
@@ -86,7 +89,7 @@ SCENE(an_owner_saves_for_a_leaving_backup_with_a_newer_file, .copies = 2, .node_
 	sim_run_for(sim, 20 * SECOND_US, NULL);
 	sim_mend(sim);
 	sim_run_for(sim, 15 * SECOND_US, NULL);
-	CU_ASSERT_PTR_NOT_NULL(cluster_find_unsaved(sim->servers[1].node->cluster));
+	CU_ASSERT_PTR_NOT_NULL(recovery_find_unsaved(sim->servers[1].node->cluster));
 	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[1].node, sim->now_us, true, error), 0);
 	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, has_a_node_left));
 }

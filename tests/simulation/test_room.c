@@ -2,8 +2,9 @@
 /* Nodes that are short of room: backups keep their copies (invariant 22), and commands that cannot end well are refused. */
 #include <errno.h>
 
-#include "controlplane/cluster/cluster_check.h"
-#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/cluster_check.h"
+#include "controlplane/placement/contract.h"
 #include "tests/simulation/disk_scenes.h"
 
 /* Three nodes, of which node 0 owns all partitions. */
@@ -146,7 +147,7 @@ static void order_without_room(void *context, struct sim *sim)
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "would lack memory for items (node.memory_max)"));
 	sim_relieve(sim, 1);
 	sim_run_for(sim, 3 * SECOND_US, NULL);
-	CU_ASSERT_EQUAL(cluster_set_copies(node->cluster, 3, error), -ENOSPC);
+	CU_ASSERT_EQUAL(placement_set_copies(node->cluster, 3, error), -ENOSPC);
 	CU_ASSERT_PTR_NOT_NULL(strstr(error, "no room for 3 copies: node-2"));
 	CU_ASSERT_FALSE(warns_of_a_stop(sim, 1, ""));
 	CU_ASSERT_EQUAL(sim_node_leave(node, sim->now_us, true, error), 0);

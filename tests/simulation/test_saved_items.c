@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Invariant 21 in scripts: all items are saved, partitions change their owners, and nodes crash. Node 0 owns all partitions at first. */
-#include "controlplane/cluster/cluster_copies.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
+#include "controlplane/recovery/recovery_state.h"
 #include "tests/simulation/disk_scenes.h"
 #include "controlplane/migration/copies/keeper_state.h"
 
@@ -329,7 +332,7 @@ static void move_one_by_one(struct sim *sim)
 	CU_ASSERT(status_of(sim, 1).partitions > 0);
 	sim_run_for(sim, 6 * SECOND_US, NULL);
 	order_save(sim, 0);
-	CU_ASSERT_EQUAL(sim->servers[0].node->cluster->offers.ranks[0], 0);
+	CU_ASSERT_EQUAL(recovery_of(sim->servers[0].node->cluster)->offers.ranks[0], 0);
 }
 
 static void the_target_saves_while_more_arrives_and_the_source_then_lets_go(void)
@@ -343,7 +346,7 @@ static void cut_the_owner_off(struct sim *sim)
 	const struct keeper *heir = migrator_keeper(sim->servers[1].node->migrator);
 
 	CU_ASSERT(sim_order(sim, 1, 0));
-	while ((!heir->kept || kept_proposal_is(&heir->kept[0], PROPOSAL_NONE)) &&
+	while ((!heir->replica || replica_proposal_is(&heir->replica[0], PROPOSAL_NONE)) &&
 	       sim->now_us < 30 * SECOND_US)
 		sim_run_for(sim, 1, NULL); /* one event */
 	sim_cut(sim, 1, 0); /* so the copy gets whole, and the owner does not hear that */
@@ -416,7 +419,7 @@ static void expect_report_after_crash(struct sim *sim)
 	sim->servers[0].disk->holds_scans = false;
 	sim_restart_node(sim, 0);
 	CU_ASSERT_FATAL(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
-	cluster_find_loss(sim->servers[0].node->cluster, &loss);
+	recovery_find_loss(sim->servers[0].node->cluster, &loss);
 	CU_ASSERT(loss.causes & LOSS_OLDER_FILE);
 }
 
@@ -469,7 +472,7 @@ static void start_owner_with_one_copy(struct sim *sim)
 	char error[CLUSTER_ERROR_SIZE];
 
 	CU_ASSERT_EQUAL(
-		cluster_set_copies(
+		placement_set_copies(
 			sim->servers[sim_node_is_open(sim->servers[1].node) ? 1 : 2].node->cluster,
 			1, error),
 		0);

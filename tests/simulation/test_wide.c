@@ -41,11 +41,11 @@ static bool do_survivors_serve_all(const struct wide_cluster *wide)
 static bool have_backups_begun(const struct wide_cluster *wide)
 {
 	for (uint32_t i = 1; i < wide->node_count; i++) {
-		const struct kept *kept = migrator_keeper(wide->nodes[i]->migrator)->kept;
+		const struct replica *replica = migrator_keeper(wide->nodes[i]->migrator)->replica;
 
 		for (uint32_t p = 0; p < wide->partition_count; p++) {
-			if (kept_is(&kept[p], KEEPER_FOLLOWING) && !kept[p].has_command &&
-			    kept[p].held.peer.life.id == wide->nodes[0]->id)
+			if (replica_is(&replica[p], KEEPER_FOLLOWING) && !replica[p].has_command &&
+			    replica[p].held.peer.life.id == wide->nodes[0]->id)
 				return false;
 		}
 	}
@@ -58,7 +58,7 @@ static uint32_t count_open_proposals(const struct wide_cluster *wide)
 	uint32_t count = 0;
 
 	for (uint32_t p = 0; p < wide->partition_count; p++)
-		count += kept_proposal_is(&keeper->kept[p], PROPOSAL_OPEN);
+		count += replica_proposal_is(&keeper->replica[p], PROPOSAL_OPEN);
 	return count;
 }
 

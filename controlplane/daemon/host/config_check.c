@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "controlplane/admin/admin_http.h"
-#include "controlplane/cluster/cluster_config.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/config/memcached_users.h"
 #include "controlplane/config/options_tls.h"
 #include "controlplane/config/users_file.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The hand-over is the cluster's; here it gets its time, and what is left is counted. */
 #include "controlplane/daemon/process/node_stop.h"
-#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/migration/copies/last_copy.h"
 
 #include <inttypes.h>
@@ -22,7 +23,7 @@ static bool is_only_here(const struct node_stop *stop, uint32_t partition)
 
 	if (partition_set_has(cluster_held(stop->cluster), partition))
 		return count == 0;
-	return count == 1 && backups[0] == gossip_self(cluster_gossip(stop->cluster)) &&
+	return count == 1 && backups[0] == cluster_self(stop->cluster) &&
 	       last_copy_is_here(stop->copies, stop->cluster, partition, true);
 }
 
@@ -30,7 +31,7 @@ static struct left count_left(const struct node_stop *stop)
 {
 	struct left left = { 0, 0 };
 
-	for (uint32_t p = 0; p < gossip_map(cluster_gossip(stop->cluster))->partition_count; p++) {
+	for (uint32_t p = 0; p < cluster_owners(stop->cluster)->partition_count; p++) {
 		struct partition_stats stats;
 
 		if (!is_only_here(stop, p))
@@ -44,7 +45,7 @@ static struct left count_left(const struct node_stop *stop)
 
 static bool has_items(const struct node_stop *stop)
 {
-	for (uint32_t p = 0; p < gossip_map(cluster_gossip(stop->cluster))->partition_count; p++) {
+	for (uint32_t p = 0; p < cluster_owners(stop->cluster)->partition_count; p++) {
 		struct partition_stats stats;
 
 		partition_stats(dataplane_partition(stop->dataplane, p), &stats);

@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/process/control_loop.h"
 #include "controlplane/migration/copies/keeper.h"
 #include "controlplane/util/log.h"

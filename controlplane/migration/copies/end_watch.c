@@ -5,8 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_deaths.h"
+#include "controlplane/cluster/contract.h"
 
 #define SERVICE "watch"
 /* The end of any further member is noticed when its lease is over. */
@@ -78,8 +77,7 @@ static void open_channel(struct watched *watched)
 
 static const struct member *find_living(const struct end_watch *watch, const struct node_life *life)
 {
-	const struct member *member =
-		membership_find(gossip_membership(cluster_gossip(watch->cluster)), life->id);
+	const struct member *member = membership_find(cluster_members(watch->cluster), life->id);
 
 	return member && member_state(member) <= MEMBER_SUSPECT &&
 			       member->node.generation == life->generation
@@ -108,7 +106,7 @@ static void add_partners(struct end_watch *watch)
 {
 	const struct gossip *gossip = cluster_gossip(watch->cluster);
 
-	for (uint32_t p = 0; p < gossip_map(gossip)->partition_count; p++) {
+	for (uint32_t p = 0; p < cluster_owners(watch->cluster)->partition_count; p++) {
 		const struct partition_entry *own = cluster_own_entry(watch->cluster, p);
 
 		for (uint32_t i = 0; i <= BACKUP_COUNT_MAX && own->epoch != 0; i++) {
@@ -164,7 +162,7 @@ static uint32_t count_free_places(const struct end_watch *watch)
  */
 static void add_caches(struct end_watch *watch)
 {
-	const struct membership *members = gossip_membership(cluster_gossip(watch->cluster));
+	const struct membership *members = cluster_members(watch->cluster);
 	uint32_t end = membership_index_end(members);
 	uint32_t first = (uint32_t)(membership_self(members)->id % end);
 

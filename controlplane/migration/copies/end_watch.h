@@ -4,7 +4,7 @@
 #define CONTROLPLANE_MIGRATION_COPIES_END_WATCH_H
 
 #include "controlplane/bus/bus_transport.h"
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 
 /* This node keeps an idle channel to each member that it shares a partition with, and a cache to all caches. A node never closes such a channel while its workers run.
  * The proof is that the channel is closed in order, and that a new connection is refused right after that. A reset or a time-out proves

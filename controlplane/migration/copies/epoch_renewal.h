@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_MIGRATION_COPIES_EPOCH_RENEWAL_H
 #define CONTROLPLANE_MIGRATION_COPIES_EPOCH_RENEWAL_H
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 #include "storage/partition.h"
 #include "storage/version.h"
@@ -14,7 +15,8 @@
 /* This also holds for a sequence that has carried under an earlier release. */
 static inline bool renewal_is_due(const struct keeper *keeper, uint32_t partition)
 {
-	const uint32_t epoch = partition_map_epoch(keeper->map, partition);
+	const uint32_t epoch =
+		cluster_table_epoch(cluster_owners(keeper->options.cluster), partition);
 	struct partition_stats stats;
 
 	if (epoch >= PARTITION_EPOCH_MAX ||

@@ -50,7 +50,7 @@ struct held_copy {
 	uint64_t heard_ms; /* of the last COPY, once the copy is closed; else of its beginning */
 	uint64_t claim_at_ms;
 	uint64_t tell_at_ms;
-	bool is_whole;
+	bool is_verified;
 	bool is_dismissed;
 	bool has_peer_served; /* the peer is known to serve; in a move, since the hand-over */
 

@@ -5,8 +5,11 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/migration/copies/epoch_renewal.h"
 #include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/recovery/contract.h"
 
 /* Between two runs: at rest, and while something is under way. */
 #define REST_US 50000u
@@ -50,17 +53,18 @@ static void run_within(struct keeper *keeper, uint64_t us)
 		keeper->wait_us = us;
 }
 
-void keeper_move(struct keeper *keeper, struct kept *kept, enum keeper_role role)
+void keeper_move(struct keeper *keeper, struct replica *replica, enum keeper_role role)
 {
-	keeper->role_count += kept_is(kept, KEEPER_IDLE);
+	keeper->role_count += replica_is(replica, KEEPER_IDLE);
 	keeper->role_count -= role == KEEPER_IDLE;
-	state_machine_move(&kept->machine, role, kept);
-	kept->since_ms = keeper->now_ms;
-	ownership_follow_role(kept);
+	state_machine_move(&replica->machine, role, replica);
+	replica->since_ms = keeper->now_ms;
+	ownership_follow_role(replica);
 	run_within(keeper, COMMAND_WAIT_US);
 	log_debug(keeper->options.log, "copies", "role", "node=%s partition=%u role=%s entry=%u.%u",
-		  gossip_self(keeper->gossip)->name, kept->partition,
-		  state_machine_state_name(&kept->machine), kept->entry.epoch, kept->entry.change);
+		  gossip_self(keeper->gossip)->name, replica->partition,
+		  state_machine_state_name(&replica->machine), replica->entry.epoch,
+		  replica->entry.change);
 }
 
 bool keeper_is_due(const struct keeper *keeper, uint64_t *at_ms, uint32_t interval_ms)
@@ -73,32 +77,33 @@ bool keeper_is_due(const struct keeper *keeper, uint64_t *at_ms, uint32_t interv
 
 /* ---- commands ---- */
 
-struct partition_command *keeper_command(struct keeper *keeper, struct kept *kept,
+struct partition_command *keeper_command(struct keeper *keeper, struct replica *replica,
 					 enum partition_command_kind kind)
 {
-	assert(!kept->has_command);
-	kept->command = (struct partition_command){ .kind = kind, .partition = kept->partition };
-	kept->has_command = true;
-	kept->command_ms = keeper->now_ms;
-	return &kept->command;
+	assert(!replica->has_command);
+	replica->command =
+		(struct partition_command){ .kind = kind, .partition = replica->partition };
+	replica->has_command = true;
+	replica->command_ms = keeper->now_ms;
+	return &replica->command;
 }
 
-static void conclude(struct keeper *keeper, struct kept *kept)
+static void conclude(struct keeper *keeper, struct replica *replica)
 {
-	if (!kept->has_command || !partition_command_is_done(&kept->command))
+	if (!replica->has_command || !partition_command_is_done(&replica->command))
 		return;
-	kept->has_command = false;
-	if (kept_is_owner(kept))
-		owner_done(keeper, kept);
+	replica->has_command = false;
+	if (replica_is_owner(replica))
+		owner_done(keeper, replica);
 	else
-		backup_done(keeper, kept);
+		backup_done(keeper, replica);
 }
 
 /* ---- one partition ---- */
 
 static bool is_orphan(const struct keeper *keeper, uint32_t partition)
 {
-	uint64_t owner = partition_map_owner(keeper->map, partition);
+	uint64_t owner = cluster_table_owner(cluster_owners(keeper->options.cluster), partition);
 
 	return owner != 0 && partition_set_has(cluster_held(keeper->options.cluster), partition) &&
 	       (owner != gossip_self(keeper->gossip)->id ||
@@ -114,104 +119,109 @@ static bool must_take_again(const struct keeper *keeper, uint32_t partition)
 	       node_life_equals(&cluster_entry(cluster, partition)->owner, &keeper->self);
 }
 
-void keeper_tell_forgotten(struct keeper *keeper, const struct kept *kept)
+void replica_log_ownership_lost(struct keeper *keeper, const struct replica *replica)
 {
 	const struct partition_entry *vote =
-		cluster_entry(keeper->options.cluster, kept->partition);
-	bool is_in_map = !kept_is_mine(keeper, kept);
+		cluster_entry(keeper->options.cluster, replica->partition);
+	bool is_in_map = !replica_is_mine(keeper, replica);
 	char name[NODE_NAME_SIZE];
 
 	keeper->counters.forgotten++;
 	log_warning(keeper->options.log, "migration",
 		    "another node took a partition of this one: its data is deleted here",
-		    "partition=%u owner=%s epoch=%u", kept->partition,
-		    membership_name(keeper->members,
-				    is_in_map ? partition_map_owner(keeper->map, kept->partition)
-					      : vote->owner.id,
-				    name),
-		    is_in_map ? partition_map_epoch(keeper->map, kept->partition) : vote->epoch);
+		    "partition=%u owner=%s epoch=%u", replica->partition,
+		    membership_name(
+			    keeper->members,
+			    is_in_map ? cluster_table_owner(cluster_owners(keeper->options.cluster),
+							    replica->partition)
+				      : vote->owner.id,
+			    name),
+		    is_in_map ? cluster_table_epoch(cluster_owners(keeper->options.cluster),
+						    replica->partition)
+			      : vote->epoch);
 }
 
-static void forget(struct keeper *keeper, struct kept *kept)
+static void forget(struct keeper *keeper, struct replica *replica)
 {
 	keeper->deposals++;
-	keeper_tell_forgotten(keeper, kept);
-	cluster_hold(keeper->options.cluster, kept->partition, false);
+	replica_log_ownership_lost(keeper, replica);
+	recovery_hold(keeper->options.cluster, replica->partition, false);
 	cluster_publish(keeper->options.cluster);
-	kept->giving.target = 0;
-	backup_drop(keeper, kept);
+	replica->giving.target = 0;
+	backup_drop(keeper, replica);
 }
 
-static void step_idle(struct keeper *keeper, struct kept *kept)
+static void step_idle(struct keeper *keeper, struct replica *replica)
 {
-	if (is_orphan(keeper, kept->partition) && !must_take_again(keeper, kept->partition)) {
-		forget(keeper, kept);
-	} else if (partition_set_has(cluster_held(keeper->options.cluster), kept->partition)) {
-		if (kept_is_mine(keeper, kept) &&
-		    (keeper->backups_wanted > 0 || kept->giving.target != 0 ||
-		     must_take_again(keeper, kept->partition) ||
-		     renewal_is_due(keeper, kept->partition)))
-			owner_begin(keeper, kept);
-	} else if (kept->held.offer.kind != 0) {
-		backup_take_offer(keeper, kept);
+	if (is_orphan(keeper, replica->partition) && !must_take_again(keeper, replica->partition)) {
+		forget(keeper, replica);
+	} else if (partition_set_has(cluster_held(keeper->options.cluster), replica->partition)) {
+		if (replica_is_mine(keeper, replica) &&
+		    (keeper->backups_wanted > 0 || replica->giving.target != 0 ||
+		     must_take_again(keeper, replica->partition) ||
+		     renewal_is_due(keeper, replica->partition)))
+			owner_begin(keeper, replica);
+	} else if (replica->held.offer.kind != 0) {
+		backup_take_offer(keeper, replica);
 	} else {
-		vacancy_step(keeper, kept);
+		vacancy_step(keeper, replica);
 	}
 }
 
-static void step(struct keeper *keeper, struct kept *kept)
+static void step(struct keeper *keeper, struct replica *replica)
 {
-	if (kept_is(kept, KEEPER_IDLE))
-		step_idle(keeper, kept);
-	else if (kept_is(kept, KEEPER_VACATING))
-		vacancy_step(keeper, kept);
-	else if (kept_is_owner(kept))
-		owner_step(keeper, kept);
+	if (replica_is(replica, KEEPER_IDLE))
+		step_idle(keeper, replica);
+	else if (replica_is(replica, KEEPER_VACATING))
+		vacancy_step(keeper, replica);
+	else if (replica_is_owner(replica))
+		owner_step(keeper, replica);
 	else
-		backup_step(keeper, kept);
+		backup_step(keeper, replica);
 }
 
-static void end_parking(struct keeper *keeper, struct kept *kept)
+static void end_parking(struct keeper *keeper, struct replica *replica)
 {
-	const struct sent_copy *copy = sending_find_new(kept);
-	bool may_win = kept_is(kept, KEEPER_CLAIMING) && !kept_proposal_is(kept, PROPOSAL_LOST);
-	bool goes_on = kept_is(kept, KEEPER_OWNING)
-			       ? kept->has_command || (copy && copy->is_cold)
-			       : (kept_is_mine(keeper, kept) || may_win) &&
-					 keeper->now_ms < kept->since_ms + PARKING_MS;
+	const struct sent_copy *copy = sending_find_new(replica);
+	bool may_win = replica_is(replica, KEEPER_CLAIMING) &&
+		       !replica_proposal_is(replica, PROPOSAL_LOST);
+	bool goes_on = replica_is(replica, KEEPER_OWNING)
+			       ? replica->has_command || (copy && copy->is_cold)
+			       : (replica_is_mine(keeper, replica) || may_win) &&
+					 keeper->now_ms < replica->since_ms + PARKING_MS;
 
 	if (goes_on)
 		return;
 	cluster_publish(keeper->options.cluster);
-	kept->is_parking = dataplane_set_access(keeper->options.dataplane, kept->partition,
-						PARTITION_BY_ROUTE) != 0;
+	replica->is_parking = dataplane_set_access(keeper->options.dataplane, replica->partition,
+						   PARTITION_BY_ROUTE) != 0;
 }
 
 /* Those that the members have decided on: only they may take over. */
-static uint32_t count_backups(const struct kept *kept)
+static uint32_t count_backups(const struct replica *replica)
 {
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++)
-		count += kept_is_owner(kept) && kept->entry.backups[i].id != 0;
+		count += replica_is_owner(replica) && replica->entry.backups[i].id != 0;
 	return count;
 }
 
-static bool is_handing_over(const struct keeper *keeper, const struct kept *kept)
+static bool is_handing_over(const struct keeper *keeper, const struct replica *replica)
 {
-	if (kept_is(kept, KEEPER_OWNING))
-		return kept->is_parking && keeper->now_ms < kept->command_ms + HAND_OVER_MS;
-	if (kept_is(kept, KEEPER_IDLE) || kept->machine.state >= KEEPER_DROPPING)
+	if (replica_is(replica, KEEPER_OWNING))
+		return replica->is_parking && keeper->now_ms < replica->command_ms + HAND_OVER_MS;
+	if (replica_is(replica, KEEPER_IDLE) || replica->machine.state >= KEEPER_DROPPING)
 		return false;
-	return (kept->is_parking || held_is_released(&kept->held)) &&
-	       keeper->now_ms < RTE_MAX(kept->since_ms, kept->command_ms) + HAND_OVER_MS;
+	return (replica->is_parking || held_is_released(&replica->held)) &&
+	       keeper->now_ms < RTE_MAX(replica->since_ms, replica->command_ms) + HAND_OVER_MS;
 }
 
 /* Batches of other partitions that are under way would keep the target from a hand-over. */
-static bool is_about_to_hand_over(const struct keeper *keeper, const struct kept *kept)
+static bool is_about_to_hand_over(const struct keeper *keeper, const struct replica *replica)
 {
-	for (uint32_t slot = 0; slot < COPY_SLOTS && kept->giving.target != 0; slot++) {
-		const struct sent_copy *copy = &kept->owner.copies[slot];
+	for (uint32_t slot = 0; slot < COPY_SLOTS && replica->giving.target != 0; slot++) {
+		const struct sent_copy *copy = &replica->owner.copies[slot];
 
 		if (copy->is_for_move && copy->state >= SENT_CHECKING &&
 		    keeper->now_ms < copy->since_ms + HAND_OVER_MS)
@@ -220,38 +230,39 @@ static bool is_about_to_hand_over(const struct keeper *keeper, const struct kept
 	return false;
 }
 
-static void plan_run(struct keeper *keeper, const struct kept *kept)
+static void plan_run(struct keeper *keeper, const struct replica *replica)
 {
-	const struct sent_copy *copy = sending_find_new(kept);
-	bool is_pressed = is_handing_over(keeper, kept);
+	const struct sent_copy *copy = sending_find_new(replica);
+	bool is_pressed = is_handing_over(keeper, replica);
 
-	keeper->is_handing_over |= is_pressed || is_about_to_hand_over(keeper, kept);
-	if ((kept->has_command || (copy && copy->state == SENT_CHECKING)) &&
-	    keeper->now_ms < kept->command_ms + COMMAND_FRESH_MS)
+	keeper->is_handing_over |= is_pressed || is_about_to_hand_over(keeper, replica);
+	if ((replica->has_command || (copy && copy->state == SENT_CHECKING)) &&
+	    keeper->now_ms < replica->command_ms + COMMAND_FRESH_MS)
 		run_within(keeper, is_pressed ? COMMAND_WAIT_PARKED_US : COMMAND_WAIT_US);
-	if (!keeper_view(keeper, kept->partition).is_settled)
+	if (!keeper_view(keeper, replica->partition).is_settled)
 		run_within(keeper, BUSY_US);
 }
 
-static void run_one(struct keeper *keeper, struct kept *kept)
+static void run_one(struct keeper *keeper, struct replica *replica)
 {
 	uint32_t role = KEEPER_ROLE_COUNT;
 
-	ownership_follow(keeper, kept);
-	conclude(keeper, kept);
-	if (kept->is_parking)
-		end_parking(keeper, kept);
-	moves_step(keeper, kept);
-	for (uint32_t i = 0; i < STEPS_MAX && !kept->has_command && role != kept->machine.state;
-	     i++) {
-		role = kept->machine.state;
-		step(keeper, kept);
+	ownership_follow(keeper, replica);
+	conclude(keeper, replica);
+	if (replica->is_parking)
+		end_parking(keeper, replica);
+	moves_step(keeper, replica);
+	for (uint32_t i = 0;
+	     i < STEPS_MAX && !replica->has_command && role != replica->machine.state; i++) {
+		role = replica->machine.state;
+		step(keeper, replica);
 	}
-	dataplane_set_backups(keeper->options.dataplane, kept->partition, count_backups(kept));
-	if (kept->has_command)
-		command_submit(keeper->options.dataplane, &kept->command);
-	ownership_run(keeper, kept);
-	plan_run(keeper, kept);
+	dataplane_set_backups(keeper->options.dataplane, replica->partition,
+			      count_backups(replica));
+	if (replica->has_command)
+		command_submit(keeper->options.dataplane, &replica->command);
+	ownership_run(keeper, replica);
+	plan_run(keeper, replica);
 }
 
 /* ---- all partitions ---- */
@@ -280,15 +291,15 @@ static bool make_roles(struct keeper *keeper)
 {
 	uint32_t count = cluster_config_of(keeper->options.cluster)->partition_count;
 
-	if (keeper->kept)
+	if (keeper->replica)
 		return true;
-	keeper->kept = calloc(count, sizeof(*keeper->kept));
-	for (uint32_t p = 0; keeper->kept && p < count; p++) {
-		keeper->kept[p].partition = p;
-		state_machine_init(&keeper->kept[p].machine, &role_kind, KEEPER_IDLE);
-		held_begin(&keeper->kept[p].held, BACKUP_WATCHING);
+	keeper->replica = calloc(count, sizeof(*keeper->replica));
+	for (uint32_t p = 0; keeper->replica && p < count; p++) {
+		keeper->replica[p].partition = p;
+		state_machine_init(&keeper->replica[p].machine, &role_kind, KEEPER_IDLE);
+		held_begin(&keeper->replica[p].held, BACKUP_WATCHING);
 	}
-	return keeper->kept != NULL;
+	return keeper->replica != NULL;
 }
 
 /* No item that this cache has at present is served again. Without backups or a move it is dropped, and the partition is then taken empty. */
@@ -296,17 +307,17 @@ static void doubt_all(struct keeper *keeper)
 {
 	struct cluster *cluster = keeper->options.cluster;
 
-	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
-		struct kept *kept = &keeper->kept[p];
+	for (uint32_t p = 0; p < cluster_owners(keeper->options.cluster)->partition_count; p++) {
+		struct replica *replica = &keeper->replica[p];
 		bool is_held = partition_set_has(cluster_held(cluster), p);
 
 		partition_set_add(&keeper->agenda.due, p);
-		kept->is_doubted =
-			is_held || (!kept_is(kept, KEEPER_IDLE) && !kept_is(kept, KEEPER_VACATING));
+		replica->is_doubted = is_held || (!replica_is(replica, KEEPER_IDLE) &&
+						  !replica_is(replica, KEEPER_VACATING));
 		if (is_held)
-			cluster_drop_doubted(cluster, p);
-		if (is_held && kept_is(kept, KEEPER_IDLE))
-			backup_drop(keeper, kept);
+			recovery_drop_doubted(cluster, p);
+		if (is_held && replica_is(replica, KEEPER_IDLE))
+			backup_drop(keeper, replica);
 	}
 	cluster_end_doubt(cluster);
 	keeper->are_routes_old = true;
@@ -314,8 +325,8 @@ static void doubt_all(struct keeper *keeper)
 
 static bool has_work(const struct keeper *keeper)
 {
-	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
-		if (cluster_vacancy(keeper->options.cluster, p) != CLUSTER_NO_VACANCY ||
+	for (uint32_t p = 0; p < cluster_owners(keeper->options.cluster)->partition_count; p++) {
+		if (recovery_reason(keeper->options.cluster, p) != RECOVERY_NO_REASON ||
 		    is_orphan(keeper, p))
 			return true;
 	}
@@ -326,9 +337,9 @@ static bool has_work(const struct keeper *keeper)
 /* The state of a settled partition has left the CPU's caches since its last step. */
 static void prefetch(const struct keeper *keeper, uint32_t partition)
 {
-	for (size_t at = 0; partition < PARTITION_COUNT_MAX && at < sizeof(struct kept);
+	for (size_t at = 0; partition < PARTITION_COUNT_MAX && at < sizeof(struct replica);
 	     at += RTE_CACHE_LINE_SIZE)
-		__builtin_prefetch((const char *)&keeper->kept[partition] + at);
+		__builtin_prefetch((const char *)&keeper->replica[partition] + at);
 }
 
 /* A partition with a new copy is always due, so this counts all of them. */
@@ -342,12 +353,12 @@ static void run_due(struct keeper *keeper)
 	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(due, p + 1)) {
 		prefetch(keeper, partition_set_next(due, p + 1));
-		run_one(keeper, &keeper->kept[p]);
-		count += sending_find_new(&keeper->kept[p]) != NULL;
-		is_claiming |= kept_is(&keeper->kept[p], KEEPER_CLAIMING) ||
-			       kept_is(&keeper->kept[p], KEEPER_PROMOTING);
-		open_count += kept_proposal_is(&keeper->kept[p], PROPOSAL_OPEN);
-		agenda_review(keeper, &keeper->kept[p]);
+		run_one(keeper, &keeper->replica[p]);
+		count += sending_find_new(&keeper->replica[p]) != NULL;
+		is_claiming |= replica_is(&keeper->replica[p], KEEPER_CLAIMING) ||
+			       replica_is(&keeper->replica[p], KEEPER_PROMOTING);
+		open_count += replica_proposal_is(&keeper->replica[p], PROPOSAL_OPEN);
+		agenda_review(keeper, &keeper->replica[p]);
 	}
 	if (open_count >= PROPOSALS_PER_PAUSE_MS)
 		keeper->paused_until_ms =
@@ -386,13 +397,15 @@ static void look_at_sequences(struct keeper *keeper)
 {
 	struct cluster *cluster = keeper->options.cluster;
 
-	for (uint32_t p = 0; !keeper->kept && p < keeper->map->partition_count; p++) {
+	for (uint32_t p = 0;
+	     !keeper->replica && p < cluster_owners(keeper->options.cluster)->partition_count;
+	     p++) {
 		if (!renewal_is_due(keeper, p))
 			continue;
 		if (cluster_config_of(cluster)->has_bus)
 			make_roles(keeper);
 		else
-			cluster_renew_alone(cluster, p);
+			recovery_renew_alone(cluster, p);
 	}
 }
 
@@ -418,7 +431,7 @@ bool keeper_run(struct keeper *keeper)
 	keeper->wait_us = REST_US;
 	keeper->is_handing_over = false;
 	if ((phase == CLUSTER_MEMBER || phase == CLUSTER_LEAVING) &&
-	    cluster_uses_table(keeper->options.cluster) && (keeper->kept || has_work(keeper)) &&
+	    cluster_uses_table(keeper->options.cluster) && (keeper->replica || has_work(keeper)) &&
 	    make_roles(keeper))
 		run_all(keeper);
 	return true;
@@ -436,7 +449,7 @@ uint64_t keeper_wait_us(const struct keeper *keeper)
 
 	if (now_ms < keeper->paused_until_ms)
 		return (keeper->paused_until_ms - now_ms) * 1000;
-	if (!keeper->kept || (keeper->wait_us == REST_US && !keeper->has_backups))
+	if (!keeper->replica || (keeper->wait_us == REST_US && !keeper->has_backups))
 		return UINT64_MAX;
 	return past_us < keeper->wait_us ? keeper->wait_us - past_us : 0;
 }
@@ -450,44 +463,44 @@ static uint32_t find_peer_epoch(const struct held_copy *held)
 							     : held->first.epoch;
 }
 
-static void hear_note(struct keeper *keeper, struct kept *kept, uint64_t from,
+static void hear_note(struct keeper *keeper, struct replica *replica, uint64_t from,
 		      const struct copy_note *note)
 {
-	partition_set_add(&keeper->agenda.due, kept->partition);
+	partition_set_add(&keeper->agenda.due, replica->partition);
 	switch (note->kind) {
 	case COPY_NOTE_READY:
 	case COPY_NOTE_PROMISED:
-		sending_hear(keeper, kept, from, note);
+		sending_hear(keeper, replica, from, note);
 		break;
 	case COPY_NOTE_DECLINE:
-		sending_hear(keeper, kept, from, note);
-		heir_hear(keeper, kept, from, note);
+		sending_hear(keeper, replica, from, note);
+		heir_hear(keeper, replica, from, note);
 		break;
 	case COPY_NOTE_BID:
 	case COPY_NOTE_HAND_OVER:
-		heir_hear(keeper, kept, from, note);
+		heir_hear(keeper, replica, from, note);
 		break;
 	case COPY_NOTE_HOLDING:
-		owner_hear_holder(keeper, kept, from, note);
+		owner_hear_holder(keeper, replica, from, note);
 		break;
 	case COPY_NOTE_WANT:
 	case COPY_NOTE_CANCEL:
 	case COPY_NOTE_STATUS:
-		moves_hear(keeper, kept, from, note);
+		moves_hear(keeper, replica, from, note);
 		break;
 	case COPY_NOTE_INVITE:
 	case COPY_NOTE_RESUME:
 	case COPY_NOTE_DISMISS:
 	case COPY_NOTE_RELEASE:
-		backup_hear(keeper, kept, from, note);
+		backup_hear(keeper, replica, from, note);
 		break;
 	case COPY_NOTE_SEARCH:
-		backup_hear(keeper, kept, from, note);
-		vacancy_hear(keeper, kept, from, note);
+		backup_hear(keeper, replica, from, note);
+		vacancy_hear(keeper, replica, from, note);
 		break;
 	case COPY_NOTE_NOTHING:
-		sending_hear(keeper, kept, from, note);
-		vacancy_hear(keeper, kept, from, note);
+		sending_hear(keeper, replica, from, note);
+		vacancy_hear(keeper, replica, from, note);
 		break;
 	case COPY_NOTE_POLL:
 	case COPY_NOTE_REACHED:
@@ -496,8 +509,8 @@ static void hear_note(struct keeper *keeper, struct kept *kept, uint64_t from,
 		keeper_hear_poll(keeper, from, note);
 		break;
 	case COPY_NOTE_SERVING:
-		kept->held.has_peer_served |= from == kept->held.peer.life.id &&
-					      note->epoch >= find_peer_epoch(&kept->held);
+		replica->held.has_peer_served |= from == replica->held.peer.life.id &&
+						 note->epoch >= find_peer_epoch(&replica->held);
 		break;
 	default:
 		break;
@@ -530,8 +543,9 @@ static void hear(void *context, uint64_t from, const struct note_packet *packet)
 		for (uint32_t i = 0; i < packet->note_count; i++) {
 			const struct copy_note *note = &packet->notes[i];
 
-			if (note->partition < keeper->map->partition_count)
-				hear_note(keeper, &keeper->kept[note->partition], from, note);
+			if (note->partition <
+			    cluster_owners(keeper->options.cluster)->partition_count)
+				hear_note(keeper, &keeper->replica[note->partition], from, note);
 		}
 	}
 	keeper->agenda.has_table_changed |= !packet;
@@ -542,27 +556,28 @@ static void hear(void *context, uint64_t from, const struct note_packet *packet)
 
 bool keeper_want(struct keeper *keeper, uint32_t partition, uint64_t job)
 {
-	struct kept *kept;
+	struct replica *replica;
 
 	if (!make_roles(keeper))
 		return false;
-	kept = &keeper->kept[partition];
-	if (job == 0 && kept->taking.job != 0 && !kept_is_mine(keeper, kept))
-		keeper_tell(keeper, partition_map_owner(keeper->map, partition),
+	replica = &keeper->replica[partition];
+	if (job == 0 && replica->taking.job != 0 && !replica_is_mine(keeper, replica))
+		keeper_tell(keeper,
+			    cluster_table_owner(cluster_owners(keeper->options.cluster), partition),
 			    &(struct copy_note){ .kind = COPY_NOTE_CANCEL,
 						 .partition = partition,
-						 .copy = kept->taking.job,
-						 .obstacle = kept->taking.obstacle });
-	kept->taking = (struct taking_side){ .job = job };
+						 .copy = replica->taking.job,
+						 .obstacle = replica->taking.obstacle });
+	replica->taking = (struct taking_side){ .job = job };
 	if (job != 0)
-		kept->progress = (struct sync_progress){ 0 };
+		replica->progress = (struct sync_progress){ 0 };
 	keeper_wake(keeper, partition);
 	return true;
 }
 
 void keeper_give_up(struct keeper *keeper, uint32_t partition, enum migration_reason reason)
 {
-	keeper->kept[partition].taking.obstacle = reason;
+	keeper->replica[partition].taking.obstacle = reason;
 	keeper_want(keeper, partition, 0);
 }
 
@@ -577,7 +592,6 @@ struct keeper *keeper_create(const struct keeper_options *options)
 	keeper->options = *options;
 	keeper->gossip = cluster_gossip(options->cluster);
 	keeper->members = gossip_membership(keeper->gossip);
-	keeper->map = gossip_map(keeper->gossip);
 	cluster_listen(options->cluster, (struct cluster_listener){ keeper, hear });
 	return keeper;
 }
@@ -589,6 +603,6 @@ void keeper_destroy(struct keeper *keeper)
 	cluster_listen(keeper->options.cluster, (struct cluster_listener){ 0 });
 	keeper_free_probes(keeper);
 	free(keeper->letters);
-	free(keeper->kept);
+	free(keeper->replica);
 	free(keeper);
 }

@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_MIGRATION_COPIES_KEEPER_H
 #define CONTROLPLANE_MIGRATION_COPIES_KEEPER_H
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/failover_log.h"
 #include "controlplane/migration/sync/migration.h"
 #include "controlplane/util/log.h"

@@ -2,6 +2,7 @@
 /* Watches the members, the lanes and the table on behalf of all settled partitions. */
 #include "controlplane/migration/copies/keeper_agenda.h"
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 #include "storage/prng.h"
 
@@ -16,8 +17,7 @@ static bool is_well(const struct keeper *keeper, const struct node_life *life)
 	const struct member *member = keeper_find(keeper, life);
 
 	return member && !keeper_is_troubled(member) &&
-	       cluster_is_active(keeper->options.cluster, life) &&
-	       !cluster_is_end_proven(keeper->options.cluster, life);
+	       life_may_serve(keeper->options.cluster, life);
 }
 
 /* The stamp changes whenever the step of a settled partition could judge a member, or this node, differently. */
@@ -32,7 +32,7 @@ static uint64_t stamp_members(const struct keeper *keeper)
 
 		if (!member)
 			continue;
-		life = (struct node_life){ member->node.id, member->node.generation };
+		life = member_life(member);
 		stamp = prng_digest(prng_digest(stamp, life.generation),
 				    2 * (uint64_t)member->node.state + is_well(keeper, &life));
 	}
@@ -43,7 +43,7 @@ static void add_changed_entries(struct keeper *keeper)
 {
 	struct keeper_agenda *agenda = &keeper->agenda;
 
-	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
+	for (uint32_t p = 0; p < cluster_owners(keeper->options.cluster)->partition_count; p++) {
 		const struct partition_entry *entry = cluster_entry(keeper->options.cluster, p);
 		uint64_t version = (uint64_t)entry->epoch << 32 | entry->change;
 
@@ -58,9 +58,11 @@ static void sweep(struct keeper *keeper, uint64_t count)
 {
 	struct keeper_agenda *agenda = &keeper->agenda;
 
-	for (uint32_t i = 0; i < count && i < keeper->map->partition_count; i++) {
+	for (uint32_t i = 0;
+	     i < count && i < cluster_owners(keeper->options.cluster)->partition_count; i++) {
 		partition_set_add(&agenda->due, agenda->sweep_next);
-		agenda->sweep_next = (agenda->sweep_next + 1) % keeper->map->partition_count;
+		agenda->sweep_next = (agenda->sweep_next + 1) %
+				     cluster_owners(keeper->options.cluster)->partition_count;
 		agenda->hurry_count -= agenda->hurry_count > 0;
 	}
 }
@@ -83,10 +85,10 @@ void agenda_fill(struct keeper *keeper)
 	agenda->swept_ms = keeper->now_ms;
 }
 
-static bool are_backups_well(const struct keeper *keeper, const struct kept *kept)
+static bool are_backups_well(const struct keeper *keeper, const struct replica *replica)
 {
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
-		const struct sent_copy *copy = &kept->owner.copies[slot];
+		const struct sent_copy *copy = &replica->owner.copies[slot];
 
 		if (copy->state != SENT_NONE &&
 		    (copy->state != SENT_NEEDED || copy->is_given_up || copy->is_silent ||
@@ -96,28 +98,28 @@ static bool are_backups_well(const struct keeper *keeper, const struct kept *kep
 	return true;
 }
 
-static bool may_rest(const struct keeper *keeper, const struct kept *kept)
+static bool may_rest(const struct keeper *keeper, const struct replica *replica)
 {
 	const struct cluster *cluster = keeper->options.cluster;
 
-	if (!keeper_view(keeper, kept->partition).is_settled || kept->is_parking ||
-	    kept->taking.job != 0 || kept->since_ms == keeper->now_ms)
+	if (!keeper_view(keeper, replica->partition).is_settled || replica->is_parking ||
+	    replica->taking.job != 0 || replica->since_ms == keeper->now_ms)
 		return false;
-	if (kept_is(kept, KEEPER_OWNING))
-		return are_backups_well(keeper, kept);
-	if (kept_is(kept, KEEPER_FOLLOWING))
-		return kept->entry.epoch != 0 && kept->held.expecting_ms == 0 &&
-		       is_well(keeper, &kept->held.peer.life);
-	if (kept_is_mine(keeper, kept))
-		return partition_set_has(cluster_held(cluster), kept->partition);
-	return kept->held.offer.kind == 0 &&
-	       is_well(keeper, &cluster_entry(cluster, kept->partition)->owner);
+	if (replica_is(replica, KEEPER_OWNING))
+		return are_backups_well(keeper, replica);
+	if (replica_is(replica, KEEPER_FOLLOWING))
+		return replica->entry.epoch != 0 && replica->held.expecting_ms == 0 &&
+		       is_well(keeper, &replica->held.peer.life);
+	if (replica_is_mine(keeper, replica))
+		return partition_set_has(cluster_held(cluster), replica->partition);
+	return replica->held.offer.kind == 0 &&
+	       is_well(keeper, &cluster_entry(cluster, replica->partition)->owner);
 }
 
-void agenda_review(struct keeper *keeper, const struct kept *kept)
+void agenda_review(struct keeper *keeper, const struct replica *replica)
 {
-	if (may_rest(keeper, kept))
-		partition_set_remove(&keeper->agenda.due, kept->partition);
+	if (may_rest(keeper, replica))
+		partition_set_remove(&keeper->agenda.due, replica->partition);
 }
 
 bool agenda_note_copies(struct keeper *keeper, uint32_t begun_count, uint32_t ended_count)
@@ -130,6 +132,6 @@ bool agenda_note_copies(struct keeper *keeper, uint32_t begun_count, uint32_t en
 		agenda->ended_count -= begun_count;
 	agenda->ended_count += ended_count;
 	if (ended_count > 0)
-		agenda->hurry_count = keeper->map->partition_count;
+		agenda->hurry_count = cluster_owners(keeper->options.cluster)->partition_count;
 	return agenda->hurry_count > 0;
 }

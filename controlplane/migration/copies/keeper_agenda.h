@@ -6,7 +6,7 @@
 #include "controlplane/membership/partition_set.h"
 
 struct keeper;
-struct kept;
+struct replica;
 
 /* A partition is due in every run until it is settled and the nodes that it depends on are well. It is due again
  *
@@ -32,7 +32,7 @@ struct keeper_agenda {
 void agenda_fill(struct keeper *keeper);
 
 /* Takes the partition off the agenda after its step, if it needs no further one. */
-void agenda_review(struct keeper *keeper, const struct kept *kept);
+void agenda_review(struct keeper *keeper, const struct replica *replica);
 
 /* Notes how many new copies have begun and ended in a run. Returns whether the sweep hurries, so that the next run is due soon. */
 bool agenda_note_copies(struct keeper *keeper, uint32_t begun_count, uint32_t ended_count);

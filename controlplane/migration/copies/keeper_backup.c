@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A partition's backup: takes the copy, watches the owner, and claims the partition when that has gone. */
-#include "controlplane/cluster/cluster_goals.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/placement/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/recovery/contract.h"
 #include "dataplane/inspect/dataplane_memory.h"
 
 /* Between two times that the owner is told of the copy. */
@@ -23,15 +26,15 @@ static void decline(struct keeper *keeper, uint64_t to, const struct copy_note *
 					 .reason = reason });
 }
 
-void backup_drop(struct keeper *keeper, struct kept *kept)
+void backup_drop(struct keeper *keeper, struct replica *replica)
 {
-	if (kept_has_heir(kept) && !held_is_releasing(&kept->held))
-		keeper_say(keeper, kept->held.peer.life.id, COPY_NOTE_DECLINE, kept,
-			   kept->held.number);
-	full_sync_end(keeper->options.syncs, kept->partition);
-	kept->entry = (struct partition_entry){ 0 };
-	keeper_move(keeper, kept, KEEPER_DROPPING);
-	keeper_command(keeper, kept, PARTITION_DROP)->slot_max = UINT32_MAX;
+	if (replica_has_heir(replica) && !held_is_releasing(&replica->held))
+		keeper_say(keeper, replica->held.peer.life.id, COPY_NOTE_DECLINE, replica,
+			   replica->held.number);
+	full_sync_end(keeper->options.syncs, replica->partition);
+	replica->entry = (struct partition_entry){ 0 };
+	keeper_move(keeper, replica, KEEPER_DROPPING);
+	keeper_command(keeper, replica, PARTITION_DROP)->slot_max = UINT32_MAX;
 }
 
 /* ---- offers ---- */
@@ -53,28 +56,28 @@ static void turn_to_offer(const struct keeper *keeper, struct held_copy *held)
 	held->heard_ms = keeper->now_ms;
 	held->claim_at_ms = keeper->now_ms + KEEPER_CLAIM_MS;
 	held->tell_at_ms = keeper->now_ms + HOLDING_MS;
-	held->is_whole = is_resumed;
+	held->is_verified = is_resumed;
 	held->has_peer_served = !is_resumed;
 }
 
-static void follow(struct keeper *keeper, struct kept *kept, enum partition_command_kind kind)
+static void follow(struct keeper *keeper, struct replica *replica, enum partition_command_kind kind)
 {
-	struct partition_command *command = keeper_command(keeper, kept, kind);
+	struct partition_command *command = keeper_command(keeper, replica, kind);
 
-	command->copy = kept->held.number;
-	command->token = kept->held.peer.token_in;
-	command->ipv4 = kept->held.peer.ipv4;
-	command->keeps_reserve = held_by_backup(&kept->held);
-	command->is_refill = refill_covers(keeper, kept->partition);
-	keeper_move(keeper, kept, KEEPER_FOLLOWING);
+	command->copy = replica->held.number;
+	command->token = replica->held.peer.token_in;
+	command->ipv4 = replica->held.peer.ipv4;
+	command->keeps_reserve = held_by_backup(&replica->held);
+	command->is_refill = refill_covers(keeper, replica->partition);
+	keeper_move(keeper, replica, KEEPER_FOLLOWING);
 }
 
 /* What is still to come of a copy that this node has begun to take. */
-static struct room_need find_rest(const struct kept *kept)
+static struct room_need find_rest(const struct replica *replica)
 {
-	const struct sync_progress *progress = &kept->progress;
+	const struct sync_progress *progress = &replica->progress;
 
-	if (!kept_is(kept, KEEPER_FOLLOWING) || kept->entry.epoch != 0 ||
+	if (!replica_is(replica, KEEPER_FOLLOWING) || replica->entry.epoch != 0 ||
 	    progress->items >= progress->items_expected)
 		return (struct room_need){ 0 };
 	return room_need_of(progress->items_expected - progress->items,
@@ -93,7 +96,7 @@ static bool has_room_for(const struct keeper *keeper, uint32_t partition, enum c
 
 	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(due, p + 1)) {
-		const struct room_need rest = find_rest(&keeper->kept[p]);
+		const struct room_need rest = find_rest(&keeper->replica[p]);
 
 		need.bytes += rest.bytes;
 		if (p % worker_count == partition % worker_count)
@@ -103,24 +106,25 @@ static bool has_room_for(const struct keeper *keeper, uint32_t partition, enum c
 	return room_take(&room, need, kind == COPY_HEIR ? ROOM_FOR_OWNER : use) == ROOM_NO_LIMIT;
 }
 
-static bool is_planned_here(const struct keeper *keeper, const struct kept *kept)
+static bool is_planned_here(const struct keeper *keeper, const struct replica *replica)
 {
-	const struct partition_goal *goal = cluster_goal(keeper->options.cluster, kept->partition);
+	const struct partition_goal *goal =
+		placement_goal(keeper->options.cluster, replica->partition);
 
-	if (!kept_is(kept, KEEPER_IDLE) || kept_is_mine(keeper, kept))
+	if (!replica_is(replica, KEEPER_IDLE) || replica_is_mine(keeper, replica))
 		return false;
 	for (uint32_t i = 0; goal && i < COPY_COUNT_MAX; i++) {
 		if (goal->nodes[i] == keeper->self.id)
 			return true;
 	}
 	/* Without a plan, a missing copy is sure to come only if every member needs one. */
-	return kept->taking.job != 0 || keeper->candidate_count <= keeper->backups_wanted;
+	return replica->taking.job != 0 || keeper->candidate_count <= keeper->backups_wanted;
 }
 
 /* Estimates what the worker of an invitation is about to get. Keys spread evenly, so a partition that is only planned counts like the
  * smaller one of the last two invitations. One unusual partition then misleads nobody.
  */
-static struct room_need expect_arrivals(struct keeper *keeper, const struct kept *invited)
+static struct room_need expect_arrivals(struct keeper *keeper, const struct replica *invited)
 {
 	const uint32_t worker_count = dataplane_worker_count(keeper->options.dataplane);
 	const struct room_need own = find_rest(invited);
@@ -130,11 +134,11 @@ static struct room_need expect_arrivals(struct keeper *keeper, const struct kept
 		usual = own.entries < keeper->invited_need.entries ? own : keeper->invited_need;
 	keeper->invited_partition = invited->partition;
 	keeper->invited_need = own;
-	for (uint32_t p = invited->partition % worker_count; p < keeper->map->partition_count;
-	     p += worker_count) {
-		const struct kept *kept = &keeper->kept[p];
+	for (uint32_t p = invited->partition % worker_count;
+	     p < cluster_owners(keeper->options.cluster)->partition_count; p += worker_count) {
+		const struct replica *replica = &keeper->replica[p];
 		const struct room_need need =
-			is_planned_here(keeper, kept) ? usual : find_rest(kept);
+			is_planned_here(keeper, replica) ? usual : find_rest(replica);
 
 		sum.entries += need.entries;
 		sum.bytes += need.bytes;
@@ -142,115 +146,116 @@ static struct room_need expect_arrivals(struct keeper *keeper, const struct kept
 	return sum;
 }
 
-static enum copy_reason judge_invitation(struct keeper *keeper, struct kept *kept)
+static enum copy_reason judge_invitation(struct keeper *keeper, struct replica *replica)
 {
-	const struct copy_note *offer = &kept->held.offer;
+	const struct copy_note *offer = &replica->held.offer;
 	enum copy_kind kind = (enum copy_kind)offer->kind_of_copy;
 	bool is_heir = offer->kind_of_copy == COPY_HEIR;
 
 	if (offer->kind != COPY_NOTE_INVITE || (!is_heir && offer->kind_of_copy != COPY_BACKUP) ||
-	    (is_heir && kept->taking.job == 0) || !keeper->is_able ||
+	    (is_heir && replica->taking.job == 0) || !keeper->is_able ||
 	    cluster_phase(keeper->options.cluster) != CLUSTER_MEMBER ||
-	    offer->epoch != partition_map_epoch(keeper->map, offer->partition))
+	    offer->epoch !=
+		    cluster_table_epoch(cluster_owners(keeper->options.cluster), offer->partition))
 		return COPY_REASON_BUSY;
-	return !has_room_for(keeper, kept->partition, kind,
+	return !has_room_for(keeper, replica->partition, kind,
 			     room_need_of(offer->items, offer->bytes)) ||
 			       !keeper_prepare(keeper, kind)
 		       ? COPY_REASON_NO_MEMORY
 		       : COPY_REASON_NONE;
 }
 
-void backup_take_offer(struct keeper *keeper, struct kept *kept)
+void backup_take_offer(struct keeper *keeper, struct replica *replica)
 {
-	struct held_copy *held = &kept->held;
+	struct held_copy *held = &replica->held;
 	enum copy_reason reason;
 
-	if (full_sync_find(keeper->options.syncs, kept->partition))
+	if (full_sync_find(keeper->options.syncs, replica->partition))
 		return; /* an earlier one is ending */
-	reason = judge_invitation(keeper, kept);
+	reason = judge_invitation(keeper, replica);
 	if (reason != COPY_REASON_NONE) {
 		if (reason == COPY_REASON_NO_MEMORY)
-			kept->taking.obstacle = MIGRATION_OUT_OF_MEMORY;
+			replica->taking.obstacle = MIGRATION_OUT_OF_MEMORY;
 		decline(keeper, held->offerer.life.id, &held->offer, reason);
 		held->offer.kind = 0;
 		return;
 	}
-	kept->entry = (struct partition_entry){ 0 };
-	kept->progress = (struct sync_progress){ .items_expected = held->offer.items,
-						 .bytes_expected = held->offer.bytes };
-	kept->taking.attempt++;
+	replica->entry = (struct partition_entry){ 0 };
+	replica->progress = (struct sync_progress){ .items_expected = held->offer.items,
+						    .bytes_expected = held->offer.bytes };
+	replica->taking.attempt++;
 	turn_to_offer(keeper, held);
-	follow(keeper, kept, PARTITION_BEGIN_COPY);
-	kept->command.expected = expect_arrivals(keeper, kept);
+	follow(keeper, replica, PARTITION_BEGIN_COPY);
+	replica->command.expected = expect_arrivals(keeper, replica);
 }
 
 /* The worker is ready for the copy. */
-static void begin_taking(struct keeper *keeper, struct kept *kept)
+static void begin_taking(struct keeper *keeper, struct replica *replica)
 {
-	const struct held_copy *held = &kept->held;
-	const struct full_sync_name name = { kept->partition, held->number, held->peer.life.id };
+	const struct held_copy *held = &replica->held;
+	const struct full_sync_name name = { replica->partition, held->number, held->peer.life.id };
 
-	if (kept->command.kind == PARTITION_BEGIN_COPY &&
+	if (replica->command.kind == PARTITION_BEGIN_COPY &&
 	    !full_sync_receive(keeper->options.syncs, name))
-		backup_drop(keeper, kept);
+		backup_drop(keeper, replica);
 	else
-		keeper_say(keeper, name.peer, COPY_NOTE_READY, kept, name.copy);
+		keeper_say(keeper, name.peer, COPY_NOTE_READY, replica, name.copy);
 }
 
 /* Notes how far it has come, and ends it when the owner has gone on. False: it has failed. */
-static bool watch_sync(struct keeper *keeper, struct kept *kept)
+static bool watch_sync(struct keeper *keeper, struct replica *replica)
 {
-	const struct full_sync *sync = full_sync_find(keeper->options.syncs, kept->partition);
+	const struct full_sync *sync = full_sync_find(keeper->options.syncs, replica->partition);
 
 	if (!sync || sync->is_source || sync->state == FULL_SYNC_ENDING)
 		return true;
-	kept->progress.items = sync->items;
-	kept->progress.bytes = sync->bytes;
+	replica->progress.items = sync->items;
+	replica->progress.bytes = sync->bytes;
 	if (sync->state == FULL_SYNC_FAILED) {
-		kept->taking.obstacle = sync->reason;
+		replica->taking.obstacle = sync->reason;
 		return false;
 	}
-	if (kept->entry.epoch != 0 || !kept_proposal_is(kept, PROPOSAL_NONE) ||
-	    !kept_is(kept, KEEPER_FOLLOWING))
-		full_sync_end(keeper->options.syncs, kept->partition);
+	if (replica->entry.epoch != 0 || !replica_proposal_is(replica, PROPOSAL_NONE) ||
+	    !replica_is(replica, KEEPER_FOLLOWING))
+		full_sync_end(keeper->options.syncs, replica->partition);
 	return true;
 }
 
 /* Whether a later owner than the present one has won with an entry that names this node, and wants to go on with its copy. */
-static bool is_asked_to_resume(const struct kept *kept)
+static bool is_asked_to_resume(const struct replica *replica)
 {
-	const struct held_copy *held = &kept->held;
+	const struct held_copy *held = &replica->held;
 
 	return held->offer.kind == COPY_NOTE_RESUME && held->offer.epoch > held->first.epoch &&
-	       held->offer.epoch == kept->entry.epoch &&
-	       node_life_equals(&kept->entry.owner, &held->offerer.life);
+	       held->offer.epoch == replica->entry.epoch &&
+	       node_life_equals(&replica->entry.owner, &held->offerer.life);
 }
 
 /* Two backups may differ in writes that were not acknowledged. Then this one keeps its data until it is voted out. */
-static void resume(struct keeper *keeper, struct kept *kept)
+static void resume(struct keeper *keeper, struct replica *replica)
 {
-	const struct copy_note offer = kept->held.offer;
+	const struct copy_note offer = replica->held.offer;
 
-	turn_to_offer(keeper, &kept->held);
-	kept->giving.target = 0;
-	if (offer.version == kept->held.version)
-		follow(keeper, kept, PARTITION_RESUME_COPY);
+	turn_to_offer(keeper, &replica->held);
+	replica->giving.target = 0;
+	if (offer.version == replica->held.version)
+		follow(keeper, replica, PARTITION_RESUME_COPY);
 	else
-		decline(keeper, kept->held.peer.life.id, &offer, COPY_REASON_NONE);
+		decline(keeper, replica->held.peer.life.id, &offer, COPY_REASON_NONE);
 }
 
 /* ---- watching the owner ---- */
 
-static uint64_t answered_ms(const struct keeper *keeper, const struct kept *kept)
+static uint64_t answered_ms(const struct keeper *keeper, const struct replica *replica)
 {
-	return dataplane_copy_answered_ms(keeper->options.dataplane, kept->partition);
+	return dataplane_copy_answered_ms(keeper->options.dataplane, replica->partition);
 }
 
 /* An owner may still send although it serves no more: when it is troubled, or when its word that it has handed over does not come. */
-static bool is_owner_gone(struct keeper *keeper, const struct kept *kept)
+static bool is_owner_gone(struct keeper *keeper, const struct replica *replica)
 {
-	const struct held_copy *held = &kept->held;
-	uint64_t quiet_ms = RTE_MAX(answered_ms(keeper, kept), kept->since_ms);
+	const struct held_copy *held = &replica->held;
+	uint64_t quiet_ms = RTE_MAX(answered_ms(keeper, replica), replica->since_ms);
 
 	if (keeper_has_ended(keeper, &held->peer))
 		return keeper->now_ms >= quiet_ms + ENDED_MS;
@@ -264,88 +269,90 @@ static bool is_owner_gone(struct keeper *keeper, const struct kept *kept)
 }
 
 /* A lane that was closed or forgotten while its owner was lost is never opened again. */
-static bool is_lane_closed(const struct keeper *keeper, const struct kept *kept)
+static bool is_lane_closed(const struct keeper *keeper, const struct replica *replica)
 {
-	uint64_t ignored_ms = dataplane_copy_ignored_ms(keeper->options.dataplane, kept->partition);
+	uint64_t ignored_ms =
+		dataplane_copy_ignored_ms(keeper->options.dataplane, replica->partition);
 
 	return ignored_ms != 0 && keeper->now_ms < ignored_ms + KEEPER_LEASE_MS;
 }
 
 /* A hand-over to this node is due, or the next owner has not begun to serve. Its lane may carry other partitions meanwhile, so it is never quiet. */
-static bool expects_new_owner(const struct kept *kept)
+static bool expects_new_owner(const struct replica *replica)
 {
-	if (kept->taking.job != 0 && kept->entry.epoch != 0)
+	if (replica->taking.job != 0 && replica->entry.epoch != 0)
 		return true;
-	return !kept->held.has_peer_served;
+	return !replica->held.has_peer_served;
 }
 
 /* This node could win a claim and end before it serves. The snapshot of the stopped owner would then count as outdated, and as a loss. */
-static bool stops_after_owner(const struct keeper *keeper, const struct kept *kept)
+static bool stops_after_owner(const struct keeper *keeper, const struct replica *replica)
 {
 	const struct member *owner;
 
 	if (!cluster_is_about_to_end(keeper->options.cluster))
 		return false;
-	owner = membership_find(keeper->members, kept->held.peer.life.id);
+	owner = membership_find(keeper->members, replica->held.peer.life.id);
 	return owner && member_state(owner) == MEMBER_LEFT;
 }
 
-static void step_following(struct keeper *keeper, struct kept *kept)
+static void step_following(struct keeper *keeper, struct replica *replica)
 {
-	if (!expects_new_owner(kept))
-		kept->held.expecting_ms = 0;
-	else if (kept->held.expecting_ms == 0)
-		kept->held.expecting_ms = keeper->now_ms;
-	if (held_is(&kept->held, BACKUP_RELEASED) || is_asked_to_resume(kept))
-		keeper_command(keeper, kept, PARTITION_STOP_COPY);
-	else if (held_is(&kept->held, BACKUP_SHUT_OUT) ||
-		 (is_owner_gone(keeper, kept) && !stops_after_owner(keeper, kept)))
-		keeper_command(keeper, kept, PARTITION_CLOSE_COPY);
+	if (!expects_new_owner(replica))
+		replica->held.expecting_ms = 0;
+	else if (replica->held.expecting_ms == 0)
+		replica->held.expecting_ms = keeper->now_ms;
+	if (held_is(&replica->held, BACKUP_RELEASED) || is_asked_to_resume(replica))
+		keeper_command(keeper, replica, PARTITION_STOP_COPY);
+	else if (held_is(&replica->held, BACKUP_SHUT_OUT) ||
+		 (is_owner_gone(keeper, replica) && !stops_after_owner(keeper, replica)))
+		keeper_command(keeper, replica, PARTITION_CLOSE_COPY);
 }
 
 /* The worker acknowledges nothing more. It may have done so until a moment ago, so the lease is counted anew. */
-static void close_copy(struct keeper *keeper, struct kept *kept)
+static void close_copy(struct keeper *keeper, struct replica *replica)
 {
-	struct held_copy *held = &kept->held;
+	struct held_copy *held = &replica->held;
 
-	held->is_whole |= kept->command.is_done;
-	if (kept->command.kind == PARTITION_CLOSE_COPY) {
+	held->is_verified |= replica->command.is_done;
+	if (replica->command.kind == PARTITION_CLOSE_COPY) {
 		held_advance(held, BACKUP_ABANDONED);
 		keeper_note_closed(keeper, &held->peer.life);
 	}
-	held->version = kept->command.stats.version_last;
-	held->heard_ms = RTE_MAX(held->heard_ms, answered_ms(keeper, kept));
-	held->claim_at_ms = answered_ms(keeper, kept) + KEEPER_CLAIM_MS;
-	keeper_move(keeper, kept, KEEPER_CLOSED);
+	held->version = replica->command.stats.version_last;
+	held->heard_ms = RTE_MAX(held->heard_ms, answered_ms(keeper, replica));
+	held->claim_at_ms = answered_ms(keeper, replica) + KEEPER_CLAIM_MS;
+	keeper_move(keeper, replica, KEEPER_CLOSED);
 }
 
 /* ---- claims ---- */
 
 /* Whether another backup has won the partition, and is about to ask this node to go on. */
-static bool has_rival(const struct keeper *keeper, const struct kept *kept)
+static bool has_rival(const struct keeper *keeper, const struct replica *replica)
 {
-	const struct node_life *owner = &kept->entry.owner;
+	const struct node_life *owner = &replica->entry.owner;
 
-	return owner->id != kept->held.peer.life.id && owner->id != keeper->self.id &&
+	return owner->id != replica->held.peer.life.id && owner->id != keeper->self.id &&
 	       !cluster_is_end_proven(keeper->options.cluster, owner);
 }
 
-static bool may_claim(const struct keeper *keeper, const struct kept *kept)
+static bool may_claim(const struct keeper *keeper, const struct replica *replica)
 {
-	const struct held_copy *held = &kept->held;
+	const struct held_copy *held = &replica->held;
 
 	if (held_is(held, BACKUP_RELEASED))
 		return true;
-	if ((kept->entry.backups[1].id == keeper->self.id || has_rival(keeper, kept)) &&
-	    keeper->now_ms < kept->since_ms + SECOND_MS)
+	if ((replica->entry.backups[1].id == keeper->self.id || has_rival(keeper, replica)) &&
+	    keeper->now_ms < replica->since_ms + SECOND_MS)
 		return false;
 	return keeper->now_ms >= held->claim_at_ms || keeper_has_ended(keeper, &held->peer);
 }
 
 /* Whether a life that has all of the partition should stay in step after this node's claim. */
-static bool may_stay(struct keeper *keeper, const struct kept *kept, const struct node_life *life)
+static bool may_stay(struct keeper *keeper, const struct replica *replica,
+		     const struct node_life *life)
 {
-	const struct held_copy *held = &kept->held;
+	const struct held_copy *held = &replica->held;
 
 	return life->id != keeper->self.id &&
 	       !cluster_is_end_proven(keeper->options.cluster, life) &&
@@ -355,175 +362,181 @@ static bool may_stay(struct keeper *keeper, const struct kept *kept, const struc
 }
 
 /* The table shows the new owner to the other nodes before it serves. Their requests wait here meanwhile. */
-void backup_begin_claiming(struct keeper *keeper, struct kept *kept)
+void backup_begin_claiming(struct keeper *keeper, struct replica *replica)
 {
-	keeper_move(keeper, kept, KEEPER_CLAIMING);
-	owner_park(keeper, kept, PARTITION_ALL_FENCED);
+	keeper_move(keeper, replica, KEEPER_CLAIMING);
+	owner_park(keeper, replica, PARTITION_ALL_FENCED);
 }
 
-void backup_claim(struct keeper *keeper, struct kept *kept)
+void backup_claim(struct keeper *keeper, struct replica *replica)
 {
 	struct node_life backups[BACKUP_COUNT_MAX] = { 0 };
 	uint32_t count = 0;
 
-	assert(kept_is(kept, KEEPER_CLOSED) && kept->held.is_whole); /* rules 2 and 3 of keeper.h */
+	assert(replica_is(replica, KEEPER_CLOSED) &&
+	       replica->held.is_verified); /* rules 2 and 3 of keeper.h */
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX && count < BACKUP_COUNT_MAX; i++) {
-		const struct node_life *life = partition_entry_life(&kept->entry, i);
+		const struct node_life *life = partition_entry_life(&replica->entry, i);
 
-		if (may_stay(keeper, kept, life))
+		if (may_stay(keeper, replica, life))
 			backups[count++] = *life;
 	}
-	backup_begin_claiming(keeper, kept);
-	ownership_take(keeper, kept, &kept->entry);
-	ownership_set_backups(keeper, kept, backups);
+	backup_begin_claiming(keeper, replica);
+	ownership_take(keeper, replica, &replica->entry);
+	ownership_set_backups(keeper, replica, backups);
 }
 
 /* The owner's proposal may still be on its way. If this node were named without the data, the backup that it replaces could never claim. */
-static bool may_be_named(const struct keeper *keeper, const struct kept *kept)
+static bool may_be_named(const struct keeper *keeper, const struct replica *replica)
 {
 	const struct cluster *cluster = keeper->options.cluster;
-	const struct node_life *owner = &kept->held.peer.life;
+	const struct node_life *owner = &replica->held.peer.life;
 
 	return (keeper_find(keeper, owner) ||
 		cluster_table_standing_of(cluster_table_of(cluster), owner) != TABLE_EXPIRED) &&
-	       cluster_vacancy(cluster, kept->partition) == CLUSTER_NO_VACANCY;
+	       recovery_reason(cluster, replica->partition) == RECOVERY_NO_REASON;
 }
 
-static void step_closed(struct keeper *keeper, struct kept *kept)
+static void step_closed(struct keeper *keeper, struct replica *replica)
 {
-	if (!kept->held.is_whole || (kept->entry.epoch == 0 && !may_be_named(keeper, kept)))
-		backup_drop(keeper, kept);
-	else if (kept->entry.epoch == 0)
+	if (!replica->held.is_verified ||
+	    (replica->entry.epoch == 0 && !may_be_named(keeper, replica)))
+		backup_drop(keeper, replica);
+	else if (replica->entry.epoch == 0)
 		return;
-	else if (is_asked_to_resume(kept))
-		resume(keeper, kept);
-	else if (may_claim(keeper, kept))
-		backup_claim(keeper, kept);
+	else if (is_asked_to_resume(replica))
+		resume(keeper, replica);
+	else if (may_claim(keeper, replica))
+		backup_claim(keeper, replica);
 }
 
-static void leave_out_silent(struct keeper *keeper, struct kept *kept)
+static void leave_out_silent(struct keeper *keeper, struct replica *replica)
 {
 	struct node_life backups[BACKUP_COUNT_MAX] = { 0 };
 
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		if (may_stay(keeper, kept, &kept->proposal.next.backups[i]))
-			backups[i] = kept->proposal.next.backups[i];
+		if (may_stay(keeper, replica, &replica->proposal.next.backups[i]))
+			backups[i] = replica->proposal.next.backups[i];
 	}
-	ownership_set_backups(keeper, kept, backups);
+	ownership_set_backups(keeper, replica, backups);
 }
 
-static void step_claiming(struct keeper *keeper, struct kept *kept)
+static void step_claiming(struct keeper *keeper, struct replica *replica)
 {
-	if (kept_proposal_is(kept, PROPOSAL_LOST))
-		backup_drop(keeper, kept);
-	else if (is_asked_to_resume(kept) && !kept->proposal.may_be_decided)
-		keeper_move(keeper, kept, KEEPER_CLOSED);
-	else if (kept_proposal_is(kept, PROPOSAL_DECIDED))
-		owner_promote(keeper, kept);
+	if (replica_proposal_is(replica, PROPOSAL_LOST))
+		backup_drop(keeper, replica);
+	else if (is_asked_to_resume(replica) && !replica->proposal.may_be_decided)
+		keeper_move(keeper, replica, KEEPER_CLOSED);
+	else if (replica_proposal_is(replica, PROPOSAL_DECIDED))
+		owner_promote(keeper, replica);
 	else
-		leave_out_silent(keeper, kept);
+		leave_out_silent(keeper, replica);
 }
 
 /* ---- steps ---- */
 
 /* A backup knows each entry that names it before the map has that epoch. So a later epoch does without it. */
-static bool is_left_out(const struct keeper *keeper, const struct kept *kept)
+static bool is_left_out(const struct keeper *keeper, const struct replica *replica)
 {
-	return partition_map_epoch(keeper->map, kept->partition) >
-		       RTE_MAX(kept->entry.epoch, kept->held.first.epoch) &&
-	       !heir_awaits_winner(keeper, kept);
+	return cluster_table_epoch(cluster_owners(keeper->options.cluster), replica->partition) >
+		       RTE_MAX(replica->entry.epoch, replica->held.first.epoch) &&
+	       !heir_awaits_winner(keeper, replica);
 }
 
-static bool is_named_by_table(const struct keeper *keeper, const struct kept *kept)
+static bool is_named_by_table(const struct keeper *keeper, const struct replica *replica)
 {
-	return kept_is(kept, KEEPER_FOLLOWING) && kept->held.expecting_ms == 0 &&
-	       cluster_own_entry(keeper->options.cluster, kept->partition)->epoch != 0;
+	return replica_is(replica, KEEPER_FOLLOWING) && replica->held.expecting_ms == 0 &&
+	       cluster_own_entry(keeper->options.cluster, replica->partition)->epoch != 0;
 }
 
-static uint32_t find_reminder_ms(const struct keeper *keeper, const struct kept *kept)
+static uint32_t find_reminder_ms(const struct keeper *keeper, const struct replica *replica)
 {
-	if (held_is_releasing(&kept->held))
+	if (held_is_releasing(&replica->held))
 		return KEEPER_REPEAT_MS;
-	return is_named_by_table(keeper, kept)
-		       ? HOLDING_MS * RTE_MAX(keeper->map->partition_count / HOLDING_PARTITIONS, 1u)
+	return is_named_by_table(keeper, replica)
+		       ? HOLDING_MS *
+				 RTE_MAX(cluster_owners(keeper->options.cluster)->partition_count /
+						 HOLDING_PARTITIONS,
+					 1u)
 		       : HOLDING_MS;
 }
 
-static void remind_peer(struct keeper *keeper, struct kept *kept)
+static void remind_peer(struct keeper *keeper, struct replica *replica)
 {
-	struct held_copy *held = &kept->held;
+	struct held_copy *held = &replica->held;
 
-	if (held_is_releasing(held) && !kept_is(kept, KEEPER_CLOSED) &&
-	    !heir_awaits_winner(keeper, kept))
+	if (held_is_releasing(held) && !replica_is(replica, KEEPER_CLOSED) &&
+	    !heir_awaits_winner(keeper, replica))
 		return;
-	if (!is_named_by_table(keeper, kept))
+	if (!is_named_by_table(keeper, replica))
 		held->tell_at_ms = RTE_MIN(held->tell_at_ms, keeper->now_ms + HOLDING_MS);
-	if (!keeper_is_due(keeper, &held->tell_at_ms, find_reminder_ms(keeper, kept)) ||
+	if (!keeper_is_due(keeper, &held->tell_at_ms, find_reminder_ms(keeper, replica)) ||
 	    !keeper_find(keeper, &held->peer.life))
 		return;
 	if (held_is_releasing(held) && held_has_heir(held))
 		keeper_tell(keeper, held->peer.life.id, &held->hand_over);
 	else if (held_is_releasing(held))
-		keeper_say(keeper, held->peer.life.id, COPY_NOTE_RELEASE, kept, held->number);
+		keeper_say(keeper, held->peer.life.id, COPY_NOTE_RELEASE, replica, held->number);
 	else
 		keeper_tell(keeper, held->peer.life.id,
 			    &(struct copy_note){
 				    .kind = COPY_NOTE_HOLDING,
-				    .partition = kept->partition,
+				    .partition = replica->partition,
 				    .copy = held->number,
 				    .epoch = held->has_peer_served ? 0 : held->first.epoch });
 }
 
-void backup_step(struct keeper *keeper, struct kept *kept)
+void backup_step(struct keeper *keeper, struct replica *replica)
 {
 	const struct partition_entry *own =
-		cluster_own_entry(keeper->options.cluster, kept->partition);
+		cluster_own_entry(keeper->options.cluster, replica->partition);
 
-	if (partition_entry_compare(own, &kept->held.first) >= 0 &&
-	    partition_entry_compare(own, &kept->entry) > 0)
-		kept->entry = *own;
-	if (kept->held.is_dismissed || is_left_out(keeper, kept) || !watch_sync(keeper, kept)) {
-		backup_drop(keeper, kept);
+	if (partition_entry_compare(own, &replica->held.first) >= 0 &&
+	    partition_entry_compare(own, &replica->entry) > 0)
+		replica->entry = *own;
+	if (replica->held.is_dismissed || is_left_out(keeper, replica) ||
+	    !watch_sync(keeper, replica)) {
+		backup_drop(keeper, replica);
 		return;
 	}
-	remind_peer(keeper, kept);
-	if (kept_has_heir(kept))
-		heir_step(keeper, kept);
-	else if (kept_is(kept, KEEPER_FOLLOWING))
-		step_following(keeper, kept);
-	else if (kept_is(kept, KEEPER_CLOSED))
-		step_closed(keeper, kept);
+	remind_peer(keeper, replica);
+	if (replica_has_heir(replica))
+		heir_step(keeper, replica);
+	else if (replica_is(replica, KEEPER_FOLLOWING))
+		step_following(keeper, replica);
+	else if (replica_is(replica, KEEPER_CLOSED))
+		step_closed(keeper, replica);
 	else
-		step_claiming(keeper, kept);
+		step_claiming(keeper, replica);
 }
 
-void backup_done(struct keeper *keeper, struct kept *kept)
+void backup_done(struct keeper *keeper, struct replica *replica)
 {
-	const struct partition_command *command = &kept->command;
+	const struct partition_command *command = &replica->command;
 
 	switch (command->kind) {
 	case PARTITION_DROP:
-		kept->giving.target = 0;
-		kept->is_doubted = false;
-		keeper_move(keeper, kept, KEEPER_IDLE);
+		replica->giving.target = 0;
+		replica->is_doubted = false;
+		keeper_move(keeper, replica, KEEPER_IDLE);
 		break;
 	case PARTITION_VERIFY:
-		heir_verified(keeper, kept);
+		heir_verified(keeper, replica);
 		break;
 	case PARTITION_STOP_COPY:
 	case PARTITION_CLOSE_COPY:
-		close_copy(keeper, kept);
+		close_copy(keeper, replica);
 		break;
 	case PARTITION_COPY_DRAIN: /* to an heir */
 	case PARTITION_DEMOTE:
 		if (!command->is_ok)
-			keeper_command(keeper, kept, PARTITION_DEMOTE)->is_handed_over = true;
+			keeper_command(keeper, replica, PARTITION_DEMOTE)->is_handed_over = true;
 		break;
 	default:
 		if (command->is_ok)
-			begin_taking(keeper, kept);
+			begin_taking(keeper, replica);
 		else
-			keeper_move(keeper, kept,
+			keeper_move(keeper, replica,
 				    command->kind == PARTITION_RESUME_COPY ? KEEPER_CLOSED
 									   : KEEPER_IDLE);
 		break;
@@ -531,16 +544,16 @@ void backup_done(struct keeper *keeper, struct kept *kept)
 }
 
 /* A DECLINE would then let the owner go on alone. */
-static bool is_about_to_claim(const struct kept *kept)
+static bool is_about_to_claim(const struct replica *replica)
 {
-	return held_is(&kept->held, HEIR_VERIFIED) ||
-	       (held_is(&kept->held, BACKUP_ABANDONED) && kept->entry.epoch != 0);
+	return held_is(&replica->held, HEIR_VERIFIED) ||
+	       (held_is(&replica->held, BACKUP_ABANDONED) && replica->entry.epoch != 0);
 }
 
-void backup_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+void backup_hear(struct keeper *keeper, struct replica *replica, uint64_t from,
 		 const struct copy_note *note)
 {
-	struct held_copy *held = &kept->held;
+	struct held_copy *held = &replica->held;
 	bool is_present = note->copy == held->number && from == held->peer.life.id &&
 			  keeper_find(keeper, &held->peer.life);
 
@@ -552,15 +565,15 @@ void backup_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
 		if (is_present)
 			held_advance(held, BACKUP_RELEASED);
 	} else if (note->kind == COPY_NOTE_SEARCH) {
-		if (is_present && is_lane_closed(keeper, kept))
+		if (is_present && is_lane_closed(keeper, replica))
 			held_advance(held, held_by_heir(held) ? HEIR_SHUT_OUT : BACKUP_SHUT_OUT);
 	} else if (!is_present) {
 		held->offer = *note;
 		held->offerer = keeper_peer_of(keeper, from);
-	} else if (!kept_is(kept, KEEPER_FOLLOWING)) {
-		if (!is_about_to_claim(kept))
+	} else if (!replica_is(replica, KEEPER_FOLLOWING)) {
+		if (!is_about_to_claim(replica))
 			decline(keeper, from, note, COPY_REASON_BUSY);
-	} else if (!kept->has_command) {
-		keeper_say(keeper, from, COPY_NOTE_READY, kept, held->number);
+	} else if (!replica->has_command) {
+		keeper_say(keeper, from, COPY_NOTE_READY, replica, held->number);
 	}
 }

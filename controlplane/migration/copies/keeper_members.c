@@ -2,6 +2,7 @@
 /* The members as a keeper sees them: who may take a copy, and whose process has ended. */
 #include <stdlib.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 #include "controlplane/membership/node_session.h"
 #include "dataplane/wire/wire_format.h"
@@ -9,11 +10,8 @@
 
 static bool is_candidate(const struct keeper *keeper, const struct member *member)
 {
-	return keeper_may_reach(keeper, member) && member->node.state == NODE_ACTIVE &&
-	       member->node.weight > 0 &&
-	       !cluster_is_end_proven(
-		       keeper->options.cluster,
-		       &(struct node_life){ member->node.id, member->node.generation });
+	return keeper_may_reach(keeper, member) &&
+	       member_may_get_copy(keeper->options.cluster, member);
 }
 
 /* Ids are a ring, and each owner prefers those behind its own: so every member is preferred equally often. */
@@ -108,8 +106,7 @@ bool keeper_has_ended(const struct keeper *keeper, const struct keeper_peer *pee
 	if (!member)
 		return false;
 	if (member->node.generation == peer->life.generation)
-		return member_state(member) == MEMBER_LEFT ||
-		       cluster_is_end_proven(keeper->options.cluster, &peer->life);
+		return member_has_ended(keeper->options.cluster, member);
 	return node_address_equals(&member->node.control, &peer->control) &&
 	       keeper_peer_of(keeper, peer->life.id).token_in != peer->token_in;
 }

@@ -1,110 +1,116 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How a move is asked for: its target says WANT again and again, and the owner answers how things stand. */
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 
 /* A target that has not asked for so long wants the partition no more, unless it is an heir that is getting it. */
 #define TARGET_MS 1000u
 
 /* Whether the owner can still end the move by itself. */
-static bool is_undecided(const struct kept *kept)
+static bool is_undecided(const struct replica *replica)
 {
-	return kept_is(kept, KEEPER_IDLE) ||
-	       (kept_is(kept, KEEPER_OWNING) &&
-		!(kept->has_command && (kept->command.kind == PARTITION_FREEZE ||
-					kept->command.kind == PARTITION_COPY_DRAIN)));
+	return replica_is(replica, KEEPER_IDLE) ||
+	       (replica_is(replica, KEEPER_OWNING) &&
+		!(replica->has_command && (replica->command.kind == PARTITION_FREEZE ||
+					   replica->command.kind == PARTITION_COPY_DRAIN)));
 }
 
-static void end_giving(struct kept *kept, enum migration_reason reason)
+static void end_giving(struct replica *replica, enum migration_reason reason)
 {
-	kept->giving.target = 0;
-	kept->giving.obstacle = reason;
+	replica->giving.target = 0;
+	replica->giving.obstacle = reason;
 	if (reason == MIGRATION_CANCELLED)
-		kept->giving.refused_job = kept->giving.job;
+		replica->giving.refused_job = replica->giving.job;
 }
 
-static void watch_target(const struct keeper *keeper, struct kept *kept)
+static void watch_target(const struct keeper *keeper, struct replica *replica)
 {
-	const struct member *member = membership_find(keeper->members, kept->giving.target);
-	const struct sent_copy *copy = sending_find_new(kept);
+	const struct member *member = membership_find(keeper->members, replica->giving.target);
+	const struct sent_copy *copy = sending_find_new(replica);
 	uint32_t patience_ms = copy && copy->kind == COPY_HEIR && copy->state >= SENT_SYNCING
 				       ? keeper->options.syncs->options->silence_ms_max
 				       : TARGET_MS;
 
 	if (!member || member_state(member) >= MEMBER_DEAD)
-		end_giving(kept, MIGRATION_PEER_DEAD);
-	else if (keeper->now_ms >= RTE_MAX(kept->giving.heard_ms, keeper->awake_ms) + patience_ms)
-		end_giving(kept, kept->giving.obstacle != MIGRATION_NO_REASON
-					 ? kept->giving.obstacle
-					 : MIGRATION_PEER_SILENT);
+		end_giving(replica, MIGRATION_PEER_DEAD);
+	else if (keeper->now_ms >=
+		 RTE_MAX(replica->giving.heard_ms, keeper->awake_ms) + patience_ms)
+		end_giving(replica, replica->giving.obstacle != MIGRATION_NO_REASON
+					    ? replica->giving.obstacle
+					    : MIGRATION_PEER_SILENT);
 }
 
-void moves_step(struct keeper *keeper, struct kept *kept)
+void moves_step(struct keeper *keeper, struct replica *replica)
 {
-	if (kept->giving.target != 0 && is_undecided(kept))
-		watch_target(keeper, kept);
+	if (replica->giving.target != 0 && is_undecided(replica))
+		watch_target(keeper, replica);
 	/* a node that has just started would decline the copy */
-	if (kept->taking.job != 0 && !kept_is_mine(keeper, kept) &&
-	    (keeper->is_able || !kept_is(kept, KEEPER_IDLE)) &&
-	    keeper_is_due(keeper, &kept->taking.tell_at_ms, KEEPER_REPEAT_MS))
-		keeper_say(keeper, partition_map_owner(keeper->map, kept->partition),
-			   COPY_NOTE_WANT, kept, kept->taking.job);
+	if (replica->taking.job != 0 && !replica_is_mine(keeper, replica) &&
+	    (keeper->is_able || !replica_is(replica, KEEPER_IDLE)) &&
+	    keeper_is_due(keeper, &replica->taking.tell_at_ms, KEEPER_REPEAT_MS))
+		keeper_say(keeper,
+			   cluster_table_owner(cluster_owners(keeper->options.cluster),
+					       replica->partition),
+			   COPY_NOTE_WANT, replica, replica->taking.job);
 }
 
-static void tell_status(struct keeper *keeper, const struct kept *kept, uint64_t to, uint64_t job,
-			enum migration_reason obstacle)
+static void tell_status(struct keeper *keeper, const struct replica *replica, uint64_t to,
+			uint64_t job, enum migration_reason obstacle)
 {
-	keeper->counters.refused_busy += obstacle == MIGRATION_AT_CAPACITY ||
-					 (obstacle == MIGRATION_BUSY && to != kept->giving.target);
+	keeper->counters.refused_busy +=
+		obstacle == MIGRATION_AT_CAPACITY ||
+		(obstacle == MIGRATION_BUSY && to != replica->giving.target);
 	keeper_tell(keeper, to,
 		    &(struct copy_note){ .kind = COPY_NOTE_STATUS,
-					 .partition = kept->partition,
+					 .partition = replica->partition,
 					 .copy = job,
 					 .obstacle = obstacle });
 }
 
 /* MIGRATION_NO_REASON: the target is getting its copy. */
-static enum migration_reason find_obstacle(const struct keeper *keeper, const struct kept *kept)
+static enum migration_reason find_obstacle(const struct keeper *keeper,
+					   const struct replica *replica)
 {
-	const struct sent_copy *copy = sending_find_new(kept);
+	const struct sent_copy *copy = sending_find_new(replica);
 
 	if (copy && copy->is_for_move && !copy->is_given_up && copy->state >= SENT_SYNCING)
 		return MIGRATION_NO_REASON;
-	if (kept->giving.obstacle != MIGRATION_NO_REASON)
-		return kept->giving.obstacle;
+	if (replica->giving.obstacle != MIGRATION_NO_REASON)
+		return replica->giving.obstacle;
 	return !copy && keeper->sending_count >= keeper->options.giving_max ? MIGRATION_AT_CAPACITY
 									    : MIGRATION_BUSY;
 }
 
-static bool may_give_to(const struct keeper *keeper, const struct kept *kept, uint64_t id)
+static bool may_give_to(const struct keeper *keeper, const struct replica *replica, uint64_t id)
 {
 	const struct member *member = membership_find(keeper->members, id);
 
-	if (!partition_set_has(cluster_held(keeper->options.cluster), kept->partition))
+	if (!partition_set_has(cluster_held(keeper->options.cluster), replica->partition))
 		return false;
 	if (cluster_backups_wanted(keeper->options.cluster) > 0)
 		return keeper_may_reach(keeper, member);
 	return member && member_state(member) <= MEMBER_SUSPECT;
 }
 
-static void hear_want(struct keeper *keeper, struct kept *kept, uint64_t from, uint64_t job)
+static void hear_want(struct keeper *keeper, struct replica *replica, uint64_t from, uint64_t job)
 {
-	struct giving_side *giving = &kept->giving;
+	struct giving_side *giving = &replica->giving;
 
-	keeper->counters.refused_owner += !kept_is_mine(keeper, kept);
+	keeper->counters.refused_owner += !replica_is_mine(keeper, replica);
 	if (job == giving->refused_job) {
-		tell_status(keeper, kept, from, job, MIGRATION_CANCELLED);
+		tell_status(keeper, replica, from, job, MIGRATION_CANCELLED);
 	} else if (giving->target != 0 && giving->target != from) {
-		tell_status(keeper, kept, from, job, MIGRATION_BUSY);
-	} else if (is_undecided(kept) && may_give_to(keeper, kept, from)) {
+		tell_status(keeper, replica, from, job, MIGRATION_BUSY);
+	} else if (is_undecided(replica) && may_give_to(keeper, replica, from)) {
 		if (giving->target == 0)
-			kept->owner.invite_at_ms = 0;
+			replica->owner.invite_at_ms = 0;
 		if (giving->job != job)
 			*giving = (struct giving_side){ .job = job,
 							.refused_job = giving->refused_job };
 		if (giving->target != 0)
-			tell_status(keeper, kept, from, job, find_obstacle(keeper, kept));
-		else if (!sending_find_new(kept))
-			kept->progress = (struct sync_progress){ 0 };
+			tell_status(keeper, replica, from, job, find_obstacle(keeper, replica));
+		else if (!sending_find_new(replica))
+			replica->progress = (struct sync_progress){ 0 };
 		giving->target = from;
 		giving->heard_ms = keeper->now_ms;
 	}
@@ -128,27 +134,28 @@ static enum migration_reason reason_of_cancel(const struct copy_note *note)
 		       : (enum migration_reason)RTE_MIN(note->obstacle, (uint32_t)MIGRATION_OTHER);
 }
 
-void moves_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+void moves_hear(struct keeper *keeper, struct replica *replica, uint64_t from,
 		const struct copy_note *note)
 {
-	struct giving_side *giving = &kept->giving;
+	struct giving_side *giving = &replica->giving;
 
 	if (note->kind == COPY_NOTE_WANT)
-		hear_want(keeper, kept, from, note->copy);
-	else if (note->kind == COPY_NOTE_STATUS && note->copy == kept->taking.job)
-		hear_status(keeper, &kept->taking, note->obstacle);
+		hear_want(keeper, replica, from, note->copy);
+	else if (note->kind == COPY_NOTE_STATUS && note->copy == replica->taking.job)
+		hear_status(keeper, &replica->taking, note->obstacle);
 	else if (note->kind == COPY_NOTE_CANCEL && giving->target == from &&
-		 giving->job == note->copy && is_undecided(kept))
-		end_giving(kept, reason_of_cancel(note));
+		 giving->job == note->copy && is_undecided(replica))
+		end_giving(replica, reason_of_cancel(note));
 }
 
 void keeper_refuse(struct keeper *keeper, uint32_t partition)
 {
-	struct kept *kept = &keeper->kept[partition];
+	struct replica *replica = &keeper->replica[partition];
 
-	if (kept->giving.target == 0 || !is_undecided(kept))
+	if (replica->giving.target == 0 || !is_undecided(replica))
 		return;
-	tell_status(keeper, kept, kept->giving.target, kept->giving.job, MIGRATION_CANCELLED);
-	end_giving(kept, MIGRATION_CANCELLED);
+	tell_status(keeper, replica, replica->giving.target, replica->giving.job,
+		    MIGRATION_CANCELLED);
+	end_giving(replica, MIGRATION_CANCELLED);
 	keeper_wake(keeper, partition);
 }

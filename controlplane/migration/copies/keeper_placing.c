@@ -2,7 +2,7 @@
 /* Which copies an owner keeps, and where it begins the next one. A backup goes only when its successor is in step. */
 #include <string.h>
 
-#include "controlplane/cluster/cluster_goals.h"
+#include "controlplane/placement/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 
 /* Failures are forgotten so long after the last pause that they caused. */
@@ -23,10 +23,10 @@ static void add_holder(const struct keeper *keeper, struct holders *holders, uin
 }
 
 /* 0: there is nobody. */
-static uint64_t choose(const struct keeper *keeper, const struct kept *kept,
+static uint64_t choose(const struct keeper *keeper, const struct replica *replica,
 		       const struct holders *holders, uint32_t turn)
 {
-	const struct backup_question question = { kept->partition,         keeper->candidates,
+	const struct backup_question question = { replica->partition,      keeper->candidates,
 						  keeper->candidate_count, holders->items,
 						  holders->count,          turn };
 	const struct backup_candidate *chosen = backup_choose(&question);
@@ -44,12 +44,13 @@ static bool is_candidate(const struct keeper *keeper, uint64_t id)
 }
 
 /* A member that the plan wants to have a copy, and that gets none yet; 0: there is none, or none that can take it now. */
-static uint64_t find_planned(const struct keeper *keeper, struct kept *kept)
+static uint64_t find_planned(const struct keeper *keeper, struct replica *replica)
 {
-	const struct partition_goal *goal = cluster_goal(keeper->options.cluster, kept->partition);
+	const struct partition_goal *goal =
+		placement_goal(keeper->options.cluster, replica->partition);
 
 	for (uint32_t i = 0; goal && i < COPY_COUNT_MAX; i++) {
-		if (!sending_find(kept, goal->nodes[i]) && is_candidate(keeper, goal->nodes[i]))
+		if (!sending_find(replica, goal->nodes[i]) && is_candidate(keeper, goal->nodes[i]))
 			return goal->nodes[i];
 	}
 	return 0;
@@ -78,14 +79,14 @@ static bool is_usable(const struct sent_copy *copy)
 }
 
 /* The member for a copy that is missing or silent; 0: none is, or there is nobody. */
-static uint64_t find_missing(const struct keeper *keeper, const struct kept *kept)
+static uint64_t find_missing(const struct keeper *keeper, const struct replica *replica)
 {
 	struct holders holders = { 0 };
 	uint32_t silent = 0;
 
 	add_holder(keeper, &holders, keeper->self.id);
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
-		const struct sent_copy *copy = &kept->owner.copies[slot];
+		const struct sent_copy *copy = &replica->owner.copies[slot];
 
 		if (!is_usable(copy) || is_leaving(keeper, copy))
 			continue;
@@ -94,7 +95,7 @@ static uint64_t find_missing(const struct keeper *keeper, const struct kept *kep
 	}
 	return holders.count - silent > keeper->backups_wanted
 		       ? 0
-		       : choose(keeper, kept, &holders, kept->owner.failures / 2);
+		       : choose(keeper, replica, &holders, replica->owner.failures / 2);
 }
 
 /* The higher ones stay. */
@@ -108,34 +109,35 @@ enum rank {
 	RANK_TARGET,
 };
 
-static enum rank rank_of(const struct keeper *keeper, const struct kept *kept,
+static enum rank rank_of(const struct keeper *keeper, const struct replica *replica,
 			 const struct sent_copy *copy)
 {
-	const struct partition_goal *goal = cluster_goal(keeper->options.cluster, kept->partition);
+	const struct partition_goal *goal =
+		placement_goal(keeper->options.cluster, replica->partition);
 
 	if (!is_usable(copy))
 		return RANK_NONE;
 	if (is_leaving(keeper, copy))
-		return find_missing(keeper, kept) ? RANK_LEAVING : RANK_NONE;
+		return find_missing(keeper, replica) ? RANK_LEAVING : RANK_NONE;
 	if (copy->is_silent)
 		return RANK_SILENT;
-	if (copy->peer.life.id == kept->giving.target)
+	if (copy->peer.life.id == replica->giving.target)
 		return RANK_TARGET;
 	if (goal && partition_goal_names(goal, copy->peer.life.id))
 		return RANK_PLANNED;
 	return copy->is_named ? RANK_NAMED : RANK_NEW;
 }
 
-void placing_select(struct keeper *keeper, struct kept *kept,
+void placing_select(struct keeper *keeper, struct replica *replica,
 		    struct node_life backups[BACKUP_COUNT_MAX])
 {
 	enum rank ranks[COPY_SLOTS];
 	uint32_t count = 0;
 
-	watch_candidates(keeper, &kept->owner);
+	watch_candidates(keeper, &replica->owner);
 	memset(backups, 0, BACKUP_COUNT_MAX * sizeof(*backups));
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
-		ranks[slot] = rank_of(keeper, kept, &kept->owner.copies[slot]);
+		ranks[slot] = rank_of(keeper, replica, &replica->owner.copies[slot]);
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
 		uint32_t better = 0;
 
@@ -143,18 +145,19 @@ void placing_select(struct keeper *keeper, struct kept *kept,
 			better += ranks[other] > ranks[slot] ||
 				  (other < slot && ranks[other] == ranks[slot]);
 		if (ranks[slot] != RANK_NONE && better < keeper->backups_wanted)
-			backups[count++] = kept->owner.copies[slot].peer.life;
+			backups[count++] = replica->owner.copies[slot].peer.life;
 	}
 }
 
 /* A missing copy does not wait for a plan, and goes elsewhere if the planned member fails. Others move one at a time, once the owner stays. */
-static uint64_t find_next_backup(const struct keeper *keeper, struct kept *kept)
+static uint64_t find_next_backup(const struct keeper *keeper, struct replica *replica)
 {
-	uint64_t drawn = find_missing(keeper, kept), planned = find_planned(keeper, kept);
-	const struct partition_goal *goal = cluster_goal(keeper->options.cluster, kept->partition);
+	uint64_t drawn = find_missing(keeper, replica), planned = find_planned(keeper, replica);
+	const struct partition_goal *goal =
+		placement_goal(keeper->options.cluster, replica->partition);
 
 	if (drawn != 0)
-		return planned != 0 && kept->owner.failures < 2 ? planned : drawn;
+		return planned != 0 && replica->owner.failures < 2 ? planned : drawn;
 	if (planned == 0 || keeper->sending_count > 0 || goal->moves_owner)
 		return 0;
 	/* With fewer copies than the goal has, the new one would be dropped at once. */
@@ -164,10 +167,10 @@ static uint64_t find_next_backup(const struct keeper *keeper, struct kept *kept)
 		       : 0;
 }
 
-void placing_invite(struct keeper *keeper, struct kept *kept)
+void placing_invite(struct keeper *keeper, struct replica *replica)
 {
-	struct owner_side *owner = &kept->owner;
-	uint64_t id = sending_find(kept, kept->giving.target) ? 0 : kept->giving.target;
+	struct owner_side *owner = &replica->owner;
+	uint64_t id = sending_find(replica, replica->giving.target) ? 0 : replica->giving.target;
 	struct sent_copy *copy;
 
 	if (keeper->now_ms < owner->invite_at_ms ||
@@ -176,15 +179,15 @@ void placing_invite(struct keeper *keeper, struct kept *kept)
 	if (keeper->now_ms > owner->invite_at_ms + FORGET_MS)
 		owner->failures = 0;
 	if (id == 0 && keeper->sending_count < keeper->options.sending_max)
-		id = find_next_backup(keeper, kept);
-	if (id == 0 || sending_find(kept, id) ||
+		id = find_next_backup(keeper, replica);
+	if (id == 0 || sending_find(replica, id) ||
 	    (keeper->backups_wanted == 0 && !membership_find(keeper->members, id)) ||
 	    !keeper_prepare(keeper, keeper->backups_wanted == 0 ? COPY_HEIR : COPY_BACKUP))
 		return;
-	copy = sending_begin(keeper, kept, keeper_peer_of(keeper, id));
+	copy = sending_begin(keeper, replica, keeper_peer_of(keeper, id));
 	if (!copy)
 		return;
-	copy->is_for_move = id == kept->giving.target;
-	kept->giving.attempt += copy->is_for_move;
+	copy->is_for_move = id == replica->giving.target;
+	replica->giving.attempt += copy->is_for_move;
 	keeper->sending_count++;
 }

@@ -2,6 +2,7 @@
 /* Polls: a node counts as lost only when a majority of the members has tried to reach it, and failed. Decision 0022 has the argument. */
 #include <stdlib.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 
 /* A member that answers no note for so long is not reached on the bus. */
@@ -27,7 +28,7 @@ static struct keeper_probe *find_probe(const struct keeper *keeper, const struct
 /* NULL: no memory. */
 static struct keeper_probe *want_probe(struct keeper *keeper, const struct member *member)
 {
-	const struct node_life life = { member->node.id, member->node.generation };
+	const struct node_life life = member_life(member);
 	struct keeper_probe *probe = find_probe(keeper, &life);
 
 	if (!probe) {
@@ -67,22 +68,16 @@ static enum peer_reach data_reach(const struct keeper *keeper, const struct memb
 	return keeper_data_reach(keeper, &peer);
 }
 
-static bool is_active(const struct keeper *keeper, const struct member *member)
-{
-	return cluster_is_active(keeper->options.cluster,
-				 &(struct node_life){ member->node.id, member->node.generation });
-}
-
 /* A member that has lost its lease no longer counts in polls, so any number of members can die one after the other. */
 static bool is_polled(const struct keeper *keeper, const struct member *member)
 {
-	return keeper_is_voter(member) && is_active(keeper, member);
+	return keeper_is_voter(member) && member_is_active(keeper->options.cluster, member);
 }
 
 bool keeper_may_reach(const struct keeper *keeper, const struct member *member)
 {
-	return member && is_active(keeper, member) && !keeper_is_troubled(member) &&
-	       data_reach(keeper, member) != PEER_SILENT;
+	return member && member_is_active(keeper->options.cluster, member) &&
+	       !keeper_is_troubled(member) && data_reach(keeper, member) != PEER_SILENT;
 }
 
 static bool is_silent_on_bus(const struct keeper *keeper, const struct keeper_probe *probe)
@@ -129,7 +124,7 @@ bool keeper_is_lost(struct keeper *keeper, const struct node_life *life, uint64_
 	const struct member *member = keeper_find(keeper, life);
 	struct keeper_probe *probe;
 
-	if (!member || !is_active(keeper, member))
+	if (!member || !member_is_active(keeper->options.cluster, member))
 		return true;
 	if (keeper->now_ms < RTE_MAX(quiet_ms, keeper->awake_ms) + KEEPER_DOUBT_MS &&
 	    !keeper_is_troubled(member))

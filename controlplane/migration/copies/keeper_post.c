@@ -2,6 +2,7 @@
 /* Questions and notes, gathered into few packets. */
 #include <stdlib.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 
 #define LETTERS_FIRST 16u
@@ -44,11 +45,11 @@ void keeper_tell(struct keeper *keeper, uint64_t to, const struct copy_note *not
 }
 
 void keeper_say(struct keeper *keeper, uint64_t to, enum copy_note_kind kind,
-		const struct kept *kept, uint64_t number)
+		const struct replica *replica, uint64_t number)
 {
-	keeper_tell(
-		keeper, to,
-		&(struct copy_note){ .kind = kind, .partition = kept->partition, .copy = number });
+	keeper_tell(keeper, to,
+		    &(struct copy_note){
+			    .kind = kind, .partition = replica->partition, .copy = number });
 }
 
 void keeper_send_all(struct keeper *keeper)

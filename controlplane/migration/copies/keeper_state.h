@@ -7,8 +7,7 @@
 #include <inttypes.h>
 #include <rte_common.h>
 
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_doubts.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/backup_choice.h"
 #include "controlplane/migration/copies/held_copy.h"
 #include "controlplane/migration/copies/keeper.h"
@@ -102,7 +101,7 @@ struct vacancy_side {
 };
 
 /* One partition. It has at most one command and one proposal at a time. */
-struct kept {
+struct replica {
 	uint32_t partition;
 	struct state_machine machine; /* enum keeper_role */
 	uint64_t since_ms;            /* of the role */
@@ -163,14 +162,13 @@ struct keeper_letter {
 
 struct keeper {
 	struct keeper_options options;
-	const struct gossip *gossip; /* these three are the cluster's */
+	const struct gossip *gossip; /* these two are the cluster's */
 	const struct membership *members;
-	const struct partition_map *map;
 	struct keeper_counters counters;
 	struct failover_log failovers;
-	struct kept *kept; /* by partition; NULL until there is work */
-	bool has_lanes;    /* the workers are ready for full syncs, ... */
-	bool has_backups;  /* ... and for replies that wait */
+	struct replica *replica; /* by partition; NULL until there is work */
+	bool has_lanes;          /* the workers are ready for full syncs, ... */
+	bool has_backups;        /* ... and for replies that wait */
 
 	uint64_t now_ms;
 	uint64_t ran_ms;
@@ -207,48 +205,50 @@ struct keeper {
 	struct keeper_agenda agenda;
 };
 
-static inline bool kept_is(const struct kept *kept, enum keeper_role role)
+static inline bool replica_is(const struct replica *replica, enum keeper_role role)
 {
-	return kept->machine.state == role;
+	return replica->machine.state == role;
 }
 
-static inline bool kept_proposal_is(const struct kept *kept, enum proposal_state state)
+static inline bool replica_proposal_is(const struct replica *replica, enum proposal_state state)
 {
-	return kept->proposal.state == state;
+	return replica->proposal.state == state;
 }
 
-static inline bool kept_is_decided(const struct kept *kept)
+static inline bool replica_is_decided(const struct replica *replica)
 {
-	return kept_proposal_is(kept, PROPOSAL_NONE) || kept_proposal_is(kept, PROPOSAL_DECIDED);
+	return replica_proposal_is(replica, PROPOSAL_NONE) ||
+	       replica_proposal_is(replica, PROPOSAL_DECIDED);
 }
 
-static inline bool kept_is_owner(const struct kept *kept)
+static inline bool replica_is_owner(const struct replica *replica)
 {
-	return kept_is(kept, KEEPER_OWNING) || kept_is(kept, KEEPER_PROMOTING);
+	return replica_is(replica, KEEPER_OWNING) || replica_is(replica, KEEPER_PROMOTING);
 }
 
-static inline bool kept_is_mine(const struct keeper *keeper, const struct kept *kept)
+static inline bool replica_is_mine(const struct keeper *keeper, const struct replica *replica)
 {
-	return partition_map_owner(keeper->map, kept->partition) == keeper->self.id;
+	return cluster_table_owner(cluster_owners(keeper->options.cluster), replica->partition) ==
+	       keeper->self.id;
 }
 
 /* Whether this node is an heir, or has handed over to one. */
-static inline bool kept_has_heir(const struct kept *kept)
+static inline bool replica_has_heir(const struct replica *replica)
 {
-	return held_has_heir(&kept->held) && kept->machine.state >= KEEPER_FOLLOWING &&
-	       kept->machine.state <= KEEPER_PROMOTING;
+	return held_has_heir(&replica->held) && replica->machine.state >= KEEPER_FOLLOWING &&
+	       replica->machine.state <= KEEPER_PROMOTING;
 }
 
 /* --- keeper.c --- */
 
-void keeper_move(struct keeper *keeper, struct kept *kept, enum keeper_role role);
+void keeper_move(struct keeper *keeper, struct replica *replica, enum keeper_role role);
 /* The partition's next command; the caller fills in the rest. */
-struct partition_command *keeper_command(struct keeper *keeper, struct kept *kept,
+struct partition_command *keeper_command(struct keeper *keeper, struct replica *replica,
 					 enum partition_command_kind kind);
 /* Readies the workers for copies of that kind. False: no memory. */
 bool keeper_prepare(struct keeper *keeper, enum copy_kind kind);
 /* Somebody has claimed a partition without backups while this node was cut off. */
-void keeper_tell_forgotten(struct keeper *keeper, const struct kept *kept);
+void replica_log_ownership_lost(struct keeper *keeper, const struct replica *replica);
 /* The next run comes at once, and gives the partition a step. */
 void keeper_wake(struct keeper *keeper, uint32_t partition);
 /* Whether '*at_ms' has come; then it is set 'interval_ms' ahead. */
@@ -293,85 +293,87 @@ void keeper_hear_poll(struct keeper *keeper, uint64_t from, const struct copy_no
 void keeper_tell(struct keeper *keeper, uint64_t to, const struct copy_note *note);
 /* A note that has nothing but its copy's number. */
 void keeper_say(struct keeper *keeper, uint64_t to, enum copy_note_kind kind,
-		const struct kept *kept, uint64_t number);
+		const struct replica *replica, uint64_t number);
 void keeper_send_all(struct keeper *keeper);
 
 /* --- keeper_sending.c: each copy of an owner --- */
 
 /* Invites the peer. NULL: all slots are taken. */
-struct sent_copy *sending_begin(struct keeper *keeper, struct kept *kept, struct keeper_peer peer);
+struct sent_copy *sending_begin(struct keeper *keeper, struct replica *replica,
+				struct keeper_peer peer);
 /* NULL: none goes to that member. */
-struct sent_copy *sending_find(struct kept *kept, uint64_t id);
-void sending_fail(struct keeper *keeper, struct kept *kept, struct sent_copy *copy,
+struct sent_copy *sending_find(struct replica *replica, uint64_t id);
+void sending_fail(struct keeper *keeper, struct replica *replica, struct sent_copy *copy,
 		  enum migration_reason reason, const char *text);
 /* The one that no entry names yet; NULL: there is none. */
-const struct sent_copy *sending_find_new(const struct kept *kept);
-struct copy_status sending_status(const struct keeper *keeper, const struct kept *kept,
+const struct sent_copy *sending_find_new(const struct replica *replica);
+struct copy_status sending_status(const struct keeper *keeper, const struct replica *replica,
 				  const struct sent_copy *copy);
 /* Repeats its invitation, and notices when it fails. */
-void sending_watch(struct keeper *keeper, struct kept *kept, struct sent_copy *copy);
+void sending_watch(struct keeper *keeper, struct replica *replica, struct sent_copy *copy);
 /* Gives the worker the copy's next command, if there is one. */
-bool sending_command(struct keeper *keeper, struct kept *kept, struct sent_copy *copy);
-void sending_done(struct keeper *keeper, struct kept *kept);
-void sending_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+bool sending_command(struct keeper *keeper, struct replica *replica, struct sent_copy *copy);
+void sending_done(struct keeper *keeper, struct replica *replica);
+void sending_hear(struct keeper *keeper, struct replica *replica, uint64_t from,
 		  const struct copy_note *note);
 
 /* --- keeper_placing.c: which copies an owner wants --- */
 
 /* The backups that the next entry should name. */
-void placing_select(struct keeper *keeper, struct kept *kept,
+void placing_select(struct keeper *keeper, struct replica *replica,
 		    struct node_life backups[BACKUP_COUNT_MAX]);
 /* Begins a copy, if one is missing or in the wrong place. */
-void placing_invite(struct keeper *keeper, struct kept *kept);
+void placing_invite(struct keeper *keeper, struct replica *replica);
 
 /* --- keeper_moves.c: who wants a partition --- */
 
 /* Asks the owner while this node wants the partition, and forgets a target that asks no more. */
-void moves_step(struct keeper *keeper, struct kept *kept);
-void moves_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+void moves_step(struct keeper *keeper, struct replica *replica);
+void moves_hear(struct keeper *keeper, struct replica *replica, uint64_t from,
 		const struct copy_note *note);
 
 /* --- keeper_heir.c: the hand-over without backups --- */
 
 /* At the owner: a step for the copy, and the end of PARTITION_FREEZE. */
-void heir_offer(struct keeper *keeper, struct kept *kept, struct sent_copy *copy);
-void heir_hand_over(struct keeper *keeper, struct kept *kept);
-/* In place of backup_step(), while kept_has_heir(). */
-void heir_step(struct keeper *keeper, struct kept *kept);
+void heir_offer(struct keeper *keeper, struct replica *replica, struct sent_copy *copy);
+void heir_hand_over(struct keeper *keeper, struct replica *replica);
+/* In place of backup_step(), while replica_has_heir(). */
+void heir_step(struct keeper *keeper, struct replica *replica);
 /* Whether the table has given the partition to the other end of the move, which has not said yet that it serves. */
-bool heir_awaits_winner(const struct keeper *keeper, const struct kept *kept);
+bool heir_awaits_winner(const struct keeper *keeper, const struct replica *replica);
 
 /* PARTITION_VERIFY is done. */
-void heir_verified(struct keeper *keeper, struct kept *kept);
-void heir_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+void heir_verified(struct keeper *keeper, struct replica *replica);
+void heir_hear(struct keeper *keeper, struct replica *replica, uint64_t from,
 	       const struct copy_note *note);
 
 /* --- The roles: a step while no command is under way, the end of a command, and a note --- */
 
-void owner_begin(struct keeper *keeper, struct kept *kept);
+void owner_begin(struct keeper *keeper, struct replica *replica);
 /* The claim is won. */
-void owner_promote(struct keeper *keeper, struct kept *kept);
-void owner_step(struct keeper *keeper, struct kept *kept);
-void owner_done(struct keeper *keeper, struct kept *kept);
-void owner_hear_holder(struct keeper *keeper, struct kept *kept, uint64_t from,
+void owner_promote(struct keeper *keeper, struct replica *replica);
+void owner_step(struct keeper *keeper, struct replica *replica);
+void owner_done(struct keeper *keeper, struct replica *replica);
+void owner_hear_holder(struct keeper *keeper, struct replica *replica, uint64_t from,
 		       const struct copy_note *note);
-void owner_tell_serving(struct keeper *keeper, const struct kept *kept, uint64_t to);
+void owner_tell_serving(struct keeper *keeper, const struct replica *replica, uint64_t to);
 /* Parks the partition's requests. False: no memory. */
-bool owner_park(struct keeper *keeper, struct kept *kept, enum partition_access access);
+bool owner_park(struct keeper *keeper, struct replica *replica, enum partition_access access);
 /* It serves no more, and keeps its items as a copy. 'successor' may be NULL. */
-void owner_step_down(struct keeper *keeper, struct kept *kept, const struct sent_copy *successor);
+void owner_step_down(struct keeper *keeper, struct replica *replica,
+		     const struct sent_copy *successor);
 
-void backup_take_offer(struct keeper *keeper, struct kept *kept);
-void backup_drop(struct keeper *keeper, struct kept *kept);
-void backup_begin_claiming(struct keeper *keeper, struct kept *kept);
-void backup_claim(struct keeper *keeper, struct kept *kept);
-void backup_step(struct keeper *keeper, struct kept *kept);
-void backup_done(struct keeper *keeper, struct kept *kept);
-void backup_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+void backup_take_offer(struct keeper *keeper, struct replica *replica);
+void backup_drop(struct keeper *keeper, struct replica *replica);
+void backup_begin_claiming(struct keeper *keeper, struct replica *replica);
+void backup_claim(struct keeper *keeper, struct replica *replica);
+void backup_step(struct keeper *keeper, struct replica *replica);
+void backup_done(struct keeper *keeper, struct replica *replica);
+void backup_hear(struct keeper *keeper, struct replica *replica, uint64_t from,
 		 const struct copy_note *note);
 
-void vacancy_step(struct keeper *keeper, struct kept *kept);
-void vacancy_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+void vacancy_step(struct keeper *keeper, struct replica *replica);
+void vacancy_hear(struct keeper *keeper, struct replica *replica, uint64_t from,
 		  const struct copy_note *note);
 
 #endif

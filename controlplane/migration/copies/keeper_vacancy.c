@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A partition is taken without its data only when no life that the newest entry names has any. */
-#include "controlplane/cluster/cluster_deaths.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/recovery/contract.h"
 
 /* Between two times that a life is asked for data: as a rule it has them, and is about to claim. */
 #define SEARCH_MS 250u
@@ -30,27 +31,27 @@ static bool has_successor(const struct keeper *keeper, const struct node_life *l
 
 /* Whether the life's memory is gone, or the operator has given it up. */
 static bool is_gone(const struct keeper *keeper, const struct node_life *life,
-		    enum cluster_vacancy kind)
+		    enum recovery_reason kind)
 {
 	const struct member *member = membership_find(keeper->members, life->id);
 
 	if (life->id == 0 || life->id == keeper->self.id)
 		return true;
 	if (!member)
-		return kind == CLUSTER_VACANCY_FORCED;
+		return kind == RECOVERY_AFTER_CLAIM;
 	if (member->node.generation > life->generation || has_successor(keeper, life) ||
 	    member_state(member) == MEMBER_REMOVED)
 		return true;
 	return member->node.generation == life->generation &&
 	       (member_state(member) == MEMBER_LEFT ||
-		(kind == CLUSTER_VACANCY_FORCED &&
+		(kind == RECOVERY_AFTER_CLAIM &&
 		 cluster_stopped_at_ms(keeper->options.cluster, member) <= keeper->now_ms));
 }
 
 /* Asks those who may have data. True: there are none. */
-static bool search(struct keeper *keeper, struct kept *kept, enum cluster_vacancy kind)
+static bool search(struct keeper *keeper, struct replica *replica, enum recovery_reason kind)
 {
-	struct vacancy_side *vacancy = &kept->vacancy;
+	struct vacancy_side *vacancy = &replica->vacancy;
 	bool is_vacant = true;
 
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
@@ -59,51 +60,53 @@ static bool search(struct keeper *keeper, struct kept *kept, enum cluster_vacanc
 		if (vacancy->has_nothing[i] || is_gone(keeper, life, kind))
 			continue;
 		is_vacant = false;
-		keeper_say(keeper, life->id, COPY_NOTE_SEARCH, kept, vacancy->search);
+		keeper_say(keeper, life->id, COPY_NOTE_SEARCH, replica, vacancy->search);
 	}
 	return is_vacant;
 }
 
-static void step_idle(struct keeper *keeper, struct kept *kept, enum cluster_vacancy kind)
+static void step_idle(struct keeper *keeper, struct replica *replica, enum recovery_reason kind)
 {
-	uint32_t epoch = partition_map_epoch(keeper->map, kept->partition);
-	struct vacancy_side *vacancy = &kept->vacancy;
+	uint32_t epoch =
+		cluster_table_epoch(cluster_owners(keeper->options.cluster), replica->partition);
+	struct vacancy_side *vacancy = &replica->vacancy;
 
-	learn(keeper, vacancy, cluster_entry(keeper->options.cluster, kept->partition));
+	learn(keeper, vacancy, cluster_entry(keeper->options.cluster, replica->partition));
 	if (!keeper_is_due(keeper, &vacancy->ask_at_ms, SEARCH_MS) ||
-	    (vacancy->entry.epoch >= epoch && !search(keeper, kept, kind)))
+	    (vacancy->entry.epoch >= epoch && !search(keeper, replica, kind)))
 		return;
-	kept->entry = (struct partition_entry){ 0 };
-	keeper_move(keeper, kept, KEEPER_VACATING);
-	ownership_take(keeper, kept, &vacancy->entry);
+	replica->entry = (struct partition_entry){ 0 };
+	keeper_move(keeper, replica, KEEPER_VACATING);
+	ownership_take(keeper, replica, &vacancy->entry);
 }
 
-void vacancy_step(struct keeper *keeper, struct kept *kept)
+void vacancy_step(struct keeper *keeper, struct replica *replica)
 {
-	enum cluster_vacancy kind = cluster_vacancy(keeper->options.cluster, kept->partition);
+	enum recovery_reason kind = recovery_reason(keeper->options.cluster, replica->partition);
 
-	if (kept_is(kept, KEEPER_IDLE)) {
-		if (kind != CLUSTER_NO_VACANCY)
-			step_idle(keeper, kept, kind);
-	} else if (kept_proposal_is(kept, PROPOSAL_DECIDED)) {
-		if (ownership_fill_vacancy(keeper, kept))
-			keeper_move(keeper, kept, KEEPER_IDLE);
-	} else if (learn(keeper, &kept->vacancy, &kept->proposal.rival) ||
-		   kept_proposal_is(kept, PROPOSAL_LOST) ||
-		   (kind == CLUSTER_NO_VACANCY && !kept->proposal.may_be_decided)) {
-		keeper_move(keeper, kept, KEEPER_IDLE);
+	if (replica_is(replica, KEEPER_IDLE)) {
+		if (kind != RECOVERY_NO_REASON)
+			step_idle(keeper, replica, kind);
+	} else if (replica_proposal_is(replica, PROPOSAL_DECIDED)) {
+		if (ownership_fill_vacancy(keeper, replica))
+			keeper_move(keeper, replica, KEEPER_IDLE);
+	} else if (learn(keeper, &replica->vacancy, &replica->proposal.rival) ||
+		   replica_proposal_is(replica, PROPOSAL_LOST) ||
+		   (kind == RECOVERY_NO_REASON && !replica->proposal.may_be_decided)) {
+		keeper_move(keeper, replica, KEEPER_IDLE);
 	}
 }
 
-void vacancy_hear(struct keeper *keeper, struct kept *kept, uint64_t from,
+void vacancy_hear(struct keeper *keeper, struct replica *replica, uint64_t from,
 		  const struct copy_note *note)
 {
-	struct vacancy_side *vacancy = &kept->vacancy;
+	struct vacancy_side *vacancy = &replica->vacancy;
 
 	if (note->kind == COPY_NOTE_SEARCH) {
-		if (kept_is(kept, KEEPER_IDLE) &&
-		    partition_map_owner(keeper->map, kept->partition) != keeper->self.id)
-			keeper_say(keeper, from, COPY_NOTE_NOTHING, kept, note->copy);
+		if (replica_is(replica, KEEPER_IDLE) &&
+		    cluster_table_owner(cluster_owners(keeper->options.cluster),
+					replica->partition) != keeper->self.id)
+			keeper_say(keeper, from, COPY_NOTE_NOTHING, replica, note->copy);
 		return;
 	}
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX && note->copy == vacancy->search; i++) {

@@ -8,7 +8,7 @@ uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition)
 	if (!partition_set_has(keeper_due(keeper), partition))
 		return 0;
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
-		const struct sent_copy *copy = &keeper->kept[partition].owner.copies[slot];
+		const struct sent_copy *copy = &keeper->replica[partition].owner.copies[slot];
 		struct copy_status status;
 
 		if (copy->state != SENT_NEEDED || !copy->is_silent || !keeper->is_able ||
@@ -23,19 +23,20 @@ uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition)
 
 struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition)
 {
-	const struct kept *kept = keeper->kept ? &keeper->kept[partition] : NULL;
+	const struct replica *replica = keeper->replica ? &keeper->replica[partition] : NULL;
 
-	if (!kept)
+	if (!replica)
 		return (struct keeper_view){ .role = KEEPER_IDLE, .is_settled = true };
 	return (struct keeper_view){
-		.role = (enum keeper_role)kept->machine.state,
-		.is_in_step = !kept_is(kept, KEEPER_IDLE) && kept->entry.epoch != 0,
-		.is_settled = kept->machine.state <= KEEPER_FOLLOWING && kept_is_decided(kept) &&
-			      !kept->has_command && !sending_find_new(kept) &&
-			      !kept_has_heir(kept) && kept->giving.target == 0,
-		.has_heir = kept_has_heir(kept),
-		.is_doubted = kept->is_doubted,
-		.may_be_last = kept_has_heir(kept) && held_has_handed_items(&kept->held),
+		.role = (enum keeper_role)replica->machine.state,
+		.is_in_step = !replica_is(replica, KEEPER_IDLE) && replica->entry.epoch != 0,
+		.is_settled = replica->machine.state <= KEEPER_FOLLOWING &&
+			      replica_is_decided(replica) && !replica->has_command &&
+			      !sending_find_new(replica) && !replica_has_heir(replica) &&
+			      replica->giving.target == 0,
+		.has_heir = replica_has_heir(replica),
+		.is_doubted = replica->is_doubted,
+		.may_be_last = replica_has_heir(replica) && held_has_handed_items(&replica->held),
 	};
 }
 
@@ -57,11 +58,11 @@ const struct failover_log *keeper_failovers(const struct keeper *keeper, uint64_
 
 /* ---- moves and new backups ---- */
 
-static struct migration_view view_of(const struct kept *kept)
+static struct migration_view view_of(const struct replica *replica)
 {
-	const struct sync_progress *progress = &kept->progress;
+	const struct sync_progress *progress = &replica->progress;
 
-	return (struct migration_view){ .partition = kept->partition,
+	return (struct migration_view){ .partition = replica->partition,
 					.attempt = 1,
 					.items_expected = progress->items_expected,
 					.bytes_expected = progress->bytes_expected,
@@ -82,19 +83,19 @@ static enum migration_source_state phase_of_copy(const struct sent_copy *copy)
 	return copy->state == SENT_SYNCING ? SOURCE_COPYING : SOURCE_VERIFYING;
 }
 
-static enum migration_source_state phase_of_giving(const struct kept *kept)
+static enum migration_source_state phase_of_giving(const struct replica *replica)
 {
-	const struct sent_copy *copy = sending_find_new(kept);
+	const struct sent_copy *copy = sending_find_new(replica);
 
-	if (!kept_is(kept, KEEPER_OWNING))
-		return kept_is(kept, KEEPER_DROPPING) ? SOURCE_DROPPING : SOURCE_COMMITTING;
-	if (kept->has_command &&
-	    (kept->command.kind == PARTITION_FREEZE || kept->command.kind == PARTITION_COPY_DRAIN))
+	if (!replica_is(replica, KEEPER_OWNING))
+		return replica_is(replica, KEEPER_DROPPING) ? SOURCE_DROPPING : SOURCE_COMMITTING;
+	if (replica->has_command && (replica->command.kind == PARTITION_FREEZE ||
+				     replica->command.kind == PARTITION_COPY_DRAIN))
 		return SOURCE_FENCING;
 	if (copy && copy->is_for_move)
 		return phase_of_copy(copy);
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		if (kept->entry.backups[i].id == kept->giving.target)
+		if (replica->entry.backups[i].id == replica->giving.target)
 			return SOURCE_VERIFYING;
 	}
 	return SOURCE_CHECKING;
@@ -103,37 +104,38 @@ static enum migration_source_state phase_of_giving(const struct kept *kept)
 bool keeper_view_giving(const struct keeper *keeper, uint32_t partition,
 			struct migration_view *view)
 {
-	const struct kept *kept = keeper->kept ? &keeper->kept[partition] : NULL;
+	const struct replica *replica = keeper->replica ? &keeper->replica[partition] : NULL;
 	const struct sent_copy *copy;
 
-	if (!kept || kept->giving.job == 0)
+	if (!replica || replica->giving.job == 0)
 		return false;
-	copy = sending_find_new(kept);
-	*view = view_of(kept);
-	view->reason = kept->giving.obstacle;
-	if (kept->giving.target != 0 && copy && !copy->is_for_move)
+	copy = sending_find_new(replica);
+	*view = view_of(replica);
+	view->reason = replica->giving.obstacle;
+	if (replica->giving.target != 0 && copy && !copy->is_for_move)
 		*view = (struct migration_view){ .partition = partition, .reason = MIGRATION_BUSY };
-	else if (kept->giving.target != 0 && is_scanned_again(copy))
+	else if (replica->giving.target != 0 && is_scanned_again(copy))
 		view->reason = MIGRATION_DELTAS_LOST;
 	view->is_source = true;
-	view->job = kept->giving.job;
-	view->attempt = RTE_MAX(kept->giving.attempt, 1u);
-	view->peer = kept->giving.target;
-	view->phase = phase_of_giving(kept);
-	view->is_in_doubt = view->phase == SOURCE_COMMITTING && !kept_is(kept, KEEPER_CLOSED);
-	return kept->giving.target != 0 && !kept_is(kept, KEEPER_IDLE);
+	view->job = replica->giving.job;
+	view->attempt = RTE_MAX(replica->giving.attempt, 1u);
+	view->peer = replica->giving.target;
+	view->phase = phase_of_giving(replica);
+	view->is_in_doubt = view->phase == SOURCE_COMMITTING && !replica_is(replica, KEEPER_CLOSED);
+	return replica->giving.target != 0 && !replica_is(replica, KEEPER_IDLE);
 }
 
-static enum migration_target_state phase_of_taking(const struct kept *kept)
+static enum migration_target_state phase_of_taking(const struct replica *replica)
 {
-	bool is_verified = kept->entry.epoch != 0 || !kept_proposal_is(kept, PROPOSAL_NONE) ||
-			   kept->held.is_whole;
+	bool is_verified = replica->entry.epoch != 0 ||
+			   !replica_proposal_is(replica, PROPOSAL_NONE) ||
+			   replica->held.is_verified;
 
-	switch ((enum keeper_role)kept->machine.state) {
+	switch ((enum keeper_role)replica->machine.state) {
 	case KEEPER_FOLLOWING:
 	case KEEPER_CLOSED:
-		if (held_is_released(&kept->held) &&
-		    (kept->entry.epoch != 0 || kept_has_heir(kept)))
+		if (held_is_released(&replica->held) &&
+		    (replica->entry.epoch != 0 || replica_has_heir(replica)))
 			return TARGET_READY;
 		return is_verified ? TARGET_VERIFIED : TARGET_RECEIVING;
 	case KEEPER_CLAIMING:
@@ -142,42 +144,43 @@ static enum migration_target_state phase_of_taking(const struct kept *kept)
 	case KEEPER_DROPPING:
 		return TARGET_DISCARDING;
 	default:
-		return kept->taking.attempt > 0 ? TARGET_WAITING : TARGET_PREPARING;
+		return replica->taking.attempt > 0 ? TARGET_WAITING : TARGET_PREPARING;
 	}
 }
 
 uint64_t keeper_view_taking(const struct keeper *keeper, uint32_t partition,
 			    struct migration_view *view)
 {
-	const struct kept *kept = &keeper->kept[partition];
+	const struct replica *replica = &keeper->replica[partition];
 
-	*view = view_of(kept);
-	view->job = kept->taking.job;
-	view->attempt = RTE_MAX(kept->taking.attempt, 1u);
-	view->reason = kept->taking.obstacle;
-	view->phase = phase_of_taking(kept);
-	view->is_in_doubt = heir_awaits_winner(keeper, kept) ||
-			    (kept_has_heir(kept) && kept_is(kept, KEEPER_CLOSED) &&
-			     kept->held.is_whole && !held_is_released(&kept->held));
-	return kept->taking.served_ms;
+	*view = view_of(replica);
+	view->job = replica->taking.job;
+	view->attempt = RTE_MAX(replica->taking.attempt, 1u);
+	view->reason = replica->taking.obstacle;
+	view->phase = phase_of_taking(replica);
+	view->is_in_doubt = heir_awaits_winner(keeper, replica) ||
+			    (replica_has_heir(replica) && replica_is(replica, KEEPER_CLOSED) &&
+			     replica->held.is_verified && !held_is_released(&replica->held));
+	return replica->taking.served_ms;
 }
 
 bool keeper_view_backup(const struct keeper *keeper, uint32_t partition,
 			struct migration_view *view)
 {
-	const struct kept *kept = keeper->kept ? &keeper->kept[partition] : NULL;
-	const struct sent_copy *copy = kept ? sending_find_new(kept) : NULL;
+	const struct replica *replica = keeper->replica ? &keeper->replica[partition] : NULL;
+	const struct sent_copy *copy = replica ? sending_find_new(replica) : NULL;
 
 	if (copy ? copy->is_for_move || copy->is_given_up || copy->state < SENT_SYNCING
-		 : !kept || !kept_is(kept, KEEPER_FOLLOWING) || kept->entry.epoch != 0 ||
-			    kept->taking.job != 0 || kept_has_heir(kept))
+		 : !replica || !replica_is(replica, KEEPER_FOLLOWING) ||
+			    replica->entry.epoch != 0 || replica->taking.job != 0 ||
+			    replica_has_heir(replica))
 		return false;
-	*view = view_of(kept);
+	*view = view_of(replica);
 	view->is_backup = true;
 	view->reason = is_scanned_again(copy) ? MIGRATION_DELTAS_LOST : MIGRATION_NO_REASON;
 	view->is_source = copy != NULL;
-	view->job = copy ? copy->number : kept->held.number;
-	view->peer = copy ? copy->peer.life.id : kept->held.peer.life.id;
+	view->job = copy ? copy->number : replica->held.number;
+	view->peer = copy ? copy->peer.life.id : replica->held.peer.life.id;
 	view->phase = copy ? (uint32_t)phase_of_copy(copy) : (uint32_t)TARGET_RECEIVING;
 	return true;
 }

@@ -2,7 +2,7 @@
 /* The keeper's role, and the owner of the newest entry that names this node. */
 #include "controlplane/migration/copies/last_copy.h"
 
-#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/contract.h"
 
 bool last_copy_is_here(const struct keeper *keeper, const struct cluster *cluster,
 		       uint32_t partition, bool is_stopping)
@@ -24,6 +24,5 @@ bool last_copy_is_here(const struct keeper *keeper, const struct cluster *cluste
 		return true;
 	if (member_state(owner) == MEMBER_LEFT)
 		return false;
-	return member_state(owner) >= (is_stopping ? MEMBER_SUSPECT : MEMBER_DEAD) ||
-	       cluster_is_end_proven(cluster, life);
+	return is_stopping ? !member_answers(cluster, owner) : !member_may_run(cluster, owner);
 }

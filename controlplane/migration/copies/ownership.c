@@ -4,7 +4,8 @@
 
 #include <string.h>
 
-#include "controlplane/cluster/cluster_offers.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 
 /* A command is repeated after so long. */
@@ -50,56 +51,58 @@ static void build_change_on(const struct keeper *keeper, struct proposal *propos
 	open_proposal(keeper, proposal);
 }
 
-void ownership_take(struct keeper *keeper, struct kept *kept,
+void ownership_take(struct keeper *keeper, struct replica *replica,
 		    const struct partition_entry *expected)
 {
 	const struct partition_entry known = *expected; /* it may be a part of the last proposal */
 
-	kept->proposal = (struct proposal){ .state = PROPOSAL_NONE };
-	build_take_on(keeper, &kept->proposal, known);
+	replica->proposal = (struct proposal){ .state = PROPOSAL_NONE };
+	build_take_on(keeper, &replica->proposal, known);
 }
 
-void ownership_prepare(struct keeper *keeper, struct kept *kept,
+void ownership_prepare(struct keeper *keeper, struct replica *replica,
 		       const struct partition_entry *expected)
 {
-	ownership_take(keeper, kept, expected);
-	kept->proposal.is_held = true;
+	ownership_take(keeper, replica, expected);
+	replica->proposal.is_held = true;
 }
 
-void ownership_go_on(struct keeper *keeper, struct kept *kept)
+void ownership_go_on(struct keeper *keeper, struct replica *replica)
 {
-	kept->proposal.is_held = false;
-	if (kept_proposal_is(kept, PROPOSAL_PREPARED) || kept_proposal_is(kept, PROPOSAL_OPEN))
-		open_proposal(keeper, &kept->proposal);
+	replica->proposal.is_held = false;
+	if (replica_proposal_is(replica, PROPOSAL_PREPARED) ||
+	    replica_proposal_is(replica, PROPOSAL_OPEN))
+		open_proposal(keeper, &replica->proposal);
 }
 
 /* A command that was sent may be committed yet. So a proposal that is changed back is not decided until the entry has moved on. */
-void ownership_set_backups(struct keeper *keeper, struct kept *kept,
+void ownership_set_backups(struct keeper *keeper, struct replica *replica,
 			   const struct node_life backups[BACKUP_COUNT_MAX])
 {
-	struct proposal *proposal = &kept->proposal;
+	struct proposal *proposal = &replica->proposal;
 	const struct partition_entry last =
-		kept_proposal_is(kept, PROPOSAL_NONE) ? kept->entry : proposal->next;
+		replica_proposal_is(replica, PROPOSAL_NONE) ? replica->entry : proposal->next;
 
 	if (memcmp(backups, last.backups, sizeof(last.backups)) == 0)
 		return;
 	memcpy(proposal->next.backups, backups, sizeof(last.backups));
-	if (kept_is_decided(kept))
+	if (replica_is_decided(replica))
 		build_change_on(keeper, proposal, last);
 	else
 		open_proposal(keeper, proposal);
 }
 
-void ownership_withdraw(struct kept *kept)
+void ownership_withdraw(struct replica *replica)
 {
-	kept->proposal.state = PROPOSAL_NONE;
+	replica->proposal.state = PROPOSAL_NONE;
 }
 
-void ownership_follow_role(struct kept *kept)
+void ownership_follow_role(struct replica *replica)
 {
-	if (!kept_is_owner(kept) && !(kept->proposal.is_held && (kept_is(kept, KEEPER_CLOSED) ||
-								 kept_is(kept, KEEPER_CLAIMING))))
-		ownership_withdraw(kept);
+	if (!replica_is_owner(replica) &&
+	    !(replica->proposal.is_held &&
+	      (replica_is(replica, KEEPER_CLOSED) || replica_is(replica, KEEPER_CLAIMING))))
+		ownership_withdraw(replica);
 }
 
 /* ---- outcomes ---- */
@@ -116,15 +119,17 @@ static void conclude(const struct keeper *keeper, struct proposal *proposal,
 	proposal->state = PROPOSAL_DECIDED;
 }
 
-static void follow_entry(const struct keeper *keeper, struct kept *kept,
+static void follow_entry(const struct keeper *keeper, struct replica *replica,
 			 const struct partition_entry *entry)
 {
-	struct proposal *proposal = &kept->proposal;
+	struct proposal *proposal = &replica->proposal;
 	bool is_own = node_life_equals(&entry->owner, &keeper->self);
 
-	if (is_own && entry->epoch == proposal->next.epoch && !kept_is(kept, KEEPER_VACATING)) {
+	if (is_own && entry->epoch == proposal->next.epoch &&
+	    !replica_is(replica, KEEPER_VACATING)) {
 		conclude(keeper, proposal, entry);
-	} else if (kept_is(kept, KEEPER_CLAIMING) && partition_entry_names(entry, &keeper->self)) {
+	} else if (replica_is(replica, KEEPER_CLAIMING) &&
+		   partition_entry_names(entry, &keeper->self)) {
 		build_take_on(keeper, proposal, *entry);
 		proposal->send_at_ms = is_own ? 0 : keeper->now_ms + RIVAL_MS;
 	} else {
@@ -145,22 +150,24 @@ static bool is_prepared(const struct cluster *cluster, const struct proposal *pr
 }
 
 /* A vacancy is won without a command: the one that takes the partition afterwards expects the same entry. */
-void ownership_follow(struct keeper *keeper, struct kept *kept)
+void ownership_follow(struct keeper *keeper, struct replica *replica)
 {
 	const struct cluster *cluster = keeper->options.cluster;
-	const struct partition_entry *entry = cluster_entry(cluster, kept->partition);
-	struct proposal *proposal = &kept->proposal;
+	const struct partition_entry *entry = cluster_entry(cluster, replica->partition);
+	struct proposal *proposal = &replica->proposal;
 
-	if (kept_proposal_is(kept, PROPOSAL_NONE) || kept_proposal_is(kept, PROPOSAL_LOST) ||
-	    (kept_proposal_is(kept, PROPOSAL_DECIDED) && !kept_is(kept, KEEPER_VACATING)))
+	if (replica_proposal_is(replica, PROPOSAL_NONE) ||
+	    replica_proposal_is(replica, PROPOSAL_LOST) ||
+	    (replica_proposal_is(replica, PROPOSAL_DECIDED) &&
+	     !replica_is(replica, KEEPER_VACATING)))
 		return;
 	if (partition_entry_compare(entry, &proposal->expected) > 0)
-		follow_entry(keeper, kept, entry);
-	else if (kept_is(kept, KEEPER_VACATING))
+		follow_entry(keeper, replica, entry);
+	else if (replica_is(replica, KEEPER_VACATING))
 		proposal->state =
-			cluster_vacancy(cluster, kept->partition) != CLUSTER_NO_VACANCY &&
+			recovery_reason(cluster, replica->partition) != RECOVERY_NO_REASON &&
 					cluster_table_is_vacant(cluster_table_of(cluster),
-								kept->partition, &keeper->self)
+								replica->partition, &keeper->self)
 				? PROPOSAL_DECIDED
 				: PROPOSAL_OPEN;
 	else if (proposal->is_held)
@@ -171,32 +178,32 @@ void ownership_follow(struct keeper *keeper, struct kept *kept)
 /* ---- commands ---- */
 
 /* An heir that has not got the owner's word, or either end of a move after the other one has won, has to wait until the other has expired. */
-static enum table_verb choose_verb(const struct keeper *keeper, const struct kept *kept)
+static enum table_verb choose_verb(const struct keeper *keeper, const struct replica *replica)
 {
-	if (!kept->proposal.is_take)
+	if (!replica->proposal.is_take)
 		return TABLE_SET_BACKUPS;
-	if (partition_entry_names(&kept->proposal.expected, &keeper->self))
+	if (partition_entry_names(&replica->proposal.expected, &keeper->self))
 		return TABLE_TAKE_COPY;
-	return held_is(&kept->held, HEIR_VERIFIED) ? TABLE_TAKE_GIVEN : TABLE_TAKE_VACANT;
+	return held_is(&replica->held, HEIR_VERIFIED) ? TABLE_TAKE_GIVEN : TABLE_TAKE_VACANT;
 }
 
-void ownership_run(struct keeper *keeper, struct kept *kept)
+void ownership_run(struct keeper *keeper, struct replica *replica)
 {
-	struct proposal *proposal = &kept->proposal;
+	struct proposal *proposal = &replica->proposal;
 
-	if (!kept_proposal_is(kept, PROPOSAL_OPEN) || kept_is(kept, KEEPER_VACATING) ||
+	if (!replica_proposal_is(replica, PROPOSAL_OPEN) || replica_is(replica, KEEPER_VACATING) ||
 	    !keeper_is_due(keeper, &proposal->send_at_ms, REPEAT_MS))
 		return;
 	if (proposal->is_held) {
 		/* Only an heir that still follows its owner has a use for the answer. */
-		if (kept_is(kept, KEEPER_FOLLOWING))
+		if (replica_is(replica, KEEPER_FOLLOWING))
 			cluster_ask_voters(keeper->options.cluster);
 		return;
 	}
 	proposal->may_be_decided = true;
 	cluster_propose(keeper->options.cluster,
-			&(struct table_command){ .verb = choose_verb(keeper, kept),
-						 .partition = kept->partition,
+			&(struct table_command){ .verb = choose_verb(keeper, replica),
+						 .partition = replica->partition,
 						 .epoch = proposal->expected.epoch,
 						 .change = proposal->expected.change,
 						 .next = proposal->next });
@@ -205,24 +212,26 @@ void ownership_run(struct keeper *keeper, struct kept *kept)
 /* ---- what follows from a decision ---- */
 
 /* The table names an owner before it serves. The other end of a move keeps its items until then, and backups watch it more closely. */
-bool ownership_announce(struct keeper *keeper, const struct kept *kept)
+bool ownership_announce(struct keeper *keeper, const struct replica *replica)
 {
-	if (cluster_entry(keeper->options.cluster, kept->partition)->epoch != kept->entry.epoch)
+	if (cluster_entry(keeper->options.cluster, replica->partition)->epoch !=
+	    replica->entry.epoch)
 		return false;
-	if (held_has_heir(&kept->held))
-		owner_tell_serving(keeper, kept, kept->held.peer.life.id);
+	if (held_has_heir(&replica->held))
+		owner_tell_serving(keeper, replica, replica->held.peer.life.id);
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		if (kept->entry.backups[i].id != 0)
-			owner_tell_serving(keeper, kept, kept->entry.backups[i].id);
+		if (replica->entry.backups[i].id != 0)
+			owner_tell_serving(keeper, replica, replica->entry.backups[i].id);
 	}
 	return true;
 }
 
-bool ownership_fill_vacancy(struct keeper *keeper, const struct kept *kept)
+bool ownership_fill_vacancy(struct keeper *keeper, const struct replica *replica)
 {
-	if (!cluster_gather_offers(keeper->options.cluster, kept->partition,
-				   kept->proposal.asked_ms))
+	if (!recovery_gather_offers(keeper->options.cluster, replica->partition,
+				    replica->proposal.asked_ms))
 		return false;
-	cluster_fill_vacancy(keeper->options.cluster, kept->partition, kept->proposal.next.epoch);
+	recovery_fill_vacancy(keeper->options.cluster, replica->partition,
+			      replica->proposal.next.epoch);
 	return true;
 }

@@ -7,11 +7,11 @@
 #ifndef CONTROLPLANE_MIGRATION_COPIES_OWNERSHIP_H
 #define CONTROLPLANE_MIGRATION_COPIES_OWNERSHIP_H
 
-#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/membership/partition_entry.h"
 
 struct keeper;
-struct kept;
+struct replica;
 
 enum proposal_state {
 	PROPOSAL_NONE,
@@ -38,32 +38,32 @@ struct proposal {
 /* --- Proposals --- */
 
 /* Proposes this node as the owner, without backups. */
-void ownership_take(struct keeper *keeper, struct kept *kept,
+void ownership_take(struct keeper *keeper, struct replica *replica,
 		    const struct partition_entry *expected);
 /* The same in two parts. A proposal that is prepared binds nobody, and can be decided right after ownership_go_on(). */
-void ownership_prepare(struct keeper *keeper, struct kept *kept,
+void ownership_prepare(struct keeper *keeper, struct replica *replica,
 		       const struct partition_entry *expected);
-void ownership_go_on(struct keeper *keeper, struct kept *kept);
+void ownership_go_on(struct keeper *keeper, struct replica *replica);
 /* Proposes these backups, for the partition that this node owns or is taking. Nothing happens if the last proposal or entry has them. */
-void ownership_set_backups(struct keeper *keeper, struct kept *kept,
+void ownership_set_backups(struct keeper *keeper, struct replica *replica,
 			   const struct node_life backups[BACKUP_COUNT_MAX]);
-void ownership_withdraw(struct kept *kept);
+void ownership_withdraw(struct replica *replica);
 
 /* The partition's role has just changed. */
-void ownership_follow_role(struct kept *kept);
+void ownership_follow_role(struct replica *replica);
 
 /* Before a role takes its steps: finds the outcome of the proposal. */
-void ownership_follow(struct keeper *keeper, struct kept *kept);
+void ownership_follow(struct keeper *keeper, struct replica *replica);
 
 /* After them: sends the proposal, when that is due. */
-void ownership_run(struct keeper *keeper, struct kept *kept);
+void ownership_run(struct keeper *keeper, struct replica *replica);
 
 /* --- What follows from a decision --- */
 
 /* This node is ready to serve by its decided entry. False: it must not, because there is a later one already. */
-bool ownership_announce(struct keeper *keeper, const struct kept *kept);
+bool ownership_announce(struct keeper *keeper, const struct replica *replica);
 
 /* Gives the partition of a decided proposal without data its owner. False: members may still offer a snapshot of it. */
-bool ownership_fill_vacancy(struct keeper *keeper, const struct kept *kept);
+bool ownership_fill_vacancy(struct keeper *keeper, const struct replica *replica);
 
 #endif

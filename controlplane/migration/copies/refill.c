@@ -2,6 +2,7 @@
 /* Counts copies by the table. */
 #include "controlplane/migration/copies/refill.h"
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 
 #define LOOK_MS 1000u
@@ -22,7 +23,7 @@ void refill_look(struct keeper *keeper)
 
 	if (!keeper->is_able || !keeper_is_due(keeper, &keeper->refill.look_at_ms, LOOK_MS))
 		return;
-	for (uint32_t p = 0; p < keeper->map->partition_count; p++) {
+	for (uint32_t p = 0; p < cluster_owners(keeper->options.cluster)->partition_count; p++) {
 		if (lacks_copy(keeper, p))
 			return;
 		count += partition_entry_names(cluster_entry(keeper->options.cluster, p),
@@ -34,7 +35,8 @@ void refill_look(struct keeper *keeper)
 
 bool refill_covers(const struct keeper *keeper, uint32_t partition)
 {
-	uint32_t others = keeper->role_count - !kept_is(&keeper->kept[partition], KEEPER_IDLE);
+	uint32_t others =
+		keeper->role_count - !replica_is(&keeper->replica[partition], KEEPER_IDLE);
 
 	return lacks_copy(keeper, partition) &&
 	       (!keeper->refill.is_known || others < keeper->refill.copy_count);

@@ -4,9 +4,8 @@
 
 #include <sys/param.h>
 
-#include "controlplane/cluster/cluster_balance.h"
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_goals.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/placement/contract.h"
 
 #define TROUBLES (NODE_TROUBLE_STALLED | NODE_TROUBLE_FENCED | NODE_TROUBLE_RESTORING)
 
@@ -23,14 +22,14 @@ static bool lacks_data_network(const struct membership *members, const struct no
 	return lacks && node->weight > 0;
 }
 
-static bool takes_others(const struct partition_map *map, const struct node *node,
+static bool takes_others(const struct cluster_table *owners, const struct node *node,
 			 const struct partition_set *planned)
 {
 	const struct partition_set *taken = &node->importing_partitions;
 
-	for (uint32_t p = partition_set_next(taken, 0); p < map->partition_count;
+	for (uint32_t p = partition_set_next(taken, 0); p < owners->partition_count;
 	     p = partition_set_next(taken, p + 1)) {
-		if (!partition_set_has(planned, p) && partition_map_owner(map, p) != node->id)
+		if (!partition_set_has(planned, p) && cluster_table_owner(owners, p) != node->id)
 			return true;
 	}
 	return false;
@@ -43,8 +42,8 @@ static bool takes_planned_backup(const struct cluster *cluster, const struct nod
 
 	for (uint32_t p = partition_set_next(taken, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(taken, p + 1)) {
-		if (cluster_goal(cluster, p))
-			return !cluster_plan(cluster)->is_by_load;
+		if (placement_goal(cluster, p))
+			return !placement_plan(cluster)->is_by_load;
 	}
 	return false;
 }
@@ -59,11 +58,11 @@ static const char *look_at_member(const struct cluster *cluster, const struct me
 		return "a member reports no load";
 	if (node->state != NODE_ACTIVE)
 		return "a member is leaving";
-	if (member_state(member) != MEMBER_ALIVE || (node->health.troubles & TROUBLES) ||
-	    lacks_data_network(gossip_membership(gossip), node) ||
-	    cluster_is_end_proven(cluster, &(struct node_life){ node->id, node->generation }))
+	if (!member_answers(cluster, member) || (node->health.troubles & TROUBLES) ||
+	    lacks_data_network(gossip_membership(gossip), node))
 		return "a member does not serve or does not answer";
-	if (cluster_moves_left(cluster) > 0 || takes_others(gossip_map(gossip), node, planned) ||
+	if (placement_moves_left(cluster) > 0 ||
+	    takes_others(cluster_owners(cluster), node, planned) ||
 	    takes_planned_backup(cluster, node))
 		return "other moves are under way";
 	return NULL;
@@ -73,12 +72,12 @@ static const char *look_at_partitions(const struct cluster *cluster, uint32_t co
 				      const struct partition_set *planned)
 {
 	const struct gossip *gossip = cluster_gossip(cluster);
-	const struct partition_map *map = gossip_map(gossip);
+	const struct cluster_table *owners = cluster_owners(cluster);
 	const struct node *backups[BACKUP_COUNT_MAX];
 
-	for (uint32_t p = 0; p < map->partition_count; p++) {
+	for (uint32_t p = 0; p < owners->partition_count; p++) {
 		const struct member *owner =
-			membership_find(gossip_membership(gossip), partition_map_owner(map, p));
+			membership_find(gossip_membership(gossip), cluster_table_owner(owners, p));
 
 		if (!owner || member_state(owner) != MEMBER_ALIVE)
 			return "a partition has no living owner";
@@ -91,15 +90,15 @@ static const char *look_at_partitions(const struct cluster *cluster, uint32_t co
 
 const char *balance_find_obstacle(const struct cluster *cluster)
 {
-	const struct partition_set *planned = cluster_yielding(cluster);
-	const struct membership *members = gossip_membership(cluster_gossip(cluster));
+	const struct partition_set *planned = placement_yielding(cluster);
+	const struct membership *members = cluster_members(cluster);
 	uint32_t keepers = 0;
 
 	if (!cluster_is_serving(cluster) || !cluster_sees_majority(cluster))
 		return "the planner reaches no majority";
-	if (cluster_is_plan_pending(cluster))
+	if (placement_is_plan_pending(cluster))
 		return "other moves are under way";
-	if (cluster_uses_table(cluster) && !cluster_may_plan(cluster))
+	if (cluster_uses_table(cluster) && !placement_may_plan(cluster))
 		return "the voters are electing their leader";
 	for (uint32_t i = 0; i < membership_index_end(members); i++) {
 		const struct member *member = membership_living_at(members, i);

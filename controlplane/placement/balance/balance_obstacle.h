@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_PLACEMENT_BALANCE_BALANCE_OBSTACLE_H
 #define CONTROLPLANE_PLACEMENT_BALANCE_BALANCE_OBSTACLE_H
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 
 /* For people: why nothing may move by load now; NULL = it may. */
 const char *balance_find_obstacle(const struct cluster *cluster);

@@ -3,7 +3,9 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/placement/balance/balancer_state.h"
+#include "controlplane/placement/contract.h"
 
 /* Enough for the most partitions in a second, and few enough to leave room for votes in the planner's socket. */
 #define REPORTS_PER_TICK 16u
@@ -29,7 +31,7 @@ static void see_goals(void *context)
 
 	if (!table->plan.is_by_load || table->partition_count != balancer->partition_count)
 		return;
-	yielding = *cluster_yielding(cluster);
+	yielding = *placement_yielding(cluster);
 	for (uint32_t p = partition_set_next(&table->open_goals, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(&table->open_goals, p + 1)) {
 		if (!table->goals[p].moves_owner)
@@ -38,7 +40,7 @@ static void see_goals(void *context)
 		move_ledger_note(balancer->ledger, balancer_now(balancer), table->plan.number, p,
 				 table->entries[p].owner.id);
 	}
-	cluster_set_yielding(cluster, &yielding);
+	placement_set_yielding(cluster, &yielding);
 	balancer->yields_until_ms = balancer_now(balancer) + YIELD_MS;
 }
 
@@ -46,9 +48,11 @@ static void hear(void *context, uint64_t id, const struct load_report *message)
 {
 	struct balancer *balancer = context;
 
-	if (balancer->map->partition_count == balancer->partition_count && balancer->planning)
-		load_table_take(balancer->planning->table, balancer_now(balancer), balancer->map,
-				id, message);
+	if (cluster_owners(balancer->options.cluster)->partition_count ==
+		    balancer->partition_count &&
+	    balancer->planning)
+		load_table_take(balancer->planning->table, balancer_now(balancer),
+				cluster_owners(balancer->options.cluster), id, message);
 }
 
 uint64_t balancer_own_load(const struct balancer *balancer, uint32_t partition)
@@ -67,7 +71,7 @@ static void announce(struct balancer *balancer)
 static void forget_plan(struct balancer *balancer)
 {
 	balancer->yields_until_ms = 0;
-	cluster_set_yielding(balancer->options.cluster, &(struct partition_set){ { 0 } });
+	placement_set_yielding(balancer->options.cluster, &(struct partition_set){ { 0 } });
 }
 
 static void begin_second(struct balancer *balancer, uint64_t now_ms)
@@ -79,7 +83,7 @@ static void begin_second(struct balancer *balancer, uint64_t now_ms)
 	balancer->second_at_ms =
 		MAX(balancer->second_at_ms, now_ms - BALANCER_TICK_MS) + BALANCER_SECOND_MS;
 	load_meter_read(balancer->meter, now_ms, cluster_held(options->cluster), &hottest, per_s);
-	if (cluster_planner(options->cluster)->id != self_of(balancer))
+	if (placement_planner(options->cluster)->id != self_of(balancer))
 		planning_end(balancer);
 	else if (!balancer->planning)
 		planning_begin(balancer);
@@ -92,7 +96,7 @@ static void report(struct balancer *balancer)
 
 	for (uint32_t i = 0; i < REPORTS_PER_TICK && load_meter_report(balancer->meter, &message);
 	     i++)
-		cluster_tell_load(cluster, cluster_planner(cluster)->id, &message);
+		placement_tell_load(cluster, placement_planner(cluster)->id, &message);
 }
 
 void balancer_run(struct balancer *balancer)
@@ -102,7 +106,7 @@ void balancer_run(struct balancer *balancer)
 	bool is_new_second = now_ms >= balancer->second_at_ms;
 
 	if ((phase != CLUSTER_MEMBER && phase != CLUSTER_LEAVING) ||
-	    balancer->map->partition_count != balancer->partition_count)
+	    cluster_owners(balancer->options.cluster)->partition_count != balancer->partition_count)
 		return;
 	if (is_new_second)
 		begin_second(balancer, now_ms);
@@ -124,8 +128,7 @@ struct balancer *balancer_create(const struct balancer_options *options)
 		return NULL;
 	*balancer = (struct balancer){
 		.options = *options,
-		.members = gossip_membership(cluster_gossip(options->cluster)),
-		.map = gossip_map(cluster_gossip(options->cluster)),
+		.members = cluster_members(options->cluster),
 		.partition_count = count,
 		.meter = load_meter_create(options->dataplane, count, now_ms),
 		/* so that nodes that start together do not report together */
@@ -137,8 +140,8 @@ struct balancer *balancer_create(const struct balancer_options *options)
 		balancer_destroy(balancer);
 		return NULL;
 	}
-	cluster_listen_to_load(options->cluster,
-			       (struct cluster_load_listener){ balancer, hear, see_goals });
+	placement_listen_to_load(options->cluster,
+				 (struct placement_load_listener){ balancer, hear, see_goals });
 	return balancer;
 }
 
@@ -146,7 +149,7 @@ void balancer_destroy(struct balancer *balancer)
 {
 	if (!balancer)
 		return;
-	cluster_listen_to_load(balancer->options.cluster, (struct cluster_load_listener){ 0 });
+	placement_listen_to_load(balancer->options.cluster, (struct placement_load_listener){ 0 });
 	planning_end(balancer);
 	free(balancer->meter);
 	free(balancer->ledger);

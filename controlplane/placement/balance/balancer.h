@@ -3,12 +3,12 @@
 #ifndef CONTROLPLANE_PLACEMENT_BALANCE_BALANCER_H
 #define CONTROLPLANE_PLACEMENT_BALANCE_BALANCER_H
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/placement/balance/balance_verdict.h"
-#include "controlplane/cluster/cluster_balance.h"
 
 struct dataplane;
 
-/*      every member                              the planner, see cluster_planner()
+/*      every member                              the planner, see placement_planner()
  *      reads its workers' counters --- report -> keeps the last seconds, and judges them
  *      notes the moves in its ledger <-- table - enters a plan
  *

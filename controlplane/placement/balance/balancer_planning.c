@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/placement/balance/balance_obstacle.h"
 #include "controlplane/placement/balance/balancer_state.h"
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_facts.h"
+#include "controlplane/placement/contract.h"
 #include "dataplane/wire/wire_partition.h"
 
 /* An operator's plan is for the load of so many seconds. A key is named when it has been the cause for longer, so one burst is not. */
@@ -73,10 +73,12 @@ static void sample(const struct balancer *balancer)
 	/* a join or a move can be over between two looks */
 	if (lives != planning->sampled_lives)
 		planning->recent->seconds = planning->calm->seconds = 0;
-	if (balancer->map->stamp != planning->sampled_map)
+	if (cluster_table_map_version(cluster_owners(balancer->options.cluster)) !=
+	    planning->sampled_map)
 		planning->calm->seconds = 0;
 	planning->sampled_lives = lives;
-	planning->sampled_map = balancer->map->stamp;
+	planning->sampled_map =
+		cluster_table_map_version(cluster_owners(balancer->options.cluster));
 	for (uint32_t p = 0; p < balancer->partition_count; p++) {
 		const struct load_row *row = balancer_load(balancer, p);
 
@@ -94,7 +96,7 @@ static void gather_cluster(const struct balancer *balancer, struct plan_facts *f
 {
 	const struct cluster *cluster = balancer->options.cluster;
 
-	cluster_gather_facts(cluster, 1 + cluster_backups_wanted(cluster), facts);
+	placement_gather_facts(cluster, 1 + cluster_backups_wanted(cluster), facts);
 	for (uint32_t p = 0; p < facts->partition_count; p++) {
 		const struct load_row *row = balancer_load(balancer, p);
 
@@ -123,7 +125,8 @@ static bool gather_members(const struct balancer *balancer)
 			return false;
 		hot = wire_partition_of(told->hot_key.bytes, told->hot_key.size,
 					balancer->partition_count);
-		if (told->hot_key.size > 0 && partition_map_owner(balancer->map, hot) == told->id)
+		if (told->hot_key.size > 0 &&
+		    cluster_table_owner(cluster_owners(balancer->options.cluster), hot) == told->id)
 			partition_set_add(&facts->one_key, hot);
 	}
 	return planning->recent->seconds >= RECENT_S_MIN &&
@@ -140,7 +143,7 @@ static uint16_t percent_of(double level)
 /* Returns its number. */
 static uint32_t begin_plan(struct balancer *balancer, bool is_asked)
 {
-	struct table_plan head = *cluster_plan(balancer->options.cluster);
+	struct table_plan head = *placement_plan(balancer->options.cluster);
 	const struct balance_case *facts = balancer->planning->facts;
 	char name[NODE_NAME_SIZE];
 
@@ -148,7 +151,7 @@ static uint32_t begin_plan(struct balancer *balancer, bool is_asked)
 	head.is_asked = is_asked;
 	head.before_percent = percent_of(facts->before.level);
 	head.after_percent = percent_of(facts->after.level);
-	head.number = cluster_enter_plan(balancer->options.cluster, &head, facts->plan.goals);
+	head.number = placement_enter_plan(balancer->options.cluster, &head, facts->plan.goals);
 	balancer->planning->state = balance_finding_text(BALANCE_MOVES);
 	balancer->planning->calm->seconds = 0;
 	log_info(balancer->options.log, "balance",
@@ -207,7 +210,8 @@ static void judge(struct balancer *balancer)
 	if (obstacle || !is_known) {
 		planning->state = obstacle ? obstacle : TEXT_UNKNOWN;
 		planning->calm->seconds = 0;
-	} else if (finding != BALANCE_UNEVEN || !cluster_balances_load(balancer->options.cluster)) {
+	} else if (finding != BALANCE_UNEVEN ||
+		   !placement_balances_load(balancer->options.cluster)) {
 		planning->state = balance_finding_text(finding);
 	} else if (load_window_count(planning->calm) < planning->calm->slice_max) {
 		planning->state = balance_finding_text(BALANCE_BRIEF);
@@ -219,7 +223,7 @@ static void judge(struct balancer *balancer)
 void planning_run(struct balancer *balancer)
 {
 	sample(balancer);
-	if (cluster_plan(balancer->options.cluster)->is_by_load)
+	if (placement_plan(balancer->options.cluster)->is_by_load)
 		balancer->planning->calm->seconds = 0;
 	else
 		judge(balancer);
@@ -234,7 +238,7 @@ static const char *find_refusal(const struct balancer *balancer)
 
 	if (!planning)
 		return TEXT_UNKNOWN;
-	if (cluster_plan(balancer->options.cluster)->is_by_load)
+	if (placement_plan(balancer->options.cluster)->is_by_load)
 		return "the moves of the last plan are under way";
 	obstacle = balance_find_obstacle(balancer->options.cluster);
 	return obstacle || gather_members(balancer) ? obstacle : TEXT_UNKNOWN;

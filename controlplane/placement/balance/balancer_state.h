@@ -3,11 +3,11 @@
 #ifndef CONTROLPLANE_PLACEMENT_BALANCE_BALANCER_STATE_H
 #define CONTROLPLANE_PLACEMENT_BALANCE_BALANCER_STATE_H
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/placement/balance/balancer.h"
 #include "controlplane/placement/balance/load_meter.h"
 #include "controlplane/placement/balance/load_table.h"
 #include "controlplane/placement/balance/move_ledger.h"
-#include "controlplane/cluster/cluster_goals.h"
 
 #define BALANCER_SECOND_MS 1000u
 
@@ -28,11 +28,10 @@ struct planning {
 struct balancer {
 	struct balancer_options options;
 	const struct membership *members;
-	const struct partition_map *map;
 	uint32_t partition_count;
 	struct load_meter *meter;
 	uint64_t second_at_ms;
-	uint64_t yields_until_ms; /* see cluster_set_yielding(); 0: nothing does */
+	uint64_t yields_until_ms; /* see placement_set_yielding(); 0: nothing does */
 	struct move_ledger *ledger;
 
 	struct planning *planning; /* NULL: another member plans */

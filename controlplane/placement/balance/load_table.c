@@ -56,19 +56,19 @@ static void take_member(struct load_table *table, uint64_t now_ms, uint64_t id,
 		member->hot_key = report->hot_key;
 }
 
-void load_table_take(struct load_table *table, uint64_t now_ms, const struct partition_map *map,
+void load_table_take(struct load_table *table, uint64_t now_ms, const struct cluster_table *owners,
 		     uint64_t id, const struct load_report *report)
 {
 	uint32_t next = 0;
 
 	take_member(table, now_ms, id, report);
-	for (uint32_t p = report->first; p < report->end && p < map->partition_count; p++) {
+	for (uint32_t p = report->first; p < report->end && p < owners->partition_count; p++) {
 		struct known_row *known = &table->rows[p];
 		struct load_row row = { .partition = p, .write_percent = known->row.write_percent };
 
 		if (next < report->row_count && report->rows[next].partition == p)
 			row = report->rows[next++];
-		if (partition_map_owner(map, p) != id)
+		if (cluster_table_owner(owners, p) != id)
 			continue;
 		/* a new owner has served only a part of the time of its first report */
 		if (known->owner == id || now_ms >= known->until_ms)

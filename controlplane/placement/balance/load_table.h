@@ -4,7 +4,7 @@
 #define CONTROLPLANE_PLACEMENT_BALANCE_LOAD_TABLE_H
 
 #include "controlplane/membership/load_message.h"
-#include "controlplane/membership/partition_map.h"
+#include "controlplane/table/cluster_table.h"
 
 /* A report holds for so long, so a few may get lost. */
 #define LOAD_FRESH_MS 5000u
@@ -23,7 +23,7 @@ struct load_table;
 struct load_table *load_table_create(uint32_t partition_count);
 
 /* Only what member 'id' says of its own partitions counts. */
-void load_table_take(struct load_table *table, uint64_t now_ms, const struct partition_map *map,
+void load_table_take(struct load_table *table, uint64_t now_ms, const struct cluster_table *owners,
 		     uint64_t id, const struct load_report *report);
 
 /* Both: NULL when nothing fresh is known. */

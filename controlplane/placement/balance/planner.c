@@ -6,12 +6,9 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/placement/balance/balance_obstacle.h"
-#include "controlplane/cluster/cluster_balance.h"
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_facts.h"
-#include "controlplane/cluster/resize.h"
-#include "controlplane/cluster/restore_notice.h"
+#include "controlplane/placement/contract.h"
 #include "storage/prng.h"
 
 /* So long after the last move, the room that members announce is current. */
@@ -28,24 +25,24 @@
 
 static const struct membership *members_of(const struct planner *planner)
 {
-	return gossip_membership(cluster_gossip(planner->cluster));
+	return cluster_members(planner->cluster);
 }
 
-static const struct partition_map *map_of(const struct planner *planner)
+static const struct cluster_table *owners_of(const struct planner *planner)
 {
-	return gossip_map(cluster_gossip(planner->cluster));
+	return cluster_owners(planner->cluster);
 }
 
 /* ---- what every member watches ---- */
 
 static uint32_t count_movable(const struct planner *planner)
 {
-	const struct partition_map *map = map_of(planner);
+	const struct cluster_table *owners = owners_of(planner);
 	uint32_t count = 0;
 
-	for (uint32_t p = 0; p < map->partition_count; p++) {
+	for (uint32_t p = 0; p < owners->partition_count; p++) {
 		const struct member *owner =
-			membership_find(members_of(planner), partition_map_owner(map, p));
+			membership_find(members_of(planner), cluster_table_owner(owners, p));
 
 		count += owner && member_state(owner) <= MEMBER_SUSPECT;
 	}
@@ -69,10 +66,11 @@ static void watch(struct planner *planner, uint64_t now_ms)
 				2 * member->node.state +
 					cluster_is_planned_with(planner->cluster, member));
 	}
-	if (lives == planner->lives && map_of(planner)->stamp == planner->map_stamp)
+	if (lives == planner->lives &&
+	    cluster_table_map_version(owners_of(planner)) == planner->map_stamp)
 		return;
 	planner->lives = lives;
-	planner->map_stamp = map_of(planner)->stamp;
+	planner->map_stamp = cluster_table_map_version(owners_of(planner));
 	members = prng_digest(lives, count_movable(planner));
 	if (members != planner->members)
 		planner->members_since_ms = now_ms;
@@ -81,7 +79,7 @@ static void watch(struct planner *planner, uint64_t now_ms)
 
 static bool have_members_changed(const struct planner *planner)
 {
-	return planner->members != cluster_plan(planner->cluster)->members;
+	return planner->members != placement_plan(planner->cluster)->members;
 }
 
 /* The members should all have the same setting, and cluster check says so if they do not. */
@@ -99,7 +97,7 @@ static bool rebalances_by_itself(const struct planner *planner)
 
 bool planner_is_settling(const struct planner *planner)
 {
-	return cluster_is_plan_pending(planner->cluster) ||
+	return placement_is_plan_pending(planner->cluster) ||
 	       (have_members_changed(planner) &&
 		(rebalances_by_itself(planner) || resize_find_leaving(members_of(planner))));
 }
@@ -107,7 +105,7 @@ bool planner_is_settling(const struct planner *planner)
 /* The leader may see other members than this node does, so the pause has an end. */
 bool planner_wants_pause(const struct planner *planner, uint64_t now_ms)
 {
-	const struct table_plan *plan = cluster_plan(planner->cluster);
+	const struct table_plan *plan = placement_plan(planner->cluster);
 
 	return plan->next != 0 || (have_members_changed(planner) &&
 				   now_ms < planner->members_since_ms + 2 * PLANNER_SETTLE_MS);
@@ -131,10 +129,10 @@ static void add_traffic(const struct planner *planner, const struct node *node,
 		marks.words[w] = node->importing_partitions.words[w] |
 				 node->migrating_partitions.words[w] |
 				 node->syncing_partitions.words[w];
-	for (uint32_t p = partition_set_next(&marks, 0); p < map_of(planner)->partition_count;
+	for (uint32_t p = partition_set_next(&marks, 0); p < owners_of(planner)->partition_count;
 	     p = partition_set_next(&marks, p + 1)) {
-		bool is_owner = partition_map_owner(map_of(planner), p) == node->id;
-		uint64_t next = cluster_next_owner(planner->cluster, p);
+		bool is_owner = cluster_table_owner(owners_of(planner), p) == node->id;
+		uint64_t next = placement_next_owner(planner->cluster, p);
 
 		if (is_owner ? node_is_migrating(node, p) : node_is_importing(node, p)) {
 			bool is_planned = is_owner ? next != 0 : next == node->id;
@@ -143,7 +141,7 @@ static void add_traffic(const struct planner *planner, const struct node *node,
 			traffic->has_other_move |= !is_planned;
 			partition_set_add(&traffic->moving, p);
 		} else if (partition_set_has(&node->syncing_partitions, p) &&
-			   cluster_goal(planner->cluster, p)) {
+			   placement_goal(planner->cluster, p)) {
 			partition_set_add(&traffic->moving, p);
 		}
 	}
@@ -166,8 +164,8 @@ static uint32_t count_moves_left(const struct planner *planner)
 {
 	uint32_t count = 0;
 
-	for (uint32_t p = 0; p < map_of(planner)->partition_count; p++)
-		count += cluster_next_owner(planner->cluster, p) != 0;
+	for (uint32_t p = 0; p < owners_of(planner)->partition_count; p++)
+		count += placement_next_owner(planner->cluster, p) != 0;
 	return count;
 }
 
@@ -192,7 +190,7 @@ static void add_goals(const struct planner *planner, const struct traffic *traff
 		      bool keeps_goals, struct plan_facts *facts)
 {
 	for (uint32_t p = 0; p < facts->partition_count; p++) {
-		const struct partition_goal *goal = cluster_goal(planner->cluster, p);
+		const struct partition_goal *goal = placement_goal(planner->cluster, p);
 		struct plan_partition *partition = &facts->partitions[p];
 		bool is_moving = partition_set_has(&traffic->moving, p);
 
@@ -231,7 +229,7 @@ static void enter(const struct planner *planner, const struct table_plan *head,
 		  const struct plan *plan, const char *reason)
 {
 	uint32_t changes = count_changes(planner, plan);
-	uint32_t number = cluster_enter_plan(planner->cluster, head, plan->goals);
+	uint32_t number = placement_enter_plan(planner->cluster, head, plan->goals);
 
 	if (changes > 0)
 		log_info(planner->log, "rebalance", "has a new plan",
@@ -241,9 +239,9 @@ static void enter(const struct planner *planner, const struct table_plan *head,
 
 /* The members have changed, or somebody has asked. */
 static void plan_shares(const struct planner *planner, const struct traffic *traffic,
-			struct cluster_draft *draft)
+			struct placement_draft *draft)
 {
-	const struct table_plan *last = cluster_plan(planner->cluster);
+	const struct table_plan *last = placement_plan(planner->cluster);
 	bool is_asked = last->requests != last->answered ||
 			(last->is_asked && (last->next != 0 || count_moves_left(planner) > 0));
 	struct table_plan head = { .members = planner->members,
@@ -254,7 +252,7 @@ static void plan_shares(const struct planner *planner, const struct traffic *tra
 
 	facts->fixes_owners = !is_asked && !rebalances_by_itself(planner);
 	facts->keeps_shares = head.is_shifted =
-		last->is_shifted && cluster_balances_load(planner->cluster);
+		last->is_shifted && placement_balances_load(planner->cluster);
 	facts->relieves = facts->relieves_owners = last->requests != last->answered;
 	add_goals(planner, traffic, facts->keeps_shares, facts);
 	if (plan_make(&draft->plan, facts) == -ENOMEM)
@@ -299,9 +297,9 @@ static bool is_fill_steady(struct planner *planner, const struct plan_facts *fac
 
 /* The table is calm, or the number of copies has changed. */
 static void tend(const struct planner *planner, const struct traffic *traffic, bool is_calm,
-		 struct cluster_draft *draft)
+		 struct placement_draft *draft)
 {
-	struct table_plan head = *cluster_plan(planner->cluster);
+	struct table_plan head = *placement_plan(planner->cluster);
 	struct plan_facts *facts = &draft->facts;
 
 	head.is_asked &= count_moves_left(planner) > 0;
@@ -309,7 +307,7 @@ static void tend(const struct planner *planner, const struct traffic *traffic, b
 	facts->keeps_shares = head.is_shifted;
 	facts->relieves = is_calm;
 	facts->relieves_owners =
-		rebalances_by_itself(planner) || cluster_balances_load(planner->cluster);
+		rebalances_by_itself(planner) || placement_balances_load(planner->cluster);
 	add_goals(planner, traffic, true, facts);
 	if (plan_make(&draft->plan, facts) != -ENOMEM && count_changes(planner, &draft->plan) > 0)
 		enter(planner, &head, &draft->plan, "memory or zones are used unevenly");
@@ -334,7 +332,7 @@ static bool has_news(struct planner *planner)
 /* Shares wait for moves by hand. A member that leaves is emptied meanwhile all the same. */
 static void plan_by_count(struct planner *planner, uint64_t now_ms)
 {
-	const struct table_plan *last = cluster_plan(planner->cluster);
+	const struct table_plan *last = placement_plan(planner->cluster);
 	uint32_t copies = 1 + cluster_backups_wanted(planner->cluster);
 	bool is_settled = now_ms >= planner->members_since_ms + PLANNER_SETTLE_MS;
 	bool is_calm = now_ms >= planner->calm_since_ms + CALM_MS;
@@ -342,14 +340,14 @@ static void plan_by_count(struct planner *planner, uint64_t now_ms)
 			      (have_members_changed(planner) && is_settled);
 	bool tending_is_due = is_settled && now_ms >= planner->tend_at_ms &&
 			      (is_calm || copies != planner->copies) && has_news(planner);
-	struct cluster_draft *draft;
+	struct placement_draft *draft;
 	struct traffic traffic;
 
 	if (!shares_are_due && !tending_is_due)
 		return;
 	traffic = find_traffic(planner);
 	shares_are_due &= !traffic.has_other_move;
-	draft = shares_are_due || tending_is_due ? cluster_begin_draft(planner->cluster, copies)
+	draft = shares_are_due || tending_is_due ? placement_begin_draft(planner->cluster, copies)
 						 : NULL;
 	if (!draft)
 		return;
@@ -381,7 +379,7 @@ static const char *find_obstacle(struct planner *planner, uint64_t now_ms)
 
 static void watch_plan_by_load(struct planner *planner, uint64_t now_ms)
 {
-	struct table_plan head = *cluster_plan(planner->cluster);
+	struct table_plan head = *placement_plan(planner->cluster);
 	uint32_t left = count_moves_left(planner);
 	const char *obstacle = left > 0 ? find_obstacle(planner, now_ms) : NULL;
 
@@ -394,7 +392,7 @@ static void watch_plan_by_load(struct planner *planner, uint64_t now_ms)
 	else
 		return;
 	head.is_by_load = head.is_asked = false;
-	cluster_enter_plan(planner->cluster, &head, NULL);
+	placement_enter_plan(planner->cluster, &head, NULL);
 }
 
 void planner_run(struct planner *planner, uint64_t now_ms)
@@ -402,9 +400,9 @@ void planner_run(struct planner *planner, uint64_t now_ms)
 	watch(planner, now_ms);
 	if (cluster_raft(planner->cluster)->role != RAFT_LEADER)
 		planner->tend_at_ms = now_ms + LEARN_MS;
-	if (!cluster_may_plan(planner->cluster))
+	if (!placement_may_plan(planner->cluster))
 		return;
-	if (cluster_plan(planner->cluster)->is_by_load)
+	if (placement_plan(planner->cluster)->is_by_load)
 		watch_plan_by_load(planner, now_ms);
 	else
 		plan_by_count(planner, now_ms);

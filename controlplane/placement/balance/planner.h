@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_PLACEMENT_BALANCE_PLANNER_H
 #define CONTROLPLANE_PLACEMENT_BALANCE_PLANNER_H
 
-#include "controlplane/cluster/cluster_goals.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/util/log.h"
 
 /* There are two occasions:

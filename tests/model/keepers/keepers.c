@@ -43,13 +43,13 @@ static void tell_entry(const char *name, const struct partition_entry *entry)
 
 static void tell_node(const struct host *host)
 {
-	const struct kept *kept = &host->keeper->kept[0];
+	const struct replica *replica = &host->keeper->replica[0];
 
 	printf("node %u is %s", host->index,
-	       host->site->is_dead ? "dead" : state_machine_state_name(&kept->machine));
+	       host->site->is_dead ? "dead" : state_machine_state_name(&replica->machine));
 	tell_entry("knows", &host->site->table.entry);
-	if (!kept_is_decided(kept))
-		tell_entry("asks for", &kept->proposal.next);
+	if (!replica_is_decided(replica))
+		tell_entry("asks for", &replica->proposal.next);
 	printf("\n");
 }
 

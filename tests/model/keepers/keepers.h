@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 #include "tests/model/model_visited.h"
 
@@ -68,7 +69,7 @@ struct worker {
 	uint64_t closed;  /* likewise: its lane is not answered */
 	uint64_t answered_ms;
 	uint64_t ignored_ms;
-	bool is_whole;
+	bool is_verified;
 	enum partition_access access;
 	struct lane lanes[COPY_SLOTS];
 };
@@ -98,7 +99,7 @@ struct keeper_image {
 	uint8_t keeper[offsetof(struct keeper, candidates) +
 		       NODES * sizeof(struct backup_candidate)];
 	uint64_t fit_at_ms; /* It lies behind the candidates, where the bytes above end. */
-	struct kept kept;
+	struct replica replica;
 	uint32_t probe_count;
 	uint8_t probes[NODES][PROBE_SIZE];
 };
@@ -198,7 +199,6 @@ struct host {
 	struct full_syncs syncs;
 	struct full_sync sync;        /* shows the site's */
 	struct member members[NODES]; /* itself first. These three show the site */
-	struct partition_map map;
 	struct partition_set held;
 	struct cluster_table *table; /* It shows the site's. */
 };

@@ -3,9 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/cluster/cluster_goals.h"
-#include "controlplane/cluster/cluster_deaths.h"
-#include "controlplane/cluster/cluster_offers.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "controlplane/membership/node_session.h"
 #include "dataplane/wire/wire_format.h"
 #include "tests/model/keepers/keepers.h"
@@ -83,7 +84,6 @@ static void show_site(struct host *host)
 					: sight->bus_silent_ms >= SUSPECT_MS ? MEMBER_SUSPECT
 									     : MEMBER_ALIVE;
 	}
-	host->map.partitions[0] = host->site->owner;
 	host->held.words[0] = host->site->is_held;
 }
 
@@ -177,8 +177,8 @@ bool cluster_is_cache(const struct cluster *cluster __rte_unused)
 	return false;
 }
 
-bool cluster_doubt(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
-		   enum loss_cause cause __rte_unused)
+bool recovery_doubt(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
+		    enum loss_cause cause __rte_unused)
 {
 	return false;
 }
@@ -188,40 +188,40 @@ bool cluster_doubts_all(const struct cluster *cluster __rte_unused)
 	return false;
 }
 
-void cluster_drop_doubted(struct cluster *cluster, uint32_t partition)
+void recovery_drop_doubted(struct cluster *cluster, uint32_t partition)
 {
-	cluster_hold(cluster, partition, false);
+	recovery_hold(cluster, partition, false);
 }
 
 void cluster_end_doubt(struct cluster *cluster __rte_unused)
 {
 }
 
-const struct partition_goal *cluster_goal(const struct cluster *cluster __rte_unused,
-					  uint32_t partition __rte_unused)
+const struct partition_goal *placement_goal(const struct cluster *cluster __rte_unused,
+					    uint32_t partition __rte_unused)
 {
 	return NULL;
 }
 
-bool cluster_gather_offers(const struct cluster *cluster __rte_unused,
-			   uint32_t partition __rte_unused, uint64_t since_ms __rte_unused)
+bool recovery_gather_offers(const struct cluster *cluster __rte_unused,
+			    uint32_t partition __rte_unused, uint64_t since_ms __rte_unused)
 {
 	return true;
 }
 
-enum cluster_file_age cluster_compare_file(const struct cluster *cluster __rte_unused,
-					   uint64_t id __rte_unused,
-					   uint32_t partition __rte_unused,
-					   uint64_t version __rte_unused)
+enum recovery_file_age recovery_compare_file(const struct cluster *cluster __rte_unused,
+					     uint64_t id __rte_unused,
+					     uint32_t partition __rte_unused,
+					     uint64_t version __rte_unused)
 {
-	return CLUSTER_FILE_NOT_NEWER;
+	return RECOVERY_FILE_NOT_NEWER;
 }
 
-/* ---- the map ---- */
+/* ---- owners ---- */
 
-const struct partition_map *gossip_map(const struct gossip *gossip)
+const struct cluster_table *cluster_owners(const struct cluster *cluster)
 {
-	return &host_of(gossip)->map;
+	return cluster_table_of(cluster);
 }
 
 const struct partition_set *cluster_held(const struct cluster *cluster)
@@ -229,7 +229,7 @@ const struct partition_set *cluster_held(const struct cluster *cluster)
 	return &host_of(cluster)->held;
 }
 
-void cluster_hold(struct cluster *cluster, uint32_t partition __rte_unused, bool is_held)
+void recovery_hold(struct cluster *cluster, uint32_t partition __rte_unused, bool is_held)
 {
 	host_of(cluster)->site->is_held = is_held;
 	host_of(cluster)->site->is_outdated = false;
@@ -239,7 +239,7 @@ void cluster_hold(struct cluster *cluster, uint32_t partition __rte_unused, bool
 /* ---- what never changes here ---- */
 
 /* Every node of the model has a bus. */
-void cluster_renew_alone(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused)
+void recovery_renew_alone(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused)
 {
 	abort();
 }
@@ -281,14 +281,14 @@ void cluster_set_keeping(struct cluster *cluster __rte_unused, bool is_keeping _
 {
 }
 
-enum cluster_vacancy cluster_vacancy(const struct cluster *cluster __rte_unused,
+enum recovery_reason recovery_reason(const struct cluster *cluster __rte_unused,
 				     uint32_t partition __rte_unused)
 {
-	return CLUSTER_NO_VACANCY;
+	return RECOVERY_NO_REASON;
 }
 
-void cluster_fill_vacancy(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
-			  uint32_t epoch __rte_unused)
+void recovery_fill_vacancy(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
+			   uint32_t epoch __rte_unused)
 {
 	abort();
 }
@@ -344,13 +344,13 @@ void host_prove_end(struct host *host, uint32_t index)
 
 void host_operate(const struct host *host)
 {
-	const struct kept *kept = host->keeper->kept;
+	const struct replica *replica = host->keeper->replica;
 	struct site *site;
 	uint32_t other;
 
-	if (!kept_has_heir(kept))
+	if (!replica_has_heir(replica))
 		return;
-	other = index_of(kept->held.peer.life.id);
+	other = index_of(replica->held.peer.life.id);
 	site = &host->model->state.sites[other];
 	if (!host_takes_for_dead(host, other) || !(site->is_dead || host->model->is_hasty))
 		return;
@@ -411,7 +411,6 @@ void host_init(struct model *model, uint32_t index)
 		(struct world){ .now_ms = now_ms, .random_bytes = random_bytes, .context = host };
 	host->log = (struct log){ stderr, LOG_LEVEL_ERROR, &host->world };
 	host->syncs = (struct full_syncs){ .options = &migration, .context = host };
-	host->map.partition_count = 1;
 	for (uint32_t i = 0; i < NODES; i++)
 		host->members[i].node = describe(model, (index + i) % NODES);
 	host->keeper = keeper_create(&options);

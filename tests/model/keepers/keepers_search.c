@@ -31,7 +31,7 @@ static void save_keeper(struct keeper_image *image, struct keeper *keeper)
 	memset(&keeper->counters, 0, sizeof(keeper->counters));
 	memcpy(image->keeper, keeper, sizeof(image->keeper));
 	image->fit_at_ms = keeper->fit_at_ms;
-	image->kept = keeper->kept[0];
+	image->replica = keeper->replica[0];
 	image->probe_count = 0;
 	memset(image->probes, 0, sizeof(image->probes));
 	for (const struct keeper_probe *probe = keeper->probes; probe; probe = probe->next) {
@@ -46,7 +46,7 @@ static void load_keeper(struct keeper *keeper, const struct keeper_image *image)
 {
 	memcpy(keeper, image->keeper, sizeof(image->keeper));
 	keeper->fit_at_ms = image->fit_at_ms;
-	keeper->kept[0] = image->kept;
+	keeper->replica[0] = image->replica;
 	keeper_free_probes(keeper);
 	for (uint32_t i = image->probe_count; i-- > 0;) {
 		struct keeper_probe *probe = malloc(sizeof(*probe));

@@ -46,7 +46,7 @@ static void exchange(const struct host *host, struct lane *lane)
 	}
 	if (other->taking == lane->status.copy && is_new) {
 		other->version = lane->is_synced ? host->site->worker.version : other->version;
-		other->is_whole |= lane->is_synced;
+		other->is_verified |= lane->is_synced;
 		other->answered_ms = now_ms;
 	}
 	if (!is_answered)
@@ -246,14 +246,14 @@ int dataplane_submit(struct dataplane *dataplane, struct partition_command *comm
 		/* fall through */
 	case PARTITION_STOP_COPY:
 		worker->taking = 0;
-		command->is_done = worker->is_whole;
+		command->is_done = worker->is_verified;
 		break;
 	case PARTITION_DROP:
 		*worker = (struct worker){ .closed = worker->closed, .access = worker->access };
 		break;
 	case PARTITION_VERIFY: /* what has not come yet is too late */
 		worker->taking = 0;
-		command->is_done = !worker->is_whole || worker->version >= command->version;
+		command->is_done = !worker->is_verified || worker->version >= command->version;
 		command->is_ok = worker->version == command->digest;
 		break;
 	case PARTITION_FINALIZE:

@@ -35,7 +35,7 @@ struct result {
 /* A message without pointers and padding, so that states can be compared as bytes. Kind 0 means "none". */
 struct term {
 	uint8_t number;
-	uint8_t memory;
+	uint8_t storage_id;
 };
 
 struct entry {
@@ -48,7 +48,7 @@ struct entry {
 struct message {
 	uint8_t kind;
 	uint8_t from;
-	uint8_t memory;
+	uint8_t storage_id;
 	uint8_t to;
 	struct term term;
 	struct term era;
@@ -61,7 +61,7 @@ struct message {
 
 /* All of struct raft_saved, and the result. */
 struct disk {
-	uint8_t memory;
+	uint8_t storage_id;
 	struct term term;
 	struct entry base; /* with the result in 'write' */
 	uint8_t era_index;
@@ -80,7 +80,7 @@ struct node {
 	uint8_t answered_round;
 	struct entry proposal;
 	struct {
-		uint8_t memory, round, has_accepted;
+		uint8_t storage_id, round, has_accepted;
 	} answers[NODES_MAX];
 	struct message question; /* the last one, which went to all voters */
 

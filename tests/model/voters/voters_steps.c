@@ -19,23 +19,23 @@ struct run {
 
 static struct term pack_term(struct raft_term term)
 {
-	return (struct term){ (uint8_t)term.number, (uint8_t)term.memory };
+	return (struct term){ (uint8_t)term.number, (uint8_t)term.storage_id };
 }
 
 static struct raft_term unpack_term(struct term term)
 {
-	return (struct raft_term){ term.number, term.memory };
+	return (struct raft_term){ term.number, term.storage_id };
 }
 
 static bool is_same(struct term a, struct term b)
 {
-	return a.number == b.number && a.memory == b.memory;
+	return a.number == b.number && a.storage_id == b.storage_id;
 }
 
 static void pack_voters(uint8_t *memories, const struct raft_voters *voters)
 {
 	for (uint32_t i = 0; i < voters->count; i++)
-		memories[voters->ids[i].node - 1] = (uint8_t)voters->ids[i].memory;
+		memories[voters->ids[i].node - 1] = (uint8_t)voters->ids[i].storage_id;
 }
 
 static void unpack_voters(struct raft_voters *voters, const uint8_t *memories)
@@ -79,7 +79,7 @@ static void unpack_base(struct raft_base *base, const struct disk *disk)
 static struct disk pack_disk(const struct raft_saved *saved, uint8_t result)
 {
 	struct disk disk = {
-		.memory = (uint8_t)saved->id.memory,
+		.storage_id = (uint8_t)saved->id.storage_id,
 		.term = pack_term(saved->term),
 		.base = { pack_term(saved->base.era), (uint8_t)saved->base.index, result, { 0 } },
 		.era_index = (uint8_t)saved->base.era_index,
@@ -167,7 +167,7 @@ static void on_send(void *context, uint64_t to, const struct raft_message *messa
 	struct message packed = {
 		.kind = (uint8_t)message->kind,
 		.from = run->index,
-		.memory = (uint8_t)message->from.memory,
+		.storage_id = (uint8_t)message->from.storage_id,
 		.to = is_question ? 0 : (uint8_t)(to - 1),
 		.term = pack_term(message->term),
 		.era = pack_term(message->position.era),
@@ -218,7 +218,7 @@ static void load(struct run *run, struct model *model, uint8_t index)
 	run->result = node->now.base.write;
 	run->answer = (struct message){ 0 };
 	raft->host = (struct raft_host){ run, on_send, on_apply, on_catch_up, on_is_off };
-	raft->saved.id = (struct raft_id){ index + 1u, node->now.memory };
+	raft->saved.id = (struct raft_id){ index + 1u, node->now.storage_id };
 	raft->saved.term = unpack_term(node->now.term);
 	raft->saved.pending_term = unpack_term(node->now.pending_term);
 	unpack_base(&raft->saved.base, &node->now);
@@ -234,7 +234,7 @@ static void load(struct run *run, struct model *model, uint8_t index)
 	raft->answered_round = node->answered_round;
 	for (uint32_t i = 0; i < NODES_MAX; i++)
 		raft->answers[i] =
-			(struct raft_answer){ .memory = node->answers[i].memory,
+			(struct raft_answer){ .storage_id = node->answers[i].storage_id,
 					      .round = node->answers[i].round,
 					      .has_accepted = node->answers[i].has_accepted };
 }
@@ -260,7 +260,7 @@ static void store(struct run *run)
 	node->round = raft->role == RAFT_LEADER ? (uint8_t)raft->round : 0;
 	node->answered_round = (uint8_t)raft->answered_round;
 	for (uint32_t i = 0; i < NODES_MAX; i++) {
-		node->answers[i].memory = (uint8_t)raft->answers[i].memory;
+		node->answers[i].storage_id = (uint8_t)raft->answers[i].storage_id;
 		node->answers[i].round = (uint8_t)raft->answers[i].round;
 		node->answers[i].has_accepted = raft->answers[i].has_accepted;
 	}
@@ -274,7 +274,7 @@ static void deliver(struct model *model, struct message packed, enum fate fate)
 	struct run run;
 	struct raft_message message = {
 		.kind = (enum raft_kind)packed.kind,
-		.from = { packed.from + 1u, packed.memory },
+		.from = { packed.from + 1u, packed.storage_id },
 		.term = unpack_term(packed.term),
 		.position = { unpack_term(packed.era), packed.index,
 			      unpack_term(packed.pending_term) },
@@ -315,7 +315,7 @@ static bool change_voters(struct run *run, struct step step)
 	if (step.third < run->model->node_count)
 		memories[step.third] = 0;
 	if (step.other < run->model->node_count && !state->nodes[step.other].is_off)
-		memories[step.other] = state->nodes[step.other].now.memory;
+		memories[step.other] = state->nodes[step.other].now.storage_id;
 	unpack_voters(&voters, memories);
 	if (voters.count == 0 || raft_voters_equal(&voters, &run->raft.saved.base.voters))
 		return false;
@@ -380,8 +380,8 @@ static bool end_process(struct model *model, struct step step)
 	else if (step.kind == STEP_OFF && spend(&state->budgets.offs))
 		*node = (struct node){ .is_off = true };
 	else if (step.kind == STEP_WIPE && spend(&state->budgets.wipes))
-		*node = (struct node){ .now.memory = ++state->memory_count,
-				       .file.memory = state->memory_count };
+		*node = (struct node){ .now.storage_id = ++state->memory_count,
+				       .file.storage_id = state->memory_count };
 	else
 		return false;
 	return true;
@@ -462,7 +462,7 @@ void model_begin(struct model *model, uint32_t voter_count)
 	for (uint32_t i = 0; i < voter_count; i++)
 		disk.base.memories[i] = (uint8_t)(i + 1);
 	for (uint32_t i = 0; i < model->node_count; i++) {
-		disk.memory = ++state->memory_count;
+		disk.storage_id = ++state->memory_count;
 		state->nodes[i].now = state->nodes[i].file = disk;
 	}
 	state->eras[state->era_count++] = disk.base.era;

@@ -8,8 +8,10 @@
 #include <string.h>
 
 #include "controlplane/admin/cluster_json.h"
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_orders.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "tests/unit/unit.h"
 
 static struct stage {
@@ -89,7 +91,7 @@ int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 	return order(error);
 }
 
-int cluster_set_copies(struct cluster *cluster, int64_t copies, char *error)
+int placement_set_copies(struct cluster *cluster, int64_t copies, char *error)
 {
 	return copies == 2 ? cluster_reload_keys(cluster, error) : refuse(error, -EINVAL, "no");
 }
@@ -100,9 +102,15 @@ int cluster_reload_keys(struct cluster *cluster, char *error)
 	return order(error);
 }
 
+void restore_notice_give(struct cluster *cluster)
+{
+	(void)cluster;
+	stage.orders++;
+}
+
 static uint32_t acceptances;
 
-void cluster_accept_losses(struct cluster *cluster)
+void recovery_accept_losses(struct cluster *cluster)
 {
 	(void)cluster;
 	acceptances++;

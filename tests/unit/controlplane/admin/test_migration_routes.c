@@ -9,15 +9,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/cluster/cluster_clock.h"
-#include "controlplane/cluster/cluster_deaths.h"
-#include "controlplane/cluster/cluster_service.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/cluster/resize.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "tests/unit/controlplane/membership/unit_member.h"
 #include "controlplane/admin/cluster_json.h"
-#include "controlplane/cluster/cluster_orders.h"
+#include "tests/unit/controlplane/table/owners_of.h"
 #include "tests/unit/unit.h"
-#include "controlplane/cluster/cluster_entries.h"
 
 #define RECORD_SIZE 4u
 #define ASKED_MAX 100u
@@ -82,10 +82,20 @@ const struct membership *gossip_membership(const struct gossip *gossip)
 	return stage.membership;
 }
 
-const struct partition_map *gossip_map(const struct gossip *gossip)
+const struct membership *cluster_members(const struct cluster *cluster)
 {
-	(void)gossip;
-	return &stage.map;
+	return gossip_membership(cluster_gossip(cluster));
+}
+
+const struct node *cluster_self(const struct cluster *cluster)
+{
+	return gossip_self(cluster_gossip(cluster));
+}
+
+const struct cluster_table *cluster_owners(const struct cluster *cluster)
+{
+	(void)cluster;
+	return owners_of(&stage.map);
 }
 
 const struct node *gossip_self(const struct gossip *gossip)
@@ -94,7 +104,7 @@ const struct node *gossip_self(const struct gossip *gossip)
 	return membership_self(stage.membership);
 }
 
-uint32_t cluster_claims_pending(const struct cluster *cluster)
+uint32_t recovery_claims_pending(const struct cluster *cluster)
 {
 	(void)cluster;
 	return 5;
@@ -158,7 +168,7 @@ void cluster_await_order(struct cluster *cluster, const struct cluster_order *or
 	done(context, order_outcome);
 }
 
-int cluster_claim(struct cluster *cluster, uint32_t partition, char *error)
+int recovery_claim(struct cluster *cluster, uint32_t partition, char *error)
 {
 	(void)cluster;
 	strcpy(error, "the cluster says no");
@@ -199,7 +209,7 @@ int migrator_claim(struct migrator *migrator, uint32_t partition, char *error)
 	return stage.has_job ? order(&stage.job_claimed, partition, error) : -ENOENT;
 }
 
-const struct member *cluster_find_unheard_server(const struct cluster *cluster, uint32_t partition,
+const struct member *recovery_find_unheard_server(const struct cluster *cluster, uint32_t partition,
 						 uint64_t *left_ms)
 {
 	(void)cluster;
@@ -279,13 +289,13 @@ bool rebalance_driver_has_move(const struct rebalance_driver *driver, uint32_t p
 	return stage.has_move;
 }
 
-const struct node *cluster_planner(const struct cluster *cluster)
+const struct node *placement_planner(const struct cluster *cluster)
 {
 	(void)cluster;
 	return &membership_find(stage.membership, node_id_of_name("b"))->node;
 }
 
-bool cluster_balances_load(const struct cluster *cluster)
+bool placement_balances_load(const struct cluster *cluster)
 {
 	(void)cluster;
 	return false;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "tests/unit/controlplane/membership/unit_member.h"
+#include "tests/unit/controlplane/table/owners_of.h"
 #include "tests/unit/unit.h"
 
 static struct node_history history;
@@ -222,7 +223,7 @@ static void the_living_members_are_counted(void)
 	partition_map_bootstrap(&map, self.id);
 	partition_map_set(&map, &(struct partition_owner){ 7, 6, node_id_of_name("b") });
 	report.workers[0].status.shard.items = 42;
-	history_reading_make(&reading, &report, members, &map);
+	history_reading_make(&reading, &report, members, owners_of(&map));
 	CU_ASSERT_EQUAL(reading.uptime_ms, 5000);
 	CU_ASSERT_EQUAL(reading.operations, 9);
 	CU_ASSERT_EQUAL(reading.now.items, 42);

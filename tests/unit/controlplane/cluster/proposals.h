@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_CONTROLPLANE_CLUSTER_PROPOSALS_H
 #define TESTS_UNIT_CONTROLPLANE_CLUSTER_PROPOSALS_H
 
-#include "controlplane/cluster/cluster_entries.h"
+#include "controlplane/cluster/contract.h"
 #include "tests/unit/unit.h"
 
 /* The node of 'cluster' proposes itself as the owner at 'epoch', as the target of a move does after the hand-over. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "tests/unit/controlplane/membership/unit_member.h"
+#include "tests/unit/controlplane/table/owners_of.h"
 #include "tests/unit/unit.h"
 
 #define RECORD_SIZE 4u
@@ -68,7 +69,7 @@ static void fixture_fini(struct fixture *f)
 static int check(struct fixture *f, uint64_t except)
 {
 	f->error[0] = '\0';
-	return resize_check(f->membership, &f->map, except, NULL, f->error, sizeof(f->error));
+	return resize_check(f->membership, owners_of(&f->map), except, NULL, f->error, sizeof(f->error));
 }
 
 static void a_quiet_cluster_may_change(void)
@@ -97,9 +98,9 @@ static void a_partition_on_its_way_is_named_with_both_ends(void)
 	CU_ASSERT_EQUAL(check(&f, 0), -EBUSY);
 	CU_ASSERT_PTR_NOT_NULL(strstr(f.error, "partition 17 is on its way from a to b"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(f.error, "godwitctl cancel 17"));
-	CU_ASSERT_TRUE(resize_find_move(f.membership, &f.map, 0, 18, &move));
+	CU_ASSERT_TRUE(resize_find_move(f.membership, owners_of(&f.map), 0, 18, &move));
 	CU_ASSERT_EQUAL(move.partition, 40);
-	CU_ASSERT_FALSE(resize_find_move(f.membership, &f.map, 0, 41, &move));
+	CU_ASSERT_FALSE(resize_find_move(f.membership, owners_of(&f.map), 0, 41, &move));
 	fixture_fini(&f);
 }
 
@@ -113,7 +114,7 @@ static void a_source_that_still_waits_is_named_too(void)
 	hear(&f, &b);
 	partition_set_add(&self.migrating_partitions, 3);
 	step(&f, &(struct membership_event){ .kind = MEMBERSHIP_UPDATE_SELF, .node = &self });
-	CU_ASSERT_TRUE_FATAL(resize_find_move(f.membership, &f.map, 0, 0, &move));
+	CU_ASSERT_TRUE_FATAL(resize_find_move(f.membership, owners_of(&f.map), 0, 0, &move));
 	CU_ASSERT_EQUAL(move.partition, 3);
 	CU_ASSERT_STRING_EQUAL(move.from->name, "a");
 	CU_ASSERT_PTR_NULL(move.to);

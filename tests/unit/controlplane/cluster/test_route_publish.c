@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "dataplane/wire/wire_opcode.h"
+#include "tests/unit/controlplane/table/owners_of.h"
 #include "tests/unit/unit.h"
 
 #define PARTITIONS 8u
@@ -58,7 +59,7 @@ static void own(uint32_t partition, uint64_t owner, uint32_t epoch)
 static struct route_table *make(bool is_serving)
 {
 	const struct membership_options options = { .seed = 1, .node_count_max = 8 };
-	const struct route_view view = { .map = &map, .held = &held, .is_serving = is_serving };
+	const struct route_view view = { .held = &held, .is_serving = is_serving };
 	struct route_view whole = view;
 	struct node self = node_of(1);
 
@@ -74,6 +75,7 @@ static struct route_table *make(bool is_serving)
 	partition_set_clear(&held);
 	partition_set_add(&held, 0); /* and 6 was an earlier life's */
 	whole.membership = membership;
+	whole.owners = owners_of(&map);
 	return route_publish_make(&whole);
 }
 
@@ -114,7 +116,7 @@ static struct route_table *routes_between(const struct node *self, const struct 
 {
 	const struct membership_options options = { .seed = 1, .node_count_max = 2 };
 	const struct membership_event record = { .kind = MEMBERSHIP_RECORD, .node = other };
-	struct route_view view = { .map = &map, .held = &held, .is_serving = true };
+	struct route_view view = { .held = &held, .is_serving = true };
 	struct membership_actions actions;
 	struct route_table *table;
 
@@ -122,6 +124,7 @@ static struct route_table *routes_between(const struct node *self, const struct 
 	membership_step(membership, 1000, &record, &actions);
 	partition_map_init(&map, PARTITIONS);
 	view.membership = membership;
+	view.owners = owners_of(&map);
 	table = route_publish_make(&view);
 	membership_destroy(membership);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
@@ -219,11 +222,12 @@ static void test_without_a_map_there_are_no_routes(void)
 {
 	const struct membership_options options = { .seed = 1, .node_count_max = 8 };
 	struct node self = node_of(1);
-	struct route_view view = { .map = &map, .held = &held, .is_serving = true };
+	struct route_view view = { .held = &held, .is_serving = true };
 
 	CU_ASSERT_EQUAL_FATAL(membership_create(&membership, &options, &self, 1000), 0);
 	partition_map_init(&map, 0);
 	view.membership = membership;
+	view.owners = owners_of(&map);
 	CU_ASSERT_PTR_NULL(route_publish_make(&view));
 	membership_destroy(membership);
 }
@@ -233,7 +237,7 @@ static void test_a_pair_is_sealed_if_both_nodes_seal(void)
 {
 	const struct membership_options options = { .seed = 1, .node_count_max = 8 };
 	const struct bus_keys keys = { 2, { { { 0x11 } }, { { 0x22 } } } };
-	struct route_view view = { .map = &map, .held = &held, .keys = &keys };
+	struct route_view view = { .held = &held, .keys = &keys };
 	struct node self = node_of(1), other = node_of(2);
 	struct membership_actions actions;
 	struct route_table *table;
@@ -246,6 +250,7 @@ static void test_a_pair_is_sealed_if_both_nodes_seal(void)
 	meet(3, (enum membership_rumor_kind)0);
 	partition_map_init(&map, PARTITIONS);
 	view.membership = membership;
+	view.owners = owners_of(&map);
 	table = route_publish_make(&view);
 	CU_ASSERT_FATAL(table && table->node_count == 3);
 	CU_ASSERT(table->peers[1].is_sealed && !table->peers[2].is_sealed);

@@ -158,7 +158,7 @@ static bool brings_its_members(bool is_seed_whole, bool has_seed_left)
 	remember.size =
 		(size_t)gossip_state(earlier, false, GOSSIP_SCOPE_ALL, NULL, file, sizeof(file));
 	if (is_seed_whole)
-		gossip_set_whole(first);
+		gossip_note_lease(first);
 	if (has_seed_left)
 		take(first, &(struct gossip_event){ .kind = GOSSIP_GOODBYE });
 	take(joiner, &remember);

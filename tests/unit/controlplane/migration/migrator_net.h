@@ -9,8 +9,10 @@
 #include <string.h>
 #include <urcu-qsbr.h>
 
-#include "controlplane/cluster/cluster_host.h"
-#include "controlplane/cluster/cluster_margin.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/daemon/cluster_dispatch.h"
+#include "controlplane/health/margin.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/migration/migrator_host.h"
 #include "dataplane/net/packet_build.h"
 #include "controlplane/migration/sync/sync_record.h"

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Partitions move while nodes die and links break: what was acknowledged is at one of the two, and is served once. */
+#include "controlplane/cluster/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "tests/unit/controlplane/migration/migrator_net.h"
 
 /* Node 1 is getting P from node 0, and 'who' has come to that state. */
@@ -110,7 +112,7 @@ static uint32_t losses_at(struct net *net, uint32_t peer)
 {
 	struct partition_loss loss;
 
-	cluster_find_loss(net->peers[peer].cluster, &loss);
+	recovery_find_loss(net->peers[peer].cluster, &loss);
 	return loss.causes;
 }
 
@@ -220,7 +222,7 @@ static void data_that_another_node_claimed_is_dropped(void)
 	while (partition_map_epoch(map_of(&net->peers[2]), P) != claim.epoch &&
 	       net->now_ms < MS_MAX)
 		turn(net);
-	cluster_hold(net->peers[2].cluster, P, true);
+	recovery_hold(net->peers[2].cluster, P, true);
 	run_ms(net, 1000);
 	CU_ASSERT_EQUAL(open_tasks(net), 0);
 	expect_empty(&net->peers[0]);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What members and operators see of moves and of new backups, and what a move leaves behind. */
 #include "controlplane/admin/cluster_json.h"
-#include "controlplane/cluster/cluster_copies.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/placement/contract.h"
 #include "dataplane/wire/wire_partition.h"
 #include "tests/unit/controlplane/migration/migrator_net.h"
 
@@ -160,7 +161,7 @@ static void a_new_backup_is_announced_and_listed_but_is_no_move(void)
 	struct migration_view view;
 	const struct peer *backup;
 
-	CU_ASSERT_EQUAL_FATAL(cluster_set_copies(net->peers[0].cluster, 2, error), 0);
+	CU_ASSERT_EQUAL_FATAL(placement_set_copies(net->peers[0].cluster, 2, error), 0);
 	run_ms(net, 5000);
 	view = view_of(&net->peers[0]);
 	backup = &net->peers[index_of(view.peer)];
@@ -194,7 +195,7 @@ static void a_backup_that_dies_has_failed_but_not_one_that_is_still_joining(void
 	char error[CLUSTER_ERROR_SIZE];
 	uint64_t failed;
 
-	CU_ASSERT_EQUAL_FATAL(cluster_set_copies(owner->cluster, 3, error), 0);
+	CU_ASSERT_EQUAL_FATAL(placement_set_copies(owner->cluster, 3, error), 0);
 	run_ms(net, 3000);
 	CU_ASSERT_EQUAL(counter_of(owner, "backups_failed"), 0);
 	end(&net->peers[2]);
@@ -216,7 +217,7 @@ static void a_move_with_two_copies_is_announced_and_listed_at_both_ends(void)
 	const struct peer *target;
 
 	fill(net);
-	CU_ASSERT_EQUAL_FATAL(cluster_set_copies(net->peers[0].cluster, 2, error), 0);
+	CU_ASSERT_EQUAL_FATAL(placement_set_copies(net->peers[0].cluster, 2, error), 0);
 	run_ms(net, 3000);
 	CU_ASSERT_EQUAL_FATAL(cluster_find_backups(net->peers[0].cluster, P, backups), 1);
 	target = &net->peers[backups[0]->id == id_of(1) ? 2 : 1];
@@ -238,7 +239,7 @@ static void a_move_says_that_it_waits_for_a_new_backup(void)
 	char error[CLUSTER_ERROR_SIZE];
 	uint32_t other;
 
-	CU_ASSERT_EQUAL_FATAL(cluster_set_copies(net->peers[0].cluster, 2, error), 0);
+	CU_ASSERT_EQUAL_FATAL(placement_set_copies(net->peers[0].cluster, 2, error), 0);
 	run_ms(net, 1000);
 	other = 3 - index_of(view_of(&net->peers[0]).peer);
 	migrator_set_rate(net->peers[0].migrator, 1);

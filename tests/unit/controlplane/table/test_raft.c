@@ -15,10 +15,10 @@ static void on_send(void *context, uint64_t node, const struct raft_message *mes
 }
 
 /* Node 2 has accepted an entry that node 1 lacks, and node 1 asks for its vote. */
-static bool votes_for_one_who_lacks(uint64_t memory, struct raft_term era_of_entry)
+static bool votes_for_one_who_lacks(uint64_t storage_id, struct raft_term era_of_entry)
 {
 	const struct raft_saved saved = {
-		.id = { 2, memory },
+		.id = { 2, storage_id },
 		.term = { 4, 11 },
 		.base = two_voters,
 		.pending_term = { 4, 11 },
@@ -71,7 +71,7 @@ static void no_election_is_won_without_an_answer_when_all_voters_are_off(void)
 		raft_tick(&raft, now_ms);
 		CU_ASSERT_EQUAL_FATAL(raft_term_compare(raft.saved.term, saved.term), 0);
 	}
-	CU_ASSERT_EQUAL(raft.role, RAFT_POLLING);
+	CU_ASSERT_EQUAL(raft.role, RAFT_PRE_CANDIDATE);
 }
 
 static bool is_never_off(void *context, uint64_t node)
@@ -97,7 +97,7 @@ static void a_voter_does_not_wait_for_a_candidate_whose_process_has_ended(void)
 	CU_ASSERT_EQUAL(raft.role, RAFT_FOLLOWER);
 	raft_hear_end(&raft, 100, 1);
 	raft_tick(&raft, 200);
-	CU_ASSERT_EQUAL(raft.role, RAFT_POLLING);
+	CU_ASSERT_EQUAL(raft.role, RAFT_PRE_CANDIDATE);
 }
 
 int main(void)

@@ -18,7 +18,7 @@ static const struct raft_term last_term = { RAFT_TERM_NUMBER_MAX, ANY };
 static const struct node_life last_life = { ANY, ANY };
 static const struct table_member largest_member = {
 	.life = { ANY, ANY },
-	.memory = ANY,
+	.storage_id = ANY,
 	.place = ANY,
 	.zone = UINT32_MAX,
 	.lease_ms = UINT32_MAX,
@@ -107,7 +107,7 @@ static struct table_command largest_command(enum table_verb verb)
 
 static bool members_equal(const struct table_member *a, const struct table_member *b)
 {
-	return node_life_equals(&a->life, &b->life) && a->memory == b->memory &&
+	return node_life_equals(&a->life, &b->life) && a->storage_id == b->storage_id &&
 	       a->place == b->place && a->zone == b->zone && a->lease_ms == b->lease_ms &&
 	       a->may_vote == b->may_vote && a->has_disk == b->has_disk &&
 	       a->standing == b->standing && a->order == b->order && a->version == b->version;
@@ -333,7 +333,7 @@ static void check_largest_state(uint32_t partition_count)
 	CU_ASSERT_EQUAL(
 		memcmp(read->entries, table->entries, partition_count * sizeof(table->entries[0])),
 		0);
-	CU_ASSERT_TRUE(back.id.memory == ANY - 1 && back.base.era_index == ANY - 2 &&
+	CU_ASSERT_TRUE(back.id.storage_id == ANY - 1 && back.base.era_index == ANY - 2 &&
 		       back.pending.index == ANY);
 	CU_ASSERT_EQUAL(memcmp(back.pending.payload, saved.pending.payload, saved.pending.size), 0);
 	CU_ASSERT_PTR_NULL(table_state_decode(&back, bytes, size / 2));

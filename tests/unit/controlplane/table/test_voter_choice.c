@@ -14,16 +14,17 @@ static void a_restarted_voter_gets_its_vote_while_the_other_leaves(void)
 	const bool reachable[NODE_COUNT_MAX] = { true, true };
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
-	table->members[0] =
-		(struct table_member){ .life = { 1, 1 }, .memory = 10, .standing = TABLE_ACTIVE };
+	table->members[0] = (struct table_member){ .life = { 1, 1 },
+						   .storage_id = 10,
+						   .standing = TABLE_ACTIVE };
 	table->members[1] = (struct table_member){
-		.life = { 2, 2 }, .memory = 21, .may_vote = true, .standing = TABLE_ACTIVE
+		.life = { 2, 2 }, .storage_id = 21, .may_vote = true, .standing = TABLE_ACTIVE
 	};
 	table->member_end = 2;
 	CU_ASSERT_TRUE(
 		voter_choice_improve(&voters, table, reachable, (bool[NODE_COUNT_MAX]){ 0 }));
 	CU_ASSERT_EQUAL(voters.count, 2);
-	CU_ASSERT_EQUAL(voters.ids[1].memory, 21);
+	CU_ASSERT_EQUAL(voters.ids[1].storage_id, 21);
 	free(table);
 }
 

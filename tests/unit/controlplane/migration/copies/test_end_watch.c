@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Which members the nodes of a large cache watch. The cluster and the bus are stand-ins. */
+#include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/end_watch.h"
 
 #include <stdlib.h>
 
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_deaths.h"
 #include "storage/prng.h"
+#include "tests/unit/controlplane/table/owners_of.h"
 #include "tests/unit/unit.h"
 
 #define CACHE_COUNT 600u
@@ -19,6 +19,16 @@ const struct gossip *cluster_gossip(const struct cluster *cluster)
 {
 	(void)cluster;
 	return gossip;
+}
+
+const struct membership *cluster_members(const struct cluster *cluster)
+{
+	return gossip_membership(cluster_gossip(cluster));
+}
+
+const struct cluster_table *cluster_owners(const struct cluster *cluster)
+{
+	return owners_of(gossip_map(cluster_gossip(cluster)));
 }
 
 const struct cluster_config *cluster_config_of(const struct cluster *cluster)

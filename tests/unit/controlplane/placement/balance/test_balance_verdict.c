@@ -7,6 +7,7 @@
 #include "controlplane/placement/balance/load_table.h"
 #include "controlplane/placement/balance/move_ledger.h"
 #include "storage/prng.h"
+#include "tests/unit/controlplane/table/owners_of.h"
 #include "tests/unit/unit.h"
 
 #define PARTITIONS 64u
@@ -113,15 +114,15 @@ static void only_whole_fresh_seconds_of_the_owner_count(void)
 	struct load_table *table = load_table_create(PARTITIONS);
 
 	begin(1);
-	load_table_take(table, 0, &map, 2, &report);
+	load_table_take(table, 0, owners_of(&map), 2, &report);
 	CU_ASSERT_PTR_NULL(load_table_row(table, 0, 4));
-	load_table_take(table, 0, &map, 1, &report);
+	load_table_take(table, 0, owners_of(&map), 1, &report);
 	CU_ASSERT_EQUAL(load_of(load_table_row(table, 0, 8)), 0);
 	partition_map_merge(&map, &(struct partition_owner){ 4, 2, 2 });
 	report.rows[0].operations_per_s = 30;
-	load_table_take(table, 1000, &map, 2, &report);
+	load_table_take(table, 1000, owners_of(&map), 2, &report);
 	CU_ASSERT_EQUAL(load_of(load_table_row(table, 1000, 4)), 100);
-	load_table_take(table, 2000, &map, 2, &report);
+	load_table_take(table, 2000, owners_of(&map), 2, &report);
 	CU_ASSERT_EQUAL(load_of(load_table_row(table, LOAD_FRESH_MS, 4)), 30);
 	CU_ASSERT(!load_table_row(table, LOAD_FRESH_MS, 8) &&
 		  !load_table_member(table, LOAD_FRESH_MS, 1));

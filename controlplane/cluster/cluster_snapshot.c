@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A snapshot contains the state that its node would have sent to a member, so these functions decode it as gossip does. */
+#include "controlplane/cluster/cluster_snapshot.h"
+
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_state.h"
+#include "controlplane/membership/gossip_message.h"
+#include "controlplane/membership/item_clock.h"
+#include "controlplane/membership/node_record.h"
+#include "controlplane/table/cluster_table.h"
+
+bool cluster_find_record(const struct gossip_state *state, uint64_t id, struct node *node)
+{
+	for (uint32_t i = 0; i < state->record_count; i++) {
+		if (node_record_decode(node, state->records[i].bytes, state->records[i].size) ==
+			    0 &&
+		    node->id == id)
+			return true;
+	}
+	return false;
+}
+
+bool cluster_recall_record(const struct cluster_snapshot *snapshot, uint64_t id, struct node *node)
+{
+	struct gossip_state state;
+	bool is_found;
+
+	if (!snapshot || snapshot->cluster_id == 0 ||
+	    gossip_state_decode(&state, snapshot->latest, snapshot->latest_size) != 0)
+		return false;
+	is_found = cluster_find_record(&state, id, node);
+	gossip_state_release(&state);
+	return is_found;
+}
+
+uint64_t cluster_generation_after_snapshot(const struct cluster_snapshot *snapshot,
+					   const struct node *self)
+{
+	struct node then;
+
+	if (cluster_recall_record(snapshot, self->id, &then) && then.generation >= self->generation)
+		return node_generation_after(self, then.generation);
+	return self->generation;
+}
+
+bool cluster_is_table_before_snapshot(const struct cluster *cluster,
+				      const struct cluster_table *table)
+{
+	const struct table_member *row = cluster_table_find(table, cluster->config.self.id);
+	const struct cluster_snapshot *snapshot = cluster->config.snapshot;
+	struct gossip_state state;
+	struct node saver;
+	bool is_outdated;
+
+	if (!row || !snapshot || snapshot->cluster_id != cluster->config.state_file.cluster_id ||
+	    gossip_state_decode(&state, snapshot->state, snapshot->state_size) != 0)
+		return false;
+	is_outdated = cluster_find_record(&state, row->life.id, &saver) &&
+		      node_features_are_too_old(saver.features) &&
+		      saver.generation > row->life.generation;
+	gossip_state_release(&state);
+	return is_outdated;
+}
+
+void cluster_disown_files(struct cluster *cluster)
+{
+	static const struct cluster_snapshot of_no_cluster;
+
+	cluster->config.snapshot = &of_no_cluster;
+	cluster->config.state_file.cluster_id = 0;
+	item_clock_init(&cluster->clock, cluster->options.world, NULL, 0);
+}

@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Compares the voters in the table with what gossip knows of them. */
+#include "controlplane/cluster/cluster_voters.h"
+
+#include <errno.h>
+#include <rte_common.h>
+#include <stdio.h>
+
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_entries.h"
+#include "controlplane/cluster/cluster_lease.h"
+#include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/member_status.h"
+#include "controlplane/table/cluster_table.h"
+
+/* A node that reaches too few voters says so after the first time, and then at intervals of the second. */
+#define FIRST_LOG_MS 10000u
+
+#define LOG_MS 30000u
+
+static bool is_owner(const struct cluster *cluster, const struct member *member)
+{
+	return member && cluster_table_count_owned(cluster_owners(cluster), member->node.id) > 0;
+}
+
+static bool does_any_owner_run(const struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		if (is_owner(cluster, membership_living_at(cluster_members(cluster), i)))
+			return true;
+	}
+	return false;
+}
+
+bool cluster_first_table_needs(const struct cluster *cluster, const struct member *member)
+{
+	if (!member || !member_may_serve_again(member))
+		return false;
+	return cluster_is_counted(member) || member->node.way == NODE_WAY_TABLE ||
+	       (is_owner(cluster, member) && !does_any_owner_run(cluster));
+}
+
+uint32_t cluster_count_absent_for_first_table(const struct cluster *cluster,
+					      const struct member **absent)
+{
+	uint32_t count = 0;
+
+	*absent = NULL;
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (cluster_first_table_needs(cluster, member) &&
+		    member_state(member) >= MEMBER_DEAD) {
+			*absent = member;
+			count++;
+		}
+	}
+	return count;
+}
+
+/* Whether this node has a voter's place without that voter's memory, and no leader has answered it since it loaded its snapshot. */
+static bool has_table_only_from_snapshot(const struct cluster *cluster)
+{
+	return cluster->config.snapshot && !cluster->lease.was_held &&
+	       cluster_uses_table(cluster) &&
+	       raft_voters_find(&cluster_raft(cluster)->saved.base.voters,
+				cluster->config.self.id) < RAFT_VOTER_COUNT_MAX &&
+	       !raft_is_voter(cluster_raft(cluster)) && !cluster_sees_majority(cluster);
+}
+
+/* A member's offers come with its state, and so with its table. */
+bool cluster_era_awaits_member(const struct cluster *cluster, uint32_t index)
+{
+	const struct member *member = membership_at(cluster_members(cluster), index);
+
+	return has_table_only_from_snapshot(cluster) && index != 0 && member &&
+	       member_may_serve_again(member) && member->node.weight > 0 &&
+	       !gossip_has_offers(cluster->gossip, index);
+}
+
+bool cluster_era_awaits_any_member(const struct cluster *cluster)
+{
+	if (!has_table_only_from_snapshot(cluster))
+		return false;
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		if (cluster_era_awaits_member(cluster, i))
+			return true;
+	}
+	return false;
+}
+
+static uint32_t name_absent_of_table(const struct cluster *cluster,
+				     char text[CLUSTER_VOTERS_TEXT_SIZE])
+{
+	const struct raft_voters *voters = &cluster_raft(cluster)->saved.base.voters;
+	char name[NODE_NAME_SIZE];
+	uint32_t count = 0;
+	size_t size = 0;
+
+	text[0] = '\0';
+	for (uint32_t i = 0; i < voters->count; i++) {
+		const struct member *member =
+			membership_find(cluster_members(cluster), voters->ids[i].node);
+
+		if ((member && member_state(member) == MEMBER_ALIVE) ||
+		    cluster->intent.off[i] == voters->ids[i].node)
+			continue;
+		size += (size_t)snprintf(
+			text + size, CLUSTER_VOTERS_TEXT_SIZE - size, "%s%s",
+			count++ > 0 ? ", " : "",
+			membership_name(cluster_members(cluster), voters->ids[i].node, name));
+	}
+	/* These may have become voters after this node's snapshot was saved. */
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (count < RAFT_VOTER_COUNT_MAX && cluster_era_awaits_member(cluster, i) &&
+		    member_state(member) != MEMBER_ALIVE &&
+		    raft_voters_find(voters, member->node.id) == RAFT_VOTER_COUNT_MAX)
+			size += (size_t)snprintf(text + size, CLUSTER_VOTERS_TEXT_SIZE - size,
+						 "%s%s", count++ > 0 ? ", " : "",
+						 member->node.name);
+	}
+	return count;
+}
+
+uint32_t cluster_name_absent_voters(const struct cluster *cluster,
+				    char text[CLUSTER_VOTERS_TEXT_SIZE])
+{
+	const struct member *absent;
+	uint32_t count;
+
+	if (cluster_uses_table(cluster))
+		return name_absent_of_table(cluster, text);
+	count = cluster_count_absent_for_first_table(cluster, &absent);
+	snprintf(text, CLUSTER_VOTERS_TEXT_SIZE, "%s", absent ? absent->node.name : "");
+	return count;
+}
+
+void cluster_log_absent_voters(struct cluster *cluster)
+{
+	char names[CLUSTER_VOTERS_TEXT_SIZE];
+
+	if (cluster_sees_majority(cluster) || cluster->table.log_at_ms == 0)
+		cluster->table.log_at_ms = cluster_now(cluster) + FIRST_LOG_MS;
+	if (cluster_now(cluster) < cluster->table.log_at_ms ||
+	    cluster_name_absent_voters(cluster, names) == 0)
+		return;
+	cluster->table.log_at_ms = cluster_now(cluster) + LOG_MS;
+	log_warning(cluster->options.log, "cluster",
+		    "waits for voters: start them again, or run the command for each that is off "
+		    "for good",
+		    "nodes=\"%s\" command=\"godwitctl cluster remove NAME --is-off\"", names);
+}
+
+int cluster_need_majority(const struct cluster *cluster, char *error)
+{
+	char names[CLUSTER_VOTERS_TEXT_SIZE];
+
+	if (cluster_awaits_first_table(cluster))
+		return refuse(error, -EAGAIN,
+			      FIRST_TABLE_TEXT_AWAITED ": see godwitctl cluster check");
+	if (cluster_sees_majority(cluster) || cluster_name_absent_voters(cluster, names) == 0)
+		return 0;
+	return refuse(error, -EAGAIN,
+		      "the voters %s are away, so too few could vote on a move: start dead members "
+		      "again, "
+		      "or remove them first (see godwitctl cluster check)",
+		      names);
+}
+
+/* If most voters run and yet elect no leader, they have lost their memory. Then all voters have to answer. */
+uint32_t cluster_fence_waits_for(const struct cluster *cluster)
+{
+	char names[CLUSTER_VOTERS_TEXT_SIZE];
+	uint32_t absent;
+
+	if (cluster_has_lease(cluster))
+		return 0;
+	absent = cluster_name_absent_voters(cluster, names);
+	if (!cluster_uses_table(cluster))
+		return absent;
+	return !cluster_sees_majority(cluster) &&
+			       2 * absent < cluster_raft(cluster)->saved.base.voters.count
+		       ? absent
+		       : 0;
+}
+
+static bool votes_now(const struct cluster *cluster, struct raft_id voter)
+{
+	const struct table_member *row = cluster_table_find(cluster_table_of(cluster), voter.node);
+	const struct member *member = membership_find(cluster_members(cluster), voter.node);
+
+	return row && row->storage_id == voter.storage_id && member_answers(cluster, member) &&
+	       member->node.generation == row->life.generation;
+}
+
+uint32_t cluster_count_able_voters(const struct cluster *cluster)
+{
+	const struct raft_voters *voters = &cluster_raft(cluster)->saved.base.voters;
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < voters->count; i++)
+		count += votes_now(cluster, voters->ids[i]);
+	return count;
+}
+
+bool cluster_are_voters_chosen(const struct cluster *cluster)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+	uint32_t willing = 0;
+
+	if (!table)
+		return true;
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+		const struct table_member *row =
+			member ? cluster_table_find(table, member->node.id) : NULL;
+
+		if (!member || member_state(member) != MEMBER_ALIVE ||
+		    member->node.state != NODE_ACTIVE)
+			continue;
+		if (!row || row->life.generation != member->node.generation ||
+		    row->storage_id == TABLE_STORAGE_ID_UNKNOWN)
+			return false;
+		willing += row->may_vote && row->standing == TABLE_ACTIVE;
+	}
+	return cluster_count_able_voters(cluster) >= RTE_MIN(willing, RAFT_VOTER_COUNT_MAX);
+}

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Each member's record names the members that it does not reach on the data network. */
+#include "controlplane/cluster/data_network.h"
+
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_entries.h"
+#include "controlplane/cluster/cluster_lease.h"
+#include "controlplane/cluster/cluster_settings.h"
+#include "controlplane/cluster/cluster_state.h"
+#include "controlplane/table/cluster_table.h"
+
+/* An election that outlasts a lease usually ends within this time. */
+#define FENCED_GRACE_MS 3000u
+
+/* A member that misses many others may be broken itself, so its word does not count. Neither does that of a member without items. */
+bool cluster_lacks_data_network(const struct cluster *cluster)
+{
+	const struct membership *members = cluster_members(cluster);
+	uint32_t keepers = 0, missing = 0;
+
+	if (!cluster_takes_over_caches(cluster) || cluster->config.self.weight == 0)
+		return false;
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *member = membership_living_at(members, i);
+		const struct node_health *health = member ? &member->node.health : NULL;
+
+		if (!member || member->node.weight == 0)
+			continue;
+		keepers++;
+		missing += node_health_misses(health, cluster->config.self.id) &&
+			   health->silent_count < NODE_SILENT_MAX &&
+			   2 * health->silent_count < membership_live_count(members);
+	}
+	return 2 * missing > keepers && cluster_backups_wanted(cluster) == 0;
+}
+
+/* Only owners that are well on the bus count. A node names only a few silent members, so both ends are asked. */
+static bool misses_most_partitions(const struct cluster *cluster, const struct node *node)
+{
+	const struct cluster_table *owners = cluster_owners(cluster);
+	uint32_t missed = 0;
+
+	for (uint32_t p = 0; p < owners->partition_count; p++) {
+		const struct member *owner =
+			membership_find(cluster_members(cluster), cluster_table_owner(owners, p));
+
+		missed += owner && member_state(owner) == MEMBER_ALIVE &&
+			  (node_health_misses(&node->health, owner->node.id) ||
+			   node_health_misses(&owner->node.health, node->id));
+	}
+	return 2 * missed > owners->partition_count;
+}
+
+/* If the best connected member does no better, as when a switch fails, clients keep what this node can still serve. */
+static bool is_cut_off_from_data(const struct cluster *cluster)
+{
+	const struct membership *members = cluster_members(cluster);
+	const struct node *self = gossip_self(cluster->gossip), *best = NULL;
+
+	if (self->health.silent_count == 0 || !misses_most_partitions(cluster, self))
+		return false;
+	for (uint32_t i = 1; i < membership_index_end(members); i++) {
+		const struct member *member = membership_living_at(members, i);
+
+		if (member && member_state(member) == MEMBER_ALIVE &&
+		    (!best || member->node.health.silent_count < best->health.silent_count))
+			best = &member->node;
+	}
+	/* A member whose list of silent ones is full may miss any number of others. */
+	return best && best->health.silent_count < NODE_SILENT_MAX &&
+	       !misses_most_partitions(cluster, best);
+}
+
+static bool is_of_use(const struct cluster *cluster)
+{
+	return cluster_is_serving(cluster) && !is_cut_off_from_data(cluster);
+}
+
+bool cluster_sends_clients_away(const struct cluster *cluster)
+{
+	return cluster->lease.is_long_fenced && !is_of_use(cluster);
+}
+
+void cluster_tick_fence(struct cluster *cluster)
+{
+	struct cluster_lease *lease = &cluster->lease;
+	bool is_long;
+
+	if (is_of_use(cluster))
+		lease->grace_until_ms = 0;
+	else if (lease->grace_until_ms == 0 &&
+		 (lease->was_held || gossip_is_joined(cluster->gossip)))
+		lease->grace_until_ms = cluster_now(cluster) + FENCED_GRACE_MS;
+	is_long = lease->grace_until_ms != 0 && cluster_now(cluster) >= lease->grace_until_ms;
+	cluster->are_routes_old |= is_long != lease->is_long_fenced;
+	lease->is_long_fenced = is_long;
+}

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Combines gossip, the table and the proofs of ended processes. */
+#include "controlplane/cluster/member_status.h"
+
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_entries.h"
+#include "controlplane/cluster/cluster_lease.h"
+#include "controlplane/cluster/cluster_notes.h"
+#include "controlplane/cluster/cluster_settings.h"
+#include "controlplane/cluster/cluster_state.h"
+#include "controlplane/membership/partition_entry.h"
+#include "controlplane/table/cluster_table.h"
+#include "controlplane/table/table_node.h"
+
+enum table_standing cluster_cache_standing(const struct cluster *cluster,
+					   const struct member *member)
+{
+	const struct table_member *row;
+
+	if (!cluster_uses_table(cluster) || member_state(member) >= MEMBER_DEAD ||
+	    !node_health_allows_takeover(&member->node.health))
+		return TABLE_ACTIVE;
+	row = cluster_table_find(cluster_table_of(cluster), member->node.id);
+	return row && row->life.generation == member->node.generation ? row->standing
+								      : TABLE_ACTIVE;
+}
+
+bool cluster_is_out(const struct cluster *cluster, const struct member *member)
+{
+	return member_state(member) >= MEMBER_DEAD ||
+	       cluster_cache_standing(cluster, member) == TABLE_EXPIRED;
+}
+
+/* Of whichever life of the member may have a lease. */
+static uint64_t find_expiry_ms(const struct cluster *cluster, const struct member *member)
+{
+	const struct table_member *row =
+		cluster_table_find(cluster_table_of(cluster), member->node.id);
+
+	if (!cluster_has_lease(cluster) || !cluster_sees_majority(cluster))
+		return CLUSTER_NEVER;
+	return row ? table_node_expiry_ms(cluster->table.node, cluster_now(cluster), &row->life)
+		   : 0;
+}
+
+uint64_t cluster_stopped_at_ms(const struct cluster *cluster, const struct member *member)
+{
+	if (member_state(member) > MEMBER_DEAD)
+		return 0;
+	if (!cluster_is_out(cluster, member))
+		return CLUSTER_NEVER;
+	return cluster_uses_table(cluster) ? find_expiry_ms(cluster, member) : CLUSTER_NEVER;
+}
+
+void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
+{
+	uint64_t now_ms = cluster_now(cluster);
+	char name[NODE_NAME_SIZE];
+
+	cluster->ended[cluster->ended_count++ % CLUSTER_ENDED_MAX] = *life;
+	log_info(cluster->options.log, "copies", "the process of a member has ended", "node=%s",
+		 membership_name(cluster_members(cluster), life->id, name));
+	if (cluster_uses_table(cluster)) {
+		table_node_hear_end(cluster->table.node, now_ms, life->id);
+		cluster_hurry_table(cluster);
+	}
+	cluster_tell_listener(cluster, life->id, NULL);
+}
+
+bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
+{
+	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->ended_count; i++) {
+		if (node_life_equals(&cluster->ended[i], life))
+			return true;
+	}
+	return false;
+}
+
+bool cluster_is_active(const struct cluster *cluster, const struct node_life *life)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	return !table || cluster_table_standing_of(table, life) == TABLE_ACTIVE;
+}
+
+bool cluster_has_overlap(const struct cluster *cluster, uint64_t id)
+{
+	const struct member *member = membership_find(cluster_members(cluster), id);
+	const struct table_member *row;
+
+	if (!cluster_uses_table(cluster))
+		return false;
+	row = cluster_table_find(cluster_table_of(cluster), id);
+	return row && member && row->life.generation != member->node.generation &&
+	       row->standing != TABLE_EXPIRED;
+}
+
+/* A partition can move without the data network only if it has no backups. A member that leaves is emptied as far as it can be. */
+bool cluster_is_planned_with(const struct cluster *cluster, const struct member *member)
+{
+	struct node_life life;
+
+	if (!member || member_state(member) > MEMBER_SUSPECT)
+		return false;
+	life = member_life(member);
+	if (member->node.state != NODE_ACTIVE)
+		return true;
+	return cluster_is_active(cluster, &life) &&
+	       (member_state(member) == MEMBER_ALIVE || !cluster_is_end_proven(cluster, &life)) &&
+	       !(member->node.health.troubles & NODE_TROUBLE_PORT_DOWN &&
+		 cluster_backups_wanted(cluster) > 0);
+}
+
+uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except, uint64_t except_zone)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		count += member_is_taker(member) && member->node.id != except &&
+			 (except_zone == 0 || member->node.zone != except_zone);
+	}
+	return count;
+}

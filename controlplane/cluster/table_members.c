@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Keeps the table's members in line with what gossip and the operator know of them. */
+#include "controlplane/cluster/table_members.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_entries.h"
+#include "controlplane/cluster/cluster_lease.h"
+#include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/cluster_voters.h"
+#include "controlplane/membership/partition_entry.h"
+#include "controlplane/table/cluster_table.h"
+#include "controlplane/table/table_node.h"
+
+static void propose_about(struct cluster *cluster, enum table_verb verb, struct node_life life)
+{
+	cluster_propose(cluster, &(struct table_command){ .verb = verb, .life = life });
+}
+
+/* ---- lives that have ended ---- */
+
+/* This process has the sockets of its bus address, so no earlier one at that address runs. */
+static void end_earlier_life(struct cluster *cluster)
+{
+	const struct table_member self = cluster_describe_row(gossip_self(cluster->gossip));
+	const struct table_member *row =
+		cluster_table_find(cluster_table_of(cluster), self.life.id);
+
+	if (row && row->place == self.place && !node_life_equals(&row->life, &self.life))
+		propose_about(cluster, TABLE_END_LIFE, row->life);
+}
+
+/* A firewall could feign the proof. So it counts only for a life that does not answer gossip either. */
+static void end_proven_lives(struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->ended_count; i++) {
+		const struct node_life *life = &cluster->ended[i];
+		const struct member *member = membership_find(cluster_members(cluster), life->id);
+
+		if (member && (member_state(member) != MEMBER_ALIVE ||
+			       member->node.generation != life->generation))
+			propose_about(cluster, TABLE_END_LIFE, *life);
+	}
+}
+
+/* ---- voters ---- */
+
+/* The promise ends when the node turns up again. */
+static void repeat_promises(struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < RAFT_VOTER_COUNT_MAX; i++) {
+		const struct member *member =
+			membership_find(cluster_members(cluster), cluster->intent.off[i]);
+
+		if (member && member_state(member) != MEMBER_REMOVED)
+			cluster->intent.off[i] = 0;
+		if (cluster->intent.off[i] != 0)
+			table_node_declare_off(cluster->table.node, cluster_now(cluster),
+					       cluster->intent.off[i]);
+	}
+}
+
+/* ---- what only the leader looks after, so that a thousand members do not all propose it ---- */
+
+static void tend_row(struct cluster *cluster, const struct table_member *row)
+{
+	const struct member *member = membership_find(cluster_members(cluster), row->life.id);
+
+	if (member && member_state(member) < MEMBER_LEFT)
+		return;
+	if (member && member->node.generation < row->life.generation &&
+	    member->rumor.generation < row->life.generation)
+		return; /* gossip has not heard of this life yet */
+	if (member && member_state(member) == MEMBER_LEFT &&
+	    member->node.generation == row->life.generation)
+		propose_about(cluster, TABLE_END_LIFE, row->life);
+	if (member && !(member_may_serve_again(member) && row->has_disk))
+		propose_about(cluster, TABLE_RETIRE, row->life);
+	if (!member || !member_may_serve_again(member))
+		propose_about(cluster, TABLE_REMOVE_MEMBER, row->life);
+}
+
+/* A member that has lost a partition may wait for a dead one, although no entry names that. */
+static bool is_anybody_waiting(const struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (member && member->node.health.troubles &
+				      (NODE_TROUBLE_RESTORING | NODE_TROUBLE_MOVE_IN_DOUBT))
+			return true;
+	}
+	return false;
+}
+
+static bool may_forget(const struct cluster *cluster, const struct member *member)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+	const struct table_member *row;
+
+	if (!member || member_state(member) < MEMBER_DEAD || !member_may_serve_again(member) ||
+	    member_age_ms(member, cluster_now(cluster)) < cluster->config.forget_ms)
+		return false;
+	row = cluster_table_find(table, member->node.id);
+	return (!row || row->standing == TABLE_EXPIRED) &&
+	       !cluster_table_names(table, member->node.id) && !is_anybody_waiting(cluster);
+}
+
+static void forget_members(struct cluster *cluster)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (!may_forget(cluster, member))
+			continue;
+		log_info(cluster->options.log, "cluster",
+			 "removes a member that holds nothing and has been away for "
+			 "cluster.forget_ms",
+			 "node=%s", member->node.name);
+		cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_REMOVE,
+							      .id = member->node.id });
+	}
+}
+
+void cluster_tend_members(struct cluster *cluster)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	end_earlier_life(cluster);
+	end_proven_lives(cluster);
+	if (cluster_raft(cluster)->role == RAFT_LEADER) {
+		for (uint32_t row = 0; row < table->member_end; row++) {
+			if (table->members[row].life.id != 0)
+				tend_row(cluster, &table->members[row]);
+		}
+		if (cluster_has_lease(cluster))
+			forget_members(cluster);
+	}
+	repeat_promises(cluster);
+	cluster_log_absent_voters(cluster);
+}
+
+struct table_member cluster_describe_row(const struct node *node)
+{
+	return (struct table_member){
+		.life = { node->id, node->generation },
+		.storage_id = TABLE_STORAGE_ID_UNKNOWN,
+		.place = XXH3_64bits_withSeed(node->control.ip, sizeof(node->control.ip),
+					      node->control.port),
+		.zone = node->zone,
+		.lease_ms = node->fence_ms,
+		.standing = TABLE_ACTIVE,
+	};
+}

@@ -1,0 +1,465 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Looks at what each member says of itself. Older nodes say less, and nothing is found there. */
+#include <inttypes.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/findings.h"
+#include "controlplane/health/limit_table.h"
+#include "controlplane/membership/item_clock.h"
+#include "controlplane/placement/contract.h"
+#include "dataplane/wire/wire_format.h"
+#include "storage/room.h"
+
+#define NAMED_MAX 3u
+
+/* A cluster has outgrown its partitions when its busiest worker must have over this share of the mean, or a worker can have none. */
+#define UNEVEN_PERCENT 130u
+/* It is then advised to have so many. */
+#define PARTITIONS_PER_WORKER 16u
+
+static const struct membership *members_of(const struct findings *f)
+{
+	return cluster_members(f->cluster);
+}
+
+static uint32_t end_of(const struct findings *f)
+{
+	return membership_index_end(members_of(f));
+}
+
+/* ---- the data network ---- */
+
+/* Tells it if 'node' has an address that no other host reaches. */
+static bool check_loopback(struct findings *f, const struct node *node, const struct node *other)
+{
+	char address[NODE_ADDRESS_TEXT_SIZE];
+
+	if (!node_address_is_loopback(&node->data) ||
+	    (node_address_is_loopback(&other->data) && node_address_is_loopback(&node->control)))
+		return false;
+	cluster_check_found(f, "data_unreachable",
+			    "%s cannot reach %s, whose data address %s is a loopback address: set "
+			    "data.address of %s to its address in the network of the cluster, and "
+			    "start it again",
+			    other->name, node->name, node_address_format(&node->data, address),
+			    node->name);
+	return true;
+}
+
+static void check_pair(struct findings *f, const struct member *first, const struct member *second)
+{
+	const struct node *a = &first->node, *b = &second->node;
+	char address_a[NODE_ADDRESS_TEXT_SIZE], address_b[NODE_ADDRESS_TEXT_SIZE];
+
+	if (node_shares_data_port(a, b)) {
+		cluster_check_found(f, "data_address_taken",
+				    "%s and %s have the same data address, %s: requests for one "
+				    "reach the other; stop one of them, and start it with another "
+				    "data.address",
+				    a->name, b->name, node_address_format(&a->data, address_a));
+		return;
+	}
+	/* a lane is silent, too, when the bus is broken; that is told elsewhere */
+	if (member_state(first) != MEMBER_ALIVE || member_state(second) != MEMBER_ALIVE)
+		return;
+	if (!node_health_misses(&a->health, b->id) && !node_health_misses(&b->health, a->id))
+		return;
+	if (check_loopback(f, a, b) || check_loopback(f, b, a))
+		return;
+	cluster_check_found(
+		f, "data_unreachable",
+		"%s (%s) and %s (%s) cannot reach each other on the data network, so they cannot "
+		"forward requests to each other%s: allow UDP between them in both directions, one "
+		"port for each worker, with frames as large as data.mtu; nodes in different "
+		"networks "
+		"need data.gateway",
+		a->name, node_address_format(&a->data, address_a), b->name,
+		node_address_format(&b->data, address_b),
+		cluster_backups_wanted(f->cluster) > 0
+			? ", and writes to partitions that both keep wait"
+			: "");
+}
+
+void cluster_check_data_network(struct findings *f)
+{
+	for (uint32_t i = 0; i < end_of(f); i++) {
+		const struct member *a = cluster_check_living(f, i);
+
+		for (uint32_t j = i + 1; a && j < end_of(f); j++) {
+			const struct member *b = cluster_check_living(f, j);
+
+			if (b)
+				check_pair(f, a, b);
+		}
+	}
+}
+
+/* ---- one node's troubles ---- */
+
+/* A living member that refuses writes because 'backup' is full; NULL: there is none. */
+static const struct node *find_held_up(const struct findings *f, const struct node *backup)
+{
+	for (uint32_t i = 0; i < end_of(f); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (member && member->node.health.full_backup == backup->id)
+			return &member->node;
+	}
+	return NULL;
+}
+
+/* A node hands its data over before it stops, if there is another one. A further node takes no items if there are no partitions left for it. */
+static void check_full(struct findings *f, const struct node *node)
+{
+	uint32_t live_count = membership_live_count(members_of(f));
+	uint32_t copy_count = cluster_owners(f->cluster)->partition_count *
+			      (cluster_backups_wanted(f->cluster) + 1);
+	const struct node *owner = find_held_up(f, node);
+	enum room_limit limit =
+		node->health.limit != ROOM_NO_LIMIT
+			? (enum room_limit)node->health.limit
+			: room_first_limit(&node->health.room, ROOM_FOR_WRITES, NULL);
+	char own[80] = "", others[128] = "";
+
+	if (node->health.troubles & NODE_TROUBLE_FULL)
+		snprintf(own, sizeof(own), "%" PRIu64 " writes were answered NO_SPACE recently%s",
+			 node->health.writes_refused, owner ? ", and " : "");
+	if (owner)
+		snprintf(others, sizeof(others),
+			 "owners such as %s refuse writes to the partitions that it backs up",
+			 owner->name);
+	if (own[0] || owner)
+		cluster_check_found(
+			f, "full",
+			"%s is full: %s%s. It lacks %s: delete items, or %sstart it again with "
+			"more %s%s or with storage.eviction: on%s",
+			node->name, own, others, room_limit_lack(limit),
+			live_count == 1 || live_count >= copy_count ? "" : "add a node, or ",
+			room_limit_option(limit),
+			live_count == 1 ? "" : ", with a smaller cluster.weight,",
+			live_count == 1 && !cluster_config_of(f->cluster)->has_snapshots
+				? ", which empties it"
+				: "");
+	if (node->health.troubles & NODE_TROUBLE_MOVES_NO_MEMORY)
+		cluster_check_found(
+			f, "moves_no_memory",
+			"%s has too little memory for the partitions that it should take over: "
+			"start it again with more %s, or with a smaller cluster.weight",
+			node->name, room_limit_option(limit));
+}
+
+static void check_node(struct findings *f, const struct node *node)
+{
+	check_full(f, node);
+	if (node->health.troubles & NODE_TROUBLE_SESSIONS)
+		cluster_check_found(f, "sessions_full",
+				    "%s refuses new clients: all its sessions are in use; start it "
+				    "again with more data.sessions, or change programs to keep one "
+				    "client handle open instead of opening many",
+				    node->name);
+	if (node->health.troubles & NODE_TROUBLE_MOVE_IN_DOUBT)
+		cluster_check_found(
+			f, "move_in_doubt",
+			"a partition is not served, because a node died near the end of a move to "
+			"or from %s (see godwitctl migrations): start that node again, or run "
+			"godwitctl partition claim N --accept-data-loss at the admin address of %s",
+			node->name, node->name);
+	if (node->health.troubles & NODE_TROUBLE_PORT_DOWN)
+		cluster_check_found(f, "port_down",
+				    "the data port of %s has no link: check its cable, or set the "
+				    "interface up (ip link set DEVICE up). Its log has the reason",
+				    node->name);
+	if (node->health.troubles & NODE_TROUBLE_STALLED)
+		cluster_check_found(f, "worker_stalled",
+				    "a worker of %s is stalled and answers no requests: move other "
+				    "programs off its CPU, or restart the node",
+				    node->name);
+	if (node->health.handover_needed_s > 0)
+		cluster_check_found(
+			f, "handover_too_short",
+			"%s would lose items if it were stopped: it needs about %u s to hand them "
+			"over, and cluster.handover_ms is %u. Run godwitctl cluster leave at its "
+			"admin "
+			"address before you stop it, then start it with a larger "
+			"cluster.handover_ms",
+			node->name, node->health.handover_needed_s, node->health.handover_ms);
+	if (node->health.troubles & NODE_TROUBLE_SNAPSHOT)
+		cluster_check_found(
+			f, "snapshot_failed",
+			"%s cannot save snapshots, and would lose what was written "
+			"since the last one if it crashed: godwitctl snapshot status at "
+			"its admin address says why",
+			node->name);
+}
+
+static void check_limit(struct findings *f, const struct limit_row *row)
+{
+	const struct node *first = NULL;
+	uint32_t others = 0;
+	char more[48] = "";
+
+	for (uint32_t i = 0; i < end_of(f); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (!member || !(member->node.health.troubles & row->trouble))
+			continue;
+		if (first)
+			others++;
+		else
+			first = &member->node;
+	}
+	if (!first)
+		return;
+	if (others > 0)
+		snprintf(more, sizeof(more), " and %u more", others);
+	cluster_check_notice(f, "limit_reached",
+			     "%s%s recently reached a limit (%s, counter %s): %s", first->name,
+			     more, row->module, row->counter, row->begun);
+}
+
+/* One line for each limit, so that a large cluster does not fill the findings with them. Full sessions are a problem, which check_node() tells. */
+void cluster_check_limits(struct findings *f)
+{
+	for (uint32_t i = 0; i < limit_row_count; i++) {
+		if (limit_rows[i].trouble != NODE_TROUBLE_SESSIONS)
+			check_limit(f, &limit_rows[i]);
+	}
+}
+
+void cluster_check_troubles(struct findings *f)
+{
+	for (uint32_t i = 0; i < end_of(f); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (member)
+			check_node(f, &member->node);
+		if (member && i > 0 && (member->node.health.troubles & NODE_TROUBLE_FENCED))
+			cluster_check_found(
+				f, "member_fenced",
+				"%s is running, but does not serve its partitions yet: wait a few "
+				"seconds; if this message stays, run godwitctl cluster check at "
+				"the admin address of %s",
+				member->node.name, member->node.name);
+	}
+}
+
+/* ---- settings and shares ---- */
+
+static const char *rebalancing_name(uint32_t rebalancing)
+{
+	return rebalancing == NODE_REBALANCING_ASKED ? "off" : "on";
+}
+
+void cluster_check_settings(struct findings *f)
+{
+	const struct node *self = membership_self(members_of(f));
+	const struct node_settings *own = &self->health.settings;
+
+	for (uint32_t i = 1; i < end_of(f); i++) {
+		const struct member *member = cluster_check_living(f, i);
+		const struct node_settings *other = member ? &member->node.health.settings : own;
+
+		if (other->probe_ms != 0 && own->probe_ms != 0 && other->probe_ms != own->probe_ms)
+			cluster_check_found(f, "settings_differ",
+					    "cluster.probe_ms is %u at %s and %u at %s: start one "
+					    "of them again with the value of the other",
+					    own->probe_ms, self->name, other->probe_ms,
+					    member->node.name);
+		if (other->rebalancing != 0 && own->rebalancing != 0 &&
+		    other->rebalancing != own->rebalancing)
+			cluster_check_found(f, "settings_differ",
+					    "cluster.auto_rebalance is %s at %s and %s at %s: "
+					    "start one of them again with the value of the other",
+					    rebalancing_name(own->rebalancing), self->name,
+					    rebalancing_name(other->rebalancing),
+					    member->node.name);
+		if (other->is_cache != own->is_cache)
+			cluster_check_found(
+				f, "settings_differ",
+				"storage.mode is cache at %s and store at %s: start one "
+				"of them again with the value of the other",
+				own->is_cache ? self->name : member->node.name,
+				own->is_cache ? member->node.name : self->name);
+	}
+}
+
+#define SETTING(field)                                                                             \
+	offsetof(struct node_settings, field), sizeof(((struct node_settings *)0)->field)
+
+static const struct advised_setting {
+	const char *option;
+	size_t offset, size;
+	bool is_of_items; /* it matters only at a member that takes partitions */
+	const char *effect;
+} advised_settings[] = {
+	{ "storage.eviction", SETTING(evicts), true,
+	  "one of them deletes items that the other would keep" },
+	{ "storage.value_size_max", SETTING(value_size_max), true,
+	  "a large value can be written to some partitions only" },
+	{ "cluster.copies_min", SETTING(copies_min), true,
+	  "one of them takes writes that the other would refuse" },
+	{ "cluster.acknowledge", SETTING(acknowledges_locally), true,
+	  "a failover can lose the last writes of one of them" },
+	{ "cluster.fencing", SETTING(is_unfenced), true,
+	  "one of them goes on serving when it is cut off" },
+	{ "cluster.forget_ms", SETTING(forget_ms), false,
+	  "they remove a dead member after different times" },
+};
+
+/* The first two members that differ stand for all. A record from an old snapshot lacks these settings. */
+static void advise_setting(struct findings *f, const struct advised_setting *setting)
+{
+	const struct node *first = NULL;
+
+	for (uint32_t i = 0; i < end_of(f); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (!member || member->node.health.settings.value_size_max == 0 ||
+		    (setting->is_of_items && member->node.weight == 0))
+			continue;
+		if (!first)
+			first = &member->node;
+		if (memcmp((const char *)&first->health.settings + setting->offset,
+			   (const char *)&member->node.health.settings + setting->offset,
+			   setting->size) == 0)
+			continue;
+		cluster_check_notice(
+			f, "settings_differ",
+			"%s differs between %s and %s, so %s: give all members the same value",
+			setting->option, first->name, member->node.name, setting->effect);
+		return;
+	}
+}
+
+void cluster_advise_settings(struct findings *f)
+{
+	for (size_t i = 0; i < sizeof(advised_settings) / sizeof(*advised_settings); i++)
+		advise_setting(f, &advised_settings[i]);
+}
+
+/* Scripts wait for "all is well", so a bus without a key gets no advice. A record from an old snapshot says nothing about cluster.seal. */
+void cluster_advise_sealing(struct findings *f)
+{
+	const struct node *first = NULL;
+	uint32_t members = 0, unsealed = 0;
+	char more[32] = "";
+
+	for (uint32_t i = 0; i < end_of(f); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		members += member != NULL;
+		if (!member || member->node.features & WIRE_FEATURE_SEALS ||
+		    node_features_are_too_old(member->node.features))
+			continue;
+		if (unsealed++ == 0)
+			first = &member->node;
+	}
+	if (!first || members < 2 || cluster_config_of(f->cluster)->keys.count == 0)
+		return;
+	if (unsealed > 1)
+		snprintf(more, sizeof(more), " and %u more", unsealed - 1);
+	cluster_check_notice(
+		f, "unsealed",
+		"cluster.seal is off at %s%s, so keys and values cross the data network "
+		"in clear: unless that network is trusted, start %s again with it on",
+		first->name, more, unsealed > 1 ? "each" : "it");
+}
+
+void cluster_advise_partitions(struct findings *f)
+{
+	uint32_t count = cluster_owners(f->cluster)->partition_count;
+	uint32_t workers = 0, better = count, busiest;
+
+	for (uint32_t i = 0; i < end_of(f); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (member && member->node.weight > 0 && member->node.state == NODE_ACTIVE)
+			workers += member->node.workers;
+	}
+	if (workers == 0 || count == 0)
+		return;
+	busiest = (count + workers - 1) / workers;
+	if (workers <= count && 100 * busiest * workers <= UNEVEN_PERCENT * count)
+		return;
+	while (better < PARTITIONS_PER_WORKER * workers && better < PARTITION_COUNT_MAX)
+		better *= 2;
+	cluster_check_notice(f, "few_partitions",
+			     "the cluster has outgrown its %u partitions: its %u workers can use "
+			     "at most %u %% of "
+			     "their capacity. %s cluster with storage.partitions: %u (godwitctl "
+			     "export and import)",
+			     count, workers, 100 * count / (busiest * workers),
+			     better > count ? "Move the items to a new"
+					    : "Move a part of the items to a second",
+			     better);
+}
+
+static void check_stopped(struct findings *f)
+{
+	for (uint32_t i = 1; i < membership_index_end(members_of(f)); i++) {
+		const struct member *member = membership_at(members_of(f), i);
+
+		if (member && member_state(member) == MEMBER_LEFT && member->node.is_returning)
+			cluster_check_found(f, "stopped",
+					    "%s was stopped and has not started again: start it "
+					    "before you stop another node; or, if it will not come "
+					    "back, run godwitctl cluster remove %s",
+					    member->node.name, member->node.name);
+	}
+}
+
+/* What the restart of the next node has to wait for. With cluster.auto_rebalance: off the operator may want it so. */
+void cluster_check_shares(struct findings *f)
+{
+	const struct node *node = cluster_config_of(f->cluster)->auto_rebalance
+					  ? placement_find_without_share(f->cluster)
+					  : NULL;
+
+	check_stopped(f);
+	if (placement_moves_left(f->cluster) > 0)
+		cluster_check_found(
+			f, "rebalancing",
+			"%u partitions are on their way to other nodes, or wait for their turn: do "
+			"not stop a node before they have arrived (see godwitctl migrations)",
+			placement_moves_left(f->cluster));
+	else if (node && !cluster_check_has_ended(f, node))
+		cluster_check_found(
+			f, "no_share",
+			"%s has no partitions yet, though its cluster.weight is above 0: do not "
+			"stop another node before it has some; if godwitctl migrations shows no "
+			"moves for a minute, run godwitctl rebalance",
+			node->name);
+}
+
+void cluster_check_clocks(struct findings *f)
+{
+	const struct cluster *cluster = f->cluster;
+	uint32_t end = item_clock_is_set(cluster_clock(cluster))
+			       ? membership_index_end(cluster_members(cluster))
+			       : 0;
+
+	for (uint32_t i = 0, named = 0; i < end && named < NAMED_MAX; i++) {
+		const struct member *member = cluster_check_living(f, i);
+		int64_t ahead_ms;
+		bool is_fixed;
+
+		if (!member || !cluster_find_clock_ahead(cluster, &member->node, &ahead_ms))
+			continue;
+		is_fixed = member->node.clock == NODE_CLOCK_FIXED;
+		ahead_ms -= is_fixed ? 0 : cluster_clock(cluster)->calendar_ahead_ms;
+		if (llabs(ahead_ms) <= CLUSTER_CLOCK_DIFFERS_MS)
+			continue;
+		named++;
+		cluster_check_notice(
+			f, "clock_differs", "the clock of %s is %lld s %s the cluster's: %s",
+			member->node.name, (llabs(ahead_ms) + 500) / 1000,
+			ahead_ms > 0 ? "ahead of" : "behind",
+			is_fixed ? "its release expires items by that clock, so upgrade it"
+				 : "synchronize the machines' clocks (see timedatectl). Items "
+				   "keep their times to live, and no restart is needed");
+	}
+}

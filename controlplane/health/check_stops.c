@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Looks at whether the other members could take the items of a member that is stopped. */
+#include <stdlib.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/findings.h"
+#include "controlplane/placement/contract.h"
+#include "controlplane/table/cluster_table.h"
+#include "storage/room.h"
+
+/* Whether it has told that a stop of the node would lose items. 'takers' counts all members that take partitions. */
+static bool check_stop(struct findings *f, const struct node *node, uint32_t takers)
+{
+	const struct member *taker =
+		membership_find(cluster_members(f->cluster), node->health.full_taker);
+	enum room_limit limit = (enum room_limit)node->health.taker_limit;
+
+	if (!node->health.hands_over || node->health.room.entries == 0 ||
+	    cluster_table_count_owned(cluster_owners(f->cluster), node->id) == 0)
+		return false;
+	if (takers <= 1 && cluster_count_takers(f->cluster, node->id, 0) == 0) {
+		cluster_check_notice(
+			f, "handover_no_room",
+			"%s would lose its items if it were stopped, because no other "
+			"member can take them: add a node with a cluster.weight above 0 "
+			"before you stop it",
+			node->name);
+		return true;
+	}
+	if (taker)
+		cluster_check_notice(
+			f, "handover_no_room",
+			"%s would lose items if it were stopped, because %s would lack "
+			"%s to take its share (%s): add a node or delete items before "
+			"you stop a node",
+			node->name, taker->node.name, room_limit_lack(limit),
+			room_limit_option(limit));
+	return taker != NULL;
+}
+
+/* With backups a stop loses nothing, but leaves partitions without them if the others have no room. */
+static void check_copies(struct findings *f, uint32_t takers)
+{
+	struct placement_draft *draft;
+	const struct node *needed = NULL;
+
+	if (takers <= cluster_backups_wanted(f->cluster) + 1)
+		return;
+	draft = placement_begin_present_draft(f->cluster);
+	if (draft && placement_find_outlook(f->cluster, draft, false).first)
+		needed = placement_find_indispensable(f->cluster, draft);
+	free(draft);
+	if (needed)
+		cluster_check_notice(f, "copies_no_room",
+				     "if %s stopped or died, the other nodes would have no room to "
+				     "replace its copies: add a node or delete items",
+				     needed->name);
+}
+
+/* A node that is alone cannot hand over at all. The first finding stands for all, since the remedy is the same. */
+void cluster_check_stops(struct findings *f)
+{
+	const struct membership *members = cluster_members(f->cluster);
+	uint32_t takers = cluster_count_takers(f->cluster, 0, 0);
+
+	if (cluster_backups_wanted(f->cluster) > 0) {
+		check_copies(f, takers);
+		return;
+	}
+	if (membership_live_count(members) < 2)
+		return;
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (member && check_stop(f, &member->node, takers))
+			return;
+	}
+}

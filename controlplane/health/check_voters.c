@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Looks at whether the cluster can change its table. */
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/findings.h"
+#include "controlplane/join/old_state.h"
+#include "controlplane/table/cluster_table.h"
+
+static void check_disks(struct findings *f)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(f->cluster)); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (member && member->node.health.troubles & NODE_TROUBLE_VOTES_UNSAVED)
+			cluster_check_found(
+				f, "votes_unsaved",
+				"%s cannot save its votes: repair the disk of its "
+				"storage.snapshot, and start it again if this message stays. Its "
+				"log has the reason",
+				member->node.name);
+	}
+}
+
+static void check_forks(struct findings *f)
+{
+	const struct node_address *forked = old_state_find_fork(f->cluster);
+	char address[NODE_ADDRESS_TEXT_SIZE];
+
+	if (forked)
+		cluster_check_found(
+			f, "forked",
+			"the node at %s has another history, because one side has gone on from old "
+			"files: stop the nodes that have the old data, move their storage.snapshot "
+			"and its .votes away, and start them again. This message stays for 15 s",
+			node_address_format(forked, address));
+}
+
+void cluster_check_voters(struct findings *f)
+{
+	const struct cluster_table *table = cluster_table_of(f->cluster);
+	char names[CLUSTER_VOTERS_TEXT_SIZE];
+
+	check_disks(f);
+	check_forks(f);
+	if (cluster_awaits_first_table(f->cluster))
+		cluster_check_found(f, "switching", FIRST_TABLE_TEXT_AWAITED);
+	if (!cluster_sees_majority(f->cluster) && cluster_name_absent_voters(f->cluster, names) > 0)
+		cluster_check_found(
+			f, "voters_away",
+			"these voters do not answer: %s. Start them again; for each that is off "
+			"for good, run godwitctl cluster remove NAME --is-off at this node",
+			names);
+	else if (table && table->is_settling)
+		cluster_check_found(
+			f, "new_era",
+			"most voters have lost their memory, so no node serves until all earlier "
+			"leases are over: wait twice cluster.fence_ms and a second");
+	else if (cluster_has_lease(f->cluster) && !cluster_are_voters_chosen(f->cluster))
+		cluster_check_found(f, "voters_changing",
+				    "the cluster is admitting a node, or choosing its voters: wait "
+				    "a few seconds before you stop a node");
+}

@@ -1,0 +1,380 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The list of looks, each for one kind of trouble. */
+#include "controlplane/health/cluster_check.h"
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/findings.h"
+#include "controlplane/join/contract.h"
+#include "controlplane/recovery/contract.h"
+#include "controlplane/table/cluster_table.h"
+
+static void check_phase(struct findings *f)
+{
+	const struct cluster_snapshot *snapshot = cluster_config_of(f->cluster)->snapshot;
+	enum cluster_phase phase = cluster_phase(f->cluster);
+	bool has_met_cluster = cluster_is_name_refused(f->cluster);
+
+	if (phase == CLUSTER_WAITING && cluster_config_of(f->cluster)->is_joining)
+		cluster_check_found(
+			f, "no_cluster",
+			"this node has not joined a cluster yet: cluster.join leads to no other "
+			"node so far. Check that its names resolve (the log has the reason), or "
+			"run godwitctl cluster join ADDRESS:PORT with the address of a member");
+	else if (phase == CLUSTER_WAITING)
+		cluster_check_found(
+			f, "no_cluster",
+			"this node is in no cluster: run godwitctl cluster create, or godwitctl "
+			"cluster join ADDRESS:PORT with the address of a member");
+	else if (phase == CLUSTER_JOINING && snapshot && snapshot->cluster_id != 0 && !has_met_cluster)
+		cluster_check_found(
+			f, "joining",
+			"this node has not joined yet: %s. If no member runs, godwitctl "
+			"cluster create continues the cluster of its snapshot",
+			cluster_join_reason(f->cluster)[0] ? cluster_join_reason(f->cluster)
+							   : "it is looking for its cluster");
+	else if (phase == CLUSTER_JOINING)
+		cluster_check_found(
+			f, "joining", "this node has not joined yet: %s%s",
+			cluster_join_reason(f->cluster)[0]
+				? cluster_join_reason(f->cluster)
+				: "it is looking for an existing cluster; wait a few seconds",
+			cluster_config_of(f->cluster)->may_found || has_met_cluster
+				? ""
+				: ". If there is no cluster yet, start one node with "
+				  "cluster.bootstrap: on, or all with cluster.expect");
+}
+
+/* The name of a dead voter, for an order that can be given as it stands. */
+static const char *dead_name(const struct findings *f)
+{
+	const struct membership *membership = cluster_members(f->cluster);
+
+	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
+		const struct member *member = membership_at(membership, i);
+
+		if (member && member_state(member) == MEMBER_DEAD &&
+		    (!cluster_uses_table(f->cluster) ||
+		     raft_voters_find(&cluster_raft(f->cluster)->saved.base.voters,
+				      member->node.id) < RAFT_VOTER_COUNT_MAX))
+			return member->node.name;
+	}
+	return NULL;
+}
+
+static void check_fence(struct findings *f)
+{
+	const char *dead = dead_name(f);
+
+	if (cluster_phase(f->cluster) < CLUSTER_MEMBER)
+		return;
+	if (cluster_uses_table(f->cluster) && cluster_lacks_data_network(f->cluster)) {
+		cluster_check_found(f, "fenced",
+				    "this cache serves no partition, because most members do not "
+				    "reach it on the data network: repair that network");
+		return;
+	}
+	if (!cluster_sees_majority(f->cluster) && !cluster_awaits_first_table(f->cluster))
+		cluster_check_found(f, "no_majority",
+				    "this node cannot reach a majority of the voters: repair the "
+				    "network, or start dead members again%s%s%s",
+				    dead ? "; if one is off for good, run godwitctl cluster remove "
+					 : "",
+				    dead ? dead : "", dead ? " --is-off" : "");
+	if (!cluster_is_serving(f->cluster))
+		cluster_check_found(
+			f, "fenced",
+			"this node does not serve its partitions at present: it serves them again "
+			"when it reaches a majority of the voters");
+	if (cluster_fence_waits_for(f->cluster) > 0)
+		cluster_check_found(f, "fence_waits",
+				    "this node waits for the state of %u more members before it "
+				    "serves its partitions: start dead members again%s%s%s",
+				    cluster_fence_waits_for(f->cluster),
+				    dead ? "; if one is off for good, run godwitctl cluster remove "
+					 : "",
+				    dead ? dead : "", dead ? " --is-off" : "");
+}
+
+static void check_dead(struct findings *f, const struct member *member)
+{
+	const struct node *node = &member->node;
+	uint32_t owned =
+		cluster_table_count_owned(cluster_owners(f->cluster), node->id);
+	uint32_t uncopied = cluster_count_uncopied(f->cluster, node->id);
+
+	if (owned == 0 && cluster_may_be_in_step(f->cluster, member))
+		cluster_check_found(f, "member_dead",
+				    "%s is dead and owns no partitions: start it again, as it may "
+				    "have the last copy of one; or, if it is off for good, run "
+				    "godwitctl cluster remove %s --is-off",
+				    node->name, node->name);
+	else if (owned == 0)
+		cluster_check_found(f, "member_dead",
+				    "%s is dead and owns no partitions: start it again, or run "
+				    "godwitctl cluster remove %s%s",
+				    node->name, node->name,
+				    cluster_majority_misses(f->cluster, member)
+					    ? ""
+					    : " --is-off if it is off for good");
+	else if (uncopied == 0)
+		cluster_check_found(f, "member_dead",
+				    "%s is dead, and its backups take over its %u partitions when "
+				    "a majority of the voters agrees: start it again",
+				    node->name, owned);
+	else if (cluster_config_of(f->cluster)->has_snapshots ||
+		 cluster_awaits_first_table(f->cluster) || node->health.troubles & NODE_TROUBLE_OFFERS)
+		cluster_check_found(f, "member_dead",
+				    "%s is dead and has the only copy of %u partitions: start it "
+				    "again with its "
+				    "snapshot, on any machine. If it is off for good and that file "
+				    "is lost, run "
+				    "godwitctl cluster remove %s --is-off",
+				    node->name, uncopied, node->name);
+	else
+		cluster_check_found(
+			f, "member_dead",
+			"%s is dead and has the only copy of %u partitions: start it again, or "
+			"start an empty node with node.name %s in its place; or, if it is off for "
+			"good, run godwitctl cluster remove %s --is-off",
+			node->name, uncopied, node->name, node->name);
+}
+
+static void check_members(struct findings *f)
+{
+	const struct membership *membership = cluster_members(f->cluster);
+
+	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
+		const struct member *member = membership_at(membership, i);
+
+		if (member && member_state(member) == MEMBER_DEAD)
+			check_dead(f, member);
+		else if (member && member_state(member) == MEMBER_SUSPECT)
+			cluster_check_found(f, "member_suspect",
+					    "%s does not answer: wait a few seconds until it "
+					    "answers again or is declared dead",
+					    member->node.name);
+		else if (member && member_state(member) == MEMBER_ALIVE &&
+			 cluster_check_has_ended(f, &member->node))
+			cluster_check_found(
+				f, "member_suspect",
+				"the process of %s has ended: start it again before you "
+				"stop another node",
+				member->node.name);
+	}
+	if (membership_live_count(membership) > 1 && membership_health(membership) > 0)
+		cluster_check_found(f, "unwell",
+				    "this node misses answers of other members (local health %u, 0 "
+				    "is good): check whether its CPU or its network is overloaded",
+				    membership_health(membership));
+}
+
+/* A node that stops does not wait for a taker, and its leaving cannot be cancelled. */
+static void check_leaving(struct findings *f)
+{
+	const struct membership *membership = cluster_members(f->cluster);
+	const struct node *leaving = resize_find_leaving(membership);
+
+	if (leaving && !leaving->is_returning && cluster_count_takers(f->cluster, 0, 0) == 0)
+		cluster_check_found(
+			f, "nobody_takes",
+			"%s is leaving, but no living member can take its partitions: add a node "
+			"with a cluster.weight above 0, or run godwitctl cluster leave --cancel at "
+			"the admin address of a node that is leaving",
+			leaving->name);
+}
+
+/* Own partitions that a dead member may bring. */
+static void check_awaited(struct findings *f)
+{
+	const struct cluster_table *owners = cluster_owners(f->cluster);
+
+	for (uint32_t p = 0; p < owners->partition_count; p++) {
+		const struct member *holder = recovery_is_lost_here(f->cluster, p)
+						       ? recovery_find_possible_holder(f->cluster, p)
+						       : NULL;
+
+		if (holder && !cluster_is_changing_places(f->cluster, p))
+			cluster_check_found(f, "awaited",
+					    "this node owns partition %u, but the dead member %s "
+					    "may have its data: start that member again, or run "
+					    "godwitctl partition claim %u --accept-data-loss",
+					    p, holder->node.name, p);
+	}
+}
+
+/* Only the owner knows which partitions wait, and for whom. */
+static void check_restoring(struct findings *f)
+{
+	const struct membership *membership = cluster_members(f->cluster);
+	bool is_file_away = false;
+
+	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
+		const struct member *member = membership_at(membership, i);
+
+		is_file_away |= member && member_state(member) >= MEMBER_DEAD &&
+				member_may_serve_again(member) &&
+				member->node.health.troubles & NODE_TROUBLE_OFFERS;
+	}
+	for (uint32_t i = 1; is_file_away && i < membership_index_end(membership); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		if (member && member->node.health.troubles & NODE_TROUBLE_RESTORING)
+			cluster_check_found(f, "awaited",
+					    "%s does not serve all its partitions yet, and may be "
+					    "waiting for the snapshot of a member that is away: "
+					    "start that member again, or remove it. godwitctl "
+					    "cluster check at %s names it",
+					    member->node.name, member->node.name);
+	}
+}
+
+static void tell_ownerless(struct findings *f, const struct node *node, uint32_t owned)
+{
+	if (node->is_returning)
+		cluster_check_found(
+			f, "ownerless",
+			"%s was stopped while it owned %u partitions that nobody else has: "
+			"start it again; or, if it will not come back, run godwitctl "
+			"partition claim --of %s --accept-data-loss",
+			node->name, owned, node->name);
+	else
+		cluster_check_found(f, "ownerless",
+				    "%s left or was removed, but still owns %u partitions that "
+				    "nobody else has: wait half a "
+				    "minute, then run godwitctl partition claim --of %s "
+				    "--accept-data-loss",
+				    node->name, owned, node->name);
+}
+
+/* Whoever owned them left, or was removed, and no backup has them. Without a majority nobody may. */
+static void check_ownerless(struct findings *f)
+{
+	const struct membership *membership = cluster_members(f->cluster);
+
+	for (uint32_t i = 1;
+	     i < membership_index_end(membership) && cluster_sees_majority(f->cluster); i++) {
+		const struct member *member = membership_at(membership, i);
+		uint32_t owned = member ? cluster_count_uncopied(f->cluster, member->node.id) : 0;
+
+		if (owned > 0 && member_state(member) > MEMBER_DEAD && member->node.name[0])
+			tell_ownerless(f, &member->node, owned);
+	}
+}
+
+/* The table is newer than what this node has heard by gossip, as after a restore from older snapshots. */
+static void check_unknown_owners(struct findings *f)
+{
+	const struct cluster_table *table = cluster_table_of(f->cluster);
+	char name[NODE_NAME_SIZE];
+
+	for (uint32_t row = 0; table && row < table->member_end; row++) {
+		uint64_t id = table->members[row].life.id;
+		uint32_t owned;
+
+		if (table->members[row].standing != TABLE_EXPIRED ||
+		    membership_find(cluster_members(f->cluster), id))
+			continue;
+		owned = cluster_count_uncopied(f->cluster, id);
+		if (owned > 0)
+			cluster_check_found(f, "ownerless",
+					    "a member whose name this node does not know owns %u "
+					    "partitions: start it again, or run "
+					    "godwitctl partition claim --of %s --accept-data-loss",
+					    owned,
+					    membership_name(cluster_members(f->cluster), id, name));
+	}
+}
+
+static void check_partitions(struct findings *f)
+{
+	const struct cluster_table *owners = cluster_owners(f->cluster);
+	uint32_t unserved = 0, first = 0;
+
+	for (uint32_t p = 0; p < owners->partition_count; p++) {
+		if (cluster_service_of(f->cluster, p) == CLUSTER_SERVED)
+			continue;
+		if (unserved++ == 0)
+			first = p;
+	}
+	if (unserved > 0)
+		cluster_check_found(f, "unserved",
+				    "no node serves %u partitions, the first is %u: run godwitctl "
+				    "partitions to see their owners, and check those nodes",
+				    unserved, first);
+	if (gossip_map(cluster_gossip(f->cluster))->conflicts > 0)
+		cluster_check_found(
+			f, "map_conflicts",
+			"partitions were claimed on both sides of a network split (%llu "
+			"conflicts), and the writes of one side are lost: claim on one side only. "
+			"This message stays until this node is restarted",
+			(unsigned long long)gossip_map(cluster_gossip(f->cluster))->conflicts);
+}
+
+static void check_strangers(struct findings *f)
+{
+	const struct cluster_applicant *refused = cluster_refused(f->cluster);
+	const struct member *old = membership_find_too_old(cluster_members(f->cluster));
+	const struct gossip_counters *counters = gossip_counters(cluster_gossip(f->cluster));
+
+	if (cluster_stranger(f->cluster)[0])
+		cluster_check_found(
+			f, "other_cluster",
+			"there is a second cluster with the same name, at %s: keep the one that "
+			"has your data; stop each node of the other one, and start it again with "
+			"cluster.bootstrap: off and cluster.join set to a member of the one you "
+			"keep. This message stays for 30 s after that",
+			cluster_stranger(f->cluster));
+	if (counters->map_count_mismatch > 0)
+		cluster_check_found(f, "partition_count",
+				    "a member has a different number of partitions: set "
+				    "storage.partitions to the same value on every node");
+	if (old && !cluster_awaits_first_table(f->cluster))
+		cluster_check_found(f, "member_too_old", "%s %s", old->node.name,
+				    node_too_old_text(old->node.features));
+	if (refused)
+		cluster_check_found(f, "join_refused", "%s cannot join this cluster: %s",
+				    refused->name, refused->detail);
+}
+
+uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *problems)
+{
+	static void (*const checks[])(struct findings *) = {
+		check_phase,
+		check_fence,
+		cluster_check_voters,
+		check_members,
+		check_leaving,
+		check_awaited,
+		check_restoring,
+		check_ownerless,
+		check_unknown_owners,
+		check_partitions,
+		check_strangers,
+		cluster_check_data_network,
+		cluster_check_troubles,
+		cluster_check_settings,
+		cluster_check_shares,
+		cluster_check_copies,
+		cluster_check_stops,
+		cluster_check_clocks,
+		cluster_check_losses,
+	};
+	struct findings findings = { cluster, problems, 0 };
+
+	for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++)
+		checks[i](&findings);
+	return findings.count;
+}
+
+uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *problems)
+{
+	struct findings findings = { cluster, problems, 0 };
+
+	cluster_advise_balance(&findings);
+	cluster_advise_settings(&findings);
+	cluster_advise_copies(&findings);
+	cluster_advise_partitions(&findings);
+	cluster_advise_sealing(&findings);
+	cluster_check_limits(&findings);
+	return findings.count;
+}

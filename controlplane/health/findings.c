@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Keeps the list of findings within its limit. */
+#include "controlplane/health/findings.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/health/cluster_check.h"
+#include "controlplane/membership/partition_entry.h"
+
+#define LEFT_OUT " (More of this kind are left out.)"
+
+static uint32_t count_kind(const struct findings *findings, const char *kind)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < findings->count; i++)
+		count += strcmp(findings->problems[i].kind, kind) == 0;
+	return count;
+}
+
+/* Drops the last finding of the most frequent kind, so that many of one kind hide no other. The one before it says so. */
+static void make_room(struct findings *findings)
+{
+	struct cluster_problem *problems = findings->problems;
+	char *text = NULL;
+	uint32_t last = 0, most = 0;
+
+	for (uint32_t i = 0; i < findings->count; i++) {
+		uint32_t count = count_kind(findings, problems[i].kind);
+
+		if (count >= most) {
+			most = count;
+			last = i;
+		}
+	}
+	for (uint32_t i = 0; i < last; i++) {
+		if (strcmp(problems[i].kind, problems[last].kind) == 0)
+			text = problems[i].text;
+	}
+	if (text && !strstr(text, LEFT_OUT))
+		snprintf(text + strlen(text), CLUSTER_PROBLEM_SIZE - strlen(text), LEFT_OUT);
+	memmove(problems + last, problems + last + 1,
+		(--findings->count - last) * sizeof(*problems));
+}
+
+__attribute__((format(printf, 4, 0))) static void add_finding(struct findings *findings,
+							      const char *kind, bool is_notice,
+							      const char *format, va_list arguments)
+{
+	struct cluster_problem *problem;
+
+	if (findings->count == CLUSTER_PROBLEM_COUNT_MAX)
+		make_room(findings);
+	problem = &findings->problems[findings->count++];
+	problem->kind = kind;
+	problem->is_notice = is_notice;
+	vsnprintf(problem->text, sizeof(problem->text), format, arguments);
+}
+
+void cluster_check_found(struct findings *findings, const char *kind, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	add_finding(findings, kind, false, format, arguments);
+	va_end(arguments);
+}
+
+void cluster_check_notice(struct findings *findings, const char *kind, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	add_finding(findings, kind, true, format, arguments);
+	va_end(arguments);
+}
+
+const struct member *cluster_check_living(const struct findings *findings, uint32_t index)
+{
+	return membership_living_at(cluster_members(findings->cluster), index);
+}
+
+bool cluster_check_has_ended(const struct findings *findings, const struct node *node)
+{
+	return cluster_is_end_proven(findings->cluster,
+				     &(struct node_life){ node->id, node->generation });
+}

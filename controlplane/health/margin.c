@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A takeover needs a majority of the votes, and a copy unless the cluster is a cache, and nodes to keep the partitions. The scarcest of these is the margin. */
+#include "controlplane/health/margin.h"
+
+#include <rte_common.h>
+
+#include "controlplane/cluster/contract.h"
+
+static bool is_all_served(const struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		if (cluster_service_of(cluster, p) != CLUSTER_SERVED)
+			return false;
+	}
+	return cluster_sees_majority(cluster);
+}
+
+/* What such a member can still do is not known. */
+static bool is_any_failing(const struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (member && (member_state(member) == MEMBER_SUSPECT ||
+			       member->node.health.troubles &
+				       (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED)))
+			return true;
+	}
+	return false;
+}
+
+static struct cluster_margin count_votes(const struct cluster *cluster)
+{
+	uint32_t count = cluster_raft(cluster)->saved.base.voters.count;
+	uint32_t able = cluster_count_able_voters(cluster);
+
+	return (struct cluster_margin){ able - RTE_MIN(count / 2 + 1, able), "votes",
+					able < count
+						? "some voters are away: start them again, or add "
+						  "nodes that take their places"
+						: "a takeover needs a majority of the voters" };
+}
+
+/* Whether any member's partitions are taken over empty when all their copies are gone. */
+static bool are_all_caches(const struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (member && !node_health_allows_takeover(&member->node.health))
+			return false;
+	}
+	return true;
+}
+
+static struct cluster_margin count_copies(const struct cluster *cluster)
+{
+	const struct node *backups[BACKUP_COUNT_MAX];
+	uint32_t wanted = cluster_backups_wanted(cluster), least = wanted;
+
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++)
+		least = RTE_MIN(least, cluster_find_backups(cluster, p, backups));
+	return (struct cluster_margin){
+		least, "copies",
+		least < wanted ? "some partitions lack a copy: wait until it is made, or add nodes"
+			       : "one copy of each partition must be left"
+	};
+}
+
+static struct cluster_margin count_nodes(const struct cluster *cluster)
+{
+	uint32_t needed = RTE_MAX(cluster_config_of(cluster)->copies_min, 1u);
+
+	return (struct cluster_margin){
+		RTE_MAX(cluster_count_takers(cluster, 0, 0), needed) - needed, "nodes",
+		needed > 1 ? "writes need as many nodes with a cluster.weight above 0 as "
+			     "cluster.copies_min says"
+			   : "a node with a cluster.weight above 0 must be left"
+	};
+}
+
+static struct cluster_margin find_smaller(struct cluster_margin first, struct cluster_margin second)
+{
+	return first.failures <= second.failures ? first : second;
+}
+
+struct cluster_margin cluster_margin(const struct cluster *cluster)
+{
+	struct cluster_margin margin;
+
+	if (cluster_phase(cluster) < CLUSTER_MEMBER || !is_all_served(cluster))
+		return (struct cluster_margin){ 0, "service",
+						"not all partitions are served at present" };
+	if (is_any_failing(cluster))
+		return (struct cluster_margin){ 0, "service", "a member is failing at present" };
+	margin = cluster_uses_table(cluster)
+			 ? count_votes(cluster)
+			 : (struct cluster_margin){ 0, "votes",
+						    "a takeover needs a majority of the members" };
+	if (!are_all_caches(cluster))
+		margin = find_smaller(margin, count_copies(cluster));
+	return find_smaller(margin, count_nodes(cluster));
+}

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Both ends judge by the two greetings, so they agree on whether the node comes back. */
+#include "controlplane/join/greeting.h"
+
+#include <string.h>
+
+#include "controlplane/bus/bus_close.h"
+#include "controlplane/bus/bus_greeting.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/config/options.h"
+#include "controlplane/join/join_policy.h"
+#include "controlplane/join/join_state.h"
+
+static bool follows(const struct bus_peer *joining, const struct bus_peer *member)
+{
+	if (!joining->may_start_anew ||
+	    !options_allow_partitions(member->partition_count, joining->workers))
+		return false;
+	return joining->has_auto_partitions ||
+	       (member->has_auto_partitions &&
+		options_yield_partitions(joining->partition_count, member->partition_count));
+}
+
+bool cluster_is_followed_by(const struct cluster *cluster, const struct bus_peer *joining)
+{
+	struct bus_peer self;
+
+	cluster_introduce(cluster, &self);
+	return follows(joining, &self);
+}
+
+bool cluster_follow_partitions(struct cluster *cluster, const struct bus_close *close)
+{
+	struct bus_peer self;
+
+	join_of(cluster)->has_seed_answered = true;
+	cluster_introduce(cluster, &self);
+	if (cluster_is_ending(cluster) || close->kind != BUS_CLOSE_REFUSED ||
+	    close->refusal != BUS_REFUSED_PARTITIONS || !follows(&self, &close->peer))
+		return join_of(cluster)->partitions_found != 0;
+	join_of(cluster)->partitions_found = close->peer.partition_count;
+	join_of(cluster)->policy.may_found = false;
+	if (self.has_auto_partitions)
+		log_info(cluster_log(cluster), "cluster",
+			 "starts anew with the number of partitions that the cluster has",
+			 "partitions=%u", join_of(cluster)->partitions_found);
+	else
+		log_warning(
+			cluster_log(cluster), "cluster",
+			"storage.partitions is 64, but the cluster has chosen more, so this node "
+			"starts anew with that number: remove the option",
+			"partitions=%u", join_of(cluster)->partitions_found);
+	cluster_end_process(cluster, CLUSTER_END_OTHER_PARTITIONS);
+	return true;
+}
+
+uint32_t cluster_partitions_found(const struct cluster *cluster)
+{
+	return join_of(cluster)->partitions_found;
+}
+
+bool cluster_awaits_partitions(const struct cluster *cluster)
+{
+	return cluster_config_of(cluster)->may_start_anew &&
+	       cluster_is_in(cluster, CLUSTER_JOINING) && join_of(cluster)->seed_count > 0 &&
+	       !join_of(cluster)->has_seed_answered;
+}
+
+bool cluster_has_other_seeds(const struct cluster *cluster)
+{
+	return join_of(cluster)->has_operator_seeds || !cluster_config_of(cluster)->is_joining;
+}
+
+bool cluster_brings_items(const struct cluster *cluster)
+{
+	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
+
+	return snapshot && snapshot->has_items && !gossip_is_joined(cluster_gossip(cluster));
+}
+
+void cluster_introduce(const struct cluster *cluster, struct bus_peer *self)
+{
+	const struct node *node = cluster_self(cluster);
+
+	*self = (struct bus_peer){
+		.id = node->id,
+		.generation = node->generation,
+		.control = node->control,
+		.cluster_id = gossip_cluster_id(cluster_gossip(cluster)),
+		.partition_count = cluster_config_of(cluster)->partition_count,
+		.has_auto_partitions = cluster_config_of(cluster)->has_auto_partitions,
+		.may_start_anew = cluster_config_of(cluster)->may_start_anew,
+		.data = node->data,
+		.workers = node->workers,
+		.features = node->features,
+		.may_found = cluster_config_of(cluster)->may_found &&
+			     join_policy_may_found(&join_of(cluster)->policy) &&
+			     cluster_is_in(cluster, CLUSTER_JOINING),
+		.brings_items = cluster_brings_items(cluster),
+		.remembered =
+			!gossip_is_joined(cluster_gossip(cluster)) || join_of(cluster)->is_resumed
+				? join_of(cluster)->remembered
+				: 0,
+	};
+	strcpy(self->name, node->name);
+}

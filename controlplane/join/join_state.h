@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The state of join/. No other folder may include this file. */
+#ifndef CONTROLPLANE_JOIN_JOIN_STATE_H
+#define CONTROLPLANE_JOIN_JOIN_STATE_H
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/cluster_door.h"
+#include "controlplane/join/join_policy.h"
+#include "controlplane/membership/partition_entry.h"
+#include "controlplane/table/cluster_table.h"
+
+#define CLUSTER_STRANGER_SIZE 128u
+
+/* While the node gives its partitions away. */
+struct cluster_leaving {
+	uint64_t vote_until_ms; /* it waits no longer than this for the leader to take its vote */
+	uint64_t drained_ms;    /* since when; 0 = there is something left */
+	uint64_t goodbye_until_ms;
+	bool has_items; /* These two are as they were when the node was told to stop. */
+	bool saw_majority;
+	uint64_t told_ms;    /* The process was told to stop at this time. */
+	uint64_t stop_at_ms; /* It ends at this time at the latest. */
+	uint64_t report_at_ms;
+	const char *obstacle; /* why the rest is not handed over; NULL = it is */
+};
+
+struct cluster_removal {
+	uint64_t id;
+	enum table_order order;
+};
+
+/* Orders on their way into the table: see orders.h. */
+struct cluster_orders {
+	struct cluster_waiter *waiters; /* a list */
+	bool is_leave_decided;          /* This life has begun to leave, or was told to stay. */
+	uint64_t resume_at_ms; /* when it next tries to resume the leave of an earlier life */
+	uint32_t removal_count;
+	struct cluster_removal removals[NODE_COUNT_MAX];
+};
+
+struct first_table {
+	uint64_t ask_at_ms;
+	uint32_t asked; /* the index of the member that was asked last */
+	/* By the member's index: the generation in which it has answered this node. */
+	uint64_t answered[NODE_COUNT_MAX];
+};
+
+/* This node remembers so many processes with a forked table. */
+#define OLD_STATE_FORK_MAX 8u
+
+struct old_state {
+	struct node_life forks[OLD_STATE_FORK_MAX];
+	uint32_t fork_count;            /* It counts all that were ever noted. */
+	struct node_address refused_at; /* The last refused state came from there, */
+	uint64_t refused_ms;            /* and then; 0 if none was refused. */
+	struct node_address yield_to; /* This node has found that its own files are the old ones. */
+	uint64_t
+		namesake_since_ms; /* Namesakes have called since then, while this node saw no majority. */
+	uint64_t name_taken_since_ms; /* Members have refused this node's own name since then. */
+	struct node_address member_to_ask; /* A namesake waits for the name of this member. */
+};
+
+struct join {
+	struct join_policy policy;
+	bool is_join_asked; /* The operator has asked for the join, and not the configuration. */
+	/* The other members that the snapshot names, in the form of bus_peer.remembered. */
+	uint64_t remembered;
+	bool is_resumed; /* This node continues the cluster of its snapshot, and has not served yet. */
+	bool has_yielded; /* See CLUSTER_END_YIELDS. */
+
+	uint32_t seed_count;
+	struct node_address seeds[GOSSIP_SEED_COUNT_MAX];
+	uint32_t learned_count; /* So many of the last seeds are nodes that have called this one. */
+	bool lacks_seeds;       /* A name in cluster.join has not resolved. */
+	bool has_operator_seeds;
+	bool has_seed_answered;
+	uint32_t seed_next; /* This seed is called next, at 'seed_at_ms'. */
+	uint64_t seed_at_ms;
+	uint32_t partitions_found; /* See greeting.h. */
+
+	char stranger[CLUSTER_STRANGER_SIZE]; /* See cluster_stranger(). */
+	uint64_t stranger_met_ms;
+	struct cluster_applicant refused;
+
+	struct first_table first_table;
+	struct old_state old_state;
+	struct cluster_leaving leaving;
+	bool is_claiming; /* See cluster_set_claiming(). */
+	struct cluster_orders orders;
+};
+
+static inline struct join *join_of(const struct cluster *cluster)
+{
+	return cluster_upper(cluster)->join;
+}
+
+#endif

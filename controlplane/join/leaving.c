@@ -1,0 +1,407 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A node gives its partitions away and ends: for good, or because its process is told to stop. */
+#include "controlplane/join/leaving.h"
+
+#include <errno.h>
+#include <rte_common.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/join_state.h"
+#include "controlplane/join/resigning.h"
+#include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
+#include "controlplane/table/cluster_table.h"
+#include "controlplane/table/table_node.h"
+#include "storage/room.h"
+
+/* The others forget this node as soon as it has left, and take no requests from it any more. Before that its clients go elsewhere: those
+ * that reach the new owners learn of them by the answers, within FOLLOW_MS; those that reach this node alone are turned away, and look for
+ * another one.
+ */
+#define FOLLOW_MS 200u
+#define TURN_AWAY_MS 300u
+/* A good-bye is repeated until all have heard it, or for so long. */
+#define GOODBYE_MS 3000u
+/* A node that hands nothing more over waits so long at most until it no longer votes. */
+#define VOTE_MS 2000u
+/* Gossip needs so long to tell the others that this node stops. */
+#define TELL_MS 200u
+/* Between two lines of the log about a hand-over. */
+#define REPORT_MS 5000u
+
+static void announce_state(struct cluster *cluster, enum node_state state, bool is_returning)
+{
+	struct node self = *cluster_self(cluster);
+
+	self.state = state;
+	self.is_returning = is_returning;
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
+static uint32_t owned_count(const struct cluster *cluster)
+{
+	return cluster_table_count_owned(cluster_owners(cluster), cluster_self_id(cluster));
+}
+
+static bool is_drained(const struct cluster *cluster)
+{
+	const struct node *self = cluster_self(cluster);
+
+	return owned_count(cluster) == 0 && partition_set_is_empty(&self->migrating_partitions) &&
+	       partition_set_is_empty(&self->importing_partitions);
+}
+
+static void wait_for_goodbye(struct cluster *cluster)
+{
+	if (gossip_pending(cluster_gossip(cluster)) == 0 ||
+	    cluster_now(cluster) >= join_of(cluster)->leaving.goodbye_until_ms)
+		cluster_end_process(cluster, CLUSTER_END_LEFT);
+}
+
+/* ---- a process that is told to stop ---- */
+
+/* Whether the member can take partitions now. */
+static bool is_taker(const struct cluster *cluster __rte_unused, const struct member *member)
+{
+	return member_state(member) <= MEMBER_SUSPECT && member->node.state == NODE_ACTIVE;
+}
+
+/* Whether the member can take partitions now or later. A member that counts as dead may only be paused or cut off.
+ *
+ * A member that has stopped since this node was told to stop belongs to a cluster that is shut down. A node with a snapshot does not wait for
+ * members that the cluster missed before, because it loses nothing, and every shutdown would otherwise take the whole time.
+ */
+static bool may_become_taker(const struct cluster *cluster, const struct member *member)
+{
+	const struct cluster_leaving *leaving = &join_of(cluster)->leaving;
+	bool was_away = member->since_ms < leaving->told_ms;
+
+	if (member_state(member) <= MEMBER_SUSPECT)
+		return is_taker(cluster, member);
+	if (member_state(member) == MEMBER_DEAD)
+		return !(cluster_config_of(cluster)->has_snapshots && was_away &&
+			 leaving->saw_majority);
+	return member_may_serve_again(member) && was_away &&
+	       !cluster_config_of(cluster)->has_snapshots;
+}
+
+/* Whether any other member with a weight passes the test. */
+static bool has_member(const struct cluster *cluster,
+		       bool (*test)(const struct cluster *cluster, const struct member *member))
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member && member->node.weight > 0 && test(cluster, member))
+			return true;
+	}
+	return false;
+}
+
+/* A node that cannot hand over does not know whether the other copies still exist. So each of its copies may be the last one. */
+static bool may_have_last_copies(const struct cluster *cluster)
+{
+	return (join_of(cluster)->leaving.has_items || cluster_self(cluster)->load.items > 0) &&
+	       (cluster_intent(cluster)->is_keeping ||
+		!partition_set_is_empty(cluster_held(cluster)));
+}
+
+/* Sends the clients away; whether they had the time to go, or have nowhere to go. */
+static bool have_clients_gone(struct cluster *cluster)
+{
+	struct cluster_leaving *leaving = &join_of(cluster)->leaving;
+	uint64_t now_ms = cluster_now(cluster);
+
+	if (leaving->drained_ms == 0)
+		leaving->drained_ms = now_ms;
+	if (!cluster_intent(cluster)->turns_away && now_ms - leaving->drained_ms >= FOLLOW_MS) {
+		cluster_change_intent(cluster)->turns_away = true;
+		cluster_outdate_routes(cluster);
+	}
+	return now_ms - leaving->drained_ms >= FOLLOW_MS + TURN_AWAY_MS ||
+	       !has_member(cluster, is_taker);
+}
+
+/* A node that leaves for good has no hurry. If it left while it is cut off, the others would count it as dead, and might miss its vote. */
+static bool would_be_missed(const struct cluster *cluster)
+{
+	if (cluster_intent(cluster)->is_stopping)
+		return false;
+	return !cluster_sees_majority(cluster) || !cluster_may_another_vote(cluster, true);
+}
+
+static void try_to_leave(struct cluster *cluster)
+{
+	bool is_vote_settled;
+
+	if (!is_drained(cluster) || cluster_intent(cluster)->is_keeping ||
+	    recovery_find_unsaved(cluster)) {
+		join_of(cluster)->leaving.drained_ms = 0;
+		return;
+	}
+	if (would_be_missed(cluster))
+		return;
+	is_vote_settled = cluster_settle_vote(cluster);
+	if (!have_clients_gone(cluster) || !is_vote_settled)
+		return;
+	/* The table must know that the order is carried out, or the node would leave again at its next start. */
+	if (!cluster_intent(cluster)->is_stopping && cluster_is_leave_ordered(cluster))
+		return;
+	cluster_move(cluster, CLUSTER_LEFT);
+	log_info(cluster_log(cluster), "cluster", "left the cluster", "name=%s",
+		 cluster_config_of(cluster)->name);
+	join_of(cluster)->leaving.goodbye_until_ms = cluster_now(cluster) + GOODBYE_MS;
+	announce_state(cluster, NODE_LEFT, cluster_self(cluster)->is_returning);
+}
+
+/* Says why this node cannot hand over at present. Returns NULL if it can. */
+static const char *find_obstacle(const struct cluster *cluster)
+{
+	if (!cluster_has_lease(cluster))
+		return "this node sees no majority of the voters";
+	if (owned_count(cluster) > 0 && !has_member(cluster, is_taker))
+		return "no other member can take them";
+	return NULL;
+}
+
+bool cluster_is_stop_blocked(const struct cluster *cluster)
+{
+	return cluster_intent(cluster)->is_stopping &&
+	       join_of(cluster)->leaving.vote_until_ms == 0 &&
+	       cluster_is_in(cluster, CLUSTER_LEAVING) &&
+	       (find_obstacle(cluster) || !cluster_sees_majority(cluster));
+}
+
+/* Says why this node ends with what it has left. Returns NULL if it goes on: an obstacle may pass, so it ends no stop that has items to lose. */
+static const char *find_reason_to_end(const struct cluster *cluster)
+{
+	if (cluster_now(cluster) >= join_of(cluster)->leaving.stop_at_ms)
+		return "the time that cluster.handover_ms gives is over";
+	if (may_have_last_copies(cluster) && has_member(cluster, may_become_taker))
+		return NULL;
+	return find_obstacle(cluster);
+}
+
+static void report(struct cluster *cluster)
+{
+	uint64_t now_ms = cluster_now(cluster);
+	uint32_t seconds_left = (uint32_t)((join_of(cluster)->leaving.stop_at_ms - now_ms) / 1000);
+	const char *obstacle = find_obstacle(cluster);
+
+	if (now_ms < join_of(cluster)->leaving.report_at_ms)
+		return;
+	join_of(cluster)->leaving.report_at_ms = now_ms + REPORT_MS;
+	if (obstacle)
+		log_warning(cluster_log(cluster), "cluster",
+			    "waits for other members before it stops, because it may have the last "
+			    "copy of items: start them, or repair the network",
+			    "left=%u seconds_left=%u reason=\"%s\"", owned_count(cluster),
+			    seconds_left, obstacle);
+	else if (owned_count(cluster) == 0 && cluster_intent(cluster)->is_keeping)
+		log_info(cluster_log(cluster), "cluster",
+			 "keeps its backups until other members have room for them, and have made "
+			 "new ones",
+			 "seconds_left=%u", seconds_left);
+	else
+		log_info(cluster_log(cluster), "cluster",
+			 "hands its partitions over before it stops", "left=%u seconds_left=%u",
+			 owned_count(cluster), seconds_left);
+}
+
+static bool is_leaving_too(const struct cluster *cluster __rte_unused, const struct member *member)
+{
+	return member_state(member) <= MEMBER_SUSPECT && member->node.state == NODE_LEAVING;
+}
+
+/* When all nodes are stopped together, the last one to notice could end at once. It is silent while it saves, so the others would wait for it
+ * as their taker, and then take its partitions over as those of a dead node.
+ */
+static bool must_tell_others(const struct cluster *cluster)
+{
+	return cluster_now(cluster) < join_of(cluster)->leaving.goodbye_until_ms &&
+	       has_member(cluster, is_leaving_too);
+}
+
+/* Ends the process with what is left when that cannot be handed over, or not in time. */
+static void go_on_stopping(struct cluster *cluster)
+{
+	struct cluster_leaving *leaving = &join_of(cluster)->leaving;
+	const char *obstacle = find_reason_to_end(cluster);
+
+	if (!obstacle)
+		leaving->vote_until_ms = 0;
+	else if (leaving->vote_until_ms == 0)
+		leaving->vote_until_ms = cluster_now(cluster) + VOTE_MS;
+	if (obstacle && cluster_now(cluster) < leaving->vote_until_ms &&
+	    cluster_sees_majority(cluster) &&
+	    (!cluster_settle_vote(cluster) ||
+	     (cluster_config_of(cluster)->has_snapshots && join_of(cluster)->is_claiming)))
+		return;
+	if (cluster_is_in(cluster, CLUSTER_MEMBER)) {
+		cluster_move(cluster, CLUSTER_LEAVING);
+		announce_state(cluster, NODE_LEAVING, true);
+		leaving->goodbye_until_ms = cluster_now(cluster) + TELL_MS;
+	}
+	leaving->obstacle = obstacle;
+	if (!obstacle)
+		report(cluster);
+	else if (!must_tell_others(cluster))
+		cluster_end_process(cluster, CLUSTER_END_LEFT);
+}
+
+void cluster_stop(struct cluster *cluster, uint32_t within_ms, bool has_items)
+{
+	const struct node_health health = cluster_self(cluster)->health;
+
+	if (cluster_is_in(cluster, CLUSTER_LEFT))
+		return; /* it ends in a moment */
+	if (!cluster_config_of(cluster)->has_bus || cluster_phase(cluster) < CLUSTER_MEMBER) {
+		cluster_end_process(cluster, CLUSTER_END_LEFT);
+		return;
+	}
+	cluster_change_intent(cluster)->is_stopping = true;
+	join_of(cluster)->leaving.has_items = has_items;
+	join_of(cluster)->leaving.saw_majority = cluster_sees_majority(cluster);
+	join_of(cluster)->leaving.told_ms = cluster_now(cluster);
+	join_of(cluster)->leaving.stop_at_ms = join_of(cluster)->leaving.told_ms + within_ms;
+	recovery_announce_health(cluster, &health); /* This tells the others that the node stops. */
+	go_on_stopping(cluster);
+}
+
+const char *cluster_stop_obstacle(const struct cluster *cluster)
+{
+	return join_of(cluster)->leaving.obstacle;
+}
+
+void cluster_say_goodbye(struct cluster *cluster)
+{
+	if (cluster_config_of(cluster)->has_bus && gossip_is_joined(cluster_gossip(cluster)) &&
+	    !cluster_intent(cluster)->is_excluded)
+		cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_GOODBYE });
+}
+
+void cluster_tick_leaving(struct cluster *cluster)
+{
+	if (cluster_is_in(cluster, CLUSTER_LEAVING))
+		try_to_leave(cluster);
+	else if (cluster_is_in(cluster, CLUSTER_LEFT))
+		wait_for_goodbye(cluster);
+	if (!cluster_is_in(cluster, CLUSTER_LEFT) && cluster_intent(cluster)->is_stopping)
+		go_on_stopping(cluster);
+}
+
+/* ---- what the operator wants ---- */
+
+/* Whether the members that stay can take this node's copies, and go on taking writes. */
+static int need_takers(const struct cluster *cluster, char *error)
+{
+	const struct node *self = cluster_self(cluster);
+	uint32_t takers = cluster_count_takers(cluster, self->id, 0);
+	struct placement_lack lack;
+
+	if (owned_count(cluster) > 0 && takers == 0)
+		return refuse(error, -EPERM,
+			      "no other living member has a cluster.weight above 0, so nobody can "
+			      "take this node's partitions: add a node that has");
+	if (self->weight > 0 && takers > 0 && takers < cluster_config_of(cluster)->copies_min)
+		return refuse(
+			error, -EPERM,
+			"without this node only %u members could keep copies, and "
+			"cluster.copies_min is %u, so no write would be taken: add a node first",
+			takers, cluster_config_of(cluster)->copies_min);
+	lack = placement_find_lack_without_self(cluster);
+	if (lack.node)
+		return refuse(error, -ENOSPC,
+			      "the other members have no room for this node's items: %s would lack "
+			      "%s (%s). Add a node or delete items first%s",
+			      lack.node->name, room_limit_lack(lack.limit),
+			      room_limit_option(lack.limit),
+			      cluster_backups_wanted(cluster) > 0 ? ", or keep fewer copies" : "");
+	return 0;
+}
+
+static int may_leave(const struct cluster *cluster, char *error)
+{
+	int result;
+
+	if (membership_live_count(cluster_members(cluster)) < 2)
+		return refuse(
+			error, -EPERM,
+			"this node is the only living member, so nobody can take its partitions: "
+			"add a node first, or stop this one, which loses its data");
+	result = resize_check(cluster_members(cluster), cluster_owners(cluster), 0,
+			      placement_yielding(cluster), error, CLUSTER_ERROR_SIZE);
+	if (result == 0)
+		result = cluster_need_majority(cluster, error);
+	if (result == 0)
+		result = need_takers(cluster, error);
+	if (result == 0 && !cluster_may_another_vote(cluster, false))
+		return refuse(error, -EPERM,
+			      "no other living member may vote, so the cluster would stop: add a "
+			      "node without cluster.votes: off first");
+	return result;
+}
+
+static int start_leaving(struct cluster *cluster, char *error)
+{
+	int result = may_leave(cluster, error);
+
+	if (result != 0)
+		return result;
+	join_of(cluster)->leaving = (struct cluster_leaving){ 0 };
+	cluster_move(cluster, CLUSTER_LEAVING);
+	log_info(cluster_log(cluster), "cluster", "leaves");
+	announce_state(cluster, NODE_LEAVING, false);
+	return 0;
+}
+
+static int stay(struct cluster *cluster, char *error)
+{
+	if (cluster_intent(cluster)->is_stopping)
+		return refuse(error, -EPERM,
+			      "this node is stopping, and that cannot be cancelled: start it again "
+			      "when it has ended");
+	if (cluster_intent(cluster)->turns_away)
+		return refuse(error, -EPERM,
+			      "too late: this node has given everything away and sends its clients "
+			      "to other nodes; start it again when it has ended");
+	cluster_change_intent(cluster)->gives_up_vote = false;
+	cluster_move(cluster, CLUSTER_MEMBER);
+	log_info(cluster_log(cluster), "cluster", "stays in the cluster: leaving was cancelled");
+	announce_state(cluster, NODE_ACTIVE, false);
+	return 0;
+}
+
+int cluster_leave(struct cluster *cluster, bool is_leaving, char *error)
+{
+	if (!cluster_config_of(cluster)->has_bus)
+		return refuse(error, -ENOTSUP, CLUSTER_TEXT_NO_BUS);
+	if (!cluster_is_in(cluster, CLUSTER_MEMBER) && !cluster_is_in(cluster, CLUSTER_LEAVING))
+		return refuse(error, -ENOENT, "this node is in no cluster");
+	if (cluster_is_in(cluster, CLUSTER_MEMBER) && cluster_intent(cluster)->is_stopping)
+		return stay(cluster,
+			    error); /* which refuses: it only waits until it no longer votes */
+	if (cluster_is_in(cluster, CLUSTER_MEMBER))
+		return is_leaving ? start_leaving(cluster, error) : 0;
+	if (!is_leaving)
+		return stay(cluster, error);
+	/* Stopped, and now asked to leave for good. */
+	announce_state(cluster, NODE_LEAVING, false);
+	return 0;
+}
+
+bool cluster_is_about_to_end(const struct cluster *cluster)
+{
+	return cluster_intent(cluster)->is_stopping && join_of(cluster)->leaving.vote_until_ms != 0;
+}
+
+void cluster_set_claiming(struct cluster *cluster, bool is_claiming)
+{
+	join_of(cluster)->is_claiming = is_claiming;
+}
+
+bool cluster_has_lost_last_duty(const struct cluster *cluster)
+{
+	return join_of(cluster)->leaving.vote_until_ms != 0 && !cluster_is_ending(cluster) &&
+	       !join_of(cluster)->is_claiming && !table_node_is_needed(cluster_table_node(cluster));
+}

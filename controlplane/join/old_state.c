@@ -1,0 +1,310 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The checks run inside a step of gossip, so they only take notes. old_state_follow_state() and old_state_tick() act on those. */
+#include "controlplane/join/old_state.h"
+
+#include <stdlib.h>
+
+#include "controlplane/bus/bus_greeting.h"
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/cluster_joining.h"
+#include "controlplane/join/join_policy.h"
+#include "controlplane/join/join_state.h"
+#include "controlplane/membership/gossip_message.h"
+#include "controlplane/membership/node_record.h"
+#include "controlplane/membership/partition_entry.h"
+#include "controlplane/table/cluster_table.h"
+#include "controlplane/table/table_history.h"
+#include "controlplane/table/table_message.h"
+#include "controlplane/table/table_node.h"
+
+/* A node with a forked table calls more often than this, for as long as it runs. */
+#define FORK_MS 15000u
+
+/* ---- namesakes ---- */
+
+/* A node that was paused or cut off has heard nobody. So it lets a namesake wait until the members have had the time to call. */
+static bool may_yet_hear_members(struct cluster *cluster)
+{
+	uint64_t *since_ms = &join_of(cluster)->old_state.namesake_since_ms;
+
+	if (*since_ms <= table_node_answered_ms(cluster_table_node(cluster)))
+		*since_ms = cluster_now(cluster);
+	return cluster_now(cluster) - *since_ms < MEMBERSHIP_MAJORITY_WINDOW_MS;
+}
+
+/* In a large cluster two members rarely hear each other, but the table says whether the leader hears the member.
+ * A suspicion says nothing, because clones suspect the members that refuse them.
+ */
+static bool may_be_alive(struct cluster *cluster, const struct member *member)
+{
+	const bool is_heard =
+		cluster_now(cluster) - member->heard_ms < MEMBERSHIP_MAJORITY_WINDOW_MS;
+
+	if (member_state(member) > MEMBER_DEAD || member_is_end_proven(cluster, member))
+		return false;
+	if (!cluster_has_had_lease(cluster) || !cluster_uses_table(cluster))
+		return is_heard && member_state(member) != MEMBER_DEAD;
+	if (is_heard)
+		return true;
+	if (!cluster_sees_majority(cluster)) {
+		join_of(cluster)->old_state.member_to_ask = member->node.control;
+		return may_yet_hear_members(cluster);
+	}
+	return member_may_serve(cluster, member);
+}
+
+/* A node that has not served yet outbids another process of its name, which may be its own earlier one with a clock that was ahead. */
+bool old_state_is_namesake(struct cluster *cluster, struct node_life life,
+			   const struct node_address *control)
+{
+	const struct member *member = membership_find(cluster_members(cluster), life.id);
+
+	if (!member || member->node.generation == life.generation ||
+	    node_address_equals(&member->node.control, control))
+		return false;
+	return life.id == cluster_self_id(cluster) ? cluster_has_had_lease(cluster)
+						   : may_be_alive(cluster, member);
+}
+
+/* Members do not call a node that they have replaced. So this node asks the silent member, which answers or says that this node must end. */
+void old_state_tick(struct cluster *cluster)
+{
+	const struct node_address to = join_of(cluster)->old_state.member_to_ask;
+
+	if (node_address_is_none(&to))
+		return;
+	join_of(cluster)->old_state.member_to_ask = (struct node_address){ 0 };
+	cluster_exchange(cluster, &to, GOSSIP_SCOPE_ALL,
+			 (struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
+}
+
+static bool admits_record(void *context, const struct node *node)
+{
+	struct cluster *cluster = context;
+	const struct member *member = membership_find(cluster_members(cluster), node->id);
+
+	return !member || node->generation <= member->node.generation ||
+	       !old_state_is_namesake(cluster, (struct node_life){ node->id, node->generation },
+				      &node->control);
+}
+
+/* The clone of a dead member displaces nobody, but it may belong to a cluster of clones. */
+static bool comes_with_namesakes(struct cluster *cluster, const struct gossip_state *state)
+{
+	const struct member *sender = membership_find(cluster_members(cluster), state->sender);
+	struct node node;
+
+	if (sender && sender->node.generation == state->generation)
+		return false;
+	for (uint32_t i = 0; i < state->record_count; i++) {
+		if (node_record_decode(&node, state->records[i].bytes, state->records[i].size) ==
+			    0 &&
+		    !admits_record(cluster, &node))
+			return true;
+	}
+	return false;
+}
+
+void old_state_note_name_refused(struct cluster *cluster)
+{
+	uint64_t *since_ms = &join_of(cluster)->old_state.name_taken_since_ms;
+
+	if (cluster_has_had_lease(cluster) || cluster_sees_majority(cluster) ||
+	    cluster_is_ending(cluster))
+		return;
+	if (*since_ms == 0)
+		*since_ms = cluster_now(cluster);
+	if (cluster_now(cluster) - *since_ms >=
+	    join_policy_name_wait_ms(cluster_config_of(cluster)->fence_ms))
+		cluster_end_clone(cluster);
+}
+
+bool old_state_believes(const struct cluster *cluster, const struct bus_peer *peer)
+{
+	const struct member *member = membership_find(cluster_members(cluster), peer->id);
+
+	if (!cluster_has_had_lease(cluster) ||
+	    cluster_is_active(cluster, &(struct node_life){ peer->id, peer->generation }))
+		return true;
+	return !cluster_sees_majority(cluster) &&
+	       (!member || node_address_equals(&member->node.control, &peer->control));
+}
+
+/* ---- forked tables ---- */
+
+/* The caller frees the result, which is also in 'copy'. NULL: the bytes are no table. */
+static struct cluster_table *decode(struct table_copy *copy, const uint8_t *bytes, size_t size)
+{
+	struct raft_saved saved;
+	struct cluster_table *table = size > 0 ? table_state_decode(&saved, bytes, size) : NULL;
+
+	copy->table = table && table->partition_count > 0 ? table : NULL;
+	if (table)
+		copy->base = saved.base;
+	return table;
+}
+
+/* A node that is still joining has not opened its file of votes. The caller frees the result, which may be NULL. */
+static struct cluster_table *find_own(const struct cluster *cluster, uint64_t cluster_id,
+				      struct table_copy *own)
+{
+	const struct cluster_state_file *file = &cluster_config_of(cluster)->state_file;
+	struct cluster_table *table;
+
+	*own = (struct table_copy){ .holder = cluster_life(cluster),
+				    .table = cluster_table_of(cluster) };
+	if (own->table)
+		own->base = cluster_raft(cluster)->saved.base;
+	if (gossip_is_joined(cluster_gossip(cluster)) || file->cluster_id != cluster_id)
+		return NULL;
+	table = decode(own, file->bytes, file->size);
+	if (own->table && cluster_is_table_before_snapshot(cluster, own->table))
+		own->table = NULL;
+	return table;
+}
+
+/* Both sides of a fork lack entries of the other. This node gives way only if it is alone, and the other side was there first: it ran
+ * before this process, or has had a process of this name that is later than this node's snapshot.
+ *
+ * It must also still miss the other node. If it has removed that node or begun an era, an operator has chosen this side.
+ */
+static bool has_old_files(const struct cluster *cluster, const struct table_copy *own,
+			  const struct table_copy *other)
+{
+	const struct table_member *missed = cluster_table_find(own->table, other->holder.id);
+	struct node saver;
+
+	if (!missed || node_life_equals(&missed->life, &other->holder) ||
+	    raft_term_compare(own->base.era, other->base.era) != 0)
+		return false;
+	if (!table_history_is_lone_fork(own, other) ||
+	    !cluster_recall_record(cluster_config_of(cluster)->snapshot, own->holder.id, &saver))
+		return false;
+	return other->holder.generation < own->holder.generation ||
+	       cluster_table_find(other->table, own->holder.id)->life.generation > saver.generation;
+}
+
+/* The files count as those of another cluster from now on. So the snapshot is kept under another name, and its items are reported as lost. */
+static void disown_files(struct cluster *cluster)
+{
+	log_warning(cluster_log(cluster), "cluster",
+		    "this node has run by itself from old files, so it joins without them: its "
+		    "snapshot keeps the writes that it took meanwhile, under another name");
+	cluster_disown_files(cluster);
+}
+
+/* A new era is meant to forget commits, but only those that no quorum remembers. */
+static bool must_refuse(const struct cluster *cluster, const struct table_copy *own,
+			const struct table_copy *other)
+{
+	const int order = raft_term_compare(other->base.era, own->base.era);
+
+	if (order <= 0)
+		return order == 0 || table_history_is_lone_fork(own, other);
+	if (!cluster_has_had_lease(cluster))
+		return table_history_is_lone_fork(other, own);
+	return cluster_sees_majority(cluster) ||
+	       (raft_is_voter(cluster_raft(cluster)) && !table_history_has_lost_voters(own, other));
+}
+
+static bool admits_fork(struct cluster *cluster, const struct gossip_state *state,
+			const struct table_copy *own, const struct table_copy *other)
+{
+	if (!state->has_had_lease || !has_old_files(cluster, own, other))
+		return !must_refuse(cluster, own, other);
+	if (gossip_is_joined(cluster_gossip(cluster))) {
+		join_of(cluster)->old_state.yield_to = state->reply_to;
+		return false;
+	}
+	disown_files(cluster);
+	return true;
+}
+
+static bool admits_table(struct cluster *cluster, const struct gossip_state *state)
+{
+	struct table_copy own, other = { .holder = { state->sender, state->generation } };
+	struct cluster_table *filed = find_own(cluster, state->cluster_id, &own);
+	struct cluster_table *sent = decode(&other, state->table.bytes, state->table.size);
+	bool is_admitted = !own.table || !other.table || !table_history_has_forked(&own, &other) ||
+			   admits_fork(cluster, state, &own, &other);
+
+	free(filed);
+	free(sent);
+	return is_admitted;
+}
+
+static struct node_life *find_fork(struct old_state *old, struct node_life life)
+{
+	for (uint32_t i = 0; i < OLD_STATE_FORK_MAX; i++) {
+		if (node_life_equals(&old->forks[i], &life))
+			return &old->forks[i];
+	}
+	return NULL;
+}
+
+static bool admits_sender(void *context, uint64_t id, uint64_t generation)
+{
+	struct cluster *cluster = context;
+
+	return !find_fork(&join_of(cluster)->old_state, (struct node_life){ id, generation });
+}
+
+static void note_fork(struct cluster *cluster, const struct gossip_state *state)
+{
+	struct old_state *old = &join_of(cluster)->old_state;
+	char address[NODE_ADDRESS_TEXT_SIZE];
+
+	old->refused_at = state->reply_to;
+	old->refused_ms = cluster_now(cluster);
+	if (!admits_sender(cluster, state->sender, state->generation))
+		return;
+	old->forks[old->fork_count++ % OLD_STATE_FORK_MAX] =
+		(struct node_life){ state->sender, state->generation };
+	log_error(cluster_log(cluster), "cluster",
+		  "refused a node whose table has another history, because that node or this one "
+		  "has gone on from old files: see godwitctl cluster check",
+		  "at=%s", node_address_format(&state->reply_to, address));
+}
+
+static bool admits_state(void *context, const struct gossip_state *state)
+{
+	struct cluster *cluster = context;
+	struct node_life *fork;
+
+	if (comes_with_namesakes(cluster, state))
+		return false;
+	if (!admits_table(cluster, state)) {
+		note_fork(cluster, state);
+		return false;
+	}
+	fork = find_fork(&join_of(cluster)->old_state,
+			 (struct node_life){ state->sender, state->generation });
+	if (fork)
+		*fork = (struct node_life){ 0 };
+	return true;
+}
+
+struct gossip_guard old_state_guard(struct cluster *cluster)
+{
+	return (struct gossip_guard){ cluster, admits_sender, admits_record, admits_state };
+}
+
+void old_state_follow_state(struct cluster *cluster)
+{
+	if (node_address_is_none(&join_of(cluster)->old_state.yield_to) ||
+	    cluster_is_ending(cluster))
+		return;
+	log_warning(cluster_log(cluster), "cluster",
+		    "this node has gone on by itself from old files, while its cluster runs: it "
+		    "starts anew, and joins that cluster");
+	cluster_yield_to(cluster, &join_of(cluster)->old_state.yield_to);
+}
+
+const struct node_address *old_state_find_fork(const struct cluster *cluster)
+{
+	const struct old_state *old = &join_of(cluster)->old_state;
+
+	return old->refused_ms != 0 && cluster_now(cluster) - old->refused_ms < FORK_MS
+		       ? &old->refused_at
+		       : NULL;
+}

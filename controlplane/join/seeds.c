@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Takes new seeds, and lets a member that misses others call them. */
+#include "controlplane/join/seeds.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/join/cluster_joining.h"
+#include "controlplane/join/join_state.h"
+#include "controlplane/membership/gossip_message.h"
+
+/* Between two calls of a seed by a member. */
+#define SEED_CALL_MS 1000u
+/* The pause after it has called all of them, unless the node needs the others to serve at all. */
+#define SEED_ROUND_MS 8000u
+
+void cluster_offer_seeds(struct cluster *cluster, const struct node_address *seeds,
+			 uint32_t seed_count, bool are_all)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	assert(seed_count <= GOSSIP_SEED_COUNT_MAX);
+	join_of(cluster)->lacks_seeds = !are_all;
+	if (seed_count == 0 && (!are_all || cluster_config_of(cluster)->expected == 0))
+		return; /* the earlier ones may still be right */
+	if (cluster_is_in(cluster, CLUSTER_WAITING)) {
+		cluster_join(cluster, seeds, seed_count, error);
+		join_of(cluster)->has_operator_seeds = false;
+		return;
+	}
+	memcpy(join_of(cluster)->seeds, seeds, seed_count * sizeof(*seeds));
+	join_of(cluster)->seed_count = seed_count;
+	join_of(cluster)->learned_count = 0;
+	join_of(cluster)->seed_at_ms = 0;
+	if (cluster_is_in(cluster, CLUSTER_JOINING))
+		cluster_ask_seeds(cluster);
+}
+
+static bool is_missed(const struct member *member)
+{
+	return member && member_state(member) >= MEMBER_DEAD && member_may_serve_again(member);
+}
+
+bool cluster_needs_seeds(const struct cluster *cluster)
+{
+	const struct membership *members = cluster_members(cluster);
+
+	if (cluster_phase(cluster) < CLUSTER_MEMBER || join_of(cluster)->is_resumed ||
+	    membership_live_count(members) == 1)
+		return true;
+	for (uint32_t i = 1; i < membership_index_end(members); i++) {
+		if (is_missed(membership_at(members, i)))
+			return true;
+	}
+	return false;
+}
+
+static bool is_known_address(const struct cluster *cluster, const struct node_address *address)
+{
+	const struct membership *members = cluster_members(cluster);
+
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *member = membership_at(members, i);
+
+		if (member && node_address_equals(&member->node.control, address))
+			return true;
+	}
+	return false;
+}
+
+/* Gossip calls the addresses that it knows. A node that continues its cluster has them from its file, so it trusts none of them. */
+void cluster_tick_seeds(struct cluster *cluster)
+{
+	const struct node_address *seed;
+
+	join_of(cluster)->is_resumed &= !cluster_has_had_lease(cluster);
+	if (join_of(cluster)->seed_count == 0 ||
+	    cluster_now(cluster) < join_of(cluster)->seed_at_ms || !cluster_needs_seeds(cluster))
+		return;
+	seed = &join_of(cluster)
+			->seeds[join_of(cluster)->seed_next++ % join_of(cluster)->seed_count];
+	join_of(cluster)->seed_at_ms =
+		cluster_now(cluster) +
+		(join_of(cluster)->is_resumed ||
+				 join_of(cluster)->seed_next % join_of(cluster)->seed_count != 0
+			 ? SEED_CALL_MS
+			 : SEED_ROUND_MS);
+	if (join_of(cluster)->is_resumed || !is_known_address(cluster, seed))
+		cluster_exchange(
+			cluster, seed, GOSSIP_SCOPE_ALL,
+			(struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
+}
+
+void cluster_ask_neighbours(struct cluster *cluster, const struct node_address *neighbours,
+			    uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i += GOSSIP_SEND_COUNT_MAX) {
+		uint32_t left = count - i;
+
+		if (!cluster_is_in(cluster, CLUSTER_JOINING) || join_of(cluster)->seed_count > 0)
+			return;
+		cluster_run(cluster, &(struct gossip_event){
+					     .kind = GOSSIP_ASK_FOR_CALLS,
+					     .seeds = neighbours + i,
+					     .seed_count = left < GOSSIP_SEND_COUNT_MAX
+								   ? left
+								   : GOSSIP_SEND_COUNT_MAX });
+	}
+}

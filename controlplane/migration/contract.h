@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Moves partitions between nodes while both serve, keeps their backups, and fails over to these.
+ *
+ * The files of this folder decide which move begins when, and at what pace. copies/ has the keeper, the machine that takes each partition
+ * through a move or a failover. sync/ scans a partition, and sends its items in batches. New writes travel by dataplane/replication/.
+ *
+ * Other folders may include this header, or those that it includes. Only the control thread calls them, unless a header says otherwise.
+ */
+#ifndef CONTROLPLANE_MIGRATION_CONTRACT_H
+#define CONTROLPLANE_MIGRATION_CONTRACT_H
+
+#include "controlplane/migration/copies/end_watch.h"
+#include "controlplane/migration/copies/keeper.h"
+#include "controlplane/migration/copies/last_copy.h"
+#include "controlplane/migration/give_way.h"
+#include "controlplane/migration/migrator.h"
+#include "controlplane/migration/migrator_host.h"
+#include "controlplane/migration/migrator_phases.h"
+#include "controlplane/migration/partition_claim.h"
+#include "controlplane/migration/rebalance_driver.h"
+#include "controlplane/migration/sync/migration.h"
+#include "controlplane/migration/sync/sync_links.h"
+#include "controlplane/migration/sync/sync_sizes.h"
+
+#endif

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Makes plans that are not carried out. */
+#include "controlplane/placement/capacity.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/placement/facts.h"
+#include "controlplane/placement/placement_state.h"
+#include "controlplane/placement/plan/plan.h"
+#include "controlplane/table/cluster_table.h"
+#include "controlplane/table/partition_goal.h"
+#include "storage/room.h"
+
+static const struct node *node_at(const struct cluster *cluster, const struct plan_facts *facts,
+				  uint32_t index)
+{
+	return &membership_find(cluster_members(cluster), facts->members[index].id)->node;
+}
+
+/* Only the leaver's copies count. */
+static void let_leave(struct placement_draft *draft, uint64_t id)
+{
+	struct plan_facts *facts = &draft->facts;
+	uint16_t leaver = plan_find_member(facts, id);
+
+	facts->relieves = facts->relieves_owners = false;
+	for (uint32_t p = 0; p < facts->partition_count; p++) {
+		facts->partitions[p].aimed = PLAN_NO_HOLDERS;
+		facts->partitions[p].is_pinned =
+			leaver == PLAN_NOBODY ||
+			!plan_holders_have(&facts->partitions[p].now, leaver);
+	}
+	if (leaver == PLAN_NOBODY)
+		return;
+	facts->members[leaver].weight = 0;
+	facts->members[leaver].is_leaving = true;
+}
+
+/* The items of a partition that this node does not hold count as average ones of its owner. */
+static struct room_need find_need(const struct cluster *cluster, const struct plan_facts *facts,
+				  uint32_t number)
+{
+	const struct plan_partition *partition = &facts->partitions[number];
+	const struct room *room = &node_at(cluster, facts, partition->now.members[0])->health.room;
+	double part = fmin((double)partition->size / fmax((double)room->used_bytes, 1), 1);
+
+	if (placement_is_held_here(cluster, facts, number))
+		return placement_of(cluster)->sizes[number].own;
+	return (struct room_need){ partition->size, (uint64_t)(part * (double)room->entries) };
+}
+
+/* A plan knows only bytes. This asks what each target will ask, so that its index counts too. */
+static struct placement_lack replay(const struct cluster *cluster,
+				    const struct placement_draft *draft)
+{
+	const struct plan_facts *facts = &draft->facts;
+	struct room rooms[NODE_COUNT_MAX];
+
+	for (uint32_t i = 0; i < facts->member_count; i++)
+		rooms[i] = node_at(cluster, facts, i)->health.room;
+	for (uint32_t i = 0; i < facts->partition_count * COPY_COUNT_MAX; i++) {
+		uint32_t p = i / COPY_COUNT_MAX;
+		uint16_t to = draft->plan.holders[p].members[i % COPY_COUNT_MAX];
+		enum room_limit limit;
+
+		if (to == PLAN_NOBODY || facts->partitions[p].size == 0 ||
+		    plan_holders_have(&facts->partitions[p].now, to))
+			continue;
+		limit = room_take(&rooms[to], find_need(cluster, facts, p),
+				  cluster_room_use(facts->copies));
+		if (limit != ROOM_NO_LIMIT)
+			return (struct placement_lack){ node_at(cluster, facts, to), limit };
+	}
+	return (struct placement_lack){ 0 };
+}
+
+/* It changes the draft's facts, so that a second call may follow but no other plan. */
+static struct placement_lack find_lack_without(const struct cluster *cluster,
+					       struct placement_draft *draft, uint64_t id)
+{
+	uint16_t leaver = plan_find_member(&draft->facts, id);
+	struct plan_member *member = &draft->facts.members[leaver == PLAN_NOBODY ? 0 : leaver];
+	const struct plan_member before = *member;
+
+	let_leave(draft, id);
+	plan_place(&draft->plan, &draft->facts);
+	*member = before;
+	return replay(cluster, draft);
+}
+
+struct placement_lack placement_find_lack_without_self(const struct cluster *cluster)
+{
+	struct placement_draft *draft = placement_begin_present_draft(cluster);
+	struct placement_lack lack = { 0 };
+
+	if (draft)
+		lack = find_lack_without(cluster, draft, cluster_self_id(cluster));
+	free(draft);
+	return lack;
+}
+
+void placement_collect_lack(const struct cluster *cluster, struct node_health *health)
+{
+	struct placement_lack lack = { 0 };
+
+	if (health->hands_over && health->room.entries > 0 &&
+	    cluster_backups_wanted(cluster) == 0 &&
+	    membership_live_count(cluster_members(cluster)) > 1)
+		lack = placement_find_lack_without_self(cluster);
+	health->full_taker = lack.node ? lack.node->id : 0;
+	health->taker_limit = lack.limit;
+}
+
+struct placement_lack placement_find_lack_for(const struct cluster *cluster, uint32_t backups)
+{
+	struct placement_draft *draft = placement_begin_draft(cluster, 1 + backups);
+	struct placement_lack lack = { 0 };
+
+	if (!draft)
+		return lack;
+	plan_place(&draft->plan, &draft->facts);
+	lack = replay(cluster, draft);
+	free(draft);
+	return lack;
+}
+
+struct placement_outlook placement_find_outlook(const struct cluster *cluster,
+						struct placement_draft *draft, bool is_rebalanced)
+{
+	struct plan_outlook outlook;
+
+	if (!draft)
+		return (struct placement_outlook){ 0 };
+	if (is_rebalanced)
+		placement_draft_rebalance(draft);
+	outlook = plan_find_outlook(&draft->facts, is_rebalanced ? &draft->plan : NULL);
+	if (outlook.first == PLAN_NOBODY)
+		return (struct placement_outlook){ 0 };
+	return (struct placement_outlook){ node_at(cluster, &draft->facts, outlook.first),
+					   (uint32_t)lround(100 * fmin(outlook.fill, 1)),
+					   (uint32_t)lround(100 * outlook.usable) };
+}
+
+const struct node *placement_find_indispensable(const struct cluster *cluster,
+						struct placement_draft *draft)
+{
+	const struct node *fullest = NULL, *largest = NULL;
+	uint32_t backups = cluster_backups_wanted(cluster);
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (!member_is_taker(member))
+			continue;
+		if (!fullest ||
+		    member->node.health.room.used_bytes > fullest->health.room.used_bytes)
+			fullest = &member->node;
+		if (!largest || member->node.memory_mb > largest->memory_mb)
+			largest = &member->node;
+	}
+	if (!fullest || !largest || cluster_count_takers(cluster, fullest->id, 0) <= backups ||
+	    find_lack_without(cluster, draft, fullest->id).node)
+		return fullest;
+	return largest->memory_mb > fullest->memory_mb &&
+			       find_lack_without(cluster, draft, largest->id).node
+		       ? largest
+		       : NULL;
+}
+
+static bool owns_nothing(const struct cluster *cluster, uint64_t id)
+{
+	const struct cluster_table *owners = cluster_owners(cluster);
+
+	for (uint32_t p = 0; p < owners->partition_count; p++) {
+		if (cluster_table_owner(owners, p) == id)
+			return false;
+	}
+	return true;
+}
+
+static bool is_any_taker_idle(const struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (member_is_taker(member) && owns_nothing(cluster, member->node.id))
+			return true;
+	}
+	return false;
+}
+
+const struct node *placement_find_without_share(const struct cluster *cluster)
+{
+	struct placement_draft *draft =
+		is_any_taker_idle(cluster) ? placement_begin_present_draft(cluster) : NULL;
+	const struct node *found = NULL;
+
+	if (!draft)
+		return NULL;
+	plan_make(&draft->plan, &draft->facts);
+	for (uint32_t i = 0; i < draft->plan.owners.move_count && !found; i++) {
+		uint64_t to = draft->plan.owners.moves[i].to;
+
+		if (owns_nothing(cluster, to))
+			found = &membership_find(cluster_members(cluster), to)->node;
+	}
+	free(draft);
+	return found;
+}

@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A plan goes into the table in pieces, each of which says where the next one begins. */
+#include "controlplane/placement/goals.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/placement/placement_state.h"
+#include "controlplane/table/cluster_table.h"
+#include "controlplane/table/partition_goal.h"
+#include "controlplane/table/table_node.h"
+
+/* A plan that the table does not have completely yet. */
+struct cluster_entering {
+	struct table_plan plan;
+	struct raft_term term;
+	struct partition_set
+		changed; /* only these goals are entered, so none returns that was reached meanwhile */
+	struct partition_goal goals[];
+};
+
+const struct table_plan *placement_plan(const struct cluster *cluster)
+{
+	static const struct table_plan none;
+
+	return cluster_uses_table(cluster) ? &cluster_table_of(cluster)->plan : &none;
+}
+
+const struct partition_goal *placement_goal(const struct cluster *cluster, uint32_t partition)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	return table && partition_set_has(&table->open_goals, partition) ? &table->goals[partition]
+									 : NULL;
+}
+
+uint64_t placement_next_owner(const struct cluster *cluster, uint32_t partition)
+{
+	return placement_goal(cluster, partition)
+		       ? partition_goal_next_owner(cluster_table_of(cluster), partition)
+		       : 0;
+}
+
+bool placement_expects_moves(const struct cluster *cluster)
+{
+	uint64_t self = cluster_self_id(cluster);
+
+	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
+		const struct partition_goal *goal = placement_goal(cluster, p);
+
+		if (goal && goal->moves_owner &&
+		    (goal->nodes[0] == self) != partition_set_has(cluster_held(cluster), p))
+			return true;
+	}
+	return cluster_is_leaving(cluster);
+}
+
+bool placement_is_plan_pending(const struct cluster *cluster)
+{
+	const struct table_plan *plan = placement_plan(cluster);
+
+	return placement_of(cluster)->goals.entering || placement_of(cluster)->goals.is_asking ||
+	       plan->next != 0 || plan->requests != plan->answered;
+}
+
+bool placement_may_plan(const struct cluster *cluster)
+{
+	return cluster_uses_table(cluster) && cluster_raft(cluster)->role == RAFT_LEADER &&
+	       cluster_raft(cluster)->is_ready && cluster_has_lease(cluster) &&
+	       !placement_of(cluster)->goals.entering;
+}
+
+/* A command that changes nothing yet. */
+static struct table_command begin_command(const struct cluster *cluster)
+{
+	return (struct table_command){ .verb = TABLE_PLAN,
+				       .version = cluster_table_of(cluster)->plan_version,
+				       .piece.plan = *placement_plan(cluster) };
+}
+
+uint32_t placement_enter_plan(struct cluster *cluster, const struct table_plan *plan,
+			      const struct partition_goal *goals)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+	struct cluster_entering *entering =
+		calloc(1, sizeof(*entering) + table->partition_count * sizeof(*goals));
+
+	assert(placement_may_plan(cluster));
+	if (!entering)
+		return 0;
+	entering->plan = *plan;
+	entering->plan.number = (uint32_t)world_random_u64(cluster_world(cluster)) | 1;
+	entering->term = cluster_raft(cluster)->saved.term;
+	for (uint32_t p = 0; p < table->partition_count; p++) {
+		if (goals)
+			entering->goals[p] = goals[p];
+		if (!partition_goal_equals(&entering->goals[p], &table->goals[p]))
+			partition_set_add(&entering->changed, p);
+	}
+	placement_of(cluster)->goals.entering = entering;
+	cluster_hurry_table(cluster);
+	return entering->plan.number;
+}
+
+static void propose_piece(struct cluster *cluster, const struct cluster_entering *entering)
+{
+	const struct table_plan *entered = placement_plan(cluster);
+	struct table_command command = begin_command(cluster);
+	struct table_piece *piece = &command.piece;
+	uint32_t p = entered->number == entering->plan.number ? entered->next : 0;
+
+	for (p = partition_set_next(&entering->changed, p);
+	     p < PARTITION_COUNT_MAX && piece->count < TABLE_PIECE_MAX;
+	     p = partition_set_next(&entering->changed, p + 1)) {
+		piece->partitions[piece->count] = (uint16_t)p;
+		piece->goals[piece->count++] = entering->goals[p];
+	}
+	piece->plan = entering->plan;
+	piece->plan.next = p < PARTITION_COUNT_MAX ? p : 0;
+	if (entered->requests != entering->plan.requests) {
+		piece->plan.requests = entered->requests;
+		piece->plan.is_shifted = entered->is_shifted;
+	}
+	cluster_propose(cluster, &command);
+}
+
+static void follow_entering(struct cluster *cluster)
+{
+	const struct cluster_entering *entering = placement_of(cluster)->goals.entering;
+	const struct table_plan *entered = placement_plan(cluster);
+
+	if (cluster_raft(cluster)->role == RAFT_LEADER &&
+	    raft_term_compare(cluster_raft(cluster)->saved.term, entering->term) == 0 &&
+	    (entered->number != entering->plan.number || entered->next != 0)) {
+		propose_piece(cluster, entering);
+		return;
+	}
+	free(placement_of(cluster)->goals.entering);
+	placement_of(cluster)->goals.entering = NULL;
+}
+
+void placement_ask_for_plan(struct cluster *cluster, bool is_by_count)
+{
+	struct placement_goals *goals = &placement_of(cluster)->goals;
+
+	goals->asks_by_count = is_by_count || (goals->is_asking && goals->asks_by_count);
+	goals->is_asking = true;
+	goals->knows_requests = false;
+	goals->asked_ms =
+		cluster_uses_table(cluster) ? table_node_ask(cluster_table_node(cluster)) : 0;
+	cluster_hurry_table(cluster);
+}
+
+/* Another member's request does as well, if it has come later. An old table may lack earlier ones, so counting begins with a confirmed table. */
+static void follow_request(struct cluster *cluster, bool repeats)
+{
+	struct table_command command = begin_command(cluster);
+	struct table_plan *plan = &command.piece.plan;
+	struct placement_goals *goals = &placement_of(cluster)->goals;
+
+	if (!goals->knows_requests) {
+		if (table_node_confirmed_ms(cluster_table_node(cluster)) <= goals->asked_ms)
+			return;
+		goals->knows_requests = repeats = true;
+		goals->requests_before = plan->requests;
+	}
+	goals->is_asking = plan->requests == goals->requests_before ||
+			   (goals->asks_by_count && plan->is_shifted);
+	plan->requests++;
+	plan->is_shifted &= !goals->asks_by_count;
+	if (goals->is_asking && repeats)
+		cluster_propose(cluster, &command);
+}
+
+void placement_end_goal(struct cluster *cluster, uint32_t partition)
+{
+	struct table_command command = begin_command(cluster);
+
+	command.piece.partitions[command.piece.count++] = (uint16_t)partition;
+	cluster_propose(cluster, &command);
+	cluster_send_proposals(cluster);
+}
+
+void placement_follow_goals(struct cluster *cluster, bool repeats)
+{
+	if (placement_of(cluster)->goals.entering)
+		follow_entering(cluster);
+	if (placement_of(cluster)->goals.is_asking)
+		follow_request(cluster, repeats);
+	if (placement_of(cluster)->load_listener.see_goals)
+		placement_of(cluster)->load_listener.see_goals(
+			placement_of(cluster)->load_listener.context);
+}
+
+void placement_set_moves_left(struct cluster *cluster, uint32_t moves_left)
+{
+	placement_of(cluster)->moves_left = moves_left;
+}
+
+uint32_t placement_moves_left(const struct cluster *cluster)
+{
+	return placement_of(cluster)->moves_left;
+}
+
+void placement_set_yielding(struct cluster *cluster, const struct partition_set *partitions)
+{
+	placement_of(cluster)->yielding = *partitions;
+}
+
+const struct partition_set *placement_yielding(const struct cluster *cluster)
+{
+	return &placement_of(cluster)->yielding;
+}
+
+struct placement *placement_create(void)
+{
+	return calloc(1, sizeof(struct placement));
+}
+
+void placement_destroy(struct placement *placement)
+{
+	if (placement)
+		free(placement->goals.entering);
+	free(placement);
+}
+
+bool placement_is_asking_for_plan(const struct cluster *cluster)
+{
+	return placement_of(cluster)->goals.is_asking;
+}

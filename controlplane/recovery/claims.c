@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A member that is off for good: removed though it has partitions, and though no majority is left to say so. */
+#include "controlplane/recovery/claims.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/membership/partition_entry.h"
+#include "controlplane/recovery/recovery_machine.h"
+#include "controlplane/recovery/recovery_state.h"
+#include "controlplane/recovery/restoring.h"
+#include "controlplane/recovery/unowned.h"
+#include "controlplane/table/cluster_table.h"
+#include "controlplane/table/table_leader.h"
+#include "dataplane/wire/wire_format.h"
+
+/* A tombstone without an order in the table comes from a time with members of release 0.3.0, or from before the first table. It says nothing
+ * about a later life.
+ */
+static bool is_removed(const struct cluster *cluster, uint64_t id)
+{
+	const struct member *member = membership_find(cluster_members(cluster), id);
+	const struct table_member *row;
+
+	if (member && member_state(member) != MEMBER_REMOVED)
+		return false;
+	row = cluster_table_find(cluster_table_of(cluster), id);
+	if (row && row->order >= TABLE_ORDER_REMOVE)
+		return true;
+	return member && (!row || row->life.generation <= member->rumor.generation);
+}
+
+/* 0: the member cannot take partitions now. */
+static uint32_t rank_taker(const struct cluster *cluster, const struct member *member)
+{
+	if (!member_may_take_over(cluster, member) ||
+	    !(member->node.features & WIRE_FEATURE_ORDERS))
+		return 0;
+	return 1u + 2u * (member->node.weight > 0) +
+	       (member->node.id == cluster_raft(cluster)->leader);
+}
+
+/* The leader takes them. If it cannot, or keeps no items, the member with the lowest id does. Should two members try, the table lets one win. */
+static bool is_first_taker(const struct cluster *cluster)
+{
+	uint32_t own = rank_taker(cluster, membership_at(cluster_members(cluster), 0));
+
+	for (uint32_t i = 1; own > 0 && i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+		uint32_t rank = rank_taker(cluster, member);
+
+		if (rank > own || (rank == own && member->node.id < cluster_self_id(cluster)))
+			return false;
+	}
+	return own > 0;
+}
+
+/* The operator says that it is off. Should it only be cut off from this node, it has stopped by then. */
+static bool is_surely_off(const struct cluster *cluster, uint64_t id)
+{
+	const struct table_member *row = cluster_table_find(cluster_table_of(cluster), id);
+	const struct member *member = membership_find(cluster_members(cluster), id);
+
+	return row && row->order == TABLE_ORDER_OFF &&
+	       (!member ||
+		cluster_now(cluster) >=
+			member->heard_ms +
+				table_lease_wait_ms(cluster_config_of(cluster)->fence_ms));
+}
+
+/* A claim that is refused, as during a move, is repeated at the next tick. */
+static void take_ownerless(struct cluster *cluster, uint32_t partition)
+{
+	const struct node_life owner = cluster_entry(cluster, partition)->owner;
+	char error[CLUSTER_ERROR_SIZE];
+
+	if (cluster_table_standing_of(cluster_table_of(cluster), &owner) != TABLE_EXPIRED) {
+		if (is_surely_off(cluster, owner.id))
+			cluster_propose(cluster, &(struct table_command){ .verb = TABLE_END_LIFE,
+									  .life = owner });
+	} else if (recovery_reason(cluster, partition) == RECOVERY_NO_REASON) {
+		recovery_claim_lost(cluster, partition, false, error);
+	}
+}
+
+static bool is_anybody_removed(const struct cluster *cluster)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	for (uint32_t row = 0; row < table->member_end; row++) {
+		if (table->members[row].order >= TABLE_ORDER_REMOVE)
+			return true;
+	}
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member && member_state(member) == MEMBER_REMOVED)
+			return true;
+	}
+	return false;
+}
+
+void recovery_tick_ownerless(struct cluster *cluster)
+{
+	bool takes = false;
+
+	if (!cluster_uses_table(cluster) || !cluster_has_lease(cluster) ||
+	    !is_anybody_removed(cluster))
+		return;
+	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
+		if (!is_removed(cluster, cluster_entry(cluster, p)->owner.id))
+			continue;
+		takes = takes || is_first_taker(cluster);
+		if (!takes)
+			return;
+		take_ownerless(cluster, p);
+	}
+}
+
+static bool may_have(const struct cluster *cluster, const struct member *member, uint32_t partition)
+{
+	return cluster_table_owner(cluster_owners(cluster), partition) == member->node.id ||
+	       node_is_importing(&member->node, partition) ||
+	       node_is_migrating(&member->node, partition);
+}
+
+const struct member *recovery_find_unheard_server(const struct cluster *cluster, uint32_t partition,
+						  uint64_t *left_ms)
+{
+	const struct member *last = NULL;
+	uint64_t until_ms = cluster_now(cluster);
+
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (!member || member_state(member) != MEMBER_DEAD ||
+		    !may_have(cluster, member, partition) ||
+		    cluster_stopped_at_ms(cluster, member) <= until_ms)
+			continue;
+		last = member;
+		until_ms = cluster_stopped_at_ms(cluster, member);
+	}
+	*left_ms = until_ms == CLUSTER_NEVER ? CLUSTER_NEVER : until_ms - cluster_now(cluster);
+	return last;
+}
+
+bool recovery_is_left_by_caches(const struct cluster *cluster, uint32_t partition,
+				uint64_t *dead_ms)
+{
+	uint64_t owner = cluster_table_owner(cluster_owners(cluster), partition);
+
+	*dead_ms = CLUSTER_NEVER;
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (!member || !may_have(cluster, member, partition) ||
+		    !cluster_is_out(cluster, member) ||
+		    (member_state(member) > MEMBER_DEAD && member->node.id != owner))
+			continue;
+		if (!node_health_allows_takeover(&member->node.health))
+			return false;
+		if (member_state(member) < MEMBER_DEAD)
+			*dead_ms = 0;
+		else if (cluster_now(cluster) - member->since_ms < *dead_ms)
+			*dead_ms = cluster_now(cluster) - member->since_ms;
+	}
+	return *dead_ms != CLUSTER_NEVER;
+}
+
+/* Whether nobody can come back with the partition's data. */
+static int need_ownerless(const struct cluster *cluster, uint32_t partition, char *error)
+{
+	uint64_t owner = cluster_table_owner(cluster_owners(cluster), partition);
+	const struct member *member = membership_find(cluster_members(cluster), owner);
+
+	if (member && !cluster_is_out(cluster, member) &&
+	    !recovery_is_lost_here(cluster, partition))
+		return refuse(error, -EBUSY,
+			      "partition %u belongs to %s, which is alive: move it with godwitctl "
+			      "migrate",
+			      partition, member->node.name);
+	if (recovery_is_lost_here(cluster, partition) &&
+	    cluster_has_overlap(cluster, cluster_self_id(cluster)))
+		return refuse(
+			error, -EAGAIN,
+			"another process with the name of this node may still serve partition "
+			"%u: try again in a few seconds",
+			partition);
+	return 0;
+}
+
+int recovery_claim(struct cluster *cluster, uint32_t partition, char *error)
+{
+	return recovery_claim_lost(cluster, partition, true, error);
+}
+
+int recovery_claim_lost(struct cluster *cluster, uint32_t partition, bool is_forgiven, char *error)
+{
+	const struct cluster_table *owners = cluster_owners(cluster);
+	struct partition_set moving;
+	int result;
+
+	if (!cluster_is_in(cluster, CLUSTER_MEMBER))
+		return refuse(error, -EPERM, "this node is not in a cluster at present");
+	if (partition >= owners->partition_count)
+		return refuse(error, -EINVAL, "there is no such partition: the numbers are 0 to %u",
+			      owners->partition_count - 1);
+	result = need_ownerless(cluster, partition, error);
+	if (result != 0)
+		return result;
+	if (!cluster_sees_majority(cluster) || !cluster_has_lease(cluster))
+		return refuse(error, -EAGAIN,
+			      "this node cannot reach a majority of the voters, so it must not "
+			      "take partitions: repair the network, or start dead members again");
+	if (recovery_is_asking_for(cluster, partition))
+		return refuse(error, -EAGAIN,
+			      "this node is already taking partition %u: look at godwitctl "
+			      "partitions in a moment",
+			      partition);
+	resize_collect_moving(cluster_members(cluster), &moving);
+	if (partition_set_has(&moving, partition))
+		return refuse(error, -EBUSY,
+			      "partition %u is being migrated: wait until that is done (see "
+			      "godwitctl migrations)",
+			      partition);
+	/* Only --accept-data-loss forgives. An earlier claim whose owner came back must not hide the loss of a later removal. */
+	if (!is_forgiven)
+		partition_set_remove(&recovery_of(cluster)->forgiven, partition);
+	else
+		partition_set_add(&recovery_of(cluster)->forgiven, partition);
+	if (recovery_force_snapshot(cluster, partition))
+		return 0;
+	if (recovery_needs_vote(cluster, partition))
+		recovery_give_up_owner(cluster, partition);
+	else
+		result = recovery_take_empty(cluster, partition);
+	if (result != 0)
+		return refuse(error, result, "cannot take partition %u: %s", partition,
+			      strerror(-result));
+	if (cluster_config_of(cluster)->self.health.settings.is_cache)
+		log_info(cluster_log(cluster), "cluster", "takes a lost partition over, empty",
+			 "partition=%u", partition);
+	else
+		log_warning(cluster_log(cluster), "cluster",
+			    "the operator gave up a partition's data", "partition=%u", partition);
+	cluster_settle(cluster);
+	return 0;
+}

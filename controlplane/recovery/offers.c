@@ -1,0 +1,463 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Offers travel with whole states, so a node that waits for one exchanges its state with that member. */
+#include "controlplane/recovery/offers.h"
+
+#include <stdlib.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/membership/gossip_message.h"
+#include "controlplane/membership/partition_entry.h"
+#include "controlplane/recovery/recovery_machine.h"
+#include "controlplane/recovery/recovery_state.h"
+#include "controlplane/table/cluster_table.h"
+#include "controlplane/table/partition_goal.h"
+#include "controlplane/table/table_message.h"
+#include "storage/version.h"
+
+/* Between two rounds of questions: while a partition or a leave waits for the answers, and while only the next save can use them. */
+#define URGENT_ASK_MS 200u
+#define ASK_MS 2000u
+/* Members asked in one round. */
+#define ASK_COUNT_MAX 16u
+/* Between two lines of the log about a leave that waits. */
+#define REPORT_MS 10000u
+
+static uint64_t owner_of(const struct cluster *cluster, uint32_t partition)
+{
+	return cluster_table_owner(cluster_owners(cluster), partition);
+}
+
+static bool has_trouble(const struct member *member, uint32_t troubles)
+{
+	return member && (member->node.health.troubles & troubles);
+}
+
+static bool has_items(uint64_t rank)
+{
+	return rank != version_make(version_epoch(rank), 0);
+}
+
+void recovery_offer_snapshot(struct cluster *cluster, uint32_t partition, uint64_t rank)
+{
+	recovery_of(cluster)->offers.ranks[partition] = rank;
+}
+
+bool recovery_offers_items(const struct cluster *cluster, uint32_t partition)
+{
+	return has_items(recovery_of(cluster)->offers.ranks[partition]);
+}
+
+/* ---- keeping a partition until its owner has saved it ---- */
+
+/* Whether the owner's file, of 'owner_rank', makes a file of 'rank' needless.
+ *
+ * The owner's row must be of the present epoch. That row in turn gives way only to one of a later epoch, so two nodes never drop their rows
+ * because of each other, however outdated the offers are that they have heard.
+ */
+static bool replaces(const struct cluster *cluster, uint32_t partition, uint64_t owner_rank,
+		     uint64_t rank)
+{
+	return owner_rank >= rank &&
+	       version_epoch(owner_rank) >= cluster_table_epoch(cluster_owners(cluster), partition);
+}
+
+bool recovery_needs_snapshot(const struct cluster *cluster, uint32_t partition)
+{
+	return recovery_offers_items(cluster, partition) &&
+	       !replaces(cluster, partition,
+			 gossip_offer_of(cluster_gossip(cluster), owner_of(cluster, partition),
+					 partition),
+			 recovery_of(cluster)->offers.ranks[partition]);
+}
+
+/* A node that is only stopped keeps the partitions in its file, and comes back. So it does not wait for a member that cannot save now. */
+const struct member *recovery_find_unsaved(const struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		const struct member *owner =
+			membership_find(cluster_members(cluster), owner_of(cluster, p));
+
+		if (!has_trouble(owner, NODE_TROUBLE_OFFERS) ||
+		    !recovery_needs_snapshot(cluster, p))
+			continue;
+		if (!cluster_self(cluster)->is_returning ||
+		    (member_state(owner) <= MEMBER_SUSPECT &&
+		     !has_trouble(owner, NODE_TROUBLE_SNAPSHOT)))
+			return owner;
+	}
+	return NULL;
+}
+
+static bool awaits_save(const struct cluster *cluster, const struct member *leaver)
+{
+	for (uint32_t p = partition_set_next(cluster_held(cluster), 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(cluster_held(cluster), p + 1)) {
+		uint64_t rank = gossip_offer_of(cluster_gossip(cluster), leaver->node.id, p);
+
+		if (has_items(rank) && owner_of(cluster, p) == cluster_self_id(cluster) &&
+		    !replaces(cluster, p, recovery_of(cluster)->offers.ranks[p], rank))
+			return true;
+	}
+	return false;
+}
+
+static bool has_copies(const struct cluster *cluster, uint64_t id)
+{
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		for (uint32_t i = 0; i < COPY_COUNT_MAX; i++) {
+			if (partition_entry_life(cluster_entry(cluster, p), i)->id == id)
+				return true;
+		}
+	}
+	return false;
+}
+
+/* A leaving member waits for saves only when all its copies are replaced. An earlier save would have to be repeated after each further move. */
+bool recovery_is_save_awaited(const struct cluster *cluster)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (member && member->node.state == NODE_LEAVING &&
+		    !has_copies(cluster, member->node.id) && awaits_save(cluster, member))
+			return true;
+	}
+	return false;
+}
+
+bool recovery_may_offer(const struct cluster *cluster)
+{
+	if (!cluster_config_of(cluster)->has_snapshots)
+		return false;
+	if (!cluster_is_leaving(cluster) || cluster_intent(cluster)->is_keeping)
+		return true;
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		if (owner_of(cluster, p) == cluster_self_id(cluster) ||
+		    recovery_needs_snapshot(cluster, p))
+			return true;
+	}
+	return false;
+}
+
+/* ---- finding the newest file ---- */
+
+/* Whether this node has to know all files before it takes the partition. A cache prefers a miss to waiting. */
+static bool must_know_all(const struct cluster *cluster, uint32_t partition)
+{
+	return !cluster_config_of(cluster)->self.health.settings.is_cache &&
+	       !recovery_was_passed(cluster, partition) &&
+	       !partition_set_has(&recovery_of(cluster)->insisted, partition) &&
+	       recovery_of(cluster)->forced[partition] !=
+		       cluster_table_epoch(cluster_owners(cluster), partition);
+}
+
+void recovery_recall_saved_table(struct cluster *cluster)
+{
+	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
+	struct cluster_table *table;
+	struct gossip_state state;
+	struct raft_saved saved;
+
+	if (!snapshot || snapshot->cluster_id != gossip_cluster_id(cluster_gossip(cluster)) ||
+	    gossip_state_decode(&state, snapshot->state, snapshot->state_size) != 0)
+		return;
+	table = state.table.size > 0
+			? table_state_decode(&saved, state.table.bytes, state.table.size)
+			: NULL;
+	for (uint32_t p = 0; table && p < table->partition_count; p++) {
+		if (node_life_equals(&table->entries[p].owner,
+				     &(struct node_life){ state.sender, state.generation }))
+			partition_set_add(&recovery_of(cluster)->offers.saved_own, p);
+	}
+	if (table)
+		recovery_of(cluster)->offers.saved_table =
+			(struct raft_position){ .era = saved.base.era, .index = saved.base.index };
+	free(table);
+	gossip_state_release(&state);
+}
+
+/* Whether the member had already expired when this node saved the partition as its owner, and has not been back since. */
+static bool was_gone_at_save(const struct cluster *cluster, const struct member *member,
+			     uint32_t partition)
+{
+	const struct raft_position *saved = &recovery_of(cluster)->offers.saved_table;
+	const struct table_member *row;
+
+	if (!cluster_uses_table(cluster) ||
+	    !partition_set_has(&recovery_of(cluster)->offers.saved_own, partition) ||
+	    raft_term_compare(saved->era, cluster_raft(cluster)->saved.base.era) != 0)
+		return false;
+	row = cluster_table_find(cluster_table_of(cluster), member->node.id);
+	return row && row->standing == TABLE_EXPIRED && row->version <= saved->index;
+}
+
+/* The present number of copies says nothing about the time since this node's save, if the operator has changed it since. */
+static bool may_have_had_backups(const struct cluster *cluster)
+{
+	return cluster_backups_wanted(cluster) > 0 ||
+	       (cluster_uses_table(cluster) &&
+		cluster_table_of(cluster)->copies_version >
+			recovery_of(cluster)->offers.saved_table.index);
+}
+
+/* A later owner may have saved newer items, and so may the target of a move that was under way. With copies, so may any member that was a backup after this node's save. */
+static bool may_have_newer(const struct cluster *cluster, const struct member *member,
+			   uint32_t partition)
+{
+	return has_trouble(member, NODE_TROUBLE_OFFERS) &&
+	       (recovery_of(cluster)->offers.loaded_epochs[partition] <
+			cluster_table_epoch(cluster_owners(cluster), partition) ||
+		node_is_importing(&member->node, partition) ||
+		(may_have_had_backups(cluster) && !was_gone_at_save(cluster, member, partition)));
+}
+
+const struct member *recovery_find_absent_file(const struct cluster *cluster, uint32_t partition)
+{
+	if (!must_know_all(cluster, partition))
+		return NULL;
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member && member_state(member) >= MEMBER_DEAD &&
+		    member_may_serve_again(member) && may_have_newer(cluster, member, partition))
+			return member;
+	}
+	return NULL;
+}
+
+static bool is_untold(const struct cluster *cluster, uint32_t index)
+{
+	return has_trouble(membership_living_at(cluster_members(cluster), index),
+			   NODE_TROUBLE_OFFERS | NODE_TROUBLE_RESTORING) &&
+	       !gossip_has_offers(cluster_gossip(cluster), index);
+}
+
+const struct member *recovery_find_untold(const struct cluster *cluster)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		if (is_untold(cluster, i))
+			return membership_at(cluster_members(cluster), i);
+	}
+	return NULL;
+}
+
+enum recovery_file_age recovery_compare_file(const struct cluster *cluster, uint64_t id,
+					     uint32_t partition, uint64_t version)
+{
+	uint64_t rank = gossip_offer_of(cluster_gossip(cluster), id, partition);
+
+	if (has_items(rank) && rank > version)
+		return RECOVERY_FILE_NEWER;
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (has_trouble(member, NODE_TROUBLE_OFFERS) && member->node.id == id &&
+		    member_may_serve_again(member) &&
+		    !gossip_has_offers(cluster_gossip(cluster), i))
+			return RECOVERY_FILE_UNTOLD;
+	}
+	return RECOVERY_FILE_NOT_NEWER;
+}
+
+static bool awaits_offer(const struct cluster *cluster, uint32_t partition)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		if (is_untold(cluster, i) &&
+		    may_have_newer(cluster, membership_at(cluster_members(cluster), i), partition))
+			return must_know_all(cluster, partition);
+	}
+	return false;
+}
+
+/* It passes only after a vote: that keeps a later life of this node from taking the same epoch, should this one end before a majority knows. */
+bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
+{
+	uint32_t won = recovery_of(cluster)->won[partition];
+	struct gossip_offer offer;
+	char name[NODE_NAME_SIZE];
+
+	if (won <= cluster_table_epoch(cluster_owners(cluster), partition))
+		return false;
+	if (awaits_offer(cluster, partition))
+		return true;
+	if (!gossip_find_offer(cluster_gossip(cluster), partition, &offer) ||
+	    !has_items(offer.version) ||
+	    offer.version <= recovery_of(cluster)->offers.ranks[partition])
+		return false;
+	gossip_forget_offer(cluster_change_gossip(cluster), partition, offer.life.id);
+	if (recovery_pass(cluster, partition, won, offer.life.id) != 0)
+		return false;
+	log_info(cluster_log(cluster), "cluster",
+		 "gives a partition to the member whose snapshot has its newest items",
+		 "partition=%u node=%s", partition,
+		 membership_name(cluster_members(cluster), offer.life.id, name));
+	return true;
+}
+
+/* ---- ticks ---- */
+
+static bool has_vacancy(const struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		if (recovery_is_lost_here(cluster, p) ||
+		    recovery_of(cluster)->forced[p] ==
+			    cluster_table_epoch(cluster_owners(cluster), p))
+			return true;
+	}
+	return false;
+}
+
+static bool owes_save(const struct cluster *cluster, const struct member *member)
+{
+	if (!has_trouble(member, NODE_TROUBLE_OFFERS))
+		return false;
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		if (owner_of(cluster, p) == member->node.id && recovery_needs_snapshot(cluster, p))
+			return true;
+	}
+	return false;
+}
+
+static bool owns_any(const struct cluster *cluster, const struct member *member,
+		     const struct partition_set *partitions)
+{
+	for (uint32_t p = partition_set_next(partitions, 0);
+	     p < cluster_owners(cluster)->partition_count;
+	     p = partition_set_next(partitions, p + 1)) {
+		if (owner_of(cluster, p) == member->node.id)
+			return true;
+	}
+	return false;
+}
+
+/* Whether the member owns a partition that this node is taking or has handed over. */
+static bool shares_move(const struct cluster *cluster, const struct member *member)
+{
+	const struct node *self = cluster_self(cluster);
+
+	return owns_any(cluster, member, &self->importing_partitions) ||
+	       owns_any(cluster, member, &self->migrating_partitions);
+}
+
+/* A vacancy needs the offers of all members. A move needs that of its other end, in case that has restarted from a file. */
+static bool awaits_member(const struct cluster *cluster, uint32_t index, bool is_vacant)
+{
+	if (cluster_era_awaits_member(cluster, index))
+		return membership_living_at(cluster_members(cluster), index) != NULL;
+	return is_untold(cluster, index) &&
+	       (is_vacant || shares_move(cluster, membership_at(cluster_members(cluster), index)));
+}
+
+static bool awaits_any_member(const struct cluster *cluster, bool is_vacant)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		if (awaits_member(cluster, i, is_vacant))
+			return true;
+	}
+	return false;
+}
+
+static void ask_members(struct cluster *cluster, bool is_vacant)
+{
+	const struct cluster_exchange_purpose purpose = { .kind = CLUSTER_EXCHANGE_GOSSIP };
+	uint32_t end = membership_index_end(cluster_members(cluster)), count = 0;
+
+	for (uint32_t turn = 0; turn < end && count < ASK_COUNT_MAX; turn++) {
+		uint32_t i = recovery_of(cluster)->offers.asked =
+			(recovery_of(cluster)->offers.asked + 1) % end;
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (i == 0 || !(awaits_member(cluster, i, is_vacant) || owes_save(cluster, member)))
+			continue;
+		cluster_exchange(cluster, &member->node.control, GOSSIP_SCOPE_ALL, purpose);
+		count++;
+	}
+}
+
+/* The first wait is short as a rule, so the first line comes only after REPORT_MS. */
+static void report_wait(struct cluster *cluster, const struct member *unsaved)
+{
+	uint64_t now_ms = cluster_now(cluster);
+
+	if (unsaved && now_ms < recovery_of(cluster)->offers.report_at_ms)
+		return;
+	recovery_of(cluster)->offers.report_at_ms = now_ms + REPORT_MS;
+	if (unsaved)
+		log_warning(
+			cluster_log(cluster), "cluster",
+			"waits with leaving until a member has saved the partitions that it has "
+			"taken over: see godwitctl snapshot status",
+			"node=%s", unsaved->node.name);
+}
+
+void recovery_tick_offers(struct cluster *cluster)
+{
+	const struct node_health health = cluster_self(cluster)->health;
+	bool is_drained = cluster_is_in(cluster, CLUSTER_LEAVING) &&
+			  !has_copies(cluster, cluster_self_id(cluster));
+	bool is_vacant;
+
+	if (recovery_may_offer(cluster) != ((health.troubles & NODE_TROUBLE_OFFERS) != 0))
+		recovery_announce_health(cluster, &health);
+	report_wait(cluster, is_drained ? recovery_find_unsaved(cluster) : NULL);
+	if (cluster_now(cluster) < recovery_of(cluster)->offers.asked_ms + URGENT_ASK_MS)
+		return;
+	is_vacant = recovery_find_untold(cluster) && has_vacancy(cluster);
+	if (cluster_now(cluster) < recovery_of(cluster)->offers.asked_ms + ASK_MS && !is_drained &&
+	    !awaits_any_member(cluster, is_vacant))
+		return;
+	recovery_of(cluster)->offers.asked_ms = cluster_now(cluster);
+	ask_members(cluster, is_vacant);
+}
+
+bool recovery_may_lack_data(const struct cluster *cluster)
+{
+	if (!cluster_config_of(cluster)->has_snapshots)
+		return false;
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		if (recovery_is_lost_here(cluster, p))
+			return true;
+	}
+	return !cluster_has_had_lease(cluster);
+}
+
+void recovery_announce_health(struct cluster *cluster, const struct node_health *health)
+{
+	const struct node_health *configured = &cluster_config_of(cluster)->self.health;
+	struct node self = *cluster_self(cluster);
+
+	self.health = *health;
+	if (cluster_intent(cluster)->is_stopping)
+		self.health.troubles |= NODE_TROUBLE_STOPPING;
+	self.health.troubles &= ~(uint32_t)(NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS |
+					    NODE_TROUBLE_VOTES_UNSAVED);
+	if (cluster_has_disk_trouble(cluster))
+		self.health.troubles |= NODE_TROUBLE_VOTES_UNSAVED;
+	if (recovery_may_offer(cluster))
+		self.health.troubles |= NODE_TROUBLE_OFFERS;
+	if (recovery_may_lack_data(cluster))
+		self.health.troubles |= NODE_TROUBLE_RESTORING;
+	self.health.troubles |= configured->troubles & NODE_TROUBLE_CRASHED;
+	self.health.settings = configured->settings;
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
+static bool is_marked_by(const struct member *member, uint32_t partition)
+{
+	return node_is_importing(&member->node, partition) ||
+	       node_is_migrating(&member->node, partition);
+}
+
+/* Its record is that of the life that died: a later one's would have come in its place, without the mark. */
+const struct member *recovery_find_possible_holder(const struct cluster *cluster,
+						   uint32_t partition)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member && member_state(member) == MEMBER_DEAD &&
+		    is_marked_by(member, partition))
+			return member;
+	}
+	return recovery_find_absent_file(cluster, partition);
+}

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The cluster's part in a warm restart: a map of the past, and the judgement of data by epochs. */
+#include "controlplane/recovery/restoring.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/membership/gossip_message.h"
+#include "controlplane/recovery/offers.h"
+#include "controlplane/recovery/recovery_machine.h"
+#include "controlplane/recovery/recovery_state.h"
+#include "controlplane/table/cluster_table.h"
+#include "storage/version.h"
+
+void recovery_begin_offering(struct cluster *cluster)
+{
+	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
+
+	/* A founder keeps the items of its file. Any other node's file counts only in the cluster that it names. */
+	if (!cluster_intent(cluster)->is_founder &&
+	    (!snapshot || snapshot->cluster_id != gossip_cluster_id(cluster_gossip(cluster))))
+		memset(&recovery_of(cluster)->offers, 0, sizeof(recovery_of(cluster)->offers));
+	recovery_recall_saved_table(cluster);
+	if (cluster_config_of(cluster)->has_snapshots)
+		gossip_offer(cluster_change_gossip(cluster), recovery_of(cluster)->offers.ranks);
+}
+
+/* Whether some member may bring newer data: one that lives and is at it, or one that died at it. */
+static bool is_brought(const struct cluster *cluster, uint32_t partition)
+{
+	struct partition_set moving;
+
+	resize_collect_moving(cluster_members(cluster), &moving);
+	return partition_set_has(&moving, partition) ||
+	       recovery_find_possible_holder(cluster, partition);
+}
+
+/* Whether all that this node has to hear has been heard. */
+static bool may_judge(const struct cluster *cluster)
+{
+	return cluster_has_lease(cluster) && !cluster_intent(cluster)->is_excluded &&
+	       cluster_sees_majority(cluster) &&
+	       !cluster_has_overlap(cluster, cluster_self_id(cluster));
+}
+
+enum recovery_snapshot_fate recovery_judge_snapshot(const struct cluster *cluster,
+						    uint32_t partition, uint32_t epoch,
+						    uint32_t epoch_last)
+{
+	const struct cluster_table *owners = cluster_owners(cluster);
+	bool is_of_start = !recovery_wants_snapshot(cluster, partition);
+
+	if (!gossip_is_joined(cluster_gossip(cluster)))
+		return RECOVERY_SNAPSHOT_WAITS;
+	if (is_of_start && cluster_intent(cluster)->is_founder)
+		return cluster_is_mine(cluster, partition) ? RECOVERY_SNAPSHOT_IS_GOOD
+							   : RECOVERY_SNAPSHOT_IS_OLD;
+	if (is_of_start && cluster_config_of(cluster)->snapshot->cluster_id !=
+				   gossip_cluster_id(cluster_gossip(cluster)))
+		return RECOVERY_SNAPSHOT_IS_FOREIGN;
+	if (!may_judge(cluster) || partition_set_has(&recovery_of(cluster)->passing, partition))
+		return RECOVERY_SNAPSHOT_WAITS;
+	if (!recovery_is_lost_here(cluster, partition) ||
+	    cluster_table_epoch(owners, partition) < epoch)
+		return RECOVERY_SNAPSHOT_IS_OLD;
+	if (is_brought(cluster, partition) &&
+	    !partition_set_has(&recovery_of(cluster)->insisted, partition))
+		return RECOVERY_SNAPSHOT_WAITS;
+	if (recovery_needs_vote(cluster, partition))
+		return RECOVERY_SNAPSHOT_WAITS;
+	return cluster_table_epoch(owners, partition) > epoch_last ? RECOVERY_SNAPSHOT_IS_LAST
+								   : RECOVERY_SNAPSHOT_IS_GOOD;
+}
+
+void recovery_note_loaded(struct cluster *cluster, uint32_t partition, uint32_t epoch_last)
+{
+	recovery_of(cluster)->offers.loaded_epochs[partition] = epoch_last;
+}
+
+bool recovery_wants_snapshot(const struct cluster *cluster, uint32_t partition)
+{
+	return partition_set_has(&recovery_of(cluster)->offers.wanted, partition);
+}
+
+bool recovery_is_forced(const struct cluster *cluster, uint32_t partition)
+{
+	return partition_set_has(&recovery_of(cluster)->insisted, partition);
+}
+
+bool recovery_pass_to_snapshot(struct cluster *cluster, uint32_t partition)
+{
+	uint32_t epoch = cluster_table_epoch(cluster_owners(cluster), partition);
+
+	/* A cache must not bring back older values when it takes another node's partition over, or has deleted its own. */
+	if (cluster_config_of(cluster)->self.health.settings.is_cache &&
+	    (!cluster_is_mine(cluster, partition) ||
+	     partition_set_has(&recovery_of(cluster)->doubted, partition)))
+		return false;
+	if (recovery_pass_to_newer(cluster, partition))
+		return true;
+	if (!partition_set_has(&recovery_of(cluster)->restoring, partition)) {
+		if (!recovery_offers_items(cluster, partition) ||
+		    version_epoch(recovery_of(cluster)->offers.ranks[partition]) > epoch)
+			return false;
+		partition_set_add(&recovery_of(cluster)->restoring, partition);
+		partition_set_add(&recovery_of(cluster)->offers.wanted, partition);
+	}
+	if (!cluster_is_mine(cluster, partition) ||
+	    recovery_of(cluster)->forced[partition] == epoch)
+		partition_set_add(&recovery_of(cluster)->insisted,
+				  partition); /* the operator has claimed it */
+	if (cluster_is_mine(cluster, partition))
+		return true;
+	return recovery_pass(cluster, partition, recovery_epoch_seen(cluster, partition),
+			     cluster_self_id(cluster)) == 0;
+}
+
+uint32_t recovery_snapshot_epoch(const struct cluster *cluster, uint32_t partition,
+				 uint32_t epoch_last)
+{
+	uint32_t epoch = recovery_epoch_seen(cluster, partition);
+
+	return (epoch > epoch_last ? epoch : epoch_last) + 1;
+}
+
+static void end_restoring(struct cluster *cluster, uint32_t partition)
+{
+	partition_set_remove(&recovery_of(cluster)->restoring, partition);
+	partition_set_remove(&recovery_of(cluster)->insisted, partition);
+	partition_set_remove(&recovery_of(cluster)->offers.wanted, partition);
+	recovery_of(cluster)->offers.loaded_epochs[partition] = 0;
+}
+
+int recovery_take_snapshot(struct cluster *cluster, uint32_t partition, uint32_t epoch)
+{
+	int result;
+
+	partition_set_add(&recovery_of(cluster)->unserved, partition);
+	result = cluster_is_mine(cluster, partition) ? recovery_take(cluster, partition, epoch - 1)
+						     : -ESTALE;
+	if (result != 0)
+		return result;
+	end_restoring(cluster, partition);
+	cluster_settle(cluster);
+	return 0;
+}
+
+bool recovery_is_taking(const struct cluster *cluster, uint32_t partition)
+{
+	return cluster_is_mine(cluster, partition) &&
+	       partition_set_has(&recovery_of(cluster)->taken, partition);
+}
+
+bool recovery_has_served_snapshot(const struct cluster *cluster, uint32_t partition)
+{
+	return !partition_set_has(&recovery_of(cluster)->unserved, partition);
+}
+
+/* A founder never had any. Another node takes the partition back empty, if it is this node's, and says so. */
+void recovery_forget_snapshot(struct cluster *cluster, uint32_t partition)
+{
+	bool is_of_start = !recovery_wants_snapshot(cluster, partition);
+
+	end_restoring(cluster, partition);
+	if (is_of_start && cluster_intent(cluster)->is_founder &&
+	    recovery_is_lost_here(cluster, partition))
+		recovery_hold(cluster, partition, true);
+	cluster_settle(cluster);
+}
+
+bool recovery_force_snapshot(struct cluster *cluster, uint32_t partition)
+{
+	if (!partition_set_has(&recovery_of(cluster)->restoring, partition) ||
+	    !cluster_is_mine(cluster, partition))
+		return false;
+	partition_set_add(&recovery_of(cluster)->insisted, partition);
+	return true;
+}
+
+static bool has_rumor(const struct gossip_state *state, const struct membership_rumor *rumor)
+{
+	for (uint32_t i = 0; i < state->rumor_count; i++) {
+		if (state->rumors[i].id == rumor->id && state->rumors[i].kind == rumor->kind &&
+		    state->rumors[i].generation == rumor->generation)
+			return true;
+	}
+	return false;
+}
+
+/* Whether the member has ended without a last save after 'state' was saved. */
+static bool has_crashed_since(const struct gossip_state *state, const struct member *member)
+{
+	struct node then;
+	bool is_known = cluster_find_record(state, member->node.id, &then);
+	bool is_same_life = is_known && then.generation == member->node.generation;
+
+	if (is_known && !is_same_life && (member->node.health.troubles & NODE_TROUBLE_CRASHED))
+		return true;
+	if (member_state(member) != MEMBER_DEAD && member_state(member) != MEMBER_REMOVED)
+		return false;
+	return is_known && !(is_same_life && then.state == NODE_LEFT) &&
+	       !has_rumor(state, &member->rumor);
+}
+
+bool recovery_may_miss_failover(const struct cluster *cluster)
+{
+	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
+	struct gossip_state state;
+	bool has_crashed = false;
+
+	if (recovery_of(cluster)->offers.saved_table.era.number != 0 ||
+	    cluster_backups_wanted(cluster) == 0 ||
+	    snapshot->cluster_id != gossip_cluster_id(cluster_gossip(cluster)) ||
+	    snapshot->cluster_id == 0)
+		return false;
+	if (gossip_state_decode(&state, snapshot->state, snapshot->state_size) != 0)
+		return true;
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		has_crashed |= member && has_crashed_since(&state, member);
+	}
+	gossip_state_release(&state);
+	return has_crashed;
+}
+
+void recovery_expect_snapshot(struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++)
+		partition_set_add(&recovery_of(cluster)->restoring, p);
+}
+
+void recovery_hold_new_partitions(struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
+		if (!partition_set_has(&recovery_of(cluster)->restoring, p))
+			cluster_set_held(cluster, p, true);
+	}
+}
