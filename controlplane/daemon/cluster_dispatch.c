@@ -155,7 +155,7 @@ static void run_table(struct cluster *cluster)
 	recovery_note_loss_of_era(cluster, cluster_table_of(cluster));
 	recovery_follow_losses(cluster, turn.repeats);
 	placement_follow_copies(cluster, turn.repeats);
-	recovery_follow_takes(cluster, turn.repeats);
+	recovery_follow_table(cluster, turn.repeats);
 	placement_follow_goals(cluster, turn.repeats);
 	cluster_follow_orders(cluster, turn.repeats);
 	if (turn.repeats)

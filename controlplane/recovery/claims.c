@@ -225,13 +225,10 @@ int recovery_claim_lost(struct cluster *cluster, uint32_t partition, bool is_for
 			      "godwitctl migrations)",
 			      partition);
 	/* Only --accept-data-loss forgives. An earlier claim whose owner came back must not hide the loss of a later removal. */
-	if (!is_forgiven)
-		partition_set_remove(&recovery_of(cluster)->forgiven, partition);
-	else
-		partition_set_add(&recovery_of(cluster)->forgiven, partition);
+	recovery_at(cluster, partition)->is_loss_accepted = is_forgiven;
 	if (recovery_force_snapshot(cluster, partition))
 		return 0;
-	if (recovery_needs_vote(cluster, partition))
+	if (!recovery_is_cleared(cluster, partition))
 		recovery_give_up_owner(cluster, partition);
 	else
 		result = recovery_take_empty(cluster, partition);

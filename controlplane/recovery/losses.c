@@ -151,7 +151,7 @@ bool recovery_doubt(struct cluster *cluster, uint32_t partition, enum loss_cause
 void recovery_drop_doubted(struct cluster *cluster, uint32_t partition)
 {
 	recovery_hold(cluster, partition, false);
-	partition_set_add(&recovery_of(cluster)->doubted, partition);
+	recovery_at(cluster, partition)->is_doubted = true;
 }
 
 void recovery_note_loss_of_era(struct cluster *cluster, const struct cluster_table *table)

@@ -146,8 +146,8 @@ static bool must_know_all(const struct cluster *cluster, uint32_t partition)
 {
 	return !cluster_config_of(cluster)->self.health.settings.is_cache &&
 	       !recovery_was_passed(cluster, partition) &&
-	       !partition_set_has(&recovery_of(cluster)->insisted, partition) &&
-	       recovery_of(cluster)->forced[partition] !=
+	       !recovery_at(cluster, partition)->is_forced &&
+	       recovery_at(cluster, partition)->claimed_epoch !=
 		       cluster_table_epoch(cluster_owners(cluster), partition);
 }
 
@@ -269,14 +269,14 @@ static bool awaits_offer(const struct cluster *cluster, uint32_t partition)
 	return false;
 }
 
-/* It passes only after a vote: that keeps a later life of this node from taking the same epoch, should this one end before a majority knows. */
+/* A pass always skips an epoch, so that a former owner does not mistake it for a failover: see recovery_epoch_seen(). */
 bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 {
-	uint32_t won = recovery_of(cluster)->won[partition];
+	const uint32_t epoch = cluster_table_epoch(cluster_owners(cluster), partition);
 	struct gossip_offer offer;
 	char name[NODE_NAME_SIZE];
 
-	if (won <= cluster_table_epoch(cluster_owners(cluster), partition))
+	if (recovery_stage(cluster, partition) != RECOVERY_CLEARED)
 		return false;
 	if (awaits_offer(cluster, partition))
 		return true;
@@ -285,7 +285,7 @@ bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 	    offer.version <= recovery_of(cluster)->offers.ranks[partition])
 		return false;
 	gossip_forget_offer(cluster_change_gossip(cluster), partition, offer.life.id);
-	if (recovery_pass(cluster, partition, won, offer.life.id) != 0)
+	if (recovery_pass(cluster, partition, epoch + 1, offer.life.id) != 0)
 		return false;
 	log_info(cluster_log(cluster), "cluster",
 		 "gives a partition to the member whose snapshot has its newest items",
@@ -300,7 +300,7 @@ static bool has_vacancy(const struct cluster *cluster)
 {
 	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
 		if (recovery_is_lost_here(cluster, p) ||
-		    recovery_of(cluster)->forced[p] ==
+		    recovery_at(cluster, p)->claimed_epoch ==
 			    cluster_table_epoch(cluster_owners(cluster), p))
 			return true;
 	}

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Partitions that no running node has: who may bring them, and how this node takes them without their data. */
+/* Makes the moves between the states, and sends the two commands by which a recovery ends. */
 #include "controlplane/recovery/recovery_machine.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -10,32 +11,85 @@
 #include "controlplane/membership/partition_map.h"
 #include "controlplane/recovery/recovery_state.h"
 #include "controlplane/table/cluster_table.h"
+#include "controlplane/util/state_machine.h"
 
-/* ---- asking the table ---- */
+#define TO(stage) STATE_MACHINE_TO(RECOVERY_##stage)
 
-static bool is_as_found(const struct cluster *cluster, uint32_t partition)
+static const struct state_machine_kind stage_kind = {
+	.name = "recovery",
+	.state_count = RECOVERY_STAGE_COUNT,
+	.state_names = { "idle", "awaits_expiry", "awaits_offers", "cleared", "taking", "passing" },
+	.allowed = {
+		[RECOVERY_IDLE] = TO(AWAITS_EXPIRY) | TO(TAKING),
+		[RECOVERY_AWAITS_EXPIRY] = TO(IDLE) | TO(AWAITS_OFFERS) | TO(TAKING),
+		[RECOVERY_AWAITS_OFFERS] = TO(IDLE) | TO(CLEARED) | TO(TAKING),
+		[RECOVERY_CLEARED] = TO(IDLE) | TO(TAKING) | TO(PASSING),
+		[RECOVERY_TAKING] = TO(IDLE),
+		[RECOVERY_PASSING] = TO(IDLE),
+	},
+};
+
+struct recovery *recovery_create(void)
 {
+	struct recovery *recovery = calloc(1, sizeof(*recovery));
+
+	for (uint32_t p = 0; recovery && p < PARTITION_COUNT_MAX; p++)
+		state_machine_init(&recovery->partitions[p].machine, &stage_kind, RECOVERY_IDLE);
+	return recovery;
+}
+
+/* ---- the state ---- */
+
+enum recovery_stage recovery_stage(const struct cluster *cluster, uint32_t partition)
+{
+	return (enum recovery_stage)recovery_at(cluster, partition)->machine.state;
+}
+
+void recovery_move(struct cluster *cluster, uint32_t partition, enum recovery_stage stage)
+{
+	struct recovery_partition *state = recovery_at(cluster, partition);
+
+	if (recovery_stage(cluster, partition) == RECOVERY_IDLE) {
+		state->epoch = cluster_entry(cluster, partition)->epoch;
+		state->change = cluster_entry(cluster, partition)->change;
+		state->begun_ms = cluster_now(cluster);
+		recovery_of(cluster)->open_count++;
+	}
+	recovery_of(cluster)->open_count -= stage == RECOVERY_IDLE;
+	state_machine_move(&state->machine, stage, state);
+	log_debug(cluster_log(cluster), "cluster", "recovery",
+		  "node=%s partition=%u stage=%s epoch=%u", cluster_self(cluster)->name, partition,
+		  state_machine_state_name(&state->machine), state->epoch);
+}
+
+bool recovery_has_same_entry(const struct cluster *cluster, uint32_t partition)
+{
+	const struct recovery_partition *state = recovery_at(cluster, partition);
 	const struct partition_entry *entry = cluster_entry(cluster, partition);
+
+	assert(recovery_stage(cluster, partition) != RECOVERY_IDLE);
+	return entry->epoch == state->epoch && entry->change == state->change;
+}
+
+bool recovery_is_unowned(const struct cluster *cluster, uint32_t partition)
+{
 	const struct node_life self = cluster_life(cluster);
 
-	return entry->epoch == recovery_of(cluster)->takes[partition].epoch &&
-	       entry->change == recovery_of(cluster)->takes[partition].change &&
+	return recovery_has_same_entry(cluster, partition) &&
 	       cluster_table_is_vacant(cluster_table_of(cluster), partition, &self);
+}
+
+bool recovery_is_cleared(const struct cluster *cluster, uint32_t partition)
+{
+	if (!cluster_config_of(cluster)->has_bus)
+		return true;
+	return recovery_stage(cluster, partition) == RECOVERY_CLEARED &&
+	       recovery_is_unowned(cluster, partition);
 }
 
 bool recovery_is_asking_for(const struct cluster *cluster, uint32_t partition)
 {
-	return partition_set_has(&recovery_of(cluster)->taken, partition) ||
-	       partition_set_has(&recovery_of(cluster)->passing, partition);
-}
-
-bool recovery_has_won(const struct cluster *cluster, uint32_t partition)
-{
-	uint32_t won = recovery_of(cluster)->won[partition];
-
-	if (won <= cluster_table_epoch(cluster_owners(cluster), partition))
-		return false;
-	return is_as_found(cluster, partition) && !recovery_is_asking_for(cluster, partition);
+	return recovery_stage(cluster, partition) >= RECOVERY_TAKING;
 }
 
 bool recovery_was_passed(const struct cluster *cluster, uint32_t partition)
@@ -44,23 +98,59 @@ bool recovery_was_passed(const struct cluster *cluster, uint32_t partition)
 	       cluster_entry(cluster, partition)->owner.generation == 0;
 }
 
-static int ask(struct cluster *cluster, struct partition_set *asked, uint32_t partition,
-	       uint32_t epoch_seen, uint64_t receiver)
+bool recovery_is_lost_here(const struct cluster *cluster, uint32_t partition)
 {
-	const struct partition_entry *entry = cluster_entry(cluster, partition);
+	return !partition_set_has(cluster_held(cluster), partition) &&
+	       cluster_is_mine(cluster, partition) &&
+	       recovery_stage(cluster, partition) != RECOVERY_TAKING;
+}
 
-	if (entry->epoch > epoch_seen)
+void recovery_hold(struct cluster *cluster, uint32_t partition, bool is_held)
+{
+	struct recovery_partition *state = recovery_at(cluster, partition);
+
+	state->is_loss_accepted = false;
+	cluster_set_held(cluster, partition, is_held);
+	if (!is_held)
+		return;
+	state->is_unserved = false;
+	state->is_doubted = false;
+	if (recovery_stage(cluster, partition) != RECOVERY_IDLE)
+		recovery_move(cluster, partition, RECOVERY_IDLE);
+}
+
+/* ---- asking the table ---- */
+
+/* In a cluster with backups, a recovery skips one epoch. A failover takes the very next one, so a former owner that restarts can tell from
+ * the epoch whether the new owner has its items.
+ */
+uint32_t recovery_epoch_seen(const struct cluster *cluster, uint32_t partition)
+{
+	const bool skips = recovery_stage(cluster, partition) == RECOVERY_CLEARED &&
+			   cluster_backups_wanted(cluster) > 0;
+
+	return cluster_table_epoch(cluster_owners(cluster), partition) + skips;
+}
+
+/* 'receiver' is 0 if this node takes the partition. */
+static int ask_table(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen,
+		     uint64_t receiver)
+{
+	struct recovery_partition *state = recovery_at(cluster, partition);
+
+	if (cluster_entry(cluster, partition)->epoch > epoch_seen ||
+	    recovery_is_asking_for(cluster, partition))
 		return -ESTALE;
 	if (epoch_seen >= PARTITION_EPOCH_MAX)
 		return -EOVERFLOW;
-	recovery_of(cluster)->takes[partition] =
-		(struct recovery_take){ entry->epoch, entry->change, epoch_seen + 1, receiver };
-	partition_set_add(asked, partition);
+	assert(recovery_is_cleared(cluster, partition) || cluster_intent(cluster)->is_founder);
+	state->next_epoch = epoch_seen + 1;
+	state->receiver = receiver;
+	recovery_move(cluster, partition, receiver != 0 ? RECOVERY_PASSING : RECOVERY_TAKING);
 	cluster_hurry_table(cluster);
 	return 0;
 }
 
-/* A node without a bus has no table and nobody to ask, so it writes its map itself. */
 static int take_alone(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen)
 {
 	if (epoch_seen >= PARTITION_EPOCH_MAX)
@@ -78,104 +168,54 @@ void recovery_renew_alone(struct cluster *cluster, uint32_t partition)
 
 int recovery_take(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen)
 {
-	return cluster_config_of(cluster)->has_bus
-		       ? ask(cluster, &recovery_of(cluster)->taken, partition, epoch_seen, 0)
-		       : take_alone(cluster, partition, epoch_seen);
+	return cluster_config_of(cluster)->has_bus ? ask_table(cluster, partition, epoch_seen, 0)
+						   : take_alone(cluster, partition, epoch_seen);
 }
 
 int recovery_pass(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen,
 		  uint64_t receiver)
 {
-	return ask(cluster, &recovery_of(cluster)->passing, partition, epoch_seen, receiver);
+	assert(receiver != 0);
+	return ask_table(cluster, partition, epoch_seen, receiver);
 }
 
-static void follow_take(struct cluster *cluster, uint32_t partition, bool repeats)
+static void propose_owner(struct cluster *cluster, uint32_t partition)
 {
-	const struct recovery_take *take = &recovery_of(cluster)->takes[partition];
-	const struct partition_entry *entry = cluster_entry(cluster, partition);
-	const struct node_life self = cluster_life(cluster);
-	const struct table_command command = {
-		.verb = take->receiver != 0 ? TABLE_PASS_VACANT : TABLE_TAKE_VACANT,
-		.life = take->receiver != 0 ? self : (struct node_life){ 0 },
+	const struct recovery_partition *state = recovery_at(cluster, partition);
+	struct table_command command = {
+		.verb = TABLE_TAKE_VACANT,
 		.partition = partition,
-		.epoch = take->epoch,
-		.change = take->change,
-		.next = { .epoch = take->next_epoch,
-			  .owner = take->receiver != 0 ? (struct node_life){ take->receiver, 0 }
-						       : self },
+		.epoch = state->epoch,
+		.change = state->change,
+		.next = { .epoch = state->next_epoch, .owner = cluster_life(cluster) },
 	};
 
-	if (is_as_found(cluster, partition)) {
+	if (recovery_stage(cluster, partition) == RECOVERY_PASSING) {
+		command.verb = TABLE_PASS_VACANT;
+		command.life = cluster_life(cluster);
+		command.next.owner = (struct node_life){ .id = state->receiver };
+	}
+	cluster_propose(cluster, &command);
+}
+
+void recovery_follow_command(struct cluster *cluster, uint32_t partition, bool repeats)
+{
+	const struct recovery_partition *state = recovery_at(cluster, partition);
+	const struct partition_entry *entry = cluster_entry(cluster, partition);
+	const bool is_passing = recovery_stage(cluster, partition) == RECOVERY_PASSING;
+	const struct node_life self = cluster_life(cluster);
+
+	assert(recovery_is_asking_for(cluster, partition));
+	if (recovery_is_unowned(cluster, partition)) {
 		if (repeats)
-			cluster_propose(cluster, &command);
+			propose_owner(cluster, partition);
 		return;
 	}
-	if (entry->epoch == take->next_epoch && node_life_equals(&entry->owner, &self))
-		recovery_serve_taken(cluster, partition);
-	else if (take->receiver != 0 && entry->owner.id != take->receiver)
-		gossip_free_offers(cluster_change_gossip(
-			cluster)); /* the receiver's offer is used up, so it has to be heard again */
-	partition_set_remove(&recovery_of(cluster)->taken, partition);
-	partition_set_remove(&recovery_of(cluster)->passing, partition);
-	recovery_of(cluster)->won[partition] = 0;
-}
-
-void recovery_follow_takes(struct cluster *cluster, bool repeats)
-{
-	if (partition_set_is_empty(&recovery_of(cluster)->taken) &&
-	    partition_set_is_empty(&recovery_of(cluster)->passing))
-		return;
-	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
-		if (recovery_is_asking_for(cluster, p))
-			follow_take(cluster, p, repeats);
-	}
-}
-
-/* ---- partitions of an earlier life ---- */
-
-void recovery_serve_taken(struct cluster *cluster, uint32_t partition)
-{
-	if (!partition_set_has(&recovery_of(cluster)->taken, partition))
-		return;
-	partition_set_remove(&recovery_of(cluster)->taken, partition);
-	if (cluster_is_mine(cluster, partition))
+	recovery_move(cluster, partition, RECOVERY_IDLE);
+	if (!is_passing && entry->epoch == state->next_epoch &&
+	    node_life_equals(&entry->owner, &self))
 		recovery_hold(cluster, partition, true);
-}
-
-bool recovery_is_lost_here(const struct cluster *cluster, uint32_t partition)
-{
-	return cluster_is_mine(cluster, partition) &&
-	       !partition_set_has(cluster_held(cluster), partition) &&
-	       !partition_set_has(&recovery_of(cluster)->taken, partition);
-}
-
-void recovery_hold(struct cluster *cluster, uint32_t partition, bool is_held)
-{
-	partition_set_remove(&recovery_of(cluster)->forgiven, partition);
-	cluster_set_held(cluster, partition, is_held);
-	if (is_held) {
-		partition_set_remove(&recovery_of(cluster)->unserved, partition);
-		partition_set_remove(&recovery_of(cluster)->doubted, partition);
-	}
-}
-
-bool recovery_needs_vote(const struct cluster *cluster, uint32_t partition)
-{
-	return cluster_config_of(cluster)->has_bus && !recovery_has_won(cluster, partition);
-}
-
-/* With one copy the partition is taken in the epoch that was won, as an heir takes it. */
-uint32_t recovery_epoch_seen(const struct cluster *cluster, uint32_t partition)
-{
-	uint32_t epoch = cluster_table_epoch(cluster_owners(cluster), partition);
-	uint32_t won = recovery_of(cluster)->won[partition];
-
-	if (won <= epoch)
-		return epoch;
-	return cluster_backups_wanted(cluster) == 0 ? won - 1 : won;
-}
-
-struct recovery *recovery_create(void)
-{
-	return calloc(1, sizeof(struct recovery));
+	/* This node forgot the receiver's offer when it began to pass. If the pass has failed, it must hear that offer again. */
+	if (is_passing && entry->owner.id != state->receiver)
+		gossip_free_offers(cluster_change_gossip(cluster));
 }

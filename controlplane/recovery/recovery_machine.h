@@ -1,50 +1,88 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Has the state of each partition that this node recovers. */
+/* Has the one state that each partition is in while this node recovers it. */
 #ifndef CONTROLPLANE_RECOVERY_RECOVERY_MACHINE_H
 #define CONTROLPLANE_RECOVERY_RECOVERY_MACHINE_H
 
 #include "controlplane/cluster/contract.h"
 
-/* Whether the partition is this node's, and its data died with an earlier life of it. */
+/* A partition has to be recovered when no running node has its items. unowned.h says when that begins.
+ *
+ *            no running node                the owner's               the members have told
+ *            has a copy                     lease is over             what their files have
+ *      IDLE ----------------> AWAITS_EXPIRY -------------> AWAITS_OFFERS -------------> CLEARED
+ *       ^                                                                                |   |
+ *       |    the table names this node, which serves        its own file is the newest,  |   |
+ *       +-------------------------------------- TAKING <--- or no file has the items ----+   |
+ *       |                                                                                    |
+ *       +-------------------------------------- PASSING <-- a file has to be loaded first ---+
+ *            the table names that file's node
+ *
+ * Every state belongs to the entry that the partition had when it left IDLE. If that entry changes, another node has acted first, and the
+ * partition goes back to IDLE. The commands of TAKING and PASSING name the same entry, so the table accepts only one node's command.
+ *
+ * For example, a and b crash together. The table names a as the owner of partition 7, but b has saved it later. After the restart, a finds
+ * no running copy, waits until its earlier process has expired, hears b's offer, and passes the partition to b. Now b owns a partition that
+ * it does not hold. So it goes through the same states, loads its file while it is CLEARED, and takes the partition.
+ *
+ * A node that has just created its cluster has nobody to wait for. It takes the partitions of its snapshot from any state.
+ */
+enum recovery_stage {
+	RECOVERY_IDLE,
+	RECOVERY_AWAITS_EXPIRY,
+	RECOVERY_AWAITS_OFFERS,
+	RECOVERY_CLEARED,
+	RECOVERY_TAKING,
+	RECOVERY_PASSING,
+	RECOVERY_STAGE_COUNT,
+};
+
+/* Creates the state of this folder, which free() releases. Returns NULL if there is no memory. */
+struct recovery *recovery_create(void);
+
+enum recovery_stage recovery_stage(const struct cluster *cluster, uint32_t partition);
+
+/* Whether the table names this node as the owner, although it has no items of the partition and is not taking it. */
 bool recovery_is_lost_here(const struct cluster *cluster, uint32_t partition);
 
-/* This node has the data of 'partition' (not any more). Routes follow at the next publication. */
+/* Notes whether this node has the partition's items as its owner. The routes follow at the next publication. */
 void recovery_hold(struct cluster *cluster, uint32_t partition, bool is_held);
 
 /* A node without a bus goes on with a partition that it holds, in the next epoch. */
 void recovery_renew_alone(struct cluster *cluster, uint32_t partition);
 
-/* This node, which has found the partition vacant, owns it from the epoch after 'epoch_seen' on. It holds it when that is agreed.
- * Returns 0; -ESTALE if the partition has a later epoch by now; or -EOVERFLOW if no epoch is left.
+/* --- The other files of this folder decide about the moves, and make them by these functions --- */
+
+/* A move out of IDLE notes the partition's present entry. */
+void recovery_move(struct cluster *cluster, uint32_t partition, enum recovery_stage stage);
+
+/* Whether the partition still has the entry with which it left IDLE. */
+bool recovery_has_same_entry(const struct cluster *cluster, uint32_t partition);
+
+/* Whether it has that entry, and the owner in it has expired or is this process. */
+bool recovery_is_unowned(const struct cluster *cluster, uint32_t partition);
+
+/* Whether the partition is CLEARED, and that still holds. A node without a bus needs no clearance, so the answer is always yes there. */
+bool recovery_is_cleared(const struct cluster *cluster, uint32_t partition);
+
+/* Whether the partition is TAKING or PASSING. */
+bool recovery_is_asking_for(const struct cluster *cluster, uint32_t partition);
+
+/* Whether another node has passed the partition to this one. That node has already waited for absent members. */
+bool recovery_was_passed(const struct cluster *cluster, uint32_t partition);
+
+/* Returns the epoch after which this node may take the partition. */
+uint32_t recovery_epoch_seen(const struct cluster *cluster, uint32_t partition);
+
+/* Asks the table to make this node the owner, in the epoch after 'epoch_seen'. The node holds the partition when the table agrees.
+ * Returns 0; -ESTALE if the partition has a later epoch by now, or is asked for already; or -EOVERFLOW if no epoch is left.
  */
 int recovery_take(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen);
 
-/* The same, but the partition goes to 'receiver', which may be this node, to be loaded from its file. */
+/* Asks the table to make 'receiver' the owner, so that it loads the partition from its file. That may be this node. Errors are as above. */
 int recovery_pass(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen,
 		  uint64_t receiver);
 
-/* Whether one of those two is under way. */
-bool recovery_is_asking_for(const struct cluster *cluster, uint32_t partition);
-
-/* Draws the conclusions from the table. With 'repeats' it also proposes again what is still open. */
-void recovery_follow_takes(struct cluster *cluster, bool repeats);
-
-/* Whether this node has found the partition vacant, and that still holds. */
-bool recovery_has_won(const struct cluster *cluster, uint32_t partition);
-
-/* Whether the partition was passed to this node, by one that has already waited for absent members. */
-bool recovery_was_passed(const struct cluster *cluster, uint32_t partition);
-
-/* It is agreed that this node owns 'partition'. */
-void recovery_serve_taken(struct cluster *cluster, uint32_t partition);
-
-/* Whether the members have to vote before this node takes the partition empty or from a snapshot. */
-bool recovery_needs_vote(const struct cluster *cluster, uint32_t partition);
-
-/* The partition is then taken in a later epoch than this one. */
-uint32_t recovery_epoch_seen(const struct cluster *cluster, uint32_t partition);
-
-/* Creates the state of this folder, which free() releases. Returns NULL if there is no memory. */
-struct recovery *recovery_create(void);
+/* Ends TAKING or PASSING if the table has decided. Otherwise it proposes the command again if 'repeats' is true. */
+void recovery_follow_command(struct cluster *cluster, uint32_t partition, bool repeats);
 
 #endif

@@ -5,42 +5,55 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/partition_loss.h"
+#include "controlplane/util/state_machine.h"
 
-/* A partition without data that this node has asked the table to give to it, or to pass to another node. */
-struct recovery_take {
-	uint32_t epoch; /* of the entry that was found vacant, with 'change' */
-	uint32_t change;
-	uint32_t next_epoch;
-	uint64_t receiver; /* of a partition that is passed */
+/* Whether snapshot/ is working on the partition. As long as it is, the partition is not taken empty. */
+enum recovery_source {
+	RECOVERY_NO_SNAPSHOT,
+	RECOVERY_LOADED_AT_START,
+	RECOVERY_TO_BE_LOADED, /* This node has owned the partition earlier, and its file still has the items. */
 };
 
-/* This node's file: see offers.h. */
+struct recovery_partition {
+	struct state_machine machine; /* Its states are those of enum recovery_stage. */
+	/* The partition left IDLE at this time, when its entry had this epoch and this change. */
+	uint64_t begun_ms;
+	uint32_t epoch;
+	uint32_t change;
+	uint64_t receiver;   /* PASSING asks for this owner. */
+	uint32_t next_epoch; /* TAKING and PASSING ask for this epoch. */
+
+	/* These fields say what the operator has allowed. */
+	uint32_t claimed_epoch; /* The owner of this epoch is given up; 0 if none is. */
+	bool is_forced;         /* See recovery_is_forced(). */
+	bool is_loss_accepted;  /* No loss is reported if the partition is taken empty. */
+
+	/* These fields say where the items come from. */
+	enum recovery_source source;
+	bool is_doubted; /* This cache has deleted the items, so its snapshot must not bring them back. */
+	bool is_unserved; /* The partition was taken with the snapshot's items, and has not been held since. */
+
+	bool is_wait_logged; /* The log has named a dead member that may have the items. */
+};
+
+/* What this node's file has, and when the node asks for the files of others: see offers.h. */
 struct recovery_offers {
-	uint64_t ranks[PARTITION_COUNT_MAX];         /* see recovery_offer_snapshot() */
-	uint32_t loaded_epochs[PARTITION_COUNT_MAX]; /* see recovery_note_loaded(); 0 once judged */
-	struct partition_set wanted;                 /* see recovery_wants_snapshot() */
-	struct raft_position saved_table;            /* when the file was saved, */
-	struct partition_set saved_own;              /* and what this node owned by it */
-	uint32_t asked;                              /* index of the member that was asked last, */
-	uint64_t asked_ms;                           /* and when */
+	uint64_t ranks[PARTITION_COUNT_MAX]; /* See recovery_offer_snapshot(). */
+	/* See recovery_note_loaded(). An epoch becomes 0 when its partition is taken or forgotten. */
+	uint32_t loaded_epochs[PARTITION_COUNT_MAX];
+	/* When the file was saved, the table was at this position, and gave this node these partitions. */
+	struct raft_position saved_table;
+	struct partition_set saved_own;
+	/* The member with this index was asked last, at this time. */
+	uint32_t asked;
+	uint64_t asked_ms;
 	uint64_t report_at_ms;
 };
 
 struct recovery {
-	struct partition_set doubted; /* See recovery_drop_doubted(). */
-	struct partition_set taken;   /* This node has asked the table for these. */
-	struct partition_set passing; /* See recovery_pass(). */
-	struct recovery_take takes[PARTITION_COUNT_MAX];
-	struct partition_set awaited;   /* The log has said that a dead member may have these. */
-	struct partition_set restoring; /* This node's snapshot may have these. */
-	struct partition_set insisted;  /* See recovery_is_forced(). */
-	struct partition_set unserved; /* These were taken from the snapshot, and not held since. */
-	struct partition_set forgiven; /* The operator has accepted their loss in advance. */
-	uint32_t forced
-		[PARTITION_COUNT_MAX]; /* The operator has given the partition up in this epoch. */
-	uint32_t
-		won[PARTITION_COUNT_MAX]; /* No running node had the partition before this epoch. */
-	uint64_t forced_ms;               /* The operator last gave up a partition at this time. */
+	struct recovery_partition partitions[PARTITION_COUNT_MAX];
+	uint32_t open_count; /* So many partitions are not IDLE. */
+	uint64_t claimed_ms; /* The operator last gave up an owner at this time. */
 	struct recovery_offers offers;
 	/* These are the table's losses, and those that this node has noted and the table still lacks. */
 	struct partition_loss loss;
@@ -51,6 +64,12 @@ struct recovery {
 static inline struct recovery *recovery_of(const struct cluster *cluster)
 {
 	return cluster_upper(cluster)->recovery;
+}
+
+static inline struct recovery_partition *recovery_at(const struct cluster *cluster,
+						     uint32_t partition)
+{
+	return &recovery_of(cluster)->partitions[partition];
 }
 
 #endif

@@ -59,15 +59,14 @@ enum recovery_snapshot_fate recovery_judge_snapshot(const struct cluster *cluste
 	if (is_of_start && cluster_config_of(cluster)->snapshot->cluster_id !=
 				   gossip_cluster_id(cluster_gossip(cluster)))
 		return RECOVERY_SNAPSHOT_IS_FOREIGN;
-	if (!may_judge(cluster) || partition_set_has(&recovery_of(cluster)->passing, partition))
+	if (!may_judge(cluster) || recovery_stage(cluster, partition) == RECOVERY_PASSING)
 		return RECOVERY_SNAPSHOT_WAITS;
 	if (!recovery_is_lost_here(cluster, partition) ||
 	    cluster_table_epoch(owners, partition) < epoch)
 		return RECOVERY_SNAPSHOT_IS_OLD;
-	if (is_brought(cluster, partition) &&
-	    !partition_set_has(&recovery_of(cluster)->insisted, partition))
+	if (is_brought(cluster, partition) && !recovery_at(cluster, partition)->is_forced)
 		return RECOVERY_SNAPSHOT_WAITS;
-	if (recovery_needs_vote(cluster, partition))
+	if (!recovery_is_cleared(cluster, partition))
 		return RECOVERY_SNAPSHOT_WAITS;
 	return cluster_table_epoch(owners, partition) > epoch_last ? RECOVERY_SNAPSHOT_IS_LAST
 								   : RECOVERY_SNAPSHOT_IS_GOOD;
@@ -80,12 +79,12 @@ void recovery_note_loaded(struct cluster *cluster, uint32_t partition, uint32_t 
 
 bool recovery_wants_snapshot(const struct cluster *cluster, uint32_t partition)
 {
-	return partition_set_has(&recovery_of(cluster)->offers.wanted, partition);
+	return recovery_at(cluster, partition)->source == RECOVERY_TO_BE_LOADED;
 }
 
 bool recovery_is_forced(const struct cluster *cluster, uint32_t partition)
 {
-	return partition_set_has(&recovery_of(cluster)->insisted, partition);
+	return recovery_at(cluster, partition)->is_forced;
 }
 
 bool recovery_pass_to_snapshot(struct cluster *cluster, uint32_t partition)
@@ -94,22 +93,19 @@ bool recovery_pass_to_snapshot(struct cluster *cluster, uint32_t partition)
 
 	/* A cache must not bring back older values when it takes another node's partition over, or has deleted its own. */
 	if (cluster_config_of(cluster)->self.health.settings.is_cache &&
-	    (!cluster_is_mine(cluster, partition) ||
-	     partition_set_has(&recovery_of(cluster)->doubted, partition)))
+	    (!cluster_is_mine(cluster, partition) || recovery_at(cluster, partition)->is_doubted))
 		return false;
 	if (recovery_pass_to_newer(cluster, partition))
 		return true;
-	if (!partition_set_has(&recovery_of(cluster)->restoring, partition)) {
+	if (recovery_at(cluster, partition)->source == RECOVERY_NO_SNAPSHOT) {
 		if (!recovery_offers_items(cluster, partition) ||
 		    version_epoch(recovery_of(cluster)->offers.ranks[partition]) > epoch)
 			return false;
-		partition_set_add(&recovery_of(cluster)->restoring, partition);
-		partition_set_add(&recovery_of(cluster)->offers.wanted, partition);
+		recovery_at(cluster, partition)->source = RECOVERY_TO_BE_LOADED;
 	}
 	if (!cluster_is_mine(cluster, partition) ||
-	    recovery_of(cluster)->forced[partition] == epoch)
-		partition_set_add(&recovery_of(cluster)->insisted,
-				  partition); /* the operator has claimed it */
+	    recovery_at(cluster, partition)->claimed_epoch == epoch)
+		recovery_at(cluster, partition)->is_forced = true;
 	if (cluster_is_mine(cluster, partition))
 		return true;
 	return recovery_pass(cluster, partition, recovery_epoch_seen(cluster, partition),
@@ -126,9 +122,8 @@ uint32_t recovery_snapshot_epoch(const struct cluster *cluster, uint32_t partiti
 
 static void end_restoring(struct cluster *cluster, uint32_t partition)
 {
-	partition_set_remove(&recovery_of(cluster)->restoring, partition);
-	partition_set_remove(&recovery_of(cluster)->insisted, partition);
-	partition_set_remove(&recovery_of(cluster)->offers.wanted, partition);
+	recovery_at(cluster, partition)->source = RECOVERY_NO_SNAPSHOT;
+	recovery_at(cluster, partition)->is_forced = false;
 	recovery_of(cluster)->offers.loaded_epochs[partition] = 0;
 }
 
@@ -136,7 +131,7 @@ int recovery_take_snapshot(struct cluster *cluster, uint32_t partition, uint32_t
 {
 	int result;
 
-	partition_set_add(&recovery_of(cluster)->unserved, partition);
+	recovery_at(cluster, partition)->is_unserved = true;
 	result = cluster_is_mine(cluster, partition) ? recovery_take(cluster, partition, epoch - 1)
 						     : -ESTALE;
 	if (result != 0)
@@ -149,12 +144,12 @@ int recovery_take_snapshot(struct cluster *cluster, uint32_t partition, uint32_t
 bool recovery_is_taking(const struct cluster *cluster, uint32_t partition)
 {
 	return cluster_is_mine(cluster, partition) &&
-	       partition_set_has(&recovery_of(cluster)->taken, partition);
+	       recovery_stage(cluster, partition) == RECOVERY_TAKING;
 }
 
 bool recovery_has_served_snapshot(const struct cluster *cluster, uint32_t partition)
 {
-	return !partition_set_has(&recovery_of(cluster)->unserved, partition);
+	return !recovery_at(cluster, partition)->is_unserved;
 }
 
 /* A founder never had any. Another node takes the partition back empty, if it is this node's, and says so. */
@@ -171,10 +166,10 @@ void recovery_forget_snapshot(struct cluster *cluster, uint32_t partition)
 
 bool recovery_force_snapshot(struct cluster *cluster, uint32_t partition)
 {
-	if (!partition_set_has(&recovery_of(cluster)->restoring, partition) ||
+	if (recovery_at(cluster, partition)->source == RECOVERY_NO_SNAPSHOT ||
 	    !cluster_is_mine(cluster, partition))
 		return false;
-	partition_set_add(&recovery_of(cluster)->insisted, partition);
+	recovery_at(cluster, partition)->is_forced = true;
 	return true;
 }
 
@@ -228,13 +223,13 @@ bool recovery_may_miss_failover(const struct cluster *cluster)
 void recovery_expect_snapshot(struct cluster *cluster)
 {
 	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++)
-		partition_set_add(&recovery_of(cluster)->restoring, p);
+		recovery_at(cluster, p)->source = RECOVERY_LOADED_AT_START;
 }
 
 void recovery_hold_new_partitions(struct cluster *cluster)
 {
 	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
-		if (!partition_set_has(&recovery_of(cluster)->restoring, p))
+		if (recovery_at(cluster, p)->source == RECOVERY_NO_SNAPSHOT)
 			cluster_set_held(cluster, p, true);
 	}
 }

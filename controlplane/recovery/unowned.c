@@ -2,6 +2,8 @@
 /* A partition is unowned if its owner has restarted without it, or if the operator has given its dead owner up. */
 #include "controlplane/recovery/unowned.h"
 
+#include <assert.h>
+
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/partition_loss.h"
 #include "controlplane/recovery/losses.h"
@@ -17,39 +19,40 @@ void recovery_end_orders_against(struct cluster *cluster, uint64_t id)
 
 	for (uint32_t p = 0; p < owners->partition_count; p++) {
 		if (cluster_table_owner(owners, p) == id)
-			recovery_of(cluster)->forced[p] = 0;
+			recovery_at(cluster, p)->claimed_epoch = 0;
 	}
 }
 
 /* The operator's order holds as long as the partition has the same owner, and that one does not come back. */
-static bool is_forced(const struct cluster *cluster, uint32_t partition)
+static bool is_claimed(const struct cluster *cluster, uint32_t partition)
 {
 	const struct cluster_table *owners = cluster_owners(cluster);
 	const struct member *owner;
 
-	if (recovery_of(cluster)->forced[partition] != cluster_table_epoch(owners, partition))
+	if (recovery_at(cluster, partition)->claimed_epoch !=
+	    cluster_table_epoch(owners, partition))
 		return false;
 	owner = membership_find(cluster_members(cluster), cluster_table_owner(owners, partition));
 	return recovery_is_lost_here(cluster, partition) || !owner ||
 	       member_state(owner) > MEMBER_DEAD ||
 	       (cluster_is_out(cluster, owner) &&
-		owner->since_ms <= recovery_of(cluster)->forced_ms);
+		owner->since_ms <= recovery_of(cluster)->claimed_ms);
 }
 
 void recovery_give_up_owner(struct cluster *cluster, uint32_t partition)
 {
-	if (recovery_of(cluster)->forced_ms != cluster_now(cluster)) {
+	if (recovery_of(cluster)->claimed_ms != cluster_now(cluster)) {
 		/* Members may have saved since they last told this node, so they are asked again. */
 		if (!cluster_config_of(cluster)->self.health.settings.is_cache)
 			gossip_free_offers(cluster_change_gossip(cluster));
 		for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
-			if (!is_forced(cluster, p))
-				recovery_of(cluster)->forced[p] = 0;
+			if (!is_claimed(cluster, p))
+				recovery_at(cluster, p)->claimed_epoch = 0;
 		}
 	}
-	recovery_of(cluster)->forced[partition] =
+	recovery_at(cluster, partition)->claimed_epoch =
 		cluster_table_epoch(cluster_owners(cluster), partition);
-	recovery_of(cluster)->forced_ms = cluster_now(cluster);
+	recovery_of(cluster)->claimed_ms = cluster_now(cluster);
 }
 
 enum recovery_reason recovery_reason(const struct cluster *cluster, uint32_t partition)
@@ -59,13 +62,12 @@ enum recovery_reason recovery_reason(const struct cluster *cluster, uint32_t par
 	if (!cluster_has_lease(cluster) || cluster_intent(cluster)->is_excluded ||
 	    recovery_is_asking_for(cluster, partition))
 		return RECOVERY_NO_REASON;
-	if (is_forced(cluster, partition))
+	if (is_claimed(cluster, partition))
 		return RECOVERY_AFTER_CLAIM;
-	if (!recovery_is_lost_here(cluster, partition) ||
-	    !recovery_needs_vote(cluster, partition) ||
+	if (!recovery_is_lost_here(cluster, partition) || recovery_is_cleared(cluster, partition) ||
 	    cluster_has_overlap(cluster, cluster_self_id(cluster)))
 		return RECOVERY_NO_REASON;
-	if (partition_set_has(&recovery_of(cluster)->insisted, partition))
+	if (recovery_at(cluster, partition)->is_forced)
 		return RECOVERY_AFTER_CLAIM;
 	resize_collect_moving(cluster_members(cluster), &moving);
 	return partition_set_has(&moving, partition) ||
@@ -74,39 +76,11 @@ enum recovery_reason recovery_reason(const struct cluster *cluster, uint32_t par
 		       : RECOVERY_AFTER_RESTART;
 }
 
-bool recovery_gather_offers(const struct cluster *cluster, uint32_t partition, uint64_t since_ms)
-{
-	const struct member *untold = recovery_find_untold(cluster);
-	bool is_loss_unaccepted = !cluster_is_cache(cluster) && is_forced(cluster, partition) &&
-				  !partition_set_has(&recovery_of(cluster)->forgiven, partition);
-
-	if (untold && (is_loss_unaccepted || cluster_now(cluster) < since_ms + RECOVERY_OFFERS_MS))
-		return false;
-	if (untold)
-		log_warning(cluster_log(cluster), "copies",
-			    "a member does not tell whether its snapshot has a partition that was "
-			    "lost: "
-			    "check that TCP reaches that member's cluster.listen",
-			    "partition=%u node=%s", partition, untold->node.name);
-	return true;
-}
-
-void recovery_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch)
-{
-	const struct cluster_table *owners = cluster_owners(cluster);
-
-	recovery_of(cluster)->won[partition] = epoch;
-	recovery_of(cluster)->takes[partition].epoch = cluster_entry(cluster, partition)->epoch;
-	recovery_of(cluster)->takes[partition].change = cluster_entry(cluster, partition)->change;
-	if (recovery_of(cluster)->forced[partition] == cluster_table_epoch(owners, partition))
-		recovery_take_empty(cluster, partition);
-}
-
 int recovery_take_empty(struct cluster *cluster, uint32_t partition)
 {
 	const struct member *owner = membership_find(
 		cluster_members(cluster), cluster_table_owner(cluster_owners(cluster), partition));
-	bool is_missed = !partition_set_has(&recovery_of(cluster)->forgiven, partition) &&
+	bool is_missed = !recovery_at(cluster, partition)->is_loss_accepted &&
 			 (!owner || !owner->node.health.settings.is_cache);
 	int result;
 
@@ -117,19 +91,8 @@ int recovery_take_empty(struct cluster *cluster, uint32_t partition)
 		return result;
 	if (is_missed)
 		recovery_note_loss(cluster, partition, LOSS_EMPTY, 0);
-	partition_set_remove(&recovery_of(cluster)->forgiven, partition);
+	recovery_at(cluster, partition)->is_loss_accepted = false;
 	return 0;
-}
-
-uint32_t recovery_claims_pending(const struct cluster *cluster)
-{
-	uint32_t count = partition_set_count(&recovery_of(cluster)->taken) +
-			 partition_set_count(&recovery_of(cluster)->passing);
-
-	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++)
-		count += recovery_of(cluster)->forced[p] != 0 &&
-			 recovery_reason(cluster, p) == RECOVERY_AFTER_CLAIM;
-	return count;
 }
 
 /* Whether a dead member may bring the partition; said once of each. */
@@ -138,18 +101,18 @@ static bool is_awaited(struct cluster *cluster, uint32_t partition)
 	const struct member *holder = recovery_find_possible_holder(cluster, partition);
 
 	if (!holder) {
-		partition_set_remove(&recovery_of(cluster)->awaited, partition);
+		recovery_at(cluster, partition)->is_wait_logged = false;
 		return false;
 	}
 	if (cluster_is_changing_places(cluster, partition))
 		return true;
-	if (!partition_set_has(&recovery_of(cluster)->awaited, partition))
+	if (!recovery_at(cluster, partition)->is_wait_logged)
 		log_warning(cluster_log(cluster), "cluster",
 			    "this node lost the data of a partition when it ended, but a dead "
 			    "member may still have it: start that member again, or give the data "
 			    "up with godwitctl partition claim",
 			    "partition=%u node=%s", partition, holder->node.name);
-	partition_set_add(&recovery_of(cluster)->awaited, partition);
+	recovery_at(cluster, partition)->is_wait_logged = true;
 	return true;
 }
 
@@ -165,10 +128,10 @@ static void take_back(struct cluster *cluster)
 	resize_collect_moving(cluster_members(cluster), &moving);
 	for (uint32_t p = 0; p < owners->partition_count; p++) {
 		if (recovery_is_lost_here(cluster, p) &&
-		    !partition_set_has(&recovery_of(cluster)->restoring, p) &&
+		    recovery_at(cluster, p)->source == RECOVERY_NO_SNAPSHOT &&
 		    !partition_set_has(&moving, p) && !is_awaited(cluster, p) &&
-		    !recovery_needs_vote(cluster, p) && recovery_take_empty(cluster, p) == 0)
-			count += partition_set_has(&recovery_of(cluster)->taken, p);
+		    recovery_is_cleared(cluster, p) && recovery_take_empty(cluster, p) == 0)
+			count += recovery_stage(cluster, p) == RECOVERY_TAKING;
 	}
 	if (count > 0)
 		log_warning(cluster_log(cluster), "cluster",
@@ -191,11 +154,88 @@ void recovery_tick_take_back(struct cluster *cluster)
 	    cluster_has_overlap(cluster, cluster_self_id(cluster)))
 		return;
 	for (uint32_t p = 0; p < owners->partition_count; p++) {
-		if (cluster_table_owner(owners, p) == cluster_self_id(cluster) &&
-		    !partition_set_has(cluster_held(cluster), p) &&
-		    recovery_is_lost_here(cluster, p)) {
+		if (recovery_is_lost_here(cluster, p)) {
 			take_back(cluster);
 			return;
 		}
 	}
+}
+
+/* A store waits without a limit for the partition of a removed owner, because nobody has accepted its loss. A claim ends that wait. */
+static bool has_waited_for_offers(const struct cluster *cluster, uint32_t partition)
+{
+	const struct member *untold = recovery_find_untold(cluster);
+	bool is_loss_unaccepted = !cluster_is_cache(cluster) && is_claimed(cluster, partition) &&
+				  !recovery_at(cluster, partition)->is_loss_accepted;
+
+	if (untold &&
+	    (is_loss_unaccepted ||
+	     cluster_now(cluster) < recovery_at(cluster, partition)->begun_ms + RECOVERY_OFFERS_MS))
+		return false;
+	if (untold)
+		log_warning(cluster_log(cluster), "copies",
+			    "a member does not tell whether its snapshot has a partition that was "
+			    "lost: "
+			    "check that TCP reaches that member's cluster.listen",
+			    "partition=%u node=%s", partition, untold->node.name);
+	return true;
+}
+
+/* Whether the facts still hold by which the partition has come into its state. */
+static bool may_go_on(const struct cluster *cluster, uint32_t partition)
+{
+	const enum recovery_stage stage = recovery_stage(cluster, partition);
+
+	if (stage != RECOVERY_CLEARED && recovery_reason(cluster, partition) == RECOVERY_NO_REASON)
+		return false;
+	return stage == RECOVERY_AWAITS_EXPIRY ? recovery_has_same_entry(cluster, partition)
+					       : recovery_is_unowned(cluster, partition);
+}
+
+/* Moves the partition on as far as CLEARED. A claimed one is taken at once then. Any other is left to snapshot/ or to take_back(). */
+static void follow_waits(struct cluster *cluster, uint32_t partition)
+{
+	const struct recovery_partition *state = recovery_at(cluster, partition);
+
+	if (!may_go_on(cluster, partition))
+		recovery_move(cluster, partition, RECOVERY_IDLE);
+	if (recovery_stage(cluster, partition) == RECOVERY_AWAITS_EXPIRY &&
+	    recovery_is_unowned(cluster, partition))
+		recovery_move(cluster, partition, RECOVERY_AWAITS_OFFERS);
+	if (recovery_stage(cluster, partition) != RECOVERY_AWAITS_OFFERS ||
+	    !has_waited_for_offers(cluster, partition))
+		return;
+	recovery_move(cluster, partition, RECOVERY_CLEARED);
+	if (state->claimed_epoch == state->epoch)
+		recovery_take_empty(cluster, partition);
+}
+
+void recovery_begin(struct cluster *cluster, uint32_t partition)
+{
+	assert(!partition_set_has(cluster_held(cluster), partition));
+	recovery_move(cluster, partition, RECOVERY_AWAITS_EXPIRY);
+	follow_waits(cluster, partition);
+}
+
+void recovery_follow_table(struct cluster *cluster, bool repeats)
+{
+	for (uint32_t p = 0; recovery_of(cluster)->open_count > 0 &&
+			     p < cluster_config_of(cluster)->partition_count;
+	     p++) {
+		if (recovery_is_asking_for(cluster, p))
+			recovery_follow_command(cluster, p, repeats);
+		else if (recovery_stage(cluster, p) != RECOVERY_IDLE)
+			follow_waits(cluster, p);
+	}
+}
+
+uint32_t recovery_claims_pending(const struct cluster *cluster)
+{
+	uint32_t count = 0;
+
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++)
+		count += recovery_is_asking_for(cluster, p) ||
+			 (recovery_at(cluster, p)->claimed_epoch != 0 &&
+			  recovery_reason(cluster, p) == RECOVERY_AFTER_CLAIM);
+	return count;
 }

@@ -11,21 +11,11 @@ enum recovery_reason {
 	RECOVERY_AFTER_CLAIM,   /* the operator gives up what dead members have of it */
 };
 
-/* Whether all living members have told what their snapshots offer, or have had this time for it. recovery_tick_offers() asks them.
- * A store's partition of a removed owner waits until all have told, or until the operator claims it.
- */
-#define RECOVERY_OFFERS_MS 10000u
-
 /* Partitions that this node has taken, and serves once a majority knows of it. */
 uint32_t recovery_claims_pending(const struct cluster *cluster);
 
 /* Whether this node wants to win the partition's vacancy. */
 enum recovery_reason recovery_reason(const struct cluster *cluster, uint32_t partition);
-
-bool recovery_gather_offers(const struct cluster *cluster, uint32_t partition, uint64_t since_ms);
-
-/* This node has won the partition's vacancy, in 'epoch'. */
-void recovery_fill_vacancy(struct cluster *cluster, uint32_t partition, uint32_t epoch);
 
 /* Takes back, empty, what this node owned when it died, once nobody can bring it any more: no living member takes or gives
  * it, and none that died did, unless it started anew since, or was removed.
@@ -42,5 +32,14 @@ void recovery_give_up_owner(struct cluster *cluster, uint32_t partition);
 
 /* A member that sends a note is back, although it may count as dead for a while. Orders to give up its partitions are over. */
 void recovery_end_orders_against(struct cluster *cluster, uint64_t id);
+
+/* A recovery waits so long at most for members that do not tell what their snapshots have. */
+#define RECOVERY_OFFERS_MS 10000u
+
+/* The keeper has found that none of the processes that the partition's entry names has a copy. The partition must be RECOVERY_IDLE. */
+void recovery_begin(struct cluster *cluster, uint32_t partition);
+
+/* Moves all partitions on that are being recovered. With 'repeats' it also proposes again what the table still lacks. */
+void recovery_follow_table(struct cluster *cluster, bool repeats);
 
 #endif

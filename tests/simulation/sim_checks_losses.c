@@ -148,7 +148,7 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 {
 	const struct sim_node *node = sim->servers[index].node;
 	const struct sim_fate *fate = &sim->history.fates[partition];
-	bool is_from_file = partition_set_has(&recovery_of(node->cluster)->unserved, partition);
+	bool is_from_file = recovery_at(node->cluster, partition)->is_unserved;
 	uint64_t version = is_from_file ? version_at(node, partition) : 0;
 
 	sim_tell(sim, "node %u takes partition %u %s", index, partition,
@@ -191,7 +191,7 @@ static void see_report(struct sim *sim, struct server *server)
 		return;
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		bool is_taken = role_of(server->node, p) == KEEPER_PROMOTING ||
-				partition_set_has(&recovery_of(server->node->cluster)->taken, p) ||
+				recovery_stage(server->node->cluster, p) == RECOVERY_TAKING ||
 				(partition_map_owner(map, p) == loss->node &&
 				 (partition_map_epoch(map, p) != server->served[p] ||
 				  sim->history.fates[p].server != server->node->id));
@@ -221,16 +221,19 @@ static void note_heirs(struct sim *sim, struct server *server)
 static void note_vote(const struct sim *sim, struct server *server, uint32_t partition)
 {
 	const struct cluster *cluster = server->node->cluster;
+	const enum recovery_stage stage = recovery_stage(cluster, partition);
+	const uint32_t won =
+		stage >= RECOVERY_CLEARED ? recovery_at(cluster, partition)->epoch + 1 : 0;
 	uint64_t *vacating_us = &server->vacating_us[partition];
 
-	if (server->won[partition] != recovery_of(cluster)->won[partition]) {
+	if (server->won[partition] != won) {
 		bool is_late = *vacating_us != 0 && recovery_find_untold(cluster) &&
 			       sim->now_us >= *vacating_us + RECOVERY_OFFERS_MS * 1000 / 2;
 
 		server->won_us[partition] = is_late ? 0 : sim->now_us;
 	}
-	server->won[partition] = recovery_of(cluster)->won[partition];
-	if (role_of(server->node, partition) != KEEPER_VACATING)
+	server->won[partition] = won;
+	if (stage == RECOVERY_IDLE || won != 0)
 		*vacating_us = 0;
 	else if (*vacating_us == 0)
 		*vacating_us = sim->now_us;
@@ -258,7 +261,7 @@ static void see_era(struct sim *sim, const struct server *server)
 void sim_check_taken(struct sim *sim, uint32_t index)
 {
 	struct server *server = sim_server_of(sim, index);
-	uint64_t taken, begun;
+	uint64_t taken = 0, begun;
 
 	see_era(sim, server);
 	see_report(sim, server);
@@ -267,9 +270,11 @@ void sim_check_taken(struct sim *sim, uint32_t index)
 	sim_note_saved(sim, index);
 	note_partings(sim, server);
 	note_heirs(sim, server);
-	for (uint32_t p = 0; p < sim->partition_count; p++)
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		note_vote(sim, server, p);
-	taken = recovery_of(server->node->cluster)->taken.words[0];
+		taken |= (uint64_t)(recovery_stage(server->node->cluster, p) == RECOVERY_TAKING)
+			 << p;
+	}
 	begun = taken & ~server->taken;
 	server->taken = taken;
 	for (; begun != 0; begun &= begun - 1) {

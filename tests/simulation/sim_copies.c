@@ -4,6 +4,7 @@
 #include "controlplane/join/contract.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
 #include "controlplane/recovery/recovery_state.h"
 #include "dataplane/replication/copy_core.h"
 #include "tests/simulation/sim_state.h"
@@ -226,8 +227,7 @@ void sim_note_proposals(struct sim *sim, uint32_t index)
 	     p++) {
 		const struct replica *replica = &keeper->replica[p];
 
-		if (replica_proposal_is(replica, PROPOSAL_OPEN) && !replica->proposal.is_held &&
-		    !replica_is(replica, KEEPER_VACATING))
+		if (replica_proposal_is(replica, PROPOSAL_OPEN) && !replica->proposal.is_held)
 			note_proposal(&sim->proposals[p], &replica->proposal);
 	}
 }
@@ -297,8 +297,9 @@ bool sim_is_vacated(const struct sim *sim, uint32_t partition, uint32_t epoch)
 		const struct sim_node *node = sim->servers[i].node;
 
 		if (node && node->migrator &&
-		    (view_of(node, partition).role == KEEPER_VACATING ||
-		     recovery_of(node->cluster)->won[partition] > epoch))
+		    recovery_stage(node->cluster, partition) != RECOVERY_IDLE &&
+		    (recovery_stage(node->cluster, partition) < RECOVERY_CLEARED ||
+		     recovery_at(node->cluster, partition)->epoch >= epoch))
 			return true;
 	}
 	return false;

@@ -382,7 +382,7 @@ static void the_second_newest_file_counts_when_the_newest_is_gone(void)
 	play(lose_the_newest_file, 4);
 }
 
-/* Node 0 hears no offer until it has won the vote that no life has partition 0. */
+/* Node 0 hears no offer until it has found that no life has partition 0. */
 static void miss_the_offers(void *context, struct sim *sim)
 {
 	struct sim_node *owner;
@@ -392,8 +392,7 @@ static void miss_the_offers(void *context, struct sim *sim)
 	crash_all(sim);
 	start_all(sim);
 	owner = sim->servers[0].node;
-	for (uint32_t i = 0;
-	     i < 200000 && keeper_view(migrator_keeper(owner->migrator), 0).role != KEEPER_VACATING;
+	for (uint32_t i = 0; i < 200000 && recovery_stage(owner->cluster, 0) == RECOVERY_IDLE;
 	     i++) {
 		gossip_free_offers(owner->cluster->gossip);
 		sim_run_for(sim, 100, NULL);

@@ -34,16 +34,15 @@
 static const struct state_machine_kind role_kind = {
 	.name = "keeper",
 	.state_count = KEEPER_ROLE_COUNT,
-	.state_names = { "idle", "owning", "following", "closed", "claiming", "promoting", "dropping", "vacating" },
+	.state_names = { "idle", "owning", "following", "closed", "claiming", "promoting", "dropping" },
 	.allowed = {
-		[KEEPER_IDLE] = TO(OWNING) | TO(FOLLOWING) | TO(VACATING) | TO(DROPPING),
+		[KEEPER_IDLE] = TO(OWNING) | TO(FOLLOWING) | TO(DROPPING),
 		[KEEPER_OWNING] = TO(IDLE) | TO(CLOSED),
 		[KEEPER_FOLLOWING] = TO(CLOSED) | TO(DROPPING) | TO(IDLE),
 		[KEEPER_CLOSED] = TO(FOLLOWING) | TO(CLAIMING) | TO(DROPPING),
 		[KEEPER_CLAIMING] = TO(CLOSED) | TO(PROMOTING) | TO(DROPPING),
 		[KEEPER_PROMOTING] = TO(OWNING) | TO(CLOSED),
 		[KEEPER_DROPPING] = TO(IDLE),
-		[KEEPER_VACATING] = TO(IDLE),
 	},
 };
 
@@ -161,6 +160,8 @@ static void step_idle(struct keeper *keeper, struct replica *replica)
 		     must_take_again(keeper, replica->partition) ||
 		     renewal_is_due(keeper, replica->partition)))
 			owner_begin(keeper, replica);
+	} else if (recovery_stage(keeper->options.cluster, replica->partition) != RECOVERY_IDLE) {
+		return; /* A copy that arrived now could be served as the result of the recovery. */
 	} else if (replica->held.offer.kind != 0) {
 		backup_take_offer(keeper, replica);
 	} else {
@@ -172,8 +173,6 @@ static void step(struct keeper *keeper, struct replica *replica)
 {
 	if (replica_is(replica, KEEPER_IDLE))
 		step_idle(keeper, replica);
-	else if (replica_is(replica, KEEPER_VACATING))
-		vacancy_step(keeper, replica);
 	else if (replica_is_owner(replica))
 		owner_step(keeper, replica);
 	else
@@ -312,8 +311,7 @@ static void doubt_all(struct keeper *keeper)
 		bool is_held = partition_set_has(cluster_held(cluster), p);
 
 		partition_set_add(&keeper->agenda.due, p);
-		replica->is_doubted = is_held || (!replica_is(replica, KEEPER_IDLE) &&
-						  !replica_is(replica, KEEPER_VACATING));
+		replica->is_doubted = is_held || !replica_is(replica, KEEPER_IDLE);
 		if (is_held)
 			recovery_drop_doubted(cluster, p);
 		if (is_held && replica_is(replica, KEEPER_IDLE))

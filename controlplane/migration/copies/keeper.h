@@ -41,7 +41,6 @@ enum keeper_role {
 	KEEPER_CLAIMING,
 	KEEPER_PROMOTING,
 	KEEPER_DROPPING, /* on the way to IDLE */
-	KEEPER_VACATING, /* has no data, and finds out whether anybody has */
 	KEEPER_ROLE_COUNT,
 };
 

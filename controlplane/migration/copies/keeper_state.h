@@ -92,7 +92,7 @@ struct owner_side {
 	uint64_t candidates_stamp; /* the keeper's, when the failures were counted */
 };
 
-/* VACATING, and IDLE before it. */
+/* An idle partition asks the processes of its entry whether they have a copy, before it is recovered. */
 struct vacancy_side {
 	struct partition_entry entry; /* the newest that is known */
 	uint64_t search;

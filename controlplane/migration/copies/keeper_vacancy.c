@@ -7,17 +7,6 @@
 /* Between two times that a life is asked for data: as a rule it has them, and is about to claim. */
 #define SEARCH_MS 250u
 
-/* Whether the entry is newer than the one that was searched by. */
-static bool learn(const struct keeper *keeper, struct vacancy_side *vacancy,
-		  const struct partition_entry *entry)
-{
-	if (partition_entry_compare(entry, &vacancy->entry) <= 0)
-		return false;
-	*vacancy = (struct vacancy_side){ .entry = *entry,
-					  .search = world_random_u64(keeper->options.world) | 1 };
-	return true;
-}
-
 /* Generations cannot always tell: after a clock was set back, a later process has a lower one if no member's gossip remembers the earlier
  * process. An entry names only lives that the table has admitted, so any other life in that node's row has come after them.
  */
@@ -65,36 +54,25 @@ static bool search(struct keeper *keeper, struct replica *replica, enum recovery
 	return is_vacant;
 }
 
-static void step_idle(struct keeper *keeper, struct replica *replica, enum recovery_reason kind)
-{
-	uint32_t epoch =
-		cluster_table_epoch(cluster_owners(keeper->options.cluster), replica->partition);
-	struct vacancy_side *vacancy = &replica->vacancy;
-
-	learn(keeper, vacancy, cluster_entry(keeper->options.cluster, replica->partition));
-	if (!keeper_is_due(keeper, &vacancy->ask_at_ms, SEARCH_MS) ||
-	    (vacancy->entry.epoch >= epoch && !search(keeper, replica, kind)))
-		return;
-	replica->entry = (struct partition_entry){ 0 };
-	keeper_move(keeper, replica, KEEPER_VACATING);
-	ownership_take(keeper, replica, &vacancy->entry);
-}
-
 void vacancy_step(struct keeper *keeper, struct replica *replica)
 {
-	enum recovery_reason kind = recovery_reason(keeper->options.cluster, replica->partition);
+	struct cluster *cluster = keeper->options.cluster;
+	const enum recovery_reason reason = recovery_reason(cluster, replica->partition);
+	const struct partition_entry *entry = cluster_entry(cluster, replica->partition);
+	struct vacancy_side *vacancy = &replica->vacancy;
 
-	if (replica_is(replica, KEEPER_IDLE)) {
-		if (kind != RECOVERY_NO_REASON)
-			step_idle(keeper, replica, kind);
-	} else if (replica_proposal_is(replica, PROPOSAL_DECIDED)) {
-		if (ownership_fill_vacancy(keeper, replica))
-			keeper_move(keeper, replica, KEEPER_IDLE);
-	} else if (learn(keeper, &replica->vacancy, &replica->proposal.rival) ||
-		   replica_proposal_is(replica, PROPOSAL_LOST) ||
-		   (kind == RECOVERY_NO_REASON && !replica->proposal.may_be_decided)) {
-		keeper_move(keeper, replica, KEEPER_IDLE);
-	}
+	if (reason == RECOVERY_NO_REASON)
+		return;
+	/* Answers about another entry do not count, so each entry gets a new search with a new number. */
+	if (partition_entry_compare(entry, &vacancy->entry) != 0)
+		*vacancy = (struct vacancy_side){
+			.entry = *entry, .search = world_random_u64(keeper->options.world) | 1
+		};
+	if (!keeper_is_due(keeper, &vacancy->ask_at_ms, SEARCH_MS) ||
+	    !search(keeper, replica, reason))
+		return;
+	replica->entry = (struct partition_entry){ 0 };
+	recovery_begin(cluster, replica->partition);
 }
 
 void vacancy_hear(struct keeper *keeper, struct replica *replica, uint64_t from,

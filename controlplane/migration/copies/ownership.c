@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "controlplane/cluster/contract.h"
-#include "controlplane/recovery/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 
 /* A command is repeated after so long. */
@@ -125,8 +124,7 @@ static void follow_entry(const struct keeper *keeper, struct replica *replica,
 	struct proposal *proposal = &replica->proposal;
 	bool is_own = node_life_equals(&entry->owner, &keeper->self);
 
-	if (is_own && entry->epoch == proposal->next.epoch &&
-	    !replica_is(replica, KEEPER_VACATING)) {
+	if (is_own && entry->epoch == proposal->next.epoch) {
 		conclude(keeper, proposal, entry);
 	} else if (replica_is(replica, KEEPER_CLAIMING) &&
 		   partition_entry_names(entry, &keeper->self)) {
@@ -149,27 +147,16 @@ static bool is_prepared(const struct cluster *cluster, const struct proposal *pr
 	       partition_entry_compare(entry, &proposal->expected) == 0;
 }
 
-/* A vacancy is won without a command: the one that takes the partition afterwards expects the same entry. */
 void ownership_follow(struct keeper *keeper, struct replica *replica)
 {
 	const struct cluster *cluster = keeper->options.cluster;
 	const struct partition_entry *entry = cluster_entry(cluster, replica->partition);
 	struct proposal *proposal = &replica->proposal;
 
-	if (replica_proposal_is(replica, PROPOSAL_NONE) ||
-	    replica_proposal_is(replica, PROPOSAL_LOST) ||
-	    (replica_proposal_is(replica, PROPOSAL_DECIDED) &&
-	     !replica_is(replica, KEEPER_VACATING)))
+	if (replica_is_decided(replica) || replica_proposal_is(replica, PROPOSAL_LOST))
 		return;
 	if (partition_entry_compare(entry, &proposal->expected) > 0)
 		follow_entry(keeper, replica, entry);
-	else if (replica_is(replica, KEEPER_VACATING))
-		proposal->state =
-			recovery_reason(cluster, replica->partition) != RECOVERY_NO_REASON &&
-					cluster_table_is_vacant(cluster_table_of(cluster),
-								replica->partition, &keeper->self)
-				? PROPOSAL_DECIDED
-				: PROPOSAL_OPEN;
 	else if (proposal->is_held)
 		proposal->state =
 			is_prepared(cluster, proposal, entry) ? PROPOSAL_PREPARED : PROPOSAL_OPEN;
@@ -191,7 +178,7 @@ void ownership_run(struct keeper *keeper, struct replica *replica)
 {
 	struct proposal *proposal = &replica->proposal;
 
-	if (!replica_proposal_is(replica, PROPOSAL_OPEN) || replica_is(replica, KEEPER_VACATING) ||
+	if (!replica_proposal_is(replica, PROPOSAL_OPEN) ||
 	    !keeper_is_due(keeper, &proposal->send_at_ms, REPEAT_MS))
 		return;
 	if (proposal->is_held) {
@@ -223,15 +210,5 @@ bool ownership_announce(struct keeper *keeper, const struct replica *replica)
 		if (replica->entry.backups[i].id != 0)
 			owner_tell_serving(keeper, replica, replica->entry.backups[i].id);
 	}
-	return true;
-}
-
-bool ownership_fill_vacancy(struct keeper *keeper, const struct replica *replica)
-{
-	if (!recovery_gather_offers(keeper->options.cluster, replica->partition,
-				    replica->proposal.asked_ms))
-		return false;
-	recovery_fill_vacancy(keeper->options.cluster, replica->partition,
-			      replica->proposal.next.epoch);
 	return true;
 }

@@ -63,7 +63,4 @@ void ownership_run(struct keeper *keeper, struct replica *replica);
 /* This node is ready to serve by its decided entry. False: it must not, because there is a later one already. */
 bool ownership_announce(struct keeper *keeper, const struct replica *replica);
 
-/* Gives the partition of a decided proposal without data its owner. False: members may still offer a snapshot of it. */
-bool ownership_fill_vacancy(struct keeper *keeper, const struct replica *replica);
-
 #endif

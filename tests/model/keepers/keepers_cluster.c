@@ -203,12 +203,6 @@ const struct partition_goal *placement_goal(const struct cluster *cluster __rte_
 	return NULL;
 }
 
-bool recovery_gather_offers(const struct cluster *cluster __rte_unused,
-			    uint32_t partition __rte_unused, uint64_t since_ms __rte_unused)
-{
-	return true;
-}
-
 enum recovery_file_age recovery_compare_file(const struct cluster *cluster __rte_unused,
 					     uint64_t id __rte_unused,
 					     uint32_t partition __rte_unused,
@@ -287,8 +281,13 @@ enum recovery_reason recovery_reason(const struct cluster *cluster __rte_unused,
 	return RECOVERY_NO_REASON;
 }
 
-void recovery_fill_vacancy(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
-			   uint32_t epoch __rte_unused)
+enum recovery_stage recovery_stage(const struct cluster *cluster __rte_unused,
+				   uint32_t partition __rte_unused)
+{
+	return RECOVERY_IDLE;
+}
+
+void recovery_begin(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused)
 {
 	abort();
 }

@@ -279,15 +279,14 @@ static void deliver(struct fleet *fleet)
 	fleet->datagram_count = 0;
 }
 
-/* Stands in for the keeper: a node that reaches a majority wins the vote on each partition that it wants to take without its owner. */
-static void win_votes(struct cluster *cluster)
+/* Stands in for the keeper, whose search finds no copy here. */
+static void begin_recoveries(struct cluster *cluster)
 {
 	for (uint32_t p = 0; p < PARTITIONS && cluster_sees_majority(cluster); p++) {
 		enum recovery_reason kind = recovery_reason(cluster, p);
-		uint32_t epoch = partition_map_epoch(gossip_map(cluster_gossip(cluster)), p);
 
-		if (kind != RECOVERY_NO_REASON)
-			recovery_fill_vacancy(cluster, p, epoch + 1);
+		if (kind != RECOVERY_NO_REASON && recovery_stage(cluster, p) == RECOVERY_IDLE)
+			recovery_begin(cluster, p);
 	}
 }
 
@@ -313,7 +312,7 @@ static void run(struct fleet *fleet, uint64_t ms)
 					node->cluster,
 					&gossip_self(cluster_gossip(node->cluster))->health);
 			}
-			win_votes(node->cluster);
+			begin_recoveries(node->cluster);
 			exchange_all(node);
 		}
 		deliver(fleet);
