@@ -39,7 +39,7 @@ def main(top, godwitd, ctl):
     for path in sorted(p for folder in ("controlplane", "dataplane") for p in pathlib.Path(top, folder).rglob("*.c")):
         for text in messages(path):
             # the client's own strings name fields of JSON like that
-            for key in KEY.findall(text) if path.parent.name != "ctl" else ():
+            for key in KEY.findall(text) if "/controlplane/ctl/" not in path.resolve().as_posix() else ():
                 seen += 1
                 if key not in keys:
                     wrong.append(f"{path.name}: {key}")
