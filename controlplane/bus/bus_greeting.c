@@ -166,7 +166,7 @@ bool bus_peer_has_other_family(const struct bus_peer *self, const struct bus_pee
 	if (!is_data && !families_differ(&self->control, &peer->control))
 		return false;
 	snprintf(detail, BUS_DETAIL_SIZE,
-		 "the %s of %.40s is IPv%d, unlike the other node's: all nodes of a cluster need "
+		 "the %s of %s is IPv%d, unlike the other node's: all nodes of a cluster need "
 		 "the same family",
 		 is_data ? "data.address" : "bus address", self->name,
 		 node_address_is_ipv4(is_data ? &self->data : &self->control) ? 4 : 6);
