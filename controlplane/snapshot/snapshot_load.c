@@ -184,7 +184,6 @@ static void add_item(struct load *load, struct block *block, const struct snapsh
 		load->loaded->expired++;
 		return;
 	}
-	load->loaded->items++;
 	record->expires_at_ms = item_time(load->options, record->expires_at_ms);
 	if (is_large(load->options, record))
 		add_large(block, row->partition, record);
@@ -262,6 +261,16 @@ static bool try_again(const struct load *load, struct block *block)
 	return true;
 }
 
+/* A large value has a record for each part, and is stored with its last record, the manifest. */
+static uint32_t count_items(const struct record *records, uint32_t record_count)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < record_count; i++)
+		count += records[i].large != ITEM_PART;
+	return count;
+}
+
 static enum snapshot_outcome wait_for_block(struct load *load, struct block *block)
 {
 	const struct partition_command *command = &block->command;
@@ -269,6 +278,7 @@ static enum snapshot_outcome wait_for_block(struct load *load, struct block *blo
 	while (block->is_busy) {
 		while (!partition_command_is_done(command))
 			wait_a_moment(load);
+		load->loaded->items += count_items(command->records, command->records_applied);
 		block->is_busy = !command->is_ok && try_again(load, block);
 		if (block->is_busy)
 			submit(load, &block->command);
@@ -276,7 +286,8 @@ static enum snapshot_outcome wait_for_block(struct load *load, struct block *blo
 	if (block->record_count == 0 || command->is_ok)
 		return SNAPSHOT_GOOD;
 	load->is_full = true;
-	load->loaded->left_out += command->record_count - command->records_applied;
+	load->loaded->left_out += count_items(command->records + command->records_applied,
+					      command->record_count - command->records_applied);
 	block->record_count = 0;
 	if (load->options->is_evicting)
 		return SNAPSHOT_GOOD;
@@ -309,7 +320,8 @@ static enum snapshot_outcome load_section(struct load *load, struct block *block
 		block->command.may_exceed = !load->options->is_evicting;
 		submit(load, &block->command);
 	} else {
-		load->loaded->left_out += block->record_count;
+		load->loaded->left_out +=
+			count_items((const void *)block->records.bytes, block->record_count);
 		block->record_count = 0;
 	}
 	return outcome;
