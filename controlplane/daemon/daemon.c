@@ -872,12 +872,13 @@ static void log_ready(const struct daemon *daemon)
 	node_address_format_host(&daemon->options->data_address.host, text);
 	log_info(daemon->log, "node", "ready",
 		 "name=%s version=%s address=%s udp_port=%u workers=%u device=%s idle=%s "
-		 "memory_mib=%" PRIu64 " huge_pages=%s admin_port=%u",
+		 "memory_mib=%" PRIu64 " huge_pages=%s admin_port=%u%s",
 		 daemon->options->node_name, GODWIT_VERSION, text, daemon->options->data_udp_port,
 		 daemon->options->data_workers, daemon->options->port_device,
 		 idle_mode_name(daemon->plan.idle), daemon->options->storage_memory >> 20,
 		 dataplane_has_huge_pages(daemon->dataplane) ? "yes" : "no",
-		 daemon->options->admin_listen.port);
+		 daemon->options->admin_listen.port,
+		 cluster_config_of(daemon->cluster)->has_bus ? " settled=no" : "");
 }
 
 /* In a container nothing but the node can tell its user who may read and write. */
@@ -992,7 +993,10 @@ static enum exit_code run(struct daemon *daemon)
 		await_first_seed(daemon);
 		if (!daemon->starts_anew) {
 			log_ready(daemon);
-			service_manager_tell(&daemon->manager, "READY=1\nSTATUS=serving");
+			service_manager_tell(&daemon->manager,
+					     cluster_config_of(daemon->cluster)->has_bus
+						     ? "READY=1\nSTATUS=started, not settled yet"
+						     : "READY=1\nSTATUS=serving");
 		}
 		start_guard_hand_over(&daemon->guard);
 		serve(daemon);
