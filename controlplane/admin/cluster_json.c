@@ -21,14 +21,15 @@ static json_t *address_json(const struct node_address *address)
 					     : json_string(node_address_format(address, text));
 }
 
-static uint32_t count_in(const struct membership *membership, enum member_state state)
+static uint32_t count_in(const struct cluster *cluster, enum member_state state)
 {
+	const struct membership *membership = cluster_members(cluster);
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < membership_index_end(membership); i++) {
 		const struct member *member = membership_at(membership, i);
 
-		count += member && member_state(member) == state;
+		count += member && member_reported_state(cluster, member) == state;
 	}
 	return count;
 }
@@ -42,19 +43,19 @@ static json_int_t find_date_ms(const struct item_clock *clock)
 static json_t *head_json(const struct cluster *cluster)
 {
 	const struct gossip *gossip = cluster_gossip(cluster);
-	const struct membership *membership = gossip_membership(gossip);
 	const struct cluster_table *owners = cluster_owners(cluster);
 
 	return json_pack(
-		"{ss so ss si si si si so ss si ss sI}", "name", cluster_config_of(cluster)->name, "id",
-		hex_json(gossip_cluster_id(gossip)), "phase",
-		cluster_phase_name(cluster_phase(cluster)), "alive",
-		count_in(membership, MEMBER_ALIVE), "suspect", count_in(membership, MEMBER_SUSPECT),
-		"dead", count_in(membership, MEMBER_DEAD), "partitions", owners->partition_count,
+		"{ss so ss si si si si so ss si ss sI si}", "name",
+		cluster_config_of(cluster)->name, "id", hex_json(gossip_cluster_id(gossip)),
+		"phase", cluster_phase_name(cluster_phase(cluster)), "alive",
+		count_in(cluster, MEMBER_ALIVE), "suspect", count_in(cluster, MEMBER_SUSPECT),
+		"dead", count_in(cluster, MEMBER_DEAD), "partitions", owners->partition_count,
 		"map_version", decimal_json(cluster_table_map_version(owners)), "join_reason",
 		cluster_join_reason(cluster), "copies", placement_copies_ordered(cluster), "mode",
 		gossip_self(gossip)->health.settings.is_cache ? "cache" : "store", "now_unix_ms",
-		find_date_ms(cluster_clock(cluster)));
+		find_date_ms(cluster_clock(cluster)), "copies_min",
+		(int)cluster_config_of(cluster)->copies_min);
 }
 
 static json_t *self_json(const struct cluster *cluster)
@@ -232,17 +233,21 @@ static uint32_t count_marks(const struct cluster_table *owners, const struct nod
 	return partition_set_count(&marks);
 }
 
+/* What a member last told of its work is not shown once it has stopped running. */
 static json_t *node_json(const struct cluster *cluster, const struct member *member)
 {
 	const struct cluster_table *owners = cluster_owners(cluster);
 	const struct node *node = &member->node;
-	const struct room *room = &node->health.room;
+	static const struct node nothing;
+	const struct node *told = member_may_run(cluster, member) ? node : &nothing;
+	const struct room *room = &told->health.room;
+	enum member_state state = member_reported_state(cluster, member);
 
 	/* clang-format off */
-	return json_pack("{ss so ss ss sb so sI so so si si si si si sI sI sI so}",
+	return json_pack("{ss so ss ss sb so sI so so si si si si si sI sI sI so sb}",
 			 "name", node->name,
 			 "id", hex_json(node->id),
-			 "state", member_state_name(member_state(member)),
+			 "state", member_state_name(state),
 			 "says", node_state_name(node->state),
 			 "returning", node->is_returning,
 			 "generation", decimal_json(node->generation),
@@ -252,12 +257,13 @@ static json_t *node_json(const struct cluster *cluster, const struct member *mem
 			 "workers", node->workers,
 			 "weight", node->weight,
 			 "partitions", cluster_table_count_owned(owners, node->id),
-			 "importing", count_marks(owners, node, false),
-			 "migrating", count_marks(owners, node, true),
-			 "items", (json_int_t)node->load.items,
-			 "item_bytes", (json_int_t)node->load.item_bytes,
-			 "operations_per_s", (json_int_t)node->load.operations_per_s,
-			 "free_bytes", room->capacity > 0 ? json_integer((json_int_t)room->free_bytes) : json_null());
+			 "importing", count_marks(owners, told, false),
+			 "migrating", count_marks(owners, told, true),
+			 "items", (json_int_t)told->load.items,
+			 "item_bytes", (json_int_t)told->load.item_bytes,
+			 "operations_per_s", state == MEMBER_ALIVE ? (json_int_t)told->load.operations_per_s : 0,
+			 "free_bytes", room->capacity > 0 ? json_integer((json_int_t)room->free_bytes) : json_null(),
+			 "ended", member_has_ended(cluster, member));
 	/* clang-format on */
 }
 
@@ -277,14 +283,15 @@ json_t *cluster_nodes_json(const struct cluster *cluster)
 }
 
 /* Whether a living member announces 'partition' in the set that 'pick' chooses; its name, or NULL. */
-static const char *announcer(const struct membership *membership, uint32_t partition,
+static const char *announcer(const struct cluster *cluster, uint32_t partition,
 			     bool (*says)(const struct node *node, uint32_t partition))
 {
+	const struct membership *membership = cluster_members(cluster);
+
 	for (uint32_t i = 0; i < membership_index_end(membership); i++) {
 		const struct member *member = membership_at(membership, i);
 
-		if (member && member_state(member) <= MEMBER_SUSPECT &&
-		    says(&member->node, partition))
+		if (member_may_run(cluster, member) && says(&member->node, partition))
 			return member->node.name;
 	}
 	return NULL;
@@ -322,7 +329,7 @@ static json_t *partition_json(const struct cluster *cluster, uint32_t partition)
 			 owner ? owner->node.name : NULL, "epoch",
 			 cluster_table_epoch(owners, partition), "state",
 			 state_of(cluster, partition, owner), "importer",
-			 announcer(membership, partition, node_is_importing), "backups",
+			 announcer(cluster, partition, node_is_importing), "backups",
 			 backups_json(cluster, partition));
 }
 

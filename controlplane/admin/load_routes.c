@@ -35,12 +35,20 @@ static void add_load(json_t *object, const struct load_row *row)
 	add_to(object, "load", load_of(row));
 }
 
+/* The last report of an owner stays in the balancer for some seconds after the owner is gone. */
+static const struct load_row *find_load(const struct migration_routes *routes, uint32_t partition)
+{
+	if (cluster_service_of(routes->cluster, partition) == CLUSTER_OWNER_LOST)
+		return NULL;
+	return balancer_load(routes->balancer, partition);
+}
+
 static json_t *partitions_json(const struct migration_routes *routes)
 {
 	json_t *array = json_array();
 
 	for (uint32_t p = 0; p < routes_owners(routes)->partition_count; p++) {
-		const struct load_row *row = balancer_load(routes->balancer, p);
+		const struct load_row *row = find_load(routes, p);
 		json_t *json = json_pack("{si sn sn sn}", "partition", p, "operations_per_s",
 					 "bytes_per_s", "load");
 
@@ -58,9 +66,8 @@ static json_t *node_json(const struct migration_routes *routes, const struct nod
 
 	add_load(json, &(struct load_row){ 0 });
 	for (uint32_t p = 0; p < owners->partition_count; p++) {
-		const struct load_row *row = cluster_table_owner(owners, p) == node->id
-						     ? balancer_load(routes->balancer, p)
-						     : NULL;
+		const struct load_row *row =
+			cluster_table_owner(owners, p) == node->id ? find_load(routes, p) : NULL;
 
 		if (row)
 			add_load(json, row);

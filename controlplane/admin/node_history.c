@@ -4,14 +4,16 @@
 
 #include <string.h>
 
+#include "controlplane/cluster/contract.h"
 #include "dataplane/wire/text_value.h"
 
-static void add_members(struct history_level *now, const struct membership *members)
+static void add_members(struct history_level *now, const struct cluster *cluster,
+			const struct membership *members)
 {
 	for (uint32_t i = 0; i < membership_index_end(members); i++) {
 		const struct member *member = membership_at(members, i);
 
-		if (!member || member_state(member) > MEMBER_SUSPECT)
+		if (!member_may_run(cluster, member))
 			continue;
 		now->moving += partition_set_count(&member->node.migrating_partitions);
 		if (member->node.id == membership_self(members)->id)
@@ -23,7 +25,8 @@ static void add_members(struct history_level *now, const struct membership *memb
 }
 
 void history_reading_make(struct history_reading *reading, const struct node_report *report,
-			  const struct membership *members, const struct cluster_table *owners)
+			  const struct cluster *cluster, const struct membership *members,
+			  const struct cluster_table *owners)
 {
 	struct report_totals totals;
 
@@ -35,7 +38,7 @@ void history_reading_make(struct history_reading *reading, const struct node_rep
 		.get_misses = report->get_misses,
 		.now = { .items = totals.items, .item_bytes = totals.item_bytes },
 	};
-	add_members(&reading->now, members);
+	add_members(&reading->now, cluster, members);
 	for (uint32_t p = 0; p < owners->partition_count; p++)
 		reading->epochs += cluster_table_epoch(owners, p);
 }

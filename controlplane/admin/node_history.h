@@ -12,6 +12,8 @@
 #include "controlplane/table/cluster_table.h"
 #include "dataplane/worker/request_times.h"
 
+struct cluster;
+
 /* How often node_history_add() is called, and how many samples are kept. */
 #define NODE_HISTORY_INTERVAL_MS 2000u
 #define NODE_HISTORY_SAMPLES 300u
@@ -51,7 +53,8 @@ struct node_history {
 
 /* What 'report', the members and the partition map say now; 'times' are for the caller. */
 void history_reading_make(struct history_reading *reading, const struct node_report *report,
-			  const struct membership *members, const struct cluster_table *owners);
+			  const struct cluster *cluster, const struct membership *members,
+			  const struct cluster_table *owners);
 
 /* Adds what happened since the last reading; the first one has nothing before it, and only begins the history. */
 void node_history_add(struct node_history *history, const struct history_reading *reading);

@@ -33,7 +33,8 @@ enum cluster_service cluster_service_of(const struct cluster *cluster, uint32_t 
 	if (owner->node.id == gossip_self(gossip)->id)
 		serves = cluster_is_serving(cluster) && cluster_may_serve(cluster, partition);
 	else
-		serves = !(owner->node.health.troubles & NODE_TROUBLE_FENCED);
+		serves = !(owner->node.health.troubles & NODE_TROUBLE_FENCED) &&
+			 !member_has_lost_lease(cluster, owner);
 	return serves ? CLUSTER_SERVED : CLUSTER_OWNER_FENCED;
 }
 

@@ -129,4 +129,16 @@ static inline bool member_may_take_over(const struct cluster *cluster, const str
 /* Whether a plan may move copies to the member or away from it. */
 bool cluster_is_planned_with(const struct cluster *cluster, const struct member *member);
 
+/* --- What is the operator told? 'member' is not NULL here. --- */
+
+/* Whether the table has suspended this process or let it expire. That is not so for one that still waits for its row. */
+bool member_has_lost_lease(const struct cluster *cluster, const struct member *member);
+
+/* Returns the state that every report shows. It is gossip's, except that a member is suspect as soon as a proof or the table says that it is gone.
+ *
+ * For example, b is killed, and its replicas take over within milliseconds. Gossip would call b alive for another second or two. b is not
+ * reported dead before gossip agrees, because scripts wait for that word before they remove a member or claim its partitions.
+ */
+enum member_state member_reported_state(const struct cluster *cluster, const struct member *member);
+
 #endif

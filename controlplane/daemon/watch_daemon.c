@@ -59,8 +59,8 @@ static void remember(void *context)
 	struct request_times times;
 
 	node_watch_report(daemon->node, &daemon->report);
-	history_reading_make(&reading, &daemon->report, gossip_membership(gossip),
-			     cluster_owners(daemon->options.cluster));
+	history_reading_make(&reading, &daemon->report, daemon->options.cluster,
+			     gossip_membership(gossip), cluster_owners(daemon->options.cluster));
 	dataplane_request_times(daemon->options.dataplane, &times);
 	request_times_sum(&times, &reading.times);
 	daemon->history.started_unix_ms = daemon->report.started_unix_ms;

@@ -12,7 +12,10 @@ static void check_missing(struct findings *f, uint32_t wanted)
 	uint32_t count = 0, first = 0;
 
 	for (uint32_t p = 0; p < cluster_owners(f->cluster)->partition_count; p++) {
-		if (cluster_find_backups(f->cluster, p, backups) < wanted && count++ == 0)
+		bool has_owner = cluster_service_of(f->cluster, p) != CLUSTER_OWNER_LOST;
+
+		if (has_owner + cluster_find_backups(f->cluster, p, backups) <= wanted &&
+		    count++ == 0)
 			first = p;
 	}
 	if (count == 0)

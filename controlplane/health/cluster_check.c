@@ -146,20 +146,21 @@ static void check_members(struct findings *f)
 	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
 		const struct member *member = membership_at(membership, i);
 
-		if (member && member_state(member) == MEMBER_DEAD)
+		if (!member || member_state(member) > MEMBER_DEAD)
+			continue;
+		if (member_state(member) == MEMBER_DEAD)
 			check_dead(f, member);
-		else if (member && member_state(member) == MEMBER_SUSPECT)
-			cluster_check_found(f, "member_suspect",
-					    "%s does not answer: wait a few seconds until it "
-					    "answers again or is declared dead",
-					    member->node.name);
-		else if (member && member_state(member) == MEMBER_ALIVE &&
-			 cluster_check_has_ended(f, &member->node))
+		else if (member_is_end_proven(f->cluster, member))
 			cluster_check_found(
 				f, "member_suspect",
 				"the process of %s has ended: start it again before you "
 				"stop another node",
 				member->node.name);
+		else if (member_reported_state(f->cluster, member) == MEMBER_SUSPECT)
+			cluster_check_found(f, "member_suspect",
+					    "%s does not answer: wait a few seconds until it "
+					    "answers again or is declared dead",
+					    member->node.name);
 	}
 	if (membership_live_count(membership) > 1 && membership_health(membership) > 0)
 		cluster_check_found(f, "unwell",

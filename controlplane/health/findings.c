@@ -80,7 +80,9 @@ void cluster_check_notice(struct findings *findings, const char *kind, const cha
 
 const struct member *cluster_check_living(const struct findings *findings, uint32_t index)
 {
-	return membership_living_at(cluster_members(findings->cluster), index);
+	const struct member *member = membership_at(cluster_members(findings->cluster), index);
+
+	return member_may_run(findings->cluster, member) ? member : NULL;
 }
 
 bool cluster_check_has_ended(const struct findings *findings, const struct node *node)

@@ -6,13 +6,20 @@
 
 #include "controlplane/cluster/contract.h"
 
-static bool is_all_served(const struct cluster *cluster)
+/* Returns NULL if all partitions are served, and will be. */
+static const char *describe_outage(const struct cluster *cluster)
 {
-	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
-		if (cluster_service_of(cluster, p) != CLUSTER_SERVED)
-			return false;
-	}
-	return cluster_sees_majority(cluster);
+	uint32_t count = cluster_owners(cluster)->partition_count, served = 0;
+
+	if (cluster_phase(cluster) < CLUSTER_MEMBER)
+		return "this node is in no cluster yet";
+	for (uint32_t p = 0; p < count; p++)
+		served += cluster_service_of(cluster, p) == CLUSTER_SERVED;
+	if (served == 0)
+		return "no partition is served at present";
+	if (served < count)
+		return "not all partitions are served at present";
+	return cluster_sees_majority(cluster) ? NULL : "this node reaches no majority at present";
 }
 
 /* What such a member can still do is not known. */
@@ -21,7 +28,7 @@ static bool is_any_failing(const struct cluster *cluster)
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_living_at(cluster_members(cluster), i);
 
-		if (member && (member_state(member) == MEMBER_SUSPECT ||
+		if (member && (member_reported_state(cluster, member) == MEMBER_SUSPECT ||
 			       member->node.health.troubles &
 				       (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED)))
 			return true;
@@ -86,11 +93,11 @@ static struct cluster_margin find_smaller(struct cluster_margin first, struct cl
 
 struct cluster_margin cluster_margin(const struct cluster *cluster)
 {
+	const char *outage = describe_outage(cluster);
 	struct cluster_margin margin;
 
-	if (cluster_phase(cluster) < CLUSTER_MEMBER || !is_all_served(cluster))
-		return (struct cluster_margin){ 0, "service",
-						"not all partitions are served at present" };
+	if (outage)
+		return (struct cluster_margin){ 0, "service", outage };
 	if (is_any_failing(cluster))
 		return (struct cluster_margin){ 0, "service", "a member is failing at present" };
 	margin = cluster_uses_table(cluster)

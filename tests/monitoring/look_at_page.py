@@ -154,9 +154,12 @@ def outage(browser: Browser, godwitctl: str) -> None:
         subprocess.run([godwitctl, "playground", "kill", name], check=True)
     wait_for_text(browser, "#verdict.bad", "^✕ no partition is served$", 60)
     wait_for_text(browser, "#problem-list > .bad:only-child", "^this node cannot reach a majority .* [4-9] related findings$", 60)
+    wait_for_text(browser, "#margin", "no partition is served")
     take_pictures(browser, "outage")
     browser.run("document.querySelector('#problem-list summary').click()")
     wait_for_text(browser, "#problem-list ul", "these voters do not answer: [bc], [bc]")
+    wait_for_text(browser, "#problem-list ul", "64 partitions have fewer than 2 copies")
+    wait_for_text(browser, "#short-of-copies dd", "^64 of 64")
 
 
 def balancer(browser: Browser) -> None:

@@ -173,6 +173,36 @@ static void a_failing_member_leaves_no_margin(void)
 				   .script = &(struct sim_script){ .run = stall_a_worker } });
 }
 
+/* Node 0 owns all partitions. Node 1 sees the table change before any gossip about it, as a node does that has no proof of another one's end. */
+static void expire_a_row(void *context, struct sim *sim)
+{
+	const struct cluster *cluster;
+	const struct member *member;
+	struct table_member *row;
+
+	(void)context;
+	sim_set_pauses(sim, CALM_PAUSE_US);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	cluster = sim->servers[1].node->cluster;
+	member = membership_find(cluster_members(cluster), sim_node_id(0));
+	row = (struct table_member *)(uintptr_t)cluster_table_find(cluster_table_of(cluster),
+								   sim_node_id(0));
+	CU_ASSERT_EQUAL(member_reported_state(cluster, member), MEMBER_ALIVE);
+	row->standing = TABLE_EXPIRED;
+	CU_ASSERT_EQUAL(member_reported_state(cluster, member), MEMBER_SUSPECT);
+	CU_ASSERT_STRING_EQUAL(cluster_margin(cluster).text, "no partition is served at present");
+	row->standing = TABLE_ACTIVE;
+}
+
+static void a_member_without_a_lease_is_not_reported_as_serving(void)
+{
+	run(&(struct sim_options){ .seed = 1,
+				   .node_count = 3,
+				   .is_cache = true,
+				   .layout = &(struct sim_layout){ 0 },
+				   .script = &(struct sim_script){ .run = expire_a_row } });
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -183,6 +213,7 @@ int main(void)
 		UNIT_TEST(a_cache_needs_a_node_that_takes_partitions),
 		UNIT_TEST(writes_need_nodes_for_their_minimum_of_copies),
 		UNIT_TEST(a_failing_member_leaves_no_margin),
+		UNIT_TEST(a_member_without_a_lease_is_not_reported_as_serving),
 		{ NULL, NULL },
 	};
 

@@ -4,6 +4,8 @@ const STATES = { alive: "", suspect: "warn", dead: "bad", left: "", removed: "" 
 
 /** What a node thinks of a member, and what that says of itself. */
 function stateOf(member, isSilent) {
+	if (member.state === "suspect" && member.ended)
+		return "has ended";
 	if (member.state !== "alive")
 		return member.state === "suspect" ? "does not answer" : member.state;
 	if (isSilent)

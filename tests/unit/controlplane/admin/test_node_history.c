@@ -6,6 +6,7 @@
 
 #include "tests/unit/controlplane/membership/unit_member.h"
 #include "tests/unit/controlplane/table/owners_of.h"
+#include "controlplane/cluster/contract.h"
 #include "tests/unit/unit.h"
 
 static struct node_history history;
@@ -197,7 +198,13 @@ static void hear(struct membership *members, const char *name)
 						  .record_size = 1 });
 }
 
-/* Of three members one is dead: what it said no longer counts. */
+bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
+{
+	(void)cluster;
+	return life->id == node_id_of_name("d");
+}
+
+/* Of four members one is dead, and the process of another has ended. What they said no longer counts. */
 static void the_living_members_are_counted(void)
 {
 	const struct membership_options options = { .seed = 1, .node_count_max = 16 };
@@ -218,12 +225,13 @@ static void the_living_members_are_counted(void)
 	CU_ASSERT_EQUAL_FATAL(membership_create(&members, &options, &self, 1000), 0);
 	hear(members, "b");
 	hear(members, "c");
+	hear(members, "d");
 	step(members, &(struct membership_event){ .kind = MEMBERSHIP_RUMOR, .rumor = &dead });
 	partition_map_init(&map, 64);
 	partition_map_bootstrap(&map, self.id);
 	partition_map_set(&map, &(struct partition_owner){ 7, 6, node_id_of_name("b") });
 	report.workers[0].status.shard.items = 42;
-	history_reading_make(&reading, &report, members, owners_of(&map));
+	history_reading_make(&reading, &report, NULL, members, owners_of(&map));
 	CU_ASSERT_EQUAL(reading.uptime_ms, 5000);
 	CU_ASSERT_EQUAL(reading.operations, 9);
 	CU_ASSERT_EQUAL(reading.now.items, 42);

@@ -264,6 +264,10 @@ static void a_process_that_has_ended_is_told_at_once_and_gets_no_share(void)
 	CU_ASSERT_TRUE(has(stage, "no_share", "n1"));
 	cluster_prove_end(stage->cluster, &(struct node_life){ other.id, other.generation });
 	CU_ASSERT_TRUE(has(stage, "member_suspect", "n1 has ended"));
+	CU_ASSERT_EQUAL(
+		member_reported_state(stage->cluster,
+				      membership_find(cluster_members(stage->cluster), other.id)),
+		MEMBER_SUSPECT);
 	CU_ASSERT_EQUAL(stage->problem_count, 1);
 	stage_end(stage);
 }
