@@ -84,18 +84,26 @@ static bool is_godwitd_here(void)
 }
 
 /* DPDK makes this folder for each node that runs; one that was killed leaves it. */
+static bool has_dpdk_folder(const char *runtime_folder, const struct options *options)
+{
+	char path[512];
+
+	snprintf(path, sizeof(path), "%s/dpdk/godwit-%s", runtime_folder, options->node_name);
+	return access(path, F_OK) == 0;
+}
+
+/* The node may have been started as this process was, or as the service, whose unit has RuntimeDirectory=godwit. */
 static bool is_node_running(const struct options *options)
 {
 	const char *folder;
-	char path[512];
 
 	eal_folder_prepare();
 	folder = getenv("RUNTIME_DIRECTORY");
 	if (!folder)
 		folder = getuid() == 0 ? "/var/run" : getenv("XDG_RUNTIME_DIR");
-	snprintf(path, sizeof(path), "%s/dpdk/godwit-%s", folder ? folder : "/tmp",
-		 options->node_name);
-	return access(path, F_OK) == 0 && is_godwitd_here();
+	return (has_dpdk_folder(folder ? folder : "/tmp", options) ||
+		has_dpdk_folder("/run/godwit", options)) &&
+	       is_godwitd_here();
 }
 
 /* ---- files ---- */
