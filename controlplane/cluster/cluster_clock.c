@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A record has the distance of a wall clock from the item clock, which does not depend on how long the record has travelled. */
+/* Keeps this node's item clock and the cluster's calendar in step with the other members.
+ *
+ * A member's record does not contain the time of its wall clock, but the distance between that clock and the item clock. The
+ * distance stays true however long the record takes to arrive.
+ */
 #include "controlplane/cluster/cluster_clock.h"
 
 #include <inttypes.h>
@@ -14,7 +18,7 @@
 #include "controlplane/membership/node_session.h"
 #include "dataplane/wire/wire_format.h"
 
-/* A node announces its wall clock again when that has moved by so much. */
+/* A node updates its record when the distance between its wall clock and the item clock has changed by this much. */
 #define ANNOUNCE_MS 250
 const struct item_clock *cluster_clock(const struct cluster *cluster)
 {
@@ -47,7 +51,7 @@ static bool can_read_fixed(const struct cluster *cluster, const struct node *nod
 	       (node->features & cluster->config.self.features & WIRE_FEATURE_SEALS);
 }
 
-/* Returns 0 if the clock is not known. */
+/* Returns the time on the clock of a member of release 0.3.0, as the workers have learned it, or 0 if it is not known. */
 static uint64_t read_fixed_ms(const struct cluster *cluster, const struct node *node)
 {
 	const struct cluster_host *host = &cluster->options.host;

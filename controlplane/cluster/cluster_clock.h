@@ -9,16 +9,18 @@
 /* Thread safety: none; the control thread owns the cluster. */
 
 const struct item_clock *cluster_clock(const struct cluster *cluster);
-/* How far this machine's wall clock is ahead of the cluster's calendar; 0 until the item clock is set. */
+/* Returns how far this machine's wall clock is ahead of the cluster's calendar, or 0 while the item clock is not set. */
 int64_t cluster_clock_offset_ms(const struct cluster *cluster);
 
-/* Call this when the gossip machine was created. */
+/* Initializes the item clock from the snapshot, if there is one, and has gossip carry it. Call this after cluster_start_gossip(). */
 void cluster_clock_init(struct cluster *cluster);
-/* Sets the clock if the node could serve, and tells the workers. Call it before routes are published. */
+/* Tries to set the item clock if that has not happened yet, and gives the workers the clocks' offsets. Call this before the
+ * routes are published, because a node serves nothing until its item clock is set.
+ */
 void cluster_clock_publish(struct cluster *cluster);
-/* Follows the members' wall clocks, and announces this node's. */
+/* Adjusts the calendar to the members' wall clocks, and announces this node's wall clock if it has drifted. Each tick calls this. */
 void cluster_clock_tick(struct cluster *cluster);
-/* The check names a clock that is further off than this, as the alert GodwitClockDiffers does. */
+/* `cluster check` reports a member whose clock differs from the cluster's by more than this, as the alert GodwitClockDiffers does. */
 #define CLUSTER_CLOCK_DIFFERS_MS 2000
 
 /* Finds how far another member's wall clock is ahead of the item clock. Returns false if that is not known. */

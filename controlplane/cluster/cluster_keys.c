@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The bus and the workers get the new keys in the same turn. */
+/* Reloads the cluster's keys, and gives them to the bus and to the workers in the same turn. */
 #include "controlplane/cluster/cluster_keys.h"
 
 #include <errno.h>

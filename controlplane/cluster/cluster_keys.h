@@ -6,13 +6,15 @@
 #include "controlplane/bus/bus_crypto.h"
 #include "controlplane/cluster/cluster.h"
 
-/* Reads the key file again, on the operator's order. */
+/* Reads the key file again on the operator's order, and uses its keys even if none of them is in use now. */
 int cluster_reload_keys(struct cluster *cluster, char *error);
 
-/* The same without an order. A member refuses a file that has none of its present keys, because that would cut it off. */
+/* Reads the key file again without an explicit order. A member refuses a file that has none of its present keys, because those
+ * keys would cut it off from the other members.
+ */
 int cluster_follow_key_file(struct cluster *cluster, char *error);
 
-/* From now on the workers seal and open with keys that are derived from these. */
+/* Publishes new routes, with which the workers encrypt and decrypt by keys derived from 'keys'. The keys of the bus do not change. */
 void cluster_use_keys(struct cluster *cluster, const struct bus_keys *keys);
 
 #endif

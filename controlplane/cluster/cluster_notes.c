@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Notes travel in gossip's datagrams. */
+/* Sends the keeper's notes in gossip's datagrams, and passes received notes to the listener that the keeper has registered. */
 #include "controlplane/cluster/cluster_notes.h"
 
 #include "controlplane/cluster/cluster.h"

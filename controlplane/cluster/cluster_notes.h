@@ -8,18 +8,23 @@
 
 struct cluster_listener {
 	void *context;
-	/* Notes of member 'id'; NULL: its process has ended, or the table has changed. Must not call the cluster, except to look. */
+	/* Is called with the notes that member 'id' has sent. If 'packet' is NULL, that member's process has ended, or, if 'id'
+	 * is 0, the listener is only woken, as after a change of the table. The function may read the cluster, but must not
+	 * change it.
+	 */
 	void (*heard)(void *context, uint64_t id, const struct note_packet *packet);
 };
 
+/* Registers the listener. There is only one, so this replaces an earlier one. */
 void cluster_listen(struct cluster *cluster, struct cluster_listener listener);
 
 /* Sends notes to a member. They may get lost. */
 void cluster_tell_notes(struct cluster *cluster, uint64_t id, const struct note_packet *packet);
 
-/* Has the keeper look at once. */
+/* Calls the listener without notes, so that the keeper looks at the table and the lease at once. */
 void cluster_wake_listener(const struct cluster *cluster);
 
+/* Calls the listener's heard() with these arguments, if a listener is registered. */
 void cluster_tell_listener(const struct cluster *cluster, uint64_t id,
 			   const struct note_packet *packet);
 

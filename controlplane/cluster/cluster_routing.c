@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Any module may mark the routes as outdated. They are then built once, when the turn ends. */
+/* Builds the workers' routes. Any module may mark the routes as outdated, and they are then rebuilt once, when the turn ends. */
 #include "controlplane/cluster/cluster_routing.h"
 
 #include <errno.h>
@@ -16,6 +16,24 @@
 #include "controlplane/cluster/route_publish.h"
 #include "controlplane/table/cluster_table.h"
 #include "dataplane/core/route_table.h"
+
+void cluster_run(struct cluster *cluster, const struct gossip_event *event)
+{
+	cluster_step(cluster, event);
+	if (event->kind != GOSSIP_UPDATE_SELF)
+		cluster->upper.run_table(cluster);
+	cluster_settle(cluster);
+}
+
+void cluster_settle(struct cluster *cluster)
+{
+	cluster_clock_publish(cluster);
+	if (cluster->are_routes_old)
+		cluster_publish(cluster);
+	else
+		cluster_renew_lease(cluster);
+	cluster_wake(cluster);
+}
 
 void cluster_publish(struct cluster *cluster)
 {
@@ -62,24 +80,6 @@ int cluster_publish_nothing(struct cluster *cluster)
 	if (!table || !cluster->options.host.set_routes(cluster->options.host.context, table))
 		return -ENOMEM;
 	return 0;
-}
-
-void cluster_settle(struct cluster *cluster)
-{
-	cluster_clock_publish(cluster);
-	if (cluster->are_routes_old)
-		cluster_publish(cluster);
-	else
-		cluster_renew_lease(cluster);
-	cluster_wake(cluster);
-}
-
-void cluster_run(struct cluster *cluster, const struct gossip_event *event)
-{
-	cluster_step(cluster, event);
-	if (event->kind != GOSSIP_UPDATE_SELF)
-		cluster->upper.run_table(cluster);
-	cluster_settle(cluster);
 }
 
 void cluster_tick_lost(struct cluster *cluster)

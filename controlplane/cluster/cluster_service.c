@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Combines the map with what is known about each partition's owner. */
+/* Finds out whether a partition is served, from its entry in the table and from what is known about its owner. */
 #include "controlplane/cluster/cluster_service.h"
 
 #include "controlplane/cluster/cluster.h"
@@ -11,7 +11,9 @@
 #include "controlplane/cluster/member_status.h"
 #include "controlplane/table/cluster_table.h"
 
-/* By then it is known whether a backup has taken over, or whom a member that has left gave its partitions. */
+/* After an owner has died or left, its partitions do not count as lost for this long. That gives this node time to learn that a
+ * backup has taken over, or to whom the owner has handed them.
+ */
 #define SUCCESSION_MS 3000u
 
 /* A suspect owner usually still serves. Without a majority, though, this node is slow to declare anybody dead, and cannot reach that owner meanwhile. */
@@ -38,7 +40,9 @@ enum cluster_service cluster_service_of(const struct cluster *cluster, uint32_t 
 	return serves ? CLUSTER_SERVED : CLUSTER_OWNER_FENCED;
 }
 
-/* The keeper gives up a partition that was voted out at its next step. The lease may come before that. */
+/* The keeper gives up a partition that the table has given to another owner only at its next step. A new lease may arrive
+ * before that step, so holding the partition is not enough: the table is checked here too.
+ */
 bool cluster_may_serve(const struct cluster *cluster, uint32_t partition)
 {
 	return partition_set_has(&cluster->held, partition) &&
@@ -76,7 +80,7 @@ bool cluster_is_lost(const struct cluster *cluster, uint32_t partition)
 	       cluster_find_backups(cluster, partition, backups) == 0;
 }
 
-/* cluster_is_lost() is false for every partition then. */
+/* Whether all members are alive, and no cache among them has lost its lease. No partition can be lost then. */
 static bool are_all_alive(const struct cluster *cluster)
 {
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads the table and the members' records. */
+/* Derives the settings of the whole cluster from the table and from the members' records. */
 #include "controlplane/cluster/cluster_settings.h"
 
 #include "controlplane/cluster/cluster.h"

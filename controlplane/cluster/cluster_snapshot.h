@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What this node's snapshot says about the cluster in which it was saved. */
+/* Reads what this node's snapshot says about the cluster in which it was saved. */
 #ifndef CONTROLPLANE_CLUSTER_CLUSTER_SNAPSHOT_H
 #define CONTROLPLANE_CLUSTER_CLUSTER_SNAPSHOT_H
 
@@ -8,27 +8,35 @@
 #include "controlplane/table/cluster_table.h"
 #include "storage/snapshot_format.h"
 
-/* As the configuration has it from the start (cluster_config.snapshot). */
+/* Describes the snapshot that an earlier process of this node has saved. It is read at the start, and is cluster_config.snapshot. */
 struct cluster_snapshot {
-	uint64_t cluster_id;  /* 0 = it was in no cluster, and there is no state */
-	const uint8_t *state; /* what that life would have told a member, GOSSIP_SCOPE_ALL */
+	/* This is 0 if the process was in no cluster. The snapshot has no gossip state then. */
+	uint64_t cluster_id;
+	/* This is the gossip state at the time of the save, encoded as for an exchange with GOSSIP_SCOPE_ALL. */
+	const uint8_t *state;
 	uint32_t state_size;
-	bool is_outdated; /* that life may have gone on after it saved */
-	/* The last state that was added to the file since the save, or else 'state' again. */
+	bool is_outdated; /* The process may have gone on serving after the save. */
+	/* This is the last gossip state that was appended to the file after the save. If none was, it equals 'state'. */
 	const uint8_t *latest;
 	uint32_t latest_size;
-	bool has_items;                   /* Only set if it was in no cluster. */
-	const struct snapshot_head *head; /* of the file, also without a cluster; NULL = unknown */
+	/* The snapshot contains items. This is set only if the process was in no cluster. */
+	bool has_items;
+	/* This is the file's header, or NULL if that is not known. It is also set if the process was in no cluster. */
+	const struct snapshot_head *head;
 };
 
-/* That of 'self', or a later one than the kept life's if the clock was set back. 'kept' may be NULL. */
-uint64_t cluster_generation_after_snapshot(const struct cluster_snapshot *snapshot,
-					   const struct node *self);
-
+/* Decodes the record of member 'id' in 'state' into '*node'. Returns false if there is none. */
 bool cluster_find_record(const struct gossip_state *state, uint64_t id, struct node *node);
 
-/* Finds the last record of that member in the snapshot. 'kept' may be NULL. */
+/* Decodes the snapshot's latest record of member 'id' into '*node'. Returns false if there is none, or if 'snapshot' is NULL. */
 bool cluster_recall_record(const struct cluster_snapshot *snapshot, uint64_t id, struct node *node);
+
+/* Returns the generation that this process should use. That is normally the one in 'self', which comes from the wall clock. If
+ * the clock was set back, it is one after the generation in the snapshot, so that members see this process as the newer one.
+ * 'snapshot' may be NULL.
+ */
+uint64_t cluster_generation_after_snapshot(const struct cluster_snapshot *snapshot,
+					   const struct node *self);
 
 /* Whether a release before 0.3.0 has saved this node's snapshot after the node had 'table'. Such a release ignores the file of votes, and
  * may have moved partitions since.
@@ -36,7 +44,7 @@ bool cluster_recall_record(const struct cluster_snapshot *snapshot, uint64_t id,
 bool cluster_is_table_before_snapshot(const struct cluster *cluster,
 				      const struct cluster_table *table);
 
-/* The snapshot and the file of votes count as those of another cluster from now on. Only for a node that has not joined yet. */
+/* Treats the snapshot and the file of votes as those of another cluster from now on. Call this only before the node has joined. */
 void cluster_disown_files(struct cluster *cluster);
 
 #endif

@@ -13,7 +13,7 @@
 #include "controlplane/cluster/member_status.h"
 #include "controlplane/table/cluster_table.h"
 
-/* A node that reaches too few voters says so after the first time, and then at intervals of the second. */
+/* A node that reaches no majority logs the absent voters after FIRST_LOG_MS, and then every LOG_MS. */
 #define FIRST_LOG_MS 10000u
 
 #define LOG_MS 30000u
@@ -40,8 +40,9 @@ bool cluster_first_table_needs(const struct cluster *cluster, const struct membe
 	       (is_owner(cluster, member) && !does_any_owner_run(cluster));
 }
 
-uint32_t cluster_count_absent_for_first_table(const struct cluster *cluster,
-					      const struct member **absent)
+/* Counts the members that the first table needs, and that do not run. '*absent' becomes one of them, or NULL. */
+static uint32_t count_absent_for_first_table(const struct cluster *cluster,
+					     const struct member **absent)
 {
 	uint32_t count = 0;
 
@@ -58,7 +59,9 @@ uint32_t cluster_count_absent_for_first_table(const struct cluster *cluster,
 	return count;
 }
 
-/* Whether this node has a voter's place without that voter's memory, and no leader has answered it since it loaded its snapshot. */
+/* Whether this node's table may be only as new as its snapshot: the table lists the node as a voter, but under another storage
+ * id, and the node has never had a lease and reaches no leader.
+ */
 static bool has_table_only_from_snapshot(const struct cluster *cluster)
 {
 	return cluster->config.snapshot && !cluster->lease.was_held &&
@@ -68,7 +71,9 @@ static bool has_table_only_from_snapshot(const struct cluster *cluster)
 	       !raft_is_voter(cluster_raft(cluster)) && !cluster_sees_majority(cluster);
 }
 
-/* A member's offers come with its state, and so with its table. */
+/* A member's offers of snapshot data arrive in the same state as its table. So if gossip has the offers, this node has seen
+ * that member's table too.
+ */
 bool cluster_era_awaits_member(const struct cluster *cluster, uint32_t index)
 {
 	const struct member *member = membership_at(cluster_members(cluster), index);
@@ -110,7 +115,9 @@ static uint32_t name_absent_of_table(const struct cluster *cluster,
 			count++ > 0 ? ", " : "",
 			membership_name(cluster_members(cluster), voters->ids[i].node, name));
 	}
-	/* These may have become voters after this node's snapshot was saved. */
+	/* Awaited members that the table does not list as voters are named too. They may have become voters after this node's
+	 * snapshot was saved.
+	 */
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
@@ -132,7 +139,7 @@ uint32_t cluster_name_absent_voters(const struct cluster *cluster,
 
 	if (cluster_uses_table(cluster))
 		return name_absent_of_table(cluster, text);
-	count = cluster_count_absent_for_first_table(cluster, &absent);
+	count = count_absent_for_first_table(cluster, &absent);
 	snprintf(text, CLUSTER_VOTERS_TEXT_SIZE, "%s", absent ? absent->node.name : "");
 	return count;
 }
@@ -169,7 +176,9 @@ int cluster_need_majority(const struct cluster *cluster, char *error)
 		      names);
 }
 
-/* If most voters run and yet elect no leader, they have lost their memory. Then all voters have to answer. */
+/* If most voters run and yet elect no leader, they have lost their saved votes. They have to begin a new era then, for which
+ * all voters must answer.
+ */
 uint32_t cluster_fence_waits_for(const struct cluster *cluster)
 {
 	char names[CLUSTER_VOTERS_TEXT_SIZE];

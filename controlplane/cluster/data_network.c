@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Each member's record names the members that it does not reach on the data network. */
+/* Judges this node's data network by the members' records, each of which names the members that do not answer it on that network. */
 #include "controlplane/cluster/data_network.h"
 
 #include "controlplane/cluster/cluster.h"
@@ -9,10 +9,17 @@
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/table/cluster_table.h"
 
-/* An election that outlasts a lease usually ends within this time. */
+/* A node that cannot serve waits this long before it sends clients away, because an election that outlasts a lease usually ends
+ * within this time.
+ */
 #define FENCED_GRACE_MS 3000u
 
-/* A member that misses many others may be broken itself, so its word does not count. Neither does that of a member without items. */
+/* Counts the members with a weight that report this node as silent. A member that misses half of the cluster or more may be
+ * broken itself, so its report is ignored.
+ *
+ * For example, the data cable of a is pulled in a cluster of a, b and c. Both b and c report only a, which makes two of three,
+ * so a gives up its lease. The report of a names both others, and counts against neither.
+ */
 bool cluster_lacks_data_network(const struct cluster *cluster)
 {
 	const struct membership *members = cluster_members(cluster);
@@ -34,7 +41,9 @@ bool cluster_lacks_data_network(const struct cluster *cluster)
 	return 2 * missing > keepers && cluster_backups_wanted(cluster) == 0;
 }
 
-/* Only owners that are well on the bus count. A node names only a few silent members, so both ends are asked. */
+/* Whether 'node' cannot reach the owners of most partitions on the data network. Only owners that are alive on the bus count. A
+ * record names at most NODE_SILENT_MAX silent members, so the records at both ends of each link are read.
+ */
 static bool misses_most_partitions(const struct cluster *cluster, const struct node *node)
 {
 	const struct cluster_table *owners = cluster_owners(cluster);
@@ -51,7 +60,9 @@ static bool misses_most_partitions(const struct cluster *cluster, const struct n
 	return 2 * missed > owners->partition_count;
 }
 
-/* If the best connected member does no better, as when a switch fails, clients keep what this node can still serve. */
+/* Whether this node cannot reach most partitions, while the best connected member can. If that member does no better, as when a
+ * switch fails, clients gain nothing by leaving, and should keep what this node can still serve.
+ */
 static bool is_cut_off_from_data(const struct cluster *cluster)
 {
 	const struct membership *members = cluster_members(cluster);

@@ -5,13 +5,17 @@
 
 #include "controlplane/cluster/cluster.h"
 
-/* Whether this node has been of no use to clients for some seconds: it has no lease, or its data network is cut. In cluster_lease.c. */
+/* Whether clients should turn to other nodes, because for some seconds this node has not served or has been cut off on the data network. */
 bool cluster_sends_clients_away(const struct cluster *cluster);
 
-/* Keeps the lease's 'is_long_fenced' up to date. */
+/* Measures how long this node has been of no use to clients, and marks the routes as outdated when it begins or ceases to send
+ * them away. Each tick calls this.
+ */
 void cluster_tick_fence(struct cluster *cluster);
 
-/* Whether this is a cache with one copy, and most others miss it on the data network. It then asks for no lease, so that they take over. */
+/* Whether this node is a cache with one copy that most members cannot reach on the data network. It then asks for no lease, so
+ * that the others take its partitions over.
+ */
 bool cluster_lacks_data_network(const struct cluster *cluster);
 
 #endif

@@ -31,7 +31,9 @@ bool cluster_is_out(const struct cluster *cluster, const struct member *member)
 	       cluster_cache_standing(cluster, member) == TABLE_EXPIRED;
 }
 
-/* Of whichever life of the member may have a lease. */
+/* Returns when the member's lease surely ends. This goes by the process that the table names, which may be an earlier one than
+ * gossip knows. A node without a lease or a majority cannot tell, and returns CLUSTER_NEVER.
+ */
 static uint64_t find_expiry_ms(const struct cluster *cluster, const struct member *member)
 {
 	const struct table_member *row =
@@ -115,7 +117,9 @@ bool cluster_has_overlap(const struct cluster *cluster, uint64_t id)
 	       row->standing != TABLE_EXPIRED;
 }
 
-/* A partition can move without the data network only if it has no backups. A member that leaves is emptied as far as it can be. */
+/* A member whose data port is down is left out of plans if the cluster keeps backups, because partitions then need the data
+ * network to move. A leaving member is always included, so that it is emptied as far as possible.
+ */
 bool cluster_is_planned_with(const struct cluster *cluster, const struct member *member)
 {
 	struct node_life life;

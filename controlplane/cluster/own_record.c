@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Each function copies the record, changes its own fields, and gives the copy to gossip. */
+/* Creates and updates this node's gossip record. An update copies the record, changes some fields, and gives the copy to gossip. */
 #include "controlplane/cluster/own_record.h"
 
 #include "controlplane/cluster/cluster.h"
@@ -8,19 +8,26 @@
 #include "controlplane/cluster/cluster_snapshot.h"
 #include "controlplane/cluster/cluster_state.h"
 
-void cluster_set_stalled(struct cluster *cluster, bool is_stalled)
+int cluster_start_gossip(struct cluster *cluster, struct gossip_guard guard)
 {
-	cluster->is_stalled = is_stalled;
-	cluster_run(cluster,
-		    &(struct gossip_event){ .kind = GOSSIP_STALLED, .is_stalled = is_stalled });
-}
+	struct cluster_config *config = &cluster->config;
+	const struct gossip_options options = {
+		.guard = guard,
+		.membership = { .node_count_max = config->has_bus ? NODE_COUNT_MAX : 1,
+				.probe_interval_ms = config->probe_ms,
+				.probe_timeout_ms = config->probe_ms * 2 / 5,
+				.seed = world_random_u64(cluster->options.world) },
+		.partition_count_max = config->partition_count,
+	};
 
-void cluster_set_load(struct cluster *cluster, const struct node_load *load)
-{
-	struct node self = *gossip_self(cluster->gossip);
-
-	self.load = *load;
-	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+	config->self.generation =
+		cluster_generation_after_snapshot(config->snapshot, &config->self);
+	if (config->has_snapshots)
+		config->self.health.troubles |= NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS;
+	if (config->has_snapshots && (!config->snapshot || config->snapshot->is_outdated))
+		config->self.health.troubles |= NODE_TROUBLE_CRASHED;
+	config->self.clock = NODE_CLOCK_UNSET;
+	return gossip_create(&cluster->gossip, &options, &config->self, cluster_now(cluster));
 }
 
 void cluster_announce(struct cluster *cluster, const struct partition_set *importing,
@@ -52,32 +59,25 @@ void cluster_announce_balance(struct cluster *cluster, const struct node_balance
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 
+void cluster_set_load(struct cluster *cluster, const struct node_load *load)
+{
+	struct node self = *gossip_self(cluster->gossip);
+
+	self.load = *load;
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
+void cluster_set_stalled(struct cluster *cluster, bool is_stalled)
+{
+	cluster->is_stalled = is_stalled;
+	cluster_run(cluster,
+		    &(struct gossip_event){ .kind = GOSSIP_STALLED, .is_stalled = is_stalled });
+}
+
 void cluster_tell_loss(struct cluster *cluster, uint64_t items)
 {
 	struct node self = *gossip_self(cluster->gossip);
 
 	self.items_lost = items;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
-}
-
-int cluster_start_gossip(struct cluster *cluster, struct gossip_guard guard)
-{
-	struct cluster_config *config = &cluster->config;
-	const struct gossip_options options = {
-		.guard = guard,
-		.membership = { .node_count_max = config->has_bus ? NODE_COUNT_MAX : 1,
-				.probe_interval_ms = config->probe_ms,
-				.probe_timeout_ms = config->probe_ms * 2 / 5,
-				.seed = world_random_u64(cluster->options.world) },
-		.partition_count_max = config->partition_count,
-	};
-
-	config->self.generation =
-		cluster_generation_after_snapshot(config->snapshot, &config->self);
-	if (config->has_snapshots)
-		config->self.health.troubles |= NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS;
-	if (config->has_snapshots && (!config->snapshot || config->snapshot->is_outdated))
-		config->self.health.troubles |= NODE_TROUBLE_CRASHED;
-	config->self.clock = NODE_CLOCK_UNSET;
-	return gossip_create(&cluster->gossip, &options, &config->self, cluster_now(cluster));
 }

@@ -5,25 +5,25 @@
 
 #include "controlplane/cluster/cluster.h"
 
-/* How many items are lost by the end of this process; the good-bye says it. */
-void cluster_tell_loss(struct cluster *cluster, uint64_t items);
+/* Makes this process's first record, and creates the gossip machine with it. Returns 0, -ENOMEM or -EINVAL. */
+int cluster_start_gossip(struct cluster *cluster, struct gossip_guard guard);
 
-/* Whether a worker stands still. */
-void cluster_set_stalled(struct cluster *cluster, bool is_stalled);
-
-void cluster_set_load(struct cluster *cluster, const struct node_load *load);
-
-/* Announces what this node imports and migrates; goes out at once. */
+/* Announces at once which partitions are moving to this node ('importing') and away from it ('migrating'). */
 void cluster_announce(struct cluster *cluster, const struct partition_set *importing,
 		      const struct partition_set *migrating);
 
-/* The same for the new backups that it sends or takes. */
+/* Announces the partitions for which this node is sending or receiving a new backup. */
 void cluster_announce_backups(struct cluster *cluster, const struct partition_set *syncing);
 
-/* Puts it into this node's record. */
+/* Announces this node's state of load balancing, such as its mode and its hot key, if that has changed. */
 void cluster_announce_balance(struct cluster *cluster, const struct node_balance *balance);
 
-/* Makes this process's first record, and creates the gossip machine with it. Returns 0, -ENOMEM or -EINVAL. */
-int cluster_start_gossip(struct cluster *cluster, struct gossip_guard guard);
+void cluster_set_load(struct cluster *cluster, const struct node_load *load);
+
+/* Notes whether a worker of this node is stalled. A stalled node asks for no lease, unless it is the only member. */
+void cluster_set_stalled(struct cluster *cluster, bool is_stalled);
+
+/* Announces how many items will be lost when this process ends. The members learn the number with its good-bye. */
+void cluster_tell_loss(struct cluster *cluster, uint64_t items);
 
 #endif

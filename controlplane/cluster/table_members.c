@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps the table's members in line with what gossip and the operator know of them. */
+/* Proposes to end, retire or remove members in the table when gossip, a proof or the operator says that they are gone. */
 #include "controlplane/cluster/table_members.h"
 
 #define XXH_INLINE_ALL
@@ -19,9 +19,11 @@ static void propose_about(struct cluster *cluster, enum table_verb verb, struct 
 	cluster_propose(cluster, &(struct table_command){ .verb = verb, .life = life });
 }
 
-/* ---- lives that have ended ---- */
+/* ---- processes that have ended ---- */
 
-/* This process has the sockets of its bus address, so no earlier one at that address runs. */
+/* Tells the table that this node's previous process has ended, if that had the same bus address. This process has bound that
+ * address, so the previous one cannot be running.
+ */
 static void end_earlier_life(struct cluster *cluster)
 {
 	const struct table_member self = cluster_describe_row(gossip_self(cluster->gossip));
@@ -32,7 +34,9 @@ static void end_earlier_life(struct cluster *cluster)
 		propose_about(cluster, TABLE_END_LIFE, row->life);
 }
 
-/* A firewall could feign the proof. So it counts only for a life that does not answer gossip either. */
+/* Tells the table of the processes whose end was proven. The proof is a refused connection, which a firewall can cause too. So
+ * it counts only if gossip no longer sees that process alive either.
+ */
 static void end_proven_lives(struct cluster *cluster)
 {
 	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->ended_count; i++) {
@@ -47,7 +51,9 @@ static void end_proven_lives(struct cluster *cluster)
 
 /* ---- voters ---- */
 
-/* The promise ends when the node turns up again. */
+/* Tells the table's machine again which voters the operator has declared off, because the machine forgets that after two
+ * seconds. The declaration is dropped when the node turns up again.
+ */
 static void repeat_promises(struct cluster *cluster)
 {
 	for (uint32_t i = 0; i < RAFT_VOTER_COUNT_MAX; i++) {
@@ -62,7 +68,7 @@ static void repeat_promises(struct cluster *cluster)
 	}
 }
 
-/* ---- what only the leader looks after, so that a thousand members do not all propose it ---- */
+/* ---- changes that only the leader proposes, so that they are not proposed once by every member ---- */
 
 static void tend_row(struct cluster *cluster, const struct table_member *row)
 {
@@ -72,7 +78,7 @@ static void tend_row(struct cluster *cluster, const struct table_member *row)
 		return;
 	if (member && member->node.generation < row->life.generation &&
 	    member->rumor.generation < row->life.generation)
-		return; /* gossip has not heard of this life yet */
+		return; /* Gossip has not heard of the row's process yet. */
 	if (member && member_state(member) == MEMBER_LEFT &&
 	    member->node.generation == row->life.generation)
 		propose_about(cluster, TABLE_END_LIFE, row->life);
@@ -82,7 +88,9 @@ static void tend_row(struct cluster *cluster, const struct table_member *row)
 		propose_about(cluster, TABLE_REMOVE_MEMBER, row->life);
 }
 
-/* A member that has lost a partition may wait for a dead one, although no entry names that. */
+/* Whether any running member is restoring partitions or has a move in doubt. It may be waiting for a dead member's data
+ * although no entry of the table names that member, so no member is forgotten meanwhile.
+ */
 static bool is_anybody_waiting(const struct cluster *cluster)
 {
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {

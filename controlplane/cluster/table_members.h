@@ -6,10 +6,14 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/table/cluster_table.h"
 
-/* Tells the table which lives have ended, and forgets members that are gone and hold nothing. */
+/* Tells the table which processes have ended. The leader also removes members that hold nothing and have been away for
+ * cluster.forget_ms.
+ */
 void cluster_tend_members(struct cluster *cluster);
 
-/* The row that the member would have, as far as its record tells. */
+/* Returns a row of the table that is filled from the node's gossip record. A record has no storage id, so the row has
+ * TABLE_STORAGE_ID_UNKNOWN.
+ */
 struct table_member cluster_describe_row(const struct node *node);
 
 #endif
