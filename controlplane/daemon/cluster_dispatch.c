@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* This is the only file that calls cluster/, placement/, recovery/ and join/ in turn, so the order of all their steps can be read here. */
+/* Dispatches each event to cluster/, placement/, recovery/ and join/. No other file calls them in turn, so the order of all
+ * their steps can be read here.
+ */
 #include "controlplane/daemon/cluster_dispatch.h"
 
 #include <errno.h>
@@ -17,12 +19,12 @@
 #include "controlplane/recovery/contract.h"
 #include "controlplane/table/table_node.h"
 
-/* Timer steps before other events have their turn. */
+/* One turn runs at most this many of gossip's timers, so that other events are not starved. */
 #define TIMER_STEPS_MAX 64u
 
 struct cluster_dispatch {
 	uint64_t tick_at_ms;
-	/* The state that gossip has just taken asks for an answer of this scope. */
+	/* act() sets these if the state that gossip has just received asks for an answer, and cluster_take_state() returns them. */
 	bool is_answer_wanted;
 	enum gossip_scope answer_scope;
 };
@@ -105,7 +107,7 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 		log_change(cluster, action);
 		if (action->after >= MEMBER_DEAD)
 			cluster_tell_life_ended(cluster, action->id);
-		/* A node that has kept its vote may have been the leader. */
+		/* A member that has stopped without giving up its vote may have been the leader. The election then begins at once. */
 		if (action->after == MEMBER_LEFT && cluster_uses_table(cluster))
 			table_node_hear_end(cluster_table_node(cluster), cluster_now(cluster),
 					    action->id);
@@ -239,7 +241,9 @@ bool cluster_take_state(struct cluster *cluster, const uint8_t *bytes, size_t si
 	return dispatch_of(cluster)->is_answer_wanted;
 }
 
-/* A member that was cut off while it was removed thinks the others dead, and hears it in no other way. */
+/* Reacts to a node that has refused this node's connection. A member that was removed while it was cut off thinks that the
+ * others are dead, and such a refusal is the only way for it to learn of its removal.
+ */
 static void heed_refusal(struct cluster *cluster, const struct node_address *to,
 			 const struct bus_close *close)
 {

@@ -7,30 +7,38 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/gossip_message.h"
 
-/* Publishes routes by which nobody owns anything. 0, -ENOMEM or -EINVAL. */
+/* Creates the cluster in the phase CLUSTER_WAITING, and gives the workers routes in which no partition has an owner. Returns 0,
+ * -ENOMEM or -EINVAL.
+ */
 int cluster_create(struct cluster **cluster, const struct cluster_options *options);
 
-/* Accepts NULL. */
+/* Frees the cluster, with the states of placement/, recovery/ and join/. 'cluster' may be NULL. */
 void cluster_destroy(struct cluster *cluster);
 
-/* Does what is due. When much is, some of it stays due: others have their turn first. */
+/* Runs gossip's timers, the table and the periodic tick, as far as they are due. The work of one call is limited, so that other
+ * events are not starved. If work is left, cluster_due_ms() asks for the next call at once.
+ */
 void cluster_turn(struct cluster *cluster);
 
-/* When cluster_turn() is to be called at the latest; CLUSTER_TICK_MS from now at most. */
+/* Returns the time by which cluster_turn() must be called. That is at most CLUSTER_TICK_MS from now. */
 uint64_t cluster_due_ms(const struct cluster *cluster);
 
+/* The host calls this when the save that cluster_host.save_table() began has ended. */
 void cluster_table_saved(struct cluster *cluster, enum cluster_save outcome);
 
-/* An authentic datagram; 'bytes' live as long as the call. */
+/* Handles a datagram that the bus has authenticated. 'bytes' need to be valid only during the call. */
 void cluster_take_datagram(struct cluster *cluster, const struct node_address *from,
 			   const uint8_t *bytes, size_t size);
 
-/* The other side's state. Returns true when it asks for an answer, of '*scope'. */
+/* Merges the state that another node has sent in an exchange. Returns true if that node asks for this node's state in return,
+ * and '*scope' then says how much of it.
+ */
 bool cluster_take_state(struct cluster *cluster, const uint8_t *bytes, size_t size,
 			enum gossip_scope *scope);
 
-/* An exchange with 'to' that the cluster wanted is over: 'close' tells why it failed, NULL = its answer was taken, by the call
- * of cluster_take_state() right before. Not to be called by host->exchange().
+/* The host calls this when an exchange that the cluster began with 'to' has ended. 'close' says why it failed. It is NULL after
+ * a success, and the host must then have passed the answer to cluster_take_state() right before. This must not be called from
+ * within cluster_host.exchange().
  */
 void cluster_exchanged(struct cluster *cluster, const struct node_address *to,
 		       const struct cluster_exchange_purpose *purpose,

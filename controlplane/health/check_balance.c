@@ -10,7 +10,7 @@
 #include "controlplane/util/printable.h"
 #include "dataplane/wire/wire_partition.h"
 
-/* The check advises when one member is full before the cluster is as full as this. */
+/* The check gives advice if one member will be full before this percentage of the cluster's memory is used. */
 #define USABLE_PERCENT_MIN 65u
 
 static void check_hot_key(struct findings *f, const struct node_key *key)
@@ -35,13 +35,15 @@ static void check_hot_key(struct findings *f, const struct node_key *key)
 					     cluster_table_owner(owners, partition), name));
 }
 
-/* No plan can mend this: the cause is in zones, weights, the number of copies or one large partition. */
+/* Advises if one member will be full long before the others, even after rebalancing. The cause is then in the zones, the
+ * weights, the number of copies or one large partition.
+ */
 static void check_usable_memory(struct findings *f)
 {
 	struct placement_outlook outlook;
 	struct placement_draft *draft;
 
-	/* Too few partitions cannot be spread evenly, and another advice says so. */
+	/* Too few partitions cannot be spread evenly in any case. cluster_advise_partitions() is the advice for that. */
 	if (cluster_owners(f->cluster)->partition_count <
 	    2 * cluster_count_takers(f->cluster, 0, 0))
 		return;

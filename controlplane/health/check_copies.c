@@ -48,7 +48,9 @@ static void check_zones(struct findings *f)
 			count, first);
 }
 
-/* A number that was set by command outlasts a restart with a higher minimum. */
+/* Reports that the cluster keeps fewer copies than this node's cluster.copies_min. That happens if the operator has set the
+ * number by command, and the node is later restarted with a higher minimum.
+ */
 static void check_minimum(struct findings *f, uint32_t copies)
 {
 	uint32_t minimum = cluster_config_of(f->cluster)->copies_min;
@@ -61,7 +63,7 @@ static void check_minimum(struct findings *f, uint32_t copies)
 				    copies, minimum, minimum);
 }
 
-/* A dead member counts, because it has a finding of its own. */
+/* Counts the members that could be voters. Dead members are included, because the check reports them separately. */
 static uint32_t count_possible_voters(const struct cluster *cluster)
 {
 	const struct cluster_table *table = cluster_table_of(cluster);
@@ -83,7 +85,9 @@ static bool follows_options(const struct cluster *cluster)
 	return cluster_uses_table(cluster) && cluster_table_of(cluster)->copies_source != 0;
 }
 
-/* One member's option that finds no room gets only advice, because the cluster is as safe as the other members ask. */
+/* Reports that the cluster has not yet raised its number of copies to cluster.copies. If memory is lacking and only some
+ * members ask for more, cluster_advise_copies() merely gives advice, because the cluster is as safe as the other members ask.
+ */
 static void check_raise(struct findings *f, uint32_t wanted)
 {
 	const struct option_range range = cluster_find_copy_options(f->cluster, false);

@@ -9,7 +9,9 @@
 #include "controlplane/recovery/contract.h"
 #include "controlplane/util/utc_text.h"
 
-/* Adds those that 'health' names and 'losses' has not yet. */
+/* Appends the losses in 'health' to the 'count' entries of 'losses', except those of nodes that are listed already. Returns the
+ * new count.
+ */
 static uint32_t add_losses(struct node_loss *losses, uint32_t count,
 			   const struct node_health *health)
 {
@@ -48,7 +50,9 @@ static void check_stops(struct findings *f, uint64_t accepted_ms)
 			losses[i].items);
 }
 
-/* A notice, because scripts wait for the check to pass after a crash, and nothing but the operator ends this finding. */
+/* Reports the partitions that have lost items. This is a notice and not a problem, because only the operator can clear it, and
+ * a script that waits for the check to pass after a crash would otherwise wait for ever.
+ */
 static void check_partitions(struct findings *f, const struct partition_loss *loss)
 {
 	char list[PARTITION_LOSS_TEXT_SIZE], name[NODE_NAME_SIZE], time[UTC_TEXT_SIZE];

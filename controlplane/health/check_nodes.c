@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Looks at what each member says of itself. Older nodes say less, and nothing is found there. */
+/* Checks the health and the settings that each member announces in its record. Members of older releases announce less, and
+ * what they leave out is not checked.
+ */
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -16,9 +18,11 @@
 
 #define NAMED_MAX 3u
 
-/* A cluster has outgrown its partitions when its busiest worker must have over this share of the mean, or a worker can have none. */
+/* A cluster has too few partitions if even the best spread gives some worker more than this percentage of the mean, or leaves a
+ * worker without any. For example, 16 partitions on 12 workers give some workers two, which is 150 % of the mean.
+ */
 #define UNEVEN_PERCENT 130u
-/* It is then advised to have so many. */
+/* A cluster with too few partitions is advised to have at least this many for each worker. */
 #define PARTITIONS_PER_WORKER 16u
 
 static const struct membership *members_of(const struct findings *f)
@@ -33,7 +37,7 @@ static uint32_t end_of(const struct findings *f)
 
 /* ---- the data network ---- */
 
-/* Tells it if 'node' has an address that no other host reaches. */
+/* Reports that 'other' cannot reach 'node' because the data address of 'node' is a loopback address. Returns whether that is so. */
 static bool check_loopback(struct findings *f, const struct node *node, const struct node *other)
 {
 	char address[NODE_ADDRESS_TEXT_SIZE];
@@ -63,7 +67,9 @@ static void check_pair(struct findings *f, const struct member *first, const str
 				    a->name, b->name, node_address_format(&a->data, address_a));
 		return;
 	}
-	/* a lane is silent, too, when the bus is broken; that is told elsewhere */
+	/* A replication stream also falls silent when the bus is broken. So the data network is not blamed while either member
+	 * is suspect.
+	 */
 	if (member_state(first) != MEMBER_ALIVE || member_state(second) != MEMBER_ALIVE)
 		return;
 	if (!node_health_misses(&a->health, b->id) && !node_health_misses(&b->health, a->id))
@@ -100,7 +106,7 @@ void cluster_check_data_network(struct findings *f)
 
 /* ---- one node's troubles ---- */
 
-/* A living member that refuses writes because 'backup' is full; NULL: there is none. */
+/* Returns a living member that refuses writes because 'backup' is full, or NULL if there is none. */
 static const struct node *find_held_up(const struct findings *f, const struct node *backup)
 {
 	for (uint32_t i = 0; i < end_of(f); i++) {
@@ -112,7 +118,10 @@ static const struct node *find_held_up(const struct findings *f, const struct no
 	return NULL;
 }
 
-/* A node hands its data over before it stops, if there is another one. A further node takes no items if there are no partitions left for it. */
+/* Reports a node that is full, with the remedies that apply. Adding a node is suggested only if there are more copies of
+ * partitions than nodes, since the new node would otherwise get none. The text warns that a restart empties the node if it has
+ * neither snapshots nor another member to hand its items to.
+ */
 static void check_full(struct findings *f, const struct node *node)
 {
 	uint32_t live_count = membership_live_count(members_of(f));
@@ -221,7 +230,9 @@ static void check_limit(struct findings *f, const struct limit_row *row)
 			     more, row->module, row->counter, row->begun);
 }
 
-/* One line for each limit, so that a large cluster does not fill the findings with them. Full sessions are a problem, which check_node() tells. */
+/* Each limit gets one finding for all members, so that a large cluster does not flood the list. The limit of sessions is
+ * skipped, because check_node() reports it as a problem.
+ */
 void cluster_check_limits(struct findings *f)
 {
 	for (uint32_t i = 0; i < limit_row_count; i++) {
@@ -293,7 +304,7 @@ void cluster_check_settings(struct findings *f)
 static const struct advised_setting {
 	const char *option;
 	size_t offset, size;
-	bool is_of_items; /* it matters only at a member that takes partitions */
+	bool is_of_items; /* The setting matters only at members that take partitions. */
 	const char *effect;
 } advised_settings[] = {
 	{ "storage.eviction", SETTING(evicts), true,
@@ -310,7 +321,9 @@ static const struct advised_setting {
 	  "they remove a dead member after different times" },
 };
 
-/* The first two members that differ stand for all. A record from an old snapshot lacks these settings. */
+/* Advises if members differ in the setting, and names only the first two that do. A record from an old snapshot lacks these
+ * settings. It has a 'value_size_max' of 0, and is skipped.
+ */
 static void advise_setting(struct findings *f, const struct advised_setting *setting)
 {
 	const struct node *first = NULL;
@@ -341,7 +354,9 @@ void cluster_advise_settings(struct findings *f)
 		advise_setting(f, &advised_settings[i]);
 }
 
-/* Scripts wait for "all is well", so a bus without a key gets no advice. A record from an old snapshot says nothing about cluster.seal. */
+/* A cluster without a key cannot seal. It gets no advice, because scripts wait for the check to print "all is well". Records
+ * from old snapshots are skipped, because they say nothing about cluster.seal.
+ */
 void cluster_advise_sealing(struct findings *f)
 {
 	const struct node *first = NULL;
@@ -412,7 +427,9 @@ static void check_stopped(struct findings *f)
 	}
 }
 
-/* What the restart of the next node has to wait for. With cluster.auto_rebalance: off the operator may want it so. */
+/* A rolling restart must wait until these findings are gone before it stops the next node. A member without partitions is not
+ * reported with cluster.auto_rebalance: off, because the operator may want it so.
+ */
 void cluster_check_shares(struct findings *f)
 {
 	const struct node *node = cluster_config_of(f->cluster)->auto_rebalance

@@ -8,7 +8,9 @@
 #include "controlplane/table/cluster_table.h"
 #include "storage/room.h"
 
-/* Whether it has told that a stop of the node would lose items. 'takers' counts all members that take partitions. */
+/* Adds a notice if stopping 'node' would lose items, and returns whether it has added one. 'takers' is the number of all
+ * members that take partitions.
+ */
 static bool check_stop(struct findings *f, const struct node *node, uint32_t takers)
 {
 	const struct member *taker =
@@ -38,7 +40,9 @@ static bool check_stop(struct findings *f, const struct node *node, uint32_t tak
 	return taker != NULL;
 }
 
-/* With backups a stop loses nothing, but leaves partitions without them if the others have no room. */
+/* Adds a notice if the other members would have no room to replace some member's copies. Stopping that member would lose no
+ * items, but would leave partitions with too few backups.
+ */
 static void check_copies(struct findings *f, uint32_t takers)
 {
 	struct placement_draft *draft;
@@ -57,7 +61,9 @@ static void check_copies(struct findings *f, uint32_t takers)
 				     needed->name);
 }
 
-/* A node that is alone cannot hand over at all. The first finding stands for all, since the remedy is the same. */
+/* A node that is alone is not checked, because it cannot hand over in any case. Only the first member at risk is reported,
+ * since the remedy is the same for all.
+ */
 void cluster_check_stops(struct findings *f)
 {
 	const struct membership *members = cluster_members(f->cluster);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The episodes of each row of limit_table.h. */
+/* Tracks the episodes of each counter in limit_table.h. An episode is a period in which the counter keeps growing. */
 #include "controlplane/health/counter_watch.h"
 
 #include <inttypes.h>

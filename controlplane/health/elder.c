@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Compares the versions of the table's rows, so that no clock matters. */
+/* Finds a member that was admitted before this process. It compares the versions of the table's rows, so it depends on no clock. */
 #include "controlplane/health/elder.h"
 
 #include "controlplane/cluster/contract.h"

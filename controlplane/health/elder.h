@@ -1,19 +1,25 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tells a node that has restarted beside running members from the first one of a cluster that has started as a whole. */
+/* Tells whether this node has an elder: a running member with a weight that was admitted before it. A node that restarts in a
+ * running cluster has one. The first node of a cluster that starts as a whole has none.
+ */
 #ifndef CONTROLPLANE_HEALTH_ELDER_H
 #define CONTROLPLANE_HEALTH_ELDER_H
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/partition_entry.h"
 
-/* All zero at the start of a life. A row's version also rises after a pause of its member, so the first findings are kept. */
+/* Remembers the version with which this process was admitted, and the elder that was found. A row's version also rises when its
+ * member returns from a pause, which would otherwise change the order. The struct is all zero when the process starts.
+ */
 struct cluster_elder {
 	bool is_admitted;
 	uint64_t own_version;
 	struct node_life life;
 };
 
-/* Whether a member with a weight runs that the table has admitted before this node. Call it regularly. */
+/* Whether this node has an elder. While it has a table but no lease it cannot tell, and the answer is yes. Call this regularly,
+ * so that it sees the versions soon after the admission.
+ */
 bool cluster_has_elder(const struct cluster *cluster, struct cluster_elder *elder);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps the list of findings within its limit. */
+/* Adds findings to the list of `cluster check`, and keeps that list within CLUSTER_PROBLEM_COUNT_MAX. */
 #include "controlplane/health/findings.h"
 
 #include <stdarg.h>
@@ -21,7 +21,9 @@ static uint32_t count_kind(const struct findings *findings, const char *kind)
 	return count;
 }
 
-/* Drops the last finding of the most frequent kind, so that many of one kind hide no other. The one before it says so. */
+/* Drops the last finding of the most frequent kind, so that many findings of one kind cannot hide another kind. The previous
+ * finding of that kind gets a remark that more were left out.
+ */
 static void make_room(struct findings *findings)
 {
 	struct cluster_problem *problems = findings->problems;

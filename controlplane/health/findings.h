@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How the looks of cluster_check.c and cluster_check_*.c tell what they found. */
+/* Declares the parts of `cluster check` in check_*.c, and the list to which they add their findings. */
 #ifndef CONTROLPLANE_HEALTH_FINDINGS_H
 #define CONTROLPLANE_HEALTH_FINDINGS_H
 
@@ -12,65 +12,75 @@ struct findings {
 	uint32_t count;
 };
 
+/* Adds a problem, which makes `cluster check` fail. 'kind' is its name for scripts, and is not copied. */
 __attribute__((format(printf, 3, 4))) void
 cluster_check_found(struct findings *findings, const char *kind, const char *format, ...);
-/* The same for a finding that fails only `cluster check --strict`. */
+
+/* Adds a notice, which is a finding that fails only `cluster check --strict`. */
 __attribute__((format(printf, 3, 4))) void
 cluster_check_notice(struct findings *findings, const char *kind, const char *format, ...);
 
-/* The member of that index if it is thought alive; NULL: there is none. */
+/* Returns the member at 'index' if it is thought alive, and otherwise NULL. */
 const struct member *cluster_check_living(const struct findings *findings, uint32_t index);
 
-/* Whether the end of its process is proven. Gossip takes seconds to find that out. */
+/* Whether the end of the node's process is proven. Gossip may still call the node alive for some seconds. */
 bool cluster_check_has_ended(const struct findings *findings, const struct node *node);
 
 /* --- check_nodes.c: what nodes say of themselves, and what does not fit together --- */
 
-/* Members that do not reach each other on the data network, or have one data address. */
+/* Reports members that do not reach each other on the data network, or that have the same data address. */
 void cluster_check_data_network(struct findings *findings);
-/* Full nodes, ports without a link, stalled workers. */
+
+/* Reports the troubles that members announce, such as full memory, a port without a link, or a stalled worker. */
 void cluster_check_troubles(struct findings *findings);
-/* Pools and queues that members have found full lately. This is advice. */
+
+/* Advises about pools and queues that members have found full lately. */
 void cluster_check_limits(struct findings *findings);
-/* Members whose settings differ. */
+
+/* Reports members whose cluster.probe_ms, cluster.auto_rebalance or storage.mode differs from this node's. */
 void cluster_check_settings(struct findings *findings);
-/* Members whose settings differ in a way that may be intended for a while, as during a rolling restart. */
+
+/* Advises about settings that may differ between members on purpose for a while, as during a rolling restart. */
 void cluster_advise_settings(struct findings *findings);
-/* Members that exchange items in clear because of cluster.seal. This is advice. */
+
+/* Advises about members that exchange items unencrypted because cluster.seal is off. */
 void cluster_advise_sealing(struct findings *findings);
-/* Too few partitions for the workers. This is advice. */
+
+/* Advises if the cluster has too few partitions to load its workers evenly. */
 void cluster_advise_partitions(struct findings *findings);
-/* Members that were stopped and are not back, or have not got their share yet. */
+
+/* Reports members that were stopped and are not back, moves that are pending, and members that have no partitions yet. */
 void cluster_check_shares(struct findings *findings);
 
-/* --- load_reports.c --- */
+/* Names the members whose clocks differ from the cluster's. */
+void cluster_check_clocks(struct findings *findings);
 
-/* A key that overloads its worker, and members that differ in cluster.balance. This is advice. */
+/* --- check_balance.c --- */
+
+/* Advises about a key that overloads its worker, a member that will be full early, and members that differ in cluster.balance. */
 void cluster_advise_balance(struct findings *findings);
 
 /* --- check_copies.c --- */
 
-/* Partitions with too few backups, and too few members for a failover. */
+/* Reports partitions that have too few backups or all their copies in one zone, and a cluster with too few members for a failover. */
 void cluster_check_copies(struct findings *findings);
-/* Members that differ in cluster.copies. This is advice. */
+
+/* Advises if members differ in cluster.copies, or if the cluster keeps more copies than all running members ask for. */
 void cluster_advise_copies(struct findings *findings);
 
 /* --- check_voters.c --- */
 
-/* Voters that are away or cannot save, a new era, and a first table that is not made yet. */
+/* Reports voters that are away, are changing or cannot save their votes, a forked history, a new era, and a missing first table. */
 void cluster_check_voters(struct findings *findings);
 
 /* --- check_stops.c --- */
 
-/* Members whose items the others could not take if they were stopped. */
+/* Advises about a member whose items or copies the others could not take if it were stopped. */
 void cluster_check_stops(struct findings *findings);
 
-/* --- losses.c --- */
+/* --- check_losses.c --- */
 
-/* Members that lost items when they were stopped, and partitions that were taken without all of theirs. */
+/* Reports members that lost items when they were stopped, and partitions that were recovered without all their items. */
 void cluster_check_losses(struct findings *findings);
-
-/* Names the members whose clocks differ from the cluster's. */
-void cluster_check_clocks(struct findings *findings);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From counters, the port and PINGs to a node's health. */
+/* Derives this node's health from the workers' counters, the state of the port, and the PINGs on the data network. */
 #include "controlplane/health/health_watch.h"
 
 #include <inttypes.h>
@@ -29,7 +29,7 @@ bool health_event_happens(struct health_event *event, uint64_t value, uint64_t n
 	return event->seen_ms != 0;
 }
 
-/* The living member that has a worker at that address; 0: none. */
+/* Returns the id of the living member that has a worker at the address of 'peer', or 0 if there is none. */
 static uint64_t find_member(const struct cluster *cluster, const struct dataplane_peer *peer)
 {
 	const struct membership *membership = cluster_members(cluster);
@@ -63,8 +63,8 @@ static void look_at_presences(struct health_watch *watch, const struct cluster *
 	}
 }
 
-/* A member that was stopped or paused has missed PINGs for that reason. Its silence is a fault of the data network only after it has been
- * running for as many PINGs as make a node silent.
+/* Whether member 'id' has been running for the last PEER_LINK_MISSED_MAX looks. Only then is its silence blamed on the data
+ * network. For example, a member that has just restarted has missed PINGs while it was down, although the network was fine.
  */
 static bool had_time_to_answer(const struct health_watch *watch, const struct cluster *cluster,
 			       uint64_t id)
@@ -88,7 +88,9 @@ static void add_silent(const struct health_watch *watch, const struct cluster *c
 		health->silent[health->silent_count++] = id;
 }
 
-/* PINGs are small. A path that loses only large frames shows in the lanes. */
+/* Also counts a member as silent if a replication stream waits for it. PINGs are small, so they do not reveal a path that loses
+ * only large frames.
+ */
 static void look_at_lanes(const struct health_watch *watch, const struct health_source *source,
 			  struct node_health *health)
 {
@@ -125,8 +127,12 @@ static void tell_full(const struct refusal_watch *watch, const struct refusal_fa
 		    room_limit_lack(watch->limit));
 }
 
-/* Whether the node that caused the refusals is still full. Its items take 'used_bytes' now. Scattered deletes may free no slab, so
- * it must also be below its limits.
+/* Whether the node that caused the refusals still counts as full. 'count' is the number of refusals so far, and 'used_bytes' is
+ * what the node's items take now.
+ *
+ * The node counts as full until HEALTH_WATCH_MS after the last refusal. That ends earlier if its items have shrunk from their
+ * peak by more than the reserve for writes, and it is at no limit. Both are required, because scattered deletes may free no
+ * slab.
  */
 static bool stays_full(struct health_event *event, uint64_t count, uint64_t *peak_bytes,
 		       uint64_t used_bytes, enum room_limit limit, uint64_t now_ms)
@@ -144,7 +150,9 @@ static bool stays_full(struct health_event *event, uint64_t count, uint64_t *pea
 static void look_at_own_refusals(struct refusal_watch *watch, const struct refusal_facts *facts,
 				 struct node_health *health)
 {
-	/* A worker counts a refusal for a backup before it counts the answer, so the difference is never too large. */
+	/* This node's own refusals are all NO_SPACE answers minus those that a backup caused. A worker counts the cause before
+	 * it counts the answer, so the difference may briefly be too small, but never too large.
+	 */
 	uint64_t count = RTE_MAX(facts->no_space - RTE_MIN(facts->for_backup, facts->no_space),
 				 watch->own.value);
 	enum room_limit before = watch->limit;
@@ -162,7 +170,7 @@ static void look_at_own_refusals(struct refusal_watch *watch, const struct refus
 	}
 	if (facts->limit != ROOM_NO_LIMIT)
 		watch->limit = facts->limit;
-	else if (before == ROOM_NO_LIMIT) /* a large value did not fit, or items have gone since */
+	else if (before == ROOM_NO_LIMIT) /* A large value did not fit, or items have gone since. */
 		watch->limit = ROOM_MEMORY;
 	if (watch->limit != before)
 		tell_full(watch, facts);
@@ -234,7 +242,9 @@ static void look_at_refusals(struct health_watch *watch, const struct health_sou
 	refusal_watch_look(&watch->refusals, &facts, health);
 }
 
-/* Each change of the record goes to all members, so they are told only of changes that matter. */
+/* Tells placement/ the partitions' sizes, and puts this node's capacity and its use into 'health'. Each change of the record is
+ * gossiped to all members, so the previous figures are repeated while the new ones are close to them.
+ */
 static void look_at_room(struct health_watch *watch, const struct health_source *source,
 			 struct node_health *health)
 {
@@ -271,7 +281,9 @@ static void look_at_port(const struct health_source *source, struct node_health 
 		health->troubles |= NODE_TROUBLE_PORT_DOWN;
 }
 
-/* Also when it stops serving: others hear of it when they hear this node again. */
+/* Adds whether this node is fenced, and the losses that it knows of. If it is cut off, the others learn of the fence only when
+ * they hear from it again.
+ */
 static void look_at_cluster(const struct health_source *source, struct node_health *health)
 {
 	if (cluster_phase(source->cluster) >= CLUSTER_MEMBER &&
@@ -280,7 +292,9 @@ static void look_at_cluster(const struct health_source *source, struct node_heal
 	recovery_collect_losses(source->cluster, health);
 }
 
-/* Nothing is at stake where backups or a snapshot keep the items, where the operator wants no hand-over, or where nobody could take them. */
+/* Adds a warning to 'health' if handing over this node's items at a stop would take longer than cluster.handover_ms. None is
+ * needed if backups or a snapshot keep the items, if the operator wants no hand-over, or if there is no other member.
+ */
 static void look_at_handover(const struct health_source *source, struct node_health *health)
 {
 	const struct cluster *cluster = source->cluster;

@@ -11,39 +11,49 @@
 #include "controlplane/migration/migrator.h"
 #include "dataplane/dataplane.h"
 
-/* Something that was counted lately is told for so long. */
+/* A trouble is reported for this long after its counter last grew. */
 #define HEALTH_WATCH_MS 30000u
 
-/* An event that is counted: when it was counted last, and how often since it began. */
+/* Follows the counter of a recurring event, such as a refused write, to tell whether the event is still happening. */
 struct health_event {
-	uint64_t value;   /* of its counter */
-	uint64_t before;  /* value when it began */
-	uint64_t seen_ms; /* 0 = it does not happen */
+	uint64_t value;   /* The counter had this value at the last look. */
+	uint64_t before;  /* It had this value before the event began. */
+	uint64_t seen_ms; /* It last grew at this time. 0 means that the event is over. */
 };
 
-/* Whether the event happens: it was counted within the last HEALTH_WATCH_MS. 'value' is its counter's now. */
+/* Records the counter's present 'value', and returns whether the counter has changed within the last HEALTH_WATCH_MS. */
 bool health_event_happens(struct health_event *event, uint64_t value, uint64_t now_ms);
 
-/* Writes that were answered NO_SPACE, by their cause. A cause ends like any event, or as soon as the full node has freed a reserve. */
+/* Follows the writes that were answered NO_SPACE, separately for their two causes. A cause is reported until HEALTH_WATCH_MS
+ * after its last refusal, or until the full node has freed more than its reserve for writes.
+ */
 struct refusal_watch {
-	struct health_event own;        /* this node has no room */
-	struct health_event for_backup; /* a backup on another node has none */
-	uint64_t own_peak_bytes;        /* the most that items took since the event began */
-	uint64_t backup_peak_bytes;     /* likewise, at that backup */
-	enum room_limit limit;          /* that the log has named; ROOM_NO_LIMIT = it is not full */
-	uint64_t backup;                /* likewise, the member; 0 = none is full */
+	struct health_event own;        /* These were refused because this node is full. */
+	struct health_event for_backup; /* These were refused because a backup is full. */
+	/* This is the most memory that this node's items have taken since the refusals began. */
+	uint64_t own_peak_bytes;
+	/* This is the most memory that the full backup's items have taken since the refusals began. */
+	uint64_t backup_peak_bytes;
+	/* The log has named this limit as the cause. It is ROOM_NO_LIMIT while this node is not full. */
+	enum room_limit limit;
+	/* This is the id of the member that is reported as a full backup, or 0 if none is. */
+	uint64_t backup;
 };
 
-/* What the workers say at one moment. */
+/* Holds the input of refusal_watch_look(): the workers' counters and the use of memory at one moment. */
 struct refusal_facts {
-	uint64_t no_space;   /* writes that they have answered NO_SPACE, ever */
-	uint64_t for_backup; /* of those, because of a backup; read after 'no_space' */
+	/* The workers have answered this many writes with NO_SPACE since the process started. */
+	uint64_t no_space;
+	/* A full backup has caused this many of those answers. This counter must be read after 'no_space'. */
+	uint64_t for_backup;
 	enum room_limit limit;
-	uint64_t backup; /* the member that was the cause last; 0 = it is not known */
+	/* This is the id of the backup that has caused the latest refusal, or 0 if that is not known. */
+	uint64_t backup;
 	const char *backup_name;
-	uint64_t used_bytes;          /* by the items of this node */
-	uint64_t backup_used_bytes;   /* as 'backup' announces them, or else the watch's backup */
-	enum room_limit backup_limit; /* that it has reached, by the same announcement */
+	uint64_t used_bytes; /* This node's items take this much memory. */
+	/* The backup's items take this much memory, by its record. If 'backup' is 0, this is about refusal_watch.backup. */
+	uint64_t backup_used_bytes;
+	enum room_limit backup_limit; /* The backup has reached this limit, by the same record. */
 	const struct options *options;
 	const struct log *log;
 	uint64_t now_ms;
@@ -53,34 +63,34 @@ struct refusal_facts {
 void refusal_watch_look(struct refusal_watch *watch, const struct refusal_facts *facts,
 			struct node_health *health);
 
-/* How long another member has been running, as this node sees it. */
+/* Tracks how long another member's process has been running, as this node sees it. */
 struct presence {
 	uint64_t generation;
-	uint32_t look_count; /* looks in a row that found this life running */
+	uint32_t look_count; /* This many looks in a row have found the process running. */
 };
 
 struct health_watch {
-	struct presence presences[NODE_COUNT_MAX]; /* by the index of the member */
+	struct presence presences[NODE_COUNT_MAX]; /* The index is that of membership_at(). */
 	struct refusal_watch refusals;
-	struct room room; /* as the members were told last */
+	struct room room; /* This capacity and use were last announced to the members. */
 };
 
-/* What it looks at. */
+/* Holds the parts of the node that health_watch_look() inspects, and what other watches have found. */
 struct health_source {
 	struct dataplane *dataplane;
 	const struct migrator *migrator;
 	struct cluster *cluster;
 	const struct options *options;
 	const struct log *log;
-	uint32_t counted_troubles; /* node_watch_troubles() */
+	uint32_t counted_troubles; /* This is the result of node_watch_troubles(). */
 	bool is_stalled;
 	bool is_snapshot_failing;
-	bool lacks_room_for_moves; /* rebalance_driver_lacks_room() */
+	bool lacks_room_for_moves; /* This is the result of rebalance_driver_lacks_room(). */
 	uint64_t now_ms;
 };
 
-/* Asks the other nodes whether they answer on the data network, and tells the cluster what is known by now. Called once a second.
- * Thread safety: the control thread's.
+/* Sends PINGs to the other members on the data network, collects this node's troubles, and announces them in its record. The
+ * control thread calls this once a second.
  */
 void health_watch_look(struct health_watch *watch, const struct health_source *source);
 

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A takeover needs a majority of the votes, and a copy unless the cluster is a cache, and nodes to keep the partitions. The scarcest of these is the margin. */
+/* Computes how many more members may fail. A failover needs a majority of the voters, a copy of each partition unless the
+ * cluster is a cache, and enough nodes to hold the partitions. The scarcest of the three sets the margin.
+ *
+ * For example, five voters can lose two of them, but two copies can lose only one. The margin is 1, and its limit is "copies".
+ */
 #include "controlplane/health/margin.h"
 
 #include <rte_common.h>
@@ -22,7 +26,9 @@ static const char *describe_outage(const struct cluster *cluster)
 	return cluster_sees_majority(cluster) ? NULL : "this node reaches no majority at present";
 }
 
-/* What such a member can still do is not known. */
+/* Whether a member is suspect, has no link or has a stalled worker. What such a member can still do is not known, so no margin
+ * is promised.
+ */
 static bool is_any_failing(const struct cluster *cluster)
 {
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
@@ -48,7 +54,9 @@ static struct cluster_margin count_votes(const struct cluster *cluster)
 						: "a takeover needs a majority of the voters" };
 }
 
-/* Whether any member's partitions are taken over empty when all their copies are gone. */
+/* Whether all running members are caches with fencing. Their partitions are taken over empty when all copies are gone, so
+ * copies do not limit the margin.
+ */
 static bool are_all_caches(const struct cluster *cluster)
 {
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {

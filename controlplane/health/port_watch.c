@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Compares the port with what it was at the last look. */
+/* Logs how the data port has changed since the last look, and schedules the ARP packets that make its address known. */
 #include "controlplane/health/port_watch.h"
 
 #include <inttypes.h>
 
-/* What is sent once the link is up, and how long to wait after it. */
+/* These ARP packets are sent in order when the link has come up. Each row also says how long to wait before the next one. */
 static const struct {
 	enum dataplane_arp what;
 	uint32_t wait_ms;
@@ -58,7 +58,9 @@ static const char *describe(const struct port_watch *watch, enum port_link state
 	return "";
 }
 
-/* The other side of a memif may come at any time, and a NIC needs a while to find its speed. */
+/* Whether the link has never been up, and that deserves no warning yet. The other side of a memif may connect at any time, and
+ * a network card needs a while to negotiate its speed.
+ */
 static bool is_starting(const struct port_watch *watch, enum port_link state)
 {
 	return state == PORT_LINK_LOST && !watch->was_up &&

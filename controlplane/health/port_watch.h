@@ -9,15 +9,15 @@
 #include "controlplane/util/log.h"
 #include "dataplane/dataplane_port.h"
 
-/* How often port_watch_look() is called. */
+/* The caller calls port_watch_look() at this interval. */
 #define PORT_WATCH_INTERVAL_MS 200u
 
-/* A link may take so long to come up at the start. */
+/* A link may take this long to come up after the start, before a warning is logged. */
 #define PORT_WATCH_START_MS 5000u
 
-/* Another station that has the node's address is looked for so often, ... */
+/* While another machine, the rival, uses this node's address, the node asks at this interval whether it still does. */
 #define PORT_WATCH_RIVAL_ASK_MS 5000u
-/* ... and gone when it was not heard for so long. */
+/* The rival counts as gone when it has not been heard for this long. */
 #define PORT_WATCH_RIVAL_GONE_MS 16000u
 
 /* At the start, and each time the link comes back, the node makes its address known:
@@ -33,27 +33,32 @@
 struct port_watch {
 	const struct log *log;
 	enum port_kind kind;
-	bool has_network; /* others than this host's kernel may be at the other end */
+	/* Other machines may be on the link, so the node makes its address known. */
+	bool has_network;
 	uint64_t started_ms;
-	enum port_link told; /* of the last log line */
-	enum port_link seen; /* at the last look: what lasts no longer is not told */
-	bool is_up;          /* at the last look ... */
-	bool was_up;         /* ... and at any */
-	bool is_small;       /* the interface takes less than at the start */
+	enum port_link told; /* The log has last reported this state of the link. */
+	/* The last look found this state. A state is logged only when two looks in a row find it. */
+	enum port_link seen;
+	bool is_up;    /* The link was up at the last look. */
+	bool was_up;   /* The link has been up at some look. */
+	bool is_small; /* The interface has a smaller MTU than at the start. */
 	bool told_room;
 	bool told_lost_bypass;
-	uint32_t said; /* ARP packets since the link came up, the last one before 'say_ms' */
+	/* This many ARP packets of the sequence above were sent. The next one is due at 'say_ms'. */
+	uint32_t said;
 	uint64_t say_ms;
 	uint64_t
-		rival_ms; /* when another station with the address was last heard; 0 = there is none */
-	uint64_t rival_heard_ms; /* as the data plane told it */
+		/* Another machine with this node's address was last heard at this time. It is 0 if there is none. */
+		rival_ms;
+	/* This is the last value of dataplane_link.rival_heard_ms. A change means that the rival was heard again. */
+	uint64_t rival_heard_ms;
 };
 
-/* 'host_ipv4': of a tap, the address of the kernel's side; 0 = none, as when it becomes part of a bridge. */
+/* Initializes the watch. For a tap device, 'host_ipv4' is the address of the kernel's side, or 0 if that has none, as in a bridge. */
 void port_watch_init(struct port_watch *watch, enum port_kind kind, uint32_t host_ipv4,
 		     const struct log *log);
 
-/* Logs what has changed. Returns what is to be sent now. */
+/* Logs what has changed since the last call, and returns which ARP packet the caller should send now, if any. */
 enum dataplane_arp port_watch_look(struct port_watch *watch, const struct dataplane_link *link);
 
 #endif

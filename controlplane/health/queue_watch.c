@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lets the data plane look, and puts what it found into words. */
+/* Has the data plane test the network card and its queues, and logs the results. */
 #include "controlplane/health/queue_watch.h"
 
 #define ERROR_SIZE 512u

@@ -11,11 +11,13 @@
 /* Thread safety: control thread only. */
 struct queue_watch {
 	const struct log *log;
-	bool is_failing; /* the card could not be set up at the last attempt */
+	bool is_failing; /* The last attempt to set the card up again has failed. */
 	bool told_mixed;
 };
 
-/* Looks after the port, with what dataplane_link() found; to be called as often as port_watch_look(). */
+/* Sets the card up again after a reset, and tests its queues. 'link' comes from dataplane_link(). Call this as often as
+ * port_watch_look().
+ */
 void queue_watch_look(struct queue_watch *watch, struct dataplane *dataplane,
 		      const struct dataplane_link *link);
 
