@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A member that is off for good: removed though it has partitions, and though no majority is left to say so. */
+/* Checks the operator's claims of partitions, and claims those of removed members automatically. */
 #include "controlplane/recovery/claims.h"
 
 #include <errno.h>
@@ -15,8 +15,13 @@
 #include "controlplane/table/table_leader.h"
 #include "dataplane/wire/wire_format.h"
 
-/* A tombstone without an order in the table comes from a time with members of release 0.3.0, or from before the first table. It says nothing
- * about a later life.
+/* ---- the partitions of removed members ---- */
+
+/* Whether the node 'id' was removed from the cluster, and has not come back.
+ *
+ * The table normally has the order. A removal that was made beside members of release 0.3.0, or
+ * before the first table, has left only a tombstone in gossip. Such a tombstone does not count
+ * against a later process of that node that the table has admitted.
  */
 static bool is_removed(const struct cluster *cluster, uint64_t id)
 {
@@ -31,7 +36,9 @@ static bool is_removed(const struct cluster *cluster, uint64_t id)
 	return member && (!row || row->life.generation <= member->rumor.generation);
 }
 
-/* 0: the member cannot take partitions now. */
+/* Ranks the member as a taker of removed members' partitions. A weight above 0 counts most, and
+ * being the leader comes next. Returns 0 if the member cannot take partitions now.
+ */
 static uint32_t rank_taker(const struct cluster *cluster, const struct member *member)
 {
 	if (!member_may_take_over(cluster, member) ||
@@ -41,7 +48,10 @@ static uint32_t rank_taker(const struct cluster *cluster, const struct member *m
 	       (member->node.id == cluster_raft(cluster)->leader);
 }
 
-/* The leader takes them. If it cannot, or keeps no items, the member with the lowest id does. Should two members try, the table lets one win. */
+/* Whether this node is the one to take the partitions of removed members. The highest rank decides,
+ * and then the lowest id. If two members have different views and both try, the table accepts the
+ * command of only one.
+ */
 static bool is_first_taker(const struct cluster *cluster)
 {
 	uint32_t own = rank_taker(cluster, membership_at(cluster_members(cluster), 0));
@@ -56,7 +66,9 @@ static bool is_first_taker(const struct cluster *cluster)
 	return own > 0;
 }
 
-/* The operator says that it is off. Should it only be cut off from this node, it has stopped by then. */
+/* Whether the operator has declared the member off for good, and it has been silent for longer than
+ * a lease lasts. The wait covers a member that is in fact only cut off.
+ */
 static bool is_surely_off(const struct cluster *cluster, uint64_t id)
 {
 	const struct table_member *row = cluster_table_find(cluster_table_of(cluster), id);
@@ -69,7 +81,10 @@ static bool is_surely_off(const struct cluster *cluster, uint64_t id)
 				table_lease_wait_ms(cluster_config_of(cluster)->fence_ms));
 }
 
-/* A claim that is refused, as during a move, is repeated at the next tick. */
+/* Takes the next step for a partition whose owner was removed. The owner must first expire in the
+ * table, and then the partition is claimed. A refused claim, as during a move, is repeated at the
+ * next tick.
+ */
 static void take_ownerless(struct cluster *cluster, uint32_t partition)
 {
 	const struct node_life owner = cluster_entry(cluster, partition)->owner;
@@ -118,6 +133,9 @@ void recovery_tick_ownerless(struct cluster *cluster)
 	}
 }
 
+/* ---- absent members that may have a partition ---- */
+
+/* Whether the member owns the partition, or has announced that it is moving it in or out. */
 static bool may_have(const struct cluster *cluster, const struct member *member, uint32_t partition)
 {
 	return cluster_table_owner(cluster_owners(cluster), partition) == member->node.id ||
@@ -168,7 +186,11 @@ bool recovery_is_left_by_caches(const struct cluster *cluster, uint32_t partitio
 	return *dead_ms != CLUSTER_NEVER;
 }
 
-/* Whether nobody can come back with the partition's data. */
+/* ---- claims ---- */
+
+/* Refuses a claim while a living owner, or an earlier process of this node, may serve the
+ * partition.
+ */
 static int need_ownerless(const struct cluster *cluster, uint32_t partition, char *error)
 {
 	uint64_t owner = cluster_table_owner(cluster_owners(cluster), partition);
@@ -224,7 +246,9 @@ int recovery_claim_lost(struct cluster *cluster, uint32_t partition, bool is_for
 			      "partition %u is being migrated: wait until that is done (see "
 			      "godwitctl migrations)",
 			      partition);
-	/* Only --accept-data-loss forgives. An earlier claim whose owner came back must not hide the loss of a later removal. */
+	/* Each claim overwrites the flag. Suppose that the operator once accepted a loss, but the
+	 * owner came back in time. If that owner is removed later, the loss must be reported.
+	 */
 	recovery_at(cluster, partition)->is_loss_accepted = is_forgiven;
 	if (recovery_force_snapshot(cluster, partition))
 		return 0;

@@ -5,22 +5,35 @@
 
 #include "controlplane/cluster/contract.h"
 
-/* Takes 'partition' without its data: its owner is gone for good, or is this node and lost it with an earlier life. */
+/* Begins to take 'partition' although no running node has its items. Its owner must be gone, or
+ * must be this node after a restart. No loss is reported if the partition begins empty.
+ *
+ * Returns 0 if the recovery has begun, or a negative errno with a message in 'error'.
+ */
 int recovery_claim(struct cluster *cluster, uint32_t partition, char *error);
 
-/* As recovery_claim(). The loss is reported unless it 'is_forgiven'. */
+/* Works like recovery_claim(), but the caller chooses whether the loss is accepted in advance. If
+ * 'is_forgiven' is false, a store's partition that begins empty is reported as a loss.
+ */
 int recovery_claim_lost(struct cluster *cluster, uint32_t partition, bool is_forgiven, char *error);
 
-/* One member takes the partitions of all removed owners, as soon as that is allowed. */
+/* Claims the partitions of removed members. Every member calls this at each tick, but only one of
+ * them acts, which is normally the leader.
+ */
 void recovery_tick_ownerless(struct cluster *cluster);
 
-/* The dead member that may serve 'partition' all the same, and for how long yet: its owner, or who was giving or taking it. NULL:
- * there is none. '*left_ms' is CLUSTER_NEVER as long as this node sees no majority.
+/* Returns a member that counts as dead, but may only be cut off and still serve 'partition'. That
+ * is its owner, or the source or target of a move. Returns NULL if there is none.
+ *
+ * '*left_ms' gets the time until all such members have surely stopped serving. It is CLUSTER_NEVER
+ * as long as this node sees no majority.
  */
 const struct member *recovery_find_unheard_server(const struct cluster *cluster, uint32_t partition,
 						  uint64_t *left_ms);
 
-/* Whether members that are gone may have the partition, and all of them were caches. '*dead_ms' is for how long the last one is gone. */
+/* Whether at least one member that may have the partition is gone, and all such members were caches
+ * that allow a takeover. If so, '*dead_ms' gets the time since the last of them went.
+ */
 bool recovery_is_left_by_caches(const struct cluster *cluster, uint32_t partition,
 				uint64_t *dead_ms);
 

@@ -7,41 +7,72 @@
 #include "controlplane/membership/partition_loss.h"
 #include "controlplane/table/cluster_table.h"
 
-/* For how long the members tell what the stop of a cache has cost. A store's loss is told until the operator accepts it. */
-#define CLUSTER_LOSS_MS 3600000u
+/* ---- noting a loss ---- */
 
-/* The losses that this node knows of are not told any more, by any member. */
-void recovery_accept_losses(struct cluster *cluster);
-
-/* The partitions that have lost items, in the whole cluster. */
-void recovery_find_loss(const struct cluster *cluster, struct partition_loss *loss);
-
-/* Adds that to 'health', and the partitions that have lost items. */
-void recovery_collect_losses(struct cluster *cluster, struct node_health *health);
-
-/* Puts a new loss, its own or a member's, into this node's record. After each turn: then the members that confirm a taken partition hear of its loss, too. */
-void recovery_publish_losses(struct cluster *cluster);
-
-/* 'partition' has lost items. 'saved_ms' is the Unix time of the file with LOSS_OLDER_FILE, else 0. */
+/* Notes that 'partition' has lost items. In a cluster with a table, the partition is not served
+ * until the table has the loss. With LOSS_OLDER_FILE, 'saved_ms' is the Unix time at which the file
+ * was saved; otherwise it is 0.
+ */
 void recovery_note_loss(struct cluster *cluster, uint32_t partition, enum loss_cause cause,
 			uint64_t saved_ms);
 
-/* This node's copy of the partition may lack writes. Returns true if the caller must empty it; otherwise the loss is noted. */
+/* Decides about a copy on this node that may lack writes. In a cache it returns true, and the
+ * caller must empty the copy. A store keeps the items, so there it notes a loss and returns false.
+ */
 bool recovery_doubt(struct cluster *cluster, uint32_t partition, enum loss_cause cause);
 
-/* This node holds the partition no more, and will take it empty even if a snapshot has it. */
+/* Stops holding a partition for which recovery_doubt() has returned true. This node will take it
+ * back empty, even if a snapshot has it.
+ */
 void recovery_drop_doubted(struct cluster *cluster, uint32_t partition);
 
-/* Takes over the losses that an earlier life knew of this cluster. */
-void recovery_recall_losses(struct cluster *cluster);
-
-/* Proposes the losses that the table lacks, and serves their partitions once it has them. */
-void recovery_follow_losses(struct cluster *cluster, bool repeats);
-
-/* The leader settles an era only after it has led for two leases, so the loss is in the table by then. */
+/* Lets the leader of a store note a possible loss of all partitions, once in each new era, because
+ * a new era may have forgotten commits. The leader settles an era only after it has led for two
+ * leases, so the loss is in the table by then.
+ */
 void recovery_note_loss_of_era(struct cluster *cluster, const struct cluster_table *table);
 
-/* Whether the table has the last acceptance of losses that this node knows. Only if cluster_uses_table(). */
+/* Reads the losses that this node knew before its restart from its snapshot, if that belongs to the
+ * present cluster.
+ */
+void recovery_recall_losses(struct cluster *cluster);
+
+/* ---- spreading and showing losses ---- */
+
+/* Proposes the losses that the table lacks if 'repeats' is true. Once the table has them all, their
+ * partitions may be served.
+ */
+void recovery_follow_losses(struct cluster *cluster, bool repeats);
+
+/* Puts the known losses into this node's gossip record if one of them is new. The daemon calls this
+ * after each turn of the cluster.
+ */
+void recovery_publish_losses(struct cluster *cluster);
+
+/* Fills 'loss' with the losses in the table, and with those that only this node has noted so far.
+ */
+void recovery_find_loss(const struct cluster *cluster, struct partition_loss *loss);
+
+/* Items that a cache has lost by stopping are reported for this long. A store's loss is reported
+ * until the operator accepts it.
+ */
+#define CLUSTER_LOSS_MS 3600000u
+
+/* Adds to 'health' the partitions that have lost items, and the members that lost items when they
+ * stopped.
+ */
+void recovery_collect_losses(struct cluster *cluster, struct node_health *health);
+
+/* ---- accepting losses ---- */
+
+/* Accepts, for the operator, all losses that this node knows of. Every member stops reporting them
+ * once the table has the acceptance.
+ */
+void recovery_accept_losses(struct cluster *cluster);
+
+/* Whether the table has the last acceptance of losses that this node knows. The caller must have
+ * checked cluster_uses_table().
+ */
 bool recovery_is_acceptance_in_table(const struct cluster *cluster);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Offers travel with whole states, so a node that waits for one exchanges its state with that member. */
+/* Compares the members' snapshot offers, and asks for those that are missing. Offers travel only in
+ * a full exchange of gossip states, so a node that waits for an offer starts such an exchange with
+ * that member.
+ */
 #include "controlplane/recovery/offers.h"
 
 #include <stdlib.h>
@@ -14,12 +17,15 @@
 #include "controlplane/table/table_message.h"
 #include "storage/version.h"
 
-/* Between two rounds of questions: while a partition or a leave waits for the answers, and while only the next save can use them. */
+/* These are the pauses between two rounds of asking members for their offers. The short one applies
+ * while a partition or a leave waits for the answers. The long one applies while only the next save
+ * can use them.
+ */
 #define URGENT_ASK_MS 200u
 #define ASK_MS 2000u
-/* Members asked in one round. */
+/* One round asks at most this many members. */
 #define ASK_COUNT_MAX 16u
-/* Between two lines of the log about a leave that waits. */
+/* A leave that waits for a member's save is logged at this interval. */
 #define REPORT_MS 10000u
 
 static uint64_t owner_of(const struct cluster *cluster, uint32_t partition)
@@ -32,10 +38,15 @@ static bool has_trouble(const struct member *member, uint32_t troubles)
 	return member && (member->node.health.troubles & troubles);
 }
 
+/* A rank is a version, which consists of an epoch and a counter. A counter of 0 stands for a
+ * partition without writes.
+ */
 static bool has_items(uint64_t rank)
 {
 	return rank != version_make(version_epoch(rank), 0);
 }
+
+/* ---- this node's file ---- */
 
 void recovery_offer_snapshot(struct cluster *cluster, uint32_t partition, uint64_t rank)
 {
@@ -47,12 +58,40 @@ bool recovery_offers_items(const struct cluster *cluster, uint32_t partition)
 	return has_items(recovery_of(cluster)->offers.ranks[partition]);
 }
 
+void recovery_recall_saved_table(struct cluster *cluster)
+{
+	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
+	struct cluster_table *table;
+	struct gossip_state state;
+	struct raft_saved saved;
+
+	if (!snapshot || snapshot->cluster_id != gossip_cluster_id(cluster_gossip(cluster)) ||
+	    gossip_state_decode(&state, snapshot->state, snapshot->state_size) != 0)
+		return;
+	table = state.table.size > 0
+			? table_state_decode(&saved, state.table.bytes, state.table.size)
+			: NULL;
+	for (uint32_t p = 0; table && p < table->partition_count; p++) {
+		if (node_life_equals(&table->entries[p].owner,
+				     &(struct node_life){ state.sender, state.generation }))
+			partition_set_add(&recovery_of(cluster)->offers.saved_own, p);
+	}
+	if (table)
+		recovery_of(cluster)->offers.saved_table =
+			(struct raft_position){ .era = saved.base.era, .index = saved.base.index };
+	free(table);
+	gossip_state_release(&state);
+}
+
 /* ---- keeping a partition until its owner has saved it ---- */
 
-/* Whether the owner's file, of 'owner_rank', makes a file of 'rank' needless.
+/* Whether a node may drop a partition of 'rank' from its file, because the owner has saved it with
+ * 'owner_rank'.
  *
- * The owner's row must be of the present epoch. That row in turn gives way only to one of a later epoch, so two nodes never drop their rows
- * because of each other, however outdated the offers are that they have heard.
+ * The owner must have saved in the present epoch. Suppose that a partition moves from a to b and
+ * back, and each has heard an old offer of the other. If old offers counted, each might drop the
+ * partition and rely on the other's file. With this rule a file gives way only to that of a later
+ * owner, however outdated the offers are.
  */
 static bool replaces(const struct cluster *cluster, uint32_t partition, uint64_t owner_rank,
 		     uint64_t rank)
@@ -88,6 +127,9 @@ const struct member *recovery_find_unsaved(const struct cluster *cluster)
 	return NULL;
 }
 
+/* Whether the leaving member's file has items of a partition that this node now owns and has yet to
+ * save.
+ */
 static bool awaits_save(const struct cluster *cluster, const struct member *leaver)
 {
 	for (uint32_t p = partition_set_next(cluster_held(cluster), 0); p < PARTITION_COUNT_MAX;
@@ -125,23 +167,12 @@ bool recovery_is_save_awaited(const struct cluster *cluster)
 	return false;
 }
 
-bool recovery_may_offer(const struct cluster *cluster)
-{
-	if (!cluster_config_of(cluster)->has_snapshots)
-		return false;
-	if (!cluster_is_leaving(cluster) || cluster_intent(cluster)->is_keeping)
-		return true;
-	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
-		if (owner_of(cluster, p) == cluster_self_id(cluster) ||
-		    recovery_needs_snapshot(cluster, p))
-			return true;
-	}
-	return false;
-}
-
 /* ---- finding the newest file ---- */
 
-/* Whether this node has to know all files before it takes the partition. A cache prefers a miss to waiting. */
+/* Whether this node has to hear about every member's file before it takes the partition. A cache
+ * prefers a miss to waiting. A node that passed the partition here has already waited, and an
+ * operator who claims it has chosen not to wait.
+ */
 static bool must_know_all(const struct cluster *cluster, uint32_t partition)
 {
 	return !cluster_config_of(cluster)->self.health.settings.is_cache &&
@@ -149,31 +180,6 @@ static bool must_know_all(const struct cluster *cluster, uint32_t partition)
 	       !recovery_at(cluster, partition)->is_forced &&
 	       recovery_at(cluster, partition)->claimed_epoch !=
 		       cluster_table_epoch(cluster_owners(cluster), partition);
-}
-
-void recovery_recall_saved_table(struct cluster *cluster)
-{
-	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
-	struct cluster_table *table;
-	struct gossip_state state;
-	struct raft_saved saved;
-
-	if (!snapshot || snapshot->cluster_id != gossip_cluster_id(cluster_gossip(cluster)) ||
-	    gossip_state_decode(&state, snapshot->state, snapshot->state_size) != 0)
-		return;
-	table = state.table.size > 0
-			? table_state_decode(&saved, state.table.bytes, state.table.size)
-			: NULL;
-	for (uint32_t p = 0; table && p < table->partition_count; p++) {
-		if (node_life_equals(&table->entries[p].owner,
-				     &(struct node_life){ state.sender, state.generation }))
-			partition_set_add(&recovery_of(cluster)->offers.saved_own, p);
-	}
-	if (table)
-		recovery_of(cluster)->offers.saved_table =
-			(struct raft_position){ .era = saved.base.era, .index = saved.base.index };
-	free(table);
-	gossip_state_release(&state);
 }
 
 /* Whether the member had already expired when this node saved the partition as its owner, and has not been back since. */
@@ -191,7 +197,9 @@ static bool was_gone_at_save(const struct cluster *cluster, const struct member 
 	return row && row->standing == TABLE_EXPIRED && row->version <= saved->index;
 }
 
-/* The present number of copies says nothing about the time since this node's save, if the operator has changed it since. */
+/* Whether partitions may have had backups at any time since this node's save. That is also possible
+ * with one copy today, if the number of copies has changed since the save.
+ */
 static bool may_have_had_backups(const struct cluster *cluster)
 {
 	return cluster_backups_wanted(cluster) > 0 ||
@@ -200,7 +208,10 @@ static bool may_have_had_backups(const struct cluster *cluster)
 			recovery_of(cluster)->offers.saved_table.index);
 }
 
-/* A later owner may have saved newer items, and so may the target of a move that was under way. With copies, so may any member that was a backup after this node's save. */
+/* Whether the member's file may have newer items of the partition than this node's. There are three
+ * ways: the partition has had a later epoch than this node's file knows, the member was the target
+ * of a move, or it may have been a backup after this node's save.
+ */
 static bool may_have_newer(const struct cluster *cluster, const struct member *member,
 			   uint32_t partition)
 {
@@ -225,6 +236,29 @@ const struct member *recovery_find_absent_file(const struct cluster *cluster, ui
 	return NULL;
 }
 
+static bool is_marked_by(const struct member *member, uint32_t partition)
+{
+	return node_is_importing(&member->node, partition) ||
+	       node_is_migrating(&member->node, partition);
+}
+
+/* A dead member that is marked as moving the partition may still have its items. If it had
+ * restarted, a record without that mark would have replaced the old one.
+ */
+const struct member *recovery_find_possible_holder(const struct cluster *cluster,
+						   uint32_t partition)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member && member_state(member) == MEMBER_DEAD &&
+		    is_marked_by(member, partition))
+			return member;
+	}
+	return recovery_find_absent_file(cluster, partition);
+}
+
+/* Whether the member at 'index' lives and has snapshots, but has not told this node its offers. */
 static bool is_untold(const struct cluster *cluster, uint32_t index)
 {
 	return has_trouble(membership_living_at(cluster_members(cluster), index),
@@ -294,9 +328,63 @@ bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 	return true;
 }
 
-/* ---- ticks ---- */
+/* ---- announcing this node's health ---- */
 
-static bool has_vacancy(const struct cluster *cluster)
+/* Whether other members may need this node's file, which it announces as NODE_TROUBLE_OFFERS. That
+ * ends when a leaving node has no copies left, and the new owners have saved its partitions.
+ */
+static bool may_offer(const struct cluster *cluster)
+{
+	if (!cluster_config_of(cluster)->has_snapshots)
+		return false;
+	if (!cluster_is_leaving(cluster) || cluster_intent(cluster)->is_keeping)
+		return true;
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		if (owner_of(cluster, p) == cluster_self_id(cluster) ||
+		    recovery_needs_snapshot(cluster, p))
+			return true;
+	}
+	return false;
+}
+
+/* Whether this node has snapshots and may own partitions that it does not hold, which it announces
+ * as NODE_TROUBLE_RESTORING. It assumes so until its first lease.
+ */
+static bool may_lack_data(const struct cluster *cluster)
+{
+	if (!cluster_config_of(cluster)->has_snapshots)
+		return false;
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		if (recovery_is_lost_here(cluster, p))
+			return true;
+	}
+	return !cluster_has_had_lease(cluster);
+}
+
+void recovery_announce_health(struct cluster *cluster, const struct node_health *health)
+{
+	const struct node_health *configured = &cluster_config_of(cluster)->self.health;
+	struct node self = *cluster_self(cluster);
+
+	self.health = *health;
+	if (cluster_intent(cluster)->is_stopping)
+		self.health.troubles |= NODE_TROUBLE_STOPPING;
+	self.health.troubles &= ~(uint32_t)(NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS |
+					    NODE_TROUBLE_VOTES_UNSAVED);
+	if (cluster_has_disk_trouble(cluster))
+		self.health.troubles |= NODE_TROUBLE_VOTES_UNSAVED;
+	if (may_offer(cluster))
+		self.health.troubles |= NODE_TROUBLE_OFFERS;
+	if (may_lack_data(cluster))
+		self.health.troubles |= NODE_TROUBLE_RESTORING;
+	self.health.troubles |= configured->troubles & NODE_TROUBLE_CRASHED;
+	self.health.settings = configured->settings;
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+}
+
+/* ---- asking for offers ---- */
+
+static bool has_partition_to_recover(const struct cluster *cluster)
 {
 	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
 		if (recovery_is_lost_here(cluster, p) ||
@@ -307,6 +395,9 @@ static bool has_vacancy(const struct cluster *cluster)
 	return false;
 }
 
+/* Whether the member owns a partition that has to stay in this node's file until the member saves
+ * it.
+ */
 static bool owes_save(const struct cluster *cluster, const struct member *member)
 {
 	if (!has_trouble(member, NODE_TROUBLE_OFFERS))
@@ -339,7 +430,10 @@ static bool shares_move(const struct cluster *cluster, const struct member *memb
 	       owns_any(cluster, member, &self->migrating_partitions);
 }
 
-/* A vacancy needs the offers of all members. A move needs that of its other end, in case that has restarted from a file. */
+/* Whether this node urgently needs the state of the member at 'index'. A new era may wait for it. A
+ * recovery, which 'is_vacant' indicates, needs the offers of all members. A move needs the offer of
+ * its other end, in case that has restarted from a file.
+ */
 static bool awaits_member(const struct cluster *cluster, uint32_t index, bool is_vacant)
 {
 	if (cluster_era_awaits_member(cluster, index))
@@ -374,7 +468,9 @@ static void ask_members(struct cluster *cluster, bool is_vacant)
 	}
 }
 
-/* The first wait is short as a rule, so the first line comes only after REPORT_MS. */
+/* Logs that this leaving node waits for the member 'unsaved' to save; NULL means that it waits for
+ * nobody. Most waits are short, so the first line comes only after REPORT_MS.
+ */
 static void report_wait(struct cluster *cluster, const struct member *unsaved)
 {
 	uint64_t now_ms = cluster_now(cluster);
@@ -392,72 +488,21 @@ static void report_wait(struct cluster *cluster, const struct member *unsaved)
 
 void recovery_tick_offers(struct cluster *cluster)
 {
+	struct recovery_offers *offers = &recovery_of(cluster)->offers;
 	const struct node_health health = cluster_self(cluster)->health;
 	bool is_drained = cluster_is_in(cluster, CLUSTER_LEAVING) &&
 			  !has_copies(cluster, cluster_self_id(cluster));
 	bool is_vacant;
 
-	if (recovery_may_offer(cluster) != ((health.troubles & NODE_TROUBLE_OFFERS) != 0))
+	if (may_offer(cluster) != ((health.troubles & NODE_TROUBLE_OFFERS) != 0))
 		recovery_announce_health(cluster, &health);
 	report_wait(cluster, is_drained ? recovery_find_unsaved(cluster) : NULL);
-	if (cluster_now(cluster) < recovery_of(cluster)->offers.asked_ms + URGENT_ASK_MS)
+	if (cluster_now(cluster) < offers->asked_ms + URGENT_ASK_MS)
 		return;
-	is_vacant = recovery_find_untold(cluster) && has_vacancy(cluster);
-	if (cluster_now(cluster) < recovery_of(cluster)->offers.asked_ms + ASK_MS && !is_drained &&
+	is_vacant = recovery_find_untold(cluster) && has_partition_to_recover(cluster);
+	if (cluster_now(cluster) < offers->asked_ms + ASK_MS && !is_drained &&
 	    !awaits_any_member(cluster, is_vacant))
 		return;
-	recovery_of(cluster)->offers.asked_ms = cluster_now(cluster);
+	offers->asked_ms = cluster_now(cluster);
 	ask_members(cluster, is_vacant);
-}
-
-bool recovery_may_lack_data(const struct cluster *cluster)
-{
-	if (!cluster_config_of(cluster)->has_snapshots)
-		return false;
-	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
-		if (recovery_is_lost_here(cluster, p))
-			return true;
-	}
-	return !cluster_has_had_lease(cluster);
-}
-
-void recovery_announce_health(struct cluster *cluster, const struct node_health *health)
-{
-	const struct node_health *configured = &cluster_config_of(cluster)->self.health;
-	struct node self = *cluster_self(cluster);
-
-	self.health = *health;
-	if (cluster_intent(cluster)->is_stopping)
-		self.health.troubles |= NODE_TROUBLE_STOPPING;
-	self.health.troubles &= ~(uint32_t)(NODE_TROUBLE_RESTORING | NODE_TROUBLE_OFFERS |
-					    NODE_TROUBLE_VOTES_UNSAVED);
-	if (cluster_has_disk_trouble(cluster))
-		self.health.troubles |= NODE_TROUBLE_VOTES_UNSAVED;
-	if (recovery_may_offer(cluster))
-		self.health.troubles |= NODE_TROUBLE_OFFERS;
-	if (recovery_may_lack_data(cluster))
-		self.health.troubles |= NODE_TROUBLE_RESTORING;
-	self.health.troubles |= configured->troubles & NODE_TROUBLE_CRASHED;
-	self.health.settings = configured->settings;
-	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
-}
-
-static bool is_marked_by(const struct member *member, uint32_t partition)
-{
-	return node_is_importing(&member->node, partition) ||
-	       node_is_migrating(&member->node, partition);
-}
-
-/* Its record is that of the life that died: a later one's would have come in its place, without the mark. */
-const struct member *recovery_find_possible_holder(const struct cluster *cluster,
-						   uint32_t partition)
-{
-	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
-		const struct member *member = membership_at(cluster_members(cluster), i);
-
-		if (member && member_state(member) == MEMBER_DEAD &&
-		    is_marked_by(member, partition))
-			return member;
-	}
-	return recovery_find_absent_file(cluster, partition);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the members' snapshots have of each partition, and what follows from that.
+/* Tracks which member's snapshot file has the newest items of each partition.
  *
  * Every member offers what its file has: for each partition, the rank of its row (snapshot_partition_rank()). One rule keeps saved items safe:
  * a partition stays in a node's file until its owner offers it in the present epoch. So some file always has its newest saved items, and a
@@ -12,59 +12,76 @@
 
 #include "controlplane/cluster/contract.h"
 
-/* Tells the members that this node's file has the partition with 'rank'; 0: the file does not have it. */
+/* ---- this node's file ---- */
+
+/* Sets the rank with which this node offers the partition to the members. A rank of 0 says that its
+ * file does not have the partition.
+ */
 void recovery_offer_snapshot(struct cluster *cluster, uint32_t partition, uint64_t rank);
 
-/* Whether this node's file has the partition, and it had been written by then. */
+/* Whether this node's file has the partition, and the partition had taken a write before it was
+ * saved.
+ */
 bool recovery_offers_items(const struct cluster *cluster, uint32_t partition);
+
+/* Notes what the table said when this node's snapshot was saved. */
+void recovery_recall_saved_table(struct cluster *cluster);
+
+/* ---- keeping a partition until its owner has saved it ---- */
 
 /* Whether this node's file has items of the partition that no other node is known to have saved as its owner. */
 bool recovery_needs_snapshot(const struct cluster *cluster, uint32_t partition);
 
+/* Returns a member that must save a partition before this node may leave with its disk, or NULL. */
+const struct member *recovery_find_unsaved(const struct cluster *cluster);
+
 /* Whether a leaving member has given everything away, and now waits for this node to save. */
 bool recovery_is_save_awaited(const struct cluster *cluster);
 
-/* For a partition that this node is about to take without a running node's items. True: it must not, because it has made the member with a
- * newer file the owner, or has yet to hear what a member offers.
+/* ---- finding the newest file ---- */
+
+/* Returns a dead or stopped member whose file may have newer items of the partition than this
+ * node's. Returns NULL if there is none, or if this node need not wait for it, as in a cache or
+ * after a claim. The partition is one that this node owns but does not hold.
  */
-bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition);
+const struct member *recovery_find_absent_file(const struct cluster *cluster, uint32_t partition);
+
+/* Returns an absent member that may come back with newer items of the partition, or NULL. That is a
+ * member that died while it was moving the partition, or else the result of
+ * recovery_find_absent_file().
+ */
+const struct member *recovery_find_possible_holder(const struct cluster *cluster,
+						   uint32_t partition);
+
+/* Returns a living member with a snapshot that has not told this node what it offers, or NULL. */
+const struct member *recovery_find_untold(const struct cluster *cluster);
 
 enum recovery_file_age {
-	RECOVERY_FILE_NOT_NEWER, /* or the member has none */
+	/* The member's file is not newer, or the member has no file. */
+	RECOVERY_FILE_NOT_NEWER,
 	RECOVERY_FILE_NEWER,
-	RECOVERY_FILE_UNTOLD, /* the member has not told this node what it offers */
+	/* The member has not told this node what it offers. */
+	RECOVERY_FILE_UNTOLD,
 };
 
 /* Compares the member's file with a copy of the partition that has all writes up to 'version'. */
 enum recovery_file_age recovery_compare_file(const struct cluster *cluster, uint64_t id,
 					     uint32_t partition, uint64_t version);
 
-/* For a partition that this node owns and has lost. Returns a dead or stopped member whose file may be newer than this node's, or NULL. */
-const struct member *recovery_find_absent_file(const struct cluster *cluster, uint32_t partition);
+/* Passes a CLEARED partition to the member whose file has newer items than this node's. Returns
+ * true if the caller must not take the partition, because the pass has begun or because a member's
+ * offer is still missing.
+ */
+bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition);
 
-/* Returns a living member with a snapshot that has not told this node what it offers, or NULL. */
-const struct member *recovery_find_untold(const struct cluster *cluster);
+/* ---- announcing and asking ---- */
 
-/* Returns a member that must save a partition before this node may leave with its disk, or NULL. */
-const struct member *recovery_find_unsaved(const struct cluster *cluster);
-
-/* Whether this node's record is to have NODE_TROUBLE_OFFERS. */
-bool recovery_may_offer(const struct cluster *cluster);
+/* Puts 'health' into this node's gossip record. The function itself fills in the settings, and the
+ * trouble bits about stopping, a crash, unsaved votes, offers and restoring.
+ */
+void recovery_announce_health(struct cluster *cluster, const struct node_health *health);
 
 /* Asks the members whose offers this node waits for. */
 void recovery_tick_offers(struct cluster *cluster);
-
-/* The dead member that gave or took the partition when it was heard last, and may bring its data; NULL = none. */
-const struct member *recovery_find_possible_holder(const struct cluster *cluster,
-						   uint32_t partition);
-
-/* What is wrong with this node; the settings in it are the cluster's own to fill in. */
-void recovery_announce_health(struct cluster *cluster, const struct node_health *health);
-
-/* Notes what the table said when this node's snapshot was saved. */
-void recovery_recall_saved_table(struct cluster *cluster);
-
-/* For NODE_TROUBLE_RESTORING. */
-bool recovery_may_lack_data(const struct cluster *cluster);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Makes the moves between the states, and sends the two commands by which a recovery ends. */
+/* Changes the recovery state of partitions, and proposes the command that takes or passes one. */
 #include "controlplane/recovery/recovery_machine.h"
 
 #include <assert.h>
@@ -121,8 +121,10 @@ void recovery_hold(struct cluster *cluster, uint32_t partition, bool is_held)
 
 /* ---- asking the table ---- */
 
-/* In a cluster with backups, a recovery skips one epoch. A failover takes the very next one, so a former owner that restarts can tell from
- * the epoch whether the new owner has its items.
+/* In a cluster with backups, a recovery skips one epoch, while a failover takes the very next one.
+ * So a former owner that restarts can tell from the epoch whether the new owner has its items. For
+ * example, a owned a partition in epoch 5. A backup that takes over gets epoch 6, but a node that
+ * recovers it gets epoch 7.
  */
 uint32_t recovery_epoch_seen(const struct cluster *cluster, uint32_t partition)
 {
@@ -132,7 +134,9 @@ uint32_t recovery_epoch_seen(const struct cluster *cluster, uint32_t partition)
 	return cluster_table_epoch(cluster_owners(cluster), partition) + skips;
 }
 
-/* 'receiver' is 0 if this node takes the partition. */
+/* Enters PASSING, or TAKING if 'receiver' is 0. recovery_follow_command() then proposes the
+ * command.
+ */
 static int ask_table(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen,
 		     uint64_t receiver)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Has the one state that each partition is in while this node recovers it. */
+/* Defines the states that a partition goes through while this node recovers it. */
 #ifndef CONTROLPLANE_RECOVERY_RECOVERY_MACHINE_H
 #define CONTROLPLANE_RECOVERY_RECOVERY_MACHINE_H
 
@@ -47,21 +47,25 @@ bool recovery_is_lost_here(const struct cluster *cluster, uint32_t partition);
 /* Notes whether this node has the partition's items as its owner. The routes follow at the next publication. */
 void recovery_hold(struct cluster *cluster, uint32_t partition, bool is_held);
 
-/* A node without a bus goes on with a partition that it holds, in the next epoch. */
+/* Raises the epoch of a partition that this node holds. It is for a node without a bus, which needs
+ * nobody's agreement.
+ */
 void recovery_renew_alone(struct cluster *cluster, uint32_t partition);
 
-/* --- The other files of this folder decide about the moves, and make them by these functions --- */
+/* ---- transitions, which the other files of this folder decide on ---- */
 
-/* A move out of IDLE notes the partition's present entry. */
+/* Puts the partition into 'stage'. When it leaves IDLE, its present entry in the table is noted. */
 void recovery_move(struct cluster *cluster, uint32_t partition, enum recovery_stage stage);
 
 /* Whether the partition still has the entry with which it left IDLE. */
 bool recovery_has_same_entry(const struct cluster *cluster, uint32_t partition);
 
-/* Whether it has that entry, and the owner in it has expired or is this process. */
+/* Whether the partition still has the entry with which it left IDLE, and the owner in that entry
+ * has expired or is this process.
+ */
 bool recovery_is_unowned(const struct cluster *cluster, uint32_t partition);
 
-/* Whether the partition is CLEARED, and that still holds. A node without a bus needs no clearance, so the answer is always yes there. */
+/* Whether the partition is CLEARED and still unowned. A node without a bus needs no clearance, so the answer is always yes there. */
 bool recovery_is_cleared(const struct cluster *cluster, uint32_t partition);
 
 /* Whether the partition is TAKING or PASSING. */
@@ -78,7 +82,7 @@ uint32_t recovery_epoch_seen(const struct cluster *cluster, uint32_t partition);
  */
 int recovery_take(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen);
 
-/* Asks the table to make 'receiver' the owner, so that it loads the partition from its file. That may be this node. Errors are as above. */
+/* Asks the table to make 'receiver' the owner, so that it loads the partition from its file. That may be this node. It fails like recovery_take(). */
 int recovery_pass(struct cluster *cluster, uint32_t partition, uint32_t epoch_seen,
 		  uint64_t receiver);
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The cluster's part in a warm restart: a map of the past, and the judgement of data by epochs. */
+/* Judges the partitions of this node's snapshot by the table's owners and epochs, and takes or
+ * forgets them.
+ */
 #include "controlplane/recovery/restoring.h"
 
 #include <errno.h>
@@ -13,21 +15,91 @@
 #include "controlplane/table/cluster_table.h"
 #include "storage/version.h"
 
+/* ---- starting ---- */
+
+void recovery_expect_snapshot(struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++)
+		recovery_at(cluster, p)->source = RECOVERY_LOADED_AT_START;
+}
+
+void recovery_note_loaded(struct cluster *cluster, uint32_t partition, uint32_t epoch_last)
+{
+	recovery_of(cluster)->offers.loaded_epochs[partition] = epoch_last;
+}
+
+void recovery_hold_new_partitions(struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
+		if (recovery_at(cluster, p)->source == RECOVERY_NO_SNAPSHOT)
+			cluster_set_held(cluster, p, true);
+	}
+}
+
 void recovery_begin_offering(struct cluster *cluster)
 {
+	struct recovery *recovery = recovery_of(cluster);
 	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
 
 	/* A founder keeps the items of its file. Any other node's file counts only in the cluster that it names. */
 	if (!cluster_intent(cluster)->is_founder &&
 	    (!snapshot || snapshot->cluster_id != gossip_cluster_id(cluster_gossip(cluster))))
-		memset(&recovery_of(cluster)->offers, 0, sizeof(recovery_of(cluster)->offers));
+		memset(&recovery->offers, 0, sizeof(recovery->offers));
 	recovery_recall_saved_table(cluster);
 	if (cluster_config_of(cluster)->has_snapshots)
-		gossip_offer(cluster_change_gossip(cluster), recovery_of(cluster)->offers.ranks);
+		gossip_offer(cluster_change_gossip(cluster), recovery->offers.ranks);
 }
 
-/* Whether some member may bring newer data: one that lives and is at it, or one that died at it. */
-static bool is_brought(const struct cluster *cluster, uint32_t partition)
+/* ---- choosing the file ---- */
+
+bool recovery_pass_to_snapshot(struct cluster *cluster, uint32_t partition)
+{
+	struct recovery_partition *state = recovery_at(cluster, partition);
+	uint32_t epoch = cluster_table_epoch(cluster_owners(cluster), partition);
+
+	/* A cache must not bring back older values when it takes another node's partition over, or has deleted its own. */
+	if (cluster_config_of(cluster)->self.health.settings.is_cache &&
+	    (!cluster_is_mine(cluster, partition) || state->is_doubted))
+		return false;
+	if (recovery_pass_to_newer(cluster, partition))
+		return true;
+	if (state->source == RECOVERY_NO_SNAPSHOT) {
+		if (!recovery_offers_items(cluster, partition) ||
+		    version_epoch(recovery_of(cluster)->offers.ranks[partition]) > epoch)
+			return false;
+		state->source = RECOVERY_TO_BE_LOADED;
+	}
+	if (!cluster_is_mine(cluster, partition) || state->claimed_epoch == epoch)
+		state->is_forced = true;
+	if (cluster_is_mine(cluster, partition))
+		return true;
+	return recovery_pass(cluster, partition, recovery_epoch_seen(cluster, partition),
+			     cluster_self_id(cluster)) == 0;
+}
+
+bool recovery_wants_snapshot(const struct cluster *cluster, uint32_t partition)
+{
+	return recovery_at(cluster, partition)->source == RECOVERY_TO_BE_LOADED;
+}
+
+bool recovery_force_snapshot(struct cluster *cluster, uint32_t partition)
+{
+	if (recovery_at(cluster, partition)->source == RECOVERY_NO_SNAPSHOT ||
+	    !cluster_is_mine(cluster, partition))
+		return false;
+	recovery_at(cluster, partition)->is_forced = true;
+	return true;
+}
+
+bool recovery_is_forced(const struct cluster *cluster, uint32_t partition)
+{
+	return recovery_at(cluster, partition)->is_forced;
+}
+
+/* ---- judging the items ---- */
+
+/* Whether a living member is moving the partition, or an absent one may have newer items of it. */
+static bool may_get_newer_items(const struct cluster *cluster, uint32_t partition)
 {
 	struct partition_set moving;
 
@@ -36,7 +108,9 @@ static bool is_brought(const struct cluster *cluster, uint32_t partition)
 	       recovery_find_possible_holder(cluster, partition);
 }
 
-/* Whether all that this node has to hear has been heard. */
+/* Whether this node knows enough to judge its snapshot. It needs a lease and a majority, and no
+ * earlier process of it may still be serving.
+ */
 static bool may_judge(const struct cluster *cluster)
 {
 	return cluster_has_lease(cluster) && !cluster_intent(cluster)->is_excluded &&
@@ -64,113 +138,12 @@ enum recovery_snapshot_fate recovery_judge_snapshot(const struct cluster *cluste
 	if (!recovery_is_lost_here(cluster, partition) ||
 	    cluster_table_epoch(owners, partition) < epoch)
 		return RECOVERY_SNAPSHOT_IS_OLD;
-	if (is_brought(cluster, partition) && !recovery_at(cluster, partition)->is_forced)
+	if (may_get_newer_items(cluster, partition) && !recovery_at(cluster, partition)->is_forced)
 		return RECOVERY_SNAPSHOT_WAITS;
 	if (!recovery_is_cleared(cluster, partition))
 		return RECOVERY_SNAPSHOT_WAITS;
 	return cluster_table_epoch(owners, partition) > epoch_last ? RECOVERY_SNAPSHOT_IS_LAST
 								   : RECOVERY_SNAPSHOT_IS_GOOD;
-}
-
-void recovery_note_loaded(struct cluster *cluster, uint32_t partition, uint32_t epoch_last)
-{
-	recovery_of(cluster)->offers.loaded_epochs[partition] = epoch_last;
-}
-
-bool recovery_wants_snapshot(const struct cluster *cluster, uint32_t partition)
-{
-	return recovery_at(cluster, partition)->source == RECOVERY_TO_BE_LOADED;
-}
-
-bool recovery_is_forced(const struct cluster *cluster, uint32_t partition)
-{
-	return recovery_at(cluster, partition)->is_forced;
-}
-
-bool recovery_pass_to_snapshot(struct cluster *cluster, uint32_t partition)
-{
-	uint32_t epoch = cluster_table_epoch(cluster_owners(cluster), partition);
-
-	/* A cache must not bring back older values when it takes another node's partition over, or has deleted its own. */
-	if (cluster_config_of(cluster)->self.health.settings.is_cache &&
-	    (!cluster_is_mine(cluster, partition) || recovery_at(cluster, partition)->is_doubted))
-		return false;
-	if (recovery_pass_to_newer(cluster, partition))
-		return true;
-	if (recovery_at(cluster, partition)->source == RECOVERY_NO_SNAPSHOT) {
-		if (!recovery_offers_items(cluster, partition) ||
-		    version_epoch(recovery_of(cluster)->offers.ranks[partition]) > epoch)
-			return false;
-		recovery_at(cluster, partition)->source = RECOVERY_TO_BE_LOADED;
-	}
-	if (!cluster_is_mine(cluster, partition) ||
-	    recovery_at(cluster, partition)->claimed_epoch == epoch)
-		recovery_at(cluster, partition)->is_forced = true;
-	if (cluster_is_mine(cluster, partition))
-		return true;
-	return recovery_pass(cluster, partition, recovery_epoch_seen(cluster, partition),
-			     cluster_self_id(cluster)) == 0;
-}
-
-uint32_t recovery_snapshot_epoch(const struct cluster *cluster, uint32_t partition,
-				 uint32_t epoch_last)
-{
-	uint32_t epoch = recovery_epoch_seen(cluster, partition);
-
-	return (epoch > epoch_last ? epoch : epoch_last) + 1;
-}
-
-static void end_restoring(struct cluster *cluster, uint32_t partition)
-{
-	recovery_at(cluster, partition)->source = RECOVERY_NO_SNAPSHOT;
-	recovery_at(cluster, partition)->is_forced = false;
-	recovery_of(cluster)->offers.loaded_epochs[partition] = 0;
-}
-
-int recovery_take_snapshot(struct cluster *cluster, uint32_t partition, uint32_t epoch)
-{
-	int result;
-
-	recovery_at(cluster, partition)->is_unserved = true;
-	result = cluster_is_mine(cluster, partition) ? recovery_take(cluster, partition, epoch - 1)
-						     : -ESTALE;
-	if (result != 0)
-		return result;
-	end_restoring(cluster, partition);
-	cluster_settle(cluster);
-	return 0;
-}
-
-bool recovery_is_taking(const struct cluster *cluster, uint32_t partition)
-{
-	return cluster_is_mine(cluster, partition) &&
-	       recovery_stage(cluster, partition) == RECOVERY_TAKING;
-}
-
-bool recovery_has_served_snapshot(const struct cluster *cluster, uint32_t partition)
-{
-	return !recovery_at(cluster, partition)->is_unserved;
-}
-
-/* A founder never had any. Another node takes the partition back empty, if it is this node's, and says so. */
-void recovery_forget_snapshot(struct cluster *cluster, uint32_t partition)
-{
-	bool is_of_start = !recovery_wants_snapshot(cluster, partition);
-
-	end_restoring(cluster, partition);
-	if (is_of_start && cluster_intent(cluster)->is_founder &&
-	    recovery_is_lost_here(cluster, partition))
-		recovery_hold(cluster, partition, true);
-	cluster_settle(cluster);
-}
-
-bool recovery_force_snapshot(struct cluster *cluster, uint32_t partition)
-{
-	if (recovery_at(cluster, partition)->source == RECOVERY_NO_SNAPSHOT ||
-	    !cluster_is_mine(cluster, partition))
-		return false;
-	recovery_at(cluster, partition)->is_forced = true;
-	return true;
 }
 
 static bool has_rumor(const struct gossip_state *state, const struct membership_rumor *rumor)
@@ -220,16 +193,58 @@ bool recovery_may_miss_failover(const struct cluster *cluster)
 	return has_crashed;
 }
 
-void recovery_expect_snapshot(struct cluster *cluster)
+/* ---- taking or forgetting the items ---- */
+
+uint32_t recovery_snapshot_epoch(const struct cluster *cluster, uint32_t partition,
+				 uint32_t epoch_last)
 {
-	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++)
-		recovery_at(cluster, p)->source = RECOVERY_LOADED_AT_START;
+	uint32_t epoch = recovery_epoch_seen(cluster, partition);
+
+	return (epoch > epoch_last ? epoch : epoch_last) + 1;
 }
 
-void recovery_hold_new_partitions(struct cluster *cluster)
+static void end_restoring(struct cluster *cluster, uint32_t partition)
 {
-	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
-		if (recovery_at(cluster, p)->source == RECOVERY_NO_SNAPSHOT)
-			cluster_set_held(cluster, p, true);
-	}
+	recovery_at(cluster, partition)->source = RECOVERY_NO_SNAPSHOT;
+	recovery_at(cluster, partition)->is_forced = false;
+	recovery_of(cluster)->offers.loaded_epochs[partition] = 0;
+}
+
+int recovery_take_snapshot(struct cluster *cluster, uint32_t partition, uint32_t epoch)
+{
+	int result;
+
+	recovery_at(cluster, partition)->is_unserved = true;
+	result = cluster_is_mine(cluster, partition) ? recovery_take(cluster, partition, epoch - 1)
+						     : -ESTALE;
+	if (result != 0)
+		return result;
+	end_restoring(cluster, partition);
+	cluster_settle(cluster);
+	return 0;
+}
+
+bool recovery_is_taking(const struct cluster *cluster, uint32_t partition)
+{
+	return cluster_is_mine(cluster, partition) &&
+	       recovery_stage(cluster, partition) == RECOVERY_TAKING;
+}
+
+bool recovery_has_served_snapshot(const struct cluster *cluster, uint32_t partition)
+{
+	return !recovery_at(cluster, partition)->is_unserved;
+}
+
+/* A node that has just created its cluster has lost nothing, so it holds the empty partition at
+ * once. Any other owner has to recover the partition: see recovery_tick_take_back().
+ */
+void recovery_forget_snapshot(struct cluster *cluster, uint32_t partition)
+{
+	bool is_of_start = !recovery_wants_snapshot(cluster, partition);
+
+	end_restoring(cluster, partition);
+	if (is_of_start && cluster_intent(cluster)->is_founder &&
+	    recovery_is_lost_here(cluster, partition))
+		recovery_hold(cluster, partition, true);
+	cluster_settle(cluster);
 }

@@ -13,6 +13,8 @@
 #include "controlplane/recovery/restoring.h"
 #include "controlplane/table/cluster_table.h"
 
+/* ---- reasons to recover a partition ---- */
+
 void recovery_end_orders_against(struct cluster *cluster, uint64_t id)
 {
 	const struct cluster_table *owners = cluster_owners(cluster);
@@ -23,7 +25,9 @@ void recovery_end_orders_against(struct cluster *cluster, uint64_t id)
 	}
 }
 
-/* The operator's order holds as long as the partition has the same owner, and that one does not come back. */
+/* Whether a claim of the partition is in force. A claim ends when the epoch changes or the owner
+ * comes back. So an owner that returns and dies again needs a new claim.
+ */
 static bool is_claimed(const struct cluster *cluster, uint32_t partition)
 {
 	const struct cluster_table *owners = cluster_owners(cluster);
@@ -76,6 +80,8 @@ enum recovery_reason recovery_reason(const struct cluster *cluster, uint32_t par
 		       : RECOVERY_AFTER_RESTART;
 }
 
+/* ---- taking a partition empty ---- */
+
 int recovery_take_empty(struct cluster *cluster, uint32_t partition)
 {
 	const struct member *owner = membership_find(
@@ -95,29 +101,32 @@ int recovery_take_empty(struct cluster *cluster, uint32_t partition)
 	return 0;
 }
 
-/* Whether a dead member may bring the partition; said once of each. */
+/* Whether the partition waits for an absent member that may have its items. Each such wait is
+ * logged at most once.
+ */
 static bool is_awaited(struct cluster *cluster, uint32_t partition)
 {
+	struct recovery_partition *state = recovery_at(cluster, partition);
 	const struct member *holder = recovery_find_possible_holder(cluster, partition);
 
 	if (!holder) {
-		recovery_at(cluster, partition)->is_wait_logged = false;
+		state->is_wait_logged = false;
 		return false;
 	}
 	if (cluster_is_changing_places(cluster, partition))
 		return true;
-	if (!recovery_at(cluster, partition)->is_wait_logged)
+	if (!state->is_wait_logged)
 		log_warning(cluster_log(cluster), "cluster",
 			    "this node lost the data of a partition when it ended, but a dead "
 			    "member may still have it: start that member again, or give the data "
 			    "up with godwitctl partition claim",
 			    "partition=%u node=%s", partition, holder->node.name);
-	recovery_at(cluster, partition)->is_wait_logged = true;
+	state->is_wait_logged = true;
 	return true;
 }
 
-/* Takes back, empty, what this node owned when it died: the data went with its memory, and only the
- * owner may raise the epoch.
+/* Takes back the partitions whose items ended with this node's earlier process, and logs how many
+ * of them begin empty.
  */
 static void take_back(struct cluster *cluster)
 {
@@ -161,7 +170,12 @@ void recovery_tick_take_back(struct cluster *cluster)
 	}
 }
 
-/* A store waits without a limit for the partition of a removed owner, because nobody has accepted its loss. A claim ends that wait. */
+/* ---- the states up to CLEARED ---- */
+
+/* Whether all living members have told their offers, or RECOVERY_OFFERS_MS have passed. A store
+ * waits without a limit for the partition of a removed owner, because nobody has accepted its loss.
+ * The operator can end that wait by a claim.
+ */
 static bool has_waited_for_offers(const struct cluster *cluster, uint32_t partition)
 {
 	const struct member *untold = recovery_find_untold(cluster);
@@ -181,7 +195,8 @@ static bool has_waited_for_offers(const struct cluster *cluster, uint32_t partit
 	return true;
 }
 
-/* Whether the facts still hold by which the partition has come into its state. */
+/* Whether the conditions under which the partition reached its present recovery state still hold.
+ */
 static bool may_go_on(const struct cluster *cluster, uint32_t partition)
 {
 	const enum recovery_stage stage = recovery_stage(cluster, partition);

@@ -7,39 +7,55 @@
 
 enum recovery_reason {
 	RECOVERY_NO_REASON,
-	RECOVERY_AFTER_RESTART, /* an earlier life of this node owned it */
-	RECOVERY_AFTER_CLAIM,   /* the operator gives up what dead members have of it */
+	/* The table names this node as the owner, but this process does not have the items. */
+	RECOVERY_AFTER_RESTART,
+	/* A claim has given up the items that dead members may have. */
+	RECOVERY_AFTER_CLAIM,
 };
 
-/* Partitions that this node has taken, and serves once a majority knows of it. */
-uint32_t recovery_claims_pending(const struct cluster *cluster);
-
-/* Whether this node wants to win the partition's vacancy. */
+/* Returns why this node should recover the partition now, or RECOVERY_NO_REASON. While there is a
+ * reason, the keeper searches for a running copy, and calls recovery_begin() if there is none.
+ */
 enum recovery_reason recovery_reason(const struct cluster *cluster, uint32_t partition);
 
-/* Takes back, empty, what this node owned when it died, once nobody can bring it any more: no living member takes or gives
- * it, and none that died did, unless it started anew since, or was removed.
+/* Notes a claim against the partition's present owner, which gives this node a reason to recover
+ * the partition.
  */
-void recovery_tick_take_back(struct cluster *cluster);
-
-/* This node takes 'partition' without data, and serves it when that is agreed: else its next life would not, and take the
- * same epoch. If a snapshot has the partition, recovery_pass_to_snapshot() is done instead. Errors of recovery_take().
- */
-int recovery_take_empty(struct cluster *cluster, uint32_t partition);
-
-/* The operator wants that vote. */
 void recovery_give_up_owner(struct cluster *cluster, uint32_t partition);
 
-/* A member that sends a note is back, although it may count as dead for a while. Orders to give up its partitions are over. */
+/* Cancels the claims against the member 'id'. It is called when a message of that member arrives,
+ * which shows that it runs although gossip still calls it dead.
+ */
 void recovery_end_orders_against(struct cluster *cluster, uint64_t id);
+
+/* Counts the partitions that this node has claimed or is asking the table for, and about which the
+ * table has yet to decide.
+ */
+uint32_t recovery_claims_pending(const struct cluster *cluster);
+
+/* Begins a recovery, after the keeper has found that none of the processes that the partition's entry names has a copy. The partition must be RECOVERY_IDLE. */
+void recovery_begin(struct cluster *cluster, uint32_t partition);
 
 /* A recovery waits so long at most for members that do not tell what their snapshots have. */
 #define RECOVERY_OFFERS_MS 10000u
 
-/* The keeper has found that none of the processes that the partition's entry names has a copy. The partition must be RECOVERY_IDLE. */
-void recovery_begin(struct cluster *cluster, uint32_t partition);
-
-/* Moves all partitions on that are being recovered. With 'repeats' it also proposes again what the table still lacks. */
+/* Advances every partition that is being recovered. If 'repeats' is true, it also proposes again
+ * the commands that the table still lacks.
+ */
 void recovery_follow_table(struct cluster *cluster, bool repeats);
+
+/* Takes 'partition' without items, and notes the loss unless it was accepted or the owner was a
+ * cache. If a snapshot has the partition, recovery_pass_to_snapshot() acts instead. It fails like
+ * recovery_take().
+ *
+ * The node serves only when the table has the new epoch. Otherwise it could crash, and its next
+ * process would use the same epoch again.
+ */
+int recovery_take_empty(struct cluster *cluster, uint32_t partition);
+
+/* Calls recovery_take_empty() for the CLEARED partitions that this node owns but does not hold. It
+ * skips those that are being restored or moved, and those that an absent member may still have.
+ */
+void recovery_tick_take_back(struct cluster *cluster);
 
 #endif

@@ -1,14 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A partition is taken without its data only when no life that the newest entry names has any. */
+/* Searches for a running copy of a partition before this node recovers it. The recovery begins only
+ * when each process in the partition's entry is gone, or has answered that it has no copy.
+ */
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 #include "controlplane/recovery/contract.h"
 
-/* Between two times that a life is asked for data: as a rule it has them, and is about to claim. */
+/* The search is repeated at this interval. A process that has a copy does not answer, and normally
+ * takes the partition over itself.
+ */
 #define SEARCH_MS 250u
 
-/* Generations cannot always tell: after a clock was set back, a later process has a lower one if no member's gossip remembers the earlier
- * process. An entry names only lives that the table has admitted, so any other life in that node's row has come after them.
+/* Whether the table has admitted a later process of the same node.
+ *
+ * Generations cannot always tell: after a clock was set back, a later process has a lower one if no
+ * member remembers the earlier process. But an entry names only processes that the table has
+ * admitted, so any other process in that node's row has come after them.
  */
 static bool has_successor(const struct keeper *keeper, const struct node_life *life)
 {
@@ -18,7 +25,10 @@ static bool has_successor(const struct keeper *keeper, const struct node_life *l
 	return row && !node_life_equals(&row->life, life);
 }
 
-/* Whether the life's memory is gone, or the operator has given it up. */
+/* Whether the process need not be asked for a copy. That is so if it belongs to this node, was
+ * replaced or removed, or has left. A process that is merely silent counts as gone only after a
+ * claim, and once it has surely stopped serving.
+ */
 static bool is_gone(const struct keeper *keeper, const struct node_life *life,
 		    enum recovery_reason kind)
 {
@@ -37,7 +47,8 @@ static bool is_gone(const struct keeper *keeper, const struct node_life *life,
 		 cluster_stopped_at_ms(keeper->options.cluster, member) <= keeper->now_ms));
 }
 
-/* Asks those who may have data. True: there are none. */
+/* Asks each process of the entry that may still have a copy. Returns true if none is left to ask.
+ */
 static bool search(struct keeper *keeper, struct replica *replica, enum recovery_reason kind)
 {
 	struct vacancy_side *vacancy = &replica->vacancy;
@@ -75,6 +86,9 @@ void vacancy_step(struct keeper *keeper, struct replica *replica)
 	recovery_begin(cluster, replica->partition);
 }
 
+/* Answers another node's search if this node has no copy, or notes such an answer to its own
+ * search.
+ */
 void vacancy_hear(struct keeper *keeper, struct replica *replica, uint64_t from,
 		  const struct copy_note *note)
 {
