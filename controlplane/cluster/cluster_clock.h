@@ -6,20 +6,24 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/membership/item_clock.h"
 
-/* Thread safety: none; the control thread owns the cluster. */
-
-const struct item_clock *cluster_clock(const struct cluster *cluster);
-/* Returns how far this machine's wall clock is ahead of the cluster's calendar, or 0 while the item clock is not set. */
-int64_t cluster_clock_offset_ms(const struct cluster *cluster);
-
 /* Initializes the item clock from the snapshot, if there is one, and has gossip carry it. Call this after cluster_start_gossip(). */
 void cluster_clock_init(struct cluster *cluster);
+
 /* Tries to set the item clock if that has not happened yet, and gives the workers the clocks' offsets. Call this before the
  * routes are published, because a node serves nothing until its item clock is set.
  */
 void cluster_clock_publish(struct cluster *cluster);
+
 /* Adjusts the calendar to the members' wall clocks, and announces this node's wall clock if it has drifted. Each tick calls this. */
 void cluster_clock_tick(struct cluster *cluster);
+
+/* Returns this node's item clock. Only the control thread may use it. */
+
+const struct item_clock *cluster_clock(const struct cluster *cluster);
+
+/* Returns how far this machine's wall clock is ahead of the cluster's calendar, or 0 while the item clock is not set. */
+int64_t cluster_clock_offset_ms(const struct cluster *cluster);
+
 /* `cluster check` reports a member whose clock differs from the cluster's by more than this, as the alert GodwitClockDiffers does. */
 #define CLUSTER_CLOCK_DIFFERS_MS 2000
 

@@ -16,7 +16,11 @@
  */
 #define SUCCESSION_MS 3000u
 
-/* A suspect owner usually still serves. Without a majority, though, this node is slow to declare anybody dead, and cannot reach that owner meanwhile. */
+/* ---- any partition ---- */
+
+/* Whether the owner is reported as lost. A suspect owner usually still serves, so it is not. Without a majority, though, this
+ * node is slow to declare anybody dead and cannot reach the owner meanwhile, so a suspicion is enough.
+ */
 static bool is_lost(const struct cluster *cluster, const struct member *owner)
 {
 	return !member_may_run(cluster, owner) ||
@@ -38,21 +42,6 @@ enum cluster_service cluster_service_of(const struct cluster *cluster, uint32_t 
 		serves = !(owner->node.health.troubles & NODE_TROUBLE_FENCED) &&
 			 !member_has_lost_lease(cluster, owner);
 	return serves ? CLUSTER_SERVED : CLUSTER_OWNER_FENCED;
-}
-
-/* The keeper gives up a partition that the table has given to another owner only at its next step. A new lease may arrive
- * before that step, so holding the partition is not enough: the table is checked here too.
- */
-bool cluster_may_serve(const struct cluster *cluster, uint32_t partition)
-{
-	return partition_set_has(&cluster->held, partition) &&
-	       !cluster_is_voted_out(cluster, partition) &&
-	       !partition_set_has(&cluster->unreported, partition);
-}
-
-const struct partition_set *cluster_held(const struct cluster *cluster)
-{
-	return &cluster->held;
 }
 
 /* Whether a cache's process has surely ended. */
@@ -104,15 +93,11 @@ void cluster_collect_lost(const struct cluster *cluster, struct partition_set *l
 	}
 }
 
-bool cluster_doubts_all(const struct cluster *cluster)
-{
-	return cluster->doubts_all;
-}
+/* ---- the partitions of this node ---- */
 
-void cluster_end_doubt(struct cluster *cluster)
+const struct partition_set *cluster_held(const struct cluster *cluster)
 {
-	cluster->doubts_all = false;
-	cluster->are_routes_old = true;
+	return &cluster->held;
 }
 
 void cluster_set_held(struct cluster *cluster, uint32_t partition, bool is_held)
@@ -125,6 +110,16 @@ void cluster_set_held(struct cluster *cluster, uint32_t partition, bool is_held)
 	cluster->are_routes_old = true;
 }
 
+/* The keeper gives up a partition that the table has given to another owner only at its next step. A new lease may arrive
+ * before that step, so holding the partition is not enough: the table is checked here too.
+ */
+bool cluster_may_serve(const struct cluster *cluster, uint32_t partition)
+{
+	return partition_set_has(&cluster->held, partition) &&
+	       !cluster_is_voted_out(cluster, partition) &&
+	       !partition_set_has(&cluster->unreported, partition);
+}
+
 void cluster_withhold(struct cluster *cluster, uint32_t partition)
 {
 	partition_set_add(&cluster->unreported, partition);
@@ -134,4 +129,15 @@ void cluster_end_withholding(struct cluster *cluster)
 {
 	cluster->are_routes_old |= !partition_set_is_empty(&cluster->unreported);
 	partition_set_clear(&cluster->unreported);
+}
+
+bool cluster_doubts_all(const struct cluster *cluster)
+{
+	return cluster->doubts_all;
+}
+
+void cluster_end_doubt(struct cluster *cluster)
+{
+	cluster->doubts_all = false;
+	cluster->are_routes_old = true;
 }

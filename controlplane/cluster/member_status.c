@@ -12,6 +12,41 @@
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/table_node.h"
 
+/* ---- has it ended? ---- */
+
+void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
+{
+	uint64_t now_ms = cluster_now(cluster);
+	char name[NODE_NAME_SIZE];
+
+	cluster->ended[cluster->ended_count++ % CLUSTER_ENDED_MAX] = *life;
+	log_info(cluster->options.log, "copies", "the process of a member has ended", "node=%s",
+		 membership_name(cluster_members(cluster), life->id, name));
+	if (cluster_uses_table(cluster)) {
+		table_node_hear_end(cluster->table.node, now_ms, life->id);
+		cluster_hurry_table(cluster);
+	}
+	cluster_tell_listener(cluster, life->id, NULL);
+}
+
+bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
+{
+	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->ended_count; i++) {
+		if (node_life_equals(&cluster->ended[i], life))
+			return true;
+	}
+	return false;
+}
+
+/* ---- may it serve? ---- */
+
+bool cluster_is_active(const struct cluster *cluster, const struct node_life *life)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	return !table || cluster_table_standing_of(table, life) == TABLE_ACTIVE;
+}
+
 enum table_standing cluster_cache_standing(const struct cluster *cluster,
 					   const struct member *member)
 {
@@ -54,57 +89,6 @@ uint64_t cluster_stopped_at_ms(const struct cluster *cluster, const struct membe
 	return cluster_uses_table(cluster) ? find_expiry_ms(cluster, member) : CLUSTER_NEVER;
 }
 
-void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
-{
-	uint64_t now_ms = cluster_now(cluster);
-	char name[NODE_NAME_SIZE];
-
-	cluster->ended[cluster->ended_count++ % CLUSTER_ENDED_MAX] = *life;
-	log_info(cluster->options.log, "copies", "the process of a member has ended", "node=%s",
-		 membership_name(cluster_members(cluster), life->id, name));
-	if (cluster_uses_table(cluster)) {
-		table_node_hear_end(cluster->table.node, now_ms, life->id);
-		cluster_hurry_table(cluster);
-	}
-	cluster_tell_listener(cluster, life->id, NULL);
-}
-
-bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
-{
-	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->ended_count; i++) {
-		if (node_life_equals(&cluster->ended[i], life))
-			return true;
-	}
-	return false;
-}
-
-bool cluster_is_active(const struct cluster *cluster, const struct node_life *life)
-{
-	const struct cluster_table *table = cluster_table_of(cluster);
-
-	return !table || cluster_table_standing_of(table, life) == TABLE_ACTIVE;
-}
-
-bool member_has_lost_lease(const struct cluster *cluster, const struct member *member)
-{
-	const struct cluster_table *table = cluster_table_of(cluster);
-	const struct table_member *row = table ? cluster_table_find(table, member->node.id) : NULL;
-
-	return row && row->life.generation == member->node.generation &&
-	       row->standing != TABLE_ACTIVE;
-}
-
-enum member_state member_reported_state(const struct cluster *cluster, const struct member *member)
-{
-	/* A member that tells of its own fence has outlived its lease. */
-	bool is_silent = member_has_lost_lease(cluster, member) &&
-			 !(member->node.health.troubles & NODE_TROUBLE_FENCED);
-
-	if (member_state(member) != MEMBER_ALIVE || member->node.id == cluster->config.self.id)
-		return member_state(member);
-	return is_silent || member_is_end_proven(cluster, member) ? MEMBER_SUSPECT : MEMBER_ALIVE;
-}
-
 bool cluster_has_overlap(const struct cluster *cluster, uint64_t id)
 {
 	const struct member *member = membership_find(cluster_members(cluster), id);
@@ -115,6 +99,21 @@ bool cluster_has_overlap(const struct cluster *cluster, uint64_t id)
 	row = cluster_table_find(cluster_table_of(cluster), id);
 	return row && member && row->life.generation != member->node.generation &&
 	       row->standing != TABLE_EXPIRED;
+}
+
+/* ---- may it get data? ---- */
+
+uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except, uint64_t except_zone)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		count += member_is_taker(member) && member->node.id != except &&
+			 (except_zone == 0 || member->node.zone != except_zone);
+	}
+	return count;
 }
 
 /* A member whose data port is down is left out of plans if the cluster keeps backups, because partitions then need the data
@@ -135,15 +134,22 @@ bool cluster_is_planned_with(const struct cluster *cluster, const struct member 
 		 cluster_backups_wanted(cluster) > 0);
 }
 
-uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except, uint64_t except_zone)
+bool member_has_lost_lease(const struct cluster *cluster, const struct member *member)
 {
-	uint32_t count = 0;
+	const struct cluster_table *table = cluster_table_of(cluster);
+	const struct table_member *row = table ? cluster_table_find(table, member->node.id) : NULL;
 
-	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
-		const struct member *member = membership_living_at(cluster_members(cluster), i);
+	return row && row->life.generation == member->node.generation &&
+	       row->standing != TABLE_ACTIVE;
+}
 
-		count += member_is_taker(member) && member->node.id != except &&
-			 (except_zone == 0 || member->node.zone != except_zone);
-	}
-	return count;
+enum member_state member_reported_state(const struct cluster *cluster, const struct member *member)
+{
+	/* A member that tells of its own fence has outlived its lease. */
+	bool is_silent = member_has_lost_lease(cluster, member) &&
+			 !(member->node.health.troubles & NODE_TROUBLE_FENCED);
+
+	if (member_state(member) != MEMBER_ALIVE || member->node.id == cluster->config.self.id)
+		return member_state(member);
+	return is_silent || member_is_end_proven(cluster, member) ? MEMBER_SUSPECT : MEMBER_ALIVE;
 }

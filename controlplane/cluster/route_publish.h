@@ -15,8 +15,8 @@
 struct route_view {
 	const struct cluster_table *owners;
 	const struct membership *membership;
-	/* The partitions whose data this node has. The map may name it as the owner of others: those
-	 * that an earlier life of it had.
+	/* This node has the data of these partitions. 'owners' may name it as the owner of others too, which an earlier process
+	 * of it had.
 	 */
 	const struct partition_set *held;
 	bool is_serving;                  /* false: fenced, or not a member (any more) */
@@ -27,7 +27,7 @@ struct route_view {
 	const struct bus_keys *keys; /* the cluster's; read only if this node has WIRE_FEATURE_SEALS */
 };
 
-/* A new table: this node owns what the map gives it, it holds and may serve; partitions of members
+/* A new table: this node owns what 'owners' gives it, it holds and may serve; partitions of members
  * thought alive are theirs; all others have no owner, and requests for them are answered
  * UNAVAILABLE. With members thought alive whose records make one there is a session (node_session.h).
  * It is sealed if both have WIRE_FEATURE_SEALS.

@@ -25,14 +25,9 @@
 /* A cluster with too few partitions is advised to have at least this many for each worker. */
 #define PARTITIONS_PER_WORKER 16u
 
-static const struct membership *members_of(const struct findings *f)
-{
-	return cluster_members(f->cluster);
-}
-
 static uint32_t end_of(const struct findings *f)
 {
-	return membership_index_end(members_of(f));
+	return membership_index_end(cluster_members(f->cluster));
 }
 
 /* ---- the data network ---- */
@@ -124,7 +119,7 @@ static const struct node *find_held_up(const struct findings *f, const struct no
  */
 static void check_full(struct findings *f, const struct node *node)
 {
-	uint32_t live_count = membership_live_count(members_of(f));
+	uint32_t live_count = membership_live_count(cluster_members(f->cluster));
 	uint32_t copy_count = cluster_owners(f->cluster)->partition_count *
 			      (cluster_backups_wanted(f->cluster) + 1);
 	const struct node *owner = find_held_up(f, node);
@@ -267,7 +262,7 @@ static const char *rebalancing_name(uint32_t rebalancing)
 
 void cluster_check_settings(struct findings *f)
 {
-	const struct node *self = membership_self(members_of(f));
+	const struct node *self = membership_self(cluster_members(f->cluster));
 	const struct node_settings *own = &self->health.settings;
 
 	for (uint32_t i = 1; i < end_of(f); i++) {
@@ -415,8 +410,8 @@ void cluster_advise_partitions(struct findings *f)
 
 static void check_stopped(struct findings *f)
 {
-	for (uint32_t i = 1; i < membership_index_end(members_of(f)); i++) {
-		const struct member *member = membership_at(members_of(f), i);
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(f->cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(f->cluster), i);
 
 		if (member && member_state(member) == MEMBER_LEFT && member->node.is_returning)
 			cluster_check_found(f, "stopped",
