@@ -101,6 +101,26 @@ bool cluster_has_overlap(const struct cluster *cluster, uint64_t id)
 	       row->standing != TABLE_EXPIRED;
 }
 
+bool member_has_lost_lease(const struct cluster *cluster, const struct member *member)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+	const struct table_member *row = table ? cluster_table_find(table, member->node.id) : NULL;
+
+	return row && row->life.generation == member->node.generation &&
+	       row->standing != TABLE_ACTIVE;
+}
+
+enum member_state member_reported_state(const struct cluster *cluster, const struct member *member)
+{
+	/* A member that tells of its own fence has outlived its lease. */
+	bool is_silent = member_has_lost_lease(cluster, member) &&
+			 !(member->node.health.troubles & NODE_TROUBLE_FENCED);
+
+	if (member_state(member) != MEMBER_ALIVE || member->node.id == cluster->config.self.id)
+		return member_state(member);
+	return is_silent || member_is_end_proven(cluster, member) ? MEMBER_SUSPECT : MEMBER_ALIVE;
+}
+
 /* ---- may it get data? ---- */
 
 uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except, uint64_t except_zone)
@@ -132,24 +152,4 @@ bool cluster_is_planned_with(const struct cluster *cluster, const struct member 
 	       (member_state(member) == MEMBER_ALIVE || !cluster_is_end_proven(cluster, &life)) &&
 	       !(member->node.health.troubles & NODE_TROUBLE_PORT_DOWN &&
 		 cluster_backups_wanted(cluster) > 0);
-}
-
-bool member_has_lost_lease(const struct cluster *cluster, const struct member *member)
-{
-	const struct cluster_table *table = cluster_table_of(cluster);
-	const struct table_member *row = table ? cluster_table_find(table, member->node.id) : NULL;
-
-	return row && row->life.generation == member->node.generation &&
-	       row->standing != TABLE_ACTIVE;
-}
-
-enum member_state member_reported_state(const struct cluster *cluster, const struct member *member)
-{
-	/* A member that tells of its own fence has outlived its lease. */
-	bool is_silent = member_has_lost_lease(cluster, member) &&
-			 !(member->node.health.troubles & NODE_TROUBLE_FENCED);
-
-	if (member_state(member) != MEMBER_ALIVE || member->node.id == cluster->config.self.id)
-		return member_state(member);
-	return is_silent || member_is_end_proven(cluster, member) ? MEMBER_SUSPECT : MEMBER_ALIVE;
 }
