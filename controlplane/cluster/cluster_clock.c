@@ -58,7 +58,7 @@ static uint64_t read_fixed_ms(const struct cluster *cluster, const struct node *
 
 	if (!can_read_fixed(cluster, node))
 		return 0;
-	return host->peer_clock_ms(host->context, node_address_to_ipv4(&node->data),
+	return host->peer_clock_ms(host->context, node_address_alias(&node->data),
 				   node_session_token(gossip_self(cluster->gossip), node));
 }
 

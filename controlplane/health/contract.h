@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Finds out what is wrong. The watches look at this node once a second, and `cluster check` looks at the records of all members.
  *
- * This folder changes nothing but the health in this node's record.
+ * The watches put their findings into this node's record, and mend what is local, such as a card that needs a reset. No owner changes here.
  *
  * Other folders may include this header, or those that it includes. Only the control thread calls them, unless a header says otherwise.
  */

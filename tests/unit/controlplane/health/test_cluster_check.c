@@ -6,6 +6,7 @@
 #include "controlplane/health/cluster_check.h"
 
 #include <errno.h>
+#include <rte_common.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -726,6 +727,37 @@ static void a_member_follows_only_a_key_file_with_a_present_key(void)
 	stage_end(stage);
 }
 
+static struct node_address some_ipv6_address(void)
+{
+	return node_address_of_ip((const uint8_t[16]){ 0xfd, [15] = 2 }, 7700);
+}
+
+/* The workers know a peer by the alias of its address. */
+static uint64_t read_peer_clock(void *context __rte_unused, uint32_t alias,
+				uint64_t token __rte_unused)
+{
+	const struct node_address address = some_ipv6_address();
+
+	return alias == node_address_alias(&address) ? 3600000 : 0;
+}
+
+static void the_clock_of_an_older_member_is_read_over_ipv6(void)
+{
+	struct stage *stage = stage_begin();
+	struct node node = node_of(1);
+	int64_t ahead_ms = 0;
+
+	stage->cluster->options.host.peer_clock_ms = read_peer_clock;
+	stage->cluster->config.keys.count = 1;
+	stage->cluster->config.self.features |= WIRE_FEATURE_SEALS;
+	node.features |= WIRE_FEATURE_SEALS;
+	node.clock = NODE_CLOCK_FIXED;
+	node.data = some_ipv6_address();
+	CU_ASSERT(cluster_find_clock_ahead(stage->cluster, &node, &ahead_ms));
+	CU_ASSERT(ahead_ms > 3500000);
+	stage_end(stage);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -748,6 +780,7 @@ int main(void)
 		UNIT_TEST(time_does_not_end_the_report_of_a_stop),
 		UNIT_TEST(losses_in_the_table_are_told_until_the_operator_accepts_them),
 		UNIT_TEST(a_node_that_is_refused_is_told),
+		UNIT_TEST(the_clock_of_an_older_member_is_read_over_ipv6),
 		UNIT_TEST(a_node_of_an_old_release_is_refused_and_reported),
 		UNIT_TEST(a_member_follows_only_a_key_file_with_a_present_key),
 		{ NULL, NULL },
