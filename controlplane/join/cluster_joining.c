@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Joining and founding. */
+/* Asks the seeds for a cluster, and carries out what join_policy.h decides from their answers. */
 #include "controlplane/join/cluster_joining.h"
 
 #include <errno.h>
@@ -19,14 +19,27 @@
 #include "controlplane/membership/node_record.h"
 #include "controlplane/recovery/contract.h"
 
-/* So long a founder that is still alone gives way to the cluster that it was a member of; one without items always does. */
+/* A node that has created a cluster, and is still alone in it, gives way to its former cluster for
+ * this long. If it has no items, it does so at any time.
+ */
 #define YIELD_MS 600000u
-/* Between two roll calls. */
+/* A roll call, which asks all seeds at once whether they are in a cluster, begins at most once in
+ * this time.
+ */
 #define ROLL_CALL_MS 1000u
-/* A node that has called, and has not been heard for so long since, no longer holds the roll calls up. */
+/* Nodes that became seeds by calling this one are dropped after this much further silence, so that
+ * they do not block the roll calls forever.
+ */
 #define LEARNED_MS 30000u
 
 _Static_assert(JOIN_SEED_COUNT_MAX == GOSSIP_SEED_COUNT_MAX, "a roll call can count all seeds");
+
+struct join *join_create(void)
+{
+	return calloc(1, sizeof(struct join));
+}
+
+/* ---- the outcomes of looking for a cluster ---- */
 
 void cluster_became_member(struct cluster *cluster)
 {
@@ -47,28 +60,51 @@ void cluster_became_member(struct cluster *cluster)
 
 static void give_up_joining(struct cluster *cluster)
 {
+	struct join *join = join_of(cluster);
+
 	cluster_move(cluster, CLUSTER_WAITING);
-	join_of(cluster)->seed_count = 0;
+	join->seed_count = 0;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_JOIN });
 	log_error(cluster_log(cluster), "cluster", "cannot join the cluster:", "%s",
-		  join_of(cluster)->policy.reason);
-	if (!join_of(cluster)->is_join_asked)
+		  join->policy.reason);
+	if (!join->is_join_asked)
 		cluster_end_process(cluster, CLUSTER_END_CANNOT_JOIN);
 }
 
-void cluster_start_founding(struct cluster *cluster)
+/* Continues the cluster that this node's snapshot names. This is how a cluster survives the end of
+ * all its nodes. The node serves nothing until enough members are back. Returns false if there is
+ * no cluster to continue.
+ */
+static bool resume_cluster(struct cluster *cluster)
 {
+	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
+
+	if (!cluster_config_of(cluster)->has_bus || !snapshot || snapshot->cluster_id == 0)
+		return false;
+	log_info(cluster_log(cluster), "cluster",
+		 "found no member, and continues the cluster that this node knew before it ended: "
+		 "it serves as soon as enough members are back");
+	join_of(cluster)->is_resumed = true;
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_RESUME });
+	first_table_follow_state(cluster);
+	return gossip_is_joined(cluster_gossip(cluster));
+}
+
+/* Creates a new cluster, unless the snapshot has one to continue. */
+static void start_founding(struct cluster *cluster)
+{
+	const struct cluster_config *config = cluster_config_of(cluster);
 	uint64_t id = world_random_below(cluster_world(cluster), UINT64_MAX) + 1;
 
-	if (cluster_resume(cluster))
+	if (resume_cluster(cluster))
 		return;
 	log_info(cluster_log(cluster), "cluster", "creates a new cluster");
-	if (!cluster_config_of(cluster)->has_snapshots)
+	if (!config->has_snapshots)
 		log_info(cluster_log(cluster), "cluster",
 			 "items are kept in memory only: they are lost if this node ends before "
 			 "other nodes have taken them over");
-	if (!cluster_config_of(cluster)->has_snapshots && join_of(cluster)->seed_count > 0 &&
-	    cluster_config_of(cluster)->may_found && cluster_config_of(cluster)->expected == 0)
+	if (!config->has_snapshots && join_of(cluster)->seed_count > 0 && config->may_found &&
+	    config->expected == 0)
 		log_warning(
 			cluster_log(cluster), "cluster",
 			"no node of cluster.join is a member, or none is reached: if the cluster "
@@ -76,76 +112,75 @@ void cluster_start_founding(struct cluster *cluster)
 			"cluster.bootstrap: off once the cluster runs");
 	cluster_change_intent(cluster)->is_founder = true;
 	recovery_hold_new_partitions(cluster);
-	cluster_set_lease(cluster, true,
-			  cluster_now(cluster) + cluster_config_of(cluster)->fence_ms);
-	cluster_run(cluster, &(struct gossip_event){
-				     .kind = GOSSIP_BOOTSTRAP,
-				     .partition_count = cluster_config_of(cluster)->partition_count,
-				     .id = id });
+	cluster_set_lease(cluster, true, cluster_now(cluster) + config->fence_ms);
+	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_BOOTSTRAP,
+						     .partition_count = config->partition_count,
+						     .id = id });
 }
 
-static void follow(struct cluster *cluster, enum join_verdict verdict)
+static void follow_verdict(struct cluster *cluster, enum join_verdict verdict)
 {
 	if (verdict == JOIN_FOUND)
-		cluster_start_founding(cluster);
+		start_founding(cluster);
 	else if (verdict == JOIN_GIVE_UP)
 		give_up_joining(cluster);
 }
 
-/* The last answer may have made the node give up. */
+/* ---- asking the seeds ---- */
+
+/* Acts on a finished roll call, unless its last answer has already made the node stop joining. */
 static void end_roll_call(struct cluster *cluster)
 {
 	if (cluster_is_in(cluster, CLUSTER_JOINING))
-		follow(cluster,
-		       join_policy_end_roll(&join_of(cluster)->policy, cluster_now(cluster)));
+		follow_verdict(cluster, join_policy_end_roll(&join_of(cluster)->policy,
+							     cluster_now(cluster)));
 }
 
 void cluster_join_failed(struct cluster *cluster, const struct node_address *to,
 			 const struct cluster_exchange_purpose *purpose,
 			 const struct bus_close *close)
 {
+	struct join *join = join_of(cluster);
 	enum join_verdict verdict;
 
 	if (cluster_follow_partitions(cluster, close))
 		return;
-	verdict = join_policy_failed(&join_of(cluster)->policy, cluster_now(cluster), to, close);
-	if (verdict == JOIN_GIVE_UP && close->refusal == BUS_REFUSED_NAME &&
-	    join_of(cluster)->remembered != 0)
+	verdict = join_policy_failed(&join->policy, cluster_now(cluster), to, close);
+	if (verdict == JOIN_GIVE_UP && close->refusal == BUS_REFUSED_NAME && join->remembered != 0)
 		cluster_end_clone(cluster);
-	follow(cluster, verdict);
+	follow_verdict(cluster, verdict);
 	if (purpose->kind == CLUSTER_EXCHANGE_ROLL_CALL) {
-		if (join_policy_count(&join_of(cluster)->policy, purpose->round, close))
+		if (join_policy_count(&join->policy, purpose->round, close))
 			end_roll_call(cluster);
-	} else if (cluster_is_in(cluster, CLUSTER_JOINING) &&
-		   join_of(cluster)->policy.reason[0] != '\0') {
+	} else if (cluster_is_in(cluster, CLUSTER_JOINING) && join->policy.reason[0] != '\0') {
 		log_info(cluster_log(cluster), "cluster", "not joined yet:", "%s",
-			 join_of(cluster)->policy.reason);
+			 join->policy.reason);
 	}
 }
 
 static void call_the_roll(struct cluster *cluster)
 {
-	struct join_policy *join = &join_of(cluster)->policy;
+	struct join *join = join_of(cluster);
+	struct join_policy *policy = &join->policy;
 	bool has_ended;
 
-	if (join->expected > 0 && join_of(cluster)->learned_count > 0 &&
-	    cluster_now(cluster) > join->found_at_ms + LEARNED_MS) {
-		join_of(cluster)->seed_count -= join_of(cluster)->learned_count;
-		join_of(cluster)->learned_count = 0;
+	if (policy->expected > 0 && join->learned_count > 0 &&
+	    cluster_now(cluster) > policy->found_at_ms + LEARNED_MS) {
+		join->seed_count -= join->learned_count;
+		join->learned_count = 0;
 		cluster_ask_seeds(cluster);
 	}
-	if (cluster_now(cluster) < join_of(cluster)->seed_at_ms ||
-	    !join_policy_begin_roll(join, join_of(cluster)->lacks_seeds))
+	if (cluster_now(cluster) < join->seed_at_ms ||
+	    !join_policy_begin_roll(policy, join->lacks_seeds))
 		return;
-	has_ended = join_of(cluster)->seed_count == 0;
-	join_of(cluster)->seed_at_ms = cluster_now(cluster) + ROLL_CALL_MS;
-	for (uint32_t i = 0; i < join_of(cluster)->seed_count; i++) {
+	has_ended = join->seed_count == 0;
+	join->seed_at_ms = cluster_now(cluster) + ROLL_CALL_MS;
+	for (uint32_t i = 0; i < join->seed_count; i++) {
 		const struct cluster_exchange_purpose purpose = { CLUSTER_EXCHANGE_ROLL_CALL,
-								  join->roll.number };
+								  policy->roll.number };
 
-		if (cluster_exchange(cluster, &join_of(cluster)->seeds[i], GOSSIP_SCOPE_ALL,
-				     purpose) != 0)
-			has_ended = join_policy_count(join, purpose.round, NULL);
+		if (cluster_exchange(cluster, &join->seeds[i], GOSSIP_SCOPE_ALL, purpose) != 0)
+			has_ended = join_policy_count(policy, purpose.round, NULL);
 	}
 	if (has_ended)
 		end_roll_call(cluster);
@@ -153,36 +188,46 @@ static void call_the_roll(struct cluster *cluster)
 
 void cluster_ask_seeds(struct cluster *cluster)
 {
-	join_policy_set_seeds(&join_of(cluster)->policy, join_of(cluster)->seed_count);
+	struct join *join = join_of(cluster);
+
+	join_policy_set_seeds(&join->policy, join->seed_count);
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_JOIN,
-						     .seeds = join_of(cluster)->seeds,
-						     .seed_count = join_of(cluster)->seed_count });
+						     .seeds = join->seeds,
+						     .seed_count = join->seed_count });
 }
 
-void cluster_start_joining(struct cluster *cluster, bool may_found, bool is_asked)
+/* Enters CLUSTER_JOINING and asks the seeds. With 'may_found' the node creates a cluster if it
+ * finds none. 'is_asked' says that the join was ordered after the start, so a failure does not end
+ * the process.
+ */
+static void start_joining(struct cluster *cluster, bool may_found, bool is_asked)
 {
-	join_of(cluster)->is_join_asked = is_asked;
-	join_policy_init(&join_of(cluster)->policy, cluster_self_id(cluster),
-			 may_found || (join_of(cluster)->remembered != 0 && !is_asked),
-			 join_of(cluster)->seed_count > 0
-				 ? JOIN_FOUND_MS
-				 : join_policy_alone_ms(cluster_config_of(cluster)->probe_ms),
+	const struct cluster_config *config = cluster_config_of(cluster);
+	struct join *join = join_of(cluster);
+
+	join->is_join_asked = is_asked;
+	join_policy_init(&join->policy, cluster_self_id(cluster),
+			 may_found || (join->remembered != 0 && !is_asked),
+			 join->seed_count > 0 ? JOIN_FOUND_MS
+					      : join_policy_alone_ms(config->probe_ms),
 			 cluster_now(cluster));
-	join_of(cluster)->policy.remembers = join_of(cluster)->remembered != 0;
-	join_of(cluster)->policy.brings_items = cluster_brings_items(cluster);
-	join_of(cluster)->policy.fence_ms = cluster_config_of(cluster)->fence_ms;
-	join_of(cluster)->policy.expected = may_found ? cluster_config_of(cluster)->expected : 0;
+	join->policy.remembers = join->remembered != 0;
+	join->policy.brings_items = cluster_brings_items(cluster);
+	join->policy.fence_ms = config->fence_ms;
+	join->policy.expected = may_found ? config->expected : 0;
 	cluster_move(cluster, CLUSTER_JOINING);
-	if (join_of(cluster)->seed_count > 0)
+	if (join->seed_count > 0)
 		cluster_ask_seeds(cluster);
 }
 
 void cluster_tick_joining(struct cluster *cluster)
 {
-	follow(cluster, join_policy_tick(&join_of(cluster)->policy, cluster_now(cluster)));
+	follow_verdict(cluster, join_policy_tick(&join_of(cluster)->policy, cluster_now(cluster)));
 	if (cluster_is_in(cluster, CLUSTER_JOINING))
 		call_the_roll(cluster);
 }
+
+/* ---- calls from other nodes ---- */
 
 static bool has_seed(const struct cluster *cluster, const struct node_address *address)
 {
@@ -193,25 +238,37 @@ static bool has_seed(const struct cluster *cluster, const struct node_address *a
 	return false;
 }
 
-/* False: the node has that seed already, or has no room for it. */
+/* Adds a node that has called this one to the seeds. Returns false if it is a seed already, or if
+ * the list is full.
+ */
 static bool add_seed(struct cluster *cluster, const struct node_address *address)
 {
-	if (has_seed(cluster, address) || join_of(cluster)->seed_count == GOSSIP_SEED_COUNT_MAX)
+	struct join *join = join_of(cluster);
+
+	if (has_seed(cluster, address) || join->seed_count == GOSSIP_SEED_COUNT_MAX)
 		return false;
-	join_of(cluster)->seeds[join_of(cluster)->seed_count++] = *address;
-	join_of(cluster)->learned_count++;
+	join->seeds[join->seed_count++] = *address;
+	join->learned_count++;
 	cluster_ask_seeds(cluster);
 	return true;
 }
 
-/* The caller may create a cluster on this node's answer. So this node must hear from it before it creates one, also if its own seeds lack the caller. */
+/* The peer may create a cluster because of this node's answer. So this node must hear from the peer
+ * before it creates one itself.
+ *
+ * For example, a lists b as a seed, but b does not list a. b tells a that it is in no cluster, and
+ * a creates one. Unless b adds a to its seeds, b's own roll call finds no cluster, and b creates a
+ * second one.
+ */
 void cluster_answer_roll_call(struct cluster *cluster, const struct bus_peer *peer)
 {
-	join_of(cluster)->policy.is_listed = true;
-	if (!cluster_is_in(cluster, CLUSTER_JOINING) || join_of(cluster)->policy.expected == 0 ||
-	    !join_policy_defers_to(&join_of(cluster)->policy, peer))
+	struct join *join = join_of(cluster);
+
+	join->policy.is_listed = true;
+	if (!cluster_is_in(cluster, CLUSTER_JOINING) || join->policy.expected == 0 ||
+	    !join_policy_defers_to(&join->policy, peer))
 		return;
-	join_policy_meet(&join_of(cluster)->policy, cluster_now(cluster), peer);
+	join_policy_meet(&join->policy, cluster_now(cluster), peer);
 	add_seed(cluster, &peer->control);
 }
 
@@ -226,21 +283,23 @@ static void join_also(struct cluster *cluster, const struct node_address *member
 		join_of(cluster)->policy.found_at_ms = cluster_now(cluster) + JOIN_FOUND_MS;
 }
 
-/* A founder that waits whether there is a cluster hears one: its earlier life was a member. It creates none while that calls, even if its own
- * questions get no answer.
+/* Members send gossip to this node because an earlier process of it belonged to their cluster. It
+ * creates no cluster as long as they do, even if its own requests to join get no answer.
  */
 void cluster_hear_members(struct cluster *cluster, const struct node_address *from)
 {
-	bool would_create =
-		join_of(cluster)->policy.may_found && !join_of(cluster)->policy.remembers;
+	struct join *join = join_of(cluster);
+	bool would_create = join->policy.may_found && !join->policy.remembers;
 
 	if (!cluster_is_in(cluster, CLUSTER_JOINING))
 		return;
-	if (join_of(cluster)->seed_count == 0 || would_create)
+	if (join->seed_count == 0 || would_create)
 		join_also(cluster, from);
-	if (!join_of(cluster)->policy.remembers)
-		join_policy_meet_cluster(&join_of(cluster)->policy, cluster_now(cluster));
+	if (!join->policy.remembers)
+		join_policy_meet_cluster(&join->policy, cluster_now(cluster));
 }
+
+/* ---- giving way to another cluster or process ---- */
 
 static bool is_lone_founder(const struct cluster *cluster)
 {
@@ -274,26 +333,29 @@ static bool must_yield(const struct cluster *cluster, const struct bus_peer *pee
 
 void cluster_yield_to(struct cluster *cluster, const struct node_address *member)
 {
-	join_of(cluster)->has_yielded = true;
+	struct join *join = join_of(cluster);
+
+	join->has_yielded = true;
 	if (!has_seed(cluster, member)) {
-		join_of(cluster)->seed_count +=
-			join_of(cluster)->seed_count < GOSSIP_SEED_COUNT_MAX;
-		join_of(cluster)->seeds[join_of(cluster)->seed_count - 1] = *member;
+		join->seed_count += join->seed_count < GOSSIP_SEED_COUNT_MAX;
+		join->seeds[join->seed_count - 1] = *member;
 	}
 	cluster_end_process(cluster, CLUSTER_END_YIELDS);
 }
 
 bool cluster_meet_remembering(struct cluster *cluster, const struct bus_peer *peer)
 {
-	if (cluster_is_in(cluster, CLUSTER_JOINING) && join_of(cluster)->policy.may_found) {
-		join_policy_meet(&join_of(cluster)->policy, cluster_now(cluster), peer);
+	struct join *join = join_of(cluster);
+
+	if (cluster_is_in(cluster, CLUSTER_JOINING) && join->policy.may_found) {
+		join_policy_meet(&join->policy, cluster_now(cluster), peer);
 		if (peer->cluster_id != 0 && cluster_config_of(cluster)->may_found)
 			join_also(cluster, &peer->control);
 		else if (peer->brings_items)
 			add_seed(cluster, &peer->control);
 	}
-	if (join_of(cluster)->has_yielded || !must_yield(cluster, peer))
-		return join_of(cluster)->has_yielded;
+	if (join->has_yielded || !must_yield(cluster, peer))
+		return join->has_yielded;
 	log_warning(cluster_log(cluster), "cluster",
 		    peer->brings_items
 			    ? "a node with items calls: this node gives up the empty cluster that "
@@ -321,6 +383,21 @@ void cluster_format_seeds(const struct cluster *cluster, char text[CLUSTER_SEEDS
 					 node_address_format(&join_of(cluster)->seeds[i], address));
 }
 
+/* A service manager must not start the clone again, or it would take the name at the member's next restart. */
+void cluster_end_clone(struct cluster *cluster)
+{
+	log_error(cluster_log(cluster), "cluster",
+		  "a running member has this node's name, so this node stops: to try out copied "
+		  "files beside their cluster, start it with another cluster.name");
+	cluster_change_intent(cluster)->is_excluded = true;
+	cluster_end_process(cluster, CLUSTER_END_EXCLUDED);
+}
+
+/* ---- the start of the process ---- */
+
+/* Returns the other members that the snapshot names, in the form of bus_peer.remembered. Those that
+ * had left for good do not count.
+ */
 static uint64_t recall_members(const struct cluster *cluster,
 			       const struct cluster_snapshot *snapshot)
 {
@@ -343,16 +420,19 @@ static uint64_t recall_members(const struct cluster *cluster,
 
 static void recall_snapshot(struct cluster *cluster)
 {
+	struct join *join = join_of(cluster);
 	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
 
 	if (!snapshot)
 		return;
 	recovery_expect_snapshot(cluster);
-	join_of(cluster)->remembered = recall_members(cluster, snapshot);
-	/* Otherwise a new node might create the cluster, when one that was alone returns together with it. */
-	if (join_of(cluster)->remembered == 0 && snapshot->cluster_id != 0 &&
+	join->remembered = recall_members(cluster, snapshot);
+	/* A node that was the only member must also show that it remembers a cluster. Otherwise a
+	 * new node that starts together with it might create another one.
+	 */
+	if (join->remembered == 0 && snapshot->cluster_id != 0 &&
 	    cluster_config_of(cluster)->expected > 0)
-		join_of(cluster)->remembered = bus_peer_bits(cluster_self_id(cluster));
+		join->remembered = bus_peer_bits(cluster_self_id(cluster));
 	cluster_step(cluster, &(struct gossip_event){ .kind = GOSSIP_REMEMBER,
 						      .bytes = snapshot->latest,
 						      .size = snapshot->latest_size });
@@ -360,42 +440,43 @@ static void recall_snapshot(struct cluster *cluster)
 
 void cluster_start(struct cluster *cluster)
 {
+	struct join *join = join_of(cluster);
 	const struct cluster_config *config = cluster_config_of(cluster);
 
 	recall_snapshot(cluster);
 	if (!config->has_bus) {
-		cluster_start_founding(cluster);
+		start_founding(cluster);
 		return;
 	}
-	memcpy(join_of(cluster)->seeds, config->seeds,
-	       config->seed_count * sizeof(config->seeds[0]));
-	join_of(cluster)->seed_count = config->seed_count;
-	join_of(cluster)->lacks_seeds = config->lacks_seeds;
+	memcpy(join->seeds, config->seeds, config->seed_count * sizeof(config->seeds[0]));
+	join->seed_count = config->seed_count;
+	join->lacks_seeds = config->lacks_seeds;
 	if (config->may_found || config->seed_count > 0)
-		cluster_start_joining(cluster, config->may_found, false);
-	else if (!cluster_resume(cluster))
+		start_joining(cluster, config->may_found, false);
+	else if (!resume_cluster(cluster))
 		log_warning(cluster_log(cluster), "cluster",
 			    "this node is in no cluster: run godwitctl cluster create or godwitctl "
 			    "cluster join, or set cluster.bootstrap or cluster.join");
 }
+
+/* ---- the operator's commands ---- */
 
 const char *cluster_join_reason(const struct cluster *cluster)
 {
 	return join_of(cluster)->policy.reason;
 }
 
-static int need_bus(const struct cluster *cluster, char *error)
+bool cluster_is_name_refused(const struct cluster *cluster)
 {
-	return cluster_config_of(cluster)->has_bus ? 0
-						   : refuse(error, -ENOTSUP, CLUSTER_TEXT_NO_BUS);
+	return join_of(cluster)->policy.name_taken_since_ms != 0;
 }
 
 static int need_waiting(const struct cluster *cluster, char *error)
 {
-	int result = need_bus(cluster, error);
-
-	if (result != 0 || cluster_is_in(cluster, CLUSTER_WAITING))
-		return result;
+	if (!cluster_config_of(cluster)->has_bus)
+		return refuse(error, -ENOTSUP, CLUSTER_TEXT_NO_BUS);
+	if (cluster_is_in(cluster, CLUSTER_WAITING))
+		return 0;
 	if (cluster_is_in(cluster, CLUSTER_JOINING))
 		return refuse(error, -EBUSY,
 			      "this node is already joining a cluster: godwitctl cluster check "
@@ -404,7 +485,9 @@ static int need_waiting(const struct cluster *cluster, char *error)
 		      cluster_config_of(cluster)->name);
 }
 
-/* A node that looks for a cluster may stop that if it has one to continue, or if all its seeds look for one, too. */
+/* Checks whether the operator may create a cluster at a node that is still joining. That is allowed
+ * if its snapshot has a cluster to continue, or if its seeds are in no cluster either.
+ */
 static int may_stop_looking(struct cluster *cluster, char *error)
 {
 	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
@@ -427,13 +510,14 @@ int cluster_found(struct cluster *cluster, char *error)
 							     : need_waiting(cluster, error);
 
 	if (result == 0)
-		cluster_start_founding(cluster);
+		start_founding(cluster);
 	return result;
 }
 
 int cluster_join(struct cluster *cluster, const struct node_address *seeds, uint32_t seed_count,
 		 char *error)
 {
+	struct join *join = join_of(cluster);
 	int result = need_waiting(cluster, error);
 
 	if (result != 0)
@@ -441,44 +525,9 @@ int cluster_join(struct cluster *cluster, const struct node_address *seeds, uint
 	if (seed_count == 0 || seed_count > GOSSIP_SEED_COUNT_MAX)
 		return refuse(error, -EINVAL, "expected 1 to %u addresses of members",
 			      GOSSIP_SEED_COUNT_MAX);
-	memcpy(join_of(cluster)->seeds, seeds, seed_count * sizeof(*seeds));
-	join_of(cluster)->seed_count = seed_count;
-	join_of(cluster)->has_operator_seeds = true;
-	cluster_start_joining(cluster, false, true);
+	memcpy(join->seeds, seeds, seed_count * sizeof(*seeds));
+	join->seed_count = seed_count;
+	join->has_operator_seeds = true;
+	start_joining(cluster, false, true);
 	return 0;
-}
-
-bool cluster_resume(struct cluster *cluster)
-{
-	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
-
-	if (!cluster_config_of(cluster)->has_bus || !snapshot || snapshot->cluster_id == 0)
-		return false;
-	log_info(cluster_log(cluster), "cluster",
-		 "found no member, and continues the cluster that this node knew before it ended: "
-		 "it serves as soon as enough members are back");
-	join_of(cluster)->is_resumed = true;
-	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_RESUME });
-	first_table_follow_state(cluster);
-	return gossip_is_joined(cluster_gossip(cluster));
-}
-
-/* A service manager must not start the clone again, or it would take the name at the member's next restart. */
-void cluster_end_clone(struct cluster *cluster)
-{
-	log_error(cluster_log(cluster), "cluster",
-		  "a running member has this node's name, so this node stops: to try out copied "
-		  "files beside their cluster, start it with another cluster.name");
-	cluster_change_intent(cluster)->is_excluded = true;
-	cluster_end_process(cluster, CLUSTER_END_EXCLUDED);
-}
-
-bool cluster_is_name_refused(const struct cluster *cluster)
-{
-	return join_of(cluster)->policy.name_taken_since_ms != 0;
-}
-
-struct join *join_create(void)
-{
-	return calloc(1, sizeof(struct join));
 }

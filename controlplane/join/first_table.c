@@ -8,7 +8,9 @@
 #include "controlplane/membership/partition_entry.h"
 #include "dataplane/wire/wire_format.h"
 
-/* The pause between two rounds of questions, and the most members that one round asks. */
+/* A node without a table asks members for their states every ASK_MS, and at most ASK_COUNT_MAX of
+ * them at a time.
+ */
 #define ASK_MS 500u
 #define ASK_COUNT_MAX 32u
 /* Members that have said good-bye get this time to start. They may have returned after this node's last save, and then have a newer map. */
@@ -31,7 +33,9 @@ static const struct member *find_needed(const struct cluster *cluster, uint32_t 
 											   : NULL;
 }
 
-/* Every state has its sender's offers. Without them, another node has answered at the member's former address. */
+/* Every gossip state carries its sender's snapshot offers. If the member's offers are still
+ * unknown, another node has answered at its former address, and the answer does not count.
+ */
 void first_table_note_answer(struct cluster *cluster, uint32_t index)
 {
 	if (gossip_has_offers(cluster_gossip(cluster), index))
@@ -69,8 +73,11 @@ static void ask_for_states(struct cluster *cluster)
 	}
 }
 
-/* A member that has answered had no table then, or this node would have it now. That member also knows this node and its lower id from
- * the question, so it makes no table later.
+/* Whether all needed members have answered, and this node has the lowest id among them.
+ *
+ * This keeps two nodes from each making a table. A member that has answered had no table then, or
+ * this node would have it now. That member has also learned of this node's lower id from the
+ * question, so it makes no table later.
  */
 static bool may_make_table(const struct cluster *cluster)
 {
@@ -130,7 +137,7 @@ void first_table_tick(struct cluster *cluster)
 	table_driver_found(cluster, ENDED_GENERATION);
 }
 
-/* ---- votes that an old release has passed over ---- */
+/* ---- members of releases that are too old ---- */
 
 /* Whether this node's snapshot may have a newer map than that process. One that has run since the save knows all that the file has. */
 static bool may_know_more(const struct cluster *cluster, const struct node_life *life)

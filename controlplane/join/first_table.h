@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How a cluster gets its table when it starts from snapshots that have none.
+/* Gives a cluster its table when it starts from snapshots that have none.
  *
- * Releases 0.1.0 and 0.2.0 saved only the members and the map, and so did 0.3.0 until its cluster had switched to the table. Nodes that
+ * Releases 0.1.0 and 0.2.0 saved only the members and a map of the owners, and so did 0.3.0 until its cluster had switched to the table. Nodes that
  * start from such files merge their maps by gossip, and serve nothing. The member with the lowest id exchanges states with every other
  * member, and then makes the first table from the merged map. Each owner then restores its partitions, as after any restart.
  *
@@ -21,7 +21,9 @@
 /* Asks the members for their states, and makes the table when it is this node's turn and all have answered. */
 void first_table_tick(struct cluster *cluster);
 
-/* The member at 'index' has answered an exchange of the kind CLUSTER_EXCHANGE_FIRST_TABLE. */
+/* Notes that the member at 'index' has answered an exchange of the kind
+ * CLUSTER_EXCHANGE_FIRST_TABLE.
+ */
 void first_table_note_answer(struct cluster *cluster, uint32_t index);
 
 /* This node has taken the state of a member, or of its snapshot. It exits if that was a member of release 0.3.0 without a table, because
@@ -29,7 +31,9 @@ void first_table_note_answer(struct cluster *cluster, uint32_t index);
  */
 void first_table_follow_state(struct cluster *cluster);
 
-/* This member has met one whose release it cannot work with. */
+/* Handles a member whose release is too old to work with. If this node has a table, it logs that
+ * the member is refused. Otherwise this node exits.
+ */
 void cluster_met_too_old(struct cluster *cluster, const char *name, struct node_life life,
 			 uint32_t features);
 

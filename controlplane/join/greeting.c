@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Both ends judge by the two greetings, so they agree on whether the node comes back. */
+/* Builds this node's greeting, and compares the numbers of partitions in two greetings. */
 #include "controlplane/join/greeting.h"
 
 #include <string.h>
@@ -11,6 +11,43 @@
 #include "controlplane/join/join_policy.h"
 #include "controlplane/join/join_state.h"
 
+void cluster_introduce(const struct cluster *cluster, struct bus_peer *self)
+{
+	const struct cluster_config *config = cluster_config_of(cluster);
+	const struct join *join = join_of(cluster);
+	const struct node *node = cluster_self(cluster);
+
+	*self = (struct bus_peer){
+		.id = node->id,
+		.generation = node->generation,
+		.control = node->control,
+		.cluster_id = gossip_cluster_id(cluster_gossip(cluster)),
+		.partition_count = config->partition_count,
+		.has_auto_partitions = config->has_auto_partitions,
+		.may_start_anew = config->may_start_anew,
+		.data = node->data,
+		.workers = node->workers,
+		.features = node->features,
+		.may_found = config->may_found && join_policy_may_found(&join->policy) &&
+			     cluster_is_in(cluster, CLUSTER_JOINING),
+		.brings_items = cluster_brings_items(cluster),
+		.remembered = !gossip_is_joined(cluster_gossip(cluster)) || join->is_resumed
+				      ? join->remembered
+				      : 0,
+	};
+	strcpy(self->name, node->name);
+}
+
+bool cluster_brings_items(const struct cluster *cluster)
+{
+	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
+
+	return snapshot && snapshot->has_items && !gossip_is_joined(cluster_gossip(cluster));
+}
+
+/* Whether the joining node adopts the member's number of partitions. Both nodes compute this from
+ * the same two greetings, so they agree on whether it comes back.
+ */
 static bool follows(const struct bus_peer *joining, const struct bus_peer *member)
 {
 	if (!joining->may_start_anew ||
@@ -31,25 +68,26 @@ bool cluster_is_followed_by(const struct cluster *cluster, const struct bus_peer
 
 bool cluster_follow_partitions(struct cluster *cluster, const struct bus_close *close)
 {
+	struct join *join = join_of(cluster);
 	struct bus_peer self;
 
-	join_of(cluster)->has_seed_answered = true;
+	join->has_seed_answered = true;
 	cluster_introduce(cluster, &self);
 	if (cluster_is_ending(cluster) || close->kind != BUS_CLOSE_REFUSED ||
 	    close->refusal != BUS_REFUSED_PARTITIONS || !follows(&self, &close->peer))
-		return join_of(cluster)->partitions_found != 0;
-	join_of(cluster)->partitions_found = close->peer.partition_count;
-	join_of(cluster)->policy.may_found = false;
+		return join->partitions_found != 0;
+	join->partitions_found = close->peer.partition_count;
+	join->policy.may_found = false;
 	if (self.has_auto_partitions)
 		log_info(cluster_log(cluster), "cluster",
 			 "starts anew with the number of partitions that the cluster has",
-			 "partitions=%u", join_of(cluster)->partitions_found);
+			 "partitions=%u", join->partitions_found);
 	else
 		log_warning(
 			cluster_log(cluster), "cluster",
 			"storage.partitions is 64, but the cluster has chosen more, so this node "
 			"starts anew with that number: remove the option",
-			"partitions=%u", join_of(cluster)->partitions_found);
+			"partitions=%u", join->partitions_found);
 	cluster_end_process(cluster, CLUSTER_END_OTHER_PARTITIONS);
 	return true;
 }
@@ -69,38 +107,4 @@ bool cluster_awaits_partitions(const struct cluster *cluster)
 bool cluster_has_other_seeds(const struct cluster *cluster)
 {
 	return join_of(cluster)->has_operator_seeds || !cluster_config_of(cluster)->is_joining;
-}
-
-bool cluster_brings_items(const struct cluster *cluster)
-{
-	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
-
-	return snapshot && snapshot->has_items && !gossip_is_joined(cluster_gossip(cluster));
-}
-
-void cluster_introduce(const struct cluster *cluster, struct bus_peer *self)
-{
-	const struct node *node = cluster_self(cluster);
-
-	*self = (struct bus_peer){
-		.id = node->id,
-		.generation = node->generation,
-		.control = node->control,
-		.cluster_id = gossip_cluster_id(cluster_gossip(cluster)),
-		.partition_count = cluster_config_of(cluster)->partition_count,
-		.has_auto_partitions = cluster_config_of(cluster)->has_auto_partitions,
-		.may_start_anew = cluster_config_of(cluster)->may_start_anew,
-		.data = node->data,
-		.workers = node->workers,
-		.features = node->features,
-		.may_found = cluster_config_of(cluster)->may_found &&
-			     join_policy_may_found(&join_of(cluster)->policy) &&
-			     cluster_is_in(cluster, CLUSTER_JOINING),
-		.brings_items = cluster_brings_items(cluster),
-		.remembered =
-			!gossip_is_joined(cluster_gossip(cluster)) || join_of(cluster)->is_resumed
-				? join_of(cluster)->remembered
-				: 0,
-	};
-	strcpy(self->name, node->name);
 }

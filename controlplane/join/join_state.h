@@ -11,17 +11,22 @@
 
 #define CLUSTER_STRANGER_SIZE 128u
 
-/* While the node gives its partitions away. */
+/* Tracks a node that gives its partitions away, because it leaves or stops. */
 struct cluster_leaving {
-	uint64_t vote_until_ms; /* it waits no longer than this for the leader to take its vote */
-	uint64_t drained_ms;    /* since when; 0 = there is something left */
+	/* A stopping node that hands nothing more over waits until this time at most to give up its
+	 * vote. It is 0 before that wait.
+	 */
+	uint64_t vote_until_ms;
+	/* The node has had nothing left to hand over since this time. It is 0 until then. */
+	uint64_t drained_ms;
 	uint64_t goodbye_until_ms;
 	bool has_items; /* These two are as they were when the node was told to stop. */
 	bool saw_majority;
 	uint64_t told_ms;    /* The process was told to stop at this time. */
 	uint64_t stop_at_ms; /* It ends at this time at the latest. */
 	uint64_t report_at_ms;
-	const char *obstacle; /* why the rest is not handed over; NULL = it is */
+	/* This says why the node ends without handing the rest over, or is NULL. */
+	const char *obstacle;
 };
 
 struct cluster_removal {
@@ -29,19 +34,23 @@ struct cluster_removal {
 	enum table_order order;
 };
 
-/* Orders on their way into the table: see orders.h. */
+/* Holds the operator's orders until the table has them: see orders.h. */
 struct cluster_orders {
-	struct cluster_waiter *waiters; /* a list */
-	bool is_leave_decided;          /* This life has begun to leave, or was told to stay. */
-	uint64_t resume_at_ms; /* when it next tries to resume the leave of an earlier life */
+	/* This list has the callers of cluster_await_order() that still wait. */
+	struct cluster_waiter *waiters;
+	/* This process has begun to leave, or was told to stay. */
+	bool is_leave_decided;
+	/* The node next tries at this time to resume a leave that its earlier process began. */
+	uint64_t resume_at_ms;
 	uint32_t removal_count;
 	struct cluster_removal removals[NODE_COUNT_MAX];
 };
 
 struct first_table {
 	uint64_t ask_at_ms;
-	uint32_t asked; /* the index of the member that was asked last */
-	/* By the member's index: the generation in which it has answered this node. */
+	/* The member with this index was asked last. */
+	uint32_t asked;
+	/* For each member's index, this is the generation of the process that has answered. */
 	uint64_t answered[NODE_COUNT_MAX];
 };
 
@@ -50,12 +59,21 @@ struct first_table {
 
 struct old_state {
 	struct node_life forks[OLD_STATE_FORK_MAX];
-	uint32_t fork_count;            /* It counts all that were ever noted. */
-	struct node_address refused_at; /* The last refused state came from there, */
-	uint64_t refused_ms;            /* and then; 0 if none was refused. */
-	struct node_address yield_to; /* This node has found that its own files are the old ones. */
-	uint64_t
-		namesake_since_ms; /* Namesakes have called since then, while this node saw no majority. */
+	/* This counts all forks ever noted. Each new one overwrites the oldest in 'forks'. */
+	uint32_t fork_count;
+	/* The last state with a forked table came from this address, at this time. The time is 0 if
+	 * none has come.
+	 */
+	struct node_address refused_at;
+	/* This node has found that its own files are the old ones, and will restart to join the
+	 * member at this address.
+	 */
+	uint64_t refused_ms;
+	struct node_address yield_to;
+	/* Processes with a member's name have called since this time, while this node saw no
+	 * majority.
+	 */
+	uint64_t namesake_since_ms;
 	uint64_t name_taken_since_ms; /* Members have refused this node's own name since then. */
 	struct node_address member_to_ask; /* A namesake waits for the name of this member. */
 };
@@ -63,7 +81,8 @@ struct old_state {
 struct join {
 	struct join_policy policy;
 	bool is_join_asked; /* The operator has asked for the join, and not the configuration. */
-	/* The other members that the snapshot names, in the form of bus_peer.remembered. */
+	/* These are the other members that the snapshot names, in the form of bus_peer.remembered.
+	 */
 	uint64_t remembered;
 	bool is_resumed; /* This node continues the cluster of its snapshot, and has not served yet. */
 	bool has_yielded; /* See CLUSTER_END_YIELDS. */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A node gives its partitions away and ends: for good, or because its process is told to stop. */
+/* Decides whether a node may leave, and when a leaving or stopping node ends. migration/ moves its
+ * partitions meanwhile.
+ */
 #include "controlplane/join/leaving.h"
 
 #include <errno.h>
@@ -14,19 +16,20 @@
 #include "controlplane/table/table_node.h"
 #include "storage/room.h"
 
-/* The others forget this node as soon as it has left, and take no requests from it any more. Before that its clients go elsewhere: those
- * that reach the new owners learn of them by the answers, within FOLLOW_MS; those that reach this node alone are turned away, and look for
- * another one.
+/* Members accept no requests from a node that has left, so its clients must go elsewhere first. For
+ * FOLLOW_MS after the hand-over, clients learn the new owners from the answers. For TURN_AWAY_MS
+ * more, the node turns the remaining clients away, so that they look for another node.
  */
 #define FOLLOW_MS 200u
 #define TURN_AWAY_MS 300u
-/* A good-bye is repeated until all have heard it, or for so long. */
+/* A node that has left ends when gossip has spread that news, or after this time. */
 #define GOODBYE_MS 3000u
-/* A node that hands nothing more over waits so long at most until it no longer votes. */
+/* A stopping node that cannot hand anything more over waits at most this long to give up its vote.
+ */
 #define VOTE_MS 2000u
 /* Gossip needs so long to tell the others that this node stops. */
 #define TELL_MS 200u
-/* Between two lines of the log about a hand-over. */
+/* The progress of a hand-over is logged at this interval. */
 #define REPORT_MS 5000u
 
 static void announce_state(struct cluster *cluster, enum node_state state, bool is_returning)
@@ -51,14 +54,7 @@ static bool is_drained(const struct cluster *cluster)
 	       partition_set_is_empty(&self->importing_partitions);
 }
 
-static void wait_for_goodbye(struct cluster *cluster)
-{
-	if (gossip_pending(cluster_gossip(cluster)) == 0 ||
-	    cluster_now(cluster) >= join_of(cluster)->leaving.goodbye_until_ms)
-		cluster_end_process(cluster, CLUSTER_END_LEFT);
-}
-
-/* ---- a process that is told to stop ---- */
+/* ---- ending after the hand-over ---- */
 
 /* Whether the member can take partitions now. */
 static bool is_taker(const struct cluster *cluster __rte_unused, const struct member *member)
@@ -106,7 +102,9 @@ static bool may_have_last_copies(const struct cluster *cluster)
 		!partition_set_is_empty(cluster_held(cluster)));
 }
 
-/* Sends the clients away; whether they had the time to go, or have nowhere to go. */
+/* Sends the clients away in the two steps that FOLLOW_MS describes. Returns true when they have had
+ * the time to go, or if there is no member to go to.
+ */
 static bool have_clients_gone(struct cluster *cluster)
 {
 	struct cluster_leaving *leaving = &join_of(cluster)->leaving;
@@ -154,6 +152,15 @@ static void try_to_leave(struct cluster *cluster)
 	announce_state(cluster, NODE_LEFT, cluster_self(cluster)->is_returning);
 }
 
+static void wait_for_goodbye(struct cluster *cluster)
+{
+	if (gossip_pending(cluster_gossip(cluster)) == 0 ||
+	    cluster_now(cluster) >= join_of(cluster)->leaving.goodbye_until_ms)
+		cluster_end_process(cluster, CLUSTER_END_LEFT);
+}
+
+/* ---- a process that is told to stop ---- */
+
 /* Says why this node cannot hand over at present. Returns NULL if it can. */
 static const char *find_obstacle(const struct cluster *cluster)
 {
@@ -172,7 +179,10 @@ bool cluster_is_stop_blocked(const struct cluster *cluster)
 	       (find_obstacle(cluster) || !cluster_sees_majority(cluster));
 }
 
-/* Says why this node ends with what it has left. Returns NULL if it goes on: an obstacle may pass, so it ends no stop that has items to lose. */
+/* Returns why this stopping node ends without handing the rest over, or NULL if it keeps trying. An
+ * obstacle may pass, so a node that may have the last copy of items waits while any member might
+ * still take them.
+ */
 static const char *find_reason_to_end(const struct cluster *cluster)
 {
 	if (cluster_now(cluster) >= join_of(cluster)->leaving.stop_at_ms)
@@ -184,13 +194,14 @@ static const char *find_reason_to_end(const struct cluster *cluster)
 
 static void report(struct cluster *cluster)
 {
+	struct cluster_leaving *leaving = &join_of(cluster)->leaving;
 	uint64_t now_ms = cluster_now(cluster);
-	uint32_t seconds_left = (uint32_t)((join_of(cluster)->leaving.stop_at_ms - now_ms) / 1000);
+	uint32_t seconds_left = (uint32_t)((leaving->stop_at_ms - now_ms) / 1000);
 	const char *obstacle = find_obstacle(cluster);
 
-	if (now_ms < join_of(cluster)->leaving.report_at_ms)
+	if (now_ms < leaving->report_at_ms)
 		return;
-	join_of(cluster)->leaving.report_at_ms = now_ms + REPORT_MS;
+	leaving->report_at_ms = now_ms + REPORT_MS;
 	if (obstacle)
 		log_warning(cluster_log(cluster), "cluster",
 			    "waits for other members before it stops, because it may have the last "
@@ -213,8 +224,12 @@ static bool is_leaving_too(const struct cluster *cluster __rte_unused, const str
 	return member_state(member) <= MEMBER_SUSPECT && member->node.state == NODE_LEAVING;
 }
 
-/* When all nodes are stopped together, the last one to notice could end at once. It is silent while it saves, so the others would wait for it
- * as their taker, and then take its partitions over as those of a dead node.
+/* Whether this node must run a little longer, so that other stopping members hear that it stops
+ * too.
+ *
+ * Suppose that a and b are stopped together. b hears that a is leaving, finds no taker, and could
+ * end at once. But b is silent while it saves. So a would wait for b as its taker, and then take
+ * b's partitions over as those of a dead node.
  */
 static bool must_tell_others(const struct cluster *cluster)
 {
@@ -222,7 +237,9 @@ static bool must_tell_others(const struct cluster *cluster)
 	       has_member(cluster, is_leaving_too);
 }
 
-/* Ends the process with what is left when that cannot be handed over, or not in time. */
+/* Takes the next step of a stop. It announces that the node is leaving, and ends the process if the
+ * remaining partitions cannot be handed over in time.
+ */
 static void go_on_stopping(struct cluster *cluster)
 {
 	struct cluster_leaving *leaving = &join_of(cluster)->leaving;
@@ -251,19 +268,21 @@ static void go_on_stopping(struct cluster *cluster)
 
 void cluster_stop(struct cluster *cluster, uint32_t within_ms, bool has_items)
 {
+	struct cluster_leaving *leaving = &join_of(cluster)->leaving;
 	const struct node_health health = cluster_self(cluster)->health;
 
+	/* A node that has left ends in a moment anyway. */
 	if (cluster_is_in(cluster, CLUSTER_LEFT))
-		return; /* it ends in a moment */
+		return;
 	if (!cluster_config_of(cluster)->has_bus || cluster_phase(cluster) < CLUSTER_MEMBER) {
 		cluster_end_process(cluster, CLUSTER_END_LEFT);
 		return;
 	}
 	cluster_change_intent(cluster)->is_stopping = true;
-	join_of(cluster)->leaving.has_items = has_items;
-	join_of(cluster)->leaving.saw_majority = cluster_sees_majority(cluster);
-	join_of(cluster)->leaving.told_ms = cluster_now(cluster);
-	join_of(cluster)->leaving.stop_at_ms = join_of(cluster)->leaving.told_ms + within_ms;
+	leaving->has_items = has_items;
+	leaving->saw_majority = cluster_sees_majority(cluster);
+	leaving->told_ms = cluster_now(cluster);
+	leaving->stop_at_ms = leaving->told_ms + within_ms;
 	recovery_announce_health(cluster, &health); /* This tells the others that the node stops. */
 	go_on_stopping(cluster);
 }
@@ -271,6 +290,22 @@ void cluster_stop(struct cluster *cluster, uint32_t within_ms, bool has_items)
 const char *cluster_stop_obstacle(const struct cluster *cluster)
 {
 	return join_of(cluster)->leaving.obstacle;
+}
+
+bool cluster_is_about_to_end(const struct cluster *cluster)
+{
+	return cluster_intent(cluster)->is_stopping && join_of(cluster)->leaving.vote_until_ms != 0;
+}
+
+void cluster_set_claiming(struct cluster *cluster, bool is_claiming)
+{
+	join_of(cluster)->is_claiming = is_claiming;
+}
+
+bool cluster_has_lost_last_duty(const struct cluster *cluster)
+{
+	return join_of(cluster)->leaving.vote_until_ms != 0 && !cluster_is_ending(cluster) &&
+	       !join_of(cluster)->is_claiming && !table_node_is_needed(cluster_table_node(cluster));
 }
 
 void cluster_say_goodbye(struct cluster *cluster)
@@ -290,7 +325,7 @@ void cluster_tick_leaving(struct cluster *cluster)
 		go_on_stopping(cluster);
 }
 
-/* ---- what the operator wants ---- */
+/* ---- the operator's order to leave or to stay ---- */
 
 /* Whether the members that stay can take this node's copies, and go on taking writes. */
 static int need_takers(const struct cluster *cluster, char *error)
@@ -378,30 +413,14 @@ int cluster_leave(struct cluster *cluster, bool is_leaving, char *error)
 		return refuse(error, -ENOTSUP, CLUSTER_TEXT_NO_BUS);
 	if (!cluster_is_in(cluster, CLUSTER_MEMBER) && !cluster_is_in(cluster, CLUSTER_LEAVING))
 		return refuse(error, -ENOENT, "this node is in no cluster");
+	/* A stopping member only waits to give up its vote, so stay() refuses either order. */
 	if (cluster_is_in(cluster, CLUSTER_MEMBER) && cluster_intent(cluster)->is_stopping)
-		return stay(cluster,
-			    error); /* which refuses: it only waits until it no longer votes */
+		return stay(cluster, error);
 	if (cluster_is_in(cluster, CLUSTER_MEMBER))
 		return is_leaving ? start_leaving(cluster, error) : 0;
 	if (!is_leaving)
 		return stay(cluster, error);
-	/* Stopped, and now asked to leave for good. */
+	/* The node is already handing over. If that was for a stop, it now leaves for good. */
 	announce_state(cluster, NODE_LEAVING, false);
 	return 0;
-}
-
-bool cluster_is_about_to_end(const struct cluster *cluster)
-{
-	return cluster_intent(cluster)->is_stopping && join_of(cluster)->leaving.vote_until_ms != 0;
-}
-
-void cluster_set_claiming(struct cluster *cluster, bool is_claiming)
-{
-	join_of(cluster)->is_claiming = is_claiming;
-}
-
-bool cluster_has_lost_last_duty(const struct cluster *cluster)
-{
-	return join_of(cluster)->leaving.vote_until_ms != 0 && !cluster_is_ending(cluster) &&
-	       !join_of(cluster)->is_claiming && !table_node_is_needed(cluster_table_node(cluster));
 }

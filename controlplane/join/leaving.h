@@ -5,35 +5,51 @@
 
 #include "controlplane/cluster/contract.h"
 
-/* Starts to leave, or takes it back: the process ends when the node owns no partition any more. */
+/* Begins to leave the cluster for good, or cancels that if 'is_leaving' is false. The process ends
+ * when it has handed everything over. Returns 0, or a negative errno with a message in 'error'.
+ */
 int cluster_leave(struct cluster *cluster, bool is_leaving, char *error);
 
-/* The process is told to end, and will start again: hands over what the node owns as cluster_leave() does, for 'within_ms' at
- * most, while it serves on. Then, or when nobody can take it, ends the process (CLUSTER_END_LEFT); at once when the node
- * is in no cluster. A node that has items waits for a majority, and for members that could take them, until its time is over.
+/* Stops a node that is expected to start again. It keeps serving while it hands its partitions
+ * over, for at most 'within_ms', and then ends with CLUSTER_END_LEFT. A node that is in no cluster
+ * ends at once.
+ *
+ * If there is no majority or no member to take the partitions, the node ends early. But if it may
+ * have the last copy of items, and a member may yet become able to take them, it waits until its
+ * time is over.
  */
 void cluster_stop(struct cluster *cluster, uint32_t within_ms, bool has_items);
+
+/* Advances a leave or a stop, and ends the process when that is done. */
+void cluster_tick_leaving(struct cluster *cluster);
+
+/* Tells other members that this process has ended, so that they need not wait until they notice.
+ * Call it only when the node serves nothing any more. The message may get lost, so call it a few
+ * times.
+ */
+void cluster_say_goodbye(struct cluster *cluster);
+
+/* ---- the progress of a stop ---- */
+
+/* Notes whether the keeper has claimed a partition that it does not serve yet. A stopping node with
+ * snapshots briefly waits for the outcome, so that it saves those items.
+ */
+void cluster_set_claiming(struct cluster *cluster, bool is_claiming);
 
 /* Whether this node is stopping, cannot hand over at present, and waits for that to change. */
 bool cluster_is_stop_blocked(const struct cluster *cluster);
 
-/* Why cluster_stop() ended the process with partitions that the node still owns; NULL = it did not. */
-const char *cluster_stop_obstacle(const struct cluster *cluster);
-
-/* Tells other members that this node has ended: they need not wait until they notice, and it does not count in their
- * majority. For when nothing of this node serves any more. It may get lost: call it a few times.
- */
-void cluster_say_goodbye(struct cluster *cluster);
-
 /* Whether this stopping node only waits until it no longer votes, and may end at any moment. */
 bool cluster_is_about_to_end(const struct cluster *cluster);
 
-/* Whether the keeper has claimed a partition that it does not serve yet. A stopping node waits for that as long as for its vote, so that it saves the items. */
-void cluster_set_claiming(struct cluster *cluster, bool is_claiming);
-
-void cluster_tick_leaving(struct cluster *cluster);
-
-/* Whether this stopping node has only waited to be rid of its vote, and is rid of it now. Only if cluster_uses_table(). */
+/* Whether this stopping node was only waiting to give up its vote, and has now done so. The caller
+ * must have checked cluster_uses_table().
+ */
 bool cluster_has_lost_last_duty(const struct cluster *cluster);
+
+/* Returns a text that says why the stop ended before everything was handed over, or NULL if it did
+ * not.
+ */
+const char *cluster_stop_obstacle(const struct cluster *cluster);
 
 #endif

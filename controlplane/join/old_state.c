@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The checks run inside a step of gossip, so they only take notes. old_state_follow_state() and old_state_tick() act on those. */
+/* Detects processes that have a living member's name, and tables whose history has forked. The
+ * checks run inside a step of gossip, so they leave exchanges and restarts to old_state_tick() and
+ * old_state_follow_state().
+ */
 #include "controlplane/join/old_state.h"
 
 #include <stdlib.h>
@@ -17,7 +20,9 @@
 #include "controlplane/table/table_message.h"
 #include "controlplane/table/table_node.h"
 
-/* A node with a forked table calls more often than this, for as long as it runs. */
+/* A refused fork is shown for this long. Its node calls more often than that, so the report lasts
+ * as long as the node runs.
+ */
 #define FORK_MS 15000u
 
 /* ---- namesakes ---- */
@@ -32,8 +37,11 @@ static bool may_yet_hear_members(struct cluster *cluster)
 	return cluster_now(cluster) - *since_ms < MEMBERSHIP_MAJORITY_WINDOW_MS;
 }
 
-/* In a large cluster two members rarely hear each other, but the table says whether the leader hears the member.
- * A suspicion says nothing, because clones suspect the members that refuse them.
+/* Whether the member may still run, so that no other process may take its name.
+ *
+ * In a large cluster two members rarely hear each other, so the table decides: it shows whether the
+ * leader hears the member. A suspicion in gossip does not count, because clones suspect the members
+ * that refuse them.
  */
 static bool may_be_alive(struct cluster *cluster, const struct member *member)
 {
@@ -53,7 +61,10 @@ static bool may_be_alive(struct cluster *cluster, const struct member *member)
 	return member_may_serve(cluster, member);
 }
 
-/* A node that has not served yet outbids another process of its name, which may be its own earlier one with a clock that was ahead. */
+/* Another process with this node's own name is a namesake only once this node has had a lease.
+ * Before that it may be this node's earlier process, whose clock was ahead. Gossip then gives this
+ * node a higher generation.
+ */
 bool old_state_is_namesake(struct cluster *cluster, struct node_life life,
 			   const struct node_address *control)
 {
@@ -88,7 +99,12 @@ static bool admits_record(void *context, const struct node *node)
 				      &node->control);
 }
 
-/* The clone of a dead member displaces nobody, but it may belong to a cluster of clones. */
+/* Whether a state from an unknown process has the record of a namesake.
+ *
+ * Suppose that the files of a and b are copied and started elsewhere, while the real a is dead and
+ * the real b runs. The clone of a displaces nobody. But its state names the clone of b, which gives
+ * it away.
+ */
 static bool comes_with_namesakes(struct cluster *cluster, const struct gossip_state *state)
 {
 	const struct member *sender = membership_find(cluster_members(cluster), state->sender);
@@ -132,7 +148,9 @@ bool old_state_believes(const struct cluster *cluster, const struct bus_peer *pe
 
 /* ---- forked tables ---- */
 
-/* The caller frees the result, which is also in 'copy'. NULL: the bytes are no table. */
+/* Decodes a saved table into 'copy', and returns it for the caller to free. Returns NULL if the
+ * bytes are not a table.
+ */
 static struct cluster_table *decode(struct table_copy *copy, const uint8_t *bytes, size_t size)
 {
 	struct raft_saved saved;
@@ -144,7 +162,10 @@ static struct cluster_table *decode(struct table_copy *copy, const uint8_t *byte
 	return table;
 }
 
-/* A node that is still joining has not opened its file of votes. The caller frees the result, which may be NULL. */
+/* Fills 'own' with this node's table. A node that is still joining has not loaded one, so the table
+ * is decoded from its state file. The caller frees the result, which is NULL if nothing was
+ * decoded.
+ */
 static struct cluster_table *find_own(const struct cluster *cluster, uint64_t cluster_id,
 				      struct table_copy *own)
 {
@@ -193,7 +214,13 @@ static void disown_files(struct cluster *cluster)
 	cluster_disown_files(cluster);
 }
 
-/* A new era is meant to forget commits, but only those that no quorum remembers. */
+/* Whether this node refuses a table that has forked from its own.
+ *
+ * A fork within one era is always refused. A later era is allowed to forget commits, but only those
+ * that no majority remembers. So a node that has served refuses a later era while its own voters
+ * may still be able to decide. In the remaining cases, the table is refused if the later era is
+ * that of a node that went on alone.
+ */
 static bool must_refuse(const struct cluster *cluster, const struct table_copy *own,
 			const struct table_copy *other)
 {

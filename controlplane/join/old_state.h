@@ -17,10 +17,14 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/partition_entry.h"
 
-/* Returns the checks that gossip makes before it takes anything. */
+/* Returns the checks that gossip makes before it accepts a sender, a member's record or a whole
+ * state.
+ */
 struct gossip_guard old_state_guard(struct cluster *cluster);
 
-/* Whether that process, which has the bus address 'control', would displace a living member. */
+/* Whether the process 'life' is a namesake: it has the name of a member that may be alive, but runs
+ * at another bus address, 'control'.
+ */
 bool old_state_is_namesake(struct cluster *cluster, struct node_life life,
 			   const struct node_address *control);
 
@@ -30,10 +34,14 @@ void old_state_tick(struct cluster *cluster);
 /* Gossip has been given a state. This node starts anew if that state has shown that it went on from old files. */
 void old_state_follow_state(struct cluster *cluster);
 
-/* Another node has refused this member's name. The process exits if it has never served, and that goes on. */
+/* Notes that another node has refused this member because its name is taken. If such refusals
+ * continue, a process that has never had a lease and sees no majority exits as a clone.
+ */
 void old_state_note_name_refused(struct cluster *cluster);
 
-/* Whether this node must believe 'peer' that it was removed or replaced. A clone says that of its original, too. */
+/* Whether this node must believe 'peer' when that says that this node was removed or replaced.
+ * Nodes that run from copied files say the same to the real members, so not every peer is believed.
+ */
 bool old_state_believes(const struct cluster *cluster, const struct bus_peer *peer);
 
 /* Returns the address of a node that was refused lately for its forked table, or NULL. */

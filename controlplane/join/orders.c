@@ -12,7 +12,7 @@
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/table_node.h"
 
-/* The pause between two attempts to resume a leave. */
+/* A restarted node tries at this interval to resume its leave. */
 #define RESUME_MS 1000u
 /* A removal may give the voters their majority back, which they use within this time. */
 #define ELECTION_MS 1500u
@@ -21,10 +21,12 @@ struct cluster_waiter {
 	struct cluster_waiter *next;
 	struct cluster_order order;
 	uint64_t since_ms;
-	uint64_t asked_ms; /* when this node last asked for a lease before the order */
+	/* This node last asked for a lease at this time before the order was given. */
+	uint64_t asked_ms;
 	void (*done)(void *context, enum cluster_outcome outcome);
 	void *context;
-	uint32_t epochs[]; /* of all partitions when the order was given */
+	/* These are the epochs that the partitions had when the order was given. */
+	uint32_t epochs[];
 };
 
 static void propose_order(struct cluster *cluster, const struct table_member *row,
@@ -52,14 +54,19 @@ void cluster_order_removal(struct cluster *cluster, uint64_t id, enum table_orde
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_REMOVE, .id = id });
 }
 
-/* While an era settles no node has a lease, but the leader confirms reads. */
+/* Whether this node sees a majority, and the leader has confirmed its table. It does not ask for a
+ * lease, because no node has one while a new era settles.
+ */
 static bool is_table_current(const struct cluster *cluster)
 {
 	return cluster_sees_majority(cluster) &&
 	       table_node_confirmed_ms(cluster_table_node(cluster)) != 0;
 }
 
-/* A removal ends when the node turns up again. Beside members of release 0.3.0 only gossip spreads it. */
+/* Proposes each pending removal until the table has it, or until the removed node turns up again.
+ * Members of release 0.3.0 do not know orders in the table, so beside them only gossip spreads a
+ * removal.
+ */
 static void follow_removals(struct cluster *cluster, bool repeats)
 {
 	struct cluster_orders *orders = &join_of(cluster)->orders;
@@ -79,7 +86,9 @@ static void follow_removals(struct cluster *cluster, bool repeats)
 	}
 }
 
-/* The node that took the order may have ended before its gossip told anybody. */
+/* Removes a member from gossip because its row in the table says so. Every node does this, because
+ * the one that took the order may have ended before its gossip told anybody.
+ */
 static void remove_as_ordered(struct cluster *cluster, const struct table_member *row)
 {
 	const struct member *member = membership_find(cluster_members(cluster), row->life.id);
@@ -103,13 +112,15 @@ int cluster_order_leave(struct cluster *cluster, bool is_leaving, char *error)
 	return 0;
 }
 
-/* What this node's row should say. A leave is done when the node sends its clients away, so that a later start joins as a new member. */
+/* Returns the order that this node's row should have. An order to leave is cleared when the node
+ * sends its clients away, so that a later process joins as a new member.
+ */
 static enum table_order find_own_order(const struct cluster *cluster,
 				       const struct table_member *row)
 {
 	const struct node *self = cluster_self(cluster);
 
-	/* A life that has a lease is not removed: the order was meant for the life before it. */
+	/* A process that has a lease is not removed: the order was meant for an earlier process. */
 	if (row->order >= TABLE_ORDER_REMOVE)
 		return cluster_has_lease(cluster) ? TABLE_NO_ORDER : row->order;
 	if (!join_of(cluster)->orders.is_leave_decided)
@@ -120,7 +131,9 @@ static enum table_order find_own_order(const struct cluster *cluster,
 	return cluster_do_all_know_orders(cluster) ? TABLE_ORDER_LEAVE : row->order;
 }
 
-/* The leave has to pass its checks again, because the other members may have changed. */
+/* Resumes a leave that was ordered before this node restarted. The leave has to pass its checks
+ * again, because the other members may have changed.
+ */
 static void resume_leave(struct cluster *cluster)
 {
 	struct cluster_orders *orders = &join_of(cluster)->orders;
@@ -174,7 +187,12 @@ static bool is_in_table(const struct cluster *cluster, const struct cluster_wait
 	return false;
 }
 
-/* An older table may agree with the order only because it lacks a contrary one, which another node has taken meanwhile. */
+/* Whether the leader has confirmed this node's table since the order was given.
+ *
+ * An older table may agree with the order by accident. Suppose that this node's table says two
+ * copies, and lacks a commit that has set three. An order of two copies would seem to hold already,
+ * although the cluster keeps three.
+ */
 static bool is_table_newer(const struct cluster *cluster, const struct cluster_waiter *waiter)
 {
 	return cluster_uses_table(cluster) &&
@@ -188,7 +206,9 @@ static bool works_without_voters(enum cluster_order_kind kind)
 	       kind == CLUSTER_ORDER_ACCEPT_LOSS;
 }
 
-/* False: the waiter has to wait on. */
+/* Returns true and sets '*outcome' if the waiter can be answered now. Returns false if it has to
+ * keep waiting.
+ */
 static bool find_outcome(const struct cluster *cluster, const struct cluster_waiter *waiter,
 			 enum cluster_outcome *outcome)
 {
@@ -228,7 +248,7 @@ void cluster_await_order(struct cluster *cluster, const struct cluster_order *or
 	uint32_t count = cluster_config_of(cluster)->partition_count;
 	struct cluster_waiter *waiter;
 
-	/* A node that is alone has no table to wait for. */
+	/* A node without a bus or a cluster has no table to wait for. */
 	if (!cluster_config_of(cluster)->has_bus || !gossip_is_joined(cluster_gossip(cluster))) {
 		done(context, CLUSTER_ORDER_HOLDS);
 		return;
@@ -256,7 +276,7 @@ void cluster_abandon_orders(struct cluster *cluster)
 	answer_waiters(cluster, true);
 }
 
-/* ---- turns ---- */
+/* ---- periodic work ---- */
 
 void cluster_follow_orders(struct cluster *cluster, bool repeats)
 {

@@ -6,9 +6,18 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/table/cluster_table.h"
 
-/* The longest wait for the table. It covers an election. */
+/* Calls cluster_leave(), and enters the order in the table. So the node goes on leaving after a
+ * restart, until it has left or is told to stay.
+ */
+int cluster_order_leave(struct cluster *cluster, bool is_leaving, char *error);
+
+/* Removes the member from gossip, and has the table note that. */
+void cluster_order_removal(struct cluster *cluster, uint64_t id, enum table_order order);
+
+/* An order waits at most this long for the table, which is enough for an election. */
 #define CLUSTER_ORDER_MS 8000u
 
+/* Each kind of order is listed with the call that gives it. */
 enum cluster_order_kind {
 	CLUSTER_ORDER_COPIES,      /* placement_set_copies() with 'number' */
 	CLUSTER_ORDER_REMOVAL,     /* cluster_remove() or cluster_give_up() */
@@ -19,7 +28,7 @@ enum cluster_order_kind {
 	CLUSTER_ORDER_PLAN,        /* placement_enter_plan(), which has returned 'number' */
 };
 
-/* An order that this node has just accepted. */
+/* Describes an order that this node has just accepted from the operator. */
 struct cluster_order {
 	enum cluster_order_kind kind;
 	uint32_t number;
@@ -34,15 +43,11 @@ enum cluster_outcome {
 	CLUSTER_ORDER_UNKNOWN,
 };
 
-/* Calls 'done' exactly once: perhaps at once, and after CLUSTER_ORDER_MS at the latest. 'done' must not call the cluster, except to look. */
+/* Waits until the table has 'order', and calls 'done' exactly once: perhaps at once, and after
+ * CLUSTER_ORDER_MS at the latest. 'done' may read the cluster's state, but must not change it.
+ */
 void cluster_await_order(struct cluster *cluster, const struct cluster_order *order,
 			 void (*done)(void *context, enum cluster_outcome outcome), void *context);
-
-/* As cluster_leave(). A later life of this node goes on leaving, until it has left or is told to stay. */
-int cluster_order_leave(struct cluster *cluster, bool is_leaving, char *error);
-
-/* Removes the member from gossip, and has the table note that. */
-void cluster_order_removal(struct cluster *cluster, uint64_t id, enum table_order order);
 
 /* Proposes this node's orders, and answers those who wait for them. */
 void cluster_follow_orders(struct cluster *cluster, bool repeats);

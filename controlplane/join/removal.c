@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the operator wants of a cluster, checked, done or refused with a reason. */
+/* Checks whether a member may be removed, and tells the operator what to do if not. */
 #include "controlplane/join/removal.h"
 
 #include <errno.h>
@@ -16,14 +16,18 @@ static const struct member *find_by_name(const struct cluster *cluster, const ch
 		       : NULL;
 }
 
-/* For a vote, which nobody wins without a majority. */
+/* Returns the advice for a removal that has to wait for the voters. Waiting helps only while a
+ * majority of them runs.
+ */
 static const char *advise_waiting(const struct cluster *cluster)
 {
 	return cluster_sees_majority(cluster) ? "try again in a few seconds"
 					      : "start dead members again until a majority runs";
 }
 
-/* What else can be done about a dead owner depends on whether others may decide. */
+/* Refuses to remove a member that still owns partitions. The advice depends on whether they have
+ * backups, and whether a majority runs.
+ */
 static int refuse_owner(const struct cluster *cluster, const char *name, char *error)
 {
 	uint32_t owned = cluster_table_count_owned(cluster_owners(cluster), node_id_of_name(name));
@@ -46,7 +50,9 @@ static int refuse_owner(const struct cluster *cluster, const char *name, char *e
 		      name, owned, name, name);
 }
 
-/* Waiting does not help such a node, because it may be waiting for that very member. */
+/* Refuses a removal at a node that has not had a lease yet. It does not advise waiting, because the
+ * node may be waiting for that very member.
+ */
 static int refuse_unadmitted(const char *name, char *error)
 {
 	return refuse(error, -EAGAIN,
@@ -98,7 +104,7 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 	return 0;
 }
 
-/* Whether 'member' may be given up; it is not NULL. */
+/* Checks whether 'member', which is not NULL, may be declared off for good. */
 static int check_member(const struct cluster *cluster, const struct member *member, char *error)
 {
 	const char *name = member->node.name;
@@ -116,7 +122,9 @@ static int check_member(const struct cluster *cluster, const struct member *memb
 			    placement_yielding(cluster), error, CLUSTER_ERROR_SIZE);
 }
 
-/* The voters may be able to decide only when this one is known to be off. So its partitions are taken after the removal. */
+/* The voters may be unable to decide anything until this member is known to be off. So the removal
+ * comes first, and recovery_tick_ownerless() takes its partitions afterwards.
+ */
 int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 {
 	uint64_t id = cluster_id_of_name(cluster, name);

@@ -18,7 +18,9 @@
 /* Whether another living member stays, and is allowed to vote. With 'is_now' it must also be able to take a vote at present. */
 bool cluster_may_another_vote(const struct cluster *cluster, bool is_now);
 
-/* This node hands nothing more over, and resigns if it has to. Returns whether it may end now. Otherwise the caller asks again. */
+/* Resigns this node's vote if that is necessary. It is called once the node hands nothing more
+ * over. Returns true if the node may end now; otherwise the caller asks again later.
+ */
 bool cluster_settle_vote(struct cluster *cluster);
 
 #endif

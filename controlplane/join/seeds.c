@@ -10,29 +10,33 @@
 #include "controlplane/join/join_state.h"
 #include "controlplane/membership/gossip_message.h"
 
-/* Between two calls of a seed by a member. */
+/* A member that misses others calls one seed at this interval. */
 #define SEED_CALL_MS 1000u
-/* The pause after it has called all of them, unless the node needs the others to serve at all. */
+/* A member pauses for this long after it has called all seeds. One that continues the cluster of
+ * its snapshot, and cannot serve yet, does not pause.
+ */
 #define SEED_ROUND_MS 8000u
 
 void cluster_offer_seeds(struct cluster *cluster, const struct node_address *seeds,
 			 uint32_t seed_count, bool are_all)
 {
+	struct join *join = join_of(cluster);
 	char error[CLUSTER_ERROR_SIZE];
 
 	assert(seed_count <= GOSSIP_SEED_COUNT_MAX);
-	join_of(cluster)->lacks_seeds = !are_all;
+	join->lacks_seeds = !are_all;
+	/* The look-up has found nothing, but the earlier seeds may still be right. */
 	if (seed_count == 0 && (!are_all || cluster_config_of(cluster)->expected == 0))
-		return; /* the earlier ones may still be right */
+		return;
 	if (cluster_is_in(cluster, CLUSTER_WAITING)) {
 		cluster_join(cluster, seeds, seed_count, error);
-		join_of(cluster)->has_operator_seeds = false;
+		join->has_operator_seeds = false;
 		return;
 	}
-	memcpy(join_of(cluster)->seeds, seeds, seed_count * sizeof(*seeds));
-	join_of(cluster)->seed_count = seed_count;
-	join_of(cluster)->learned_count = 0;
-	join_of(cluster)->seed_at_ms = 0;
+	memcpy(join->seeds, seeds, seed_count * sizeof(*seeds));
+	join->seed_count = seed_count;
+	join->learned_count = 0;
+	join->seed_at_ms = 0;
 	if (cluster_is_in(cluster, CLUSTER_JOINING))
 		cluster_ask_seeds(cluster);
 }
@@ -69,24 +73,24 @@ static bool is_known_address(const struct cluster *cluster, const struct node_ad
 	return false;
 }
 
-/* Gossip calls the addresses that it knows. A node that continues its cluster has them from its file, so it trusts none of them. */
+/* A seed at a known member's address is skipped, because gossip calls it anyway. A node that
+ * continues its cluster calls every seed, because the addresses in its snapshot may be outdated.
+ */
 void cluster_tick_seeds(struct cluster *cluster)
 {
+	struct join *join = join_of(cluster);
 	const struct node_address *seed;
 
-	join_of(cluster)->is_resumed &= !cluster_has_had_lease(cluster);
-	if (join_of(cluster)->seed_count == 0 ||
-	    cluster_now(cluster) < join_of(cluster)->seed_at_ms || !cluster_needs_seeds(cluster))
+	join->is_resumed &= !cluster_has_had_lease(cluster);
+	if (join->seed_count == 0 || cluster_now(cluster) < join->seed_at_ms ||
+	    !cluster_needs_seeds(cluster))
 		return;
-	seed = &join_of(cluster)
-			->seeds[join_of(cluster)->seed_next++ % join_of(cluster)->seed_count];
-	join_of(cluster)->seed_at_ms =
-		cluster_now(cluster) +
-		(join_of(cluster)->is_resumed ||
-				 join_of(cluster)->seed_next % join_of(cluster)->seed_count != 0
-			 ? SEED_CALL_MS
-			 : SEED_ROUND_MS);
-	if (join_of(cluster)->is_resumed || !is_known_address(cluster, seed))
+	seed = &join->seeds[join->seed_next++ % join->seed_count];
+	join->seed_at_ms =
+		cluster_now(cluster) + (join->is_resumed || join->seed_next % join->seed_count != 0
+						? SEED_CALL_MS
+						: SEED_ROUND_MS);
+	if (join->is_resumed || !is_known_address(cluster, seed))
 		cluster_exchange(
 			cluster, seed, GOSSIP_SCOPE_ALL,
 			(struct cluster_exchange_purpose){ .kind = CLUSTER_EXCHANGE_GOSSIP });
