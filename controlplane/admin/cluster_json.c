@@ -262,7 +262,7 @@ static json_t *node_json(const struct cluster *cluster, const struct member *mem
 			 "items", (json_int_t)told->load.items,
 			 "item_bytes", (json_int_t)told->load.item_bytes,
 			 "operations_per_s", state == MEMBER_ALIVE ? (json_int_t)told->load.operations_per_s : 0,
-			 "free_bytes", room->capacity > 0 ? json_integer((json_int_t)room->free_bytes) : json_null(),
+			 "free_bytes", node->health.room.capacity > 0 ? json_integer((json_int_t)room->free_bytes) : json_null(),
 			 "ended", member_has_ended(cluster, member));
 	/* clang-format on */
 }
