@@ -35,7 +35,12 @@ static json_t *note_json(const struct migration_view *view)
 static json_t *eta_json(const struct migration_view *view)
 {
 	uint64_t left = view->bytes_expected - view->bytes;
+	bool is_scanned =
+		view->is_source ? view->phase > SOURCE_COPYING : view->phase > TARGET_RECEIVING;
 
+	/* Writes during the scan can make the bytes more than expected. */
+	if (is_scanned && view->bytes >= view->bytes_expected)
+		return json_integer(0);
 	if (view->bytes_expected == 0 || view->bytes_per_s == 0 ||
 	    view->bytes > view->bytes_expected)
 		return json_null();

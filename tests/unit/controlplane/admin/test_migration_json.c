@@ -193,6 +193,20 @@ static void a_job_is_a_move_or_a_new_backup(void)
 	}
 }
 
+static void nothing_is_left_after_the_scan(void)
+{
+	const struct migration_view view = { .is_source = true,
+					     .phase = SOURCE_VERIFYING,
+					     .state = "verifying",
+					     .bytes = 5000,
+					     .bytes_expected = 4000 };
+	json_t *json = migration_view_json(&view, &names);
+
+	CU_ASSERT_TRUE(json_is_integer(json_object_get(json, "eta_ms")));
+	CU_ASSERT_EQUAL(number_at(json, "eta_ms"), 0);
+	json_decref(json);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -204,6 +218,7 @@ int main(void)
 		UNIT_TEST(jobs_are_sorted_by_partition_and_ends_by_time),
 		UNIT_TEST(a_plan_names_nodes),
 		UNIT_TEST(a_job_is_a_move_or_a_new_backup),
+		UNIT_TEST(nothing_is_left_after_the_scan),
 		{ NULL, NULL },
 	};
 
