@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Makes plans that are not carried out. */
+/* Makes trial plans, which are never carried out, and checks them against the members' room. */
 #include "controlplane/placement/capacity.h"
 
 #include <math.h>
@@ -19,7 +19,9 @@ static const struct node *node_at(const struct cluster *cluster, const struct pl
 	return &membership_find(cluster_members(cluster), facts->members[index].id)->node;
 }
 
-/* Only the leaver's copies count. */
+/* Changes the draft as if the member 'id' were leaving. Partitions of which it has no copy are
+ * pinned, so the plan does not move them.
+ */
 static void let_leave(struct placement_draft *draft, uint64_t id)
 {
 	struct plan_facts *facts = &draft->facts;
@@ -38,7 +40,9 @@ static void let_leave(struct placement_draft *draft, uint64_t id)
 	facts->members[leaver].is_leaving = true;
 }
 
-/* The items of a partition that this node does not hold count as average ones of its owner. */
+/* Returns the bytes and index entries that a copy of the partition needs. If this node has no copy,
+ * it estimates the entries from the average size of the owner's items.
+ */
 static struct room_need find_need(const struct cluster *cluster, const struct plan_facts *facts,
 				  uint32_t number)
 {
@@ -51,7 +55,10 @@ static struct room_need find_need(const struct cluster *cluster, const struct pl
 	return (struct room_need){ partition->size, (uint64_t)(part * (double)room->entries) };
 }
 
-/* A plan knows only bytes. This asks what each target will ask, so that its index counts too. */
+/* Charges each new copy of the plan to its target's room, and returns the first target that would
+ * refuse. The plan itself counts only bytes, but a target also refuses a copy when its index is
+ * full.
+ */
 static struct placement_lack replay(const struct cluster *cluster,
 				    const struct placement_draft *draft)
 {
@@ -76,7 +83,9 @@ static struct placement_lack replay(const struct cluster *cluster,
 	return (struct placement_lack){ 0 };
 }
 
-/* It changes the draft's facts, so that a second call may follow but no other plan. */
+/* Predicts which member would be full if the member 'id' left. It leaves partitions pinned in the
+ * draft, which afterwards is good only for further calls of this function.
+ */
 static struct placement_lack find_lack_without(const struct cluster *cluster,
 					       struct placement_draft *draft, uint64_t id)
 {

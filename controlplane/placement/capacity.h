@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Predicts, by making the plan, whether the members have room for a command, a stop or a death. */
+/* Predicts whether the members have room for the copies that a command, a stop or a death would
+ * move.
+ *
+ * The prediction makes a plan with the room that each member has announced. Members that evict, and
+ * those of a release that announces no room, count as having room for everything.
+ */
 #ifndef CONTROLPLANE_PLACEMENT_CAPACITY_H
 #define CONTROLPLANE_PLACEMENT_CAPACITY_H
 
@@ -7,42 +12,54 @@
 #include "controlplane/placement/facts.h"
 #include "storage/room.h"
 
-/* The member that would be full first, and the limit that it would reach. 'node' is NULL if everything fits. */
+/* Names a member that would be full, and the limit that it would reach. 'node' is NULL if
+ * everything fits.
+ */
 struct placement_lack {
 	const struct node *node;
 	enum room_limit limit;
 };
 
-/* The prediction uses the room that each member has announced. Members that evict, and those of a release that announces no room, have room for
- * everything.
+/* Predicts which member would be full if this node gave all its partitions and backups away. A node
+ * asks this about itself, because it knows the exact size of its copies.
  */
-
-/* What is lacking if this node gives all its partitions and backups away. Only it knows the size of each. */
 struct placement_lack placement_find_lack_without_self(const struct cluster *cluster);
-/* Puts that into 'health' if a stop of this node would lose items by it. */
+
+/* Notes in 'health' which member would be full if this node stopped and handed over. It does so
+ * only in a cluster without backups, where this node has the only copies.
+ */
 void placement_collect_lack(const struct cluster *cluster, struct node_health *health);
 
-/* What is lacking if every partition is to have that many backups. */
+/* Predicts which member would be full if every partition had 'backups' backups. */
 struct placement_lack placement_find_lack_for(const struct cluster *cluster, uint32_t backups);
 
 struct placement_outlook {
-	const struct node
-		*first;          /* that is full first as the items grow; NULL: all members evict */
-	uint32_t fill_percent;   /* of that member */
-	uint32_t usable_percent; /* of the memory of all members is used when that one is full */
+	/* This member is full first as the items grow. It is NULL if all members evict. */
+	const struct node *first;
+	/* This says how full 'first' is. */
+	uint32_t fill_percent;
+	/* This share of all members' memory is in use when 'first' is full. */
+	uint32_t usable_percent;
 };
 
-/* With the copies where they are, or where a rebalance would put them. 'draft' is of placement_begin_present_draft(), and may be NULL. */
+/* Predicts which member fills up first. The copies count where they are, or with 'is_rebalanced'
+ * where a rebalance would put them. 'draft' comes from placement_begin_present_draft(); if it is
+ * NULL, the result is all zero.
+ */
 struct placement_outlook placement_find_outlook(const struct cluster *cluster,
 						struct placement_draft *draft, bool is_rebalanced);
 
-/* A member whose copies the others have no room for; NULL: there is none. It tries the one with most items, and the largest one.
- * 'draft' is of placement_begin_present_draft(), and serves no other question afterwards.
+/* Returns a member whose copies the others could not take, or NULL. It tries only the member that
+ * uses most bytes, and the one with most memory. 'draft' comes from
+ * placement_begin_present_draft(). The call changes it, so it cannot be used for another
+ * prediction.
  */
 const struct node *placement_find_indispensable(const struct cluster *cluster,
 						struct placement_draft *draft);
 
-/* A member that owns nothing, and would get partitions by a rebalance; NULL: there is none, or no memory. */
+/* Returns a member that owns nothing, but would get partitions by a rebalance. Returns NULL if
+ * there is none, or if there is no memory for the plan.
+ */
 const struct node *placement_find_without_share(const struct cluster *cluster);
 
 #endif

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The number of copies: the table has it, and the operator or the members' options change it. */
+/* Proposes the number of copies to the table. The number follows the members' options until the
+ * operator sets one.
+ */
 #include "controlplane/placement/copy_count.h"
 
 #include <errno.h>
@@ -13,14 +15,9 @@
 /* Members announce their room once a second, so two looks that are this far apart see different announcements. */
 #define ROOM_LOOK_MS 1100u
 
-/* ---- what is known ---- */
-
-uint32_t placement_copies_ordered(const struct cluster *cluster)
-{
-	return placement_of(cluster)->copies.ordered != 0 ? placement_of(cluster)->copies.ordered
-							  : 1 + cluster_backups_wanted(cluster);
-}
-
+/* Proposes a number of copies. 'source' is the member whose option has that number, or 0 for the
+ * operator's order.
+ */
 static void propose_copies(struct cluster *cluster, uint32_t copies, uint64_t source)
 {
 	cluster_propose(cluster, &(struct table_command){
@@ -32,7 +29,9 @@ static void propose_copies(struct cluster *cluster, uint32_t copies, uint64_t so
 
 /* ---- the members' options ---- */
 
-/* A leader that has just started may have the records of earlier lives, with other options. */
+/* Whether gossip has a living record of every process that is active in the table. A leader that
+ * has just started may still have the records of earlier processes, with other options.
+ */
 static bool are_records_current(const struct cluster *cluster)
 {
 	const struct cluster_table *table = cluster_table_of(cluster);
@@ -50,7 +49,9 @@ static bool are_records_current(const struct cluster *cluster)
 	return true;
 }
 
-/* The prediction leaves out partitions that nobody serves, and copies for which only an absent member is left. */
+/* Whether a prediction of the room for 'copies' copies would be complete. It would leave out
+ * partitions that nobody serves, and copies that only an absent member could take.
+ */
 static bool is_room_known(const struct cluster *cluster, uint32_t copies)
 {
 	bool lacks_takers = cluster_count_takers(cluster, 0, 0) < copies;
@@ -70,7 +71,9 @@ static bool is_room_known(const struct cluster *cluster, uint32_t copies)
 	return true;
 }
 
-/* The copies must fit at two looks in a row, because a member that has just started has not announced its room. */
+/* Proposes the higher number of copies that the option of 'source' asks for. The copies must fit at
+ * two checks in a row, because a member that has just started has not announced its room.
+ */
 static void raise_if_fitting(struct cluster *cluster, const struct node *source)
 {
 	struct copy_count *state = &placement_of(cluster)->copies;
@@ -109,7 +112,9 @@ static void follow_source(struct cluster *cluster)
 		propose_copies(cluster, 1 + highest->backups, highest->id);
 }
 
-/* A member that has gone back to release 0.3.0 for a while has lost the source. Those that still have it enter it again. */
+/* Proposes the table's 'copies_source' again when no member runs release 0.3.0 any more. A member
+ * that went back to that release for a while has lost the field from its table.
+ */
 static void repeat_source(struct cluster *cluster)
 {
 	const struct cluster_table *table = cluster_table_of(cluster);
@@ -147,7 +152,9 @@ void placement_follow_copies(struct cluster *cluster, bool repeats)
 	if (table->copies_version != copies->ordered_version && table->copies == copies->ordered &&
 	    table->copies_source == 0)
 		copies->ordered = 0;
-	/* Another operator may have given a later order while this node was cut off. */
+	/* A node that loses its lease drops its pending order. Otherwise that order could overwrite
+	 * a later one, given elsewhere while this node was cut off.
+	 */
 	if (copies->ordered != 0 && !cluster_has_lease(cluster)) {
 		log_warning(
 			cluster_log(cluster), "copies",
@@ -172,22 +179,23 @@ static void order_backups(struct cluster *cluster, uint32_t backups)
 
 int placement_set_copies(struct cluster *cluster, int64_t copies, char *error)
 {
+	const struct cluster_config *config = cluster_config_of(cluster);
 	struct placement_lack lack = { 0 };
 
 	if (copies < 1 || copies > 1 + BACKUP_COUNT_MAX)
 		return refuse(error, -EINVAL, "expected 1 to %u copies", 1 + BACKUP_COUNT_MAX);
-	if (copies < cluster_config_of(cluster)->copies_min)
+	if (copies < config->copies_min)
 		return refuse(error, -EINVAL,
 			      "expected at least cluster.copies_min, %u, or no write would be "
 			      "taken: lower that option on every node first",
-			      cluster_config_of(cluster)->copies_min);
-	if (!cluster_config_of(cluster)->has_bus)
+			      config->copies_min);
+	if (!config->has_bus)
 		return refuse(error, -ENOTSUP, CLUSTER_TEXT_NO_BUS);
 	if (!cluster_has_lease(cluster) || !cluster_sees_majority(cluster))
 		return refuse(error, -EAGAIN,
 			      "this node cannot reach a majority of the voters: see godwitctl "
 			      "cluster check");
-	if (copies > 1 && !cluster_config_of(cluster)->is_fencing)
+	if (copies > 1 && !config->is_fencing)
 		return refuse(error, -ENOTSUP,
 			      "copies need cluster.fencing: majority on every node");
 	if (copies - 1 > cluster_backups_wanted(cluster))
@@ -206,4 +214,10 @@ int placement_set_copies(struct cluster *cluster, int64_t copies, char *error)
 bool placement_is_ordering_copies(const struct cluster *cluster)
 {
 	return placement_of(cluster)->copies.ordered != 0;
+}
+
+uint32_t placement_copies_ordered(const struct cluster *cluster)
+{
+	return placement_of(cluster)->copies.ordered != 0 ? placement_of(cluster)->copies.ordered
+							  : 1 + cluster_backups_wanted(cluster);
 }

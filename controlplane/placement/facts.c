@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads the members' records, the table and the reported sizes. */
+/* Builds the input of a plan from the members' records, the table and the reported sizes. */
 #include "controlplane/placement/facts.h"
 
 #include <stdlib.h>
@@ -16,7 +16,9 @@
 /* With fewer items than this, their average size says little about those to come. */
 #define ITEMS_TELLING 1000u
 
-/* 0: it is not known. */
+/* Returns the average size of an item on the members that have at least ITEMS_TELLING items, or 0
+ * if none has so many.
+ */
 static uint64_t find_item_size(const struct cluster *cluster)
 {
 	struct room_need all = { 0 };
@@ -32,7 +34,10 @@ static uint64_t find_item_size(const struct cluster *cluster)
 	return all.bytes / MAX(all.entries, 1);
 }
 
-/* An index may be full before the memory is. A member with few items is judged by the items of the others. */
+/* Returns how many bytes of items a member can hold, or 0 if it evicts or announces no limit. Its
+ * index may be full before its memory is, which depends on the size of the items. A member with few
+ * items is assumed to get items of 'item_size'.
+ */
 static uint64_t find_capacity(struct room room, uint32_t copies, uint64_t item_size)
 {
 	uint64_t more;

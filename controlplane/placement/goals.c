@@ -11,14 +11,30 @@
 #include "controlplane/table/partition_goal.h"
 #include "controlplane/table/table_node.h"
 
-/* A plan that the table does not have completely yet. */
+/* Holds a plan while the leader enters it in the table. */
 struct cluster_entering {
 	struct table_plan plan;
 	struct raft_term term;
-	struct partition_set
-		changed; /* only these goals are entered, so none returns that was reached meanwhile */
+	/* The goals of these partitions differed from the table's when the plan was made. Only they
+	 * are entered, so an unchanged goal that is reached meanwhile is not opened again.
+	 */
+	struct partition_set changed;
 	struct partition_goal goals[];
 };
+
+struct placement *placement_create(void)
+{
+	return calloc(1, sizeof(struct placement));
+}
+
+void placement_destroy(struct placement *placement)
+{
+	if (placement)
+		free(placement->goals.entering);
+	free(placement);
+}
+
+/* ---- reading the plan ---- */
 
 const struct table_plan *placement_plan(const struct cluster *cluster)
 {
@@ -64,6 +80,8 @@ bool placement_is_plan_pending(const struct cluster *cluster)
 	       plan->next != 0 || plan->requests != plan->answered;
 }
 
+/* ---- changing the plan ---- */
+
 bool placement_may_plan(const struct cluster *cluster)
 {
 	return cluster_uses_table(cluster) && cluster_raft(cluster)->role == RAFT_LEADER &&
@@ -71,7 +89,7 @@ bool placement_may_plan(const struct cluster *cluster)
 	       !placement_of(cluster)->goals.entering;
 }
 
-/* A command that changes nothing yet. */
+/* Returns a TABLE_PLAN command that repeats the present plan. The caller adds its changes. */
 static struct table_command begin_command(const struct cluster *cluster)
 {
 	return (struct table_command){ .verb = TABLE_PLAN,
@@ -127,7 +145,8 @@ static void propose_piece(struct cluster *cluster, const struct cluster_entering
 
 static void follow_entering(struct cluster *cluster)
 {
-	const struct cluster_entering *entering = placement_of(cluster)->goals.entering;
+	struct placement *placement = placement_of(cluster);
+	const struct cluster_entering *entering = placement->goals.entering;
 	const struct table_plan *entered = placement_plan(cluster);
 
 	if (cluster_raft(cluster)->role == RAFT_LEADER &&
@@ -136,8 +155,8 @@ static void follow_entering(struct cluster *cluster)
 		propose_piece(cluster, entering);
 		return;
 	}
-	free(placement_of(cluster)->goals.entering);
-	placement_of(cluster)->goals.entering = NULL;
+	free(placement->goals.entering);
+	placement->goals.entering = NULL;
 }
 
 void placement_ask_for_plan(struct cluster *cluster, bool is_by_count)
@@ -152,7 +171,18 @@ void placement_ask_for_plan(struct cluster *cluster, bool is_by_count)
 	cluster_hurry_table(cluster);
 }
 
-/* Another member's request does as well, if it has come later. An old table may lack earlier ones, so counting begins with a confirmed table. */
+bool placement_is_asking_for_plan(const struct cluster *cluster)
+{
+	return placement_of(cluster)->goals.is_asking;
+}
+
+/* Proposes this node's request for a plan until the table's count of requests rises. A later
+ * request of another member serves as well.
+ *
+ * Counting begins only when the leader has confirmed this node's table. Suppose that this node sees
+ * 4 requests, while a fifth was committed and answered long ago. When the node catches up, it would
+ * mistake the fifth for its own, and no new plan would be made.
+ */
 static void follow_request(struct cluster *cluster, bool repeats)
 {
 	struct table_command command = begin_command(cluster);
@@ -184,14 +214,17 @@ void placement_end_goal(struct cluster *cluster, uint32_t partition)
 
 void placement_follow_goals(struct cluster *cluster, bool repeats)
 {
-	if (placement_of(cluster)->goals.entering)
+	struct placement *placement = placement_of(cluster);
+
+	if (placement->goals.entering)
 		follow_entering(cluster);
-	if (placement_of(cluster)->goals.is_asking)
+	if (placement->goals.is_asking)
 		follow_request(cluster, repeats);
-	if (placement_of(cluster)->load_listener.see_goals)
-		placement_of(cluster)->load_listener.see_goals(
-			placement_of(cluster)->load_listener.context);
+	if (placement->load_listener.see_goals)
+		placement->load_listener.see_goals(placement->load_listener.context);
 }
+
+/* ---- the progress of the moves ---- */
 
 void placement_set_moves_left(struct cluster *cluster, uint32_t moves_left)
 {
@@ -211,21 +244,4 @@ void placement_set_yielding(struct cluster *cluster, const struct partition_set 
 const struct partition_set *placement_yielding(const struct cluster *cluster)
 {
 	return &placement_of(cluster)->yielding;
-}
-
-struct placement *placement_create(void)
-{
-	return calloc(1, sizeof(struct placement));
-}
-
-void placement_destroy(struct placement *placement)
-{
-	if (placement)
-		free(placement->goals.entering);
-	free(placement);
-}
-
-bool placement_is_asking_for_plan(const struct cluster *cluster)
-{
-	return placement_of(cluster)->goals.is_asking;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the members' records say about balancing. */
+/* Sends and receives load reports, and reads the mode of balancing from the members' records. */
 #include "controlplane/placement/load_reports.h"
 
 #include "controlplane/cluster/contract.h"
@@ -7,7 +7,7 @@
 #include "controlplane/placement/placement_state.h"
 #include "controlplane/table/cluster_table.h"
 
-/* A reported size holds for so long, so a few reports may get lost. */
+/* The reported size of a partition is used for this long, so that it outlasts a lost report. */
 #define SIZE_FRESH_MS (3 * LOAD_IDLE_ROW_S * 1000)
 
 const struct node *placement_planner(const struct cluster *cluster)
@@ -44,19 +44,19 @@ void placement_listen_to_load(struct cluster *cluster, struct placement_load_lis
 
 void placement_hear_load(struct cluster *cluster, uint64_t id, const struct load_report *message)
 {
+	struct placement *placement = placement_of(cluster);
+
 	for (uint32_t i = 0; i < message->row_count; i++) {
 		const struct load_row *row = &message->rows[i];
 
 		if (cluster_table_owner(cluster_owners(cluster), row->partition) != id)
 			continue;
-		placement_of(cluster)->sizes[row->partition].reported_bytes = (uint64_t)row->size_kb
-									      << 10;
-		placement_of(cluster)->sizes[row->partition].reported_until_ms =
+		placement->sizes[row->partition].reported_bytes = (uint64_t)row->size_kb << 10;
+		placement->sizes[row->partition].reported_until_ms =
 			cluster_now(cluster) + SIZE_FRESH_MS;
 	}
-	if (placement_of(cluster)->load_listener.heard)
-		placement_of(cluster)->load_listener.heard(
-			placement_of(cluster)->load_listener.context, id, message);
+	if (placement->load_listener.heard)
+		placement->load_listener.heard(placement->load_listener.context, id, message);
 }
 
 void placement_tell_load(struct cluster *cluster, uint64_t id, const struct load_report *message)

@@ -7,30 +7,35 @@
 #include "controlplane/placement/load_reports.h"
 #include "storage/room.h"
 
-/* What this node wants of the table's plan: see goals.h. */
+/* Holds this node's plan, or its request for one, until the table has it: see goals.h. */
 struct placement_goals {
-	struct cluster_entering *entering; /* NULL: nothing */
+	/* This is the plan that this node is entering as the leader, or NULL. */
+	struct cluster_entering *entering;
 	bool is_asking;
 	bool asks_by_count;
-	bool knows_requests; /* the voters have confirmed the table since this node began to ask, */
-	uint32_t requests_before; /* and it had so many requests then */
-	uint64_t asked_ms;        /* what table_node_ask() returned at that beginning */
+	/* This is true once the table has been confirmed after this node began to ask. */
+	bool knows_requests;
+	/* The table had counted this many requests when 'knows_requests' became true. */
+	uint32_t requests_before;
+	/* table_node_ask() returned this time when this node began to ask. */
+	uint64_t asked_ms;
 };
 
-/* What the items of a partition take. */
+/* Holds the size of a partition, as this node has measured it and as the owner has reported it. */
 struct cluster_size {
 	struct room_need own;
-	uint64_t reported_bytes; /* by its owner */
+	uint64_t reported_bytes;
 	uint64_t reported_until_ms;
 };
 
-/* A change of the number of copies that is under way: see copy_count.c. */
+/* Tracks a change of the number of copies: see copy_count.c. */
 struct copy_count {
 	uint32_t ordered; /* The operator wants this number. It is 0 once the table has it. */
-	uint64_t
-		ordered_version; /* The table had this 'copies_version' when the order was given. */
-	uint64_t
-		mixed_version; /* This is 1 + 'copies_version' when a member last ran release 0.3.0. */
+	/* The table had this 'copies_version' when the order was given. */
+	uint64_t ordered_version;
+	/* This is 1 + the 'copies_version' that the table had when a member last ran release 0.3.0.
+	 */
+	uint64_t mixed_version;
 	uint64_t look_at_ms; /* The leader next looks for room for more copies at this time. */
 	uint32_t fitting;    /* This number had room at its last look; 0 if none had. */
 };

@@ -15,10 +15,13 @@
 
 #define RESTORE_NOTICE_MS 15000u
 
+/* Notes that a restore is running. The notice lasts for RESTORE_NOTICE_MS from now. */
 void restore_notice_give(struct cluster *cluster);
+
 /* Adds to this node's 'health' whether it has got a notice lately. */
 void restore_notice_collect(const struct cluster *cluster, struct node_health *health);
-/* Whether the record of any living member says so. */
+
+/* Whether any living member announces that a restore is running. */
 bool restore_notice_holds(const struct cluster *cluster);
 
 #endif
