@@ -207,21 +207,21 @@ static bool may_go_on(const struct cluster *cluster, uint32_t partition)
 					       : recovery_is_unowned(cluster, partition);
 }
 
-/* Moves the partition on as far as CLEARED. A claimed one is taken at once then. Any other is left to snapshot/ or to take_back(). */
+/* Moves the partition on as far as CLEARED. A claimed one is taken then, or as soon as a load from the snapshot has failed. Any other is
+ * left to snapshot/ or to take_back().
+ */
 static void follow_waits(struct cluster *cluster, uint32_t partition)
 {
-	const struct recovery_partition *state = recovery_at(cluster, partition);
-
 	if (!may_go_on(cluster, partition))
 		recovery_move(cluster, partition, RECOVERY_IDLE);
 	if (recovery_stage(cluster, partition) == RECOVERY_AWAITS_EXPIRY &&
 	    recovery_is_unowned(cluster, partition))
 		recovery_move(cluster, partition, RECOVERY_AWAITS_OFFERS);
-	if (recovery_stage(cluster, partition) != RECOVERY_AWAITS_OFFERS ||
-	    !has_waited_for_offers(cluster, partition))
-		return;
-	recovery_move(cluster, partition, RECOVERY_CLEARED);
-	if (state->claimed_epoch == state->epoch)
+	if (recovery_stage(cluster, partition) == RECOVERY_AWAITS_OFFERS &&
+	    has_waited_for_offers(cluster, partition))
+		recovery_move(cluster, partition, RECOVERY_CLEARED);
+	if (recovery_stage(cluster, partition) == RECOVERY_CLEARED &&
+	    is_claimed(cluster, partition) && cluster_has_lease(cluster))
 		recovery_take_empty(cluster, partition);
 }
 

@@ -4,6 +4,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 #include "controlplane/recovery/contract.h"
+#include "controlplane/recovery/recovery_state.h"
 #include "tests/simulation/cluster_scenes.h"
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/scenes.h"
@@ -42,6 +43,38 @@ static void remove_after_a_claim_has_ended(void *context, struct sim *sim)
 static void a_claim_that_has_ended_hides_no_later_loss(void)
 {
 	play(remove_after_a_claim_has_ended);
+}
+
+static bool is_import_known(struct sim *sim)
+{
+	return node_is_importing(
+		&membership_find(cluster_members(sim->servers[2].node->cluster), sim_node_id(1))
+			 ->node,
+		0);
+}
+
+/* Both ends of a move crash, and only the owner returns. The scene plays the part of snapshot/, whose load fails after the claim. */
+SCENE(a_claim_outlasts_a_failed_load, .copies = 1, .node_count = 5)
+{
+	struct partition_claims claims;
+	struct sim_node *owner;
+
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	sim_crash_node(sim, 0);
+	CU_ASSERT_FATAL(sim_order(sim, 1, 0) && sim_run_for(sim, SECOND_US, is_import_known));
+	sim_crash_node(sim, 1);
+	sim_restart_node(sim, 0);
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	owner = sim->servers[0].node;
+	CU_ASSERT_PTR_NOT_NULL_FATAL(recovery_find_possible_holder(owner->cluster, 0));
+	CU_ASSERT_EQUAL(sim_node_claim(owner, sim->now_us, 0, &claims), 0);
+	sim->is_given_up[0] = sim->is_loss_accepted[0] = true;
+	recovery_at(owner->cluster, 0)->source = RECOVERY_TO_BE_LOADED;
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(recovery_stage(owner->cluster, 0), RECOVERY_CLEARED);
+	recovery_forget_snapshot(owner->cluster, 0);
+	sim_run_for(sim, 2 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_serves(owner, 0));
 }
 
 static bool does_node_1_serve(struct sim *sim)
@@ -126,6 +159,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_claim_that_has_ended_hides_no_later_loss),
+		UNIT_TEST(a_claim_outlasts_a_failed_load),
 		UNIT_TEST(partitions_do_not_return_over_a_closed_lane),
 		UNIT_TEST(an_owner_saves_for_a_leaving_backup_with_a_newer_file),
 		UNIT_TEST(a_backup_that_a_new_era_forgets_is_reported_as_lost),
