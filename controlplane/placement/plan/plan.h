@@ -4,7 +4,7 @@
 #define CONTROLPLANE_PLACEMENT_PLAN_PLAN_H
 
 #include "controlplane/membership/node.h"
-#include "controlplane/table/partition_goal.h"
+#include "controlplane/placement/plan/plan_holders.h"
 
 /* A plan begins with the present places, and changes as few as it can, in this order:
  *
@@ -21,9 +21,6 @@
 #define PLAN_FILL_LOW 0.75
 #define PLAN_FILL_HIGH 0.80
 
-/* The index of no member. */
-#define PLAN_NOBODY UINT16_MAX
-
 struct plan_member {
 	uint64_t id;
 	uint32_t weight;    /* 0: it takes nothing, and gives what may move */
@@ -34,13 +31,6 @@ struct plan_member {
 	uint64_t used;   /* bytes */
 	uint64_t capacity; /* the most that 'used' may become; 0: it evicts, or that is not known */
 };
-
-/* Indexes of members: the owner, and then the backups. */
-struct plan_holders {
-	uint16_t members[COPY_COUNT_MAX];
-};
-
-#define PLAN_NO_HOLDERS ((struct plan_holders){ { PLAN_NOBODY, PLAN_NOBODY, PLAN_NOBODY } })
 
 struct plan_partition {
 	struct plan_holders now;   /* without an owner it cannot move, and is not counted */
@@ -94,15 +84,6 @@ void plan_place(struct plan *plan, const struct plan_facts *facts);
 
 /* PLAN_NOBODY: the node takes no part. */
 uint16_t plan_find_member(const struct plan_facts *facts, uint64_t id);
-
-static inline bool plan_holders_have(const struct plan_holders *holders, uint16_t member)
-{
-	for (uint32_t i = 0; i < COPY_COUNT_MAX; i++) {
-		if (holders->members[i] == member)
-			return true;
-	}
-	return false;
-}
 
 /* Adds to node->importing_partitions what the plan gives to 'node', at most 'limit' partitions
  * including those it imports already, lowest numbers first. Returns how many were added.
