@@ -65,10 +65,10 @@ struct old_state {
 	 * none has come.
 	 */
 	struct node_address refused_at;
+	uint64_t refused_ms;
 	/* This node has found that its own files are the old ones, and will restart to join the
 	 * member at this address.
 	 */
-	uint64_t refused_ms;
 	struct node_address yield_to;
 	/* Processes with a member's name have called since this time, while this node saw no
 	 * majority.
