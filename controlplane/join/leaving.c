@@ -51,7 +51,8 @@ static bool is_drained(const struct cluster *cluster)
 	const struct node *self = cluster_self(cluster);
 
 	return owned_count(cluster) == 0 && partition_set_is_empty(&self->migrating_partitions) &&
-	       partition_set_is_empty(&self->importing_partitions);
+	       partition_set_is_empty(&self->importing_partitions) &&
+	       !recovery_is_under_way(cluster);
 }
 
 /* ---- ending after the hand-over ---- */

@@ -45,6 +45,11 @@ enum recovery_stage recovery_stage(const struct cluster *cluster, uint32_t parti
 	return (enum recovery_stage)recovery_at(cluster, partition)->machine.state;
 }
 
+bool recovery_is_under_way(const struct cluster *cluster)
+{
+	return recovery_of(cluster)->open_count > 0;
+}
+
 void recovery_move(struct cluster *cluster, uint32_t partition, enum recovery_stage stage)
 {
 	struct recovery_partition *state = recovery_at(cluster, partition);

@@ -41,6 +41,9 @@ struct recovery *recovery_create(void);
 
 enum recovery_stage recovery_stage(const struct cluster *cluster, uint32_t partition);
 
+/* Whether any partition is not IDLE. The node must not leave then, because it may yet become an owner. */
+bool recovery_is_under_way(const struct cluster *cluster);
+
 /* Whether the table names this node as the owner, although it has no items of the partition and is not taking it. */
 bool recovery_is_lost_here(const struct cluster *cluster, uint32_t partition);
 

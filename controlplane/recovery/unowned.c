@@ -234,8 +234,8 @@ void recovery_begin(struct cluster *cluster, uint32_t partition)
 
 void recovery_follow_table(struct cluster *cluster, bool repeats)
 {
-	for (uint32_t p = 0; recovery_of(cluster)->open_count > 0 &&
-			     p < cluster_config_of(cluster)->partition_count;
+	for (uint32_t p = 0;
+	     recovery_is_under_way(cluster) && p < cluster_config_of(cluster)->partition_count;
 	     p++) {
 		if (recovery_is_asking_for(cluster, p))
 			recovery_follow_command(cluster, p, repeats);
