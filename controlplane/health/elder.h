@@ -17,8 +17,8 @@ struct cluster_elder {
 	struct node_life life;
 };
 
-/* Whether this node has an elder. While it has a table but no lease it cannot tell, and the answer is yes. Call this regularly,
- * so that it sees the versions soon after the admission.
+/* Whether a running member with a weight, an elder, was admitted before this node. While this node has a table but no lease it cannot tell,
+ * and the answer is yes. Call this regularly, because the rows of the table show that order only until they change again.
  */
 bool cluster_has_elder(const struct cluster *cluster, struct cluster_elder *elder);
 

@@ -28,7 +28,7 @@ bool health_event_happens(struct health_event *event, uint64_t value, uint64_t n
  * after its last refusal, or until the full node has freed more than its reserve for writes.
  */
 struct refusal_watch {
-	struct health_event own;        /* These were refused because this node is full. */
+	struct health_event own;        /* Writes that were refused because this node is full. */
 	struct health_event for_backup; /* These were refused because a backup is full. */
 	/* This is the most memory that this node's items have taken since the refusals began. */
 	uint64_t own_peak_bytes;

@@ -149,10 +149,10 @@ static bool may_know_more(const struct cluster *cluster, const struct node_life 
 		 then.generation == life->generation);
 }
 
-/* A node with a table stays, and only refuses that member. A node without one has served nothing, so it can exit.
+/* The member runs a release that is too old. A node with a table only refuses it. A node without one has served nothing, so it can exit.
  *
  * The old members would count it as dead, and so against their majority, unless it says good-bye. But after a good-bye they go on without
- * its snapshot. So it says none to members that have started from files themselves, and may need its map.
+ * its snapshot. So it says none to members that have started from files themselves, and may need the owners in that snapshot.
  */
 void cluster_met_too_old(struct cluster *cluster, const char *name, struct node_life life,
 			 uint32_t features)
