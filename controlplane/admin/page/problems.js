@@ -46,7 +46,7 @@ function groupByCause(problems)
 	return notices;
 }
 
-const isLoss = (problem) => problem.kind === "items_lost" && !problem.notice;
+const isLoss = (problem) => problem.kind === "items_lost";
 const isGrave = (notice) => [notice, ...notice.effects].some(
 	(problem) => problem.kind === "unserved" || isLoss(problem));
 
@@ -68,7 +68,7 @@ function findOutage()
 					     out === 1 ? "is" : "are"} not served`;
 	if (readOnly > 0)
 		return `writes are refused in ${readOnly} of ${plural(all, "partition")}`;
-	return problems.some(isLoss) ? "items were lost" : null;
+	return problems.some(isLoss) ? "items may be lost" : null;
 }
 
 /** Returns the tone and the text of the verdict. */
