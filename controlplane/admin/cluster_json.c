@@ -233,14 +233,14 @@ static uint32_t count_marks(const struct cluster_table *owners, const struct nod
 	return partition_set_count(&marks);
 }
 
-/* What a member last told of its work is not shown once it has stopped running. */
+/* What a member last told of its work is not shown once it has stopped running. Its items are, because they say what is at stake. */
 static json_t *node_json(const struct cluster *cluster, const struct member *member)
 {
 	const struct cluster_table *owners = cluster_owners(cluster);
 	const struct node *node = &member->node;
 	static const struct node nothing;
 	const struct node *told = member_may_run(cluster, member) ? node : &nothing;
-	const struct room *room = &told->health.room;
+	const struct room *room = &node->health.room;
 	enum member_state state = member_reported_state(cluster, member);
 
 	/* clang-format off */
@@ -259,10 +259,10 @@ static json_t *node_json(const struct cluster *cluster, const struct member *mem
 			 "partitions", cluster_table_count_owned(owners, node->id),
 			 "importing", count_marks(owners, told, false),
 			 "migrating", count_marks(owners, told, true),
-			 "items", (json_int_t)told->load.items,
-			 "item_bytes", (json_int_t)told->load.item_bytes,
+			 "items", (json_int_t)node->load.items,
+			 "item_bytes", (json_int_t)node->load.item_bytes,
 			 "operations_per_s", state == MEMBER_ALIVE ? (json_int_t)told->load.operations_per_s : 0,
-			 "free_bytes", node->health.room.capacity > 0 ? json_integer((json_int_t)room->free_bytes) : json_null(),
+			 "free_bytes", room->capacity > 0 ? json_integer((json_int_t)room->free_bytes) : json_null(),
 			 "ended", member_has_ended(cluster, member));
 	/* clang-format on */
 }

@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <limits.h>
+#include <linux/if_addr.h>
 #include <linux/in6.h>
 #include <net/if.h>
 #include <netinet/in.h>
@@ -191,6 +192,24 @@ static struct node_address ask_for_ipv6_source(const char *interface)
 	return source;
 }
 
+/* A line of that file has the address, the interface's index, the prefix, the scope and the flags, all in hexadecimal. */
+static bool is_transient(const struct node_address *address)
+{
+	FILE *file = fopen("/proc/net/if_inet6", "re");
+	char wanted[33], listed[33], flags[9];
+	bool is_so = false;
+
+	if (!file)
+		return false;
+	for (size_t i = 0; i < sizeof(address->ip); i++)
+		snprintf(wanted + 2 * i, 3, "%02x", address->ip[i]);
+	while (fscanf(file, "%32s %*s %*s %*s %8s %*s", listed, flags) == 2)
+		is_so |= strcmp(listed, wanted) == 0 &&
+			 (strtoul(flags, NULL, 16) & (IFA_F_DEPRECATED | IFA_F_TEMPORARY));
+	fclose(file);
+	return is_so;
+}
+
 /* Returns false if the kernel has no source there that a data port can use. */
 static bool find_ipv6_source(const struct machine *machine, const char *interface,
 			     struct option_address *source)
@@ -203,11 +222,17 @@ static bool find_ipv6_source(const struct machine *machine, const char *interfac
 
 /* Completes 'wanted' as find_address() does. IPv6 lists an interface's newest address first, which may be a floating or temporary one.
  * So the kernel's choice counts: that for the default route if it is on this interface, and else that for the interface.
+ * An interface that the operator has named keeps its first address if that one lasts, as in earlier releases.
  */
-static bool find_ipv6_address(const struct machine *machine, struct option_address *wanted)
+static bool find_ipv6_address(const struct machine *machine, struct option_address *wanted,
+			      bool is_named)
 {
 	const char *const ways[] = { NULL, wanted->interface };
-	struct option_address source;
+	struct option_address source = *wanted;
+
+	if (is_named && find_address(machine->interfaces, AF_INET6, &source) &&
+	    !(machine->is_transient && machine->is_transient(&source.host)))
+		wanted->host = source.host;
 
 	for (size_t i = 0; i < 2 && node_address_is_none(&wanted->host); i++) {
 		if (find_ipv6_source(machine, ways[i], &source) &&
@@ -259,6 +284,7 @@ static uint32_t resolve_address(struct options *options, const struct machine *m
 				FILE *errors)
 {
 	struct option_address *address = &options->data_address;
+	const bool is_named = address->interface[0] != '\0';
 
 	if (address->prefix != 0 || options_is_mistaken(options, "data"))
 		return 0;
@@ -266,7 +292,7 @@ static uint32_t resolve_address(struct options *options, const struct machine *m
 	    !choose_interface(options, machine, errors))
 		return give_up(options, "data.address");
 	if (find_address(machine->interfaces, AF_INET, address) ||
-	    find_ipv6_address(machine, address) || !node_address_is_none(&address->host))
+	    find_ipv6_address(machine, address, is_named) || !node_address_is_none(&address->host))
 		return 0;
 	options_mistake(options, errors, "data.address",
 			"this host has no interface '%s' with an IP address: 'ip address' lists "
@@ -290,7 +316,9 @@ uint32_t options_resolve_on(struct options *options, const struct machine *machi
 uint32_t options_resolve(struct options *options, FILE *errors)
 {
 	char host_name[HOST_NAME_MAX + 1] = "";
-	struct machine machine = { .host_name = host_name, .ipv6_source = ask_for_ipv6_source };
+	struct machine machine = { .host_name = host_name,
+				   .ipv6_source = ask_for_ipv6_source,
+				   .is_transient = is_transient };
 	struct ifaddrs *interfaces = NULL;
 	uint32_t missing;
 

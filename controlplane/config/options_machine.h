@@ -16,6 +16,8 @@ struct machine {
 	FILE *ipv6_routes; /* likewise, /proc/net/ipv6_route */
 	/* Returns the IPv6 address that the kernel sends from on that interface, or with NULL by the default route. It may be none. */
 	struct node_address (*ipv6_source)(const char *interface);
+	/* Whether that IPv6 address of this host is deprecated or temporary. NULL: none is. */
+	bool (*is_transient)(const struct node_address *address);
 };
 
 /* Replaces `node.name: auto`, `data.port.device: env:NAME`, and a data.address that is `auto`, an

@@ -993,10 +993,7 @@ static enum exit_code run(struct daemon *daemon)
 		await_first_seed(daemon);
 		if (!daemon->starts_anew) {
 			log_ready(daemon);
-			service_manager_tell(&daemon->manager,
-					     cluster_config_of(daemon->cluster)->has_bus
-						     ? "READY=1\nSTATUS=started, not settled yet"
-						     : "READY=1\nSTATUS=serving");
+			service_manager_tell(&daemon->manager, "READY=1\nSTATUS=serving");
 		}
 		start_guard_hand_over(&daemon->guard);
 		serve(daemon);

@@ -298,6 +298,8 @@ test_an_interface_gives_the_address_that_the_kernel_sends_from() {
 	expect_equal "a floating address by its name" "$(chosen_for fd00:1::100)" fd00:1::100/128
 	in_net a ip route replace ::/0 via fd00:1::1 src fd00:1::100
 	expect_equal "auto with a source in the route" "$(chosen_for auto)" fd00:1::100/128
+	in_net a ip address add fd00:1::6/64 dev v0 nodad
+	expect_equal "a named interface whose first address lasts" "$(chosen_for v0)" fd00:1::6/64
 }
 
 run_tests

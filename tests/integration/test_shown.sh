@@ -63,7 +63,7 @@ test_a_killed_node_is_not_shown_at_work() {
 	wait_until 20 row_of_b '^[a-z]+ 0 '
 	expect_match "b after the failover" "$row" '^(suspect|dead) 0 [0-9]+ 0 '
 	expect_match "status" "$(ctl a cluster status)" 'nodes +2 alive'
-	wait_until 30 row_of_b '^dead 0 0 0 true$'
+	wait_until 30 row_of_b '^dead 0 [1-9][0-9]* 0 true$'
 }
 
 test_the_log_counts_the_items_that_were_loaded() {

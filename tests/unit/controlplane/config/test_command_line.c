@@ -500,7 +500,7 @@ static void resolve(struct fixture *f, size_t count, const char *routes, const c
 		     { "egress", { "169.254.172.2", "255.255.252.0" } } };
 	union socket_name addresses[8][2] = { 0 };
 	struct ifaddrs entries[8];
-	struct machine machine = { "pod-0", entries, tmpfile(), tmpfile(), no_source };
+	struct machine machine = { "pod-0", entries, tmpfile(), tmpfile(), no_source, NULL };
 	FILE *errors;
 
 	for (size_t i = 0; i < count; i++) {
