@@ -596,6 +596,18 @@ static uint32_t check_cluster(struct options *options, FILE *errors)
 	return 1;
 }
 
+/* The default of data.clear stays 'allow' beside users, because 'refuse' would lock out the clients of existing configurations. */
+static uint32_t check_users(struct options *options, FILE *errors)
+{
+	(void)errors;
+	if (options->users_file[0] && !options->users_login_is_auto &&
+	    !options_origin(options, "data.clear").source)
+		options_note_doubt(options, "data.clear",
+				   "users.file does not guard the UDP data port: set data.clear to "
+				   "refuse, or to allow if its clients need no login");
+	return 0;
+}
+
 static uint32_t check_migration(struct options *options, FILE *errors)
 {
 	if ((options->migration_ring & (options->migration_ring - 1)) == 0)
@@ -638,6 +650,7 @@ uint32_t options_check(struct options *options, FILE *errors)
 		{ check_tls, { "tls", "admin" } },
 		{ check_memcached_threads, { "tcp", "data" } },
 		{ check_cluster, { "cluster", "node" } },
+		{ check_users, { "users", "data" } },
 		{ check_migration, { "migration", "" } },
 	};
 	uint32_t mistakes = 0;

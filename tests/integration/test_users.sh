@@ -17,6 +17,22 @@ status_of() {
 	https "$@" -o /dev/null -w '%{http_code}'
 }
 
+is_login_demanded() {
+	[[ $(tls_cli get a) = *NOAUTH* ]]
+}
+
+test_users_for_http_alone_need_not_lock_clients_out() {
+	prepare
+	printf '%s\n' "admin admin $(proof the-secret-of-the-admin) *" "prometheus read $(proof two)" >"$WORK/users"
+	echo the-secret-of-the-admin >"$WORK/token"
+	export GODWIT_TOKEN_FILE=$WORK/token
+	tls_node --set users.file="$WORK/users" --set users.login=auto
+	expect_equal "without a login" "$(tls_cli set a x)" OK
+	expect_equal "HTTP" "$(status_of /metrics -u prometheus:two) $(status_of /metrics)" "200 401"
+	echo "app write $(proof one) app:" >>"$WORK/users"
+	wait_until 10 is_login_demanded
+}
+
 test_one_file_guards_all_ports() {
 	local ann=(--cert "$WORK/ann.pem" --key "$WORK/ann.key")
 	prepare
@@ -27,6 +43,7 @@ test_one_file_guards_all_ports() {
 	export GODWIT_TOKEN_FILE=$WORK/token
 	tls_node --set users.file="$WORK/users" --set memcached.password_file="$WORK/passwords" --set admin.token_file="$WORK/token" \
 		--set tls.client_ca_file="$WORK/ca.pem" --set tls.client_certificates=optional --set memcached.listen=11211
+	logged a/1 'warning config: users.file does not guard the UDP data port' || fail "no warning of the open data port"
 	expect_match "without a login" "$(tls_cli get app:1)" NOAUTH
 	expect_equal "its key" "$(REDISCLI_AUTH=one tls_cli --user app set app:1 x)" OK
 	expect_match "another key" "$(REDISCLI_AUTH=one tls_cli get b)" NOPERM
