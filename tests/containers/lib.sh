@@ -21,6 +21,25 @@ load_image() {
 	podman tag "$name" localhost/godwit:latest "localhost/godwit:$VERSION" || fail "cannot load $IMAGE_FILE: make container-test builds it"
 }
 
+# use_first_chart: FIRST_CHART is the chart of release 0.3.0, which had the first one.
+use_first_chart() {
+	FIRST_COMMIT=d8efbfc8 FIRST_CHART=$WORK/first-chart
+	git -C "$TOP" rev-parse -q --verify "$FIRST_COMMIT^{commit}" >/dev/null 2>&1 || skip "this clone lacks commit $FIRST_COMMIT: git fetch --unshallow"
+	mkdir "$FIRST_CHART"
+	git -C "$TOP" archive "$FIRST_COMMIT:scripts/container/chart" | tar -x -C "$FIRST_CHART"
+}
+
+# expect_a_lock HOST[:PORT]: redis-py releases its lock by a script.
+expect_a_lock() {
+	python3 - "$1" >"$WORK/output" 2>&1 <<'END' || fail "a lock does not work"
+import redis, sys
+lock = redis.from_url(f"redis://{sys.argv[1]}", socket_timeout=10).lock("report", timeout=600)
+assert lock.acquire(blocking=False)
+lock.release()
+assert not lock.locked()
+END
+}
+
 # slowly COMMAND...: for wait_until, when each try costs much CPU time.
 slowly() {
 	"$@" >"$WORK/output" 2>&1 || { sleep 1; return 1; }

@@ -11,7 +11,7 @@ containers_begin() {
 	trap 'containers_clean; case_clean' EXIT
 }
 
-keep_logs() {
+keep_container_logs() {
 	local name
 	for name in $(podman ps --all --format '{{.Names}}'); do
 		podman logs "$name" >>"$WORK/$name.log" 2>&1
@@ -20,7 +20,7 @@ keep_logs() {
 
 containers_clean() {
 	set +e
-	keep_logs
+	keep_container_logs
 	podman rm --all --force --time 0
 	podman volume prune --force
 } >/dev/null 2>&1
@@ -38,18 +38,28 @@ stop_container() {
 # run_readme PATTERN: runs the line of README.md's section about containers that begins so.
 run_readme() {
 	local line
-	line=$(sed -n '/^## In a container/,/^## /s/^    //p' "$TOP/README.md" | grep "^$1") || fail "README.md has no '$1'"
+	line=$(sed -n '/^## In a container/,/^## /s/^    //p' "$TOP/README.md" | sed -z 's/\\\n//g' | grep "^$1") || fail "README.md has no '$1'"
 	bash -e -c "$line"
 }
 
-test_the_image_serves_without_options_as_the_readme_says() {
-	local port
+# expect_the_page PORT TOKEN
+expect_the_page() {
+	local get=(curl -s -H 'Accept: text/html' -o /dev/null -w '%{http_code}') url=http://127.0.0.1:$1
+	expect_equal "the page, and its data without and with the token" \
+		"$("${get[@]}" "$url/") $("${get[@]}" "$url/v1/overview") $("${get[@]}" --oauth2-bearer "$2" "$url/v1/overview")" "200 401 200"
+}
+
+test_the_image_serves_as_the_readme_says() {
+	local port token
 	containers_begin
-	run_readme 'podman run' >/dev/null
+	token=$(run_readme 'podman run --rm')
+	run_readme 'podman run --detach' >/dev/null
 	wait_for_health godwit
 	expect_equal "Redis' port" "$(run_readme redis-cli)" OK
 	expect_equal "godwitctl" "$(run_readme 'podman exec')" hello
-	ledger_start redis=127.0.0.1:6379 memcached=127.0.0.1:11211
+	expect_a_lock 127.0.0.1:26380
+	expect_the_page 27780 "$token"
+	ledger_start redis=127.0.0.1:26380 memcached=127.0.0.1:21211
 	expect_no_loss
 	podman logs godwit >"$WORK/said" 2>&1
 	for port in 6379 11211 7700; do
@@ -67,7 +77,7 @@ test_any_user_keeps_items_on_a_volume_with_a_read_only_root() {
 	wait_for_health one
 	ledger_start redis=127.0.0.1:6379
 	stop_container one
-	keep_logs
+	keep_container_logs
 	"${run[@]}" >/dev/null
 	wait_for_health one
 	expect_no_loss
@@ -87,6 +97,7 @@ test_the_verifying_client_notices_a_lost_and_a_changed_item() {
 	podman run --detach --name one --publish 127.0.0.1:6379:6379 localhost/godwit >/dev/null
 	wait_for_health one
 	ledger_start redis=127.0.0.1:6379
+	expect_match "a script in the image without options" "$(redis-cli eval 'return 1' 1 key)" NOPERM
 	# The client is held while the items change, but it may be about to overwrite one of them. So two of each kind change.
 	kill -s STOP "$LEDGER"
 	mapfile -t keys < <(redis-cli --scan)
@@ -107,6 +118,7 @@ is_cluster() {
 }
 
 test_compose_keeps_all_items_through_a_kill_and_through_down_and_up() {
+	local authority
 	containers_begin
 	podman system service --time 0 "$DOCKER_HOST" 2>"$WORK/service.log" &
 	echo $! >>"$WORK/pids"
@@ -114,16 +126,21 @@ test_compose_keeps_all_items_through_a_kill_and_through_down_and_up() {
 	compose up --detach
 	wait_until 60 slowly is_cluster
 	ledger_start redis=127.0.0.1:6380,127.0.0.1:6381,127.0.0.1:6379 memcached=127.0.0.1:11211,127.0.0.1:11212,127.0.0.1:11213
+	expect_a_lock 127.0.0.1
+	expect_the_page 7781 "$(podman exec godwit-a-1 cat /secrets/admin.secret)"
+	authority=$(podman exec godwit-a-1 cat /secrets/ca.pem)
 	compose kill b
 	ledger_goes_on
 	compose up --detach
 	wait_until 60 slowly is_cluster
-	keep_logs
+	keep_container_logs
 	compose down
 	expect_equal "containers after down" "$(podman ps --all --quiet)" ""
 	compose up --detach
 	wait_until 60 slowly is_cluster
 	wait_for_health godwit-c-1
+	expect_equal "the authority" "$(podman exec godwit-a-1 cat /secrets/ca.pem)" "$authority"
+	expect_equal "reading its key at a node" "$(code_of podman exec godwit-a-1 cat /secrets/ca.key)" 1
 	expect_no_loss
 }
 
