@@ -4,6 +4,7 @@
 
 CONTAINERS := $(BUILD)/roots/containers
 BASE_ARCHIVE := $(CONTAINERS)/$(DEBIAN).tar
+RELEASE_IMAGE := $(if $(HAS_RELEASE),$(CONTAINERS)/godwit-$(RELEASE_COMMIT).tar)
 
 # mmdebstrap copies this machine's name and resolver, which do not belong in an image.
 $(BASE_ARCHIVE):
@@ -12,12 +13,16 @@ $(BASE_ARCHIVE):
 	tests/deb/make-root $(DEBIAN) $@ --dpkgopt='path-exclude=/usr/share/locale/*' --dpkgopt='path-exclude=/usr/share/man/*' \
 		--customize-hook='truncate -s 0 "$$1"/etc/hostname "$$1"/etc/resolv.conf'
 
+# The image of an earlier release, from its own sources.
+$(CONTAINERS)/godwit-%.tar: | $(BASE_ARCHIVE)
+	tests/containers/fence --online $(CONTAINERS) tests/containers/build-image $(BASE_ARCHIVE) $(CONTAINERS) $*
+
 image: $(if $(BASE),,$(BASE_ARCHIVE)) ## build the image localhost/godwit with podman or Docker (BASE=debian:13, or on Debian a base from its packages; IMAGE=REPOSITORY; ENGINE=docker)
 	scripts/make-image $(or $(BASE),$(BASE_ARCHIVE))
 
 container-test: ## install what is missing, build the image, and try it in podman, Compose and Kubernetes (root, micromamba; CASES="a b" for some; IMAGE_FILE=FILE tries a saved image)
 	tests/containers/install-tools $(CONTAINERS)/tools
 	scripts/install-deps containers
-	$(MAKE) all $(if $(IMAGE_FILE),,$(BASE_ARCHIVE))
+	$(MAKE) all $(if $(IMAGE_FILE),,$(BASE_ARCHIVE) $(RELEASE_IMAGE))
 	$(if $(IMAGE_FILE),,tests/containers/fence --online $(CONTAINERS) tests/containers/build-image $(BASE_ARCHIVE) $(CONTAINERS))
 	BUILD=$(BUILD) tests/containers/run

@@ -122,6 +122,14 @@ END
 	echo "search cluster.local" >>/etc/resolv.conf
 }
 
+# Kubernetes accepts larger claims of this class. Nothing enlarges a volume, because folders have no size.
+create_storage_class() {
+	kubectl create --filename - >/dev/null <<END
+{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "kubernetes.io/no-provisioner", "allowVolumeExpansion": true,
+ "metadata": {"name": "folders", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}
+END
+}
+
 kubernetes_start() {
 	export KUBECONFIG=$SITE/kubernetes/kubeconfig
 	mkdir "$SITE/kubernetes"
@@ -142,6 +150,7 @@ kubernetes_start() {
 		start_dns
 		wait_until 60 slowly kubectl wait --for condition=Ready node/node
 		wait_until 60 slowly kubectl get serviceaccount default
+		create_storage_class
 	)
 	# shellcheck disable=SC2181 # a test of the subshell itself would switch its `set -e` off
 	[ $? = 0 ] || { tail -n 20 /var/log/*.log; fail "Kubernetes did not start"; }
@@ -153,7 +162,7 @@ volumes_create() {
 	for ((i = 0; i < $2; i++)); do
 		mkdir -p "$SITE/volumes/$1-$i"
 		cat <<END
-{"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "$1-$i"}, "spec": {"capacity": {"storage": "10Gi"},
+{"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "$1-$i"}, "spec": {"capacity": {"storage": "10Gi"}, "storageClassName": "folders",
  "accessModes": ["ReadWriteOnce"], "local": {"path": "$SITE/volumes/$1-$i"}, "nodeAffinity": {"required": {"nodeSelectorTerms":
  [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "Exists"}]}]}}}}
 END

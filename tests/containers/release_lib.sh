@@ -9,6 +9,9 @@
 
 # ---- a release ----
 
+# shellcheck disable=SC2034 # for the tests
+SECURE=(--set 'tls.enabled=true,users.enabled=true,metrics.enabled=true' --set-json 'users.accounts.shop={"right": "write", "keys": ["ledger:"]}')
+
 namespace_create() {
 	NAMESPACE=case-$CASE_NUMBER
 	SERVICE=godwit.$NAMESPACE.svc
@@ -20,7 +23,7 @@ namespace_create() {
 }
 
 # kubelet deletes the log of a pod that has gone, so the case keeps links to them.
-keep_logs() {
+keep_pod_logs() {
 	mkdir -p "$WORK/pods"
 	cp -rln "$SITE/log/pods/${NAMESPACE}_"* "$WORK/pods" 2>/dev/null || true
 }
@@ -28,13 +31,13 @@ keep_logs() {
 namespace_clean() {
 	local pod
 	set +e
-	keep_logs
+	keep_pod_logs
 	for pod in godwit-{0..4}; do
 		cat "$WORK"/pods/*_"$pod"_*/godwit/*.log 2>/dev/null | sort -s -k 1,1 | cut -d ' ' -f 4- | tee "/var/log/$NAMESPACE-$pod.log" >"$WORK/$pod.log"
 	done
 	cp "$WORK/ledger.log" "/var/log/$NAMESPACE-ledger.log"
 	{ kubectl get pods --output wide; kubectl get events --field-selector type=Warning; } >"$WORK/kubernetes.log"
-	kubectl delete statefulset godwit --wait=false
+	kubectl delete statefulsets --all --wait=false
 	kubectl delete pods --all --force --grace-period 0
 	kubectl delete namespace "$NAMESPACE" --wait=false
 } >/dev/null 2>&1
@@ -50,8 +53,19 @@ release_upgrade() {
 	helm upgrade godwit "$CHART" --reset-then-reuse-values "$@" >"$WORK/notes"
 }
 
+# expect_refused_upgrade VALUES MESSAGE
+expect_refused_upgrade() {
+	expect_equal "exit code of an upgrade with $1" "$(code_of release_upgrade --set "$1")" 1
+	expect_match "its message" "$(cat "$WORK/output")" "$2"
+}
+
 ledger_start_at_services() {
 	ledger_start "redis=$SERVICE:6379" "memcached=$SERVICE:11211" "godwit=godwit-peers.$NAMESPACE.svc"
+}
+
+# ledger_start_as_shop: for a release with TLS and that user. The client trusts $WORK/ca.crt.
+ledger_start_as_shop() {
+	LOGIN_USER=shop LOGIN_SECRET=$(secret_of godwit shop.secret) LOGIN_CA_FILE=$WORK/ca.crt LOGIN_ADMIN=$SERVICE:7780 ledger_start_at_services
 }
 
 # secret_of SECRET KEY
@@ -84,7 +98,7 @@ signal_pod() {
 
 # has_ready_pods COUNT: and no others.
 has_ready_pods() {
-	keep_logs
+	keep_pod_logs
 	kubectl get pods --no-headers | awk -v count="$1" '$2 == "1/1" && $3 == "Running" { ready++ } END { exit !(ready == count && NR == count) }'
 }
 
@@ -103,7 +117,7 @@ wait_for_cluster() {
 
 # are_all_new OLD_IDS: whether none of these pods is left.
 are_all_new() {
-	keep_logs
+	keep_pod_logs
 	! pods .metadata.uid | grep -qFx "$1"
 }
 

@@ -4,6 +4,7 @@
 # shellcheck source=tests/containers/lib.sh
 . "$(dirname "$0")/lib.sh"
 export KUBECONFIG=/dev/null
+ALERTS=metrics.enabled=true,metrics.podMonitor.enabled=true,metrics.prometheusRule.enabled=true
 
 render() {
 	helm template godwit "$CHART" --namespace shop --set image.repository=localhost/godwit "$@"
@@ -62,6 +63,146 @@ test_nonsense_is_refused_with_its_reason() {
 	expect_refusal options.cluster.bootstrap=on 'a cluster of its own'
 	expect_refusal options.storage.mode=cache 'set the value .mode. instead'
 	expect_refusal dataNetwork.kind=af_xdp 'needs dataNetwork.attachment'
+	expect_refusal resources.limits.memory=2Gi 'set the value .memory. instead'
+	expect_refusal resources.limits.cpu=0.2 'below the request'
+	expect_refusal resources.limits.cpus=2 cpus
+	expect_refusal options.cluster.copies_min=3 'above copies'
+	expect_refusal metrics.prometheusRule.enabled=true 'set metrics.podMonitor.enabled=true'
+	expect_refusal "$ALERTS,metrics.prometheusRule.disabled={NodeDown}" 'NodeDown, which is no alert'
+	expect_refusal tls.enabled=true,tls.serverName=godwit.test 'set tls.existingSecret'
+	expect_refusal tls.enabled=true,tls.existingSecret=mine,tls.publicAuthority=true 'set tls.serverName'
+	expect_refusal tls.enabled=true,tls.existingSecret=mine,tls.serverName=godwit-peers.shop.svc 'find each other'
+	expect_refusal networkPolicy.enabled=false,networkPolicy.egress.enabled=true 'egress has no effect'
+}
+
+test_values_against_the_manual_get_a_warning() {
+	local values warning
+	expect_equal "warnings for the defaults" "$(render | sed -n /WARNING/p)" ""
+	sed -n '/^```yaml/,/^```/{/^```/!p}' "$TOP/docs/containers.md" | render --values - >"$WORK/rendered"
+	expect_equal "the manual's values for production" "$(grep -E 'WARNING|^kind: PrometheusRule' "$WORK/rendered")" "kind: PrometheusRule"
+	while read -r values warning; do
+		expect_match "warnings for $values" "$(render --kube-version 1.34.0 --set "$values" | grep '^# WARNING')" "$warning"
+	done <<'END'
+copies=1 when a pod crashes
+copies=1,replicas=2 no majority
+persistence.enabled=false all its pods stop
+handoverSeconds=0 Raise handoverSeconds
+saveSeconds=0 Raise saveSeconds
+options.cluster.acknowledge=local lose acknowledged writes
+disruptionBudget.enabled=false Evictions
+mode=cache deleted items can return
+users.enabled=true in clear
+users.enabled=true,options.data.clear=allow without a login
+service.loadBalancerSourceRanges={0.0.0.0/0} keeps nobody out
+networkPolicy.enabled=false,options.resp.scripts=on may run scripts
+metrics.enabled=true networkPolicy.monitors
+metrics.enabled=true,existingSecret=own all write none
+resources.limits.cpu=1500m throttled
+affinity.nodeAffinity.a=b on one host
+failureDomain=zone Before 1.35
+options.node.name=one chooses node.name
+END
+}
+
+test_only_named_clients_get_scripts() {
+	local values
+	for values in '{}' '{"networkPolicy": {"clients": [{"namespaceSelector": {"matchLabels": {"team": "shop"}}}]}}'; do
+		render --values - <<<"$values" >"$WORK/rendered"
+		expect_match "options with $values" "$(options)" resp.scripts=on
+	done
+	while read -r values; do
+		render --values - <<<"$values" >"$WORK/rendered"
+		[[ $(options) != *resp.scripts=on* ]] || fail "scripts are on with $values"
+	done <<'END'
+networkPolicy: {enabled: false}
+networkPolicy: {clients: [{namespaceSelector: {}}]}
+networkPolicy: {clients: [{ipBlock: {cidr: "::/0"}}]}
+{networkPolicy: {clients: [{ipBlock: {cidr: 192.0.2.0/24}}]}, service: {type: LoadBalancer, loadBalancerSourceRanges: [192.0.2.0/24]}}
+users: {enabled: true}
+options: {resp.scripts: auto}
+extraEnv: [{name: GODWITD_RESP_SCRIPTS, value: "off"}]
+END
+}
+
+test_a_pod_is_told_its_host_or_zone() {
+	local values
+	render >"$WORK/rendered"
+	expect_match "by default" "$(options) $(rendered StatefulSet 'container["env"]')" 'cluster.zone=..FAILURE_DOMAIN.*spec.nodeName'
+	render --set failureDomain=zone >"$WORK/rendered"
+	expect_match "zones" "$(rendered StatefulSet 'container["env"], pod["spec"]["topologySpreadConstraints"]')" 'labels..topology.kubernetes.io/zone.*maxSkew'
+	for values in failureDomain=none options.cluster.zone=east 'extraEnv[0].name=GODWITD_CLUSTER_ZONE'; do
+		render --set "$values" >"$WORK/rendered"
+		[[ $(options) != *FAILURE_DOMAIN* ]] || fail "the host is the zone with $values"
+	done
+}
+
+# render_subcharts VALUES: of a chart that has Godwit's as `sessions` and as `cache`.
+render_subcharts() {
+	helm template shop "$WORK/shop" --set "sessions.image.repository=godwit,cache.image.repository=godwit,$1"
+}
+
+test_two_subcharts_never_share_their_pods() {
+	local values apart=sessions.nameOverride=sessions,cache.nameOverride=cache
+	mkdir -p "$WORK/shop/charts"
+	cp -r "$CHART" "$WORK/shop/charts/godwit"
+	cat >"$WORK/shop/Chart.yaml" <<END
+{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: godwit, version: "*", alias: sessions},
+  {name: godwit, version: "*", alias: cache, condition: cache.enabled}]}
+END
+	for values in cache.mode=cache sessions.fullnameOverride=a,cache.fullnameOverride=b "$apart,sessions.fullnameOverride=a,cache.fullnameOverride=a"; do
+		expect_equal "exit code with $values" "$(code_of render_subcharts "$values")" 1
+		expect_match "its message" "$(cat "$WORK/output")" 'give each its own nameOverride'
+	done
+	render_subcharts "$apart" >"$WORK/rendered"
+	expect_match "the cache's Service" "$(rendered Service/shop-cache 'it["spec"]["selector"]')" "name': 'cache'"
+	render_subcharts cache.enabled=false,sessions.fullnameOverride=a >"$WORK/rendered"
+	expect_match "a single alias, as in 0.3.0" "$(rendered Service/a 'it["spec"]["selector"]')" "name': 'godwit'"
+}
+
+# `helm upgrade --reuse-values` renders the new templates with the old values.yaml.
+test_the_values_of_the_first_chart_are_enough() {
+	local values
+	use_first_chart
+	cp -r "$CHART" "$WORK/chart"
+	cp "$FIRST_CHART/values.yaml" "$WORK/chart"
+	for values in mode=cache tls.enabled=true,tls.existingSecret=mine,users.enabled=true "$ALERTS" resources.limits.cpu=2; do
+		CHART=$WORK/chart render --set "existingSecret=own,$values" >"$WORK/rendered"
+		render --set "existingSecret=own,$values" | diff - "$WORK/rendered" >"$WORK/output" || fail "the objects differ with $values"
+	done
+}
+
+test_the_usual_values_reach_the_objects() {
+	render --set "$ALERTS,tls.enabled=true" --values - >"$WORK/rendered" <<END
+commonLabels: {team: shop, app.kubernetes.io/name: other}
+commonAnnotations: {owner: ann}
+resources: {limits: {cpu: 2, memory: 1024Mi}, requests: {cpu: 1}}
+initContainers: [{name: before}]
+extraContainers: [{name: beside}]
+extraObjects: [{apiVersion: v1, kind: ConfigMap, metadata: {name: more}}]
+networkPolicy: {egress: {enabled: true, rules: [{ports: [{port: 4317}]}]}}
+END
+	expect_equal "labels and annotations" "$(rendered ConfigMap '{(m["labels"]["team"], m["labels"]["app.kubernetes.io/name"], m["annotations"]["owner"])
+		for m in [other["metadata"] for other in [pod, *objects] if other is not it]}')" "{('shop', 'godwit', 'ann')}"
+	expect_equal "a further object" "$(rendered ConfigMap 'it["metadata"]["name"]')" more
+	expect_equal "resources" "$(rendered StatefulSet 'container["resources"]')" "{'requests': {'cpu': 1, 'memory': '1Gi'}, 'limits': {'cpu': 2, 'memory': '1Gi'}}"
+	expect_equal "containers" "$(rendered StatefulSet '[c["name"] for c in pod["spec"]["initContainers"] + pod["spec"]["containers"]]')" "['before', 'godwit', 'beside']"
+	expect_match "egress" "$(rendered NetworkPolicy 'it["spec"]["policyTypes"], it["spec"]["egress"]')" 'Egress.*podSelector.*53.*4317'
+}
+
+# alerts_pass_for JOB: whether the rendered alerts pass the cases of alerts.yaml if the metrics have that job.
+alerts_pass_for() {
+	sed "s|^rule_files:.*|rule_files: [$WORK/rules]|; s|job=\"godwit\"|job=\"$1\"|g" "$TOP/tests/monitoring/alert_cases.yaml" >"$WORK/cases"
+	promtool test rules "$WORK/cases" >"$WORK/output" 2>&1
+}
+
+test_the_alerts_watch_only_their_release() {
+	render --set "$ALERTS" >"$WORK/rendered"
+	rendered PrometheusRule 'yaml.dump(it["spec"])' >"$WORK/rules"
+	alerts_pass_for "$(rendered PodMonitor 'it["spec"]["podMetricsEndpoints"][0]["relabelings"][0]["replacement"]')" || fail "an alert is wrong"
+	! alerts_pass_for godwit/shop/other || fail "the alerts fire for another release"
+	expect_equal "alerts for another release" "$(sed -n 's/^ *got: *//p' "$WORK/output" | sort -u)" nil
+	render --set "$ALERTS,metrics.prometheusRule.disabled={GodwitFailover}" >"$WORK/rendered"
+	expect_equal "a disabled alert" "$(rendered PrometheusRule '"GodwitFailover" in str(it)')" False
 }
 
 test_values_reach_the_objects() {

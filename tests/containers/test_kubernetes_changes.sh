@@ -17,6 +17,7 @@ test_a_first_start_makes_one_cluster_and_evictions_take_one_pod() {
 	expect_match "the notes' commands" "$(cat "$WORK/output")" "all is well.*$(secret_of godwit admin.secret)"
 	expect_match "the notes' addresses" "$(cat "$WORK/notes")" "$SERVICE:6379.*$SERVICE:11211.*godwit-peers.$NAMESPACE.svc"
 	expect_equal "HTTP without the token" "$(curl -s -o /dev/null -w '%{http_code}' "http://$SERVICE:7780/v1/status")" 401
+	expect_a_lock "$SERVICE"
 
 	evict godwit-1 >/dev/null
 	expect_equal "a second eviction" "$(code_of evict godwit-2)" 1
@@ -101,9 +102,9 @@ https() {
 
 test_tls_and_users_guard_every_port_through_an_update() {
 	local redis=(redis-cli --no-auth-warning --tls --cacert "$WORK/ca.crt")
-	release_install --set tls.enabled=true,users.enabled=true,metrics.enabled=true --set-json 'users.accounts.shop={"right": "write", "keys": ["ledger:"]}'
+	release_install "${SECURE[@]}"
 	secret_of godwit-tls ca.crt >"$WORK/ca.crt"
-	LOGIN_USER=shop LOGIN_SECRET=$(secret_of godwit shop.secret) LOGIN_CA_FILE=$WORK/ca.crt LOGIN_ADMIN=$SERVICE:7780 ledger_start_at_services
+	ledger_start_as_shop
 
 	redis+=(-h "$SERVICE")
 	expect_match "no login" "$("${redis[@]}" get ledger:x 2>&1)" NOAUTH
@@ -120,6 +121,28 @@ test_tls_and_users_guard_every_port_through_an_update() {
 	expect_equal "a new user" "$(https reports /v1/items/greeting) $(cat "$WORK/body")" "200 hello"
 	expect_no_loss
 	expect_a_clean_record
+}
+
+# The pods are told to take the test's authority for one of their system. Its certificate does not name localhost.
+test_a_public_certificate_and_a_quota_are_served() {
+	namespace_create
+	"$GODWITCTL" secure init "$WORK/own" godwit.test >/dev/null
+	kubectl create secret tls public --cert "$WORK/own/node.pem" --key "$WORK/own/node.key" >/dev/null
+	kubectl create configmap system --from-file "$WORK/own/ca.pem" >/dev/null
+	kubectl create quota cpus --hard limits.cpu=6 >/dev/null
+	release_install --values - <<END
+users: {enabled: true}
+tls: {enabled: true, existingSecret: public, serverName: godwit.test, publicAuthority: true}
+resources: {limits: {cpu: 2}}
+failureDomain: zone
+networkPolicy: {egress: {enabled: true}}
+extraEnv: [{name: SSL_CERT_FILE, value: /system/ca.pem}]
+extraVolumes: [{name: system, configMap: {name: system}}]
+extraVolumeMounts: [{name: system, mountPath: /system}]
+END
+	in_pod 0 godwitctl set greeting hello >/dev/null
+	expect_equal "the item at another pod" "$(in_pod 1 godwitctl get greeting)" hello
+	in_pod 0 test -s /etc/ssl/certs/ca-certificates.crt || fail "the image has no public authorities"
 }
 
 kubernetes_start

@@ -139,14 +139,6 @@ tests:
         exp_samples: [{labels: '{alertname="GodwitSnapshotOld",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'godwit_problem{kind="member_dead",job="godwit",instance="bad"}', values: 1+0x60}
-      - {series: 'godwit_problem{kind="member_dead",job="godwit",instance="good"}', values: 1 stale}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 40m
-        exp_samples: [{labels: '{alertname="GodwitClusterProblem",instance="bad"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'godwit_clock_offset_seconds{job="godwit",instance="bad"}', values: -3+0x60}
       - {series: 'godwit_clock_offset_seconds{job="godwit",instance="good"}', values: 1+0x60}
     promql_expr_test:
@@ -177,3 +169,29 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 40m
         exp_samples: [{labels: '{alertname="GodwitSecretFileUnusable",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="godwit",instance="bad"}', values: 1+0x5 stale}
+      - {series: 'up{job="godwit-shrunk",instance="gone"}', values: 1+0x5 stale}
+      - {series: 'up{job="godwit-shrunk",instance="good"}', values: 1+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitClusterGone",job="godwit"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_survivable_failures{job="godwit",instance="bad"}', values: 1+0x5 0+0x55}
+      - {series: 'godwit_survivable_failures{job="godwit-well",instance="good"}', values: 1+0x60}
+      - {series: 'godwit_survivable_failures{job="godwit-single",instance="good"}', values: 0+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitNoFailureSurvivable",job="godwit"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'godwit_problem{kind="member_dead",job="godwit",instance="bad"}', values: 1+0x60}
+      - {series: 'godwit_problem{kind="member_dead",job="godwit",instance="good"}', values: 1 stale}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitClusterProblem",instance="bad"}', value: 1}]

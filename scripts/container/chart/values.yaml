@@ -2,7 +2,7 @@
 # docs/containers.md says what the chart promises with these values.
 
 image:
-  # Where you have pushed the image that `make image` builds. It has no default.
+  # Where you have pushed the image that `make image` builds. Only the chart of a published release has a default.
   repository: ""
   # By default the chart's appVersion. A digest, such as sha256:0123..., takes the place of the tag.
   tag: ""
@@ -13,14 +13,17 @@ image:
 
 # A store keeps items until they are deleted or expire, and refuses writes when it is full. A cache evicts.
 mode: store
-# Number of pods. Without one, a release begins with three, and an upgrade keeps the number that `kubectl scale` has set.
+# Number of pods. Change it only here. Without one, a release begins with three, and an upgrade keeps the present number.
 replicas: null
 # Number of pods that keep each item: 1, 2 or 3.
 copies: 2
 # Request and limit of each pod, in Mi or Gi. The node keeps itself within it.
 memory: 1Gi
-# Request of each pod. There is no limit, because a throttled node looks dead to the others.
+# Request of each pod. By default there is no limit, because a throttled node looks dead to the others.
 cpu: 250m
+# Further requests and limits, as for a quota. Allow one CPU more than `workers`:
+#   limits: {cpu: 2}
+resources: {}
 # Threads that serve clients.
 workers: 1
 
@@ -38,7 +41,7 @@ saveSeconds: 45
 
 # A Secret of your own with the keys `cluster.key` and `admin.secret`; with users or metrics also `users`, and with metrics
 # `prometheus.secret`. Without one, the chart generates all that and keeps it over upgrades.
-# Set it if you deploy with `helm template` or Argo CD: these cannot read the old secrets, and generate new ones each time.
+# Set it if you deploy with `helm template` or Argo CD: these cannot read the old secrets, so Kubernetes refuses their later Secrets.
 existingSecret: ""
 
 users:
@@ -51,9 +54,13 @@ users:
 tls:
   # The ports for Redis' clients, memcached's clients and HTTP speak TLS, and nothing else.
   enabled: false
-  # A Secret with `tls.crt`, `tls.key` and `ca.crt`, as cert-manager makes it. The certificate has to name `localhost`, and the
+  # A Secret with `tls.crt`, `tls.key` and `ca.crt`, as cert-manager makes it. The certificate has to name serverName, and the
   # Services that clients use. Without one, the chart generates an authority and a certificate for ten years.
   existingSecret: ""
+  # A name in that certificate, for godwitctl in the pods and for Prometheus. By default they expect `localhost` and the Service.
+  serverName: ""
+  # That Secret needs no `ca.crt`, because systems trust its authority, such as Let's Encrypt.
+  publicAuthority: false
   # For the names in a generated certificate.
   clusterDomain: cluster.local
 
@@ -65,6 +72,12 @@ metrics:
     enabled: false
     interval: 30s
     labels: {}
+  # The alerts of alerts.yaml, for this release. They need the PodMonitor.
+  prometheusRule:
+    enabled: false
+    labels: {}
+    # Names of alerts to leave out.
+    disabled: []
 
 service:
   type: ClusterIP
@@ -79,6 +92,10 @@ networkPolicy:
   # Who else may use the HTTP port, such as Prometheus:
   #   - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}
   monitors: []
+  # Lets the pods reach only each other, port 53 for DNS, and what these further rules allow.
+  egress:
+    enabled: false
+    rules: []
 
 # Lets evictions take one pod at a time.
 disruptionBudget:
@@ -86,10 +103,12 @@ disruptionBudget:
 
 # Whether pods must be on different hosts (required), or are where possible (preferred). `affinity` takes the place of this.
 separateHosts: preferred
+# What the copies of an item do not share, where possible: host, zone or none. Kubernetes tells a pod its zone from 1.35 on.
+failureDomain: host
 
 # Further options of godwitd, as in docs/reference/configuration.md:
 #   cluster.copies_min: 2
-#   resp.scripts: "on"
+#   resp.several_keys: "on"
 options: {}
 
 # The data port on a second network from Multus. This is untried: tests only render it.
@@ -107,8 +126,19 @@ dataNetwork:
   # For sriov: huge pages of 2 MiB for each pod. Set `options.storage.memory` to what items may take of them.
   hugePages: 2Gi
 
-# These go into the pod as they are.
+# It takes the place of `godwit` in names and labels. Two subcharts of one release need different ones. Do not change it later.
+nameOverride: ""
+# The whole name of the objects.
 fullnameOverride: ""
+# For the chart's objects and its pods.
+commonLabels: {}
+commonAnnotations: {}
+# Further objects of the release, as they are.
+extraObjects: []
+
+# These go into the pod as they are.
+initContainers: []
+extraContainers: []
 podLabels: {}
 podAnnotations: {}
 nodeSelector: {}

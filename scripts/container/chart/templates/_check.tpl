@@ -6,6 +6,17 @@
 {{- $replicas := $values.replicas | default 3 | int -}}
 {{- $copies := int $values.copies -}}
 
+{{- /* All subcharts of a release get the same map .Release, so each can see there which names the others have taken. */ -}}
+{{- range list (include "godwit.name" .) (include "godwit.selector" .) -}}
+  {{- $key := print "godwit takes " . -}}
+  {{- with get $.Release $key -}}
+    {{- if ne . $.Template.BasePath -}}
+      {{- fail (printf "%s and %s would share their pods and items: give each its own nameOverride, and not the same fullnameOverride" (dir .) (dir $.Template.BasePath)) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- $_ := set $.Release $key $.Template.BasePath -}}
+{{- end -}}
+
 {{- if not $values.image.repository -}}
   {{- fail "image.repository is empty: build the image with `make image`, push it, and set image.repository to where it is" -}}
 {{- end -}}
@@ -20,6 +31,24 @@
 {{- end -}}
 {{- if lt (include "godwit.memoryMiB" . | int) 384 -}}
   {{- fail "memory is too small: a member's buffers leave little room for items below 384Mi" -}}
+{{- end -}}
+{{- $volumeSize := include "godwit.volumeSize" . -}}
+{{- if and $values.persistence.enabled (lt (include "godwit.mib" $volumeSize | int) (include "godwit.memoryMiB" . | mul 2)) -}}
+  {{- $remedy := ternary "follow \"More memory\" in docs/operations.md" "raise persistence.size" (ne (include "godwit.running" .) "{}") -}}
+  {{- fail (printf "volumes of %s have no room for two snapshots of %s: %s" $volumeSize $values.memory $remedy) -}}
+{{- end -}}
+{{- range $kind, $amounts := $values.resources -}}
+  {{- if and $amounts.memory (ne (include "godwit.mib" $amounts.memory) (include "godwit.memoryMiB" $)) -}}
+    {{- fail (printf "resources.%s.memory differs from memory, which is both request and limit: set the value `memory` instead" $kind) -}}
+  {{- end -}}
+  {{- if and $amounts.cpu (eq $values.dataNetwork.kind "sriov") -}}
+    {{- fail (printf "with sriov a pod gets two CPUs more than `workers`: remove resources.%s.cpu" $kind) -}}
+  {{- end -}}
+{{- end -}}
+{{- with (($values.resources).limits).cpu -}}
+  {{- if lt (include "godwit.milliCpus" . | int) (include "godwit.milliCpus" (($values.resources.requests).cpu | default $values.cpu) | int) -}}
+    {{- fail "resources.limits.cpu is below the request, so Kubernetes would create no pod: raise it, or lower cpu" -}}
+  {{- end -}}
 {{- end -}}
 
 {{- if and $values.users.accounts (not $values.users.enabled) -}}
@@ -52,6 +81,23 @@
 {{- if and $values.metrics.podMonitor.enabled (not $values.metrics.enabled) -}}
   {{- fail "metrics.podMonitor needs the user prometheus: set metrics.enabled=true" -}}
 {{- end -}}
+{{- if and ($values.metrics.prometheusRule).enabled (not $values.metrics.podMonitor.enabled) -}}
+  {{- fail "metrics.prometheusRule watches the job of the PodMonitor: set metrics.podMonitor.enabled=true" -}}
+{{- end -}}
+{{- if and (or $values.tls.serverName $values.tls.publicAuthority) (not $values.tls.existingSecret) -}}
+  {{- fail "tls.serverName and tls.publicAuthority describe a certificate of your own: set tls.existingSecret" -}}
+{{- end -}}
+{{- if and $values.tls.publicAuthority (not $values.tls.serverName) -}}
+  {{- fail "no public authority signs the name localhost: set tls.serverName to a name in the certificate" -}}
+{{- end -}}
+{{- if eq (toString $values.tls.serverName) (include "godwit.peers" .) -}}
+  {{- fail "tls.serverName leads each pod to itself, so it cannot be the name by which they find each other: choose another name in the certificate" -}}
+{{- end -}}
+{{- with $values.networkPolicy.egress -}}
+  {{- if and (or .enabled .rules) (not (and .enabled $values.networkPolicy.enabled)) -}}
+    {{- fail "networkPolicy.egress has no effect: set networkPolicy.enabled=true and networkPolicy.egress.enabled=true" -}}
+  {{- end -}}
+{{- end -}}
 {{- $isFenced := and (eq $values.service.type "LoadBalancer") $values.service.loadBalancerSourceRanges -}}
 {{- if not (or (eq $values.service.type "ClusterIP") $values.users.enabled $isFenced) -}}
   {{- fail "this service.type lets anyone outside read and write everything: set users.enabled=true, or use a LoadBalancer with service.loadBalancerSourceRanges" -}}
@@ -67,6 +113,9 @@
   {{- if hasKey $options $option -}}
     {{- fail (printf "options has %s, which the pod has to match: set the value `%s` instead" $option $value) -}}
   {{- end -}}
+{{- end -}}
+{{- if gt (get $options "cluster.copies_min" | int) $copies -}}
+  {{- fail "options.cluster.copies_min is above copies, so no node would start: lower it, or raise copies" -}}
 {{- end -}}
 {{- if hasKey $options "cluster.bootstrap" -}}
   {{- fail "options has cluster.bootstrap, with which each pod could create a cluster of its own: leave it out, the pods create one together" -}}

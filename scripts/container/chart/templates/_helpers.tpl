@@ -1,9 +1,11 @@
 {{/* SPDX-License-Identifier: BSD-3-Clause */}}
-{{/* Names, labels and sizes that several templates use. */}}
+{{/* Names, labels and sizes that several templates use.
+     `helm upgrade --reuse-values` passes only the values of the old chart, so every template has to work without those that are newer than 0.3.0. */}}
 
 {{/* A StatefulSet's name has at most 52 characters, because a label of its pods adds 11. */}}
 {{- define "godwit.name" -}}
-{{- $name := ternary .Release.Name (printf "%s-godwit" .Release.Name) (contains "godwit" .Release.Name) -}}
+{{- $short := .Values.nameOverride | default "godwit" -}}
+{{- $name := ternary .Release.Name (printf "%s-%s" .Release.Name $short) (contains $short .Release.Name) -}}
 {{- $name = .Values.fullnameOverride | default $name | replace "." "-" -}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" $name) -}}
   {{- fail (printf "the name %s has to begin with a letter, and to have at most 52 characters: set fullnameOverride" $name) -}}
@@ -16,9 +18,9 @@
 {{ include "godwit.name" . }}-peers.{{ .Release.Namespace }}.svc
 {{- end -}}
 
-{{/* No upgrade can change a selector, so it has no version. */}}
+{{/* No upgrade can change a selector, so it has no version, and does not follow the alias of a subchart. */}}
 {{- define "godwit.selector" -}}
-app.kubernetes.io/name: godwit
+app.kubernetes.io/name: {{ .Values.nameOverride | default "godwit" | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
@@ -29,13 +31,30 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 
-{{/* Takes the root and the end of the object's name. */}}
+{{/* Takes the root, the end of the object's name, and optionally a map with further labels and annotations. */}}
 {{- define "godwit.metadata" -}}
 {{- $root := index . 0 -}}
+{{- $more := index (append . dict) 2 -}}
 name: {{ include "godwit.name" $root }}{{ index . 1 }}
 namespace: {{ $root.Release.Namespace | quote }}
 labels:
-  {{- include "godwit.labels" $root | nindent 2 }}
+  {{- merge (include "godwit.labels" $root | fromYaml) ($more.labels | default dict) ($root.Values.commonLabels | default dict) | toYaml | nindent 2 }}
+{{- with merge dict ($more.annotations | default dict) ($root.Values.commonAnnotations | default dict) }}
+annotations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
+{{/* Godwit's alerts and dashboard expect one job for each cluster, whose name begins with "godwit". */}}
+{{- define "godwit.job" -}}
+godwit/{{ .Release.Namespace }}/{{ include "godwit.name" . }}
+{{- end -}}
+
+{{/* Not empty if the image is later than 0.3.0, which refuses newer options. A digest, or a tag that is no version, may name that release. */}}
+{{- define "godwit.hasLaterImage" -}}
+{{- $tag := .Values.image.tag | default "" | toString -}}
+{{- $version := regexFind "^v?[0-9]([.](0|[1-9][0-9]?)){2}" $tag | default "0.3.0" -}}
+{{- if and (not .Values.image.digest) (or (not $tag) (semverCompare ">0.3.0" $version)) }}yes{{ end -}}
 {{- end -}}
 
 {{- define "godwit.image" -}}
@@ -51,6 +70,24 @@ labels:
 {{/* Takes a quantity in Mi, Gi or Ti. */}}
 {{- define "godwit.mib" -}}
 {{- mul (regexFind "^[0-9]+" .) (get (dict "Mi" 1 "Gi" 1024 "Ti" 1048576) (regexFind "[A-Za-z]+$" .)) -}}
+{{- end -}}
+
+{{/* Takes a quantity such as 250m or 1.5. */}}
+{{- define "godwit.milliCpus" -}}
+{{- $text := toString . -}}
+{{- mulf (trimSuffix "m" $text) (ternary 1 1000 (hasSuffix "m" $text)) | int -}}
+{{- end -}}
+
+{{/* Not empty if the Service is internal, and a NetworkPolicy admits neither all addresses nor all pods of all namespaces. */}}
+{{- define "godwit.namesItsClients" -}}
+{{- $isNamed := and .Values.networkPolicy.enabled (eq .Values.service.type "ClusterIP") -}}
+{{- range .Values.networkPolicy.clients -}}
+  {{- $selects := or (.namespaceSelector).matchLabels (.namespaceSelector).matchExpressions (.podSelector).matchLabels (.podSelector).matchExpressions -}}
+  {{- if or (hasSuffix "/0" (toString (.ipBlock).cidr)) (and (hasKey . "namespaceSelector") (not $selects)) -}}
+    {{- $isNamed = false -}}
+  {{- end -}}
+{{- end -}}
+{{- if $isNamed }}yes{{ end -}}
 {{- end -}}
 
 {{/* The Secret with admin.secret and the users, and the one with the certificate. */}}

@@ -14,7 +14,19 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Prints them as a JSON object. */}}
+{{/* Takes the values and an option of two words. Not empty if options or extraEnv names it. */}}
+{{- define "godwit.isGiven" -}}
+{{- $values := index . 0 -}}
+{{- $option := index . 1 -}}
+{{- $words := splitList "." $option -}}
+{{- $given := $values.options | default dict -}}
+{{- if or (hasKey $given $option) (hasKey (get $given (first $words) | default dict) (last $words)) }}yes{{ end -}}
+{{- range $values.extraEnv -}}
+  {{- if eq .name (printf "GODWITD_%s" (join "_" $words | upper)) }}yes{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Prints the options as a JSON object. */}}
 {{- define "godwit.options" -}}
 {{- $values := .Values -}}
 {{- $listen := ternary "tls_listen" "listen" $values.tls.enabled -}}
@@ -35,18 +47,31 @@
   {{- $_ := set $options (printf "%s.%s" $door $listen) (printf "[::]:%d" $port) -}}
 {{- end -}}
 
-{{- /* Release 0.3.0 refuses tcp.order, and a digest or a tag that is no version may name that release. */ -}}
-{{- $tag := $values.image.tag | default "" | toString -}}
-{{- $version := regexFind "^v?[0-9]([.](0|[1-9][0-9]?)){2}" $tag | default "0.3.0" -}}
-{{- $knowsOrder := and (not $values.image.digest) (or (not $tag) (semverCompare ">0.3.0" $version)) -}}
-{{- $given := $values.options | default dict -}}
-{{- $namesOrder := or (hasKey $given "tcp.order") (hasKey ($given.tcp | default dict) "order") -}}
-{{- if and (eq $values.mode "cache") $knowsOrder (not $namesOrder) -}}
-  {{- $_ := set $options "tcp.order" "key" -}}
+{{- /* These defaults give way to a variable in extraEnv, and to null in options. */ -}}
+{{- $defaults := dict -}}
+{{- if and (eq $values.mode "cache") (include "godwit.hasLaterImage" .) -}}
+  {{- $_ := set $defaults "tcp.order" "key" -}}
 {{- end -}}
+{{- if ne (toString $values.failureDomain) "none" -}}
+  {{- $_ := set $defaults "cluster.zone" "$(FAILURE_DOMAIN)" -}}
+{{- end -}}
+{{- if not (or $values.users.enabled (include "godwit.hasFirstDefaults" .)) -}}
+  {{- if include "godwit.namesItsClients" . -}}
+    {{- $_ := set $defaults "resp.scripts" "on" -}}
+  {{- end -}}
+  {{- if and $values.metrics.enabled (include "godwit.hasLaterImage" .) -}}
+    {{- $_ := set $defaults "users.login" "auto" -}}
+  {{- end -}}
+{{- end -}}
+{{- range $option, $value := $defaults -}}
+  {{- if not (include "godwit.isGiven" (list $values $option)) }}{{ $_ := set $options $option $value }}{{ end -}}
+{{- end -}}
+
 {{- if $values.tls.enabled -}}
   {{- /* The node reserves 64 KiB for each connection with TLS. This gives them at most an eighth of the memory. */ -}}
-  {{- $_ := set $options "memcached.connections" (include "godwit.memoryMiB" . | mul 2 | min 10000) -}}
+  {{- if not (include "godwit.isGiven" (list $values "tcp.connections")) -}}
+    {{- $_ := set $options "memcached.connections" (include "godwit.memoryMiB" . | mul 2 | min 10000) -}}
+  {{- end -}}
   {{- $_ := set $options "tls.certificate_file" "/tls/tls.crt" -}}
   {{- $_ := set $options "tls.key_file" "/tls/tls.key" -}}
 {{- end -}}

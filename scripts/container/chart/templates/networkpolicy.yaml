@@ -12,7 +12,22 @@ spec:
   podSelector:
     matchLabels:
       {{- include "godwit.selector" . | nindent 6 }}
+  {{- if (.Values.networkPolicy.egress).enabled }}
+  policyTypes: [Ingress, Egress]
+  egress:
+    - to:
+        - podSelector:
+            matchLabels:
+              {{- include "godwit.selector" . | nindent 14 }}
+    - ports:
+        - {protocol: UDP, port: 53}
+        - {protocol: TCP, port: 53}
+    {{- range .Values.networkPolicy.egress.rules }}
+    - {{ toJson . }}
+    {{- end }}
+  {{- else }}
   policyTypes: [Ingress]
+  {{- end }}
   # A rule with an empty `from` would admit everybody, so an empty list gives no rule.
   ingress:
     - from:

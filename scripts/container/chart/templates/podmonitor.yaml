@@ -4,10 +4,7 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- merge (include "godwit.labels" . | fromYaml) .Values.metrics.podMonitor.labels | toYaml | nindent 4 }}
+  {{- include "godwit.metadata" (list . "" (dict "labels" .Values.metrics.podMonitor.labels)) | nindent 2 }}
 spec:
   selector:
     matchLabels:
@@ -21,11 +18,12 @@ spec:
       {{- if .Values.tls.enabled }}
       scheme: https
       tlsConfig:
-        serverName: {{ $name }}.{{ .Release.Namespace }}.svc
+        serverName: {{ .Values.tls.serverName | default (printf "%s.%s.svc" $name .Release.Namespace) }}
+        {{- if not .Values.tls.publicAuthority }}
         ca:
           secret: {name: {{ include "godwit.tlsSecret" . | quote }}, key: ca.crt}
+        {{- end }}
       {{- end }}
-      # Godwit's alerts and dashboard expect one job for each cluster, whose name begins with "godwit".
       relabelings:
-        - {action: replace, targetLabel: job, replacement: "godwit/{{ .Release.Namespace }}/{{ $name }}"}
+        - {action: replace, targetLabel: job, replacement: {{ include "godwit.job" . | quote }}}
 {{- end }}

@@ -1,10 +1,11 @@
 {{- /* SPDX-License-Identifier: BSD-3-Clause */ -}}
-{{- /* Each secret is generated once. An upgrade reads it back from the cluster. */ -}}
+{{- /* Each secret is generated once. An upgrade reads it back from the cluster.
+       A tool that cannot read the cluster generates others at each run. Its Secrets are immutable, so Kubernetes keeps the first ones. */ -}}
+{{- $isBlind := not (include "godwit.readsCluster" .) -}}
 {{- $name := include "godwit.name" . -}}
 {{- if not .Values.existingSecret }}
 {{- $old := (lookup "v1" "Secret" .Release.Namespace (printf "%s-key" $name)).data | default dict }}
-# A key that is replaced in one step cuts the pods off from each other. A tool that renders the chart without reading the cluster would do
-# that at each run; Kubernetes refuses it instead.
+# A key that is replaced in one step cuts the pods off from each other.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -13,28 +14,36 @@ immutable: true
 data:
   cluster.key: {{ get $old "cluster.key" | default (randBytes 32 | sha256sum | b64enc) | quote }}
 ---
-{{- $old := (lookup "v1" "Secret" .Release.Namespace $name).data | default dict }}
+{{- $running := lookup "v1" "Secret" .Release.Namespace $name }}
+{{- $old := $running.data | default dict }}
+{{- $isFixed := or $isBlind $running.immutable }}
+{{- /* An immutable Secret cannot get Prometheus' user later, so it has that from the start. That takes a node with users.login. */}}
+{{- $awaitsMetrics := and $isFixed (or .Values.users.enabled (include "godwit.hasLaterImage" .)) }}
 {{- $accounts := merge (dict "admin" (dict "right" "admin" "keys" (list "*"))) .Values.users.accounts }}
-{{- if .Values.metrics.enabled }}
+{{- if or .Values.metrics.enabled $awaitsMetrics }}
 {{- $_ := set $accounts "prometheus" (dict "right" "read" "keys" list) }}
 {{- end }}
-{{- $lines := ternary list (list "all write none *") .Values.users.enabled }}
+{{- $lines := ternary (list "all write none *") list (and .Values.metrics.enabled (not .Values.users.enabled)) }}
 apiVersion: v1
 kind: Secret
 metadata:
   {{- include "godwit.metadata" (list . "") | nindent 2 }}
+{{- if $isFixed }}
+immutable: true
+{{- end }}
 data:
   {{- range $user, $account := $accounts }}
   {{- $secret := get $old (printf "%s.secret" $user) | b64dec | default (randAlphaNum 40) }}
   {{- $lines = append $lines (printf "%s %s sha256:%s %s" $user $account.right (trim $secret | sha256sum) (join " " $account.keys)) }}
   {{ $user }}.secret: {{ b64enc $secret | quote }}
   {{- end }}
-  {{- if include "godwit.hasUsersFile" . }}
+  {{- if or (include "godwit.hasUsersFile" .) $awaitsMetrics }}
   users: {{ printf "%s\n" (join "\n" $lines) | b64enc | quote }}
   {{- end }}
 {{- end }}
 {{- if and .Values.tls.enabled (not .Values.tls.existingSecret) }}
-{{- $data := (lookup "v1" "Secret" .Release.Namespace (include "godwit.tlsSecret" .)).data }}
+{{- $running := lookup "v1" "Secret" .Release.Namespace (include "godwit.tlsSecret" .) }}
+{{- $data := $running.data }}
 {{- if not $data }}
 {{- $hosts := list "localhost" }}
 {{- range $service := list $name (printf "%s-peers" $name) (printf "*.%s-peers" $name) }}
@@ -51,6 +60,9 @@ kind: Secret
 metadata:
   {{- include "godwit.metadata" (list . "-tls") | nindent 2 }}
 type: kubernetes.io/tls
+{{- if or $isBlind $running.immutable }}
+immutable: true
+{{- end }}
 data:
   {{- toYaml $data | nindent 2 }}
 {{- end }}

@@ -3,11 +3,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "godwit.metadata" (list . "") | nindent 2 }}
-  {{- with .Values.service.annotations }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- include "godwit.metadata" (list . "" (dict "annotations" .Values.service.annotations)) | nindent 2 }}
 spec:
   type: {{ .Values.service.type }}
   {{- with .Values.service.loadBalancerSourceRanges }}
@@ -24,7 +20,8 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "godwit.metadata" (list . "-peers") | nindent 2 }}
+  {{- $mark := ternary (dict "godwit/defaults" "2") dict (not (include "godwit.hasFirstDefaults" .)) }}
+  {{- include "godwit.metadata" (list . "-peers" (dict "annotations" $mark)) | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

@@ -1,194 +1,22 @@
 {{- /* SPDX-License-Identifier: BSD-3-Clause */ -}}
 {{- include "godwit.check" . -}}
-{{- $name := include "godwit.name" . -}}
-{{- $network := .Values.dataNetwork -}}
-{{- $scheme := ternary "HTTPS" "HTTP" .Values.tls.enabled -}}
-{{- /* Services have this long to drop a pod before it begins to stop. */ -}}
-{{- $drainSeconds := 5 -}}
-
-{{- /* An upgrade keeps what `kubectl scale` has set, and the size of the volumes, unless the values name them. */ -}}
-{{- $replicas := 3 -}}
-{{- $volumeSize := printf "%dGi" (div (include "godwit.memoryMiB" . | mul 3 | add 1023) 1024) -}}
-{{- with (lookup "apps/v1" "StatefulSet" .Release.Namespace $name).spec -}}
-  {{- $replicas = .replicas -}}
-  {{- range .volumeClaimTemplates }}{{ $volumeSize = .spec.resources.requests.storage }}{{ end -}}
-  {{- /* Fewer than three replicas change the options, so Kubernetes would stop the pods that stay together with those that go. */ -}}
-  {{- if and $.Values.replicas (lt (int $.Values.replicas) (min 3 .replicas)) -}}
-    {{- fail (printf "this would stop all pods at once: first run `kubectl scale statefulset %s --replicas %d`, and wait until the others have gone" $name (int $.Values.replicas)) -}}
-  {{- end -}}
-{{- end -}}
-{{- $volumeSize = .Values.persistence.size | default $volumeSize -}}
-{{- if and .Values.persistence.enabled (lt (include "godwit.mib" $volumeSize | int) (include "godwit.memoryMiB" . | mul 2)) -}}
-  {{- fail (printf "volumes of %s have no room for two snapshots of %s: raise persistence.size, or see \"More memory\" in docs/containers.md" $volumeSize .Values.memory) -}}
-{{- end -}}
-
-{{- $podSecurity := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") "fsGroupChangePolicy" "OnRootMismatch" -}}
-{{- /* OpenShift chooses user and group itself, and refuses others. */ -}}
-{{- if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") -}}
-  {{- $_ := mergeOverwrite $podSecurity (dict "runAsUser" 10001 "runAsGroup" 10001 "fsGroup" 10001) -}}
-{{- end -}}
-{{- $security := dict "readOnlyRootFilesystem" true "allowPrivilegeEscalation" false "capabilities" (dict "drop" (list "ALL")) -}}
-{{- $requests := dict "cpu" .Values.cpu -}}
-{{- $limits := dict "memory" .Values.memory -}}
-{{- $annotations := deepCopy .Values.podAnnotations -}}
-
-{{- if ne $network.kind "none" -}}
-  {{- $_ := set $annotations "k8s.v1.cni.cncf.io/networks" (printf "%s@net1" $network.attachment) -}}
-  {{- /* Kubernetes gives added capabilities only to root. */ -}}
-  {{- $_ := mergeOverwrite $podSecurity (dict "runAsNonRoot" false "runAsUser" 0) -}}
-  {{- $_ := set $security.capabilities "add" (list "IPC_LOCK" "NET_ADMIN" "NET_RAW") -}}
-  {{- with $network.resource }}{{ $_ := set $limits . 1 }}{{ end -}}
-{{- end -}}
-{{- if eq $network.kind "af_xdp" -}}
-  {{- $_ := set $security.capabilities "add" (concat $security.capabilities.add (list "BPF" "SYS_ADMIN")) -}}
-  {{- /* Kubernetes refuses SYS_ADMIN without this. */ -}}
-  {{- $_ := set $security "allowPrivilegeEscalation" true -}}
-{{- else if eq $network.kind "sriov" -}}
-  {{- /* Workers spin. The static CPU manager gives a pod CPUs of its own only if its request and its limit are the same whole number. */ -}}
-  {{- $_ := set $requests "cpu" (add .Values.workers 2) -}}
-  {{- $_ := mergeOverwrite $limits (dict "cpu" $requests.cpu "hugepages-2Mi" $network.hugePages) -}}
-{{- end -}}
-
+{{- include "godwit.checkChange" . -}}
+{{- /* `helm template` prints no notes, and Helm prints none of a subchart. */ -}}
+{{- include "godwit.warnings" . | replace "\n" "\n# " }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  {{- include "godwit.metadata" (list . "") | nindent 2 }}
+  {{- include "godwit.metadata" (list . "" (dict "annotations" (dict "godwit/pod" (include "godwit.podDigest" .)))) | nindent 2 }}
 spec:
-  serviceName: {{ $name }}-peers
-  replicas: {{ .Values.replicas | default $replicas }}
+  serviceName: {{ include "godwit.name" . }}-peers
+  replicas: {{ include "godwit.replicas" . }}
   # Nodes wait for each other, so the first one would never get ready alone. Updates still go one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
       {{- include "godwit.selector" . | nindent 6 }}
   template:
-    metadata:
-      labels:
-        {{- merge (include "godwit.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
-      {{- with $annotations }}
-      annotations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-    spec:
-      # A node needs up to 15 s beside the hand-over and the save.
-      terminationGracePeriodSeconds: {{ add $drainSeconds .Values.handoverSeconds 15 .Values.saveSeconds }}
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext:
-        {{- mergeOverwrite $podSecurity .Values.podSecurityContext | toYaml | nindent 8 }}
-      {{- range $key := list "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "serviceAccountName" }}
-      {{- with get $.Values $key }}
-      {{- dict $key . | toYaml | nindent 6 }}
-      {{- end }}
-      {{- end }}
-      {{- if not .Values.affinity }}
-      {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "godwit.selector" . | fromYaml)) }}
-      affinity:
-        podAntiAffinity:
-          {{- if eq .Values.separateHosts "required" }}
-          requiredDuringSchedulingIgnoredDuringExecution: [{{ toJson $term }}]
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ toJson $term }}}]
-          {{- end }}
-      {{- end }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ quote . }}
-        {{- end }}
-      {{- end }}
-      containers:
-        - name: godwit
-          image: {{ include "godwit.image" . | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args:
-            {{- range $key, $value := include "godwit.options" . | fromJson }}
-            - {{ printf "--set=%s=%s" $key $value | quote }}
-            {{- end }}
-          env:
-            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
-            {{- if eq $network.kind "sriov" }}
-            - {name: POD_INDEX, valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}}
-            {{- end }}
-            # These are for godwitctl in `kubectl exec`.
-            - {name: GODWIT_TOKEN_FILE, value: /secrets/admin.secret}
-            - {name: GODWIT_SERVER, value: $(POD_IP)}
-            {{- if .Values.tls.enabled }}
-            - {name: GODWIT_ADMIN, value: "localhost:7780"}
-            - {name: GODWIT_CA_FILE, value: /tls/ca.crt}
-            {{- end }}
-            {{- with .Values.extraEnv }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
-          ports:
-            - {name: redis, containerPort: 6379}
-            - {name: memcached, containerPort: 11211}
-            - {name: http, containerPort: 7780}
-          resources:
-            requests:
-              {{- merge $requests $limits | toYaml | nindent 14 }}
-            limits:
-              {{- toYaml $limits | nindent 14 }}
-          securityContext:
-            {{- mergeOverwrite $security .Values.securityContext | toYaml | nindent 12 }}
-          # A node is live also while it loads its snapshot or waits for the others, so no probe kills it for that.
-          startupProbe:
-            httpGet: {path: /v1/live, port: http, scheme: {{ $scheme }}}
-            periodSeconds: 2
-            timeoutSeconds: 5
-            failureThreshold: 300
-          livenessProbe:
-            httpGet: {path: /v1/live, port: http, scheme: {{ $scheme }}}
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
-          # An update or an eviction goes on when the pod before has its share, and its copies are in step.
-          readinessProbe:
-            httpGet: {path: /v1/ready, port: http, scheme: {{ $scheme }}}
-            periodSeconds: 2
-            timeoutSeconds: 3
-            failureThreshold: 3
-          lifecycle:
-            preStop:
-              sleep: {seconds: {{ $drainSeconds }}}
-          terminationMessagePolicy: FallbackToLogsOnError
-          volumeMounts:
-            - {name: secrets, mountPath: /secrets, readOnly: true}
-            {{- if .Values.tls.enabled }}
-            - {name: tls, mountPath: /tls, readOnly: true}
-            {{- end }}
-            {{- if .Values.persistence.enabled }}
-            - {name: data, mountPath: /data}
-            {{- end }}
-            {{- with .Values.extraVolumeMounts }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
-      # The nodes read these files again when they change, so a changed Secret restarts no pod.
-      volumes:
-        - name: secrets
-          projected:
-            defaultMode: 288 # 0440
-            sources:
-              - secret:
-                  name: {{ .Values.existingSecret | default (printf "%s-key" $name) | quote }}
-                  items:
-                    - {key: cluster.key, path: cluster.key}
-              - secret:
-                  name: {{ include "godwit.secret" . | quote }}
-                  items:
-                    - {key: admin.secret, path: admin.secret}
-                    {{- if include "godwit.hasUsersFile" . }}
-                    - {key: users, path: users}
-                    {{- end }}
-        {{- if .Values.tls.enabled }}
-        - name: tls
-          secret:
-            secretName: {{ include "godwit.tlsSecret" . | quote }}
-            defaultMode: 288
-        {{- end }}
-        {{- with .Values.extraVolumes }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+    {{- include "godwit.pod" . | nindent 4 }}
   {{- if .Values.persistence.enabled }}
   volumeClaimTemplates:
     # It has no labels of the chart, because no upgrade can change it.
@@ -203,5 +31,5 @@ spec:
         {{- end }}
         resources:
           requests:
-            storage: {{ $volumeSize }}
+            storage: {{ include "godwit.volumeSize" . }}
   {{- end }}
