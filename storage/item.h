@@ -63,7 +63,7 @@ enum item_flag {
 	ITEM_STAMPED = 1 << 6,   /* it has a stamp; never changes once it is published */
 };
 
-/* What memcached's clients know of an item beside its version. As bytes: cas u64, little-endian, and marks u8. */
+/* What memcached's and Redis' clients know of an item beside its version. As bytes: cas u64, little-endian, and marks u8. */
 struct item_stamp {
 	uint64_t cas;  /* its CAS value; 0 = the version is */
 	uint8_t marks; /* enum item_stamp_mark */
@@ -73,6 +73,7 @@ enum item_stamp_mark {
 	STAMP_STALE = 0x01,  /* it was invalidated, and is served until it is renewed */
 	STAMP_TAKEN = 0x02,  /* a client was told to renew it */
 	STAMP_VACANT = 0x04, /* it was made for that alone, and has no value yet */
+	STAMP_HASH = 0x08, /* its value holds the fields of a hash; release 0.3.0 never sets this */
 };
 
 /* What an item has beside key and value; it costs memory only where it is not 0. */
@@ -146,6 +147,11 @@ static inline struct item_stamp item_stamp(const struct item *item)
 	if (stamp.cas == 0)
 		stamp.cas = item->version;
 	return stamp;
+}
+
+static inline bool item_is_hash(const struct item *item)
+{
+	return item_stamp(item).marks & STAMP_HASH;
 }
 
 static inline uint32_t item_client_flags(const struct item *item)
@@ -259,13 +265,16 @@ static inline uint8_t *item_value_unpublished(struct item *item)
 	return item->bytes + item->key_size;
 }
 
+static inline void item_stamp_encode(uint8_t at[ITEM_STAMP_SIZE], struct item_stamp stamp)
+{
+	memcpy(at, &stamp.cas, sizeof(stamp.cas));
+	at[sizeof(stamp.cas)] = stamp.marks;
+}
+
 /* For an item that was laid out with ITEM_STAMP_SIZE more bytes than its value has. */
 static inline void item_stamp_write(struct item *item, struct item_stamp stamp)
 {
-	uint8_t *at = item->bytes + item_payload_size(item) - ITEM_STAMP_SIZE;
-
-	memcpy(at, &stamp.cas, sizeof(stamp.cas));
-	at[sizeof(stamp.cas)] = stamp.marks;
+	item_stamp_encode(item->bytes + item_payload_size(item) - ITEM_STAMP_SIZE, stamp);
 	item->flags |= ITEM_STAMPED;
 }
 

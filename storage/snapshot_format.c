@@ -18,6 +18,7 @@ static const uint8_t magic[8] = { 0x89, 'G', 'o', 'd', 'w', 'i', 't', '\n' };
 #define RECORD_HEAD_SIZE 16u
 #define RECORD_HAS_EXPIRY 1u
 #define RECORD_HAS_CLIENT_FLAGS 2u
+#define RECORD_IS_HASH 0x8000u /* has no field, so it stands apart from the flags that have one */
 
 static_assert(SNAPSHOT_CONTENTS_SIZE_MAX >= 2 * LARGE_VALUE_SIZE_MAX, "the largest value fits");
 static_assert(SNAPSHOT_PARTITIONS_SIZE_MAX <= SNAPSHOT_CONTENTS_SIZE_MAX, "all partitions fit");
@@ -163,7 +164,7 @@ bool snapshot_section_is_whole(const uint8_t head[SNAPSHOT_SECTION_HEAD_SIZE],
 uint8_t *snapshot_record_write(uint8_t *bytes, const struct snapshot_record *record)
 {
 	uint8_t *at = bytes + RECORD_HEAD_SIZE;
-	uint16_t flags = 0;
+	uint16_t flags = record->is_hash ? RECORD_IS_HASH : 0;
 
 	if (record->expires_at_ms) {
 		flags |= RECORD_HAS_EXPIRY;
@@ -194,6 +195,7 @@ static bool read_fields(const uint8_t *bytes, struct snapshot_record *record)
 
 	memcpy(&flags, bytes + 6, sizeof(flags));
 	flags = le16toh(flags);
+	record->is_hash = flags & RECORD_IS_HASH;
 	if (flags & RECORD_HAS_EXPIRY) {
 		if (end - at < 8)
 			return false;

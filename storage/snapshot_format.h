@@ -124,6 +124,7 @@ struct snapshot_record {
 	const uint8_t *key;
 	const uint8_t *value;
 	uint8_t key_size; /* 1..KEY_SIZE_MAX bytes */
+	bool is_hash;
 };
 
 /* Bytes that the record takes. */

@@ -27,7 +27,7 @@ static bool is_large(const struct item *item)
 	return item_flags(item) & ITEM_MANIFEST;
 }
 
-/* A snapshot has no stamps: an item that is stale or vacant would come back as a good one. */
+/* Of a stamp, a snapshot keeps only the mark of a hash. An item that is stale or vacant would come back as a good one. */
 static bool is_wanted(const struct item *item, const struct partition *partition, uint64_t now_ms)
 {
 	uint8_t flags = item_flags(item);
@@ -47,6 +47,7 @@ static struct snapshot_record record_of(const struct item *item)
 		.value_size = item_value_size(item),
 		.key = item_key(item),
 		.key_size = item->key_size,
+		.is_hash = item_is_hash(item),
 	};
 }
 

@@ -11,6 +11,7 @@
 #include "controlplane/cluster/cluster_entries.h"
 #include "controlplane/cluster/cluster_lease.h"
 #include "controlplane/cluster/cluster_service.h"
+#include "controlplane/cluster/cluster_settings.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/data_network.h"
 #include "controlplane/cluster/route_publish.h"
@@ -44,6 +45,7 @@ void cluster_publish(struct cluster *cluster)
 					 .is_serving = cluster_is_serving(cluster),
 					 .turns_away = cluster->intent.turns_away,
 					 .is_long_fenced = cluster_sends_clients_away(cluster),
+					 .has_replicas = cluster_backups_wanted(cluster) > 0,
 					 .lost = &cluster->lost,
 					 .is_cut_off = cluster_is_cut_off(cluster),
 					 .keys = &cluster->config.keys };

@@ -34,7 +34,7 @@ static uint32_t add_item(struct backup *backup, const struct item_line *item)
 	backup->items++;
 	add_bytes(backup, item->key, item->key_size);
 	add_bytes(backup, item->value, item->value_size);
-	add_number(backup, item->flags);
+	add_number(backup, (uint64_t)item->is_hash << 32 | item->flags);
 	add_number(backup, item->expires_at_ms);
 	return add_number(backup, item->ttl_ms);
 }

@@ -146,6 +146,7 @@ static void print_item(struct export *export, const struct key_entry *listed,
 		.value = result->value,
 		.value_size = result->value_size,
 		.flags = (uint32_t)result->number,
+		.is_hash = result->number & GODWIT_ITEM_HASH,
 		.expires_at_ms = listed->expires_at_ms,
 		.ttl_ms = listed->expires_at_ms ? ttl_ms : 0,
 	};
@@ -271,7 +272,7 @@ enum ctl_exit export_run(struct transfer *transfer, struct key_listing *listing,
 	export->ctl = transfer->ctl;
 	export->transfer = transfer;
 	export->job = job;
-	export->get = GODWIT_OP_GET_FLAGS;
+	export->get = GODWIT_OP_GET_ITEM;
 	code = export_pages(export, listing);
 	job->failed = count_failed(export);
 	free(export->packed);

@@ -59,7 +59,7 @@ static void describe(const struct import *import, struct entry *entry, enum godw
 		return;
 	operation->value = item->value;
 	operation->value_size = item->value_size;
-	operation->delta = item->flags;
+	operation->delta = item->flags | (item->is_hash ? GODWIT_ITEM_HASH : 0);
 }
 
 static void finish_entry(struct import_job *job, struct entry *entry)
@@ -78,7 +78,7 @@ static bool describe_add(void *context, size_t i, struct godwit_operation *opera
 	struct entry *entry = &import->entries[i];
 
 	(void)reply_size;
-	describe(import, entry, GODWIT_OP_ADD_FLAGS, operation);
+	describe(import, entry, GODWIT_OP_ADD_ITEM, operation);
 	if (entry->has_expired)
 		finish_entry(import->job, entry);
 	return !entry->has_expired;
@@ -100,7 +100,7 @@ static bool describe_set(void *context, size_t i, struct godwit_operation *opera
 	struct import *import = context;
 
 	(void)reply_size;
-	describe(import, &import->entries[i], GODWIT_OP_SET_FLAGS, operation);
+	describe(import, &import->entries[i], GODWIT_OP_SET_ITEM, operation);
 	return true;
 }
 
@@ -342,6 +342,7 @@ const struct command commands_import[] = {
 	  "Each item is an object of JSON with these members:\n"
 	  "  key, or key_base64      1 to 250 bytes\n"
 	  "  value, or value_base64  up to storage.value_size_max bytes\n"
+	  "  packed_hash, or packed_hash_base64   a hash of Redis' port, instead of a value\n"
 	  "  expires_at_ms           optional: milliseconds since 1970\n"
 	  "  ttl_ms                  optional: milliseconds from now; only without expires_at_ms\n"
 	  "  ttl_at_export_ms        optional: if ttl_ms differs from it, expires_at_ms is "

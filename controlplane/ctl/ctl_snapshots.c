@@ -262,6 +262,7 @@ static void print_record(void *context, const struct snapshot_record *record)
 		.value = record->value,
 		.value_size = record->value_size,
 		.flags = record->client_flags,
+		.is_hash = record->is_hash,
 		.expires_at_ms = record->expires_at_ms,
 		.ttl_ms = record->expires_at_ms ? record->expires_at_ms - printer->now_ms : 0,
 	};

@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_CTL_ITEM_LINE_H
 #define CONTROLPLANE_CTL_ITEM_LINE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@ struct item_line {
 	uint32_t flags;
 	uint64_t expires_at_ms; /* unix; 0 = not given */
 	uint64_t ttl_ms;        /* 0 = not given. Counts only without expires_at_ms */
+	bool is_hash; /* the value has another name, so that older releases refuse the line */
 };
 
 /* Bytes that are UTF-8 without zeros are written as text, others in base64. ferror() tells of failures.

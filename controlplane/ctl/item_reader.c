@@ -11,6 +11,7 @@
 
 #include "controlplane/util/spelling.h"
 #include "dataplane/client/godwit.h"
+#include "dataplane/wire/wire_hash.h"
 #include "dataplane/wire/wire_transfer.h"
 
 #define NAME_SIZE_MAX 4096u
@@ -193,6 +194,26 @@ static bool read_bytes(struct item_reader *reader, const struct member *member,
 	*bytes = text->bytes;
 	*size = text->size;
 	return true;
+}
+
+/* An empty cell of a table leaves the item a string. */
+static bool read_hash(struct item_reader *reader, const struct member *member,
+		      struct item_line *item)
+{
+	const struct item_line before = *item;
+
+	if (!read_bytes(reader, member, item))
+		return false;
+	if (item->value_size == before.value_size) {
+		item->value = before.value ? item->value : NULL;
+		return true;
+	}
+	item->is_hash = true;
+	return wire_hash_is_valid(item->value, item->value_size) ||
+	       json_scan_fail(
+		       &reader->scan,
+		       "expected the names and values of 1 to %u fields, as an export prints them",
+		       WIRE_HASH_FIELDS_MAX);
 }
 
 /* ---- numbers ---- */
@@ -416,6 +437,8 @@ static const struct member members[] = {
 	{ .name = "flags", .read = read_flags },
 	{ .name = "key_base64", .read = read_bytes, .is_key = true, .is_base64 = true },
 	{ .name = "value_base64", .read = read_bytes, .is_base64 = true },
+	{ .name = "packed_hash", .read = read_hash },
+	{ .name = "packed_hash_base64", .read = read_hash, .is_base64 = true },
 	{ .name = "size", .read = skip_remark },
 	{ .name = "version", .read = skip_remark },
 	{ .name = "status", .read = skip_remark },

@@ -27,12 +27,12 @@
 #define LARGE_RECORDS_MORE 3u
 /* Bytes of such a value, at least: no datagram is so small. */
 #define LARGE_SIZE_MIN 256u
-/* Bytes beside the file's that such a record takes: the key of a part, or a manifest. */
-#define LARGE_ROOM 16u
+/* Bytes beside the file's that such a record takes: the key of a part, or a manifest with its stamp. */
+#define LARGE_ROOM (LARGE_MANIFEST_SIZE + ITEM_STAMP_SIZE)
 /* A worker gives up a record after 2 s without memory; it may wait for an index that grows. */
 #define ATTEMPTS_MAX 3u
 
-static_assert(LARGE_ROOM >= LARGE_PART_KEY_SIZE && LARGE_ROOM >= LARGE_MANIFEST_SIZE, "each fits");
+static_assert(LARGE_ROOM >= LARGE_PART_KEY_SIZE, "each fits");
 
 /* A section while its records are applied. */
 struct block {
@@ -110,6 +110,18 @@ static void write_part_key(uint8_t bytes[LARGE_PART_KEY_SIZE], uint32_t partitio
 	wire_put_u64(bytes + 4, id);
 }
 
+/* Makes the last record a hash. 'end' is behind its value, and has room for a stamp. */
+static void stamp_as_hash(struct block *block, uint8_t *end)
+{
+	struct record *record =
+		(struct record *)(void *)block->records.bytes + block->record_count - 1;
+
+	assert(end == record->value + record->value_size);
+	item_stamp_encode(end, (struct item_stamp){ .marks = STAMP_HASH });
+	record->value_size += ITEM_STAMP_SIZE;
+	record->is_stamped = true;
+}
+
 /* As an upload would have left it: the parts first. The version has no other value of this partition, so it is as good as a number of an upload. */
 static void add_large(struct block *block, uint32_t partition, const struct snapshot_record *from)
 {
@@ -138,6 +150,8 @@ static void add_large(struct block *block, uint32_t partition, const struct snap
 					      .value = bytes,
 					      .value_size = LARGE_MANIFEST_SIZE,
 					      .large = ITEM_MANIFEST };
+	if (from->is_hash)
+		stamp_as_hash(block, bytes + LARGE_MANIFEST_SIZE);
 }
 
 static void add_small(struct block *block, const struct snapshot_record *from)
@@ -149,6 +163,17 @@ static void add_small(struct block *block, const struct snapshot_record *from)
 					      .key_size = from->key_size,
 					      .value = from->value,
 					      .value_size = (uint16_t)from->value_size };
+}
+
+/* The record's head has been read, and is longer than a stamp. So key and value move into it, and leave room behind them. */
+static void add_small_hash(struct block *block, struct snapshot_record *from)
+{
+	uint8_t *key = block->buffer.bytes + (from->key - block->buffer.bytes) - ITEM_STAMP_SIZE;
+
+	from->key = memmove(key, from->key, (size_t)from->key_size + from->value_size);
+	from->value = key + from->key_size;
+	add_small(block, from);
+	stamp_as_hash(block, key + from->key_size + from->value_size);
 }
 
 /* Parts round to other sizes than one item does. In another layout than before, the items of a full node might not fit. */
@@ -187,6 +212,8 @@ static void add_item(struct load *load, struct block *block, const struct snapsh
 	record->expires_at_ms = item_time(load->options, record->expires_at_ms);
 	if (is_large(load->options, record))
 		add_large(block, row->partition, record);
+	else if (record->is_hash)
+		add_small_hash(block, record);
 	else
 		add_small(block, record);
 }

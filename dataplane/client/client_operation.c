@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_ttl.h"
 
@@ -22,6 +23,7 @@ static_assert(GODWIT_TTL_MS_MAX == WIRE_TTL_MS_MAX, "so is the longest time to l
 
 /* What an opcode with client flags has beside that without. */
 #define WITH_FLAGS 0x100u
+#define WITH_TYPE 0x400u
 
 static uint8_t wire_opcode_of(const struct godwit_operation *wanted)
 {
@@ -55,6 +57,9 @@ static bool is_known(const struct godwit_operation *wanted)
 {
 	uint8_t opcode = wire_opcode_of(wanted);
 
+	if (without_unit(wanted->opcode) == (opcode | WITH_FLAGS | WITH_TYPE))
+		return (opcode == WIRE_GET || opcode == WIRE_SET || opcode == WIRE_ADD) &&
+		       wanted->delta >= 0 && wanted->delta < 2 * GODWIT_ITEM_HASH;
 	if (has_flags(wanted))
 		return without_unit(wanted->opcode) == (opcode | WITH_FLAGS) &&
 		       wire_opcode_rule(opcode)->flags_allowed & WIRE_CLIENT_FLAGS &&
@@ -117,7 +122,7 @@ static struct wire_request_op wire_view(const struct godwit_operation *wanted, u
 		op.value_size = write_numbers(wanted, numbers);
 	}
 	/* Flags of 0 need not be stored, so that every node knows the operation. */
-	if (has_flags(wanted) && (!rule->stores_value || wanted->delta != 0))
+	if (has_flags(wanted) && (!rule->stores_value || (uint32_t)wanted->delta != 0))
 		op.flags |= WIRE_CLIENT_FLAGS;
 	if ((rule->flags_allowed & WIRE_HAS_VERSION) && wanted->version) {
 		op.flags |= WIRE_HAS_VERSION;
@@ -153,6 +158,17 @@ struct client_operation *client_operation_make(const struct wire_request_op *op,
 	return made;
 }
 
+/* Only the bytes become a META. The library goes on treating the operation as the store that is in it. */
+static void wrap_as_hash(struct client_operation *made)
+{
+	struct wire_request_op op = { .opcode = made->opcode,
+				      .value_size = made->value_size - WIRE_META_SIZE };
+
+	wire_meta_wrap(&op, client_operation_value(made),
+		       &(struct wire_meta){ .mode = WIRE_META_HASH });
+	made->wire[0] = op.opcode;
+}
+
 enum godwit_status client_operation_create(struct client_operation **operation,
 					   const struct godwit_operation *wanted)
 {
@@ -161,6 +177,7 @@ enum godwit_status client_operation_create(struct client_operation **operation,
 	const uint8_t *value;
 	uint32_t value_size, flags_size;
 	uint8_t numbers[NUMBERS_SIZE_MAX];
+	bool is_hash;
 
 	if (!is_valid(wanted))
 		return GODWIT_INVALID_ARGUMENT;
@@ -173,13 +190,18 @@ enum godwit_status client_operation_create(struct client_operation **operation,
 	flags_size = op.flags & WIRE_CLIENT_FLAGS && wire_opcode_rule(op.opcode)->stores_value
 			     ? WIRE_CLIENT_FLAGS_SIZE
 			     : 0;
-	made = client_operation_make(&op, value_size + flags_size);
+	is_hash = (wanted->opcode & WITH_TYPE) && op.opcode != WIRE_GET &&
+		  (wanted->delta & GODWIT_ITEM_HASH);
+	made = client_operation_make(&op, value_size + flags_size + (is_hash ? WIRE_META_SIZE : 0));
 	if (!made)
 		return GODWIT_NO_MEMORY;
 	if (value_size > 0)
 		memcpy(client_operation_value(made), value, value_size);
 	if (flags_size > 0)
 		wire_put_u32(client_operation_value(made) + value_size, (uint32_t)wanted->delta);
+	if (is_hash)
+		wrap_as_hash(made);
+	made->tells_type = wanted->opcode & WITH_TYPE;
 	*operation = made;
 	return GODWIT_OK;
 }

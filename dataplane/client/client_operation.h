@@ -51,6 +51,7 @@ struct client_operation {
 	struct client_transfer *part_of;  /* NULL for all that callers have made */
 	struct wire_transfer_part part;   /* of a part, and of the write that publishes parts */
 	uint64_t made_us;                 /* of a part */
+	bool tells_type;                  /* the result's number may have GODWIT_ITEM_HASH */
 	bool reads_after;                 /* a TOUCH that was a GET_AND_TOUCH ... */
 	bool reads_flags_after;           /* ... with client flags */
 	uint32_t value_size;

@@ -79,7 +79,7 @@ static bool load_add(struct load *load, const struct client_session *session,
 	bool has_value = wire_opcode_rule(operation->opcode)->returns_value;
 	bool is_limited = operation->opcode == WIRE_GET && must_limit_replies(session);
 	uint32_t reply_size =
-		wire_opcode_reply_size(operation->opcode) + (is_limited ? PART_EXTRA_SIZE : 0);
+		wire_opcode_reply_size(operation->wire[0]) + (is_limited ? PART_EXTRA_SIZE : 0);
 	uint32_t value_size =
 		operation->opcode == WIRE_GET_PART ? operation->part.size : load->value_size;
 	struct load sum = *load;
@@ -240,7 +240,7 @@ bool client_request_build(struct godwit *client, struct client_session *owner,
 		operation->request = request;
 		operation->request_index = i;
 		request->operations[i] = operation;
-		request->opcodes[i] = operation->opcode;
+		request->opcodes[i] = operation->wire[0];
 	}
 	request->owner = owner;
 	client_session_start(client, session);

@@ -45,7 +45,7 @@ static bool is_sane_reply(const struct wire_reply_op *reply, uint8_t opcode)
 	    reply->status >= WIRE_STATUS_COUNT)
 		return false;
 	return reply->status != WIRE_OK || wire_opcode_rule(opcode)->number_size == 0 ||
-	       reply->value_size == 8;
+	       reply->value_size == (opcode == WIRE_META ? 0 : 8);
 }
 
 static bool read_replies(const struct client_request *request, uint8_t op_count,
@@ -144,6 +144,8 @@ static void deliver(struct godwit *client, struct client_operation *operation,
 			result.value_size -= WIRE_CLIENT_FLAGS_SIZE;
 			result.number = wire_get_u32(reply->value + result.value_size);
 		}
+		if ((reply->flags & WIRE_REPLY_HASH) && operation->tells_type)
+			result.number |= GODWIT_ITEM_HASH;
 		client_request_note_value_size(client, reply->value_size, true);
 	}
 	if (reply->status == WIRE_OK &&

@@ -44,7 +44,7 @@ static void give_up(struct godwit *client, struct client_transfer *transfer,
 static void publish(struct godwit *client, struct client_transfer *transfer,
 		    const struct wire_transfer_part *named)
 {
-	uint8_t value[WIRE_UPLOAD_SIZE + WIRE_CLIENT_FLAGS_SIZE];
+	uint8_t value[WIRE_UPLOAD_SIZE + WIRE_TRAILER_SIZE_MAX];
 	const struct wire_request_op op =
 		wire_transfer_request(&transfer->machine, named, &transfer->whole, value);
 	struct client_operation *operation = transfer->operation;
@@ -172,9 +172,7 @@ static void begin(struct godwit *client, const struct client_session *session,
 		whole->flags |= WIRE_CLIENT_FLAGS;
 	if (wire_opcode_rule(operation->opcode)->stores_value)
 		wire_transfer_init_write(&transfer->machine, limits,
-					 whole->value_size - (whole->flags & WIRE_CLIENT_FLAGS
-								      ? WIRE_CLIENT_FLAGS_SIZE
-								      : 0),
+					 whole->value_size - wire_trailer_size(whole),
 					 ++client->upload_number);
 	else
 		wire_transfer_init_read(&transfer->machine, limits);
@@ -223,10 +221,12 @@ static void shrink_parts(struct godwit *client, const struct client_session *ses
 static bool can_go_in_parts(const struct client_session *session,
 			    const struct client_operation *operation)
 {
+	const uint32_t trailer_size =
+		operation->wire[0] == WIRE_META ? WIRE_TRAILER_SIZE_MAX : WIRE_CLIENT_FLAGS_SIZE;
+
 	return wire_opcode_rule(operation->opcode)->stores_value && !operation->transfer &&
-	       session->large_value_size_max > 0 &&
-	       operation->value_size > WIRE_CLIENT_FLAGS_SIZE &&
-	       operation->value_size <= session->large_value_size_max + WIRE_CLIENT_FLAGS_SIZE &&
+	       session->large_value_size_max > 0 && operation->value_size > trailer_size &&
+	       operation->value_size <= session->large_value_size_max + trailer_size &&
 	       part_size_of(session, operation) > 0;
 }
 
@@ -312,6 +312,8 @@ static void finish(struct godwit *client, const struct client_transfer *transfer
 		result.value_size = machine->total;
 		result.version = machine->version;
 		result.number = machine->client_flags;
+		if (machine->is_hash && transfer->operation->tells_type)
+			result.number |= GODWIT_ITEM_HASH;
 	}
 	client_complete(client, transfer->operation, &result);
 }

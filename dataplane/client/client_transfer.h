@@ -8,6 +8,7 @@
 #include <sys/queue.h>
 
 #include "dataplane/client/client_operation.h"
+#include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_transfer.h"
 
 /* A transfer begins when a GET is answered TOO_LARGE, or a write fits no datagram. The caller's operation has it, and ends with
@@ -31,7 +32,7 @@ struct client_transfer {
 	bool is_active;                     /* its turn has come */
 	uint8_t *value;                     /* that is read */
 	uint8_t publication[WIRE_REQUEST_OP_SIZE + 12 + WIRE_KEY_SIZE_MAX + WIRE_UPLOAD_SIZE +
-			    WIRE_CLIENT_FLAGS_SIZE];
+			    WIRE_TRAILER_SIZE_MAX];
 	struct wire_transfer machine;
 };
 

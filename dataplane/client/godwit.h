@@ -234,7 +234,16 @@ enum godwit_opcode {
 
 	/* No operation, but a bit that godwit_operation_set_ttl() adds to one: its ttl_ms counts seconds. */
 	GODWIT_OP_TTL_SECONDS = 0x200,
+
+	/* These are for programs that copy items. They work like those with client flags, but the number also has GODWIT_ITEM_HASH if
+	 * the item is a hash of Redis' port. Storing a hash is GODWIT_UNSUPPORTED while the cluster has a member of release 0.3.0.
+	 */
+	GODWIT_OP_GET_ITEM = 0x501,
+	GODWIT_OP_SET_ITEM = 0x502,
+	GODWIT_OP_ADD_ITEM = 0x504,
 };
+
+#define GODWIT_ITEM_HASH (INT64_C(1) << 32)
 
 /* One operation for the batch calls and the asynchronous calls. Leave the fields at 0 that the
  * opcode does not use.

@@ -65,7 +65,8 @@ struct route_table {
 	bool is_long_fenced;
 	/* Partitions may have backups. Only a partition's worker knows what they have, so no other one reads it. */
 	bool keeps_copies;
-	bool is_cache; /* storage.mode: what nobody answers for counts as missing */
+	bool is_cache;     /* storage.mode */
+	bool has_replicas; /* the cluster keeps more than one copy, whether or not this node has any */
 	struct wire_map_node *nodes;
 	struct route_peer *peers; /* of each node; zero for 'self' */
 	uint16_t *owners;         /* by partition: index into 'nodes', or WIRE_MAP_NO_OWNER */
@@ -116,6 +117,22 @@ static inline const struct wire_map_node *route_node_of(const struct route_table
 							const struct route_peer *peer)
 {
 	return &table->nodes[peer - table->peers];
+}
+
+/* Whether all other members have this enum wire_feature. Any of them may get a copy of an item, or come to own it. */
+static inline bool route_do_all_have(const struct route_table *table, uint32_t feature)
+{
+	for (uint32_t i = 0; i < table->node_count; i++) {
+		if (i != table->self && !(table->peers[i].features & feature))
+			return false;
+	}
+	return true;
+}
+
+/* Whether a key that nobody answers for counts as absent. If a copy may have it, a program that saw a miss would write over that copy. */
+static inline bool route_is_silence_a_miss(const struct route_table *table)
+{
+	return table->is_cache && !table->has_replicas;
 }
 
 /* Whether this node owns the partition. */

@@ -127,6 +127,8 @@ enum wire_feature {
 	WIRE_FEATURE_TERMS = 0x40000,
 	/* The node knows WIRE_COPY_DATABASE_FLUSH. Clients are not told. */
 	WIRE_FEATURE_DATABASES = 0x100000,
+	/* The node tells hashes from strings: see wire_hash.h. Clients are not told. */
+	WIRE_FEATURE_HASHES = 0x4000000,
 };
 
 /* Reply operation:
@@ -149,6 +151,7 @@ enum wire_reply_flag {
 	WIRE_REPLY_NOT_SEEN = 0x02,       /* of RECALL: the node has no answer of that write */
 	WIRE_REPLY_TOO_FEW_COPIES = 0x04, /* of UNAVAILABLE: see WIRE_TOO_FEW_COPIES */
 	WIRE_REPLY_RESERVED = 0x02,       /* of RETRY, only to nodes: see wire_terms.h */
+	WIRE_REPLY_HASH = 0x04,           /* of GET, GET_PART and EXISTS that have found a hash */
 	/* Of GET with BY_CAS, and of META's GET: the item as it was found. */
 	WIRE_REPLY_STALE = 0x08,
 	WIRE_REPLY_TAKEN = 0x10, /* another client was told to renew it */

@@ -5,7 +5,7 @@
 
 #include "dataplane/wire/wire_codec.h"
 
-/* Request:  0 slot u32 | 4 count_max u16 | 6 head_max u16 | 8 prefix
+/* Request:  0 slot u32 | 4 left_out 2 bits, count_max 14 bits | 6 head_max u16 | 8 prefix
  * OK:       0 next_slot u32 | 4 epoch u32 | 8 count u32 | 12 the keys, each behind its size as u8
  */
 #define WIRE_KEYS_SIZE 8u
@@ -13,12 +13,21 @@
 /* Bytes of the keys of a page, with their sizes. */
 #define WIRE_KEYS_PAGE_SIZE_MAX 2048u
 
+#define WIRE_KEYS_COUNT_MASK 0x3fffu
+
+/* Only nodes with WIRE_FEATURE_HASHES know these. */
+enum wire_keys_type {
+	WIRE_KEYS_STRINGS = 0x4000,
+	WIRE_KEYS_HASHES = 0x8000,
+};
+
 struct wire_keys {
 	uint32_t slot;      /* at which the page begins */
 	uint16_t count_max; /* 0: the keys are only counted */
 	uint16_t head_max;  /* keys whose first two bytes are a higher number are left out */
 	uint32_t prefix_size;
 	const uint8_t *prefix;
+	uint16_t left_out; /* of enum wire_keys_type */
 };
 
 struct wire_keys_page {
@@ -33,7 +42,7 @@ struct wire_keys_page {
 static inline uint32_t wire_keys_write(uint8_t *value, const struct wire_keys *keys)
 {
 	wire_put_u32(value, keys->slot);
-	wire_put_u16(value + 4, keys->count_max);
+	wire_put_u16(value + 4, keys->count_max | keys->left_out);
 	wire_put_u16(value + 6, keys->head_max);
 	memcpy(value + WIRE_KEYS_SIZE, keys->prefix, keys->prefix_size);
 	return WIRE_KEYS_SIZE + keys->prefix_size;
@@ -42,9 +51,14 @@ static inline uint32_t wire_keys_write(uint8_t *value, const struct wire_keys *k
 /* 'size' is at least WIRE_KEYS_SIZE. */
 static inline struct wire_keys wire_keys_read(const uint8_t *value, uint32_t size)
 {
-	return (struct wire_keys){ wire_get_u32(value), wire_get_u16(value + 4),
-				   wire_get_u16(value + 6), size - WIRE_KEYS_SIZE,
-				   value + WIRE_KEYS_SIZE };
+	return (struct wire_keys){
+		wire_get_u32(value),
+		wire_get_u16(value + 4) & WIRE_KEYS_COUNT_MASK,
+		wire_get_u16(value + 6),
+		size - WIRE_KEYS_SIZE,
+		value + WIRE_KEYS_SIZE,
+		wire_get_u16(value + 4) & (WIRE_KEYS_STRINGS | WIRE_KEYS_HASHES)
+	};
 }
 
 static inline void wire_keys_page_write(uint8_t *value, const struct wire_keys_page *page)

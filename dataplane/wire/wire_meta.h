@@ -29,8 +29,8 @@ enum wire_meta_mode {
 	WIRE_META_INVALIDATE =
 		0x20, /* DELETE keeps the item, as stale. CAS stores a stale one if its CAS value is lower */
 	WIRE_META_EMPTY = 0x40, /* DELETE keeps the key, with an empty value and client_flags */
+	WIRE_META_HASH = 0x80,  /* SET, ADD, REPLACE and CAS store a hash: see wire_hash.h */
 };
-#define WIRE_META_MODES_KNOWN 0x7fu
 
 struct wire_meta {
 	uint8_t mode;           /* enum wire_meta_mode */
@@ -81,6 +81,8 @@ static inline bool wire_tells_cas(const struct wire_request_op *op)
 {
 	return op->opcode == WIRE_META || (op->flags & WIRE_BY_CAS);
 }
+
+#define WIRE_TRAILER_SIZE_MAX (WIRE_CLIENT_FLAGS_SIZE + WIRE_META_SIZE)
 
 /* Bytes of a store's value that are not the item's: client flags, and what META adds. */
 static inline uint32_t wire_trailer_size(const struct wire_request_op *op)

@@ -32,7 +32,7 @@ const struct wire_opcode_rule wire_opcode_rules[WIRE_OPCODE_COUNT] = {
 	[WIRE_COUNT] =         { VERSION | EXPIRY | BY_CAS, 0,      9, 17,           8,       true,   false,  false },
 	[WIRE_PREPEND] =       { 0,                         0,       0, ANY_SIZE,     0,       true,   false,  false },
 	[WIRE_RECALL] =        { 0,                         0,       24, 24,          8,       false,  false,  false },
-	[WIRE_META] =          { VERSION | STORE | BY_CAS,  0,       24, ANY_SIZE,    12,      true,   false,  true },
+	[WIRE_META] =          { SWAP | STORE | BY_CAS,     0,       24, ANY_SIZE,    12,      true,   false,  true },
 	[WIRE_KEYS] =          { 0,                         0,       8, 258,          0,       false,  false,  false },
 };
 /* clang-format on */

@@ -93,6 +93,7 @@ struct wire_outline {
 	uint64_t version; /* 0 = there is no outline */
 	uint32_t size;
 	uint32_t client_flags;
+	bool is_hash; /* travels in the reply's flags */
 };
 
 static inline void wire_outline_write(uint8_t *value, const struct wire_outline *outline)
@@ -114,7 +115,7 @@ static inline struct wire_outline wire_outline_of(const struct wire_reply_op *re
 	    wire_get_u64(value) == 0 || wire_get_u32(value + 8) - 1 >= WIRE_TRANSFER_SIZE_MAX)
 		return (struct wire_outline){ 0 };
 	return (struct wire_outline){ wire_get_u64(value), wire_get_u32(value + 8),
-				      wire_get_u32(value + 12) };
+				      wire_get_u32(value + 12), reply->flags & WIRE_REPLY_HASH };
 }
 
 /* Bytes of the value that a PUT_PART of a key of 'key_size' bytes can bring in a datagram of 'datagram_size'. */

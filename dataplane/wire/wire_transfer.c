@@ -32,6 +32,7 @@ void wire_transfer_skip_sizing(struct wire_transfer *transfer, const struct wire
 	transfer->total = outline->size;
 	transfer->version = outline->version;
 	transfer->client_flags = outline->client_flags;
+	transfer->is_hash = outline->is_hash;
 }
 
 void wire_transfer_init_write(struct wire_transfer *transfer, struct wire_transfer_limits limits,
@@ -222,6 +223,7 @@ static enum wire_transfer_verdict take_bytes(struct wire_transfer *transfer,
 		transfer->state = WIRE_TRANSFER_READING;
 		transfer->total = total;
 		transfer->version = reply->version;
+		transfer->is_hash = reply->flags & WIRE_REPLY_HASH;
 		transfer->client_flags =
 			flags_size ? wire_get_u32(reply->value + WIRE_PART_TOTAL_SIZE + size) : 0;
 	}

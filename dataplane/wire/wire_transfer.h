@@ -65,6 +65,7 @@ struct wire_transfer {
 
 	/* The caller may read these. */
 	bool is_read;
+	bool is_hash; /* of the value that is read */
 	enum wire_transfer_state state;
 	uint8_t status;   /* enum wire_status, as if one reply had answered the whole operation */
 	uint64_t version; /* of the value that is read, or from the reply that ended it */

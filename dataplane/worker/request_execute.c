@@ -31,6 +31,7 @@ static void reply_unusual(const struct execution *e, const struct item *item)
 		request_value_reply(e, &value, WIRE_OK, version_for(e, item));
 	else
 		request_reply_too_large(e, item);
+	reply_type(answer, item);
 	if (e->op->flags & WIRE_BY_CAS)
 		answer[WIRE_AT_REPLY_FLAGS] |= reply_flags_of(item_stamp(item));
 }
@@ -55,8 +56,11 @@ static inline void execute_get(const struct execution *e)
 static void execute_exists(const struct execution *e)
 {
 	const struct item *item = live_item(e);
+	uint8_t *answer = e->request->at;
 
 	reply(e, item ? WIRE_OK : WIRE_NOT_FOUND, item ? version_for(e, item) : 0);
+	if (item)
+		reply_type(answer, item);
 }
 
 static void execute_ttl(const struct execution *e)
@@ -128,7 +132,9 @@ static void execute_replace(const struct execution *e)
 
 static void execute_set_until(const struct execution *e, uint64_t expires_at_ms)
 {
-	const struct execution_extra extra = { .sets_expiry = true,
+	const struct execution_extra extra = { .stamp = e->extra ? e->extra->stamp
+								 : (struct item_stamp){ 0 },
+					       .sets_expiry = true,
 					       .expires_at_ms = expires_at_ms };
 
 	execute_set(&(struct execution){ e->core, e->request, e->op, e->i, &extra });
@@ -166,16 +172,6 @@ static void execute_delete(const struct execution *e)
 	reply(e, (enum wire_status)status, version);
 }
 
-/* Any member may be a backup, or become one. */
-static bool do_all_know_databases(const struct route_table *route)
-{
-	for (uint32_t i = 0; i < route->node_count; i++) {
-		if (i != route->self && !(route->peers[i].features & WIRE_FEATURE_DATABASES))
-			return false;
-	}
-	return true;
-}
-
 /* A node may name a database as the value. */
 static void execute_flush(const struct execution *e)
 {
@@ -186,8 +182,9 @@ static void execute_flush(const struct execution *e)
 	} else if (e->request->view->source_ipv4 != REQUEST_LOCAL_IPV4 || e->op->flags != 0 ||
 		   e->op->value[0] >= DATABASE_COUNT) {
 		reply(e, WIRE_BAD_REQUEST, 0);
-	} else if (shard_flush_database(e->core->shard, partition, e->op->value[0],
-					do_all_know_databases(e->core->route))) {
+	} else if (shard_flush_database(
+			   e->core->shard, partition, e->op->value[0],
+			   route_do_all_have(e->core->route, WIRE_FEATURE_DATABASES))) {
 		reply(e, WIRE_OK, partition_version(shard_partition(e->core->shard, partition)));
 	} else {
 		reply(e, WIRE_UNSUPPORTED, 0);

@@ -84,6 +84,13 @@ static inline uint8_t reply_flags_of(struct item_stamp stamp)
 	       (stamp.marks & STAMP_TAKEN ? WIRE_REPLY_TAKEN : 0);
 }
 
+/* Adds the item's type to the reply that begins at 'answer'. */
+static inline void reply_type(uint8_t *answer, const struct item *item)
+{
+	if (item_is_hash(item))
+		answer[WIRE_AT_REPLY_FLAGS] |= WIRE_REPLY_HASH;
+}
+
 static inline void reply(const struct execution *e, enum wire_status status, uint64_t version)
 {
 	request_reply_status(e->core, e->request, e->op->opcode, status, version);
@@ -193,13 +200,15 @@ static inline struct item *create_stamped(const struct execution *e, uint32_t va
 	return item;
 }
 
-/* A new item with the value and client flags of 'old'. */
+/* A new item with the value, type and client flags of 'old'. */
 static inline struct item *create_like(const struct execution *e, const struct item *old,
 				       uint64_t expires_at_ms, struct item_stamp stamp)
 {
 	const struct item_attributes attributes = { expires_at_ms, item_client_flags(old) };
-	struct item *item = create_stamped(e, item_value_size(old), attributes, stamp);
+	struct item *item;
 
+	stamp.marks |= item_stamp(old).marks & STAMP_HASH;
+	item = create_stamped(e, item_value_size(old), attributes, stamp);
 	if (!item)
 		return NULL;
 	rte_memcpy(item_value_unpublished(item), item_value(old), item_value_size(old));

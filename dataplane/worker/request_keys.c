@@ -16,6 +16,7 @@ static bool is_selected(const struct wire_keys *wanted, const struct item *item)
 	const uint8_t *key = item_key(item);
 
 	return (item->key_size < 2 || wire_get_u16(key) <= wanted->head_max) &&
+	       !(wanted->left_out & (item_is_hash(item) ? WIRE_KEYS_HASHES : WIRE_KEYS_STRINGS)) &&
 	       item->key_size >= wanted->prefix_size &&
 	       memcmp(key, wanted->prefix, wanted->prefix_size) == 0;
 }

@@ -193,6 +193,8 @@ static struct execution_extra plan(const struct execution *e, const struct wire_
 		extra.sets_expiry = true;
 		extra.expires_at_ms = item_expires_at_ms(old);
 	}
+	if (meta->mode & WIRE_META_HASH)
+		extra.stamp.marks |= STAMP_HASH;
 	return extra;
 }
 
@@ -203,14 +205,17 @@ static enum wire_status judge(const struct execution *e, const struct wire_meta 
 {
 	struct wire_request_op op = *e->op;
 
-	if (meta->mode & ~WIRE_META_MODES_KNOWN)
+	if ((meta->mode & WIRE_META_HASH) &&
+	    (!wire_opcode_rule(op.opcode)->stores_value ||
+	     !route_do_all_have(e->core->route, WIRE_FEATURE_HASHES)))
 		return WIRE_UNSUPPORTED;
 	if (op.opcode != WIRE_GET && (!wire_opcode_is_known(op.opcode) || !handlers[op.opcode]))
 		return WIRE_BAD_REQUEST;
 	op.flags &= (uint8_t)~WIRE_BY_CAS;
 	if (op.opcode == WIRE_GET || op.opcode == WIRE_DELETE)
 		op.flags &= (uint8_t) ~(WIRE_HAS_TTL | WIRE_TTL_SECONDS);
-	return wire_opcode_judge(&op, e->core->route->features);
+	/* KEEP_TTL from a client was refused with the META itself. */
+	return wire_opcode_judge(&op, e->core->route->features | WIRE_FEATURE_OF_NODES);
 }
 
 void request_meta(const struct execution *e, request_handler *const handlers[WIRE_OPCODE_COUNT])

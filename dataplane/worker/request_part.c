@@ -38,7 +38,7 @@ void request_reply_too_large(const struct execution *e, const struct item *item)
 {
 	const struct large_source source = large_read_present(item);
 	const struct wire_outline outline = { source.version, source.size,
-					      told_client_flags(e, item) };
+					      told_client_flags(e, item), item_is_hash(item) };
 
 	if (e->request->view->source_ipv4 != REQUEST_LOCAL_IPV4 ||
 	    request_reply_room(e->request) < (int64_t)WIRE_OUTLINE_SIZE)
@@ -90,6 +90,7 @@ void request_get_part(const struct execution *e)
 	const struct wire_get_part part = wire_get_part_read(e->op->value);
 	struct shard *shard = e->core->shard;
 	struct item *item = live_item(e);
+	uint8_t *answer = e->request->at;
 	struct large_source source;
 
 	if (!item) {
@@ -100,6 +101,8 @@ void request_get_part(const struct execution *e)
 		source = large_read_present(item);
 		if (!reply_part(e, &part, &source))
 			reply(e, WIRE_NOT_FOUND, 0);
+		else
+			reply_type(answer, item);
 	} else if (!large_read_replaced(shard, key_of(e), e->op->version, part.offset, &source) ||
 		   !reply_part(e, &part, &source)) {
 		large_read_offer(shard, key_of(e), item);

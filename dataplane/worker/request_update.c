@@ -2,6 +2,7 @@
 /* Items are immutable: each of these publishes a copy with the change. */
 #include "dataplane/worker/request_update.h"
 
+#include "dataplane/core/request_local.h"
 #include "dataplane/worker/decimal.h"
 #include "dataplane/worker/request_part.h"
 #include "dataplane/worker/request_execution.h"
@@ -209,7 +210,9 @@ void request_get_and_touch(const struct execution *e)
 		reply(e, WIRE_NOT_FOUND, 0);
 		return;
 	}
-	if (!request_value_fits(e, old, &value)) {
+	/* Redis' GETEX must not touch a hash. After TOO_LARGE, a node's client reads the item apart, and learns its type. */
+	if (!request_value_fits(e, old, &value) ||
+	    (item_is_hash(old) && e->request->view->source_ipv4 == REQUEST_LOCAL_IPV4)) {
 		reply(e, WIRE_TOO_LARGE, version_for(e, old));
 		return;
 	}

@@ -72,7 +72,8 @@ static void check_line(const struct item_line *item)
 	FUZZ_CHECK(item_reader_next(reader, &again) == ITEM_READER_END);
 	object = json_loadb(line, size, JSON_REJECT_DUPLICATES, NULL);
 	check_bytes(object, "key", item->key, item->key_size);
-	check_bytes(object, "value", item->value, item->value_size);
+	FUZZ_CHECK(again.is_hash == item->is_hash);
+	check_bytes(object, item->is_hash ? "packed_hash" : "value", item->value, item->value_size);
 	json_decref(object);
 	item_reader_destroy(reader);
 	free(line);

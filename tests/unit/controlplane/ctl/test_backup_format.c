@@ -13,9 +13,9 @@
 #define ITEM_COUNT 3u
 
 static const struct item_line items[ITEM_COUNT] = {
-	{ BYTES("greeting"), BYTES("hello"), 0, 0, 0 },
-	{ BYTES("\xff\x03k"), BYTES("a\0b"), UINT32_MAX, NOW_MS + 5000, 5000 },
-	{ BYTES("empty"), BYTES(""), 7, 0, 0 },
+	{ BYTES("greeting"), BYTES("hello"), 0, 0, 0, false },
+	{ BYTES("\xff\x03k"), BYTES("a\0b"), UINT32_MAX, NOW_MS + 5000, 5000, false },
+	{ BYTES("empty"), BYTES(""), 7, 0, 0, false },
 };
 
 /* Every later release has to read this. */
