@@ -332,6 +332,7 @@ static void log_refusals(struct front_daemon *daemon, enum front_dialect_index d
 	static const char *const messages[FRONT_REFUSAL_KINDS] = {
 		/* clang-format off */
 		[FRONT_REFUSAL_COMMAND] = "refused commands that are unknown or malformed",
+		[FRONT_REFUSAL_MISSING] = "refused commands that Redis has, but that Godwit lacks or limits: see docs/reference/resp.md",
 		[FRONT_REFUSAL_FORBIDDEN] = "refused commands that tcp.flush_all, tcp.list_keys, resp.scripts or resp.several_keys forbids",
 		[FRONT_REFUSAL_LOGIN] = "refused clients without a name and password of tcp.password_file or users.file",
 		[FRONT_REFUSAL_DENIED] = "refused commands for which users.file does not give the right or the key",

@@ -10,6 +10,7 @@
 
 enum front_refusal_kind {
 	FRONT_REFUSAL_COMMAND,   /* it is unknown or malformed */
+	FRONT_REFUSAL_MISSING,   /* Redis can do it, and Godwit cannot */
 	FRONT_REFUSAL_FORBIDDEN, /* an option has switched it off */
 	FRONT_REFUSAL_LOGIN,
 	FRONT_REFUSAL_DENIED, /* its user lacks the right or the key */

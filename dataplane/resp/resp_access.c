@@ -6,7 +6,8 @@ static bool may_use_keys(const struct user *user, const struct resp_command *com
 			 uint32_t word_count)
 {
 	const struct resp_rule *rule = command->rule;
-	const bool has_one_key = rule->fold == RESP_FOLD_NONE && rule->verb != RESP_WATCH;
+	const bool has_one_key = rule->fold == RESP_FOLD_NONE && rule->verb != RESP_WATCH &&
+				 rule->verb != RESP_RENAME;
 	const enum user_right right = rule->verb <= RESP_WATCH ? USER_READ : USER_WRITE;
 
 	for (uint32_t i = 1; i < (has_one_key ? 2 : word_count);
@@ -37,6 +38,8 @@ static bool is_allowed(const struct user *user, const struct resp_command *comma
 		return resp_word_is(command->words[1], "flush")
 			       ? user_may_use_all_keys(user, USER_WRITE)
 			       : user->right >= USER_WRITE;
+	case RESP_RENAME:
+		return may_use_keys(user, command, word_count);
 	case RESP_SCAN:
 	case RESP_KEYS:
 	case RESP_DBSIZE:

@@ -2,29 +2,13 @@
 /* The image defines what each command means. The unit test compares every shortcut with it. */
 #include "dataplane/resp/resp_action.h"
 
+#include "dataplane/resp/resp_float.h"
+#include "dataplane/resp/resp_hash.h"
 #include "dataplane/wire/wire_ttl.h"
 
 static_assert((int64_t)WIRE_TTL_NEVER == RESP_TTL_NONE, "an answer's number is a ttl as it is");
 
 /* ---- on an image ---- */
-
-static void set_ttl(struct resp_image *image, int64_t ttl_ms)
-{
-	image->ttl_ms = ttl_ms;
-	image->is_changed = true;
-	image->has_new_ttl = true;
-	if (ttl_ms == 0)
-		image->value = (struct resp_word){ 0 };
-}
-
-static void set_value(struct resp_image *image, struct resp_word value)
-{
-	image->is_replaced |= !image->value.at || value.at != image->digits;
-	if (!image->value.at)
-		set_ttl(image, RESP_TTL_NONE);
-	image->value = value;
-	image->is_changed = true;
-}
 
 static int64_t ttl_of(const struct resp_action *action)
 {
@@ -42,9 +26,10 @@ static bool apply_set(const struct resp_action *action, struct resp_image *image
 {
 	if (action->options & (image->value.at ? RESP_NX : RESP_XX))
 		return false;
-	set_value(image, action->value);
+	resp_image_set_value(image, action->value, false);
+	image->client_flags = 0;
 	if (!(action->options & RESP_KEEPS_TTL))
-		set_ttl(image, ttl_of(action));
+		resp_image_set_ttl(image, ttl_of(action));
 	return true;
 }
 
@@ -55,9 +40,95 @@ static struct resp_reply apply_incr(const struct resp_action *action, struct res
 	if (image->value.at && !decimal_read(image->value.at, image->value.size, &number))
 		return resp_error(RESP_NO_INTEGER);
 	if (__builtin_add_overflow(number, action->number, &number))
-		return resp_error("ERR increment or decrement would overflow");
-	set_value(image, (struct resp_word){ image->digits, decimal_write(image->digits, number) });
+		return resp_error(RESP_OVERFLOW);
+	resp_image_set_value(
+		image, (struct resp_word){ image->digits, decimal_write(image->digits, number) },
+		false);
 	return resp_integer(number);
+}
+
+/* Stores the first 'kept_size' bytes of the value, and 'more' behind them. Returns the new size, or the error. */
+static struct resp_reply extend(struct resp_image *image, uint32_t kept_size, struct resp_word more)
+{
+	const uint32_t size = kept_size + more.size;
+	uint8_t *block;
+
+	if (size > front_value_size_max(image->host))
+		return resp_failure(CORE_ANSWERED, WIRE_TOO_LARGE);
+	block = resp_image_take_room(image, size);
+	if (!block)
+		return resp_no_room();
+	if (image->value.at)
+		memcpy(block, image->value.at, kept_size);
+	memcpy(block + kept_size, more.at, more.size);
+	resp_image_adopt(image, block, size, false);
+	return resp_integer(size);
+}
+
+static struct resp_reply apply_float(const struct resp_action *action, struct resp_image *image)
+{
+	char text[RESP_FLOAT_SIZE_MAX];
+	long double number, delta;
+	struct resp_reply reply;
+	struct resp_word sum;
+
+	if (!resp_float_read(image->value, &number) || !resp_float_read(action->value, &delta))
+		return resp_error(RESP_NO_FLOAT);
+	sum = resp_float_write(number + delta, text);
+	reply = sum.at ? extend(image, 0, sum) : resp_error(RESP_NOT_FINITE);
+	return reply.kind == RESP_ERROR ? reply : resp_string_or_null(image->value);
+}
+
+/* Negative offsets count from the end. */
+static struct resp_reply range_of(struct resp_word value, int64_t first, int64_t last)
+{
+	const bool is_reversed = first < 0 && last < first;
+
+	first = first < 0 ? RTE_MAX(first + value.size, INT64_C(0)) : first;
+	last = last < 0 ? RTE_MAX(last + value.size, INT64_C(0)) : last;
+	last = RTE_MIN(last, (int64_t)value.size - 1);
+	if (is_reversed || first > last)
+		return resp_string("", 0);
+	return resp_string(value.at + first, (size_t)(last - first + 1));
+}
+
+static struct resp_reply dump_of(struct resp_image *image)
+{
+	struct resp_reply reply;
+	struct resp_dump *dump;
+
+	image->has_used_ttl = true;
+	if (!image->value.at)
+		return resp_null();
+	dump = (void *)resp_image_take_room(image, sizeof(*dump) + image->value.size);
+	if (!dump)
+		return resp_no_room();
+	/* A time of 0 would remove the key. */
+	*dump = (struct resp_dump){ image->is_changed ? 0 : image->version,
+				    image->ttl_ms ? image->ttl_ms : 1, image->client_flags,
+				    image->value.size, image->is_hash };
+	memcpy(dump->bytes, image->value.at, dump->size);
+	reply = resp_string(dump, sizeof(*dump) + dump->size);
+	reply.is_owned = true;
+	return reply;
+}
+
+static struct resp_reply apply_take(const struct resp_action *action, struct resp_image *image)
+{
+	const bool is_same = !image->is_changed && image->version == (uint64_t)action->number;
+	const struct resp_reply reply = is_same ? resp_null() : dump_of(image);
+
+	if (image->value.at && reply.kind != RESP_ERROR)
+		resp_image_set_ttl(image, 0);
+	return reply;
+}
+
+static struct resp_reply apply_restore(const struct resp_dump *dump, struct resp_image *image)
+{
+	resp_image_set_value(image, (struct resp_word){ dump->bytes, dump->size }, dump->is_hash);
+	resp_image_set_ttl(image, dump->ttl_ms);
+	image->client_flags = dump->client_flags;
+	return resp_status("OK");
 }
 
 /* Gives a key that is there the action's time, or none, if the action's conditions hold. */
@@ -72,7 +143,7 @@ static bool apply_time(const struct resp_action *action, struct resp_image *imag
 	    ((action->options & RESP_GT) && action->number <= left_ms) ||
 	    ((action->options & RESP_LT) && action->number >= left_ms))
 		return false;
-	set_ttl(image, ttl_of(action));
+	resp_image_set_ttl(image, ttl_of(action));
 	return true;
 }
 
@@ -83,31 +154,60 @@ static struct resp_reply reply_to_ttl(const struct resp_action *action, int64_t 
 				    : ttl_ms);
 }
 
-struct resp_reply resp_action_apply(const struct resp_action *action, struct resp_image *image)
+static struct resp_reply apply_ttl(const struct resp_action *action, struct resp_image *image)
+{
+	int64_t ms = image->value.at ? image->ttl_ms : -2;
+
+	image->has_used_ttl = true;
+	if (ms >= 0 && action->verb == RESP_EXPIRETIME)
+		ms += (int64_t)core_unix_ms(image->host->core);
+	return reply_to_ttl(action, ms);
+}
+
+static struct resp_reply reply_to_type(bool is_there, bool is_hash)
+{
+	return resp_status(!is_there ? "none" : is_hash ? "hash" : "string");
+}
+
+static struct resp_reply apply_to_whole(const struct resp_action *action, struct resp_image *image)
 {
 	const bool is_there = image->value.at != NULL;
-	const struct resp_reply old =
-		is_there ? resp_string(image->value.at, image->value.size) : resp_null();
+	const struct resp_reply old = resp_string_or_null(image->value);
 	struct resp_reply reply = old;
 
 	switch (action->verb) {
 	case RESP_EXISTS:
 		return resp_integer(is_there);
 	case RESP_TYPE:
-		return resp_status(is_there ? "string" : "none");
+		return reply_to_type(is_there, image->is_hash);
 	case RESP_TTL:
-		image->has_used_ttl = true;
-		return reply_to_ttl(action, is_there ? image->ttl_ms : -2);
+	case RESP_EXPIRETIME:
+		return apply_ttl(action, image);
 	case RESP_STRLEN:
 		return resp_integer(image->value.size);
 	case RESP_INCR:
 		return apply_incr(action, image);
+	case RESP_INCR_FLOAT:
+		return apply_float(action, image);
+	case RESP_GETRANGE:
+		return range_of(image->value, action->number, action->last);
+	case RESP_APPEND:
+		return extend(image, image->value.size, action->value);
+	case RESP_DUMP:
+		return dump_of(image);
+	case RESP_RESTORE:
+		return apply_restore(action->dump, image);
+	case RESP_TAKE:
+		return apply_take(action, image);
+	case RESP_EVICT:
+		resp_image_set_ttl(image, 0);
+		return resp_failure(CORE_ANSWERED, (uint8_t)action->number);
 	case RESP_SET:
 		reply = reply_to_set(action, apply_set(action, image));
 		break;
 	case RESP_DEL:
 		if (is_there)
-			set_ttl(image, 0);
+			resp_image_set_ttl(image, 0);
 		reply = resp_integer(is_there);
 		break;
 	case RESP_EXPIRE:
@@ -120,6 +220,34 @@ struct resp_reply resp_action_apply(const struct resp_action *action, struct res
 		break;
 	}
 	return action->options & RESP_TELLS_OLD ? old : reply;
+}
+
+struct resp_reply resp_action_wrong_type(const struct resp_action *action)
+{
+	if (action->options & RESP_SKIPS_HASH)
+		return resp_null();
+	return resp_error("WRONGTYPE Operation against a key holding the wrong kind of value");
+}
+
+static bool needs_string(const struct resp_action *action)
+{
+	const uint64_t verbs = RESP_VERB(RESP_GET) | RESP_VERBS(RESP_STRLEN, RESP_GETRANGE) |
+			       RESP_VERBS(RESP_INCR, RESP_APPEND) | RESP_VERB(RESP_GETEX);
+
+	return (RESP_VERB(action->verb) & verbs) || (action->options & RESP_TELLS_OLD);
+}
+
+struct resp_reply resp_action_apply(const struct resp_action *action, struct resp_image *image)
+{
+	const bool needs_hash = RESP_VERB(action->verb) & RESP_HASH_VERBS;
+	struct resp_reply reply;
+
+	if (image->value.at && (image->is_hash ? needs_string(action) : needs_hash))
+		return resp_action_wrong_type(action);
+	reply = needs_hash ? resp_hash_apply(action, image) : apply_to_whole(action, image);
+	if (resp_reply_is_limit(&reply) && resp_verb_outdates(action->verb, action->options))
+		resp_image_drop_stale(image);
+	return reply;
 }
 
 /* ---- as one operation ---- */
@@ -167,15 +295,19 @@ bool resp_action_shortcut(const struct resp_action *action, struct wire_request_
 	return op->opcode != 0;
 }
 
-struct resp_reply resp_action_conclude(const struct resp_action *action,
-				       const struct wire_reply_op *answer)
+static __rte_noinline struct resp_reply conclude_any(const struct resp_action *action,
+						     const struct wire_reply_op *answer)
 {
-	bool is_ok = answer->status == WIRE_OK;
+	const bool is_ok = answer->status == WIRE_OK;
+	const bool is_hash =
+		(is_ok || answer->status == WIRE_TOO_LARGE) && (answer->flags & WIRE_REPLY_HASH);
 
+	if (is_hash && needs_string(action))
+		return resp_action_wrong_type(action);
 	if (unlikely(!is_ok && answer->status != WIRE_NOT_FOUND &&
 		     answer->status != WIRE_EXISTS_ALREADY)) {
-		if (answer->status == WIRE_NOT_A_NUMBER ||
-		    (answer->status == WIRE_TOO_LARGE && action->verb != RESP_SET))
+		if (answer->status == WIRE_NOT_A_NUMBER || answer->status == WIRE_TOO_LARGE ||
+		    answer->status == WIRE_NO_SPACE)
 			return resp_nothing();
 		return resp_failure(CORE_ANSWERED, answer->status);
 	}
@@ -186,7 +318,7 @@ struct resp_reply resp_action_conclude(const struct resp_action *action,
 	case RESP_SET:
 		return reply_to_set(action, is_ok);
 	case RESP_TYPE:
-		return resp_status(is_ok ? "string" : "none");
+		return reply_to_type(is_ok, is_hash);
 	case RESP_WATCH:
 		return resp_status("OK");
 	case RESP_TTL:
@@ -196,4 +328,16 @@ struct resp_reply resp_action_conclude(const struct resp_action *action,
 	default:
 		return resp_integer(is_ok);
 	}
+}
+
+struct resp_reply resp_action_conclude(const struct resp_action *action,
+				       const struct wire_reply_op *answer)
+{
+	if (likely(answer->status == WIRE_OK)) {
+		if (action->verb == RESP_GET && answer->flags == 0)
+			return resp_string(answer->value, answer->value_size);
+		if (action->verb == RESP_SET)
+			return reply_to_set(action, true);
+	}
+	return conclude_any(action, answer);
 }

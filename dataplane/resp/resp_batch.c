@@ -5,7 +5,9 @@
 #include <stdlib.h>
 
 #include "dataplane/resp/resp_local.h"
+#include "dataplane/resp/resp_rename.h"
 #include "dataplane/resp/resp_script.h"
+#include "dataplane/resp/resp_share.h"
 
 /* ---- splitting ---- */
 
@@ -19,6 +21,10 @@ static void split(struct resp_session *session, const struct resp_command *comma
 {
 	struct resp_call *call = head;
 
+	if (command->rule->verb == RESP_RENAME) {
+		resp_rename_prepare(session, session->batch);
+		return;
+	}
 	if (command->rule->verb > RESP_EVAL) {
 		head->reply = resp_local_answer(session, command);
 		return;
@@ -38,6 +44,7 @@ static void split(struct resp_session *session, const struct resp_command *comma
 			return;
 		}
 	}
+	head->action.options |= session->is_resp3 ? RESP_IN_RESP3 : 0;
 }
 
 static int compare_calls(const void *left, const void *right)
@@ -101,7 +108,8 @@ static struct resp_reply check_keys(struct front_host *host, struct resp_batch *
 	if (!link_calls(host, batch))
 		return resp_no_room();
 	if (has_other_key || (batch->is_watching && batch->has_several_keys))
-		return resp_error(
+		return resp_refusal(
+			FRONT_REFUSAL_MISSING,
 			"CROSSSLOT after WATCH, a transaction may use only the watched key");
 	if (batch->has_several_keys && !resp_host_of(host)->node->settings.allows_several_keys)
 		return resp_refusal(FRONT_REFUSAL_FORBIDDEN,
@@ -110,8 +118,8 @@ static struct resp_reply check_keys(struct front_host *host, struct resp_batch *
 	return resp_nothing();
 }
 
-struct resp_reply resp_batch_create(struct resp_session *session, struct resp_command *commands,
-				    const struct resp_watch *watch)
+bool resp_batch_create(struct resp_session *session, struct resp_command *commands,
+		       const struct resp_watch *watch)
 {
 	struct front_host *host = session->front.host;
 	size_t count = watch ? 2 : 0;
@@ -123,10 +131,8 @@ struct resp_reply resp_batch_create(struct resp_session *session, struct resp_co
 		count += call_count_of(command);
 	batch = resp_room_take(host, sizeof(*batch) + count * sizeof(batch->calls[0]) +
 					     (watch ? watch->key_size : 0));
-	if (!batch) {
-		resp_commands_destroy(host, commands);
-		return resp_no_room();
-	}
+	if (!batch)
+		return false;
 	batch->unsplit = batch->commands = commands;
 	batch->database = session->database;
 	batch->is_transaction = watch != NULL;
@@ -137,32 +143,34 @@ struct resp_reply resp_batch_create(struct resp_session *session, struct resp_co
 		memcpy(&batch->calls[count], watch->key, watch->key_size);
 	}
 	session->batch = batch;
-	return resp_nothing();
+	return true;
 }
 
 struct resp_reply resp_batch_split(struct resp_session *session)
 {
 	struct front_session *front = &session->front;
 	struct resp_batch *batch = session->batch;
-	struct resp_reply error = resp_nothing();
 
-	for (; batch->unsplit; batch->unsplit = batch->unsplit->next) {
-		const uint8_t verb = batch->unsplit->rule->verb;
+	while (batch->unsplit) {
+		const struct resp_command *command = batch->unsplit;
+		const bool has_script =
+			command->rule->verb == RESP_EVAL || command->rule->verb == RESP_SCRIPT;
+		struct resp_call *head = &batch->calls[batch->count];
 
-		if ((verb == RESP_EVAL || verb == RESP_SCRIPT) &&
-		    !front_time_ask(front, front_place_of_command(front)))
-			return error;
-		split(session, batch->unsplit, &batch->calls[batch->count]);
-		batch->count += call_count_of(batch->unsplit);
+		if (has_script && (resp_share_fetch(session, command) ||
+				   !front_time_ask(front, front_place_of_command(front))))
+			return resp_nothing();
+		split(session, command, head);
+		batch->count += call_count_of(command);
+		batch->unsplit = command->next;
+		batch->sought_count = 0;
+		if (has_script && resp_share_publish(session, command, &head->reply))
+			return resp_nothing();
 	}
 	batch->is_split = true;
 	if (batch->is_transaction || batch->calls[0].fold == RESP_FOLD_OK)
-		error = check_keys(front->host, batch);
-	if (error.kind != RESP_NOTHING) {
-		resp_batch_destroy(front->host, batch);
-		session->batch = NULL;
-	}
-	return error;
+		return check_keys(front->host, batch);
+	return resp_nothing();
 }
 
 uint64_t resp_batch_size(const struct resp_batch *batch)
@@ -171,8 +179,7 @@ uint64_t resp_batch_size(const struct resp_batch *batch)
 
 	if (!batch)
 		return 0;
-	for (const struct resp_command *command = batch->commands; command; command = command->next)
-		size += resp_room_size(command) + resp_room_size(command->text);
+	size += resp_commands_size(batch->commands) + resp_room_size(batch->carried);
 	for (uint32_t i = batch->told; i < batch->count; i++)
 		size += batch->calls[i].reply.is_owned ? batch->calls[i].reply.size : 0;
 	return size;
@@ -190,6 +197,7 @@ void resp_batch_destroy(struct front_host *host, struct resp_batch *batch)
 		return;
 	drop_replies(host, batch->calls, batch->count);
 	resp_commands_destroy(host, batch->commands);
+	resp_room_free(host, batch->carried);
 	resp_room_free(host, batch);
 }
 
@@ -279,13 +287,23 @@ void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 		join_until(host, batch, last + 1);
 }
 
+/* An error answers each command, because some libraries wait for the elements of an array whatever EXEC says. */
+static void join_with_verdict(struct front_host *host, struct resp_batch *batch)
+{
+	const uint32_t command_count = (uint32_t)batch->calls[0].reply.number;
+	const uint32_t first = batch->verdict.kind == RESP_ERROR && command_count > 0;
+
+	drop_replies(host, batch->calls + 1, batch->count - 1);
+	batch->joined = first ? 1 + command_count : 1;
+	for (uint32_t i = first; i < batch->joined; i++)
+		batch->calls[i].reply = batch->verdict;
+}
+
 void resp_batch_join(struct front_host *host, struct resp_batch *batch)
 {
 	batch->is_joined = true;
 	if (takes_verdict(batch) && batch->verdict.kind != RESP_NOTHING) {
-		drop_replies(host, batch->calls, batch->count);
-		batch->calls[0].reply = batch->verdict;
-		batch->joined = 1;
+		join_with_verdict(host, batch);
 		return;
 	}
 	join_until(host, batch, batch->calls + batch->count - batch->is_watching);

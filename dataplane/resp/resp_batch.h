@@ -5,14 +5,14 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/* Makes the session's 'batch' of one lasting command, or of those of a transaction with its 'watch'. It takes the commands in any case.
- * Returns RESP_NOTHING, or the error that is told instead.
+/* Makes the session's 'batch' of one lasting command, or of those of a transaction with its 'watch'. False: there is no room, and the
+ * caller keeps the commands.
  */
-struct resp_reply resp_batch_create(struct resp_session *session, struct resp_command *commands,
-				    const struct resp_watch *watch);
+bool resp_batch_create(struct resp_session *session, struct resp_command *commands,
+		       const struct resp_watch *watch);
 
 /* Makes the calls of the session's new batch, as far as it has time for their scripts. Returns RESP_NOTHING, or the error that is told
- * instead; the session then has no batch.
+ * instead; the caller then destroys the batch.
  */
 struct resp_reply resp_batch_split(struct resp_session *session);
 

@@ -2,6 +2,9 @@
 /* From words to rules and actions. Errors have the words of Redis where clients look at them. */
 #include "dataplane/resp/resp_command.h"
 
+#include <math.h>
+
+#include "dataplane/resp/resp_float.h"
 #include "dataplane/wire/wire_ttl.h"
 
 #define MS RESP_HAS_TIME
@@ -13,7 +16,7 @@ static const struct resp_rule rules[] = {
 	{ "get", 2, RESP_GET, RESP_FOLD_NONE, 0 },
 	{ "set", -3, RESP_SET, RESP_FOLD_NONE, 0 },
 	{ "del", -2, RESP_DEL, RESP_FOLD_SUM, 0 },
-	{ "mget", -2, RESP_GET, RESP_FOLD_ARRAY, 0 },
+	{ "mget", -2, RESP_GET, RESP_FOLD_ARRAY, RESP_SKIPS_HASH },
 	{ "setex", 4, RESP_SET, RESP_FOLD_NONE, SECONDS },
 	{ "incr", 2, RESP_INCR, RESP_FOLD_NONE, 0 },
 	{ "evalsha", -3, RESP_EVAL, RESP_FOLD_NONE, RESP_BY_DIGEST },
@@ -41,6 +44,27 @@ static const struct resp_rule rules[] = {
 	{ "pttl", 2, RESP_TTL, RESP_FOLD_NONE, 0 },
 	{ "type", 2, RESP_TYPE, RESP_FOLD_NONE, 0 },
 	{ "strlen", 2, RESP_STRLEN, RESP_FOLD_NONE, 0 },
+	{ "hgetall", 2, RESP_HGETALL, RESP_FOLD_NONE, 0 },
+	{ "hmget", -3, RESP_HMGET, RESP_FOLD_NONE, 0 },
+	{ "hget", 3, RESP_HGET, RESP_FOLD_NONE, 0 },
+	{ "hset", -4, RESP_HSET, RESP_FOLD_NONE, RESP_TELLS_COUNT },
+	{ "hmset", -4, RESP_HSET, RESP_FOLD_NONE, 0 },
+	{ "hsetnx", 4, RESP_HSET, RESP_FOLD_NONE, RESP_NX | RESP_TELLS_COUNT },
+	{ "hdel", -3, RESP_HDEL, RESP_FOLD_NONE, 0 },
+	{ "hincrby", 4, RESP_HINCR, RESP_FOLD_NONE, 0 },
+	{ "hincrbyfloat", 4, RESP_HINCR_FLOAT, RESP_FOLD_NONE, 0 },
+	{ "hexists", 3, RESP_HEXISTS, RESP_FOLD_NONE, 0 },
+	{ "hstrlen", 3, RESP_HSTRLEN, RESP_FOLD_NONE, 0 },
+	{ "hlen", 2, RESP_HLEN, RESP_FOLD_NONE, 0 },
+	{ "hkeys", 2, RESP_HKEYS, RESP_FOLD_NONE, 0 },
+	{ "hvals", 2, RESP_HVALS, RESP_FOLD_NONE, 0 },
+	{ "getrange", 4, RESP_GETRANGE, RESP_FOLD_NONE, 0 },
+	{ "append", 3, RESP_APPEND, RESP_FOLD_NONE, 0 },
+	{ "incrbyfloat", 3, RESP_INCR_FLOAT, RESP_FOLD_NONE, 0 },
+	{ "msetnx", -3, RESP_SET, RESP_FOLD_NONE, RESP_NX | RESP_TELLS_COUNT },
+	{ "expiretime", 2, RESP_EXPIRETIME, RESP_FOLD_NONE, RESP_IN_SECONDS },
+	{ "pexpiretime", 2, RESP_EXPIRETIME, RESP_FOLD_NONE, 0 },
+	{ "rename", 3, RESP_RENAME, RESP_FOLD_NONE, 0 },
 	{ "watch", -2, RESP_WATCH, RESP_FOLD_NONE, 0 },
 	{ "unwatch", 1, RESP_UNWATCH, RESP_FOLD_NONE, 0 },
 	{ "discard", 1, RESP_DISCARD, RESP_FOLD_NONE, 0 },
@@ -77,44 +101,46 @@ void resp_count_error(struct front_session *session, const struct resp_reply *er
 /* The commands of Redis that Godwit lacks. The log names only these, because any other word may be a secret. */
 static const char *const missing_names[] = {
 	/* clang-format off */
-	"acl", "append", "bgrewriteaof", "bgsave", "bitcount", "bitfield", "bitfield_ro", "bitop",
-	"bitpos", "blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax",
-	"bzpopmin", "cluster", "command", "config", "copy", "debug", "dump", "eval_ro",
-	"evalsha_ro", "expiretime", "failover", "fcall", "fcall_ro", "function", "geoadd",
-	"geodist", "geohash", "geopos", "georadius", "georadiusbymember", "geosearch",
-	"geosearchstore", "getbit", "getrange", "hdel", "hexists", "hexpire", "hget", "hgetall",
-	"hgetdel", "hgetex", "hincrby", "hincrbyfloat", "hkeys", "hlen", "hmget", "hmset",
-	"hpersist", "hpexpire", "hrandfield", "hscan", "hset", "hsetex", "hsetnx", "hstrlen",
-	"httl", "hvals", "incrbyfloat", "lastsave", "latency", "lcs", "lindex", "linsert", "llen",
-	"lmove", "lmpop", "lpop", "lpos", "lpush", "lpushx", "lrange", "lrem", "lset", "ltrim",
-	"memory", "migrate", "module", "monitor", "move", "msetnx", "object", "pexpiretime",
-	"pfadd", "pfcount", "pfmerge", "psubscribe", "psync", "publish", "pubsub", "punsubscribe",
-	"randomkey", "readwrite", "rename", "renamenx", "replconf", "replicaof", "reset", "restore",
-	"role", "rpop", "rpoplpush", "rpush", "rpushx", "sadd", "save", "scard", "sdiff",
-	"sdiffstore", "sentinel", "setbit", "setrange", "shutdown", "sinter", "sintercard",
-	"sinterstore", "sismember", "slaveof", "slowlog", "smembers", "smismember", "smove", "sort",
-	"sort_ro", "spop", "spublish", "srandmember", "srem", "sscan", "ssubscribe", "subscribe",
-	"substr", "sunion", "sunionstore", "sunsubscribe", "swapdb", "sync", "touch", "unsubscribe",
-	"wait", "waitaof", "xack", "xadd", "xautoclaim", "xclaim", "xdel", "xgroup", "xinfo",
-	"xlen", "xpending", "xrange", "xread", "xreadgroup", "xrevrange", "xtrim", "zadd", "zcard",
-	"zcount", "zdiff", "zdiffstore", "zincrby", "zinter", "zintercard", "zinterstore",
-	"zlexcount", "zmpop", "zmscore", "zpopmax", "zpopmin", "zrandmember", "zrange",
-	"zrangebylex", "zrangebyscore", "zrangestore", "zrank", "zrem", "zremrangebylex",
-	"zremrangebyrank", "zremrangebyscore", "zrevrange", "zrevrangebylex", "zrevrangebyscore",
-	"zrevrank", "zscan", "zscore", "zunion", "zunionstore",
+	"acl", "bgrewriteaof", "bgsave", "bitcount", "bitfield", "bitfield_ro", "bitop", "bitpos",
+	"blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin",
+	"cluster", "command", "config", "copy", "debug", "dump", "eval_ro", "evalsha_ro",
+	"failover", "fcall", "fcall_ro", "function", "geoadd", "geodist", "geohash", "geopos",
+	"georadius", "georadiusbymember", "geosearch", "geosearchstore", "getbit", "hexpire",
+	"hgetdel", "hgetex", "hpersist", "hpexpire", "hrandfield", "hscan", "hsetex", "httl",
+	"lastsave", "latency", "lcs", "lindex", "linsert", "llen", "lmove", "lmpop", "lpop", "lpos",
+	"lpush", "lpushx", "lrange", "lrem", "lset", "ltrim", "memory", "migrate", "module",
+	"monitor", "move", "object", "pfadd", "pfcount", "pfmerge", "psubscribe", "psync",
+	"publish", "pubsub", "punsubscribe", "randomkey", "readwrite", "renamenx", "replconf",
+	"replicaof", "reset", "restore", "role", "rpop", "rpoplpush", "rpush", "rpushx", "sadd",
+	"save", "scard", "sdiff", "sdiffstore", "sentinel", "setbit", "setrange", "shutdown",
+	"sinter", "sintercard", "sinterstore", "sismember", "slaveof", "slowlog", "smembers",
+	"smismember", "smove", "sort", "sort_ro", "spop", "spublish", "srandmember", "srem",
+	"sscan", "ssubscribe", "subscribe", "substr", "sunion", "sunionstore", "sunsubscribe",
+	"swapdb", "sync", "touch", "unsubscribe", "wait", "waitaof", "xack", "xadd", "xautoclaim",
+	"xclaim", "xdel", "xgroup", "xinfo", "xlen", "xpending", "xrange", "xread", "xreadgroup",
+	"xrevrange", "xtrim", "zadd", "zcard", "zcount", "zdiff", "zdiffstore", "zincrby", "zinter",
+	"zintercard", "zinterstore", "zlexcount", "zmpop", "zmscore", "zpopmax", "zpopmin",
+	"zrandmember", "zrange", "zrangebylex", "zrangebyscore", "zrangestore", "zrank", "zrem",
+	"zremrangebylex", "zremrangebyrank", "zremrangebyscore", "zrevrange", "zrevrangebylex",
+	"zrevrangebyscore", "zrevrank", "zscan", "zscore", "zunion", "zunionstore",
 	/* clang-format on */
 };
+
+static const char *find_missing(struct resp_word name)
+{
+	for (size_t i = 0; i < RTE_DIM(missing_names); i++) {
+		if (resp_word_is(name, missing_names[i]))
+			return missing_names[i];
+	}
+	return NULL;
+}
 
 struct resp_reply resp_count_unidentified(struct front_session *session,
 					  const struct resp_command *command,
 					  struct resp_reply error)
 {
-	const char *name = command->rule ? command->rule->name : NULL;
+	const char *name = command->rule ? command->rule->name : find_missing(command->words[0]);
 
-	for (size_t i = 0; i < RTE_DIM(missing_names) && !name; i++) {
-		if (resp_word_is(command->words[0], missing_names[i]))
-			name = missing_names[i];
-	}
 	front_count_refusal(session, error.refusal, "ERR", name);
 	error.refusal = FRONT_REFUSAL_KINDS;
 	return error;
@@ -135,24 +161,45 @@ struct resp_reply resp_wrong_arity(struct front_host *host, const struct resp_co
 			 command->rule->name);
 }
 
+static __rte_always_inline const struct resp_rule *find_rule(struct resp_word name)
+{
+	for (const struct resp_rule *rule = rules; rule < rules + RTE_DIM(rules); rule++) {
+		if (resp_word_is(name, rule->name))
+			return rule;
+	}
+	return NULL;
+}
+
+const struct resp_rule *resp_rule_find(struct resp_word name)
+{
+	return find_rule(name);
+}
+
+static __rte_noinline struct resp_reply unknown_command(struct front_host *host,
+							struct resp_word name)
+{
+	struct resp_reply error =
+		resp_line(host, RESP_ERROR,
+			  "ERR unknown command '%.*s': Godwit has strings and small hashes, but no "
+			  "lists or sets; resp.md in its manual lists the commands",
+			  (int)RTE_MIN(name.size, 64u), name.at);
+
+	if (find_missing(name))
+		error.refusal = FRONT_REFUSAL_MISSING;
+	return error;
+}
+
 struct resp_reply resp_command_identify(struct front_host *host, struct resp_command *command)
 {
-	const struct resp_word name = command->words[0];
+	const struct resp_rule *rule = find_rule(command->words[0]);
 	const int32_t count = (int32_t)command->count;
 
-	for (const struct resp_rule *rule = rules; rule < rules + RTE_DIM(rules); rule++) {
-		if (!resp_word_is(name, rule->name))
-			continue;
-		command->rule = rule;
-		if (unlikely(rule->arity > 0 ? count != rule->arity : count < -rule->arity))
-			return resp_wrong_arity(host, command);
-		return resp_nothing();
-	}
-	return resp_line(host, RESP_ERROR,
-			 "ERR unknown command '%.*s': Godwit has strings and counters, but no "
-			 "hashes, lists or sets; reference/resp.md in its manual lists the "
-			 "commands",
-			 (int)RTE_MIN(name.size, 64u), name.at);
+	if (unlikely(!rule))
+		return unknown_command(host, command->words[0]);
+	command->rule = rule;
+	if (unlikely(rule->arity > 0 ? count != rule->arity : count < -rule->arity))
+		return resp_wrong_arity(host, command);
+	return resp_nothing();
 }
 
 /* ---- options and times ---- */
@@ -256,6 +303,61 @@ static struct resp_reply read_incr(const struct resp_command *command, struct re
 	return resp_nothing();
 }
 
+static struct resp_reply read_hash(struct front_host *host, const struct resp_command *command,
+				   struct resp_action *action)
+{
+	long double delta = 0;
+
+	action->words = command->words;
+	action->word_count = command->count;
+	if (action->verb == RESP_HSET && command->count % 2 != 0)
+		return resp_wrong_arity(host, command);
+	if (action->verb == RESP_HINCR && !resp_word_number(command->words[3], &action->number))
+		return resp_error(RESP_NO_INTEGER);
+	if (action->verb == RESP_HINCR_FLOAT && !resp_float_read(command->words[3], &delta))
+		return resp_error(RESP_NO_FLOAT);
+	return isinf(delta) ? resp_error("ERR value is NaN or Infinity") : resp_nothing();
+}
+
+/* Locks rely on MSETNX storing all keys or none, so no option lets it go key by key. */
+static struct resp_reply refuse_msetnx(struct front_host *host, const struct resp_command *command)
+{
+	if (command->count % 2 == 0)
+		return resp_wrong_arity(host, command);
+	return resp_refusal(FRONT_REFUSAL_MISSING,
+			    "CROSSSLOT MSETNX may have only one key, because Godwit cannot change "
+			    "several keys atomically");
+}
+
+static __rte_noinline struct resp_reply
+read_other(struct front_host *host, const struct resp_command *command, struct resp_action *action)
+{
+	const struct resp_word *words = command->words;
+
+	switch (action->verb) {
+	case RESP_GETEX:
+		if (command->count == 2)
+			action->verb = RESP_GET;
+		return read_options(host, command, 2, RESP_ENDS_TTL, action);
+	case RESP_EXPIRE:
+		return read_expire(host, command, action);
+	case RESP_INCR:
+		return read_incr(command, action);
+	case RESP_GETRANGE:
+		if (!resp_word_number(words[2], &action->number) ||
+		    !resp_word_number(words[3], &action->last))
+			return resp_error(RESP_NO_INTEGER);
+		return resp_nothing();
+	case RESP_APPEND:
+	case RESP_INCR_FLOAT:
+		action->value = words[2];
+		return resp_nothing();
+	default:
+		return RESP_VERB(action->verb) & RESP_HASH_VERBS ? read_hash(host, command, action)
+								 : resp_nothing();
+	}
+}
+
 struct resp_reply resp_command_read(struct front_host *host, const struct resp_command *command,
 				    uint32_t index, struct resp_word *key,
 				    struct resp_action *action)
@@ -275,18 +377,14 @@ struct resp_reply resp_command_read(struct front_host *host, const struct resp_c
 			return read_time(host, command, words[1], action);
 		if (command->count == 3 || rule->fold == RESP_FOLD_OK)
 			return resp_nothing();
+		if (rule->options & RESP_NX)
+			return refuse_msetnx(host, command);
 		return read_options(host, command, 3,
 				    RESP_NX | RESP_XX | RESP_TELLS_OLD | RESP_KEEPS_TTL, action);
-	case RESP_GETEX:
-		if (command->count == 2)
-			action->verb = RESP_GET;
-		return read_options(host, command, 2, RESP_ENDS_TTL, action);
-	case RESP_EXPIRE:
-		return read_expire(host, command, action);
-	case RESP_INCR:
-		return read_incr(command, action);
-	default:
+	case RESP_GET:
 		return resp_nothing();
+	default:
+		return read_other(host, command, action);
 	}
 }
 
@@ -308,9 +406,19 @@ struct resp_command *resp_command_create(struct front_host *host, const struct r
 	words = (struct resp_word *)(command + 1);
 	resp_parse(&parser, text->bytes, text->size, words, like->count);
 	assert(parser.is_whole);
-	*command = (struct resp_command){ like->rule, words, like->count, text->bytes, NULL };
+	*command = (struct resp_command){ like->rule, words,       like->count,
+					  text->size, text->bytes, NULL };
 	*text = (struct resp_buffer){ 0 };
 	return command;
+}
+
+uint64_t resp_commands_size(const struct resp_command *first)
+{
+	uint64_t size = 0;
+
+	for (; first; first = first->next)
+		size += resp_room_size(first) + resp_room_size(first->text);
+	return size;
 }
 
 void resp_commands_destroy(struct front_host *host, struct resp_command *first)

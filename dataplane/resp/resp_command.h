@@ -14,7 +14,7 @@ enum resp_fold {
 };
 
 struct resp_rule {
-	char name[12];
+	char name[13];
 	int8_t arity;     /* words with the name; -n: at least n */
 	uint8_t verb;     /* enum resp_verb */
 	uint8_t fold;     /* enum resp_fold */
@@ -26,9 +26,13 @@ struct resp_command {
 	const struct resp_word *words;
 	uint32_t count;
 	/* A command that outlives the client's input has these. It and its text are blocks of resp_room.h. */
+	uint32_t text_size;
 	const uint8_t *text;
 	struct resp_command *next;
 };
+
+/* Returns the rule of the command with that name, or NULL. */
+const struct resp_rule *resp_rule_find(struct resp_word name);
 
 /* Sets the command's rule by its first word, and checks the number of words. Returns RESP_NOTHING, or the error. */
 struct resp_reply resp_command_identify(struct front_host *host, struct resp_command *command);
@@ -61,6 +65,9 @@ struct resp_reply resp_command_read(struct front_host *host, const struct resp_c
 /* Makes a lasting command of 'like', whose bytes are in 'text', and takes these out of the buffer. NULL: there is no room. */
 struct resp_command *resp_command_create(struct front_host *host, const struct resp_command *like,
 					 struct resp_buffer *text);
+
+/* Returns the bytes that a list of lasting commands takes. */
+uint64_t resp_commands_size(const struct resp_command *first);
 
 /* Frees a list of lasting commands. Accepts NULL. */
 void resp_commands_destroy(struct front_host *host, struct resp_command *first);

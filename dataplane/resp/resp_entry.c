@@ -4,29 +4,29 @@
 
 #include "dataplane/resp/resp_batch.h"
 #include "dataplane/resp/resp_fetch.h"
+#include "dataplane/resp/resp_rename.h"
+#include "dataplane/resp/resp_share.h"
 #include "dataplane/resp/resp_step.h"
 #include "dataplane/resp/resp_walk.h"
 
 /* ---- adding ---- */
 
-static inline struct resp_entry *add(struct resp_session *session, enum resp_entry_kind kind)
-{
-	struct resp_entry *entry = (struct resp_entry *)front_entry_add(&session->front);
-
-	entry->kind = (uint8_t)kind;
-	entry->is_resp3 = session->is_resp3;
-	entry->is_done = false;
-	entry->calls = NULL;
-	entry->batch = session->batch;
-	entry->own.reply = resp_nothing();
-	return entry;
-}
-
 void resp_entry_say(struct resp_session *session, struct resp_reply reply)
 {
-	struct resp_entry *entry = add(session, RESP_ENTRY_SINGLE);
+	struct resp_entry *entry = resp_session_add(session, RESP_ENTRY_SINGLE);
 
 	entry->own.reply = reply;
+	entry->is_done = true;
+}
+
+void resp_entry_repeat(struct resp_session *session, struct resp_reply reply, uint32_t count)
+{
+	struct resp_entry *entry;
+
+	resp_entry_say(session, resp_number(RESP_ARRAY, count));
+	entry = resp_session_add(session, RESP_ENTRY_REPEAT);
+	entry->own.reply = reply;
+	entry->own.part_count = count;
 	entry->is_done = true;
 }
 
@@ -41,7 +41,7 @@ enum front_asked resp_entry_ask(struct resp_session *session, struct resp_word k
 	if (!resp_action_shortcut(action, &op, numbers) ||
 	    (action->verb == RESP_SET && !core_client_fits(session->front.host->client, &op)))
 		return FRONT_TO_QUEUE;
-	entry = add(session, RESP_ENTRY_SINGLE);
+	entry = resp_session_add(session, RESP_ENTRY_SINGLE);
 	entry->own.action.verb = action->verb;
 	entry->own.action.options = action->options;
 	entry->own.action.number = action->number;
@@ -58,10 +58,14 @@ bool resp_entry_add_next(struct resp_session *session)
 	enum front_asked asked = FRONT_TO_QUEUE;
 	struct resp_entry *entry;
 
+	if (unlikely(batch->rename_phase > 0) && batch->begun > 0) {
+		resp_rename_go_on(session->front.host, batch);
+		return true;
+	}
 	for (; batch->begun < batch->count && (!call->key.at || call->follows); call++)
 		batch->begun++;
 	if (batch->begun == batch->count) {
-		add(session, RESP_ENTRY_BATCH)->is_done = true;
+		resp_session_add(session, RESP_ENTRY_BATCH)->is_done = true;
 		session->batch = NULL;
 		return true;
 	}
@@ -72,13 +76,15 @@ bool resp_entry_add_next(struct resp_session *session)
 		return false;
 	batch->begun++;
 	entry = asked == FRONT_ASKED ? (struct resp_entry *)session->front.last
-				     : add(session, RESP_ENTRY_PART);
+				     : resp_session_add(session, RESP_ENTRY_PART);
 	entry->kind = RESP_ENTRY_PART;
 	entry->calls = call;
 	if (asked == FRONT_TO_QUEUE) {
 		uint8_t room[WIRE_KEY_SIZE_MAX];
 		const struct resp_word stored = resp_key_stored(batch->database, call->key, room);
 
+		if (batch->rename_phase > 0)
+			front_entry_hold(&session->front, &entry->front);
 		front_entry_queue(&session->front, stored.at, stored.size);
 	}
 	return true;
@@ -86,7 +92,16 @@ bool resp_entry_add_next(struct resp_session *session)
 
 void resp_entry_add_walk(struct resp_session *session)
 {
-	front_entry_hold(&session->front, &add(session, RESP_ENTRY_WALK)->front);
+	front_entry_hold(&session->front, &resp_session_add(session, RESP_ENTRY_WALK)->front);
+}
+
+bool resp_entry_add_stale(struct resp_session *session, struct resp_word key)
+{
+	if (resp_entry_ask(session, key, &(struct resp_action){ .verb = RESP_DEL }, 0) !=
+	    FRONT_ASKED)
+		return false;
+	((struct resp_entry *)session->front.last)->kind = RESP_ENTRY_STALE;
+	return true;
 }
 
 /* ---- carrying out ---- */
@@ -113,6 +128,21 @@ static __rte_noinline void remember_added(const struct resp_entry *entry)
 		       question->reply.version);
 }
 
+/* Takes an answer from which no reply follows at once. False: the call needs a fetch or a step. */
+static __rte_noinline bool conclude_refused(const struct resp_session *session,
+					    struct resp_call *call, uint8_t status)
+{
+	if (status != WIRE_NO_SPACE && call->action.verb != RESP_SET)
+		return false;
+	if (session->front.host->core->route->is_cache &&
+	    resp_verb_outdates(call->action.verb, call->action.options)) {
+		call->action = (struct resp_action){ .verb = RESP_EVICT, .number = status };
+		return false;
+	}
+	call->reply = resp_failure(CORE_ANSWERED, status);
+	return true;
+}
+
 uint8_t resp_entry_answered(void *context, struct core_question *question)
 {
 	struct resp_entry *entry = (struct resp_entry *)question;
@@ -129,7 +159,8 @@ uint8_t resp_entry_answered(void *context, struct core_question *question)
 		session->watch.version = question->reply.version;
 		session->watch.is_unanswered = call->reply.kind == RESP_ERROR;
 	}
-	if (likely(call->reply.kind != RESP_NOTHING)) {
+	if (likely(call->reply.kind != RESP_NOTHING) ||
+	    conclude_refused(session, call, question->reply.status)) {
 		entry->is_done = true;
 		front_entry_leave_line(&entry->front);
 	} else {
@@ -178,6 +209,14 @@ static inline void count_hit(const struct front_session *front, const struct res
 						     : RESP_COUNT_GET_MISSES);
 }
 
+static __rte_noinline const struct resp_rule *rule_of(const struct resp_entry *entry)
+{
+	if (entry->kind == RESP_ENTRY_PART || entry->kind == RESP_ENTRY_BATCH)
+		return entry->batch->is_transaction ? resp_rule_of_verb(RESP_EXEC)
+						    : entry->batch->commands->rule;
+	return entry->calls ? resp_rule_of_verb(entry->calls->action.verb) : NULL;
+}
+
 static inline bool tell_reply(struct resp_session *session, const struct resp_entry *entry,
 			      const struct resp_reply *reply, struct front_output *output)
 {
@@ -185,10 +224,7 @@ static inline bool tell_reply(struct resp_session *session, const struct resp_en
 	    !resp_reply_write(reply, entry->is_resp3, &session->told, output))
 		return false;
 	if (unlikely(reply->kind == RESP_ERROR))
-		resp_count_error(&session->front, reply,
-				 entry->kind == RESP_ENTRY_SINGLE && entry->calls
-					 ? resp_rule_of_verb(entry->calls->action.verb)
-					 : NULL);
+		resp_count_error(&session->front, reply, rule_of(entry));
 	return true;
 }
 
@@ -218,8 +254,31 @@ static bool is_last_part(const struct resp_entry *entry)
 	return next && next->kind == RESP_ENTRY_BATCH;
 }
 
+static void note_removal(struct resp_session *session, const struct resp_reply *reply)
+{
+	/* A delete that has failed may have been done. */
+	session->stale->removed_count += reply->kind == RESP_INTEGER ? reply->number : 1;
+	session->stale->is_incomplete |= reply->kind != RESP_INTEGER;
+}
+
+static __rte_noinline bool tell_other(struct resp_session *session, struct resp_entry *entry,
+				      struct front_output *output)
+{
+	if (entry->kind == RESP_ENTRY_STALE)
+		note_removal(session, &entry->own.reply);
+	else if (entry->kind == RESP_ENTRY_SHARE)
+		resp_share_take(entry);
+	for (; entry->kind == RESP_ENTRY_REPEAT && entry->own.part_count > 0;
+	     entry->own.part_count--) {
+		if (!tell_reply(session, entry, &entry->own.reply, output))
+			return false;
+		entry->own.reply.refusal = FRONT_REFUSAL_KINDS;
+	}
+	return true;
+}
+
 /* False: the output has no room for the rest. */
-static inline bool tell(struct resp_session *session, const struct resp_entry *entry,
+static inline bool tell(struct resp_session *session, struct resp_entry *entry,
 			struct front_output *output)
 {
 	struct resp_batch *batch = entry->batch;
@@ -238,10 +297,13 @@ static inline bool tell(struct resp_session *session, const struct resp_entry *e
 			resp_reply_keep(session->front.host, &call->reply);
 			batch->reply_size += call->reply.size;
 			/* The batch's next value may need the reserve that this one came from. */
-			if (call->reply.is_owned && !is_last_part(entry))
+			if (call->reply.is_owned && !is_last_part(entry) &&
+			    batch->rename_phase == 0)
 				resp_room_assign(session->front.host, call->reply.bytes,
 						 FRONT_SPARE);
 		}
+	} else if (entry->kind != RESP_ENTRY_BATCH) {
+		return tell_other(session, entry, output);
 	} else {
 		if (!batch->is_joined)
 			resp_batch_join(session->front.host, batch);
@@ -280,7 +342,7 @@ bool resp_entries_tell(struct front_session *front, struct front_output *output)
 
 void resp_entries_settle(struct front_session *front, struct front_output *output)
 {
-	const struct resp_entry *entry;
+	struct resp_entry *entry;
 
 	while ((entry = (struct resp_entry *)front->first) && entry->is_done &&
 	       !entry->front.is_large && tell((struct resp_session *)front, entry, output))

@@ -8,6 +8,9 @@
 /* Adds an entry that only tells 'reply', and takes what that owns. */
 void resp_entry_say(struct resp_session *session, struct resp_reply reply);
 
+/* Adds two entries that tell an array of 'count' times 'reply'. */
+void resp_entry_repeat(struct resp_session *session, struct resp_reply reply, uint32_t count);
+
 /* Adds an entry that carries out the action by one operation, and tells its reply. It borrows nothing. 'permits' is of enum front_permit.
  * FRONT_TO_QUEUE: the action needs a step.
  */
@@ -19,6 +22,9 @@ bool resp_entry_add_next(struct resp_session *session);
 
 /* Adds the entry of the session's 'walk'. It begins after all earlier commands, and holds up all later ones. */
 void resp_entry_add_walk(struct resp_session *session);
+
+/* Adds an entry that deletes the key for the session's 'stale'. False: it has to wait. */
+bool resp_entry_add_stale(struct resp_session *session, struct resp_word key);
 
 /* These are answered(), begin(), tell() and settle() of struct front_dialect. */
 uint8_t resp_entry_answered(void *context, struct core_question *question);

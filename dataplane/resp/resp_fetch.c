@@ -172,6 +172,9 @@ static void conclude(struct resp_fetch *fetch, struct resp_entry *entry)
 	} else if (machine->status == WIRE_NOT_FOUND) {
 		entry->calls->reply = resp_null();
 		finish(entry);
+	} else if (machine->is_hash) {
+		entry->calls->reply = resp_action_wrong_type(&entry->calls->action);
+		finish(entry);
 	} else if (has_value && entry == fetch->entry) {
 		finish_with(entry, fetch->value, machine->total);
 		fetch->value = NULL;

@@ -15,6 +15,13 @@
 
 /* ---- the connection ---- */
 
+static struct resp_reply refuse_needless_login(void)
+{
+	return resp_refusal(FRONT_REFUSAL_LOGIN,
+			    "ERR AUTH <password> called without any password configured for the "
+			    "default user. Set users.file or tcp.password_file, or send none.");
+}
+
 static struct resp_reply log_in(struct front_session *front, struct resp_word name,
 				struct resp_word password)
 {
@@ -22,11 +29,9 @@ static struct resp_reply log_in(struct front_session *front, struct resp_word na
 	uint8_t text[USER_LOGIN_SIZE_MAX] = { 0 };
 	uint32_t size = 0;
 
+	/* Without users, Redis lets the user 'default' in with any password. That is no login, so it opens no scripts. */
 	if (!users)
-		return resp_refusal(
-			FRONT_REFUSAL_LOGIN,
-			"ERR AUTH <password> called without any password configured for the "
-			"default user. Set users.file or tcp.password_file, or send none.");
+		return resp_word_is(name, "default") ? resp_status("OK") : refuse_needless_login();
 	if (name.size + 1 + password.size <= sizeof(text)) {
 		memcpy(mempcpy(mempcpy(text, name.at, name.size), " ", 1), password.at,
 		       password.size);
@@ -46,6 +51,8 @@ static struct resp_reply answer_auth(struct resp_session *session,
 
 	if (command->count > 3)
 		return resp_error(RESP_SYNTAX);
+	if (command->count == 2 && !front_users_of(session->front.host))
+		return refuse_needless_login();
 	return log_in(&session->front, command->count == 3 ? command->words[1] : nameless,
 		      command->words[command->count - 1]);
 }

@@ -36,7 +36,7 @@ void resp_node_destroy(struct resp_node *node)
 {
 	if (!node)
 		return;
-	resp_node_flush_scripts(node);
+	resp_node_flush_scripts(node, 0);
 	pthread_mutex_destroy(&node->lock);
 	free(node);
 }
@@ -69,6 +69,23 @@ static struct resp_source *find(struct resp_node *node, const struct resp_digest
 	return NULL;
 }
 
+static uint64_t beginning_of(const struct resp_digest *digest)
+{
+	uint64_t beginning;
+
+	memcpy(&beginning, digest->text, sizeof(beginning));
+	return beginning;
+}
+
+bool resp_node_may_have_script(const struct resp_node *node, const struct resp_digest *digest)
+{
+	for (uint32_t i = 0; i < RESP_SCRIPTS_MAX; i++) {
+		if (__atomic_load_n(&node->beginnings[i], __ATOMIC_RELAXED) == beginning_of(digest))
+			return true;
+	}
+	return false;
+}
+
 static bool add(struct resp_node *node, const struct resp_digest *digest, struct resp_word source)
 {
 	uint8_t *bytes = malloc((size_t)source.size + 1);
@@ -80,6 +97,7 @@ static bool add(struct resp_node *node, const struct resp_digest *digest, struct
 		free(place->bytes);
 	else
 		node->script_count++;
+	__atomic_store_n(&node->beginnings[node->oldest], beginning_of(digest), __ATOMIC_RELAXED);
 	node->oldest = (node->oldest + 1) % RESP_SCRIPTS_MAX;
 	memcpy(bytes, source.at, source.size);
 	place->digest = *digest;
@@ -114,11 +132,14 @@ int32_t resp_node_find_script(struct resp_node *node, const struct resp_digest *
 	return size;
 }
 
-void resp_node_flush_scripts(struct resp_node *node)
+void resp_node_flush_scripts(struct resp_node *node, uint64_t now_ms)
 {
 	pthread_mutex_lock(&node->lock);
-	while (node->script_count > 0)
+	while (node->script_count > 0) {
 		free(node->scripts[--node->script_count].bytes);
+		__atomic_store_n(&node->beginnings[node->script_count], 0, __ATOMIC_RELAXED);
+	}
+	__atomic_store_n(&node->flushed_ms, now_ms, __ATOMIC_RELAXED);
 	node->oldest = 0;
 	__atomic_add_fetch(&node->flushes, 1, __ATOMIC_RELAXED);
 	pthread_mutex_unlock(&node->lock);

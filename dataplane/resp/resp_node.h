@@ -50,6 +50,9 @@ struct resp_node {
 	struct resp_settings settings;
 	uint32_t
 		flushes; /* is naturally atomic; threads drop their compiled scripts when it changes */
+	uint64_t flushed_ms; /* is naturally atomic; the Unix time of the last SCRIPT FLUSH */
+	uint64_t beginnings
+		[RESP_SCRIPTS_MAX]; /* are naturally atomic; of the digests in 'scripts', then 0 */
 	pthread_mutex_t lock;
 	uint32_t script_count;
 	uint32_t oldest; /* is replaced next when all places are taken */
@@ -75,6 +78,8 @@ bool resp_node_add_script(struct resp_node *node, const struct resp_digest *dige
 /* Returns the size of the source, or -1 if it is unknown. Copies it to 'source' unless that is NULL. */
 int32_t resp_node_find_script(struct resp_node *node, const struct resp_digest *digest,
 			      uint8_t *source);
-void resp_node_flush_scripts(struct resp_node *node);
+/* Takes no lock. It may be wrong while scripts change, and for one digest in billions. */
+bool resp_node_may_have_script(const struct resp_node *node, const struct resp_digest *digest);
+void resp_node_flush_scripts(struct resp_node *node, uint64_t now_ms);
 
 #endif

@@ -14,6 +14,22 @@
 
 /* ---- arrays ---- */
 
+/* Redis ignores an array with a negative length. 'at' is behind the minus sign. Returns as read_head() does. */
+static __attribute__((noinline, cold)) const uint8_t *
+skip_negative(struct resp_parser *parser, const uint8_t *at, const uint8_t *end)
+{
+	const uint8_t *digits = at;
+
+	while (at < end && isdigit(*at) && at - digits < DIGITS_MAX)
+		at++;
+	if (at == end || (at + 1 == end && *at == '\r'))
+		return NULL;
+	if (at > digits && at[0] == '\r' && at[1] == '\n')
+		return at + 2;
+	parser->error = PROTOCOL "invalid multibulk length";
+	return NULL;
+}
+
 /* Reads "*N" or "$N" with its CRLF. Returns the byte behind them; NULL if they are incomplete, or after setting the error. */
 static inline const uint8_t *read_head(struct resp_parser *parser, const uint8_t *at,
 				       const uint8_t *end, uint8_t mark, uint32_t *result)
@@ -33,6 +49,8 @@ static inline const uint8_t *read_head(struct resp_parser *parser, const uint8_t
 	if (at == end || (at + 1 == end && *at == '\r'))
 		return NULL;
 	if (at == digits || number > max || at[0] != '\r' || at[1] != '\n') {
+		if (mark == '*' && *digits == '-')
+			return skip_negative(parser, digits + 1, end);
 		parser->error = mark == '*' ? PROTOCOL "invalid multibulk length"
 					    : PROTOCOL "invalid bulk length";
 		return NULL;

@@ -89,7 +89,8 @@ static inline uint8_t *write_number(uint8_t *at, uint8_t mark, int64_t number)
 	return at;
 }
 
-static inline uint8_t *write_head(uint8_t *at, const struct resp_reply *reply, bool is_resp3)
+static __rte_always_inline uint8_t *write_head(uint8_t *at, const struct resp_reply *reply,
+					       bool is_resp3)
 {
 	switch (reply->kind) {
 	case RESP_STRING:
@@ -114,6 +115,20 @@ static inline uint8_t *write_head(uint8_t *at, const struct resp_reply *reply, b
 	}
 }
 
+static __rte_always_inline uint8_t *write_whole(uint8_t *at, const struct resp_reply *reply,
+						bool is_resp3)
+{
+	at = write_head(at, reply, is_resp3);
+	if (reply->size > 0)
+		at = mempcpy(at, reply->bytes, reply->size);
+	return mempcpy(at, "\r\n", 2);
+}
+
+uint8_t *resp_reply_put(uint8_t *at, struct resp_reply reply, bool is_resp3)
+{
+	return write_whole(at, &reply, is_resp3);
+}
+
 void resp_reply_encode(struct front_host *host, struct resp_buffer *buffer, struct resp_reply reply,
 		       bool is_resp3)
 {
@@ -129,7 +144,7 @@ struct resp_reply resp_reply_of_buffer(struct front_host *host, struct resp_buff
 {
 	const struct resp_reply reply = { .kind = RESP_ENCODED,
 					  .is_owned = true,
-					  .size = (uint32_t)buffer->size - 2,
+					  .size = buffer->size - 2,
 					  .bytes = buffer->bytes };
 
 	if (buffer->has_failed) {
@@ -171,10 +186,6 @@ bool resp_reply_write(const struct resp_reply *reply, bool is_resp3, uint32_t *t
 		return true;
 	if (unlikely(reply->size > FRONT_PAGE_SIZE_MAX))
 		return write_large(reply, told, output);
-	at = write_head(at, reply, is_resp3);
-	if (reply->size > 0)
-		at = mempcpy(at, reply->bytes, reply->size);
-	at = mempcpy(at, "\r\n", 2);
-	output->used = (size_t)(at - output->bytes);
+	output->used = (size_t)(write_whole(at, reply, is_resp3) - output->bytes);
 	return true;
 }

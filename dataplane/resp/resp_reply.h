@@ -3,6 +3,7 @@
 #ifndef DATAPLANE_RESP_RESP_REPLY_H
 #define DATAPLANE_RESP_RESP_REPLY_H
 
+#include "dataplane/resp/resp_parser.h"
 #include "dataplane/resp/resp_room.h"
 #include "dataplane/worker/decimal.h"
 
@@ -37,6 +38,7 @@ struct resp_reply {
 
 #define RESP_SYNTAX "ERR syntax error"
 #define RESP_NO_INTEGER "ERR value is not an integer or out of range"
+#define RESP_OVERFLOW "ERR increment or decrement would overflow"
 
 static inline struct resp_reply resp_number(enum resp_kind kind, int64_t number)
 {
@@ -63,6 +65,11 @@ static inline struct resp_reply resp_string(const void *bytes, size_t size)
 	return (struct resp_reply){ .kind = RESP_STRING, .size = (uint32_t)size, .bytes = bytes };
 }
 
+static inline struct resp_reply resp_string_or_null(struct resp_word word)
+{
+	return word.at ? resp_string(word.at, word.size) : resp_null();
+}
+
 /* The texts of the next three are constants. */
 static inline struct resp_reply resp_status(const char *text)
 {
@@ -83,6 +90,13 @@ static inline struct resp_reply resp_refusal(enum front_refusal_kind kind, const
 static inline struct resp_reply resp_error(const char *text)
 {
 	return resp_refusal(FRONT_REFUSAL_COMMAND, text);
+}
+
+/* Whether it is an error for a command that Redis would have carried out, and that would fail again. */
+static inline bool resp_reply_is_limit(const struct resp_reply *reply)
+{
+	return reply->kind == RESP_ERROR && (reply->refusal == FRONT_REFUSAL_TOO_LARGE ||
+					     reply->refusal == FRONT_REFUSAL_MISSING);
 }
 
 /* An owned status or error of at most 255 bytes, in which control characters have become blanks. */
@@ -106,6 +120,9 @@ static inline void resp_reply_replace(struct front_host *host, struct resp_reply
 		resp_room_free(host, reply->bytes);
 	*reply = by;
 }
+
+/* Writes the reply's bytes, and returns their end. */
+uint8_t *resp_reply_put(uint8_t *at, struct resp_reply reply, bool is_resp3);
 
 /* Adds the reply's bytes to a buffer, and frees what it owns. */
 void resp_reply_encode(struct front_host *host, struct resp_buffer *buffer, struct resp_reply reply,

@@ -75,7 +75,7 @@ uint32_t resp_room_size(const void *block)
 
 bool resp_buffer_reserve(struct front_host *host, struct resp_buffer *buffer, size_t size)
 {
-	size_t capacity = buffer->size + size + RTE_MIN(buffer->size, (size_t)GROWTH_MAX) + 64;
+	size_t capacity = buffer->size + size + RTE_MIN(buffer->size, GROWTH_MAX) + 64;
 	uint8_t *bytes;
 
 	if (buffer->bytes && buffer->size + size <= buffer->capacity)
@@ -84,7 +84,7 @@ bool resp_buffer_reserve(struct front_host *host, struct resp_buffer *buffer, si
 	if (!bytes)
 		return false;
 	buffer->bytes = bytes;
-	buffer->capacity = capacity;
+	buffer->capacity = (uint32_t)capacity;
 	return true;
 }
 
@@ -95,7 +95,19 @@ void resp_buffer_add(struct front_host *host, struct resp_buffer *buffer, const 
 	if (buffer->has_failed || size == 0)
 		return;
 	memcpy(buffer->bytes + buffer->size, bytes, size);
-	buffer->size += size;
+	buffer->size += (uint32_t)size;
+}
+
+void resp_buffer_prepend(struct front_host *host, struct resp_buffer *buffer,
+			 struct resp_buffer *head)
+{
+	buffer->has_failed |= head->has_failed || !resp_buffer_reserve(host, buffer, head->size);
+	if (!buffer->has_failed) {
+		memmove(buffer->bytes + head->size, buffer->bytes, buffer->size);
+		memcpy(buffer->bytes, head->bytes, head->size);
+		buffer->size += head->size;
+	}
+	resp_buffer_clear(host, head);
 }
 
 void resp_buffer_clear(struct front_host *host, struct resp_buffer *buffer)

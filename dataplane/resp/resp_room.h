@@ -22,8 +22,8 @@ uint8_t resp_room_kind(const void *block);
 /* Bytes that grow. A buffer is all zero at first. */
 struct resp_buffer {
 	uint8_t *bytes;
-	size_t size;
-	size_t capacity;
+	uint32_t size;
+	uint32_t capacity;
 	bool has_failed; /* something was left out for lack of memory */
 };
 
@@ -31,6 +31,9 @@ struct resp_buffer {
 bool resp_buffer_reserve(struct front_host *host, struct resp_buffer *buffer, size_t size);
 void resp_buffer_add(struct front_host *host, struct resp_buffer *buffer, const void *bytes,
 		     size_t size);
+/* Puts the bytes of 'head' before those of the buffer, without a second copy of these, and clears 'head'. */
+void resp_buffer_prepend(struct front_host *host, struct resp_buffer *buffer,
+			 struct resp_buffer *head);
 void resp_buffer_clear(struct front_host *host, struct resp_buffer *buffer);
 
 #endif

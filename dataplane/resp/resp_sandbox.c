@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Scripts get no pcall, so they cannot catch the error that ends them. They get no string library, because no hook interrupts a pattern. */
+/* Scripts get no pcall, so they cannot catch the error that ends them. They get no patterns, because no hook interrupts one. */
 #include "dataplane/resp/resp_sandbox.h"
 
 #include <lauxlib.h>
@@ -14,6 +14,7 @@
 /* The compiler gets a source in such pieces, and the clock is read between them. */
 #define SOURCE_PIECE_SIZE 256u
 #define UNPACK_MAX 1000
+#define LIST_LENGTH_MAX 10000
 /* Reading the CPU clock is a system call, so only a run that is heavy or has lasted this long begins to look at it. */
 #define UNTIMED_NS 100000u
 #define ENVIRONMENT "environment"
@@ -54,6 +55,16 @@ static void start_clock(struct resp_sandbox *sandbox)
 	sandbox->began_ns = core_clock_read_ns(CLOCK_MONOTONIC);
 }
 
+void resp_sandbox_check_time(lua_State *lua)
+{
+	struct resp_sandbox *sandbox = sandbox_of(lua);
+
+	sandbox->has_met_limit = is_late(sandbox, RESP_SCRIPT_NS_MAX);
+	if (sandbox->has_met_limit)
+		luaL_error(lua, "the script took more than %d ms",
+			   (int)(RESP_SCRIPT_NS_MAX / 1000000));
+}
+
 static void check_limits(lua_State *lua, lua_Debug *where)
 {
 	struct resp_sandbox *sandbox = sandbox_of(lua);
@@ -64,10 +75,7 @@ static void check_limits(lua_State *lua, lua_Debug *where)
 	if (sandbox->instructions > RESP_INSTRUCTIONS_MAX)
 		luaL_error(lua, "the script took more than %d instructions",
 			   (int)RESP_INSTRUCTIONS_MAX);
-	if (is_late(sandbox, RESP_SCRIPT_NS_MAX))
-		luaL_error(lua, "the script took more than %d ms",
-			   (int)(RESP_SCRIPT_NS_MAX / 1000000));
-	sandbox->has_met_limit = false;
+	resp_sandbox_check_time(lua);
 }
 
 static void set_hook(const struct resp_sandbox *sandbox)
@@ -108,7 +116,8 @@ static int refuse_change(lua_State *lua)
 static int look_up(lua_State *lua)
 {
 	lua_pushvalue(lua, 2);
-	if (lua_rawget(lua, lua_upvalueindex(1)) == LUA_TNIL)
+	sandbox_of(lua)->has_missed_name = lua_rawget(lua, lua_upvalueindex(1)) == LUA_TNIL;
+	if (sandbox_of(lua)->has_missed_name)
 		return luaL_error(lua, "Godwit's scripts have no '%s'",
 				  luaL_tolstring(lua, 2, NULL));
 	return 1;
@@ -182,6 +191,63 @@ static void push_math(lua_State *lua)
 	lua_setfield(lua, -2, "randomseed");
 }
 
+/* A table with a few far-apart keys can have a huge length, and table.insert() would move that many elements without a pause. */
+static int call_with_list(lua_State *lua)
+{
+	luaL_checktype(lua, 1, LUA_TTABLE);
+	if (lua_rawlen(lua, 1) > LIST_LENGTH_MAX)
+		return luaL_error(lua, "a list may have at most %d elements", LIST_LENGTH_MAX);
+	resp_sandbox_check_time(lua);
+	lua_pushvalue(lua, lua_upvalueindex(1));
+	lua_insert(lua, 1);
+	lua_call(lua, lua_gettop(lua) - 1, LUA_MULTRET);
+	return lua_gettop(lua);
+}
+
+/* Replaces the library on top of the stack by a read-only one with only these functions. 'wrapper' may be NULL. */
+static void keep_only(lua_State *lua, const char *const *names, lua_CFunction wrapper)
+{
+	lua_newtable(lua);
+	for (; *names; names++) {
+		lua_getfield(lua, -2, *names);
+		if (wrapper)
+			lua_pushcclosure(lua, wrapper, 1);
+		lua_setfield(lua, -2, *names);
+	}
+	lua_remove(lua, -2);
+	make_read_only(lua);
+}
+
+static void offer_strings_and_tables(lua_State *lua)
+{
+	luaL_requiref(lua, LUA_TABLIBNAME, luaopen_table, 0);
+	keep_only(lua, (const char *const[]){ "insert", "concat", NULL }, call_with_list);
+	lua_setglobal(lua, "table");
+	luaL_requiref(lua, LUA_STRLIBNAME, luaopen_string, 0);
+	keep_only(lua, (const char *const[]){ "sub", "len", NULL }, NULL);
+	lua_setglobal(lua, "string");
+	/* The metatable of strings leads to the whole library so far. */
+	lua_pushliteral(lua, "");
+	lua_getmetatable(lua, -1);
+	lua_getglobal(lua, "string");
+	lua_setfield(lua, -2, "__index");
+}
+
+static void offer_redis(lua_State *lua)
+{
+	static const char *const levels[] = { "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE",
+					      "LOG_WARNING" };
+
+	lua_newtable(lua);
+	luaL_setfuncs(lua, sandbox_of(lua)->functions, 0);
+	for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++) {
+		lua_pushinteger(lua, (lua_Integer)i);
+		lua_setfield(lua, -2, levels[i]);
+	}
+	make_read_only(lua);
+	lua_setglobal(lua, "redis");
+}
+
 static int furnish(lua_State *lua)
 {
 	static const char *const offered[] = { "tonumber", "tostring", "type",   "pairs", "ipairs",
@@ -203,16 +269,8 @@ static int furnish(lua_State *lua)
 	give_numbers_to(lua, "max");
 	make_read_only(lua);
 	lua_setglobal(lua, "math");
-	lua_newtable(lua);
-	luaL_setfuncs(lua, sandbox_of(lua)->functions, 0);
-	make_read_only(lua);
-	lua_setglobal(lua, "redis");
-	/* ARGV[1] + 1 needs the metatable of strings, which their library makes. Its way to the library's functions is removed. */
-	luaL_requiref(lua, LUA_STRLIBNAME, luaopen_string, 0);
-	lua_pushliteral(lua, "");
-	lua_getmetatable(lua, -1);
-	lua_pushnil(lua);
-	lua_setfield(lua, -2, "__index");
+	offer_redis(lua);
+	offer_strings_and_tables(lua);
 	return 0;
 }
 
@@ -283,6 +341,7 @@ bool resp_sandbox_run(struct resp_sandbox *sandbox, lua_CFunction function, void
 	sandbox->context = context;
 	sandbox->size_max = sandbox->size + sandbox->run_size_max;
 	sandbox->has_met_limit = false;
+	sandbox->has_missed_name = false;
 	sandbox->overrun_ns = 0;
 	sandbox->is_heavy = false;
 	if (!sandbox->lua) {

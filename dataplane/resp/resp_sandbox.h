@@ -23,7 +23,8 @@ struct resp_sandbox {
 	uint64_t spent_ns;                /* by the last run */
 	uint64_t overrun_ns;              /* its CPU time if that was too long, else 0 */
 	bool has_met_limit;               /* in the last run */
-	char error[224];                  /* of the last run */
+	bool has_missed_name; /* the last run has used a name that scripts do not have */
+	char error[224];      /* of the last run */
 
 	struct lua_State *lua; /* is made by the first run */
 	void *context;
@@ -45,6 +46,9 @@ void resp_sandbox_reset(struct resp_sandbox *sandbox);
 /* ---- within such a function ---- */
 
 void *resp_sandbox_context(struct lua_State *lua);
+
+/* Ends a script that has used up its time. A function that may take long calls this, because it counts as one instruction. */
+void resp_sandbox_check_time(struct lua_State *lua);
 
 /* Pushes the compiled source. False: it has pushed an error instead. */
 bool resp_sandbox_compile(struct lua_State *lua, const char *source, size_t size);

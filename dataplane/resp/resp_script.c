@@ -6,7 +6,9 @@
 #include <math.h>
 #include <stdio.h>
 
-#define CALL_WORDS_MAX 16
+#include "dataplane/wire/wire_hash.h"
+
+#define CALL_WORDS_MAX 1024
 #define ARGUMENTS_MAX 1000u
 #define DEPTH_MAX 8u
 #define ELEMENTS_MAX 10000u
@@ -22,7 +24,8 @@ struct run {
 	bool is_resp3;
 	struct resp_image *image;
 	const uint8_t *anchored;
-	struct resp_made **made;
+	bool has_written; /* it has called a command that changes the value, with or without success */
+	bool is_declined;       /* its last command is one that Redis would have carried out */
 	struct resp_reply last; /* of the last command */
 	bool fails_with_last;
 	uint32_t element_count;
@@ -50,10 +53,33 @@ static int wrap(lua_State *lua, const char *field)
 	return 1;
 }
 
+/* Pushes the reply of a command for hashes, which is an array of strings and nulls in version 2 of the protocol. */
+static void push_array(lua_State *lua, const struct resp_reply *reply)
+{
+	const uint8_t *end = reply->bytes + reply->size + 2;
+	const uint8_t *at = (const uint8_t *)rawmemchr(reply->bytes, '\n') + 1;
+
+	lua_newtable(lua);
+	for (int i = 1; at < end; i++) {
+		uint32_t size;
+		const uint8_t *bytes = wire_hash_read(&at, end, &size);
+
+		if (bytes) {
+			lua_pushlstring(lua, (const char *)bytes, size);
+		} else {
+			lua_pushboolean(lua, false);
+			at += strlen("$-1\r\n");
+		}
+		lua_rawseti(lua, -2, i);
+	}
+}
+
 static void push_reply(lua_State *lua, const struct resp_reply *reply)
 {
 	if (reply->kind == RESP_INTEGER)
 		lua_pushinteger(lua, reply->number);
+	else if (reply->kind == RESP_ENCODED)
+		push_array(lua, reply);
 	else if (reply->kind == RESP_NULL)
 		lua_pushboolean(lua, false);
 	else
@@ -78,26 +104,35 @@ static struct resp_word word_at(lua_State *lua, int index)
 	return (struct resp_word){ (const uint8_t *)text, (uint32_t)size };
 }
 
-static struct resp_reply apply(lua_State *lua, const struct run *run, struct resp_command *command)
+static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_command *command)
 {
 	struct resp_reply error = resp_command_identify(run->host, command);
 	struct resp_action action;
 	struct resp_word key;
 
+	run->is_declined = resp_reply_is_limit(&error);
 	if (error.kind != RESP_NOTHING)
 		return resp_count_unidentified(run->front, command, error);
 	if (command->rule->verb >= RESP_EVAL || command->rule->verb == RESP_WATCH)
-		return resp_error("ERR a script may call only TIME and commands for its key");
+		return resp_refusal(FRONT_REFUSAL_MISSING,
+				    "ERR a script may call only TIME and commands for its key");
 	error = resp_command_read(run->host, command, 0, &key, &action);
 	if (error.kind != RESP_NOTHING)
 		return error;
 	if (!run->call->key.at || resp_command_key_count(command) > 1 ||
 	    resp_word_compare(key, run->call->key) != 0)
 		fail(lua,
-		     resp_error(
+		     resp_refusal(
+			     FRONT_REFUSAL_MISSING,
 			     "CROSSSLOT a script may use only one key, which has to be KEYS[1]"));
-	if (action.value.size > front_value_size_max(run->host))
+	run->has_written |= resp_verb_outdates(action.verb, action.options);
+	if (action.verb == RESP_SET && action.value.size > front_value_size_max(run->host)) {
+		if (resp_verb_outdates(action.verb, action.options))
+			resp_image_drop_stale(run->image);
 		return resp_failure(CORE_ANSWERED, WIRE_TOO_LARGE);
+	}
+	if (RESP_VERB(action.verb) & RESP_COSTLY_VERBS)
+		resp_sandbox_check_time(lua);
 	return resp_action_apply(&action, run->image);
 }
 
@@ -126,6 +161,8 @@ static int redis_pcall(lua_State *lua)
 	if (resp_word_is(words[0], "time"))
 		return push_time(lua, core_unix_ms(run->host->core));
 	run->last = apply(lua, run, &command);
+	if (run->image->missing_size > 0)
+		return fail(lua, resp_no_room());
 	push_reply(lua, &run->last);
 	if (run->last.kind != RESP_ERROR && command.rule->fold == RESP_FOLD_ARRAY) {
 		lua_createtable(lua, 1, 0);
@@ -166,6 +203,20 @@ static int redis_status_reply(lua_State *lua)
 	return wrap(lua, "ok");
 }
 
+/* Only the result of a script is copied to other nodes, which is what this call asks of Redis. */
+static int redis_replicate_commands(lua_State *lua)
+{
+	lua_pushboolean(lua, true);
+	return 1;
+}
+
+/* The node's log never shows what clients send. */
+static int redis_log(lua_State *lua)
+{
+	(void)lua;
+	return 0;
+}
+
 void resp_script_init(struct front_host *host)
 {
 	static const luaL_Reg functions[] = {
@@ -173,6 +224,8 @@ void resp_script_init(struct front_host *host)
 		{ "pcall", redis_pcall },
 		{ "error_reply", redis_error_reply },
 		{ "status_reply", redis_status_reply },
+		{ "replicate_commands", redis_replicate_commands },
+		{ "log", redis_log },
 		{ NULL, NULL },
 	};
 	struct resp_sandbox *sandbox = &resp_host_of(host)->sandbox;
@@ -297,7 +350,7 @@ static int evaluate(lua_State *lua)
 	const struct resp_command *command = run->call->action.command;
 	const int64_t key_count = run->call->action.number;
 	struct resp_word *value = &run->image->value;
-	struct resp_made *made;
+	uint8_t *made;
 
 	compile(lua);
 	set_words(lua, "KEYS", command->words + 3, key_count);
@@ -308,12 +361,10 @@ static int evaluate(lua_State *lua)
 		return fail(lua, resp_no_room());
 	if (!value->at || value->at != run->anchored)
 		return 0;
-	made = resp_room_resize(run->host, NULL, sizeof(*made) + value->size);
+	made = resp_image_take_room(run->image, value->size);
 	if (!made)
 		return fail(lua, resp_no_room());
-	value->at = memcpy(made->bytes, value->at, value->size);
-	made->next = *run->made;
-	*run->made = made;
+	resp_image_adopt(run->image, memcpy(made, value->at, value->size), value->size, false);
 	return 0;
 }
 
@@ -334,6 +385,8 @@ static struct resp_reply enter(struct run *run, lua_CFunction function)
 		resp_reply_replace(
 			run->host, &run->last,
 			resp_line(run->host, RESP_ERROR, "ERR %s", state->sandbox.error));
+	if (state->sandbox.has_missed_name)
+		run->last.refusal = FRONT_REFUSAL_MISSING;
 	front_time_count(run->front, state->sandbox.spent_ns);
 	if (state->sandbox.overrun_ns > 0 || state->sandbox.has_met_limit)
 		front_time_rest(run->front, state->sandbox.overrun_ns);
@@ -343,17 +396,15 @@ static struct resp_reply enter(struct run *run, lua_CFunction function)
 }
 
 struct resp_reply resp_script_run(struct front_session *front, const struct resp_call *call,
-				  bool is_resp3, struct resp_image *image, struct resp_made **made)
+				  bool is_resp3, struct resp_image *image)
 {
 	struct front_host *host = front->host;
-	struct run run = { .front = front,
-			   .host = host,
-			   .call = call,
-			   .is_resp3 = is_resp3,
-			   .image = image,
-			   .made = made };
+	struct run run = {
+		.front = front, .host = host, .call = call, .is_resp3 = is_resp3, .image = image
+	};
 	const struct resp_word script = call->action.command->words[1];
-	const struct resp_image before = *image;
+	const struct resp_image before = resp_image_save(image);
+	uint32_t missing_size;
 	struct resp_reply error;
 
 	if (call->action.options & RESP_BY_DIGEST) {
@@ -364,9 +415,17 @@ struct resp_reply resp_script_run(struct front_session *front, const struct resp
 	}
 	front_count(&host->counters[FRONT_RESP], RESP_COUNT_SCRIPTS);
 	error = enter(&run, evaluate);
-	if (error.kind == RESP_NOTHING)
+	if (error.kind == RESP_NOTHING) {
+		resp_image_commit(image, &before);
 		return resp_reply_of_buffer(host, &run.result);
-	*image = before;
+	}
+	missing_size = image->missing_size;
+	resp_image_undo(image, &before);
+	image->missing_size = missing_size;
+	if (run.has_written &&
+	    (run.is_declined || resp_reply_is_limit(&error) ||
+	     error.refusal == FRONT_REFUSAL_NO_MEMORY || resp_host_of(host)->sandbox.has_met_limit))
+		resp_image_drop_stale(image);
 	resp_buffer_clear(host, &run.result);
 	return error;
 }
@@ -405,8 +464,13 @@ static struct resp_reply check_access(const struct front_session *front)
 		FRONT_REFUSAL_FORBIDDEN,
 		settings->lets_trusted_script
 			? "NOPERM scripts are for clients that have logged in or come from this "
-			  "host: set tcp.password_file, or resp.scripts: on"
+			  "host: set users.file, or resp.scripts: on"
 			: "NOPERM scripts are switched off by resp.scripts");
+}
+
+bool resp_script_is_allowed(const struct front_session *front)
+{
+	return check_access(front).kind == RESP_NOTHING;
 }
 
 static struct resp_reply check_eval(struct front_session *front, const struct resp_command *command,
@@ -428,8 +492,10 @@ static struct resp_reply check_eval(struct front_session *front, const struct re
 				 "ERR a script may have at most %u arguments", ARGUMENTS_MAX);
 	for (int64_t i = 1; i < *key_count; i++) {
 		if (resp_word_compare(command->words[3], command->words[3 + i]) != 0)
-			return resp_error("CROSSSLOT a script may use only one key, because Godwit "
-					  "cannot change several keys atomically");
+			return resp_refusal(
+				FRONT_REFUSAL_MISSING,
+				"CROSSSLOT a script may use only one key, because Godwit "
+				"cannot change several keys atomically");
 	}
 	return command->rule->options & RESP_BY_DIGEST ? error
 						       : load(front, command->words[1], &digest);
@@ -438,7 +504,7 @@ static struct resp_reply check_eval(struct front_session *front, const struct re
 void resp_script_prepare(struct resp_session *session, const struct resp_command *command,
 			 struct resp_call *call)
 {
-	struct resp_image none = { 0 };
+	struct resp_image none = { .host = session->front.host };
 
 	call->action = (struct resp_action){ .verb = RESP_EVAL,
 					     .options = command->rule->options,
@@ -449,8 +515,7 @@ void resp_script_prepare(struct resp_session *session, const struct resp_command
 	if (call->action.number > 0)
 		call->key = command->words[3];
 	else
-		call->reply =
-			resp_script_run(&session->front, call, session->is_resp3, &none, NULL);
+		call->reply = resp_script_run(&session->front, call, session->is_resp3, &none);
 }
 
 static struct resp_reply tell_known(struct front_host *host, const struct resp_command *command)
@@ -482,7 +547,7 @@ struct resp_reply resp_script_manage(struct resp_session *session,
 	    command->count - 2 <= RESP_SCRIPTS_MAX)
 		return tell_known(host, command);
 	if (resp_word_is(command->words[1], "flush") && command->count <= 3) {
-		resp_node_flush_scripts(resp_host_of(host)->node);
+		resp_node_flush_scripts(resp_host_of(host)->node, core_unix_ms(host->core));
 		return resp_status("OK");
 	}
 	if (!resp_word_is(command->words[1], "load") || command->count != 3)

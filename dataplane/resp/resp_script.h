@@ -8,13 +8,10 @@
 /* Bytes that a run may take beside four of the largest values. */
 #define RESP_SCRIPT_SPARE_SIZE (1u << 20)
 
-/* A value that a script has given to an image. It is a block of resp_room.h. */
-struct resp_made {
-	struct resp_made *next;
-	uint8_t bytes[];
-};
-
 void resp_script_init(struct front_host *host);
+
+/* Whether resp.scripts lets this client use scripts. */
+bool resp_script_is_allowed(const struct front_session *front);
 
 /* The next three need time from front_time_ask(), and count what they use. This one answers SCRIPT. */
 struct resp_reply resp_script_manage(struct resp_session *session,
@@ -24,8 +21,8 @@ struct resp_reply resp_script_manage(struct resp_session *session,
 void resp_script_prepare(struct resp_session *session, const struct resp_command *command,
 			 struct resp_call *call);
 
-/* Runs such a call, and returns its reply. The image's new value may be added to '*made'. A script that fails leaves the image as it was. */
+/* Runs such a call, and returns its reply. A script that fails leaves the image as it was, but for 'missing_size' and resp_image_drop_stale(). */
 struct resp_reply resp_script_run(struct front_session *front, const struct resp_call *call,
-				  bool is_resp3, struct resp_image *image, struct resp_made **made);
+				  bool is_resp3, struct resp_image *image);
 
 #endif

@@ -11,6 +11,7 @@
 #include "dataplane/resp/resp_entry.h"
 #include "dataplane/resp/resp_local.h"
 #include "dataplane/resp/resp_script.h"
+#include "dataplane/resp/resp_stale.h"
 #include "dataplane/resp/resp_step.h"
 #include "dataplane/resp/resp_walk.h"
 
@@ -106,11 +107,12 @@ static size_t overhead_of(const struct resp_command *command)
 static void end_transaction(struct resp_session *session)
 {
 	resp_commands_destroy(session->front.host, session->transaction.first);
+	resp_room_free(session->front.host, session->transaction.error);
 	session->transaction = (struct resp_transaction){ 0 };
 	session->watch = (struct resp_watch){ 0 };
 }
 
-/* A command that is refused makes its whole transaction fail. */
+/* Refuses a command that Redis refuses too. That makes its whole transaction fail. */
 static bool refuse(struct resp_session *session, struct resp_reply error)
 {
 	if (session->transaction.is_open) {
@@ -121,6 +123,96 @@ static bool refuse(struct resp_session *session, struct resp_reply error)
 	return say(session, error);
 }
 
+/* Returns the commands that were queued. */
+static struct resp_command *decline_transaction(struct resp_session *session,
+						struct resp_reply error)
+{
+	struct resp_transaction *transaction = &session->transaction;
+	struct resp_command *commands = transaction->first;
+
+	if (!transaction->is_declined) {
+		transaction->error = resp_room_take(session->front.host, error.size + 1);
+		if (transaction->error)
+			memcpy(transaction->error, error.bytes, error.size);
+	}
+	transaction->is_declined = true;
+	transaction->first = transaction->last = NULL;
+	transaction->size = 0;
+	transaction->count++;
+	return commands;
+}
+
+/* Declines a command that Redis would carry out. It is in the session's 'text', as far as it has come. go_on() tells the reply.
+ *
+ * In a transaction the reply is QUEUED, and EXEC answers each command with the error. Libraries do not expect such a command to be
+ * refused while it is queued, and some then wait for replies that never come.
+ */
+static void decline(struct resp_session *session, const struct resp_rule *rule,
+		    struct resp_reply error)
+{
+	const bool is_queued = session->transaction.is_open;
+
+	resp_stale_begin(session, is_queued ? decline_transaction(session, error) : NULL, &error,
+			 is_queued);
+	/* A DEL that has found no room may still succeed. */
+	session->refusal = !is_queued && rule && rule->verb == RESP_DEL
+				   ? error
+				   : counted(session, rule, error);
+	if (is_queued)
+		resp_reply_replace(session->front.host, &session->refusal, resp_status("QUEUED"));
+}
+
+static __rte_noinline bool decline_whole(struct resp_session *session,
+					 const struct arrival *arrival, struct resp_reply error)
+{
+	if (!session->text.bytes)
+		resp_buffer_add(session->front.host, &session->text, arrival->bytes, arrival->size);
+	decline(session, arrival->command.rule, error);
+	session->parser.is_whole = true;
+	return true;
+}
+
+/* Declines the 'count' commands of an EXEC, or with 0 a single lasting command. It takes them. */
+static void decline_batch(struct resp_session *session, struct resp_command *commands,
+			  uint32_t count, struct resp_reply error)
+{
+	const struct resp_rule *rule =
+		commands && count == 0 ? commands->rule : resp_rule_of_verb(RESP_EXEC);
+
+	resp_stale_begin(session, commands, &error, count > 0);
+	session->refusal = rule->verb == RESP_DEL ? error : counted(session, rule, error);
+	session->refused_count = count;
+	session->parser.is_whole = true;
+}
+
+static bool counts_as_script(uint8_t verb)
+{
+	return verb == RESP_EVAL || verb == RESP_SCRIPT || verb == RESP_INFO;
+}
+
+/* Returns RESP_NOTHING if the transaction can hold one more such command. */
+static struct resp_reply check_queueing(struct resp_session *session, const struct resp_rule *rule)
+{
+	const struct resp_transaction *transaction = &session->transaction;
+	struct resp_reply error = resp_nothing();
+
+	static_assert(RESP_QUEUED_SCRIPTS_MAX < UINT8_MAX, "the count has one byte");
+	if (rule->verb >= RESP_HELLO)
+		error = resp_line(session->front.host, RESP_ERROR,
+				  "ERR Godwit cannot run '%s' in a transaction: "
+				  "send it before MULTI or after EXEC",
+				  rule->name);
+	else if (transaction->count == RESP_QUEUED_MAX ||
+		 (transaction->script_count == RESP_QUEUED_SCRIPTS_MAX &&
+		  counts_as_script(rule->verb)))
+		error = resp_line(session->front.host, RESP_ERROR,
+				  "ERR a transaction may have at most %u commands, "
+				  "and %u scripts or INFOs",
+				  RESP_QUEUED_MAX, RESP_QUEUED_SCRIPTS_MAX);
+	error.refusal = FRONT_REFUSAL_MISSING;
+	return error;
+}
+
 static bool queue(struct resp_session *session, struct resp_command *command, size_t size)
 {
 	struct resp_transaction *transaction = &session->transaction;
@@ -128,16 +220,27 @@ static bool queue(struct resp_session *session, struct resp_command *command, si
 	*(transaction->first ? &transaction->last->next : &transaction->first) = command;
 	transaction->last = command;
 	transaction->size += size + overhead_of(command);
-	transaction->script_count += command->rule->verb == RESP_EVAL ||
-				     command->rule->verb == RESP_SCRIPT ||
-				     command->rule->verb == RESP_INFO;
-	if (++transaction->count > RESP_QUEUED_MAX ||
-	    transaction->script_count > RESP_QUEUED_SCRIPTS_MAX)
-		return refuse(session, resp_line(session->front.host, RESP_ERROR,
-						 "ERR a transaction may have at most %u commands, "
-						 "and %u scripts or INFOs",
-						 RESP_QUEUED_MAX, RESP_QUEUED_SCRIPTS_MAX));
+	transaction->script_count += counts_as_script(command->rule->verb);
+	transaction->count++;
 	return say(session, resp_status("QUEUED"));
+}
+
+/* Returns RESP_NOTHING, or the error for each command. The user may have lost rights since they were queued. */
+static struct resp_reply check_queued(struct resp_session *session)
+{
+	const struct resp_transaction *transaction = &session->transaction;
+	struct resp_reply error = resp_nothing();
+
+	if (transaction->is_declined) {
+		error = transaction->error ? resp_line(session->front.host, RESP_ERROR, "%s",
+						       transaction->error)
+					   : resp_no_room();
+		error.refusal = FRONT_REFUSAL_KINDS;
+	}
+	for (const struct resp_command *command = transaction->first;
+	     command && error.kind == RESP_NOTHING; command = command->next)
+		error = judge(session, command, command->count);
+	return error;
 }
 
 static struct resp_reply execute(struct resp_session *session)
@@ -145,21 +248,20 @@ static struct resp_reply execute(struct resp_session *session)
 	struct resp_command *commands = session->transaction.first;
 	const struct resp_watch watch = session->watch;
 	const uint8_t kind = resp_room_kind(session->transaction.last);
-	struct resp_reply reply;
+	struct resp_reply error;
 
 	if (session->transaction.has_failed || watch.has_failed || watch.is_unanswered)
 		return resp_error("EXECABORT Transaction discarded because of previous errors.");
-	/* The user may have lost rights since the commands were queued. */
-	for (const struct resp_command *command = commands; command; command = command->next) {
-		const struct resp_reply error = judge(session, command, command->count);
-
-		if (error.kind != RESP_NOTHING)
-			return error;
+	error = check_queued(session);
+	if (error.kind != RESP_NOTHING) {
+		resp_entry_repeat(session, error, session->transaction.count);
+		return resp_nothing();
 	}
 	session->transaction.first = NULL;
-	reply = resp_batch_create(session, commands, &watch);
+	if (!resp_batch_create(session, commands, &watch))
+		decline_batch(session, commands, session->transaction.count, resp_no_room());
 	resp_room_assign(session->front.host, session->batch, kind);
-	return reply;
+	return resp_nothing();
 }
 
 static struct resp_reply control(struct resp_session *session, uint8_t verb)
@@ -196,8 +298,11 @@ static bool watch(struct resp_session *session, const struct resp_command *comma
 		return say(session, resp_error("ERR WATCH inside MULTI is not allowed"));
 	if (command->count > 2 || (is_watching && is_other)) {
 		session->watch.has_failed = true;
-		return say(session, resp_error("CROSSSLOT only one key can be watched, because "
-					       "Godwit cannot use several keys atomically"));
+		return say(session,
+			   counted(session, command->rule,
+				   resp_refusal(FRONT_REFUSAL_MISSING,
+						"CROSSSLOT only one key can be watched, because "
+						"Godwit cannot use several keys atomically")));
 	}
 	if (is_watching)
 		return say(session, resp_status("OK"));
@@ -224,6 +329,11 @@ static bool begin_without_key(struct resp_session *session, const struct resp_co
 	return true;
 }
 
+static bool needs_batch(uint8_t verb)
+{
+	return verb <= RESP_EVAL || verb == RESP_SCRIPT || verb == RESP_RENAME;
+}
+
 /* Begins a command that has to outlive the input, or has many words. */
 static bool begin_lasting(struct resp_session *session, const struct arrival *arrival)
 {
@@ -232,7 +342,7 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 				   .is_walk = arrival->command.rule->verb >= RESP_SCAN };
 	enum front_verdict room = FRONT_GO;
 	struct resp_command *command = NULL;
-	const size_t size = RTE_MAX(arrival->size, session->text.capacity);
+	const size_t size = RTE_MAX(arrival->size, (size_t)session->text.capacity);
 	struct resp_reply error;
 
 	/* A command that has gathered does not wait again, because others may wait for its memory. */
@@ -245,9 +355,8 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 	}
 	if (room == FRONT_GO)
 		command = resp_command_create(host, &arrival->command, &session->text);
-	resp_buffer_clear(host, &session->text);
 	if (!command)
-		return refuse(session, resp_no_room());
+		return decline_whole(session, arrival, resp_no_room());
 	resp_room_assign(host, command, wish.kind);
 	/* Only now are the words behind the first ones known. */
 	error = judge(session, command, command->count);
@@ -257,8 +366,9 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 	}
 	if (session->transaction.is_open)
 		return queue(session, command, size);
-	if (command->rule->verb <= RESP_EVAL || command->rule->verb == RESP_SCRIPT) {
-		say(session, resp_batch_create(session, command, NULL));
+	if (needs_batch(command->rule->verb)) {
+		if (!resp_batch_create(session, command, NULL))
+			decline_batch(session, command, 0, resp_no_room());
 		resp_room_assign(host, session->batch, wish.kind);
 		return true;
 	}
@@ -282,6 +392,29 @@ static bool begin_on_one_key(struct resp_session *session, const struct arrival 
 	return asked == FRONT_TO_QUEUE ? begin_lasting(session, arrival) : asked == FRONT_ASKED;
 }
 
+static bool begin_queued(struct resp_session *session, const struct arrival *arrival)
+{
+	struct resp_reply error;
+
+	if (session->transaction.has_failed)
+		return say(session, resp_status("QUEUED"));
+	if (session->transaction.is_declined)
+		return decline_whole(session, arrival, resp_status("QUEUED"));
+	error = check_queueing(session, arrival->command.rule);
+	return error.kind == RESP_NOTHING ? begin_lasting(session, arrival)
+					  : decline_whole(session, arrival, error);
+}
+
+static __rte_noinline bool refuse_unidentified(struct resp_session *session,
+					       const struct arrival *arrival,
+					       struct resp_reply error)
+{
+	const bool is_declined = session->transaction.is_open && resp_reply_is_limit(&error);
+
+	error = resp_count_unidentified(&session->front, &arrival->command, error);
+	return is_declined ? decline_whole(session, arrival, error) : refuse(session, error);
+}
+
 static __rte_noinline bool begin_other(struct resp_session *session, const struct arrival *arrival)
 {
 	const struct resp_command *command = &arrival->command;
@@ -294,15 +427,9 @@ static __rte_noinline bool begin_other(struct resp_session *session, const struc
 		return say(session, control(session, verb));
 	if (verb == RESP_WATCH)
 		return watch(session, command);
-	if (session->transaction.is_open && verb >= RESP_HELLO)
-		return refuse(session, resp_line(session->front.host, RESP_ERROR,
-						 "ERR Godwit cannot run '%s' in a transaction: "
-						 "send it before MULTI or after EXEC",
-						 command->rule->name));
-	if (session->transaction.has_failed)
-		return say(session, resp_status("QUEUED"));
-	if (session->transaction.is_open || verb <= RESP_EVAL || verb == RESP_SCRIPT ||
-	    verb >= RESP_SCAN || command->count > SHORT_WORDS_MAX)
+	if (session->transaction.is_open)
+		return begin_queued(session, arrival);
+	if (needs_batch(verb) || verb >= RESP_SCAN || command->count > SHORT_WORDS_MAX)
 		return begin_lasting(session, arrival);
 	return begin_without_key(session, command);
 }
@@ -314,7 +441,7 @@ static bool choose_way(struct resp_session *session, struct arrival *arrival)
 	uint8_t verb;
 
 	if (unlikely(error.kind != RESP_NOTHING))
-		return refuse(session, resp_count_unidentified(&session->front, command, error));
+		return refuse_unidentified(session, arrival, error);
 	verb = command->rule->verb;
 	if (unlikely(front_users_of(session->front.host))) {
 		error = judge(session, command, SHORT_WORDS_MAX);
@@ -365,11 +492,9 @@ static bool is_nearly_whole(const struct resp_parser *parser, struct resp_word n
 	return parser->begun == 3 && parser->count <= SHORT_WORDS_MAX && resp_word_is(name, "set");
 }
 
-/* Makes room for 'size' more bytes of a long command, or sets its refusal. 'words' has its name and its first key, or is NULL.
- * False: it has to wait.
- */
-static bool enlarge(struct resp_session *session, const struct resp_parser *parser,
-		    const struct resp_word *words, size_t size)
+/* Makes room for 'size' more bytes of a long command. 'words' has its name and its first key, or is NULL. */
+static enum front_verdict enlarge(struct resp_session *session, const struct resp_parser *parser,
+				  const struct resp_word *words, size_t size)
 {
 	struct front_wish wish = { .size = size, .is_unfinished = parser->begun < parser->count };
 	uint8_t room[WIRE_KEY_SIZE_MAX];
@@ -386,44 +511,83 @@ static bool enlarge(struct resp_session *session, const struct resp_parser *pars
 		wish.is_unfinished = false;
 	}
 	verdict = find_room(session, &wish);
-	if (verdict == FRONT_WAIT)
-		return false;
-	if (verdict == FRONT_GO &&
-	    resp_buffer_reserve(session->front.host, &session->text, wish.size))
-		resp_room_assign(session->front.host, session->text.bytes, wish.kind);
-	else
-		session->refusal = resp_no_room();
-	return true;
+	if (verdict != FRONT_GO)
+		return verdict;
+	if (!resp_buffer_reserve(session->front.host, &session->text, wish.size))
+		return FRONT_REFUSED;
+	resp_room_assign(session->front.host, session->text.bytes, wish.kind);
+	return FRONT_GO;
 }
 
-/* Adds to a long command. Room for a word is taken when its length is known. A command that gets none is skipped, and then refused. */
+/* Passes over the rest of a long command that was declined. */
+static size_t skip(struct resp_session *session, const uint8_t *bytes, size_t size)
+{
+	const size_t taken = session->stale ? resp_stale_take(session, bytes, size)
+					    : resp_parse(&session->parser, bytes, size, NULL, 0);
+
+	if (session->parser.error)
+		return end_with(session, session->parser.error);
+	if (taken == 0 && !session->stale)
+		session->front.need = size + 1;
+	return taken;
+}
+
+/* Declines the long command that goes on with these bytes. */
+static size_t decline_long(struct resp_session *session, const uint8_t *bytes, size_t size,
+			   struct resp_reply error)
+{
+	const struct resp_buffer *text = &session->text;
+	struct resp_parser parser = { 0 };
+	struct resp_word name;
+
+	resp_parse(&parser, text->size ? text->bytes : bytes, text->size ? text->size : size, &name,
+		   1);
+	decline(session, parser.begun > 1 ? resp_rule_find(name) : NULL, error);
+	/* 'stale' has its own parser, but the session's one must show that a command has begun. */
+	if (session->stale)
+		session->parser.count = parser.count;
+	return skip(session, bytes, size);
+}
+
+/* Adds to a long command. Room for a word is taken when its length is known. A word that has begun is finished first, so a command is
+ * declined only between two words.
+ */
 static size_t gather(struct resp_session *session, const uint8_t *bytes, size_t size)
 {
 	struct front_host *host = session->front.host;
 	struct resp_buffer *text = &session->text;
 	struct resp_parser parser = session->parser;
 	struct resp_word words[2];
-	size_t taken = resp_parse(&parser, bytes, size, words, RTE_DIM(words));
+	size_t taken = resp_parse(&parser, bytes,
+				  parser.missing ? RTE_MIN(size, (size_t)parser.missing) : size,
+				  words, RTE_DIM(words));
 	bool has_words = session->parser.begun == 0 && parser.begun > RTE_DIM(words);
 	size_t wanted = taken + parser.missing;
+	enum front_verdict room = FRONT_GO;
 
 	if (parser.error)
 		return end_with(session, parser.error);
 	if (must_log_in(session))
 		return end_with(session, "NOAUTH Authentication required.");
 	if (parser.size_max > RTE_MAX(front_value_size_max(host), SHORT_SIZE_MAX))
-		session->refusal = resp_failure(CORE_ANSWERED, WIRE_TOO_LARGE);
-	if (session->refusal.kind == RESP_NOTHING && text->size + wanted > text->capacity &&
-	    !enlarge(session, &parser, has_words ? words : NULL, wanted))
-		return 0;
-	if (session->refusal.kind == RESP_NOTHING)
-		resp_buffer_add(host, text, bytes, taken);
-	else
-		resp_buffer_clear(host, text);
+		return decline_long(session, bytes, size,
+				    resp_failure(CORE_ANSWERED, WIRE_TOO_LARGE));
+	if (text->size + wanted > text->capacity)
+		room = enlarge(session, &parser, has_words ? words : NULL, wanted);
+	if (room != FRONT_GO)
+		return room == FRONT_WAIT ? 0 : decline_long(session, bytes, size, resp_no_room());
+	resp_buffer_add(host, text, bytes, taken);
 	session->parser = parser;
 	if (taken == 0)
 		session->front.need = size + 1;
 	return taken;
+}
+
+static __rte_noinline size_t take_rest(struct resp_session *session, const uint8_t *bytes,
+				       size_t size)
+{
+	return session->refusal.kind == RESP_NOTHING ? gather(session, bytes, size)
+						     : skip(session, bytes, size);
 }
 
 static size_t take_command(struct resp_session *session, const uint8_t *bytes, size_t size)
@@ -450,24 +614,49 @@ static size_t take_command(struct resp_session *session, const uint8_t *bytes, s
 	return 0;
 }
 
+static bool split_batch(struct resp_session *session)
+{
+	const struct resp_reply error = resp_batch_split(session);
+	struct resp_batch *batch = session->batch;
+
+	if (error.kind == RESP_NOTHING)
+		return batch->is_split;
+	decline_batch(session, batch->commands,
+		      batch->is_transaction ? (uint32_t)batch->calls[0].reply.number : 0, error);
+	batch->commands = NULL;
+	resp_batch_destroy(session->front.host, batch);
+	session->batch = NULL;
+	return true;
+}
+
+static bool tell_refusal(struct resp_session *session)
+{
+	if (session->stale && !resp_stale_finish(session))
+		return false;
+	if (session->refused_count > 0)
+		resp_entry_repeat(session, session->refusal, session->refused_count);
+	else
+		say(session, session->refusal);
+	session->refusal = resp_nothing();
+	session->refused_count = 0;
+	session->parser = (struct resp_parser){ 0 };
+	return true;
+}
+
 /* Goes on with a command that is no longer in the input. False: it has to wait. */
 static bool go_on(struct resp_session *session)
 {
 	struct resp_parser parser = { 0 };
 
-	if (session->batch && !session->batch->is_split) {
-		say(session, resp_batch_split(session));
-		return !session->batch || session->batch->is_split;
-	}
 	if (session->batch)
-		return resp_entry_add_next(session);
+		return session->batch->is_split ? resp_entry_add_next(session)
+						: split_batch(session);
 	if (session->refusal.kind != RESP_NOTHING)
-		refuse(session, session->refusal);
-	else if (begin(session, &parser, session->text.bytes, session->text.size) == 0)
+		return tell_refusal(session);
+	if (begin(session, &parser, session->text.bytes, session->text.size) == 0)
 		return false;
 	resp_buffer_clear(session->front.host, &session->text);
-	session->refusal = resp_nothing();
-	session->parser = (struct resp_parser){ 0 };
+	session->parser = (struct resp_parser){ .is_whole = session->refusal.kind != RESP_NOTHING };
 	return true;
 }
 
@@ -492,7 +681,7 @@ static size_t take(struct front_session *front, const uint8_t *bytes, size_t siz
 		if (done == size)
 			break;
 		taken = unlikely(session->parser.count > 0)
-				? gather(session, bytes + done, size - done)
+				? take_rest(session, bytes + done, size - done)
 				: take_command(session, bytes + done, size - done);
 		if (taken == 0)
 			break;
@@ -529,6 +718,8 @@ static void close_session(struct front_session *front)
 	resp_entries_forget(front);
 	resp_batch_destroy(front->host, session->batch);
 	resp_walk_destroy(session->walk);
+	resp_stale_destroy(session);
+	resp_reply_replace(front->host, &session->refusal, resp_nothing());
 	drop_unfinished(session);
 }
 
@@ -546,7 +737,7 @@ static uint64_t held_size(const struct front_session *front)
 
 	return session->text.capacity + session->transaction.size +
 	       resp_walk_held_size(session->walk) + resp_batch_size(session->batch) +
-	       resp_entries_size(front);
+	       resp_stale_size(session) + resp_entries_size(front);
 }
 
 static void leave(struct front_session *front)

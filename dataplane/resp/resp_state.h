@@ -15,6 +15,7 @@
  *      resp_session    takes it from the input
  *        resp_local    answers it at once
  *        resp_walk     visits all partitions for it
+ *        resp_stale    removes its keys if a cache declines it
  *        resp_batch    splits it, or a transaction, into calls, and joins their replies
  *      resp_entry      carries out the calls for one key, by one operation or else by
  *        resp_fetch    fetching the large value of a GET, or
@@ -57,9 +58,13 @@ struct resp_batch {
 	uint8_t database;
 	bool is_transaction;
 	bool has_several_keys;
-	bool is_watching; /* the calls run only if their key has 'watched_version' */
-	bool is_joined;   /* resp_batch_join() was called */
-	bool stays_whole; /* see resp_batch_join_early() */
+	bool is_watching;      /* the calls run only if their key has 'watched_version' */
+	bool is_joined;        /* resp_batch_join() was called */
+	bool stays_whole;      /* see resp_batch_join_early() */
+	uint8_t rename_phase;  /* see resp_rename.h; 0: no further call follows */
+	uint32_t sought_count; /* digests of 'unsplit' that resp_share_fetch() has passed */
+	const void *
+		carried; /* an owned block with the item that RENAME or SCRIPT LOAD stores, or NULL */
 	uint64_t watched_version;
 	/* Replaces the reply of a transaction on one key: the key was not as watched, or could not be reached. */
 	struct resp_reply verdict;
@@ -80,6 +85,9 @@ enum resp_entry_kind {
 	RESP_ENTRY_PART,   /* carries out the calls of a batch for one key, and tells nothing */
 	RESP_ENTRY_BATCH,  /* follows these, owns the batch, and tells its replies */
 	RESP_ENTRY_WALK,   /* runs the session's walk, and then becomes a single one */
+	RESP_ENTRY_REPEAT, /* tells the reply of 'own' as often as its 'part_count' says */
+	RESP_ENTRY_STALE,  /* adds the reply of 'own' to the session's 'stale' */
+	RESP_ENTRY_SHARE,  /* gives it to resp_share.h */
 };
 
 struct resp_entry {
@@ -100,6 +108,22 @@ struct resp_entry {
 
 static_assert(sizeof(struct resp_entry) <= FRONT_ENTRY_SIZE, "it fits its place");
 
+/* See resp_stale.h. */
+struct resp_stale {
+	struct resp_command *commands; /* are read first */
+	struct resp_buffer text;
+	size_t done_size; /* of the first of these */
+	struct resp_parser parser;
+	const struct resp_rule *rule; /* NULL: no further word of the command matters */
+	bool may_be_delete;           /* a single command has found no room */
+	bool is_delete;
+	bool is_incomplete; /* a key was left out, or its delete has failed */
+	int64_t removed_count;
+	bool is_due;                    /* no later word can spare 'key' */
+	uint8_t key_size;               /* 0: there is no key */
+	uint8_t key[WIRE_KEY_SIZE_MAX]; /* as it is stored */
+};
+
 #define RESP_NAME_SIZE_MAX 128u
 
 struct resp_session {
@@ -115,14 +139,17 @@ struct resp_session {
 	struct resp_parser parser;
 	struct resp_buffer text;
 	struct resp_reply refusal;
+	struct resp_stale *stale; /* delays that reply; may be NULL */
 	struct resp_batch
 		*batch; /* whose entries are being added; no later command begins meanwhile */
 	struct resp_walk *walk;
 	struct resp_transaction {
 		bool is_open;
-		bool has_failed; /* a command was refused, so EXEC will be */
+		bool has_failed;  /* a command was refused, so EXEC will be */
+		bool is_declined; /* EXEC will answer each command with 'error' */
+		uint8_t script_count;
 		uint32_t count;
-		uint32_t script_count;
+		char *error;   /* a block of resp_room.h; NULL: there was no room */
 		uint64_t size; /* bytes that its commands take, or will take as a batch */
 		struct resp_command *first;
 		struct resp_command *last;
@@ -135,6 +162,7 @@ struct resp_session {
 		uint64_t version;               /* 0: it was absent */
 	} watch;
 	char name[RESP_NAME_SIZE_MAX + 1];
+	uint32_t refused_count; /* above 0: 'refusal' answers an EXEC of so many commands */
 };
 
 static inline struct resp_host *resp_host_of(const struct front_host *host)
@@ -145,6 +173,21 @@ static inline struct resp_host *resp_host_of(const struct front_host *host)
 static inline struct resp_session *resp_session_of(const struct resp_entry *entry)
 {
 	return entry->front.question.asker;
+}
+
+/* Adds the session's last entry. The host has a free one. */
+static inline struct resp_entry *resp_session_add(struct resp_session *session,
+						  enum resp_entry_kind kind)
+{
+	struct resp_entry *entry = (struct resp_entry *)front_entry_add(&session->front);
+
+	entry->kind = (uint8_t)kind;
+	entry->is_resp3 = session->is_resp3;
+	entry->is_done = false;
+	entry->calls = NULL;
+	entry->batch = session->batch;
+	entry->own.reply = resp_nothing();
+	return entry;
 }
 
 #endif

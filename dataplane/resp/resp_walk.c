@@ -73,6 +73,17 @@ static uint8_t take_answer(void *context, struct core_question *question)
 	return 0;
 }
 
+/* False: no key has that type. A cluster has hashes only once all its members know them. */
+static bool select_type(struct resp_walk *walk, struct resp_word type)
+{
+	const bool is_string = resp_word_is(type, "string");
+
+	if (!route_do_all_have(walk->front->host->core->route, WIRE_FEATURE_HASHES))
+		return is_string;
+	walk->selection.left_out = is_string ? WIRE_KEYS_HASHES : WIRE_KEYS_STRINGS;
+	return is_string || resp_word_is(type, "hash");
+}
+
 static struct resp_reply read_scan(struct resp_walk *walk, const struct resp_command *command)
 {
 	const uint32_t partition_count = walk->front->host->core->shared->partition_count;
@@ -95,7 +106,7 @@ static struct resp_reply read_scan(struct resp_walk *walk, const struct resp_com
 			return resp_error(RESP_SYNTAX);
 		if (is_count && !resp_word_number(words[i + 1], &walk->keys_left))
 			return resp_error(RESP_NO_INTEGER);
-		if (is_type && !resp_word_is(words[i + 1], "string"))
+		if (is_type && !select_type(walk, words[i + 1]))
 			visit->partition = partition_count;
 		if (!is_count && !is_type)
 			walk->pattern = words[i + 1];
@@ -396,8 +407,8 @@ static struct resp_reply conclude(struct resp_walk *walk)
 				  false);
 	}
 	resp_reply_encode(host, &reply, resp_number(RESP_ARRAY, (int64_t)walk->found_count), false);
-	resp_buffer_add(host, &reply, walk->found.bytes, walk->found.size);
-	return resp_reply_of_buffer(host, &reply);
+	resp_buffer_prepend(host, &walk->found, &reply);
+	return resp_reply_of_buffer(host, &walk->found);
 }
 
 /* The visits go in lockstep: when all their answers are there, each asks once more. */

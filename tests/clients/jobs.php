@@ -63,6 +63,14 @@ function laravel($key, $store)
     same($lock->release(), true);
 }
 
+// Its script keeps the window and the count in a hash.
+function laravel_throttle($key, $redis)
+{
+    for ($jobs = 1; $jobs < 5; $jobs++)
+        same($redis->throttle($key)->allow(3)->every(600)->block(0)->then(fn() => "run", fn() => "held"), $jobs <= 3 ? "run" : "held");
+    same(array_keys($redis->hgetall($key)), ["start", "end", "count"]);
+}
+
 function redis_store($host, $port)
 {
     $at = ["host" => $host, "port" => $port];
@@ -77,6 +85,7 @@ while ($key = trim(fgets(STDIN))) {
             "php_locked_sessions" => sessions($key, "redis", "tcp://$server", 1),
             "symfony" => symfony(new Adapter\RedisAdapter(Adapter\RedisAdapter::createConnection("redis://$server"), $key), true),
             "laravel" => laravel($key, redis_store($host, $port)),
+            "laravel_throttle" => laravel_throttle($key, redis_store($host, $port)->lockConnection()),
             "memcached_sessions" => sessions($key, "memcached", $server),
             "memcache_sessions" => sessions($key, "memcache", "tcp://$server"),
             "memcached_symfony" => symfony(new Adapter\MemcachedAdapter(Adapter\MemcachedAdapter::createConnection("memcached://$server"), $key), false),

@@ -22,7 +22,7 @@ start_jobs() {
 # A job loses its connection at most once, so one round may fail.
 start_redis_jobs() {
 	start_jobs 1 "$1" py django_redis redis_py
-	start_jobs 1 "$1" php php_sessions php_locked_sessions symfony laravel
+	start_jobs 1 "$1" php php_sessions php_locked_sessions symfony laravel laravel_throttle
 	start_jobs 1 "$1" rb rails rack_attack
 	start_jobs 1 "$1" js node_redis ioredis connect_redis keyv rate_limiter_flexible rate_limit_redis redlock
 }

@@ -49,16 +49,22 @@ static void check_key(struct resp_word key, struct resp_word pattern, uint8_t da
 static void check_command(struct resp_command *command)
 {
 	static struct core_shared shared;
+	static struct route_table route;
 	static struct core core;
 	static struct front_host host;
-	struct resp_image image = { .value = command->words[command->count - 1], .ttl_ms = 1000 };
+	struct resp_image image = { .host = &host,
+				    .value = command->words[command->count - 1],
+				    .ttl_ms = 1000 };
 	struct resp_action action;
 	struct resp_reply reply;
 	struct resp_word key;
 
 	core.shared = &shared;
 	core.now_ms = UINT64_C(1700000000000);
+	core.route = &route;
+	shared.large_value_size_max = 1000;
 	host.core = &core;
+	host.pools.has_stages = true;
 	check_key(command->words[command->count / 2], image.value, command->count % 2);
 	reply = resp_command_identify(&host, command);
 	if (reply.kind == RESP_NOTHING && command->rule->verb < RESP_EVAL) {
@@ -73,6 +79,7 @@ static void check_command(struct resp_command *command)
 	FUZZ_CHECK(reply.kind != RESP_ERROR ||
 		   (reply.size > 0 && !memchr(reply.bytes, '\n', reply.size)));
 	resp_reply_replace(&host, &reply, resp_nothing());
+	resp_room_free(&host, image.made);
 	FUZZ_CHECK(host.large_size == 0);
 }
 

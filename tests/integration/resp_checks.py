@@ -94,6 +94,56 @@ def lock() -> None:
     print(f"held {len(holders)} times")
 
 
+def spring() -> None:
+    """Sends what Spring Session's RedisSessionRepository does for a visit, a login that changes the id, further requests and a logout."""
+    def save(link: Link, key: str, delta: dict[str, bytes]) -> None:
+        assert link.ask("HMSET", key, *words_of(delta)) == OK
+        assert link.number("PEXPIREAT", key, int(time.time() * 1000) + 1800000) == 1
+
+    def words_of(fields: dict[str, bytes]) -> list[bytes]:
+        return [word for name, value in fields.items() for word in (name.encode(), value)]
+
+    def visit(link: Link) -> None:
+        key = "spring:session:sessions:" + os.urandom(16).hex()
+        session = {name: os.urandom(82) for name in ("creationTime", "maxInactiveInterval", "lastAccessedTime")}
+        save(link, key, session)
+        for size in 100, 2000, 20000, 0:
+            assert link.ask("HGETALL", key) == encode(words_of(session)) and link.number("EXISTS", key) == 1
+            if size == 20000:
+                assert link.ask("RENAME", key, key + "x") == OK and link.number("EXISTS", key) == 0
+                key += "x"
+            delta = {"lastAccessedTime": os.urandom(82), "sessionAttr:SPRING_SECURITY_CONTEXT": os.urandom(size)}
+            save(link, key, delta)
+            session |= delta
+        assert link.number("DEL", key) == 1
+    for number in rounds():
+        together(visit)
+    print(f"{number + 1} rounds")
+
+
+def aspnet() -> None:
+    """Sends what ASP.NET's RedisCache does. Its older releases store by a script, and newer ones by a pipeline."""
+    def use(link: Link) -> None:
+        key = os.urandom(16).hex()
+        for by_script, size in itertools.product((True, False), (100, 2000, 100000)):
+            data = os.urandom(size)
+            if by_script:
+                assert link.number("EVALSHA", digest, 1, key, -1, ticks, 1200, data) == 1
+            else:
+                assert link.ask_all([["HMSET", key, "absexp", -1, "sldexp", ticks, "data", data], ["EXPIRE", key, 1200]]) == [OK, b":1\r\n"]
+            assert link.ask("HMGET", key, "absexp", "sldexp", "data") == encode([-1, ticks, data])
+            assert link.ask("HMGET", key, "absexp", "sldexp") == encode([-1, ticks]) and link.number("EXPIRE", key, 1200) == 1
+        assert link.number("UNLINK", key) == 1
+    ticks = 1200 * 10**7
+    script = ("local absolute, sliding, seconds, data = unpack(ARGV) "
+              "redis.call('HSET', KEYS[1], 'absexp', absolute, 'sldexp', sliding, 'data', data) "
+              "return seconds == '-1' or redis.call('EXPIRE', KEYS[1], seconds)")
+    digest = Link(NODES[-1]).ask("SCRIPT", "LOAD", script).split()[1]
+    for number in rounds():
+        together(use)
+    print(f"{number + 1} rounds")
+
+
 def fill(link: Link, count: int) -> None:
     for first in range(0, count, 5000):
         keys = range(first, min(first + 5000, count))
@@ -169,7 +219,7 @@ def frozen() -> None:
             replies = link.ask_all([["SET", key, 1], ["EVAL", HIT, 1, key, 1000], ["GET", key]])
             longest = max(longest, time.monotonic() - began)
             is_refused |= replies[0] != OK
-            assert replies[2].startswith(b"$"), replies
+            assert replies[2].startswith((b"$", b"-TRYAGAIN")), replies
             time.sleep(0.001)
     print(f"the longest wait was {longest * 1000:.0f} ms")
     assert 0.2 < longest < 1.5
@@ -195,4 +245,5 @@ def rude() -> None:
 
 
 if __name__ == "__main__":
-    {check.__name__: check for check in (limiter, window, lock, scan, flush, pipeline, long_pipeline, room_returns, frozen, rude)}[CHECK]()
+    CHECKS = limiter, window, lock, spring, aspnet, scan, flush, pipeline, long_pipeline, room_returns, frozen, rude
+    {check.__name__: check for check in CHECKS}[CHECK]()

@@ -8,6 +8,16 @@
 # shellcheck source=tests/integration/copies_lib.sh
 . "$TOP/tests/integration/copies_lib.sh"
 
+cli() {
+	in_net a timeout 60 redis-cli "$@" 2>&1
+}
+
+# lone_node [ARGUMENT...]
+lone_node() {
+	node_start a/1 --set data.port.kind=socket --set resp.listen=6379 "$@"
+	wait_until 10 logged a/1 'resp: clients can connect'
+}
+
 # resp_node NUMBER [ARGUMENT...]: a memcached_node that also listens at 127.0.0.NUMBER:6379.
 resp_node() {
 	memcached_node "$1" --set resp.listen="127.0.0.$1" "${@:2}"
@@ -33,6 +43,10 @@ start_server() {
 	ip netns exec "$(net_name a)" "${@:3}" >"$WORK/$1.log" 2>&1 &
 	echo $! >>"$WORK/pids"
 	wait_until 10 in_net a nc -z 127.0.0.1 "$2"
+}
+
+start_redis() {
+	start_server redis 6390 redis-server --port 6390 --bind 127.0.0.1 --save '' --dir "$WORK"
 }
 
 has_begun() {

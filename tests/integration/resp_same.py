@@ -7,18 +7,39 @@ It leaves out what docs/reference/resp.md lists under "What differs". Times to l
 """
 import random
 import sys
+import time
 
 from resp_link import Command, Link
 
 KEYS: list[bytes] = [b"a", b"b", b"user:1", b"user:22", b"", b"\xff\x01a", b"with blank\0", b"long" * 80]
 VALUES: list[bytes | int] = [b"", b"x", b"a\r\nb\0", 0, 7, -3, b"1.5", b" 1", 2**63 - 1, -2**63, b"m" * 1390, b"l" * 20000]
+TIME_UNITS: dict[bytes | str | int, int] = {"TTL": 1, "PTTL": 1000, "EXPIRETIME": 1, "PEXPIRETIME": 1000}
 SCRIPTS = [
-    "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end",
+    "if redis.pcall('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end",
     "return {redis.call('set', KEYS[1], ARGV[1], 'NX'), redis.call('mget', KEYS[1]), redis.call('type', KEYS[1])['ok']}",
     "return {redis.pcall('incrby', KEYS[1], 'x'), redis.call('set', KEYS[1], 10 / 2), redis.call('incr', KEYS[1]) + '1'}",
     "return {1, -2.7, 'a', false, true, {{}}, redis.status_reply('FINE'), redis.error_reply('MY fault'), nil, 3}",
-    "return redis.call('getset', KEYS[1], #ARGV[1] .. 'x')",
+    "return redis.pcall('getset', KEYS[1], #ARGV[1] .. 'x')",
+    "return {redis.pcall('hset', KEYS[1], 'f', ARGV[1]), redis.pcall('hmget', KEYS[1], 'f', 'no'), redis.pcall('hgetall', KEYS[1])}",
+    "return {redis.pcall('append', KEYS[1], 'x' .. ARGV[1]), redis.pcall('getrange', KEYS[1], 1, -2), redis.pcall('hdel', KEYS[1], 'f')}",
+    "redis.log(redis.LOG_DEBUG, 'x') local t = {string.sub(ARGV[1], 2, -2)} table.insert(t, 1, ARGV[1]:len()) "
+    "return {redis.replicate_commands(), table.concat(t, ','), redis.call('msetnx', KEYS[1], 1)}",
 ]
+FIELDS = [b"f", b"g", b"", b"$1\r\n", b"name" * 100]
+FLOATS = ["1", "-0.1", "2.5e3", "1e-30", "-0", "nan", " 1", "1x", ""]
+
+
+def hash_command_for(draw: random.Random, key: bytes) -> Command:
+    field, fields = draw.choice(FIELDS), draw.choices(FIELDS, k=draw.choice([1, 2, 9]))
+    pairs: list[Command] = [[each, draw.choice(VALUES)] for each in fields]
+    store: Command = [draw.choice(["HSET", "HMSET"]), key, *(word for pair in pairs for word in pair)]
+    commands: list[Command] = [
+        store, store, store, store[:-1], [draw.choice(["HSETNX", "HINCRBY"]), key, *pairs[0]],
+        ["HINCRBYFLOAT", key, field, draw.choice(FLOATS)],
+        [draw.choice(["HGET", "HEXISTS", "HSTRLEN"]), key, field], [draw.choice(["HMGET", "HDEL"]), key, *fields],
+        [draw.choice(["HGETALL", "HKEYS", "HVALS", "HLEN"]), key],
+    ]
+    return draw.choice(commands)
 
 
 def command_for(draw: random.Random, keys: list[bytes]) -> Command:
@@ -31,40 +52,46 @@ def command_for(draw: random.Random, keys: list[bytes]) -> Command:
     conditions = draw.sample(["NX", "XX", "GT", "LT", "no"], draw.choice([0, 1, 1, 2]))
     commands: list[Command] = [
         ["SET", key, value], ["SET", key, value, *flags, *draw.choice(times)], ["SETEX", key, seconds, value],
-        ["PSETEX", key, seconds * 1000, value], [draw.choice(["SETNX", "GETSET", "INCRBY", "DECRBY"]), key, value],
+        ["PSETEX", key, seconds * 1000, value], [draw.choice(["SETNX", "MSETNX", "GETSET", "INCRBY", "DECRBY"]), key, value],
         [draw.choice(["GET", "INCR", "DECR", "STRLEN", "TYPE", "PERSIST", "GETDEL"]), key], ["get", key],
         [draw.choice(["MGET", "DEL", "UNLINK", "EXISTS"]), *some], ["MSET", *(word for each in some for word in (each, len(each)))],
-        ["EXPIRE", key, seconds, *conditions], ["PEXPIRE", key, seconds * 1000, *conditions], ["EXPIREAT", key, 1],
+        ["EXPIRE", key, seconds, *conditions], ["PEXPIRE", key, seconds * 1000, *conditions],
+        [draw.choice(["EXPIREAT", "PEXPIREAT"]), key, 1],
+        ["APPEND", key, draw.choice(["", "x", "y" * 1400])], ["INCRBYFLOAT", key, draw.choice(FLOATS)],
+        ["GETRANGE", key, *draw.choices([0, 1, -1, -2, 1395, -30000, 2**63 - 1, -2**63], k=2)],
         ["GETEX", key, *draw.choice([["PERSIST"], ["NX"], ["EX", "50000"], ["PXAT", "1"], []])],
         ["EVAL", draw.choice(SCRIPTS), 1, key, value],
         draw.choice([["PING"], ["PING", "a", "b"], ["ECHO", ""], ["GET"], ["MSET", "a", "b", "c"], ["EVAL", "", "2", "a"],
                      ["EVALSHA", "0" * 40, "0"], ["SCRIPT", "LOAD", "return 1"]]),
     ]
-    return draw.choice(commands)
+    return hash_command_for(draw, key) if draw.random() < 0.35 else draw.choice(commands)
 
 
 def pipeline(draw: random.Random) -> list[Command]:
     key = draw.choice(KEYS)
     is_watching = draw.random() < 0.5
     commands = [command_for(draw, KEYS) for _ in range(draw.randrange(12))]
+    commands.insert(draw.randint(0, len(commands)), ["RENAME", *draw.choices(KEYS, k=2)])
     if is_watching:
         commands += [["WATCH", key], [draw.choice(["GET", "DEL", "INCR"]), key]]
     commands += [["MULTI"], *(command_for(draw, [key] if is_watching else KEYS) for _ in range(draw.randrange(5)))]
-    commands += [[draw.choice(["EXEC"] * 5 + ["DISCARD"])], ["TTL", key], ["EXISTS", *KEYS], ["DBSIZE"]]
+    commands += [[draw.choice(["EXEC"] * 5 + ["DISCARD"])], [draw.choice(list(TIME_UNITS)), key], ["EXISTS", *KEYS], ["DBSIZE"]]
     others: list[Command] = [["KEYS", draw.choice(["user:*", "?", "[^a]", "*[0-2]2", "w*\\ *"])], ["SELECT", draw.choice([0, 1, 15, 16])],
                              [draw.choice(["FLUSHDB", "FLUSHALL", "EXEC", "DISCARD", "UNWATCH"])]]
     return commands + [draw.choice(others)]
 
 
 def comparable(command: Command, reply: bytes) -> object:
-    if command[0] == "TTL" and int(reply[1:]) > 0:
-        return round(int(reply[1:]), -3)
+    if command[0] in TIME_UNITS and int(reply[1:]) > 0:
+        return round(int(reply[1:]) / TIME_UNITS[command[0]] - (0 if command[0] in ("TTL", "PTTL") else time.time()), -3)
     return sorted(reply.split(b"\r\n")) if command[0] == "KEYS" else reply
 
 
 def main(redis: str, node: str, seed: str, pipelines: str) -> None:
     draw = random.Random(seed)
     links = Link(redis), Link(node)
+    # Redis keeps the order of fields only in a hash that it packs too.
+    links[0].ask("CONFIG", "SET", "hash-max-listpack-value", 100000)
     for number in range(int(pipelines)):
         commands = pipeline(draw)
         theirs, ours = (link.ask_all([["HELLO", 2 + number % 2], *commands])[1:] for link in links)

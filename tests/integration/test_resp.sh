@@ -7,16 +7,6 @@
 
 NODES=(127.0.0.{1,2,3}:6379)
 
-cli() {
-	in_net a timeout 60 redis-cli "$@" 2>&1
-}
-
-# lone_node [ARGUMENT...]
-lone_node() {
-	node_start a/1 --set data.port.kind=socket --set resp.listen=6379 "$@"
-	wait_until 10 logged a/1 'resp: clients can connect'
-}
-
 # holds CHECK NODE...
 holds() {
 	in_net a python3 "$HERE/resp_checks.py" "$1" "$WORK" "${@:2}" >"$WORK/said" 2>&1 || fail "$(cat "$WORK/said")"
@@ -25,7 +15,7 @@ holds() {
 
 # compare_with_redis NODE PIPELINES
 compare_with_redis() {
-	start_server redis 6390 redis-server --port 6390 --bind 127.0.0.1 --save '' --dir "$WORK"
+	start_redis
 	in_net a python3 "$HERE/resp_same.py" 127.0.0.1:6390 "$1" "${SEED:-1}" "${PIPELINES:-$2}" >"$WORK/same" 2>&1 || fail "$(cat "$WORK/same")"
 }
 
@@ -56,7 +46,7 @@ test_the_tools_of_redis_work() {
 	expect_equal "benchmarks" "$(in_net a redis-benchmark -n 500 -t ping,set,get,incr,mset --csv 2>/dev/null | grep -c '^"[A-Z]')" 6
 	expect_equal "increments" "$(cli get counter:__rand_int__)" 500
 	expect_equal "the larger argument" "$(cli eval 'return math.max(ARGV[1], ARGV[2], 2)' 0 10 9)" 10
-	expect_match "a hash" "$(cli hset a b c)" "unknown command 'hset'.* no hashes"
+	expect_match "a list" "$(cli lpush a b c)" "unknown command 'lpush'.* no lists"
 	node_stop a
 }
 

@@ -98,6 +98,26 @@ static inline const char *set_large(const char *key, int size)
 		    size, 7);
 }
 
+/* Returns the words as an array. The word % stands for 'size' digits, and the word @ for 'size' different fields with their values. */
+static inline const char *array_of(const char *words, int size)
+{
+	static char body[2900000];
+	char *at = body;
+	int count = 0;
+
+	for (int length; *words; words += length + (words[length] == ' ')) {
+		length = (int)strcspn(words, " ");
+		count += *words == '@' ? 2 * size : 1;
+		for (int i = 0; *words == '@' && i < size; i++)
+			at += sprintf(at, "$6\r\n%06d\r\n$1\r\nv\r\n", i);
+		if (*words == '%')
+			at += sprintf(at, "$%d\r\n%0*d\r\n", size, size, 7);
+		else if (*words != '@')
+			at += sprintf(at, "$%d\r\n%.*s\r\n", length, length, words);
+	}
+	return text("*%d\r\n%s", count, body);
+}
+
 /* Another client of the same core sends a command. The story's own session and the steps stand still until it is answered. */
 static inline void interfere(struct story *story, const char *input)
 {

@@ -31,7 +31,7 @@ static void a_script_has_one_key(void)
 
 	check_stopped(story, "redis.pcall('get', 'other')", "-CROSSSLOT ~");
 	check_stopped(story, "redis.call('flushall')", "-ERR a script may call only ~");
-	check_stopped(story, "redis.call('hset', KEYS[1], 1, 2)", "-ERR unknown command ~");
+	check_stopped(story, "redis.call('sadd', KEYS[1], 1, 2)", "-ERR unknown command ~");
 	check(story, "EVAL '' 2 a b\nEVAL \"redis.call('get', 'a')\" 0\n",
 	      "-CROSSSLOT ~-CROSSSLOT ~");
 	end(story);
@@ -78,10 +78,11 @@ static void the_log_names_only_commands_of_redis(void)
 
 	check(story, "secret\n", "-ERR unknown~");
 	CU_ASSERT(note->count == 1 && !note->command);
+	note = &story->host.refusals[FRONT_RESP][FRONT_REFUSAL_MISSING];
 	check(story, "ZAdd a 1 b\n", "-ERR unknown~");
 	CU_ASSERT(note->command && strcmp(note->command, "zadd") == 0);
-	check(story, "EVAL \"redis.call('HMSET', KEYS[1], 1, 2)\" 1 k\n", "-ERR unknown~");
-	CU_ASSERT(note->count == 3 && note->command && strcmp(note->command, "hmset") == 0);
+	check(story, "EVAL \"redis.call('LPUSH', KEYS[1], 1, 2)\" 1 k\n", "-ERR unknown~");
+	CU_ASSERT(note->count == 2 && note->command && strcmp(note->command, "lpush") == 0);
 	end(story);
 }
 
@@ -130,14 +131,15 @@ static void sources_are_limited_in_size_and_number(void)
 static void a_script_reaches_nothing_and_leaves_nothing(void)
 {
 	struct story *story = begin(1, 1);
-	static const char *const names[] = { "string",        "table",  "os",    "io",
-					     "load",          "dofile", "pcall", "setmetatable",
-					     "getmetatable",  "rawset", "_G",    "print",
-					     "collectgarbage" };
+	static const char *const names[] = {
+		"string.rep", "table.sort",    "string.find",  "os",           "io",     "load",
+		"dofile",     "pcall",         "setmetatable", "getmetatable", "rawset", "_G",
+		"print",      "collectgarbage"
+	};
 
 	for (size_t i = 0; i < RTE_DIM(names); i++)
 		check(story, text("EVAL 'return %s' 0\n", names[i]), "-ERR ~scripts have no ~");
-	check_stopped(story, "return ('a'):rep(3)", "-ERR ~attempt to index a string~");
+	check_stopped(story, "return ('a'):rep(3)", "-ERR ~scripts have no 'rep' ");
 	check_stopped(story, "math.randomseed(1)", "-ERR ~scripts have no 'randomseed' ");
 	check_stopped(story, "x = 1", "-ERR ~readonly~");
 	check_stopped(story, "redis.call = 1", "-ERR ~readonly~");
@@ -179,6 +181,35 @@ static void strangers_may_not_run_scripts(void)
 	end(story);
 }
 
+static void a_list_with_far_apart_keys_is_not_moved(void)
+{
+	struct story *story = begin(1, 1);
+	char list[512], *at = stpcpy(list, "table.insert({");
+
+	for (int bit = 15; bit >= 0; bit--)
+		at += sprintf(at, "[%d] = 1, ", 1 << bit);
+	stpcpy(at, "}, 1, 0)");
+	check_stopped(story, list, "-ERR ~at most 10000 elements ");
+	end(story);
+}
+
+static void a_loaded_script_is_found_in_the_cluster(void)
+{
+	const struct resp_digest digest =
+		resp_digest_of((struct resp_word){ (const uint8_t *)"return 7", 8 });
+	struct story *story = begin(3, 1);
+	struct resp_node *node = resp_host_of(&story->host)->node;
+
+	check(story, "SCRIPT LOAD 'return 7'\nDBSIZE\nFLUSHDB\n", "$40 ~ :0 +OK ");
+	/* This makes the node one that has never seen the script. */
+	resp_node_flush_scripts(node, 0);
+	check(story, text("MULTI\nEVALSHA %s 1 k\nEXEC\n", digest.text), "+OK +QUEUED *1 :7 ");
+	resp_node_flush_scripts(node, 0);
+	check(story, text("SCRIPT EXISTS %040d x %s\n", 0, digest.text), "*3 :0 :0 :1 ");
+	check(story, text("SCRIPT FLUSH\nEVALSHA %s 0\n", digest.text), "+OK -NOSCRIPT ~");
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -194,6 +225,8 @@ int main(void)
 		UNIT_TEST(a_script_reaches_nothing_and_leaves_nothing),
 		UNIT_TEST(a_new_state_has_new_random_numbers),
 		UNIT_TEST(strangers_may_not_run_scripts),
+		UNIT_TEST(a_list_with_far_apart_keys_is_not_moved),
+		UNIT_TEST(a_loaded_script_is_found_in_the_cluster),
 		{ NULL, NULL },
 	};
 

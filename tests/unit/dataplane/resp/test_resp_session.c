@@ -5,8 +5,9 @@
 static void commands_may_come_byte_by_byte(void)
 {
 	struct story *story = begin(3, 2);
-	const char *input = "*3\r\n$3\r\nsEt\r\n$0\r\n\r\n$4\r\na\r\nb\r\n*0\r\n\r\nGET ''\r\nECHO "
-			    "\"\\x41 \\\"\"\n";
+	const char *input =
+		"*3\r\n$3\r\nsEt\r\n$0\r\n\r\n$4\r\na\r\nb\r\n*0\r\n*-10\r\n\r\nGET ''\r\nECHO "
+		"\"\\x41 \\\"\"\n";
 
 	for (const char *at = input; *at; at++)
 		send_all(story, at, 1);
@@ -18,8 +19,10 @@ static void commands_may_come_byte_by_byte(void)
 static void shortcuts_do_what_images_do(void)
 {
 	struct story *story = begin(2, 1);
-	static const char *const states[] = { "DEL k", "SET k 5", "SET k 007 PX 7000",
-					      "SET k x EX 9", "SET k 9223372036854775807" };
+	static const char *const states[] = {
+		"DEL k",        "SET k 5",           "SET k 007 PX 7000",
+		"SET k x EX 9", "DEL k\nHSET k f 1", "SET k 9223372036854775807"
+	};
 	static const char *const commands[] = { "GET k",
 						"EXISTS k",
 						"TYPE k",
@@ -100,7 +103,7 @@ static void what_is_too_large_is_skipped_and_changes_nothing(void)
 static void a_broken_protocol_ends_the_session(void)
 {
 	const char *const inputs[] = { "*1048577\r\n",
-				       "*-1\r\n",
+				       "*-\r\n",
 				       "*1\r\n$536870913\r\n",
 				       "*1\r\n$99999999999999999999\r\n",
 				       "*1\r\n*1\r\n",
@@ -177,7 +180,7 @@ static void a_connection_follows_the_file(void)
 	check(story, "AUTH ann secret\nSET k 1\nMULTI\nINCR k\n", "+OK +OK +OK +QUEUED ");
 	use_users_file(story, "ann read" SECRET "*");
 	check(story, "EXEC\nGETEX k EX 1\nEVAL 'return 1' 0\nFLUSHALL\nGET k\nDBSIZE\n",
-	      "-NOPERM ~-NOPERM ~-NOPERM ~-NOPERM ~$1 1 :1 ");
+	      "*1 -NOPERM ~-NOPERM ~-NOPERM ~-NOPERM ~$1 1 :1 ");
 	use_users_file(story, "all read none *");
 	check(story, "GET k\nGET k\n", "-NOAUTH Authentication required. ");
 	CU_ASSERT_TRUE(story->front.is_over);
@@ -189,12 +192,12 @@ static void several_keys_need_the_option(void)
 	struct story *story = begin(3, 1);
 
 	check(story, "MSET a 1 b 2\nMULTI\nINCR a\nINCR b\nEXEC\nEXISTS a b\n",
-	      "-CROSSSLOT ~resp.several_keys~+QUEUED -CROSSSLOT ~ :0 ");
+	      "-CROSSSLOT ~resp.several_keys~+QUEUED *2 -CROSSSLOT ~-CROSSSLOT ~ :0 ");
 	settings_of(story)->allows_several_keys = true;
 	check(story, "MSET a 1 b 2\nMULTI\nINCR a\nPING\nMGET b a\nDEL a b c\nEXEC\n",
 	      "+OK +OK ~ *4 :2 +PONG *2 $1 2 $1 2 :2 ");
 	check(story, "WATCH a\nMULTI\nINCR b\nEXEC\nWATCH a b\nMULTI\nINCR b\nEXEC\nGET b\n",
-	      "+OK +OK +QUEUED -CROSSSLOT ~-CROSSSLOT ~-EXECABORT ~ $-1 ");
+	      "+OK +OK +QUEUED *1 -CROSSSLOT ~-CROSSSLOT ~-EXECABORT ~ $-1 ");
 	end(story);
 }
 
@@ -207,12 +210,13 @@ static void a_transaction_has_limits(void)
 	for (uint32_t i = 0; i < RESP_QUEUED_MAX / 4; i++)
 		check(story, "INCR k\nINCR k\nINCR k\nINCR k\n",
 		      "+QUEUED +QUEUED +QUEUED +QUEUED ");
-	check(story, "INCR k\nEXEC\nGET k\nMULTI\n",
-	      "-ERR a transaction may ~-EXECABORT ~ $-1 +OK ");
+	check(story, "INCR k\n", "+QUEUED ");
+	CU_ASSERT(((struct resp_session *)&story->front)->transaction.is_declined);
+	check(story, "DISCARD\nGET k\nMULTI\n", "+OK $-1 +OK ");
 	for (uint32_t i = 0; i < RESP_QUEUED_SCRIPTS_MAX; i++)
 		check(story, "EVAL '' 0\n", "+QUEUED ");
 	check(story, "EVAL '' 0\nEXEC\nMULTI\nSELECT 1\nEXEC\n",
-	      "-ERR a transaction may ~-EXECABORT ~'select'~-EXECABORT ~");
+	      "+QUEUED *101 -ERR a transaction may ~+OK +QUEUED *1 -ERR ~'select'~");
 	end(story);
 }
 
@@ -228,6 +232,8 @@ static void a_cache_misses_but_no_write_pretends(void)
 	story->cluster.nodes[0].route->is_cache = true;
 	check(story, "GET k\nSTRLEN k\nTTL k\nSET k v NX\nGETDEL k\nWATCH k\nMULTI\nEXEC\n",
 	      "$-1 :0 :-2 -TRYAGAIN ~-TRYAGAIN ~-TRYAGAIN ~-EXECABORT ~");
+	story->cluster.nodes[0].route->has_replicas = true;
+	check(story, "GET k\nHGETALL k\nEXISTS k\n", "-TRYAGAIN ~-TRYAGAIN ~-TRYAGAIN ~");
 	end(story);
 }
 
@@ -527,7 +533,7 @@ static void a_write_without_an_answer_is_not_repeated(void)
 	pass_ms(story, CORE_CLIENT_SILENCE_MS + 100);
 	story->cluster.decide = NULL;
 	pass_ms(story, 500);
-	check(story, "", "+OK +QUEUED +QUEUED -ERR may be done or not~");
+	check(story, "", "+OK +QUEUED +QUEUED *2 -ERR may be done or not~-ERR may be ~");
 	end(story);
 }
 

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* An image and each of its saved states own at most one block, however many commands change the value. */
+#include "dataplane/resp/resp_image.h"
+
+#include "dataplane/wire/wire_meta.h"
+
+void resp_image_set_ttl(struct resp_image *image, int64_t ttl_ms)
+{
+	image->ttl_ms = ttl_ms;
+	image->is_changed = true;
+	image->has_new_ttl = true;
+	if (ttl_ms != 0)
+		return;
+	image->value = (struct resp_word){ 0 };
+	image->client_flags = 0;
+	image->is_hash = false;
+}
+
+void resp_image_set_value(struct resp_image *image, struct resp_word value, bool is_hash)
+{
+	if (!image->value.at)
+		resp_image_set_ttl(image, RESP_TTL_NONE);
+	image->value = value;
+	image->is_hash = is_hash;
+	image->is_changed = true;
+}
+
+uint8_t *resp_image_take_room(struct resp_image *image, size_t size)
+{
+	uint8_t *block = resp_room_resize(image->host, NULL, size + WIRE_TRAILER_SIZE_MAX);
+
+	if (!block)
+		image->missing_size =
+			(uint32_t)RTE_MIN(size + WIRE_TRAILER_SIZE_MAX, (size_t)UINT32_MAX);
+	return block;
+}
+
+void resp_image_adopt(struct resp_image *image, uint8_t *block, size_t size, bool is_hash)
+{
+	resp_image_set_value(image, (struct resp_word){ block, (uint32_t)size }, is_hash);
+	resp_room_free(image->host, image->made);
+	image->made = block;
+}
+
+void resp_image_drop_stale(struct resp_image *image)
+{
+	if (image->value.at && image->host->core->route->is_cache)
+		resp_image_set_ttl(image, 0);
+}
+
+struct resp_image resp_image_save(struct resp_image *image)
+{
+	const struct resp_image saved = *image;
+
+	image->made = NULL;
+	return saved;
+}
+
+void resp_image_commit(struct resp_image *image, const struct resp_image *saved)
+{
+	if (image->made)
+		resp_room_free(image->host, saved->made);
+	else
+		image->made = saved->made;
+}
+
+void resp_image_undo(struct resp_image *image, const struct resp_image *saved)
+{
+	resp_room_free(image->host, image->made);
+	*image = *saved;
+}

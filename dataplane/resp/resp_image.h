@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A key as commands see and change it, between its read and its write. */
+#ifndef DATAPLANE_RESP_RESP_IMAGE_H
+#define DATAPLANE_RESP_RESP_IMAGE_H
+
+#include "dataplane/resp/resp_parser.h"
+#include "dataplane/resp/resp_reply.h"
+
+#define RESP_TTL_NONE (-1)
+
+/* A hash, and a value with client flags, has room for wire_trailer_size() behind it. Thread safety: that of the host. */
+struct resp_image {
+	struct front_host *host;
+	struct resp_word
+		value;  /* is borrowed, or is in 'digits' or 'made'; 'at' NULL: the key is absent */
+	uint8_t *made;  /* an owned block of resp_room.h, or NULL */
+	int64_t ttl_ms; /* or RESP_TTL_NONE */
+	uint64_t version; /* that was read; 0: the key was absent */
+	uint32_t client_flags;
+	uint32_t
+		missing_size; /* bytes for which a command has found no room; it may be run again */
+	bool is_hash;
+	bool is_changed;
+	bool has_new_ttl;
+	bool has_used_ttl; /* a reply or a change depends on 'ttl_ms' */
+	uint8_t digits[DECIMAL_SIZE_MAX + WIRE_CLIENT_FLAGS_SIZE];
+};
+
+/* A time of 0 removes the key. */
+void resp_image_set_ttl(struct resp_image *image, int64_t ttl_ms);
+/* A key that is there keeps its time to live and its client flags. */
+void resp_image_set_value(struct resp_image *image, struct resp_word value, bool is_hash);
+
+/* Returns a block of resp_room.h for a value or a reply, with room for a trailer. NULL: 'missing_size' is set. */
+uint8_t *resp_image_take_room(struct resp_image *image, size_t size);
+/* Makes such a block the value. What has borrowed the earlier value is invalid afterwards. */
+void resp_image_adopt(struct resp_image *image, uint8_t *block, size_t size, bool is_hash);
+
+/* A new value for the key was refused. A cache removes the key, because its value is out of date. */
+void resp_image_drop_stale(struct resp_image *image);
+
+/* Returns a state that the image can go back to. Exactly one of the two other functions must follow. Such pairs may be nested. */
+struct resp_image resp_image_save(struct resp_image *image);
+void resp_image_commit(struct resp_image *image, const struct resp_image *saved);
+void resp_image_undo(struct resp_image *image, const struct resp_image *saved);
+
+#endif

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* RENAME, as a series of calls that are each atomic for one key. */
+#ifndef DATAPLANE_RESP_RESP_RENAME_H
+#define DATAPLANE_RESP_RESP_RENAME_H
+
+#include "dataplane/resp/resp_state.h"
+
+/*      DUMP the old key -> RESTORE the new key -> TAKE the old key -> RESTORE again, if the old key has changed since its DUMP
+ *
+ * The old key goes only when the new one is stored, so a failure never loses the item. The last call carries along what other clients
+ * have written meanwhile. The batch has one call, which is used for each of these in turn.
+ */
+
+/* Makes the first call of a new batch. If the command is refused, the call has its reply and no key. */
+void resp_rename_prepare(const struct resp_session *session, struct resp_batch *batch);
+
+/* The batch's call is done. Makes it the next one, or gives it the reply of the command. */
+void resp_rename_go_on(struct front_host *host, struct resp_batch *batch);
+
+#endif

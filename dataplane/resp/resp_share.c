@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The key is 0xff 0xff and the digest. The value is the Unix time of the load in milliseconds, as u64, and the source. */
+#include "dataplane/resp/resp_share.h"
+
+#include "dataplane/resp/resp_script.h"
+#include "dataplane/resp/resp_step.h"
+
+#define TIME_SIZE 8u
+
+static void ask(struct resp_session *session, const struct resp_digest *digest,
+		const struct resp_call *call)
+{
+	uint8_t key[2 + sizeof(digest->text) - 1] = { RESP_KEY_MARK, RESP_KEY_MARK };
+	struct resp_entry *entry = resp_session_add(session, RESP_ENTRY_SHARE);
+
+	memcpy(key + 2, digest->text, sizeof(key) - 2);
+	entry->batch = NULL;
+	entry->own = *call;
+	entry->calls = &entry->own;
+	entry->front.hash = wire_key_hash(key, sizeof(key));
+	front_entry_hold(&session->front, &entry->front);
+	resp_step_join(entry, (struct resp_word){ key, sizeof(key) });
+}
+
+static bool is_alone(const struct resp_session *session)
+{
+	return session->front.host->core->route->node_count == 1;
+}
+
+/* Returns the command's digest number 'index', or NULL. */
+static const struct resp_word *digest_at(const struct resp_command *command, uint32_t index)
+{
+	if (command->rule->options & RESP_BY_DIGEST)
+		return index == 0 ? &command->words[1] : NULL;
+	if (command->rule->verb != RESP_SCRIPT || !resp_word_is(command->words[1], "exists"))
+		return NULL;
+	return index < RTE_MIN(command->count - 2, RESP_SCRIPTS_MAX) ? &command->words[2 + index]
+								     : NULL;
+}
+
+bool resp_share_fetch(struct resp_session *session, const struct resp_command *command)
+{
+	const struct resp_node *node = resp_host_of(session->front.host)->node;
+	const struct resp_word *word;
+
+	while ((word = digest_at(command, session->batch->sought_count))) {
+		const struct resp_digest digest = resp_digest_read(*word);
+
+		session->batch->sought_count++;
+		if (resp_node_may_have_script(node, &digest) ||
+		    !resp_script_is_allowed(&session->front))
+			continue;
+		ask(session, &digest, &(struct resp_call){ .action.verb = RESP_GET, .key = *word });
+		return true;
+	}
+	return false;
+}
+
+bool resp_share_publish(struct resp_session *session, const struct resp_command *command,
+			const struct resp_reply *reply)
+{
+	struct resp_call call = { .action = { .verb = RESP_SET,
+					      .options = RESP_HAS_TIME,
+					      .number = RESP_SHARE_TTL_MS } };
+	struct front_host *host = session->front.host;
+	struct resp_digest digest;
+	uint8_t *value;
+
+	if (command->rule->verb != RESP_SCRIPT || reply->kind != RESP_STRING || is_alone(session))
+		return false;
+	resp_room_free(host, session->batch->carried);
+	call.action.value.size = TIME_SIZE + command->words[2].size;
+	session->batch->carried = value = resp_room_resize(host, NULL, call.action.value.size);
+	if (!value)
+		return false;
+	wire_put_u64(value, core_unix_ms(host->core));
+	memcpy(value + TIME_SIZE, command->words[2].at, command->words[2].size);
+	call.action.value.at = value;
+	digest = resp_digest_read((struct resp_word){ reply->bytes, reply->size });
+	ask(session, &digest, &call);
+	return true;
+}
+
+/* Clients of other ports can write the item, so only a source with the digest that was asked for counts. */
+void resp_share_take(const struct resp_entry *entry)
+{
+	struct resp_node *node = resp_host_of(resp_session_of(entry)->front.host)->node;
+	const struct resp_reply *reply = &entry->own.reply;
+	struct resp_digest digest;
+	struct resp_word source;
+
+	if (reply->kind != RESP_STRING || reply->size < TIME_SIZE ||
+	    reply->size > TIME_SIZE + RESP_SOURCE_SIZE_MAX ||
+	    wire_get_u64(reply->bytes) <= __atomic_load_n(&node->flushed_ms, __ATOMIC_RELAXED))
+		return;
+	source = (struct resp_word){ reply->bytes + TIME_SIZE, reply->size - TIME_SIZE };
+	digest = resp_digest_of(source);
+	if (digest.text[0] && resp_word_is(entry->own.key, digest.text))
+		resp_node_add_script(node, &digest, source);
+}

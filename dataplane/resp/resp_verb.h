@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The verbs and options of commands, and the action that they describe for one key. Pure. */
+#ifndef DATAPLANE_RESP_RESP_VERB_H
+#define DATAPLANE_RESP_RESP_VERB_H
+
+#include <assert.h>
+
+#include "dataplane/resp/resp_parser.h"
+
+enum resp_verb {
+	/* These only read a key. */
+	RESP_GET,
+	RESP_EXISTS,
+	RESP_TYPE,
+	RESP_TTL,
+	RESP_EXPIRETIME,
+	RESP_STRLEN,
+	RESP_GETRANGE,
+	RESP_HGET,
+	RESP_HMGET,
+	RESP_HEXISTS,
+	RESP_HSTRLEN,
+	RESP_HLEN,
+	RESP_HKEYS,
+	RESP_HVALS,
+	RESP_HGETALL,
+	RESP_DUMP, /* of RENAME: the reply is a struct resp_dump as a string, or null */
+	RESP_WATCH,
+	/* These may write it. */
+	RESP_SET,
+	RESP_DEL,
+	RESP_INCR,
+	RESP_INCR_FLOAT,
+	RESP_APPEND,
+	RESP_HSET,
+	RESP_HDEL,
+	RESP_HINCR,
+	RESP_HINCR_FLOAT,
+	RESP_RESTORE, /* of RENAME: stores a dump */
+	RESP_TAKE, /* of RENAME: deletes the key, and dumps it unless its version is the action's number */
+	RESP_EVICT, /* deletes the key of a write that was refused with the action's number as its status */
+	RESP_EXPIRE,
+	RESP_PERSIST,
+	RESP_GETEX,
+	RESP_EVAL,
+	/* The front answers these by itself. */
+	RESP_PING,
+	RESP_ECHO,
+	RESP_TIME,
+	RESP_INFO,
+	RESP_CLIENT,
+	RESP_SCRIPT,
+	RESP_READONLY,
+	RESP_UNWATCH,
+	/* The same, but a transaction cannot hold them, nor any below. */
+	RESP_HELLO,
+	RESP_AUTH,
+	RESP_SELECT,
+	/* This one is a series of calls. */
+	RESP_RENAME,
+	/* These visit all partitions. */
+	RESP_SCAN,
+	RESP_KEYS,
+	RESP_DBSIZE,
+	RESP_FLUSHDB,
+	RESP_FLUSHALL,
+	/* These act at once, also in a transaction. */
+	RESP_MULTI,
+	RESP_EXEC,
+	RESP_DISCARD,
+	RESP_QUIT,
+};
+
+/* These are sets of verbs. */
+#define RESP_VERB(verb) (UINT64_C(1) << (verb))
+#define RESP_VERBS(first, last) (2 * RESP_VERB(last) - RESP_VERB(first))
+#define RESP_HASH_VERBS                                                                            \
+	(RESP_VERBS(RESP_HGET, RESP_HGETALL) | RESP_VERBS(RESP_HSET, RESP_HINCR_FLOAT))
+/* These work through the whole value even for a short reply, so they take turns as scripts do. */
+#define RESP_COSTLY_VERBS (RESP_HASH_VERBS | RESP_VERBS(RESP_INCR_FLOAT, RESP_APPEND))
+static_assert(RESP_QUIT < 64, "a set has a bit for each verb");
+
+enum resp_option {
+	RESP_NX = 0x01,
+	RESP_XX = 0x02,
+	RESP_GT = 0x04,
+	RESP_LT = 0x08,
+	RESP_TELLS_OLD = 0x10,   /* the reply is the value that the key had */
+	RESP_TELLS_COUNT = 0x20, /* the reply is 1 or 0 */
+	RESP_KEEPS_TTL = 0x40,
+	RESP_ENDS_TTL = 0x80,
+	RESP_HAS_TIME = 0x100,
+	RESP_IN_SECONDS = 0x200,
+	RESP_IS_ABSOLUTE = 0x400,
+	RESP_IS_DOWN = 0x800,
+	RESP_BY_DIGEST = 0x1000,
+	RESP_SKIPS_HASH = 0x2000, /* a hash counts as absent */
+	RESP_IN_RESP3 = 0x4000,   /* an array in the reply is encoded for that version */
+};
+
+/* An item on its way to another key. */
+struct resp_dump {
+	uint64_t version; /* 0: it is not known */
+	int64_t ttl_ms;
+	uint32_t client_flags;
+	uint32_t size;
+	bool is_hash;
+	uint8_t bytes[];
+};
+
+struct resp_action {
+	uint8_t verb;     /* enum resp_verb, up to RESP_EVAL */
+	uint16_t options; /* enum resp_option */
+	int64_t number; /* is added by INCR; with RESP_HAS_TIME it is milliseconds from now, and 0 is past */
+	union {
+		struct resp_word value;             /* of SET, APPEND and INCRBYFLOAT */
+		const struct resp_command *command; /* of EVAL */
+		struct {
+			const struct resp_word *words; /* of a whole command for hashes */
+			uint32_t word_count;
+		};
+		const struct resp_dump *dump;
+		int64_t last; /* of GETRANGE, whose first offset is 'number' */
+	};
+};
+
+/* Whether the key's value is out of date if such a command is refused. With NX the command would have left it alone. */
+static inline bool resp_verb_outdates(uint8_t verb, uint16_t options)
+{
+	return (RESP_VERB(verb) & (RESP_VERBS(RESP_SET, RESP_RESTORE) | RESP_VERB(RESP_EVAL))) &&
+	       !(options & RESP_NX);
+}
+
+static inline bool resp_action_is_read(const struct resp_action *action)
+{
+	return action->verb < RESP_WATCH;
+}
+
+/* Whether neither its effect nor its reply depends on what the key has. */
+static inline bool resp_action_is_blind(const struct resp_action *action)
+{
+	if (action->verb == RESP_RESTORE || action->verb == RESP_EVICT)
+		return true;
+	return action->verb == RESP_SET &&
+	       !(action->options & (RESP_NX | RESP_XX | RESP_TELLS_OLD | RESP_KEEPS_TTL));
+}
+
+#endif

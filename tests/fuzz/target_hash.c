@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Packed hashes: commands accept exactly the valid ones, leave only valid ones, and find what they have stored. */
+#include <stdlib.h>
+
+#include "dataplane/resp/resp_command.h"
+#include "dataplane/wire/wire_hash.h"
+#include "tests/fuzz/fuzz.h"
+
+static struct resp_reply run(struct resp_image *image, const char *name, struct resp_word field,
+			     struct resp_word value)
+{
+	const struct resp_word words[] = {
+		{ (const uint8_t *)name, (uint32_t)strlen(name) }, field, field, value
+	};
+	struct resp_command command = { .rule = resp_rule_find(words[0]), .words = words };
+	struct resp_action action;
+	struct resp_reply reply;
+	struct resp_word key;
+
+	command.count = (uint32_t)abs(command.rule->arity);
+	reply = resp_command_read(image->host, &command, 0, &key, &action);
+	return reply.kind == RESP_NOTHING ? resp_action_apply(&action, image) : reply;
+}
+
+static void check_commands(struct resp_image *image, struct resp_word field, struct resp_word value)
+{
+	static const char *const names[] = { "hgetall", "hkeys",   "hvals",   "hmget",
+					     "hstrlen", "hexists", "hincrby", "hincrbyfloat",
+					     "hdel",    "hsetnx" };
+	struct resp_reply reply = run(image, "hlen", field, value);
+
+	FUZZ_CHECK((reply.kind == RESP_INTEGER) ==
+		   wire_hash_is_valid(image->value.at, image->value.size));
+	for (size_t i = 0; i < RTE_DIM(names); i++) {
+		image->is_changed = false;
+		resp_reply_replace(image->host, &reply, run(image, names[i], field, value));
+		FUZZ_CHECK(!image->is_changed || reply.kind != RESP_ERROR);
+		FUZZ_CHECK(!image->is_changed || !image->value.at ||
+			   wire_hash_is_valid(image->value.at, image->value.size));
+	}
+	if (run(image, "hset", field, value).kind == RESP_ERROR)
+		return;
+	reply = run(image, "hget", field, value);
+	FUZZ_CHECK(reply.kind == RESP_STRING &&
+		   resp_word_compare(value, (struct resp_word){ reply.bytes, reply.size }) == 0);
+}
+
+/* An input: a line with a field's name, a line with a value, and the packed hash. */
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	static struct core_shared shared = { .large_value_size_max = 1u << 20 };
+	static struct route_table route;
+	static struct core core = { .shared = &shared, .route = &route };
+	static struct front_host host = { .core = &core, .pools.has_stages = true };
+	struct resp_image image = { .host = &host,
+				    .value = { data, (uint32_t)size },
+				    .is_hash = true };
+	struct resp_word lines[2];
+
+	for (size_t i = 0; i < RTE_DIM(lines); i++) {
+		const uint8_t *end =
+			size > 0 ? memchr(image.value.at, '\n', image.value.size) : NULL;
+
+		if (!end)
+			return 0;
+		lines[i] = (struct resp_word){ image.value.at, (uint32_t)(end - image.value.at) };
+		image.value = (struct resp_word){ end + 1, image.value.size - lines[i].size - 1 };
+	}
+	check_commands(&image, lines[0], lines[1]);
+	resp_room_free(&host, image.made);
+	FUZZ_CHECK(host.large_size == 0);
+	return 0;
+}

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Hashes and RENAME, where a comparison with Redis cannot tell: limits, rights, turns, and other members. */
+#include "tests/unit/dataplane/resp/resp_story.h"
+
+static void only_the_mark_makes_a_hash(void)
+{
+	struct story *story = begin(2, 1);
+
+	check(story, "HSET k f v\nSET k \"$1\\r\\nf\\r\\n$1\\r\\nv\\r\\n\"\nTYPE k\nHGET k f\n",
+	      ":1 +OK +string -WRONGTYPE ~");
+	check(story, "HSET h f v\nSCAN 0 TYPE hash\nSCAN 0 TYPE string\n",
+	      ":1 *2 $1 0 *1 $1 h *2 $1 0 *1 $1 k ");
+	check(story,
+	      "DEL k\nSET k a NX\nEVAL \"redis.call('del', KEYS[1]) redis.call('hset', KEYS[1], 1, "
+	      "2)\" 1 k\nAPPEND k x\n",
+	      ":1 +OK $-1 -WRONGTYPE ~");
+	end(story);
+}
+
+static void a_hash_of_any_size_keeps_its_type_and_time(void)
+{
+	struct story *story = begin(2, 2);
+
+	settings_of(story)->allows_several_keys = true;
+	for (int size = 1200; size < 1000000; size += size < 1500 ? 7 : size) {
+		check(story, array_of("HSET k f %", size), ":1 ");
+		check(story, "EXPIRE k 9\nHINCRBY k n 2\nGET k\nGETEX k EX 1\nMGET k\nRENAME k n\n",
+		      ":1 :2 -WRONGTYPE ~-WRONGTYPE ~ *1 $-1 +OK ");
+		check(story, "TTL n\nEXISTS k\nHVALS n\n",
+		      text(":9 :0 *2 $%d %0*d $1 2 ", size, size, 7));
+	}
+	end(story);
+}
+
+static void a_store_keeps_a_hash_that_would_exceed_a_limit(void)
+{
+	struct story *story = begin(1, 1);
+
+	check(story, array_of("HSET k @", 1000), ":1000 ");
+	check(story, "HSET k 000001 w f v\nHINCRBY k f 1\nHGET k 000001\nHSET k 000001 w\n",
+	      "-ERR ~1000 fields~-ERR ~1000 fields~ $1 v :0 ");
+	check(story, array_of("HMGET k @", 501), "-ERR ~1000 fields ");
+	check(story, array_of("HSET k 000001 %", 600000), ":0 ");
+	check(story, array_of("HSET k 000002 %", 600000), "-ERR hash exceeds ~");
+	check(story, "HMGET k 000001 000001 000001\nHLEN k\n", "-ERR ~each field once :1000 ");
+	end(story);
+}
+
+static void no_hash_is_stored_beside_an_older_member(void)
+{
+	struct story *story = begin(3, 1);
+
+	story->cluster.nodes[1].route->peers[2].features &= ~(uint32_t)WIRE_FEATURE_HASHES;
+	check(story, "HSET k f v\nHLEN k\nAPPEND k v\n", "-ERR ~finish the upgrade :0 :1 ");
+	end(story);
+}
+
+static void many_writes_take_turns_and_need_little_memory(void)
+{
+	struct story *story = begin(1, 1);
+
+	check(story, array_of("HSET k f %", 900000), ":1 ");
+	check(story, "MULTI\n", "+OK ");
+	for (int i = 0; i < 500; i++)
+		check(story, "HINCRBY k n 1\n", "+QUEUED ");
+	give_text(story, "EXEC\n");
+	for (int i = 0; i < 3; i++)
+		turn(story);
+	CU_ASSERT(story->host.pools.waiter_count > 0 && story->host.large_size < 3000000);
+	check(story, "", "*500 :1 ~ :500 ");
+	check(story,
+	      "EVAL \"for i = 1, 900 do redis.call('hincrby', KEYS[1], 'n', 1) end\" 1 k\nHGET k "
+	      "n\n",
+	      "-ERR ~more than 2 ms $3 500 ");
+	end(story);
+}
+
+static void each_command_needs_its_right(void)
+{
+	static const char *const reads[] = { "HGET a f",     "HMGET a f",    "HGETALL a",
+					     "HKEYS a",      "HVALS a",      "HLEN a",
+					     "HSTRLEN a f",  "HEXISTS a f",  "GETRANGE a 0 1",
+					     "EXPIRETIME a", "PEXPIRETIME a" };
+	static const char *const writes[] = { "HSET a f 1", "HMSET a f 1",     "HSETNX a f 1",
+					      "HDEL a f",   "HINCRBY a f 1",   "HINCRBYFLOAT a f 1",
+					      "APPEND a 1", "INCRBYFLOAT a 1", "MSETNX a 1",
+					      "RENAME a b", "RENAME b a" };
+	struct story *story = begin(1, 1);
+
+	for (int is_stranger = 0; is_stranger < 2; is_stranger++) {
+		use_users_file(story, is_stranger ? "ann write" SECRET "b" : "ann read" SECRET "*");
+		check(story, "AUTH ann secret\n", "+OK ");
+		for (size_t i = 0; i < RTE_DIM(reads); i++)
+			CU_ASSERT_EQUAL(
+				is_like(replies_to(story, text("%s\n", reads[i])), "-NOPERM ~"),
+				is_stranger);
+		for (size_t i = 0; i < RTE_DIM(writes); i++)
+			check(story, text("%s\n", writes[i]), "-NOPERM ~");
+	}
+	end(story);
+}
+
+static void a_rename_that_fails_keeps_the_old_key(void)
+{
+	struct story *story = begin(2, 1);
+
+	check(story, "SET a 1\nRENAME a a\nRENAME a k\n", "+OK +OK -CROSSSLOT ~resp.several_keys~");
+	settings_of(story)->allows_several_keys = true;
+	story->cluster.nodes[1].shared->backups_min = 1;
+	check(story, "RENAME a k\nMULTI\nRENAME a k\nEXEC\nMGET a k\n",
+	      "-TRYAGAIN ~ +OK +QUEUED *1 -ERR ~transaction~ *2 $1 1 $-1 ");
+	end(story);
+}
+
+static void a_rename_loses_no_write_of_another_client(void)
+{
+	struct story *story = begin(2, 1);
+
+	settings_of(story)->allows_several_keys = true;
+	for (int turns = 0; turns < 8; turns++) {
+		const char *found;
+
+		check(story, "SET k 5\n", "+OK ");
+		give_text(story, "RENAME k n\n");
+		for (int i = 0; i < turns; i++)
+			turn(story);
+		interfere(story, "INCR k\n");
+		found = replies_to(story, "MGET k n\n");
+		CU_ASSERT(is_like(found, "+OK *2 $-1 $1 6 ") ||
+			  is_like(found, "+OK *2 $1 1 $1 5 "));
+		unit_cluster_advance(&story->cluster, RESP_BUSY_MS);
+	}
+	end(story);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(only_the_mark_makes_a_hash),
+		UNIT_TEST(a_hash_of_any_size_keeps_its_type_and_time),
+		UNIT_TEST(a_store_keeps_a_hash_that_would_exceed_a_limit),
+		UNIT_TEST(no_hash_is_stored_beside_an_older_member),
+		UNIT_TEST(many_writes_take_turns_and_need_little_memory),
+		UNIT_TEST(each_command_needs_its_right),
+		UNIT_TEST(a_rename_that_fails_keeps_the_old_key),
+		UNIT_TEST(a_rename_loses_no_write_of_another_client),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("resp_hash", tests);
+}

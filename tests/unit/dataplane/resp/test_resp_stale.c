@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A cache leaves no old value behind a write that it refuses, and a store leaves all as it was. */
+#include "tests/unit/dataplane/resp/resp_story.h"
+
+#define TOO_LARGE 1100000
+
+static struct story *begin_as(bool is_cache)
+{
+	struct story *story = begin(2, 1);
+
+	story->cluster.nodes[0].route->is_cache = is_cache;
+	settings_of(story)->allows_several_keys = true;
+	check(story, "SELECT 3\nMSET a old k old z old\n", "+OK +OK ");
+	return story;
+}
+
+static void each_refused_write_removes_its_keys_in_a_cache(void)
+{
+	static const struct {
+		const char *words;
+		int size;
+		int left_count; /* of the four keys, in a cache */
+	} rows[] = {
+		{ "SET k %", TOO_LARGE, 3 },
+		{ "SET k % XX EX 5", TOO_LARGE, 3 },
+		{ "SET k % EX 5 NX", TOO_LARGE, 4 },
+		{ "SETNX k %", TOO_LARGE, 4 },
+		{ "SETEX k 5 %", TOO_LARGE, 3 },
+		{ "GETSET k %", TOO_LARGE, 3 },
+		{ "MSET a h k % z h", TOO_LARGE, 1 },
+		{ "APPEND k %", 1 << 20, 3 },
+		{ "HSET h a %", TOO_LARGE, 3 },
+		{ "HMSET h a % b %", 600000, 3 },
+		{ "HSET h @", 1000, 3 },
+		{ "HSETNX h a %", 1 << 20, 4 },
+		{ "EVAL return 1 k %", TOO_LARGE, 3 },
+		{ "EVAL return 0 k %", TOO_LARGE, 4 },
+		{ "EVAL redis.call('append',KEYS[1],ARGV[1]) 1 k %", 1 << 20, 3 },
+		{ "EVAL redis.call('set',KEYS[1],1)redis.call('publish',1,1) 1 k", 0, 3 },
+		{ "EVAL redis.call('set',KEYS[1],1)error() 1 k", 0, 4 },
+		{ "MGET k %", TOO_LARGE, 4 },
+	};
+
+	for (size_t i = 0; i < 2 * RTE_DIM(rows); i++) {
+		struct story *story = begin_as(i % 2);
+
+		check(story, "HSET h f old\n", ":1 ");
+		check(story, array_of(rows[i / 2].words, rows[i / 2].size), "-ERR ~");
+		check(story, "DBSIZE\n", text(":%d ", i % 2 ? rows[i / 2].left_count : 4));
+		end(story);
+	}
+}
+
+static void a_declined_transaction_answers_each_command(void)
+{
+	static const char *const middles[] = { "SET other %", "SADD tags k", "KEYS *" };
+
+	for (size_t i = 0; i < 2 * RTE_DIM(middles); i++) {
+		struct story *story = begin_as(i % 2);
+
+		check(story, "MULTI\nSET a new\nGET k\n", "+OK +QUEUED +QUEUED ");
+		check(story, array_of(middles[i / 2], TOO_LARGE), "+QUEUED ");
+		check(story, "SET z new\nEXEC\n", "+QUEUED *4 -ERR ~-ERR ~-ERR ~-ERR ~");
+		check(story, "MGET a k z\n",
+		      i % 2 ? "*3 $-1 $3 old $-1 " : "*3 $3 old $3 old $3 old ");
+		end(story);
+	}
+}
+
+static void keys_may_come_byte_by_byte(void)
+{
+	struct story *story = begin_as(true);
+	const char *input = array_of("MSET a 1 k % z 2", TOO_LARGE);
+
+	for (size_t at = 0, size; input[at]; at += size) {
+		size = at == 100 ? TOO_LARGE - 100 : 1;
+		send_all(story, input + at, size);
+	}
+	check(story, "DBSIZE\n", "-ERR string exceeds ~) :0 ");
+	end(story);
+}
+
+static void a_write_that_the_owner_refuses_removes_its_key(void)
+{
+	struct story *story = begin_as(true);
+
+	story->cluster.nodes[1].shared->large_value_size_max = 100;
+	story->cluster.nodes[1].shared->item_value_size_max = 100;
+	check(story, text("SET k %0200d\nGET k\n", 1), "-ERR string exceeds ~) $-1 ");
+	check(story, text("SET k old\nGETSET k %0200d\nGET k\n", 1),
+	      "+OK -ERR string exceeds ~) $-1 ");
+	end(story);
+}
+
+static void a_refusal_removes_only_what_its_user_may_write(void)
+{
+	struct story *story = begin_as(true);
+
+	use_users_file(story, "ann read" SECRET "*");
+	check(story, "AUTH ann secret\n", "+OK ");
+	check(story, set_large("k", TOO_LARGE), "-ERR ~");
+	check(story, "GET k\n", "$3 old ");
+	end(story);
+}
+
+static void a_delete_needs_no_room(void)
+{
+	struct story *story = begin_as(false);
+
+	story->host.large_size_max = 0;
+	check(story, array_of("DEL a @ z", 40000), ":2 ");
+	end(story);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(each_refused_write_removes_its_keys_in_a_cache),
+		UNIT_TEST(a_declined_transaction_answers_each_command),
+		UNIT_TEST(keys_may_come_byte_by_byte),
+		UNIT_TEST(a_write_that_the_owner_refuses_removes_its_key),
+		UNIT_TEST(a_refusal_removes_only_what_its_user_may_write),
+		UNIT_TEST(a_delete_needs_no_room),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("resp_stale", tests);
+}
