@@ -92,7 +92,7 @@ test_dashboard_alerts_and_runbook_use_names_that_exist() {
 		grep -qw "$name" "$WORK/metrics" || fail "there is no metric $name"
 	done < <(grep -oh 'godwit_[a-z_]*' "${files[@]}" | sort -u)
 	while read -r name; do
-		grep -qF "\"$name\"" "$WORK/metrics" "$TOP"/controlplane/cluster/*.c || fail "no label has the value $name"
+		grep -qF "\"$name\"" "$WORK/metrics" "$TOP"/controlplane/{cluster,health}/*.c || fail "no label has the value $name"
 	done < <(grep -ohP '(kind|reason|result|role|status)[=!]~?\\?"\K[a-z_|]+' "${files[@]}" | tr '|' '\n' | sort -u)
 	expect_equal "sections of the runbook" "$(sed -n '/^## Alerts/,/^## /s/^### //p' "$TOP/docs/operations.md")" "$(sed -n 's/.*- alert: //p' "${files[1]}")"
 }
