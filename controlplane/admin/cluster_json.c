@@ -157,12 +157,31 @@ static json_t *loss_json(const struct cluster *cluster)
 			 (json_int_t)loss.first_ms, "last_unix_ms", (json_int_t)loss.last_ms);
 }
 
+/* Members know only a hash of each other's cluster.zone, so a zone is named by its nodes. */
+static json_t *zone_json(const struct cluster *cluster, uint32_t zone)
+{
+	const struct cluster_margin margin = cluster_zone_margin(cluster, zone);
+	json_t *nodes = json_array();
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (member && member->node.zone == zone)
+			json_array_append_new(nodes, json_string(member->node.name));
+	}
+	return json_pack("{so sb ss? ss}", "nodes", nodes, "may_be_lost", margin.failures > 0,
+			 "limit", margin.limit, "text", margin.text);
+}
+
 static json_t *margin_json(const struct cluster *cluster)
 {
 	const struct cluster_margin margin = cluster_margin(cluster);
+	json_t *zones = json_array();
 
-	return json_pack("{si ss ss}", "failures", (int)margin.failures, "limit", margin.limit,
-			 "text", margin.text);
+	for (uint32_t zone = 0; (zone = cluster_next_zone(cluster, zone)) != 0;)
+		json_array_append_new(zones, zone_json(cluster, zone));
+	return json_pack("{si ss ss so}", "failures", (int)margin.failures, "limit", margin.limit,
+			 "text", margin.text, "zones", zones);
 }
 
 static json_t *name_json(const struct cluster *cluster, uint64_t id)

@@ -62,7 +62,7 @@ static void write_table(const struct cluster *cluster, struct metrics_text *text
 	write_one(text, "godwit_table_voters", "gauge", raft->saved.base.voters.count,
 		  "Members that vote on changes of the cluster's table.");
 	write_one(text, "godwit_table_voters_alive", "gauge",
-		  raft != &none ? cluster_count_able_voters(cluster) : 0,
+		  raft != &none ? cluster_count_able_voters(cluster, 0) : 0,
 		  "Voters that are alive and remember their votes, as this node sees it.");
 	write_one(text, "godwit_table_is_voter", "gauge", raft_is_voter(raft),
 		  "Whether this node is one of the voters.");

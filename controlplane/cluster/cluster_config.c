@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controlplane/table/failover_times.h"
 #include "controlplane/util/secret_file.h"
 #include "dataplane/wire/wire_opcode.h"
 
@@ -73,7 +74,7 @@ static void make_self(struct node *self, const struct options *options, const st
 	self->features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC |
 			 WIRE_FEATURE_TABLE | WIRE_FEATURE_ONLY_TABLE | WIRE_FEATURE_ORDERS |
 			 WIRE_FEATURE_SEGMENTS | WIRE_FEATURE_TERMS | WIRE_FEATURE_DATABASES |
-			 WIRE_FEATURE_HASHES;
+			 WIRE_FEATURE_HASHES | WIRE_FEATURE_BUNDLES;
 	self->balance.mode = options->placement_balances_load ? BALANCE_LOAD : BALANCE_COUNT;
 	self->backups = options->cluster_copies > 1 ? options->cluster_copies - 1 : 0;
 	if (options->cluster_zone[0] != '\0')
@@ -91,6 +92,13 @@ static void make_seeds(struct cluster_config *config, const struct options *opti
 	config->lacks_seeds =
 		options->cluster_join.resolved_host_count < options->cluster_join.host_count;
 	config->is_joining = options->cluster_join.count + options->cluster_join.host_count > 0;
+}
+
+uint32_t cluster_config_lease_ms(const struct cluster_config *config)
+{
+	return config->is_fence_set || config->failover_ms == 0
+		       ? config->fence_ms
+		       : failover_times(config->failover_ms).table_lease_ms;
 }
 
 int cluster_config_make(struct cluster_config *config, const struct options *options,
@@ -115,6 +123,9 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 	config->is_fencing = options->cluster_fencing == OPTION_FENCING_MAJORITY;
 	config->self.health.settings.is_unfenced = !config->is_fencing;
 	config->fence_ms = options->cluster_fence_ms;
+	config->is_fence_set = options_origin(options, "cluster.fence_ms").source != NULL;
+	config->failover_ms = options->cluster_failover_ms;
+	config->self.fence_ms = cluster_config_lease_ms(config);
 	config->probe_ms = options->cluster_probe_ms;
 	config->copies_min = options->cluster_copies_min;
 	config->acknowledges_locally = options->cluster_acknowledges_locally;

@@ -44,6 +44,8 @@ struct cluster_config {
 	bool auto_rebalance;
 	bool is_fencing;
 	uint32_t fence_ms;
+	bool is_fence_set;    /* The operator has set cluster.fence_ms. */
+	uint32_t failover_ms; /* 0 stands for the default. */
 	uint32_t probe_ms;
 	uint32_t copies_min;       /* cluster.copies_min */
 	bool acknowledges_locally; /* writes do not wait for backups */
@@ -61,6 +63,9 @@ struct cluster_config {
  */
 int cluster_config_make(struct cluster_config *config, const struct options *options,
 			const struct world *world, char *error, size_t error_size);
+
+/* Returns how long this node serves without a majority. A short cluster.failover_ms shortens that, unless cluster.fence_ms is set. */
+uint32_t cluster_config_lease_ms(const struct cluster_config *config);
 
 /* Reads a key file, and waits 'ms_max' for it at most. 0, or -errno after writing what is wrong into 'error'. */
 int cluster_config_read_keys(struct bus_keys *keys, const char *path, uint32_t ms_max,

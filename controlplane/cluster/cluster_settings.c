@@ -66,14 +66,23 @@ bool cluster_takes_over_caches(const struct cluster *cluster)
 	return node_health_allows_takeover(&cluster->config.self.health) && cluster->config.has_bus;
 }
 
-bool cluster_do_all_know_orders(const struct cluster *cluster)
+static bool do_all_have(const struct cluster *cluster, enum wire_feature feature)
 {
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
-		if (member && member_may_serve_again(member) &&
-		    !(member->node.features & WIRE_FEATURE_ORDERS))
+		if (member && member_may_serve_again(member) && !(member->node.features & feature))
 			return false;
 	}
 	return true;
+}
+
+bool cluster_do_all_know_orders(const struct cluster *cluster)
+{
+	return do_all_have(cluster, WIRE_FEATURE_ORDERS);
+}
+
+bool cluster_do_all_know_bundles(const struct cluster *cluster)
+{
+	return do_all_have(cluster, WIRE_FEATURE_BUNDLES);
 }

@@ -39,4 +39,7 @@ bool cluster_takes_over_caches(const struct cluster *cluster);
 /* Whether every member that runs or may return has WIRE_FEATURE_ORDERS. */
 bool cluster_do_all_know_orders(const struct cluster *cluster);
 
+/* Whether all those members have WIRE_FEATURE_BUNDLES. */
+bool cluster_do_all_know_bundles(const struct cluster *cluster);
+
 #endif

@@ -12,6 +12,7 @@
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/member_status.h"
 #include "controlplane/table/cluster_table.h"
+#include "controlplane/table/voter_spread.h"
 
 /* A node that reaches no majority logs the absent voters after FIRST_LOG_MS, and then every LOG_MS. */
 #define FIRST_LOG_MS 10000u
@@ -204,20 +205,24 @@ static bool votes_now(const struct cluster *cluster, struct raft_id voter)
 	       member->node.generation == row->life.generation;
 }
 
-uint32_t cluster_count_able_voters(const struct cluster *cluster)
+uint32_t cluster_count_able_voters(const struct cluster *cluster, uint32_t except_zone)
 {
 	const struct raft_voters *voters = &cluster_raft(cluster)->saved.base.voters;
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < voters->count; i++)
-		count += votes_now(cluster, voters->ids[i]);
+		count +=
+			votes_now(cluster, voters->ids[i]) &&
+			(except_zone == 0 ||
+			 cluster_table_find(cluster_table_of(cluster), voters->ids[i].node)->zone !=
+				 except_zone);
 	return count;
 }
 
 bool cluster_are_voters_chosen(const struct cluster *cluster)
 {
 	const struct cluster_table *table = cluster_table_of(cluster);
-	uint32_t willing = 0;
+	bool stays[NODE_COUNT_MAX] = { false };
 
 	if (!table)
 		return true;
@@ -232,7 +237,8 @@ bool cluster_are_voters_chosen(const struct cluster *cluster)
 		if (!row || row->life.generation != member->node.generation ||
 		    row->storage_id == TABLE_STORAGE_ID_UNKNOWN)
 			return false;
-		willing += row->may_vote && row->standing == TABLE_ACTIVE;
+		stays[row - table->members] = true;
 	}
-	return cluster_count_able_voters(cluster) >= RTE_MIN(willing, RAFT_VOTER_COUNT_MAX);
+	return cluster_count_able_voters(cluster, 0) >=
+	       voter_spread_find(&cluster_raft(cluster)->saved.base.voters, table, stays).count;
 }

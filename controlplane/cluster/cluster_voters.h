@@ -9,8 +9,10 @@
 
 /* Counts the voters that answer, and that still have the storage id with which they became voters. Call this only if
  * cluster_uses_table().
+
+ * It leaves out those in 'except_zone', unless that is 0.
  */
-uint32_t cluster_count_able_voters(const struct cluster *cluster);
+uint32_t cluster_count_able_voters(const struct cluster *cluster, uint32_t except_zone);
 
 /* Whether the table has all running members, and as many of them vote as can. Without a table it is true. */
 bool cluster_are_voters_chosen(const struct cluster *cluster);

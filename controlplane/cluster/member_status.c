@@ -19,6 +19,8 @@ void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
 	uint64_t now_ms = cluster_now(cluster);
 	char name[NODE_NAME_SIZE];
 
+	cluster->ended_in_touch[cluster->ended_count % CLUSTER_ENDED_MAX] =
+		cluster_sees_majority(cluster);
 	cluster->ended[cluster->ended_count++ % CLUSTER_ENDED_MAX] = *life;
 	log_info(cluster->options.log, "copies", "the process of a member has ended", "node=%s",
 		 membership_name(cluster_members(cluster), life->id, name));
@@ -39,6 +41,22 @@ bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life
 }
 
 /* ---- may it serve? ---- */
+
+/* A firewall could feign the proof, so gossip must have given the process up, too. A later process of the node answers for itself. */
+bool cluster_is_voter_lost(const struct cluster *cluster, struct raft_id voter)
+{
+	const struct table_member *row = cluster_table_find(cluster_table_of(cluster), voter.node);
+	const struct member *member = membership_find(cluster_members(cluster), voter.node);
+
+	if (!row || row->has_disk || row->storage_id != voter.storage_id || !member ||
+	    member_state(member) < MEMBER_DEAD || member->node.generation != row->life.generation)
+		return false;
+	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->ended_count; i++) {
+		if (node_life_equals(&cluster->ended[i], &row->life))
+			return cluster->ended_in_touch[i];
+	}
+	return false;
+}
 
 bool cluster_is_active(const struct cluster *cluster, const struct node_life *life)
 {
@@ -136,6 +154,30 @@ uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except, ui
 	return count;
 }
 
+/* The cluster needs a flapping member while another one hands its partitions over, if no steady member is left, or as its only second zone. */
+bool cluster_is_shunned(const struct cluster *cluster, const struct member *member)
+{
+	const struct member *steady = NULL;
+	bool has_two_zones = false;
+
+	if (!member_is_flapping(cluster, member))
+		return false;
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *other = membership_living_at(cluster_members(cluster), i);
+
+		if (other && other->node.state == NODE_LEAVING && other->node.weight > 0)
+			return false;
+		if (!member_is_taker(other) || !member_is_active(cluster, other) ||
+		    member_is_flapping(cluster, other))
+			continue;
+		has_two_zones |= steady && steady->node.zone != other->node.zone;
+		steady = other;
+	}
+	return steady && (has_two_zones || steady->node.zone == member->node.zone ||
+			  cluster_backups_wanted(cluster) == 0 ||
+			  cluster_count_takers(cluster, member->node.id, 0) == 1);
+}
+
 /* A member whose data port is down is left out of plans if the cluster keeps backups, because partitions then need the data
  * network to move. A leaving member is always included, so that it is emptied as far as possible.
  */
@@ -148,7 +190,7 @@ bool cluster_is_planned_with(const struct cluster *cluster, const struct member 
 	life = member_life(member);
 	if (member->node.state != NODE_ACTIVE)
 		return true;
-	return cluster_is_active(cluster, &life) &&
+	return cluster_is_active(cluster, &life) && !cluster_is_shunned(cluster, member) &&
 	       (member_state(member) == MEMBER_ALIVE || !cluster_is_end_proven(cluster, &life)) &&
 	       !(member->node.health.troubles & NODE_TROUBLE_PORT_DOWN &&
 		 cluster_backups_wanted(cluster) > 0);

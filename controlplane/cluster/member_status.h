@@ -16,8 +16,10 @@
 #define CONTROLPLANE_CLUSTER_MEMBER_STATUS_H
 
 #include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_entries.h"
 #include "controlplane/membership/partition_entry.h"
 #include "controlplane/table/cluster_table.h"
+#include "controlplane/table/raft.h"
 
 #define CLUSTER_NEVER UINT64_MAX
 
@@ -59,6 +61,13 @@ static inline bool member_answers(const struct cluster *cluster, const struct me
 {
 	return member_may_run(cluster, member) && member_state(member) == MEMBER_ALIVE;
 }
+
+/* Whether that voter's votes are gone for good, because it had no disk and its process has surely ended. Only if cluster_uses_table().
+ *
+ * The proof counts only if this node reached the voters when it came. For example, a stands still while d and e replace the voters b and c.
+ * When a wakes up, it finds that b and c have ended. Its table is outdated, and it must not go on alone beside d and e.
+ */
+bool cluster_is_voter_lost(const struct cluster *cluster, struct raft_id voter);
 
 /* --- May it serve? --- */
 
@@ -125,6 +134,19 @@ static inline bool member_may_take_over(const struct cluster *cluster, const str
 	return member && member_state(member) == MEMBER_ALIVE &&
 	       member->node.state == NODE_ACTIVE && member_is_active(cluster, member);
 }
+
+/* Whether the member has failed again and again, and has not been well for long enough since. It is the last choice for a missing copy. */
+static inline bool member_is_flapping(const struct cluster *cluster, const struct member *member)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+	const struct table_member *row =
+		table && member ? cluster_table_find(table, member->node.id) : NULL;
+
+	return row && row->is_flapping;
+}
+
+/* Whether the member is flapping, and the cluster can do without it. Such a member gets no partitions. */
+bool cluster_is_shunned(const struct cluster *cluster, const struct member *member);
 
 /* Whether a plan may move copies to the member or away from it. */
 bool cluster_is_planned_with(const struct cluster *cluster, const struct member *member);

@@ -8,8 +8,10 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_entries.h"
 #include "controlplane/cluster/cluster_lease.h"
+#include "controlplane/cluster/cluster_settings.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/cluster_voters.h"
+#include "controlplane/cluster/member_status.h"
 #include "controlplane/membership/partition_entry.h"
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/table_node.h"
@@ -65,6 +67,38 @@ static void repeat_promises(struct cluster *cluster)
 		if (cluster->intent.off[i] != 0)
 			table_node_declare_off(cluster->table.node, cluster_now(cluster),
 					       cluster->intent.off[i]);
+	}
+}
+
+/* A silent member may have become a voter by a commit that this node has missed. One that answers would have passed that commit on. */
+static bool may_miss_voters(const struct cluster *cluster)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+
+	for (const struct table_member *row = table->members;
+	     row < table->members + table->member_end; row++) {
+		if (row->may_vote && life_may_serve(cluster, &row->life) &&
+		    !member_answers(cluster,
+				    membership_find(cluster_members(cluster), row->life.id)))
+			return true;
+	}
+	return false;
+}
+
+/* If the proofs were wrong after all, the lost voters would go on as a second cluster. A cache takes that risk in order to answer. A store waits
+ * until other nodes have come in their place.
+ */
+static void declare_lost_voters(struct cluster *cluster)
+{
+	const struct raft_voters *voters = &cluster_raft(cluster)->saved.base.voters;
+
+	for (uint32_t i = 0; i < voters->count; i++) {
+		if (voters->ids[i].node != cluster_self_id(cluster) &&
+		    cluster_is_voter_lost(cluster, voters->ids[i]) && !may_miss_voters(cluster) &&
+		    (cluster_is_cache(cluster) ||
+		     2 * membership_live_count(cluster_members(cluster)) > voters->count))
+			table_node_declare_lost(cluster->table.node, cluster_now(cluster),
+						voters->ids[i].node);
 	}
 }
 
@@ -147,6 +181,7 @@ void cluster_tend_members(struct cluster *cluster)
 			forget_members(cluster);
 	}
 	repeat_promises(cluster);
+	declare_lost_voters(cluster);
 	cluster_log_absent_voters(cluster);
 }
 

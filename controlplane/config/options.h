@@ -218,6 +218,7 @@ struct options {
 	uint32_t cluster_balance_moves; /* or OPTION_AUTO */
 	uint32_t cluster_balance_floor;
 	uint32_t cluster_fencing; /* enum option_fencing */
+	uint32_t cluster_failover_ms;
 	uint32_t cluster_fence_ms;
 	uint32_t cluster_copies;
 	uint32_t cluster_copies_min;

@@ -85,14 +85,27 @@ void cluster_view_advice(const json_t *cluster, FILE *out)
 	print_findings(json_value_at(cluster, "advice"), "advice", out);
 }
 
+static void print_zone(const json_t *zone, FILE *out)
+{
+	const json_t *nodes = json_value_at(zone, "nodes");
+	size_t count = json_array_size(nodes);
+
+	paragraph_print_field(out, "zone", LABEL_WIDTH, "of %s (%zu node%s) %s",
+			      json_string_value(json_array_get(nodes, 0)) ?: "", count,
+			      count == 1 ? "" : "s", json_text_at(zone, "text"));
+}
+
 void cluster_view_margin(const json_t *cluster, FILE *out)
 {
 	uint64_t failures = json_integer_at(cluster, "survives.failures");
+	const json_t *zones = json_value_at(cluster, "survives.zones");
 
 	if (json_value_at(cluster, "survives"))
 		paragraph_print_field(
 			out, "survives", LABEL_WIDTH, "%" PRIu64 " more failure%s; %s", failures,
 			failures == 1 ? "" : "s", json_text_at(cluster, "survives.text"));
+	for (size_t i = 0; i < json_array_size(zones); i++)
+		print_zone(json_array_get(zones, i), out);
 }
 
 void cluster_view_room(const json_t *reply, FILE *out)

@@ -3,7 +3,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/findings.h"
 #include "controlplane/join/old_state.h"
-#include "controlplane/table/cluster_table.h"
+#include "controlplane/table/contract.h"
 
 static void check_disks(struct findings *f)
 {
@@ -58,4 +58,34 @@ void cluster_check_voters(struct findings *f)
 		cluster_check_found(f, "voters_changing",
 				    "the cluster is admitting a node, or choosing its voters: wait "
 				    "a few seconds before you stop a node");
+}
+
+void cluster_advise_failover(struct findings *f)
+{
+	const struct cluster_table *table = cluster_table_of(f->cluster);
+	const uint32_t own_ms = cluster_config_of(f->cluster)->failover_ms ?: FAILOVER_MS_MAX;
+	bool has_told_time = false;
+
+	for (uint32_t i = 0; table && i < membership_index_end(cluster_members(f->cluster)); i++) {
+		const struct member *member = cluster_check_living(f, i);
+		const struct table_member *row =
+			member_is_active(f->cluster, member)
+				? cluster_table_find(table, member->node.id)
+				: NULL;
+
+		if (row && row->is_flapping)
+			cluster_check_notice(f, "flapping",
+					     "%s has failed again and again, so it gets only data "
+					     "that no other node can take, until it has been well "
+					     "for %u s: check its host and its network",
+					     member->node.name, table_flapping_ms(row) / 1000);
+		if (!row || row->failover_ms == 0 || row->failover_ms == own_ms || has_told_time)
+			continue;
+		has_told_time = true;
+		cluster_check_notice(f, "settings_differ",
+				     "cluster.failover_ms is %u at %s and %u at %s: give all "
+				     "members the same value",
+				     own_ms, cluster_self(f->cluster)->name, row->failover_ms,
+				     member->node.name);
+	}
 }

@@ -45,7 +45,7 @@ static bool is_any_failing(const struct cluster *cluster)
 static struct cluster_margin count_votes(const struct cluster *cluster)
 {
 	uint32_t count = cluster_raft(cluster)->saved.base.voters.count;
-	uint32_t able = cluster_count_able_voters(cluster);
+	uint32_t able = cluster_count_able_voters(cluster, 0);
 
 	return (struct cluster_margin){ able - RTE_MIN(count / 2 + 1, able), "votes",
 					able < count
@@ -115,4 +115,58 @@ struct cluster_margin cluster_margin(const struct cluster *cluster)
 	if (!are_all_caches(cluster))
 		margin = find_smaller(margin, count_copies(cluster));
 	return find_smaller(margin, count_nodes(cluster));
+}
+
+uint32_t cluster_next_zone(const struct cluster *cluster, uint32_t zone)
+{
+	uint32_t next = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (member && member->node.zone > zone && (next == 0 || member->node.zone < next))
+			next = member->node.zone;
+	}
+	return next;
+}
+
+static bool has_copy_outside(const struct cluster *cluster, uint32_t partition, uint32_t zone)
+{
+	const struct member *owner = membership_find(
+		cluster_members(cluster), cluster_table_owner(cluster_owners(cluster), partition));
+	const struct node *backups[BACKUP_COUNT_MAX];
+
+	if (member_may_run(cluster, owner) && owner->node.zone != zone)
+		return true;
+	for (uint32_t i = cluster_find_backups(cluster, partition, backups); i-- > 0;) {
+		if (backups[i]->zone != zone)
+			return true;
+	}
+	return false;
+}
+
+struct cluster_margin cluster_zone_margin(const struct cluster *cluster, uint32_t zone)
+{
+	const bool needs_copies = !are_all_caches(cluster);
+
+	if (!cluster_uses_table(cluster) || 2 * cluster_count_able_voters(cluster, zone) <=
+						    cluster_raft(cluster)->saved.base.voters.count)
+		return (struct cluster_margin){
+			0, "votes",
+			"must not be lost: the other zones have no majority of the votes"
+		};
+	for (uint32_t p = 0; needs_copies && p < cluster_owners(cluster)->partition_count; p++) {
+		if (!has_copy_outside(cluster, p, zone))
+			return (struct cluster_margin){
+				0, "copies",
+				"must not be lost: some partitions have no copy in another zone"
+			};
+	}
+	if (cluster_count_takers(cluster, 0, zone) <
+	    RTE_MAX(cluster_config_of(cluster)->copies_min, 1u))
+		return (struct cluster_margin){
+			0, "nodes",
+			"must not be lost: too few other nodes have a cluster.weight above 0"
+		};
+	return (struct cluster_margin){ 1, NULL, "may be lost" };
 }

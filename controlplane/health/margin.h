@@ -17,4 +17,10 @@ struct cluster_margin {
 
 struct cluster_margin cluster_margin(const struct cluster *cluster);
 
+/* Returns the lowest zone above 'zone' that has a living member, or 0 if there is none. */
+uint32_t cluster_next_zone(const struct cluster *cluster, uint32_t zone);
+
+/* Says whether the cluster survives the loss of all members of that zone. If it does, 'failures' is 1, and 'limit' is NULL. */
+struct cluster_margin cluster_zone_margin(const struct cluster *cluster, uint32_t zone);
+
 #endif

@@ -23,7 +23,7 @@ enum copy_note_kind {
 		11, /* who would take the partition empty, or misses a backup: do you have any data? */
 	COPY_NOTE_NOTHING = 12, /* the answer, if it is no */
 	/* About a life, not a partition: 'copy' is its id, 'version' its generation, 'items' the asker's time. */
-	COPY_NOTE_POLL = 13, /* do you reach it? */
+	COPY_NOTE_POLL = 13, /* do you reach it? 'obstacle' is an enum copy_link */
 	COPY_NOTE_REACHED = 14,
 	COPY_NOTE_UNREACHED = 15,
 	COPY_NOTE_ABSTAINED = 16, /* reaches neither it nor the asker on the data network */
@@ -40,6 +40,13 @@ enum copy_kind {
 	COPY_BACKUP = 1, /* a backup whose items come by a full sync */
 	COPY_HEIR =
 		2, /* likewise, in a cluster without backups: it is to be the owner, and no reply waits for it */
+};
+
+/* What the asker of a poll says about its own link to the life. The numbers are on the wire, and release 0.3.0 ignores them. */
+enum copy_link {
+	COPY_LINK_DOUBTED = 0,
+	COPY_LINK_NO_DATA = 1, /* The data network has carried nothing for seconds. */
+	COPY_LINK_DEAD = 2,    /* The bus is silent, too. */
 };
 
 enum copy_reason {

@@ -23,6 +23,7 @@ static bool is_heir(const struct cluster *cluster, uint32_t partition, uint64_t 
 		double drawn;
 
 		if (!member_may_take_over(cluster, member) || member->node.weight == 0 ||
+		    cluster_is_shunned(cluster, member) ||
 		    !node_health_allows_takeover(&member->node.health))
 			continue;
 		drawn = backup_draw(&(struct backup_candidate){ .id = member->node.id,

@@ -65,6 +65,34 @@ bool cluster_table_is_vacant(const struct cluster_table *table, uint32_t partiti
 	       cluster_table_standing_of(table, owner) == TABLE_EXPIRED;
 }
 
+struct table_command cluster_table_unbundle(const struct cluster_table *table,
+					    const struct table_command *bundle, uint32_t partition)
+{
+	const struct partition_entry *entry = &table->entries[partition];
+	struct table_command single = { .partition = partition,
+					.epoch = entry->epoch,
+					.change = entry->change };
+	const bool keeps_owner = !node_life_equals(&entry->owner, &bundle->life);
+	struct partition_entry *next = &single.next;
+
+	if (bundle->verb == TABLE_TAKE_VACANCIES) {
+		single.verb = TABLE_TAKE_VACANT;
+		next->epoch = entry->epoch + bundle->epoch;
+		next->owner = bundle->life;
+		return single;
+	}
+	single.verb = keeps_owner ? TABLE_SET_BACKUPS : TABLE_TAKE_COPY;
+	next->epoch = keeps_owner ? entry->epoch : entry->epoch + 1;
+	next->change = keeps_owner ? entry->change + 1 : 0;
+	for (uint32_t i = 0, count = 0; i <= BACKUP_COUNT_MAX; i++) {
+		const struct node_life *life = partition_entry_life(entry, i);
+
+		if (life->id != 0 && !node_life_equals(life, &bundle->life))
+			*(next->owner.id == 0 ? &next->owner : &next->backups[count++]) = *life;
+	}
+	return single;
+}
+
 /* ---- conditions ---- */
 
 static bool allows_member(const struct cluster_table *table, const struct table_command *command)
@@ -132,6 +160,28 @@ static bool allows_partition(const struct cluster_table *table, const struct tab
 	       cluster_table_is_vacant(table, command->partition, proposer);
 }
 
+static bool allows_bundle(const struct cluster_table *table, const struct table_command *bundle)
+{
+	const struct partition_set *set = &bundle->partitions;
+	uint64_t epochs = 0;
+	uint32_t changes = 0;
+
+	for (uint32_t p = partition_set_next(set, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(set, p + 1)) {
+		struct table_command single;
+
+		if (p >= table->partition_count)
+			return false;
+		single = cluster_table_unbundle(table, bundle, p);
+		if (!allows_partition(table, &single))
+			return false;
+		epochs += single.epoch;
+		changes += single.change;
+	}
+	return !partition_set_is_empty(set) && epochs == bundle->version &&
+	       changes == bundle->change;
+}
+
 static bool is_loss_news(const struct cluster_table *table, const struct partition_loss *loss)
 {
 	struct partition_loss merged = table->loss;
@@ -174,6 +224,9 @@ bool cluster_table_allows(const struct cluster_table *table, const struct table_
 		return table->is_settling;
 	case TABLE_PLAN:
 		return allows_piece(table, command);
+	case TABLE_DROP_LIFE:
+	case TABLE_TAKE_VACANCIES:
+		return allows_bundle(table, command);
 	case TABLE_VERB_END:
 		break;
 	}
@@ -241,6 +294,16 @@ static void take_piece(struct cluster_table *table, uint64_t index, const struct
 		cluster_table_set_goal(table, piece->partitions[i], &piece->goals[i]);
 }
 
+static void apply_bundle(struct cluster_table *table, const struct table_command *bundle)
+{
+	for (uint32_t p = partition_set_next(&bundle->partitions, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(&bundle->partitions, p + 1)) {
+		const struct table_command single = cluster_table_unbundle(table, bundle, p);
+
+		set_entry(table, p, &single.next);
+	}
+}
+
 bool cluster_table_apply(struct cluster_table *table, uint64_t index,
 			 const struct table_command *command)
 {
@@ -271,6 +334,10 @@ bool cluster_table_apply(struct cluster_table *table, uint64_t index,
 		break;
 	case TABLE_PLAN:
 		take_piece(table, index, &command->piece);
+		break;
+	case TABLE_DROP_LIFE:
+	case TABLE_TAKE_VACANCIES:
+		apply_bundle(table, command);
 		break;
 	default:
 		set_entry(table, command->partition, &command->next);

@@ -36,6 +36,9 @@ enum table_order {
 		3, /* The life is removed, and the operator has promised that it is off. */
 };
 
+/* A member's failures are counted up to this number. */
+#define TABLE_FAILURES_MAX 8u
+
 struct table_member {
 	struct node_life life; /* id 0: the row is free */
 	uint64_t storage_id;   /* see struct raft_id */
@@ -48,6 +51,12 @@ struct table_member {
 	/* Release 0.3.0 drops this field. So it does not change 'version', and only TABLE_SET_ORDER depends on it. */
 	enum table_order order;
 	uint64_t version; /* the index of the entry that last changed the row */
+
+	/* Release 0.3.0 drops the following fields, so no command depends on them. They are 0 until all members have WIRE_FEATURE_BUNDLES. */
+	uint16_t failover_ms; /* See failover_times.h. */
+	bool is_weightless;   /* Its cluster.weight is 0, so it is a proxy or a witness. */
+	uint8_t failures; /* The node has failed so often lately, in this life and in earlier ones. */
+	bool is_flapping; /* It has failed too often, and gets no data for a while. */
 };
 
 /* A new era raises all epochs by this much, so that those that the cluster has forgotten are not used again. That fails only if
@@ -114,8 +123,18 @@ enum table_verb {
 	TABLE_RETIRE = 12,       /* 'life' was removed or has left, so nobody waits for its vote */
 	TABLE_PLAN = 13,         /* a piece of a plan, a request for one, or the end of a goal */
 	TABLE_SET_ORDER = 14,    /* about 'life'; it needs WIRE_FEATURE_ORDERS */
+	/* These two are bundles, as table_bundle.h describes them. They need WIRE_FEATURE_BUNDLES. */
+	TABLE_DROP_LIFE =
+		15, /* The entries lose 'life'. Where it is the owner, the first backup takes over. */
+	TABLE_TAKE_VACANCIES =
+		16, /* 'life' takes vacant partitions, and raises each epoch by 'epoch'. */
 	TABLE_VERB_END,
 };
+
+static inline bool table_verb_is_bundle(enum table_verb verb)
+{
+	return verb == TABLE_DROP_LIFE || verb == TABLE_TAKE_VACANCIES;
+}
 
 /* Each command names the state that it expects, and has no effect in any other. So it may be repeated, and arrive late. */
 struct table_command {
@@ -128,6 +147,8 @@ struct table_command {
 	union {
 		struct table_piece piece;
 		struct partition_loss loss;
+		/* A bundle expects that their epochs add up to 'version', and their changes to 'change'. */
+		struct partition_set partitions;
 	};
 
 	uint32_t partition;
@@ -156,6 +177,10 @@ bool cluster_table_is_vacant(const struct cluster_table *table, uint32_t partiti
 /* A goal that the partition has reached already ends at once. */
 void cluster_table_set_goal(struct cluster_table *table, uint32_t partition,
 			    const struct partition_goal *goal);
+
+/* Returns the command for which a bundle stands at one partition. */
+struct table_command cluster_table_unbundle(const struct cluster_table *table,
+					    const struct table_command *bundle, uint32_t partition);
 
 /* Whether the command would have an effect now. */
 bool cluster_table_allows(const struct cluster_table *table, const struct table_command *command);

@@ -10,11 +10,14 @@
 #define CONTROLPLANE_TABLE_CONTRACT_H
 
 #include "controlplane/table/cluster_table.h"
+#include "controlplane/table/failover_times.h"
 #include "controlplane/table/partition_goal.h"
 #include "controlplane/table/raft.h"
+#include "controlplane/table/table_bundle.h"
 #include "controlplane/table/table_history.h"
 #include "controlplane/table/table_leader.h"
 #include "controlplane/table/table_message.h"
 #include "controlplane/table/table_node.h"
+#include "controlplane/table/voter_spread.h"
 
 #endif

@@ -66,7 +66,7 @@ bool raft_voters_equal(const struct raft_voters *a, const struct raft_voters *b)
 
 struct tally {
 	uint32_t remembering; /* voters that have agreed */
-	bool is_complete; /* at each voter's place a node has agreed, with any memory, or is off */
+	bool is_complete; /* at each voter's place a node has agreed, with any storage_id, or is off */
 };
 
 /* Counts the answers to 'round' or a later one; with 'needs_acceptance', only those that have accepted the proposal. */
@@ -144,7 +144,7 @@ static struct raft_message message_of(const struct raft *raft, enum raft_kind ki
 				      .position = raft_position(raft) };
 }
 
-/* Puts the question of the present role to all voters. A thousand nodes that are no voters may poll at once, so they do it rarely. */
+/* Puts the question of the present role to all voters. A thousand nodes that are no voters may ask for pre-votes at once, so they do it rarely. */
 static void ask_voters(struct raft *raft, uint64_t now_ms)
 {
 	static const enum raft_kind kinds[] = { [RAFT_PRE_CANDIDATE] = RAFT_PRE_VOTE,
@@ -163,7 +163,7 @@ static void ask_voters(struct raft *raft, uint64_t now_ms)
 	raft->due_ms = now_ms + (raft->role == RAFT_PRE_CANDIDATE && !raft_is_voter(raft)
 					 ? RAFT_ELECTION_MS
 					 : raft->retry_ms);
-	raft->retry_ms = MIN(2 * raft->retry_ms, RAFT_HEARTBEAT_MS);
+	raft->retry_ms = MIN(2 * raft->retry_ms, raft->heartbeat_ms);
 }
 
 /* ---- roles ---- */
@@ -181,7 +181,7 @@ static void take_role(struct raft *raft, enum raft_role role, uint64_t leader, u
 	memset(raft->answers, 0, sizeof(raft->answers));
 }
 
-/* The node polls when it has heard nothing until 'until_ms'. One that is no voter lets the voters go first. */
+/* The node asks for pre-votes when it has heard nothing until 'until_ms'. One that is no voter lets the voters go first. */
 static void follow(struct raft *raft, uint64_t leader, uint64_t until_ms)
 {
 	const struct raft_saved *saved = &raft->saved;
@@ -242,7 +242,7 @@ static void begin_entry(struct raft *raft, const struct raft_voters *voters)
 	raft->proposal.size = 0;
 }
 
-/* The voters of the new era are the nodes that have voted, with the memory that they have now. */
+/* The voters of the new era are the nodes that have voted, with the storage_id that they have now. */
 static void begin_era_entry(struct raft *raft)
 {
 	const struct raft_voters *former = &raft->saved.base.voters;
@@ -306,7 +306,7 @@ static void commit_proposal(struct raft *raft, uint64_t now_ms)
 
 	commit(raft, &raft->proposal);
 	raft->is_proposing = false;
-	raft->retry_ms = RAFT_HEARTBEAT_MS;
+	raft->retry_ms = raft->heartbeat_ms;
 	ask_voters(raft, now_ms);
 	if (has_same_voters)
 		raft->is_ready = true;
@@ -444,7 +444,7 @@ static void on_append(struct raft *raft, uint64_t now_ms, const struct raft_mess
 					  !raft_voters_have(&saved->base.voters, append->from);
 
 			follow(raft, append->from.node,
-			       now_ms + (is_interim ? 0 : RAFT_ELECTION_MS));
+			       now_ms + (is_interim ? 0 : raft->election_ms));
 		}
 	}
 	answer(raft, append, RAFT_APPENDED, false);
@@ -569,7 +569,10 @@ void raft_init(struct raft *raft, uint64_t now_ms, const struct raft_host *host,
 	       const struct raft_saved *saved)
 {
 	assert(saved->id.node != 0 && saved->id.storage_id != 0);
-	*raft = (struct raft){ .host = *host, .saved = *saved };
+	*raft = (struct raft){ .host = *host,
+			       .saved = *saved,
+			       .heartbeat_ms = RAFT_HEARTBEAT_MS,
+			       .election_ms = RAFT_ELECTION_MS };
 	follow(raft, 0, now_ms);
 }
 

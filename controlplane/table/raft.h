@@ -20,7 +20,7 @@
  *    the entry again in its own term, or else an empty one.
  * 2. A term contains its candidate, so no two candidates share one, and votes cannot split.
  * 3. A leader leads one set of voters. A change takes effect when it is committed, and the new set then holds an election.
- * 4. A voter is a node together with its memory. A node that has lost its state file, or has none and restarts, gets a new memory
+ * 4. A voter is a node together with its storage_id. A node that has lost its state file, or has none and restarts, gets a new id
  *    and is no longer that voter. A quorum is more than half of the voters. For a voter, exactly half are enough when all others are
  *    known to be lost.
  * 5. When every voter has answered, and fewer than half remember, committed entries may be forgotten. The leader then begins a new
@@ -57,7 +57,7 @@ struct raft_voters {
 /* No cluster gets this far, so a larger number is refused as damaged, and counting on from one never wraps. */
 #define RAFT_TERM_NUMBER_MAX (UINT64_MAX / 3)
 
-/* Terms are ordered by number, and then by memory. Number 0 means "none". */
+/* Terms are ordered by number, and then by storage_id. Number 0 means "none". */
 struct raft_term {
 	uint64_t number;
 	uint64_t storage_id; /* of the candidate */
@@ -130,7 +130,7 @@ struct raft_host {
 	void (*apply)(void *context, const struct raft_entry *entry);
 	/* The node lacks committed entries. The host sends them or their result, for raft_learn() or raft_install() there. */
 	void (*catch_up)(void *context, uint64_t node, const struct raft_position *position);
-	/* Whether the operator has promised that the node is off for good. */
+	/* Whether the voter is off for good: the operator has promised that, or it had no disk and has surely ended. */
 	bool (*is_off)(void *context, uint64_t node);
 };
 
@@ -149,6 +149,9 @@ struct raft {
 	bool is_unsaved;
 	/* The host sets this while a node that it has not heard may remember later voters. This node then helps to begin no era. */
 	bool may_be_outdated;
+	/* The host may shorten these two, which begin as RAFT_HEARTBEAT_MS and RAFT_ELECTION_MS. Safety depends on neither. */
+	uint32_t heartbeat_ms;
+	uint32_t election_ms; /* A voter waits so long for the leader's next APPEND. */
 
 	enum raft_role role;
 	uint64_t leader;   /* its node; 0: none is known */
@@ -193,7 +196,7 @@ void raft_hear_leader(struct raft *raft, uint64_t now_ms, uint64_t node);
 /* The process of the node has ended for certain. If it was the leader, or the candidate that has this node's vote, an election begins at once. */
 void raft_hear_end(struct raft *raft, uint64_t now_ms, uint64_t node);
 
-/* Asks for votes without polling first. */
+/* Asks for votes without a pre-vote. */
 void raft_campaign(struct raft *raft, uint64_t now_ms);
 
 /* --- The leader --- */
@@ -203,7 +206,7 @@ static inline bool raft_may_propose(const struct raft *raft)
 	return raft->role == RAFT_LEADER && raft->is_ready && !raft->is_proposing;
 }
 
-/* Whether this node, with its present memory, is among the committed voters. */
+/* Whether this node, with its present storage_id, is among the committed voters. */
 bool raft_is_voter(const struct raft *raft);
 
 /* Only if raft_may_propose(). 'voters' are those after the entry. It is committed, or is lost with the leadership. */
@@ -236,7 +239,7 @@ int raft_term_compare(struct raft_term a, struct raft_term b);
 int raft_position_compare(const struct raft_position *a, const struct raft_position *b);
 struct raft_position raft_position(const struct raft *raft);
 
-/* The place of the node among the voters, whatever its memory; RAFT_VOTER_COUNT_MAX: it has none. */
+/* The place of the node among the voters, whatever its storage_id; RAFT_VOTER_COUNT_MAX: it has none. */
 uint32_t raft_voters_find(const struct raft_voters *voters, uint64_t node);
 bool raft_voters_have(const struct raft_voters *voters, struct raft_id id);
 bool raft_voters_equal(const struct raft_voters *a, const struct raft_voters *b);

@@ -6,8 +6,10 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "controlplane/membership/partition_map.h"
+#include "controlplane/table/failover_times.h"
 #include "controlplane/table/table.pb-c.h"
 #include "controlplane/util/proto_budget.h"
 #include "controlplane/membership/node_record.h"
@@ -108,6 +110,10 @@ static Godwit__TableMember *member_encode(const struct table_member *member,
 	message->standing = member->standing;
 	message->order = member->order;
 	message->version = member->version;
+	message->failover_ms = member->failover_ms;
+	message->is_weightless = member->is_weightless;
+	message->failures = member->failures;
+	message->is_flapping = member->is_flapping;
 	return member->life.id != 0 ? message : NULL;
 }
 
@@ -119,6 +125,9 @@ static bool member_decode(struct table_member *member, const Godwit__TableMember
 	if (message->id == 0 || message->storage_id == 0 || message->standing < TABLE_ACTIVE ||
 	    message->standing > TABLE_EXPIRED || message->order > TABLE_ORDER_OFF)
 		return false;
+	if (message->failover_ms != 0 &&
+	    (message->failover_ms < FAILOVER_MS_MIN || message->failover_ms > FAILOVER_MS_MAX))
+		return false;
 	*member = (struct table_member){ .life = { message->id, message->generation },
 					 .storage_id = message->storage_id,
 					 .place = message->place,
@@ -128,7 +137,12 @@ static bool member_decode(struct table_member *member, const Godwit__TableMember
 					 .has_disk = message->has_disk,
 					 .standing = (enum table_standing)message->standing,
 					 .order = (enum table_order)message->order,
-					 .version = message->version };
+					 .version = message->version,
+					 .failover_ms = (uint16_t)message->failover_ms,
+					 .is_weightless = message->is_weightless,
+					 .failures = (uint8_t)MIN(message->failures,
+								  TABLE_FAILURES_MAX),
+					 .is_flapping = message->is_flapping };
 	return true;
 }
 
@@ -250,6 +264,29 @@ static bool piece_decode(struct table_piece *piece, const Godwit__TablePlan *mes
 	return true;
 }
 
+static void bundle_encode(const struct table_command *bundle, Godwit__TableCommand *message)
+{
+	message->verb = bundle->verb;
+	message->later_verb = 0;
+	message->partitions = (uint64_t *)(uintptr_t)bundle->partitions.words;
+	for (size_t i = 0; i < PARTITION_SET_WORD_COUNT; i++) {
+		if (bundle->partitions.words[i] != 0)
+			message->n_partitions = i + 1;
+	}
+}
+
+static bool bundle_decode(struct table_command *bundle, const Godwit__TableCommand *message)
+{
+	bundle->life = (struct node_life){ message->id, message->generation };
+	bundle->version = message->version;
+	bundle->epoch = message->epoch;
+	bundle->change = message->change;
+	for (size_t i = 0; i < PARTITION_SET_WORD_COUNT; i++)
+		bundle->partitions.words[i] =
+			i < message->n_partitions ? message->partitions[i] : 0;
+	return message->n_partitions <= PARTITION_SET_WORD_COUNT;
+}
+
 /* ---- commands ---- */
 
 uint32_t table_commands_fit(const struct table_command *commands, uint32_t count)
@@ -257,7 +294,8 @@ uint32_t table_commands_fit(const struct table_command *commands, uint32_t count
 	uint32_t fitting = 0;
 
 	while (fitting < count && fitting < TABLE_BATCH_MAX &&
-	       commands[fitting].verb != TABLE_MERGE_LOSS && commands[fitting].verb != TABLE_PLAN)
+	       commands[fitting].verb != TABLE_MERGE_LOSS && commands[fitting].verb != TABLE_PLAN &&
+	       !table_verb_is_bundle(commands[fitting].verb))
 		fitting++;
 	return fitting == 0 && count > 0 ? 1 : fitting;
 }
@@ -291,6 +329,8 @@ void table_commands_encode(const struct table_command *commands, uint32_t count,
 		message->change = command->change;
 		if (command->next.epoch != 0)
 			message->next = partition_encode(&command->next, &rows[i]);
+		if (table_verb_is_bundle(command->verb))
+			bundle_encode(command, message);
 		if (command->verb == TABLE_PLAN)
 			message->plan = piece_encode(&command->piece, &piece);
 		if (command->verb == TABLE_MERGE_LOSS)
@@ -329,6 +369,9 @@ static bool command_decode(struct table_command *command, const Godwit__TableCom
 	case TABLE_PLAN:
 		command->version = message->version;
 		return piece_decode(&command->piece, message->plan);
+	case TABLE_DROP_LIFE:
+	case TABLE_TAKE_VACANCIES:
+		return bundle_decode(command, message);
 	case TABLE_MERGE_LOSS:
 		return partition_loss_decode(&command->loss, message->loss.data,
 					     message->loss.len) == 0;

@@ -4,10 +4,9 @@
 
 #include <stddef.h>
 
-/* Lower costs are better. One more voter in the same zone weighs more than a missing disk. */
-#define COST_NO_DISK 1u
-#define COST_SAME_ZONE 2u
-/* The voter has lost its memory, or has resigned. It goes after the silent ones, because it may be needed to outvote them. */
+/* Lower costs are better. A voter that is well has only the costs of voter_spread.h, which are below all of these. */
+
+/* The voter has a new storage_id, or has resigned. It goes after the silent ones, because it may be needed to outvote them. */
 #define COST_USELESS 100u
 #define COST_UNREACHABLE 200u
 #define COST_SILENT 300u
@@ -18,13 +17,14 @@
 static uint32_t cost_of(const struct raft_voters *voters, uint32_t except,
 			const struct cluster_table *table, const struct table_member *member)
 {
-	uint32_t cost = member->has_disk ? 0 : COST_NO_DISK;
+	uint32_t cost = (member->has_disk ? 0 : VOTER_COST_NO_DISK) +
+			(member->is_weightless ? VOTER_COST_WEIGHTLESS : 0);
 
 	for (uint32_t i = 0; i < voters->count; i++) {
 		const struct table_member *other = cluster_table_find(table, voters->ids[i].node);
 
 		if (i != except && other && other->zone == member->zone)
-			cost += COST_SAME_ZONE;
+			cost += VOTER_COST_SAME_ZONE;
 	}
 	return cost;
 }
@@ -68,7 +68,7 @@ static bool has_voter(const struct raft_voters *voters, const struct cluster_tab
 	return false;
 }
 
-/* The member that would be best at 'place', which is taken or is the next free one. NULL: there is none. */
+/* The member that would be best at 'place'. NULL: there is none. */
 static const struct table_member *find_best(const struct raft_voters *voters, uint32_t place,
 					    const struct cluster_table *table,
 					    const bool *reachable)
@@ -102,22 +102,7 @@ static bool put_better(struct raft_voters *voters, uint32_t place, uint32_t cost
 	if (!best || cost_of(voters, place, table, best) >= cost)
 		return false;
 	voters->ids[place] = (struct raft_id){ best->life.id, best->storage_id };
-	voters->count += place == voters->count;
 	return true;
-}
-
-/* All voters are well. */
-static bool improve_spread(struct raft_voters *voters, const struct cluster_table *table,
-			   const bool *reachable)
-{
-	if (voters->count < RAFT_VOTER_COUNT_MAX)
-		return put_better(voters, voters->count, UINT32_MAX, table, reachable);
-	for (uint32_t place = 0; place < voters->count; place++) {
-		if (put_better(voters, place, cost_of_voter(voters, place, table, reachable), table,
-			       reachable))
-			return true;
-	}
-	return false;
 }
 
 /* Whether the voters that can be relied on are a majority without the one at 'except'. A stopping voter may end at any moment, unless it has
@@ -140,6 +125,36 @@ static bool keeps_majority(const struct raft_voters *voters, uint32_t except,
 	return 2 * count > voters->count - 1;
 }
 
+/* Returns the place of a voter that 'others' lack, or the number of voters if there is none. The leader tends to have an early place, so the
+ * search begins at the end.
+ */
+static uint32_t find_extra(const struct raft_voters *voters, const struct raft_voters *others)
+{
+	for (uint32_t place = voters->count; place-- > 0;) {
+		if (!raft_voters_have(others, voters->ids[place]))
+			return place;
+	}
+	return voters->count;
+}
+
+/* All voters are well. A step may lead through a worse set, as from three voters over four to five. */
+static bool improve_spread(struct raft_voters *voters, const struct cluster_table *table,
+			   const bool *reachable, const bool *stopping)
+{
+	const struct raft_voters best = voter_spread_find(voters, table, reachable);
+	const uint32_t going = find_extra(voters, &best), coming = find_extra(&best, voters);
+
+	if (voters->count < best.count)
+		voters->ids[voters->count++] = best.ids[coming];
+	else if (coming < best.count)
+		voters->ids[going] = best.ids[coming];
+	else if (going < voters->count && keeps_majority(voters, going, table, reachable, stopping))
+		voters->ids[going] = voters->ids[--voters->count];
+	else
+		return false;
+	return true;
+}
+
 bool voter_choice_improve(struct raft_voters *voters, const struct cluster_table *table,
 			  const bool reachable[NODE_COUNT_MAX], const bool stopping[NODE_COUNT_MAX])
 {
@@ -147,11 +162,11 @@ bool voter_choice_improve(struct raft_voters *voters, const struct cluster_table
 	uint32_t cost = cost_of_voter(voters, worst, table, reachable);
 
 	if (cost < COST_USELESS)
-		return improve_spread(voters, table, reachable);
+		return improve_spread(voters, table, reachable, stopping);
 	/* That voter is soon heard or suspended. If it is dead, any other change could leave too few for a quorum. */
 	if (cost == COST_UNREACHABLE)
 		return false;
-	/* Of voters that are equally bad, only some may have a replacement: a node that has lost its memory can take only its own place. */
+	/* Of voters that are equally bad, only some may have a replacement: a node with a new storage_id can take only its own place. */
 	for (uint32_t place = worst; place < voters->count; place++) {
 		if (cost_of_voter(voters, place, table, reachable) == cost &&
 		    put_better(voters, place, cost, table, reachable))

@@ -3,13 +3,9 @@
 #ifndef CONTROLPLANE_TABLE_VOTER_CHOICE_H
 #define CONTROLPLANE_TABLE_VOTER_CHOICE_H
 
-#include "controlplane/table/raft.h"
-#include "controlplane/table/cluster_table.h"
+#include "controlplane/table/voter_spread.h"
 
-/* A cluster keeps so many voters even if some of them are silent, because those may return. */
-#define VOTER_COUNT_KEPT 3u
-
-/* Makes one step towards five active voters, in as many zones as possible and with disks where possible. A step adds one voter,
+/* Makes one step towards active voters that are spread as voter_spread.h says. Failed voters go first. A step adds one voter,
  * drops one, or does both. Only members that are 'reachable', by their rows, are added. False: 'voters' stay as they are.
  * 'stopping' marks the rows of members whose process is about to end.
  */

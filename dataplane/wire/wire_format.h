@@ -129,6 +129,8 @@ enum wire_feature {
 	WIRE_FEATURE_DATABASES = 0x100000,
 	/* The node tells hashes from strings: see wire_hash.h. Clients are not told. */
 	WIRE_FEATURE_HASHES = 0x4000000,
+	/* The node knows the table's bundles, and a member's fields from 'failover_ms' on. Clients are not told. */
+	WIRE_FEATURE_BUNDLES = 0x200000,
 };
 
 /* Reply operation:

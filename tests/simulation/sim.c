@@ -93,6 +93,9 @@ static void happen(struct sim *sim, struct sim_event *event)
 	case EVENT_ORDER:
 		sim_give_order(sim, event->node);
 		return;
+	case EVENT_FLAP:
+		sim_flap(sim, event);
+		return;
 	case EVENT_BULK:
 		sim_write_bulk(sim, event->partition);
 		return;
@@ -245,6 +248,11 @@ static void choose(struct sim *sim)
 static void set_clocks(struct sim *sim)
 {
 	struct prng *prng = &sim->fault_prngs[SIM_FAULT_NUMBER_CLOCK];
+	const bool is_short = sim->options.failover_ms != 0
+				      ? sim->options.failover_ms < FAILOVER_MS_MAX
+				      : sim_has(sim, SIM_FAULT_TIMES);
+	const int32_t least = is_short ? -SIM_SHORT_RATE_PPM : SIM_RATE_PPM_MIN;
+	const int32_t most = is_short ? SIM_SHORT_RATE_PPM : SIM_RATE_PPM_MAX;
 
 	if (sim_has(sim, SIM_FAULT_CLOCK | SIM_FAULT_REBIRTH))
 		sim->history.clock_error_ms = CLOCK_ERROR_MS;
@@ -252,8 +260,7 @@ static void set_clocks(struct sim *sim)
 		return;
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		sim->servers[i].clock.rate_ppm =
-			SIM_RATE_PPM_MIN +
-			(int32_t)prng_below(prng, SIM_RATE_PPM_MAX - SIM_RATE_PPM_MIN + 1);
+			least + (int32_t)prng_below(prng, (uint32_t)(most - least + 1));
 }
 
 static void begin(struct sim *sim)

@@ -75,7 +75,11 @@
 	FAULT(MAJORITY, majority, 1, "without disks: a majority of the members crashes")           \
 	TRAIT(LARGE, large, "one cluster in eight has 6 to 21 nodes")                              \
 	FAULT(BOOT, boot, 5,                                                                       \
-	      "a node starts with a clock that is wrong by up to years, until it is set")
+	      "a node starts with a clock that is wrong by up to years, until it is set")          \
+	TRAIT(TIMES, times, "each life has another cluster.failover_ms")                           \
+	TRAIT(ZONES, zones, "nodes are in three zones")                                            \
+	FAULT(LINK, link, 1, "for long, the link between two nodes is broken")                     \
+	FAULT(FLAP, flap, 1, "a node stands still again and again")
 
 #define SIM_FAULT_BIT(number) (UINT64_C(1) << (number))
 
@@ -143,6 +147,7 @@ struct sim_options {
 	bool is_filling;  /* memory and indexes of nodes fill up now and then */
 	bool is_sealing;  /* most lives seal their datagrams to each other */
 	bool is_unequal;  /* nodes differ in workers, memory and zone */
+	uint32_t failover_ms; /* cluster.failover_ms of all lives; 0 = by the trait "times" */
 	uint32_t forget_ms;              /* cluster.forget_ms; 0 = a day */
 	uint32_t copies_min;             /* cluster.copies_min; 0 = 1 */
 	FILE *story;                     /* where all that happens is told; NULL = nowhere */

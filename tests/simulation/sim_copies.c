@@ -18,6 +18,8 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 	const struct sim_layout *layout = sim->options.layout;
 
 	options->is_cache = sim->options.is_cache;
+	if (sim->faults & SIM_FAULT_ZONES)
+		options->zone = 1 + options->index % 3;
 	if (!sim_has_copies(sim))
 		return;
 	options->backups = sim->options.copies == SIM_COPIES_ANY ? (uint32_t)(sim->options.seed % 3)
@@ -25,7 +27,8 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 	if (sim->servers[options->index].copies_option != 0)
 		options->backups = sim->servers[options->index].copies_option - 1;
 	options->backups_min = RTE_MAX(sim->options.copies_min, 1u) - 1;
-	options->zone = sim->options.seed % 4 == 0 ? 1 + options->index % 2 : 0;
+	if (sim->options.seed % 4 == 0)
+		options->zone = 1 + options->index % 2;
 	if (!layout)
 		return;
 	options->zone = layout->zones[options->index];
@@ -139,7 +142,8 @@ void sim_prove_death(struct sim *sim, uint32_t index)
 
 void sim_announce_death(struct sim *sim, uint32_t index)
 {
-	if (sim_has_copies(sim) && (!sim->options.script || sim->options.script->draws_steps) &&
+	if ((sim_has_copies(sim) || sim->options.is_cache) &&
+	    (!sim->options.script || sim->options.script->draws_steps) &&
 	    prng_below(&sim->copies_prng, 2) == 0)
 		sim_prove_death(sim, index);
 }

@@ -68,6 +68,22 @@ bool sim_act_split(struct sim *sim)
 	return true;
 }
 
+/* It happens once in a run. The other faults go on shortly before the cluster lets one end go on alone. */
+bool sim_act_link(struct sim *sim)
+{
+	uint32_t a = sim_any_node(sim), b = sim_any_node(sim);
+
+	if (a == b || sim->result->counts.faults[SIM_FAULT_NUMBER_LINK] > 0)
+		return false;
+	sim_tell(sim, "the link between nodes %u and %u is broken for long", a, b);
+	sim_cut(sim, a, b);
+	sim_cut(sim, b, a);
+	sim->quiet_until_us = RTE_MAX(sim->quiet_until_us, sim->now_us + 6000000);
+	sim->cut_until_us = RTE_MAX(sim->cut_until_us, sim->now_us + 9000000);
+	sim_mend_later(sim, 12000000);
+	return true;
+}
+
 bool sim_act_isolate(struct sim *sim)
 {
 	uint32_t node = sim_any_node(sim);

@@ -4,6 +4,9 @@
 #include "tests/simulation/sim_state.h"
 
 #define WALL_MS_MAX 3600000u
+/* A flapping node stands still for the first time, and then works for the second. */
+#define FLAP_US 4000000u
+#define FLAP_WELL_US 1000000u
 
 /* A cluster without a disk lives as long as a majority remembers. */
 bool sim_kill(struct sim *sim, uint32_t node, uint32_t most_us)
@@ -114,6 +117,40 @@ bool sim_act_pause(struct sim *sim)
 	sim_tell(sim, "node %u stands still for %.3f s", node, (double)pause_us / 1e6);
 	sim->servers[node].paused_us = sim->now_us + pause_us;
 	return true;
+}
+
+void sim_flap(struct sim *sim, const struct sim_event *event)
+{
+	struct sim_event next = *event;
+
+	if (sim->is_healed)
+		return;
+	sim_tell(sim, "node %u flaps, and stands still for %.3f s", event->node, FLAP_US / 1e6);
+	sim->servers[event->node].paused_us = sim->now_us + FLAP_US;
+	if (next.number-- > 0)
+		sim_push(sim, next, FLAP_US + FLAP_WELL_US, NULL, 0);
+}
+
+/* It happens once in a run. The other faults go on from the third pause, when the cluster begins to shun the node. */
+bool sim_act_flap(struct sim *sim)
+{
+	if (sim->result->counts.faults[SIM_FAULT_NUMBER_FLAP] > 0)
+		return false;
+	sim_flap(sim,
+		 &(struct sim_event){ .kind = EVENT_FLAP, .node = sim_any_node(sim), .number = 3 });
+	sim->quiet_until_us = RTE_MAX(sim->quiet_until_us, sim->now_us + UINT64_C(3) * FLAP_US +
+								   UINT64_C(2) * FLAP_WELL_US);
+	return true;
+}
+
+uint32_t sim_draw_failover_ms(struct sim *sim, uint32_t index)
+{
+	static const uint32_t times_ms[] = { FAILOVER_MS_MIN, FAILOVER_MS_MIN, 2000,
+					     FAILOVER_MS_MAX };
+
+	if (sim->options.failover_ms != 0 || !(sim->faults & SIM_FAULT_TIMES))
+		return sim->servers[index].failover_option ?: sim->options.failover_ms;
+	return times_ms[prng_below(&sim->fault_prngs[SIM_FAULT_NUMBER_TIMES], RTE_DIM(times_ms))];
 }
 
 /* A cluster whose last member stops is gone. */

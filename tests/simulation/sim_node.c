@@ -332,6 +332,7 @@ static void make_self(struct sim_node *node, struct node *self)
 		.memory_mb = options->memory_mb,
 		.features = WIRE_FEATURES | WIRE_FEATURE_COPIES | WIRE_FEATURE_FULL_SYNC |
 			    WIRE_FEATURE_TABLE | WIRE_FEATURE_ONLY_TABLE | WIRE_FEATURE_ORDERS |
+			    WIRE_FEATURE_BUNDLES |
 			    (options->has_segments ? WIRE_FEATURE_SEGMENTS : 0) |
 			    (options->keys.count > 0 ? WIRE_FEATURE_SEALS : 0),
 		.datagram_size_max = UNIT_NODE_DATAGRAM_MAX,
@@ -359,6 +360,7 @@ static void make_config(struct sim_node *node, struct cluster_config *config)
 		.auto_rebalance = node->options.is_auto,
 		.is_fencing = !node->options.is_unfenced,
 		.fence_ms = SIM_FENCE_MS,
+		.failover_ms = node->options.failover_ms,
 		.probe_ms = MEMBERSHIP_PROBE_INTERVAL_MS,
 		.never_votes = node->options.never_votes,
 		.forget_ms = node->options.forget_ms ? node->options.forget_ms : FORGET_MS,

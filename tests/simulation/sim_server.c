@@ -118,6 +118,7 @@ void sim_start_node(struct sim *sim, uint32_t index)
 		.is_evicting = sim->history.is_evicting,
 		.is_unfenced = sim->options.is_unfenced,
 		.never_votes = sim->options.layout && sim->options.layout->proxies >> index & 1,
+		.failover_ms = sim_draw_failover_ms(sim, index),
 		.forget_ms = sim->options.forget_ms,
 		.is_limited = sim->options.is_filling && !sim->history.is_evicting,
 		.backlog_max = sim_has(sim, SIM_FAULT_RING) ? SMALL_BACKLOG : BACKLOG,

@@ -29,6 +29,7 @@ enum sim_event_kind {
 	EVENT_CRASH, /* of 'node'; it loses its disk if 'number' */
 	EVENT_STOP,  /* 'node' is told to stop within 'number' ms */
 	EVENT_ORDER, /* an operator does something at 'node' while nodes are cut off */
+	EVENT_FLAP,  /* 'node' stands still now, and 'number' more times */
 	EVENT_BULK,  /* a datagram of new keys is sent for 'partition' */
 };
 
@@ -40,6 +41,8 @@ enum sim_event_kind {
 /* Clocks may run so much slower or faster than true time: docs/internals/migration.md says what that must hold for. */
 #define SIM_RATE_PPM_MIN (-250000)
 #define SIM_RATE_PPM_MAX 400000
+/* The shortest cluster.failover_ms assumes that no clock is more than 30 % faster than another. */
+#define SIM_SHORT_RATE_PPM 130000
 
 /* What is broken at one node. Its data network also leads to the clients. */
 enum sim_defect {
@@ -81,6 +84,7 @@ struct server {
 	bool is_away;       /* has left, or not joined yet: nobody misses it */
 	uint16_t weight;
 	uint32_t copies_option; /* cluster.copies of its next lives; 0 = that of the run */
+	uint32_t failover_option; /* likewise, cluster.failover_ms */
 	uint32_t key_stage;   /* of the keys that it has read */
 	bool is_auto_changed; /* its cluster.auto_rebalance is not the others' */
 	uint64_t stalled_until_us[SIM_WORKER_MAX];
@@ -372,6 +376,11 @@ SIM_FAULTS(FAULT, TRAIT)
 #undef TRAIT
 
 /* ---- sim_faults_nodes.c ---- */
+
+/* EVENT_FLAP. */
+void sim_flap(struct sim *sim, const struct sim_event *event);
+/* Returns cluster.failover_ms for a node that starts. */
+uint32_t sim_draw_failover_ms(struct sim *sim, uint32_t index);
 
 /* Kills the node, unless then no majority would remember; whether it did. It starts anew within so long. */
 bool sim_kill(struct sim *sim, uint32_t node, uint32_t most_us);

@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "controlplane/table/failover_times.h"
 #include "tests/simulation/broken_node.h"
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/heir_failpoint.h"
@@ -46,6 +47,7 @@ static const char usage[] =
 	"these moves\n"
 	"  --seal            most nodes seal their datagrams to each other\n"
 	"  --unequal         nodes differ in workers, memory and zone\n"
+	"  --failover-ms N   cluster.failover_ms of all nodes; 1000 is the shortest\n"
 	"  --steps K         moves and faults of each seed (default: by the seed)\n"
 	"  --verbose         tells all that happens\n"
 	"  --shrink          looks for the fewest steps and faults that still fail\n"
@@ -151,6 +153,10 @@ static void read_option(struct settings *settings, int option, char *argument)
 	case 'U':
 		settings->sim.is_unequal = true;
 		return;
+	case 'T':
+		settings->sim.failover_ms =
+			(uint32_t)read_number(argument, FAILOVER_MS_MIN, FAILOVER_MS_MAX);
+		return;
 	case 'C':
 		settings->sim.copies_min = (uint32_t)read_number(argument, 1, 3);
 		return;
@@ -208,6 +214,7 @@ static struct settings read_settings(int argc, char **argv)
 						 { "nodes", required_argument, NULL, 'n' },
 						 { "copies", required_argument, NULL, 'c' },
 						 { "copies-min", required_argument, NULL, 'C' },
+						 { "failover-ms", required_argument, NULL, 'T' },
 						 { "cache", no_argument, NULL, 'a' },
 						 { "fill", no_argument, NULL, 'F' },
 						 { "seal", no_argument, NULL, 'E' },
@@ -414,6 +421,8 @@ static void report(const struct settings *settings, struct sim_options *options)
 		printf(" --seal");
 	if (options->is_unequal)
 		printf(" --unequal");
+	if (options->failover_ms)
+		printf(" --failover-ms %u", options->failover_ms);
 	if (options->copies_min)
 		printf(" --copies-min %u", options->copies_min);
 	if (settings->has_failpoints)

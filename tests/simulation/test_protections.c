@@ -165,7 +165,8 @@ SCENE(a_restarted_owner_leaves_its_partitions_to_the_backup, .copies = 2, .node_
 }
 
 /* The witnesses give the restarted owner a lease while the backup stands still, so the owner could be the first to ask the table. */
-SCENE(a_restarted_owner_waits_for_a_slow_backup, .copies = 2, .node_count = 5, .layout = &pair)
+SCENE(a_restarted_owner_waits_for_a_slow_backup, .copies = 2, .node_count = 5,
+      .layout = &(struct sim_layout){ .witnesses = ~3u, .proxies = 1u << 1 })
 {
 	begin(sim);
 	sim->forgives_nothing = true;

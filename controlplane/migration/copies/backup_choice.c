@@ -9,9 +9,9 @@
 
 #define HOLDS UINT32_MAX
 
-/* Holders in the candidate's zone; HOLDS: it is one itself. */
-static uint32_t count_neighbours(const struct backup_question *question,
-				 const struct backup_candidate *candidate)
+/* Returns two for each holder in the candidate's zone, and one more if it is flapping. Returns HOLDS if it is a holder itself. */
+static uint32_t cost_of(const struct backup_question *question,
+			const struct backup_candidate *candidate)
 {
 	uint32_t count = 0;
 
@@ -20,7 +20,7 @@ static uint32_t count_neighbours(const struct backup_question *question,
 			return HOLDS;
 		count += candidate->zone != 0 && question->holders[i].zone == candidate->zone;
 	}
-	return count;
+	return 2 * count + candidate->is_flapping;
 }
 
 double backup_draw(const struct backup_candidate *candidate, uint32_t partition)
@@ -37,13 +37,13 @@ static const struct backup_candidate *find_best(const struct backup_question *qu
 
 	for (uint32_t i = 0; i < question->candidate_count; i++) {
 		const struct backup_candidate *candidate = &question->candidates[i];
-		uint32_t neighbours = count_neighbours(question, candidate);
+		uint32_t cost = cost_of(question, candidate);
 
-		if (neighbours < least) {
-			least = neighbours;
+		if (cost < least) {
+			least = cost;
 			seen = 1;
 			best = candidate;
-		} else if (best && neighbours == least && seen++ < BACKUP_SPREAD_MAX &&
+		} else if (best && cost == least && seen++ < BACKUP_SPREAD_MAX &&
 			   backup_draw(candidate, question->partition) <
 				   backup_draw(best, question->partition)) {
 			best = candidate;
@@ -60,7 +60,7 @@ const struct backup_candidate *backup_choose(const struct backup_question *quest
 	if (!best)
 		return NULL;
 	at = ((size_t)(best - question->candidates) + question->turn) % question->candidate_count;
-	while (count_neighbours(question, &question->candidates[at]) == HOLDS)
+	while (cost_of(question, &question->candidates[at]) == HOLDS)
 		at = (at + 1) % question->candidate_count;
 	return &question->candidates[at];
 }

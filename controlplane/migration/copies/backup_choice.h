@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_MIGRATION_COPIES_BACKUP_CHOICE_H
 #define CONTROLPLANE_MIGRATION_COPIES_BACKUP_CHOICE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* An owner spreads its backups over so many members: few lanes make large batches. */
@@ -12,6 +13,7 @@ struct backup_candidate {
 	uint64_t id;
 	uint32_t zone; /* 0 = none: shared with nobody */
 	uint32_t weight;
+	bool is_flapping; /* It comes after the others whose zones are as good. */
 };
 
 struct backup_question {

@@ -24,8 +24,8 @@
 #define PROPOSALS_PER_PAUSE_MS 128u
 /* Changes of a partition's role in one run. */
 #define STEPS_MAX 3u
-/* A thread that has not run for so long knows nothing about the silence of others. */
-#define STILL_MS 500u
+/* After a member's crash, new copies wait so long. Their scans and commits would delay the failover, for which clients wait. */
+#define REPAIR_PAUSE_MS 600u
 /* Requests wait for a hand-over for so long at most; then they are refused. */
 #define PARKING_MS 1000u
 
@@ -269,9 +269,11 @@ static void run_one(struct keeper *keeper, struct replica *replica)
 /* Backups make reads slower. A cluster without any does not pay for that. */
 bool keeper_prepare(struct keeper *keeper, enum copy_kind kind)
 {
+	const struct cluster_config *config = cluster_config_of(keeper->options.cluster);
 	const struct copy_settings settings = {
-		KEEPER_LEASE_MS, cluster_config_of(keeper->options.cluster)->acknowledges_locally,
-		keeper->options.backlog_max
+		.lease_ms = failover_times(config->failover_ms).lane_lease_ms,
+		.answers_at_once = config->acknowledges_locally,
+		.backlog_max = keeper->options.backlog_max,
 	};
 	bool has_backups = keeper->has_backups || kind != COPY_HEIR;
 
@@ -407,10 +409,11 @@ static void look_at_sequences(struct keeper *keeper)
 	}
 }
 
+/* A thread that has stood still for half the time of a probe knows nothing about the silence of others. */
 static void read_clock(struct keeper *keeper)
 {
 	keeper->now_ms = world_now_ms(keeper->options.world);
-	if (keeper->now_ms > keeper->ran_ms + STILL_MS)
+	if (keeper->now_ms > keeper->ran_ms + keeper->shortest.silent_ms / 2)
 		keeper->awake_ms = keeper->now_ms;
 }
 
@@ -546,6 +549,9 @@ static void hear(void *context, uint64_t from, const struct note_packet *packet)
 				hear_note(keeper, &keeper->replica[note->partition], from, note);
 		}
 	}
+	if (member_is_end_proven(keeper->options.cluster, membership_find(keeper->members, from)) &&
+	    !packet && cluster_table_names(cluster_owners(keeper->options.cluster), from))
+		keeper->repair_at_ms = keeper->now_ms + REPAIR_PAUSE_MS;
 	keeper->agenda.has_table_changed |= !packet;
 	wake(keeper);
 }
@@ -588,6 +594,7 @@ struct keeper *keeper_create(const struct keeper_options *options)
 	if (!keeper)
 		return NULL;
 	keeper->options = *options;
+	keeper->shortest = failover_times(FAILOVER_MS_MAX);
 	keeper->gossip = cluster_gossip(options->cluster);
 	keeper->members = gossip_membership(keeper->gossip);
 	cluster_listen(options->cluster, (struct cluster_listener){ keeper, hear });

@@ -6,6 +6,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/failover_log.h"
 #include "controlplane/migration/sync/migration.h"
+#include "controlplane/table/failover_times.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/world.h"
 
@@ -44,10 +45,9 @@ enum keeper_role {
 	KEEPER_ROLE_COUNT,
 };
 
-/* An owner answers for so long after it sent a datagram that its backups have acknowledged. */
-#define KEEPER_LEASE_MS 1500u
-/* A backup claims so long after its last acknowledgement: the owner's clock may run half as fast. */
-#define KEEPER_CLAIM_MS (2 * KEEPER_LEASE_MS + 250u)
+/* The longest lease on a lane, and the longest wait for its end. A failover goes by the owner's own times, which may be shorter. */
+#define KEEPER_LEASE_MS FAILOVER_LANE_LEASE_MS_MAX
+#define KEEPER_CLAIM_MS FAILOVER_CLAIM_MS_MAX
 
 /* None of them calls the keeper, except to look. */
 struct keeper_host {

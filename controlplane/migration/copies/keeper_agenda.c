@@ -71,7 +71,8 @@ void agenda_fill(struct keeper *keeper)
 {
 	struct keeper_agenda *agenda = &keeper->agenda;
 	uint64_t slices = keeper->now_ms / SLICE_MS - agenda->swept_ms / SLICE_MS;
-	uint64_t quiet_ms = keeper->now_ms - RTE_MIN(keeper->now_ms, (uint64_t)KEEPER_DOUBT_MS);
+	uint64_t quiet_ms =
+		keeper->now_ms - RTE_MIN(keeper->now_ms, (uint64_t)keeper->shortest.doubt_ms);
 	uint64_t stamp = stamp_members(keeper);
 
 	if (agenda->has_table_changed)

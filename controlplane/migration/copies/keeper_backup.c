@@ -54,7 +54,7 @@ static void turn_to_offer(const struct keeper *keeper, struct held_copy *held)
 						.change = is_resumed ? 0 : offer.change + 1 };
 	held->version = version;
 	held->heard_ms = keeper->now_ms;
-	held->claim_at_ms = keeper->now_ms + KEEPER_CLAIM_MS;
+	held->claim_at_ms = keeper->now_ms + keeper_times_of(keeper, &offerer.life).claim_ms;
 	held->tell_at_ms = keeper->now_ms + HOLDING_MS;
 	held->is_verified = is_resumed;
 	held->has_peer_served = !is_resumed;
@@ -264,7 +264,8 @@ static bool is_owner_gone(struct keeper *keeper, const struct replica *replica)
 	if (held->expecting_ms != 0)
 		return keeper_is_lost(keeper, &held->peer.life, held->expecting_ms);
 	return keeper_is_lost(keeper, &held->peer.life, quiet_ms) &&
-	       (keeper->now_ms >= RTE_MAX(quiet_ms, keeper->awake_ms) + KEEPER_CLAIM_MS ||
+	       (keeper->now_ms >= RTE_MAX(quiet_ms, keeper->awake_ms) +
+					  keeper_times_of(keeper, &held->peer.life).claim_ms ||
 		keeper_is_troubled(keeper_find(keeper, &held->peer.life)));
 }
 
@@ -321,7 +322,8 @@ static void close_copy(struct keeper *keeper, struct replica *replica)
 	}
 	held->version = replica->command.stats.version_last;
 	held->heard_ms = RTE_MAX(held->heard_ms, answered_ms(keeper, replica));
-	held->claim_at_ms = answered_ms(keeper, replica) + KEEPER_CLAIM_MS;
+	held->claim_at_ms =
+		answered_ms(keeper, replica) + keeper_times_of(keeper, &held->peer.life).claim_ms;
 	keeper_move(keeper, replica, KEEPER_CLOSED);
 }
 

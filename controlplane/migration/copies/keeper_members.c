@@ -30,9 +30,10 @@ static void collect_candidates(struct keeper *keeper)
 		const struct member *member = membership_at(keeper->members, i);
 
 		if (is_candidate(keeper, member))
-			keeper->candidates[keeper->candidate_count++] =
-				(struct backup_candidate){ member->node.id, member->node.zone,
-							   member->node.weight };
+			keeper->candidates[keeper->candidate_count++] = (struct backup_candidate){
+				member->node.id, member->node.zone, member->node.weight,
+				member_is_flapping(keeper->options.cluster, member)
+			};
 	}
 	qsort_r(keeper->candidates, keeper->candidate_count, sizeof(*keeper->candidates),
 		compare_distance, &keeper->self.id);
@@ -47,13 +48,15 @@ void keeper_look_at_members(struct keeper *keeper)
 	keeper->backups_wanted = cluster_backups_wanted(keeper->options.cluster);
 	keeper->is_able = cluster_is_serving(keeper->options.cluster) &&
 			  cluster_sees_majority(keeper->options.cluster);
+	keeper->shortest = failover_times_shortest(cluster_table_of(keeper->options.cluster));
 	stamp = 1 + keeper->backups_wanted;
 	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
 		const struct member *member = membership_at(keeper->members, i);
 
 		if (is_candidate(keeper, member))
-			stamp += prng_next(
-				&(struct prng){ member->node.id ^ member->node.generation });
+			stamp += prng_next(&(struct prng){ member->node.id ^
+							   member->node.generation }) >>
+				 member_is_flapping(keeper->options.cluster, member);
 	}
 	if (stamp != keeper->candidates_stamp)
 		collect_candidates(keeper);

@@ -251,13 +251,14 @@ void owner_step_down(struct keeper *keeper, struct replica *replica,
 	held->first = replica->entry;
 	held->version = replica->command.stats.version_last;
 	held->heard_ms = keeper->now_ms;
-	held->claim_at_ms = keeper->now_ms + KEEPER_LEASE_MS;
 	held->is_verified = true;
 	if (successor) {
 		held->peer = successor->peer;
 		held->number = successor->number;
 		stop_serving(keeper, replica);
 	}
+	held->claim_at_ms =
+		keeper->now_ms + keeper_times_of(keeper, &held->peer.life).lane_lease_ms;
 	replica->owner = (struct owner_side){ 0 };
 	keeper_move(keeper, replica, KEEPER_CLOSED);
 }

@@ -178,7 +178,8 @@ void placing_invite(struct keeper *keeper, struct replica *replica)
 		return;
 	if (keeper->now_ms > owner->invite_at_ms + FORGET_MS)
 		owner->failures = 0;
-	if (id == 0 && keeper->sending_count < keeper->options.sending_max)
+	if (id == 0 && keeper->sending_count < keeper->options.sending_max &&
+	    keeper->now_ms >= keeper->repair_at_ms)
 		id = find_next_backup(keeper, replica);
 	if (id == 0 || sending_find(replica, id) ||
 	    (keeper->backups_wanted == 0 && !membership_find(keeper->members, id)) ||

@@ -5,11 +5,11 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 
-/* A member that answers no note for so long is not reached on the bus. */
-#define BUS_SILENT_MS 1000u
 /* A probe goes on for so long after the last interest in it, and an answer counts for so long after its question. */
 #define POLL_MS 1500u
-/* After a fault of a whole network the nodes come back one by one. An asker has to be back for so long before others count as silent there. */
+/* After a fault of a whole network the nodes come back one by one. An asker has to be back on the data network for so long before others count
+ * as silent there. On the bus, that time is the 'silent_ms' of the other.
+ */
 #define BACK_MS 1000u
 /* A node may learn so much later that its link is back, and says until then that it is broken. */
 #define HEALTH_LAG_MS 1000u
@@ -39,6 +39,7 @@ static struct keeper_probe *want_probe(struct keeper *keeper, const struct membe
 		probe->heard_ms = keeper->now_ms;
 		probe->bus_back_ms = keeper->now_ms;
 		probe->data_back_ms = keeper->now_ms;
+		probe->linked_ms = keeper->now_ms;
 		probe->next = keeper->probes;
 		keeper->probes = probe;
 	}
@@ -82,7 +83,8 @@ bool keeper_may_reach(const struct keeper *keeper, const struct member *member)
 
 static bool is_silent_on_bus(const struct keeper *keeper, const struct keeper_probe *probe)
 {
-	return keeper->now_ms >= RTE_MAX(probe->heard_ms, keeper->awake_ms) + BUS_SILENT_MS;
+	return keeper->now_ms >= RTE_MAX(probe->heard_ms, keeper->awake_ms) +
+					 keeper_times_of(keeper, &probe->life).silent_ms;
 }
 
 /* No PING goes to a member that counts as dead. */
@@ -92,6 +94,17 @@ static bool is_silent_on_data(const struct keeper *keeper, const struct keeper_p
 	if (member_state(member) == MEMBER_DEAD)
 		return probe->says_unfit || is_unfit(&member->node);
 	return data_reach(keeper, member) == PEER_SILENT;
+}
+
+static bool reaches_data_network(const struct keeper *keeper)
+{
+	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
+		const struct member *member = membership_living_at(keeper->members, i);
+
+		if (member && data_reach(keeper, member) != PEER_SILENT)
+			return true;
+	}
+	return false;
 }
 
 /* ---- the count ---- */
@@ -126,7 +139,8 @@ bool keeper_is_lost(struct keeper *keeper, const struct node_life *life, uint64_
 
 	if (!member || !member_is_active(keeper->options.cluster, member))
 		return true;
-	if (keeper->now_ms < RTE_MAX(quiet_ms, keeper->awake_ms) + KEEPER_DOUBT_MS &&
+	if (keeper->now_ms <
+		    RTE_MAX(quiet_ms, keeper->awake_ms) + keeper_times_of(keeper, life).doubt_ms &&
 	    !keeper_is_troubled(member))
 		return false;
 	probe = want_probe(keeper, member);
@@ -138,18 +152,46 @@ bool keeper_is_lost(struct keeper *keeper, const struct node_life *life, uint64_
 	return probe->is_lost;
 }
 
-/* ---- questions and answers ---- */
+/* ---- a broken link between two healthy nodes ---- */
 
-static bool reaches_data_network(const struct keeper *keeper)
+/* The wait lets an ordinary poll go first, which finds out whether one of the two is broken itself. */
+static enum copy_link judge_link(const struct keeper *keeper, const struct keeper_probe *probe)
 {
-	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
-		const struct member *member = membership_living_at(keeper->members, i);
-
-		if (member && data_reach(keeper, member) != PEER_SILENT)
-			return true;
-	}
-	return false;
+	if (keeper->now_ms < RTE_MAX(probe->linked_ms, keeper->awake_ms) + BACK_MS +
+				     keeper_times_of(keeper, &probe->life).claim_ms)
+		return COPY_LINK_DOUBTED;
+	return is_silent_on_bus(keeper, probe) ? COPY_LINK_DEAD : COPY_LINK_NO_DATA;
 }
+
+/* Whether this node has reached one end without a pause, on a network on which the two ends miss each other. */
+static bool reaches_end(const struct keeper *keeper, const struct keeper_probe *end, uint32_t link)
+{
+	return !end->says_unfit && keeper->now_ms >= end->bus_back_ms + BACK_MS &&
+	       (keeper->now_ms >= end->data_back_ms + BACK_MS ||
+		(link == COPY_LINK_DEAD && !reaches_data_network(keeper)));
+}
+
+/* Whether this node reaches both ends of a broken link, and the asker is the one that goes on. That is the leader if it is one of them, and else
+ * the one with the lower id. This node then answers as if it did not reach the other end.
+ *
+ * For example, a and b have all copies, their link fails, and the witness w reaches both. Each polls about the other. If w only said what it
+ * finds, both would wait for ever. If it agreed with both, each would keep half of the partitions, and the clients of neither would reach all
+ * keys. So w agrees only with a, which drops b as a backup, and takes b's partitions when b's leases are over.
+ */
+static bool sides_with_asker(const struct keeper *keeper, const struct keeper_probe *asker,
+			     const struct keeper_probe *other, uint32_t link)
+{
+	uint64_t leader;
+
+	if (link == COPY_LINK_DOUBTED || !keeper->is_able || !reaches_end(keeper, asker, link) ||
+	    !reaches_end(keeper, other, link))
+		return false;
+	leader = cluster_raft(keeper->options.cluster)->leader;
+	return leader == asker->life.id ||
+	       (leader != other->life.id && asker->life.id < other->life.id);
+}
+
+/* ---- questions and answers ---- */
 
 /* When a switch fails or CPUs are short, all nodes doubt each other, and their polls would cost N x N datagrams. None of those is of use:
  * without the voters no entry can change, and no member says "not reached" of a node that is well on the bus to an asker that it does not
@@ -169,7 +211,8 @@ static void ask(struct keeper *keeper, const struct keeper_probe *probe)
 	const struct copy_note note = { .kind = COPY_NOTE_POLL,
 					.copy = probe->life.id,
 					.version = probe->life.generation,
-					.items = keeper->now_ms };
+					.items = keeper->now_ms,
+					.obstacle = judge_link(keeper, probe) };
 	bool is_doubted = keeper->now_ms <= probe->doubted_ms + KEEPER_REPEAT_MS &&
 			  is_poll_of_use(keeper, probe);
 
@@ -197,9 +240,12 @@ void keeper_run_probes(struct keeper *keeper)
 		}
 		dataplane_probe_peer(keeper->options.dataplane, peer.ipv4, peer.token_out,
 				     keeper->now_ms);
+		if (keeper_data_reach(keeper, &peer) != PEER_SILENT)
+			probe->linked_ms = keeper->now_ms;
 		if (keeper_data_reach(keeper, &peer) != PEER_ANSWERS)
 			probe->data_back_ms = keeper->now_ms;
-		if (keeper->now_ms >= probe->heard_ms + BUS_SILENT_MS / 2)
+		if (keeper->now_ms >=
+		    probe->heard_ms + keeper_times_of(keeper, &probe->life).silent_ms / 2)
 			probe->bus_back_ms = keeper->now_ms;
 		if (keeper_is_due(keeper, &probe->ask_at_ms, KEEPER_REPEAT_MS))
 			ask(keeper, probe);
@@ -219,7 +265,7 @@ void keeper_free_probes(struct keeper *keeper)
 
 /* A member that does not reach the asker either may be cut off itself: its silent data network says nothing. */
 static enum copy_note_kind find_answer(struct keeper *keeper, const struct member *asker,
-				       const struct member *member)
+				       const struct member *member, uint32_t link)
 {
 	const struct keeper_probe *probe, *of_asker;
 
@@ -229,9 +275,13 @@ static enum copy_note_kind find_answer(struct keeper *keeper, const struct membe
 	of_asker = want_probe(keeper, asker);
 	if (!probe || !of_asker)
 		return COPY_NOTE_REACHED;
+	if (sides_with_asker(keeper, of_asker, probe, link))
+		return COPY_NOTE_UNREACHED;
 	if (is_silent_on_bus(keeper, probe))
-		return keeper->now_ms >= of_asker->bus_back_ms + BACK_MS ? COPY_NOTE_UNREACHED
-									 : COPY_NOTE_REACHED;
+		return keeper->now_ms >= of_asker->bus_back_ms +
+						 keeper_times_of(keeper, &probe->life).silent_ms
+			       ? COPY_NOTE_UNREACHED
+			       : COPY_NOTE_REACHED;
 	if (!is_silent_on_data(keeper, probe, member))
 		return COPY_NOTE_REACHED;
 	if (keeper->now_ms >= of_asker->data_back_ms + BACK_MS)
@@ -264,7 +314,7 @@ void keeper_hear_poll(struct keeper *keeper, uint64_t from, const struct copy_no
 	if (!sender || !member)
 		return;
 	if (note->kind == COPY_NOTE_POLL) {
-		answer.kind = find_answer(keeper, sender, member);
+		answer.kind = find_answer(keeper, sender, member, note->obstacle);
 		keeper_tell(keeper, from, &answer);
 	} else if (probe) {
 		take_answer(keeper, probe, sender, note);

@@ -21,8 +21,6 @@
 
 /* Between two times that the same note is sent. */
 #define KEEPER_REPEAT_MS 100u
-/* A partner that is quiet for so long is asked about. */
-#define KEEPER_DOUBT_MS 500u
 
 enum sent_state {
 	SENT_NONE,
@@ -139,6 +137,7 @@ struct keeper_probe {
 	uint64_t bus_back_ms;  /* since then it answers there without a pause, */
 	uint64_t data_back_ms; /* and on the data network */
 	uint64_t ask_at_ms;
+	uint64_t linked_ms; /* Until then it was not silent on the data network. */
 	bool says_unfit; /* of itself */
 
 	/* The poll, while this node has a doubt of its own. */
@@ -180,6 +179,7 @@ struct keeper {
 	uint32_t sending_count;
 	uint32_t role_count; /* partitions that are not KEEPER_IDLE */
 	uint64_t deposals;
+	uint64_t repair_at_ms; /* No missing copy is begun before. */
 	struct refill refill;
 	/* The last invitation that this node has taken. */
 	uint32_t invited_partition;
@@ -189,6 +189,7 @@ struct keeper {
 	struct node_life self;
 	uint32_t backups_wanted;
 	bool is_able; /* this node serves, and sees a majority */
+	struct failover_times shortest; /* No member has shorter times. */
 	uint64_t candidates_stamp;
 	uint32_t candidate_count;
 	struct backup_candidate candidates[NODE_COUNT_MAX];
@@ -237,6 +238,14 @@ static inline bool replica_has_heir(const struct replica *replica)
 {
 	return held_has_heir(&replica->held) && replica->machine.state >= KEEPER_FOLLOWING &&
 	       replica->machine.state <= KEEPER_PROMOTING;
+}
+
+static inline struct failover_times keeper_times_of(const struct keeper *keeper,
+						    const struct node_life *life)
+{
+	const struct cluster_table *table = cluster_table_of(keeper->options.cluster);
+
+	return table ? failover_times_of(table, life) : failover_times(FAILOVER_MS_MAX);
 }
 
 /* --- keeper.c --- */

@@ -234,6 +234,14 @@ bool cluster_is_active(const struct cluster *cluster, const struct node_life *li
 	return !table || cluster_table_standing_of(table, life) == TABLE_ACTIVE;
 }
 
+/* The model's leader is none of the keepers. */
+const struct raft *cluster_raft(const struct cluster *cluster __rte_unused)
+{
+	static const struct raft raft;
+
+	return &raft;
+}
+
 void cluster_propose(struct cluster *cluster, const struct table_command *command)
 {
 	const struct host *host = host_of(cluster);

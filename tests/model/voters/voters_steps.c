@@ -226,6 +226,8 @@ static void load(struct run *run, struct model *model, uint8_t index)
 	unpack_entry(&raft->proposal, &node->proposal);
 	raft->is_unsaved = false;
 	raft->may_be_outdated = false; /* It only withholds votes, as a lost message does. */
+	raft->heartbeat_ms = RAFT_HEARTBEAT_MS;
+	raft->election_ms = RAFT_ELECTION_MS;
 	raft->role = (enum raft_role)node->role;
 	raft->leader = raft->until_ms = raft->due_ms = raft->retry_ms = raft->elections = 0;
 	raft->is_ready = node->is_ready;

@@ -27,6 +27,10 @@ static const struct table_member largest_member = {
 	.standing = TABLE_ACTIVE,
 	.order = TABLE_ORDER_OFF,
 	.version = ANY,
+	.failover_ms = 3500,
+	.is_weightless = true,
+	.failures = TABLE_FAILURES_MAX,
+	.is_flapping = true,
 };
 static const struct partition_entry largest_partition = {
 	PARTITION_EPOCH_MAX, UINT32_MAX, { ANY, ANY }, { { ANY, ANY }, { ANY, ANY } }
@@ -86,6 +90,13 @@ static struct table_command largest_command(enum table_verb verb)
 		return (struct table_command){ .verb = verb,
 					       .version = ANY,
 					       .piece = largest_piece() };
+	case TABLE_DROP_LIFE:
+	case TABLE_TAKE_VACANCIES:
+		command.life = last_life;
+		command.version = ANY;
+		command.epoch = command.change = UINT32_MAX;
+		memset(&command.partitions, 0xaa, sizeof(command.partitions));
+		return command;
 	case TABLE_REMOVE_MEMBER:
 	case TABLE_END_LIFE:
 	case TABLE_RETIRE:
@@ -110,7 +121,9 @@ static bool members_equal(const struct table_member *a, const struct table_membe
 	return node_life_equals(&a->life, &b->life) && a->storage_id == b->storage_id &&
 	       a->place == b->place && a->zone == b->zone && a->lease_ms == b->lease_ms &&
 	       a->may_vote == b->may_vote && a->has_disk == b->has_disk &&
-	       a->standing == b->standing && a->order == b->order && a->version == b->version;
+	       a->standing == b->standing && a->order == b->order && a->version == b->version &&
+	       a->failover_ms == b->failover_ms && a->is_weightless == b->is_weightless &&
+	       a->failures == b->failures && a->is_flapping == b->is_flapping;
 }
 
 static bool plans_equal(const struct table_plan *a, const struct table_plan *b)
@@ -134,15 +147,21 @@ static bool pieces_equal(const struct table_piece *a, const struct table_piece *
 	return a->count == b->count && plans_equal(&a->plan, &b->plan);
 }
 
-/* A loss shares its memory with the piece, whose padding is undefined. */
+/* A loss and a bundle's set share their memory with the piece, whose padding is undefined. */
+static bool unions_equal(const struct table_command *a, const struct table_command *b)
+{
+	if (table_verb_is_bundle(a->verb))
+		return memcmp(&a->partitions, &b->partitions, sizeof(a->partitions)) == 0;
+	return a->verb == TABLE_MERGE_LOSS ? partition_loss_equals(&a->loss, &b->loss)
+					   : pieces_equal(&a->piece, &b->piece);
+}
+
 static bool commands_equal(const struct table_command *a, const struct table_command *b)
 {
 	return a->verb == b->verb && a->order == b->order && a->version == b->version &&
 	       members_equal(&a->member, &b->member) && node_life_equals(&a->life, &b->life) &&
 	       a->copies == b->copies && a->partition == b->partition && a->epoch == b->epoch &&
-	       a->change == b->change &&
-	       (a->verb == TABLE_MERGE_LOSS ? partition_loss_equals(&a->loss, &b->loss)
-					    : pieces_equal(&a->piece, &b->piece)) &&
+	       a->change == b->change && unions_equal(a, b) &&
 	       memcmp(&a->next, &b->next, sizeof(a->next)) == 0;
 }
 
@@ -186,7 +205,10 @@ static void a_batch_of_the_largest_commands_of_each_verb_fits_one_datagram(void)
 		const struct table_command command = largest_command(verb);
 		const struct raft_entry entry = entry_with(command);
 		const struct table_packet packet = append_of(&entry);
-		const int count = verb == TABLE_MERGE_LOSS || verb == TABLE_PLAN ? 1 : 10;
+		const int count =
+			verb == TABLE_MERGE_LOSS || verb == TABLE_PLAN || table_verb_is_bundle(verb)
+				? 1
+				: 10;
 		struct table_command commands[TABLE_BATCH_MAX];
 		struct raft_entry read;
 
@@ -292,6 +314,8 @@ static struct cluster_table *largest_table(uint32_t partition_count)
 	for (; table->member_end < NODE_COUNT_MAX; table->member_end++) {
 		table->members[table->member_end] = largest_member;
 		table->members[table->member_end].life.id -= table->member_end;
+		table->members[table->member_end].lease_ms = 60000;
+		table->members[table->member_end].version = (UINT64_C(1) << 42) - 1;
 	}
 	for (uint32_t p = 0; p < partition_count; p++) {
 		table->entries[p] = largest_partition;

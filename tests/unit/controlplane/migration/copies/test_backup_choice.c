@@ -15,8 +15,9 @@ static void spread(struct backup_question question, uint32_t counts[8])
 
 static void backups_go_to_few_nodes_by_weight(void)
 {
-	const struct backup_candidate nodes[] = { { 1, 0, 100 }, { 2, 0, 100 }, { 3, 0, 100 },
-						  { 4, 0, 100 }, { 5, 0, 300 }, { 6, 0, 100 } };
+	const struct backup_candidate nodes[] = { { 1, 0, 100, false }, { 2, 0, 100, false },
+						  { 3, 0, 100, false }, { 4, 0, 100, false },
+						  { 5, 0, 300, false }, { 6, 0, 100, false } };
 	uint32_t counts[8] = { 0 };
 
 	spread((struct backup_question){ 0, nodes, 6, nodes, 1, 0 }, counts);
@@ -26,9 +27,11 @@ static void backups_go_to_few_nodes_by_weight(void)
 
 static void a_zone_without_a_copy_comes_first(void)
 {
-	const struct backup_candidate nodes[] = {
-		{ 1, 7, 100 }, { 2, 8, 100 }, { 3, 7, 100 }, { 4, 8, 100 }, { 5, 9, 1 }
-	};
+	const struct backup_candidate nodes[] = { { 1, 7, 100, false },
+						  { 2, 8, 100, false },
+						  { 3, 7, 100, false },
+						  { 4, 8, 100, false },
+						  { 5, 9, 1, false } };
 	uint32_t counts[8] = { 0 };
 
 	spread((struct backup_question){ 0, nodes, 5, nodes, 2, 0 }, counts);
@@ -39,7 +42,9 @@ static void a_zone_without_a_copy_comes_first(void)
 
 static void after_failures_all_others_are_tried(void)
 {
-	const struct backup_candidate nodes[] = { { 1, 7, 100 }, { 2, 7, 100 }, { 3, 8, 100 } };
+	const struct backup_candidate nodes[] = { { 1, 7, 100, false },
+						  { 2, 7, 100, false },
+						  { 3, 8, 100, false } };
 	uint32_t tried = 0;
 
 	for (uint32_t turn = 0; turn < 3; turn++)

@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Makes and merges bundles. cluster_table.c applies them. */
+#include "controlplane/table/table_bundle.h"
+
+#include <assert.h>
+#include <string.h>
+
+static void add_partition(struct table_command *bundle, const struct cluster_table *table,
+			  uint32_t partition)
+{
+	if (partition_set_has(&bundle->partitions, partition))
+		return;
+	partition_set_add(&bundle->partitions, partition);
+	bundle->version += table->entries[partition].epoch;
+	bundle->change += table->entries[partition].change;
+}
+
+/* Returns a life that 'entry' names and 'next' does not, or one with id 0. */
+static struct node_life find_dropped(const struct partition_entry *entry,
+				     const struct partition_entry *next)
+{
+	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
+		const struct node_life *life = partition_entry_life(entry, i);
+
+		if (life->id != 0 && !partition_entry_names(next, life))
+			return *life;
+	}
+	return (struct node_life){ 0 };
+}
+
+bool table_bundle_make(struct table_command *bundle, const struct cluster_table *table,
+		       const struct table_command *command)
+{
+	const struct partition_entry *next = &command->next;
+	struct table_command single;
+
+	if (command->verb == TABLE_TAKE_VACANT)
+		*bundle = (struct table_command){ .verb = TABLE_TAKE_VACANCIES,
+						  .life = next->owner,
+						  .epoch = next->epoch - command->epoch };
+	else if (command->verb == TABLE_TAKE_COPY || command->verb == TABLE_SET_BACKUPS)
+		*bundle = (struct table_command){
+			.verb = TABLE_DROP_LIFE,
+			.life = find_dropped(&table->entries[command->partition], next)
+		};
+	else
+		return false;
+	partition_set_clear(&bundle->partitions);
+	add_partition(bundle, table, command->partition);
+	single = cluster_table_unbundle(table, bundle, command->partition);
+	assert(single.epoch == command->epoch && single.change == command->change);
+	return bundle->life.id != 0 && single.verb == command->verb &&
+	       memcmp(&single.next, next, sizeof(*next)) == 0;
+}
+
+bool table_bundle_merge(struct table_command *bundle, const struct cluster_table *table,
+			const struct table_command *other)
+{
+	if (!table_verb_is_bundle(bundle->verb) || bundle->verb != other->verb ||
+	    bundle->epoch != other->epoch || !node_life_equals(&bundle->life, &other->life))
+		return false;
+	for (uint32_t p = partition_set_next(&other->partitions, 0); p < table->partition_count;
+	     p = partition_set_next(&other->partitions, p + 1))
+		add_partition(bundle, table, p);
+	return true;
+}
+
+bool table_bundle_deposes(const struct cluster_table *table, const struct table_command *command)
+{
+	for (uint32_t p = 0; command->verb == TABLE_DROP_LIFE && p < table->partition_count; p++) {
+		if (partition_set_has(&command->partitions, p) &&
+		    node_life_equals(&table->entries[p].owner, &command->life))
+			return true;
+	}
+	return false;
+}
