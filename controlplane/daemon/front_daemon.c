@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "controlplane/cluster/contract.h"
+#include "controlplane/health/refusal_watch.h"
 #include "controlplane/util/listener_guard.h"
 #include "controlplane/util/refusal_log.h"
 #include "dataplane/dataplane_front.h"
@@ -44,6 +45,9 @@ struct front_daemon {
 	struct bound_socket sockets[OPTION_FRONT_DOORS * OPTION_LISTENERS_MAX];
 	bool is_listening;
 	struct refusal_log refusals[FRONT_DIALECTS][FRONT_REFUSAL_KINDS];
+	struct refusal_watch watch;
+	uint64_t watched[FRONT_DIALECTS][FRONT_REFUSAL_KINDS]
+			[WORKER_COUNT_MAX]; /* counts, by core */
 };
 
 /* ---- sockets ---- */
@@ -358,6 +362,33 @@ static void log_refusals(struct front_daemon *daemon, enum front_dialect_index d
 	}
 }
 
+/* A core keeps only its last refusal of each kind, so all since the last look count for that command. */
+static void watch_refusals(struct front_daemon *daemon, enum front_dialect_index dialect)
+{
+	static const enum node_refusal_reason reasons[FRONT_REFUSAL_KINDS] = {
+		[FRONT_REFUSAL_MISSING] = NODE_REFUSAL_MISSING,
+		[FRONT_REFUSAL_FORBIDDEN] = NODE_REFUSAL_FORBIDDEN,
+		[FRONT_REFUSAL_TOO_LARGE] = NODE_REFUSAL_TOO_LARGE,
+		[FRONT_REFUSAL_DENIED] = NODE_REFUSAL_DENIED,
+	};
+
+	for (uint32_t kind = 0; kind < FRONT_REFUSAL_KINDS; kind++) {
+		const struct client_refusal news = dataplane_front_refusals(
+			daemon->node, dialect, kind, daemon->watched[dialect][kind]);
+
+		if (reasons[kind] != 0 && news.count > 0 && news.command)
+			refusal_watch_note(&daemon->watch, reasons[kind], news.command, news.count,
+					   world_now_ms(daemon->options.log->world));
+	}
+}
+
+struct node_refusals front_daemon_refusals(const struct front_daemon *daemon)
+{
+	if (!daemon)
+		return (struct node_refusals){ 0 };
+	return refusal_watch_list(&daemon->watch, world_now_ms(daemon->options.log->world));
+}
+
 /* ---- when ---- */
 
 static void start_listening(struct front_daemon *daemon)
@@ -388,8 +419,10 @@ static void start_listening(struct front_daemon *daemon)
 
 void front_daemon_look(struct front_daemon *daemon)
 {
-	for (uint32_t dialect = 0; daemon && dialect < FRONT_DIALECTS; dialect++)
+	for (uint32_t dialect = 0; daemon && dialect < FRONT_DIALECTS; dialect++) {
 		log_refusals(daemon, dialect);
+		watch_refusals(daemon, dialect);
+	}
 	if (!daemon || daemon->is_listening ||
 	    cluster_phase(daemon->options.cluster) != CLUSTER_MEMBER)
 		return;

@@ -36,6 +36,9 @@ void front_daemon_destroy(struct front_daemon *daemon);
 /* To be called with new routes and about once a second: lets clients connect when it is time, and logs what they were refused. Accepts NULL. */
 void front_daemon_look(struct front_daemon *daemon);
 
+/* Returns the commands that clients keep being refused. Accepts NULL. */
+struct node_refusals front_daemon_refusals(const struct front_daemon *daemon);
+
 /* Clients that connect from now on are judged by 'context', of which a reference is taken. Accepts NULL. */
 void front_daemon_set_tls(struct front_daemon *daemon, SSL_CTX *context);
 

@@ -33,6 +33,7 @@ static void look_at_health(struct watch_daemon *daemon, bool lacks_room_for_move
 		.options = o->facts.options,
 		.log = o->facts.log,
 		.counted_troubles = node_watch_troubles(daemon->node),
+		.refusals = front_daemon_refusals(o->front),
 		.is_stalled = node_watch_is_stalled(daemon->node),
 		.is_snapshot_failing = snapshot_daemon_is_failing(o->snapshots),
 		.lacks_room_for_moves = lacks_room_for_moves,

@@ -11,6 +11,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/findings.h"
 #include "controlplane/health/limit_table.h"
+#include "controlplane/health/refusal_watch.h"
 #include "controlplane/membership/item_clock.h"
 #include "controlplane/placement/contract.h"
 #include "dataplane/wire/wire_format.h"
@@ -225,6 +226,32 @@ static void check_limit(struct findings *f, const struct limit_row *row)
 			     more, row->module, row->counter, row->begun);
 }
 
+/* Names each command once, with the first member that refuses it. */
+static void check_refusals(struct findings *f)
+{
+	struct node_refusal named[2 * NODE_REFUSALS_MAX];
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < end_of(f); i++) {
+		const struct member *member = cluster_check_living(f, i);
+
+		for (uint32_t k = 0; member && k < member->node.health.refusals.count; k++) {
+			const struct node_refusal *refusal = &member->node.health.refusals.items[k];
+			uint32_t at = 0;
+
+			while (at < count && memcmp(&named[at], refusal, sizeof(*refusal)) != 0)
+				at++;
+			if (at < count || count == 2 * NODE_REFUSALS_MAX)
+				continue;
+			named[count++] = *refusal;
+			cluster_check_notice(
+				f, "commands_refused",
+				"%s keeps refusing '%s' to clients, whom its log names; %s",
+				member->node.name, refusal->command, refusal_advice(refusal));
+		}
+	}
+}
+
 /* Each limit gets one finding for all members, so that a large cluster does not flood the list. The limit of sessions is
  * skipped, because check_node() reports it as a problem.
  */
@@ -234,6 +261,7 @@ void cluster_check_limits(struct findings *f)
 		if (limit_rows[i].trouble != NODE_TROUBLE_SESSIONS)
 			check_limit(f, &limit_rows[i]);
 	}
+	check_refusals(f);
 }
 
 void cluster_check_troubles(struct findings *f)

@@ -16,5 +16,6 @@
 #include "controlplane/health/node_watch.h"
 #include "controlplane/health/port_watch.h"
 #include "controlplane/health/queue_watch.h"
+#include "controlplane/health/refusal_watch.h"
 
 #endif

@@ -270,6 +270,7 @@ static void look_at_counters(struct health_watch *watch, const struct health_sou
 	dataplane_counters(source->dataplane, &sums);
 	look_at_refusals(watch, source, &sums, health);
 	health->troubles |= source->counted_troubles;
+	health->refusals = source->refusals;
 }
 
 static void look_at_port(const struct health_source *source, struct node_health *health)

@@ -83,6 +83,7 @@ struct health_source {
 	const struct options *options;
 	const struct log *log;
 	uint32_t counted_troubles; /* This is the result of node_watch_troubles(). */
+	struct node_refusals refusals;
 	bool is_stalled;
 	bool is_snapshot_failing;
 	bool lacks_room_for_moves; /* This is the result of rebalance_driver_lacks_room(). */

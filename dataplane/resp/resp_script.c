@@ -510,8 +510,12 @@ void resp_script_prepare(struct resp_session *session, const struct resp_command
 					     .options = command->rule->options,
 					     .command = command };
 	call->reply = check_eval(&session->front, command, &call->action.number);
-	if (call->reply.kind != RESP_NOTHING)
+	if (call->reply.kind != RESP_NOTHING) {
+		/* In a transaction it would count for EXEC, and the advice would name another option. */
+		resp_count_error(&session->front, &call->reply, command->rule);
+		call->reply.refusal = FRONT_REFUSAL_KINDS;
 		return;
+	}
 	if (call->action.number > 0)
 		call->key = command->words[3];
 	else

@@ -126,6 +126,23 @@ test_the_operator_sees_the_busiest_and_the_largest_client() {
 	expect_match "JSON" "$(ctl a -o json clients)" '"by_memory".*"held_bytes": 900002'
 }
 
+advises() {
+	[[ $(ctl a cluster check) =~ $1 ]]
+}
+
+test_the_check_names_commands_that_keep_being_refused() {
+	net_create a
+	resp_node 1
+	resp_node 2 --set tcp.flush_all=off
+	printf 'ZADD z 1 a\nMSET a 1 b 2\n%.0s' 1 2 3 | cli -h 127.0.0.2 >/dev/null
+	head -c 1100000 /dev/zero | cli -r 3 -x hset h f >/dev/null
+	printf '%s\r\n' flush_all{,,} quit | in_net a nc 127.0.0.2 11211 >/dev/null
+	wait_until 30 advises "n2 keeps refusing 'zadd'[^']* no option helps"
+	wait_until 30 advises "n2 keeps refusing 'mset'[^']* resp.several_keys"
+	wait_until 30 advises "n2 keeps refusing 'flush_all'[^']* tcp.flush_all"
+	wait_until 30 advises "n1 keeps refusing 'hset'[^']* storage.value_size_max"
+}
+
 answers_ping() {
 	[ "$(cli -h "$1" ping)" = PONG ]
 }
