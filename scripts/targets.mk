@@ -316,7 +316,8 @@ soak: $(BUILD)/simulate ## run the simulation of whole clusters on new seeds (SO
 	$< --seeds $(SOAK_FROM)000..18446744073709551615 --minutes $(SOAK_MINUTES)
 
 .PHONY: fast-simulate
-FAST_MAKE = $(MAKE) -B BUILD=$(BUILD)/fast CC=gcc AR=gcc-ar WERROR= $(BUILD)/fast/simulate
+# A given OPT also keeps gold away, which cannot link this build: it misses libgcc's __cpu_model.
+FAST_MAKE = $(MAKE) -B BUILD=$(BUILD)/fast CC=gcc OPT=-O2 AR=gcc-ar WERROR= $(BUILD)/fast/simulate
 FAST_FLAGS := -O2 -g0 -w -march=native -fomit-frame-pointer -fno-pie -no-pie -fno-plt
 fast-simulate: ## build build/fast/simulate, optimized by a profile: for runs of many thousand seeds
 	rm -rf $(BUILD)/fast
