@@ -403,10 +403,6 @@ static const struct option table[] = {
 	  BOUNDS(1, TEXT_MAX), .value_default = "none",
 	  .words = { { "none", OPTION_NONE } },
 	  .help = "File with the users, their rights and their keys. Clients of the TCP ports have to log in then, and those of the data port can: see `data.clear`." },
-	{ .key = "users.login", FIELD(OPTION_WORD, users_login_is_auto),
-	  .value_default = "required",
-	  .words = { { "required", false }, { "auto", true } },
-	  .help = "Whether `users.file` makes memcached's and Redis' clients log in. `auto`: not while it has only admins and users without keys, such as Prometheus." },
 
 	{ .key = "log.level", FIELD(OPTION_WORD, log_level), .value_default = "info",
 	  .words = { { "error", LOG_LEVEL_ERROR }, { "warning", LOG_LEVEL_WARNING },

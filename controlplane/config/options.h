@@ -267,7 +267,6 @@ struct options {
 	uint32_t tls_admits_1_2;                   /* bool */
 
 	char users_file[OPTION_TEXT_SIZE];
-	uint32_t users_login_is_auto; /* 0 or 1 */
 
 	uint32_t log_level; /* enum log_level */
 

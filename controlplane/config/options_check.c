@@ -600,8 +600,7 @@ static uint32_t check_cluster(struct options *options, FILE *errors)
 static uint32_t check_users(struct options *options, FILE *errors)
 {
 	(void)errors;
-	if (options->users_file[0] && !options->users_login_is_auto &&
-	    !options_origin(options, "data.clear").source)
+	if (options->users_file[0] && !options_origin(options, "data.clear").source)
 		options_note_doubt(options, "data.clear",
 				   "users.file does not guard the UDP data port: set data.clear to "
 				   "refuse, or to allow if its clients need no login");

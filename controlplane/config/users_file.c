@@ -187,20 +187,6 @@ const char *users_file_parse(struct users *users, const char *text, size_t size,
 	return NULL;
 }
 
-void users_file_admit_all_unless_used(struct users *users)
-{
-	static const char line[] = "all write none *";
-
-	for (uint32_t i = 0; i < users->count; i++) {
-		const struct user *user = &users->items[i];
-
-		if (user->right != USER_ADMIN && (user->has_all_keys || user->prefix_count > 0))
-			return;
-	}
-	/* If the line is refused, as beside another one with the proof none, the file alone decides. */
-	(void)add_line(users, (struct word){ line, sizeof(line) - 1 });
-}
-
 int users_file_read(struct users *users, const char *path, uint32_t ms_max, char *error,
 		    size_t error_size)
 {

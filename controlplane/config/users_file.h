@@ -22,7 +22,4 @@ const char *users_file_parse(struct users *users, const char *text, size_t size,
 int users_file_read(struct users *users, const char *path, uint32_t ms_max, char *error,
 		    size_t error_size);
 
-/* For users.login: auto. Adds the line "all write none *", unless a user who is no admin has keys, or a line has the proof none. */
-void users_file_admit_all_unless_used(struct users *users);
-
 #endif

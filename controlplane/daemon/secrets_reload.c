@@ -91,8 +91,6 @@ static int read_users(struct secrets_reload *reload, uint32_t ms_max, char *erro
 	if (result == 0 && options->users_file[0])
 		result = users_file_read(users, options->users_file, ms_max, error,
 					 CLUSTER_ERROR_SIZE);
-	if (result == 0 && options->users_login_is_auto)
-		users_file_admit_all_unless_used(users);
 	if (result == 0)
 		result = give_to_data_port(reload, users);
 	if (result == 0)

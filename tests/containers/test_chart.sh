@@ -77,12 +77,15 @@ test_nonsense_is_refused_with_its_reason() {
 
 test_values_against_the_manual_get_a_warning() {
 	local values warning
-	expect_equal "warnings for the defaults" "$(render | sed -n /WARNING/p)" ""
+	expect_equal "warnings for sound values" "$(render --set existingSecret=own,options.resp.scripts=on | sed -n /WARNING/p)" ""
 	sed -n '/^```yaml/,/^```/{/^```/!p}' "$TOP/docs/containers.md" | render --values - >"$WORK/rendered"
-	expect_equal "the manual's values for production" "$(grep -E 'WARNING|^kind: PrometheusRule' "$WORK/rendered")" "kind: PrometheusRule"
+	expect_equal "the manual's values for production" "$(grep -E 'WARNING|^kind: PrometheusRule' "$WORK/rendered" | grep -v 'later rendering')" "kind: PrometheusRule"
 	while read -r values warning; do
 		expect_match "warnings for $values" "$(render --kube-version 1.34.0 --set "$values" | grep '^# WARNING')" "$warning"
 	done <<'END'
+mode=store each later rendering.*cannot release locks
+replicas=16 cluster create
+networkPolicy.enabled=false,extraEnv[0].name=GODWITD_RESP_SCRIPTS,extraEnv[0].value=on may run scripts
 copies=1 when a pod crashes
 copies=1,replicas=2 no majority
 persistence.enabled=false all its pods stop
@@ -104,24 +107,16 @@ options.node.name=one chooses node.name
 END
 }
 
-test_only_named_clients_get_scripts() {
-	local values
-	for values in '{}' '{"networkPolicy": {"clients": [{"namespaceSelector": {"matchLabels": {"team": "shop"}}}]}}'; do
-		render --values - <<<"$values" >"$WORK/rendered"
-		expect_match "options with $values" "$(options)" resp.scripts=on
+# Without the cluster, the chart cannot tell a new release from one of 0.3.0.
+test_a_rendering_adds_only_the_zone_to_the_options_of_the_first_chart() {
+	local values before
+	use_first_chart
+	for values in mode=cache,image.tag=0.3.0 existingSecret=own,metrics.enabled=true users.enabled=true,tls.enabled=true; do
+		CHART=$FIRST_CHART render --set "$values" >"$WORK/rendered"
+		before=$(options)
+		render --set "$values,failureDomain=none" >"$WORK/rendered"
+		expect_equal "options with $values" "$(options)" "$before"
 	done
-	while read -r values; do
-		render --values - <<<"$values" >"$WORK/rendered"
-		[[ $(options) != *resp.scripts=on* ]] || fail "scripts are on with $values"
-	done <<'END'
-networkPolicy: {enabled: false}
-networkPolicy: {clients: [{namespaceSelector: {}}]}
-networkPolicy: {clients: [{ipBlock: {cidr: "::/0"}}]}
-{networkPolicy: {clients: [{ipBlock: {cidr: 192.0.2.0/24}}]}, service: {type: LoadBalancer, loadBalancerSourceRanges: [192.0.2.0/24]}}
-users: {enabled: true}
-options: {resp.scripts: auto}
-extraEnv: [{name: GODWITD_RESP_SCRIPTS, value: "off"}]
-END
 }
 
 test_a_pod_is_told_its_host_or_zone() {
@@ -228,6 +223,8 @@ test_values_reach_the_objects() {
 }
 
 test_a_cache_keeps_order_by_key() {
+	helm package --app-version 0.4.0 --destination "$WORK" "$CHART" >/dev/null
+	CHART=$WORK/godwit-$VERSION.tgz
 	render --set mode=cache >"$WORK/rendered"
 	expect_match "options" "$(options)" 'tcp.order=key'
 	render --set mode=cache,options.tcp.order=connection >"$WORK/rendered"
@@ -237,7 +234,7 @@ test_a_cache_keeps_order_by_key() {
 test_an_image_that_may_be_older_gets_no_order() {
 	local value
 	for value in image.tag={0.3.0,v0.3.0-2,latest,2026.01.05} "image.digest=sha256:$(printf %064d 0)" options.tcp.order={null,auto} 'options.tcp\.order=null'; do
-		render --set "mode=cache,$value" >"$WORK/rendered"
+		render --set "mode=cache,image.tag=0.4.0,$value" >"$WORK/rendered"
 		[[ $(options) != *tcp.order* ]] || fail "tcp.order is set with $value"
 	done
 	render --set mode=cache,image.tag=0.4.0 >"$WORK/rendered"

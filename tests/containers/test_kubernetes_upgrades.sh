@@ -59,16 +59,15 @@ test_harmful_upgrades_are_refused() {
 	"$GODWITCTL" secure init "$WORK/own" localhost >/dev/null
 	"$GODWITCTL" user add "$WORK/own/users" prometheus read >"$WORK/own/prometheus.secret" 2>/dev/null
 	kubectl create secret generic own --from-file "$WORK/own" >/dev/null
-	"$GODWITCTL" user add "$WORK/own/users" shop write shop: >/dev/null
-	kubectl create secret generic with-shop --from-file "$WORK/own" >/dev/null
 	echo 'all write none *' >>"$WORK/own/users"
 	kubectl create secret generic with-all --from-file "$WORK/own" >/dev/null
 	helm install godwit "$CHART" "${IDLE[@]}" --set existingSecret=own,replicas=5 >/dev/null
 
-	expect_refused_upgrade metrics.enabled=true,existingSecret=with-shop 'would lock out all clients'
-	expect_refused_upgrade metrics.enabled=true,image.tag=0.3.0 'would lock out all clients'
-	release_upgrade --dry-run=server --set metrics.enabled=true,existingSecret=with-all,image.tag=0.3.0
-	release_upgrade --set metrics.enabled=true
+	expect_refused_upgrade metrics.enabled=true 'would lock out all clients'
+	release_upgrade --set metrics.enabled=true,existingSecret=with-all
+	release_upgrade --set users.enabled=true,tls.enabled=true
+	expect_match "the notes" "$(cat "$WORK/notes")" 'WARNING: Clients still need no login'
+	expect_refused_upgrade tls.existingSecret=godwit-tls 'Helm would delete the Secret'
 	expect_refused_upgrade replicas=4,workers=2 'restart a pod while others go'
 	expect_refused_upgrade persistence.size=5Gi 'no upgrade change persistence'
 	expect_refused_upgrade persistence.enabled=false 'no upgrade change persistence'
@@ -78,6 +77,25 @@ test_harmful_upgrades_are_refused() {
 	wait_until 30 slowly kubectl get pvc data-godwit-3
 	helm uninstall godwit >/dev/null
 	expect_match "the notes of a smaller release" "$(helm install godwit "$CHART" "${IDLE[@]}")" 'data-godwit-3 is left from a larger release'
+}
+
+test_only_named_clients_get_scripts() {
+	local count values
+	namespace_create
+	while read -r count values; do
+		helm install godwit "$CHART" "${IDLE[@]}" --dry-run=server --values - <<<"$values" >"$WORK/rendered"
+		expect_equal "options for scripts with $values" "$(sed -n /set=resp.scripts=on/p "$WORK/rendered" | wc -l)" "$count"
+	done <<'END'
+1 {}
+1 networkPolicy: {clients: [{namespaceSelector: {matchLabels: {team: shop}}}]}
+0 networkPolicy: {enabled: false}
+0 networkPolicy: {clients: [{namespaceSelector: {}}]}
+0 networkPolicy: {clients: [{namespaceSelector: {matchExpressions: [{key: team, operator: DoesNotExist}]}}]}
+0 networkPolicy: {clients: [{ipBlock: {cidr: 192.0.2.0/24}}]}
+0 users: {enabled: true}
+0 options: {resp.scripts: auto}
+0 extraEnv: [{name: GODWITD_RESP_SCRIPTS, value: "off"}]
+END
 }
 
 render_and_apply() {

@@ -17,22 +17,6 @@ status_of() {
 	https "$@" -o /dev/null -w '%{http_code}'
 }
 
-is_login_demanded() {
-	[[ $(tls_cli get a) = *NOAUTH* ]]
-}
-
-test_users_for_http_alone_need_not_lock_clients_out() {
-	prepare
-	printf '%s\n' "admin admin $(proof the-secret-of-the-admin) *" "prometheus read $(proof two)" >"$WORK/users"
-	echo the-secret-of-the-admin >"$WORK/token"
-	export GODWIT_TOKEN_FILE=$WORK/token
-	tls_node --set users.file="$WORK/users" --set users.login=auto
-	expect_equal "without a login" "$(tls_cli set a x)" OK
-	expect_equal "HTTP" "$(status_of /metrics -u prometheus:two) $(status_of /metrics)" "200 401"
-	echo "app write $(proof one) app:" >>"$WORK/users"
-	wait_until 10 is_login_demanded
-}
-
 test_one_file_guards_all_ports() {
 	local ann=(--cert "$WORK/ann.pem" --key "$WORK/ann.key")
 	prepare

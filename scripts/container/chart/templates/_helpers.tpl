@@ -4,8 +4,8 @@
 
 {{/* A StatefulSet's name has at most 52 characters, because a label of its pods adds 11. */}}
 {{- define "godwit.name" -}}
-{{- $short := .Values.nameOverride | default "godwit" -}}
-{{- $name := ternary .Release.Name (printf "%s-%s" .Release.Name $short) (contains $short .Release.Name) -}}
+{{- $name := ternary .Release.Name (printf "%s-godwit" .Release.Name) (contains "godwit" .Release.Name) -}}
+{{- with .Values.nameOverride }}{{ $name = printf "%s-%s" $.Release.Name . }}{{ end -}}
 {{- $name = .Values.fullnameOverride | default $name | replace "." "-" -}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" $name) -}}
   {{- fail (printf "the name %s has to begin with a letter, and to have at most 52 characters: set fullnameOverride" $name) -}}
@@ -52,9 +52,9 @@ godwit/{{ .Release.Namespace }}/{{ include "godwit.name" . }}
 
 {{/* Not empty if the image is later than 0.3.0, which refuses newer options. A digest, or a tag that is no version, may name that release. */}}
 {{- define "godwit.hasLaterImage" -}}
-{{- $tag := .Values.image.tag | default "" | toString -}}
+{{- $tag := .Values.image.tag | default .Chart.AppVersion | toString -}}
 {{- $version := regexFind "^v?[0-9]([.](0|[1-9][0-9]?)){2}" $tag | default "0.3.0" -}}
-{{- if and (not .Values.image.digest) (or (not $tag) (semverCompare ">0.3.0" $version)) }}yes{{ end -}}
+{{- if and (not .Values.image.digest) (semverCompare ">0.3.0" $version) }}yes{{ end -}}
 {{- end -}}
 
 {{- define "godwit.image" -}}
@@ -78,12 +78,11 @@ godwit/{{ .Release.Namespace }}/{{ include "godwit.name" . }}
 {{- mulf (trimSuffix "m" $text) (ternary 1 1000 (hasSuffix "m" $text)) | int -}}
 {{- end -}}
 
-{{/* Not empty if the Service is internal, and a NetworkPolicy admits neither all addresses nor all pods of all namespaces. */}}
+{{/* Not empty if the Service is internal, and a NetworkPolicy admits only pods of this namespace, or of namespaces with given labels. */}}
 {{- define "godwit.namesItsClients" -}}
 {{- $isNamed := and .Values.networkPolicy.enabled (eq .Values.service.type "ClusterIP") -}}
 {{- range .Values.networkPolicy.clients -}}
-  {{- $selects := or (.namespaceSelector).matchLabels (.namespaceSelector).matchExpressions (.podSelector).matchLabels (.podSelector).matchExpressions -}}
-  {{- if or (hasSuffix "/0" (toString (.ipBlock).cidr)) (and (hasKey . "namespaceSelector") (not $selects)) -}}
+  {{- if or .ipBlock (and (hasKey . "namespaceSelector") (not (.namespaceSelector).matchLabels)) -}}
     {{- $isNamed = false -}}
   {{- end -}}
 {{- end -}}

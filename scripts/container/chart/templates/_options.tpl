@@ -26,6 +26,14 @@
 {{- end -}}
 {{- end -}}
 
+{{/* Prints what resp.scripts is in the pods: on, off or auto. */}}
+{{- define "godwit.scripts" -}}
+{{- $value := "auto" -}}
+{{- range .Values.extraEnv }}{{ if eq .name "GODWITD_RESP_SCRIPTS" }}{{ $value = toString .value }}{{ end }}{{ end -}}
+{{- $value = get (include "godwit.options" . | fromJson) "resp.scripts" | default $value | lower -}}
+{{- if has $value (list "on" "true" "yes") }}on{{ else if eq $value "auto" }}auto{{ else }}off{{ end -}}
+{{- end -}}
+
 {{/* Prints the options as a JSON object. */}}
 {{- define "godwit.options" -}}
 {{- $values := .Values -}}
@@ -55,13 +63,8 @@
 {{- if ne (toString $values.failureDomain) "none" -}}
   {{- $_ := set $defaults "cluster.zone" "$(FAILURE_DOMAIN)" -}}
 {{- end -}}
-{{- if not (or $values.users.enabled (include "godwit.hasFirstDefaults" .)) -}}
-  {{- if include "godwit.namesItsClients" . -}}
-    {{- $_ := set $defaults "resp.scripts" "on" -}}
-  {{- end -}}
-  {{- if and $values.metrics.enabled (include "godwit.hasLaterImage" .) -}}
-    {{- $_ := set $defaults "users.login" "auto" -}}
-  {{- end -}}
+{{- if and (not $values.users.enabled) (include "godwit.namesItsClients" .) (include "godwit.hasLaterDefaults" .) -}}
+  {{- $_ := set $defaults "resp.scripts" "on" -}}
 {{- end -}}
 {{- range $option, $value := $defaults -}}
   {{- if not (include "godwit.isGiven" (list $values $option)) }}{{ $_ := set $options $option $value }}{{ end -}}

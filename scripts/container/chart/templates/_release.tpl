@@ -11,11 +11,13 @@
 {{- lookup "apps/v1" "StatefulSet" .Release.Namespace (include "godwit.name" .) | toJson -}}
 {{- end -}}
 
-{{/* Not empty if the chart of 0.3.0 has installed this release. It gets none of the later defaults that let clients do more.
+{{/* Not empty if Helm installs this release now, or has installed it with a chart after 0.3.0. Only then may a default let clients do more.
      The mark is on a Service, because larger volumes need a new StatefulSet. */}}
-{{- define "godwit.hasFirstDefaults" -}}
+{{- define "godwit.hasLaterDefaults" -}}
 {{- with lookup "v1" "Service" .Release.Namespace (printf "%s-peers" (include "godwit.name" .)) -}}
-  {{- if not (dig "metadata" "annotations" "godwit/defaults" "" .) }}yes{{ end -}}
+  {{- dig "metadata" "annotations" "godwit/defaults" "" . -}}
+{{- else -}}
+  {{- if and .Release.IsInstall (include "godwit.readsCluster" .) }}yes{{ end -}}
 {{- end -}}
 {{- end -}}
 
@@ -32,15 +34,15 @@
 {{- .Values.persistence.size | default $size -}}
 {{- end -}}
 
-{{/* Not empty if users.enabled is off, but the users of existingSecret make the nodes demand a login. */}}
-{{- define "godwit.secretDemandsLogin" -}}
-{{- if and .Values.existingSecret .Values.metrics.enabled (not .Values.users.enabled) -}}
+{{/* Prints "open" if the users of existingSecret have a line for clients without a login, "closed" if not, and "unknown" if they cannot be read.
+     Prints nothing if these users do not decide that. */}}
+{{- define "godwit.ownUsers" -}}
+{{- $hasPasswords := or (include "godwit.isGiven" (list .Values "tcp.password_file")) (include "godwit.isGiven" (list .Values "memcached.password_file")) -}}
+{{- if and .Values.existingSecret (include "godwit.hasUsersFile" .) (not $hasPasswords) -}}
   {{- with lookup "v1" "Secret" .Release.Namespace .Values.existingSecret | dig "data" "users" "" | b64dec -}}
-    {{- $user := `(?m)^[ \t]*[^#\s]\S*[ \t]+(read|write)[ \t]+` -}}
-    {{- $admitsAll := regexMatch (print $user `none\s`) . -}}
-    {{- $hasClients := regexMatch (print $user `\S+[ \t]+[^#\s]`) . -}}
-    {{- $isAuto := eq (get (include "godwit.options" $ | fromJson) "users.login") "auto" -}}
-    {{- if and (not $admitsAll) (or $hasClients (not $isAuto)) }}yes{{ end -}}
+    {{- regexMatch `(?m)^[ \t]*[^#\s]\S*[ \t]+(read|write)[ \t]+none\s` . | ternary "open" "closed" -}}
+  {{- else -}}
+    unknown
   {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -48,6 +50,15 @@
 {{- define "godwit.checkChange" -}}
 {{- $name := include "godwit.name" . -}}
 {{- $values := .Values -}}
+{{- range $own := list $values.existingSecret $values.tls.existingSecret -}}
+  {{- if has $own (list $name (printf "%s-key" $name) (printf "%s-tls" $name)) -}}
+    {{- $metadata := (lookup "v1" "Secret" $.Release.Namespace $own).metadata | default dict -}}
+    {{- $isGenerated := hasPrefix (printf "%s-" $.Chart.Name) (dig "labels" "helm.sh/chart" "" $metadata) -}}
+    {{- if and $.Release.IsUpgrade $isGenerated (ne (dig "annotations" "helm.sh/resource-policy" "" $metadata) "keep") -}}
+      {{- fail (printf "Helm would delete the Secret %s, which the chart has generated: copy it to another name, or annotate it with helm.sh/resource-policy=keep" $own) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
 {{- with include "godwit.running" . | fromJson -}}
   {{- /* Helm would point the Services away from the pods before Kubernetes refuses the StatefulSet. */ -}}
   {{- if not (deepEqual .spec.selector.matchLabels (include "godwit.selector" $ | fromYaml)) -}}
@@ -73,7 +84,7 @@
     {{- fail "Kubernetes lets no upgrade change persistence: follow \"More memory\" in docs/operations.md" -}}
   {{- end -}}
 
-  {{- if and (include "godwit.secretDemandsLogin" $) (not (contains "--set=users.file=" (toJson .spec.template))) -}}
+  {{- if and (not $values.users.enabled) (eq (include "godwit.ownUsers" $) "closed") (not (contains "--set=users.file=" (toJson .spec.template))) -}}
     {{- fail (printf "metrics.enabled would lock out all clients without a login: add the line `all write none *` to the key `users` of the Secret %s, or set users.enabled=true" $values.existingSecret) -}}
   {{- end -}}
 {{- else -}}

@@ -37,7 +37,20 @@ WARNING: One of two pods is no majority, so a crash of either stops both. Set re
 
 {{- define "godwit.accessWarnings" -}}
 {{- $options := include "godwit.options" . | fromJson -}}
+{{- $ownUsers := include "godwit.ownUsers" . -}}
+{{- $scripts := include "godwit.scripts" . -}}
+{{- if not (include "godwit.readsCluster" .) }}
+  {{- if or (not .Values.existingSecret) (and .Values.tls.enabled (not .Values.tls.existingSecret)) }}
+WARNING: Kubernetes will refuse the Secrets of each later rendering, so users, metrics and certificates cannot change. Set existingSecret, and with TLS also tls.existingSecret.
+  {{- end }}
+  {{- if not (or .Values.users.enabled (include "godwit.isGiven" (list .Values "resp.scripts"))) }}
+WARNING: Clients may run no scripts, so they cannot release locks. Set options.resp.scripts to on, or to auto if they need none.
+  {{- end }}
+{{- end }}
 {{- if .Values.users.enabled }}
+  {{- if eq $ownUsers "open" }}
+WARNING: Clients still need no login. Remove the line with the proof `none` from the key `users` of existingSecret.
+  {{- end }}
   {{- if not .Values.tls.enabled }}
 WARNING: Passwords cross the network in clear. Set tls.enabled=true.
   {{- end }}
@@ -48,12 +61,12 @@ WARNING: The data port serves all keys without a login. Remove options.data.clea
   {{- if contains `/0"` (toJson .Values.service.loadBalancerSourceRanges) }}
 WARNING: service.loadBalancerSourceRanges keeps nobody out. Set users.enabled=true.
   {{- end }}
-  {{- if and (has (get $options "resp.scripts") (list "on" "true")) (not (include "godwit.namesItsClients" .)) }}
-WARNING: Everybody who reaches a pod may run scripts in it. Set users.enabled=true, or name the clients in networkPolicy.
+  {{- if and (eq $scripts "on") (not (include "godwit.namesItsClients" .)) }}
+WARNING: Everybody who reaches a pod may run scripts in it. Set users.enabled=true, or let networkPolicy admit only their namespaces.
   {{- end }}
-  {{- if and .Values.existingSecret .Values.metrics.enabled (not (include "godwit.readsCluster" .)) }}
-WARNING: The nodes use the key `users` of existingSecret, which can make them demand a login. Give it the line `all write none *`.
-  {{- else if include "godwit.secretDemandsLogin" . }}
+  {{- if eq $ownUsers "unknown" }}
+WARNING: With metrics, all clients have to log in, unless the key `users` of existingSecret has the line `all write none *`.
+  {{- else if eq $ownUsers "closed" }}
 WARNING: The key `users` of existingSecret demands a login, but the data port does not. Set users.enabled=true, or add the line `all write none *`.
   {{- end }}
 {{- end }}
@@ -82,6 +95,9 @@ WARNING: The chart chooses {{ $option }} to match the pods. Remove it from optio
 {{- end }}
 {{- if and (not .Values.replicas) (ne $replicas 3) }}
 WARNING: The number of pods was changed outside Helm, so a rollback would undo that or fail. Set replicas={{ $replicas }}.
+{{- end }}
+{{- if gt $replicas 15 }}
+WARNING: More than 15 pods without snapshots create no cluster by themselves. If they all wait, run `godwitctl cluster create` in one of them.
 {{- end }}
 {{- $nextClaim := printf "data-%s-%d" (include "godwit.name" .) $replicas }}
 {{- if and .Release.IsInstall .Values.persistence.enabled (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $nextClaim) }}

@@ -16,19 +16,16 @@ data:
 ---
 {{- $running := lookup "v1" "Secret" .Release.Namespace $name }}
 {{- $old := $running.data | default dict }}
-{{- $isFixed := or $isBlind $running.immutable }}
-{{- /* An immutable Secret cannot get Prometheus' user later, so it has that from the start. That takes a node with users.login. */}}
-{{- $awaitsMetrics := and $isFixed (or .Values.users.enabled (include "godwit.hasLaterImage" .)) }}
 {{- $accounts := merge (dict "admin" (dict "right" "admin" "keys" (list "*"))) .Values.users.accounts }}
-{{- if or .Values.metrics.enabled $awaitsMetrics }}
+{{- if .Values.metrics.enabled }}
 {{- $_ := set $accounts "prometheus" (dict "right" "read" "keys" list) }}
 {{- end }}
-{{- $lines := ternary (list "all write none *") list (and .Values.metrics.enabled (not .Values.users.enabled)) }}
+{{- $lines := ternary list (list "all write none *") .Values.users.enabled }}
 apiVersion: v1
 kind: Secret
 metadata:
   {{- include "godwit.metadata" (list . "") | nindent 2 }}
-{{- if $isFixed }}
+{{- if or $isBlind $running.immutable }}
 immutable: true
 {{- end }}
 data:
@@ -37,7 +34,7 @@ data:
   {{- $lines = append $lines (printf "%s %s sha256:%s %s" $user $account.right (trim $secret | sha256sum) (join " " $account.keys)) }}
   {{ $user }}.secret: {{ b64enc $secret | quote }}
   {{- end }}
-  {{- if or (include "godwit.hasUsersFile" .) $awaitsMetrics }}
+  {{- if include "godwit.hasUsersFile" . }}
   users: {{ printf "%s\n" (join "\n" $lines) | b64enc | quote }}
   {{- end }}
 {{- end }}

@@ -20,7 +20,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  {{- $mark := ternary (dict "godwit/defaults" "2") dict (not (include "godwit.hasFirstDefaults" .)) }}
+  {{- $mark := ternary dict (dict "godwit/defaults" "2") (empty (include "godwit.hasLaterDefaults" .)) }}
   {{- include "godwit.metadata" (list . "-peers" (dict "annotations" $mark)) | nindent 2 }}
 spec:
   clusterIP: None

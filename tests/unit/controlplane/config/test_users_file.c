@@ -168,29 +168,10 @@ static void none_is_refused_beside_passwords(void)
 	CU_ASSERT_EQUAL(users->count, 1);
 }
 
-static bool strangers_may_write(const char *text)
-{
-	const struct user *stranger;
-
-	CU_ASSERT_PTR_NULL_FATAL(parse(text));
-	users_file_admit_all_unless_used(users);
-	stranger = users_find(users, &(struct user_proof){ .kind = USER_BY_NOTHING });
-	return stranger && may(stranger, USER_WRITE, "a:1");
-}
-
-static void a_user_with_keys_makes_all_log_in(void)
-{
-	CU_ASSERT(strangers_may_write("admin admin" SECRET "*\nprometheus read certificate"));
-	CU_ASSERT(!strangers_may_write("admin admin" SECRET "*\nshop write certificate a:"));
-	CU_ASSERT(!strangers_may_write("reports read" SECRET "*"));
-	CU_ASSERT(!strangers_may_write("all read none"));
-}
-
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(none_is_refused_beside_passwords),
-		UNIT_TEST(a_user_with_keys_makes_all_log_in),
 		UNIT_TEST(lines_become_users),
 		UNIT_TEST(only_the_secret_gets_in),
 		UNIT_TEST(mistakes_are_named),
