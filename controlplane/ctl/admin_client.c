@@ -250,8 +250,8 @@ static void await_reply(struct exchange *exchange)
 	sigaction(SIGPIPE, &before, NULL);
 }
 
-static enum ctl_exit run_exchange(struct ctl *ctl, struct exchange *exchange,
-				  enum evhttp_cmd_type method, const char *path, const json_t *json)
+static enum ctl_exit ask_address(struct ctl *ctl, struct exchange *exchange,
+				 enum evhttp_cmd_type method, const char *path, const json_t *json)
 {
 	uint32_t timeout_ms = ctl->timeout_ms + (method == EVHTTP_REQ_POST ? ctl->order_ms : 0);
 	struct timeval timeout = { timeout_ms / 1000, (timeout_ms % 1000) * 1000 };
@@ -285,6 +285,50 @@ static enum ctl_exit run_exchange(struct ctl *ctl, struct exchange *exchange,
 		await_reply(exchange);
 	evhttp_connection_free(connection);
 	return code;
+}
+
+/* Replaces the list in ctl->admin by its first node that serves, or else by the first that answers at all, or else by its first.
+ * All requests of a command then go to that node.
+ */
+static enum ctl_exit choose_address(struct ctl *ctl, struct event_base *base)
+{
+	char entry[sizeof(ctl->chosen_admin)];
+	struct ctl there = *ctl;
+	int best = -1;
+
+	if (ctl->command && ctl->command->effect == COMMAND_CHANGES_NODE)
+		return command_fail(ctl, CTL_USAGE, "%s changes one node: name it alone in --admin",
+				    ctl->command->name);
+	there.admin = entry;
+	for (const char *at = ctl->admin; *at && best < 2; at += strspn(at, ", ")) {
+		struct exchange probe = { .base = base, .is_probe = true };
+		const size_t size = strcspn(at, ", ");
+		int rank;
+
+		snprintf(entry, sizeof(entry), "%.*s", (int)size, at);
+		at += size;
+		if (admin_is_secure(&there) != admin_is_secure(ctl))
+			return command_fail(ctl, CTL_USAGE,
+					    "--admin %s: give all addresses the same scheme", ctl->admin);
+		if (ask_address(&there, &probe, EVHTTP_REQ_GET, "/v1/health", NULL) == CTL_USAGE)
+			return CTL_USAGE;
+		json_decref(probe.body);
+		rank = (probe.status != 0) + (probe.status == HTTP_OK);
+		if (rank > best) {
+			best = rank;
+			memcpy(ctl->chosen_admin, entry, strlen(entry) + 1);
+		}
+	}
+	ctl->admin = ctl->chosen_admin;
+	return CTL_OK;
+}
+
+static enum ctl_exit run_exchange(struct ctl *ctl, struct exchange *exchange,
+				  enum evhttp_cmd_type method, const char *path, const json_t *json)
+{
+	enum ctl_exit code = strchr(ctl->admin, ',') ? choose_address(ctl, exchange->base) : CTL_OK;
+
+	return code == CTL_OK ? ask_address(ctl, exchange, method, path, json) : code;
 }
 
 static const char *error_message(const struct exchange *exchange)

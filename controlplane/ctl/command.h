@@ -49,6 +49,7 @@ struct ctl {
 	struct godwit_security *security; /* of the one client of the data port that is open; dispatch() frees it */
 	struct client_playground_node playground; /* has the default addresses while one runs */
 	char found_server[NODE_ADDRESS_TEXT_SIZE]; /* as the admin address has told */
+	char chosen_admin[280]; /* 'admin' points here once one address of a list is chosen */
 	bool may_find_playground; /* or another node of this host */
 	enum ctl_origin server_origin;
 	enum ctl_origin admin_origin;
@@ -67,6 +68,7 @@ struct ctl {
 enum command_effect {
 	COMMAND_LOOKS,
 	COMMAND_CHANGES, /* is not repeated by --watch */
+	COMMAND_CHANGES_NODE, /* likewise; it changes the node that is asked, so it takes no list of nodes */
 };
 
 struct command {

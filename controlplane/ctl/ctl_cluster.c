@@ -557,17 +557,17 @@ const struct command commands_cluster[] = {
 	  "For a node that has cluster.listen and is in no cluster. If it has cluster.join, all "
 	  "of those nodes must answer that they are in none either. cluster.bootstrap and "
 	  "cluster.expect do the same at the start.\n",
-	  run_create, COMMAND_CHANGES },
+	  run_create, COMMAND_CHANGES_NODE },
 	{ "cluster join", "ADDRESS:PORT...", "let this node join the cluster of a member",
 	  "Give the cluster.listen address of one or more members; one that answers is enough. The "
 	  "command waits for 30 s.\n"
 	  "cluster.join does the same at every start.\n",
-	  run_join, COMMAND_CHANGES },
+	  run_join, COMMAND_CHANGES_NODE },
 	{ "cluster leave", "[--no-wait | --cancel]",
 	  "let this node hand over its partitions and end",
 	  "The command waits until the node has ended, unless --no-wait is given. --cancel lets "
 	  "the node stay.\n",
-	  run_leave, COMMAND_CHANGES },
+	  run_leave, COMMAND_CHANGES_NODE },
 	{ "cluster remove", "NODE [--is-off]", "forget a dead node",
 	  "The node must be dead and own no partitions. If it was only cut off, it ends when it "
 	  "reaches the cluster again;\n"
@@ -598,7 +598,7 @@ const struct command commands_cluster[] = {
 	  "godwitctl cluster check tells when all copies are made.\n",
 	  run_copies, COMMAND_CHANGES },
 	{ "cluster reload-keys", "", "let this node read its key file again", NULL, run_reload_keys,
-	  COMMAND_CHANGES },
+	  COMMAND_CHANGES_NODE },
 	{ "nodes", "", "list the nodes of the cluster",
 	  "The first is the node that was asked. OWNS counts its partitions; IN and OUT those that "
 	  "it takes and sends, new backups included.\n"

@@ -155,7 +155,7 @@ enum ctl_exit dispatch(struct ctl *ctl, int argc, char **argv)
 
 	if (!ctl->watch_ms || !command)
 		return run_once(ctl, argc, argv);
-	if (command->effect == COMMAND_CHANGES)
+	if (command->effect != COMMAND_LOOKS)
 		return command_fail(ctl, CTL_USAGE,
 				    "'%s' changes something, and --watch would repeat it every "
 				    "second; put a word like -w that is not an option after '--'",

@@ -73,7 +73,7 @@ static bool apply_watch(struct ctl *ctl, const char *value)
 static const struct global_option options[] = {
 	{ "server", 's', "HOST[:PORT]",
 	  "data address of a node ($GODWIT_SERVER, or this host's node)", .apply = apply_server },
-	{ "admin", 'a', "HOST:PORT", "admin address of a node (127.0.0.1:7780, $GODWIT_ADMIN)",
+	{ "admin", 'a', "HOST:PORT", "admin address of a node, or a list (127.0.0.1:7780, $GODWIT_ADMIN)",
 	  .apply = apply_admin },
 	{ "token-file", 0, "FILE", "the admin token, or a user's secret ($GODWIT_TOKEN_FILE)",
 	  TEXT(token_file), .may_be_empty = true },

@@ -283,4 +283,15 @@ has_repeated() {
 	[ "$(grep -c '^node ' "$WORK/watched")" -ge 2 ]
 }
 
+test_godwitctl_asks_the_first_listed_node_that_serves() {
+	local list=127.0.0.1:1,127.0.0.1:7780,127.0.0.1:2
+	net_create a
+	node_start a
+	expect_equal "exit code" "$(code_of ctl a --admin $list status)" 0
+	expect_equal "without a node" "$(code_of ctl a --admin 127.0.0.1:1,127.0.0.1:2 status)" 3
+	expect_equal "from HTTPS to HTTP" "$(code_of ctl a --admin https://$list status)" 2
+	expect_equal "an order for one node" "$(code_of ctl a --admin $list cluster leave)" 2
+	expect_match "its message" "$(cat "$WORK/output")" 'name it alone'
+}
+
 run_tests
