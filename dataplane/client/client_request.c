@@ -13,6 +13,10 @@
 
 /* After so many losses in a row a node may be dead, and its successor is asked about writes. */
 #define LOSSES_RECALL 3u
+/* Another node has said within this time whether the cluster has begun to keep copies. */
+#define FEATURES_US 100000u
+/* A node that lives answers one of the repetitions within this time. */
+#define ORPHAN_US 1000000u
 /* No item has this version, so a fence deletes nothing. */
 #define FENCE_VERSION UINT64_MAX
 
@@ -191,7 +195,8 @@ void client_request_recall_all(struct godwit *client, struct client_request *req
 		struct client_operation *operation = client_request_take_operation(request, i);
 
 		if (operation && operation->is_write &&
-		    (request->is_fence || !client_recall_begin(operation, request)))
+		    (request->is_fence || !client->has_copies ||
+		     !client_recall_begin(operation, request)))
 			client_complete_status(client, operation, GODWIT_UNKNOWN);
 		else if (operation)
 			client_route(client, operation);
@@ -238,6 +243,21 @@ static void make_fence(const struct godwit *client, struct client_request *reque
 	request->is_fence = true;
 }
 
+/* Without copies only the silent node knows what became of a write. After a move it still answers, so the request waits. But when it has lost
+ * all its partitions it is probably dead, and the caller is better off with an unknown outcome now than at the end of its time-out.
+ */
+static bool is_orphaned(const struct godwit *client, struct client_request *request)
+{
+	for (uint32_t p = 0; p < client->map.partition_count; p++) {
+		if (client->map.routes[p] == request->owner)
+			return false;
+	}
+	if (request->orphaned_us == 0)
+		request->orphaned_us = client->now_us;
+	return client->now_us >=
+	       MAX(request->orphaned_us + FEATURES_US, request->first_sent_us + ORPHAN_US);
+}
+
 /* False: the request is gone. */
 static bool review(struct godwit *client, struct client_request *request)
 {
@@ -247,7 +267,7 @@ static bool review(struct godwit *client, struct client_request *request)
 					   request->reply_size_max > session->path.size_max);
 
 	if (has_successor(client, request)) {
-		if (client->has_copies) {
+		if (client->has_copies || is_orphaned(client, request)) {
 			client_request_recall_all(client, request);
 			return false;
 		}

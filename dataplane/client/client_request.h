@@ -43,6 +43,7 @@ struct client_request {
 	uint32_t stamp; /* in a sealed session; each transmission has the same */
 	uint32_t transmissions; /* that the kernel took */
 	uint64_t first_sent_us;
+	uint64_t orphaned_us;   /* when its silent node was first missing from the map; 0 = never */
 	uint64_t sent_us;       /* the last one */
 	uint64_t due_us;        /* WAITING, ORPHAN; CLIENT_FOREVER = the next session decides */
 	bool has_value;         /* in its reply */
