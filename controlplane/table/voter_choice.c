@@ -125,12 +125,10 @@ static bool keeps_majority(const struct raft_voters *voters, uint32_t except,
 	return 2 * count > voters->count - 1;
 }
 
-/* Returns the place of a voter that 'others' lack, or the number of voters if there is none. The leader tends to have an early place, so the
- * search begins at the end.
- */
+/* Returns the place of a voter that 'others' lack, or the number of voters if there is none. */
 static uint32_t find_extra(const struct raft_voters *voters, const struct raft_voters *others)
 {
-	for (uint32_t place = voters->count; place-- > 0;) {
+	for (uint32_t place = 0; place < voters->count; place++) {
 		if (!raft_voters_have(others, voters->ids[place]))
 			return place;
 	}

@@ -5,7 +5,7 @@
 #include "tests/unit/unit.h"
 
 #define MS_MAX 60000u
-#define FAILOVER_MS_MAX 5000u
+#define OUTAGE_MS_MAX 5000u
 
 /* The first node is alone in its zone, so it also has the backups of all 80 other workers. */
 static void one_worker_has_lanes_to_and_from_more_than_64(void)
@@ -65,7 +65,7 @@ static uint32_t count_open_proposals(const struct wide_cluster *wide)
 /* A run of the keeper takes no virtual time. So this asks whether the commits of the first burst have made one due. */
 static void check_pause_of_keeper(struct wide_cluster *wide)
 {
-	uint64_t end_ms = wide->now_ms + FAILOVER_MS_MAX;
+	uint64_t end_ms = wide->now_ms + OUTAGE_MS_MAX;
 
 	while (count_open_proposals(wide) < 128 && wide->now_ms < end_ms)
 		wide_run(wide, NULL, 1);
@@ -105,8 +105,8 @@ static void settled_partitions_rest_and_fail_over_in_time(void)
 {
 	uint64_t few_ms, many_ms;
 
-	CU_ASSERT(measure_failover_ms(64, &few_ms) < FAILOVER_MS_MAX);
-	CU_ASSERT(measure_failover_ms(2048, &many_ms) < FAILOVER_MS_MAX);
+	CU_ASSERT(measure_failover_ms(64, &few_ms) < OUTAGE_MS_MAX);
+	CU_ASSERT(measure_failover_ms(2048, &many_ms) < OUTAGE_MS_MAX);
 	CU_ASSERT(many_ms <= few_ms + 150);
 }
 

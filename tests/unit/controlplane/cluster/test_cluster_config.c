@@ -244,9 +244,22 @@ static void test_wrong_votes_and_forgetting_are_refused_with_what_is_expected(vo
 	}
 }
 
+static void a_short_failover_shortens_only_a_lease_that_is_not_set(void)
+{
+	const char *pairs[] = { "cluster.listen=127.0.0.1:7900", "cluster.key_file=none",
+				"cluster.failover_ms=1s", NULL, NULL };
+
+	prepare(pairs);
+	CU_ASSERT(make() == 0 && cluster_config_lease_ms(&config) == 1300);
+	pairs[3] = "cluster.fence_ms=5000";
+	prepare(pairs);
+	CU_ASSERT(make() == 0 && cluster_config_lease_ms(&config) == 5000);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(a_short_failover_shortens_only_a_lease_that_is_not_set),
 		UNIT_TEST(test_a_node_by_itself_has_no_bus),
 		UNIT_TEST(test_a_long_name_is_cut_without_a_bus),
 		UNIT_TEST(test_what_the_node_says_of_itself),
