@@ -127,6 +127,21 @@ SCENE(an_owner_saves_for_a_leaving_backup_with_a_newer_file, .copies = 2, .node_
 	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, has_a_node_left));
 }
 
+SCENE(a_leaving_node_that_is_stopped_with_its_copies_is_expected_back, .copies = 2, .node_count = 3,
+      .faults = SIM_FAULT_SNAPSHOT, .is_every_fault = true)
+{
+	char error[CLUSTER_ERROR_SIZE];
+	const struct member *member;
+
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL_FATAL(sim_node_leave(sim->servers[0].node, sim->now_us, true, error), 0);
+	sim_node_say_goodbye(sim->servers[0].node, sim->now_us);
+	sim_crash_node(sim, 0);
+	sim_run_for(sim, 100 * MS, NULL);
+	member = membership_find(cluster_members(sim->servers[1].node->cluster), sim_node_id(0));
+	CU_ASSERT(member_state(member) == MEMBER_LEFT && member_may_serve_again(member));
+}
+
 /* Only the two nodes that crash know the entry which names the third one as a backup. So its copy is not used, and every member reports the loss. */
 static void a_backup_that_a_new_era_forgets_is_reported_as_lost(void)
 {
@@ -160,6 +175,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_claim_that_has_ended_hides_no_later_loss),
 		UNIT_TEST(a_claim_outlasts_a_failed_load),
+		UNIT_TEST(a_leaving_node_that_is_stopped_with_its_copies_is_expected_back),
 		UNIT_TEST(partitions_do_not_return_over_a_closed_lane),
 		UNIT_TEST(an_owner_saves_for_a_leaving_backup_with_a_newer_file),
 		UNIT_TEST(a_backup_that_a_new_era_forgets_is_reported_as_lost),
