@@ -10,17 +10,28 @@
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/membership/partition_entry.h"
 #include "controlplane/table/cluster_table.h"
+#include "controlplane/table/failover_times.h"
 #include "controlplane/table/table_node.h"
 
 /* ---- has it ended? ---- */
+
+/* The leader replaces a voter only after twice this time of silence. */
+static bool is_in_touch(const struct cluster *cluster)
+{
+	const uint64_t confirmed_ms =
+		cluster_uses_table(cluster) ? table_node_confirmed_ms(cluster->table.node) : 0;
+
+	return confirmed_ms != 0 &&
+	       cluster_now(cluster) - confirmed_ms <=
+		       UINT64_C(3) * failover_times(cluster->config.failover_ms).ask_ms;
+}
 
 void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
 {
 	uint64_t now_ms = cluster_now(cluster);
 	char name[NODE_NAME_SIZE];
 
-	cluster->ended_in_touch[cluster->ended_count % CLUSTER_ENDED_MAX] =
-		cluster_sees_majority(cluster);
+	cluster->ended_in_touch[cluster->ended_count % CLUSTER_ENDED_MAX] = is_in_touch(cluster);
 	cluster->ended[cluster->ended_count++ % CLUSTER_ENDED_MAX] = *life;
 	log_info(cluster->options.log, "copies", "the process of a member has ended", "node=%s",
 		 membership_name(cluster_members(cluster), life->id, name));

@@ -77,7 +77,7 @@ static bool may_miss_voters(const struct cluster *cluster)
 
 	for (const struct table_member *row = table->members;
 	     row < table->members + table->member_end; row++) {
-		if (row->may_vote && life_may_serve(cluster, &row->life) &&
+		if (row->may_vote && !cluster_is_end_proven(cluster, &row->life) &&
 		    !member_answers(cluster,
 				    membership_find(cluster_members(cluster), row->life.id)))
 			return true;
@@ -86,7 +86,7 @@ static bool may_miss_voters(const struct cluster *cluster)
 }
 
 /* If the proofs were wrong after all, the lost voters would go on as a second cluster. A cache takes that risk in order to answer. A store waits
- * until other nodes have come in their place.
+ * until enough nodes with data run to be a majority of the voters.
  */
 static void declare_lost_voters(struct cluster *cluster)
 {
@@ -96,7 +96,7 @@ static void declare_lost_voters(struct cluster *cluster)
 		if (voters->ids[i].node != cluster_self_id(cluster) &&
 		    cluster_is_voter_lost(cluster, voters->ids[i]) && !may_miss_voters(cluster) &&
 		    (cluster_is_cache(cluster) ||
-		     2 * membership_live_count(cluster_members(cluster)) > voters->count))
+		     2 * cluster_count_takers(cluster, 0, 0) > voters->count))
 			table_node_declare_lost(cluster->table.node, cluster_now(cluster),
 						voters->ids[i].node);
 	}

@@ -875,6 +875,14 @@ static int print_sections(const char *key, const char *previous, FILE *out)
 	return depth;
 }
 
+/* If a file set cluster.fence_ms to its default, cluster.failover_ms would no longer shorten it. */
+static bool follows_failover(const struct options *options, const struct option *option)
+{
+	return strcmp(option->key, "cluster.fence_ms") == 0 &&
+	       !options_origin(options, option->key).source &&
+	       options_origin(options, "cluster.failover_ms").source;
+}
+
 void options_print(const struct options *options, FILE *out)
 {
 	const char *previous = "";
@@ -887,7 +895,8 @@ void options_print(const struct options *options, FILE *out)
 		if (row_as_given(options, option) != &table[i])
 			continue;
 		depth = print_sections(table[i].key, previous, out);
-		fprintf(out, "%*s%s: ", depth * 2, "", strrchr(table[i].key, '.') + 1);
+		fprintf(out, "%*s%s%s: ", depth * 2, "",
+			follows_failover(options, option) ? "# " : "", strrchr(table[i].key, '.') + 1);
 		option_value_format(option, value_of_const(options, option), text);
 		print_scalar(text, option->type == OPTION_TEXT || option->type == OPTION_MAC,
 			     option->type == OPTION_TEXT &&

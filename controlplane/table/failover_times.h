@@ -32,7 +32,7 @@ struct failover_times {
 	uint32_t doubt_ms;       /* A partner begins a poll when the member is quiet for so long. */
 	uint32_t silent_ms;      /* A poll's probe fails when it has no answer for so long. */
 	uint32_t heartbeat_ms;   /* The leader confirms the member's asks at this interval. */
-	uint32_t election_ms;    /* As the leader, it is replaced when it is silent for so long. */
+	uint32_t election_ms;    /* The voters replace a leader that is silent for so long. */
 	uint32_t ask_ms;         /* It asks the leader for a lease at this interval. */
 	uint32_t table_lease_ms; /* That lease lasts so long, unless cluster.fence_ms is set. */
 	uint32_t margin_ms; /* The wait for that lease allows this much for replies under way. */

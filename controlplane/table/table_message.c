@@ -13,10 +13,16 @@
 #include "controlplane/table/table.pb-c.h"
 #include "controlplane/util/proto_budget.h"
 #include "controlplane/membership/node_record.h"
+#include "dataplane/wire/wire_codec.h"
 
 /* The memory that decoding may take. */
 #define PACKET_BUDGET ((size_t)16 << 10)
 #define STATE_BUDGET ((size_t)4 << 20)
+
+/* An encoded command has at most this size. A bundle has the second one, and its partitions. */
+#define COMMAND_SIZE_MAX (RAFT_PAYLOAD_SIZE_MAX / TABLE_BATCH_MAX)
+#define BUNDLE_HEAD_SIZE_MAX 52u
+#define BITMAP_SIZE sizeof(struct partition_set)
 
 #define LIFE_WORDS_MAX (2 * (1 + BACKUP_COUNT_MAX))
 
@@ -264,14 +270,27 @@ static bool piece_decode(struct table_piece *piece, const Godwit__TablePlan *mes
 	return true;
 }
 
-static void bundle_encode(const struct table_command *bundle, Godwit__TableCommand *message)
+static size_t list_size_of(const struct table_command *bundle)
+{
+	return sizeof(uint16_t) * partition_set_count(&bundle->partitions);
+}
+
+/* Each survivor of a cache takes a few partitions. As lists, the bundles of many survivors fit into one entry. */
+static void bundle_encode(const struct table_command *bundle, Godwit__TableCommand *message,
+			  uint8_t list[BITMAP_SIZE])
 {
 	message->verb = bundle->verb;
 	message->later_verb = 0;
-	message->partitions = (uint64_t *)(uintptr_t)bundle->partitions.words;
-	for (size_t i = 0; i < PARTITION_SET_WORD_COUNT; i++) {
-		if (bundle->partitions.words[i] != 0)
-			message->n_partitions = i + 1;
+	if (list_size_of(bundle) >= BITMAP_SIZE) {
+		message->partitions = (uint64_t *)(uintptr_t)bundle->partitions.words;
+		message->n_partitions = PARTITION_SET_WORD_COUNT;
+		return;
+	}
+	message->partition_list.data = list;
+	for (uint32_t p = partition_set_next(&bundle->partitions, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(&bundle->partitions, p + 1)) {
+		wire_put_u16(list + message->partition_list.len, (uint16_t)p);
+		message->partition_list.len += sizeof(uint16_t);
 	}
 }
 
@@ -284,20 +303,38 @@ static bool bundle_decode(struct table_command *bundle, const Godwit__TableComma
 	for (size_t i = 0; i < PARTITION_SET_WORD_COUNT; i++)
 		bundle->partitions.words[i] =
 			i < message->n_partitions ? message->partitions[i] : 0;
-	return message->n_partitions <= PARTITION_SET_WORD_COUNT;
+	for (size_t at = 0; at + 1 < message->partition_list.len; at += sizeof(uint16_t)) {
+		uint32_t partition = wire_get_u16(message->partition_list.data + at);
+
+		if (partition >= PARTITION_COUNT_MAX)
+			return false;
+		partition_set_add(&bundle->partitions, partition);
+	}
+	return message->n_partitions <= PARTITION_SET_WORD_COUNT &&
+	       message->partition_list.len % sizeof(uint16_t) == 0;
 }
 
 /* ---- commands ---- */
+
+static size_t size_max_of(const struct table_command *command)
+{
+	if (command->verb == TABLE_MERGE_LOSS || command->verb == TABLE_PLAN)
+		return RAFT_PAYLOAD_SIZE_MAX;
+	return table_verb_is_bundle(command->verb)
+		       ? BUNDLE_HEAD_SIZE_MAX + MIN(list_size_of(command), BITMAP_SIZE)
+		       : COMMAND_SIZE_MAX;
+}
 
 uint32_t table_commands_fit(const struct table_command *commands, uint32_t count)
 {
 	uint32_t fitting = 0;
 
-	while (fitting < count && fitting < TABLE_BATCH_MAX &&
-	       commands[fitting].verb != TABLE_MERGE_LOSS && commands[fitting].verb != TABLE_PLAN &&
-	       !table_verb_is_bundle(commands[fitting].verb))
-		fitting++;
-	return fitting == 0 && count > 0 ? 1 : fitting;
+	for (size_t size = 0; fitting < MIN(count, TABLE_BATCH_MAX); fitting++) {
+		size += size_max_of(&commands[fitting]);
+		if (size > RAFT_PAYLOAD_SIZE_MAX)
+			break;
+	}
+	return fitting;
 }
 
 void table_commands_encode(const struct table_command *commands, uint32_t count,
@@ -308,6 +345,7 @@ void table_commands_encode(const struct table_command *commands, uint32_t count,
 	Godwit__TableMember members[TABLE_BATCH_MAX];
 	struct partition_message rows[TABLE_BATCH_MAX];
 	uint8_t loss[PARTITION_LOSS_SIZE_MAX];
+	uint8_t lists[TABLE_BATCH_MAX][BITMAP_SIZE];
 	struct piece_message piece;
 
 	assert(count == table_commands_fit(commands, count));
@@ -330,7 +368,7 @@ void table_commands_encode(const struct table_command *commands, uint32_t count,
 		if (command->next.epoch != 0)
 			message->next = partition_encode(&command->next, &rows[i]);
 		if (table_verb_is_bundle(command->verb))
-			bundle_encode(command, message);
+			bundle_encode(command, message, lists[i]);
 		if (command->verb == TABLE_PLAN)
 			message->plan = piece_encode(&command->piece, &piece);
 		if (command->verb == TABLE_MERGE_LOSS)

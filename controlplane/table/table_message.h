@@ -42,7 +42,7 @@ size_t table_packet_encode(const struct table_packet *packet, uint8_t bytes[TABL
 int table_packet_decode(struct table_packet *packet, struct raft_entry *entry, const uint8_t *bytes,
 			size_t size);
 
-/* How many of the first commands fit into one entry. A loss, a bundle, and a piece of a plan each take an entry of their own. */
+/* How many of the first commands fit into one entry. A loss, and a piece of a plan, take an entry of their own. */
 uint32_t table_commands_fit(const struct table_command *commands, uint32_t count);
 /* Writes commands that fit into the entry's payload. */
 void table_commands_encode(const struct table_command *commands, uint32_t count,

@@ -10,6 +10,7 @@
 #define COST_TOO_FEW 1000000u
 #define COST_FATAL_PROXIES 100000u
 #define COST_FATAL_ZONE 10000u
+#define COST_FLAPPING 1500u
 #define COST_FREE_PLACE 1000u
 
 static_assert(RAFT_VOTER_COUNT_MAX * (VOTER_COST_WEIGHTLESS + VOTER_COST_NO_DISK +
@@ -53,16 +54,19 @@ static uint32_t cost_of_adding(const struct draft *draft, const struct table_mem
 	}
 	if (member->zone != 0 && neighbours + 1 == fatal)
 		cost += COST_FATAL_ZONE;
+	if (member->is_flapping)
+		cost += VOTER_COST_WEIGHTLESS / 2;
 	if (member->is_weightless)
 		cost += VOTER_COST_WEIGHTLESS +
 			(draft->weightless + 1 == fatal ? COST_FATAL_PROXIES : 0);
 	return cost + neighbours * VOTER_COST_SAME_ZONE;
 }
 
+/* Most of a flapping member's cost is added only here. Otherwise fill() would take a proxy in its place, and lack that proxy for a third zone. */
 static void add(struct draft *draft, const struct table_member *member)
 {
 	assert(draft->count < draft->size);
-	draft->cost += cost_of_adding(draft, member);
+	draft->cost += cost_of_adding(draft, member) + (member->is_flapping ? COST_FLAPPING : 0);
 	draft->weightless += member->is_weightless;
 	draft->rows[draft->count++] = member;
 }

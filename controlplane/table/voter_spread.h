@@ -6,7 +6,7 @@
  * 1. It is nearer to having VOTER_COUNT_KEPT voters.
  * 2. Members with data have a majority in it.
  * 3. Fewer zones have half of its votes or more.
- * 4. It has more voters.
+ * 4. It has more voters. A flapping member is worse than a free place, because each of its failures costs elections.
  * 5. More of them have data, fewer share a zone, and more have a disk.
  *
  * For example, four members are in the zones x, x, y and z. If all voted, the loss of x would leave two of four votes, which is no majority.

@@ -77,7 +77,8 @@ test_the_check_says_which_zones_may_be_lost() {
 	cluster_found a "${COPIES[@]}" --set cluster.zone=x
 	cluster_launch b "${COPIES[@]}" --set cluster.zone=x
 	cluster_launch c "${COPIES[@]}" --set cluster.zone=y --set cluster.failover_ms=3000
-	wait_until 60 are_well a b c
+	wait_until 60 sees_states a "a=alive b=alive c=alive "
+	wait_until 60 ctl a cluster check --strict >/dev/null
 	{ ctl a cluster check --wide || true; } | tr -s ' \n' ' ' >"$WORK/output"
 	expect_match "zone x" "$(cat "$WORK/output")" 'zone of a \(2 nodes\) must not be lost: the other zones have no majority'
 	expect_match "zone y" "$(cat "$WORK/output")" 'zone of c \(1 node\) may be lost'

@@ -248,11 +248,15 @@ static void choose(struct sim *sim)
 static void set_clocks(struct sim *sim)
 {
 	struct prng *prng = &sim->fault_prngs[SIM_FAULT_NUMBER_CLOCK];
-	const bool is_short = sim->options.failover_ms != 0
-				      ? sim->options.failover_ms < FAILOVER_MS_MAX
-				      : sim_has(sim, SIM_FAULT_TIMES);
-	const int32_t least = is_short ? -SIM_SHORT_RATE_PPM : SIM_RATE_PPM_MIN;
-	const int32_t most = is_short ? SIM_SHORT_RATE_PPM : SIM_RATE_PPM_MAX;
+	const uint32_t shortest_ms =
+		sim->options.failover_ms
+			?: (sim_has(sim, SIM_FAULT_TIMES) ? FAILOVER_MS_MIN : FAILOVER_MS_MAX);
+	const int32_t percent = (int32_t)failover_times(shortest_ms).clock_percent;
+	/* With a shorter time, the fastest and the slowest clock differ by as much as it allows. */
+	const int32_t most = shortest_ms < FAILOVER_MS_MAX
+				     ? 1000000 * (percent - 100) / (percent + 100)
+				     : SIM_RATE_PPM_MAX;
+	const int32_t least = shortest_ms < FAILOVER_MS_MAX ? -most : SIM_RATE_PPM_MIN;
 
 	if (sim_has(sim, SIM_FAULT_CLOCK | SIM_FAULT_REBIRTH))
 		sim->history.clock_error_ms = CLOCK_ERROR_MS;

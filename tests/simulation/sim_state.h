@@ -41,8 +41,6 @@ enum sim_event_kind {
 /* Clocks may run so much slower or faster than true time: docs/internals/migration.md says what that must hold for. */
 #define SIM_RATE_PPM_MIN (-250000)
 #define SIM_RATE_PPM_MAX 400000
-/* The shortest cluster.failover_ms assumes that no clock is more than 30 % faster than another. */
-#define SIM_SHORT_RATE_PPM 130000
 
 /* What is broken at one node. Its data network also leads to the clients. */
 enum sim_defect {

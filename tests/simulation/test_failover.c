@@ -368,6 +368,15 @@ SCENE(a_flapping_node_still_gets_the_only_second_copy, THREE_WITH_COPIES, .layou
 	CU_ASSERT_EQUAL(count_served(sim, 1), sim->partition_count);
 }
 
+SCENE(a_flapping_node_gets_no_vote_while_three_others_have_one, .copies = 2, .node_count = 5)
+{
+	begin(sim);
+	flap(sim, 4, 3);
+	CU_ASSERT_EQUAL(find_base(sim)->voters.count, 4);
+	wait_s(sim, 8);
+	CU_ASSERT_EQUAL(find_base(sim)->voters.count, 5);
+}
+
 SCENE(a_stop_is_no_failure, THREE_WITH_COPIES)
 {
 	begin(sim);
@@ -402,6 +411,7 @@ int main(void)
 		UNIT_TEST(a_node_that_crashes_again_and_again_gets_nothing),
 		UNIT_TEST(a_node_whose_data_port_flaps_gets_nothing),
 		UNIT_TEST(a_flapping_node_still_gets_the_only_second_copy),
+		UNIT_TEST(a_flapping_node_gets_no_vote_while_three_others_have_one),
 		UNIT_TEST(a_stop_is_no_failure),
 		{ 0 },
 	};

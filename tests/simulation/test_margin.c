@@ -129,6 +129,12 @@ static void a_cache_needs_a_node_that_takes_partitions(void)
 	play((struct plot){ .node_count = 5,
 			    .is_cache = true,
 			    .copies = 2,
+			    .witnesses = 0x1c,
+			    .failures = 1,
+			    .limit = "votes" });
+	play((struct plot){ .node_count = 5,
+			    .is_cache = true,
+			    .copies = 2,
 			    .witnesses = 0x1e,
 			    .failures = 0,
 			    .limit = "nodes" });

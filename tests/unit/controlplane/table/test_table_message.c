@@ -223,6 +223,24 @@ static void a_batch_of_the_largest_commands_of_each_verb_fits_one_datagram(void)
 	CU_ASSERT_TRUE(largest <= RAFT_PAYLOAD_SIZE_MAX);
 }
 
+static void small_bundles_share_an_entry(void)
+{
+	struct table_command bundle = largest_command(TABLE_TAKE_VACANCIES),
+			     commands[TABLE_BATCH_MAX];
+
+	partition_set_clear(&bundle.partitions);
+	for (uint32_t size = 1; size <= 300; size++) {
+		struct raft_entry entry;
+		int count;
+
+		partition_set_add(&bundle.partitions, PARTITION_COUNT_MAX - 13 * size);
+		entry = entry_with(bundle);
+		count = table_commands_decode(commands, &entry);
+		CU_ASSERT_FATAL(count >= (size <= 20 ? 10 : 1));
+		CU_ASSERT(commands_equal(&commands[count - 1], &bundle));
+	}
+}
+
 static void a_loss_takes_an_entry_of_its_own(void)
 {
 	const struct table_command commands[] = { { .verb = TABLE_SETTLE },
@@ -377,6 +395,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(release_0_3_0_reads_a_later_verb_as_a_command_without_effect),
 		UNIT_TEST(a_batch_of_the_largest_commands_of_each_verb_fits_one_datagram),
+		UNIT_TEST(small_bundles_share_an_entry),
 		UNIT_TEST(a_loss_takes_an_entry_of_its_own),
 		UNIT_TEST(the_largest_packet_is_within_its_bound),
 		UNIT_TEST(an_ask_comes_back_whole),

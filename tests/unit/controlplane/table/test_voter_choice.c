@@ -88,6 +88,7 @@ static void the_choice_comes_to_rest_and_is_safe_if_any_is(void)
 			member->zone = round % 2 + prng_below(&prng, 1 + round / 2 % ZONES_MAX);
 			member->has_disk = prng_below(&prng, 2);
 			member->is_weightless = prng_below(&prng, 3) == 0;
+			member->is_flapping = prng_below(&prng, 8) == 0;
 			table->member_end = row + 1;
 			check_choice(table, &voters);
 		}
