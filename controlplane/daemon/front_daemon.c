@@ -370,6 +370,7 @@ static void watch_refusals(struct front_daemon *daemon, enum front_dialect_index
 		[FRONT_REFUSAL_FORBIDDEN] = NODE_REFUSAL_FORBIDDEN,
 		[FRONT_REFUSAL_TOO_LARGE] = NODE_REFUSAL_TOO_LARGE,
 		[FRONT_REFUSAL_DENIED] = NODE_REFUSAL_DENIED,
+		[FRONT_REFUSAL_NO_MEMORY] = NODE_REFUSAL_NO_MEMORY,
 	};
 
 	for (uint32_t kind = 0; kind < FRONT_REFUSAL_KINDS; kind++) {

@@ -34,7 +34,7 @@ void cluster_check_data_network(struct findings *findings);
 /* Reports the troubles that members announce, such as full memory, a port without a link, or a stalled worker. */
 void cluster_check_troubles(struct findings *findings);
 
-/* Advises about pools and queues that members have found full lately. */
+/* Advises about pools and queues that members have found full lately, and commands that they keep refusing. */
 void cluster_check_limits(struct findings *findings);
 
 /* Reports members whose cluster.probe_ms, cluster.auto_rebalance or storage.mode differs from this node's. */

@@ -116,11 +116,11 @@ static struct resp_reply dump_of(struct resp_image *image)
 static struct resp_reply apply_take(const struct resp_action *action, struct resp_image *image)
 {
 	const bool is_same = !image->is_changed && image->version == (uint64_t)action->number;
-	const struct resp_reply reply = is_same ? resp_null() : dump_of(image);
 
-	if (image->value.at && reply.kind != RESP_ERROR)
-		resp_image_set_ttl(image, 0);
-	return reply;
+	if (!is_same || !image->value.at)
+		return dump_of(image);
+	resp_image_set_ttl(image, 0);
+	return resp_null();
 }
 
 static struct resp_reply apply_restore(const struct resp_dump *dump, struct resp_image *image)

@@ -100,21 +100,73 @@ static bool add_watch(struct resp_batch *batch)
 	return resp_word_compare(resp_key_stored(batch->database, check->key, room), stored) == 0;
 }
 
-/* Returns RESP_NOTHING if the keys of a transaction, or of MSET, may be used together. */
+/* Returns RESP_NOTHING if a transaction, or MSET, may use a second key. */
+static struct resp_reply check_second_key(const struct front_host *host, bool is_watching)
+{
+	if (is_watching)
+		return resp_refusal(
+			FRONT_REFUSAL_MISSING,
+			"CROSSSLOT after WATCH, a transaction may use only the watched key");
+	if (!resp_host_of(host)->node->settings.allows_several_keys)
+		return resp_refusal(FRONT_REFUSAL_FORBIDDEN,
+				    "CROSSSLOT Godwit cannot use several keys atomically: set "
+				    "resp.several_keys: on to run MSET and MULTI key by key");
+	return resp_nothing();
+}
+
 static struct resp_reply check_keys(struct front_host *host, struct resp_batch *batch)
 {
 	bool has_other_key = batch->watched_size > 0 && !add_watch(batch);
 
 	if (!link_calls(host, batch))
 		return resp_no_room();
-	if (has_other_key || (batch->is_watching && batch->has_several_keys))
-		return resp_refusal(
-			FRONT_REFUSAL_MISSING,
-			"CROSSSLOT after WATCH, a transaction may use only the watched key");
-	if (batch->has_several_keys && !resp_host_of(host)->node->settings.allows_several_keys)
-		return resp_refusal(FRONT_REFUSAL_FORBIDDEN,
-				    "CROSSSLOT Godwit cannot use several keys atomically: set "
-				    "resp.several_keys: on to run MSET and MULTI key by key");
+	return has_other_key || batch->has_several_keys ? check_second_key(host, batch->is_watching)
+							: resp_nothing();
+}
+
+/* Returns NULL if the command has no key, or is wrong and so will use none. */
+static const struct resp_word *first_key_of(struct front_host *host,
+					    const struct resp_command *command)
+{
+	struct resp_action action;
+	struct resp_reply error;
+	struct resp_word key;
+	int64_t count;
+
+	if (command->rule->verb == RESP_EVAL && resp_word_number(command->words[2], &count) &&
+	    count == 1 && command->count > 3)
+		return &command->words[3];
+	if (command->rule->verb >= RESP_EVAL)
+		return NULL;
+	error = resp_command_read(host, command, 0, &key, &action);
+	if (error.kind == RESP_NOTHING)
+		return &command->words[1];
+	resp_reply_replace(host, &error, resp_nothing());
+	return NULL;
+}
+
+struct resp_reply resp_batch_check_queued(struct resp_session *session)
+{
+	const struct resp_word watched = { session->watch.key, session->watch.key_size };
+	const struct resp_reply error = check_second_key(session->front.host, watched.size > 0);
+	struct resp_transaction *transaction = &session->transaction;
+	const struct resp_command *command = transaction->last;
+	const struct resp_word *key =
+		error.kind == RESP_NOTHING ? NULL : first_key_of(session->front.host, command);
+	uint8_t room[WIRE_KEY_SIZE_MAX];
+
+	if (!key)
+		return resp_nothing();
+	if (watched.size > 0 &&
+	    resp_word_compare(resp_key_stored(session->database, *key, room), watched) != 0)
+		return error;
+	if (!transaction->key)
+		transaction->key = key;
+	for (size_t i = 0; i < resp_command_key_count(command); i++) {
+		if (resp_word_compare(key[command->rule->fold == RESP_FOLD_OK ? 2 * i : i],
+				      *transaction->key) != 0)
+			return error;
+	}
 	return resp_nothing();
 }
 
@@ -136,6 +188,7 @@ bool resp_batch_create(struct resp_session *session, struct resp_command *comman
 	batch->unsplit = batch->commands = commands;
 	batch->database = session->database;
 	batch->is_transaction = watch != NULL;
+	batch->is_stepwise = session->is_stepwise && !session->is_resp3;
 	if (watch) {
 		batch->calls[batch->count++].reply = resp_number(RESP_ARRAY, command_count);
 		batch->watched_version = watch->version;
@@ -287,23 +340,14 @@ void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 		join_until(host, batch, last + 1);
 }
 
-/* An error answers each command, because some libraries wait for the elements of an array whatever EXEC says. */
-static void join_with_verdict(struct front_host *host, struct resp_batch *batch)
-{
-	const uint32_t command_count = (uint32_t)batch->calls[0].reply.number;
-	const uint32_t first = batch->verdict.kind == RESP_ERROR && command_count > 0;
-
-	drop_replies(host, batch->calls + 1, batch->count - 1);
-	batch->joined = first ? 1 + command_count : 1;
-	for (uint32_t i = first; i < batch->joined; i++)
-		batch->calls[i].reply = batch->verdict;
-}
-
 void resp_batch_join(struct front_host *host, struct resp_batch *batch)
 {
 	batch->is_joined = true;
 	if (takes_verdict(batch) && batch->verdict.kind != RESP_NOTHING) {
-		join_with_verdict(host, batch);
+		drop_replies(host, batch->calls, batch->count);
+		batch->calls[0].reply =
+			batch->is_stepwise ? resp_exec_error(host, batch->verdict) : batch->verdict;
+		batch->joined = 1;
 		return;
 	}
 	join_until(host, batch, batch->calls + batch->count - batch->is_watching);

@@ -5,6 +5,9 @@
 
 #include "dataplane/resp/resp_state.h"
 
+/* Returns RESP_NOTHING if the session's transaction may use the keys of its last command too. */
+struct resp_reply resp_batch_check_queued(struct resp_session *session);
+
 /* Makes the session's 'batch' of one lasting command, or of those of a transaction with its 'watch'. False: there is no room, and the
  * caller keeps the commands.
  */

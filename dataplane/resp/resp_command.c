@@ -180,7 +180,8 @@ static __rte_noinline struct resp_reply unknown_command(struct front_host *host,
 {
 	struct resp_reply error =
 		resp_line(host, RESP_ERROR,
-			  "ERR unknown command '%.*s': Godwit has strings and small hashes, but no "
+			  "ERR unknown command '%.*s': Godwit has the usual commands for strings "
+			  "and small hashes, and no "
 			  "lists or sets; resp.md in its manual lists the commands",
 			  (int)RTE_MIN(name.size, 64u), name.at);
 

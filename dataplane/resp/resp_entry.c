@@ -19,17 +19,6 @@ void resp_entry_say(struct resp_session *session, struct resp_reply reply)
 	entry->is_done = true;
 }
 
-void resp_entry_repeat(struct resp_session *session, struct resp_reply reply, uint32_t count)
-{
-	struct resp_entry *entry;
-
-	resp_entry_say(session, resp_number(RESP_ARRAY, count));
-	entry = resp_session_add(session, RESP_ENTRY_REPEAT);
-	entry->own.reply = reply;
-	entry->own.part_count = count;
-	entry->is_done = true;
-}
-
 enum front_asked resp_entry_ask(struct resp_session *session, struct resp_word key,
 				const struct resp_action *action, uint32_t permits)
 {
@@ -261,24 +250,8 @@ static void note_removal(struct resp_session *session, const struct resp_reply *
 	session->stale->is_incomplete |= reply->kind != RESP_INTEGER;
 }
 
-static __rte_noinline bool tell_other(struct resp_session *session, struct resp_entry *entry,
-				      struct front_output *output)
-{
-	if (entry->kind == RESP_ENTRY_STALE)
-		note_removal(session, &entry->own.reply);
-	else if (entry->kind == RESP_ENTRY_SHARE)
-		resp_share_take(entry);
-	for (; entry->kind == RESP_ENTRY_REPEAT && entry->own.part_count > 0;
-	     entry->own.part_count--) {
-		if (!tell_reply(session, entry, &entry->own.reply, output))
-			return false;
-		entry->own.reply.refusal = FRONT_REFUSAL_KINDS;
-	}
-	return true;
-}
-
 /* False: the output has no room for the rest. */
-static inline bool tell(struct resp_session *session, struct resp_entry *entry,
+static inline bool tell(struct resp_session *session, const struct resp_entry *entry,
 			struct front_output *output)
 {
 	struct resp_batch *batch = entry->batch;
@@ -302,8 +275,10 @@ static inline bool tell(struct resp_session *session, struct resp_entry *entry,
 				resp_room_assign(session->front.host, call->reply.bytes,
 						 FRONT_SPARE);
 		}
-	} else if (entry->kind != RESP_ENTRY_BATCH) {
-		return tell_other(session, entry, output);
+	} else if (entry->kind == RESP_ENTRY_STALE) {
+		note_removal(session, &entry->own.reply);
+	} else if (entry->kind == RESP_ENTRY_SHARE) {
+		resp_share_take(entry);
 	} else {
 		if (!batch->is_joined)
 			resp_batch_join(session->front.host, batch);

@@ -8,9 +8,6 @@
 /* Adds an entry that only tells 'reply', and takes what that owns. */
 void resp_entry_say(struct resp_session *session, struct resp_reply reply);
 
-/* Adds two entries that tell an array of 'count' times 'reply'. */
-void resp_entry_repeat(struct resp_session *session, struct resp_reply reply, uint32_t count);
-
 /* Adds an entry that carries out the action by one operation, and tells its reply. It borrows nothing. 'permits' is of enum front_permit.
  * FRONT_TO_QUEUE: the action needs a step.
  */

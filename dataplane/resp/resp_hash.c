@@ -158,9 +158,9 @@ static struct resp_reply tell_some(const struct resp_action *action, struct resp
 
 static struct resp_reply too_many_fields(void)
 {
-	return resp_refusal(
-		FRONT_REFUSAL_MISSING,
-		"ERR a hash may have at most 1000 fields: spread them over several keys");
+	return resp_refusal(FRONT_REFUSAL_MISSING,
+			    "ERR a hash may have at most 1000 fields, and a cache evicts one that "
+			    "outgrows them: spread them over several keys");
 }
 
 /* False: the list is full. */

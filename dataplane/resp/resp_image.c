@@ -44,7 +44,8 @@ void resp_image_adopt(struct resp_image *image, uint8_t *block, size_t size, boo
 
 void resp_image_drop_stale(struct resp_image *image)
 {
-	if (image->value.at && image->host->core->route->is_cache)
+	image->is_stale = image->host->core->route->is_cache;
+	if (image->value.at && image->is_stale)
 		resp_image_set_ttl(image, 0);
 }
 

@@ -20,6 +20,7 @@ struct resp_image {
 	uint32_t
 		missing_size; /* bytes for which a command has found no room; it may be run again */
 	bool is_hash;
+	bool is_stale; /* see resp_image_drop_stale(); what the same transaction writes later must go too */
 	bool is_changed;
 	bool has_new_ttl;
 	bool has_used_ttl; /* a reply or a change depends on 'ttl_ms' */

@@ -2,11 +2,13 @@
 /* The batch carries the item only from one call to the next, so it never holds one value while it waits for another. */
 #include "dataplane/resp/resp_rename.h"
 
+/* The last two phases alternate up to this number, which allows 32 copies. */
+#define PHASE_MAX 65
+
 enum phase {
 	PHASE_DUMP = 1,
 	PHASE_RESTORE,
 	PHASE_TAKE,
-	PHASE_RESTORE_AGAIN,
 };
 
 static bool has_one_key(const struct resp_batch *batch)
@@ -44,9 +46,12 @@ static struct resp_reply conclude(const struct resp_batch *batch, struct resp_re
 		return batch->rename_phase < PHASE_TAKE ? last : resp_failure(CORE_UNKNOWN, 0);
 	if (batch->rename_phase == PHASE_DUMP && last.kind == RESP_NULL)
 		return resp_refusal(FRONT_REFUSAL_KINDS, "ERR no such key");
-	if (has_one_key(batch) || last.kind == RESP_NULL ||
-	    batch->rename_phase == PHASE_RESTORE_AGAIN)
+	if (has_one_key(batch) || last.kind == RESP_NULL)
 		return resp_status("OK");
+	if (batch->rename_phase == PHASE_MAX)
+		return resp_refusal(FRONT_REFUSAL_MISSING,
+				    "ERR the key was copied but not removed, because other clients "
+				    "keep writing it: pause them, or use GETDEL");
 	return resp_nothing();
 }
 
@@ -61,7 +66,7 @@ void resp_rename_go_on(struct front_host *host, struct resp_batch *batch)
 	if (reply.kind != RESP_NOTHING) {
 		resp_reply_replace(host, &call->reply, reply);
 		batch->rename_phase = 0;
-	} else if (batch->rename_phase == PHASE_RESTORE) {
+	} else if (call->action.verb == RESP_RESTORE) {
 		begin_phase(batch, RESP_TAKE);
 	} else {
 		const struct resp_dump *dump = batch->carried = call->reply.bytes;

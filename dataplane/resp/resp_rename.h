@@ -5,10 +5,12 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/*      DUMP the old key -> RESTORE the new key -> TAKE the old key -> RESTORE again, if the old key has changed since its DUMP
+/*      DUMP the old key -> RESTORE the new key -> TAKE the old key
+ *                                   ^                      |
+ *                                   +----------------------+   if another client has written the old key meanwhile
  *
- * The old key goes only when the new one is stored, so a failure never loses the item. The last call carries along what other clients
- * have written meanwhile. The batch has one call, which is used for each of these in turn.
+ * The old key goes only in the version that the new one has, so a failure loses no write.
+ * The batch has one call, which is used for each of these in turn.
  */
 
 /* Makes the first call of a new batch. If the command is refused, the call has its reply and no key. */

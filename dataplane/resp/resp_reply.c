@@ -28,6 +28,17 @@ struct resp_reply resp_line(struct front_host *host, enum resp_kind kind, const 
 	return reply;
 }
 
+struct resp_reply resp_exec_error(struct front_host *host, struct resp_reply reply)
+{
+	struct resp_reply marked;
+
+	if (reply.kind != RESP_ERROR)
+		return reply;
+	marked = resp_line(host, RESP_ERROR, "-1 %.*s", (int)reply.size, reply.bytes);
+	marked.refusal = reply.refusal;
+	return marked.is_owned ? marked : reply;
+}
+
 struct resp_reply resp_no_room(void)
 {
 	return resp_refusal(FRONT_REFUSAL_NO_MEMORY,

@@ -103,6 +103,11 @@ static inline bool resp_reply_is_limit(const struct resp_reply *reply)
 __attribute__((format(printf, 3, 4))) struct resp_reply
 resp_line(struct front_host *host, enum resp_kind kind, const char *format, ...);
 
+/* Returns a constant reply of EXEC in the form for a client that waits for each reply of its transaction. php-redis 5 is one. It takes
+ * any reply for an array and waits for the elements, unless the reply begins with a negative count. So an error gets "-1 " before it.
+ */
+struct resp_reply resp_exec_error(struct front_host *host, struct resp_reply reply);
+
 /* The error for a command or a reply that finds no room in the front. */
 struct resp_reply resp_no_room(void);
 

@@ -204,7 +204,7 @@ static int call_with_list(lua_State *lua)
 	return lua_gettop(lua);
 }
 
-/* Replaces the library on top of the stack by a read-only one with only these functions. 'wrapper' may be NULL. */
+/* Replaces the library on top of the stack by one with only these functions. 'wrapper' may be NULL. */
 static void keep_only(lua_State *lua, const char *const *names, lua_CFunction wrapper)
 {
 	lua_newtable(lua);
@@ -215,21 +215,23 @@ static void keep_only(lua_State *lua, const char *const *names, lua_CFunction wr
 		lua_setfield(lua, -2, *names);
 	}
 	lua_remove(lua, -2);
-	make_read_only(lua);
 }
 
 static void offer_strings_and_tables(lua_State *lua)
 {
 	luaL_requiref(lua, LUA_TABLIBNAME, luaopen_table, 0);
 	keep_only(lua, (const char *const[]){ "insert", "concat", NULL }, call_with_list);
+	make_read_only(lua);
 	lua_setglobal(lua, "table");
 	luaL_requiref(lua, LUA_STRLIBNAME, luaopen_string, 0);
 	keep_only(lua, (const char *const[]){ "sub", "len", NULL }, NULL);
+	lua_pushvalue(lua, -1);
+	make_read_only(lua);
 	lua_setglobal(lua, "string");
-	/* The metatable of strings leads to the whole library so far. */
+	/* The metatable of strings leads to the whole library so far. Any other name must give nil, because scripts ask replies for 'err'. */
 	lua_pushliteral(lua, "");
 	lua_getmetatable(lua, -1);
-	lua_getglobal(lua, "string");
+	lua_pushvalue(lua, -3);
 	lua_setfield(lua, -2, "__index");
 }
 

@@ -9,7 +9,6 @@
 #include "dataplane/wire/wire_hash.h"
 
 #define CALL_WORDS_MAX 1024
-#define ARGUMENTS_MAX 1000u
 #define DEPTH_MAX 8u
 #define ELEMENTS_MAX 10000u
 /* Under this name the registry keeps the string that the image borrows. */
@@ -385,7 +384,7 @@ static struct resp_reply enter(struct run *run, lua_CFunction function)
 		resp_reply_replace(
 			run->host, &run->last,
 			resp_line(run->host, RESP_ERROR, "ERR %s", state->sandbox.error));
-	if (state->sandbox.has_missed_name)
+	if (state->sandbox.has_missed_name || state->sandbox.has_met_limit)
 		run->last.refusal = FRONT_REFUSAL_MISSING;
 	front_time_count(run->front, state->sandbox.spent_ns);
 	if (state->sandbox.overrun_ns > 0 || state->sandbox.has_met_limit)
@@ -422,9 +421,8 @@ struct resp_reply resp_script_run(struct front_session *front, const struct resp
 	missing_size = image->missing_size;
 	resp_image_undo(image, &before);
 	image->missing_size = missing_size;
-	if (run.has_written &&
-	    (run.is_declined || resp_reply_is_limit(&error) ||
-	     error.refusal == FRONT_REFUSAL_NO_MEMORY || resp_host_of(host)->sandbox.has_met_limit))
+	if (run.has_written && (run.is_declined || resp_reply_is_limit(&error) ||
+				error.refusal == FRONT_REFUSAL_NO_MEMORY))
 		resp_image_drop_stale(image);
 	resp_buffer_clear(host, &run.result);
 	return error;
@@ -487,9 +485,8 @@ static struct resp_reply check_eval(struct front_session *front, const struct re
 		return resp_error("ERR Number of keys can't be negative");
 	if (*key_count > command->count - 3)
 		return resp_error("ERR Number of keys can't be greater than number of args");
-	if (command->count - 3 > ARGUMENTS_MAX)
-		return resp_line(front->host, RESP_ERROR,
-				 "ERR a script may have at most %u arguments", ARGUMENTS_MAX);
+	if (command->count - 3 > RESP_ARGUMENTS_MAX)
+		return resp_script_too_many_arguments();
 	for (int64_t i = 1; i < *key_count; i++) {
 		if (resp_word_compare(command->words[3], command->words[3 + i]) != 0)
 			return resp_refusal(

@@ -8,6 +8,13 @@
 /* Bytes that a run may take beside four of the largest values. */
 #define RESP_SCRIPT_SPARE_SIZE (1u << 20)
 
+#define RESP_ARGUMENTS_MAX 1000u
+
+static inline struct resp_reply resp_script_too_many_arguments(void)
+{
+	return resp_refusal(FRONT_REFUSAL_MISSING, "ERR a script may have at most 1000 arguments");
+}
+
 void resp_script_init(struct front_host *host);
 
 /* Whether resp.scripts lets this client use scripts. */

@@ -23,6 +23,8 @@
 /* Bytes of the options that follow the value of a valid SET. */
 #define OPTIONS_SIZE_MAX 128u
 
+#define ABORTED "EXECABORT Transaction discarded because of previous errors."
+
 /* A whole command, in the input or in the session's 'text'. */
 struct arrival {
 	struct resp_command command;
@@ -107,7 +109,6 @@ static size_t overhead_of(const struct resp_command *command)
 static void end_transaction(struct resp_session *session)
 {
 	resp_commands_destroy(session->front.host, session->transaction.first);
-	resp_room_free(session->front.host, session->transaction.error);
 	session->transaction = (struct resp_transaction){ 0 };
 	session->watch = (struct resp_watch){ 0 };
 }
@@ -123,43 +124,19 @@ static bool refuse(struct resp_session *session, struct resp_reply error)
 	return say(session, error);
 }
 
-/* Returns the commands that were queued. */
-static struct resp_command *decline_transaction(struct resp_session *session,
-						struct resp_reply error)
-{
-	struct resp_transaction *transaction = &session->transaction;
-	struct resp_command *commands = transaction->first;
-
-	if (!transaction->is_declined) {
-		transaction->error = resp_room_take(session->front.host, error.size + 1);
-		if (transaction->error)
-			memcpy(transaction->error, error.bytes, error.size);
-	}
-	transaction->is_declined = true;
-	transaction->first = transaction->last = NULL;
-	transaction->size = 0;
-	transaction->count++;
-	return commands;
-}
-
-/* Declines a command that Redis would carry out. It is in the session's 'text', as far as it has come. go_on() tells the reply.
- *
- * In a transaction the reply is QUEUED, and EXEC answers each command with the error. Libraries do not expect such a command to be
- * refused while it is queued, and some then wait for replies that never come.
+/* Declines a command that Redis would carry out, and its transaction. The command is queued, or is in the session's 'text' as far as it has
+ * come. go_on() tells the reply.
  */
 static void decline(struct resp_session *session, const struct resp_rule *rule,
 		    struct resp_reply error)
 {
 	const bool is_queued = session->transaction.is_open;
 
-	resp_stale_begin(session, is_queued ? decline_transaction(session, error) : NULL, &error,
-			 is_queued);
+	resp_stale_begin(session, session->transaction.first, &error, is_queued);
+	session->transaction =
+		(struct resp_transaction){ .is_open = is_queued, .is_declined = is_queued };
 	/* A DEL that has found no room may still succeed. */
-	session->refusal = !is_queued && rule && rule->verb == RESP_DEL
-				   ? error
-				   : counted(session, rule, error);
-	if (is_queued)
-		resp_reply_replace(session->front.host, &session->refusal, resp_status("QUEUED"));
+	session->refusal = rule && rule->verb == RESP_DEL ? error : counted(session, rule, error);
 }
 
 static __rte_noinline bool decline_whole(struct resp_session *session,
@@ -172,16 +149,24 @@ static __rte_noinline bool decline_whole(struct resp_session *session,
 	return true;
 }
 
-/* Declines the 'count' commands of an EXEC, or with 0 a single lasting command. It takes them. */
+static struct resp_reply as_exec_error(struct resp_session *session, struct resp_reply error)
+{
+	return session->is_stepwise && !session->is_resp3
+		       ? resp_exec_error(session->front.host, error)
+		       : error;
+}
+
+/* Declines the commands of an EXEC, or a single lasting command. It takes them. */
 static void decline_batch(struct resp_session *session, struct resp_command *commands,
-			  uint32_t count, struct resp_reply error)
+			  bool is_transaction, struct resp_reply error)
 {
 	const struct resp_rule *rule =
-		commands && count == 0 ? commands->rule : resp_rule_of_verb(RESP_EXEC);
+		is_transaction ? resp_rule_of_verb(RESP_EXEC) : commands->rule;
 
-	resp_stale_begin(session, commands, &error, count > 0);
-	session->refusal = rule->verb == RESP_DEL ? error : counted(session, rule, error);
-	session->refused_count = count;
+	resp_stale_begin(session, commands, &error, is_transaction);
+	if (rule->verb != RESP_DEL)
+		error = counted(session, rule, error);
+	session->refusal = is_transaction ? as_exec_error(session, error) : error;
 	session->parser.is_whole = true;
 }
 
@@ -216,28 +201,30 @@ static struct resp_reply check_queueing(struct resp_session *session, const stru
 static bool queue(struct resp_session *session, struct resp_command *command, size_t size)
 {
 	struct resp_transaction *transaction = &session->transaction;
+	struct resp_reply error;
 
 	*(transaction->first ? &transaction->last->next : &transaction->first) = command;
 	transaction->last = command;
 	transaction->size += size + overhead_of(command);
 	transaction->script_count += counts_as_script(command->rule->verb);
 	transaction->count++;
-	return say(session, resp_status("QUEUED"));
+	error = resp_batch_check_queued(session);
+	if (error.kind == RESP_NOTHING)
+		return say(session, resp_status("QUEUED"));
+	decline(session, resp_rule_of_verb(RESP_EXEC), error);
+	session->parser.is_whole = true;
+	return true;
 }
 
-/* Returns RESP_NOTHING, or the error for each command. The user may have lost rights since they were queued. */
+/* Returns RESP_NOTHING, or the reply of EXEC. The user may have lost rights since the commands were queued. */
 static struct resp_reply check_queued(struct resp_session *session)
 {
-	const struct resp_transaction *transaction = &session->transaction;
 	struct resp_reply error = resp_nothing();
 
-	if (transaction->is_declined) {
-		error = transaction->error ? resp_line(session->front.host, RESP_ERROR, "%s",
-						       transaction->error)
-					   : resp_no_room();
-		error.refusal = FRONT_REFUSAL_KINDS;
-	}
-	for (const struct resp_command *command = transaction->first;
+	if (session->transaction.is_declined || session->watch.has_failed ||
+	    session->watch.is_unanswered)
+		return resp_error(ABORTED);
+	for (const struct resp_command *command = session->transaction.first;
 	     command && error.kind == RESP_NOTHING; command = command->next)
 		error = judge(session, command, command->count);
 	return error;
@@ -250,16 +237,14 @@ static struct resp_reply execute(struct resp_session *session)
 	const uint8_t kind = resp_room_kind(session->transaction.last);
 	struct resp_reply error;
 
-	if (session->transaction.has_failed || watch.has_failed || watch.is_unanswered)
-		return resp_error("EXECABORT Transaction discarded because of previous errors.");
+	if (session->transaction.has_failed)
+		return resp_error(ABORTED);
 	error = check_queued(session);
-	if (error.kind != RESP_NOTHING) {
-		resp_entry_repeat(session, error, session->transaction.count);
-		return resp_nothing();
-	}
+	if (error.kind != RESP_NOTHING)
+		return as_exec_error(session, error);
 	session->transaction.first = NULL;
 	if (!resp_batch_create(session, commands, &watch))
-		decline_batch(session, commands, session->transaction.count, resp_no_room());
+		decline_batch(session, commands, true, resp_no_room());
 	resp_room_assign(session->front.host, session->batch, kind);
 	return resp_nothing();
 }
@@ -274,6 +259,8 @@ static struct resp_reply control(struct resp_session *session, uint8_t verb)
 		if (session->transaction.is_open)
 			return resp_error("ERR MULTI calls can not be nested");
 		session->transaction.is_open = true;
+		session->is_unfinished = true;
+		session->is_stepwise = false;
 	} else {
 		if (!session->transaction.is_open)
 			return resp_error(verb == RESP_EXEC ? "ERR EXEC without MULTI"
@@ -368,7 +355,7 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 		return queue(session, command, size);
 	if (needs_batch(command->rule->verb)) {
 		if (!resp_batch_create(session, command, NULL))
-			decline_batch(session, command, 0, resp_no_room());
+			decline_batch(session, command, false, resp_no_room());
 		resp_room_assign(host, session->batch, wish.kind);
 		return true;
 	}
@@ -429,6 +416,8 @@ static __rte_noinline bool begin_other(struct resp_session *session, const struc
 		return watch(session, command);
 	if (session->transaction.is_open)
 		return begin_queued(session, arrival);
+	if (verb == RESP_EVAL && command->count - 3 > RESP_ARGUMENTS_MAX)
+		return decline_whole(session, arrival, resp_script_too_many_arguments());
 	if (needs_batch(verb) || verb >= RESP_SCAN || command->count > SHORT_WORDS_MAX)
 		return begin_lasting(session, arrival);
 	return begin_without_key(session, command);
@@ -621,8 +610,7 @@ static bool split_batch(struct resp_session *session)
 
 	if (error.kind == RESP_NOTHING)
 		return batch->is_split;
-	decline_batch(session, batch->commands,
-		      batch->is_transaction ? (uint32_t)batch->calls[0].reply.number : 0, error);
+	decline_batch(session, batch->commands, batch->is_transaction, error);
 	batch->commands = NULL;
 	resp_batch_destroy(session->front.host, batch);
 	session->batch = NULL;
@@ -633,12 +621,8 @@ static bool tell_refusal(struct resp_session *session)
 {
 	if (session->stale && !resp_stale_finish(session))
 		return false;
-	if (session->refused_count > 0)
-		resp_entry_repeat(session, session->refusal, session->refused_count);
-	else
-		say(session, session->refusal);
+	say(session, session->refusal);
 	session->refusal = resp_nothing();
-	session->refused_count = 0;
 	session->parser = (struct resp_parser){ 0 };
 	return true;
 }
@@ -665,6 +649,14 @@ static bool has_command(const struct resp_session *session)
 	return unlikely(session->batch || session->parser.is_whole);
 }
 
+static bool has_only_multi(const struct resp_session *session)
+{
+	const struct resp_transaction *transaction = &session->transaction;
+
+	return transaction->is_open && !transaction->first && !transaction->is_declined &&
+	       session->parser.count == 0;
+}
+
 static size_t take(struct front_session *front, const uint8_t *bytes, size_t size)
 {
 	struct resp_session *session = (struct resp_session *)front;
@@ -689,8 +681,10 @@ static size_t take(struct front_session *front, const uint8_t *bytes, size_t siz
 	}
 	if (has_command(session))
 		front->need = 0;
-	if (unlikely(session->is_unfinished))
+	if (unlikely(session->is_unfinished)) {
+		session->is_stepwise |= done == size && has_only_multi(session);
 		count_unfinished(session);
+	}
 	return front->is_over ? size : done;
 }
 

@@ -92,7 +92,7 @@ static void read_argument(struct resp_session *session, struct resp_word word, u
 			stale->rule = NULL;
 		else if (index == 3)
 			read_key(session, word);
-	} else if (index == 1 || rule->fold == RESP_FOLD_SUM ||
+	} else if (index == (rule->verb == RESP_RENAME ? 2 : 1) || rule->fold == RESP_FOLD_SUM ||
 		   (rule->fold == RESP_FOLD_OK && index % 2 == 1)) {
 		read_key(session, word);
 	} else if (index > 2 && strcmp(rule->name, "set") == 0 && resp_word_is(word, "nx")) {

@@ -58,6 +58,7 @@ struct resp_batch {
 	uint8_t database;
 	bool is_transaction;
 	bool has_several_keys;
+	bool is_stepwise;      /* as in its session */
 	bool is_watching;      /* the calls run only if their key has 'watched_version' */
 	bool is_joined;        /* resp_batch_join() was called */
 	bool stays_whole;      /* see resp_batch_join_early() */
@@ -85,7 +86,6 @@ enum resp_entry_kind {
 	RESP_ENTRY_PART,   /* carries out the calls of a batch for one key, and tells nothing */
 	RESP_ENTRY_BATCH,  /* follows these, owns the batch, and tells its replies */
 	RESP_ENTRY_WALK,   /* runs the session's walk, and then becomes a single one */
-	RESP_ENTRY_REPEAT, /* tells the reply of 'own' as often as its 'part_count' says */
 	RESP_ENTRY_STALE,  /* adds the reply of 'own' to the session's 'stale' */
 	RESP_ENTRY_SHARE,  /* gives it to resp_share.h */
 };
@@ -146,10 +146,10 @@ struct resp_session {
 	struct resp_transaction {
 		bool is_open;
 		bool has_failed;  /* a command was refused, so EXEC will be */
-		bool is_declined; /* EXEC will answer each command with 'error' */
+		bool is_declined; /* the same, for a command that Redis would have queued */
 		uint8_t script_count;
 		uint32_t count;
-		char *error;   /* a block of resp_room.h; NULL: there was no room */
+		const struct resp_word *key; /* the first one that its commands name, or NULL */
 		uint64_t size; /* bytes that its commands take, or will take as a batch */
 		struct resp_command *first;
 		struct resp_command *last;
@@ -162,7 +162,7 @@ struct resp_session {
 		uint64_t version;               /* 0: it was absent */
 	} watch;
 	char name[RESP_NAME_SIZE_MAX + 1];
-	uint32_t refused_count; /* above 0: 'refusal' answers an EXEC of so many commands */
+	bool is_stepwise; /* its last MULTI came without the next command; see resp_exec_error() */
 };
 
 static inline struct resp_host *resp_host_of(const struct front_host *host)

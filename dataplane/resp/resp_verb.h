@@ -37,7 +37,7 @@ enum resp_verb {
 	RESP_HINCR,
 	RESP_HINCR_FLOAT,
 	RESP_RESTORE, /* of RENAME: stores a dump */
-	RESP_TAKE, /* of RENAME: deletes the key, and dumps it unless its version is the action's number */
+	RESP_TAKE, /* of RENAME: deletes the key if its version is the action's number, and else dumps it */
 	RESP_EVICT, /* deletes the key of a write that was refused with the action's number as its status */
 	RESP_EXPIRE,
 	RESP_PERSIST,
@@ -127,7 +127,8 @@ struct resp_action {
 /* Whether the key's value is out of date if such a command is refused. With NX the command would have left it alone. */
 static inline bool resp_verb_outdates(uint8_t verb, uint16_t options)
 {
-	return (RESP_VERB(verb) & (RESP_VERBS(RESP_SET, RESP_RESTORE) | RESP_VERB(RESP_EVAL))) &&
+	return (RESP_VERB(verb) & (RESP_VERBS(RESP_SET, RESP_RESTORE) | RESP_VERB(RESP_EVAL) |
+				   RESP_VERB(RESP_RENAME))) &&
 	       !(options & RESP_NX);
 }
 

@@ -52,6 +52,12 @@ test_libraries_for_redis_work_through_moves_and_a_death() {
 	expect_match "and at n2" "$(in_net a curl -s http://127.0.0.2:7780/metrics)" 'godwit_resp_unanswered_total 0'
 }
 
+test_php_learns_at_once_that_its_transaction_has_failed() {
+	net_create a
+	lone_node --set storage.memory=32M
+	expect_match "results" "$(in_net a php "$TOP/tests/clients/refusals.php" 2>&1)" '^CROSSSLOT (.false,true. ){4}$'
+}
+
 # A library with a list of servers takes some failures before it skips a dead one.
 test_libraries_for_memcached_go_on_after_a_death() {
 	local list=127.0.0.1:11211,127.0.0.2:11211,127.0.0.3:11211

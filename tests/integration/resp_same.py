@@ -5,6 +5,7 @@
 
 It leaves out what docs/reference/resp.md lists under "What differs". Times to live are compared to 1,000 s, and KEYS in any order.
 """
+import hashlib
 import random
 import sys
 import time
@@ -23,7 +24,7 @@ SCRIPTS = [
     "return {redis.pcall('hset', KEYS[1], 'f', ARGV[1]), redis.pcall('hmget', KEYS[1], 'f', 'no'), redis.pcall('hgetall', KEYS[1])}",
     "return {redis.pcall('append', KEYS[1], 'x' .. ARGV[1]), redis.pcall('getrange', KEYS[1], 1, -2), redis.pcall('hdel', KEYS[1], 'f')}",
     "redis.log(redis.LOG_DEBUG, 'x') local t = {string.sub(ARGV[1], 2, -2)} table.insert(t, 1, ARGV[1]:len()) "
-    "return {redis.replicate_commands(), table.concat(t, ','), redis.call('msetnx', KEYS[1], 1)}",
+    "return {redis.replicate_commands(), not ARGV[1].err, table.concat(t, ','), redis.call('msetnx', KEYS[1], 1)}",
 ]
 FIELDS = [b"f", b"g", b"", b"$1\r\n", b"name" * 100]
 FLOATS = ["1", "-0.1", "2.5e3", "1e-30", "-0", "nan", " 1", "1x", ""]
@@ -78,13 +79,17 @@ def pipeline(draw: random.Random) -> list[Command]:
     commands += [[draw.choice(["EXEC"] * 5 + ["DISCARD"])], [draw.choice(list(TIME_UNITS)), key], ["EXISTS", *KEYS], ["DBSIZE"]]
     others: list[Command] = [["KEYS", draw.choice(["user:*", "?", "[^a]", "*[0-2]2", "w*\\ *"])], ["SELECT", draw.choice([0, 1, 15, 16])],
                              [draw.choice(["FLUSHDB", "FLUSHALL", "EXEC", "DISCARD", "UNWATCH"])]]
-    return commands + [draw.choice(others)]
+    script = draw.choice(SCRIPTS) + " "  # It differs from those in transactions, which load theirs even if WATCH stops them.
+    digest = hashlib.sha1(script.encode()).hexdigest()
+    others += [["SCAN", 0, "MATCH", "[^l]*", "COUNT", 1000, "TYPE", draw.choice(["string", "hash"])],
+               ["SCRIPT", "FLUSH"], ["SCRIPT", "LOAD", script]]
+    return commands + [draw.choice(others), ["SCRIPT", "EXISTS", digest], ["EVALSHA", digest, 1, key, 7]]
 
 
 def comparable(command: Command, reply: bytes) -> object:
     if command[0] in TIME_UNITS and int(reply[1:]) > 0:
         return round(int(reply[1:]) / TIME_UNITS[command[0]] - (0 if command[0] in ("TTL", "PTTL") else time.time()), -3)
-    return sorted(reply.split(b"\r\n")) if command[0] == "KEYS" else reply
+    return sorted(reply.split(b"\r\n")) if command[0] in ("KEYS", "SCAN") else reply
 
 
 def main(redis: str, node: str, seed: str, pipelines: str) -> None:

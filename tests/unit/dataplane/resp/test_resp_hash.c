@@ -108,7 +108,7 @@ static void a_rename_that_fails_keeps_the_old_key(void)
 	settings_of(story)->allows_several_keys = true;
 	story->cluster.nodes[1].shared->backups_min = 1;
 	check(story, "RENAME a k\nMULTI\nRENAME a k\nEXEC\nMGET a k\n",
-	      "-TRYAGAIN ~ +OK +QUEUED *1 -ERR ~transaction~ *2 $1 1 $-1 ");
+	      "-TRYAGAIN ~ +OK -ERR ~-EXECABORT ~ *2 $1 1 $-1 ");
 	end(story);
 }
 

@@ -180,7 +180,7 @@ static void a_connection_follows_the_file(void)
 	check(story, "AUTH ann secret\nSET k 1\nMULTI\nINCR k\n", "+OK +OK +OK +QUEUED ");
 	use_users_file(story, "ann read" SECRET "*");
 	check(story, "EXEC\nGETEX k EX 1\nEVAL 'return 1' 0\nFLUSHALL\nGET k\nDBSIZE\n",
-	      "*1 -NOPERM ~-NOPERM ~-NOPERM ~-NOPERM ~$1 1 :1 ");
+	      "-NOPERM ~-NOPERM ~-NOPERM ~-NOPERM ~$1 1 :1 ");
 	use_users_file(story, "all read none *");
 	check(story, "GET k\nGET k\n", "-NOAUTH Authentication required. ");
 	CU_ASSERT_TRUE(story->front.is_over);
@@ -192,12 +192,12 @@ static void several_keys_need_the_option(void)
 	struct story *story = begin(3, 1);
 
 	check(story, "MSET a 1 b 2\nMULTI\nINCR a\nINCR b\nEXEC\nEXISTS a b\n",
-	      "-CROSSSLOT ~resp.several_keys~+QUEUED *2 -CROSSSLOT ~-CROSSSLOT ~ :0 ");
+	      "-CROSSSLOT ~resp.several_keys~+QUEUED -CROSSSLOT ~-EXECABORT ~ :0 ");
 	settings_of(story)->allows_several_keys = true;
 	check(story, "MSET a 1 b 2\nMULTI\nINCR a\nPING\nMGET b a\nDEL a b c\nEXEC\n",
 	      "+OK +OK ~ *4 :2 +PONG *2 $1 2 $1 2 :2 ");
 	check(story, "WATCH a\nMULTI\nINCR b\nEXEC\nWATCH a b\nMULTI\nINCR b\nEXEC\nGET b\n",
-	      "+OK +OK +QUEUED *1 -CROSSSLOT ~-CROSSSLOT ~-EXECABORT ~ $-1 ");
+	      "+OK +OK -CROSSSLOT ~-EXECABORT ~-CROSSSLOT ~-EXECABORT ~ $-1 ");
 	end(story);
 }
 
@@ -210,13 +210,12 @@ static void a_transaction_has_limits(void)
 	for (uint32_t i = 0; i < RESP_QUEUED_MAX / 4; i++)
 		check(story, "INCR k\nINCR k\nINCR k\nINCR k\n",
 		      "+QUEUED +QUEUED +QUEUED +QUEUED ");
-	check(story, "INCR k\n", "+QUEUED ");
-	CU_ASSERT(((struct resp_session *)&story->front)->transaction.is_declined);
-	check(story, "DISCARD\nGET k\nMULTI\n", "+OK $-1 +OK ");
+	check(story, "INCR k\nEXEC\nGET k\nMULTI\n",
+	      "-ERR a transaction may ~--1 EXECABORT ~ $-1 +OK ");
 	for (uint32_t i = 0; i < RESP_QUEUED_SCRIPTS_MAX; i++)
 		check(story, "EVAL '' 0\n", "+QUEUED ");
 	check(story, "EVAL '' 0\nEXEC\nMULTI\nSELECT 1\nEXEC\n",
-	      "+QUEUED *101 -ERR a transaction may ~+OK +QUEUED *1 -ERR ~'select'~");
+	      "-ERR a transaction may ~--1 EXECABORT ~'select'~-EXECABORT ~");
 	end(story);
 }
 
@@ -533,7 +532,7 @@ static void a_write_without_an_answer_is_not_repeated(void)
 	pass_ms(story, CORE_CLIENT_SILENCE_MS + 100);
 	story->cluster.decide = NULL;
 	pass_ms(story, 500);
-	check(story, "", "+OK +QUEUED +QUEUED *2 -ERR may be done or not~-ERR may be ~");
+	check(story, "", "+OK +QUEUED +QUEUED -ERR may be done or not~");
 	end(story);
 }
 

@@ -38,6 +38,7 @@ static void each_refused_write_removes_its_keys_in_a_cache(void)
 		{ "EVAL redis.call('append',KEYS[1],ARGV[1]) 1 k %", 1 << 20, 3 },
 		{ "EVAL redis.call('set',KEYS[1],1)redis.call('publish',1,1) 1 k", 0, 3 },
 		{ "EVAL redis.call('set',KEYS[1],1)error() 1 k", 0, 4 },
+		{ "EVAL return 1 k @", 501, 3 },
 		{ "MGET k %", TOO_LARGE, 4 },
 	};
 
@@ -51,7 +52,7 @@ static void each_refused_write_removes_its_keys_in_a_cache(void)
 	}
 }
 
-static void a_declined_transaction_answers_each_command(void)
+static void a_declined_transaction_removes_what_it_would_write(void)
 {
 	static const char *const middles[] = { "SET other %", "SADD tags k", "KEYS *" };
 
@@ -59,12 +60,32 @@ static void a_declined_transaction_answers_each_command(void)
 		struct story *story = begin_as(i % 2);
 
 		check(story, "MULTI\nSET a new\nGET k\n", "+OK +QUEUED +QUEUED ");
-		check(story, array_of(middles[i / 2], TOO_LARGE), "+QUEUED ");
-		check(story, "SET z new\nEXEC\n", "+QUEUED *4 -ERR ~-ERR ~-ERR ~-ERR ~");
+		check(story, array_of(middles[i / 2], TOO_LARGE), "-ERR ~");
+		check(story, "RENAME k z\nEXEC\n", "+QUEUED -EXECABORT ~");
 		check(story, "MGET a k z\n",
 		      i % 2 ? "*3 $-1 $3 old $-1 " : "*3 $3 old $3 old $3 old ");
 		end(story);
 	}
+}
+
+static void no_half_of_a_hash_stays(void)
+{
+	struct story *story = begin_as(true);
+
+	check(story, "MULTI\n", "+OK ");
+	check(story, array_of("HSET h data %", 1 << 20), "+QUEUED ");
+	check(story, "HSET h tag 2\nEXEC\nEXISTS h\n", "+QUEUED *2 -ERR hash ~ :1 :0 ");
+	end(story);
+}
+
+static void only_the_write_that_is_too_much_fails(void)
+{
+	struct story *story = begin(2, 1);
+
+	story->cluster.nodes[1].shared->large_value_size_max = 100;
+	story->cluster.nodes[1].shared->item_value_size_max = 100;
+	check(story, text("HSET k a 1\nHSET k b %0200d\nHINCRBY k a 1\n", 1), ":1 -ERR ~) :2 ");
+	end(story);
 }
 
 static void keys_may_come_byte_by_byte(void)
@@ -116,7 +137,9 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(each_refused_write_removes_its_keys_in_a_cache),
-		UNIT_TEST(a_declined_transaction_answers_each_command),
+		UNIT_TEST(a_declined_transaction_removes_what_it_would_write),
+		UNIT_TEST(no_half_of_a_hash_stays),
+		UNIT_TEST(only_the_write_that_is_too_much_fails),
 		UNIT_TEST(keys_may_come_byte_by_byte),
 		UNIT_TEST(a_write_that_the_owner_refuses_removes_its_key),
 		UNIT_TEST(a_refusal_removes_only_what_its_user_may_write),
