@@ -2,6 +2,8 @@
 /* Combines gossip, the table and the proofs of ended processes. */
 #include "controlplane/cluster/member_status.h"
 
+#include <sys/param.h>
+
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_entries.h"
 #include "controlplane/cluster/cluster_lease.h"
@@ -165,10 +167,24 @@ uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except, ui
 	return count;
 }
 
-/* The cluster needs a flapping member while another one hands its partitions over, if no steady member is left, or as its only second zone. */
+/* Returns how many more bytes of items the member can take. */
+static uint64_t find_free_bytes(const struct member *member)
+{
+	const struct room *room = &member->node.health.room;
+	uint64_t more = 0;
+
+	if (room->capacity > 0)
+		room_first_limit(room, ROOM_FOR_COPY, &more);
+	return MIN(more, room->capacity);
+}
+
+/* The cluster needs a flapping member if no steady one is left, as its only second zone, or if the steady ones may lack the room for a store that
+ * stops. Partitions do not spread evenly, so they should have twice that room.
+ */
 bool cluster_is_shunned(const struct cluster *cluster, const struct member *member)
 {
 	const struct member *steady = NULL;
+	uint64_t leaving_bytes = 0, free_bytes = 0;
 	bool has_two_zones = false;
 
 	if (!member_is_flapping(cluster, member))
@@ -176,17 +192,20 @@ bool cluster_is_shunned(const struct cluster *cluster, const struct member *memb
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *other = membership_living_at(cluster_members(cluster), i);
 
-		if (other && other->node.state == NODE_LEAVING && other->node.weight > 0)
-			return false;
+		if (other && other->node.state == NODE_LEAVING &&
+		    !other->node.health.settings.is_cache)
+			leaving_bytes += other->node.health.room.used_bytes;
 		if (!member_is_taker(other) || !member_is_active(cluster, other) ||
 		    member_is_flapping(cluster, other))
 			continue;
 		has_two_zones |= steady && steady->node.zone != other->node.zone;
+		free_bytes += find_free_bytes(other);
 		steady = other;
 	}
-	return steady && (has_two_zones || steady->node.zone == member->node.zone ||
-			  cluster_backups_wanted(cluster) == 0 ||
-			  cluster_count_takers(cluster, member->node.id, 0) == 1);
+	return steady && free_bytes >= 2 * leaving_bytes &&
+	       (has_two_zones || steady->node.zone == member->node.zone ||
+		cluster_backups_wanted(cluster) == 0 ||
+		cluster_count_takers(cluster, member->node.id, 0) == 1);
 }
 
 /* A member whose data port is down is left out of plans if the cluster keeps backups, because partitions then need the data

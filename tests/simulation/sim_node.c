@@ -708,7 +708,7 @@ void sim_node_set_stalled(struct sim_node *node, uint64_t now_us, bool is_stalle
 	send_asks(node);
 }
 
-/* A cache goes by what the others miss on the data network. */
+/* A cache, and a poll about a broken link, go by what the members miss on the data network. */
 static void collect_silent(const struct sim_node *node, struct node_health *health)
 {
 	const struct membership *members = gossip_membership(node->gossip);
@@ -731,7 +731,7 @@ void sim_node_tell_health(struct sim_node *node, uint32_t troubles)
 	struct node_health health = { .troubles = troubles };
 
 	dataplane_ping_peers(&node->dataplane.dataplane, now_ms(node));
-	if (node->options.is_cache)
+	if (node->options.is_cache || node->options.backups > 0)
 		collect_silent(node, &health);
 	if (node->options.is_limited) {
 		dataplane_room(&node->dataplane.dataplane, DATAPLANE_ANY_PARTITION, &health.room);

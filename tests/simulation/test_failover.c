@@ -301,6 +301,19 @@ SCENE(a_witness_on_the_bus_settles_a_link_that_is_dead_there_too, THREE_WITH_COP
 	sim_repair(sim);
 }
 
+static const struct sim_layout three_of_five = { .witnesses = ~7u };
+
+SCENE(a_leader_with_two_broken_links_gives_way, .copies = 3, .node_count = 5, .is_auto = true,
+      .partition_count = 16, .layout = &three_of_five)
+{
+	begin(sim);
+	for (uint32_t i = 1; i <= 2; i++)
+		sim_link_of(sim, 0, i)->is_data_cut = sim_link_of(sim, i, 0)->is_data_cut = true;
+	wait_s(sim, 12);
+	CU_ASSERT_EQUAL(count_served(sim, 1) + count_served(sim, 2), sim->partition_count);
+	sim_repair(sim);
+}
+
 /* ---- flapping ---- */
 
 static void flap(struct sim *sim, uint32_t index, uint32_t count)
@@ -377,6 +390,15 @@ SCENE(a_flapping_node_gets_no_vote_while_three_others_have_one, .copies = 2, .no
 	CU_ASSERT_EQUAL(find_base(sim)->voters.count, 5);
 }
 
+SCENE(the_stop_of_another_node_gives_a_flapping_one_nothing, .copies = 2, .node_count = 4,
+      .is_auto = true, .partition_count = 16)
+{
+	begin(sim);
+	flap(sim, 3, 5);
+	restart_in_order(sim, 1);
+	CU_ASSERT_EQUAL(count_served(sim, 3), 0);
+}
+
 SCENE(a_stop_is_no_failure, THREE_WITH_COPIES)
 {
 	begin(sim);
@@ -412,6 +434,8 @@ int main(void)
 		UNIT_TEST(a_node_whose_data_port_flaps_gets_nothing),
 		UNIT_TEST(a_flapping_node_still_gets_the_only_second_copy),
 		UNIT_TEST(a_flapping_node_gets_no_vote_while_three_others_have_one),
+		UNIT_TEST(a_leader_with_two_broken_links_gives_way),
+		UNIT_TEST(the_stop_of_another_node_gives_a_flapping_one_nothing),
 		UNIT_TEST(a_stop_is_no_failure),
 		{ 0 },
 	};

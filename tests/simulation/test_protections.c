@@ -28,6 +28,8 @@
 
 /* Only nodes 0 and 1 keep data. */
 static const struct sim_layout pair = { .witnesses = ~3u };
+/* Node 1 does not vote either, so three witnesses have a majority without the two. */
+static const struct sim_layout outvoted_pair = { .witnesses = ~3u, .proxies = 1u << 1 };
 /* Node 2 keeps no data, and is not on the data network. */
 static const struct sim_layout remote_witness = { .witnesses = 1u << 2, .remote = 1u << 2 };
 
@@ -166,7 +168,7 @@ SCENE(a_restarted_owner_leaves_its_partitions_to_the_backup, .copies = 2, .node_
 
 /* The witnesses give the restarted owner a lease while the backup stands still, so the owner could be the first to ask the table. */
 SCENE(a_restarted_owner_waits_for_a_slow_backup, .copies = 2, .node_count = 5,
-      .layout = &(struct sim_layout){ .witnesses = ~3u, .proxies = 1u << 1 })
+      .layout = &outvoted_pair)
 {
 	begin(sim);
 	sim->forgives_nothing = true;
@@ -456,7 +458,8 @@ SCENE(a_cache_is_empty_when_the_target_of_its_move_may_have_served, .is_cache = 
 
 /* ---- disks ---- */
 
-SCENE(a_partition_without_a_file_is_reported_as_lost, WITH_DISKS, .node_count = 5, .layout = &pair)
+SCENE(a_partition_without_a_file_is_reported_as_lost, WITH_DISKS, .node_count = 5,
+      .layout = &outvoted_pair)
 {
 	begin(sim);
 	for (uint32_t i = 0; i < 2; i++) {

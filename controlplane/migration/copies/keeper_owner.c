@@ -366,6 +366,7 @@ void owner_hear_holder(struct keeper *keeper, struct replica *replica, uint64_t 
 	if (partition_set_has(cluster_held(keeper->options.cluster), replica->partition))
 		keeper_say(keeper, from, COPY_NOTE_DISMISS, replica, number);
 	else if (!replica_is(replica, KEEPER_OWNING) &&
-		 keeper->now_ms >= replica->since_ms + KEEPER_CLAIM_MS)
+		 keeper->now_ms >=
+			 replica->since_ms + keeper_times_of(keeper, &keeper->self).claim_ms)
 		keeper_say(keeper, from, COPY_NOTE_RELEASE, replica, number);
 }

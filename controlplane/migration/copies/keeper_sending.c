@@ -166,7 +166,9 @@ static void watch_silence(struct keeper *keeper, struct replica *replica, struct
 			     copy->is_cold && copy->state == SENT_CHECKING ? MIGRATION_NO_MAJORITY
 									   : MIGRATION_PEER_SILENT,
 			     "the node does not answer");
-	else if (copy->is_silent && keeper_is_due(keeper, &copy->search_at_ms, KEEPER_LEASE_MS / 2))
+	else if (copy->is_silent &&
+		 keeper_is_due(keeper, &copy->search_at_ms,
+			       keeper_times_of(keeper, &copy->peer.life).lane_lease_ms / 2))
 		keeper_say(keeper, copy->peer.life.id, COPY_NOTE_SEARCH, replica, copy->number);
 }
 
@@ -228,7 +230,8 @@ void sending_watch(struct keeper *keeper, struct replica *replica, struct sent_c
 		watch_sync(keeper, replica, copy, sync);
 	copy->heard_ms = RTE_MAX(copy->heard_ms, status.answered_ms);
 	quiet_ms = RTE_MAX(quiet_ms, copy->heard_ms);
-	copy->is_silent = keeper->now_ms >= quiet_ms + KEEPER_LEASE_MS;
+	copy->is_silent = keeper->now_ms >=
+			  quiet_ms + keeper_times_of(keeper, &copy->peer.life).lane_lease_ms;
 	if (has_ended(keeper, copy))
 		sending_fail(keeper, replica, copy, MIGRATION_PEER_DEAD, "the node has ended");
 	else if (status.state == COPY_REFUSED)
