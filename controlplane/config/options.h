@@ -257,6 +257,7 @@ struct options {
 	struct option_listeners resp_tls_listen;
 	uint32_t resp_scripts;      /* enum option_permission */
 	uint32_t resp_several_keys; /* enum option_permission */
+	uint32_t resp_marks_exec_errors; /* 0 or 1 */
 
 	uint32_t tcp_order; /* enum option_order */
 

@@ -345,8 +345,10 @@ void resp_batch_join(struct front_host *host, struct resp_batch *batch)
 	batch->is_joined = true;
 	if (takes_verdict(batch) && batch->verdict.kind != RESP_NOTHING) {
 		drop_replies(host, batch->calls, batch->count);
-		batch->calls[0].reply =
-			batch->is_stepwise ? resp_exec_error(host, batch->verdict) : batch->verdict;
+		/* After WATCH, php-redis would take a marked error for a conflict, and repeat a transaction that may be done. */
+		batch->calls[0].reply = batch->is_stepwise && !batch->is_watching
+						? resp_exec_error(host, batch->verdict)
+						: batch->verdict;
 		batch->joined = 1;
 		return;
 	}

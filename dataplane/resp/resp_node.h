@@ -38,6 +38,7 @@ struct resp_settings {
 	bool lets_trusted_script; /* clients that have logged in, or come from this host */
 	bool lets_others_script;
 	bool allows_several_keys; /* in MSET and transactions, which are then not atomic */
+	bool marks_exec_errors;   /* see resp_exec_error() */
 };
 
 /* The SHA-1 of a script's source, in lower-case hexadecimal digits. */

@@ -682,7 +682,9 @@ static size_t take(struct front_session *front, const uint8_t *bytes, size_t siz
 	if (has_command(session))
 		front->need = 0;
 	if (unlikely(session->is_unfinished)) {
-		session->is_stepwise |= done == size && has_only_multi(session);
+		session->is_stepwise |=
+			done == size && has_only_multi(session) &&
+			resp_host_of(session->front.host)->node->settings.marks_exec_errors;
 		count_unfinished(session);
 	}
 	return front->is_over ? size : done;

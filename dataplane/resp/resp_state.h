@@ -162,7 +162,7 @@ struct resp_session {
 		uint64_t version;               /* 0: it was absent */
 	} watch;
 	char name[RESP_NAME_SIZE_MAX + 1];
-	bool is_stepwise; /* its last MULTI came without the next command; see resp_exec_error() */
+	bool is_stepwise; /* resp.mark_exec_errors is on, and its last MULTI came without the next command */
 };
 
 static inline struct resp_host *resp_host_of(const struct front_host *host)

@@ -210,8 +210,9 @@ static void a_transaction_has_limits(void)
 	for (uint32_t i = 0; i < RESP_QUEUED_MAX / 4; i++)
 		check(story, "INCR k\nINCR k\nINCR k\nINCR k\n",
 		      "+QUEUED +QUEUED +QUEUED +QUEUED ");
+	settings_of(story)->marks_exec_errors = true; /* It holds from the next MULTI on. */
 	check(story, "INCR k\nEXEC\nGET k\nMULTI\n",
-	      "-ERR a transaction may ~--1 EXECABORT ~ $-1 +OK ");
+	      "-ERR a transaction may ~-EXECABORT ~ $-1 +OK ");
 	for (uint32_t i = 0; i < RESP_QUEUED_SCRIPTS_MAX; i++)
 		check(story, "EVAL '' 0\n", "+QUEUED ");
 	check(story, "EVAL '' 0\nEXEC\nMULTI\nSELECT 1\nEXEC\n",
