@@ -78,8 +78,11 @@ void cluster_advise_failover(struct findings *f)
 			cluster_check_notice(f, "flapping",
 					     "%s has failed again and again, so it gets only data "
 					     "that no other node can take, until it has been well "
-					     "for %u s: check its host and its network",
-					     member->node.name, table_flapping_ms(row) / 1000);
+					     "for %u s: check its host and its network%s",
+					     member->node.name, table_flapping_ms(row) / 1000,
+					     row->failover_ms < FAILOVER_MS_MAX
+						     ? ", or raise cluster.failover_ms"
+						     : "");
 		if (!row || row->failover_ms == 0 || row->failover_ms == own_ms || has_told_time)
 			continue;
 		has_told_time = true;

@@ -42,6 +42,22 @@ static bool is_any_failing(const struct cluster *cluster)
 	return false;
 }
 
+/* If two members with data miss each other, they may be no majority without a third one, and cannot take each other's copies. */
+static bool is_any_link_broken(const struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		for (uint32_t k = 0;
+		     member_is_taker(member) && k < member->node.health.silent_count; k++) {
+			if (member_is_taker(membership_find(cluster_members(cluster),
+							    member->node.health.silent[k])))
+				return true;
+		}
+	}
+	return false;
+}
+
 static struct cluster_margin count_votes(const struct cluster *cluster)
 {
 	uint32_t count = cluster_raft(cluster)->saved.base.voters.count;
@@ -108,6 +124,9 @@ struct cluster_margin cluster_margin(const struct cluster *cluster)
 		return (struct cluster_margin){ 0, "service", outage };
 	if (is_any_failing(cluster))
 		return (struct cluster_margin){ 0, "service", "a member is failing at present" };
+	if (is_any_link_broken(cluster))
+		return (struct cluster_margin){ 0, "service",
+						"two members do not reach each other" };
 	margin = cluster_uses_table(cluster)
 			 ? count_votes(cluster)
 			 : (struct cluster_margin){ 0, "votes",
@@ -167,6 +186,10 @@ struct cluster_margin cluster_zone_margin(const struct cluster *cluster, uint32_
 		return (struct cluster_margin){
 			0, "nodes",
 			"must not be lost: too few other nodes have a cluster.weight above 0"
+		};
+	if (is_any_link_broken(cluster))
+		return (struct cluster_margin){
+			0, "service", "must not be lost: two members do not reach each other"
 		};
 	return (struct cluster_margin){ 1, NULL, "may be lost" };
 }

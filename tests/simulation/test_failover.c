@@ -282,6 +282,7 @@ SCENE(the_leader_goes_on_when_its_link_breaks, THREE_WITH_COPIES, .layout = &pai
 	break_link(sim, 0, 1);
 	CU_ASSERT(goes_on_without(sim, 0, 1));
 	wait_s(sim, 20);
+	CU_ASSERT_STRING_EQUAL(cluster_margin(cluster_at(sim, 2)).limit, "service");
 	CU_ASSERT(goes_on_without(sim, 0, 1));
 }
 
