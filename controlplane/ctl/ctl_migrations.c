@@ -357,7 +357,7 @@ const struct command commands_migrations[] = {
 	  "limit how fast each partition is copied away from this node",
 	  "Bytes per second, such as 20M, also for migrations that are running. It takes the place "
 	  "of migration.rate\nuntil the node ends.\n",
-	  run_rate, COMMAND_CHANGES },
+	  run_rate, COMMAND_CHANGES_NODE },
 	{ "migrate", "PARTITION NODE [--no-wait]", "move a partition to a node",
 	  "The partition is served as usual while it moves. The command waits until it has moved, "
 	  "unless --no-wait is given;\n"
