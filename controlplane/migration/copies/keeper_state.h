@@ -138,7 +138,7 @@ struct keeper_probe {
 	uint64_t data_back_ms; /* and on the data network */
 	uint64_t ask_at_ms;
 	uint64_t linked_ms; /* Until then it was not silent on the data network. */
-	bool says_unfit; /* of itself */
+	bool says_unfit;    /* of itself */
 
 	/* The poll, while this node has a doubt of its own. */
 	uint64_t doubted_ms;
@@ -188,7 +188,7 @@ struct keeper {
 	/* The members, as of this run. */
 	struct node_life self;
 	uint32_t backups_wanted;
-	bool is_able; /* this node serves, and sees a majority */
+	bool is_able;                   /* this node serves, and sees a majority */
 	struct failover_times shortest; /* No member has shorter times. */
 	uint64_t candidates_stamp;
 	uint32_t candidate_count;
