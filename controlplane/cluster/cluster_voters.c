@@ -60,16 +60,33 @@ static uint32_t count_absent_for_first_table(const struct cluster *cluster,
 	return count;
 }
 
-/* Whether this node's table may be only as new as its snapshot: the table lists the node as a voter, but under another storage
- * id, and the node has never had a lease and reaches no leader.
+/* Whether this node may have forgotten a later table than the one that it has from a snapshot or from another member. The table
+ * lists the node as a voter, but under another storage id, and the node has never had a lease and reaches no leader.
  */
-static bool has_table_only_from_snapshot(const struct cluster *cluster)
+static bool may_have_forgotten_table(const struct cluster *cluster)
 {
-	return cluster->config.snapshot && !cluster->lease.was_held &&
-	       cluster_uses_table(cluster) &&
+	return !cluster->lease.was_held && cluster_uses_table(cluster) &&
 	       raft_voters_find(&cluster_raft(cluster)->saved.base.voters,
 				cluster->config.self.id) < RAFT_VOTER_COUNT_MAX &&
 	       !raft_is_voter(cluster_raft(cluster)) && !cluster_sees_majority(cluster);
+}
+
+/* Whether the member's process may still run, and nothing in this node's table rules out that it has become a voter since. */
+static bool may_vote_by_now(const struct cluster *cluster, const struct member *member)
+{
+	const struct table_member *row =
+		cluster_table_find(cluster_table_of(cluster), member->node.id);
+
+	return !member_has_ended(cluster, member) &&
+	       (!row || row->life.generation != member->node.generation ||
+		(row->may_vote && row->standing == TABLE_ACTIVE));
+}
+
+/* A snapshot may be of any age, so what it says of a member's state proves nothing. */
+static bool may_remember_more(const struct cluster *cluster, const struct member *member)
+{
+	return cluster->config.snapshot ? member->node.weight > 0
+					: may_vote_by_now(cluster, member);
 }
 
 /* A member's offers of snapshot data arrive in the same state as its table. So if gossip has the offers, this node has seen
@@ -79,14 +96,14 @@ bool cluster_era_awaits_member(const struct cluster *cluster, uint32_t index)
 {
 	const struct member *member = membership_at(cluster_members(cluster), index);
 
-	return has_table_only_from_snapshot(cluster) && index != 0 && member &&
-	       member_may_serve_again(member) && member->node.weight > 0 &&
+	return may_have_forgotten_table(cluster) && index != 0 && member &&
+	       member_may_serve_again(member) && may_remember_more(cluster, member) &&
 	       !gossip_has_offers(cluster->gossip, index);
 }
 
 bool cluster_era_awaits_any_member(const struct cluster *cluster)
 {
-	if (!has_table_only_from_snapshot(cluster))
+	if (!may_have_forgotten_table(cluster))
 		return false;
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		if (cluster_era_awaits_member(cluster, i))
@@ -116,8 +133,8 @@ static uint32_t name_absent_of_table(const struct cluster *cluster,
 			count++ > 0 ? ", " : "",
 			membership_name(cluster_members(cluster), voters->ids[i].node, name));
 	}
-	/* Awaited members that the table does not list as voters are named too. They may have become voters after this node's
-	 * snapshot was saved.
+	/* Awaited members that the table does not list as voters are named too. They may have become voters in a later
+	 * table.
 	 */
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);

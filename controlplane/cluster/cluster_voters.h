@@ -42,8 +42,8 @@ uint32_t cluster_fence_waits_for(const struct cluster *cluster);
 
 /* --- Members that a new era or the first table waits for --- */
 
-/* Whether this node must hear from the member at 'index' before it helps to begin a new era. A node that has its table only
- * from a snapshot waits for every member that keeps data (check 3 in join/old_state.h).
+/* Whether this node must hear from the member at 'index' before it helps to begin a new era. A voter that has lost its votes
+ * waits for every member that may remember a later table (check 3 in join/old_state.h).
  *
  * For example, a, b and c save snapshots while they are the voters. Later d becomes a voter and gets partitions. If a, b and c
  * restart from those snapshots and begin an era without hearing d, the era starts from their outdated table.

@@ -6,7 +6,7 @@
  * 1. No process at another address takes the name of a member that lives.
  * 2. No state is taken whose table has forked from this node's (table_history.h). Gossip listens to a restarted member only after it has
  *    taken that member's state, or has heard of it from a node that did.
- * 3. A node that has its table only from a snapshot helps to begin no era before it has heard every member that keeps data.
+ * 3. A voter that has lost its votes helps to begin no era before it has heard every member that may remember a later table.
  *
  * Thread safety: none; the control thread calls these.
  */

@@ -214,6 +214,32 @@ SCENE(a_snapshot_begins_no_era_before_its_members_are_heard_or_removed, STORE_OF
 	CU_ASSERT(sim_node_is_open(sim->servers[0].node));
 }
 
+/* The two members that do not vote are the only ones with a table afterwards, and the silent one may have the later. */
+SCENE(empty_voters_begin_no_era_before_the_other_members_are_heard, STORE_OF(7))
+{
+	char names[CLUSTER_VOTERS_TEXT_SIZE];
+	uint32_t silent = 0, voter = 0;
+
+	begin(sim);
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (raft_is_voter(cluster_raft(cluster_at(sim, i))))
+			sim_crash_node(sim, voter = i);
+		else
+			silent = i;
+	}
+	sim->servers[silent].paused_us = sim->now_us + 40 * SECOND_US;
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (!sim->servers[i].node)
+			sim_restart_node(sim, i);
+	}
+	sim_run_for(sim, 35 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(sim_node_is_open(sim->servers[voter].node));
+	CU_ASSERT_EQUAL(cluster_name_absent_voters(cluster_at(sim, voter), names), 1);
+	CU_ASSERT_STRING_EQUAL(names, cluster_self(cluster_at(sim, silent))->name);
+	sim_run_for(sim, 25 * SECOND_US, NULL);
+	CU_ASSERT(sim_node_is_open(sim->servers[voter].node));
+}
+
 static void an_old_snapshot_overrules_nobody(void)
 {
 	try_rounds(PROCEDURE_RESTORE_SNAPSHOT, PROCEDURE_NO_FAULT, 1);
@@ -287,6 +313,7 @@ int main(void)
 		UNIT_TEST(a_leader_that_keeps_its_vote_is_replaced_at_once),
 		UNIT_TEST(a_stopped_node_returns_as_a_voter),
 		UNIT_TEST(a_snapshot_begins_no_era_before_its_members_are_heard_or_removed),
+		UNIT_TEST(empty_voters_begin_no_era_before_the_other_members_are_heard),
 		UNIT_TEST(an_old_snapshot_overrules_nobody),
 		UNIT_TEST(an_old_image_gives_way_to_its_cluster),
 		UNIT_TEST(the_leader_does_not_rely_on_stopping_voters),
