@@ -14,6 +14,7 @@
 #include "dataplane/core/client_seal.h"
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/core/long_datagram.h"
+#include "dataplane/worker/request_answer.h"
 #include "dataplane/worker/request_execute.h"
 #include "dataplane/worker/request_forward.h"
 #include "dataplane/core/request_local.h"
@@ -21,26 +22,6 @@
 #include "dataplane/core/request_reply.h"
 #include "dataplane/worker/request_reserve.h"
 #include "dataplane/worker/request_watch.h"
-
-/* What the operations of a datagram amount to. The last part is about those that are not simply served
- * here, and about all of a forwarded request.
- */
-struct request_summary {
-	uint32_t reply_size_min; /* bytes */
-	uint32_t write_count;
-	bool has_part; /* GET_PART, PUT_PART, RECALL or KEYS: its value is read when it is executed */
-	bool tells_cas; /* wire_tells_cas() of one of them */
-
-	uint32_t elsewhere_count;   /* operations on partitions of other workers ... */
-	uint64_t workers;           /* ... namely these, a bit each */
-	uint32_t foreign_count;     /* operations on partitions of other nodes */
-	uint16_t foreign_node;      /* that owns the first of them */
-	bool has_two_nodes;         /* and another one some other */
-	bool is_parked;             /* one has to wait, ... */
-	uint32_t parked_partition;  /* ... for this partition */
-	uint32_t foreign_partition; /* of the first foreign operation */
-	uint32_t ownership;         /* see FORWARD in wire_format.h */
-};
 
 /* ---- reading operations ---- */
 
@@ -205,13 +186,6 @@ static __rte_always_inline const uint8_t *read_ops(struct core *core, const stru
 	return at;
 }
 
-/* ---- replies ---- */
-
-static bool is_of_node(const struct request *request)
-{
-	return request->view->source_ipv4 == REQUEST_LOCAL_IPV4;
-}
-
 /* A long request is a node's own, or has come in segments. */
 static inline bool is_size_allowed(const struct core *core, const struct request *request)
 {
@@ -227,150 +201,7 @@ static inline bool is_reply_allowed(const struct core *core, const struct reques
 				    uint32_t size)
 {
 	return likely(size <= core->shared->short_size_max) ||
-	       (is_of_node(request) && size <= core->shared->datagram_size_max);
-}
-
-/* A client's write gets a short reply, because the client can ask a read again in another way if segments do not reach it. */
-static __rte_noinline uint32_t reply_size_max(const struct core *core,
-					      const struct request *request,
-					      const struct request_summary *summary)
-{
-	const bool may_be_long =
-		is_of_node(request) || ((request->view->wire.token & WIRE_TOKEN_TAKES_SEGMENTS) &&
-					summary->write_count == 0);
-	uint32_t size;
-
-	if (!request->view->is_forwarded)
-		return may_be_long ? core->shared->datagram_size_max : core->shared->short_size_max;
-	/* it goes back through a node whose MTU may be smaller */
-	size = request_forward_reply_size_max(core, request, may_be_long);
-	if (summary->write_count > 0 && is_of_node(request) &&
-	    (request->view->wire.token & WIRE_TOKEN_IS_SHARED))
-		size = RTE_MIN(size, WIRE_SHARED_REPLY_SIZE_MAX);
-	return RTE_MAX(size, WIRE_HEADER_SIZE + summary->reply_size_min);
-}
-
-/* Starts the reply: in place when no operation is to be read after the reply of one before it was written, else in the
- * core's scratch. One that may be long is built there, too.
- */
-static inline void open_reply(struct core *core, struct request *request,
-			      const struct request_summary *summary, bool in_place)
-{
-	const struct packet_view *view = request->view;
-	uint32_t size = core->shared->short_size_max;
-
-	if (view->is_forwarded || view->is_local ||
-	    (view->wire.token & WIRE_TOKEN_TAKES_SEGMENTS)) {
-		size = reply_size_max(core, request, summary);
-		in_place &= size <= core->shared->short_size_max;
-	}
-	request->reply = in_place ? request->payload + WIRE_HEADER_SIZE : core->scratch;
-	request->at = request->reply;
-	request->end = request->reply + size - WIRE_HEADER_SIZE;
-	request->reserved = summary->reply_size_min;
-	request->tells_cas = summary->tells_cas;
-}
-
-/* For a reply that is built while the operations are read one by one. */
-static void open_reply_beside(struct core *core, struct request *request,
-			      const struct request_summary *summary)
-{
-	open_reply(core, request, summary, request->view->wire.op_count == 1);
-}
-
-/* Makes a frame of the reply that stands in the request's mbuf. False: it cannot be sent any more, and was dropped. */
-static inline bool build_frame(struct core *core, const struct request *request,
-			       size_t replies_size)
-{
-	size_t size = WIRE_HEADER_SIZE + replies_size;
-
-	if (unlikely(request->view->is_forwarded))
-		return request_forward_build_answer(core, request, size);
-	if (unlikely(request->view->is_local)) /* it needs no headers */
-		core_set_frame(request->mbuf, PACKET_AT_UDP_PAYLOAD + size);
-	else
-		core_build_reply(core, request->mbuf, request->view, WIRE_REPLY, size);
-	return true;
-}
-
-static __rte_always_inline void send_reply(struct core *core, const struct request *request,
-					   size_t replies_size)
-{
-	if (!build_frame(core, request, replies_size))
-		return;
-	if (unlikely(request->view->is_local))
-		request_local_answer(core, request->mbuf, WIRE_HEADER_SIZE + replies_size);
-	else
-		core_send_frame(core, request->mbuf);
-}
-
-/* Puts 'size' bytes of replies from the core's scratch into the request's mbuf. False: no buffer is free, and it was dropped. */
-static bool take_scratch(struct core *core, struct request *request, size_t size)
-{
-	if (WIRE_HEADER_SIZE + size > core->shared->short_size_max &&
-	    !long_datagram_make_room(core, request))
-		return false;
-	memcpy(request->payload + WIRE_HEADER_SIZE, core->scratch, size);
-	return true;
-}
-
-/* Puts what was built since open_reply() into the request's mbuf, and sets its size. False: as take_scratch(). */
-static inline bool close_reply(struct core *core, struct request *request, size_t *size)
-{
-	*size = (size_t)(request->at - request->reply);
-	return request->reply != core->scratch || take_scratch(core, request, *size);
-}
-
-static __rte_noinline void refuse_whole(struct core *core, const struct request *request)
-{
-	core_count(&core->counters, COUNT_REQUESTS_REFUSED);
-	request->payload[WIRE_AT_OP_COUNT] = 1;
-	wire_reply_op_write(request->payload + WIRE_HEADER_SIZE, 0, WIRE_BAD_REQUEST, 0, 0);
-	send_reply(core, request, WIRE_REPLY_OP_SIZE);
-}
-
-/* Answers every operation 'status': none is executed. */
-static void refuse_each(struct core *core, struct request *request,
-			const struct request_summary *summary, enum wire_status status)
-{
-	const uint8_t *end = request->payload + request->view->payload_size;
-	const uint8_t *at = request->payload + WIRE_HEADER_SIZE;
-	struct wire_request_op op;
-	size_t size;
-
-	open_reply_beside(core, request, summary);
-	while ((at = wire_request_op_read(at, end, &op)) != NULL) {
-		request->reserved -= wire_opcode_reply_size(op.opcode);
-		if (status == WIRE_RETRY)
-			request_reply_retry(core, request, op.opcode);
-		else if (status == WIRE_NOT_OWNER)
-			request_reply_not_owner(core, request, op.opcode,
-						wire_partition_of(op.key, op.key_size,
-								  core->shared->partition_count));
-		else
-			request_reply_status(core, request, op.opcode, status, 0);
-	}
-	if (close_reply(core, request, &size))
-		send_reply(core, request, size);
-}
-
-/* The same bytes may come again. */
-static void retry_whole(struct core *core, struct request *request,
-			const struct request_summary *summary)
-{
-	request->is_open = true;
-	refuse_each(core, request, summary, WIRE_RETRY);
-}
-
-static __rte_noinline void repeat_reply(struct core *core, struct request *request)
-{
-	uint8_t op_count;
-	size_t size = replay_reply_copy(core->replay, request->ticket, core->scratch, &op_count);
-
-	core_count(&core->counters, COUNT_REQUESTS_REPEATED);
-	request->payload[WIRE_AT_OP_COUNT] = op_count;
-	if (take_scratch(core, request, size))
-		send_reply(core, request, size);
+	       (request_is_of_node(request) && size <= core->shared->datagram_size_max);
 }
 
 /* ---- elsewhere ---- */
@@ -390,8 +221,8 @@ static bool fits_owner(const struct core *core, const struct request *request,
 {
 	const struct route_peer *owner = &core->route->peers[summary->foreign_node];
 	const bool is_long = request->view->payload_size > core->shared->short_size_max;
-	const uint32_t size =
-		is_of_node(request) || is_long ? owner->datagram_size_max : owner->short_size_max;
+	const uint32_t size = request_is_of_node(request) || is_long ? owner->datagram_size_max
+								     : owner->short_size_max;
 
 	return size == 0 || (request->view->payload_size <= size &&
 			     WIRE_HEADER_SIZE + summary->reply_size_min <= size);
@@ -422,7 +253,7 @@ static bool forward(struct core *core, struct request *request,
 	case NEXT_HOP_ASKED:
 		if (writes)
 			replay_cancel(core->replay, request->ticket);
-		retry_whole(core, request, summary);
+		request_answer_retry(core, request, summary);
 		return true;
 	case NEXT_HOP_KNOWN:
 		break;
@@ -452,7 +283,7 @@ static void forward_again(struct core *core, struct request *request,
 		request_forward_send(core, request, &target, true);
 		break;
 	case NEXT_HOP_ASKED:
-		retry_whole(core, request, summary);
+		request_answer_retry(core, request, summary);
 		break;
 	case NEXT_HOP_NONE:
 		core_drop(core, request->mbuf, DROP_FORWARD_NO_PEER);
@@ -473,9 +304,9 @@ static bool is_rightly_here(struct core *core, struct request *request,
 	core_count(&core->counters, COUNT_FORWARDS_STALE);
 	replay_cancel(core->replay, request->ticket);
 	if ((int32_t)(ownership - summary->ownership) > 0)
-		retry_whole(core, request, summary);
+		request_answer_retry(core, request, summary);
 	else
-		refuse_each(core, request, summary, WIRE_NOT_OWNER);
+		request_answer_refuse_each(core, request, summary, WIRE_NOT_OWNER);
 	return false;
 }
 
@@ -494,7 +325,7 @@ static bool has_bystanders(const struct core *core, const struct request *reques
 {
 	uint32_t followers = wire_terms_followers(request_terms(request->view));
 
-	if (!is_of_node(request))
+	if (!request_is_of_node(request))
 		return false;
 	for (uint32_t i = request->op_first; i < request->op_end; i++, followers >>= 1) {
 		if (core->batch.ops[i].refusal == WIRE_OK && !(followers & 1))
@@ -532,7 +363,7 @@ static __rte_always_inline bool admit_new(struct core *core, struct request *req
 		if (admission == WRITE_SHED)
 			rte_pktmbuf_free(request->mbuf);
 		else
-			retry_whole(core, request, summary);
+			request_answer_retry(core, request, summary);
 		return false;
 	}
 	request->has_ticket = true;
@@ -555,13 +386,13 @@ static __rte_always_inline bool admit_write(struct core *core, struct request *r
 	case REPLAY_NEW:
 		return admit_new(core, request, summary);
 	case REPLAY_KNOWN:
-		repeat_reply(core, request);
+		request_answer_repeat(core, request);
 		break;
 	case REPLAY_FORWARDED:
 		forward_again(core, request, summary);
 		break;
 	case REPLAY_NO_WINDOW:
-		retry_whole(core, request, summary);
+		request_answer_retry(core, request, summary);
 		break;
 	case REPLAY_IN_PROGRESS:
 		core_drop(core, request->mbuf, DROP_REPLAY_IN_PROGRESS);
@@ -598,7 +429,7 @@ static void park(struct core *core, struct request *request, const struct reques
 {
 	if (!request_park(core, request->mbuf, request->view,
 			  (struct parked_cause){ .index = summary->parked_partition }))
-		retry_whole(core, request, summary);
+		request_answer_retry(core, request, summary);
 }
 
 /* Whether the request is to be executed here; otherwise it was answered, parked, dropped or sent elsewhere. */
@@ -608,7 +439,7 @@ static __rte_always_inline bool admit(struct core *core, struct request *request
 	/* larger than clients are told: it could not be forwarded, and is refused whoever owns its keys */
 	if (unlikely(!is_size_allowed(core, request))) {
 		core_count(&core->counters, COUNT_REQUESTS_REFUSED);
-		refuse_each(core, request, summary, WIRE_TOO_LARGE);
+		request_answer_refuse_each(core, request, summary, WIRE_TOO_LARGE);
 		return false;
 	}
 	if (unlikely(summary->elsewhere_count > 0) &&
@@ -810,10 +641,10 @@ static __rte_always_inline void finish(struct core *core, struct request *reques
 	core_count(&core->counters, COUNT_REQUESTS);
 	if (request->has_ticket)
 		remember(core, request, is_held);
-	has_reply = close_reply(core, request, &size);
+	has_reply = request_answer_close(core, request, &size);
 	if (likely(has_reply && !is_held))
-		send_reply(core, request, size);
-	else if (has_reply && build_frame(core, request, size))
+		request_answer_send(core, request, size);
+	else if (has_reply && request_answer_build_frame(core, request, size))
 		replication_hold(core, request, &need);
 	else if (is_held && request->has_ticket && !request->is_open)
 		replay_commit_unknown(core->replay, request->ticket);
@@ -857,7 +688,7 @@ static __rte_always_inline void dispatch_small(struct core *core, struct request
 
 	if (unlikely(!is_whole(core, request, end, &summary))) {
 		batch->keys.count = first;
-		refuse_whole(core, request);
+		request_answer_refuse_whole(core, request);
 		return;
 	}
 	request->op_first = (uint16_t)first;
@@ -867,9 +698,9 @@ static __rte_always_inline void dispatch_small(struct core *core, struct request
 		return;
 	}
 	/* all is read, and keys are compared before the first reply is written: only values are needed later */
-	open_reply(core, request, &summary,
-		   (summary.write_count == 0 && !summary.has_part) ||
-			   request->view->wire.op_count == 1);
+	request_answer_open(core, request, &summary,
+			    (summary.write_count == 0 && !summary.has_part) ||
+				    request->view->wire.op_count == 1);
 	batch->request_count++;
 	look_up(core, batch->keys.count / SHARD_STEP_KEYS);
 }
@@ -901,9 +732,9 @@ static __rte_noinline void dispatch_large(struct core *core, struct request *req
 			slot = request_refuse_reserved(core, request, 0, keys->count);
 	}
 	if (!is_whole(core, request, at, &summary)) {
-		refuse_whole(core, request);
+		request_answer_refuse_whole(core, request);
 	} else if (!await_reservation(core, request, slot) && admit(core, request, &summary)) {
-		open_reply(core, request, &summary, false);
+		request_answer_open(core, request, &summary, false);
 		at = request->payload + WIRE_HEADER_SIZE;
 		for (uint32_t read = 0; read < op_count; read += keys->count) {
 			const uint8_t *answers = request->at;
@@ -952,9 +783,9 @@ static __rte_noinline void dispatch_with_terms(struct core *core, struct request
 	request->op_end = (uint16_t)core->batch.keys.count;
 	if (request->view->wire.op_count > WIRE_TERMS_OPERATIONS_MAX ||
 	    !is_whole(core, request, end, &summary)) {
-		refuse_whole(core, request);
+		request_answer_refuse_whole(core, request);
 	} else if (admit(core, request, &summary) && reserve(core, request)) {
-		open_reply(core, request, &summary, false);
+		request_answer_open(core, request, &summary, false);
 		look_up_all_foreign(core);
 		execute_in_order(core, request, wire_terms_followers(terms));
 		if (has_reservation && (terms & WIRE_TERMS_ENDS) &&

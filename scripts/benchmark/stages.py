@@ -40,7 +40,7 @@ RULES = [
     ("background", r"shard_background|reclaim_poll|partition_command_run", r""),
     ("store", r"", r"storage/"),
     ("reply", r"", r"request_(reply|execute)|packet_build|checksum"),
-    ("reply", r"close_reply|open_reply.*|build_frame|send_reply|finish|remember|core_send.*", r""),
+    ("reply", r"request_answer_.*|finish|remember|core_send.*", r""),
     ("dispatch", r"", r"request_dispatch|core_burst|core_state"),
     ("turn", r"", r"core_(loop|outbox|mailbox|clock|counters|commands)|partition_command|request_park"),
 ]
