@@ -323,7 +323,7 @@ static void reply_status(enum wire_opcode opcode, const struct control_answer *a
 		break;
 	case WIRE_NO_SPACE:
 		admin_reply_error(reply, 507,
-				  "the key's node or one of its backups is full: godwitctl cluster "
+				  "the key's node or one of its replicas is full: godwitctl cluster "
 				  "check names the node and the option to raise");
 		break;
 	case WIRE_TOO_FEW_COPIES:

@@ -601,8 +601,8 @@ const struct command commands_cluster[] = {
 	  COMMAND_CHANGES_NODE },
 	{ "nodes", "", "list the nodes of the cluster",
 	  "The first is the node that was asked. OWNS counts its partitions; IN and OUT those that "
-	  "it takes and sends, new backups included.\n"
-	  "ITEMS and BYTES include backups. Small changes, and those of a node that evicts, can "
+	  "it takes and sends, new replicas included.\n"
+	  "ITEMS and BYTES include replicas. Small changes, and those of a node that evicts, can "
 	  "take a minute or more to show: godwitctl top asks each node.\n"
 	  "--wide adds workers, weight and the address of the bus.\n",
 	  run_nodes, COMMAND_LOOKS },
@@ -610,7 +610,7 @@ const struct command commands_cluster[] = {
 	  "owned: the owner serves it. migrating: the owner serves it while it moves to another "
 	  "node. fenced: the owner runs,\n"
 	  "but does not serve it at present. lost: its owner is dead or cut off.\n"
-	  "IN-STEP names the backups that have every acknowledged write.\n"
+	  "IN-STEP names the replicas that have every acknowledged write.\n"
 	  "OPS/S and BYTES/S are the load in one recent second, or - if it is not known.\n",
 	  run_partitions, COMMAND_LOOKS },
 	{ "partition claim", "PARTITION | --of NODE --accept-data-loss",

@@ -351,7 +351,7 @@ const struct command commands_migrations[] = {
 	  "show the migrations that run in the whole cluster, and the last ones that ended",
 	  "LEFT is the estimated time until everything is copied. NOTE says why a migration does "
 	  "not proceed. --watch shows progress.\n"
-	  "With the NOTE \"new backup\" the partition is copied, and keeps its owner.\n",
+	  "With the NOTE \"new replica\" the partition is copied, and keeps its owner.\n",
 	  run_migrations, COMMAND_LOOKS },
 	{ "migrations rate", "SIZE | none",
 	  "limit how fast each partition is copied away from this node",
@@ -371,7 +371,7 @@ const struct command commands_migrations[] = {
 	  "give every node its share of partitions or load",
 	  "Shares follow storage.memory, or cluster.weight if any node has one other than 100 or "
 	  "0.\n"
-	  "With backups that holds for the copies, and the owners follow data.workers.\n"
+	  "With replicas that holds for the copies, and the owners follow data.workers.\n"
 	  "It moves as few partitions as possible. --dry-run only shows the moves. With\n"
 	  "cluster.auto_rebalance this happens automatically when the members change.\n"
 	  "--by load relieves the busiest worker instead, and says what the moves gain and copy. "

@@ -97,7 +97,7 @@ const struct command commands_top[] = {
 	{ "top", "[--once]", "show the cluster live: load, latency, memory, moves, hot keys",
 	  "Every second until you press q. --once prints the same once, as it does when the output "
 	  "is no terminal.\n"
-	  "The second line counts each key once. ITEMS and MEMORY of a node include its backups. "
+	  "The second line counts each key once. ITEMS and MEMORY of a node include its replicas. "
 	  "The last 3 failovers are shown for ten minutes.\n"
 	  "OWNS counts partitions. HITS is the share of reads that found their key, FULL the used "
 	  "share of the memory for "

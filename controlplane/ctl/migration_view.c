@@ -68,7 +68,7 @@ static const char *note_of(char text[NOTE_SIZE], const json_t *job)
 
 	text[0] = '\0';
 	if (is_backup(job))
-		snprintf(text, NOTE_SIZE, "new backup%s%s", reason[0] ? ", " : "", reason);
+		snprintf(text, NOTE_SIZE, "new replica%s%s", reason[0] ? ", " : "", reason);
 	else if (json_is_true_at(job, "in_doubt"))
 		snprintf(text, NOTE_SIZE, "in doubt: decided, and the other node does not answer");
 	else if (reason[0] && attempt > 1)
@@ -280,7 +280,7 @@ static bool is_copied(const json_t *move)
 static void format_swap(const struct json_cell *cell)
 {
 	if (json_is_true(cell->value))
-		fputs("changes places with its backup", cell->out);
+		fputs("changes places with its replica", cell->out);
 }
 
 static const struct json_column move_by_load_columns[] = {

@@ -62,7 +62,7 @@ static void print_sums(const json_t *replies, FILE *out)
 	fprintf(out, "%s operations/s, %s items%s, %s of %s used\n",
 		table_count(a, sum_of(nodes, "operations_per_s")),
 		table_count(b, census ? json_number_at(census, "items") : sum_of(nodes, "items")),
-		has_backups ? " with backups" : "",
+		has_backups ? " with replicas" : "",
 		table_bytes(c, sum_of(nodes, "allocated_bytes")),
 		table_bytes(d, sum_of(nodes, "limit_bytes")));
 }

@@ -43,7 +43,7 @@ static void check_zones(struct findings *f)
 		cluster_check_found(
 			f, "copies_in_one_zone",
 			"%u partitions have all their copies in one zone, the first is %u: "
-			"their backups move by themselves; if this message stays, the log "
+			"their replicas move by themselves; if this message stays, the log "
 			"of the owner says why",
 			count, first);
 }

@@ -118,7 +118,7 @@ static void check_dead(struct findings *f, const struct member *member)
 					    : " --is-off if it is off for good");
 	else if (uncopied == 0)
 		cluster_check_found(f, "member_dead",
-				    "%s is dead, and its backups take over its %u partitions when "
+				    "%s is dead, and its replicas take over its %u partitions when "
 				    "a majority of the voters agrees: start it again",
 				    node->name, owned);
 	else if (cluster_config_of(f->cluster)->has_snapshots ||

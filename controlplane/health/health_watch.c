@@ -192,8 +192,8 @@ void refusal_watch_look(struct refusal_watch *watch, const struct refusal_facts 
 		if (watch->backup != 0)
 			log_info(facts->log, "memory",
 				 facts->backup_limit == ROOM_NO_LIMIT
-					 ? "the backups have room again"
-					 : "has refused no write lately, but a backup is still "
+					 ? "the replicas have room again"
+					 : "has refused no write lately, but a replica is still "
 					   "nearly full",
 				 "count=%" PRIu64, event->value - event->before);
 		watch->backup = 0;
@@ -201,7 +201,7 @@ void refusal_watch_look(struct refusal_watch *watch, const struct refusal_facts 
 	}
 	if (watch->backup == 0 && facts->backup != 0)
 		log_warning(facts->log, "memory",
-			    "a backup is full, so writes to the partitions that it keeps are "
+			    "a replica is full, so writes to the partitions that it keeps are "
 			    "refused: run godwitctl cluster check to see what that node lacks",
 			    "backup=%s count=%" PRIu64, facts->backup_name,
 			    event->value - event->before);

@@ -54,7 +54,8 @@ const struct limit_row limit_rows[] = {
 	  "once",
 	  "requests wait for hand-overs again" },
 	{ "lanes_in_full", 1, 1, 1, LIMIT_BIT(8), NULL, "copies",
-	  "lanes whose copies have ended take all places of a worker, so new backups and moves are "
+	  "lanes whose copies have ended take all places of a worker, so new replicas and moves "
+	  "are "
 	  "tried again later: restart the node if that lasts",
 	  "no worker has refused a lane from another node lately" },
 	{ "recall_list_full", 1, 1, 1, LIMIT_BIT(9), "data.workers", "copies",

@@ -211,7 +211,7 @@ static void report(struct cluster *cluster)
 			    seconds_left, obstacle);
 	else if (owned_count(cluster) == 0 && cluster_intent(cluster)->is_keeping)
 		log_info(cluster_log(cluster), "cluster",
-			 "keeps its backups until other members have room for them, and have made "
+			 "keeps its replicas until other members have room for them, and have made "
 			 "new ones",
 			 "seconds_left=%u", seconds_left);
 	else

@@ -34,7 +34,7 @@ static int refuse_owner(const struct cluster *cluster, const char *name, char *e
 
 	if (cluster_count_uncopied(cluster, node_id_of_name(name)) == 0)
 		return refuse(error, -EBUSY,
-			      "the backups of %s have not taken over its %u partitions yet: %s; "
+			      "the replicas of %s have not taken over its %u partitions yet: %s; "
 			      "or, if it is off for good, run godwitctl cluster remove %s --is-off",
 			      name, owned, advise_waiting(cluster), name);
 	if (cluster_sees_majority(cluster))
@@ -145,7 +145,7 @@ int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 	log_warning(cluster_log(cluster), "cluster",
 		    cluster_backups_wanted(cluster) > 0
 			    ? "removes a member that the operator reported as off for good: its "
-			      "partitions without a backup are lost"
+			      "partitions without a replica are lost"
 			    : "removes a member that the operator reported as off for good: its "
 			      "data is lost",
 		    "node=%s partitions=%u", name, cluster_count_uncopied(cluster, id));

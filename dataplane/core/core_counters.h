@@ -41,7 +41,7 @@
 	X(FORWARDS_RECEIVED, forwards_received, "requests that other nodes forwarded to this one") \
 	X(FORWARDS_STALE, forwards_stale, "of those, made for another epoch of the partition")     \
 	X(FORWARD_REPLIES, forward_replies, "replies of other nodes passed on to clients")         \
-	X(COPIES_SENT, copies_sent, "datagrams sent to backups, including repeated ones")          \
+	X(COPIES_SENT, copies_sent, "datagrams sent to replicas, including repeated ones")         \
 	X(DATAGRAMS_SEALED, datagrams_sealed, "datagrams encrypted for other nodes")               \
 	X(DATAGRAMS_OPENED, datagrams_opened, "encrypted datagrams accepted from other nodes")     \
 	X(DATAGRAMS_UNSEALED, datagrams_unsealed,                                                  \
@@ -49,7 +49,7 @@
 	X(SEGMENTS_SENT, segments_sent, "frames sent with fragments of datagrams")                 \
 	X(SEGMENTS_RECEIVED, segments_received, "such frames received")                            \
 	X(WRITES_SHED, writes_shed, "requests dropped because writes overload the node")           \
-	X(REPLIES_HELD, replies_held, "replies that waited for a backup")                          \
+	X(REPLIES_HELD, replies_held, "replies that waited for a replica")                         \
 	X(REQUESTS_PARKED, requests_parked, "requests that waited for the end of a migration")     \
 	X(PARKED_REFUSED, parked_refused, "of those, answered RETRY: too many, or for too long")   \
 	X(KEYS_RESERVED, keys_reserved,                                                            \
@@ -102,7 +102,7 @@
 	  "writes answered TOO_FEW_COPIES: fewer are in step than cluster.copies_min")             \
 	X(STATUS_DENIED, status_denied, "operations answered DENIED: their user may not do that")  \
 	X(NO_SPACE_AT_BACKUP, no_space_at_backup,                                                  \
-	  "writes answered NO_SPACE because a backup on another node is full")                     \
+	  "writes answered NO_SPACE because a replica on another node is full")                    \
 	X(LANES_IN_FULL, lanes_in_full, "copies and COPYs refused: too many lanes lead here")      \
 	X(RECALL_LIST_FULL, recall_list_full, "recalled writes that found no room to be noted")    \
 	X(PACKET_BUFFERS_FULL, packet_buffers_full, "datagrams and segments that found no buffer") \

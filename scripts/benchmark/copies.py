@@ -167,18 +167,18 @@ def set_cycles(run: Run) -> Figures:
         row = found[f"set{ops}"] = json.loads(output_of([
             program, "--lcores", f"0@{run.server_cpu}", *eal_memory(CYCLES_MEMORY_MB), "--no-pci", "--no-telemetry",
             "--log-level", "3", "--", str(data_of(run, "v32x16").keys), str(ops), str(min(1000, CYCLES_ROUNDS * run.rounds))]))
-        print(f"  cycles of a SET, {ops:2} a datagram: {row['alone']:,} without a backup; the owner {row['owner']:,}, "
-              f"x {row['owner_ratio']:.2f}; the backup {row['backup']:,}, both x {row['both_ratio']:.2f}; "
-              f"{row['copied_bytes']} bytes to the backup; sealed x {row['sealed_ratio']:.2f} of both", flush=True)
+        print(f"  cycles of a SET, {ops:2} a datagram: {row['alone']:,} without a replica; the owner {row['owner']:,}, "
+              f"x {row['owner_ratio']:.2f}; the replica {row['backup']:,}, both x {row['both_ratio']:.2f}; "
+              f"{row['copied_bytes']} bytes to the replica; sealed x {row['sealed_ratio']:.2f} of both", flush=True)
         if "ratio_to_release" in row:
             run.efficiency[f"copy_set{ops}_cycles_ratio"] = row["ratio_to_release"]
-            print(f"    the last release: the owner {row['release_owner']:,}, the backup {row['release_backup']:,}; "
+            print(f"    the last release: the owner {row['release_owner']:,}, the replica {row['release_backup']:,}; "
                   f"this build x {row['ratio_to_release']:.3f}", flush=True)
         else:
             print("bench: this clone lacks the last release, so there is no ratio to it: `git fetch --unshallow` gets it")
     counts = instructions.count_in(program, "--lcores", f"0@{run.server_cpu}", "--no-huge", "-m", CYCLES_MEMORY_MB, "--no-shconf",
                                    "--no-pci", "--no-telemetry", "--log-level", 3, "--", instructions.KEYS, 16, 1)
-    print("  owner and backup, for each of 16 SETs: " + ", ".join(f"{name} {count:,.0f}" for name, count in sorted(counts.items())))
+    print("  owner and replica, for each of 16 SETs: " + ", ".join(f"{name} {count:,.0f}" for name, count in sorted(counts.items())))
     found["set16"] |= counts
     run.efficiency["copy_set16_instructions"] = counts["instructions"]
     return {"set_cycles": found}

@@ -18,7 +18,7 @@ The server gets the first CPU, the generator the second. Parts (--only):
     limit        small items in a cache under node.memory_max
     misses       miss ratio of a skewed load in 70 MB, beside the same
     large        latency of small GETs beside values of 1 MB
-    copies       what a backup costs: the speed of a new copy, cycles of a SET, and requests through the kernel
+    copies       what a replica costs: the speed of a new copy, cycles of a SET, and requests through the kernel
     secure       what sealed sessions cost in cycles; they and Redis' protocol over TLS beside Valkey with TLS
     batches      throughput by operations per request, of all of them
     tables       the storage engine in process, beside plain rte_hash and published tables

@@ -149,7 +149,7 @@ test_after_a_kill_the_terminal_tells_the_truth() {
 	expect_match "at once" "$(play top)" ' 20.0K items, '
 	wait_until 30 says '^c +dead +[0-9.:]+ +0( +-){5}$' nodes
 	wait_until 10 says ' took over 21 partitions from c$' top
-	wait_until 10 says 'new backup' migrations
+	wait_until 10 says 'new replica' migrations
 	expect_match "after" "$(play top)" ' 20.0K items, .*fewer than 2 copies: [0-9]+ partitions.*c +dead +0( +-){8}'
 	for command in nodes top partitions migrations memory "memory --partitions" "latency --total" slow "snapshot status"; do
 		# shellcheck disable=SC2086 # its words
@@ -175,7 +175,7 @@ test_a_skewed_load_is_levelled_on_request() {
 	start one --set cluster.balance=count
 	skew
 	wait_until 30 says ' [1-9][0-9]+ +[0-9.]+(Ki)?B$' partitions --of a
-	wait_until 30 says 'changes places with its backup' rebalance --by load --dry-run
+	wait_until 30 says 'changes places with its replica' rebalance --by load --dry-run
 	expect_table rebalance --by load
 	expect_match "rebalance" "$(cat "$WORK/output")" 'worker 0 of a has .*rebalanced: [0-9]+ partitions have moved'
 	wait_until 30 logged skew ' a [234][0-9]%'

@@ -89,7 +89,7 @@ static const char *effect_of_kill(const struct playground_plan *plan)
 {
 	if (plan->copies == 1)
 		return "with one copy its items are lost";
-	return plan->node_count > 2 ? "its backups take over" : "a failover needs a third node";
+	return plan->node_count > 2 ? "its replicas take over" : "a failover needs a third node";
 }
 
 static void print_commands(const struct playground_plan *plan, FILE *out)

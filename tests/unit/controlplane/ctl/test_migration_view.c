@@ -141,7 +141,7 @@ static void a_new_backup_is_no_move(void)
 	json_t *both = json_loads("[" BACKUP ", " JOB "]", 0, NULL);
 	char *view = view_of(BACKUP, migration_view_job);
 
-	CU_ASSERT_PTR_NOT_NULL(strstr(view, "copying: new backup, held back for requests"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(view, "copying: new replica, held back for requests"));
 	CU_ASSERT_PTR_NULL(migration_view_find(backups, 7, "b", 0));
 	CU_ASSERT_PTR_EQUAL(migration_view_find(both, 7, "b", 0), json_array_get(both, 1));
 	CU_ASSERT_FALSE(migration_view_has_move(backups));

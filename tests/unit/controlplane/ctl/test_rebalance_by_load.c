@@ -7,7 +7,7 @@
 
 #define PLAN_TEXT                                                                                  \
 	"PARTITION  FROM  TO  LOAD    COPY  NOTE\n"                                                \
-	"        0  a     b   1.5K       -  changes places with its backup\n"                      \
+	"        0  a     b   1.5K       -  changes places with its replica\n"                     \
 	"        1  a     c    700  2.0KiB  -\n"                                                   \
 	"\n"                                                                                       \
 	"now         worker 3 of a has 1.81 times its share of the load\n"                         \
