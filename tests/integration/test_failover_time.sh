@@ -8,6 +8,8 @@
 . "$(dirname "$0")/cluster_lib.sh"
 # shellcheck source=tests/integration/copies_lib.sh
 . "$(dirname "$0")/copies_lib.sh"
+# shellcheck source=tests/integration/production_lib.sh
+. "$(dirname "$0")/production_lib.sh"
 
 is_at_rest() {
 	local before
@@ -57,6 +59,22 @@ test_the_host_of_a_follower_dies() {
 test_the_host_of_a_leading_cache_dies() {
 	form leader --set cluster.failover_ms=1000 --set cluster.copies=1 --set storage.mode=cache
 	expect_takeover_within 8000
+}
+
+# A round trip between nodes takes 10 ms. FAILOVER_HOSTS=30 measures a larger cluster, which needs CPUs that nothing else uses.
+test_a_host_dies_behind_a_delay() {
+	local node failover_ms=${FAILOVER_MS:-1000}
+	mapfile -t -O 3 PRODUCTION_HOSTS < <(seq -f n%g 4 "${FAILOVER_HOSTS:-3}")
+	PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=5000 production_form --set cluster.failover_ms="$failover_ms"
+	store_sizes a
+	for node in "${PRODUCTION_HOSTS[@]:3}"; do
+		production_start "$node"
+	done
+	await_check 60 "${PRODUCTION_HOSTS[-1]}" a
+	VICTIM=$(leader_at a) SURVIVOR=a
+	[ "$VICTIM" != a ] || SURVIVOR=b
+	expect_takeover_within $((failover_ms + 2000))
+	check_sizes "$SURVIVOR"
 }
 
 # On a busy machine the count includes some commits for new copies. Single commands would need 270.
