@@ -259,16 +259,6 @@ uint8_t memcached_entry_done(void *context, struct core_question *question)
 	return 0;
 }
 
-static enum memcached_result result_in_silence(const struct route_table *route,
-					       const struct memcached_entry *entry,
-					       enum memcached_result error)
-{
-	const enum memcached_result result =
-		route->is_cache ? result_in_cache(entry, error) : error;
-
-	return result == MEMCACHED_ABSENT && !route_is_silence_a_miss(route) ? error : result;
-}
-
 static void read_value(const struct wire_reply_op *reply, struct memcached_answer *answer)
 {
 	answer->value = reply->value;
@@ -302,8 +292,8 @@ static void read_answer(const struct memcached_session *session,
 	answer->result = (uint8_t)result_of(entry);
 	if (unlikely(answer->result == MEMCACHED_NOT_YET || answer->result == MEMCACHED_UNKNOWN)) {
 		front_count(session->front.counters, MEMCACHED_COUNT_UNANSWERED);
-		answer->result = (uint8_t)result_in_silence(session->front.host->core->route, entry,
-							    answer->result);
+		if (session->front.host->core->route->is_cache)
+			answer->result = (uint8_t)result_in_cache(entry, answer->result);
 	}
 	answer->ttl_s = session->aside_ttl_s;
 	answer->marks = reply->flags;
