@@ -123,8 +123,13 @@ static struct resp_reply apply_take(const struct resp_action *action, struct res
 	return resp_null();
 }
 
-static struct resp_reply apply_restore(const struct resp_dump *dump, struct resp_image *image)
+static struct resp_reply apply_restore(const struct resp_action *action, struct resp_image *image)
 {
+	const struct resp_dump *dump = action->dump;
+
+	if (image->is_changed ||
+	    (image->version != 0 && image->version != (uint64_t)action->number))
+		return resp_integer((int64_t)image->version);
 	resp_image_set_value(image, (struct resp_word){ dump->bytes, dump->size }, dump->is_hash);
 	resp_image_set_ttl(image, dump->ttl_ms);
 	image->client_flags = dump->client_flags;
@@ -196,7 +201,7 @@ static struct resp_reply apply_to_whole(const struct resp_action *action, struct
 	case RESP_DUMP:
 		return dump_of(image);
 	case RESP_RESTORE:
-		return apply_restore(action->dump, image);
+		return apply_restore(action, image);
 	case RESP_TAKE:
 		return apply_take(action, image);
 	case RESP_EVICT:

@@ -214,6 +214,10 @@ struct resp_reply resp_batch_split(struct resp_session *session)
 				   !front_time_ask(front, front_place_of_command(front))))
 			return resp_nothing();
 		split(session, command, head);
+		if (has_script && resp_script_is_put_off(&head->reply)) {
+			*head = (struct resp_call){ 0 };
+			continue;
+		}
 		batch->count += call_count_of(command);
 		batch->unsplit = command->next;
 		batch->sought_count = 0;
@@ -223,7 +227,7 @@ struct resp_reply resp_batch_split(struct resp_session *session)
 	batch->is_split = true;
 	if (batch->is_transaction || batch->calls[0].fold == RESP_FOLD_OK)
 		return check_keys(front->host, batch);
-	return resp_nothing();
+	return batch->commands->rule->verb == RESP_RENAME ? batch->calls->reply : resp_nothing();
 }
 
 uint64_t resp_batch_size(const struct resp_batch *batch)

@@ -135,6 +135,35 @@ static const char *find_missing(struct resp_word name)
 	return NULL;
 }
 
+const struct resp_rule *resp_rule_of_missing_write(struct resp_word name)
+{
+	/* Each has its key where its verb has it. RESP_NX holds unless the command says REPLACE. */
+	static const struct resp_rule writes[] = {
+		{ .name = "setrange", .verb = RESP_SET },
+		{ .name = "setbit", .verb = RESP_SET },
+		{ .name = "bitfield", .verb = RESP_SET },
+		{ .name = "hsetex", .verb = RESP_SET },
+		{ .name = "hgetdel", .verb = RESP_SET },
+		{ .name = "move", .verb = RESP_SET },
+		{ .name = "sdiffstore", .verb = RESP_SET },
+		{ .name = "sinterstore", .verb = RESP_SET },
+		{ .name = "sunionstore", .verb = RESP_SET },
+		{ .name = "zdiffstore", .verb = RESP_SET },
+		{ .name = "zinterstore", .verb = RESP_SET },
+		{ .name = "zunionstore", .verb = RESP_SET },
+		{ .name = "zrangestore", .verb = RESP_SET },
+		{ .name = "restore", .verb = RESP_SET, .options = RESP_NX },
+		{ .name = "bitop", .verb = RESP_RENAME },
+		{ .name = "copy", .verb = RESP_RENAME, .options = RESP_NX },
+	};
+
+	for (size_t i = 0; i < RTE_DIM(writes); i++) {
+		if (resp_word_is(name, writes[i].name))
+			return &writes[i];
+	}
+	return NULL;
+}
+
 struct resp_reply resp_count_unidentified(struct front_session *session,
 					  const struct resp_command *command,
 					  struct resp_reply error)
@@ -175,15 +204,29 @@ const struct resp_rule *resp_rule_find(struct resp_word name)
 	return find_rule(name);
 }
 
+static const char *advice_for(struct resp_word name)
+{
+	static const char *const rows[][2] = {
+		{ "hscan", "use HGETALL, because Godwit's hashes are small" },
+		{ "hrandfield", "use HKEYS, because Godwit's hashes are small" },
+		{ "setrange", "use APPEND, or GET and SET in a script" },
+		{ "renamenx", "use RENAME, or SET with NX" },
+	};
+
+	for (size_t i = 0; i < RTE_DIM(rows); i++) {
+		if (resp_word_is(name, rows[i][0]))
+			return rows[i][1];
+	}
+	return "Godwit has only some of Redis' commands, and no lists or sets";
+}
+
 static __rte_noinline struct resp_reply unknown_command(struct front_host *host,
 							struct resp_word name)
 {
-	struct resp_reply error =
-		resp_line(host, RESP_ERROR,
-			  "ERR unknown command '%.*s': Godwit has the usual commands for strings "
-			  "and small hashes, and no "
-			  "lists or sets; resp.md in its manual lists the commands",
-			  (int)RTE_MIN(name.size, 64u), name.at);
+	struct resp_reply error = resp_line(
+		host, RESP_ERROR,
+		"ERR unknown command '%.*s': %s; resp.md in its manual lists the commands",
+		(int)RTE_MIN(name.size, 64u), name.at, advice_for(name));
 
 	if (find_missing(name))
 		error.refusal = FRONT_REFUSAL_MISSING;

@@ -47,7 +47,7 @@ bool resp_entry_add_next(struct resp_session *session)
 	enum front_asked asked = FRONT_TO_QUEUE;
 	struct resp_entry *entry;
 
-	if (unlikely(batch->rename_phase > 0) && batch->begun > 0) {
+	if (unlikely(batch->is_renaming) && batch->begun > 0) {
 		resp_rename_go_on(session->front.host, batch);
 		return true;
 	}
@@ -72,7 +72,7 @@ bool resp_entry_add_next(struct resp_session *session)
 		uint8_t room[WIRE_KEY_SIZE_MAX];
 		const struct resp_word stored = resp_key_stored(batch->database, call->key, room);
 
-		if (batch->rename_phase > 0)
+		if (batch->is_renaming)
 			front_entry_hold(&session->front, &entry->front);
 		front_entry_queue(&session->front, stored.at, stored.size);
 	}
@@ -270,8 +270,7 @@ static inline bool tell(struct resp_session *session, const struct resp_entry *e
 			resp_reply_keep(session->front.host, &call->reply);
 			batch->reply_size += call->reply.size;
 			/* The batch's next value may need the reserve that this one came from. */
-			if (call->reply.is_owned && !is_last_part(entry) &&
-			    batch->rename_phase == 0)
+			if (call->reply.is_owned && !is_last_part(entry) && !batch->is_renaming)
 				resp_room_assign(session->front.host, call->reply.bytes,
 						 FRONT_SPARE);
 		}

@@ -7,9 +7,12 @@
 
 #define FIELDS_MAX WIRE_HASH_FIELDS_MAX
 static_assert(FIELDS_MAX == 1000, "the errors name the limit");
+#define SLOT_COUNT 2048u
+static_assert(SLOT_COUNT > FIELDS_MAX, "each search ends at a free slot");
 
 struct fields {
 	uint32_t count;
+	uint16_t slots[SLOT_COUNT]; /* an open table by digest, of indexes plus 1 */
 	uint32_t
 		digests[FIELDS_MAX]; /* of the names, so that a search does not compare long ones */
 	struct resp_word words[2 * FIELDS_MAX]; /* names and values alternate */
@@ -23,14 +26,25 @@ static struct resp_word *pair_at(struct fields *fields, size_t index)
 	return &fields->words[2 * index];
 }
 
+static void clear(struct fields *fields)
+{
+	fields->count = 0;
+	memset(fields->slots, 0, sizeof(fields->slots));
+}
+
 /* False: the list is full. */
 static bool add_field(struct fields *fields, struct resp_word name, struct resp_word value)
 {
+	uint32_t at = wire_key_hash(name.at, name.size);
+
 	if (fields->count == FIELDS_MAX)
 		return false;
 	pair_at(fields, fields->count)[0] = name;
 	pair_at(fields, fields->count)[1] = value;
-	fields->digests[fields->count++] = wire_key_hash(name.at, name.size);
+	fields->digests[fields->count++] = at;
+	while (fields->slots[at % SLOT_COUNT] != 0)
+		at++;
+	fields->slots[at % SLOT_COUNT] = (uint16_t)fields->count;
 	return true;
 }
 
@@ -39,7 +53,9 @@ static struct resp_word *find_value(struct fields *fields, struct resp_word name
 {
 	const uint32_t digest = wire_key_hash(name.at, name.size);
 
-	for (uint32_t i = 0; i < fields->count; i++) {
+	for (uint32_t at = digest; fields->slots[at % SLOT_COUNT] != 0; at++) {
+		const uint32_t i = fields->slots[at % SLOT_COUNT] - 1u;
+
 		if (fields->digests[i] == digest &&
 		    resp_word_compare(*pair_at(fields, i), name) == 0)
 			return pair_at(fields, i) + 1;
@@ -59,7 +75,8 @@ static bool unpack(struct fields *fields, struct resp_word packed)
 {
 	const uint8_t *at = packed.at, *end = at ? at + packed.size : NULL;
 
-	for (fields->count = 0; at != end;) {
+	clear(fields);
+	while (at != end) {
 		struct resp_word name, value;
 
 		name.at = wire_hash_read(&at, end, &name.size);
@@ -201,7 +218,7 @@ static struct resp_reply delete_fields(const struct resp_action *action, struct 
 		if (value)
 			value->at = NULL;
 	}
-	fields->count = 0;
+	clear(fields);
 	for (uint32_t i = 0; i < count_before; i++) {
 		if (pair_at(fields, i)[1].at)
 			add_field(fields, pair_at(fields, i)[0], pair_at(fields, i)[1]);
@@ -257,7 +274,7 @@ struct resp_reply resp_hash_apply(const struct resp_action *action, struct resp_
 	struct fields fields;
 
 	assert(image->is_hash || !image->value.at);
-	if (action->verb != RESP_HSET && action->word_count - 2 > FIELDS_MAX)
+	if (action->verb == RESP_HMGET && action->word_count - 2 > FIELDS_MAX)
 		return resp_refusal(FRONT_REFUSAL_MISSING,
 				    "ERR a command may name at most 1000 fields");
 	if (!unpack(&fields, image->value))

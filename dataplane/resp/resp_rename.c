@@ -2,14 +2,7 @@
 /* The batch carries the item only from one call to the next, so it never holds one value while it waits for another. */
 #include "dataplane/resp/resp_rename.h"
 
-/* The last two phases alternate up to this number, which allows 32 copies. */
-#define PHASE_MAX 65
-
-enum phase {
-	PHASE_DUMP = 1,
-	PHASE_RESTORE,
-	PHASE_TAKE,
-};
+#define COPIES_MAX 32
 
 static bool has_one_key(const struct resp_batch *batch)
 {
@@ -21,7 +14,7 @@ static void begin_phase(struct resp_batch *batch, enum resp_verb verb)
 	batch->calls->action.verb = (uint8_t)verb;
 	batch->calls->key = batch->commands->words[verb == RESP_RESTORE ? 2 : 1];
 	batch->calls->reply = resp_nothing();
-	batch->rename_phase++;
+	batch->is_renaming = true;
 	batch->begun = 0;
 	batch->reply_size = 0;
 }
@@ -29,6 +22,7 @@ static void begin_phase(struct resp_batch *batch, enum resp_verb verb)
 void resp_rename_prepare(const struct resp_session *session, struct resp_batch *batch)
 {
 	batch->stays_whole = true;
+	batch->rename_end_ms = session->front.host->core->now_ms + CORE_CLIENT_DEADLINE_MS;
 	if (has_one_key(batch) ||
 	    resp_host_of(session->front.host)->node->settings.allows_several_keys)
 		begin_phase(batch, RESP_DUMP);
@@ -40,15 +34,18 @@ void resp_rename_prepare(const struct resp_session *session, struct resp_batch *
 }
 
 /* Returns the reply of the command, or RESP_NOTHING if another call follows. */
-static struct resp_reply conclude(const struct resp_batch *batch, struct resp_reply last)
+static struct resp_reply conclude(const struct resp_batch *batch, struct resp_reply last,
+				  uint64_t now_ms)
 {
+	if (last.kind == RESP_INTEGER && now_ms >= batch->rename_end_ms)
+		last = resp_failure(CORE_NOT_APPLIED, 0);
 	if (last.kind == RESP_ERROR)
-		return batch->rename_phase < PHASE_TAKE ? last : resp_failure(CORE_UNKNOWN, 0);
-	if (batch->rename_phase == PHASE_DUMP && last.kind == RESP_NULL)
+		return batch->copy_count == 0 ? last : resp_failure(CORE_UNKNOWN, 0);
+	if (batch->copy_count == 0 && last.kind == RESP_NULL)
 		return resp_refusal(FRONT_REFUSAL_KINDS, "ERR no such key");
 	if (has_one_key(batch) || last.kind == RESP_NULL)
 		return resp_status("OK");
-	if (batch->rename_phase == PHASE_MAX)
+	if (batch->copy_count == COPIES_MAX)
 		return resp_refusal(FRONT_REFUSAL_MISSING,
 				    "ERR the key was copied but not removed, because other clients "
 				    "keep writing it: pause them, or use GETDEL");
@@ -58,21 +55,24 @@ static struct resp_reply conclude(const struct resp_batch *batch, struct resp_re
 void resp_rename_go_on(struct front_host *host, struct resp_batch *batch)
 {
 	struct resp_call *call = batch->calls;
-	const struct resp_reply reply = conclude(batch, call->reply);
+	const struct resp_reply reply = conclude(batch, call->reply, host->core->now_ms);
+	const struct resp_dump *carried = batch->carried;
 
 	assert(call->reply.is_owned == (call->reply.kind == RESP_STRING));
-	resp_room_free(host, batch->carried);
+	call->action.number = (int64_t)(carried ? carried->version : batch->watched_version);
+	resp_room_free(host, carried);
 	batch->carried = NULL;
 	if (reply.kind != RESP_NOTHING) {
 		resp_reply_replace(host, &call->reply, reply);
-		batch->rename_phase = 0;
+		batch->is_renaming = false;
+	} else if (call->reply.kind == RESP_INTEGER) {
+		batch->watched_version = (uint64_t)call->reply.number;
+		begin_phase(batch, RESP_DUMP);
 	} else if (call->action.verb == RESP_RESTORE) {
+		batch->copy_count++;
 		begin_phase(batch, RESP_TAKE);
 	} else {
-		const struct resp_dump *dump = batch->carried = call->reply.bytes;
-
-		call->action.dump = dump;
-		call->action.number = (int64_t)dump->version;
+		call->action.dump = batch->carried = call->reply.bytes;
 		begin_phase(batch, RESP_RESTORE);
 	}
 }

@@ -6,10 +6,11 @@
 #include "dataplane/resp/resp_state.h"
 
 /*      DUMP the old key -> RESTORE the new key -> TAKE the old key
- *                                   ^                      |
- *                                   +----------------------+   if another client has written the old key meanwhile
+ *              ^                |   ^                      |
+ *              +----------------+   +----------------------+   if that key has another version than expected
  *
  * The old key goes only in the version that the new one has, so a failure loses no write.
+ * The new key is replaced only in a version that it had before the dump. So a slow RENAME cannot write over the result of a faster one.
  * The batch has one call, which is used for each of these in turn.
  */
 

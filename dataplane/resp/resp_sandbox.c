@@ -45,8 +45,9 @@ static bool is_late(struct resp_sandbox *sandbox, uint64_t ns_max)
 		return false;
 	passed_ns = core_clock_read_ns(CLOCK_THREAD_CPUTIME_ID) - sandbox->cpu_began_ns;
 	sandbox->began_ns = core_clock_read_ns(CLOCK_MONOTONIC) - passed_ns;
-	sandbox->overrun_ns = passed_ns >= ns_max ? passed_ns : 0;
-	return sandbox->overrun_ns > 0;
+	if (passed_ns >= ns_max && passed_ns > sandbox->overrun_ns)
+		sandbox->overrun_ns = passed_ns;
+	return passed_ns >= ns_max;
 }
 
 static void start_clock(struct resp_sandbox *sandbox)
@@ -76,6 +77,12 @@ static void check_limits(lua_State *lua, lua_Debug *where)
 		luaL_error(lua, "the script took more than %d instructions",
 			   (int)RESP_INSTRUCTIONS_MAX);
 	resp_sandbox_check_time(lua);
+}
+
+int resp_sandbox_exceed(lua_State *lua, const char *format, int limit)
+{
+	sandbox_of(lua)->has_met_limit = true;
+	return luaL_error(lua, format, limit);
 }
 
 static void set_hook(const struct resp_sandbox *sandbox)
@@ -146,7 +153,7 @@ static int unpack(lua_State *lua)
 	if (first > last)
 		return 0;
 	if ((lua_Unsigned)last - (lua_Unsigned)first >= UNPACK_MAX)
-		return luaL_error(lua, "unpack takes at most %d values", UNPACK_MAX);
+		return resp_sandbox_exceed(lua, "unpack takes at most %d values", UNPACK_MAX);
 	count = (int)(last - first) + 1;
 	luaL_checkstack(lua, count, NULL);
 	for (int i = 0; i < count; i++)
@@ -196,7 +203,8 @@ static int call_with_list(lua_State *lua)
 {
 	luaL_checktype(lua, 1, LUA_TTABLE);
 	if (lua_rawlen(lua, 1) > LIST_LENGTH_MAX)
-		return luaL_error(lua, "a list may have at most %d elements", LIST_LENGTH_MAX);
+		return resp_sandbox_exceed(lua, "a list may have at most %d elements",
+					   LIST_LENGTH_MAX);
 	resp_sandbox_check_time(lua);
 	lua_pushvalue(lua, lua_upvalueindex(1));
 	lua_insert(lua, 1);
@@ -281,16 +289,15 @@ static int furnish(lua_State *lua)
 struct source {
 	const char *at;
 	size_t size;
+	bool is_patient;
 };
 
 static const char *read_source(lua_State *lua, void *context, size_t *size)
 {
 	struct source *source = context;
 
-	sandbox_of(lua)->has_met_limit = is_late(sandbox_of(lua), RESP_COMPILE_NS_MAX);
-	if (sandbox_of(lua)->has_met_limit)
-		luaL_error(lua, "it took more than %d ms: use shorter chains of conditions",
-			   (int)(RESP_COMPILE_NS_MAX / 1000000));
+	if (is_late(sandbox_of(lua), RESP_COMPILE_NS_MAX) && !source->is_patient)
+		luaL_error(lua, "the compilation was broken off");
 	*size = source->size < SOURCE_PIECE_SIZE ? source->size : SOURCE_PIECE_SIZE;
 	source->at += *size;
 	source->size -= *size;
@@ -298,9 +305,9 @@ static const char *read_source(lua_State *lua, void *context, size_t *size)
 }
 
 /* Lua does not check bytecode, so only text is accepted. */
-bool resp_sandbox_compile(lua_State *lua, const char *source, size_t size)
+bool resp_sandbox_compile(lua_State *lua, const char *source, size_t size, bool is_patient)
 {
-	struct source rest = { source, size };
+	struct source rest = { source, size, is_patient };
 
 	start_clock(sandbox_of(lua));
 	return lua_load(lua, read_source, &rest, "@user_script", "t") == LUA_OK;

@@ -9,6 +9,7 @@
 
 #define RESP_INSTRUCTIONS_MAX 10000u
 #define RESP_SCRIPT_NS_MAX 2000000u
+/* A compilation that is not patient is broken off after this time. */
 #define RESP_COMPILE_NS_MAX 5000000u
 /* Bytes of compiled scripts and garbage that a state keeps between two runs. */
 #define RESP_SANDBOX_KEPT_SIZE (4u << 20)
@@ -50,8 +51,11 @@ void *resp_sandbox_context(struct lua_State *lua);
 /* Ends a script that has used up its time. A function that may take long calls this, because it counts as one instruction. */
 void resp_sandbox_check_time(struct lua_State *lua);
 
-/* Pushes the compiled source. False: it has pushed an error instead. */
-bool resp_sandbox_compile(struct lua_State *lua, const char *source, size_t size);
+/* Ends a script that exceeds one of Godwit's limits. The error's 'format' has a %d for it. */
+int resp_sandbox_exceed(struct lua_State *lua, const char *format, int limit);
+
+/* Pushes the compiled source. False: it has pushed an error instead. A long compilation sets 'overrun_ns', also if it is patient. */
+bool resp_sandbox_compile(struct lua_State *lua, const char *source, size_t size, bool is_patient);
 
 /* Calls the compiled script on top of the stack, and replaces it by its result. It can read the state's globals. */
 void resp_sandbox_call(struct lua_State *lua);

@@ -14,6 +14,8 @@
 /* Under this name the registry keeps the string that the image borrows. */
 #define ANCHOR "value"
 
+static const char put_off[] = "TRYAGAIN the script waits to be compiled";
+
 struct run {
 	struct front_session *front;
 	struct front_host *host;
@@ -23,7 +25,6 @@ struct run {
 	bool is_resp3;
 	struct resp_image *image;
 	const uint8_t *anchored;
-	bool has_written; /* it has called a command that changes the value, with or without success */
 	bool is_declined;       /* its last command is one that Redis would have carried out */
 	struct resp_reply last; /* of the last command */
 	bool fails_with_last;
@@ -110,6 +111,8 @@ static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_comm
 	struct resp_word key;
 
 	run->is_declined = resp_reply_is_limit(&error);
+	if (run->is_declined && resp_rule_of_missing_write(command->words[0]))
+		resp_image_drop_stale(run->image);
 	if (error.kind != RESP_NOTHING)
 		return resp_count_unidentified(run->front, command, error);
 	if (command->rule->verb >= RESP_EVAL || command->rule->verb == RESP_WATCH)
@@ -124,7 +127,6 @@ static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_comm
 		     resp_refusal(
 			     FRONT_REFUSAL_MISSING,
 			     "CROSSSLOT a script may use only one key, which has to be KEYS[1]"));
-	run->has_written |= resp_verb_outdates(action.verb, action.options);
 	if (action.verb == RESP_SET && action.value.size > front_value_size_max(run->host)) {
 		if (resp_verb_outdates(action.verb, action.options))
 			resp_image_drop_stale(run->image);
@@ -153,8 +155,11 @@ static int redis_pcall(lua_State *lua)
 	struct resp_command command = { .words = words, .count = (uint32_t)count };
 
 	resp_reply_replace(run->host, &run->last, resp_nothing());
-	if (count < 1 || count > CALL_WORDS_MAX)
-		return luaL_error(lua, "a command in a script has 1 to %d words", CALL_WORDS_MAX);
+	if (count < 1)
+		return luaL_error(lua, "a command in a script needs a name");
+	if (count > CALL_WORDS_MAX)
+		return resp_sandbox_exceed(lua, "a command in a script has 1 to %d words",
+					   CALL_WORDS_MAX);
 	for (int i = 0; i < count; i++)
 		words[i] = word_at(lua, i + 1);
 	if (resp_word_is(words[0], "time"))
@@ -308,6 +313,7 @@ static void encode(lua_State *lua, struct run *run, uint32_t depth)
 static int compile(lua_State *lua)
 {
 	const struct run *run = resp_sandbox_context(lua);
+	const bool is_patient = run->front->has_overrun;
 	struct resp_word source = run->source;
 	uint8_t copy[RESP_SOURCE_SIZE_MAX];
 
@@ -324,9 +330,12 @@ static int compile(lua_State *lua)
 						 "NOSCRIPT No matching script. Please use EVAL."));
 		source = (struct resp_word){ copy, (uint32_t)size };
 	}
-	if (!resp_sandbox_compile(lua, (const char *)source.at, source.size))
+	if (!resp_sandbox_compile(lua, (const char *)source.at, source.size, is_patient)) {
+		if (!is_patient && resp_host_of(run->host)->sandbox.overrun_ns > 0)
+			return fail(lua, resp_refusal(FRONT_REFUSAL_KINDS, put_off));
 		return luaL_error(lua, "Error compiling script (new function): %s",
 				  lua_tostring(lua, -1));
+	}
 	lua_pushvalue(lua, -1);
 	lua_setfield(lua, LUA_REGISTRYINDEX, run->digest.text);
 	return 1;
@@ -368,6 +377,17 @@ static int evaluate(lua_State *lua)
 }
 
 /* ---- commands ---- */
+
+bool resp_script_is_put_off(const struct resp_reply *reply)
+{
+	return reply->kind == RESP_ERROR && reply->bytes == (const uint8_t *)put_off;
+}
+
+static struct resp_reply too_long(void)
+{
+	static_assert(RESP_SOURCE_SIZE_MAX == 16384, "the error names the limit");
+	return resp_refusal(FRONT_REFUSAL_MISSING, "ERR a script may have at most 16384 bytes");
+}
 
 /* Returns RESP_NOTHING, or the error. */
 static struct resp_reply enter(struct run *run, lua_CFunction function)
@@ -421,8 +441,8 @@ struct resp_reply resp_script_run(struct front_session *front, const struct resp
 	missing_size = image->missing_size;
 	resp_image_undo(image, &before);
 	image->missing_size = missing_size;
-	if (run.has_written && (run.is_declined || resp_reply_is_limit(&error) ||
-				error.refusal == FRONT_REFUSAL_NO_MEMORY))
+	if (run.is_declined || resp_reply_is_limit(&error) ||
+	    error.refusal == FRONT_REFUSAL_NO_MEMORY)
 		resp_image_drop_stale(image);
 	resp_buffer_clear(host, &run.result);
 	return error;
@@ -437,8 +457,7 @@ static struct resp_reply load(struct front_session *front, struct resp_word sour
 	struct resp_reply error;
 
 	if (source.size > RESP_SOURCE_SIZE_MAX)
-		return resp_line(host, RESP_ERROR, "ERR a script may have at most %u bytes",
-				 RESP_SOURCE_SIZE_MAX);
+		return too_long();
 	*digest = run.digest = resp_digest_of(source);
 	if (!digest->text[0])
 		return resp_error(
@@ -471,6 +490,27 @@ bool resp_script_is_allowed(const struct front_session *front)
 	return check_access(front).kind == RESP_NOTHING;
 }
 
+struct resp_reply resp_script_check_limits(const struct resp_command *command)
+{
+	int64_t key_count;
+
+	if (!resp_word_number(command->words[2], &key_count) || key_count > command->count - 3)
+		return resp_nothing();
+	if (command->count - 3 > RESP_ARGUMENTS_MAX)
+		return resp_script_too_many_arguments();
+	for (int64_t i = 1; i < key_count; i++) {
+		if (resp_word_compare(command->words[3], command->words[3 + i]) != 0)
+			return resp_refusal(
+				FRONT_REFUSAL_MISSING,
+				"CROSSSLOT a script may use only one key, because Godwit "
+				"cannot change several keys atomically");
+	}
+	if (command->words[1].size > RESP_SOURCE_SIZE_MAX &&
+	    !(command->rule->options & RESP_BY_DIGEST))
+		return too_long();
+	return resp_nothing();
+}
+
 static struct resp_reply check_eval(struct front_session *front, const struct resp_command *command,
 				    int64_t *key_count)
 {
@@ -485,17 +525,10 @@ static struct resp_reply check_eval(struct front_session *front, const struct re
 		return resp_error("ERR Number of keys can't be negative");
 	if (*key_count > command->count - 3)
 		return resp_error("ERR Number of keys can't be greater than number of args");
-	if (command->count - 3 > RESP_ARGUMENTS_MAX)
-		return resp_script_too_many_arguments();
-	for (int64_t i = 1; i < *key_count; i++) {
-		if (resp_word_compare(command->words[3], command->words[3 + i]) != 0)
-			return resp_refusal(
-				FRONT_REFUSAL_MISSING,
-				"CROSSSLOT a script may use only one key, because Godwit "
-				"cannot change several keys atomically");
-	}
-	return command->rule->options & RESP_BY_DIGEST ? error
-						       : load(front, command->words[1], &digest);
+	error = resp_script_check_limits(command);
+	if (error.kind != RESP_NOTHING || (command->rule->options & RESP_BY_DIGEST))
+		return error;
+	return load(front, command->words[1], &digest);
 }
 
 void resp_script_prepare(struct resp_session *session, const struct resp_command *command,

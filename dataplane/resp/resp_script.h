@@ -20,6 +20,14 @@ void resp_script_init(struct front_host *host);
 /* Whether resp.scripts lets this client use scripts. */
 bool resp_script_is_allowed(const struct front_session *front);
 
+/* Returns RESP_NOTHING, or the error for an EVAL or EVALSHA that Redis would run and Godwit cannot. */
+struct resp_reply resp_script_check_limits(const struct resp_command *command);
+
+/* Whether one of the functions below has done nothing, because its script takes long to compile. The caller asks for time again and repeats
+ * the call. That turn is one of FRONT_OVERTIME, in which the compilation has no limit.
+ */
+bool resp_script_is_put_off(const struct resp_reply *reply);
+
 /* The next three need time from front_time_ask(), and count what they use. This one answers SCRIPT. */
 struct resp_reply resp_script_manage(struct resp_session *session,
 				     const struct resp_command *command);

@@ -139,14 +139,30 @@ static void decline(struct resp_session *session, const struct resp_rule *rule,
 	session->refusal = rule && rule->verb == RESP_DEL ? error : counted(session, rule, error);
 }
 
+/* False: there is no room for a copy of the command, so skip() has to read it from the input. An inline command cannot be read so. */
 static __rte_noinline bool decline_whole(struct resp_session *session,
 					 const struct arrival *arrival, struct resp_reply error)
 {
+	struct front_host *host = session->front.host;
+
 	if (!session->text.bytes)
-		resp_buffer_add(session->front.host, &session->text, arrival->bytes, arrival->size);
+		resp_buffer_add(host, &session->text, arrival->bytes, arrival->size);
 	decline(session, arrival->command.rule, error);
-	session->parser.is_whole = true;
-	return true;
+	session->parser.is_whole = !session->stale || session->stale->text.bytes ||
+				   arrival->bytes == resp_host_of(host)->line_array;
+	if (!session->parser.is_whole)
+		session->parser.count = arrival->command.count;
+	return session->parser.is_whole;
+}
+
+/* A cache declines a script that it cannot run, so that its keys go. Otherwise the script gets that error as its own reply. */
+static struct resp_reply check_script(const struct resp_session *session,
+				      const struct resp_command *command)
+{
+	if (command->rule->verb != RESP_EVAL || !session->front.host->core->route->is_cache ||
+	    !resp_script_is_allowed(&session->front))
+		return resp_nothing();
+	return resp_script_check_limits(command);
 }
 
 static struct resp_reply as_exec_error(struct resp_session *session, struct resp_reply error)
@@ -208,7 +224,9 @@ static bool queue(struct resp_session *session, struct resp_command *command, si
 	transaction->size += size + overhead_of(command);
 	transaction->script_count += counts_as_script(command->rule->verb);
 	transaction->count++;
-	error = resp_batch_check_queued(session);
+	error = check_script(session, command);
+	if (error.kind == RESP_NOTHING)
+		error = resp_batch_check_queued(session);
 	if (error.kind == RESP_NOTHING)
 		return say(session, resp_status("QUEUED"));
 	decline(session, resp_rule_of_verb(RESP_EXEC), error);
@@ -354,7 +372,10 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 	if (session->transaction.is_open)
 		return queue(session, command, size);
 	if (needs_batch(command->rule->verb)) {
-		if (!resp_batch_create(session, command, NULL))
+		error = check_script(session, command);
+		if (error.kind != RESP_NOTHING)
+			decline_batch(session, command, false, error);
+		else if (!resp_batch_create(session, command, NULL))
 			decline_batch(session, command, false, resp_no_room());
 		resp_room_assign(host, session->batch, wish.kind);
 		return true;
@@ -396,7 +417,8 @@ static __rte_noinline bool refuse_unidentified(struct resp_session *session,
 					       const struct arrival *arrival,
 					       struct resp_reply error)
 {
-	const bool is_declined = session->transaction.is_open && resp_reply_is_limit(&error);
+	const bool is_declined = resp_rule_of_missing_write(arrival->command.words[0]) ||
+				 (session->transaction.is_open && resp_reply_is_limit(&error));
 
 	error = resp_count_unidentified(&session->front, &arrival->command, error);
 	return is_declined ? decline_whole(session, arrival, error) : refuse(session, error);
@@ -446,7 +468,9 @@ static bool choose_way(struct resp_session *session, struct arrival *arrival)
 	return begin_other(session, arrival);
 }
 
-/* Parses an array, and begins its command if it is whole. Returns its size if that was done, else 0. */
+static size_t skip(struct resp_session *session, const uint8_t *bytes, size_t size);
+
+/* Parses an array, and begins its command if it is whole. Returns how many bytes are done with. */
 static size_t begin(struct resp_session *session, struct resp_parser *parser, const uint8_t *bytes,
 		    size_t size)
 {
@@ -460,7 +484,7 @@ static size_t begin(struct resp_session *session, struct resp_parser *parser, co
 	if (unlikely(parser->count == 0))
 		return arrival.size;
 	if (!choose_way(session, &arrival))
-		return 0;
+		return session->stale ? skip(session, arrival.bytes, arrival.size) : 0;
 	front_count(session->front.counters, RESP_COUNT_COMMANDS);
 	session->front.request_count++;
 	return arrival.size;

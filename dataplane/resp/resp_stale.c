@@ -2,6 +2,8 @@
 /* At most one key waits here, so a command of any length needs no further memory. */
 #include "dataplane/resp/resp_stale.h"
 
+#include <stdlib.h>
+
 #include "dataplane/resp/resp_entry.h"
 #include "dataplane/resp/resp_script.h"
 
@@ -15,8 +17,9 @@ void resp_stale_begin(struct resp_session *session, struct resp_command *command
 	struct front_host *host = session->front.host;
 
 	assert(!session->stale);
+	/* These few bytes belong to the connection, because they are needed when the room is used up. */
 	if (host->core->route->is_cache || may_be_delete)
-		session->stale = resp_room_take(host, sizeof(*session->stale));
+		session->stale = calloc(1, sizeof(*session->stale));
 	if (!session->stale) {
 		resp_commands_destroy(host, commands);
 		resp_buffer_clear(host, &session->text);
@@ -41,7 +44,7 @@ void resp_stale_destroy(struct resp_session *session)
 		return;
 	resp_commands_destroy(session->front.host, session->stale->commands);
 	resp_buffer_clear(session->front.host, &session->stale->text);
-	resp_room_free(session->front.host, session->stale);
+	free(session->stale);
 	session->stale = NULL;
 }
 
@@ -52,9 +55,12 @@ static void read_name(struct resp_session *session, struct resp_word name)
 	const struct resp_rule *rule = resp_rule_find(name);
 	struct resp_stale *stale = session->stale;
 
-	if (!rule || !resp_verb_outdates(rule->verb, rule->options) ||
-	    (rule->verb == RESP_EVAL && !resp_script_is_allowed(&session->front)))
+	if (rule && !resp_verb_outdates(rule->verb, rule->options))
 		return;
+	rule = rule ? rule : resp_rule_of_missing_write(name);
+	if (!rule || (rule->verb == RESP_EVAL && !resp_script_is_allowed(&session->front)))
+		return;
+	stale->is_spared = rule->options & RESP_NX;
 	stale->is_delete = stale->may_be_delete && rule->fold == RESP_FOLD_SUM;
 	if (stale->is_delete || session->front.host->core->route->is_cache)
 		stale->rule = rule;
@@ -78,25 +84,26 @@ static void read_key(struct resp_session *session, struct resp_word key)
 		return;
 	}
 	stale->key_size = (uint8_t)resp_key_build(session->database, key, stale->key).size;
-	stale->is_due = stale->rule->fold != RESP_FOLD_NONE;
+	stale->is_due = stale->rule->fold != RESP_FOLD_NONE || stale->rule->verb == RESP_EVAL;
 }
 
 static void read_argument(struct resp_session *session, struct resp_word word, uint32_t index)
 {
 	struct resp_stale *stale = session->stale;
 	const struct resp_rule *rule = stale->rule;
-	int64_t key_count;
 
 	if (rule->verb == RESP_EVAL) {
-		if (index == 2 && !(word.at && resp_word_number(word, &key_count) && key_count > 0))
+		if (index == 2 && !(word.at && resp_word_number(word, &stale->key_count)))
 			stale->rule = NULL;
-		else if (index == 3)
+		else if (index > 2 && index - 2 <= stale->key_count)
 			read_key(session, word);
 	} else if (index == (rule->verb == RESP_RENAME ? 2 : 1) || rule->fold == RESP_FOLD_SUM ||
 		   (rule->fold == RESP_FOLD_OK && index % 2 == 1)) {
 		read_key(session, word);
 	} else if (index > 2 && strcmp(rule->name, "set") == 0 && resp_word_is(word, "nx")) {
-		stale->key_size = 0;
+		stale->is_spared = true;
+	} else if (index > 2 && (rule->options & RESP_NX) && resp_word_is(word, "replace")) {
+		stale->is_spared = false;
 	}
 }
 
@@ -140,6 +147,8 @@ static bool delete_due(struct resp_session *session)
 {
 	struct resp_stale *stale = session->stale;
 
+	if (stale->is_spared && stale->parser.is_whole)
+		stale->key_size = 0;
 	if (stale->key_size == 0 || !(stale->is_due || stale->parser.is_whole))
 		return true;
 	if (!front_entry_has_room(&session->front, false) ||

@@ -62,11 +62,13 @@ struct resp_batch {
 	bool is_watching;      /* the calls run only if their key has 'watched_version' */
 	bool is_joined;        /* resp_batch_join() was called */
 	bool stays_whole;      /* see resp_batch_join_early() */
-	uint8_t rename_phase;  /* see resp_rename.h; 0: no further call follows */
+	bool is_renaming;      /* a further call may follow; see resp_rename.h */
+	uint8_t copy_count;    /* how often RENAME has stored the new key */
 	uint32_t sought_count; /* digests of 'unsplit' that resp_share_fetch() has passed */
 	const void *
 		carried; /* an owned block with the item that RENAME or SCRIPT LOAD stores, or NULL */
-	uint64_t watched_version;
+	uint64_t watched_version; /* for RENAME, that of the new key */
+	uint64_t rename_end_ms;
 	/* Replaces the reply of a transaction on one key: the key was not as watched, or could not be reached. */
 	struct resp_reply verdict;
 	uint64_t
@@ -119,8 +121,10 @@ struct resp_stale {
 	bool is_delete;
 	bool is_incomplete; /* a key was left out, or its delete has failed */
 	int64_t removed_count;
-	bool is_due;                    /* no later word can spare 'key' */
-	uint8_t key_size;               /* 0: there is no key */
+	int64_t key_count; /* of a script */
+	bool is_spared;    /* by its options so far, the command leaves a present key alone */
+	bool is_due;       /* no later word can spare 'key' */
+	uint8_t key_size;  /* 0: there is no key */
 	uint8_t key[WIRE_KEY_SIZE_MAX]; /* as it is stored */
 };
 

@@ -36,7 +36,7 @@ enum resp_verb {
 	RESP_HDEL,
 	RESP_HINCR,
 	RESP_HINCR_FLOAT,
-	RESP_RESTORE, /* of RENAME: stores a dump */
+	RESP_RESTORE, /* of RENAME: stores a dump if the key is absent or its version is the action's number, and else tells its version */
 	RESP_TAKE, /* of RENAME: deletes the key if its version is the action's number, and else dumps it */
 	RESP_EVICT, /* deletes the key of a write that was refused with the action's number as its status */
 	RESP_EXPIRE,
@@ -140,7 +140,7 @@ static inline bool resp_action_is_read(const struct resp_action *action)
 /* Whether neither its effect nor its reply depends on what the key has. */
 static inline bool resp_action_is_blind(const struct resp_action *action)
 {
-	if (action->verb == RESP_RESTORE || action->verb == RESP_EVICT)
+	if (action->verb == RESP_EVICT)
 		return true;
 	return action->verb == RESP_SET &&
 	       !(action->options & (RESP_NX | RESP_XX | RESP_TELLS_OLD | RESP_KEEPS_TTL));

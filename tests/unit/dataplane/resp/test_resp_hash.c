@@ -133,6 +133,35 @@ static void a_rename_loses_no_write_of_another_client(void)
 	end(story);
 }
 
+/* The other client does what a whole RENAME and a later write do. */
+static void a_slow_rename_spares_the_result_of_a_faster_one(void)
+{
+	struct story *story = begin(2, 1);
+
+	settings_of(story)->allows_several_keys = true;
+	for (int i = 0; i < 32; i++) {
+		check(story, i % 2 ? "SET k 5\nDEL n\n" : "SET k 5\nSET n 1\n", "+OK ~");
+		give_text(story, "RENAME k n\n");
+		for (int turns = 0; turns < i / 2; turns++)
+			turn(story);
+		interfere(story, "SET n 5\nDEL k\nSET n 6\n");
+		check(story, "MGET k n\n", "~ *2 $-1 $1 6 ");
+		unit_cluster_advance(&story->cluster, RESP_BUSY_MS);
+	}
+	end(story);
+}
+
+static void any_number_of_fields_can_be_deleted(void)
+{
+	struct story *story = begin(1, 1);
+
+	story->cluster.nodes[0].route->is_cache = true;
+	check(story, "HSET k f 1 001999 2\n", ":2 ");
+	check(story, array_of("HDEL k @", 2000), ":1 ");
+	check(story, "HKEYS k\n", "*1 $1 f ");
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -144,6 +173,8 @@ int main(void)
 		UNIT_TEST(each_command_needs_its_right),
 		UNIT_TEST(a_rename_that_fails_keeps_the_old_key),
 		UNIT_TEST(a_rename_loses_no_write_of_another_client),
+		UNIT_TEST(a_slow_rename_spares_the_result_of_a_faster_one),
+		UNIT_TEST(any_number_of_fields_can_be_deleted),
 		{ NULL, NULL },
 	};
 

@@ -59,14 +59,38 @@ static void time_is_limited(void)
 }
 
 /* Lua's compiler walks the whole chain for each further condition. */
-static void compiling_is_limited(void)
+static void a_long_compilation_waits_for_its_turn(void)
 {
 	static char chain[16000];
 	struct story *story = begin(1, 1);
 
 	for (char *at = chain; at + sizeof(" or a") < chain + sizeof(chain);)
 		at = stpcpy(at, " or a");
-	check(story, text("SCRIPT LOAD \"local a return a%s\"\n", chain), "-ERR ~more than 5 ms~");
+	for (int has_key = 0; has_key < 2; has_key++) {
+		const char *source = text("local a = 7 return a%s", chain);
+		const struct resp_digest digest = resp_digest_of(
+			(struct resp_word){ (const uint8_t *)source, (uint32_t)strlen(source) });
+		const uint64_t rest_end_ms = story->host.core->now_ms + 100;
+
+		resp_sandbox_reset(&resp_host_of(&story->host)->sandbox);
+		story->front.has_overrun = false;
+		story->host.pools.rests_until_ms = rest_end_ms;
+		check(story,
+		      has_key ? text("EVALSHA %s 1 k\n", digest.text)
+			      : text("EVAL \"local a = 7 return a%s\" 0\n", chain),
+		      ":7 ");
+		CU_ASSERT(story->host.core->now_ms >= rest_end_ms);
+		CU_ASSERT(story->host.pools.rests_until_ms > rest_end_ms);
+	}
+	end(story);
+}
+
+static void a_missing_command_names_its_substitute(void)
+{
+	struct story *story = begin(1, 1);
+
+	check(story, "HSCAN h 0\nSETRANGE k 0 a\nRENAMENX a b\n",
+	      "-ERR unknown command 'HSCAN': use HGETALL~: use APPEND~: use RENAME~");
 	end(story);
 }
 
@@ -217,7 +241,8 @@ int main(void)
 		UNIT_TEST(a_script_has_one_key),
 		UNIT_TEST(instructions_are_limited),
 		UNIT_TEST(time_is_limited),
-		UNIT_TEST(compiling_is_limited),
+		UNIT_TEST(a_long_compilation_waits_for_its_turn),
+		UNIT_TEST(a_missing_command_names_its_substitute),
 		UNIT_TEST(the_log_names_only_commands_of_redis),
 		UNIT_TEST(memory_is_limited),
 		UNIT_TEST(replies_are_limited),

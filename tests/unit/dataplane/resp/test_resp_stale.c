@@ -39,6 +39,20 @@ static void each_refused_write_removes_its_keys_in_a_cache(void)
 		{ "EVAL redis.call('set',KEYS[1],1)redis.call('publish',1,1) 1 k", 0, 3 },
 		{ "EVAL redis.call('set',KEYS[1],1)error() 1 k", 0, 4 },
 		{ "EVAL return 1 k @", 501, 3 },
+		{ "EVAL redis.call('set',KEYS[1],cjson.encode(1)) 1 k", 0, 3 },
+		{ "EVAL redis.call('hset',KEYS[1],unpack({},1,1200)) 1 h", 0, 3 },
+		{ "EVAL repeat\tuntil(false) 1 k", 0, 3 },
+		{ "EVAL return(redis.pcall('setbit',KEYS[1],1,1)) 1 k", 0, 3 },
+		{ "EVAL % 1 k z", 17000, 3 },
+		{ "EVAL return 2 a k z %", TOO_LARGE, 2 },
+		{ "SETRANGE k 0 new", 0, 3 },
+		{ "SETRANGE k 0 %", 100000, 3 },
+		{ "SETRANGE k 0 %", TOO_LARGE, 3 },
+		{ "BITOP NOT k absent", 0, 3 },
+		{ "COPY a k", 0, 4 },
+		{ "COPY a k REPLACE", 0, 3 },
+		{ "RENAMENX a k", 0, 4 },
+		{ "SADD k 1", 0, 4 },
 		{ "MGET k %", TOO_LARGE, 4 },
 	};
 
@@ -133,6 +147,42 @@ static void a_delete_needs_no_room(void)
 	end(story);
 }
 
+static void a_write_of_too_many_keys_removes_them(void)
+{
+	struct story *story = begin_as(true);
+
+	settings_of(story)->allows_several_keys = false;
+	check(story, "RENAME a z\nEXISTS a k z\n", "-CROSSSLOT ~ :2 ");
+	check(story, "EVAL return 2 z a k\nEXISTS a k\n", "-CROSSSLOT ~ :1 ");
+	check(story, "MULTI\nEVAL return 2 a k\nEXEC\nEXISTS k\n",
+	      "+OK -CROSSSLOT ~-EXECABORT ~ :0 ");
+	end(story);
+}
+
+static void a_removal_needs_no_room(void)
+{
+	struct story *story = begin_as(true);
+	const int64_t all = (int64_t)front_room_limit(&story->host, FRONT_STAGE_REPLY);
+
+	front_room_count(&story->host, FRONT_SPARE, all);
+	check(story, array_of("MSET a % z 1", 9000), "~");
+	unit_cluster_advance(&story->cluster, CORE_CLIENT_DEADLINE_MS);
+	check(story, "GET a\nGET k\nGET z\n", "~$-1 $3 old $-1 ");
+	front_room_count(&story->host, FRONT_SPARE, -all);
+	end(story);
+}
+
+static void a_write_that_has_waited_too_long_removes_its_key(void)
+{
+	struct story *story = begin_as(true);
+
+	story->front.has_overrun = true;
+	story->host.pools.rests_until_ms = story->host.core->now_ms + CORE_CLIENT_DEADLINE_MS + 100;
+	check(story, "APPEND k new\n", "");
+	check(story, "GET k\n", "-TRYAGAIN ~ $-1 ");
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -144,6 +194,9 @@ int main(void)
 		UNIT_TEST(a_write_that_the_owner_refuses_removes_its_key),
 		UNIT_TEST(a_refusal_removes_only_what_its_user_may_write),
 		UNIT_TEST(a_delete_needs_no_room),
+		UNIT_TEST(a_write_of_too_many_keys_removes_them),
+		UNIT_TEST(a_removal_needs_no_room),
+		UNIT_TEST(a_write_that_has_waited_too_long_removes_its_key),
 		{ NULL, NULL },
 	};
 
