@@ -252,31 +252,21 @@ static void run_transfer(struct control_client *client, struct control_request *
 		finish(client, request, answer_of_transfer(request));
 }
 
-/* Reads that wait for their callers' memory leave small requests their places. */
-static int reserve(const struct control_client *client, const struct control_request *request)
+static bool has_room(const struct control_request *request)
 {
-	int result;
-
-	if (is_upload(request) || !request->caller.reserve)
-		return 0;
-	result = request->caller.reserve(request->caller.context, request->outline.size);
-	if (result == -EAGAIN &&
-	    client->count - client->asked_count > CONTROL_REQUESTS_MAX - CONTROL_SMALL_MAX)
-		return -ENOBUFS;
-	return result;
+	return is_upload(request) || !request->caller.reserve ||
+	       request->caller.reserve(request->caller.context, request->outline.size) == 0;
 }
 
 static void wait_for_turn(struct control_client *client, struct control_request *request)
 {
-	const int room = reserve(client, request);
-
 	if (client->now_ms >= request->deadline_ms || is_abandoned(client, request) ||
-	    (room != 0 && room != -EAGAIN)) {
+	    !has_room(request)) {
 		finish(client, request,
 		       (struct control_answer){ CORE_NOT_APPLIED, .status = WIRE_RETRY });
 		return;
 	}
-	if (room != 0 || client->transfer_count == TRANSFERS_MAX)
+	if (client->transfer_count == TRANSFERS_MAX)
 		return;
 	if (!is_upload(request))
 		core_transfer_read(&request->transfer, &request->op, &request->outline,

@@ -43,7 +43,7 @@ struct control_caller {
 	void (*done)(void *context, const struct control_answer *answer);
 	bool (*has_gone)(void *context); /* NULL = never */
 	void *context;
-	/* Is asked at each poll before a large value is read. 0: go on; -EAGAIN: wait; another -errno ends the read. NULL = always go on. */
+	/* Is asked at each poll before a large value is read. 0: go on; -errno ends the read. NULL = always go on. */
 	int (*reserve)(void *context, uint32_t size);
 };
 

@@ -20,6 +20,8 @@
 #define ACCEPTS_MAX 64u
 /* The kernel would otherwise keep megabytes for each client that does not read, and charge them to the node's control group. */
 #define UNSENT_SIZE_MAX (64 << 10)
+/* It would also take the whole of each body that waits for memory, so few could wait under a limit. The kernel doubles this number. */
+#define UNREAD_SIZE_MAX (64 << 10)
 #define LOAN_SHARE 32u
 #define LOAN_SIZE_MAX (UINT64_C(128) << 20)
 
@@ -39,6 +41,7 @@ struct admin_http {
 	struct event_base *base;
 	struct door doors[DOOR_COUNT];
 	bool is_refusing;
+	bool has_memory_limit;
 	const struct log *log;
 	const char *token_file; /* "" = none */
 	struct admin_router router;
@@ -120,6 +123,8 @@ static int open_door(struct admin_http *http, struct door *door, struct node_add
 
 		setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
 		setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){ UNSENT_SIZE_MAX }, sizeof(int));
+		if (http->has_memory_limit)
+			setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &(int){ UNREAD_SIZE_MAX }, sizeof(int));
 		return listener_guard_init(&door->guard, door->listener, "admin", http->log);
 	}
 	node_address_format(&address, text);
@@ -172,6 +177,7 @@ int admin_http_create(struct admin_http **http, struct event_base *base,
 	if (h) {
 		h->base = base;
 		h->log = options->log;
+		h->has_memory_limit = options->has_memory_limit;
 		h->token_file = options->token_file;
 		h->router.is_loopback = node_address_is_loopback(&options->address);
 		h->router.value_size_max = options->value_size_max;

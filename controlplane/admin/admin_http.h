@@ -94,8 +94,8 @@ void admin_reply_finish(struct admin_reply *reply);
  */
 bool admin_reply_is_abandoned(const struct admin_reply *reply);
 
-/* Asks for the memory of a deferred reply of 'size' bytes, before that is allocated. 0; -EAGAIN: it is in line, so ask again; -ENOBUFS:
- * too many wait, so finish the reply with an error.
+/* Asks for the memory of a deferred reply of 'size' bytes, before that is allocated. 0, or -ENOBUFS: finish the reply at once.
+ * The server drops it, and calls the handler again when it has the memory. So this is only for reads.
  */
 int admin_reply_reserve(struct admin_reply *reply, size_t size);
 
@@ -119,9 +119,7 @@ int admin_status_of(int result);
 /* After admin_reply_error(): the same request may succeed in so many seconds. */
 void admin_reply_retry_after(struct admin_reply *reply, uint32_t wait_s);
 
-#define ADMIN_BODY_SIZE_MIN (64u << 10) /* bytes of the smallest limit of a value's body */
-/* Bytes of any other body. Parsed JSON can take eighty times the memory of its text. */
-#define ADMIN_JSON_SIZE_MAX (16u << 10)
+#define ADMIN_BODY_SIZE_MIN (64u << 10) /* bytes of the smallest limit of a body */
 #define ADMIN_TIMEOUT_S 10
 #define ADMIN_TOKEN_SIZE_MIN 16u
 

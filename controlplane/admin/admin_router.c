@@ -15,6 +15,11 @@
 
 #include "controlplane/admin/admin_access.h"
 
+/* Probes and the page need no login, and have no use for a body. */
+#define PUBLIC_BODY_SIZE_MAX (16u << 10)
+/* Each element of parsed JSON takes up to 250 bytes. No route has a use for nearly so many. */
+#define JSON_ELEMENTS_MAX 8192u
+
 /* ---- replies ---- */
 
 void admin_reply_finish(struct admin_reply *reply)
@@ -295,9 +300,10 @@ bool admin_router_judge(const struct admin_router *router, const struct admin_ca
 
 	*verdict = (struct admin_verdict){
 		.route = to.pattern,
-		.body_size_max = to.route && to.table->is_raw && call->method == ADMIN_PUT
+		.body_size_max = to.route && !is_probe(call)
 					 ? MAX(router->value_size_max, ADMIN_BODY_SIZE_MIN)
-					 : ADMIN_JSON_SIZE_MAX,
+					 : PUBLIC_BODY_SIZE_MAX,
+		.is_json = to.route && !to.table->is_raw,
 		.is_probe = is_probe(call),
 		.is_command = to.route && !to.table->is_raw && call->method != ADMIN_GET &&
 			      !is_routine(to.route),
@@ -311,11 +317,28 @@ bool admin_router_judge(const struct admin_router *router, const struct admin_ca
 void admin_router_refuse_body(const struct admin_router *router,
 			      const struct admin_verdict *verdict, struct admin_reply *reply)
 {
-	const bool is_value = verdict->body_size_max > ADMIN_JSON_SIZE_MAX;
+	const bool is_value = verdict->route && !verdict->is_json;
 
 	admin_reply_error(reply, 413, "the body is too large: at most %zu bytes are allowed%s",
 			  is_value ? router->value_size_max : verdict->body_size_max,
 			  is_value ? " (storage.value_size_max)" : "");
+}
+
+/* An element of an array or an object follows a bracket or a comma. */
+static size_t count_elements(const char *json, size_t size)
+{
+	bool is_in_string = false;
+	size_t count = 0;
+
+	for (size_t i = 0; i < size; i++) {
+		if (json[i] == '\\')
+			i++;
+		else if (json[i] == '"')
+			is_in_string = !is_in_string;
+		else if (!is_in_string)
+			count += json[i] == ',' || json[i] == '[' || json[i] == '{';
+	}
+	return count;
 }
 
 /* The body as JSON; false after making the reply when it is none. A browser cannot send this
@@ -338,6 +361,11 @@ static bool read_body(const struct admin_call *call, json_t **body, struct admin
 	}
 	if (call->body_size == 0)
 		return true;
+	if (count_elements(call->body, call->body_size) > JSON_ELEMENTS_MAX) {
+		admin_reply_error(reply, 413, "JSON may have at most %u elements",
+				  JSON_ELEMENTS_MAX);
+		return false;
+	}
 	*body = json_loadb(call->body, call->body_size, JSON_REJECT_DUPLICATES, &error);
 	if (!*body)
 		admin_reply_error(reply, 400, "not valid JSON, line %d: %s", error.line,

@@ -7,6 +7,8 @@
 #include "dataplane/access/users.h"
 
 #define ADMIN_ROUTE_TABLES_MAX 16u
+/* While JSON is parsed, a string is in the body, twice in the parser, and in the result. */
+#define ADMIN_JSON_COPIES 4u
 
 struct admin_route_table {
 	const struct admin_route *routes;
@@ -30,6 +32,7 @@ struct admin_verdict {
 	char user[USER_NAME_SIZE_MAX + 1]; /* "": nobody has logged in */
 	const char *route; /* the path as its table has it, so without a key; NULL: it is unknown */
 	size_t body_size_max;
+	bool is_json; /* its body will be parsed */
 	bool is_probe;
 	bool is_command; /* it changes the cluster or a node, or flushes */
 };

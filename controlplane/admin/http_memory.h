@@ -88,10 +88,10 @@ struct http_share *http_memory_find_excess(const struct http_memory *memory, uin
 bool http_memory_is_in_the_way(const struct http_memory *memory, const struct http_share *share,
 			       uint64_t now_ms);
 
-/* Handlers may hold half of the small pool, and may begin to wait for the large one while they hold less than a quarter. */
-static inline bool http_memory_may_work(const struct http_memory *memory, bool will_wait)
+/* Handlers may hold half of the small pool. */
+static inline bool http_memory_may_work(const struct http_memory *memory)
 {
-	return memory->working_size < memory->limits.small_size_max / (will_wait ? 4 : 2);
+	return memory->working_size < memory->limits.small_size_max / 2;
 }
 
 #endif

@@ -62,6 +62,13 @@ static bool write_head(const struct admin_reply *reply, const struct http_reques
 	return is_done && evbuffer_add_printf(output, "Date: %s\r\n\r\n", date) > 0;
 }
 
+void http_reply_clear(struct admin_reply *reply)
+{
+	json_decref(reply->json);
+	evbuffer_drain(reply->text, evbuffer_get_length(reply->text));
+	*reply = (struct admin_reply){ .text = reply->text, .finished = reply->finished };
+}
+
 bool http_reply_write(struct admin_reply *reply, const struct http_request *request, bool is_last,
 		      struct evbuffer *output)
 {
@@ -69,9 +76,7 @@ bool http_reply_write(struct admin_reply *reply, const struct http_request *requ
 			     write_head(reply, request, is_last, output) &&
 			     (request->is_head || evbuffer_add_buffer(output, reply->text) == 0);
 
-	json_decref(reply->json);
-	evbuffer_drain(reply->text, evbuffer_get_length(reply->text));
-	*reply = (struct admin_reply){ .text = reply->text, .finished = reply->finished };
+	http_reply_clear(reply);
 	return is_done;
 }
 

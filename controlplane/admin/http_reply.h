@@ -15,4 +15,7 @@ void http_reply_log(const struct admin_reply *reply, const struct http_request *
 		    const struct admin_verdict *verdict, struct node_address client,
 		    const struct log *log);
 
+/* Drops what a handler has put into the reply. */
+void http_reply_clear(struct admin_reply *reply);
+
 #endif

@@ -40,7 +40,7 @@ static int on_name(http_parser *parser, const char *bytes, size_t size)
 	return add_text(parser->data, true, bytes, size);
 }
 
-static int on_target_or_value(http_parser *parser, const char *bytes, size_t size)
+static int on_value(http_parser *parser, const char *bytes, size_t size)
 {
 	return add_text(parser->data, false, bytes, size);
 }
@@ -62,6 +62,56 @@ static int on_end_of_part(http_parser *parser)
 	request->step = request->path ? HTTP_STEP_END : HTTP_STEP_HEAD;
 	http_parser_pause(parser, 1);
 	return 0;
+}
+
+static size_t parse(struct http_request *request, const char *bytes, size_t size)
+{
+	static const http_parser_settings callbacks = { .on_header_field = on_name,
+							.on_header_value = on_value,
+							.on_headers_complete = on_end_of_part,
+							.on_body = on_body,
+							.on_message_complete = on_end_of_part };
+
+	return http_parser_execute(&request->parser, &callbacks, bytes, size);
+}
+
+/* ---- the first line ---- */
+
+/* A key may stand in the target with its blanks, which the parser refuses. So the target ends at the last blank, and the parser gets "/". */
+static void end_first_line(struct http_request *request)
+{
+	char *text = request->text, *end = text + request->text_size, *version;
+
+	while (end > text && isspace((unsigned char)end[-1]))
+		end--;
+	version = memrchr(text, ' ', (size_t)(end - text));
+	if (!version || memchr(text, '\r', (size_t)(end - text))) {
+		request->problem = "expected a path and HTTP/1.0 or HTTP/1.1 behind the method";
+		return;
+	}
+	parse(request, "/", 1);
+	parse(request, version, (size_t)(end - version));
+	parse(request, "\r\n", 2);
+	*version = '\0';
+	request->text_size = (size_t)(version - text);
+	request->place = HTTP_BEHIND_TARGET;
+}
+
+static size_t take_first_line(struct http_request *request, const char *bytes, size_t size)
+{
+	const char *end = memchr(bytes, request->place == HTTP_IN_METHOD ? ' ' : '\n', size);
+
+	if (end)
+		size = (size_t)(end + 1 - bytes);
+	if (request->place == HTTP_IN_METHOD) {
+		request->place = end ? HTTP_IN_TARGET : HTTP_IN_METHOD;
+		return parse(request, bytes, size);
+	}
+	if (add_text(request, false, bytes, size) != 0)
+		request->problem = "write a zero byte in a path as %00";
+	else if (end)
+		end_first_line(request);
+	return size;
 }
 
 /* ---- the head ---- */
@@ -127,8 +177,6 @@ static const char *read_head(struct http_request *request)
 	read_method(request);
 	if (parser->http_major != 1)
 		return "expected HTTP/1.0 or HTTP/1.1";
-	if (request->word / 2 > HTTP_FIELDS_MAX)
-		return "a request may have at most 256 headers";
 	if (!list_fields(request))
 		return NO_MEMORY;
 	encoding = evhttp_find_header(headers, "Transfer-Encoding");
@@ -154,7 +202,7 @@ static const char *make_room_for_head(struct http_request *request)
 
 	if (request->head_size < request->text_capacity)
 		return NULL;
-	if (request->head_size >= HTTP_HEAD_SIZE_MAX)
+	if (request->head_size >= HTTP_HEAD_SIZE_MAX + MIN(request->word, HTTP_HEAD_SIZE_MAX))
 		return "the path and the headers may have at most 16384 bytes";
 	text = realloc(request->text, request->text_capacity + HEAD_PIECE_SIZE);
 	if (!text)
@@ -170,12 +218,6 @@ static const char *make_room_for_head(struct http_request *request)
 enum http_step http_request_take(struct http_request *request, const char *bytes, size_t size,
 				 size_t *taken)
 {
-	static const http_parser_settings callbacks = { .on_url = on_target_or_value,
-							.on_header_field = on_name,
-							.on_header_value = on_target_or_value,
-							.on_headers_complete = on_end_of_part,
-							.on_body = on_body,
-							.on_message_complete = on_end_of_part };
 	http_parser *parser = &request->parser;
 	size_t room;
 
@@ -187,7 +229,9 @@ enum http_step http_request_take(struct http_request *request, const char *bytes
 			     : request->text_capacity - request->head_size;
 	assert(size > 0 && room > 0);
 	request->step = HTTP_STEP_MORE;
-	*taken = http_parser_execute(parser, &callbacks, bytes, MIN(size, room));
+	*taken = request->place == HTTP_BEHIND_TARGET
+			 ? parse(request, bytes, MIN(size, room))
+			 : take_first_line(request, bytes, MIN(size, room));
 	request->head_size += request->path ? 0 : *taken;
 	if (HTTP_PARSER_ERRNO(parser) == HPE_PAUSED)
 		http_parser_pause(parser, 0);

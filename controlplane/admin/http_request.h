@@ -7,8 +7,8 @@
 
 #include "controlplane/admin/admin_http.h"
 
+/* The ends of the lines do not count, and may have as many bytes again. */
 #define HTTP_HEAD_SIZE_MAX (16u << 10)
-#define HTTP_FIELDS_MAX 256u
 
 enum http_step {
 	HTTP_STEP_MORE,
@@ -35,6 +35,7 @@ struct http_request {
 	/* The rest is private. */
 	http_parser parser;
 	enum http_step step;
+	enum { HTTP_IN_METHOD, HTTP_IN_TARGET, HTTP_BEHIND_TARGET } place;
 	char *text; /* the target, and each field's name and value, all with a zero behind them */
 	size_t text_size, text_capacity;
 	uint32_t word; /* the number of the last of these, from 0 */

@@ -21,6 +21,9 @@
 #define EVENTS_MAX 256
 #define LOOK_MS 250
 #define TIMEOUT_MS (ADMIN_TIMEOUT_S * UINT64_C(1000))
+/* A request waits so long for the large pool, if no holder stalls meanwhile. */
+#define PATIENCE_MS 60000u
+#define LAST_WAIT_MS 500u /* once the server winds down */
 /* The rest of a refused request is discarded until it pauses for so long, and for so long at most. */
 #define DISCARD_PAUSE_MS 500u
 #define DISCARD_MS_MAX 60000u
@@ -62,7 +65,7 @@ struct connection {
 	enum state state;
 	bool is_ready; /* it is in the line */
 	bool is_in_handler;
-	bool is_put_off; /* by the handler that runs */
+	bool is_put_off; /* its request is whole, and a handler will get it again */
 	bool is_admitted;
 	bool is_known;      /* its last request was admitted, and was no probe */
 	bool was_heavy;     /* its last reply was large, or found no room */
@@ -96,6 +99,8 @@ struct http_server {
 	struct http_counts counts;
 	struct admin_lender lender;
 	uint64_t loan_until_ms; /* 0: none is wanted */
+	uint64_t stall_ms;      /* when a holder of the large pool last had to give way */
+	uint64_t wind_down_ms;
 	bool is_winding_down;
 };
 
@@ -281,6 +286,7 @@ static void begin_reply(struct connection *connection)
 	http_request_fini(request);
 	http_request_init(request);
 	connection->verdict = (struct admin_verdict){ 0 };
+	connection->is_put_off = false;
 	connection->reply_size = is_constant ? INPUT_SIZE : evbuffer_get_length(connection->output);
 	connection->was_heavy = is_refused || connection->reply_size > LIGHT_SIZE_MAX;
 	http_memory_hold_reply(&server->memory, &connection->share, connection->reply_size);
@@ -310,7 +316,8 @@ static void refuse_for_memory(struct connection *connection)
 	json_object_set_new(json_object_get(reply->json, "error"), "outcome",
 			    json_string(is_read ? "not read" : "not applied"));
 	admin_reply_retry_after(reply, 1);
-	if (connection->state == QUEUED) /* It was read to its end, so its connection can stay. */
+	/* A request that was read to its end keeps its connection. */
+	if (connection->state == QUEUED || connection->is_put_off)
 		begin_reply(connection);
 	else
 		break_off(connection);
@@ -376,7 +383,9 @@ static void enlarge_body(struct connection *connection)
 	} else if (request->announced_size <= small_size && request->call.body_size <= small_size) {
 		read_body(connection, MIN(size, small_size));
 	} else {
-		http_memory_ask(memory, &connection->share, size, now_ms_of(connection->server));
+		http_memory_ask(memory, &connection->share,
+				size * (connection->verdict.is_json ? ADMIN_JSON_COPIES : 1),
+				now_ms_of(connection->server));
 		enter(connection, WAITING);
 	}
 }
@@ -418,7 +427,7 @@ static bool offer_request(struct connection *connection)
 {
 	const struct http_server *server = connection->server;
 
-	if (!connection->verdict.is_probe && !http_memory_may_work(&server->memory, false))
+	if (!connection->verdict.is_probe && !http_memory_may_work(&server->memory))
 		return false;
 	connection->state = WORKING;
 	connection->is_put_off = false;
@@ -495,6 +504,20 @@ static void take_input(struct connection *connection)
 	}
 }
 
+static void go_on_waiting(struct connection *connection)
+{
+	const bool has_turn = connection->queue ? !connection->queue->is_blocked
+						: connection->share.large_size > 0;
+
+	if (connection->request.call.method == ADMIN_GET &&
+	    admin_reply_is_abandoned(&connection->reply))
+		enter(connection, CLOSED);
+	else if (has_turn && (connection->queue || connection->is_put_off))
+		call_handler(connection);
+	else if (has_turn)
+		read_body(connection, body_size_max_of(connection));
+}
+
 static void take_step(struct connection *connection)
 {
 	switch (connection->state) {
@@ -504,15 +527,8 @@ static void take_step(struct connection *connection)
 			take_input(connection);
 		break;
 	case WAITING:
-		if (connection->share.large_size > 0)
-			read_body(connection, connection->share.large_size);
-		break;
 	case QUEUED:
-		if (connection->request.call.method == ADMIN_GET &&
-		    admin_reply_is_abandoned(&connection->reply))
-			enter(connection, CLOSED);
-		else if (!connection->queue->is_blocked)
-			call_handler(connection);
+		go_on_waiting(connection);
 		break;
 	case SENDING:
 		if (transmit(connection))
@@ -660,7 +676,12 @@ static void on_finished(struct admin_reply *reply)
 	if (!connection->server) {
 		free_connection(connection);
 	} else if (!connection->is_in_handler) {
-		begin_reply(connection);
+		if (connection->is_put_off) {
+			http_reply_clear(reply);
+			enter(connection, WAITING);
+		} else {
+			begin_reply(connection);
+		}
 		count_memory(connection);
 		unblock_queues(connection->server);
 		plan_turn(connection->server);
@@ -694,19 +715,16 @@ int admin_reply_reserve(struct admin_reply *reply, size_t size)
 	struct http_server *server = reply->finished == on_finished ? connection->server : NULL;
 
 	if (!server || size <= server->memory.limits.small_value_size_max ||
-	    connection->share.large_size > 0)
+	    size <= connection->share.large_size)
 		return 0;
-	if (connection->share.wanted_size > 0)
-		return -EAGAIN;
+	assert(!connection->is_in_handler);
+	/* The value may have grown since the last try. */
+	http_memory_release(&server->memory, &connection->share);
 	http_memory_ask(&server->memory, &connection->share, size, now_ms_of(server));
 	grant_memory(server);
 	plan_turn(server);
-	if (connection->share.large_size > 0)
-		return 0;
-	if (http_memory_may_work(&server->memory, true))
-		return -EAGAIN;
-	server->counts.memory_full++;
-	return -ENOBUFS;
+	connection->is_put_off = connection->share.large_size == 0;
+	return connection->is_put_off ? -ENOBUFS : 0;
 }
 
 /* ---- turns ---- */
@@ -755,18 +773,34 @@ static void on_turn(evutil_socket_t fd, short events, void *context)
 	}
 }
 
-/* Handlers have deadlines of their own. */
+/* Handlers have deadlines of their own. Behind a stalled holder, more of its kind may wait, so that line is cleared sooner. */
+static uint64_t deadline_ms_of(const struct connection *connection)
+{
+	const struct http_server *server = connection->server;
+
+	if (connection->state == WAITING && server->is_winding_down)
+		return server->wind_down_ms + LAST_WAIT_MS;
+	if (connection->state == WAITING && server->stall_ms <= connection->share.asked_ms)
+		return connection->share.asked_ms + PATIENCE_MS;
+	return connection->state == WORKING ? UINT64_MAX : connection->deadline_ms;
+}
+
 static void end_if_late(struct http_server *server, struct connection *connection, uint64_t now_ms)
 {
-	const bool is_late = connection->state != WORKING && now_ms >= connection->deadline_ms;
+	const bool is_late = now_ms >= deadline_ms_of(connection);
+	const bool is_stalled =
+		!waits_for_node(connection) &&
+		http_memory_is_in_the_way(&server->memory, &connection->share, now_ms);
 
+	if (is_stalled)
+		server->stall_ms = now_ms;
 	if (connection->socket_size > 0)
 		count_memory(connection);
 	if (is_late && connection->state == DISCARDING)
 		linger(connection);
 	else if (is_late && !waits_for_node(connection))
 		close_connection(server, connection);
-	else if (is_late || http_memory_is_in_the_way(&server->memory, &connection->share, now_ms))
+	else if (is_late || is_stalled)
 		give_way(server, connection);
 }
 
@@ -883,6 +917,7 @@ void http_server_set_lender(struct http_server *server, struct admin_lender lend
 void http_server_wind_down(struct http_server *server)
 {
 	server->is_winding_down = true;
+	server->wind_down_ms = now_ms_of(server);
 	unblock_queues(server);
 	plan_turn(server);
 }

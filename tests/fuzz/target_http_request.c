@@ -13,7 +13,7 @@ static void check_whole(const struct http_request *request)
 	const struct admin_call *call = &request->call;
 
 	FUZZ_CHECK(call->path && call->path_size < request->head_size);
-	FUZZ_CHECK(request->head_size <= HTTP_HEAD_SIZE_MAX);
+	FUZZ_CHECK(request->head_size <= (size_t)2 * HTTP_HEAD_SIZE_MAX);
 	FUZZ_CHECK(call->body_size <= BODY_SIZE_MAX + 1);
 	FUZZ_CHECK(request->announced_size == (request->is_chunked ? 0 : call->body_size));
 	FUZZ_CHECK(!call->authorization || strlen(call->authorization) < request->head_size);

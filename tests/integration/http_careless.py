@@ -39,6 +39,15 @@ def ask(method: str, path: str, body: bytes | None = None) -> tuple[int, bytes]:
         return reply.status, reply.read()
 
 
+def write_often(number: int) -> None:
+    """The kernel enlarges the buffers of a connection that lasts."""
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", 7780, timeout=60)) as client:
+        for _ in range(10):
+            client.request("PUT", f"/v1/items/{number}", VALUE, {"Authorization": "Bearer one"})
+            reply = client.getresponse()
+            assert reply.read() and reply.status == 200
+
+
 def peak_mib() -> float:
     return int(pathlib.Path(f"/proc/{sys.argv[3]}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
 
@@ -61,6 +70,8 @@ def stall(text: bytes, has_tls: bool) -> socket.socket:
 def memory() -> None:
     for number in range(LIMIT_MIB):
         assert ask("PUT", f"/v1/items/{number}", VALUE)[0] == 200
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        list(pool.map(write_often, range(16)))
     assert ask("PUT", "/v1/items/small", b"1")[0] == ask("PUT", "/v1/items/large", VALUE)[0] == 200
     print(f"the full cache: {peak_mib():.1f} MiB")
     with concurrent.futures.ThreadPoolExecutor(16) as pool:

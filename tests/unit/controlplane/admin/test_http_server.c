@@ -18,6 +18,7 @@
 #define PUT_LARGE PUT "Content-Length: 100000\r\n\r\n"
 #define PUT_CHUNKS PUT "Transfer-Encoding: chunked\r\n\r\n"
 #define PUT_SMALL PUT "Content-Length: 2\r\n\r\nab"
+#define POST_JSON "POST /order" LOGIN "Content-Type: application/json\r\nContent-Length: "
 #define PROBE "GET /v1/live HTTP/1.1\r\n\r\n"
 
 static struct stage {
@@ -36,6 +37,7 @@ static struct stage {
 	uint32_t client_count;
 	struct admin_reply *kept[CLIENTS_MAX];
 	uint32_t kept_count;
+	char key[32]; /* of the last call */
 	char heard[4096];
 } stage;
 
@@ -53,6 +55,7 @@ static void handle(void *context, const struct admin_request *request, struct ad
 	if (stage.places > 0 && stage.kept_count == stage.places && http_server_put_off(reply))
 		return;
 	stage.calls++;
+	snprintf(stage.key, sizeof(stage.key), "%s", request->rest);
 	stage.now_ms += stage.call_ms;
 	reply->content_type = "text/plain";
 	evbuffer_add_printf(reply->text, "got %zu.", request->size);
@@ -167,7 +170,9 @@ static void the_head_is_judged_before_the_body(void)
 	pass(1000);
 	CU_ASSERT(recv(client, stage.heard, 1, 0) == 0);
 	CU_ASSERT(hears(client_with(PUT "Content-Length: 100001\r\n\r\n", 0), "at most 100000"));
-	CU_ASSERT(hears(client_with("POST /order" LOGIN "Content-Length: 16385\r\n\r\n", 0),
+	CU_ASSERT(hears(client_with("POST /order" LOGIN "Content-Length: 100001\r\n\r\n", 0),
+			" 413 "));
+	CU_ASSERT(hears(client_with("GET /v1/live HTTP/1.1\r\nContent-Length: 16385\r\n\r\n", 0),
 			" 413 "));
 	client = client_with("GET /items/a HTTP/1.1\r\n\r\n", 0);
 	CU_ASSERT(hears(client, " 401 ") && stage.calls == 0);
@@ -187,7 +192,7 @@ static void chunks_and_heads_have_limits(void)
 	say(client, "\r\n0\r\nAuthorization: none\r\n\r\n");
 	CU_ASSERT(hears(client, "got 100000."));
 	CU_ASSERT(hears(client_with(PUT_CHUNKS "ffffff\r\n", VALUE_SIZE + 1), " 413 "));
-	CU_ASSERT(hears(client_with(PUT "Long: ", 16384), "at most 16384 bytes"));
+	CU_ASSERT(hears(client_with(PUT "Long: ", 17000), "at most 16384 bytes"));
 	CU_ASSERT(
 		hears(client_with(PUT "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n", 0),
 		      " 400 "));
@@ -254,12 +259,58 @@ static void a_large_reply_is_reserved_before_it_is_made(void)
 	begin();
 	client_with("GET /items/later" LOGIN "\r\n", 0);
 	writer = client_with(PUT_LARGE, VALUE_SIZE - 1);
-	CU_ASSERT_EQUAL(admin_reply_reserve(stage.kept[0], VALUE_SIZE), -EAGAIN);
+	CU_ASSERT_EQUAL(admin_reply_reserve(stage.kept[0], VALUE_SIZE), -ENOBUFS);
+	admin_reply_finish(stage.kept[--stage.kept_count]);
 	say(writer, "a");
+	CU_ASSERT_FATAL(stage.kept_count == 1 && !hears(stage.clients[0], "HTTP"));
 	CU_ASSERT_EQUAL(admin_reply_reserve(stage.kept[0], VALUE_SIZE), 0);
 	writer = client_with(PUT_LARGE, VALUE_SIZE);
 	pass(ADMIN_TIMEOUT_S * 1000);
+	CU_ASSERT_FALSE(hears(writer, "HTTP"));
+	pass(50000);
 	CU_ASSERT(hears(writer, " 503 "));
+	writer = client_with(PUT_LARGE, VALUE_SIZE);
+	http_server_wind_down(stage.server);
+	pass(500);
+	CU_ASSERT(hears(writer, " 503 "));
+	end();
+}
+
+static void a_path_may_have_blanks_and_a_head_many_lines(void)
+{
+	int client;
+
+	begin();
+	client = client_with("GET /items/a HTTP/1.0 \tb" LOGIN, 0);
+	for (uint32_t i = 0; i < 4000; i++)
+		say(client, "a: b\r\n");
+	say(client, "\r\n");
+	CU_ASSERT(hears(client, "HTTP/1.1 200"));
+	CU_ASSERT_STRING_EQUAL(stage.key, "a HTTP/1.0 \tb");
+	CU_ASSERT(hears(client_with("GET /items/a b\r\n", 0), " 400 "));
+	CU_ASSERT(hears(client_with("GET /v1/live\r\n", 0), " 400 "));
+	end();
+}
+
+static void large_json_waits_for_the_memory_to_parse_it(void)
+{
+	int writer, client;
+
+	begin();
+	writer = client_with(PUT_LARGE, VALUE_SIZE - 1);
+	client = client_with(POST_JSON "30010\r\n\r\n{\"a\":\"\\\"", 0);
+	for (uint32_t i = 0; i < 1000; i++)
+		say(client, ",,,,,,,,,,");
+	send_bytes(client, filler, 20000);
+	say(client, "\"}");
+	CU_ASSERT_FALSE(hears(client, "HTTP"));
+	say(writer, "a");
+	CU_ASSERT(hears(client, " 200 "));
+	say(client, POST_JSON "15009\r\n\r\n{\"a\":[");
+	for (uint32_t i = 0; i < 5000; i++)
+		say(client, "{},");
+	say(client, "0]}");
+	CU_ASSERT(hears(client, "at most 8192 elements"));
 	end();
 }
 
@@ -415,6 +466,8 @@ int main(void)
 		UNIT_TEST(a_busy_server_borrows_and_repays),
 		UNIT_TEST(a_small_request_waits_for_a_place_apart_from_pipelines),
 		UNIT_TEST(a_connection_between_small_requests_is_spared),
+		UNIT_TEST(a_path_may_have_blanks_and_a_head_many_lines),
+		UNIT_TEST(large_json_waits_for_the_memory_to_parse_it),
 		{ NULL, NULL },
 	};
 
