@@ -407,6 +407,9 @@ static const struct option table[] = {
 	  BOUNDS(1, TEXT_MAX), .value_default = "none",
 	  .words = { { "none", OPTION_NONE } },
 	  .help = "File with the users, their rights and their keys. Clients of the TCP ports have to log in then, and those of the data port can: see `data.clear`." },
+	{ .key = "users.guests", FIELD(OPTION_WORD, users_admits_guests), .value_default = "off",
+	  .words = { { "off", false }, { "on", true } },
+	  .help = "Whether memcached's and Redis' clients may write all keys without a login, if `users.file` has the comment that says so. `godwitctl secure init` writes that comment." },
 
 	{ .key = "log.level", FIELD(OPTION_WORD, log_level), .value_default = "info",
 	  .words = { { "error", LOG_LEVEL_ERROR }, { "warning", LOG_LEVEL_WARNING },

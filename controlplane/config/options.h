@@ -268,6 +268,7 @@ struct options {
 	uint32_t tls_admits_1_2;                   /* bool */
 
 	char users_file[OPTION_TEXT_SIZE];
+	uint32_t users_admits_guests; /* bool */
 
 	uint32_t log_level; /* enum log_level */
 

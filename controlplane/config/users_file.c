@@ -187,8 +187,16 @@ const char *users_file_parse(struct users *users, const char *text, size_t size,
 	return NULL;
 }
 
-int users_file_read(struct users *users, const char *path, uint32_t ms_max, char *error,
-		    size_t error_size)
+void users_file_add_guests(struct users *users, const char *text, size_t size)
+{
+	static const char line[] = "all write none *";
+
+	if (memmem(text, size, USERS_FILE_GUESTS, strlen(USERS_FILE_GUESTS)))
+		(void)add_line(users, (struct word){ line, sizeof(line) - 1 });
+}
+
+int users_file_read(struct users *users, const char *path, bool admits_guests, uint32_t ms_max,
+		    char *error, size_t error_size)
 {
 	struct secret_file file;
 	int result = secret_file_read(&file, path, ms_max);
@@ -203,6 +211,8 @@ int users_file_read(struct users *users, const char *path, uint32_t ms_max, char
 		snprintf(error, error_size, "users.file: %.200s:%u: %s", path, line, problem);
 	else if (problem)
 		snprintf(error, error_size, "users.file: %.200s: %s", path, problem);
+	else if (admits_guests)
+		users_file_add_guests(users, file.text, file.size);
 	secret_file_forget(&file);
 	return problem ? -EINVAL : result;
 }

@@ -13,13 +13,20 @@
  */
 #define USERS_FILE_SECRET "sha256:"
 #define USERS_FILE_ALTERNATIVE_NAME "certificate:"
+/* This is a comment, so that release 0.3.0 reads the file. The chart has the same text. */
+#define USERS_FILE_GUESTS                                                                          \
+	"# This line lets clients in without a login where users.guests is on, as in a chart "     \
+	"without users.enabled."
 
 /* Adds the users of 'text'. Returns NULL, or a constant that says what is wrong in line '*line_number'; 0 stands for the whole text. */
 const char *users_file_parse(struct users *users, const char *text, size_t size,
 			     uint32_t *line_number);
 
+/* Adds the user "all write none *" if the text has USERS_FILE_GUESTS, and could have that user as well. */
+void users_file_add_guests(struct users *users, const char *text, size_t size);
+
 /* Does the same for the file at 'path', which may take 'ms_max'. 0, or -errno after writing what is wrong into 'error'. */
-int users_file_read(struct users *users, const char *path, uint32_t ms_max, char *error,
-		    size_t error_size);
+int users_file_read(struct users *users, const char *path, bool admits_guests, uint32_t ms_max,
+		    char *error, size_t error_size);
 
 #endif

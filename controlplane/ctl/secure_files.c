@@ -305,14 +305,14 @@ static enum ctl_exit make_cluster_key(struct ctl *ctl, const char *folder)
 static enum ctl_exit make_admin(struct ctl *ctl, const char *folder)
 {
 	struct secure_secret secret;
-	char path[PATH_MAX], line[sizeof(secret.proof) + 16];
+	char path[PATH_MAX], line[sizeof(secret.proof) + sizeof(USERS_FILE_GUESTS) + 16];
 	enum ctl_exit code = secure_secret_make(ctl, &secret);
 
 	if (code == CTL_OK)
 		code = put_secret(ctl, folder, "admin.secret", &secret);
 	if (code != CTL_OK)
 		return code;
-	snprintf(line, sizeof(line), "admin admin %s *", secret.proof);
+	snprintf(line, sizeof(line), "admin admin %s *\n" USERS_FILE_GUESTS, secret.proof);
 	return secure_files_add_user(ctl, join(path, folder, "/", "users"), line);
 }
 

@@ -111,12 +111,29 @@ END
 test_a_rendering_adds_only_the_zone_to_the_options_of_the_first_chart() {
 	local values before
 	use_first_chart
-	for values in mode=cache,image.tag=0.3.0 existingSecret=own,metrics.enabled=true users.enabled=true,tls.enabled=true; do
+	for values in mode=cache,image.tag=0.3.0 existingSecret=own,metrics.enabled=true,image.tag=0.3.0 users.enabled=true,tls.enabled=true; do
 		CHART=$FIRST_CHART render --set "$values" >"$WORK/rendered"
 		before=$(options)
 		render --set "$values,failureDomain=none" >"$WORK/rendered"
 		expect_equal "options with $values" "$(options)" "$before"
 	done
+}
+
+test_only_metrics_without_users_admit_guests() {
+	local values
+	render --set existingSecret=own,metrics.enabled=true >"$WORK/rendered"
+	expect_match "options" "$(options)" 'users.guests=on'
+	for values in users.enabled=true metrics.enabled=false image.tag=latest options.data.clear=refuse options.users.file=/mine options.users.guests=off; do
+		render --set "existingSecret=own,metrics.enabled=true,$values" >"$WORK/rendered"
+		[[ $(options) != *users.guests=on* ]] || fail "guests are admitted with $values"
+	done
+	expect_refusal users.enabled=true,options.users.guests=on 'remove that option'
+}
+
+test_an_immutable_secret_is_ready_for_metrics() {
+	render >"$WORK/rendered"
+	expect_equal "keys" "$(rendered Secret/godwit '" ".join(it["data"])')" "admin.secret prometheus.secret users"
+	expect_match "users" "$(rendered Secret/godwit 'base64.b64decode(it["data"]["users"])')" '^b.# This line lets.*enabled..nadmin .*prometheus read'
 }
 
 test_a_pod_is_told_its_host_or_zone() {
@@ -223,8 +240,6 @@ test_values_reach_the_objects() {
 }
 
 test_a_cache_keeps_order_by_key() {
-	helm package --app-version 0.4.0 --destination "$WORK" "$CHART" >/dev/null
-	CHART=$WORK/godwit-$VERSION.tgz
 	render --set mode=cache >"$WORK/rendered"
 	expect_match "options" "$(options)" 'tcp.order=key'
 	render --set mode=cache,options.tcp.order=connection >"$WORK/rendered"

@@ -58,12 +58,16 @@ test_harmful_upgrades_are_refused() {
 	namespace_create
 	"$GODWITCTL" secure init "$WORK/own" localhost >/dev/null
 	"$GODWITCTL" user add "$WORK/own/users" prometheus read >"$WORK/own/prometheus.secret" 2>/dev/null
+	kubectl create secret generic with-guests --from-file "$WORK/own" >/dev/null
+	sed -i '/^#/d' "$WORK/own/users" # Release 0.3.0 wrote no comment.
 	kubectl create secret generic own --from-file "$WORK/own" >/dev/null
 	echo 'all write none *' >>"$WORK/own/users"
 	kubectl create secret generic with-all --from-file "$WORK/own" >/dev/null
 	helm install godwit "$CHART" "${IDLE[@]}" --set existingSecret=own,replicas=5 >/dev/null
 
 	expect_refused_upgrade metrics.enabled=true 'would lock out all clients'
+	release_upgrade --set metrics.enabled=true,existingSecret=with-guests
+	expect_refused_upgrade image.tag=latest 'would lock out all clients'
 	release_upgrade --set metrics.enabled=true,existingSecret=with-all
 	release_upgrade --set users.enabled=true,tls.enabled=true
 	expect_match "the notes" "$(cat "$WORK/notes")" 'WARNING: Clients still need no login'

@@ -54,6 +54,9 @@
 {{- if and $values.users.accounts (not $values.users.enabled) -}}
   {{- fail "users.accounts has no effect, and clients would need no login: set users.enabled=true" -}}
 {{- end -}}
+{{- if and $values.users.enabled (include "godwit.hasGuests" .) -}}
+  {{- fail "users.guests would admit clients without a login in spite of users.enabled: remove that option" -}}
+{{- end -}}
 {{- if and $values.users.accounts $values.existingSecret -}}
   {{- fail "users.accounts has no effect with existingSecret: put these users into that Secret's key `users`" -}}
 {{- end -}}

@@ -98,6 +98,11 @@ godwit/{{ .Release.Namespace }}/{{ include "godwit.name" . }}
 {{- .Values.tls.existingSecret | default (printf "%s-tls" (include "godwit.name" .)) -}}
 {{- end -}}
 
+{{/* The comment that `godwitctl secure init` writes into the users' file. */}}
+{{- define "godwit.guestsLine" -}}
+# This line lets clients in without a login where users.guests is on, as in a chart without users.enabled.
+{{- end -}}
+
 {{/* Not empty if the nodes have a users.file. Prometheus is a user, also where clients need not log in. */}}
 {{- define "godwit.hasUsersFile" -}}
 {{- if or .Values.users.enabled .Values.metrics.enabled }}yes{{ end -}}

@@ -34,6 +34,13 @@
 {{- if has $value (list "on" "true" "yes") }}on{{ else if eq $value "auto" }}auto{{ else }}off{{ end -}}
 {{- end -}}
 
+{{/* Not empty if users.guests is on in the pods. */}}
+{{- define "godwit.hasGuests" -}}
+{{- $value := "off" -}}
+{{- range .Values.extraEnv }}{{ if eq .name "GODWITD_USERS_GUESTS" }}{{ $value = toString .value }}{{ end }}{{ end -}}
+{{- if has (get (include "godwit.options" . | fromJson) "users.guests" | default $value | lower) (list "on" "true" "yes") }}yes{{ end -}}
+{{- end -}}
+
 {{/* Prints the options as a JSON object. */}}
 {{- define "godwit.options" -}}
 {{- $values := .Values -}}
@@ -65,6 +72,12 @@
 {{- end -}}
 {{- if and (not $values.users.enabled) (include "godwit.namesItsClients" .) (include "godwit.hasLaterDefaults" .) -}}
   {{- $_ := set $defaults "resp.scripts" "on" -}}
+{{- end -}}
+{{- if and $values.metrics.enabled (not $values.users.enabled) (include "godwit.hasLaterImage" .) -}}
+  {{- /* Whoever sets these two options arranges the login without the chart. */ -}}
+  {{- if not (or (include "godwit.isGiven" (list $values "users.file")) (include "godwit.isGiven" (list $values "data.clear"))) -}}
+    {{- $_ := set $defaults "users.guests" "on" -}}
+  {{- end -}}
 {{- end -}}
 {{- range $option, $value := $defaults -}}
   {{- if not (include "godwit.isGiven" (list $values $option)) }}{{ $_ := set $options $option $value }}{{ end -}}

@@ -40,7 +40,8 @@
 {{- $hasPasswords := or (include "godwit.isGiven" (list .Values "tcp.password_file")) (include "godwit.isGiven" (list .Values "memcached.password_file")) -}}
 {{- if and .Values.existingSecret (include "godwit.hasUsersFile" .) (not $hasPasswords) -}}
   {{- with lookup "v1" "Secret" .Release.Namespace .Values.existingSecret | dig "data" "users" "" | b64dec -}}
-    {{- regexMatch `(?m)^[ \t]*[^#\s]\S*[ \t]+(read|write)[ \t]+none\s` . | ternary "open" "closed" -}}
+    {{- $hasGuests := and (contains (include "godwit.guestsLine" $) .) (not (empty (include "godwit.hasGuests" $))) -}}
+    {{- regexMatch `(?m)^[ \t]*[^#\s]\S*[ \t]+(read|write)[ \t]+none\s` . | or $hasGuests | ternary "open" "closed" -}}
   {{- else -}}
     unknown
   {{- end -}}
@@ -84,7 +85,11 @@
     {{- fail "Kubernetes lets no upgrade change persistence: follow \"More memory\" in docs/operations.md" -}}
   {{- end -}}
 
-  {{- if and (not $values.users.enabled) (eq (include "godwit.ownUsers" $) "closed") (not (contains "--set=users.file=" (toJson .spec.template))) -}}
+  {{- /* The pods also lose users.guests when the image gets a digest, or a tag that is no version. */ -}}
+  {{- $pod := toJson .spec.template -}}
+  {{- $users := lookup "v1" "Secret" $.Release.Namespace (include "godwit.secret" $) | dig "data" "users" "" | b64dec -}}
+  {{- $hadGuests := and (contains "--set=users.guests=on" $pod) (contains (include "godwit.guestsLine" $) $users) -}}
+  {{- if and (not $values.users.enabled) (eq (include "godwit.ownUsers" $) "closed") (or $hadGuests (not (contains "--set=users.file=" $pod))) -}}
     {{- fail (printf "metrics.enabled would lock out all clients without a login: add the line `all write none *` to the key `users` of the Secret %s, or set users.enabled=true" $values.existingSecret) -}}
   {{- end -}}
 {{- else -}}

@@ -17,10 +17,15 @@ data:
 {{- $running := lookup "v1" "Secret" .Release.Namespace $name }}
 {{- $old := $running.data | default dict }}
 {{- $accounts := merge (dict "admin" (dict "right" "admin" "keys" (list "*"))) .Values.users.accounts }}
-{{- if .Values.metrics.enabled }}
+{{- /* An immutable Secret gets at once what metrics will need. */}}
+{{- $isAhead := and $isBlind (include "godwit.hasLaterImage" .) }}
+{{- if or .Values.metrics.enabled $isAhead (and $running.immutable (hasKey $old "prometheus.secret")) }}
 {{- $_ := set $accounts "prometheus" (dict "right" "read" "keys" list) }}
 {{- end }}
 {{- $lines := ternary list (list "all write none *") .Values.users.enabled }}
+{{- if or (not (include "godwit.hasUsersFile" .)) (get $old "users" | b64dec | contains (include "godwit.guestsLine" .) | and $running.immutable) }}
+{{- $lines = list (include "godwit.guestsLine" .) }}
+{{- end }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -34,7 +39,7 @@ data:
   {{- $lines = append $lines (printf "%s %s sha256:%s %s" $user $account.right (trim $secret | sha256sum) (join " " $account.keys)) }}
   {{ $user }}.secret: {{ b64enc $secret | quote }}
   {{- end }}
-  {{- if include "godwit.hasUsersFile" . }}
+  {{- if or (include "godwit.hasUsersFile" .) (hasKey $accounts "prometheus") }}
   users: {{ printf "%s\n" (join "\n" $lines) | b64enc | quote }}
   {{- end }}
 {{- end }}

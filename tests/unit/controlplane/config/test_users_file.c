@@ -168,6 +168,28 @@ static void none_is_refused_beside_passwords(void)
 	CU_ASSERT_EQUAL(users->count, 1);
 }
 
+/* Returns the right of clients without a login; -1: they have none. */
+static int right_of_guests(const char *text)
+{
+	struct users *own = users_create();
+	const struct user *guest;
+	int right;
+
+	CU_ASSERT_PTR_NULL(users_file_parse(own, text, strlen(text), &line));
+	users_file_add_guests(own, text, strlen(text));
+	guest = users_find(own, &(struct user_proof){ .kind = USER_BY_NOTHING });
+	right = guest ? (int)guest->right : -1;
+	users_destroy(own);
+	return right;
+}
+
+static void guests_need_the_whole_line(void)
+{
+	CU_ASSERT_EQUAL(right_of_guests("ann admin certificate *\n# users.guests"), -1);
+	CU_ASSERT_EQUAL(right_of_guests("ann admin certificate *\n" USERS_FILE_GUESTS), USER_WRITE);
+	CU_ASSERT_EQUAL(right_of_guests(USERS_FILE_GUESTS "\nall read none *"), USER_READ);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -177,6 +199,7 @@ int main(void)
 		UNIT_TEST(mistakes_are_named),
 		UNIT_TEST(http_needs_a_secret),
 		UNIT_TEST(http_keeps_to_the_rights),
+		UNIT_TEST(guests_need_the_whole_line),
 		{ NULL, NULL },
 	};
 
