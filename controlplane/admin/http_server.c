@@ -718,7 +718,9 @@ int admin_reply_reserve(struct admin_reply *reply, size_t size)
 	    size <= connection->share.large_size)
 		return 0;
 	assert(!connection->is_in_handler);
-	/* The value may have grown since the last try. */
+	/* A value that has grown since the last try gets spare room, so that the tries end. */
+	if (connection->share.large_size > 0)
+		size *= 2;
 	http_memory_release(&server->memory, &connection->share);
 	http_memory_ask(&server->memory, &connection->share, size, now_ms_of(server));
 	grant_memory(server);
