@@ -1,0 +1,322 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Starts and stops what serves the operator: the watches and the HTTP server with its routes. */
+#include <stdio.h>
+#include <string.h>
+
+#include "controlplane/admin/admin_routes.h"
+#include "controlplane/admin/cluster_routes.h"
+#include "controlplane/admin/node_history.h"
+#include "controlplane/admin/status_page.h"
+#include "controlplane/daemon/modules.h"
+#include "controlplane/util/tls_context.h"
+
+#define SAMPLE_INTERVAL_MS 1000u
+
+/* A node whose worker stands still says nothing, and is started anew after the manager's WatchdogSec. */
+static void tell_manager(const struct daemon *daemon)
+{
+	if (!node_watch_is_stalled(daemon->watches.node))
+		service_manager_tell(&daemon->manager, "WATCHDOG=1");
+	if (daemon->is_stopping)
+		service_manager_ask_for_time(&daemon->manager, 2 * STOP_S_MAX);
+}
+
+/* READY=1 and the line "ready" cannot wait for this, because who starts a cluster waits for them before starting the next node. */
+static void tell_settled(struct daemon *daemon)
+{
+	if (!daemon->probes.was_ready || daemon->has_told_settled || daemon->is_stopping ||
+	    !cluster_config_of(daemon->cluster)->has_bus)
+		return;
+	daemon->has_told_settled = true;
+	log_info(daemon->log, "node", "settled: a rolling restart may go on with the next node");
+	service_manager_tell(&daemon->manager, "STATUS=serving, and settled in its cluster");
+}
+
+static void sample(void *context)
+{
+	struct daemon *daemon = context;
+	struct rebalance_driver *rebalancer = daemon->steering.rebalancer;
+
+	watch_daemon_sample(&daemon->watches,
+			    rebalancer && rebalance_driver_lacks_room(rebalancer));
+	node_probes_look(&daemon->probes);
+	tell_settled(daemon);
+	migration_routes_look(&daemon->steering);
+	request_log_look(daemon->inspection.log);
+	front_daemon_look(daemon->front);
+	secrets_reload_look(&daemon->secrets);
+	tell_manager(daemon);
+}
+
+/* The watch starts before the HTTP server does. */
+static void read_http_counters(const void *context, uint64_t *values)
+{
+	const struct daemon *daemon = context;
+
+	admin_http_counters(daemon->admin, values);
+}
+
+static int start_watch(struct daemon *daemon, char *error)
+{
+	const struct watch_daemon_options options = {
+		.facts = { daemon->options, &daemon->process->world, daemon->log, daemon->plan.idle,
+			   dataplane_has_huge_pages(daemon->dataplane) },
+		.loop = daemon->loop,
+		.dataplane = daemon->dataplane,
+		.cluster = daemon->cluster,
+		.migrator = migrator_daemon_migrator(daemon->migrations),
+		.front = daemon->front,
+		.snapshots = daemon->snapshots,
+		.log_writer = daemon->process->log_writer,
+		.http_counters = { &admin_http_counter_table, read_http_counters, daemon },
+	};
+
+	snprintf(error, ERROR_SIZE, "out of memory");
+	if (control_loop_every(daemon->loop, SAMPLE_INTERVAL_MS, sample, daemon) != 0)
+		return -1;
+	return watch_daemon_init(&daemon->watches, &options);
+}
+
+static void stop_watch(struct daemon *daemon)
+{
+	watch_daemon_fini(&daemon->watches);
+}
+
+static void read_security(const void *context, struct security_facts *facts)
+{
+	const struct secrets_reload *secrets = context;
+
+	static_assert(SECRET_KINDS <= SECURITY_PROBLEMS_MAX, "each kind has its place");
+	*facts = (struct security_facts){
+		.options = secrets->options,
+		.users = secrets->users,
+		.now_s = (int64_t)(world_unix_ms(secrets->log->world) / 1000),
+	};
+	if (secrets->tls) {
+		const struct tls_validity validity = tls_context_validity(secrets->tls);
+
+		facts->begin_s = validity.begin_s;
+		facts->expiry_s = validity.path_expiry_s;
+		facts->authority_expiry_s = tls_context_authority_expiry_s(secrets->tls);
+	}
+	for (uint32_t kind = 0; kind < SECRET_KINDS; kind++)
+		facts->problems[kind] = secrets->problems[kind];
+}
+
+static double read_throttled_s(void)
+{
+	return cgroup_throttled_s("");
+}
+
+static int start_inspection(struct daemon *daemon, char *error)
+{
+	const struct request_source source = {
+		.times = dataplane_request_times,
+		.take_notes = dataplane_take_notes,
+		.executed = dataplane_executed,
+		.set_slow = dataplane_set_slow,
+		.dataplane = daemon->dataplane,
+		.worker_count = dataplane_core_count(daemon->dataplane),
+	};
+
+	daemon->probes = (struct node_probes){ .watch = daemon->watches.node,
+					       .cluster = daemon->cluster,
+					       .rebalancer = daemon->steering.rebalancer };
+	daemon->inspection = (struct inspection){
+		.library_bytes = daemon->library_bytes,
+		.read_throttled_s = read_throttled_s,
+		.front = front_daemon_node(daemon->front),
+		.security = &daemon->security,
+		.dataplane = daemon->dataplane,
+		.watch = daemon->watches.node,
+		.balancer = daemon->balancer,
+		.log = request_log_create(&source, &daemon->process->world),
+		.cluster = daemon->cluster,
+		.migrator = migrator_daemon_migrator(daemon->migrations),
+		.relay = daemon->steering.relay,
+		.snapshots = snapshot_daemon_keeper(daemon->snapshots),
+	};
+	snprintf(error, ERROR_SIZE, "out of memory");
+	if (!daemon->inspection.log)
+		return -1;
+	daemon->security =
+		(struct security_routes){ &daemon->inspection, read_security, &daemon->secrets };
+	if (!daemon->steering.relay)
+		return 0;
+	admin_relay_add_routes(daemon->steering.relay, inspection_relay_routes,
+			       &daemon->inspection);
+	admin_relay_add_routes(daemon->steering.relay, security_relay_routes, &daemon->security);
+	return 0;
+}
+
+static void stop_inspection(struct daemon *daemon)
+{
+	request_log_destroy(daemon->inspection.log);
+	daemon->inspection.log = NULL;
+}
+
+/* Returns a server without routes, or NULL and the reason in 'error'. */
+static struct admin_http *listen_for_http(const struct daemon *daemon, struct event_base *base,
+					  const char *token_file, char *error)
+{
+	const struct node_address secure = daemon->options->admin_tls_listen;
+	const struct admin_http_options options = {
+		.address = daemon->options->admin_listen,
+		.token_file = token_file,
+		.log = daemon->log,
+		.value_size_max = daemon->options->storage_value_size_max,
+		.extra_memory = daemon->options->admin_extra_memory,
+		.has_memory_limit = daemon->options->node_memory_max != 0,
+	};
+	struct admin_http *http = NULL;
+	int result = admin_http_create(&http, base, &options, error, ERROR_SIZE);
+
+	if (result == 0 && secure.port != 0)
+		result =
+			admin_http_listen_tls(http, secure, daemon->secrets.tls, error, ERROR_SIZE);
+	if (result == 0)
+		return http;
+	admin_http_destroy(http);
+	return NULL;
+}
+
+/* It tells nothing that needs a token. If an address is in use, start_admin() says so. */
+static struct admin_http *listen_as_stand_in(void *daemon, struct event_base *base)
+{
+	char error[ERROR_SIZE];
+
+	return listen_for_http(daemon, base, "", error);
+}
+
+static void stand_in(struct daemon *daemon, const char *phase)
+{
+	if (options_serve_http(daemon->options))
+		daemon->stand_in = admin_stand_in_start(phase, listen_as_stand_in, daemon);
+}
+
+static int stand_in_for_load(struct daemon *daemon, char *error)
+{
+	error[0] = '\0';
+	if (snapshot_daemon_kept(daemon->snapshots))
+		stand_in(daemon, "starting");
+	return 0;
+}
+
+static void end_stand_in(struct daemon *daemon)
+{
+	admin_stand_in_stop(daemon->stand_in);
+	daemon->stand_in = NULL;
+}
+
+static uint64_t borrow_for_http(void *context, bool is_wanted)
+{
+	const struct daemon *daemon = context;
+
+	return dataplane_borrow(daemon->dataplane,
+				is_wanted ? admin_http_loan_size(daemon->options->node_memory_max)
+					  : 0);
+}
+
+static int start_admin(struct daemon *daemon, char *error)
+{
+	if (!options_serve_http(daemon->options))
+		return 0;
+	end_stand_in(daemon);
+	daemon->admin = listen_for_http(daemon, control_loop_base(daemon->loop),
+					daemon->options->admin_token_file, error);
+	if (!daemon->admin)
+		return -1;
+	secrets_reload_give_users(&daemon->secrets, daemon->admin);
+	admin_http_add_routes(daemon->admin, admin_routes_node, daemon->watches.node);
+	admin_http_add_routes(daemon->admin, node_probe_routes, &daemon->probes);
+	admin_http_add_routes(daemon->admin, inspection_routes, &daemon->inspection);
+	admin_http_add_routes(daemon->admin, security_routes, &daemon->security);
+	admin_http_add_routes(daemon->admin, cluster_routes, daemon->cluster);
+	admin_http_add_routes(daemon->admin, migration_routes, &daemon->steering);
+	admin_http_add_raw_routes(daemon->admin, key_routes, &daemon->steering);
+	admin_http_add_raw_routes(daemon->admin, node_history_routes, &daemon->watches.history);
+	admin_http_set_lender(daemon->admin, (struct admin_lender){ borrow_for_http, daemon });
+	admin_http_set_page(daemon->admin, status_page_reply);
+	return 0;
+}
+
+static void stop_admin(struct daemon *daemon)
+{
+	admin_http_drain(daemon->admin, ANSWERS_MS_MAX);
+	admin_http_destroy(daemon->admin);
+	daemon->admin = NULL;
+	if (daemon->snapshots)
+		stand_in(daemon, "stopping");
+}
+
+static int start_items(struct daemon *daemon, char *error)
+{
+	struct control_client *client;
+
+	if (!daemon->admin)
+		return 0;
+	snprintf(error, ERROR_SIZE, "out of memory");
+	if (dataplane_control_client(daemon->dataplane, &client) != 0)
+		return -1;
+	daemon->items = item_service_create(control_loop_base(daemon->loop),
+					    &daemon->process->world, client);
+	if (!daemon->items) {
+		control_client_destroy(client);
+		return -1;
+	}
+	if (admin_http_add_routes(daemon->admin, item_order_routes, daemon->items) != 0)
+		return -1;
+	return admin_http_add_raw_routes(daemon->admin, item_routes, daemon->items);
+}
+
+/* What is not answered in time is answered with that. */
+static void stop_items(struct daemon *daemon)
+{
+	admin_http_drain(daemon->admin, HTTP_MS_MAX);
+	item_service_destroy(daemon->items);
+}
+
+static int start_secrets(struct daemon *daemon, char *error)
+{
+	daemon->secrets.admin = daemon->admin;
+	daemon->secrets.front = daemon->front;
+	snprintf(error, ERROR_SIZE, "out of memory");
+	return secrets_reload_start(&daemon->secrets, control_loop_base(daemon->loop));
+}
+
+static void stop_secrets(struct daemon *daemon)
+{
+	secrets_reload_stop(&daemon->secrets);
+}
+
+/* First of all: nobody begins anything new. */
+static void refuse_connections(struct daemon *daemon)
+{
+	admin_http_refuse(daemon->admin);
+}
+
+/* In a container nothing but the node can tell its user who may read and write. */
+void daemon_log_open_ports(const struct daemon *daemon)
+{
+	struct security_facts facts;
+	json_t *findings;
+
+	read_security(&daemon->secrets, &facts);
+	findings = security_findings(&facts);
+	for (size_t i = 0; i < json_array_size(findings); i++) {
+		const json_t *finding = json_array_get(findings, i);
+
+		if (strcmp(json_string_value(json_object_get(finding, "kind")), "port_open") == 0)
+			log_info(daemon->log, "security", "a port needs no login", "detail=\"%s\"",
+				 json_string_value(json_object_get(finding, "text")));
+	}
+	json_decref(findings);
+}
+
+const struct module module_stand_in = { "admin", stand_in_for_load, end_stand_in };
+const struct module module_watch = { "watch", start_watch, stop_watch };
+const struct module module_inspection = { "inspection", start_inspection, stop_inspection };
+const struct module module_admin = { "admin", start_admin, stop_admin };
+const struct module module_items = { "items", start_items, stop_items };
+const struct module module_secrets_reload = { "secrets", start_secrets, stop_secrets };
+const struct module module_connections = { "connections", NULL, refuse_connections };
