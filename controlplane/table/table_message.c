@@ -24,6 +24,17 @@
 #define BUNDLE_HEAD_SIZE_MAX 52u
 #define BITMAP_SIZE sizeof(struct partition_set)
 
+/* These are the parts of a member's 'traits'. */
+#define TRAIT_ORDER_MASK 3u
+#define TRAIT_WEIGHTLESS 4u
+#define TRAIT_FLAPPING 8u
+#define TRAIT_FAILURES_SHIFT 4u
+#define TRAIT_FAILURES_MASK 15u
+#define TRAIT_FAILOVER_SHIFT 8u
+
+static_assert(TABLE_ORDER_OFF == TRAIT_ORDER_MASK && TABLE_FAILURES_MAX <= TRAIT_FAILURES_MASK,
+	      "each trait fits into its bits");
+
 #define LIFE_WORDS_MAX (2 * (1 + BACKUP_COUNT_MAX))
 
 /* An encoded message, with what it points at. */
@@ -114,25 +125,27 @@ static Godwit__TableMember *member_encode(const struct table_member *member,
 	message->may_vote = member->may_vote;
 	message->has_disk = member->has_disk;
 	message->standing = member->standing;
-	message->order = member->order;
 	message->version = member->version;
-	message->failover_ms = member->failover_ms;
-	message->is_weightless = member->is_weightless;
-	message->failures = member->failures;
-	message->is_flapping = member->is_flapping;
+	message->traits = (uint32_t)member->order | (member->is_weightless ? TRAIT_WEIGHTLESS : 0) |
+			  (member->is_flapping ? TRAIT_FLAPPING : 0) |
+			  (uint32_t)member->failures << TRAIT_FAILURES_SHIFT |
+			  (uint32_t)member->failover_ms << TRAIT_FAILOVER_SHIFT;
 	return member->life.id != 0 ? message : NULL;
 }
 
 static bool member_decode(struct table_member *member, const Godwit__TableMember *message)
 {
+	const uint32_t traits = message ? message->traits : 0;
+	const uint32_t failures = traits >> TRAIT_FAILURES_SHIFT & TRAIT_FAILURES_MASK;
+	const uint32_t failover_ms = traits >> TRAIT_FAILOVER_SHIFT;
+
 	*member = (struct table_member){ 0 };
 	if (!message)
 		return true;
 	if (message->id == 0 || message->storage_id == 0 || message->standing < TABLE_ACTIVE ||
-	    message->standing > TABLE_EXPIRED || message->order > TABLE_ORDER_OFF)
+	    message->standing > TABLE_EXPIRED)
 		return false;
-	if (message->failover_ms != 0 &&
-	    (message->failover_ms < FAILOVER_MS_MIN || message->failover_ms > FAILOVER_MS_MAX))
+	if (failover_ms != 0 && (failover_ms < FAILOVER_MS_MIN || failover_ms > FAILOVER_MS_MAX))
 		return false;
 	*member = (struct table_member){ .life = { message->id, message->generation },
 					 .storage_id = message->storage_id,
@@ -142,13 +155,12 @@ static bool member_decode(struct table_member *member, const Godwit__TableMember
 					 .may_vote = message->may_vote,
 					 .has_disk = message->has_disk,
 					 .standing = (enum table_standing)message->standing,
-					 .order = (enum table_order)message->order,
+					 .order = (enum table_order)(traits & TRAIT_ORDER_MASK),
 					 .version = message->version,
-					 .failover_ms = (uint16_t)message->failover_ms,
-					 .is_weightless = message->is_weightless,
-					 .failures = (uint8_t)MIN(message->failures,
-								  TABLE_FAILURES_MAX),
-					 .is_flapping = message->is_flapping };
+					 .failover_ms = (uint16_t)failover_ms,
+					 .is_weightless = traits & TRAIT_WEIGHTLESS,
+					 .failures = (uint8_t)MIN(failures, TABLE_FAILURES_MAX),
+					 .is_flapping = traits & TRAIT_FLAPPING };
 	return true;
 }
 

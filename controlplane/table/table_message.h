@@ -10,7 +10,7 @@
 
 /* So much fits into a packet of gossip. */
 #define TABLE_PACKET_SIZE_MAX 1248u
-/* No state is larger, given that a lease lasts at most a minute, and that there were fewer than 2^42 commits. */
+/* No state is larger. */
 #define TABLE_STATE_SIZE(partition_count)                                                          \
 	(4096u + 72u * NODE_COUNT_MAX + 108u * (size_t)(partition_count))
 /* Commands in one entry. So many of the largest ones fit. */

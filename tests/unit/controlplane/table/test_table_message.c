@@ -332,8 +332,6 @@ static struct cluster_table *largest_table(uint32_t partition_count)
 	for (; table->member_end < NODE_COUNT_MAX; table->member_end++) {
 		table->members[table->member_end] = largest_member;
 		table->members[table->member_end].life.id -= table->member_end;
-		table->members[table->member_end].lease_ms = 60000;
-		table->members[table->member_end].version = (UINT64_C(1) << 42) - 1;
 	}
 	for (uint32_t p = 0; p < partition_count; p++) {
 		table->entries[p] = largest_partition;
