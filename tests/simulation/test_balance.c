@@ -9,6 +9,7 @@
 #include "dataplane/wire/wire_partition.h"
 #include "tests/simulation/sim_balance.h"
 #include "tests/simulation/scenes.h"
+#include "tests/unit/map_count.h"
 
 #define ZIPF_KEYS 1000000u
 

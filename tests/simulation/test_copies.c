@@ -7,6 +7,7 @@
 #include "tests/simulation/broken_node.h"
 #include "tests/simulation/copy_failpoint.h"
 #include "tests/simulation/scenes.h"
+#include "tests/unit/map_count.h"
 
 static void moves_fail_no_request(void)
 {

@@ -3,6 +3,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/placement/contract.h"
 #include "tests/simulation/file_scenes.h"
+#include "tests/unit/map_count.h"
 
 static const struct sim_layout fourth_away = { .away = 1u << 3 };
 

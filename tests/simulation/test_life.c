@@ -9,6 +9,7 @@
 #include "tests/simulation/disk_scenes.h"
 #include "tests/simulation/cluster_scenes.h"
 #include "tests/simulation/copy_failpoint.h"
+#include "tests/unit/map_count.h"
 #include "controlplane/health/findings.h"
 #include "controlplane/table/table_message.h"
 

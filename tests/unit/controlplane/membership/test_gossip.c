@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "controlplane/bus/bus_crypto.h"
+#include "tests/unit/map_count.h"
 #include "tests/unit/unit.h"
 
 static uint64_t now_ms;

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "tests/unit/map_count.h"
 #include "tests/unit/unit.h"
 
 static void test_the_first_node_owns_all(void)
