@@ -346,6 +346,8 @@ static int need_takers(const struct cluster *cluster, char *error)
 			"cluster.copies_min is %u, so no write would be taken: add a node first",
 			takers, cluster_config_of(cluster)->copies_min);
 	lack = placement_find_lack_without_self(cluster);
+	if (lack.is_unknown)
+		return refuse(error, -EAGAIN, PLACEMENT_TEXT_UNKNOWN);
 	if (lack.node)
 		return refuse(error, -ENOSPC,
 			      "the other members have no room for this node's items: %s would lack "

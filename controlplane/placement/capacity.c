@@ -2,6 +2,7 @@
 /* Makes trial plans, which are never carried out, and checks them against the members' room. */
 #include "controlplane/placement/capacity.h"
 
+#include <errno.h>
 #include <math.h>
 #include <stdlib.h>
 
@@ -78,9 +79,19 @@ static struct placement_lack replay(const struct cluster *cluster,
 		limit = room_take(&rooms[to], find_need(cluster, facts, p),
 				  cluster_room_use(facts->copies));
 		if (limit != ROOM_NO_LIMIT)
-			return (struct placement_lack){ node_at(cluster, facts, to), limit };
+			return (struct placement_lack){ node_at(cluster, facts, to), limit, false };
 	}
 	return (struct placement_lack){ 0 };
+}
+
+/* 'draft' is NULL if there was no memory for it, or if this node knows no partitions yet. */
+static struct placement_lack predict(const struct cluster *cluster, struct placement_draft *draft)
+{
+	const bool has_partitions = cluster_owners(cluster)->partition_count > 0;
+
+	if (!draft || plan_place(&draft->plan, &draft->facts) == -ENOMEM)
+		return (struct placement_lack){ .is_unknown = has_partitions };
+	return replay(cluster, draft);
 }
 
 /* Predicts which member would be full if the member 'id' left. It leaves partitions pinned in the
@@ -92,20 +103,21 @@ static struct placement_lack find_lack_without(const struct cluster *cluster,
 	uint16_t leaver = plan_find_member(&draft->facts, id);
 	struct plan_member *member = &draft->facts.members[leaver == PLAN_NOBODY ? 0 : leaver];
 	const struct plan_member before = *member;
+	struct placement_lack lack;
 
 	let_leave(draft, id);
-	plan_place(&draft->plan, &draft->facts);
+	lack = predict(cluster, draft);
 	*member = before;
-	return replay(cluster, draft);
+	return lack;
 }
 
 struct placement_lack placement_find_lack_without_self(const struct cluster *cluster)
 {
 	struct placement_draft *draft = placement_begin_present_draft(cluster);
-	struct placement_lack lack = { 0 };
+	const struct placement_lack lack =
+		draft ? find_lack_without(cluster, draft, cluster_self_id(cluster))
+		      : predict(cluster, NULL);
 
-	if (draft)
-		lack = find_lack_without(cluster, draft, cluster_self_id(cluster));
 	free(draft);
 	return lack;
 }
@@ -118,6 +130,11 @@ void placement_collect_lack(const struct cluster *cluster, struct node_health *h
 	    cluster_backups_wanted(cluster) == 0 &&
 	    membership_live_count(cluster_members(cluster)) > 1)
 		lack = placement_find_lack_without_self(cluster);
+	if (lack.is_unknown) {
+		health->full_taker = cluster_self(cluster)->health.full_taker;
+		health->taker_limit = cluster_self(cluster)->health.taker_limit;
+		return;
+	}
 	health->full_taker = lack.node ? lack.node->id : 0;
 	health->taker_limit = lack.limit;
 }
@@ -125,12 +142,8 @@ void placement_collect_lack(const struct cluster *cluster, struct node_health *h
 struct placement_lack placement_find_lack_for(const struct cluster *cluster, uint32_t backups)
 {
 	struct placement_draft *draft = placement_begin_draft(cluster, 1 + backups);
-	struct placement_lack lack = { 0 };
+	const struct placement_lack lack = predict(cluster, draft);
 
-	if (!draft)
-		return lack;
-	plan_place(&draft->plan, &draft->facts);
-	lack = replay(cluster, draft);
 	free(draft);
 	return lack;
 }
@@ -170,10 +183,10 @@ const struct node *placement_find_indispensable(const struct cluster *cluster,
 			largest = &member->node;
 	}
 	if (!fullest || !largest || cluster_count_takers(cluster, fullest->id, 0) <= backups ||
-	    find_lack_without(cluster, draft, fullest->id).node)
+	    !placement_fits(find_lack_without(cluster, draft, fullest->id)))
 		return fullest;
 	return largest->memory_mb > fullest->memory_mb &&
-			       find_lack_without(cluster, draft, largest->id).node
+			       !placement_fits(find_lack_without(cluster, draft, largest->id))
 		       ? largest
 		       : NULL;
 }

@@ -13,12 +13,20 @@
 #include "storage/room.h"
 
 /* Names a member that would be full, and the limit that it would reach. 'node' is NULL if
- * everything fits.
+ * everything fits, or if that is not known.
  */
 struct placement_lack {
 	const struct node *node;
 	enum room_limit limit;
+	bool is_unknown; /* This node had no memory for the prediction. */
 };
+
+#define PLACEMENT_TEXT_UNKNOWN "this node has no memory to check whether the items fit: try again"
+
+static inline bool placement_fits(struct placement_lack lack)
+{
+	return !lack.node && !lack.is_unknown;
+}
 
 /* Predicts which member would be full if this node gave all its partitions and backups away. A node
  * asks this about itself, because it knows the exact size of its copies.

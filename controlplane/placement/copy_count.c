@@ -84,7 +84,7 @@ static void raise_if_fitting(struct cluster *cluster, const struct node *source)
 	if (now_ms < state->look_at_ms)
 		return;
 	fits = is_room_known(cluster, copies) &&
-	       !placement_find_lack_for(cluster, source->backups).node;
+	       placement_fits(placement_find_lack_for(cluster, source->backups));
 	state->look_at_ms = now_ms + ROOM_LOOK_MS;
 	state->fitting = fits ? copies : 0;
 	if (fits && fitted)
@@ -200,6 +200,8 @@ int placement_set_copies(struct cluster *cluster, int64_t copies, char *error)
 			      "copies need cluster.fencing: majority on every node");
 	if (copies - 1 > cluster_backups_wanted(cluster))
 		lack = placement_find_lack_for(cluster, (uint32_t)copies - 1);
+	if (lack.is_unknown)
+		return refuse(error, -EAGAIN, PLACEMENT_TEXT_UNKNOWN);
 	if (lack.node)
 		return refuse(
 			error, -ENOSPC,

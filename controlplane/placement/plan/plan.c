@@ -338,13 +338,15 @@ int plan_make(struct plan *plan, const struct plan_facts *facts)
 	return result;
 }
 
-void plan_place(struct plan *plan, const struct plan_facts *facts)
+int plan_place(struct plan *plan, const struct plan_facts *facts)
 {
 	struct layout layout;
+	int result = layout_init(&layout, facts);
 
-	if (layout_init(&layout, facts) == 0)
+	if (result == 0)
 		place_copies(&layout, true);
 	layout_finish(&layout, plan);
+	return result;
 }
 
 uint32_t rebalance_plan_import(const struct rebalance_plan *plan, struct node *node, uint32_t limit)

@@ -79,8 +79,8 @@ struct plan {
 /* 0; -ENOMEM; -EINVAL: no member has a weight, so the plan moves nothing. */
 int plan_make(struct plan *plan, const struct plan_facts *facts);
 
-/* Makes step 1 alone. It gives a place also to a copy that fits nowhere. Where plan_make() would fail, it moves nothing. */
-void plan_place(struct plan *plan, const struct plan_facts *facts);
+/* Makes step 1 alone. It gives a place also to a copy that fits nowhere. Where plan_make() would fail, it moves nothing, and returns the same error. */
+int plan_place(struct plan *plan, const struct plan_facts *facts);
 
 /* PLAN_NOBODY: the node takes no part. */
 uint16_t plan_find_member(const struct plan_facts *facts, uint64_t id);

@@ -18,6 +18,7 @@
 #include "controlplane/recovery/contract.h"
 #include "dataplane/wire/wire_format.h"
 #include "tests/unit/controlplane/cluster/proposals.h"
+#include "tests/unit/failing_memory.h"
 #include "tests/unit/unit.h"
 
 #define PARTITIONS 8u
@@ -355,6 +356,24 @@ static void a_full_backup_is_named_and_its_owners_are_not_called_full(void)
 	CU_ASSERT_TRUE(has(stage, "full", "a larger index"));
 	CU_ASSERT_TRUE(has(stage, "full", "more node.memory_max"));
 	CU_ASSERT_EQUAL(stage->problem_count, 1);
+	stage_end(stage);
+}
+
+static void a_prediction_without_memory_does_not_say_that_all_fits(void)
+{
+	struct stage *stage = stage_begin();
+	uint32_t count = 0, failed;
+
+	do {
+		bool fits;
+
+		memory_fail_after(count++, false);
+		fits = placement_fits(placement_find_lack_for(stage->cluster, 1)) &&
+		       placement_fits(placement_find_lack_without_self(stage->cluster));
+		failed = memory_fail_no_more();
+		CU_ASSERT_EQUAL(fits, failed == 0);
+	} while (failed > 0);
+	CU_ASSERT(count > 3 || !MEMORY_CAN_FAIL);
 	stage_end(stage);
 }
 
@@ -767,6 +786,7 @@ int main(void)
 		UNIT_TEST(each_trouble_of_each_member_is_told),
 		UNIT_TEST(a_limit_that_members_have_reached_is_one_line_of_advice),
 		UNIT_TEST(a_full_backup_is_named_and_its_owners_are_not_called_full),
+		UNIT_TEST(a_prediction_without_memory_does_not_say_that_all_fits),
 		UNIT_TEST(two_that_do_not_reach_each_other_are_told_once),
 		UNIT_TEST(a_loopback_data_address_is_named_as_the_cause),
 		UNIT_TEST(two_with_one_data_address_are_told),
