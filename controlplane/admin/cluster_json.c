@@ -252,6 +252,15 @@ static uint32_t count_marks(const struct cluster_table *owners, const struct nod
 	return partition_set_count(&marks);
 }
 
+static const char *find_trouble(const struct cluster *cluster, const struct member *member)
+{
+	if (!member_may_run(cluster, member))
+		return NULL;
+	if (member->node.health.silent_count > 0)
+		return "link";
+	return member_is_flapping(cluster, member) ? "flapping" : NULL;
+}
+
 /* What a member last told of its work is not shown once it has stopped running. Its items are, because they say what is at stake. */
 static json_t *node_json(const struct cluster *cluster, const struct member *member)
 {
@@ -263,7 +272,7 @@ static json_t *node_json(const struct cluster *cluster, const struct member *mem
 	enum member_state state = member_reported_state(cluster, member);
 
 	/* clang-format off */
-	return json_pack("{ss so ss ss sb so sI so so si si si si si sI sI sI so sb}",
+	return json_pack("{ss so ss ss sb so sI so so si si si si si sI sI sI so sb ss?}",
 			 "name", node->name,
 			 "id", hex_json(node->id),
 			 "state", member_state_name(state),
@@ -282,7 +291,8 @@ static json_t *node_json(const struct cluster *cluster, const struct member *mem
 			 "item_bytes", (json_int_t)node->load.item_bytes,
 			 "operations_per_s", state == MEMBER_ALIVE ? (json_int_t)told->load.operations_per_s : 0,
 			 "free_bytes", room->capacity > 0 ? json_integer((json_int_t)room->free_bytes) : json_null(),
-			 "ended", member_has_ended(cluster, member));
+			 "ended", member_has_ended(cluster, member),
+			 "trouble", find_trouble(cluster, member));
 	/* clang-format on */
 }
 

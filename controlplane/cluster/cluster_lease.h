@@ -13,6 +13,9 @@ bool cluster_has_lease(const struct cluster *cluster);
 /* Whether this process has had a lease at any time. One that has not may have started from old or copied files. */
 bool cluster_has_had_lease(const struct cluster *cluster);
 
+/* Counts how often this node has lost its lease, since the last minute without such a loss. */
+uint32_t cluster_count_lost_leases(const struct cluster *cluster);
+
 /* Whether this node answers for the partitions it owns. */
 bool cluster_is_serving(const struct cluster *cluster);
 

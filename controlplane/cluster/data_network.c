@@ -7,6 +7,7 @@
 #include "controlplane/cluster/cluster_lease.h"
 #include "controlplane/cluster/cluster_settings.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/member_status.h"
 #include "controlplane/table/cluster_table.h"
 
 /* A node that cannot serve waits this long before it sends clients away, because an election that outlasts a lease usually ends
@@ -41,6 +42,75 @@ bool cluster_lacks_data_network(const struct cluster *cluster)
 	return 2 * missing > keepers && cluster_backups_wanted(cluster) == 0;
 }
 
+bool nodes_are_linked(const struct node *a, const struct node *b)
+{
+	return !node_health_misses(&a->health, b->id) && !node_health_misses(&b->health, a->id);
+}
+
+bool cluster_prefers_end(const struct cluster *cluster, const struct node *end,
+			 const struct node *other)
+{
+	/* A record may not show yet that its node misses the other end. */
+	const uint32_t broken = end->health.silent_count ?: 1;
+	const uint32_t other_broken = other->health.silent_count ?: 1;
+	const uint64_t leader = cluster_raft(cluster)->leader;
+
+	if (broken != other_broken)
+		return broken < other_broken;
+	return leader == end->id || (leader != other->id && end->id < other->id);
+}
+
+static bool is_sound_taker(const struct cluster *cluster, const struct member *member)
+{
+	return member_is_taker(member) && member_may_run(cluster, member) &&
+	       member_is_active(cluster, member) &&
+	       member->node.health.silent_count < NODE_SILENT_MAX;
+}
+
+/* Whether a third taker reaches both ends. Otherwise more than their link is broken. */
+static bool has_bridge(const struct cluster *cluster, const struct node *a, const struct node *b)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *third = membership_at(cluster_members(cluster), i);
+
+		if (is_sound_taker(cluster, third) && nodes_are_linked(&third->node, a) &&
+		    nodes_are_linked(&third->node, b))
+			return true;
+	}
+	return false;
+}
+
+static bool is_owner(const struct cluster *cluster, const struct node *node)
+{
+	return cluster_table_count_owned(cluster_owners(cluster), node->id) > 0;
+}
+
+/* An end that owns nothing keeps giving way, so a new leader does not reverse the choice. */
+static bool yields_to(const struct cluster *cluster, const struct node *end,
+		      const struct node *other)
+{
+	return is_owner(cluster, other) &&
+	       (!is_owner(cluster, end) || cluster_prefers_end(cluster, other, end));
+}
+
+bool cluster_gives_way(const struct cluster *cluster, const struct member *member)
+{
+	if (!member || member->node.health.silent_count == 0 || !cluster_uses_table(cluster) ||
+	    cluster_backups_wanted(cluster) == 0 || !is_sound_taker(cluster, member))
+		return false;
+	for (uint32_t i = 0; i < member->node.health.silent_count; i++) {
+		const struct member *other =
+			membership_find(cluster_members(cluster), member->node.health.silent[i]);
+
+		if (is_sound_taker(cluster, other) &&
+		    node_health_misses(&other->node.health, member->node.id) &&
+		    has_bridge(cluster, &member->node, &other->node) &&
+		    yields_to(cluster, &member->node, &other->node))
+			return true;
+	}
+	return false;
+}
+
 /* Whether 'node' cannot reach the owners of most partitions on the data network. Only owners that are alive on the bus count. A
  * record names at most NODE_SILENT_MAX silent members, so the records at both ends of each link are read.
  */
@@ -54,8 +124,7 @@ static bool misses_most_partitions(const struct cluster *cluster, const struct n
 			membership_find(cluster_members(cluster), cluster_table_owner(owners, p));
 
 		missed += owner && member_state(owner) == MEMBER_ALIVE &&
-			  (node_health_misses(&node->health, owner->node.id) ||
-			   node_health_misses(&owner->node.health, node->id));
+			  !nodes_are_linked(node, &owner->node);
 	}
 	return 2 * missed > owners->partition_count;
 }
@@ -82,9 +151,17 @@ static bool is_cut_off_from_data(const struct cluster *cluster)
 	       !misses_most_partitions(cluster, best);
 }
 
+static bool has_given_way(const struct cluster *cluster)
+{
+	const struct member *self = membership_at(cluster_members(cluster), 0);
+
+	return cluster_gives_way(cluster, self) && !is_owner(cluster, &self->node);
+}
+
 static bool is_of_use(const struct cluster *cluster)
 {
-	return cluster_is_serving(cluster) && !is_cut_off_from_data(cluster);
+	return cluster_is_serving(cluster) && !is_cut_off_from_data(cluster) &&
+	       !has_given_way(cluster);
 }
 
 bool cluster_sends_clients_away(const struct cluster *cluster)

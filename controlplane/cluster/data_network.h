@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds out whether this node is cut off on the data network, although the bus works. */
+/* Finds out whether this node is cut off on the data network, and which end of a broken link gives way. */
 #ifndef CONTROLPLANE_CLUSTER_DATA_NETWORK_H
 #define CONTROLPLANE_CLUSTER_DATA_NETWORK_H
 
@@ -17,5 +17,21 @@ void cluster_tick_fence(struct cluster *cluster);
  * that the others take its partitions over.
  */
 bool cluster_lacks_data_network(const struct cluster *cluster);
+
+/* Whether neither of the two reports that it misses the other on the data network. */
+bool nodes_are_linked(const struct node *a, const struct node *b);
+
+/* Whether 'end' goes on when its link to 'other' is broken. That is the end with fewer broken links, else the leader, and else the one with the
+ * lower id. Only if cluster_uses_table().
+ */
+bool cluster_prefers_end(const struct cluster *cluster, const struct node *end,
+			 const struct node *other);
+
+/* Whether the member should own nothing because of a broken link. 'member' may be NULL.
+ *
+ * For example, a and b miss each other, and c reaches both. Both have moved their backups to c, but neither can forward a request to the other.
+ * So b changes places with its backups, and then sends its clients away. The clients of a and c reach all keys.
+ */
+bool cluster_gives_way(const struct cluster *cluster, const struct member *member);
 
 #endif

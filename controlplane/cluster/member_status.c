@@ -33,8 +33,8 @@ void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
 	uint64_t now_ms = cluster_now(cluster);
 	char name[NODE_NAME_SIZE];
 
-	cluster->ended_in_touch[cluster->ended_count % CLUSTER_ENDED_MAX] = is_in_touch(cluster);
-	cluster->ended[cluster->ended_count++ % CLUSTER_ENDED_MAX] = *life;
+	cluster->ended[cluster->ended_count++ % CLUSTER_ENDED_MAX] =
+		(struct proven_end){ *life, is_in_touch(cluster) };
 	log_info(cluster->options.log, "copies", "the process of a member has ended", "node=%s",
 		 membership_name(cluster_members(cluster), life->id, name));
 	if (cluster_uses_table(cluster)) {
@@ -44,13 +44,19 @@ void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
 	cluster_tell_listener(cluster, life->id, NULL);
 }
 
-bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
+static const struct proven_end *find_end(const struct cluster *cluster,
+					 const struct node_life *life)
 {
 	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->ended_count; i++) {
-		if (node_life_equals(&cluster->ended[i], life))
-			return true;
+		if (node_life_equals(&cluster->ended[i].life, life))
+			return &cluster->ended[i];
 	}
-	return false;
+	return NULL;
+}
+
+bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
+{
+	return find_end(cluster, life) != NULL;
 }
 
 /* ---- may it serve? ---- */
@@ -60,15 +66,13 @@ bool cluster_is_voter_lost(const struct cluster *cluster, struct raft_id voter)
 {
 	const struct table_member *row = cluster_table_find(cluster_table_of(cluster), voter.node);
 	const struct member *member = membership_find(cluster_members(cluster), voter.node);
+	const struct proven_end *end;
 
 	if (!row || row->has_disk || row->storage_id != voter.storage_id || !member ||
 	    member_state(member) < MEMBER_DEAD || member->node.generation != row->life.generation)
 		return false;
-	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->ended_count; i++) {
-		if (node_life_equals(&cluster->ended[i], &row->life))
-			return cluster->ended_in_touch[i];
-	}
-	return false;
+	end = find_end(cluster, &row->life);
+	return end && end->was_in_touch;
 }
 
 bool cluster_is_active(const struct cluster *cluster, const struct node_life *life)
@@ -78,17 +82,23 @@ bool cluster_is_active(const struct cluster *cluster, const struct node_life *li
 	return !table || cluster_table_standing_of(table, life) == TABLE_ACTIVE;
 }
 
+/* A process that still waits for its row has lost nothing, and counts as active. */
+static enum table_standing find_standing(const struct cluster *cluster, const struct member *member)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+	const struct table_member *row = table ? cluster_table_find(table, member->node.id) : NULL;
+
+	return row && row->life.generation == member->node.generation ? row->standing
+								      : TABLE_ACTIVE;
+}
+
 enum table_standing cluster_cache_standing(const struct cluster *cluster,
 					   const struct member *member)
 {
-	const struct table_member *row;
-
-	if (!cluster_uses_table(cluster) || member_state(member) >= MEMBER_DEAD ||
+	if (member_state(member) >= MEMBER_DEAD ||
 	    !node_health_allows_takeover(&member->node.health))
 		return TABLE_ACTIVE;
-	row = cluster_table_find(cluster_table_of(cluster), member->node.id);
-	return row && row->life.generation == member->node.generation ? row->standing
-								      : TABLE_ACTIVE;
+	return find_standing(cluster, member);
 }
 
 bool cluster_is_out(const struct cluster *cluster, const struct member *member)
@@ -134,11 +144,7 @@ bool cluster_has_overlap(const struct cluster *cluster, uint64_t id)
 
 bool member_has_lost_lease(const struct cluster *cluster, const struct member *member)
 {
-	const struct cluster_table *table = cluster_table_of(cluster);
-	const struct table_member *row = table ? cluster_table_find(table, member->node.id) : NULL;
-
-	return row && row->life.generation == member->node.generation &&
-	       row->standing != TABLE_ACTIVE;
+	return find_standing(cluster, member) != TABLE_ACTIVE;
 }
 
 enum member_state member_reported_state(const struct cluster *cluster, const struct member *member)
@@ -178,34 +184,67 @@ static uint64_t find_free_bytes(const struct member *member)
 	return MIN(more, room->capacity);
 }
 
-/* The cluster needs a flapping member if no steady one is left, as its only second zone, or if the steady ones may lack the room for a store that
- * stops. Partitions do not spread evenly, so they should have twice that room.
- */
-bool cluster_is_shunned(const struct cluster *cluster, const struct member *member)
-{
-	const struct member *steady = NULL;
-	uint64_t leaving_bytes = 0, free_bytes = 0;
-	bool has_two_zones = false;
+/* Describes what a group of members offers to a plan, or what a plan needs. */
+struct supply {
+	uint32_t zone_count; /* A plan needs at most two zones, so no more are counted. */
+	uint32_t first_zone;
+	uint64_t free_bytes;
+};
 
-	if (!member_is_flapping(cluster, member))
-		return false;
+static struct supply add_supply(struct supply supply, const struct member *member)
+{
+	if (supply.zone_count == 0)
+		supply = (struct supply){ .zone_count = 1, .first_zone = member->node.zone };
+	if (member->node.zone != supply.first_zone)
+		supply.zone_count = 2;
+	supply.free_bytes += find_free_bytes(member);
+	return supply;
+}
+
+static struct supply find_steady_supply(const struct cluster *cluster)
+{
+	struct supply supply = { 0 };
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member_is_taker(member) && member_is_active(cluster, member) &&
+		    !member_is_flapping(cluster, member))
+			supply = add_supply(supply, member);
+	}
+	return supply;
+}
+
+/* A plan without 'member' needs a zone for each copy that it places, as far as the cluster has zones. It also needs room for the stores that
+ * leave. Partitions do not spread evenly, so that room is doubled.
+ */
+static struct supply find_need(const struct cluster *cluster, const struct member *member,
+			       uint32_t zone_count)
+{
+	const uint32_t takers = cluster_count_takers(cluster, member->node.id, 0);
+	const uint32_t copies = MIN(1 + cluster_backups_wanted(cluster), MAX(takers, 1));
+	struct supply need = { .zone_count = MIN(copies, zone_count) };
+
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *other = membership_living_at(cluster_members(cluster), i);
 
 		if (other && other->node.state == NODE_LEAVING &&
 		    !other->node.health.settings.is_cache)
-			leaving_bytes += other->node.health.room.used_bytes;
-		if (!member_is_taker(other) || !member_is_active(cluster, other) ||
-		    member_is_flapping(cluster, other))
-			continue;
-		has_two_zones |= steady && steady->node.zone != other->node.zone;
-		free_bytes += find_free_bytes(other);
-		steady = other;
+			need.free_bytes += 2 * other->node.health.room.used_bytes;
 	}
-	return steady && free_bytes >= 2 * leaving_bytes &&
-	       (has_two_zones || steady->node.zone == member->node.zone ||
-		cluster_backups_wanted(cluster) == 0 ||
-		cluster_count_takers(cluster, member->node.id, 0) == 1);
+	return need;
+}
+
+/* A flapping member is shunned if the steady ones supply what a plan needs. */
+bool cluster_is_shunned(const struct cluster *cluster, const struct member *member)
+{
+	struct supply steady, need;
+
+	if (!member_is_flapping(cluster, member))
+		return false;
+	steady = find_steady_supply(cluster);
+	need = find_need(cluster, member, add_supply(steady, member).zone_count);
+	return steady.zone_count >= need.zone_count && steady.free_bytes >= need.free_bytes;
 }
 
 /* A member whose data port is down is left out of plans if the cluster keeps backups, because partitions then need the data

@@ -42,7 +42,7 @@ static void end_earlier_life(struct cluster *cluster)
 static void end_proven_lives(struct cluster *cluster)
 {
 	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->ended_count; i++) {
-		const struct node_life *life = &cluster->ended[i];
+		const struct node_life *life = &cluster->ended[i].life;
 		const struct member *member = membership_find(cluster_members(cluster), life->id);
 
 		if (member && (member_state(member) != MEMBER_ALIVE ||

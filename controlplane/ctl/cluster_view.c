@@ -25,6 +25,7 @@ static void write_names(const json_t *names, const char *separator, FILE *out)
 static void print_voters(const json_t *cluster, FILE *out)
 {
 	const char *leader = json_string_value(json_value_at(cluster, "table.leader"));
+	const bool is_answered = json_is_true(json_value_at(cluster, "node.sees_majority"));
 	char *names = NULL;
 	size_t size;
 	FILE *list = open_memstream(&names, &size);
@@ -33,8 +34,10 @@ static void print_voters(const json_t *cluster, FILE *out)
 		return;
 	write_names(json_value_at(cluster, "table.voters"), ", ", list);
 	if (fclose(list) == 0 && names && size > 0)
-		paragraph_print_field(out, "voters", LABEL_WIDTH, "%s; %s leads", names,
-				      leader ? leader : "none");
+		paragraph_print_field(out, "voters", LABEL_WIDTH, "%s; %s leads%s", names,
+				      leader ? leader : "none",
+				      !leader && is_answered ? ", or this node does not hear it"
+							     : "");
 	free(names);
 }
 
@@ -155,6 +158,7 @@ static const struct json_column node_columns[] = {
 	{ ">WORKERS", "workers", .format = json_cell_integer, .is_optional = true },
 	{ ">WEIGHT", "weight", .format = json_cell_integer, .is_optional = true },
 	{ "BUS", "control", .format = json_cell_text, .is_optional = true },
+	{ "TROUBLE", "trouble", .format = json_cell_text, .is_optional = true },
 	{ 0 },
 };
 

@@ -585,10 +585,12 @@ const struct command commands_cluster[] = {
 	  "A loss of items is reported until you run godwitctl cluster accept-loss.\n"
 	  "Partitions that have lost items give exit code 1 only with --strict.\n"
 	  "--accept-data-loss leaves losses out of this one check: for caches.\n"
-	  "--accept-mixed-settings leaves out settings and users that differ: for a rolling restart.\n"
+	  "--accept-mixed-settings leaves out settings and users that differ: for a rolling "
+	  "restart.\n"
 	  "On a terminal or with --wide, it also says how many failures the cluster survives,\n"
 	  "which node fills first, whether there is room to lose one, and which ports are open.\n"
-	  "Open ports and certificates that expire soon are advice, which leaves the exit code as it is.\n",
+	  "Open ports and certificates that expire soon are advice, which leaves the exit code as "
+	  "it is.\n",
 	  run_check, COMMAND_LOOKS },
 	{ "cluster accept-loss", "", "end the reports of items that were lost so far",
 	  "Holds for the whole cluster. A later loss is reported again.\n", run_accept_loss,
@@ -604,7 +606,8 @@ const struct command commands_cluster[] = {
 	  "it takes and sends, new replicas included.\n"
 	  "ITEMS and BYTES include replicas. Small changes, and those of a node that evicts, can "
 	  "take a minute or more to show: godwitctl top asks each node.\n"
-	  "--wide adds workers, weight and the address of the bus.\n",
+	  "--wide adds workers, weight, the address of the bus, and whether a node is flapping or "
+	  "has a broken link.\n",
 	  run_nodes, COMMAND_LOOKS },
 	{ "partitions", "[--of NODE]", "list the partitions, their owners and their load",
 	  "owned: the owner serves it. migrating: the owner serves it while it moves to another "

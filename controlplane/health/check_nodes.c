@@ -18,6 +18,8 @@
 #include "storage/room.h"
 
 #define NAMED_MAX 3u
+/* Two members probe each other once in each round. They miss each other on the bus if nothing has come for this many rounds. */
+#define SILENT_ROUNDS 3u
 
 /* A cluster has too few partitions if even the best spread gives some worker more than this percentage of the mean, or leaves a
  * worker without any. For example, 16 partitions on 12 workers give some workers two, which is 150 % of the mean.
@@ -50,6 +52,20 @@ static bool check_loopback(struct findings *f, const struct node *node, const st
 	return true;
 }
 
+/* Gossip calls a member alive as long as any other one reaches it. So only the two ends know that their link on the bus is broken. */
+static const char *judge_bus(const struct findings *f, const struct member *first,
+			     const struct member *second)
+{
+	const uint64_t round_ms = (uint64_t)cluster_config_of(f->cluster)->probe_ms *
+				  membership_live_count(cluster_members(f->cluster));
+
+	if (first->node.id != cluster_self_id(f->cluster))
+		return ". godwitctl cluster check at either of them says if the bus is cut, too";
+	return cluster_now(f->cluster) > second->heard_ms + SILENT_ROUNDS * round_ms
+		       ? ". The bus between them is cut, too: allow UDP and TCP to cluster.listen"
+		       : "";
+}
+
 static void check_pair(struct findings *f, const struct member *first, const struct member *second)
 {
 	const struct node *a = &first->node, *b = &second->node;
@@ -68,7 +84,7 @@ static void check_pair(struct findings *f, const struct member *first, const str
 	 */
 	if (member_state(first) != MEMBER_ALIVE || member_state(second) != MEMBER_ALIVE)
 		return;
-	if (!node_health_misses(&a->health, b->id) && !node_health_misses(&b->health, a->id))
+	if (nodes_are_linked(a, b))
 		return;
 	if (check_loopback(f, a, b) || check_loopback(f, b, a))
 		return;
@@ -78,12 +94,13 @@ static void check_pair(struct findings *f, const struct member *first, const str
 		"forward requests to each other%s: allow UDP between them in both directions, one "
 		"port for each worker, with frames as large as data.mtu; nodes in different "
 		"networks "
-		"need data.gateway",
+		"need data.gateway%s",
 		a->name, node_address_format(&a->data, address_a), b->name,
 		node_address_format(&b->data, address_b),
 		cluster_backups_wanted(f->cluster) > 0
 			? ", and writes to partitions that both keep wait"
-			: "");
+			: "",
+		judge_bus(f, first, second));
 }
 
 void cluster_check_data_network(struct findings *f)
@@ -97,6 +114,12 @@ void cluster_check_data_network(struct findings *f)
 			if (b)
 				check_pair(f, a, b);
 		}
+		if (a && cluster_gives_way(f->cluster, a))
+			cluster_check_found(
+				f, "data_unreachable",
+				"%s has a broken link, so it hands its partitions to their "
+				"replicas and then sends its clients away: repair the link",
+				a->node.name);
 	}
 }
 
@@ -466,7 +489,9 @@ void cluster_check_shares(struct findings *f)
 			"%u partitions are on their way to other nodes, or wait for their turn: do "
 			"not stop a node before they have arrived (see godwitctl migrations)",
 			placement_moves_left(f->cluster));
-	else if (node && !cluster_check_has_ended(f, node))
+	else if (node && !cluster_check_has_ended(f, node) &&
+		 !cluster_gives_way(f->cluster,
+				    membership_find(cluster_members(f->cluster), node->id)))
 		cluster_check_found(
 			f, "no_share",
 			"%s has no partitions yet, though its cluster.weight is above 0: do not "

@@ -5,6 +5,9 @@
 #include "controlplane/join/old_state.h"
 #include "controlplane/table/contract.h"
 
+/* A node reports its lost leases from this number on. */
+#define LOST_LEASES_MIN 3u
+
 static void check_disks(struct findings *f)
 {
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(f->cluster)); i++) {
@@ -34,6 +37,47 @@ static void check_forks(struct findings *f)
 			node_address_format(forked, address));
 }
 
+static const struct table_member *find_active_row(const struct findings *f,
+						  const struct member *member)
+{
+	return cluster_uses_table(f->cluster) && member_is_active(f->cluster, member)
+		       ? cluster_table_find(cluster_table_of(f->cluster), member->node.id)
+		       : NULL;
+}
+
+static void check_flapping(struct findings *f)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(f->cluster)); i++) {
+		const struct member *member = cluster_check_living(f, i);
+		const struct table_member *row = find_active_row(f, member);
+
+		if (row && row->is_flapping)
+			cluster_check_notice(f, "flapping",
+					     "%s has failed again and again, so it gets only data "
+					     "that no other node can take, until it has been well "
+					     "for %u s: check its host and its network%s",
+					     member->node.name, table_flapping_ms(row) / 1000,
+					     row->failover_ms < FAILOVER_MS_MAX
+						     ? ", or raise cluster.failover_ms"
+						     : "");
+	}
+}
+
+/* When the voters themselves are slow, leases end although nobody is suspended. The table counts no failure then. */
+static void check_lost_leases(struct findings *f)
+{
+	const uint32_t own_ms = cluster_config_of(f->cluster)->failover_ms ?: FAILOVER_MS_MAX;
+	const uint32_t count = cluster_count_lost_leases(f->cluster);
+
+	if (count >= LOST_LEASES_MIN && own_ms < FAILOVER_MS_MAX)
+		cluster_check_notice(
+			f, "leases_lost",
+			"this node has stopped serving %u times lately, because the voters did not "
+			"answer in time for a cluster.failover_ms of %u: raise that option on all "
+			"members, or relieve their CPUs and network. This message stays for 60 s",
+			count, own_ms);
+}
+
 void cluster_check_voters(struct findings *f)
 {
 	const struct cluster_table *table = cluster_table_of(f->cluster);
@@ -41,6 +85,8 @@ void cluster_check_voters(struct findings *f)
 
 	check_disks(f);
 	check_forks(f);
+	check_flapping(f);
+	check_lost_leases(f);
 	if (cluster_awaits_first_table(f->cluster))
 		cluster_check_found(f, "switching", FIRST_TABLE_TEXT_AWAITED);
 	if (!cluster_sees_majority(f->cluster) && cluster_name_absent_voters(f->cluster, names) > 0)
@@ -63,33 +109,19 @@ void cluster_check_voters(struct findings *f)
 
 void cluster_advise_failover(struct findings *f)
 {
-	const struct cluster_table *table = cluster_table_of(f->cluster);
 	const uint32_t own_ms = cluster_config_of(f->cluster)->failover_ms ?: FAILOVER_MS_MAX;
-	bool has_told_time = false;
 
-	for (uint32_t i = 0; table && i < membership_index_end(cluster_members(f->cluster)); i++) {
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(f->cluster)); i++) {
 		const struct member *member = cluster_check_living(f, i);
-		const struct table_member *row =
-			member_is_active(f->cluster, member)
-				? cluster_table_find(table, member->node.id)
-				: NULL;
+		const struct table_member *row = find_active_row(f, member);
 
-		if (row && row->is_flapping)
-			cluster_check_notice(f, "flapping",
-					     "%s has failed again and again, so it gets only data "
-					     "that no other node can take, until it has been well "
-					     "for %u s: check its host and its network%s",
-					     member->node.name, table_flapping_ms(row) / 1000,
-					     row->failover_ms < FAILOVER_MS_MAX
-						     ? ", or raise cluster.failover_ms"
-						     : "");
-		if (!row || row->failover_ms == 0 || row->failover_ms == own_ms || has_told_time)
+		if (!row || row->failover_ms == 0 || row->failover_ms == own_ms)
 			continue;
-		has_told_time = true;
 		cluster_check_notice(f, "settings_differ",
 				     "cluster.failover_ms is %u at %s and %u at %s: give all "
 				     "members the same value",
 				     own_ms, cluster_self(f->cluster)->name, row->failover_ms,
 				     member->node.name);
+		return;
 	}
 }

@@ -95,12 +95,32 @@ static void check_fence(struct findings *f)
 				    dead ? dead : "", dead ? " --is-off" : "");
 }
 
+/* Returns a member that counts as dead, but may still have a backup of a partition of 'owner'. Returns NULL if there is none. */
+static const struct member *find_dead_backup(const struct findings *f, uint64_t owner)
+{
+	for (uint32_t p = 0; p < cluster_owners(f->cluster)->partition_count; p++) {
+		const struct partition_entry *entry = cluster_entry(f->cluster, p);
+
+		for (uint32_t i = 0; entry->owner.id == owner && i < BACKUP_COUNT_MAX; i++) {
+			const struct member *member =
+				membership_find(cluster_members(f->cluster), entry->backups[i].id);
+
+			if (member && member_state(member) == MEMBER_DEAD &&
+			    member->node.generation == entry->backups[i].generation &&
+			    !member_has_ended(f->cluster, member))
+				return member;
+		}
+	}
+	return NULL;
+}
+
 static void check_dead(struct findings *f, const struct member *member)
 {
 	const struct node *node = &member->node;
 	uint32_t owned =
 		cluster_table_count_owned(cluster_owners(f->cluster), node->id);
 	uint32_t uncopied = cluster_count_uncopied(f->cluster, node->id);
+	const struct member *backup = find_dead_backup(f, node->id);
 
 	if (owned == 0 && cluster_may_be_in_step(f->cluster, member))
 		cluster_check_found(f, "member_dead",
@@ -121,6 +141,14 @@ static void check_dead(struct findings *f, const struct member *member)
 				    "%s is dead, and its replicas take over its %u partitions when "
 				    "a majority of the voters agrees: start it again",
 				    node->name, owned);
+	else if (backup)
+		cluster_check_found(f, "member_dead",
+				    "%s is dead, and this node reaches no copy of %u of its "
+				    "partitions. %s has replicas, but does not answer either: "
+				    "repair the network, or start them again. If %s is off for "
+				    "good, run godwitctl cluster remove %s --is-off",
+				    node->name, uncopied, backup->node.name, node->name,
+				    node->name);
 	else if (cluster_config_of(f->cluster)->has_snapshots ||
 		 cluster_awaits_first_table(f->cluster) || node->health.troubles & NODE_TROUBLE_OFFERS)
 		cluster_check_found(f, "member_dead",

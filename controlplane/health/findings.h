@@ -70,9 +70,11 @@ void cluster_advise_copies(struct findings *findings);
 
 /* --- check_voters.c --- */
 
-/* Reports voters that are away, are changing or cannot save their votes, a forked history, a new era, and a missing first table. */
+/* Reports voters that are away, are changing or cannot save their votes, a forked history, a new era, a missing first table,
+ * members that flap, and lost leases.
+ */
 void cluster_check_voters(struct findings *findings);
-/* Gives advice about members that flap, or that differ in cluster.failover_ms. */
+/* Gives advice about members that differ in cluster.failover_ms. */
 void cluster_advise_failover(struct findings *findings);
 
 /* --- check_stops.c --- */

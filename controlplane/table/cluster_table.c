@@ -65,6 +65,21 @@ bool cluster_table_is_vacant(const struct cluster_table *table, uint32_t partiti
 	       cluster_table_standing_of(table, owner) == TABLE_EXPIRED;
 }
 
+/* Returns the places of all lives but one, as TABLE_PLACE_BITS describes them. */
+static uint32_t find_places_without(const struct partition_entry *entry,
+				    const struct node_life *dropped)
+{
+	uint32_t places = 0;
+
+	for (uint32_t i = 1 + BACKUP_COUNT_MAX; i > 0; i--) {
+		const struct node_life *life = partition_entry_life(entry, i - 1);
+
+		if (life->id != 0 && !node_life_equals(life, dropped))
+			places = places << TABLE_PLACE_BITS | i;
+	}
+	return places;
+}
+
 struct table_command cluster_table_unbundle(const struct cluster_table *table,
 					    const struct table_command *bundle, uint32_t partition)
 {
@@ -72,8 +87,9 @@ struct table_command cluster_table_unbundle(const struct cluster_table *table,
 	struct table_command single = { .partition = partition,
 					.epoch = entry->epoch,
 					.change = entry->change };
-	const bool keeps_owner = !node_life_equals(&entry->owner, &bundle->life);
 	struct partition_entry *next = &single.next;
+	uint32_t places;
+	bool keeps_owner;
 
 	if (bundle->verb == TABLE_TAKE_VACANCIES) {
 		single.verb = TABLE_TAKE_VACANT;
@@ -81,15 +97,18 @@ struct table_command cluster_table_unbundle(const struct cluster_table *table,
 		next->owner = bundle->life;
 		return single;
 	}
+	places = bundle->epoch ?: find_places_without(entry, &bundle->life);
+	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++, places >>= TABLE_PLACE_BITS) {
+		const uint32_t place = places % (1u << TABLE_PLACE_BITS);
+
+		if (place != 0)
+			*(i == 0 ? &next->owner : &next->backups[i - 1]) =
+				*partition_entry_life(entry, place - 1);
+	}
+	keeps_owner = node_life_equals(&next->owner, &entry->owner);
 	single.verb = keeps_owner ? TABLE_SET_BACKUPS : TABLE_TAKE_COPY;
 	next->epoch = keeps_owner ? entry->epoch : entry->epoch + 1;
 	next->change = keeps_owner ? entry->change + 1 : 0;
-	for (uint32_t i = 0, count = 0; i <= BACKUP_COUNT_MAX; i++) {
-		const struct node_life *life = partition_entry_life(entry, i);
-
-		if (life->id != 0 && !node_life_equals(life, &bundle->life))
-			*(next->owner.id == 0 ? &next->owner : &next->backups[count++]) = *life;
-	}
 	return single;
 }
 

@@ -124,12 +124,17 @@ enum table_verb {
 	TABLE_PLAN = 13,         /* a piece of a plan, a request for one, or the end of a goal */
 	TABLE_SET_ORDER = 14,    /* about 'life'; it needs WIRE_FEATURE_ORDERS */
 	/* These two are bundles, as table_bundle.h describes them. They need WIRE_FEATURE_BUNDLES. */
-	TABLE_DROP_LIFE =
-		15, /* The entries lose 'life'. Where it is the owner, the first backup takes over. */
+	TABLE_DROP_LIFE = 15, /* The entries lose 'life'. 'epoch' says who stays. */
 	TABLE_TAKE_VACANCIES =
 		16, /* 'life' takes vacant partitions, and raises each epoch by 'epoch'. */
 	TABLE_VERB_END,
 };
+
+/* If the 'epoch' of TABLE_DROP_LIFE is 0, all other lives stay in their order, so the first backup follows a dropped owner. Otherwise it has
+ * TABLE_PLACE_BITS for each place of the next entry, beginning with the owner's. They name the place that this life has had: 1 is the owner, 2 and
+ * 3 are the backups, and 0 is nobody. For example, 3 means that the second backup goes on alone.
+ */
+#define TABLE_PLACE_BITS 2u
 
 static inline bool table_verb_is_bundle(enum table_verb verb)
 {

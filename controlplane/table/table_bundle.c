@@ -28,11 +28,38 @@ static struct node_life find_dropped(const struct partition_entry *entry,
 	return (struct node_life){ 0 };
 }
 
+/* Returns the places that the lives of 'next' have in 'entry', as TABLE_PLACE_BITS describes them. */
+static uint32_t find_places(const struct partition_entry *entry, const struct partition_entry *next)
+{
+	uint32_t places = 0;
+
+	static_assert(2 + BACKUP_COUNT_MAX == 1u << TABLE_PLACE_BITS, "each value names a place");
+	for (uint32_t to = 0; to <= BACKUP_COUNT_MAX; to++) {
+		const struct node_life *life = partition_entry_life(next, to);
+
+		for (uint32_t from = 0; life->id != 0 && from <= BACKUP_COUNT_MAX; from++) {
+			if (node_life_equals(life, partition_entry_life(entry, from)))
+				places |= (1 + from) << to * TABLE_PLACE_BITS;
+		}
+	}
+	return places;
+}
+
+static bool stands_for(const struct table_command *bundle, const struct cluster_table *table,
+		       const struct table_command *command)
+{
+	const struct table_command single =
+		cluster_table_unbundle(table, bundle, command->partition);
+
+	assert(single.epoch == command->epoch && single.change == command->change);
+	return single.verb == command->verb &&
+	       memcmp(&single.next, &command->next, sizeof(single.next)) == 0;
+}
+
 bool table_bundle_make(struct table_command *bundle, const struct cluster_table *table,
 		       const struct table_command *command)
 {
 	const struct partition_entry *next = &command->next;
-	struct table_command single;
 
 	if (command->verb == TABLE_TAKE_VACANT)
 		*bundle = (struct table_command){ .verb = TABLE_TAKE_VACANCIES,
@@ -47,10 +74,9 @@ bool table_bundle_make(struct table_command *bundle, const struct cluster_table 
 		return false;
 	partition_set_clear(&bundle->partitions);
 	add_partition(bundle, table, command->partition);
-	single = cluster_table_unbundle(table, bundle, command->partition);
-	assert(single.epoch == command->epoch && single.change == command->change);
-	return bundle->life.id != 0 && single.verb == command->verb &&
-	       memcmp(&single.next, next, sizeof(*next)) == 0;
+	if (bundle->verb == TABLE_DROP_LIFE && !stands_for(bundle, table, command))
+		bundle->epoch = find_places(&table->entries[command->partition], next);
+	return bundle->life.id != 0 && stands_for(bundle, table, command);
 }
 
 bool table_bundle_merge(struct table_command *bundle, const struct cluster_table *table,

@@ -75,6 +75,26 @@ SCENE(a_waiting_claim_ends_when_the_owner_is_heard, WITH_DISKS, .node_count = 5)
 	CU_ASSERT(version != 0 && served_version(sim) == version);
 }
 
+static bool has_node_2_left(struct sim *sim)
+{
+	return !sim->servers[2].node || cluster_is_in(cluster_at(sim, 2), CLUSTER_LEFT);
+}
+
+/* Node 2 owns nothing yet when it is told to stop, because its claim waits for the offer of node 3. */
+SCENE(a_leave_waits_for_a_recovery, WITH_DISKS, .node_count = 5)
+{
+	prepare(sim);
+	sim_crash_node(sim, 0);
+	sim_cut(sim, 3, 2);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_claimed_at_node_2));
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT(recovery_is_under_way(cluster_at(sim, 2)) && sim_tell_to_stop(sim, 2, 60000));
+	CU_ASSERT_FALSE(sim_run_for(sim, RECOVERY_OFFERS_MS * MS - 2 * SECOND_US, has_node_2_left));
+	sim_mend(sim);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, has_node_2_left));
+	CU_ASSERT(cluster_table_owner(cluster_owners(cluster_at(sim, 1)), 0) != sim_node_id(0));
+}
+
 /* Node 3 counts as dead, and returns to the majority just when the leader is cut off. That leader answers a new node until it steps
  * down, but cannot get it a lease.
  */
@@ -104,6 +124,7 @@ int main(void)
 		UNIT_TEST(a_claim_finds_the_items_in_the_file_of_a_former_owner),
 		UNIT_TEST(a_waiting_claim_ends_when_the_owner_is_heard),
 		UNIT_TEST(a_node_that_joins_a_cut_off_leader_removes_nobody),
+		UNIT_TEST(a_leave_waits_for_a_recovery),
 		{ 0 },
 	};
 

@@ -7,6 +7,7 @@
 #define THREE_WITH_COPIES .copies = 2, .node_count = 3, .is_auto = true, .partition_count = 16
 #define THREE_CACHES .is_cache = true, .node_count = 3, .is_auto = true, .partition_count = 16
 
+static const struct sim_layout three_of_five = { .witnesses = ~7u };
 /* Only nodes 0 and 1 keep data. */
 static const struct sim_layout pair = { .witnesses = ~3u };
 
@@ -142,23 +143,42 @@ SCENE(a_new_era_waits_for_the_longest_time, THREE_CACHES, .failover_ms = FAILOVE
 
 /* ---- commits ---- */
 
-static uint64_t count_commits_of_kill(struct sim *sim)
+/* Kills the nodes from 'first' to 2. */
+static uint64_t count_commits_of_kills(struct sim *sim, uint32_t first)
 {
 	uint64_t before;
 
 	begin(sim);
 	CU_ASSERT(sim_run_for(sim, 60 * SECOND_US, sim_is_settled) && count_served(sim, 2) > 60);
 	before = find_base(sim)->index;
-	kill_node(sim, 2);
+	for (uint32_t i = first; i <= 2; i++)
+		kill_node(sim, i);
 	time_failover_ms(sim);
 	printf("%" PRIu64 " commits\n", find_base(sim)->index - before);
 	return find_base(sim)->index - before;
+}
+
+static uint64_t count_commits_of_kill(struct sim *sim)
+{
+	return count_commits_of_kills(sim, 2);
 }
 
 SCENE(a_kill_takes_few_commits, .copies = 2, .node_count = 3, .is_auto = true,
       .partition_count = 256)
 {
 	CU_ASSERT(count_commits_of_kill(sim) <= 5);
+}
+
+SCENE(the_kill_of_one_of_three_copies_takes_few_commits, .copies = 3, .node_count = 3,
+      .is_auto = true, .partition_count = 256)
+{
+	CU_ASSERT(count_commits_of_kill(sim) <= 5);
+}
+
+SCENE(the_kill_of_two_of_three_copies_takes_few_commits, .copies = 3, .node_count = 5,
+      .is_auto = true, .partition_count = 256, .layout = &three_of_five)
+{
+	CU_ASSERT(count_commits_of_kills(sim, 1) <= 2 * UINT64_C(5));
 }
 
 SCENE(the_kill_of_a_cache_takes_few_commits, .is_cache = true, .node_count = 3, .is_auto = true,
@@ -302,8 +322,6 @@ SCENE(a_witness_on_the_bus_settles_a_link_that_is_dead_there_too, THREE_WITH_COP
 	sim_repair(sim);
 }
 
-static const struct sim_layout three_of_five = { .witnesses = ~7u };
-
 SCENE(a_leader_with_two_broken_links_gives_way, .copies = 3, .node_count = 5, .is_auto = true,
       .partition_count = 16, .layout = &three_of_five)
 {
@@ -313,6 +331,91 @@ SCENE(a_leader_with_two_broken_links_gives_way, .copies = 3, .node_count = 5, .i
 	wait_s(sim, 12);
 	CU_ASSERT_EQUAL(count_served(sim, 1) + count_served(sim, 2), sim->partition_count);
 	sim_repair(sim);
+}
+
+/* ---- a broken link beside a third node with data ---- */
+
+static bool has_text(const struct sim *sim, uint32_t index, const char *text)
+{
+	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
+	uint32_t count = cluster_check(cluster_at(sim, index), problems);
+
+	while (count > 0 && !strstr(problems[count - 1].text, text))
+		count--;
+	return count > 0;
+}
+
+/* One of the two ends comes to own nothing, and only that one sends its clients away. After the repair it gets its share again. */
+static void expect_one_end_to_give_way(struct sim *sim, uint32_t a, uint32_t b)
+{
+	uint32_t end, served = 0;
+	uint64_t index;
+
+	wait_s(sim, 9);
+	end = count_served(sim, a) == 0 ? a : b;
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		served += count_served(sim, i);
+		CU_ASSERT_EQUAL(count_served(sim, i) == 0, i == end);
+		CU_ASSERT_EQUAL(cluster_sends_clients_away(cluster_at(sim, i)), i == end);
+		CU_ASSERT(has_text(sim, i, "sends its clients away"));
+		CU_ASSERT_FALSE(has_finding(cluster_at(sim, i), "no_share"));
+	}
+	CU_ASSERT_EQUAL(served, sim->partition_count);
+	wait_s(sim, 10);
+	index = find_base(sim)->index;
+	wait_s(sim, 10);
+	CU_ASSERT_EQUAL(find_base(sim)->index, index);
+	sim_mend(sim);
+	sim_repair(sim);
+	wait_s(sim, 10);
+	CU_ASSERT(count_served(sim, end) > 0 && !cluster_sends_clients_away(cluster_at(sim, end)));
+}
+
+SCENE(the_end_that_misses_the_leader_gives_way, THREE_WITH_COPIES)
+{
+	break_link(sim, 0, 1);
+	CU_ASSERT(has_text(sim, 0, "bus between them") && has_text(sim, 1, "bus between them"));
+	expect_one_end_to_give_way(sim, 0, 1);
+}
+
+SCENE(one_end_of_a_data_link_gives_way, .copies = 2, .node_count = 4, .is_auto = true,
+      .partition_count = 16, .layout = &(struct sim_layout){ .zones = { 1, 2, 3, 1 } })
+{
+	begin(sim);
+	sim_link_of(sim, 1, 2)->is_data_cut = sim_link_of(sim, 2, 1)->is_data_cut = true;
+	wait_s(sim, 9);
+	CU_ASSERT_FALSE(has_text(sim, 1, "bus between them"));
+	expect_one_end_to_give_way(sim, 1, 2);
+}
+
+SCENE(one_end_gives_way_with_three_copies, .copies = 3, .node_count = 3, .is_auto = true,
+      .partition_count = 16)
+{
+	break_link(sim, 1, 2);
+	expect_one_end_to_give_way(sim, 1, 2);
+}
+
+/* ---- what the check says ---- */
+
+SCENE(a_node_that_is_cut_off_calls_no_copy_the_only_one, THREE_WITH_COPIES)
+{
+	begin(sim);
+	sim_cut_group_off(sim, 1u << 2);
+	wait_s(sim, 30);
+	CU_ASSERT(has_text(sim, 2, "does not answer either") && !has_text(sim, 2, "only copy"));
+}
+
+SCENE(slow_voters_make_the_check_name_the_option, THREE_WITH_COPIES, .failover_ms = FAILOVER_MS_MIN)
+{
+	begin(sim);
+	for (uint32_t i = 0; i < 3; i++) {
+		CU_ASSERT_FALSE(has_finding(cluster_at(sim, 2), "leases_lost"));
+		sim->servers[0].paused_us = sim->servers[1].paused_us = sim->now_us + 1600 * MS;
+		wait_s(sim, 6);
+	}
+	CU_ASSERT(has_text(sim, 2, "cluster.failover_ms of 1000: raise"));
+	wait_s(sim, 60);
+	CU_ASSERT_FALSE(has_finding(cluster_at(sim, 2), "leases_lost"));
 }
 
 /* ---- flapping ---- */
@@ -337,6 +440,7 @@ SCENE(a_flapping_node_gets_nothing_for_a_growing_time, THREE_WITH_COPIES)
 	CU_ASSERT(has_data(sim, 0));
 	flap(sim, 0, 1);
 	CU_ASSERT_FALSE(has_data(sim, 0));
+	CU_ASSERT(has_finding(cluster_at(sim, 1), "flapping"));
 	flap(sim, 0, 1);
 	wait_s(sim, 12);
 	CU_ASSERT_FALSE(has_data(sim, 0));
@@ -438,6 +542,13 @@ int main(void)
 		UNIT_TEST(a_leader_with_two_broken_links_gives_way),
 		UNIT_TEST(the_stop_of_another_node_gives_a_flapping_one_nothing),
 		UNIT_TEST(a_stop_is_no_failure),
+		UNIT_TEST(the_kill_of_one_of_three_copies_takes_few_commits),
+		UNIT_TEST(the_kill_of_two_of_three_copies_takes_few_commits),
+		UNIT_TEST(the_end_that_misses_the_leader_gives_way),
+		UNIT_TEST(one_end_of_a_data_link_gives_way),
+		UNIT_TEST(one_end_gives_way_with_three_copies),
+		UNIT_TEST(a_node_that_is_cut_off_calls_no_copy_the_only_one),
+		UNIT_TEST(slow_voters_make_the_check_name_the_option),
 		{ 0 },
 	};
 

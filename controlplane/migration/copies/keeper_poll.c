@@ -171,16 +171,8 @@ static bool reaches_end(const struct keeper *keeper, const struct keeper_probe *
 		(link == COPY_LINK_DEAD && !reaches_data_network(keeper)));
 }
 
-/* The end's record may not show yet that it misses the other end. */
-static uint32_t count_broken_links(const struct keeper *keeper, const struct keeper_probe *end)
-{
-	const struct member *member = keeper_find(keeper, &end->life);
-
-	return member ? RTE_MAX((uint32_t)member->node.health.silent_count, 1u) : UINT32_MAX;
-}
-
-/* Whether this node reaches both ends of a broken link, and the asker is the one that goes on. That is the end with fewer broken links, else the
- * leader, and else the one with the lower id. This node then answers as if it did not reach the other end.
+/* Whether this node reaches both ends of a broken link, and the asker is the one that goes on.
+ * This node then answers as if it did not reach the other end.
  *
  * For example, a and b have all copies, their link fails, and the witness w reaches both. Each polls about the other. If w only said what it
  * finds, both would wait for ever. If it agreed with both, each would keep half of the partitions, and the clients of neither would reach all
@@ -189,16 +181,14 @@ static uint32_t count_broken_links(const struct keeper *keeper, const struct kee
 static bool sides_with_asker(const struct keeper *keeper, const struct keeper_probe *asker,
 			     const struct keeper_probe *other, uint32_t link)
 {
-	uint64_t leader;
+	const struct member *asking = keeper_find(keeper, &asker->life);
+	const struct member *missed = keeper_find(keeper, &other->life);
 
 	if (link == COPY_LINK_DOUBTED || !keeper->is_able || !reaches_end(keeper, asker, link) ||
 	    !reaches_end(keeper, other, link))
 		return false;
-	if (count_broken_links(keeper, asker) != count_broken_links(keeper, other))
-		return count_broken_links(keeper, asker) < count_broken_links(keeper, other);
-	leader = cluster_raft(keeper->options.cluster)->leader;
-	return leader == asker->life.id ||
-	       (leader != other->life.id && asker->life.id < other->life.id);
+	return asking && missed &&
+	       cluster_prefers_end(keeper->options.cluster, &asking->node, &missed->node);
 }
 
 /* ---- questions and answers ---- */

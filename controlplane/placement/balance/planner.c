@@ -63,7 +63,8 @@ static void watch(struct planner *planner, uint64_t now_ms)
 		if (member)
 			lives += prng_digest(
 				prng_digest(member->node.id, member->node.generation),
-				2 * member->node.state +
+				256u * cluster_gives_way(planner->cluster, member) +
+					2 * member->node.state +
 					cluster_is_planned_with(planner->cluster, member));
 	}
 	if (lives == planner->lives &&
@@ -215,6 +216,58 @@ static void spare_unwilling(const struct planner *planner, struct plan *plan)
 	}
 }
 
+/* Returns the goal in which the owner changes places with a backup that it reaches, or an empty one. 'gives_way' is by member. */
+static struct partition_goal change_places(const struct planner *planner,
+					   const struct plan_facts *facts, const bool *gives_way,
+					   const uint16_t *holders)
+{
+	const uint64_t owner = facts->members[holders[0]].id;
+	struct partition_goal goal = { .nodes = { owner } };
+
+	for (uint32_t i = 1; i < COPY_COUNT_MAX && holders[i] != PLAN_NOBODY; i++) {
+		const struct plan_member *backup = &facts->members[holders[i]];
+
+		goal.nodes[i] = backup->id;
+		if (goal.moves_owner || backup->weight == 0 || gives_way[holders[i]] ||
+		    !nodes_are_linked(&membership_find(members_of(planner), owner)->node,
+				      &membership_find(members_of(planner), backup->id)->node))
+			continue;
+		goal.nodes[0] = backup->id;
+		goal.nodes[i] = owner;
+		goal.moves_owner = true;
+	}
+	return goal.moves_owner ? goal : (struct partition_goal){ 0 };
+}
+
+/* A member that gives way at a broken link passes its partitions to their backups, which copies nothing. It takes partitions only from a member
+ * that leaves. Returns whether the plan has changed.
+ */
+static bool avoid_broken_links(const struct planner *planner, struct placement_draft *draft)
+{
+	const struct plan_facts *facts = &draft->facts;
+	bool gives_way[NODE_COUNT_MAX] = { false }, has_changed = false;
+
+	for (uint32_t i = 0; i < facts->member_count; i++)
+		gives_way[i] =
+			cluster_gives_way(planner->cluster, membership_find(members_of(planner),
+									    facts->members[i].id));
+	for (uint32_t p = 0; p < facts->partition_count; p++) {
+		const uint16_t *now = facts->partitions[p].now.members;
+		const uint16_t next = draft->plan.holders[p].members[0];
+
+		if (now[0] == PLAN_NOBODY || facts->members[now[0]].is_leaving)
+			continue;
+		if (gives_way[now[0]])
+			draft->plan.goals[p] = change_places(planner, facts, gives_way, now);
+		else if (next != PLAN_NOBODY && gives_way[next])
+			draft->plan.goals[p] = (struct partition_goal){ 0 };
+		else
+			continue;
+		has_changed = true;
+	}
+	return has_changed;
+}
+
 static uint32_t count_changes(const struct planner *planner, const struct plan *plan)
 {
 	const struct cluster_table *table = cluster_table_of(planner->cluster);
@@ -249,6 +302,7 @@ static void plan_shares(const struct planner *planner, const struct traffic *tra
 				   .answered = last->requests,
 				   .is_asked = is_asked };
 	struct plan_facts *facts = &draft->facts;
+	const char *reason = is_asked ? "a request" : "the members have changed";
 
 	facts->fixes_owners = !is_asked && !rebalances_by_itself(planner);
 	facts->keeps_shares = head.is_shifted =
@@ -259,7 +313,9 @@ static void plan_shares(const struct planner *planner, const struct traffic *tra
 		return;
 	if (!is_asked && !facts->fixes_owners)
 		spare_unwilling(planner, &draft->plan);
-	enter(planner, &head, &draft->plan, is_asked ? "a request" : "the members have changed");
+	if (avoid_broken_links(planner, draft))
+		reason = "a link is broken";
+	enter(planner, &head, &draft->plan, reason);
 }
 
 /* In a burst of writes, the first member that says it is full is no fuller than the others, which have not spoken yet. */
@@ -301,6 +357,7 @@ static void tend(const struct planner *planner, const struct traffic *traffic, b
 {
 	struct table_plan head = *placement_plan(planner->cluster);
 	struct plan_facts *facts = &draft->facts;
+	const char *reason = "memory or zones are used unevenly";
 
 	head.is_asked &= count_moves_left(planner) > 0;
 	facts->fixes_owners = true;
@@ -309,8 +366,12 @@ static void tend(const struct planner *planner, const struct traffic *traffic, b
 	facts->relieves_owners =
 		rebalances_by_itself(planner) || placement_balances_load(planner->cluster);
 	add_goals(planner, traffic, true, facts);
-	if (plan_make(&draft->plan, facts) != -ENOMEM && count_changes(planner, &draft->plan) > 0)
-		enter(planner, &head, &draft->plan, "memory or zones are used unevenly");
+	if (plan_make(&draft->plan, facts) == -ENOMEM)
+		return;
+	if (avoid_broken_links(planner, draft))
+		reason = "a link is broken";
+	if (count_changes(planner, &draft->plan) > 0)
+		enter(planner, &head, &draft->plan, reason);
 }
 
 /* Whether the table or a member's record has changed since the last look. */

@@ -118,6 +118,8 @@ static void status_names_the_voters_and_their_leader(void)
 		      "\nvoters      a, b, c; b leads\n");
 	expect_voters("{\"table\": {\"voters\": [\"a\", 7], \"leader\": null}}",
 		      "\nvoters      a, ?; none leads\n");
+	expect_voters("{\"table\": {\"voters\": [\"a\"]}, \"node\": {\"sees_majority\": true}}",
+		      "a; none leads, or this node does not hear it\n");
 	expect_voters("{\"table\": null}", NULL);
 	expect_voters(MEMBER, NULL);
 }

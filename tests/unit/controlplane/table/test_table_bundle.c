@@ -99,8 +99,8 @@ static void a_late_bundle_has_no_effect(void)
 	free(table);
 }
 
-/* A bundle would give the partition to the first backup, which has not closed its lanes. */
-static void the_claim_of_a_second_backup_is_not_bundled(void)
+/* The first backup has not closed its lanes, so it must not get the partition. */
+static void the_claim_of_a_second_backup_makes_that_one_the_owner(void)
 {
 	struct cluster_table *table = create_table(1);
 	struct table_command bundle, claim = drop_first(table, 0);
@@ -108,7 +108,20 @@ static void the_claim_of_a_second_backup_is_not_bundled(void)
 	table->entries[0].backups[1] = claim.next.owner = lives[2];
 	claim.next.backups[0] = lives[1];
 	CU_ASSERT(cluster_table_allows(table, &claim));
-	CU_ASSERT_FALSE(table_bundle_make(&bundle, table, &claim));
+	CU_ASSERT(table_bundle_make(&bundle, table, &claim) &&
+		  cluster_table_apply(table, 1, &bundle));
+	CU_ASSERT_EQUAL(memcmp(&table->entries[0], &claim.next, sizeof(claim.next)), 0);
+	free(table);
+}
+
+static void a_new_backup_is_not_bundled(void)
+{
+	struct cluster_table *table = create_table(3);
+	struct table_command bundle, change = drop_first(table, 2);
+
+	change.next.backups[0] = lives[1];
+	CU_ASSERT(cluster_table_allows(table, &change));
+	CU_ASSERT_FALSE(table_bundle_make(&bundle, table, &change));
 	free(table);
 }
 
@@ -117,7 +130,8 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(one_bundle_fails_all_partitions_over),
 		UNIT_TEST(a_late_bundle_has_no_effect),
-		UNIT_TEST(the_claim_of_a_second_backup_is_not_bundled),
+		UNIT_TEST(the_claim_of_a_second_backup_makes_that_one_the_owner),
+		UNIT_TEST(a_new_backup_is_not_bundled),
 		{ 0 },
 	};
 
