@@ -9,6 +9,8 @@
 #include "dataplane/wire/wire_hash.h"
 
 #define CALL_WORDS_MAX 1024
+/* On a busy host a long run holds up others for more than its CPU time. The rest after it counts up to this multiple. */
+#define SLOWDOWN_MAX 4u
 #define DEPTH_MAX 8u
 #define ELEMENTS_MAX 10000u
 /* Under this name the registry keeps the string that the image borrows. */
@@ -408,7 +410,8 @@ static struct resp_reply enter(struct run *run, lua_CFunction function)
 		run->last.refusal = FRONT_REFUSAL_MISSING;
 	front_time_count(run->front, state->sandbox.spent_ns);
 	if (state->sandbox.overrun_ns > 0 || state->sandbox.has_met_limit)
-		front_time_rest(run->front, state->sandbox.overrun_ns);
+		front_time_rest(run->front, RTE_MIN(state->sandbox.spent_ns,
+						    SLOWDOWN_MAX * state->sandbox.overrun_ns));
 	if (state->sandbox.has_met_limit)
 		front_count(&run->host->counters[FRONT_RESP], RESP_COUNT_SCRIPTS_STOPPED);
 	return run->last;
