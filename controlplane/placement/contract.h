@@ -14,6 +14,7 @@
 #include "controlplane/placement/capacity.h"
 #include "controlplane/placement/copy_count.h"
 #include "controlplane/placement/facts.h"
+#include "controlplane/placement/former_places.h"
 #include "controlplane/placement/goals.h"
 #include "controlplane/placement/load_reports.h"
 #include "controlplane/placement/plan/plan.h"

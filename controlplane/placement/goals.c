@@ -29,8 +29,10 @@ struct placement *placement_create(void)
 
 void placement_destroy(struct placement *placement)
 {
-	if (placement)
-		free(placement->goals.entering);
+	if (!placement)
+		return;
+	free(placement->goals.entering);
+	free(placement->former);
 	free(placement);
 }
 

@@ -47,6 +47,8 @@ struct placement {
 	struct copy_count copies;
 	struct placement_load_listener load_listener;
 	struct cluster_size sizes[PARTITION_COUNT_MAX];
+	/* This array by partition is owned, and may be NULL: see former_places.h. */
+	struct partition_goal *former;
 	uint64_t restore_notice_ends_ms; /* See restore_notice.h. */
 };
 

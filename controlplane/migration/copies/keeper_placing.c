@@ -2,6 +2,7 @@
 /* Which copies an owner keeps, and where it begins the next one. A backup goes only when its successor is in step. */
 #include <string.h>
 
+#include "controlplane/cluster/contract.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 
@@ -49,6 +50,8 @@ static uint64_t find_planned(const struct keeper *keeper, struct replica *replic
 	const struct partition_goal *goal =
 		placement_goal(keeper->options.cluster, replica->partition);
 
+	if (!goal)
+		goal = placement_former_places(keeper->options.cluster, replica->partition);
 	for (uint32_t i = 0; goal && i < COPY_COUNT_MAX; i++) {
 		if (!sending_find(replica, goal->nodes[i]) && is_candidate(keeper, goal->nodes[i]))
 			return goal->nodes[i];
@@ -71,6 +74,16 @@ static bool is_leaving(const struct keeper *keeper, const struct sent_copy *copy
 	const struct member *member = keeper_find(keeper, &copy->peer.life);
 
 	return !member || member->node.state != NODE_ACTIVE;
+}
+
+/* When all nodes of a cache stop, their snapshots have to tell where the replicas were: see former_places.h. */
+static bool stops_with(const struct keeper *keeper, const struct sent_copy *copy)
+{
+	const struct cluster_config *config = cluster_config_of(keeper->options.cluster);
+
+	return config->self.health.settings.evicts && config->has_snapshots &&
+	       node_is_stopping(gossip_self(keeper->gossip)) && keeper->candidate_count == 0 &&
+	       copy->is_named && keeper_find(keeper, &copy->peer.life);
 }
 
 static bool is_usable(const struct sent_copy *copy)
@@ -118,7 +131,8 @@ static enum rank rank_of(const struct keeper *keeper, const struct replica *repl
 	if (!is_usable(copy))
 		return RANK_NONE;
 	if (is_leaving(keeper, copy))
-		return find_missing(keeper, replica) ? RANK_LEAVING : RANK_NONE;
+		return find_missing(keeper, replica) || stops_with(keeper, copy) ? RANK_LEAVING
+										 : RANK_NONE;
 	if (copy->is_silent)
 		return RANK_SILENT;
 	if (copy->peer.life.id == replica->giving.target)
@@ -158,7 +172,7 @@ static uint64_t find_next_backup(const struct keeper *keeper, struct replica *re
 
 	if (drawn != 0)
 		return planned != 0 && replica->owner.failures < 2 ? planned : drawn;
-	if (planned == 0 || keeper->sending_count > 0 || goal->moves_owner)
+	if (planned == 0 || !goal || keeper->sending_count > 0 || goal->moves_owner)
 		return 0;
 	/* With fewer copies than the goal has, the new one would be dropped at once. */
 	return keeper->backups_wanted == BACKUP_COUNT_MAX ||

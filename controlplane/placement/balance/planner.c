@@ -199,6 +199,9 @@ static void add_goals(const struct planner *planner, const struct traffic *traff
 			partition->aimed = find_aimed(facts, goal);
 		partition->is_pinned =
 			is_moving && (!goal || partition->aimed.members[0] != PLAN_NOBODY);
+		if (!is_moving && partition->aimed.members[0] == PLAN_NOBODY)
+			partition->aimed =
+				find_aimed(facts, placement_former_places(planner->cluster, p));
 	}
 }
 

@@ -203,6 +203,12 @@ const struct partition_goal *placement_goal(const struct cluster *cluster __rte_
 	return NULL;
 }
 
+const struct partition_goal *placement_former_places(const struct cluster *cluster __rte_unused,
+						     uint32_t partition __rte_unused)
+{
+	return NULL;
+}
+
 enum recovery_file_age recovery_compare_file(const struct cluster *cluster __rte_unused,
 					     uint64_t id __rte_unused,
 					     uint32_t partition __rte_unused,

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The places are those of the table in the snapshot. */
+#include "controlplane/placement/former_places.h"
+
+#include <stdlib.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/placement/placement_state.h"
+#include "controlplane/table/table_message.h"
+
+/* The places count for this long after the node has become a member. */
+#define KEPT_MS 600000u
+
+void placement_recall_places(struct cluster *cluster)
+{
+	const struct cluster_config *config = cluster_config_of(cluster);
+	struct placement *placement = placement_of(cluster);
+	struct cluster_table *table = NULL;
+	struct gossip_state state;
+	struct raft_saved saved;
+
+	if (!config->self.health.settings.evicts || !config->snapshot || placement->former ||
+	    gossip_state_decode(&state, config->snapshot->state, config->snapshot->state_size) != 0)
+		return;
+	if (state.table.size > 0)
+		table = table_state_decode(&saved, state.table.bytes, state.table.size);
+	if (table && table->partition_count == config->partition_count)
+		placement->former = calloc(table->partition_count, sizeof(*placement->former));
+	for (uint32_t p = 0; table && placement->former && p < table->partition_count; p++) {
+		for (uint32_t i = 0; i < COPY_COUNT_MAX; i++)
+			placement->former[p].nodes[i] =
+				partition_entry_life(&table->entries[p], i)->id;
+	}
+	free(table);
+	gossip_state_release(&state);
+}
+
+const struct partition_goal *placement_former_places(const struct cluster *cluster,
+						     uint32_t partition)
+{
+	const struct partition_goal *former = placement_of(cluster)->former;
+	const struct node *backups[BACKUP_COUNT_MAX];
+	uint32_t count;
+
+	if (!former || cluster_now(cluster) >= cluster_intent(cluster)->member_ms + KEPT_MS ||
+	    former[partition].nodes[0] != cluster_table_owner(cluster_owners(cluster), partition))
+		return NULL;
+	count = cluster_find_backups(cluster, partition, backups);
+	if (count >= cluster_backups_wanted(cluster) || former[partition].nodes[1 + count] == 0)
+		return NULL;
+	return &former[partition];
+}
