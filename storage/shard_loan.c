@@ -9,6 +9,8 @@
 #define RETIRED_BYTES_MAX (4 * (uint64_t)ITEM_SLAB_SIZE)
 /* Labels stay, so they get only so many slabs. The others are left for writes that give a block back. */
 #define LABEL_SLABS 16u
+#define SCRIPTS_PER_DAY 16u
+#define DAY_MS 86400000u
 #define PARTS_PER_SLAB (ITEM_SLAB_SIZE / (LARGE_PART_SIZE + LARGE_PART_OVERHEAD))
 
 void shard_loan_allow(struct shard *shard, enum item_change change)
@@ -41,6 +43,19 @@ enum status shard_loan_room(const struct shard *shard, uint32_t size)
 	return shard_is_sweeping(shard) ? STATUS_RETRY : STATUS_NO_SPACE;
 }
 
+bool shard_loan_admit_script(struct shard *shard)
+{
+	struct shard_loan *loan = &shard->loan;
+
+	if (loan->script_day != shard->now_ms / DAY_MS)
+		loan->script_count = 0;
+	loan->script_day = shard->now_ms / DAY_MS;
+	if (loan->script_count == SCRIPTS_PER_DAY)
+		return false;
+	loan->script_count++;
+	return true;
+}
+
 /* Several uploads may have begun before the loan. Later ones take turns: see large_upload.c. */
 static uint64_t slabs_max(const struct shard *shard)
 {
@@ -48,6 +63,8 @@ static uint64_t slabs_max(const struct shard *shard)
 
 	if (shard->loan.change == ITEM_IS_LABELED)
 		return LABEL_SLABS;
+	if (shard->loan.change == ITEM_IS_SCRIPT)
+		return LABEL_SLABS / 2;
 	large_uploads_stats(shard->uploads, &uploads);
 	return LABEL_SLABS + ITEM_CLASS_COUNT + uploads.bytes / LARGE_PART_SIZE / PARTS_PER_SLAB;
 }
@@ -66,7 +83,7 @@ struct item *shard_loan_allocate(struct shard *shard, uint32_t size)
 
 	if (loan->change == ITEM_GROWS || shard->retired_bytes >= RETIRED_BYTES_MAX)
 		return NULL;
-	if (loan->change == ITEM_IS_LABELED && !would_label_load(shard))
+	if (loan->change != ITEM_FITS && !would_label_load(shard))
 		return NULL;
 	if (!loan->is_open) {
 		loan->is_open = true;

@@ -15,6 +15,7 @@ enum item_change {
 	ITEM_GROWS, /* the key is new, or gets a longer value */
 	ITEM_IS_LABELED, /* the value is no longer, but a first expiry, flags or a stamp need a larger block */
 	ITEM_FITS,
+	ITEM_IS_SCRIPT, /* the key is new, but locks cannot be released without it */
 };
 
 /* Items are immutable, so the new one exists beside the old one until a grace period has passed. A full shard borrows slabs for that: one
@@ -28,6 +29,8 @@ struct shard_loan {
 	enum item_change change; /* of the write that is being made; ITEM_GROWS between writes */
 	uint64_t slabs_before;
 	uint64_t bytes_before;
+	uint64_t script_day;   /* by the item clock */
+	uint32_t script_count; /* of that day */
 };
 
 /* Until the next call, new items and parts are for such a write. Call it with ITEM_GROWS when they are made. */
@@ -35,6 +38,9 @@ void shard_loan_allow(struct shard *shard, enum item_change change);
 bool shard_loan_is_open(const struct shard *shard);
 /* Returns STATUS_OK if the loan lets the items grow by 'size' bytes, and else the answer to the write. */
 enum status shard_loan_room(const struct shard *shard, uint32_t size);
+
+/* Whether a full shard takes one more script as ITEM_IS_SCRIPT. It takes only a few in a day, after which scripts expire. */
+bool shard_loan_admit_script(struct shard *shard);
 
 /* --- For the shard's own files --- */
 

@@ -35,6 +35,18 @@ static void end_write(struct core *core)
 	core->may_be_full = shard_loan_is_open(core->shard);
 }
 
+static struct item *create(struct core *core, const struct key_ref *key, struct item_shape shape,
+			   enum item_change change)
+{
+	struct item *item;
+
+	shard_loan_allow(core->shard, change);
+	item = shard_item_create(core->shard, key, shape.body_size, shape.attributes);
+	end_write(core);
+	core->shortage = item ? STATUS_OK : shard_refusal(core->shard);
+	return item;
+}
+
 struct item *request_room_create(struct core *core, const struct key_ref *key,
 				 const struct item *old, struct item_shape shape)
 {
@@ -43,13 +55,11 @@ struct item *request_room_create(struct core *core, const struct key_ref *key,
 	struct item *item;
 
 	core->shortage = change == ITEM_GROWS ? room_to_grow(core, key, !old, size) : STATUS_OK;
-	if (core->shortage != STATUS_OK)
-		return NULL;
-	shard_loan_allow(core->shard, change);
-	item = shard_item_create(core->shard, key, shape.body_size, shape.attributes);
-	end_write(core);
-	if (!item)
-		core->shortage = shard_refusal(core->shard);
+	item = core->shortage == STATUS_OK ? create(core, key, shape, change) : NULL;
+	if (core->shortage == STATUS_NO_SPACE &&
+	    key_walk_is_script(key->bytes, key->size, shape.attributes.expires_at_ms != 0) &&
+	    shard_loan_admit_script(core->shard))
+		return create(core, key, shape, ITEM_IS_SCRIPT);
 	return item;
 }
 

@@ -151,6 +151,25 @@ def fill(link: Link, count: int) -> None:
         assert link.replies.read(len(OK) * len(keys)) == OK * len(keys)
 
 
+def overfill() -> None:
+    """Writes twice as much as three nodes of 32 MiB hold with two copies."""
+    link = Link(NODES[0])
+    for first in range(0, 50000, 100):
+        link.ask_all([["SET", f"key:{key}", bytes(2000)] for key in range(first, first + 100)])
+
+
+def scripts_when_full() -> None:
+    """A full store shares the scripts that release locks, but not any number of them."""
+    link, other = Link(NODES[0]), Link(NODES[1])
+    assert set(link.ask_all([["SET", f"lock:{key}", 1] for key in range(8)])) == {OK}
+    overfill()
+    found = []
+    for key in range(400):
+        digest = link.ask("SCRIPT", "LOAD", f"return redis.call('del', KEYS[1]) -- {key:0300}").split()[1]
+        found.append(other.ask("EVALSHA", digest, 1, f"lock:{key}")[:9])
+    assert set(found[:8]) == {b":1\r\n"} and b"-NOSCRIPT" in found, found
+
+
 def scan() -> None:
     link = Link(NODES[0])
     link.ask("SELECT", 9)
@@ -245,5 +264,6 @@ def rude() -> None:
 
 
 if __name__ == "__main__":
-    CHECKS = limiter, window, lock, spring, aspnet, scan, flush, pipeline, long_pipeline, room_returns, frozen, rude
+    CHECKS = (limiter, window, lock, spring, aspnet, scan, flush, pipeline, long_pipeline, room_returns, frozen, rude,
+              overfill, scripts_when_full)
     {check.__name__: check for check in CHECKS}[CHECK]()

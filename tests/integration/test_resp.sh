@@ -207,4 +207,48 @@ test_a_cache_packs_writes_and_does_not_wait_for_a_frozen_node() {
 	holds frozen "${NODES[0]}"
 }
 
+test_a_full_store_shares_scripts_and_lists_none() {
+	resp_cluster --set storage.memory=32M
+	holds scripts_when_full "${NODES[@]}"
+	expect_equal "listed keys" "$(ctl a keys | wc -l)" "$(cli dbsize)"
+	expect_equal "exported items" "$(ctl a export | wc -l)" "$(cli dbsize)"
+	has_copies a 2 || fail "a replica was given up"
+}
+
+start_cache_with_snapshots() {
+	local n
+	for n in 1 2 3; do
+		socket_node $n --set resp.listen=127.0.0.$n --set cluster.join=127.0.0.1:7800,127.0.0.2:7800,127.0.0.3:7800 --set cluster.expect=3 \
+			--set cluster.copies=2 --set storage.mode=cache --set storage.memory=32M --set storage.snapshot="$WORK/$n.snapshot"
+	done
+	wait_until 60 is_placed
+}
+
+holders() {
+	ctl a partitions | grep -ow 'n[1-3]' | xargs
+}
+
+is_placed() {
+	has_share n1 && has_share n2 && has_share n3 && is_safe
+}
+
+test_a_full_cache_keeps_its_items_through_a_restart_of_all_nodes() {
+	local before after n places
+	net_create a
+	start_cache_with_snapshots
+	holds overfill "${NODES[@]}"
+	wait_until 60 is_placed
+	before=$(cli dbsize)
+	places=$(holders)
+	kill -TERM "$(node_pid a/1)" "$(node_pid a/2)" "$(node_pid a/3)"
+	for n in 1 2 3; do
+		node_end a/$n
+	done
+	start_cache_with_snapshots
+	after=$(cli dbsize)
+	echo "# $after of $before items are left"
+	expect_equal "owners and replicas" "$(holders)" "$places"
+	expect_at_most "items that were evicted for the reserve" $((before - after)) $((before / 16))
+}
+
 run_tests
