@@ -71,7 +71,9 @@ static bool may_have_forgotten_table(const struct cluster *cluster)
 	       !raft_is_voter(cluster_raft(cluster)) && !cluster_sees_majority(cluster);
 }
 
-/* Whether the member's process may still run, and nothing in this node's table rules out that it has become a voter since. */
+/* Whether the member's process may still run, and may have become a voter since this node's table. A member that the table shows
+ * without a lease is not awaited, or any host that died long ago would keep the cluster from serving.
+ */
 static bool may_vote_by_now(const struct cluster *cluster, const struct member *member)
 {
 	const struct table_member *row =
