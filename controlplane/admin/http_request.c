@@ -202,6 +202,7 @@ static const char *make_room_for_head(struct http_request *request)
 
 	if (request->head_size < request->text_capacity)
 		return NULL;
+	/* Release 0.3.0 did not count the two bytes that end each header, and a header has two words. */
 	if (request->head_size >= HTTP_HEAD_SIZE_MAX + MIN(request->word, HTTP_HEAD_SIZE_MAX))
 		return "the path and the headers may have at most 16384 bytes";
 	text = realloc(request->text, request->text_capacity + HEAD_PIECE_SIZE);

@@ -190,8 +190,9 @@ const char *users_file_parse(struct users *users, const char *text, size_t size,
 void users_file_add_guests(struct users *users, const char *text, size_t size)
 {
 	static const char line[] = "all write none *";
+	const char *found = memmem(text, size, USERS_FILE_GUESTS, strlen(USERS_FILE_GUESTS));
 
-	if (memmem(text, size, USERS_FILE_GUESTS, strlen(USERS_FILE_GUESTS)))
+	if (found && (found == text || found[-1] == '\n'))
 		(void)add_line(users, (struct word){ line, sizeof(line) - 1 });
 }
 

@@ -22,7 +22,7 @@
 const char *users_file_parse(struct users *users, const char *text, size_t size,
 			     uint32_t *line_number);
 
-/* Adds the user "all write none *" if the text has USERS_FILE_GUESTS, and could have that user as well. */
+/* Adds the user "all write none *" if a line begins with USERS_FILE_GUESTS, and the text could have that user as well. */
 void users_file_add_guests(struct users *users, const char *text, size_t size);
 
 /* Does the same for the file at 'path', which may take 'ms_max'. 0, or -errno after writing what is wrong into 'error'. */

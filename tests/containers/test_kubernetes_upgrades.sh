@@ -68,7 +68,9 @@ test_harmful_upgrades_are_refused() {
 	expect_refused_upgrade metrics.enabled=true 'would lock out all clients'
 	release_upgrade --set metrics.enabled=true,existingSecret=with-guests
 	expect_refused_upgrade image.tag=latest 'would lock out all clients'
-	release_upgrade --set metrics.enabled=true,existingSecret=with-all
+	release_upgrade --set metrics.enabled=true,existingSecret=with-all,image.tag=0.3.0
+	release_upgrade --set image.tag="$VERSION"
+	[[ $(kubectl get statefulset godwit -o json) != *users.guests* ]] || fail "an upgrade has added users.guests"
 	release_upgrade --set users.enabled=true,tls.enabled=true
 	expect_match "the notes" "$(cat "$WORK/notes")" 'WARNING: Clients still need no login'
 	expect_refused_upgrade tls.existingSecret=godwit-tls 'Helm would delete the Secret'

@@ -74,8 +74,13 @@
   {{- $_ := set $defaults "resp.scripts" "on" -}}
 {{- end -}}
 {{- if and $values.metrics.enabled (not $values.users.enabled) (include "godwit.hasLaterImage" .) -}}
-  {{- /* Whoever sets these two options arranges the login without the chart. */ -}}
-  {{- if not (or (include "godwit.isGiven" (list $values "users.file")) (include "godwit.isGiven" (list $values "data.clear"))) -}}
+  {{- /* Whoever sets these two options arranges the login without the chart. Running pods that go by their file alone keep doing so. */ -}}
+  {{- $given := dict -}}
+  {{- include "godwit.flatten" (list $given "" $values.options) -}}
+  {{- $refusesClear := and (include "godwit.isGiven" (list $values "data.clear")) (ne (get $given "data.clear") "allow") -}}
+  {{- $pod := include "godwit.running" . | fromJson | dig "spec" "template" dict | toJson -}}
+  {{- $goesByFile := and (contains "--set=users.file=" $pod) (not (contains "--set=users.guests=on" $pod)) -}}
+  {{- if not (or (include "godwit.isGiven" (list $values "users.file")) $refusesClear $goesByFile) -}}
     {{- $_ := set $defaults "users.guests" "on" -}}
   {{- end -}}
 {{- end -}}

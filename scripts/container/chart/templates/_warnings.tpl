@@ -43,6 +43,9 @@ WARNING: One of two pods is no majority, so a crash of either stops both. Set re
   {{- if or (not .Values.existingSecret) (and .Values.tls.enabled (not .Values.tls.existingSecret)) }}
 WARNING: Kubernetes will refuse the Secrets of each later rendering, so users and certificates cannot change. Set existingSecret, and with TLS also tls.existingSecret.
   {{- end }}
+  {{- if and .Values.metrics.enabled (not (or .Values.existingSecret .Values.users.enabled (include "godwit.hasGuests" .))) }}
+WARNING: If metrics were off in the first rendering, all clients have to log in now. Set options.users.guests to on then, with an image of 0.4.0 or later.
+  {{- end }}
   {{- if not (or .Values.users.enabled (include "godwit.isGiven" (list .Values "resp.scripts"))) }}
 WARNING: Clients may run no scripts, so they cannot release locks. Set options.resp.scripts to on, or to auto if they need none.
   {{- end }}

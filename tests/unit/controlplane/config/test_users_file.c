@@ -186,6 +186,7 @@ static int right_of_guests(const char *text)
 static void guests_need_the_whole_line(void)
 {
 	CU_ASSERT_EQUAL(right_of_guests("ann admin certificate *\n# users.guests"), -1);
+	CU_ASSERT_EQUAL(right_of_guests("ann admin certificate *\n#" USERS_FILE_GUESTS), -1);
 	CU_ASSERT_EQUAL(right_of_guests("ann admin certificate *\n" USERS_FILE_GUESTS), USER_WRITE);
 	CU_ASSERT_EQUAL(right_of_guests(USERS_FILE_GUESTS "\nall read none *"), USER_READ);
 }
