@@ -8,6 +8,7 @@
 #include "controlplane/membership/item_clock.h"
 #include "controlplane/membership/node_record.h"
 #include "controlplane/table/cluster_table.h"
+#include "controlplane/table/table_message.h"
 
 bool cluster_find_record(const struct gossip_state *state, uint64_t id, struct node *node)
 {
@@ -60,6 +61,28 @@ bool cluster_is_table_before_snapshot(const struct cluster *cluster,
 		      saver.generation > row->life.generation;
 	gossip_state_release(&state);
 	return is_outdated;
+}
+
+struct cluster_table *cluster_recall_table(const struct cluster *cluster,
+					   struct raft_position *position, struct node_life *saver)
+{
+	const struct cluster_snapshot *snapshot = cluster->config.snapshot;
+	struct cluster_table *table = NULL;
+	struct gossip_state state;
+	struct raft_saved saved;
+
+	if (!snapshot || snapshot->cluster_id != gossip_cluster_id(cluster->gossip) ||
+	    gossip_state_decode(&state, snapshot->state, snapshot->state_size) != 0)
+		return NULL;
+	if (state.table.size > 0)
+		table = table_state_decode(&saved, state.table.bytes, state.table.size);
+	if (table) {
+		*position =
+			(struct raft_position){ .era = saved.base.era, .index = saved.base.index };
+		*saver = (struct node_life){ state.sender, state.generation };
+	}
+	gossip_state_release(&state);
+	return table;
 }
 
 void cluster_disown_files(struct cluster *cluster)

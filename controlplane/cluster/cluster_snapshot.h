@@ -7,6 +7,7 @@
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/table/cluster_table.h"
 #include "storage/snapshot_format.h"
+#include "controlplane/table/raft.h"
 
 /* Describes the snapshot that an earlier process of this node has saved. It is read at the start, and is cluster_config.snapshot. */
 struct cluster_snapshot {
@@ -43,6 +44,12 @@ uint64_t cluster_generation_after_snapshot(const struct cluster_snapshot *snapsh
  */
 bool cluster_is_table_before_snapshot(const struct cluster *cluster,
 				      const struct cluster_table *table);
+
+/* Returns the table as it was when the snapshot's items were saved, for the caller to free. It also tells that table's position, and the
+ * process that has saved. Returns NULL if the node has no snapshot of this cluster with a table.
+ */
+struct cluster_table *cluster_recall_table(const struct cluster *cluster,
+					   struct raft_position *position, struct node_life *saver);
 
 /* Treats the snapshot and the file of votes as those of another cluster from now on. Call this only before the node has joined. */
 void cluster_disown_files(struct cluster *cluster);

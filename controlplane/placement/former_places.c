@@ -6,7 +6,6 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/placement/placement_state.h"
-#include "controlplane/table/table_message.h"
 
 /* The places count for this long after the node has become a member. */
 #define KEPT_MS 600000u
@@ -15,15 +14,13 @@ void placement_recall_places(struct cluster *cluster)
 {
 	const struct cluster_config *config = cluster_config_of(cluster);
 	struct placement *placement = placement_of(cluster);
-	struct cluster_table *table = NULL;
-	struct gossip_state state;
-	struct raft_saved saved;
+	struct raft_position position;
+	struct cluster_table *table;
+	struct node_life saver;
 
-	if (!config->self.health.settings.evicts || !config->snapshot || placement->former ||
-	    gossip_state_decode(&state, config->snapshot->state, config->snapshot->state_size) != 0)
+	if (!config->self.health.settings.evicts || placement->former)
 		return;
-	if (state.table.size > 0)
-		table = table_state_decode(&saved, state.table.bytes, state.table.size);
+	table = cluster_recall_table(cluster, &position, &saver);
 	if (table && table->partition_count == config->partition_count)
 		placement->former = calloc(table->partition_count, sizeof(*placement->former));
 	for (uint32_t p = 0; table && placement->former && p < table->partition_count; p++) {
@@ -32,7 +29,6 @@ void placement_recall_places(struct cluster *cluster)
 				partition_entry_life(&table->entries[p], i)->id;
 	}
 	free(table);
-	gossip_state_release(&state);
 }
 
 const struct partition_goal *placement_former_places(const struct cluster *cluster,

@@ -60,27 +60,15 @@ bool recovery_offers_items(const struct cluster *cluster, uint32_t partition)
 
 void recovery_recall_saved_table(struct cluster *cluster)
 {
-	const struct cluster_snapshot *snapshot = cluster_config_of(cluster)->snapshot;
-	struct cluster_table *table;
-	struct gossip_state state;
-	struct raft_saved saved;
+	struct recovery_offers *offers = &recovery_of(cluster)->offers;
+	struct node_life saver;
+	struct cluster_table *table = cluster_recall_table(cluster, &offers->saved_table, &saver);
 
-	if (!snapshot || snapshot->cluster_id != gossip_cluster_id(cluster_gossip(cluster)) ||
-	    gossip_state_decode(&state, snapshot->state, snapshot->state_size) != 0)
-		return;
-	table = state.table.size > 0
-			? table_state_decode(&saved, state.table.bytes, state.table.size)
-			: NULL;
 	for (uint32_t p = 0; table && p < table->partition_count; p++) {
-		if (node_life_equals(&table->entries[p].owner,
-				     &(struct node_life){ state.sender, state.generation }))
-			partition_set_add(&recovery_of(cluster)->offers.saved_own, p);
+		if (node_life_equals(&table->entries[p].owner, &saver))
+			partition_set_add(&offers->saved_own, p);
 	}
-	if (table)
-		recovery_of(cluster)->offers.saved_table =
-			(struct raft_position){ .era = saved.base.era, .index = saved.base.index };
 	free(table);
-	gossip_state_release(&state);
 }
 
 /* ---- keeping a partition until its owner has saved it ---- */
