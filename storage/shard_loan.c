@@ -50,10 +50,12 @@ bool shard_loan_admit_script(struct shard *shard)
 	if (loan->script_day != shard->now_ms / DAY_MS)
 		loan->script_count = 0;
 	loan->script_day = shard->now_ms / DAY_MS;
-	if (loan->script_count == SCRIPTS_PER_DAY)
-		return false;
-	loan->script_count++;
-	return true;
+	return loan->script_count < SCRIPTS_PER_DAY;
+}
+
+void shard_loan_count_script(struct shard *shard)
+{
+	shard->loan.script_count++;
 }
 
 /* Several uploads may have begun before the loan. Later ones take turns: see large_upload.c. */

@@ -41,6 +41,8 @@ enum status shard_loan_room(const struct shard *shard, uint32_t size);
 
 /* Whether a full shard takes one more script as ITEM_IS_SCRIPT. It takes only a few in a day, after which scripts expire. */
 bool shard_loan_admit_script(struct shard *shard);
+/* Counts such a script once it has got its memory. */
+void shard_loan_count_script(struct shard *shard);
 
 /* --- For the shard's own files --- */
 

@@ -455,6 +455,7 @@ void front_time_count(struct front_session *session, uint64_t ns)
 		session->credit = (uint8_t)RTE_MIN(session->credit + 1u, CREDIT_MAX);
 	else
 		session->credit -= (uint8_t)RTE_MIN((uint32_t)session->credit, LONG_RUN_CREDITS);
+	session->has_overrun &= session->credit < CREDIT_MAX;
 	debt_us += BRIEF_SHARE * (session->credit > 0 ? RTE_MIN(ns, SHORT_RUN_NS) : ns) / 1000;
 	pools->queues[pools->running].used += ns;
 	pools->is_busy = true;
@@ -468,6 +469,7 @@ void front_time_rest(struct front_session *session, uint64_t ns)
 	struct front_host *host = session->host;
 
 	session->has_overrun = true;
+	session->credit = 0;
 	if (host->pools.running == FRONT_OVERTIME)
 		host->pools.rests_until_ms =
 			host->core->now_ms + (1 + REST_FACTOR) * (ns / 1000000);

@@ -37,7 +37,7 @@ enum front_kind {
 	FRONT_BRIEF_TIME, /* time for a session that has lately used little of it, in short runs */
 	FRONT_TRIAL_TIME, /* the same for one that has no record of short runs */
 	FRONT_TIME,
-	FRONT_OVERTIME, /* time for a session of which a run has once exceeded its limit */
+	FRONT_OVERTIME, /* time for a session whose run has exceeded its limit, until it has earned its full credit again */
 	FRONT_KINDS,
 };
 

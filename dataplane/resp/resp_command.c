@@ -137,11 +137,11 @@ static const char *find_missing(struct resp_word name)
 
 const struct resp_rule *resp_rule_of_missing_write(struct resp_word name)
 {
-	/* Each has its key where its verb has it. RESP_NX holds unless the command says REPLACE. */
+	/* Each has its key where its verb has it. RESP_NX holds unless the command says REPLACE, SET or INCRBY. */
 	static const struct resp_rule writes[] = {
 		{ .name = "setrange", .verb = RESP_SET },
 		{ .name = "setbit", .verb = RESP_SET },
-		{ .name = "bitfield", .verb = RESP_SET },
+		{ .name = "bitfield", .verb = RESP_SET, .options = RESP_NX },
 		{ .name = "hsetex", .verb = RESP_SET },
 		{ .name = "hgetdel", .verb = RESP_SET },
 		{ .name = "move", .verb = RESP_SET },

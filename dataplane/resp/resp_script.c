@@ -106,6 +106,16 @@ static struct resp_word word_at(lua_State *lua, int index)
 	return (struct resp_word){ (const uint8_t *)text, (uint32_t)size };
 }
 
+/* Whether Redis would surely change the script's key by this command, which Godwit lacks. */
+static bool would_write_own_key(const struct run *run, const struct resp_command *command)
+{
+	const struct resp_rule *rule = resp_rule_of_missing_write(command->words[0]);
+	const uint32_t index = rule && rule->verb == RESP_RENAME ? 2 : 1;
+
+	return rule && !(rule->options & RESP_NX) && index < command->count && run->call->key.at &&
+	       resp_word_compare(command->words[index], run->call->key) == 0;
+}
+
 static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_command *command)
 {
 	struct resp_reply error = resp_command_identify(run->host, command);
@@ -113,7 +123,7 @@ static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_comm
 	struct resp_word key;
 
 	run->is_declined = resp_reply_is_limit(&error);
-	if (run->is_declined && resp_rule_of_missing_write(command->words[0]))
+	if (run->is_declined && would_write_own_key(run, command))
 		resp_image_drop_stale(run->image);
 	if (error.kind != RESP_NOTHING)
 		return resp_count_unidentified(run->front, command, error);

@@ -87,6 +87,16 @@ static void read_key(struct resp_session *session, struct resp_word key)
 	stale->is_due = stale->rule->fold != RESP_FOLD_NONE || stale->rule->verb == RESP_EVAL;
 }
 
+/* Reads a later word of COPY, RESTORE or BITFIELD, which change an existing key only if they say so. COPY with DB writes elsewhere. */
+static void read_condition(struct resp_stale *stale, struct resp_word word)
+{
+	if (resp_word_is(word, "db"))
+		stale->key_size = 0;
+	if (resp_word_is(word, "replace") || resp_word_is(word, "set") ||
+	    resp_word_is(word, "incrby"))
+		stale->is_spared = false;
+}
+
 static void read_argument(struct resp_session *session, struct resp_word word, uint32_t index)
 {
 	struct resp_stale *stale = session->stale;
@@ -102,8 +112,8 @@ static void read_argument(struct resp_session *session, struct resp_word word, u
 		read_key(session, word);
 	} else if (index > 2 && strcmp(rule->name, "set") == 0 && resp_word_is(word, "nx")) {
 		stale->is_spared = true;
-	} else if (index > 2 && (rule->options & RESP_NX) && resp_word_is(word, "replace")) {
-		stale->is_spared = false;
+	} else if (index > 1 && (rule->options & RESP_NX)) {
+		read_condition(stale, word);
 	}
 }
 

@@ -58,8 +58,11 @@ struct item *request_room_create(struct core *core, const struct key_ref *key,
 	item = core->shortage == STATUS_OK ? create(core, key, shape, change) : NULL;
 	if (core->shortage == STATUS_NO_SPACE &&
 	    key_walk_is_script(key->bytes, key->size, shape.attributes.expires_at_ms != 0) &&
-	    shard_loan_admit_script(core->shard))
-		return create(core, key, shape, ITEM_IS_SCRIPT);
+	    shard_loan_admit_script(core->shard)) {
+		item = create(core, key, shape, ITEM_IS_SCRIPT);
+		if (item)
+			shard_loan_count_script(core->shard);
+	}
 	return item;
 }
 

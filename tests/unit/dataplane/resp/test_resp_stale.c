@@ -51,6 +51,10 @@ static void each_refused_write_removes_its_keys_in_a_cache(void)
 		{ "BITOP NOT k absent", 0, 3 },
 		{ "COPY a k", 0, 4 },
 		{ "COPY a k REPLACE", 0, 3 },
+		{ "COPY k k DB 1 REPLACE", 0, 4 },
+		{ "BITFIELD k GET u8 0", 0, 4 },
+		{ "BITFIELD k SET u8 0 1", 0, 3 },
+		{ "EVAL return(redis.pcall('setbit','other',1,1)) 1 k", 0, 4 },
 		{ "RENAMENX a k", 0, 4 },
 		{ "SADD k 1", 0, 4 },
 		{ "MGET k %", TOO_LARGE, 4 },
@@ -183,6 +187,20 @@ static void a_write_that_has_waited_too_long_removes_its_key(void)
 	end(story);
 }
 
+static void short_runs_end_the_overtime_of_a_connection(void)
+{
+	struct story *story = begin_as(true);
+
+	front_time_rest(&story->front, 0);
+	story->host.pools.running = FRONT_OVERTIME;
+	front_time_count(&story->front, 1);
+	CU_ASSERT(story->front.has_overrun);
+	for (int run = 0; run < UINT8_MAX; run++)
+		front_time_count(&story->front, 1);
+	CU_ASSERT_FALSE(story->front.has_overrun);
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -197,6 +215,7 @@ int main(void)
 		UNIT_TEST(a_write_of_too_many_keys_removes_them),
 		UNIT_TEST(a_removal_needs_no_room),
 		UNIT_TEST(a_write_that_has_waited_too_long_removes_its_key),
+		UNIT_TEST(short_runs_end_the_overtime_of_a_connection),
 		{ NULL, NULL },
 	};
 
