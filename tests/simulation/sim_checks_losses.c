@@ -154,8 +154,12 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 	sim_tell(sim, "node %u takes partition %u %s", index, partition,
 		 is_from_file ? "from its file" : "empty");
 	sim->result->counts.restored += is_from_file;
-	if (is_from_file && sim->options.is_cache)
+	if (is_from_file && sim->options.is_cache) {
+		/* The loss came before the file, although it is noted again when the node serves. */
+		if (sim->is_given_up[partition])
+			sim_history_forget(&sim->history, partition);
 		sim_history_restore(&sim->history, partition);
+	}
 	if (version < fate->version && !fate->is_orphan && !sim->is_given_up[partition])
 		sim_history_violate(&sim->history, 14,
 				    "node %u takes partition %u with version %" PRIx64
