@@ -206,7 +206,7 @@ procedure_scale_up() {
 	VICTIM=${VICTIM/b/d}
 	MEMBERS+=(d)
 	start_node d
-	wait_until 30 has_more_copies d 0
+	wait_until 30 logged d 'a partition was taken over' # Asking a node could outlast the moves.
 	strike has_fewer_copies d 32
 }
 
