@@ -191,10 +191,6 @@ copies_on() {
 	ctl "$([ "$VICTIM" = a ] && echo c || echo a)" -o json partitions | grep -cE "^ *(\"owner\": )?\"$1\",?\$"
 }
 
-has_more_copies() {
-	[ "$(copies_on "$1")" -gt "$2" ]
-}
-
 has_fewer_copies() {
 	[ "$(copies_on "$1")" -lt "$2" ]
 }
@@ -218,7 +214,7 @@ procedure_change_option() {
 	node_stop b
 	choose_victim
 	start_node b
-	wait_until 30 has_more_copies b 0
+	wait_until 30 logged b 'a partition was taken over'
 	strike has_fewer_copies b 42
 	for node in c a; do
 		settle
