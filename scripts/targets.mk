@@ -345,7 +345,7 @@ gossip-cost: $(BUILD)/tests/simulation/gossip_cost ## print what gossip costs at
 	$<
 
 .PHONY: build-tests
-build-tests: $(UNIT_BIN) $(SIMULATION_TEST_BIN) $(BUILD)/simulate $(FUZZ_BIN) ## build all test programs, run none
+build-tests: $(UNIT_BIN) $(SIMULATION_TEST_BIN) $(addprefix $(BUILD)/,simulate keepers voters handshake) $(FUZZ_BIN) ## build all test programs, run none
 
 # Its objects stand in for the cluster and the data plane, which are then not taken from the libraries.
 KEEPERS_OBJ := $(call obj,$(wildcard tests/model/keepers/*.c tests/model/*.c))

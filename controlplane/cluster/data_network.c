@@ -47,19 +47,6 @@ bool nodes_are_linked(const struct node *a, const struct node *b)
 	return !node_health_misses(&a->health, b->id) && !node_health_misses(&b->health, a->id);
 }
 
-bool cluster_prefers_end(const struct cluster *cluster, const struct node *end,
-			 const struct node *other)
-{
-	/* A record may not show yet that its node misses the other end. */
-	const uint32_t broken = end->health.silent_count ?: 1;
-	const uint32_t other_broken = other->health.silent_count ?: 1;
-	const uint64_t leader = cluster_raft(cluster)->leader;
-
-	if (broken != other_broken)
-		return broken < other_broken;
-	return leader == end->id || (leader != other->id && end->id < other->id);
-}
-
 static bool is_sound_taker(const struct cluster *cluster, const struct member *member)
 {
 	return member_is_taker(member) && member_may_run(cluster, member) &&
