@@ -144,21 +144,12 @@ void load_connect_step(struct load_worker *worker)
 	worker->exhausted = open >= flows_wanted(worker);
 }
 
-/* A silent server gets at least the time of --timeout. */
-static bool has_tried_enough(const struct load_worker *worker, const struct flow *flow)
-{
-	return flow->hellos >= HELLO_TRIES_MAX &&
-	       (flow->is_refused ||
-		clock_ticks(&worker->settings->clock, flow->hellos * HELLO_GAP_SECONDS) >=
-			worker->settings->timeout_ticks);
-}
-
 static void send_hello(struct load_worker *worker, struct flow *flow, uint64_t now)
 {
 	struct transport *transport = worker->transport;
 	struct transport_datagram datagram;
 
-	if (has_tried_enough(worker, flow) && flow->server_worker < server_workers(worker)) {
+	if (flow->hellos >= HELLO_TRIES_MAX && flow->server_worker < server_workers(worker)) {
 		if (flow->is_refused)
 			load_worker_fail(worker, "the server refuses %s",
 					 worker->settings->login

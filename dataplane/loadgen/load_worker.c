@@ -130,14 +130,14 @@ static void look_after(struct load_worker *worker, uint64_t now)
 {
 	for (uint32_t i = 0; i < worker->flow_count; i++)
 		expire_flow(worker, worker->flows[i], now);
-	/* Replies get as much time as the repetitions took. Otherwise a slow machine does nothing but repeat. */
+	if (load_seal_look_after(worker, now)) {
+		if (worker->phase.kind == LOAD_CONNECT)
+			load_connect_step(worker);
+		load_connect_greet(worker, now);
+		load_connect_repeat_map(worker, now);
+	}
+	/* Replies get as much time as the repetitions and HELLOs took. Otherwise a slow machine does nothing but repeat. */
 	worker->expire_next = now + 2 * (clock_now() - now) + worker->expire_gap;
-	if (!load_seal_look_after(worker, now))
-		return;
-	if (worker->phase.kind == LOAD_CONNECT)
-		load_connect_step(worker);
-	load_connect_greet(worker, now);
-	load_connect_repeat_map(worker, now);
 }
 
 /* ---- the loop ---- */
