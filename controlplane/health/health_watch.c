@@ -46,6 +46,19 @@ static uint64_t find_member(const struct cluster *cluster, const struct dataplan
 	return 0;
 }
 
+/* Whether the member's silence is blamed on the data network. A suspicion prevents a new report, but does not end an earlier one.
+ *
+ * For example, the link between a and b is cut, and a has given way. One late probe through c makes a suspect b. If a then withdrew its
+ * report, the leader would think that the link was repaired, and give a its partitions back.
+ */
+static bool is_present(const struct cluster *cluster, const struct member *member)
+{
+	const struct node_health *own = &membership_at(cluster_members(cluster), 0)->node.health;
+
+	return member_answers(cluster, member) ||
+	       (member_may_run(cluster, member) && node_health_misses(own, member->node.id));
+}
+
 static void look_at_presences(struct health_watch *watch, const struct cluster *cluster)
 {
 	const struct membership *membership = cluster_members(cluster);
@@ -54,7 +67,7 @@ static void look_at_presences(struct health_watch *watch, const struct cluster *
 		const struct member *member = membership_at(membership, i);
 		struct presence *presence = &watch->presences[i];
 
-		if (!member_answers(cluster, member))
+		if (!is_present(cluster, member))
 			*presence = (struct presence){ 0 };
 		else if (presence->generation != member->node.generation)
 			*presence = (struct presence){ .generation = member->node.generation };
