@@ -129,15 +129,22 @@ void core_client_pace(struct core_client *client, struct core_parcel *parcel)
 		send_first(&parcel->claim, client);
 }
 
-static uint32_t grace_ms(const struct core_client *client, const struct core_question *question)
+/* A limited wait is meant for a silent owner. If the owner answers others, the question was only lost. It is then repeated until its
+ * 'end_ms', which is later than its deadline for the parts of an upload.
+ */
+static uint64_t extended_deadline_ms(const struct core_client *client,
+				     const struct core_question *question)
 {
 	const uint32_t partition = core_client_partition_of(client, question);
 	const struct core_window *window =
 		&client->windows[route_of(client)->owners[partition] % WINDOWS_MAX];
+	const uint64_t heard_until_ms =
+		MIN(window->answered_ms + client->wait_ms, question->end_ms);
 
 	if (client->wait_ms == 0)
-		return 0;
-	return GRACE_ROUND_TRIPS * core_window_longest_ms(window, core_client_now_ms(client));
+		return question->deadline_ms;
+	return MAX(question->deadline_ms, heard_until_ms) +
+	       GRACE_ROUND_TRIPS * core_window_longest_ms(window, core_client_now_ms(client));
 }
 
 /* The deadline 0 says that the asker has given up. */
@@ -147,7 +154,7 @@ bool core_client_is_late(const struct core_client *client, const struct core_que
 	const uint64_t deadline_ms = question->deadline_ms;
 
 	return at_ms >= deadline_ms &&
-	       (deadline_ms == 0 || at_ms >= deadline_ms + grace_ms(client, question));
+	       (deadline_ms == 0 || at_ms >= extended_deadline_ms(client, question));
 }
 
 void core_client_note_reply(const struct core_client *client, struct core_parcel *parcel)

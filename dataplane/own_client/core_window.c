@@ -53,6 +53,7 @@ void core_window_note_answer(struct core_window *window, uint32_t size, uint64_t
 	}
 	window->size = MIN(window->size + size / 4, window->size_max);
 	window->is_doubtful = false;
+	window->answered_ms = now_ms;
 	window->slow_until_ms = MAX(window->slow_until_ms, now_ms + (uint64_t)ms * LONGEST_FADE_MS);
 	if (ms >= REQUEST_LOCAL_REPEAT_MS) /* a missing answer has come */
 		window->hasty_until_ms = 0;

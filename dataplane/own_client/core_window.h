@@ -58,6 +58,7 @@ struct core_window {
 	uint32_t shortest_ms;   /* of the recent round trips */
 	bool is_doubtful;       /* nothing has succeeded since the last refusal or loss */
 	bool spares_parcels;    /* set by the caller: transfers never get the short time */
+	uint64_t answered_ms;   /* when the last answer came */
 	uint64_t slow_until_ms; /* when the longest round trip is forgotten */
 	uint64_t shortest_until_ms;
 	uint64_t hasty_until_ms; /* claims have the short time until then */

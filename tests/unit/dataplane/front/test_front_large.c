@@ -531,6 +531,31 @@ static void a_limited_wait_allows_for_an_owner_that_is_slow_now(void)
 	}
 }
 
+/* All parts are lost for a second, while the windows hear of answers to other clients. The value needs several round trips. A shorter one
+ * leaves together with the write that publishes it, and that write keeps the limited wait, because it may be waiting for a silent replica.
+ */
+static void an_upload_outlasts_losses_while_its_owner_answers_others(void)
+{
+	FOR_EACH_DIALECT()
+	{
+		struct core_client *client = story->host.client;
+
+		CU_ASSERT_EQUAL_FATAL(core_client_limit_wait(client, 250), 0);
+		deaf_node = 1;
+		add_sets(story, 1, 1, 500000);
+		for (uint32_t tenth = 0; tenth < 14; tenth++) {
+			const uint64_t now_ms = core_client_now_ms(client);
+
+			for (uint32_t i = 0; i < RTE_DIM(client->windows); i++)
+				core_window_note_answer(&client->windows[i], 0, now_ms, now_ms);
+			if (tenth == 10)
+				deaf_node = UNIT_CLUSTER_NODES_MAX;
+			make_trips(story, 100);
+		}
+		finish(story);
+	}
+}
+
 /* The values do not fit into one reply, so some are asked for again after the limit of the wait. */
 static void a_slow_owner_is_asked_again_for_what_did_not_fit(void)
 {
@@ -648,6 +673,7 @@ int main(void)
 		UNIT_TEST(replies_that_cannot_leave_yet_leave_room_for_the_first_one),
 		UNIT_TEST(appends_to_one_value_take_turns),
 		UNIT_TEST(a_limited_wait_allows_for_an_owner_that_is_slow_now),
+		UNIT_TEST(an_upload_outlasts_losses_while_its_owner_answers_others),
 		UNIT_TEST(a_slow_owner_is_asked_again_for_what_did_not_fit),
 		UNIT_TEST(an_append_whose_client_has_left_loses_its_turn),
 		UNIT_TEST(a_socket_may_take_any_share_of_a_reply),
