@@ -80,7 +80,7 @@ int main(int argc, char **argv)
 		{ "--deaths", &budgets->deaths, 0, 1 },  { "--late", &budgets->late, 0, LATE_MAX },
 		{ "--copies", &model.copies, 1, 3 },     { "--witness", &model.has_witness, 0, 1 },
 		{ "--move", &model.moves, 0, 1 },        { "--hasty", &model.is_hasty, 0, 1 },
-		{ "--table-bits", &table_bits, 16, 32 }, { NULL },
+		{ "--table-bits", &table_bits, 16, 32 }, { 0 },
 	};
 
 	model.copies = 2;

@@ -197,7 +197,7 @@ int main(int argc, char **argv)
 		{ "--walks", &walks, 1, 1000000 },
 		{ "--table-bits", &table_bits, 16, 32 },
 		{ "--story", &story, 1, STORY_COUNT },
-		{ NULL },
+		{ 0 },
 	};
 	struct state begin;
 
