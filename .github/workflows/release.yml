@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-# For a tag such as v0.3.0: makes a release on GitHub with the packages, the wheels, the chart and the images, for amd64 and arm64.
+# For a tag such as v0.4.0: makes a release on GitHub with the packages, the wheels, the chart and the images, for amd64 and arm64.
 # The images also go to ghcr.io/OWNER/REPOSITORY. For another registry, give the repository the variable IMAGE_REPOSITORY
 # (HOST/PATH), and the secrets REGISTRY_USER and REGISTRY_PASSWORD. This workflow has not run yet; `make container-test` checks its syntax.
 name: release
