@@ -46,7 +46,7 @@ static uint64_t find_member(const struct cluster *cluster, const struct dataplan
 	return 0;
 }
 
-/* Whether the member's silence is blamed on the data network. A suspicion prevents a new report, but does not end an earlier one.
+/* Whether the member counts as running. A suspicion prevents a new report of its silence, but does not end an earlier one.
  *
  * For example, the link between a and b is cut, and a has given way. One late probe through c makes a suspect b. If a then withdrew its
  * report, the leader would think that the link was repaired, and give a its partitions back.

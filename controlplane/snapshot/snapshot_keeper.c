@@ -253,7 +253,7 @@ static void conclude_look(struct snapshot_keeper *keeper, enum snapshot_presence
 	}
 	snprintf(text, sizeof(text), "%s, so this node saves again%s", keeper->watch.trouble,
 		 presence == SNAPSHOT_IS_OTHER
-			 ? " and keeps that file. To restore a backup, stop the node first"
+			 ? " and keeps that file. To use another snapshot, stop the node first"
 			 : "");
 	log_warning(keeper->options.log, "snapshot", text, "path=\"%s\" wait_ms=%" PRIu64,
 		    keeper->path,

@@ -129,8 +129,8 @@ void core_client_pace(struct core_client *client, struct core_parcel *parcel)
 		send_first(&parcel->claim, client);
 }
 
-/* A limited wait is meant for a silent owner. If the owner answers others, the question was only lost. It is then repeated until its
- * 'end_ms', which is later than its deadline for the parts of an upload.
+/* A limited wait is meant for a silent owner. If the owner answers this client's other large requests, the question was only lost among them.
+ * It is then repeated until its 'end_ms', which is later than its deadline for the parts of an upload.
  */
 static uint64_t extended_deadline_ms(const struct core_client *client,
 				     const struct core_question *question)

@@ -10,7 +10,7 @@
 # shellcheck source=tests/integration/production_lib.sh
 . "$(dirname "$0")/production_lib.sh"
 
-# cut_link add|delete: the router of the delay drops all packets between a and b.
+# cut_link add|delete: the hub drops all packets between a and b.
 cut_link() {
 	in_net hub ip rule "$1" from "$(data_address a)" to "$(data_address b)" blackhole
 	in_net hub ip rule "$1" from "$(data_address b)" to "$(data_address a)" blackhole
