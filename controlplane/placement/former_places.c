@@ -9,6 +9,8 @@
 
 /* The places count for this long after the node has become a member. */
 #define KEPT_MS 600000u
+/* For this long, a replica goes to no other place. */
+#define AWAITED_MS 10000u
 
 void placement_recall_places(struct cluster *cluster)
 {
@@ -45,4 +47,10 @@ const struct partition_goal *placement_former_places(const struct cluster *clust
 	if (count >= cluster_backups_wanted(cluster) || former[partition].nodes[1 + count] == 0)
 		return NULL;
 	return &former[partition];
+}
+
+bool placement_awaits_former_holder(const struct cluster *cluster, uint32_t partition)
+{
+	return cluster_now(cluster) < cluster_intent(cluster)->member_ms + AWAITED_MS &&
+	       placement_former_places(cluster, partition);
 }

@@ -18,4 +18,9 @@ void placement_recall_places(struct cluster *cluster);
 const struct partition_goal *placement_former_places(const struct cluster *cluster,
 						     uint32_t partition);
 
+/* Whether a missing replica should wait for its former holder, instead of going to another member. Nodes that start together get their leases
+ * at different moments, so this is true for the first seconds of a member.
+ */
+bool placement_awaits_former_holder(const struct cluster *cluster, uint32_t partition);
+
 #endif

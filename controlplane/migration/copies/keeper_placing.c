@@ -170,6 +170,9 @@ static uint64_t find_next_backup(const struct keeper *keeper, struct replica *re
 	const struct partition_goal *goal =
 		placement_goal(keeper->options.cluster, replica->partition);
 
+	if (drawn != 0 &&
+	    placement_awaits_former_holder(keeper->options.cluster, replica->partition))
+		return planned;
 	if (drawn != 0)
 		return planned != 0 && replica->owner.failures < 2 ? planned : drawn;
 	if (planned == 0 || !goal || keeper->sending_count > 0 || goal->moves_owner)

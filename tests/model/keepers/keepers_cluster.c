@@ -209,6 +209,12 @@ const struct partition_goal *placement_former_places(const struct cluster *clust
 	return NULL;
 }
 
+bool placement_awaits_former_holder(const struct cluster *cluster __rte_unused,
+				    uint32_t partition __rte_unused)
+{
+	return false;
+}
+
 enum recovery_file_age recovery_compare_file(const struct cluster *cluster __rte_unused,
 					     uint64_t id __rte_unused,
 					     uint32_t partition __rte_unused,
