@@ -112,7 +112,7 @@ SCENE(an_owner_that_first_starts_without_its_disk_keeps_its_saved_items, WITH_DI
 	save_at(sim, 0);
 	version = served_version(sim);
 	restart_owner_elsewhere(sim, empty);
-	sim_run_for(sim, 3 * SECOND_US, NULL);
+	sim_run_for(sim, 6 * SECOND_US, NULL);
 	restart_owner_elsewhere(sim, own);
 	sim_disk_destroy(empty);
 	sim_run_for(sim, 20 * SECOND_US, NULL);

@@ -96,7 +96,9 @@ static uint64_t measure_failover_ms(uint32_t partition_count, uint64_t *begin_ms
 		check_pause_of_keeper(&wide);
 	wide_run(&wide, do_survivors_serve_all, MS_MAX);
 	ms = wide.now_ms - ms;
-	printf("# %u partitions have failed over after %" PRIu64 " ms\n", partition_count, ms);
+	printf("# %u partitions began to fail over after %" PRIu64
+	       " ms, and were served after %" PRIu64 " ms\n",
+	       partition_count, *begin_ms, ms);
 	wide_fini(&wide);
 	return ms;
 }
@@ -107,7 +109,7 @@ static void settled_partitions_rest_and_fail_over_in_time(void)
 
 	CU_ASSERT(measure_failover_ms(64, &few_ms) < OUTAGE_MS_MAX);
 	CU_ASSERT(measure_failover_ms(2048, &many_ms) < OUTAGE_MS_MAX);
-	CU_ASSERT(many_ms <= few_ms + 150);
+	CU_ASSERT(many_ms <= few_ms + 100);
 }
 
 int main(void)
