@@ -68,7 +68,8 @@ bool placement_expects_moves(const struct cluster *cluster)
 		const struct partition_goal *goal = placement_goal(cluster, p);
 
 		if (goal && goal->moves_owner &&
-		    (goal->nodes[0] == self) != partition_set_has(cluster_held(cluster), p))
+		    ((goal->nodes[0] == self) != partition_set_has(cluster_held(cluster), p) ||
+		     placement_next_owner(cluster, p) == self))
 			return true;
 	}
 	return cluster_is_leaving(cluster);

@@ -29,7 +29,7 @@ const struct partition_goal *placement_goal(const struct cluster *cluster, uint3
  */
 uint64_t placement_next_owner(const struct cluster *cluster, uint32_t partition);
 
-/* Whether this node is leaving, or the plan still has a partition to move to it or away from it. */
+/* Whether this node is leaving, or the plan still has a partition to move to it, through it, or away from it. */
 bool placement_expects_moves(const struct cluster *cluster);
 
 /* Whether the goals are about to change, because a request for a plan is unanswered or a plan is
