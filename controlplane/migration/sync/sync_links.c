@@ -13,6 +13,7 @@ struct sync_link {
 	bool is_own_open;
 	struct bus_channel *theirs; /* opened there; frames may be sent once one came */
 	bool is_theirs_open;
+	bool was_theirs_first; /* It opened while the own one was not open yet. */
 	bool is_wanted; /* something was to be said, or the channel broke meanwhile */
 	bool has_lost;  /* a channel has ended or refused a frame, and the host has not heard of that */
 	uint64_t used_ms;
@@ -56,9 +57,10 @@ static struct sync_link *find_or_add(struct sync_links *links, uint64_t node)
 	return link;
 }
 
+/* When both nodes begin at once, each stays on the channel that opened first. A change would make it send all open batches again. */
 static struct bus_channel *channel_of(const struct sync_link *link)
 {
-	if (link->is_own_open)
+	if (link->is_own_open && !(link->is_theirs_open && link->was_theirs_first))
 		return link->own;
 	return link->is_theirs_open ? link->theirs : NULL;
 }
@@ -103,11 +105,11 @@ static void on_opened(void *context, struct bus_channel *channel)
 {
 	struct sync_link *link = context;
 
-	(void)channel;
 	link->is_own_open = true;
 	link->links->counters.opened++;
 	touch(link);
-	tell_connected(link);
+	if (channel_of(link) == channel)
+		tell_connected(link);
 }
 
 static void on_frame(void *context, struct bus_channel *channel, const uint8_t *bytes, size_t size)
@@ -116,8 +118,10 @@ static void on_frame(void *context, struct bus_channel *channel, const uint8_t *
 	struct sync_links *links = link->links;
 	bool is_new = channel == link->theirs && !link->is_theirs_open && !link->is_own_open;
 
-	if (channel == link->theirs)
+	if (channel == link->theirs && !link->is_theirs_open) {
 		link->is_theirs_open = true;
+		link->was_theirs_first = is_new;
+	}
 	touch(link);
 	links->host.frame(links->host.context, link->node, bytes, size);
 	/* Afterwards: what the frame acknowledges need not be sent again. */
@@ -179,6 +183,7 @@ static void open_own(struct sync_link *link)
 	struct sync_links *links = link->links;
 	struct node_address address;
 
+	link->was_theirs_first = false; /* What broke the own channel may have broken theirs unnoticed. */
 	link->is_wanted = false;
 	if (links->host.find_address(links->host.context, link->node, &address))
 		link->own = bus_transport_open(links->transport, &address, SYNC_LINKS_SERVICE,

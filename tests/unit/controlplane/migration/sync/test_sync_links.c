@@ -215,6 +215,26 @@ static void two_that_begin_at_once_understand_each_other(void)
 	net_close(net);
 }
 
+static void a_second_channel_makes_nobody_send_again(void)
+{
+	struct net *net = net_open();
+	struct end *a = &net->ends[0], *b = &net->ends[1];
+
+	say(a, "lost");
+	run_until(net, &a->connected, 1);
+	say(b, "lost");
+	for (uint32_t i = 1; i < 100 && sync_links_counters(b->links)->opened == 0; i++) {
+		say(a, "one");
+		run_until(net, &b->frames, i);
+	}
+	CU_ASSERT_EQUAL(sync_links_counters(b->links)->opened, 1);
+	say(b, "two");
+	run_until(net, &a->frames, 1);
+	CU_ASSERT_EQUAL(a->connected, 1);
+	CU_ASSERT_EQUAL(b->connected, 1);
+	net_close(net);
+}
+
 static void a_broken_channel_is_opened_again(void)
 {
 	struct net *net = net_open();
@@ -308,6 +328,7 @@ int main(void)
 		UNIT_TEST(who_speaks_opens_and_is_told_when_it_may_speak_again),
 		UNIT_TEST(the_answer_goes_over_the_same_channel),
 		UNIT_TEST(two_that_begin_at_once_understand_each_other),
+		UNIT_TEST(a_second_channel_makes_nobody_send_again),
 		UNIT_TEST(a_broken_channel_is_opened_again),
 		UNIT_TEST(the_side_that_did_not_open_a_channel_hears_of_its_end),
 		UNIT_TEST(a_refused_frame_is_reported_when_the_channel_has_room_again),
