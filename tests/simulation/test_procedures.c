@@ -56,7 +56,7 @@ static void try_rounds(enum procedure procedure, enum procedure_fault fault, uin
 
 /* ---- stops ---- */
 
-/* In this seed two of five voters finish their stops just before the leader drops a third one, which has crashed. */
+/* In this seed two of five voters stop, and a third one crashes. test_voter_choice.c has the exact moment of the decision. */
 static void the_leader_does_not_rely_on_stopping_voters(void)
 {
 	try_seed(650019713);

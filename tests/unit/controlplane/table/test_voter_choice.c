@@ -30,6 +30,31 @@ static void a_restarted_voter_gets_its_vote_while_the_other_leaves(void)
 	free(table);
 }
 
+/* The third of five voters has crashed. It is dropped only if the last two are not about to end. */
+static void a_dead_voter_stays_while_two_others_stop(void)
+{
+	struct cluster_table *table = cluster_table_create(1);
+	struct raft_voters voters = { .count = 5 };
+	const bool reachable[NODE_COUNT_MAX] = { true, true, false, true, true };
+	bool stopping[NODE_COUNT_MAX] = { [3] = true, [4] = true };
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
+	for (uint32_t row = 0; row < voters.count; row++) {
+		voters.ids[row] = (struct raft_id){ row + 1, 1 };
+		table->members[row] = (struct table_member){ .life = { row + 1, 1 },
+							     .storage_id = 1,
+							     .may_vote = true,
+							     .standing = TABLE_ACTIVE };
+	}
+	table->members[2].standing = TABLE_EXPIRED;
+	table->member_end = voters.count;
+	CU_ASSERT_FALSE(voter_choice_improve(&voters, table, reachable, stopping));
+	stopping[4] = false;
+	CU_ASSERT_TRUE(voter_choice_improve(&voters, table, reachable, stopping));
+	CU_ASSERT_EQUAL(voters.count, 4);
+	free(table);
+}
+
 #define MEMBERS_MAX 8u
 #define ZONES_MAX 4u
 
@@ -100,6 +125,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_restarted_voter_gets_its_vote_while_the_other_leaves),
+		UNIT_TEST(a_dead_voter_stays_while_two_others_stop),
 		UNIT_TEST(the_choice_comes_to_rest_and_is_safe_if_any_is),
 		{ 0 },
 	};
