@@ -633,6 +633,14 @@ static bool is_awaited(const struct snapshot_keeper *keeper)
 	       recovery_is_save_awaited(keeper->options.cluster);
 }
 
+/* The table names a new owner some milliseconds before it holds the partition. A save that began in between would have to be repeated. */
+static bool are_moves_over(const struct cluster *cluster)
+{
+	return !placement_expects_moves(cluster) &&
+	       partition_set_count(cluster_held(cluster)) >=
+		       cluster_table_count_owned(cluster_owners(cluster), cluster_self_id(cluster));
+}
+
 static bool is_due(const struct snapshot_keeper *keeper)
 {
 	uint64_t now_ms = now_of(keeper);
@@ -647,7 +655,7 @@ static bool is_due(const struct snapshot_keeper *keeper)
 	if (keeper->is_ordered || keeper->is_stopped)
 		return keeper->is_ordered;
 	return now_ms >= RTE_MIN(keeper->save_at_ms, keeper->change_at_ms) ||
-	       (is_awaited(keeper) && !placement_expects_moves(keeper->options.cluster));
+	       (is_awaited(keeper) && are_moves_over(keeper->options.cluster));
 }
 
 /* ---- all ---- */
