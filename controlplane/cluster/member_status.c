@@ -173,6 +173,18 @@ uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except, ui
 	return count;
 }
 
+uint32_t cluster_count_running_takers(const struct cluster *cluster, uint64_t except)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		count += member_may_get_copy(cluster, member) && member->node.id != except;
+	}
+	return count;
+}
+
 /* Returns how many more bytes of items the member can take. */
 static uint64_t find_free_bytes(const struct member *member)
 {

@@ -122,6 +122,9 @@ static inline bool member_is_taker(const struct member *member)
 /* Counts the takers, without the member 'except' and without those in 'except_zone'. Each of these may be 0. */
 uint32_t cluster_count_takers(const struct cluster *cluster, uint64_t except, uint64_t except_zone);
 
+/* This count also leaves out a process that has surely ended, even while gossip only suspects it. */
+uint32_t cluster_count_running_takers(const struct cluster *cluster, uint64_t except);
+
 /* Whether an owner may send the member a new copy. */
 static inline bool member_may_get_copy(const struct cluster *cluster, const struct member *member)
 {

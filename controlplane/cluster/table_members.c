@@ -85,19 +85,6 @@ static bool may_miss_voters(const struct cluster *cluster)
 	return false;
 }
 
-/* A process that has surely ended does not count, even while gossip only suspects it. */
-static uint32_t count_running_takers(const struct cluster *cluster)
-{
-	uint32_t count = 0;
-
-	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
-		const struct member *member = membership_at(cluster_members(cluster), i);
-
-		count += member_is_taker(member) && member_may_run(cluster, member);
-	}
-	return count;
-}
-
 /* If the proofs were wrong after all, the lost voters would go on as a second cluster. A cache takes that risk in order to answer. A store waits
  * until enough nodes with data run to be a majority of the voters.
  */
@@ -109,7 +96,7 @@ static void declare_lost_voters(struct cluster *cluster)
 		if (voters->ids[i].node != cluster_self_id(cluster) &&
 		    cluster_is_voter_lost(cluster, voters->ids[i]) && !may_miss_voters(cluster) &&
 		    (cluster_is_cache(cluster) ||
-		     2 * count_running_takers(cluster) > voters->count))
+		     2 * cluster_count_running_takers(cluster, 0) > voters->count))
 			table_node_declare_lost(cluster->table.node, cluster_now(cluster),
 						voters->ids[i].node);
 	}

@@ -332,7 +332,7 @@ void cluster_tick_leaving(struct cluster *cluster)
 static int need_takers(const struct cluster *cluster, char *error)
 {
 	const struct node *self = cluster_self(cluster);
-	uint32_t takers = cluster_count_takers(cluster, self->id, 0);
+	uint32_t takers = cluster_count_running_takers(cluster, self->id);
 	struct placement_lack lack;
 
 	if (owned_count(cluster) > 0 && takers == 0)
