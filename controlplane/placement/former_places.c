@@ -9,7 +9,7 @@
 
 /* The places count for this long after the node has become a member. */
 #define KEPT_MS 600000u
-/* For this long, a replica goes to no other place. */
+/* For this long, a replica goes to another place only by a plan of the leader. */
 #define AWAITED_MS 10000u
 
 void placement_recall_places(struct cluster *cluster)

@@ -69,7 +69,8 @@ bool placement_expects_moves(const struct cluster *cluster)
 
 		if (goal && goal->moves_owner &&
 		    ((goal->nodes[0] == self) != partition_set_has(cluster_held(cluster), p) ||
-		     placement_next_owner(cluster, p) == self))
+		     placement_next_owner(cluster, p) == self ||
+		     cluster_table_owner(cluster_owners(cluster), p) == self))
 			return true;
 	}
 	return cluster_is_leaving(cluster);

@@ -163,7 +163,9 @@ void placing_select(struct keeper *keeper, struct replica *replica,
 	}
 }
 
-/* A missing copy does not wait for a plan, and goes elsewhere if the planned member fails. Others move one at a time, once the owner stays. */
+/* A missing copy does not wait for a plan, and goes elsewhere if the planned member fails. In a cache that has just restarted, it waits
+ * for its former holder or for a plan. Other copies move one at a time, once the owner stays.
+ */
 static uint64_t find_next_backup(const struct keeper *keeper, struct replica *replica)
 {
 	uint64_t drawn = find_missing(keeper, replica), planned = find_planned(keeper, replica);
