@@ -158,7 +158,6 @@ static const struct json_column node_columns[] = {
 	{ ">WORKERS", "workers", .format = json_cell_integer, .is_optional = true },
 	{ ">WEIGHT", "weight", .format = json_cell_integer, .is_optional = true },
 	{ "BUS", "control", .format = json_cell_text, .is_optional = true },
-	{ "TROUBLE", "trouble", .format = json_cell_text, .is_optional = true },
 	{ 0 },
 };
 
