@@ -49,23 +49,19 @@ test_no_acknowledged_write_is_lost() {
 		sleep $((RANDOM % 3))
 		[ $((++count % 2)) = 1 ] || names[$node]=$node$count
 		cluster_start "$node" "${COPIES[@]}" --set node.name="${names[$node]}"
-		wait_until 60 have_recovered
+		wait_until 60 are_well a b c
 	done
 	checked_load_end
 	expect_match "outcome" "$OUTCOME" ' 0 failed'
 	expect_at_most "milliseconds of the slowest request" "$SLOWEST_MS" 5000
 }
 
-# have_recovered [--accept-data-loss]: whether all is well at each node. This program breaks the same nodes again and again, so the check
-# rightly calls them flapping, for up to 320 s. The next fault does not wait for that.
-have_recovered() {
+# is_well_but_for_losses NODE...
+is_well_but_for_losses() {
 	local node
-	for node in a b c; do
-		verdict $node "$@" >"$WORK/check.log"
-		if [ ! -s "$WORK/check.log" ] || grep -qvE '^all is well$|^notice +[^ ]+ has failed again and again' "$WORK/check.log"; then
-			sleep 0.3
-			return 1
-		fi
+	for node in "$@"; do
+		verdict "$node" --accept-data-loss >"$WORK/check.log"
+		[ "$(cat "$WORK/check.log")" = "all is well" ] || { sleep 0.3 && return 1; }
 	done
 }
 
@@ -87,10 +83,10 @@ kill_pairs() {
 		for node in "${pair[@]}"; do
 			cluster_launch "$node" "${COPIES[@]}"
 		done
-		wait_until 30 have_recovered --accept-data-loss
+		wait_until 30 is_well_but_for_losses a b c
 		[ -n "${HAS_DISKS:-}" ] || ctl a cluster accept-loss >/dev/null
-		wait_until 10 have_recovered
-		echo "# all have recovered after $((SECONDS - began)) s"
+		wait_until 10 are_well a b c
+		echo "# all is well after $((SECONDS - began)) s"
 		sleep 0.$((RANDOM % 10))
 	done
 	checked_load_end
