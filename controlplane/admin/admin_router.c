@@ -17,7 +17,7 @@
 
 /* Probes and the page need no login, and have no use for a body. */
 #define PUBLIC_BODY_SIZE_MAX (16u << 10)
-/* Each element of parsed JSON takes up to 250 bytes. No route has a use for nearly so many. */
+/* Each element of parsed JSON takes up to 250 bytes. No route accepts nearly so many. */
 #define JSON_ELEMENTS_MAX 8192u
 
 /* ---- replies ---- */
@@ -362,7 +362,7 @@ static bool read_body(const struct admin_call *call, json_t **body, struct admin
 	if (call->body_size == 0)
 		return true;
 	if (count_elements(call->body, call->body_size) > JSON_ELEMENTS_MAX) {
-		admin_reply_error(reply, 413, "JSON may have at most %u elements",
+		admin_reply_error(reply, 400, "JSON may have at most %u elements",
 				  JSON_ELEMENTS_MAX);
 		return false;
 	}

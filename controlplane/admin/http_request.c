@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The library http-parser knows the syntax. It is never given more bytes than there is room for, so its callbacks only copy. */
+/* This file splits a head into its lines. The library http-parser gets the version and the headers that say where the body and the connection
+ * end, and then reads the body. It does not see the target and the other headers, because it refuses some that clients send, such as a key
+ * with blanks. It is never given more bytes than there is room for, so its callbacks only copy.
+ */
 #include "controlplane/admin/http_request.h"
 
 #include <assert.h>
@@ -15,35 +18,6 @@
 #define NO_MEMORY "out of memory"
 
 /* ---- the parser's callbacks ---- */
-
-/* Names have odd numbers. Trailers are ignored, so that none can stand in for a header that was judged. */
-static int add_text(struct http_request *request, bool is_name, const char *bytes, size_t size)
-{
-	if (request->path)
-		return 0;
-	if (memchr(bytes, '\0', size))
-		return -1;
-	if (is_name != (request->word % 2 == 1)) {
-		request->word++;
-		request->text_size++;
-	}
-	/* Each zero stands for a separator of the head, so the text is no longer than the head. */
-	assert(request->text_size + size < request->text_capacity);
-	memcpy(request->text + request->text_size, bytes, size);
-	request->text_size += size;
-	request->text[request->text_size] = '\0';
-	return 0;
-}
-
-static int on_name(http_parser *parser, const char *bytes, size_t size)
-{
-	return add_text(parser->data, true, bytes, size);
-}
-
-static int on_value(http_parser *parser, const char *bytes, size_t size)
-{
-	return add_text(parser->data, false, bytes, size);
-}
 
 static int on_body(http_parser *parser, const char *bytes, size_t size)
 {
@@ -64,95 +38,119 @@ static int on_end_of_part(http_parser *parser)
 	return 0;
 }
 
+/* Trailers have no callback, so that none can stand in for a header that was judged. */
 static size_t parse(struct http_request *request, const char *bytes, size_t size)
 {
-	static const http_parser_settings callbacks = { .on_header_field = on_name,
-							.on_header_value = on_value,
-							.on_headers_complete = on_end_of_part,
+	static const http_parser_settings callbacks = { .on_headers_complete = on_end_of_part,
 							.on_body = on_body,
 							.on_message_complete = on_end_of_part };
+	http_parser *parser = &request->parser;
+	const size_t taken = http_parser_execute(parser, &callbacks, bytes, size);
 
-	return http_parser_execute(&request->parser, &callbacks, bytes, size);
+	if (HTTP_PARSER_ERRNO(parser) == HPE_PAUSED)
+		http_parser_pause(parser, 0);
+	if (HTTP_PARSER_ERRNO(parser) != HPE_OK)
+		request->problem = http_errno_description(HTTP_PARSER_ERRNO(parser));
+	return taken;
 }
 
-/* ---- the first line ---- */
-
-/* A key may stand in the target with its blanks, which the parser refuses. So the target ends at the last blank, and the parser gets "/". */
-static void end_first_line(struct http_request *request)
+/* Gives the parser one line of the head, unless 'rest' is absent or empty. */
+static void parse_line(struct http_request *request, const char *start, const char *rest)
 {
-	char *text = request->text, *end = text + request->text_size, *version;
-
-	while (end > text && isspace((unsigned char)end[-1]))
-		end--;
-	version = memrchr(text, ' ', (size_t)(end - text));
-	if (!version || memchr(text, '\r', (size_t)(end - text))) {
-		request->problem = "expected a path and HTTP/1.0 or HTTP/1.1 behind the method";
+	if (!rest || !rest[0])
 		return;
-	}
-	parse(request, "/", 1);
-	parse(request, version, (size_t)(end - version));
+	parse(request, start, strlen(start));
+	parse(request, rest, strlen(rest));
 	parse(request, "\r\n", 2);
-	*version = '\0';
-	request->text_size = (size_t)(version - text);
-	request->place = HTTP_BEHIND_TARGET;
 }
 
-static size_t take_first_line(struct http_request *request, const char *bytes, size_t size)
+/* ---- the whole head; functions that return a string return NULL, or what is wrong ---- */
+
+static void read_method(struct http_request *request, const char *name)
 {
-	const char *end = memchr(bytes, request->place == HTTP_IN_METHOD ? ' ' : '\n', size);
+	static const struct {
+		const char *name;
+		enum admin_method method;
+	} rows[] = { { "GET", ADMIN_GET },
+		     { "HEAD", ADMIN_GET },
+		     { "POST", ADMIN_POST },
+		     { "PUT", ADMIN_PUT },
+		     { "DELETE", ADMIN_DELETE } };
 
-	if (end)
-		size = (size_t)(end + 1 - bytes);
-	if (request->place == HTTP_IN_METHOD) {
-		request->place = end ? HTTP_IN_TARGET : HTTP_IN_METHOD;
-		return parse(request, bytes, size);
-	}
-	if (add_text(request, false, bytes, size) != 0)
-		request->problem = "write a zero byte in a path as %00";
-	else if (end)
-		end_first_line(request);
-	return size;
-}
-
-/* ---- the head ---- */
-
-static bool list_fields(struct http_request *request)
-{
-	char *at = request->text + strlen(request->text) + 1;
-
-	request->fields = calloc(request->word / 2 + 1, sizeof(*request->fields));
-	for (uint32_t i = 0; request->fields && i < request->word / 2; i++) {
-		struct evkeyval *field = &request->fields[i];
-
-		field->key = at;
-		field->value = at + strlen(at) + 1;
-		at = field->value + strlen(field->value) + 1;
-		for (char *end = at - 1; end > field->value && isblank((unsigned char)end[-1]);)
-			*--end = '\0';
-		TAILQ_INSERT_TAIL(&request->headers, field, next);
-	}
-	return request->fields != NULL;
-}
-
-static void read_method(struct http_request *request)
-{
-	static const enum http_method methods[] = { [ADMIN_GET] = HTTP_GET,
-						    [ADMIN_POST] = HTTP_POST,
-						    [ADMIN_PUT] = HTTP_PUT,
-						    [ADMIN_DELETE] = HTTP_DELETE };
-	const enum http_method method = request->parser.method;
-
-	request->method_name = http_method_str(method);
-	request->is_head = method == HTTP_HEAD;
-	for (enum admin_method i = ADMIN_GET; i <= ADMIN_DELETE; i++) {
-		if (methods[i] == (request->is_head ? HTTP_GET : method)) {
-			request->call.method = i;
+	request->method_name = "other";
+	request->is_head = strcmp(name, "HEAD") == 0;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		if (strcmp(name, rows[i].name) == 0) {
+			request->method_name = rows[i].name;
+			request->call.method = rows[i].method;
 			request->call.is_method_known = true;
 		}
 	}
 }
 
-/* These return NULL, or what is wrong. */
+static const char *list_fields(struct http_request *request)
+{
+	char *line = request->text + strlen(request->text) + 1;
+
+	request->fields = calloc(request->line_count, sizeof(*request->fields));
+	if (!request->fields)
+		return NO_MEMORY;
+	for (uint32_t i = 1; i < request->line_count; i++) {
+		struct evkeyval *field = &request->fields[i];
+		char *colon = strchr(line, ':');
+
+		if (!colon)
+			return "expected a colon behind the name of a header";
+		field->key = line;
+		field->value = colon + 1 + strspn(colon + 1, " \t");
+		line += strlen(line) + 1;
+		*colon = '\0';
+		TAILQ_INSERT_TAIL(&request->headers, field, next);
+	}
+	return NULL;
+}
+
+/* Finds the value of a header, or NULL. Returns false if a proxy could read another value, because the header is repeated with a different one,
+ * or its name is followed by a blank or a control character.
+ */
+static bool find_sure_value(const struct http_request *request, const char *name,
+			    const char **value)
+{
+	const size_t size = strlen(name);
+	const struct evkeyval *field;
+
+	*value = NULL;
+	TAILQ_FOREACH (field, &request->headers, next) {
+		if (strncasecmp(field->key, name, size) != 0 ||
+		    isgraph((unsigned char)field->key[size]))
+			continue;
+		if (field->key[size] != '\0' || !field->value[0] ||
+		    (*value && strcasecmp(*value, field->value) != 0))
+			return false;
+		*value = field->value;
+	}
+	return true;
+}
+
+static const char *read_framing(struct http_request *request)
+{
+	const http_parser *parser = &request->parser;
+	const char *length, *encoding;
+
+	if (!find_sure_value(request, "Content-Length", &length) ||
+	    !find_sure_value(request, "Transfer-Encoding", &encoding) || (length && encoding))
+		return "the length of the body is unclear: send one Content-Length, or chunks";
+	if (encoding && strcasecmp(encoding, "chunked") != 0)
+		return "the only Transfer-Encoding is chunked";
+	parse_line(request, "Transfer-Encoding: ", encoding);
+	parse_line(request, "Content-Length: ", length);
+	parse_line(request, "Connection: ", evhttp_find_header(&request->headers, "Connection"));
+	parse(request, "\r\n", 2);
+	request->is_chunked = encoding != NULL;
+	request->announced_size = length ? parser->content_length : 0;
+	request->keeps_alive = http_should_keep_alive(parser);
+	return request->problem;
+}
 
 static const char *read_target(struct http_request *request)
 {
@@ -171,22 +169,11 @@ static const char *read_target(struct http_request *request)
 static const char *read_head(struct http_request *request)
 {
 	const struct evkeyvalq *headers = &request->headers;
-	const http_parser *parser = &request->parser;
-	const char *encoding, *expectation;
+	const char *problem = list_fields(request) ?: read_framing(request);
+	const char *expectation = evhttp_find_header(headers, "Expect");
 
-	read_method(request);
-	if (parser->http_major != 1)
-		return "expected HTTP/1.0 or HTTP/1.1";
-	if (!list_fields(request))
-		return NO_MEMORY;
-	encoding = evhttp_find_header(headers, "Transfer-Encoding");
-	if (encoding && strcasecmp(encoding, "chunked") != 0)
-		return "the only Transfer-Encoding is chunked";
-	expectation = evhttp_find_header(headers, "Expect");
-	request->is_chunked = parser->flags & F_CHUNKED;
-	request->announced_size = parser->flags & F_CONTENTLENGTH ? parser->content_length : 0;
-	request->is_version_1_0 = parser->http_minor == 0;
-	request->keeps_alive = http_should_keep_alive(parser);
+	if (problem)
+		return problem;
 	request->awaits_continue = !request->is_version_1_0 && expectation &&
 				   strcasecmp(expectation, "100-continue") == 0;
 	request->call.headers = headers;
@@ -196,14 +183,61 @@ static const char *read_head(struct http_request *request)
 	return read_target(request);
 }
 
+/* ---- the lines of the head; these return NULL or what is wrong, too ---- */
+
+/* Keeps only the target. It reaches to the last blank, because a key may stand in it with its blanks. */
+static const char *read_first_line(struct http_request *request)
+{
+	char *text = request->text, *target = strchr(text, ' '), *version = strrchr(text, ' ');
+
+	if (!target || target == version)
+		return "expected a path and HTTP/1.0 or HTTP/1.1 behind the method";
+	*target++ = '\0';
+	*version++ = '\0';
+	read_method(request, text);
+	parse_line(request, "PUT / ", version);
+	if (request->problem || request->parser.http_major != 1)
+		return "expected HTTP/1.0 or HTTP/1.1";
+	request->is_version_1_0 = request->parser.http_minor == 0;
+	request->line_start = request->text_size = (size_t)(version - target);
+	memmove(text, target, request->text_size);
+	return NULL;
+}
+
+/* The text ends with a newline, which leaves room for the line's zero. */
+static const char *end_line(struct http_request *request)
+{
+	char *line = request->text + request->line_start;
+	size_t size = request->text_size - request->line_start - 1;
+	const bool is_folded = isblank((unsigned char)line[0]);
+
+	size -= size > 0 && line[size - 1] == '\r';
+	if (memchr(line, '\r', size))
+		return "a carriage return may only end a line";
+	request->text_size = request->line_start;
+	if (size == 0)
+		return request->line_count > 0 ? read_head(request) : NULL;
+	if (is_folded && request->line_count < 2)
+		return "only a line that continues a header may begin with a blank";
+	while (size > 0 && isblank((unsigned char)line[size - 1]))
+		size--;
+	if (is_folded) /* It takes the place of the zero before it. */
+		line = memmove(line - 1, line, size);
+	line[size] = '\0';
+	request->line_start = request->text_size = (size_t)(line + size + 1 - request->text);
+	request->line_count += !is_folded;
+	return request->line_count == 1 ? read_first_line(request) : NULL;
+}
+
 static const char *make_room_for_head(struct http_request *request)
 {
 	char *text;
 
 	if (request->head_size < request->text_capacity)
 		return NULL;
-	/* Release 0.3.0 did not count the two bytes that end each header, and a header has two words. */
-	if (request->head_size >= HTTP_HEAD_SIZE_MAX + MIN(request->word, HTTP_HEAD_SIZE_MAX))
+	/* Release 0.3.0 did not count the two bytes that end each header. */
+	if (request->head_size >=
+	    HTTP_HEAD_SIZE_MAX + MIN(2 * request->line_count, HTTP_HEAD_SIZE_MAX))
 		return "the path and the headers may have at most 16384 bytes";
 	text = realloc(request->text, request->text_capacity + HEAD_PIECE_SIZE);
 	if (!text)
@@ -213,33 +247,42 @@ static const char *make_room_for_head(struct http_request *request)
 	return NULL;
 }
 
+static const char *take_line(struct http_request *request, const char *bytes, size_t size,
+			     size_t *taken)
+{
+	const char *end, *problem;
+
+	assert(request->text_size <= request->head_size);
+	size = MIN(size, request->text_capacity - request->head_size);
+	end = memchr(bytes, '\n', size);
+	*taken = end ? (size_t)(end + 1 - bytes) : size;
+	if (memchr(bytes, '\0', *taken))
+		return "the path and the headers may have no zero byte: write it as %00 in a path";
+	memcpy(request->text + request->text_size, bytes, *taken);
+	request->text_size += *taken;
+	request->head_size += *taken;
+	problem = end ? end_line(request) : NULL;
+	/* The parser has paused before the newline that ends the head, and gets it with the body. */
+	*taken -= request->step == HTTP_STEP_HEAD;
+	return problem;
+}
+
 /* ---- the request ---- */
 
 /* The body has room for one byte more than is allowed, by which a body that is too large shows. */
 enum http_step http_request_take(struct http_request *request, const char *bytes, size_t size,
 				 size_t *taken)
 {
-	http_parser *parser = &request->parser;
-	size_t room;
+	const size_t room = request->body_size_allowed + 1 - request->call.body_size;
 
-	*taken = 0;
-	request->problem = request->path ? NULL : make_room_for_head(request);
-	if (request->problem)
-		return HTTP_STEP_BAD;
-	room = request->path ? request->body_size_allowed + 1 - request->call.body_size
-			     : request->text_capacity - request->head_size;
 	assert(size > 0 && room > 0);
+	*taken = 0;
 	request->step = HTTP_STEP_MORE;
-	*taken = request->place == HTTP_BEHIND_TARGET
-			 ? parse(request, bytes, MIN(size, room))
-			 : take_first_line(request, bytes, MIN(size, room));
-	request->head_size += request->path ? 0 : *taken;
-	if (HTTP_PARSER_ERRNO(parser) == HPE_PAUSED)
-		http_parser_pause(parser, 0);
-	if (HTTP_PARSER_ERRNO(parser) != HPE_OK)
-		request->problem = http_errno_description(HTTP_PARSER_ERRNO(parser));
-	else if (request->step == HTTP_STEP_HEAD)
-		request->problem = read_head(request);
+	if (request->path)
+		*taken = parse(request, bytes, MIN(size, room));
+	else
+		request->problem =
+			make_room_for_head(request) ?: take_line(request, bytes, size, taken);
 	if (request->problem)
 		return HTTP_STEP_BAD;
 	return request->step == HTTP_STEP_MORE &&
@@ -272,7 +315,7 @@ size_t http_request_head_memory(const struct http_request *request)
 	if (!request->fields)
 		return request->text_capacity;
 	return request->text_capacity + 2 * strlen(request->text) +
-	       request->word / 2 * sizeof(*request->fields);
+	       request->line_count * sizeof(*request->fields);
 }
 
 void http_request_init(struct http_request *request)
@@ -287,7 +330,7 @@ void http_request_init(struct http_request *request)
 void http_request_fini(struct http_request *request)
 {
 	if (request->text)
-		explicit_bzero(request->text, request->text_size);
+		explicit_bzero(request->text, request->text_capacity);
 	if (request->uri)
 		evhttp_uri_free(request->uri);
 	free(request->text);

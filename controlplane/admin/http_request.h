@@ -35,10 +35,10 @@ struct http_request {
 	/* The rest is private. */
 	http_parser parser;
 	enum http_step step;
-	enum { HTTP_IN_METHOD, HTTP_IN_TARGET, HTTP_BEHIND_TARGET } place;
-	char *text; /* the target, and each field's name and value, all with a zero behind them */
+	char *text; /* the target and the line of each header, all with a zero behind them */
 	size_t text_size, text_capacity;
-	uint32_t word; /* the number of the last of these, from 0 */
+	size_t line_start;   /* where the unfinished line begins in 'text' */
+	uint32_t line_count; /* of the finished lines */
 	struct evkeyvalq headers;
 	struct evkeyval *fields;
 	struct evhttp_uri *uri;

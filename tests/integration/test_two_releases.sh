@@ -128,6 +128,18 @@ test_a_cluster_that_was_stopped_at_once_keeps_items_and_votes() {
 	stopped_upgrade stop_at_once
 }
 
+test_unusual_http_requests_are_answered_as_by_the_last_release() {
+	local before
+	use_release "$LAST_RELEASE"
+	net_create a
+	GODWITD=$OLD_GODWITD node_start a --set data.port.kind=socket
+	before=$(in_net a python3 "$TOP/tests/integration/http_forms.py")
+	expect_match "answers of the last release" "$before" '^plain: 200 new'
+	node_stop a
+	node_start a --set data.port.kind=socket
+	expect_equal "answers" "$(in_net a python3 "$TOP/tests/integration/http_forms.py")" "$before"
+}
+
 test_the_snapshot_of_a_single_node_of_the_last_release_opens_whole() {
 	use_release "$LAST_RELEASE"
 	net_create a

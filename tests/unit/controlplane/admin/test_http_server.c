@@ -193,9 +193,26 @@ static void chunks_and_heads_have_limits(void)
 	CU_ASSERT(hears(client, "got 100000."));
 	CU_ASSERT(hears(client_with(PUT_CHUNKS "ffffff\r\n", VALUE_SIZE + 1), " 413 "));
 	CU_ASSERT(hears(client_with(PUT "Long: ", 17000), "at most 16384 bytes"));
-	CU_ASSERT(
-		hears(client_with(PUT "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n", 0),
-		      " 400 "));
+	end();
+}
+
+static void an_unclear_length_hides_no_request(void)
+{
+	static const char *const unclear[] = {
+		PUT "Content-Length: 1\r\nContent-Length: 2\r\n\r\nab",
+		PUT "Content-Length : 2\r\n\r\nab",
+		PUT "Content-Length:\r\n\r\nab",
+		PUT "Content-Length: 1\r\n 2\r\n\r\nab",
+		PUT "Other: a\rContent-Length: 2\r\n\r\nab",
+		PUT "Transfer-Encoding: identity\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+		PUT "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n",
+		PUT "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n",
+	};
+
+	begin();
+	for (size_t i = 0; i < sizeof(unclear) / sizeof(unclear[0]); i++)
+		CU_ASSERT(hears(client_with(unclear[i], 0), " 400 "));
+	CU_ASSERT_EQUAL(stage.calls, 0);
 	end();
 }
 
@@ -453,6 +470,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(the_head_is_judged_before_the_body),
 		UNIT_TEST(chunks_and_heads_have_limits),
+		UNIT_TEST(an_unclear_length_hides_no_request),
 		UNIT_TEST(requests_come_in_all_forms),
 		UNIT_TEST(large_bodies_wait_in_line_and_small_ones_pass),
 		UNIT_TEST(an_unread_reply_stops_its_pipeline_and_gives_way),
