@@ -6,6 +6,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "dataplane/resp/resp_writes.h"
 #include "dataplane/wire/wire_hash.h"
 
 #define CALL_WORDS_MAX 1024
@@ -27,6 +28,7 @@ struct run {
 	bool is_resp3;
 	struct resp_image *image;
 	const uint8_t *anchored;
+	bool has_written; /* it has called a command that changes the value, with or without success */
 	bool is_declined;       /* its last command is one that Redis would have carried out */
 	struct resp_reply last; /* of the last command */
 	bool fails_with_last;
@@ -139,6 +141,7 @@ static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_comm
 		     resp_refusal(
 			     FRONT_REFUSAL_MISSING,
 			     "CROSSSLOT a script may use only one key, which has to be KEYS[1]"));
+	run->has_written |= resp_verb_outdates(action.verb, action.options);
 	if (action.verb == RESP_SET && action.value.size > front_value_size_max(run->host)) {
 		if (resp_verb_outdates(action.verb, action.options))
 			resp_image_drop_stale(run->image);
@@ -454,8 +457,9 @@ struct resp_reply resp_script_run(struct front_session *front, const struct resp
 	missing_size = image->missing_size;
 	resp_image_undo(image, &before);
 	image->missing_size = missing_size;
-	if (run.is_declined || resp_reply_is_limit(&error) ||
-	    error.refusal == FRONT_REFUSAL_NO_MEMORY)
+	if ((run.is_declined || resp_reply_is_limit(&error) ||
+	     error.refusal == FRONT_REFUSAL_NO_MEMORY) &&
+	    (run.has_written || resp_is_writing_script(host, script, call->action.options)))
 		resp_image_drop_stale(image);
 	resp_buffer_clear(host, &run.result);
 	return error;

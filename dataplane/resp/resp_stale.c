@@ -6,6 +6,7 @@
 
 #include "dataplane/resp/resp_entry.h"
 #include "dataplane/resp/resp_script.h"
+#include "dataplane/resp/resp_writes.h"
 
 /* A word up to this size waits in the connection's input until it is whole. A longer one is skipped. */
 #define WORD_SIZE_MAX (RESP_LINE_SIZE_MAX - RESP_HEAD_SIZE_MAX)
@@ -52,12 +53,9 @@ void resp_stale_destroy(struct resp_session *session)
 
 static void read_name(struct resp_session *session, struct resp_word name)
 {
-	const struct resp_rule *rule = resp_rule_find(name);
+	const struct resp_rule *rule = resp_rule_of_write(name);
 	struct resp_stale *stale = session->stale;
 
-	if (rule && !resp_verb_outdates(rule->verb, rule->options))
-		return;
-	rule = rule ? rule : resp_rule_of_missing_write(name);
 	if (!rule || (rule->verb == RESP_EVAL && !resp_script_is_allowed(&session->front)))
 		return;
 	stale->is_spared = rule->options & RESP_NX;
@@ -103,7 +101,9 @@ static void read_argument(struct resp_session *session, struct resp_word word, u
 	const struct resp_rule *rule = stale->rule;
 
 	if (rule->verb == RESP_EVAL) {
-		if (index == 2 && !(word.at && resp_word_number(word, &stale->key_count)))
+		if ((index == 1 &&
+		     !resp_is_writing_script(session->front.host, word, rule->options)) ||
+		    (index == 2 && !(word.at && resp_word_number(word, &stale->key_count))))
 			stale->rule = NULL;
 		else if (index > 2 && index - 2 <= stale->key_count)
 			read_key(session, word);

@@ -52,8 +52,16 @@ test_libraries_for_redis_work_through_moves_and_a_death() {
 	expect_match "and at n2" "$(in_net a curl -s http://127.0.0.2:7780/metrics)" 'godwit_resp_unanswered_total 0'
 }
 
-# docs/reference/resp.md tells users of php-redis 5 to set this option. As a default it would change the errors that programs of 0.3.0 get.
-test_php_learns_at_once_that_its_transaction_has_failed() {
+# With default options, php-redis 5 gets each of these refusals from the command that it queues. After such a refusal its exec() waits for its
+# time-out, as it does with Redis, so the program discards the transaction.
+test_php_learns_of_a_refusal_while_it_queues() {
+	net_create a
+	lone_node
+	expect_equal "results" "$(in_net a php "$TOP/tests/clients/queueing.php" 2>&1)" "CROSSSLOT 1 refused 1 refused 1 "
+}
+
+# The default cannot do this, because it would change the first word of the errors that programs of 0.3.0 get.
+test_marked_errors_tell_php_at_once_that_its_exec_has_failed() {
 	net_create a
 	lone_node --set storage.memory=32M --set resp.mark_exec_errors=on
 	expect_match "results" "$(in_net a php "$TOP/tests/clients/refusals.php" 2>&1)" '^CROSSSLOT (.false,true. ){4}$'

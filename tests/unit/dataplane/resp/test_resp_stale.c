@@ -2,6 +2,8 @@
 /* A cache leaves no old value behind a write that it refuses, and a store leaves all as it was. */
 #include "tests/unit/dataplane/resp/resp_story.h"
 
+#define WRITES "redis.call([[set]],KEYS[1],1)"
+#define READS "redis.call([[get]],KEYS[1])"
 #define TOO_LARGE 1100000
 
 static struct story *begin_as(bool is_cache)
@@ -33,18 +35,24 @@ static void each_refused_write_removes_its_keys_in_a_cache(void)
 		{ "HMSET h a % b %", 600000, 3 },
 		{ "HSET h @", 1000, 3 },
 		{ "HSETNX h a %", 1 << 20, 4 },
-		{ "EVAL return 1 k %", TOO_LARGE, 3 },
-		{ "EVAL return 0 k %", TOO_LARGE, 4 },
+		{ "EVAL " WRITES " 1 k %", TOO_LARGE, 3 },
+		{ "EVAL " READS " 1 k %", TOO_LARGE, 4 },
+		{ "EVAL " WRITES " 0 k %", TOO_LARGE, 4 },
 		{ "EVAL redis.call('append',KEYS[1],ARGV[1]) 1 k %", 1 << 20, 3 },
 		{ "EVAL redis.call('set',KEYS[1],1)redis.call('publish',1,1) 1 k", 0, 3 },
 		{ "EVAL redis.call('set',KEYS[1],1)error() 1 k", 0, 4 },
-		{ "EVAL return 1 k @", 501, 3 },
+		{ "EVAL " WRITES " 1 k @", 501, 3 },
 		{ "EVAL redis.call('set',KEYS[1],cjson.encode(1)) 1 k", 0, 3 },
 		{ "EVAL redis.call('hset',KEYS[1],unpack({},1,1200)) 1 h", 0, 3 },
-		{ "EVAL repeat\tuntil(false) 1 k", 0, 3 },
+		{ "EVAL repeat\tuntil(false)" WRITES " 1 k", 0, 3 },
+		{ "EVAL repeat\tuntil(false)" READS " 1 k", 0, 4 },
+		{ "EVAL cjson.decode(" READS ") 1 k", 0, 4 },
+		{ "EVAL cjson.decode(ARGV[copy]) 1 k", 0, 4 },
+		{ "EVAL redis.call(\"HSET\",KEYS[1],1,cjson.encode(1)) 1 h", 0, 3 },
+		{ "EVAL redis.call(ARGV[1],KEYS[1],1)cjson.encode(1) 1 k set", 0, 3 },
 		{ "EVAL return(redis.pcall('setbit',KEYS[1],1,1)) 1 k", 0, 3 },
 		{ "EVAL % 1 k z", 17000, 3 },
-		{ "EVAL return 2 a k z %", TOO_LARGE, 2 },
+		{ "EVAL " WRITES " 2 a k z %", TOO_LARGE, 2 },
 		{ "SETRANGE k 0 new", 0, 3 },
 		{ "SETRANGE k 0 %", 100000, 3 },
 		{ "SETRANGE k 0 %", TOO_LARGE, 3 },
@@ -157,8 +165,9 @@ static void a_write_of_too_many_keys_removes_them(void)
 
 	settings_of(story)->allows_several_keys = false;
 	check(story, "RENAME a z\nEXISTS a k z\n", "-CROSSSLOT ~ :2 ");
-	check(story, "EVAL return 2 z a k\nEXISTS a k\n", "-CROSSSLOT ~ :1 ");
-	check(story, "MULTI\nEVAL return 2 a k\nEXEC\nEXISTS k\n",
+	check(story, "EVAL " READS " 2 a k\nEXISTS a k\n", "-CROSSSLOT ~ :2 ");
+	check(story, "EVAL " WRITES " 2 z a k\nEXISTS a k\n", "-CROSSSLOT ~ :1 ");
+	check(story, "MULTI\nEVAL " WRITES " 2 a k\nEXEC\nEXISTS k\n",
 	      "+OK -CROSSSLOT ~-EXECABORT ~ :0 ");
 	end(story);
 }
