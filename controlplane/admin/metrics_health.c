@@ -25,6 +25,19 @@ static bool is_first_of_kind(const struct cluster_problem *problems, uint32_t in
 	return true;
 }
 
+static bool is_any_flapping(const struct cluster *cluster)
+{
+	const struct membership *members = cluster_members(cluster);
+
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *member = membership_living_at(members, i);
+
+		if (member && member_is_flapping(cluster, member))
+			return true;
+	}
+	return false;
+}
+
 static void write_cluster(const struct cluster *cluster, struct metrics_text *text)
 {
 	const struct gossip *gossip = cluster_gossip(cluster);
@@ -45,6 +58,9 @@ static void write_cluster(const struct cluster *cluster, struct metrics_text *te
 		  "release 0.3.0 mind that.");
 	write_one(text, "godwit_problems", "gauge", count,
 		  "Findings of godwitctl cluster check at this node.");
+	/* A flapping member fails no check, but somebody should be alerted when it lasts. */
+	if (count < CLUSTER_PROBLEM_COUNT_MAX && is_any_flapping(cluster))
+		problems[count++].kind = "flapping";
 	if (count > 0)
 		metrics_begin(text, "godwit_problem", "gauge",
 			      "1 for each kind of these findings.");

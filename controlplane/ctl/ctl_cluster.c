@@ -45,7 +45,7 @@ static enum ctl_exit run_status(struct ctl *ctl, int argc, char **argv)
 	return code;
 }
 
-/* Takes out what the operator knows, and accepts. */
+/* Removes the findings of one kind from a list. */
 static void drop_problems(json_t *problems, const char *kind)
 {
 	for (size_t i = json_array_size(problems); i-- > 0;) {
@@ -161,6 +161,8 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	if (code != CTL_OK)
 		return code;
 	advise_on_security(ctl, cluster, is_detailed, is_strict);
+	if (!is_detailed && !is_strict)
+		drop_problems(json_object_get(cluster, "advice"), "flapping");
 	if (is_loss_accepted)
 		drop_problems(json_object_get(cluster, "problems"), "items_lost");
 	if (is_mix_accepted) {

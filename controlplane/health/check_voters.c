@@ -45,7 +45,7 @@ static const struct table_member *find_active_row(const struct findings *f,
 		       : NULL;
 }
 
-static void check_flapping(struct findings *f)
+void cluster_advise_flapping(struct findings *f)
 {
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(f->cluster)); i++) {
 		const struct member *member = cluster_check_living(f, i);
@@ -85,7 +85,6 @@ void cluster_check_voters(struct findings *f)
 
 	check_disks(f);
 	check_forks(f);
-	check_flapping(f);
 	check_lost_leases(f);
 	if (cluster_awaits_first_table(f->cluster))
 		cluster_check_found(f, "switching", FIRST_TABLE_TEXT_AWAITED);

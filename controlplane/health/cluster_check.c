@@ -399,6 +399,7 @@ uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *p
 {
 	struct findings findings = { cluster, problems, 0 };
 
+	cluster_advise_flapping(&findings);
 	cluster_advise_balance(&findings);
 	cluster_advise_settings(&findings);
 	cluster_advise_copies(&findings);

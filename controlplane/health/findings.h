@@ -71,9 +71,12 @@ void cluster_advise_copies(struct findings *findings);
 /* --- check_voters.c --- */
 
 /* Reports voters that are away, are changing or cannot save their votes, a forked history, a new era, a missing first table,
- * members that flap, and lost leases.
+ * and lost leases.
  */
 void cluster_check_voters(struct findings *findings);
+/* Gives advice about members that fail again and again. They fail no check, because the cluster serves and has all its copies. */
+void cluster_advise_flapping(struct findings *findings);
+
 /* Gives advice about members that differ in cluster.failover_ms. */
 void cluster_advise_failover(struct findings *findings);
 

@@ -53,7 +53,7 @@ static uint64_t find_member(const struct cluster *cluster, const struct dataplan
  */
 static bool is_present(const struct cluster *cluster, const struct member *member)
 {
-	const struct node_health *own = &membership_at(cluster_members(cluster), 0)->node.health;
+	const struct node_health *own = &cluster_self(cluster)->health;
 
 	return member_answers(cluster, member) ||
 	       (member_may_run(cluster, member) && node_health_misses(own, member->node.id));

@@ -435,15 +435,19 @@ static bool has_data(const struct sim *sim, uint32_t index)
 
 SCENE(a_flapping_node_gets_nothing_for_a_growing_time, THREE_WITH_COPIES)
 {
+	struct cluster_problem findings[CLUSTER_PROBLEM_COUNT_MAX];
+
 	begin(sim);
 	flap(sim, 0, 2);
 	CU_ASSERT(has_data(sim, 0));
 	flap(sim, 0, 1);
 	CU_ASSERT_FALSE(has_data(sim, 0));
-	CU_ASSERT(has_finding(cluster_at(sim, 1), "flapping"));
+	CU_ASSERT(cluster_advise(cluster_at(sim, 1), findings) > 0 &&
+		  strcmp(findings[0].kind, "flapping") == 0);
 	flap(sim, 0, 1);
 	wait_s(sim, 12);
 	CU_ASSERT_FALSE(has_data(sim, 0));
+	CU_ASSERT_EQUAL(cluster_check(cluster_at(sim, 1), findings), 0);
 	wait_s(sim, 8);
 	CU_ASSERT(count_served(sim, 0) > 0);
 }

@@ -104,8 +104,10 @@ function drawNotice(item, notice)
 
 function drawProblems(isSilent)
 {
+	const { problems, advice } = shown.cluster;
+	const flapping = (advice ?? []).filter(({ kind }) => kind === "flapping");
 	const notices =
-		groupByCause(shown.cluster.problems).sort((a, b) => isGrave(b) - isGrave(a));
+		groupByCause([...problems, ...flapping ]).sort((a, b) => isGrave(b) - isGrave(a));
 	const [tone, text] = isSilent ? [ "bad", "no answer" ] : findVerdict(notices);
 	mark(at("verdict"), { class : `verdict ${tone}` });
 	write(at("verdict"), text);
