@@ -423,10 +423,28 @@ static void leave_out_silent(struct keeper *keeper, struct replica *replica)
 	ownership_set_backups(keeper, replica, backups);
 }
 
+/* A backup that its own owner has left out waits like one that was never named, because the owner may have proposed to name it again.
+ *
+ * For example, a replaces its backup b by c, changes back to b, and dies before that second change is committed. The claim of b loses to the
+ * first change. If b dropped its copy then, the second change would make c drop the last one.
+ */
+static void end_lost_claim(struct keeper *keeper, struct replica *replica)
+{
+	const struct partition_entry rival = replica->proposal.rival;
+
+	if (rival.epoch != replica->held.first.epoch || held_is_releasing(&replica->held)) {
+		backup_drop(keeper, replica);
+		return;
+	}
+	replica->held.first.change = rival.change + 1;
+	replica->entry = (struct partition_entry){ 0 };
+	keeper_move(keeper, replica, KEEPER_CLOSED);
+}
+
 static void step_claiming(struct keeper *keeper, struct replica *replica)
 {
 	if (replica_proposal_is(replica, PROPOSAL_LOST))
-		backup_drop(keeper, replica);
+		end_lost_claim(keeper, replica);
 	else if (is_asked_to_resume(replica) && !replica->proposal.may_be_decided)
 		keeper_move(keeper, replica, KEEPER_CLOSED);
 	else if (replica_proposal_is(replica, PROPOSAL_DECIDED))
