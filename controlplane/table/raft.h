@@ -219,6 +219,12 @@ static inline uint64_t raft_next_round(const struct raft *raft)
 	return raft->round + 1;
 }
 
+/* Returns when a quorum last answered this node, which has to be the leader. */
+static inline uint64_t raft_answered_ms(const struct raft *raft)
+{
+	return raft->until_ms - RAFT_ELECTION_MS;
+}
+
 /* Begins that round in a millisecond, instead of with the next heartbeat. */
 static inline void raft_hurry(struct raft *raft, uint64_t now_ms)
 {

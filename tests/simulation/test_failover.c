@@ -90,6 +90,26 @@ SCENE(a_dead_leader_is_replaced_in_a_second, THREE_WITH_COPIES, .failover_ms = F
 	CU_ASSERT(time_failover_ms(sim) < 1000);
 }
 
+/* Of two nodes, the former leader is elected again, and commits what it has proposed meanwhile. */
+SCENE(a_leader_that_is_cut_off_suspends_nobody, .copies = 2, .node_count = 2, .is_auto = true,
+      .partition_count = 16, .failover_ms = FAILOVER_MS_MIN)
+{
+	begin(sim);
+	for (uint32_t round = 0; round < 10; round++) {
+		const uint32_t leader = find_leader(sim);
+		const uint32_t epoch = cluster_entry(cluster_at(sim, 0), 0)->epoch;
+		const uint64_t index = find_base(sim)->index;
+
+		sim->servers[leader].defects = SIM_DEFECT_BUS;
+		sim_run_for(sim, 1200 * MS, NULL);
+		CU_ASSERT(cluster_raft(cluster_at(sim, leader))->saved.base.index == index &&
+			  cluster_raft(cluster_at(sim, leader))->saved.pending_term.number == 0);
+		sim_repair(sim);
+		sim_run_for(sim, (5000 + 17 * round) * MS, NULL);
+		CU_ASSERT_EQUAL(cluster_entry(cluster_at(sim, 0), 0)->epoch, epoch);
+	}
+}
+
 SCENE(a_dead_cache_is_replaced_in_four_seconds, THREE_CACHES, .failover_ms = FAILOVER_MS_MIN)
 {
 	begin(sim);
@@ -521,6 +541,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_dead_leader_is_replaced_in_a_second),
+		UNIT_TEST(a_leader_that_is_cut_off_suspends_nobody),
 		UNIT_TEST(a_dead_cache_is_replaced_in_four_seconds),
 		UNIT_TEST(backups_wait_for_an_owner_whose_time_was_raised),
 		UNIT_TEST(an_owner_whose_time_was_lowered_stops_in_time),
