@@ -170,6 +170,20 @@ static void sealed_nodes_keep_the_invariants(void)
 					   .faults = SIM_FAULT_ALL });
 }
 
+/* The owner replaces its backup, changes back to it, and dies before that second change is committed. */
+static void a_backup_that_is_named_again_still_has_its_copy(void)
+{
+	run(&(struct sim_options){
+		.seed = 720002973, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
+}
+
+/* A restarted node knows only an earlier life of the member that is cut off and has the last copies. */
+static void the_last_copy_of_an_unknown_life_is_not_removed(void)
+{
+	run(&(struct sim_options){
+		.seed = 720002876, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -181,6 +195,8 @@ int main(void)
 		UNIT_TEST(a_backup_that_a_new_era_forgets_is_reported_as_lost),
 		UNIT_TEST(a_cache_starts_with_the_part_of_its_file_that_fits),
 		UNIT_TEST(sealed_nodes_keep_the_invariants),
+		UNIT_TEST(a_backup_that_is_named_again_still_has_its_copy),
+		UNIT_TEST(the_last_copy_of_an_unknown_life_is_not_removed),
 		{ 0 },
 	};
 
