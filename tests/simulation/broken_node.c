@@ -13,6 +13,8 @@
 #define LIVELY_MS 400u
 /* Until then the healthy nodes have made new copies. */
 #define REPAIR_US (7 * SECOND_US)
+/* No broken link is settled sooner, whatever cluster.failover_ms is. */
+#define SETTLE_US_MIN (3 * SECOND_US)
 #define LOOK_US 20000u
 
 struct fault {
@@ -264,6 +266,22 @@ static void check_repair(const struct trial *trial)
 	}
 }
 
+/* If only the two ends of a broken link have data, one of them goes on alone, and the other counts as the broken node. The death of the one
+ * that goes on would be a second fault.
+ */
+static uint32_t find_broken_node(const struct trial *trial, uint64_t duration_us)
+{
+	const struct cluster *first = trial->sim->servers[0].node->cluster;
+
+	if (!trial->fault->is_of_pair || trial->keepers != 2 || trial->sim->node_count == 2 ||
+	    trial->victim >= trial->keepers || duration_us < SETTLE_US_MIN)
+		return trial->victim;
+	return cluster_prefers_end(first, cluster_self(first),
+				   cluster_self(trial->sim->servers[1].node->cluster))
+		       ? 1
+		       : 0;
+}
+
 /* A node that recovers has little time to make up for what it did. */
 static void die(struct trial *trial)
 {
@@ -311,6 +329,7 @@ static void run(void *context, struct sim *sim)
 		check_repair(&trial);
 		go_on(&trial, duration_us - REPAIR_US, is_service_promised(&trial));
 	}
+	trial.victim = find_broken_node(&trial, duration_us);
 	if (sim->history.violation.invariant == 0)
 		die(&trial);
 }

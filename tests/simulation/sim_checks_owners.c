@@ -88,14 +88,20 @@ static const struct raft *find_newest_raft(const struct sim *sim)
 	return found;
 }
 
+/* A voter without a disk that has ended does not count against the side, which may go on without it. */
 static bool has_most_voters(const struct sim *sim, uint32_t side, const struct raft_voters *voters)
 {
-	uint32_t inside = 0;
+	uint32_t inside = 0, ended = 0;
 
-	for (uint32_t i = 0; i < sim->node_count; i++)
-		inside +=
-			(side >> i & 1) && raft_voters_find(voters, sim_node_id(i)) < voters->count;
-	return 2 * inside > voters->count;
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (raft_voters_find(voters, sim_node_id(i)) >= voters->count)
+			continue;
+		if (side >> i & 1)
+			inside++;
+		else
+			ended += !sim->servers[i].node && !sim->servers[i].disk;
+	}
+	return 2 * inside > voters->count - ended;
 }
 
 uint32_t sim_find_minority(const struct sim *sim, uint32_t side)

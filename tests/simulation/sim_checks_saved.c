@@ -198,9 +198,12 @@ static void check_key(struct sim *sim, uint32_t index, uint32_t number)
 
 void sim_check_saved(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch)
 {
-	/* A cache that has lost all copies of a partition does not wait for the files of other members. */
+	/* A cache that has lost all copies of a partition does not wait for the files of other members. Its own file may have left
+	 * the partition out since one of those has it.
+	 */
 	for (uint32_t i = 0; sim->options.is_cache && i < sim->node_count; i++) {
-		if (i != index && sim->history.fates[partition].is_orphan)
+		if (sim->history.fates[partition].is_orphan &&
+		    (i != index || sim_disk_read_row(sim->servers[i].disk, partition).epoch == 0))
 			forget_items(sim, i, partition);
 	}
 	for (uint32_t key = 0; key < sim->history.key_count; key++) {
