@@ -394,7 +394,9 @@ static bool may_be_named(const struct keeper *keeper, const struct replica *repl
 	const struct cluster *cluster = keeper->options.cluster;
 	const struct node_life *owner = &replica->held.peer.life;
 
-	return (keeper_find(keeper, owner) ||
+	/* A leaving node does not wait for an expired owner to return, because a kept copy would hold up the leave. */
+	return ((keeper_find(keeper, owner) &&
+		 gossip_self(keeper->gossip)->state != NODE_LEAVING) ||
 		cluster_table_standing_of(cluster_table_of(cluster), owner) != TABLE_EXPIRED) &&
 	       recovery_reason(cluster, replica->partition) == RECOVERY_NO_REASON;
 }
@@ -436,6 +438,7 @@ static void end_lost_claim(struct keeper *keeper, struct replica *replica)
 		backup_drop(keeper, replica);
 		return;
 	}
+	/* Only a later entry can name this copy again. */
 	replica->held.first.change = rival.change + 1;
 	replica->entry = (struct partition_entry){ 0 };
 	keeper_move(keeper, replica, KEEPER_CLOSED);
