@@ -106,8 +106,10 @@ test_a_node_that_nobody_can_relieve_says_so() {
 	local CLUSTER_PROBE_MS=1000
 	cluster_net_create a b
 	cluster_form a b
-	node_kill b
+	# A node that has noticed the end of its only taker refuses to leave, so b hangs first.
+	kill -STOP "$(node_pid b)"
 	ctl a cluster leave --no-wait
+	node_kill b
 	wait_until 40 sees_states a "a=alive b=dead "
 	expect_equal "exit code of check" "$(code_of ctl a cluster check)" 1
 	expect_match "check" "$(cat "$WORK/output")" 'a is leaving, but no living member can take its partitions'

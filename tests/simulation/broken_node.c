@@ -274,7 +274,8 @@ static uint32_t find_broken_node(const struct trial *trial, uint64_t duration_us
 	const struct cluster *first = trial->sim->servers[0].node->cluster;
 
 	if (!trial->fault->is_of_pair || trial->keepers != 2 || trial->sim->node_count == 2 ||
-	    trial->victim >= trial->keepers || duration_us < SETTLE_US_MIN)
+	    trial->layout->is.remote || trial->victim >= trial->keepers ||
+	    duration_us < SETTLE_US_MIN)
 		return trial->victim;
 	return cluster_prefers_end(first, cluster_self(first),
 				   cluster_self(trial->sim->servers[1].node->cluster))

@@ -88,7 +88,7 @@ static const struct raft *find_newest_raft(const struct sim *sim)
 	return found;
 }
 
-/* A voter without a disk that has ended does not count against the side, which may go on without it. */
+/* A side may also go on if all other voters have ended, and had no disks. */
 static bool has_most_voters(const struct sim *sim, uint32_t side, const struct raft_voters *voters)
 {
 	uint32_t inside = 0, ended = 0;
@@ -101,7 +101,7 @@ static bool has_most_voters(const struct sim *sim, uint32_t side, const struct r
 		else
 			ended += !sim->servers[i].node && !sim->servers[i].disk;
 	}
-	return 2 * inside > voters->count - ended;
+	return 2 * inside > voters->count || (inside > 0 && inside + ended == voters->count);
 }
 
 uint32_t sim_find_minority(const struct sim *sim, uint32_t side)
