@@ -214,31 +214,44 @@ static void disown_files(struct cluster *cluster)
 	cluster_disown_files(cluster);
 }
 
+/* Whether the holder of 'earlier' is one of voters that may still be able to decide. */
+static bool may_still_vote(const struct table_copy *earlier, const struct table_copy *later)
+{
+	const struct table_member *row = cluster_table_find(earlier->table, earlier->holder.id);
+
+	return row &&
+	       raft_voters_have(
+		       &earlier->base.voters,
+		       (struct raft_id){ .node = row->life.id, .storage_id = row->storage_id }) &&
+	       !table_history_has_lost_voters(earlier, later);
+}
+
 /* Whether this node refuses a table that has forked from its own.
  *
  * A fork within one era is always refused. A later era is allowed to forget commits, but only those
  * that no majority remembers. So a node that has served refuses a later era while its own voters
- * may still be able to decide. In the remaining cases, the table is refused if the later era is
- * that of a node that went on alone.
+ * may still be able to decide. The later era refuses such a voter in turn, so that both sides
+ * report the fork. In the remaining cases, the table is refused if the later era is that of a node
+ * that went on alone.
  */
 static bool must_refuse(const struct cluster *cluster, const struct table_copy *own,
-			const struct table_copy *other)
+			const struct table_copy *other, bool has_other_had_lease)
 {
 	const int order = raft_term_compare(other->base.era, own->base.era);
 
 	if (order <= 0)
-		return order == 0 || table_history_is_lone_fork(own, other);
+		return order == 0 || table_history_is_lone_fork(own, other) ||
+		       (has_other_had_lease && may_still_vote(other, own));
 	if (!cluster_has_had_lease(cluster))
 		return table_history_is_lone_fork(other, own);
-	return cluster_sees_majority(cluster) ||
-	       (raft_is_voter(cluster_raft(cluster)) && !table_history_has_lost_voters(own, other));
+	return cluster_sees_majority(cluster) || may_still_vote(own, other);
 }
 
 static bool admits_fork(struct cluster *cluster, const struct gossip_state *state,
 			const struct table_copy *own, const struct table_copy *other)
 {
 	if (!state->has_had_lease || !has_old_files(cluster, own, other))
-		return !must_refuse(cluster, own, other);
+		return !must_refuse(cluster, own, other, state->has_had_lease);
 	if (gossip_is_joined(cluster_gossip(cluster))) {
 		join_of(cluster)->old_state.yield_to = state->reply_to;
 		return false;

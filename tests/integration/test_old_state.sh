@@ -86,6 +86,36 @@ test_removed_nodes_do_not_overrule_a_restored_one() {
 	check_sizes a
 }
 
+# b and c cannot learn of their removal, and are a majority of the earlier voters.
+test_removed_voters_that_start_out_of_reach_are_reported_and_can_join() {
+	local node
+	production_form
+	store_sizes a
+	node_kill b
+	node_kill c
+	wait_until 30 sees_states a "a=alive b=dead c=dead "
+	for node in b c; do
+		ctl a cluster remove $node --is-off
+	done
+	wait_until 60 sees_all_served a
+	ctl a cluster accept-loss
+	store_sizes a
+	fault a data-both on
+	production_start b c
+	wait_until 30 logged b 'reached a majority'
+	fault a data-both off
+	wait_until 60 says b 'has another history'
+	wait_until 30 says a 'has another history'
+	check_sizes a
+	for node in b c; do
+		node_kill $node
+		rm -f "$WORK/$node"/snapshot*
+	done
+	production_start b c
+	wait_until 60 are_well a b c
+	check_sizes b
+}
+
 test_the_clone_of_a_living_member_exits() {
 	PRODUCTION_HOSTS+=(d)
 	production_form

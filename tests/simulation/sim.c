@@ -368,6 +368,7 @@ static bool settle(struct sim *sim)
 			return true;
 		sim_continue_alone(sim);
 		sim_remove_forgotten(sim);
+		sim_end_second_cluster(sim);
 	}
 	return sim_run_for(sim, SETTLE_US_MAX, sim_is_settled);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Operators give up the data of a node that looks dead: they take its partitions as soon as they can. */
 #include "controlplane/cluster/contract.h"
+#include "controlplane/join/old_state.h"
 #include "controlplane/recovery/contract.h"
 #include "tests/simulation/sim_state.h"
 
@@ -107,6 +108,7 @@ static bool remove_node(struct sim *sim, uint32_t at, uint32_t of)
 		return false;
 	sim_tell(sim, "an operator removes node %u%s at node %u", of,
 		 is_off ? ", which is off," : "", at);
+	sim_server_of(sim, of)->was_removed_as_off |= is_off;
 	if (is_off)
 		sim->cutoff.minority = 0;
 	for (uint32_t p = 0; p < sim->partition_count; p++)
@@ -128,6 +130,22 @@ void sim_remove_forgotten(struct sim *sim)
 				break;
 			}
 		}
+	}
+}
+
+/* Voters that start where they reach no other member cannot learn of their removal. The finding "forked" tells the operator what to do. */
+void sim_end_second_cluster(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct server *server = &sim->servers[i];
+
+		if (!server->was_removed_as_off || !server->node ||
+		    !old_state_find_fork(server->node->cluster))
+			continue;
+		sim_tell(sim, "an operator starts the removed node %u without its files", i);
+		sim_crash_node(sim, i);
+		sim_wipe(sim, i);
+		sim_push(sim, (struct sim_event){ .kind = EVENT_RESTART, .node = i }, 1, NULL, 0);
 	}
 }
 
