@@ -110,6 +110,31 @@ SCENE(a_leader_that_is_cut_off_suspends_nobody, .copies = 2, .node_count = 2, .i
 	}
 }
 
+/* The dead node has a long lease, and the leader loses touch with the other voter more often than that. */
+SCENE(short_cuts_of_the_leader_do_not_put_off_a_suspension, THREE_CACHES,
+      .failover_ms = FAILOVER_MS_MIN)
+{
+	uint32_t victim, leader;
+
+	begin(sim);
+	victim = (find_leader(sim) + 1) % 3;
+	sim->servers[victim].failover_option = FAILOVER_MS_MAX;
+	restart_in_order(sim, victim);
+	leader = find_leader(sim);
+	CU_ASSERT_NOT_EQUAL_FATAL(leader, victim);
+	sim_crash_node(sim, victim);
+	for (uint32_t round = 0; round < 4; round++) {
+		sim->servers[leader].defects = SIM_DEFECT_BUS_IN;
+		sim_run_for(sim, 500 * MS, NULL);
+		sim_repair(sim);
+		sim_run_for(sim, 2700 * MS, NULL);
+	}
+	CU_ASSERT_NOT_EQUAL(
+		cluster_table_find(cluster_table_of(cluster_at(sim, leader)), sim_node_id(victim))
+			->standing,
+		TABLE_ACTIVE);
+}
+
 SCENE(a_dead_cache_is_replaced_in_four_seconds, THREE_CACHES, .failover_ms = FAILOVER_MS_MIN)
 {
 	begin(sim);
@@ -542,6 +567,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_dead_leader_is_replaced_in_a_second),
 		UNIT_TEST(a_leader_that_is_cut_off_suspends_nobody),
+		UNIT_TEST(short_cuts_of_the_leader_do_not_put_off_a_suspension),
 		UNIT_TEST(a_dead_cache_is_replaced_in_four_seconds),
 		UNIT_TEST(backups_wait_for_an_owner_whose_time_was_raised),
 		UNIT_TEST(an_owner_whose_time_was_lowered_stops_in_time),
