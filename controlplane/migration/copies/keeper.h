@@ -25,6 +25,8 @@ struct full_syncs;
  *                           ^                                                                |
  *                           +------------ the other backups follow, or are voted out --------+
  *
+ * A backup also returns from CLAIMING to CLOSED: when a new owner asks it to go on, or when its own owner has left it out and may name it again.
+ *
  * Four rules keep every acknowledged write:
  * 1. Replies wait for a backup from before an entry names it until the table has one that does not.
  * 2. Only a life that the newest entry names takes the partition with data.

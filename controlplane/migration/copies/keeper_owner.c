@@ -91,6 +91,9 @@ static void follow_proposal(struct replica *replica)
 	}
 }
 
+/* The owner may change back to a backup that it has left out, because that keeps its copy: see end_lost_claim(). A backup that has not yet
+ * followed a new owner into its epoch drops its copy when it is left out, so it is given up for good.
+ */
 static void propose(struct keeper *keeper, struct replica *replica)
 {
 	struct partition_entry next = { .owner = keeper->self };
@@ -98,11 +101,14 @@ static void propose(struct keeper *keeper, struct replica *replica)
 	placing_select(keeper, replica, next.backups);
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
 		struct sent_copy *copy = &replica->owner.copies[slot];
+		const bool is_selected = partition_entry_names(&next, &copy->peer.life);
 
-		if (copy->state != SENT_NEEDED || copy->is_named)
-			continue;
-		copy->is_named = partition_entry_names(&next, &copy->peer.life);
-		copy->is_given_up = !copy->is_named;
+		if (copy->state == SENT_NEEDED && !copy->is_named) {
+			copy->is_named = is_selected;
+			copy->is_given_up = !is_selected;
+		} else if (copy->state != SENT_NEEDED && copy->is_named) {
+			copy->is_given_up |= !is_selected;
+		}
 	}
 	ownership_set_backups(keeper, replica, next.backups);
 }
