@@ -457,7 +457,8 @@ struct resp_reply resp_script_run(struct front_session *front, const struct resp
 	missing_size = image->missing_size;
 	resp_image_undo(image, &before);
 	image->missing_size = missing_size;
-	if ((run.is_declined || resp_reply_is_limit(&error) ||
+	if (host->core->route->is_cache &&
+	    (run.is_declined || resp_reply_is_limit(&error) ||
 	     error.refusal == FRONT_REFUSAL_NO_MEMORY) &&
 	    (run.has_written || resp_is_writing_script(host, script, call->action.options)))
 		resp_image_drop_stale(image);

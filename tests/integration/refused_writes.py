@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Checks which refused commands remove their key. A cache removes it for a write, and keeps it for a read. A store always keeps it.
+
+    refused_writes.py cache|store ROUNDS WORK HOST...
+
+Each round uses new keys. It stores at one node, is refused at the next, and reads at a third, as the user web over TLS.
+"""
+import itertools
+import os
+import pathlib
+import ssl
+import sys
+
+from resp_link import Command, Link
+
+MODE, ROUNDS, SECRETS = sys.argv[1], int(sys.argv[2]), pathlib.Path(sys.argv[3], "secrets")
+OK, MISS = b"+OK\r\n", b"$-1\r\n"
+TOO_LARGE = bytes(2000000)
+# Each script comes with its argument, and with whether it counts as a refused write.
+SCRIPTS = [
+    ("return redis.call('set', KEYS[1], ARGV[1])", TOO_LARGE, True),
+    ("return redis.call('set', KEYS[1], cjson.encode(ARGV[1]))", "x", True),
+    ("redis.call(ARGV[1], KEYS[1], 'x') while true do end", "set", True),
+    ("return redis.call('setrange', KEYS[1], 0, ARGV[1])", "x", True),
+    ("return redis.call('exists', KEYS[1]) + #ARGV[1]", TOO_LARGE, False),
+    ("return cjson.encode(redis.call('exists', KEYS[1]))", "x", False),
+    ("redis.call('exists', KEYS[1]) while true do end", "x", False),
+    ("redis.call('set', KEYS[1], 'x') error(ARGV[1])", "its own error", False),
+]
+
+
+def connect(host: str) -> Link:
+    link = Link(f"{host}:6380", ssl.create_default_context(cafile=SECRETS / "ca.pem"))
+    assert link.ask("AUTH", "web", (SECRETS / "web.secret").read_text().strip()) == OK
+    return link
+
+
+def list_cases(loader: Link, key: str) -> list[tuple[str, list[Command], bool]]:
+    cases: list[tuple[str, list[Command], bool]] = [
+        ("SET", [["SET", key, TOO_LARGE]], True),
+        ("SET NX", [["SET", key, TOO_LARGE, "NX"]], False),
+        ("a transaction", [["MULTI"], ["SET", key, "x"], ["SADD", key, "x"], ["EXEC"]], True),
+    ]
+    for source, argument, is_write in SCRIPTS:
+        source += f" -- {key}"  # Only the loader's node knows this source at first.
+        digest = loader.ask("SCRIPT", "LOAD", source).split()[1]
+        call: Command = ["EVALSHA", digest, 1, key, argument]
+        # A node refuses a large argument before it fetches the source, and an unknown source counts as writing.
+        cases.append((f"EVALSHA of the unknown {source}", [call], is_write or argument is TOO_LARGE))
+        cases.append((f"EVALSHA of {source}", [["SCRIPT", "LOAD", source], call], is_write))
+        cases.append((f"EVAL of {source}", [["EVAL", source, 1, key, argument]], is_write))
+    return cases
+
+
+def main() -> None:
+    links = [connect(host) for host in sys.argv[4:]]
+    sizes = itertools.cycle((100, 1500, 10000, 100000, 1000000))
+    wrong = []
+    for number in range(ROUNDS):
+        writer, refused, reader = (links[(number + place) % len(links)] for place in range(3))
+        key = f"session:{os.getpid()}:{number}"
+        for name, commands, is_write in list_cases(writer, key):
+            value = os.urandom(next(sizes))
+            assert (reply := writer.ask("SET", key, value)) == OK, reply
+            error = refused.ask_all(commands)[-1]
+            expected = MISS if is_write and MODE == "cache" else b"$%d\r\n%s\r\n" % (len(value), value)
+            found = reader.ask("GET", key)
+            if not error.startswith(b"-") or error.startswith(b"-NO") or found != expected:
+                wrong.append(f"{name} got {error!r}, and left {found[:12]!r} of {len(value)} bytes")
+    assert not wrong, "\n".join(wrong)
+
+
+if __name__ == "__main__":
+    main()
