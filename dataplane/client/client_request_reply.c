@@ -239,11 +239,14 @@ static void conclude(struct godwit *client, const struct client_request *request
 	}
 	recalled = *reply;
 	sent_us = client_recall_end(operation);
-	if (wire_recall_conclude(&recalled, operation->opcode,
-				 (client_now_us(client) - sent_us) / 1000))
-		take_reply(client, request, operation, &recalled);
-	else
+	if (!wire_recall_conclude(&recalled, operation->opcode,
+				  (client_now_us(client) - sent_us) / 1000)) {
 		client_complete_status(client, operation, GODWIT_UNKNOWN);
+		return;
+	}
+	if (wire_recall_lacks_value(&recalled))
+		client_transfer_touch_first(operation);
+	take_reply(client, request, operation, &recalled);
 }
 
 /* Refused writes stay and are sent again; the others get what they were answered. */

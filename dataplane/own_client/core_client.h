@@ -60,10 +60,12 @@ enum core_outcome {
 	CORE_UNKNOWN,     /* no answer: it may or may not have been applied, or may yet be */
 };
 
-/* See core_client_terms.h. */
+/* core_client_terms.h explains the first two. */
 enum core_mark {
 	CORE_MARK_FOLLOWS = 0x01,
 	CORE_MARK_MET_RESERVATION = 0x02,
+	/* It reads the value of a recalled GET_AND_TOUCH, whose version is in 'number'. */
+	CORE_MARK_READS_TOUCHED = 0x04,
 };
 
 /* An operation and its answer, in the asker's memory. */

@@ -36,12 +36,23 @@ static void end_recall(struct core_client *client, struct core_question *questio
 	question->is_write = true;
 }
 
+/* Another version may come from a later command of the same connection, so its value must not be the answer. */
+static bool has_read_touched(const struct core_question *question, enum core_outcome outcome)
+{
+	return outcome == CORE_ANSWERED && question->reply.status == WIRE_OK &&
+	       question->reply.version == wire_get_u64(question->number);
+}
+
 void core_client_finish(struct core_client *client, struct core_question *question,
 			enum core_outcome outcome)
 {
 	if (unlikely(question->unanswered)) {
 		end_recall(client, question);
 		outcome = CORE_UNKNOWN;
+	}
+	if (unlikely(question->marks & CORE_MARK_READS_TOUCHED)) {
+		question->marks &= (uint8_t)~CORE_MARK_READS_TOUCHED;
+		outcome = has_read_touched(question, outcome) ? CORE_ANSWERED : CORE_UNKNOWN;
 	}
 	question->outcome = (uint8_t)outcome;
 	if (unlikely(core_client_is_probe(client, question))) {
@@ -167,14 +178,28 @@ static void ask_alone(struct core_client *client, struct core_question *question
 	core_client_ask_again(client, question, 0);
 }
 
+static void read_touched(struct core_client *client, struct core_question *question)
+{
+	wire_put_u64(question->number, question->reply.version);
+	question->marks |= CORE_MARK_READS_TOUCHED;
+	question->becomes = WIRE_GET;
+	question->is_write = false;
+	ask_alone(client, question);
+}
+
 static void take_reply(struct core_client *client, struct core_question *question)
 {
 	const struct wire_reply_op *reply = &question->reply;
 
-	if (unlikely(question->unanswered) && !wire_status_is_refusal(reply->status) &&
-	    !take_recalled(client, question)) {
-		core_client_finish(client, question, CORE_UNKNOWN);
-		return;
+	if (unlikely(question->unanswered) && !wire_status_is_refusal(reply->status)) {
+		if (!take_recalled(client, question)) {
+			core_client_finish(client, question, CORE_UNKNOWN);
+			return;
+		}
+		if (wire_recall_lacks_value(reply)) {
+			read_touched(client, question);
+			return;
+		}
 	}
 	if (unlikely(wire_status_is_refusal(reply->status)) &&
 	    (question->marks & CORE_MARK_FOLLOWS) && !question->unanswered) {

@@ -71,7 +71,18 @@ static inline bool wire_recall_conclude(struct wire_reply_op *reply, uint8_t opc
 		return wire_get_u64(reply->value) > age_ms + doubt_ms;
 	}
 	reply->value_size = reply->status == WIRE_OK ? rule->number_size : 0;
-	return !rule->returns_value || reply->status == WIRE_NOT_FOUND;
+	if (opcode != WIRE_GET_AND_TOUCH)
+		return !rule->returns_value || reply->status == WIRE_NOT_FOUND;
+	/* TOO_LARGE has touched nothing. */
+	if (reply->status == WIRE_TOO_LARGE)
+		reply->status = WIRE_RETRY;
+	return reply->status != WIRE_NO_SPACE;
+}
+
+/* Whether a concluded reply is that of an executed GET_AND_TOUCH. Replicas remember no values, so the asker has to read the item. */
+static inline bool wire_recall_lacks_value(const struct wire_reply_op *reply)
+{
+	return reply->opcode == WIRE_GET_AND_TOUCH && reply->status == WIRE_OK;
 }
 
 #endif

@@ -77,6 +77,14 @@ test_a_host_dies_behind_a_delay() {
 	check_sizes "$SURVIVOR"
 }
 
+# c executes the request, but its reply is lost, and then c dies.
+test_a_read_that_touches_gets_its_value_from_the_next_owner() {
+	PRODUCTION_PLAIN=1 production_form
+	in_net hub env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
+		python3 -B "$TOP/tests/integration/touch_probe.py" "$(data_address a)" "$(net_name c)" "$(node_pid c)"
+	node_reap c
+}
+
 # On a busy machine the count includes some commits for new copies. Single commands would need 270.
 test_a_kill_with_4096_partitions_takes_few_commits() {
 	local before commits

@@ -195,6 +195,47 @@ static void the_values_of_a_pipeline_travel_together(void)
 	}
 }
 
+/* The owner executes the input, but its replies are lost until the map has changed. So the writes are recalled. */
+static void lose_replies_until_the_map_changes(struct story *story)
+{
+	deaf_node = 0;
+	make_trips(story, 250);
+	story->cluster.nodes[0].route->map_version++;
+	deaf_node = UNIT_CLUSTER_NODES_MAX;
+}
+
+static void a_recalled_read_that_touches_gets_its_value(void)
+{
+	FOR_EACH_DIALECT()
+	{
+		add_backup(story, 2);
+		for (uint32_t size = 8; size <= 8000; size *= 10) {
+			add_sets(story, 1, 1, size);
+			finish(story);
+			add_reads(story, is_resp(story) ? "getex" : "gat 100", 1, size);
+			input.size -= strlen("\r\n");
+			add(&input, is_resp(story) ? " ex 100\r\n" : "\r\n");
+			lose_replies_until_the_map_changes(story);
+			finish(story);
+		}
+	}
+}
+
+static void a_recalled_read_that_touches_gets_no_later_value(void)
+{
+	struct story *story = begin(&resp_dialect);
+
+	add_backup(story, 2);
+	add_sets(story, 1, 1, 10);
+	finish(story);
+	add(&input, "getex %s ex 100\r\n", key_of(1, 0));
+	add(&expected, "-ERR may be done or not: read before you repeat it\r\n");
+	add_sets(story, 1, 1, 20);
+	lose_replies_until_the_map_changes(story);
+	finish(story);
+	end(story);
+}
+
 static void the_commands_of_one_key_keep_their_order(void)
 {
 	static const uint32_t sizes[] = { 300000, 20000, 100, 50000, 4000 };
@@ -658,6 +699,8 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(the_values_of_a_pipeline_travel_together),
+		UNIT_TEST(a_recalled_read_that_touches_gets_its_value),
+		UNIT_TEST(a_recalled_read_that_touches_gets_no_later_value),
 		UNIT_TEST(the_commands_of_one_key_keep_their_order),
 		UNIT_TEST(values_go_ahead_only_within_their_share_of_the_memory),
 		UNIT_TEST(readers_of_one_version_share_a_transfer),
