@@ -608,8 +608,8 @@ const struct command commands_cluster[] = {
 	  "it takes and sends, new replicas included.\n"
 	  "ITEMS and BYTES include replicas. Small changes, and those of a node that evicts, can "
 	  "take a minute or more to show: godwitctl top asks each node.\n"
-	  "--wide adds workers, weight, the address of the bus, and whether a node is flapping or "
-	  "has a broken link.\n",
+	  "--wide adds workers, weight and the address of the bus. The JSON also tells whether a "
+	  "node is flapping or has a broken link.\n",
 	  run_nodes, COMMAND_LOOKS },
 	{ "partitions", "[--of NODE]", "list the partitions, their owners and their load",
 	  "owned: the owner serves it. migrating: the owner serves it while it moves to another "
