@@ -162,6 +162,20 @@ def outage(browser: Browser, godwitctl: str) -> None:
     wait_for_text(browser, "#short-of-copies dd", "^64 of 64")
 
 
+def flapping(browser: Browser, godwitctl: str) -> None:
+    """A node is killed until it flaps. The check still passes, but the page and the metric for alerts show it."""
+    browser.open(REAL)
+    for _ in range(4):
+        wait_for_text(browser, "#verdict.good", "all is well", 60)
+        subprocess.run([godwitctl, "playground", "kill", "c"], check=True)
+        wait_for_text(browser, "#problem-list", "c is dead", 60)
+        subprocess.run([godwitctl, "playground", "add", "c"], check=True)
+    wait_for_text(browser, "#problem-list > li:only-child", "^c has failed again and again", 60)
+    metrics = subprocess.check_output(["curl", "-s", "http://127.0.0.1:7780/metrics"], text=True).splitlines()
+    assert 'godwit_problem{kind="flapping"} 1' in metrics
+    subprocess.run([godwitctl, "cluster", "check"], check=True)
+
+
 def balancer(browser: Browser) -> None:
     """Nodes of different ages answer in turn. The plot keeps its ten minutes, and goes on."""
     line = "document.querySelector('#plots .first')?.getAttribute('d')"

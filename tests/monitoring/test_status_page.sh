@@ -69,6 +69,11 @@ test_an_outage_is_red_and_has_one_notice() {
 	look outage "$GODWITCTL"
 }
 
+test_a_flapping_node_is_on_the_page_and_in_the_metrics() {
+	playground
+	look flapping "$GODWITCTL"
+}
+
 test_the_plots_stay_behind_a_balancer() {
 	net_create a
 	played --balancer

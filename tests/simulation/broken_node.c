@@ -2,6 +2,7 @@
 /* Partitions are spread and copied; a node breaks, perhaps recovers, and dies. All the time the partitions are watched for outages. */
 #include "tests/simulation/broken_node.h"
 
+#include "controlplane/migration/copies/keeper_state.h"
 #include "dataplane/dataplane_copies.h"
 #include "tests/simulation/sim_state.h"
 
@@ -13,8 +14,6 @@
 #define LIVELY_MS 400u
 /* Until then the healthy nodes have made new copies. */
 #define REPAIR_US (7 * SECOND_US)
-/* No broken link is settled sooner, whatever cluster.failover_ms is. */
-#define SETTLE_US_MIN (3 * SECOND_US)
 #define LOOK_US 20000u
 
 struct fault {
@@ -266,21 +265,31 @@ static void check_repair(const struct trial *trial)
 	}
 }
 
-/* If only the two ends of a broken link have data, one of them goes on alone, and the other counts as the broken node. The death of the one
- * that goes on would be a second fault.
- */
-static uint32_t find_broken_node(const struct trial *trial, uint64_t duration_us)
+/* Whether the node has proposed or won an entry that names no backup. */
+static bool goes_on_alone(const struct sim *sim, uint32_t index)
 {
-	const struct cluster *first = trial->sim->servers[0].node->cluster;
+	const struct keeper *keeper = migrator_keeper(sim->servers[index].node->migrator);
 
-	if (!trial->fault->is_of_pair || trial->keepers != 2 || trial->sim->node_count == 2 ||
-	    trial->layout->is.remote || trial->victim >= trial->keepers ||
-	    duration_us < SETTLE_US_MIN)
-		return trial->victim;
-	return cluster_prefers_end(first, cluster_self(first),
-				   cluster_self(trial->sim->servers[1].node->cluster))
-		       ? 1
-		       : 0;
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		const struct replica *replica = &keeper->replica[p];
+
+		if (!replica_proposal_is(replica, PROPOSAL_NONE) &&
+		    replica->proposal.next.backups[0].id == 0)
+			return true;
+	}
+	return false;
+}
+
+/* If only the two ends of a broken link have data, one of them goes on alone. From then on the other counts as the broken node, because the
+ * death of the one that goes on would be a second fault.
+ */
+static uint32_t find_broken_node(const struct trial *trial)
+{
+	if (trial->fault->is_of_pair && trial->keepers == 2 && trial->sim->node_count > 2 &&
+	    !trial->layout->is.remote && trial->victim < trial->keepers &&
+	    goes_on_alone(trial->sim, trial->victim))
+		return 1 - trial->victim;
+	return trial->victim;
 }
 
 /* A node that recovers has little time to make up for what it did. */
@@ -293,6 +302,7 @@ static void die(struct trial *trial)
 		sim_repair(sim);
 		pass_time(trial, UINT64_C(1000) << sim_below(sim, 13), false);
 	}
+	trial->victim = find_broken_node(trial);
 	if (sim_below(sim, 2))
 		sim_prove_death(sim, trial->victim);
 	sim_crash_node(sim, trial->victim);
@@ -330,7 +340,6 @@ static void run(void *context, struct sim *sim)
 		check_repair(&trial);
 		go_on(&trial, duration_us - REPAIR_US, is_service_promised(&trial));
 	}
-	trial.victim = find_broken_node(&trial, duration_us);
 	if (sim->history.violation.invariant == 0)
 		die(&trial);
 }

@@ -7,6 +7,7 @@
 #include "controlplane/recovery/recovery_state.h"
 #include "tests/simulation/cluster_scenes.h"
 #include "tests/simulation/copy_failpoint.h"
+#include "tests/simulation/file_scenes.h"
 #include "tests/simulation/scenes.h"
 #include "tests/simulation/sim_balance.h"
 
@@ -142,6 +143,53 @@ SCENE(a_leaving_node_that_is_stopped_with_its_copies_is_expected_back, .copies =
 	CU_ASSERT(member_state(member) == MEMBER_LEFT && member_may_serve_again(member));
 }
 
+static const struct replica *find_replica(const struct sim *sim, uint32_t index)
+{
+	return &migrator_keeper(sim->servers[index].node->migrator)->replica[0];
+}
+
+/* Returns the node to which node 0 sends a copy of partition 0 that is in this state, or 0. */
+static uint32_t find_copy(const struct sim *sim, enum sent_state state)
+{
+	for (uint32_t i = 1; i < sim->node_count; i++) {
+		const struct sent_copy *copy =
+			sending_find((struct replica *)find_replica(sim, 0), sim_node_id(i));
+
+		if (copy && copy->state == state)
+			return i;
+	}
+	return 0;
+}
+
+static bool is_copy_being_checked(struct sim *sim)
+{
+	return find_copy(sim, SENT_CHECKING) != 0;
+}
+
+/* The owner loses the bus just before it can name its new backup, and then the data network. That node keeps its copy, because it may be named yet. */
+SCENE(an_unnamed_copy_of_an_expired_owner_holds_up_no_leave, .copies = 2, .node_count = 5,
+      .partition_count = 1)
+{
+	char error[CLUSTER_ERROR_SIZE];
+	uint32_t backup;
+
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	backup = find_copy(sim, SENT_NEEDED);
+	sim_prove_death(sim, backup);
+	sim_crash_node(sim, backup);
+	sim_restart_node(sim, backup);
+	step_until(sim, is_copy_being_checked);
+	backup = find_copy(sim, SENT_CHECKING);
+	sim->servers[0].defects = SIM_DEFECT_BUS;
+	sim_run_for(sim, 100 * MS, NULL);
+	sim->servers[0].defects |= SIM_DEFECT_DATA;
+	sim_run_for(sim, 25 * SECOND_US, NULL);
+	CU_ASSERT(replica_is(find_replica(sim, backup), KEEPER_CLOSED));
+	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[backup].node, sim->now_us, true, error), 0);
+	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, has_a_node_left));
+	sim_repair(sim);
+}
+
 /* Only the two nodes that crash know the entry which names the third one as a backup. So its copy is not used, and every member reports the loss. */
 static void a_backup_that_a_new_era_forgets_is_reported_as_lost(void)
 {
@@ -184,6 +232,13 @@ static void the_last_copy_of_an_unknown_life_is_not_removed(void)
 		.seed = 720002876, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
 }
 
+/* Two voters are removed as off for good, and start again while the survivor hears nothing. They go on as a majority of the earlier era. */
+static void removed_voters_that_go_on_alone_report_a_fork(void)
+{
+	run(&(struct sim_options){
+		.seed = 740000969, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -195,8 +250,10 @@ int main(void)
 		UNIT_TEST(a_backup_that_a_new_era_forgets_is_reported_as_lost),
 		UNIT_TEST(a_cache_starts_with_the_part_of_its_file_that_fits),
 		UNIT_TEST(sealed_nodes_keep_the_invariants),
+		UNIT_TEST(an_unnamed_copy_of_an_expired_owner_holds_up_no_leave),
 		UNIT_TEST(a_backup_that_is_named_again_still_has_its_copy),
 		UNIT_TEST(the_last_copy_of_an_unknown_life_is_not_removed),
+		UNIT_TEST(removed_voters_that_go_on_alone_report_a_fork),
 		{ 0 },
 	};
 
