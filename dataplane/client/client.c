@@ -347,6 +347,10 @@ static void keep_result(struct godwit *client, struct godwit_result *kept,
 void client_complete(struct godwit *client, struct client_operation *operation,
 		     const struct godwit_result *result)
 {
+	static const struct godwit_result unknown = { .status = GODWIT_UNKNOWN };
+
+	if (operation->touched_version != 0 && result->version != operation->touched_version)
+		result = &unknown;
 	client_detach(client, operation);
 	TAILQ_REMOVE(&client->live, operation, live_link);
 	if (operation->recall)

@@ -54,6 +54,7 @@ struct client_operation {
 	bool tells_type;                  /* the result's number may have GODWIT_ITEM_HASH */
 	bool reads_after;                 /* a TOUCH that was a GET_AND_TOUCH ... */
 	bool reads_flags_after;           /* ... with client flags */
+	uint64_t touched_version;         /* If it was recalled, the read must find this version. */
 	uint32_t value_size;
 	uint16_t key_size;
 	uint16_t key_offset;

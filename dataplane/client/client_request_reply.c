@@ -244,8 +244,10 @@ static void conclude(struct godwit *client, const struct client_request *request
 		client_complete_status(client, operation, GODWIT_UNKNOWN);
 		return;
 	}
-	if (wire_recall_lacks_value(&recalled))
+	if (wire_recall_lacks_value(&recalled)) {
 		client_transfer_touch_first(operation);
+		operation->touched_version = recalled.version;
+	}
 	take_reply(client, request, operation, &recalled);
 }
 

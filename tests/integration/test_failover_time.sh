@@ -77,12 +77,20 @@ test_a_host_dies_behind_a_delay() {
 	check_sizes "$SURVIVOR"
 }
 
-# c executes the request, but its reply is lost, and then c dies.
-test_a_read_that_touches_gets_its_value_from_the_next_owner() {
+# touch_through_a_failover TTL_S: c executes a request, but its reply is lost, and then c dies.
+touch_through_a_failover() {
 	PRODUCTION_PLAIN=1 production_form
 	in_net hub env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
-		python3 -B "$TOP/tests/integration/touch_probe.py" "$(data_address a)" "$(net_name c)" "$(node_pid c)"
+		python3 -B "$TOP/tests/integration/touch_probe.py" "$(data_address a)" "$(net_name c)" "$(node_pid c)" "$1"
 	node_reap c
+}
+
+test_a_read_that_touches_gets_its_value_from_the_next_owner() {
+	touch_through_a_failover 100
+}
+
+test_a_read_that_touches_stays_unknown_if_its_item_is_gone() {
+	touch_through_a_failover 0.2
 }
 
 # On a busy machine the count includes some commits for new copies. Single commands would need 270.
