@@ -95,11 +95,18 @@ SCENE(a_leader_that_is_cut_off_suspends_nobody, .copies = 2, .node_count = 2, .i
       .partition_count = 16, .failover_ms = FAILOVER_MS_MIN)
 {
 	begin(sim);
-	for (uint32_t round = 0; round < 10; round++) {
+	for (uint32_t round = 0; round < 20; round++) {
 		const uint32_t leader = find_leader(sim);
 		const uint32_t epoch = cluster_entry(cluster_at(sim, 0), 0)->epoch;
 		const uint64_t index = find_base(sim)->index;
 
+		/* In every other round, the cut follows a shorter one, before the member was heard again. */
+		if (round % 2) {
+			sim->servers[leader].defects = SIM_DEFECT_BUS;
+			sim_run_for(sim, 600 * MS, NULL);
+			sim_repair(sim);
+			sim_run_for(sim, (220 + 4 * round) * MS, NULL);
+		}
 		sim->servers[leader].defects = SIM_DEFECT_BUS;
 		sim_run_for(sim, 1200 * MS, NULL);
 		CU_ASSERT(cluster_raft(cluster_at(sim, leader))->saved.base.index == index &&
