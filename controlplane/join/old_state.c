@@ -214,7 +214,7 @@ static void disown_files(struct cluster *cluster)
 	cluster_disown_files(cluster);
 }
 
-/* Whether the holder of 'earlier' is one of voters that may still be able to decide. */
+/* Whether the holder of 'earlier' is a voter, and those voters may still form a majority. */
 static bool may_still_vote(const struct table_copy *earlier, const struct table_copy *later)
 {
 	const struct table_member *row = cluster_table_find(earlier->table, earlier->holder.id);
@@ -231,8 +231,9 @@ static bool may_still_vote(const struct table_copy *earlier, const struct table_
  * A fork within one era is always refused. A later era is allowed to forget commits, but only those
  * that no majority remembers. So a node that has served refuses a later era while its own voters
  * may still be able to decide. The later era refuses such a voter in turn, so that both sides
- * report the fork. In the remaining cases, the table is refused if the later era is that of a node
- * that went on alone.
+ * report the fork. It does that only once it has settled, because until then its rows may not show
+ * which voters have lost their memory. In the remaining cases, the table is refused if the later
+ * era is that of a node that went on alone.
  */
 static bool must_refuse(const struct cluster *cluster, const struct table_copy *own,
 			const struct table_copy *other, bool has_other_had_lease)
@@ -241,7 +242,8 @@ static bool must_refuse(const struct cluster *cluster, const struct table_copy *
 
 	if (order <= 0)
 		return order == 0 || table_history_is_lone_fork(own, other) ||
-		       (has_other_had_lease && may_still_vote(other, own));
+		       (has_other_had_lease && !own->table->is_settling &&
+			may_still_vote(other, own));
 	if (!cluster_has_had_lease(cluster))
 		return table_history_is_lone_fork(other, own);
 	return cluster_sees_majority(cluster) || may_still_vote(own, other);

@@ -368,9 +368,9 @@ static bool settle(struct sim *sim)
 			return true;
 		sim_continue_alone(sim);
 		sim_remove_forgotten(sim);
-		sim_end_second_cluster(sim);
 	}
-	return sim_run_for(sim, SETTLE_US_MAX, sim_is_settled);
+	return sim_run_for(sim, SETTLE_US_MAX, sim_is_settled) ||
+	       (sim_end_second_cluster(sim) && sim_run_for(sim, SETTLE_US_MAX, sim_is_settled));
 }
 
 static void run_phases(struct sim *sim)

@@ -260,6 +260,31 @@ bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool 
 	return sim->forgives_nothing;
 }
 
+static bool is_in_newest_era(const struct sim *sim, const struct sim_node *node)
+{
+	return node && cluster_uses_table(node->cluster) &&
+	       raft_term_compare(cluster_raft(node->cluster)->saved.base.era, sim->era) == 0;
+}
+
+bool sim_is_stranded(const struct sim *sim, uint32_t index)
+{
+	const struct sim_node *node = sim->servers[index].node;
+
+	if (!node || !cluster_uses_table(node->cluster) || is_in_newest_era(sim, node) ||
+	    !raft_is_voter(cluster_raft(node->cluster)))
+		return false;
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct table_member *row;
+
+		if (!is_in_newest_era(sim, sim->servers[i].node))
+			continue;
+		row = cluster_table_find(cluster_table_of(sim->servers[i].node->cluster), node->id);
+		return !row ||
+		       (row->standing == TABLE_EXPIRED && sim->servers[index].was_removed_as_off);
+	}
+	return false;
+}
+
 void sim_forget_commits(struct sim *sim)
 {
 	for (uint32_t p = 0; sim_has_copies(sim) && p < sim->partition_count; p++) {
@@ -268,8 +293,8 @@ void sim_forget_commits(struct sim *sim)
 		for (uint32_t i = 0; i < sim->node_count; i++) {
 			const struct sim_node *node = sim->servers[i].node;
 
-			is_remembered |=
-				node && has_survivor(sim, sim->node_count, accepted_by(node, p));
+			is_remembered |= node && !sim_is_stranded(sim, i) &&
+					 has_survivor(sim, sim->node_count, accepted_by(node, p));
 		}
 		if (!is_remembered)
 			sim_history_forget(&sim->history, p);

@@ -133,20 +133,28 @@ void sim_remove_forgotten(struct sim *sim)
 	}
 }
 
-/* Voters that start where they reach no other member cannot learn of their removal. The finding "forked" tells the operator what to do. */
-void sim_end_second_cluster(struct sim *sim)
+static bool reports_fork(const struct sim *sim, uint32_t index)
 {
-	for (uint32_t i = 0; i < sim->node_count; i++) {
-		const struct server *server = &sim->servers[i];
+	return sim->servers[index].node && old_state_find_fork(sim->servers[index].node->cluster);
+}
 
-		if (!server->was_removed_as_off || !server->node ||
-		    !old_state_find_fork(server->node->cluster))
+bool sim_end_second_cluster(struct sim *sim)
+{
+	bool is_reported = false;
+
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		is_reported |= !sim_is_stranded(sim, i) && reports_fork(sim, i);
+	for (uint32_t i = 0; i < sim->node_count && is_reported; i++) {
+		if (!sim_is_stranded(sim, i) || !reports_fork(sim, i))
 			continue;
-		sim_tell(sim, "an operator starts the removed node %u without its files", i);
+		sim->result->counts.stranded++;
+		sim_tell(sim, "an operator starts the stranded node %u without its files", i);
 		sim_crash_node(sim, i);
-		sim_wipe(sim, i);
+		if (sim->servers[i].disk)
+			sim_wipe(sim, i);
 		sim_push(sim, (struct sim_event){ .kind = EVENT_RESTART, .node = i }, 1, NULL, 0);
 	}
+	return sim->result->counts.stranded > 0;
 }
 
 static void plan_try(struct sim *sim, struct sim_event event)

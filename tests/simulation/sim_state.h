@@ -80,7 +80,7 @@ struct server {
 	bool has_left;      /* likewise, as it was asked to */
 	bool is_stopping;   /* was told to: it starts again afterwards */
 	bool is_away;       /* has left, or not joined yet: nobody misses it */
-	bool was_removed_as_off; /* An operator has said that it is off for good. */
+	bool was_removed_as_off; /* An operator has said in this run that it is off for good. */
 	uint16_t weight;
 	uint32_t copies_option; /* cluster.copies of its next lives; 0 = that of the run */
 	uint32_t failover_option; /* likewise, cluster.failover_ms */
@@ -392,8 +392,10 @@ void sim_try_claim(struct sim *sim, const struct sim_event *event);
 void sim_plan_removal(struct sim *sim, uint32_t at, uint32_t of, bool is_claiming);
 /* An operator removes the nodes that have left for good, where all who knew that have crashed before they saved. */
 void sim_remove_forgotten(struct sim *sim);
-/* An operator ends the second cluster that nodes have formed although they were removed as off for good. */
-void sim_end_second_cluster(struct sim *sim);
+/* Whether the node is a voter of an earlier era, and the newest era has removed it or has never known it. */
+bool sim_is_stranded(const struct sim *sim, uint32_t index);
+/* An operator starts the stranded nodes without their files, if both sides report the fork. Returns whether there were any. */
+bool sim_end_second_cluster(struct sim *sim);
 /* See sim_node_host.claimed. */
 void sim_note_takeover(void *context, uint32_t node, uint32_t partition);
 

@@ -235,8 +235,23 @@ static void the_last_copy_of_an_unknown_life_is_not_removed(void)
 /* Two voters are removed as off for good, and start again while the survivor hears nothing. They go on as a majority of the earlier era. */
 static void removed_voters_that_go_on_alone_report_a_fork(void)
 {
-	run(&(struct sim_options){
-		.seed = 740000969, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
+	const struct sim_options options = {
+		.seed = 740000969, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL
+	};
+
+	CU_ASSERT_EQUAL(run(&options).stranded, 1);
+}
+
+/* Node 2 has just become a voter when the only node that knows it loses its disk. That node begins an era with one that was cut off. */
+static void a_voter_that_a_new_era_never_knew_reports_a_fork(void)
+{
+	const struct sim_options options = { .seed = 754000800,
+					     .copies = 2,
+					     .node_count = 3,
+					     .is_cache = true,
+					     .faults = SIM_FAULT_ALL };
+
+	CU_ASSERT_EQUAL(run(&options).stranded, 1);
 }
 
 int main(void)
@@ -254,6 +269,7 @@ int main(void)
 		UNIT_TEST(a_backup_that_is_named_again_still_has_its_copy),
 		UNIT_TEST(the_last_copy_of_an_unknown_life_is_not_removed),
 		UNIT_TEST(removed_voters_that_go_on_alone_report_a_fork),
+		UNIT_TEST(a_voter_that_a_new_era_never_knew_reports_a_fork),
 		{ 0 },
 	};
 

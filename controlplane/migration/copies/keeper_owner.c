@@ -91,7 +91,7 @@ static void follow_proposal(struct replica *replica)
 	}
 }
 
-/* The owner may change back to a backup that it has left out, because that keeps its copy: see end_lost_claim(). A backup that has not yet
+/* The owner may change back to a backup that it has left out, because such a backup keeps its copy: see end_lost_claim(). A backup that has not yet
  * followed a new owner into its epoch drops its copy when it is left out, so it is given up for good.
  */
 static void propose(struct keeper *keeper, struct replica *replica)
