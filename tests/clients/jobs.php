@@ -49,6 +49,8 @@ function laravel($key, $store)
     $cache = new Cache\Repository($store);
     $limiter = new Cache\RateLimiter($cache);
     same($cache->putMany(["a$key" => "one", "b$key" => [2]], 600), true);
+    // php-memcached returns only the result of the last key, so a broken connection may show first as a miss here.
+    same($cache->get("a$key"), "one");
     same($cache->get("b$key"), [2]);
     same($cache->add("a$key", "two", 600), false);
     for ($hits = 1; $hits < 4; $hits++)
