@@ -57,11 +57,23 @@ static bool has_majority_forgotten(const struct sim *sim)
 	       2 * sim_down_count(sim) >= sim_member_count(sim);
 }
 
-/* A table forgets commits only with a new era, whose epochs are above them. They repeat only if a whole era is forgotten. */
+static bool is_any_off_for_good(const struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (!sim->servers[i].node && sim->servers[i].was_removed_as_off)
+			return true;
+	}
+	return false;
+}
+
+/* Epochs repeat only if voters have gone on without a majority, and have all forgotten that. They go on so in a new era, or on the operator's
+ * word that the others are off. A node that returns with older files then cannot know what was decided.
+ */
 static bool may_repeat_epoch(const struct sim *sim, uint32_t partition, uint32_t known_epoch)
 {
 	return has_majority_forgotten(sim) &&
-	       known_epoch / TABLE_ERA_EPOCHS < sim->epochs[partition] / TABLE_ERA_EPOCHS;
+	       (known_epoch / TABLE_ERA_EPOCHS < sim->epochs[partition] / TABLE_ERA_EPOCHS ||
+		is_any_off_for_good(sim));
 }
 
 void sim_forget_epochs(struct sim *sim)

@@ -254,6 +254,16 @@ static void a_voter_that_a_new_era_never_knew_reports_a_fork(void)
 	CU_ASSERT_EQUAL(run(&options).stranded, 1);
 }
 
+/* One of two voters is removed as off for good. The other one goes on and loses its disk, and then the first returns with its files. */
+static void a_removed_voter_continues_a_cluster_that_has_forgotten_all(void)
+{
+	run(&(struct sim_options){ .seed = 775000295,
+				   .copies = 1,
+				   .node_count = 3,
+				   .is_cache = true,
+				   .faults = SIM_FAULT_ALL });
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -270,6 +280,7 @@ int main(void)
 		UNIT_TEST(the_last_copy_of_an_unknown_life_is_not_removed),
 		UNIT_TEST(removed_voters_that_go_on_alone_report_a_fork),
 		UNIT_TEST(a_voter_that_a_new_era_never_knew_reports_a_fork),
+		UNIT_TEST(a_removed_voter_continues_a_cluster_that_has_forgotten_all),
 		{ 0 },
 	};
 
