@@ -349,6 +349,7 @@ void client_complete(struct godwit *client, struct client_operation *operation,
 {
 	static const struct godwit_result unknown = { .status = GODWIT_UNKNOWN };
 
+	/* A recalled touch was executed, so neither a failed read nor another version is its result. */
 	if (operation->touched_version != 0 && result->version != operation->touched_version)
 		result = &unknown;
 	client_detach(client, operation);

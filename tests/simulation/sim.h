@@ -181,6 +181,7 @@ struct sim_counts {
 	uint64_t stalls;      /* that nodes noticed */
 	uint64_t departures;  /* of nodes that left as asked */
 	uint64_t stranded;    /* nodes that an operator has started anew to end a fork */
+	uint64_t forgotten_epochs; /* that may be used again, because no node remembers them */
 	uint64_t
 		survivals; /* partitions whose owner died while a backup was in step: nothing was forgiven */
 	uint64_t recalled; /* writes whose outcome a RECALL told */

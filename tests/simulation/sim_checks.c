@@ -57,36 +57,41 @@ static bool has_majority_forgotten(const struct sim *sim)
 	       2 * sim_down_count(sim) >= sim_member_count(sim);
 }
 
-static bool is_any_off_for_good(const struct sim *sim)
+/* A table forgets commits only with a new era, whose epochs are above them. They repeat if a whole era is forgotten. */
+static bool is_era_forgotten(const struct sim *sim, uint32_t partition, uint32_t known_epoch)
 {
-	for (uint32_t i = 0; i < sim->node_count; i++) {
-		if (!sim->servers[i].node && sim->servers[i].was_removed_as_off)
-			return true;
-	}
-	return false;
+	return known_epoch / TABLE_ERA_EPOCHS < sim->epochs[partition] / TABLE_ERA_EPOCHS;
 }
 
-/* Epochs repeat only if voters have gone on without a majority, and have all forgotten that. They go on so in a new era, or on the operator's
- * word that the others are off. A node that returns with older files then cannot know what was decided.
- */
-static bool may_repeat_epoch(const struct sim *sim, uint32_t partition, uint32_t known_epoch)
-{
-	return has_majority_forgotten(sim) &&
-	       (known_epoch / TABLE_ERA_EPOCHS < sim->epochs[partition] / TABLE_ERA_EPOCHS ||
-		is_any_off_for_good(sim));
-}
-
-void sim_forget_epochs(struct sim *sim)
+static void forget_epochs(struct sim *sim, bool is_removal_forgotten)
 {
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		uint32_t epoch = latest_epoch(sim, p);
 
-		if (epoch >= sim->epochs[p] || !may_repeat_epoch(sim, p, epoch))
+		if (epoch >= sim->epochs[p] || !has_majority_forgotten(sim) ||
+		    !(is_removal_forgotten || is_era_forgotten(sim, p, epoch)))
 			continue;
 		sim_tell(sim, "nobody is left who heard of epoch %u of partition %u",
 			 sim->epochs[p], p);
 		sim->epochs[p] = epoch;
 		sim->owners[p] = SIM_OWNER_UNKNOWN;
+		sim->result->counts.forgotten_epochs++;
+	}
+}
+
+void sim_forget_epochs(struct sim *sim)
+{
+	forget_epochs(sim, false);
+}
+
+void sim_forget_removals(struct sim *sim, uint32_t wiped)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct server *server = &sim->servers[i];
+
+		if (server->off_life != 0 && server->off_life == server->life &&
+		    server->remover == wiped)
+			forget_epochs(sim, true);
 	}
 }
 

@@ -280,7 +280,7 @@ bool sim_is_stranded(const struct sim *sim, uint32_t index)
 			continue;
 		row = cluster_table_find(cluster_table_of(sim->servers[i].node->cluster), node->id);
 		return !row ||
-		       (row->standing == TABLE_EXPIRED && sim->servers[index].was_removed_as_off);
+		       (row->standing == TABLE_EXPIRED && sim->servers[index].off_life != 0);
 	}
 	return false;
 }

@@ -108,9 +108,11 @@ static bool remove_node(struct sim *sim, uint32_t at, uint32_t of)
 		return false;
 	sim_tell(sim, "an operator removes node %u%s at node %u", of,
 		 is_off ? ", which is off," : "", at);
-	sim_server_of(sim, of)->was_removed_as_off |= is_off;
-	if (is_off)
+	if (is_off) {
 		sim->cutoff.minority = 0;
+		sim->servers[of].off_life = sim->servers[of].life;
+		sim->servers[of].remover = at;
+	}
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		sim->is_given_up[p] |=
 			partition_map_owner(gossip_map(node->gossip), p) == sim_node_id(of) ||

@@ -69,6 +69,7 @@ void sim_wipe(struct sim *sim, uint32_t index)
 	sim_tell(sim, "node %u loses its disk", index);
 	sim_forget_disk(sim, index);
 	sim_disk_wipe(sim_server_of(sim, index)->disk);
+	sim_forget_removals(sim, index);
 }
 
 void sim_continue_alone(struct sim *sim)

@@ -80,7 +80,8 @@ struct server {
 	bool has_left;      /* likewise, as it was asked to */
 	bool is_stopping;   /* was told to: it starts again afterwards */
 	bool is_away;       /* has left, or not joined yet: nobody misses it */
-	bool was_removed_as_off; /* An operator has said in this run that it is off for good. */
+	uint64_t off_life;  /* An operator has removed this life as off for good, or it is 0. */
+	uint32_t remover;   /* The operator did that at this node. */
 	uint16_t weight;
 	uint32_t copies_option; /* cluster.copies of its next lives; 0 = that of the run */
 	uint32_t failover_option; /* likewise, cluster.failover_ms */
@@ -462,6 +463,8 @@ void sim_check_copy_kept(struct sim *sim, uint32_t from, const uint8_t *frame, s
 
 /* A node has died. If a majority has forgotten its votes, an epoch that no running node has heard of may be used again. */
 void sim_forget_epochs(struct sim *sim);
+/* The node has lost its disk. If it had gone on without a voter that was removed as off, that voter can return and use the same epochs. */
+void sim_forget_removals(struct sim *sim, uint32_t wiped);
 /* Told by a node that serves other partitions than before (invariant 1); 'context' is the simulation. */
 void sim_check_routes(void *context, uint32_t node, const struct route_table *table);
 /* Requests that wait for the end of a move (invariant 4). */

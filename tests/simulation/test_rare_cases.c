@@ -257,11 +257,13 @@ static void a_voter_that_a_new_era_never_knew_reports_a_fork(void)
 /* One of two voters is removed as off for good. The other one goes on and loses its disk, and then the first returns with its files. */
 static void a_removed_voter_continues_a_cluster_that_has_forgotten_all(void)
 {
-	run(&(struct sim_options){ .seed = 775000295,
-				   .copies = 1,
-				   .node_count = 3,
-				   .is_cache = true,
-				   .faults = SIM_FAULT_ALL });
+	const struct sim_options options = { .seed = 775000295,
+					     .copies = 1,
+					     .node_count = 3,
+					     .is_cache = true,
+					     .faults = SIM_FAULT_ALL };
+
+	CU_ASSERT(run(&options).forgotten_epochs > 0);
 }
 
 int main(void)
