@@ -196,22 +196,27 @@ static void check_key(struct sim *sim, uint32_t index, uint32_t number)
 	}
 }
 
-void sim_check_saved(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch)
+/* A cache that has lost all copies of a partition does not wait for the files of other members. Its own file may leave the
+ * partition out because another member's file has it.
+ */
+static void forget_files_of_orphan(struct sim *sim, uint32_t index, uint32_t partition)
 {
+	const bool is_in_own_file =
+		sim_disk_read_row(sim->servers[index].disk, partition).epoch != 0;
 	bool is_left_to_other = false;
 
-	for (uint32_t i = 0; sim->options.is_cache && i < sim->node_count; i++)
-		is_left_to_other |=
-			sim->history.fates[partition].is_orphan &&
-			sim_disk_read_row(sim->servers[i].disk, partition).epoch != 0 &&
-			sim_disk_read_row(sim->servers[index].disk, partition).epoch == 0;
-	/* A cache that has lost all copies of a partition does not wait for the files of other members. Its own file may leave the
-	 * partition out because another member's file has it.
-	 */
-	for (uint32_t i = 0; sim->options.is_cache && i < sim->node_count; i++) {
-		if (sim->history.fates[partition].is_orphan && (i != index || is_left_to_other))
+	for (uint32_t i = 0; !is_in_own_file && i < sim->node_count; i++)
+		is_left_to_other |= sim_disk_read_row(sim->servers[i].disk, partition).epoch != 0;
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (i != index || is_left_to_other)
 			forget_items(sim, i, partition);
 	}
+}
+
+void sim_check_saved(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch)
+{
+	if (sim->options.is_cache && sim->history.fates[partition].is_orphan)
+		forget_files_of_orphan(sim, index, partition);
 	for (uint32_t key = 0; key < sim->history.key_count; key++) {
 		if (sim->history.keys[key].partition == partition)
 			check_key(sim, index, key);

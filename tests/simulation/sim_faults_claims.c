@@ -142,6 +142,7 @@ static bool reports_fork(const struct sim *sim, uint32_t index)
 
 bool sim_end_second_cluster(struct sim *sim)
 {
+	const uint64_t stranded_before = sim->result->counts.stranded;
 	bool is_reported = false;
 
 	for (uint32_t i = 0; i < sim->node_count; i++)
@@ -156,7 +157,7 @@ bool sim_end_second_cluster(struct sim *sim)
 			sim_wipe(sim, i);
 		sim_push(sim, (struct sim_event){ .kind = EVENT_RESTART, .node = i }, 1, NULL, 0);
 	}
-	return sim->result->counts.stranded > 0;
+	return sim->result->counts.stranded > stranded_before;
 }
 
 static void plan_try(struct sim *sim, struct sim_event event)
