@@ -45,8 +45,13 @@ uint32_t partition_number(const struct partition *partition)
 
 void partition_stats(const struct partition *partition, struct partition_stats *stats)
 {
+	const uint64_t items = counter_read(&partition->items);
+	const uint64_t scripts = counter_read(&partition->scripts);
+
 	*stats = (struct partition_stats){
-		.items = counter_read(&partition->items),
+		.items = items,
+		/* The worker may have changed both counters between the two reads. */
+		.client_items = items > scripts ? items - scripts : 0,
 		.item_bytes = counter_read(&partition->item_bytes),
 		.slots = counter_read(&partition->slot_count),
 		.version_last = counter_read(&partition->version_last),
@@ -175,7 +180,14 @@ static __attribute__((noinline)) void note_expiry(struct partition *partition,
 /* Items that are counted otherwise than most. */
 #define ITEM_UNUSUAL (ITEM_TOMBSTONE | ITEM_LARGE)
 
-/* 'count' is 1, or -1 when the item goes. */
+/* In these two functions, 'count' is 1, or -1 when the item goes. */
+static void count_item(struct partition *partition, const struct item *item, uint64_t count)
+{
+	counter_add(&partition->items, count);
+	if (unlikely(database_item_is_script(item)))
+		counter_add(&partition->scripts, count);
+}
+
 static void count_unusual(struct partition *partition, const struct item *item, uint64_t count)
 {
 	if (item_flags(item) & ITEM_TOMBSTONE) {
@@ -189,7 +201,7 @@ static void count_unusual(struct partition *partition, const struct item *item, 
 	}
 	partition->databases.present |= 1u << database_of(item);
 	counter_add(&partition->manifests, count);
-	counter_add(&partition->items, count);
+	count_item(partition, item, count);
 	counter_add(&partition->item_bytes,
 		    count * ((uint64_t)item->key_size + large_manifest_of(item).size));
 }
@@ -201,7 +213,7 @@ static void count_in(struct partition *partition, const struct item *item)
 		return;
 	}
 	partition->databases.present |= 1u << database_of(item);
-	counter_add(&partition->items, 1);
+	count_item(partition, item, 1);
 	counter_add(&partition->item_bytes, item_payload_size(item));
 	counter_add(&partition->digest, version_digest(item->version));
 }
@@ -212,7 +224,7 @@ static void count_out(struct partition *partition, const struct item *item)
 		count_unusual(partition, item, UINT64_MAX);
 		return;
 	}
-	counter_subtract(&partition->items, 1);
+	count_item(partition, item, UINT64_MAX);
 	counter_subtract(&partition->item_bytes, item_payload_size(item));
 	counter_subtract(&partition->digest, version_digest(item->version));
 }
@@ -249,7 +261,7 @@ static void tell_removed(struct partition *partition, const struct item *item, u
 		partition->listener->removed(partition->listener, item, version);
 }
 
-/* For a new key or an unusual item. */
+/* This serves a new key, an unusual item, and an item that gains or loses its expiry, because only an item with one can be a script. */
 static __attribute__((noinline)) void
 count_and_tell(struct partition *partition, const struct item *item, const struct item *old)
 {
@@ -265,7 +277,8 @@ void partition_note_put(struct partition *partition, const struct item *item,
 {
 	if (item_has_expiry(item))
 		note_expiry(partition, item, old);
-	if (unlikely(!old || ((item_flags(item) | item_flags(old)) & ITEM_UNUSUAL))) {
+	if (unlikely(!old || ((item_flags(item) | item_flags(old)) & ITEM_UNUSUAL) ||
+		     item_has_expiry(item) != item_has_expiry(old))) {
 		count_and_tell(partition, item, old);
 		return;
 	}
@@ -353,6 +366,7 @@ void partition_flush(struct partition *partition, uint64_t version, uint64_t at_
 		counter_subtract(&partition->items, partition->items);
 		counter_subtract(&partition->item_bytes, partition->item_bytes);
 		counter_subtract(&partition->digest, partition->digest);
+		counter_subtract(&partition->scripts, partition->scripts);
 		counter_subtract(&partition->parts, partition->parts);
 		counter_subtract(&partition->manifests, partition->manifests);
 	}

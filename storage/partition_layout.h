@@ -67,6 +67,7 @@ struct partition {
 	uint64_t former_clock_ms; /* ... this: that of the partition's former owner. Naturally atomic, as is that */
 
 	struct partition_databases databases;
+	uint64_t scripts; /* This counts the stored scripts among 'items'. */
 
 	/* The scan of partition_export.h. */
 	uint64_t scan_since;

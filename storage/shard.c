@@ -533,7 +533,7 @@ void shard_stats(const struct shard *shard, struct shard_stats *stats)
 		struct partition_stats partition;
 
 		partition_stats(shard->partitions[i], &partition);
-		stats->items += partition.items;
+		stats->items += partition.client_items;
 		stats->item_bytes += partition.item_bytes;
 	}
 	item_pool_stats(shard->pool, &stats->pool);

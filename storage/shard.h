@@ -53,7 +53,7 @@ struct shard_options {
 };
 
 struct shard_stats {
-	uint64_t items;            /* without the tombstones of imports */
+	uint64_t items;            /* without tombstones and stored scripts */
 	uint64_t item_bytes;       /* keys and values */
 	uint64_t index_capacity;   /* entries of the table inserts go to */
 	uint64_t index_grown;      /* growths completed */

@@ -83,7 +83,8 @@ static json_t *partition_items_json(const struct dataplane *dataplane, uint32_t 
 		struct partition_stats stats;
 
 		partition_stats(dataplane_partition(dataplane, p), &stats);
-		if (json_array_append_new(array, json_integer((json_int_t)stats.items)) != 0) {
+		if (json_array_append_new(array, json_integer((json_int_t)stats.client_items)) !=
+		    0) {
 			json_decref(array);
 			return NULL;
 		}

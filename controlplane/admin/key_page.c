@@ -106,7 +106,7 @@ static json_t *count_whole(const struct partition *partition, struct key_cursor 
 
 	partition_stats(partition, &stats);
 	*cursor = (struct key_cursor){ .partition = cursor->partition + 1 };
-	return json_pack("{sI}", "count", (json_int_t)stats.items);
+	return json_pack("{sI}", "count", (json_int_t)stats.client_items);
 }
 
 json_t *key_page_make(const struct partition *partition, struct reader *reader, uint32_t epoch,

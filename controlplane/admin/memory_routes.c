@@ -21,7 +21,7 @@ static json_t *partitions_json(const struct inspection *inspection)
 		if (cluster_table_owner(owners, p) == gossip_self(gossip)->id || stats.items > 0)
 			json_array_append_new(partitions,
 					      json_pack("{si sI sI}", "partition", p, "items",
-							(json_int_t)stats.items, "bytes",
+							(json_int_t)stats.client_items, "bytes",
 							(json_int_t)stats.item_bytes));
 	}
 	return partitions;

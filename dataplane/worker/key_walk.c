@@ -2,12 +2,8 @@
 /* From slots to items. */
 #include "dataplane/worker/key_walk.h"
 
-#include <ctype.h>
-
 #include "storage/database.h"
 #include "storage/large_value.h"
-
-#define SCRIPT_KEY_SIZE 42u
 
 /* A walk that began at this epoch goes on, over no more slots than there are now; another one begins anew. */
 void key_walk_open(struct key_walk *walk, const struct partition *partition, uint32_t epoch,
@@ -27,20 +23,11 @@ void key_walk_open(struct key_walk *walk, const struct partition *partition, uin
 	walk->now_ms = now_ms;
 }
 
-bool key_walk_is_script(const uint8_t *key, uint32_t size, bool has_expiry)
-{
-	if (size != SCRIPT_KEY_SIZE || key[0] != DATABASE_MARK || key[1] != DATABASE_MARK)
-		return false;
-	while (isxdigit(key[size - 1]))
-		size--;
-	return size == 2 && has_expiry;
-}
-
 static bool is_shown(const struct key_walk *walk, const struct item *item)
 {
 	return !(item_flags(item) & ITEM_PART) && !item_is_expired(item, walk->now_ms) &&
 	       !partition_is_flushed(walk->partition, item, walk->now_ms) &&
-	       !key_walk_is_script(item_key(item), item->key_size, item_has_expiry(item));
+	       !database_item_is_script(item);
 }
 
 uint32_t key_walk_next(struct key_walk *walk, const struct item **items, uint32_t item_max)

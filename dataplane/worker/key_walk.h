@@ -39,7 +39,4 @@ void key_walk_close(const struct key_walk *walk, struct key_cursor *cursor);
 /* Bytes of the whole value, also of a large one. */
 uint32_t key_walk_value_size(const struct item *item);
 
-/* Whether an item with this key and expiry is a script that Redis' port has stored: see resp_share.h. Walks leave those out. */
-bool key_walk_is_script(const uint8_t *key, uint32_t size, bool has_expiry);
-
 #endif

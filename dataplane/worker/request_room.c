@@ -4,6 +4,7 @@
 
 #include "dataplane/replication/replication_hooks.h"
 #include "dataplane/worker/key_walk.h"
+#include "storage/database.h"
 #include "storage/shard_loan.h"
 
 static bool is_longer(const struct item *old, uint32_t value_size)
@@ -57,7 +58,7 @@ struct item *request_room_create(struct core *core, const struct key_ref *key,
 	core->shortage = change == ITEM_GROWS ? room_to_grow(core, key, !old, size) : STATUS_OK;
 	item = core->shortage == STATUS_OK ? create(core, key, shape, change) : NULL;
 	if (core->shortage == STATUS_NO_SPACE &&
-	    key_walk_is_script(key->bytes, key->size, shape.attributes.expires_at_ms != 0) &&
+	    database_key_is_script(key->bytes, key->size, shape.attributes.expires_at_ms != 0) &&
 	    shard_loan_admit_script(core->shard)) {
 		item = create(core, key, shape, ITEM_IS_SCRIPT);
 		if (item)

@@ -8,10 +8,11 @@
 . "$(dirname "$0")/production_lib.sh"
 
 PRODUCTION_DELAY_US=500
+ROUNDS=${ROUNDS:-6}
 
 # check_refusals cache|store HOST...
 check_refusals() {
-	in_net hub python3 "$HERE/refused_writes.py" "$1" "${ROUNDS:-6}" "$WORK" "${@:2}" >"$WORK/said" 2>&1 || fail "$(cat "$WORK/said")"
+	in_net hub python3 "$HERE/refused_writes.py" "$1" "$ROUNDS" "$WORK" "${@:2}" >"$WORK/said" 2>&1 || fail "$(cat "$WORK/said")"
 }
 
 test_a_cache_removes_only_the_keys_of_refused_writes_also_during_a_stop() {
@@ -22,9 +23,13 @@ test_a_cache_removes_only_the_keys_of_refused_writes_also_during_a_stop() {
 	node_reap c
 }
 
+# Each round leaves one key, and loads scripts that must not count as items.
 test_a_store_keeps_the_old_values() {
 	production_form
 	check_refusals store 10.77.0.{1,2,3}
+	expect_equal "items" "$(ctl a count)" "$ROUNDS"
+	node_stop c
+	expect_equal "items after a stop" "$(ctl a count)" "$ROUNDS"
 }
 
 run_tests

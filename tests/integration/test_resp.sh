@@ -212,6 +212,7 @@ test_a_full_store_shares_scripts_and_lists_none() {
 	holds scripts_when_full "${NODES[@]}"
 	expect_equal "listed keys" "$(ctl a keys | wc -l)" "$(cli dbsize)"
 	expect_equal "exported items" "$(ctl a export | wc -l)" "$(cli dbsize)"
+	expect_equal "counted items" "$(ctl a count)" "$(cli dbsize)"
 	has_copies a 2 || fail "a replica was given up"
 }
 

@@ -38,7 +38,7 @@ static struct left count_left(const struct node_stop *stop)
 			continue;
 		partition_stats(dataplane_partition(stop->dataplane, p), &stats);
 		left.partitions++;
-		left.items += stats.items;
+		left.items += stats.client_items;
 	}
 	return left;
 }
@@ -49,7 +49,7 @@ static bool has_items(const struct node_stop *stop)
 		struct partition_stats stats;
 
 		partition_stats(dataplane_partition(stop->dataplane, p), &stats);
-		if (stats.items > 0)
+		if (stats.client_items > 0)
 			return true;
 	}
 	return false;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "storage/database.h"
 #include "storage/index_table.h"
 #include "storage/slot_space.h"
 #include "storage/version.h"
@@ -267,6 +268,51 @@ static void bytes_follow_replacement_and_release(void)
 	close_fixture(fixture);
 }
 
+/* Makes an item with the key of a script, which takes the room of 16 of the fixture's items. */
+static struct item *with_script_key(struct fixture *fixture, size_t number, uint64_t expires_at_ms)
+{
+	struct item *item = &fixture->items[16 * number];
+
+	item_lay_out(item, DATABASE_SCRIPT_KEY_SIZE, 0,
+		     (struct item_attributes){ .expires_at_ms = expires_at_ms });
+	memset(item->bytes, 'a', DATABASE_SCRIPT_KEY_SIZE);
+	memset(item->bytes, DATABASE_MARK, 2);
+	return item;
+}
+
+static bool has_counts(const struct fixture *fixture, uint64_t items, uint64_t client_items)
+{
+	struct partition_stats stats;
+
+	partition_stats(fixture->first, &stats);
+	return stats.items == items && stats.client_items == client_items;
+}
+
+static void scripts_are_not_counted_for_users(void)
+{
+	struct fixture *fixture = open_fixture();
+	struct item *script = with_script_key(fixture, 1, 1000);
+	struct item *loaded_again = with_script_key(fixture, 2, 2000);
+	struct item *without_expiry = with_script_key(fixture, 3, 0);
+
+	publish(fixture, &fixture->items[0]);
+	publish(fixture, script);
+	CU_ASSERT_TRUE(has_counts(fixture, 2, 1));
+	replace(fixture, loaded_again, script);
+	CU_ASSERT_TRUE(has_counts(fixture, 2, 1));
+	replace(fixture, without_expiry, loaded_again);
+	CU_ASSERT_TRUE(has_counts(fixture, 2, 2));
+	replace(fixture, script, without_expiry);
+	CU_ASSERT_TRUE(has_counts(fixture, 2, 1));
+	partition_slot_release(fixture->first, script, 1);
+	CU_ASSERT_TRUE(has_counts(fixture, 1, 1));
+	publish(fixture, script);
+	partition_flush(fixture->first, 2, 0);
+	publish(fixture, &fixture->items[1]);
+	CU_ASSERT_TRUE(has_counts(fixture, 1, 1));
+	close_fixture(fixture);
+}
+
 static void versions_grow_across_epochs(void)
 {
 	struct fixture *fixture = open_fixture();
@@ -299,6 +345,7 @@ int main(void)
 		UNIT_TEST(items_that_cannot_be_expired_are_left_out),
 		UNIT_TEST(the_sweep_follows_each_change_of_an_expiry),
 		UNIT_TEST(bytes_follow_replacement_and_release),
+		UNIT_TEST(scripts_are_not_counted_for_users),
 		UNIT_TEST(versions_grow_across_epochs),
 		{ NULL, NULL },
 	};
