@@ -56,6 +56,11 @@ has_shares() {
 	[ "$(ctl "$1" nodes | awk 'NR > 1 { print $4 }' | sort -n | paste -sd ' ')" = "$2" ] && ctl "$1" cluster check >/dev/null
 }
 
+# owns_nothing MACHINE ASKED_MACHINE
+owns_nothing() {
+	[ "$(ctl "$2" nodes | awk -v name="$1" '$1 == name { print $4 }')" = 0 ]
+}
+
 form_the_first_cluster() {
 	local machine
 	NET_PREFIX=$(net_name '')
@@ -85,6 +90,8 @@ test_the_first_page_leads_to_a_cluster_that_survives_a_machine() {
 	switch_off a
 	follow start.md 'Lose a machine'
 	expect_all_followed start.md
+	# The page's request waits only for its own partition, and a count fails while any owner is dead.
+	wait_until 30 owns_nothing a c
 	expect_equal "keys" "$(ctl c --server 10.0.0.3 --timeout 30s count)" 1002
 	ctl c --server 10.0.0.3 --timeout 30s set greeting again >/dev/null
 
