@@ -93,12 +93,22 @@ def memory() -> None:
         assert time.monotonic() < deadline
 
 
+def probe_all(clients: list[http.client.HTTPSConnection]) -> None:
+    for client in clients:
+        client.request("GET", "/v1/live")
+    for client in clients:
+        assert b"true" in client.getresponse().read()
+
+
 def many() -> None:
     clients = [http.client.HTTPSConnection("127.0.0.1", 7781, timeout=60, context=CONTEXT) for _ in range(500)]
-    for count in range(100, 501, 100):  # No connection is idle for long.
-        for client in clients[:count]:
-            client.request("GET", "/v1/live")
-            assert b"true" in client.getresponse().read()
+    used = time.monotonic()
+    for count, client in enumerate(clients):
+        if time.monotonic() - used > 1:  # The node closes a connection that is idle for 10 s.
+            probe_all(clients[:count])
+            used = time.monotonic()
+        probe_all([client])
+    probe_all(clients)
 
 
 def storm() -> None:

@@ -232,7 +232,15 @@ static void silence_is_unknown_only_when_a_write_was_sent(void)
 
 	fixture_init(&f);
 	f.fake->intercept = swallow;
-	EXPECT(&f, CTL_UNKNOWN, "", NULL, "set", "k", "v", "--timeout", "60ms");
+	/* On a busy machine the time can end before the session is granted. */
+	for (int tries = 0; tries < 100 && f.fake->intercepted == 0; tries++) {
+		run_words(&f, CTL_WORDS("set", "k", "v", "--timeout", "60ms"));
+		fake_server_turn(f.fake);
+		CU_ASSERT_EQUAL(f.run.code,
+				f.fake->intercepted > 0 ? CTL_UNKNOWN : CTL_UNREACHABLE);
+		CU_ASSERT_STRING_EQUAL(f.run.out, "");
+		ctl_run_fini(&f.run);
+	}
 	CU_ASSERT(f.fake->intercepted > 0);
 	EXPECT(&f, CTL_UNREACHABLE, "", NULL, "get", "k", "--timeout", "60ms");
 	f.fake->ports[0].is_dead = true;
