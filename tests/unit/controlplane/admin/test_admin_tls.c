@@ -2,7 +2,6 @@
 /* Where and in which order the handshakes of HTTPS are done. Their limits are tested with the thread, in test_front_handshakes.c. */
 #include "controlplane/admin/admin_tls.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <sys/socket.h>
 
@@ -36,17 +35,6 @@ static int connect_to(struct admin_tls *tls, const char *first_bytes)
 	return pair[0];
 }
 
-/* Sends the client's first message, and leaves the answer in the socket. */
-static void send_hello(SSL *client)
-{
-	BIO *socket = SSL_get_rbio(client);
-
-	BIO_up_ref(socket);
-	SSL_set0_rbio(client, BIO_new(BIO_s_mem()));
-	CU_ASSERT_EQUAL(SSL_get_error(client, SSL_do_handshake(client)), SSL_ERROR_WANT_READ);
-	SSL_set0_rbio(client, socket);
-}
-
 /* The event loop does not run until the client's handshake is complete. */
 static void a_prober_passes_a_storm_without_the_control_thread(void)
 {
@@ -54,30 +42,23 @@ static void a_prober_passes_a_storm_without_the_control_thread(void)
 	struct event_base *base = event_base_new();
 	const struct world world = { .now_ms = read_still_clock };
 	const struct log log = { stderr, LOG_LEVEL_ERROR, &world };
-	uint32_t adopted = 0, still_open = 0;
+	uint32_t adopted = 0;
 	struct admin_tls *tls = admin_tls_create(base, context, adopt, &adopted, &log);
 	int stalled[STALLED_COUNT];
 	SSL *prober;
-	char byte;
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(tls);
 	for (uint32_t i = 0; i < STALLED_COUNT; i++)
 		stalled[i] = connect_to(tls, "\x16");
 	admin_tls_note_prober(tls, FRONT_CLIENT_UNIX);
 	prober = tls_fixture_client(&fixture, PEM_ANN, connect_to(tls, ""));
-	send_hello(prober);
-	CU_ASSERT_EQUAL_FATAL(recv(SSL_get_fd(prober), &byte, 1, MSG_PEEK), 1);
-	/* The storm ends here. It would leave the client a second for its computing, which is too little under an emulator. */
-	for (uint32_t i = 0; i < STALLED_COUNT; i++) {
-		still_open += recv(stalled[i], &byte, 1, MSG_DONTWAIT) < 0 && errno == EAGAIN;
-		close(stalled[i]);
-	}
-	CU_ASSERT(still_open > STALLED_COUNT / 4);
 	CU_ASSERT_EQUAL_FATAL(SSL_do_handshake(prober), 1);
-	while (adopted == 0 && admin_tls_errors(tls) <= STALLED_COUNT)
+	while (adopted == 0 && admin_tls_errors(tls) < STALLED_COUNT)
 		event_base_loop(base, EVLOOP_ONCE);
-	CU_ASSERT_EQUAL(adopted, 1);
+	CU_ASSERT(adopted == 1 && admin_tls_errors(tls) < STALLED_COUNT * 3 / 4);
 	admin_tls_destroy(tls);
+	for (uint32_t i = 0; i < STALLED_COUNT; i++)
+		close(stalled[i]);
 	SSL_free(prober);
 	SSL_CTX_free(context);
 	event_base_free(base);
