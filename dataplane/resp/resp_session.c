@@ -14,6 +14,7 @@
 #include "dataplane/resp/resp_stale.h"
 #include "dataplane/resp/resp_step.h"
 #include "dataplane/resp/resp_walk.h"
+#include "dataplane/resp/resp_writes.h"
 
 /* Words that are noted while a command is parsed. A command with more is copied, and parsed again. */
 #define SHORT_WORDS_MAX 8u
@@ -131,10 +132,14 @@ static void decline(struct resp_session *session, const struct resp_rule *rule,
 		    struct resp_reply error)
 {
 	const bool is_queued = session->transaction.is_open;
+	/* The commands that follow a declined one get QUEUED in place of an error, and do not change the reply of EXEC. */
+	const char *exec_error =
+		error.kind == RESP_ERROR ? ABORTED : session->transaction.exec_error;
 
 	resp_stale_begin(session, session->transaction.first, &error, is_queued);
 	session->transaction =
-		(struct resp_transaction){ .is_open = is_queued, .is_declined = is_queued };
+		(struct resp_transaction){ .is_open = is_queued,
+					   .exec_error = is_queued ? exec_error : NULL };
 	/* A DEL that has found no room may still succeed. */
 	session->refusal = rule && rule->verb == RESP_DEL ? error : counted(session, rule, error);
 }
@@ -155,14 +160,22 @@ static __rte_noinline bool decline_whole(struct resp_session *session,
 	return session->parser.is_whole;
 }
 
-/* A cache declines a script that it cannot run, so that its keys go. Otherwise the script gets that error as its own reply. */
+/* A cache declines a writing script that it cannot run, so that its keys go. Any other script gets that error as its own reply, and the
+ * rest of its transaction runs.
+ */
 static struct resp_reply check_script(const struct resp_session *session,
 				      const struct resp_command *command)
 {
+	struct resp_reply error;
+
 	if (command->rule->verb != RESP_EVAL || !session->front.host->core->route->is_cache ||
 	    !resp_script_is_allowed(&session->front))
 		return resp_nothing();
-	return resp_script_check_limits(command);
+	error = resp_script_check_limits(command);
+	if (error.kind != RESP_NOTHING &&
+	    resp_is_writing_script(session->front.host, command->words[1], command->rule->options))
+		return error;
+	return resp_nothing();
 }
 
 static struct resp_reply as_exec_error(struct resp_session *session, struct resp_reply error)
@@ -230,6 +243,9 @@ static bool queue(struct resp_session *session, struct resp_command *command, si
 	if (error.kind == RESP_NOTHING)
 		return say(session, resp_status("QUEUED"));
 	decline(session, resp_rule_of_verb(RESP_EXEC), error);
+	/* EXEC repeats these errors, because programs for release 0.3.0 look for them in its reply. Their texts are constants. */
+	assert(!error.is_owned);
+	transaction->exec_error = (const char *)error.bytes;
 	session->parser.is_whole = true;
 	return true;
 }
@@ -239,9 +255,10 @@ static struct resp_reply check_queued(struct resp_session *session)
 {
 	struct resp_reply error = resp_nothing();
 
-	if (session->transaction.is_declined || session->watch.has_failed ||
-	    session->watch.is_unanswered)
+	if (session->watch.has_failed || session->watch.is_unanswered)
 		return resp_error(ABORTED);
+	if (session->transaction.exec_error)
+		return resp_error(session->transaction.exec_error);
 	for (const struct resp_command *command = session->transaction.first;
 	     command && error.kind == RESP_NOTHING; command = command->next)
 		error = judge(session, command, command->count);
@@ -406,7 +423,7 @@ static bool begin_queued(struct resp_session *session, const struct arrival *arr
 
 	if (session->transaction.has_failed)
 		return say(session, resp_status("QUEUED"));
-	if (session->transaction.is_declined)
+	if (session->transaction.exec_error)
 		return decline_whole(session, arrival, resp_status("QUEUED"));
 	error = check_queueing(session, arrival->command.rule);
 	return error.kind == RESP_NOTHING ? begin_lasting(session, arrival)
@@ -677,7 +694,7 @@ static bool has_only_multi(const struct resp_session *session)
 {
 	const struct resp_transaction *transaction = &session->transaction;
 
-	return transaction->is_open && !transaction->first && !transaction->is_declined &&
+	return transaction->is_open && !transaction->first && !transaction->exec_error &&
 	       session->parser.count == 0;
 }
 

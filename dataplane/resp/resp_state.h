@@ -149,10 +149,11 @@ struct resp_session {
 	struct resp_walk *walk;
 	struct resp_transaction {
 		bool is_open;
-		bool has_failed;  /* a command was refused, so EXEC will be */
-		bool is_declined; /* the same, for a command that Redis would have queued */
+		bool has_failed; /* a command was refused, so EXEC will be */
 		uint8_t script_count;
 		uint32_t count;
+		/* This is the error of EXEC after a command was declined that Redis would have queued. Otherwise it is NULL. */
+		const char *exec_error;
 		const struct resp_word *key; /* the first one that its commands name, or NULL */
 		uint64_t size; /* bytes that its commands take, or will take as a batch */
 		struct resp_command *first;

@@ -41,5 +41,5 @@ bool resp_is_writing_script(struct front_host *host, struct resp_word script, ui
 
 		return size < 0 || names_write((struct resp_word){ copy, (uint32_t)size });
 	}
-	return !script.at || names_write(script);
+	return !script.at || script.size > RESP_SOURCE_SIZE_MAX || names_write(script);
 }

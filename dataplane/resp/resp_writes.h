@@ -9,7 +9,7 @@
 const struct resp_rule *resp_rule_of_write(struct resp_word name);
 
 /* Whether the script's source has the name of a command that writes. 'script' is the source, or its digest if 'options' has RESP_BY_DIGEST.
- * A script whose source is not at hand counts as writing.
+ * A script whose source is not at hand, or is too long to run, counts as writing.
  */
 bool resp_is_writing_script(struct front_host *host, struct resp_word script, uint16_t options);
 

@@ -192,12 +192,15 @@ static void several_keys_need_the_option(void)
 	struct story *story = begin(3, 1);
 
 	check(story, "MSET a 1 b 2\nMULTI\nINCR a\nINCR b\nEXEC\nEXISTS a b\n",
-	      "-CROSSSLOT ~resp.several_keys~+QUEUED -CROSSSLOT ~-EXECABORT ~ :0 ");
+	      "-CROSSSLOT ~resp.several_keys~+QUEUED -CROSSSLOT ~-CROSSSLOT ~ :0 ");
+	check(story, "MULTI\nMSET a 1 b 2\nINCR c\nEXEC\nMULTI\nEXISTS c\nEXEC\n",
+	      "+OK -CROSSSLOT ~+QUEUED -CROSSSLOT ~resp.several_keys~+OK +QUEUED *1 :0 ");
+	check(story, "MULTI\nMSET a 1 b 2\nSADD a b\nEXEC\n", "+OK -CROSSSLOT ~-ERR ~-EXECABORT ~");
 	settings_of(story)->allows_several_keys = true;
 	check(story, "MSET a 1 b 2\nMULTI\nINCR a\nPING\nMGET b a\nDEL a b c\nEXEC\n",
 	      "+OK +OK ~ *4 :2 +PONG *2 $1 2 $1 2 :2 ");
 	check(story, "WATCH a\nMULTI\nINCR b\nEXEC\nWATCH a b\nMULTI\nINCR b\nEXEC\nGET b\n",
-	      "+OK +OK -CROSSSLOT ~-EXECABORT ~-CROSSSLOT ~-EXECABORT ~ $-1 ");
+	      "+OK +OK -CROSSSLOT ~-CROSSSLOT after WATCH~-CROSSSLOT ~-EXECABORT ~ $-1 ");
 	end(story);
 }
 

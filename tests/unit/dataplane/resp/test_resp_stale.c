@@ -168,7 +168,9 @@ static void a_write_of_too_many_keys_removes_them(void)
 	check(story, "EVAL " READS " 2 a k\nEXISTS a k\n", "-CROSSSLOT ~ :2 ");
 	check(story, "EVAL " WRITES " 2 z a k\nEXISTS a k\n", "-CROSSSLOT ~ :1 ");
 	check(story, "MULTI\nEVAL " WRITES " 2 a k\nEXEC\nEXISTS k\n",
-	      "+OK -CROSSSLOT ~-EXECABORT ~ :0 ");
+	      "+OK -CROSSSLOT ~-CROSSSLOT a script ~ :0 ");
+	check(story, "MULTI\nSET k new\nEVAL " READS " 2 a k\nEXEC\nGET k\n",
+	      "+OK +QUEUED +QUEUED *2 +OK -CROSSSLOT ~ $3 new ");
 	end(story);
 }
 
