@@ -134,7 +134,8 @@ static const struct resp_word *first_key_of(struct front_host *host,
 	int64_t count;
 
 	if (command->rule->verb == RESP_EVAL && resp_word_number(command->words[2], &count) &&
-	    count == 1 && command->count > 3)
+	    count == 1 && command->count > 3 &&
+	    resp_script_check_limits(command).kind == RESP_NOTHING)
 		return &command->words[3];
 	if (command->rule->verb >= RESP_EVAL)
 		return NULL;

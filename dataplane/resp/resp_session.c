@@ -160,8 +160,8 @@ static __rte_noinline bool decline_whole(struct resp_session *session,
 	return session->parser.is_whole;
 }
 
-/* A cache declines a writing script that it cannot run, so that its keys go. Any other script gets that error as its own reply, and the
- * rest of its transaction runs.
+/* A cache declines a writing script that exceeds a limit, so that its keys are removed. Any other script that exceeds a limit gets the
+ * error as its own reply, and the rest of its transaction runs.
  */
 static struct resp_reply check_script(const struct resp_session *session,
 				      const struct resp_command *command)
@@ -243,7 +243,7 @@ static bool queue(struct resp_session *session, struct resp_command *command, si
 	if (error.kind == RESP_NOTHING)
 		return say(session, resp_status("QUEUED"));
 	decline(session, resp_rule_of_verb(RESP_EXEC), error);
-	/* EXEC repeats these errors, because programs for release 0.3.0 look for them in its reply. Their texts are constants. */
+	/* EXEC repeats the error, because programs for release 0.3.0 expect CROSSSLOT from EXEC. The error's text is a constant. */
 	assert(!error.is_owned);
 	transaction->exec_error = (const char *)error.bytes;
 	session->parser.is_whole = true;
@@ -255,7 +255,7 @@ static struct resp_reply check_queued(struct resp_session *session)
 {
 	struct resp_reply error = resp_nothing();
 
-	if (session->watch.has_failed || session->watch.is_unanswered)
+	if (session->watch.is_unanswered)
 		return resp_error(ABORTED);
 	if (session->transaction.exec_error)
 		return resp_error(session->transaction.exec_error);
@@ -274,11 +274,14 @@ static struct resp_reply execute(struct resp_session *session)
 
 	if (session->transaction.has_failed)
 		return resp_error(ABORTED);
-	error = check_queued(session);
+	error = watch.has_failed ? resp_nothing() : check_queued(session);
 	if (error.kind != RESP_NOTHING)
 		return as_exec_error(session, error);
 	session->transaction.first = NULL;
-	if (!resp_batch_create(session, commands, &watch))
+	/* Redis would have run the transaction, so a cache removes the keys that it writes. */
+	if (watch.has_failed)
+		decline_batch(session, commands, true, resp_error(ABORTED));
+	else if (!resp_batch_create(session, commands, &watch))
 		decline_batch(session, commands, true, resp_no_room());
 	resp_room_assign(session->front.host, session->batch, kind);
 	return resp_nothing();

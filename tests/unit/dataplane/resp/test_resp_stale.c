@@ -171,6 +171,19 @@ static void a_write_of_too_many_keys_removes_them(void)
 	      "+OK -CROSSSLOT ~-CROSSSLOT a script ~ :0 ");
 	check(story, "MULTI\nSET k new\nEVAL " READS " 2 a k\nEXEC\nGET k\n",
 	      "+OK +QUEUED +QUEUED *2 +OK -CROSSSLOT ~ $3 new ");
+	check(story, "SET a old\nWATCH a k\nMULTI\nSET k newer\nEXEC\nMGET a k\n",
+	      "+OK -CROSSSLOT ~+OK +QUEUED -EXECABORT ~ *2 $3 old $-1 ");
+	end(story);
+}
+
+static void a_store_runs_the_commands_beside_a_refused_script(void)
+{
+	struct story *story = begin_as(false);
+
+	settings_of(story)->allows_several_keys = false;
+	check(story, "MULTI\nSET a new\n", "+OK +QUEUED ");
+	check(story, array_of("EVAL % 1 k", RESP_SOURCE_SIZE_MAX + 1), "+QUEUED ");
+	check(story, "EXEC\nMGET a k\n", "*2 +OK -ERR a script may ~ *2 $3 new $3 old ");
 	end(story);
 }
 
@@ -224,6 +237,7 @@ int main(void)
 		UNIT_TEST(a_refusal_removes_only_what_its_user_may_write),
 		UNIT_TEST(a_delete_needs_no_room),
 		UNIT_TEST(a_write_of_too_many_keys_removes_them),
+		UNIT_TEST(a_store_runs_the_commands_beside_a_refused_script),
 		UNIT_TEST(a_removal_needs_no_room),
 		UNIT_TEST(a_write_that_has_waited_too_long_removes_its_key),
 		UNIT_TEST(short_runs_end_the_overtime_of_a_connection),
