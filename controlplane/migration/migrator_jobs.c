@@ -265,6 +265,7 @@ static enum migration_reason find_obstacle(const struct migrator *migrator,
 	const struct migration_options *options = &migrator->options.migration;
 	const struct migration_view *view = &move->seen;
 	const struct member *source = migrator_find_living(migrator, view->peer);
+	const bool has_source_ended = !source || source->node.generation != move->generation;
 	uint64_t idle_ms = migrator_now(migrator) - move->advanced_ms;
 
 	if (migrator->is_stopping || cluster_phase(migrator->options.cluster) != CLUSTER_MEMBER)
@@ -272,12 +273,13 @@ static enum migration_reason find_obstacle(const struct migrator *migrator,
 	if (cluster_table_owner(cluster_owners(migrator->options.cluster), view->partition) !=
 	    view->peer)
 		return MIGRATION_SUPERSEDED;
-	if (!source || source->node.generation != move->generation)
-		return keeper_view(migrator->keeper, view->partition).has_heir
-			       ? MIGRATION_NO_REASON
-			       : MIGRATION_PEER_DEAD;
+	if (has_source_ended && keeper_view(migrator->keeper, view->partition).has_heir)
+		return MIGRATION_NO_REASON;
+	/* A stopping source cancels the move just before its goodbye, and this node may read both messages in one turn. */
 	if (view->reason != MIGRATION_NO_REASON && !migration_reason_is_transient(view->reason))
 		return view->reason;
+	if (has_source_ended)
+		return MIGRATION_PEER_DEAD;
 	if (view->attempt <= options->attempts_max &&
 	    idle_ms < (view->reason == MIGRATION_NO_REASON && view->phase == TARGET_PREPARING
 			       ? options->silence_ms_max

@@ -127,4 +127,15 @@ test_a_source_that_is_stopped_tells_its_target() {
 	node_stop c
 }
 
+test_a_paused_target_does_not_take_a_stopped_source_for_dead() {
+	slow_pair
+	kill -STOP "$(node_pid b)"
+	node_stop a
+	kill -CONT "$(node_pid b)"
+	wait_until 5 logged b 'could not be taken over'
+	logged b 'could not be taken over .*reason="cancelled"' || fail "b has not logged the reason that a has sent"
+	node_stop b
+	node_stop c
+}
+
 run_tests
