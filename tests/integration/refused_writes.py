@@ -40,6 +40,8 @@ def list_cases(loader: Link, key: str) -> list[tuple[str, list[Command], bool]]:
         ("SET", [["SET", key, TOO_LARGE]], True),
         ("SET NX", [["SET", key, TOO_LARGE, "NX"]], False),
         ("a transaction", [["MULTI"], ["SET", key, "x"], ["SADD", key, "x"], ["EXEC"]], True),
+        ("a transaction after a refused WATCH", [["WATCH", key, f"{key}:2"], ["MULTI"], ["SET", key, "x"], ["EXEC"]], True),
+        ("a transaction on a key that is not watched", [["WATCH", f"{key}:2"], ["MULTI"], ["SET", key, "x"], ["EXEC"]], True),
     ]
     for source, argument, is_write in SCRIPTS:
         source += f" -- {key}"  # Only the loader's node knows this source at first.
