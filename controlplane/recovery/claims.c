@@ -259,6 +259,8 @@ int recovery_claim_lost(struct cluster *cluster, uint32_t partition, bool is_for
 	if (result != 0)
 		return refuse(error, result, "cannot take partition %u: %s", partition,
 			      strerror(-result));
+	/* recovery_take_empty() may have chosen this node's file. The claim holds for that load, too. */
+	recovery_force_snapshot(cluster, partition);
 	if (cluster_config_of(cluster)->self.health.settings.is_cache)
 		log_info(cluster_log(cluster), "cluster", "takes a lost partition over, empty",
 			 "partition=%u", partition);

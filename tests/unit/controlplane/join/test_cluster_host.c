@@ -17,6 +17,7 @@
 #include "controlplane/join/join_state.h"
 #include "controlplane/recovery/contract.h"
 #include "dataplane/wire/wire_format.h"
+#include "storage/version.h"
 #include "tests/unit/controlplane/cluster/proposals.h"
 #include "tests/unit/unit.h"
 
@@ -868,6 +869,38 @@ static void what_was_kept_is_served_with_its_data(void)
 	destroy(fleet);
 }
 
+/* The test plays the part of snapshot/, which forgets a partition after a failed load, and tries a forced one again without a pause.
+ * Partition 2 is claimed just before it is forgotten, 3 just afterwards, and 4 not at all.
+ */
+static void a_claim_at_the_end_of_a_failed_load_forces_the_next_load(void)
+{
+	struct fleet *fleet = create();
+	struct member_node *node = &fleet->nodes[0];
+	char error[CLUSTER_ERROR_SIZE];
+
+	save(node);
+	kill_node(node);
+	run(fleet, 1000);
+	bring_back(fleet, 0);
+	run(fleet, 5000);
+	for (uint32_t p = 2; p <= 4; p++) {
+		recovery_offer_snapshot(node->cluster, p, version_make(1, 1));
+		recovery_forget_snapshot(node->cluster, p);
+		run(fleet, 1000);
+		CU_ASSERT_TRUE_FATAL(recovery_wants_snapshot(node->cluster, p));
+	}
+	CU_ASSERT_EQUAL(recovery_claim(node->cluster, 2, error), 0);
+	for (uint32_t p = 2; p <= 4; p++)
+		recovery_forget_snapshot(node->cluster, p);
+	CU_ASSERT_EQUAL(recovery_claim(node->cluster, 3, error), 0);
+	run(fleet, 1000);
+	CU_ASSERT_TRUE(recovery_is_forced(node->cluster, 2));
+	CU_ASSERT_TRUE(recovery_is_forced(node->cluster, 3));
+	CU_ASSERT_FALSE(recovery_is_forced(node->cluster, 4));
+	CU_ASSERT_TRUE(partition_set_is_empty(&node->served));
+	destroy(fleet);
+}
+
 /* Partition 3 is another node's by now; 4 was, and has come back. */
 static void what_another_node_has_had_since_is_old(void)
 {
@@ -1435,6 +1468,7 @@ int main(void)
 		UNIT_TEST(a_voter_is_waited_for_until_the_operator_says_that_it_is_off),
 		UNIT_TEST(when_all_are_back_there_is_nobody_left_to_wait_for),
 		UNIT_TEST(what_was_kept_is_served_with_its_data),
+		UNIT_TEST(a_claim_at_the_end_of_a_failed_load_forces_the_next_load),
 		UNIT_TEST(what_another_node_has_had_since_is_old),
 		UNIT_TEST(what_a_dead_member_may_bring_is_not_served_from_disk),
 		UNIT_TEST(a_cluster_survives_that_all_its_nodes_end),
