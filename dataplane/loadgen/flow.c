@@ -32,12 +32,17 @@ void flow_destroy(struct flow *flow)
 	free(flow);
 }
 
-void flow_renew(struct flow *flow)
+static void greet_again(struct flow *flow)
 {
 	flow->state = FLOW_GREETING;
 	flow->nonce++;
 	flow->challenge = 0;
 	flow->hello_sent = 0;
+}
+
+void flow_renew(struct flow *flow)
+{
+	greet_again(flow);
 	if (!flow->is_refused)
 		flow->hellos = 0;
 	if (flow->sequence_oldest == flow->sequence_next) {
@@ -78,6 +83,11 @@ bool flow_take_hello_reply(struct flow *flow, const uint8_t *bytes, uint32_t siz
 		return false;
 	switch (reply.stage) {
 	case WIRE_HELLO_CHALLENGE:
+		/* A sealed session's key depends on the challenge, and the server keeps the first key of each nonce. */
+		if (flow->state == FLOW_CHALLENGED && reply.challenge != flow->challenge) {
+			greet_again(flow);
+			return true;
+		}
 		flow->state = FLOW_CHALLENGED;
 		flow->challenge = reply.challenge;
 		flow->hello_sent = 0;

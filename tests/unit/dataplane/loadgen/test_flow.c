@@ -144,6 +144,27 @@ static void test_the_handshake_echoes_the_challenge(void)
 	flow_destroy(flow);
 }
 
+/* A repeated first HELLO gets another challenge if the server has changed its secret in between. */
+static void test_another_challenge_needs_another_nonce(void)
+{
+	struct flow *flow = flow_create(0, 0, 1, 1234);
+	struct wire_hello_reply server;
+	uint8_t bytes[FLOW_HELLO_SIZE];
+
+	flow->hellos = 3;
+	hello_reply(flow, WIRE_HELLO_CHALLENGE, bytes);
+	CU_ASSERT(flow_take_hello_reply(flow, bytes, sizeof(bytes), &server));
+	CU_ASSERT(flow_take_hello_reply(flow, bytes, sizeof(bytes), &server));
+	CU_ASSERT_EQUAL(flow->nonce, 1234);
+	wire_put_u64(bytes + WIRE_HEADER_SIZE + 8, 778);
+	CU_ASSERT(flow_take_hello_reply(flow, bytes, sizeof(bytes), &server));
+	flow_write_hello(flow, bytes);
+	CU_ASSERT_NOT_EQUAL(wire_get_u64(bytes + WIRE_HEADER_SIZE), 1234);
+	CU_ASSERT_EQUAL(wire_get_u64(bytes + WIRE_HEADER_SIZE + 8), 0);
+	CU_ASSERT_EQUAL(flow->hellos, 3);
+	flow_destroy(flow);
+}
+
 static void test_foreign_hello_replies_are_ignored(void)
 {
 	struct flow *flow = flow_create(0, 0, 1, 1234);
@@ -214,6 +235,7 @@ int main(void)
 		UNIT_TEST(test_operations_of_requests_do_not_overlap),
 		UNIT_TEST(test_headers_are_those_of_the_wire_codec),
 		UNIT_TEST(test_the_handshake_echoes_the_challenge),
+		UNIT_TEST(test_another_challenge_needs_another_nonce),
 		UNIT_TEST(test_foreign_hello_replies_are_ignored),
 		UNIT_TEST(test_renewal_keeps_what_is_outstanding),
 		UNIT_TEST(test_sequences_never_wrap),
