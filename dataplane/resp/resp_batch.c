@@ -125,16 +125,17 @@ static struct resp_reply check_keys(struct front_host *host, struct resp_batch *
 }
 
 /* Returns NULL if the command has no key, or is wrong and so will use none. */
-static const struct resp_word *first_key_of(struct front_host *host,
+static const struct resp_word *first_key_of(struct front_session *front,
 					    const struct resp_command *command)
 {
+	struct front_host *host = front->host;
 	struct resp_action action;
 	struct resp_reply error;
 	struct resp_word key;
 	int64_t count;
 
 	if (command->rule->verb == RESP_EVAL && resp_word_number(command->words[2], &count) &&
-	    count == 1 && command->count > 3 &&
+	    count == 1 && command->count > 3 && resp_script_is_allowed(front) &&
 	    resp_script_check_limits(command).kind == RESP_NOTHING)
 		return &command->words[3];
 	if (command->rule->verb >= RESP_EVAL)
@@ -153,7 +154,7 @@ struct resp_reply resp_batch_check_queued(struct resp_session *session)
 	struct resp_transaction *transaction = &session->transaction;
 	const struct resp_command *command = transaction->last;
 	const struct resp_word *key =
-		error.kind == RESP_NOTHING ? NULL : first_key_of(session->front.host, command);
+		error.kind == RESP_NOTHING ? NULL : first_key_of(&session->front, command);
 	uint8_t room[WIRE_KEY_SIZE_MAX];
 
 	if (!key)

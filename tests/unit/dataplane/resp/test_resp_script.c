@@ -198,6 +198,8 @@ static void strangers_may_not_run_scripts(void)
 	story->front.client = node_address_ipv4(0x0a000002, 40000);
 	check(story, "EVAL 'return 1' 0\nSCRIPT LOAD ''\nMULTI\nEVALSHA a 1 k\nEXEC\n",
 	      "-NOPERM ~-NOPERM ~*1 -NOPERM ~");
+	check(story, "MULTI\nSET other 1\nEVALSHA a 1 k\nEXEC\n",
+	      "+OK +QUEUED +QUEUED *2 +OK -NOPERM ~");
 	story->front.is_known = true;
 	check(story, "EVAL 'return 1' 0\n", ":1 ");
 	settings_of(story)->lets_trusted_script = false;
