@@ -325,6 +325,12 @@ bool client_session_on_hello_reply(struct godwit *client, struct client_session 
 		session->state = CLIENT_SESSION_IDLE;
 		return true;
 	}
+	/* A sealed session's key depends on the challenge, and the node keeps the first key of each nonce. */
+	if (is_proving && client->login.security) {
+		session->hello_count = 0;
+		greet(client, session);
+		return true;
+	}
 	session->state = CLIENT_SESSION_PROVING;
 	session->challenge = reply.challenge;
 	session->greeting_us = client->now_us - session->hello_first_us;

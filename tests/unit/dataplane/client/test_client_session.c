@@ -159,6 +159,45 @@ static void a_server_of_another_version_is_told_apart(void)
 	fake_server_destroy(fake);
 }
 
+static void tell_challenge(struct godwit *client, struct client_session *session,
+			   uint64_t challenge)
+{
+	const struct wire_hello_reply reply = { .stage = WIRE_HELLO_CHALLENGE,
+						.client_nonce = session->nonce,
+						.challenge = challenge };
+	uint8_t body[WIRE_HELLO_BODY_SIZE];
+
+	wire_hello_reply_write(body, &reply);
+	client_session_on_hello_reply(client, session, &(struct wire_header){ 0 }, body,
+				      sizeof(body), false);
+}
+
+/* The client has no ticket yet, so it calls no function of 'security'. */
+static void a_sealed_handshake_begins_again_after_another_challenge(void)
+{
+	struct fake_server *fake = fake_server_create(1, 1, 8);
+	struct godwit_options options = GODWIT_OPTIONS_INIT;
+	struct godwit_security security = { 0 };
+	struct client_session *session;
+	uint64_t nonce;
+
+	options.no_wait = true;
+	fake_server_open(fake, &options);
+	session = client_session_lookup(fake->client, fake->ports[0].address);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(session);
+	fake->client->login.security = &security;
+	nonce = session->nonce;
+	tell_challenge(fake->client, session, 5);
+	tell_challenge(fake->client, session, 5);
+	CU_ASSERT_EQUAL(session->state, CLIENT_SESSION_PROVING);
+	CU_ASSERT_EQUAL(session->nonce, nonce);
+	tell_challenge(fake->client, session, 6);
+	CU_ASSERT_EQUAL(session->state, CLIENT_SESSION_GREETING);
+	CU_ASSERT_NOT_EQUAL(session->nonce, nonce);
+	fake->client->login.security = NULL;
+	fake_server_destroy(fake);
+}
+
 /* Any field of a HELLO_REPLY that does not fit what was asked makes it nobody's answer. */
 static void forged_grants_are_ignored(void)
 {
@@ -524,6 +563,7 @@ int main(void)
 		UNIT_TEST(bad_seeds_and_options_are_refused),
 		UNIT_TEST(the_local_address_is_used),
 		UNIT_TEST(a_server_of_another_version_is_told_apart),
+		UNIT_TEST(a_sealed_handshake_begins_again_after_another_challenge),
 		UNIT_TEST(forged_grants_are_ignored),
 		UNIT_TEST(a_forgotten_session_is_opened_anew),
 		UNIT_TEST(a_name_may_get_its_address_later),
