@@ -89,7 +89,7 @@ bool recovery_force_snapshot(struct cluster *cluster, uint32_t partition)
 		return false;
 	recovery_at(cluster, partition)->is_forced = true;
 	/* The load may have failed already, and its end clears 'is_forced'. 'claimed_epoch' then forces the next load.
-	 * recovery_give_up_owner() must not set it here, because that function also forgets the members' offers.
+	 * recovery_give_up_owner() is not used, because it also forgets the members' offers.
 	 */
 	if (recovery_wants_snapshot(cluster, partition))
 		recovery_at(cluster, partition)->claimed_epoch =

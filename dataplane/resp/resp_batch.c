@@ -124,7 +124,7 @@ static struct resp_reply check_keys(struct front_host *host, struct resp_batch *
 							: resp_nothing();
 }
 
-/* Returns NULL if the command has no key, or is wrong and so will use none. */
+/* Returns NULL if the command has no key, or is wrong or forbidden and so will use none. */
 static const struct resp_word *first_key_of(struct front_session *front,
 					    const struct resp_command *command)
 {
