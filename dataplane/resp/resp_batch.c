@@ -124,52 +124,59 @@ static struct resp_reply check_keys(struct front_host *host, struct resp_batch *
 							: resp_nothing();
 }
 
-/* Returns NULL if the command has no key, or is wrong or forbidden and so will use none. */
-static const struct resp_word *first_key_of(struct front_session *front,
-					    const struct resp_command *command)
+/* Sets '*key' to NULL if the command has no key, or is wrong or forbidden and so will use none. False: it has to wait. */
+static bool find_first_key(struct front_session *front, const struct resp_command *command,
+			   const struct resp_word **key)
 {
-	struct front_host *host = front->host;
 	struct resp_action action;
 	struct resp_reply error;
-	struct resp_word key;
-	int64_t count;
+	struct resp_word word;
 
-	if (command->rule->verb == RESP_EVAL && resp_word_number(command->words[2], &count) &&
-	    count == 1 && command->count > 3 && resp_script_is_allowed(front) &&
-	    resp_script_check_limits(command).kind == RESP_NOTHING)
-		return &command->words[3];
-	if (command->rule->verb >= RESP_EVAL)
-		return NULL;
-	error = resp_command_read(host, command, 0, &key, &action);
+	if (command->rule->verb == RESP_EVAL)
+		return resp_script_find_key(front, command, key);
+	*key = NULL;
+	if (command->rule->verb > RESP_EVAL)
+		return true;
+	error = resp_command_read(front->host, command, 0, &word, &action);
 	if (error.kind == RESP_NOTHING)
-		return &command->words[1];
-	resp_reply_replace(host, &error, resp_nothing());
-	return NULL;
+		*key = &command->words[1];
+	resp_reply_replace(front->host, &error, resp_nothing());
+	return true;
 }
 
-struct resp_reply resp_batch_check_queued(struct resp_session *session)
+/* Whether the last queued command, whose first key is 'key', names only the watched key or the first key of its transaction. */
+static bool keeps_to_one_key(struct resp_session *session, const struct resp_word *key)
 {
 	const struct resp_word watched = { session->watch.key, session->watch.key_size };
-	const struct resp_reply error = check_second_key(session->front.host, watched.size > 0);
 	struct resp_transaction *transaction = &session->transaction;
 	const struct resp_command *command = transaction->last;
-	const struct resp_word *key =
-		error.kind == RESP_NOTHING ? NULL : first_key_of(&session->front, command);
 	uint8_t room[WIRE_KEY_SIZE_MAX];
 
-	if (!key)
-		return resp_nothing();
 	if (watched.size > 0 &&
 	    resp_word_compare(resp_key_stored(session->database, *key, room), watched) != 0)
-		return error;
+		return false;
 	if (!transaction->key)
 		transaction->key = key;
 	for (size_t i = 0; i < resp_command_key_count(command); i++) {
 		if (resp_word_compare(key[command->rule->fold == RESP_FOLD_OK ? 2 * i : i],
 				      *transaction->key) != 0)
-			return error;
+			return false;
 	}
-	return resp_nothing();
+	return true;
+}
+
+bool resp_batch_check_queued(struct resp_session *session, struct resp_reply *error)
+{
+	const struct resp_word *key;
+
+	*error = check_second_key(session->front.host, session->watch.key_size > 0);
+	if (error->kind == RESP_NOTHING)
+		return true;
+	if (!find_first_key(&session->front, session->transaction.last, &key))
+		return false;
+	if (!key || keeps_to_one_key(session, key))
+		*error = resp_nothing();
+	return true;
 }
 
 bool resp_batch_create(struct resp_session *session, struct resp_command *commands,

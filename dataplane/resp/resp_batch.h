@@ -5,8 +5,8 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/* Returns RESP_NOTHING if the session's transaction may use the keys of its last command too. */
-struct resp_reply resp_batch_check_queued(struct resp_session *session);
+/* Sets '*error' to RESP_NOTHING if the session's transaction may use the keys of its last command too. False: it has to wait. */
+bool resp_batch_check_queued(struct resp_session *session, struct resp_reply *error);
 
 /* Makes the session's 'batch' of one lasting command, or of those of a transaction with its 'watch'. False: there is no room, and the
  * caller keeps the commands.
@@ -18,6 +18,18 @@ bool resp_batch_create(struct resp_session *session, struct resp_command *comman
  * instead; the caller then destroys the batch.
  */
 struct resp_reply resp_batch_split(struct resp_session *session);
+
+/* Advances 'begun' to the next call that needs an entry, and returns that call. Returns NULL if none is left. */
+static inline struct resp_call *resp_batch_next_call(struct resp_batch *batch)
+{
+	for (; batch->begun < batch->count; batch->begun++) {
+		struct resp_call *call = &batch->calls[batch->begun];
+
+		if (call->key.at && !call->follows)
+			return call;
+	}
+	return NULL;
+}
 
 /* Bytes of the batch, with its commands and replies. Accepts NULL. */
 uint64_t resp_batch_size(const struct resp_batch *batch);

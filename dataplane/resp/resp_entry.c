@@ -51,9 +51,8 @@ bool resp_entry_add_next(struct resp_session *session)
 		resp_rename_go_on(session->front.host, batch);
 		return true;
 	}
-	for (; batch->begun < batch->count && (!call->key.at || call->follows); call++)
-		batch->begun++;
-	if (batch->begun == batch->count) {
+	call = resp_batch_next_call(batch);
+	if (!call) {
 		resp_session_add(session, RESP_ENTRY_BATCH)->is_done = true;
 		session->batch = NULL;
 		return true;
@@ -86,10 +85,15 @@ void resp_entry_add_walk(struct resp_session *session)
 
 bool resp_entry_add_stale(struct resp_session *session, struct resp_word key)
 {
+	struct resp_entry *entry;
+
 	if (resp_entry_ask(session, key, &(struct resp_action){ .verb = RESP_DEL }, 0) !=
 	    FRONT_ASKED)
 		return false;
-	((struct resp_entry *)session->front.last)->kind = RESP_ENTRY_STALE;
+	entry = (struct resp_entry *)session->front.last;
+	entry->kind = RESP_ENTRY_STALE;
+	entry->batch =
+		NULL; /* A failed delete must not change the reply of a transaction that is done. */
 	return true;
 }
 

@@ -24,6 +24,7 @@ struct run {
 	struct front_host *host;
 	struct resp_digest digest;
 	struct resp_word source; /* 'at' NULL: the node is to have it */
+	bool is_trial;           /* the compiled script is not kept */
 	const struct resp_call *call;
 	bool is_resp3;
 	struct resp_image *image;
@@ -351,6 +352,8 @@ static int compile(lua_State *lua)
 		return luaL_error(lua, "Error compiling script (new function): %s",
 				  lua_tostring(lua, -1));
 	}
+	if (run->is_trial)
+		return 1;
 	lua_pushvalue(lua, -1);
 	lua_setfield(lua, LUA_REGISTRYINDEX, run->digest.text);
 	return 1;
@@ -529,11 +532,11 @@ struct resp_reply resp_script_check_limits(const struct resp_command *command)
 	return resp_nothing();
 }
 
+/* Returns RESP_NOTHING, or the error that an EVAL or EVALSHA gets before its source is compiled. */
 static struct resp_reply check_eval(struct front_session *front, const struct resp_command *command,
 				    int64_t *key_count)
 {
 	struct resp_reply error = check_access(front);
-	struct resp_digest digest;
 
 	if (error.kind != RESP_NOTHING)
 		return error;
@@ -543,21 +546,49 @@ static struct resp_reply check_eval(struct front_session *front, const struct re
 		return resp_error("ERR Number of keys can't be negative");
 	if (*key_count > command->count - 3)
 		return resp_error("ERR Number of keys can't be greater than number of args");
-	error = resp_script_check_limits(command);
-	if (error.kind != RESP_NOTHING || (command->rule->options & RESP_BY_DIGEST))
-		return error;
-	return load(front, command->words[1], &digest);
+	return resp_script_check_limits(command);
+}
+
+bool resp_script_find_key(struct front_session *front, const struct resp_command *command,
+			  const struct resp_word **key)
+{
+	struct resp_reply error;
+	int64_t key_count = 0;
+
+	*key = check_eval(front, command, &key_count).kind == RESP_NOTHING && key_count > 0
+		       ? &command->words[3]
+		       : NULL;
+	if (!*key || (command->rule->options & RESP_BY_DIGEST))
+		return true;
+	do {
+		struct run run = { .front = front,
+				   .host = front->host,
+				   .source = command->words[1],
+				   .is_trial = true };
+
+		if (!front_time_ask(front, front_place_of_command(front)))
+			return false;
+		run.digest = resp_digest_of(run.source);
+		error = enter(&run, compile);
+	} while (resp_script_is_put_off(&error));
+	if (error.kind != RESP_NOTHING)
+		*key = NULL;
+	resp_reply_replace(front->host, &error, resp_nothing());
+	return true;
 }
 
 void resp_script_prepare(struct resp_session *session, const struct resp_command *command,
 			 struct resp_call *call)
 {
 	struct resp_image none = { .host = session->front.host };
+	struct resp_digest digest;
 
 	call->action = (struct resp_action){ .verb = RESP_EVAL,
 					     .options = command->rule->options,
 					     .command = command };
 	call->reply = check_eval(&session->front, command, &call->action.number);
+	if (call->reply.kind == RESP_NOTHING && !(command->rule->options & RESP_BY_DIGEST))
+		call->reply = load(&session->front, command->words[1], &digest);
 	if (call->reply.kind != RESP_NOTHING) {
 		/* In a transaction it would count for EXEC, and the advice would name another option. */
 		resp_count_error(&session->front, &call->reply, command->rule);

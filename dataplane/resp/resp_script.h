@@ -23,6 +23,12 @@ bool resp_script_is_allowed(const struct front_session *front);
 /* Returns RESP_NOTHING, or the error for an EVAL or EVALSHA that Redis would run and Godwit cannot. */
 struct resp_reply resp_script_check_limits(const struct resp_command *command);
 
+/* Sets '*key' to the key of a queued EVAL or EVALSHA, or to NULL if it names none or EXEC will refuse it. It asks for time to compile the
+ * source, and returns false if it has to wait.
+ */
+bool resp_script_find_key(struct front_session *front, const struct resp_command *command,
+			  const struct resp_word **key);
+
 /* Whether one of the functions below has done nothing, because its script takes long to compile. The caller asks for time again and repeats
  * the call. That turn is one of FRONT_OVERTIME, in which the compilation has no limit.
  */

@@ -160,9 +160,7 @@ static __rte_noinline bool decline_whole(struct resp_session *session,
 	return session->parser.is_whole;
 }
 
-/* A cache declines a writing script that exceeds a limit, so that its keys are removed. Any other script that exceeds a limit gets the
- * error as its own reply, and the rest of its transaction runs.
- */
+/* Returns the error of a writing script that exceeds a limit in a cache, which then removes its keys. Otherwise it returns RESP_NOTHING. */
 static struct resp_reply check_script(const struct resp_session *session,
 				      const struct resp_command *command)
 {
@@ -227,26 +225,36 @@ static struct resp_reply check_queueing(struct resp_session *session, const stru
 	return error;
 }
 
+/* go_on() checks the command's keys and tells its reply, because a script may have to wait for that check. */
 static bool queue(struct resp_session *session, struct resp_command *command, size_t size)
 {
 	struct resp_transaction *transaction = &session->transaction;
-	struct resp_reply error;
 
 	*(transaction->first ? &transaction->last->next : &transaction->first) = command;
 	transaction->last = command;
 	transaction->size += size + overhead_of(command);
 	transaction->script_count += counts_as_script(command->rule->verb);
 	transaction->count++;
-	error = check_script(session, command);
+	transaction->is_unchecked = true;
+	session->refusal = resp_status("QUEUED");
+	session->parser.is_whole = true;
+	return true;
+}
+
+/* Declines the transaction if its last command names a key too many. False: it has to wait. */
+static bool check_last_queued(struct resp_session *session)
+{
+	struct resp_reply error;
+
+	if (!resp_batch_check_queued(session, &error))
+		return false;
+	session->transaction.is_unchecked = false;
 	if (error.kind == RESP_NOTHING)
-		error = resp_batch_check_queued(session);
-	if (error.kind == RESP_NOTHING)
-		return say(session, resp_status("QUEUED"));
+		return true;
 	decline(session, resp_rule_of_verb(RESP_EXEC), error);
 	/* EXEC repeats the error, because programs for release 0.3.0 expect CROSSSLOT from EXEC. The error's text is a constant. */
 	assert(!error.is_owned);
-	transaction->exec_error = (const char *)error.bytes;
-	session->parser.is_whole = true;
+	session->transaction.exec_error = (const char *)error.bytes;
 	return true;
 }
 
@@ -647,13 +655,51 @@ static size_t take_command(struct resp_session *session, const uint8_t *bytes, s
 	return 0;
 }
 
+/* Moves the scripts that a cache declines from a split transaction to 'stale'. Their calls have the errors already. */
+static void decline_scripts(struct resp_session *session)
+{
+	struct resp_command *declined = NULL, **link = &session->batch->commands;
+	const struct resp_reply none = resp_nothing();
+
+	while (*link) {
+		struct resp_command *command = *link;
+
+		if (check_script(session, command).kind == RESP_NOTHING) {
+			link = &command->next;
+			continue;
+		}
+		*link = command->next;
+		command->next = declined;
+		declined = command;
+	}
+	if (!declined)
+		return;
+	session->batch->stays_whole = true;
+	resp_stale_begin(session, declined, &none, true);
+}
+
+/* Removes the keys of these scripts after the other commands are done, because those may write the same keys. False: it has to wait. */
+static bool remove_keys_of_scripts(struct resp_session *session)
+{
+	if (session->front.first)
+		return false;
+	if (session->batch->verdict.kind != RESP_NULL_ARRAY)
+		return resp_stale_finish(session);
+	/* The watched key has changed, so Redis would not have run the scripts either. */
+	resp_stale_destroy(session);
+	return true;
+}
+
 static bool split_batch(struct resp_session *session)
 {
 	const struct resp_reply error = resp_batch_split(session);
 	struct resp_batch *batch = session->batch;
 
-	if (error.kind == RESP_NOTHING)
+	if (error.kind == RESP_NOTHING) {
+		if (batch->is_split && batch->is_transaction)
+			decline_scripts(session);
 		return batch->is_split;
+	}
 	decline_batch(session, batch->commands, batch->is_transaction, error);
 	batch->commands = NULL;
 	resp_batch_destroy(session->front.host, batch);
@@ -661,8 +707,19 @@ static bool split_batch(struct resp_session *session)
 	return true;
 }
 
+static bool go_on_with_batch(struct resp_session *session)
+{
+	if (!session->batch->is_split)
+		return split_batch(session);
+	if (unlikely(session->stale) && !resp_batch_next_call(session->batch))
+		return remove_keys_of_scripts(session);
+	return resp_entry_add_next(session);
+}
+
 static bool tell_refusal(struct resp_session *session)
 {
+	if (session->transaction.is_unchecked && !check_last_queued(session))
+		return false;
 	if (session->stale && !resp_stale_finish(session))
 		return false;
 	say(session, session->refusal);
@@ -677,8 +734,7 @@ static bool go_on(struct resp_session *session)
 	struct resp_parser parser = { 0 };
 
 	if (session->batch)
-		return session->batch->is_split ? resp_entry_add_next(session)
-						: split_batch(session);
+		return go_on_with_batch(session);
 	if (session->refusal.kind != RESP_NOTHING)
 		return tell_refusal(session);
 	if (begin(session, &parser, session->text.bytes, session->text.size) == 0)

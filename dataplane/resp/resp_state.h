@@ -143,13 +143,14 @@ struct resp_session {
 	struct resp_parser parser;
 	struct resp_buffer text;
 	struct resp_reply refusal;
-	struct resp_stale *stale; /* delays that reply; may be NULL */
+	struct resp_stale *stale; /* delays that reply, or that of 'batch'; may be NULL */
 	struct resp_batch
 		*batch; /* whose entries are being added; no later command begins meanwhile */
 	struct resp_walk *walk;
 	struct resp_transaction {
 		bool is_open;
-		bool has_failed; /* a command was refused, so EXEC will be */
+		bool has_failed;   /* a command was refused, so EXEC will be */
+		bool is_unchecked; /* the keys of 'last' are checked before it gets its reply */
 		uint8_t script_count;
 		uint32_t count;
 		/* This is the error of EXEC after a command was declined that Redis would have queued. Otherwise it is NULL. */

@@ -15,6 +15,7 @@ from resp_link import Command, Link
 
 MODE, ROUNDS, SECRETS = sys.argv[1], int(sys.argv[2]), pathlib.Path(sys.argv[3], "secrets")
 OK, MISS = b"+OK\r\n", b"$-1\r\n"
+SIZES = (100, 1500, 10000, 100000, 1000000)
 TOO_LARGE = bytes(2000000)
 # Each script comes with its argument, and with whether it counts as a refused write.
 SCRIPTS = [
@@ -54,13 +55,29 @@ def list_cases(loader: Link, key: str) -> list[tuple[str, list[Command], bool]]:
     return cases
 
 
+def check_beside_scripts(writer: Link, refused: Link, reader: Link, key: str, value: bytes) -> None:
+    """Checks that a transaction runs its other commands beside a script that is refused."""
+    other = f"{key}:beside"
+    scripts: list[tuple[Command, bool]] = [
+        (["EVAL", "bad(", 1, key], False),
+        (["EVAL", "return redis.call('set', KEYS[1], 'x')", 2, key, f"{key}:2"], True),
+    ]
+    for script, is_write in scripts:
+        assert (reply := writer.ask("SET", key, value)) == OK, reply
+        reply = refused.ask_all([["MULTI"], ["SET", other, value], script, ["EXEC"]])[-1]
+        assert reply.startswith(b"*2\r\n+OK\r\n-"), (script, reply)
+        assert (reader.ask("GET", key) == MISS) == (is_write and MODE == "cache"), script
+        assert (reply := reader.ask("DEL", other)) == b":1\r\n", (script, reply)
+
+
 def main() -> None:
     links = [connect(host) for host in sys.argv[4:]]
-    sizes = itertools.cycle((100, 1500, 10000, 100000, 1000000))
+    sizes = itertools.cycle(SIZES)
     wrong = []
     for number in range(ROUNDS):
         writer, refused, reader = (links[(number + place) % len(links)] for place in range(3))
         key = f"session:{os.getpid()}:{number}"
+        check_beside_scripts(writer, refused, reader, key, os.urandom(SIZES[number % len(SIZES)]))
         for name, commands, is_write in list_cases(writer, key):
             value = os.urandom(next(sizes))
             assert (reply := writer.ask("SET", key, value)) == OK, reply

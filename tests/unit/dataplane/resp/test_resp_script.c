@@ -85,6 +85,21 @@ static void a_long_compilation_waits_for_its_turn(void)
 	end(story);
 }
 
+static void the_check_of_a_queued_script_waits_for_its_turn_and_loads_nothing(void)
+{
+	const struct resp_digest digest =
+		resp_digest_of((struct resp_word){ (const uint8_t *)"return", 6 });
+	struct story *story = begin(1, 1);
+	const uint64_t rest_end_ms = story->host.core->now_ms + 100;
+
+	story->front.has_overrun = true;
+	story->host.pools.rests_until_ms = rest_end_ms;
+	check(story, "WATCH k\nMULTI\nEVAL return 1 k\nDISCARD\n", "+OK +OK +QUEUED +OK ");
+	CU_ASSERT(story->host.core->now_ms >= rest_end_ms);
+	check(story, text("EVALSHA %s 0\n", digest.text), "-NOSCRIPT ~");
+	end(story);
+}
+
 static void a_missing_command_names_its_substitute(void)
 {
 	struct story *story = begin(1, 1);
@@ -244,6 +259,7 @@ int main(void)
 		UNIT_TEST(instructions_are_limited),
 		UNIT_TEST(time_is_limited),
 		UNIT_TEST(a_long_compilation_waits_for_its_turn),
+		UNIT_TEST(the_check_of_a_queued_script_waits_for_its_turn_and_loads_nothing),
 		UNIT_TEST(a_missing_command_names_its_substitute),
 		UNIT_TEST(the_log_names_only_commands_of_redis),
 		UNIT_TEST(memory_is_limited),

@@ -168,7 +168,7 @@ static void a_write_of_too_many_keys_removes_them(void)
 	check(story, "EVAL " READS " 2 a k\nEXISTS a k\n", "-CROSSSLOT ~ :2 ");
 	check(story, "EVAL " WRITES " 2 z a k\nEXISTS a k\n", "-CROSSSLOT ~ :1 ");
 	check(story, "MULTI\nEVAL " WRITES " 2 a k\nEXEC\nEXISTS k\n",
-	      "+OK -CROSSSLOT ~-CROSSSLOT a script ~ :0 ");
+	      "+OK +QUEUED *1 -CROSSSLOT a script ~ :0 ");
 	check(story, "MULTI\nSET k new\nEVAL " READS " 2 a k\nEXEC\nGET k\n",
 	      "+OK +QUEUED +QUEUED *2 +OK -CROSSSLOT ~ $3 new ");
 	check(story, "SET a old\nWATCH a k\nMULTI\nSET k newer\nEXEC\nMGET a k\n",
@@ -184,6 +184,50 @@ static void a_store_runs_the_commands_beside_a_refused_script(void)
 	check(story, "MULTI\nSET a new\n", "+OK +QUEUED ");
 	check(story, array_of("EVAL % 1 k", RESP_SOURCE_SIZE_MAX + 1), "+QUEUED ");
 	check(story, "EXEC\nMGET a k\n", "*2 +OK -ERR a script may ~ *2 $3 new $3 old ");
+	check(story, "MULTI\nSET a 1\nEVAL bad( 1 k\nEXEC\n", "+OK +QUEUED +QUEUED *2 +OK -ERR ~");
+	check(story, "MULTI\nEVAL bad( 1 k\nINCR a\nEXEC\n", "+OK +QUEUED +QUEUED *2 -ERR ~ :2 ");
+	check(story, "WATCH a\nMULTI\nEVAL bad( 1 k\nINCR a\nEXEC\n",
+	      "+OK +OK +QUEUED +QUEUED *2 -ERR ~ :3 ");
+	check(story, "MULTI\nINCR a\nEVAL return 1 k\nEXEC\n",
+	      "+OK +QUEUED -CROSSSLOT ~-CROSSSLOT ~");
+	check(story, "MULTI\nEVAL return 2 k k\nINCR a\nEXEC\nGET a\n",
+	      "+OK +QUEUED -CROSSSLOT ~-CROSSSLOT ~ $1 3 ");
+	end(story);
+}
+
+static void a_cache_runs_the_commands_beside_a_refused_script(void)
+{
+	static const struct {
+		const char *words;
+		int size;
+	} rows[] = {
+		{ "EVAL " WRITES " 2 absent k", 0 },
+		{ "EVAL " WRITES " 1 k @", 501 },
+		{ "EVAL " WRITES " 6001 @ k", 3000 },
+		{ "EVAL % 1 k", RESP_SOURCE_SIZE_MAX + 1 },
+		{ "EVALSHA 0123456789012345678901234567890123456789 2 k absent", 0 },
+	};
+
+	for (size_t i = 0; i < RTE_DIM(rows); i++) {
+		struct story *story = begin_as(true);
+
+		check(story, "MULTI\nAPPEND k er\n", "+OK +QUEUED ");
+		check(story, array_of(rows[i].words, rows[i].size), "+QUEUED ");
+		check(story, "SET a new\nEXEC\nMGET a k z\n",
+		      "+QUEUED *3 :5 -~ +OK *3 $3 new $-1 $3 old ");
+		end(story);
+	}
+}
+
+static void a_refused_script_removes_nothing_unless_its_transaction_runs(void)
+{
+	struct story *story = begin_as(true);
+
+	check(story, "MULTI\nEVAL " WRITES " 2 k z\nDISCARD\nDBSIZE\n", "+OK +QUEUED +OK :3 ");
+	check(story, "WATCH a\nSET a 1\nMULTI\nEVAL " WRITES " 2 k z\nEXEC\nDBSIZE\n",
+	      "+OK +OK +OK +QUEUED *-1 :3 ");
+	check(story, "WATCH a\nMULTI\nINCR a\nEVAL " WRITES " 2 k z\nEXEC\nDBSIZE\n",
+	      "+OK +OK +QUEUED +QUEUED *2 :2 -CROSSSLOT ~ :1 ");
 	end(story);
 }
 
@@ -238,6 +282,8 @@ int main(void)
 		UNIT_TEST(a_delete_needs_no_room),
 		UNIT_TEST(a_write_of_too_many_keys_removes_them),
 		UNIT_TEST(a_store_runs_the_commands_beside_a_refused_script),
+		UNIT_TEST(a_cache_runs_the_commands_beside_a_refused_script),
+		UNIT_TEST(a_refused_script_removes_nothing_unless_its_transaction_runs),
 		UNIT_TEST(a_removal_needs_no_room),
 		UNIT_TEST(a_write_that_has_waited_too_long_removes_its_key),
 		UNIT_TEST(short_runs_end_the_overtime_of_a_connection),
