@@ -35,8 +35,9 @@ static bool is_at_rest(const struct connection *connection)
 	uint8_t byte;
 
 	return !session->dialect->is_filling(session) && !connection->is_listed &&
-	       !connection->is_readable && !session->first && session->open_count == 0 &&
-	       connection->input.size == 0 && connection->output.size == 0 &&
+	       !connection->is_readable && !session->first && !session->waiter &&
+	       session->open_count == 0 && connection->input.size == 0 &&
+	       connection->output.size == 0 &&
 	       recv(connection->fd, &byte, sizeof(byte), MSG_PEEK | MSG_DONTWAIT) < 0;
 }
 
