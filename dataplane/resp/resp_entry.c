@@ -92,8 +92,8 @@ bool resp_entry_add_stale(struct resp_session *session, struct resp_word key)
 		return false;
 	entry = (struct resp_entry *)session->front.last;
 	entry->kind = RESP_ENTRY_STALE;
-	entry->batch =
-		NULL; /* A failed delete must not change the reply of a transaction that is done. */
+	/* A failed delete must not change the reply of a transaction that is done. */
+	entry->batch = NULL;
 	return true;
 }
 
@@ -247,6 +247,15 @@ static bool is_last_part(const struct resp_entry *entry)
 	return next && next->kind == RESP_ENTRY_BATCH;
 }
 
+/* Whether the part would complete the reply of a transaction while keys of its declined scripts are still to be removed. */
+static bool waits_for_removal(const struct resp_session *session, const struct resp_entry *entry)
+{
+	const struct resp_batch *batch = entry->batch;
+
+	return session->stale && session->batch == batch &&
+	       entry->calls == &batch->calls[batch->count - 1];
+}
+
 static void note_removal(struct resp_session *session, const struct resp_reply *reply)
 {
 	/* A delete that has failed may have been done. */
@@ -266,7 +275,8 @@ static inline bool tell(struct resp_session *session, const struct resp_entry *e
 		if (entry->calls)
 			count_hit(&session->front, entry->calls);
 	} else if (entry->kind == RESP_ENTRY_PART) {
-		resp_batch_join_early(session->front.host, batch, entry->calls);
+		if (!waits_for_removal(session, entry))
+			resp_batch_join_early(session->front.host, batch, entry->calls);
 		if (!tell_calls(session, entry, output))
 			return false;
 		for (struct resp_call *call = entry->calls; call; call = call->next) {

@@ -469,12 +469,12 @@ struct resp_reply resp_script_run(struct front_session *front, const struct resp
 	return error;
 }
 
-/* Compiles a source, and makes it known to the whole node. Returns RESP_NOTHING, or the error. */
+/* Compiles a source, and makes it known to the whole node unless this is a trial. Returns RESP_NOTHING, or the error. */
 static struct resp_reply load(struct front_session *front, struct resp_word source,
-			      struct resp_digest *digest)
+			      struct resp_digest *digest, bool is_trial)
 {
 	struct front_host *host = front->host;
-	struct run run = { .front = front, .host = host, .source = source };
+	struct run run = { .front = front, .host = host, .source = source, .is_trial = is_trial };
 	struct resp_reply error;
 
 	if (source.size > RESP_SOURCE_SIZE_MAX)
@@ -484,7 +484,7 @@ static struct resp_reply load(struct front_session *front, struct resp_word sour
 		return resp_error(
 			"ERR scripts need SHA-1, which this host's OpenSSL does not offer");
 	error = enter(&run, compile);
-	if (error.kind == RESP_NOTHING &&
+	if (error.kind == RESP_NOTHING && !is_trial &&
 	    !resp_node_add_script(resp_host_of(host)->node, digest, source))
 		return resp_no_room();
 	return error;
@@ -552,6 +552,7 @@ static struct resp_reply check_eval(struct front_session *front, const struct re
 bool resp_script_find_key(struct front_session *front, const struct resp_command *command,
 			  const struct resp_word **key)
 {
+	struct resp_digest digest;
 	struct resp_reply error;
 	int64_t key_count = 0;
 
@@ -561,15 +562,9 @@ bool resp_script_find_key(struct front_session *front, const struct resp_command
 	if (!*key || (command->rule->options & RESP_BY_DIGEST))
 		return true;
 	do {
-		struct run run = { .front = front,
-				   .host = front->host,
-				   .source = command->words[1],
-				   .is_trial = true };
-
 		if (!front_time_ask(front, front_place_of_command(front)))
 			return false;
-		run.digest = resp_digest_of(run.source);
-		error = enter(&run, compile);
+		error = load(front, command->words[1], &digest, true);
 	} while (resp_script_is_put_off(&error));
 	if (error.kind != RESP_NOTHING)
 		*key = NULL;
@@ -588,7 +583,7 @@ void resp_script_prepare(struct resp_session *session, const struct resp_command
 					     .command = command };
 	call->reply = check_eval(&session->front, command, &call->action.number);
 	if (call->reply.kind == RESP_NOTHING && !(command->rule->options & RESP_BY_DIGEST))
-		call->reply = load(&session->front, command->words[1], &digest);
+		call->reply = load(&session->front, command->words[1], &digest, false);
 	if (call->reply.kind != RESP_NOTHING) {
 		/* In a transaction it would count for EXEC, and the advice would name another option. */
 		resp_count_error(&session->front, &call->reply, command->rule);
@@ -636,6 +631,6 @@ struct resp_reply resp_script_manage(struct resp_session *session,
 	if (!resp_word_is(command->words[1], "load") || command->count != 3)
 		return resp_error("ERR unknown subcommand or wrong number of arguments: SCRIPT has "
 				  "LOAD, EXISTS and FLUSH");
-	reply = load(&session->front, command->words[2], &digest);
+	reply = load(&session->front, command->words[2], &digest, false);
 	return reply.kind == RESP_NOTHING ? resp_line(host, RESP_STRING, "%s", digest.text) : reply;
 }

@@ -672,16 +672,16 @@ static void decline_scripts(struct resp_session *session)
 		command->next = declined;
 		declined = command;
 	}
-	if (!declined)
-		return;
-	session->batch->stays_whole = true;
-	resp_stale_begin(session, declined, &none, true);
+	if (declined)
+		resp_stale_begin(session, declined, &none, true);
 }
 
-/* Removes the keys of these scripts after the other commands are done, because those may write the same keys. False: it has to wait. */
+/* Removes the keys of a transaction's declined scripts. The deletes follow its other commands, because those may write the same keys.
+ * False: it has to wait.
+ */
 static bool remove_keys_of_scripts(struct resp_session *session)
 {
-	if (session->front.first)
+	if (session->batch->is_watching && session->front.first)
 		return false;
 	if (session->batch->verdict.kind != RESP_NULL_ARRAY)
 		return resp_stale_finish(session);

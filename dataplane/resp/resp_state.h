@@ -142,6 +142,7 @@ struct resp_session {
 	/* A long command gathers in 'text', unless it is skipped because of 'refusal'. */
 	struct resp_parser parser;
 	struct resp_buffer text;
+	/* This reply is told next. It is the error of a declined command, or the QUEUED of a command in a transaction. */
 	struct resp_reply refusal;
 	struct resp_stale *stale; /* delays that reply, or that of 'batch'; may be NULL */
 	struct resp_batch

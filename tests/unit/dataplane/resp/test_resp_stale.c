@@ -219,7 +219,7 @@ static void a_cache_runs_the_commands_beside_a_refused_script(void)
 	}
 }
 
-static void a_refused_script_removes_nothing_unless_its_transaction_runs(void)
+static void a_refused_script_removes_nothing_after_a_discard_or_a_conflict(void)
 {
 	struct story *story = begin_as(true);
 
@@ -283,7 +283,7 @@ int main(void)
 		UNIT_TEST(a_write_of_too_many_keys_removes_them),
 		UNIT_TEST(a_store_runs_the_commands_beside_a_refused_script),
 		UNIT_TEST(a_cache_runs_the_commands_beside_a_refused_script),
-		UNIT_TEST(a_refused_script_removes_nothing_unless_its_transaction_runs),
+		UNIT_TEST(a_refused_script_removes_nothing_after_a_discard_or_a_conflict),
 		UNIT_TEST(a_removal_needs_no_room),
 		UNIT_TEST(a_write_that_has_waited_too_long_removes_its_key),
 		UNIT_TEST(short_runs_end_the_overtime_of_a_connection),
