@@ -4,6 +4,10 @@
 
 #define HELLO_GAP_SECONDS 0.1
 #define HELLO_TRIES_MAX 50u
+/* Only so many flows to one worker of a server repeat their HELLOs. If all did, the queue of a slow server would fill with repetitions
+ * for sessions that it has granted meanwhile, and the other flows would give up behind them.
+ */
+#define REPEATING_FLOWS_MAX 16u
 #define MAP_GAP_SECONDS 0.05
 
 static void add_flow(struct load_worker *worker, uint16_t server_worker)
@@ -175,6 +179,7 @@ static void send_hello(struct load_worker *worker, struct flow *flow, uint64_t n
 void load_connect_greet(struct load_worker *worker, uint64_t now)
 {
 	uint64_t gap = clock_ticks(&worker->settings->clock, HELLO_GAP_SECONDS);
+	uint8_t repeating[LOAD_PLACE_COUNT_MAX] = { 0 };
 
 	for (uint32_t i = 0; i < worker->flow_count; i++) {
 		struct flow *flow = worker->flows[i];
@@ -184,8 +189,15 @@ void load_connect_greet(struct load_worker *worker, uint64_t now)
 			flow_renew(flow);
 		if (flow->is_refused)
 			client_login_doubt(&worker->login);
-		if (flow->state != FLOW_OPEN && now - flow->hello_sent > gap)
+		if (flow->state == FLOW_OPEN)
+			continue;
+		if (flow->hello_sent == 0) {
 			send_hello(worker, flow, now);
+		} else if (repeating[flow->server_worker] < REPEATING_FLOWS_MAX) {
+			repeating[flow->server_worker]++;
+			if (now - flow->hello_sent > gap)
+				send_hello(worker, flow, now);
+		}
 	}
 }
 

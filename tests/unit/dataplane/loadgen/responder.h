@@ -54,6 +54,7 @@ struct responder {
 	unsigned unavailable_each;  /* every n-th operation is answered UNAVAILABLE */
 	unsigned copy_sessions;     /* it announces copies to so many sessions, then no more */
 	bool no_space;              /* SET is answered NO_SPACE */
+	bool grants_one_session;    /* later HELLOs get no answer */
 	unsigned worker_count;      /* ports */
 	/* what it saw; read after responder_stop() */
 	uint64_t requests;
@@ -61,6 +62,7 @@ struct responder {
 	uint64_t replayed;
 	uint64_t misrouted;
 	uint64_t sessions_granted;
+	uint64_t hellos_ignored;
 	uint64_t map_requests; /* it answers none */
 	/* its own */
 	uint16_t port;
@@ -306,7 +308,9 @@ static inline void responder_receive(struct responder *r, unsigned worker)
 			return;
 		if (!wire_header_read(bytes, (size_t)size, &header))
 			continue;
-		if (header.kind == WIRE_HELLO)
+		if (header.kind == WIRE_HELLO && r->grants_one_session && r->sessions_granted > 0)
+			r->hellos_ignored++;
+		else if (header.kind == WIRE_HELLO)
 			responder_hello(r, worker, bytes, &from);
 		else if (header.kind == WIRE_REQUEST)
 			responder_request(r, worker, &header, bytes, (size_t)size, &from);

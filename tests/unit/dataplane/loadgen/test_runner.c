@@ -668,6 +668,21 @@ static void test_a_wrong_step_ends_the_run(void)
 	trial_fini(&trial);
 }
 
+/* A flow gives up after 50 HELLOs, so these flows would send about 5,000 if all of them repeated theirs. */
+static void a_slow_server_is_not_flooded_with_hellos(void)
+{
+	struct trial trial;
+
+	trial_init(&trial, "get=1");
+	trial.options.sessions = 100;
+	trial.responder->grants_one_session = true;
+	trial_run(&trial);
+	CU_ASSERT_NOT_EQUAL(trial.status, 0);
+	CU_ASSERT(trial.responder->hellos_ignored >= 100);
+	CU_ASSERT(trial.responder->hellos_ignored < 1000);
+	trial_fini(&trial);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -700,6 +715,7 @@ int main(void)
 		UNIT_TEST(test_repeats_slow_down_and_end_as_loss),
 		UNIT_TEST(test_each_step_is_answered_and_all_keys_are_verified),
 		UNIT_TEST(test_a_wrong_step_ends_the_run),
+		UNIT_TEST(a_slow_server_is_not_flooded_with_hellos),
 		{ NULL, NULL },
 	};
 
