@@ -218,6 +218,13 @@ static void report(struct cluster *cluster)
 		log_info(cluster_log(cluster), "cluster",
 			 "hands its partitions over before it stops", "left=%u seconds_left=%u",
 			 owned_count(cluster), seconds_left);
+	/* At its first report, the node has not heard yet whether the whole cluster is stopping, which needs no room. */
+	if (!obstacle && now_ms - leaving->told_ms >= REPORT_MS &&
+	    placement_find_lack_without(cluster, cluster_self_id(cluster)).node)
+		log_warning(cluster_log(cluster), "cluster",
+			    "the other members seem to have no room for this node's copies, so it "
+			    "may stop without handing them over: add a node or delete items",
+			    "left=%u seconds_left=%u", owned_count(cluster), seconds_left);
 }
 
 static bool is_leaving_too(const struct cluster *cluster __rte_unused, const struct member *member)
@@ -345,7 +352,7 @@ static int need_takers(const struct cluster *cluster, char *error)
 			"without this node only %u members could keep copies, and "
 			"cluster.copies_min is %u, so no write would be taken: add a node first",
 			takers, cluster_config_of(cluster)->copies_min);
-	lack = placement_find_lack_without_self(cluster);
+	lack = placement_find_lack_without(cluster, self->id);
 	if (lack.is_unknown)
 		return refuse(error, -EAGAIN, PLACEMENT_TEXT_UNKNOWN);
 	if (lack.node)

@@ -111,12 +111,11 @@ static struct placement_lack find_lack_without(const struct cluster *cluster,
 	return lack;
 }
 
-struct placement_lack placement_find_lack_without_self(const struct cluster *cluster)
+struct placement_lack placement_find_lack_without(const struct cluster *cluster, uint64_t id)
 {
 	struct placement_draft *draft = placement_begin_present_draft(cluster);
 	const struct placement_lack lack =
-		draft ? find_lack_without(cluster, draft, cluster_self_id(cluster))
-		      : predict(cluster, NULL);
+		draft ? find_lack_without(cluster, draft, id) : predict(cluster, NULL);
 
 	free(draft);
 	return lack;
@@ -129,7 +128,7 @@ void placement_collect_lack(const struct cluster *cluster, struct node_health *h
 	if (health->hands_over && health->room.entries > 0 &&
 	    cluster_backups_wanted(cluster) == 0 &&
 	    membership_live_count(cluster_members(cluster)) > 1)
-		lack = placement_find_lack_without_self(cluster);
+		lack = placement_find_lack_without(cluster, cluster_self_id(cluster));
 	if (lack.is_unknown) {
 		health->full_taker = cluster_self(cluster)->health.full_taker;
 		health->taker_limit = cluster_self(cluster)->health.taker_limit;

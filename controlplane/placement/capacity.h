@@ -28,10 +28,10 @@ static inline bool placement_fits(struct placement_lack lack)
 	return !lack.node && !lack.is_unknown;
 }
 
-/* Predicts which member would be full if this node gave all its partitions and backups away. A node
- * asks this about itself, because it knows the exact size of its copies.
+/* Predicts which member would be full if the member 'id' gave all its partitions and backups away.
+ * The prediction is best at that member itself, which knows the exact size of its copies.
  */
-struct placement_lack placement_find_lack_without_self(const struct cluster *cluster);
+struct placement_lack placement_find_lack_without(const struct cluster *cluster, uint64_t id);
 
 /* Notes in 'health' which member would be full if this node stopped and handed over. It does so
  * only in a cluster without backups, where this node has the only copies.

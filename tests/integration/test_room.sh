@@ -96,6 +96,23 @@ says() {
 	[[ $(ctl a "${@:2}" 2>&1 | tr -s ' \n' ' ') =~ $1 ]]
 }
 
+test_a_stop_that_waits_for_room_is_reported() {
+	local host MEMORIES=(16 16 16)
+	form --set cluster.copies=2
+	wait_until 40 holds_evenly
+	wait_until 30 load 17k
+	wait_until 20 says 'no room to replace its copies' cluster check
+	kill -TERM "$(node_pid a/3)"
+	wait_until 20 logged a/3 "warning cluster: the other members seem to have no room for this node's copies.* left=0 "
+	for host in 127.0.0.{1,2,3}; do
+		wait_until 10 is_refused 'n3 is stopping, but the other nodes seem to have no room' --admin "$host" cluster check --strict
+	done
+	ctl a flush >/dev/null
+	wait_until 30 logged a/3 'cluster: left the cluster'
+	node_end a/3
+	! says 'no room' cluster check || fail "the report has outlasted the stop"
+}
+
 # The others take a part of the items, refuse the rest, and give their part back when the node returns.
 test_a_restart_that_did_not_fit_leaves_no_problem() {
 	local node=(--set storage.memory=16M --set storage.huge_pages=off --set data.workers=1 --set cluster.handover_ms=4000

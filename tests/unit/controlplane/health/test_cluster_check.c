@@ -369,7 +369,8 @@ static void a_prediction_without_memory_does_not_say_that_all_fits(void)
 
 		memory_fail_after(count++, false);
 		fits = placement_fits(placement_find_lack_for(stage->cluster, 1)) &&
-		       placement_fits(placement_find_lack_without_self(stage->cluster));
+		       placement_fits(placement_find_lack_without(stage->cluster,
+								  cluster_self_id(stage->cluster)));
 		failed = memory_fail_no_more();
 		CU_ASSERT_EQUAL(fits, failed == 0);
 	} while (failed > 0);
