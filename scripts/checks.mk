@@ -11,7 +11,7 @@ endif
 STAGES := check-tests check-docs integration-slow:1/2 integration-slow:2/2 negative-controls model check-clang check-units check-threads \
 	check-integration:1/3 check-integration:2/3 check-integration:3/3 check-shapes build-bench check-abi check-arm container-test
 
-check: ## run everything that a release needs, except stages that have passed with the same inputs (root; FORCE=1: all; STAGES="model check-abi": some)
+check: ## run all stages of the checks, except those that have passed with the same inputs (root; FORCE=1: all; STAGES="model check-abi": some)
 	@[ "$$(id -u)" = 0 ] || { echo "make check needs root for the cases with real nodes: sudo make check" >&2; exit 1; }
 	@[ -n "$(HAS_RELEASE)" ] || { echo "make check needs the last release, $(RELEASE_COMMIT): run git fetch --unshallow" >&2; exit 1; }
 	scripts/install-deps check

@@ -31,8 +31,9 @@ static void check_forks(struct findings *f)
 	if (forked)
 		cluster_check_found(
 			f, "forked",
-			"the node at %s has another history, because one side has gone on from old "
-			"files: stop the nodes that have the old data, move their storage.snapshot "
+			"the node at %s has another history, so one side must give up its data: "
+			"stop the nodes that lack your clients' writes, move their "
+			"storage.snapshot "
 			"and its .votes away, and start them again. This message stays for 15 s",
 			node_address_format(forked, address));
 }

@@ -303,8 +303,7 @@ static void note_fork(struct cluster *cluster, const struct gossip_state *state)
 	old->forks[old->fork_count++ % OLD_STATE_FORK_MAX] =
 		(struct node_life){ state->sender, state->generation };
 	log_error(cluster_log(cluster), "cluster",
-		  "refused a node whose table has another history, because that node or this one "
-		  "has gone on from old files: see godwitctl cluster check",
+		  "refused a node whose table has another history: see godwitctl cluster check",
 		  "at=%s", node_address_format(&state->reply_to, address));
 }
 

@@ -76,6 +76,7 @@ test_godwitctl_makes_the_files_and_checks_them() {
 	net_create a
 	ctl a secure init "$WORK" 127.0.0.1 >"$WORK/output"
 	expect_match "hosts" "$(cat "$WORK/output")" 'names only these hosts: 127.0.0.1'
+	expect_match "files of a running cluster" "$(cat "$WORK/output")" 'keep its cluster.key.*keep its files users and admin.secret'
 	expect_equal "modes" "$(cd "$WORK" && stat -c %a ca.key node.key cluster.key users admin.secret | sort -u)" 600
 	openssl verify -x509_strict -purpose sslserver -CAfile "$WORK/ca.pem" "$WORK/node.pem" >"$WORK/output"
 	secret=$(ctl a user add "$WORK/users" app write app:)
