@@ -585,8 +585,8 @@ const struct command commands_cluster[] = {
 	{ "cluster check", "[--strict] [--accept-data-loss] [--accept-mixed-settings]",
 	  "say what is wrong and what to do; exit code 1 if there is anything",
 	  "A loss of items is reported until you run godwitctl cluster accept-loss.\n"
-	  "Some problems give exit code 1 only with --strict, such as lost items, or too "
-	  "little room to stop a node.\n"
+	  "Partitions that have lost items give exit code 1 only with --strict.\n"
+	  "So do some other problems, such as too little room to stop a node.\n"
 	  "--accept-data-loss leaves losses out of this one check: for caches.\n"
 	  "--accept-mixed-settings leaves out settings and users that differ: for a rolling "
 	  "restart.\n"

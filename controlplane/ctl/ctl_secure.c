@@ -58,7 +58,7 @@ static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
 	fputs("\n\nIf the cluster is running already, keep its cluster.key: copy that one over "
 	      "the\n"
 	      "file in this folder first. A node with another key cannot reach the members.\n"
-	      "If it has users, keep its files users and admin.secret in the same way.\n\n"
+	      "If the cluster has users, keep its files users and admin.secret too.\n\n"
 	      "Copy node.pem, node.key, users and cluster.key to /etc/godwit of each node,\n"
 	      "let the node's user read them, and set these options:\n\n"
 	      "    tls.certificate_file: /etc/godwit/node.pem\n"
