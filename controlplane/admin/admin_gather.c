@@ -16,6 +16,8 @@ struct gathering {
 	uint32_t next;    /* index of the member to ask next */
 	uint32_t waiting; /* for so many answers */
 	bool is_asking;
+	/* So many nodes must be in 'answers'. Without memory, a failure could be missing there. */
+	uint32_t node_count;
 };
 
 /* Of one of its nodes. */
@@ -49,6 +51,7 @@ static void ask_one(struct gathering *gathering, const struct node *node)
 {
 	struct gathered *gathered = calloc(1, sizeof(*gathered));
 
+	gathering->node_count++;
 	if (!gathered)
 		return;
 	gathered->gathering = gathering;
@@ -62,6 +65,7 @@ static void ask_one(struct gathering *gathering, const struct node *node)
 static void ask_more(struct gathering *gathering)
 {
 	const struct membership *membership = gathering->question.members;
+	bool is_whole;
 
 	if (gathering->is_asking)
 		return;
@@ -76,9 +80,13 @@ static void ask_more(struct gathering *gathering)
 	gathering->is_asking = false;
 	if (gathering->waiting > 0)
 		return;
-	gathering->question.finish(gathering->question.context, gathering->answers,
-				   gathering->reply);
-	if (!gathering->question.is_sent_by_finish)
+	is_whole = json_array_size(gathering->answers) == gathering->node_count;
+	if (is_whole)
+		gathering->question.finish(gathering->question.context, gathering->answers,
+					   gathering->reply);
+	else
+		admin_reply_error(gathering->reply, 500, "out of memory");
+	if (!is_whole || !gathering->question.is_sent_by_finish)
 		admin_reply_finish(gathering->reply);
 	json_decref(gathering->answers);
 	json_decref((json_t *)(uintptr_t)gathering->question.body);
@@ -97,6 +105,7 @@ void admin_gather(const struct admin_question *question, json_t *own, struct adm
 	*gathering = (struct gathering){
 		.question = *question, .reply = reply, .answers = json_array(), .next = 1
 	};
+	gathering->node_count = 1;
 	json_array_append_new(gathering->answers,
 			      json_pack("{ss so}", "name", membership_self(question->members)->name,
 					"body", own));

@@ -69,6 +69,12 @@ struct admin_reply {
 	void (*finished)(struct admin_reply *reply);
 };
 
+/* Only the status tells whether a request was refused: without memory, an error has no JSON. */
+static inline bool admin_reply_is_error(const struct admin_reply *reply)
+{
+	return reply->status >= 400;
+}
+
 /* A path that ends with '*' matches one or more characters there. */
 struct admin_route {
 	enum admin_method method;

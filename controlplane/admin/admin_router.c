@@ -14,6 +14,7 @@
 #include <sys/param.h>
 
 #include "controlplane/admin/admin_access.h"
+#include "controlplane/util/printable.h"
 
 /* Probes and the page need no login, and have no use for a body. */
 #define PUBLIC_BODY_SIZE_MAX (16u << 10)
@@ -71,6 +72,7 @@ void admin_reply_error(struct admin_reply *reply, int status, const char *format
 	va_start(arguments, format);
 	vsnprintf(message, sizeof(message), format, arguments);
 	va_end(arguments);
+	printable_mend_utf8(message);
 	json_decref(reply->json);
 	reply->status = status;
 	reply->json = json_pack("{s{siss}}", "error", "code", status, "message", message);
@@ -372,7 +374,7 @@ static bool read_body(const struct admin_call *call, json_t **body, struct admin
 				  error.text);
 	else if (!json_is_object(*body))
 		admin_reply_error(reply, 400, "expected a JSON object");
-	return reply->json == NULL;
+	return !admin_reply_is_error(reply);
 }
 
 static void call_json(const struct admin_route *route, void *context, const struct admin_call *call,

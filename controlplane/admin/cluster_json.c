@@ -126,6 +126,7 @@ static json_t *gossip_json(const struct cluster *cluster)
 			 "refused_cluster", (json_int_t)gossip->refused_cluster);
 }
 
+/* Returns NULL without memory, because a shorter list could say that all is well. */
 static json_t *problems_json(const struct cluster *cluster,
 			     uint32_t (*find)(const struct cluster *, struct cluster_problem *))
 {
@@ -137,6 +138,10 @@ static json_t *problems_json(const struct cluster *cluster,
 		json_array_append_new(array, json_pack("{ss ss so*}", "kind", problems[i].kind,
 						       "text", problems[i].text, "notice",
 						       problems[i].is_notice ? json_true() : NULL));
+	if (!problems || json_array_size(array) != count) {
+		json_decref(array);
+		array = NULL;
+	}
 	free(problems);
 	return array;
 }

@@ -29,6 +29,15 @@ static int on_body(http_parser *parser, const char *bytes, size_t size)
 	return 0;
 }
 
+static int on_chunk_size(http_parser *parser)
+{
+	struct http_request *request = parser->data;
+
+	request->chunk_left = parser->content_length;
+	request->is_in_trailer = request->chunk_left == 0;
+	return 0;
+}
+
 static int on_end_of_part(http_parser *parser)
 {
 	struct http_request *request = parser->data;
@@ -43,6 +52,7 @@ static size_t parse(struct http_request *request, const char *bytes, size_t size
 {
 	static const http_parser_settings callbacks = { .on_headers_complete = on_end_of_part,
 							.on_body = on_body,
+							.on_chunk_header = on_chunk_size,
 							.on_message_complete = on_end_of_part };
 	http_parser *parser = &request->parser;
 	const size_t taken = http_parser_execute(parser, &callbacks, bytes, size);
@@ -147,6 +157,7 @@ static const char *read_framing(struct http_request *request)
 	parse_line(request, "Connection: ", evhttp_find_header(&request->headers, "Connection"));
 	parse(request, "\r\n", 2);
 	request->is_chunked = encoding != NULL;
+	request->expected = '\n'; /* The body begins with the newline that ends the head. */
 	request->announced_size = length ? parser->content_length : 0;
 	request->keeps_alive = http_should_keep_alive(parser);
 	return request->problem;
@@ -267,6 +278,28 @@ static const char *take_line(struct http_request *request, const char *bytes, si
 	return problem;
 }
 
+/* ---- chunks ---- */
+
+/* The library takes any two bytes for the end of a chunk, and reads past a line feed behind a
+ * chunk's size. A proxy could find another end of such a body, so the line ends are checked here.
+ */
+static size_t parse_chunks(struct http_request *request, const char *bytes, size_t size)
+{
+	if (request->chunk_left > 0) {
+		size = parse(request, bytes, MIN(size, request->chunk_left));
+		request->chunk_left -= size;
+		request->expected = '\r';
+		return size;
+	}
+	if (request->expected ? bytes[0] != request->expected
+			      : bytes[0] == '\n' && !request->is_in_trailer) {
+		request->problem = "expected CR LF behind the size and the data of each chunk";
+		return 0;
+	}
+	request->expected = bytes[0] == '\r' ? '\n' : '\0';
+	return parse(request, bytes, 1);
+}
+
 /* ---- the request ---- */
 
 /* The body has room for one byte more than is allowed, by which a body that is too large shows. */
@@ -278,7 +311,9 @@ enum http_step http_request_take(struct http_request *request, const char *bytes
 	assert(size > 0 && room > 0);
 	*taken = 0;
 	request->step = HTTP_STEP_MORE;
-	if (request->path)
+	if (request->is_chunked)
+		*taken = parse_chunks(request, bytes, MIN(size, room));
+	else if (request->path)
 		*taken = parse(request, bytes, MIN(size, room));
 	else
 		request->problem =

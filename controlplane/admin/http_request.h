@@ -44,6 +44,11 @@ struct http_request {
 	struct evhttp_uri *uri;
 	char *path;
 	char *body;
+	/* So many bytes of the current chunk's data have yet to come. */
+	uint64_t chunk_left;
+	/* The next byte outside a chunk's data must be this one, unless it is 0. */
+	char expected;
+	bool is_in_trailer;
 };
 
 void http_request_init(struct http_request *request);

@@ -127,8 +127,10 @@ static void relay_query(const struct migration_routes *routes, const struct node
 	key_cursor_write(&query->cursor, after);
 	body = json_pack("{ss sb sb}", "after", after, "count", query->is_count, "packed",
 			 query->is_packed);
-	json_bytes_set(body, "prefix", query->prefix, query->prefix_size);
-	routes_relay(routes, owner, ADMIN_GET, PATH_KEYS, body, reply);
+	if (json_bytes_set(body, "prefix", query->prefix, query->prefix_size) == 0)
+		routes_relay(routes, owner, ADMIN_GET, PATH_KEYS, body, reply);
+	else
+		admin_reply_error(reply, 500, "out of memory");
 	json_decref(body);
 }
 

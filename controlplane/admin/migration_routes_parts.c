@@ -13,7 +13,7 @@ bool routes_need_cluster(const struct migration_routes *routes, struct admin_rep
 				  "this node has no cluster bus: start it with cluster.listen");
 	else if (phase != CLUSTER_MEMBER && phase != CLUSTER_LEAVING)
 		admin_reply_error(reply, 409, "this node is not in a cluster at present");
-	return reply->json == NULL;
+	return !admin_reply_is_error(reply);
 }
 
 static void pass_on(void *context, int status, const json_t *body)

@@ -22,7 +22,7 @@ static void finish_reply(void *context, enum cluster_outcome outcome)
 void order_reply_hold(struct admin_reply *reply, struct cluster *cluster,
 		      const struct cluster_order *order)
 {
-	if (reply->status >= 400)
+	if (admin_reply_is_error(reply))
 		return;
 	reply->is_deferred = true;
 	cluster_await_order(cluster, order, finish_reply, reply);

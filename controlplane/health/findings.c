@@ -9,6 +9,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/cluster_check.h"
 #include "controlplane/membership/partition_entry.h"
+#include "controlplane/util/printable.h"
 
 #define LEFT_OUT " (More of this kind are left out.)"
 
@@ -60,6 +61,7 @@ __attribute__((format(printf, 4, 0))) static void add_finding(struct findings *f
 	problem->kind = kind;
 	problem->is_notice = is_notice;
 	vsnprintf(problem->text, sizeof(problem->text), format, arguments);
+	printable_mend_utf8(problem->text);
 }
 
 void cluster_check_found(struct findings *findings, const char *kind, const char *format, ...)

@@ -67,6 +67,14 @@ size_t printable_utf8_size(const void *bytes, size_t size)
 	return good;
 }
 
+void printable_mend_utf8(char *text)
+{
+	const char *end = text + strlen(text);
+
+	while ((text += printable_utf8_size(text, (size_t)(end - text))) < end)
+		*text = '?';
+}
+
 /* C0, DEL, or C1 in two bytes. */
 static bool is_control(const unsigned char *at)
 {

@@ -19,6 +19,9 @@ bool printable_is_text(const void *bytes, size_t size, const char *kept);
 /* How many of the bytes, from the first on, are UTF-8. */
 size_t printable_utf8_size(const void *bytes, size_t size);
 
+/* Replaces each byte that is not UTF-8 by '?', so that JSON can hold a message that was cut. */
+void printable_mend_utf8(char *text);
+
 /* printf of a piece of a line; no control character comes out, nor those of the format. Prints nothing when out of
  * memory.
  */

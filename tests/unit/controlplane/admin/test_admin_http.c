@@ -151,6 +151,31 @@ static const char *message(const struct fixture *f)
 #define CALL(method_, path_, ...)                                                                  \
 	((struct admin_call){ .method = method_, .path = path_, __VA_ARGS__ })
 
+static void *give_no_memory(size_t size)
+{
+	(void)size;
+	return NULL;
+}
+
+/* The parser's message quotes this body up to the middle of a character. */
+static void a_refused_request_reaches_no_handler(void)
+{
+	static const char body[] = "{\"n\": \"\\\xc3\xa4\"}";
+	const struct admin_call call =
+		CALL(ADMIN_POST, "/v1/thing", .content_type = "application/json", .body = body,
+		     .body_size = sizeof(body) - 1);
+	struct fixture f;
+
+	fixture_init(&f, "");
+	CU_ASSERT_EQUAL(status_of(&f, call), 400);
+	CU_ASSERT_PTR_NOT_NULL(strstr(message(&f), "not valid JSON"));
+	json_set_alloc_funcs(give_no_memory, free);
+	CU_ASSERT_EQUAL(status_of(&f, call), 500);
+	json_set_alloc_funcs(malloc, free);
+	CU_ASSERT_EQUAL(f.seen.calls, 0);
+	fixture_fini(&f);
+}
+
 static void routes_are_found_by_path_and_method(void)
 {
 	struct fixture f;
@@ -724,6 +749,7 @@ static void a_head_is_told_the_size_and_sent_no_body(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(a_refused_request_reaches_no_handler),
 		UNIT_TEST(routes_are_found_by_path_and_method),
 		UNIT_TEST(wrong_paths_and_methods_are_told),
 		UNIT_TEST(bodies_must_be_json_objects_that_say_so),

@@ -191,6 +191,8 @@ static void chunks_and_heads_have_limits(void)
 	client = client_with(PUT_CHUNKS "1\r\na\r\n1869f\r\n", VALUE_SIZE - 1);
 	say(client, "\r\n0\r\nAuthorization: none\r\n\r\n");
 	CU_ASSERT(hears(client, "got 100000."));
+	say(client, PUT_CHUNKS "3;x=y\r\n\n\r\r\r\n0\r\nNote: 1\n\n");
+	CU_ASSERT(hears(client, "got 3."));
 	CU_ASSERT(hears(client_with(PUT_CHUNKS "ffffff\r\n", VALUE_SIZE + 1), " 413 "));
 	CU_ASSERT(hears(client_with(PUT "Long: ", 17000), "at most 16384 bytes"));
 	end();
@@ -207,6 +209,14 @@ static void an_unclear_length_hides_no_request(void)
 		PUT "Transfer-Encoding: identity\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
 		PUT "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n",
 		PUT "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n",
+		PUT_CHUNKS "2\r\nabXY0\r\n\r\n",
+		PUT_CHUNKS "2\r\nabc\n0\r\n\r\n",
+		PUT_CHUNKS "2\r\nab\rX0\r\n\r\n",
+		PUT_CHUNKS "2\rXab\r\n0\r\n\r\n",
+		PUT_CHUNKS "2;x\ny\r\nab\r\n0\r\n\r\n",
+		PUT_CHUNKS "2\r\nab\r\n0;x\ny\r\n\r\n",
+		PUT_CHUNKS "2\r\nab\r\n0\r\n\rX",
+		PUT_CHUNKS "2\r\nab\r\n0\r\nno colon\r\n\r\n",
 	};
 
 	begin();
