@@ -30,7 +30,6 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 	entry->refusal = MEMCACHED_DONE;
 	entry->refusal_kind = command->refusal_kind;
 	entry->is_over = false;
-	entry->removes_if_refused = false;
 	entry->removes_after = false;
 	entry->value_size = command->value_size;
 	entry->transfer = NULL;
@@ -175,16 +174,47 @@ static enum memcached_result result_in_cache(const struct memcached_entry *entry
 	}
 }
 
-/* A value that could not be stored removes the one before it. */
+static enum front_refusal_kind reason_of(uint8_t result)
+{
+	switch (result) {
+	case MEMCACHED_TOO_LARGE:
+		return FRONT_REFUSAL_TOO_LARGE;
+	case MEMCACHED_NO_MEMORY:
+		return FRONT_REFUSAL_NO_MEMORY;
+	case MEMCACHED_NO_NUMBER:
+	case MEMCACHED_BAD_DATA:
+		return FRONT_REFUSAL_COMMAND;
+	default:
+		return FRONT_REFUSAL_CLUSTER;
+	}
+}
+
+bool memcached_removes_key(const struct memcached_session *session, uint8_t verb, bool has_cas,
+			   enum memcached_result result)
+{
+	enum front_write write = FRONT_WRITE_DEPENDS;
+
+	if (verb == MEMCACHED_SET && !has_cas)
+		write = FRONT_WRITE_MEMCACHED_SET;
+	else if (verb == MEMCACHED_REPLACE && !has_cas)
+		write = FRONT_WRITE_REPLACES;
+	return front_removes_key(session->front.host, write, reason_of(result));
+}
+
+/* Whether the owner has refused the entry's write, and its key is to be deleted next. */
 static bool is_to_remove(struct memcached_entry *entry)
 {
 	const struct core_question *question = &entry->front.question;
+	enum memcached_result result;
 
-	if (!entry->removes_if_refused || question->outcome != CORE_ANSWERED ||
-	    (question->reply.status != WIRE_TOO_LARGE && question->reply.status != WIRE_NO_SPACE))
+	if (likely(question->reply.status == WIRE_OK || question->reply.status == WIRE_NOT_FOUND) ||
+	    question->outcome != CORE_ANSWERED || entry->refusal != MEMCACHED_DONE)
 		return false;
-	entry->removes_if_refused = false;
-	entry->refusal = (uint8_t)memcached_result_of_status(question->reply.status);
+	result = memcached_result_of_status(question->reply.status);
+	if (!memcached_removes_key(memcached_session_of(entry), entry->form.verb,
+				   entry->form.has_cas, result))
+		return false;
+	entry->refusal = (uint8_t)result;
 	return true;
 }
 
@@ -332,18 +362,12 @@ static const char *const verb_names[MEMCACHED_SERVERS + 1] = {
 
 static void count_error(struct memcached_session *session, uint8_t verb, uint8_t result)
 {
-	enum front_refusal_kind kind = FRONT_REFUSAL_CLUSTER;
-
-	if (result == MEMCACHED_TOO_LARGE) {
+	if (result == MEMCACHED_TOO_LARGE)
 		front_count(session->front.counters, MEMCACHED_COUNT_STORE_TOO_LARGE);
-		kind = FRONT_REFUSAL_TOO_LARGE;
-	} else if (result == MEMCACHED_NO_MEMORY) {
+	else if (result == MEMCACHED_NO_MEMORY)
 		front_count(session->front.counters, MEMCACHED_COUNT_STORE_NO_MEMORY);
-		kind = FRONT_REFUSAL_NO_MEMORY;
-	} else if (result == MEMCACHED_NO_NUMBER || result == MEMCACHED_BAD_DATA) {
-		kind = FRONT_REFUSAL_COMMAND;
-	}
-	front_count_refusal(&session->front, kind, memcached_reply_error(result), verb_names[verb]);
+	front_count_refusal(&session->front, reason_of(result), memcached_reply_error(result),
+			    verb_names[verb]);
 }
 
 static void count_hit(struct front_counters *counters, uint8_t result, enum memcached_counter hits,

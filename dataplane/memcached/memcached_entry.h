@@ -4,6 +4,7 @@
 #define DATAPLANE_MEMCACHED_MEMCACHED_ENTRY_H
 
 #include "dataplane/front/front_entry.h"
+#include "dataplane/front/front_removal.h"
 #include "dataplane/memcached/memcached_session.h"
 #include "dataplane/wire/wire_meta.h"
 
@@ -32,8 +33,7 @@ struct memcached_entry {
 	uint8_t refusal_kind; /* of ENTRY_TEXT: the command's */
 	uint8_t refused_verb; /* likewise */
 	bool is_over;
-	bool creates; /* mg has N */
-	bool removes_if_refused;
+	bool creates;       /* mg has N */
 	bool removes_after; /* a read with a time that is past */
 	bool ends_line;
 	bool breaks_reply;
@@ -96,6 +96,10 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 
 /* What an operation's status tells the client. */
 enum memcached_result memcached_result_of_status(uint8_t status);
+
+/* Whether a command with this enum memcached_verb removes its key after that result. */
+bool memcached_removes_key(const struct memcached_session *session, uint8_t verb, bool has_cas,
+			   enum memcached_result result);
 
 /* These are answered(), tell(), settle() and close() of struct front_dialect. */
 uint8_t memcached_entry_done(void *context, struct core_question *question);

@@ -20,7 +20,6 @@ struct question {
 	struct wire_request_op op;
 	enum memcached_entry_kind kind;
 	bool is_over; /* the item expires at once, so another operation stands for the command's */
-	bool removes_if_refused;
 };
 
 /* False: it has to wait. */
@@ -30,7 +29,6 @@ static bool ask(struct memcached_session *session, const struct question *questi
 		memcached_entry_add(session, question->kind, question->command);
 
 	entry->is_over = question->is_over;
-	entry->removes_if_refused = question->removes_if_refused;
 	/* Only flush_all is silent, and it begins when all earlier commands are finished. */
 	return front_entry_ask(&session->front, &question->op,
 			       question->kind == ENTRY_SILENT ? FRONT_SAME_COMMAND : 0) ==
@@ -308,13 +306,12 @@ static bool act_store_expired(struct memcached_session *session,
 	return ask(session, &question);
 }
 
-/* memcached removes what the key had when it cannot store what replaces it: better nothing than what is old. */
 static bool act_refuse_value(struct memcached_session *session,
 			     const struct memcached_command *command, enum memcached_result refusal)
 {
 	struct question question = question_of(command, WIRE_DELETE);
 
-	if (command->verb != MEMCACHED_SET || command->has_cas)
+	if (!memcached_removes_key(session, command->verb, command->has_cas, refusal))
 		return refuse(session, command, refusal);
 	if (!ask(session, &question))
 		return false;
@@ -351,7 +348,6 @@ static bool act_store_large(struct memcached_session *session, const struct ques
 		transfer->meta = meta_of(session, command);
 	transfer->is_wrapped = stores_stamp(command);
 	entry = memcached_entry_add(session, ENTRY_REPLY, command);
-	entry->removes_if_refused = question->removes_if_refused;
 	memcached_transfer_attach(transfer, entry);
 	if (command->is_too_large)
 		session->parser.place.skip = 0;
@@ -399,7 +395,6 @@ static bool act_store(struct memcached_session *session, const struct memcached_
 		set_expiry(&question.op, &expiry);
 	if (question.op.opcode == WIRE_CAS)
 		set_cas(&question.op, command);
-	question.removes_if_refused = question.op.opcode == WIRE_SET;
 	if (is_large)
 		return act_store_large(session, &question);
 	set_value(session, &question.op, command);

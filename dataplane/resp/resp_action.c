@@ -245,13 +245,16 @@ static bool needs_string(const struct resp_action *action)
 struct resp_reply resp_action_apply(const struct resp_action *action, struct resp_image *image)
 {
 	const bool needs_hash = RESP_VERB(action->verb) & RESP_HASH_VERBS;
+	const enum front_write write = resp_write_of(action->verb, action->options);
 	struct resp_reply reply;
 
 	if (image->value.at && (image->is_hash ? needs_string(action) : needs_hash))
 		return resp_action_wrong_type(action);
 	reply = needs_hash ? resp_hash_apply(action, image) : apply_to_whole(action, image);
-	if (resp_reply_is_limit(&reply) && resp_verb_outdates(action->verb, action->options))
-		resp_image_drop_stale(image);
+	if (reply.kind == RESP_ERROR)
+		resp_image_refuse(image, write, reply.refusal);
+	else
+		resp_image_reach(image, write);
 	return reply;
 }
 

@@ -137,14 +137,9 @@ static const char *find_missing(struct resp_word name)
 
 const struct resp_rule *resp_rule_of_missing_write(struct resp_word name)
 {
-	/* Each has its key where its verb has it. RESP_NX holds unless the command says REPLACE, SET or INCRBY. */
+	/* Each has its key where its verb has it. RESP_NX holds unless the command says REPLACE. */
 	static const struct resp_rule writes[] = {
-		{ .name = "setrange", .verb = RESP_SET },
-		{ .name = "setbit", .verb = RESP_SET },
-		{ .name = "bitfield", .verb = RESP_SET, .options = RESP_NX },
-		{ .name = "hsetex", .verb = RESP_SET },
-		{ .name = "hgetdel", .verb = RESP_SET },
-		{ .name = "move", .verb = RESP_SET },
+		{ .name = "hgetdel", .verb = RESP_HDEL },
 		{ .name = "sdiffstore", .verb = RESP_SET },
 		{ .name = "sinterstore", .verb = RESP_SET },
 		{ .name = "sunionstore", .verb = RESP_SET },

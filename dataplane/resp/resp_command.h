@@ -34,7 +34,9 @@ struct resp_command {
 /* Returns the rule of the command with that name, or NULL. */
 const struct resp_rule *resp_rule_find(struct resp_word name);
 
-/* If Godwit lacks the command, and Redis would change a string or a hash by it, this returns a rule that tells where its key is. Else NULL. */
+/* If Godwit lacks the command, and Redis can replace any value by it, this returns a rule that
+ * tells where its key is. Otherwise it returns NULL.
+ */
 const struct resp_rule *resp_rule_of_missing_write(struct resp_word name);
 
 /* Sets the command's rule by its first word, and checks the number of words. Returns RESP_NOTHING, or the error. */

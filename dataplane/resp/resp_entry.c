@@ -85,15 +85,10 @@ void resp_entry_add_walk(struct resp_session *session)
 
 bool resp_entry_add_stale(struct resp_session *session, struct resp_word key)
 {
-	struct resp_entry *entry;
-
 	if (resp_entry_ask(session, key, &(struct resp_action){ .verb = RESP_DEL }, 0) !=
 	    FRONT_ASKED)
 		return false;
-	entry = (struct resp_entry *)session->front.last;
-	entry->kind = RESP_ENTRY_STALE;
-	/* A failed delete must not change the reply of a transaction that is done. */
-	entry->batch = NULL;
+	((struct resp_entry *)session->front.last)->kind = RESP_ENTRY_STALE;
 	return true;
 }
 
@@ -125,14 +120,17 @@ static __rte_noinline void remember_added(const struct resp_entry *entry)
 static __rte_noinline bool conclude_refused(const struct resp_session *session,
 					    struct resp_call *call, uint8_t status)
 {
+	const struct resp_reply error = resp_failure(CORE_ANSWERED, status);
+
 	if (status != WIRE_NO_SPACE && call->action.verb != RESP_SET)
 		return false;
-	if (session->front.host->core->route->is_cache &&
-	    resp_verb_outdates(call->action.verb, call->action.options)) {
+	if (front_removes_key(session->front.host,
+			      resp_write_of(call->action.verb, call->action.options),
+			      error.refusal)) {
 		call->action = (struct resp_action){ .verb = RESP_EVICT, .number = status };
 		return false;
 	}
-	call->reply = resp_failure(CORE_ANSWERED, status);
+	call->reply = error;
 	return true;
 }
 
@@ -247,15 +245,6 @@ static bool is_last_part(const struct resp_entry *entry)
 	return next && next->kind == RESP_ENTRY_BATCH;
 }
 
-/* Whether the part would complete the reply of a transaction while keys of its declined scripts are still to be removed. */
-static bool waits_for_removal(const struct resp_session *session, const struct resp_entry *entry)
-{
-	const struct resp_batch *batch = entry->batch;
-
-	return session->stale && session->batch == batch &&
-	       entry->calls == &batch->calls[batch->count - 1];
-}
-
 static void note_removal(struct resp_session *session, const struct resp_reply *reply)
 {
 	/* A delete that has failed may have been done. */
@@ -275,8 +264,7 @@ static inline bool tell(struct resp_session *session, const struct resp_entry *e
 		if (entry->calls)
 			count_hit(&session->front, entry->calls);
 	} else if (entry->kind == RESP_ENTRY_PART) {
-		if (!waits_for_removal(session, entry))
-			resp_batch_join_early(session->front.host, batch, entry->calls);
+		resp_batch_join_early(session->front.host, batch, entry->calls);
 		if (!tell_calls(session, entry, output))
 			return false;
 		for (struct resp_call *call = entry->calls; call; call = call->next) {

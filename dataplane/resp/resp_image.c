@@ -42,10 +42,14 @@ void resp_image_adopt(struct resp_image *image, uint8_t *block, size_t size, boo
 	image->made = block;
 }
 
-void resp_image_drop_stale(struct resp_image *image)
+void resp_image_refuse(struct resp_image *image, enum front_write write,
+		       enum front_refusal_kind reason)
 {
-	image->is_stale = image->host->core->route->is_cache;
-	if (image->value.at && image->is_stale)
+	if (!front_removes_key(image->host, write, reason))
+		return;
+	resp_image_reach(image, write);
+	image->is_stale = true;
+	if (image->value.at)
 		resp_image_set_ttl(image, 0);
 }
 

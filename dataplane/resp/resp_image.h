@@ -3,6 +3,7 @@
 #ifndef DATAPLANE_RESP_RESP_IMAGE_H
 #define DATAPLANE_RESP_RESP_IMAGE_H
 
+#include "dataplane/front/front_removal.h"
 #include "dataplane/resp/resp_parser.h"
 #include "dataplane/resp/resp_reply.h"
 
@@ -20,7 +21,10 @@ struct resp_image {
 	uint32_t
 		missing_size; /* bytes for which a command has found no room; it may be run again */
 	bool is_hash;
-	bool is_stale; /* see resp_image_drop_stale(); what the same transaction writes later must go too */
+	/* A refusal has removed the key. What the same transaction writes later must go too. */
+	bool is_stale;
+	/* This is the highest enum front_write that the running transaction or script has reached. */
+	uint8_t reached;
 	bool is_changed;
 	bool has_new_ttl;
 	bool has_used_ttl; /* a reply or a change depends on 'ttl_ms' */
@@ -37,8 +41,15 @@ uint8_t *resp_image_take_room(struct resp_image *image, size_t size);
 /* Makes such a block the value. What has borrowed the earlier value is invalid afterwards. */
 void resp_image_adopt(struct resp_image *image, uint8_t *block, size_t size, bool is_hash);
 
-/* A new value for the key was refused. A cache removes the key, because its value is out of date. */
-void resp_image_drop_stale(struct resp_image *image);
+static inline void resp_image_reach(struct resp_image *image, enum front_write write)
+{
+	if (write > image->reached)
+		image->reached = (uint8_t)write;
+}
+
+/* Notes that a write was refused, and removes the key if front_removes_key() says so. */
+void resp_image_refuse(struct resp_image *image, enum front_write write,
+		       enum front_refusal_kind reason);
 
 /* Returns a state that the image can go back to. Exactly one of the two other functions must follow. Such pairs may be nested. */
 struct resp_image resp_image_save(struct resp_image *image);

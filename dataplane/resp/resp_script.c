@@ -6,7 +6,6 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "dataplane/resp/resp_writes.h"
 #include "dataplane/wire/wire_hash.h"
 
 #define CALL_WORDS_MAX 1024
@@ -29,7 +28,6 @@ struct run {
 	bool is_resp3;
 	struct resp_image *image;
 	const uint8_t *anchored;
-	bool has_written; /* it has called a command that changes the value, with or without success */
 	bool is_declined;       /* its last command is one that Redis would have carried out */
 	struct resp_reply last; /* of the last command */
 	bool fails_with_last;
@@ -109,14 +107,20 @@ static struct resp_word word_at(lua_State *lua, int index)
 	return (struct resp_word){ (const uint8_t *)text, (uint32_t)size };
 }
 
-/* Whether Redis would surely change the script's key by this command, which Godwit lacks. */
-static bool would_write_own_key(const struct run *run, const struct resp_command *command)
+static bool is_own_key(const struct run *run, struct resp_word key)
+{
+	return run->call->key.at && resp_word_compare(key, run->call->key) == 0;
+}
+
+/* Returns what Redis would do to the script's key by this command, which Godwit lacks. */
+static enum front_write write_of_missing(const struct run *run, const struct resp_command *command)
 {
 	const struct resp_rule *rule = resp_rule_of_missing_write(command->words[0]);
 	const uint32_t index = rule && rule->verb == RESP_RENAME ? 2 : 1;
 
-	return rule && !(rule->options & RESP_NX) && index < command->count && run->call->key.at &&
-	       resp_word_compare(command->words[index], run->call->key) == 0;
+	if (!rule || index >= command->count || !is_own_key(run, command->words[index]))
+		return FRONT_WRITE_DEPENDS;
+	return resp_write_of(rule->verb, rule->options);
 }
 
 static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_command *command)
@@ -126,8 +130,8 @@ static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_comm
 	struct resp_word key;
 
 	run->is_declined = resp_reply_is_limit(&error);
-	if (run->is_declined && would_write_own_key(run, command))
-		resp_image_drop_stale(run->image);
+	if (run->is_declined)
+		resp_image_refuse(run->image, write_of_missing(run, command), error.refusal);
 	if (error.kind != RESP_NOTHING)
 		return resp_count_unidentified(run->front, command, error);
 	if (command->rule->verb >= RESP_EVAL || command->rule->verb == RESP_WATCH)
@@ -136,16 +140,14 @@ static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_comm
 	error = resp_command_read(run->host, command, 0, &key, &action);
 	if (error.kind != RESP_NOTHING)
 		return error;
-	if (!run->call->key.at || resp_command_key_count(command) > 1 ||
-	    resp_word_compare(key, run->call->key) != 0)
+	if (resp_command_key_count(command) > 1 || !is_own_key(run, key))
 		fail(lua,
 		     resp_refusal(
 			     FRONT_REFUSAL_MISSING,
 			     "CROSSSLOT a script may use only one key, which has to be KEYS[1]"));
-	run->has_written |= resp_verb_outdates(action.verb, action.options);
 	if (action.verb == RESP_SET && action.value.size > front_value_size_max(run->host)) {
-		if (resp_verb_outdates(action.verb, action.options))
-			resp_image_drop_stale(run->image);
+		resp_image_refuse(run->image, resp_write_of(action.verb, action.options),
+				  FRONT_REFUSAL_TOO_LARGE);
 		return resp_failure(CORE_ANSWERED, WIRE_TOO_LARGE);
 	}
 	if (RESP_VERB(action.verb) & RESP_COSTLY_VERBS)
@@ -442,6 +444,7 @@ struct resp_reply resp_script_run(struct front_session *front, const struct resp
 	};
 	const struct resp_word script = call->action.command->words[1];
 	const struct resp_image before = resp_image_save(image);
+	enum front_write reached;
 	uint32_t missing_size;
 	struct resp_reply error;
 
@@ -452,19 +455,18 @@ struct resp_reply resp_script_run(struct front_session *front, const struct resp
 		run.source = script;
 	}
 	front_count(&host->counters[FRONT_RESP], RESP_COUNT_SCRIPTS);
+	image->reached = FRONT_WRITE_DEPENDS;
 	error = enter(&run, evaluate);
+	reached = image->reached;
 	if (error.kind == RESP_NOTHING) {
+		resp_image_reach(image, before.reached);
 		resp_image_commit(image, &before);
 		return resp_reply_of_buffer(host, &run.result);
 	}
 	missing_size = image->missing_size;
 	resp_image_undo(image, &before);
 	image->missing_size = missing_size;
-	if (host->core->route->is_cache &&
-	    (run.is_declined || resp_reply_is_limit(&error) ||
-	     error.refusal == FRONT_REFUSAL_NO_MEMORY) &&
-	    (run.has_written || resp_is_writing_script(host, script, call->action.options)))
-		resp_image_drop_stale(image);
+	resp_image_refuse(image, reached, run.is_declined ? FRONT_REFUSAL_MISSING : error.refusal);
 	resp_buffer_clear(host, &run.result);
 	return error;
 }
@@ -511,12 +513,9 @@ bool resp_script_is_allowed(const struct front_session *front)
 	return check_access(front).kind == RESP_NOTHING;
 }
 
-struct resp_reply resp_script_check_limits(const struct resp_command *command)
+/* Returns RESP_NOTHING, or the error for a script that Redis would run and Godwit cannot. */
+static struct resp_reply check_limits(const struct resp_command *command, int64_t key_count)
 {
-	int64_t key_count;
-
-	if (!resp_word_number(command->words[2], &key_count) || key_count > command->count - 3)
-		return resp_nothing();
 	if (command->count - 3 > RESP_ARGUMENTS_MAX)
 		return resp_script_too_many_arguments();
 	for (int64_t i = 1; i < key_count; i++) {
@@ -546,7 +545,7 @@ static struct resp_reply check_eval(struct front_session *front, const struct re
 		return resp_error("ERR Number of keys can't be negative");
 	if (*key_count > command->count - 3)
 		return resp_error("ERR Number of keys can't be greater than number of args");
-	return resp_script_check_limits(command);
+	return check_limits(command, *key_count);
 }
 
 bool resp_script_find_key(struct front_session *front, const struct resp_command *command,

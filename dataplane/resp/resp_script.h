@@ -20,9 +20,6 @@ void resp_script_init(struct front_host *host);
 /* Whether resp.scripts lets this client use scripts. */
 bool resp_script_is_allowed(const struct front_session *front);
 
-/* Returns RESP_NOTHING, or the error for an EVAL or EVALSHA that Redis would run and Godwit cannot. */
-struct resp_reply resp_script_check_limits(const struct resp_command *command);
-
 /* Sets '*key' to the key of a queued EVAL or EVALSHA, or to NULL if it names none or EXEC will refuse it. It asks for time to compile the
  * source, and returns false if it has to wait.
  */
@@ -42,7 +39,7 @@ struct resp_reply resp_script_manage(struct resp_session *session,
 void resp_script_prepare(struct resp_session *session, const struct resp_command *command,
 			 struct resp_call *call);
 
-/* Runs such a call, and returns its reply. A script that fails leaves the image as it was, but for 'missing_size' and resp_image_drop_stale(). */
+/* Runs such a call, and returns its reply. A script that fails leaves the image as it was, but for 'missing_size' and resp_image_refuse(). */
 struct resp_reply resp_script_run(struct front_session *front, const struct resp_call *call,
 				  bool is_resp3, struct resp_image *image);
 

@@ -14,7 +14,6 @@
 #include "dataplane/resp/resp_stale.h"
 #include "dataplane/resp/resp_step.h"
 #include "dataplane/resp/resp_walk.h"
-#include "dataplane/resp/resp_writes.h"
 
 /* Words that are noted while a command is parsed. A command with more is copied, and parsed again. */
 #define SHORT_WORDS_MAX 8u
@@ -140,6 +139,7 @@ static void decline(struct resp_session *session, const struct resp_rule *rule,
 	session->transaction =
 		(struct resp_transaction){ .is_open = is_queued,
 					   .exec_error = is_queued ? exec_error : NULL };
+	session->watch.has_failed |= rule && rule->verb == RESP_WATCH;
 	/* A DEL that has found no room may still succeed. */
 	session->refusal = rule && rule->verb == RESP_DEL ? error : counted(session, rule, error);
 }
@@ -158,22 +158,6 @@ static __rte_noinline bool decline_whole(struct resp_session *session,
 	if (!session->parser.is_whole)
 		session->parser.count = arrival->command.count;
 	return session->parser.is_whole;
-}
-
-/* Returns the error of a writing script that exceeds a limit in a cache, which then removes its keys. Otherwise it returns RESP_NOTHING. */
-static struct resp_reply check_script(const struct resp_session *session,
-				      const struct resp_command *command)
-{
-	struct resp_reply error;
-
-	if (command->rule->verb != RESP_EVAL || !session->front.host->core->route->is_cache ||
-	    !resp_script_is_allowed(&session->front))
-		return resp_nothing();
-	error = resp_script_check_limits(command);
-	if (error.kind != RESP_NOTHING &&
-	    resp_is_writing_script(session->front.host, command->words[1], command->rule->options))
-		return error;
-	return resp_nothing();
 }
 
 static struct resp_reply as_exec_error(struct resp_session *session, struct resp_reply error)
@@ -263,7 +247,7 @@ static struct resp_reply check_queued(struct resp_session *session)
 {
 	struct resp_reply error = resp_nothing();
 
-	if (session->watch.is_unanswered)
+	if (session->watch.has_failed || session->watch.is_unanswered)
 		return resp_error(ABORTED);
 	if (session->transaction.exec_error)
 		return resp_error(session->transaction.exec_error);
@@ -282,14 +266,11 @@ static struct resp_reply execute(struct resp_session *session)
 
 	if (session->transaction.has_failed)
 		return resp_error(ABORTED);
-	error = watch.has_failed ? resp_nothing() : check_queued(session);
+	error = check_queued(session);
 	if (error.kind != RESP_NOTHING)
 		return as_exec_error(session, error);
 	session->transaction.first = NULL;
-	/* Redis would have run the transaction, so a cache removes the keys that it writes. */
-	if (watch.has_failed)
-		decline_batch(session, commands, true, resp_error(ABORTED));
-	else if (!resp_batch_create(session, commands, &watch))
+	if (!resp_batch_create(session, commands, &watch))
 		decline_batch(session, commands, true, resp_no_room());
 	resp_room_assign(session->front.host, session->batch, kind);
 	return resp_nothing();
@@ -400,10 +381,7 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 	if (session->transaction.is_open)
 		return queue(session, command, size);
 	if (needs_batch(command->rule->verb)) {
-		error = check_script(session, command);
-		if (error.kind != RESP_NOTHING)
-			decline_batch(session, command, false, error);
-		else if (!resp_batch_create(session, command, NULL))
+		if (!resp_batch_create(session, command, NULL))
 			decline_batch(session, command, false, resp_no_room());
 		resp_room_assign(host, session->batch, wish.kind);
 		return true;
@@ -467,7 +445,8 @@ static __rte_noinline bool begin_other(struct resp_session *session, const struc
 	if (session->transaction.is_open)
 		return begin_queued(session, arrival);
 	if (verb == RESP_EVAL && command->count - 3 > RESP_ARGUMENTS_MAX)
-		return decline_whole(session, arrival, resp_script_too_many_arguments());
+		return say(session,
+			   counted(session, command->rule, resp_script_too_many_arguments()));
 	if (needs_batch(verb) || verb >= RESP_SCAN || command->count > SHORT_WORDS_MAX)
 		return begin_lasting(session, arrival);
 	return begin_without_key(session, command);
@@ -655,65 +634,18 @@ static size_t take_command(struct resp_session *session, const uint8_t *bytes, s
 	return 0;
 }
 
-/* Moves the scripts that a cache declines from a split transaction to 'stale'. Their calls have the errors already. */
-static void decline_scripts(struct resp_session *session)
-{
-	struct resp_command *declined = NULL, **link = &session->batch->commands;
-	const struct resp_reply none = resp_nothing();
-
-	while (*link) {
-		struct resp_command *command = *link;
-
-		if (check_script(session, command).kind == RESP_NOTHING) {
-			link = &command->next;
-			continue;
-		}
-		*link = command->next;
-		command->next = declined;
-		declined = command;
-	}
-	if (declined)
-		resp_stale_begin(session, declined, &none, true);
-}
-
-/* Removes the keys of a transaction's declined scripts. The deletes follow its other commands, because those may write the same keys.
- * False: it has to wait.
- */
-static bool remove_keys_of_scripts(struct resp_session *session)
-{
-	if (session->batch->is_watching && session->front.first)
-		return false;
-	if (session->batch->verdict.kind != RESP_NULL_ARRAY)
-		return resp_stale_finish(session);
-	/* The watched key has changed, so Redis would not have run the scripts either. */
-	resp_stale_destroy(session);
-	return true;
-}
-
 static bool split_batch(struct resp_session *session)
 {
 	const struct resp_reply error = resp_batch_split(session);
 	struct resp_batch *batch = session->batch;
 
-	if (error.kind == RESP_NOTHING) {
-		if (batch->is_split && batch->is_transaction)
-			decline_scripts(session);
+	if (error.kind == RESP_NOTHING)
 		return batch->is_split;
-	}
 	decline_batch(session, batch->commands, batch->is_transaction, error);
 	batch->commands = NULL;
 	resp_batch_destroy(session->front.host, batch);
 	session->batch = NULL;
 	return true;
-}
-
-static bool go_on_with_batch(struct resp_session *session)
-{
-	if (!session->batch->is_split)
-		return split_batch(session);
-	if (unlikely(session->stale) && !resp_batch_next_call(session->batch))
-		return remove_keys_of_scripts(session);
-	return resp_entry_add_next(session);
 }
 
 static bool tell_refusal(struct resp_session *session)
@@ -734,7 +666,8 @@ static bool go_on(struct resp_session *session)
 	struct resp_parser parser = { 0 };
 
 	if (session->batch)
-		return go_on_with_batch(session);
+		return session->batch->is_split ? resp_entry_add_next(session)
+						: split_batch(session);
 	if (session->refusal.kind != RESP_NOTHING)
 		return tell_refusal(session);
 	if (begin(session, &parser, session->text.bytes, session->text.size) == 0)

@@ -1,25 +1,41 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* At most one key waits here, so a command of any length needs no further memory. */
+/* Reads declined commands word by word, and deletes the keys that front_removes_key() names. It
+ * keeps only one key at a time, so a command of any length needs no further memory.
+ */
 #include "dataplane/resp/resp_stale.h"
 
 #include <stdlib.h>
 
 #include "dataplane/resp/resp_entry.h"
-#include "dataplane/resp/resp_script.h"
-#include "dataplane/resp/resp_writes.h"
 
 /* A word up to this size waits in the connection's input until it is whole. A longer one is skipped. */
 #define WORD_SIZE_MAX (RESP_LINE_SIZE_MAX - RESP_HEAD_SIZE_MAX)
+
+/* A command is declined if Redis would carry it out and Godwit cannot. */
+static bool removes(const struct resp_session *session, enum front_write write)
+{
+	return front_removes_key(session->front.host, write, FRONT_REFUSAL_MISSING);
+}
+
+/* Whether all writes of the session's transaction depend on a watched key. */
+static bool is_watching(const struct resp_session *session)
+{
+	if (session->batch)
+		return session->batch->watched_size > 0;
+	return session->watch.key_size > 0 || session->watch.has_failed;
+}
 
 void resp_stale_begin(struct resp_session *session, struct resp_command *commands,
 		      const struct resp_reply *error, bool is_transaction)
 {
 	const bool may_be_delete = !is_transaction && error->refusal == FRONT_REFUSAL_NO_MEMORY;
+	const enum front_write at_most =
+		is_transaction && is_watching(session) ? FRONT_WRITE_DEPENDS : FRONT_WRITE_REPLACES;
 	struct front_host *host = session->front.host;
 
 	assert(!session->stale);
 	/* These few bytes belong to the connection, because they are needed when the room is used up. */
-	if (host->core->route->is_cache || may_be_delete)
+	if (removes(session, at_most) || may_be_delete)
 		session->stale = calloc(1, sizeof(*session->stale));
 	if (!session->stale) {
 		resp_commands_destroy(host, commands);
@@ -53,15 +69,14 @@ void resp_stale_destroy(struct resp_session *session)
 
 static void read_name(struct resp_session *session, struct resp_word name)
 {
-	const struct resp_rule *rule = resp_rule_of_write(name);
+	const struct resp_rule *rule = resp_rule_find(name);
 	struct resp_stale *stale = session->stale;
 
-	if (!rule || (rule->verb == RESP_EVAL && !resp_script_is_allowed(&session->front)))
+	if (rule && resp_write_of(rule->verb, rule->options) == FRONT_WRITE_DEPENDS)
 		return;
-	stale->is_spared = rule->options & RESP_NX;
-	stale->is_delete = stale->may_be_delete && rule->fold == RESP_FOLD_SUM;
-	if (stale->is_delete || session->front.host->core->route->is_cache)
-		stale->rule = rule;
+	stale->rule = rule ? rule : resp_rule_of_missing_write(name);
+	stale->options = stale->rule ? stale->rule->options : 0;
+	stale->is_delete = stale->may_be_delete && rule && rule->fold == RESP_FOLD_SUM;
 }
 
 static bool may_write(struct front_session *front, struct resp_word key)
@@ -82,17 +97,22 @@ static void read_key(struct resp_session *session, struct resp_word key)
 		return;
 	}
 	stale->key_size = (uint8_t)resp_key_build(session->database, key, stale->key).size;
-	stale->is_due = stale->rule->fold != RESP_FOLD_NONE || stale->rule->verb == RESP_EVAL;
+	stale->is_due = stale->rule->fold != RESP_FOLD_NONE;
 }
 
-/* Reads a later word of COPY, RESTORE or BITFIELD, which change an existing key only if they say so. COPY with DB writes elsewhere. */
-static void read_condition(struct resp_stale *stale, struct resp_word word)
+/* Whether a word behind the value of a SET lets it replace any value. NX does not, and neither do
+ * the comparisons of newer releases of Redis, such as IFEQ.
+ */
+static bool is_unconditional(struct resp_word word)
 {
-	if (resp_word_is(word, "db"))
-		stale->key_size = 0;
-	if (resp_word_is(word, "replace") || resp_word_is(word, "set") ||
-	    resp_word_is(word, "incrby"))
-		stale->is_spared = false;
+	static const char *const names[] = { "ex", "px", "exat", "pxat", "keepttl", "xx", "get" };
+	int64_t time;
+
+	for (size_t i = 0; i < RTE_DIM(names); i++) {
+		if (resp_word_is(word, names[i]))
+			return true;
+	}
+	return word.at && resp_word_number(word, &time) && time > 0;
 }
 
 static void read_argument(struct resp_session *session, struct resp_word word, uint32_t index)
@@ -100,20 +120,17 @@ static void read_argument(struct resp_session *session, struct resp_word word, u
 	struct resp_stale *stale = session->stale;
 	const struct resp_rule *rule = stale->rule;
 
-	if (rule->verb == RESP_EVAL) {
-		if ((index == 1 &&
-		     !resp_is_writing_script(session->front.host, word, rule->options)) ||
-		    (index == 2 && !(word.at && resp_word_number(word, &stale->key_count))))
-			stale->rule = NULL;
-		else if (index > 2 && index - 2 <= stale->key_count)
-			read_key(session, word);
-	} else if (index == (rule->verb == RESP_RENAME ? 2 : 1) || rule->fold == RESP_FOLD_SUM ||
-		   (rule->fold == RESP_FOLD_OK && index % 2 == 1)) {
+	if (index == (rule->verb == RESP_RENAME ? 2 : 1) || rule->fold == RESP_FOLD_SUM ||
+	    (rule->fold == RESP_FOLD_OK && index % 2 == 1)) {
 		read_key(session, word);
-	} else if (index > 2 && strcmp(rule->name, "set") == 0 && resp_word_is(word, "nx")) {
-		stale->is_spared = true;
-	} else if (index > 1 && (rule->options & RESP_NX)) {
-		read_condition(stale, word);
+	} else if (index > 2 && strcmp(rule->name, "set") == 0 && !is_unconditional(word)) {
+		stale->options |= RESP_NX;
+	} else if (index > 2 && (rule->options & RESP_NX)) {
+		/* This is COPY or RESTORE. With DB, a COPY writes to another database. */
+		if (resp_word_is(word, "db"))
+			stale->key_size = 0;
+		if (resp_word_is(word, "replace"))
+			stale->options = 0;
 	}
 }
 
@@ -157,10 +174,13 @@ static bool delete_due(struct resp_session *session)
 {
 	struct resp_stale *stale = session->stale;
 
-	if (stale->is_spared && stale->parser.is_whole)
-		stale->key_size = 0;
 	if (stale->key_size == 0 || !(stale->is_due || stale->parser.is_whole))
 		return true;
+	if (!stale->is_delete &&
+	    !removes(session, resp_write_of(stale->rule->verb, stale->options))) {
+		stale->key_size = 0;
+		return true;
+	}
 	if (!front_entry_has_room(&session->front, false) ||
 	    !resp_entry_add_stale(
 		    session, resp_key_listed((struct resp_word){ stale->key, stale->key_size })))

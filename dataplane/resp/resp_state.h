@@ -121,10 +121,10 @@ struct resp_stale {
 	bool is_delete;
 	bool is_incomplete; /* a key was left out, or its delete has failed */
 	int64_t removed_count;
-	int64_t key_count; /* of a script */
-	bool is_spared;    /* by its options so far, the command leaves a present key alone */
-	bool is_due;       /* no later word can spare 'key' */
-	uint8_t key_size;  /* 0: there is no key */
+	/* These are the command's enum resp_option, as far as its words have come. */
+	uint16_t options;
+	bool is_due;                    /* no later word can spare 'key' */
+	uint8_t key_size;               /* 0: there is no key */
 	uint8_t key[WIRE_KEY_SIZE_MAX]; /* as it is stored */
 };
 
@@ -144,7 +144,7 @@ struct resp_session {
 	struct resp_buffer text;
 	/* This reply is told next. It is the error of a declined command, or the QUEUED of a command in a transaction. */
 	struct resp_reply refusal;
-	struct resp_stale *stale; /* delays that reply, or that of 'batch'; may be NULL */
+	struct resp_stale *stale; /* delays that reply; may be NULL */
 	struct resp_batch
 		*batch; /* whose entries are being added; no later command begins meanwhile */
 	struct resp_walk *walk;

@@ -5,6 +5,7 @@
 
 #include <assert.h>
 
+#include "dataplane/front/front_removal.h"
 #include "dataplane/resp/resp_parser.h"
 
 enum resp_verb {
@@ -124,12 +125,15 @@ struct resp_action {
 	};
 };
 
-/* Whether the key's value is out of date if such a command is refused. With NX the command would have left it alone. */
-static inline bool resp_verb_outdates(uint8_t verb, uint16_t options)
+/* Classifies a command for front_removes_key(). A script counts by the commands that it calls. */
+static inline enum front_write resp_write_of(uint8_t verb, uint16_t options)
 {
-	return (RESP_VERB(verb) & (RESP_VERBS(RESP_SET, RESP_RESTORE) | RESP_VERB(RESP_EVAL) |
-				   RESP_VERB(RESP_RENAME))) &&
-	       !(options & RESP_NX);
+	const uint64_t verbs = RESP_VERB(RESP_SET) | RESP_VERB(RESP_DEL) | RESP_VERB(RESP_HSET) |
+			       RESP_VERB(RESP_HDEL) | RESP_VERB(RESP_RESTORE) |
+			       RESP_VERB(RESP_RENAME);
+
+	return (RESP_VERB(verb) & verbs) && !(options & RESP_NX) ? FRONT_WRITE_REPLACES
+								 : FRONT_WRITE_DEPENDS;
 }
 
 static inline bool resp_action_is_read(const struct resp_action *action)

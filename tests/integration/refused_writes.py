@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Checks which refused commands remove their key. A cache removes it for a write, and keeps it for a read. A store always keeps it.
+"""Checks which refused commands remove their key. A cache removes it for a write that would have replaced any value. A store always keeps it.
 
     refused_writes.py cache|store ROUNDS WORK HOST...
 
@@ -17,12 +17,12 @@ MODE, ROUNDS, SECRETS = sys.argv[1], int(sys.argv[2]), pathlib.Path(sys.argv[3],
 OK, MISS = b"+OK\r\n", b"$-1\r\n"
 SIZES = (100, 1500, 10000, 100000, 1000000)
 TOO_LARGE = bytes(2000000)
-# Each script comes with its argument, and with whether it counts as a refused write.
+# Each script comes with its argument, and with whether it reaches such a write.
 SCRIPTS = [
-    ("return redis.call('set', KEYS[1], ARGV[1])", TOO_LARGE, True),
-    ("return redis.call('set', KEYS[1], cjson.encode(ARGV[1]))", "x", True),
+    ("return redis.call('set', KEYS[1], ARGV[1])", TOO_LARGE, False),
+    ("return redis.call('set', KEYS[1], cjson.encode(ARGV[1]))", "x", False),
     ("redis.call(ARGV[1], KEYS[1], 'x') while true do end", "set", True),
-    ("return redis.call('setrange', KEYS[1], 0, ARGV[1])", "x", True),
+    ("return redis.call('setrange', KEYS[1], 0, ARGV[1])", "x", False),
     ("return redis.call('exists', KEYS[1]) + #ARGV[1]", TOO_LARGE, False),
     ("return cjson.encode(redis.call('exists', KEYS[1]))", "x", False),
     ("redis.call('exists', KEYS[1]) while true do end", "x", False),
@@ -41,15 +41,14 @@ def list_cases(loader: Link, key: str) -> list[tuple[str, list[Command], bool]]:
         ("SET", [["SET", key, TOO_LARGE]], True),
         ("SET NX", [["SET", key, TOO_LARGE, "NX"]], False),
         ("a transaction", [["MULTI"], ["SET", key, "x"], ["SADD", key, "x"], ["EXEC"]], True),
-        ("a transaction after a refused WATCH", [["WATCH", key, f"{key}:2"], ["MULTI"], ["SET", key, "x"], ["EXEC"]], True),
-        ("a transaction on a key that is not watched", [["WATCH", f"{key}:2"], ["MULTI"], ["SET", key, "x"], ["EXEC"]], True),
+        ("a transaction after a refused WATCH", [["WATCH", key, f"{key}:2"], ["MULTI"], ["SET", key, "x"], ["EXEC"]], False),
+        ("a transaction on a key that is not watched", [["WATCH", f"{key}:2"], ["MULTI"], ["SET", key, "x"], ["EXEC"]], False),
     ]
     for source, argument, is_write in SCRIPTS:
         source += f" -- {key}"  # Only the loader's node knows this source at first.
         digest = loader.ask("SCRIPT", "LOAD", source).split()[1]
         call: Command = ["EVALSHA", digest, 1, key, argument]
-        # A node refuses a large argument before it fetches the source, and an unknown source counts as writing.
-        cases.append((f"EVALSHA of the unknown {source}", [call], is_write or argument is TOO_LARGE))
+        cases.append((f"EVALSHA of the unknown {source}", [call], is_write))
         cases.append((f"EVALSHA of {source}", [["SCRIPT", "LOAD", source], call], is_write))
         cases.append((f"EVAL of {source}", [["EVAL", source, 1, key, argument]], is_write))
     return cases
@@ -58,15 +57,15 @@ def list_cases(loader: Link, key: str) -> list[tuple[str, list[Command], bool]]:
 def check_beside_scripts(writer: Link, refused: Link, reader: Link, key: str, value: bytes) -> None:
     """Checks that a transaction runs its other commands beside a script that is refused."""
     other = f"{key}:beside"
-    scripts: list[tuple[Command, bool]] = [
-        (["EVAL", "bad(", 1, key], False),
-        (["EVAL", "return redis.call('set', KEYS[1], 'x')", 2, key, f"{key}:2"], True),
+    scripts: list[Command] = [
+        ["EVAL", "bad(", 1, key],
+        ["EVAL", "return redis.call('set', KEYS[1], 'x')", 2, key, f"{key}:2"],
     ]
-    for script, is_write in scripts:
+    for script in scripts:
         assert (reply := writer.ask("SET", key, value)) == OK, reply
         reply = refused.ask_all([["MULTI"], ["SET", other, value], script, ["EXEC"]])[-1]
         assert reply.startswith(b"*2\r\n+OK\r\n-"), (script, reply)
-        assert (reader.ask("GET", key) == MISS) == (is_write and MODE == "cache"), script
+        assert reader.ask("GET", key) == b"$%d\r\n%s\r\n" % (len(value), value), script
         assert (reply := reader.ask("DEL", other)) == b":1\r\n", (script, reply)
 
 

@@ -344,6 +344,12 @@ static void too_large_values_leave_nothing(void)
 	talk(story, input,
 	     "SERVER_ERROR object too large for cache\r\nVALUE a 0 1\r\nx\r\nEND\r\n");
 	CU_ASSERT_EQUAL(story->session.front.counters->values[MEMCACHED_COUNT_STORE_TOO_LARGE], 2);
+	story->cluster.nodes[0].route->is_cache = true;
+	give_text(story, "add a 0 0 3000 noreply\r\n%03000d\r\n", 1);
+	give_text(story, "cas a 0 0 3000 1 noreply\r\n%03000d\r\n", 1);
+	give_text(story, "append a 0 0 3000 noreply\r\n%03000d\r\n", 1);
+	talk(story, "mg a\r\n", "HD\r\n");
+	talk(story, input, "SERVER_ERROR object too large for cache\r\nEND\r\n");
 	end(story);
 }
 

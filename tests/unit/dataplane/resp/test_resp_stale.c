@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A cache leaves no old value behind a write that it refuses, and a store leaves all as it was. */
+/* A cache removes the key of a refused write that would have replaced any value, and no other. */
 #include "tests/unit/dataplane/resp/resp_story.h"
 
 #define WRITES "redis.call([[set]],KEYS[1],1)"
@@ -26,42 +26,49 @@ static void each_refused_write_removes_its_keys_in_a_cache(void)
 		{ "SET k %", TOO_LARGE, 3 },
 		{ "SET k % XX EX 5", TOO_LARGE, 3 },
 		{ "SET k % EX 5 NX", TOO_LARGE, 4 },
+		{ "SET k % IFEQ other", TOO_LARGE, 4 },
+		{ "SET k % EX 0", TOO_LARGE, 4 },
+		{ "EVAL redis.call('set',KEYS[1],1,'nx')cjson.encode(1) 1 k", 0, 4 },
+		{ "EVAL redis.call('pexpire',KEYS[1],9000)cjson.encode(1) 1 k", 0, 4 },
+		{ "EVAL redis.pcall('hset',KEYS[1],1,1)cjson.encode(1) 1 k", 0, 4 },
+		{ "EVAL redis.call('set',KEYS[1],ARGV[1]..ARGV[1]) 1 k %", 600000, 3 },
+		{ "EVAL redis.call('sunionstore',KEYS[1],'a') 1 k", 0, 3 },
 		{ "SETNX k %", TOO_LARGE, 4 },
 		{ "SETEX k 5 %", TOO_LARGE, 3 },
 		{ "GETSET k %", TOO_LARGE, 3 },
 		{ "MSET a h k % z h", TOO_LARGE, 1 },
-		{ "APPEND k %", 1 << 20, 3 },
+		{ "APPEND k %", 1 << 20, 4 },
 		{ "HSET h a %", TOO_LARGE, 3 },
 		{ "HMSET h a % b %", 600000, 3 },
 		{ "HSET h @", 1000, 3 },
 		{ "HSETNX h a %", 1 << 20, 4 },
-		{ "EVAL " WRITES " 1 k %", TOO_LARGE, 3 },
+		{ "EVAL " WRITES " 1 k %", TOO_LARGE, 4 },
 		{ "EVAL " READS " 1 k %", TOO_LARGE, 4 },
 		{ "EVAL " WRITES " 0 k %", TOO_LARGE, 4 },
-		{ "EVAL redis.call('append',KEYS[1],ARGV[1]) 1 k %", 1 << 20, 3 },
+		{ "EVAL redis.call('append',KEYS[1],ARGV[1]) 1 k %", 1 << 20, 4 },
 		{ "EVAL redis.call('set',KEYS[1],1)redis.call('publish',1,1) 1 k", 0, 3 },
 		{ "EVAL redis.call('set',KEYS[1],1)error() 1 k", 0, 4 },
-		{ "EVAL " WRITES " 1 k @", 501, 3 },
-		{ "EVAL redis.call('set',KEYS[1],cjson.encode(1)) 1 k", 0, 3 },
-		{ "EVAL redis.call('hset',KEYS[1],unpack({},1,1200)) 1 h", 0, 3 },
-		{ "EVAL repeat\tuntil(false)" WRITES " 1 k", 0, 3 },
+		{ "EVAL " WRITES " 1 k @", 501, 4 },
+		{ "EVAL redis.call('set',KEYS[1],cjson.encode(1)) 1 k", 0, 4 },
+		{ "EVAL redis.call('hset',KEYS[1],unpack({},1,1200)) 1 h", 0, 4 },
+		{ "EVAL repeat\tuntil(false)" WRITES " 1 k", 0, 4 },
 		{ "EVAL repeat\tuntil(false)" READS " 1 k", 0, 4 },
 		{ "EVAL cjson.decode(" READS ") 1 k", 0, 4 },
 		{ "EVAL cjson.decode(ARGV[copy]) 1 k", 0, 4 },
-		{ "EVAL redis.call(\"HSET\",KEYS[1],1,cjson.encode(1)) 1 h", 0, 3 },
+		{ "EVAL redis.call(\"HSET\",KEYS[1],1,cjson.encode(1)) 1 h", 0, 4 },
 		{ "EVAL redis.call(ARGV[1],KEYS[1],1)cjson.encode(1) 1 k set", 0, 3 },
-		{ "EVAL return(redis.pcall('setbit',KEYS[1],1,1)) 1 k", 0, 3 },
-		{ "EVAL % 1 k z", 17000, 3 },
-		{ "EVAL " WRITES " 2 a k z %", TOO_LARGE, 2 },
-		{ "SETRANGE k 0 new", 0, 3 },
-		{ "SETRANGE k 0 %", 100000, 3 },
-		{ "SETRANGE k 0 %", TOO_LARGE, 3 },
+		{ "EVAL return(redis.pcall('setbit',KEYS[1],1,1)) 1 k", 0, 4 },
+		{ "EVAL % 1 k z", 17000, 4 },
+		{ "EVAL " WRITES " 2 a k z %", TOO_LARGE, 4 },
+		{ "SETRANGE k 0 new", 0, 4 },
+		{ "SETRANGE k 0 %", 100000, 4 },
+		{ "SETRANGE k 0 %", TOO_LARGE, 4 },
 		{ "BITOP NOT k absent", 0, 3 },
 		{ "COPY a k", 0, 4 },
 		{ "COPY a k REPLACE", 0, 3 },
 		{ "COPY k k DB 1 REPLACE", 0, 4 },
 		{ "BITFIELD k GET u8 0", 0, 4 },
-		{ "BITFIELD k SET u8 0 1", 0, 3 },
+		{ "BITFIELD k SET u8 0 1", 0, 4 },
 		{ "EVAL return(redis.pcall('setbit','other',1,1)) 1 k", 0, 4 },
 		{ "RENAMENX a k", 0, 4 },
 		{ "SADD k 1", 0, 4 },
@@ -136,6 +143,11 @@ static void a_write_that_the_owner_refuses_removes_its_key(void)
 	check(story, text("SET k %0200d\nGET k\n", 1), "-ERR string exceeds ~) $-1 ");
 	check(story, text("SET k old\nGETSET k %0200d\nGET k\n", 1),
 	      "+OK -ERR string exceeds ~) $-1 ");
+	check(story, text("SET k old\nAPPEND k %0200d\nGET k\n", 1), "+OK -ERR ~) $3 old ");
+	check(story, text("EVAL redis.call([[append]],KEYS[1],ARGV[1]) 1 k %0200d\nGET k\n", 1),
+	      "-ERR ~) $3 old ");
+	check(story, text("EVAL redis.call([[set]],KEYS[1],ARGV[1]) 1 k %0200d\nGET k\n", 1),
+	      "-ERR ~) $-1 ");
 	end(story);
 }
 
@@ -165,14 +177,56 @@ static void a_write_of_too_many_keys_removes_them(void)
 
 	settings_of(story)->allows_several_keys = false;
 	check(story, "RENAME a z\nEXISTS a k z\n", "-CROSSSLOT ~ :2 ");
-	check(story, "EVAL " READS " 2 a k\nEXISTS a k\n", "-CROSSSLOT ~ :2 ");
-	check(story, "EVAL " WRITES " 2 z a k\nEXISTS a k\n", "-CROSSSLOT ~ :1 ");
-	check(story, "MULTI\nEVAL " WRITES " 2 a k\nEXEC\nEXISTS k\n",
-	      "+OK +QUEUED *1 -CROSSSLOT a script ~ :0 ");
-	check(story, "MULTI\nSET k new\nEVAL " READS " 2 a k\nEXEC\nGET k\n",
-	      "+OK +QUEUED +QUEUED *2 +OK -CROSSSLOT ~ $3 new ");
-	check(story, "SET a old\nWATCH a k\nMULTI\nSET k newer\nEXEC\nMGET a k\n",
-	      "+OK -CROSSSLOT ~+OK +QUEUED -EXECABORT ~ *2 $3 old $-1 ");
+	check(story, "MSET a 1 z 2\nEXISTS a k\n", "-CROSSSLOT ~ :1 ");
+	end(story);
+}
+
+static void a_script_that_has_reached_no_write_removes_nothing(void)
+{
+	struct story *story = begin_as(true);
+
+	check(story, "EVAL " WRITES " 2 a k\n", "-CROSSSLOT ~");
+	check(story, "MULTI\nEVAL " WRITES " 1 k\nSADD s 1\nEVAL " WRITES " 1 a\nEXEC\n",
+	      "+OK +QUEUED -ERR ~+QUEUED -EXECABORT ~");
+	check(story, "MULTI\nSET z new\nEVAL cjson.encode(1) 1 z\nEXEC\n",
+	      "+OK +QUEUED +QUEUED *2 +OK -ERR ~");
+	check(story, "MGET a k z\n", "*3 $3 old $3 old $3 new ");
+	end(story);
+}
+
+static void a_declined_transaction_removes_nothing_after_a_watch(void)
+{
+	struct story *story = begin_as(true);
+
+	check(story, "WATCH k\nMULTI\nDEL k\nPUBLISH free k\nDEL k\nEXEC\n", "~-EXECABORT ~");
+	check(story, "WATCH k\nMULTI\nDEL k a\nEXEC\n", "+OK +OK -CROSSSLOT ~");
+	check(story, "WATCH a k\nMULTI\nDEL k\nEXEC\n", "-CROSSSLOT ~-EXECABORT ~");
+	check(story, array_of("WATCH k %", TOO_LARGE), "-ERR ~");
+	check(story, "MULTI\nDEL k\nEXEC\nDBSIZE\n", "+OK +QUEUED -EXECABORT ~ :3 ");
+	end(story);
+}
+
+static void an_error_that_finds_no_room_still_stops_its_command(void)
+{
+	static const char *const commands[] = {
+		"SET k new EX 0\n", "EXPIRE k 0 NEVER\n", "GETDEL k a\n",
+		"GETEX k PX -1\n",  "FLUSHDB NOW\n",      "DEL a\n",
+		"DEL a z\n",        "FLUSHALL\n",
+	};
+	struct story *story = begin_as(true);
+	const int64_t all = (int64_t)front_room_limit(&story->host, FRONT_STAGE_REPLY);
+
+	use_users_file(story, "ann write" SECRET "k");
+	check(story, "AUTH ann secret\n", "+OK ");
+	front_room_count(&story->host, FRONT_SPARE, 2 * all);
+	check(story, "GET\n", "-OOM ~");
+	for (size_t i = 0; i < RTE_DIM(commands); i++)
+		check(story, commands[i], "-~");
+	check(story, "WATCH a\n", "-~");
+	front_room_count(&story->host, FRONT_SPARE, -2 * all);
+	check(story, "MULTI\nDEL k\nEXEC\n", "+OK +QUEUED -EXECABORT ~");
+	use_users_file(story, "bob read" SECRET "*");
+	check(story, "AUTH bob secret\nMGET a k z\n", "+OK *3 $3 old $3 old $3 old ");
 	end(story);
 }
 
@@ -214,21 +268,9 @@ static void a_cache_runs_the_commands_beside_a_refused_script(void)
 		check(story, "MULTI\nAPPEND k er\n", "+OK +QUEUED ");
 		check(story, array_of(rows[i].words, rows[i].size), "+QUEUED ");
 		check(story, "SET a new\nEXEC\nMGET a k z\n",
-		      "+QUEUED *3 :5 -~ +OK *3 $3 new $-1 $3 old ");
+		      "+QUEUED *3 :5 -~ +OK *3 $3 new $5 older $3 old ");
 		end(story);
 	}
-}
-
-static void a_refused_script_removes_nothing_after_a_discard_or_a_conflict(void)
-{
-	struct story *story = begin_as(true);
-
-	check(story, "MULTI\nEVAL " WRITES " 2 k z\nDISCARD\nDBSIZE\n", "+OK +QUEUED +OK :3 ");
-	check(story, "WATCH a\nSET a 1\nMULTI\nEVAL " WRITES " 2 k z\nEXEC\nDBSIZE\n",
-	      "+OK +OK +OK +QUEUED *-1 :3 ");
-	check(story, "WATCH a\nMULTI\nINCR a\nEVAL " WRITES " 2 k z\nEXEC\nDBSIZE\n",
-	      "+OK +OK +QUEUED +QUEUED *2 :2 -CROSSSLOT ~ :1 ");
-	end(story);
 }
 
 static void a_removal_needs_no_room(void)
@@ -248,10 +290,11 @@ static void a_write_that_has_waited_too_long_removes_its_key(void)
 {
 	struct story *story = begin_as(true);
 
+	check(story, "HSET h f old\n", ":1 ");
 	story->front.has_overrun = true;
 	story->host.pools.rests_until_ms = story->host.core->now_ms + CORE_CLIENT_DEADLINE_MS + 100;
-	check(story, "APPEND k new\n", "");
-	check(story, "GET k\n", "-TRYAGAIN ~ $-1 ");
+	check(story, "HSET h f new\nAPPEND k new\n", "");
+	check(story, "EXISTS h\nGET k\n", "-TRYAGAIN ~ -TRYAGAIN ~ :0 $3 old ");
 	end(story);
 }
 
@@ -283,7 +326,9 @@ int main(void)
 		UNIT_TEST(a_write_of_too_many_keys_removes_them),
 		UNIT_TEST(a_store_runs_the_commands_beside_a_refused_script),
 		UNIT_TEST(a_cache_runs_the_commands_beside_a_refused_script),
-		UNIT_TEST(a_refused_script_removes_nothing_after_a_discard_or_a_conflict),
+		UNIT_TEST(a_script_that_has_reached_no_write_removes_nothing),
+		UNIT_TEST(a_declined_transaction_removes_nothing_after_a_watch),
+		UNIT_TEST(an_error_that_finds_no_room_still_stops_its_command),
 		UNIT_TEST(a_removal_needs_no_room),
 		UNIT_TEST(a_write_that_has_waited_too_long_removes_its_key),
 		UNIT_TEST(short_runs_end_the_overtime_of_a_connection),
