@@ -63,6 +63,26 @@ unpack_members() {
 	done
 }
 
+# Every release since 0.4.0 has stored these hashes.
+expect_hashes() {
+	expect_equal "fields" "$(in_net a redis-cli --csv hgetall hash)" '"name","value","empty","","\xff\x00","\x00\xfe"'
+	expect_equal "a large field" "$(in_net a redis-cli hget large-hash first)" "$(seq -s , 2500)"
+	expect_equal "a field in another database" "$(in_net a redis-cli -n 3 hget hash database)" 3
+}
+
+test_stored_backups_are_restored_whole() {
+	local backup
+	three_members
+	order rebalance --by count
+	for backup in "$TOP"/tests/surface/*/items.backup; do
+		ctl a backup check "$backup" >"$WORK/output"
+		ctl a restore "$backup" >"$WORK/output" 2>&1
+		stored_contents | diff "${backup%/*}/contents.txt" - || fail "the cluster differs from the one that wrote $backup"
+		expect_hashes
+		send POST flush
+	done
+}
+
 test_stored_snapshots_and_votes_open_whole() {
 	local release i
 	net_create a
@@ -74,6 +94,7 @@ test_stored_snapshots_and_votes_open_whole() {
 		wait_until 30 has_all_backups
 		wait_until 30 is_well a
 		stored_contents | diff "$release/contents.txt" - || fail "the cluster differs from the one that wrote $release"
+		[ "${release##*/}" = 0.3.0 ] || expect_hashes
 		for i in 1 2 3; do
 			! logged a/$i 'its votes\|as a new member' || fail "n$i has discarded votes"
 			node_kill a/$i
