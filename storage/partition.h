@@ -20,7 +20,7 @@ struct partition;
 
 struct partition_stats {
 	uint64_t items;        /* without the parts of large values */
-	/* Users see this number, which leaves stored scripts out. 'items' has them, because copies compare it, also with release 0.3.0. */
+	/* Users see this number, which leaves stored scripts out. 'items' has them, because copies compare it. */
 	uint64_t client_items;
 	uint64_t item_bytes;   /* keys and values */
 	uint64_t slots;        /* used since the partition was empty: the bound of a scan */

@@ -54,8 +54,7 @@ static void write_cluster(const struct cluster *cluster, struct metrics_text *te
 		  "How far this machine's clock is ahead of the time that most members have.");
 	write_one(text, "godwit_item_clock_behind_seconds", "gauge",
 		  (double)cluster_clock(cluster)->calendar_ahead_ms / 1000,
-		  "How far the clock that expires items is behind the date. Only members of "
-		  "release 0.3.0 mind that.");
+		  "How far the clock that expires items is behind the date.");
 	write_one(text, "godwit_problems", "gauge", count,
 		  "Findings of godwitctl cluster check at this node.");
 	/* A flapping member fails no check, but somebody should be alerted when it lasts. */

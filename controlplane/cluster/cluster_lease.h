@@ -13,6 +13,11 @@ bool cluster_has_lease(const struct cluster *cluster);
 /* Whether this process has had a lease at any time. One that has not may have started from old or copied files. */
 bool cluster_has_had_lease(const struct cluster *cluster);
 
+/* Returns a member that keeps this node from asking for its first lease, because it may run a
+ * release that is too old. Returns NULL if there is none.
+ */
+const struct member *cluster_find_old_member_in_way(const struct cluster *cluster);
+
 /* Counts how often this node has lost its lease, since the last minute without such a loss. */
 uint32_t cluster_count_lost_leases(const struct cluster *cluster);
 

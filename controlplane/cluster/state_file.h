@@ -22,8 +22,7 @@ struct state_file_options {
 /* The file has two slots of one size. A save overwrites the older one, so a crash leaves the other whole, and most file systems need no free space for it.
  * A copy of the file counts as empty: a node that began from old votes could give the contrary ones.
  *
- * TABLE_STATE_SIZE() may change between releases: a file with smaller or larger slots opens whole, and is resized. Release 0.3.0 empties
- * a file of another size than its own, so after such a change a node that goes back to 0.3.0 votes as a new member.
+ * TABLE_STATE_SIZE() may change between releases: a file with smaller or larger slots opens whole, and is resized.
  *
  * Thread safety: none; the event loop owns it. A thread of its own waits for the disk.
  */

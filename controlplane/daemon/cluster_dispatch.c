@@ -187,6 +187,7 @@ static void tick(struct cluster *cluster)
 	if (cluster_config_of(cluster)->has_bus && gossip_is_joined(cluster_gossip(cluster))) {
 		cluster_tick_seeds(cluster);
 		first_table_tick(cluster);
+		old_release_tick(cluster);
 		old_state_tick(cluster);
 		recovery_tick_offers(cluster);
 		recovery_tick_take_back(cluster);
@@ -262,9 +263,9 @@ void cluster_exchanged(struct cluster *cluster, const struct node_address *to,
 		       const struct bus_close *close)
 {
 	if (close && close->kind == BUS_CLOSE_TOO_OLD && gossip_is_joined(cluster_gossip(cluster)))
-		cluster_met_too_old(cluster, close->peer.name,
-				    (struct node_life){ close->peer.id, close->peer.generation },
-				    close->peer.features);
+		old_release_meet(cluster, close->peer.name,
+				 (struct node_life){ close->peer.id, close->peer.generation },
+				 close->peer.features);
 	if (!close && purpose->kind == CLUSTER_EXCHANGE_FIRST_TABLE)
 		first_table_note_answer(cluster, purpose->round);
 	if (close && close->kind == BUS_CLOSE_REFUSED)

@@ -13,6 +13,7 @@
 #include "controlplane/join/first_table.h"
 #include "controlplane/join/greeting.h"
 #include "controlplane/join/leaving.h"
+#include "controlplane/join/old_release.h"
 #include "controlplane/join/old_state.h"
 #include "controlplane/join/orders.h"
 #include "controlplane/join/removal.h"

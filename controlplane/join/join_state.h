@@ -100,6 +100,8 @@ struct join {
 	char stranger[CLUSTER_STRANGER_SIZE]; /* See cluster_stranger(). */
 	uint64_t stranger_met_ms;
 	struct cluster_applicant refused;
+	/* A member of a release that is too old is next called at this time. */
+	uint64_t old_release_call_at_ms;
 
 	struct first_table first_table;
 	struct old_state old_state;

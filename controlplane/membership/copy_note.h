@@ -42,7 +42,7 @@ enum copy_kind {
 		2, /* likewise, in a cluster without backups: it is to be the owner, and no reply waits for it */
 };
 
-/* What the asker of a poll says about its own link to the life. The numbers are on the wire, and release 0.3.0 ignores them. */
+/* What the asker of a poll says about its own link to the life. The numbers are on the wire. */
 enum copy_link {
 	COPY_LINK_DOUBTED = 0,
 	COPY_LINK_NO_DATA = 1, /* The data network has carried nothing for seconds. */

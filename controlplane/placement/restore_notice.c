@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The notice travels as a trouble bit in the node's health. Members of release 0.3.0 pass that bit on, and ignore it. */
+/* The notice travels as a trouble bit in the node's health. */
 #include "controlplane/placement/restore_notice.h"
 
 #include "controlplane/cluster/contract.h"

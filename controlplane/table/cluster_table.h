@@ -48,11 +48,11 @@ struct table_member {
 	bool may_vote; /* false for a proxy, and for a node that is stopping or was removed */
 	bool has_disk;
 	enum table_standing standing;
-	/* Release 0.3.0 drops this field. So it does not change 'version', and only TABLE_SET_ORDER depends on it. */
+	/* This field does not change 'version', and only TABLE_SET_ORDER depends on it. */
 	enum table_order order;
 	uint64_t version; /* the index of the entry that last changed the row */
 
-	/* Release 0.3.0 drops the following fields, so no command depends on them. They are 0 until all members have WIRE_FEATURE_BUNDLES. */
+	/* No command depends on the following fields. They are 0 in rows of release 0.3.0. */
 	uint16_t failover_ms; /* See failover_times.h. */
 	bool is_weightless;   /* Its cluster.weight is 0, so it is a proxy or a witness. */
 	uint8_t failures; /* The node has failed so often lately, in this life and in earlier ones. */
@@ -93,7 +93,7 @@ struct cluster_table {
 	uint32_t partition_count; /* 0: this node has no table yet */
 	bool is_settling; /* a new era has begun, and leases of the earlier one may still run */
 	uint32_t copies; /* 0: release 0.3.0 has made the table, and goes by the members' records */
-	/* The member whose cluster.copies that number is; 0: the operator has ordered it. Release 0.3.0 drops this field. */
+	/* The member whose cluster.copies that number is; 0: the operator has ordered it. */
 	uint64_t copies_source;
 	uint64_t copies_version;
 	struct partition_loss loss;
@@ -122,8 +122,8 @@ enum table_verb {
 	TABLE_END_LIFE = 11,     /* the process of 'life' has ended for certain */
 	TABLE_RETIRE = 12,       /* 'life' was removed or has left, so nobody waits for its vote */
 	TABLE_PLAN = 13,         /* a piece of a plan, a request for one, or the end of a goal */
-	TABLE_SET_ORDER = 14,    /* about 'life'; it needs WIRE_FEATURE_ORDERS */
-	/* These two are bundles, as table_bundle.h describes them. They need WIRE_FEATURE_BUNDLES. */
+	TABLE_SET_ORDER = 14,    /* about 'life' */
+	/* These two are bundles, as table_bundle.h describes them. */
 	TABLE_DROP_LIFE = 15, /* The entries lose 'life'. 'epoch' says who stays. */
 	TABLE_TAKE_VACANCIES =
 		16, /* 'life' takes vacant partitions, and raises each epoch by 'epoch'. */

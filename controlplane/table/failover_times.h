@@ -13,7 +13,7 @@
 
 #include "controlplane/table/cluster_table.h"
 
-/* The bounds of cluster.failover_ms. Release 0.3.0 always waits for the longer time, so no lease may follow from more than that. */
+/* The bounds of cluster.failover_ms. A new era waits for the longer time, so no lease may be longer. */
 #define FAILOVER_MS_MIN 1000u
 #define FAILOVER_MS_MAX 3500u
 

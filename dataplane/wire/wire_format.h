@@ -117,7 +117,7 @@ enum wire_feature {
 	WIRE_FEATURE_OF_NODES = 0x1000,
 	/* The node seals its datagrams to each other node that has this feature: see wire_seal.h. Clients are not told. */
 	WIRE_FEATURE_SEALS = 0x2000,
-	/* The node serves nothing without the table, whereas release 0.3.0 then votes as 0.2.0 did. Clients are not told. */
+	/* The node serves nothing without the table. Clients are not told. */
 	WIRE_FEATURE_ONLY_TABLE = 0x4000,
 	/* The node knows TABLE_SET_ORDER, and a number of copies that follows the members' options. Clients are not told. */
 	WIRE_FEATURE_ORDERS = 0x8000,

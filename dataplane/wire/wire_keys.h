@@ -15,7 +15,7 @@
 
 #define WIRE_KEYS_COUNT_MASK 0x3fffu
 
-/* Only nodes with WIRE_FEATURE_HASHES know these. */
+/* A selection can leave out the items of these types. */
 enum wire_keys_type {
 	WIRE_KEYS_STRINGS = 0x4000,
 	WIRE_KEYS_HASHES = 0x8000,

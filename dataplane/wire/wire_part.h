@@ -82,8 +82,8 @@ static inline struct wire_upload wire_upload_read(const uint8_t *value)
 	return (struct wire_upload){ wire_get_u32(value), wire_get_u32(value + 4) };
 }
 
-/* An owner outlines the value in its TOO_LARGE to the GET of a node's own client, if the reply has room. Release 0.3.0 neither sends nor
- * reads this. The version is never a CAS value.
+/* An owner outlines the value in its TOO_LARGE to the GET of a node's own client, if the reply has room.
+ * The version is never a CAS value.
  *
  *      0 version u64 | 8 size u32 | 12 client_flags u32
  */

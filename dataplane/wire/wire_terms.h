@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The terms stand in the header's map_version, which nodes without WIRE_FEATURE_TERMS send as 0 and ignore. Every value is valid.
+/* The terms stand in the header's map_version. Every value is valid.
  *
  *      31                                       5 4        2    1     0
  *      +------------------------------------------------------------+---+

@@ -20,9 +20,7 @@ static const struct key_ref *key_of(const struct execution *e)
 	return &e->core->batch.keys.keys[e->i];
 }
 
-/* This suits a backup of any release, because 0.3.0 gets TOO_LARGE for every value in parts anyway.
- * A request with terms gets the bytes, because TOO_LARGE would put its followers off.
- */
+/* A request with terms gets the bytes, because TOO_LARGE would put its followers off. */
 bool request_needs_no_bytes(const struct execution *e, const struct item *item)
 {
 	const struct packet_view *view = e->request->view;

@@ -4,7 +4,8 @@
 
 CONTAINERS := $(BUILD)/roots/containers
 BASE_ARCHIVE := $(CONTAINERS)/$(DEBIAN).tar
-RELEASE_IMAGE := $(if $(HAS_RELEASE),$(CONTAINERS)/godwit-$(RELEASE_COMMIT).tar)
+# A Helm release of 0.3.0, which had the first chart, is upgraded through the last release.
+RELEASE_IMAGES := $(if $(HAS_RELEASE),$(patsubst %,$(CONTAINERS)/godwit-%.tar,d8efbfc8 $(RELEASE_COMMIT)))
 
 # mmdebstrap copies this machine's name and resolver, which do not belong in an image.
 $(BASE_ARCHIVE):
@@ -23,6 +24,6 @@ image: $(if $(BASE),,$(BASE_ARCHIVE)) ## build the image localhost/godwit with p
 container-test: ## install what is missing, build the image, and try it in podman, Compose and Kubernetes (root, micromamba; CASES="a b" for some; IMAGE_FILE=FILE tries a saved image)
 	tests/containers/install-tools $(CONTAINERS)/tools
 	scripts/install-deps containers
-	$(MAKE) all $(if $(IMAGE_FILE),,$(BASE_ARCHIVE) $(RELEASE_IMAGE))
+	$(MAKE) all $(if $(IMAGE_FILE),,$(BASE_ARCHIVE) $(RELEASE_IMAGES))
 	$(if $(IMAGE_FILE),,tests/containers/fence --online $(CONTAINERS) tests/containers/build-image $(BASE_ARCHIVE) $(CONTAINERS))
 	BUILD=$(BUILD) tests/containers/run

@@ -113,11 +113,7 @@ static void set_routes(enum kind kind, enum role role)
 	}
 	table->peers[other].token_in = TOKEN + other;
 	table->peers[other].token_out = TOKEN + role;
-#ifdef BENCH_OF_RELEASE
-	table->peers[other].datagram_size_max = UNIT_NODE_DATAGRAM_MAX;
-#else
 	route_peer_set_sizes(&table->peers[other], UNIT_NODE_DATAGRAM_MAX, 0, false);
-#endif
 	if (kind == SEALED) {
 		table->secrets = (struct peer_secrets){ 1, { "a key" }, { { (uint8_t)role } } };
 		table->peers[other].life = (struct peer_life){ { (uint8_t)other } };

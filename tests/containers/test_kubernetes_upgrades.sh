@@ -1,18 +1,29 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The chart in a real Kubernetes: upgrades from 0.3.0, upgrades that it refuses, and the procedures of docs/operations.md.
+# The chart in a real Kubernetes: upgrades from 0.3.0 through 0.4.0, upgrades that it refuses, and the procedures of docs/operations.md.
 # shellcheck source=tests/containers/release_lib.sh
 . "$(dirname "$0")/release_lib.sh"
 enter_fence
 
-# first_release_install [ARGUMENT...]: the chart and the image of 0.3.0.
-first_release_install() {
-	use_first_chart
-	local image=localhost/godwit-$FIRST_COMMIT file=$BUILD/roots/containers/godwit-$FIRST_COMMIT.tar
+NEXT_COMMIT=73f9f0b0
+
+# import_image COMMIT VERSION: the repository is localhost/godwit-COMMIT.
+import_image() {
+	local image=localhost/godwit-$1 file=$BUILD/roots/containers/godwit-$1.tar
 	[ -f "$file" ] || skip "there is no $file: make container-test builds it, unless IMAGE_FILE is set"
 	ctr --namespace k8s.io images import "$file" >/dev/null
-	ctr --namespace k8s.io images tag --force "$image:latest" "$image:0.3.0" >/dev/null
-	CHART=$FIRST_CHART release_install --set "image.repository=$image" "$@"
+	ctr --namespace k8s.io images tag --force "$image:latest" "$image:$2" >/dev/null
+}
+
+# first_release_install [ARGUMENT...]: installs the chart and the image of 0.3.0. NEXT_CHART is the chart of 0.4.0.
+first_release_install() {
+	use_first_chart
+	import_image "$FIRST_COMMIT" 0.3.0
+	import_image $NEXT_COMMIT 0.4.0
+	NEXT_CHART=$WORK/next-chart
+	mkdir "$NEXT_CHART"
+	git -C "$TOP" archive "$NEXT_COMMIT:scripts/container/chart" | tar -x -C "$NEXT_CHART"
+	CHART=$FIRST_CHART release_install --set "image.repository=localhost/godwit-$FIRST_COMMIT" "$@"
 	expect_match "the program" "$(in_pod 0 godwitd --version)" "$FIRST_COMMIT"
 }
 
@@ -26,8 +37,10 @@ test_a_release_of_the_first_chart_upgrades_in_place() {
 	first_release_install
 	secrets=$(all_secrets)
 	ledger_start_at_services
+	replace_all_pods helm upgrade godwit "$NEXT_CHART" --reuse-values --set image.repository=localhost/godwit-$NEXT_COMMIT
+	expect_match "the program" "$(in_pod 0 godwitd --version)" $NEXT_COMMIT
 	replace_all_pods helm upgrade godwit "$CHART" --reuse-values --set image.repository=localhost/godwit
-	[[ $(in_pod 0 godwitd --version) != *$FIRST_COMMIT* ]] || fail "the pods have the old image"
+	[[ $(in_pod 0 godwitd --version) != *$NEXT_COMMIT* ]] || fail "the pods have the old image"
 	expect_equal "secrets" "$(all_secrets)" "$secrets"
 	expect_match "a script, as before" "$(redis-cli -h "$SERVICE" eval 'return 1' 1 key)" NOPERM
 	release_upgrade
@@ -45,6 +58,7 @@ test_a_secure_release_gets_the_new_chart_and_then_the_new_image() {
 	ledger_start_as_shop
 	replace_all_pods release_upgrade --set image.tag=0.3.0
 	expect_a_clean_record
+	replace_all_pods release_upgrade --set image.repository=localhost/godwit-$NEXT_COMMIT,image.tag=0.4.0
 	replace_all_pods release_upgrade --set image.repository=localhost/godwit,image.tag=
 	expect_equal "secrets" "$(all_secrets)" "$secrets"
 	expect_no_loss

@@ -168,18 +168,17 @@ start_upgraded() {
 }
 
 upgrade() {
-	wait_until 30 order_leave "$1"
-	END_S_MAX=60 node_end "$1"
+	node_stop "$1"
 	start_upgraded "$1"
 }
 
-# Each node leaves and joins again, as docs/reference/upgrading.md advises for a store. The fault hits the second one's turn, when the cluster has both releases.
+# The nodes restart in turn. The fault hits the second one's turn, when the cluster has both releases.
 procedure_upgrade() {
 	use_release "$LAST_RELEASE"
 	PROGRAMS=([a]=$OLD_GODWITD [b]=$OLD_GODWITD [c]=$OLD_GODWITD)
 	form_loaded
 	upgrade c
-	leave_with_fault
+	stop_with_fault
 	start_upgraded b
 	upgrade a
 }

@@ -39,7 +39,7 @@ stop_at_once() {
 # ---- releases before the last one ----
 
 # shellcheck disable=SC2034 # for the tests
-SWITCH_ADVICE='has not finished the upgrade from release 0.2.0: run 0.3.0'
+THIRD_ADVICE='runs release 0.3.0, .* upgrade every node to 0.4.0'
 
 # exits_with_advice NODE REGEX
 exits_with_advice() {
@@ -48,9 +48,9 @@ exits_with_advice() {
 	logged "$1" "$2" || fail "$1 does not say how to upgrade"
 }
 
-# form_old: a, b and c run 0.2.0 with two copies and snapshots, and have 200 items.
+# form_old: a, b and c run 0.2.0, or the commit $RELEASE, with two copies and snapshots, and have 200 items.
 form_old() {
-	use_release 8c8ce17f
+	use_release "${RELEASE:-8c8ce17f}"
 	# shellcheck disable=SC2034 # for cluster_launch
 	HAS_DISKS=1
 	GODWITD=$OLD_GODWITD copies_form a b c

@@ -68,7 +68,6 @@ test_the_checks_hold_when_packets_are_lost() {
 	expect_counted requests_repeated
 }
 
-# An owner of that release reserves no key, and its port keeps no order across keys.
 test_pipelines_and_locks_hold_beside_the_last_release() {
 	use_release "$LAST_RELEASE"
 	PRODUCTION_DELAY_US=500 production_prepare

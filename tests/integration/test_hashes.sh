@@ -80,11 +80,7 @@ test_sessions_of_java_and_dotnet_hold_through_moves_and_a_death() {
 	hashes check 127.0.0.2:6379
 }
 
-stores_a_hash() {
-	[ "$(cli -h 127.0.0.2 hset h f v)" = 1 ]
-}
-
-test_hashes_begin_after_the_upgrade() {
+test_hashes_and_strings_keep_their_types_in_an_upgrade() {
 	local flags
 	use_release "$LAST_RELEASE"
 	net_create a
@@ -94,10 +90,10 @@ test_hashes_begin_after_the_upgrade() {
 	for flags in 0 8 32768 4294967295; do
 		expect_equal "an old item" "$(say "ms k$flags 14 F$flags E8\r\n$PACKED")" HD
 	done
-	expect_match "HSET at either owner" "$(printf 'HSET h%s f v\n' {1..20} | cli -h 127.0.0.2 | sort -u | xargs)" '^ERR not all .* finish the upgrade$'
+	expect_equal "HSET at either owner" "$(printf 'HSET h%s f v\n' {1..20} | cli -h 127.0.0.2 | sort -u | xargs)" 1
 	ctl a cluster leave >/dev/null
 	node_end a/1
-	wait_until 30 stores_a_hash
+	expect_equal "fields" "$(printf 'HGET h%s f\n' {1..20} | cli -h 127.0.0.2 | uniq)" v
 	expect_equal "types" "$(printf 'TYPE k%s\n' 0 8 32768 4294967295 | cli -h 127.0.0.2 | uniq)" string
 }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Nodes of this release meet nodes of the releases before the last one: 772d6b6 is 0.1.0, and 8c8ce17f is 0.2.0.
+# Nodes of this release meet nodes of the releases before the last one: 772d6b6 is 0.1.0, 8c8ce17f is 0.2.0, and d8efbfc8 is 0.3.0.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -13,7 +13,7 @@
 . "$(dirname "$0")/release_lib.sh"
 
 FIRST_ADVICE='runs release 0.1.0, .* upgrade every node to 0.2.0'
-LATE_ADVICE='runs release 0.2.0 or 0.1.0, and all members run 0.3.0 or later: start it with their release'
+LATE_ADVICE='runs release 0.3.0 or older, and all members run 0.4.0 or later: start it with their release'
 
 test_a_node_of_the_first_release_cannot_join() {
 	use_release 772d6b6
@@ -62,6 +62,7 @@ is_refused_twice() {
 	for seed in "$(control_address a):7800" none; do
 		cluster_launch "$1" "${COPIES[@]}" --set cluster.join="$seed"
 		exits_with_advice "$1" "$2"
+		! logged "$1" 'serves its partitions' || fail "$1 has served"
 	done
 }
 
@@ -74,18 +75,45 @@ test_a_node_that_skips_a_release_exits_and_can_go_back() {
 	check_items a 200
 }
 
-test_a_cluster_that_has_not_switched_is_refused_until_it_has() {
-	form_unswitched
+# ---- running members of 0.3.0 ----
+
+test_a_node_of_the_third_release_cannot_join() {
+	use_release d8efbfc8
+	cluster_net_create a b
+	cluster_found a
+	GODWITD=$OLD_GODWITD cluster_launch b
+	exits_with_advice b "$LATE_ADVICE"
+	expect_equal "members" "$(states_at a)" "a=alive "
+}
+
+# restart_with PROGRAM NODE...
+restart_with() {
+	local node
+	for node in "${@:2}"; do
+		node_stop "$node"
+		GODWITD=$1 cluster_start "$node" "${COPIES[@]}"
+		wait_until 40 are_well a b c
+	done
+}
+
+# Node a admits c once it runs 0.4.0, so c has to find out by itself that b is too old.
+test_the_third_release_is_refused_until_all_members_run_the_fourth() {
+	RELEASE=d8efbfc8 form_old
+	use_release 73f9f0b0
+	node_stop a
+	cluster_launch a "${COPIES[@]}"
+	exits_with_advice a "$THIRD_ADVICE"
+	GODWITD=$OLD_GODWITD cluster_start a "${COPIES[@]}"
+	wait_until 40 are_well a b c
 	node_stop c
-	is_refused_twice c "$SWITCH_ADVICE"
-	wait_until 10 sees_states a "a=alive b=alive c=left "
+	is_refused_twice c "b $THIRD_ADVICE"
+	HAS_DISKS='' cluster_launch c "${COPIES[@]}" --set cluster.join="$(control_address a):7800"
+	exits_with_advice c "b $THIRD_ADVICE"
 	check_items a 200
 	GODWITD=$OLD_GODWITD cluster_start c "${COPIES[@]}"
-	wait_until 60 survive_a_failure a b c
-	wait_until 60 cluster_value_is c table.era 1
-	node_stop c
-	cluster_start c "${COPIES[@]}"
 	wait_until 40 are_well a b c
+	restart_with "$OLD_GODWITD" b
+	restart_with "$GODWITD" c
 	check_items c 200
 }
 

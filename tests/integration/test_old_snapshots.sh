@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Clusters start from snapshots without a table, which real nodes of 0.2.0 and 0.3.0 have saved.
+# Clusters start from snapshots that real nodes of 0.2.0 and 0.3.0 have saved. Most of these files have no table.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -49,12 +49,30 @@ test_a_stopped_cluster_that_has_not_switched_opens_whole() {
 	stop_at_once
 	GODWITD=$OLD_GODWITD cluster_start a "${COPIES[@]}" --set cluster.join=none
 	launch_all b
-	exits_with_advice b "$SWITCH_ADVICE"
+	exits_with_advice b "$THIRD_ADVICE"
 	wait_until 60 sees_dead a b
 	node_stop a
 	launch_all a b c
 	wait_until 60 are_well a b c
 	check_items c 200
+}
+
+# The files say that c runs 0.3.0, which must not hold the others up for good.
+test_a_majority_starts_from_files_of_the_third_release() {
+	local node
+	RELEASE=d8efbfc8 form_old
+	for node in a b c; do
+		wait_until 10 ctl $node snapshot save >/dev/null 2>&1
+	done
+	kill -KILL "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
+	for node in a b c; do
+		node_reap $node
+	done
+	launch_all a b
+	wait_until 60 logged a 'reached a majority of the voters'
+	launch_all c
+	wait_until 60 counts_items b 200
+	check_items b 200
 }
 
 test_a_member_that_was_stopped_first_need_not_return() {
