@@ -119,6 +119,73 @@ SCENE(backups_follow_a_new_epoch_and_survive_its_owner, .copies = 3, .node_count
 	sim_run_for(sim, SECOND_US, NULL);
 }
 
+/* Nodes 0 to 2 keep data. Nodes 1 and 2 do not vote, so two witnesses decide without them. */
+static const struct sim_layout outvoted_backups = { .witnesses = ~7u, .proxies = 6u };
+
+static const struct replica *kept_at(const struct sim *sim, uint32_t index)
+{
+	return &migrator_keeper(sim->servers[index].node->migrator)->replica[0];
+}
+
+/* Kills the owner, and returns the node that takes partition 0, before it has heard its backup. */
+static uint32_t promote_a_backup(struct sim *sim)
+{
+	const uint64_t end_us = sim->now_us + OUTAGE_US_MAX;
+
+	kill_node(sim, 0);
+	while (sim->now_us < end_us && sim->history.violation.invariant == 0) {
+		sim_run_for(sim, 1, NULL);
+		for (uint32_t i = 1; i <= 2; i++) {
+			if (replica_is(kept_at(sim, i), KEEPER_PROMOTING))
+				return i;
+		}
+	}
+	return 0;
+}
+
+/* Changes what a node knows of a member, as a record would that it gets by gossip. */
+static void show_state(struct sim *sim, uint32_t at, uint64_t id, enum node_state state)
+{
+	const struct member *member =
+		membership_find(cluster_members(sim->servers[at].node->cluster), id);
+
+	((struct member *)(uintptr_t)member)->node.state = state;
+	sim_run_for(sim, 400 * MS, NULL);
+}
+
+/* The new owner leaves its backup out, because that begins to leave the cluster. The leave is
+ * cancelled before the owner hears of the commit. A backup that has missed the new epoch may drop
+ * its copy at that commit, so no entry may name it before it has a new one.
+ */
+SCENE(a_backup_that_missed_the_epoch_is_not_named_again, .copies = 3, .node_count = 5,
+      .layout = &outvoted_backups)
+{
+	const struct cluster *witness = sim->servers[3].node->cluster;
+	struct node_life backup;
+	uint32_t owner;
+
+	begin(sim);
+	owner = promote_a_backup(sim);
+	CU_ASSERT_NOT_EQUAL_FATAL(owner, 0);
+	backup = cluster_life(sim->servers[3 - owner].node->cluster);
+	CU_ASSERT(partition_entry_names(&kept_at(sim, owner)->entry, &backup));
+	sim_cut(sim, owner, 3 - owner);
+	for (uint32_t i = 1; i < sim->node_count; i++)
+		sim_cut(sim, i, owner);
+	show_state(sim, owner, backup.id, NODE_LEAVING);
+	CU_ASSERT_FALSE(partition_entry_names(cluster_entry(witness, 0), &backup));
+	show_state(sim, owner, backup.id, NODE_ACTIVE);
+	CU_ASSERT(replica_is(kept_at(sim, 3 - owner), KEEPER_IDLE));
+	sim_mend(sim);
+	sim_cut(sim, owner, 3 - owner);
+	sim_run_for(sim, 600 * MS, NULL);
+	CU_ASSERT_FALSE(partition_entry_names(cluster_entry(witness, 0), &backup));
+	CU_ASSERT(sim_node_serves(sim->servers[owner].node, 0));
+	sim_mend(sim);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(partition_entry_names(cluster_entry(witness, 0), &backup));
+}
+
 /* Node 1 lacks the last writes, and node 2 has them if it is a backup. */
 static void lose_the_last_writes(struct sim *sim)
 {
@@ -483,6 +550,7 @@ int main(void)
 		UNIT_TEST(an_owner_that_is_cut_off_is_replaced_after_its_lease),
 		UNIT_TEST(a_spent_sequence_gets_a_new_epoch),
 		UNIT_TEST(backups_follow_a_new_epoch_and_survive_its_owner),
+		UNIT_TEST(a_backup_that_missed_the_epoch_is_not_named_again),
 		UNIT_TEST(a_write_that_the_backup_lacks_is_not_acknowledged),
 		UNIT_TEST(a_backup_that_differs_from_the_new_owner_is_copied_anew),
 		UNIT_TEST(no_write_is_taken_after_the_backup_has_died),
