@@ -104,7 +104,8 @@ static int open_queue(struct port_datagrams *datagrams, uint16_t queue,
 				   strerror(errno));
 	if (!udp_inbox_init(&q->inbox))
 		return failure_set(failure, -ENOMEM, "no memory for the buffers of a UDP socket");
-	udp_inbox_attach(&q->inbox, q->fd);
+	if (datagrams->options.keeps_series)
+		udp_inbox_attach(&q->inbox, q->fd);
 	make_room(q->fd, datagrams->options.room);
 	return bind_queue(datagrams, queue, failure);
 }
@@ -227,7 +228,7 @@ static void take_packet(struct port_datagrams *datagrams, uint16_t index, struct
 	mbuf->data_len = (uint16_t)(PACKET_HEADERS_SIZE + size);
 	mbuf->pkt_len = mbuf->data_len;
 	mbuf->ol_flags = RTE_MBUF_F_RX_IP_CKSUM_GOOD | RTE_MBUF_F_RX_L4_CKSUM_GOOD;
-	if (datagrams->options.keeps_series && wire_is_segment(packet.bytes, packet.size))
+	if (wire_is_segment(packet.bytes, packet.size))
 		take_series(&datagrams->queues[index], mbuf);
 }
 

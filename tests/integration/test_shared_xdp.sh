@@ -10,6 +10,8 @@
 . "$(dirname "$0")/cluster_lib.sh"
 # shellcheck source=tests/integration/copies_lib.sh
 . "$(dirname "$0")/copies_lib.sh"
+# shellcheck source=tests/integration/stacked_lib.sh
+. "$(dirname "$0")/stacked_lib.sh"
 
 XDP=(--set data.port.kind=af_xdp)
 
@@ -239,6 +241,22 @@ test_a_report_has_a_verified_load_and_no_addresses() {
 	expect_equal "exit code with a client that fails" "$(report --workers 1 --client false)" 1
 	expect_equal "exit code with a client on this host" "$(report --workers 1 --client env)" 1
 	expect_match "row" "$(sed -n 2p "$WORK/report")" 'no request came by XDP'
+}
+
+# tests/vm/test_stacked.sh has a bond and a VLAN.
+bridge_round_trip() {
+	hosts_create 1 c
+	xdp_start c # This skips the case where XDP is not allowed.
+	node_kill c
+	stacked_round_trip bridge "$@"
+}
+
+test_large_values_pass_a_bridge() {
+	bridge_round_trip "${XDP[@]}" --set data.address=10.77.0.2/24
+}
+
+test_large_values_pass_a_bridge_to_af_packet() {
+	bridge_round_trip --set data.port.kind=af_packet --set data.address=10.77.0.12/24
 }
 
 member_start() {
