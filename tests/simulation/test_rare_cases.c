@@ -225,11 +225,29 @@ static void a_backup_that_is_named_again_still_has_its_copy(void)
 		.seed = 720002973, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
 }
 
-/* A restarted node knows only an earlier life of the member that is cut off and has the last copies. */
-static void the_last_copy_of_an_unknown_life_is_not_removed(void)
+/* Node 1 is cut off with the last copies. Node 2 knows only an earlier life of it, as it would
+ * after a restart from a snapshot.
+ */
+SCENE(the_last_copy_of_an_unknown_life_is_not_removed, .copies = 2, .node_count = 5,
+      .partition_count = 4, .layout = &(struct sim_layout){ .witnesses = ~3u, .proxies = 2u })
 {
-	run(&(struct sim_options){
-		.seed = 720002876, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
+	char error[CLUSTER_ERROR_SIZE] = "";
+	struct member *known;
+
+	sim_set_pauses(sim, 100 * MS);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	sim_cut_group_off(sim, 1u << 1);
+	sim_crash_node(sim, 0);
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	CU_ASSERT(cluster_has_lease(cluster_at(sim, 2)));
+	known = (struct member *)(uintptr_t)membership_find(cluster_members(cluster_at(sim, 2)),
+							    sim_node_id(1));
+	known->node.generation--;
+	CU_ASSERT(sim_node_remove(sim->servers[2].node, sim->now_us, "node-1", false, error) < 0);
+	CU_ASSERT_PTR_NOT_NULL(strstr(error, "may have the last copy"));
+	known->node.generation++;
+	sim_mend(sim);
+	sim_restart_node(sim, 0);
 }
 
 /* Two voters are removed as off for good, and start again while the survivor hears nothing. They go on as a majority of the earlier era. */
@@ -242,14 +260,44 @@ static void removed_voters_that_go_on_alone_report_a_fork(void)
 	CU_ASSERT_EQUAL(run(&options).stranded, 1);
 }
 
+static void cut_links_of(struct sim *sim, uint32_t index)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		sim_cut(sim, i, index);
+		sim_cut(sim, index, i);
+	}
+}
+
 /* Node 2 has just become a voter when the only node that knows it loses its disk. That node begins an era with one that was cut off. */
+static void forget_a_voter(void *context __rte_unused, struct sim *sim)
+{
+	sim_set_pauses(sim, 100 * MS);
+	prepare(sim);
+	/* Node 1 has no vote, so node 0 is a majority by itself. */
+	cut_links_of(sim, 1);
+	sim_restart_node(sim, 2);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(raft_is_voter(cluster_raft(cluster_at(sim, 2))));
+	sim_crash_node(sim, 0);
+	sim_wipe(sim, 0);
+	sim_mend(sim);
+	cut_links_of(sim, 2);
+	sim_restart_node(sim, 0);
+	sim_run_for(sim, 40 * SECOND_US, NULL);
+	CU_ASSERT(sim_is_stranded(sim, 2));
+}
+
 static void a_voter_that_a_new_era_never_knew_reports_a_fork(void)
 {
-	const struct sim_options options = { .seed = 754000800,
-					     .copies = 2,
-					     .node_count = 3,
-					     .is_cache = true,
-					     .faults = SIM_FAULT_ALL };
+	const struct sim_options options = {
+		WITH_DISKS,
+		.seed = 1,
+		.copies = 2,
+		.node_count = 3,
+		.is_cache = true,
+		.layout = &(struct sim_layout){ .proxies = 1u << 1, .away = 1u << 2 },
+		.script = &(struct sim_script){ .run = forget_a_voter },
+	};
 
 	CU_ASSERT_EQUAL(run(&options).stranded, 1);
 }
