@@ -10,9 +10,9 @@ from benchmark.machine import is_steady
 # Times the echo beside it that a node reaches at least, and what is aimed at.
 AIMS = {"get1_ops": (0.70, 0.80), "get16_ops": (1.8, 2.2), "set1_ops": (0.52, 0.65), "set16_ops": (1.0, 1.4), "get1_8m_ops": (0.65, 0.75),
         "get16_8m_ops": (1.5, 1.9)}
-# The rows under "efficiency": what each reaches at least, and what is aimed at. Where the aim is the smaller number, less is better.
-# The ratios to the last release are those to 0.3.0. Their goals were set against 0.2.0, so they are divided by the ratios that
-# were measured for 0.3.0. None of them allows a build to be slower than 0.3.0.
+# The rows under "efficiency": what each reaches at least, and what is aimed at. Unless the aim is the larger number, less is better.
+# The ratios to the last release are those to 0.4.0, and none of their goals allows a build to be slower than that. After a release,
+# each of these goals is divided by the ratio that was measured for it, if there is one.
 EFFICIENCY = {"get1_cycles_ratio": (1.0, 0.88), "get16_cycles_ratio": (1.0, 0.86), "set1_cycles_ratio": (1.0, 0.8),
               "set16_cycles_ratio": (1.0, 0.85), "engine_to_rte_hash": (0.9, 0.7), "bytes_per_item": (44, 33),
               "move_key_cycles_ratio": (0.75, 0.44), "move_loaded_ratio": (1.33, 2.5), "move_to_valkey": (1.5, 3),
@@ -20,7 +20,7 @@ EFFICIENCY = {"get1_cycles_ratio": (1.0, 0.88), "get16_cycles_ratio": (1.0, 0.86
               "items_to_memcached": (1.0, 1.15), "idle_resident_mb": (30, 15), "idle_cpu_percent": (0.3, 0.1),
               "copy_set1_cycles_ratio": (0.92, 0.69), "copy_set16_cycles_ratio": (0.85, 0.61),
               "hashed_32_instructions": (1250, 1050), "new16_instructions": (1300, 1000), "copy_set16_instructions": (2250, 1900),
-              "mixed_cycles_ratio": (0.92, 0.8), "arrival_p99_ms": (2, 0.5), "first_move_cpu_ratio": (0.6, 0.3),
+              "mixed_cycles_ratio": (1.0, 1.0), "arrival_p99_ms": (2, 0.5), "first_move_cpu_ratio": (1.0, 0.53),
               "million_items_in_320m": (2.3, 3.3)}
 BYPASS = "memif, no kernel"
 LOST_SHARE_MAX = 0.03
@@ -95,7 +95,7 @@ def print_efficiency(rows: dict[str, float]) -> None:
             print(f"{name:26s} {value:9.4g}")
             continue
         least, aim = EFFICIENCY[name]
-        is_reached = value <= least if aim < least else value >= least
+        is_reached = value <= least if aim <= least else value >= least
         print(f"{name:26s} {value:9.2f} {least:6g} {aim:6g}{'' if is_reached else '  not reached'}")
 
 
