@@ -374,7 +374,7 @@ static bool read_body(const struct admin_call *call, json_t **body, struct admin
 				  error.text);
 	else if (!json_is_object(*body))
 		admin_reply_error(reply, 400, "expected a JSON object");
-	return !admin_reply_is_error(reply);
+	return json_is_object(*body);
 }
 
 static void call_json(const struct admin_route *route, void *context, const struct admin_call *call,
