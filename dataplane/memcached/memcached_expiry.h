@@ -15,6 +15,8 @@ struct memcached_expiry {
 	bool is_over;  /* at once: the item is to go */
 	uint8_t flags; /* of the request operation: enum wire_request_flag */
 	uint32_t ttl;  /* in the unit that 'flags' tells; 0 = never */
+	/* If the client gave a date, this is the exact time until then. Otherwise it is 0. */
+	uint64_t until_date_ms;
 };
 
 /* Milliseconds as long as the field can hold them, else seconds. */
@@ -32,13 +34,18 @@ static inline struct memcached_expiry memcached_expiry_after_ms(int64_t ms)
 /* 'now_ms' is Unix time. The binary protocol has 32 bits without a sign for 'seconds'. */
 static inline struct memcached_expiry memcached_expiry_of_seconds(int64_t seconds, uint64_t now_ms)
 {
+	struct memcached_expiry expiry;
+
 	if (seconds == 0)
 		return (struct memcached_expiry){ .flags = WIRE_HAS_TTL };
 	if (seconds < 0)
 		return (struct memcached_expiry){ .is_over = true };
 	if (seconds <= MEMCACHED_RELATIVE_S_MAX)
 		return memcached_expiry_after_ms(seconds * 1000);
-	return memcached_expiry_after_ms(seconds * 1000 - (int64_t)now_ms);
+	expiry = memcached_expiry_after_ms(seconds * 1000 - (int64_t)now_ms);
+	if (!expiry.is_over)
+		expiry.until_date_ms = (uint64_t)seconds * 1000 - now_ms;
+	return expiry;
 }
 
 /* In text only 32 bits of 'said' count, with a sign, as with memcached: clients send -1 as 4294967295. */

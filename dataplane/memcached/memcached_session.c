@@ -11,6 +11,7 @@
 #include "dataplane/memcached/memcached_login.h"
 #include "dataplane/memcached/memcached_stats.h"
 #include "dataplane/memcached/memcached_transfer.h"
+#include "dataplane/wire/wire_date.h"
 
 /* ---- asking ---- */
 
@@ -44,8 +45,20 @@ static struct question question_of(const struct memcached_command *command, uint
 	};
 }
 
-static void set_expiry(struct wire_request_op *op, const struct memcached_expiry *expiry)
+/* Returns the expiry by the item clock if the client gave a date, and otherwise 0. */
+static uint64_t date_of(const struct memcached_session *session, struct memcached_expiry expiry)
 {
+	return expiry.until_date_ms ? core_item_ms(session->front.host->core) + expiry.until_date_ms
+				    : 0;
+}
+
+static void set_expiry(const struct memcached_session *session, struct wire_request_op *op,
+		       const struct memcached_expiry *expiry)
+{
+	if (unlikely(expiry->until_date_ms != 0)) {
+		wire_set_date(op, date_of(session, *expiry));
+		return;
+	}
 	op->flags |= expiry->flags;
 	op->ttl_ms = expiry->ttl;
 }
@@ -108,6 +121,8 @@ static struct wire_meta meta_of(const struct memcached_session *session,
 
 		meta.mode |= WIRE_META_CREATE;
 		meta.initial_ttl_s = seconds == 0 ? WIRE_META_OVER : (uint32_t)MAX(seconds, 0);
+		meta.initial_date_ms =
+			date_of(session, expiry_of(session, command->initial_expiry));
 	}
 	if (!command->is_meta)
 		return meta;
@@ -214,7 +229,7 @@ static bool act_get(struct memcached_session *session, const struct memcached_co
 
 	if (command->has_expiry) {
 		expiry = expiry_of(session, command->expiry);
-		set_expiry(&question.op, &expiry);
+		set_expiry(session, &question.op, &expiry);
 	}
 	question.kind = command->is_meta || command->is_binary ? ENTRY_REPLY : ENTRY_KEY;
 	if (unlikely(needs_meta(command, &expiry)) ? !ask_found(session, &question)
@@ -392,7 +407,7 @@ static bool act_store(struct memcached_session *session, const struct memcached_
 	if (expiry.is_over && !is_wrapped)
 		return act_store_expired(session, command);
 	if (expiry.ttl > 0)
-		set_expiry(&question.op, &expiry);
+		set_expiry(session, &question.op, &expiry);
 	if (question.op.opcode == WIRE_CAS)
 		set_cas(&question.op, command);
 	if (is_large)
@@ -415,7 +430,7 @@ static bool act_delete(struct memcached_session *session, const struct memcached
 	if (command->has_expiry) {
 		const struct memcached_expiry expiry = expiry_of(session, command->expiry);
 
-		set_expiry(&question.op, &expiry);
+		set_expiry(session, &question.op, &expiry);
 	}
 	meta = meta_of(session, command);
 	return ask_in_meta(session, &question, &meta);
@@ -429,7 +444,7 @@ static bool act_touch(struct memcached_session *session, const struct memcached_
 	/* its answer has the client flags, which only a read tells */
 	if (command->is_binary)
 		return act_get(session, command);
-	set_expiry(&question.op, &expiry);
+	set_expiry(session, &question.op, &expiry);
 	question.op.flags |= WIRE_BY_CAS;
 	return ask(session, &question);
 }
@@ -460,7 +475,7 @@ static bool act_count(struct memcached_session *session, const struct memcached_
 	is_wrapped = counts_in_meta(command, &expiry);
 	if (expiry.is_over)
 		expiry = memcached_expiry_after_ms(1);
-	set_expiry(&question.op, &expiry);
+	set_expiry(session, &question.op, &expiry);
 	set_cas(&question.op, command);
 	question.op.flags |= WIRE_BY_CAS;
 	wire_put_u64(value, command->delta);
@@ -496,7 +511,7 @@ static bool act_flush(struct memcached_session *session, const struct memcached_
 		question.op.key_size = WIRE_PARTITION_KEY_SIZE;
 		question.kind = ENTRY_SILENT;
 		if (delay.ttl > 0)
-			set_expiry(&question.op, &delay);
+			set_expiry(session, &question.op, &delay);
 		if (!ask(session, &question))
 			return false;
 	}

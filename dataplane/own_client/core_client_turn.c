@@ -116,7 +116,7 @@ static struct wire_request_op successor(const struct wire_request_op *op, uint8_
 					.key_size = op->key_size };
 
 	if (opcode == WIRE_TOUCH) {
-		next.flags = op->flags & (WIRE_HAS_TTL | WIRE_TTL_SECONDS | WIRE_BY_CAS);
+		next.flags = op->flags & (WIRE_HAS_DATE | WIRE_TTL_SECONDS | WIRE_BY_CAS);
 		next.ttl_ms = op->ttl_ms;
 	} else if (opcode == WIRE_GET) {
 		next.flags = op->flags & (WIRE_CLIENT_FLAGS | WIRE_BY_CAS);

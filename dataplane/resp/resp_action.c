@@ -4,15 +4,23 @@
 
 #include "dataplane/resp/resp_float.h"
 #include "dataplane/resp/resp_hash.h"
-#include "dataplane/wire/wire_ttl.h"
+#include "dataplane/wire/wire_date.h"
 
 static_assert((int64_t)WIRE_TTL_NEVER == RESP_TTL_NONE, "an answer's number is a ttl as it is");
 
 /* ---- on an image ---- */
 
-static int64_t ttl_of(const struct resp_action *action)
+static int64_t time_of(const struct resp_action *action)
 {
 	return action->options & RESP_HAS_TIME ? action->number : RESP_TTL_NONE;
+}
+
+static void set_time(const struct resp_action *action, struct resp_image *image)
+{
+	if (action->options & RESP_IS_ABSOLUTE)
+		resp_image_set_date(image, (uint64_t)action->number);
+	else
+		resp_image_set_ttl(image, time_of(action));
 }
 
 static struct resp_reply reply_to_set(const struct resp_action *action, bool is_done)
@@ -29,7 +37,7 @@ static bool apply_set(const struct resp_action *action, struct resp_image *image
 	resp_image_set_value(image, action->value, false);
 	image->client_flags = 0;
 	if (!(action->options & RESP_KEEPS_TTL))
-		resp_image_set_ttl(image, ttl_of(action));
+		set_time(action, image);
 	return true;
 }
 
@@ -103,10 +111,8 @@ static struct resp_reply dump_of(struct resp_image *image)
 	dump = (void *)resp_image_take_room(image, sizeof(*dump) + image->value.size);
 	if (!dump)
 		return resp_no_room();
-	/* A time of 0 would remove the key. */
-	*dump = (struct resp_dump){ image->is_changed ? 0 : image->version,
-				    image->ttl_ms ? image->ttl_ms : 1, image->client_flags,
-				    image->value.size, image->is_hash };
+	*dump = (struct resp_dump){ image->is_changed ? 0 : image->version, resp_image_date(image),
+				    image->client_flags, image->value.size, image->is_hash };
 	memcpy(dump->bytes, image->value.at, dump->size);
 	reply = resp_string(dump, sizeof(*dump) + dump->size);
 	reply.is_owned = true;
@@ -131,8 +137,11 @@ static struct resp_reply apply_restore(const struct resp_action *action, struct 
 	    (image->version != 0 && image->version != (uint64_t)action->number))
 		return resp_integer((int64_t)image->version);
 	resp_image_set_value(image, (struct resp_word){ dump->bytes, dump->size }, dump->is_hash);
-	resp_image_set_ttl(image, dump->ttl_ms);
 	image->client_flags = dump->client_flags;
+	if (dump->date_ms != 0)
+		resp_image_set_date(image, dump->date_ms);
+	else
+		resp_image_set_ttl(image, RESP_TTL_NONE);
 	return resp_status("OK");
 }
 
@@ -140,15 +149,17 @@ static struct resp_reply apply_restore(const struct resp_action *action, struct 
 static bool apply_time(const struct resp_action *action, struct resp_image *image)
 {
 	bool has_ttl = image->ttl_ms != RESP_TTL_NONE;
-	int64_t left_ms = has_ttl ? image->ttl_ms : INT64_MAX;
+	int64_t old_ms = has_ttl ? image->ttl_ms : INT64_MAX;
 
+	if (has_ttl && (action->options & RESP_IS_ABSOLUTE))
+		old_ms = (int64_t)resp_image_date(image);
 	if (action->options & (RESP_NX | RESP_XX | RESP_GT | RESP_LT | RESP_ENDS_TTL))
 		image->has_used_ttl = true;
 	if (!image->value.at || (action->options & (has_ttl ? RESP_NX : RESP_XX | RESP_ENDS_TTL)) ||
-	    ((action->options & RESP_GT) && action->number <= left_ms) ||
-	    ((action->options & RESP_LT) && action->number >= left_ms))
+	    ((action->options & RESP_GT) && action->number <= old_ms) ||
+	    ((action->options & RESP_LT) && action->number >= old_ms))
 		return false;
-	resp_image_set_ttl(image, ttl_of(action));
+	set_time(action, image);
 	return true;
 }
 
@@ -161,11 +172,12 @@ static struct resp_reply reply_to_ttl(const struct resp_action *action, int64_t 
 
 static struct resp_reply apply_ttl(const struct resp_action *action, struct resp_image *image)
 {
+	const struct core *core = image->host->core;
 	int64_t ms = image->value.at ? image->ttl_ms : -2;
 
 	image->has_used_ttl = true;
 	if (ms >= 0 && action->verb == RESP_EXPIRETIME)
-		ms += (int64_t)core_unix_ms(image->host->core);
+		ms = (int64_t)(resp_image_date(image) - core_item_ms(core) + core_unix_ms(core));
 	return reply_to_ttl(action, ms);
 }
 
@@ -260,14 +272,6 @@ struct resp_reply resp_action_apply(const struct resp_action *action, struct res
 
 /* ---- as one operation ---- */
 
-void resp_set_ttl(struct wire_request_op *op, int64_t ttl_ms)
-{
-	const struct wire_ttl ttl = wire_ttl_of((uint64_t)ttl_ms);
-
-	op->flags |= WIRE_HAS_TTL | (ttl.is_seconds ? WIRE_TTL_SECONDS : 0);
-	op->ttl_ms = ttl.count;
-}
-
 bool resp_action_shortcut(const struct resp_action *action, struct wire_request_op *op,
 			  uint8_t numbers[16])
 {
@@ -296,10 +300,12 @@ bool resp_action_shortcut(const struct resp_action *action, struct wire_request_
 		op->value = numbers;
 		op->value_size = 16;
 	}
-	if (ttl_of(action) == 0)
+	if (time_of(action) == 0)
 		op->opcode = action->verb == RESP_EXPIRE ? WIRE_DELETE : 0;
-	else if (ttl_of(action) > 0)
-		resp_set_ttl(op, action->number);
+	else if (action->options & RESP_IS_ABSOLUTE)
+		wire_set_date(op, (uint64_t)action->number);
+	else if (time_of(action) > 0)
+		wire_set_ttl(op, (uint64_t)action->number);
 	return op->opcode != 0;
 }
 

@@ -20,7 +20,4 @@ struct resp_reply resp_action_conclude(const struct resp_action *action,
 /* The reply of a command for strings that has found a hash, or the other way round. */
 struct resp_reply resp_action_wrong_type(const struct resp_action *action);
 
-/* Gives an operation a time to live, which is above 0. */
-void resp_set_ttl(struct wire_request_op *op, int64_t ttl_ms);
-
 #endif

@@ -284,6 +284,8 @@ static struct resp_reply read_time(struct front_host *host, const struct resp_co
 		return resp_line(host, RESP_ERROR, "ERR invalid expire time in '%s' command",
 				 command->rule->name);
 	action->number = at_ms <= now_ms ? 0 : RTE_MIN(at_ms - now_ms, (int64_t)WIRE_TTL_MS_MAX);
+	if ((action->options & RESP_IS_ABSOLUTE) && action->number > 0)
+		action->number += (int64_t)core_item_ms(host->core);
 	return resp_nothing();
 }
 

@@ -7,6 +7,7 @@
 void resp_image_set_ttl(struct resp_image *image, int64_t ttl_ms)
 {
 	image->ttl_ms = ttl_ms;
+	image->date_ms = 0;
 	image->is_changed = true;
 	image->has_new_ttl = true;
 	if (ttl_ms != 0)
@@ -14,6 +15,21 @@ void resp_image_set_ttl(struct resp_image *image, int64_t ttl_ms)
 	image->value = (struct resp_word){ 0 };
 	image->client_flags = 0;
 	image->is_hash = false;
+}
+
+void resp_image_set_date(struct resp_image *image, uint64_t date_ms)
+{
+	const uint64_t now_ms = core_item_ms(image->host->core);
+
+	resp_image_set_ttl(image, date_ms > now_ms ? (int64_t)(date_ms - now_ms) : 0);
+	image->date_ms = date_ms;
+}
+
+uint64_t resp_image_date(const struct resp_image *image)
+{
+	if (image->date_ms != 0 || image->ttl_ms == RESP_TTL_NONE)
+		return image->date_ms;
+	return core_item_ms(image->host->core) + (uint64_t)image->ttl_ms;
 }
 
 void resp_image_set_value(struct resp_image *image, struct resp_word value, bool is_hash)

@@ -16,6 +16,8 @@ struct resp_image {
 		value;  /* is borrowed, or is in 'digits' or 'made'; 'at' NULL: the key is absent */
 	uint8_t *made;  /* an owned block of resp_room.h, or NULL */
 	int64_t ttl_ms; /* or RESP_TTL_NONE */
+	/* The key ends at this time of the item clock. With 0, 'ttl_ms' counts from the write. */
+	uint64_t date_ms;
 	uint64_t version; /* that was read; 0: the key was absent */
 	uint32_t client_flags;
 	uint32_t
@@ -33,6 +35,10 @@ struct resp_image {
 
 /* A time of 0 removes the key. */
 void resp_image_set_ttl(struct resp_image *image, int64_t ttl_ms);
+/* A date that is past removes it too. */
+void resp_image_set_date(struct resp_image *image, uint64_t date_ms);
+/* Returns when a key that is there ends, by the item clock, or 0 if it never does. */
+uint64_t resp_image_date(const struct resp_image *image);
 /* A key that is there keeps its time to live and its client flags. */
 void resp_image_set_value(struct resp_image *image, struct resp_word value, bool is_hash);
 

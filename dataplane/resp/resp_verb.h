@@ -102,7 +102,7 @@ enum resp_option {
 /* An item on its way to another key. */
 struct resp_dump {
 	uint64_t version; /* 0: it is not known */
-	int64_t ttl_ms;
+	uint64_t date_ms; /* 0: it never expires */
 	uint32_t client_flags;
 	uint32_t size;
 	bool is_hash;
@@ -112,7 +112,10 @@ struct resp_dump {
 struct resp_action {
 	uint8_t verb;     /* enum resp_verb, up to RESP_EVAL */
 	uint16_t options; /* enum resp_option */
-	int64_t number; /* is added by INCR; with RESP_HAS_TIME it is milliseconds from now, and 0 is past */
+	/* INCR adds this. With RESP_HAS_TIME it is a time to live in milliseconds, or with
+	 * RESP_IS_ABSOLUTE a date by the item clock. A time of 0 is past.
+	 */
+	int64_t number;
 	union {
 		struct resp_word value;             /* of SET, APPEND and INCRBYFLOAT */
 		const struct resp_command *command; /* of EVAL */

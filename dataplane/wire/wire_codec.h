@@ -134,11 +134,16 @@ struct wire_request_op {
 	uint8_t flags;
 	uint16_t key_size;   /* bytes */
 	uint32_t value_size; /* bytes */
-	uint32_t ttl_ms;     /* 0 without WIRE_HAS_TTL */
+	uint64_t ttl_ms;     /* 0 without WIRE_HAS_TTL; it has 32 bits, or 48 as a date */
 	uint64_t version;    /* 0 without WIRE_HAS_VERSION */
 	const uint8_t *key;
 	const uint8_t *value;
 };
+
+static inline bool wire_has_date(const struct wire_request_op *op)
+{
+	return (op->flags & WIRE_HAS_DATE) == WIRE_HAS_DATE;
+}
 
 /* Reads the operation at 'at'; returns the byte behind it, or NULL when it would overrun 'end' or its key size is not
  * 1..WIRE_KEY_SIZE_MAX. Lengths are checked before any byte is touched. Opcode and flags are not judged.
@@ -168,6 +173,10 @@ static inline const uint8_t *wire_request_op_read(const uint8_t *at, const uint8
 			op->version = wire_get_u64(at);
 		if (op->flags & WIRE_HAS_TTL)
 			op->ttl_ms = wire_get_u32(at + numbers_size - 4);
+		if (__builtin_expect(wire_has_date(op), 0)) {
+			op->ttl_ms |= (uint64_t)(op->value_size >> 16) << 32;
+			op->value_size &= UINT16_MAX;
+		}
 		at += numbers_size;
 		room -= numbers_size;
 	}
@@ -186,9 +195,11 @@ static inline size_t wire_request_op_size(const struct wire_request_op *op)
 	       ((op->flags & WIRE_HAS_TTL) ? 4u : 0u) + op->key_size + op->value_size;
 }
 
-/* Writes the operation at 'at', which has room for wire_request_op_size(); returns the byte behind it. */
-static inline uint8_t *wire_request_op_write(uint8_t *at, const struct wire_request_op *op)
+/* Writes what precedes the operation's key, and returns the place of that key. */
+static inline uint8_t *wire_request_op_write_head(uint8_t *at, const struct wire_request_op *op)
 {
+	uint8_t *const head = at;
+
 	at[0] = op->opcode;
 	at[1] = op->flags;
 	wire_put_u16(at + 2, op->key_size);
@@ -199,9 +210,18 @@ static inline uint8_t *wire_request_op_write(uint8_t *at, const struct wire_requ
 		at += 8;
 	}
 	if (op->flags & WIRE_HAS_TTL) {
-		wire_put_u32(at, op->ttl_ms);
+		if (__builtin_expect(wire_has_date(op), 0))
+			wire_put_u16(head + 4, (uint16_t)(op->ttl_ms >> 32));
+		wire_put_u32(at, (uint32_t)op->ttl_ms);
 		at += 4;
 	}
+	return at;
+}
+
+/* Writes the operation at 'at', which has room for wire_request_op_size(); returns the byte behind it. */
+static inline uint8_t *wire_request_op_write(uint8_t *at, const struct wire_request_op *op)
+{
+	at = wire_request_op_write_head(at, op);
 	memcpy(at, op->key, op->key_size);
 	at += op->key_size;
 	if (op->value_size)

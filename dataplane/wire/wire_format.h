@@ -93,6 +93,8 @@ enum wire_request_flag {
 	/* Set by the node that opens a sealed request, on an operation that its user may not ask for. No release executes it. */
 	WIRE_IS_DENIED = 0x80,
 };
+/* These two flags together say that the ttl is a date: see wire_date.h. */
+#define WIRE_HAS_DATE (WIRE_HAS_TTL | WIRE_KEEP_TTL)
 #define WIRE_REQUEST_FLAGS_BASE 0x03u  /* of every release */
 #define WIRE_REQUEST_FLAGS_KNOWN 0x1fu /* with those that are the bit of their feature */
 
@@ -125,6 +127,8 @@ enum wire_feature {
 	WIRE_FEATURE_SEGMENTS = 0x10000,
 	/* The node honours the terms of other nodes' requests: see wire_terms.h. Clients are not told. */
 	WIRE_FEATURE_TERMS = 0x40000,
+	/* The node takes dates from other nodes: see wire_date.h. Clients are not told. */
+	WIRE_FEATURE_DATES = 0x2000000,
 	/* The node knows WIRE_COPY_DATABASE_FLUSH. Clients are not told. */
 	WIRE_FEATURE_DATABASES = 0x100000,
 	/* The node tells hashes from strings: see wire_hash.h. Clients are not told. */

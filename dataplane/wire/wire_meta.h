@@ -12,11 +12,15 @@
  *
  *      0 opcode u8 | 1 mode u8 | 2 zero u16 | 4 initial_ttl_s u32 | 8 renew_s u32 | 12 client_flags u32 | 16 cas u64
  *
+ * If bit 0x8000 is set in the place of the zero, the 47 bits after it are a date for an item that
+ * the operation creates: see wire_date.h.
+ *
  * Its reply is that of the operation. But GET's OK has:  0 ttl_s u32 | 4 size u32 | 8 client_flags u32 | 12 the value, if it is wanted and fits
  */
 #define WIRE_META_SIZE 24u
 #define WIRE_META_FOUND_SIZE 12u
 
+#define WIRE_META_IS_DATE (UINT64_C(1) << 47)
 #define WIRE_META_NEVER UINT32_MAX /* as the ttl_s that was found */
 #define WIRE_META_OVER UINT32_MAX  /* as initial_ttl_s: it expires at once */
 
@@ -38,6 +42,8 @@ struct wire_meta {
 	uint32_t renew_s;       /* GET: an item with less time left is to be renewed */
 	uint32_t client_flags;
 	uint64_t cas; /* of an item that is new or changed; 0 = its version */
+	/* Unless this is 0, it replaces 'initial_ttl_s'. */
+	uint64_t initial_date_ms;
 };
 
 /* Makes 'op' a META. Its value is at 'value', with room for WIRE_META_SIZE more bytes. */
@@ -46,8 +52,9 @@ static inline void wire_meta_wrap(struct wire_request_op *op, uint8_t *value,
 {
 	uint8_t *at = value + op->value_size;
 
-	wire_put_u32(at, (uint32_t)op->opcode << 24 | (uint32_t)meta->mode << 16);
-	wire_put_u32(at + 4, meta->initial_ttl_s);
+	wire_put_u64(at, (uint64_t)op->opcode << 56 | (uint64_t)meta->mode << 48 |
+				 (meta->initial_date_ms ? WIRE_META_IS_DATE | meta->initial_date_ms
+							: meta->initial_ttl_s));
 	wire_put_u32(at + 8, meta->renew_s);
 	wire_put_u32(at + 12, meta->client_flags);
 	wire_put_u64(at + 16, meta->cas);
@@ -60,6 +67,7 @@ static inline void wire_meta_wrap(struct wire_request_op *op, uint8_t *value,
 static inline struct wire_meta wire_meta_unwrap(struct wire_request_op *op)
 {
 	const uint8_t *at = op->value + op->value_size - WIRE_META_SIZE;
+	const uint64_t head = wire_get_u64(at);
 
 	op->opcode = at[0];
 	op->value_size -= WIRE_META_SIZE;
@@ -67,7 +75,10 @@ static inline struct wire_meta wire_meta_unwrap(struct wire_request_op *op)
 				   .initial_ttl_s = wire_get_u32(at + 4),
 				   .renew_s = wire_get_u32(at + 8),
 				   .client_flags = wire_get_u32(at + 12),
-				   .cas = wire_get_u64(at + 16) };
+				   .cas = wire_get_u64(at + 16),
+				   .initial_date_ms = head & WIRE_META_IS_DATE
+							      ? head % WIRE_META_IS_DATE
+							      : 0 };
 }
 
 /* That of the operation in a META; else the operation's own. */

@@ -158,8 +158,9 @@ static inline uint64_t expiry_of(const struct execution *e)
 
 	if (ttl_ms == 0)
 		return 0;
-	return core_item_ms(e->core) +
-	       (unlikely(e->op->flags & WIRE_TTL_SECONDS) ? 1000 * ttl_ms : ttl_ms);
+	if (unlikely(e->op->flags & (WIRE_TTL_SECONDS | WIRE_KEEP_TTL)))
+		return wire_has_date(e->op) ? ttl_ms : core_item_ms(e->core) + 1000 * ttl_ms;
+	return core_item_ms(e->core) + ttl_ms;
 }
 
 /* Whether a short reply has room for such a value, with the client flags behind it. */

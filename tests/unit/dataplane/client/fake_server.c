@@ -59,7 +59,7 @@ static struct fake_item *add_item(struct fake_server *fake, const struct wire_re
 	return NULL;
 }
 
-static void set_ttl(struct fake_server *fake, struct fake_item *item, uint32_t ttl_ms)
+static void set_ttl(struct fake_server *fake, struct fake_item *item, uint64_t ttl_ms)
 {
 	item->expires_us = ttl_ms ? fake->now_us + ttl_ms * UINT64_C(1000) : 0;
 }
