@@ -15,14 +15,17 @@
 #define BUCKET_COUNT (8 * TRANSFER_COUNT_MAX)
 /* A node counts a time to live from when the value has arrived. After a slice that took longer, the expiry is set again. */
 #define LATE_MS 500u
+/* Such a correction may be late itself. */
+#define CORRECTIONS_MAX 2u
 
 struct entry {
 	struct item_line item;
+	/* The import's last write of the key has made this version. */
+	uint64_t version;
 	uint64_t line;
 	uint64_t start_line; /* of the first line with this key */
 	uint32_t line_count; /* with this key */
 	bool has_expired;    /* so its key is deleted, unless present keys are kept */
-	bool is_late;
 	bool is_done;
 };
 
@@ -30,6 +33,8 @@ struct import {
 	struct transfer *transfer;
 	struct import_job *job;
 
+	/* The batch may have so many further rounds of corrections. */
+	uint32_t corrections_left;
 	size_t count;
 	size_t used;                    /* of 'bytes' */
 	uint16_t buckets[BUCKET_COUNT]; /* by the hash of the key: index + 1, or 0 */
@@ -84,16 +89,6 @@ static bool describe_add(void *context, size_t i, struct godwit_operation *opera
 	return !entry->has_expired;
 }
 
-/* The expiry of a late item is not set again, because the key may have a newer value by then. */
-static void take_add(void *context, size_t i, const struct godwit_result *result)
-{
-	struct import *import = context;
-
-	if (result->status == GODWIT_EXISTS_ALREADY)
-		import->job->kept += import->entries[i].line_count;
-	finish_entry(import->job, &import->entries[i]);
-}
-
 static bool describe_set(void *context, size_t i, struct godwit_operation *operation,
 			 size_t *reply_size)
 {
@@ -104,34 +99,34 @@ static bool describe_set(void *context, size_t i, struct godwit_operation *opera
 	return true;
 }
 
-static bool describe_touch(void *context, size_t i, struct godwit_operation *operation,
-			   size_t *reply_size)
-{
-	struct import *import = context;
-
-	(void)reply_size;
-	if (import->entries[i].is_late)
-		describe(import, &import->entries[i], GODWIT_OP_TOUCH, operation);
-	return import->entries[i].is_late;
-}
-
-static void take_touch(void *context, size_t i, const struct godwit_result *result)
-{
-	struct import *import = context;
-
-	(void)result;
-	finish_entry(import->job, &import->entries[i]);
-}
-
-static void take_set(void *context, size_t i, const struct godwit_result *result)
+/* A touch takes no condition, so a job that keeps other clients' values stores its own again. */
+static bool describe_correction(void *context, size_t i, struct godwit_operation *operation,
+				size_t *reply_size)
 {
 	struct import *import = context;
 	struct entry *entry = &import->entries[i];
 
-	entry->is_late = entry->item.expires_at_ms != 0 && !entry->has_expired &&
-			 import->transfer->took_ms > LATE_MS;
-	if (!entry->is_late)
-		take_touch(context, i, result);
+	(void)reply_size;
+	if (entry->is_done)
+		return false;
+	describe(import, entry, import->job->keeps_present ? GODWIT_OP_CAS_ITEM : GODWIT_OP_TOUCH,
+		 operation);
+	operation->version = entry->version;
+	return true;
+}
+
+static void take_write(void *context, size_t i, const struct godwit_result *result)
+{
+	struct import *import = context;
+	struct entry *entry = &import->entries[i];
+	const bool is_late = result->status == GODWIT_OK && entry->item.expires_at_ms != 0 &&
+			     !entry->has_expired && import->transfer->took_ms > LATE_MS;
+
+	entry->version = result->version;
+	if (result->status == GODWIT_EXISTS_ALREADY)
+		import->job->kept += entry->line_count;
+	if (!is_late || import->corrections_left == 0)
+		finish_entry(import->job, entry);
 }
 
 static enum ctl_exit fail_to_store(struct import *import)
@@ -152,13 +147,16 @@ static enum ctl_exit fail_to_store(struct import *import)
 
 static enum ctl_exit store_batch(struct import *import)
 {
-	const struct transfer_job adds = { import->count, import, describe_add, take_add };
-	const struct transfer_job sets = { import->count, import, describe_set, take_set };
-	const struct transfer_job touches = { import->count, import, describe_touch, take_touch };
+	struct transfer_job writes = { import->count, import,
+				       import->job->keeps_present ? describe_add : describe_set,
+				       take_write };
 
-	if (!transfer_run(import->transfer, import->job->keeps_present ? &adds : &sets) ||
-	    !transfer_run(import->transfer, &touches))
-		return fail_to_store(import);
+	for (uint32_t round = 0; round <= CORRECTIONS_MAX; round++) {
+		import->corrections_left = CORRECTIONS_MAX - round;
+		if (!transfer_run(import->transfer, &writes))
+			return fail_to_store(import);
+		writes.describe = describe_correction;
+	}
 	import->count = 0;
 	import->used = 0;
 	memset(import->buckets, 0, sizeof(import->buckets));

@@ -162,7 +162,7 @@ static size_t take_results(struct transfer *transfer, const struct transfer_job 
 		uint16_t index = transfer->indexes[i];
 
 		if (status == GODWIT_OK || status == GODWIT_NOT_FOUND ||
-		    status == GODWIT_EXISTS_ALREADY) {
+		    status == GODWIT_EXISTS_ALREADY || status == GODWIT_VERSION_MISMATCH) {
 			job->take(job->context, index, &transfer->results[i]);
 		} else if (is_to_repeat(transfer, status, index)) {
 			transfer->indexes[repeated++] = index;

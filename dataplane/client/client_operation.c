@@ -58,7 +58,8 @@ static bool is_known(const struct godwit_operation *wanted)
 	uint8_t opcode = wire_opcode_of(wanted);
 
 	if (without_unit(wanted->opcode) == (opcode | WITH_FLAGS | WITH_TYPE))
-		return (opcode == WIRE_GET || opcode == WIRE_SET || opcode == WIRE_ADD) &&
+		return (opcode == WIRE_GET || opcode == WIRE_SET || opcode == WIRE_ADD ||
+			opcode == WIRE_CAS) &&
 		       wanted->delta >= 0 && wanted->delta < 2 * GODWIT_ITEM_HASH;
 	if (has_flags(wanted))
 		return without_unit(wanted->opcode) == (opcode | WITH_FLAGS) &&
