@@ -328,6 +328,25 @@ static void scripts_of_a_client_that_has_left_do_not_run(void)
 	close_front();
 }
 
+static void a_stop_spares_a_script_that_waits_for_its_turn(void)
+{
+	int idle, waiting;
+
+	open_front(1);
+	idle = connect_saying(&resp_dialect, "", 1);
+	waiting = connect_saying(&resp_dialect, "MULTI\nEVAL return 1 a\n", 1);
+	front->open.youngest->session.has_overrun = true;
+	front->host.pools.rests_until_ms = front->core->now_ms + 50;
+	CU_ASSERT_TRUE(hears(waiting, "", "+OK\r\n", 5));
+	take_turns(5);
+	CU_ASSERT_EQUAL(front->host.pools.waiter_count, 1);
+	story->cluster.nodes[0].route->turns_away = true;
+	take_turns(5);
+	CU_ASSERT_TRUE(is_closed(idle));
+	CU_ASSERT_TRUE(hears(waiting, "", "+QUEUED\r\n", 100));
+	close_front();
+}
+
 static void a_node_without_a_lease_closes_its_connections(void)
 {
 	open_front(1);
@@ -378,7 +397,7 @@ static void walks_wait_apart_from_writes(void)
 	open_front(2);
 	front->host.large_size_max = 1u << 20;
 	story->cluster.decide = silence_node_1;
-	crowd(&resp_dialect, 50, "KEYS *\n", 1);
+	crowd(&resp_dialect, 200, "KEYS *\n", 1);
 	CU_ASSERT(front->host.pools.wanted > 0);
 	CU_ASSERT_TRUE(is_served(set_large("own", 100000), "+OK\r\n", 50));
 	close_front();
@@ -501,6 +520,7 @@ int main(void)
 		UNIT_TEST(nobody_is_closed_for_a_client_that_never_reads),
 		UNIT_TEST(a_pause_in_a_short_transaction_is_not_blamed),
 		UNIT_TEST(scripts_take_turns),
+		UNIT_TEST(a_stop_spares_a_script_that_waits_for_its_turn),
 		UNIT_TEST(a_transaction_yields_between_its_scripts),
 		UNIT_TEST(a_pattern_waits_for_time),
 		UNIT_TEST(scripts_of_a_client_that_has_left_do_not_run),

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Scripts: what they can do, who may run them, and each of their limits. */
+#include <openssl/evp.h>
+
 #include "tests/unit/dataplane/resp/resp_story.h"
 
 #define WRITE "redis.call('set', KEYS[1], 'new') "
@@ -251,6 +253,43 @@ static void a_loaded_script_is_found_in_the_cluster(void)
 	end(story);
 }
 
+static void without_sha1_the_key_of_a_queued_script_does_not_count(void)
+{
+	struct story *story = begin(1, 1);
+
+	CU_ASSERT_TRUE(EVP_set_default_properties(NULL, "provider=absent"));
+	check(story, "MULTI\nINCR a\nEVAL return 1 k\nEXEC\n",
+	      "+OK +QUEUED +QUEUED *2 :1 -ERR scripts need SHA-1~");
+	CU_ASSERT_TRUE(EVP_set_default_properties(NULL, ""));
+	end(story);
+}
+
+static void large_replies_leave_one_by_one_beside_a_refused_script(void)
+{
+	struct story *story = begin(2, 1);
+	const int count = 38, size = 100000;
+	uint64_t peak_size = 0;
+	const char *replies;
+
+	story->cluster.nodes[0].route->is_cache = true;
+	story->host.large_size_max = 400000;
+	settings_of(story)->allows_several_keys = true;
+	for (int i = 0; i < count; i++)
+		check(story, set_large((char[]){ (char)('0' + i), 0 }, size), "+OK ");
+	check(story, "MULTI\nEVAL redis.call([[del]],KEYS[1]) 2 a k\n", "+OK +QUEUED ");
+	for (int i = 0; i < count; i++)
+		check(story, text("GET %c\n", '0' + i), "+QUEUED ");
+	give_text(story, "EXEC\n");
+	for (int i = 0; i < 2000; i++) {
+		turn(story);
+		peak_size = RTE_MAX(peak_size, story->host.large_size);
+	}
+	CU_ASSERT(peak_size < 2 * story->host.large_size_max);
+	replies = replies_to(story, "");
+	CU_ASSERT(is_like(replies, "*39 -CROSSSLOT ~") && strlen(replies) > (size_t)(count * size));
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -270,6 +309,8 @@ int main(void)
 		UNIT_TEST(strangers_may_not_run_scripts),
 		UNIT_TEST(a_list_with_far_apart_keys_is_not_moved),
 		UNIT_TEST(a_loaded_script_is_found_in_the_cluster),
+		UNIT_TEST(without_sha1_the_key_of_a_queued_script_does_not_count),
+		UNIT_TEST(large_replies_leave_one_by_one_beside_a_refused_script),
 		{ NULL, NULL },
 	};
 
