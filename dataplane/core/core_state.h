@@ -192,7 +192,7 @@ struct core_parking {
 };
 
 /* See request_reserve.h. */
-#define RESERVATION_SLOTS 256u
+#define RESERVATION_SLOTS 2048u
 struct core_reservations {
 	uint64_t until_ms; /* no slot is held any longer */
 	uint64_t passes;   /* over the parked requests */

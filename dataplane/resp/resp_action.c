@@ -111,38 +111,25 @@ static struct resp_reply dump_of(struct resp_image *image)
 	dump = (void *)resp_image_take_room(image, sizeof(*dump) + image->value.size);
 	if (!dump)
 		return resp_no_room();
-	*dump = (struct resp_dump){ image->is_changed ? 0 : image->version, resp_image_date(image),
-				    image->client_flags, image->value.size, image->is_hash };
+	*dump = (struct resp_dump){ image->version, resp_image_date(image), image->client_flags,
+				    image->value.size, image->is_hash };
 	memcpy(dump->bytes, image->value.at, dump->size);
 	reply = resp_string(dump, sizeof(*dump) + dump->size);
 	reply.is_owned = true;
 	return reply;
 }
 
-static struct resp_reply apply_take(const struct resp_action *action, struct resp_image *image)
-{
-	const bool is_same = !image->is_changed && image->version == (uint64_t)action->number;
-
-	if (!is_same || !image->value.at)
-		return dump_of(image);
-	resp_image_set_ttl(image, 0);
-	return resp_null();
-}
-
 static struct resp_reply apply_restore(const struct resp_action *action, struct resp_image *image)
 {
 	const struct resp_dump *dump = action->dump;
 
-	if (image->is_changed ||
-	    (image->version != 0 && image->version != (uint64_t)action->number))
-		return resp_integer((int64_t)image->version);
 	resp_image_set_value(image, (struct resp_word){ dump->bytes, dump->size }, dump->is_hash);
 	image->client_flags = dump->client_flags;
 	if (dump->date_ms != 0)
 		resp_image_set_date(image, dump->date_ms);
 	else
 		resp_image_set_ttl(image, RESP_TTL_NONE);
-	return resp_status("OK");
+	return resp_integer(0);
 }
 
 /* Gives a key that is there the action's time, or none, if the action's conditions hold. */
@@ -210,12 +197,15 @@ static struct resp_reply apply_to_whole(const struct resp_action *action, struct
 		return range_of(image->value, action->number, action->last);
 	case RESP_APPEND:
 		return extend(image, image->value.size, action->value);
+	case RESP_HOLD:
+		return resp_integer((int64_t)image->version);
 	case RESP_DUMP:
 		return dump_of(image);
 	case RESP_RESTORE:
 		return apply_restore(action, image);
 	case RESP_TAKE:
-		return apply_take(action, image);
+		resp_image_set_ttl(image, 0);
+		return resp_integer(0);
 	case RESP_EVICT:
 		resp_image_set_ttl(image, 0);
 		return resp_failure(CORE_ANSWERED, (uint8_t)action->number);

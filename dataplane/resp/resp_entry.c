@@ -47,6 +47,9 @@ bool resp_entry_add_next(struct resp_session *session)
 	enum front_asked asked = FRONT_TO_QUEUE;
 	struct resp_entry *entry;
 
+	/* The reservations of a RENAME would hold up the earlier writes of its own session. */
+	if (unlikely(batch->is_renaming) && session->front.first)
+		return false;
 	if (unlikely(batch->is_renaming) && batch->begun > 0) {
 		resp_rename_go_on(session->front.host, batch);
 		return true;

@@ -1,78 +1,201 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The batch carries the item only from one call to the next, so it never holds one value while it waits for another. */
+/* Chooses the next call of a RENAME by the reply of its last one. The batch carries the item only
+ * from its read to its write, so it never holds one value while it waits for another.
+ */
 #include "dataplane/resp/resp_rename.h"
 
-#define COPIES_MAX 32
+/* The reservations have to last for five round trips and two transfers of the value. */
+#define FIRST_LEVEL 2u
 
-static bool has_one_key(const struct resp_batch *batch)
+/* These are the places of the keys among the command's words. */
+enum { OLD_KEY = 1, NEW_KEY = 2 };
+
+enum phase {
+	PHASE_RESERVE_OLD,
+	PHASE_RESERVE_NEW,
+	/* This reserves the old key too, if its name is the later one. */
+	PHASE_READ,
+	PHASE_COPY,
+	PHASE_DELETE,
+	PHASE_UNDO,
+};
+
+static int compare_keys(const struct resp_batch *batch)
 {
-	return resp_word_compare(batch->commands->words[1], batch->commands->words[2]) == 0;
+	uint8_t old[WIRE_KEY_SIZE_MAX], new[WIRE_KEY_SIZE_MAX];
+	const struct resp_word *words = batch->commands->words;
+
+	return resp_word_compare(resp_key_stored(batch->database, words[OLD_KEY], old),
+				 resp_key_stored(batch->database, words[NEW_KEY], new));
 }
 
-static void begin_phase(struct resp_batch *batch, enum resp_verb verb)
+static struct resp_reply no_such_key(void)
 {
-	batch->calls->action.verb = (uint8_t)verb;
-	batch->calls->key = batch->commands->words[verb == RESP_RESTORE ? 2 : 1];
-	batch->calls->reply = resp_nothing();
-	batch->is_renaming = true;
+	return resp_refusal(FRONT_REFUSAL_KINDS, "ERR no such key");
+}
+
+/* Returns RESP_NOTHING, as all functions here do if another call follows. */
+static struct resp_reply begin_phase(struct resp_batch *batch, enum phase phase, uint64_t version)
+{
+	static const struct {
+		uint8_t verb;
+		uint8_t key;
+	} calls[] = {
+		[PHASE_RESERVE_OLD] = { RESP_HOLD, OLD_KEY },
+		[PHASE_RESERVE_NEW] = { RESP_HOLD, NEW_KEY },
+		[PHASE_READ] = { RESP_DUMP, OLD_KEY },
+		[PHASE_COPY] = { RESP_RESTORE, NEW_KEY },
+		[PHASE_DELETE] = { RESP_TAKE, OLD_KEY },
+		[PHASE_UNDO] = { RESP_TAKE, NEW_KEY },
+	};
+
+	batch->rename.phase = (uint8_t)phase;
+	batch->calls->action = (struct resp_action){ .verb = calls[phase].verb,
+						     .number = (int64_t)version,
+						     .dump = batch->carried };
+	batch->calls->key = batch->commands->words[calls[phase].key];
 	batch->begun = 0;
 	batch->reply_size = 0;
+	return resp_nothing();
+}
+
+static struct resp_reply begin_attempt(const struct front_host *host, struct resp_batch *batch)
+{
+	core_reservation_begin(host->client, &batch->rename.reservation);
+	batch->rename.reserved_ms = 0;
+	return begin_phase(batch, compare_keys(batch) <= 0 ? PHASE_RESERVE_OLD : PHASE_RESERVE_NEW,
+			   0);
+}
+
+static void end_attempt(const struct front_host *host, struct resp_batch *batch)
+{
+	for (uint32_t i = OLD_KEY; i <= NEW_KEY; i++) {
+		struct core_reservation reservation = batch->rename.reservation;
+		uint8_t room[WIRE_KEY_SIZE_MAX];
+		const struct resp_word key =
+			resp_key_stored(batch->database, batch->commands->words[i], room);
+
+		core_reservation_end(host->client, &reservation, key.at, (uint16_t)key.size);
+	}
+	core_reservation_forget(&batch->rename.reservation);
+}
+
+static struct resp_reply fail(const struct resp_batch *batch, struct resp_reply error)
+{
+	return batch->rename.has_copied ? resp_failure(CORE_UNKNOWN, 0) : error;
+}
+
+static struct resp_reply try_again(const struct front_host *host, struct resp_batch *batch)
+{
+	if (host->core->now_ms >= batch->rename.end_ms)
+		return fail(batch, resp_failure(CORE_NOT_APPLIED, 0));
+	core_reservation_note_conflict(&batch->rename.reservation);
+	end_attempt(host, batch);
+	return begin_attempt(host, batch);
+}
+
+static struct resp_reply miss_old_key(struct resp_batch *batch)
+{
+	if (batch->rename.has_copied && !batch->rename.has_replaced)
+		return begin_phase(batch, PHASE_UNDO, batch->rename.copy_version);
+	return fail(batch, no_such_key());
+}
+
+/* Nothing is written under a reservation that is half over, if a longer one can be had. */
+static struct resp_reply begin_copy(const struct front_host *host, struct resp_batch *batch)
+{
+	const struct resp_dump *dump = (const void *)batch->calls->reply.bytes;
+	struct resp_rename *rename = &batch->rename;
+	const uint32_t lasts_ms = wire_terms_reservation_ms(rename->reservation.terms);
+
+	if (host->core->now_ms > rename->reserved_ms + lasts_ms / 2 &&
+	    rename->reservation.level < WIRE_RESERVATION_LEVEL_MAX)
+		return try_again(host, batch);
+	batch->carried = dump;
+	batch->calls->reply = resp_nothing();
+	rename->old_version = dump->version;
+	return begin_phase(batch, PHASE_COPY, rename->new_version);
+}
+
+static struct resp_reply begin_delete(struct resp_batch *batch, uint64_t copy_version)
+{
+	struct resp_rename *rename = &batch->rename;
+
+	rename->has_copied = true;
+	rename->has_replaced |=
+		rename->new_version != 0 && rename->new_version != rename->copy_version;
+	rename->copy_version = copy_version;
+	return begin_phase(batch, PHASE_DELETE, rename->old_version);
+}
+
+static struct resp_reply end_phase(const struct front_host *host, struct resp_batch *batch,
+				   struct resp_reply last)
+{
+	const bool is_null = last.kind == RESP_NULL;
+
+	/* A call has no reply if its client has left. */
+	if (last.kind == RESP_NOTHING)
+		last = resp_failure(CORE_NOT_APPLIED, 0);
+	if (last.kind == RESP_ERROR)
+		return fail(batch, last);
+	switch ((enum phase)batch->rename.phase) {
+	case PHASE_RESERVE_OLD:
+		if (last.number == 0)
+			return miss_old_key(batch);
+		return compare_keys(batch) == 0 ? resp_status("OK")
+						: begin_phase(batch, PHASE_RESERVE_NEW, 0);
+	case PHASE_RESERVE_NEW:
+		batch->rename.new_version = (uint64_t)last.number;
+		return begin_phase(batch, PHASE_READ, 0);
+	case PHASE_READ:
+		return is_null ? miss_old_key(batch) : begin_copy(host, batch);
+	case PHASE_COPY:
+		return is_null ? try_again(host, batch)
+			       : begin_delete(batch, (uint64_t)last.number);
+	case PHASE_DELETE:
+		if (is_null)
+			return try_again(host, batch);
+		/* The two writes have ended the reservations. */
+		core_reservation_forget(&batch->rename.reservation);
+		return resp_status("OK");
+	case PHASE_UNDO:
+		break;
+	}
+	return is_null ? resp_failure(CORE_UNKNOWN, 0) : no_such_key();
 }
 
 void resp_rename_prepare(const struct resp_session *session, struct resp_batch *batch)
 {
+	const struct front_host *host = session->front.host;
+
 	batch->stays_whole = true;
-	batch->rename_end_ms = session->front.host->core->now_ms + CORE_CLIENT_DEADLINE_MS;
-	if (has_one_key(batch) ||
-	    resp_host_of(session->front.host)->node->settings.allows_several_keys)
-		begin_phase(batch, RESP_DUMP);
-	else
+	if (compare_keys(batch) != 0 && !resp_host_of(host)->node->settings.allows_several_keys) {
 		batch->calls->reply =
 			resp_refusal(FRONT_REFUSAL_FORBIDDEN,
 				     "CROSSSLOT Godwit cannot rename atomically: set "
 				     "resp.several_keys: on to let RENAME copy and delete");
-}
-
-/* Returns the reply of the command, or RESP_NOTHING if another call follows. */
-static struct resp_reply conclude(const struct resp_batch *batch, struct resp_reply last,
-				  uint64_t now_ms)
-{
-	if (last.kind == RESP_INTEGER && now_ms >= batch->rename_end_ms)
-		last = resp_failure(CORE_NOT_APPLIED, 0);
-	if (last.kind == RESP_ERROR)
-		return batch->copy_count == 0 ? last : resp_failure(CORE_UNKNOWN, 0);
-	if (batch->copy_count == 0 && last.kind == RESP_NULL)
-		return resp_refusal(FRONT_REFUSAL_KINDS, "ERR no such key");
-	if (has_one_key(batch) || last.kind == RESP_NULL)
-		return resp_status("OK");
-	if (batch->copy_count == COPIES_MAX)
-		return resp_refusal(FRONT_REFUSAL_MISSING,
-				    "ERR the key was copied but not removed, because other clients "
-				    "keep writing it: pause them, or use GETDEL");
-	return resp_nothing();
+		return;
+	}
+	batch->is_renaming = true;
+	batch->rename.end_ms = host->core->now_ms + CORE_CLIENT_DEADLINE_MS;
+	batch->rename.reservation.level = FIRST_LEVEL;
+	begin_attempt(host, batch);
 }
 
 void resp_rename_go_on(struct front_host *host, struct resp_batch *batch)
 {
 	struct resp_call *call = batch->calls;
-	const struct resp_reply reply = conclude(batch, call->reply, host->core->now_ms);
-	const struct resp_dump *carried = batch->carried;
+	struct resp_reply reply;
 
 	assert(call->reply.is_owned == (call->reply.kind == RESP_STRING));
-	call->action.number = (int64_t)(carried ? carried->version : batch->watched_version);
-	resp_room_free(host, carried);
+	resp_room_free(host, batch->carried);
 	batch->carried = NULL;
-	if (reply.kind != RESP_NOTHING) {
-		resp_reply_replace(host, &call->reply, reply);
-		batch->is_renaming = false;
-	} else if (call->reply.kind == RESP_INTEGER) {
-		batch->watched_version = (uint64_t)call->reply.number;
-		begin_phase(batch, RESP_DUMP);
-	} else if (call->action.verb == RESP_RESTORE) {
-		batch->copy_count++;
-		begin_phase(batch, RESP_TAKE);
-	} else {
-		call->action.dump = batch->carried = call->reply.bytes;
-		begin_phase(batch, RESP_RESTORE);
-	}
+	if (batch->rename.reserved_ms == 0)
+		batch->rename.reserved_ms = host->core->now_ms;
+	reply = end_phase(host, batch, call->reply);
+	resp_reply_replace(host, &call->reply, reply);
+	if (reply.kind == RESP_NOTHING)
+		return;
+	end_attempt(host, batch);
+	batch->is_renaming = false;
 }

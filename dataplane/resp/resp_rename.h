@@ -1,17 +1,26 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* RENAME, as a series of calls that are each atomic for one key. */
+/* Carries out RENAME, whose two keys may have different owners, as a series of calls. */
 #ifndef DATAPLANE_RESP_RESP_RENAME_H
 #define DATAPLANE_RESP_RESP_RENAME_H
 
 #include "dataplane/resp/resp_state.h"
 
-/*      DUMP the old key -> RESTORE the new key -> TAKE the old key
- *              ^                |   ^                      |
- *              +----------------+   +----------------------+   if that key has another version than expected
+/*      reserve both keys -> read the old key -> store the new key -> delete the old key
+ *              ^                                        |                    |
+ *              +----------------------------------------+--------------------+  if the key has changed
  *
- * The old key goes only in the version that the new one has, so a failure loses no write.
- * The new key is replaced only in a version that it had before the dump. So a slow RENAME cannot write over the result of a faster one.
- * The batch has one call, which is used for each of these in turn.
+ * Other writes of a reserved key wait. Keys are reserved in the order of their names, so that
+ * crossing renames do not wait for each other.
+ *
+ * A reservation can be lost by its time, a move or a failover. These rules hold even then:
+ * 1. The reply is OK only if this command has deleted the old key.
+ * 2. The old key goes only in the version that was copied, so a failure loses no write.
+ * 3. The new key is replaced only in a version that it had before the old one was read, so a slow
+ *    RENAME cannot write over the result of a faster one.
+ * 4. A RENAME that loses the old key to another client deletes its copy. But if that copy has
+ *    replaced a value, it may have replaced the winner's. It then stays, and the outcome is unknown.
+ *
+ * The batch has one call, which is used for each phase in turn.
  */
 
 /* Makes the first call of a new batch. If the command is refused, the call has its reply and no key. */

@@ -49,6 +49,25 @@ struct resp_call {
 	uint32_t part_count; /* ... so many calls */
 };
 
+/* This is how far a RENAME has come; see resp_rename.h. */
+struct resp_rename {
+	uint8_t phase;
+	/* An attempt has stored the new key. */
+	bool has_copied;
+	/* It has thereby replaced a value that was not its own copy. */
+	bool has_replaced;
+	/* Both keys are reserved under these terms, since 'reserved_ms'. */
+	struct core_reservation reservation;
+	uint64_t reserved_ms;
+	/* No further attempt begins after this time. */
+	uint64_t end_ms;
+	/* This attempt has found the keys in these versions. An absent key has 0. */
+	uint64_t old_version;
+	uint64_t new_version;
+	/* The last copy that was stored has this version. */
+	uint64_t copy_version;
+};
+
 /* The calls of a transaction, or of a command that is more than one operation, in the order of their replies. */
 struct resp_batch {
 	struct resp_command *commands;      /* are owned */
@@ -63,12 +82,11 @@ struct resp_batch {
 	bool is_joined;        /* resp_batch_join() was called */
 	bool stays_whole;      /* see resp_batch_join_early() */
 	bool is_renaming;      /* a further call may follow; see resp_rename.h */
-	uint8_t copy_count;    /* how often RENAME has stored the new key */
 	uint32_t sought_count; /* digests of 'unsplit' that resp_share_fetch() has passed */
 	const void *
 		carried; /* an owned block with the item that RENAME or SCRIPT LOAD stores, or NULL */
-	uint64_t watched_version; /* for RENAME, that of the new key */
-	uint64_t rename_end_ms;
+	uint64_t watched_version;
+	struct resp_rename rename;
 	/* Replaces the reply of a transaction on one key: the key was not as watched, or could not be reached. */
 	struct resp_reply verdict;
 	uint64_t

@@ -13,6 +13,9 @@
  * trips for many commands. A write whose outcome is unknown is never repeated.
  *
  * After a conflict, the read reserves the key at its owner until the write. A round that can guess the item skips the read.
+ *
+ * Each call of a RENAME gets a step of its own, because the key's common step may be waiting for
+ * that RENAME's reservation. Such a step either reads or writes, and reports a conflict to its call.
  */
 
 /* Bytes of a step at most. There is one for each entry at worst. */

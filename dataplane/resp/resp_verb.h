@@ -25,7 +25,10 @@ enum resp_verb {
 	RESP_HKEYS,
 	RESP_HVALS,
 	RESP_HGETALL,
-	RESP_DUMP, /* of RENAME: the reply is a struct resp_dump as a string, or null */
+	/* RENAME reads the key's version by this, which is 0 if the key is absent. */
+	RESP_HOLD,
+	/* RENAME reads the item by this. The reply is a struct resp_dump as a string, or null. */
+	RESP_DUMP,
 	RESP_WATCH,
 	/* These may write it. */
 	RESP_SET,
@@ -37,8 +40,11 @@ enum resp_verb {
 	RESP_HDEL,
 	RESP_HINCR,
 	RESP_HINCR_FLOAT,
-	RESP_RESTORE, /* of RENAME: stores a dump if the key is absent or its version is the action's number, and else tells its version */
-	RESP_TAKE, /* of RENAME: deletes the key if its version is the action's number, and else dumps it */
+	/* By these RENAME stores a dump and deletes a key, if the key's version is the action's
+	 * number. The reply is the version of the write, or null if the key has changed.
+	 */
+	RESP_RESTORE,
+	RESP_TAKE,
 	RESP_EVICT, /* deletes the key of a write that was refused with the action's number as its status */
 	RESP_EXPIRE,
 	RESP_PERSIST,
@@ -101,7 +107,7 @@ enum resp_option {
 
 /* An item on its way to another key. */
 struct resp_dump {
-	uint64_t version; /* 0: it is not known */
+	uint64_t version;
 	uint64_t date_ms; /* 0: it never expires */
 	uint32_t client_flags;
 	uint32_t size;

@@ -121,6 +121,25 @@ def spring() -> None:
     print(f"{number + 1} rounds")
 
 
+def renames() -> None:
+    """Clients count in one hash, and take it away by RENAME. Every count must be taken exactly once."""
+    taken: list[int] = []
+
+    def drain(link: Link) -> None:
+        own = os.urandom(8).hex()
+        for size in (100, 2000, 100000, 100) * 10:
+            link.number("HSET", "counts", "padding", bytes(size))
+            link.number("HINCRBY", "counts", "n", 1)
+            if (reply := link.ask("RENAME", "counts", own)) == OK:
+                taken.append(link.number("HINCRBY", own, "n", 0))
+            else:
+                assert reply == b"-ERR no such key\r\n", reply
+            assert link.number("DEL", own) == (reply == OK)
+    together(drain)
+    assert sum(taken) == 8 * 40, sum(taken)
+    print(f"{len(taken)} renames took {sum(taken)} counts")
+
+
 def aspnet() -> None:
     """Sends what ASP.NET's RedisCache does. Its older releases store by a script, and newer ones by a pipeline."""
     def use(link: Link) -> None:
@@ -265,5 +284,5 @@ def rude() -> None:
 
 if __name__ == "__main__":
     CHECKS = (limiter, window, lock, spring, aspnet, scan, flush, pipeline, long_pipeline, room_returns, frozen, rude,
-              overfill, scripts_when_full)
+              overfill, scripts_when_full, renames)
     {check.__name__: check for check in CHECKS}[CHECK]()

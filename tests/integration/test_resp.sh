@@ -212,6 +212,11 @@ test_a_cache_packs_writes_and_does_not_wait_for_a_frozen_node() {
 	holds frozen "${NODES[0]}"
 }
 
+test_renames_of_a_busy_key_take_each_count_once() {
+	resp_cluster --set resp.several_keys=on --set data.mtu=1500
+	holds renames "${NODES[@]}"
+}
+
 test_a_full_store_shares_scripts_and_lists_none() {
 	resp_cluster --set storage.memory=32M
 	holds scripts_when_full "${NODES[@]}"
