@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Checks which refused commands remove their key. A cache removes it for a write that would have replaced any value. A store always keeps it.
+"""Checks which refused commands remove their key. A cache removes it for a write that replaces any value. A store always keeps it.
 
     refused_writes.py cache|store ROUNDS WORK HOST...
 
