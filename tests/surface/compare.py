@@ -22,9 +22,9 @@ Facts = dict[str, set[str]]  # by the name of their source
 HERE = pathlib.Path(__file__).parent
 PATHS = """live health ready status counters history cluster nodes overview overview/local partitions load migrations migrations/local
     security security/local snapshot snapshot/local latency slow slow/local hot hot/local memory memory/local keys
-    keys?count=1 items/absent""".split()
+    keys?count=1 items/absent clients clients/local""".split()
 TABLES = ["nodes", "nodes --wide", "partitions", "partitions --wide", "info", "status", "counters", "memory", "memory --partitions",
-          "top --once", "latency", "hot --all", "slow", "snapshot status", "migrations",
+          "top --once", "latency", "hot --all", "slow", "snapshot status", "migrations", "clients", "clients --memory",
           "rebalance --by count --dry-run", "rebalance --by load --dry-run"]
 # A recording waits until the figures of the last ten seconds are those of this state. It then keeps what all its samples show.
 SETTLE_S, SAMPLE_COUNT = 12, 4
@@ -96,7 +96,12 @@ def read_facts(files: Iterable[pathlib.Path], state: str = "") -> Facts:
 
 
 def record(call: argparse.Namespace) -> None:
+    """A fact stays under the state that an earlier record has for it, because a busy machine shows some facts early, such as advice."""
     known = read_facts([call.record])
+    records = list(call.records.glob("*/surface.txt"))
+    of_this_state = read_facts(records, call.state)
+    for name, facts in read_facts(records).items():
+        known[name] |= facts - of_this_state[name]
     asked = sources_of(call, collections.defaultdict(set))
     is_changing = "metrics" in asked
     time.sleep(SETTLE_S if is_changing else 0)

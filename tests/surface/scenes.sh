@@ -60,6 +60,9 @@ use_items() {
 		order $command
 	done
 	send PUT items/item%ff 1
+	order backup "$WORK/items.backup"
+	order backup check "$WORK/items.backup"
+	order restore "$WORK/items.backup"
 }
 
 # Requests go on until the scene ends.
@@ -67,6 +70,8 @@ start_requests() {
 	BENCH=(ip netns exec "$(net_name a)" "$BUILD/godwit-bench" --server 127.0.0.1 --value-size 1000 --retries 50 --quiet)
 	keep_reply "godwit-bench --json" "${BENCH[@]}" --load 100 --outstanding 4 --warmup 0 --duration 500ms --interval 100ms --verify --json -
 	"${BENCH[@]}" --keys 100 --distribution zipf --rate 1000 --duration 1h >/dev/null 2>&1 &
+	echo $! >>"$WORK/pids"
+	ip netns exec "$(net_name a)" redis-cli -r -1 -i 1 ping >/dev/null 2>&1 & # The list of clients then has a row.
 	echo $! >>"$WORK/pids"
 }
 
@@ -81,6 +86,7 @@ play_cluster() {
 	order snapshot check "$WORK/n1.snapshot"
 	send POST rebalance '{"dry_run":true}'
 	look serving
+	order slow --limit 1us # Only now is its list sure to have rows.
 
 	send POST rebalance '{"dry_run":true,"by":"load"}'
 	order migrate 0 n3

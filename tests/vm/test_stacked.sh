@@ -6,6 +6,8 @@
 # shellcheck source=tests/integration/stacked_lib.sh
 . "$(dirname "$0")/../integration/stacked_lib.sh"
 
+# shellcheck disable=SC2034 # lib.sh reads it
+CASES="test_large_values_pass_a_bond test_large_values_pass_a_vlan"
 READY_S_MAX=300
 XDP=(--set data.port.kind=af_xdp --set data.port.xdp=generic --set data.address=10.77.0.2/24)
 
