@@ -33,6 +33,13 @@ enum ctl_origin {
 	CTL_BY_OPTION,
 };
 
+/* What a command is about to use an address for. The last two use the data port. */
+enum ctl_use {
+	CTL_USE_ADMIN,
+	CTL_USE_ITEM,
+	CTL_USE_ALL_ITEMS,
+};
+
 /* The options all commands share, where to print, and how to wait. Strings are borrowed from argv and the
  * environment.
  */
@@ -62,6 +69,8 @@ struct ctl {
 	FILE *out;
 	FILE *err;
 	void (*pause)(struct ctl *ctl, uint32_t ms); /* sleeps; a test's own time passes at once */
+	/* Unless it is NULL, this may refuse the use of an address: see same_cluster.h. */
+	enum ctl_exit (*check_addresses)(struct ctl *ctl, enum ctl_use use);
 };
 
 /* Whether running a command again and again does harm. */
@@ -125,6 +134,11 @@ uint64_t command_steady_ms(void);
 
 /* Begins a line of progress, which overwrites the one before; false when nobody watches: print none. */
 bool command_begin_progress(struct ctl *ctl);
+
+static inline enum ctl_exit command_check_addresses(struct ctl *ctl, enum ctl_use use)
+{
+	return ctl->check_addresses ? ctl->check_addresses(ctl, use) : CTL_OK;
+}
 
 /* Prints 'json' to ctl->out. CTL_OK, or CTL_ERROR after a line to ctl->err. */
 enum ctl_exit command_print_json(struct ctl *ctl, const json_t *json);

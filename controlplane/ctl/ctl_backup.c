@@ -245,6 +245,8 @@ static enum ctl_exit restore_from(struct ctl *ctl, int fd, bool overwrites)
 	if (start >= 0 && (verify(ctl, fd, &whole) != CTL_OK || lseek(fd, start, SEEK_SET) < 0))
 		return command_fail(ctl, CTL_ERROR, "nothing was restored");
 	code = link_open(&link, ctl);
+	if (code == CTL_OK && overwrites)
+		command_fail(ctl, code, "overwriting items of the cluster at %s", ctl->server);
 	if (code == CTL_OK)
 		code = store_backup(ctl, &link, fd, whole.items, overwrites);
 	link_close(&link);

@@ -464,6 +464,8 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 	code = admin_order(ctl, "/v1/cluster/remove",
 			   is_off ? json_pack("{ss sb}", "node", argv[1], "is_off", true)
 				  : json_pack("{ss}", "node", argv[1]));
+	if (code == CTL_OK && is_off)
+		command_fail(ctl, code, "the cluster at %s gives up %s", ctl->admin, argv[1]);
 	if (code == CTL_OK)
 		fprintf(ctl->out, "removed: %s\n", argv[1]);
 	return code;
@@ -543,6 +545,7 @@ static enum ctl_exit run_claim(struct ctl *ctl, int argc, char **argv)
 	json_decref(request);
 	if (code != CTL_OK)
 		return code;
+	command_fail(ctl, code, "the cluster at %s gives up the dead owner's data", ctl->admin);
 	if (has_pending_claims(reply))
 		wait_for_claims(ctl);
 	if (ctl->output == CTL_OUTPUT_JSON)

@@ -283,8 +283,9 @@ static void print_notes(struct ctl *ctl, const struct import_job *job)
 							      : "");
 	if (job->expired > 0)
 		command_fail(ctl, CTL_OK,
-			     "%" PRIu64 " of the items had expired, so their keys are deleted",
-			     job->expired);
+			     "%" PRIu64 " of the items had expired, so their keys are deleted in the "
+			     "cluster at %s",
+			     job->expired, ctl->server);
 }
 
 static enum ctl_exit import_from(struct transfer *transfer, struct import_job *job, uint64_t line)

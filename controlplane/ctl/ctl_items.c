@@ -157,6 +157,9 @@ static enum ctl_exit execute(struct ctl *ctl, const struct godwit_operation *ope
 	if (result.status == GODWIT_TOO_LARGE)
 		result.value_size = value_size_max(client, &timed);
 	code = item_view_result(ctl, operation, &result, arguments->is_raw);
+	/* Scripts delete single keys all the time, so only a person at a terminal is told. */
+	if (code == CTL_OK && operation->opcode == GODWIT_OP_DELETE && isatty(fileno(ctl->out)))
+		command_fail(ctl, code, "the key was in the cluster at %s", ctl->server);
 	godwit_close(client);
 	return code;
 }
@@ -230,6 +233,8 @@ static enum ctl_exit run_flush(struct ctl *ctl, int argc, char **argv)
 	code = data_client_open_cluster(ctl, &client);
 	if (code != CTL_OK)
 		return code;
+	command_fail(ctl, CTL_OK, "deleting all items of the cluster at %s%s%s", ctl->server,
+		     delay_ms ? " after " : "", delay_ms ? argv[1] : "");
 	status = godwit_remove_all(client, delay_ms);
 	godwit_close(client);
 	if (status == GODWIT_OK)

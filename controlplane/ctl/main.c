@@ -6,6 +6,7 @@
 
 #include "controlplane/ctl/dispatch.h"
 #include "controlplane/ctl/global_options.h"
+#include "controlplane/ctl/same_cluster.h"
 #include "controlplane/util/standard_streams.h"
 
 int main(int argc, char **argv)
@@ -19,6 +20,7 @@ int main(int argc, char **argv)
 		return CTL_USAGE;
 	ctl.is_redirected = !isatty(STDOUT_FILENO);
 	ctl.may_find_playground = true;
+	ctl.check_addresses = same_cluster_check;
 	code = dispatch(&ctl, argc - 1, argv + 1);
 	errno = 0;
 	if (fflush(ctl.out) != 0 || ferror(ctl.out))

@@ -71,8 +71,19 @@ test_a_command_on_all_items_does_not_mix_up_two_clusters() {
 		expect_match "reason" "$(cat "$WORK/output")" 'not of the same cluster'
 		expect_equal "exit code of $command with a variable" "$(GODWIT_SERVER=127.0.0.2 code_of ctl a $command)" 2
 	done
+	for command in flush import export; do
+		expect_equal "$command with a variable" "$(GODWIT_SERVER=127.0.0.2 code_of ctl a $command </dev/null)" 2
+		expect_equal "$command with two variables" "$(GODWIT_SERVER=127.0.0.2 GODWIT_ADMIN=127.0.0.1 code_of ctl a $command </dev/null)" 2
+		expect_equal "$command with two options" "$(code_of ctl a --server 127.0.0.2 --admin 127.0.0.1 $command </dev/null)" 2
+	done
+	expect_equal "delete" "$(code_of ctl a --admin 127.0.0.2 delete first)" 2
+	expect_equal "an order" "$(code_of ctl a --server 127.0.0.2 cluster accept-loss)" 2
+	expect_equal "one item with a variable" "$(GODWIT_SERVER=127.0.0.2 code_of ctl a set second 2)" 0
 	expect_equal "keys of the first" "$(ctl a --server 127.0.0.1 keys)" first
 	expect_equal "items of the second" "$(ctl a --server 127.0.0.2 --admin 127.0.0.2 export 2>/dev/null)" '{"key":"second","value":"2"}'
+	expect_equal "output of a flush" "$(ctl a --server 127.0.0.2 flush 2>"$WORK/output")" ""
+	expect_match "its cluster" "$(cat "$WORK/output")" 'all items of the cluster at 127.0.0.2'
+	expect_equal "flush without an admin port" "$(GODWIT_SERVER=127.0.0.2 GODWIT_ADMIN=127.0.0.9 code_of ctl a flush)" 0
 }
 
 missing_keys() {

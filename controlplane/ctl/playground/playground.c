@@ -203,6 +203,7 @@ static json_t *ask(const struct playground *playground, uint32_t i, const char *
 	ctl.ca_file = playground->plan->is_secure ? playground->ca_file : NULL;
 	ctl.certificate_file = ctl.key_file = NULL;
 	ctl.timeout_ms = ANSWER_MS;
+	ctl.check_addresses = NULL;
 	admin_get_quietly(&ctl, path, &reply);
 	return reply;
 }

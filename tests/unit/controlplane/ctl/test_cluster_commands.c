@@ -188,7 +188,8 @@ static void a_claim_returns_when_the_partition_is_served(void)
 	ctl_run_steps(&run, steps, CTL_WORDS("partition", "claim", "3", "--accept-data-loss"));
 	CU_ASSERT_EQUAL(run.code, CTL_OK);
 	CU_ASSERT_STRING_EQUAL(run.out, "claimed: 1\n");
-	CU_ASSERT_STRING_EQUAL(run.err, "");
+	CU_ASSERT_PTR_NOT_NULL(strstr(run.err, "the cluster at 127.0.0.1:"));
+	CU_ASSERT_PTR_NULL(strstr(run.err, "a majority of the voters"));
 	ctl_run_fini(&run);
 }
 
