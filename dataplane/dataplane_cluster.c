@@ -122,7 +122,7 @@ void dataplane_serve_until(struct dataplane *dp, uint64_t until_ms)
 
 	if (until_ms != 0)
 		until_ms += shared->clock_epoch_ns / 1000000u;
-	__atomic_store_n(&shared->serves_until_ms, until_ms, __ATOMIC_RELAXED);
+	__atomic_store_n(&shared->serves_until_ms, until_ms, __ATOMIC_RELEASE);
 }
 
 /* All workers read this cache line in each turn, so it is written only for a change. */

@@ -54,6 +54,7 @@ void cluster_check_shares(struct findings *findings);
 
 /* Names the members whose clocks differ from the cluster's. */
 void cluster_check_clocks(struct findings *findings);
+void cluster_advise_clocks(struct findings *findings);
 
 /* --- check_balance.c --- */
 

@@ -264,7 +264,13 @@ struct core {
 
 	/* This turn. */
 	uint64_t now_ms;                 /* for timeouts; see core_clock.h */
-	uint64_t item_shift_ms;          /* as in 'shared' */
+	/* core_time.h keeps these four. The first is the item time minus 'now_ms'. */
+	uint64_t item_shift_ms;
+	/* This is the shift that was last read from 'shared'. */
+	uint64_t told_shift_ms;
+	/* This is the last item time under a lease, or 0 if there was none. */
+	uint64_t leased_item_ms;
+	bool is_time_held;
 	const struct route_table *route; /* found under RCU at its start */
 	uint64_t arrived_tsc; /* when the packets that are processed came: see request_watch.h */
 	uint64_t behind_ms;   /* since then each burst from the port was full; 0 = the last one was not */
@@ -338,7 +344,7 @@ static inline bool core_may_serve(const struct core *core)
 {
 	uint64_t until_ms = __atomic_load_n(&core->shared->serves_until_ms, __ATOMIC_RELAXED);
 
-	return until_ms == 0 || core->now_ms < until_ms;
+	return until_ms == 0 || (core->now_ms < until_ms && !core->is_time_held);
 }
 
 #endif

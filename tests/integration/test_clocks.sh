@@ -22,7 +22,7 @@ set_clock() {
 	mv "$WORK/clock.new" "$WORK/clock"
 }
 
-# with_wrong_clock SECONDS COMMAND...: the nodes that the command starts have that clock.
+# with_wrong_clock SECONDS COMMAND...: the nodes that the command starts have that clock. With KEEPS_MONOTONIC=0 their monotonic clock moves too.
 with_wrong_clock() {
 	local library=(/usr/lib/*/faketime/libfaketimeMT.so.1)
 	[ -e "${library[0]}" ] || skip "libfaketime is missing: run scripts/install-deps test"
@@ -31,7 +31,7 @@ with_wrong_clock() {
 	cat >"$WORK/faked" <<-EOF
 		#!/bin/sh
 		export LD_PRELOAD="${library[0]} \$LD_PRELOAD" FAKETIME_TIMESTAMP_FILE="$WORK/clock" FAKETIME_CACHE_DURATION=1
-		export FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0 NO_FAKE_STAT=1
+		export FAKETIME_DONT_FAKE_MONOTONIC=${KEEPS_MONOTONIC:-1} FAKETIME_FORCE_MONOTONIC_FIX=0 NO_FAKE_STAT=1
 		exec "$GODWITD" "\$@"
 	EOF
 	chmod +x "$WORK/faked"
@@ -152,6 +152,27 @@ test_a_member_with_a_wrong_clock_is_named_and_costs_no_session() {
 	node_kill a
 	wait_until 30 serves_sessions b before
 	expect_sessions b before dated
+}
+
+test_a_member_whose_clocks_jump_costs_no_session() {
+	PRODUCTION_PLAIN=1 production_form
+	node_stop c
+	KEEPS_MONOTONIC=0 with_wrong_clock 0 production_start c
+	wait_until 60 ctl c health --ready >/dev/null 2>&1
+	store_sessions a before EX
+	set_clock 3600
+	wait_until 10 logged c 'has miscounted the time'
+	wait_until 10 check_says a 'the machine of c has counted 3600 s too much'
+	wait_until 30 serves_sessions c before
+	store_sessions c after EX
+	expect_sessions a before after
+	wait_until 60 survive_a_failure a b c
+	set_clock 0
+	wait_until 10 logged c 'monotonic clock has gone back'
+	node_reap c
+	expect_equal "exit code" "$NODE_CODE" 1
+	wait_until 30 serves_sessions a before
+	expect_sessions a before after
 }
 
 test_an_upgraded_member_takes_the_clock_of_the_last_release() {

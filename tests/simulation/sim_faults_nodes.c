@@ -68,6 +68,34 @@ bool sim_act_boot(struct sim *sim)
 	return true;
 }
 
+/* Only one clock is wrong at a time, and another member runs that knows the time. */
+bool sim_act_jump(struct sim *sim)
+{
+	static const int64_t jumps_ms[] = { 6000, 60000, WALL_MS_MAX, INT64_C(24) * WALL_MS_MAX };
+	const int64_t jump_ms = jumps_ms[sim_below(sim, RTE_DIM(jumps_ms))];
+	const uint32_t index = sim_any_node(sim);
+	struct sim_node *node = sim->servers[index].node;
+	uint32_t steady_count = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		const struct sim_node *other = sim->servers[i].node;
+		const struct item_clock *clock = other ? cluster_clock(other->cluster) : NULL;
+
+		if (clock && clock->standing == CLOCK_LEAPT)
+			return false;
+		steady_count += clock && clock->standing == CLOCK_STEADY;
+	}
+	if (!node || !cluster_is_serving(node->cluster) || steady_count < 2 ||
+	    sim->servers[index].paused_us > sim->now_us)
+		return false;
+	sim_tell(sim, "the monotonic clock of node %u jumps by %.0f s", index, (double)jump_ms / 1000);
+	node->options.clock.jumped_ms += jump_ms;
+	/* The node knows the time up to its last tick, and learns the rest from late messages. */
+	sim->history.clock_error_ms = RTE_MAX(sim->history.clock_error_ms, CLUSTER_TICK_MS);
+	sim_turn_in(sim, index, 1);
+	return true;
+}
+
 static bool is_place_taken(const struct sim *sim, uint32_t place)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {

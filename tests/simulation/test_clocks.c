@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Nodes start with wrong wall clocks. The clients judge each time to live by true time, to the millisecond. Node 0 owns all partitions at first. */
+/* Nodes start with wrong wall clocks, or their clocks jump. The clients judge each time to live by true time, to the millisecond. Node 0 owns all partitions at first. */
 #include "controlplane/cluster/contract.h"
 #include "tests/simulation/file_scenes.h"
 
@@ -163,6 +163,51 @@ SCENE(datagrams_from_before_a_blackout_set_no_clock,
 	CU_ASSERT(llabs(item_clock_wall_ahead_ms(cluster_clock(cluster_at(sim, 1)))) <= 2);
 }
 
+/* The clients judge each item by true time while the clocks of each node in turn, and so those of
+ * the owner and the leader, make 'count' steps. They allow an error of 'error_ms'.
+ */
+static void step_each_clock(struct sim *sim, int64_t step_ms, uint32_t count, uint32_t error_ms)
+{
+	CU_ASSERT_FALSE(sim->history.is_evicting);
+	let_clients_rest(sim);
+	sim_run_for(sim, 11 * SECOND_US, NULL);
+	sim->history.clock_error_ms = error_ms;
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		struct sim_clock *clock = &sim->servers[i].node->options.clock;
+
+		set_idle(sim, false);
+		sim_run_for(sim, SECOND_US / 2, NULL);
+		let_clients_rest(sim);
+		for (uint32_t step = 0; step < count; step++) {
+			clock->jumped_ms += step_ms;
+			clock->wall_ms += step_ms;
+			sim_run_for(sim, SECOND_US / 10, NULL);
+		}
+		sim_run_for(sim, 5 * SECOND_US, NULL);
+		CU_ASSERT(cluster_clock(cluster_at(sim, i))->stray.ahead_ms > 0);
+		CU_ASSERT_EQUAL(cluster_clock(cluster_at(sim, i))->stray.member, 0);
+		sim_node_set_wall(sim->servers[i].node, 0);
+	}
+	CU_ASSERT(llabs(item_clock_wall_ahead_ms(cluster_clock(cluster_at(sim, 0)))) <= error_ms);
+}
+
+#define WITH_SESSIONS .faults = SIM_FAULT_EXPIRY | SIM_FAULT_JUMP, .is_every_fault = true
+
+SCENE(a_clock_that_jumps_ends_no_item, WITH_SESSIONS, .copies = 2, .node_count = 3)
+{
+	step_each_clock(sim, HOUR_MS, 1, 3);
+}
+
+SCENE(one_of_two_clocks_jumps, WITH_SESSIONS, .copies = 1, .node_count = 2)
+{
+	step_each_clock(sim, HOUR_MS, 1, 3);
+}
+
+SCENE(small_steps_do_not_add_up, WITH_SESSIONS, .copies = 2, .node_count = 3)
+{
+	step_each_clock(sim, 40, 200, 600);
+}
+
 static bool is_node_1_named(struct sim *sim)
 {
 	const struct node_life life = { sim_node_id(1),
@@ -202,6 +247,9 @@ int main(void)
 		UNIT_TEST(a_node_dies_in_a_pause_and_starts_first),
 		UNIT_TEST(a_backup_returns_with_an_earlier_clock_and_no_disk),
 		UNIT_TEST(datagrams_from_before_a_blackout_set_no_clock),
+		UNIT_TEST(a_clock_that_jumps_ends_no_item),
+		UNIT_TEST(one_of_two_clocks_jumps),
+		UNIT_TEST(small_steps_do_not_add_up),
 		{ 0 },
 	};
 

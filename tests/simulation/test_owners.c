@@ -62,10 +62,16 @@ static void a_node_that_only_receives_stops_serving(void)
 /* A node of a group hears enough others to think that all is well. */
 static void cut_ten_off(void *context, struct sim *sim)
 {
+	uint32_t group = 1;
+
 	(void)context;
 	warm_up(sim);
-	sim_cut_group_off(sim, 0x3ff);
-	CU_ASSERT_EQUAL(sim->cutoff.minority, 0x3ff);
+	/* Which nodes vote depends on the order of their joins. */
+	for (uint32_t i = 1; i < sim->node_count && __builtin_popcount(group) < 10; i++)
+		group |= sim_find_minority(sim, group | 1u << i);
+	CU_ASSERT_EQUAL(__builtin_popcount(group), 10);
+	sim_cut_group_off(sim, group);
+	CU_ASSERT_EQUAL(sim->cutoff.minority, group);
 	await_takeover(sim);
 }
 

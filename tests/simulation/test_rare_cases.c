@@ -250,22 +250,48 @@ SCENE(the_last_copy_of_an_unknown_life_is_not_removed, .copies = 2, .node_count 
 	sim_restart_node(sim, 0);
 }
 
-/* Two voters are removed as off for good, and start again while the survivor hears nothing. They go on as a majority of the earlier era. */
-static void removed_voters_that_go_on_alone_report_a_fork(void)
-{
-	const struct sim_options options = {
-		.seed = 740000969, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL
-	};
-
-	CU_ASSERT_EQUAL(run(&options).stranded, 1);
-}
-
 static void cut_links_of(struct sim *sim, uint32_t index)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		sim_cut(sim, i, index);
 		sim_cut(sim, index, i);
 	}
+}
+
+/* Two voters are removed as off for good, and start again while the survivor hears nothing. They go on as a majority of the earlier era. */
+static void restart_removed_voters(void *context __rte_unused, struct sim *sim)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	prepare(sim);
+	let_clients_rest(sim);
+	sim_crash_node(sim, 1);
+	sim_crash_node(sim, 2);
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	for (uint32_t i = 1; i <= 2; i++) {
+		CU_ASSERT(sim_node_remove(sim->servers[0].node, sim->now_us,
+					  i == 1 ? "node-1" : "node-2", true, error) == 0);
+		sim->servers[i].off_life = sim->servers[i].life;
+	}
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	cut_links_of(sim, 0);
+	sim_restart_node(sim, 1);
+	sim_restart_node(sim, 2);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT(sim_is_stranded(sim, 1) && sim_is_stranded(sim, 2));
+}
+
+static void removed_voters_that_go_on_alone_report_a_fork(void)
+{
+	const struct sim_options options = {
+		WITH_DISKS,
+		.seed = 1,
+		.copies = 2,
+		.node_count = 3,
+		.script = &(struct sim_script){ .run = restart_removed_voters },
+	};
+
+	CU_ASSERT(run(&options).stranded > 0);
 }
 
 /* Node 2 has just become a voter when the only node that knows it loses its disk. That node begins an era with one that was cut off. */

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <urcu-qsbr.h>
 
+#include "dataplane/core/core_time.h"
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/port_buffers.h"
 #include "dataplane/wire/wire_hello.h"
@@ -381,8 +382,10 @@ void unit_node_command(struct unit_node *node, struct partition_command *command
 
 void unit_node_advance(struct unit_node *node, uint64_t ms)
 {
-	for (uint32_t i = 0; i < node->shared->worker_count; i++)
+	for (uint32_t i = 0; i < node->shared->worker_count; i++) {
 		node->cores[i]->now_ms += ms;
+		core_time_update(node->cores[i]);
+	}
 }
 
 void unit_node_settle(struct unit_node *node)

@@ -700,6 +700,8 @@ static void what_had_expired_does_not_come_back(void)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(fixture_get(&pair->other, number));
 	CU_ASSERT_FALSE(item_is_expired(fixture_get(&pair->other, number), now_ms));
 	partition_finalize_import(copy, 7, 0);
+	shard_keep_clock(shard, copy, now_ms + 3600000); /* Such an owner's clock has jumped. */
+	CU_ASSERT_FALSE(shard_may_be_flushed(shard, now_ms));
 	shard_keep_clock(shard, copy, copy_apply_end(pair->apply, 0));
 	CU_ASSERT_TRUE(shard_may_be_flushed(shard, now_ms));
 	CU_ASSERT_TRUE(shard_is_flushed(shard, 0, fixture_get(&pair->other, number), now_ms));

@@ -566,6 +566,7 @@ static void a_node_whose_time_is_over_answers_for_nothing_of_its_own(void)
 	CU_ASSERT_EQUAL(one(&story, 0, unit_operation(WIRE_GET, foreign, NULL)).status,
 			WIRE_NOT_OWNER);
 	story.node.shared->serves_until_ms += 100;
+	unit_node_advance(&story.node, 0); /* Each turn begins with a reading of the clock. */
 	CU_ASSERT_EQUAL(one(&story, 0, unit_operation(WIRE_GET, key, NULL)).value_size, 1);
 	story_end(&story);
 }

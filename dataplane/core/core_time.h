@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Derives a core's item time from its clock, so that a jump of that clock expires no item.
+ *
+ * The item time stands still while the node's lease is over. A far jump ends the lease in the same
+ * reading of the clock, so no sweep, write or replica ever sees the wrong time. The control thread
+ * grants the next lease only after it has published a time that the members have confirmed.
+ */
+#ifndef DATAPLANE_CORE_CORE_TIME_H
+#define DATAPLANE_CORE_CORE_TIME_H
+
+#include <rte_cycles.h>
+
+#include "dataplane/core/core_state.h"
+
+/* Returns the item time by 'told_shift_ms' under a lease that ends at 'until_ms'. A shorter jump
+ * than the lease was seen by clients. After its correction the time waits instead of going back,
+ * because expired items would return.
+ */
+static inline uint64_t core_time_under_lease(struct core *core, uint64_t until_ms)
+{
+	const uint64_t item_ms = core->now_ms + core->told_shift_ms;
+
+	core->is_time_held = core->now_ms >= until_ms;
+	if (core->leased_item_ms == 0 ||
+	    (!core->is_time_held && core->leased_item_ms - item_ms > SHARD_CLOCK_AHEAD_MS_MAX))
+		core->leased_item_ms = item_ms;
+	return core->leased_item_ms;
+}
+
+/* A new shift may make up for a jump that the core has not seen yet, so it reads the kernel's clock.
+ * Without a port, a test sets the time.
+ */
+static inline void core_time_take_shift(struct core *core, uint64_t shift_ms)
+{
+	core->told_shift_ms = shift_ms;
+	if (!core->shared->port)
+		return;
+	do
+		core_clock_anchor_again(&core->clock, rte_rdtsc());
+	while (core->clock.doubts > 0);
+	__atomic_store_n(&core->now_ms, core_clock_now_ms(&core->clock, rte_rdtsc()),
+			 __ATOMIC_RELAXED);
+}
+
+/* Call this whenever 'now_ms' has changed. The lease is read first, as it is published last. */
+static inline void core_time_update(struct core *core)
+{
+	const uint64_t until_ms = __atomic_load_n(&core->shared->serves_until_ms, __ATOMIC_ACQUIRE);
+	uint64_t shift_ms = __atomic_load_n(&core->shared->item_shift_ms, __ATOMIC_RELAXED);
+
+	if (unlikely(shift_ms != core->told_shift_ms))
+		core_time_take_shift(core, shift_ms);
+	if (until_ms != 0)
+		shift_ms = core_time_under_lease(core, until_ms) - core->now_ms;
+	if (likely(shift_ms == core->item_shift_ms))
+		return;
+	core->item_shift_ms = shift_ms;
+	if (core_is_worker(core)) {
+		shard_set_now(core->shard, core->now_ms);
+		shard_set_item_shift(core->shard, shift_ms);
+	}
+}
+
+/* Reads the clock, and returns the time stamp counter. */
+static inline uint64_t core_time_read(struct core *core)
+{
+	const uint64_t tsc = rte_rdtsc();
+
+	__atomic_store_n(&core->now_ms, core_clock_now_ms(&core->clock, tsc), __ATOMIC_RELAXED);
+	core_time_update(core);
+	return tsc;
+}
+
+#endif
