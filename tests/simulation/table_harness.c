@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "controlplane/table/voter_spread.h"
 #include "tests/unit/unit.h"
 
 #define MS UINT64_C(1000)
@@ -554,6 +555,45 @@ uint32_t table_harness_leader(const struct table_harness *harness)
 	return leader;
 }
 
+static bool may_vote(const struct table_site *site)
+{
+	return site->node && !site->is_proxy;
+}
+
+/* Returns how many zones have half of the votes or more in the best choice of 'size' voters. */
+static uint32_t count_fatal_zones(const struct table_harness *harness, uint32_t size)
+{
+	const uint32_t harmless_max = (size - 1) / 2;
+	const struct table_site *sites = harness->sites;
+	uint32_t harmless = 0, surplus_max = 0;
+
+	for (uint32_t i = 0; i < harness->site_count; i++) {
+		uint32_t place = 0;
+
+		if (!may_vote(&sites[i]))
+			continue;
+		for (uint32_t j = 0; j <= i && sites[i].zone != 0; j++)
+			place += may_vote(&sites[j]) && sites[j].zone == sites[i].zone;
+		if (place <= harmless_max)
+			harmless++;
+		else
+			surplus_max = MAX(surplus_max, place - harmless_max);
+	}
+	return (uint32_t)(harmless < size) + (harmless + surplus_max < size);
+}
+
+/* Returns the number of voters by rules 1, 3 and 4 of voter_spread.h. */
+static uint32_t count_wanted_voters(const struct table_harness *harness, uint32_t eligible)
+{
+	uint32_t best = MIN(eligible, VOTER_COUNT_KEPT);
+
+	for (uint32_t size = best + 1; size <= MIN(eligible, RAFT_VOTER_COUNT_MAX); size++) {
+		if (count_fatal_zones(harness, size) <= count_fatal_zones(harness, best))
+			best = size;
+	}
+	return best;
+}
+
 bool table_harness_is_well(struct table_harness *harness)
 {
 	uint32_t leader = table_harness_leader(harness), eligible = 0, voting = 0;
@@ -582,7 +622,7 @@ bool table_harness_is_well(struct table_harness *harness)
 		if (owner->id == 0 || !served_entry(site_of(harness, owner), p))
 			return false;
 	}
-	return voting == MIN(eligible, RAFT_VOTER_COUNT_MAX);
+	return voting == count_wanted_voters(harness, eligible);
 }
 
 void table_harness_print(struct table_harness *harness)
