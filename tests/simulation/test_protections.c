@@ -186,6 +186,32 @@ SCENE(a_backup_that_missed_the_epoch_is_not_named_again, .copies = 3, .node_coun
 	CU_ASSERT(partition_entry_names(cluster_entry(witness, 0), &backup));
 }
 
+/* The owner leaves its backup out and dies. The backup's claim loses to that change. It cannot know
+ * whether a proposal to name it again is on its way, so it keeps its copy.
+ */
+SCENE(a_backup_that_was_left_out_keeps_its_copy, .copies = 2, .node_count = 5,
+      .layout = &outvoted_pair)
+{
+	begin(sim);
+	for (uint32_t i = 2; i < sim->node_count; i++) {
+		sim_cut(sim, i, 1);
+		sim_cut(sim, 1, i);
+	}
+	sim_cut(sim, 0, 1);
+	show_state(sim, 0, sim_node_id(1), NODE_LEAVING);
+	CU_ASSERT_EQUAL(cluster_entry(sim->servers[2].node->cluster, 0)->backups[0].id, 0);
+	sim_mend(sim);
+	for (uint32_t i = 2; i < sim->node_count; i++)
+		sim_cut(sim, i, 1);
+	kill_node(sim, 0);
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT(replica_is(kept_at(sim, 1), KEEPER_CLAIMING));
+	sim_mend(sim);
+	for (uint32_t i = 0; i < 5000 && replica_is(kept_at(sim, 1), KEEPER_CLAIMING); i++)
+		sim_run_for(sim, MS, NULL);
+	CU_ASSERT(replica_is(kept_at(sim, 1), KEEPER_CLOSED));
+}
+
 /* Node 1 lacks the last writes, and node 2 has them if it is a backup. */
 static void lose_the_last_writes(struct sim *sim)
 {
@@ -551,6 +577,7 @@ int main(void)
 		UNIT_TEST(a_spent_sequence_gets_a_new_epoch),
 		UNIT_TEST(backups_follow_a_new_epoch_and_survive_its_owner),
 		UNIT_TEST(a_backup_that_missed_the_epoch_is_not_named_again),
+		UNIT_TEST(a_backup_that_was_left_out_keeps_its_copy),
 		UNIT_TEST(a_write_that_the_backup_lacks_is_not_acknowledged),
 		UNIT_TEST(a_backup_that_differs_from_the_new_owner_is_copied_anew),
 		UNIT_TEST(no_write_is_taken_after_the_backup_has_died),
