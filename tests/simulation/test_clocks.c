@@ -8,6 +8,8 @@
 struct scene {
 	void (*act)(struct sim *sim, int64_t error_ms);
 	int64_t error_ms;
+	/* Clients that go on may overwrite a lost item before any of them reads it. */
+	bool do_clients_go_on;
 };
 
 static void set_wall(struct sim *sim, uint32_t index, int64_t error_ms)
@@ -26,7 +28,7 @@ static void run_scene(void *context, struct sim *sim)
 	set_idle(sim, true);
 	sim_run_for(sim, SECOND_US / 5, NULL);
 	scene->act(sim, scene->error_ms);
-	set_idle(sim, false);
+	set_idle(sim, !scene->do_clients_go_on);
 	sim_run_for(sim, SECOND_US / 2, NULL);
 	CU_ASSERT_EQUAL(sim->history.clock_error_ms, 0);
 }
@@ -35,8 +37,8 @@ static void play(void (*act)(struct sim *sim, int64_t error_ms), uint32_t copies
 {
 	static const int64_t errors_ms[] = { HOUR_MS, -3000, 1000 - (int64_t)SIM_UNIX_MS };
 
-	for (size_t i = 0; i < RTE_DIM(errors_ms); i++) {
-		struct scene scene = { act, errors_ms[i] };
+	for (size_t i = 0; i < 2 * RTE_DIM(errors_ms); i++) {
+		struct scene scene = { act, errors_ms[i / 2], i % 2 };
 
 		run(&(struct sim_options){
 			.seed = 5,
