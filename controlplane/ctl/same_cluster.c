@@ -55,6 +55,7 @@ static bool are_of_two_clusters(const struct ctl *ctl)
 	quiet.timeout_ms = MIN(ctl->timeout_ms, ANSWER_MS_MAX);
 	quiet.err = fopen("/dev/null", "we") ?: ctl->err;
 	if (admin_get(&quiet, "/v1/nodes", &nodes) == CTL_OK &&
+	    json_array_size(json_object_get(nodes, "nodes")) > 0 &&
 	    data_client_open(&quiet, false, &client) == CTL_OK) {
 		are_two = key_listing_check_client(&quiet, client, nodes) != CTL_OK;
 		godwit_close(client);
