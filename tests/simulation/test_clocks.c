@@ -160,6 +160,7 @@ SCENE(datagrams_from_before_a_blackout_set_no_clock,
 			sim_push(sim, event, 1, event.bytes, event.size);
 	}
 	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT_FALSE(is_clock_of_node_1_set(sim));
 	start_all(sim);
 	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, sim_is_settled));
 	CU_ASSERT(llabs(item_clock_wall_ahead_ms(cluster_clock(cluster_at(sim, 1)))) <= 2);
