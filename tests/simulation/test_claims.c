@@ -11,7 +11,7 @@ static bool has_owner_handed_over(struct sim *sim)
 }
 
 /* The owner does not hear that its heir has taken the partition, and claims it back while it still has a lease. */
-SCENE(a_former_owner_does_not_serve_beside_its_heir, .node_count = 3)
+static void deafen_the_former_owner(void *context __rte_unused, struct sim *sim)
 {
 	sim_run_for(sim, 3 * SECOND_US, NULL);
 	CU_ASSERT(sim_order(sim, 1, 0));
@@ -24,6 +24,16 @@ SCENE(a_former_owner_does_not_serve_beside_its_heir, .node_count = 3)
 	CU_ASSERT(sim_node_is_open(sim->servers[0].node));
 	CU_ASSERT_FALSE(sim_node_serves(sim->servers[0].node, 0));
 	sim_repair(sim);
+}
+
+/* Whether the owner gets as far as its claim depends on the seed. */
+static void a_former_owner_does_not_serve_beside_its_heir(void)
+{
+	for (uint32_t seed = 1; seed <= 6; seed++)
+		run(&(struct sim_options){
+			.seed = seed,
+			.node_count = 3,
+			.script = &(struct sim_script){ .run = deafen_the_former_owner } });
 }
 
 static bool is_claimed_at_node_2(struct sim *sim)

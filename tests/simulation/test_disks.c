@@ -195,7 +195,7 @@ static void stop_during_a_claim(void *context, struct sim *sim)
 	}
 	CU_ASSERT(is_claiming);
 	for (uint32_t worker = 0; worker < sim->worker_count; worker++)
-		sim_stall_worker(sim, 1, worker, 300 * MS);
+		sim_stall_worker(sim, 1, worker, 900 * MS);
 	stop_at_once(sim, 1);
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		served += sim->history.fates[p].server == sim_node_id(1);

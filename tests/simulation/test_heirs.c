@@ -316,14 +316,16 @@ static void restart_the_winner_with_a_file(void *context, struct sim *sim)
 		sim->servers[i].disk->file.is_off = false;
 }
 
+/* In some seeds the two happen to exchange their states in time. */
 static void an_heir_keeps_a_copy_that_is_newer_than_the_owners_file(void)
 {
-	run(&(struct sim_options){
-		.seed = SEED,
-		.node_count = 3,
-		.faults = SIM_FAULT_SNAPSHOT,
-		.is_every_fault = true,
-		.script = &(struct sim_script){ .run = restart_the_winner_with_a_file } });
+	for (uint32_t i = 0; i < 6; i++)
+		run(&(struct sim_options){
+			.seed = SEED + i,
+			.node_count = 3,
+			.faults = SIM_FAULT_SNAPSHOT,
+			.is_every_fault = true,
+			.script = &(struct sim_script){ .run = restart_the_winner_with_a_file } });
 }
 
 /* The owner crashes with the majority, while the heir has all items and waits for its commit. */
