@@ -18,6 +18,7 @@
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "controlplane/table/table_node.h"
+#include "controlplane/util/deadline.h"
 
 /* One turn runs at most this many of gossip's timers, so that other events are not starved. */
 #define TIMER_STEPS_MAX 64u
@@ -178,7 +179,8 @@ static void run_timers(struct cluster *cluster)
 
 static void tick(struct cluster *cluster)
 {
-	dispatch_of(cluster)->tick_at_ms = cluster_now(cluster) + CLUSTER_TICK_MS;
+	dispatch_of(cluster)->tick_at_ms =
+		deadline_next_beat_ms(cluster_now(cluster), CLUSTER_TICK_MS);
 	cluster_clock_tick(cluster);
 	if (cluster_is_in(cluster, CLUSTER_JOINING))
 		cluster_tick_joining(cluster);

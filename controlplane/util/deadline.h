@@ -21,6 +21,12 @@ static inline struct timespec deadline_after_ms(uint32_t ms)
 	return time;
 }
 
+/* Returns the next multiple of the interval. Timers that are set so share their wake-ups. */
+static inline uint64_t deadline_next_beat_ms(uint64_t now_ms, uint32_t interval_ms)
+{
+	return now_ms - now_ms % interval_ms + interval_ms;
+}
+
 /* Milliseconds until 'deadline', 0 when it is over. */
 static inline int deadline_ms_left(const struct timespec *deadline)
 {

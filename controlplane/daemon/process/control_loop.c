@@ -63,6 +63,11 @@ int control_loop_set_to_beat(struct event *timer, uint32_t after_ms)
 	return set_to(timer, ((now_us() + after_ms * UINT64_C(1000)) / BEAT_US + 1) * BEAT_US);
 }
 
+int control_loop_set_to_ms(struct event *timer, uint64_t at_ms)
+{
+	return set_to(timer, at_ms * 1000);
+}
+
 /* A whole interval from now, and then on to a beat, or to an even part of one. */
 static uint64_t first_time_us(uint64_t interval_us)
 {

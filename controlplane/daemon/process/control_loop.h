@@ -27,6 +27,9 @@ struct event_base *control_loop_base(struct control_loop *loop);
 /* Sets a timer to the first beat that is more than 'after_ms' away. 0 or -ENOMEM. */
 int control_loop_set_to_beat(struct event *timer, uint32_t after_ms);
 
+/* Sets it to the very beginning of a millisecond of the monotonic clock. 0 or -ENOMEM. */
+int control_loop_set_to_ms(struct event *timer, uint64_t at_ms);
+
 /* Calls 'run' every 'interval_ms' while the loop runs, in step with the beats. 0, -ENOMEM, or -ENOSPC after
  * CONTROL_LOOP_TIMER_MAX timers.
  */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "controlplane/cluster/contract.h"
+#include "controlplane/util/deadline.h"
 
 #define SERVICE "watch"
 /* The end of any further member is noticed when its lease is over. */
@@ -181,7 +182,7 @@ void end_watch_tick(struct end_watch *watch)
 
 	if (now_ms < watch->tick_at_ms || !cluster_config_of(watch->cluster)->takes_proof)
 		return;
-	watch->tick_at_ms = now_ms + TICK_MS;
+	watch->tick_at_ms = deadline_next_beat_ms(now_ms, TICK_MS);
 	add_voters(watch);
 	if (are_partners_due(watch, now_ms))
 		add_partners(watch);

@@ -10,6 +10,7 @@
 #include "controlplane/migration/copies/epoch_renewal.h"
 #include "controlplane/migration/copies/keeper_state.h"
 #include "controlplane/recovery/contract.h"
+#include "controlplane/util/deadline.h"
 
 /* Between two runs: at rest, and while something is under way. */
 #define REST_US 50000u
@@ -417,12 +418,20 @@ static void read_clock(struct keeper *keeper)
 		keeper->awake_ms = keeper->now_ms;
 }
 
+/* Returns the time from the last run to the next. A keeper at rest wakes with the other timers. */
+static uint64_t find_interval_us(const struct keeper *keeper)
+{
+	if (keeper->wait_us != REST_US)
+		return keeper->wait_us;
+	return (deadline_next_beat_ms(keeper->ran_ms, REST_US / 1000) - keeper->ran_ms) * 1000;
+}
+
 bool keeper_run(struct keeper *keeper)
 {
 	enum cluster_phase phase = cluster_phase(keeper->options.cluster);
 
 	read_clock(keeper);
-	if (keeper->now_ms < keeper->ran_ms + keeper->wait_us / 1000 ||
+	if (keeper->now_ms < keeper->ran_ms + find_interval_us(keeper) / 1000 ||
 	    keeper->now_ms < keeper->paused_until_ms)
 		return false;
 	if (phase == CLUSTER_MEMBER &&
@@ -452,7 +461,7 @@ uint64_t keeper_wait_us(const struct keeper *keeper)
 		return (keeper->paused_until_ms - now_ms) * 1000;
 	if (!keeper->replica || (keeper->wait_us == REST_US && !keeper->has_backups))
 		return UINT64_MAX;
-	return past_us < keeper->wait_us ? keeper->wait_us - past_us : 0;
+	return past_us < find_interval_us(keeper) ? find_interval_us(keeper) - past_us : 0;
 }
 
 /* ---- what others say ---- */
