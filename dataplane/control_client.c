@@ -328,6 +328,11 @@ uint32_t control_client_partition_count(const struct control_client *client)
 	return client->shared->partition_count;
 }
 
+bool control_client_has_slots(const struct control_client *client)
+{
+	return client->shared->has_slots;
+}
+
 static int begin_upload(struct control_client *client, struct control_request *request)
 {
 	if (client->upload_count == CONTROL_UPLOADS_MAX)

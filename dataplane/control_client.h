@@ -69,5 +69,6 @@ bool control_client_poll(struct control_client *client, uint64_t now_ms);
 uint32_t control_client_value_size_max(const struct control_client *client, uint32_t key_size);
 
 uint32_t control_client_partition_count(const struct control_client *client);
+bool control_client_has_slots(const struct control_client *client);
 
 #endif

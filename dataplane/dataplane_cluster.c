@@ -42,11 +42,15 @@ int dataplane_set_users(struct dataplane *dp, const struct users *users, const u
 	return 0;
 }
 
+static uint64_t read_cores_clock_ms(const struct dataplane *dp)
+{
+	return (dp->shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
+}
+
 bool dataplane_issue_ticket(const struct dataplane *dp, uint32_t lifetime_s, struct ticket *ticket,
 			    uint8_t *sealed)
 {
-	uint64_t now_ms =
-		(dp->shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
+	uint64_t now_ms = read_cores_clock_ms(dp);
 
 	wire_put_u64(ticket->expiry_ms,
 		     core_shared_unix_ms(dp->shared, now_ms) + lifetime_s * UINT64_C(1000));
@@ -86,8 +90,15 @@ static uint8_t access_of(enum partition_access access)
 
 static void publish(struct dataplane *dp, struct route_table *table)
 {
-	for (uint32_t p = 0; p < table->partition_count; p++)
+	const struct route_table *before = dp->shared->route;
+	const uint64_t now_ms = read_cores_clock_ms(dp);
+
+	for (uint32_t p = 0; p < table->partition_count; p++) {
 		table->access[p] = access_of((enum partition_access)dp->access[p]);
+		table->epoch_learned_ms[p] = table->epochs[p] == before->epochs[p]
+						     ? before->epoch_learned_ms[p]
+						     : now_ms;
+	}
 	table->keeps_copies = dp->keeps_copies;
 	if (dp->keeps_copies)
 		table->features |= WIRE_FEATURE_COPIES;

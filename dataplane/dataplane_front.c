@@ -92,6 +92,7 @@ int dataplane_front_create(struct front_node **result, struct dataplane *dp,
 	node->memory_limit_bytes = dp->options.memory_limit_bytes;
 	if (options->serves_resp) {
 		node->dialects[FRONT_RESP] = &resp_dialect;
+		node->dialects[FRONT_RESP_CLUSTER] = &resp_cluster_dialect;
 		node->states[FRONT_RESP] = resp_node_create(&options->resp);
 	}
 	status = options->serves_resp && !node->states[FRONT_RESP]

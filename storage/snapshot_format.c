@@ -57,7 +57,7 @@ void snapshot_head_write(uint8_t bytes[SNAPSHOT_HEAD_SIZE], const struct snapsho
 {
 	memset(bytes, 0, SNAPSHOT_HEAD_SIZE);
 	memcpy(bytes, magic, sizeof(magic));
-	put_u32(bytes + 8, SNAPSHOT_VERSION);
+	put_u32(bytes + 8, head->has_slots ? SNAPSHOT_VERSION_OF_SLOTS : SNAPSHOT_VERSION);
 	put_u32(bytes + 12, SNAPSHOT_HEAD_SIZE);
 	put_u64(bytes + 16, head->id);
 	put_u64(bytes + 24, head->saved_ms);
@@ -113,7 +113,8 @@ enum snapshot_outcome snapshot_head_read(struct snapshot_head *head, const uint8
 	head->memory = get_u64(bytes + 56);
 	memcpy(head->release, bytes + 64, SNAPSHOT_RELEASE_SIZE - 1);
 	head->clock = read_clock(bytes + 96);
-	if (head->version > SNAPSHOT_VERSION)
+	head->has_slots = head->version == SNAPSHOT_VERSION_OF_SLOTS;
+	if (head->version > SNAPSHOT_VERSION_OF_SLOTS)
 		return SNAPSHOT_TOO_NEW;
 	return head_makes_sense(head) ? SNAPSHOT_GOOD : SNAPSHOT_DAMAGED;
 }

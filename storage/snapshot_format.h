@@ -19,6 +19,8 @@
  * (each structure tells its size), or else a higher version, which older releases refuse by name.
  */
 #define SNAPSHOT_VERSION 1u
+/* This version differs only in that its keys are placed by Redis' slots. Earlier releases must not load it. */
+#define SNAPSHOT_VERSION_OF_SLOTS 2u
 #define SNAPSHOT_HEAD_SIZE 128u
 #define SNAPSHOT_RELEASE_SIZE 32u
 
@@ -52,6 +54,7 @@ struct snapshot_head {
 	uint64_t memory;                     /* bytes of storage.memory that the items took */
 	char release[SNAPSHOT_RELEASE_SIZE]; /* that wrote it: "0.1.0" */
 	struct snapshot_clock clock;
+	bool has_slots;
 };
 
 /* What can be said of bytes that should be a snapshot's. */

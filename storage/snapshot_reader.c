@@ -126,7 +126,7 @@ static enum snapshot_outcome read_head(struct snapshot_reader *reader)
 		return tell(reader, outcome,
 			    "it is of a newer release (%s, format %u; this one knows format %u): "
 			    "install that release",
-			    reader->head.release, reader->head.version, SNAPSHOT_VERSION);
+			    reader->head.release, reader->head.version, SNAPSHOT_VERSION_OF_SLOTS);
 	case SNAPSHOT_DAMAGED:
 		return tell(reader, outcome, "its head is damaged");
 	default:

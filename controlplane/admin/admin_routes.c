@@ -78,7 +78,7 @@ json_t *admin_status_json(const struct node_report *report)
 	return json_pack(
 		"{s{ss ss sb ss si sI sI} s{so si si ss so} s{sI sI sb} s{sI sI} s{sf} s{sI sI so} "
 		"sI "
-		"si so so s{so? so? so? so?}}",
+		"si so so s{so? so? so? so? so? so?}}",
 		"node", "name", report->name, "state", report->state, "serving", report->is_serving,
 		"version", report->version, "pid", report->pid, "started_unix_ms",
 		(json_int_t)report->started_unix_ms, "uptime_ms", (json_int_t)report->uptime_ms,
@@ -94,7 +94,9 @@ json_t *admin_status_json(const struct node_report *report)
 		"slow_paths", slow_paths_json(report), "workers", workers, "listen", "memcached",
 		json_string(report->memcached_listen), "resp", json_string(report->resp_listen),
 		"memcached_tls", json_string(report->memcached_tls_listen), "resp_tls",
-		json_string(report->resp_tls_listen));
+		json_string(report->resp_tls_listen), "resp_cluster",
+		json_string(report->resp_cluster_listen), "resp_cluster_tls",
+		json_string(report->resp_cluster_tls_listen));
 }
 
 static json_t *driver_counters_json(const struct port_counters *counters)

@@ -46,7 +46,7 @@ static json_t *head_json(const struct cluster *cluster)
 	const struct cluster_table *owners = cluster_owners(cluster);
 
 	return json_pack(
-		"{ss so ss si si si si so ss si ss sI si}", "name",
+		"{ss so ss si si si si so ss si ss sI si sb}", "name",
 		cluster_config_of(cluster)->name, "id", hex_json(gossip_cluster_id(gossip)),
 		"phase", cluster_phase_name(cluster_phase(cluster)), "alive",
 		count_in(cluster, MEMBER_ALIVE), "suspect", count_in(cluster, MEMBER_SUSPECT),
@@ -55,7 +55,7 @@ static json_t *head_json(const struct cluster *cluster)
 		cluster_join_reason(cluster), "copies", placement_copies_ordered(cluster), "mode",
 		gossip_self(gossip)->health.settings.is_cache ? "cache" : "store", "now_unix_ms",
 		find_date_ms(cluster_clock(cluster)), "copies_min",
-		(int)cluster_config_of(cluster)->copies_min);
+		(int)cluster_config_of(cluster)->copies_min, "slots", owners->has_slots);
 }
 
 static json_t *self_json(const struct cluster *cluster)

@@ -137,7 +137,7 @@ bool item_flushes_poll(struct item_flushes *flushes, struct control_client *clie
 
 /* ---- life ---- */
 
-struct item_flushes *item_flushes_create(uint32_t partition_count)
+struct item_flushes *item_flushes_create(uint32_t partition_count, bool has_slots)
 {
 	struct item_flushes *flushes =
 		calloc(1, sizeof(*flushes) + (size_t)partition_count * WIRE_PARTITION_KEY_SIZE);
@@ -146,7 +146,7 @@ struct item_flushes *item_flushes_create(uint32_t partition_count)
 		return NULL;
 	TAILQ_INIT(&flushes->list);
 	flushes->partition_count = partition_count;
-	wire_partition_keys(flushes->keys, partition_count);
+	wire_partition_keys(flushes->keys, partition_count, has_slots);
 	return flushes;
 }
 

@@ -22,7 +22,7 @@
 struct item_flushes;
 
 /* NULL without memory. */
-struct item_flushes *item_flushes_create(uint32_t partition_count);
+struct item_flushes *item_flushes_create(uint32_t partition_count, bool has_slots);
 
 /* Replies to what is open; to be called after the end of the client that was used. Accepts NULL. */
 void item_flushes_destroy(struct item_flushes *flushes);

@@ -50,7 +50,8 @@ struct item_service *item_service_create(struct event_base *base, const struct w
 		return NULL;
 	service->world = world;
 	service->timer = event_new(base, -1, EV_PERSIST, on_timer, service);
-	service->flushes = item_flushes_create(control_client_partition_count(client));
+	service->flushes = item_flushes_create(control_client_partition_count(client),
+					       control_client_has_slots(client));
 	service->client = client;
 	if (service->timer && service->flushes)
 		return service;

@@ -9,7 +9,7 @@
 #include "controlplane/admin/inspection_parts.h"
 #include "controlplane/util/json_bytes.h"
 #include "dataplane/dataplane_front.h"
-#include "dataplane/wire/wire_partition.h"
+#include "controlplane/table/contract.h"
 #include "dataplane/core/request_local.h"
 
 /* ---- times ---- */
@@ -65,7 +65,7 @@ json_t *request_times_json(const struct request_log *log)
 
 /* ---- hot keys ---- */
 
-json_t *hot_keys_json(const struct request_log *log, uint32_t partition_count)
+json_t *hot_keys_json(const struct request_log *log, const struct cluster_table *table)
 {
 	struct hot_key *keys = calloc(HOT_KEYS_MAX, sizeof(*keys));
 	uint32_t count = keys ? request_log_hot(log, keys, HOT_KEYS_MAX) : 0;
@@ -73,12 +73,12 @@ json_t *hot_keys_json(const struct request_log *log, uint32_t partition_count)
 
 	for (uint32_t i = 0; i < count; i++) {
 		const struct ranked_key *key = &keys[i].key;
-		json_t *object =
-			json_pack("{si sf}", "partition",
-				  partition_count ? wire_partition_of(key->key, key->key_size,
-								      partition_count)
-						  : 0,
-				  "per_second", keys[i].per_second);
+		json_t *object = json_pack(
+			"{si sf}", "partition",
+			table->partition_count
+				? cluster_table_partition_of(table, key->key, key->key_size)
+				: 0,
+			"per_second", keys[i].per_second);
 
 		json_bytes_set(object, "key", key->key, key->key_size);
 		json_array_append_new(array, object);

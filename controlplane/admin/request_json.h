@@ -7,6 +7,8 @@
 
 #include "controlplane/admin/request_log.h"
 
+struct cluster_table;
+
 /* Keys that an answer lists at most. */
 #define HOT_KEYS_MAX 100u
 
@@ -15,8 +17,8 @@
 /* {"recent": {"ms", "times"}, "total": {"times"}}; of each operation "name", "count" and microseconds. */
 json_t *request_times_json(const struct request_log *log);
 
-/* {"operations_per_s", "keys"} of one node; 'partition_count' is the cluster's. */
-json_t *hot_keys_json(const struct request_log *log, uint32_t partition_count);
+/* {"operations_per_s", "keys"} of one node. */
+json_t *hot_keys_json(const struct request_log *log, const struct cluster_table *table);
 
 /* {"limit_us", "requests"} of one node. */
 json_t *slow_requests_json(const struct request_log *log);

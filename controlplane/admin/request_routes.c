@@ -17,7 +17,7 @@ void inspect_latency(void *context, const struct admin_request *request, struct 
 
 static json_t *hot_here(const struct inspection *inspection)
 {
-	return hot_keys_json(inspection->log, cluster_owners(inspection->cluster)->partition_count);
+	return hot_keys_json(inspection->log, cluster_owners(inspection->cluster));
 }
 
 static void finish_hot(void *context, json_t *answers, struct admin_reply *reply)

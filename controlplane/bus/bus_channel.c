@@ -382,9 +382,10 @@ static void take_answer(struct bus_channel *channel, const uint8_t *bytes, size_
 		fail_with(channel, &close);
 		return;
 	}
-	/* Releases without IPv6 accept a node of that family. */
+	/* Releases without IPv6 or slots accept a node that has them. */
 	channel->shared->introduce(channel->shared->context, &self);
-	if (bus_peer_has_other_family(&self, &answer.peer, close.detail)) {
+	if (bus_peer_has_other_family(&self, &answer.peer, close.detail) ||
+	    bus_peer_places_otherwise(&answer.peer, &self, close.detail)) {
 		close.refusal = BUS_REFUSED_SERVICE;
 		fail_with(channel, &close);
 		return;

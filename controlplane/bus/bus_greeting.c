@@ -9,6 +9,7 @@
 
 #include "controlplane/membership/cluster.pb-c.h"
 #include "controlplane/membership/node_record.h"
+#include "dataplane/wire/wire_format.h"
 
 const char *bus_refusal_name(enum bus_refusal refusal)
 {
@@ -170,5 +171,15 @@ bool bus_peer_has_other_family(const struct bus_peer *self, const struct bus_pee
 		 "the same family",
 		 is_data ? "data.address" : "bus address", self->name,
 		 node_address_is_ipv4(is_data ? &self->data : &self->control) ? 4 : 6);
+	return true;
+}
+
+bool bus_peer_places_otherwise(const struct bus_peer *member, const struct bus_peer *joining,
+			       char *detail)
+{
+	if (!((member->features ^ joining->features) & WIRE_FEATURE_SLOTS))
+		return false;
+	snprintf(detail, BUS_DETAIL_SIZE, "the cluster was created %s",
+		 node_slots_advice(member->features & WIRE_FEATURE_SLOTS));
 	return true;
 }

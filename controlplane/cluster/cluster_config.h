@@ -67,6 +67,9 @@ int cluster_config_make(struct cluster_config *config, const struct options *opt
 /* Returns how long this node serves without a majority. A short cluster.failover_ms shortens that, unless cluster.fence_ms is set. */
 uint32_t cluster_config_lease_ms(const struct cluster_config *config);
 
+/* Whether the node places keys by Redis' slots. */
+bool cluster_config_has_slots(const struct cluster_config *config);
+
 /* Reads a key file, and waits 'ms_max' for it at most. 0, or -errno after writing what is wrong into 'error'. */
 int cluster_config_read_keys(struct bus_keys *keys, const char *path, uint32_t ms_max,
 			     bool *is_open_to_all, char *error, size_t error_size);

@@ -132,6 +132,14 @@ static struct route_table *make(const struct route_view *view, struct route_node
 	if (seals(membership_self(view->membership)))
 		fill_secrets(&table->secrets, membership_self(view->membership), view->keys);
 	memcpy(table->peers, nodes->peers, nodes->count * sizeof(*nodes->peers));
+	for (const struct route_node *at = nodes->index; at < nodes->index + nodes->count; at++) {
+		struct route_contact *contact = &table->contacts[at->index];
+
+		contact->id = at->id;
+		memcpy(contact->endpoints,
+		       membership_find(view->membership, at->id)->node.endpoints,
+		       sizeof(contact->endpoints));
+	}
 	for (uint16_t p = 0; p < table->partition_count; p++) {
 		bool is_lost = view->lost && partition_set_has(view->lost, p);
 

@@ -399,8 +399,9 @@ static void start_listening(struct front_daemon *daemon)
 
 	for (uint32_t i = 0; i < daemon->socket_count; i++) {
 		const struct bound_socket *bound = &daemon->sockets[i];
-		enum front_dialect_index dialect =
-			bound->door.is_resp ? FRONT_RESP : FRONT_MEMCACHED;
+		enum front_dialect_index dialect = bound->door.is_cluster ? FRONT_RESP_CLUSTER
+						   : bound->door.is_resp  ? FRONT_RESP
+									  : FRONT_MEMCACHED;
 		const char *module = daemon->node->dialects[dialect]->name;
 		const char *name = describe(bound->listener, text);
 		int result = listen(bound->fd, BACKLOG) == 0 ? 0 : -errno;

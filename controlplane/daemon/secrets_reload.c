@@ -252,6 +252,8 @@ static void log_refusals(struct secrets_reload *reload)
 	static const char *const messages[CORE_REFUSAL_KINDS] = {
 		[CORE_REFUSAL_CLEAR] = "refused clients in clear, because data.clear is refuse",
 		[CORE_REFUSAL_TICKET] = "refused tickets",
+		[CORE_REFUSAL_SLOTS] = ("refused UDP clients that cannot place keys by slots: give "
+					"them a libgodwit that is later than 0.4.0"),
 		[CORE_REFUSAL_DENIED] = ("refused operations for which users.file does not give "
 					 "the right or the key"),
 	};

@@ -8,7 +8,6 @@
 #include "controlplane/placement/contract.h"
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/util/printable.h"
-#include "dataplane/wire/wire_partition.h"
 
 /* The check gives advice if one member will be full before this percentage of the cluster's memory is used. */
 #define USABLE_PERCENT_MIN 65u
@@ -25,7 +24,7 @@ static void check_hot_key(struct findings *f, const struct node_key *key)
 		return;
 	printable_write(key->bytes, key->size, "", stream);
 	fclose(stream);
-	partition = wire_partition_of(key->bytes, key->size, owners->partition_count);
+	partition = cluster_table_partition_of(owners, key->bytes, key->size);
 	cluster_check_notice(f, "hot_key",
 			     "the key \"%s\" in partition %u gives a worker of %s more than its "
 			     "share of the load, and no move can divide a key: cache its value in "

@@ -59,6 +59,8 @@ struct node_report {
 	char resp_listen[OPTION_VALUE_SIZE];
 	char memcached_tls_listen[OPTION_VALUE_SIZE];
 	char resp_tls_listen[OPTION_VALUE_SIZE];
+	char resp_cluster_listen[OPTION_VALUE_SIZE];
+	char resp_cluster_tls_listen[OPTION_VALUE_SIZE];
 	const char *port_kind;
 	const char *idle;
 	struct dataplane_port_status port;

@@ -132,6 +132,7 @@ enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const ch
 					  const struct options *options)
 {
 	enum snapshot_outcome outcome = snapshot_reader_open(&found->reader, path);
+	const bool has_slots = options_have_slots(options);
 
 	if (outcome == SNAPSHOT_NONE)
 		return SNAPSHOT_GOOD;
@@ -140,13 +141,19 @@ enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const ch
 		outcome = snapshot_reader_info(&found->reader, &found->info);
 	if (outcome != SNAPSHOT_GOOD)
 		return outcome;
-	if (found->info.partition_count == options->storage_partitions)
+	if (found->info.partition_count == options->storage_partitions &&
+	    found->reader.head.has_slots == has_slots)
 		return read_cluster(found, options);
 	/* as when a service is configured after its first start, or a founder has given way to an older cluster */
 	if (found->reader.head.items == 0 &&
 	    (!found->info.cluster || options->partitions_origin == PARTITIONS_OF_CLUSTER)) {
 		found->info.row_count = found->info.former_count = 0;
 		return SNAPSHOT_GOOD;
+	}
+	if (found->reader.head.has_slots != has_slots) {
+		snprintf(found->reader.problem, SNAPSHOT_PROBLEM_SIZE, "it was saved %s",
+			 node_slots_advice(!has_slots));
+		return SNAPSHOT_FOREIGN;
 	}
 	snprintf(found->reader.problem, SNAPSHOT_PROBLEM_SIZE,
 		 "it was saved with storage.partitions=%u: set that, or store its items in a "

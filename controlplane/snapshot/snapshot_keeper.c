@@ -497,6 +497,7 @@ static void begin_save(struct snapshot_keeper *keeper)
 		.dataplane = keeper->options.dataplane,
 		.world = keeper->options.world,
 		.partition_count = keeper->ledger.partition_count,
+		.has_slots = cluster_config_has_slots(cluster_config_of(keeper->options.cluster)),
 		.saved_ms = date.saved_ms,
 		.clock = date.clock,
 		.is_last = keeper->is_stopped,

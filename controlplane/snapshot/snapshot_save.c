@@ -204,6 +204,7 @@ static int finish(struct snapshot_save *save)
 		result = append_departures(save);
 	if (result == 0 && save->plan.is_outdated)
 		result = append(save, &(struct snapshot_section){ .kind = SNAPSHOT_CHANGES });
+	head->has_slots = save->options.has_slots;
 	head->memory = dataplane_memory_used(save->options.dataplane);
 	snprintf(head->release, sizeof(head->release), "%s", GODWIT_VERSION);
 	if (result != 0)

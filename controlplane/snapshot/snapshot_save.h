@@ -38,6 +38,7 @@ struct snapshot_save_options {
 	struct dataplane *dataplane;
 	const struct world *world;
 	uint32_t partition_count;
+	bool has_slots;
 	uint64_t present_id; /* of the head of the present file */
 	uint64_t saved_ms;   /* unix, not 0: items that have expired by then are left out */
 	struct snapshot_clock clock;

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "controlplane/membership/partition_map.h"
+#include "dataplane/wire/wire_partition.h"
 
 struct cluster_table *cluster_table_create(uint32_t partition_count)
 {
@@ -18,6 +19,11 @@ struct cluster_table *cluster_table_create(uint32_t partition_count)
 	table->partition_count = partition_count;
 	table->goals = (struct partition_goal *)&table->entries[partition_count];
 	return table;
+}
+
+uint32_t cluster_table_partition_of(const struct cluster_table *table, const void *key, size_t size)
+{
+	return wire_place_key(key, size, table->partition_count, table->has_slots);
 }
 
 /* The row of the node; for id 0 the first free one. NODE_COUNT_MAX: there is none. */

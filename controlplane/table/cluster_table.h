@@ -91,6 +91,7 @@ struct table_piece {
 /* Thread safety: none. Its fields are for reading. */
 struct cluster_table {
 	uint32_t partition_count; /* 0: this node has no table yet */
+	bool has_slots;           /* Keys are placed by Redis' slots. This never changes. */
 	bool is_settling; /* a new era has begun, and leases of the earlier one may still run */
 	uint32_t copies; /* 0: release 0.3.0 has made the table, and goes by the members' records */
 	/* The member whose cluster.copies that number is; 0: the operator has ordered it. */
@@ -164,6 +165,10 @@ struct table_command {
 
 /* A table without members and owners. NULL: there is no memory. free() releases it. */
 struct cluster_table *cluster_table_create(uint32_t partition_count);
+
+/* Returns the partition of a key. The table has partitions. */
+uint32_t cluster_table_partition_of(const struct cluster_table *table, const void *key,
+				    size_t size);
 
 /* NULL: the node has no row. */
 const struct table_member *cluster_table_find(const struct cluster_table *table, uint64_t id);

@@ -586,6 +586,7 @@ static void rows_encode(const struct cluster_table *table, struct state_message 
 	message->loss = (ProtobufCBinaryData){ partition_loss_encode(&table->loss, room->loss),
 					       room->loss };
 	message->is_settling = table->is_settling;
+	message->has_slots = table->has_slots;
 	message->copies = table->copies;
 	message->copies_source = table->copies_source;
 	message->copies_version = table->copies_version;
@@ -676,6 +677,7 @@ static bool goals_decode(struct cluster_table *table, const Godwit__TablePlan *m
 static bool rows_decode(struct cluster_table *table, const Godwit__TableState *message)
 {
 	table->is_settling = message->is_settling;
+	table->has_slots = message->has_slots;
 	table->copies = message->copies;
 	table->copies_source = message->copies_source;
 	table->copies_version = message->copies_version;

@@ -323,7 +323,7 @@ enum godwit_status godwit_remove_all(struct godwit *client, uint32_t delay_ms)
 	if (!partitions)
 		return GODWIT_NO_MEMORY;
 	partitions->delay_ms = delay_ms;
-	wire_partition_keys(partitions->keys, info.partition_count);
+	wire_partition_keys(partitions->keys, info.partition_count, client->map.has_slots);
 	run(client, describe_flush, partitions, info.partition_count, partitions->results);
 	for (uint32_t i = 0; i < info.partition_count && status == GODWIT_OK; i++)
 		status = partitions->results[i].status;

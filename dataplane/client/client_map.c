@@ -492,6 +492,7 @@ bool client_map_on_reply(struct godwit *client, struct client_session *session,
 		client_map_fini(&fetch->pages);
 		if (!pages_init(&fetch->pages, page.partition_count, header->map_version))
 			return false;
+		fetch->pages.has_slots = session->has_slots;
 	}
 	pages_add(&fetch->pages, &page);
 	fetch->next += page.owner_count;
@@ -516,8 +517,8 @@ struct client_session *client_map_route(struct godwit *client,
 		return client_session_find(client, operation->redirect);
 	if (map->partition_count == 0)
 		return NULL;
-	partition = wire_partition_of(client_operation_key(operation), operation->key_size,
-				      map->partition_count);
+	partition = wire_place_key(client_operation_key(operation), operation->key_size,
+				   map->partition_count, map->has_slots);
 	session = map->routes[partition];
 	/* The owner may begin to serve, or come back, without a new version of the map. */
 	if (!session && client->now_us >= client->fetch.confirmed_until_us)

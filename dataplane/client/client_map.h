@@ -21,6 +21,7 @@ struct client_session;
 struct client_map {
 	uint32_t version;
 	uint32_t partition_count; /* 0 = no map yet */
+	bool has_slots;           /* Keys are placed by wire_slot.h. */
 	uint32_t node_count;
 	struct wire_map_node *nodes;    /* CLIENT_NODE_COUNT_MAX at most */
 	uint16_t *owners;               /* node of each partition, or WIRE_MAP_NO_OWNER */

@@ -225,9 +225,9 @@ static void make_fence(const struct godwit *client, struct client_request *reque
 	uint32_t first_worker = 0;
 
 	while ((at = wire_request_op_read(at, request->bytes + request->size, &op))) {
-		uint32_t worker =
-			wire_partition_of(op.key, op.key_size, client->map.partition_count) %
-			request->session->worker_count;
+		uint32_t worker = wire_place_key(op.key, op.key_size, client->map.partition_count,
+						 client->map.has_slots) %
+				  request->session->worker_count;
 
 		if (fence.key_size == 0) {
 			first_worker = worker;

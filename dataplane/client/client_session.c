@@ -104,7 +104,7 @@ static void send_hello(struct godwit *client, struct client_session *session)
 	size_t size = WIRE_HELLO_SIZE;
 	struct wire_header header = { .kind = WIRE_HELLO, .map_version = client->map.version };
 	struct wire_hello hello = { session->nonce, session->challenge,
-				    (uint32_t)(client->timeout_us / 1000), true };
+				    (uint32_t)(client->timeout_us / 1000), true, true };
 
 	wire_header_write(bytes, &header);
 	wire_hello_write(bytes + WIRE_HEADER_SIZE, &hello);
@@ -247,6 +247,7 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	session->token = header->token;
 	session->boot_id = grant->boot_id;
 	session->node_ipv4 = grant->ipv4;
+	session->has_slots = grant->features & WIRE_FEATURE_SLOTS;
 	session->is_unreached = false;
 	session->worker_count = grant->worker_count;
 	session->value_size_max = grant->value_size_max;

@@ -80,6 +80,7 @@ struct client_session {
 	uint64_t token;
 	uint64_t boot_id;   /* 0 = no session was ever granted */
 	uint32_t node_ipv4; /* the alias of the node's address in the map; 0 = not told */
+	bool has_slots;     /* Its node places keys by wire_slot.h. */
 	uint32_t datagram_size_max;
 	uint32_t long_size_max; /* of a write, or the reply to a read; at least datagram_size_max */
 	uint32_t value_size_max;

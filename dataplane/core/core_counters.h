@@ -82,6 +82,7 @@
 	X(OP_RECALL, op_recall, "RECALLs executed")                                                \
 	X(OP_META, op_meta, "METAs executed")                                                      \
 	X(OP_KEYS, op_keys, "pages of keys listed or counted")                                     \
+	X(DIRECT_READS, direct_reads, "GETs of TCP clients that needed no request")                \
 	X(GET_MISSES, get_misses, "GETs and GET_AND_TOUCHes that found nothing")                   \
 	X(STATUS_OK, status_ok, "operations answered OK")                                          \
 	X(STATUS_NOT_FOUND, status_not_found, "operations answered NOT_FOUND")                     \

@@ -13,6 +13,7 @@
 #include "dataplane/net/packet_parse.h"
 #include "dataplane/net/port.h"
 #include "dataplane/wire/wire_codec.h"
+#include "dataplane/wire/wire_partition.h"
 #include "dataplane/core/core_clock.h"
 #include "dataplane/core/core_counters.h"
 #include "dataplane/core/core_mailbox.h"
@@ -61,6 +62,7 @@ struct core_shared {
 	uint32_t backups_min;       /* writes to a partition with fewer in step are refused */
 	bool polls_kernel; /* each poll of the port is a system call */
 	bool gathers; /* datagrams for one peer share segments: see segment_cut.h */
+	bool has_slots; /* Keys are placed by wire_slot.h. */
 	bool idle_adaptive;
 	bool idle_yields;
 	bool has_guest_cores;
@@ -85,6 +87,27 @@ struct core_shared {
 	uint8_t backups[PARTITION_COUNT_MAX]; /* in step, of this node's partitions. Likewise */
 	struct bell housekeeper;              /* open where workers may sleep */
 };
+
+static inline uint32_t core_partition_of(const struct core_shared *shared, const void *key,
+					 size_t size)
+{
+	return wire_place_key(key, size, shared->partition_count, shared->has_slots);
+}
+
+/* Returns a hash of the key whose low bits are its partition. */
+static inline uint32_t core_key_hash(const struct core_shared *shared, const void *key, size_t size)
+{
+	const uint32_t hash = wire_key_hash(key, size), count = shared->partition_count;
+
+	return shared->has_slots ? (hash & -count) | wire_slot_partition_of(key, size, count)
+				 : hash;
+}
+
+/* Chooses one of 'count' buckets by the high bits, since the keys of a hash tag share the low ones. */
+static inline uint32_t core_hash_bucket(uint32_t hash, uint32_t count)
+{
+	return (uint32_t)((uint64_t)hash * count >> 32);
+}
 
 /* Why a packet is in a mailbox. */
 enum mail_kind {
@@ -235,6 +258,7 @@ enum core_refusal_kind {
 	CORE_REFUSAL_CLEAR,
 	CORE_REFUSAL_TICKET,
 	CORE_REFUSAL_DENIED,
+	CORE_REFUSAL_SLOTS,
 	CORE_REFUSAL_KINDS,
 };
 
@@ -274,6 +298,8 @@ struct core {
 	const struct route_table *route; /* found under RCU at its start */
 	uint64_t arrived_tsc; /* when the packets that are processed came: see request_watch.h */
 	uint64_t behind_ms;   /* since then each burst from the port was full; 0 = the last one was not */
+	/* Until then a turn has nothing to do but to serve the guest: see core_idle.h. */
+	uint64_t calm_until_ms;
 	bool is_port_empty;   /* it is not read until guest.wait() reports frames */
 	uint32_t watching;    /* enum request_watching: whether somebody wants to know about them */
 	uint32_t tx_count;

@@ -34,9 +34,11 @@ static bool allocate(struct route_table *table)
 	table->access = calloc(table->partition_count, sizeof(*table->access));
 	table->is_lost = calloc(table->partition_count, sizeof(*table->is_lost));
 	table->sets = calloc(places, sizeof(*table->sets));
+	table->contacts = calloc(table->node_count, sizeof(*table->contacts));
+	table->epoch_learned_ms = calloc(table->partition_count, sizeof(*table->epoch_learned_ms));
 	table->set_mask = places - 1;
 	return table->nodes && table->peers && table->owners && table->epochs && table->access &&
-	       table->is_lost && table->sets;
+	       table->is_lost && table->sets && table->contacts && table->epoch_learned_ms;
 }
 
 /* All zero but for the sizes. */
@@ -90,6 +92,7 @@ struct route_table *route_table_copy(const struct route_table *table)
 	copy->secrets = table->secrets;
 	memcpy(copy->is_lost, table->is_lost, partition_count * sizeof(*table->is_lost));
 	memcpy(copy->nodes, table->nodes, table->node_count * sizeof(*table->nodes));
+	memcpy(copy->contacts, table->contacts, table->node_count * sizeof(*table->contacts));
 	memcpy(copy->owners, table->owners, partition_count * sizeof(*table->owners));
 	memcpy(copy->epochs, table->epochs, partition_count * sizeof(*table->epochs));
 	for (uint16_t i = 0; i < table->node_count; i++) {
@@ -122,6 +125,8 @@ void route_table_destroy(struct route_table *table)
 	free(table->is_lost);
 	free(table->access);
 	free(table->sets);
+	free(table->contacts);
+	free(table->epoch_learned_ms);
 	free(table);
 }
 

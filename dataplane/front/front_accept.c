@@ -38,7 +38,7 @@ static bool begin_handshake(const struct front *to, const struct front_dialect *
 		return false;
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)); /* fails for Unix sockets */
 	arrival->fd = fd;
-	arrival->dialect = dialect->index;
+	arrival->dialect = dialect->variant;
 	arrival->client = front_client_at(fd);
 	arrival->epoll = to->epoll;
 	arrival->event = (uintptr_t)arrival | EVENT_TLS_ARRIVAL;
@@ -50,17 +50,17 @@ static bool begin_handshake(const struct front *to, const struct front_dialect *
 
 void front_accept_arrival(struct front *front, struct front_arrival *arrival)
 {
+	const struct front_dialect *dialect = front->node->dialects[arrival->dialect];
+
 	if (arrival->tls) {
-		front_connection_open(front, front->node->dialects[arrival->dialect], arrival->fd,
-				      arrival->tls, EPOLL_CTL_MOD);
+		front_connection_open(front, dialect, arrival->fd, arrival->tls, EPOLL_CTL_MOD);
 		free(arrival);
 		return;
 	}
 	if (arrival->failure) {
-		front_count(&front->host.counters[arrival->dialect], FRONT_COUNT_TLS_ERRORS);
-		client_refusal_note(
-			&front->host.refusals[arrival->dialect][FRONT_REFUSAL_HANDSHAKE],
-			arrival->client, arrival->failure);
+		front_count(&front->host.counters[dialect->index], FRONT_COUNT_TLS_ERRORS);
+		client_refusal_note(&front->host.refusals[dialect->index][FRONT_REFUSAL_HANDSHAKE],
+				    arrival->client, arrival->failure);
 	}
 	front_arrival_destroy(arrival);
 	__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
@@ -86,7 +86,7 @@ static void deal(struct front *front, const struct front_dialect *dialect, int f
 		front_connection_open(front, dialect, fd, NULL, EPOLL_CTL_ADD);
 	} else if (is_tls ? !begin_handshake(to, dialect, fd)
 			  : !watch(to->epoll, EPOLL_CTL_ADD, fd, EVENTS_OF_CONNECTION,
-				   tag_with(fd, EVENT_ARRIVAL, dialect->index))) {
+				   tag_with(fd, EVENT_ARRIVAL, dialect->variant))) {
 		__atomic_sub_fetch(&node->connection_count, 1, __ATOMIC_RELAXED);
 		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, NULL);
 	}

@@ -66,7 +66,7 @@ struct front_node {
 	uint64_t memory_limit_bytes; /* of items */
 	const struct users *users;   /* is read under RCU; see struct front_host */
 	struct reclaim *old_users;   /* the control thread's */
-	const struct front_dialect *dialects[FRONT_DIALECTS]; /* NULL: it is not served */
+	const struct front_dialect *dialects[FRONT_VARIANTS]; /* NULL: it is not served */
 	void *states[FRONT_DIALECTS];        /* what each of them shares among the fronts */
 	struct front_handshakes *handshakes; /* NULL: no listener has TLS */
 	uint32_t front_count;

@@ -36,7 +36,7 @@ int front_host_init(struct front_host *host, uint64_t seed)
 	core_client_allow_followers(host->client, front_entry_put_back);
 	host->free_count = FRONT_ENTRIES_MAX;
 	core_transfers_init(&host->transfers, host->client, host->core);
-	wire_partition_keys(host->partition_keys, shared->partition_count);
+	wire_partition_keys(host->partition_keys, shared->partition_count, shared->has_slots);
 	for (uint32_t i = 0; i < FRONT_DIALECTS; i++) {
 		const struct front_dialect *dialect = host->node->dialects[i];
 		int result = dialect && dialect->start ? dialect->start(host) : 0;
@@ -105,6 +105,15 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 		       size_t *done, struct front_output *output)
 {
 	session->is_starved = false;
+	/* Without entries, every earlier command has taken effect and has its reply. */
+	if (*done < size && !session->first && !session->waiter && !session->is_over) {
+		*done += session->dialect->read_directly(session, bytes + *done, size - *done,
+							 output);
+		if (*done == size) {
+			session->need = 1;
+			return true;
+		}
+	}
 	for (;;) {
 		size_t taken = session->dialect->take(session, bytes + *done, size - *done);
 		uint32_t open_count = session->open_count;

@@ -90,6 +90,9 @@ enum front_dialect_index {
 	FRONT_MEMCACHED,
 	FRONT_RESP,
 	FRONT_DIALECTS,
+	/* This variant has its own listeners. It shares the state and the counters of FRONT_RESP. */
+	FRONT_RESP_CLUSTER = FRONT_DIALECTS,
+	FRONT_VARIANTS,
 };
 
 #define FRONT_FENCED_TEXT "this node is cut off from its cluster: connect to another node"
@@ -98,6 +101,8 @@ enum front_dialect_index {
 struct front_dialect {
 	const char *name; /* of its options and its lines in the log */
 	enum front_dialect_index index;
+	/* A listener names the dialect by this. It differs from 'index' only in a variant. */
+	enum front_dialect_index variant;
 	const char *too_many; /* is sent to a connection that is one too many */
 	const char *fenced; /* is sent to a new connection while the routes have 'is_long_fenced' */
 	bool reads_ahead;   /* its clients may send a whole pipeline before they read any reply */
@@ -107,6 +112,11 @@ struct front_dialect {
 	void (*close)(struct front_session *session);
 	/* Parses and begins commands until one has to wait or is incomplete. Sets 'need', and returns how many bytes are done with. */
 	size_t (*take)(struct front_session *session, const uint8_t *bytes, size_t size);
+	/* Answers the first commands by direct_read.h, as far as that can be done. The session has
+	 * no entries. Returns how many bytes those commands had.
+	 */
+	size_t (*read_directly)(struct front_session *session, const uint8_t *bytes, size_t size,
+				struct front_output *output);
 	/* Takes the answer to an entry's operation; its context is the session. */
 	core_question_done *answered;
 	/* Begins an entry of FRONT_USE_QUEUED when its turn has come. NULL: the dialect queues entries only in empty lines. */
@@ -185,6 +195,7 @@ struct front_session {
 	bool is_known;          /* the user has logged in */
 	bool is_starved;  /* it waits for a parcel or a rival, and is to be run in each turn */
 	bool has_left;    /* its connection is closed */
+	bool is_tls;      /* The client has connected with TLS. */
 	bool has_overrun; /* see FRONT_OVERTIME */
 	bool is_listing;  /* its last entry lists or counts keys, and changes nothing */
 	uint8_t credit;   /* grows with each short run; see front_time_count() */
@@ -267,7 +278,14 @@ static inline const struct user *front_session_user(struct front_session *sessio
 	return session->user;
 }
 
-/* The same for a report. It never ends the session. */
+/* Does the same without a search, so it also returns NULL if the users have changed. */
+static inline const struct user *front_session_known_user(const struct front_session *session,
+							  const struct users *users)
+{
+	return session->users_serial == users->serial ? session->user : NULL;
+}
+
+/* Returns the user for a report. It never ends the session. */
 const struct user *front_session_shown_user(const struct front_session *session);
 
 /* Counts an attempt to log in. If 'text' is the "name secret" of a user, the session becomes that user's, and true is returned. */

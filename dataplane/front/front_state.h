@@ -20,7 +20,7 @@
 /* How often connections are searched for idle ones, and how often the pools are looked at. */
 #define IDLE_LOOK_MS 100u
 #define STALL_LOOK_MS 5u
-#define LISTENERS_MAX (2 * 8u * FRONT_DIALECTS) /* in clear, and with TLS */
+#define LISTENERS_MAX (2 * 8u * FRONT_VARIANTS) /* in clear, and with TLS */
 
 /* Bytes that wait between two turns. */
 struct held {

@@ -55,7 +55,8 @@ void flow_write_hello(const struct flow *flow, uint8_t *at)
 {
 	const struct wire_header header = { .kind = WIRE_HELLO };
 	const struct wire_hello hello = { .client_nonce = flow->nonce,
-					  .challenge = flow->challenge };
+					  .challenge = flow->challenge,
+					  .knows_slots = true };
 
 	wire_header_write(at, &header);
 	wire_hello_write(at + WIRE_HEADER_SIZE, &hello);

@@ -118,7 +118,7 @@ uint32_t load_source_partition_of(const struct load_source *source,
 	uint16_t key_size = source->settings->workload.format.key_size;
 
 	operation_key_write(key, key_size, operation->space, operation->key);
-	return wire_partition_of(key, key_size, source->partition_count);
+	return wire_place_key(key, key_size, source->partition_count, source->has_slots);
 }
 
 uint16_t load_source_worker_of(const struct load_source *source, const struct operation *operation)

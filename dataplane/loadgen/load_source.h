@@ -38,6 +38,7 @@ struct load_source {
 	uint64_t end;
 	uint16_t server_workers; /* 1 = nothing is routed */
 	uint16_t partition_count;
+	bool has_slots;
 	const uint16_t *owners; /* server worker by partition; NULL = partition % server_workers */
 	uint16_t full_bin; /* index of a bin whose datagram is due, or server_workers */
 	struct load_bin *bins;

@@ -35,18 +35,8 @@ struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 	entry->transfer = NULL;
 	entry->ends_line = command->ends_line;
 	entry->breaks_reply = command->breaks_reply;
-	entry->form.verb = command->verb;
-	entry->form.is_meta = command->is_meta;
-	entry->form.is_binary = command->is_binary;
-	entry->form.is_quiet = command->is_quiet;
-	entry->form.wants_cas = command->wants_cas;
-	entry->form.has_cas = command->has_cas;
-	entry->form.has_expiry = command->has_expiry;
-	entry->form.is_down = command->is_down;
-	if (command->is_binary)
-		entry->form.binary = command->binary;
+	memcached_form_fill(&entry->form, command);
 	if (command->is_meta) {
-		entry->form.meta = command->meta;
 		entry->creates = command->creates;
 		entry->cas = command->cas;
 	} else if (unlikely(kind == ENTRY_STATS)) {

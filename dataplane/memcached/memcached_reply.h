@@ -38,6 +38,23 @@ struct memcached_form {
 	struct memcached_binary binary;
 };
 
+static inline void memcached_form_fill(struct memcached_form *form,
+				       const struct memcached_command *command)
+{
+	form->verb = command->verb;
+	form->is_meta = command->is_meta;
+	form->is_binary = command->is_binary;
+	form->is_quiet = command->is_quiet;
+	form->wants_cas = command->wants_cas;
+	form->has_cas = command->has_cas;
+	form->has_expiry = command->has_expiry;
+	form->is_down = command->is_down;
+	if (command->is_binary)
+		form->binary = command->binary;
+	if (command->is_meta)
+		form->meta = command->meta;
+}
+
 struct memcached_answer {
 	uint8_t result;      /* enum memcached_result */
 	bool is_value_apart; /* the value and its end are not written, but follow */

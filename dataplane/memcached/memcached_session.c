@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "dataplane/front/front_large.h"
+#include "dataplane/memcached/memcached_direct.h"
 #include "dataplane/memcached/memcached_entry.h"
 #include "dataplane/memcached/memcached_expiry.h"
 #include "dataplane/memcached/memcached_login.h"
@@ -696,12 +697,14 @@ static bool is_filling(const struct front_session *front)
 const struct front_dialect memcached_dialect = {
 	.name = "memcached",
 	.index = FRONT_MEMCACHED,
+	.variant = FRONT_MEMCACHED,
 	.too_many = "ERROR Too many open connections\r\n",
 	.fenced = "SERVER_ERROR " FRONT_FENCED_TEXT "\r\n",
 	.session_size = sizeof(struct memcached_session),
 	.open = open_session,
 	.close = memcached_entries_forget,
 	.take = take,
+	.read_directly = memcached_direct_read,
 	.answered = memcached_entry_done,
 	.tell = memcached_entries_tell,
 	.settle = memcached_entries_settle,

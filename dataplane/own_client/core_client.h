@@ -125,7 +125,7 @@ bool core_client_keep(struct core_client *client, struct core_question *question
 /* Asks a question that was kept. Its time begins now. It may be called within core_question_done. */
 void core_client_ask_kept(struct core_client *client, struct core_question *question);
 
-/* Copies the operation, which fits a datagram of its own, into a parcel. 'hash' is wire_key_hash() of its key. False: too many parcels are in use. */
+/* Copies the operation, which fits a datagram of its own, into a parcel. 'hash' is core_key_hash() of its key. False: too many parcels are in use. */
 bool core_client_ask(struct core_client *client, uint32_t hash, struct core_question *question,
 		     const struct wire_request_op *op);
 

@@ -150,7 +150,7 @@ static uint32_t find_filling(const struct core_client *client, uint32_t destinat
 
 static uint32_t partition_of(const struct core_client *client, const struct wire_request_op *op)
 {
-	return wire_partition_of(op->key, op->key_size, client->world.shared->partition_count);
+	return core_partition_of(client->world.shared, op->key, op->key_size);
 }
 
 uint32_t core_client_destination(struct core_client *client, const struct wire_request_op *op)

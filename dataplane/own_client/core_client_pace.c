@@ -51,8 +51,7 @@ static struct core_window *window_of(struct core_client *client, uint32_t partit
 uint64_t core_client_window_bit(const struct core_client *client, const uint8_t *key,
 				uint32_t key_size)
 {
-	uint32_t partition =
-		wire_partition_of(key, key_size, client->world.shared->partition_count);
+	uint32_t partition = core_partition_of(client->world.shared, key, key_size);
 
 	return UINT64_C(1) << route_of(client)->owners[partition] % WINDOWS_MAX;
 }
@@ -70,8 +69,7 @@ struct core_window *core_client_claim(struct core_client *client, const struct w
 				      struct core_claim *claim)
 {
 	struct core_window *window =
-		window_of(client, wire_partition_of(op->key, op->key_size,
-						    client->world.shared->partition_count));
+		window_of(client, core_partition_of(client->world.shared, op->key, op->key_size));
 
 	claim_in(client, window, claim);
 	return window;

@@ -39,6 +39,7 @@ static void send_by_core(void *context, struct rte_mbuf *mbuf, uint32_t dispatch
 {
 	struct core *core = context;
 
+	core->calm_until_ms = 0;
 	/* each packet makes one frame at most, and a question for a station */
 	if (unlikely(core->tx_count + 2 > CORE_TX_MAX))
 		core_transmit(core);
@@ -167,7 +168,7 @@ uint32_t core_client_partition_of(const struct core_client *client,
 {
 	const struct wire_request_op op = core_client_operation_of(question);
 
-	return wire_partition_of(op.key, op.key_size, client->world.shared->partition_count);
+	return core_partition_of(client->world.shared, op.key, op.key_size);
 }
 
 /* The worker whose port and queue the parcel takes if it leaves the node; the same for all its copies. */
@@ -179,7 +180,7 @@ static uint32_t entry_worker(const struct core_client *client, const struct core
 	if (client->world.index < shared->worker_count)
 		return client->world.index;
 	op = core_client_operation_of(parcel->questions[0]);
-	return shared->worker_of[wire_partition_of(op.key, op.key_size, shared->partition_count)];
+	return shared->worker_of[core_partition_of(shared, op.key, op.key_size)];
 }
 
 /* The core that dispatches a copy. One that is no worker cannot forward, so it keeps only reads that the routes of this turn serve here. */

@@ -19,7 +19,7 @@ int core_client_limit_wait(struct core_client *client, uint32_t wait_ms)
 	client->probe_keys = calloc(count, sizeof(*client->probe_keys));
 	if (!client->probes || !client->probe_keys)
 		return -ENOMEM;
-	wire_partition_keys(client->probe_keys, count);
+	wire_partition_keys(client->probe_keys, count, client->world.shared->has_slots);
 	client->wait_ms = wait_ms;
 	return 0;
 }
@@ -38,8 +38,9 @@ static void begin_probe(struct core_client *client, uint32_t partition)
 	probe->question.asker = client;
 	if (client->probe_count < ALONE_MAX
 		    ? core_client_ask_alone(client, &probe->question, &op, 0)
-		    : core_client_ask(client, wire_key_hash(op.key, op.key_size), &probe->question,
-				      &op))
+		    : core_client_ask(client,
+				      core_key_hash(client->world.shared, op.key, op.key_size),
+				      &probe->question, &op))
 		client->probe_count++;
 }
 

@@ -32,7 +32,7 @@ static struct item *find_item(const struct core *core, uint32_t partition, const
 bool near_value_find(const struct core *core, const uint8_t *key, uint32_t key_size,
 		     const struct wire_outline *outline, struct near_value *value)
 {
-	const uint32_t partition = wire_partition_of(key, key_size, core->shared->partition_count);
+	const uint32_t partition = core_partition_of(core->shared, key, key_size);
 	const struct shard *shard = shard_of(core->shared, partition);
 	struct item *item = find_item(core, partition, key, key_size);
 	uint32_t size = 0;

@@ -45,7 +45,7 @@ static void break_off(struct replication *replication, struct copy_out *out, enu
 	copy_stream_close(&out->stream);
 	replication->ways[out->way].refused +=
 		out->is_needed && !copy_state_is_broken(out->status.state);
-	replication->told[out->stream.name.partition] = 0;
+	__atomic_store_n(&replication->told[out->stream.name.partition], 0, __ATOMIC_RELEASE);
 	set_state(replication, out, state);
 	__atomic_store_n(&replication->all_answered_ms, 0, __ATOMIC_RELAXED);
 }
@@ -177,8 +177,8 @@ void copy_send_need(struct core *core, struct copy_out *out)
 	struct replication *replication = core->replication;
 
 	replication->ways[out->way].needed++;
-	replication->writable_until_ms = 0;
-	replication->told[out->stream.name.partition] = 0;
+	__atomic_store_n(&replication->writable_until_ms, 0, __ATOMIC_RELEASE);
+	__atomic_store_n(&replication->told[out->stream.name.partition], 0, __ATOMIC_RELEASE);
 	out->is_needed = out->stream.is_needed = true;
 	out->needed_turn = replication->turn;
 	out->marked_version = partition_version(out->stream.partition);
@@ -310,9 +310,8 @@ void copy_send_end_leases(struct core *core)
 	for (uint32_t i = 0; i < replication->way_count; i++)
 		is_any_over |= replication->ways[i].needed > 0 &&
 			       !is_way_leased(core, &replication->ways[i]);
-	if (is_any_over)
-		memset(replication->told, 0,
-		       core->shared->partition_count * sizeof(*replication->told));
+	for (uint32_t p = 0; is_any_over && p < core->shared->partition_count; p++)
+		__atomic_store_n(&replication->told[p], 0, __ATOMIC_RELEASE);
 }
 
 /* A mark is a version and the turn in which it was the newest: when that turn is done, the copy has all up to it. So nobody has to look through what is
@@ -354,7 +353,7 @@ void copy_send_renew(struct core *core, uint32_t partition)
 		else if (!replication->settings.answers_at_once)
 			told = RTE_MIN(told, out->status.version_acked);
 	}
-	replication->told[partition] = told;
+	__atomic_store_n(&replication->told[partition], told, __ATOMIC_RELEASE);
 }
 
 bool copy_send_may_be_full(const struct core *core, uint32_t partition)
@@ -469,7 +468,7 @@ static void renew_writable(struct replication *replication)
 		else if (way->needed > 0)
 			until_ms = RTE_MIN(until_ms, lease_end_ms(replication, way));
 	}
-	replication->writable_until_ms = until_ms;
+	__atomic_store_n(&replication->writable_until_ms, until_ms, __ATOMIC_RELEASE);
 }
 
 void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
@@ -665,7 +664,7 @@ static void tick_way(struct core *core, struct copy_way *way)
 	copy_lane_limit_flight(way->lane, peer_room_share(core->replication->port_room, core->route,
 							  copy_lane_round_trip_ms(way->lane)));
 	copy_lane_tick(way->lane, core->now_ms);
-	if (core->now_ms >= copy_lane_stats(way->lane)->sent_ms + idle_ms)
+	if (core->now_ms >= copy_send_beat_after(copy_lane_stats(way->lane)->sent_ms, idle_ms))
 		copy_lane_ask(way->lane, core->replication->turn);
 	if (is_tight != way->is_tight)
 		rest_all(core, way, is_tight);
@@ -702,6 +701,7 @@ static bool waits_for_worker(const struct core *core)
 void copy_send_tick(struct core *core)
 {
 	struct replication *replication = core->replication;
+	const uint64_t own_count = core->shared->partition_count / core->shared->worker_count + 1;
 	uint64_t answered_ms = UINT64_MAX;
 
 	look_at_workers(core);
@@ -716,9 +716,10 @@ void copy_send_tick(struct core *core)
 			answered_ms = way->refused > 0 ? 0 : RTE_MIN(answered_ms, way->answered_ms);
 	}
 	__atomic_store_n(&replication->all_answered_ms, answered_ms, __ATOMIC_RELAXED);
-	look_at_next(core);
-	for (; replication->ticks_missed > 0; replication->ticks_missed--)
+	/* One partition is looked at for each millisecond, also for those that the worker has rested. */
+	for (uint64_t i = RTE_MIN(core->now_ms - replication->ticked_ms, own_count); i > 0; i--)
 		look_at_next(core);
+	replication->ticked_ms = core->now_ms;
 }
 
 /* ---- datagrams ---- */

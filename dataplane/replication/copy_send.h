@@ -42,6 +42,12 @@ void copy_send_recalled(const struct core *core, struct copy_out *out,
 void copy_send_look_at_new(struct core *core);
 /* A lane that has sent nothing for so long says that its owner lives. */
 uint32_t copy_send_idle_ms(const struct core *core);
+
+/* Idle lanes all speak at multiples of that time, so that one wake-up serves them. */
+static inline uint64_t copy_send_beat_after(uint64_t ms, uint32_t idle_ms)
+{
+	return ms - ms % idle_ms + idle_ms;
+}
 /* When the clock has moved: checks backups, keeps lanes alive. */
 void copy_send_tick(struct core *core);
 /* Puts datagrams into core->tx as long as there is room. */

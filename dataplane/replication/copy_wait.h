@@ -34,4 +34,8 @@ void copy_wait_forget(struct core *core, uint32_t session_id, uint64_t token);
 /* Drops replies that have waited for too long, and fits their memory to the lanes. */
 void copy_wait_expire(struct core *core);
 
+/* Whether any core may answer at once with a live item of the worker 'owner', or for NULL with a miss. */
+bool copy_wait_may_answer(struct core *core, const struct core *owner, uint32_t partition,
+			  const struct item *item);
+
 #endif

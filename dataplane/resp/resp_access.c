@@ -6,12 +6,10 @@ static bool may_use_keys(const struct user *user, const struct resp_command *com
 			 uint32_t word_count)
 {
 	const struct resp_rule *rule = command->rule;
-	const bool has_one_key = rule->fold == RESP_FOLD_NONE && rule->verb != RESP_WATCH &&
-				 rule->verb != RESP_RENAME;
+	const struct resp_key_words keys = resp_command_key_words(command);
 	const enum user_right right = rule->verb <= RESP_WATCH ? USER_READ : USER_WRITE;
 
-	for (uint32_t i = 1; i < (has_one_key ? 2 : word_count);
-	     i += rule->fold == RESP_FOLD_OK ? 2 : 1) {
+	for (int32_t i = keys.first; i <= keys.last && i < (int32_t)word_count; i += keys.step) {
 		if (!user_may_use_key(user, right, command->words[i].at, command->words[i].size))
 			return false;
 	}

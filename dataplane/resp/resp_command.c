@@ -88,6 +88,53 @@ static const struct resp_rule rules[] = {
 	{ "host:", -1, RESP_QUIT, RESP_FOLD_NONE, 0 },
 };
 
+/* The last two rules are no commands. */
+const struct resp_rule *resp_rules(uint32_t *count)
+{
+	*count = RTE_DIM(rules) - 2;
+	return rules;
+}
+
+const struct resp_rule *resp_rule_of_cluster(struct resp_word name)
+{
+	static const struct resp_rule more[] = {
+		{ .name = "cluster", .verb = RESP_CLUSTER },
+		{ .name = "command", .verb = RESP_CLUSTER },
+		{ .name = "readwrite", .verb = RESP_READONLY },
+		{ .name = "asking", .verb = RESP_READONLY },
+	};
+
+	for (size_t i = 0; i < RTE_DIM(more); i++) {
+		if (resp_word_is(name, more[i].name))
+			return &more[i];
+	}
+	return NULL;
+}
+
+struct resp_key_words resp_rule_key_words(const struct resp_rule *rule)
+{
+	if (rule->verb == RESP_RENAME)
+		return (struct resp_key_words){ 1, 2, 1 };
+	if (rule->verb >= RESP_EVAL)
+		return (struct resp_key_words){ 0 };
+	if (rule->fold == RESP_FOLD_NONE && rule->verb != RESP_WATCH)
+		return (struct resp_key_words){ 1, 1, 1 };
+	return (struct resp_key_words){ 1, -1, rule->fold == RESP_FOLD_OK ? 2 : 1 };
+}
+
+struct resp_key_words resp_command_key_words(const struct resp_command *command)
+{
+	struct resp_key_words keys = resp_rule_key_words(command->rule);
+	int64_t count;
+
+	if (command->rule->verb == RESP_EVAL && resp_word_number(command->words[2], &count) &&
+	    count > 0 && count <= command->count - 3)
+		return (struct resp_key_words){ 3, 2 + (int32_t)count, 1 };
+	if (keys.last < 0)
+		keys.last += (int32_t)command->count;
+	return keys;
+}
+
 /* An error that is no constant may hold the client's bytes, which the log must not show. */
 void resp_count_error(struct front_session *session, const struct resp_reply *error,
 		      const struct resp_rule *rule)

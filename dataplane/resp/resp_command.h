@@ -31,6 +31,23 @@ struct resp_command {
 	struct resp_command *next;
 };
 
+/* A command's keys are its words 'first' to 'last', every 'step'. Without keys, 'first' is 0. */
+struct resp_key_words {
+	int32_t first;
+	int32_t last;
+	int32_t step;
+};
+
+/* The result is as COMMAND tells it: a 'last' of -1 is the last word, and a script has no keys. */
+struct resp_key_words resp_rule_key_words(const struct resp_rule *rule);
+struct resp_key_words resp_command_key_words(const struct resp_command *command);
+
+/* Returns the rules that COMMAND lists. */
+const struct resp_rule *resp_rules(uint32_t *count);
+
+/* Returns the rule of a command that only the port for cluster clients has, or NULL. */
+const struct resp_rule *resp_rule_of_cluster(struct resp_word name);
+
 /* Returns the rule of the command with that name, or NULL. */
 const struct resp_rule *resp_rule_find(struct resp_word name);
 

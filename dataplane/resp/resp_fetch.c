@@ -32,7 +32,8 @@ static struct resp_word key_of(const struct resp_entry *entry)
 
 static struct resp_fetch **place_of(const struct resp_entry *entry)
 {
-	return &resp_host_of(host_of(entry))->fetches[entry->front.hash % RESP_STEP_BUCKETS];
+	return &resp_host_of(host_of(entry))
+			->fetches[core_hash_bucket(entry->front.hash, RESP_STEP_BUCKETS)];
 }
 
 static uint8_t *take_granted(struct front_host *host, const struct front_wish *wish)

@@ -7,7 +7,7 @@
 void resp_hint_item(struct resp_hints *hints, const struct core *core, uint32_t hash,
 		    struct resp_word key, struct resp_word value, uint64_t version)
 {
-	struct resp_guess *guess = &hints->guesses[hash % RESP_GUESSES];
+	struct resp_guess *guess = &hints->guesses[core_hash_bucket(hash, RESP_GUESSES)];
 
 	if (value.size > RESP_GUESS_SIZE_MAX)
 		return;
@@ -21,7 +21,7 @@ void resp_hint_item(struct resp_hints *hints, const struct core *core, uint32_t 
 bool resp_hint_take(struct resp_hints *hints, const struct core *core, uint32_t hash,
 		    struct resp_word key, struct resp_guess *taken)
 {
-	struct resp_guess *guess = &hints->guesses[hash % RESP_GUESSES];
+	struct resp_guess *guess = &hints->guesses[core_hash_bucket(hash, RESP_GUESSES)];
 	struct key_digest digest;
 
 	if (guess->version == 0 || guess->map_version != core->route->map_version)

@@ -43,12 +43,13 @@ bool resp_hint_take(struct resp_hints *hints, const struct core *core, uint32_t 
 
 static inline void resp_hint_busy(struct resp_hints *hints, uint32_t hash, uint64_t until_ms)
 {
-	hints->busy[hash % RESP_BUSY_KEYS] = (struct resp_busy_key){ hash, until_ms };
+	hints->busy[core_hash_bucket(hash, RESP_BUSY_KEYS)] =
+		(struct resp_busy_key){ hash, until_ms };
 }
 
 static inline bool resp_hint_is_busy(const struct resp_hints *hints, uint32_t hash, uint64_t now_ms)
 {
-	const struct resp_busy_key *key = &hints->busy[hash % RESP_BUSY_KEYS];
+	const struct resp_busy_key *key = &hints->busy[core_hash_bucket(hash, RESP_BUSY_KEYS)];
 
 	return key->hash == hash && now_ms < key->until_ms;
 }

@@ -17,11 +17,16 @@
 struct resp_word resp_key_build(uint8_t database, struct resp_word key,
 				uint8_t room[WIRE_KEY_SIZE_MAX]);
 
+static inline bool resp_key_is_stored_as_is(uint8_t database, struct resp_word key)
+{
+	return database == 0 && key.size - 1 < WIRE_KEY_SIZE_MAX && key.at[0] != RESP_KEY_MARK;
+}
+
 /* Returns the key as it is stored: 'key' itself, or bytes in 'room'. */
 static inline struct resp_word resp_key_stored(uint8_t database, struct resp_word key,
 					       uint8_t room[WIRE_KEY_SIZE_MAX])
 {
-	if (database == 0 && key.size - 1 < WIRE_KEY_SIZE_MAX && key.at[0] != RESP_KEY_MARK)
+	if (resp_key_is_stored_as_is(database, key))
 		return key;
 	return resp_key_build(database, key, room);
 }

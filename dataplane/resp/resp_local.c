@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Logins, the settings of a connection, and INFO. Every node says that it stands alone, because it answers for every key. */
+/* Logins, the settings of a connection, and INFO. On the plain port a node says that it stands alone, because it answers for every key. */
 #include "dataplane/resp/resp_local.h"
 
 #include <inttypes.h>
@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "dataplane/front/front_node.h"
+#include "dataplane/resp/resp_cluster.h"
+#include "dataplane/resp/resp_redirect.h"
 #include "dataplane/resp/resp_script.h"
 
 /* Clients choose their commands by this number. Godwit's own release is in INFO, too. */
@@ -83,6 +85,11 @@ static struct resp_reply join(const struct resp_session *session, const struct r
 	return resp_reply_of_buffer(session->front.host, &buffer);
 }
 
+static const char *mode_of(const struct front_session *session)
+{
+	return resp_is_cluster_client(session) ? "cluster" : "standalone";
+}
+
 static struct resp_reply greet(const struct resp_session *session)
 {
 	const struct resp_reply replies[] = {
@@ -92,7 +99,7 @@ static struct resp_reply greet(const struct resp_session *session)
 		text_of("version"), text_of(REDIS_VERSION),
 		text_of("proto"), resp_integer(session->is_resp3 ? 3 : 2),
 		text_of("id"), resp_integer((int64_t)session->id),
-		text_of("mode"), text_of("standalone"),
+		text_of("mode"), text_of(mode_of(&session->front)),
 		text_of("role"), text_of("master"),
 		text_of("modules"), resp_number(RESP_ARRAY, 0),
 		/* clang-format on */
@@ -239,8 +246,8 @@ static struct resp_reply answer_info(const struct front_session *front,
 
 	front_node_add_up(node, FRONT_RESP, &totals);
 	begin_section(&page, "server");
-	say(&page, "redis_version:%s\r\ngodwit_version:%s\r\nredis_mode:standalone\r\n",
-	    REDIS_VERSION, GODWIT_VERSION);
+	say(&page, "redis_version:%s\r\ngodwit_version:%s\r\nredis_mode:%s\r\n", REDIS_VERSION,
+	    GODWIT_VERSION, mode_of(front));
 	say_number(&page, "process_id", (uint64_t)getpid());
 	say_number(&page, "tcp_port", front_client_is_unix(front->server) ? 0 : front->server.port);
 	say_number(&page, "uptime_in_seconds",
@@ -261,7 +268,7 @@ static struct resp_reply answer_info(const struct front_session *front,
 	begin_section(&page, "replication");
 	say(&page, "role:master\r\nconnected_slaves:0\r\n");
 	begin_section(&page, "cluster");
-	say_number(&page, "cluster_enabled", 0);
+	say_number(&page, "cluster_enabled", resp_is_cluster_client(front));
 	begin_section(&page, "keyspace");
 	if (totals.items > 0)
 		say(&page, "db0:keys=%" PRIu64 ",expires=0,avg_ttl=0\r\n", totals.items);
@@ -294,6 +301,8 @@ static struct resp_reply answer(struct resp_session *session, const struct resp_
 		return answer_auth(session, command);
 	case RESP_SELECT:
 		return answer_select(session, command->words[1]);
+	case RESP_CLUSTER:
+		return resp_cluster_answer(session, command);
 	case RESP_UNWATCH:
 		session->watch = (struct resp_watch){ 0 };
 		return resp_status("OK");

@@ -18,6 +18,7 @@
 	  "writes of keys that transactions, scripts and similar commands have changed")           \
 	X(STEP_CONFLICTS, step_conflicts,                                                          \
 	  "times that such commands ran again, because another client had changed the key")        \
+	X(REDIRECTIONS, redirections, "commands of cluster clients that were answered MOVED")      \
 	X(SCRIPTS, scripts, "runs of scripts")                                                     \
 	X(SCRIPTS_STOPPED, scripts_stopped, "runs of scripts that met a limit")
 

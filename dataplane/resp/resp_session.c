@@ -8,8 +8,10 @@
 #include "dataplane/front/front_node.h"
 #include "dataplane/resp/resp_access.h"
 #include "dataplane/resp/resp_batch.h"
+#include "dataplane/resp/resp_direct.h"
 #include "dataplane/resp/resp_entry.h"
 #include "dataplane/resp/resp_local.h"
+#include "dataplane/resp/resp_redirect.h"
 #include "dataplane/resp/resp_script.h"
 #include "dataplane/resp/resp_stale.h"
 #include "dataplane/resp/resp_step.h"
@@ -374,6 +376,9 @@ static bool begin_lasting(struct resp_session *session, const struct arrival *ar
 	resp_room_assign(host, command, wish.kind);
 	/* Only now are the words behind the first ones known. */
 	error = judge(session, command, command->count);
+	if (error.kind == RESP_NOTHING && command->count > SHORT_WORDS_MAX &&
+	    resp_is_cluster_client(&session->front))
+		error = resp_redirect_judge(session, command);
 	if (error.kind != RESP_NOTHING) {
 		resp_commands_destroy(host, command);
 		return refuse(session, counted(session, arrival->command.rule, error));
@@ -458,14 +463,25 @@ static bool choose_way(struct resp_session *session, struct arrival *arrival)
 	struct resp_reply error = resp_command_identify(session->front.host, &arrival->command);
 	uint8_t verb;
 
-	if (unlikely(error.kind != RESP_NOTHING))
-		return refuse_unidentified(session, arrival, error);
+	if (unlikely(error.kind != RESP_NOTHING)) {
+		const struct resp_rule *rule = resp_rule_of_cluster(command->words[0]);
+
+		if (!rule || !resp_is_cluster_client(&session->front))
+			return refuse_unidentified(session, arrival, error);
+		arrival->command.rule = rule;
+		resp_reply_replace(session->front.host, &error, resp_nothing());
+	}
 	verb = command->rule->verb;
 	if (unlikely(front_users_of(session->front.host))) {
 		error = judge(session, command, SHORT_WORDS_MAX);
 		session->watch.has_failed |=
 			verb == RESP_WATCH && error.refusal == FRONT_REFUSAL_DENIED;
 		if (error.kind != RESP_NOTHING)
+			return refuse(session, counted(session, command->rule, error));
+	}
+	if (resp_is_cluster_client(&session->front) && command->count <= SHORT_WORDS_MAX) {
+		error = resp_redirect_judge(session, command);
+		if (unlikely(error.kind != RESP_NOTHING))
 			return refuse(session, counted(session, command->rule, error));
 	}
 	if (likely(verb < RESP_EVAL && verb != RESP_WATCH && !session->transaction.is_open &&
@@ -717,7 +733,8 @@ static size_t take(struct front_session *front, const uint8_t *bytes, size_t siz
 	if (unlikely(session->is_unfinished)) {
 		session->is_stepwise |=
 			done == size && has_only_multi(session) &&
-			resp_host_of(session->front.host)->node->settings.marks_exec_errors;
+			(resp_host_of(session->front.host)->node->settings.marks_exec_errors ||
+			 resp_is_cluster_client(front));
 		count_unfinished(session);
 	}
 	return front->is_over ? size : done;
@@ -796,28 +813,34 @@ static void stop(struct front_host *host)
 	free(resp_host_of(host));
 }
 
-const struct front_dialect resp_dialect = {
-	.name = "resp",
-	.index = FRONT_RESP,
-	.too_many = "-ERR max number of clients reached\r\n",
-	.fenced = "-CLUSTERDOWN " FRONT_FENCED_TEXT "\r\n",
-	.reads_ahead = true,
-	.session_size = sizeof(struct resp_session),
-	.open = open_session,
-	.close = close_session,
-	.take = take,
-	.answered = resp_entry_answered,
-	.begin = resp_entry_begin,
-	.tell = resp_entries_tell,
-	.settle = resp_entries_settle,
-	.is_filling = is_filling,
-	.held_size = held_size,
-	.moved = resp_entry_moved,
-	.leave = leave,
-	.start = start,
-	.turn = resp_steps_run,
-	.stop = stop,
-};
+/* clang-format off */
+#define FIELDS_OF_BOTH_VARIANTS \
+	.name = "resp", \
+	.index = FRONT_RESP, \
+	.too_many = "-ERR max number of clients reached\r\n", \
+	.fenced = "-CLUSTERDOWN " FRONT_FENCED_TEXT "\r\n", \
+	.reads_ahead = true, \
+	.session_size = sizeof(struct resp_session), \
+	.open = open_session, \
+	.close = close_session, \
+	.take = take, \
+	.read_directly = resp_direct_read, \
+	.answered = resp_entry_answered, \
+	.begin = resp_entry_begin, \
+	.tell = resp_entries_tell, \
+	.settle = resp_entries_settle, \
+	.is_filling = is_filling, \
+	.held_size = held_size, \
+	.moved = resp_entry_moved, \
+	.leave = leave, \
+	.start = start, \
+	.turn = resp_steps_run, \
+	.stop = stop
+/* clang-format on */
+
+const struct front_dialect resp_dialect = { FIELDS_OF_BOTH_VARIANTS, .variant = FRONT_RESP };
+const struct front_dialect resp_cluster_dialect = { FIELDS_OF_BOTH_VARIANTS,
+						    .variant = FRONT_RESP_CLUSTER };
 
 uint64_t resp_bytes_max(uint64_t front_count, uint64_t value_size_max)
 {

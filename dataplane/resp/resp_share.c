@@ -17,7 +17,7 @@ static void ask(struct resp_session *session, const struct resp_digest *digest,
 	entry->batch = NULL;
 	entry->own = *call;
 	entry->calls = &entry->own;
-	entry->front.hash = wire_key_hash(key, sizeof(key));
+	entry->front.hash = core_key_hash(session->front.host->core->shared, key, sizeof(key));
 	front_entry_hold(&session->front, &entry->front);
 	resp_step_join(entry, (struct resp_word){ key, sizeof(key) });
 }

@@ -63,6 +63,7 @@ enum resp_verb {
 	RESP_HELLO,
 	RESP_AUTH,
 	RESP_SELECT,
+	RESP_CLUSTER, /* CLUSTER and COMMAND */
 	/* This one is a series of calls. */
 	RESP_RENAME,
 	/* These visit all partitions. */

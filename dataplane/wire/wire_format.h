@@ -51,7 +51,7 @@ enum wire_kind {
 
 /* HELLO and HELLO_REPLY have a body of the same size, so an answer is never longer than the question.
  *
- * HELLO:       0 client_nonce u64 | 8 challenge u64 (0 at first) | 16 repeat_ms u32 | 20 takes_segments u8 | 21 zeros
+ * HELLO:       0 client_nonce u64 | 8 challenge u64 (0 at first) | 16 repeat_ms u32 | 20 takes_segments u8 | 21 knows_slots u8 | 22 zeros
  * HELLO_REPLY: 0 client_nonce u64 | 8 challenge u64 | 16 stage u8 | 17 version_max u8 | 18 worker_count u16 |
  *              20 partition_count u16 | 22 value_size_max u16 | 24 datagram_size_max u32 (UDP payload bytes) |
  *              28 boot_id u64 | 36 base_port u16 | 38 worker_index u16 | 40 replay_window u32 (sequences) |
@@ -63,8 +63,11 @@ enum wire_kind {
  * stage 1: 'challenge' is to be echoed in a second HELLO from the same address and port.
  * stage 2: the header carries the granted session_id and token.
  * stage 3: the node refuses clients in clear, or the ticket of this one: see wire_client_seal.h.
+ * A node with WIRE_FEATURE_SLOTS refuses a client without knows_slots = 1. The header of that reply has WIRE_VERSION_OF_SLOTS, which
+ * the clients of all releases report as another version of the protocol.
  */
 #define WIRE_HELLO_BODY_SIZE 64u
+#define WIRE_VERSION_OF_SLOTS 2u
 enum wire_hello_stage {
 	WIRE_HELLO_CHALLENGE = 1,
 	WIRE_HELLO_GRANTED = 2,
@@ -135,6 +138,8 @@ enum wire_feature {
 	WIRE_FEATURE_HASHES = 0x4000000,
 	/* The node knows the table's bundles, and a member's fields from 'failover_ms' on. Clients are not told. */
 	WIRE_FEATURE_BUNDLES = 0x200000,
+	/* The cluster places keys by wire_slot.h. All its members have this feature, or none. */
+	WIRE_FEATURE_SLOTS = 0x10000000,
 };
 
 /* Reply operation:

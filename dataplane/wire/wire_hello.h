@@ -14,6 +14,7 @@ struct wire_hello {
 	uint64_t challenge;    /* 0 at first; then what HELLO_REPLY brought */
 	uint32_t repeat_ms;    /* a request is sent again for so long; 0 = WIRE_RETRANSMIT_MS_MAX */
 	bool takes_segments;
+	bool knows_slots;
 };
 
 struct wire_hello_reply {

@@ -18,7 +18,8 @@ uint32_t wire_key_hash(const void *key, size_t key_size)
 	return (uint32_t)XXH3_64bits(key, key_size);
 }
 
-void wire_partition_keys(uint8_t (*keys)[WIRE_PARTITION_KEY_SIZE], uint32_t partition_count)
+void wire_partition_keys(uint8_t (*keys)[WIRE_PARTITION_KEY_SIZE], uint32_t partition_count,
+			 bool has_slots)
 {
 	bool is_found[PARTITION_COUNT_MAX] = { false };
 
@@ -27,7 +28,7 @@ void wire_partition_keys(uint8_t (*keys)[WIRE_PARTITION_KEY_SIZE], uint32_t part
 		uint32_t partition;
 
 		wire_put_u32(key, number);
-		partition = wire_partition_of(key, sizeof(key), partition_count);
+		partition = wire_place_key(key, sizeof(key), partition_count, has_slots);
 		if (is_found[partition])
 			continue;
 		is_found[partition] = true;

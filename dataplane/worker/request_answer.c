@@ -56,9 +56,9 @@ void request_answer_refuse_each(struct core *core, struct request *request,
 		if (status == WIRE_RETRY)
 			request_reply_retry(core, request, op.opcode);
 		else if (status == WIRE_NOT_OWNER)
-			request_reply_not_owner(core, request, op.opcode,
-						wire_partition_of(op.key, op.key_size,
-								  core->shared->partition_count));
+			request_reply_not_owner(
+				core, request, op.opcode,
+				core_partition_of(core->shared, op.key, op.key_size));
 		else
 			request_reply_status(core, request, op.opcode, status, 0);
 	}

@@ -61,7 +61,7 @@ static void write_hello_reply(const struct core *core, uint8_t *payload,
 		.replay_window_size = REPLAY_WINDOW_SIZE,
 		.uptime_ms = uptime_ms(core),
 		.ipv4 = shared->local.ipv4,
-		.features = core->route->features,
+		.features = core->route->features | (shared->has_slots ? WIRE_FEATURE_SLOTS : 0),
 		.large_value_size_max = shared->large_value_size_max,
 		.long_size_max = hello->takes_segments ? shared->datagram_size_max : 0,
 	};
@@ -128,7 +128,12 @@ static void answer_hello(struct core *core, struct rte_mbuf *mbuf, const struct 
 				   core->now_ms, &answer);
 	if (result == SESSION_NOT_ALLOWED)
 		reason = DROP_HELLO_NOT_ALLOWED;
-	if (result == SESSION_GRANTED) {
+	if (result == SESSION_GRANTED && core->shared->has_slots && !hello.knows_slots) {
+		client_refusal_note(&core->refusals[CORE_REFUSAL_SLOTS],
+				    packet_client(&core->shared->local, view), "another version");
+		payload_of(mbuf)[WIRE_AT_VERSION] = WIRE_VERSION_OF_SLOTS;
+		stage = WIRE_HELLO_REFUSED;
+	} else if (result == SESSION_GRANTED) {
 		reason = grant(core, view, &greeting, &answer);
 		stage = answer.session_id ? WIRE_HELLO_GRANTED : WIRE_HELLO_REFUSED;
 	}

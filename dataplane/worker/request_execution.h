@@ -8,6 +8,7 @@
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/core/core_state.h"
 #include "dataplane/core/request_reply.h"
+#include "dataplane/worker/read_rule.h"
 #include "dataplane/worker/request_room.h"
 #include "storage/bytes.h"
 #include "storage/large_value.h"
@@ -28,17 +29,14 @@ struct execution {
 	const struct execution_extra *extra; /* NULL, but in a META and with KEEP_TTL */
 };
 
-/* Whether the item counts as absent since its partition was flushed; it may be another worker's. */
-static inline bool is_flushed(const struct execution *e, const struct item *item)
+static inline bool is_live(const struct execution *e, const struct item *item)
 {
 	const struct core *core = e->core;
 	uint8_t worker = core->batch.ops[e->i].worker;
 	const struct shard *shard =
 		likely(worker == core->index) ? core->shard : core->shared->cores[worker]->shard;
 
-	return unlikely(shard_may_be_flushed(shard, core_item_ms(core))) &&
-	       shard_is_flushed(shard, core->batch.keys.keys[e->i].partition, item,
-				core_item_ms(core));
+	return read_rule_is_live(core, shard, core->batch.keys.keys[e->i].partition, item);
 }
 
 /* What the key maps to; an expired or flushed item is none. */
@@ -50,9 +48,7 @@ static inline struct item *peek_item(const struct execution *e)
 	/* only writes of the batch replace, or evict, what was found in it */
 	if (batch->has_writes && batch->ops[e->i].worker == e->core->index)
 		item = shard_batch_item(e->core->shard, &batch->keys, e->i);
-	if (!item || item_is_expired(item, core_item_ms(e->core)))
-		return NULL;
-	return is_flushed(e, item) ? NULL : item;
+	return item && is_live(e, item) ? item : NULL;
 }
 
 /* The same, and it counts as use, for eviction. */

@@ -76,32 +76,42 @@ static void fill_note(const struct core *core, struct request_note *note,
 	memcpy(note->key, op->key, op->key_size);
 }
 
-static void note_keys(struct core *core, const struct packet_view *view, uint32_t first,
-		      uint32_t end)
+static void note_operation(struct core *core, const struct packet_view *view,
+			   const struct wire_request_op *op, bool is_executed)
 {
 	struct request_watch *watch = core->watch;
 	struct request_note note;
 
-	for (uint32_t i = first; i < end; i++) {
-		const struct request_op *op = &core->batch.ops[i];
-
-		if (op->refusal != WIRE_OK)
-			continue;
-		fill_note(core, &note, REQUEST_NOTE_KEY, view, &op->wire);
-		publish(watch, &note, REQUEST_SAMPLES_MAX);
-		watch->sample_due_ms += REQUEST_SAMPLE_MS;
-	}
+	if (core->watching & REQUEST_WATCH_SLOW)
+		fill_note(core, &watch->slow, REQUEST_NOTE_WORKER, view, op);
+	core->watching &= ~(uint32_t)REQUEST_WATCH_SLOW;
+	if (!(core->watching & REQUEST_WATCH_KEYS) || !is_executed)
+		return;
+	fill_note(core, &note, REQUEST_NOTE_KEY, view, op);
+	publish(watch, &note, REQUEST_SAMPLES_MAX);
+	watch->sample_due_ms += REQUEST_SAMPLE_MS;
 }
 
 void request_watch_note(struct core *core, const struct request *request, uint32_t first,
 			uint32_t end)
 {
-	if (core->watching & REQUEST_WATCH_KEYS)
-		note_keys(core, request->view, first, end);
-	if (core->watching & REQUEST_WATCH_SLOW)
-		fill_note(core, &core->watch->slow, REQUEST_NOTE_WORKER, request->view,
-			  &core->batch.ops[first].wire);
-	core->watching &= ~(uint32_t)REQUEST_WATCH_SLOW;
+	for (uint32_t i = first; i < end; i++)
+		note_operation(core, request->view, &core->batch.ops[i].wire,
+			       core->batch.ops[i].refusal == WIRE_OK);
+}
+
+void request_watch_note_direct(struct core *core, const struct key_ref *keys, uint32_t count)
+{
+	const struct packet_view view = { .is_local = true,
+					  .source_port = (uint16_t)(core->index + 1) };
+
+	for (const struct key_ref *key = keys; key < keys + count; key++) {
+		const struct wire_request_op op = { .opcode = WIRE_GET,
+						    .key = key->bytes,
+						    .key_size = key->size };
+
+		note_operation(core, &view, &op, true);
+	}
 }
 
 void request_watch_set_slow(struct request_watch *watch, uint32_t us)

@@ -122,6 +122,9 @@ void request_watch_slice(struct core *core, uint64_t ticks);
 void request_watch_note(struct core *core, const struct request *request, uint32_t first,
 			uint32_t end);
 
+/* Does the same for keys of direct_read.h. */
+void request_watch_note_direct(struct core *core, const struct key_ref *keys, uint32_t count);
+
 /* ---- for the control thread ---- */
 
 /* From now on a request that takes 'us' or longer is slow; 0 = none is. Any thread. */

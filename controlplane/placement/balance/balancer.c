@@ -6,6 +6,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/placement/balance/balancer_state.h"
 #include "controlplane/placement/contract.h"
+#include "dataplane/wire/wire_partition.h"
 
 /* Enough for the most partitions in a second, and few enough to leave room for votes in the planner's socket. */
 #define REPORTS_PER_TICK 16u
@@ -79,10 +80,13 @@ static void begin_second(struct balancer *balancer, uint64_t now_ms)
 	const struct balancer_options *options = &balancer->options;
 	struct node_key hottest = { 0 };
 	double per_s = options->hottest(options->context, &hottest);
+	const uint32_t hot = wire_place_key(hottest.bytes, hottest.size, balancer->partition_count,
+					    cluster_owners(options->cluster)->has_slots);
 
 	balancer->second_at_ms =
 		MAX(balancer->second_at_ms, now_ms - BALANCER_TICK_MS) + BALANCER_SECOND_MS;
-	load_meter_read(balancer->meter, now_ms, cluster_held(options->cluster), &hottest, per_s);
+	load_meter_read(balancer->meter, now_ms, cluster_held(options->cluster), &hottest, hot,
+			per_s);
 	if (placement_planner(options->cluster)->id != self_of(balancer))
 		planning_end(balancer);
 	else if (!balancer->planning)

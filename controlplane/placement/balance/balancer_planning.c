@@ -9,7 +9,6 @@
 #include "controlplane/placement/balance/balance_obstacle.h"
 #include "controlplane/placement/balance/balancer_state.h"
 #include "controlplane/placement/contract.h"
-#include "dataplane/wire/wire_partition.h"
 
 /* An operator's plan is for the load of so many seconds. A key is named when it has been the cause for longer, so one burst is not. */
 #define RECENT_S 5u
@@ -123,8 +122,8 @@ static bool gather_members(const struct balancer *balancer)
 
 		if (!told)
 			return false;
-		hot = wire_partition_of(told->hot_key.bytes, told->hot_key.size,
-					balancer->partition_count);
+		hot = cluster_table_partition_of(cluster_owners(balancer->options.cluster),
+						 told->hot_key.bytes, told->hot_key.size);
 		if (told->hot_key.size > 0 &&
 		    cluster_table_owner(cluster_owners(balancer->options.cluster), hot) == told->id)
 			partition_set_add(&facts->one_key, hot);

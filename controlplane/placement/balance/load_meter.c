@@ -7,7 +7,6 @@
 
 #include "dataplane/dataplane.h"
 #include "dataplane/inspect/dataplane_watch.h"
-#include "dataplane/wire/wire_partition.h"
 #include "storage/room.h"
 #include "storage/version.h"
 
@@ -85,10 +84,8 @@ static void read_partition(struct load_meter *meter, uint32_t partition, uint64_
 }
 
 void load_meter_read(struct load_meter *meter, uint64_t now_ms, const struct partition_set *owned,
-		     const struct node_key *hottest, double per_s)
+		     const struct node_key *hottest, uint32_t hot, double per_s)
 {
-	uint32_t hot = wire_partition_of(hottest->bytes, hottest->size, meter->partition_count);
-
 	meter->owned = *owned;
 	meter->rounds++;
 	for (uint32_t p = 0; p < meter->partition_count; p++)

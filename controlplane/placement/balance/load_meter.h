@@ -14,9 +14,9 @@ struct load_meter;
 struct load_meter *load_meter_create(const struct dataplane *dataplane, uint32_t partition_count,
 				     uint64_t now_ms);
 
-/* Takes the rates since the last time, which was before 'now_ms', and begins a round of reports. 'hottest' had 'per_s' operations a second. */
+/* Takes the rates since the last time, which was before 'now_ms', and begins a round of reports. 'hottest' is in partition 'hot', and had 'per_s' operations a second. */
 void load_meter_read(struct load_meter *meter, uint64_t now_ms, const struct partition_set *owned,
-		     const struct node_key *hottest, double per_s);
+		     const struct node_key *hottest, uint32_t hot, double per_s);
 
 /* The next report of the round; false: there is none. */
 bool load_meter_report(struct load_meter *meter, struct load_report *report);

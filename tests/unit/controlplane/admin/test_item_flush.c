@@ -54,7 +54,7 @@ static void begin(void)
 	memset(&stage, 0, sizeof(stage));
 	stage.room = PARTITIONS;
 	stage.reply.finished = on_finished;
-	stage.flushes = item_flushes_create(PARTITIONS);
+	stage.flushes = item_flushes_create(PARTITIONS, false);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(stage.flushes);
 }
 

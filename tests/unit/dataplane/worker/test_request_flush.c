@@ -113,7 +113,7 @@ static void every_partition_has_a_key(void)
 	static uint8_t keys[4096][WIRE_PARTITION_KEY_SIZE];
 
 	for (uint32_t count = 1; count <= 4096; count *= 2) {
-		wire_partition_keys(keys, count);
+		wire_partition_keys(keys, count, false);
 		for (uint32_t p = 0; p < count; p++)
 			CU_ASSERT_EQUAL(wire_partition_of(keys[p], sizeof(keys[p]), count), p);
 	}

@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Stops before the first key that would have to wait or get an error, also within a line of keys.
+ * The parser is put back to that key, and memcached_session.c takes it.
+ */
+#include "dataplane/memcached/memcached_direct.h"
+
+#include "dataplane/memcached/memcached_binary_reply.h"
+#include "dataplane/worker/direct_read.h"
+
+#define END "END\r\n"
+
+/* The keys of a group are looked up together. */
+struct group {
+	/* The user is NULL if nobody has to log in. */
+	const struct user *user;
+	struct read {
+		/* These say where the input and the parser stand behind the key. */
+		size_t input_end;
+		struct memcached_place place;
+		bool ends_line;
+		struct memcached_form form;
+	} reads[SHARD_BATCH_MAX];
+	struct shard_batch batch;
+};
+
+/* Looks at the first two bytes, so that other commands are not parsed twice. */
+static bool may_be_read(const struct memcached_parser *parser, const uint8_t *at, size_t size)
+{
+	if (size < 2)
+		return false;
+	if (parser->dialect == MEMCACHED_DIALECT_BINARY)
+		return at[1] == BINARY_GET || at[1] == BINARY_GETK || at[1] == BINARY_GETQ ||
+		       at[1] == BINARY_GETKQ;
+	return parser->place.has_keys || at[0] == 'g' || at[1] == 'g';
+}
+
+/* Whether the command asks for nothing that only the owner's worker can do or tell. A key in base64
+ * is left out too, because the parser has room for only one.
+ */
+static bool is_plain_read(const struct memcached_command *command)
+{
+	const struct memcached_wishes *wishes = &command->wishes;
+
+	if (command->verb != MEMCACHED_GET || command->has_expiry || command->has_cas)
+		return false;
+	return !command->is_meta ||
+	       !(command->creates || wishes->renewal != 0 || wishes->wants_use || wishes->peeks ||
+		 command->meta.wants_ttl || command->meta.has_binary_key);
+}
+
+/* Fills the group with the reads that begin at offset 'at' of the input. */
+static void gather(struct memcached_session *session, struct group *group, const uint8_t *bytes,
+		   size_t size, size_t at)
+{
+	const struct core *core = session->front.host->core;
+	struct memcached_parser *parser = &session->parser;
+	const struct memcached_place before = parser->place;
+
+	group->batch.count = 0;
+	for (struct read *read = group->reads; may_be_read(parser, bytes + at, size - at); read++) {
+		struct memcached_command command;
+
+		at += memcached_parse(parser, bytes + at, size - at, &command);
+		if (!is_plain_read(&command) ||
+		    (group->user &&
+		     !user_may_use_key(group->user, USER_READ, command.key, command.key_size)) ||
+		    !direct_read_add(
+			    core, &group->batch, command.key, command.key_size,
+			    core_partition_of(core->shared, command.key, command.key_size)))
+			break;
+		read->input_end = at;
+		read->place = parser->place;
+		read->ends_line = command.ends_line;
+		memcached_form_fill(&read->form, &command);
+	}
+	parser->place = before;
+}
+
+static void write_reply(struct front_session *front, const struct read *read,
+			const struct key_ref *key, const struct item *item,
+			struct front_output *output)
+{
+	uint8_t *begin = output->bytes + output->used, *end;
+	struct memcached_answer answer = { .result = item ? MEMCACHED_DONE : MEMCACHED_ABSENT,
+					   .key = key->bytes,
+					   .key_size = key->size };
+
+	if (item) {
+		answer.value = item_value(item);
+		answer.value_size = item_body_size(item);
+		answer.client_flags = item_client_flags(item);
+		answer.cas = item->version;
+	}
+	end = read->form.is_binary ? memcached_binary_reply_write(begin, &read->form, &answer)
+				   : memcached_reply_write(begin, &read->form, &answer);
+	if (read->ends_line)
+		end = mempcpy(end, END, strlen(END));
+	front->gathered = read->place.has_keys ? front->gathered + (size_t)(end - begin) : 0;
+	output->used += (size_t)(end - begin);
+}
+
+/* Returns how many of the group's keys it has answered. */
+static uint32_t answer_group(struct front_session *front, struct group *group,
+			     struct front_output *output)
+{
+	const uint32_t readable = direct_read(front->host->core, &group->batch);
+	const size_t room_min = front_output_size_min(front->host);
+	uint32_t count = 0, misses;
+
+	for (; count < readable && output->used + room_min <= output->size; count++)
+		write_reply(front, &group->reads[count], &group->batch.keys[count],
+			    group->batch.items[count], output);
+	misses = direct_read_count(front->host->core, &group->batch, count);
+	front_count_add(front->counters, MEMCACHED_COUNT_CMD_GET, count);
+	front_count_add(front->counters, MEMCACHED_COUNT_GET_HITS, count - misses);
+	front_count_add(front->counters, MEMCACHED_COUNT_GET_MISSES, misses);
+	front->request_count += count;
+	return count;
+}
+
+size_t memcached_direct_read(struct front_session *front, const uint8_t *bytes, size_t size,
+			     struct front_output *output)
+{
+	struct memcached_session *session = (struct memcached_session *)front;
+	const struct users *users = front_users_of(front->host);
+	struct group group;
+	size_t done = 0;
+	uint32_t count;
+
+	group.user = users ? front_session_known_user(front, users) : NULL;
+	if ((users && !group.user) || session->store || session->step > 0 || session->is_broken ||
+	    session->keys_result != MEMCACHED_DONE)
+		return 0;
+	do {
+		gather(session, &group, bytes, size, done);
+		count = group.batch.count > 0 ? answer_group(front, &group, output) : 0;
+		if (count == 0)
+			break;
+		done = group.reads[count - 1].input_end;
+		session->parser.place = group.reads[count - 1].place;
+	} while (count == SHARD_BATCH_MAX);
+	return done;
+}

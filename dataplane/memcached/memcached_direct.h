@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Answers plain reads of all three protocols from the shards straight into the output. */
+#ifndef DATAPLANE_MEMCACHED_MEMCACHED_DIRECT_H
+#define DATAPLANE_MEMCACHED_MEMCACHED_DIRECT_H
+
+#include "dataplane/memcached/memcached_session.h"
+
+/* This is read_directly() of struct front_dialect. */
+size_t memcached_direct_read(struct front_session *front, const uint8_t *bytes, size_t size,
+			     struct front_output *output);
+
+#endif

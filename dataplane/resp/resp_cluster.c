@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Shows each member as a primary. Godwit's replicas serve no clients, so they are not shown. */
+#include "dataplane/resp/resp_cluster.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "dataplane/resp/resp_redirect.h"
+
+struct page {
+	const struct resp_session *session;
+	const struct route_table *route;
+	struct resp_buffer buffer;
+	/* These are the ranges of slots in ascending order. Neighbours have different nodes. */
+	uint32_t range_count;
+	struct range {
+		uint16_t first;
+		uint16_t last;
+		uint16_t node;
+	} ranges[PARTITION_COUNT_MAX];
+};
+
+__attribute__((format(printf, 2, 3))) static void say(struct page *page, const char *format, ...)
+{
+	va_list arguments;
+	char text[512];
+	int size;
+
+	va_start(arguments, format);
+	size = vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	assert((size_t)size < sizeof(text));
+	resp_buffer_add(page->session->front.host, &page->buffer, text, (size_t)size);
+}
+
+static void add(struct page *page, struct resp_reply reply)
+{
+	resp_reply_encode(page->session->front.host, &page->buffer, reply, page->session->is_resp3);
+}
+
+/* Turns the lines that the page has into one string. */
+static void close_text(struct page *page)
+{
+	struct resp_buffer text = page->buffer;
+
+	page->buffer = (struct resp_buffer){ .has_failed = text.has_failed };
+	if (!text.has_failed)
+		add(page, resp_string(text.bytes, text.size));
+	resp_buffer_clear(page->session->front.host, &text);
+}
+
+/* ---- CLUSTER ---- */
+
+static void find_ranges(struct page *page)
+{
+	const uint32_t width = WIRE_SLOT_COUNT / page->route->partition_count;
+
+	for (uint32_t partition = 0; partition < page->route->partition_count; partition++) {
+		const uint16_t node = resp_redirect_node_of(&page->session->front, partition);
+
+		if (page->range_count == 0 || page->ranges[page->range_count - 1].node != node)
+			page->ranges[page->range_count++] =
+				(struct range){ .first = (uint16_t)(partition * width),
+						.node = node };
+		page->ranges[page->range_count - 1].last = (uint16_t)((partition + 1) * width - 1);
+	}
+}
+
+/* Tools abbreviate an id to its first digits, so the padding follows them. */
+#define ID_FORMAT "%016" PRIx64 "000000000000000000000000"
+
+static void say_slots(struct page *page)
+{
+	say(page, "*%u\r\n", page->range_count);
+	for (const struct range *at = page->ranges; at < page->ranges + page->range_count; at++) {
+		const struct client_endpoint endpoint =
+			resp_redirect_endpoint(&page->session->front, at->node);
+
+		say(page, "*3\r\n:%u\r\n:%u\r\n", at->first, at->last);
+		say(page, "*3\r\n$%zu\r\n%s\r\n:%u\r\n$40\r\n" ID_FORMAT "\r\n",
+		    strlen(endpoint.host), endpoint.host, endpoint.port,
+		    page->route->contacts[at->node].id);
+	}
+}
+
+static void say_node(struct page *page, uint16_t node)
+{
+	const struct client_endpoint endpoint = resp_redirect_endpoint(&page->session->front, node);
+
+	say(page, ID_FORMAT " %s:%u@0 %smaster - 0 0 %u connected", page->route->contacts[node].id,
+	    endpoint.host, endpoint.port, node == page->route->self ? "myself," : "",
+	    page->route->map_version);
+	for (const struct range *at = page->ranges; at < page->ranges + page->range_count; at++) {
+		if (at->node == node)
+			say(page, " %u-%u", at->first, at->last);
+	}
+	say(page, "\n");
+}
+
+static void say_nodes(struct page *page)
+{
+	for (uint16_t node = 0; node < page->route->node_count; node++) {
+		if (resp_redirect_may_name(&page->session->front, node))
+			say_node(page, node);
+	}
+	close_text(page);
+}
+
+/* The state is always ok, because clients refuse to use any slot of a cluster that has failed. */
+static void say_info(struct page *page)
+{
+	const struct route_table *route = page->route;
+	uint32_t node_count = 0, failed = 0;
+
+	for (uint16_t node = 0; node < route->node_count; node++)
+		node_count += resp_redirect_may_name(&page->session->front, node);
+	for (uint32_t partition = 0; partition < route->partition_count; partition++) {
+		if (route->owners[partition] == WIRE_MAP_NO_OWNER)
+			failed += WIRE_SLOT_COUNT / route->partition_count;
+	}
+	say(page,
+	    "cluster_state:ok\r\ncluster_slots_assigned:%u\r\ncluster_slots_ok:%u\r\n"
+	    "cluster_slots_pfail:0\r\ncluster_slots_fail:%u\r\ncluster_known_nodes:%u\r\n"
+	    "cluster_size:%u\r\ncluster_current_epoch:%u\r\ncluster_my_epoch:%u\r\n",
+	    WIRE_SLOT_COUNT, WIRE_SLOT_COUNT - failed, failed, node_count, node_count,
+	    route->map_version, route->map_version);
+	close_text(page);
+}
+
+static bool is_subcommand(const struct resp_command *command, const char *name, uint32_t count)
+{
+	return command->count == count && resp_word_is(command->words[1], name);
+}
+
+static struct resp_reply answer_cluster(struct page *page, const struct resp_command *command)
+{
+	if (is_subcommand(command, "keyslot", 3))
+		return resp_integer(wire_slot_of(command->words[2].at, command->words[2].size));
+	find_ranges(page);
+	if (is_subcommand(command, "slots", 2))
+		say_slots(page);
+	else if (is_subcommand(command, "nodes", 2))
+		say_nodes(page);
+	else if (is_subcommand(command, "info", 2))
+		say_info(page);
+	else if (is_subcommand(command, "myid", 2))
+		say(page, "$40\r\n" ID_FORMAT "\r\n", page->route->contacts[page->route->self].id);
+	else
+		return resp_error(
+			"ERR unknown subcommand or wrong number of arguments: CLUSTER has "
+			"SLOTS, NODES, INFO, MYID and KEYSLOT; godwitctl changes the cluster");
+	return resp_reply_of_buffer(page->session->front.host, &page->buffer);
+}
+
+/* ---- COMMAND ---- */
+
+/* The last four elements, from the categories of rights to the subcommands, are empty. */
+static void say_rule(struct page *page, const struct resp_rule *rule)
+{
+	const struct resp_key_words keys = resp_rule_key_words(rule);
+	const char *flag = rule->verb == RESP_EVAL ? "movablekeys" : "fast";
+
+	if (keys.first != 0 && rule->verb != RESP_WATCH)
+		flag = rule->verb < RESP_WATCH ? "readonly" : "write";
+	say(page, "*10\r\n$%zu\r\n%s\r\n:%d\r\n*1\r\n+%s\r\n", strlen(rule->name), rule->name,
+	    rule->arity, flag);
+	say(page, ":%d\r\n:%d\r\n:%d\r\n*0\r\n*0\r\n*0\r\n*0\r\n", keys.first, keys.last,
+	    keys.step);
+}
+
+static struct resp_reply answer_command(struct page *page, const struct resp_command *command)
+{
+	uint32_t count;
+	const struct resp_rule *rules = resp_rules(&count);
+
+	if (is_subcommand(command, "count", 2))
+		return resp_integer(count);
+	if (command->count > 1 &&
+	    (!resp_word_is(command->words[1], "info") || command->count > 1000))
+		return resp_error(
+			"ERR unknown subcommand or wrong number of arguments: COMMAND has "
+			"COUNT and INFO");
+	if (command->count > 2)
+		count = command->count - 2;
+	say(page, "*%u\r\n", count);
+	for (uint32_t i = 0; i < count; i++) {
+		const struct resp_rule *rule =
+			command->count > 2 ? resp_rule_find(command->words[2 + i]) : &rules[i];
+
+		if (rule)
+			say_rule(page, rule);
+		else
+			add(page, resp_null());
+	}
+	return resp_reply_of_buffer(page->session->front.host, &page->buffer);
+}
+
+struct resp_reply resp_cluster_answer(const struct resp_session *session,
+				      const struct resp_command *command)
+{
+	struct page page = { .session = session, .route = session->front.host->core->route };
+
+	return resp_word_is(command->words[0], "cluster") ? answer_cluster(&page, command)
+							  : answer_command(&page, command);
+}

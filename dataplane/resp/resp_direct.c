@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Stops before the first command that would have to wait or get an error. resp_session.c takes it. */
+#include "dataplane/resp/resp_direct.h"
+
+#include "dataplane/resp/resp_redirect.h"
+#include "dataplane/worker/direct_read.h"
+
+/* The keys of a group's commands are looked up together. */
+struct group {
+	/* The user is NULL if nobody has to log in. */
+	const struct user *user;
+	uint32_t count;
+	struct read {
+		/* The command ends at this offset of the input, and before this key of the batch. */
+		uint32_t input_end;
+		uint8_t key_end;
+		bool is_mget;
+	} reads[SHARD_BATCH_MAX];
+	struct shard_batch batch;
+};
+
+/* Looks at the first letters of the name, so that other commands are not parsed twice. A count of
+ * one or two digits comes before them, as in "*2 CRLF $3 CRLF GET".
+ */
+static bool may_be_read(const uint8_t *at, size_t size)
+{
+	if (size < 16 || at[0] != '*')
+		return false;
+	at += at[2] != '\r';
+	return (at[5] == '3' && (at[8] | 0x20) == 'g') || (at[5] == '4' && (at[9] | 0x20) == 'g');
+}
+
+static bool add_keys(const struct front_session *front, struct group *group,
+		     const struct resp_word *keys, uint32_t count)
+{
+	const struct core *core = front->host->core;
+	const bool has_one_slot = resp_is_cluster_client(front);
+	const uint32_t slot = has_one_slot ? wire_slot_of(keys->at, keys->size) : 0;
+	uint32_t partition = wire_slot_partition(slot, core->shared->partition_count);
+
+	for (const struct resp_word *key = keys; key < keys + count; key++) {
+		if (!resp_key_is_stored_as_is(((const struct resp_session *)front)->database,
+					      *key) ||
+		    (group->user && !user_may_use_key(group->user, USER_READ, key->at, key->size)))
+			return false;
+		if (!has_one_slot)
+			partition = core_partition_of(core->shared, key->at, key->size);
+		else if (key != keys && wire_slot_of(key->at, key->size) != slot)
+			return false;
+		if (!direct_read_add(core, &group->batch, key->at, key->size, partition))
+			return false;
+	}
+	return true;
+}
+
+/* Fills the group with the commands that begin at offset 'at' of the input. */
+static void gather(const struct front_session *front, struct group *group, const uint8_t *bytes,
+		   size_t size, size_t at)
+{
+	group->count = group->batch.count = 0;
+	while (may_be_read(bytes + at, size - at)) {
+		struct resp_word words[1 + SHARD_BATCH_MAX];
+		struct resp_parser parser = { 0 };
+		const uint32_t key_first = group->batch.count;
+		bool is_mget;
+
+		at += resp_parse(&parser, bytes + at, size - at, words, RTE_DIM(words));
+		if (!parser.is_whole || parser.count < 2 ||
+		    key_first + parser.count > RTE_DIM(words))
+			return;
+		is_mget = resp_word_is(words[0], "mget");
+		if (!(is_mget || (parser.count == 2 && resp_word_is(words[0], "get"))) ||
+		    !add_keys(front, group, words + 1, parser.count - 1)) {
+			group->batch.count = key_first;
+			return;
+		}
+		group->reads[group->count++] =
+			(struct read){ (uint32_t)at, (uint8_t)group->batch.count, is_mget };
+	}
+}
+
+/* Writes the reply of one command. False: the output has no room for it. */
+static bool write_reply(const struct resp_session *session, struct item *const *items,
+			uint32_t count, bool is_mget, struct front_output *output)
+{
+	uint8_t *at = output->bytes + output->used;
+	size_t size = RESP_HEAD_SIZE_MAX;
+
+	for (uint32_t i = 0; i < count; i++)
+		size += RESP_HEAD_SIZE_MAX + (items[i] ? item_body_size(items[i]) : 0);
+	if (output->used + size > output->size)
+		return false;
+	if (is_mget)
+		at = resp_reply_put(at, resp_number(RESP_ARRAY, count), false);
+	for (uint32_t i = 0; i < count; i++) {
+		const struct resp_reply reply =
+			items[i] ? resp_string(item_value(items[i]), item_body_size(items[i]))
+				 : resp_null();
+
+		at = resp_reply_put(at, reply, session->is_resp3);
+	}
+	output->used = (size_t)(at - output->bytes);
+	return true;
+}
+
+/* Returns how many of the group's commands it has answered. */
+static uint32_t answer(struct resp_session *session, struct group *group,
+		       struct front_output *output)
+{
+	struct front_session *front = &session->front;
+	const uint32_t readable = direct_read(front->host->core, &group->batch);
+	uint32_t count = 0, key_count = 0, misses;
+
+	for (const struct read *read = group->reads; count < group->count; read++, count++) {
+		if (read->key_end > readable ||
+		    !write_reply(session, &group->batch.items[key_count], read->key_end - key_count,
+				 read->is_mget, output))
+			break;
+		key_count = read->key_end;
+	}
+	misses = direct_read_count(front->host->core, &group->batch, key_count);
+	front_count_add(front->counters, RESP_COUNT_COMMANDS, count);
+	front_count_add(front->counters, RESP_COUNT_GET_HITS, key_count - misses);
+	front_count_add(front->counters, RESP_COUNT_GET_MISSES, misses);
+	front->request_count += count;
+	return count;
+}
+
+size_t resp_direct_read(struct front_session *front, const uint8_t *bytes, size_t size,
+			struct front_output *output)
+{
+	struct resp_session *session = (struct resp_session *)front;
+	const struct users *users = front_users_of(front->host);
+	struct group group;
+	size_t done = 0;
+	uint32_t count;
+
+	if (!may_be_read(bytes, size) || session->batch || session->parser.count > 0 ||
+	    session->parser.is_whole || session->transaction.is_open)
+		return 0;
+	group.user = users ? front_session_known_user(front, users) : NULL;
+	if (users && !group.user)
+		return 0;
+	do {
+		gather(front, &group, bytes, size, done);
+		count = group.count > 0 ? answer(session, &group, output) : 0;
+		if (count > 0)
+			done = group.reads[count - 1].input_end;
+	} while (count > 0 && count == group.count);
+	return done;
+}

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Answers GET and MGET from the shards straight into the output. */
+#ifndef DATAPLANE_RESP_RESP_DIRECT_H
+#define DATAPLANE_RESP_RESP_DIRECT_H
+
+#include "dataplane/resp/resp_state.h"
+
+/* This is read_directly() of struct front_dialect. */
+size_t resp_direct_read(struct front_session *front, const uint8_t *bytes, size_t size,
+			struct front_output *output);
+
+#endif

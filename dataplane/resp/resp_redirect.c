@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Reads the routes of the session's core to choose between MOVED and carrying a command out. */
+#include "dataplane/resp/resp_redirect.h"
+
+#include "dataplane/worker/request_forward.h"
+
+static const struct client_endpoint *endpoint_of(const struct front_session *session, uint16_t node)
+{
+	return &session->host->core->route->contacts[node].endpoints[session->is_tls];
+}
+
+/* A client that is sent to this node's own address would come back for ever. */
+bool resp_redirect_may_name(const struct front_session *session, uint16_t node)
+{
+	const struct route_table *route = session->host->core->route;
+	const struct client_endpoint *endpoint = endpoint_of(session, node);
+
+	return node == route->self ||
+	       (endpoint->port != 0 && request_forward_reaches(&route->peers[node]) &&
+		!client_endpoint_equals(endpoint, endpoint_of(session, route->self)));
+}
+
+/* The member with the lowest id stands in for owners that lack the port. All members must choose
+ * the same one, or a client that scans every node would list those keys several times.
+ */
+static uint16_t find_stand_in(const struct front_session *session)
+{
+	const struct route_table *route = session->host->core->route;
+	uint16_t found = route->self;
+
+	for (uint16_t node = 0; node < route->node_count; node++) {
+		if (route->contacts[node].id < route->contacts[found].id &&
+		    resp_redirect_may_name(session, node))
+			found = node;
+	}
+	return found;
+}
+
+uint16_t resp_redirect_node_of(const struct front_session *session, uint32_t partition)
+{
+	const struct route_table *route = session->host->core->route;
+	const uint16_t owner = route->owners[partition];
+
+	if (owner == route->self || owner == WIRE_MAP_NO_OWNER)
+		return route->self;
+	if (endpoint_of(session, owner)->port == 0)
+		return find_stand_in(session);
+	return resp_redirect_may_name(session, owner) ? owner : route->self;
+}
+
+struct client_endpoint resp_redirect_endpoint(const struct front_session *session, uint16_t node)
+{
+	struct client_endpoint endpoint = *endpoint_of(session, node);
+
+	if (endpoint.host[0] == '\0')
+		node_address_format_host(&session->server, endpoint.host);
+	return endpoint;
+}
+
+/* A transaction stays at the node that has taken its first key. One that comes command by command
+ * is never redirected, because php-redis cannot repeat it elsewhere.
+ */
+static bool is_bound_to_node(const struct resp_session *session)
+{
+	return session->watch.key_size > 0 ||
+	       (session->transaction.is_open &&
+		(session->transaction.first || session->is_stepwise));
+}
+
+static __rte_noinline struct resp_reply redirect(struct resp_session *session, uint32_t slot,
+						 uint32_t partition)
+{
+	struct front_session *front = &session->front;
+	const struct core *core = front->host->core;
+	const uint16_t node = resp_redirect_node_of(front, partition);
+	const uint64_t settled_ms =
+		core->route->epoch_learned_ms[partition] + RESP_REDIRECT_AFTER_MS;
+	struct client_endpoint endpoint;
+	struct resp_reply reply;
+
+	if (node == core->route->self || core->now_ms < settled_ms || is_bound_to_node(session))
+		return resp_nothing();
+	endpoint = resp_redirect_endpoint(front, node);
+	reply = resp_line(front->host, RESP_ERROR, "MOVED %u %s:%u", slot, endpoint.host,
+			  endpoint.port);
+	reply.refusal = FRONT_REFUSAL_KINDS;
+	front_count(front->counters, RESP_COUNT_REDIRECTIONS);
+	return reply;
+}
+
+static uint32_t slot_of(struct resp_word key)
+{
+	return wire_slot_of(key.at, key.size);
+}
+
+struct resp_reply resp_redirect_judge(struct resp_session *session,
+				      const struct resp_command *command)
+{
+	const struct route_table *route = session->front.host->core->route;
+	const struct resp_key_words keys = resp_command_key_words(command);
+	uint32_t slot, partition;
+
+	if (keys.first == 0)
+		return resp_nothing();
+	slot = slot_of(command->words[keys.first]);
+	for (int32_t i = keys.first + keys.step; i <= keys.last; i += keys.step) {
+		if (slot_of(command->words[i]) != slot)
+			return resp_error("CROSSSLOT Keys in request don't hash to the same slot");
+	}
+	partition = wire_slot_partition(slot, route->partition_count);
+	return likely(route_is_own(route, partition)) ? resp_nothing()
+						      : redirect(session, slot, partition);
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Decides to which node a cluster client sends the keys of a slot.
+ *
+ * That is only advice. A node forwards whatever command it takes, as on the plain port, so no
+ * guarantee depends on a client's map.
+ */
+#ifndef DATAPLANE_RESP_RESP_REDIRECT_H
+#define DATAPLANE_RESP_RESP_REDIRECT_H
+
+#include "dataplane/resp/resp_state.h"
+
+/* A node redirects only to an owner that it has known for so long, and forwards until then. Members
+ * learn a new owner at different times, and would otherwise send a client back and forth.
+ */
+#define RESP_REDIRECT_AFTER_MS 250u
+
+static inline bool resp_is_cluster_client(const struct front_session *session)
+{
+	return session->dialect->variant == FRONT_RESP_CLUSTER;
+}
+
+/* Whether the session's client can be sent to that node of the routes. */
+bool resp_redirect_may_name(const struct front_session *session, uint16_t node);
+
+/* Returns the node that the map names for the partition, which normally is its owner. While no
+ * owner answers it is this node, where commands wait for the failover.
+ */
+uint16_t resp_redirect_node_of(const struct front_session *session, uint32_t partition);
+
+/* Returns where the session's client reaches a node that may be named. */
+struct client_endpoint resp_redirect_endpoint(const struct front_session *session, uint16_t node);
+
+/* Returns MOVED or CROSSSLOT, or RESP_NOTHING if this node takes the command. All words are known. */
+struct resp_reply resp_redirect_judge(struct resp_session *session,
+				      const struct resp_command *command);
+
+#endif

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Reads items for a TCP client without building a request and its reply.
+ *
+ * It reads only what a GET would be answered at once, by read_rule.h. It never waits and never
+ * refuses: the caller makes a request of every key that it has not read.
+ *
+ * Thread safety: any core. The items are valid until the end of its turn.
+ */
+#ifndef DATAPLANE_WORKER_DIRECT_READ_H
+#define DATAPLANE_WORKER_DIRECT_READ_H
+
+#include "dataplane/worker/read_rule.h"
+
+/* Adds a key, which is borrowed. False: the batch is full, or this node does not serve the key. */
+static inline bool direct_read_add(const struct core *core, struct shard_batch *batch,
+				   const uint8_t *key, uint32_t size, uint32_t partition)
+{
+	if (batch->count == SHARD_BATCH_MAX || !read_rule_serves(core, partition))
+		return false;
+	batch->keys[batch->count++] =
+		(struct key_ref){ .digest = key_digest(&core->shared->key_secret, key, size),
+				  .bytes = key,
+				  .size = (uint16_t)size,
+				  .partition = (uint16_t)partition };
+	return true;
+}
+
+/* Looks the keys up, and returns how many of the first ones may be answered. The item of each of
+ * those is NULL, or is a string in one piece and without a stamp.
+ */
+uint32_t direct_read(struct core *core, struct shard_batch *batch);
+
+/* Counts the first 'count' keys as GETs that were answered. Returns how many were absent. */
+uint32_t direct_read_count(struct core *core, const struct shard_batch *batch, uint32_t count);
+
+#endif
