@@ -25,7 +25,7 @@ static uint64_t way_due_ms(const struct core *core, const struct copy_way *way, 
 				 : UINT64_MAX;
 	if (way->copies > way->needed || way->is_tight || copy_lane_has_more(way->lane))
 		return core->now_ms;
-	due_ms = copy_lane_stats(way->lane)->sent_ms + idle_ms;
+	due_ms = copy_send_beat_after(copy_lane_stats(way->lane)->sent_ms, idle_ms);
 	if (awaits_answer)
 		due_ms = RTE_MIN(due_ms, copy_lane_repeat_ms(way->lane));
 	return RTE_MAX(due_ms, core->now_ms + 1);
@@ -42,19 +42,10 @@ uint64_t copy_rest_due_ms(const struct core *core)
 		return due_ms;
 	idle_ms = copy_send_idle_ms(core);
 	if (core->shared->worker_count > 1)
-		due_ms = core->now_ms + idle_ms;
+		due_ms = copy_send_beat_after(core->now_ms, idle_ms);
 	for (uint32_t i = 0; i < replication->way_count; i++)
 		due_ms = RTE_MIN(due_ms, way_due_ms(core, &replication->ways[i], idle_ms));
 	return due_ms;
-}
-
-void copy_rest_end(const struct core *core, uint32_t ms)
-{
-	const struct core_shared *shared = core->shared;
-
-	if (replication_of(core))
-		core->replication->ticks_missed =
-			RTE_MIN(ms, shared->partition_count / shared->worker_count);
 }
 
 uint64_t copy_rest_mark(const struct core *core)

@@ -12,9 +12,6 @@
 /* By the core's clock, unless a packet or a command comes; UINT64_MAX: never. */
 uint64_t copy_rest_due_ms(const struct core *core);
 
-/* The worker has slept so long. The next turn makes up for the backups that were not looked at. */
-void copy_rest_end(const struct core *core, uint32_t ms);
-
 /* Another number whenever copy_core_housekeeping() may have new work. */
 uint64_t copy_rest_mark(const struct core *core);
 

@@ -104,24 +104,27 @@ static uint64_t rest_ms_max(struct core_idle *idle, const struct core *core)
 	return RTE_MIN(core->now_ms - idle->asked_ms + REST_MS_MIN, (uint64_t)CORE_REST_MS_MAX);
 }
 
-/* When the core needs a turn though nothing wakes it. */
+/* Returns when the core needs a turn though nothing wakes it. It is calm until then. */
 static uint64_t due_ms_of(struct core_idle *idle, struct core *core)
 {
-	uint64_t due_ms = core->now_ms + rest_ms_max(idle, core);
+	uint64_t due_ms;
 
+	if (core->now_ms < core->calm_until_ms)
+		return core->calm_until_ms;
+	due_ms = core->now_ms + rest_ms_max(idle, core);
 	if (!core_is_worker(core))
 		return due_ms;
 	due_ms = RTE_MIN(due_ms, shard_rest_due_ms(&idle->shard, core->shard, core->now_ms));
-	return RTE_MIN(due_ms, copy_rest_due_ms(core));
+	due_ms = RTE_MIN(due_ms, copy_rest_due_ms(core));
+	if (core_sleep_is_in_guest(core))
+		core->calm_until_ms = due_ms;
+	return due_ms;
 }
 
 static void rest(struct core_idle *idle, struct core *core, uint32_t ms)
 {
-	uint64_t before_ms = core->now_ms;
-
 	__atomic_store_n(&core->rests, core->rests + 1, __ATOMIC_RELAXED);
 	idle->is_woken_by_port = core_sleep(core, ms * NS_PER_MS, true);
-	copy_rest_end(core, (uint32_t)(core_clock_now_ms(&core->clock, rte_rdtsc()) - before_ms));
 }
 
 /* A port that has woken the core in vain may go on like that, so every other nap is without it. */
@@ -214,6 +217,28 @@ static bool has_emptied_port(const struct core *core)
 	       core->behind_ms == 0 && !port_wake_has_frames(port, core->index);
 }
 
+/* Whether a turn with packets has left nothing that another turn would find. */
+static bool has_finished(const struct core_idle *idle, const struct core *core)
+{
+	return core->is_port_empty && !core->has_backlog && !core->has_uncut &&
+	       !core->had_command && core->mail_senders == 0 && !core->reservations.has_passing &&
+	       may_rest(idle, core) && !shard_rest_is_behind(core->shard);
+}
+
+/* Sleeps without the empty turn that usually comes first. False: the guest has more to do. */
+static bool sleep_at_once(struct core_idle *idle, struct core *core)
+{
+	idle->turns = IDLE_TURNS_BEFORE_SLEEP_WOKEN;
+	if (be_idle(idle, core)) {
+		idle->unlooked = 0;
+		return true;
+	}
+	/* Only a sleep looks at the bell, so a core that stays awake must not stay calm. */
+	core->calm_until_ms = 0;
+	idle->turns = 0;
+	return false;
+}
+
 void core_idle_init(struct core_idle *idle, const struct core *core)
 {
 	*idle = (struct core_idle){ .round_ticks = rte_get_tsc_hz() * MOVE_ROUND_NS / 1000000000u };
@@ -234,6 +259,11 @@ void core_idle_after_turn(struct core_idle *idle, struct core *core, bool has_wo
 		return;
 	idle->busy_turns = busy_turns;
 	note_turn(idle, core, has_worked);
+	if (core->calm_until_ms != 0) {
+		core->is_port_empty = has_emptied_port(core);
+		if (sleep_at_once(idle, core))
+			return;
+	}
 	if (core->lanes.moving > 0 || copy_core_is_syncing(core))
 		idle->moving_until_ms = core->now_ms + MOVING_AFTER_MS;
 	if (is_worker && shared->idle_adaptive) {
@@ -242,6 +272,8 @@ void core_idle_after_turn(struct core_idle *idle, struct core *core, bool has_wo
 	}
 	if (had_packets) {
 		idle->is_woken_by_port = false;
+		if (has_finished(idle, core) && sleep_at_once(idle, core))
+			return;
 		/* A turn with a slice of a move is too long to let requests wait for several. */
 		if (core->now_ms >= idle->moving_until_ms && ++idle->unlooked <= UNLOOKED_TURNS_MAX)
 			return;

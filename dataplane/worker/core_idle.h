@@ -16,6 +16,10 @@
  *      rests           otherwise: until it is woken, or the next thing is due
  *
  * Who gives a core work other than through its port or its guest's sockets rings its bell.
+ *
+ * A worker that rests in its guest's sockets is calm until the next thing is due. If a client wakes
+ * it only for direct reads, its turn skips replication and background work, and it rests on. A
+ * packet, mail, the bell, new routes, a request of the guest and an item's first use end the calm.
  */
 
 /* The longest rest. The control thread looks for a heartbeat once a second. */

@@ -90,6 +90,7 @@ bool core_sleep(struct core *core, uint32_t ns, bool watches_port)
 		has_frames = wait_offline(core, ns, watches_port);
 	else
 		core_sleep_look(core);
-	bell_reset(&core->bell);
+	if (bell_reset(&core->bell))
+		core->calm_until_ms = 0;
 	return has_frames;
 }
