@@ -29,6 +29,10 @@ struct inspection {
 	double (*read_throttled_s)(void);       /* by a limit of CPU time; NULL = never */
 	const struct security_routes *security; /* NULL = none */
 	const struct front_node *front;         /* NULL: no TCP port is open */
+	/* The control thread reads items as this reader. */
+	struct reader *reader;
+	/* This is cluster.balance_floor. A hash tag with fewer operations a second is not hot. */
+	uint32_t load_floor;
 };
 
 /* For the operator, at any node: /metrics and /v1/latency are about this one, the others about all. */

@@ -9,6 +9,8 @@
 /* Each node knows of itself alone: whoever is asked at PATH asks the others at PATH/local. */
 #define PATH_HOT "/v1/hot"
 #define PATH_HOT_HERE "/v1/hot/local"
+#define PATH_TAGS "/v1/tags"
+#define PATH_TAGS_HERE "/v1/tags/local"
 #define PATH_CLIENTS "/v1/clients"
 #define PATH_CLIENTS_HERE "/v1/clients/local"
 #define PATH_SLOW "/v1/slow"
@@ -44,6 +46,12 @@ void inspect_slow_here(void *context, const struct admin_request *request,
 		       struct admin_reply *reply);
 void set_slow(void *context, const struct admin_request *request, struct admin_reply *reply);
 void set_slow_here(void *context, const struct admin_request *request, struct admin_reply *reply);
+
+/* --- tag_routes.c --- */
+
+void inspect_tags(void *context, const struct admin_request *request, struct admin_reply *reply);
+void inspect_tags_here(void *context, const struct admin_request *request,
+		       struct admin_reply *reply);
 
 /* --- metrics_routes.c --- */
 

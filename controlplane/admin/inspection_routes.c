@@ -160,6 +160,7 @@ static void inspect_overview_here(void *context, const struct admin_request *req
 #define INSPECTIONS_HERE                                                                           \
 	{ ADMIN_GET, PATH_HOT_HERE, inspect_hot_here },                                            \
 		{ ADMIN_GET, PATH_CLIENTS_HERE, inspect_clients_here },                            \
+		{ ADMIN_GET, PATH_TAGS_HERE, inspect_tags_here },                                  \
 		{ ADMIN_GET, PATH_SLOW_HERE, inspect_slow_here },                                  \
 		{ ADMIN_GET, PATH_SNAPSHOT_HERE, inspect_snapshot_here },                          \
 		{ ADMIN_POST, PATH_SNAPSHOT_HERE, save_snapshot_here },                            \
@@ -173,6 +174,7 @@ const struct admin_route inspection_routes[] = {
 	{ ADMIN_GET, "/metrics", inspect_metrics },
 	{ ADMIN_GET, "/v1/latency", inspect_latency },
 	{ ADMIN_GET, PATH_HOT, inspect_hot },
+	{ ADMIN_GET, PATH_TAGS, inspect_tags },
 	{ ADMIN_GET, PATH_CLIENTS, inspect_clients },
 	{ ADMIN_GET, PATH_SLOW, inspect_slow },
 	{ ADMIN_POST, PATH_SLOW, set_slow },

@@ -8,6 +8,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "dataplane/wire/wire_slot.h"
+
 #define HEADS (2 * KEY_RANKING_SIZE) /* a power of two */
 #define NOBODY UINT16_MAX
 
@@ -160,6 +162,16 @@ void key_ranking_add(struct key_ranking *ranking, const uint8_t *key, uint8_t ke
 	ranking->entries[entry].recent += weight;
 	ranking->weight += weight;
 	sink(ranking, entry);
+}
+
+void key_ranking_add_tag(struct key_ranking *ranking, const uint8_t *key, uint8_t key_size,
+			 double weight)
+{
+	size_t size = key_size;
+	const uint8_t *tag = wire_slot_tag(key, &size);
+
+	if (tag != key)
+		key_ranking_add(ranking, tag, (uint8_t)size, weight);
 }
 
 void key_ranking_fade(struct key_ranking *ranking, double factor)

@@ -33,6 +33,10 @@ void key_ranking_destroy(struct key_ranking *ranking);
 void key_ranking_add(struct key_ranking *ranking, const uint8_t *key, uint8_t key_size,
 		     double weight);
 
+/* Adds a sample of the key's hash tag instead, if it has one. */
+void key_ranking_add_tag(struct key_ranking *ranking, const uint8_t *key, uint8_t key_size,
+			 double weight);
+
 /* Multiplies all weights by 'factor', so that older samples count less. */
 void key_ranking_fade(struct key_ranking *ranking, double factor);
 

@@ -24,6 +24,7 @@ struct request_log {
 	uint64_t slow_count; /* since the last clearing */
 	struct request_note slow[SLOW_REQUESTS_MAX];
 	struct key_ranking *ranking;
+	struct key_ranking *tags;
 	double ranked_s;       /* seconds that the ranking is about; they fade with it, ... */
 	double ranked_samples; /* ... and so do these */
 	struct hot_key hottest;
@@ -47,8 +48,9 @@ struct request_log *request_log_create(const struct request_source *source,
 	log->source = *source;
 	log->world = world;
 	log->ranking = key_ranking_create(world_random_u64(world));
-	if (!log->ranking) {
-		free(log);
+	log->tags = key_ranking_create(world_random_u64(world));
+	if (!log->ranking || !log->tags) {
+		request_log_destroy(log);
 		return NULL;
 	}
 	set_mark(log, &log->marks[0]);
@@ -63,6 +65,7 @@ void request_log_destroy(struct request_log *log)
 	if (!log)
 		return;
 	key_ranking_destroy(log->ranking);
+	key_ranking_destroy(log->tags);
 	free(log);
 }
 
@@ -91,10 +94,12 @@ static void look_at_worker(struct request_log *log, uint32_t worker)
 	for (uint32_t i = 0; i < count; i++) {
 		const struct request_note *note = &log->notes[i];
 
-		if (note->kind == REQUEST_NOTE_KEY)
+		if (note->kind == REQUEST_NOTE_KEY) {
 			key_ranking_add(log->ranking, note->key, note->key_size, weight);
-		else
+			key_ranking_add_tag(log->tags, note->key, note->key_size, weight);
+		} else {
 			log->slow[log->slow_count++ % SLOW_REQUESTS_MAX] = *note;
+		}
 	}
 }
 
@@ -107,6 +112,7 @@ static void fade(struct request_log *log, uint64_t passed_ms)
 	log->ranked_s *= factor;
 	log->ranked_samples *= factor;
 	key_ranking_fade(log->ranking, factor);
+	key_ranking_fade(log->tags, factor);
 }
 
 void request_log_look(struct request_log *log)
@@ -186,10 +192,11 @@ static double least_weight(const struct request_log *log)
 	return by_samples > all * HOT_SHARE_MIN ? by_samples : all * HOT_SHARE_MIN;
 }
 
-uint32_t request_log_hot(const struct request_log *log, struct hot_key *keys, uint32_t count_max)
+static uint32_t list_hot(const struct request_log *log, const struct key_ranking *ranking,
+			 struct hot_key *keys, uint32_t count_max)
 {
 	struct ranked_key *ranked = calloc(count_max, sizeof(*ranked));
-	uint32_t count = ranked ? key_ranking_top(log->ranking, ranked, count_max) : 0;
+	uint32_t count = ranked ? key_ranking_top(ranking, ranked, count_max) : 0;
 	double least = least_weight(log);
 	uint32_t hot = 0;
 
@@ -199,6 +206,17 @@ uint32_t request_log_hot(const struct request_log *log, struct hot_key *keys, ui
 	}
 	free(ranked);
 	return hot;
+}
+
+uint32_t request_log_hot(const struct request_log *log, struct hot_key *keys, uint32_t count_max)
+{
+	return list_hot(log, log->ranking, keys, count_max);
+}
+
+uint32_t request_log_hot_tags(const struct request_log *log, struct hot_key *tags,
+			      uint32_t count_max)
+{
+	return list_hot(log, log->tags, tags, count_max);
 }
 
 double request_log_hottest(const struct request_log *log, struct node_key *key)

@@ -76,6 +76,10 @@ double request_log_operations_per_s(const struct request_log *log);
 /* Keys that had a thousandth of the requests lately, or more, in descending order, 'count_max' at most; returns how many. */
 uint32_t request_log_hot(const struct request_log *log, struct hot_key *keys, uint32_t count_max);
 
+/* Does the same for hash tags. Each has the requests of all its keys. */
+uint32_t request_log_hot_tags(const struct request_log *log, struct hot_key *tags,
+			      uint32_t count_max);
+
 /* The key that had most requests between the last two looks; returns how many a second. */
 double request_log_hottest(const struct request_log *log, struct node_key *key);
 

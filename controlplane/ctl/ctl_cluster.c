@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Commands that form, watch and change a cluster over the admin address of one of its nodes. */
 #include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -10,6 +11,7 @@
 #include "controlplane/ctl/command.h"
 #include "controlplane/ctl/json_path.h"
 #include "controlplane/ctl/paragraph.h"
+#include "controlplane/ctl/request_view.h"
 #include "controlplane/util/deadline.h"
 
 #define POLL_MS 200
@@ -145,6 +147,28 @@ static void advise_on_security(struct ctl *ctl, json_t *cluster, bool is_detaile
 	json_decref(all);
 }
 
+static void advise_on_tags(struct ctl *ctl, json_t *cluster)
+{
+	json_t *all = NULL, *node, *tag;
+	size_t i, k;
+
+	if (json_is_true_at(cluster, "cluster.slots"))
+		admin_get_quietly(ctl, "/v1/tags", &all);
+	json_array_foreach(json_value_at(all, "nodes"), i, node)
+	{
+		json_array_foreach(json_value_at(node, "tags"), k, tag)
+		{
+			char *text = request_view_tag_advice(tag);
+
+			if (text)
+				advise(json_object_get(cluster, "advice"), node,
+				       json_text_at(tag, "kind"), text);
+			free(text);
+		}
+	}
+	json_decref(all);
+}
+
 static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 {
 	bool is_loss_accepted = command_take_word(&argc, argv, "--accept-data-loss");
@@ -161,6 +185,7 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	if (code != CTL_OK)
 		return code;
 	advise_on_security(ctl, cluster, is_detailed, is_strict);
+	advise_on_tags(ctl, cluster);
 	if (!is_detailed && !is_strict)
 		drop_problems(json_object_get(cluster, "advice"), "flapping");
 	if (is_loss_accepted)

@@ -68,6 +68,27 @@ static void format_key(const struct json_cell *cell)
 	write_bytes_at(cell->row, "key", cell->out);
 }
 
+char *request_view_tag_advice(const json_t *tag)
+{
+	const bool is_hot = strcmp(json_text_at(tag, "kind"), "hot_tag") == 0;
+	char *text = NULL;
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
+
+	if (!out)
+		return NULL;
+	fputs("the hash tag \"", out);
+	write_bytes_at(tag, "tag", out);
+	fprintf(out,
+		"\" %s partition %lld with about %lld %% of the %s, and no move can divide a tag: "
+		"give these keys many different tags, or none",
+		is_hot ? "loads" : "fills", json_integer_value(json_object_get(tag, "partition")),
+		json_integer_value(json_object_get(tag, "percent")),
+		is_hot ? "node's operations" : "bytes that the node owns");
+	fclose(out);
+	return text;
+}
+
 void request_view_silent(const json_t *reply, FILE *out)
 {
 	const json_t *node;

@@ -19,4 +19,7 @@ void request_view_silent(const json_t *reply, FILE *out);
 /* Prints the list 'order' of a reply of GET /v1/clients. 0, or -ENOMEM. */
 int request_view_clients(const json_t *clients, const char *order, FILE *out);
 
+/* Returns the advice for one of the tags of /v1/tags, or NULL without memory. The caller frees it. */
+char *request_view_tag_advice(const json_t *tag);
+
 #endif

@@ -134,6 +134,8 @@ static int start_inspection(struct daemon *daemon, char *error)
 		.cluster = daemon->cluster,
 		.migrator = migrator_daemon_migrator(daemon->migrations),
 		.relay = daemon->steering.relay,
+		.reader = daemon->steering.reader,
+		.load_floor = daemon->options->cluster_balance_floor,
 		.snapshots = snapshot_daemon_keeper(daemon->snapshots),
 	};
 	snprintf(error, ERROR_SIZE, "out of memory");

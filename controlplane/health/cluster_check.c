@@ -401,6 +401,7 @@ uint32_t cluster_advise(const struct cluster *cluster, struct cluster_problem *p
 
 	cluster_advise_flapping(&findings);
 	cluster_advise_balance(&findings);
+	cluster_advise_endpoints(&findings);
 	cluster_advise_settings(&findings);
 	cluster_advise_copies(&findings);
 	cluster_advise_failover(&findings);

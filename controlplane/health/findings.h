@@ -61,6 +61,11 @@ void cluster_advise_clocks(struct findings *findings);
 /* Advises about a key that overloads its worker, a member that will be full early, and members that differ in cluster.balance. */
 void cluster_advise_balance(struct findings *findings);
 
+/* --- check_endpoints.c --- */
+
+/* Advises about members that announce the same endpoint, or one on loopback among several hosts. */
+void cluster_advise_endpoints(struct findings *findings);
+
 /* --- check_copies.c --- */
 
 /* Reports partitions that have too few backups or all their copies in one zone, and a cluster with too few members for a failover. */
