@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Two or three nodes with an encrypted bus on loopback, and moves of partitions between them. Needs a network namespace of its own."""
+"""Two to six nodes with an encrypted bus on loopback, and moves of partitions between them. Needs a network namespace of its own."""
 import collections
 import contextlib
 import dataclasses
@@ -15,7 +15,7 @@ from benchmark.process import Failed, Server, output_of, wait_until
 from benchmark.servers import godwitd
 
 NAMES = "a", "b"
-ALL_NAMES = *NAMES, "c"
+ALL_NAMES = *NAMES, *"cdef"
 PARTITIONS = 16
 ADMIN_PORT, BUS_PORT = 7791, 7901  # of the first node
 POLL_S = 0.003

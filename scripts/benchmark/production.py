@@ -1,121 +1,111 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What a request costs in a cluster with two copies, beside a Valkey cluster. docs/reference/performance.md has the method."""
+import binascii
 import concurrent.futures
 import dataclasses
-import functools
-import json
-import shutil
+import hashlib
+import itertools
+import pathlib
 import statistics
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from benchmark.plots import draw
 from benchmark.process import output_of, program_of
-from benchmark.production_rig import DATA_HOSTS, System, ask, delay, godwit, network, valkey
+from benchmark.production_rig import CLUSTER_PORT, RESP_PORT, SLOTS, System, ask, godwit, has_valkey, network, owners_of_slots, valkey
 from benchmark.run import Run
 
-SECONDS = 0.5
-CLIENTS = 51
+SECONDS, WARM_S = 0.5, 0.1
+CLIENTS = 48
 KEYS_MAX, BYTES_MAX = 20_000, 24_000_000  # of each size
 MANY = 50  # keys of an MGET
-SIZES = (100, 1000, 2000, 4096, 10_000, 32_768, 100_000, 500_000, 1_000_000)
-WAYS = {"Redis' port": "resp", "memcached's port": "memcached", "libgodwit": "library"}
-ROUND_TRIP_US = 10_000
-DELAYED = [*[(command, size, 1) for command in ("get", "set") for size in (1000, 4096, 32_768, 500_000)],
-           *[("get", size, MANY) for size in (1000, 2000, 4096, 32_768)]]
-UNLOCK = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
+NODES, WORKERS = (1, 3, 6), (1, 2)
+SCRIPTS = ("if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0",
+           "local count = redis.call('incr', KEYS[1]) if count == 1 then redis.call('expire', KEYS[1], 600) end return count")
+UNLOCK, LIMIT = (f"EVALSHA {hashlib.sha1(script.encode()).hexdigest()} 1 KEY" for script in SCRIPTS)
 
 
 @dataclasses.dataclass(frozen=True)
 class Row:
-    commands: str  # of one request, as valkey-benchmark takes them
+    commands: str  # of one request, as tests/bench/resp_load.c takes them
     size: int = 100
     depth: int = 1  # of the pipeline
-    clients: int = CLIENTS
-    rate: int = 0  # requests a second; 0: as many as are answered
+    rate: int = 0  # requests a second, from one client for each node; 0: as many as are answered
 
 
-GET, SET = "GET {key}", "SET {key} __data__"
-ROWS_OF_ONE = {"one node: GET of 100 bytes": Row(GET), "one node: GET of 32 KB": Row(GET, 32_768)}
+GET, SET, MGET = "GET KEY", "SET KEY VALUE", "MGET" + "".join(f" KEY:{at:02}" for at in range(MANY))
+ROWS_OF_ONE = {"GET of 100 bytes": Row(GET), "GET of 32 KB": Row(GET, 32_768)}
 ROWS = {
     "GET of 100 bytes": Row(GET),
     "the same, 16 pipelined": Row(GET, depth=16),
-    "the same, 3,000 a second": Row(GET, clients=3, rate=3000),
+    "the same, 3,000 a second": Row(GET, rate=3000),
+    "MGET of 50 times 100 bytes": Row(MGET),
     "SET of 100 bytes": Row(SET),
-    "lock and unlock": Row("SET {lock} token NX PX 30000 ; EVALSHA {unlock} 1 {lock} token"),
+    "lock and unlock": Row(f"SET KEY token NX PX 30000 THEN {UNLOCK} token"),
+    "a limiter's script": Row(LIMIT),
     "GET of 4 KB": Row(GET, 4096),
-    "MGET of 50 times 4 KB": Row("MGET" + " {key}" * MANY, 4096),
+    "MGET of 50 times 4 KB": Row(MGET, 4096),
     "SET of 32 KB": Row(SET, 32_768),
     "GET of 500 KB": Row(GET, 500_000),
 }
+HEADINGS = "nodes", "workers", "request", "Valkey, µs", "cluster clients", "plain clients"
 
 
-def keys_of_host(system: System, size: int) -> int:
-    return max(CLIENTS, min(KEYS_MAX, BYTES_MAX // size)) // len(system.hosts)
+class Clients:
+    """Runs one generator for each host. Cluster clients use only keys that their host owns."""
 
+    def __init__(self, run: Run, folder: pathlib.Path, system: System, port: int, follows_slots: bool) -> None:
+        self.program, self.folder, self.system, self.port = program_of(run.build, "resp_load"), folder, system, port
+        self.owners = owners_of_slots(system, port) if follows_slots else []
+        for host, script in itertools.product(system.hosts, SCRIPTS):
+            ask(host, "script", "load", script)
 
-@dataclasses.dataclass
-class SizedLoad:
-    """A load of tests/bench/sized_load.c."""
-    run: Run
-    system: System
-    way: str
-    command: str
-    size: int
-    batch: int = 1
+    def key_file(self, host: str, row: Row) -> pathlib.Path:
+        kind = {GET: "item", SET: "item", MGET: "many", LIMIT: "rate"}.get(row.commands, "lock")
+        return self.folder / f"{host}-{self.port}-{row.size}.{kind}"
 
-    def generate(self, clients: int, seconds: float) -> dict[str, float]:
-        hosts = (DATA_HOSTS if self.way == "library" else self.system.hosts)[:clients]
-        numbers = self.size, self.batch, keys_of_host(self.system, self.size), clients // len(hosts), seconds
-        targets = [word for host, tag in zip(hosts, self.system.tags) for word in (host, f"{tag}{self.size}:")]
-        found: dict[str, float] = json.loads(
-            output_of([program_of(self.run.build, "sized_load"), self.way, self.command, *map(str, numbers), *targets]))
-        return found
+    def write_keys(self, row: Row) -> None:
+        """Only the keys of a cluster client's MGET have a hash tag, because they must share a slot."""
+        hosts, is_many = self.system.hosts, row.commands == MGET
+        count = max(CLIENTS, min(KEYS_MAX, BYTES_MAX // row.size) // (MANY if is_many else 1)) // len(hosts)
+        kind = self.key_file(hosts[0], row).suffix[1:]
+        keys: dict[str, list[str]] = {host: [] for host in hosts}
+        for number in itertools.takewhile(lambda _: min(map(len, keys.values())) < count, itertools.count()):
+            key = f"{kind}:{row.size}:{number:07}"
+            host = self.owners[binascii.crc_hqx(key.encode(), 0) % SLOTS] if self.owners else hosts[number % len(hosts)]
+            keys[host].append(f"{{{key}}}" if is_many and self.owners else key)
+        for host in hosts:
+            self.key_file(host, row).write_text("\n".join(keys[host][:count]), encoding="ascii")
 
-    def cost_us(self, seconds: float) -> float:
-        before = self.system.cpu_us()
-        requests = self.generate(CLIENTS, seconds)["requests"]
-        return (self.system.cpu_us() - before) / requests
+    def generate(self, row: Row, commands: str, seconds: float) -> int:
+        """Returns how often the commands were sent. With 0 seconds, they are sent for each key."""
+        hosts, rate = self.system.hosts, row.rate if seconds else 0
+        rest = [1 if rate or not seconds else CLIENTS // len(hosts), row.size, rate // len(hosts), seconds, *commands.split()]
+        lines = [[self.program, host, *map(str, [self.port, self.key_file(host, row), *rest])] for host in hosts]
+        with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
+            return sum(map(int, pool.map(output_of, lines)))
 
+    def prepare(self, row: Row, wait: str = "") -> Callable[[float], float]:
+        """Stores the row's items, and returns a function that measures a request's CPU microseconds for some seconds."""
+        commands = " NEXT ".join([row.commands.replace(" THEN", f"{wait} THEN") + wait] * row.depth)
+        if not self.key_file(self.system.hosts[0], row).exists():
+            self.write_keys(row)
+            if row.commands == MGET:
+                self.generate(row, " ; ".join(f"SET {key} VALUE" for key in MGET.split()[1:]), 0)
+            elif row.commands in (GET, SET):
+                self.generate(row, " NEXT ".join([SET] * min(MANY, 1 + 100_000 // row.size)), 0)
+        self.generate(row, commands, WARM_S)
 
-def store(run: Run, system: System, size: int) -> None:
-    SizedLoad(run, system, "resp", "set", size).generate(CLIENTS, 0)
+        def cost_us(seconds: float) -> float:
+            before = self.system.cpu_us()
+            requests = self.generate(row, commands, seconds) * row.depth
+            return (self.system.cpu_us() - before) / requests
 
-
-class RowLoad:
-    """One valkey-benchmark for each host. It takes a number of requests, which is chosen by their cost in the run before."""
-
-    def __init__(self, run: Run, system: System, row: Row) -> None:
-        self.system, self.row = system, row
-        (self.unlock,) = {ask(host, "script", "load", UNLOCK) for host in system.hosts}
-        self.rate = 0.0  # requests in a CPU second of the servers
-        store(run, system, row.size)
-        for _ in range(2):
-            self.cost_us(SECONDS / 2)
-
-    def argv(self, host: str, tag: str, pipelines: int) -> list[str]:
-        row, hosts = self.row, len(self.system.hosts)
-        request = row.commands.format(key=f"{tag}{row.size}:__rand_int__", lock=f"{tag}lock:__rand_1st__", unlock=self.unlock)
-        waits = ["WAIT 1 0"] if self.system.is_valkey and request.startswith("SET") else []
-        words = " ; ".join([request] * row.depth + waits).split()
-        options = {"-h": host, "-c": row.clients // hosts, "-n": pipelines * (words.count(";") + 1), "-d": row.size,
-                   "-r": keys_of_host(self.system, row.size), **({"--rps": row.rate // hosts} if row.rate else {})}
-        return ["valkey-benchmark", "-q", *[str(word) for option in options.items() for word in option], "--", *words]
-
-    def cost_us(self, seconds: float) -> float:
-        system, row = self.system, self.row
-        pipelines = max(round((row.rate or self.rate) * seconds / row.depth), 4 * row.clients) // len(system.hosts)
-        requests = pipelines * row.depth * len(system.hosts)
-        before = system.cpu_us()
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            list(pool.map(output_of, map(functools.partial(self.argv, pipelines=pipelines), system.hosts, system.tags)))
-        cost_us = (system.cpu_us() - before) / requests
-        self.rate = 1e6 / cost_us
         return cost_us
 
 
 def take_turns(run: Run, loads: Mapping[str, Callable[[float], float]]) -> dict[str, list[float]]:
-    rounds = [{name: cost_us(run.seconds_given or SECONDS) for name, cost_us in loads.items()} for _ in range(run.rounds)]
+    """Every other round has the opposite order."""
+    rounds = [{name: loads[name](run.seconds_given or SECONDS) for name in list(loads)[::(-1) ** at]} for at in range(run.rounds)]
     return {name: [costs[name] for costs in rounds] for name in loads}
 
 
@@ -123,57 +113,60 @@ def show(name: str, *cells: float | str) -> None:
     print(f"{name:36}" + "".join(f"{cell:>18}" if isinstance(cell, str) else f"{cell:18.1f}" for cell in cells), flush=True)
 
 
-def measure_rows(run: Run, ours: System, theirs: System, rows: Mapping[str, Row]) -> dict[str, Any]:
-    found = {}
-    for name, row in rows.items():
-        costs = take_turns(run, {"godwit_us": RowLoad(run, ours, row).cost_us, "valkey_us": RowLoad(run, theirs, row).cost_us})
-        ratios = [our / their for our, their in zip(*costs.values())]
-        found[name] = {**costs, "ratios": ratios}
-        show(f"  {name}", *[statistics.median(values) for values in costs.values()], f"{statistics.median(ratios):.2f}",
-             f"{min(ratios):.2f} to {max(ratios):.2f}")
+def show_markdown(*cells: object) -> None:
+    print("| " + " | ".join(map(str, cells)) + " |", flush=True)
+
+
+def ratio_text(ours: list[float], theirs: list[float]) -> str:
+    ratios = [our / their for our, their in zip(ours, theirs)]
+    return f"{statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+
+
+def titles_by_peer(name: str, row: Row) -> dict[str, str]:
+    if row.commands in (GET, MGET):
+        return {"valkey_us": name}
+    return {"valkey_wait_us": name, "valkey_us": "the same, Valkey without `WAIT`"}
+
+
+def measure_rows(run: Run, theirs: Clients, workers: int) -> dict[str, Any]:
+    nodes, found = len(theirs.system.hosts), {}
+    options = {"storage.memory": "1G", "data.workers": workers, "resp.cluster_listen": f"{{host}}:{CLUSTER_PORT}"}
+    with godwit(run, nodes, options) as system, run.folder() as folder:
+        ours = {"cluster_us": Clients(run, folder, system, CLUSTER_PORT, True), "plain_us": Clients(run, folder, system, RESP_PORT, False)}
+        for name, row in (ROWS if nodes > 1 else ROWS_OF_ONE).items():
+            loads = {column: clients.prepare(row) for column, clients in (ours | {"valkey_us": theirs}).items()}
+            titles = titles_by_peer(name, row)
+            if "valkey_wait_us" in titles:
+                loads["valkey_wait_us"] = theirs.prepare(row, " ; WAIT 1 0")
+            costs = found[name] = take_turns(run, loads)
+            for peer, title in titles.items():
+                show_markdown(nodes, workers, title, f"{statistics.median(costs[peer]):.1f}",
+                              *[ratio_text(costs[column], costs[peer]) for column in ours])
     return found
 
 
-def measure_sizes(run: Run, ours: System, theirs: System, command: str) -> dict[str, dict[int, float]]:
-    ways = {**{name: (ours, way) for name, way in WAYS.items()}, "Valkey": (theirs, "resp-wait")}
-    found: dict[str, dict[int, float]] = {name: {} for name in ways}
-    show(f"CPU microseconds for a {command.upper()}", *ways)
-    for size in SIZES:
-        loads = {name: SizedLoad(run, system, way, command, size).cost_us for name, (system, way) in ways.items()}
-        for name, costs in take_turns(run, loads).items():
-            found[name][size] = statistics.median(costs)
-        show(f"  {size:,} bytes", *[by_size[size] for by_size in found.values()])
-    return found
-
-
-def measure_round_trips(run: Run, ours: System) -> dict[str, dict[str, float]]:
-    found = {}
-    show(f"time in round trips of {ROUND_TRIP_US // 1000} ms", *WAYS)
-    with delay(run, ROUND_TRIP_US):
-        for command, size, batch in DELAYED:
-            name = f"{command.upper()} of {batch} x {size:,} bytes"
-            found[name] = {title: SizedLoad(run, ours, way, command, size, batch).generate(1, SECONDS)["mean_us"] / ROUND_TRIP_US
-                           for title, way in WAYS.items()}
-            show(f"  {name}", *found[name].values())
-    return found
+def show_summary(shapes: Mapping[str, Any]) -> None:
+    """Prints the clusters side by side, for the manual."""
+    print("\nEach cell has the ratio with cluster clients, and then with plain ones.\n")
+    show_markdown("request", *shapes)
+    show_markdown(*["---"] * (1 + len(shapes)))
+    for name, row in ROWS.items():
+        for peer, title in titles_by_peer(name, row).items():
+            show_markdown(title, *["; ".join(ratio_text(rows[name][ours], rows[name][peer]).split()[0]
+                                             for ours in ("cluster_us", "plain_us")) for rows in shapes.values()])
 
 
 def measure_production(run: Run) -> None:
     run.need_network()
-    if missing := [name for name in ("valkey-server", "valkey-cli", "valkey-benchmark") if not shutil.which(name)]:
-        print(f"production: skipped, {missing[0]} of Valkey 9 is not on the PATH")
+    if not has_valkey("production"):
         return
-    for name in "sized_load", "delay_line":
-        program_of(run.build, name)
-    show("CPU microseconds for a request", "Godwit", "Valkey", "ratio", "its rounds")
-    with network():
-        with godwit(run, 1) as ours, valkey(run, 1) as theirs:
-            rows = measure_rows(run, ours, theirs, ROWS_OF_ONE)
-        with godwit(run, 3) as ours, valkey(run, 3) as theirs:
-            rows |= measure_rows(run, ours, theirs, ROWS)
-            for size in SIZES:
-                store(run, ours, size)
-                store(run, theirs, size)
-            sizes = {command.upper(): measure_sizes(run, ours, theirs, command) for command in ("get", "set")}
-            run.others |= {"production": rows, "cost_by_size": sizes, "round_trips": measure_round_trips(run, ours)}
-    draw({"cost_by_size": sizes}, run.plots)
+    print("Godwit's CPU time for a request is divided by Valkey's. The lowest and the highest round are in brackets.\n")
+    show_markdown(*HEADINGS)
+    show_markdown(*["---"] * len(HEADINGS))
+    shapes = run.others["production"] = {}
+    for nodes in NODES:
+        with network(), valkey(run, nodes) as system, run.folder() as folder:
+            theirs = Clients(run, folder, system, RESP_PORT, nodes > 1)
+            for workers in (run.workers or WORKERS) if nodes > 1 else [1]:
+                shapes[f"{nodes} node{'s' * (nodes > 1)}, {workers} worker{'s' * (workers > 1)}"] = measure_rows(run, theirs, workers)
+    show_summary({shape: rows for shape, rows in shapes.items() if rows.keys() == ROWS.keys()})

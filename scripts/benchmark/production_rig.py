@@ -3,7 +3,9 @@
 import contextlib
 import dataclasses
 import itertools
+import json
 import pathlib
+import shutil
 from collections.abc import Iterator, Mapping, Sequence
 
 from benchmark.move_rig import ip
@@ -14,16 +16,16 @@ from benchmark.servers import godwitd, is_listening, redis
 
 MTU = 1500
 PARTITIONS, SLOTS = 64, 16384
-RESP_PORT, MEMCACHED_PORT = 6379, 11211
+RESP_PORT, CLUSTER_PORT, MEMCACHED_PORT = 6379, 7379, 11211
 DATA_NETWORK = "10.79.0.0/24"
-DATA_HOSTS = [f"10.79.0.{number}" for number in (1, 2, 3)]
+DATA_HOSTS = [f"10.79.0.{number}" for number in range(1, 7)]
 
 
 @dataclasses.dataclass
 class System:
     servers: list[Server]
     hosts: list[str]  # where clients connect by TCP
-    tags: list[str]  # the keys that the clients of each host use begin with its tag
+    tags: list[str]  # in the part sizes, the keys of each host's clients begin with its tag
     is_valkey: bool = False
 
     def cpu_us(self) -> float:
@@ -32,6 +34,22 @@ class System:
 
 def ask(host: str, *words: object) -> str:
     return output_of(["valkey-cli", "-e", "-h", host, *map(str, words)]).strip()
+
+
+def has_valkey(part: str) -> bool:
+    if missing := [name for name in ("valkey-server", "valkey-cli") if not shutil.which(name)]:
+        print(f"{part}: skipped, {missing[0]} of Valkey 9 is not on the PATH")
+    return not missing
+
+
+def owners_of_slots(system: System, port: int) -> list[str]:
+    """Returns the host of each slot, as soon as all hosts tell the same."""
+    def told_by(host: str) -> list[str]:
+        ranges = json.loads(ask(host, "-p", port, "-2", "--json", "cluster", "slots"))
+        return [owner[0] for first, last, owner, *_ in sorted(ranges) for _ in range(first, last + 1)]
+
+    wait_until("one map of the slots", lambda: len({tuple(told_by(host)) for host in system.hosts}) == 1)
+    return told_by(system.hosts[0])
 
 
 @contextlib.contextmanager
@@ -64,7 +82,7 @@ def delay(run: Run, round_trip_us: int) -> Iterator[None]:
 
 @contextlib.contextmanager
 def godwit(run: Run, count: int, more: Mapping[str, object] | None = None, inside: Sequence[Sequence[str]] = ()) -> Iterator[System]:
-    """One node, or three with equal shares, two copies and sealing. 'more' replaces storage.memory, and may name {host}."""
+    """One node, or several with equal shares, two copies and sealing. 'more' replaces storage.memory, and may name {host}."""
     hosts = [f"127.1.{count}.{at + 1}" for at in range(count)]
     options = [{"data.port.kind": "socket", "data.address": f"{data}/24", "storage.huge_pages": "off",
                 **{name: str(value).format(host=host) for name, value in (more or {"storage.memory": "1G"}).items()},
@@ -76,7 +94,11 @@ def godwit(run: Run, count: int, more: Mapping[str, object] | None = None, insid
         else:
             members = stack.enter_context(pair(run.node_build, folder, options, inside or [()] * count, PARTITIONS))
             servers = [node.server for node in members.nodes.values()]
-            members.share_out(2)
+            # A node gets neighbouring partitions, so that all its workers have some.
+            for at, name in enumerate(members.nodes):
+                members.move(name, range(PARTITIONS * at // count, PARTITIONS * (at + 1) // count))
+            members.set_copies(2)
+            members.settle()
         wait_until("the TCP ports", lambda: all(is_listening(port, host) for host in hosts for port in (RESP_PORT, MEMCACHED_PORT)))
         yield System(servers, hosts, [f"{{{at:03}}}" for at in range(count)])
 
@@ -91,13 +113,16 @@ def replicate(primary: str, replica: str) -> None:
     name = ask(primary, "cluster", "myid")
     wait_until("a replica to know its primary", lambda: name in ask(replica, "cluster", "nodes"))
     ask(replica, "cluster", "replicate", name)
+
+
+def await_replica(primary: str) -> None:
     wait_until("a replica to be in step",
                lambda: "state=online" in ask(primary, "info", "replication") and "state:ok" in ask(primary, "cluster", "info"))
 
 
 @contextlib.contextmanager
 def valkey(run: Run, count: int) -> Iterator[System]:
-    """One server, or three primaries with a replica each. The tags send each client to its keys' primary."""
+    """One server, or several primaries with a replica each. The tags send each client to its keys' primary."""
     hosts = [f"127.2.{count}.{at + 1}" for at in range(count)]
     replicas = [f"127.3.{count}.{at + 1}" for at in range(count) if count > 1]
     with contextlib.ExitStack() as stack:
@@ -108,8 +133,11 @@ def valkey(run: Run, count: int) -> Iterator[System]:
             system.servers.append(stack.enter_context(redis(stack.enter_context(run.folder()), (), "valkey-server", RESP_PORT, more)))
         if replicas:
             system.tags = [give_slots(host, range(SLOTS * at // count, SLOTS * (at + 1) // count)) for at, host in enumerate(hosts)]
-        for host in hosts[1:] + replicas:
-            ask(hosts[0], "cluster", "meet", host, RESP_PORT)
+        for host, other in itertools.product(hosts, hosts + replicas):
+            if host < other:
+                ask(host, "cluster", "meet", other, RESP_PORT)
         for primary, replica in zip(hosts, replicas):
             replicate(primary, replica)
+        for primary in hosts[:len(replicas)]:
+            await_replica(primary)
         yield system

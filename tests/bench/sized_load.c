@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Reads or writes values of one size as an application does: each client is a thread that waits for its reply. It compares each value
- * that it reads, and ends at the first failure.
+ * that it reads, and ends at the first failure. The first 8 bytes differ with each write, and are
+ * not compared.
  *
  * Usage: sized_load resp|resp-wait|memcached|library get|set SIZE BATCH KEYS CLIENTS SECONDS ADDRESS PREFIX [ADDRESS PREFIX]...
  *
@@ -20,6 +21,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -59,6 +61,7 @@ struct client {
 	struct godwit *handle;
 	FILE *in, *out;
 	char *value; /* as it was read; the buffers of the streams follow it */
+	char *written;
 	char keys[BATCH_MAX][KEY_ROOM];
 	uint64_t requests;
 	double seconds;
@@ -83,7 +86,10 @@ static void *allocate(size_t size)
 
 static void check_value(const struct client *client, const void *value, size_t size)
 {
-	if (size != client->load->size || memcmp(value, client->load->value, size) != 0)
+	const size_t stamp = MIN(size, sizeof(double));
+
+	if (size != client->load->size ||
+	    memcmp((const char *)value + stamp, client->load->value + stamp, size - stamp) != 0)
 		errx(1, "%s sent a wrong value", client->address);
 }
 
@@ -142,7 +148,7 @@ static void expect_values(struct client *client, const char *start)
 static void write_value(struct client *client)
 {
 	fprintf(client->out, "%u\r\n", client->load->size);
-	fwrite(client->load->value, 1, client->load->size, client->out);
+	fwrite(client->written, 1, client->load->size, client->out);
 	fputs("\r\n", client->out);
 }
 
@@ -239,9 +245,8 @@ static void get_by_library(struct client *client)
 
 static void set_by_library(struct client *client)
 {
-	check_status(client,
-		     godwit_set(client->handle, client->keys[0], strlen(client->keys[0]),
-				client->load->value, client->load->size, GODWIT_NO_TTL, NULL));
+	check_status(client, godwit_set(client->handle, client->keys[0], strlen(client->keys[0]),
+					client->written, client->load->size, GODWIT_NO_TTL, NULL));
 }
 
 /* ---- the run ---- */
@@ -266,9 +271,13 @@ static void *run_client(void *context)
 		connect_by_tcp(client);
 	else
 		open_handle(client);
+	client->written = memcpy(allocate(load->size), load->value, load->size);
 	pthread_barrier_wait(&load->connected);
 	began = now_s();
 	while (load->seconds > 0 ? client->seconds < load->seconds : next < end) {
+		const double stamp = began + client->seconds;
+
+		memcpy(client->written, &stamp, MIN(load->size, sizeof(stamp)));
 		for (uint32_t i = 0; i < load->batch; i++)
 			snprintf(client->keys[i], KEY_ROOM, "%.40s%012" PRIu64, client->prefix,
 				 next++ % load->keys);
@@ -280,6 +289,7 @@ static void *run_client(void *context)
 		fclose(client->in);
 		fclose(client->out);
 	}
+	free(client->written);
 	godwit_close(client->handle);
 	return NULL;
 }
