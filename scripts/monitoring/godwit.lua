@@ -5,6 +5,8 @@
 local godwit = Proto("godwit", "Godwit")
 
 local MAGIC, VERSION = 0x47, 1
+-- A node with slots refuses a client that does not know them by a HELLO_REPLY of this version.
+local VERSION_OF_SLOTS = 2
 local CLIENT_SEALED_VERSION = 0xc1
 local SEALED_VERSIONS, SEALED_SIZE_MIN = { [0x81] = true, [CLIENT_SEALED_VERSION] = true }, 32
 local SEGMENT_VERSION, SEGMENT_HEADER_SIZE, FRAGMENT_HEADER_SIZE = 0x41, 4, 8
@@ -34,7 +36,7 @@ local RECORDS = {
 	[1] = "PUT", [2] = "TOUCH", [3] = "REMOVE", [4] = "FLUSH", [5] = "PARTS", [6] = "PIECE", [7] = "CHECK",
 }
 local REFUSALS_OF_COPIES = { [1] = "UNKNOWN", [2] = "NO_SPACE", [3] = "DIFFERS", [4] = "MALFORMED" }
-local STAGES = { [1] = "send the challenge back", [2] = "granted" }
+local STAGES = { [1] = "send the challenge back", [2] = "granted", [3] = "refused" }
 
 local HAS_VERSION, HAS_TTL, CLIENT_FLAGS, UPLOAD, TTL_SECONDS = 0x01, 0x02, 0x04, 0x08, 0x10
 local REPLY_CLIENT_FLAGS = 0x01
@@ -92,6 +94,8 @@ local f = {
 	nonce = ProtoField.uint64("godwit.nonce", "Nonce", base.HEX),
 	challenge = ProtoField.uint64("godwit.challenge", "Challenge", base.HEX),
 	repeat_ms = ProtoField.uint32("godwit.repeat_ms", "Repeats requests for (ms)"),
+	takes_segments = ProtoField.uint8("godwit.takes_segments", "Takes segments"),
+	knows_slots = ProtoField.uint8("godwit.knows_slots", "Knows slots"),
 	stage = ProtoField.uint8("godwit.stage", "Stage", base.DEC, STAGES),
 	version_max = ProtoField.uint8("godwit.version_max", "Highest protocol version"),
 	workers = ProtoField.uint16("godwit.workers", "Workers"),
@@ -105,6 +109,7 @@ local f = {
 	uptime_ms = ProtoField.uint32("godwit.uptime_ms", "Running for (ms)"),
 	node = ProtoField.ipv4("godwit.node", "Node"),
 	features = ProtoField.uint32("godwit.features", "Features", base.HEX),
+	has_slots = ProtoField.bool("godwit.features.slots", "Places keys by slots", 32, nil, 0x10000000),
 	large_value_size_max = ProtoField.uint32("godwit.large_value_size_max", "Largest value in parts"),
 
 	first_partition = ProtoField.uint16("godwit.first_partition", "First partition"),
@@ -298,7 +303,7 @@ end
 local bodies = {}
 
 function bodies.HELLO(tvb, tree)
-	add_all(tree, tvb, HEADER_SIZE, { { f.nonce, 8 }, { f.challenge, 8 }, { f.repeat_ms, 4 } })
+	add_all(tree, tvb, HEADER_SIZE, { { f.nonce, 8 }, { f.challenge, 8 }, { f.repeat_ms, 4 }, { f.takes_segments, 1 }, { f.knows_slots, 1 } })
 	return tvb(HEADER_SIZE + 8, 8):uint64() == UInt64(0, 0) and "first" or "with the challenge"
 end
 
@@ -308,6 +313,7 @@ function bodies.HELLO_REPLY(tvb, tree)
 		{ f.value_size_max, 2 }, { f.datagram_size_max, 4 }, { f.boot_id, 8 }, { f.base_port, 2 }, { f.worker, 2 },
 		{ f.replay_window, 4 }, { f.uptime_ms, 4 }, { f.node, 4 }, { f.features, 4 }, { f.large_value_size_max, 4 },
 	})
+	tree:add(f.has_slots, tvb(HEADER_SIZE + 52, 4))
 	return STAGES[tvb(HEADER_SIZE + 16, 1):uint()] or ""
 end
 
@@ -425,7 +431,9 @@ local function dissect_datagram(tvb, tree)
 end
 
 local function is_godwit(tvb)
-	return tvb:len() >= HEADER_SIZE and tvb(0, 1):uint() == MAGIC and tvb(1, 1):uint() == VERSION and KINDS[tvb(2, 1):uint()] ~= nil
+	if tvb:len() < HEADER_SIZE or tvb(0, 1):uint() ~= MAGIC then return false end
+	local version, kind = tvb(1, 1):uint(), KINDS[tvb(2, 1):uint()]
+	return version == VERSION and kind ~= nil or version == VERSION_OF_SLOTS and kind == "HELLO_REPLY"
 end
 
 local ipv4_source, ipv6_source = Field.new("ip.src"), Field.new("ipv6.src")

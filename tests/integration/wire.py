@@ -23,7 +23,7 @@ def header(kind, op_count=0, session=0, token=0, sequence=0, map_version=0, magi
 
 
 def hello(nonce, challenge=0):
-    return header(HELLO) + struct.pack(">QQ48x", nonce, challenge)
+    return header(HELLO) + struct.pack(">QQ5xB42x", nonce, challenge, 1)  # knows_slots
 
 
 def operation(name, key, value=b"", ttl_ms=None, version=None, flags=None):

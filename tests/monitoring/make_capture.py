@@ -35,6 +35,8 @@ def more():
     yield "upload", b"G\1\3\1" + session + struct.pack(">II", 21, 7) + operation(2, 0x08, b"movie", struct.pack(">II", 9, 3000))
     yield "binary_key", b"G\1\3\1" + session + struct.pack(">II", 22, 7) + operation(1, 0, b"\0\xffk", b"")
     yield "binary_key_again", b"G\1\3\1" + session + struct.pack(">II", 22, 7) + operation(1, 0, b"\0\xffk", b"")
+    reply = dict(vectors())["hello_reply"]
+    yield "no_slots", b"G\2" + reply[2:40] + b"\3" + reply[41:76] + b"\x10" + reply[77:]
     yield "cut_off", b"G\1\3\2" + session + struct.pack(">II", 23, 7) + operation(1, 0, b"key", b"") + b"\1"
 
 

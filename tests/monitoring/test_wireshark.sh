@@ -52,6 +52,8 @@ test_each_vector_is_explained() {
 
 test_fields_have_the_values_of_the_documentation() {
 	capture_vectors
+	expect_equal "knows_slots" "$(fields hello godwit.knows_slots)" 1
+	expect_match "refusal" "$(said no_slots) $(fields no_slots godwit.features.slots)" '^HELLO_REPLY refused (1|True)$'
 	expect_equal "hello_reply" "$(fields hello_reply godwit.stage godwit.workers godwit.partitions godwit.base_port godwit.node)" \
 		"1 4 64 7700 10.77.0.2"
 	expect_equal "request" "$(fields request godwit.key godwit.text godwit.ttl_ms godwit.initial)" "city,visits Delft 60000 100"
