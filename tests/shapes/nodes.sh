@@ -95,6 +95,7 @@ launch() {
 	memif) options+=(data.port.device="$WORK/$1.memif" data.mtu="$(mtu_of "$1")") ;;
 	esac
 	[ "${shape[snapshots]}" = no ] || options+=(storage.snapshot="$WORK/$1.snapshot" storage.snapshot_interval_ms=1000)
+	[ "${shape[slots]}" = no ] || options+=(storage.slots=on)
 	for option in "${options[@]}" ${OPTIONS:-}; do
 		arguments+=(--set "$option")
 	done

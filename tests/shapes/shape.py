@@ -17,6 +17,7 @@ VALUES = {
     "buffers": ("machine", "212992"),
     "descriptors": ("many", "few"),
     "snapshots": ("no", "yes"),  # one each second
+    "slots": ("no", "yes"),
 }
 
 IMPOSSIBLE = {
