@@ -70,7 +70,7 @@ static void gather(struct memcached_session *session, struct group *group, const
 			break;
 		read->input_end = at;
 		read->place = parser->place;
-		read->ends_line = command.ends_line;
+		read->ends_line = command.ends_line && !command.is_meta && !command.is_binary;
 		memcached_form_fill(&read->form, &command);
 	}
 	parser->place = before;
