@@ -40,6 +40,8 @@ static bool use(struct core *core, const struct key_ref *key, struct item *item)
 {
 	const struct core *owner = owner_of(core, key);
 
+	if (!read_rule_serves(core, key->partition))
+		return false;
 	if (item && ((item_flags(item) & (ITEM_MANIFEST | ITEM_STAMPED)) ||
 		     !read_rule_is_live(core, owner->shard, key->partition, item)))
 		return false;

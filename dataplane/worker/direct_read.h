@@ -11,11 +11,11 @@
 
 #include "dataplane/worker/read_rule.h"
 
-/* Adds a key, which is borrowed. False: the batch is full, or this node does not serve the key. */
+/* Adds a key, which is borrowed. False: the batch is full, or this node does not own the key. */
 static inline bool direct_read_add(const struct core *core, struct shard_batch *batch,
 				   const uint8_t *key, uint32_t size, uint32_t partition)
 {
-	if (batch->count == SHARD_BATCH_MAX || !read_rule_serves(core, partition))
+	if (batch->count == SHARD_BATCH_MAX || !route_is_own(core->route, partition))
 		return false;
 	batch->keys[batch->count++] =
 		(struct key_ref){ .digest = key_digest(&core->shared->key_secret, key, size),

@@ -13,8 +13,8 @@
 
 static void add_load(struct sim_load *load, const struct sim *sim, struct sim_node *node)
 {
-	uint32_t hot =
-		wire_partition_of(load->hottest.bytes, load->hottest.size, sim->partition_count);
+	uint32_t hot = wire_place_key(load->hottest.bytes, load->hottest.size, sim->partition_count,
+				      sim->options.has_slots);
 	double seconds = (double)(sim->now_us - load->added_us) / 1e6;
 
 	for (uint32_t p = 0; p < sim->partition_count; p++) {

@@ -11,6 +11,7 @@
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
 #include "dataplane/wire/wire_part.h"
+#include "dataplane/worker/direct_read.h"
 
 #define CLIENT_IPV4 0x0a020201u
 #define CLIENT_PORT 9000u
@@ -53,15 +54,16 @@ static void make_value(uint8_t *value, uint32_t key, uint32_t number)
 	memset(value + 8, (int)(number + key), value_size_of(number) - 8);
 }
 
-static uint32_t read_value(struct sim_client *client, struct wire_reply_op reply)
+static uint32_t read_value(struct sim_history *history, uint32_t index, bool in_parts,
+			   struct wire_reply_op reply)
 {
 	const struct wire_reply_op *op = &reply;
-	const struct sim_key *key = &client->options.history->keys[client->key];
+	const struct sim_key *key = &history->keys[index];
 	uint8_t expected[FILLED_SIZE_MAX];
 	char text[24] = "";
 	uint32_t number;
 
-	if (client->in_parts && reply.value_size >= WIRE_PART_TOTAL_SIZE) {
+	if (in_parts && reply.value_size >= WIRE_PART_TOTAL_SIZE) {
 		reply.value += WIRE_PART_TOTAL_SIZE;
 		reply.value_size -= WIRE_PART_TOTAL_SIZE;
 	}
@@ -70,12 +72,34 @@ static uint32_t read_value(struct sim_client *client, struct wire_reply_op reply
 		return (uint32_t)strtoul(text, NULL, 10);
 	}
 	number = op->value_size >= 8 ? wire_get_u32(op->value) : 0;
-	make_value(expected, client->key, number);
+	make_value(expected, index, number);
 	if (op->value_size != value_size_of(number) ||
 	    memcmp(op->value, expected, op->value_size) != 0)
-		sim_history_violate(client->options.history, 2, "%s: write %u is torn", key->name,
-				    number);
+		sim_history_violate(history, 2, "%s: write %u is torn", key->name, number);
 	return number;
+}
+
+void sim_client_read_directly(struct sim_history *history, struct core *core, uint32_t key)
+{
+	const struct sim_read read = sim_history_begin_read(history, key);
+	const char *name = history->keys[key].name;
+	struct wire_reply_op reply = { 0 };
+	const struct item *item;
+	struct shard_batch batch;
+
+	batch.count = 0;
+	if (!direct_read_add(core, &batch, (const uint8_t *)name, (uint32_t)strlen(name),
+			     history->keys[key].partition) ||
+	    direct_read(core, &batch) == 0)
+		return;
+	item = batch.items[0];
+	if (item)
+		reply = (struct wire_reply_op){ .value = item_value(item),
+						.value_size = item_value_size(item) };
+	sim_history_end_read(history, key, &read, item,
+			     item ? read_value(history, key, false, reply) : 0);
+	/* The final check counts the reads that its clients have finished. */
+	history->reads--;
 }
 
 /* ---- operations ---- */
@@ -267,7 +291,9 @@ static void transmit(struct sim_client *client, const struct unit_datagram *data
 
 static void greet(struct sim_client *client)
 {
-	struct wire_hello body = { .client_nonce = client->nonce, .challenge = client->challenge };
+	struct wire_hello body = { .client_nonce = client->nonce,
+				   .challenge = client->challenge,
+				   .knows_slots = true };
 	struct wire_header header = { .kind = WIRE_HELLO };
 	struct unit_datagram hello = { .size = WIRE_HEADER_SIZE + WIRE_HELLO_BODY_SIZE };
 
@@ -672,7 +698,9 @@ static void take_read(struct sim_client *client, const struct wire_reply_op *op,
 
 	if (client->operation == SIM_GET)
 		sim_history_end_read(history, client->key, &client->read, is_present,
-				     is_present ? read_value(client, *op) : 0);
+				     is_present ? read_value(history_of(client), client->key,
+							     client->in_parts, *op)
+						: 0);
 	else if (!is_present || op->value_size == sizeof(uint64_t))
 		sim_history_end_ttl(history, client->key, &client->read, is_present,
 				    is_present ? wire_get_u64(op->value) : 0);
@@ -712,7 +740,7 @@ static void see_version(struct sim_client *client, const struct wire_reply_op *o
 	    client->operation == SIM_FLUSH)
 		return;
 	if (client->operation == SIM_GET)
-		number = read_value(client, *op);
+		number = read_value(history_of(client), client->key, client->in_parts, *op);
 	else if (client->operation == SIM_SET)
 		number = client->number;
 	else if (client->operation == SIM_COUNT_UP)

@@ -100,7 +100,8 @@ void sim_write_bulk(struct sim *sim, uint32_t partition)
 	for (uint32_t i = 0; i < BULK_OPS; i++) {
 		do
 			wire_put_u64(key, number++);
-		while (wire_partition_of(key, sizeof(key), sim->partition_count) != partition);
+		while (wire_place_key(key, sizeof(key), sim->partition_count,
+				      sim->options.has_slots) != partition);
 		unit_request_add(&datagram, &(struct wire_request_op){ .opcode = WIRE_SET,
 								       .key = key,
 								       .key_size = sizeof(key),

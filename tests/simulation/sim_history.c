@@ -9,7 +9,8 @@
 
 #include "dataplane/wire/wire_partition.h"
 
-void sim_history_init(struct sim_history *history, uint32_t key_count, uint32_t partition_count)
+void sim_history_init(struct sim_history *history, uint32_t key_count, uint32_t partition_count,
+		      bool has_slots)
 {
 	memset(history, 0, sizeof(*history));
 	history->key_count = key_count;
@@ -18,7 +19,8 @@ void sim_history_init(struct sim_history *history, uint32_t key_count, uint32_t 
 
 		snprintf(key->name, sizeof(key->name), "key-%u", i);
 		key->is_counter = i % 3 == 0;
-		key->partition = wire_partition_of(key->name, strlen(key->name), partition_count);
+		key->partition =
+			wire_place_key(key->name, strlen(key->name), partition_count, has_slots);
 	}
 }
 

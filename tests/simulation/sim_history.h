@@ -128,7 +128,8 @@ struct sim_history {
 #define SIM_SETTLE_MS 2000u
 
 /* Every third key is a counter. */
-void sim_history_init(struct sim_history *history, uint32_t key_count, uint32_t partition_count);
+void sim_history_init(struct sim_history *history, uint32_t key_count, uint32_t partition_count,
+		      bool has_slots);
 void sim_history_fini(struct sim_history *history);
 
 void sim_history_violate(struct sim_history *history, uint32_t invariant, const char *format, ...)

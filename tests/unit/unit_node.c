@@ -92,6 +92,7 @@ static void create_shared(struct unit_node *node, const struct unit_node_options
 	node->shared = shared;
 	shared->worker_count = self.worker_count;
 	shared->partition_count = or_default(options->partition_count, 64);
+	shared->has_slots = options->has_slots;
 	shared->large_value_size_max = UNIT_NODE_LARGE_VALUE_MAX;
 	long_datagram_set_sizes(shared, UNIT_NODE_DATAGRAM_MAX);
 	shared->boot_id = 77 + options->life;
@@ -139,7 +140,7 @@ static void create_core(struct unit_node *node, const struct unit_node_options *
 		.memory = node->memory,
 		.period = node->period,
 		.secret = &node->shared->key_secret,
-		.partition_of = partition_of,
+		.partition_of = options->has_slots ? wire_slot_partition_of : partition_of,
 	};
 
 	snprintf(name, sizeof(name), "u%u.%u", options->number % 1000, made++ % 1000000);
@@ -511,6 +512,7 @@ static bool hello(struct unit_node *node, struct unit_client *client, uint32_t w
 		  uint64_t challenge, struct wire_hello_reply *reply)
 {
 	struct wire_hello body = { .client_nonce = 99,
+				   .knows_slots = true,
 				   .challenge = challenge,
 				   .takes_segments = client->takes_segments };
 	struct wire_header header = { .kind = WIRE_HELLO };
