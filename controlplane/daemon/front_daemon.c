@@ -429,6 +429,10 @@ void front_daemon_look(struct front_daemon *daemon)
 	if (!daemon || daemon->is_listening ||
 	    cluster_phase(daemon->options.cluster) != CLUSTER_MEMBER)
 		return;
+	/* Until the workers know the item clock, they would convert a client's dates wrongly. */
+	if (!item_clock_is_trusted(cluster_clock(daemon->options.cluster)) &&
+	    !cluster_sends_clients_away(daemon->options.cluster))
+		return;
 	daemon->is_listening = true;
 	start_listening(daemon);
 }

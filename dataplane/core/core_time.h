@@ -61,6 +61,12 @@ static inline void core_time_update(struct core *core)
 	}
 }
 
+/* Returns the Unix time that belongs to core_item_ms(), also while that stands still. */
+static inline uint64_t core_time_calendar_ms(const struct core *core)
+{
+	return core_unix_ms(core) + core->item_shift_ms - core->told_shift_ms;
+}
+
 /* Reads the clock, and returns the time stamp counter. */
 static inline uint64_t core_time_read(struct core *core)
 {

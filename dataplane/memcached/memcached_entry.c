@@ -186,8 +186,6 @@ bool memcached_removes_key(const struct memcached_session *session, uint8_t verb
 
 	if (verb == MEMCACHED_SET && !has_cas)
 		write = FRONT_WRITE_MEMCACHED_SET;
-	else if (verb == MEMCACHED_REPLACE && !has_cas)
-		write = FRONT_WRITE_REPLACES;
 	return front_removes_key(session->front.host, write, reason_of(result));
 }
 

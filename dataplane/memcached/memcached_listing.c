@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "dataplane/core/core_time.h"
 #include "dataplane/memcached/memcached_base64.h"
 #include "dataplane/memcached/memcached_command.h"
 #include "dataplane/memcached/memcached_number.h"
@@ -49,7 +50,8 @@ static uint64_t expiry_s(const struct core *core, const struct item *item)
 {
 	if (!item_has_expiry(item))
 		return 0;
-	return (item_expires_at_ms(item) - core_item_ms(core) + core_unix_ms(core) + 999) / 1000;
+	return (item_expires_at_ms(item) - core_item_ms(core) + core_time_calendar_ms(core) + 999) /
+	       1000;
 }
 
 /* Items do not know when they were read last. */

@@ -5,6 +5,7 @@
 #include <rte_branch_prediction.h>
 #include <sys/param.h>
 
+#include "dataplane/core/core_time.h"
 #include "dataplane/front/front_large.h"
 #include "dataplane/memcached/memcached_direct.h"
 #include "dataplane/memcached/memcached_entry.h"
@@ -66,7 +67,7 @@ static void set_expiry(const struct memcached_session *session, struct wire_requ
 
 static struct memcached_expiry expiry_of(const struct memcached_session *session, int64_t said)
 {
-	uint64_t now_ms = core_unix_ms(session->front.host->core);
+	uint64_t now_ms = core_time_calendar_ms(session->front.host->core);
 
 	return session->parser.dialect == MEMCACHED_DIALECT_BINARY
 		       ? memcached_expiry_of_seconds(said, now_ms)

@@ -2,6 +2,7 @@
 /* The image defines what each command means. The unit test compares every shortcut with it. */
 #include "dataplane/resp/resp_action.h"
 
+#include "dataplane/core/core_time.h"
 #include "dataplane/resp/resp_float.h"
 #include "dataplane/resp/resp_hash.h"
 #include "dataplane/wire/wire_date.h"
@@ -164,7 +165,8 @@ static struct resp_reply apply_ttl(const struct resp_action *action, struct resp
 
 	image->has_used_ttl = true;
 	if (ms >= 0 && action->verb == RESP_EXPIRETIME)
-		ms = (int64_t)(resp_image_date(image) - core_item_ms(core) + core_unix_ms(core));
+		ms = (int64_t)(resp_image_date(image) - core_item_ms(core) +
+			       core_time_calendar_ms(core));
 	return reply_to_ttl(action, ms);
 }
 

@@ -4,6 +4,7 @@
 
 #include <math.h>
 
+#include "dataplane/core/core_time.h"
 #include "dataplane/resp/resp_float.h"
 #include "dataplane/wire/wire_ttl.h"
 
@@ -186,7 +187,6 @@ const struct resp_rule *resp_rule_of_missing_write(struct resp_word name)
 {
 	/* Each has its key where its verb has it. RESP_NX holds unless the command says REPLACE. */
 	static const struct resp_rule writes[] = {
-		{ .name = "hgetdel", .verb = RESP_HDEL },
 		{ .name = "sdiffstore", .verb = RESP_SET },
 		{ .name = "sinterstore", .verb = RESP_SET },
 		{ .name = "sunionstore", .verb = RESP_SET },
@@ -320,7 +320,7 @@ static uint16_t option_of(struct resp_word word, uint16_t allowed)
 static struct resp_reply read_time(struct front_host *host, const struct resp_command *command,
 				   struct resp_word word, struct resp_action *action)
 {
-	const int64_t now_ms = (int64_t)core_unix_ms(host->core);
+	const int64_t now_ms = (int64_t)core_time_calendar_ms(host->core);
 	int64_t at_ms;
 
 	if (!resp_word_number(word, &at_ms))

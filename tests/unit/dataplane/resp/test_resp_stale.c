@@ -71,6 +71,7 @@ static void each_refused_write_removes_its_keys_in_a_cache(void)
 		{ "BITFIELD k SET u8 0 1", 0, 4 },
 		{ "EVAL return(redis.pcall('setbit','other',1,1)) 1 k", 0, 4 },
 		{ "RENAMENX a k", 0, 4 },
+		{ "HGETDEL k FIELDS 1 f", 0, 4 },
 		{ "SADD k 1", 0, 4 },
 		{ "MGET k %", TOO_LARGE, 4 },
 	};
