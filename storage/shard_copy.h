@@ -79,4 +79,7 @@ void shard_begin_epoch(const struct shard *shard, struct partition *partition, u
 /* While the reserve is open, shard_find_limit() keeps only a quarter of it free for ROOM_FOR_WRITES. Any thread. */
 void shard_open_reserve(struct shard *shard, bool is_open);
 
+/* Whether a use of the item would be news for copies that evict. Any reader may ask. */
+bool shard_copy_awaits_use(const struct shard *shard, const struct item *item);
+
 #endif

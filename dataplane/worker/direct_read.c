@@ -4,6 +4,7 @@
 
 #include "dataplane/replication/copy_wait.h"
 #include "dataplane/worker/request_watch.h"
+#include "storage/shard_copy.h"
 
 static const struct core *owner_of(const struct core *core, const struct key_ref *key)
 {
@@ -55,7 +56,7 @@ static bool use(struct core *core, const struct key_ref *key, struct item *item)
 		return true;
 	}
 	/* Only the owner can tell the replicas of an item's first use. */
-	if (core->route->keeps_copies)
+	if (core->route->keeps_copies && shard_copy_awaits_use(owner->shard, item))
 		return false;
 	item_mark_used(item);
 	return true;
