@@ -236,6 +236,7 @@ static void list_servers(char text[FRONT_SERVERS_SIZE], const struct option_endp
 static void make_settings(struct front_settings *settings, const struct options *options)
 {
 	settings->forbids_flush = !options->memcached_flush_all;
+	settings->uses_ring = options->tcp_io_uring;
 	settings->forbids_listing = !options->memcached_list_keys;
 	settings->orders_connection[FRONT_MEMCACHED] = options->tcp_order != OPTION_ORDER_KEY;
 	settings->orders_connection[FRONT_RESP] = options->tcp_order == OPTION_ORDER_CONNECTION;

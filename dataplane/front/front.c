@@ -350,6 +350,7 @@ static int make(struct front *front)
 	front->step_size = limits->spares_kernel ? RTE_MIN(limits->output_size_max, STEP_SIZE)
 						 : limits->output_size_max;
 	front->census = front_census_create();
+	front->ring = front->node->settings.uses_ring ? front_ring_create() : NULL;
 	front->shown_since_ms = 1;
 	if (!front->input || !front->output || !front->census)
 		return -ENOMEM;
@@ -365,7 +366,7 @@ int front_create(struct front_node *node, struct core *core)
 
 	if (!front)
 		return -ENOMEM;
-	memset(front, 0, sizeof(*front));
+	memset(front, 0, offsetof(struct front, batch.input));
 	front->node = node;
 	front->core = core;
 	front->epoll = -1;
@@ -435,6 +436,7 @@ void front_destroy(struct front *front)
 		close(front->spare);
 	if (front->alarm >= 0)
 		close(front->alarm);
+	front_ring_destroy(front->ring);
 	front_census_destroy(front->census);
 	free(front->input);
 	free(front->output);

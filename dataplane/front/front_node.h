@@ -26,6 +26,7 @@ struct front_settings {
 	bool orders_connection[FRONT_DIALECTS]; /* see front_session.h */
 	bool evicts;
 	bool has_tls;
+	bool uses_ring;       /* See front_ring.h. */
 	uint16_t port;        /* of the first address; 0 = there is none */
 	uint32_t socket_mode; /* of 'path' */
 	uint32_t backlog;
@@ -55,7 +56,7 @@ struct front_handshakes;
 struct reclaim;
 
 /* That a front opens for itself. */
-#define FRONT_DESCRIPTORS 3u
+#define FRONT_DESCRIPTORS 4u
 
 /* What the fronts of a node share. */
 struct front_node {

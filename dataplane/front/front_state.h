@@ -13,6 +13,7 @@
 
 #include "dataplane/front/front.h"
 #include "dataplane/front/front_handshakes.h"
+#include "dataplane/front/front_ring.h"
 
 /* Events of one call, and connections that a turn serves. */
 #define EVENTS_MAX 64u
@@ -45,8 +46,11 @@ struct connection {
 	bool is_listed;      /* as one that is to be served */
 	bool is_collecting;  /* its output waits for further replies of its pipeline */
 	bool has_one_batch;  /* all its open commands have arrived together */
+	bool sends_much;     /* Its last read would not have fitted BATCH_READ_SIZE. */
 	uint32_t moved_size; /* bytes that its client has sent or read since 'progress_ms' */
 	struct tls_stream *tls; /* NULL: it is in clear */
+	/* This read was made for it together with others, and is yet to be taken. It may be NULL. */
+	const struct front_ring_call *read;
 	struct held input;
 	struct held output;
 	struct spool spool;
@@ -66,6 +70,22 @@ LIST_HEAD(connections, connection);
 struct ages {
 	struct connection *oldest;
 	struct connection *youngest;
+};
+
+/* Longer reads and writes gain little from sharing a system call, and would be copied once more. */
+#define BATCH_READ_SIZE 1024u
+#define BATCH_WRITE_SIZE 4096u
+
+/* The short reads and writes of the connections that are served in one pass. */
+struct socket_batch {
+	bool is_open;
+	uint32_t write_count;
+	uint32_t output_size;
+	struct connection *writers[FRONT_RING_CALLS_MAX];
+	struct front_ring_call writes[FRONT_RING_CALLS_MAX];
+	struct front_ring_call reads[FRONT_RING_CALLS_MAX];
+	uint8_t input[FRONT_RING_CALLS_MAX][BATCH_READ_SIZE];
+	uint8_t output[16 * BATCH_WRITE_SIZE];
 };
 
 struct front {
@@ -107,6 +127,9 @@ struct front {
 	size_t step_size; /* of 'output', which is filled while a client reads */
 	int event_count;  /* fetched and not yet taken */
 	struct epoll_event events[EVENTS_MAX];
+	/* Without a ring, no batch is opened. */
+	struct front_ring *ring;
+	struct socket_batch batch;
 };
 
 /* What an event is about: one of these, together with a descriptor or with an address. */

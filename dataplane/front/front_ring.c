@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Submits calls with MSG_DONTWAIT, which the kernel completes during the submission. */
+#include "dataplane/front/front_ring.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <liburing.h>
+#include <stdlib.h>
+
+#define SEND_FLAGS (MSG_DONTWAIT | MSG_NOSIGNAL)
+
+struct front_ring {
+	struct io_uring ring;
+	/* The ring has entries that the kernel did not take, so it must never be entered again. */
+	bool has_failed;
+};
+
+struct front_ring *front_ring_create(void)
+{
+	struct front_ring *ring = calloc(1, sizeof(*ring));
+
+	if (ring &&
+	    io_uring_queue_init(FRONT_RING_CALLS_MAX, &ring->ring, IORING_SETUP_SUBMIT_ALL) == 0)
+		return ring;
+	free(ring);
+	return NULL;
+}
+
+void front_ring_destroy(struct front_ring *ring)
+{
+	if (ring)
+		io_uring_queue_exit(&ring->ring);
+	free(ring);
+}
+
+/* Returns how many of the first calls the kernel has carried out. */
+static uint32_t submit(struct io_uring *ring, struct front_ring_call *calls, uint32_t count,
+		       bool sends)
+{
+	int submitted;
+
+	for (struct front_ring_call *call = calls; call < calls + count; call++) {
+		struct io_uring_sqe *entry = io_uring_get_sqe(ring);
+
+		assert(entry);
+		if (sends)
+			io_uring_prep_send(entry, call->fd, call->bytes, call->size, SEND_FLAGS);
+		else
+			io_uring_prep_recv(entry, call->fd, call->bytes, call->size, MSG_DONTWAIT);
+		io_uring_sqe_set_data(entry, &call->result);
+	}
+	submitted = io_uring_submit(ring);
+	for (int i = 0; i < submitted; i++) {
+		struct io_uring_cqe *completion;
+		int status;
+
+		do
+			status = io_uring_wait_cqe(ring, &completion);
+		while (status == -EINTR);
+		assert(status == 0);
+		*(int *)io_uring_cqe_get_data(completion) = completion->res;
+		io_uring_cqe_seen(ring, completion);
+	}
+	return submitted > 0 ? (uint32_t)submitted : 0;
+}
+
+void front_ring_run(struct front_ring *ring, struct front_ring_call *calls, uint32_t count,
+		    bool sends)
+{
+	uint32_t done = 0;
+
+	assert(count <= FRONT_RING_CALLS_MAX);
+	if (count > 1 && !ring->has_failed) {
+		done = submit(&ring->ring, calls, count, sends);
+		ring->has_failed = done < count;
+	}
+	for (struct front_ring_call *call = calls + done; call < calls + count; call++) {
+		const ssize_t size = sends ? send(call->fd, call->bytes, call->size, SEND_FLAGS)
+					   : recv(call->fd, call->bytes, call->size, MSG_DONTWAIT);
+
+		call->result = size < 0 ? -errno : (int)size;
+	}
+}

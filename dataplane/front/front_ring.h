@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Reads or writes many sockets with one system call, by io_uring.
+ *
+ * No call waits for its socket, and all have ended when front_ring_run() returns. So the kernel
+ * keeps no buffer and no descriptor, and epoll remains the only way to wait.
+ *
+ * Thread safety: one thread at a time.
+ */
+#ifndef DATAPLANE_FRONT_FRONT_RING_H
+#define DATAPLANE_FRONT_FRONT_RING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define FRONT_RING_CALLS_MAX 64u
+
+struct front_ring;
+
+struct front_ring_call {
+	int fd;
+	uint32_t size;
+	uint8_t *bytes;
+	/* This becomes the result of recv() or send(), with -errno in the place of -1. */
+	int result;
+};
+
+/* Returns NULL if the kernel forbids io_uring or is older than 5.18, or if memory is short. */
+struct front_ring *front_ring_create(void);
+/* Accepts NULL. */
+void front_ring_destroy(struct front_ring *ring);
+
+/* Carries out each call once. If the ring fails, plain system calls take its place for good. */
+void front_ring_run(struct front_ring *ring, struct front_ring_call *calls, uint32_t count,
+		    bool sends);
+
+#endif
