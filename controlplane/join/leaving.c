@@ -22,6 +22,10 @@
  */
 #define FOLLOW_MS 200u
 #define TURN_AWAY_MS 300u
+/* This replaces FOLLOW_MS at a node with a port for Redis' cluster clients. Their redirections
+ * begin only after RESP_REDIRECT_AFTER_MS, and redis-py reads the map again only after ten of them.
+ */
+#define FOLLOW_REDIRECTIONS_MS 5000u
 /* A node that has left ends when gossip has spread that news, or after this time. */
 #define GOODBYE_MS 3000u
 /* A stopping node that cannot hand anything more over waits at most this long to give up its vote.
@@ -103,6 +107,20 @@ static bool may_have_last_copies(const struct cluster *cluster)
 		!partition_set_is_empty(cluster_held(cluster)));
 }
 
+/* Redirections take at most half of the time that a stop has left. */
+static uint64_t follow_ms_of(const struct cluster *cluster)
+{
+	const struct cluster_leaving *leaving = &join_of(cluster)->leaving;
+	const struct client_endpoint *endpoints = cluster_self(cluster)->endpoints;
+	uint64_t ms = FOLLOW_REDIRECTIONS_MS;
+
+	if (endpoints[CLIENT_IN_CLEAR].port == 0 && endpoints[CLIENT_WITH_TLS].port == 0)
+		return FOLLOW_MS;
+	if (cluster_intent(cluster)->is_stopping && leaving->stop_at_ms > leaving->drained_ms)
+		ms = RTE_MIN(ms, (leaving->stop_at_ms - leaving->drained_ms) / 2);
+	return ms;
+}
+
 /* Sends the clients away in the two steps that FOLLOW_MS describes. Returns true when they have had
  * the time to go, or if there is no member to go to.
  */
@@ -110,14 +128,16 @@ static bool have_clients_gone(struct cluster *cluster)
 {
 	struct cluster_leaving *leaving = &join_of(cluster)->leaving;
 	uint64_t now_ms = cluster_now(cluster);
+	uint64_t follow_ms;
 
 	if (leaving->drained_ms == 0)
 		leaving->drained_ms = now_ms;
-	if (!cluster_intent(cluster)->turns_away && now_ms - leaving->drained_ms >= FOLLOW_MS) {
+	follow_ms = follow_ms_of(cluster);
+	if (!cluster_intent(cluster)->turns_away && now_ms - leaving->drained_ms >= follow_ms) {
 		cluster_change_intent(cluster)->turns_away = true;
 		cluster_outdate_routes(cluster);
 	}
-	return now_ms - leaving->drained_ms >= FOLLOW_MS + TURN_AWAY_MS ||
+	return now_ms - leaving->drained_ms >= follow_ms + TURN_AWAY_MS ||
 	       !has_member(cluster, is_taker);
 }
 
