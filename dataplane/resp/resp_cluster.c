@@ -70,17 +70,23 @@ static void find_ranges(struct page *page)
 /* Tools abbreviate an id to its first digits, so the padding follows them. */
 #define ID_FORMAT "%016" PRIx64 "000000000000000000000000"
 
+/* php-redis 5 crashes at a MOVED to a new node unless the former owner has a replica, so each node
+ * is also named as its own replica. That client speaks only version 2 of the protocol.
+ */
 static void say_slots(struct page *page)
 {
+	const uint32_t mentions = page->session->is_resp3 ? 1 : 2;
+
 	say(page, "*%u\r\n", page->range_count);
 	for (const struct range *at = page->ranges; at < page->ranges + page->range_count; at++) {
 		const struct client_endpoint endpoint =
 			resp_redirect_endpoint(&page->session->front, at->node);
 
-		say(page, "*3\r\n:%u\r\n:%u\r\n", at->first, at->last);
-		say(page, "*3\r\n$%zu\r\n%s\r\n:%u\r\n$40\r\n" ID_FORMAT "\r\n",
-		    strlen(endpoint.host), endpoint.host, endpoint.port,
-		    page->route->contacts[at->node].id);
+		say(page, "*%u\r\n:%u\r\n:%u\r\n", 2 + mentions, at->first, at->last);
+		for (uint32_t i = 0; i < mentions; i++)
+			say(page, "*3\r\n$%zu\r\n%s\r\n:%u\r\n$40\r\n" ID_FORMAT "\r\n",
+			    strlen(endpoint.host), endpoint.host, endpoint.port,
+			    page->route->contacts[at->node].id);
 	}
 }
 
@@ -155,7 +161,9 @@ static struct resp_reply answer_cluster(struct page *page, const struct resp_com
 
 /* ---- COMMAND ---- */
 
-/* The last four elements, from the categories of rights to the subcommands, are empty. */
+/* Older releases of go-redis read no map unless a command has six elements, as in Redis 5. Clients
+ * of version 3 of the protocol expect four more, from the categories of rights to the subcommands.
+ */
 static void say_rule(struct page *page, const struct resp_rule *rule)
 {
 	const struct resp_key_words keys = resp_rule_key_words(rule);
@@ -163,10 +171,11 @@ static void say_rule(struct page *page, const struct resp_rule *rule)
 
 	if (keys.first != 0 && rule->verb != RESP_WATCH)
 		flag = rule->verb < RESP_WATCH ? "readonly" : "write";
-	say(page, "*10\r\n$%zu\r\n%s\r\n:%d\r\n*1\r\n+%s\r\n", strlen(rule->name), rule->name,
-	    rule->arity, flag);
-	say(page, ":%d\r\n:%d\r\n:%d\r\n*0\r\n*0\r\n*0\r\n*0\r\n", keys.first, keys.last,
-	    keys.step);
+	say(page, "*%d\r\n$%zu\r\n%s\r\n:%d\r\n*1\r\n+%s\r\n", page->session->is_resp3 ? 10 : 6,
+	    strlen(rule->name), rule->name, rule->arity, flag);
+	say(page, ":%d\r\n:%d\r\n:%d\r\n", keys.first, keys.last, keys.step);
+	if (page->session->is_resp3)
+		say(page, "*0\r\n*0\r\n*0\r\n*0\r\n");
 }
 
 static struct resp_reply answer_command(struct page *page, const struct resp_command *command)

@@ -4,6 +4,12 @@
 
 #include "dataplane/worker/request_forward.h"
 
+/* A client cannot follow redirections if it comes back for one slot for CIRCLE_MS, with no pause
+ * over CIRCLE_PAUSE_MS.
+ */
+#define CIRCLE_MS 5000u
+#define CIRCLE_PAUSE_MS 500u
+
 static const struct client_endpoint *endpoint_of(const struct front_session *session, uint16_t node)
 {
 	return &session->host->core->route->contacts[node].endpoints[session->is_tls];
@@ -57,14 +63,34 @@ struct client_endpoint resp_redirect_endpoint(const struct front_session *sessio
 	return endpoint;
 }
 
-/* A transaction stays at the node that has taken its first key. One that comes command by command
- * is never redirected, because php-redis cannot repeat it elsewhere.
+/* A transaction stays at the node that has taken its first key.
+ *
+ * php-redis and node-redis cannot repeat a transaction elsewhere, so a move must not cause a MOVED
+ * within theirs. php-redis sends it command by command. node-redis connects when it reads the map,
+ * so its connection is older than any move that it has missed.
  */
-static bool is_bound_to_node(const struct resp_session *session)
+static bool is_bound_to_node(const struct resp_session *session, uint64_t settled_ms)
 {
 	return session->watch.key_size > 0 ||
 	       (session->transaction.is_open &&
-		(session->transaction.first || session->is_stepwise));
+		(session->transaction.first || session->is_stepwise ||
+		 session->opened_ms < settled_ms));
+}
+
+/* Notes a redirection. Returns true, for the rest of the connection, once they have proved useless.
+ *
+ * php-redis 5 gives a node up when it is down. If that node returns, the client asks another one,
+ * is redirected, and repeats this without end. A client with a time-out under CIRCLE_MS leaves the
+ * circle by itself, which is better, because it then connects again.
+ */
+static bool goes_in_circles(struct resp_circle *circle, uint32_t slot, uint64_t now_ms)
+{
+	if (circle->last_ms - circle->began_ms >= CIRCLE_MS)
+		return true;
+	if (slot != circle->slot || now_ms - circle->last_ms > CIRCLE_PAUSE_MS)
+		*circle = (struct resp_circle){ .began_ms = now_ms, .slot = slot };
+	circle->last_ms = now_ms;
+	return false;
 }
 
 static __rte_noinline struct resp_reply redirect(struct resp_session *session, uint32_t slot,
@@ -78,7 +104,9 @@ static __rte_noinline struct resp_reply redirect(struct resp_session *session, u
 	struct client_endpoint endpoint;
 	struct resp_reply reply;
 
-	if (node == core->route->self || core->now_ms < settled_ms || is_bound_to_node(session))
+	if (node == core->route->self || core->now_ms < settled_ms ||
+	    is_bound_to_node(session, settled_ms) ||
+	    goes_in_circles(&session->circle, slot, core->now_ms))
 		return resp_nothing();
 	endpoint = resp_redirect_endpoint(front, node);
 	reply = resp_line(front->host, RESP_ERROR, "MOVED %u %s:%u", slot, endpoint.host,

@@ -115,6 +115,15 @@ static void end_transaction(struct resp_session *session)
 	session->watch = (struct resp_watch){ 0 };
 }
 
+/* Whether the last transaction came as php-redis' cluster client sends it. That client stays in
+ * step with its replies only if a transaction fails at EXEC, and a DISCARD then succeeds.
+ */
+static bool must_fail_at_exec(const struct resp_session *session)
+{
+	return session->is_stepwise && !session->is_resp3 &&
+	       resp_is_cluster_client(&session->front);
+}
+
 /* Refuses a command that Redis refuses too. That makes its whole transaction fail. */
 static bool refuse(struct resp_session *session, struct resp_reply error)
 {
@@ -291,9 +300,11 @@ static struct resp_reply control(struct resp_session *session, uint8_t verb)
 		session->is_unfinished = true;
 		session->is_stepwise = false;
 	} else {
+		if (!session->transaction.is_open && verb == RESP_EXEC)
+			return resp_error("ERR EXEC without MULTI");
 		if (!session->transaction.is_open)
-			return resp_error(verb == RESP_EXEC ? "ERR EXEC without MULTI"
-							    : "ERR DISCARD without MULTI");
+			return must_fail_at_exec(session) ? reply
+							  : resp_error("ERR DISCARD without MULTI");
 		if (verb == RESP_EXEC)
 			reply = execute(session);
 		end_transaction(session);
@@ -664,12 +675,25 @@ static bool split_batch(struct resp_session *session)
 	return true;
 }
 
+/* EXEC can repeat only a constant text. The others name a command or a limit of transactions. */
+static void put_off_refusal(struct resp_session *session)
+{
+	session->transaction.exec_error =
+		session->refusal.is_owned
+			? "EXECABORT the transaction has a command that Godwit cannot run in it"
+			: (const char *)session->refusal.bytes;
+	resp_reply_replace(session->front.host, &session->refusal, resp_status("QUEUED"));
+}
+
 static bool tell_refusal(struct resp_session *session)
 {
 	if (session->transaction.is_unchecked && !check_last_queued(session))
 		return false;
 	if (session->stale && !resp_stale_finish(session))
 		return false;
+	if (session->refusal.kind == RESP_ERROR && session->transaction.is_open &&
+	    must_fail_at_exec(session))
+		put_off_refusal(session);
 	say(session, session->refusal);
 	session->refusal = resp_nothing();
 	session->parser = (struct resp_parser){ 0 };
@@ -748,6 +772,7 @@ static void open_session(struct front_session *front)
 
 	session->id = ++resp_host_of(front->host)->session_count * WORKER_COUNT_MAX +
 		      front->host->core->index;
+	session->opened_ms = front->host->core->now_ms;
 }
 
 static void drop_unfinished(struct resp_session *session)

@@ -187,7 +187,17 @@ struct resp_session {
 		uint64_t version;               /* 0: it was absent */
 	} watch;
 	char name[RESP_NAME_SIZE_MAX + 1];
-	bool is_stepwise; /* resp.mark_exec_errors is on, and its last MULTI came without the next command */
+	/* The last MULTI came without the next command. The plain port notes that only with
+	 * resp.mark_exec_errors.
+	 */
+	bool is_stepwise;
+	uint64_t opened_ms;
+	/* These are the latest redirections in a row that have named one slot. */
+	struct resp_circle {
+		uint64_t began_ms;
+		uint64_t last_ms;
+		uint32_t slot;
+	} circle;
 };
 
 static inline struct resp_host *resp_host_of(const struct front_host *host)
