@@ -34,6 +34,11 @@ resp_cluster() {
 	wait_until 60 is_safe
 }
 
+# slots_node NUMBER [ARGUMENT...]: a resp_node with two copies that serves cluster clients at 127.0.0.NUMBER:7379.
+slots_node() {
+	resp_node "$1" --set cluster.copies=2 --set resp.cluster_listen="127.0.0.$1:7379" "${@:2}"
+}
+
 is_safe() {
 	has_copies a 2 && is_well a
 }
@@ -47,6 +52,35 @@ start_server() {
 
 start_redis() {
 	start_server redis 6390 redis-server --port 6390 --bind 127.0.0.1 --save '' --dir "$WORK"
+}
+
+# start_redis_member PORT: starts a node for a cluster of Redis, or of the program REDIS_SERVER.
+start_redis_member() {
+	start_server "redis$1" "$1" "${REDIS_SERVER:-redis-server}" --port "$1" --bind 127.0.0.1 --save '' --dir "$WORK" --dbfilename "$1.rdb" \
+		--cluster-enabled yes --cluster-config-file "$1.conf" --cluster-allow-replica-migration no --cluster-node-timeout 1000 --repl-diskless-sync-delay 0
+	echo $! >"$WORK/redis$1.pid"
+}
+
+# start_redis_cluster REPLICAS PORT...
+start_redis_cluster() {
+	local port ports=("${@:2}")
+	for port in "${ports[@]}"; do
+		start_redis_member "$port"
+	done
+	cli --cluster create "${ports[@]/#/127.0.0.1:}" --cluster-replicas "$1" --cluster-yes >"$WORK/output"
+	for port in "${ports[@]}"; do
+		wait_until 20 replies_with cluster_state:ok -p "$port" cluster info
+	done
+}
+
+# compare_with_redis NODE PIPELINES: Redis runs at port 6390.
+compare_with_redis() {
+	in_net a python3 "$HERE/resp_same.py" 127.0.0.1:6390 "$1" "${SEED:-1}" "${PIPELINES:-$2}" >"$WORK/same" 2>&1 || fail "$(cat "$WORK/same")"
+}
+
+# replies_with REGEX ARGUMENT...: whether redis-cli prints that.
+replies_with() {
+	[[ $(cli "${@:2}") =~ $1 ]]
 }
 
 has_begun() {

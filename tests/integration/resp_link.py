@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A connection in Redis' protocol that returns each reply as the bytes that it came in."""
+import re
 import socket
 import ssl
 from collections.abc import Sequence
@@ -14,7 +15,7 @@ def encode(command: Command) -> bytes:
 
 class Link:
     def __init__(self, address: str, tls: ssl.SSLContext | None = None) -> None:
-        host, port = address.split(":")
+        host, port = address.rsplit(":", 1)
         self.socket = socket.create_connection((host, int(port)), timeout=60)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if tls:
@@ -40,3 +41,10 @@ class Link:
 
     def number(self, *command: bytes | str | int) -> int:
         return int(self.ask(*command).removeprefix(b":"))
+
+
+def read_slots(address: str) -> list[str]:
+    """Returns the HOST:PORT of each slot's primary, as that node of a cluster tells it."""
+    ranges = re.findall(r":(\d+)\s+:(\d+)\s+\*\d\s+\$\d+\s+(\S+)\s+:(\d+)", Link(address).ask("CLUSTER", "SLOTS").decode())
+    slots = {slot: f"{host}:{port}" for first, last, host, port in ranges for slot in range(int(first), int(last) + 1)}
+    return [slots[slot] for slot in range(16384)]

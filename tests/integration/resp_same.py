@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Sends the same seeded pipelines to Redis and to a node, in both versions of the protocol, and compares the replies byte by byte.
 
-    resp_same.py REDIS NODE SEED PIPELINES     each server is HOST:PORT
+    resp_same.py REDIS NODE SEED PIPELINES     each server is HOST:PORT; both may be nodes for cluster clients
 
 It leaves out what docs/reference/resp.md lists under "What differs". Times to live are compared to 1,000 s, and KEYS in any order.
 """
@@ -10,7 +10,9 @@ import random
 import sys
 import time
 
-from resp_link import Command, Link
+from redis.crc import key_slot
+
+from resp_link import Command, Link, read_slots
 
 KEYS: list[bytes] = [b"a", b"b", b"user:1", b"user:22", b"", b"\xff\x01a", b"with blank\0", b"long" * 80]
 VALUES: list[bytes | int] = [b"", b"x", b"a\r\nb\0", 0, 7, -3, b"1.5", b" 1", 2**63 - 1, -2**63, b"m" * 1390, b"l" * 20000]
@@ -62,21 +64,21 @@ def command_for(draw: random.Random, keys: list[bytes]) -> Command:
         ["GETRANGE", key, *draw.choices([0, 1, -1, -2, 1395, -30000, 2**63 - 1, -2**63], k=2)],
         ["GETEX", key, *draw.choice([["PERSIST"], ["NX"], ["EX", "50000"], ["PXAT", "1"], []])],
         ["EVAL", draw.choice(SCRIPTS), 1, key, value],
-        draw.choice([["PING"], ["PING", "a", "b"], ["ECHO", ""], ["GET"], ["MSET", "a", "b", "c"], ["EVAL", "", "2", "a"],
+        draw.choice([["PING"], ["PING", "a", "b"], ["ECHO", ""], ["GET"], ["MSET", key, "b", key], ["EVAL", "", "2", "a"],
                      ["EVALSHA", "0" * 40, "0"], ["SCRIPT", "LOAD", "return 1"]]),
     ]
     return hash_command_for(draw, key) if draw.random() < 0.35 else draw.choice(commands)
 
 
-def pipeline(draw: random.Random) -> list[Command]:
-    key = draw.choice(KEYS)
+def pipeline(draw: random.Random, keys: list[bytes]) -> list[Command]:
+    key = draw.choice(keys)
     is_watching = draw.random() < 0.5
-    commands = [command_for(draw, KEYS) for _ in range(draw.randrange(12))]
-    commands.insert(draw.randint(0, len(commands)), ["RENAME", *draw.choices(KEYS, k=2)])
+    commands = [command_for(draw, keys) for _ in range(draw.randrange(12))]
+    commands.insert(draw.randint(0, len(commands)), ["RENAME", *draw.choices(keys, k=2)])
     if is_watching:
         commands += [["WATCH", key], [draw.choice(["GET", "DEL", "INCR"]), key]]
-    commands += [["MULTI"], *(command_for(draw, [key] if is_watching else KEYS) for _ in range(draw.randrange(5)))]
-    commands += [[draw.choice(["EXEC"] * 5 + ["DISCARD"])], [draw.choice(list(TIME_UNITS)), key], ["EXISTS", *KEYS], ["DBSIZE"]]
+    commands += [["MULTI"], *(command_for(draw, [key] if is_watching else keys) for _ in range(draw.randrange(5)))]
+    commands += [[draw.choice(["EXEC"] * 5 + ["DISCARD"])], [draw.choice(list(TIME_UNITS)), key], ["EXISTS", *keys], ["DBSIZE"]]
     others: list[Command] = [["KEYS", draw.choice(["user:*", "?", "[^a]", "*[0-2]2", "w*\\ *"])], ["SELECT", draw.choice([0, 1, 15, 16])],
                              [draw.choice(["FLUSHDB", "FLUSHALL", "EXEC", "DISCARD", "UNWATCH"])]]
     script = draw.choice(SCRIPTS) + " "  # It differs from those in transactions, which load theirs even if WATCH stops them.
@@ -84,6 +86,25 @@ def pipeline(draw: random.Random) -> list[Command]:
     others += [["SCAN", 0, "MATCH", "[^l]*", "COUNT", 1000, "TYPE", draw.choice(["string", "hash"])],
                ["SCRIPT", "FLUSH"], ["SCRIPT", "LOAD", script]]
     return commands + [draw.choice(others), ["SCRIPT", "EXISTS", digest], ["EVALSHA", digest, 1, key, 7]]
+
+
+def cluster_pipeline(draw: random.Random, near: list[bytes], far: list[bytes]) -> list[Command]:
+    """Begins with commands on any slots. The rest has one hash tag, and no SELECT, which Redis refuses in a cluster."""
+    tag = b"{%s}" % draw.choice(near)
+    commands = [command_for(draw, draw.choices(near + far, k=2)) for _ in range(draw.randrange(12))]
+    commands += [["EXISTS", key] for key in near]  # Redis counts an expired key until it is read.
+    return commands + [command for command in pipeline(draw, [key[:8] + tag + key[8:] for key in KEYS]) if command[0] != "SELECT"]
+
+
+def find_keys(maps: dict[str, list[str]], is_near: bool) -> list[bytes]:
+    """Returns three keys that both servers own, or neither."""
+    keys = (b"user:%d" % number for number in range(1000))
+    return [key for key in keys if all((slots[key_slot(key)] == server) == is_near for server, slots in maps.items())][:3]
+
+
+def without_owner(reply: bytes, slots: list[str]) -> bytes:
+    """Removes the node from a MOVED if it is the one in the server's own map."""
+    return reply.replace(slots[int(reply.split()[1])].encode(), b"") if reply.startswith(b"-MOVED") else reply
 
 
 def comparable(command: Command, reply: bytes) -> object:
@@ -97,10 +118,14 @@ def main(redis: str, node: str, seed: str, pipelines: str) -> None:
     links = Link(redis), Link(node)
     # Redis keeps the order of fields only in a hash that it packs too.
     links[0].ask("CONFIG", "SET", "hash-max-listpack-value", 100000)
+    maps = {server: read_slots(server) for server in (redis, node) if b"cluster_enabled:1" in links[0].ask("INFO")}
+    near, far = find_keys(maps, True), find_keys(maps, False)
     for number in range(int(pipelines)):
-        commands = pipeline(draw)
+        commands = cluster_pipeline(draw, near, far) if maps else pipeline(draw, KEYS)
         theirs, ours = (link.ask_all([["HELLO", 2 + number % 2], *commands])[1:] for link in links)
         for command, expected, reply in zip(commands, theirs, ours):
+            if maps:
+                expected, reply = without_owner(expected, maps[redis]), without_owner(reply, maps[node])
             if comparable(command, expected) != comparable(command, reply):
                 shown = [[f"{word!r:.40}" for word in each] for each in commands]
                 sys.exit(f"pipeline {number}: {shown}\n{command!r:.200}\nRedis: {expected!r:.400}\nnode:  {reply!r:.400}")

@@ -13,21 +13,17 @@ holds() {
 	sed 's/^/# /' "$WORK/said"
 }
 
-# compare_with_redis NODE PIPELINES
-compare_with_redis() {
-	start_redis
-	in_net a python3 "$HERE/resp_same.py" 127.0.0.1:6390 "$1" "${SEED:-1}" "${PIPELINES:-$2}" >"$WORK/same" 2>&1 || fail "$(cat "$WORK/same")"
-}
-
 test_the_same_commands_get_the_same_replies() {
 	net_create a
 	lone_node --set data.workers=2 --set resp.several_keys=on
+	start_redis
 	compare_with_redis "${NODES[0]}" 300
 	node_stop a/1
 }
 
 test_a_cluster_gives_the_same_replies() {
 	resp_cluster --set resp.several_keys=on
+	start_redis
 	compare_with_redis "${NODES[1]}" 600
 }
 
