@@ -257,6 +257,30 @@ test_a_secure_playground_needs_tls_and_a_user() {
 	finish one TERM
 }
 
+test_cluster_clients_get_a_port_on_request() {
+	prepare
+	start one --nodes 1
+	expect_match "without the option" "$(play -o json cluster status)" '"slots": false'
+	finish one TERM
+	listen tcp 0.0.0.0 7379
+	start two --slots --secure --nodes 2 --copies 1
+	eval "$(grep -E '^    (files=|export (GODWIT|REDISCLI))' "$(node_log two)")"
+	expect_match "status" "$(play -o json status)" '"resp_cluster_tls": "127.0.0.1:7380"'
+	expect_equal "its command" "$(user bash -c "$(grep '^    redis-cli -c' "$(node_log two)")")" 1
+	expect_match "the other node" "$(user redis-cli --tls --cacert "$GODWIT_CA_FILE" -p 7380 cluster nodes)" ' 127.0.0.2:7380@'
+	expect_at_most "width" "$(grep -v "$WORK" "$(node_log two)" | wc -L)" 80
+}
+
+test_its_loads_find_their_partitions_by_slots() {
+	prepare
+	start one --slots --set cluster.balance=count
+	expect_equal "its command" "$(user bash -c "$(grep '^    redis-cli -c' "$(node_log one)")")" 1
+	skew
+	node_kill skew
+	expect_match "moves" "$(play playground move --rounds 1)" '3 partitions moved'
+	wait_until 20 says ' 2\.[0-9]MiB' memory --partitions
+}
+
 test_ports_in_use_are_avoided() {
 	prepare
 	listen tcp 0.0.0.0 11211
@@ -366,6 +390,7 @@ test_what_cannot_start_says_why() {
 	refused 2 'expected 1, 2 or 3' --copies 0
 	refused 2 'use --nodes 3' --nodes 2 --copies 3
 	refused 2 'sets this option itself' --set admin.listen=off
+	refused 2 'use --slots' --set resp.cluster_listen=7379
 	refused 2 "unexpected argument '--nodes'" --nodes
 	refused 2 'a to i' kill
 	refused 2 'a to i' add j

@@ -236,6 +236,9 @@ test_man_pages_and_completion_come_from_the_programs() {
 	expect_equal "an option of a second word" "$(offered _godwitctl cluster check --st)" --strict
 	expect_equal "options of a command with second words" "$(offered _godwitctl playground --nodes 4 --co)" --copies
 	expect_equal "a global option after the command" "$(offered _godwitctl nodes --w)" "--wide --watch"
+	expect_equal "the playground's port for cluster clients" "$(offered _godwitctl playground --sl)" --slots
+	expect_equal "that port's key" "$(offered _godwitd --set resp.cluster_l)" resp.cluster_listen=
+	grep -q 'resp.cluster_tls_advertise' "$BUILD/manual/godwitd.yaml.5" || fail "godwitd.yaml(5) lacks that port"
 	expect_equal "a key" "$(offered _godwitctl playground --set storage.mod)" storage.mode=
 	expect_equal "files" "$(offered _godwitd --config '')$(offered _godwit_bench --json '')$(offered _godwitctl --token-file '')" ""
 }

@@ -27,6 +27,8 @@ static enum ctl_exit take_settings(struct ctl *ctl, int *argc, char **argv,
 	const char *setting;
 
 	while ((setting = command_take_option(argc, argv, "--set"))) {
+		if (strncmp(setting, "resp.cluster_", strlen("resp.cluster_")) == 0)
+			return command_usage(ctl, "--set %s: use --slots instead", setting);
 		if (playground_node_is_fixed(setting))
 			return command_usage(
 				ctl, "--set %s: the playground sets this option itself", setting);
@@ -45,6 +47,7 @@ static enum ctl_exit run_playground(struct ctl *ctl, int argc, char **argv)
 	const char *copies = command_take_option(&argc, argv, "--copies");
 
 	plan.is_secure = command_take_word(&argc, argv, "--secure");
+	plan.has_cluster_port = command_take_word(&argc, argv, "--slots");
 	if (take_settings(ctl, &argc, argv, &plan) != CTL_OK)
 		return CTL_USAGE;
 	if (argc > 1)
@@ -153,12 +156,13 @@ static enum ctl_exit run_move(struct ctl *ctl, int argc, char **argv)
 }
 
 const struct command commands_playground[] = {
-	{ "playground", "[--nodes N] [--copies N] [--secure] [--set KEY=VALUE]...",
+	{ "playground", "[--nodes N] [--copies N] [--secure] [--slots] [--set KEY=VALUE]...",
 	  "run a cluster on this host until Ctrl-C",
 	  "Starts 3 nodes (1 to 9) that keep 2 copies (1 to 3) of each key. It needs no\n"
 	  "root, and only programs of this host reach it. It prints its addresses and\n"
 	  "commands to try. --set gives every node an option of godwitd.\n"
 	  "With --secure, all its ports need a user, and are encrypted.\n"
+	  "With --slots, it places keys by slots, and serves Redis' cluster clients too.\n"
 	  "Nothing is kept when it ends.\n",
 	  run_playground, COMMAND_CHANGES },
 	{ "playground add", "[NODE]", "start a new node, or one that has ended",

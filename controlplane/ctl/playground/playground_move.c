@@ -45,6 +45,7 @@ struct show {
 	struct ctl *ctl;
 	struct transfer *transfer;
 	uint32_t partition_count;
+	bool has_slots;
 	uint32_t moved_count;
 	struct skewed_load load;
 	char keys[KEY_COUNT][24]; /* of the partition that is being filled */
@@ -160,7 +161,8 @@ static enum ctl_exit fill(struct show *show, uint32_t partition)
 		char *key = show->keys[i];
 
 		snprintf(key, sizeof(show->keys[i]), "move:%u", number);
-		i += wire_partition_of(key, strlen(key), show->partition_count) == partition;
+		i += wire_place_key(key, strlen(key), show->partition_count, show->has_slots) ==
+		     partition;
 	}
 	if (transfer_run(show->transfer, &job) || show->transfer->status == GODWIT_OK)
 		return CTL_OK;
@@ -297,7 +299,7 @@ static enum ctl_exit run_round(struct show *show, bool is_first)
 
 static enum ctl_exit run(struct show *show, uint32_t round_count)
 {
-	enum ctl_exit code = CTL_OK;
+	enum ctl_exit code = skewed_load_ask_slots(show->ctl, &show->has_slots);
 
 	for (uint32_t i = 0; i < round_count && code == CTL_OK && !transfer_is_interrupted(); i++)
 		code = run_round(show, i == 0);
@@ -320,7 +322,7 @@ enum ctl_exit playground_move(struct ctl *ctl, uint32_t round_count)
 		return command_fail(ctl, CTL_ERROR, "out of memory");
 	show->ctl = ctl;
 	memset(show->value, '.', sizeof(show->value));
-	skewed_load_init(&show->load, NULL, NULL);
+	skewed_load_init(&show->load, NULL, false, NULL);
 	show->transfer = transfer_open(ctl, &code);
 	if (show->transfer) {
 		code = run(show, round_count);

@@ -127,6 +127,9 @@ static void set_all(struct arguments *arguments, const struct playground_site *s
 	    playground_site_address(site, node, PLAYGROUND_MEMCACHED, address));
 	set(arguments, "resp.%s=%s", listen,
 	    playground_site_address(site, node, PLAYGROUND_RESP, address));
+	if (plan->has_cluster_port)
+		set(arguments, "resp.cluster_%s=%s", listen,
+		    playground_site_address(site, node, PLAYGROUND_RESP_CLUSTER, address));
 	set(arguments, "cluster.listen=%s",
 	    playground_site_address(site, node, PLAYGROUND_BUS, address));
 	set(arguments, "cluster.name=playground");

@@ -12,6 +12,8 @@ struct playground_plan {
 	uint32_t node_count;
 	uint32_t copies;
 	bool is_secure; /* its TCP ports have TLS and users, by the files of secure_files_init() */
+	/* The nodes also listen for Redis' cluster clients, so they place keys by slots. */
+	bool has_cluster_port;
 	const char *settings[PLAYGROUND_SETTING_COUNT_MAX]; /* KEY=VALUE, for every node */
 	uint32_t setting_count;
 };

@@ -110,11 +110,14 @@ static enum ctl_exit run(struct ctl *ctl, struct skewed_load *load, const json_t
 			 const char *node)
 {
 	struct transfer *transfer;
-	enum ctl_exit code;
+	bool has_slots = false;
+	enum ctl_exit code = skewed_load_ask_slots(ctl, &has_slots);
 
+	if (code != CTL_OK)
+		return code;
 	if (!node)
 		node = json_text_at(json_array_get(partitions, 0), "owner");
-	if (!skewed_load_init(load, partitions, node))
+	if (!skewed_load_init(load, partitions, has_slots, node))
 		return command_fail(
 			ctl, CTL_NO,
 			"node %s must own some partitions, but not all: godwitctl nodes "

@@ -77,12 +77,19 @@ static void print_secure_commands(const struct playground_site *site, FILE *out)
 	fputs("    files=", out);
 	print_quoted(site->folder, out);
 	fprintf(out,
-		"\n    export GODWIT_CA_FILE=\"$files/ca.pem\" "
-		"GODWIT_TOKEN_FILE=\"$files/admin.secret\"\n"
+		"\n    export GODWIT_CA_FILE=\"$files/ca.pem\"\n"
+		"    export GODWIT_TOKEN_FILE=\"$files/admin.secret\"\n"
 		"    export REDISCLI_AUTH=$(cat \"$GODWIT_TOKEN_FILE\")\n"
 		"    redis-cli --tls --cacert \"$GODWIT_CA_FILE\" -h 127.0.%u.1 -p %u ping\n"
 		"    godwitctl user add \"$files/users\" shop write shop:    # prints its secret\n",
 		site->number, site->ports[PLAYGROUND_RESP]);
+}
+
+static void print_cluster_command(const struct playground_site *site, bool is_secure, FILE *out)
+{
+	fprintf(out, "    redis-cli -c%s -h 127.0.%u.1 -p %u incr n%s\n",
+		is_secure ? " --tls --cacert \"$GODWIT_CA_FILE\"" : "", site->number,
+		site->ports[PLAYGROUND_RESP_CLUSTER], is_secure ? "" : "    # a cluster client");
 }
 
 static const char *effect_of_kill(const struct playground_plan *plan)
@@ -131,6 +138,8 @@ void playground_view(const struct ctl *ctl, const struct playground_site *site,
 		print_secure_commands(site, ctl->out);
 	else if (ctl->ca_file || ctl->certificate_file)
 		fputs("    unset GODWIT_CA_FILE GODWIT_CERT_FILE\n", ctl->out);
+	if (plan->has_cluster_port)
+		print_cluster_command(site, plan->is_secure, ctl->out);
 	print_commands(plan, ctl->out);
 	fprintf(ctl->out,
 		"\nThe logs are in %s.\n"

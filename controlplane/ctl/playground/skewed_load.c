@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/json_path.h"
 #include "dataplane/wire/wire_partition.h"
 
@@ -14,12 +15,25 @@
 #define WRITE_EVERY 11u /* a prime, so that each key has its turn */
 #define TTL_MS 600000u
 
+enum ctl_exit skewed_load_ask_slots(struct ctl *ctl, bool *has_slots)
+{
+	json_t *cluster;
+	enum ctl_exit code = admin_get(ctl, "/v1/cluster", &cluster);
+
+	if (code != CTL_OK)
+		return code;
+	*has_slots = json_is_true(json_value_at(cluster, "cluster.slots"));
+	json_decref(cluster);
+	return CTL_OK;
+}
+
 static bool owns(const char *node, const json_t *partitions, size_t partition)
 {
 	return strcmp(json_text_at(json_array_get(partitions, partition), "owner"), node) == 0;
 }
 
-bool skewed_load_init(struct skewed_load *load, const json_t *partitions, const char *node)
+bool skewed_load_init(struct skewed_load *load, const json_t *partitions, bool has_slots,
+		      const char *node)
 {
 	uint32_t count = (uint32_t)json_array_size(partitions), owned = 0, number = 0;
 	pid_t self = getpid(); /* two loads at once must not share keys */
@@ -34,8 +48,8 @@ bool skewed_load_init(struct skewed_load *load, const json_t *partitions, const 
 		bool is_hot = i % 100 < SKEWED_LOAD_HOT_PERCENT;
 
 		snprintf(key, sizeof(load->items[i].key), "skew:%d:%u", self, number);
-		if (!node ||
-		    owns(node, partitions, wire_partition_of(key, strlen(key), count)) == is_hot)
+		if (!node || owns(node, partitions,
+				  wire_place_key(key, strlen(key), count, has_slots)) == is_hot)
 			i++;
 	}
 	return true;

@@ -19,10 +19,14 @@ struct skewed_load {
 	struct skewed_item items[SKEWED_LOAD_KEY_COUNT];
 };
 
+/* Asks the cluster whether it places keys by slots. A failure is told to the user. */
+enum ctl_exit skewed_load_ask_slots(struct ctl *ctl, bool *has_slots);
+
 /* Chooses the keys by 'partitions', the array of GET /v1/partitions. False: 'node' owns all of them, or none.
  * If 'node' is NULL, the load is even.
  */
-bool skewed_load_init(struct skewed_load *load, const json_t *partitions, const char *node);
+bool skewed_load_init(struct skewed_load *load, const json_t *partitions, bool has_slots,
+		      const char *node);
 
 /* Sends for a second, or until the user interrupts. CTL_OK, or CTL_ERROR after saying which key has failed. */
 enum ctl_exit skewed_load_send(struct skewed_load *load, struct transfer *transfer);
