@@ -35,6 +35,7 @@ function drawSelf() {
 		"Data port": `${data.address}, UDP ${data.udp_port}, ${data.port.kind}, link ${data.port.link_up ? "up" : "down"}`,
 		"memcached port": listen.memcached,
 		"Redis port": listen.resp,
+		"Redis cluster port": listen.resp_cluster,
 		Memory: `${bytes(memory.allocated_bytes)} of ${bytes(memory.limit_bytes)}`,
 		Workers: workers.map((worker) => percent(worker.busy_share)).join(", ") + " busy" + (stalled ? `, ${stalled} stalled` : ""),
 		Sessions: count(sessions),
