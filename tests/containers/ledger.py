@@ -3,7 +3,8 @@
 
     ledger.py PREFIX COUNT_FILE DOOR...
 
-A DOOR is redis=ADDRESSES, memcached=ADDRESSES or godwit=ADDRESSES. After a failure, a TCP door connects to the next of its addresses.
+A DOOR is redis=ADDRESSES, memcached=ADDRESSES, godwit=ADDRESSES, or cluster=ADDRESSES for redis-py's cluster client.
+After a failure, a TCP door connects to the next of its addresses.
 With LOGIN_SECRET, the doors use TLS with LOGIN_CA_FILE and log in as LOGIN_USER; libgodwit does that at LOGIN_ADMIN.
 
 A key is read before it is overwritten or deleted, so no write hides the loss of an earlier one. A write that fails may have been executed
@@ -16,6 +17,7 @@ Lost keys are absent, wrong ones have another value, and unread ones got no answ
 """
 import collections
 import itertools
+import logging
 import os
 import pathlib
 import random
@@ -33,14 +35,18 @@ PAUSE_S = 0.02
 TIMEOUT_S = 8  # a node waits up to 6 s for a failover
 LAST_READS_S = 60
 TOLD_MAX = 10
-ERRORS = (OSError, godwit.GodwitError, redis.RedisError, pymemcache.MemcacheError)
+ERRORS = (OSError, godwit.GodwitError, redis.RedisError, redis.exceptions.RedisClusterException, pymemcache.MemcacheError)
 USER, SECRET, CA_FILE, ADMIN = (os.environ.get(f"LOGIN_{name}") for name in ("USER", "SECRET", "CA_FILE", "ADMIN"))
 
 
-def connect_redis(address):
+def connect_redis(address, kind=redis.Redis):
     host, port = address.rsplit(":", 1)
-    return redis.Redis(host, int(port), socket_timeout=TIMEOUT_S, socket_connect_timeout=2, username=USER, password=SECRET,
-                       ssl=bool(SECRET), ssl_ca_certs=CA_FILE, ssl_check_hostname=True)
+    return kind(host, int(port), socket_timeout=TIMEOUT_S, socket_connect_timeout=2, username=USER, password=SECRET,
+                ssl=bool(SECRET), ssl_ca_certs=CA_FILE, ssl_check_hostname=True)
+
+
+def connect_cluster(address):
+    return connect_redis(address, redis.RedisCluster)
 
 
 def connect_memcached(address):
@@ -59,7 +65,8 @@ class Door(threading.Thread):
     def __init__(self, prefix, text, stopping):
         super().__init__(daemon=True)
         self.kind, addresses = text.split("=")
-        self.connect = {"redis": connect_redis, "memcached": connect_memcached, "godwit": connect_godwit}[self.kind]
+        self.connect = {"redis": connect_redis, "cluster": connect_cluster, "memcached": connect_memcached,
+                        "godwit": connect_godwit}[self.kind]
         self.addresses = itertools.cycle([addresses] if self.kind == "godwit" else addresses.split(","))
         self.prefix = f"{prefix}:{self.kind}"
         self.stopping = stopping
@@ -145,6 +152,7 @@ def report(name, doors):
 
 def main():
     prefix, count_file, *texts = sys.argv[1:]
+    logging.getLogger("redis.cluster").disabled = True  # It logs a traceback for each redirection.
     stopping = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: stopping.set())
     doors = [Door(prefix, text, stopping) for text in texts]

@@ -40,6 +40,11 @@ assert not lock.locked()
 END
 }
 
+# announced_nodes ARGUMENT...: prints the HOST:PORT of all owners, as redis-cli gets them.
+announced_nodes() {
+	redis-cli "$@" cluster nodes | awk '$3 ~ /master/ { sub(/@.*/, "", $2); print $2 }' | sort | xargs
+}
+
 # slowly COMMAND...: for wait_until, when each try costs much CPU time.
 slowly() {
 	"$@" >"$WORK/output" 2>&1 || { sleep 1; return 1; }

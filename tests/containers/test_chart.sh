@@ -72,6 +72,9 @@ test_nonsense_is_refused_with_its_reason() {
 	expect_refusal tls.enabled=true,tls.serverName=godwit.test 'set tls.existingSecret'
 	expect_refusal tls.enabled=true,tls.existingSecret=mine,tls.publicAuthority=true 'set tls.serverName'
 	expect_refusal tls.enabled=true,tls.existingSecret=mine,tls.serverName=godwit-peers.shop.svc 'find each other'
+	expect_refusal clusterClients.host=godwit.test 'set clusterClients.enabled=true'
+	expect_refusal clusterClients.enabled=true,clusterClients.host=godwit.test 'the same for all pods'
+	expect_refusal clusterClients.enabled=true,tls.enabled=true,tls.existingSecret=mine,tls.publicAuthority=true,tls.serverName=godwit.test 'set clusterClients.host'
 	expect_refusal networkPolicy.enabled=false,networkPolicy.egress.enabled=true 'egress has no effect'
 }
 
@@ -104,6 +107,7 @@ resources.limits.cpu=1500m throttled
 affinity.nodeAffinity.a=b on one host
 failureDomain=zone Before 1.35
 options.node.name=one chooses node.name
+clusterClients.enabled=true,users.enabled=true,networkPolicy.enabled=false,service.type=NodePort connect to each pod
 END
 }
 
@@ -179,7 +183,7 @@ test_the_values_of_the_first_chart_are_enough() {
 	use_first_chart
 	cp -r "$CHART" "$WORK/chart"
 	cp "$FIRST_CHART/values.yaml" "$WORK/chart"
-	for values in mode=cache tls.enabled=true,tls.existingSecret=mine,users.enabled=true "$ALERTS" resources.limits.cpu=2; do
+	for values in mode=cache tls.enabled=true,tls.existingSecret=mine,users.enabled=true "$ALERTS" resources.limits.cpu=2 clusterClients.enabled=true,tls.enabled=true,tls.existingSecret=mine; do
 		CHART=$WORK/chart render --set "existingSecret=own,$values" >"$WORK/rendered"
 		render --set "existingSecret=own,$values" | diff - "$WORK/rendered" >"$WORK/output" || fail "the objects differ with $values"
 	done
@@ -239,6 +243,27 @@ test_values_reach_the_objects() {
 	expect_match "users for metrics alone" "$(rendered Secret/godwit 'base64.b64decode(it["data"]["users"])')" 'all write none \*.*prometheus read sha256:[0-9a-f]{64} .n'
 	expect_match "scraping" "$(rendered PodMonitor 'it["spec"]["podMetricsEndpoints"]')" "prometheus.secret.*https.*'mine'"
 	expect_equal "a certificate of the chart" "$(rendered Secret/godwit-tls it)" None
+}
+
+test_cluster_clients_get_their_port_only_on_request() {
+	local object values waits='[c["command"] for c in pod["spec"].get("initContainers", [])]'
+	render --set existingSecret=own >"$WORK/rendered"
+	! grep -E 'port: 7379|resp.cluster|slots|POD_NAME' "$WORK/rendered" || fail "the default values serve cluster clients"
+	render --set clusterClients.enabled=true >"$WORK/rendered"
+	expect_match "in clear" "$(options)" 'cluster_advertise=..POD_IP. .*resp.cluster_listen=....:7379'
+	expect_equal "waits with an address" "$(rendered StatefulSet "$waits")" "[]"
+	for object in StatefulSet Service/godwit Service/godwit-peers NetworkPolicy; do
+		expect_match "ports of $object" "$(rendered $object it)" "ort': 7379"
+	done
+	render --set clusterClients.enabled=true,tls.enabled=true >"$WORK/rendered"
+	expect_match "with TLS" "$(options)" 'cluster_advertise=..POD_NAME..godwit-peers.shop.svc --set=resp.cluster_tls_listen='
+	expect_equal "waits with a name" "$(rendered StatefulSet "$waits")" "[['sleep', '35']]"
+	# shellcheck disable=SC2016 # Kubernetes expands it
+	render --set 'clusterClients.enabled=true,clusterClients.host=$(POD_NAME).godwit.test,clusterClients.dnsSeconds=0' >"$WORK/rendered"
+	expect_match "other names" "$(options) $(rendered StatefulSet "$waits")" 'cluster_advertise=..POD_NAME..godwit.test .* \[\]$'
+	for values in clusterClients.enabled=true options.storage.slots=on 'extraEnv[0].name=GODWITD_RESP_CLUSTER_LISTEN,extraEnv[0].value=*:1'; do
+		expect_match "the mark with $values" "$(render --set "$values")" 'godwit/slots: "on"'
+	done
 }
 
 test_a_cache_keeps_order_by_key() {

@@ -123,6 +123,39 @@ test_tls_and_users_guard_every_port_through_an_update() {
 	expect_a_clean_record
 }
 
+# The pods get new addresses, while DNS keeps its answers for 30 s.
+test_a_cluster_client_follows_the_pods_through_an_update() {
+	local secret nodes node
+	release_install "${SECURE[@]}" --set clusterClients.enabled=true
+	expect_match "the notes" "$(cat "$WORK/notes")" "$SERVICE:7379"
+	secret_of godwit-tls ca.crt >"$WORK/ca.crt"
+	secret=$(secret_of godwit shop.secret)
+	nodes=$(REDISCLI_AUTH=$secret announced_nodes -h "$SERVICE" -p 7379 --tls --cacert "$WORK/ca.crt" --user shop)
+	expect_equal "announced names" "$nodes" "$(echo godwit-{0,1,2}".godwit-peers.$NAMESPACE.svc:7379")"
+	for node in $nodes; do
+		openssl s_client -connect "$node" -CAfile "$WORK/ca.crt" -verify_hostname "${node%:*}" -verify_return_error \
+			</dev/null >"$WORK/output" 2>&1 || fail "the certificate does not name $node"
+	done
+	expect_refused_upgrade clusterClients.enabled=false 'set options.storage.slots=on'
+	release_upgrade --dry-run=server --set clusterClients.enabled=false,options.storage.slots=on
+
+	LOGIN_USER=shop LOGIN_SECRET=$secret LOGIN_CA_FILE=$WORK/ca.crt ledger_start "cluster=$SERVICE:7379"
+	replace_all_pods release_upgrade --set podAnnotations.round=second
+	expect_no_loss
+	expect_match "the client's requests" "$LEDGER_RESULT" ' 0 failed'
+	expect_a_clean_record
+}
+
+# No host matches the selector, because the refusal needs no running pod.
+test_no_upgrade_gives_a_cluster_slots() {
+	local values
+	namespace_create
+	helm install godwit "$CHART" --set image.repository=localhost/godwit,nodeSelector.host=none >"$WORK/notes"
+	for values in clusterClients.enabled=true options.storage.slots=on options.resp.cluster_listen=7379; do
+		expect_refused_upgrade $values 'created without slots.*restore a backup'
+	done
+}
+
 # The pods are told to take the test's authority for one of their system. Its certificate does not name localhost.
 test_a_public_certificate_and_a_quota_are_served() {
 	namespace_create

@@ -113,16 +113,23 @@ compose() {
 	docker-compose --file "$TOP/scripts/container/compose.yaml" "$@" >>"$WORK/compose.log" 2>&1 || fail "compose $* fails"
 }
 
+# is_cluster [CONTAINER]
 is_cluster() {
-	[ "$(podman exec godwit-a-1 godwitctl nodes | awk '$2 == "alive" && $4 > 0' | wc -l)" = 3 ] && podman exec godwit-a-1 godwitctl cluster check --strict
+	local node=${1:-godwit-a-1}
+	[ "$(podman exec "$node" godwitctl nodes | awk '$2 == "alive" && $4 > 0' | wc -l)" = 3 ] && podman exec "$node" godwitctl cluster check --strict
+}
+
+compose_begin() {
+	containers_begin
+	rm -f "${DOCKER_HOST#unix://}"
+	podman system service --time 0 "$DOCKER_HOST" 2>"$WORK/service.log" &
+	echo $! >>"$WORK/pids"
+	wait_until 10 test -S "${DOCKER_HOST#unix://}"
 }
 
 test_compose_keeps_all_items_through_a_kill_and_through_down_and_up() {
 	local authority
-	containers_begin
-	podman system service --time 0 "$DOCKER_HOST" 2>"$WORK/service.log" &
-	echo $! >>"$WORK/pids"
-	wait_until 10 test -S "${DOCKER_HOST#unix://}"
+	compose_begin
 	compose up --detach
 	wait_until 60 slowly is_cluster
 	ledger_start redis=127.0.0.1:6380,127.0.0.1:6381,127.0.0.1:6379 memcached=127.0.0.1:11211,127.0.0.1:11212,127.0.0.1:11213
@@ -141,6 +148,26 @@ test_compose_keeps_all_items_through_a_kill_and_through_down_and_up() {
 	wait_for_health godwit-c-1
 	expect_equal "the authority" "$(podman exec godwit-a-1 cat /secrets/ca.pem)" "$authority"
 	expect_equal "reading its key at a node" "$(code_of podman exec godwit-a-1 cat /secrets/ca.key)" 1
+	expect_no_loss
+}
+
+test_compose_serves_cluster_clients_of_the_host_or_of_its_network() {
+	local addition=(--file "$TOP/scripts/container/cluster-clients.yaml") address
+	compose_begin
+	compose "${addition[@]}" up --detach
+	wait_until 60 slowly is_cluster godwit-slots-a-1
+	expect_equal "announced ports" "$(announced_nodes -p 7379)" "127.0.0.1:7379 127.0.0.1:7380 127.0.0.1:7381"
+	ledger_start cluster=127.0.0.1:7379 redis=127.0.0.1:6379
+	compose "${addition[@]}" kill b
+	ledger_goes_on
+	compose "${addition[@]}" up --detach
+	wait_until 60 slowly is_cluster godwit-slots-a-1
+	keep_container_logs
+	compose "${addition[@]}" down
+	GODWIT_ADVERTISE=auto compose "${addition[@]}" up --detach
+	wait_until 60 slowly is_cluster godwit-slots-a-1
+	address=$(podman inspect --format '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' godwit-slots-b-1)
+	expect_match "announced addresses" " $(announced_nodes -p 7379)" " $address:7380"
 	expect_no_loss
 }
 

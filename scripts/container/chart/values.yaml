@@ -27,6 +27,16 @@ resources: {}
 # Threads that serve clients.
 workers: 1
 
+# Port 7379 for Redis' cluster clients, which send each command to its key's owner.
+clusterClients:
+  # Choose this at the installation: it decides how keys are placed, which no upgrade can change.
+  enabled: false
+  # Where clients reach each pod, with $(POD_NAME) or $(POD_IP) in it. By default that is the pod's
+  # address, and with TLS its name $(POD_NAME).NAME-peers.NAMESPACE.svc.
+  host: ""
+  # A new pod that announces a name waits so long, until DNS caches have its new address.
+  dnsSeconds: 35
+
 # A volume for each pod's snapshot. Kubernetes lets no upgrade change these.
 persistence:
   enabled: true

@@ -96,6 +96,17 @@
 {{- if eq (toString $values.tls.serverName) (include "godwit.peers" .) -}}
   {{- fail "tls.serverName leads each pod to itself, so it cannot be the name by which they find each other: choose another name in the certificate" -}}
 {{- end -}}
+{{- with $values.clusterClients -}}
+  {{- if and .host (not .enabled) -}}
+    {{- fail "clusterClients.host has no effect: set clusterClients.enabled=true" -}}
+  {{- end -}}
+  {{- if and .host (not (contains "$(" .host)) -}}
+    {{- fail "clusterClients.host would be the same for all pods: put $(POD_NAME) into it" -}}
+  {{- end -}}
+  {{- if and .enabled $values.tls.publicAuthority (not .host) -}}
+    {{- fail "no public authority signs the pods' names, to which cluster clients connect: set clusterClients.host to names in the certificate, such as $(POD_NAME).godwit.example.com" -}}
+  {{- end -}}
+{{- end -}}
 {{- with $values.networkPolicy.egress -}}
   {{- if and (or .enabled .rules) (not (and .enabled $values.networkPolicy.enabled)) -}}
     {{- fail "networkPolicy.egress has no effect: set networkPolicy.enabled=true and networkPolicy.egress.enabled=true" -}}

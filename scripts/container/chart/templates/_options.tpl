@@ -26,19 +26,42 @@
 {{- end -}}
 {{- end -}}
 
+{{/* Takes the root and an option. Prints its value in the pods, or nothing if it has its default. */}}
+{{- define "godwit.valueOf" -}}
+{{- $root := index . 0 -}}
+{{- $option := index . 1 -}}
+{{- $value := "" -}}
+{{- range $root.Values.extraEnv -}}
+  {{- if eq .name (printf "GODWITD_%s" (replace "." "_" $option | upper)) }}{{ $value = toString .value }}{{ end -}}
+{{- end -}}
+{{- get (include "godwit.options" $root | fromJson) $option | default $value | lower -}}
+{{- end -}}
+
 {{/* Prints what resp.scripts is in the pods: on, off or auto. */}}
 {{- define "godwit.scripts" -}}
-{{- $value := "auto" -}}
-{{- range .Values.extraEnv }}{{ if eq .name "GODWITD_RESP_SCRIPTS" }}{{ $value = toString .value }}{{ end }}{{ end -}}
-{{- $value = get (include "godwit.options" . | fromJson) "resp.scripts" | default $value | lower -}}
+{{- $value := include "godwit.valueOf" (list . "resp.scripts") | default "auto" -}}
 {{- if has $value (list "on" "true" "yes") }}on{{ else if eq $value "auto" }}auto{{ else }}off{{ end -}}
 {{- end -}}
 
 {{/* Not empty if users.guests is on in the pods. */}}
 {{- define "godwit.hasGuests" -}}
-{{- $value := "off" -}}
-{{- range .Values.extraEnv }}{{ if eq .name "GODWITD_USERS_GUESTS" }}{{ $value = toString .value }}{{ end }}{{ end -}}
-{{- if has (get (include "godwit.options" . | fromJson) "users.guests" | default $value | lower) (list "on" "true" "yes") }}yes{{ end -}}
+{{- if has (include "godwit.valueOf" (list . "users.guests")) (list "on" "true" "yes") }}yes{{ end -}}
+{{- end -}}
+
+{{/* Not empty if the pods place keys by Redis' slots. */}}
+{{- define "godwit.hasSlots" -}}
+{{- range list "resp.cluster_listen" "resp.cluster_tls_listen" "storage.slots" -}}
+  {{- if not (has (include "godwit.valueOf" (list $ .)) (list "" "auto" "off" "false" "no")) }}yes{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Prints the host that each pod announces to cluster clients, or nothing without their port.
+     A certificate cannot name the pods' addresses, because they change. */}}
+{{- define "godwit.announcedHost" -}}
+{{- if (.Values.clusterClients).enabled -}}
+  {{- $name := printf "$(POD_NAME).%s" (include "godwit.peers" .) -}}
+  {{- .Values.clusterClients.host | default (ternary $name "$(POD_IP)" .Values.tls.enabled) -}}
+{{- end -}}
 {{- end -}}
 
 {{/* Prints the options as a JSON object. */}}
@@ -60,6 +83,10 @@
 {{- range $door, $port := dict "admin" 7780 "memcached" 11211 "resp" 6379 -}}
   {{- $_ := set $options (printf "%s.listen" $door) "off" -}}
   {{- $_ := set $options (printf "%s.%s" $door $listen) (printf "[::]:%d" $port) -}}
+{{- end -}}
+{{- with include "godwit.announcedHost" . -}}
+  {{- $_ := set $options (printf "resp.cluster_%s" $listen) "[::]:7379" -}}
+  {{- $_ := set $options "resp.cluster_advertise" . -}}
 {{- end -}}
 
 {{- /* These defaults give way to a variable in extraEnv, and to null in options. */ -}}

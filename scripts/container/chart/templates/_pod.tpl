@@ -40,6 +40,19 @@
   {{- $_ := set $requests "cpu" (add .Values.workers 2) -}}
   {{- $_ := mergeOverwrite $limits (dict "cpu" $requests.cpu "hugepages-2Mi" $network.hugePages) -}}
 {{- end -}}
+{{- $security = mergeOverwrite $security .Values.securityContext -}}
+{{- $requests = merge $requests $limits -}}
+
+{{- /* A replaced pod has a new address. If it took partitions at once, cluster clients would be
+       sent to its name while DNS caches still have the old address, or none. */ -}}
+{{- $host := include "godwit.announcedHost" . -}}
+{{- $initContainers := .Values.initContainers | default list -}}
+{{- $dnsSeconds := dig "dnsSeconds" 35 (.Values.clusterClients | default dict) | int -}}
+{{- if and $host (ne $host "$(POD_IP)") $dnsSeconds -}}
+  {{- $initContainers = append $initContainers (dict "name" "await-dns" "command" (list "sleep" (toString $dnsSeconds))
+    "image" (include "godwit.image" .) "imagePullPolicy" .Values.image.pullPolicy
+    "securityContext" $security "resources" (dict "requests" $requests "limits" $limits)) -}}
+{{- end -}}
 
 metadata:
   labels:
@@ -55,10 +68,13 @@ spec:
   enableServiceLinks: false
   securityContext:
     {{- mergeOverwrite $podSecurity .Values.podSecurityContext | toYaml | nindent 4 }}
-  {{- range $key := list "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "serviceAccountName" "initContainers" }}
+  {{- range $key := list "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "serviceAccountName" }}
   {{- with get $.Values $key }}
   {{- dict $key . | toYaml | nindent 2 }}
   {{- end }}
+  {{- end }}
+  {{- with $initContainers }}
+  {{- dict "initContainers" . | toYaml | nindent 2 }}
   {{- end }}
   {{- if not .Values.affinity }}
   {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "godwit.selector" . | fromYaml)) }}
@@ -100,6 +116,9 @@ spec:
         {{- end }}
       env:
         - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+        {{- if $host }}
+        - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+        {{- end }}
         - name: FAILURE_DOMAIN
           valueFrom: {fieldRef: {fieldPath: {{ ternary "metadata.labels['topology.kubernetes.io/zone']" "spec.nodeName" $hasZones | quote }}}}
         {{- if eq $network.kind "sriov" }}
@@ -119,15 +138,18 @@ spec:
         {{- end }}
       ports:
         - {name: redis, containerPort: 6379}
+        {{- if $host }}
+        - {name: redis-cluster, containerPort: 7379}
+        {{- end }}
         - {name: memcached, containerPort: 11211}
         - {name: http, containerPort: 7780}
       resources:
         requests:
-          {{- merge $requests $limits | toYaml | nindent 10 }}
+          {{- toYaml $requests | nindent 10 }}
         limits:
           {{- toYaml $limits | nindent 10 }}
       securityContext:
-        {{- mergeOverwrite $security .Values.securityContext | toYaml | nindent 8 }}
+        {{- toYaml $security | nindent 8 }}
       # A node is live also while it loads its snapshot or waits for the others, so no probe kills it for that.
       startupProbe:
         httpGet: {path: /v1/live, port: http, scheme: {{ $scheme }}}

@@ -48,7 +48,21 @@
 {{- end -}}
 {{- end -}}
 
+{{/* The first replaced pod would not start. The mark is on a Service, which outlasts a StatefulSet. */}}
+{{- define "godwit.checkSlots" -}}
+{{- with lookup "v1" "Service" .Release.Namespace (printf "%s-peers" (include "godwit.name" .)) -}}
+  {{- $hadSlots := dig "metadata" "annotations" "godwit/slots" "" . -}}
+  {{- $hasSlots := include "godwit.hasSlots" $ -}}
+  {{- if and $hasSlots (not $hadSlots) -}}
+    {{- fail "this cluster was created without slots, which cluster clients need: install a second release with clusterClients.enabled=true and restore a backup into it, as \"Switch to cluster clients\" in docs/operations.md shows" -}}
+  {{- else if and $hadSlots (not $hasSlots) -}}
+    {{- fail "this cluster places its keys by slots for life: keep clusterClients.enabled=true, or set options.storage.slots=on to close only the port" -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "godwit.checkChange" -}}
+{{- include "godwit.checkSlots" . -}}
 {{- $name := include "godwit.name" . -}}
 {{- $values := .Values -}}
 {{- range $own := list $values.existingSecret $values.tls.existingSecret -}}

@@ -75,6 +75,9 @@ WARNING: With metrics, all clients have to log in, unless the key `users` of exi
 WARNING: The key `users` of existingSecret demands a login, but the data port does not. Set users.enabled=true, or add the line `all write none *`.
   {{- end }}
 {{- end }}
+{{- if and (.Values.clusterClients).enabled (not (.Values.clusterClients).host) (ne .Values.service.type "ClusterIP") }}
+WARNING: Cluster clients connect to each pod, and this Service does not lead there. Let clients outside Kubernetes use port 6379, or set clusterClients.host.
+{{- end }}
 {{- if and .Values.metrics.enabled .Values.networkPolicy.enabled (not .Values.networkPolicy.monitors) }}
 WARNING: The NetworkPolicy keeps Prometheus out, unless it is among the clients. Name it in networkPolicy.monitors.
 {{- end }}

@@ -42,6 +42,9 @@ spec:
     - from: {{ toJson . }}
       ports:
         - {protocol: TCP, port: 6379}
+        {{- if ($.Values.clusterClients).enabled }}
+        - {protocol: TCP, port: 7379}
+        {{- end }}
         - {protocol: TCP, port: 11211}
         - {protocol: TCP, port: 7780}
         - {{ toJson $dataPorts }}

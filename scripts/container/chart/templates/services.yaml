@@ -13,6 +13,9 @@ spec:
     {{- include "godwit.selector" . | nindent 4 }}
   ports:
     - {name: redis, port: 6379, targetPort: redis, appProtocol: tcp}
+    {{- if (.Values.clusterClients).enabled }}
+    - {name: redis-cluster, port: 7379, targetPort: redis-cluster, appProtocol: tcp}
+    {{- end }}
     - {name: memcached, port: 11211, targetPort: memcached, appProtocol: tcp}
     - {name: http, port: 7780, targetPort: http, appProtocol: {{ ternary "https" "http" .Values.tls.enabled }}}
 ---
@@ -21,6 +24,7 @@ apiVersion: v1
 kind: Service
 metadata:
   {{- $mark := ternary dict (dict "godwit/defaults" "2") (empty (include "godwit.hasLaterDefaults" .)) }}
+  {{- if include "godwit.hasSlots" . }}{{ $_ := set $mark "godwit/slots" "on" }}{{ end }}
   {{- include "godwit.metadata" (list . "-peers" (dict "annotations" $mark)) | nindent 2 }}
 spec:
   clusterIP: None
@@ -28,5 +32,8 @@ spec:
   selector:
     {{- include "godwit.selector" . | nindent 4 }}
   ports:
+    {{- if (.Values.clusterClients).enabled }}
+    - {name: redis-cluster, port: 7379, appProtocol: tcp}
+    {{- end }}
     - {name: bus, port: 7800, appProtocol: tcp}
     - {name: data, port: 7700, protocol: UDP}
