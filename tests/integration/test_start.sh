@@ -46,9 +46,10 @@ follow() {
 	cat "$WORK/page.log" >>"$WORK/followed-$1"
 }
 
-# expect_all_followed PAGE
+# expect_all_followed PAGE: but for the section that needs a cluster without slots.
 expect_all_followed() {
-	expect_equal "commands of $1 that have run" "$(grep -cE '^[a-z]+\$ ' "$WORK/followed-$1")" "$(grep -cE '^    [a-z]+\$ ' "$TOP/docs/$1")"
+	expect_equal "commands of $1 that have run" "$(grep -cE '^[a-z]+\$ ' "$WORK/followed-$1")" \
+		"$(sed '/^## Switch to cluster clients/,/^## /d' "$TOP/docs/$1" | grep -cE '^    [a-z]+\$ ')"
 }
 
 # has_shares MACHINE "21 21 22": and all is well.
@@ -61,7 +62,7 @@ owns_nothing() {
 	[ "$(ctl "$2" nodes | awk -v name="$1" '$1 == name { print $4 }')" = 0 ]
 }
 
-form_the_first_cluster() {
+create_the_machines() {
 	local machine
 	NET_PREFIX=$(net_name '')
 	export WORK NET_PREFIX NODES='a b c'
@@ -73,6 +74,10 @@ form_the_first_cluster() {
 	for machine in $NODES; do
 		server_create "$machine"
 	done
+}
+
+form_the_first_cluster() {
+	create_the_machines
 	configure a '>>' start.md 1
 	follow start.md 'One server'
 	expect_equal "Redis' port" "$(in_net a redis-cli get greeting)" hello
@@ -117,7 +122,7 @@ test_the_same_cluster_goes_through_production_and_operations() {
 	follow production.md 'TLS and users'
 	expect_all_followed production.md
 	expect_equal "ports" "$(in_net b ss -Hltun | awk '{ sub(/.*:/, "", $5); print $1, $5 }' | sort | xargs)" \
-		"tcp 6380 tcp 7781 tcp 7800 udp 7700 udp 7800"
+		"tcp 6380 tcp 7380 tcp 7781 tcp 7800 udp 7700 udp 7800"
 	expect_match "metrics" "$(in_net admin curl -s --cacert "$secrets/ca.pem" -H "Authorization: Bearer $(cat "$secrets/prometheus.secret")" \
 		https://10.0.0.3:7781/metrics)" 'godwit_survivable_failures [01]'
 
@@ -137,6 +142,45 @@ test_the_same_cluster_goes_through_production_and_operations() {
 	expect_equal "exit code with the old authority" "$(code_of "$AT" admin "godwitctl --ca-file $WORK/both.pem health")" 3
 	cat "$secrets/ca.pem" >>"$WORK/both.pem"
 	expect_equal "with both authorities" "$("$AT" admin "godwitctl --ca-file $WORK/both.pem get visits")" 1
+}
+
+# form_a_cluster_without_slots: that of docs/production.md, without the last line of its file.
+form_a_cluster_without_slots() {
+	create_the_machines
+	configure all '>' production.md 1
+	"$AT" all 'sed -i /cluster_tls_listen/d /etc/godwit/godwitd.yaml'
+	"$AT" admin 'godwitctl secure init secrets 10.0.0.{1,2,3}' >"$WORK/advice"
+	"$AT" all "install -o godwit -m 400 $WORK/admin/secrets/{cluster.key,node.*,users} /etc/godwit/"
+	"$AT" admin 'export GODWIT_SERVER=10.0.0.1 GODWIT_ADMIN=10.0.0.1:7781 GODWIT_CA_FILE=secrets/ca.pem GODWIT_TOKEN_FILE=secrets/admin.secret'
+	"$AT" all 'systemctl restart godwitd'
+	expect_slots false
+}
+
+# expect_slots true|false: waits until all is well.
+expect_slots() {
+	wait_until 60 "$AT" admin 'godwitctl cluster check --strict' >"$WORK/output" 2>&1
+	expect_match "the kind of cluster" "$("$AT" admin 'godwitctl -o json cluster status')" "\"slots\": $1"
+}
+
+# redis_as_admin ARGUMENT...: prints the replies to the commands of standard input.
+redis_as_admin() {
+	REDISCLI_AUTH=$(cat "$WORK/admin/secrets/admin.secret") in_net admin redis-cli -h 10.0.0.2 --user admin \
+		--tls --cacert "$WORK/admin/secrets/ca.pem" "$@" | grep -v '^-> Redirected'
+}
+
+test_a_cluster_without_slots_switches_to_cluster_clients_and_back() {
+	form_a_cluster_without_slots
+	expect_match "the advice of secure init" "$(cat "$WORK/advice")" 'resp.cluster_tls_listen: 0.0.0.0:7380'
+	seq 50 | sed 's/.*/set key:& &/' | redis_as_admin -p 6380 >"$WORK/output"
+	follow operations.md 'Switch to cluster clients'
+	expect_slots true
+	expect_equal "values for a cluster client" "$(seq -f 'get key:%g' 50 | redis_as_admin -c -p 7380)" "$(seq 50)"
+
+	"$AT" all 'systemctl stop godwitd'
+	"$AT" all 'mv /etc/godwit/godwitd.yaml{.old,}'
+	"$AT" all 'systemctl start godwitd'
+	expect_slots false
+	expect_equal "values of the old cluster" "$(seq -f 'get key:%g' 50 | redis_as_admin -p 6380)" "$(seq 50)"
 }
 
 health() {
