@@ -89,7 +89,7 @@ static inline size_t unit_sealed_hello(uint8_t *bytes, struct client_key *key,
 {
 	wire_header_write(bytes, &(struct wire_header){ .kind = WIRE_HELLO });
 	wire_hello_write(bytes + WIRE_HEADER_SIZE,
-			 &(struct wire_hello){ nonce, challenge, 0, false });
+			 &(struct wire_hello){ .client_nonce = nonce, .challenge = challenge });
 	return challenge ? client_key_prove(key, unit_security(), ticket, bytes) : WIRE_HELLO_SIZE;
 }
 

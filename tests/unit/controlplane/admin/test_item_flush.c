@@ -37,7 +37,7 @@ int control_client_send(struct control_client *client, const struct wire_request
 		return -EAGAIN;
 	CU_ASSERT_EQUAL(op->opcode, WIRE_FLUSH);
 	CU_ASSERT_EQUAL(op->flags, op->ttl_ms ? WIRE_HAS_TTL : 0);
-	stage.ttl_ms = op->ttl_ms;
+	stage.ttl_ms = (uint32_t)op->ttl_ms;
 	stage.asked_count[partition]++;
 	stage.open[stage.open_count++] = (struct asked){ *caller, partition };
 	return 0;

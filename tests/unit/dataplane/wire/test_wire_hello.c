@@ -10,7 +10,8 @@
 
 static void hello_goes_there_and_back(void)
 {
-	struct wire_hello hello = { 0x0102030405060708, 0x1112131415161718, 0x21222324, false },
+	struct wire_hello hello = { 0x0102030405060708, 0x1112131415161718, 0x21222324, false,
+				    false },
 			  got = { 0 };
 	uint8_t body[WIRE_HELLO_BODY_SIZE];
 
