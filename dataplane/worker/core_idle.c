@@ -221,8 +221,9 @@ static bool has_emptied_port(const struct core *core)
 static bool has_finished(const struct core_idle *idle, const struct core *core)
 {
 	return core->is_port_empty && !core->has_backlog && !core->has_uncut &&
-	       !core->had_command && core->mail_senders == 0 && !core->reservations.has_passing &&
-	       may_rest(idle, core) && !shard_rest_is_behind(core->shard);
+	       !core->had_command && !core->lanes.first && rte_ring_empty(core->commands) &&
+	       core->mail_senders == 0 && !core->reservations.has_passing && may_rest(idle, core) &&
+	       !shard_rest_is_behind(core->shard);
 }
 
 /* Sleeps without the empty turn that usually comes first. False: the guest has more to do. */
