@@ -12,6 +12,8 @@
  *
  * With --mixed, items have many sizes and an expiry. With --arrival, it measures waits instead: see bench_arrival.h.
  *
+ * With BENCH_SLOTS=1 in the environment, this build places keys by Redis' slots.
+ *
  * Under callgrind it also counts whole turns of 32 workers behind a card that spreads packets by a hash.
  */
 #include <math.h>
