@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Computes the CRC of eight bytes at a time by shifts, so that no table takes room in the cache. */
+/* Computes the CRC by carry-less multiplication or by shifts, so that no table burdens the cache. */
 #include "dataplane/wire/wire_slot.h"
+
+#ifdef __x86_64__
+#include <tmmintrin.h>
+#include <wmmintrin.h>
+#endif
 
 #include "dataplane/wire/wire_codec.h"
 #include "storage/limits.h"
-
-#define EACH_BYTE UINT64_C(0x0101010101010101)
 
 static_assert(PARTITION_COUNT_MAX <= WIRE_SLOT_COUNT, "each partition has a slot");
 
@@ -24,33 +27,17 @@ static inline uint64_t crc_of_word(uint64_t word)
 	return word ^ word << 5 ^ word << 12;
 }
 
-static inline bool has_brace(uint64_t word)
-{
-	word ^= '{' * EACH_BYTE;
-	return (word - EACH_BYTE) & ~word & 0x80 * EACH_BYTE;
-}
-
-/* Returns the slot of all bytes, or WIRE_SLOT_COUNT if it 'stops_at_brace' and meets one.
- * Leading zeros do not change this CRC, so the first word is the short one.
- */
-static inline uint32_t hash(const uint8_t *at, size_t size, bool stops_at_brace)
+/* Leading zeros do not change this CRC, so the first word is the short one. */
+static uint32_t hash_by_shifts(const uint8_t *at, size_t size)
 {
 	const uint8_t *end = at + size;
-	uint64_t word = 0, crc = 0;
+	uint64_t word = 0;
 
-	if (size >= 8) {
-		word = wire_get_u64(at) >> (-size % 8 * 8);
-		at += 8 - -size % 8;
-	}
-	while (size < 8 && at < end)
+	while ((size_t)(end - at) % 8 != 0)
 		word = word << 8 | *at++;
-	for (; !stops_at_brace || !has_brace(word); at += 8) {
-		crc = crc_of_word(crc << 48 ^ word);
-		if (at == end)
-			return crc % WIRE_SLOT_COUNT;
-		word = wire_get_u64(at);
-	}
-	return WIRE_SLOT_COUNT;
+	for (; at < end; at += 8)
+		word = crc_of_word(word) << 48 ^ wire_get_u64(at);
+	return crc_of_word(word) % WIRE_SLOT_COUNT;
 }
 
 const uint8_t *wire_slot_tag(const uint8_t *key, size_t *size)
@@ -64,25 +51,68 @@ const uint8_t *wire_slot_tag(const uint8_t *key, size_t *size)
 	return open + 1;
 }
 
-static __attribute__((noinline)) uint32_t hash_tag(const uint8_t *key, size_t size)
+static __attribute__((noinline)) uint32_t hash_any_key(const uint8_t *key, size_t size)
 {
 	const uint8_t *tag = wire_slot_tag(key, &size);
 
-	return hash(tag, size, false);
+	return hash_by_shifts(tag, size);
 }
+
+#ifdef __x86_64__
+/* Hashes a key of over 8 bytes, 16 at a time, unless it has a brace. 'folds' has x^192 and x^128
+ * modulo the divisor, which move the sum so far behind the next block. 'inverse' is x^144 divided
+ * by it, without its highest bit. Multiplying by that gives the low bits of the quotient.
+ */
+static __attribute__((target("pclmul,ssse3"))) uint32_t hash_long_key(const uint8_t *key,
+								      size_t size)
+{
+	const __m128i reversed = _mm_set_epi8(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15);
+	const __m128i folds = _mm_set_epi64x(0x650b, 0xaefc);
+	const __m128i inverse =
+		_mm_set_epi64x((int64_t)0x11303471a041b343, (int64_t)0xe569d503417ca4a2);
+	const __m128i brace = _mm_set1_epi8('{');
+	const size_t zeros = -size % 16;
+	__m128i sum, braces, middle;
+	uint32_t quotient;
+
+	if (size <= 16)
+		sum = _mm_set_epi64x((int64_t)(wire_get_u64(key) >> 8 * zeros),
+				     (int64_t)wire_get_u64(key + size - 8));
+	else
+		sum = _mm_shuffle_epi8(_mm_loadu_si128((const void *)key),
+				       _mm_sub_epi8(reversed, _mm_set1_epi8((char)zeros)));
+	braces = _mm_cmpeq_epi8(sum, brace);
+	for (size_t at = 16 - zeros; size > 16 && at < size; at += 16) {
+		const __m128i block = _mm_loadu_si128((const void *)(key + at));
+
+		braces |= _mm_cmpeq_epi8(block, brace);
+		sum = _mm_clmulepi64_si128(sum, folds, 0x11) ^
+		      _mm_clmulepi64_si128(sum, folds, 0x00) ^ _mm_shuffle_epi8(block, reversed);
+	}
+	if (_mm_movemask_epi8(braces) != 0)
+		return hash_any_key(key, size);
+	middle =
+		_mm_clmulepi64_si128(sum, inverse, 0x01) ^ _mm_clmulepi64_si128(sum, inverse, 0x10);
+	sum ^= _mm_clmulepi64_si128(sum, inverse, 0x11) ^ _mm_srli_si128(middle, 8);
+	quotient = (uint32_t)_mm_cvtsi128_si32(sum);
+	return (quotient ^ quotient << 5 ^ quotient << 12) % WIRE_SLOT_COUNT;
+}
+#endif
 
 uint32_t wire_slot_of(const uint8_t *key, size_t size)
 {
-	const uint32_t slot = hash(key, size, true);
-
-	return slot < WIRE_SLOT_COUNT ? slot : hash_tag(key, size);
+#ifdef __x86_64__
+	if (size > 8 && __builtin_cpu_supports("pclmul"))
+		return hash_long_key(key, size);
+#endif
+	return hash_any_key(key, size);
 }
 
-__attribute__((flatten)) uint32_t wire_slot_partition_of(const void *key, size_t size,
-							 uint32_t partition_count)
+uint32_t wire_slot_partition_of(const void *key, size_t size, uint32_t partition_count)
 {
 	const uint8_t *bytes = key;
-	const size_t skipped = size >= 2 && bytes[0] == 0xff ? 2 : 0;
 
-	return wire_slot_partition(wire_slot_of(bytes + skipped, size - skipped), partition_count);
+	if (__builtin_expect(size >= 2 && bytes[0] == 0xff, 0))
+		return wire_slot_partition(hash_any_key(bytes + 2, size - 2), partition_count);
+	return wire_slot_partition(wire_slot_of(bytes, size), partition_count);
 }
