@@ -349,7 +349,8 @@ static void too_large_values_leave_nothing(void)
 	give_text(story, "cas a 0 0 3000 1 noreply\r\n%03000d\r\n", 1);
 	give_text(story, "append a 0 0 3000 noreply\r\n%03000d\r\n", 1);
 	talk(story, "mg a\r\n", "HD\r\n");
-	talk(story, input, "SERVER_ERROR object too large for cache\r\nEND\r\n");
+	talk(story, input,
+	     "SERVER_ERROR object too large for cache\r\nVALUE a 0 1\r\nx\r\nEND\r\n");
 	end(story);
 }
 
