@@ -211,6 +211,49 @@ SCENE(small_steps_do_not_add_up, WITH_SESSIONS, .copies = 2, .node_count = 3)
 	step_each_clock(sim, 40, 200, 600);
 }
 
+static enum table_standing standing_of_node_0(struct sim *sim)
+{
+	return cluster_table_find(cluster_owners(cluster_at(sim, 1)), sim_node_id(0))->standing;
+}
+
+static bool is_node_0_suspended(struct sim *sim)
+{
+	return standing_of_node_0(sim) == TABLE_SUSPENDED;
+}
+
+SCENE(jumps_of_the_voters_expire_no_member_early, .copies = 1, .node_count = 3)
+{
+	let_clients_rest(sim);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	sim_cut_group_off(sim, 1);
+	CU_ASSERT_FATAL(sim_run_for(sim, 10 * SECOND_US, is_node_0_suspended));
+	sim_run_for(sim, 200 * MS, NULL);
+	for (uint32_t i = 1; i < sim->node_count; i++)
+		sim->servers[i].node->options.clock.jumped_ms += HOUR_MS;
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(is_node_0_suspended(sim));
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(standing_of_node_0(sim), TABLE_EXPIRED);
+}
+
+static bool has_node_1_closed_its_copy(struct sim *sim)
+{
+	return keeper_view(migrator_keeper(sim->servers[1].node->migrator), 0).role ==
+	       KEEPER_CLOSED;
+}
+
+/* The replicas of a suspected owner stop acknowledging, and then wait out its lease. */
+SCENE(a_jump_of_a_replica_shortens_no_lease, .copies = 3, .node_count = 3)
+{
+	let_clients_rest(sim);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	sim_cut_group_off(sim, 1);
+	step_until(sim, has_node_1_closed_its_copy);
+	sim->servers[1].node->options.clock.jumped_ms += HOUR_MS;
+	sim_run_for(sim, 200 * MS, NULL);
+	CU_ASSERT(has_node_1_closed_its_copy(sim));
+}
+
 static bool is_node_1_named(struct sim *sim)
 {
 	const struct node_life life = { sim_node_id(1),
@@ -253,6 +296,8 @@ int main(void)
 		UNIT_TEST(a_clock_that_jumps_ends_no_item),
 		UNIT_TEST(one_of_two_clocks_jumps),
 		UNIT_TEST(small_steps_do_not_add_up),
+		UNIT_TEST(jumps_of_the_voters_expire_no_member_early),
+		UNIT_TEST(a_jump_of_a_replica_shortens_no_lease),
 		{ 0 },
 	};
 

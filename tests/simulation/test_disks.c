@@ -104,10 +104,20 @@ static void stop_at_once(struct sim *sim, uint32_t index)
 	CU_ASSERT_PTR_NULL(sim->servers[index].node);
 }
 
+/* This grows with each write that has changed something, unlike the removal of an absent key. */
+static uint64_t sum_told_versions(const struct sim *sim)
+{
+	uint64_t sum = 0;
+
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		sum += sim->history.fates[p].version;
+	return sum;
+}
+
 /* The first writes after a save are acknowledged before anything can be added to the file. */
 static void crash_after_first_writes(void *context, struct sim *sim)
 {
-	uint64_t writes;
+	uint64_t versions;
 
 	(void)context;
 	prepare(sim);
@@ -115,9 +125,9 @@ static void crash_after_first_writes(void *context, struct sim *sim)
 	sim_run_for(sim, SECOND_US / 5, NULL);
 	snapshot_keeper_order(sim->servers[0].node->snapshots->keeper);
 	sim_run_for(sim, SECOND_US / 5, NULL);
-	writes = sim->history.writes;
+	versions = sum_told_versions(sim);
 	set_idle(sim, false);
-	for (uint32_t i = 0; i < 1000 && sim->history.writes < writes + 2; i++)
+	for (uint32_t i = 0; i < 1000 && sum_told_versions(sim) == versions; i++)
 		sim_run_for(sim, 100, NULL);
 	crash_all(sim);
 }

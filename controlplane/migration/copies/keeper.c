@@ -414,8 +414,10 @@ static void look_at_sequences(struct keeper *keeper)
 static void read_clock(struct keeper *keeper)
 {
 	keeper->now_ms = world_now_ms(keeper->options.world);
-	if (keeper->now_ms > keeper->ran_ms + keeper->shortest.silent_ms / 2)
+	if (keeper->now_ms > keeper->ran_ms + keeper->shortest.silent_ms / 2) {
+		keeper->asleep_ms = keeper->ran_ms;
 		keeper->awake_ms = keeper->now_ms;
+	}
 }
 
 /* Returns the time from the last run to the next. A keeper at rest wakes with the other timers. */

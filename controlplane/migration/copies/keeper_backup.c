@@ -338,6 +338,16 @@ static bool has_rival(const struct keeper *keeper, const struct replica *replica
 	       !cluster_is_end_proven(keeper->options.cluster, owner);
 }
 
+/* A standstill may have been a jump of this node's clock, so it does not count against the owner. */
+static bool is_lease_over(const struct keeper *keeper, const struct held_copy *held)
+{
+	const uint64_t claim_ms = keeper_times_of(keeper, &held->peer.life).claim_ms;
+	const uint64_t rest_ms = held->claim_at_ms - RTE_MIN(held->claim_at_ms, keeper->asleep_ms);
+
+	return keeper->now_ms >= held->claim_at_ms &&
+	       keeper->now_ms >= keeper->awake_ms + RTE_MIN(rest_ms, claim_ms);
+}
+
 static bool may_claim(const struct keeper *keeper, const struct replica *replica)
 {
 	const struct held_copy *held = &replica->held;
@@ -347,7 +357,7 @@ static bool may_claim(const struct keeper *keeper, const struct replica *replica
 	if ((replica->entry.backups[1].id == keeper->self.id || has_rival(keeper, replica)) &&
 	    keeper->now_ms < replica->since_ms + SECOND_MS)
 		return false;
-	return keeper->now_ms >= held->claim_at_ms || keeper_has_ended(keeper, &held->peer);
+	return is_lease_over(keeper, held) || keeper_has_ended(keeper, &held->peer);
 }
 
 /* Whether a life that has all of the partition should stay in step after this node's claim. */

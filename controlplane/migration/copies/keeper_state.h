@@ -173,6 +173,7 @@ struct keeper {
 	uint64_t ran_ms;
 	uint64_t paused_until_ms; /* no run begins before */
 	uint64_t awake_ms;        /* since then this thread has not stood still */
+	uint64_t asleep_ms;       /* It had stood still since then, or its clock has jumped. */
 	uint64_t wait_us;         /* from the last run to the next */
 	bool are_routes_old;
 	bool is_handing_over;
