@@ -8,6 +8,7 @@
 #include <assert.h>
 #include <ctype.h>
 #include <event2/http.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -163,6 +164,21 @@ static const char *read_framing(struct http_request *request)
 	return request->problem;
 }
 
+/* A range that covers the whole value, as `curl -C -` sends it, does no harm. */
+static const char *check_range(const struct http_request *request)
+{
+	const char *range = evhttp_find_header(&request->headers, "Content-Range");
+	char whole[64];
+
+	if (!range || request->call.method != ADMIN_PUT)
+		return NULL;
+	snprintf(whole, sizeof(whole), "bytes 0-%" PRId64 "/%" PRIu64,
+		 (int64_t)(request->announced_size - 1), request->announced_size);
+	if (strcasecmp(range, whole) != 0)
+		return "a PUT replaces the whole value: send all of it, without Content-Range";
+	return NULL;
+}
+
 static const char *read_target(struct http_request *request)
 {
 	const char *raw;
@@ -180,7 +196,7 @@ static const char *read_target(struct http_request *request)
 static const char *read_head(struct http_request *request)
 {
 	const struct evkeyvalq *headers = &request->headers;
-	const char *problem = list_fields(request) ?: read_framing(request);
+	const char *problem = list_fields(request) ?: read_framing(request) ?: check_range(request);
 	const char *expectation = evhttp_find_header(headers, "Expect");
 
 	if (problem)

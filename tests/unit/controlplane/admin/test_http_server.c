@@ -18,6 +18,7 @@
 #define PUT_LARGE PUT "Content-Length: 100000\r\n\r\n"
 #define PUT_CHUNKS PUT "Transfer-Encoding: chunked\r\n\r\n"
 #define PUT_SMALL PUT "Content-Length: 2\r\n\r\nab"
+#define PUT_RANGE PUT "Content-Length: 2\r\nContent-Range: bytes "
 #define POST_JSON "POST /order" LOGIN "Content-Type: application/json\r\nContent-Length: "
 #define PROBE "GET /v1/live HTTP/1.1\r\n\r\n"
 
@@ -223,6 +224,16 @@ static void an_unclear_length_hides_no_request(void)
 	for (size_t i = 0; i < sizeof(unclear) / sizeof(unclear[0]); i++)
 		CU_ASSERT(hears(client_with(unclear[i], 0), " 400 "));
 	CU_ASSERT_EQUAL(stage.calls, 0);
+	end();
+}
+
+static void a_part_of_a_value_is_refused(void)
+{
+	begin();
+	CU_ASSERT(hears(client_with(PUT_RANGE "6-7/8\r\n\r\nab", 0), " 400 "));
+	CU_ASSERT(hears(client_with(PUT_RANGE "0-1/8\r\n\r\nab", 0), " 400 "));
+	CU_ASSERT_EQUAL(stage.calls, 0);
+	CU_ASSERT(hears(client_with(PUT_RANGE "0-1/2\r\n\r\nab", 0), "got 2."));
 	end();
 }
 
@@ -481,6 +492,7 @@ int main(void)
 		UNIT_TEST(the_head_is_judged_before_the_body),
 		UNIT_TEST(chunks_and_heads_have_limits),
 		UNIT_TEST(an_unclear_length_hides_no_request),
+		UNIT_TEST(a_part_of_a_value_is_refused),
 		UNIT_TEST(requests_come_in_all_forms),
 		UNIT_TEST(large_bodies_wait_in_line_and_small_ones_pass),
 		UNIT_TEST(an_unread_reply_stops_its_pipeline_and_gives_way),
