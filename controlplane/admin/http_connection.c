@@ -240,6 +240,12 @@ static void judge_head(struct connection *connection)
 		break_off(connection);
 	} else if (request->announced_size > connection->verdict.body_size_max) {
 		refuse_for_size(connection);
+	} else if (connection->is_admitted &&
+		   http_request_lacks_length(request, connection->input + connection->input_at,
+					     connection->input_size - connection->input_at)) {
+		admin_reply_error(&connection->reply, 411,
+				  "nothing was done: send the body with a Content-Length");
+		break_off(connection);
 	} else {
 		if (has_body && request->awaits_continue)
 			evbuffer_add(connection->output, CONTINUE, strlen(CONTINUE));

@@ -342,6 +342,22 @@ enum http_step http_request_take(struct http_request *request, const char *bytes
 		       : request->step;
 }
 
+/* The library skips empty lines, and fails at the first byte that fits no method. */
+bool http_request_lacks_length(const struct http_request *request, const char *bytes, size_t size)
+{
+	static const http_parser_settings no_callbacks;
+	const char *blank = memchr(bytes, ' ', size);
+	http_parser next;
+
+	if (request->call.method == ADMIN_GET || request->is_chunked ||
+	    evhttp_find_header(&request->headers, "Content-Length"))
+		return false;
+	http_parser_init(&next, HTTP_REQUEST);
+	http_parser_execute(&next, &no_callbacks, bytes,
+			    blank ? (size_t)(blank + 1 - bytes) : size);
+	return HTTP_PARSER_ERRNO(&next) != HPE_OK;
+}
+
 bool http_request_allow_body(struct http_request *request, size_t size)
 {
 	char *body = realloc(request->body, size + 1);

@@ -58,6 +58,9 @@ void http_request_fini(struct http_request *request);
 enum http_step http_request_take(struct http_request *request, const char *bytes, size_t size,
 				 size_t *taken);
 
+/* Whether a write announces no body, although the 'bytes' behind its head begin no request. */
+bool http_request_lacks_length(const struct http_request *request, const char *bytes, size_t size);
+
 /* Allocates room for a body of 'size' bytes, which is more than was allowed before. False without memory. */
 bool http_request_allow_body(struct http_request *request, size_t size);
 void http_request_drop_body(struct http_request *request);

@@ -19,7 +19,8 @@
 #define PUT_CHUNKS PUT "Transfer-Encoding: chunked\r\n\r\n"
 #define PUT_SMALL PUT "Content-Length: 2\r\n\r\nab"
 #define PUT_RANGE PUT "Content-Length: 2\r\nContent-Range: bytes "
-#define POST_JSON "POST /order" LOGIN "Content-Type: application/json\r\nContent-Length: "
+#define POST "POST /order" LOGIN "Content-Type: application/json\r\n"
+#define POST_JSON POST "Content-Length: "
 #define PROBE "GET /v1/live HTTP/1.1\r\n\r\n"
 
 static struct stage {
@@ -234,6 +235,19 @@ static void a_part_of_a_value_is_refused(void)
 	CU_ASSERT(hears(client_with(PUT_RANGE "0-1/8\r\n\r\nab", 0), " 400 "));
 	CU_ASSERT_EQUAL(stage.calls, 0);
 	CU_ASSERT(hears(client_with(PUT_RANGE "0-1/2\r\n\r\nab", 0), "got 2."));
+	end();
+}
+
+static void a_body_without_a_length_is_refused(void)
+{
+	begin();
+	CU_ASSERT(hears(client_with(POST "\r\n{\"delay_ms\":60000}", 0), " 411 "));
+	CU_ASSERT(hears(client_with(PUT "\r\nHello", 0), " 411 "));
+	CU_ASSERT(hears(client_with(PUT "\r\n\r\n7", 0), " 411 "));
+	CU_ASSERT_EQUAL(stage.calls, 0);
+	CU_ASSERT(hears(client_with(POST "\r\n", 0), " 200 "));
+	CU_ASSERT(hears(client_with(PUT "\r\n\r\nDEL", 0), "got 0."));
+	CU_ASSERT(hears(client_with(PUT "\r\n" PUT_SMALL, 0), "got 2."));
 	end();
 }
 
@@ -493,6 +507,7 @@ int main(void)
 		UNIT_TEST(chunks_and_heads_have_limits),
 		UNIT_TEST(an_unclear_length_hides_no_request),
 		UNIT_TEST(a_part_of_a_value_is_refused),
+		UNIT_TEST(a_body_without_a_length_is_refused),
 		UNIT_TEST(requests_come_in_all_forms),
 		UNIT_TEST(large_bodies_wait_in_line_and_small_ones_pass),
 		UNIT_TEST(an_unread_reply_stops_its_pipeline_and_gives_way),
