@@ -77,6 +77,10 @@ test_a_command_on_all_items_does_not_mix_up_two_clusters() {
 		expect_equal "$command with two options" "$(code_of ctl a --server 127.0.0.2 --admin 127.0.0.1 $command </dev/null)" 2
 	done
 	expect_equal "delete" "$(code_of ctl a --admin 127.0.0.2 delete first)" 2
+	expect_equal "a list of both" "$(code_of ctl a -s 127.0.0.2,127.0.0.1 -a 127.0.0.2 flush)" 2
+	expect_equal "both behind a dead one" "$(code_of ctl a -s 127.0.0.9,127.0.0.1,127.0.0.2 delete first)" 2
+	expect_match "reason" "$(cat "$WORK/output")" 'list only nodes of one cluster'
+	expect_equal "one behind a dead one" "$(code_of ctl a -s 127.0.0.9,127.0.0.2,127.0.0.2:7700 set second 2)" 0
 	expect_equal "an order" "$(code_of ctl a --server 127.0.0.2 cluster accept-loss)" 2
 	expect_equal "one item with a variable" "$(GODWIT_SERVER=127.0.0.2 code_of ctl a set second 2)" 0
 	expect_equal "keys of the first" "$(ctl a --server 127.0.0.1 keys)" first
