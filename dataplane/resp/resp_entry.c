@@ -88,8 +88,10 @@ void resp_entry_add_walk(struct resp_session *session)
 
 bool resp_entry_add_stale(struct resp_session *session, struct resp_word key)
 {
-	if (resp_entry_ask(session, key, &(struct resp_action){ .verb = RESP_DEL }, 0) !=
-	    FRONT_ASKED)
+	const bool is_for_hash = RESP_VERB(session->stale->rule->verb) & RESP_HASH_VERBS;
+	const struct resp_action action = { .verb = is_for_hash ? RESP_EVICT : RESP_DEL };
+
+	if (resp_entry_ask(session, key, &action, 0) != FRONT_ASKED)
 		return false;
 	((struct resp_entry *)session->front.last)->kind = RESP_ENTRY_STALE;
 	return true;

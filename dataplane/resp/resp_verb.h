@@ -45,7 +45,10 @@ enum resp_verb {
 	 */
 	RESP_RESTORE,
 	RESP_TAKE,
-	RESP_EVICT, /* deletes the key of a write that was refused with the action's number as its status */
+	/* This deletes the key of a write that was refused with the action's number as its status.
+	 * With WIRE_OK it stands for a declined write of fields, and deletes only a hash.
+	 */
+	RESP_EVICT,
 	RESP_EXPIRE,
 	RESP_PERSIST,
 	RESP_GETEX,

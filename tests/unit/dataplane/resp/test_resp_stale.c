@@ -41,6 +41,10 @@ static void each_refused_write_removes_its_keys_in_a_cache(void)
 		{ "HSET h a %", TOO_LARGE, 3 },
 		{ "HMSET h a % b %", 600000, 3 },
 		{ "HSET h @", 1000, 3 },
+		{ "HSET k a %", TOO_LARGE, 4 },
+		{ "HMSET k a 1 b %", TOO_LARGE, 4 },
+		{ "HDEL k %", TOO_LARGE, 4 },
+		{ "HDEL h %", TOO_LARGE, 3 },
 		{ "HSETNX h a %", 1 << 20, 4 },
 		{ "EVAL " WRITES " 1 k %", TOO_LARGE, 4 },
 		{ "EVAL " READS " 1 k %", TOO_LARGE, 4 },
@@ -93,9 +97,12 @@ static void a_declined_transaction_removes_what_it_would_write(void)
 	for (size_t i = 0; i < 2 * RTE_DIM(middles); i++) {
 		struct story *story = begin_as(i % 2);
 
+		check(story, array_of("HSET h f %", 100000), ":1 ");
 		check(story, "MULTI\nSET a new\nGET k\n", "+OK +QUEUED +QUEUED ");
+		check(story, "HSET k f 1\nHSET h f 1\nHDEL h g\n", "+QUEUED +QUEUED +QUEUED ");
 		check(story, array_of(middles[i / 2], TOO_LARGE), "-ERR ~");
 		check(story, "RENAME k z\nEXEC\n", "+QUEUED -EXECABORT ~");
+		check(story, "EXISTS h\n", i % 2 ? ":0 " : ":1 ");
 		check(story, "MGET a k z\n",
 		      i % 2 ? "*3 $-1 $3 old $-1 " : "*3 $3 old $3 old $3 old ");
 		end(story);
@@ -294,8 +301,9 @@ static void a_write_that_has_waited_too_long_removes_its_key(void)
 	check(story, "HSET h f old\n", ":1 ");
 	story->front.has_overrun = true;
 	story->host.pools.rests_until_ms = story->host.core->now_ms + CORE_CLIENT_DEADLINE_MS + 100;
-	check(story, "HSET h f new\nAPPEND k new\n", "");
-	check(story, "EXISTS h\nGET k\n", "-TRYAGAIN ~ -TRYAGAIN ~ :0 $3 old ");
+	check(story, "HSET h f new\nAPPEND k new\nHSET a f new\n", "");
+	check(story, "EXISTS h\nEXISTS a\nGET k\n",
+	      "-TRYAGAIN ~ -TRYAGAIN ~ -TRYAGAIN ~ :0 :1 $3 old ");
 	end(story);
 }
 
