@@ -6,8 +6,8 @@
 For each line "KEY NUMBER" of its input, the command stores the number, increments it, and prints what GET and the script SCRIPT
 read, or else "error TEXT". Its environment has SEEDS, and for TLS also CA, LOGIN and SECRET.
 
-When WORK/EVENT.over appears, the client gets PATIENCE_S to begin GOOD_ROUNDS in a row. WORK/NAME.EVENT then has the number of rounds that have
-failed since the event before, or one of the words "stuck", "hung", "crashed" and "wrong".
+When WORK/EVENT.over appears, the client gets PATIENCE_S to begin GOOD_ROUNDS in a row. WORK/NAME.EVENT then has the number of rounds
+that have failed since the event before, or one of the words "stuck", "hung", "crashed" and "wrong".
 """
 import binascii
 import itertools
