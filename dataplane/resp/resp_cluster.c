@@ -155,7 +155,7 @@ static struct resp_reply answer_cluster(struct page *page, const struct resp_com
 	else
 		return resp_error(
 			"ERR unknown subcommand or wrong number of arguments: CLUSTER has "
-			"SLOTS, NODES, INFO, MYID and KEYSLOT; godwitctl changes the cluster");
+			"SLOTS, NODES, INFO, MYID and KEYSLOT");
 	return resp_reply_of_buffer(page->session->front.host, &page->buffer);
 }
 

@@ -67,14 +67,19 @@ struct client_endpoint resp_redirect_endpoint(const struct front_session *sessio
  *
  * php-redis and node-redis cannot repeat a transaction elsewhere, so a move must not cause a MOVED
  * within theirs. php-redis sends it command by command. node-redis connects when it reads the map,
- * so its connection is older than any move that it has missed.
+ * so its connection is older than any move that it has missed. But a transaction must not overtake
+ * a command of its slot that was just redirected, and that its client is yet to repeat.
  */
-static bool is_bound_to_node(const struct resp_session *session, uint64_t settled_ms)
+static bool is_bound_to_node(const struct resp_session *session, uint32_t slot, uint64_t settled_ms)
 {
+	const bool may_overtake =
+		session->front.host->core->now_ms - session->circle.last_ms <= CIRCLE_PAUSE_MS &&
+		(session->circle.slot_bits >> slot % 64 & 1);
+
 	return session->watch.key_size > 0 ||
 	       (session->transaction.is_open &&
 		(session->transaction.first || session->is_stepwise ||
-		 session->opened_ms < settled_ms));
+		 (session->opened_ms < settled_ms && !may_overtake)));
 }
 
 /* Notes a redirection. Returns true, for the rest of the connection, once they have proved useless.
@@ -87,8 +92,12 @@ static bool goes_in_circles(struct resp_circle *circle, uint32_t slot, uint64_t 
 {
 	if (circle->last_ms - circle->began_ms >= CIRCLE_MS)
 		return true;
-	if (slot != circle->slot || now_ms - circle->last_ms > CIRCLE_PAUSE_MS)
-		*circle = (struct resp_circle){ .began_ms = now_ms, .slot = slot };
+	if (now_ms - circle->last_ms > CIRCLE_PAUSE_MS)
+		circle->slot_bits = 0;
+	if (slot != circle->slot || circle->slot_bits == 0)
+		circle->began_ms = now_ms;
+	circle->slot = slot;
+	circle->slot_bits |= UINT64_C(1) << slot % 64;
 	circle->last_ms = now_ms;
 	return false;
 }
@@ -105,7 +114,7 @@ static __rte_noinline struct resp_reply redirect(struct resp_session *session, u
 	struct resp_reply reply;
 
 	if (node == core->route->self || core->now_ms < settled_ms ||
-	    is_bound_to_node(session, settled_ms) ||
+	    is_bound_to_node(session, slot, settled_ms) ||
 	    goes_in_circles(&session->circle, slot, core->now_ms))
 		return resp_nothing();
 	endpoint = resp_redirect_endpoint(front, node);
@@ -128,7 +137,8 @@ struct resp_reply resp_redirect_judge(struct resp_session *session,
 	const struct resp_key_words keys = resp_command_key_words(command);
 	uint32_t slot, partition;
 
-	if (keys.first == 0)
+	/* After a redirected WATCH, this node could still take the transaction, without its guard. */
+	if (keys.first == 0 || command->rule->verb == RESP_WATCH)
 		return resp_nothing();
 	slot = slot_of(command->words[keys.first]);
 	for (int32_t i = keys.first + keys.step; i <= keys.last; i += keys.step) {

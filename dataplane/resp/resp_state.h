@@ -197,6 +197,8 @@ struct resp_session {
 		uint64_t began_ms;
 		uint64_t last_ms;
 		uint32_t slot;
+		/* Each redirection since the last pause has set the bit of its slot, modulo 64. */
+		uint64_t slot_bits;
 	} circle;
 };
 

@@ -62,7 +62,7 @@ def redirections():
     link, large = LINKS[FIRST], b"v" * 1000000
     tagged = [b"{%s}%d" % (FAR, number) for number in range(20)]
     expect(LINKS[node_of(FAR)].ask("SET", FAR, 1), OK)
-    for command in (["SET", FAR, 2], ["SET", FAR, large], ["DEL", FAR], ["MGET", *tagged[:2]], ["MGET", *tagged], ["WATCH", FAR],
+    for command in (["SET", FAR, 2], ["SET", FAR, large], ["DEL", FAR], ["MGET", *tagged[:2]], ["MGET", *tagged],
                     ["HSET", FAR, *KEYS], ["EVAL", "return 1", 1, FAR], ["EVAL", "return 1", 1, FAR, *KEYS], ["RENAME", *tagged[:2]]):
         expect(link.ask_all([command, ["PING"]]), [moved(FAR), b"+PONG\r\n"])
     neighbour = next(key for key in KEYS if node_of(key) == FIRST and key != NEAR)
@@ -114,6 +114,10 @@ def transactions():
     wait_for_redirection(FIRST, NEAR)
     expect(watcher.ask_all(counting(NEAR)), done)
     expect(link.ask_all(counting(NEAR)), done)
+    expect(link.ask_all([["SET", NEAR, 5], ["GET", FAR], *counting(NEAR)])[:4], [moved(NEAR), moved(FAR), OK, moved(NEAR)])
+    expect([watcher.ask("WATCH", NEAR), LINKS[node_of(NEAR)].ask("SET", NEAR, 7)], [OK, OK])
+    expect(watcher.ask_all(counting(NEAR))[-1], b"*-1\r\n")
+    assert b"EXECABORT" in watcher.ask_all([["WATCH", NEAR, FAR], *counting(NEAR)])[-1]
 
 
 def circles():
