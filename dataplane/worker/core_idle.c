@@ -40,6 +40,8 @@
 
 /* A rest after a request takes so long at least. Each rest that ends by its timer costs as much CPU time as a request. */
 #define REST_MS_MIN 20u
+/* A calm worker serves reads without a whole turn, so its timer would be a far larger share. */
+#define CALM_REST_MS_MIN 150u
 #define NS_PER_MS 1000000u
 
 /* A core lets requests gather after it has served so many without a pause. If that kept it from its CPU for longer than GATHER_US_MAX, it does
@@ -96,12 +98,15 @@ static bool may_rest(const struct core_idle *idle, const struct core *core)
 /* Requests that wait for a core without a CPU are noticed only if it oversleeps. So a rest is no longer than the time since the last request. */
 static uint64_t rest_ms_max(struct core_idle *idle, const struct core *core)
 {
+	const uint32_t ms_min = core_is_worker(core) && core_sleep_is_in_guest(core)
+					? CALM_REST_MS_MIN
+					: REST_MS_MIN;
 	uint64_t asked = core_counters_asked(&core->counters);
 
 	if (asked != idle->asked)
 		idle->asked_ms = core->now_ms;
 	idle->asked = asked;
-	return RTE_MIN(core->now_ms - idle->asked_ms + REST_MS_MIN, (uint64_t)CORE_REST_MS_MAX);
+	return RTE_MIN(core->now_ms - idle->asked_ms + ms_min, (uint64_t)CORE_REST_MS_MAX);
 }
 
 /* Returns when the core needs a turn though nothing wakes it. It is calm until then. */
