@@ -283,7 +283,8 @@ static void print_notes(struct ctl *ctl, const struct import_job *job)
 							      : "");
 	if (job->expired > 0)
 		command_fail(ctl, CTL_OK,
-			     "%" PRIu64 " of the items had expired, so their keys are deleted in the "
+			     "%" PRIu64
+			     " of the items had expired, so their keys are deleted in the "
 			     "cluster at %s",
 			     job->expired, ctl->server);
 }
