@@ -241,6 +241,26 @@ static void test_a_split_heals(void)
 /* A node is cut off, declared dead and removed. When the network heals it must learn that, and not
  * come back.
  */
+/* The node left a day ago, and comes back with a clock that is behind its earlier start. */
+static void test_a_node_outbids_its_outdated_record(void)
+{
+	struct log log;
+	struct harness *harness = cluster(1, 2, &quiet, &log);
+	struct node self = *gossip_self(harness_gossip(harness, 1));
+
+	self.state = NODE_LEFT;
+	harness_event(harness, 1,
+		      &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
+	harness_run(harness, 5000);
+	harness_crash(harness, 1);
+	harness_run(harness, MEMBERSHIP_LEFT_RETENTION_MS);
+	CU_ASSERT_EQUAL(harness_view(harness, 0, 1), MEMBER_LEFT);
+	harness_start_generation(harness, 1, self.generation - 1);
+	harness_join(harness, 1, 0);
+	CU_ASSERT_TRUE(harness_run_until(harness, 30000, converged, NULL));
+	harness_destroy(harness);
+}
+
 static void test_a_removed_node_stays_out(void)
 {
 	for (uint64_t seed = 1; seed <= 5; seed++) {
@@ -417,6 +437,7 @@ int main(void)
 		UNIT_TEST(test_a_restarted_node_comes_back_as_itself),
 		UNIT_TEST(test_a_split_heals),
 		UNIT_TEST(test_a_removed_node_stays_out),
+		UNIT_TEST(test_a_node_outbids_its_outdated_record),
 		UNIT_TEST(test_flags_converge_on_an_awful_network),
 		UNIT_TEST(test_after_chaos_all_agree),
 		UNIT_TEST(test_the_same_seed_gives_the_same_trace),
