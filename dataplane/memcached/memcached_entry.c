@@ -164,7 +164,7 @@ static enum memcached_result result_in_cache(const struct memcached_entry *entry
 	}
 }
 
-static enum front_refusal_kind reason_of(uint8_t result)
+static enum front_refusal_kind reason_of(enum memcached_result result)
 {
 	switch (result) {
 	case MEMCACHED_TOO_LARGE:
