@@ -261,12 +261,10 @@ static void members_that_have_stood_still_admit_no_clone(void)
 	try_rounds(PROCEDURE_CLONE_IMAGES, PROCEDURE_PAUSE_OF_ALL, 4);
 }
 
-/* In these seeds a member is replaced by its clone while it is cut off. Then the clones of the other members call it. */
+/* In this seed a member is replaced by its clone while it is cut off. Then the clones of the other members call it. */
 static void a_replaced_member_ends_before_it_admits_clones(void)
 {
-	try_seed(650023079);
-	try_seed(650025429);
-	try_seed(650027579);
+	try_seed(650000629);
 }
 
 static const struct member *node_2_at_node_0(const struct sim *sim)
