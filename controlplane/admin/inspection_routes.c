@@ -34,6 +34,21 @@ static double busiest_worker(const struct node_report *report)
 	return share;
 }
 
+static json_t *worker_loads_json(const struct node_report *report)
+{
+	json_t *array = json_array();
+
+	for (uint32_t i = 0; array && i < report->worker_count; i++) {
+		const struct report_worker *worker = &report->workers[i];
+
+		json_array_append_new(array,
+				      json_pack("{sf sf sf}", "busy_share", worker->busy_share,
+						"operations_per_s", worker->operations_per_s,
+						"mean_burst", worker->mean_burst));
+	}
+	return array;
+}
+
 /* 'times' has the requests of the last 'ms' milliseconds. */
 static json_t *overview_of(const struct node_report *report, const struct request_histogram *times,
 			   uint64_t ms)
@@ -107,6 +122,7 @@ static json_t *overview_here(const struct inspection *inspection)
 		json = overview_of(report, &times, ms);
 		json_object_set_new(json, "resident_bytes",
 				    json_integer((json_int_t)process_resident_bytes()));
+		json_object_set_new(json, "workers", worker_loads_json(report));
 		json_object_set_new(json, "failovers", failovers_json(inspection->migrator));
 		json_object_set_new(
 			json, ITEM_CENSUS_FIELD,

@@ -72,7 +72,10 @@ GAUGE_VALUE(index_capacity, worker->status.shard.index_capacity)
 GAUGE_VALUE(retired, worker->status.shard.retired_pending)
 GAUGE_VALUE(sessions, worker->status.sessions)
 GAUGE_VALUE(clear_sessions, worker->status.clear_sessions)
-GAUGE_VALUE(busy_share, worker->busy_share)
+GAUGE_VALUE(busy_turn_share, worker->busy_turn_share)
+GAUGE_VALUE(busy_s, (double)worker->status.busy_us / 1e6)
+GAUGE_VALUE(operations, worker->status.operations)
+GAUGE_VALUE(mean_burst, worker->mean_burst)
 GAUGE_VALUE(stalled_s, (double)worker->stalled_ms / 1000)
 GAUGE_VALUE(expired, worker->status.shard.expired)
 GAUGE_VALUE(evicted, worker->status.shard.evicted)
@@ -90,8 +93,16 @@ static const struct {
 	{ "godwit_index_capacity", "gauge", "Items the index has room for.", index_capacity },
 	{ "godwit_retired_items", "gauge", "Items waiting to be freed.", retired },
 	{ "godwit_sessions", "gauge", "Client sessions.", sessions },
-	{ "godwit_clear_sessions", "gauge", "Client sessions that are not sealed.", clear_sessions },
-	{ "godwit_worker_busy_ratio", "gauge", "Share of polls that found a packet.", busy_share },
+	{ "godwit_clear_sessions", "gauge", "Client sessions that are not sealed.",
+	  clear_sessions },
+	{ "godwit_worker_busy_ratio", "gauge", "Share of polls that found a packet.",
+	  busy_turn_share },
+	{ "godwit_worker_busy_seconds_total", "counter", "Time that the worker has worked.",
+	  busy_s },
+	{ "godwit_worker_operations_total", "counter", "Operations that the worker has executed.",
+	  operations },
+	{ "godwit_worker_burst_packets", "gauge",
+	  "Mean number of packets in the last second's polls that found any.", mean_burst },
 	{ "godwit_worker_stalled_seconds", "gauge",
 	  "Seconds since the worker stopped polling; 0 while it polls.", stalled_s },
 	{ "godwit_expired_total", "counter", "Items removed because they expired.", expired },

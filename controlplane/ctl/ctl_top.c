@@ -101,8 +101,9 @@ const struct command commands_top[] = {
 	  "The last 3 failovers are shown for ten minutes.\n"
 	  "OWNS counts partitions. HITS is the share of reads that found their key, FULL the used "
 	  "share of the memory for "
-	  "items, BUSY how often the\n"
-	  "busiest worker found packets when it looked for some.\n",
+	  "items, BUSY the share of its time\n"
+	  "that the busiest worker works. The last table has all workers, the busiest first. BURST "
+	  "is the mean number of packets that one finds at once.\n",
 	  run_top, COMMAND_LOOKS },
 	{ 0 },
 };

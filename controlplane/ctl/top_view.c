@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The cluster in a few lines, its nodes, what moves, and the hottest keys. */
+/* The cluster in a few lines, its nodes, what moves, the hottest keys, and the workers. */
 #include "controlplane/ctl/top_view.h"
 
 #include <errno.h>
@@ -255,6 +255,68 @@ static int print_moves(const json_t *replies, FILE *out)
 	return migration_view_jobs(jobs, MOVES_MAX, out);
 }
 
+static void format_worker(const struct json_cell *cell)
+{
+	fprintf(cell->out, "%s/%" PRIu64, json_text_at(cell->row, "node"),
+		json_integer_at(cell->row, "worker"));
+}
+
+static void format_burst(const struct json_cell *cell)
+{
+	if (json_number_value(cell->value) > 0)
+		fprintf(cell->out, "%.1f", json_number_value(cell->value));
+}
+
+static const struct json_column worker_columns[] = {
+	{ "WORKER", "", .format = format_worker },
+	{ ">BUSY", "says.busy_share", .format = json_cell_percent },
+	{ ">OPS/S", "says.operations_per_s", .format = json_cell_count },
+	{ ">BURST", "says.mean_burst", .format = format_burst },
+	{ 0 },
+};
+
+/* The busiest workers stand first, because a screen may not have room for all. */
+static int insert_worker(json_t *rows, json_t *row)
+{
+	double share = json_number_at(row, "says.busy_share");
+	size_t low = 0, high = json_array_size(rows);
+
+	while (low < high) {
+		size_t middle = (low + high) / 2;
+
+		if (json_number_at(json_array_get(rows, middle), "says.busy_share") >= share)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return json_array_insert_new(rows, low, row);
+}
+
+static int print_workers(const json_t *replies, FILE *out)
+{
+	json_t *rows = json_array(), *node, *says;
+	const struct json_table table = { .columns = worker_columns, .rows = rows };
+	int result = 0;
+	size_t i, worker;
+
+	json_array_foreach(json_value_at(replies, "overview.nodes"), i, node)
+	{
+		json_array_foreach(json_value_at(node, "workers"), worker, says)
+		{
+			if (insert_worker(rows, json_pack("{ss si sO}", "node",
+							  json_text_at(node, "name"), "worker",
+							  (int)worker, "says", says)) != 0)
+				result = -ENOMEM;
+		}
+	}
+	if (result == 0 && json_array_size(rows) > 0) {
+		fputc('\n', out);
+		result = json_table_print(&table, out);
+	}
+	json_decref(rows);
+	return result;
+}
+
 int top_view(const json_t *replies, FILE *out)
 {
 	const json_t *hot = json_value_at(replies, "hot");
@@ -265,8 +327,9 @@ int top_view(const json_t *replies, FILE *out)
 	result = print_nodes(replies, out);
 	if (result == 0)
 		result = print_moves(replies, out);
-	if (result != 0 || json_array_size(json_value_at(hot, "keys")) == 0)
-		return result;
-	fputc('\n', out);
-	return request_view_hot(hot, KEYS_MAX, out);
+	if (result == 0 && json_array_size(json_value_at(hot, "keys")) > 0) {
+		fputc('\n', out);
+		result = request_view_hot(hot, KEYS_MAX, out);
+	}
+	return result == 0 ? print_workers(replies, out) : result;
 }

@@ -16,7 +16,11 @@ struct report_worker {
 	uint32_t lcore;
 	uint64_t stalled_ms; /* since its heartbeat stopped; 0 = it beats */
 	double turns_per_s;
-	double busy_share; /* of the turns of the last second that found a packet, 0..1 */
+	double operations_per_s;
+	/* The worker has worked for this share of the last second, from 0 to 1. */
+	double busy_share;
+	/* This share of the last second's turns found packets, and so many on average. */
+	double busy_turn_share, mean_burst;
 };
 
 struct report_counter {

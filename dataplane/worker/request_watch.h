@@ -40,7 +40,7 @@ enum request_watching {
 	REQUEST_WATCH_SLOW = 0x02,
 };
 
-/* Thread safety: the core's own, but 'times', which any thread may read, 'slow_ticks', which any thread may set (naturally atomic), and
+/* Thread safety: the core's own, but 'times' and 'busy_*', which any thread may read, 'slow_ticks', which any thread may set (naturally atomic), and
  * 'taken', which belongs to who takes the notes.
  */
 struct request_watch {
@@ -51,6 +51,8 @@ struct request_watch {
 	uint64_t pause_ticks;
 	uint64_t slow_ticks;    /* from then on a request is slow; UINT64_MAX = none is */
 	uint64_t sample_due_ms; /* by the core's clock */
+	/* These sum up the time of the turns that did work, and the packets that they found. */
+	uint64_t busy_ticks, busy_packets;
 	uint32_t dither;
 	uint32_t bursts_behind;
 	uint64_t
@@ -82,6 +84,24 @@ static inline void request_watch_turn(struct core *core, uint64_t tsc)
 	watch->looked_tsc = watch->behind_tsc ? watch->behind_tsc : watch->turn_tsc;
 	watch->behind_tsc = 0;
 	watch->turn_tsc = tsc;
+}
+
+/* The turn has found 'count' frames, mails and events of TCP connections. */
+static inline void request_watch_found(struct core *core, uint32_t count)
+{
+	struct request_watch *watch = core->watch;
+
+	__atomic_store_n(&watch->busy_packets, watch->busy_packets + count, __ATOMIC_RELAXED);
+}
+
+/* A turn that did work ends. */
+static inline void request_watch_worked(struct core *core, uint64_t tsc)
+{
+	struct request_watch *watch = core->watch;
+
+	if (likely(tsc > watch->turn_tsc))
+		__atomic_store_n(&watch->busy_ticks, watch->busy_ticks + tsc - watch->turn_tsc,
+				 __ATOMIC_RELAXED);
 }
 
 /* The worker slept between two turns, 'ns' at most: something that came has ended a shorter sleep. Longer than a pause it sleeps only where all

@@ -47,6 +47,9 @@ test_times_slow_requests_and_hot_keys() {
 	expect_equal "requests in the histogram" \
 		"$(metric 'godwit_request_duration_seconds_count{operation="get"}')" "$(counter a op_get)"
 
+	expect_match "the worker's load" "$(ctl a top --once)" 'WORKER +BUSY +OPS/S +BURST.godwit/0 +[0-9]+% '
+	expect_match "its time" "$(metric 'godwit_worker_busy_seconds_total{worker="0"}')" '[1-9]'
+
 	ctl a slow --limit 200ms --clear >"$WORK/output"
 	expect_equal "log" "$(cat "$WORK/output")" "no request took 200ms or longer"
 	ip netns exec "$(net_name a)" "$BUILD/godwit-bench" --server "$SERVER" --keys 1 --rate 500 --duration 60 --quiet \

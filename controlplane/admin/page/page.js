@@ -25,9 +25,11 @@ function drawVoters()
 		      `Voters: ${table.voters.join(", ")}; ${table.leader ?? "none"} leads.`);
 }
 
+const workerText = ({ state, busy_share, operations_per_s, mean_burst }) =>
+	state === "ok" ? `${percent(busy_share)} busy, ${count(Math.round(operations_per_s))} operations/s, bursts of ${mean_burst.toFixed(1)}` : state;
+
 function drawSelf() {
 	const { node: self, data, memory, workers, sessions, listen } = shown.status;
-	const stalled = workers.filter((worker) => worker.state !== "ok").length;
 	const facts = {
 		Name: self.name,
 		Version: self.version,
@@ -37,8 +39,8 @@ function drawSelf() {
 		"Redis port": listen.resp,
 		"Redis cluster port": listen.resp_cluster,
 		Memory: `${bytes(memory.allocated_bytes)} of ${bytes(memory.limit_bytes)}`,
-		Workers: workers.map((worker) => percent(worker.busy_share)).join(", ") + " busy" + (stalled ? `, ${stalled} stalled` : ""),
 		Sessions: count(sessions),
+		...Object.fromEntries(workers.map((worker, number) => [`Worker ${number}`, workerText(worker)])),
 	};
 	list(at("self"), Object.entries(facts).flat(), (_, place) => place, (_, place) => make(place % 2 ? "dd" : "dt"), write);
 }

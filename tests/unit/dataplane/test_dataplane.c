@@ -443,10 +443,13 @@ static void a_node_answers_and_reports(void)
 		dataplane_worker_status(scene.dataplane, i, &after[i]);
 		CU_ASSERT_TRUE(after[i].heartbeats > before[i].heartbeats);
 		CU_ASSERT_TRUE(after[i].busy_turns > before[i].busy_turns);
+		CU_ASSERT_TRUE(after[i].busy_us > before[i].busy_us);
+		CU_ASSERT_TRUE(after[i].packets >= before[i].packets + 32);
 		CU_ASSERT_TRUE(after[i].shard.items > 8);
 	}
 	CU_ASSERT_EQUAL(after[0].shard.items + after[1].shard.items, 64);
 	CU_ASSERT_EQUAL(after[0].sessions + after[1].sessions, 1);
+	CU_ASSERT_EQUAL(after[0].operations + after[1].operations, 128);
 	CU_ASSERT_EQUAL(counter(&scene, "op_set"), 64);
 	CU_ASSERT_EQUAL(counter(&scene, "op_exists"), 64);
 	CU_ASSERT_EQUAL(counter(&scene, "frames_received"), 1 + 2 + 128);

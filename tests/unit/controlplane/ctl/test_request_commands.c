@@ -256,7 +256,9 @@ static const struct fake_step top_steps[] = {
 	GET("/v1/overview", "{\"nodes\": [{\"name\": \"a\", \"error\": null, \"state\": \"ready\","
 			    " \"operations_per_s\": 1500.0, \"hit_ratio\": 0.987, \"p50_us\": 2.5,"
 			    " \"p99_us\": 140.0, \"items\": 12000, \"allocated_bytes\": 1048576,"
-			    " \"limit_bytes\": 4194304, \"busy_share\": 0.5, \"sessions\": 3},"
+			    " \"limit_bytes\": 4194304, \"busy_share\": 0.5, \"sessions\": 3,"
+			    " \"workers\": [{\"busy_share\": 0}, {\"busy_share\": 0.5,"
+			    " \"operations_per_s\": 1500.0, \"mean_burst\": 2.5}]},"
 			    " {\"name\": \"b\", \"error\": \"it is older\"}]}"),
 	GET("/v1/migrations",
 	    "{\"jobs\": [{\"partition\": 7, \"from\": \"a\", \"to\": \"b\", \"phase\": \"copying\","
@@ -289,7 +291,11 @@ static void top_shows_the_cluster_at_a_glance(void)
 		"\n"
 		"OPS/S  SHARE  PARTITION  NODE  KEY\n"
 		"15.0K  75.0%          7  a     page:1\n"
-		"   40   0.2%         12  b     a\\x09b\n");
+		"   40   0.2%         12  b     a\\x09b\n"
+		"\n"
+		"WORKER  BUSY  OPS/S  BURST\n"
+		"a/1      50%   1.5K    2.5\n"
+		"a/0       0%      0      -\n");
 	ctl_run_fini(&run);
 	ctl_run_steps(&run, top_steps, CTL_WORDS("top", "--once", "-o", "json"));
 	CU_ASSERT_PTR_NOT_NULL(strstr(run.out, "\"overview\": {"));

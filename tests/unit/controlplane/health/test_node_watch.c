@@ -126,6 +126,9 @@ static void pass(struct fixture *f, uint64_t ms, bool both)
 	f->now_ms += ms;
 	f->played.workers[0].heartbeats += 1000;
 	f->played.workers[0].busy_turns += 250;
+	f->played.workers[0].busy_us += 400000;
+	f->played.workers[0].packets += 2000;
+	f->played.workers[0].operations += 3000;
 	f->played.workers[1].heartbeats += both ? 1000 : 0;
 	node_watch_sample(f->watch);
 }
@@ -236,7 +239,11 @@ static void rates_are_those_of_the_last_interval(void)
 	CU_ASSERT_DOUBLE_EQUAL(f.report.counters[0].per_second, 1000, 0.01);
 	CU_ASSERT_DOUBLE_EQUAL(f.report.operations_per_s, 1200, 0.01);
 	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[0].turns_per_s, 2000, 0.01);
-	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[0].busy_share, 0.25, 0.001);
+	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[0].busy_turn_share, 0.25, 0.001);
+	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[0].busy_share, 0.8, 0.001);
+	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[0].mean_burst, 8, 0.001);
+	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[0].operations_per_s, 6000, 0.01);
+	CU_ASSERT_DOUBLE_EQUAL(f.report.workers[1].mean_burst, 0, 0.001);
 	CU_ASSERT_EQUAL(f.report.uptime_ms, 1500);
 	CU_ASSERT_STRING_EQUAL(f.report.state, "ready");
 	fixture_fini(&f);
