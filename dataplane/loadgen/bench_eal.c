@@ -117,7 +117,7 @@ static void add_devices(struct eal_args *args, const struct port_options *port)
 {
 	struct port_pci pci;
 
-	if (port->kind != PORT_PCI) {
+	if (port->kind != PORT_PCI || port_pci_is_vhost(port)) {
 		add(args, "--no-pci");
 		return;
 	}

@@ -15,6 +15,7 @@
 #include "dataplane/client/client_playground.h"
 #include "dataplane/loadgen/bench_argument.h"
 #include "dataplane/loadgen/transport.h"
+#include "dataplane/net/port_pci.h"
 #include "dataplane/wire/wire_format.h"
 #include "dataplane/wire/text_value.h"
 #include "storage/large_value.h"
@@ -121,9 +122,8 @@ static bool take_port(struct parse *parse, const char *text)
 		const char *prefix;
 		enum port_kind kind;
 	} kinds[] = {
-		{ "memif:", PORT_MEMIF },
-		{ "pci:", PORT_PCI },
-		{ "af_packet:", PORT_AF_PACKET },
+		{ "memif:", PORT_MEMIF },   { "pci:", PORT_PCI },
+		{ "vhost:", PORT_PCI },     { "af_packet:", PORT_AF_PACKET },
 		{ "af_xdp:", PORT_AF_XDP },
 	};
 	struct port_options *port = &parse->options->port;
@@ -139,7 +139,8 @@ static bool take_port(struct parse *parse, const char *text)
 			continue;
 		port->kind = kinds[i].kind;
 		snprintf(port->device, sizeof(port->device), "%s", text + size);
-		return port->kind != PORT_MEMIF || split_sockets(parse, text + size);
+		return (port->kind != PORT_MEMIF && !port_pci_is_vhost(port)) ||
+		       split_sockets(parse, text + size);
 	}
 	return bench_argument_refuse(&parse->argument,
 				     "expected socket, memif:SOCKET, pci:ADDRESS, "
@@ -337,7 +338,7 @@ static const struct row rows[] = {
 	  FLAG(follow_map) },
 	{ "port", "KIND[:DEVICE]",
 	  "socket (default), or a DPDK port: memif:SOCKET, pci:ADDRESS, af_packet:INTERFACE, "
-	  "af_xdp:INTERFACE; with memif:SOCKET,SOCKET... it is the switch between these nodes",
+	  "af_xdp:INTERFACE, vhost:SOCKET; with SOCKET,SOCKET... it is the switch between nodes",
 	  CALL(take_port) },
 	{ "round-trip", "TIME",
 	  "as a switch: time from one node to another and back; a plain number is microseconds "

@@ -14,6 +14,7 @@
 #include "dataplane/net/failure.h"
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/packet_parse.h"
+#include "dataplane/net/port_pci.h"
 
 #define BURST TRANSPORT_BURST_MAX
 #define HANDOVER_SIZE 4096u
@@ -619,7 +620,8 @@ static int open_port(struct transport_dpdk_link *link, const struct transport_dp
 static int open_ports(struct transport_dpdk_link *link,
 		      const struct transport_dpdk_options *options, const struct failure *failure)
 {
-	if (options->port.kind == PORT_MEMIF && options->queues > link->queue_count)
+	if ((options->port.kind == PORT_MEMIF || port_pci_is_vhost(&options->port)) &&
+	    options->queues > link->queue_count)
 		link->queue_count = options->queues;
 	while (link->port_count <= options->more_socket_count) {
 		int result = open_port(link, options, failure);

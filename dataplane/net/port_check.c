@@ -298,6 +298,8 @@ int port_check(const struct port_options *options, const struct failure *failure
 		[PORT_SOCKET] = NULL,
 	};
 
+	if (port_pci_is_vhost(options))
+		return 0;
 	if (options->bypass)
 		return check_bypass(options, failure);
 	return checks[options->kind] ? checks[options->kind](options, failure) : 0;

@@ -15,6 +15,7 @@
 
 #include "dataplane/net/port_check.h"
 #include "dataplane/net/port_kernel.h"
+#include "dataplane/net/port_pci.h"
 #include "dataplane/net/port_xdp.h"
 
 /* Where a description is built, and where it complains. */
@@ -189,8 +190,24 @@ static int describe_memif(const struct describe *d)
 	return 0;
 }
 
+static int describe_vhost(const struct describe *d)
+{
+	const struct port_options *o = d->options;
+
+	d->device->has_mac = true;
+	set_name(d, o->memif_server ? "net_virtio_user" : "net_vhost");
+	if (o->memif_server)
+		set_args(d, "path=%s,server=1,queues=%u,queue_size=%u", o->device, d->needs->queues,
+			 o->ring_size ? o->ring_size : PORT_RING_SIZE_DEFAULT);
+	else
+		set_args(d, "iface=%s,client=1,queues=%u", o->device, d->needs->queues);
+	return 0;
+}
+
 static int describe_pci(const struct describe *d)
 {
+	if (port_pci_is_vhost(d->options))
+		return describe_vhost(d);
 	d->device->bus = "pci";
 	d->device->has_mac = true;
 	snprintf(d->device->name, sizeof(d->device->name), "%s", d->options->device);

@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/net/port_options.h"
+
 enum port_pci_owner {
 	PORT_PCI_VFIO,   /* handed over by vfio-pci */
 	PORT_PCI_UIO,    /* handed over by uio_pci_generic or igb_uio, without an IOMMU */
@@ -38,5 +40,13 @@ bool port_pci_read(struct port_pci *pci, const char *root, const char *address);
  * addresses are right for it either way, if this process can find them out.
  */
 bool port_pci_needs_physical(const struct port_pci *pci);
+
+/* A pci port whose device is a path has no card, and is for tests and benchmarks. It is one end of
+ * a vhost-user socket. DPDK's virtio driver serves the server's end, and the other end is its host.
+ */
+static inline bool port_pci_is_vhost(const struct port_options *options)
+{
+	return options->kind == PORT_PCI && options->device[0] == '/';
+}
 
 #endif

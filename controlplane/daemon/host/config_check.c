@@ -278,7 +278,7 @@ static uint32_t check_port(const struct check *check)
 static uint32_t check_memory(const struct check *check, const struct host *host)
 {
 	bool needs_huge_pages = check->options->storage_huge_pages == OPTION_SWITCH_ON ||
-				check->options->port_kind == PORT_PCI;
+				options_has_card(check->options);
 
 	if (check->is_running && needs_huge_pages)
 		return 0;

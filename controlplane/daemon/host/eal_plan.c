@@ -198,7 +198,7 @@ static enum fit fit_of(const struct options *options, const struct host *host)
 	if (host->huge_page_bytes && options->storage_huge_pages != OPTION_SWITCH_OFF &&
 	    huge_pages_for(options, host->huge_page_bytes) <= host->huge_pages_free)
 		return FITS_HUGE_PAGES;
-	if (options->port_kind == PORT_PCI || options->storage_huge_pages == OPTION_SWITCH_ON)
+	if (options_has_card(options) || options->storage_huge_pages == OPTION_SWITCH_ON)
 		return FITS_NOWHERE;
 	return options->storage_memory + dpdk_bytes(options) <= host->memory_bytes ? FITS_MEMORY
 										   : FITS_NOWHERE;
@@ -261,8 +261,8 @@ static void plan_memory(struct planning *p)
 	uint64_t page = p->host->huge_page_bytes;
 	uint64_t pages = huge_pages_for(p->options, page);
 	bool is_enough = page && p->host->huge_pages_free >= pages;
-	bool is_needed = p->options->storage_huge_pages == OPTION_SWITCH_ON ||
-			 p->options->port_kind == PORT_PCI;
+	bool is_needed =
+		p->options->storage_huge_pages == OPTION_SWITCH_ON || options_has_card(p->options);
 
 	p->plan->huge_page_bytes = page;
 	p->plan->huge_pages_needed = pages;
@@ -352,7 +352,7 @@ static void plan_memory_arguments(struct planning *p)
  */
 static void plan_devices(struct planning *p)
 {
-	if (p->options->port_kind == PORT_PCI) {
+	if (options_has_card(p->options)) {
 		add(p->plan, "-a");
 		add(p->plan, "0000:00:00.0");
 		if (p->host->nic_needs_physical)

@@ -221,7 +221,7 @@ void host_read_nic(struct host *host, const struct options *options)
 	host->nic_node = -1;
 	host->lockable_bytes = read_lockable();
 	host->nic_locks_memory = options->port_kind == PORT_AF_XDP && !options_has_sockets(options);
-	if (options->port_kind == PORT_PCI) {
+	if (options_has_card(options)) {
 		port_pci_read(&pci, "", options->port_device);
 		host->nic_locks_memory = pci.owner != PORT_PCI_UIO;
 		host->nic_node = pci.numa_node;

@@ -153,7 +153,7 @@ void memory_plan_choose_limit(struct options *options, const struct host *host)
 {
 	/* Huge pages do not count against a control group's limit of memory. */
 	bool needs_huge_pages =
-		options->storage_huge_pages == OPTION_SWITCH_ON || options->port_kind == PORT_PCI;
+		options->storage_huge_pages == OPTION_SWITCH_ON || options_has_card(options);
 	uint64_t limit = 0;
 
 	if (host->memory_is_limited && !needs_huge_pages)
