@@ -133,7 +133,8 @@ static void serve(struct daemon *daemon)
 	log_info(daemon->log, "node", "stopping", "signal=%s", signal ? strsignal(signal) : "none");
 	if (signal)
 		node_stop_hand_over(&stop);
-	control_loop_guard_stop(STOP_S_MAX);
+	/* The kernel closes the sockets of all queues in turn, and waits for a grace period for each. */
+	control_loop_guard_stop(STOP_S_MAX + daemon->options->data_workers / 8);
 }
 
 /* Looks at the host, and plans how the node uses it. Returns the number of mistakes, which are logged. */

@@ -85,7 +85,7 @@ bool cluster_follow_partitions(struct cluster *cluster, const struct bus_close *
 	else
 		log_warning(
 			cluster_log(cluster), "cluster",
-			"storage.partitions is 64, but the cluster has chosen more, so this node "
+			"storage.partitions is set, but the cluster has chosen more, so this node "
 			"starts anew with that number: remove the option",
 			"partitions=%u", join->partitions_found);
 	cluster_end_process(cluster, CLUSTER_END_OTHER_PARTITIONS);

@@ -6,8 +6,8 @@
  * laid out by that number, so it ends with CLUSTER_END_OTHER_PARTITIONS and starts anew with the
  * member's. It does that only once, and not if its snapshot has items.
  *
- * A node keeps a number that storage.partitions sets explicitly. The exception is 64: in release
- * 0.2.0 such a node could join members that had no number set, so it still can.
+ * A node keeps a number that storage.partitions sets explicitly. The exception is a cluster that has
+ * chosen more by itself: see options_yield_partitions().
  *
  * Thread safety: none; the control thread calls these.
  */

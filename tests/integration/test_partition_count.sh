@@ -90,4 +90,33 @@ test_a_proxy_tells_of_few_partitions_and_of_each_setting_that_differs() {
 	wait_until 20 says 2 'outgrown its 4 partitions: its 6 workers can use at most 66 %'
 }
 
+# Release 0.4.0 would have chosen 128, so the second node's option has matched.
+test_a_node_with_an_earlier_choice_set_follows_a_founder_with_much_memory() {
+	sed 's/^MemTotal:.*/MemTotal: 100000000 kB/' /proc/meminfo >"$WORK/meminfo"
+	# shellcheck disable=SC2016 # the script expands it
+	printf '#!/bin/sh\nmount --bind %s /proc/meminfo && exec %s "$@"\n' "$WORK/meminfo" "$GODWITD" >"$WORK/large"
+	chmod +x "$WORK/large"
+	GODWITD=$WORK/large found 256 --set data.workers=3 --set storage.memory=32G
+	socket_node 2 "${JOIN[@]}" --set storage.partitions=128
+	wait_until 20 is_member 2 256
+}
+
+test_a_single_node_keeps_the_number_of_its_file_and_warns() {
+	local options=(--set data.port.kind=socket --set storage.snapshot="$WORK/a")
+	net_create a
+	node_start a "${options[@]}"
+	ctl a set key kept >/dev/null
+	node_stop a
+	node_start a "${options[@]}" --set data.workers=9
+	expect_equal "value" "$(ctl a get key)" kept
+	logged a 'warning.*storage.partitions.* partitions=64 usable_percent=88' || fail "the log does not warn"
+}
+
+test_the_check_names_workers_that_own_nothing() {
+	NODE_DEFAULTS+=(--set cluster.auto_rebalance=on)
+	found 16 --set storage.partitions=16 --set cluster.weight=70
+	socket_node 2 "${JOIN[@]}" --set cluster.weight=10 --set data.workers=6
+	wait_until 30 says 1 'n2 owns only 2 of the 16 partitions, so 4 of its 6 workers own nothing'
+}
+
 run_tests

@@ -13,9 +13,9 @@
 #include "dataplane/net/port_wake.h"
 #include "storage/item_memory.h"
 
-/* "1023," for each second CPU, and "64@1023," for each worker */
-#define CPU_LIST_SIZE (5u * HOST_CPU_MAX / 2)
-#define PINS_SIZE (8u * WORKER_COUNT_MAX)
+/* "1023," for each CPU, and "64@1023," for each worker */
+#define CPU_LIST_SIZE (5u * HOST_CPU_MAX)
+#define PINS_SIZE (8u * WORKER_COUNT_MAX + 1)
 #define MIB ((uint64_t)1 << 20)
 #define HUGE_PAGE_USUAL (2 * MIB)
 
@@ -414,6 +414,12 @@ static void plan_extra(struct planning *p, int extra_count, char **extra)
 		}
 		if (is_secondary(extra[i], i + 1 < extra_count ? extra[i + 1] : NULL))
 			refuse_secondary(p);
+		if (strlen(extra[i]) >= sizeof(p->plan->text) - p->plan->text_used) {
+			fprintf(p->errors, "EAL arguments: expected at most %u bytes in all\n",
+				EAL_TEXT_SIZE);
+			p->mistakes++;
+			return;
+		}
 		add(p->plan, "%s", extra[i]);
 	}
 }

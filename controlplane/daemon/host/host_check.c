@@ -23,6 +23,7 @@
 /* Descriptors of a node with a tap, a snapshot and a few connections, and those of each worker. */
 #define FILES_OF_NODE 27u
 #define FILES_OF_WORKER 6u
+#define CAPACITY_PERCENT_MIN 90u
 #define XDP_TELEMETRY_QUEUES_MAX 32u
 
 static const char *ipv4_text(uint32_t ipv4, char text[INET_ADDRSTRLEN])
@@ -266,10 +267,26 @@ static void warn_of_cpus(const struct options *options, const struct host *host,
 			    "workers=%u cpus=%u", options->data_workers, cpus);
 }
 
+/* A node without a cluster has no `cluster check` that would tell this. */
+static void warn_of_partitions(const struct options *options, const struct log *log)
+{
+	const uint32_t count = options->storage_partitions, workers = options->data_workers;
+	const uint32_t percent = 100 * count / ((count + workers - 1) / workers * workers);
+
+	if (options->cluster_listen.port == 0 && percent < CAPACITY_PERCENT_MIN)
+		log_warning(
+			log, "worker",
+			"some workers have more partitions than others, and limit the node: make "
+			"data.workers a power of two, or move the items to a node with a higher "
+			"storage.partitions",
+			"workers=%u partitions=%u usable_percent=%u", workers, count, percent);
+}
+
 void host_warn(const struct options *options, const struct host *host, const struct eal_plan *plan,
 	       const struct log *log)
 {
 	warn_of_address(options, log);
 	warn_of_card(options, log);
 	warn_of_cpus(options, host, plan, log);
+	warn_of_partitions(options, log);
 }

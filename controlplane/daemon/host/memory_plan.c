@@ -3,6 +3,7 @@
 #include "controlplane/daemon/host/memory_plan.h"
 
 #include <inttypes.h>
+#include <sys/stat.h>
 
 #include "controlplane/daemon/host/dataplane_options.h"
 #include "controlplane/migration/sync/sync_sizes.h"
@@ -26,6 +27,9 @@
 /* The index of the smallest items, with a table that is being replaced, takes less than twice the memory of these items. */
 #define INDEX_PER_ITEMS_MAX 2u
 #define SMALL_RING_SIZE MIB
+/* A new node gets a partition for so much memory, up to a number that a small member can hold. */
+#define PARTITION_SIZE (128 * MIB)
+#define PARTITIONS_BY_MEMORY_MAX 1024u
 
 static uint64_t cluster_size(const struct options *options,
 			     const struct dataplane_options *dataplane)
@@ -169,10 +173,45 @@ void memory_plan_choose_limit(struct options *options, const struct host *host)
 	}
 }
 
+/* Such a node cannot start anew with the number of its cluster, because a pipe is read only once. */
+static bool reads_a_pipe(const struct options *options)
+{
+	const char *const paths[] = {
+		options_origin(options, "cluster.listen").source,
+		options->cluster_key_file,
+		options->admin_token_file,
+		options->memcached_password_file,
+		options->tls_key_file,
+		options->users_file,
+	};
+	struct stat about;
+
+	for (size_t i = 0; i < RTE_DIM(paths); i++) {
+		if (paths[i] && stat(paths[i], &about) == 0 && S_ISFIFO(about.st_mode))
+			return true;
+	}
+	return false;
+}
+
+/* A machine with much memory is likely to get more workers later. Decision 0045 has the reasons. */
+static void add_partitions(struct options *options)
+{
+	const bool is_by_limit = options->node_memory_max &&
+				 is_left_out(options, "storage.memory") &&
+				 !is_left_out(options, "node.memory_max");
+	const uint64_t size = is_by_limit ? options->node_memory_max : options->storage_memory;
+
+	while (options->storage_partitions < PARTITIONS_BY_MEMORY_MAX &&
+	       2 * PARTITION_SIZE * options->storage_partitions <= size)
+		options->storage_partitions *= 2;
+}
+
 uint32_t memory_plan_apply(struct options *options, FILE *errors)
 {
 	uint64_t reserve;
 
+	if (options->partitions_origin == PARTITIONS_BY_WORKERS && !reads_a_pipe(options))
+		add_partitions(options);
 	if (options->node_memory_max == 0)
 		return 0;
 	while (options->partitions_origin == PARTITIONS_BY_WORKERS &&

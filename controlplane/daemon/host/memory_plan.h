@@ -18,7 +18,8 @@ void memory_plan_choose_limit(struct options *options, const struct host *host);
 /* What is kept for the program and its buffers. Items and the index share the rest of the limit, which is set. Pure. */
 uint64_t memory_plan_reserve(const struct options *options);
 
-/* Where there is a limit: gives storage.memory that rest unless it was set, and reports on 'errors' what does not fit. Returns the
+/* Fits the number of partitions to the memory, unless an option, a file or a cluster has given it.
+ * Where there is a limit: gives storage.memory that rest unless it was set, and reports on 'errors' what does not fit. Returns the
  * number of mistakes. The kind of port must be chosen.
  */
 uint32_t memory_plan_apply(struct options *options, FILE *errors);

@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define GIB ((uint64_t)1 << 30)
 
@@ -463,6 +464,29 @@ static struct options in_group(uint64_t mib, const char *const *pairs)
 #define AUTO "node.memory_max=auto"
 #define MEMBER "cluster.listen=127.0.0.1:7800", "cluster.insecure_bus=on", "cluster.copies=2"
 
+static void partitions_follow_workers_and_memory(void)
+{
+	char key_file[64];
+	int ends[2];
+
+	CU_ASSERT_EQUAL(IN_GROUP(0, "data.workers=30").storage_partitions, 2048);
+	CU_ASSERT_EQUAL(IN_GROUP(0, "storage.memory=15G").storage_partitions, 64);
+	CU_ASSERT_EQUAL(IN_GROUP(0, "storage.memory=16G", MEMBER).storage_partitions, 128);
+	CU_ASSERT_EQUAL(IN_GROUP(0, "node.memory_max=64G").storage_partitions, 512);
+	CU_ASSERT_EQUAL(IN_GROUP(0, "node.memory_max=64G", "storage.memory=1G").storage_partitions,
+			64);
+	CU_ASSERT_EQUAL(IN_GROUP(0, "storage.memory=512G").storage_partitions, 1024);
+	CU_ASSERT_EQUAL(
+		IN_GROUP(0, "storage.memory=64G", "storage.partitions=64").storage_partitions, 64);
+	CU_ASSERT_EQUAL_FATAL(pipe(ends), 0);
+	snprintf(key_file, sizeof(key_file), "cluster.key_file=/dev/fd/%d", ends[0]);
+	CU_ASSERT_EQUAL(IN_GROUP(0, "storage.memory=64G", "cluster.listen=127.0.0.1:7800", key_file)
+				.storage_partitions,
+			64);
+	close(ends[0]);
+	close(ends[1]);
+}
+
 static void auto_takes_the_limit_of_the_control_group(void)
 {
 	CU_ASSERT_EQUAL(IN_GROUP(256, AUTO).node_memory_max >> 20, 243);
@@ -584,6 +608,7 @@ int main(void)
 		UNIT_TEST(a_member_keeps_room_for_batches_and_lanes),
 		UNIT_TEST(meminfo_is_understood),
 		UNIT_TEST(memcached_threads_grow_with_the_free_cpus),
+		UNIT_TEST(partitions_follow_workers_and_memory),
 		UNIT_TEST(auto_takes_the_limit_of_the_control_group),
 		UNIT_TEST(a_member_in_a_small_group_makes_fewer_moves_at_once),
 		UNIT_TEST(a_cache_that_could_outgrow_its_group_is_limited_unasked),
