@@ -2,6 +2,7 @@
 /* EAL arguments, and threads on lcores. */
 #include "dataplane/loadgen/bench_eal.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <rte_eal.h>
 #include <rte_errno.h>
@@ -18,8 +19,9 @@
 #include "dataplane/net/failure.h"
 #include "dataplane/net/port_pci.h"
 
-#define ARGS_MAX 96
-#define TEXT_SIZE 1024
+#define ARGS_MAX (24 + BENCH_EAL_ARGS_MAX)
+/* There is room for "1023," for each CPU, and for ",64@4095" for each worker. */
+#define TEXT_SIZE (32 + 5 * CPU_SETSIZE + 8 * LOAD_WORKERS_MAX)
 
 /* Packet buffers: each queue's rings and caches, and what its worker holds. */
 #define MEMORY_MB 128u
@@ -38,14 +40,13 @@ struct eal_args {
 
 static void add(struct eal_args *args, const char *value)
 {
-	if (args->count < ARGS_MAX - 1)
-		args->values[args->count++] = (char *)(uintptr_t)value;
+	assert(args->count < ARGS_MAX - 1);
+	args->values[args->count++] = (char *)(uintptr_t)value;
 }
 
-/* Free 2 MB huge pages, in MB. */
-static unsigned free_huge_mb(void)
+static unsigned read_pages(const char *path)
 {
-	FILE *file = fopen("/sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages", "r");
+	FILE *file = fopen(path, "r");
 	unsigned pages = 0;
 
 	if (!file)
@@ -53,18 +54,24 @@ static unsigned free_huge_mb(void)
 	if (fscanf(file, "%u", &pages) != 1)
 		pages = 0;
 	fclose(file);
-	return pages * 2;
+	return pages;
+}
+
+static unsigned free_huge_mb(void)
+{
+	return 2 * read_pages("/sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages") +
+	       1024 * read_pages("/sys/kernel/mm/hugepages/hugepages-1048576kB/free_hugepages");
 }
 
 /* Appends the CPUs this process may use, as (0,1,...). */
 static size_t write_all_cpus(char *text, size_t size)
 {
-	cpu_set_t set;
+	cpu_set_t set = { 0 };
 	size_t used = (size_t)snprintf(text, size, "(");
 
 	if (sched_getaffinity(0, sizeof(set), &set) < 0)
 		CPU_SET(0, &set);
-	for (unsigned cpu = 0; cpu < CPU_SETSIZE && used < size - 8; cpu++) {
+	for (unsigned cpu = 0; cpu < CPU_SETSIZE; cpu++) {
 		if (CPU_ISSET(cpu, &set))
 			used += (size_t)snprintf(text + used, size - used, "%s%u",
 						 used == 1 ? "" : ",", cpu);
@@ -75,16 +82,14 @@ static size_t write_all_cpus(char *text, size_t size)
 /* lcore 0 is the main one, on any CPU, for it sleeps; worker i is lcore i + 1. */
 static void write_lcores(const struct bench_options *options, char *text, size_t size)
 {
-	size_t used = (size_t)snprintf(text, size, "0@");
+	size_t used = (size_t)snprintf(text, size, "--lcores=(0-%u)@",
+				       options->cpu_count ? 0 : options->worker_count);
 
 	used += write_all_cpus(text + used, size - used);
-	for (uint32_t i = 0; i < options->worker_count && used < size - 16; i++) {
-		used += (size_t)snprintf(text + used, size - used, ",%u@", i + 1);
-		if (options->cpu_count)
-			used += (size_t)snprintf(text + used, size - used, "%u", options->cpus[i]);
-		else
-			used += write_all_cpus(text + used, size - used);
-	}
+	for (uint32_t i = 0; options->cpu_count && i < options->worker_count; i++)
+		used += (size_t)snprintf(text + used, size - used, ",%u@%u", i + 1,
+					 options->cpus[i]);
+	assert(used < size);
 }
 
 /* Whether the caller's own arguments say where memory comes from. */
@@ -138,7 +143,6 @@ static void build_args(struct eal_args *args, const struct bench_options *option
 	write_lcores(options, args->lcores, sizeof(args->lcores));
 	snprintf(args->prefix, sizeof(args->prefix), "godwit-bench-%d", (int)getpid());
 	add(args, "godwit-bench");
-	add(args, "--lcores");
 	add(args, args->lcores);
 	add(args, "--file-prefix");
 	add(args, args->prefix);

@@ -105,6 +105,9 @@ static bool split_sockets(struct parse *parse, const char *list)
 		if (length == 0)
 			return bench_argument_refuse(&parse->argument,
 						     "expected memif:SOCKET,SOCKET...: one is empty");
+		if (length >= DATAPLANE_TEXT_SIZE)
+			return bench_argument_refuse(&parse->argument,
+						     "a socket's path is too long");
 		snprintf(socket, DATAPLANE_TEXT_SIZE, "%.*s", (int)length, list);
 		if (list[length] == '\0')
 			return true;
@@ -280,6 +283,13 @@ static bool take_ttl(struct parse *parse, const char *text)
 
 /* ---- output ---- */
 
+static bool take_add(struct parse *parse, const char *text)
+{
+	(void)text;
+	parse->options->action = BENCH_ADD;
+	return true;
+}
+
 static bool take_help(struct parse *parse, const char *text)
 {
 	(void)text;
@@ -433,6 +443,9 @@ static const struct row rows[] = {
 	{ "duration", "TIME",
 	  "the measured time; a plain number is seconds (10s); 0 = only load and verify",
 	  TIME(duration_seconds, "s", 0, 864000) },
+	{ "begin-at", "SECONDS",
+	  "warm up until this Unix time, so that several machines measure together",
+	  NUMBER(begin_at, 1.0, 1e10) },
 	{ "timeout", "TIME",
 	  "time after which a request without reply counts as lost, or is sent again; a plain "
 	  "number is milliseconds, unlike in godwitctl (1000ms)",
@@ -470,6 +483,9 @@ static const struct row rows[] = {
 	  "add throughput and latency of each such part of the measured time to the JSON; a plain "
 	  "number is seconds (none)",
 	  TIME(interval_seconds, "s", 0.05, 86400) },
+	{ "buckets", NULL, "put the histograms of latency into the JSON", FLAG(has_buckets) },
+	{ "add", NULL, "send nothing, and add up the JSON files that follow all options",
+	  CALL(take_add) },
 	{ "quiet", NULL, "no progress lines", FLAG(quiet) },
 	{ "help", NULL, "this text; also -h", CALL(take_help) },
 	{ "version", NULL, "the version; also -V", CALL(take_version) },
@@ -671,6 +687,10 @@ static bool check_together(const struct parse *parse)
 		wrong = "--cpus: fewer CPUs than --workers";
 	else if (options->duration_seconds <= 0.0 && !options->load && !options->steps)
 		wrong = "--duration 0 without --load leaves nothing to do";
+	else if (options->begin_at > 0 && options->steps)
+		wrong = "--steps begins when standard input says so: drop --begin-at";
+	else if (options->eal_argc > BENCH_EAL_ARGS_MAX)
+		wrong = "DPDK gets at most " RTE_STR(BENCH_EAL_ARGS_MAX) " arguments after --";
 	else if (options->eal_argc && !options->over_port)
 		wrong = "EAL arguments after -- need a DPDK port: --port memif:SOCKET";
 	if (wrong)
@@ -720,6 +740,12 @@ int bench_options_parse(struct bench_options *options, int argc, char **argv, ch
 		}
 		if (!store_option(&parse, &rows[code - ROW_CODE_FIRST], optarg))
 			return -1;
+	}
+	options->files = argv + optind;
+	if (options->action == BENCH_ADD && optind == argc) {
+		snprintf(error, error_size,
+			 "--add: name the files that --json --buckets has written");
+		return -1;
 	}
 	if (options->action != BENCH_RUN)
 		return 0;

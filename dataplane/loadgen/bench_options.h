@@ -14,10 +14,12 @@
 #include "dataplane/loadgen/load_settings.h"
 #include "dataplane/loadgen/server_choice.h"
 
-#define BENCH_CPUS_MAX LOAD_WORKERS_MAX
+#define BENCH_CPUS_MAX 1024u
+#define BENCH_EAL_ARGS_MAX 96
 
 enum bench_action {
 	BENCH_RUN,
+	BENCH_ADD,
 	BENCH_SHOW_HELP,
 	BENCH_SHOW_VERSION,
 };
@@ -60,6 +62,8 @@ struct bench_options {
 	uint32_t outstanding; /* closed loop: datagrams per worker */
 	double warmup_seconds;
 	double duration_seconds;
+	/* The measured time begins at this Unix time. With 0 it follows the warm-up. */
+	double begin_at;
 	double interval_seconds; /* of the timeline; 0 = none */
 	double timeout_ms;
 	uint32_t retries;
@@ -73,7 +77,10 @@ struct bench_options {
 	double late_share_percent;
 	/* output */
 	const char *json; /* file, "-" = standard output, NULL = none */
+	bool has_buckets;
 	bool quiet;
+	/* These are the results that BENCH_ADD adds up. A NULL ends them. */
+	char **files;
 	int eal_argc; /* arguments behind "--" */
 	char **eal_argv;
 };

@@ -39,6 +39,10 @@ struct flow {
 	enum flow_state state;
 	uint32_t index;         /* of the transport's flow */
 	uint16_t server_worker; /* that it talks to */
+	/* So many large values are on their way in this session. */
+	uint16_t lane_count;
+	/* This is the next flow in the list of its struct load_place. */
+	struct flow *next;
 	uint32_t session_id;
 	uint64_t token;
 	uint32_t map_version;

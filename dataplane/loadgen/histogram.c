@@ -51,8 +51,7 @@ static uint64_t bucket_highest(uint32_t bucket)
 	return lowest + (UINT64_C(1) << shift) - 1;
 }
 
-/* What stands for a bucket's values: its highest, but no more than the maximum. */
-static uint64_t bucket_value(const struct histogram *histogram, uint32_t bucket)
+uint64_t histogram_bucket_value(const struct histogram *histogram, uint32_t bucket)
 {
 	uint64_t highest = bucket_highest(bucket);
 
@@ -72,7 +71,7 @@ uint64_t histogram_percentile(const struct histogram *histogram, double percent)
 	for (uint32_t i = 0; i < HISTOGRAM_BUCKET_COUNT; i++) {
 		seen += histogram->buckets[i];
 		if (seen >= wanted)
-			return bucket_value(histogram, i);
+			return histogram_bucket_value(histogram, i);
 	}
 	return histogram->max;
 }
@@ -84,7 +83,8 @@ double histogram_mean(const struct histogram *histogram)
 
 	for (uint32_t i = 0; i < HISTOGRAM_BUCKET_COUNT; i++) {
 		if (histogram->buckets[i])
-			sum += (double)histogram->buckets[i] * (double)bucket_value(histogram, i);
+			sum += (double)histogram->buckets[i] *
+			       (double)histogram_bucket_value(histogram, i);
 	}
 	return count ? sum / (double)count : 0.0;
 }

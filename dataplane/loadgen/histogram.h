@@ -53,6 +53,9 @@ static inline void histogram_record(struct histogram *histogram, uint64_t value,
 		__atomic_store_n(&histogram->max, value, __ATOMIC_RELAXED);
 }
 
+/* Returns the highest value of a bucket, but no more than the maximum. */
+uint64_t histogram_bucket_value(const struct histogram *histogram, uint32_t bucket);
+
 /* How many values were recorded. */
 uint64_t histogram_count(const struct histogram *histogram);
 

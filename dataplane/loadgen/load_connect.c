@@ -9,6 +9,24 @@
  */
 #define REPEATING_FLOWS_MAX 16u
 #define MAP_GAP_SECONDS 0.05
+/* A new place gets its flows at this pace. A node grants only so many sealed sessions in a
+ * millisecond, and requests have to go on meanwhile.
+ */
+#define SHARE_FLOWS_MAX 8u
+#define SHARE_GAP_SECONDS 0.002
+
+static void aim_flow(struct load_worker *worker, struct flow *flow, uint16_t server_worker)
+{
+	struct node_address place = { .port = (uint16_t)(worker->settings->server_port +
+							 server_worker) };
+
+	if (worker->map.is_followed)
+		place = worker->map.places[server_worker];
+	flow->server_worker = server_worker;
+	worker->places[server_worker].flow_count++;
+	worker->transport->ops->open_flow(worker->transport, flow->index, place, worker->failure,
+					  sizeof(worker->failure));
+}
 
 static void add_flow(struct load_worker *worker, uint16_t server_worker)
 {
@@ -18,19 +36,16 @@ static void add_flow(struct load_worker *worker, uint16_t server_worker)
 				   : settings->load_ops_per_datagram;
 	uint32_t index = worker->flow_count;
 	uint64_t nonce = rng_mix(settings->seed ^ clock_now()) + index;
-	struct node_address place = { .port = (uint16_t)(settings->server_port + server_worker) };
 	struct flow *flow = flow_create(index, server_worker, ops_max, nonce);
 
-	if (worker->map.is_followed)
-		place = worker->map.places[server_worker];
 	if (!flow) {
 		load_worker_fail(worker, "no memory for flow %u", index);
 		return;
 	}
 	client_key_init(&flow->key, rng_mix(nonce));
 	worker->flows[worker->flow_count++] = flow;
-	worker->transport->ops->open_flow(worker->transport, index, place, worker->failure,
-					  sizeof(worker->failure));
+	flow->ops_max = worker->source.ops_per_datagram;
+	aim_flow(worker, flow, server_worker);
 	if (settings->echo) {
 		flow->state = FLOW_OPEN;
 		flow->session_id = index + 1;
@@ -44,11 +59,42 @@ static uint16_t server_workers(const struct load_worker *worker)
 	return worker->map.is_followed ? worker->map.server_workers : worker->source.server_workers;
 }
 
+static uint32_t place_count(const struct load_worker *worker)
+{
+	return worker->map.is_followed ? worker->map.place_count : worker->source.server_workers;
+}
+
+uint32_t load_connect_flows_per_place(const struct load_worker *worker)
+{
+	return RTE_MIN(worker->settings->flows_per_server_worker,
+		       transport_flow_count_max(worker->settings->worker_count) /
+			       place_count(worker));
+}
+
 static uint32_t flows_wanted(const struct load_worker *worker)
 {
-	uint32_t wanted = worker->settings->flows_per_server_worker * server_workers(worker);
+	return load_connect_flows_per_place(worker) * server_workers(worker);
+}
 
-	return RTE_MIN(wanted, transport_flow_count_max(worker->settings->worker_count));
+void load_connect_list(struct load_worker *worker)
+{
+	for (uint32_t i = 0; i < place_count(worker); i++)
+		worker->places[i].first = NULL;
+	for (uint32_t i = worker->flow_count; i-- > 0;) {
+		struct flow *flow = worker->flows[i];
+		struct load_place *place = &worker->places[flow->server_worker];
+
+		if (flow->state != FLOW_OPEN)
+			continue;
+		flow->next = place->first;
+		place->first = flow;
+	}
+	for (uint32_t i = 0; i < place_count(worker); i++) {
+		struct load_place *place = &worker->places[i];
+
+		if (!place->current || place->current->state != FLOW_OPEN)
+			place->current = place->first;
+	}
 }
 
 static int route(struct load_worker *worker)
@@ -60,7 +106,6 @@ static int route(struct load_worker *worker)
 		return load_source_route(&worker->source, server->worker_count,
 					 server->partition_count, NULL);
 	load_map_init(&worker->map, server, worker->settings->server_port);
-	worker->places_opened = server->worker_count;
 	return load_source_route(&worker->source, LOAD_PLACE_COUNT_MAX, server->partition_count,
 				 worker->map.owners);
 }
@@ -110,7 +155,7 @@ static void meet_server(struct load_worker *worker)
 	const struct wire_hello_reply *server = &worker->server;
 	struct transport *transport = worker->transport;
 
-	if (server->worker_count == 0 || server->worker_count > LOAD_PLACE_COUNT_MAX ||
+	if (server->worker_count == 0 || server->worker_count > WORKER_COUNT_MAX ||
 	    server->partition_count == 0 || server->partition_count > PARTITION_COUNT_MAX ||
 	    (server->partition_count & (server->partition_count - 1)) != 0)
 		load_worker_fail(worker,
@@ -235,24 +280,17 @@ void load_connect_ask_map(struct load_worker *worker, struct flow *flow, uint64_
 void load_connect_repeat_map(struct load_worker *worker, uint64_t now)
 {
 	struct load_map *map = &worker->map;
+	struct flow *flow;
 
 	if (!map->is_asked ||
 	    now - map->asked_at < clock_ticks(&worker->settings->clock, MAP_GAP_SECONDS))
 		return;
 	map->next = 0;
-	map->turn += worker->settings->flows_per_server_worker;
-	load_connect_ask_map(worker, worker->flows[map->turn % worker->flow_count], now);
-}
-
-static void open_places(struct load_worker *worker)
-{
-	for (; worker->places_opened < worker->map.place_count; worker->places_opened++) {
-		for (uint32_t i = 0; i < worker->settings->flows_per_server_worker &&
-				     worker->flow_count <
-					     transport_flow_count_max(worker->settings->worker_count);
-		     i++)
-			add_flow(worker, (uint16_t)worker->places_opened);
-	}
+	flow = worker->places[++map->turn % map->place_count].first;
+	while (flow && !flow_has_room(flow))
+		flow = flow->next;
+	if (flow)
+		load_connect_ask_map(worker, flow, now);
 }
 
 bool load_connect_redirect(struct load_worker *worker, const struct operation *operation,
@@ -265,7 +303,6 @@ bool load_connect_redirect(struct load_worker *worker, const struct operation *o
 	owner = wire_owner_read(reply->value, reply->value_size);
 	load_map_redirect(&worker->map, load_source_partition_of(&worker->source, operation),
 			  owner);
-	open_places(worker);
 	return true;
 }
 
@@ -281,7 +318,6 @@ void load_connect_take_map(struct load_worker *worker, struct flow *flow,
 	if (load_map_take(map, header, datagram->payload + WIRE_HEADER_SIZE,
 			  datagram->size - WIRE_HEADER_SIZE, flow->server_worker))
 		load_connect_ask_map(worker, flow, now);
-	open_places(worker);
 }
 
 /* ---- the end ---- */
@@ -307,4 +343,51 @@ void load_connect_leave(struct load_worker *worker)
 	for (uint32_t i = 0; i < worker->flow_count && !worker->settings->echo; i++)
 		if (worker->flows[i]->state == FLOW_OPEN)
 			send_goodbye(worker, worker->flows[i]);
+}
+
+/* ---- sharing the flows out ---- */
+
+/* Turns an idle flow of a place that has more than 'share' to the place 'to', if there is one. */
+static void move_flow(struct load_worker *worker, uint32_t share, uint16_t to)
+{
+	for (uint32_t i = worker->flow_count; i-- > 0;) {
+		struct flow *flow = worker->flows[i];
+		struct load_place *from = &worker->places[flow->server_worker];
+
+		if (from->flow_count <= share || flow == from->current || flow->lane_count > 0 ||
+		    flow->sequence_oldest != flow->sequence_next)
+			continue;
+		if (flow->state == FLOW_OPEN)
+			send_goodbye(worker, flow);
+		from->flow_count--;
+		flow_renew(flow);
+		aim_flow(worker, flow, to);
+		return;
+	}
+}
+
+void load_connect_share(struct load_worker *worker, uint64_t now)
+{
+	const uint32_t flows_max = transport_flow_count_max(worker->settings->worker_count);
+	const uint32_t share = load_connect_flows_per_place(worker);
+
+	if (share == 0)
+		load_worker_fail(
+			worker,
+			"the cluster has over %u workers, and a thread has only so many sessions: "
+			"use at most 32 --workers, or drop --follow-map",
+			flows_max);
+	if (now < worker->share_next)
+		return;
+	worker->share_next = now + clock_ticks(&worker->settings->clock, SHARE_GAP_SECONDS);
+	for (uint16_t to = server_workers(worker); to < place_count(worker); to++) {
+		for (uint32_t i = 0; i < SHARE_FLOWS_MAX && worker->places[to].flow_count < share &&
+				     worker->failure[0] == '\0';
+		     i++) {
+			if (worker->flow_count < flows_max)
+				add_flow(worker, to);
+			else
+				move_flow(worker, share, to);
+		}
+	}
 }

@@ -120,6 +120,7 @@ static void begin(struct load_worker *worker, uint32_t index, uint64_t now)
 	if (!flow)
 		return;
 	room = workload_value_size_max(&settings->workload);
+	flow->lane_count++;
 	*lane = (struct lane){ .flow = flow,
 			       .operation = first->operation,
 			       .bytes = settings->ledger ? large->bytes + index * room : NULL,
@@ -277,6 +278,7 @@ void load_large_take(struct load_worker *worker, struct request *request,
 	worker->large->parts_free++;
 	if (!wire_transfer_is_over(transfer) || transfer->open > 0)
 		return;
+	lane->flow->lane_count--;
 	lane->flow = NULL;
 	worker->outstanding--;
 	result = (struct wire_reply_op){

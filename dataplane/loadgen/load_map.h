@@ -12,11 +12,11 @@
 #include "dataplane/wire/wire_map.h"
 #include "storage/limits.h"
 
-/* A place is one worker of one node. Each has at least one flow. */
-#define LOAD_PLACE_COUNT_MAX 256u
+/* A place is one worker of one node. Each needs a flow, so a full list ends the run. */
+#define LOAD_PLACE_COUNT_MAX (TRANSPORT_FLOW_COUNT_MAX + 1)
 
 /* Pages of a map are asked for one after the other; 'owners' changes when the last one has come. Places are only added, so their numbers
- * stay. An owner beyond LOAD_PLACE_COUNT_MAX is left out: the server that was given then forwards what it owns.
+ * stay.
  *
  * Thread safety: one thread at a time.
  */
@@ -37,7 +37,7 @@ struct load_map {
 	uint64_t asked_at; /* ticks */
 	uint32_t flow;     /* that asked */
 	uint32_t sequence; /* of the question */
-	uint32_t turn;     /* chooses the flow that asks again: any node may be dead or cut off */
+	uint32_t turn; /* chooses the place that is asked again: any node may be dead or cut off */
 	uint32_t next_version;
 	uint16_t next;    /* partitions known so far */
 	bool lacks_owner; /* of one of those */

@@ -5,56 +5,27 @@
 #define BURST TRANSPORT_BURST_MAX
 /* Parts of one turn: small requests that are due meanwhile wait for them. */
 #define PARTS_BURST 4u
+/* One search looks at so many flows at most. The next one goes on where it has ended. */
+#define SEARCH_FLOWS_MAX 16u
 
-/* The next flow after the current one, to 'server_worker', with room for one more request, or NULL.
- */
-static struct flow *search_flow(struct load_worker *worker, uint16_t server_worker)
-{
-	uint32_t stride = worker->map.is_followed ? 1 : worker->source.server_workers;
-	uint32_t last = worker->flow_next[server_worker];
-	uint32_t start = stride == 1 ? last : last - last % stride + server_worker;
-
-	if (worker->settings->spreads)
-		start += stride;
-	for (uint32_t tried = 0; tried < worker->flow_count; tried += stride) {
-		uint32_t index = (start + tried) % worker->flow_count;
-
-		if (worker->flows[index]->server_worker == server_worker &&
-		    flow_has_room(worker->flows[index])) {
-			worker->flow_next[server_worker] = (uint16_t)index;
-			return worker->flows[index];
-		}
-	}
-	return NULL;
-}
-
-static bool has_open_flow(const struct load_worker *worker, uint16_t server_worker)
-{
-	for (uint32_t i = 0; i < worker->flow_count; i++) {
-		if (worker->flows[i]->server_worker == server_worker &&
-		    worker->flows[i]->state == FLOW_OPEN)
-			return true;
-	}
-	return false;
-}
-
-/* A flow to 'server_worker' with room for one more request, or NULL: the last one used for as long
- * as it has room, for its lines are in the cache. While a node that the map names has not answered,
- * the server that was given forwards what it owns.
+/* Returns a flow to 'server_worker' with room for one more request, or NULL. Without --spread that is
+ * the last one used for as long as it has room, because its lines are in the cache. While a node
+ * that the map names has not answered, the server that was given forwards what it owns.
  */
 static inline struct flow *choose_flow(struct load_worker *worker, uint16_t server_worker)
 {
-	const struct load_map *map = &worker->map;
-	struct flow *flow = worker->flows[worker->flow_next[server_worker]];
+	struct load_place *place = &worker->places[server_worker];
 
-	if (flow->server_worker == server_worker && flow_has_room(flow) &&
-	    !worker->settings->spreads)
-		return flow;
-	flow = search_flow(worker, server_worker);
-	if (flow || !map->is_followed || server_worker < map->server_workers ||
-	    has_open_flow(worker, server_worker))
-		return flow;
-	return search_flow(worker, server_worker % map->server_workers);
+	if (!place->current && worker->map.is_followed)
+		place = &worker->places[server_worker % worker->map.server_workers];
+	if (!place->current || (!worker->settings->spreads && flow_has_room(place->current)))
+		return place->current;
+	for (uint32_t tried = 0; tried < SEARCH_FLOWS_MAX; tried++) {
+		place->current = place->current->next ? place->current->next : place->first;
+		if (flow_has_room(place->current))
+			return place->current;
+	}
+	return NULL;
 }
 
 struct flow *load_send_flow_for(struct load_worker *worker, const struct operation *operation)
@@ -186,6 +157,8 @@ static bool build(struct load_worker *worker, uint64_t planned, uint64_t now,
 	flow = flow_with_room(worker, server_worker);
 	if (!flow || !has_room_to_put_off(worker))
 		return false;
+	if (flow->server_worker != server_worker)
+		tally_add(&load_worker_tally(worker, planned)->forwarded, 1);
 	request = flow_begin(flow);
 	operations = flow_operations_of(flow, request);
 	request->op_count =

@@ -12,6 +12,15 @@
  */
 void load_connect_step(struct load_worker *worker);
 
+/* Gives some flows to each place of the map that has less than its share. Call it often. */
+void load_connect_share(struct load_worker *worker, uint64_t now);
+
+/* Returns how many flows each place is to have: as many as were asked for, if they fit. */
+uint32_t load_connect_flows_per_place(const struct load_worker *worker);
+
+/* Renews each place's list of open flows. */
+void load_connect_list(struct load_worker *worker);
+
 /* Greets where a session is missing; renews one whose sequences run out. 'now' in ticks. */
 void load_connect_greet(struct load_worker *worker, uint64_t now);
 
@@ -21,7 +30,7 @@ void load_connect_ask_map(struct load_worker *worker, struct flow *flow, uint64_
 /* Asks again when no answer has come. */
 void load_connect_repeat_map(struct load_worker *worker, uint64_t now);
 
-/* Takes a MAP_REPLY, and opens flows to nodes that are new. */
+/* Takes a MAP_REPLY. */
 void load_connect_take_map(struct load_worker *worker, struct flow *flow,
 			   const struct wire_header *header,
 			   const struct transport_datagram *datagram, uint64_t now);

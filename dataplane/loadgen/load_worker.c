@@ -134,6 +134,9 @@ static void look_after(struct load_worker *worker, uint64_t now)
 		if (worker->phase.kind == LOAD_CONNECT)
 			load_connect_step(worker);
 		load_connect_greet(worker, now);
+		/* New flows greet at the next look, when ARP has had time to answer. */
+		load_connect_share(worker, now);
+		load_connect_list(worker);
 		load_connect_repeat_map(worker, now);
 	}
 	/* Replies get as much time as the repetitions and HELLOs took. Otherwise a slow machine does nothing but repeat. */
@@ -233,6 +236,9 @@ static void begin(struct load_worker *worker, const struct load_phase *phase)
 		expire_seconds = 1e-3;
 	worker->expire_gap = clock_ticks(&settings->clock, expire_seconds);
 	load_source_begin(&worker->source, phase->kind);
+	/* No request is outstanding, so the flows can pack their operations for this phase. */
+	for (uint32_t i = 0; i < worker->flow_count; i++)
+		worker->flows[i]->ops_max = worker->source.ops_per_datagram;
 	if (is_open_loop(worker))
 		arrival_init(&worker->arrival, phase->start,
 			     settings->clock.ticks_per_second / phase->datagrams_per_second,
@@ -245,6 +251,7 @@ int load_worker_run(struct load_worker *worker, const struct load_phase *phase)
 
 	begin(worker, phase);
 	while (!is_complete(worker, now) && !must_stop(worker)) {
+		const uint64_t began = now;
 		uint32_t moved = receive(worker);
 
 		now = clock_now();
@@ -262,6 +269,10 @@ int load_worker_run(struct load_worker *worker, const struct load_phase *phase)
 			look_after(worker, now);
 		if (moved == 0)
 			rest(worker, now);
+		now = clock_now();
+		if (moved > 0)
+			tally_add(&load_worker_tally(worker, began)->busy_ns,
+				  clock_ns(&worker->settings->clock, now - began));
 	}
 	if (is_open_loop(worker) && !must_stop(worker))
 		load_send_count_unsent(worker);

@@ -30,6 +30,16 @@ enum load_stop {
 	LOAD_FINISH, /* as if its time were over: what was planned is still sent and awaited */
 };
 
+/* The flows to one worker of a server. */
+struct load_place {
+	/* This list has those that were open when load_connect_list() last ran. */
+	struct flow *first;
+	/* The search for room begins at this one. It is NULL only if the list is empty. */
+	struct flow *current;
+	/* This counts all of them, open or not. */
+	uint32_t flow_count;
+};
+
 /* Thread safety: the thread that runs a phase; others may read 'rest' and 'measured' meanwhile.
  * Between phases its creator.
  */
@@ -41,13 +51,13 @@ struct load_worker {
 	struct load_source source;
 	struct arrival arrival;
 	struct load_phase phase;
-	struct flow *flows
-		[TRANSPORT_FLOW_COUNT_MAX]; /* flow i talks to server worker i % server_workers, or, when the map is followed, to any place */
+	struct flow *flows[TRANSPORT_FLOW_COUNT_MAX];
 	uint32_t flow_count;
 	uint32_t open_count; /* of the flows, when load_connect_step() last looked */
 	struct load_map map;    /* followed, or empty */
-	uint32_t places_opened; /* of the map: those that have their flows */
-	uint16_t flow_next[LOAD_PLACE_COUNT_MAX]; /* by server worker: the last flow used; the search for room starts there */
+	struct load_place places[LOAD_PLACE_COUNT_MAX];
+	/* No place gets further flows before this tick. */
+	uint64_t share_next;
 	struct wire_hello_reply server;
 	struct client_login login;
 	uint32_t now_s; /* of a run with a login; see load_seal_look_after() */

@@ -4,12 +4,14 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
 #include "dataplane/loadgen/bench_options.h"
 #include "dataplane/loadgen/bench_eal.h"
 #include "dataplane/loadgen/report.h"
+#include "dataplane/loadgen/report_sum.h"
 #include "dataplane/loadgen/runner.h"
 #include "dataplane/loadgen/transport_dpdk.h"
 #include "dataplane/loadgen/transport_socket.h"
@@ -198,7 +200,11 @@ static void choose_server(struct bench_options *options)
 static int open_socket_transports(struct bench *bench)
 {
 	const struct bench_options *options = &bench->options;
+	struct rlimit files;
 
+	/* Each session has a socket. */
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
+		setrlimit(RLIMIT_NOFILE, &(struct rlimit){ files.rlim_max, files.rlim_max });
 	bench->threads = (struct runner_threads){ runner_pthread_start, runner_pthread_join,
 						  &bench->pthreads };
 	bench->pthreads.cpu_count = options->cpu_count;
@@ -263,6 +269,7 @@ static enum exit_code run(struct bench *bench)
 		.preload = options->load,
 		.verify = options->verify,
 		.warmup_seconds = options->warmup_seconds,
+		.begin_at = options->begin_at,
 		.duration_seconds = options->duration_seconds,
 		.interval_seconds = options->interval_seconds,
 		.progress_seconds = 1.0,
@@ -276,6 +283,7 @@ static enum exit_code run(struct bench *bench)
 	enum exit_code code;
 
 	runner_run(&bench->settings, &plan, bench->transports, &bench->threads, &result);
+	result.is_unpinned = bench->pthreads.is_unpinned;
 	if (bench->link)
 		result.switched = transport_dpdk_switched(bench->link);
 	if (result.failure[0] != '\0' && result.measured_seconds <= 0) {
@@ -286,6 +294,26 @@ static enum exit_code run(struct bench *bench)
 	}
 	runner_result_fini(&result);
 	return code;
+}
+
+static enum exit_code add_up(struct bench *bench)
+{
+	const char *path = bench->options.json;
+	json_t *sum =
+		report_sum(bench->options.files, path && strcmp(path, "-") == 0 ? NULL : stdout,
+			   bench->error, sizeof(bench->error));
+	const bool is_valid = json_is_true(json_object_get(sum, "valid"));
+	int written;
+
+	if (!sum) {
+		complain(bench->error);
+		return EXIT_CANNOT_RUN;
+	}
+	written = path ? report_write(sum, path) : 0;
+	json_decref(sum);
+	if (written < 0)
+		return fail_to_write(path, -written);
+	return end_output(is_valid ? EXIT_VALID : EXIT_INVALID);
 }
 
 static void fini(struct bench *bench)
@@ -323,6 +351,8 @@ int main(int argc, char **argv)
 	written = bench.options.json ? report_check_file(bench.options.json) : 0;
 	if (written < 0)
 		return (int)fail_to_write(bench.options.json, -written);
+	if (bench.options.action == BENCH_ADD)
+		return (int)add_up(&bench);
 	bench.stop_fd = open_stop_fd();
 	choose_server(&bench.options);
 	if (fill_settings(&bench) < 0 || open_transports(&bench) < 0)

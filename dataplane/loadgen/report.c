@@ -2,6 +2,7 @@
 /* Judging, and saying it. */
 #include "dataplane/loadgen/report.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
@@ -11,6 +12,8 @@
 
 /* Of the GETs, that may find nothing without a warning: deleted and expired keys are part of some loads. */
 #define ABSENT_SHARE_MAX 0.5
+/* This share of the datagrams may take a detour, as they do while a new owner's sessions open. */
+#define DETOUR_SHARE_MAX 0.1
 
 /* ---- judging ---- */
 
@@ -23,6 +26,17 @@ __attribute__((format(printf, 2, 3))) static void blame(struct report *report, c
 		return;
 	va_start(args, format);
 	vsnprintf(report->reasons[report->reason_count++], REPORT_REASON_SIZE, format, args);
+	va_end(args);
+}
+
+__attribute__((format(printf, 2, 3))) static void warn(struct report *report, const char *format,
+						       ...)
+{
+	va_list args;
+
+	assert(report->warning_count < REPORT_REASONS_MAX);
+	va_start(args, format);
+	vsnprintf(report->warnings[report->warning_count++], REPORT_REASON_SIZE, format, args);
 	va_end(args);
 }
 
@@ -101,10 +115,64 @@ static void warn_of_absent_keys(struct report *report)
 	double absent = share(gets[WIRE_NOT_FOUND], gets[WIRE_NOT_FOUND] + gets[WIRE_OK]);
 
 	if (absent > ABSENT_SHARE_MAX)
-		snprintf(report->warning, sizeof(report->warning),
-			 "%.0f %% of the GETs did not find their key: store the keys first with "
-			 "--load %llu",
-			 100.0 * absent, (unsigned long long)report->options->workload.key_count);
+		warn(report,
+		     "%.0f %% of the GETs did not find their key: store the keys first with "
+		     "--load %llu",
+		     100.0 * absent, (unsigned long long)report->options->workload.key_count);
+}
+
+/* Judges whether the run has measured what the options ask for. */
+static void judge_subject(struct report *report)
+{
+	const struct tally *measured = report->result->measured;
+	const double forwarded = share(measured->forwarded, measured->sent);
+	uint64_t ops = 0, errors = 0;
+
+	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
+		ops += tally_ops(measured, kind);
+		errors += tally_errors(measured, kind);
+	}
+	if (ops > 0 && errors == ops)
+		blame(report, "every operation was answered with an error");
+	if (forwarded > DETOUR_SHARE_MAX)
+		blame(report,
+		      "%.0f %% of the datagrams were forwarded in spite of --follow-map: see that "
+		      "this "
+		      "machine reaches every node, or raise --warmup",
+		      100.0 * forwarded);
+	if (report->result->is_unpinned)
+		blame(report, "--cpus names a CPU that this process may not use");
+}
+
+static void warn_of_limits(struct report *report)
+{
+	const struct bench_options *options = report->options;
+	const struct runner_result *result = report->result;
+	const double handed_over = share(result->handed_over, TOTAL(result, received_datagrams));
+
+	if (result->sessions_each > 0 && result->sessions_each < options->sessions)
+		warn(report,
+		     "a thread has at most %u sessions, so each worker of the server got %u of "
+		     "them, "
+		     "and not %u",
+		     transport_flow_count_max(options->worker_count), result->sessions_each,
+		     options->sessions);
+	if (result->sessions > 0 && options->outstanding > result->sessions * FLOW_SPAN_MAX)
+		warn(report, "the sessions allow only %u of --outstanding %u: raise --sessions",
+		     result->sessions * FLOW_SPAN_MAX, options->outstanding);
+	if (handed_over > DETOUR_SHARE_MAX)
+		warn(report,
+		     "the port brought %.0f %% of the replies to another thread than had asked, "
+		     "which "
+		     "slows the generator",
+		     100.0 * handed_over);
+}
+
+/* Returns the mean share of the measured time in which a worker sent or received. */
+static double busy_share(const struct report *report)
+{
+	return share(report->result->measured->busy_ns / report->options->worker_count,
+		     (uint64_t)(report->result->measured_seconds * 1e9));
 }
 
 void report_init(struct report *report, const struct bench_options *options,
@@ -121,7 +189,9 @@ void report_init(struct report *report, const struct bench_options *options,
 	judge_rate(report);
 	judge_answers(report);
 	judge_verification(report);
+	judge_subject(report);
 	warn_of_absent_keys(report);
+	warn_of_limits(report);
 }
 
 /* ---- the table ---- */
@@ -195,19 +265,24 @@ static void print_title(const struct report *report, FILE *file)
 			report->result->preload_seconds);
 }
 
+void report_print_operations(const struct tally *tally, FILE *file)
+{
+	fprintf(file, "\n  %-14s %12s %12s %10s %8s  %9s %9s %9s %9s %9s\n", "operation", "count",
+		"ok", "not found", "errors", "p50 us", "p90", "p99", "p99.9", "max");
+	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
+		if (tally->latency[kind].max)
+			print_operation(file, operation_traits[kind].name, tally, kind);
+	}
+	print_errors(file, tally);
+}
+
 static void print_measured(const struct report *report, FILE *file)
 {
 	const struct runner_result *result = report->result;
 	const struct tally *measured = result->measured;
 	double seconds = result->measured_seconds;
 
-	fprintf(file, "\n  %-14s %12s %12s %10s %8s  %9s %9s %9s %9s %9s\n", "operation", "count",
-		"ok", "not found", "errors", "p50 us", "p90", "p99", "p99.9", "max");
-	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
-		if (measured->latency[kind].max)
-			print_operation(file, operation_traits[kind].name, measured, kind);
-	}
-	print_errors(file, measured);
+	report_print_operations(measured, file);
 	fprintf(file, "\n  throughput     %.0f ops/s, %.0f datagrams/s over %.2f s\n",
 		(double)measured->received_ops / seconds,
 		(double)measured->received_datagrams / seconds, seconds);
@@ -215,6 +290,7 @@ static void print_measured(const struct report *report, FILE *file)
 		(unsigned long long)measured->lost, (unsigned long long)measured->sent,
 		100.0 * share(measured->lost, measured->sent),
 		(unsigned long long)measured->retried);
+	fprintf(file, "  generator      %.0f %% busy\n", 100.0 * busy_share(report));
 	if (measured->put_off > measured->not_owner)
 		fprintf(file, "  put off        %llu operations were answered RETRY and asked again\n",
 			(unsigned long long)(measured->put_off - measured->not_owner));
@@ -256,8 +332,8 @@ void report_print(const struct report *report, FILE *file)
 			(unsigned long long)TOTAL(result, wrong),
 			(unsigned long long)TOTAL(result, stale),
 			(unsigned long long)TOTAL(result, missing));
-	if (report->warning[0])
-		fprintf(file, "  WARNING        %s\n", report->warning);
+	for (unsigned i = 0; i < report->warning_count; i++)
+		fprintf(file, "  WARNING        %s\n", report->warnings[i]);
 	for (unsigned i = 0; i < report->reason_count; i++)
 		fprintf(file, "  INVALID        %s\n", report->reasons[i]);
 	fprintf(file, "  result         %s\n", report_is_valid(report) ? "valid" : "INVALID");
@@ -305,7 +381,22 @@ json_t *report_json_latency(const struct histogram *histogram)
 			 percentile_us(histogram, 99.9), "max", (double)histogram->max / 1e3);
 }
 
-static json_t *json_operation(const struct tally *tally, unsigned kind)
+/* Returns a pair of nanoseconds and count for each bucket that is not empty. */
+static json_t *json_buckets(const struct histogram *histogram)
+{
+	json_t *buckets = json_array();
+
+	for (uint32_t i = 0; i < HISTOGRAM_BUCKET_COUNT; i++) {
+		if (histogram->buckets[i])
+			json_array_append_new(
+				buckets,
+				json_pack("[o, o]", integer(histogram_bucket_value(histogram, i)),
+					  integer(histogram->buckets[i])));
+	}
+	return buckets;
+}
+
+static json_t *json_operation(const struct tally *tally, unsigned kind, bool has_buckets)
 {
 	json_t *statuses = json_object();
 
@@ -314,22 +405,23 @@ static json_t *json_operation(const struct tally *tally, unsigned kind)
 			json_object_set_new(statuses, tally_status_name(status),
 					    integer(tally->statuses[kind][status]));
 	}
-	return json_pack("{s:I, s:I, s:I, s:I, s:o, s:o}", "count",
+	return json_pack("{s:I, s:I, s:I, s:I, s:o, s:o, s:o*}", "count",
 			 (json_int_t)histogram_count(&tally->latency[kind]), "ok",
 			 (json_int_t)tally->statuses[kind][WIRE_OK], "not_found",
 			 (json_int_t)tally->statuses[kind][WIRE_NOT_FOUND], "errors",
 			 (json_int_t)tally_errors(tally, kind), "statuses", statuses, "latency_us",
-			 report_json_latency(&tally->latency[kind]));
+			 report_json_latency(&tally->latency[kind]), "buckets",
+			 has_buckets ? json_buckets(&tally->latency[kind]) : NULL);
 }
 
-static json_t *json_operations(const struct tally *tally)
+json_t *report_json_operations(const struct tally *tally, bool has_buckets)
 {
 	json_t *operations = json_object();
 
 	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
 		if (tally->latency[kind].max)
 			json_object_set_new(operations, operation_traits[kind].name,
-					    json_operation(tally, kind));
+					    json_operation(tally, kind, has_buckets));
 	}
 	return operations;
 }
@@ -365,18 +457,23 @@ static json_t *json_lateness(const struct report *report)
 		"blocked", (json_int_t)measured->blocked, "unsent", (json_int_t)measured->unsent);
 }
 
-static json_t *json_reasons(const struct report *report)
+static json_t *json_texts(const char (*texts)[REPORT_REASON_SIZE], unsigned count)
 {
-	json_t *reasons = json_array();
+	json_t *array = json_array();
 
-	for (unsigned i = 0; i < report->reason_count; i++)
-		json_array_append_new(reasons, json_string(report->reasons[i]));
-	return reasons;
+	for (unsigned i = 0; i < count; i++)
+		json_array_append_new(array, json_string(texts[i]));
+	return array;
 }
 
-static json_t *json_warnings(const struct report *report)
+static json_t *json_generator(const struct report *report)
 {
-	return report->warning[0] ? json_pack("[s]", report->warning) : json_array();
+	const struct runner_result *result = report->result;
+
+	return json_pack("{s:f, s:f, s:o, s:o, s:o}", "started_unix_s", result->measured_from,
+			 "busy_share", busy_share(report), "sessions", integer(result->sessions),
+			 "forwarded", integer(result->measured->forwarded), "handed_over",
+			 integer(result->handed_over));
 }
 
 /* Each interval of --interval, and when the first one began. */
@@ -418,25 +515,29 @@ json_t *report_json(const struct report *report)
 	double seconds = result->measured_seconds > 0 ? result->measured_seconds : 1.0;
 	json_t *json;
 
-	json = json_pack(
-		"{s:s, s:s, s:b, s:o, s:o, s:o, s:{s:f, s:f, s:f}, s:o, s:o, s:o, s:{s:I, "
-		"s:f}, s:{s:b, s:I, s:I, s:I, s:I, s:f},"
-		" s:{s:i, s:i, s:i, s:i}}",
-		"program", "godwit-bench", "version", GODWIT_VERSION, "valid",
-		report_is_valid(report), "invalid_reasons", json_reasons(report), "warnings",
-		json_warnings(report), "config", json_config(report), "throughput", "seconds",
-		result->measured_seconds, "ops_per_s", (double)measured->received_ops / seconds,
-		"datagrams_per_s", (double)measured->received_datagrams / seconds, "operations",
-		json_operations(measured), "datagrams", json_datagrams(report), "lateness",
-		json_lateness(report), "load", "keys", (json_int_t)result->preload_keys, "seconds",
-		result->preload_seconds, "verification", "enabled", report->options->verify,
-		"checked", (json_int_t)TOTAL(result, checked), "wrong",
-		(json_int_t)TOTAL(result, wrong), "stale", (json_int_t)TOTAL(result, stale),
-		"missing", (json_int_t)TOTAL(result, missing), "seconds", result->verify_seconds,
-		"server", "workers", (int)result->server.worker_count, "partitions",
-		(int)result->server.partition_count, "value_size_max",
-		(int)result->server.value_size_max, "datagram_size_max",
-		(int)result->server.datagram_size_max);
+	json = json_pack("{s:s, s:s, s:b, s:o, s:o, s:o, s:{s:f, s:f, s:f}, s:o, s:o, s:o, s:{s:I, "
+			 "s:f}, s:{s:b, s:I, s:I, s:I, s:I, s:f},"
+			 " s:{s:i, s:i, s:i, s:i}}",
+			 "program", "godwit-bench", "version", GODWIT_VERSION, "valid",
+			 report_is_valid(report), "invalid_reasons",
+			 json_texts(report->reasons, report->reason_count), "warnings",
+			 json_texts(report->warnings, report->warning_count), "config",
+			 json_config(report), "throughput", "seconds", result->measured_seconds,
+			 "ops_per_s", (double)measured->received_ops / seconds, "datagrams_per_s",
+			 (double)measured->received_datagrams / seconds, "operations",
+			 report_json_operations(measured, report->options->has_buckets),
+			 "datagrams", json_datagrams(report), "lateness", json_lateness(report),
+			 "load", "keys", (json_int_t)result->preload_keys, "seconds",
+			 result->preload_seconds, "verification", "enabled",
+			 report->options->verify, "checked", (json_int_t)TOTAL(result, checked),
+			 "wrong", (json_int_t)TOTAL(result, wrong), "stale",
+			 (json_int_t)TOTAL(result, stale), "missing",
+			 (json_int_t)TOTAL(result, missing), "seconds", result->verify_seconds,
+			 "server", "workers", (int)result->server.worker_count, "partitions",
+			 (int)result->server.partition_count, "value_size_max",
+			 (int)result->server.value_size_max, "datagram_size_max",
+			 (int)result->server.datagram_size_max);
+	json_object_set_new(json, "generator", json_generator(report));
 	if (json && result->timeline)
 		json_object_set_new(json, "timeline", json_timeline(result));
 	if (json && report->options->more_socket_count)
@@ -469,10 +570,9 @@ static bool write_text(const json_t *json, FILE *file)
 	       fflush(file) == 0;
 }
 
-int report_write_json(const struct report *report, const char *path)
+int report_write(const json_t *json, const char *path)
 {
 	bool is_output = strcmp(path, "-") == 0, is_written;
-	json_t *json = report_json(report);
 	FILE *file;
 
 	if (!json)
@@ -482,8 +582,16 @@ int report_write_json(const struct report *report, const char *path)
 	is_written = file && write_text(json, file);
 	if (file && !is_output && fclose(file) != 0)
 		is_written = false;
-	json_decref(json);
 	if (is_written)
 		return 0;
 	return errno ? -errno : -EIO;
+}
+
+int report_write_json(const struct report *report, const char *path)
+{
+	json_t *json = report_json(report);
+	const int result = report_write(json, path);
+
+	json_decref(json);
+	return result;
 }

@@ -10,7 +10,7 @@
 #include "dataplane/loadgen/bench_options.h"
 #include "dataplane/loadgen/runner.h"
 
-#define REPORT_REASONS_MAX 8u
+#define REPORT_REASONS_MAX 16u
 #define REPORT_REASON_SIZE 192u
 
 struct report {
@@ -19,7 +19,9 @@ struct report {
 	const struct runner_result *result;
 	unsigned reason_count; /* why the result is invalid; 0 = it is valid */
 	char reasons[REPORT_REASONS_MAX][REPORT_REASON_SIZE];
-	char warning[REPORT_REASON_SIZE]; /* valid, but perhaps not what was meant; "" = none */
+	/* These say why a valid result may not be what was meant. */
+	unsigned warning_count;
+	char warnings[REPORT_REASONS_MAX][REPORT_REASON_SIZE];
 };
 
 /* Judges 'result'. All three must outlive the report. */
@@ -42,6 +44,13 @@ int report_check_file(const char *path);
 
 /* Writes the JSON to the file 'path', "-" = standard output. 0 or -errno. */
 int report_write_json(const struct report *report, const char *path);
+
+/* Writes any JSON as report_write_json() does. NULL gives -ENOMEM. */
+int report_write(const json_t *json, const char *path);
+
+/* These give the counts and latencies of each kind of operation, as a table and as JSON. */
+void report_print_operations(const struct tally *tally, FILE *file);
+json_t *report_json_operations(const struct tally *tally, bool has_buckets);
 
 /* Mean, percentiles and maximum in microseconds, of a histogram of nanoseconds. */
 json_t *report_json_latency(const struct histogram *histogram);

@@ -15,6 +15,7 @@
 
 /* Time for all workers to be at their posts before the clock of a run starts. */
 #define RUN_LEAD_SECONDS 0.02
+#define BEGIN_SECONDS_MAX 86400
 #define POLL_MS 20
 #define POLL_FINISHING_MS 1
 
@@ -291,7 +292,7 @@ static void begin_timeline(struct runner *runner, const struct load_phase *phase
 		timeline_create((uint32_t)(plan->duration_seconds / plan->interval_seconds) + 1);
 }
 
-static int run_mix(struct runner *runner)
+static int run_mix(struct runner *runner, double warmup_seconds)
 {
 	const struct clock_rate *clock = &runner->settings->clock;
 	const struct runner_plan *plan = runner->plan;
@@ -299,8 +300,8 @@ static int run_mix(struct runner *runner)
 	struct load_phase phase = {
 		.kind = LOAD_RUN,
 		.start = start,
-		.measure_from = start + clock_ticks(clock, plan->warmup_seconds),
-		.until = start + clock_ticks(clock, plan->warmup_seconds + plan->duration_seconds),
+		.measure_from = start + clock_ticks(clock, warmup_seconds),
+		.until = start + clock_ticks(clock, warmup_seconds + plan->duration_seconds),
 		.datagrams_per_second = runner->settings->datagrams_per_second,
 	};
 	uint64_t ended;
@@ -317,6 +318,21 @@ static int run_mix(struct runner *runner)
 	if (ended > phase.measure_from)
 		runner->result->measured_seconds = fmin(
 			clock_seconds(clock, ended - phase.measure_from), plan->duration_seconds);
+	return -1;
+}
+
+static int run_mix_on_time(struct runner *runner)
+{
+	const double left = runner->plan->begin_at - unix_seconds() - RUN_LEAD_SECONDS;
+
+	if (runner->plan->begin_at <= 0)
+		return run_mix(runner, runner->plan->warmup_seconds);
+	if (left >= 0 && left <= BEGIN_SECONDS_MAX)
+		return run_mix(runner, left);
+	snprintf(runner->result->failure, sizeof(runner->result->failure),
+		 "--begin-at is %.0f s %s: give a time within the next day that leaves room for "
+		 "--load",
+		 fabs(left), left < 0 ? "ago" : "ahead");
 	return -1;
 }
 
@@ -380,7 +396,7 @@ static int run_phases(struct runner *runner)
 	}
 	if (plan->steps && run_steps(runner) < 0)
 		return -1;
-	if (!plan->steps && plan->duration_seconds > 0 && run_mix(runner) < 0)
+	if (!plan->steps && plan->duration_seconds > 0 && run_mix_on_time(runner) < 0)
 		return -1;
 	if (plan->verify) {
 		result->verify_seconds = run_simple(runner, LOAD_VERIFY);
@@ -437,6 +453,9 @@ int runner_run(const struct load_settings *settings, const struct runner_plan *p
 	for (uint32_t i = 0; i < runner.created; i++) {
 		result->unexpected += transports[i]->unexpected;
 		result->send_errors += transports[i]->send_errors;
+		result->handed_over += transports[i]->handed_over;
+		result->sessions_each = load_connect_flows_per_place(runner.workers[i]);
+		result->sessions = runner.workers[i]->flow_count;
 		load_connect_leave(runner.workers[i]);
 		load_worker_destroy(runner.workers[i]);
 	}
@@ -471,7 +490,7 @@ static void *run_pthread(void *argument)
 }
 
 /* A CPU that is not there leaves the thread where it is. */
-static void pin(const struct runner_pthreads *threads, uint32_t worker)
+static void pin(struct runner_pthreads *threads, uint32_t worker)
 {
 	cpu_set_t set;
 
@@ -479,7 +498,8 @@ static void pin(const struct runner_pthreads *threads, uint32_t worker)
 		return;
 	CPU_ZERO(&set);
 	CPU_SET(threads->cpus[worker], &set);
-	pthread_setaffinity_np(threads->threads[worker]->thread, sizeof(set), &set);
+	if (pthread_setaffinity_np(threads->threads[worker]->thread, sizeof(set), &set) == EINVAL)
+		threads->is_unpinned = true;
 }
 
 int runner_pthread_start(void *context, uint32_t worker, int (*body)(void *), void *argument)

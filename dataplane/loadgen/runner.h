@@ -16,6 +16,8 @@ struct runner_plan {
 	bool preload;
 	bool verify;
 	double warmup_seconds;
+	/* The warm-up lasts until this Unix time instead, unless it is 0. */
+	double begin_at;
 	double duration_seconds; /* 0 = no measured run */
 	double interval_seconds; /* between points of the timeline; 0 = none */
 	double progress_seconds; /* between progress lines */
@@ -46,6 +48,12 @@ struct runner_result {
 	double verify_seconds;
 	uint64_t unexpected; /* frames that belong to no flow */
 	uint64_t send_errors;
+	uint64_t handed_over;
+	/* Each worker had this share of sessions for each worker of a server, and so many in all. */
+	uint32_t sessions_each;
+	uint32_t sessions;
+	/* A thread could not be pinned to its CPU. The caller fills this in. */
+	bool is_unpinned;
 	struct frame_switch_counters switched; /* the caller's to fill */
 	bool interrupted;
 	char failure[256]; /* why the run ended early, "" = it did not */
@@ -65,6 +73,7 @@ void runner_result_fini(struct runner_result *result);
 struct runner_pthreads {
 	uint32_t cpu_count; /* 0 = as the system likes, else worker i runs on cpus[i] */
 	uint32_t cpus[LOAD_WORKERS_MAX];
+	bool is_unpinned;
 	struct runner_pthread *threads[LOAD_WORKERS_MAX];
 };
 int runner_pthread_start(void *context, uint32_t worker, int (*body)(void *), void *argument);

@@ -64,7 +64,7 @@ static json_t *json_step(const struct tally *tally, const struct histogram *late
 	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++)
 		errors += tally_errors(tally, kind);
 	return json_pack("{s:f, s:I, s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, "
-			 "s:I, s:I, s:o, s:o, s:I}",
+			 "s:I, s:I, s:o, s:o, s:I, s:I, s:f}",
 			 "seconds", seconds, "answered", (json_int_t)histogram_count(latency),
 			 "latency_us", report_json_latency(latency), "overdue",
 			 (json_int_t)histogram_count_above(latency, timeout_ns), "lost",
@@ -76,7 +76,9 @@ static json_t *json_step(const struct tally *tally, const struct histogram *late
 			 "planned", (json_int_t)tally->planned, "late", (json_int_t)tally->late,
 			 "get_latency_us", report_json_latency(&tally->latency[OPERATION_GET]),
 			 "set_latency_us", report_json_latency(&tally->latency[OPERATION_SET]),
-			 "unavailable_ops", (json_int_t)tally->unavailable);
+			 "unavailable_ops", (json_int_t)tally->unavailable, "forwarded",
+			 (json_int_t)tally->forwarded, "busy_seconds",
+			 (double)tally->busy_ns / 1e9);
 }
 
 bool step_write(FILE *file, const struct tally *tally, double seconds, uint64_t timeout_ns)

@@ -34,6 +34,10 @@ struct tally {
 	uint64_t wrong;       /* of these: a value that was never written to that key */
 	uint64_t stale;       /* of these: older than a write that had been acknowledged */
 	uint64_t missing;     /* of these: not found though it must be there */
+	/* So many datagrams went to another node because there was no session with their owner. */
+	uint64_t forwarded;
+	/* The turns that sent or received anything took this long. */
+	uint64_t busy_ns;
 	uint64_t late_ticks_max;
 	uint64_t statuses[OPERATION_KIND_COUNT][WIRE_STATUS_COUNT];
 	struct histogram latency[OPERATION_KIND_COUNT]; /* nanoseconds */

@@ -17,7 +17,7 @@
 /* On a DPDK port the flows of all workers share one range of UDP ports. */
 static inline uint32_t transport_flow_count_max(uint32_t worker_count)
 {
-	return worker_count <= 16 ? TRANSPORT_FLOW_COUNT_MAX : TRANSPORT_FLOW_COUNT_MAX / 4;
+	return worker_count <= 32 ? TRANSPORT_FLOW_COUNT_MAX : TRANSPORT_FLOW_COUNT_MAX / 2;
 }
 
 struct transport_datagram {
@@ -84,6 +84,8 @@ struct transport {
 	bool takes_turns;          /* the server needs this CPU too; the creator may set it */
 	uint64_t unexpected;       /* frames or datagrams received that belong to no flow */
 	uint64_t send_errors;      /* datagrams the device or kernel refused */
+	/* So many replies came to this worker's queue, and were passed on to another worker. */
+	uint64_t handed_over;
 };
 
 #endif

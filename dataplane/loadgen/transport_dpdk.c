@@ -15,6 +15,7 @@
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/packet_parse.h"
 #include "dataplane/net/port_pci.h"
+#include "dataplane/net/port_setup.h"
 
 #define BURST TRANSPORT_BURST_MAX
 #define HANDOVER_SIZE 4096u
@@ -36,7 +37,10 @@ struct transport_dpdk_link {
 	struct port *ports[FRAME_SWITCH_PORTS_MAX]; /* the first one's buffers are those we send */
 	uint16_t port_count;
 	struct frame_switch *network; /* NULL = there is one port */
-	uint32_t flow_shift; /* each worker has 1 << flow_shift UDP ports */
+	/* Flow f of worker w has the UDP port base + f * stride + w. So the steering of a node's
+	 * port brings each reply to the worker that has asked.
+	 */
+	uint32_t stride;
 	struct packet_local local;
 	uint32_t network_mask;
 	uint32_t server_ipv4;
@@ -73,6 +77,10 @@ struct transport_dpdk {
 	uint16_t port_next;  /* likewise */
 	uint64_t turn_ends;  /* ticks: when it gives the CPU up, if it takes turns */
 	uint64_t turn_ticks;
+	uint32_t flow_count;
+	/* The last ARP reply came from this address and neighbour. New flows to it need not ask. */
+	uint32_t heard_ipv4;
+	struct neighbour heard;
 	uint16_t backlog_count; /* frames the device did not take yet */
 	struct frame backlog[BURST];
 	struct frame_template templates[TRANSPORT_FLOW_COUNT_MAX];
@@ -141,18 +149,19 @@ static int open_flow(struct transport *transport, uint32_t flow, struct node_add
 
 	(void)error;
 	(void)error_size;
+	dpdk->flow_count = RTE_MAX(dpdk->flow_count, flow + 1);
 	memcpy(to->source_mac, link->local.mac, sizeof(to->source_mac));
 	to->source_ipv4 = link->local.ipv4;
 	to->destination_ipv4 = node_ipv4 ? node_ipv4 : link->server_ipv4;
-	to->source_port =
-		(uint16_t)(link->local.port_base + flow +
-			   ((uint32_t)dpdk->worker << link->flow_shift));
+	to->source_port = (uint16_t)(link->local.port_base + flow * link->stride + dpdk->worker);
 	to->destination_port = port;
 	template->queue = choose_queue(dpdk, (uint16_t)(port - link->server_port));
 	/* a node of another network is behind the same router as the server */
 	resolve(template, link->server);
-	if (to->destination_ipv4 != link->server_ipv4 &&
-	    ((to->destination_ipv4 ^ link->local.ipv4) & link->network_mask) == 0) {
+	if (to->destination_ipv4 == dpdk->heard_ipv4) {
+		resolve(template, dpdk->heard);
+	} else if (to->destination_ipv4 != link->server_ipv4 &&
+		   ((to->destination_ipv4 ^ link->local.ipv4) & link->network_mask) == 0) {
 		template->is_resolved = false;
 		ask_arp(link, dpdk->worker, to->destination_ipv4);
 	}
@@ -315,11 +324,13 @@ static void hand_over(struct transport_dpdk *dpdk, struct rte_mbuf *mbuf, uint32
 static void take_arp_reply(struct transport_dpdk *dpdk, uint16_t port, struct rte_mbuf *mbuf,
 			   const struct packet_view *view)
 {
-	for (uint32_t flow = 0; flow < TRANSPORT_FLOW_COUNT_MAX; flow++) {
+	dpdk->heard_ipv4 = view->source_ipv4;
+	dpdk->heard = neighbour_of(view, port);
+	for (uint32_t flow = 0; flow < dpdk->flow_count; flow++) {
 		struct frame_template *template = &dpdk->templates[flow];
 
 		if (!template->is_resolved && template->flow.destination_ipv4 == view->source_ipv4)
-			resolve(template, neighbour_of(view, port));
+			resolve(template, dpdk->heard);
 	}
 	if (++mbuf->hash.usr < dpdk->link->worker_count)
 		hand_over(dpdk, mbuf, (dpdk->worker + 1u) % dpdk->link->worker_count);
@@ -351,11 +362,15 @@ static bool take_frame(struct transport_dpdk *dpdk, uint16_t port, struct rte_mb
 	if (view.kind != PACKET_KIND_DATAGRAM && view.kind != PACKET_KIND_CLIENT_SEALED)
 		goto drop;
 	flow = (uint32_t)(view.destination_port - dpdk->link->local.port_base);
-	if (flow >> dpdk->link->flow_shift != dpdk->worker) {
-		hand_over(dpdk, mbuf, flow >> dpdk->link->flow_shift);
+	datagram->flow = flow / dpdk->link->stride;
+	if (flow % dpdk->link->stride != dpdk->worker) {
+		dpdk->transport.handed_over++;
+		hand_over(dpdk, mbuf, flow % dpdk->link->stride);
 		return false;
 	}
-	datagram->flow = flow - ((uint32_t)dpdk->worker << dpdk->link->flow_shift);
+	/* A late reply to an earlier run may name a flow that this run does not have. */
+	if (datagram->flow >= dpdk->flow_count)
+		goto drop;
 	datagram->payload = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_HEADERS_SIZE);
 	datagram->size = view.payload_size;
 	datagram->buffer = mbuf;
@@ -574,7 +589,7 @@ static int create_handovers(struct transport_dpdk_link *link, const struct failu
 
 		snprintf(name, sizeof(name), "bench_handover_%u", i);
 		link->handover[i] =
-			rte_ring_create(name, HANDOVER_SIZE, (int)rte_socket_id(), RING_F_SC_DEQ);
+			rte_ring_create(name, HANDOVER_SIZE, SOCKET_ID_ANY, RING_F_SC_DEQ);
 		if (!link->handover[i])
 			return failure_set(failure, -ENOMEM,
 					   "no memory for the rings between workers");
@@ -592,6 +607,7 @@ static int open_port(struct transport_dpdk_link *link, const struct transport_dp
 	const struct port_needs needs = {
 		.name = name,
 		.queues = link->queue_count,
+		.udp_port_base = options->worker_count > 1 ? TRANSPORT_DPDK_PORT_BASE : 0,
 		.mbufs_held = options->worker_count * (HANDOVER_SIZE + 2 * BURST) +
 			      (options->more_socket_count ? FRAME_SWITCH_FRAMES_MAX : 0),
 	};
@@ -611,6 +627,9 @@ static int open_port(struct transport_dpdk_link *link, const struct transport_dp
 		return result;
 	port = link->ports[link->port_count++];
 	link->queue_count = port->queues;
+	/* A rule steers only one UDP port, whereas the key steers all ports by their low bits. */
+	if (port_steerer(port) == PORT_STEERER_RULES)
+		port_setup_next_steering(port->opening);
 	if (link->queue_count < options->worker_count)
 		return failure_set(failure, -ENOTSUP, "%s has only %u queues: use --workers %u",
 				   port->device, port->queues, port->queues);
@@ -629,10 +648,11 @@ static int open_ports(struct transport_dpdk_link *link,
 		if (result < 0)
 			return result;
 	}
-	link->flow_shift = rte_log2_u32(transport_flow_count_max(options->worker_count));
-	packet_local_init(&link->local, link->ports[0]->mac, options->port.ipv4,
-			  TRANSPORT_DPDK_PORT_BASE,
-			  (uint16_t)(options->worker_count << link->flow_shift));
+	link->stride = options->port.kind == PORT_PCI ? rte_align32pow2(options->worker_count)
+						      : options->worker_count;
+	packet_local_init(
+		&link->local, link->ports[0]->mac, options->port.ipv4, TRANSPORT_DPDK_PORT_BASE,
+		(uint16_t)(link->stride * transport_flow_count_max(options->worker_count)));
 	if (options->checksum)
 		link->checksum = link->ports[0]->tx_fills_checksums ? UDP_CHECKSUM_OFFLOAD
 								    : UDP_CHECKSUM_SOFTWARE;

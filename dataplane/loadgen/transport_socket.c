@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -22,9 +23,12 @@ struct transport_socket {
 	struct transport transport;
 	struct node_address server;
 	uint32_t flow_count;
-	uint32_t flow_next; /* the socket to read first, so that none starves */
+	int epoll_fd;
+	/* These sockets had datagrams at the last look, and have not been read since. */
+	int ready_count;
+	struct epoll_event ready[BURST];
 	uint32_t out_count; /* buffers of 'out' handed out */
-	struct pollfd sockets[TRANSPORT_FLOW_COUNT_MAX];
+	int sockets[TRANSPORT_FLOW_COUNT_MAX];
 	struct mmsghdr messages[BURST];
 	struct iovec vectors[BURST];
 	uint8_t in[BURST][PAYLOAD_SIZE_MAX];
@@ -39,6 +43,7 @@ static struct transport_socket *socket_of(struct transport *transport)
 static int open_socket(struct transport_socket *socket_transport, uint32_t flow)
 {
 	const int size = SOCKET_BUFFER_SIZE;
+	struct epoll_event event = { .events = EPOLLIN, .data.u32 = flow };
 	int fd = node_address_socket(&socket_transport->server, SOCK_DGRAM | SOCK_NONBLOCK);
 
 	if (fd < 0)
@@ -46,9 +51,9 @@ static int open_socket(struct transport_socket *socket_transport, uint32_t flow)
 	/* the kernel grants what it may; less only means loss under bursts, which is counted */
 	setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
 	setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &size, sizeof(size));
-	socket_transport->sockets[flow] = (struct pollfd){ .fd = fd, .events = POLLIN };
+	socket_transport->sockets[flow] = fd;
 	socket_transport->flow_count++;
-	return 0;
+	return epoll_ctl(socket_transport->epoll_fd, EPOLL_CTL_ADD, fd, &event) < 0 ? -errno : 0;
 }
 
 static int open_flow(struct transport *transport, uint32_t flow, struct node_address node,
@@ -62,7 +67,7 @@ static int open_flow(struct transport *transport, uint32_t flow, struct node_add
 		node = node_address_of_ip(s->server.ip, node.port);
 	if (flow == s->flow_count)
 		result = open_socket(s, flow);
-	if (result == 0 && node_address_connect(s->sockets[flow].fd, &node) < 0)
+	if (result == 0 && node_address_connect(s->sockets[flow], &node) < 0)
 		result = -errno;
 	if (result < 0)
 		snprintf(error, error_size, "cannot open a socket to port %u: %s", node.port,
@@ -108,8 +113,8 @@ static void send_run(struct transport_socket *s, const struct transport_datagram
 			(struct msghdr){ .msg_iov = &s->vectors[i], .msg_iovlen = 1 };
 	}
 	while (done < count) {
-		int sent = sendmmsg(s->sockets[datagrams->flow].fd, s->messages + done,
-				    count - done, 0);
+		int sent =
+			sendmmsg(s->sockets[datagrams->flow], s->messages + done, count - done, 0);
 
 		if (sent > 0) {
 			done += (uint32_t)sent;
@@ -148,7 +153,7 @@ static uint32_t receive_flow(struct transport_socket *s, uint32_t flow,
 		s->messages[i].msg_hdr =
 			(struct msghdr){ .msg_iov = &s->vectors[i], .msg_iovlen = 1 };
 	}
-	received = recvmmsg(s->sockets[flow].fd, s->messages, count, MSG_DONTWAIT, NULL);
+	received = recvmmsg(s->sockets[flow], s->messages, count, MSG_DONTWAIT, NULL);
 	for (int i = 0; i < received; i++) {
 		datagrams[i].payload = s->in[i];
 		datagrams[i].size = s->messages[i].msg_len;
@@ -157,17 +162,17 @@ static uint32_t receive_flow(struct transport_socket *s, uint32_t flow,
 	return received > 0 ? (uint32_t)received : 0;
 }
 
-/* The datagrams of one flow: each call starts with the next one. */
+/* Returns the datagrams of one flow. The kernel names ready sockets in turn, so none starves. */
 static uint32_t receive(struct transport *transport, struct transport_datagram *datagrams,
 			uint32_t count)
 {
 	struct transport_socket *s = socket_of(transport);
 	uint32_t received = 0;
 
-	for (uint32_t tried = 0; tried < s->flow_count && received == 0; tried++) {
-		s->flow_next = s->flow_next + 1 < s->flow_count ? s->flow_next + 1 : 0;
-		received = receive_flow(s, s->flow_next, datagrams, count);
-	}
+	if (s->ready_count <= 0)
+		s->ready_count = epoll_wait(s->epoll_fd, s->ready, BURST, 0);
+	while (s->ready_count > 0 && received == 0)
+		received = receive_flow(s, s->ready[--s->ready_count].data.u32, datagrams, count);
 	return received;
 }
 
@@ -190,7 +195,7 @@ static void rest(struct transport *transport, uint32_t microseconds)
 	struct timespec time = { .tv_nsec = (long)microseconds * 1000 };
 
 	if (microseconds >= REST_MICROSECONDS_MIN || transport->takes_turns)
-		ppoll(s->sockets, s->flow_count, &time, NULL);
+		ppoll(&(struct pollfd){ .fd = s->epoll_fd, .events = POLLIN }, 1, &time, NULL);
 }
 
 static void destroy(struct transport *transport)
@@ -200,7 +205,8 @@ static void destroy(struct transport *transport)
 	if (!s)
 		return;
 	for (uint32_t i = 0; i < s->flow_count; i++)
-		close(s->sockets[i].fd);
+		close(s->sockets[i]);
+	close(s->epoll_fd);
 	free(s);
 }
 
@@ -220,6 +226,11 @@ struct transport *transport_socket_create(const struct node_address *server)
 
 	if (!s)
 		return NULL;
+	s->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+	if (s->epoll_fd < 0) {
+		free(s);
+		return NULL;
+	}
 	s->transport.ops = &ops;
 	s->transport.payload_size_max = PAYLOAD_SIZE_MAX;
 	s->server = *server;

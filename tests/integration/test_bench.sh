@@ -221,4 +221,29 @@ test_the_page_about_measuring() {
 	expect_equal "valid" "$(json valid)" true
 }
 
+test_results_of_generators_that_ran_together_are_added() {
+	local seed pids=() count=0 begin
+	net_create a
+	node_start a
+	begin=$(($(date +%s) + 4 * TIME_FACTOR))
+	for seed in 1 2; do
+		in_net a "$BENCH" --quiet --load 100 --rate 1k --late-share 100 --timeout 20s --duration 2 --begin-at $begin --seed $seed --buckets \
+			--json "$WORK/$seed.json" >"$WORK/$seed.log" 2>&1 &
+		pids[seed]=$!
+	done
+	for seed in 1 2; do
+		wait "${pids[seed]}" || fail "generator $seed has failed"
+		count=$((count + $(awk '$1 == "get" { print $2 }' "$WORK/$seed.log")))
+	done
+	expect_equal "exit code" "$(code_of "$BENCH" --json "$WORK/result.json" --add "$WORK"/[12].json)" 0
+	expect_equal "GETs" "$(json operations.get.count) $(json operations.get.ok)" "$count $count"
+	expect_equal "percentiles of one run" "$("$BENCH" --add "$WORK/1.json" | grep ' get ')" "$(grep ' get ' "$WORK/1.log")"
+	expect_equal "exit code with one seed twice" "$(code_of "$BENCH" --add "$WORK/1.json" "$WORK/1.json")" 3
+	bench a --keys 100 --rate 1k --duration 0.1 --seed 3 --buckets
+	expect_match "a later run" "$("$BENCH" --add "$WORK/1.json" "$WORK/result.json")" 'INVALID +run 2 measured at another time'
+	bench a --keys 100 --rate 1k --duration 0.1
+	expect_equal "exit code without buckets" "$(code_of "$BENCH" --add "$WORK/result.json")" 1
+	expect_equal "exit code after the time" "$(code_of in_net a "$BENCH" --begin-at $begin)" 1
+}
+
 run_tests

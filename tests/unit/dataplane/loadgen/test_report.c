@@ -182,6 +182,22 @@ static void test_each_breach_makes_it_invalid(void)
 	check_invalid(&fixture, "interrupted");
 }
 
+static void test_a_run_that_measured_something_else_is_invalid(void)
+{
+	struct fixture fixture;
+
+	fixture_init(&fixture, NULL);
+	fixture.result.measured->forwarded = 350000;
+	check_invalid(&fixture, "35 % of the datagrams were forwarded");
+	fixture_init(&fixture, NULL);
+	fixture.result.is_unpinned = true;
+	check_invalid(&fixture, "--cpus");
+	fixture_init(&fixture, NULL);
+	memset(fixture.result.measured->statuses, 0, sizeof(fixture.result.measured->statuses));
+	fixture.result.measured->statuses[OPERATION_GET][WIRE_DENIED] = 1000;
+	check_invalid(&fixture, "every operation");
+}
+
 static void test_limits_are_the_callers(void)
 {
 	struct fixture fixture;
@@ -262,7 +278,7 @@ static void test_gets_of_keys_that_are_not_there_are_a_warning(void)
 
 	fixture_init(&fixture, NULL);
 	judge(&fixture);
-	CU_ASSERT_STRING_EQUAL(fixture.report.warning, "");
+	CU_ASSERT_EQUAL(fixture.report.warning_count, 0);
 	gets = fixture.result.measured->statuses[OPERATION_GET];
 	gets[WIRE_NOT_FOUND] += gets[WIRE_OK];
 	gets[WIRE_OK] = 0;
@@ -281,6 +297,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(test_the_json_holds_what_was_measured),
 		UNIT_TEST(test_each_breach_makes_it_invalid),
+		UNIT_TEST(test_a_run_that_measured_something_else_is_invalid),
 		UNIT_TEST(test_limits_are_the_callers),
 		UNIT_TEST(test_the_table_says_what_matters),
 		UNIT_TEST(test_an_unwritable_file_is_an_error),
