@@ -21,7 +21,8 @@ EFFICIENCY = {"get1_cycles_ratio": (1.0, 0.88), "get16_cycles_ratio": (1.0, 0.86
               "copy_set1_cycles_ratio": (0.92, 0.69), "copy_set16_cycles_ratio": (0.85, 0.61),
               "hashed_32_instructions": (1250, 1050), "new16_instructions": (1300, 1000), "copy_set16_instructions": (2250, 1900),
               "mixed_cycles_ratio": (1.0, 1.0), "arrival_p99_ms": (2, 0.5), "first_move_cpu_ratio": (1.0, 0.53),
-              "million_items_in_320m": (2.3, 3.3)}
+              "million_items_in_320m": (2.3, 3.3), "production_get1_share": (0.42, 0.6), "production_get16_share": (0.45, 0.7),
+              "production_set1_share": (0.2, 0.35), "production_set16_share": (0.3, 0.5)}
 BYPASS = "memif, no kernel"
 LOST_SHARE_MAX = 0.03
 

@@ -60,7 +60,7 @@ class Load:
 
 @contextlib.contextmanager
 def stepped_load(argv: Sequence[object], folder: pathlib.Path, keys: int) -> Iterator[Load]:
-    """The block begins when the keys are stored. When it has ended, they are verified."""
+    """The block begins when the keys are stored. When it has ended, they are verified, unless 'keys' is 0."""
     log = folder / "generator.log"
     with log.open("wb") as errors, subprocess.Popen([*map(str, argv)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors,
                                                     bufsize=0) as process:
@@ -68,7 +68,8 @@ def stepped_load(argv: Sequence[object], folder: pathlib.Path, keys: int) -> Ite
             load = Load(process, log)
             load.read()
             yield load
-            load.verify(keys)
+            if keys:
+                load.verify(keys)
         finally:
             process.terminate()
             try:

@@ -1,12 +1,17 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """godwit-bench as the switch between two nodes on memif; run by test_bench_switch.sh in a network namespace of its own.
 
-    bench_switch.py forwarded|moving BUILD FOLDER
+    bench_switch.py forwarded|moving|sealed BUILD FOLDER
 """
+import contextlib
+import json
+import os
 import pathlib
 import sys
 import time
+import types
 
+from benchmark import ports
 from benchmark.pair import NAMES, pair
 from benchmark.process import generator_result, wait_until
 from benchmark.steps import stepped_load
@@ -55,7 +60,29 @@ def moving(nodes):
     assert (load.failed, load.wrong) == (0, 0)
 
 
+def sealed():
+    """Three nodes are on virtio. The first one has all 1,000 sessions at first, and has to give two thirds of them up."""
+    def has_shared_out():
+        return all(json.loads(node.get("/v1/status"))["workers"][0]["sessions"] >= 1024 // 3 for node in members.nodes.values())
+
+    cpus = sorted(os.sched_getaffinity(0))
+    run = types.SimpleNamespace(build=BUILD, node_build=BUILD, server_cpu=cpus[0], generator_cpu=cpus[-1], keys=KEYS, invalid=[],
+                                folder=lambda: contextlib.nullcontext(FOLDER))
+    with ports.cluster(run, ["--sessions", "1000", "--mix", "get=9,set=1", "--verify", "--timeout", "20s", "--late-limit", "10s"]) as (load, members):
+        load.tell("rate 5k")
+        members.move_all()
+        wait_until("the sessions to be shared out", has_shared_out)
+        load.tell("mark")
+        time.sleep(0.2)
+        step = load.tell("pause")
+        assert step["answered"] > 0 and step["forwarded"] == 0, step
+    assert not run.invalid, run.invalid
+
+
 def main():
+    if sys.argv[1] == "sealed":
+        sealed()
+        return
     options = [{"data.port.kind": "memif", "data.port.device": FOLDER / f"{name}.sock", "data.address": f"10.77.0.{11 + number}/24",
                 "data.workers": 2, "data.idle": "adaptive", "storage.memory": "64M"} for number, name in enumerate(NAMES)]
     with pair(BUILD, FOLDER, options) as nodes:

@@ -21,4 +21,8 @@ test_batches_follow_the_map_while_partitions_move() {
 	switched moving
 }
 
+test_a_move_on_virtio_beside_1000_sealed_sessions_loses_nothing() {
+	switched sealed
+}
+
 run_tests

@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What a worker keeps of its speed in production: on DPDK's virtio driver, with checksums, a user, encryption and two copies.
+
+The measured worker owns all partitions, and has a CPU of its own. The generator shares the other CPU with the two replicas, so it is the
+slower side. A figure is therefore the operations for each busy second of that worker.
+"""
+import concurrent.futures
+import contextlib
+import json
+import pathlib
+import statistics
+import time
+from collections.abc import Iterator, Sequence
+
+from benchmark.pair import ADMIN_PORT, Node, Pair, pair
+from benchmark.process import output_of
+from benchmark.run import FIGURES, Run
+from benchmark.secure import SESSIONS, tls_options
+from benchmark.servers import godwitd
+from benchmark.steps import Load, stepped_load
+
+TLS_PORT = 7781
+WARMUP_S = 0.5
+SAMPLES = 3
+
+
+def node_options(run: Run, folder: pathlib.Path, kind: str, at: int) -> dict[str, object]:
+    return {"data.port.kind": kind, "data.port.device": folder / f"{at}.sock", "data.address": f"10.77.0.{11 + at}/24",
+            "data.idle": "yield" if at else "spin", "data.cores": run.generator_cpu if at else run.server_cpu, "storage.memory": "512M"}
+
+
+@contextlib.contextmanager
+def generator(run: Run, folder: pathlib.Path, port: str, options: Sequence[object]) -> Iterator[Load]:
+    argv = ["taskset", "-c", run.generator_cpu, run.build / "godwit-bench", "--port", port, "--server", "10.77.0.11", "--cpus",
+            run.generator_cpu, "--steps", "--quiet", "--load", run.keys, *options]
+    with stepped_load(argv, folder, run.keys if "--verify" in options else 0) as load:
+        yield load
+    if load.failed or load.wrong:
+        run.invalid.append({"options": [*map(str, options)], "reasons": [f"{load.failed} requests failed, {load.wrong} values were wrong"]})
+
+
+@contextlib.contextmanager
+def cluster(run: Run, options: Sequence[str]) -> Iterator[tuple[Load, Pair]]:
+    """A node on virtio waits for its host, which is the generator, so both start together."""
+    with run.folder() as folder, contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor() as threads:
+        files, ctl = folder / "secrets", str(run.build / "godwitctl")
+        output_of([ctl, "secure", "init", str(files), "127.0.0.1"])
+        (files / "web.secret").write_text(output_of([ctl, "user", "add", str(files / "users"), "web", "write", "k"]))
+        nodes = [{**node_options(run, folder, "pci", at), **tls_options(files), "users.file": files / "users", "data.clear": "refuse",
+                  "admin.tls_listen": f"127.0.0.1:{TLS_PORT + at}"} for at in range(3)]
+        starting = threads.submit(stack.enter_context, pair(run.node_build, folder, nodes, [()] * len(nodes)))
+        asks = ["--checksum", "--follow-map", "--take-turns", "--repeat-after", "20ms", "--late-limit", "1s", "--sessions",
+                SESSIONS // len(nodes), "--spread", "--admin", f"127.0.0.1:{TLS_PORT}", "--ca-file", files / "ca.pem", "--token-file",
+                files / "web.secret", *options]
+        with generator(run, folder, "vhost:" + ",".join(str(node["data.port.device"]) for node in nodes), asks) as load:
+            members = starting.result()
+            members.set_copies(2)
+            members.settle()
+            yield load, members
+
+
+def per_busy_second(run: Run, load: Load, node: Node) -> float:
+    load.tell("peak")
+    readings = []
+    for seconds in WARMUP_S, *[run.seconds / SAMPLES] * SAMPLES:
+        time.sleep(seconds)
+        readings.append(json.loads(node.get("/v1/status"))["workers"][0])
+    load.tell("pause")
+    return float(statistics.median(1e6 * (after["operations"] - before["operations"]) / max(1, after["busy_us"] - before["busy_us"])
+                                   for before, after in zip(readings, readings[1:])))
+
+
+def in_clear(run: Run, options: Sequence[str]) -> float:
+    with run.folder() as folder:
+        settings = {**node_options(run, folder, "memif", 0), "admin.listen": f"127.0.0.1:{ADMIN_PORT}"}
+        with (godwitd(folder, run.node_build, settings) as server, contextlib.closing(Node("a", server)) as node,
+              generator(run, folder, f"memif:{settings['data.port.device']}", options) as load):
+            return per_busy_second(run, load, node)
+
+
+def in_production(run: Run, options: Sequence[str]) -> float:
+    with cluster(run, options) as (load, members):
+        return per_busy_second(run, load, members.nodes["a"])
+
+
+def beside_a_move(run: Run) -> dict[str, float]:
+    """Moves all partitions at a quarter of the peak. The sessions to the new owners open meanwhile, and every value is checked."""
+    with cluster(run, ["--mix", "get=95,set=5", "--verify"]) as (load, members):
+        load.tell("peak")
+        time.sleep(2 * WARMUP_S)
+        peak = load.tell("pause")
+        rate = peak["answered"] / peak["seconds"] / 4
+        load.tell(f"rate {rate:.0f}")
+        time.sleep(2 * WARMUP_S)
+        before = load.tell("mark")
+        seconds = members.move_all().seconds
+        members.settle()
+        during = load.tell("pause")
+    return {"ops_per_s": rate, "seconds": seconds, "p99_before_ms": before["latency_us"]["p99"] / 1e3,
+            "p99_during_ms": during["latency_us"]["p99"] / 1e3, "failed": load.failed + load.wrong}
+
+
+def measure_ports(run: Run) -> None:
+    run.need_network()
+    rounds = {}
+    for figure, options in FIGURES.items():
+        name = figure.removesuffix("_ops")
+        rounds[name] = [{"memif": in_clear(run, options), "production": in_production(run, options)} for _ in range(run.rounds)]
+        run.efficiency[f"production_{name}_share"] = statistics.median(each["production"] / each["memif"] for each in rounds[name])
+        print(f"{name}, million operations for each busy second, in production and over memif: " +
+              ", ".join(f"{each['production'] / 1e6:.2f} of {each['memif'] / 1e6:.2f}" for each in rounds[name]), flush=True)
+    rounds["move"] = [beside_a_move(run) for _ in range(run.rounds)]
+    for move in rounds["move"]:
+        print("a move: " + ", ".join(f"{name} {value:,.1f}" for name, value in move.items()))
+    run.others["ports"] = rounds
