@@ -7,6 +7,7 @@ REPORT_CLIENT=()
 REPORT_LOAD=()
 REPORT_SETTINGS=()
 REPORT_WORKERS=""
+REPORT_LOADS=$(echo {,sealed-}{get,set}{1,16})
 REPORT_FILE=godwit-report.txt
 REPORT_ADMIN=127.0.0.1:7779
 REPORT_START_S_MAX=300
@@ -26,6 +27,11 @@ take_report_option() {
 		[[ $2 =~ ^[1-9][0-9]?(,[1-9][0-9]?)*$ ]] || die 2 "--workers: expected numbers such as 1,2,4, not '$2'"
 		REPORT_WORKERS=${2//,/ }
 		;;
+	--loads)
+		[[ $2, =~ ^(none,|((sealed-)?[gs]et16?,)+)$ ]] || die 2 "--loads: expected none, or names such as get1,sealed-set16, not '$2'"
+		# shellcheck disable=SC2034 # speed.sh reads it
+		REPORT_LOADS=${2//,/ }
+		;;
 	--client) read -r -a REPORT_CLIENT <<<"$2" ;;
 	--bench) read -r -a REPORT_LOAD <<<"$2" ;;
 	--set) REPORT_SETTINGS+=(--set "$2") ;;
@@ -33,10 +39,10 @@ take_report_option() {
 	esac
 }
 
-# Prints the powers of two up to half of the CPUs.
+# Prints the powers of two up to half of the CPUs. nproc leaves out the isolated ones, which workers use.
 default_workers() {
-	local workers
-	for ((workers = 1; workers == 1 || (workers <= $(nproc) / 2 && workers <= 64); workers *= 2)); do
+	local workers cpus=$(($(nproc) + $(read_file "$SYSFS/devices/system/cpu/isolated" | each_cpu | wc -l)))
+	for ((workers = 1; workers == 1 || (workers <= cpus / 2 && workers <= 64); workers *= 2)); do
 		echo $workers
 	done
 }
@@ -68,12 +74,24 @@ ask_node() {
 	godwitctl --admin $REPORT_ADMIN --timeout 20s -o json "$1"
 }
 
-# start_node WORKERS: fails if the node does not get ready.
+# memory_mib WORKERS: prints enough memory for keys that do not fit the CPU's caches. Half of the free huge
+# pages stay for the generator, and the node needs some for packets.
+memory_mib() {
+	local folder size free=0 mib=$(($1 < 16 ? 256 * $1 : 4096))
+	for folder in "$SYSFS"/kernel/mm/hugepages/hugepages-*kB; do
+		size=${folder##*-}
+		[ ! -d "$folder" ] || free=$((free + $(read_file "$folder/free_hugepages") * ${size%kB} / 1024))
+	done
+	free=$((free > 0 ? free / 2 - 64 - 27 * $1 : $(meminfo MemAvailable) / 4096))
+	echo $((free < 256 ? 256 : free < mib ? free : mib))
+}
+
+# start_node WORKERS [ARGUMENT...]: fails if the node does not get ready.
 start_node() {
 	local deadline=$((SECONDS + REPORT_START_S_MAX))
 	: >"$REPORT_WORK/log"
-	godwitd --set node.name=report --set storage.memory=256M "${REPORT_SETTINGS[@]}" --set admin.listen=$REPORT_ADMIN \
-		--set data.workers="$1" >>"$REPORT_WORK/log" 2>&1 &
+	godwitd --set node.name=report --set storage.memory="$(memory_mib "$1")M" "${REPORT_SETTINGS[@]}" --set admin.listen=$REPORT_ADMIN \
+		--set data.workers="$1" "${@:2}" >>"$REPORT_WORK/log" 2>&1 &
 	REPORT_NODE=$!
 	until grep -q ' node: ready ' "$REPORT_WORK/log" && ask_node status | grep -q '"link_up": true'; do
 		kill -0 "$REPORT_NODE" 2>/dev/null && [ $SECONDS -lt $deadline ] || return 1
@@ -96,15 +114,23 @@ status_field() {
 	sed -n -E "s/^ *\"$1\": \"?([^\",]*).*/\1/p" "$REPORT_WORK/status" | head -n 1
 }
 
-# run_load WORKERS. The errors of --client may name users and hosts, so they go to the terminal only.
-run_load() {
+# run_generator OPTION...: the errors of --client may name users and hosts, so they go to the terminal only.
+run_generator() {
 	local code=0
 	timeout --foreground $REPORT_LOAD_S_MAX "${REPORT_CLIENT[@]}" godwit-bench --server "$(status_field address):$(status_field udp_port)" \
-		--workers "$1" --load 100k --mix get=95,set=5 --duration 5 --retries 20 --quiet "${REPORT_LOAD[@]}" --verify >"$REPORT_WORK/load" &
+		--checksum --retries 20 --quiet "$@" >"$REPORT_WORK/load" &
 	REPORT_BENCH=$!
 	wait $REPORT_BENCH || code=$?
 	REPORT_BENCH=""
 	return $code
+}
+
+# run_load WORKERS: the keys fill half of the node's memory. Items of other sizes might not fit, so they are few.
+run_load() {
+	REPORT_KEYS=$(($(status_field limit_bytes) / 128))
+	[ "$REPORT_KEYS" -le $((1 << 25)) ] || REPORT_KEYS=$((1 << 25))
+	[[ ${REPORT_LOAD[*]} != *-size* ]] || REPORT_KEYS=100k
+	run_generator --workers "$1" --load $REPORT_KEYS --mix get=95,set=5 --duration 5 "${REPORT_LOAD[@]}" --verify
 }
 
 # Prints the node's and the driver's counters that are not 0.
@@ -122,7 +148,7 @@ print_row() {
 # try_workers WORKERS: prints a row of the table, and adds the details to the report. It fails unless the load was verified.
 try_workers() {
 	local result=verified part rate
-	for part in status load counters; do
+	for part in status load counters runs; do
 		: >"$REPORT_WORK/$part"
 	done
 	if start_node "$1"; then
@@ -138,14 +164,18 @@ try_workers() {
 		result="FAILED: the node did not start, or has no link"
 		tail -n 3 "$REPORT_WORK/log" >&2
 	fi
-	stop_programs
-	for part in log load counters; do
+	for part in load counters; do
 		echo "== $part with data.workers=$1"
 		cat "$REPORT_WORK/$part"
 	done >>"$REPORT_WORK/details"
 	rate=$(awk '$1 == "throughput" { print $2 }' "$REPORT_WORK/load")
 	print_row "$1" "$(status_field driver)" "$(status_field queues)" "$(status_field steering)" "$rate" "$(status_field rx_missed)" "$result"
-	[ "$result" = verified ]
+	[ "$result" != verified ] || measure_loads "$1" '^[gs]et'
+	stop_programs
+	sed "1i == log with data.workers=$1" "$REPORT_WORK/log" >>"$REPORT_WORK/details"
+	[ "$result" = verified ] || return 1
+	measure_sealed "$1"
+	echo "== runs with data.workers=$1" | cat - "$REPORT_WORK/runs" >>"$REPORT_WORK/details"
 }
 
 # choose_port DEVICE: puts the port's options before those of --set.
@@ -172,6 +202,7 @@ write_report() {
 	need_root
 	if [ "$DRY_RUN" = 1 ]; then
 		run godwitd "${REPORT_SETTINGS[@]}"
+		echo "with these numbers of workers: ${REPORT_WORKERS:-$(default_workers | xargs)}"
 		return
 	fi
 	PATH=$PATH:$(dirname "$ME"):$(dirname "$ME")/../build
@@ -180,13 +211,14 @@ write_report() {
 	done
 	true 2>/dev/null >>"$REPORT_FILE" || die 1 "cannot write $REPORT_FILE: name another file with --output"
 	REPORT_WORK=$(mktemp -d) || die 1 "cannot create a temporary folder"
-	trap 'stop_programs; rm -rf "$REPORT_WORK"' EXIT
+	trap 'stop_programs; remove_secrets; rm -rf "$REPORT_WORK"' EXIT
 	trap 'exit 130' INT TERM
 	describe_machine "$1" >"$REPORT_WORK/details" 2>&1
 	print_row WORKERS DRIVER QUEUES STEERING OPS/S MISSED RESULT
 	for workers in ${REPORT_WORKERS:-$(default_workers)}; do
 		try_workers "$workers" || code=1
 	done
+	show_speed | tee -a "$REPORT_WORK/table"
 	cat "$REPORT_WORK/table" "$REPORT_WORK/details" | hide_addresses >"$REPORT_FILE" || die 1 "cannot write $REPORT_FILE"
 	echo "the report is in $REPORT_FILE"
 	return $code

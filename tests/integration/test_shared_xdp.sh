@@ -225,7 +225,7 @@ test_what_xdp_cannot_do_is_explained() {
 
 # report ARGUMENT...: prints the exit code.
 report() {
-	code_of in_net a env PATH="$BUILD:$PATH" "$TOP/scripts/godwit-setup" report eth0 --output "$WORK/report" \
+	code_of in_net a env PATH="$BUILD:$PATH" "$TOP/scripts/godwit-setup" report eth0 --output "$WORK/report" --loads sealed-get1 \
 		--bench '--load 2k --warmup 0 --duration 1 --outstanding 16' "$@"
 }
 
@@ -235,6 +235,7 @@ test_a_report_has_a_verified_load_and_no_addresses() {
 	node_stop a
 	expect_equal "exit code" "$(report --workers 1,2 --client "ip netns exec $(net_name hub)")" 0
 	expect_match "row" "$(sed -n 3p "$WORK/report")" '^2 +xdp_native +2 +(mixed|right) +[1-9][0-9]* +[0-9]+ +verified$'
+	expect_match "a login from another machine" "$(cat "$WORK/report")" '2 +sealed-get1 +[0-9]+ +[1-9]'
 	expect_match "counters" "$(cat "$WORK/report")" 'op_get [1-9].*driver node_xdp_received [1-9]'
 	! grep -F -e 10.77.0. -e "$(in_net a cat /sys/class/net/eth0/address)" -e "$(net_name hub)" "$WORK/report" || fail "the report tells too much"
 	expect_equal "exit code without a client" "$(report)" 2

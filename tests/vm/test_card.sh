@@ -170,7 +170,7 @@ test_move_between_two_nodes() {
 
 # report DEVICE ARGUMENT...
 report() {
-	godwit-setup report "$@" --workers "$WORKERS" --output "$WORK/report.log" --set storage.memory=64M --set data.idle=adaptive \
+	godwit-setup report "$@" --workers "$WORKERS" --loads none --output "$WORK/report.log" --set storage.memory=64M --set data.idle=adaptive \
 		--bench '--workers 1 --load 1k --warmup 0 --duration 1 --outstanding 16' || fail "the report has a failure"
 }
 

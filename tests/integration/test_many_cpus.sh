@@ -1,0 +1,106 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# The node, the generator and godwit-setup on large machines, which tests/card/machine plays.
+#
+#	veth "card", with the mock card of NUMA node 0 --- veth "wire"
+# shellcheck source=tests/integration/lib.sh
+. "$(dirname "$0")/lib.sh"
+
+MACHINE=$TOP/tests/card/machine
+PCI=0000:7f:00.0
+LOAD=(--load 20k --duration 0 --verify --sessions 1 --outstanding 2 --take-turns --quiet)
+
+# machine_create CPUS
+machine_create() {
+	build_target "${BUILD#"$TOP"/}/tests/card/mock_card.so"
+	build_target "${BUILD#"$TOP"/}/tests/card/mock_cpus.so"
+	export MOCK_CPUS=$1 MOCK_MACHINE=$WORK/machine MOCK_CARD=$WORK/card MOCK_BUILD=$BUILD
+	local device=$MOCK_CARD/bus/pci/devices/$PCI pages=$MOCK_CARD/mm/hugepages/hugepages-2048kB
+	mkdir -p "$device" "$pages" "$WORK/bin"
+	ln -s uio_pci_generic "$device/driver"
+	echo 0 >"$device/numa_node"
+	echo 0x020000 >"$device/class"
+	echo 4096 >"$pages/free_hugepages"
+	net_create a
+	link_create a card a wire
+	printf '#!/bin/sh\nexec "%s" "%s" "$@"\n' "$MACHINE" "$GODWITD" >"$WORK/godwitd"
+	chmod +x "$WORK/godwitd"
+	GODWITD=$WORK/godwitd
+}
+
+# Prints each CPU that a thread of the node has for itself.
+pinned_cpus() {
+	"$MACHINE" taskset -acp "$(node_pid a)" | sed -n 's/.*: \([0-9]*\)$/\1/p' | sort -nu
+}
+
+# steered_load PROGRAM ARGUMENT...
+steered_load() {
+	in_net a "$MACHINE" "$@" "${LOAD[@]}" --json "$WORK/result" >"$WORK/output" 2>&1 || fail "the generator has failed"
+	expect_match "replies that changed their thread" "$(grep handed_over "$WORK/result")" ': 0$'
+}
+
+# expect_use CPUS WORKERS THREADS
+expect_use() {
+	machine_create "$1"
+	node_start a --set data.port.kind=af_packet --set data.port.device=card --set data.idle=auto --set data.workers="$2" \
+		--set data.port.ring_size=256 --set storage.memory=256M
+	expect_equal "CPUs of workers" "$(pinned_cpus | wc -l)" "$2"
+	expect_equal "the last of them" "$(pinned_cpus | tail -n 1)" $(($1 - 1))
+	steered_load "$BUILD/godwit-bench" --port af_packet:wire --workers "$3"
+	expect_at_most "32 partitions for each worker" $((32 * $2)) "$(sed -n 's/.*"partitions": \([0-9]*\).*/\1/p' "$WORK/result")"
+	steered_load "$BUILD/godwit-bench" --port af_packet:wire --workers 3 --cpus $(($1 - 3))-$(($1 - 1)),0-$(($1 - 4))
+	node_stop a
+	expect_match "doctor" "$("$MACHINE" "$TOP/scripts/godwit-setup" doctor)" "CPUs +$1"
+	expect_match "report" "$(GODWIT_SYSFS=$MOCK_CARD "$MACHINE" "$TOP/scripts/godwit-setup" --dry-run report $PCI --address 10.77.0.2/24)" \
+		"workers: 1 2 4 8 .*$3\$"
+}
+
+test_32_cpus() {
+	expect_use 32 30 16
+}
+
+test_64_cpus() {
+	expect_use 64 62 32
+}
+
+test_192_cpus() {
+	expect_use 192 64 64
+}
+
+test_workers_get_whole_cores_beside_the_card() {
+	GODWITD=$TOP/tests/card/godwitd
+	machine_create 192
+	node_start a --set data.port.kind=pci --set data.port.device=$PCI --set data.idle=auto --set data.workers=2
+	expect_equal "CPUs" "$(pinned_cpus | xargs)" "142 143"
+}
+
+test_a_card_brings_each_reply_to_the_thread_that_asked() {
+	machine_create 32
+	node_start a --set data.port.kind=af_packet --set data.port.device=wire --set data.workers=4
+	steered_load "$TOP/tests/card/godwit-bench" --port pci:$PCI --workers 3
+}
+
+test_a_report_tells_the_peak_and_its_limit() {
+	local row='[0-9]+ +[1-9][0-9]* +[0-9]+% +[0-9.]+ +[0-9]+% +(node|generator|network) +([0-9]+/[0-9]+/[0-9]+\??[[:space:]]+){2}'
+	machine_create 192
+	ln -s "$TOP/tests/card/godwitd" "$WORK/bin"
+	expect_equal "exit code" "$(GODWIT_SYSFS=$MOCK_CARD PATH=$WORK/bin:$BUILD:$PATH code_of in_net a "$MACHINE" "$TOP/scripts/godwit-setup" \
+		report $PCI --address 10.77.0.2/24 --workers 1 --loads get16,sealed-set1 --output "$WORK/report.log" --set storage.memory=16M \
+		--set data.idle=adaptive --bench '--port af_packet:wire --take-turns --warmup 0 --duration 0.5 --outstanding 16')" 0
+	expect_match "report" "$(cat "$WORK/report.log")" "verified.*1 +get16 +${row}1 +sealed-set1 +$row.*192 CPUs.*131072 keys"
+}
+
+# judged NODE_BUSY_US FRAMES GENERATOR_PERCENT: judges a second with 1,000 operations and 100 turns.
+judged() {
+	judge_peak 1000 "$3" <(echo 'busy_us0 7') <(printf 'busy_us0 9\nbusy_us1 %s\noperations 1000\nbusy_turns 100\nframes_received %s\n' "$1" "$2")
+}
+
+test_the_busy_side_is_named_as_the_limit() {
+	# shellcheck source=scripts/setup/speed.sh
+	. "$TOP/scripts/setup/speed.sh"
+	expect_equal "full bursts" "$(judged 990000 3000 95)" "99% 30.0 95% node"
+	expect_equal "small bursts" "$(judged 950000 300 99)" "95% 3.0 99% generator"
+	expect_equal "time to spare" "$(judged 400000 3000 50)" "40% 30.0 50% network"
+}
+
+run_tests
