@@ -57,6 +57,8 @@ static bool is_known(const struct godwit_operation *wanted)
 {
 	uint8_t opcode = wire_opcode_of(wanted);
 
+	if (wanted->opcode == GODWIT_OP_CAS_KEEP_TTL)
+		return wanted->ttl_ms == 0 && wanted->delta >= 0 && wanted->delta <= UINT32_MAX;
 	if (without_unit(wanted->opcode) == (opcode | WITH_FLAGS | WITH_TYPE))
 		return (opcode == WIRE_GET || opcode == WIRE_SET || opcode == WIRE_ADD ||
 			opcode == WIRE_CAS) &&
@@ -129,6 +131,8 @@ static struct wire_request_op wire_view(const struct godwit_operation *wanted, u
 		op.flags |= WIRE_HAS_VERSION;
 		op.version = wanted->version;
 	}
+	if (wanted->opcode == GODWIT_OP_CAS_KEEP_TTL)
+		op.flags |= WIRE_KEEP_TTL;
 	/* Where it is needed it is sent even when it is "never expires". */
 	if ((rule->flags_needed & WIRE_HAS_TTL) ||
 	    ((rule->flags_allowed & WIRE_HAS_TTL) && wanted->ttl_ms != GODWIT_NO_TTL)) {

@@ -242,6 +242,11 @@ enum godwit_opcode {
 	GODWIT_OP_SET_ITEM = 0x502,
 	GODWIT_OP_ADD_ITEM = 0x504,
 	GODWIT_OP_CAS_ITEM = 0x506,
+
+	/* This works like GODWIT_OP_CAS_FLAGS, but takes no ttl_ms: the item keeps its expiry exactly.
+	 * A node of release 0.4.0 or earlier answers GODWIT_UNSUPPORTED.
+	 */
+	GODWIT_OP_CAS_KEEP_TTL = 0x906,
 };
 
 #define GODWIT_ITEM_HASH (INT64_C(1) << 32)

@@ -118,7 +118,7 @@ enum wire_feature {
 	WIRE_FEATURE_FULL_SYNC = 0x400,
 	WIRE_FEATURE_TABLE =
 		0x800, /* The node can use the cluster's table. Clients are not told. */
-	/* KEYS and KEEP_TTL. Only the requests of nodes have this feature, and it is never announced. */
+	/* KEYS, and KEEP_TTL beyond a plain CAS. Only requests of nodes have it; it is never announced. */
 	WIRE_FEATURE_OF_NODES = 0x1000,
 	/* The node seals its datagrams to each other node that has this feature: see wire_seal.h. Clients are not told. */
 	WIRE_FEATURE_SEALS = 0x2000,

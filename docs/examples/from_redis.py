@@ -35,13 +35,13 @@ def read(source: Any, keys: list[bytes]) -> Iterator[tuple[bytes, Any, int]]:
     yield from (item for item in zip(wanted, replies[::2], replies[1::2]) if item[2] not in (0, -2))
 
 
-def store_hash(target: Any, key: bytes, fields: dict[bytes, bytes], ttl_ms: int, replaces: bool) -> bool | Exception:
+def store_hash(target: Any, key: bytes, fields: dict[bytes, bytes], date_ms: int | None, replaces: bool) -> bool | Exception:
     def store(pipe: Any) -> None:
         if replaces or not pipe.exists(key):
             pipe.multi()
             pipe.delete(key).hset(key, mapping=fields)
-            if ttl_ms > 0:
-                pipe.pexpire(key, ttl_ms)
+            if date_ms:
+                pipe.pexpireat(key, date_ms)
     try:
         return bool(target.transaction(store, key))
     except redis.ResponseError as error:
@@ -51,12 +51,15 @@ def store_hash(target: Any, key: bytes, fields: dict[bytes, bytes], ttl_ms: int,
 def copy(source: Any, target: Any, keys: list[bytes], replaces: bool) -> Iterator[tuple[bytes, object]]:
     """Yields each key with an error, or with whether it was stored."""
     writes, strings = target.pipeline(transaction=False), []
+    # Godwit's clock is read before the times to live, so no wait and no difference of the clocks lets a copy outlive its original.
+    seconds, microseconds = target.time()
     for key, value, ttl_ms in read(source, keys):
+        date_ms = seconds * 1000 + microseconds // 1000 + ttl_ms if ttl_ms > 0 else None
         if isinstance(value, bytes):
-            writes.set(key, value, px=ttl_ms if ttl_ms > 0 else None, nx=not replaces)
+            writes.set(key, value, pxat=date_ms, nx=not replaces)
             strings.append(key)
         else:
-            yield key, store_hash(target, key, value, ttl_ms, replaces) if isinstance(value, dict) else value
+            yield key, store_hash(target, key, value, date_ms, replaces) if isinstance(value, dict) else value
     yield from zip(strings, writes.execute(raise_on_error=False))
 
 

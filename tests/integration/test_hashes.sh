@@ -69,6 +69,23 @@ test_hashes_come_from_redis() {
 	hashes check
 }
 
+# The strings of a batch wait for its hashes, and each hash for those before it.
+test_no_copy_outlives_its_key_in_redis() {
+	net_create a
+	lone_node
+	start_redis
+	in_net a /usr/bin/python3 -B - "$TOP/docs/examples/from_redis.py" <<'END'
+import subprocess, sys, redis
+source, target = redis.Redis("127.0.0.1", 6390), redis.Redis("127.0.0.1", 6379)
+for key in range(80):
+    source.set(key, "v") if key % 2 else source.hset(key, mapping={field: "v" for field in range(900)})
+    source.expire(key, 3600)
+subprocess.run([sys.executable, sys.argv[1], "redis://127.0.0.1:6390", "redis://127.0.0.1:6379"], check=True)
+early = [source.pttl(key) - target.pttl(key) for key in range(80)]
+assert -2 <= min(early) and max(early) < 60000, early  # Both servers round to milliseconds.
+END
+}
+
 test_sessions_of_java_and_dotnet_hold_through_moves_and_a_death() {
 	local check
 	resp_cluster --set resp.several_keys=on --set data.mtu=1500

@@ -88,12 +88,14 @@ class AsyncClient:
     def cas(self, key: Key, value: Value, version: int, ttl: Optional[float] = None,
             flags: Optional[int] = None, *, keep_ttl: bool = False) -> Future[Optional[int]]:
         if keep_ttl:
-            make = operation.cas_keeping_ttl(key, value, version, ttl, flags)
+            for_old_node = operation.cas_keeping_ttl(key, value, version, ttl, flags)
+            wanted = operation.CasKeepingExpiry(key, value, version, flags)
 
-            async def read_ttl_and_store() -> Optional[int]:
-                return await self._run(make(await self.ttl(key)))
+            async def store() -> Optional[int]:
+                stored = await self._run(wanted)
+                return await self._run(for_old_node(await self.ttl(key))) if stored == 0 else stored
 
-            return self._attach().create_task(read_ttl_and_store())
+            return self._attach().create_task(store())
         return self._run(operation.cas(key, value, version, ttl, flags))
 
     def append(self, key: Key, value: Value) -> Future[Optional[int]]:

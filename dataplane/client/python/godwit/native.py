@@ -62,6 +62,7 @@ class Opcode(enum.IntEnum):
     ADD_FLAGS = 0x104
     REPLACE_FLAGS = 0x105
     CAS_FLAGS = 0x106
+    CAS_KEEP_TTL = 0x906
 
 
 class Options(ctypes.Structure):

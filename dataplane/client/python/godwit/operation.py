@@ -176,6 +176,18 @@ def cas(key: Key, value: Value, version: int, ttl: Optional[float] = None, flags
     return Operation(Opcode.CAS, key, _version, None, value=value, ttl=ttl, version=_checked_version(version), flags=flags)
 
 
+class CasKeepingExpiry(Operation[Optional[int]]):
+    """The owner keeps the item's expiry. The outcome is 0 if that node is too old for this; cas_keeping_ttl() is for it."""
+    __slots__ = ()
+
+    def __init__(self, key: Key, value: Value, version: int, flags: Optional[int]) -> None:
+        super().__init__(Opcode.CAS, key, _version, None, value=value, version=_checked_version(version), flags=flags)
+        self.native.opcode = Opcode.CAS_KEEP_TTL
+
+    def outcome(self, result: native.Result) -> Optional[int]:
+        return 0 if result.status == Status.UNSUPPORTED else super().outcome(result)
+
+
 def cas_keeping_ttl(key: Key, value: Value, version: int, ttl: Optional[float],
                     flags: Optional[int]) -> Callable[[Optional[float]], Operation[Optional[int]]]:
     """Checks the arguments of cas(keep_ttl=True). Returns a function that makes the operation from the result of ttl(key).
