@@ -75,6 +75,7 @@ struct godwit {
 	struct client_value_sizes value_sizes; /* of what was read lately, or written before that */
 
 	struct client_transfer_list transfers; /* in the order of their turns */
+	struct client_guess guess;
 	uint32_t transfers_active;
 	uint32_t parts_max;     /* under way for each value; 0 without client_transfer_follow_progress() */
 	uint32_t upload_number; /* of the last one */
@@ -134,9 +135,7 @@ void client_complete(struct godwit *client, struct client_operation *operation,
 /* The same with nothing but a status. */
 void client_complete_status(struct godwit *client, struct client_operation *operation,
 			    enum godwit_status status);
-/* Settles that 'operation', which was certainly not executed, ends with 'status'; the next
- * client_process() completes it.
- */
+/* Settles that 'operation' ends with 'status'; the next client_process() completes it. */
 void client_complete_later(struct godwit *client, struct client_operation *operation,
 			   enum godwit_status status);
 

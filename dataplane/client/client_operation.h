@@ -59,6 +59,8 @@ struct client_operation {
 	uint16_t key_size;
 	uint16_t key_offset;
 	uint32_t wire_size;
+	/* A PUT_PART leaves its last part.size bytes in the whole value, here. Others have NULL. */
+	const uint8_t *tail;
 	uint8_t *wire; /* the request operation as it is sent: 'bytes', or made of it */
 	uint8_t bytes[];
 };
@@ -66,6 +68,17 @@ struct client_operation {
 static inline const uint8_t *client_operation_key(const struct client_operation *operation)
 {
 	return operation->wire + operation->key_offset;
+}
+
+/* Writes the 'wire_size' bytes that are sent. */
+static inline void client_operation_write(const struct client_operation *operation, uint8_t *to)
+{
+	const uint32_t head_size =
+		operation->wire_size - (operation->tail ? operation->part.size : 0);
+
+	memcpy(to, operation->wire, head_size);
+	if (operation->tail)
+		memcpy(to + head_size, operation->tail, operation->part.size);
 }
 
 /* For the maker of a part: where its value is to be written. */

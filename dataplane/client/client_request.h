@@ -49,7 +49,7 @@ struct client_request {
 	bool has_value;         /* in its reply */
 	bool is_fence;
 	uint32_t reply_size_max;
-	uint32_t frames; /* that it or its reply is expected to take */
+	uint32_t frames;             /* that it is charged for */
 	struct client_segments *cut; /* NULL unless it is long */
 	uint32_t charge; /* its part of the client's 'charged' */
 	uint32_t op_count;
@@ -58,6 +58,7 @@ struct client_request {
 	uint32_t size;                        /* of 'bytes' */
 	struct client_operation **operations; /* NULL for one that is resolved */
 	uint8_t *opcodes;
+	/* A long request has only its header here. */
 	uint8_t *bytes;
 };
 

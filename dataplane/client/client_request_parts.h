@@ -27,7 +27,9 @@ static inline uint32_t sent_size_of(const struct client_request *request, uint32
 
 /* ---- client_request.c ---- */
 
-/* It is in the node's socket, which is taken to be like this one, or its reply is here. */
+/* Its reply is here, or it is in the node's socket. That is taken to be like this one, unless the
+ * node has said that it has room.
+ */
 void client_request_charge(struct godwit *client, struct client_request *request);
 
 /* For a request that is in no list. */

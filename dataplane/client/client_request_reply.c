@@ -202,7 +202,7 @@ static void take_reply(struct godwit *client, const struct client_request *reque
 
 	if (wire_status_is_refusal(reply->status)) {
 		operation->refusal = (enum godwit_status)reply->status;
-		if (operation->part_of)
+		if (operation->part_of && operation->part_of->operation->deadline_us != 0)
 			operation->part_of->operation->refusal = operation->refusal;
 	}
 	if (reply->status == WIRE_RETRY) {
@@ -212,7 +212,8 @@ static void take_reply(struct godwit *client, const struct client_request *reque
 	} else if (reply->status == WIRE_NOT_OWNER) {
 		redirect(client, operation, session->address, reply);
 	} else if (reply->status == WIRE_TOO_LARGE && request->op_count > 1 &&
-		   wire_opcode_rule(operation->opcode)->returns_value) {
+		   wire_opcode_rule(operation->opcode)->returns_value && !operation->transfer &&
+		   wire_outline_of(reply).size < session->long_size_max) {
 		ask_with_more_room(client, request, operation);
 	} else if (reply->status == WIRE_UNAVAILABLE &&
 		   look_elsewhere(client, session, operation)) {
@@ -388,6 +389,8 @@ bool client_request_resolve(struct godwit *client, struct client_request *reques
 	if (!read_replies(request, op_count, body, body_size, replies))
 		return false;
 	note_answered(client, request);
+	if (request->cut || body_size > request->session->datagram_size_max)
+		request->session->long_passed_us = client->now_us;
 	for (uint32_t i = 0; i < op_count; i++)
 		if (request->operations[i] && is_limited(request, i))
 			unwrap_limited(client, request->session, &replies[i]);

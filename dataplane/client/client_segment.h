@@ -11,17 +11,22 @@
 struct client_segments {
 	uint32_t path_size; /* for which they were cut; 0 = they were not yet */
 	uint32_t count;
+	/* The kernel has taken so many of them in the present transmission. */
+	uint32_t sent;
 	struct client_datagram segments[WIRE_JOINER_FRAGMENTS_MAX];
 	uint8_t bytes[WIRE_JOINED_SIZE_MAX +
 		      WIRE_JOINER_FRAGMENTS_MAX *
-			      (WIRE_SEGMENT_HEADER_SIZE + WIRE_FRAGMENT_HEADER_SIZE)];
+			      (WIRE_SEGMENT_HEADER_SIZE + WIRE_FRAGMENT_HEADER_SIZE) +
+		      WIRE_FRAGMENT_HEADER_SIZE];
 };
 
 /* Whether the operation fits no frame of the node, but may be sent to it in segments. */
 bool client_segment_suits(const struct client_session *session,
 			  const struct client_operation *operation);
 
-/* Cuts a datagram, sealed if the handle is, for a path that takes 'path_size' bytes. */
+/* Cuts a datagram, sealed if the handle is, for a path that takes 'path_size' bytes. The segments
+ * get one size where padding allows it, so that those of equal datagrams form one series.
+ */
 void client_segment_cut(struct godwit *client, struct client_segments *cut,
 			struct client_datagram datagram, uint32_t path_size);
 

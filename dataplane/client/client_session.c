@@ -248,6 +248,8 @@ static bool open_session(struct godwit *client, struct client_session *session,
 	session->boot_id = grant->boot_id;
 	session->node_ipv4 = grant->ipv4;
 	session->has_slots = grant->features & WIRE_FEATURE_SLOTS;
+	session->has_room = grant->features & WIRE_HELLO_HAS_ROOM;
+	session->series = (struct client_series){ 0 };
 	session->is_unreached = false;
 	session->worker_count = grant->worker_count;
 	session->value_size_max = grant->value_size_max;

@@ -14,6 +14,7 @@
 #include "dataplane/client/client_operation.h"
 #include "dataplane/client/client_pace.h"
 #include "dataplane/client/client_path.h"
+#include "dataplane/client/client_series.h"
 #include "dataplane/wire/wire_codec.h"
 
 struct godwit;
@@ -81,6 +82,8 @@ struct client_session {
 	uint64_t boot_id;   /* 0 = no session was ever granted */
 	uint32_t node_ipv4; /* the alias of the node's address in the map; 0 = not told */
 	bool has_slots;     /* Its node places keys by wire_slot.h. */
+	/* Its node has said WIRE_HELLO_HAS_ROOM. */
+	bool has_room;
 	uint32_t datagram_size_max;
 	uint32_t long_size_max; /* of a write, or the reply to a read; at least datagram_size_max */
 	uint32_t value_size_max;
@@ -90,6 +93,9 @@ struct client_session {
 
 	struct client_pace pace;
 	struct client_path path;
+	struct client_series series;
+	/* A long request or reply last arrived at this time. */
+	uint64_t long_passed_us;
 	uint64_t short_until_us; /* see client_segment_suspect(); 0 = datagrams may be long */
 
 	struct client_operation_list queue; /* not yet in a datagram */

@@ -4,10 +4,20 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/udp.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+/* Every kernel with UDP_SEGMENT takes a message of so many packets and bytes. */
+#define SERIES_COUNT_MAX 64u
+#define SERIES_SIZE_MAX 65000u
+
+struct envelope {
+	union socket_name name;
+	_Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(uint16_t))];
+};
 
 /* Fragments are of no use, a Godwit node drops them: the kernel shall refuse too long datagrams. */
 static int configure(struct client_socket *sock, int fd, const struct node_address *local)
@@ -87,34 +97,69 @@ void client_socket_close(struct client_socket *sock)
 	*sock = (struct client_socket){ .fd = -1 };
 }
 
+/* Returns how many datagrams form one message: all but the last have the size of the first. */
+static size_t series_count(const struct client_datagram *datagrams, size_t count)
+{
+	const size_t size = datagrams[0].size;
+	size_t i = 1;
+
+	while (i < count && datagrams[i].may_join && i < SERIES_COUNT_MAX &&
+	       (i + 1) * size <= SERIES_SIZE_MAX && datagrams[i - 1].size == size &&
+	       datagrams[i].size > 0 && datagrams[i].size <= size &&
+	       node_address_equals(&datagrams[i].address, &datagrams[0].address))
+		i++;
+	return i;
+}
+
+static void ask_to_cut(struct msghdr *message, struct envelope *envelope, uint16_t size)
+{
+	const struct cmsghdr head = { .cmsg_len = CMSG_LEN(sizeof(size)),
+				      .cmsg_level = SOL_UDP,
+				      .cmsg_type = UDP_SEGMENT };
+
+	message->msg_control = memset(envelope->control, 0, sizeof(envelope->control));
+	message->msg_controllen = sizeof(envelope->control);
+	memcpy(envelope->control, &head, sizeof(head));
+	memcpy(envelope->control + CMSG_LEN(0), &size, sizeof(size));
+}
+
 int client_socket_send(struct client_socket *sock, const struct client_datagram *datagrams,
 		       size_t count)
 {
-	struct mmsghdr messages[CLIENT_SOCKET_BURST];
-	union socket_name names[CLIENT_SOCKET_BURST];
-	struct iovec vectors[CLIENT_SOCKET_BURST];
+	struct mmsghdr messages[CLIENT_SOCKET_SEND_MAX];
+	struct envelope envelopes[CLIENT_SOCKET_SEND_MAX];
+	struct iovec vectors[CLIENT_SOCKET_SEND_MAX];
 	const int family = node_address_family(&sock->local);
+	unsigned int made = 0;
 	int sent;
 
 	if (!client_socket_is_own(sock))
 		return -EAGAIN;
-	if (count > CLIENT_SOCKET_BURST)
-		count = CLIENT_SOCKET_BURST;
-	for (size_t i = 0; i < count; i++) {
-		const socklen_t name_size =
-			node_address_to_socket(&datagrams[i].address, family, &names[i]);
-
+	if (count > CLIENT_SOCKET_SEND_MAX)
+		count = CLIENT_SOCKET_SEND_MAX;
+	for (size_t i = 0; i < count; i++)
 		vectors[i] =
 			(struct iovec){ (void *)(uintptr_t)datagrams[i].bytes, datagrams[i].size };
-		messages[i] = (struct mmsghdr){ .msg_hdr = { .msg_name = &names[i],
-							     .msg_namelen = name_size,
-							     .msg_iov = &vectors[i],
-							     .msg_iovlen = 1 } };
+	for (size_t i = 0; i < count; made++) {
+		struct msghdr *message = &messages[made].msg_hdr;
+		union socket_name *name = &envelopes[made].name;
+
+		*message = (struct msghdr){
+			.msg_name = name,
+			.msg_namelen = node_address_to_socket(&datagrams[i].address, family, name),
+			.msg_iov = &vectors[i],
+			.msg_iovlen = series_count(datagrams + i, count - i),
+		};
+		if (message->msg_iovlen > 1)
+			ask_to_cut(message, &envelopes[made], (uint16_t)datagrams[i].size);
+		i += message->msg_iovlen;
 	}
 	do
-		sent = sendmmsg(sock->fd, messages, (unsigned int)count, 0);
+		sent = sendmmsg(sock->fd, messages, made, 0);
 	while (sent < 0 && errno == EINTR);
-	return sent < 0 ? -errno : sent;
+	if (sent < 0)
+		return -errno;
+	return sent < (int)made ? (int)(messages[sent].msg_hdr.msg_iov - vectors) : (int)count;
 }
 
 size_t client_socket_receive(struct client_socket *sock, struct client_datagram *datagrams)
@@ -129,7 +174,7 @@ size_t client_socket_receive(struct client_socket *sock, struct client_datagram 
 
 		datagrams[count++] = (struct client_datagram){
 			node_address_of_socket(&packet.from->any), packet.bytes,
-			packet.size > CLIENT_DATAGRAM_SIZE_MAX ? 0 : packet.size
+			.size = packet.size > CLIENT_DATAGRAM_SIZE_MAX ? 0 : packet.size
 		};
 	}
 	return count;

@@ -13,6 +13,8 @@
 
 /* Datagrams per system call. */
 #define CLIENT_SOCKET_BURST 32u
+/* One call sends so many if they are segments. */
+#define CLIENT_SOCKET_SEND_MAX 128u
 /* Bytes of the largest UDP payload the client sends or takes in: a jumbo frame's, and some more. */
 #define CLIENT_DATAGRAM_SIZE_MAX 16384u
 
@@ -30,6 +32,8 @@ struct client_datagram {
 	struct node_address address;
 	const uint8_t *bytes;
 	size_t size;
+	/* It may leave in one message with those before it: see client_series.h. */
+	bool may_join;
 };
 
 /* False in a child process, until client_socket_renew(). */
@@ -58,7 +62,7 @@ bool client_socket_renew(struct client_socket *socket);
 /* Accepts one that could not be opened. */
 void client_socket_close(struct client_socket *socket);
 
-/* Sends up to CLIENT_SOCKET_BURST datagrams; returns how many the kernel took. When that is none:
+/* Sends up to CLIENT_SOCKET_SEND_MAX datagrams; returns how many the kernel took. When that is none:
  * -errno of the first.
  */
 int client_socket_send(struct client_socket *socket, const struct client_datagram *datagrams,

@@ -17,6 +17,10 @@ struct wire_hello {
 	bool knows_slots;
 };
 
+/* This bit of 'features' says that the port of the answering worker holds a megabyte of requests. */
+#define WIRE_HELLO_HAS_ROOM 0x80000000u
+#define WIRE_HELLO_ROOM_SIZE (1u << 20)
+
 struct wire_hello_reply {
 	uint64_t client_nonce; /* the HELLO's */
 	uint64_t challenge;

@@ -20,6 +20,8 @@
 
 /* Bytes of a part, unless it is the last one. */
 #define WIRE_PART_SIZE_MIN 256u
+/* A node stores values in parts of this size, so requests for the same ones cost it least. */
+#define WIRE_PART_SIZE_BEST 8164u
 /* Uploads that one session may have open at a worker. */
 #define WIRE_UPLOADS_MAX 4u
 
@@ -82,8 +84,8 @@ static inline struct wire_upload wire_upload_read(const uint8_t *value)
 	return (struct wire_upload){ wire_get_u32(value), wire_get_u32(value + 4) };
 }
 
-/* An owner outlines the value in its TOO_LARGE to the GET of a node's own client, if the reply has room.
- * The version is never a CAS value.
+/* An owner outlines the value in its TOO_LARGE to a GET, if the reply has room and the client is
+ * a node or takes segments. The version is never a CAS value.
  *
  *      0 version u64 | 8 size u32 | 12 client_flags u32
  */

@@ -62,6 +62,11 @@ struct wire_transfer {
 	 * If a part is late or refused, the write gets NO_UPLOAD, and is named again when all parts are answered.
 	 */
 	bool is_eager;
+	/* The caller may set this after wire_transfer_init_read(). The read then asks for so many bytes
+	 * at once, and the first reply tells size and version. If another reply disagrees with that
+	 * one, a new round begins without a guess.
+	 */
+	uint32_t guess;
 
 	/* The caller may read these. */
 	bool is_read;

@@ -82,7 +82,7 @@ int client_socket_send(struct client_socket *socket, const struct client_datagra
 	size_t taken = count;
 
 	(void)socket;
-	FUZZ_CHECK(count >= 1 && count <= CLIENT_SOCKET_BURST);
+	FUZZ_CHECK(count >= 1 && count <= CLIENT_SOCKET_SEND_MAX);
 	story->send_mood = 0;
 	if ((mood & 3) == 1)
 		return -errors[mood >> 2 & 3];
@@ -107,8 +107,8 @@ size_t client_socket_receive(struct client_socket *socket, struct client_datagra
 	for (size_t i = 0; i < count; i++) {
 		const struct fuzz_packet *packet = &story->inbox[i];
 
-		datagrams[i] =
-			(struct client_datagram){ packet->address, packet->bytes, packet->size };
+		datagrams[i] = (struct client_datagram){ packet->address, packet->bytes,
+							 .size = packet->size };
 	}
 	story->inbox_count = 0;
 	return count;

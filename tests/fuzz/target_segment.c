@@ -44,7 +44,8 @@ static void step(struct fuzz_reader *reader, struct godwit *client, struct node_
 	client->now_us += 1000 * passed_ms;
 	if (wire_is_segment(segment.payload, segment.size))
 		client_segment_take(
-			client, &(struct client_datagram){ address, segment.payload, segment.size },
+			client,
+			&(struct client_datagram){ address, segment.payload, .size = segment.size },
 			check_joined);
 	unit_cluster_advance(&cluster, passed_ms);
 	unit_cluster_send(&cluster, frame, unit_frame(frame, &peer, 0, &segment));

@@ -6,6 +6,7 @@
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
 #include "dataplane/wire/wire_part.h"
+#include "dataplane/wire/wire_transfer.h"
 #include "storage/limits.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -188,6 +189,47 @@ static void check_map(const uint8_t *data, size_t size)
 		check_map_again(&reply);
 }
 
+/* A read with any guess gets any replies. It must place each byte of the value exactly once. */
+static void check_read(const uint8_t *data, size_t size)
+{
+	enum { UNIT = 64, PART_SIZE = 8 * UNIT, WINDOW = 8 };
+	static const uint8_t statuses[] = { WIRE_OK, WIRE_RETRY, WIRE_BAD_REQUEST,
+					    WIRE_VERSION_MISMATCH };
+	struct fuzz_reader reader = fuzz_reader(data, size);
+	uint8_t value[WIRE_PART_TOTAL_SIZE + 2 * PART_SIZE] = { 0 };
+	struct wire_transfer_part open[WINDOW + 1];
+	struct wire_transfer read;
+	uint64_t missing = 0;
+
+	wire_transfer_init_read(&read, (struct wire_transfer_limits){ PART_SIZE, WINDOW, 1 });
+	read.guess = fuzz_u8(&reader) * UNIT;
+	while (fuzz_left(&reader) > 0 && !wire_transfer_is_over(&read)) {
+		const uint8_t choice = fuzz_u8(&reader), total = fuzz_u8(&reader);
+		const struct wire_reply_op reply = { .status = statuses[total / 64],
+						     .version = 1u + choice / 128,
+						     .value = value,
+						     .value_size = WIRE_PART_TOTAL_SIZE +
+								   choice % 16u * UNIT };
+		struct wire_transfer_bytes bytes = { 0 };
+		uint32_t i;
+
+		while (wire_transfer_next(&read, 0, &open[read.open]))
+			;
+		FUZZ_CHECK(read.open > 0);
+		i = choice / 16u % read.open;
+		wire_put_u32(value, total % 64u * UNIT);
+		if (wire_transfer_take(&read, &open[i], &reply, &bytes) == WIRE_TRANSFER_SIZED)
+			missing = (UINT64_C(1) << read.total / UNIT) - 1;
+		open[i] = open[read.open];
+		FUZZ_CHECK(bytes.offset + bytes.size <= read.total);
+		for (uint32_t at = bytes.offset; at < bytes.offset + bytes.size; at += UNIT) {
+			FUZZ_CHECK(missing >> at / UNIT & 1);
+			missing ^= UINT64_C(1) << at / UNIT;
+		}
+	}
+	FUZZ_CHECK(!wire_transfer_is_over(&read) || read.status != WIRE_OK || missing == 0);
+}
+
 static void (*const checks[])(const uint8_t *data, size_t size) = {
 	check_header, check_request_ops, check_reply_ops, check_hello, check_forward, check_map,
 };
@@ -198,5 +240,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	if (size >= 1 && size <= BODY_SIZE_MAX)
 		checks[data[0] % CHECK_COUNT](data + 1, size - 1);
+	check_read(data, size);
 	return 0;
 }

@@ -341,7 +341,11 @@ case_clean() {
 
 # An interpreter that was built without a sanitizer cannot load a library with one.
 skip_when_sanitized() {
-	! nm -D "$BUILD/libgodwit.so" | grep -q __asan || skip "built with a sanitizer"
+	! is_sanitized || skip "built with a sanitizer"
+}
+
+is_sanitized() {
+	nm -D "$BUILD/libgodwit.so" | grep -q __asan
 }
 
 show_logs() {

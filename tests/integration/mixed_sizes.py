@@ -1,17 +1,22 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Writes and reads values of 100 bytes to 1 MB in pipelines, through both TCP ports of all hosts, and compares every byte.
+"""Writes and reads values of 100 bytes to 1 MB in pipelines, through all ports of all hosts, and compares every byte.
 
 Usage: mixed_sizes.py FOLDER HOST...
 
 It adds a line to FOLDER/rounds after each round, and ends when FOLDER/stop exists. A connection may break only after FOLDER/restarted or
 FOLDER/killed was made, and a command may fail only after the latter. A wrong or an outdated value is never allowed.
 """
+import os
 import random
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from resp_link import Link
+
+# Python cannot load a library that was built with a sanitizer.
+if HAS_LIBRARY := bool(os.getenv("GODWIT_LIBRARY")):
+    import godwit
 
 SIZES = (100, 1300, 1400, 2000, 4096, 8100, 8200, 8900, 16385, 32768, 65536, 100000, 300000, 1000000)
 CLIENTS = 4
@@ -71,15 +76,35 @@ class Memcached(Link):
         return values
 
 
+class Library:
+    def __init__(self, hosts: list[str]) -> None:
+        self.client = godwit.Client(hosts, timeout=20, connect_timeout=0)
+
+    def store(self, values: list[tuple[bytes, bytes]]) -> None:
+        try:
+            self.client.set_many(dict(values))
+        except godwit.GodwitError as error:
+            raise Refused from error
+
+    def fetch(self, keys: list[bytes]) -> list[bytes]:
+        try:
+            return list(self.client.execute(map(godwit.operation.get, keys)))
+        except godwit.GodwitError as error:
+            raise Refused from error
+
+
 class Client:
     def __init__(self, number: int, folder: Path, hosts: list[str]) -> None:
         self.folder, self.hosts = folder, hosts
         self.random = random.Random(number)
+        self.library = Library(hosts) if HAS_LIBRARY else None
         self.keys = [b"mixed:%d:%d" % (number, i) for i in range(KEYS)] + [SHARED]
         self.stored: dict[bytes, int] = {}
         self.unanswered: set[int] = set()  # These writes may take effect at any time.
 
-    def connect(self) -> Redis | Memcached:
+    def connect(self) -> Redis | Memcached | Library:
+        if self.library and self.random.random() < 1 / 3:
+            return self.library
         kind = Redis if self.random.random() < 0.5 else Memcached
         return kind(f"{self.random.choice(self.hosts)}:{kind.PORT}")
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Values of 100 bytes to 1 MB go through both TCP ports of the cluster of docs/production.md, and mixed_sizes.py compares every byte.
+# Values of 100 bytes to 1 MB go through all ports of the cluster of docs/production.md, and mixed_sizes.py compares every byte.
 # shellcheck source=tests/integration/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/integration/cluster_lib.sh
@@ -18,6 +18,8 @@
 PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=500
 
 mixed_load_start() {
+	local -x PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$TOP/dataplane/client/python GODWIT_LIBRARY=$BUILD/libgodwit.so
+	! is_sanitized || GODWIT_LIBRARY=
 	ip netns exec "$(net_name hub)" python3 "$TOP/tests/integration/mixed_sizes.py" "$WORK" 10.77.0.{1,2,3} >"$WORK/mixed" 2>&1 &
 	MIXED_PID=$!
 	echo $MIXED_PID >>"$WORK/pids"

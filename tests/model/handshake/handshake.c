@@ -206,7 +206,7 @@ size_t client_socket_receive(struct client_socket *sock, struct client_datagram 
 	received = inbox.size ? inbox : pongs[--pong_count];
 	inbox.size = 0;
 	datagrams[0] = (struct client_datagram){ node_address_ipv4(UNIT_NODE_IPV4, UNIT_NODE_PORT),
-						 received.bytes, received.size };
+						 received.bytes, .size = received.size };
 	return 1;
 }
 

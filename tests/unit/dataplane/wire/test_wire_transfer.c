@@ -72,6 +72,10 @@ static void get_part(const struct wire_request_op *op, struct wire_reply_op *rep
 		reply->status = WIRE_VERSION_MISMATCH;
 		return;
 	}
+	if (get.offset > world.total) {
+		reply->status = WIRE_BAD_REQUEST;
+		return;
+	}
 	if (size > world.total - get.offset)
 		size = world.total - get.offset;
 	wire_put_u32(world.reply, world.total);
@@ -335,12 +339,42 @@ static void any_order_and_any_trouble_give_the_value(void)
 	}
 }
 
+static void a_right_guess_asks_for_all_parts_at_once(void)
+{
+	begin(WIRE_GET);
+	overwrite(4500);
+	world.transfer.guess = 5 * PART_SIZE;
+	send_all();
+	CU_ASSERT_EQUAL(world.requests, 5);
+	while (world.open_count > 0)
+		answer(world.open_count - 1, WIRE_OK);
+	finish();
+	CU_ASSERT_EQUAL(world.requests, 5);
+}
+
+static void any_guess_gives_one_version_of_the_value(void)
+{
+	for (uint32_t i = 0; i < 20 * 12 * 7 * 3; i++) {
+		begin(WIRE_GET);
+		overwrite(i % 20 * 500);
+		world.transfer.guess = i / 20 % 12 * PART_SIZE;
+		world.room = i % 11 == 0 ? 700 : PART_SIZE;
+		send_all();
+		answer(i % 7 % world.open_count, i % 13 == 0 ? WIRE_RETRY : WIRE_OK);
+		if (i % 3 != 0 && !wire_transfer_is_over(&world.transfer))
+			overwrite(world.total / (i % 3));
+		finish();
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(an_eager_write_that_came_too_early_repeats_only_what_is_missing),
 		UNIT_TEST(only_its_own_answer_ends_an_eager_write),
 		UNIT_TEST(a_read_asks_for_each_part_once),
+		UNIT_TEST(a_right_guess_asks_for_all_parts_at_once),
+		UNIT_TEST(any_guess_gives_one_version_of_the_value),
 		UNIT_TEST(short_parts_do_not_restart_a_read),
 		UNIT_TEST(a_replaced_value_is_read_anew),
 		UNIT_TEST(a_lost_upload_is_sent_again),

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Finds out whether a port may be sent many packets as one message (UDP_SEGMENT).
+ *
+ * Such a series passes the kernel once, and is cut by the card or at the receiving socket. But a
+ * veth hands it uncut to a node on af_packet, and some kernels and devices refuse it. So a session
+ * that has long datagrams sends two PINGs as a series. The second gets a PONG only if it was cut.
+ */
+#ifndef DATAPLANE_CLIENT_CLIENT_SERIES_H
+#define DATAPLANE_CLIENT_CLIENT_SERIES_H
+
+#include "dataplane/wire/wire_codec.h"
+
+/* All zeros mean that nothing is known. */
+struct client_series {
+	bool passes;
+	uint64_t probe_after_us;
+};
+
+struct client_session;
+struct godwit;
+
+/* Sends the PINGs, unless series are known to pass or they were sent lately. */
+void client_series_probe(struct godwit *client, struct client_session *session);
+
+/* Returns false if the PONG answers no probe. */
+bool client_series_on_pong(struct client_session *session, const struct wire_header *header);
+
+#endif

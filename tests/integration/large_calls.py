@@ -1,0 +1,127 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Checks how libgodwit moves large values, through a relay that withholds the replies for which the library must not wait.
+
+Usage: large_calls.py NODE CHECK...
+"""
+import contextlib
+import os
+import random
+import socket
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+
+import godwit
+
+NODE, RELAY = (sys.argv[1], 7700), ("127.0.0.2", 7700)
+SEGMENT, HEADER_SIZE, SEGMENT_HEADERS_SIZE, UDP_GRO = 0x41, 24, 12, 104
+REQUEST, REPLY = 3, 4
+GET, SET, CAS, GET_PART, PUT_PART = 1, 2, 6, 13, 14
+SIZES = (0, 100, 1400, 8164, 8192, 8193, 8860, 8900, 16328, 16329, 32768, 500000, 1000000)
+
+
+def is_of(packet: bytes, kind: int, opcode: int) -> bool:
+    """Whether the packet begins a datagram of this kind with this operation."""
+    if packet[1] == SEGMENT:
+        packet = b"" if any(packet[10:12]) else packet[SEGMENT_HEADERS_SIZE:]
+    return len(packet) > HEADER_SIZE and (packet[2], packet[HEADER_SIZE]) == (kind, opcode)
+
+
+class Relay:
+    def __init__(self) -> None:
+        self.drops: Callable[[bytes], bool] = lambda _: False
+        self.packets: list[bytes] = []
+        self.longest_message = 0
+        self.socket = socket.socket(type=socket.SOCK_DGRAM)
+        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 << 20)
+        self.socket.setsockopt(socket.SOL_UDP, UDP_GRO, 1)
+        self.socket.bind(RELAY)
+        threading.Thread(target=self.run, daemon=True).start()
+
+    def run(self) -> None:
+        client = NODE
+        while True:
+            message, control, _, sender = self.socket.recvmsg(65536, 64)
+            size = int.from_bytes(control[0][2], sys.byteorder) if control else len(message)
+            if sender != NODE:
+                client, self.longest_message = sender, max(self.longest_message, len(message))
+            for packet in (message[at:at + size] for at in range(0, len(message), size)):
+                if packet[1] != SEGMENT and packet[2] not in (REQUEST, REPLY):  # The client must not learn the way around the relay.
+                    packet = packet.replace(socket.inet_aton(NODE[0]), socket.inet_aton(RELAY[0]))
+                self.packets.append(packet)
+                if not self.drops(packet):
+                    self.socket.sendto(packet, client if sender == NODE else NODE)
+
+    @contextlib.contextmanager
+    def client(self, drops: Callable[[bytes], bool] = lambda _: False) -> Iterator[godwit.Client]:
+        self.drops, self.packets = drops, []
+        with godwit.Client(RELAY[0], timeout=20) as client:
+            yield client
+
+
+def store_and_read(client: godwit.Client) -> None:
+    """Each third GET of a size is guessed, and so is the first of the next size, until the handle has stopped guessing."""
+    values = {f"size-{size}": os.urandom(size) for size in SIZES}
+    client.set_many(values)
+    assert client.get_many(values) == values
+    for key, value in values.items():
+        version = client.set(key, value[::-1], flags=7)
+        for _ in range(3):
+            assert client.get_item(key, with_flags=True) == (value[::-1], version, 7), key
+
+
+def eager(relay: Relay) -> None:
+    value = os.urandom(32768)
+    with relay.client(lambda packet: is_of(packet, REPLY, PUT_PART)) as client:
+        client.set("k", value)
+        assert len({packet for packet in relay.packets if is_of(packet, REQUEST, PUT_PART)}) == 5
+        assert client.get("k") == value
+        client.set("k", value)
+        assert relay.longest_message > 32000, "the parts have not left together"
+
+
+def outline(relay: Relay) -> None:
+    with relay.client() as client:
+        client.set("k", bytes(32768))
+        assert client.get("k") == bytes(32768)
+        assert {packet[HEADER_SIZE + 1] for packet in relay.packets if is_of(packet, REQUEST, GET_PART)} == {1}, "a part names no version"
+
+
+def guess(relay: Relay) -> None:
+    value = os.urandom(32768)
+    for other in (None, *map(os.urandom, SIZES)):
+        with relay.client() as client:
+            client.set("k", value)
+            client.execute([godwit.operation.delete("other") if other is None else godwit.operation.set("other", other)])
+            assert client.get("k") == client.get("k") == value
+            relay.drops = lambda packet: is_of(packet, REQUEST, GET)
+            assert client.get("k") == value
+            assert client.get("other") == other
+
+
+def loss(relay: Relay) -> None:
+    with relay.client(lambda _: random.random() < 0.01) as client:
+        store_and_read(client)
+
+
+def direct(_: Relay) -> None:
+    with godwit.Client(NODE[0], timeout=20) as client:
+        store_and_read(client)
+        assert client.cas("k", b"new", client.set("k", b"old", ttl=100), keep_ttl=True) and 50 < (client.ttl("k") or 0) < 150
+
+
+def expiry(relay: Relay) -> None:
+    for size in (3, 4096, 32768):
+        with relay.client() as client:
+            version = client.set("k", b"old", ttl=100)
+            late = time.monotonic() + 0.2
+            relay.drops = lambda packet: is_of(packet, REQUEST, CAS) and time.monotonic() < late
+            assert client.cas("k", bytes(size), version, keep_ttl=True)
+            assert 50 < (client.ttl("k") or 0) < 99.81 and client.get("k") == bytes(size)
+
+
+if __name__ == "__main__":
+    the_relay = Relay()
+    for name in sys.argv[2:]:
+        globals()[name](the_relay)
