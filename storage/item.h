@@ -54,13 +54,16 @@ static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the low 6 bytes of an 
 static_assert(ITEM_BODY_SIZE_MAX <= ITEM_VALUE_SIZE_MASK, "the body's size fits");
 
 enum item_flag {
-	ITEM_USED = 1 << 0,      /* an operation has found the key since it was inserted */
-	ITEM_VISITED = 1 << 1,   /* one has since the eviction hand last passed */
-	ITEM_RETIRED = 1 << 2,   /* unpublished; freed after a grace period. Set in a free block, too */
+	ITEM_USED = 1 << 0,    /* an operation has found the key since it was inserted */
+	ITEM_VISITED = 1 << 1, /* one has since the eviction hand last passed */
+	ITEM_RETIRED =
+		1 << 2, /* unpublished; freed after a grace period. Set in a free block, too */
 	ITEM_TOMBSTONE = 1 << 3, /* of an import: the key was removed; expired for whoever looks */
 	ITEM_PART = 1 << 4,      /* some bytes of a large value: see large_value.h */
 	ITEM_MANIFEST = 1 << 5,  /* the key has a large value; this tells its parts */
 	ITEM_STAMPED = 1 << 6,   /* it has a stamp; never changes once it is published */
+	/* Both the shard and a lane hold this part: see large_part_lend(). */
+	ITEM_LENT = 1 << 7,
 };
 
 /* What memcached's and Redis' clients know of an item beside its version. As bytes: cas u64, little-endian, and marks u8. */

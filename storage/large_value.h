@@ -40,6 +40,8 @@
 
 /* A value that comes or goes in one datagram has at most one full part, and two for its end. */
 #define LARGE_PARTS_AT_ONCE_MAX 3u
+/* One operation stores at most so many bytes, because its worker does nothing else meanwhile. */
+#define LARGE_PUT_SIZE_MAX (1u << 20)
 
 struct large_manifest {
 	uint64_t id;
@@ -167,11 +169,28 @@ struct key_ref large_part_key(const struct shard *shard, const struct partition 
 struct item *large_part_create(struct shard *shard, const struct partition *partition, uint64_t id,
 			       uint32_t number, uint32_t size);
 
+/* Returns such a part of LARGE_PART_SIZE bytes whose key is not known yet, or NULL. It takes only a
+ * block that is free, and never makes the shard evict.
+ */
+struct item *large_part_create_blank(struct shard *shard);
+
+/* Frees '*blank' unless it is NULL, and makes it NULL. */
+void large_part_drop_blank(struct shard *shard, struct item **blank);
+
+/* A lane may send from a published part itself. The part's memory then stays until
+ * large_part_give_back(), even if its value is replaced. False: another lane has the part.
+ */
+bool large_part_lend(struct item *part);
+void large_part_give_back(struct shard *shard, struct item *part);
+
+/* shard_retire() calls this for a part that is lent. The lane will retire it. */
+void large_part_leave_to_lane(struct shard *shard, struct item *part);
+
 /* The caller keeps 'part' unless the result is STATUS_OK. */
 enum status large_part_publish(struct shard *shard, struct partition *partition, uint64_t id,
 			       uint32_t number, struct item *part);
 
-/* Publishes all parts of a value of at most VALUE_SIZE_MAX bytes, or none. After STATUS_OK the caller publishes '*manifest', or
+/* Publishes all parts of a value of at most LARGE_PUT_SIZE_MAX bytes, or none. After STATUS_OK the caller publishes '*manifest', or
  * withdraws the parts.
  */
 enum status large_parts_put(struct shard *shard, struct partition *partition, const uint8_t *bytes,

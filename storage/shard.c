@@ -265,6 +265,10 @@ void shard_retire(struct shard *shard, struct item *item)
 {
 	uint32_t size = item_size(item);
 
+	if (unlikely(item_flags(item) & ITEM_LENT)) {
+		large_part_leave_to_lane(shard, item);
+		return;
+	}
 	item_flag_set(item, ITEM_RETIRED);
 	shard->retired_bytes += size;
 	shard->retired_lately++;
@@ -416,7 +420,8 @@ enum status shard_refusal(const struct shard *shard)
 	if ((shard->policy == EVICTION_ON && item_memory_slab_count(shard->memory) > 0) ||
 	    shard_is_sweeping(shard))
 		return STATUS_RETRY;
-	return shard->retired_bytes + large_reads_bytes(shard->reads) >= shard->refused_size
+	return shard->retired_bytes + shard->held_bytes + large_reads_bytes(shard->reads) >=
+			       shard->refused_size
 		       ? STATUS_RETRY
 		       : STATUS_NO_SPACE;
 }

@@ -212,7 +212,7 @@ static bool relocate(struct shard *shard, struct item *item)
 	if (!copy)
 		return false;
 	memcpy(copy, item, offsetof(struct item, flags));
-	copy->flags = item_flags(item); /* a reader may be marking it */
+	copy->flags = item_flags(item) & (uint8_t)~ITEM_LENT; /* a reader may be marking it */
 	memcpy(copy->bytes, item->bytes, size - ITEM_HEADER_SIZE);
 	index_replace(shard->index, shard_digest_of(shard, item), item, copy);
 	partition = shard->by_number[partition_number_of(shard, item)];

@@ -31,7 +31,13 @@ struct copied_write {
 	enum copied_kind kind;
 	uint16_t partition;   /* a copy: see partition_begin_copy() */
 	struct record record; /* its key has 1..KEY_SIZE_MAX bytes, whatever the kind */
-	uint64_t part_id;
+	union {
+		uint64_t part_id;
+		/* The value of a PUT may stand in a blank part. If the shard keeps that part, it
+		 * sets '*blank' to NULL.
+		 */
+		struct item **blank;
+	};
 	uint32_t part_count;
 };
 

@@ -63,6 +63,8 @@ struct shard {
 	bool has_timed_versions; /* see version_first_sequence() */
 	uint64_t now_ms;         /* of the last background slice */
 	uint64_t item_shift_ms;  /* see shard_set_item_shift() */
+	/* So many bytes of parts are no longer published, and are still held by lanes. */
+	uint64_t held_bytes;
 	uint64_t retired_bytes;  /* of items not yet free */
 	uint32_t retired_lately; /* since the last background slice */
 	uint64_t retired_ms;     /* when an item was last retired, by background slices */

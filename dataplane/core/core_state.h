@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "dataplane/access/client_refusal.h"
+#include "dataplane/core/value_offer.h"
 #include "dataplane/net/packet_parse.h"
 #include "dataplane/net/port.h"
 #include "dataplane/wire/wire_codec.h"
@@ -336,6 +337,7 @@ struct core {
 	uint64_t rests;   /* long sleeps: see core_idle.h */
 	struct bell bell; /* open if it may sleep */
 	struct client_flushes flushes;
+	_Alignas(64) struct value_offer offers[VALUE_OFFERS];
 	_Alignas(64) struct partition_traffic
 		traffic[]; /* by partition, also those of other workers */
 };

@@ -38,10 +38,20 @@ static inline void peer_seal_frames(struct core *core)
 		peer_seal_each_frame(core);
 }
 
+/* Seals a COPY of part_copy.h for the peer's UDP 'port' at once. The clear 'datagram' has the head,
+ * and 'part' has the rest. False: the cipher has failed.
+ */
+bool peer_seal_part(struct core *core, uint8_t *datagram, uint16_t port,
+		    const struct peer_keys *keys, const struct item *part);
+
 /* Opens a PACKET_KIND_SEALED on the worker of its UDP port. True: the frame and 'view' are those of the clear datagram now. False: it
  * was dropped or needed no more work, and 'mbuf' is taken; core->tx may have one frame more.
+ *
+ * The frame of a COPY of part_copy.h may get only the head. '*blank' then is a blank part with the
+ * rest, and belongs to the caller. Otherwise it is NULL.
  */
-bool peer_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view);
+bool peer_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view,
+		    struct item **blank);
 
 /* Returns whether a datagram that came in clear may be processed. A node that seals takes the kinds of nodes in clear only from members
  * that do not seal.

@@ -2,6 +2,8 @@
 /* The next hop to a peer, and the headers of what goes there. */
 #include "dataplane/core/peer_send.h"
 
+#include "dataplane/core/part_copy.h"
+#include "dataplane/core/peer_seal.h"
 #include "dataplane/core/request_reply.h"
 
 static void send_arp_request(struct core *core, uint32_t ipv4, uint8_t queue)
@@ -51,11 +53,20 @@ enum next_hop peer_resolve(struct core *core, const struct route_peer *peer, uin
 	return is_known ? NEXT_HOP_KNOWN : NEXT_HOP_ASKED;
 }
 
-void peer_send(struct core *core, struct rte_mbuf *mbuf, const struct peer_address *address,
-	       enum wire_kind kind, size_t payload_size)
+static void send_payload(struct core *core, struct rte_mbuf *mbuf,
+			 const struct peer_address *address, size_t payload_size)
 {
 	const struct packet_flow flow =
 		core_flow_to(core, address->ipv4, address->port, address->next_hop);
+
+	if (core->shared->local.is_ipv6)
+		packet_set_remote_ipv6(rte_pktmbuf_mtod(mbuf, uint8_t *), address->ipv6);
+	core_send_flow(core, mbuf, &flow, payload_size, false);
+}
+
+void peer_send(struct core *core, struct rte_mbuf *mbuf, const struct peer_address *address,
+	       enum wire_kind kind, size_t payload_size)
+{
 	const struct wire_header header = {
 		.kind = (uint8_t)kind,
 		.token = address->token,
@@ -63,7 +74,21 @@ void peer_send(struct core *core, struct rte_mbuf *mbuf, const struct peer_addre
 	};
 
 	wire_header_write(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD), &header);
-	if (core->shared->local.is_ipv6)
-		packet_set_remote_ipv6(rte_pktmbuf_mtod(mbuf, uint8_t *), address->ipv6);
-	core_send_flow(core, mbuf, &flow, payload_size, false);
+	send_payload(core, mbuf, address, payload_size);
+}
+
+void peer_send_part(struct core *core, struct rte_mbuf *mbuf, const struct peer_address *address,
+		    const struct peer_keys *keys, const struct item *part)
+{
+	uint8_t *datagram = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD);
+
+	if (!keys) {
+		memcpy(datagram + WIRE_HEADER_SIZE + PART_COPY_HEAD_SIZE, item_value(part),
+		       LARGE_PART_SIZE);
+		peer_send(core, mbuf, address, WIRE_COPY, WIRE_HEADER_SIZE + PART_COPY_SIZE);
+	} else if (peer_seal_part(core, datagram, address->port, keys, part)) {
+		send_payload(core, mbuf, address, WIRE_SEAL_OVERHEAD + PART_COPY_SIZE);
+	} else {
+		core_drop(core, mbuf, DROP_SEAL_NO_KEY);
+	}
 }

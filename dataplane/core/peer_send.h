@@ -31,4 +31,8 @@ enum next_hop peer_resolve(struct core *core, const struct route_peer *peer, uin
 void peer_send(struct core *core, struct rte_mbuf *mbuf, const struct peer_address *address,
 	       enum wire_kind kind, size_t payload_size);
 
+/* Sends a COPY of part_copy.h, whose head is in place. 'keys' is NULL for a peer in clear. */
+void peer_send_part(struct core *core, struct rte_mbuf *mbuf, const struct peer_address *address,
+		    const struct peer_keys *keys, const struct item *part);
+
 #endif

@@ -3,6 +3,8 @@
 #ifndef DATAPLANE_FRONT_FRONT_SESSION_H
 #define DATAPLANE_FRONT_FRONT_SESSION_H
 
+#include <sys/uio.h>
+
 #include "dataplane/access/users.h"
 #include "dataplane/core/core_state.h"
 #include "dataplane/front/front_counters.h"
@@ -42,8 +44,6 @@ struct front_node;
 
 /* A session with so many operations on their way is worth waking other workers early, and polling for their answers. */
 #define FRONT_PIPELINE_MIN 8u
-
-struct iovec;
 
 struct front_output {
 	uint8_t *bytes;
@@ -127,6 +127,10 @@ struct front_dialect {
 	void (*settle)(struct front_session *session, struct front_output *output);
 	/* Whether the session holds memory for an incomplete command, and waits only for its client. */
 	bool (*is_filling)(const struct front_session *session);
+	/* Counts 'filled' bytes that were received straight into a large value. Returns where that
+	 * value's next bytes belong, which is nowhere if the session does not wait for any.
+	 */
+	struct iovec (*fill)(struct front_session *session, size_t filled);
 	/* Bytes of the memory in transit that the session holds, without small overheads. */
 	uint64_t (*held_size)(const struct front_session *session);
 	/* The value of the entry's answer has moved. NULL: the dialect keeps no pointer to it. */

@@ -710,6 +710,7 @@ const struct front_dialect memcached_dialect = {
 	.tell = memcached_entries_tell,
 	.settle = memcached_entries_settle,
 	.is_filling = is_filling,
+	.fill = memcached_transfers_fill,
 	.held_size = memcached_transfers_size,
 	.leave = memcached_transfers_leave,
 };

@@ -139,6 +139,12 @@ struct core_token {
 	uint32_t upload; /* the number of its last one */
 };
 
+/* Offers the first 'size' bytes of the write's value as the token's next upload: see value_offer.h.
+ * NULL: they have to go in parts, for example because another node owns the key.
+ */
+struct value_offer *core_client_offer(const struct core_client *client, struct core_token *token,
+				      const struct wire_request_op *write, uint32_t size);
+
 enum core_client_whom {
 	CORE_CLIENT_SELF,    /* what this worker is likely to answer at once */
 	CORE_CLIENT_WORKERS, /* writes for the other workers of this node */

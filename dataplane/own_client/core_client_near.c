@@ -4,6 +4,9 @@
 
 #include "dataplane/own_client/near_value.h"
 
+/* So many names are tried for an offer, because the place of a name may be taken. */
+#define OFFER_TRIES_MAX 4u
+
 bool core_client_fill_near(const struct core_client *client, struct core_question *question)
 {
 	struct wire_reply_op *reply = &question->reply;
@@ -31,4 +34,20 @@ bool core_client_fill_near(const struct core_client *client, struct core_questio
 	reply->value = parcel->bytes + at;
 	reply->value_size = size;
 	return true;
+}
+
+struct value_offer *core_client_offer(const struct core_client *client, struct core_token *token,
+				      const struct wire_request_op *write, uint32_t size)
+{
+	const struct core_shared *shared = client->world.shared;
+	const uint32_t partition = core_partition_of(shared, write->key, write->key_size);
+	struct value_offer *offer = NULL;
+
+	if (size > LARGE_PUT_SIZE_MAX || !route_is_own(route_of(client), partition))
+		return NULL;
+	for (uint32_t i = 0; i < OFFER_TRIES_MAX && !offer; i++)
+		offer = value_offer_make(shared->cores[shared->worker_of[partition]]->offers,
+					 token->token ^ client->wraps, ++token->upload,
+					 write->value, size);
+	return offer;
 }

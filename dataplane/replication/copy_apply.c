@@ -384,6 +384,11 @@ static bool follows(const struct copy_apply *apply, const struct life *life, uin
 	       has_room_to_refuse(apply, source);
 }
 
+void copy_apply_set_blank(struct copy_apply *apply, struct item **blank)
+{
+	apply->blank = blank;
+}
+
 struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life is, uint16_t port,
 				    const uint8_t *body, size_t size, uint64_t now_ms)
 {

@@ -97,6 +97,11 @@ struct copy_source;
 struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life life, uint16_t port,
 				    const uint8_t *body, size_t size, uint64_t now_ms);
 
+/* Says for the next COPY whether it is one of part_copy.h whose end is in a blank part. 'blank' is
+ * as in struct copied_write, or NULL.
+ */
+void copy_apply_set_blank(struct copy_apply *apply, struct item **blank);
+
 /* Does the writes that are gathered. */
 void copy_apply_finish(struct copy_apply *apply);
 

@@ -89,6 +89,8 @@ struct copy_apply {
 	struct copy_source *source; /* NULL: there are none */
 	uint64_t number_before;     /* its 'number' before them */
 	uint64_t now_ms;
+	/* See copy_apply_set_blank(). */
+	struct item **blank;
 	uint32_t position; /* of the next record */
 	uint32_t count;    /* writes gathered */
 	struct copied_write writes[SHARD_BATCH_MAX];

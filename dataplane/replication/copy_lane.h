@@ -35,6 +35,10 @@ uint32_t copy_lane_own_size(uint32_t payload_size_max);
 /* Without one it does not grow. */
 void copy_lane_set_pool(struct copy_lane *lane, struct block_pool *pool);
 
+/* Without a shard it copies all parts. */
+struct shard;
+void copy_lane_set_shard(struct copy_lane *lane, struct shard *shard);
+
 /* Begins with number 1, and forgets what it had. 'id' is higher than those of all lanes between the same two workers before. Its datagrams are no larger
  * than the other end takes: 'other_size_max' bytes, or 0 when that is not known.
  */
@@ -88,6 +92,13 @@ bool copy_lane_join_answer(struct copy_lane *lane, struct copy_name name, uint64
 struct item;
 bool copy_lane_put_item(struct copy_lane *lane, struct copy_name name, const struct item *item);
 
+/* Adds the PUT of a full part as a COPY of its own, and borrows the part until that COPY is
+ * acknowledged. The part takes its room in the lane all the same, so a silent replica holds back no
+ * more items than fit the lane. False: the part has to go by copy_lane_put().
+ */
+bool copy_lane_put_part(struct copy_lane *lane, struct copy_name name, struct item *part,
+			uint64_t turn);
+
 /* Makes sure that a COPY is sent that was closed in this turn or later, though it may be empty: its acknowledgement tells that the other node still takes
  * what is sent. False: no room.
  */
@@ -104,6 +115,9 @@ bool copy_lane_is_unheard(const struct copy_lane *lane);
 
 /* The next datagram to send, of '*size' bytes, or NULL. It stands in the lane until the next call; its first WIRE_HEADER_SIZE bytes are the caller's. */
 uint8_t *copy_lane_next(struct copy_lane *lane, uint64_t now_ms, uint32_t *size);
+/* Returns the part that has the last LARGE_PART_SIZE bytes of that datagram, or NULL. */
+const struct item *copy_lane_sent_part(const struct copy_lane *lane);
+
 /* The COPYs that are first sent from now on tell an item clock that is 'shift_ms' ahead of 'now_ms', modulo 2^64. */
 void copy_lane_set_item_shift(struct copy_lane *lane, uint64_t shift_ms);
 

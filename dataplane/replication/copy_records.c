@@ -248,6 +248,19 @@ static __rte_always_inline bool take_put(struct copy_apply *apply, uint16_t part
 	return true;
 }
 
+/* The record is the only one of its COPY, and its value is in a blank part. */
+static bool take_blank(struct copy_apply *apply, uint16_t partition, struct wire_copy_record record)
+{
+	const uint32_t index = apply->count;
+
+	assert(record.flags == WIRE_COPY_PART && record.value_size == LARGE_PART_SIZE);
+	record.value = item_value(*apply->blank);
+	take_put(apply, partition, &record);
+	if (apply->count > index)
+		apply->writes[index].blank = apply->blank;
+	return true;
+}
+
 static bool take_keyed(struct copy_apply *apply, uint16_t partition, enum copied_kind kind,
 		       const struct wire_copy_record *record)
 {
@@ -386,7 +399,8 @@ static __rte_noinline bool take_other(struct copy_apply *apply, uint16_t partiti
 	switch ((enum wire_copy_kind)record->kind) {
 	case WIRE_COPY_PUT:
 	case WIRE_COPY_PUT_STAMPED:
-		return take_put(apply, partition, record);
+		return apply->blank ? take_blank(apply, partition, read)
+				    : take_put(apply, partition, record);
 	case WIRE_COPY_TOUCH:
 		return take_keyed(apply, partition, COPIED_TOUCH, record);
 	case WIRE_COPY_REMOVE:

@@ -116,6 +116,10 @@ static bool is_plain_and_new(const struct item *item, const struct item *old)
 static __rte_noinline void put_write(struct copy_stream *stream, const struct item *item,
 				     const struct item *old)
 {
+	/* This is the owner's thread, so it may mark the part as lent. */
+	if ((item_flags(item) & ITEM_PART) && stream->is_needed && !stream->is_broken &&
+	    copy_lane_put_part(stream->lane, stream->name, (struct item *)item, *stream->turn))
+		return;
 	if (keeps_value(stream, item, old))
 		put_touch(stream, item);
 	else

@@ -3,25 +3,30 @@
 #include "dataplane/replication/copy_take.h"
 
 #include "dataplane/core/request_reply.h"
+#include "storage/large_value.h"
 
-void copy_take_receive(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
+void copy_take_receive(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view,
+		       struct item *blank)
 {
 	struct replication *replication = core->replication;
 
 	if (!replication || replication->arrival_count == COPY_ARRIVALS_MAX) {
+		large_part_drop_blank(core->shard, &blank);
 		core_drop(core, mbuf, DROP_COPY_FOREIGN);
 		return;
 	}
 	if (view != &core_mail(mbuf)->view) /* from this core's own queue */
 		core_mail(mbuf)->queue = replication_queue(core);
 	replication->arrivals[replication->arrival_count++] =
-		(struct copy_arrival){ .mbuf = mbuf, .view = view };
+		(struct copy_arrival){ .mbuf = mbuf, .view = view, .blank = blank };
 }
 
-static struct copy_source *take(struct core *core, const struct packet_view *view)
+static struct copy_source *take(struct core *core, struct copy_arrival *arrival)
 {
+	const struct packet_view *view = arrival->view;
 	const struct copy_life life = { view->wire.token, view->source_ipv4 };
 
+	copy_apply_set_blank(core->replication->apply, arrival->blank ? &arrival->blank : NULL);
 	return copy_apply_take(core->replication->apply, life, view->source_port,
 			       view->payload + WIRE_HEADER_SIZE,
 			       view->payload_size - WIRE_HEADER_SIZE, core->now_ms);
@@ -68,11 +73,12 @@ void copy_take_all(struct core *core)
 		struct copy_arrival *arrival = &replication->arrivals[i];
 
 		if (!arrival->is_done)
-			arrival->source = take(core, arrival->view);
+			arrival->source = take(core, arrival);
 		arrival->is_done = true;
 	}
 	copy_apply_finish(replication->apply);
 	for (uint32_t i = 0; i < replication->arrival_count; i++) {
+		large_part_drop_blank(core->shard, &replication->arrivals[i].blank);
 		if (!replication->arrivals[i].source)
 			core_drop(core, replication->arrivals[i].mbuf, DROP_COPY_FOREIGN);
 		else if (!is_last(replication, i))

@@ -12,6 +12,10 @@ bool copy_wait_sheds(struct core *core, const struct request *request);
 /* Lets the partition's lanes borrow for 'size' bytes of the request's records, if its values are large, and for the batch's replies. */
 void copy_wait_widen(struct core *core, const struct request *request, uint32_t partition,
 		     uint32_t size);
+/* Whether all lanes of the partition take a value of 'size' bytes at once, and keep room for others. */
+bool copy_wait_takes_value(struct core *core, const struct request *request, uint32_t partition,
+			   uint32_t size);
+
 /* A part was stored. If a lane is behind, the answer to a node's own client waits for it, so that the client sends no faster than the lane. */
 void copy_wait_pace(struct core *core, const struct request *request, uint16_t partition);
 /* Whether each copy of the partition has room for so many bytes of records. */

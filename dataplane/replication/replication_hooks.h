@@ -74,6 +74,13 @@ static inline void replication_before_piece(struct core *core, const struct requ
 		copy_wait_widen(core, request, partition, size);
 }
 
+/* Whether all parts of a value of 'size' bytes may be stored by one operation. */
+static inline bool replication_takes_value(struct core *core, const struct request *request,
+					   uint16_t partition, uint32_t size)
+{
+	return !core->replication || copy_wait_takes_value(core, request, partition, size);
+}
+
 /* ---- after each operation ---- */
 
 static inline void replication_after_piece(struct core *core, const struct request *request,

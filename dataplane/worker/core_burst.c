@@ -11,6 +11,7 @@
 #include "dataplane/core/long_datagram.h"
 #include "dataplane/core/peer_seal.h"
 #include "dataplane/core/segment_join.h"
+#include "dataplane/replication/copy_take.h"
 #include "dataplane/worker/request_control.h"
 #include "dataplane/worker/request_dispatch.h"
 #include "dataplane/core/request_reply.h"
@@ -94,7 +95,13 @@ static void process_sealed(struct core *core, struct rte_mbuf *mbuf, struct pack
 		core_count(&core->counters, COUNT_HANDED_TO_PORT);
 		core_hand_over(core, mbuf, view, MAIL_SEALED, worker);
 	} else if (view->kind == PACKET_KIND_SEALED) {
-		if (peer_seal_open(core, mbuf, view))
+		struct item *blank;
+
+		if (!peer_seal_open(core, mbuf, view, &blank))
+			return;
+		if (blank)
+			copy_take_receive(core, mbuf, view, blank);
+		else
 			request_control(core, mbuf, view);
 	} else {
 		/* In a burst this has been done already, so it is for what came by mail. */

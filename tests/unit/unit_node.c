@@ -562,3 +562,9 @@ void unit_request_add(struct unit_datagram *datagram, const struct wire_request_
 	datagram->size += wire_request_op_size(op);
 	datagram->payload[WIRE_AT_OP_COUNT]++;
 }
+
+void unit_node_fill_offers(struct unit_node *node)
+{
+	for (uint32_t i = 0; i < node->shared->worker_count * VALUE_OFFERS; i++)
+		value_offer_make(node->shared->cores[i / VALUE_OFFERS]->offers, 0, i, NULL, 0);
+}

@@ -167,4 +167,7 @@ size_t unit_check_answer(const struct unit_client *client, uint32_t worker, cons
 size_t unit_exchange(struct unit_node *node, const struct unit_client *client, uint32_t worker,
 		     const struct unit_datagram *datagram, uint8_t *payload);
 
+/* Takes all places for offers, so that large values go in parts also to the node's own workers. */
+void unit_node_fill_offers(struct unit_node *node);
+
 #endif

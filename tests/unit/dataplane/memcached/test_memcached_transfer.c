@@ -240,6 +240,7 @@ static void move(struct story *story, uint32_t partition, uint16_t from, uint16_
 static void begin_upload(struct story *story, struct talk *talk, char key[16], uint32_t size)
 {
 	key_in(2, key);
+	unit_node_fill_offers(&story->cluster.nodes[0]);
 	add(&talk->input, "set %s 7 0 %u\r\n", key, size);
 	add_value(&talk->input, size, 1);
 	add(&talk->expected, "STORED\r\n");

@@ -248,6 +248,7 @@ static void a_move_in_the_middle_costs_time_alone(void)
 	char key[16];
 
 	key_of_one(key);
+	unit_node_fill_offers(&story->cluster.nodes[A]);
 	fill(bytes, SIZE, 2);
 	op = set_of(key, bytes, SIZE);
 	CU_ASSERT_EQUAL_FATAL(send_op(story, &op), 0);
@@ -416,6 +417,7 @@ static void a_write_goes_on_when_a_smaller_mtu_appears(void)
 	char key[16];
 	const struct wire_request_op op = set_of(key_of_one(key), bytes, SIZE);
 
+	unit_node_fill_offers(&story->cluster.nodes[A]);
 	fill(bytes, SIZE, 1);
 	CU_ASSERT_EQUAL(send_op(story, &op), 0);
 	for (uint32_t i = 0; i < 3; i++)
