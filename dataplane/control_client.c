@@ -11,9 +11,9 @@
 
 #include "dataplane/dataplane_state.h"
 #include "dataplane/core/core_mailbox.h"
-#include "dataplane/own_client/core_transfer.h"
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/core/request_local.h"
+#include "dataplane/front/front_value.h"
 
 /* Large values whose parts are under way, while the others wait; and those parts of one. */
 #define TRANSFERS_MAX 8u
@@ -37,10 +37,8 @@ struct control_request {
 	uint64_t deadline_ms; /* of its transfer */
 	uint64_t look_ms;     /* when to ask whether the caller has gone */
 	struct wire_request_op op;
-	uint8_t *bytes; /* of a large value */
 	struct wire_outline outline;
-	struct core_transfer transfer;
-	uint8_t key[WIRE_KEY_SIZE_MAX];
+	struct front_value value;
 };
 
 TAILQ_HEAD(control_requests, control_request);
@@ -139,8 +137,7 @@ static void finish(struct control_client *client, struct control_request *reques
 	request->caller.done(request->caller.context, &answer);
 	if (request->question.parcel)
 		core_question_end(client->client, &request->question);
-	core_transfer_fini(&request->transfer);
-	free(request->bytes);
+	front_value_fini(&request->value);
 	free(request);
 }
 
@@ -167,19 +164,20 @@ static struct control_answer answer_of_question(const struct core_question *ques
 
 static struct control_answer answer_of_transfer(const struct control_request *request)
 {
-	const struct wire_transfer *machine = &request->transfer.machine;
-	struct control_answer answer = { (enum core_outcome)request->transfer.outcome,
+	const struct wire_transfer *machine = &request->value.parts.machine;
+	struct control_answer answer = { (enum core_outcome)request->value.parts.outcome,
 					 .status = machine->status };
 
 	if (answer.outcome != CORE_ANSWERED)
 		return answer;
 	answer.version = machine->version;
-	if (answer.status == WIRE_RETRY) { /* there was no memory for it */
+	if (front_value_result(&request->value) == FRONT_VALUE_LACKS_ROOM) {
 		answer.outcome = CORE_NOT_APPLIED;
 	} else if (answer.status == WIRE_OK && !is_upload(request)) {
-		answer.value = request->bytes;
+		answer.value = request->value.bytes;
 		answer.value_size = machine->total;
-		answer.client_flags = machine->client_flags;
+		answer.client_flags =
+			request->op.flags & WIRE_CLIENT_FLAGS ? machine->client_flags : 0;
 	}
 	return answer;
 }
@@ -193,7 +191,7 @@ void control_client_destroy(struct control_client *client)
 	for (struct control_request *request = TAILQ_FIRST(&client->requests); request;
 	     request = next) {
 		bool is_sent = request->state == REQUEST_ASKED ||
-			       request->transfer.machine.state == WIRE_TRANSFER_PUBLISHING;
+			       request->value.parts.machine.state == WIRE_TRANSFER_PUBLISHING;
 
 		next = TAILQ_NEXT(request, link);
 		finish(client, request,
@@ -206,29 +204,17 @@ void control_client_destroy(struct control_client *client)
 
 /* ---- steps ---- */
 
-static uint8_t *make_room(void *context, uint32_t total)
-{
-	struct control_request *request = context;
-
-	free(request->bytes);
-	request->bytes = malloc(MAX(total, 1));
-	if (!request->bytes) /* also if this part was the whole value */
-		request->transfer.machine.status = WIRE_RETRY;
-	return request->bytes;
-}
-
 static void take_question(struct control_client *client, struct control_request *request)
 {
 	const struct core_question *question = &request->question;
 
 	if (question->outcome == CORE_OPEN)
 		return;
-	if (request->op.opcode != WIRE_GET || question->outcome != CORE_ANSWERED ||
-	    question->reply.status != WIRE_TOO_LARGE || question->reply.version == 0) {
+	if (question->outcome != CORE_ANSWERED || question->reply.status != CORE_STATUS_IN_PARTS) {
 		finish(client, request, answer_of_question(question));
 		return;
 	}
-	request->outline = wire_outline_of(&question->reply);
+	request->outline = core_question_outline(question);
 	core_question_end(client->client, &request->question);
 	client->asked_count--;
 	request->state = REQUEST_WAITING;
@@ -244,7 +230,7 @@ static bool is_abandoned(const struct control_client *client, struct control_req
 
 static void run_transfer(struct control_client *client, struct control_request *request)
 {
-	struct core_transfer *transfer = &request->transfer;
+	struct core_transfer *transfer = &request->value.parts;
 
 	if (is_abandoned(client, request))
 		core_transfer_cancel(transfer);
@@ -254,7 +240,7 @@ static void run_transfer(struct control_client *client, struct control_request *
 
 static bool has_room(const struct control_request *request)
 {
-	return is_upload(request) || !request->caller.reserve ||
+	return is_upload(request) || request->caller.wants_only_size || !request->caller.reserve ||
 	       request->caller.reserve(request->caller.context, request->outline.size) == 0;
 }
 
@@ -269,10 +255,12 @@ static void wait_for_turn(struct control_client *client, struct control_request 
 	if (client->transfer_count == TRANSFERS_MAX)
 		return;
 	if (!is_upload(request))
-		core_transfer_read(&request->transfer, &request->op, &request->outline,
-				   request->deadline_ms);
+		front_value_read(&request->value, request->outline,
+				 request->caller.wants_only_size ? FRONT_VALUE_NO_BYTES
+								 : FRONT_VALUE_ALL,
+				 request->deadline_ms);
 	else
-		core_transfer_write(&request->transfer, &request->op, request->deadline_ms);
+		front_value_write(&request->value, &request->op, request->deadline_ms);
 	request->state = REQUEST_TRANSFERRING;
 	client->transfer_count++;
 	run_transfer(client, request);
@@ -337,10 +325,10 @@ static int begin_upload(struct control_client *client, struct control_request *r
 {
 	if (client->upload_count == CONTROL_UPLOADS_MAX)
 		return -EAGAIN;
-	request->bytes = malloc(request->op.value_size);
-	if (!request->bytes)
+	if (front_value_find_room(&request->value.user, FRONT_NO_PLACE, request->op.value_size,
+				  &request->value.bytes) != FRONT_GO)
 		return -ENOMEM;
-	request->op.value = memcpy(request->bytes, request->op.value, request->op.value_size);
+	request->op.value = memcpy(request->value.bytes, request->op.value, request->op.value_size);
 	request->state = REQUEST_WAITING;
 	client->upload_count++;
 	return 0;
@@ -377,10 +365,10 @@ int control_client_send(struct control_client *client, const struct wire_request
 	request->deadline_ms = now_ms + CONTROL_LARGE_MS_MAX;
 	request->look_ms = now_ms + CONTROL_GONE_MS;
 	request->op = *op;
-	request->op.key = memcpy(request->key, op->key, op->key_size);
-	request->transfer.all = &client->transfers;
-	request->transfer.room = make_room;
-	request->transfer.context = request;
+	request->op.key = request->value.key;
+	front_value_init(&request->value,
+			 (struct front_value_user){ .key = op->key, .key_size = op->key_size },
+			 &client->transfers, NULL, NULL);
 	error = core_client_fits(client->client, op) ? begin_question(client, request)
 						     : begin_upload(client, request);
 	if (error != 0) {

@@ -45,6 +45,8 @@ struct control_caller {
 	void *context;
 	/* Is asked at each poll before a large value is read. 0: go on; -errno ends the read. NULL = always go on. */
 	int (*reserve)(void *context, uint32_t size);
+	/* The caller of a GET needs only the size, so the answer for a large value has no bytes. */
+	bool wants_only_size;
 };
 
 /* A client of the node that 'shared' belongs to and that outlives it. 0 or -errno. */

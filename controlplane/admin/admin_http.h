@@ -35,6 +35,8 @@ struct admin_request {
 	const json_t *body; /* an object; NULL = no body */
 	const struct user *user; /* of users.file, who has logged in; NULL = nobody, or the token */
 	bool is_over_tls;
+	/* The method was HEAD, which routes take for GET. */
+	bool is_head;
 	/* For raw routes alone: */
 	size_t rest_size;  /* bytes of 'rest' */
 	const char *query; /* as it came; NULL = none */
@@ -60,6 +62,8 @@ struct admin_reply {
 	json_t *json;
 	struct evbuffer *text;
 	const char *content_type; /* of text */
+	/* The reply to a HEAD may leave so many bytes out of 'text'. */
+	uint32_t omitted_size;
 	uint32_t header_count;
 	struct admin_reply_header headers[ADMIN_REPLY_HEADERS_MAX];
 	bool is_routine; /* an answer like any other, though an error to HTTP: not logged */
@@ -204,6 +208,7 @@ void admin_http_set_page(struct admin_http *http, void (*page)(struct admin_repl
 struct admin_call {
 	enum admin_method method;
 	bool is_method_known;
+	bool is_head;
 	const char *path;  /* decoded, without the query */
 	size_t path_size;  /* bytes; 0 = to the first zero */
 	const char *query; /* NULL = none */

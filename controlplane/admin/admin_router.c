@@ -271,6 +271,7 @@ static bool find_destination(const struct admin_router *router, const struct adm
 		.request.path = call->path,
 		.request.path_size = call->path_size ? call->path_size : strlen(call->path),
 		.request.is_over_tls = call->tls != NULL,
+		.request.is_head = call->is_head,
 	};
 	if (!is_page)
 		find_route(router, call, to);

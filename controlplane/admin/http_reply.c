@@ -58,7 +58,8 @@ static bool write_head(const struct admin_reply *reply, const struct http_reques
 	}
 	if (status != 204)
 		is_done &= evbuffer_add_printf(output, "Content-Length: %zu\r\n",
-					       evbuffer_get_length(reply->text)) > 0;
+					       evbuffer_get_length(reply->text) +
+						       reply->omitted_size) > 0;
 	return is_done && evbuffer_add_printf(output, "Date: %s\r\n\r\n", date) > 0;
 }
 
@@ -72,9 +73,10 @@ void http_reply_clear(struct admin_reply *reply)
 bool http_reply_write(struct admin_reply *reply, const struct http_request *request, bool is_last,
 		      struct evbuffer *output)
 {
-	const bool is_done = (!reply->json || turn_json_into_text(reply)) &&
-			     write_head(reply, request, is_last, output) &&
-			     (request->is_head || evbuffer_add_buffer(output, reply->text) == 0);
+	const bool is_done =
+		(!reply->json || turn_json_into_text(reply)) &&
+		write_head(reply, request, is_last, output) &&
+		(request->call.is_head || evbuffer_add_buffer(output, reply->text) == 0);
 
 	http_reply_clear(reply);
 	return is_done;

@@ -89,7 +89,7 @@ static void read_method(struct http_request *request, const char *name)
 		     { "DELETE", ADMIN_DELETE } };
 
 	request->method_name = "other";
-	request->is_head = strcmp(name, "HEAD") == 0;
+	request->call.is_head = strcmp(name, "HEAD") == 0;
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		if (strcmp(name, rows[i].name) == 0) {
 			request->method_name = rows[i].name;

@@ -25,7 +25,6 @@ struct http_request {
 	const char *problem;
 	uint64_t announced_size; /* of the body, unless it is chunked */
 	bool is_chunked;
-	bool is_head;
 	bool is_version_1_0;
 	bool keeps_alive;
 	bool awaits_continue;

@@ -294,7 +294,9 @@ static void reply_ok(enum wire_opcode opcode, const struct control_answer *answe
 		reply->content_type = "text/plain";
 	} else if (is_write(opcode)) {
 		reply->json = json_pack("{sI}", "version", (json_int_t)answer->version);
-	} else if (admin_reply_add_bytes(reply, answer->value, answer->value_size)) {
+	} else if (!answer->value ||
+		   admin_reply_add_bytes(reply, answer->value, answer->value_size)) {
+		reply->omitted_size = answer->value ? 0 : answer->value_size;
 		reply->content_type = "application/octet-stream";
 	}
 }

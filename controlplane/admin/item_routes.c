@@ -104,10 +104,10 @@ static void start_timer(struct item_service *service)
 }
 
 static void send_request(struct item_service *service, const struct wire_request_op *op,
-			 struct item_request *request)
+			 struct item_request *request, bool is_head)
 {
 	struct admin_reply *reply = request->reply;
-	const struct control_caller caller = { on_answer, has_gone, request, reserve };
+	const struct control_caller caller = { on_answer, has_gone, request, reserve, is_head };
 
 	switch (control_client_send(service->client, op, world_now_ms(service->world), &caller)) {
 	case 0:
@@ -164,7 +164,7 @@ static void handle_item(void *context, const struct admin_request *admin_request
 	if (client_flags != 0)
 		copy = append_client_flags(&op, client_flags);
 	if (client_flags == 0 || copy)
-		send_request(context, &op, request);
+		send_request(context, &op, request, admin_request->is_head);
 	else
 		free(request);
 	free(copy);

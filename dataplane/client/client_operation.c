@@ -127,7 +127,9 @@ static struct wire_request_op wire_view(const struct godwit_operation *wanted, u
 	/* Flags of 0 need not be stored, so that every node knows the operation. */
 	if (has_flags(wanted) && (!rule->stores_value || (uint32_t)wanted->delta != 0))
 		op.flags |= WIRE_CLIENT_FLAGS;
-	if ((rule->flags_allowed & WIRE_HAS_VERSION) && wanted->version) {
+	/* godwit.h promises that a TOUCH ignores 'version'. */
+	if ((rule->flags_allowed & WIRE_HAS_VERSION) && wanted->version &&
+	    op.opcode != WIRE_TOUCH) {
 		op.flags |= WIRE_HAS_VERSION;
 		op.version = wanted->version;
 	}

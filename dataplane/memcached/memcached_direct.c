@@ -76,6 +76,16 @@ static void gather(struct memcached_session *session, struct group *group, const
 	parser->place = before;
 }
 
+/* Joins a value that is stored in parts in the host's scratch. False: it needs a request. */
+static bool join_parts(const struct front_host *host, const struct shard_batch *batch, uint32_t i)
+{
+	const struct item *item = batch->items[i];
+
+	return !item || likely(!item_is_manifest(item)) ||
+	       (key_walk_value_size(item) <= host->core->shared->value_size_max &&
+		direct_read_parts(host->core, batch, i, host->scratch));
+}
+
 static void write_reply(struct front_session *front, const struct read *read,
 			const struct key_ref *key, const struct item *item,
 			struct front_output *output)
@@ -86,8 +96,8 @@ static void write_reply(struct front_session *front, const struct read *read,
 					   .key_size = key->size };
 
 	if (item) {
-		answer.value = item_value(item);
-		answer.value_size = item_body_size(item);
+		answer.value = item_is_manifest(item) ? front->host->scratch : item_value(item);
+		answer.value_size = key_walk_value_size(item);
 		answer.client_flags = item_client_flags(item);
 		answer.cas = item->version;
 	}
@@ -107,7 +117,9 @@ static uint32_t answer_group(struct front_session *front, struct group *group,
 	const size_t room_min = front_output_size_min(front->host);
 	uint32_t count = 0, misses;
 
-	for (; count < readable && output->used + room_min <= output->size; count++)
+	for (; count < readable && output->used + room_min <= output->size &&
+	       join_parts(front->host, &group->batch, count);
+	     count++)
 		write_reply(front, &group->reads[count], &group->batch.keys[count],
 			    group->batch.items[count], output);
 	misses = direct_read_count(front->host->core, &group->batch, count);

@@ -70,6 +70,7 @@ enum memcached_result memcached_result_of_status(uint8_t status)
 {
 	switch (status) {
 	case WIRE_OK:
+	case CORE_STATUS_IN_PARTS:
 		return MEMCACHED_DONE;
 	case WIRE_NOT_FOUND:
 		return MEMCACHED_ABSENT;
@@ -114,8 +115,9 @@ static enum memcached_result result_of_failure(const struct core_question *quest
 {
 	if (question->outcome == CORE_UNKNOWN)
 		return MEMCACHED_UNKNOWN;
-	return question->is_alone && question->reply.status == WIRE_TOO_LARGE ? MEMCACHED_BUSY
-									      : MEMCACHED_NOT_YET;
+	return question->is_alone && question->reply.status == CORE_STATUS_IN_PARTS
+		       ? MEMCACHED_BUSY
+		       : MEMCACHED_NOT_YET;
 }
 
 static enum memcached_result result_of(const struct memcached_entry *entry)
@@ -210,7 +212,7 @@ static bool may_be_large(const struct memcached_entry *entry)
 {
 	const struct wire_reply_op *reply = &entry->front.question.reply;
 
-	return reply->status == WIRE_TOO_LARGE || reply->opcode == WIRE_TOUCH ||
+	return reply->status == CORE_STATUS_IN_PARTS || reply->opcode == WIRE_TOUCH ||
 	       reply->opcode == WIRE_META || (reply->flags & WIRE_REPLY_STALE) ||
 	       entry->removes_after;
 }
@@ -237,7 +239,7 @@ static uint8_t find_large(struct memcached_entry *entry)
 		return 0;
 	if (reply->opcode == WIRE_TOUCH) {
 		entry->front.is_large = reply->status == WIRE_OK || reply->status == WIRE_NO_SPACE;
-	} else if (reply->status == WIRE_TOO_LARGE && reply->version != 0) {
+	} else if (reply->status == CORE_STATUS_IN_PARTS) {
 		if (reply->opcode == WIRE_GET_AND_TOUCH)
 			return WIRE_TOUCH;
 		entry->front.is_large = true;
@@ -255,7 +257,7 @@ static uint8_t find_large(struct memcached_entry *entry)
 static void find_large_result(struct memcached_entry *entry)
 {
 	if (entry->front.is_large || entry->front.question.outcome != CORE_ANSWERED ||
-	    entry->front.question.reply.status != WIRE_TOO_LARGE)
+	    entry->front.question.reply.status != CORE_STATUS_OUTGROWN)
 		return;
 	entry->front.is_large = true;
 	memcached_session_of(entry)->front.large_count++;

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "dataplane/wire/wire_codec.h"
+#include "dataplane/wire/wire_part.h"
 
 struct core;
 struct core_shared;
@@ -58,6 +59,16 @@ enum core_outcome {
 	CORE_ANSWERED,    /* as 'reply' says */
 	CORE_NOT_APPLIED, /* it was put off or refused until the deadline */
 	CORE_UNKNOWN,     /* no answer: it may or may not have been applied, or may yet be */
+};
+
+/* On the wire, TOO_LARGE has three meanings. The client gives two of them a status of their own. So
+ * for an asker, WIRE_TOO_LARGE only says that the value which it has brought exceeds a limit.
+ */
+enum core_status {
+	/* The value has to be read in parts. A GET_AND_TOUCH has not touched its item. */
+	CORE_STATUS_IN_PARTS = 0x80,
+	/* The result of an APPEND or PREPEND fits no datagram, so the asker has to build it. */
+	CORE_STATUS_OUTGROWN,
 };
 
 /* core_client_terms.h explains the first two. */
@@ -178,7 +189,10 @@ void core_question_limit(struct core_question *question, uint64_t end_ms);
 /* The operation's key, until core_question_end(). */
 const uint8_t *core_question_key(const struct core_question *question, uint32_t *size);
 
-/* Likewise its value. */
+/* Returns what the owner has told beside CORE_STATUS_IN_PARTS, or all zero. */
+struct wire_outline core_question_outline(const struct core_question *question);
+
+/* The operation's value, until core_question_end(). */
 const uint8_t *core_question_value(const struct core_question *question, uint32_t *size);
 
 /* Whether the question has its outcome, and still keeps one of the client's parcels in use. */

@@ -139,10 +139,18 @@ static bool has_value(const struct wire_reply_op *reply)
 	       (reply->opcode == WIRE_META && reply->value_size > WIRE_META_FOUND_SIZE);
 }
 
+static uint8_t meaning_of_too_large(uint8_t opcode)
+{
+	if (opcode == WIRE_GET || opcode == WIRE_GET_AND_TOUCH)
+		return CORE_STATUS_IN_PARTS;
+	return opcode == WIRE_APPEND || opcode == WIRE_PREPEND ? CORE_STATUS_OUTGROWN
+							       : WIRE_TOO_LARGE;
+}
+
 /* Whether a read was perhaps TOO_LARGE only beside the others of its parcel. */
 static bool may_fit_alone(struct core_client *client, const struct core_question *question)
 {
-	const struct wire_outline outline = wire_outline_of(&question->reply);
+	const struct wire_outline outline = core_question_outline(question);
 
 	if (question->is_write || question->is_alone || question->parcel->count == 1 ||
 	    outline.size > core_client_datagram_size(client))
@@ -230,6 +238,7 @@ static void take_reply(struct core_client *client, struct core_question *questio
 		take_refusal(client, question, REFUSED_WAIT_MS);
 		break;
 	case WIRE_TOO_LARGE:
+		question->reply.status = meaning_of_too_large(reply->opcode);
 		if (!core_client_fill_near(client, question) && may_fit_alone(client, question)) {
 			ask_alone(client, question);
 			break;

@@ -11,7 +11,7 @@ bool core_client_fill_near(const struct core_client *client, struct core_questio
 {
 	struct wire_reply_op *reply = &question->reply;
 	struct core_parcel *parcel = question->parcel;
-	const struct wire_outline outline = wire_outline_of(reply);
+	const struct wire_outline outline = core_question_outline(question);
 	const uint32_t size = outline.size + (outline.client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0);
 	const uint32_t at = (uint32_t)parcel->size + parcel->near_size;
 	struct wire_request_op op;

@@ -89,8 +89,9 @@ static struct resp_reply apply_float(const struct resp_action *action, struct re
 }
 
 /* Negative offsets count from the end. */
-static struct resp_reply range_of(struct resp_word value, int64_t first, int64_t last)
+static struct resp_reply range_of(struct resp_image *image, int64_t first, int64_t last)
 {
+	const struct resp_word value = image->value;
 	const bool is_reversed = first < 0 && last < first;
 
 	first = first < 0 ? RTE_MAX(first + value.size, INT64_C(0)) : first;
@@ -98,6 +99,9 @@ static struct resp_reply range_of(struct resp_word value, int64_t first, int64_t
 	last = RTE_MIN(last, (int64_t)value.size - 1);
 	if (is_reversed || first > last)
 		return resp_string("", 0);
+	if (!resp_image_has(image, (struct wire_transfer_range){ (uint32_t)first,
+								 (uint32_t)(last - first + 1) }))
+		return resp_no_room();
 	return resp_string(value.at + first, (size_t)(last - first + 1));
 }
 
@@ -196,7 +200,7 @@ static struct resp_reply apply_to_whole(const struct resp_action *action, struct
 	case RESP_INCR_FLOAT:
 		return apply_float(action, image);
 	case RESP_GETRANGE:
-		return range_of(image->value, action->number, action->last);
+		return range_of(image, action->number, action->last);
 	case RESP_APPEND:
 		return extend(image, image->value.size, action->value);
 	case RESP_HOLD:
@@ -247,6 +251,14 @@ static bool needs_string(const struct resp_action *action)
 	return (RESP_VERB(action->verb) & verbs) || (action->options & RESP_TELLS_OLD);
 }
 
+static bool needs_all_bytes(const struct resp_action *action)
+{
+	const uint64_t verbs = RESP_VERB(RESP_GET) | RESP_VERBS(RESP_INCR, RESP_APPEND) |
+			       RESP_VERB(RESP_GETEX) | RESP_VERB(RESP_DUMP) | RESP_HASH_VERBS;
+
+	return (RESP_VERB(action->verb) & verbs) || (action->options & RESP_TELLS_OLD);
+}
+
 struct resp_reply resp_action_apply(const struct resp_action *action, struct resp_image *image)
 {
 	const bool needs_hash = RESP_VERB(action->verb) & RESP_HASH_VERBS;
@@ -255,6 +267,9 @@ struct resp_reply resp_action_apply(const struct resp_action *action, struct res
 
 	if (image->value.at && (image->is_hash ? needs_string(action) : needs_hash))
 		return resp_action_wrong_type(action);
+	if (needs_all_bytes(action) &&
+	    !resp_image_has(image, (struct wire_transfer_range){ 0, image->value.size }))
+		return resp_no_room();
 	reply = needs_hash ? resp_hash_apply(action, image) : apply_to_whole(action, image);
 	if (reply.kind == RESP_ERROR)
 		resp_image_refuse(image, write, reply.refusal);
@@ -307,15 +322,15 @@ static __rte_noinline struct resp_reply conclude_any(const struct resp_action *a
 						     const struct wire_reply_op *answer)
 {
 	const bool is_ok = answer->status == WIRE_OK;
-	const bool is_hash =
-		(is_ok || answer->status == WIRE_TOO_LARGE) && (answer->flags & WIRE_REPLY_HASH);
+	const bool is_hash = (is_ok || answer->status == CORE_STATUS_IN_PARTS) &&
+			     (answer->flags & WIRE_REPLY_HASH);
 
 	if (is_hash && needs_string(action))
 		return resp_action_wrong_type(action);
 	if (unlikely(!is_ok && answer->status != WIRE_NOT_FOUND &&
 		     answer->status != WIRE_EXISTS_ALREADY)) {
-		if (answer->status == WIRE_NOT_A_NUMBER || answer->status == WIRE_TOO_LARGE ||
-		    answer->status == WIRE_NO_SPACE)
+		if (answer->status == WIRE_NOT_A_NUMBER || answer->status == CORE_STATUS_IN_PARTS ||
+		    answer->status == WIRE_TOO_LARGE || answer->status == WIRE_NO_SPACE)
 			return resp_nothing();
 		return resp_failure(CORE_ANSWERED, answer->status);
 	}

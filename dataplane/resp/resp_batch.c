@@ -60,7 +60,7 @@ static int compare_calls(const void *left, const void *right)
 static bool link_calls(struct front_host *host, struct resp_batch *batch)
 {
 	struct resp_call **sorted =
-		resp_room_resize(host, NULL, batch->count * sizeof(struct resp_call *));
+		front_block_resize(host, NULL, batch->count * sizeof(struct resp_call *));
 	uint32_t count = 0;
 
 	if (!sorted)
@@ -77,7 +77,7 @@ static bool link_calls(struct front_host *host, struct resp_batch *batch)
 		else
 			batch->has_several_keys = true;
 	}
-	resp_room_free(host, sorted);
+	front_block_free(host, sorted);
 	return true;
 }
 
@@ -190,8 +190,8 @@ bool resp_batch_create(struct resp_session *session, struct resp_command *comman
 	for (const struct resp_command *command = commands; command;
 	     command = command->next, command_count++)
 		count += call_count_of(command);
-	batch = resp_room_take(host, sizeof(*batch) + count * sizeof(batch->calls[0]) +
-					     (watch ? watch->key_size : 0));
+	batch = front_block_take(host, sizeof(*batch) + count * sizeof(batch->calls[0]) +
+					       (watch ? watch->key_size : 0));
 	if (!batch)
 		return false;
 	batch->unsplit = batch->commands = commands;
@@ -241,11 +241,11 @@ struct resp_reply resp_batch_split(struct resp_session *session)
 
 uint64_t resp_batch_size(const struct resp_batch *batch)
 {
-	uint64_t size = resp_room_size(batch);
+	uint64_t size = front_block_size(batch);
 
 	if (!batch)
 		return 0;
-	size += resp_commands_size(batch->commands) + resp_room_size(batch->carried);
+	size += resp_commands_size(batch->commands) + front_block_size(batch->carried);
 	for (uint32_t i = batch->told; i < batch->count; i++)
 		size += batch->calls[i].reply.is_owned ? batch->calls[i].reply.size : 0;
 	return size;
@@ -263,8 +263,8 @@ void resp_batch_destroy(struct front_host *host, struct resp_batch *batch)
 		return;
 	drop_replies(host, batch->calls, batch->count);
 	resp_commands_destroy(host, batch->commands);
-	resp_room_free(host, batch->carried);
-	resp_room_free(host, batch);
+	front_block_free(host, batch->carried);
+	front_block_free(host, batch);
 }
 
 /* ---- joining ---- */

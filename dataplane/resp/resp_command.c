@@ -482,10 +482,11 @@ struct resp_command *resp_command_create(struct front_host *host, const struct r
 					 struct resp_buffer *text)
 {
 	struct resp_command *command =
-		text->has_failed ? NULL
-				 : resp_room_resize(host, NULL,
-						    sizeof(*command) +
-							    like->count * sizeof(struct resp_word));
+		text->has_failed
+			? NULL
+			: front_block_resize(host, NULL,
+					     sizeof(*command) +
+						     like->count * sizeof(struct resp_word));
 	struct resp_parser parser = { 0 };
 	struct resp_word *words;
 
@@ -505,7 +506,7 @@ uint64_t resp_commands_size(const struct resp_command *first)
 	uint64_t size = 0;
 
 	for (; first; first = first->next)
-		size += resp_room_size(first) + resp_room_size(first->text);
+		size += front_block_size(first) + front_block_size(first->text);
 	return size;
 }
 
@@ -513,7 +514,7 @@ void resp_commands_destroy(struct front_host *host, struct resp_command *first)
 {
 	for (struct resp_command *next; first; first = next) {
 		next = first->next;
-		resp_room_free(host, first->text);
-		resp_room_free(host, first);
+		front_block_free(host, first->text);
+		front_block_free(host, first);
 	}
 }

@@ -25,7 +25,7 @@ struct resp_command {
 	const struct resp_rule *rule;
 	const struct resp_word *words;
 	uint32_t count;
-	/* A command that outlives the client's input has these. It and its text are blocks of resp_room.h. */
+	/* A command that outlives the client's input has these. It and its text are blocks of front_block.h. */
 	uint32_t text_size;
 	const uint8_t *text;
 	struct resp_command *next;

@@ -79,28 +79,42 @@ static void gather(const struct front_session *front, struct group *group, const
 	}
 }
 
-/* Writes the reply of one command. False: the output has no room for it. */
-static bool write_reply(const struct resp_session *session, struct item *const *items,
-			uint32_t count, bool is_mget, struct front_output *output)
+/* Returns the end of the reply for key 'i', or NULL if its value has just been replaced. */
+static uint8_t *put_value(const struct resp_session *session, const struct shard_batch *batch,
+			  uint32_t i, uint8_t *at)
+{
+	const struct item *item = batch->items[i];
+
+	if (!item)
+		return resp_reply_put(at, resp_null(), session->is_resp3);
+	if (likely(!item_is_manifest(item)))
+		return resp_reply_put(at, resp_string(item_value(item), item_body_size(item)),
+				      false);
+	at = resp_reply_put_length(at, key_walk_value_size(item));
+	if (!direct_read_parts(session->front.host->core, batch, i, at))
+		return NULL;
+	return mempcpy(at + key_walk_value_size(item), "\r\n", 2);
+}
+
+/* Writes the reply of the command that begins with key 'first'. False: it needs a request. */
+static bool write_reply(const struct resp_session *session, const struct shard_batch *batch,
+			uint32_t first, const struct read *read, struct front_output *output)
 {
 	uint8_t *at = output->bytes + output->used;
 	size_t size = RESP_HEAD_SIZE_MAX;
 
-	for (uint32_t i = 0; i < count; i++)
-		size += RESP_HEAD_SIZE_MAX + (items[i] ? item_body_size(items[i]) : 0);
+	for (uint32_t i = first; i < read->key_end; i++)
+		size += RESP_HEAD_SIZE_MAX +
+			(batch->items[i] ? key_walk_value_size(batch->items[i]) : 0);
 	if (output->used + size > output->size)
 		return false;
-	if (is_mget)
-		at = resp_reply_put(at, resp_number(RESP_ARRAY, count), false);
-	for (uint32_t i = 0; i < count; i++) {
-		const struct resp_reply reply =
-			items[i] ? resp_string(item_value(items[i]), item_body_size(items[i]))
-				 : resp_null();
-
-		at = resp_reply_put(at, reply, session->is_resp3);
-	}
-	output->used = (size_t)(at - output->bytes);
-	return true;
+	if (read->is_mget)
+		at = resp_reply_put(at, resp_number(RESP_ARRAY, read->key_end - first), false);
+	for (uint32_t i = first; i < read->key_end && at; i++)
+		at = put_value(session, batch, i, at);
+	if (at)
+		output->used = (size_t)(at - output->bytes);
+	return at != NULL;
 }
 
 /* Returns how many of the group's commands it has answered. */
@@ -113,8 +127,7 @@ static uint32_t answer(struct resp_session *session, struct group *group,
 
 	for (const struct read *read = group->reads; count < group->count; read++, count++) {
 		if (read->key_end > readable ||
-		    !write_reply(session, &group->batch.items[key_count], read->key_end - key_count,
-				 read->is_mget, output))
+		    !write_reply(session, &group->batch, key_count, read, output))
 			break;
 		key_count = read->key_end;
 	}

@@ -278,8 +278,8 @@ static inline bool tell(struct resp_session *session, const struct resp_entry *e
 			batch->reply_size += call->reply.size;
 			/* The batch's next value may need the reserve that this one came from. */
 			if (call->reply.is_owned && !is_last_part(entry) && !batch->is_renaming)
-				resp_room_assign(session->front.host, call->reply.bytes,
-						 FRONT_SPARE);
+				front_block_assign(session->front.host, call->reply.bytes,
+						   FRONT_SPARE);
 		}
 	} else if (entry->kind == RESP_ENTRY_STALE) {
 		note_removal(session, &entry->own.reply);

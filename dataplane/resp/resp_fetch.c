@@ -4,17 +4,14 @@
 
 #include "dataplane/front/front_entry.h"
 #include "dataplane/front/front_large.h"
+#include "dataplane/front/front_value.h"
 #include "dataplane/resp/resp_step.h"
 #include "dataplane/own_client/near_value.h"
 
 struct resp_fetch {
 	struct resp_entry *entry; /* that owns it; those that share it follow by 'next_in_step' */
 	uint64_t version;         /* that their GETs have found; 0 = it is not known */
-	uint8_t *value;
-	uint32_t room_size; /* of 'value' */
-	struct resp_word key;
-	uint8_t key_bytes[WIRE_KEY_SIZE_MAX];
-	struct core_transfer parts;
+	struct front_value value;
 };
 
 static struct front_host *host_of(const struct resp_entry *entry)
@@ -36,25 +33,17 @@ static struct resp_fetch **place_of(const struct resp_entry *entry)
 			->fetches[core_hash_bucket(entry->front.hash, RESP_STEP_BUCKETS)];
 }
 
-static uint8_t *take_granted(struct front_host *host, const struct front_wish *wish)
+static struct resp_word key_of_fetch(const struct resp_fetch *fetch)
 {
-	uint8_t *value = resp_room_resize(host, NULL, wish->size);
-
-	resp_room_assign(host, value, wish->kind);
-	return value;
+	return (struct resp_word){ fetch->value.key, fetch->value.user.key_size };
 }
 
-/* NULL: the entry may not have so many bytes without waiting. */
-static uint8_t *take_room(struct resp_entry *entry, uint32_t size)
+static struct front_value_user user_of(struct resp_entry *entry)
 {
-	struct front_host *host = host_of(entry);
-	struct front_wish wish = { .size = size };
-	bool is_admitted =
-		resp_session_of(entry)->front.first == &entry->front
-			? front_room_ask_for_value(host, FRONT_NO_PLACE, &wish) == FRONT_GO
-			: front_large_admit(&entry->front, size) && front_room_is_spare(host, size);
+	const struct resp_word key = key_of(entry);
 
-	return is_admitted ? take_granted(host, &wish) : NULL;
+	return (struct front_value_user){ host_of(entry), &entry->front, .key = key.at,
+					  .key_size = (uint16_t)key.size };
 }
 
 static void end_question(struct resp_entry *entry)
@@ -93,18 +82,14 @@ static bool tell_near(const struct resp_entry *entry, const struct near_value *n
 }
 
 /* The items may be gone after this turn, so the room for what the client does not take is made first. */
-static bool read_near(struct resp_entry *entry, const struct wire_outline *outline,
-		      const struct front_wish *granted, struct front_output *output)
+static bool read_near(struct resp_entry *entry, const struct wire_outline *outline, uint8_t *value,
+		      struct front_output *output)
 {
 	struct resp_session *session = resp_session_of(entry);
 	const struct resp_word key = key_of(entry);
 	struct near_value near;
-	uint8_t *value;
 
 	if (!near_value_find(host_of(entry)->core, key.at, key.size, outline, &near))
-		return false;
-	value = take_granted(host_of(entry), granted);
-	if (!value)
 		return false;
 	finish_with(entry, value, outline->size);
 	if (entry->kind == RESP_ENTRY_SINGLE && outline->size > FRONT_PAGE_SIZE_MAX &&
@@ -128,15 +113,14 @@ void resp_fetch_forget(struct resp_entry *entry)
 		return;
 	if (*place_of(entry) == fetch)
 		*place_of(entry) = NULL;
-	core_transfer_fini(&fetch->parts);
-	resp_room_free(host_of(entry), fetch->value);
-	resp_room_free(host_of(entry), fetch);
+	front_value_fini(&fetch->value);
+	front_block_free(host_of(entry), fetch);
 	entry->fetch = NULL;
 }
 
 uint32_t resp_fetch_size(const struct resp_entry *entry)
 {
-	return entry->fetch ? resp_room_size(entry->fetch->value) : 0;
+	return entry->fetch ? front_block_size(entry->fetch->value.bytes) : 0;
 }
 
 void resp_fetch_give_up(struct resp_entry *entry)
@@ -144,46 +128,34 @@ void resp_fetch_give_up(struct resp_entry *entry)
 	if (!entry->fetch || entry->next_in_step)
 		return;
 	entry->fetch->version = 0; /* nobody may share its failure */
-	core_transfer_cancel(&entry->fetch->parts);
-}
-
-/* As core_transfer_room. */
-static uint8_t *room_for_value(void *context, uint32_t size)
-{
-	struct resp_fetch *fetch = context;
-
-	if (fetch->value && size <= fetch->room_size)
-		return fetch->value;
-	resp_room_free(host_of(fetch->entry), fetch->value);
-	fetch->room_size = size;
-	fetch->value = take_room(fetch->entry, size);
-	return fetch->value;
+	core_transfer_cancel(&entry->fetch->value.parts);
 }
 
 /* Gives the result to one of its entries. The owner comes last, and takes the value itself. */
 static void conclude(struct resp_fetch *fetch, struct resp_entry *entry)
 {
-	const struct wire_transfer *machine = &fetch->parts.machine;
-	const bool has_value = machine->status == WIRE_OK && fetch->value;
+	const struct wire_transfer *machine = &fetch->value.parts.machine;
+	const enum front_value_result result = front_value_result(&fetch->value);
 
-	if (fetch->parts.outcome != CORE_ANSWERED) {
+	if (result == FRONT_VALUE_UNANSWERED) {
 		if (!resp_session_of(entry)->front.has_left)
-			resp_calls_go_unanswered(entry, fetch->parts.outcome);
+			resp_calls_go_unanswered(entry, fetch->value.parts.outcome);
 		finish(entry);
-	} else if (machine->status == WIRE_NOT_FOUND) {
+	} else if (result == FRONT_VALUE_ABSENT) {
 		entry->calls->reply = resp_null();
 		finish(entry);
 	} else if (machine->is_hash) {
 		entry->calls->reply = resp_action_wrong_type(&entry->calls->action);
 		finish(entry);
-	} else if (has_value && entry == fetch->entry) {
-		finish_with(entry, fetch->value, machine->total);
-		fetch->value = NULL;
-	} else if (has_value) {
-		uint8_t *copy = take_room(entry, machine->total);
+	} else if (result == FRONT_VALUE_DONE && entry == fetch->entry) {
+		finish_with(entry, fetch->value.bytes, machine->total);
+		fetch->value.bytes = NULL;
+	} else if (result == FRONT_VALUE_DONE) {
+		const struct front_value_user user = { host_of(entry), .entry = &entry->front };
+		uint8_t *copy = NULL;
 
-		if (copy)
-			finish_with(entry, memcpy(copy, fetch->value, machine->total),
+		if (front_value_find_room(&user, FRONT_NO_PLACE, machine->total, &copy) == FRONT_GO)
+			finish_with(entry, memcpy(copy, fetch->value.bytes, machine->total),
 				    machine->total);
 	}
 	entry->is_fetching = false;
@@ -215,8 +187,8 @@ static bool share(struct resp_entry *entry, uint64_t version)
 	const struct resp_fetch *fetch = *place_of(entry);
 
 	if (!fetch || version == 0 || fetch->version != version ||
-	    core_transfer_is_over(&fetch->parts) ||
-	    resp_word_compare(fetch->key, key_of(entry)) != 0 ||
+	    core_transfer_is_over(&fetch->value.parts) ||
+	    resp_word_compare(key_of_fetch(fetch), key_of(entry)) != 0 ||
 	    core_client_is_crowded(host_of(entry)->client) || host_of(entry)->pools.wanted > 0)
 		return false;
 	await(entry, fetch->entry->next_in_step);
@@ -224,38 +196,28 @@ static bool share(struct resp_entry *entry, uint64_t version)
 	return true;
 }
 
-/* Without memory it leaves the entry as it is. 'granted' may be NULL. */
-static void begin_fetch(struct resp_entry *entry, const struct wire_outline *outline,
-			const struct front_wish *granted)
+/* Takes the block 'room', which may be NULL. Without memory it leaves the entry as it is. */
+static void begin_fetch(struct resp_entry *entry, uint8_t *room)
 {
+	const struct wire_outline outline = core_question_outline(&entry->front.question);
 	struct front_host *host = host_of(entry);
-	const struct resp_word key = key_of(entry);
-	struct wire_request_op get = { .opcode = WIRE_GET, .key_size = (uint16_t)key.size };
-	struct resp_fetch *fetch;
+	struct resp_fetch *fetch =
+		share(entry, outline.version) ? NULL : front_block_take(host, sizeof(*fetch));
 
-	if (share(entry, outline->version))
+	if (!fetch) {
+		front_block_free(host, room);
 		return;
-	fetch = resp_room_take(host, sizeof(*fetch));
-	if (!fetch)
-		return;
-	get.key = memcpy(fetch->key_bytes, key.at, key.size);
-	fetch->key = (struct resp_word){ get.key, key.size };
-	if (granted) {
-		fetch->value = take_granted(host, granted);
-		fetch->room_size = outline->size;
 	}
+	front_value_init(&fetch->value, user_of(entry), &host->transfers, take_result, fetch);
+	fetch->value.bytes = room;
 	fetch->entry = entry;
-	fetch->version = outline->version;
-	fetch->parts.all = &host->transfers;
-	fetch->parts.room = room_for_value;
-	fetch->parts.done = take_result;
-	fetch->parts.context = fetch;
+	fetch->version = outline.version;
 	*place_of(entry) = entry->fetch = fetch;
 	end_question(entry);
 	await(entry, NULL);
-	core_transfer_read(&fetch->parts, &get, outline,
-			   host->core->now_ms + FRONT_TRANSFER_MS_MAX);
-	if (core_transfer_is_over(&fetch->parts))
+	front_value_read(&fetch->value, outline, FRONT_VALUE_ALL,
+			 host->core->now_ms + FRONT_TRANSFER_MS_MAX);
+	if (front_value_result(&fetch->value) != FRONT_VALUE_MOVING)
 		take_result(fetch);
 }
 
@@ -264,24 +226,25 @@ static void begin_fetch(struct resp_entry *entry, const struct wire_outline *out
 /* False: the entry waits for memory. */
 static bool begin_first(struct resp_entry *entry, struct front_output *output)
 {
-	const struct wire_outline outline = wire_outline_of(&entry->front.question.reply);
-	const struct resp_word key = key_of(entry);
+	const struct wire_outline outline = core_question_outline(&entry->front.question);
+	const struct front_value_user user = user_of(entry);
 	struct front_session *front = &resp_session_of(entry)->front;
-	struct front_wish wish = { .size = outline.size, .key = key.at, .key_size = key.size };
+	uint8_t *room = NULL;
 	enum front_verdict verdict = FRONT_REFUSED;
 
 	if (outline.version == 0) {
-		begin_fetch(entry, &outline, NULL);
+		begin_fetch(entry, NULL);
 		return true;
 	}
-	if (!entry->batch || entry->batch->reply_size + wish.size <=
+	if (!entry->batch || entry->batch->reply_size + outline.size <=
 				     front_room_limit(front->host, FRONT_STAGE_VALUE))
-		verdict = front_room_ask_for_value(front->host, front_place_of_entry(front), &wish);
+		verdict = front_value_find_room(&user, front_place_of_entry(front), outline.size,
+						&room);
 	if (verdict == FRONT_REFUSED) {
 		resp_calls_lack_room(entry);
 		finish(entry);
-	} else if (verdict == FRONT_GO && !read_near(entry, &outline, &wish, output)) {
-		begin_fetch(entry, &outline, &wish);
+	} else if (verdict == FRONT_GO && !read_near(entry, &outline, room, output)) {
+		begin_fetch(entry, room);
 	}
 	return verdict != FRONT_WAIT;
 }
@@ -294,35 +257,33 @@ void resp_fetch_first(struct resp_entry *entry, struct front_output *output)
 		return;
 	if (entry->is_done || entry->is_fetching || (!entry->fetch && !question->parcel))
 		return;
-	resp_step_join(entry, entry->fetch ? entry->fetch->key : key_of(entry));
+	resp_step_join(entry, entry->fetch ? key_of_fetch(entry->fetch) : key_of(entry));
 	resp_fetch_forget(entry);
 	end_question(entry);
 }
 
 /* A value that this node has stays where it is until its entry is the first one. */
-static bool go_ahead(struct resp_entry *entry)
+static bool wants_to_go_ahead(struct front_entry *front, bool has_room)
 {
-	const struct wire_outline outline = wire_outline_of(&entry->front.question.reply);
-	const struct resp_word key = key_of(entry);
+	struct resp_entry *entry = (struct resp_entry *)front;
+	struct wire_outline outline;
 	struct near_value near;
+	struct resp_word key;
 
-	entry->is_near = near_value_find(host_of(entry)->core, key.at, key.size, &outline, &near);
-	if (entry->is_near)
-		return true;
-	if (!front_large_admit(&entry->front,
-			       outline.version ? outline.size : FRONT_AHEAD_SIZE_GUESS))
+	if (!has_room || !resp_fetch_is_wanted(entry) || entry->is_near || front->ahead_size > 0)
 		return false;
-	begin_fetch(entry, &outline, NULL);
-	return true;
+	outline = core_question_outline(&front->question);
+	key = key_of(entry);
+	entry->is_near = near_value_find(host_of(entry)->core, key.at, key.size, &outline, &near);
+	return !entry->is_near;
+}
+
+static void go_ahead(struct front_entry *entry)
+{
+	begin_fetch((struct resp_entry *)entry, NULL);
 }
 
 void resp_fetch_ahead(const struct front_session *front)
 {
-	for (struct front_entry *next = front->first->next; next; next = next->next) {
-		struct resp_entry *entry = (struct resp_entry *)next;
-
-		if (resp_fetch_is_wanted(entry) && !entry->is_near && next->ahead_size == 0 &&
-		    !go_ahead(entry))
-			return;
-	}
+	front_values_go_ahead(front, wants_to_go_ahead, go_ahead);
 }

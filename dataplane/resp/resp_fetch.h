@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Gets the value of a GET that was answered TOO_LARGE: from this node's memory, or else in parts from its owner. */
+/* Gets the value of a GET that was answered IN_PARTS: from this node's memory, or else in parts from its owner. */
 #ifndef DATAPLANE_RESP_RESP_FETCH_H
 #define DATAPLANE_RESP_RESP_FETCH_H
 

@@ -4,6 +4,29 @@
 
 #include "dataplane/wire/wire_meta.h"
 
+void resp_image_outline(struct resp_image *image, struct wire_outline outline,
+			struct wire_transfer_range *wanted)
+{
+	static const uint8_t no_bytes[1];
+
+	image->value = (struct resp_word){ no_bytes, outline.size };
+	image->version = outline.version;
+	image->client_flags = outline.client_flags;
+	image->is_hash = outline.is_hash;
+	image->wanted = wanted;
+}
+
+bool resp_image_has(struct resp_image *image, struct wire_transfer_range range)
+{
+	if (!image->wanted || image->has_new_value || range.size == 0 ||
+	    (range.offset >= image->known.offset &&
+	     range.offset - image->known.offset + range.size <= image->known.size))
+		return true;
+	*image->wanted = range;
+	image->missing_size = range.size;
+	return false;
+}
+
 void resp_image_set_ttl(struct resp_image *image, int64_t ttl_ms)
 {
 	image->ttl_ms = ttl_ms;
@@ -38,12 +61,13 @@ void resp_image_set_value(struct resp_image *image, struct resp_word value, bool
 		resp_image_set_ttl(image, RESP_TTL_NONE);
 	image->value = value;
 	image->is_hash = is_hash;
+	image->has_new_value = true;
 	image->is_changed = true;
 }
 
 uint8_t *resp_image_take_room(struct resp_image *image, size_t size)
 {
-	uint8_t *block = resp_room_resize(image->host, NULL, size + WIRE_TRAILER_SIZE_MAX);
+	uint8_t *block = front_block_resize(image->host, NULL, size + WIRE_TRAILER_SIZE_MAX);
 
 	if (!block)
 		image->missing_size =
@@ -54,7 +78,7 @@ uint8_t *resp_image_take_room(struct resp_image *image, size_t size)
 void resp_image_adopt(struct resp_image *image, uint8_t *block, size_t size, bool is_hash)
 {
 	resp_image_set_value(image, (struct resp_word){ block, (uint32_t)size }, is_hash);
-	resp_room_free(image->host, image->made);
+	front_block_free(image->host, image->made);
 	image->made = block;
 }
 
@@ -80,13 +104,13 @@ struct resp_image resp_image_save(struct resp_image *image)
 void resp_image_commit(struct resp_image *image, const struct resp_image *saved)
 {
 	if (image->made)
-		resp_room_free(image->host, saved->made);
+		front_block_free(image->host, saved->made);
 	else
 		image->made = saved->made;
 }
 
 void resp_image_undo(struct resp_image *image, const struct resp_image *saved)
 {
-	resp_room_free(image->host, image->made);
+	front_block_free(image->host, image->made);
 	*image = *saved;
 }

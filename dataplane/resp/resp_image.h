@@ -14,11 +14,16 @@ struct resp_image {
 	struct front_host *host;
 	struct resp_word
 		value;  /* is borrowed, or is in 'digits' or 'made'; 'at' NULL: the key is absent */
-	uint8_t *made;  /* an owned block of resp_room.h, or NULL */
+	uint8_t *made;  /* an owned block of front_block.h, or NULL */
 	int64_t ttl_ms; /* or RESP_TTL_NONE */
 	/* The key ends at this time of the item clock. With 0, 'ttl_ms' counts from the write. */
 	uint64_t date_ms;
 	uint64_t version; /* that was read; 0: the key was absent */
+	/* Unless this is NULL, only the bytes 'known' of the value were read. A command that needs
+	 * others names them here, and sets 'missing_size'.
+	 */
+	struct wire_transfer_range *wanted;
+	struct wire_transfer_range known;
 	uint32_t client_flags;
 	uint32_t
 		missing_size; /* bytes for which a command has found no room; it may be run again */
@@ -28,10 +33,18 @@ struct resp_image {
 	/* This is the highest enum front_write that the running transaction or script has reached. */
 	uint8_t reached;
 	bool is_changed;
+	bool has_new_value;
 	bool has_new_ttl;
 	bool has_used_ttl; /* a reply or a change depends on 'ttl_ms' */
 	uint8_t digits[DECIMAL_SIZE_MAX + WIRE_CLIENT_FLAGS_SIZE];
 };
+
+/* The key has the outlined value, of which no byte is known yet. */
+void resp_image_outline(struct resp_image *image, struct wire_outline outline,
+			struct wire_transfer_range *wanted);
+
+/* Whether the image has these bytes of its value. If not, the command will be run again. */
+bool resp_image_has(struct resp_image *image, struct wire_transfer_range range);
 
 /* A time of 0 removes the key. */
 void resp_image_set_ttl(struct resp_image *image, int64_t ttl_ms);
@@ -42,7 +55,7 @@ uint64_t resp_image_date(const struct resp_image *image);
 /* A key that is there keeps its time to live and its client flags. */
 void resp_image_set_value(struct resp_image *image, struct resp_word value, bool is_hash);
 
-/* Returns a block of resp_room.h for a value or a reply, with room for a trailer. NULL: 'missing_size' is set. */
+/* Returns a block of front_block.h for a value or a reply, with room for a trailer. NULL: 'missing_size' is set. */
 uint8_t *resp_image_take_room(struct resp_image *image, size_t size);
 /* Makes such a block the value. What has borrowed the earlier value is invalid afterwards. */
 void resp_image_adopt(struct resp_image *image, uint8_t *block, size_t size, bool is_hash);

@@ -188,7 +188,7 @@ void resp_rename_go_on(struct front_host *host, struct resp_batch *batch)
 	struct resp_reply reply;
 
 	assert(call->reply.is_owned == (call->reply.kind == RESP_STRING));
-	resp_room_free(host, batch->carried);
+	front_block_free(host, batch->carried);
 	batch->carried = NULL;
 	if (batch->rename.reserved_ms == 0)
 		batch->rename.reserved_ms = host->core->now_ms;

@@ -79,7 +79,7 @@ bool resp_reply_keep(struct front_host *host, struct resp_reply *reply)
 
 	if (reply->kind != RESP_STRING || reply->is_owned)
 		return true;
-	copy = resp_room_resize(host, NULL, reply->size);
+	copy = front_block_resize(host, NULL, reply->size);
 	if (!copy) {
 		*reply = resp_no_room();
 		return false;
@@ -138,6 +138,11 @@ static __rte_always_inline uint8_t *write_whole(uint8_t *at, const struct resp_r
 uint8_t *resp_reply_put(uint8_t *at, struct resp_reply reply, bool is_resp3)
 {
 	return write_whole(at, &reply, is_resp3);
+}
+
+uint8_t *resp_reply_put_length(uint8_t *at, uint32_t size)
+{
+	return write_head(at, &(struct resp_reply){ .kind = RESP_STRING, .size = size }, false);
 }
 
 void resp_reply_encode(struct front_host *host, struct resp_buffer *buffer, struct resp_reply reply,

@@ -4,7 +4,7 @@
 #define DATAPLANE_RESP_RESP_REPLY_H
 
 #include "dataplane/resp/resp_parser.h"
-#include "dataplane/resp/resp_room.h"
+#include "dataplane/resp/resp_buffer.h"
 #include "dataplane/worker/decimal.h"
 
 enum resp_kind {
@@ -25,7 +25,7 @@ enum resp_kind {
 struct resp_reply {
 	uint8_t kind;    /* enum resp_kind */
 	uint8_t refusal; /* of an error: enum front_refusal_kind; FRONT_REFUSAL_KINDS for one that is normal, and is not logged */
-	bool is_owned; /* 'bytes' is a block of resp_room.h; otherwise they are a constant, or borrowed by a string */
+	bool is_owned; /* 'bytes' is a block of front_block.h; otherwise they are a constant, or borrowed by a string */
 	uint32_t size;
 	union {
 		int64_t number;
@@ -122,12 +122,15 @@ static inline void resp_reply_replace(struct front_host *host, struct resp_reply
 				      struct resp_reply by)
 {
 	if (unlikely(reply->is_owned))
-		resp_room_free(host, reply->bytes);
+		front_block_free(host, reply->bytes);
 	*reply = by;
 }
 
 /* Writes the reply's bytes, and returns their end. */
 uint8_t *resp_reply_put(uint8_t *at, struct resp_reply reply, bool is_resp3);
+
+/* Writes only what comes before the bytes of a string. */
+uint8_t *resp_reply_put_length(uint8_t *at, uint32_t size);
 
 /* Adds the reply's bytes to a buffer, and frees what it owns. */
 void resp_reply_encode(struct front_host *host, struct resp_buffer *buffer, struct resp_reply reply,

@@ -68,9 +68,9 @@ bool resp_share_publish(struct resp_session *session, const struct resp_command 
 
 	if (command->rule->verb != RESP_SCRIPT || reply->kind != RESP_STRING || is_alone(session))
 		return false;
-	resp_room_free(host, session->batch->carried);
+	front_block_free(host, session->batch->carried);
 	call.action.value.size = TIME_SIZE + command->words[2].size;
-	session->batch->carried = value = resp_room_resize(host, NULL, call.action.value.size);
+	session->batch->carried = value = front_block_resize(host, NULL, call.action.value.size);
 	if (!value)
 		return false;
 	wire_put_u64(value, core_unix_ms(host->core));

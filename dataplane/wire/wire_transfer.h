@@ -114,6 +114,9 @@ void wire_transfer_skip_sizing(struct wire_transfer *transfer, const struct wire
 void wire_transfer_init_write(struct wire_transfer *transfer, struct wire_transfer_limits limits,
 			      uint32_t total, uint32_t upload);
 
+/* A transfer that knows its size, and has named no part yet, moves only 'range' in this round. */
+void wire_transfer_narrow(struct wire_transfer *transfer, struct wire_transfer_range range);
+
 /* Names the next request. False: there is none before more parts come back, or the transfer is over. It becomes LATE here, but not while
  * PUBLISHING: only the caller knows what became of a write without a reply.
  */

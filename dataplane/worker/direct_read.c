@@ -43,7 +43,7 @@ static bool use(struct core *core, const struct key_ref *key, struct item *item)
 
 	if (!read_rule_serves(core, key->partition))
 		return false;
-	if (item && ((item_flags(item) & (ITEM_MANIFEST | ITEM_STAMPED)) ||
+	if (item && (item_is_stamped(item) || key_walk_value_size(item) > DIRECT_READ_SIZE_MAX ||
 		     !read_rule_is_live(core, owner->shard, key->partition, item)))
 		return false;
 	if (!copy_wait_may_answer(core, owner, key->partition, item))
@@ -76,6 +76,16 @@ uint32_t direct_read(struct core *core, struct shard_batch *batch)
 	return count;
 }
 
+bool direct_read_parts(const struct core *core, const struct shard_batch *batch, uint32_t i,
+		       uint8_t *to)
+{
+	const struct large_manifest manifest = large_manifest_of(batch->items[i]);
+	const struct shard *shard = owner_of(core, &batch->keys[i])->shard;
+
+	return large_value_read(shard, shard_partition(shard, batch->keys[i].partition), &manifest,
+				(struct large_range){ 0, manifest.size }, to);
+}
+
 uint32_t direct_read_count(struct core *core, const struct shard_batch *batch, uint32_t count)
 {
 	uint32_t misses = 0;
@@ -87,7 +97,7 @@ uint32_t direct_read_count(struct core *core, const struct shard_batch *batch, u
 
 		misses += !item;
 		partition_traffic_add(&core->traffic[batch->keys[i].partition],
-				      item ? item_body_size(item) : 0);
+				      item ? key_walk_value_size(item) : 0);
 	}
 	if (unlikely(core->watching))
 		request_watch_note_direct(core, batch->keys, count);

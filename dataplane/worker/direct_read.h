@@ -9,7 +9,11 @@
 #ifndef DATAPLANE_WORKER_DIRECT_READ_H
 #define DATAPLANE_WORKER_DIRECT_READ_H
 
+#include "dataplane/worker/key_walk.h"
 #include "dataplane/worker/read_rule.h"
+
+/* A longer value is sent from its parts, which is cheaper than a copy. */
+#define DIRECT_READ_SIZE_MAX 65536u
 
 /* Adds a key, which is borrowed. False: the batch is full, or this node does not own the key. */
 static inline bool direct_read_add(const struct core *core, struct shard_batch *batch,
@@ -26,9 +30,13 @@ static inline bool direct_read_add(const struct core *core, struct shard_batch *
 }
 
 /* Looks the keys up, and returns how many of the first ones may be answered. The item of each of
- * those is NULL, or is a string in one piece and without a stamp.
+ * those is NULL, or is a string of at most DIRECT_READ_SIZE_MAX bytes without a stamp.
  */
 uint32_t direct_read(struct core *core, struct shard_batch *batch);
+
+/* Copies the value of such an item that is a manifest. False: it has just been replaced. */
+bool direct_read_parts(const struct core *core, const struct shard_batch *batch, uint32_t i,
+		       uint8_t *to);
 
 /* Counts the first 'count' keys as GETs that were answered. Returns how many were absent. */
 uint32_t direct_read_count(struct core *core, const struct shard_batch *batch, uint32_t count);

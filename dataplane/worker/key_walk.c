@@ -51,8 +51,3 @@ void key_walk_close(const struct key_walk *walk, struct key_cursor *cursor)
 	if (partition_scan_is_done(&walk->scan))
 		*cursor = (struct key_cursor){ .partition = cursor->partition + 1 };
 }
-
-uint32_t key_walk_value_size(const struct item *item)
-{
-	return item_is_manifest(item) ? large_manifest_of(item).size : item_value_size(item);
-}

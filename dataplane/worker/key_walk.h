@@ -3,6 +3,7 @@
 #ifndef DATAPLANE_WORKER_KEY_WALK_H
 #define DATAPLANE_WORKER_KEY_WALK_H
 
+#include "storage/large_value.h"
 #include "storage/partition.h"
 
 /* Where the next walk begins. */
@@ -37,6 +38,9 @@ uint32_t key_walk_next(struct key_walk *walk, const struct item **items, uint32_
 void key_walk_close(const struct key_walk *walk, struct key_cursor *cursor);
 
 /* Bytes of the whole value, also of a large one. */
-uint32_t key_walk_value_size(const struct item *item);
+static inline uint32_t key_walk_value_size(const struct item *item)
+{
+	return item_is_manifest(item) ? large_manifest_of(item).size : item_value_size(item);
+}
 
 #endif

@@ -187,7 +187,13 @@ void request_touch(const struct execution *e)
 {
 	const struct item *old = live_item(e);
 	uint64_t version = 0;
-	enum wire_status status = old ? touch(e, old, &version) : WIRE_NOT_FOUND;
+	enum wire_status status;
+
+	if (old && (e->op->flags & WIRE_HAS_VERSION) && version_for(e, old) != e->op->version) {
+		reply(e, WIRE_VERSION_MISMATCH, version_for(e, old));
+		return;
+	}
+	status = old ? touch(e, old, &version) : WIRE_NOT_FOUND;
 
 	if (status == WIRE_OK)
 		reply(e, WIRE_OK, version);

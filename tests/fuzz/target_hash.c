@@ -67,7 +67,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		image.value = (struct resp_word){ end + 1, image.value.size - lines[i].size - 1 };
 	}
 	check_commands(&image, lines[0], lines[1]);
-	resp_room_free(&host, image.made);
+	front_block_free(&host, image.made);
 	FUZZ_CHECK(host.large_size == 0);
 	return 0;
 }

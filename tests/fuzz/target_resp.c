@@ -79,7 +79,7 @@ static void check_command(struct resp_command *command)
 	FUZZ_CHECK(reply.kind != RESP_ERROR ||
 		   (reply.size > 0 && !memchr(reply.bytes, '\n', reply.size)));
 	resp_reply_replace(&host, &reply, resp_nothing());
-	resp_room_free(&host, image.made);
+	front_block_free(&host, image.made);
 	FUZZ_CHECK(host.large_size == 0);
 }
 

@@ -84,6 +84,7 @@ void sim_client_read_directly(struct sim_history *history, struct core *core, ui
 	const struct sim_read read = sim_history_begin_read(history, key);
 	const char *name = history->keys[key].name;
 	struct wire_reply_op reply = { 0 };
+	uint8_t joined[DIRECT_READ_SIZE_MAX];
 	const struct item *item;
 	struct shard_batch batch;
 
@@ -93,9 +94,12 @@ void sim_client_read_directly(struct sim_history *history, struct core *core, ui
 	    direct_read(core, &batch) == 0)
 		return;
 	item = batch.items[0];
+	if (item && item_is_manifest(item) && !direct_read_parts(core, &batch, 0, joined))
+		return;
 	if (item)
-		reply = (struct wire_reply_op){ .value = item_value(item),
-						.value_size = item_value_size(item) };
+		reply = (struct wire_reply_op){ .value = item_is_manifest(item) ? joined
+										: item_value(item),
+						.value_size = key_walk_value_size(item) };
 	sim_history_end_read(history, key, &read, item,
 			     item ? read_value(history, key, false, reply) : 0);
 	/* The final check counts the reads that its clients have finished. */

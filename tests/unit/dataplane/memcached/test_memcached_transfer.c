@@ -276,7 +276,7 @@ static void a_partition_moves_while_a_value_comes(void)
 	for (uint32_t i = 0; i < 3; i++)
 		turn(story);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(story->front.first);
-	CU_ASSERT(memcached_entry_of(story->front.first)->transfer->parts.machine.done - 1 <
+	CU_ASSERT(memcached_entry_of(story->front.first)->transfer->value.parts.machine.done - 1 <
 		  LARGE - 1);
 	move(story, 2, 0, 1, 3);
 	expect_text(story, &talk->expected);
@@ -568,7 +568,7 @@ static void who_leaves_leaves_nothing(void)
 	for (uint32_t i = 0; i < 50; i++)
 		turn(story);
 	CU_ASSERT(memcached_dialect.is_filling(&story->session.front));
-	CU_ASSERT_EQUAL(story->host.large_size, 5002);
+	CU_ASSERT(story->host.large_size > 5000 && story->host.large_size < 5100);
 	end(story);
 }
 

@@ -82,7 +82,7 @@ static bool has_gone(void *context)
 static int send_op(struct story *story, const struct wire_request_op *op)
 {
 	return control_client_send(story->client, op, story->now_ms,
-				   &(struct control_caller){ done, has_gone, story, NULL });
+				   &(struct control_caller){ done, has_gone, story, NULL, false });
 }
 
 /* Of the largest value in one SET. */

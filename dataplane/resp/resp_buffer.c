@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A buffer doubles while it is small, and then grows in equal steps. */
+#include "dataplane/resp/resp_buffer.h"
+
+#include <stdlib.h>
+
+#define GROWTH_MAX 65536u
+
+bool resp_buffer_reserve(struct front_host *host, struct resp_buffer *buffer, size_t size)
+{
+	size_t capacity = buffer->size + size + RTE_MIN(buffer->size, GROWTH_MAX) + 64;
+	uint8_t *bytes;
+
+	if (buffer->bytes && buffer->size + size <= buffer->capacity)
+		return true;
+	bytes = front_block_resize(host, buffer->bytes, capacity);
+	if (!bytes)
+		return false;
+	buffer->bytes = bytes;
+	buffer->capacity = (uint32_t)capacity;
+	return true;
+}
+
+void resp_buffer_add(struct front_host *host, struct resp_buffer *buffer, const void *bytes,
+		     size_t size)
+{
+	buffer->has_failed = buffer->has_failed || !resp_buffer_reserve(host, buffer, size);
+	if (buffer->has_failed || size == 0)
+		return;
+	memcpy(buffer->bytes + buffer->size, bytes, size);
+	buffer->size += (uint32_t)size;
+}
+
+void resp_buffer_prepend(struct front_host *host, struct resp_buffer *buffer,
+			 struct resp_buffer *head)
+{
+	buffer->has_failed |= head->has_failed || !resp_buffer_reserve(host, buffer, head->size);
+	if (!buffer->has_failed) {
+		memmove(buffer->bytes + head->size, buffer->bytes, buffer->size);
+		memcpy(buffer->bytes, head->bytes, head->size);
+		buffer->size += head->size;
+	}
+	resp_buffer_clear(host, head);
+}
+
+void resp_buffer_clear(struct front_host *host, struct resp_buffer *buffer)
+{
+	front_block_free(host, buffer->bytes);
+	*buffer = (struct resp_buffer){ 0 };
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Gathers the bytes of a command or a reply in a block of the front. */
+#ifndef DATAPLANE_RESP_RESP_BUFFER_H
+#define DATAPLANE_RESP_RESP_BUFFER_H
+
+#include "dataplane/front/front_block.h"
+
+/* Bytes that grow. A buffer is all zero at first. */
+struct resp_buffer {
+	uint8_t *bytes;
+	uint32_t size;
+	uint32_t capacity;
+	bool has_failed; /* something was left out for lack of memory */
+};
+
+/* Makes room for 'size' more bytes. */
+bool resp_buffer_reserve(struct front_host *host, struct resp_buffer *buffer, size_t size);
+void resp_buffer_add(struct front_host *host, struct resp_buffer *buffer, const void *bytes,
+		     size_t size);
+/* Puts the bytes of 'head' before those of the buffer, without a second copy of these, and clears 'head'. */
+void resp_buffer_prepend(struct front_host *host, struct resp_buffer *buffer,
+			 struct resp_buffer *head);
+void resp_buffer_clear(struct front_host *host, struct resp_buffer *buffer);
+
+#endif
