@@ -16,7 +16,7 @@ struct front_host;
 enum front_write {
 	/* The command only reads, or what it writes depends on what the key has. */
 	FRONT_WRITE_DEPENDS,
-	/* It replaces or deletes the value, or fields of a hash, whatever they were. */
+	/* It replaces or deletes the value, whatever that was. */
 	FRONT_WRITE_REPLACES,
 	/* It is memcached's set, after whose refusal that protocol promises a miss. */
 	FRONT_WRITE_MEMCACHED_SET,

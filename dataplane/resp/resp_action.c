@@ -213,8 +213,7 @@ static struct resp_reply apply_to_whole(const struct resp_action *action, struct
 		resp_image_set_ttl(image, 0);
 		return resp_integer(0);
 	case RESP_EVICT:
-		if (action->number != WIRE_OK || (is_there && image->is_hash))
-			resp_image_set_ttl(image, 0);
+		resp_image_set_ttl(image, 0);
 		return resp_failure(CORE_ANSWERED, (uint8_t)action->number);
 	case RESP_SET:
 		reply = reply_to_set(action, apply_set(action, image));
@@ -289,7 +288,6 @@ bool resp_action_shortcut(const struct resp_action *action, struct wire_request_
 		[RESP_WATCH] = WIRE_EXISTS, [RESP_SET] = WIRE_SET,
 		[RESP_DEL] = WIRE_DELETE,   [RESP_INCR] = WIRE_INCREMENT,
 		[RESP_EXPIRE] = WIRE_TOUCH, [RESP_GETEX] = WIRE_GET_AND_TOUCH,
-		[RESP_EVICT] = WIRE_EXISTS,
 	};
 	uint16_t conditions = action->options & (RESP_NX | RESP_XX | RESP_GT | RESP_LT);
 
@@ -342,8 +340,6 @@ static __rte_noinline struct resp_reply conclude_any(const struct resp_action *a
 		return reply_to_set(action, is_ok);
 	case RESP_TYPE:
 		return reply_to_type(is_ok, is_hash);
-	case RESP_EVICT:
-		return is_hash ? resp_nothing() : resp_integer(0);
 	case RESP_WATCH:
 		return resp_status("OK");
 	case RESP_TTL:

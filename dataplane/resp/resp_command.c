@@ -185,7 +185,7 @@ static const char *find_missing(struct resp_word name)
 
 const struct resp_rule *resp_rule_of_missing_write(struct resp_word name)
 {
-	/* Each has its key where its verb has it. RESP_NX holds unless the command says REPLACE. */
+	/* RESP_NX holds unless the command says REPLACE. */
 	static const struct resp_rule writes[] = {
 		{ .name = "sdiffstore", .verb = RESP_SET },
 		{ .name = "sinterstore", .verb = RESP_SET },
@@ -195,8 +195,7 @@ const struct resp_rule *resp_rule_of_missing_write(struct resp_word name)
 		{ .name = "zunionstore", .verb = RESP_SET },
 		{ .name = "zrangestore", .verb = RESP_SET },
 		{ .name = "restore", .verb = RESP_SET, .options = RESP_NX },
-		{ .name = "bitop", .verb = RESP_RENAME },
-		{ .name = "copy", .verb = RESP_RENAME, .options = RESP_NX },
+		{ .name = "bitop", .verb = RESP_SET },
 	};
 
 	for (size_t i = 0; i < RTE_DIM(writes); i++) {
@@ -204,6 +203,11 @@ const struct resp_rule *resp_rule_of_missing_write(struct resp_word name)
 			return &writes[i];
 	}
 	return NULL;
+}
+
+uint32_t resp_rule_written_word(const struct resp_rule *rule)
+{
+	return strcmp(rule->name, "bitop") == 0 ? 2 : 1;
 }
 
 struct resp_reply resp_count_unidentified(struct front_session *session,

@@ -56,6 +56,9 @@ const struct resp_rule *resp_rule_find(struct resp_word name);
  */
 const struct resp_rule *resp_rule_of_missing_write(struct resp_word name);
 
+/* Returns which word of a command that replaces a value names the first key that it writes. */
+uint32_t resp_rule_written_word(const struct resp_rule *rule);
+
 /* Sets the command's rule by its first word, and checks the number of words. Returns RESP_NOTHING, or the error. */
 struct resp_reply resp_command_identify(struct front_host *host, struct resp_command *command);
 

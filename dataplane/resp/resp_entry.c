@@ -88,8 +88,7 @@ void resp_entry_add_walk(struct resp_session *session)
 
 bool resp_entry_add_stale(struct resp_session *session, struct resp_word key)
 {
-	const bool is_for_hash = RESP_VERB(session->stale->rule->verb) & RESP_HASH_VERBS;
-	const struct resp_action action = { .verb = is_for_hash ? RESP_EVICT : RESP_DEL };
+	const struct resp_action action = { .verb = RESP_DEL };
 
 	if (resp_entry_ask(session, key, &action, 0) != FRONT_ASKED)
 		return false;

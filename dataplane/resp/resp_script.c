@@ -116,7 +116,7 @@ static bool is_own_key(const struct run *run, struct resp_word key)
 static enum front_write write_of_missing(const struct run *run, const struct resp_command *command)
 {
 	const struct resp_rule *rule = resp_rule_of_missing_write(command->words[0]);
-	const uint32_t index = rule && rule->verb == RESP_RENAME ? 2 : 1;
+	const uint32_t index = rule ? resp_rule_written_word(rule) : 0;
 
 	if (!rule || index >= command->count || !is_own_key(run, command->words[index]))
 		return FRONT_WRITE_DEPENDS;

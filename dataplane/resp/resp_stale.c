@@ -120,17 +120,14 @@ static void read_argument(struct resp_session *session, struct resp_word word, u
 	struct resp_stale *stale = session->stale;
 	const struct resp_rule *rule = stale->rule;
 
-	if (index == (rule->verb == RESP_RENAME ? 2 : 1) || rule->fold == RESP_FOLD_SUM ||
+	if (index == resp_rule_written_word(rule) || rule->fold == RESP_FOLD_SUM ||
 	    (rule->fold == RESP_FOLD_OK && index % 2 == 1)) {
 		read_key(session, word);
 	} else if (index > 2 && strcmp(rule->name, "set") == 0 && !is_unconditional(word)) {
 		stale->options |= RESP_NX;
-	} else if (index > 2 && (rule->options & RESP_NX)) {
-		/* This is COPY or RESTORE. With DB, a COPY writes to another database. */
-		if (resp_word_is(word, "db"))
-			stale->key_size = 0;
-		if (resp_word_is(word, "replace"))
-			stale->options = 0;
+	} else if (index > 2 && (rule->options & RESP_NX) && resp_word_is(word, "replace")) {
+		/* This is RESTORE. */
+		stale->options = 0;
 	}
 }
 

@@ -45,9 +45,7 @@ enum resp_verb {
 	 */
 	RESP_RESTORE,
 	RESP_TAKE,
-	/* This deletes the key of a write that was refused with the action's number as its status.
-	 * With WIRE_OK it stands for a declined write of fields, and deletes only a hash.
-	 */
+	/* This deletes the key of a write that was refused with the action's number as its status. */
 	RESP_EVICT,
 	RESP_EXPIRE,
 	RESP_PERSIST,
@@ -141,9 +139,7 @@ struct resp_action {
 /* Classifies a command for front_removes_key(). A script counts by the commands that it calls. */
 static inline enum front_write resp_write_of(uint8_t verb, uint16_t options)
 {
-	const uint64_t verbs = RESP_VERB(RESP_SET) | RESP_VERB(RESP_DEL) | RESP_VERB(RESP_HSET) |
-			       RESP_VERB(RESP_HDEL) | RESP_VERB(RESP_RESTORE) |
-			       RESP_VERB(RESP_RENAME);
+	const uint64_t verbs = RESP_VERB(RESP_SET) | RESP_VERB(RESP_DEL) | RESP_VERB(RESP_RESTORE);
 
 	return (RESP_VERB(verb) & verbs) && !(options & RESP_NX) ? FRONT_WRITE_REPLACES
 								 : FRONT_WRITE_DEPENDS;

@@ -38,13 +38,13 @@ static void each_refused_write_removes_its_keys_in_a_cache(void)
 		{ "GETSET k %", TOO_LARGE, 3 },
 		{ "MSET a h k % z h", TOO_LARGE, 1 },
 		{ "APPEND k %", 1 << 20, 4 },
-		{ "HSET h a %", TOO_LARGE, 3 },
-		{ "HMSET h a % b %", 600000, 3 },
-		{ "HSET h @", 1000, 3 },
+		{ "HSET h a %", TOO_LARGE, 4 },
+		{ "HMSET h a % b %", 600000, 4 },
+		{ "HSET h @", 1000, 4 },
 		{ "HSET k a %", TOO_LARGE, 4 },
 		{ "HMSET k a 1 b %", TOO_LARGE, 4 },
 		{ "HDEL k %", TOO_LARGE, 4 },
-		{ "HDEL h %", TOO_LARGE, 3 },
+		{ "HDEL h %", TOO_LARGE, 4 },
 		{ "HSETNX h a %", 1 << 20, 4 },
 		{ "EVAL " WRITES " 1 k %", TOO_LARGE, 4 },
 		{ "EVAL " READS " 1 k %", TOO_LARGE, 4 },
@@ -69,7 +69,7 @@ static void each_refused_write_removes_its_keys_in_a_cache(void)
 		{ "SETRANGE k 0 %", TOO_LARGE, 4 },
 		{ "BITOP NOT k absent", 0, 3 },
 		{ "COPY a k", 0, 4 },
-		{ "COPY a k REPLACE", 0, 3 },
+		{ "COPY a k REPLACE", 0, 4 },
 		{ "COPY k k DB 1 REPLACE", 0, 4 },
 		{ "BITFIELD k GET u8 0", 0, 4 },
 		{ "BITFIELD k SET u8 0 1", 0, 4 },
@@ -102,20 +102,20 @@ static void a_declined_transaction_removes_what_it_would_write(void)
 		check(story, "HSET k f 1\nHSET h f 1\nHDEL h g\n", "+QUEUED +QUEUED +QUEUED ");
 		check(story, array_of(middles[i / 2], TOO_LARGE), "-ERR ~");
 		check(story, "RENAME k z\nEXEC\n", "+QUEUED -EXECABORT ~");
-		check(story, "EXISTS h\n", i % 2 ? ":0 " : ":1 ");
+		check(story, "EXISTS h\n", ":1 ");
 		check(story, "MGET a k z\n",
-		      i % 2 ? "*3 $-1 $3 old $-1 " : "*3 $3 old $3 old $3 old ");
+		      i % 2 ? "*3 $-1 $3 old $3 old " : "*3 $3 old $3 old $3 old ");
 		end(story);
 	}
 }
 
-static void no_half_of_a_hash_stays(void)
+static void a_refused_field_spares_the_other_fields(void)
 {
 	struct story *story = begin_as(true);
 
-	check(story, "MULTI\n", "+OK ");
+	check(story, "HSET h old 1\nMULTI\n", ":1 +OK ");
 	check(story, array_of("HSET h data %", 1 << 20), "+QUEUED ");
-	check(story, "HSET h tag 2\nEXEC\nEXISTS h\n", "+QUEUED *2 -ERR hash ~ :1 :0 ");
+	check(story, "HSET h tag 2\nEXEC\nHLEN h\n", "+QUEUED *2 -ERR hash ~ :1 :2 ");
 	end(story);
 }
 
@@ -184,7 +184,7 @@ static void a_write_of_too_many_keys_removes_them(void)
 	struct story *story = begin_as(true);
 
 	settings_of(story)->allows_several_keys = false;
-	check(story, "RENAME a z\nEXISTS a k z\n", "-CROSSSLOT ~ :2 ");
+	check(story, "RENAME a z\nEXISTS a k z\n", "-CROSSSLOT ~ :3 ");
 	check(story, "MSET a 1 z 2\nEXISTS a k\n", "-CROSSSLOT ~ :1 ");
 	end(story);
 }
@@ -301,9 +301,9 @@ static void a_write_that_has_waited_too_long_removes_its_key(void)
 	check(story, "HSET h f old\n", ":1 ");
 	story->front.has_overrun = true;
 	story->host.pools.rests_until_ms = story->host.core->now_ms + CORE_CLIENT_DEADLINE_MS + 100;
-	check(story, "HSET h f new\nAPPEND k new\nHSET a f new\n", "");
+	check(story, "HSET h f new\nAPPEND k new\nMULTI\nSET a new\nAPPEND a new\nEXEC\n", "");
 	check(story, "EXISTS h\nEXISTS a\nGET k\n",
-	      "-TRYAGAIN ~ -TRYAGAIN ~ -TRYAGAIN ~ :0 :1 $3 old ");
+	      "-TRYAGAIN ~ -TRYAGAIN ~ +OK +QUEUED +QUEUED -TRYAGAIN ~ :1 :0 $3 old ");
 	end(story);
 }
 
@@ -326,7 +326,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(each_refused_write_removes_its_keys_in_a_cache),
 		UNIT_TEST(a_declined_transaction_removes_what_it_would_write),
-		UNIT_TEST(no_half_of_a_hash_stays),
+		UNIT_TEST(a_refused_field_spares_the_other_fields),
 		UNIT_TEST(only_the_write_that_is_too_much_fails),
 		UNIT_TEST(keys_may_come_byte_by_byte),
 		UNIT_TEST(a_write_that_the_owner_refuses_removes_its_key),
