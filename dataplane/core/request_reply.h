@@ -9,6 +9,7 @@
 
 #include "dataplane/net/packet_build.h"
 #include "dataplane/core/core_state.h"
+#include "dataplane/wire/wire_client_seal.h"
 
 /* Bytes a value may take in the next reply operation, so that every operation after it still finds its minimum. May be
  * negative for values that are not in that minimum.
@@ -119,6 +120,14 @@ static inline void core_send_flow(struct core *core, struct rte_mbuf *mbuf,
 		core_offload_checksums(mbuf);
 }
 
+/* Whether a REPLY is for a sealed session, so that client_seal_frames() seals or drops it. */
+static inline bool core_will_seal(const struct core *core, const uint8_t *frame)
+{
+	return (wire_get_u32(frame + PACKET_AT_UDP_PAYLOAD + WIRE_AT_SESSION_ID) &
+		WIRE_SESSION_SEALED) &&
+	       __atomic_load_n(&core->shared->access, __ATOMIC_RELAXED);
+}
+
 /* Makes a frame that takes the datagram back to where it came from: its payload of 'payload_size' bytes is in place, but
  * for the kind.
  */
@@ -130,6 +139,12 @@ static inline void core_build_back(const struct core *core, struct rte_mbuf *mbu
 	enum udp_checksum checksum = core_checksum(core, view->udp_checksum_absent);
 
 	frame[PACKET_AT_UDP_PAYLOAD + WIRE_AT_KIND] = (uint8_t)kind;
+	/* client_seal.c sums such a reply after the cipher. Until then the field only must not be 0. */
+	if (checksum == UDP_CHECKSUM_SOFTWARE && kind == WIRE_REPLY &&
+	    core_will_seal(core, frame)) {
+		core_set_frame(mbuf, packet_build_reply(frame, payload_size, UDP_CHECKSUM_OFFLOAD));
+		return;
+	}
 	core_set_frame(mbuf, packet_build_reply(frame, payload_size, checksum));
 	if (checksum == UDP_CHECKSUM_OFFLOAD)
 		core_offload_checksums(mbuf);

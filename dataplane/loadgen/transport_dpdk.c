@@ -14,6 +14,7 @@
 #include "dataplane/net/failure.h"
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/packet_parse.h"
+#include "dataplane/net/port_checked.h"
 #include "dataplane/net/port_pci.h"
 #include "dataplane/net/port_setup.h"
 
@@ -254,6 +255,13 @@ static void write_headers(struct transport_dpdk *dpdk, struct frame_template *te
 	template->payload_size = payload_size;
 }
 
+static void leave_checksum_to_port(struct rte_mbuf *mbuf)
+{
+	mbuf->l2_len = PACKET_ETHERNET_SIZE;
+	mbuf->l3_len = PACKET_IPV4_SIZE;
+	mbuf->ol_flags = RTE_MBUF_F_TX_IPV4 | RTE_MBUF_F_TX_UDP_CKSUM;
+}
+
 static void finish_frame(struct transport_dpdk *dpdk, const struct transport_datagram *datagram)
 {
 	struct frame_template *template = &dpdk->templates[datagram->flow];
@@ -266,11 +274,8 @@ static void finish_frame(struct transport_dpdk *dpdk, const struct transport_dat
 		write_headers(dpdk, template, frame, datagram->size);
 	mbuf->data_len = (uint16_t)(PACKET_HEADERS_SIZE + datagram->size);
 	mbuf->pkt_len = mbuf->data_len;
-	if (dpdk->link->checksum == UDP_CHECKSUM_OFFLOAD) {
-		mbuf->l2_len = PACKET_ETHERNET_SIZE;
-		mbuf->l3_len = PACKET_IPV4_SIZE;
-		mbuf->ol_flags |= RTE_MBUF_F_TX_IPV4 | RTE_MBUF_F_TX_UDP_CKSUM;
-	}
+	if (dpdk->link->checksum == UDP_CHECKSUM_OFFLOAD)
+		leave_checksum_to_port(mbuf);
 }
 
 static void send_datagrams(struct transport *transport, struct transport_datagram *datagrams,
@@ -349,7 +354,7 @@ static bool take_frame(struct transport_dpdk *dpdk, uint16_t port, struct rte_mb
 	if (mbuf->nb_segs != 1 && rte_pktmbuf_linearize(mbuf) != 0)
 		goto drop;
 	if (packet_parse(&dpdk->link->local, rte_pktmbuf_mtod(mbuf, uint8_t *), mbuf->data_len,
-			 PACKET_CHECKED_NOTHING, &view) != DROP_NONE)
+			 port_checked(dpdk->link->ports[port], mbuf), &view) != DROP_NONE)
 		goto drop;
 	if (view.kind == PACKET_KIND_ARP_REQUEST) {
 		answer_arp(dpdk, port, mbuf);
@@ -670,6 +675,8 @@ static bool transmit_switched(void *context, uint16_t port, struct rte_mbuf *mbu
 	    wire_get_u16(frame + PACKET_AT_ETHERTYPE) == PACKET_ETHERTYPE_IPV4)
 		queue = (uint16_t)(wire_get_u16(frame + PACKET_AT_UDP_DESTINATION) -
 				   link->server_port);
+	if ((mbuf->ol_flags & RTE_MBUF_F_RX_L4_CKSUM_MASK) == RTE_MBUF_F_RX_L4_CKSUM_NONE)
+		leave_checksum_to_port(mbuf);
 	return port_transmit(link->ports[port], queue < link->queue_count ? queue : 0, &mbuf, 1);
 }
 

@@ -127,10 +127,11 @@ struct rte_eth_conf port_plan_conf(const struct rte_eth_dev_info *info, uint16_t
 	struct rte_eth_conf conf = { .rxmode.mtu = mtu };
 
 	conf.txmode.offloads = info->tx_offload_capa & RTE_ETH_TX_OFFLOAD_MBUF_FAST_FREE;
-	if ((info->rx_offload_capa & CHECKSUMS_RX) == CHECKSUMS_RX)
-		conf.rxmode.offloads |= CHECKSUMS_RX;
-	if ((info->tx_offload_capa & CHECKSUMS_TX) == CHECKSUMS_TX)
-		conf.txmode.offloads |= CHECKSUMS_TX;
+	/* The checksum of IPv4 is always written in software, so virtio need not offer it. */
+	if (info->rx_offload_capa & RTE_ETH_RX_OFFLOAD_UDP_CKSUM)
+		conf.rxmode.offloads |= info->rx_offload_capa & CHECKSUMS_RX;
+	if (info->tx_offload_capa & RTE_ETH_TX_OFFLOAD_UDP_CKSUM)
+		conf.txmode.offloads |= info->tx_offload_capa & CHECKSUMS_TX;
 	conf.intr_conf.rmv = info->dev_flags && (*info->dev_flags & RTE_ETH_DEV_INTR_RMV);
 	if (queues > 1)
 		conf.rx_adv_conf.rss_conf.rss_hf = info->flow_type_rss_offloads & RSS_TYPES;

@@ -12,31 +12,13 @@
 #include "dataplane/core/peer_seal.h"
 #include "dataplane/core/segment_join.h"
 #include "dataplane/replication/copy_take.h"
+#include "dataplane/net/port_checked.h"
 #include "dataplane/worker/request_control.h"
 #include "dataplane/worker/request_dispatch.h"
 #include "dataplane/core/request_reply.h"
 
 /* How many frames ahead of the parser memory is fetched. */
 #define PREFETCH_AHEAD 4u
-
-/* What the NIC has verified. */
-static unsigned checked_by_port(const struct core *core, const struct rte_mbuf *mbuf)
-{
-	const struct port *port = core->shared->port;
-	unsigned checked = PACKET_CHECKED_NOTHING;
-
-	if (!port)
-		return checked;
-	if (port->rx_partial_checksums)
-		checked = PACKET_UDP_MAY_BE_PARTIAL;
-	if (!port->rx_checks_checksums)
-		return checked;
-	if ((mbuf->ol_flags & RTE_MBUF_F_RX_IP_CKSUM_MASK) == RTE_MBUF_F_RX_IP_CKSUM_GOOD)
-		checked |= PACKET_CHECKED_IPV4;
-	if ((mbuf->ol_flags & RTE_MBUF_F_RX_L4_CKSUM_MASK) == RTE_MBUF_F_RX_L4_CKSUM_GOOD)
-		checked |= PACKET_CHECKED_UDP;
-	return checked;
-}
 
 static enum drop_reason parse(const struct core *core, const struct rte_mbuf *mbuf,
 			      struct packet_view *view)
@@ -48,7 +30,7 @@ static enum drop_reason parse(const struct core *core, const struct rte_mbuf *mb
 		     long_datagram_frame_size(core->shared, core->shared->short_size_max)))
 		return DROP_FRAME_OVERSIZED;
 	return packet_parse(&core->shared->local, rte_pktmbuf_mtod(mbuf, const uint8_t *),
-			    mbuf->data_len, checked_by_port(core, mbuf), view);
+			    mbuf->data_len, port_checked(core->shared->port, mbuf), view);
 }
 
 /* A datagram that came in clear, and is no REQUEST. */

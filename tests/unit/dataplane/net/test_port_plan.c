@@ -266,13 +266,13 @@ static void only_what_the_card_can_is_asked_for(void)
 	CU_ASSERT_EQUAL(conf.txmode.offloads, CHECKSUMS_TX);
 	conf = port_plan_conf(&info, 1, 1500);
 	CU_ASSERT_EQUAL(conf.rxmode.mq_mode, RTE_ETH_MQ_RX_NONE);
-	/* virtio has checksums of UDP alone: those of IPv4 would be missing */
+	/* virtio has checksums of UDP alone */
 	info.rx_offload_capa = RTE_ETH_RX_OFFLOAD_UDP_CKSUM;
 	info.tx_offload_capa = RTE_ETH_TX_OFFLOAD_UDP_CKSUM;
 	info.flow_type_rss_offloads = 0;
 	conf = port_plan_conf(&info, 4, 1500);
-	CU_ASSERT_EQUAL(conf.rxmode.offloads, 0);
-	CU_ASSERT_EQUAL(conf.txmode.offloads, 0);
+	CU_ASSERT_EQUAL(conf.rxmode.offloads, RTE_ETH_RX_OFFLOAD_UDP_CKSUM);
+	CU_ASSERT_EQUAL(conf.txmode.offloads, RTE_ETH_TX_OFFLOAD_UDP_CKSUM);
 	CU_ASSERT_EQUAL(conf.rxmode.mq_mode, RTE_ETH_MQ_RX_NONE);
 }
 
