@@ -17,6 +17,8 @@ static_assert(WORKER_COUNT_MAX << SESSION_WORKER_SHIFT <= WIRE_SESSION_SEALED &&
 
 /* How many datagrams ahead of the cipher their keys are fetched. */
 #define KEYS_AHEAD 2u
+/* At most so many bytes of a frame's buffer are fetched ahead. */
+#define FRAME_AHEAD_SIZE 1024u
 
 /* Thread safety: any worker reads 'token', 'proof' and 'key' under RCU. The rest belongs to the worker that granted it. */
 struct sealed_session {
@@ -339,13 +341,26 @@ static struct sealed_session *session_of(const struct core *core, const struct p
 	return find(core, wire_get_u32(view->payload + WIRE_AT_SESSION_ID));
 }
 
-static void prefetch(const struct sealed_session *session)
+/* The cipher writes where the card has just written, and the reply is longer than the request. So
+ * these lines are fetched for writing. Without -mprfchw the compiler would fetch them for reading.
+ */
+static void prefetch(const struct sealed_session *session, const struct packet_view *view)
 {
+	const uint32_t size =
+		RTE_MIN(PACKET_HEADERS_SIZE + 2u * view->payload_size, FRAME_AHEAD_SIZE);
+
 	rte_prefetch0(session);
 	seal_key_prefetch(key_of(session));
+	for (uint32_t at = 0; at < size; at += RTE_CACHE_LINE_SIZE) {
+#ifdef RTE_ARCH_X86
+		__asm__ volatile("prefetchw (%0)" : : "r"(view->frame + at));
+#else
+		__builtin_prefetch(view->frame + at, 1);
+#endif
+	}
 }
 
-/* Each key is fetched while the datagrams before its own are decrypted. */
+/* Each key and frame is fetched while the datagrams before it are decrypted. */
 void client_seal_decrypt(const struct core *core, struct packet_view *views,
 			 const enum drop_reason *reasons, uint32_t count)
 {
@@ -363,7 +378,7 @@ void client_seal_decrypt(const struct core *core, struct packet_view *views,
 		sessions[found] = session_of(core, &views[i]);
 		sealed[found] = &views[i];
 		if (found < KEYS_AHEAD && sessions[found])
-			prefetch(sessions[found]);
+			prefetch(sessions[found], &views[i]);
 		found += sessions[found] != NULL;
 	}
 	for (uint32_t i = 0; i < found; i++) {
@@ -372,11 +387,14 @@ void client_seal_decrypt(const struct core *core, struct packet_view *views,
 			wire_get_u32(datagram + WIRE_AT_SESSION_ID) & ~WIRE_SESSION_SEALED;
 
 		if (i + KEYS_AHEAD < found)
-			prefetch(sessions[i + KEYS_AHEAD]);
+			prefetch(sessions[i + KEYS_AHEAD], sealed[i + KEYS_AHEAD]);
 		rte_prefetch0(&core->sessions->sessions[session_slot(core->sessions, id)]);
 		if (likely(core_unix_ms(core) < sessions[i]->expiry_ms &&
 			   decrypt(core, key_of(sessions[i]), datagram, sealed[i]->payload_size)))
 			sealed[i]->kind = PACKET_KIND_CLIENT_OPENED;
+		if (sealed[i]->kind == PACKET_KIND_CLIENT_OPENED &&
+		    datagram[WIRE_HEADER_SIZE] != WIRE_GET)
+			replay_prefetch(core->replay, sessions[i]->token);
 	}
 }
 
