@@ -14,6 +14,8 @@
  */
 #define SHARE_FLOWS_MAX 8u
 #define SHARE_GAP_SECONDS 0.002
+/* Every client has its requests forwarded for a moment when it meets a new owner. */
+#define OPENING_SECONDS 0.5
 
 static void aim_flow(struct load_worker *worker, struct flow *flow, uint16_t server_worker)
 {
@@ -23,7 +25,9 @@ static void aim_flow(struct load_worker *worker, struct flow *flow, uint16_t ser
 	if (worker->map.is_followed)
 		place = worker->map.places[server_worker];
 	flow->server_worker = server_worker;
-	worker->places[server_worker].flow_count++;
+	if (worker->places[server_worker].flow_count++ == 0)
+		worker->places[server_worker].open_by =
+			clock_now() + clock_ticks(&worker->settings->clock, OPENING_SECONDS);
 	worker->transport->ops->open_flow(worker->transport, flow->index, place, worker->failure,
 					  sizeof(worker->failure));
 }
@@ -318,6 +322,7 @@ void load_connect_take_map(struct load_worker *worker, struct flow *flow,
 	if (load_map_take(map, header, datagram->payload + WIRE_HEADER_SIZE,
 			  datagram->size - WIRE_HEADER_SIZE, flow->server_worker))
 		load_connect_ask_map(worker, flow, now);
+	worker->expire_next = now;
 }
 
 /* ---- the end ---- */

@@ -157,7 +157,7 @@ static bool build(struct load_worker *worker, uint64_t planned, uint64_t now,
 	flow = flow_with_room(worker, server_worker);
 	if (!flow || !has_room_to_put_off(worker))
 		return false;
-	if (flow->server_worker != server_worker)
+	if (flow->server_worker != server_worker && now > worker->places[server_worker].open_by)
 		tally_add(&load_worker_tally(worker, planned)->forwarded, 1);
 	request = flow_begin(flow);
 	operations = flow_operations_of(flow, request);

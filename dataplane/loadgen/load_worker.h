@@ -38,6 +38,8 @@ struct load_place {
 	struct flow *current;
 	/* This counts all of them, open or not. */
 	uint32_t flow_count;
+	/* The first of them has had time enough to open at this tick. */
+	uint64_t open_by;
 };
 
 /* Thread safety: the thread that runs a phase; others may read 'rest' and 'measured' meanwhile.

@@ -12,7 +12,7 @@
 
 /* Of the GETs, that may find nothing without a warning: deleted and expired keys are part of some loads. */
 #define ABSENT_SHARE_MAX 0.5
-/* This share of the datagrams may take a detour, as they do while a new owner's sessions open. */
+/* This share of the datagrams may take a detour, by another node or another thread. */
 #define DETOUR_SHARE_MAX 0.1
 
 /* ---- judging ---- */
@@ -138,7 +138,7 @@ static void judge_subject(struct report *report)
 		blame(report,
 		      "%.0f %% of the datagrams were forwarded in spite of --follow-map: see that "
 		      "this "
-		      "machine reaches every node, or raise --warmup",
+		      "machine reaches every node",
 		      100.0 * forwarded);
 	if (report->result->is_unpinned)
 		blame(report, "--cpus names a CPU that this process may not use");

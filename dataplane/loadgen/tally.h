@@ -34,7 +34,7 @@ struct tally {
 	uint64_t wrong;       /* of these: a value that was never written to that key */
 	uint64_t stale;       /* of these: older than a write that had been acknowledged */
 	uint64_t missing;     /* of these: not found though it must be there */
-	/* So many datagrams went to another node because there was no session with their owner. */
+	/* So many datagrams went to another node because their owner had granted no session in time. */
 	uint64_t forwarded;
 	/* The turns that sent or received anything took this long. */
 	uint64_t busy_ns;

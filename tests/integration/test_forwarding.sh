@@ -280,4 +280,24 @@ stores_through() {
 	[ "$FOUND" = '{"OK": 64}' ]
 }
 
+test_the_generator_shares_its_sessions_out_and_tells_when_it_is_forwarded() {
+	local bench=(in_net a "$BUILD/godwit-bench" --server 127.0.0.1 --follow-map --load 1k --outstanding 16 --duration 1 --retries 20 --quiet)
+	net_create a
+	socket_node 1 --set cluster.bootstrap=on --set cluster.auto_rebalance=on
+	socket_node 2 --set cluster.join=127.0.0.1:7800 --set cluster.auto_rebalance=on
+	wait_until 30 has_share n2
+	expect_equal "exit code" "$(code_of "${bench[@]}" --sessions 1000 --spread)" 0
+	expect_match "warning" "$(cat "$WORK/output")" 'each worker of the server got 256 of them, and not 1000'
+	# Only the nodes reach n2 from now on, because their own UDP ports are lower.
+	in_net a ip link add void type veth peer name end
+	in_net a ip link set void up
+	in_net a sysctl -qw net.ipv4.conf.void.route_localnet=1
+	in_net a ip route add default dev void table 9
+	in_net a ip rule add priority 2 table local
+	in_net a ip rule add priority 1 to 127.0.0.2 ipproto udp sport 30000-65000 table 9
+	in_net a ip rule delete priority 0
+	expect_equal "exit code without a way to n2" "$(code_of "${bench[@]}")" 3
+	expect_match "reason" "$(cat "$WORK/output")" 'INVALID +[0-9]+ % of the datagrams were forwarded'
+}
+
 run_tests
