@@ -51,6 +51,9 @@ struct request_local {
 	uint16_t size;           /* of 'datagram' */
 	const uint8_t *datagram; /* room for a header, and the operations */
 	struct wire_header header;
+	/* The last 'tail_size' bytes of the datagram are taken from here. */
+	const uint8_t *tail;
+	uint32_t tail_size;
 };
 
 /* The packet as a worker finds it in its mailbox. NULL: there is no memory, and it is lost, as on any way. */

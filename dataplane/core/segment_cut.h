@@ -4,6 +4,7 @@
 #define DATAPLANE_CORE_SEGMENT_CUT_H
 
 #include "dataplane/core/long_datagram.h"
+#include "dataplane/wire/wire_segment.h"
 
 /* On every port, a datagram is cut if it is longer than the frames of this node or of its receiver.
  *
@@ -43,5 +44,18 @@ void segment_cut_frames(struct core *core, const struct segment_sink *sink);
 
 /* Transmits those that wait, if core->has_uncut says that there are any. core->tx must be empty. */
 void segment_cut_finish(struct core *core, const struct segment_sink *sink);
+
+/* So many of the longest datagrams fill one message to the kernel. */
+#define SEGMENT_SERIES_DATAGRAMS 7u
+
+/* Whether core->tx ends with enough long datagrams for such a message. They should leave now,
+ * while the CPU's cache has them, so that the next ones can use the same buffers.
+ */
+static inline bool segment_series_is_full(const struct core *core)
+{
+	return core->tx_count >= SEGMENT_SERIES_DATAGRAMS && core->shared->port &&
+	       core->tx[core->tx_count - 1]->data_len > WIRE_LONG_VALUE_SIZE &&
+	       core->tx[core->tx_count - SEGMENT_SERIES_DATAGRAMS]->data_len > WIRE_LONG_VALUE_SIZE;
+}
 
 #endif

@@ -97,7 +97,11 @@ struct core_question {
 	uint8_t number[sizeof(uint64_t)]; /* in the reply that was recalled */
 	uint8_t refusal_count;            /* of RETRYs so far */
 	bool takes_retry;                 /* of a part: RETRY is an answer, and is not repeated */
-	void *asker;                      /* the asker's own */
+	union {
+		void *asker; /* the asker's own */
+		/* The bytes of a PUT_PART stay here, and its parcel only keeps their place free. */
+		const uint8_t *part_bytes;
+	};
 	uint64_t token;                   /* of the parcels that hold it; 0 = the client's */
 	uint64_t due_ms;
 	uint64_t end_ms;      /* whatever its owner does */

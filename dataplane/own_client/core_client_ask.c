@@ -167,8 +167,13 @@ void core_client_put_into(struct core_client *client, struct core_parcel *parcel
 	question->parcel = parcel;
 	question->at = parcel->size;
 	parcel->reply_size = (uint16_t)(parcel->reply_size + reply_size_of(client, op));
-	parcel->size =
-		(uint16_t)(wire_request_op_write(parcel->bytes + parcel->size, op) - parcel->bytes);
+	if (unlikely(op->opcode == WIRE_PUT_PART))
+		memcpy(mempcpy(wire_request_op_write_head(parcel->bytes + parcel->size, op),
+			       op->key, op->key_size),
+		       op->value, WIRE_PUT_PART_SIZE);
+	else
+		wire_request_op_write(parcel->bytes + parcel->size, op);
+	parcel->size = (uint16_t)(parcel->size + wire_request_op_size(op));
 	parcel->questions[parcel->count++] = question;
 	parcel->held++;
 	parcel->has_write |= question->is_write;

@@ -23,15 +23,21 @@ uint8_t *wire_segment_begin(uint8_t *segment, uint8_t sender)
 	return segment + sizeof(header);
 }
 
+uint8_t *wire_fragment_write_head(uint8_t *at, const struct wire_fragment *fragment)
+{
+	wire_put_u32(at + AT_NUMBER, fragment->number);
+	wire_put_u16(at + AT_TOTAL, fragment->total);
+	wire_put_u16(at + AT_OFFSET, fragment->offset);
+	return at + WIRE_FRAGMENT_HEADER_SIZE;
+}
+
 uint8_t *wire_fragment_write(uint8_t *at, const uint8_t *end, struct wire_fragment *rest)
 {
 	uint8_t *bytes = at + WIRE_FRAGMENT_HEADER_SIZE;
 	const uint16_t size = (uint16_t)MIN(rest->size, end - bytes);
 
 	assert(wire_segment_goes_on(at, end) && rest->offset + rest->size == rest->total);
-	wire_put_u32(at + AT_NUMBER, rest->number);
-	wire_put_u16(at + AT_TOTAL, rest->total);
-	wire_put_u16(at + AT_OFFSET, rest->offset);
+	wire_fragment_write_head(at, rest);
 	memcpy(bytes, rest->bytes, size);
 	rest->bytes += size;
 	rest->offset += size;

@@ -71,6 +71,9 @@ static inline bool wire_segment_goes_on(const uint8_t *at, const uint8_t *end)
 	return end - at > (ptrdiff_t)WIRE_FRAGMENT_HEADER_SIZE;
 }
 
+/* Writes the fragment's header, and returns the place of its bytes. */
+uint8_t *wire_fragment_write_head(uint8_t *at, const struct wire_fragment *fragment);
+
 /* Writes as much of '*rest' as fits, and takes that away from it. Returns the byte behind the fragment. The segment must go on. */
 uint8_t *wire_fragment_write(uint8_t *at, const uint8_t *end, struct wire_fragment *rest);
 

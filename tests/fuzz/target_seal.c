@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Sealed datagrams at a node: any bytes from an intruder, and any text that a member has sealed with a right key. */
+#include "dataplane/core/part_copy.h"
 #include "dataplane/net/packet_build.h"
+#include "dataplane/wire/wire_segment.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/unit_cluster.h"
 
@@ -15,6 +17,8 @@ enum step_flag {
 		0x01, /* otherwise the text is sent in the place of what is encrypted and the tag */
 	STEP_TO_WORKER_1 = 0x02,
 	STEP_BY_QUEUE_1 = 0x04,
+	/* Zeros make the datagram a COPY as long as that of a full part, and it comes in segments. */
+	STEP_IS_PART = 0x08,
 };
 
 static struct unit_cluster cluster;
@@ -37,6 +41,7 @@ static void begin(void)
 		cluster.secrets[node].keys[node][0] = 1; /* they are in the middle of a rotation */
 		cluster.secrets[node].self.bytes[0] = (uint8_t)node;
 	}
+	unit_node_use_segments(&cluster.nodes[NODE], false);
 	unit_cluster_publish(&cluster, NODE);
 	unit_cluster_publish(&cluster, PEER);
 }
@@ -95,6 +100,38 @@ static uint32_t check_answers(void)
 	return count;
 }
 
+/* The node takes no copy, so it must give back the item into which it has decrypted. */
+static void send_as_part(uint8_t flags, const struct wire_seal_header *header, const uint8_t *text,
+			 size_t size)
+{
+	uint8_t padded[PART_COPY_SIZE + WIRE_SEAL_TAG_SIZE] = { 0 }, frame[2048];
+	uint8_t whole[PACKET_HEADERS_SIZE + WIRE_SEAL_OVERHEAD + PART_COPY_SIZE];
+	const struct shard *shard = cluster.nodes[NODE].cores[!!(flags & STEP_TO_WORKER_1)]->shard;
+	struct wire_fragment rest = { .total = sizeof(whole) - PACKET_HEADERS_SIZE,
+				      .size = sizeof(whole) - PACKET_HEADERS_SIZE,
+				      .bytes = whole + PACKET_HEADERS_SIZE };
+	uint8_t *segment = frame + PACKET_HEADERS_SIZE;
+	const uint64_t forged = counter("drop_seal_forged");
+	struct shard_stats before, after;
+
+	shard_stats(shard, &before);
+	memcpy(padded, text, size);
+	make_frame(whole, flags, header, padded,
+		   flags & STEP_IS_SEALED ? PART_COPY_SIZE : sizeof(padded));
+	while (rest.size > 0) {
+		const uint8_t *end = wire_fragment_write(wire_segment_begin(segment, 0),
+							 segment + UNIT_NODE_PAYLOAD_MAX, &rest);
+
+		size = packet_build_resized(memcpy(frame, whole, PACKET_HEADERS_SIZE),
+					    (size_t)(end - segment), UDP_CHECKSUM_ABSENT);
+		unit_node_receive(&cluster.nodes[NODE], !!(flags & STEP_BY_QUEUE_1),
+				  (const uint8_t *[]){ frame }, &size, 1);
+	}
+	shard_stats(shard, &after);
+	FUZZ_CHECK(counter("drop_seal_forged") == forged + !(flags & STEP_IS_SEALED));
+	FUZZ_CHECK(after.pool.bytes_allocated <= before.pool.bytes_allocated);
+}
+
 static void step(struct fuzz_reader *reader)
 {
 	const uint8_t flags = fuzz_u8(reader), kind = fuzz_u8(reader);
@@ -108,8 +145,13 @@ static void step(struct fuzz_reader *reader)
 	const uint8_t *frames[1] = { frame };
 	uint32_t answers;
 
-	size = make_frame(frame, flags, &header, text, size);
-	unit_node_receive(&cluster.nodes[NODE], !!(flags & STEP_BY_QUEUE_1), frames, &size, 1);
+	if ((flags & STEP_IS_PART) && kind == WIRE_COPY) {
+		send_as_part(flags, &header, text, size);
+	} else {
+		size = make_frame(frame, flags, &header, text, size);
+		unit_node_receive(&cluster.nodes[NODE], !!(flags & STEP_BY_QUEUE_1), frames, &size,
+				  1);
+	}
 	answers = check_answers();
 	FUZZ_CHECK(answers <= (flags & STEP_IS_SEALED ? 1 : 0));
 	if (counter("datagrams_opened") == opened)

@@ -33,6 +33,8 @@ test_every_door_takes_and_gives_them() {
 	ctl a get million --raw | cmp - "$WORK/million" || fail "other bytes came back"
 	expect_equal "status of a GET" "$(http GET some)" 200
 	cmp "$WORK/body" "$WORK/some" || fail "other bytes came by HTTP"
+	expect_equal "status of a HEAD" "$(http HEAD some --head)" 200
+	grep -q "^Content-Length: 70001" "$WORK/body" || fail "a HEAD tells another size"
 	expect_equal "status of a PUT" "$(http PUT some --data-binary "@$WORK/million")" 200
 	ctl a get some --raw | cmp - "$WORK/million" || fail "other bytes after a PUT"
 	expect_equal "items" "$(storage_items a)" 2

@@ -16,6 +16,7 @@
 
 # shellcheck disable=SC2034 # production_form reads them
 PRODUCTION_PLAIN=1 PRODUCTION_DELAY_US=500
+PRODUCTION_OPTIONS+=(--set data.workers=2)
 
 mixed_load_start() {
 	local -x PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$TOP/dataplane/client/python GODWIT_LIBRARY=$BUILD/libgodwit.so
@@ -73,6 +74,32 @@ test_values_survive_moves_and_a_failover() {
 
 test_values_survive_moves_and_a_failover_with_one_percent_loss() {
 	PRODUCTION_LOSS_PERCENT=1 moves_and_a_failover
+}
+
+test_values_survive_a_change_of_keys() {
+	local old new keys node
+	production_form
+	mixed_load_start
+	old=$(grep -v '^#' "$WORK/secrets/cluster.key") new=$("$GODWITCTL" cluster key)
+	for keys in "$old $new" "$new $old" "$new"; do
+		tr ' ' '\n' <<<"$keys" >"$WORK/secrets/cluster.key"
+		for node in a b c; do
+			ctl $node cluster reload-keys
+			await_rounds
+		done
+	done
+	mixed_load_end
+}
+
+full_sizes() {
+	GODWIT_LIBRARY='' ip netns exec "$(net_name hub)" python3 -B "$TOP/tests/integration/full_sizes.py" "$WORK/stored" "$@"
+}
+
+test_a_full_store_replaces_its_values_in_both_copies() {
+	production_form --set storage.memory=96M
+	full_sizes fill 10.77.0.{1,2,3}
+	node_kill c
+	wait_until 30 full_sizes check 10.77.0.{1,2}
 }
 
 test_values_survive_the_upgrade() {

@@ -167,6 +167,27 @@ static void plain_free(void *bytes, const char *file, int line)
 	free(bytes);
 }
 
+static void a_text_may_lie_in_two_places(void)
+{
+	for (size_t i = 0; i < 2 * (TEXT_SIZE - 1); i++) {
+		const struct end end = begin((enum seal_library)(i % 2));
+		uint8_t plain[] = TEXT, sealed[TEXT_SIZE + WIRE_SEAL_TAG_SIZE];
+		const size_t cut = 1 + i / 2;
+		const struct seal_halves text = { { plain, plain + cut },
+						  { cut, TEXT_SIZE - cut },
+						  sealed };
+
+		CU_ASSERT(seal_run_halves(end.cipher, end.key, &end.context, &text, true));
+		CU_ASSERT(is_hex(sealed, sizeof(sealed), SEALED_HEX));
+		memset(plain, 0, sizeof(plain));
+		CU_ASSERT(seal_run_halves(end.cipher, end.key, &end.context, &text, false));
+		CU_ASSERT_STRING_EQUAL(plain, TEXT);
+		sealed[i % sizeof(sealed)] ^= 1;
+		CU_ASSERT_FALSE(seal_run_halves(end.cipher, end.key, &end.context, &text, false));
+		finish(&end);
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -174,6 +195,7 @@ int main(void)
 		UNIT_TEST(each_library_opens_what_the_other_has_sealed),
 		UNIT_TEST(a_changed_bit_is_refused_and_nothing_is_allocated),
 		UNIT_TEST(a_stamp_is_fresh_for_less_than_four_seconds),
+		UNIT_TEST(a_text_may_lie_in_two_places),
 		{ NULL, NULL },
 	};
 

@@ -5,6 +5,7 @@
 #include "dataplane/own_client/near_value.h"
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/resp/resp_session.h"
+#include "storage/shard_state.h"
 #include "tests/unit/dataplane/front/front_story.h"
 
 /* Partition 1 is of node 1, and partition 2 of node 2. */
@@ -19,6 +20,8 @@ struct text {
 static struct text input, expected;
 static uint64_t bytes_to[3];
 static uint32_t deaf_node;
+/* add_backup() copies the partition of this number, which the node of that number owns. */
+static uint16_t copied;
 
 static enum unit_fate count_bytes(struct unit_cluster *cluster, uint32_t from, uint32_t to,
 				  const uint8_t *frame, size_t size)
@@ -37,6 +40,7 @@ static struct story *begin(const struct front_dialect *dialect)
 	for (uint32_t i = 0; i < 3; i++)
 		unit_node_turn(&story->cluster.nodes[i]);
 	story->host.large_size_max = 64u << 20;
+	copied = 1;
 	story->cluster.decide = count_bytes;
 	deaf_node = UNIT_CLUSTER_NODES_MAX;
 	return story;
@@ -147,16 +151,16 @@ static uint32_t finish(struct story *story)
 	return count;
 }
 
-/* 'node' is the owner of partition 1, or node 'backup'. */
+/* 'node' is 'copied' or 'backup'. */
 static void order(struct story *story, uint32_t node, uint32_t backup,
 		  enum partition_command_kind kind)
 {
 	struct partition_command command = {
 		.kind = kind,
-		.partition = 1,
+		.partition = copied,
 		.copy = 1,
-		.token = story->cluster.nodes[1].route->peers[backup].token_out,
-		.ipv4 = UNIT_NODE_IPV4 + (node == 1 ? backup : 1),
+		.token = story->cluster.nodes[copied].route->peers[backup].token_out,
+		.ipv4 = UNIT_NODE_IPV4 + (node == copied ? backup : copied),
 	};
 
 	unit_node_submit(&story->cluster.nodes[node], &command);
@@ -174,9 +178,9 @@ static void add_backup(struct story *story, uint32_t backup)
 				  &(struct copy_settings){ 1500, false, 4u << 20 }, true);
 	share_partitions(story);
 	order(story, backup, backup, PARTITION_BEGIN_COPY);
-	order(story, 1, backup, PARTITION_COPY_TO);
-	order(story, 1, backup, PARTITION_COPY_SYNCED);
-	order(story, 1, backup, PARTITION_COPY_NEED);
+	order(story, copied, backup, PARTITION_COPY_TO);
+	order(story, copied, backup, PARTITION_COPY_SYNCED);
+	order(story, copied, backup, PARTITION_COPY_NEED);
 }
 
 static uint64_t count_at(const struct story *story, uint32_t node, enum core_counter counter)
@@ -695,6 +699,113 @@ static void hundreds_of_writes_for_a_silent_backup_let_others_pass(void)
 	}
 }
 
+/* ---- a write at its owner ---- */
+
+/* Node 2 is the backup of the front's own partition 0, and the two nodes seal. */
+static void add_sealed_backup(struct story *story)
+{
+	for (uint32_t i = 0; i < 3; i++) {
+		story->cluster.secrets[i].key_count = 1;
+		wire_put_u64(story->cluster.secrets[i].self.bytes, i + 1);
+	}
+	copied = 0;
+	add_backup(story, 2);
+}
+
+static struct shard *shard_at(const struct story *story, uint32_t node)
+{
+	return story->cluster.nodes[node].cores[0]->shard;
+}
+
+/* Whether the backup has the value that add_sets() gives the first key. */
+static bool has_backup(const struct story *story, uint32_t size)
+{
+	static struct text wanted, found;
+	const struct wire_outline outline = {
+		partition_version(shard_partition(shard_at(story, 2), 0)), .size = size
+	};
+	const char *key = key_of(0, 0);
+	struct near_value near;
+
+	wanted.size = 0;
+	add_value(&wanted, size, size);
+	if (!near_value_find(story->cluster.nodes[2].cores[0], (const uint8_t *)key,
+			     (uint32_t)strlen(key), &outline, &near))
+		return false;
+	near_value_copy(&near, 0, (uint8_t *)found.bytes);
+	return memcmp(found.bytes, wanted.bytes, size) == 0;
+}
+
+static void a_write_at_its_owner_is_one_operation(void)
+{
+	FOR_EACH_DIALECT()
+	{
+		add_sealed_backup(story);
+		add_sets(story, 0, 1, 100000);
+		add_sets(story, 3, 1, 1000000);
+		finish(story);
+		CU_ASSERT_EQUAL(count_at(story, 0, COUNT_OP_SET), 2);
+		CU_ASSERT_EQUAL(count_at(story, 0, COUNT_OP_PUT_PART), 0);
+		CU_ASSERT(count_at(story, 2, COUNT_DATAGRAMS_OPENED) > 100000 / LARGE_PART_SIZE);
+		CU_ASSERT(has_backup(story, 100000));
+	}
+}
+
+static void a_value_that_its_lane_cannot_take_goes_in_parts(void)
+{
+	struct story *story = begin(&resp_dialect);
+
+	add_sealed_backup(story);
+	add_sets(story, 0, 1, 1000000);
+	finish(story);
+	CU_ASSERT(count_at(story, 0, COUNT_OP_PUT_PART) > 100);
+	CU_ASSERT(has_backup(story, 1000000));
+	end(story);
+}
+
+/* For one of these sizes, the COPY with the value's parts is as long as that of one full part. */
+static void other_copies_may_have_the_size_of_a_part(void)
+{
+	struct story *story = begin(&resp_dialect);
+
+	add_sealed_backup(story);
+	for (uint32_t size = LARGE_PART_SIZE - 200; size <= LARGE_PART_SIZE + 1; size++) {
+		add_sets(story, 0, 1, size);
+		finish(story);
+		CU_ASSERT_FATAL(has_backup(story, size));
+	}
+	end(story);
+}
+
+static void a_silent_backup_holds_only_the_parts_in_its_lane(void)
+{
+	for (uint32_t returns = 0; returns < 2; returns++) {
+		struct story *story = begin(&resp_dialect);
+		struct shard *shard = shard_at(story, 0);
+
+		add_sealed_backup(story);
+		deaf_node = 2;
+		add_sets(story, 0, 1, 10 * LARGE_PART_SIZE);
+		add_sets(story, 3, 1, 100000);
+		make_trips(story, 10);
+		shard_flush(shard, 0, 0);
+		shard_flush(shard, 3, 0);
+		for (uint32_t i = 0; i < 20; i++) {
+			make_trip(story);
+			unit_node_settle_once(&story->cluster.nodes[0]);
+		}
+		CU_ASSERT_EQUAL(shard->held_bytes, 10 * (LARGE_PART_SIZE + LARGE_PART_OVERHEAD));
+		CU_ASSERT_EQUAL(shard->retired_bytes, 0);
+		if (returns)
+			deaf_node = UNIT_CLUSTER_NODES_MAX;
+		else
+			order(story, 0, 2, PARTITION_COPY_END);
+		finish(story);
+		CU_ASSERT_EQUAL(shard->held_bytes, 0);
+		end(story);
+	}
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -722,6 +833,10 @@ int main(void)
 		UNIT_TEST(a_socket_may_take_any_share_of_a_reply),
 		UNIT_TEST(unexpected_long_replies_displace_no_lost_one),
 		UNIT_TEST(hundreds_of_writes_for_a_silent_backup_let_others_pass),
+		UNIT_TEST(a_write_at_its_owner_is_one_operation),
+		UNIT_TEST(a_value_that_its_lane_cannot_take_goes_in_parts),
+		UNIT_TEST(other_copies_may_have_the_size_of_a_part),
+		UNIT_TEST(a_silent_backup_holds_only_the_parts_in_its_lane),
 		{ NULL, NULL },
 	};
 

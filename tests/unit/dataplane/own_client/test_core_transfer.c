@@ -18,6 +18,7 @@ struct story {
 	struct unit_cluster cluster;
 	struct control_client *client;
 	bool has_gone;
+	bool wants_only_size;
 	uint64_t now_ms;
 	uint32_t calls;
 	struct control_answer answer;
@@ -70,7 +71,7 @@ static void done(void *context, const struct control_answer *answer)
 	story->answer = *answer;
 	free(story->bytes);
 	story->bytes = malloc(answer->value_size + 1);
-	if (answer->value_size)
+	if (answer->value)
 		memcpy(story->bytes, answer->value, answer->value_size);
 }
 
@@ -81,8 +82,9 @@ static bool has_gone(void *context)
 
 static int send_op(struct story *story, const struct wire_request_op *op)
 {
-	return control_client_send(story->client, op, story->now_ms,
-				   &(struct control_caller){ done, has_gone, story, NULL, false });
+	return control_client_send(
+		story->client, op, story->now_ms,
+		&(struct control_caller){ done, has_gone, story, NULL, story->wants_only_size });
 }
 
 /* Of the largest value in one SET. */
@@ -159,6 +161,9 @@ static void values_of_any_size_come_back(void)
 		CU_ASSERT_EQUAL(ask(story, set_of("k", bytes, sizes[i])), WIRE_OK);
 		check_value(story, "k", bytes, sizes[i]);
 	}
+	story->wants_only_size = true;
+	CU_ASSERT_EQUAL(ask(story, unit_operation(WIRE_GET, "k", NULL)), WIRE_OK);
+	CU_ASSERT(story->answer.value_size == SIZE && !story->answer.value);
 	CU_ASSERT_EQUAL(ask(story, unit_operation(WIRE_DELETE, "k", NULL)), WIRE_OK);
 	CU_ASSERT_EQUAL(ask(story, unit_operation(WIRE_GET, "k", NULL)), WIRE_NOT_FOUND);
 	free(bytes);
