@@ -9,7 +9,7 @@ from typing import Any
 from benchmark.process import Failed
 
 TEXT = "#7d8590"
-COLOURS = ("#2f81f7", "#db6d28", "#3fa55d", "#a371f7")
+COLOURS = ("#2f81f7", "#db6d28", "#3fa55d", "#a371f7", "#d1458f", "#b08800")
 
 STYLE = f"""
 set terminal svg size 760,440 dynamic enhanced font "sans-serif,14" linewidth 1.5

@@ -46,6 +46,7 @@ ROWS = {
     "MGET of 50 times 4 KB": Row(MGET, 4096),
     "SET of 32 KB": Row(SET, 32_768),
     "GET of 500 KB": Row(GET, 500_000),
+    "SET of 500 KB": Row(SET, 500_000),
 }
 HEADINGS = "nodes", "workers", "request", "Valkey, µs", "cluster clients", "plain clients"
 
@@ -110,7 +111,7 @@ def take_turns(run: Run, loads: Mapping[str, Callable[[float], float]]) -> dict[
 
 
 def show(name: str, *cells: float | str) -> None:
-    print(f"{name:36}" + "".join(f"{cell:>18}" if isinstance(cell, str) else f"{cell:18.1f}" for cell in cells), flush=True)
+    print(f"{name:36}" + "".join(f"{cell:>20}" if isinstance(cell, str) else f"{cell:20.1f}" for cell in cells), flush=True)
 
 
 def show_markdown(*cells: object) -> None:
@@ -125,10 +126,11 @@ def ratio_text(ours: list[float], theirs: list[float]) -> str:
 def titles_by_peer(name: str, row: Row) -> dict[str, str]:
     if row.commands in (GET, MGET):
         return {"valkey_us": name}
-    return {"valkey_wait_us": name, "valkey_us": "the same, Valkey without `WAIT`"}
+    return {"valkey_wait_us": name, "valkey_tls_us": "the same, Valkey with encrypted replication",
+            "valkey_us": "the same, Valkey without `WAIT`"}
 
 
-def measure_rows(run: Run, theirs: Clients, workers: int) -> dict[str, Any]:
+def measure_rows(run: Run, theirs: Clients, encrypting: Clients, workers: int) -> dict[str, Any]:
     nodes, found = len(theirs.system.hosts), {}
     options = {"storage.memory": "1G", "data.workers": workers, "resp.cluster_listen": f"{{host}}:{CLUSTER_PORT}"}
     with godwit(run, nodes, options) as system, run.folder() as folder:
@@ -138,6 +140,7 @@ def measure_rows(run: Run, theirs: Clients, workers: int) -> dict[str, Any]:
             titles = titles_by_peer(name, row)
             if "valkey_wait_us" in titles:
                 loads["valkey_wait_us"] = theirs.prepare(row, " ; WAIT 1 0")
+                loads["valkey_tls_us"] = encrypting.prepare(row, " ; WAIT 1 0")
             costs = found[name] = take_turns(run, loads)
             for peer, title in titles.items():
                 show_markdown(nodes, workers, title, f"{statistics.median(costs[peer]):.1f}",
@@ -165,8 +168,9 @@ def measure_production(run: Run) -> None:
     show_markdown(*["---"] * len(HEADINGS))
     shapes = run.others["production"] = {}
     for nodes in NODES:
-        with network(), valkey(run, nodes) as system, run.folder() as folder:
-            theirs = Clients(run, folder, system, RESP_PORT, nodes > 1)
+        with network(), valkey(run, nodes) as clear, valkey(run, nodes, encrypts=True) as sealed, run.folder() as folder:
+            theirs, encrypting = (Clients(run, folder, system, RESP_PORT, nodes > 1) for system in (clear, sealed))
             for workers in (run.workers or WORKERS) if nodes > 1 else [1]:
-                shapes[f"{nodes} node{'s' * (nodes > 1)}, {workers} worker{'s' * (workers > 1)}"] = measure_rows(run, theirs, workers)
+                shape = f"{nodes} node{'s' * (nodes > 1)}, {workers} worker{'s' * (workers > 1)}"
+                shapes[shape] = measure_rows(run, theirs, encrypting, workers)
     show_summary({shape: rows for shape, rows in shapes.items() if rows.keys() == ROWS.keys()})

@@ -100,7 +100,7 @@ def godwit(run: Run, count: int, more: Mapping[str, object] | None = None, insid
             members.set_copies(2)
             members.settle()
         wait_until("the TCP ports", lambda: all(is_listening(port, host) for host in hosts for port in (RESP_PORT, MEMCACHED_PORT)))
-        yield System(servers, hosts, [f"{{{at:03}}}" for at in range(count)])
+        yield System(servers, hosts, [f"({at:03})" for at in range(count)])
 
 
 def give_slots(primary: str, slots: range) -> str:
@@ -120,16 +120,24 @@ def await_replica(primary: str) -> None:
                lambda: "state=online" in ask(primary, "info", "replication") and "state:ok" in ask(primary, "cluster", "info"))
 
 
+def tls_options(run: Run, folder: pathlib.Path) -> list[str]:
+    """Valkey's replicas then connect by TLS. Clients stay in clear."""
+    output_of([str(run.build / "godwitctl"), "secure", "init", str(folder), "127.0.0.1"])
+    return ["--tls-port", str(RESP_PORT + 1), "--tls-replication", "yes", "--tls-auth-clients", "no",
+            "--tls-cert-file", f"{folder}/node.pem", "--tls-key-file", f"{folder}/node.key", "--tls-ca-cert-file", f"{folder}/ca.pem"]
+
+
 @contextlib.contextmanager
-def valkey(run: Run, count: int) -> Iterator[System]:
+def valkey(run: Run, count: int, encrypts: bool = False) -> Iterator[System]:
     """One server, or several primaries with a replica each. The tags send each client to its keys' primary."""
-    hosts = [f"127.2.{count}.{at + 1}" for at in range(count)]
-    replicas = [f"127.3.{count}.{at + 1}" for at in range(count) if count > 1]
+    hosts = [f"127.{4 if encrypts else 2}.{count}.{at + 1}" for at in range(count)]
+    replicas = [f"127.{5 if encrypts else 3}.{count}.{at + 1}" for at in range(count) if count > 1]
     with contextlib.ExitStack() as stack:
         system = System([], hosts, ["{000}"], is_valkey=True)
+        tls = tls_options(run, stack.enter_context(run.folder()) / "secrets") if encrypts else []
         for host in hosts + replicas:
             more = ["--bind", host, "--bind-source-addr", host, "--protected-mode", "no", "--repl-diskless-sync-delay", "0",
-                    "--cluster-enabled", "yes" if replicas else "no", "--cluster-announce-ip", host]
+                    "--cluster-enabled", "yes" if replicas else "no", "--cluster-announce-ip", host, *tls]
             system.servers.append(stack.enter_context(redis(stack.enter_context(run.folder()), (), "valkey-server", RESP_PORT, more)))
         if replicas:
             system.tags = [give_slots(host, range(SLOTS * at // count, SLOTS * (at + 1) // count)) for at, host in enumerate(hosts)]

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What values of each size cost at each port of three nodes without slots. docs/reference/performance.md has the method."""
+"""What values of each size cost at each port of three nodes. docs/reference/performance.md has the method."""
+import binascii
 import dataclasses
 import json
 import statistics
@@ -7,7 +8,7 @@ import statistics
 from benchmark.plots import draw
 from benchmark.process import output_of, program_of
 from benchmark.production import BYTES_MAX, CLIENTS, KEYS_MAX, MANY, SECONDS, show, take_turns
-from benchmark.production_rig import DATA_HOSTS, System, delay, godwit, has_valkey, network, valkey
+from benchmark.production_rig import CLUSTER_PORT, DATA_HOSTS, SLOTS, System, delay, godwit, has_valkey, network, owners_of_slots, valkey
 from benchmark.run import Run
 
 SIZES = (100, 1000, 2000, 4096, 10_000, 32_768, 100_000, 500_000, 1_000_000)
@@ -49,8 +50,14 @@ def store(run: Run, system: System, size: int) -> None:
     SizedLoad(run, system, "resp", "set", size).generate(CLIENTS, 0)
 
 
-def measure_sizes(run: Run, ours: System, theirs: System, command: str) -> dict[str, dict[int, float]]:
-    ways = {**{name: (ours, way) for name, way in WAYS.items()}, "Valkey": (theirs, "resp-wait")}
+def tags_of_owners(system: System) -> list[str]:
+    """Returns a hash tag for each host, with which its clients use only its own keys."""
+    owners = owners_of_slots(system, CLUSTER_PORT)
+    tags = {owners[binascii.crc_hqx(b"%03d" % number, 0) % SLOTS]: f"{{{number:03}}}" for number in range(1000)}
+    return [tags[host] for host in system.hosts]
+
+
+def measure_sizes(run: Run, ways: dict[str, tuple[System, str]], command: str) -> dict[str, dict[int, float]]:
     found: dict[str, dict[int, float]] = {name: {} for name in ways}
     show(f"CPU microseconds for a {command.upper()}", *ways)
     for size in SIZES:
@@ -79,10 +86,14 @@ def measure_production_sizes(run: Run) -> None:
         return
     for name in "sized_load", "delay_line":
         program_of(run.build, name)
-    with network(), godwit(run, 3) as ours, valkey(run, 3) as theirs:
+    options = {"storage.memory": "1G", "resp.cluster_listen": f"{{host}}:{CLUSTER_PORT}"}
+    with network(), godwit(run, 3, options) as ours, valkey(run, 3) as theirs, valkey(run, 3, encrypts=True) as encrypting:
+        at_owner = dataclasses.replace(ours, tags=tags_of_owners(ours))
+        ways = {"Redis' port, owner": (at_owner, "resp"), **{name: (ours, way) for name, way in WAYS.items()},
+                "Valkey": (theirs, "resp-wait"), "Valkey, encrypted": (encrypting, "resp-wait")}
         for size in SIZES:
-            store(run, ours, size)
-            store(run, theirs, size)
-        sizes = {command.upper(): measure_sizes(run, ours, theirs, command) for command in ("get", "set")}
+            for system in ours, at_owner, theirs, encrypting:
+                store(run, system, size)
+        sizes = {command.upper(): measure_sizes(run, ways, command) for command in ("get", "set")}
         run.others |= {"cost_by_size": sizes, "round_trips": measure_round_trips(run, ours)}
     draw({"cost_by_size": sizes}, run.plots)
