@@ -45,6 +45,21 @@ void dataplane_send_arp(struct dataplane *dp, enum dataplane_arp what)
 		dataplane_send_arp_by(dp, what, 0);
 }
 
+/* Workers read the address meanwhile. One that sees half of the change loses a frame, as all did
+ * during the reset.
+ */
+static void adopt_mac(struct dataplane *dp, const uint8_t mac[PACKET_MAC_SIZE])
+{
+	struct packet_local *local = &dp->shared->local, changed;
+
+	if (memcmp(local->mac, mac, PACKET_MAC_SIZE) == 0)
+		return;
+	packet_local_init(&changed, mac, local->ipv4, local->port_base, local->port_count);
+	memcpy(local->mac, mac, PACKET_MAC_SIZE);
+	__atomic_store_n(&local->mac_bits, changed.mac_bits, __ATOMIC_RELAXED);
+	dataplane_send_arp(dp, DATAPLANE_ARP_ANNOUNCEMENT);
+}
+
 int dataplane_port_restarted(struct dataplane *dp, char *error, size_t error_size)
 {
 	struct port_reading reading;
@@ -56,6 +71,7 @@ int dataplane_port_restarted(struct dataplane *dp, char *error, size_t error_siz
 	if (reading.restarts == dp->port_restarts)
 		return reading.restart_result;
 	dp->port_restarts = reading.restarts;
+	adopt_mac(dp, reading.mac);
 	dp->is_link_up = false; /* what is known of the queues is not sure any more */
 	return 1;
 }

@@ -51,7 +51,7 @@ struct port_place {
 struct port_opening;
 
 /* An open port. All fields but 'guards', 'sockets' and those marked as atomic are constant while it is open, with one addition:
- * port_restart() rewrites 'places', the devices, 'log' and 'opening'. Other threads read 'places' only for an open queue, and the rest never.
+ * port_restart() rewrites 'places', 'mac', the devices, 'log' and 'opening'. Other threads read 'places' only for an open queue, and the rest never.
  *
  * socket and af_packet ports have no DPDK device. Any other is one device, but for memif, where each queue is a device (an interface id on the same socket) with a link of
  * its own: the two sides may have different numbers of queues, and the driver must not be asked for a queue of a device

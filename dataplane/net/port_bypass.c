@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "dataplane/net/port_kernel.h"
+#include "dataplane/net/port_lower.h"
 #include "dataplane/net/port_opening.h"
 #include "dataplane/net/port_xdp.h"
 #include "dataplane/net/xdp_filter.h"
@@ -125,7 +126,7 @@ static int open_workers(struct port_bypass *bypass, const struct port_opening *o
 int port_bypass_open(struct port_opening *o)
 {
 	struct port *port = o->port;
-	const struct port_kernel_queues queues = port_kernel_queues(port->device);
+	const struct port_kernel_queues queues = port_lower_queues(port->device);
 	struct port_bypass *bypass = rte_zmalloc(NULL, sizeof(*bypass), RTE_CACHE_LINE_SIZE);
 	uint32_t both_ways = queues.combined + RTE_MIN(queues.receive, queues.transmit);
 	int result;

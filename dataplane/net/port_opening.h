@@ -19,6 +19,8 @@ struct port_opening {
 	uint16_t
 		device_mtu; /* that it is set to: the port's, or more when the kernel's interface had more */
 	struct port_rings rings;
+	/* The card had this address when it was set up. */
+	struct rte_ether_addr device_mac;
 	uint16_t udp_ports; /* one for each worker: the queues that were wanted at first */
 };
 

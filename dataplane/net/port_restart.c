@@ -10,6 +10,14 @@
 #include "dataplane/net/port_driver.h"
 #include "dataplane/net/port_setup.h"
 
+/* Workers that are in the middle of a burst finish it first. Returns false if one does not. */
+static bool close_queues(struct port *port)
+{
+	__atomic_store_n(&port->open_queues, 0, __ATOMIC_SEQ_CST);
+	return port_guards_wait(port->guards, 2u * port_queues(port));
+}
+
+/* The rings may be invalid once this returns, so it does not wait for the port's thread. */
 static int on_reset(uint16_t id, enum rte_eth_event_type event, void *context, void *result)
 {
 	struct port *port = context;
@@ -18,7 +26,8 @@ static int on_reset(uint16_t id, enum rte_eth_event_type event, void *context, v
 	(void)result;
 	if (event == RTE_ETH_EVENT_INTR_RMV)
 		__atomic_store_n(&port->is_removed, true, __ATOMIC_RELAXED);
-	__atomic_store_n(&port->needs_restart, true, __ATOMIC_RELAXED);
+	__atomic_store_n(&port->needs_restart, true, __ATOMIC_SEQ_CST);
+	close_queues(port);
 	return 0;
 }
 
@@ -60,11 +69,22 @@ void port_restart_unwatch(struct port *port)
 					port);
 }
 
+/* A driver that resets its card by itself tells nobody, but the card may have a new address. */
+static bool is_deaf(const struct port *port)
+{
+	struct rte_ether_addr mac;
+
+	return __atomic_load_n(&port->open_queues, __ATOMIC_RELAXED) == 0 ||
+	       (rte_eth_macaddr_get(port->device_ids[0], &mac) == 0 &&
+		!rte_is_same_ether_addr(&mac, &port->opening->device_mac));
+}
+
 bool port_needs_restart(const struct port *port)
 {
 	if (port->run_timers)
 		port->run_timers();
-	return __atomic_load_n(&port->needs_restart, __ATOMIC_RELAXED);
+	return __atomic_load_n(&port->needs_restart, __ATOMIC_RELAXED) ||
+	       (port->kind == PORT_PCI && is_deaf(port));
 }
 
 void port_restart_with(struct port *port, uint16_t queues)
@@ -73,13 +93,9 @@ void port_restart_with(struct port *port, uint16_t queues)
 	__atomic_store_n(&port->needs_restart, true, __ATOMIC_RELAXED);
 }
 
-/* Workers that are in the middle of a burst finish it first. */
 static int pause_workers(struct port_opening *o)
 {
-	struct port *port = o->port;
-
-	__atomic_store_n(&port->open_queues, 0, __ATOMIC_RELEASE);
-	if (port_guards_wait(port->guards, 2u * port->queues))
+	if (close_queues(o->port))
 		return 0;
 	return failure_set(o->failure, -EBUSY,
 			   "a worker stalls in the driver: restart the node if this lasts");
@@ -119,6 +135,8 @@ int port_restart(struct port *port, char *error, size_t error_size)
 	if (result < 0)
 		return result;
 	__atomic_store_n(&port->transmit_queues, port->queues, __ATOMIC_RELAXED);
-	__atomic_store_n(&port->open_queues, port->queues, __ATOMIC_RELEASE);
+	__atomic_store_n(&port->open_queues, port->queues, __ATOMIC_SEQ_CST);
+	if (__atomic_load_n(&port->needs_restart, __ATOMIC_SEQ_CST)) /* It was reset once more. */
+		close_queues(port);
 	return 0;
 }

@@ -8,7 +8,8 @@
 #include "dataplane/net/port.h"
 
 /* From here on port->needs_restart is set when the driver tells of a reset: of a virtual function whose host was reset, or of ena after an
- * error. It is also set when the card is removed; restarts then fail until the card is back.
+ * error. It is also set when the card is removed; restarts then fail until the card is back. In both cases the
+ * workers stop polling at once.
  */
 void port_restart_watch(struct port *port);
 void port_restart_unwatch(struct port *port);

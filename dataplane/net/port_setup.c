@@ -311,40 +311,73 @@ int port_setup_check_adopted(struct port_opening *o)
 			   "%s no longer fills in checksums: restart the node", o->port->device);
 }
 
-/* Devices of the kernel's interfaces that cannot take another address filter nothing. */
-int port_setup_mac(struct port_opening *o)
+/* A host that refuses an address to a virtual function only pretends to grant it promiscuous mode.
+ * So that mode counts only for a driver that cannot set addresses, and only to obey data.mac.
+ * Devices of the kernel's interfaces that cannot take another address filter nothing.
+ */
+static bool accepts_mac(const struct port *port, bool is_configured)
 {
-	const struct port *port = o->port;
-	const bool is_configured = memcmp(port->mac, o->options.mac, sizeof(port->mac)) == 0;
-	uint16_t id = port->device_ids[0];
-	struct rte_ether_addr own, mac;
+	const uint16_t id = port->device_ids[0];
+	struct rte_ether_addr mac;
+	int result;
 
-	rte_eth_macaddr_get(id, &own);
+	if (port->kind != PORT_PCI) {
+		rte_eth_promiscuous_enable(id);
+		return true;
+	}
 	memcpy(&mac, port->mac, sizeof(mac));
-	if (rte_is_same_ether_addr(&mac, &own) ||
-	    (port->kind == PORT_PCI && rte_eth_dev_default_mac_addr_set(id, &mac) == 0) ||
-	    rte_eth_promiscuous_enable(id) == 0 || port->kind != PORT_PCI)
-		return 0;
-	return failure_set(o->failure, -ENOTSUP,
-			   "%s takes no address but its own (" RTE_ETHER_ADDR_PRT_FMT "): %s",
-			   port->device, RTE_ETHER_ADDR_BYTES(&own),
-			   is_configured ? "leave data.mac out" : "restart the node");
+	result = rte_eth_dev_default_mac_addr_set(id, &mac);
+	return result == 0 ||
+	       (result == -ENOTSUP && is_configured && rte_eth_promiscuous_enable(id) == 0);
 }
 
+int port_setup_mac(struct port_opening *o)
+{
+	struct port *port = o->port;
+	const bool is_configured = memcmp(port->mac, o->options.mac, sizeof(port->mac)) == 0;
+	struct rte_ether_addr *own = &o->device_mac;
+
+	rte_eth_macaddr_get(port->device_ids[0], own);
+	if (memcmp(port->mac, own, sizeof(*own)) == 0 || accepts_mac(port, is_configured)) {
+		rte_eth_macaddr_get(port->device_ids[0], own);
+		return 0;
+	}
+	if (is_configured)
+		return failure_set(o->failure, -ENOTSUP,
+				   "%s takes no address but its own (" RTE_ETHER_ADDR_PRT_FMT
+				   "): leave data.mac out",
+				   port->device, RTE_ETHER_ADDR_BYTES(own));
+	RTE_LOG(WARNING, USER2,
+		"%s refuses its former address: the node now has " RTE_ETHER_ADDR_PRT_FMT "\n",
+		port->device, RTE_ETHER_ADDR_BYTES(own));
+	memcpy(port->mac, own, sizeof(*own));
+	return 0;
+}
+
+static int set_mtu(const struct port_opening *o, uint16_t id)
+{
+	const int result = o->options.mtu ? rte_eth_dev_set_mtu(id, o->options.mtu) : 0;
+
+	/* Every card carries usual frames without being told. */
+	if (result == 0 || result == -ENOTSUP ||
+	    (o->port->kind == PORT_PCI && o->options.mtu <= RTE_ETHER_MTU))
+		return 0;
+	return failure_set(o->failure, result, "cannot set the MTU of %s to %u: %s",
+			   o->port->device, o->options.mtu, strerror(-result));
+}
+
+/* ena, gve and mlx4 ignore the MTU of their configuration, and many cards take none while they run. */
 static int start_device(struct port_opening *o, uint16_t id)
 {
-	int result = rte_eth_dev_start(id);
+	const bool is_card = o->port->kind == PORT_PCI;
+	int result = is_card ? set_mtu(o, id) : 0;
 
 	if (result < 0)
+		return result;
+	result = rte_eth_dev_start(id);
+	if (result < 0)
 		return port_setup_failed(o, result, "start");
-	/* a NIC has its MTU since it was configured, and may refuse another while it runs */
-	if (o->options.mtu == 0 || o->port->kind == PORT_PCI)
-		return 0;
-	result = rte_eth_dev_set_mtu(id, o->options.mtu);
-	if (result < 0 && result != -ENOTSUP)
-		return failure_set(o->failure, result, "cannot set the MTU of %s to %u: %s",
-				   o->port->device, o->options.mtu, strerror(-result));
-	return 0;
+	return is_card ? 0 : set_mtu(o, id);
 }
 
 int port_setup_start(struct port_opening *o)

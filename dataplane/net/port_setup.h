@@ -34,7 +34,9 @@ int port_setup_adopt(struct port_opening *o);
 /* A restart has this step in its place. It fails if the card cannot do what the workers rely on. */
 int port_setup_check_adopted(struct port_opening *o);
 
-/* Makes a started device accept frames for the port's MAC address. */
+/* Makes a started device accept frames for the port's MAC address. If a card refuses one that was
+ * not configured, the port takes the card's.
+ */
 int port_setup_mac(struct port_opening *o);
 
 #endif

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "dataplane/net/port_lower.h"
 #include "dataplane/net/port_restart.h"
 #include "dataplane/net/port_setup.h"
 #include "storage/thread_start.h"
@@ -78,6 +79,7 @@ static void restart(struct port_thread *t)
 	publish(t);
 	reading->restart_result = port_restart(t->port, reading->error, sizeof(reading->error));
 	reading->restarts += reading->restart_result == 0;
+	memcpy(reading->mac, t->port->mac, sizeof(reading->mac));
 	publish(t);
 }
 
@@ -122,6 +124,8 @@ static void run_round(struct port_thread *t, bool is_slow_round)
 	read_frames(t);
 	if (!is_slow_round || must_stop(t))
 		return;
+	if (t->port->kind != PORT_PCI) /* A card may have joined the bond, or was set up anew. */
+		port_lower_keep_frames_apart(t->port->device, false);
 	port_counters_read(t->port, &t->own_counters);
 	copy_locked(t, &t->counters, &t->own_counters, sizeof(t->counters));
 }

@@ -27,6 +27,8 @@ struct port_reading {
 	uint32_t restarts;  /* that have succeeded */
 	int restart_result; /* of the last attempt: 0, or -errno with one line in 'error' */
 	char error[512];
+	/* The port has this address since its last restart. */
+	uint8_t mac[6];
 };
 
 /* Fills counts->given. The thread calls it right after it has read counts->sent, so both are of the same moment. */

@@ -43,6 +43,9 @@ enum quirk {
 	FAULT,
 	REMOVED,
 	OTHER_MAC,
+	HOST_OWNS_MAC,
+	SILENT_RESET,
+	MTU_BY_CALL,
 	CHECKSUMS,
 	KERNEL_MTU
 };
@@ -64,6 +67,9 @@ static const char *const quirk_names[] = {
 	[REMOVED] = "removed",               /* A host takes a virtual function away. */
 	[OTHER_MAC] = "other_mac",           /* It may come back with another address, ... */
 	[CHECKSUMS] = "checksums",           /* ... or without its offer to fill checksums. */
+	[HOST_OWNS_MAC] = "host_owns_mac",   /* i40e refuses addresses, and feigns promiscuity. */
+	[SILENT_RESET] = "silent_reset",     /* iavf may reset by itself, which ends this. */
+	[MTU_BY_CALL] = "mtu_by_call",       /* ena, gve and mlx4 ignore a configured MTU. */
 	[KERNEL_MTU] = "kernel_mtu",         /* mlx5 has the MTU of the kernel's interface. */
 };
 
@@ -84,6 +90,10 @@ static struct {
 	bool is_faulty;  /* the card is deaf until it is reset */
 	bool is_removed; /* the card is deaf until it is opened again */
 	bool tells_removal;
+	/* The node was told of a reset or a removal, and must not poll until the next start. */
+	bool is_told;
+	bool is_started;
+	uint16_t mtu;
 	struct rte_timer watchdog;
 	rte_eth_dev_cb_fn listeners[RTE_ETH_EVENT_MAX];
 	void *listener_context;
@@ -127,10 +137,18 @@ static void tell(enum rte_eth_event_type event)
 {
 	if (card.listeners[event])
 		card.listeners[event](card.id, event, card.listener_context, NULL);
+	card.is_told = true;
+}
+
+static void take_mac_from_host(void)
+{
+	card.mac = (struct rte_ether_addr){ { 2, 0, 0, 0, has(OTHER_MAC), 2 } };
 }
 
 static void look_for_fault(struct rte_timer *timer __rte_unused, void *context __rte_unused)
 {
+	if (unlinkat(card.folder, quirk_names[SILENT_RESET], 0) == 0)
+		take_mac_from_host();
 	card.is_faulty = has(FAULT);
 	if (card.is_faulty)
 		tell(RTE_ETH_EVENT_INTR_RESET);
@@ -183,6 +201,8 @@ static uint16_t receive(uint16_t id __rte_unused, uint16_t queue, struct rte_mbu
 {
 	uint16_t received = 0;
 
+	if (card.is_told)
+		leave_note("polled_into_reset");
 	while (received < count) {
 		struct rte_mbuf *mbuf = mbufs[received];
 		uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
@@ -192,7 +212,8 @@ static uint16_t receive(uint16_t id __rte_unused, uint16_t queue, struct rte_mbu
 		if (size < 0)
 			break;
 		mbuf->pkt_len = mbuf->data_len = (uint16_t)size;
-		if (accepts(frame) && queue_of(frame) == queue)
+		if (accepts(frame) && size <= card.mtu + RTE_ETHER_HDR_LEN + RTE_VLAN_HLEN &&
+		    queue_of(frame) == queue)
 			received++;
 	}
 	rte_pktmbuf_free_bulk(mbufs + received, count - received);
@@ -252,7 +273,7 @@ int rte_eal_hotplug_add(const char *bus __rte_unused, const char *name __rte_unu
 {
 	if (has(REMOVED))
 		return -ENODEV;
-	card.mac = (struct rte_ether_addr){ { 2, 0, 0, 0, has(OTHER_MAC), 2 } };
+	take_mac_from_host();
 	look_for_removal(NULL);
 	memset(card.listeners, 0, sizeof(card.listeners));
 	return REAL(rte_eal_hotplug_add)("vdev", "net_null0", "");
@@ -289,7 +310,22 @@ int rte_eth_macaddr_get(uint16_t id __rte_unused, struct rte_ether_addr *mac)
 
 int rte_eth_dev_default_mac_addr_set(uint16_t id __rte_unused, struct rte_ether_addr *mac)
 {
+	if (has(HOST_OWNS_MAC))
+		return -EIO;
 	card.mac = *mac;
+	return 0;
+}
+
+int rte_eth_promiscuous_enable(uint16_t id __rte_unused)
+{
+	return has(HOST_OWNS_MAC) ? 0 : -ENOTSUP;
+}
+
+int rte_eth_dev_set_mtu(uint16_t id __rte_unused, uint16_t mtu)
+{
+	if (card.is_started)
+		return -EBUSY;
+	card.mtu = mtu;
 	return 0;
 }
 
@@ -302,6 +338,8 @@ int rte_eth_dev_configure(uint16_t id, uint16_t queues, uint16_t transmit_queues
 		return -EINVAL;
 	card.id = id;
 	card.queues = queues;
+	card.is_started = false;
+	card.mtu = has(MTU_BY_CALL) ? RTE_ETHER_MTU : (uint16_t)conf.rxmode.mtu;
 	card.has_hash = conf.rxmode.mq_mode == RTE_ETH_MQ_RX_RSS;
 	card.hashes_ports = !has(NO_PORT_HASH);
 	for (uint16_t i = 0; i < TABLE_SIZE; i++)
@@ -321,6 +359,8 @@ int rte_eth_dev_start(uint16_t id)
 		if (card.sockets[queue] == 0)
 			connect_queue(queue);
 	}
+	card.is_started = true;
+	card.is_told = false;
 	rte_timer_subsystem_init();
 	rte_timer_reset(&card.watchdog, rte_get_timer_hz() / 10, PERIODICAL, rte_lcore_id(),
 			look_for_fault, NULL);
@@ -332,6 +372,8 @@ int rte_eth_dev_reset(uint16_t id)
 	hang_while(HANGS_IN_RESET);
 	unlinkat(card.folder, quirk_names[FAULT], 0);
 	card.is_faulty = false;
+	if (has(HOST_OWNS_MAC))
+		take_mac_from_host();
 	return rte_eth_dev_stop(id);
 }
 

@@ -9,16 +9,16 @@
 # stack_host HOST NUMBER KIND
 stack_host() {
 	net_create "$1"
-	link_create "$1" eth0 switch "to-$1"
+	link_create "$1" eth0 switch "to-$1" 2
 	in_net switch ip link set "to-$1" master wires
 	# A real wire carries single frames, and a real card delays its interrupt, so that several of them arrive together.
 	in_net switch ethtool -K "to-$1" tx off tso off tx-udp-segmentation off >/dev/null
-	in_net "$1" ethtool -K eth0 gro on >/dev/null
+	in_net "$1" ethtool -K eth0 gro on rx-gro-list on rx-udp-gro-forwarding on >/dev/null
 	in_net "$1" sh -c 'echo 2000000 >/sys/class/net/eth0/gro_flush_timeout'
 	if [ "$3" = vlan ]; then
 		in_net "$1" ip link add link eth0 name top type vlan id 7
 	else
-		in_net "$1" ip link add name top type "$3"
+		in_net "$1" ip link add name top numrxqueues 16 numtxqueues 16 type "$3" # A bond has so many by default.
 		in_net "$1" ip link set eth0 down
 		in_net "$1" ip link set eth0 master top
 		in_net "$1" ip link set eth0 up
@@ -56,4 +56,13 @@ stacked_round_trip() {
 		in_net a "${client[@]}" get "key-$size" --raw | cmp - "$WORK/value" || fail "the value of $size bytes differs"
 	done
 	has_both_copies || fail "a replica has fallen behind"
+	[ "$1" = vlan ] || expect_equal "sockets for the card's two queues" "$(xdp_sockets a)" 2
+	logged a 'rx-gro-list of eth0 is now off' || fail "the node does not say what it has changed"
+	in_net a ethtool -K eth0 rx-gro-list on
+	wait_until 20 eval 'in_net a ethtool -k eth0 | grep "rx-gro-list: off" >/dev/null'
+}
+
+# xdp_sockets NODE: prints how many sockets have rings in its memory.
+xdp_sockets() {
+	grep -o 'socket:.*' "/proc/$(node_pid "$1")/maps" | sort -u | wc -l
 }

@@ -39,6 +39,7 @@ card_start() {
 
 card_stop() {
 	[ ! -e "$MOCK_CARD/called_by_control_thread" ] || fail "the control thread has called the driver"
+	[ ! -e "$MOCK_CARD/polled_into_reset" ] || fail "a worker has polled a card that was reset or removed"
 	node_stop a
 }
 
@@ -132,6 +133,60 @@ test_a_card_is_removed_and_comes_back() {
 	port_has mac 02:00:00:00:00:02 || fail "the node has changed its address"
 	quirks_on removed
 	wait_until 10 port_has link_up false
+	card_stop
+}
+
+is_known_as() {
+	port_has mac "$1" && in_net a ip neighbor show $NODE_ADDRESS | grep -q "$1"
+}
+
+test_the_node_takes_the_address_that_the_host_gives() {
+	card_create
+	quirks_on host_owns_mac
+	card_start 2
+	verified_load
+	quirks_on other_mac fault
+	wait_until 10 is_known_as 02:00:00:00:01:02
+	wait_until 10 logged a 'the node now has 02:00:00:00:01:02'
+	verified_load
+	quirks_off other_mac
+	quirks_on silent_reset
+	wait_until 10 is_known_as 02:00:00:00:00:02
+	verified_load
+	card_stop
+	CARD+=(--set data.mac=02:00:00:00:07:07)
+	expect_refusal 'takes no address but its own.*leave data.mac out'
+}
+
+# has_echoed SIZE: a PING of so many bytes has come back.
+has_echoed() {
+	in_net a python3 -c '
+import socket, sys
+link = socket.socket(type=socket.SOCK_DGRAM)
+link.settimeout(1)
+link.sendto(bytes([0x47, 1, 9]).ljust(int(sys.argv[2]), bytes(1)), (sys.argv[1], 7700))
+link.recv(1)' $NODE_ADDRESS "$1" 2>"$WORK/output"
+}
+
+test_a_card_is_told_its_mtu_before_each_start() {
+	card_create
+	in_net a ip link set card mtu 9000
+	in_net a ip link set wire mtu 9000
+	quirks_on mtu_by_call
+	node_start a "${CARD[@]}" --set data.workers=1 --set data.mtu=9000
+	wait_until 10 has_echoed 8000
+	quirks_on fault
+	wait_until 10 logged a 'was reset, and is set up again'
+	wait_until 10 has_echoed 8000
+	card_stop
+}
+
+test_large_values_of_libgodwit_pass_a_card() {
+	skip_when_sanitized
+	card_create
+	card_start 2
+	in_net a env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
+		python3 -B "$TOP/tests/integration/large_calls.py" $NODE_ADDRESS direct
 	card_stop
 }
 

@@ -29,7 +29,11 @@ static void write_line(struct eal_log *eal_log)
 		memcpy(eal_log->error_before, eal_log->last_error, sizeof(eal_log->last_error));
 	if (is_error)
 		memcpy(eal_log->last_error, eal_log->line, sizeof(eal_log->line));
-	if (is_error && eal_log->is_started)
+	/* The port has no log of its own, and tells the operator by this type. */
+	if (rte_log_cur_msg_logtype() == RTE_LOGTYPE_USER2)
+		log_warning(eal_log->log, "port", "adapts to its card", "text=\"%s\"",
+			    eal_log->line);
+	else if (is_error && eal_log->is_started)
 		log_warning(eal_log->log, "dpdk", "reports an error", "text=\"%s\"", eal_log->line);
 	else
 		log_debug(eal_log->log, "dpdk", "says", "text=\"%s\"", eal_log->line);

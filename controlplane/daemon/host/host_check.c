@@ -16,6 +16,7 @@
 #include "dataplane/net/port_check.h"
 #include "dataplane/net/port_host.h"
 #include "dataplane/net/port_kernel.h"
+#include "dataplane/net/port_lower.h"
 #include "dataplane/net/port_pci.h"
 #include "dataplane/net/port_route.h"
 
@@ -87,7 +88,7 @@ static void choose_xdp(struct options *options)
 	if (options->port_xdp == OPTION_XDP_WHOLE)
 		return;
 	find_shared_interface(options);
-	queues = port_kernel_queues(device);
+	queues = port_lower_queues(device);
 	options->port_interface_queues = queues.combined + queues.receive;
 }
 
