@@ -195,6 +195,21 @@ static void doubt_retry(struct godwit *client, struct client_session *session,
 		client_map_want_elsewhere(client, session);
 }
 
+/* A refused part has cost the node nearly as much as a stored one, so it counts as a loss. */
+static void retry(struct godwit *client, const struct client_request *request,
+		  struct client_operation *operation, const struct wire_reply_op *reply)
+{
+	const uint64_t not_before_us = client->now_us + wait_us_of(client, operation, reply);
+
+	doubt_retry(client, request->session, operation);
+	if (operation->opcode != WIRE_PUT_PART) {
+		client_route_later(client, operation, not_before_us);
+		return;
+	}
+	client_pace_on_loss(&request->session->pace, request->sent_us, client->now_us);
+	client_transfer_slow_down(client, operation->part_of, not_before_us);
+}
+
 static void take_reply(struct godwit *client, const struct client_request *request,
 		       struct client_operation *operation, const struct wire_reply_op *reply)
 {
@@ -206,9 +221,7 @@ static void take_reply(struct godwit *client, const struct client_request *reque
 			operation->part_of->operation->refusal = operation->refusal;
 	}
 	if (reply->status == WIRE_RETRY) {
-		doubt_retry(client, session, operation);
-		client_route_later(client, operation,
-				   client->now_us + wait_us_of(client, operation, reply));
+		retry(client, request, operation, reply);
 	} else if (reply->status == WIRE_NOT_OWNER) {
 		redirect(client, operation, session->address, reply);
 	} else if (reply->status == WIRE_TOO_LARGE && request->op_count > 1 &&

@@ -33,6 +33,10 @@ struct client_transfer {
 	struct client_value *value;         /* that is read */
 	uint8_t publication[WIRE_REQUEST_OP_SIZE + 12 + WIRE_KEY_SIZE_MAX + WIRE_UPLOAD_SIZE +
 			    WIRE_TRAILER_SIZE_MAX];
+	/* So many parts may be open. A refusal leaves one, and each part that arrives adds one. */
+	uint32_t window;
+	/* New parts wait until this time, as the last refusal has asked. */
+	uint64_t not_before_us;
 	struct wire_transfer machine;
 };
 
@@ -80,6 +84,12 @@ bool client_transfer_go_on(struct godwit *client, const struct client_session *s
 /* The answer to a part; it is gone afterwards. */
 void client_transfer_take(struct godwit *client, struct client_operation *part,
 			  const struct wire_reply_op *reply);
+
+/* The node had no room for a part of this upload. All its parts that are in no request are freed,
+ * and it goes on with a single one at 'not_before_us'.
+ */
+void client_transfer_slow_down(struct godwit *client, struct client_transfer *transfer,
+			       uint64_t not_before_us);
 
 /* A part ended with 'status', without an answer, and is about to be freed. */
 void client_transfer_fail(struct godwit *client, struct client_operation *part,

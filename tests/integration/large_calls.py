@@ -16,7 +16,7 @@ import godwit
 
 NODE, RELAY = (sys.argv[1], 7700), ("127.0.0.2", 7700)
 SEGMENT, HEADER_SIZE, SEGMENT_HEADERS_SIZE, UDP_GRO = 0x41, 24, 12, 104
-REQUEST, REPLY = 3, 4
+REQUEST, REPLY, RETRY, REPLY_OP_SIZE = 3, 4, 10, 16
 GET, SET, CAS, GET_PART, PUT_PART = 1, 2, 6, 13, 14
 SIZES = (0, 100, 1400, 8164, 8192, 8193, 8860, 8900, 16328, 16329, 32768, 500000, 1000000)
 
@@ -32,7 +32,7 @@ class Relay:
     def __init__(self) -> None:
         self.drops: Callable[[bytes], bool] = lambda _: False
         self.packets: list[bytes] = []
-        self.longest_message = 0
+        self.sender, self.longest_message = NODE, 0
         self.socket = socket.socket(type=socket.SOCK_DGRAM)
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 << 20)
         self.socket.setsockopt(socket.SOL_UDP, UDP_GRO, 1)
@@ -40,18 +40,17 @@ class Relay:
         threading.Thread(target=self.run, daemon=True).start()
 
     def run(self) -> None:
-        client = NODE
         while True:
             message, control, _, sender = self.socket.recvmsg(65536, 64)
             size = int.from_bytes(control[0][2], sys.byteorder) if control else len(message)
             if sender != NODE:
-                client, self.longest_message = sender, max(self.longest_message, len(message))
+                self.sender, self.longest_message = sender, max(self.longest_message, len(message))
             for packet in (message[at:at + size] for at in range(0, len(message), size)):
                 if packet[1] != SEGMENT and packet[2] not in (REQUEST, REPLY):  # The client must not learn the way around the relay.
                     packet = packet.replace(socket.inet_aton(NODE[0]), socket.inet_aton(RELAY[0]))
                 self.packets.append(packet)
                 if not self.drops(packet):
-                    self.socket.sendto(packet, client if sender == NODE else NODE)
+                    self.socket.sendto(packet, self.sender if sender == NODE else NODE)
 
     @contextlib.contextmanager
     def client(self, drops: Callable[[bytes], bool] = lambda _: False) -> Iterator[godwit.Client]:
@@ -98,6 +97,25 @@ def guess(relay: Relay) -> None:
             relay.drops = lambda packet: is_of(packet, REQUEST, GET)
             assert client.get("k") == value
             assert client.get("other") == other
+
+
+def refusal(relay: Relay) -> None:
+    """The relay answers the first 100 parts with RETRY. After the first window, only the first part may ask again."""
+    offsets: dict[bytes, bytes] = {}
+
+    def refuses(packet: bytes) -> bool:
+        if len(offsets) == 100 or not is_of(packet, REQUEST, PUT_PART):
+            return False
+        request = packet[SEGMENT_HEADERS_SIZE:] if packet[1] == SEGMENT else packet
+        offsets[request[:HEADER_SIZE]] = request.partition(b"refused")[2][8:12]
+        header = request[:2] + bytes([REPLY]) + request[3:HEADER_SIZE]
+        relay.socket.sendto(header + bytes([PUT_PART, RETRY]).ljust(REPLY_OP_SIZE, bytes(1)), relay.sender)
+        return True
+
+    value = os.urandom(500000)
+    with relay.client(refuses) as client:
+        client.set("refused", value)
+        assert set(list(offsets.values())[64:]) == {bytes(4)} and client.get("refused") == value
 
 
 def loss(relay: Relay) -> None:

@@ -25,6 +25,11 @@ test_no_call_waits_for_a_reply_that_it_does_not_need() {
 	calls a 127.0.0.1 eager outline guess direct expiry
 }
 
+test_a_refused_upload_goes_on_with_one_part() {
+	node_on_sockets
+	calls a 127.0.0.1 refusal
+}
+
 test_values_stay_whole_with_one_percent_loss() {
 	node_on_sockets
 	calls a 127.0.0.1 loss
