@@ -176,7 +176,8 @@ static int open_port_transports(struct bench *bench)
 	bench->eal_started = true;
 	bench->threads =
 		(struct runner_threads){ bench_eal_thread_start, bench_eal_thread_join, NULL };
-	result = transport_dpdk_open(&bench->link, &dpdk, LINK_WAIT_SECONDS, bench->error,
+	result = transport_dpdk_open(&bench->link, &dpdk,
+				     LINK_WAIT_SECONDS * (1 + dpdk.more_socket_count), bench->error,
 				     sizeof(bench->error));
 	for (uint32_t i = 0; i < options->worker_count && result == 0; i++) {
 		bench->transports[i] = transport_dpdk_create(bench->link, (uint16_t)i);

@@ -48,7 +48,7 @@ def cluster(run: Run, options: Sequence[str]) -> Iterator[tuple[Load, Pair]]:
         (files / "web.secret").write_text(output_of([ctl, "user", "add", str(files / "users"), "web", "write", "k"]))
         nodes = [{**node_options(run, folder, "pci", at), **tls_options(files), "users.file": files / "users", "data.clear": "refuse",
                   "admin.tls_listen": f"127.0.0.1:{TLS_PORT + at}"} for at in range(3)]
-        starting = threads.submit(stack.enter_context, pair(run.node_build, folder, nodes, [()] * len(nodes)))
+        starting = threads.submit(lambda: stack.enter_context(pair(run.node_build, folder, nodes, [()] * len(nodes))))
         asks = ["--checksum", "--follow-map", "--take-turns", "--repeat-after", "20ms", "--late-limit", "1s", "--sessions",
                 SESSIONS // len(nodes), "--spread", "--admin", f"127.0.0.1:{TLS_PORT}", "--ca-file", files / "ca.pem", "--token-file",
                 files / "web.secret", *options]
@@ -72,7 +72,7 @@ def per_busy_second(run: Run, load: Load, node: Node) -> float:
 
 def in_clear(run: Run, options: Sequence[str]) -> float:
     with run.folder() as folder:
-        settings = {**node_options(run, folder, "memif", 0), "admin.listen": f"127.0.0.1:{ADMIN_PORT}"}
+        settings: dict[str, object] = {**node_options(run, folder, "memif", 0), "admin.listen": f"127.0.0.1:{ADMIN_PORT}"}
         with (godwitd(folder, run.node_build, settings) as server, contextlib.closing(Node("a", server)) as node,
               generator(run, folder, f"memif:{settings['data.port.device']}", options) as load):
             return per_busy_second(run, load, node)

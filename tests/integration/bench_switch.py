@@ -68,7 +68,8 @@ def sealed():
     cpus = sorted(os.sched_getaffinity(0))
     run = types.SimpleNamespace(build=BUILD, node_build=BUILD, server_cpu=cpus[0], generator_cpu=cpus[-1], keys=KEYS, invalid=[],
                                 folder=lambda: contextlib.nullcontext(FOLDER))
-    with ports.cluster(run, ["--sessions", "1000", "--mix", "get=9,set=1", "--verify", "--timeout", "20s", "--late-limit", "10s"]) as (load, members):
+    options = ["--sessions", "1000", "--mix", "get=9,set=1", "--verify", "--timeout", "20s", "--late-limit", "10s"]
+    with ports.cluster(run, options) as (load, members):
         load.tell("rate 5k")
         members.move_all()
         wait_until("the sessions to be shared out", has_shared_out)
