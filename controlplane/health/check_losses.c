@@ -71,13 +71,15 @@ static void check_partitions(struct findings *f, const struct partition_loss *lo
 			 utc_text(time, loss->saved_ms, UTC_SECONDS));
 	cluster_check_notice(
 		f, "items_lost",
-		"%u partitions (%s) %s items, on %s at %s%s.%s%s%s%s%s Load the items again if you "
+		"%u partitions (%s) %s items, on %s at %s%s.%s%s%s%s%s%s Load the items again if "
+		"you "
 		"need them, then run godwitctl cluster accept-loss",
 		partition_set_count(&loss->partitions), partition_loss_format(loss, list),
 		is_certain ? "lost their" : "may have lost",
 		membership_name(cluster_members(f->cluster), loss->node, name),
 		utc_text(time, loss->last_ms, UTC_SECONDS), since,
 		loss->causes & LOSS_EMPTY ? empty : "", file,
+		loss->causes & LOSS_OLD_COPY ? " Taken from a copy that was left out earlier." : "",
 		loss->causes & LOSS_OTHER_CLUSTER ? " A snapshot was of another cluster or a "
 						    "single node: see that node's log."
 						  : "",

@@ -14,6 +14,8 @@ enum loss_cause {
 		8, /* a majority has crashed, and the copy that is left may have been voted out */
 	LOSS_UNFINISHED_MOVE =
 		16, /* taken without the other end of its move, which may have served later */
+	/* It was taken from a copy that had been left out, and lacks the writes since then. */
+	LOSS_OLD_COPY = 32,
 };
 
 /* Zeroed at first. Times are Unix milliseconds. Thread safety: none. */

@@ -6,6 +6,7 @@
 #include "controlplane/recovery/offers.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/gossip_message.h"
@@ -50,7 +51,10 @@ static bool has_items(uint64_t rank)
 
 void recovery_offer_snapshot(struct cluster *cluster, uint32_t partition, uint64_t rank)
 {
-	recovery_of(cluster)->offers.ranks[partition] = rank;
+	struct recovery_offers *offers = &recovery_of(cluster)->offers;
+
+	offers->ranks[partition] = rank;
+	offers->best[partition] = MAX(rank, offers->old_versions[partition]);
 }
 
 bool recovery_offers_items(const struct cluster *cluster, uint32_t partition)
@@ -69,6 +73,42 @@ void recovery_recall_saved_table(struct cluster *cluster)
 			partition_set_add(&offers->saved_own, p);
 	}
 	free(table);
+}
+
+/* ---- this node's old copies ---- */
+
+void recovery_offer_old_copy(struct cluster *cluster, uint32_t partition, uint64_t version)
+{
+	struct recovery_offers *offers = &recovery_of(cluster)->offers;
+
+	if (offers->old_versions[partition] == version)
+		return;
+	offers->old_count += offers->old_versions[partition] == 0;
+	offers->old_count -= version == 0;
+	offers->old_versions[partition] = version;
+	offers->best[partition] = MAX(offers->ranks[partition], version);
+	if (!cluster_config_of(cluster)->has_snapshots)
+		gossip_offer(cluster_change_gossip(cluster),
+			     offers->old_count > 0 ? offers->best : NULL);
+}
+
+enum recovery_old_copy recovery_judge_old_copy(const struct cluster *cluster, uint32_t partition)
+{
+	return recovery_is_cleared(cluster, partition) ? recovery_at(cluster, partition)->old_copy
+						       : RECOVERY_OLD_COPY_WAITS;
+}
+
+static bool has_old_copies(const struct member *member)
+{
+	return member && member->node.health.has_old_copies;
+}
+
+void recovery_renew_offers(struct cluster *cluster)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		if (has_old_copies(membership_living_at(cluster_members(cluster), i)))
+			gossip_free_offers(cluster_change_gossip(cluster));
+	}
 }
 
 /* ---- keeping a partition until its owner has saved it ---- */
@@ -246,11 +286,13 @@ const struct member *recovery_find_possible_holder(const struct cluster *cluster
 	return recovery_find_absent_file(cluster, partition);
 }
 
-/* Whether the member at 'index' lives and has snapshots, but has not told this node its offers. */
+/* Whether the member at 'index' lives and may have offers, but has not told them to this node. */
 static bool is_untold(const struct cluster *cluster, uint32_t index)
 {
-	return has_trouble(membership_living_at(cluster_members(cluster), index),
-			   NODE_TROUBLE_OFFERS | NODE_TROUBLE_RESTORING) &&
+	const struct member *member = membership_living_at(cluster_members(cluster), index);
+
+	return (has_trouble(member, NODE_TROUBLE_OFFERS | NODE_TROUBLE_RESTORING) ||
+		has_old_copies(member)) &&
 	       !gossip_has_offers(cluster_gossip(cluster), index);
 }
 
@@ -304,13 +346,13 @@ bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 		return true;
 	if (!gossip_find_offer(cluster_gossip(cluster), partition, &offer) ||
 	    !has_items(offer.version) ||
-	    offer.version <= recovery_of(cluster)->offers.ranks[partition])
+	    offer.version <= recovery_of(cluster)->offers.best[partition])
 		return false;
 	gossip_forget_offer(cluster_change_gossip(cluster), partition, offer.life.id);
 	if (recovery_pass(cluster, partition, epoch + 1, offer.life.id) != 0)
 		return false;
 	log_info(cluster_log(cluster), "cluster",
-		 "gives a partition to the member whose snapshot has its newest items",
+		 "gives a partition to the member whose snapshot or old copy has its newest items",
 		 "partition=%u node=%s", partition,
 		 membership_name(cluster_members(cluster), offer.life.id, name));
 	return true;
@@ -367,6 +409,7 @@ void recovery_announce_health(struct cluster *cluster, const struct node_health 
 		self.health.troubles |= NODE_TROUBLE_RESTORING;
 	self.health.troubles |= configured->troubles & NODE_TROUBLE_CRASHED;
 	self.health.settings = configured->settings;
+	self.health.has_old_copies = recovery_of(cluster)->offers.old_count > 0;
 	cluster_run(cluster, &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });
 }
 
@@ -482,7 +525,8 @@ void recovery_tick_offers(struct cluster *cluster)
 			  !has_copies(cluster, cluster_self_id(cluster));
 	bool is_vacant;
 
-	if (may_offer(cluster) != ((health.troubles & NODE_TROUBLE_OFFERS) != 0))
+	if (may_offer(cluster) != ((health.troubles & NODE_TROUBLE_OFFERS) != 0) ||
+	    (offers->old_count > 0) != health.has_old_copies)
 		recovery_announce_health(cluster, &health);
 	report_wait(cluster, is_drained ? recovery_find_unsaved(cluster) : NULL);
 	if (cluster_now(cluster) < offers->asked_ms + URGENT_ASK_MS)

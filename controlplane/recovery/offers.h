@@ -27,6 +27,28 @@ bool recovery_offers_items(const struct cluster *cluster, uint32_t partition);
 /* Notes what the table said when this node's snapshot was saved. */
 void recovery_recall_saved_table(struct cluster *cluster);
 
+/* ---- this node's old copies ---- */
+
+/* Offers the items that this node has in memory, although the table has left its copy out. They
+ * rank like a file with all writes up to 'version'. The version 0 ends the offer.
+ */
+void recovery_offer_old_copy(struct cluster *cluster, uint32_t partition, uint64_t version);
+
+enum recovery_old_copy {
+	RECOVERY_OLD_COPY_WAITS,
+	/* No member has newer items, so the keeper claims the partition with these. */
+	RECOVERY_OLD_COPY_IS_LAST,
+	/* This node's file is at least as new, and can be loaded when the copy is dropped. */
+	RECOVERY_OLD_COPY_IS_IN_THE_WAY,
+};
+
+enum recovery_old_copy recovery_judge_old_copy(const struct cluster *cluster, uint32_t partition);
+
+/* Forgets the members' offers if one of them has old copies, which it may have got since it last
+ * told this node. They are then asked again.
+ */
+void recovery_renew_offers(struct cluster *cluster);
+
 /* ---- keeping a partition until its owner has saved it ---- */
 
 /* Whether this node's file has items of the partition that no other node is known to have saved as its owner. */

@@ -61,6 +61,7 @@ void recovery_move(struct cluster *cluster, uint32_t partition, enum recovery_st
 		recovery_of(cluster)->open_count++;
 	}
 	recovery_of(cluster)->open_count -= stage == RECOVERY_IDLE;
+	state->old_copy = RECOVERY_OLD_COPY_WAITS;
 	state_machine_move(&state->machine, stage, state);
 	log_debug(cluster_log(cluster), "cluster", "recovery",
 		  "node=%s partition=%u stage=%s epoch=%u", cluster_self(cluster)->name, partition,

@@ -5,6 +5,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/partition_loss.h"
+#include "controlplane/recovery/offers.h"
 #include "controlplane/util/state_machine.h"
 
 /* Whether snapshot/ is working on the partition. As long as it is, the partition is not taken empty. */
@@ -30,6 +31,8 @@ struct recovery_partition {
 
 	/* These fields say where the items come from. */
 	enum recovery_source source;
+	/* This verdict holds only while the partition is CLEARED. */
+	enum recovery_old_copy old_copy;
 	bool is_doubted; /* This cache has deleted the items, so its snapshot must not bring them back. */
 	bool is_unserved; /* The partition was taken with the snapshot's items, and has not been held since. */
 
@@ -39,6 +42,11 @@ struct recovery_partition {
 /* What this node's file has, and when the node asks for the files of others: see offers.h. */
 struct recovery_offers {
 	uint64_t ranks[PARTITION_COUNT_MAX]; /* See recovery_offer_snapshot(). */
+	/* See recovery_offer_old_copy(). So many of these versions are not 0. */
+	uint64_t old_versions[PARTITION_COUNT_MAX];
+	uint32_t old_count;
+	/* The members are told the higher of a partition's rank and its old version. */
+	uint64_t best[PARTITION_COUNT_MAX];
 	/* See recovery_note_loaded(). An epoch becomes 0 when its partition is taken or forgotten. */
 	uint32_t loaded_epochs[PARTITION_COUNT_MAX];
 	/* When the file was saved, the table was at this position, and gave this node these partitions. */

@@ -47,10 +47,24 @@ void recovery_begin_offering(struct cluster *cluster)
 		memset(&recovery->offers, 0, sizeof(recovery->offers));
 	recovery_recall_saved_table(cluster);
 	if (cluster_config_of(cluster)->has_snapshots)
-		gossip_offer(cluster_change_gossip(cluster), recovery->offers.ranks);
+		gossip_offer(cluster_change_gossip(cluster), recovery->offers.best);
 }
 
 /* ---- choosing the file ---- */
+
+/* Lets the keeper use or drop its old copy. Like a file, that is used only by the owner. */
+static void settle_old_copy(struct cluster *cluster, uint32_t partition)
+{
+	const struct recovery_offers *offers = &recovery_of(cluster)->offers;
+
+	if (offers->old_versions[partition] <= offers->ranks[partition])
+		recovery_at(cluster, partition)->old_copy = RECOVERY_OLD_COPY_IS_IN_THE_WAY;
+	else if (cluster_is_mine(cluster, partition))
+		recovery_at(cluster, partition)->old_copy = RECOVERY_OLD_COPY_IS_LAST;
+	else
+		recovery_pass(cluster, partition, recovery_epoch_seen(cluster, partition),
+			      cluster_self_id(cluster));
+}
 
 bool recovery_pass_to_snapshot(struct cluster *cluster, uint32_t partition)
 {
@@ -63,6 +77,10 @@ bool recovery_pass_to_snapshot(struct cluster *cluster, uint32_t partition)
 		return false;
 	if (recovery_pass_to_newer(cluster, partition))
 		return true;
+	if (recovery_of(cluster)->offers.old_versions[partition] != 0) {
+		settle_old_copy(cluster, partition);
+		return true;
+	}
 	if (state->source == RECOVERY_NO_SNAPSHOT) {
 		if (!recovery_offers_items(cluster, partition) ||
 		    version_epoch(recovery_of(cluster)->offers.ranks[partition]) > epoch)

@@ -36,7 +36,7 @@ void recovery_begin_offering(struct cluster *cluster);
 
 /* Looks for a snapshot of a partition that this node is about to take empty. Returns true if it
  * must not be taken empty: it is being passed to the node whose file has it, this node's own file
- * has yet to be judged, or a member's offer is missing.
+ * or old copy has yet to be judged, or a member's offer is missing.
  */
 bool recovery_pass_to_snapshot(struct cluster *cluster, uint32_t partition);
 

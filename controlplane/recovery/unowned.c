@@ -228,6 +228,8 @@ static void follow_waits(struct cluster *cluster, uint32_t partition)
 void recovery_begin(struct cluster *cluster, uint32_t partition)
 {
 	assert(!partition_set_has(cluster_held(cluster), partition));
+	if (!recovery_is_under_way(cluster))
+		recovery_renew_offers(cluster);
 	recovery_move(cluster, partition, RECOVERY_AWAITS_EXPIRY);
 	follow_waits(cluster, partition);
 }

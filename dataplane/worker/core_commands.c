@@ -121,7 +121,8 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		break;
 	case PARTITION_DROP:
 		copy_core_drop(core, command->partition);
-		return drop(core, partition, command, work_max);
+		/* An old copy only stops taking writes, and keeps all its slots. */
+		return command->slot_max == 0 || drop(core, partition, command, work_max);
 	case PARTITION_BEGIN_IMPORT:
 		command->is_ok = begin_import(partition);
 		break;

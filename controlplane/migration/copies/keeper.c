@@ -37,7 +37,7 @@ static const struct state_machine_kind role_kind = {
 	.state_count = KEEPER_ROLE_COUNT,
 	.state_names = { "idle", "owning", "following", "closed", "claiming", "promoting", "dropping" },
 	.allowed = {
-		[KEEPER_IDLE] = TO(OWNING) | TO(FOLLOWING) | TO(DROPPING),
+		[KEEPER_IDLE] = TO(OWNING) | TO(FOLLOWING) | TO(CLAIMING) | TO(DROPPING),
 		[KEEPER_OWNING] = TO(IDLE) | TO(CLOSED),
 		[KEEPER_FOLLOWING] = TO(CLOSED) | TO(DROPPING) | TO(IDLE),
 		[KEEPER_CLOSED] = TO(FOLLOWING) | TO(CLAIMING) | TO(DROPPING),
@@ -153,6 +153,8 @@ static void forget(struct keeper *keeper, struct replica *replica)
 
 static void step_idle(struct keeper *keeper, struct replica *replica)
 {
+	if (old_copy_step(keeper, replica))
+		return;
 	if (is_orphan(keeper, replica->partition) && !must_take_again(keeper, replica->partition)) {
 		forget(keeper, replica);
 	} else if (partition_set_has(cluster_held(keeper->options.cluster), replica->partition)) {
@@ -262,6 +264,7 @@ static void run_one(struct keeper *keeper, struct replica *replica)
 	if (replica->has_command)
 		command_submit(keeper->options.dataplane, &replica->command);
 	ownership_run(keeper, replica);
+	old_copy_offer(keeper, replica);
 	plan_run(keeper, replica);
 }
 

@@ -27,6 +27,9 @@ struct full_syncs;
  *
  * A backup also returns from CLAIMING to CLOSED: when a new owner asks it to go on, or when its own owner has left it out and may name it again.
  *
+ * A copy that is voted out may keep its items in IDLE, and go to CLAIMING as a last resort: see
+ * old_copy.h. That reports a loss, so the following rules do not cover it.
+ *
  * Four rules keep every acknowledged write:
  * 1. Replies wait for a backup from before an entry names it until the table has one that does not.
  * 2. Only a life that the newest entry names takes the partition with data.

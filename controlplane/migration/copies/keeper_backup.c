@@ -33,6 +33,7 @@ void backup_drop(struct keeper *keeper, struct replica *replica)
 			   replica->held.number);
 	full_sync_end(keeper->options.syncs, replica->partition);
 	replica->entry = (struct partition_entry){ 0 };
+	replica->has_old_copy = false;
 	keeper_move(keeper, replica, KEEPER_DROPPING);
 	keeper_command(keeper, replica, PARTITION_DROP)->slot_max = UINT32_MAX;
 }
@@ -173,6 +174,11 @@ void backup_take_offer(struct keeper *keeper, struct replica *replica)
 	if (full_sync_find(keeper->options.syncs, replica->partition))
 		return; /* an earlier one is ending */
 	reason = judge_invitation(keeper, replica);
+	/* The invitation is judged again when the old copy has made room. */
+	if (replica->has_old_copy && reason != COPY_REASON_BUSY) {
+		backup_drop(keeper, replica);
+		return;
+	}
 	if (reason != COPY_REASON_NONE) {
 		if (reason == COPY_REASON_NO_MEMORY)
 			replica->taking.obstacle = MIGRATION_OUT_OF_MEMORY;
@@ -413,9 +419,10 @@ static bool may_be_named(const struct keeper *keeper, const struct replica *repl
 
 static void step_closed(struct keeper *keeper, struct replica *replica)
 {
-	if (!replica->held.is_verified ||
-	    (replica->entry.epoch == 0 && !may_be_named(keeper, replica)))
+	if (!replica->held.is_verified)
 		backup_drop(keeper, replica);
+	else if (replica->entry.epoch == 0 && !may_be_named(keeper, replica))
+		old_copy_retire(keeper, replica);
 	else if (replica->entry.epoch == 0)
 		return;
 	else if (is_asked_to_resume(replica))
@@ -445,7 +452,7 @@ static void end_lost_claim(struct keeper *keeper, struct replica *replica)
 	const struct partition_entry rival = replica->proposal.rival;
 
 	if (rival.epoch != replica->held.first.epoch || held_is_releasing(&replica->held)) {
-		backup_drop(keeper, replica);
+		old_copy_retire(keeper, replica);
 		return;
 	}
 	/* Only a later entry can name this copy again. */
@@ -529,7 +536,7 @@ void backup_step(struct keeper *keeper, struct replica *replica)
 		replica->entry = *own;
 	if (replica->held.is_dismissed || is_left_out(keeper, replica) ||
 	    !watch_sync(keeper, replica)) {
-		backup_drop(keeper, replica);
+		old_copy_retire(keeper, replica);
 		return;
 	}
 	remind_peer(keeper, replica);

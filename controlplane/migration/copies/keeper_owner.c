@@ -32,6 +32,9 @@ void owner_promote(struct keeper *keeper, struct replica *replica)
 {
 	if (replica_has_heir(replica))
 		doubt_move(keeper, replica);
+	if (replica->has_old_copy)
+		recovery_doubt(keeper->options.cluster, replica->partition, LOSS_OLD_COPY);
+	replica->has_old_copy = false;
 	replica->entry = replica->proposal.next;
 	replica->owner = (struct owner_side){ 0 };
 	keeper_move(keeper, replica, KEEPER_PROMOTING);

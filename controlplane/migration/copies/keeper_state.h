@@ -12,6 +12,7 @@
 #include "controlplane/migration/copies/held_copy.h"
 #include "controlplane/migration/copies/keeper.h"
 #include "controlplane/migration/copies/keeper_agenda.h"
+#include "controlplane/migration/copies/old_copy.h"
 #include "controlplane/migration/copies/ownership.h"
 #include "controlplane/migration/copies/refill.h"
 #include "controlplane/migration/sync/full_sync.h"
@@ -114,6 +115,8 @@ struct replica {
 	bool is_parking; /* requests wait here for the next owner */
 	bool is_doubted; /* a cache's items may be outdated, and are deleted before this node serves again */
 
+	/* The items here are those of a copy that was left out: see old_copy.h. */
+	bool has_old_copy;
 	struct sync_progress progress;
 	struct giving_side giving;
 	struct taking_side taking;

@@ -299,6 +299,17 @@ enum recovery_stage recovery_stage(const struct cluster *cluster __rte_unused,
 	return RECOVERY_IDLE;
 }
 
+void recovery_offer_old_copy(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
+			     uint64_t version __rte_unused)
+{
+}
+
+enum recovery_old_copy recovery_judge_old_copy(const struct cluster *cluster __rte_unused,
+					       uint32_t partition __rte_unused)
+{
+	return RECOVERY_OLD_COPY_WAITS;
+}
+
 void recovery_begin(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused)
 {
 	abort();
