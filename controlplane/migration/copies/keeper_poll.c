@@ -13,6 +13,11 @@
 #define BACK_MS 1000u
 /* A node may learn so much later that its link is back, and says until then that it is broken. */
 #define HEALTH_LAG_MS 1000u
+/* A node probes the asker and the subject of each poll. With so many probes at once the cluster is
+ * crowded with polls, and counts as crowded for this time afterwards.
+ */
+#define CROWD_PROBES 6u
+#define CROWD_MS 5000u
 
 /* ---- what this node finds ---- */
 
@@ -205,6 +210,17 @@ static bool is_poll_of_use(const struct keeper *keeper, const struct keeper_prob
 		reaches_data_network(keeper));
 }
 
+/* Overload delays all lanes, so every node doubts its partners, and their polls add to the load. In
+ * such a crowd a node first probes the life by itself, and asks the others only if that fails.
+ */
+static bool spares_crowd(const struct keeper *keeper, const struct keeper_probe *probe)
+{
+	const struct member *member = keeper_find(keeper, &probe->life);
+
+	return keeper->now_ms < keeper->crowded_until_ms && member && !probe->says_unfit &&
+	       !is_silent_on_bus(keeper, probe) && data_reach(keeper, member) == PEER_ANSWERS;
+}
+
 /* The life itself is always asked: its answer is the proof that the bus works both ways. */
 static void ask(struct keeper *keeper, const struct keeper_probe *probe)
 {
@@ -214,7 +230,7 @@ static void ask(struct keeper *keeper, const struct keeper_probe *probe)
 					.items = keeper->now_ms,
 					.obstacle = judge_link(keeper, probe) };
 	bool is_doubted = keeper->now_ms <= probe->doubted_ms + KEEPER_REPEAT_MS &&
-			  is_poll_of_use(keeper, probe);
+			  is_poll_of_use(keeper, probe) && !spares_crowd(keeper, probe);
 
 	for (uint32_t i = 1; i < membership_index_end(keeper->members); i++) {
 		const struct member *voter = membership_at(keeper->members, i);
@@ -227,6 +243,7 @@ static void ask(struct keeper *keeper, const struct keeper_probe *probe)
 void keeper_run_probes(struct keeper *keeper)
 {
 	struct keeper_probe **place = &keeper->probes, *probe;
+	uint32_t count = 0;
 
 	if (is_unfit(gossip_self(keeper->gossip)))
 		keeper->fit_at_ms = keeper->now_ms + BACK_MS + HEALTH_LAG_MS;
@@ -250,7 +267,10 @@ void keeper_run_probes(struct keeper *keeper)
 		if (keeper_is_due(keeper, &probe->ask_at_ms, KEEPER_REPEAT_MS))
 			ask(keeper, probe);
 		place = &probe->next;
+		count++;
 	}
+	if (count >= CROWD_PROBES)
+		keeper->crowded_until_ms = keeper->now_ms + CROWD_MS;
 }
 
 void keeper_free_probes(struct keeper *keeper)

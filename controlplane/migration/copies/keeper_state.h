@@ -202,6 +202,8 @@ struct keeper {
 	uint64_t fit_at_ms;          /* this node wins no poll before: it was broken itself */
 
 	struct closed_lanes closed[NODE_COUNT_MAX]; /* by member */
+	/* Until then this node holds polls back, because there have been many at once. */
+	uint64_t crowded_until_ms;
 
 	uint32_t letter_count;
 	uint32_t letter_max;
