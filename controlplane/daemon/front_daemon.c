@@ -364,7 +364,7 @@ static void log_refusals(struct front_daemon *daemon, enum front_dialect_index d
 	}
 }
 
-/* A core keeps only its last refusal of each kind, so all since the last look count for that command. */
+/* A core keeps only its last refusal of each kind, so each look finds one command at most. */
 static void watch_refusals(struct front_daemon *daemon, enum front_dialect_index dialect)
 {
 	static const enum node_refusal_reason reasons[FRONT_REFUSAL_KINDS] = {
@@ -380,7 +380,8 @@ static void watch_refusals(struct front_daemon *daemon, enum front_dialect_index
 			daemon->node, dialect, kind, daemon->watched[dialect][kind]);
 
 		if (reasons[kind] != 0 && news.count > 0 && news.command)
-			refusal_watch_note(&daemon->watch, reasons[kind], news.command, news.count,
+			refusal_watch_note(&daemon->watch, reasons[kind], news.command,
+					   news.command_count,
 					   world_now_ms(daemon->options.log->world));
 	}
 }

@@ -22,6 +22,9 @@ void client_refusal_note_by(struct client_refusal *refusal, struct node_address 
 	rte_smp_wmb();
 	address_cell_write(&refusal->client, client);
 	__atomic_store_n(&refusal->answer, answer, __ATOMIC_RELAXED);
+	__atomic_store_n(&refusal->command_count,
+			 refusal->command == command ? refusal->command_count + 1 : 1,
+			 __ATOMIC_RELAXED);
 	__atomic_store_n(&refusal->command, command, __ATOMIC_RELAXED);
 	for (size_t i = 0; i < sizeof(refusal->user) && (i == 0 || name[i - 1]); i++)
 		__atomic_store_n(&refusal->user[i], name[i], __ATOMIC_RELAXED);
@@ -34,6 +37,7 @@ static bool read_note(const struct client_refusal *refusal, struct client_refusa
 	copy->count = __atomic_load_n(&refusal->count, __ATOMIC_ACQUIRE);
 	address_cell_write(&copy->client, address_cell_read(&refusal->client));
 	copy->answer = __atomic_load_n(&refusal->answer, __ATOMIC_RELAXED);
+	copy->command_count = __atomic_load_n(&refusal->command_count, __ATOMIC_RELAXED);
 	copy->command = __atomic_load_n(&refusal->command, __ATOMIC_RELAXED);
 	for (size_t i = 0; i < sizeof(copy->user); i++)
 		copy->user[i] = __atomic_load_n(&refusal->user[i], __ATOMIC_RELAXED);
@@ -53,6 +57,10 @@ void client_refusal_gather(struct client_refusal *news, const struct client_refu
 	for (uint32_t i = 0; i < ADDRESS_CELL_TRIES; i++) {
 		if (!read_note(refusal, &copy))
 			continue;
+		if (copy.command_count > copy.count - *seen)
+			copy.command_count = copy.count - *seen;
+		if (news->command == copy.command)
+			copy.command_count += news->command_count;
 		*news = copy;
 		news->count = gathered + copy.count - *seen;
 		*seen = copy.count;

@@ -61,6 +61,8 @@ static inline struct node_address address_cell_read(const struct address_cell *c
 struct client_refusal {
 	uint64_t count;
 	uint64_t begun;
+	/* So many of the last refusals in a row were of 'command'. */
+	uint64_t command_count;
 	struct address_cell client;
 	const char *answer;            /* a constant; may end with a line's end */
 	const char *command;           /* a constant; NULL: it is not known */

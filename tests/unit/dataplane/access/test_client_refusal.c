@@ -34,11 +34,27 @@ static void one_flush_does_not_hide_another(void)
 	CU_ASSERT_FALSE(client_flushes_take(&flushes, &flush));
 }
 
+static void a_command_counts_only_its_own_refusals(void)
+{
+	static const char *const commands[] = { "lpush", "lpush", "lpush", "sadd" };
+	struct client_refusal refusal = { 0 }, news = { 0 };
+	uint64_t seen = 0;
+
+	for (uint32_t i = 0; i < 4; i++)
+		client_refusal_note_by(&refusal, NODE_ADDRESS_NONE, "ERR", NULL, commands[i]);
+	client_refusal_gather(&news, &refusal, &seen);
+	CU_ASSERT(news.count == 4 && news.command == commands[3] && news.command_count == 1);
+	client_refusal_note_by(&refusal, NODE_ADDRESS_NONE, "ERR", NULL, commands[3]);
+	client_refusal_gather(&news, &refusal, &seen);
+	CU_ASSERT_EQUAL(news.command_count, 2);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_note_is_not_read_while_it_is_written),
 		UNIT_TEST(one_flush_does_not_hide_another),
+		UNIT_TEST(a_command_counts_only_its_own_refusals),
 		{ NULL, NULL },
 	};
 
