@@ -135,8 +135,9 @@ static json_t *problems_json(const struct cluster *cluster,
 	uint32_t count = problems ? find(cluster, problems) : 0;
 
 	for (uint32_t i = 0; array && i < count; i++)
-		json_array_append_new(array, json_pack("{ss ss so*}", "kind", problems[i].kind,
-						       "text", problems[i].text, "notice",
+		json_array_append_new(array, json_pack("{ss ss ss* so*}", "kind", problems[i].kind,
+						       "text", problems[i].text, "cause",
+						       problems[i].cause, "notice",
 						       problems[i].is_notice ? json_true() : NULL));
 	if (!problems || json_array_size(array) != count) {
 		json_decref(array);

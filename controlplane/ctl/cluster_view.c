@@ -66,6 +66,24 @@ void cluster_view_status(const json_t *cluster, FILE *out)
 		       json_is_true_at(cluster, "node.serving") ? "serves" : "does not serve");
 }
 
+/* Prints the findings that the one at 'index' explains, if it is the first of its kind. */
+static void print_effects(const json_t *findings, size_t index, FILE *out)
+{
+	const char *kind = json_text_at(json_array_get(findings, index), "kind");
+
+	for (size_t i = 0; i < index; i++) {
+		if (strcmp(json_text_at(json_array_get(findings, i), "kind"), kind) == 0)
+			return;
+	}
+	for (size_t i = 0; kind[0] && i < json_array_size(findings); i++) {
+		const json_t *effect = json_array_get(findings, i);
+
+		if (strcmp(json_text_at(effect, "cause"), kind) == 0)
+			paragraph_print_field(out, "  related", LABEL_WIDTH, "%s",
+					      json_text_at(effect, "text"));
+	}
+}
+
 static uint32_t print_findings(const json_t *findings, const char *label, FILE *out)
 {
 	const json_t *finding;
@@ -73,7 +91,10 @@ static uint32_t print_findings(const json_t *findings, const char *label, FILE *
 
 	json_array_foreach(findings, i, finding)
 	{
+		if (json_value_at(finding, "cause"))
+			continue;
 		paragraph_print_field(out, label, LABEL_WIDTH, "%s", json_text_at(finding, "text"));
+		print_effects(findings, i, out);
 	}
 	return (uint32_t)json_array_size(findings);
 }

@@ -3,6 +3,7 @@
 #include "controlplane/health/cluster_check.h"
 
 #include "controlplane/cluster/contract.h"
+#include "controlplane/health/causes.h"
 #include "controlplane/health/findings.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/recovery/contract.h"
@@ -392,6 +393,7 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 
 	for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++)
 		checks[i](&findings);
+	causes_assign(problems, findings.count);
 	return findings.count;
 }
 

@@ -12,6 +12,8 @@ struct cluster_problem {
 	const char *kind; /* "member_dead": for scripts */
 	bool is_notice;   /* it does not fail the check */
 	char text[CLUSTER_PROBLEM_SIZE];
+	/* The first finding of this kind explains this one. It is NULL if none does. */
+	const char *cause;
 };
 
 /* Fills 'problems', which has room for CLUSTER_PROBLEM_COUNT_MAX; of a frequent kind some may be left out. Returns how many;

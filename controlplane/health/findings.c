@@ -59,6 +59,7 @@ __attribute__((format(printf, 4, 0))) static void add_finding(struct findings *f
 		make_room(findings);
 	problem = &findings->problems[findings->count++];
 	problem->kind = kind;
+	problem->cause = NULL;
 	problem->is_notice = is_notice;
 	vsnprintf(problem->text, sizeof(problem->text), format, arguments);
 	printable_mend_utf8(problem->text);

@@ -1,31 +1,5 @@
 // The verdict in the head of the page, and one notice for each cause of trouble.
 
-const AFTER_ABSENCE = [ "unserved", "copies_missing", "voters_changing", "rebalancing", "unwell" ];
-const WITHOUT_SERVICE = [...AFTER_ABSENCE, "fenced", "fence_waits", "member_fenced" ];
-
-/** Kinds of findings of `cluster check`, each with the kinds that it explains. The deepest cause comes first. */
-const CAUSES = [
-	[ "no_cluster", [...WITHOUT_SERVICE, "voters_away" ] ],
-	[ "joining", [...WITHOUT_SERVICE, "voters_away" ] ],
-	[ "switching", WITHOUT_SERVICE ],
-	[
-		"no_majority",
-		[
-			...WITHOUT_SERVICE, "voters_away", "member_dead", "member_suspect",
-			"stopped", "data_unreachable"
-		]
-	],
-	[ "new_era", WITHOUT_SERVICE ],
-	[ "ownerless", AFTER_ABSENCE ],
-	[ "member_dead", AFTER_ABSENCE ],
-	[ "member_suspect", AFTER_ABSENCE ],
-	[ "stopped", AFTER_ABSENCE ],
-	[ "fence_waits", [ "fenced", "unserved" ] ],
-	[ "fenced", [ "unserved" ] ],
-	[ "member_fenced", [ "unserved" ] ],
-	[ "awaited", [ "unserved" ] ],
-];
-
 /** With these findings requests may fail although every partition has an owner that serves it. */
 const HINDRANCES = [
 	"full", "sessions_full", "data_unreachable", "data_address_taken", "awaited",
@@ -35,14 +9,10 @@ const HINDRANCES = [
 /** Returns the findings that no other one explains, each with its 'effects'. Every finding appears once. */
 function groupByCause(problems)
 {
-	let notices = problems.map((problem) => ({...problem, effects : [] }));
-	for (const [kind, explained] of CAUSES) {
-		const cause = notices.find((notice) => notice.kind === kind);
-		if (cause) {
-			cause.effects = notices.filter((notice) => explained.includes(notice.kind));
-			notices = notices.filter((notice) => !cause.effects.includes(notice));
-		}
-	}
+	const notices =
+		problems.filter(({ cause }) => !cause).map((one) => ({...one, effects : [] }));
+	for (const effect of problems.filter(({ cause }) => cause))
+		notices.find(({ kind }) => kind === effect.cause).effects.push(effect);
 	return notices;
 }
 

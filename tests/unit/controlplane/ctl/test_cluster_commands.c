@@ -726,6 +726,23 @@ static void what_a_node_answers_is_printed_safely(void)
 	ctl_run_fini(&run);
 }
 
+static void effects_stand_under_their_cause(void)
+{
+	static const struct fake_step steps[] = {
+		{ .request = "GET /v1/cluster",
+		  .status = 200,
+		  .reply = "{\"problems\": [{\"kind\": \"x\", \"text\": \"one\", \"cause\": \"y\"},"
+			   "{\"kind\": \"y\", \"text\": \"two\"}, {\"kind\": \"y\", \"text\": "
+			   "\"three\"}]}" },
+		{ 0 },
+	};
+	struct ctl_run run;
+
+	ctl_run_steps(&run, steps, CTL_WORDS("cluster", "check"));
+	CU_ASSERT_STRING_EQUAL(run.out, "problem     two\n  related   one\nproblem     three\n");
+	ctl_run_fini(&run);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -757,6 +774,7 @@ int main(void)
 		UNIT_TEST(what_was_sent_and_not_answered_is_in_doubt),
 		UNIT_TEST(what_a_node_answers_is_printed_safely),
 		UNIT_TEST(status_names_the_voters_and_their_leader),
+		UNIT_TEST(effects_stand_under_their_cause),
 		{ NULL, NULL },
 	};
 
