@@ -39,6 +39,13 @@ void dataplane_probe_peer(struct dataplane *dataplane, uint32_t ipv4, uint64_t t
 enum peer_reach dataplane_peer_reach(const struct dataplane *dataplane, uint32_t ipv4,
 				     uint64_t token);
 
+/* Sends and judges the trials of peer_path.h. It is to be called several times a second. Returns
+ * the time after which it wants an earlier call, or 0.
+ */
+uint32_t dataplane_try_paths(struct dataplane *dataplane, uint64_t now_ms);
+enum peer_symptom dataplane_peer_symptom(const struct dataplane *dataplane, uint32_t ipv4,
+					 uint64_t token);
+
 /* So many backups of the partition are in step: 0 until this is called. Workers know it before they get a later command. */
 void dataplane_set_backups(struct dataplane *dataplane, uint32_t partition, uint32_t count);
 

@@ -4,6 +4,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/migrator_daemon.h"
+#include "dataplane/dataplane_copies.h"
 #include "dataplane/inspect/dataplane_watch.h"
 #include "dataplane/memcached/memcached_counters.h"
 #include "dataplane/resp/resp_node.h"
@@ -68,6 +69,21 @@ static void remember(void *context)
 	node_history_add(&daemon->history, &reading);
 }
 
+static void try_paths(struct watch_daemon *daemon)
+{
+	const uint32_t wait_ms = dataplane_try_paths(daemon->options.dataplane,
+						     world_now_ms(daemon->options.facts.world));
+
+	if (wait_ms > 0 && wait_ms < PORT_WATCH_INTERVAL_MS)
+		event_add(daemon->trial_timer, &(struct timeval){ 0, wait_ms * 1000L });
+}
+
+static void on_trial_timer(evutil_socket_t fd, short events, void *context)
+{
+	(void)fd, (void)events;
+	try_paths(context);
+}
+
 static void look_at_port(void *context)
 {
 	struct watch_daemon *daemon = context;
@@ -77,6 +93,8 @@ static void look_at_port(void *context)
 	dataplane_link(dataplane, &link);
 	dataplane_send_arp(dataplane, port_watch_look(&daemon->port, &link));
 	queue_watch_look(&daemon->queues, dataplane, &link);
+	if (!evtimer_pending(daemon->trial_timer, NULL))
+		try_paths(daemon);
 }
 
 static void read_dataplane_counters(const void *context, uint64_t *values)
@@ -119,7 +137,9 @@ int watch_daemon_init(struct watch_daemon *daemon, const struct watch_daemon_opt
 	port_watch_init(&daemon->port, (enum port_kind)facts->options->port_kind,
 			facts->options->port_host_address, facts->log);
 	daemon->queues = (struct queue_watch){ .log = facts->log };
-	if (control_loop_every(options->loop, NODE_HISTORY_INTERVAL_MS, remember, daemon) == 0 &&
+	daemon->trial_timer = evtimer_new(control_loop_base(options->loop), on_trial_timer, daemon);
+	if (daemon->trial_timer &&
+	    control_loop_every(options->loop, NODE_HISTORY_INTERVAL_MS, remember, daemon) == 0 &&
 	    control_loop_every(options->loop, PORT_WATCH_INTERVAL_MS, look_at_port, daemon) == 0)
 		return 0;
 	watch_daemon_fini(daemon);
@@ -128,5 +148,7 @@ int watch_daemon_init(struct watch_daemon *daemon, const struct watch_daemon_opt
 
 void watch_daemon_fini(struct watch_daemon *daemon)
 {
+	if (daemon->trial_timer)
+		event_free(daemon->trial_timer);
 	node_watch_destroy(daemon->node);
 }

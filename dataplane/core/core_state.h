@@ -63,6 +63,8 @@ struct core_shared {
 	uint32_t backups_min;       /* writes to a partition with fewer in step are refused */
 	bool polls_kernel; /* each poll of the port is a system call */
 	bool gathers; /* datagrams for one peer share segments: see segment_cut.h */
+	/* Some peer gets single or short frames. The control thread writes it, naturally atomic. */
+	bool has_fallen_back;
 	bool has_slots; /* Keys are placed by wire_slot.h. */
 	bool idle_adaptive;
 	bool idle_yields;

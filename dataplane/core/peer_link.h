@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/core/peer_path.h"
+
 /* Between two PINGs to one node. */
 #define PEER_LINK_ASK_MS 1000u
 /* So many PINGs in a row without an answer make a node silent. */
@@ -38,6 +40,9 @@ struct peer_link {
 	uint64_t beats;    /* of the worker that sends them, at the last one */
 	uint32_t answered; /* number of the last PING that was answered */
 	bool is_silent;
+	/* An answer to the open trial also answers the PING of this number. */
+	uint32_t tried;
+	struct peer_path path;
 };
 
 /* Judges what became of the PINGs so far. Returns true when another one is due: number 'asked', to 'port' + 'worker' of the node's

@@ -11,6 +11,8 @@
  * On a port of sockets, each message costs microseconds in the kernel. So the datagrams for other nodes wait there until the turn ends,
  * and all for one worker of a peer leave as one series of segments, in their order. A single short datagram leaves as it is.
  *
+ * A peer whose path loses series or full frames gets single or short frames: see peer_path.h.
+ *
  * Thread safety: the core's own.
  */
 
@@ -30,7 +32,8 @@ static inline bool segment_cut_is_needed(const struct core *core)
 {
 	const struct core_shared *shared = core->shared;
 
-	if (shared->gathers || core->route->short_size_min < shared->short_size_max)
+	if (shared->gathers || core->route->short_size_min < shared->short_size_max ||
+	    __atomic_load_n(&shared->has_fallen_back, __ATOMIC_RELAXED))
 		return true;
 	for (uint32_t i = 0; i < core->tx_count; i++) {
 		if (unlikely(core->tx[i]->pool != shared->pool))

@@ -310,7 +310,7 @@ struct message {
 	uint16_t segment_size;
 	uint16_t frames;
 	uint32_t size;
-	bool is_closed; /* a smaller datagram was the last */
+	bool is_closed; /* No further datagram may join it. */
 };
 
 /* Messages on their way to the kernel. */
@@ -339,7 +339,7 @@ static bool is_arp(const struct rte_mbuf *mbuf)
 
 static bool fits_message(const struct message *message, const struct message *next)
 {
-	return !message->is_closed && message->frames < SEGMENTS_MAX &&
+	return !message->is_closed && !next->is_closed && message->frames < SEGMENTS_MAX &&
 	       node_address_equals(&message->to, &next->to) &&
 	       message->source_port == next->source_port && next->size > 0 &&
 	       next->size <= message->segment_size &&
@@ -354,10 +354,13 @@ static struct node_address destination_of(const uint8_t *frame, bool is_ipv6)
 		       : node_address_ipv4(wire_get_u32(frame + PACKET_AT_IPV4_DESTINATION), port);
 }
 
-static void add_frame(struct sending *sending, struct rte_mbuf *mbuf, bool is_ipv6)
+static void add_frame(struct sending *sending, struct rte_mbuf *mbuf,
+		      const struct port_datagrams *datagrams)
 {
 	const uint8_t *frame = frame_of(mbuf);
-	struct message next = { .to = destination_of(frame, is_ipv6),
+	struct message next = { .to = destination_of(frame, datagrams->is_ipv6),
+				.is_closed = datagrams->options.sends_singly ||
+					     (mbuf->ol_flags & PORT_DATAGRAM_ALONE),
 				.source_port = wire_get_u16(frame + PACKET_AT_UDP_SOURCE),
 				.segment_size = payload_size_of(mbuf),
 				.size = payload_size_of(mbuf),
@@ -497,7 +500,7 @@ static uint16_t transmit_run(struct port_datagrams *datagrams, struct datagram_q
 	sending.queue = queue;
 	sending.messages = sending.frames = 0;
 	for (uint16_t i = 0; i < count && i < BURST && !is_arp(mbufs[i]); i++)
-		add_frame(&sending, mbufs[i], datagrams->is_ipv6);
+		add_frame(&sending, mbufs[i], datagrams);
 	done = send_all(datagrams, &sending);
 	rte_pktmbuf_free_bulk(mbufs, done);
 	return (uint16_t)done;

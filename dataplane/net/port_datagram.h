@@ -27,6 +27,9 @@ struct port_datagrams;
 /* Every station that is reached through the kernel has this address in the port's frames. */
 static const uint8_t port_datagram_kernel_mac[6] = { 0x02, 0x47, 0, 0, 0, 1 };
 
+/* A frame with this bit in its 'ol_flags' leaves in a message of its own. */
+#define PORT_DATAGRAM_ALONE RTE_MBUF_F_LAST_FREE
+
 struct port_datagram_options {
 	struct node_address address; /* of this host, with the port of the first queue */
 	uint16_t queues;
@@ -34,6 +37,8 @@ struct port_datagram_options {
 	uint32_t room;  /* bytes that the kernel may hold for each queue */
 	struct rte_mempool *pool;
 	bool keeps_series; /* see port_datagrams_series() */
+	/* Every frame leaves as if it had PORT_DATAGRAM_ALONE. */
+	bool sends_singly;
 };
 
 /* 0, or -errno and what to do in 'failure'. */

@@ -51,6 +51,8 @@ struct port_options {
 	uint16_t vlan;         /* 0 = frames have no tag */
 	uint16_t mtu;          /* bytes of IP packet, 0 = the device's */
 	uint16_t mtu_max;      /* socket: the device's counts up to this; 0 = any */
+	/* Sockets give the kernel one datagram in each message. */
+	bool sends_singly;
 	uint16_t ring_size;    /* descriptors per queue, 0 = default */
 };
 

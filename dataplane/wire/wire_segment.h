@@ -41,7 +41,7 @@
 /* A node sets this bit in the token of a client that takes segments, and clears it in all others. So the owner of a key sees it, too. */
 #define WIRE_TOKEN_TAKES_SEGMENTS UINT64_C(1)
 
-/* Members send each other only these kinds in segments. PINGs are left out, because they measure single frames. */
+/* Members gather only these kinds into segments. A PING is cut only if it tries a series. */
 static inline bool wire_kind_is_of_members(uint8_t kind)
 {
 	return kind == WIRE_FORWARD || kind == WIRE_FORWARD_REPLY || kind == WIRE_COPY ||
