@@ -9,6 +9,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/cluster_check.h"
 #include "controlplane/health/margin.h"
+#include "controlplane/health/sickness.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
@@ -262,6 +263,8 @@ static const char *find_trouble(const struct cluster *cluster, const struct memb
 {
 	if (!member_may_run(cluster, member))
 		return NULL;
+	if (sickness_of(cluster, member) != PEER_SOUND)
+		return "sick";
 	if (member->node.health.silent_count > 0)
 		return "link";
 	return member_is_flapping(cluster, member) ? "flapping" : NULL;

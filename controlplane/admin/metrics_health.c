@@ -7,6 +7,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/cluster_check.h"
 #include "controlplane/health/margin.h"
+#include "controlplane/health/sickness.h"
 #include "controlplane/recovery/contract.h"
 
 static void write_one(struct metrics_text *text, const char *name, const char *type, double value,
@@ -66,6 +67,23 @@ static void write_cluster(const struct cluster *cluster, struct metrics_text *te
 	for (uint32_t i = 0; i < count; i++) {
 		if (is_first_of_kind(problems, i))
 			metrics_print(text, "godwit_problem{kind=\"%s\"} 1\n", problems[i].kind);
+	}
+}
+
+static void write_sick_members(const struct cluster *cluster, struct metrics_text *text)
+{
+	metrics_begin(text, "godwit_member_sick", "gauge",
+		      "1 for each member that loses frames on the data network.");
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+		const enum peer_symptom symptom = sickness_of(cluster, member);
+
+		if (symptom != PEER_SOUND)
+			metrics_print(
+				text,
+				"godwit_member_sick{member=\"%s\",symptom=\"%s\",cause=\"%s\"} 1\n",
+				member->node.name, sickness_words(symptom)->symptom,
+				sickness_words(symptom)->cause);
 	}
 }
 
@@ -133,6 +151,7 @@ void metrics_health_write(const struct cluster *cluster, const struct snapshot_k
 			  struct metrics_text *text)
 {
 	write_cluster(cluster, text);
+	write_sick_members(cluster, text);
 	write_table(cluster, text);
 	write_loss(cluster, text);
 	if (snapshots)

@@ -69,6 +69,27 @@ static inline bool member_answers(const struct cluster *cluster, const struct me
  */
 bool cluster_is_voter_lost(const struct cluster *cluster, struct raft_id voter);
 
+/* --- Does it get its work done? --- */
+
+/* Whether the node says that it does not: it has no link, a worker stands still, or it is sick. */
+static inline bool node_is_unfit(const struct node *node)
+{
+	return node->health.is_sick ||
+	       (node->health.troubles & (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED));
+}
+
+/* Whether the member is unfit, or gossip does not call it alive. */
+static inline bool member_is_troubled(const struct member *member)
+{
+	return member && (member_state(member) != MEMBER_ALIVE || node_is_unfit(&member->node));
+}
+
+/* Whether the member has found that its network loses frames: see health/sickness.h. */
+static inline bool member_is_sick(const struct member *member)
+{
+	return member && member->node.health.is_sick;
+}
+
 /* --- May it serve? --- */
 
 /* Whether the table lets that process have a lease. Without the table that is not known, and the answer is yes. */
@@ -128,7 +149,8 @@ uint32_t cluster_count_running_takers(const struct cluster *cluster, uint64_t ex
 /* Whether an owner may send the member a new copy. */
 static inline bool member_may_get_copy(const struct cluster *cluster, const struct member *member)
 {
-	return member_is_taker(member) && member_may_run(cluster, member);
+	return member_is_taker(member) && member_may_run(cluster, member) &&
+	       !member_is_sick(member);
 }
 
 /* Whether the member can take a partition that has lost its owner. Its weight is left to the caller. */

@@ -22,6 +22,7 @@ static const struct cause {
 	{ "new_era", WITHOUT_SERVICE },
 	{ "ownerless", AFTER_ABSENCE },
 	{ "member_dead", AFTER_ABSENCE },
+	{ "member_sick", AFTER_ABSENCE "no_share data_unreachable " },
 	{ "member_suspect", AFTER_ABSENCE },
 	{ "stopped", AFTER_ABSENCE },
 	{ "fence_waits", " fenced unserved " },

@@ -380,6 +380,7 @@ uint32_t cluster_check(const struct cluster *cluster, struct cluster_problem *pr
 		check_unknown_owners,
 		check_partitions,
 		check_strangers,
+		cluster_check_paths,
 		cluster_check_data_network,
 		cluster_check_troubles,
 		cluster_check_settings,

@@ -17,5 +17,6 @@
 #include "controlplane/health/port_watch.h"
 #include "controlplane/health/queue_watch.h"
 #include "controlplane/health/refusal_watch.h"
+#include "controlplane/health/sickness.h"
 
 #endif

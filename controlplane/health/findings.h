@@ -56,6 +56,11 @@ void cluster_check_shares(struct findings *findings);
 void cluster_check_clocks(struct findings *findings);
 void cluster_advise_clocks(struct findings *findings);
 
+/* --- check_paths.c --- */
+
+/* Reports members and links that lose frames, with the symptom and its likely cause. */
+void cluster_check_paths(struct findings *findings);
+
 /* --- check_balance.c --- */
 
 /* Advises about a key that overloads its worker, a member that will be full early, and members that differ in cluster.balance. */

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "controlplane/cluster/contract.h"
+#include "controlplane/health/sickness.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/config/option_value.h"
 #include "controlplane/migration/copies/keeper.h"
@@ -15,6 +16,15 @@
 #include "dataplane/core/peer_link.h"
 #include "dataplane/dataplane_copies.h"
 #include "dataplane/inspect/dataplane_memory.h"
+
+/* A link that carries so many bytes between two looks is fast, so its queue can overflow without a
+ * delay that trials would notice.
+ */
+#define SWAMPING_BYTES (50u << 20)
+/* A port that misses frames while it takes so many is overrun. With fewer, they may be damaged. */
+#define SWAMPING_FRAMES 20000u
+/* The members' reports of lossy paths outlast their cause by less than this. */
+#define SWAMPED_MS 10000u
 
 bool health_event_happens(struct health_event *event, uint64_t value, uint64_t now_ms)
 {
@@ -101,8 +111,8 @@ static void add_silent(const struct health_watch *watch, const struct cluster *c
 		health->silent[health->silent_count++] = id;
 }
 
-/* Also counts a member as silent if a replication stream waits for it. PINGs are small, so they do not reveal a path that loses
- * only large frames.
+/* Also counts a member as silent if a replication stream waits for it. A member of release 0.4.0
+ * takes only small PINGs, which do not reveal a path that loses large frames.
  */
 static void look_at_lanes(const struct health_watch *watch, const struct health_source *source,
 			  struct node_health *health)
@@ -126,7 +136,7 @@ static void look_at_peers(const struct health_watch *watch, const struct health_
 		add_silent(watch, source->cluster, health, find_member(source->cluster, &peers[i]));
 }
 
-static void tell_full(const struct refusal_watch *watch, const struct refusal_facts *facts)
+static void tell_full(const struct full_watch *watch, const struct refusal_facts *facts)
 {
 	const char *option = room_limit_option(watch->limit);
 	char message[160], value[OPTION_VALUE_SIZE];
@@ -160,7 +170,7 @@ static bool stays_full(struct health_event *event, uint64_t count, uint64_t *pea
 	return false;
 }
 
-static void look_at_own_refusals(struct refusal_watch *watch, const struct refusal_facts *facts,
+static void look_at_own_refusals(struct full_watch *watch, const struct refusal_facts *facts,
 				 struct node_health *health)
 {
 	/* This node's own refusals are all NO_SPACE answers minus those that a backup caused. A worker counts the cause before
@@ -192,8 +202,8 @@ static void look_at_own_refusals(struct refusal_watch *watch, const struct refus
 	health->writes_refused = watch->own.value - watch->own.before;
 }
 
-void refusal_watch_look(struct refusal_watch *watch, const struct refusal_facts *facts,
-			struct node_health *health)
+void full_watch_look(struct full_watch *watch, const struct refusal_facts *facts,
+		     struct node_health *health)
 {
 	struct health_event *event = &watch->for_backup;
 
@@ -252,7 +262,7 @@ static void look_at_refusals(struct health_watch *watch, const struct health_sou
 	}
 	dataplane_room(source->dataplane, DATAPLANE_ANY_PARTITION, &room);
 	facts.used_bytes = room.used_bytes;
-	refusal_watch_look(&watch->refusals, &facts, health);
+	full_watch_look(&watch->refusals, &facts, health);
 }
 
 /* Tells placement/ the partitions' sizes, and puts this node's capacity and its use into 'health'. Each change of the record is
@@ -286,13 +296,30 @@ static void look_at_counters(struct health_watch *watch, const struct health_sou
 	health->refusals = source->refusals;
 }
 
-static void look_at_port(const struct health_source *source, struct node_health *health)
+static void look_at_port(struct health_watch *watch, const struct health_source *source,
+			 struct node_health *health)
 {
 	struct dataplane_port_status port;
+	struct core_counters sums;
+	uint64_t bytes;
 
 	dataplane_port_status(source->dataplane, &port);
 	if (!port.link_up)
 		health->troubles |= NODE_TROUBLE_PORT_DOWN;
+	dataplane_counters(source->dataplane, &sums);
+	bytes = sums.values[COUNT_BYTES_RECEIVED] + sums.values[COUNT_BYTES_TRANSMITTED];
+	/* Traffic from before a fault does not count, so it must meet a lossy path. */
+	if (cluster_self(source->cluster)->health.paths.symptoms[0] < PEER_LOSSY)
+		watch->swamped_until_ms = 0;
+	if (bytes - watch->port_bytes > SWAMPING_BYTES ||
+	    (port.rx_missed != watch->port_missed &&
+	     sums.values[COUNT_FRAMES_RECEIVED] - watch->port_frames > SWAMPING_FRAMES))
+		watch->swamped_until_ms = source->now_ms + SWAMPED_MS;
+	watch->port_bytes = bytes;
+	watch->port_frames = sums.values[COUNT_FRAMES_RECEIVED];
+	watch->port_missed = port.rx_missed;
+	sickness_look(source->cluster, source->dataplane, source->now_ms < watch->swamped_until_ms,
+		      health);
 }
 
 /* Adds whether this node is fenced, and the losses that it knows of. If it is cut off, the others learn of the fence only when
@@ -335,7 +362,7 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 	look_at_lanes(watch, source, &health);
 	look_at_counters(watch, source, &health);
 	look_at_room(watch, source, &health);
-	look_at_port(source, &health);
+	look_at_port(watch, source, &health);
 	look_at_cluster(source, &health);
 	look_at_handover(source, &health);
 	placement_collect_lack(source->cluster, &health);

@@ -27,7 +27,7 @@ bool health_event_happens(struct health_event *event, uint64_t value, uint64_t n
 /* Follows the writes that were answered NO_SPACE, separately for their two causes. A cause is reported until HEALTH_WATCH_MS
  * after its last refusal, or until the full node has freed more than its reserve for writes.
  */
-struct refusal_watch {
+struct full_watch {
 	struct health_event own;        /* Writes that were refused because this node is full. */
 	struct health_event for_backup; /* These were refused because a backup is full. */
 	/* This is the most memory that this node's items have taken since the refusals began. */
@@ -40,7 +40,7 @@ struct refusal_watch {
 	uint64_t backup;
 };
 
-/* Holds the input of refusal_watch_look(): the workers' counters and the use of memory at one moment. */
+/* Holds the input of full_watch_look(): the workers' counters and the use of memory at one moment. */
 struct refusal_facts {
 	/* The workers have answered this many writes with NO_SPACE since the process started. */
 	uint64_t no_space;
@@ -60,8 +60,8 @@ struct refusal_facts {
 };
 
 /* Puts the cause of recent refusals into 'health', and logs when it begins, changes or ends. */
-void refusal_watch_look(struct refusal_watch *watch, const struct refusal_facts *facts,
-			struct node_health *health);
+void full_watch_look(struct full_watch *watch, const struct refusal_facts *facts,
+		     struct node_health *health);
 
 /* Tracks how long another member's process has been running, as this node sees it. */
 struct presence {
@@ -71,8 +71,14 @@ struct presence {
 
 struct health_watch {
 	struct presence presences[NODE_COUNT_MAX]; /* The index is that of membership_at(). */
-	struct refusal_watch refusals;
+	struct full_watch refusals;
 	struct room room; /* This capacity and use were last announced to the members. */
+	/* These are the port's counters at the last look. */
+	uint64_t port_bytes;
+	uint64_t port_frames;
+	uint64_t port_missed;
+	/* Until then this node's own traffic can explain lost frames. */
+	uint64_t swamped_until_ms;
 };
 
 /* Holds the parts of the node that health_watch_look() inspects, and what other watches have found. */

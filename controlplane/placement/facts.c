@@ -73,7 +73,9 @@ static void gather_members(const struct cluster *cluster, struct plan_facts *fac
 		node = &member->node;
 		facts->members[facts->member_count++] = (struct plan_member){
 			.id = node->id,
-			.weight = node->state == NODE_ACTIVE ? node->weight : 0,
+			.weight = node->state == NODE_ACTIVE && !member_is_sick(member)
+					  ? node->weight
+					  : 0,
 			.memory_mb = node->memory_mb,
 			.workers = MAX(node->workers, 1u),
 			.zone = node->zone,

@@ -139,6 +139,14 @@ tests:
         exp_samples: [{labels: '{alertname="GodwitSnapshotOld",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'godwit_member_sick{job="godwit",instance="bad",member="c"}', values: 1+0x60}
+      - {series: 'godwit_problem{job="godwit",instance="bad",kind="member_sick"}', values: 1+0x60}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GodwitMemberSick",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'godwit_clock_offset_seconds{job="godwit",instance="bad"}', values: -3+0x60}
       - {series: 'godwit_clock_offset_seconds{job="godwit",instance="good"}', values: 1+0x60}
     promql_expr_test:

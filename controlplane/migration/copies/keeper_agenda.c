@@ -16,7 +16,7 @@ static bool is_well(const struct keeper *keeper, const struct node_life *life)
 {
 	const struct member *member = keeper_find(keeper, life);
 
-	return member && !keeper_is_troubled(member) &&
+	return member && !member_is_troubled(member) &&
 	       life_may_serve(keeper->options.cluster, life);
 }
 

@@ -267,12 +267,15 @@ static bool is_owner_gone(struct keeper *keeper, const struct replica *replica)
 		return keeper->now_ms >= quiet_ms + ENDED_MS;
 	if (!cluster_is_active(keeper->options.cluster, &held->peer.life))
 		return true;
+	/* A sick owner may have the only copy, so a new one is finished before it takes over. */
+	if (replica->entry.epoch == 0 && member_is_sick(keeper_find(keeper, &held->peer.life)))
+		return false;
 	if (held->expecting_ms != 0)
 		return keeper_is_lost(keeper, &held->peer.life, held->expecting_ms);
 	return keeper_is_lost(keeper, &held->peer.life, quiet_ms) &&
 	       (keeper->now_ms >= RTE_MAX(quiet_ms, keeper->awake_ms) +
 					  keeper_times_of(keeper, &held->peer.life).claim_ms ||
-		keeper_is_troubled(keeper_find(keeper, &held->peer.life)));
+		member_is_troubled(keeper_find(keeper, &held->peer.life)));
 }
 
 /* A lane that was closed or forgotten while its owner was lost is never opened again. */

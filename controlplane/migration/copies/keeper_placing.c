@@ -186,13 +186,28 @@ static uint64_t find_next_backup(const struct keeper *keeper, struct replica *re
 		       : 0;
 }
 
+/* Whether this node is sick, and a healthy backup is about to take the partition over. That backup
+ * falls silent first. If it were replaced for that, each successor would begin the wait anew.
+ */
+static bool awaits_takeover(const struct keeper *keeper, const struct replica *replica)
+{
+	for (uint32_t i = 0; gossip_self(keeper->gossip)->health.is_sick && i < BACKUP_COUNT_MAX;
+	     i++) {
+		const struct member *backup = keeper_find(keeper, &replica->entry.backups[i]);
+
+		if (backup && !member_is_sick(backup))
+			return true;
+	}
+	return false;
+}
+
 void placing_invite(struct keeper *keeper, struct replica *replica)
 {
 	struct owner_side *owner = &replica->owner;
 	uint64_t id = sending_find(replica, replica->giving.target) ? 0 : replica->giving.target;
 	struct sent_copy *copy;
 
-	if (keeper->now_ms < owner->invite_at_ms ||
+	if (keeper->now_ms < owner->invite_at_ms || awaits_takeover(keeper, replica) ||
 	    (id != 0 && keeper->sending_count >= keeper->options.giving_max))
 		return;
 	if (keeper->now_ms > owner->invite_at_ms + FORGET_MS)

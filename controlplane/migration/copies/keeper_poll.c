@@ -52,16 +52,6 @@ static struct keeper_probe *want_probe(struct keeper *keeper, const struct membe
 	return probe;
 }
 
-static bool is_unfit(const struct node *node)
-{
-	return node->health.troubles & (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED);
-}
-
-bool keeper_is_troubled(const struct member *member)
-{
-	return member && (member_state(member) != MEMBER_ALIVE || is_unfit(&member->node));
-}
-
 enum peer_reach keeper_data_reach(const struct keeper *keeper, const struct keeper_peer *peer)
 {
 	return dataplane_peer_reach(keeper->options.dataplane, peer->ipv4, peer->token_out);
@@ -83,7 +73,7 @@ static bool is_polled(const struct keeper *keeper, const struct member *member)
 bool keeper_may_reach(const struct keeper *keeper, const struct member *member)
 {
 	return member && member_is_active(keeper->options.cluster, member) &&
-	       !keeper_is_troubled(member) && data_reach(keeper, member) != PEER_SILENT;
+	       !member_is_troubled(member) && data_reach(keeper, member) != PEER_SILENT;
 }
 
 static bool is_silent_on_bus(const struct keeper *keeper, const struct keeper_probe *probe)
@@ -92,13 +82,13 @@ static bool is_silent_on_bus(const struct keeper *keeper, const struct keeper_pr
 					 keeper_times_of(keeper, &probe->life).silent_ms;
 }
 
-/* No PING goes to a member that counts as dead. */
+/* No PING goes to a member that counts as dead. A sick one answers, but counts as silent. */
 static bool is_silent_on_data(const struct keeper *keeper, const struct keeper_probe *probe,
 			      const struct member *member)
 {
 	if (member_state(member) == MEMBER_DEAD)
-		return probe->says_unfit || is_unfit(&member->node);
-	return data_reach(keeper, member) == PEER_SILENT;
+		return probe->says_unfit || node_is_unfit(&member->node);
+	return member_is_sick(member) || data_reach(keeper, member) == PEER_SILENT;
 }
 
 static bool reaches_data_network(const struct keeper *keeper)
@@ -133,7 +123,7 @@ static bool is_lost_to_majority(const struct keeper *keeper, const struct keeper
 		voters += answer != COPY_NOTE_ABSTAINED;
 		unreached += answer == COPY_NOTE_UNREACHED;
 	}
-	return 2 * unreached > voters && !is_unfit(gossip_self(keeper->gossip)) &&
+	return 2 * unreached > voters && !node_is_unfit(gossip_self(keeper->gossip)) &&
 	       keeper->now_ms >= keeper->fit_at_ms;
 }
 
@@ -146,7 +136,7 @@ bool keeper_is_lost(struct keeper *keeper, const struct node_life *life, uint64_
 		return true;
 	if (keeper->now_ms <
 		    RTE_MAX(quiet_ms, keeper->awake_ms) + keeper_times_of(keeper, life).doubt_ms &&
-	    !keeper_is_troubled(member))
+	    !member_is_troubled(member))
 		return false;
 	probe = want_probe(keeper, member);
 	if (!probe)
@@ -206,7 +196,7 @@ static bool is_poll_of_use(const struct keeper *keeper, const struct keeper_prob
 {
 	return cluster_sees_majority(keeper->options.cluster) &&
 	       (probe->says_unfit || is_silent_on_bus(keeper, probe) ||
-		keeper_is_troubled(keeper_find(keeper, &probe->life)) ||
+		member_is_troubled(keeper_find(keeper, &probe->life)) ||
 		reaches_data_network(keeper));
 }
 
@@ -245,7 +235,7 @@ void keeper_run_probes(struct keeper *keeper)
 	struct keeper_probe **place = &keeper->probes, *probe;
 	uint32_t count = 0;
 
-	if (is_unfit(gossip_self(keeper->gossip)))
+	if (node_is_unfit(gossip_self(keeper->gossip)))
 		keeper->fit_at_ms = keeper->now_ms + BACK_MS + HEALTH_LAG_MS;
 	while ((probe = *place)) {
 		const struct keeper_peer peer = keeper_peer_of(keeper, probe->life.id);
@@ -290,7 +280,7 @@ static enum copy_note_kind find_answer(struct keeper *keeper, const struct membe
 	const struct keeper_probe *probe, *of_asker;
 
 	if (member->node.id == keeper->self.id)
-		return is_unfit(&member->node) ? COPY_NOTE_UNREACHED : COPY_NOTE_REACHED;
+		return node_is_unfit(&member->node) ? COPY_NOTE_UNREACHED : COPY_NOTE_REACHED;
 	probe = want_probe(keeper, member);
 	of_asker = want_probe(keeper, asker);
 	if (!probe || !of_asker)

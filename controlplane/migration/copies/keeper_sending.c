@@ -328,7 +328,7 @@ void sending_done(struct keeper *keeper, struct replica *replica)
 		if (command->is_ok && !copy->is_given_up)
 			end_scan(keeper, replica, copy);
 	} else if (!command->is_ok && copy->is_named &&
-		   keeper_is_troubled(keeper_find(keeper, &copy->peer.life))) {
+		   member_is_troubled(keeper_find(keeper, &copy->peer.life))) {
 		copy->state = SENT_INVITED; /* no lane leads to a member that is said to be dead */
 	} else if (!command->is_ok && command->kind == PARTITION_COPY_NEED) {
 		/* The lane may only be slow. sending_watch() ends a copy that does not advance. */

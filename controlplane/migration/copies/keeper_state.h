@@ -294,10 +294,8 @@ uint32_t keeper_index_of(const struct keeper *keeper, const struct member *membe
  * is troubled or has been quiet since 'quiet_ms' for too long.
  */
 bool keeper_is_lost(struct keeper *keeper, const struct node_life *life, uint64_t quiet_ms);
-/* Whether gossip says that something is wrong with the member. Accepts NULL. */
-bool keeper_is_troubled(const struct member *member);
 enum peer_reach keeper_data_reach(const struct keeper *keeper, const struct keeper_peer *peer);
-/* Whether it is neither that nor silent on the data network: only then it gets new copies. Accepts NULL. */
+/* Whether the member is neither troubled nor silent on the data network: only then it gets new copies. Accepts NULL. */
 bool keeper_may_reach(const struct keeper *keeper, const struct member *member);
 void keeper_run_probes(struct keeper *keeper);
 void keeper_free_probes(struct keeper *keeper);

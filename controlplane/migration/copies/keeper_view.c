@@ -12,7 +12,7 @@ uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition)
 		struct copy_status status;
 
 		if (copy->state != SENT_NEEDED || !copy->is_silent || !keeper->is_able ||
-		    keeper_is_troubled(keeper_find(keeper, &copy->peer.life)))
+		    member_is_troubled(keeper_find(keeper, &copy->peer.life)))
 			continue;
 		dataplane_copy_status(keeper->options.dataplane, partition, slot, &status);
 		if (keeper->now_ms >= status.answered_ms + KEEPER_CLAIM_MS)

@@ -12,7 +12,7 @@
 /* A witness need not be on the data network. */
 static bool lacks_data_network(const struct membership *members, const struct node *node)
 {
-	bool lacks = node->health.troubles & NODE_TROUBLE_PORT_DOWN;
+	bool lacks = node_is_unfit(node);
 
 	for (uint32_t i = 0; i < node->health.silent_count; i++) {
 		const struct member *other = membership_find(members, node->health.silent[i]);

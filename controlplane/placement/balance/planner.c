@@ -63,7 +63,8 @@ static void watch(struct planner *planner, uint64_t now_ms)
 		if (member)
 			lives += prng_digest(
 				prng_digest(member->node.id, member->node.generation),
-				256u * cluster_gives_way(planner->cluster, member) +
+				512u * member_is_sick(member) +
+					256u * cluster_gives_way(planner->cluster, member) +
 					2 * member->node.state +
 					cluster_is_planned_with(planner->cluster, member));
 	}

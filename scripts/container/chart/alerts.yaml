@@ -79,6 +79,11 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations: {summary: "The snapshot is older than three intervals."}
+      - alert: GodwitMemberSick
+        expr: godwit_member_sick
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.member }} {{ $labels.symptom }}. The likely cause is {{ $labels.cause }}."}
       - alert: GodwitClockDiffers
         expr: abs(godwit_clock_offset_seconds) > 2
         for: 5m
@@ -110,7 +115,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The cluster no longer survives the failure of a node."}
       - alert: GodwitClusterProblem
-        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|voters_away|new_era|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost|clock_differs"}
+        expr: godwit_problem{kind!~"rebalancing|unserved|ownerless|no_majority|voters_away|new_era|port_down|worker_stalled|full|sessions_full|snapshot_failed|copies_missing|items_lost|clock_differs|member_sick"}
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "The cluster has a problem that no other alert covers."}

@@ -27,7 +27,7 @@ struct stage {
 	char *lines;
 	size_t size;
 	struct options options;
-	struct refusal_watch watch;
+	struct full_watch watch;
 	struct refusal_facts facts;
 	struct node_health health;
 };
@@ -59,7 +59,7 @@ static void pass(struct stage *stage, uint32_t seconds, uint64_t own, uint64_t f
 		stage->facts.backup = for_backup > 0 ? 77 : 0;
 		stage->facts.backup_name = "c";
 		stage->health = (struct node_health){ 0 };
-		refusal_watch_look(&stage->watch, &stage->facts, &stage->health);
+		full_watch_look(&stage->watch, &stage->facts, &stage->health);
 	}
 	fflush(stage->log.stream);
 }

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Reports the members and links that lose frames on the data network. */
+#include <stdio.h>
+
+#include "controlplane/health/findings.h"
+#include "controlplane/health/sickness.h"
+
+/* Reports all links with this symptom for which no member is to blame, in one finding. */
+static void check_links(struct findings *f, enum peer_symptom symptom, const bool *is_skipped)
+{
+	const struct membership *members = cluster_members(f->cluster);
+	const struct sickness_words *words = sickness_words(symptom);
+	const char *ends[2] = { "", "" };
+	uint32_t count = 0;
+	char more[48] = "";
+
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		for (uint32_t j = 0; j < i && !is_skipped[i]; j++) {
+			const struct member *a = membership_at(members, j),
+					    *b = membership_at(members, i);
+
+			if (is_skipped[j] || sickness_between(&a->node, &b->node) != symptom ||
+			    count++ > 0)
+				continue;
+			ends[0] = a->node.name;
+			ends[1] = b->node.name;
+		}
+	}
+	if (count > 1)
+		snprintf(more, sizeof(more), ", and on %u more of its links", count - 1);
+	if (count > 0)
+		cluster_check_notice(
+			f, "link_sick",
+			"the data network %s between %s and %s%s. The likely cause is %s: %s",
+			words->symptom, ends[0], ends[1], more, words->cause, words->remedy);
+}
+
+void cluster_check_paths(struct findings *f)
+{
+	bool is_skipped[NODE_COUNT_MAX] = { false };
+
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(f->cluster)); i++) {
+		const struct member *member = cluster_check_living(f, i);
+		const enum peer_symptom symptom = sickness_of(f->cluster, member);
+
+		is_skipped[i] = !member || symptom != PEER_SOUND;
+		if (member && symptom != PEER_SOUND)
+			cluster_check_found(
+				f, "member_sick",
+				"%s %s on the data network%s. The likely cause is %s: %s",
+				member->node.name, sickness_words(symptom)->symptom,
+				member->node.health.is_sick
+					? ", so it gives its partitions and clients away"
+					: "",
+				sickness_words(symptom)->cause, sickness_words(symptom)->remedy);
+	}
+	for (enum peer_symptom symptom = PEER_LOSSY; symptom != PEER_SOUND; symptom--)
+		check_links(f, symptom, is_skipped);
+}

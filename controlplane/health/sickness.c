@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Compares the paths that the members announce. */
+#include "controlplane/health/sickness.h"
+
+#include <assert.h>
+#include <rte_common.h>
+
+#include "controlplane/membership/contract.h"
+#include "dataplane/dataplane_copies.h"
+
+static uint32_t symptom_towards(const struct node *node, const struct node *other)
+{
+	for (uint32_t i = 0; i < NODE_PATHS_MAX; i++) {
+		if (node->health.paths.ids[i] == other->id)
+			return node->health.paths.symptoms[i];
+	}
+	return PEER_SOUND;
+}
+
+static uint32_t count_paths(const struct node *node, enum peer_symptom least)
+{
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < NODE_PATHS_MAX; i++)
+		count += node->health.paths.symptoms[i] >= least;
+	return count;
+}
+
+/* Whether most of the node's paths are free of that symptom. Otherwise it may be the cause. */
+static bool is_credible(const struct cluster *cluster, const struct node *node,
+			enum peer_symptom symptom)
+{
+	const uint32_t count = count_paths(node, symptom);
+
+	return count < NODE_PATHS_MAX &&
+	       2 * count < membership_live_count(cluster_members(cluster));
+}
+
+/* ---- this node ---- */
+
+/* If only the link between two members is lossy, the one with the higher id gives way. */
+static bool yields_link(const struct node *self, const struct node *other)
+{
+	return self->id > other->id && symptom_towards(self, other) == PEER_LOSSY_ALONE &&
+	       count_paths(self, PEER_LOSSY) == 1 && count_paths(other, PEER_LOSSY) == 1;
+}
+
+static bool is_accused(const struct cluster *cluster)
+{
+	const struct node *self = cluster_self(cluster);
+	uint32_t count = 1, accusers = 0;
+
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (!member_may_run(cluster, member))
+			continue;
+		/* A witness need not be on the data network. */
+		if (symptom_towards(&member->node, self) != PEER_LOSSY_ALONE) {
+			count += nodes_are_linked(self, &member->node);
+			continue;
+		}
+		if (yields_link(self, &member->node))
+			return true;
+		count++;
+		accusers += is_credible(cluster, &member->node, PEER_LOSSY);
+	}
+	return 2 * accusers > count;
+}
+
+static void add_path(struct node_paths *paths, uint64_t id, uint32_t symptom)
+{
+	for (uint32_t i = NODE_PATHS_MAX; i-- > 0 && symptom > paths->symptoms[i];) {
+		if (i + 1 < NODE_PATHS_MAX) {
+			paths->ids[i + 1] = paths->ids[i];
+			paths->symptoms[i + 1] = paths->symptoms[i];
+		}
+		paths->ids[i] = id;
+		paths->symptoms[i] = symptom;
+	}
+}
+
+void sickness_look(const struct cluster *cluster, const struct dataplane *dataplane,
+		   bool is_swamped, struct node_health *health)
+{
+	const struct node *self = cluster_self(cluster);
+
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (member_may_run(cluster, member))
+			add_path(&health->paths, member->node.id,
+				 dataplane_peer_symptom(dataplane,
+							node_address_alias(&member->node.data),
+							node_session_token(self, &member->node)));
+	}
+	health->is_sick =
+		(self->health.is_sick || !is_swamped) && is_accused(cluster) &&
+		(self->weight == 0 || cluster_count_running_takers(cluster, self->id) > 0);
+	if (health->is_sick && !self->health.is_sick)
+		log_warning(cluster_log(cluster), "cluster",
+			    "this node loses frames on the data network, and gives its partitions "
+			    "and clients away: see godwitctl cluster check");
+	else if (!health->is_sick && self->health.is_sick)
+		log_info(cluster_log(cluster), "cluster", "this node no longer counts as sick");
+}
+
+/* ---- what operators are told ---- */
+
+enum peer_symptom sickness_between(const struct node *a, const struct node *b)
+{
+	const uint32_t worst = RTE_MAX(symptom_towards(a, b), symptom_towards(b, a));
+
+	return worst > PEER_LOSSY ? PEER_LOSSY : (enum peer_symptom)worst;
+}
+
+/* A member is to blame for a shape that is lost between it and most members, but not among these. */
+enum peer_symptom sickness_of(const struct cluster *cluster, const struct member *member)
+{
+	const struct membership *members = cluster_members(cluster);
+	uint32_t counts[PEER_SYMPTOM_COUNT] = { 0 };
+
+	if (!member_may_run(cluster, member))
+		return PEER_SOUND;
+	if (member->node.health.is_sick)
+		return PEER_LOSSY;
+	for (uint32_t i = 0; i < membership_index_end(members); i++) {
+		const struct member *other = membership_living_at(members, i);
+		const enum peer_symptom symptom =
+			other ? sickness_between(&member->node, &other->node) : PEER_SOUND;
+
+		if (symptom != PEER_SOUND && symptom != PEER_LOSSY &&
+		    is_credible(cluster, &other->node, symptom) &&
+		    2 * ++counts[symptom] > membership_live_count(members))
+			return symptom;
+	}
+	return PEER_SOUND;
+}
+
+const struct sickness_words *sickness_words(enum peer_symptom symptom)
+{
+	static const struct sickness_words words[] = {
+		[PEER_LOSES_SERIES] = { "loses series of datagrams",
+					"a faulty offload or generic XDP",
+					"repair that, or set data.segmentation: off. Members send "
+					"single datagrams meanwhile" },
+		[PEER_LOSES_FULL_FRAMES] = { "loses full-size frames",
+					     "a switch port or tunnel with a smaller MTU",
+					     "raise that, or lower the MTU of the hosts' "
+					     "interfaces. Members send short frames meanwhile, but "
+					     "new copies may fail" },
+		[PEER_LOSSY] = { "loses many frames", "a bad cable, card or switch port",
+				 "look at their error counters (ip -s link)" },
+	};
+
+	assert(symptom != PEER_SOUND && symptom < RTE_DIM(words));
+	return &words[symptom];
+}
