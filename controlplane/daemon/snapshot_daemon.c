@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "controlplane/cluster/contract.h"
+#include "controlplane/join/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/snapshot/snapshot_found.h"
@@ -367,6 +368,12 @@ static bool save_last(struct snapshot_daemon *daemon)
 	uint64_t end_ms = now_of(daemon) + patience_ms;
 	char text[LOG_LINE_SIZE];
 
+	if (error != 0 && cluster_has_left_items_to_others(daemon->cluster)) {
+		log_info(daemon->options.log, "snapshot",
+			 "exits without saving, because other members have all its items",
+			 "reason=\"%s\"", strerror(-error));
+		return true;
+	}
 	snprintf(text, sizeof(text), "waits with its exit until it can save: %s now",
 		 snapshot_remedy(error));
 	if (error != 0 && patience_ms > 0)

@@ -6,6 +6,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/cluster_door.h"
 #include "controlplane/join/join_policy.h"
+#include "controlplane/join/stop_progress.h"
 #include "controlplane/membership/partition_entry.h"
 #include "controlplane/table/cluster_table.h"
 
@@ -27,6 +28,9 @@ struct cluster_leaving {
 	uint64_t report_at_ms;
 	/* This says why the node ends without handing the rest over, or is NULL. */
 	const char *obstacle;
+	struct stop_progress progress;
+	/* This is the last result of stop_progress_is_vain(). */
+	bool is_vain;
 };
 
 struct cluster_removal {

@@ -208,6 +208,8 @@ static const char *find_reason_to_end(const struct cluster *cluster)
 {
 	if (cluster_now(cluster) >= join_of(cluster)->leaving.stop_at_ms)
 		return "the time that cluster.handover_ms gives is over";
+	if (join_of(cluster)->leaving.is_vain)
+		return "the hand-over makes no progress";
 	if (may_have_last_copies(cluster) && has_member(cluster, may_become_taker))
 		return NULL;
 	return find_obstacle(cluster);
@@ -271,8 +273,16 @@ static bool must_tell_others(const struct cluster *cluster)
 static void go_on_stopping(struct cluster *cluster)
 {
 	struct cluster_leaving *leaving = &join_of(cluster)->leaving;
-	const char *obstacle = find_reason_to_end(cluster);
+	const bool was_vain = leaving->is_vain;
+	const char *obstacle;
 
+	leaving->is_vain = stop_progress_is_vain(&leaving->progress, cluster);
+	if (leaving->is_vain && !was_vain)
+		log_warning(cluster_log(cluster), "cluster",
+			    "the hand-over makes no progress, so this node leaves its partitions "
+			    "to their replicas",
+			    "left=%u", owned_count(cluster));
+	obstacle = find_reason_to_end(cluster);
 	if (!obstacle)
 		leaving->vote_until_ms = 0;
 	else if (leaving->vote_until_ms == 0)
@@ -318,6 +328,16 @@ void cluster_stop(struct cluster *cluster, uint32_t within_ms, bool has_items)
 const char *cluster_stop_obstacle(const struct cluster *cluster)
 {
 	return join_of(cluster)->leaving.obstacle;
+}
+
+void cluster_note_batches(struct cluster *cluster, uint64_t count)
+{
+	join_of(cluster)->leaving.progress.batch_count = count;
+}
+
+bool cluster_has_left_items_to_others(const struct cluster *cluster)
+{
+	return cluster_is_in(cluster, CLUSTER_LEFT) || join_of(cluster)->leaving.is_vain;
 }
 
 bool cluster_is_about_to_end(const struct cluster *cluster)

@@ -16,7 +16,7 @@ int cluster_leave(struct cluster *cluster, bool is_leaving, char *error);
  *
  * If there is no majority or no member to take the partitions, the node ends early. But if it may
  * have the last copy of items, and a member may yet become able to take them, it waits until its
- * time is over.
+ * time is over. It also ends early if the hand-over stands still: see stop_progress.h.
  */
 void cluster_stop(struct cluster *cluster, uint32_t within_ms, bool has_items);
 
@@ -35,6 +35,12 @@ void cluster_say_goodbye(struct cluster *cluster);
  * snapshots briefly waits for the outcome, so that it saves those items.
  */
 void cluster_set_claiming(struct cluster *cluster, bool is_claiming);
+
+/* Notes how many batches of full syncs other members have acknowledged to this node so far. */
+void cluster_note_batches(struct cluster *cluster, uint64_t count);
+
+/* Whether this node ends while running members have all its items. */
+bool cluster_has_left_items_to_others(const struct cluster *cluster);
 
 /* Whether this node is stopping, cannot hand over at present, and waits for that to change. */
 bool cluster_is_stop_blocked(const struct cluster *cluster);

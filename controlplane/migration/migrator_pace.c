@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* When a node's migrations have their turn, and how much they copy then: requests have the right of way. */
+#include "controlplane/join/contract.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator_state.h"
 
@@ -150,6 +151,7 @@ void migrator_run(struct migrator *migrator)
 	if (migrator->syncs.has_news)
 		run_keeper(migrator);
 	measure_speed(migrator);
+	cluster_note_batches(migrator->options.cluster, migrator->syncs.counters.batches_acked);
 }
 
 /* Until the budget allows something, but not so long that much is left to do when a partition is handed over. */

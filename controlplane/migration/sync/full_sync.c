@@ -140,6 +140,7 @@ void full_syncs_take_ack(struct full_syncs *all, uint64_t sender, const struct s
 	    ack->batch > sync->batch_last)
 		return;
 	sync->batch_acked = ack->batch;
+	sync->all->counters.batches_acked++;
 	batch_scan_release(&sync->source.scan, ack->batch);
 	begin_waiting(sync);
 	ask_for_batch(sync);

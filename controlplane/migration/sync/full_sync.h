@@ -72,6 +72,7 @@ struct full_sync {
 struct full_sync_counters {
 	uint64_t bytes_sent;
 	uint64_t items_sent;
+	uint64_t batches_acked;
 	uint64_t records_received;
 	uint64_t unknown; /* frames of a full sync that is not here */
 };

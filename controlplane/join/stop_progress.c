@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Reads the progress of a stop from the table and from the members' records. */
+#include "controlplane/join/stop_progress.h"
+
+#include "controlplane/placement/contract.h"
+#include "storage/prng.h"
+
+static bool has_other_holder(const struct cluster *cluster, const struct partition_entry *entry)
+{
+	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
+		const struct node_life *life = partition_entry_life(entry, i);
+		const struct member *member = membership_find(cluster_members(cluster), life->id);
+
+		if (life->id != cluster_self_id(cluster) && member_may_get_copy(cluster, member) &&
+		    !member_is_troubled(member) && member->node.generation == life->generation &&
+		    life_may_serve(cluster, life))
+			return true;
+	}
+	return false;
+}
+
+/* Whether another owner is sending the partition. This node cannot see how far that has come. */
+static bool is_sent_by_other(const struct cluster *cluster, uint32_t partition)
+{
+	const struct member *owner = membership_find(cluster_members(cluster),
+						     cluster_entry(cluster, partition)->owner.id);
+
+	return !cluster_is_mine(cluster, partition) && member_may_run(cluster, owner) &&
+	       (node_is_migrating(&owner->node, partition) ||
+		partition_set_has(&owner->node.syncing_partitions, partition));
+}
+
+static bool has_bad_path(const struct cluster *cluster)
+{
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		if (member && member->node.health.paths.ids[0] == cluster_self_id(cluster))
+			return true;
+	}
+	return cluster_self(cluster)->health.paths.ids[0] != 0;
+}
+
+bool stop_progress_is_vain(struct stop_progress *progress, const struct cluster *cluster)
+{
+	bool is_of_use = !cluster_has_lease(cluster) || !cluster_sees_majority(cluster);
+	uint32_t left = 0;
+	uint64_t stamp;
+
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		const struct partition_entry *entry = cluster_own_entry(cluster, p);
+		const bool is_here = entry->epoch != 0 || cluster_is_mine(cluster, p);
+
+		left += (uint32_t)is_here + cluster_is_mine(cluster, p);
+		is_of_use |= is_sent_by_other(cluster, p) ||
+			     (is_here && !has_other_holder(cluster, entry));
+	}
+	/* A node without copies waits for the others' saves, of which a bad path may never tell. */
+	is_of_use |= left == 0 && !has_bad_path(cluster);
+	stamp = prng_digest(progress->batch_count, left);
+	if (is_of_use || stamp != progress->stamp || progress->since_ms == 0)
+		progress->since_ms = cluster_now(cluster);
+	progress->stamp = stamp;
+	if (cluster_now(cluster) < progress->since_ms + STOP_STALL_MS)
+		return false;
+	if (!placement_find_lack_without(cluster, cluster_self_id(cluster)).node)
+		return true;
+	/* The log asks the operator for room, and this node keeps its copies meanwhile. */
+	progress->since_ms = cluster_now(cluster);
+	return false;
+}
