@@ -72,6 +72,8 @@ struct trial {
 	uint32_t keepers; /* nodes that keep data: the first ones */
 	bool wants_share; /* the victim asks for partitions, as a rebalance does */
 	uint64_t served_us[SIM_PARTITION_MAX];
+	/* Clients had been told these versions when the fault began. */
+	uint64_t versions[SIM_PARTITION_MAX];
 };
 
 static const struct layout *layout_of(uint64_t seed)
@@ -192,6 +194,8 @@ static void strike(struct trial *trial, uint64_t duration_us)
 		if (i == trial->victim || fault->is_everywhere)
 			sim->servers[i].defects = fault->defects;
 	}
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		trial->versions[p] = sim->history.fates[p].version;
 	if (fault->is_stall)
 		sim_stall_worker(sim, trial->victim,
 				 sim_below(sim, sim->worker_counts[sim->places[trial->victim]]),
@@ -280,29 +284,43 @@ static bool goes_on_alone(const struct sim *sim, uint32_t index)
 	return false;
 }
 
-/* If only the two ends of a broken link have data, one of them goes on alone. From then on the other counts as the broken node, because the
- * death of the one that goes on would be a second fault.
+/* If only the two ends of a broken link have data, one of them goes on alone. Its death may lose
+ * the writes since the cut, but no earlier one, unless a new copy has begun to replace the old one.
+ * Returns whether the victim is that end.
  */
-static uint32_t find_broken_node(const struct trial *trial)
+static bool expect_old_copies(const struct trial *trial)
 {
-	if (trial->fault->is_of_pair && trial->keepers == 2 && trial->sim->node_count > 2 &&
-	    !trial->layout->is.remote && trial->victim < trial->keepers &&
-	    goes_on_alone(trial->sim, trial->victim))
-		return 1 - trial->victim;
-	return trial->victim;
+	struct sim *sim = trial->sim;
+	const struct keeper *other;
+
+	if (!trial->fault->is_of_pair || trial->keepers != 2 || sim->node_count == 2 ||
+	    trial->layout->is.remote || trial->victim >= trial->keepers ||
+	    !goes_on_alone(sim, trial->victim))
+		return false;
+	other = migrator_keeper(sim->servers[1 - trial->victim].node->migrator);
+	sim->forgives_nothing = false;
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		const struct keeper *own =
+			migrator_keeper(sim->servers[trial->victim].node->migrator);
+
+		if (!sending_find_new(&own->replica[p]) && other->replica[p].held.offer.kind == 0)
+			sim->history.fates[p].kept_version = trial->versions[p];
+	}
+	return true;
 }
 
 /* A node that recovers has little time to make up for what it did. */
 static void die(struct trial *trial)
 {
 	struct sim *sim = trial->sim;
+	bool was_alone;
 
 	trial->wants_share = false;
 	if (sim_below(sim, 2)) {
 		sim_repair(sim);
 		pass_time(trial, UINT64_C(1000) << sim_below(sim, 13), false);
 	}
-	trial->victim = find_broken_node(trial);
+	was_alone = expect_old_copies(trial);
 	if (sim_below(sim, 2))
 		sim_prove_death(sim, trial->victim);
 	sim_crash_node(sim, trial->victim);
@@ -312,7 +330,7 @@ static void die(struct trial *trial)
 		sim_push(sim, (struct sim_event){ .kind = EVENT_RESTART, .node = trial->victim },
 			 sim_below(sim, OUTAGE_US_MAX), NULL, 0);
 	sim_repair(sim);
-	pass_time(trial, OUTAGE_US_MAX + 2 * LOOK_US, trial->layout->node_count > 2);
+	pass_time(trial, OUTAGE_US_MAX + 2 * LOOK_US, trial->layout->node_count > 2 && !was_alone);
 }
 
 static void run(void *context, struct sim *sim)

@@ -338,6 +338,9 @@ void sim_check_served(struct sim *sim, uint32_t index, uint32_t partition, uint3
 		sim_check_saved(sim, index, partition, epoch);
 	version = version_at(server->node, partition);
 	sim->is_loss_accepted[partition] |= sim->options.is_cache;
+	if (version < fate->kept_version)
+		sim_history_violate(&sim->history, 12,
+				    "partition %u has lost writes that an old copy had", partition);
 	if (version < fate->version) {
 		sim_tell(sim, "partition %u has lost the writes from %" PRIx64 " to %" PRIx64,
 			 partition, version, fate->version);

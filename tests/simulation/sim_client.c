@@ -23,6 +23,8 @@
 #define UNANSWERED_MAX 4u
 #define MAP_PAUSE_US 50000u
 #define FILLED_SIZE_MAX 300u
+#define LONG_VALUE_SIZE 1300u
+#define LONG_ONE_IN 8u
 /* Of the writes of registers. */
 #define PARTS_ONE_IN 3u
 /* Times to live are below 16 ms << 0..8: some end before the answer comes, some outlive a whole migration. */
@@ -42,16 +44,19 @@
 
 /* ---- values: number, key, and a filling that depends on both ---- */
 
-static uint32_t value_size_of(uint32_t number)
+static uint32_t value_size_of(const struct sim_history *history, uint32_t number)
 {
+	if (history->has_long_values && number % LONG_ONE_IN == 0)
+		return LONG_VALUE_SIZE;
 	return 8 + number * 13 % (FILLED_SIZE_MAX - 8);
 }
 
-static void make_value(uint8_t *value, uint32_t key, uint32_t number)
+static void make_value(const struct sim_history *history, uint8_t *value, uint32_t key,
+		       uint32_t number)
 {
 	wire_put_u32(value, number);
 	wire_put_u32(value + 4, key);
-	memset(value + 8, (int)(number + key), value_size_of(number) - 8);
+	memset(value + 8, (int)(number + key), value_size_of(history, number) - 8);
 }
 
 static uint32_t read_value(struct sim_history *history, uint32_t index, bool in_parts,
@@ -59,7 +64,7 @@ static uint32_t read_value(struct sim_history *history, uint32_t index, bool in_
 {
 	const struct wire_reply_op *op = &reply;
 	const struct sim_key *key = &history->keys[index];
-	uint8_t expected[FILLED_SIZE_MAX];
+	uint8_t expected[LONG_VALUE_SIZE];
 	char text[24] = "";
 	uint32_t number;
 
@@ -72,8 +77,8 @@ static uint32_t read_value(struct sim_history *history, uint32_t index, bool in_
 		return (uint32_t)strtoul(text, NULL, 10);
 	}
 	number = op->value_size >= 8 ? wire_get_u32(op->value) : 0;
-	make_value(expected, index, number);
-	if (op->value_size != value_size_of(number) ||
+	make_value(history, expected, index, number);
+	if (op->value_size != value_size_of(history, number) ||
 	    memcmp(op->value, expected, op->value_size) != 0)
 		sim_history_violate(history, 2, "%s: write %u is torn", key->name, number);
 	return number;
@@ -308,10 +313,11 @@ static void greet(struct sim_client *client)
 
 /* Makes of a read that of the only part, and of a write first its part, then the write without the value. */
 static void ask_for_parts(const struct sim_client *client, struct wire_request_op *op,
-			  uint8_t value[WIRE_PUT_PART_SIZE + FILLED_SIZE_MAX])
+			  uint8_t value[WIRE_PUT_PART_SIZE + LONG_VALUE_SIZE])
 {
 	const uint32_t number = client->upload;
-	const struct wire_put_part part = { number, op->value_size, 0, FILLED_SIZE_MAX };
+	const struct wire_put_part part = { number, op->value_size, 0,
+					    (uint16_t)RTE_MAX(op->value_size, FILLED_SIZE_MAX) };
 	const struct wire_upload upload = { number, op->value_size };
 
 	if (client->operation == SIM_GET) {
@@ -340,15 +346,15 @@ static void build_request(struct sim_client *client)
 		[SIM_REMOVE] = WIRE_DELETE, [SIM_COUNT_UP] = WIRE_INCREMENT,
 		[SIM_ASK_TTL] = WIRE_TTL,   [SIM_FLUSH] = WIRE_FLUSH,
 	};
-	uint8_t value[WIRE_PUT_PART_SIZE + FILLED_SIZE_MAX];
+	uint8_t value[WIRE_PUT_PART_SIZE + LONG_VALUE_SIZE];
 	struct wire_request_op op = { .opcode = opcodes[client->operation],
 				      .key = (const uint8_t *)key_of(client)->name,
 				      .key_size = (uint16_t)strlen(key_of(client)->name),
 				      .value = value };
 
 	if (client->operation == SIM_SET) {
-		make_value(value, client->key, client->number);
-		op.value_size = value_size_of(client->number);
+		make_value(history_of(client), value, client->key, client->number);
+		op.value_size = value_size_of(history_of(client), client->number);
 		op.ttl_ms = client->ttl_ms;
 		op.flags = client->ttl_ms ? WIRE_HAS_TTL : 0;
 	}
@@ -455,15 +461,16 @@ static void haunt(struct sim_client *client)
 {
 	struct sim_history *history = history_of(client);
 	uint32_t write = sim_history_begin_write(history, client->key, false, 0);
-	uint8_t value[FILLED_SIZE_MAX], frame[SIM_FRAME_SIZE];
+	uint8_t value[LONG_VALUE_SIZE], frame[SIM_FRAME_SIZE];
 	const struct wire_request_op op = { .opcode = WIRE_SET,
 					    .key = (const uint8_t *)key_of(client)->name,
 					    .key_size = (uint16_t)strlen(key_of(client)->name),
 					    .value = value,
-					    .value_size = value_size_of(write) };
+					    .value_size =
+						    value_size_of(history_of(client), write) };
 	struct unit_datagram datagram;
 
-	make_value(value, client->key, write);
+	make_value(history_of(client), value, client->key, write);
 	unit_request_begin(&datagram, &client->over);
 	unit_request_add(&datagram, &op);
 	client->counts.haunted++;

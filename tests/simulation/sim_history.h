@@ -57,6 +57,8 @@ struct sim_fate {
 	bool is_noted;     /* a node has noted a loss of it since it was last served */
 	bool must_be_told; /* writes were lost, and the operator has not accepted that */
 	uint64_t server;   /* the id of the node that began to serve it last */
+	/* An old copy has the writes up to this version, so no loss may go further back. */
+	uint64_t kept_version;
 };
 
 struct sim_key {
@@ -107,6 +109,8 @@ struct sim_history {
 	bool has_copies;         /* what is lost violates invariant 9 or 10 */
 	bool is_cache;           /* a loss may only make keys absent */
 	bool has_copies_min;
+	/* Some values nearly fill a frame. */
+	bool has_long_values;
 	bool checks_versions;
 	struct sim_fate fates[SIM_PARTITION_MAX];
 	uint64_t copied_us[SIM_PARTITION_MAX]; /* when each last had that many; kept by the simulation */

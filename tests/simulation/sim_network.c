@@ -85,7 +85,8 @@ static void throw_copy(struct sim *sim, struct sim_event event, const uint8_t *b
 	uint8_t damaged[DATAGRAM_SIZE];
 	uint64_t queued_us;
 
-	if (!is_queued(sim, &event, size, &queued_us))
+	if (!is_queued(sim, &event, size, &queued_us) ||
+	    !sim_passes_sickness(sim, &event, size, &queued_us))
 		return;
 	memcpy(damaged, bytes, size);
 	event.is_damaged = sim_damage(sim, event.kind, damaged, &size);
@@ -264,7 +265,7 @@ static void send_sync(void *context, uint32_t from, uint32_t to, const uint8_t *
 
 	if (link->is_broken)
 		return;
-	if (is_channel_cut(sim, from, to)) {
+	if (is_channel_cut(sim, from, to) || sim_is_too_long(sim, from, to, size)) {
 		link->is_broken = true;
 		sim_reconnect_later(sim, from, to);
 		return;
@@ -408,7 +409,8 @@ void sim_ask(struct sim *sim, const struct sim_event *event)
 					  .life = event->life };
 
 	sim->is_answered = false;
-	if (server->node && event->home == sim->homes[event->node] && !sim_is_cut(sim, event))
+	if (server->node && event->home == sim->homes[event->node] && !sim_is_cut(sim, event) &&
+	    !sim_is_too_long(sim, event->from, event->node, event->size))
 		take_ask(sim, event);
 	if (!sim->is_answered)
 		sim_push(sim, failed, ANSWER_MS_MAX * 1000, NULL, 0);
@@ -535,6 +537,7 @@ void sim_mend(struct sim *sim)
 	sim_tell(sim, "all cuts are mended");
 	sim_end_cutoff(sim);
 	for (uint32_t a = 0; a < sim->node_count; a++) {
+		sim->servers[a].sickness = (struct sim_sickness){ 0 };
 		for (uint32_t b = 0; b < sim->node_count; b++)
 			sim_link_of(sim, a, b)->is_cut = sim_link_of(sim, a, b)->is_split = false;
 	}

@@ -67,6 +67,30 @@ struct link {
 	uint64_t busy_us;
 };
 
+enum sim_sickness_kind {
+	SIM_LOSES_FULL_FRAMES,
+	SIM_LOSES_SERIES,
+	SIM_LOSES_INBOUND,
+	SIM_LOSES_OUTBOUND,
+	SIM_LOSES_BOTH_WAYS,
+	SIM_IS_NARROW,
+	SIM_IS_FULL,
+	SIM_SICKNESS_COUNT,
+};
+
+/* This is what the way between one node and the others does to both networks. Zeros do nothing. */
+struct sim_sickness {
+	uint32_t size_max;
+	bool loses_series;
+	uint32_t inbound_percent;
+	uint32_t outbound_percent;
+	/* Datagrams for the node wait so long behind other traffic. */
+	uint32_t queued_us;
+	/* They pass a short queue at this rate. What that has taken is through at 'busy_us'. */
+	uint32_t bytes_per_s;
+	uint64_t busy_us;
+};
+
 struct server {
 	struct sim_node *node; /* NULL while it is down */
 	struct sim_clock clock;
@@ -93,6 +117,8 @@ struct server {
 	uint32_t defects;      /* enum sim_defect */
 	uint32_t queue_us;     /* frames for it wait so long, */
 	uint32_t loss_percent; /* or find the queue full */
+	/* It lasts until cuts are mended. */
+	struct sim_sickness sickness;
 	uint64_t looked_us; /* at what is parked */
 	uint64_t parked_since_us[SIM_PARTITION_MAX];
 	bool was_moving; /* a migration, after the turn before */
@@ -410,6 +436,15 @@ void sim_cut_group_off(struct sim *sim, uint32_t group);
 void sim_give_order(struct sim *sim, uint32_t at);
 /* For sim_mend(). */
 void sim_end_cutoff(struct sim *sim);
+
+/* ---- sim_faults_sick.c ---- */
+
+void sim_make_sick(struct sim *sim, uint32_t index, enum sim_sickness_kind kind);
+/* Whether a message of that size is too long for the way between the two nodes. */
+bool sim_is_too_long(const struct sim *sim, uint32_t from, uint32_t to, size_t size);
+/* Whether a datagram passes the sickness of both its ends. It adds its wait to '*queued_us'. */
+bool sim_passes_sickness(struct sim *sim, const struct sim_event *event, size_t size,
+			 uint64_t *queued_us);
 
 /* ---- sim_faults_disks.c ---- */
 

@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Scenes with nodes that are sick or slow, and with copies that were left out. */
+#include "controlplane/health/contract.h"
+#include "controlplane/migration/copies/keeper_state.h"
+#include "tests/simulation/scenes.h"
+#include "tests/simulation/sick_node.h"
+
+/* Defines a test whose body begins in a settled cluster. The arguments are its sim_options. */
+#define SCENE(name, ...)                                                                           \
+	static void name##_scene(struct sim *sim);                                                 \
+	static void name(void)                                                                     \
+	{                                                                                          \
+		play((struct sim_options){ __VA_ARGS__ }, name##_scene);                           \
+	}                                                                                          \
+	static void name##_scene(struct sim *sim)
+
+static const struct sim_layout pair = { .witnesses = 1u << 2 };
+
+static void begin_scene(void *context, struct sim *sim)
+{
+	void (**scene)(struct sim *) = context;
+
+	sick_node_prepare(sim);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	(*scene)(sim);
+}
+
+static void play(struct sim_options options, void (*scene)(struct sim *sim))
+{
+	options.seed = 1;
+	options.node_count = options.node_count ?: 3;
+	options.partition_count = 16;
+	options.worker_count = 1;
+	options.faults |= SIM_FAULT_SICK;
+	options.is_every_fault = options.has_trials = options.is_auto = true;
+	options.script = &(struct sim_script){ .context = &scene, .run = begin_scene };
+	run(&options);
+}
+
+static struct cluster *cluster_at(const struct sim *sim, uint32_t index)
+{
+	return sim->servers[index].node->cluster;
+}
+
+static uint32_t count_owned(const struct sim *sim, uint32_t index)
+{
+	return partition_set_count(sim->servers[index].node->held);
+}
+
+/* Whether the check at node 0 has one cause, and that has these words. */
+static bool is_only_problem(const struct sim *sim, const char *words)
+{
+	struct cluster_problem problems[CLUSTER_PROBLEM_COUNT_MAX];
+	const uint32_t count = cluster_check(cluster_at(sim, 0), problems);
+	bool has_other = false;
+
+	for (uint32_t i = 0; i < count; i++) {
+		printf("# %s\n", problems[i].text);
+		has_other |= !problems[i].cause && !strstr(problems[i].text, words);
+	}
+	return count > 0 && !has_other;
+}
+
+/* ---- the promise of progress ---- */
+
+static void run_sick_nodes(uint64_t first, uint64_t last)
+{
+	for (uint64_t seed = first; seed <= last; seed++) {
+		struct sim_options options = { .seed = seed, .is_sealing = true };
+
+		sick_node_choose(&options);
+		run(&options);
+	}
+}
+
+static void senders_fall_back(void)
+{
+	run_sick_nodes(SIM_LOSES_FULL_FRAMES, SIM_LOSES_SERIES);
+}
+
+static void a_lossy_node_is_left_out_and_returns(void)
+{
+	run_sick_nodes(SIM_LOSES_INBOUND, SIM_LOSES_BOTH_WAYS);
+	run_sick_nodes(SICK_NODE_COUNT + SIM_LOSES_INBOUND, SICK_NODE_COUNT + SIM_LOSES_OUTBOUND);
+}
+
+static void a_slow_node_keeps_its_copies(void)
+{
+	run_sick_nodes(SIM_IS_NARROW, SIM_IS_FULL);
+}
+
+static void a_sick_node_stops_in_time(void)
+{
+	run_sick_nodes(SIM_SICKNESS_COUNT, SICK_NODE_COUNT - 1);
+}
+
+SCENE(senders_try_full_frames_again, .copies = 2)
+{
+	sim_make_sick(sim, 2, SIM_LOSES_FULL_FRAMES);
+	sim_run_for(sim, 6 * SECOND_US, NULL);
+	CU_ASSERT(is_only_problem(sim, "node-2 loses full-size frames"));
+	sim_mend(sim);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT_FALSE(sim->servers[0].node->dataplane.node.shared->has_fallen_back);
+}
+
+SCENE(an_hour_of_slight_loss_changes_nothing, .copies = 2)
+{
+	sim->servers[2].sickness =
+		(struct sim_sickness){ .inbound_percent = 1, .outbound_percent = 1 };
+	sick_node_expect_calm(sim, 3600 * SECOND_US);
+}
+
+SCENE(an_hour_of_full_links_changes_nothing, .copies = 2)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		sim->servers[i].sickness =
+			(struct sim_sickness){ .inbound_percent = 10, .queued_us = 100000 };
+		sick_node_expect_calm(sim, 1200 * SECOND_US);
+	}
+}
+
+SCENE(nobody_is_left_out_if_all_are_sick, .copies = 2)
+{
+	for (uint32_t percent = 4; percent <= 16; percent *= 2) {
+		for (uint32_t i = 0; i < sim->node_count; i++)
+			sim->servers[i].sickness.inbound_percent = percent;
+		sick_node_expect_calm(sim, 60 * SECOND_US);
+	}
+}
+
+SCENE(a_sick_node_hands_its_only_copies_over, .copies = 1)
+{
+	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(count_owned(sim, 2), 0);
+}
+
+SCENE(a_sick_node_is_one_problem, .copies = 2, .layout = &pair)
+{
+	sim_make_sick(sim, 1, SIM_LOSES_INBOUND);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(count_owned(sim, 0), sim->partition_count);
+	CU_ASSERT(is_only_problem(sim, "node-1 loses many frames"));
+}
+
+SCENE(a_new_replica_on_a_slow_link_is_kept, .copies = 2)
+{
+	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+	const uint64_t failed = keeper_counters(keeper)->failed;
+
+	sim_prove_death(sim, 2);
+	sim_crash_node(sim, 2);
+	sim_run_for(sim, 500 * MS, NULL);
+	sim->servers[1].queue_us = 600000;
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		CU_ASSERT_NOT_EQUAL(cluster_entry(cluster_at(sim, 0), p)->backups[0].id, 0);
+	CU_ASSERT(keeper_counters(keeper)->failed - failed < sim->partition_count);
+	sim_repair(sim);
+}
+
+/* ---- stops ---- */
+
+static bool has_last_ended(struct sim *sim)
+{
+	return !sim->servers[2].node;
+}
+
+/* Full syncs stand still, as TCP does on a path that loses full frames. */
+static void stop_without_channels(struct sim *sim)
+{
+	for (uint32_t i = 0; i < 2; i++)
+		sim_link_of(sim, 2, i)->is_broken = true;
+	CU_ASSERT(sim_tell_to_stop(sim, 2, 600000));
+	CU_ASSERT_EQUAL(sim_run_for(sim, 30 * SECOND_US, has_last_ended), sim_has_copies(sim));
+	for (uint32_t i = 0; i < 2; i++)
+		sim_break(sim, 2, i);
+}
+
+SCENE(a_stop_without_progress_ends, .copies = 2)
+{
+	/* Each plan needs a full sync from node 2, because node 0 backs up all that it owns. */
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		for (uint32_t target = 0; target <= 2; target += 2) {
+			sim_order(sim, target, p);
+			sim_run_for(sim, 100 * MS, NULL);
+		}
+	}
+	stop_without_channels(sim);
+}
+
+SCENE(a_stop_with_last_copies_waits, .copies = 1)
+{
+	stop_without_channels(sim);
+}
+
+/* ---- old copies ---- */
+
+/* Breaks the link between the two nodes with data, and returns the one that goes on. */
+static uint32_t break_link(struct sim *sim)
+{
+	sim_set_pauses(sim, 20 * MS);
+	sim_run_for(sim, SECOND_US, NULL);
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		sim->history.fates[p].kept_version =
+			sim->options.is_cache ? 0 : sim->history.fates[p].version;
+	sim_cut(sim, 0, 1);
+	sim_cut(sim, 1, 0);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(count_owned(sim, 0) * count_owned(sim, 1), 0);
+	sim->forgives_nothing = false;
+	return count_owned(sim, 0) == 0;
+}
+
+SCENE(an_old_copy_outlives_the_end_that_went_on, .copies = 2, .layout = &pair)
+{
+	sim_crash_node(sim, break_link(sim));
+}
+
+SCENE(an_old_copy_goes_before_an_older_file, .copies = 2, .layout = &pair,
+      .faults = SIM_FAULT_SNAPSHOT)
+{
+	const uint32_t alone = break_link(sim);
+
+	sim_crash_node(sim, alone);
+	sim_wipe(sim, alone);
+}
+
+SCENE(a_newer_file_goes_before_an_old_copy, .copies = 2, .layout = &pair,
+      .faults = SIM_FAULT_SNAPSHOT)
+{
+	sim_crash_node(sim, break_link(sim));
+}
+
+SCENE(a_cache_keeps_no_old_copy, .copies = 2, .layout = &pair, .is_cache = true)
+{
+	const uint32_t alone = break_link(sim);
+
+	CU_ASSERT_FALSE(cluster_self(cluster_at(sim, 1 - alone))->health.has_old_copies);
+	sim_crash_node(sim, alone);
+}
+
+SCENE(an_old_copy_goes_when_it_is_replaced, .copies = 2)
+{
+	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		CU_ASSERT_EQUAL(sim_count_copies(sim, p), 2);
+}
+
+/* ---- polls ---- */
+
+static uint64_t count_bus_packets(const struct sim *sim)
+{
+	uint64_t count = 0;
+
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		count += gossip_counters(sim->servers[i].node->gossip)->packets_out;
+	return count;
+}
+
+/* The nodes stand still in turn, as they do when they share too few CPUs. */
+SCENE(polls_calm_down_under_overload, .copies = 2, .node_count = 16)
+{
+	const uint64_t before = count_bus_packets(sim);
+	uint64_t packets;
+
+	for (uint32_t turn = 0; turn < 160; turn++) {
+		sim->servers[turn % sim->node_count].paused_us = sim->now_us + 700 * MS;
+		sick_node_expect_calm(sim, 125 * MS);
+	}
+	packets = (count_bus_packets(sim) - before) / sim->node_count / 20;
+	printf("# each node sends %" PRIu64 " packets a second\n", packets);
+	/* A poll of all members takes ten rounds a second, with a question and an answer for each. */
+	CU_ASSERT(packets < 2 * 10 * (sim->node_count - 1) / 2);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(senders_fall_back),
+		UNIT_TEST(a_lossy_node_is_left_out_and_returns),
+		UNIT_TEST(a_slow_node_keeps_its_copies),
+		UNIT_TEST(a_sick_node_stops_in_time),
+		UNIT_TEST(senders_try_full_frames_again),
+		UNIT_TEST(an_hour_of_slight_loss_changes_nothing),
+		UNIT_TEST(an_hour_of_full_links_changes_nothing),
+		UNIT_TEST(nobody_is_left_out_if_all_are_sick),
+		UNIT_TEST(a_sick_node_hands_its_only_copies_over),
+		UNIT_TEST(a_sick_node_is_one_problem),
+		UNIT_TEST(a_new_replica_on_a_slow_link_is_kept),
+		UNIT_TEST(a_stop_without_progress_ends),
+		UNIT_TEST(a_stop_with_last_copies_waits),
+		UNIT_TEST(an_old_copy_outlives_the_end_that_went_on),
+		UNIT_TEST(an_old_copy_goes_before_an_older_file),
+		UNIT_TEST(a_newer_file_goes_before_an_old_copy),
+		UNIT_TEST(a_cache_keeps_no_old_copy),
+		UNIT_TEST(an_old_copy_goes_when_it_is_replaced),
+		UNIT_TEST(polls_calm_down_under_overload),
+		{ 0 },
+	};
+
+	unit_eal_init();
+	return unit_run("sick", tests);
+}
