@@ -610,6 +610,12 @@ void raft_tick(struct raft *raft, uint64_t now_ms)
 	ask_voters(raft, now_ms);
 }
 
+void raft_step_down(struct raft *raft, uint64_t now_ms)
+{
+	assert(raft->role == RAFT_LEADER);
+	follow(raft, 0, now_ms + 2 * (uint64_t)raft->election_ms);
+}
+
 void raft_hear_leader(struct raft *raft, uint64_t now_ms, uint64_t node)
 {
 	if (raft->role <= RAFT_PRE_CANDIDATE && !raft_is_voter(raft))

@@ -179,6 +179,9 @@ void raft_found(struct raft *raft, uint64_t now_ms);
 /* All voters are off for good. This node begins a new era as the only voter. No other node may do the same. */
 void raft_go_on_alone(struct raft *raft, uint64_t now_ms);
 
+/* A leader becomes a follower, and lets the other voters begin the next election. */
+void raft_step_down(struct raft *raft, uint64_t now_ms);
+
 /* Does what is due. */
 void raft_tick(struct raft *raft, uint64_t now_ms);
 

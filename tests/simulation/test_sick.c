@@ -144,6 +144,14 @@ SCENE(a_sick_node_is_one_problem, .copies = 2, .layout = &pair)
 	CU_ASSERT(is_only_problem(sim, "node-1 loses many frames"));
 }
 
+SCENE(a_sick_leader_steps_down, .copies = 2)
+{
+	CU_ASSERT_EQUAL(cluster_raft(cluster_at(sim, 1))->leader, sim_node_id(0));
+	sim->servers[0].sickness.inbound_percent = 15;
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT_NOT_EQUAL(cluster_raft(cluster_at(sim, 1))->leader, sim_node_id(0));
+}
+
 SCENE(a_new_replica_on_a_slow_link_is_kept, .copies = 2)
 {
 	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
@@ -289,6 +297,7 @@ int main(void)
 		UNIT_TEST(nobody_is_left_out_if_all_are_sick),
 		UNIT_TEST(a_sick_node_hands_its_only_copies_over),
 		UNIT_TEST(a_sick_node_is_one_problem),
+		UNIT_TEST(a_sick_leader_steps_down),
 		UNIT_TEST(a_new_replica_on_a_slow_link_is_kept),
 		UNIT_TEST(a_stop_without_progress_ends),
 		UNIT_TEST(a_stop_with_last_copies_waits),
