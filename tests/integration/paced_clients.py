@@ -10,6 +10,7 @@ import signal
 import ssl
 import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -25,7 +26,7 @@ def run_client(number: int, answers: list[int], is_over: threading.Event) -> Non
     assert link.ask("AUTH", "web", (secrets / "web.secret").read_text().strip()) == b"+OK\r\n"
     possible = {f"session:{number}:{key}": {b"$-1\r\n"} for key in range(KEYS)}
     for count, key in enumerate(itertools.cycle(possible)):
-        if is_over.wait(PAUSE_S):
+        if is_over.wait(PAUSE_S - time.monotonic() % PAUSE_S):
             break
         if count % 2:
             value = b"%010d" % count * (SIZES[count // 2 % len(SIZES)] // 10)

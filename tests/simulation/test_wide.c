@@ -112,10 +112,39 @@ static void settled_partitions_rest_and_fail_over_in_time(void)
 	CU_ASSERT(many_ms <= few_ms + 100);
 }
 
+/* The workers of one node after the other fall behind for 0.8 s, as on machines that are too busy. */
+static void polls_stay_few_while_thirty_nodes_join(void)
+{
+	struct wide_cluster wide = { .partition_count = 128, .step_ms = 20, .rebalances = true };
+	const uint32_t count = 33, seconds = 10;
+	uint64_t packets = 0;
+
+	while (wide.node_count < 3)
+		wide_add(&wide, 1, 0);
+	CU_ASSERT(wide_run(&wide, wide_has_all_copies, MS_MAX) < MS_MAX);
+	while (wide.node_count < count)
+		wide_add(&wide, 1, 0);
+	for (uint32_t turn = 0; turn < 10 * seconds; turn++) {
+		wide.loses_frames[turn % count] = false;
+		wide.loses_frames[(turn + 8) % count] = true;
+		wide_run(&wide, NULL, 100);
+	}
+	for (uint32_t i = 0; i < count; i++) {
+		packets += gossip_counters(wide.nodes[i]->gossip)->packets_out;
+		wide.loses_frames[i] = false;
+	}
+	printf("# each node sends %" PRIu64 " packets a second\n", packets / count / seconds);
+	/* One poll of all members takes ten questions and ten answers a second for each. */
+	CU_ASSERT(packets / count / seconds < 2 * 10 * (count - 1));
+	CU_ASSERT(wide_run(&wide, wide_has_all_copies, MS_MAX) < MS_MAX);
+	wide_fini(&wide);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(one_worker_has_lanes_to_and_from_more_than_64),
+		UNIT_TEST(polls_stay_few_while_thirty_nodes_join),
 		UNIT_TEST(settled_partitions_rest_and_fail_over_in_time),
 		{ 0 },
 	};
