@@ -173,16 +173,19 @@ count_given_up() {
 }
 
 test_full_links_cost_no_replica() {
-	local node before
+	local node before queue
 	production_form
+	store_sizes a
 	before=$(count_given_up)
 	for node in a b c; do
 		in_net hub tc qdisc add dev "data-$node" root tbf rate 8mbit burst 20k limit 100k
 	done
-	checked_load_start 1000
-	wait_until 120 has_counted a bytes_received $((30 << 20))
-	checked_load_end
-	echo "# $(in_net hub tc -s qdisc show dev data-a | grep Sent)"
+	in_net hub "$BUILD/godwit-bench" --server "$(data_address a)" --admin "$(data_address a):7781" --follow-map --quiet \
+		--keys 20k --mix set=1 --ops 16 --outstanding 600 --duration 40 >"$WORK/bench.log" 2>&1 || true
+	queue=$(in_net hub tc -s qdisc show dev data-a | grep Sent)
+	echo "# $queue; $(counter a op_set) writes at a"
+	expect_match "the queue of a full link" "$queue" 'dropped [0-9]{3}'
+	check_sizes a
 	expect_equal "copies that were given up" "$(count_given_up)" "$before"
 }
 
