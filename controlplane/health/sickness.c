@@ -45,27 +45,39 @@ static bool yields_link(const struct node *self, const struct node *other)
 	       count_paths(self, PEER_LOSSY) == 1 && count_paths(other, PEER_LOSSY) == 1;
 }
 
-static bool is_accused(const struct cluster *cluster)
+static enum peer_symptom find_symptom(const struct dataplane *dataplane, const struct node *self,
+				      const struct node *other)
+{
+	return dataplane_peer_symptom(dataplane, node_address_alias(&other->data),
+				      node_session_token(self, other));
+}
+
+/* A member without streams to this node notices the losses late. So once two members accuse this
+ * node, its own trials speak for the others.
+ */
+static bool is_accused(const struct cluster *cluster, const struct dataplane *dataplane)
 {
 	const struct node *self = cluster_self(cluster);
-	uint32_t count = 1, accusers = 0;
+	uint32_t count = 1, accusers = 0, sufferers = 0;
 
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
+		bool accuses, suffers;
 
 		if (!member_may_run(cluster, member))
 			continue;
-		/* A witness need not be on the data network. */
-		if (symptom_towards(&member->node, self) != PEER_LOSSY_ALONE) {
-			count += nodes_are_linked(self, &member->node);
-			continue;
-		}
-		if (yields_link(self, &member->node))
+		accuses = symptom_towards(&member->node, self) == PEER_LOSSY_ALONE;
+		suffers = accuses || find_symptom(dataplane, self, &member->node) >= PEER_LOSSY;
+		if (accuses && yields_link(self, &member->node))
 			return true;
-		count++;
-		accusers += is_credible(cluster, &member->node, PEER_LOSSY);
+		/* A witness need not be on the data network. */
+		count += suffers || nodes_are_linked(self, &member->node);
+		if (!is_credible(cluster, &member->node, PEER_LOSSY))
+			continue;
+		accusers += accuses;
+		sufferers += suffers;
 	}
-	return 2 * accusers > count;
+	return accusers >= 2 && 2 * sufferers > count;
 }
 
 static void add_path(struct node_paths *paths, uint64_t id, uint32_t symptom)
@@ -90,12 +102,10 @@ void sickness_look(const struct cluster *cluster, const struct dataplane *datapl
 
 		if (member_may_run(cluster, member))
 			add_path(&health->paths, member->node.id,
-				 dataplane_peer_symptom(dataplane,
-							node_address_alias(&member->node.data),
-							node_session_token(self, &member->node)));
+				 find_symptom(dataplane, self, &member->node));
 	}
 	health->is_sick =
-		(self->health.is_sick || !is_swamped) && is_accused(cluster) &&
+		(self->health.is_sick || !is_swamped) && is_accused(cluster, dataplane) &&
 		(self->weight == 0 || cluster_count_running_takers(cluster, self->id) > 0);
 	if (health->is_sick && !self->health.is_sick)
 		log_warning(cluster_log(cluster), "cluster",
