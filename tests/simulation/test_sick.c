@@ -120,6 +120,13 @@ SCENE(an_hour_of_full_links_changes_nothing, .copies = 2)
 	}
 }
 
+SCENE(losses_behind_a_queue_leave_no_node_out, .copies = 2)
+{
+	sim->servers[2].sickness =
+		(struct sim_sickness){ .inbound_percent = 20, .queued_us = 15000 };
+	sick_node_expect_calm(sim, 30 * SECOND_US);
+}
+
 SCENE(nobody_is_left_out_if_all_are_sick, .copies = 2)
 {
 	for (uint32_t percent = 4; percent <= 16; percent *= 2) {
@@ -294,6 +301,7 @@ int main(void)
 		UNIT_TEST(senders_try_full_frames_again),
 		UNIT_TEST(an_hour_of_slight_loss_changes_nothing),
 		UNIT_TEST(an_hour_of_full_links_changes_nothing),
+		UNIT_TEST(losses_behind_a_queue_leave_no_node_out),
 		UNIT_TEST(nobody_is_left_out_if_all_are_sick),
 		UNIT_TEST(a_sick_node_hands_its_only_copies_over),
 		UNIT_TEST(a_sick_node_is_one_problem),
