@@ -22,9 +22,6 @@
 #define BURST 96u
 /* Frames that the port answers itself and that the queue has not received yet. More are lost, and asked for again. */
 #define ANSWERS_MAX 8u
-/* What the kernel takes in one message of several datagrams. */
-#define SEGMENTS_MAX 64u
-#define SEGMENTED_SIZE_MAX 65000u
 
 static_assert(RTE_PKTMBUF_HEADROOM >= WIRE_FORWARD_SIZE + PACKET_BEFORE_CLIENT_IPV6,
 	      "IPv6 addresses fit before a frame, also before one that is forwarded");
@@ -339,11 +336,12 @@ static bool is_arp(const struct rte_mbuf *mbuf)
 
 static bool fits_message(const struct message *message, const struct message *next)
 {
-	return !message->is_closed && !next->is_closed && message->frames < SEGMENTS_MAX &&
+	return !message->is_closed && !next->is_closed &&
+	       message->frames < PORT_SERIES_SEGMENTS_MAX &&
 	       node_address_equals(&message->to, &next->to) &&
 	       message->source_port == next->source_port && next->size > 0 &&
 	       next->size <= message->segment_size &&
-	       message->size + next->size <= SEGMENTED_SIZE_MAX;
+	       message->size + next->size <= PORT_SERIES_SIZE_MAX;
 }
 
 static struct node_address destination_of(const uint8_t *frame, bool is_ipv6)
@@ -525,6 +523,23 @@ uint16_t port_datagrams_transmit(struct port_datagrams *datagrams, uint16_t inde
 			break;
 	}
 	return done;
+}
+
+bool port_datagrams_send_series(const struct port_datagrams *datagrams, const struct rte_mbuf *like,
+				struct iovec *pieces, uint32_t count, uint16_t segment_size)
+{
+	const struct message message = { .to = destination_of(frame_of(like), datagrams->is_ipv6),
+					 .source_port = wire_get_u16(frame_of(like) +
+								     PACKET_AT_UDP_SOURCE) };
+	union socket_name name;
+	union control control;
+	struct msghdr header = { .msg_name = &name, .msg_iov = pieces, .msg_iovlen = count };
+
+	header.msg_namelen =
+		node_address_to_socket(&message.to, datagrams->is_ipv6 ? AF_INET6 : AF_INET, &name);
+	set_segment_size(&header, &control, segment_size);
+	return !datagrams->options.sends_singly &&
+	       sendmsg(socket_of(datagrams, &message), &header, MSG_DONTWAIT) > 0;
 }
 
 struct port_refused port_datagrams_take_refused(struct port_datagrams *datagrams, uint16_t index)
