@@ -93,8 +93,8 @@ struct item;
 bool copy_lane_put_item(struct copy_lane *lane, struct copy_name name, const struct item *item);
 
 /* Adds the PUT of a full part as a COPY of its own, and borrows the part until that COPY is
- * acknowledged. The part takes its room in the lane all the same, so a silent replica holds back no
- * more items than fit the lane. False: the part has to go by copy_lane_put().
+ * acknowledged. Borrowed parts count against the lane's size, so a silent replica holds back no
+ * more than that. False: the part has to go by copy_lane_put().
  */
 bool copy_lane_put_part(struct copy_lane *lane, struct copy_name name, struct item *part,
 			uint64_t turn);

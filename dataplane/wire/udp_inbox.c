@@ -44,16 +44,28 @@ static uint32_t packet_size_of(const struct mmsghdr *message)
 	return size > 0 ? (uint32_t)size : message->msg_len;
 }
 
+/* Long messages come two at a time, so that they are still in the CPU's cache when they are read. */
+static uint32_t count_to_fetch(const struct udp_inbox *inbox)
+{
+	for (uint32_t i = 0; i < inbox->count; i++) {
+		if (inbox->messages[i].size > BUFFER_SIZE / 2)
+			return 2;
+	}
+	return UDP_INBOX_MESSAGES;
+}
+
 void udp_inbox_fetch(struct udp_inbox *inbox, int fd)
 {
 	struct mmsghdr messages[UDP_INBOX_MESSAGES];
 	union control controls[UDP_INBOX_MESSAGES];
 	struct iovec vectors[UDP_INBOX_MESSAGES];
+	uint32_t wanted;
 	int count;
 
 	if (udp_inbox_has_packets(inbox))
 		return;
-	for (uint32_t i = 0; i < UDP_INBOX_MESSAGES; i++) {
+	wanted = count_to_fetch(inbox);
+	for (uint32_t i = 0; i < wanted; i++) {
 		vectors[i] = (struct iovec){ inbox->buffers + i * BUFFER_SIZE, BUFFER_SIZE };
 		messages[i].msg_hdr =
 			(struct msghdr){ .msg_name = &inbox->messages[i].from,
@@ -63,8 +75,9 @@ void udp_inbox_fetch(struct udp_inbox *inbox, int fd)
 					 .msg_control = &controls[i],
 					 .msg_controllen = sizeof(controls[i].bytes) };
 	}
-	count = recvmmsg(fd, messages, UDP_INBOX_MESSAGES, MSG_DONTWAIT, NULL);
+	count = recvmmsg(fd, messages, wanted, MSG_DONTWAIT, NULL);
 	inbox->count = (uint32_t)MAX(count, 0);
+	inbox->was_filled = inbox->count == wanted;
 	inbox->next = inbox->offset = 0;
 	for (uint32_t i = 0; i < inbox->count; i++) {
 		inbox->messages[i].size = messages[i].msg_len;

@@ -13,6 +13,8 @@
 /* Thread safety: one thread at a time uses an inbox. */
 struct udp_inbox {
 	uint8_t *buffers;
+	/* The last fetch has got all messages that it asked for. */
+	bool was_filled;
 	uint32_t count;  /* of the messages that were fetched */
 	uint32_t next;   /* the message that is being read ... */
 	uint32_t offset; /* ... and its bytes that were read */
@@ -54,7 +56,7 @@ static inline bool udp_inbox_has_packets(const struct udp_inbox *inbox)
 /* Whether the last fetch may have left messages in the socket. */
 static inline bool udp_inbox_was_filled(const struct udp_inbox *inbox)
 {
-	return inbox->count == UDP_INBOX_MESSAGES;
+	return inbox->was_filled;
 }
 
 /* Fetches messages without waiting, unless the inbox still has packets. */
