@@ -3,6 +3,7 @@
 #include "tests/simulation/sick_node.h"
 
 #include "controlplane/health/contract.h"
+#include "controlplane/placement/contract.h"
 #include "tests/simulation/sim_state.h"
 
 #define SECOND_US UINT64_C(1000000)
@@ -62,13 +63,31 @@ static uint64_t digest_entries(const struct sim *sim)
 	return digest;
 }
 
+static bool is_any_left_out(struct sim *sim)
+{
+	const struct cluster *cluster = sim->servers[0].node->cluster;
+
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		uint32_t count = 0;
+
+		for (uint32_t i = 1; i <= BACKUP_COUNT_MAX; i++)
+			count += partition_entry_life(cluster_entry(cluster, p), i)->id != 0;
+		if (count < cluster_backups_wanted(cluster))
+			return true;
+	}
+	return is_any_sick(sim);
+}
+
+/* A plan may still move replicas to even out memory, which never leaves a partition short of one. */
 void sick_node_expect_calm(struct sim *sim, uint64_t duration_us)
 {
+	const struct cluster *cluster = sim->servers[0].node->cluster;
+	const uint32_t plan = placement_plan(cluster)->number;
 	const uint64_t before = digest_entries(sim);
 
-	if (sim_run_for(sim, duration_us, is_any_sick))
+	if (sim_run_for(sim, duration_us, is_any_left_out))
 		sim_history_violate(&sim->history, INVARIANT, "a node is left out without need");
-	if (digest_entries(sim) != before)
+	if (digest_entries(sim) != before && placement_plan(cluster)->number == plan)
 		sim_history_violate(&sim->history, INVARIANT, "a copy that advances is given up");
 }
 

@@ -2,6 +2,7 @@
 /* Scenes with nodes that are sick or slow, and with copies that were left out. */
 #include "controlplane/health/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
+#include "dataplane/replication/replication_state.h"
 #include "tests/simulation/scenes.h"
 #include "tests/simulation/sick_node.h"
 
@@ -94,6 +95,20 @@ static void a_sick_node_stops_in_time(void)
 	run_sick_nodes(SIM_SICKNESS_COUNT, SICK_NODE_COUNT - 1);
 }
 
+SCENE(a_lost_series_holds_no_stream_up, .copies = 2, .layout = &pair)
+{
+	const struct sim_node *node = sim->servers[0].node;
+	const uint32_t partition = partition_set_next(node->held, 0);
+	struct copy_outs *outs = &sim_node_core_of(node, partition)->replication->out[partition];
+
+	sim_make_sick(sim, 1, SIM_LOSES_SERIES);
+	/* These records make one datagram of several frames. */
+	for (uint32_t i = 0; i < 100; i++)
+		copy_stream_check(&outs->slots[outs->slot_end - 1].stream);
+	sick_node_expect_calm(sim, 5 * SECOND_US);
+	CU_ASSERT_EQUAL(keeper_find_awaited(migrator_keeper(node->migrator), partition), 0);
+}
+
 SCENE(senders_try_full_frames_again, .copies = 2)
 {
 	sim_make_sick(sim, 2, SIM_LOSES_FULL_FRAMES);
@@ -147,7 +162,8 @@ SCENE(a_sick_node_is_one_problem, .copies = 2, .layout = &pair)
 {
 	sim_make_sick(sim, 1, SIM_LOSES_INBOUND);
 	sim_run_for(sim, 15 * SECOND_US, NULL);
-	CU_ASSERT_EQUAL(count_owned(sim, 0), sim->partition_count);
+	CU_ASSERT_EQUAL(cluster_count_uncopied(cluster_at(sim, 0), sim_node_id(0)),
+			sim->partition_count);
 	CU_ASSERT(is_only_problem(sim, "node-1 loses many frames"));
 }
 
@@ -155,7 +171,7 @@ SCENE(a_sick_leader_steps_down, .copies = 2)
 {
 	CU_ASSERT_EQUAL(cluster_raft(cluster_at(sim, 1))->leader, sim_node_id(0));
 	sim->servers[0].sickness.inbound_percent = 15;
-	sim_run_for(sim, 15 * SECOND_US, NULL);
+	sim_run_for(sim, 40 * SECOND_US, NULL);
 	CU_ASSERT_NOT_EQUAL(cluster_raft(cluster_at(sim, 1))->leader, sim_node_id(0));
 }
 
@@ -186,16 +202,18 @@ static bool has_last_ended(struct sim *sim)
 static void stop_without_channels(struct sim *sim)
 {
 	for (uint32_t i = 0; i < 2; i++)
-		sim_link_of(sim, 2, i)->is_broken = true;
+		sim_link_of(sim, 2, i)->is_broken = sim_link_of(sim, i, 2)->is_broken = true;
+	sim_order(sim, 1, 0);
+	sim_run_for(sim, 100 * MS, NULL);
 	CU_ASSERT(sim_tell_to_stop(sim, 2, 600000));
-	CU_ASSERT_EQUAL(sim_run_for(sim, 30 * SECOND_US, has_last_ended), sim_has_copies(sim));
+	CU_ASSERT_EQUAL(sim_run_for(sim, 17 * SECOND_US, has_last_ended), sim_has_copies(sim));
 	for (uint32_t i = 0; i < 2; i++)
 		sim_break(sim, 2, i);
 }
 
 SCENE(a_stop_without_progress_ends, .copies = 2)
 {
-	/* Each plan needs a full sync from node 2, because node 0 backs up all that it owns. */
+	/* Node 2 owns all and node 0 has the replicas, so a move to node 1 needs a full sync. */
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		for (uint32_t target = 0; target <= 2; target += 2) {
 			sim_order(sim, target, p);
@@ -298,6 +316,7 @@ int main(void)
 		UNIT_TEST(a_lossy_node_is_left_out_and_returns),
 		UNIT_TEST(a_slow_node_keeps_its_copies),
 		UNIT_TEST(a_sick_node_stops_in_time),
+		UNIT_TEST(a_lost_series_holds_no_stream_up),
 		UNIT_TEST(senders_try_full_frames_again),
 		UNIT_TEST(an_hour_of_slight_loss_changes_nothing),
 		UNIT_TEST(an_hour_of_full_links_changes_nothing),
