@@ -151,12 +151,13 @@ static uint32_t evict_ahead(struct shard *shard, uint32_t work_max)
 	if (item_memory_is_in_debt(shard->memory) && shard->reserve.slab_bytes < DEBT_STEP_BYTES)
 		shard->reserve.slab_bytes = DEBT_STEP_BYTES;
 	memory_state(shard, &memory);
-	retired_enough =
-		shard->retired_bytes + eviction_deficit(&shard->reserve, &memory, shard->now_ms);
+	retired_enough = shard->retired_bytes + shard->held_bytes +
+			 eviction_deficit(&shard->reserve, &memory, shard->now_ms);
 	item_pool_want_slabs(shard->pool, eviction_slabs_wanted(&shard->reserve, &memory));
-	if (shard->retired_bytes < retired_enough)
+	if (shard->retired_bytes + shard->held_bytes < retired_enough)
 		shard->full_until_ms = shard->now_ms + FULL_MS;
-	while (shard->retired_bytes < retired_enough && work < work_max * SLICE_EVICTION_FACTOR)
+	while (shard->retired_bytes + shard->held_bytes < retired_enough &&
+	       work < work_max * SLICE_EVICTION_FACTOR)
 		work += shard_evict(shard, work_max);
 	return work;
 }

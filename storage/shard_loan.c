@@ -37,8 +37,9 @@ static uint64_t bytes_requested(const struct shard *shard)
 
 enum status shard_loan_room(const struct shard *shard, uint32_t size)
 {
-	if (!shard->loan.is_open ||
-	    bytes_requested(shard) + size <= shard->loan.bytes_before + shard->retired_bytes)
+	if (!shard->loan.is_open || bytes_requested(shard) + size <= shard->loan.bytes_before +
+									     shard->retired_bytes +
+									     shard->held_bytes)
 		return STATUS_OK;
 	return shard_is_sweeping(shard) ? STATUS_RETRY : STATUS_NO_SPACE;
 }

@@ -381,6 +381,8 @@ static void unwrap_limited(struct godwit *client, const struct client_session *s
 	reply->value_size -= WIRE_PART_TOTAL_SIZE;
 	if (reply->value_size - flags_size == total)
 		return;
+	/* The bytes of the value must not be taken for an outline. */
+	reply->value_size = 0;
 	reply->status = WIRE_TOO_LARGE;
 	client_request_note_value_size(client, MIN(total, session->path.size_max), true);
 }

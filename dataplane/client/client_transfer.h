@@ -54,7 +54,7 @@ struct client_session;
 struct godwit;
 
 /* Begins to read the parts of a GET that was just queued, if its value is expected to be large.
- * The GET is sent too, so a wrong guess delays nothing, and the node counts hits and misses.
+ * The GET is sent too, so a wrong guess costs no round trip, and the node counts hits and misses.
  */
 void client_transfer_guess(struct godwit *client, struct client_operation *operation);
 

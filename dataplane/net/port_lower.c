@@ -58,6 +58,8 @@ struct port_kernel_queues port_lower_queues(const char *name)
 
 static void switch_off(const char *name, const char *feature, uint32_t bit, uint32_t words)
 {
+	/* The node tries again each second, and says only once that it is in vain. */
+	static bool has_warned;
 	union {
 		struct ethtool_sfeatures head;
 		struct ethtool_set_features_block room[1 + WORDS_MAX];
@@ -70,7 +72,7 @@ static void switch_off(const char *name, const char *feature, uint32_t bit, uint
 		RTE_LOG(WARNING, USER2,
 			"%s of %s is now off, because it joins the node's datagrams\n", feature,
 			name);
-	else
+	else if (!__atomic_exchange_n(&has_warned, true, __ATOMIC_RELAXED))
 		RTE_LOG(WARNING, USER2,
 			"%s joins the node's datagrams, which loses them: run 'ethtool -K %s %s "
 			"off'\n",
