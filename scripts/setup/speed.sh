@@ -105,7 +105,7 @@ measure_load() {
 		return
 	fi
 	for percent in 50 80; do
-		generate "${SPEED_PEAK[0]}" "${options[@]}" --rate $((SPEED_PEAK[1] * percent / 100 + 1))
+		generate "${SPEED_PEAK[0]}" "${options[@]}" --timeout 20ms --rate $((SPEED_PEAK[1] * percent / 100 + 1))
 		latencies+=("$(awk -v name="${name::3}" '$1 == name && NF == 10 { printf "%.0f/%.0f/%.0f", $6, $8, $9 }
 			$1 == "result" && $2 == "valid" { is_valid = 1 } END { print is_valid ? "" : "?" }' "$REPORT_WORK/load")")
 	done
