@@ -27,7 +27,7 @@ struct cluster_dispatch {
 	uint64_t tick_at_ms;
 	/* act() sets these if the state that gossip has just received asks for an answer, and cluster_take_state() returns them. */
 	bool is_answer_wanted;
-	enum gossip_scope answer_scope;
+	struct gossip_extent answer;
 };
 
 static struct cluster_dispatch *dispatch_of(const struct cluster *cluster)
@@ -99,7 +99,7 @@ static void act(struct cluster *cluster, const struct gossip_action *action)
 		return;
 	case GOSSIP_REPLY_STATE:
 		dispatch_of(cluster)->is_answer_wanted = true;
-		dispatch_of(cluster)->answer_scope = action->scope;
+		dispatch_of(cluster)->answer = (struct gossip_extent){ action->scope, action->id };
 		return;
 	case GOSSIP_JOINED:
 		cluster_became_member(cluster);
@@ -233,14 +233,14 @@ void cluster_take_datagram(struct cluster *cluster, const struct node_address *f
 }
 
 bool cluster_take_state(struct cluster *cluster, const uint8_t *bytes, size_t size,
-			enum gossip_scope *scope)
+			struct gossip_extent *extent)
 {
 	dispatch_of(cluster)->is_answer_wanted = false;
 	cluster_run(cluster,
 		    &(struct gossip_event){ .kind = GOSSIP_STATE, .bytes = bytes, .size = size });
 	first_table_follow_state(cluster);
 	old_state_follow_state(cluster);
-	*scope = dispatch_of(cluster)->answer_scope;
+	*extent = dispatch_of(cluster)->answer;
 	return dispatch_of(cluster)->is_answer_wanted;
 }
 

@@ -31,10 +31,10 @@ void cluster_take_datagram(struct cluster *cluster, const struct node_address *f
 			   const uint8_t *bytes, size_t size);
 
 /* Merges the state that another node has sent in an exchange. Returns true if that node asks for this node's state in return,
- * and '*scope' then says how much of it.
+ * and '*extent' then says how much of it.
  */
 bool cluster_take_state(struct cluster *cluster, const uint8_t *bytes, size_t size,
-			enum gossip_scope *scope);
+			struct gossip_extent *extent);
 
 /* The host calls this when an exchange that the cluster began with 'to' has ended. 'close' says why it failed. It is NULL after
  * a success, and the host must then have passed the answer to cluster_take_state() right before. This must not be called from

@@ -72,10 +72,10 @@ static void on_timeout(evutil_socket_t fd, short events, void *context)
 	fail(context, BUS_CLOSE_TIMEOUT);
 }
 
-static int send_state(struct exchange *exchange, bool is_request, enum gossip_scope scope)
+static int send_state(struct exchange *exchange, bool is_request, struct gossip_extent extent)
 {
 	struct cluster_exchange *owner = exchange->owner;
-	int size = owner->host.state(owner->host.context, is_request, scope, owner->bytes,
+	int size = owner->host.state(owner->host.context, is_request, extent, owner->bytes,
 				     GOSSIP_STATE_SIZE_MAX);
 
 	if (size <= 0)
@@ -98,7 +98,7 @@ static void on_opened(void *context, struct bus_channel *channel)
 	exchange->has_sent = true;
 	(void)channel;
 	start_clock(exchange);
-	if (send_state(exchange, true, exchange->scope) != 0)
+	if (send_state(exchange, true, (struct gossip_extent){ .scope = exchange->scope }) != 0)
 		fail(exchange, BUS_CLOSE_NO_MEMORY);
 }
 
@@ -107,10 +107,10 @@ static void on_answer(void *context, struct bus_channel *channel, const uint8_t 
 {
 	struct exchange *exchange = context;
 	struct cluster_exchange *owner = exchange->owner;
-	enum gossip_scope scope;
+	struct gossip_extent extent;
 
 	(void)channel;
-	owner->host.take(owner->host.context, bytes, size, &scope);
+	owner->host.take(owner->host.context, bytes, size, &extent);
 	finish(exchange, NULL);
 }
 
@@ -120,11 +120,11 @@ static void on_request(void *context, struct bus_channel *channel, const uint8_t
 {
 	struct exchange *exchange = context;
 	struct cluster_exchange *owner = exchange->owner;
-	enum gossip_scope scope;
+	struct gossip_extent extent;
 
 	(void)channel;
-	if (!owner->host.take(owner->host.context, bytes, size, &scope) ||
-	    send_state(exchange, false, scope) != 0)
+	if (!owner->host.take(owner->host.context, bytes, size, &extent) ||
+	    send_state(exchange, false, extent) != 0)
 		finish(exchange, NULL);
 }
 

@@ -21,10 +21,11 @@
 struct cluster_exchange_host {
 	void *context;
 	/* This node's state; as gossip_state(). */
-	int (*state)(void *context, bool is_request, enum gossip_scope scope, uint8_t *bytes,
+	int (*state)(void *context, bool is_request, struct gossip_extent extent, uint8_t *bytes,
 		     size_t size_max);
-	/* The other side's state. Returns true when it asks for an answer, of '*scope'. */
-	bool (*take)(void *context, const uint8_t *bytes, size_t size, enum gossip_scope *scope);
+	/* The other side's state. Returns true when it asks for an answer, of '*extent'. */
+	bool (*take)(void *context, const uint8_t *bytes, size_t size,
+		     struct gossip_extent *extent);
 	/* An exchange begun here is over: 'close' tells why it failed, NULL = it went well. */
 	void (*done)(void *context, const struct node_address *to,
 		     const struct cluster_exchange_purpose *purpose, const struct bus_close *close);

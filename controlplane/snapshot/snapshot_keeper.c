@@ -329,7 +329,7 @@ static bool must_note_members(const struct snapshot_keeper *keeper)
 static int plan_members(struct snapshot_keeper *keeper)
 {
 	uint8_t *state = malloc(SNAPSHOT_NOTE_STATE_SIZE);
-	int size = state ? cluster_give_state(keeper->options.cluster, false, GOSSIP_SCOPE_ALL,
+	int size = state ? cluster_give_state(keeper->options.cluster, false, GOSSIP_EXTENT_ALL,
 					      state + SNAPSHOT_ROOM_BEFORE, GOSSIP_STATE_SIZE_MAX)
 			 : -ENOMEM;
 
@@ -542,7 +542,7 @@ static void confirm_with_state(struct snapshot_keeper *keeper)
 	int size = state ? 0 : -ENOMEM;
 
 	if (state && stays_member(cluster))
-		size = cluster_give_state(cluster, false, GOSSIP_SCOPE_ALL, state,
+		size = cluster_give_state(cluster, false, GOSSIP_EXTENT_ALL, state,
 					  GOSSIP_STATE_SIZE_MAX);
 	keeper->member_changes_planned = keeper->member_changes;
 	keeper->cluster_planned = size > 0 ? gossip_cluster_id(cluster_gossip(cluster)) : 0;

@@ -65,7 +65,8 @@ static struct gossip_actions give_state(struct gossip *from, struct gossip *to, 
 					enum gossip_scope scope)
 {
 	struct gossip_event event = { .kind = GOSSIP_STATE, .bytes = state_bytes };
-	int size = gossip_state(from, is_request, scope, NULL, state_bytes, sizeof(state_bytes));
+	int size = gossip_state(from, is_request, (struct gossip_extent){ .scope = scope }, NULL,
+				state_bytes, sizeof(state_bytes));
 
 	CU_ASSERT_TRUE_FATAL(size > 0);
 	event.size = (size_t)size;
@@ -157,7 +158,7 @@ static bool brings_its_members(bool is_seed_whole, bool has_seed_left)
 	take(other, &found);
 	give_state(other, earlier, true, GOSSIP_SCOPE_ALL);
 	remember.size =
-		(size_t)gossip_state(earlier, false, GOSSIP_SCOPE_ALL, NULL, file, sizeof(file));
+		(size_t)gossip_state(earlier, false, GOSSIP_EXTENT_ALL, NULL, file, sizeof(file));
 	if (is_seed_whole)
 		gossip_note_lease(first);
 	if (has_seed_left)
@@ -197,6 +198,7 @@ static void test_a_joiner_learns_members_and_map(void)
 	action = find(actions, GOSSIP_REPLY_STATE);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(action);
 	CU_ASSERT_TRUE(node_address_equals(&action->to, &gossip_self(joiner)->control));
+	CU_ASSERT_EQUAL(action->id, gossip_self(joiner)->id);
 	action = find(actions, GOSSIP_MEMBER_CHANGED);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(action);
 	CU_ASSERT_EQUAL(action->id, 2);
@@ -666,7 +668,7 @@ static size_t keep_state_of_second(struct gossip *first)
 	give_state(first, second, false, GOSSIP_SCOPE_ALL);
 	gossip_set_owner(second,
 			 &(struct partition_owner){ .partition = 5, .epoch = 2, .owner = 2 });
-	size = gossip_state(second, false, GOSSIP_SCOPE_ALL, NULL, kept, sizeof(kept));
+	size = gossip_state(second, false, GOSSIP_EXTENT_ALL, NULL, kept, sizeof(kept));
 	CU_ASSERT_TRUE_FATAL(size > 0);
 	gossip_destroy(second);
 	return (size_t)size;
