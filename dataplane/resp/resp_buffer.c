@@ -2,6 +2,8 @@
 /* A buffer doubles while it is small, and then grows in equal steps. */
 #include "dataplane/resp/resp_buffer.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #define GROWTH_MAX 65536u
@@ -29,6 +31,19 @@ void resp_buffer_add(struct front_host *host, struct resp_buffer *buffer, const 
 		return;
 	memcpy(buffer->bytes + buffer->size, bytes, size);
 	buffer->size += (uint32_t)size;
+}
+
+void resp_buffer_print(struct front_host *host, struct resp_buffer *buffer, const char *format, ...)
+{
+	va_list arguments;
+	char text[512];
+	int size;
+
+	va_start(arguments, format);
+	size = vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	assert((size_t)size < sizeof(text));
+	resp_buffer_add(host, buffer, text, (size_t)size);
 }
 
 void resp_buffer_prepend(struct front_host *host, struct resp_buffer *buffer,

@@ -17,6 +17,9 @@ struct resp_buffer {
 bool resp_buffer_reserve(struct front_host *host, struct resp_buffer *buffer, size_t size);
 void resp_buffer_add(struct front_host *host, struct resp_buffer *buffer, const void *bytes,
 		     size_t size);
+/* Adds formatted text of less than 512 bytes. */
+__attribute__((format(printf, 3, 4))) void
+resp_buffer_print(struct front_host *host, struct resp_buffer *buffer, const char *format, ...);
 /* Puts the bytes of 'head' before those of the buffer, without a second copy of these, and clears 'head'. */
 void resp_buffer_prepend(struct front_host *host, struct resp_buffer *buffer,
 			 struct resp_buffer *head);

@@ -3,7 +3,6 @@
 #include "dataplane/resp/resp_cluster.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 
 #include "dataplane/resp/resp_redirect.h"
@@ -21,18 +20,7 @@ struct page {
 	} ranges[PARTITION_COUNT_MAX];
 };
 
-__attribute__((format(printf, 2, 3))) static void say(struct page *page, const char *format, ...)
-{
-	va_list arguments;
-	char text[512];
-	int size;
-
-	va_start(arguments, format);
-	size = vsnprintf(text, sizeof(text), format, arguments);
-	va_end(arguments);
-	assert((size_t)size < sizeof(text));
-	resp_buffer_add(page->session->front.host, &page->buffer, text, (size_t)size);
-}
+#define SAY(page, ...) resp_buffer_print((page)->session->front.host, &(page)->buffer, __VA_ARGS__)
 
 static void add(struct page *page, struct resp_reply reply)
 {
@@ -77,14 +65,14 @@ static void say_slots(struct page *page)
 {
 	const uint32_t mentions = page->session->is_resp3 ? 1 : 2;
 
-	say(page, "*%u\r\n", page->range_count);
+	SAY(page, "*%u\r\n", page->range_count);
 	for (const struct range *at = page->ranges; at < page->ranges + page->range_count; at++) {
 		const struct client_endpoint endpoint =
 			resp_redirect_endpoint(&page->session->front, at->node);
 
-		say(page, "*%u\r\n:%u\r\n:%u\r\n", 2 + mentions, at->first, at->last);
+		SAY(page, "*%u\r\n:%u\r\n:%u\r\n", 2 + mentions, at->first, at->last);
 		for (uint32_t i = 0; i < mentions; i++)
-			say(page, "*3\r\n$%zu\r\n%s\r\n:%u\r\n$40\r\n" ID_FORMAT "\r\n",
+			SAY(page, "*3\r\n$%zu\r\n%s\r\n:%u\r\n$40\r\n" ID_FORMAT "\r\n",
 			    strlen(endpoint.host), endpoint.host, endpoint.port,
 			    page->route->contacts[at->node].id);
 	}
@@ -94,14 +82,14 @@ static void say_node(struct page *page, uint16_t node)
 {
 	const struct client_endpoint endpoint = resp_redirect_endpoint(&page->session->front, node);
 
-	say(page, ID_FORMAT " %s:%u@0 %smaster - 0 0 %u connected", page->route->contacts[node].id,
+	SAY(page, ID_FORMAT " %s:%u@0 %smaster - 0 0 %u connected", page->route->contacts[node].id,
 	    endpoint.host, endpoint.port, node == page->route->self ? "myself," : "",
 	    page->route->map_version);
 	for (const struct range *at = page->ranges; at < page->ranges + page->range_count; at++) {
 		if (at->node == node)
-			say(page, " %u-%u", at->first, at->last);
+			SAY(page, " %u-%u", at->first, at->last);
 	}
-	say(page, "\n");
+	SAY(page, "\n");
 }
 
 static void say_nodes(struct page *page)
@@ -125,7 +113,7 @@ static void say_info(struct page *page)
 		if (route->owners[partition] == WIRE_MAP_NO_OWNER)
 			failed += WIRE_SLOT_COUNT / route->partition_count;
 	}
-	say(page,
+	SAY(page,
 	    "cluster_state:ok\r\ncluster_slots_assigned:%u\r\ncluster_slots_ok:%u\r\n"
 	    "cluster_slots_pfail:0\r\ncluster_slots_fail:%u\r\ncluster_known_nodes:%u\r\n"
 	    "cluster_size:%u\r\ncluster_current_epoch:%u\r\ncluster_my_epoch:%u\r\n",
@@ -151,7 +139,7 @@ static struct resp_reply answer_cluster(struct page *page, const struct resp_com
 	else if (is_subcommand(command, "info", 2))
 		say_info(page);
 	else if (is_subcommand(command, "myid", 2))
-		say(page, "$40\r\n" ID_FORMAT "\r\n", page->route->contacts[page->route->self].id);
+		SAY(page, "$40\r\n" ID_FORMAT "\r\n", page->route->contacts[page->route->self].id);
 	else
 		return resp_error(
 			"ERR unknown subcommand or wrong number of arguments: CLUSTER has "
@@ -171,11 +159,11 @@ static void say_rule(struct page *page, const struct resp_rule *rule)
 
 	if (keys.first != 0 && rule->verb != RESP_WATCH)
 		flag = rule->verb < RESP_WATCH ? "readonly" : "write";
-	say(page, "*%d\r\n$%zu\r\n%s\r\n:%d\r\n*1\r\n+%s\r\n", page->session->is_resp3 ? 10 : 6,
+	SAY(page, "*%d\r\n$%zu\r\n%s\r\n:%d\r\n*1\r\n+%s\r\n", page->session->is_resp3 ? 10 : 6,
 	    strlen(rule->name), rule->name, rule->arity, flag);
-	say(page, ":%d\r\n:%d\r\n:%d\r\n", keys.first, keys.last, keys.step);
+	SAY(page, ":%d\r\n:%d\r\n:%d\r\n", keys.first, keys.last, keys.step);
 	if (page->session->is_resp3)
-		say(page, "*0\r\n*0\r\n*0\r\n*0\r\n");
+		SAY(page, "*0\r\n*0\r\n*0\r\n*0\r\n");
 }
 
 static struct resp_reply answer_command(struct page *page, const struct resp_command *command)
@@ -192,7 +180,7 @@ static struct resp_reply answer_command(struct page *page, const struct resp_com
 			"COUNT and INFO");
 	if (command->count > 2)
 		count = command->count - 2;
-	say(page, "*%u\r\n", count);
+	SAY(page, "*%u\r\n", count);
 	for (uint32_t i = 0; i < count; i++) {
 		const struct resp_rule *rule =
 			command->count > 2 ? resp_rule_find(command->words[2 + i]) : &rules[i];

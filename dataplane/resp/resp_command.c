@@ -93,6 +93,7 @@ static const struct resp_rule rules[] = {
 const struct resp_rule *resp_rules(uint32_t *count)
 {
 	*count = RTE_DIM(rules) - 2;
+	assert(strcmp(rules[*count].name, "post") == 0);
 	return rules;
 }
 

@@ -3,7 +3,6 @@
 #include "dataplane/resp/resp_local.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -186,26 +185,17 @@ static struct resp_reply answer_time(const struct resp_session *session)
 struct page {
 	const struct resp_command *command;
 	bool is_wanted; /* the section that is being written */
-	size_t size;
-	char text[2048];
+	struct front_host *host;
+	struct resp_buffer buffer;
 };
 
-__attribute__((format(printf, 2, 3))) static void say(struct page *page, const char *format, ...)
-{
-	size_t room = sizeof(page->text) - page->size;
-	va_list arguments;
-	size_t size;
-
-	va_start(arguments, format);
-	size = (size_t)vsnprintf(page->text + page->size, room, format, arguments);
-	va_end(arguments);
-	if (page->is_wanted && size < room)
-		page->size += size;
-}
+#define SAY(page, ...)                                                                             \
+	((page)->is_wanted ? resp_buffer_print((page)->host, &(page)->buffer, __VA_ARGS__)         \
+			   : (void)0)
 
 static void say_number(struct page *page, const char *name, uint64_t number)
 {
-	say(page, "%s:%" PRIu64 "\r\n", name, number);
+	SAY(page, "%s:%" PRIu64 "\r\n", name, number);
 }
 
 static void begin_section(struct page *page, const char *name)
@@ -218,7 +208,8 @@ static void begin_section(struct page *page, const char *name)
 				   resp_word_is(word, "default") ||
 				   resp_word_is(word, "everything");
 	}
-	say(page, "%s# %c%s\r\n", page->size > 0 ? "\r\n" : "", name[0] - 'a' + 'A', name + 1);
+	SAY(page, "%s# %c%s\r\n", page->buffer.size > 0 ? "\r\n" : "", name[0] - 'a' + 'A',
+	    name + 1);
 }
 
 static void say_statistics(struct page *page, const uint64_t *sums)
@@ -240,13 +231,13 @@ static struct resp_reply answer_info(const struct front_session *front,
 				     const struct resp_command *command)
 {
 	const struct front_node *node = front->host->node;
-	struct page page = { .command = command };
+	struct page page = { .command = command, .host = front->host };
 	struct front_totals totals;
 	struct resp_reply reply;
 
 	front_node_add_up(node, FRONT_RESP, &totals);
 	begin_section(&page, "server");
-	say(&page, "redis_version:%s\r\ngodwit_version:%s\r\nredis_mode:%s\r\n", REDIS_VERSION,
+	SAY(&page, "redis_version:%s\r\ngodwit_version:%s\r\nredis_mode:%s\r\n", REDIS_VERSION,
 	    GODWIT_VERSION, mode_of(front));
 	say_number(&page, "process_id", (uint64_t)getpid());
 	say_number(&page, "tcp_port", front_client_is_unix(front->server) ? 0 : front->server.port);
@@ -259,21 +250,25 @@ static struct resp_reply answer_info(const struct front_session *front,
 	say_number(&page, "blocked_clients", 0);
 	begin_section(&page, "memory");
 	say_number(&page, "used_memory", totals.item_bytes);
-	say(&page, "used_memory_human:%.2fM\r\n", (double)totals.item_bytes / (1 << 20));
+	SAY(&page, "used_memory_human:%.2fM\r\n", (double)totals.item_bytes / (1 << 20));
 	say_number(&page, "maxmemory", node->memory_limit_bytes);
-	say(&page, "maxmemory_policy:%s\r\n", node->settings.evicts ? "allkeys-lru" : "noeviction");
+	SAY(&page, "maxmemory_policy:%s\r\n", node->settings.evicts ? "allkeys-lru" : "noeviction");
 	begin_section(&page, "persistence");
 	say_number(&page, "loading", 0);
 	say_statistics(&page, totals.sums);
 	begin_section(&page, "replication");
-	say(&page, "role:master\r\nconnected_slaves:0\r\n");
+	SAY(&page, "role:master\r\nconnected_slaves:0\r\n");
 	begin_section(&page, "cluster");
 	say_number(&page, "cluster_enabled", resp_is_cluster_client(front));
 	begin_section(&page, "keyspace");
 	if (totals.items > 0)
-		say(&page, "db0:keys=%" PRIu64 ",expires=0,avg_ttl=0\r\n", totals.items);
-	reply = resp_string(page.text, page.size);
+		SAY(&page, "db0:keys=%" PRIu64 ",expires=0,avg_ttl=0\r\n", totals.items);
+	reply = resp_string(page.buffer.bytes ? page.buffer.bytes : (const void *)"",
+			    page.buffer.size);
+	if (page.buffer.has_failed)
+		reply = resp_no_room();
 	resp_reply_keep(front->host, &reply);
+	resp_buffer_clear(front->host, &page.buffer);
 	return reply;
 }
 
