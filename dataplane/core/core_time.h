@@ -10,6 +10,7 @@
 
 #include <rte_cycles.h>
 
+#include "dataplane/core/core_lease.h"
 #include "dataplane/core/core_state.h"
 
 /* Returns the item time by 'told_shift_ms' under a lease that ends at 'until_ms'. A shorter jump
@@ -20,7 +21,9 @@ static inline uint64_t core_time_under_lease(struct core *core, uint64_t until_m
 {
 	const uint64_t item_ms = core->now_ms + core->told_shift_ms;
 
-	core->is_time_held = core->now_ms >= until_ms;
+	core->is_time_held = core->now_ms >= (until_ms & ~CORE_LEASE_UNFENCED) &&
+			     (!(until_ms & CORE_LEASE_UNFENCED) ||
+			      item_ms > core->leased_item_ms + CORE_LEASE_LEAP_MS);
 	if (core->leased_item_ms == 0 ||
 	    (!core->is_time_held && core->leased_item_ms - item_ms > SHARD_CLOCK_AHEAD_MS_MAX))
 		core->leased_item_ms = item_ms;

@@ -206,6 +206,12 @@ SCENE(one_of_two_clocks_jumps, WITH_SESSIONS, .copies = 1, .node_count = 2)
 	step_each_clock(sim, HOUR_MS, 1, 3);
 }
 
+SCENE(a_jump_ends_no_item_without_fencing, WITH_SESSIONS, .copies = 1, .node_count = 3,
+      .is_unfenced = true)
+{
+	step_each_clock(sim, HOUR_MS, 1, 3);
+}
+
 SCENE(small_steps_do_not_add_up, WITH_SESSIONS, .copies = 2, .node_count = 3)
 {
 	step_each_clock(sim, 40, 200, 600);
@@ -295,6 +301,7 @@ int main(void)
 		UNIT_TEST(datagrams_from_before_a_blackout_set_no_clock),
 		UNIT_TEST(a_clock_that_jumps_ends_no_item),
 		UNIT_TEST(one_of_two_clocks_jumps),
+		UNIT_TEST(a_jump_ends_no_item_without_fencing),
 		UNIT_TEST(small_steps_do_not_add_up),
 		UNIT_TEST(jumps_of_the_voters_expire_no_member_early),
 		UNIT_TEST(a_jump_of_a_replica_shortens_no_lease),

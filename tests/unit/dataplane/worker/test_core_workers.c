@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dataplane/core/core_lease.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/worker/core_loop.h"
 #include "storage/shard_state.h"
@@ -571,6 +572,27 @@ static void a_node_whose_time_is_over_answers_for_nothing_of_its_own(void)
 	story_end(&story);
 }
 
+static void without_fencing_only_a_leap_makes_requests_wait(void)
+{
+	struct story story;
+	char key[16];
+
+	story_begin(&story, 0);
+	key_of(&story, 0, 0, key);
+	story.node.shared->serves_until_ms =
+		CORE_LEASE_UNFENCED | (story.node.cores[0]->now_ms + 600);
+	for (uint32_t i = 0; i < 20; i++) {
+		unit_node_advance(&story.node, 500);
+		CU_ASSERT_EQUAL(one(&story, 0, unit_operation(WIRE_SET, key, "v")).status, WIRE_OK);
+	}
+	unit_node_advance(&story.node, 6000);
+	CU_ASSERT_EQUAL(one(&story, 0, unit_operation(WIRE_GET, key, NULL)).status, WIRE_RETRY);
+	story.node.shared->serves_until_ms += 20000;
+	unit_node_advance(&story.node, 0);
+	CU_ASSERT_EQUAL(one(&story, 0, unit_operation(WIRE_GET, key, NULL)).status, WIRE_OK);
+	story_end(&story);
+}
+
 /* The address needs 12 bytes more than the reply's minimum: without room it is left out, never overrun. */
 static void many_refusals_fit_their_datagram(void)
 {
@@ -650,6 +672,7 @@ int main(void)
 		UNIT_TEST(a_node_whose_time_is_over_answers_for_nothing_of_its_own),
 		UNIT_TEST(a_partition_taken_empty_numbers_its_writes_from_then),
 		UNIT_TEST(each_core_counts_what_it_executes_of_a_partition),
+		UNIT_TEST(without_fencing_only_a_leap_makes_requests_wait),
 		UNIT_TEST(many_refusals_fit_their_datagram),
 		{ NULL, NULL },
 	};
