@@ -9,11 +9,17 @@
 #include <unistd.h>
 
 #include "controlplane/ctl/item_arguments.h"
+#include "dataplane/client/client_operation.h"
 #include "dataplane/wire/wire_partition.h"
 
 #define HASH_COUNT (1u << 31)
 #define BUCKET_COUNT (8 * TRANSFER_COUNT_MAX)
-/* A node counts a time to live from when the value has arrived. After a slice that took longer, the expiry is set again. */
+/* The item clock is read so many times, and the fastest answer counts for so long. */
+#define CLOCK_READINGS 3u
+#define CLOCK_VALID_MS 10000u
+/* A cluster that takes no dates counts a time to live from when the value has arrived. After a
+ * slice that took longer than this, the expiry is set again.
+ */
 #define LATE_MS 500u
 /* Such a correction may be late itself. */
 #define CORRECTIONS_MAX 2u
@@ -33,6 +39,11 @@ struct import {
 	struct transfer *transfer;
 	struct import_job *job;
 
+	bool sends_dates;
+	/* The cluster's item clock is at least so far ahead of this host's wall clock. */
+	int64_t clock_ahead_ms;
+	uint64_t clock_read_ms;
+
 	/* The batch may have so many further rounds of corrections. */
 	uint32_t corrections_left;
 	size_t count;
@@ -42,6 +53,49 @@ struct import {
 	uint8_t bytes[TRANSFER_BYTES_MAX];
 };
 
+/* ---- the cluster's clock ---- */
+
+static bool describe_reading(void *context, size_t i, struct godwit_operation *operation,
+			     size_t *reply_size)
+{
+	const struct import *import = context;
+
+	(void)reply_size;
+	operation->opcode = GODWIT_OP_TTL | CLIENT_OP_BY_CLOCK;
+	operation->key = import->entries[i].item.key;
+	operation->key_size = import->entries[i].item.key_size;
+	return true;
+}
+
+static void take_reading(void *context, size_t i, const struct godwit_result *result)
+{
+	struct import *import = context;
+
+	(void)i;
+	import->clock_ahead_ms =
+		MAX(import->clock_ahead_ms, (int64_t)(result->ttl_ms - import->transfer->now_ms));
+}
+
+/* Returns false after a failure. It is none that a cluster refuses to tell its clock. */
+static bool read_clock(struct import *import)
+{
+	const struct transfer_job reading = { 1, import, describe_reading, take_reading };
+	struct transfer *transfer = import->transfer;
+	bool has_dates = false;
+
+	for (size_t i = 0; i < import->count; i++)
+		has_dates |= import->entries[i].item.expires_at_ms != 0;
+	if (!has_dates || command_unix_ms() - import->clock_read_ms < CLOCK_VALID_MS)
+		return true;
+	import->clock_ahead_ms = INT64_MIN;
+	import->sends_dates = true;
+	for (uint32_t i = 0; i < CLOCK_READINGS && import->sends_dates; i++)
+		import->sends_dates = transfer_run(transfer, &reading);
+	import->clock_read_ms = transfer->now_ms;
+	return import->sends_dates || transfer->status == GODWIT_UNSUPPORTED ||
+	       transfer->status == GODWIT_BAD_REQUEST || transfer->status == GODWIT_DENIED;
+}
+
 /* ---- storing a batch ---- */
 
 /* The item is stored and expires at once, if its time is over: an earlier value must not stay in its place. */
@@ -49,7 +103,7 @@ static void describe(const struct import *import, struct entry *entry, enum godw
 		     struct godwit_operation *operation)
 {
 	const struct item_line *item = &entry->item;
-	uint64_t now_ms = import->transfer->now_ms;
+	uint64_t now_ms = import->transfer->now_ms, ttl_ms = item->ttl_ms;
 
 	entry->has_expired = item->expires_at_ms != 0 && item->expires_at_ms <= now_ms;
 	operation->opcode = entry->has_expired ? GODWIT_OP_DELETE : opcode;
@@ -57,9 +111,14 @@ static void describe(const struct import *import, struct entry *entry, enum godw
 	operation->key_size = item->key_size;
 	if (entry->has_expired)
 		return;
-	godwit_operation_set_ttl(operation, item->expires_at_ms ? MIN(item->expires_at_ms - now_ms,
-								      GODWIT_TTL_MS_MAX)
-								: item->ttl_ms);
+	if (item->expires_at_ms != 0)
+		ttl_ms = MIN(item->expires_at_ms - now_ms, GODWIT_TTL_MS_MAX);
+	if (item->expires_at_ms != 0 && import->sends_dates) {
+		operation->opcode |= CLIENT_OP_BY_CLOCK;
+		operation->initial = MAX((int64_t)(now_ms + ttl_ms) + import->clock_ahead_ms, 1);
+	} else {
+		godwit_operation_set_ttl(operation, ttl_ms);
+	}
 	if (opcode == GODWIT_OP_TOUCH)
 		return;
 	operation->value = item->value;
@@ -120,7 +179,8 @@ static void take_write(void *context, size_t i, const struct godwit_result *resu
 	struct import *import = context;
 	struct entry *entry = &import->entries[i];
 	const bool is_late = result->status == GODWIT_OK && entry->item.expires_at_ms != 0 &&
-			     !entry->has_expired && import->transfer->took_ms > LATE_MS;
+			     !entry->has_expired && !import->sends_dates &&
+			     import->transfer->took_ms > LATE_MS;
 
 	entry->version = result->version;
 	if (result->status == GODWIT_EXISTS_ALREADY)
@@ -151,6 +211,8 @@ static enum ctl_exit store_batch(struct import *import)
 				       import->job->keeps_present ? describe_add : describe_set,
 				       take_write };
 
+	if (!read_clock(import))
+		return fail_to_store(import);
 	for (uint32_t round = 0; round <= CORRECTIONS_MAX; round++) {
 		import->corrections_left = CORRECTIONS_MAX - round;
 		if (!transfer_run(import->transfer, &writes))

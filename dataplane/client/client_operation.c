@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/wire/wire_date.h"
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_ttl.h"
@@ -59,7 +60,9 @@ static bool is_known(const struct godwit_operation *wanted)
 
 	if (wanted->opcode == GODWIT_OP_CAS_KEEP_TTL)
 		return wanted->ttl_ms == 0 && wanted->delta >= 0 && wanted->delta <= UINT32_MAX;
-	if (without_unit(wanted->opcode) == (opcode | WITH_FLAGS | WITH_TYPE))
+	if (wanted->opcode == (GODWIT_OP_TTL | CLIENT_OP_BY_CLOCK))
+		return true;
+	if (without_unit(wanted->opcode & ~CLIENT_OP_BY_CLOCK) == (opcode | WITH_FLAGS | WITH_TYPE))
 		return (opcode == WIRE_GET || opcode == WIRE_SET || opcode == WIRE_ADD ||
 			opcode == WIRE_CAS) &&
 		       wanted->delta >= 0 && wanted->delta < 2 * GODWIT_ITEM_HASH;
@@ -135,6 +138,8 @@ static struct wire_request_op wire_view(const struct godwit_operation *wanted, u
 	}
 	if (wanted->opcode == GODWIT_OP_CAS_KEEP_TTL)
 		op.flags |= WIRE_KEEP_TTL;
+	if (wanted->opcode & CLIENT_OP_BY_CLOCK)
+		op.flags |= op.opcode == WIRE_TTL ? WIRE_WANTS_CLOCK : WIRE_HAS_TTL;
 	/* Where it is needed it is sent even when it is "never expires". */
 	if ((rule->flags_needed & WIRE_HAS_TTL) ||
 	    ((rule->flags_allowed & WIRE_HAS_TTL) && wanted->ttl_ms != GODWIT_NO_TTL)) {
@@ -176,6 +181,16 @@ static void wrap_as_hash(struct client_operation *made)
 	made->wire[0] = op.opcode;
 }
 
+static void add_date(struct client_operation *made, struct wire_request_op op, uint64_t date_ms)
+{
+	made->date_ms = date_ms;
+	if (made->value_size > UINT16_MAX)
+		return;
+	op.value_size = made->value_size;
+	wire_set_date(&op, date_ms);
+	wire_request_op_write_head(made->wire, &op);
+}
+
 enum godwit_status client_operation_create(struct client_operation **operation,
 					   const struct godwit_operation *wanted)
 {
@@ -206,6 +221,8 @@ enum godwit_status client_operation_create(struct client_operation **operation,
 		memcpy(client_operation_value(made), value, value_size);
 	if (flags_size > 0)
 		wire_put_u32(client_operation_value(made) + value_size, (uint32_t)wanted->delta);
+	if ((wanted->opcode & CLIENT_OP_BY_CLOCK) && made->is_write && wanted->initial > 0)
+		add_date(made, op, (uint64_t)wanted->initial);
 	if (is_hash)
 		wrap_as_hash(made);
 	made->tells_type = wanted->opcode & WITH_TYPE;

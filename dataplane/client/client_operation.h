@@ -13,6 +13,11 @@
 #include "dataplane/client/godwit.h"
 #include "dataplane/wire/wire_transfer.h"
 
+/* godwitctl adds this bit to an opcode. A TTL then reads the cluster's item clock, and a write of
+ * an ITEM ends at the time of that clock which 'initial' has: see wire_date.h.
+ */
+#define CLIENT_OP_BY_CLOCK 0x40000000u
+
 struct client_request;
 struct client_session;
 struct client_transfer;
@@ -55,6 +60,8 @@ struct client_operation {
 	bool reads_after;                 /* a TOUCH that was a GET_AND_TOUCH ... */
 	bool reads_flags_after;           /* ... with client flags */
 	uint64_t touched_version;         /* If it was recalled, the read must find this version. */
+	/* The item ends at this date, unless it is 0. The head of a large value has no room for it. */
+	uint64_t date_ms;
 	uint32_t value_size;
 	uint16_t key_size;
 	uint16_t key_offset;

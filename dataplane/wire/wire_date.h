@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lets a node's request say when an item ends, instead of how long it lives.
+/* Lets a request say when an item ends, instead of how long it lives.
  *
  * A time to live counts from the write's execution, so every wait before that would move a client's
  * date. A date is a time of the item clock, which all members share, and never ages.
@@ -19,6 +19,8 @@
  */
 #define WIRE_WANTS_DATE WIRE_KEEP_TTL
 #define WIRE_TTL_AND_DATE_SIZE 16u
+/* A TTL with this flag is answered with the time of the item clock, if all members take dates. */
+#define WIRE_WANTS_CLOCK WIRE_TTL_SECONDS
 
 /* Gives the operation a time to live, in place of any that it has. */
 static inline void wire_set_ttl(struct wire_request_op *op, uint64_t ttl_ms)

@@ -2,6 +2,8 @@
 /* The table of operations. */
 #include "dataplane/wire/wire_opcode.h"
 
+#include "dataplane/wire/wire_date.h"
+
 #define TTL WIRE_HAS_TTL
 #define VERSION WIRE_HAS_VERSION
 #define BY_CAS WIRE_BY_CAS
@@ -9,6 +11,7 @@
 #define EXPIRY (WIRE_HAS_TTL | WIRE_TTL_SECONDS)
 #define STORE (EXPIRY | CLIENT | WIRE_UPLOAD)
 #define SWAP (VERSION | WIRE_KEEP_TTL)
+#define TIMES (WIRE_WANTS_DATE | WIRE_WANTS_CLOCK)
 #define ANY_SIZE UINT16_MAX
 
 /* clang-format off */
@@ -25,7 +28,7 @@ const struct wire_opcode_rule wire_opcode_rules[WIRE_OPCODE_COUNT] = {
 	[WIRE_TOUCH] =         { EXPIRY | VERSION | BY_CAS, TTL,     0, 0,            0,       true,   false,  false },
 	[WIRE_GET_AND_TOUCH] = { EXPIRY | CLIENT | BY_CAS,  TTL,     0, 0,            0,       true,   false,  true },
 	[WIRE_EXISTS] =        { BY_CAS,                    0,       0, 0,            0,       false,  false,  false },
-	[WIRE_TTL] =           { WIRE_KEEP_TTL,             0,       0, 0,            8,       false,  false,  false },
+	[WIRE_TTL] =           { TIMES,                     0,       0, 0,            8,       false,  false,  false },
 	[WIRE_GET_PART] =      { VERSION | CLIENT,          0,      8, 8,            0,       false,  false,  true },
 	[WIRE_PUT_PART] =      { 0,                         0,       16, ANY_SIZE,    0,       false,  false,  false },
 	[WIRE_FLUSH] =         { EXPIRY,                    0,       0, 1,            0,       true,   false,  false },

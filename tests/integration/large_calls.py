@@ -4,9 +4,11 @@
 Usage: large_calls.py NODE CHECK...
 """
 import contextlib
+import json
 import os
 import random
 import socket
+import subprocess
 import sys
 import threading
 import time
@@ -116,6 +118,27 @@ def refusal(relay: Relay) -> None:
     with relay.client(refuses) as client:
         client.set("refused", value)
         assert set(list(offsets.values())[64:]) == {bytes(4)} and client.get("refused") == value
+
+
+def dates(relay: Relay, wait_s: float = 0.3, error_s: float = 0.15) -> None:
+    """The relay delays an import's write, by too little for a correction."""
+    def delays(packet: bytes) -> bool:
+        if waits and is_of(packet, REQUEST, SET):
+            time.sleep(waits.pop())
+        return False
+
+    for size in 100, 5000, 65535, 100000:
+        waits, date = [wait_s], int(time.time()) + 100
+        line = json.dumps({"key": "dated", "value": "v" * size, "expires_at_ms": 1000 * date})
+        with relay.client(delays) as client:
+            subprocess.run([os.environ["GODWITCTL"], "--server", RELAY[0], "import"], input=line.encode(), check=True)
+            assert not waits and client.get("dated") == b"v" * size
+            before, left, after = time.time(), client.ttl("dated") or 0, time.time()
+            assert before + left - error_s < date < after + left + 1, (size, before + left - date)
+
+
+def corrected_dates(relay: Relay) -> None:
+    dates(relay, 0.7, 0.55)
 
 
 def loss(relay: Relay) -> None:

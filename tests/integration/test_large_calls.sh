@@ -11,7 +11,7 @@
 # calls NETWORK NODE CHECK...
 calls() {
 	skip_when_sanitized
-	in_net "$1" env GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
+	in_net "$1" env GODWITCTL="$GODWITCTL" GODWIT_LIBRARY="$BUILD/libgodwit.so" PYTHONPATH="$TOP/dataplane/client/python" \
 		python3 -B "$TOP/tests/integration/large_calls.py" "${@:2}"
 }
 
@@ -23,6 +23,11 @@ node_on_sockets() {
 test_no_call_waits_for_a_reply_that_it_does_not_need() {
 	node_on_sockets
 	calls a 127.0.0.1 eager outline guess direct expiry
+}
+
+test_an_imported_date_holds_while_its_write_waits() {
+	node_on_sockets
+	calls a 127.0.0.1 dates
 }
 
 test_a_refused_upload_goes_on_with_one_part() {
@@ -38,7 +43,7 @@ test_values_stay_whole_with_one_percent_loss() {
 test_a_node_of_the_last_release_is_asked_in_the_same_way() {
 	use_release "$LAST_RELEASE"
 	GODWITD=$OLD_GODWITD node_on_sockets
-	calls a 127.0.0.1 eager guess direct
+	calls a 127.0.0.1 eager guess direct corrected_dates
 }
 
 test_a_client_of_the_last_release_reads_past_the_outline() {
