@@ -240,12 +240,17 @@ test_partitions_move_by_order_by_load_and_at_a_death() {
 
 # ---- cluster check ----
 
+# Tags are judged by the ranking of hot keys, so that must have seen the load.
+has_ranked_load() {
+	in_net a curl -s --noproxy '*' http://127.0.0.1:7780/v1/hot/local | grep -Eq '"operations_per_s": ?[0-9]{4}'
+}
+
 test_the_check_names_a_tag_that_fills_or_loads_a_partition() {
 	local n
 	form slots
 	client fill '{user:%d}' 8000 3000
 	client read 127.0.0.1:6379 '{user:%d}x' >"$WORK/reader.log" 2>&1 &
-	sleep 2
+	wait_until 20 has_ranked_load
 	! says 1 'hash tag' || fail "evenly spread tags are named"
 	client fill $'a{\e\xfe}%d' 40 100000
 	client read 127.0.0.1:7379 'b{größe}%d' >"$WORK/reader.log" 2>&1 &
