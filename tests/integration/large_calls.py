@@ -120,6 +120,21 @@ def refusal(relay: Relay) -> None:
         assert set(list(offsets.values())[64:]) == {bytes(4)} and client.get("refused") == value
 
 
+def held(relay: Relay) -> None:
+    """The first three replies to a write are withheld. A stall of this machine may end the series too, so there are five tries."""
+    def withholds(packet: bytes) -> bool:
+        return is_of(packet, REPLY, SET) and sum(is_of(seen, REPLY, SET) for seen in relay.packets) <= 3
+
+    def keeps_series() -> bool:
+        with relay.client(withholds) as client:
+            client.set("held", bytes(20000))
+            relay.longest_message = 0
+            client.set("held", bytes(20000))
+        return relay.longest_message > 8192
+
+    assert any(keeps_series() for _ in range(5))
+
+
 def dates(relay: Relay, wait_s: float = 0.3, error_s: float = 0.15) -> None:
     """The relay delays an import's write, by too little for a correction."""
     def delays(packet: bytes) -> bool:

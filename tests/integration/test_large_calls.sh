@@ -30,6 +30,11 @@ test_an_imported_date_holds_while_its_write_waits() {
 	calls a 127.0.0.1 dates
 }
 
+test_a_write_that_waits_does_not_end_the_series() {
+	node_on_sockets
+	calls a 127.0.0.1 held
+}
+
 test_a_refused_upload_goes_on_with_one_part() {
 	node_on_sockets
 	calls a 127.0.0.1 refusal
