@@ -17,6 +17,8 @@
 #define RETRY_DOUBT_US 500000u
 /* An operation that is put off pauses for at least this share of its age, up to one retry interval. */
 #define RETRY_AGE_SHARE 16u
+/* A part pauses so many times as long, because it asks with all its bytes. */
+#define PART_PAUSE_FACTOR 4u
 
 /* ---- judging ---- */
 
@@ -199,15 +201,16 @@ static void doubt_retry(struct godwit *client, struct client_session *session,
 static void retry(struct godwit *client, const struct client_request *request,
 		  struct client_operation *operation, const struct wire_reply_op *reply)
 {
-	const uint64_t not_before_us = client->now_us + wait_us_of(client, operation, reply);
+	const uint64_t wait_us = wait_us_of(client, operation, reply);
 
 	doubt_retry(client, request->session, operation);
 	if (operation->opcode != WIRE_PUT_PART) {
-		client_route_later(client, operation, not_before_us);
+		client_route_later(client, operation, client->now_us + wait_us);
 		return;
 	}
 	client_pace_on_loss(&request->session->pace, request->sent_us, client->now_us);
-	client_transfer_slow_down(client, operation->part_of, not_before_us);
+	client_transfer_slow_down(client, operation->part_of,
+				  client->now_us + PART_PAUSE_FACTOR * wait_us);
 }
 
 static void take_reply(struct godwit *client, const struct client_request *request,
