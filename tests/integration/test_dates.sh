@@ -35,6 +35,7 @@ test_dates_hold_through_a_failover() {
 }
 
 test_dates_and_renames_work_beside_the_last_release() {
+	local n
 	use_release "$LAST_RELEASE"
 	net_create a
 	resp_node 1 --set resp.several_keys=on
@@ -46,6 +47,11 @@ test_dates_and_renames_work_beside_the_last_release() {
 	expect_equal "ma" "$(say "$(printf "ma m%s N$DATE\\\\r\\\\n" {1..40})mn" | sort -u | xargs)" "HD MN"
 	expect_dates n 2000
 	expect_dates m 2000
+	for n in {1..40}; do
+		ctl a import <<<"{\"key\": \"i$n\", \"value\": \"v\", \"expires_at_ms\": ${DATE}000}
+			{\"key\": \"j$n\", \"value\": \"v\", \"expires_at_ms\": ${DATE}000}" 2>"$WORK/output" || fail "$(cat "$WORK/output")"
+	done
+	expect_dates j 2000
 }
 
 test_a_restore_that_waits_keeps_its_dates() {

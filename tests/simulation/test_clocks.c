@@ -209,7 +209,15 @@ SCENE(one_of_two_clocks_jumps, WITH_SESSIONS, .copies = 1, .node_count = 2)
 SCENE(a_jump_ends_no_item_without_fencing, WITH_SESSIONS, .copies = 1, .node_count = 3,
       .is_unfenced = true)
 {
-	step_each_clock(sim, HOUR_MS, 1, 3);
+	CU_ASSERT_FALSE(sim->history.is_evicting);
+	sim_run_for(sim, SECOND_US, NULL);
+	sim->history.clock_error_ms = CLUSTER_TICK_MS;
+	/* The others answer the poll late, so the clients meet the owner before its correction. */
+	for (uint32_t i = 1; i < sim->node_count; i++)
+		sim->servers[i].paused_us = sim->now_us + SECOND_US / 2;
+	sim->servers[0].node->options.clock.jumped_ms += HOUR_MS;
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	CU_ASSERT(cluster_clock(cluster_at(sim, 0))->stray.ahead_ms > 0);
 }
 
 SCENE(small_steps_do_not_add_up, WITH_SESSIONS, .copies = 2, .node_count = 3)
