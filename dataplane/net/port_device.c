@@ -83,17 +83,22 @@ static int describe_af_packet(const struct describe *d)
 static int describe_af_xdp(const struct describe *d)
 {
 	const char *name = d->options->device;
-	struct port_kernel_queues queues = port_lower_queues(name);
+	struct port_kernel_queues queues = port_kernel_queues(name);
 	uint32_t taken = queues.combined == 0 ? 1 : RTE_MIN(queues.combined, d->needs->queues);
 
 	describe_interface(d);
 	if (queues.combined + queues.receive > taken)
-		return failure_set(
-			d->failure, -EINVAL,
-			"interface %s receives on %u queues, of which %u would be "
-			"served: run 'ethtool -L %s %s %u', or on a bond for each of its cards",
-			name, queues.combined + queues.receive, taken, name,
-			queues.combined == 0 ? "tx 1 rx" : "combined", taken);
+		return failure_set(d->failure, -EINVAL,
+				   "interface %s receives on %u queues, of which %u would be "
+				   "served: run 'ethtool -L %s %s %u'",
+				   name, queues.combined + queues.receive, taken, name,
+				   queues.combined == 0 ? "tx 1 rx" : "combined", taken);
+	/* DPDK's driver takes only one queue of an interface that reports no channels. */
+	if (port_lower_queues(name).receive > taken)
+		RTE_LOG(WARNING, USER2,
+			"only the first queue of the cards below %s is served: leave each of them "
+			"one with 'ethtool -L', or set data.port.xdp=generic\n",
+			name);
 	port_xdp_catch_log();
 	set_name(d, "net_af_xdp");
 	set_args(d, "iface=%s,start_queue=0,queue_count=%u", name, taken);

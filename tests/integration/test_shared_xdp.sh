@@ -252,6 +252,15 @@ bridge_round_trip() {
 	stacked_round_trip bridge "$@"
 }
 
+# The bridge stands in for a bond. It has no native XDP, so the start fails later, in the driver.
+test_further_queues_below_a_whole_interface_are_only_a_warning() {
+	net_create switch
+	in_net switch ip link add name wires up type bridge
+	stack_host a 1 bridge
+	node_launch a --set data.port.kind=af_xdp --set data.port.xdp=whole --set data.port.device=top --set data.address=10.77.0.9/24
+	wait_until 20 logged a 'warning.*only the first queue of the cards below top'
+}
+
 test_large_values_pass_a_bridge() {
 	bridge_round_trip "${XDP[@]}" --set data.address=10.77.0.2/24
 }
