@@ -70,9 +70,13 @@ static uint32_t place_count(const struct load_worker *worker)
 
 uint32_t load_connect_flows_per_place(const struct load_worker *worker)
 {
-	return RTE_MIN(worker->settings->flows_per_server_worker,
-		       transport_flow_count_max(worker->settings->worker_count) /
-			       place_count(worker));
+	const uint32_t threads = worker->settings->worker_count;
+	/* All threads together stay within the 16,384 sessions that a server has by default. */
+	const uint32_t per_server = TRANSPORT_FLOW_COUNT_MAX / (threads <= 16 ? 1 : 4);
+	const uint32_t wanted = RTE_MIN(worker->settings->flows_per_server_worker,
+					per_server / server_workers(worker));
+
+	return RTE_MIN(wanted, transport_flow_count_max(threads) / place_count(worker));
 }
 
 static uint32_t flows_wanted(const struct load_worker *worker)

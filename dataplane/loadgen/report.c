@@ -126,6 +126,7 @@ static void judge_subject(struct report *report)
 {
 	const struct tally *measured = report->result->measured;
 	const double forwarded = share(measured->forwarded, measured->sent);
+	const uint32_t room = report->result->sessions * FLOW_SPAN_MAX;
 	uint64_t ops = 0, errors = 0;
 
 	for (unsigned kind = 0; kind < OPERATION_KIND_COUNT; kind++) {
@@ -140,6 +141,10 @@ static void judge_subject(struct report *report)
 		      "this "
 		      "machine reaches every node",
 		      100.0 * forwarded);
+	if (ops > 0 && report->options->rate == 0 && room > 0 &&
+	    report->options->outstanding > room)
+		blame(report, "the sessions allow only %u of --outstanding %u: raise --sessions",
+		      room, report->options->outstanding);
 	if (report->result->is_unpinned)
 		blame(report, "--cpus names a CPU that this process may not use");
 }
@@ -152,14 +157,9 @@ static void warn_of_limits(struct report *report)
 
 	if (result->sessions_each > 0 && result->sessions_each < options->sessions)
 		warn(report,
-		     "a thread has at most %u sessions, so each worker of the server got %u of "
-		     "them, "
-		     "and not %u",
-		     transport_flow_count_max(options->worker_count), result->sessions_each,
-		     options->sessions);
-	if (result->sessions > 0 && options->outstanding > result->sessions * FLOW_SPAN_MAX)
-		warn(report, "the sessions allow only %u of --outstanding %u: raise --sessions",
-		     result->sessions * FLOW_SPAN_MAX, options->outstanding);
+		     "a thread's sessions are limited, so each worker of the server got %u of "
+		     "them, and not %u",
+		     result->sessions_each, options->sessions);
 	if (handed_over > DETOUR_SHARE_MAX)
 		warn(report,
 		     "the port brought %.0f %% of the replies to another thread than had asked, "

@@ -18,6 +18,7 @@ struct sum {
 	double seconds;
 	json_t *seeds;
 	json_t *reasons;
+	json_t *warnings;
 };
 
 static bool add_operation(struct tally *tally, unsigned kind, const json_t *operation)
@@ -67,6 +68,7 @@ static void judge(struct sum *sum, bool is_valid, double started, double seconds
 static bool add_run(struct sum *sum, json_t *run)
 {
 	double started, seconds, ops_per_s;
+	const json_t *warnings = json_object_get(run, "warnings");
 	json_t *operations, *seed;
 	json_int_t sent, lost;
 	int is_valid;
@@ -77,6 +79,15 @@ static bool add_run(struct sum *sum, json_t *run)
 			&ops_per_s, "datagrams", "sent", &sent, "lost", &lost) != 0)
 		return false;
 	judge(sum, is_valid, started, seconds, seed);
+	for (size_t i = 0; i < json_array_size(warnings); i++) {
+		const char *text = json_string_value(json_array_get(warnings, i));
+
+		if (!text)
+			return false;
+		json_array_append_new(
+			sum->warnings,
+			json_sprintf("run %zu: %s", json_array_size(sum->seeds), text));
+	}
 	sum->ops_per_s += ops_per_s;
 	sum->tally.sent += (uint64_t)sent;
 	sum->tally.lost += (uint64_t)lost;
@@ -108,6 +119,9 @@ static void print_sum(const struct sum *sum, FILE *file)
 	fprintf(file, "\n  throughput     %.0f ops/s over %.2f s\n", sum->ops_per_s, sum->seconds);
 	fprintf(file, "  loss           %llu of %llu datagrams\n",
 		(unsigned long long)sum->tally.lost, (unsigned long long)sum->tally.sent);
+	for (size_t i = 0; i < json_array_size(sum->warnings); i++)
+		fprintf(file, "  WARNING        %s\n",
+			json_string_value(json_array_get(sum->warnings, i)));
 	for (size_t i = 0; i < json_array_size(sum->reasons); i++)
 		fprintf(file, "  INVALID        %s\n",
 			json_string_value(json_array_get(sum->reasons, i)));
@@ -116,12 +130,12 @@ static void print_sum(const struct sum *sum, FILE *file)
 
 static json_t *json_sum(const struct sum *sum)
 {
-	return json_pack("{s:b, s:O, s:O, s:{s:f, s:f}, s:o, s:{s:I, s:I}}", "valid",
+	return json_pack("{s:b, s:O, s:O, s:O, s:{s:f, s:f}, s:o, s:{s:I, s:I}}", "valid",
 			 json_array_size(sum->reasons) == 0, "invalid_reasons", sum->reasons,
-			 "seeds", sum->seeds, "throughput", "seconds", sum->seconds, "ops_per_s",
-			 sum->ops_per_s, "operations", report_json_operations(&sum->tally, true),
-			 "datagrams", "sent", (json_int_t)sum->tally.sent, "lost",
-			 (json_int_t)sum->tally.lost);
+			 "warnings", sum->warnings, "seeds", sum->seeds, "throughput", "seconds",
+			 sum->seconds, "ops_per_s", sum->ops_per_s, "operations",
+			 report_json_operations(&sum->tally, true), "datagrams", "sent",
+			 (json_int_t)sum->tally.sent, "lost", (json_int_t)sum->tally.lost);
 }
 
 json_t *report_sum(char *const *files, FILE *table, char *error, size_t error_size)
@@ -134,6 +148,7 @@ json_t *report_sum(char *const *files, FILE *table, char *error, size_t error_si
 		return NULL;
 	sum->seeds = json_array();
 	sum->reasons = json_array();
+	sum->warnings = json_array();
 	while (*files && add_file(sum, *files, error, error_size))
 		files++;
 	json = *files ? NULL : json_sum(sum);
@@ -141,6 +156,7 @@ json_t *report_sum(char *const *files, FILE *table, char *error, size_t error_si
 		print_sum(sum, table);
 	json_decref(sum->seeds);
 	json_decref(sum->reasons);
+	json_decref(sum->warnings);
 	free(sum);
 	return json;
 }

@@ -246,4 +246,12 @@ test_results_of_generators_that_ran_together_are_added() {
 	expect_equal "exit code after the time" "$(code_of in_net a "$BENCH" --begin-at $begin)" 1
 }
 
+test_many_threads_stay_within_the_sessions_of_a_server() {
+	net_create a
+	node_start a
+	bench a --workers 17 --sessions 1000 --take-turns --load 100 --duration 0 --retries 20 --buckets
+	expect_equal "result" "$(json valid) $(json generator.sessions)" "true 256"
+	expect_match "the sum" "$("$BENCH" --add "$WORK/result.json")" 'WARNING +run 1: .* got 256 of them'
+}
+
 run_tests

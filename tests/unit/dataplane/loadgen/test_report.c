@@ -190,6 +190,11 @@ static void test_a_run_that_measured_something_else_is_invalid(void)
 	fixture.result.measured->forwarded = 350000;
 	check_invalid(&fixture, "35 % of the datagrams were forwarded");
 	fixture_init(&fixture, NULL);
+	fixture.options.rate = 0;
+	fixture.options.outstanding = 513;
+	fixture.result.sessions = 1;
+	check_invalid(&fixture, "only 512 of --outstanding 513");
+	fixture_init(&fixture, NULL);
 	fixture.result.is_unpinned = true;
 	check_invalid(&fixture, "--cpus");
 	fixture_init(&fixture, NULL);
