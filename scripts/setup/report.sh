@@ -74,6 +74,17 @@ ask_node() {
 	godwitctl --admin $REPORT_ADMIN --timeout 20s -o json "$1"
 }
 
+# Prints the limits of memory of this control group and those above it, in bytes.
+group_limits() {
+	local group
+	read_file "$PROC/self/cgroup" | sed -n -E 's/^[0-9]+:(memory)?:(.*)/\/\1\2/p' | while read -r group; do
+		while [ -n "$group" ]; do
+			grep -shx '[0-9]*' "$SYSFS/fs/cgroup$group"/memory.{max,limit_in_bytes}
+			group=${group%/*}
+		done
+	done
+}
+
 # memory_mib WORKERS: prints enough memory for keys that do not fit the CPU's caches. Half of the free huge
 # pages stay for the generator, and the node needs some for packets.
 memory_mib() {
@@ -83,15 +94,28 @@ memory_mib() {
 		[ ! -d "$folder" ] || free=$((free + $(read_file "$folder/free_hugepages") * ${size%kB} / 1024))
 	done
 	free=$((free > 0 ? free / 2 - 64 - 27 * $1 : $(meminfo MemAvailable) / 4096))
+	# The index and the generator need memory of the control group, too.
+	for size in $(group_limits); do
+		free=$((size >> 22 < free ? size >> 22 : free))
+	done
 	echo $((free < 256 ? 256 : free < mib ? free : mib))
 }
 
-# start_node WORKERS [ARGUMENT...]: fails if the node does not get ready.
+# start_node WORKERS [ARGUMENT...]: fails if the node does not get ready. Only the node knows what its
+# options leave for items, so one that exits is tried with the least memory.
 start_node() {
+	local mib
+	mib=$(memory_mib "$1")
+	launch_node "$mib" "$@" && return 0
+	[ "$mib" -gt 256 ] && ! kill -0 "$REPORT_NODE" 2>/dev/null && launch_node 256 "$@"
+}
+
+# launch_node MIB WORKERS [ARGUMENT...]
+launch_node() {
 	local deadline=$((SECONDS + REPORT_START_S_MAX))
 	: >"$REPORT_WORK/log"
-	godwitd --set node.name=report --set storage.memory="$(memory_mib "$1")M" "${REPORT_SETTINGS[@]}" --set admin.listen=$REPORT_ADMIN \
-		--set data.workers="$1" "${@:2}" >>"$REPORT_WORK/log" 2>&1 &
+	godwitd --set node.name=report --set storage.memory="$1M" "${REPORT_SETTINGS[@]}" --set admin.listen=$REPORT_ADMIN \
+		--set data.workers="$2" "${@:3}" >>"$REPORT_WORK/log" 2>&1 &
 	REPORT_NODE=$!
 	until grep -q ' node: ready ' "$REPORT_WORK/log" && ask_node status | grep -q '"link_up": true'; do
 		kill -0 "$REPORT_NODE" 2>/dev/null && [ $SECONDS -lt $deadline ] || return 1

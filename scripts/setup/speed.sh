@@ -27,12 +27,14 @@ cpus_of_node() {
 	done | each_cpu
 }
 
-# Sets SPEED_CPUS to those that the generator can have for itself. The first CPU is left to the system.
+# Sets SPEED_CPUS to those that the generator can have for itself, isolated ones too. The first CPU is left to the system.
 find_cpus() {
 	local taken=none
 	[ ${#REPORT_CLIENT[@]} -gt 0 ] || taken=$(cpus_of_node)
-	mapfile -t SPEED_CPUS < <(at_client 'LC_ALL=C taskset -cp $$' | sed 's/.*: //' | each_cpu | grep -vxF "$taken" |
-		tail -n +2 | head -n $SPEED_THREADS_MAX)
+	# shellcheck disable=SC2016 # the other shell expands it
+	mapfile -t SPEED_CPUS < <(at_client 'LC_ALL=C taskset -cp $$
+		taskset -c "$(cat /sys/devices/system/cpu/isolated)" grep Cpus_allowed_list /proc/self/status' 2>/dev/null |
+		sed 's/.*:[[:space:]]*//' | each_cpu | sort -nu | grep -vxF "$taken" | tail -n +2 | head -n $SPEED_THREADS_MAX)
 }
 
 # generate THREADS OPTION...: asks for the keys that are stored. It succeeds also if the result is not valid.
@@ -73,19 +75,25 @@ judge_peak() {
 }
 
 # find_peak THREADS OPTION...: doubles the threads until the node is the limit, the CPUs are used up, or
-# the rate stops growing. It sets SPEED_PEAK to the threads, the rate and the judgement of the best run.
+# the rate stops growing. It sets SPEED_PEAK to the threads, the rate and the judgement of the best run,
+# and SPEED_END to the reason why the generator got no more threads.
 find_peak() {
 	local threads=$1 rate
 	SPEED_PEAK=()
 	while true; do
 		[[ ${#SPEED_CPUS[@]} = 0 || $threads -le ${#SPEED_CPUS[@]} ]] || threads=${#SPEED_CPUS[@]}
 		read_work >"$REPORT_WORK/before"
+		SPEED_END="the run with $threads threads failed or was not valid"
 		generate "$threads" "${@:2}" && [ "$(load_field result)" = valid ] || return 0
+		SPEED_END="$threads threads were no faster"
 		read_work >"$REPORT_WORK/after"
 		rate=$(load_field throughput)
 		[ "$rate" -gt "${SPEED_PEAK[1]:-0}" ] || return 0
 		threads=$(sed -n '1s/.*, \([0-9]*\) worker.*/\1/p' "$REPORT_WORK/load")
 		read -r -a SPEED_PEAK <<<"$threads $rate $(judge_peak "$rate" "$(load_field generator)" "$REPORT_WORK"/{before,after})"
+		SPEED_END="its machine has no more free CPUs"
+		[ "$threads" -lt $SPEED_THREADS_MAX ] || SPEED_END="it has at most $SPEED_THREADS_MAX threads"
+		[[ ${REPORT_LOAD[*]} != *--workers* ]] || SPEED_END="--bench sets its threads"
 		[[ ${SPEED_PEAK[5]} != node && $threads -lt ${#SPEED_CPUS[@]} && ${REPORT_LOAD[*]} != *--workers* ]] || return 0
 		threads=$((threads * 2))
 	done
@@ -104,6 +112,7 @@ measure_load() {
 		printf '%-8s %-13s %s\n' "$1" "$2" "not measured: the generator had no valid result"
 		return
 	fi
+	[ "${SPEED_PEAK[5]}" != generator ] || echo "The generator got no more threads for $2 with $1 workers, because $SPEED_END." >>"$REPORT_WORK/ends"
 	for percent in 50 80; do
 		generate "${SPEED_PEAK[0]}" "${options[@]}" --timeout 20ms --rate $((SPEED_PEAK[1] * percent / 100 + 1))
 		latencies+=("$(awk -v name="${name::3}" '$1 == name && NF == 10 { printf "%.0f/%.0f/%.0f", $6, $8, $9 }
@@ -132,15 +141,18 @@ remove_secrets() {
 	[ -z "$SPEED_SECRETS" ] || at_client "rm '$SPEED_SECRETS/ca.pem' '$SPEED_SECRETS/secret' && rmdir '$SPEED_SECRETS'"
 }
 
-# start_sealed_node WORKERS: starts a node with users, and stores the keys.
+# start_sealed_node WORKERS: starts a node with users, and stores the keys. If it fails, SPEED_END says why.
 start_sealed_node() {
 	local folder=$REPORT_WORK/secrets
+	SPEED_END="the secrets could not be made, or not be given to the generator"
 	[ -n "$SPEED_SECRETS" ] || make_secrets || return 1
 	SPEED_LOGIN=(--admin "$SPEED_TLS" --ca-file "$SPEED_SECRETS/ca.pem" --token-file "$SPEED_SECRETS/secret")
 	export GODWIT_TOKEN_FILE=$folder/admin.secret
+	SPEED_END="the node with users did not start; the report has its log"
 	start_node "$1" --set tls.certificate_file="$folder/node.pem" --set tls.key_file="$folder/node.key" \
-		--set users.file="$folder/users" --set admin.tls_listen="$SPEED_TLS" --set data.clear=refuse &&
-		run_generator --workers "$1" --load "$REPORT_KEYS" "${SPEED_LOGIN[@]}" "${REPORT_LOAD[@]}" --duration 0
+		--set users.file="$folder/users" --set admin.tls_listen="$SPEED_TLS" --set data.clear=refuse || return 1
+	SPEED_END="the generator could not store the keys; it needs port $SPEED_TLS_PORT of this host to log in"
+	run_generator --workers "$1" --load "$REPORT_KEYS" "${SPEED_LOGIN[@]}" "${REPORT_LOAD[@]}" --duration 0
 }
 
 # measure_loads WORKERS PATTERN: measures those loads of --loads that match.
@@ -155,12 +167,14 @@ measure_loads() {
 measure_sealed() {
 	local SPEED_LOGIN GODWIT_TOKEN_FILE
 	[[ $REPORT_LOADS == *sealed* ]] || return 0
+	: >"$REPORT_WORK/log"
 	if start_sealed_node "$1"; then
 		measure_loads "$1" ^sealed
 	else
-		printf '%-8s %-13s %s\n' "$1" sealed "not measured: the generator could not log in at port $SPEED_TLS_PORT of this host" >>"$REPORT_WORK/speed"
+		printf '%-8s %-13s %s\n' "$1" sealed "not measured: $SPEED_END" >>"$REPORT_WORK/speed"
 	fi
 	stop_programs
+	sed "1i == log with users and data.workers=$1" "$REPORT_WORK/log" >>"$REPORT_WORK/details"
 }
 
 show_speed() {
@@ -174,9 +188,10 @@ show_speed() {
 	! grep -q '% *network ' "$REPORT_WORK/speed" ||
 		echo "Where the limit is the network, both sides had time to spare: see MISSED and the link's speed, or raise --outstanding in --bench."
 	grep -q '% *generator ' "$REPORT_WORK/speed" || return 0
+	cat "$REPORT_WORK/ends"
 	echo -n "Where the generator was the limit, the node can do more: "
 	if [[ ${REPORT_LOAD[*]} == *--port* ]]; then
-		echo "use a client with more CPUs."
+		echo "remove that cause, or load it from several machines."
 	else
 		echo "give the generator a bound card, by --bench '--port pci:ADDRESS --ip IP/BITS'."
 	fi

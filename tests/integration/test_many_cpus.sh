@@ -87,7 +87,7 @@ test_a_report_tells_the_peak_and_its_limit() {
 	expect_equal "exit code" "$(GODWIT_SYSFS=$MOCK_CARD PATH=$WORK/bin:$BUILD:$PATH code_of in_net a "$MACHINE" "$TOP/scripts/godwit-setup" \
 		report $PCI --address 10.77.0.2/24 --workers 1 --loads get16,sealed-set1 --output "$WORK/report.log" --set storage.memory=16M \
 		--set data.idle=adaptive --bench '--port af_packet:wire --take-turns --warmup 0 --duration 0.5 --outstanding 16')" 0
-	expect_match "report" "$(cat "$WORK/report.log")" "verified.*1 +get16 +${row}1 +sealed-set1 +$row.*192 CPUs.*131072 keys"
+	expect_match "report" "$(cat "$WORK/report.log")" "verified.*1 +get16 +${row}1 +sealed-set1 +$row.*192 CPUs.*131072 keys.*log with users"
 }
 
 # judged NODE_BUSY_US FRAMES GENERATOR_PERCENT: judges a second with 1,000 operations and 100 turns.
@@ -101,6 +101,23 @@ test_the_busy_side_is_named_as_the_limit() {
 	expect_equal "full bursts" "$(judged 990000 3000 95)" "99% 30.0 95% node"
 	expect_equal "small bursts" "$(judged 950000 300 99)" "95% 3.0 99% generator"
 	expect_equal "time to spare" "$(judged 400000 3000 50)" "40% 30.0 50% network"
+}
+
+test_a_report_fits_its_node_to_limits_of_memory() {
+	net_create a
+	mkdir -p "$WORK"/{self,fs/cgroup/outer/inner}
+	echo 0::/outer/inner >"$WORK/self/cgroup"
+	echo max >"$WORK/fs/cgroup/outer/inner/memory.max"
+	echo $((2 << 30)) >"$WORK/fs/cgroup/outer/memory.max"
+	SYSFS=$WORK PROC=$WORK REPORT_WORK=$WORK PATH=$BUILD:$PATH in_net a bash -s "$TOP" >"$WORK/output" <<-'END'
+		. "$1/scripts/setup/report.sh"
+		read_file() { cat "$1"; }
+		meminfo() { echo 99000000; }
+		memory_mib 4
+		start_node 2 --set data.port.kind=socket --set data.idle=adaptive --set node.memory_max=512M && echo started
+		stop_programs || true
+	END
+	expect_equal "memory, and the node" "$(xargs <"$WORK/output")" "512 started"
 }
 
 run_tests
