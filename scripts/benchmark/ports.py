@@ -13,7 +13,7 @@ import time
 from collections.abc import Iterator, Sequence
 
 from benchmark.pair import ADMIN_PORT, Node, Pair, pair
-from benchmark.process import output_of
+from benchmark.process import output_of, wait_until
 from benchmark.run import FIGURES, Run
 from benchmark.secure import SESSIONS, tls_options
 from benchmark.servers import godwitd
@@ -21,7 +21,7 @@ from benchmark.steps import Load, stepped_load
 
 TLS_PORT = 7781
 WARMUP_S = 0.5
-SAMPLES = 3
+SAMPLES = 20
 
 
 def node_options(run: Run, folder: pathlib.Path, kind: str, at: int) -> dict[str, object]:
@@ -59,15 +59,26 @@ def cluster(run: Run, options: Sequence[str]) -> Iterator[tuple[Load, Pair]]:
             yield load, members
 
 
+def read_worker(run: Run, node: Node) -> dict[str, int]:
+    """Adds "stolen", the ticks for which the host of a virtual machine has withheld the worker's CPU."""
+    worker = json.loads(node.get("/v1/status"))["workers"][0]
+    with open("/proc/stat", encoding="ascii") as lines:
+        return {**worker, "stolen": next(int(line.split()[8]) for line in lines if line.startswith(f"cpu{run.server_cpu} "))}
+
+
 def per_busy_second(run: Run, load: Load, node: Node) -> float:
+    """The growth of the index and stolen time both count as busy. So this awaits the former, and drops the samples with most of the latter."""
+    wait_until("the index to have grown", lambda: not read_worker(run, node)["is_growing"])
     load.tell("peak")
     readings = []
     for seconds in WARMUP_S, *[run.seconds / SAMPLES] * SAMPLES:
         time.sleep(seconds)
-        readings.append(json.loads(node.get("/v1/status"))["workers"][0])
+        readings.append(read_worker(run, node))
     load.tell("pause")
-    return float(statistics.median(1e6 * (after["operations"] - before["operations"]) / max(1, after["busy_us"] - before["busy_us"])
-                                   for before, after in zip(readings, readings[1:])))
+    samples = [{name: after[name] - before[name] for name in ("operations", "busy_us", "stolen")}
+               for before, after in zip(readings, readings[1:])]
+    least = sorted(each["stolen"] for each in samples)[SAMPLES // 4]
+    return statistics.median(1e6 * each["operations"] / max(1, each["busy_us"]) for each in samples if each["stolen"] <= least)
 
 
 def in_clear(run: Run, options: Sequence[str]) -> float:
@@ -85,7 +96,7 @@ def in_production(run: Run, options: Sequence[str]) -> float:
 
 def beside_a_move(run: Run) -> dict[str, float]:
     """Moves all partitions at a quarter of the peak. The sessions to the new owners open meanwhile, and every value is checked."""
-    with cluster(run, ["--mix", "get=95,set=5", "--verify"]) as (load, members):
+    with cluster(run, ["--mix", "get=95,set=5", "--verify", "--sessions", str(SESSIONS)]) as (load, members):
         load.tell("peak")
         time.sleep(2 * WARMUP_S)
         peak = load.tell("pause")

@@ -73,7 +73,8 @@ def sealed():
         load.tell("rate 5k")
         members.move_all()
         wait_until("the sessions to be shared out", has_shared_out)
-        load.tell("mark")
+        move = load.tell("mark")
+        assert move["forwarded"] <= move["answered"] / 10, move
         time.sleep(0.2)
         step = load.tell("pause")
         assert step["answered"] > 0 and step["forwarded"] == 0, step
