@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controlplane/util/pipe_copy.h"
+
 #define WORDS_SOURCE "--memcached"
 #define LINE_SIZE 1024u
 #define LINES_MAX 10000u
@@ -367,7 +369,7 @@ static void read_line(struct translation *t, char *line)
 
 static void read_file(struct translation *t, const char *path)
 {
-	FILE *file = fopen(path, "re");
+	FILE *file = pipe_copy_fopen(path);
 	char line[LINE_SIZE];
 
 	t->origin = (struct option_origin){ path, 0 };

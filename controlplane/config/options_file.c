@@ -7,6 +7,7 @@
 #include <yaml.h>
 
 #include "controlplane/config/options.h"
+#include "controlplane/util/pipe_copy.h"
 
 #define KEY_SIZE 128u
 #define LIST_SIZE 1280u /* a list as one text */
@@ -270,7 +271,7 @@ int options_load(struct options *options, const char *path, FILE *errors)
 {
 	yaml_document_t document;
 	struct reading reading = { options, path, errors, &document, 0 };
-	FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+	FILE *file = pipe_copy_fopen(path);
 	int first = file ? getc(file) : EOF; /* a directory opens, but cannot be read */
 
 	if (!file || (first == EOF && ferror(file))) {

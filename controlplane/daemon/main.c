@@ -14,6 +14,7 @@
 #include "controlplane/daemon/process/signals.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/util/event_log.h"
+#include "controlplane/util/pipe_copy.h"
 #include "storage/release.h"
 
 /* What the log's readers have left after that. */
@@ -154,6 +155,7 @@ static enum exit_code start_anew(const struct process *process, char **argv, con
 	signals_hold_stop();
 	sched_setaffinity(0, sizeof(*cpus), cpus);
 	close_range(STDERR_FILENO + 1, UINT_MAX, CLOSE_RANGE_CLOEXEC);
+	pipe_copy_pass_on();
 	if (words && readlink("/proc/self/exe", path, sizeof(path) - 1) > 0)
 		execv(path, words);
 	if (words)

@@ -259,12 +259,23 @@ static void tell_health(const struct snapshot_daemon *daemon)
 	recovery_announce_health(daemon->cluster, &health);
 }
 
+/* The keys of a file with another number of partitions may belong to any partition. */
+static void report_left_out(struct snapshot_daemon *daemon)
+{
+	if (!daemon->found.is_left_out || !cluster_is_in(daemon->cluster, CLUSTER_MEMBER))
+		return;
+	daemon->found.is_left_out = false;
+	for (uint32_t p = 0; p < daemon->options.options->storage_partitions; p++)
+		recovery_note_loss(daemon->cluster, p, LOSS_OTHER_CLUSTER, 0);
+}
+
 static void tick(void *context)
 {
-	const struct snapshot_daemon *daemon = context;
+	struct snapshot_daemon *daemon = context;
 
 	if (!daemon->keeper)
 		return;
+	report_left_out(daemon);
 	snapshot_keeper_tick(daemon->keeper);
 	tell_health(daemon);
 	if (daemon->timer && snapshot_keeper_is_working(daemon->keeper))
@@ -300,7 +311,7 @@ static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *datapl
 		.head = daemon->found.reader.head,
 		.is_without_cluster = daemon->found.kept.cluster_id == 0,
 		.is_of_member = daemon->found.is_of_member,
-		.is_loaded_in_part = daemon->is_loaded_in_part,
+		.is_loaded_in_part = daemon->is_loaded_in_part || daemon->found.is_left_out,
 		.cluster = cluster,
 		.copies = copies,
 		.dataplane = dataplane,

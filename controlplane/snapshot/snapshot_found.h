@@ -17,6 +17,8 @@ struct snapshot_found {
 	bool is_of_member; /* a member has saved it, and this node has no bus */
 	bool is_verified;  /* else the next is nothing */
 	struct snapshot_salvage salvage;
+	/* A single node has saved its items, and now joins a cluster with other partitions. */
+	bool is_left_out;
 };
 
 /* Gives the options the number of partitions of their snapshot, unless they insist on another one. snapshot_found_open() reports a bad file. */

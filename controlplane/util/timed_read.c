@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "controlplane/util/deadline.h"
+#include "controlplane/util/pipe_copy.h"
 #include "storage/thread_start.h"
 
 struct reading {
@@ -60,9 +61,11 @@ static void free_reading(struct reading *reading)
 static void *read_file(void *argument)
 {
 	struct reading *reading = argument;
-	int fd = open(reading->path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	int fd = pipe_copy_take(reading->path);
 	bool is_left;
 
+	if (fd < 0)
+		fd = open(reading->path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 	reading->result = fd < 0 ? -errno : read_whole(reading, fd);
 	if (fd >= 0)
 		close(fd);
@@ -124,6 +127,8 @@ ssize_t timed_read(const char *path, void *bytes, size_t size_max, uint32_t ms_m
 		*about = reading->about;
 		if (result > 0)
 			memcpy(bytes, reading->bytes, (size_t)result);
+		if (result > 0 && S_ISFIFO(about->st_mode))
+			pipe_copy_keep(path, bytes, (size_t)result);
 	}
 	free_reading(reading);
 	return result;

@@ -119,4 +119,33 @@ test_the_check_names_workers_that_own_nothing() {
 	wait_until 30 says 1 'n2 owns only 2 of the 16 partitions, so 4 of its 6 workers own nothing'
 }
 
+test_a_single_node_with_more_partitions_joins_and_keeps_its_file() {
+	local options=(--set data.workers=4 --set storage.snapshot="$WORK/n2")
+	net_create b
+	node_start b --set data.port.kind=socket "${options[@]}"
+	ctl b set key kept >/dev/null
+	node_stop b
+	found 64
+	socket_node 2 "${JOIN[@]}" "${options[@]}" --set storage.partitions=64
+	wait_until 20 is_member 2 64
+	wait_until 20 logged a/2 'snapshot: saved'
+	expect_match "the old file" "$("$GODWITCTL" snapshot export "$WORK"/n2.[0-9]* 2>&1)" kept
+	wait_until 20 says 1 accept-loss
+}
+
+test_a_node_that_reads_pipes_follows() {
+	found 256 --set data.workers=4
+	socket_node 2 "${JOIN[@]}" --config <(echo 'cluster: {weight: 7}') --set admin.token_file=/dev/fd/8 8< <(echo 0123456789abcdef0123)
+	wait_until 20 is_member 2 256
+}
+
+test_a_node_with_the_least_memory_follows() {
+	local least options=("${JOIN[@]}" --set migration.jobs=1 --set migration.ring=1M)
+	found 1024 --set storage.partitions=1024
+	(socket_node 2 "${options[@]}" --set node.memory_max=64M) >/dev/null 2>&1 && fail "64M were enough"
+	least=$(sed -n 's/.*needs at least \([0-9]*M\).*/\1/p' "$(node_log a/2)")
+	socket_node 3 "${options[@]}" --set node.memory_max="$least"
+	wait_until 20 is_member 3 1024
+}
+
 run_tests

@@ -3,7 +3,6 @@
 #include "controlplane/daemon/host/memory_plan.h"
 
 #include <inttypes.h>
-#include <sys/stat.h>
 
 #include "controlplane/daemon/host/dataplane_options.h"
 #include "controlplane/migration/sync/sync_sizes.h"
@@ -173,26 +172,6 @@ void memory_plan_choose_limit(struct options *options, const struct host *host)
 	}
 }
 
-/* Such a node cannot start anew with the number of its cluster, because a pipe is read only once. */
-static bool reads_a_pipe(const struct options *options)
-{
-	const char *const paths[] = {
-		options_origin(options, "cluster.listen").source,
-		options->cluster_key_file,
-		options->admin_token_file,
-		options->memcached_password_file,
-		options->tls_key_file,
-		options->users_file,
-	};
-	struct stat about;
-
-	for (size_t i = 0; i < RTE_DIM(paths); i++) {
-		if (paths[i] && stat(paths[i], &about) == 0 && S_ISFIFO(about.st_mode))
-			return true;
-	}
-	return false;
-}
-
 /* A machine with much memory is likely to get more workers later. Decision 0045 has the reasons. */
 static void add_partitions(struct options *options)
 {
@@ -206,25 +185,44 @@ static void add_partitions(struct options *options)
 		options->storage_partitions *= 2;
 }
 
+static bool fits_limit(const struct options *options)
+{
+	return options->node_memory_max >= memory_plan_reserve(options) + shared_size_min(options);
+}
+
+/* The founder's memory must not keep a small member out. Such a member takes the room for further
+ * partitions from its moves, and then from its items.
+ */
+static bool make_room_for_partitions(struct options *options)
+{
+	struct options usual = *options;
+
+	usual.storage_partitions = OPTION_PARTITIONS_USUAL;
+	if (options->partitions_origin == PARTITIONS_SET || !fits_limit(&usual))
+		return false;
+	shrink_defaults(options);
+	return options->storage_partitions <= PARTITIONS_BY_MEMORY_MAX || fits_limit(options);
+}
+
 uint32_t memory_plan_apply(struct options *options, FILE *errors)
 {
 	uint64_t reserve;
 
-	if (options->partitions_origin == PARTITIONS_BY_WORKERS && !reads_a_pipe(options))
+	if (options->partitions_origin == PARTITIONS_BY_WORKERS)
 		add_partitions(options);
 	if (options->node_memory_max == 0)
 		return 0;
 	while (options->partitions_origin == PARTITIONS_BY_WORKERS &&
-	       options->storage_partitions > OPTION_PARTITIONS_USUAL &&
-	       options->node_memory_max < memory_plan_reserve(options) + shared_size_min(options))
+	       options->storage_partitions > OPTION_PARTITIONS_USUAL && !fits_limit(options))
 		options->storage_partitions /= 2;
-	reserve = memory_plan_reserve(options);
-	if (options->node_memory_max < reserve + shared_size_min(options)) {
+	if (!fits_limit(options) && !make_room_for_partitions(options)) {
 		refuse(options, errors);
 		return 1;
 	}
+	reserve = memory_plan_reserve(options);
 	if (is_left_out(options, "storage.memory") && !is_left_out(options, "node.memory_max"))
-		options->storage_memory = (options->node_memory_max - reserve) / MIB * MIB;
+		options->storage_memory =
+			RTE_MAX((options->node_memory_max - reserve) / MIB * MIB, ITEMS_SIZE_MIN);
 	return 0;
 }
 

@@ -7,7 +7,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define GIB ((uint64_t)1 << 30)
 
@@ -466,9 +465,6 @@ static struct options in_group(uint64_t mib, const char *const *pairs)
 
 static void partitions_follow_workers_and_memory(void)
 {
-	char key_file[64];
-	int ends[2];
-
 	CU_ASSERT_EQUAL(IN_GROUP(0, "data.workers=30").storage_partitions, 2048);
 	CU_ASSERT_EQUAL(IN_GROUP(0, "storage.memory=15G").storage_partitions, 64);
 	CU_ASSERT_EQUAL(IN_GROUP(0, "storage.memory=16G", MEMBER).storage_partitions, 128);
@@ -478,13 +474,6 @@ static void partitions_follow_workers_and_memory(void)
 	CU_ASSERT_EQUAL(IN_GROUP(0, "storage.memory=512G").storage_partitions, 1024);
 	CU_ASSERT_EQUAL(
 		IN_GROUP(0, "storage.memory=64G", "storage.partitions=64").storage_partitions, 64);
-	CU_ASSERT_EQUAL_FATAL(pipe(ends), 0);
-	snprintf(key_file, sizeof(key_file), "cluster.key_file=/dev/fd/%d", ends[0]);
-	CU_ASSERT_EQUAL(IN_GROUP(0, "storage.memory=64G", "cluster.listen=127.0.0.1:7800", key_file)
-				.storage_partitions,
-			64);
-	close(ends[0]);
-	close(ends[1]);
 }
 
 static void auto_takes_the_limit_of_the_control_group(void)
