@@ -3,10 +3,20 @@
 #include "controlplane/join/stop_progress.h"
 
 #include "controlplane/placement/contract.h"
+#include "dataplane/core/peer_path.h"
 #include "storage/prng.h"
 
+/* The full syncs of other owners count as progress for so long after the last sign of it. */
+#define UNSEEN_MS 50000u
+
+/* Whether a member that stays has every acknowledged write. An owner that does not wait for its
+ * replicas knows that only after a hand-over.
+ */
 static bool has_other_holder(const struct cluster *cluster, const struct partition_entry *entry)
 {
+	if (entry->owner.id == cluster_self_id(cluster) &&
+	    cluster_config_of(cluster)->acknowledges_locally)
+		return false;
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
 		const struct node_life *life = partition_entry_life(entry, i);
 		const struct member *member = membership_find(cluster_members(cluster), life->id);
@@ -30,20 +40,41 @@ static bool is_sent_by_other(const struct cluster *cluster, uint32_t partition)
 		partition_set_has(&owner->node.syncing_partitions, partition));
 }
 
-static bool has_bad_path(const struct cluster *cluster)
+/* A full sync that advances fills its target. One that is repeated in vain reaches no new peak. */
+static void note_peak(struct stop_progress *progress, const struct cluster *cluster)
 {
+	uint64_t bytes = 0;
+
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_living_at(cluster_members(cluster), i);
 
-		if (member && member->node.health.paths.ids[0] == cluster_self_id(cluster))
-			return true;
+		bytes += member ? member->node.health.room.used_bytes : 0;
 	}
-	return cluster_self(cluster)->health.paths.ids[0] != 0;
+	if (bytes > progress->peak_bytes)
+		progress->peak_bytes = bytes;
+}
+
+/* Whether a path of this node has a fault that can stall TCP. Lost series cannot. */
+static bool has_bad_path(const struct cluster *cluster)
+{
+	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_living_at(cluster_members(cluster), i);
+
+		for (uint32_t k = 0; member && k < NODE_PATHS_MAX; k++) {
+			const struct node_paths *paths = &member->node.health.paths;
+
+			if (paths->symptoms[k] >= PEER_LOSES_FULL_FRAMES &&
+			    (i == 0 || paths->ids[k] == cluster_self_id(cluster)))
+				return true;
+		}
+	}
+	return false;
 }
 
 bool stop_progress_is_vain(struct stop_progress *progress, const struct cluster *cluster)
 {
 	bool is_of_use = !cluster_has_lease(cluster) || !cluster_sees_majority(cluster);
+	bool is_any_sent = false;
 	uint32_t left = 0;
 	uint64_t stamp;
 
@@ -52,13 +83,18 @@ bool stop_progress_is_vain(struct stop_progress *progress, const struct cluster 
 		const bool is_here = entry->epoch != 0 || cluster_is_mine(cluster, p);
 
 		left += (uint32_t)is_here + cluster_is_mine(cluster, p);
-		is_of_use |= is_sent_by_other(cluster, p) ||
-			     (is_here && !has_other_holder(cluster, entry));
+		is_of_use |= is_here && !has_other_holder(cluster, entry);
+		/* The replacements of this node's copies may queue behind any other partition. */
+		is_any_sent |= is_sent_by_other(cluster, p);
 	}
 	/* A node without copies waits for the others' saves, of which a bad path may never tell. */
 	is_of_use |= left == 0 && !has_bad_path(cluster);
-	stamp = prng_digest(progress->batch_count, left);
+	if (is_any_sent)
+		note_peak(progress, cluster);
+	stamp = prng_digest(prng_digest(progress->batch_count, left), progress->peak_bytes);
 	if (is_of_use || stamp != progress->stamp || progress->since_ms == 0)
+		progress->since_ms = progress->advanced_ms = cluster_now(cluster);
+	else if (is_any_sent && cluster_now(cluster) < progress->advanced_ms + UNSEEN_MS)
 		progress->since_ms = cluster_now(cluster);
 	progress->stamp = stamp;
 	if (cluster_now(cluster) < progress->since_ms + STOP_STALL_MS)

@@ -14,7 +14,11 @@ struct stop_progress {
 	uint64_t batch_count;
 	/* This digest of what is done has not changed since that time. */
 	uint64_t stamp;
+	uint64_t advanced_ms;
+	/* There has been no reason to wait since this time. */
 	uint64_t since_ms;
+	/* The other members together have never used more memory during their full syncs. */
+	uint64_t peak_bytes;
 };
 
 /* Returns whether waiting helps nobody: the hand-over stands still, and a member that stays is in
