@@ -156,7 +156,7 @@ static inline bool member_may_get_copy(const struct cluster *cluster, const stru
 /* Whether the member can take a partition that has lost its owner. Its weight is left to the caller. */
 static inline bool member_may_take_over(const struct cluster *cluster, const struct member *member)
 {
-	return member && member_state(member) == MEMBER_ALIVE &&
+	return member && member_state(member) == MEMBER_ALIVE && !member_is_sick(member) &&
 	       member->node.state == NODE_ACTIVE && member_is_active(cluster, member);
 }
 

@@ -26,14 +26,21 @@ static uint32_t count_paths(const struct node *node, enum peer_symptom least)
 	return count;
 }
 
-/* Whether most of the node's paths are free of that symptom. Otherwise it may be the cause. */
+static bool are_few(const struct cluster *cluster, uint32_t path_count)
+{
+	return 2 * path_count < membership_live_count(cluster_members(cluster));
+}
+
+/* Whether most of the node's paths are free of that symptom. Otherwise it may be the cause. A full
+ * list does not tell their number, but a node accuses others only if they are few.
+ */
 static bool is_credible(const struct cluster *cluster, const struct node *node,
 			enum peer_symptom symptom)
 {
 	const uint32_t count = count_paths(node, symptom);
 
-	return count < NODE_PATHS_MAX &&
-	       2 * count < membership_live_count(cluster_members(cluster));
+	return count < NODE_PATHS_MAX ? are_few(cluster, count)
+				      : count_paths(node, PEER_LOSSY_ALONE) > 0;
 }
 
 /* ---- this node ---- */
@@ -74,7 +81,9 @@ static bool is_accused(const struct cluster *cluster, const struct dataplane *da
 		count += suffers || nodes_are_linked(self, &member->node);
 		if (!is_credible(cluster, &member->node, PEER_LOSSY))
 			continue;
-		accusers += accuses;
+		/* A full list may have had no place for this node. */
+		accusers += accuses || (suffers && count_paths(&member->node, PEER_LOSSY_ALONE) ==
+							   NODE_PATHS_MAX);
 		sufferers += suffers;
 	}
 	return accusers >= 2 && 2 * sufferers > count;
@@ -92,21 +101,56 @@ static void add_path(struct node_paths *paths, uint64_t id, uint32_t symptom)
 	}
 }
 
+static void collect_paths(const struct cluster *cluster, const struct dataplane *dataplane,
+			  struct node_paths *paths)
+{
+	uint32_t lossy_count = 0;
+
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+		enum peer_symptom symptom;
+
+		if (!member_may_run(cluster, member))
+			continue;
+		symptom = find_symptom(dataplane, cluster_self(cluster), &member->node);
+		lossy_count += symptom >= PEER_LOSSY;
+		add_path(paths, member->node.id, symptom);
+	}
+	for (uint32_t i = 0; i < NODE_PATHS_MAX && !are_few(cluster, lossy_count); i++)
+		paths->symptoms[i] = RTE_MIN(paths->symptoms[i], (uint32_t)PEER_LOSSY);
+}
+
+/* Whether the others can take writes without this node. If too many are sick for that, those with
+ * the lowest ids return. A member of release 0.4.0 would neither take this node's partitions over
+ * nor stop giving it new ones.
+ */
+static bool is_dispensable(const struct cluster *cluster)
+{
+	const struct node *self = cluster_self(cluster);
+	uint32_t takers = 0;
+
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (!member_may_run(cluster, member))
+			continue;
+		if (!(member->node.features & WIRE_FEATURE_TRIALS))
+			return false;
+		takers += member_may_get_copy(cluster, member) ||
+			  (self->health.is_sick && member_is_taker(member) &&
+			   member->node.id < self->id);
+	}
+	return self->weight == 0 || takers >= RTE_MAX(cluster_config_of(cluster)->copies_min, 1u);
+}
+
 void sickness_look(const struct cluster *cluster, const struct dataplane *dataplane,
 		   bool is_swamped, struct node_health *health)
 {
 	const struct node *self = cluster_self(cluster);
 
-	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
-		const struct member *member = membership_at(cluster_members(cluster), i);
-
-		if (member_may_run(cluster, member))
-			add_path(&health->paths, member->node.id,
-				 find_symptom(dataplane, self, &member->node));
-	}
-	health->is_sick =
-		(self->health.is_sick || !is_swamped) && is_accused(cluster, dataplane) &&
-		(self->weight == 0 || cluster_count_running_takers(cluster, self->id) > 0);
+	collect_paths(cluster, dataplane, &health->paths);
+	health->is_sick = (self->health.is_sick || !is_swamped) && is_accused(cluster, dataplane) &&
+			  is_dispensable(cluster);
 	if (health->is_sick && !self->health.is_sick)
 		log_warning(cluster_log(cluster), "cluster",
 			    "this node loses frames on the data network, and gives its partitions "

@@ -191,7 +191,10 @@ bool peer_path_conclude(struct peer_path *path, uint64_t now_ms)
 		return false;
 	}
 	has_loss = shapes & ~passed & (BIT(PEER_SHAPE_TINY) | BIT(frame_in_use(path)));
-	if (!has_met_queue(path, fastest_ms, has_loss)) {
+	if (has_met_queue(path, fastest_ms, has_loss)) {
+		/* The delay may be a tunnel with a smaller MTU. A short queue drops any series. */
+		judge_shapes(path, shapes & ~BIT(PEER_SHAPE_SERIES), passed);
+	} else {
 		judge_shapes(path, shapes, passed);
 		judge_loss(path, has_loss, wait_ms * (1 + path->unanswered_count));
 	}

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Finds out what the data network carries to one peer, by trials that look like the real traffic.
  *
- * A trial is a few PINGs of different shapes that leave together. It counts only if one of them is
+ * A trial is a few PINGs of different shapes that leave together. Its losses count only if one is
  * answered without delay: the peer then runs, and no queue on the way is full, so any loss is a
- * fault of the path. A full link, a paused peer and a cut therefore change nothing here.
+ * fault of the path. A full link, a paused peer and a cut therefore make no path lossy.
  *
  * If one shape keeps failing while a simpler one passes, the workers fall back to the simpler one
  * (segment_cut.h), until the trials pass again. If the shape in use is often lost, the path is
