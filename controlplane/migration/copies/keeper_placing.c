@@ -8,6 +8,8 @@
 
 /* Failures are forgotten so long after the last pause that they caused. */
 #define FORGET_MS 60000u
+/* A backup whose node answers PINGs may be silent for so many leases before it is replaced. */
+#define STALLED_LEASES 3u
 
 /* Who has the partition. */
 struct holders {
@@ -91,6 +93,24 @@ static bool is_usable(const struct sent_copy *copy)
 	return !copy->is_given_up && (copy->state == SENT_NEEDED || copy->is_named);
 }
 
+/* On a full link, a few losses in a row silence a lane for a lease. A new copy would only add to
+ * the load. So a lane gets more time while its node is fit and answers.
+ */
+static bool is_overdue(const struct keeper *keeper, const struct sent_copy *copy)
+{
+	const struct member *member;
+
+	if (!copy->is_silent)
+		return false;
+	member = keeper_find(keeper, &copy->peer.life);
+	return !member || node_is_unfit(&member->node) ||
+	       keeper_data_reach(keeper, &copy->peer) != PEER_ANSWERS ||
+	       keeper->now_ms >=
+		       copy->heard_ms +
+			       (uint64_t)STALLED_LEASES *
+				       keeper_times_of(keeper, &copy->peer.life).lane_lease_ms;
+}
+
 /* The member for a copy that is missing or silent; 0: none is, or there is nobody. */
 static uint64_t find_missing(const struct keeper *keeper, const struct replica *replica)
 {
@@ -104,7 +124,7 @@ static uint64_t find_missing(const struct keeper *keeper, const struct replica *
 		if (!is_usable(copy) || is_leaving(keeper, copy))
 			continue;
 		add_holder(keeper, &holders, copy->peer.life.id);
-		silent += copy->is_silent;
+		silent += is_overdue(keeper, copy);
 	}
 	return holders.count - silent > keeper->backups_wanted
 		       ? 0
@@ -133,7 +153,7 @@ static enum rank rank_of(const struct keeper *keeper, const struct replica *repl
 	if (is_leaving(keeper, copy))
 		return find_missing(keeper, replica) || stops_with(keeper, copy) ? RANK_LEAVING
 										 : RANK_NONE;
-	if (copy->is_silent)
+	if (is_overdue(keeper, copy))
 		return RANK_SILENT;
 	if (copy->peer.life.id == replica->giving.target)
 		return RANK_TARGET;
