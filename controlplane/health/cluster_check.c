@@ -213,7 +213,7 @@ static void check_leaving(struct findings *f)
 			leaving->name);
 }
 
-/* Own partitions that a dead member may bring. */
+/* Own partitions that a dead or unreached member may bring. */
 static void check_awaited(struct findings *f)
 {
 	const struct cluster_table *owners = cluster_owners(f->cluster);
@@ -222,8 +222,16 @@ static void check_awaited(struct findings *f)
 		const struct member *holder = recovery_is_lost_here(f->cluster, p)
 						       ? recovery_find_possible_holder(f->cluster, p)
 						       : NULL;
+		const struct member *untold = recovery_find_awaited_offer(f->cluster, p);
 
-		if (holder && !cluster_is_changing_places(f->cluster, p))
+		if (untold)
+			cluster_check_found(
+				f, "awaited",
+				"%s may have the data of partition %u, but this node does not "
+				"reach its cluster.listen: repair the network, or run godwitctl "
+				"partition claim %u --accept-data-loss",
+				untold->node.name, p, p);
+		else if (holder && !cluster_is_changing_places(f->cluster, p))
 			cluster_check_found(f, "awaited",
 					    "this node owns partition %u, but the dead member %s "
 					    "may have its data: start that member again, or run "

@@ -61,7 +61,7 @@ static bool is_drained(const struct cluster *cluster)
 
 /* ---- ending after the hand-over ---- */
 
-/* Whether the member can take partitions now. */
+/* Whether the member can take partitions now. A sick one can: it returns when it is needed. */
 static bool is_taker(const struct cluster *cluster __rte_unused, const struct member *member)
 {
 	return member_state(member) <= MEMBER_SUSPECT && member->node.state == NODE_ACTIVE;
@@ -337,6 +337,10 @@ void cluster_note_batches(struct cluster *cluster, uint64_t count)
 
 bool cluster_has_left_items_to_others(const struct cluster *cluster)
 {
+	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
+		if (recovery_has_last_old_copy(cluster, p))
+			return false;
+	}
 	return cluster_is_in(cluster, CLUSTER_LEFT) || join_of(cluster)->leaving.is_vain;
 }
 

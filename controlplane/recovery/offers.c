@@ -98,6 +98,21 @@ enum recovery_old_copy recovery_judge_old_copy(const struct cluster *cluster, ui
 						       : RECOVERY_OLD_COPY_WAITS;
 }
 
+bool recovery_has_last_old_copy(const struct cluster *cluster, uint32_t partition)
+{
+	if (recovery_of(cluster)->offers.old_versions[partition] == 0)
+		return false;
+	for (uint32_t i = 0; i < COPY_COUNT_MAX; i++) {
+		const struct node_life *life =
+			partition_entry_life(cluster_entry(cluster, partition), i);
+		const struct member *member = membership_find(cluster_members(cluster), life->id);
+
+		if (member_answers(cluster, member) && member->node.generation == life->generation)
+			return false;
+	}
+	return true;
+}
+
 static bool has_old_copies(const struct member *member)
 {
 	return member && member->node.health.has_old_copies;
@@ -238,12 +253,14 @@ static bool may_have_had_backups(const struct cluster *cluster)
 
 /* Whether the member's file may have newer items of the partition than this node's. There are three
  * ways: the partition has had a later epoch than this node's file knows, the member was the target
- * of a move, or it may have been a backup after this node's save.
+ * of a move, or it may have been a backup after this node's save. Old copies count like a file for
+ * as long as their process may run.
  */
 static bool may_have_newer(const struct cluster *cluster, const struct member *member,
 			   uint32_t partition)
 {
-	return has_trouble(member, NODE_TROUBLE_OFFERS) &&
+	return (has_trouble(member, NODE_TROUBLE_OFFERS) ||
+		(has_old_copies(member) && !member_has_ended(cluster, member))) &&
 	       (recovery_of(cluster)->offers.loaded_epochs[partition] <
 			cluster_table_epoch(cluster_owners(cluster), partition) ||
 		node_is_importing(&member->node, partition) ||
@@ -323,14 +340,18 @@ enum recovery_file_age recovery_compare_file(const struct cluster *cluster, uint
 	return RECOVERY_FILE_NOT_NEWER;
 }
 
-static bool awaits_offer(const struct cluster *cluster, uint32_t partition)
+const struct member *recovery_find_awaited_offer(const struct cluster *cluster, uint32_t partition)
 {
+	if (recovery_stage(cluster, partition) != RECOVERY_CLEARED ||
+	    !must_know_all(cluster, partition))
+		return NULL;
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
-		if (is_untold(cluster, i) &&
-		    may_have_newer(cluster, membership_at(cluster_members(cluster), i), partition))
-			return must_know_all(cluster, partition);
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (is_untold(cluster, i) && may_have_newer(cluster, member, partition))
+			return member;
 	}
-	return false;
+	return NULL;
 }
 
 /* A pass always skips an epoch, so that a former owner does not mistake it for a failover: see recovery_epoch_seen(). */
@@ -342,7 +363,7 @@ bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 
 	if (recovery_stage(cluster, partition) != RECOVERY_CLEARED)
 		return false;
-	if (awaits_offer(cluster, partition))
+	if (recovery_find_awaited_offer(cluster, partition))
 		return true;
 	if (!gossip_find_offer(cluster_gossip(cluster), partition, &offer) ||
 	    !has_items(offer.version) ||
@@ -371,7 +392,7 @@ static bool may_offer(const struct cluster *cluster)
 		return true;
 	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
 		if (owner_of(cluster, p) == cluster_self_id(cluster) ||
-		    recovery_needs_snapshot(cluster, p))
+		    recovery_needs_snapshot(cluster, p) || recovery_has_last_old_copy(cluster, p))
 			return true;
 	}
 	return false;

@@ -34,6 +34,9 @@ void recovery_recall_saved_table(struct cluster *cluster);
  */
 void recovery_offer_old_copy(struct cluster *cluster, uint32_t partition, uint64_t version);
 
+/* Whether this node has an old copy, and no process that the partition's entry names answers. */
+bool recovery_has_last_old_copy(const struct cluster *cluster, uint32_t partition);
+
 enum recovery_old_copy {
 	RECOVERY_OLD_COPY_WAITS,
 	/* No member has newer items, so the keeper claims the partition with these. */
@@ -77,6 +80,9 @@ const struct member *recovery_find_possible_holder(const struct cluster *cluster
 
 /* Returns a living member with a snapshot that has not told this node what it offers, or NULL. */
 const struct member *recovery_find_untold(const struct cluster *cluster);
+
+/* Returns such a member for which the recovery of the partition waits without a limit, or NULL. */
+const struct member *recovery_find_awaited_offer(const struct cluster *cluster, uint32_t partition);
 
 enum recovery_file_age {
 	/* The member's file is not newer, or the member has no file. */

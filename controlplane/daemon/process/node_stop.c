@@ -4,6 +4,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/migration/copies/last_copy.h"
+#include "controlplane/recovery/contract.h"
 
 #include <inttypes.h>
 
@@ -23,7 +24,8 @@ static bool is_only_here(const struct node_stop *stop, uint32_t partition)
 
 	if (partition_set_has(cluster_held(stop->cluster), partition))
 		return count == 0;
-	return count == 1 && backups[0] == cluster_self(stop->cluster) &&
+	return (recovery_has_last_old_copy(stop->cluster, partition) ||
+		(count == 1 && backups[0] == cluster_self(stop->cluster))) &&
 	       last_copy_is_here(stop->copies, stop->cluster, partition, true);
 }
 

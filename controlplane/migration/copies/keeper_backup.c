@@ -147,6 +147,24 @@ static struct room_need expect_arrivals(struct keeper *keeper, const struct repl
 	return sum;
 }
 
+/* Decides whether the old copy makes way. Only what the new one adds needs room, and no reserve
+ * counts: a node that is full of old copies would otherwise never get a new one.
+ */
+static enum copy_reason judge_replacement(const struct keeper *keeper,
+					  const struct replica *replica)
+{
+	struct room_need need = room_need_of(replica->held.offer.items, replica->held.offer.bytes);
+	const struct room_need old =
+		dataplane_room_needed(keeper->options.dataplane, replica->partition);
+
+	if (old_copy_went_in_vain(keeper, replica->held.offerer.life.id))
+		return COPY_REASON_BUSY;
+	need.bytes -= RTE_MIN(need.bytes, old.bytes);
+	need.entries -= RTE_MIN(need.entries, old.entries);
+	return has_room_for(keeper, replica->partition, COPY_HEIR, need) ? COPY_REASON_NONE
+									 : COPY_REASON_NO_MEMORY;
+}
+
 static enum copy_reason judge_invitation(struct keeper *keeper, struct replica *replica)
 {
 	const struct copy_note *offer = &replica->held.offer;
@@ -159,6 +177,8 @@ static enum copy_reason judge_invitation(struct keeper *keeper, struct replica *
 	    offer->epoch !=
 		    cluster_table_epoch(cluster_owners(keeper->options.cluster), offer->partition))
 		return COPY_REASON_BUSY;
+	if (replica->has_old_copy)
+		return judge_replacement(keeper, replica);
 	return !has_room_for(keeper, replica->partition, kind,
 			     room_need_of(offer->items, offer->bytes)) ||
 			       !keeper_prepare(keeper, kind)
@@ -175,13 +195,16 @@ void backup_take_offer(struct keeper *keeper, struct replica *replica)
 		return; /* an earlier one is ending */
 	reason = judge_invitation(keeper, replica);
 	/* The invitation is judged again when the old copy has made room. */
-	if (replica->has_old_copy && reason != COPY_REASON_BUSY) {
+	if (replica->has_old_copy && reason == COPY_REASON_NONE) {
+		replica->made_way_ms = held->offer.items > 0 ? keeper->now_ms : 0;
 		backup_drop(keeper, replica);
 		return;
 	}
 	if (reason != COPY_REASON_NONE) {
-		if (reason == COPY_REASON_NO_MEMORY)
+		if (reason == COPY_REASON_NO_MEMORY) {
 			replica->taking.obstacle = MIGRATION_OUT_OF_MEMORY;
+			replica->made_way_ms = 0;
+		}
 		decline(keeper, held->offerer.life.id, &held->offer, reason);
 		held->offer.kind = 0;
 		return;
@@ -213,6 +236,8 @@ static bool watch_sync(struct keeper *keeper, struct replica *replica)
 {
 	const struct full_sync *sync = full_sync_find(keeper->options.syncs, replica->partition);
 
+	if (replica->entry.epoch != 0 || (sync && sync->items > 0))
+		replica->made_way_ms = 0;
 	if (!sync || sync->is_source || sync->state == FULL_SYNC_ENDING)
 		return true;
 	replica->progress.items = sync->items;

@@ -53,7 +53,7 @@ struct sent_copy {
 	uint64_t search_at_ms;
 	bool is_named; /* by an entry that a majority has accepted, or may yet accept */
 	bool is_given_up;
-	bool is_silent; /* for a lease; a named one is then replaced, if that is possible */
+	bool is_silent; /* for a lease; a named one may then be replaced: see is_overdue() */
 	bool is_for_move;
 	uint32_t rescans;   /* for writes that found no room in the lane */
 	uint64_t ask_at_ms; /* the worker, whether the scan was the last one */
@@ -117,6 +117,8 @@ struct replica {
 
 	/* The items here are those of a copy that was left out: see old_copy.h. */
 	bool has_old_copy;
+	/* The old copy then made way for a new one, of which nothing has come yet. Else it is 0. */
+	uint64_t made_way_ms;
 	struct sync_progress progress;
 	struct giving_side giving;
 	struct taking_side taking;

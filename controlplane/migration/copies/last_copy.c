@@ -3,6 +3,7 @@
 #include "controlplane/migration/copies/last_copy.h"
 
 #include "controlplane/cluster/contract.h"
+#include "controlplane/recovery/contract.h"
 
 bool last_copy_is_here(const struct keeper *keeper, const struct cluster *cluster,
 		       uint32_t partition, bool is_stopping)
@@ -13,6 +14,8 @@ bool last_copy_is_here(const struct keeper *keeper, const struct cluster *cluste
 
 	if (keeper_view(keeper, partition).may_be_last)
 		return true;
+	if (is_stopping && recovery_has_last_old_copy(cluster, partition))
+		return keeper_view(keeper, partition).role != KEEPER_DROPPING;
 	if (life->id == 0 || partition_set_has(cluster_held(cluster), partition) ||
 	    !keeper_view(keeper, partition).is_in_step)
 		return false;

@@ -7,6 +7,7 @@
 
 /* Whether this node is in step with a partition that it does not serve, and the owner has ended or is dead. With 'is_stopping' a doubt is
  * enough. An owner that was stopped has seen to its items itself.
+ * A stopping node also counts an old copy, if no holder of a newer one answers.
  */
 bool last_copy_is_here(const struct keeper *keeper, const struct cluster *cluster,
 		       uint32_t partition, bool is_stopping);

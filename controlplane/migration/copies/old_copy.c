@@ -5,6 +5,9 @@
 #include "controlplane/migration/copies/keeper_state.h"
 #include "controlplane/recovery/contract.h"
 
+/* The first batch of a full sync is overdue after this time. */
+#define FIRST_BATCH_MS 1000u
+
 /* Whether the other members that run have fewer copies of the partition than the cluster keeps. */
 static bool lacks_successor(const struct keeper *keeper, uint32_t partition)
 {
@@ -66,6 +69,9 @@ bool old_copy_step(struct keeper *keeper, struct replica *replica)
 {
 	enum recovery_old_copy fate;
 
+	if (replica->made_way_ms != 0 &&
+	    (replica_is_mine(keeper, replica) || !lacks_successor(keeper, replica->partition)))
+		replica->made_way_ms = 0;
 	if (!replica->has_old_copy)
 		return false;
 	fate = recovery_judge_old_copy(keeper->options.cluster, replica->partition);
@@ -75,6 +81,21 @@ bool old_copy_step(struct keeper *keeper, struct replica *replica)
 		 !lacks_successor(keeper, replica->partition))
 		backup_drop(keeper, replica);
 	return !replica_is(replica, KEEPER_IDLE);
+}
+
+bool old_copy_went_in_vain(const struct keeper *keeper, uint64_t owner)
+{
+	const struct cluster *cluster = keeper->options.cluster;
+
+	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
+		const uint64_t since_ms = keeper->replica[p].made_way_ms;
+
+		if (since_ms != 0 && keeper->now_ms >= since_ms + FIRST_BATCH_MS &&
+		    !keeper->replica[p].has_old_copy &&
+		    cluster_entry(cluster, p)->owner.id == owner)
+			return true;
+	}
+	return false;
 }
 
 /* A backup behind a broken link hears no DISMISS, so it offers its copy before it retires it. */

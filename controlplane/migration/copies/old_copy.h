@@ -14,6 +14,7 @@
 #define CONTROLPLANE_MIGRATION_COPIES_OLD_COPY_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct keeper;
 struct replica;
@@ -25,6 +26,11 @@ void old_copy_retire(struct keeper *keeper, struct replica *replica);
  * Returns whether it has done one of these.
  */
 bool old_copy_step(struct keeper *keeper, struct replica *replica);
+
+/* Whether an old copy has made way for a new one from that owner, which does not arrive. The other
+ * old copies then stay until it does.
+ */
+bool old_copy_went_in_vain(const struct keeper *keeper, uint64_t owner);
 
 /* Tells recovery/ what this node has. The keeper calls it after the partition's steps. */
 void old_copy_offer(const struct keeper *keeper, const struct replica *replica);

@@ -297,6 +297,12 @@ uint32_t dataplane_worker_count(const struct dataplane *dataplane __rte_unused)
 }
 
 /* The model has no limits, so every copy fits. */
+struct room_need dataplane_room_needed(const struct dataplane *dataplane __rte_unused,
+				       uint32_t partition __rte_unused)
+{
+	return (struct room_need){ 0 };
+}
+
 void dataplane_room(const struct dataplane *dataplane __rte_unused, uint32_t partition __rte_unused,
 		    struct room *room)
 {
