@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Scenes with nodes that are sick or slow, and with copies that were left out. */
+#include "controlplane/cluster/cluster_state.h"
 #include "controlplane/health/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/migration/migrator_state.h"
+#include "controlplane/recovery/contract.h"
 #include "dataplane/replication/replication_state.h"
 #include "tests/simulation/scenes.h"
 #include "tests/simulation/sick_node.h"
@@ -107,6 +110,9 @@ SCENE(a_lost_series_holds_no_stream_up, .copies = 2, .layout = &pair)
 		copy_stream_check(&outs->slots[outs->slot_end - 1].stream);
 	sick_node_expect_calm(sim, 5 * SECOND_US);
 	CU_ASSERT_EQUAL(keeper_find_awaited(migrator_keeper(node->migrator), partition), 0);
+	CU_ASSERT_EQUAL(
+		sickness_between(cluster_self(node->cluster), cluster_self(cluster_at(sim, 1))),
+		PEER_LOSES_SERIES);
 }
 
 SCENE(senders_try_full_frames_again, .copies = 2)
@@ -117,6 +123,13 @@ SCENE(senders_try_full_frames_again, .copies = 2)
 	sim_mend(sim);
 	sim_run_for(sim, 15 * SECOND_US, NULL);
 	CU_ASSERT_FALSE(sim->servers[0].node->dataplane.node.shared->has_fallen_back);
+}
+
+SCENE(senders_fall_back_in_a_slower_tunnel, .copies = 2)
+{
+	sim->servers[2].sickness = (struct sim_sickness){ .size_max = 1300, .queued_us = 8000 };
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT(is_only_problem(sim, "node-2 loses full-size frames"));
 }
 
 SCENE(an_hour_of_slight_loss_changes_nothing, .copies = 2)
@@ -151,11 +164,59 @@ SCENE(nobody_is_left_out_if_all_are_sick, .copies = 2)
 	}
 }
 
+SCENE(a_node_that_writes_need_is_not_left_out, .copies = 2, .copies_min = 2, .layout = &pair)
+{
+	cluster_at(sim, 1)->config.copies_min = 2;
+	sim->servers[1].sickness.inbound_percent = 15;
+	sick_node_expect_calm(sim, 40 * SECOND_US);
+}
+
+SCENE(a_swamped_node_does_not_become_sick, .copies = 2)
+{
+	struct sim_node *node = sim->servers[2].node;
+	struct node_health swamped = { 0 }, calm = { 0 };
+
+	/* The node is needed until the others have accused it. */
+	node->cluster->config.copies_min = 3;
+	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	node->cluster->config.copies_min = 1;
+	sickness_look(node->cluster, &node->dataplane.dataplane, true, &swamped);
+	sickness_look(node->cluster, &node->dataplane.dataplane, false, &calm);
+	CU_ASSERT(calm.is_sick && !swamped.is_sick);
+}
+
+SCENE(nobody_is_left_out_during_an_upgrade, .copies = 2, .node_count = 5)
+{
+	struct node older = *cluster_self(cluster_at(sim, 3));
+
+	older.features &= ~(uint32_t)WIRE_FEATURE_TRIALS;
+	cluster_run(cluster_at(sim, 3),
+		    &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &older });
+	sim->servers[4].sickness.inbound_percent = 15;
+	sick_node_expect_calm(sim, 40 * SECOND_US);
+}
+
+SCENE(a_lossy_rack_stays_left_out, .copies = 2, .node_count = 12)
+{
+	for (uint32_t i = 7; i < sim->node_count; i++)
+		sim->servers[i].sickness.inbound_percent = 25;
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	for (uint32_t second = 0; second < 10; second++) {
+		sim_run_for(sim, SECOND_US, NULL);
+		for (uint32_t i = 0; i < sim->node_count; i++)
+			CU_ASSERT_EQUAL(cluster_self(cluster_at(sim, i))->health.is_sick, i >= 7);
+	}
+}
+
 SCENE(a_sick_node_hands_its_only_copies_over, .copies = 1)
 {
 	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
 	sim_run_for(sim, 20 * SECOND_US, NULL);
 	CU_ASSERT_EQUAL(count_owned(sim, 2), 0);
+	CU_ASSERT_FALSE(member_may_take_over(
+		cluster_at(sim, 0),
+		membership_find(cluster_members(cluster_at(sim, 0)), sim_node_id(2))));
 }
 
 SCENE(a_sick_node_is_one_problem, .copies = 2, .layout = &pair)
@@ -199,33 +260,55 @@ static bool has_last_ended(struct sim *sim)
 }
 
 /* Full syncs stand still, as TCP does on a path that loses full frames. */
-static void stop_without_channels(struct sim *sim)
+static void stop_without_channels(struct sim *sim, bool must_end)
 {
 	for (uint32_t i = 0; i < 2; i++)
 		sim_link_of(sim, 2, i)->is_broken = sim_link_of(sim, i, 2)->is_broken = true;
 	sim_order(sim, 1, 0);
 	sim_run_for(sim, 100 * MS, NULL);
 	CU_ASSERT(sim_tell_to_stop(sim, 2, 600000));
-	CU_ASSERT_EQUAL(sim_run_for(sim, 17 * SECOND_US, has_last_ended), sim_has_copies(sim));
+	CU_ASSERT_EQUAL(sim_run_for(sim, 17 * SECOND_US, has_last_ended), must_end);
 	for (uint32_t i = 0; i < 2; i++)
 		sim_break(sim, 2, i);
 }
 
+/* Gives all partitions to one node, and their replicas to another. The third needs full syncs. */
+static void gather(struct sim *sim, uint32_t owner, uint32_t backup)
+{
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		sim_order(sim, backup, p);
+		sim_run_for(sim, 100 * MS, NULL);
+		sim_order(sim, owner, p);
+		sim_run_for(sim, 100 * MS, NULL);
+	}
+}
+
 SCENE(a_stop_without_progress_ends, .copies = 2)
 {
-	/* Node 2 owns all and node 0 has the replicas, so a move to node 1 needs a full sync. */
-	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		for (uint32_t target = 0; target <= 2; target += 2) {
-			sim_order(sim, target, p);
-			sim_run_for(sim, 100 * MS, NULL);
-		}
-	}
-	stop_without_channels(sim);
+	gather(sim, 2, 0);
+	stop_without_channels(sim, true);
 }
 
 SCENE(a_stop_with_last_copies_waits, .copies = 1)
 {
-	stop_without_channels(sim);
+	stop_without_channels(sim, false);
+}
+
+SCENE(a_stop_waits_for_replicas_that_may_lag, .copies = 2)
+{
+	gather(sim, 2, 0);
+	cluster_at(sim, 2)->config.acknowledges_locally = true;
+	stop_without_channels(sim, false);
+}
+
+SCENE(a_stop_outlasts_no_stalled_sync_of_others, .copies = 2)
+{
+	gather(sim, 0, 2);
+	sim_link_of(sim, 0, 1)->is_broken = sim_link_of(sim, 1, 0)->is_broken = true;
+	CU_ASSERT(sim_tell_to_stop(sim, 2, 600000));
+	CU_ASSERT_FALSE(sim_run_for(sim, 30 * SECOND_US, has_last_ended));
+	CU_ASSERT(sim_run_for(sim, 150 * SECOND_US, has_last_ended));
+	sim_break(sim, 0, 1);
 }
 
 /* ---- old copies ---- */
@@ -249,6 +332,69 @@ static uint32_t break_link(struct sim *sim)
 SCENE(an_old_copy_outlives_the_end_that_went_on, .copies = 2, .layout = &pair)
 {
 	sim_crash_node(sim, break_link(sim));
+}
+
+SCENE(an_old_copy_behind_a_broken_link_is_awaited, .copies = 2, .layout = &pair)
+{
+	const uint32_t alone = break_link(sim);
+
+	sim_crash_node(sim, alone);
+	sim_restart_node(sim, alone);
+	sim_run_for(sim, 60 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(count_owned(sim, alone), 0);
+	CU_ASSERT_PTR_NOT_NULL(recovery_find_awaited_offer(cluster_at(sim, alone), 0));
+}
+
+SCENE(a_stop_saves_the_last_old_copy, .copies = 2, .layout = &pair, .faults = SIM_FAULT_SNAPSHOT)
+{
+	const uint32_t alone = break_link(sim);
+	const uint64_t life = sim->servers[1 - alone].life;
+
+	sim_crash_node(sim, alone);
+	sim_wipe(sim, alone);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
+	CU_ASSERT(sim_tell_to_stop(sim, 1 - alone, 5000));
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	CU_ASSERT_NOT_EQUAL(sim->servers[1 - alone].life, life);
+}
+
+SCENE(old_copies_stay_while_no_batch_arrives, .copies = 2, .layout = &pair)
+{
+	const uint32_t alone = break_link(sim);
+	const struct keeper *keeper = migrator_keeper(sim->servers[1 - alone].node->migrator);
+	uint32_t gone = 0;
+
+	sim_mend(sim);
+	/* The channel seems to work, but delivers nothing for a minute. */
+	sim_link_of(sim, alone, 1 - alone)->free_us = sim->now_us + 61 * SECOND_US;
+	sim_run_for(sim, 60 * SECOND_US, NULL);
+	for (uint32_t p = 0; p < sim->partition_count; p++)
+		gone += keeper->replica[p].made_way_ms != 0;
+	printf("# %u old copies are gone\n", gone);
+	CU_ASSERT(gone > 0 && gone <= keeper->options.sending_max);
+}
+
+SCENE(an_old_copy_stays_if_the_new_one_cannot_fit, .copies = 2, .layout = &pair, .is_filling = true)
+{
+	const uint32_t other = 1 - break_link(sim);
+	struct keeper *keeper = sim->servers[other].node->migrator->keeper;
+	struct replica *replica = keeper->replica;
+
+	while (replica < keeper->replica + sim->partition_count - 1 && !replica->has_old_copy)
+		replica++;
+	backup_hear(
+		keeper, replica, sim_node_id(1 - other),
+		&(struct copy_note){
+			.kind = COPY_NOTE_INVITE,
+			.partition = replica->partition,
+			.copy = 1,
+			.kind_of_copy = COPY_BACKUP,
+			.epoch = cluster_entry(cluster_at(sim, other), replica->partition)->epoch,
+			.items = 1000,
+			.bytes = UINT32_MAX });
+	sim_run_for(sim, SECOND_US, NULL);
+	CU_ASSERT_EQUAL(replica->taking.obstacle, MIGRATION_OUT_OF_MEMORY);
+	CU_ASSERT(replica->has_old_copy);
 }
 
 SCENE(an_old_copy_goes_before_an_older_file, .copies = 2, .layout = &pair,
@@ -318,17 +464,28 @@ int main(void)
 		UNIT_TEST(a_sick_node_stops_in_time),
 		UNIT_TEST(a_lost_series_holds_no_stream_up),
 		UNIT_TEST(senders_try_full_frames_again),
+		UNIT_TEST(senders_fall_back_in_a_slower_tunnel),
 		UNIT_TEST(an_hour_of_slight_loss_changes_nothing),
 		UNIT_TEST(an_hour_of_full_links_changes_nothing),
 		UNIT_TEST(losses_behind_a_queue_leave_no_node_out),
 		UNIT_TEST(nobody_is_left_out_if_all_are_sick),
+		UNIT_TEST(a_node_that_writes_need_is_not_left_out),
+		UNIT_TEST(a_swamped_node_does_not_become_sick),
+		UNIT_TEST(nobody_is_left_out_during_an_upgrade),
+		UNIT_TEST(a_lossy_rack_stays_left_out),
 		UNIT_TEST(a_sick_node_hands_its_only_copies_over),
 		UNIT_TEST(a_sick_node_is_one_problem),
 		UNIT_TEST(a_sick_leader_steps_down),
 		UNIT_TEST(a_new_replica_on_a_slow_link_is_kept),
 		UNIT_TEST(a_stop_without_progress_ends),
 		UNIT_TEST(a_stop_with_last_copies_waits),
+		UNIT_TEST(a_stop_waits_for_replicas_that_may_lag),
+		UNIT_TEST(a_stop_outlasts_no_stalled_sync_of_others),
 		UNIT_TEST(an_old_copy_outlives_the_end_that_went_on),
+		UNIT_TEST(an_old_copy_behind_a_broken_link_is_awaited),
+		UNIT_TEST(a_stop_saves_the_last_old_copy),
+		UNIT_TEST(old_copies_stay_while_no_batch_arrives),
+		UNIT_TEST(an_old_copy_stays_if_the_new_one_cannot_fit),
 		UNIT_TEST(an_old_copy_goes_before_an_older_file),
 		UNIT_TEST(a_newer_file_goes_before_an_old_copy),
 		UNIT_TEST(a_cache_keeps_no_old_copy),
