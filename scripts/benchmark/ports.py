@@ -67,7 +67,7 @@ def read_worker(run: Run, node: Node) -> dict[str, int]:
 
 
 def per_busy_second(run: Run, load: Load, node: Node) -> float:
-    """The growth of the index and stolen time both count as busy. So this awaits the former, and drops the samples with most of the latter."""
+    """Awaits the growth of the index, and drops the samples with most stolen time, because both count as busy."""
     wait_until("the index to have grown", lambda: not read_worker(run, node)["is_growing"])
     load.tell("peak")
     readings = []
