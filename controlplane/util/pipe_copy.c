@@ -15,6 +15,7 @@
 #define PREFIX MEMFD "godwit-pipe:"
 #define NAME_SIZE 256u
 #define PATH_TAIL_SIZE 200u
+/* A longer stream is cut. Its readers have lower limits, so they refuse it. */
 #define STREAM_SIZE_MAX (16u << 20)
 
 static void make_name(char name[NAME_SIZE], const char *path)
@@ -84,8 +85,8 @@ static FILE *copy_stream(const char *path, FILE *stream)
 {
 	char *bytes = malloc(STREAM_SIZE_MAX);
 	const size_t size = bytes ? fread(bytes, 1, STREAM_SIZE_MAX, stream) : 0;
-	FILE *copy = bytes && feof(stream) ? fmemopen(NULL, size + 1, "w+") : NULL;
-	const int error = size == STREAM_SIZE_MAX ? EFBIG : errno;
+	FILE *copy = bytes && !ferror(stream) ? fmemopen(NULL, size + 1, "w+") : NULL;
+	const int error = errno;
 
 	if (copy) {
 		pipe_copy_keep(path, bytes, size);
