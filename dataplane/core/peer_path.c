@@ -16,8 +16,12 @@
 #define UNANSWERED_MS 5u
 /* Clocks of milliseconds and sleeping workers add so much to a round trip without a queue. */
 #define JITTER_MS 3u
-/* After so many slow trials in a row that lose nothing, the way counts as longer, and not as full. */
-#define LONGER_WAY_TRIALS 32u
+/* After so many slow trials in a row that lose nothing, the way counts as longer, and not as full.
+ * A full link that loses LOSS_HIGH passes them once in a billion times. Series are judged earlier,
+ * because a mistake about them costs little.
+ */
+#define LONGER_WAY_TRIALS 128u
+#define LONGER_WAY_SERIES_TRIALS 32u
 
 /* A shape is given up after so many failures in a row, and used again after as many passes. */
 #define STREAK 8
@@ -193,7 +197,11 @@ bool peer_path_conclude(struct peer_path *path, uint64_t now_ms)
 	has_loss = shapes & ~passed & (BIT(PEER_SHAPE_TINY) | BIT(frame_in_use(path)));
 	if (has_met_queue(path, fastest_ms, has_loss)) {
 		/* The delay may be a tunnel with a smaller MTU. A short queue drops any series. */
-		judge_shapes(path, shapes & ~BIT(PEER_SHAPE_SERIES), passed);
+		judge_shapes(path,
+			     path->slow_count < LONGER_WAY_SERIES_TRIALS
+				     ? shapes & ~BIT(PEER_SHAPE_SERIES)
+				     : shapes,
+			     passed);
 	} else {
 		judge_shapes(path, shapes, passed);
 		judge_loss(path, has_loss, wait_ms * (1 + path->unanswered_count));
