@@ -3,7 +3,6 @@
 #include "tests/simulation/sick_node.h"
 
 #include "controlplane/health/contract.h"
-#include "controlplane/placement/contract.h"
 #include "tests/simulation/sim_state.h"
 
 #define SECOND_US UINT64_C(1000000)
@@ -78,16 +77,13 @@ static bool is_any_left_out(struct sim *sim)
 	return is_any_sick(sim);
 }
 
-/* A plan may still move replicas to even out memory, which never leaves a partition short of one. */
 void sick_node_expect_calm(struct sim *sim, uint64_t duration_us)
 {
-	const struct cluster *cluster = sim->servers[0].node->cluster;
-	const uint32_t plan = placement_plan(cluster)->number;
 	const uint64_t before = digest_entries(sim);
 
 	if (sim_run_for(sim, duration_us, is_any_left_out))
 		sim_history_violate(&sim->history, INVARIANT, "a node is left out without need");
-	if (digest_entries(sim) != before && placement_plan(cluster)->number == plan)
+	if (digest_entries(sim) != before)
 		sim_history_violate(&sim->history, INVARIANT, "a copy that advances is given up");
 }
 

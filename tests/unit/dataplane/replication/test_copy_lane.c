@@ -518,6 +518,26 @@ static void a_backlog_borrows_beside_what_a_slowed_lane_still_holds(void)
 	block_pool_free(&pool);
 }
 
+static void lost_answers_do_not_lengthen_the_wait(void)
+{
+	struct road road;
+	uint32_t size;
+
+	road_begin(&road);
+	for (uint64_t number = 1; number <= 3; number++) {
+		CU_ASSERT(put_sized(&road, number, 8, 1200));
+		CU_ASSERT_PTR_NOT_NULL(copy_lane_next(road.lane, 1000, &size));
+	}
+	/* A round trip takes 200 ms, and only the first answer arrives. */
+	copy_lane_acknowledge(road.lane, 1, 0, 1200);
+	CU_ASSERT_EQUAL(copy_lane_repeat_ms(road.lane), 1200 + 400);
+	copy_lane_tick(road.lane, 1600);
+	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(road.lane, 1600, &size));
+	copy_lane_acknowledge(road.lane, 3, WIRE_COPIED_DOUBLE, 1800);
+	CU_ASSERT_EQUAL(copy_lane_repeat_ms(road.lane), 1800 + 400);
+	road_end(&road);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -533,6 +553,7 @@ int main(void)
 		UNIT_TEST(a_lane_grows_with_its_round_trip_and_not_with_overload),
 		UNIT_TEST(a_backlog_takes_no_room_while_the_pool_lasts),
 		UNIT_TEST(a_backlog_borrows_beside_what_a_slowed_lane_still_holds),
+		UNIT_TEST(lost_answers_do_not_lengthen_the_wait),
 		{ NULL, NULL },
 	};
 
