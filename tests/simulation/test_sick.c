@@ -148,6 +148,21 @@ SCENE(an_hour_of_full_links_changes_nothing, .copies = 2)
 	}
 }
 
+SCENE(a_few_losses_in_a_row_begin_no_new_copy, .copies = 2)
+{
+	uint64_t begun[3];
+
+	for (uint32_t i = 0; i < RTE_DIM(begun); i++) {
+		begun[i] = keeper_counters(sim->servers[i].node->migrator->keeper)->begun;
+		sim->servers[i].sickness =
+			(struct sim_sickness){ .inbound_percent = 15, .queued_us = 100000 };
+	}
+	sick_node_expect_calm(sim, 120 * SECOND_US);
+	for (uint32_t i = 0; i < RTE_DIM(begun); i++)
+		CU_ASSERT_EQUAL(keeper_counters(sim->servers[i].node->migrator->keeper)->begun,
+				begun[i]);
+}
+
 SCENE(losses_behind_a_queue_leave_no_node_out, .copies = 2)
 {
 	sim->servers[2].sickness =
@@ -467,6 +482,7 @@ int main(void)
 		UNIT_TEST(senders_fall_back_in_a_slower_tunnel),
 		UNIT_TEST(an_hour_of_slight_loss_changes_nothing),
 		UNIT_TEST(an_hour_of_full_links_changes_nothing),
+		UNIT_TEST(a_few_losses_in_a_row_begin_no_new_copy),
 		UNIT_TEST(losses_behind_a_queue_leave_no_node_out),
 		UNIT_TEST(nobody_is_left_out_if_all_are_sick),
 		UNIT_TEST(a_node_that_writes_need_is_not_left_out),
