@@ -44,6 +44,8 @@ struct large_reads {
 	uint64_t bytes;
 	uint64_t bytes_max;
 	uint64_t sweep_at_ms;
+	/* This entry was found last. The parts of a value are mostly asked for in a row. */
+	uint32_t last;
 	struct large_read all[LARGE_READS_MAX];
 	union read_contents contents[LARGE_READS_MAX]; /* resident where used */
 };
@@ -144,14 +146,21 @@ void large_reads_background(struct shard *shard)
 
 /* ---- writes ---- */
 
+static bool is_indexed_as(const struct large_read *read, uint32_t partition, uint64_t id)
+{
+	return read->state == READ_INDEXED && read->manifest.id == id &&
+	       read->partition == partition;
+}
+
 static struct large_read *find_indexed(struct large_reads *reads, uint32_t partition, uint64_t id)
 {
+	if ((reads->used >> reads->last & 1) &&
+	    is_indexed_as(&reads->all[reads->last], partition, id))
+		return &reads->all[reads->last];
 	for (uint64_t left = reads->used; left != 0; left &= left - 1) {
-		struct large_read *read = &reads->all[__builtin_ctzll(left)];
-
-		if (read->state == READ_INDEXED && read->manifest.id == id &&
-		    read->partition == partition)
-			return read;
+		reads->last = (uint32_t)__builtin_ctzll(left);
+		if (is_indexed_as(&reads->all[reads->last], partition, id))
+			return &reads->all[reads->last];
 	}
 	return NULL;
 }

@@ -39,7 +39,7 @@ static inline struct rte_mbuf *long_datagram_allocate(const struct core_shared *
 void long_datagram_copy(const struct core_shared *shared, struct rte_mbuf *to,
 			const struct rte_mbuf *from, size_t size);
 
-/* Gives the request a long buffer for its reply, and keeps only its headers. False: there is none, and the request was dropped. */
-bool long_datagram_make_room(struct core *core, struct request *request);
+/* Gives the request a long buffer for its reply, and keeps 'kept_size' bytes of its datagram. False: there is none, and the request was dropped. */
+bool long_datagram_make_room(struct core *core, struct request *request, size_t kept_size);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "dataplane/core/long_datagram.h"
 #include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_part.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_terms.h"
 
@@ -28,9 +29,28 @@ uint32_t request_answer_size_max(const struct core *core, const struct request *
 bool request_answer_take_scratch(struct core *core, struct request *request, size_t size)
 {
 	if (WIRE_HEADER_SIZE + size > core->shared->short_size_max &&
-	    !long_datagram_make_room(core, request))
+	    !long_datagram_make_room(core, request, WIRE_HEADER_SIZE))
 		return false;
 	memcpy(request->payload + WIRE_HEADER_SIZE, core->scratch, size);
+	return true;
+}
+
+bool request_answer_part_in_place(struct core *core, struct request *request)
+{
+	struct request_op *op = &core->batch.ops[request->op_first];
+	const ptrdiff_t key_at = op->wire.key - request->payload,
+			room = request->end - request->reply;
+
+	if (request->reply != core->scratch || request->view->wire.op_count != 1 ||
+	    op->wire.opcode != WIRE_GET_PART || op->refusal != WIRE_OK ||
+	    wire_get_part_read(op->wire.value).size <= core->shared->short_size_max)
+		return true;
+	if (!long_datagram_make_room(core, request, request->view->payload_size))
+		return false;
+	core->batch.keys.keys[request->op_first].bytes = op->wire.key = request->payload + key_at;
+	op->wire.value = op->wire.key + op->wire.key_size;
+	request->at = request->reply = request->payload + WIRE_HEADER_SIZE;
+	request->end = request->reply + room;
 	return true;
 }
 
