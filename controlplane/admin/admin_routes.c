@@ -42,14 +42,13 @@ static json_t *worker_json(const struct node_report *report, uint32_t index)
 	const struct shard_stats *shard = &worker->status.shard;
 
 	return json_pack(
-		"{si si ss sI sI sf sf sf sf sf sI sI sI sI sI sI sI sb sI sI sI sI sI}", "worker",
+		"{si si ss sI sI sf sf sf sf sI sI sI sI sI sI sI sb sI sI sI sI sI}", "worker",
 		index, "lcore", worker->lcore, "state", worker->stalled_ms ? "stalled" : "ok",
 		"stalled_ms", (json_int_t)worker->stalled_ms, "heartbeats",
 		(json_int_t)worker->status.heartbeats, "turns_per_s", worker->turns_per_s,
-		"busy_share", worker->busy_turn_share, "busy_time_share", worker->busy_share,
-		"operations_per_s", worker->operations_per_s, "mean_burst", worker->mean_burst,
-		"busy_us", (json_int_t)worker->status.busy_us, "operations",
-		(json_int_t)worker->status.operations, "sessions",
+		"busy_share", worker->busy_share, "operations_per_s", worker->operations_per_s,
+		"mean_burst", worker->mean_burst, "busy_us", (json_int_t)worker->status.busy_us,
+		"operations", (json_int_t)worker->status.operations, "sessions",
 		(json_int_t)worker->status.sessions, "items", (json_int_t)shard->items,
 		"item_bytes", (json_int_t)shard->item_bytes, "allocated_bytes",
 		(json_int_t)shard->pool.bytes_allocated, "index_capacity",

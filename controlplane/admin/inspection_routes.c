@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Who asks whom; and a node in a few numbers, for those who look at all of them. */
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include "controlplane/admin/cluster_json.h"
 #include "controlplane/admin/inspection_parts.h"
@@ -24,16 +23,15 @@ static json_t *listener_json(const struct node_address *address)
 	return address->port != 0 ? json_string(node_address_format(address, text)) : json_null();
 }
 
-static void add_busiest_worker(json_t *json, const struct node_report *report)
+static double busiest_worker(const struct node_report *report)
 {
-	double turns = 0, time = 0;
+	double share = 0;
 
 	for (uint32_t i = 0; i < report->worker_count; i++) {
-		turns = MAX(turns, report->workers[i].busy_turn_share);
-		time = MAX(time, report->workers[i].busy_share);
+		if (report->workers[i].busy_share > share)
+			share = report->workers[i].busy_share;
 	}
-	json_object_set_new(json, "busy_share", json_real(turns));
-	json_object_set_new(json, "busy_time_share", json_real(time));
+	return share;
 }
 
 static json_t *worker_loads_json(const struct node_report *report)
@@ -44,7 +42,7 @@ static json_t *worker_loads_json(const struct node_report *report)
 		const struct report_worker *worker = &report->workers[i];
 
 		json_array_append_new(array,
-				      json_pack("{sf sf sf}", "busy_time_share", worker->busy_share,
+				      json_pack("{sf sf sf}", "busy_share", worker->busy_share,
 						"operations_per_s", worker->operations_per_s,
 						"mean_burst", worker->mean_burst));
 	}
@@ -60,19 +58,19 @@ static json_t *overview_of(const struct node_report *report, const struct reques
 	struct report_totals totals;
 
 	node_report_totals(report, &totals);
-	return json_pack("{ss sI sf so sf sf sI sI sI sI sI sI so so so}", "state", report->state,
-			 "uptime_ms", (json_int_t)report->uptime_ms, "operations_per_s",
-			 report->operations_per_s, "hit_ratio",
-			 request_hit_ratio_json(gets, misses), "p50_us",
-			 (double)request_histogram_percentile_ns(times, 50) / 1000, "p99_us",
-			 (double)request_histogram_percentile_ns(times, 99) / 1000, "items",
-			 (json_int_t)totals.items, "item_bytes", (json_int_t)totals.item_bytes,
-			 "allocated_bytes", (json_int_t)totals.allocated_bytes, "limit_bytes",
-			 (json_int_t)report->memory_limit_bytes, "sessions",
-			 (json_int_t)totals.sessions, "evicted", (json_int_t)totals.evicted,
-			 "admin_listen", listener_json(&report->admin_listen), "admin_tls_listen",
-			 listener_json(&report->admin_tls_listen), REQUEST_RATES_FIELD,
-			 request_rates_json(times, ms, gets, misses));
+	return json_pack(
+		"{ss sI sf so sf sf sI sI sI sI sf sI sI so so so}", "state", report->state,
+		"uptime_ms", (json_int_t)report->uptime_ms, "operations_per_s",
+		report->operations_per_s, "hit_ratio", request_hit_ratio_json(gets, misses),
+		"p50_us", (double)request_histogram_percentile_ns(times, 50) / 1000, "p99_us",
+		(double)request_histogram_percentile_ns(times, 99) / 1000, "items",
+		(json_int_t)totals.items, "item_bytes", (json_int_t)totals.item_bytes,
+		"allocated_bytes", (json_int_t)totals.allocated_bytes, "limit_bytes",
+		(json_int_t)report->memory_limit_bytes, "busy_share", busiest_worker(report),
+		"sessions", (json_int_t)totals.sessions, "evicted", (json_int_t)totals.evicted,
+		"admin_listen", listener_json(&report->admin_listen), "admin_tls_listen",
+		listener_json(&report->admin_tls_listen), REQUEST_RATES_FIELD,
+		request_rates_json(times, ms, gets, misses));
 }
 
 static json_t *failovers_json(const struct migrator *migrator)
@@ -124,7 +122,6 @@ static json_t *overview_here(const struct inspection *inspection)
 		json = overview_of(report, &times, ms);
 		json_object_set_new(json, "resident_bytes",
 				    json_integer((json_int_t)process_resident_bytes()));
-		add_busiest_worker(json, report);
 		json_object_set_new(json, "workers", worker_loads_json(report));
 		json_object_set_new(json, "failovers", failovers_json(inspection->migrator));
 		json_object_set_new(

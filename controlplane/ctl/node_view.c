@@ -65,19 +65,11 @@ static void format_index(const struct json_cell *cell)
 		fputc('+', cell->out);
 }
 
-/* A node of release 0.4.0 tells only its share of turns. */
-static void format_busy(const struct json_cell *cell)
-{
-	const char *field = json_is_number(cell->value) ? "busy_time_share" : "busy_share";
-
-	fprintf(cell->out, "%.0f%%", 100 * json_number_at(cell->row, field));
-}
-
 static const struct json_column worker_columns[] = {
 	{ ">WORKER", "worker", .format = json_cell_integer },
 	{ ">LCORE", "lcore", .format = json_cell_integer },
 	{ "STATE", "state", .format = json_cell_text },
-	{ ">BUSY", "busy_time_share", .format = format_busy },
+	{ ">BUSY", "busy_share", .format = json_cell_percent },
 	{ ">ITEMS", "items", .format = json_cell_count },
 	{ ">BYTES", "item_bytes", .format = json_cell_bytes },
 	{ ">INDEX", "index_capacity", .format = format_index },

@@ -218,7 +218,7 @@ static const struct json_column node_columns[] = {
 	{ ">ITEMS", "says.items", .format = json_cell_count, .is_known = has_answered },
 	{ ">MEMORY", "says.allocated_bytes", .format = json_cell_bytes, .is_known = has_answered },
 	{ ">FULL", "says.allocated_bytes", .format = format_fill, .is_known = has_answered },
-	{ ">BUSY", "says.busy_time_share", .format = format_share },
+	{ ">BUSY", "says.busy_share", .format = format_share },
 	{ 0 },
 };
 
@@ -269,7 +269,7 @@ static void format_burst(const struct json_cell *cell)
 
 static const struct json_column worker_columns[] = {
 	{ "WORKER", "", .format = format_worker },
-	{ ">BUSY", "says.busy_time_share", .format = json_cell_percent },
+	{ ">BUSY", "says.busy_share", .format = json_cell_percent },
 	{ ">OPS/S", "says.operations_per_s", .format = json_cell_count },
 	{ ">BURST", "says.mean_burst", .format = format_burst },
 	{ 0 },
@@ -278,13 +278,13 @@ static const struct json_column worker_columns[] = {
 /* The busiest workers stand first, because a screen may not have room for all. */
 static int insert_worker(json_t *rows, json_t *row)
 {
-	double share = json_number_at(row, "says.busy_time_share");
+	double share = json_number_at(row, "says.busy_share");
 	size_t low = 0, high = json_array_size(rows);
 
 	while (low < high) {
 		size_t middle = (low + high) / 2;
 
-		if (json_number_at(json_array_get(rows, middle), "says.busy_time_share") >= share)
+		if (json_number_at(json_array_get(rows, middle), "says.busy_share") >= share)
 			low = middle + 1;
 		else
 			high = middle;

@@ -48,7 +48,6 @@ test_times_slow_requests_and_hot_keys() {
 		"$(metric 'godwit_request_duration_seconds_count{operation="get"}')" "$(counter a op_get)"
 
 	expect_match "the worker's load" "$(ctl a top --once)" 'WORKER +BUSY +OPS/S +BURST.godwit/0 +[0-9]+% '
-	expect_match "its turns and its time" "$(ctl a -o json status)" '"busy_share": .*"busy_time_share": '
 	expect_match "its time" "$(metric 'godwit_worker_busy_seconds_total{worker="0"}')" '[1-9]'
 
 	ctl a slow --limit 200ms --clear >"$WORK/output"

@@ -131,7 +131,7 @@ class Cluster:
         return {"nodes": [], "jobs": list(self.jobs()), "past": past}
 
     def status(self):
-        worker = {"state": "ok", "busy_time_share": 0.41, "operations_per_s": 52000.0, "mean_burst": 3.2}
+        worker = {"state": "ok", "busy_share": 0.41, "operations_per_s": 52000.0, "mean_burst": 3.2}
         return {"node": {"name": self.names[0], "state": "ready", "version": "0.1.0", "uptime_ms": up_ms()},
                 "data": {"address": "10.77.0.1", "udp_port": 7700, "port": {"kind": "af_packet", "link_up": True}},
                 "memory": {"allocated_bytes": 210000000, "limit_bytes": 1 << 30},

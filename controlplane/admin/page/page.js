@@ -25,8 +25,8 @@ function drawVoters()
 		      `Voters: ${table.voters.join(", ")}; ${table.leader ?? "none"} leads.`);
 }
 
-const workerText = ({ state, busy_time_share, operations_per_s, mean_burst }) =>
-	state === "ok" ? `${percent(busy_time_share)} busy, ${count(Math.round(operations_per_s))} operations/s, bursts of ${mean_burst.toFixed(1)}` : state;
+const workerText = ({ state, busy_share, operations_per_s, mean_burst }) =>
+	state === "ok" ? `${percent(busy_share)} busy, ${count(Math.round(operations_per_s))} operations/s, bursts of ${mean_burst.toFixed(1)}` : state;
 
 function drawSelf() {
 	const { node: self, data, memory, workers, sessions, listen } = shown.status;

@@ -256,8 +256,8 @@ static const struct fake_step top_steps[] = {
 	GET("/v1/overview", "{\"nodes\": [{\"name\": \"a\", \"error\": null, \"state\": \"ready\","
 			    " \"operations_per_s\": 1500.0, \"hit_ratio\": 0.987, \"p50_us\": 2.5,"
 			    " \"p99_us\": 140.0, \"items\": 12000, \"allocated_bytes\": 1048576,"
-			    " \"limit_bytes\": 4194304, \"busy_time_share\": 0.5, \"sessions\": 3,"
-			    " \"workers\": [{\"busy_time_share\": 0}, {\"busy_time_share\": 0.5,"
+			    " \"limit_bytes\": 4194304, \"busy_share\": 0.5, \"sessions\": 3,"
+			    " \"workers\": [{\"busy_share\": 0}, {\"busy_share\": 0.5,"
 			    " \"operations_per_s\": 1500.0, \"mean_burst\": 2.5}]},"
 			    " {\"name\": \"b\", \"error\": \"it is older\"}]}"),
 	GET("/v1/migrations",
