@@ -288,7 +288,7 @@ struct resp_reply resp_command_identify(struct front_host *host, struct resp_com
 	if (unlikely(!rule))
 		return unknown_command(host, command->words[0]);
 	command->rule = rule;
-	if (unlikely(rule->arity > 0 ? count != rule->arity : count < -rule->arity))
+	if (unlikely(!resp_rule_takes(rule, count)))
 		return resp_wrong_arity(host, command);
 	return resp_nothing();
 }
@@ -341,6 +341,15 @@ static struct resp_reply read_time(struct front_host *host, const struct resp_co
 	return resp_nothing();
 }
 
+uint16_t resp_option_read(struct resp_word word, uint16_t allowed, uint16_t earlier)
+{
+	const uint16_t option = option_of(word, allowed | SECONDS | RESP_IS_ABSOLUTE);
+	const uint16_t group = option & TIME_OPTIONS ? TIME_OPTIONS : RESP_NX | RESP_XX;
+	const uint16_t rival = option & group ? earlier & group : 0;
+
+	return rival && rival != option ? 0 : option;
+}
+
 /* Reads the options of SET and GETEX, from word 'i' on. */
 static struct resp_reply read_options(struct front_host *host, const struct resp_command *command,
 				      uint32_t i, uint16_t allowed, struct resp_action *action)
@@ -348,13 +357,10 @@ static struct resp_reply read_options(struct front_host *host, const struct resp
 	const struct resp_word *time = NULL;
 
 	for (; i < command->count; i++) {
-		uint16_t option =
-			option_of(command->words[i], allowed | SECONDS | RESP_IS_ABSOLUTE);
-		uint16_t group = option & TIME_OPTIONS ? TIME_OPTIONS : RESP_NX | RESP_XX;
-		uint16_t rival = option & group ? action->options & group : 0;
+		const uint16_t option =
+			resp_option_read(command->words[i], allowed, action->options);
 
-		if (!option || (rival && rival != option) ||
-		    ((option & RESP_HAS_TIME) && i + 1 == command->count))
+		if (!option || ((option & RESP_HAS_TIME) && i + 1 == command->count))
 			return resp_error(RESP_SYNTAX);
 		action->options |= option;
 		if (option & RESP_HAS_TIME)

@@ -74,6 +74,14 @@ const struct resp_rule *resp_rule_of_verb(uint8_t verb);
 
 struct resp_reply resp_wrong_arity(struct front_host *host, const struct resp_command *command);
 
+static inline bool resp_rule_takes(const struct resp_rule *rule, int64_t word_count)
+{
+	return rule->arity > 0 ? word_count == rule->arity : word_count >= -rule->arity;
+}
+
+/* Reads one option of SET or GETEX: a kind of time, or one of 'allowed'. It returns 0 for any other word, and for one that contradicts the 'earlier' options. */
+uint16_t resp_option_read(struct resp_word word, uint16_t allowed, uint16_t earlier);
+
 /* The next two are for verbs below RESP_EVAL. */
 static inline uint32_t resp_command_key_count(const struct resp_command *command)
 {

@@ -74,8 +74,13 @@ static void read_name(struct resp_session *session, struct resp_word name)
 
 	if (rule && resp_write_of(rule->verb, rule->options) == FRONT_WRITE_DEPENDS)
 		return;
+	/* Redis would refuse a wrong number of words, too. */
+	if (rule && (!resp_rule_takes(rule, stale->parser.count) ||
+		     (rule->fold == RESP_FOLD_OK && stale->parser.count % 2 == 0)))
+		return;
 	stale->rule = rule ? rule : resp_rule_of_missing_write(name);
 	stale->options = stale->rule ? stale->rule->options : 0;
+	stale->awaits_time = stale->options & RESP_HAS_TIME;
 	stale->is_delete = stale->may_be_delete && rule && rule->fold == RESP_FOLD_SUM;
 }
 
@@ -100,19 +105,22 @@ static void read_key(struct resp_session *session, struct resp_word key)
 	stale->is_due = stale->rule->fold != RESP_FOLD_NONE;
 }
 
-/* Whether a word behind the value of a SET lets it replace any value. NX does not, and neither do
+/* Whether a time or an option lets a SET replace any value. A malformed one does not, and neither do NX and
  * the comparisons of newer releases of Redis, such as IFEQ.
  */
-static bool is_unconditional(struct resp_word word)
+static bool read_set_option(struct resp_stale *stale, struct resp_word word)
 {
-	static const char *const names[] = { "ex", "px", "exat", "pxat", "keepttl", "xx", "get" };
+	uint16_t option;
 	int64_t time;
 
-	for (size_t i = 0; i < RTE_DIM(names); i++) {
-		if (resp_word_is(word, names[i]))
-			return true;
+	if (stale->awaits_time) {
+		stale->awaits_time = false;
+		return resp_word_number(word, &time) && time > 0;
 	}
-	return word.at && resp_word_number(word, &time) && time > 0;
+	option = resp_option_read(word, RESP_XX | RESP_TELLS_OLD | RESP_KEEPS_TTL, stale->options);
+	stale->options |= option;
+	stale->awaits_time = option & RESP_HAS_TIME;
+	return option && !(stale->awaits_time && stale->parser.begun == stale->parser.count);
 }
 
 static void read_argument(struct resp_session *session, struct resp_word word, uint32_t index)
@@ -123,8 +131,9 @@ static void read_argument(struct resp_session *session, struct resp_word word, u
 	if (index == resp_rule_written_word(rule) || rule->fold == RESP_FOLD_SUM ||
 	    (rule->fold == RESP_FOLD_OK && index % 2 == 1)) {
 		read_key(session, word);
-	} else if (index > 2 && strcmp(rule->name, "set") == 0 && !is_unconditional(word)) {
-		stale->options |= RESP_NX;
+	} else if (stale->awaits_time || (index > 2 && strcmp(rule->name, "set") == 0)) {
+		if (!word.at || !read_set_option(stale, word))
+			stale->options |= RESP_NX;
 	} else if (index > 2 && (rule->options & RESP_NX) && resp_word_is(word, "replace")) {
 		/* This is RESTORE. */
 		stale->options = 0;

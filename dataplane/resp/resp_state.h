@@ -144,6 +144,8 @@ struct resp_stale {
 	bool is_due;                    /* no later word can spare 'key' */
 	uint8_t key_size;               /* 0: there is no key */
 	uint8_t key[WIRE_KEY_SIZE_MAX]; /* as it is stored */
+	/* The next word after the key is a time. */
+	bool awaits_time;
 };
 
 #define RESP_NAME_SIZE_MAX 128u
