@@ -254,6 +254,12 @@ int load_worker_run(struct load_worker *worker, const struct load_phase *phase)
 		const uint64_t began = now;
 		uint32_t moved = receive(worker);
 
+		/* One call may read only one session's socket, and a HELLO whose answer lies unread
+		 * must not be repeated.
+		 */
+		while (phase->kind == LOAD_CONNECT && moved < BURST * worker->flow_count &&
+		       receive(worker) > 0)
+			moved++;
 		now = clock_now();
 		if (must_finish(worker) && now < worker->phase.until)
 			worker->phase.until = now;

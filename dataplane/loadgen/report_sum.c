@@ -107,7 +107,7 @@ static bool add_file(struct sum *sum, const char *path, char *error, size_t erro
 
 	if (!is_added)
 		snprintf(error, error_size, "--add %s: %s", path,
-			 run ? "expected the --json of a run with --buckets" : why.text);
+			 run ? "expected the --json of a single run with --buckets" : why.text);
 	json_decref(run);
 	return is_added;
 }

@@ -70,8 +70,9 @@ static int open_flow(struct transport *transport, uint32_t flow, struct node_add
 	if (result == 0 && node_address_connect(s->sockets[flow], &node) < 0)
 		result = -errno;
 	if (result < 0)
-		snprintf(error, error_size, "cannot open a socket to port %u: %s", node.port,
-			 strerror(-result));
+		snprintf(error, error_size, "cannot open a socket to port %u: %s%s", node.port,
+			 strerror(-result),
+			 result == -EMFILE ? "; raise ulimit -n, or use fewer --sessions" : "");
 	return result;
 }
 
