@@ -838,7 +838,8 @@ static void *contend(void *argument)
 	struct item_slab *slabs[16];
 	uint32_t count = 0;
 
-	for (uint32_t step = 0; step < 200000; step++) {
+	/* The others may hold all slabs while they wait for a CPU. */
+	for (uint32_t step = 0; step < (contender->taken > 0 ? 200000 : UINT32_MAX); step++) {
 		if (unit_random(&contender->random) % 2 && count < 16) {
 			struct item_slab *slab = item_memory_take(contender->memory);
 
