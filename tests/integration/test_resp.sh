@@ -122,8 +122,8 @@ test_the_operator_sees_the_busiest_and_the_largest_client() {
 	start_server busy 6379 redis-cli -h 127.0.0.2 -r -1 -i 0.01 get a
 	start_server large 6379 bash -c 'exec 3<>/dev/tcp/127.0.0.3/11211 && printf "set a 0 0 900000\r\n" >&3 && exec sleep 100'
 	wait_until 20 shows_client '^ *[1-9].* 1 +n2 +resp +127.0.0.1:[0-9]+ +-'
-	# A node can count the connection before it has read the command.
-	wait_until 20 shows_held_bytes 900002
+	# A node can count the connection before it has read the command. The block has the value, its line end, a head and room for a trailer.
+	wait_until 20 shows_held_bytes $((900000 + 2 + 8 + 28))
 	wait_until 20 shows_client ' 1 +n3 +memcached ' --memory
 }
 
