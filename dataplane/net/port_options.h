@@ -53,7 +53,7 @@ struct port_options {
 	uint16_t mtu_max;      /* socket: the device's counts up to this; 0 = any */
 	/* Sockets give the kernel one datagram in each message. */
 	bool sends_singly;
-	uint16_t ring_size;    /* descriptors per queue, 0 = default */
+	uint16_t ring_size; /* descriptors per queue, 0 = default */
 };
 
 static inline struct node_address port_options_address(const struct port_options *options)

@@ -102,7 +102,7 @@ struct core_question {
 		/* The bytes of a PUT_PART stay here, and its parcel only keeps their place free. */
 		const uint8_t *part_bytes;
 	};
-	uint64_t token;                   /* of the parcels that hold it; 0 = the client's */
+	uint64_t token; /* of the parcels that hold it; 0 = the client's */
 	uint64_t due_ms;
 	uint64_t end_ms;      /* whatever its owner does */
 	uint64_t deadline_ms; /* without another sign of its owner */
