@@ -154,6 +154,7 @@ static void conclude(struct resp_fetch *fetch, struct resp_entry *entry)
 		const struct front_value_user user = { host_of(entry), .entry = &entry->front };
 		uint8_t *copy = NULL;
 
+		assert(fetch->value.bytes);
 		if (front_value_find_room(&user, FRONT_NO_PLACE, machine->total, &copy) == FRONT_GO)
 			finish_with(entry, memcpy(copy, fetch->value.bytes, machine->total),
 				    machine->total);
