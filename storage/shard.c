@@ -418,7 +418,7 @@ enum status shard_refusal(const struct shard *shard)
 {
 	/* Whichever worker of a cache holds the slabs evicts, also for a worker that has no item. */
 	if ((shard->policy == EVICTION_ON && item_memory_slab_count(shard->memory) > 0) ||
-	    shard_is_sweeping(shard))
+	    shard_is_sweeping(shard) || shard->loan.awaits_compaction)
 		return STATUS_RETRY;
 	return shard->retired_bytes + shard->held_bytes + large_reads_bytes(shard->reads) >=
 			       shard->refused_size

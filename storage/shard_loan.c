@@ -2,6 +2,8 @@
 /* The slabs come from the overdraft of the node's item memory. */
 #include "storage/shard_loan.h"
 
+#include <sys/param.h>
+
 #include "storage/room.h"
 #include "storage/shard_state.h"
 
@@ -59,9 +61,13 @@ void shard_loan_count_script(struct shard *shard)
 	shard->loan.script_count++;
 }
 
-/* Several uploads may have begun before the loan. Later ones take turns: see large_upload.c. */
+/* Several uploads may have begun before the loan. Later ones take turns: see large_upload.c. The
+ * shard also grows by the uploads of owners whose replica it is, which must not use up the loan.
+ */
 static uint64_t slabs_max(const struct shard *shard)
 {
+	const uint64_t bytes = bytes_requested(shard);
+	const uint64_t growth = bytes - MIN(bytes, shard->loan.bytes_before);
 	struct large_upload_stats uploads;
 
 	if (shard->loan.change == ITEM_IS_LABELED)
@@ -69,7 +75,8 @@ static uint64_t slabs_max(const struct shard *shard)
 	if (shard->loan.change == ITEM_IS_SCRIPT)
 		return LABEL_SLABS / 2;
 	large_uploads_stats(shard->uploads, &uploads);
-	return LABEL_SLABS + ITEM_CLASS_COUNT + uploads.bytes / LARGE_PART_SIZE / PARTS_PER_SLAB;
+	return LABEL_SLABS + ITEM_CLASS_COUNT +
+	       (uploads.bytes + growth) / LARGE_PART_SIZE / PARTS_PER_SLAB;
 }
 
 /* A snapshot loads only if its items exceed the node's limit by less than the reserve. Labels are saved, so all workers share half of that. */
@@ -84,6 +91,7 @@ struct item *shard_loan_allocate(struct shard *shard, uint32_t size)
 	struct shard_loan *loan = &shard->loan;
 	struct item *item;
 
+	loan->awaits_compaction = false;
 	if (loan->change == ITEM_GROWS || shard->retired_bytes >= RETIRED_BYTES_MAX)
 		return NULL;
 	if (loan->change != ITEM_FITS && !would_label_load(shard))
@@ -93,8 +101,10 @@ struct item *shard_loan_allocate(struct shard *shard, uint32_t size)
 		loan->slabs_before = item_pool_slabs(shard->pool);
 		loan->bytes_before = bytes_requested(shard);
 	}
-	if (item_pool_slabs(shard->pool) >= loan->slabs_before + slabs_max(shard))
+	if (item_pool_slabs(shard->pool) >= loan->slabs_before + slabs_max(shard)) {
+		loan->awaits_compaction = loan->change == ITEM_FITS;
 		return NULL;
+	}
 	item_pool_allow_overdraft(shard->pool, true);
 	item = item_pool_alloc(shard->pool, size);
 	item_pool_allow_overdraft(shard->pool, false);

@@ -26,6 +26,8 @@ enum item_change {
  */
 struct shard_loan {
 	bool is_open;
+	/* The last write without memory will get it when half-empty slabs have been given back. */
+	bool awaits_compaction;
 	enum item_change change; /* of the write that is being made; ITEM_GROWS between writes */
 	uint64_t slabs_before;
 	uint64_t bytes_before;

@@ -3,6 +3,7 @@
 #include "storage/item_pool.h"
 #include "storage/room.h"
 #include "storage/shard_copy.h"
+#include "storage/shard_state.h"
 #include "tests/unit/dataplane/worker/story.h"
 
 #define VALUE_SIZE 1000u
@@ -84,6 +85,36 @@ static void all_items_shrink_and_the_loan_is_repaid(void)
 	story_end(&story);
 }
 
+/* A replica takes the parts of other owners' uploads beyond its limit, as this test does. */
+static void uploads_of_other_owners_do_not_use_up_the_loan(void)
+{
+	struct item *parts[1024];
+	struct shard *shard;
+	uint32_t count;
+
+	story_begin_sized(&story, 1u << 20);
+	shard = story.node.cores[0]->shard;
+	count = fill_from(0);
+	for (uint32_t i = 0; i < count && !shard_loan_is_open(shard); i++)
+		write_key(WIRE_SET, i, VALUE_SIZE - 200);
+	CU_ASSERT(shard_loan_is_open(shard));
+	item_pool_allow_overdraft(shard->pool, true);
+	for (uint32_t i = 0; i < RTE_DIM(parts); i++)
+		parts[i] = large_part_create_blank(shard);
+	item_pool_allow_overdraft(shard->pool, false);
+	CU_ASSERT_EQUAL(write_key(WIRE_SET, 1, VALUE_SIZE / 2), WIRE_OK);
+	/* Each slab keeps one part, which compaction cannot move yet. */
+	for (uint32_t i = 0; i < RTE_DIM(parts); i++) {
+		if (i % 8 != 0)
+			large_part_drop_blank(shard, &parts[i]);
+	}
+	CU_ASSERT_EQUAL(write_key(WIRE_SET, 2, VALUE_SIZE / 4), WIRE_RETRY);
+	for (uint32_t i = 0; i < RTE_DIM(parts); i++)
+		large_part_drop_blank(shard, &parts[i]);
+	CU_ASSERT_EQUAL(write_key(WIRE_SET, 2, VALUE_SIZE / 4), WIRE_OK);
+	story_end(&story);
+}
+
 /* Each item fills its block, so a first time to live needs a larger one. */
 static void first_times_to_live_borrow_no_more_than_a_load_may(void)
 {
@@ -120,6 +151,7 @@ int main(void)
 		UNIT_TEST(a_full_store_renews_and_replaces_all_its_items),
 		UNIT_TEST(new_keys_do_not_get_what_was_borrowed),
 		UNIT_TEST(all_items_shrink_and_the_loan_is_repaid),
+		UNIT_TEST(uploads_of_other_owners_do_not_use_up_the_loan),
 		UNIT_TEST(first_times_to_live_borrow_no_more_than_a_load_may),
 		{ 0 },
 	};
