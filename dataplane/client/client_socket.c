@@ -4,19 +4,16 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <netinet/udp.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Every kernel with UDP_SEGMENT takes a message of so many packets and bytes. */
-#define SERIES_COUNT_MAX 64u
-#define SERIES_SIZE_MAX 65000u
+#include "dataplane/wire/udp_series.h"
 
 struct envelope {
 	union socket_name name;
-	_Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(uint16_t))];
+	struct udp_series_control control;
 };
 
 /* Fragments are of no use, a Godwit node drops them: the kernel shall refuse too long datagrams. */
@@ -103,24 +100,12 @@ static size_t series_count(const struct client_datagram *datagrams, size_t count
 	const size_t size = datagrams[0].size;
 	size_t i = 1;
 
-	while (i < count && datagrams[i].may_join && i < SERIES_COUNT_MAX &&
-	       (i + 1) * size <= SERIES_SIZE_MAX && datagrams[i - 1].size == size &&
+	while (i < count && datagrams[i].may_join && i < UDP_SERIES_PACKETS_MAX &&
+	       (i + 1) * size <= UDP_SERIES_SIZE_MAX && datagrams[i - 1].size == size &&
 	       datagrams[i].size > 0 && datagrams[i].size <= size &&
 	       node_address_equals(&datagrams[i].address, &datagrams[0].address))
 		i++;
 	return i;
-}
-
-static void ask_to_cut(struct msghdr *message, struct envelope *envelope, uint16_t size)
-{
-	const struct cmsghdr head = { .cmsg_len = CMSG_LEN(sizeof(size)),
-				      .cmsg_level = SOL_UDP,
-				      .cmsg_type = UDP_SEGMENT };
-
-	message->msg_control = memset(envelope->control, 0, sizeof(envelope->control));
-	message->msg_controllen = sizeof(envelope->control);
-	memcpy(envelope->control, &head, sizeof(head));
-	memcpy(envelope->control + CMSG_LEN(0), &size, sizeof(size));
 }
 
 int client_socket_send(struct client_socket *sock, const struct client_datagram *datagrams,
@@ -151,7 +136,8 @@ int client_socket_send(struct client_socket *sock, const struct client_datagram 
 			.msg_iovlen = series_count(datagrams + i, count - i),
 		};
 		if (message->msg_iovlen > 1)
-			ask_to_cut(message, &envelopes[made], (uint16_t)datagrams[i].size);
+			udp_series_cut(message, &envelopes[made].control,
+				       (uint16_t)datagrams[i].size);
 		i += message->msg_iovlen;
 	}
 	do

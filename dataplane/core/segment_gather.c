@@ -5,9 +5,10 @@
 #include <sys/uio.h>
 
 #include "dataplane/net/port_datagram.h"
+#include "dataplane/wire/udp_series.h"
 #include "dataplane/wire/wire_segment.h"
 
-#define FRAGMENTS_MAX (2 * PORT_SERIES_SEGMENTS_MAX)
+#define FRAGMENTS_MAX (2 * UDP_SERIES_PACKETS_MAX)
 /* Before a fragment may stand the padding of one segment and the header of the next. */
 #define HEAD_SIZE_MAX (2 * WIRE_FRAGMENT_HEADER_SIZE + WIRE_SEGMENT_HEADER_SIZE)
 /* Shorter flows leave by one system call together with those for other addresses. */
@@ -29,8 +30,7 @@ static bool has_room(const struct message *message, uint32_t size)
 
 	return message->count + fragments <= FRAGMENTS_MAX &&
 	       message->size + size + fragments * HEAD_SIZE_MAX <=
-		       RTE_MIN(PORT_SERIES_SIZE_MAX,
-			       PORT_SERIES_SEGMENTS_MAX * message->segment_size);
+		       RTE_MIN(UDP_SERIES_SIZE_MAX, UDP_SERIES_PACKETS_MAX * message->segment_size);
 }
 
 static void add(struct message *message, struct wire_fragment rest, uint8_t sender)

@@ -5,7 +5,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/sock_diag.h>
-#include <netinet/udp.h>
 #include <rte_branch_prediction.h>
 #include <rte_malloc.h>
 #include <string.h>
@@ -14,6 +13,7 @@
 
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/packet_parse.h"
+#include "dataplane/wire/udp_series.h"
 #include "dataplane/wire/wire_segment.h"
 #include "storage/counter.h"
 #include "storage/limits.h"
@@ -337,11 +337,11 @@ static bool is_arp(const struct rte_mbuf *mbuf)
 static bool fits_message(const struct message *message, const struct message *next)
 {
 	return !message->is_closed && !next->is_closed &&
-	       message->frames < PORT_SERIES_SEGMENTS_MAX &&
+	       message->frames < UDP_SERIES_PACKETS_MAX &&
 	       node_address_equals(&message->to, &next->to) &&
 	       message->source_port == next->source_port && next->size > 0 &&
 	       next->size <= message->segment_size &&
-	       message->size + next->size <= PORT_SERIES_SIZE_MAX;
+	       message->size + next->size <= UDP_SERIES_SIZE_MAX;
 }
 
 static struct node_address destination_of(const uint8_t *frame, bool is_ipv6)
@@ -378,23 +378,6 @@ static void add_frame(struct sending *sending, struct rte_mbuf *mbuf,
 	sending->headers[sending->messages++] = next;
 }
 
-union control {
-	char bytes[CMSG_SPACE(sizeof(uint16_t))];
-	struct cmsghdr align;
-};
-
-static void set_segment_size(struct msghdr *header, union control *control, uint16_t size)
-{
-	struct cmsghdr *item = &control->align;
-
-	header->msg_control = control->bytes;
-	header->msg_controllen = sizeof(control->bytes);
-	item->cmsg_level = SOL_UDP;
-	item->cmsg_type = UDP_SEGMENT;
-	item->cmsg_len = CMSG_LEN(sizeof(size));
-	memcpy(CMSG_DATA(item), &size, sizeof(size));
-}
-
 /* The socket of a frame's source port. */
 static int socket_of(const struct port_datagrams *datagrams, const struct message *message)
 {
@@ -408,7 +391,7 @@ static int send_messages(const struct port_datagrams *datagrams, struct sending 
 			 uint32_t first, uint32_t first_frame)
 {
 	struct mmsghdr messages[BURST];
-	union control controls[BURST];
+	struct udp_series_control controls[BURST];
 	union socket_name names[BURST];
 	uint32_t count = 0;
 
@@ -424,7 +407,7 @@ static int send_messages(const struct port_datagrams *datagrams, struct sending 
 		if (message->source_port != sending->headers[first].source_port)
 			break;
 		if (message->frames > 1)
-			set_segment_size(&header, &controls[count], message->segment_size);
+			udp_series_cut(&header, &controls[count], message->segment_size);
 		messages[count] = (struct mmsghdr){ .msg_hdr = header };
 		first_frame += message->frames;
 	}
@@ -532,12 +515,12 @@ bool port_datagrams_send_series(const struct port_datagrams *datagrams, const st
 					 .source_port = wire_get_u16(frame_of(like) +
 								     PACKET_AT_UDP_SOURCE) };
 	union socket_name name;
-	union control control;
+	struct udp_series_control control;
 	struct msghdr header = { .msg_name = &name, .msg_iov = pieces, .msg_iovlen = count };
 
 	header.msg_namelen =
 		node_address_to_socket(&message.to, datagrams->is_ipv6 ? AF_INET6 : AF_INET, &name);
-	set_segment_size(&header, &control, segment_size);
+	udp_series_cut(&header, &control, segment_size);
 	return !datagrams->options.sends_singly &&
 	       sendmsg(socket_of(datagrams, &message), &header, MSG_DONTWAIT) > 0;
 }

@@ -55,10 +55,6 @@ uint16_t port_datagrams_transmit(struct port_datagrams *datagrams, uint16_t queu
 				 struct rte_mbuf **mbufs, uint16_t count);
 struct port_refused port_datagrams_take_refused(struct port_datagrams *datagrams, uint16_t queue);
 
-/* The kernel takes so much in one message of several datagrams. */
-#define PORT_SERIES_SEGMENTS_MAX 64u
-#define PORT_SERIES_SIZE_MAX 65000u
-
 /* Sends 'pieces' as such a message, with the addresses of the frame 'like'. False: nothing was sent. */
 struct iovec;
 bool port_datagrams_send_series(const struct port_datagrams *datagrams, const struct rte_mbuf *like,
