@@ -9,6 +9,8 @@
 . "$(dirname "$0")/copies_lib.sh"
 # shellcheck source=tests/integration/migration_lib.sh
 . "$(dirname "$0")/migration_lib.sh"
+# shellcheck source=tests/integration/production_lib.sh
+. "$(dirname "$0")/production_lib.sh"
 
 # http METHOD KEY [CURL-ARGUMENT...]: of node a; prints the status, the body is in $WORK/body.
 http() {
@@ -137,6 +139,30 @@ test_they_stay_whole_while_partitions_move() {
 		wait_until 10 is_idle $node
 		node_stop $node
 	done
+}
+
+# Each node has two workers, and one packet of a hundred between the nodes is lost.
+test_mixed_sizes_outlast_a_new_key_a_stop_and_a_crash() {
+	local file=$WORK/secrets/cluster.key old new keys node
+	PRODUCTION_DELAY_US=500 PRODUCTION_LOSS_PERCENT=1 production_form --set data.workers=2 --set storage.snapshot=none
+	LOAD_RATE=150 LOAD_MIXED=1 checked_load_start 1000000
+	old=$(cat "$file") new=$("$GODWITCTL" cluster key)
+	for keys in "$old"$'\n'"$new" "$new"$'\n'"$old" "$new"; do
+		echo "$keys" >"$file"
+		for node in a b c; do
+			ctl $node cluster reload-keys >/dev/null
+			store_sizes $node
+		done
+	done
+	node_stop c
+	production_start c
+	wait_until 60 has_share c
+	wait_until 60 are_well a b c
+	node_kill b
+	wait_until 60 owns a b 0
+	wait_until 60 has_copies a 2
+	check_sizes c
+	checked_load_end
 }
 
 run_tests
