@@ -277,10 +277,7 @@ static uint32_t check_port(const struct check *check)
 /* As at the start. But huge pages that the running node has will be free for the next one. */
 static uint32_t check_memory(const struct check *check, const struct host *host)
 {
-	bool needs_huge_pages = check->options->storage_huge_pages == OPTION_SWITCH_ON ||
-				options_has_card(check->options);
-
-	if (check->is_running && needs_huge_pages)
+	if (check->is_running && memory_plan_needs_huge_pages(check->options))
 		return 0;
 	return eal_plan_check_memory(check->options, host, check->errors);
 }

@@ -198,7 +198,7 @@ static enum fit fit_of(const struct options *options, const struct host *host)
 	if (host->huge_page_bytes && options->storage_huge_pages != OPTION_SWITCH_OFF &&
 	    huge_pages_for(options, host->huge_page_bytes) <= host->huge_pages_free)
 		return FITS_HUGE_PAGES;
-	if (options_has_card(options) || options->storage_huge_pages == OPTION_SWITCH_ON)
+	if (memory_plan_needs_huge_pages(options))
 		return FITS_NOWHERE;
 	return options->storage_memory + dpdk_bytes(options) <= host->memory_bytes ? FITS_MEMORY
 										   : FITS_NOWHERE;
@@ -261,12 +261,10 @@ static void plan_memory(struct planning *p)
 	uint64_t page = p->host->huge_page_bytes;
 	uint64_t pages = huge_pages_for(p->options, page);
 	bool is_enough = page && p->host->huge_pages_free >= pages;
-	bool is_needed =
-		p->options->storage_huge_pages == OPTION_SWITCH_ON || options_has_card(p->options);
 
 	p->plan->huge_page_bytes = page;
 	p->plan->huge_pages_needed = pages;
-	if (is_needed && !is_enough) {
+	if (memory_plan_needs_huge_pages(p->options) && !is_enough) {
 		options_mistake(p->options, p->errors, "storage.huge_pages",
 				"%" PRIu64 " free huge pages are needed, there are %" PRIu64
 				": run scripts/godwit-setup hugepages %" PRIu64

@@ -152,14 +152,17 @@ static void protect_cache(struct options *options, uint64_t limit)
 		options->node_memory_max = 0;
 }
 
+bool memory_plan_needs_huge_pages(const struct options *options)
+{
+	return options->storage_huge_pages == OPTION_SWITCH_ON || options_has_card(options);
+}
+
 void memory_plan_choose_limit(struct options *options, const struct host *host)
 {
-	/* Huge pages do not count against a control group's limit of memory. */
-	bool needs_huge_pages =
-		options->storage_huge_pages == OPTION_SWITCH_ON || options_has_card(options);
 	uint64_t limit = 0;
 
-	if (host->memory_is_limited && !needs_huge_pages)
+	/* Huge pages do not count against a control group's limit of memory. */
+	if (host->memory_is_limited && !memory_plan_needs_huge_pages(options))
 		limit = RTE_MAX(host->memory_bytes / 100 * GROUP_PERCENT / MIB * MIB, MIB);
 	if (options->node_memory_max == OPTION_MEMORY_AUTO) {
 		options->node_memory_max = limit;

@@ -10,6 +10,9 @@
 #include "controlplane/daemon/host/host.h"
 #include "controlplane/util/log.h"
 
+/* Whether the node cannot start without reserved huge pages. The kind of port must be chosen. */
+bool memory_plan_needs_huge_pages(const struct options *options);
+
 /* Replaces `node.memory_max: auto` by a share of the limit of the control groups, or by none. A cache that leaves the option out gets
  * that limit too, if it needs one and its storage.memory fits. The kind of port must be chosen. Pure.
  */
