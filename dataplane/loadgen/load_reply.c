@@ -414,7 +414,9 @@ void load_reply_take(struct load_worker *worker, const struct transport_datagram
 	if (header.kind == WIRE_HELLO_REPLY) {
 		flow_take_hello_reply(flow, datagram->payload, datagram->size, &worker->server);
 		worker->has_copies |= (worker->server.features & WIRE_FEATURE_COPIES) != 0;
-		worker->expire_next = now; /* says the next HELLO at once */
+		/* A look visits all flows, so only a place's first session is worth an early one. */
+		if (!worker->places[flow->server_worker].current)
+			worker->expire_next = now;
 		return;
 	}
 	if (header.kind == WIRE_MAP_REPLY && worker->map.is_followed) {

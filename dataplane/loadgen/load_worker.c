@@ -169,6 +169,21 @@ static uint32_t receive(struct load_worker *worker)
 	return count;
 }
 
+/* One call of receive() reads one socket or one queue, which may have a single reply. An open loop
+ * that sent a burst after each call would ask faster than it reads, until the server has to drop
+ * replies. And nothing may be repeated whose answer lies unread.
+ */
+static uint32_t receive_all(struct load_worker *worker)
+{
+	uint32_t total = 0, count;
+
+	do {
+		count = receive(worker);
+		total += count;
+	} while (count > 0 && total < DATAGRAMS_HELD_MAX);
+	return total;
+}
+
 void load_worker_serve(struct load_worker *worker)
 {
 	if (receive(worker) == 0)
@@ -252,14 +267,10 @@ int load_worker_run(struct load_worker *worker, const struct load_phase *phase)
 	begin(worker, phase);
 	while (!is_complete(worker, now) && !must_stop(worker)) {
 		const uint64_t began = now;
-		uint32_t moved = receive(worker);
+		const bool is_look_due = now >= worker->expire_next;
+		uint32_t moved =
+			is_look_due || is_open_loop(worker) ? receive_all(worker) : receive(worker);
 
-		/* One call may read only one session's socket, and a HELLO whose answer lies unread
-		 * must not be repeated.
-		 */
-		while (phase->kind == LOAD_CONNECT && moved < BURST * worker->flow_count &&
-		       receive(worker) > 0)
-			moved++;
 		now = clock_now();
 		if (must_finish(worker) && now < worker->phase.until)
 			worker->phase.until = now;
@@ -271,7 +282,7 @@ int load_worker_run(struct load_worker *worker, const struct load_phase *phase)
 		if (may_send(worker, now))
 			moved += is_open_loop(worker) ? load_send_open(worker, now)
 						      : load_send_closed(worker, now);
-		if (now >= worker->expire_next)
+		if (is_look_due)
 			look_after(worker, now);
 		if (moved == 0)
 			rest(worker, now);
