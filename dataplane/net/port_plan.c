@@ -24,17 +24,26 @@
  */
 #define BUFFER_SIZE_UNIT 1024u
 
+/* A driver is asked to free its sent buffers when it has so many. */
+#define SENT_BUFFERS_MAX 32u
+
 struct driver_facts {
 	const char *name;
 	uint16_t queues_max;        /* that work, whatever the driver says; 0 = what it says */
 	bool buffers_by_power_of_2; /* the card can be told only such sizes */
 	bool has_two_receive_rings; /* of the size asked for, both filled */
+	/* It frees sent buffers only when its ring is nearly full, and that ring may have only
+	 * so many places, whatever is asked for.
+	 */
+	uint32_t lazy_ring_size;
 };
 
 static const struct driver_facts driver_facts[] = {
 	/* announces two queues, sets up RSS for none: packets come by the first, and old cards have no second one */
 	{ .name = "net_e1000_em", .queues_max = 1, .buffers_by_power_of_2 = true },
 	{ .name = "net_vmxnet3", .has_two_receive_rings = true },
+	{ .name = "net_virtio", .lazy_ring_size = 256 }, /* QEMU's default */
+	{ .name = "net_virtio_user", .lazy_ring_size = UINT16_MAX },
 	{ .name = "" },
 };
 
@@ -145,5 +154,15 @@ struct rte_eth_rxconf port_plan_rx_conf(const struct rte_eth_dev_info *info, uin
 	struct rte_eth_rxconf conf = info->default_rxconf;
 
 	conf.rx_drop_en = queues > 1;
+	return conf;
+}
+
+struct rte_eth_txconf port_plan_tx_conf(const struct rte_eth_dev_info *info, uint32_t places)
+{
+	const uint32_t size = RTE_MIN(places, facts_of(info)->lazy_ring_size);
+	struct rte_eth_txconf conf = info->default_txconf;
+
+	if (size > SENT_BUFFERS_MAX)
+		conf.tx_free_thresh = (uint16_t)(size - SENT_BUFFERS_MAX);
 	return conf;
 }

@@ -38,4 +38,7 @@ struct rte_eth_conf port_plan_conf(const struct rte_eth_dev_info *info, uint16_t
 /* For rte_eth_rx_queue_setup(): a worker that stalls must not stop the reception of the others. */
 struct rte_eth_rxconf port_plan_rx_conf(const struct rte_eth_dev_info *info, uint16_t queues);
 
+/* For rte_eth_tx_queue_setup(): sent buffers should be used again while they are in the cache. */
+struct rte_eth_txconf port_plan_tx_conf(const struct rte_eth_dev_info *info, uint32_t places);
+
 #endif

@@ -234,13 +234,19 @@ static int set_up_queue(const struct port_opening *o, const struct port_place *p
 {
 	const struct port *port = o->port;
 	const struct rte_eth_rxconf conf = port_plan_rx_conf(&o->info, port->queues);
+	const struct rte_eth_txconf tx_conf = port_plan_tx_conf(&o->info, o->rings.transmit);
 	unsigned socket = (unsigned)rte_eth_dev_socket_id(place->id);
 	int result = rte_eth_rx_queue_setup(place->id, place->queue, o->rings.receive, socket,
 					    port->kind == PORT_PCI ? &conf : NULL, port->pool);
 
-	return result < 0 ? result
-			  : rte_eth_tx_queue_setup(place->id, place->queue, o->rings.transmit,
-						   socket, NULL);
+	if (result < 0)
+		return result;
+	/* A host with a smaller ring than was guessed makes the driver refuse the threshold. */
+	if (tx_conf.tx_free_thresh != o->info.default_txconf.tx_free_thresh &&
+	    rte_eth_tx_queue_setup(place->id, place->queue, o->rings.transmit, socket, &tx_conf) ==
+		    0)
+		return 0;
+	return rte_eth_tx_queue_setup(place->id, place->queue, o->rings.transmit, socket, NULL);
 }
 
 int port_setup_queues(struct port_opening *o)

@@ -285,6 +285,18 @@ static void a_full_queue_drops_when_there_are_others(void)
 	CU_ASSERT_EQUAL(port_plan_rx_conf(&info, 2).rx_free_thresh, 32);
 }
 
+static void only_virtio_is_asked_to_free_sent_buffers_early(void)
+{
+	struct rte_eth_dev_info info = { .driver_name = "net_ixgbe",
+					 .default_txconf.tx_free_thresh = 7 };
+
+	CU_ASSERT_EQUAL(port_plan_tx_conf(&info, 1024).tx_free_thresh, 7);
+	info.driver_name = "net_virtio_user";
+	CU_ASSERT_EQUAL(port_plan_tx_conf(&info, 1024).tx_free_thresh, 992);
+	info.driver_name = "net_virtio";
+	CU_ASSERT_EQUAL(port_plan_tx_conf(&info, 1024).tx_free_thresh, 224);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -296,6 +308,7 @@ int main(void)
 		UNIT_TEST(both_receive_rings_of_vmxnet3_are_filled),
 		UNIT_TEST(only_what_the_card_can_is_asked_for),
 		UNIT_TEST(a_full_queue_drops_when_there_are_others),
+		UNIT_TEST(only_virtio_is_asked_to_free_sent_buffers_early),
 		{ NULL, NULL },
 	};
 
