@@ -141,6 +141,21 @@ const struct user *users_find_by_login(const struct users *users, const uint8_t 
 	return user ? user : users_find(users, &proof);
 }
 
+/* Prefixes are short, so a call of memcmp() for each key would cost more than the comparison. */
+static bool has_prefix(const uint8_t *key, size_t key_size, const struct user_prefix *prefix)
+{
+	size_t at = 0;
+
+	if (key_size < prefix->size)
+		return false;
+	while (at + sizeof(uint32_t) <= prefix->size &&
+	       memcmp(key + at, prefix->bytes + at, sizeof(uint32_t)) == 0)
+		at += sizeof(uint32_t);
+	while (at < prefix->size && key[at] == prefix->bytes[at])
+		at++;
+	return at == prefix->size;
+}
+
 bool user_may_use_key(const struct user *user, enum user_right right, const uint8_t *key,
 		      size_t key_size)
 {
@@ -149,7 +164,7 @@ bool user_may_use_key(const struct user *user, enum user_right right, const uint
 	for (uint32_t i = 0; i < user->prefix_count; i++) {
 		const struct user_prefix *prefix = &user->prefixes[i];
 
-		if (key_size >= prefix->size && memcmp(key, prefix->bytes, prefix->size) == 0)
+		if (has_prefix(key, key_size, prefix))
 			return true;
 	}
 	return user->has_all_keys;

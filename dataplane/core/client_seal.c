@@ -287,6 +287,9 @@ static bool judge_operations(struct core *core, const struct user *user, uint8_t
 	bool writes = false;
 
 	for (; (next = wire_request_op_read(at, datagram + view->payload_size, &op)); at = next) {
+		if (likely(op.opcode == WIRE_GET && user) &&
+		    user_may_use_key(user, USER_READ, op.key, op.key_size))
+			continue;
 		writes |= wire_opcode_rule(op.opcode)->is_write;
 		if (user && may_ask(user, &op))
 			continue;
@@ -392,9 +395,6 @@ void client_seal_decrypt(const struct core *core, struct packet_view *views,
 		if (likely(core_unix_ms(core) < sessions[i]->expiry_ms &&
 			   decrypt(core, key_of(sessions[i]), datagram, sealed[i]->payload_size)))
 			sealed[i]->kind = PACKET_KIND_CLIENT_OPENED;
-		if (sealed[i]->kind == PACKET_KIND_CLIENT_OPENED &&
-		    datagram[WIRE_HEADER_SIZE] != WIRE_GET)
-			replay_prefetch(core->replay, sessions[i]->token);
 	}
 }
 

@@ -525,11 +525,6 @@ enum replay_verdict replay_begin(struct replay_table *table, uint32_t session_id
 	return begin_in_block(table, &table->windows[index], ticket);
 }
 
-void replay_prefetch(const struct replay_table *table, uint64_t token)
-{
-	__builtin_prefetch(bucket_of(table, token));
-}
-
 /* ---- replies ---- */
 
 static uint32_t ring_tag(uint32_t window, uint64_t ring_at)

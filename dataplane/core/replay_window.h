@@ -202,9 +202,6 @@ struct replay_ticket {
 enum replay_verdict replay_begin(struct replay_table *table, uint32_t session_id, uint64_t token,
 				 uint32_t sequence, uint64_t now_ms, struct replay_ticket *ticket);
 
-/* Begins to fetch what replay_begin() reads first for this session. */
-void replay_prefetch(const struct replay_table *table, uint64_t token);
-
 /* Remembers what the write of 'ticket' was answered: 'size' bytes of reply operations, copied. A
  * reply of over REPLAY_RING_SIZE / 2 is forgotten at once: its copies will get REPLAY_FORGOTTEN.
  */

@@ -10,8 +10,7 @@
 #include "dataplane/replication/block_queue.h"
 #include "dataplane/wire/node_address.h"
 
-/* All but a few are copied, so that their buffers can receive the answers that they wait for.
- * Any of them may leave first.
+/* They are copied, so that the buffers that they came in can receive the answers that they wait for. Any of them may leave first.
  *
  * Thread safety: one thread.
  */
@@ -32,8 +31,6 @@ struct held_reply {
 	struct queued queued;
 	uint64_t turn;  /* it goes when all up to this turn is done ... */
 	uint64_t lanes; /* ... in the lanes that have these bits */
-	/* The frame has stayed in this buffer. If it is NULL, 'frame' has a copy. */
-	struct rte_mbuf *mbuf;
 	uint64_t since_ms;
 	uint64_t token; /* of the session that asked, and its number */
 	uint32_t session_id;

@@ -46,6 +46,18 @@ static void lines_become_users(void)
 		  !user_may_use_all_keys(ann, USER_READ));
 }
 
+static void each_byte_of_a_prefix_counts(void)
+{
+	char key[] = "customers:7";
+
+	CU_ASSERT_PTR_NULL_FATAL(parse("ann read" SECRET "customers:"));
+	for (size_t i = 0; i < strlen(key); i++) {
+		key[i] ^= 1;
+		CU_ASSERT_EQUAL(may(users->items, USER_READ, key), i >= strlen("customers:"));
+		key[i] ^= 1;
+	}
+}
+
 static void only_the_secret_gets_in(void)
 {
 	CU_ASSERT_PTR_NULL_FATAL(
@@ -196,6 +208,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(none_is_refused_beside_passwords),
 		UNIT_TEST(lines_become_users),
+		UNIT_TEST(each_byte_of_a_prefix_counts),
 		UNIT_TEST(only_the_secret_gets_in),
 		UNIT_TEST(mistakes_are_named),
 		UNIT_TEST(http_needs_a_secret),

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* No reply tells of a write that the backup may lack, and no later owner executes a write that was recalled. */
-#include "dataplane/replication/copy_wait.h"
 #include "tests/unit/dataplane/replication/backed_pair.h"
 
 /* The owner executes the write, and the backup's acknowledgement does not arrive. */
@@ -30,34 +29,6 @@ static void a_former_owner_drops_waiting_replies(void)
 	begin_with_waiting_write(WIRE_SET, "2");
 	order(OWNER, PARTITION_DEMOTE);
 	CU_ASSERT_FALSE(take());
-	unit_cluster_destroy(&cluster);
-}
-
-static void on_a_card_only_some_waiting_replies_keep_their_buffers(void)
-{
-	static struct port card = { .kind = PORT_PCI };
-	const struct packet_view view = { 0 };
-	struct copy_need need = { 0 };
-	struct rte_mempool *pool;
-	struct core *core;
-	uint32_t before;
-
-	begin_with_waiting_write(WIRE_SET, "2");
-	core = cluster.nodes[OWNER].cores[0];
-	pool = core->shared->pool;
-	before = rte_mempool_in_use_count(pool);
-	copy_need_add(&need, 0, (uint16_t)partition);
-	core->shared->port = &card;
-	for (uint32_t i = 0; i < 600; i++) {
-		const struct request held = { .mbuf = rte_pktmbuf_alloc(pool), .view = &view };
-
-		CU_ASSERT_PTR_NOT_NULL_FATAL(held.mbuf);
-		copy_wait_hold(core, &held, &need);
-	}
-	core->shared->port = NULL;
-	CU_ASSERT_EQUAL(rte_mempool_in_use_count(pool) - before, 511);
-	order(OWNER, PARTITION_DEMOTE);
-	CU_ASSERT_EQUAL(rte_mempool_in_use_count(pool), before);
 	unit_cluster_destroy(&cluster);
 }
 
@@ -190,7 +161,6 @@ int main(void)
 		UNIT_TEST(a_repeated_write_waits_like_the_first),
 		UNIT_TEST(a_miss_waits_for_the_removal),
 		UNIT_TEST(a_former_owner_drops_waiting_replies),
-		UNIT_TEST(on_a_card_only_some_waiting_replies_keep_their_buffers),
 		UNIT_TEST(a_hand_over_fails_without_the_backup),
 		UNIT_TEST(an_owner_whose_lease_is_over_executes_no_write),
 		UNIT_TEST(a_backup_that_becomes_needed_without_a_lease_stops_writes),
