@@ -21,6 +21,7 @@ from benchmark.steps import Load, stepped_load
 
 TLS_PORT = 7781
 WARMUP_S = 0.5
+WARMUP_PASSES, WARMUP_S_MAX = 2, 600
 SAMPLES = 20
 
 
@@ -67,11 +68,16 @@ def read_worker(run: Run, node: Node) -> dict[str, int]:
 
 
 def per_busy_second(run: Run, load: Load, node: Node) -> float:
-    """Awaits the growth of the index, and drops the samples with most stolen time, because both count as busy."""
+    """Awaits the growth of the index, and drops the samples with most stolen time, because both count as busy.
+
+    The first read of an item marks it as used. So the warm-up is counted in operations, or only the slower side would measure that.
+    """
     wait_until("the index to have grown", lambda: not read_worker(run, node)["is_growing"])
+    warm = read_worker(run, node)["operations"] + WARMUP_PASSES * run.keys
     load.tell("peak")
+    wait_until("most keys to have been used", lambda: read_worker(run, node)["operations"] >= warm, WARMUP_S_MAX, 0.1)
     readings = []
-    for seconds in WARMUP_S, *[run.seconds / SAMPLES] * SAMPLES:
+    for seconds in 0, *[run.seconds / SAMPLES] * SAMPLES:
         time.sleep(seconds)
         readings.append(read_worker(run, node))
     load.tell("pause")
