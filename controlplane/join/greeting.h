@@ -4,7 +4,7 @@
  *
  * A member of any release refuses a node with another number of partitions. The node's memory is
  * laid out by that number, so it ends with CLUSTER_END_OTHER_PARTITIONS and starts anew with the
- * member's. It does that only once, and not if it has saved items as a member.
+ * member's. It does that only once. Its snapshot is then treated as any file of another cluster.
  *
  * A node keeps a number that storage.partitions sets explicitly. The exception is a cluster that has
  * chosen more by itself: see options_yield_partitions().

@@ -28,12 +28,12 @@ void snapshot_found_warn(const struct snapshot_found *found, const char *path,
 			 const struct log *log)
 {
 	if (found->is_left_out)
-		log_warning(
-			log, "snapshot",
-			"items were left out, because a single node has saved them. The next save "
-			"keeps the file, with its date added to its name. To store its items, "
-			"run " SNAPSHOT_IMPORT_ADVICE,
-			"path=\"%s\"", path);
+		log_warning(log, "snapshot",
+			    "items were left out, because they were not saved in this cluster. The "
+			    "next save "
+			    "keeps the file, with its date added to its name. To store its items, "
+			    "run " SNAPSHOT_IMPORT_ADVICE,
+			    "path=\"%s\"", path);
 	if (found->is_of_member)
 		log_warning(
 			log, "snapshot",
@@ -125,7 +125,6 @@ void snapshot_found_take_partitions(struct options *options)
 	if (options->storage_snapshot[0] == '\0')
 		return;
 	snapshot_found_open(&found, options->storage_snapshot, options);
-	options->are_partitions_fixed |= found.reader.head.items > 0 && found.info.cluster;
 	if ((found.reader.head.items > 0 || found.info.cluster) &&
 	    takes_partitions(options, &found.info) &&
 	    options_allow_partitions(found.info.partition_count, options->data_workers)) {
@@ -151,7 +150,7 @@ enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const ch
 	if (found->info.partition_count == options->storage_partitions &&
 	    found->reader.head.has_slots == has_slots)
 		return read_cluster(found, options);
-	found->is_left_out = found->reader.head.items > 0 && !found->info.cluster &&
+	found->is_left_out = found->reader.head.items > 0 &&
 			     found->reader.head.has_slots == has_slots &&
 			     options->partitions_origin == PARTITIONS_OF_CLUSTER;
 	/* as when a service is configured after its first start, or a founder has given way to an older cluster */

@@ -17,7 +17,7 @@ struct snapshot_found {
 	bool is_of_member; /* a member has saved it, and this node has no bus */
 	bool is_verified;  /* else the next is nothing */
 	struct snapshot_salvage salvage;
-	/* A single node has saved its items, and now joins a cluster with other partitions. */
+	/* The file has items, and the node joins another cluster, which has other partitions. */
 	bool is_left_out;
 };
 

@@ -146,6 +146,46 @@ test_a_node_with_the_least_memory_follows() {
 	least=$(sed -n 's/.*needs at least \([0-9]*M\).*/\1/p' "$(node_log a/2)")
 	socket_node 3 "${options[@]}" --set node.memory_max="$least"
 	wait_until 20 is_member 3 1024
+	logged a/3 'warning.*may exceed node.memory_max' || fail "the log does not warn"
+	logged a/3 "reserved_mib=$((${least%M} - 64)) " || fail "the partitions have taken the room of the items"
+}
+
+filled_partition() {
+	ctl a -o json memory | fields partition items | awk '$2 == 1 { print $1 }' | grep .
+}
+
+# Leaves n2 down, with an item in its file of a cluster of 64. n1 has lost its own file.
+lose_the_founders_file() {
+	found 64 --set storage.snapshot="$WORK/lost"
+	socket_node 2 "${JOIN[@]}" --set storage.snapshot="$WORK/n2"
+	wait_until 20 is_member 2 64
+	ctl a set key old >/dev/null
+	wait_until 20 filled_partition >/dev/null
+	ctl a migrate "$(filled_partition)" n2 >/dev/null
+	ctl a --admin 127.0.0.2 snapshot save >/dev/null
+	node_kill a/2
+	node_kill a/1
+	socket_node 1 --set data.workers=4 "$@"
+	ctl a cluster create >/dev/null
+	wait_until 20 is_member 1 256
+}
+
+test_a_founder_with_items_and_another_number_gives_way_and_keeps_its_file() {
+	lose_the_founders_file --set storage.snapshot="$WORK/n1"
+	ctl a set other meanwhile >/dev/null
+	socket_node 2 "${JOIN[@]}" --set storage.snapshot="$WORK/n2"
+	wait_until 60 logged a/1 'cluster: member .* nodes=2 partitions=64$'
+	wait_until 60 ctl a get key >"$WORK/value"
+	expect_match "the old cluster's value" "$(cat "$WORK/value")" old
+	wait_until 20 compgen -G "$WORK/n1.[0-9]*" >/dev/null
+	expect_match "the founder's file" "$("$GODWITCTL" snapshot export "$WORK"/n1.[0-9]* 2>&1)" meanwhile
+}
+
+test_a_lone_founder_with_another_number_lets_its_old_member_keep_its_items() {
+	lose_the_founders_file
+	(socket_node 2 "${JOIN[@]}" --set storage.snapshot="$WORK/n2") >/dev/null 2>&1 || true
+	wait_until 20 logged a/2 'two clusters with this name'
+	! logged a/2 'starts anew' || fail "the old member has followed"
 }
 
 run_tests

@@ -26,9 +26,10 @@
 /* The index of the smallest items, with a table that is being replaced, takes less than twice the memory of these items. */
 #define INDEX_PER_ITEMS_MAX 2u
 #define SMALL_RING_SIZE MIB
-/* A new node gets a partition for so much memory, up to a number that a small member can hold. */
+/* A new node gets a partition for so much memory. */
 #define PARTITION_SIZE (128 * MIB)
-#define PARTITIONS_BY_MEMORY_MAX 1024u
+/* Any node can join a cluster with so many partitions. Only a founder's workers ask for more. */
+#define PARTITIONS_FOR_ALL_MAX 1024u
 
 static uint64_t cluster_size(const struct options *options,
 			     const struct dataplane_options *dataplane)
@@ -56,12 +57,13 @@ static uint64_t memcached_size(const struct options *options,
 		       : 0;
 }
 
-uint64_t memory_plan_reserve(const struct options *options)
+static uint64_t reserve_for(const struct options *options, uint32_t partition_count)
 {
 	struct dataplane_options dataplane;
 	uint64_t size = PROGRAM_SIZE;
 
 	dataplane_options_make(&dataplane, options, &(struct eal_plan){ 0 });
+	dataplane.partition_count = partition_count;
 	size += dataplane_bytes_max(&dataplane) + memcached_size(options, &dataplane) +
 		cluster_size(options, &dataplane);
 	if (options_serve_http(options))
@@ -78,6 +80,24 @@ static uint64_t shared_size_min(const struct options *options)
 	bool is_set = options_origin(options, "storage.memory").source != NULL;
 
 	return RTE_MAX(is_set ? options->storage_memory : ITEMS_SIZE_MIN, 2 * tables);
+}
+
+/* A number of partitions that the node has found must not keep it from starting. So those beyond
+ * the usual ones get only the room that the limit has left. A partition needs its room only when
+ * it has items here, and a small member holds few partitions.
+ */
+uint64_t memory_plan_reserve(const struct options *options)
+{
+	const uint64_t all = reserve_for(options, options->storage_partitions);
+	const uint64_t limit = options->node_memory_max;
+	uint64_t room = (limit - RTE_MIN(limit, shared_size_min(options))) / MIB * MIB;
+
+	if (options->partitions_origin == PARTITIONS_SET ||
+	    options->partitions_origin == PARTITIONS_BY_WORKERS ||
+	    options->storage_partitions > PARTITIONS_FOR_ALL_MAX)
+		return all;
+	room = RTE_MAX(room, reserve_for(options, OPTION_PARTITIONS_USUAL));
+	return RTE_MIN(all, room);
 }
 
 /* Some buffers grow with the limit. */
@@ -176,16 +196,19 @@ void memory_plan_choose_limit(struct options *options, const struct host *host)
 }
 
 /* A machine with much memory is likely to get more workers later. Decision 0045 has the reasons. */
-static void add_partitions(struct options *options)
+static void fit_partitions(struct options *options)
 {
 	const bool is_by_limit = options->node_memory_max &&
 				 is_left_out(options, "storage.memory") &&
 				 !is_left_out(options, "node.memory_max");
 	const uint64_t size = is_by_limit ? options->node_memory_max : options->storage_memory;
 
-	while (options->storage_partitions < PARTITIONS_BY_MEMORY_MAX &&
+	while (options->storage_partitions < PARTITIONS_FOR_ALL_MAX &&
 	       2 * PARTITION_SIZE * options->storage_partitions <= size)
 		options->storage_partitions *= 2;
+	if (options->cluster_listen.port == 0)
+		options->storage_partitions =
+			RTE_MIN(options->storage_partitions, PARTITIONS_FOR_ALL_MAX);
 }
 
 static bool fits_limit(const struct options *options)
@@ -193,39 +216,24 @@ static bool fits_limit(const struct options *options)
 	return options->node_memory_max >= memory_plan_reserve(options) + shared_size_min(options);
 }
 
-/* The founder's memory must not keep a small member out. Such a member takes the room for further
- * partitions from its moves, and then from its items.
- */
-static bool make_room_for_partitions(struct options *options)
-{
-	struct options usual = *options;
-
-	usual.storage_partitions = OPTION_PARTITIONS_USUAL;
-	if (options->partitions_origin == PARTITIONS_SET || !fits_limit(&usual))
-		return false;
-	shrink_defaults(options);
-	return options->storage_partitions <= PARTITIONS_BY_MEMORY_MAX || fits_limit(options);
-}
-
 uint32_t memory_plan_apply(struct options *options, FILE *errors)
 {
 	uint64_t reserve;
 
 	if (options->partitions_origin == PARTITIONS_BY_WORKERS)
-		add_partitions(options);
+		fit_partitions(options);
 	if (options->node_memory_max == 0)
 		return 0;
 	while (options->partitions_origin == PARTITIONS_BY_WORKERS &&
 	       options->storage_partitions > OPTION_PARTITIONS_USUAL && !fits_limit(options))
 		options->storage_partitions /= 2;
-	if (!fits_limit(options) && !make_room_for_partitions(options)) {
+	if (!fits_limit(options)) {
 		refuse(options, errors);
 		return 1;
 	}
 	reserve = memory_plan_reserve(options);
 	if (is_left_out(options, "storage.memory") && !is_left_out(options, "node.memory_max"))
-		options->storage_memory =
-			RTE_MAX((options->node_memory_max - reserve) / MIB * MIB, ITEMS_SIZE_MIN);
+		options->storage_memory = (options->node_memory_max - reserve) / MIB * MIB;
 	return 0;
 }
 
@@ -234,8 +242,17 @@ void memory_plan_warn(const struct options *options, const struct log *log)
 	const uint32_t sessions =
 		options->data_sessions ? options->data_sessions : SESSION_COUNT_DEFAULT;
 	struct dataplane_options dataplane;
+	const uint64_t lacking =
+		reserve_for(options, options->storage_partitions) - memory_plan_reserve(options);
 	uint32_t writers;
 
+	if (options->node_memory_max && lacking > 0)
+		log_warning(
+			log, "memory",
+			"this node may exceed node.memory_max if it holds most of the partitions: "
+			"raise the limit",
+			"partitions=%u lacking_mib=%" PRIu64, options->storage_partitions,
+			lacking / MIB);
 	dataplane_options_make(&dataplane, options, &(struct eal_plan){ 0 });
 	writers = dataplane_writers_max(&dataplane);
 	if (writers < sessions)

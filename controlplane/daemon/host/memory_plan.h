@@ -27,7 +27,7 @@ uint64_t memory_plan_reserve(const struct options *options);
  */
 uint32_t memory_plan_apply(struct options *options, FILE *errors);
 
-/* Logs a warning if the limit lets fewer sessions write than data.sessions allows. */
+/* Logs a warning if the limit is too low for all partitions, or for all sessions to write. */
 void memory_plan_warn(const struct options *options, const struct log *log);
 
 #endif

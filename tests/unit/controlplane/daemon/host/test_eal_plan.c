@@ -465,7 +465,8 @@ static struct options in_group(uint64_t mib, const char *const *pairs)
 
 static void partitions_follow_workers_and_memory(void)
 {
-	CU_ASSERT_EQUAL(IN_GROUP(0, "data.workers=30").storage_partitions, 2048);
+	CU_ASSERT_EQUAL(IN_GROUP(0, "data.workers=30").storage_partitions, 1024);
+	CU_ASSERT_EQUAL(IN_GROUP(0, "data.workers=30", MEMBER).storage_partitions, 2048);
 	CU_ASSERT_EQUAL(IN_GROUP(0, "storage.memory=15G").storage_partitions, 64);
 	CU_ASSERT_EQUAL(IN_GROUP(0, "storage.memory=16G", MEMBER).storage_partitions, 128);
 	CU_ASSERT_EQUAL(IN_GROUP(0, "node.memory_max=64G").storage_partitions, 512);
