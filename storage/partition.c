@@ -434,17 +434,18 @@ void partition_begin_copy(struct partition *partition, bool is_merging)
 {
 	partition_begin_import(partition);
 	__atomic_store_n(&partition->is_copy, true, __ATOMIC_RELEASE);
-	partition->is_merging = is_merging;
+	__atomic_store_n(&partition->is_merging, is_merging, __ATOMIC_RELAXED);
 }
 
 bool partition_is_merging(const struct partition *partition)
 {
-	return partition->is_merging;
+	/* The control thread asks, too. */
+	return __atomic_load_n(&partition->is_merging, __ATOMIC_RELAXED);
 }
 
 void partition_end_merging(struct partition *partition)
 {
-	partition->is_merging = false;
+	__atomic_store_n(&partition->is_merging, false, __ATOMIC_RELAXED);
 	partition->is_flushing |= partition->tombstones > 0;
 }
 
@@ -522,7 +523,7 @@ void partition_finalize_import(struct partition *partition, uint32_t epoch, uint
 	partition_set_epoch(partition, epoch);
 	partition->mode = PARTITION_LIVE;
 	__atomic_store_n(&partition->is_copy, false, __ATOMIC_RELEASE);
-	partition->is_merging = false;
+	__atomic_store_n(&partition->is_merging, false, __ATOMIC_RELAXED);
 }
 
 void partition_drop_open(const struct partition *partition, struct partition_scan *scan)
@@ -539,7 +540,7 @@ bool partition_drop_close(struct partition *partition, const struct partition_sc
 	if (is_dropped) {
 		partition->mode = PARTITION_LIVE;
 		__atomic_store_n(&partition->is_copy, false, __ATOMIC_RELEASE);
-		partition->is_merging = false;
+		__atomic_store_n(&partition->is_merging, false, __ATOMIC_RELAXED);
 		set_flushed(partition, 0, 0);
 		partition_forget_databases(partition);
 	}

@@ -66,7 +66,8 @@ static int create_partitions(struct shard *shard, const struct shard_options *op
 
 	shard->by_number = calloc(shard->partition_count, sizeof(*shard->by_number));
 	shard->partitions = calloc(owned_max, sizeof(*shard->partitions));
-	if (!shard->by_number || !shard->partitions)
+	shard->shelves = shard_shelves_create(owned_max);
+	if (!shard->by_number || !shard->partitions || !shard->shelves)
 		return -ENOMEM;
 	for (uint32_t i = options->worker_index; i < shard->partition_count; i += worker_count) {
 		struct partition *partition = partition_create(i, shard->owned_count, &shard->slots,
@@ -248,6 +249,7 @@ void shard_destroy(struct shard *shard)
 	for (uint32_t i = 0; i < shard->owned_count; i++)
 		partition_destroy(shard->partitions[i]);
 	eviction_fini(&shard->clock);
+	free(shard->shelves);
 	free(shard->partitions);
 	free(shard->by_number);
 	slot_space_fini(&shard->slots);

@@ -288,6 +288,8 @@ uint32_t shard_background(struct shard *shard, uint64_t now_ms, uint32_t work_ma
 	work += evict_for_index(shard, work_max);
 	work += evict_for_backup(shard, work_max);
 	shard_loan_repay(shard);
+	if (shard->cleared_pages)
+		work += shard_sweep_shelves(shard, work_max);
 	work += compact(shard);
 	if (shard->slots.unvisited > 0)
 		work += shard_retire_chunks(shard, work_max);

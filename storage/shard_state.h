@@ -14,6 +14,7 @@
 #include "storage/large_value.h"
 #include "storage/shard.h"
 #include "storage/shard_loan.h"
+#include "storage/shard_shelf.h"
 #include "storage/slot_space.h"
 
 /* The sweep of flushed items, partition by partition. */
@@ -83,6 +84,10 @@ struct shard {
 	uint64_t expired;
 	uint64_t evicted;
 	uint64_t relocated;
+	/* These are in the order of 'partitions'. */
+	struct shelf *shelves;
+	/* These pages list items that are yet to be freed. */
+	struct shelf_page *cleared_pages;
 };
 
 static_assert(offsetof(struct shard, head) == 0, "shard_may_be_flushed() finds it there");
