@@ -23,6 +23,9 @@
 #define READ_SIZE_GREETING 1024u
 /* A peer that acknowledges nothing for so long is gone. */
 #define USER_TIMEOUT_MS 15000
+/* Such a segment fits the least MTU of IPv6, also in a tunnel. Full ones are tried again later. */
+#define SHORT_SEGMENT_SIZE 1024
+#define SHORT_PATH_MS 600000u
 #define SEALED_GREETING_SIZE_MAX (BUS_GREETING_SIZE_MAX + BUS_OVERHEAD)
 #define SEALED_FRAME_SIZE_MAX (BUS_FRAME_SIZE_MAX + BUS_OVERHEAD)
 
@@ -105,6 +108,53 @@ static void set_timeout(struct bus_channel *channel, uint32_t ms)
 	event_add(channel->timeout, &time);
 }
 
+/* ---- paths that lose full frames ---- */
+
+/* Returns the entry of that host, or else the oldest one. */
+static struct bus_short_path *find_short_path(struct bus_channel_shared *shared,
+					      const struct node_address *host)
+{
+	struct bus_short_path *oldest = shared->short_paths;
+
+	for (uint32_t i = 0; i < BUS_SHORT_PATH_COUNT; i++) {
+		struct bus_short_path *path = &shared->short_paths[i];
+
+		if (node_address_equals(&path->host, host))
+			return path;
+		if (path->until_ms < oldest->until_ms)
+			oldest = path;
+	}
+	return oldest;
+}
+
+void bus_channel_shorten(struct bus_channel_shared *shared, const struct node_address *to)
+{
+	const struct node_address host = node_address_of_ip(to->ip, 0);
+
+	*find_short_path(shared, &host) =
+		(struct bus_short_path){ host, world_now_ms(shared->world) + SHORT_PATH_MS };
+}
+
+/* TCP's handshake tells the other side the limit, so it holds in both directions. */
+static void limit_segments(const struct bus_channel *channel)
+{
+	const struct node_address host = node_address_of_ip(channel->address.ip, 0);
+	const struct bus_short_path *path = find_short_path(channel->shared, &host);
+
+	if (node_address_equals(&path->host, &host) &&
+	    world_now_ms(channel->shared->world) < path->until_ms)
+		setsockopt(channel->fd, IPPROTO_TCP, TCP_MAXSEG, &(int){ SHORT_SEGMENT_SIZE },
+			   sizeof(int));
+}
+
+bool bus_channel_is_short(const struct bus_channel *channel)
+{
+	int size = 0;
+
+	getsockopt(channel->fd, IPPROTO_TCP, TCP_MAXSEG, &size, &(socklen_t){ sizeof(size) });
+	return size <= SHORT_SEGMENT_SIZE;
+}
+
 /* ---- the end ---- */
 
 static void set_stranger(struct bus_channel *channel, bool is_stranger)
@@ -167,6 +217,8 @@ static void fail_with(struct bus_channel *channel, struct bus_close *close)
 {
 	bool is_told = is_in(channel, CHANNEL_FLUSHING) || is_in(channel, CHANNEL_DEAD);
 
+	if (is_in(channel, CHANNEL_OPEN) && close->error == ETIMEDOUT)
+		bus_channel_shorten(channel->shared, &channel->address);
 	if (!is_told && channel->is_stranger)
 		note_stranger(channel);
 	end(channel);
@@ -676,6 +728,7 @@ struct bus_channel *bus_channel_connect(struct bus_channel_shared *shared,
 	assert(strlen(service) < sizeof(channel->service));
 	strcpy(channel->service, service);
 	bus_channel_set_handlers(channel, handlers, context);
+	limit_segments(channel);
 	start_connecting(channel, node_address_of_ip(from->ip, 0));
 	return channel;
 }

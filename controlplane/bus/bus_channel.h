@@ -53,6 +53,9 @@ int bus_channel_send(struct bus_channel *channel, const void *bytes, size_t size
 /* Bytes not yet given to the kernel. */
 size_t bus_channel_pending(const struct bus_channel *channel);
 
+/* Whether its TCP segments are short: see bus_transport_shorten(). */
+bool bus_channel_is_short(const struct bus_channel *channel);
+
 /* Other handlers from now on. */
 void bus_channel_set_handlers(struct bus_channel *channel,
 			      const struct bus_channel_handlers *handlers, void *context);
@@ -70,6 +73,14 @@ struct bus_channel_counters {
 	uint64_t refused;  /* this side said no */
 	uint64_t bytes_in; /* on the wire */
 	uint64_t bytes_out;
+};
+
+/* A node remembers so many hosts to which it sends short segments. */
+#define BUS_SHORT_PATH_COUNT 64u
+
+struct bus_short_path {
+	struct node_address host;
+	uint64_t until_ms;
 };
 
 /* What all channels of a node share; outlives them. */
@@ -96,7 +107,11 @@ struct bus_channel_shared {
 	struct bus_channel *channels; /* all, those being closed included */
 	uint32_t channel_count;
 	uint32_t stranger_count; /* of them, accepted ones without an authentic message yet */
+	struct bus_short_path short_paths[BUS_SHORT_PATH_COUNT];
 };
+
+/* See bus_transport_shorten(). */
+void bus_channel_shorten(struct bus_channel_shared *shared, const struct node_address *to);
 
 /* Connects to 'to' from the local address 'from', unless that is a wildcard or of the other family. NULL without
  * memory or sockets; all other failures are told to 'closed', later.

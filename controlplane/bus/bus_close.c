@@ -19,6 +19,11 @@ const char *bus_close_text(const struct bus_close *close, char text[BUS_CLOSE_TE
 	case BUS_CLOSE_TIMEOUT:
 		snprintf(text, BUS_CLOSE_TEXT_SIZE, "no answer within %u ms", BUS_HANDSHAKE_MS);
 		break;
+	case BUS_CLOSE_STALLED:
+		snprintf(text, BUS_CLOSE_TEXT_SIZE,
+			 "answers short messages, but no long ones: check the MTU on the way. The "
+			 "next attempt uses short frames");
+		break;
 	case BUS_CLOSE_REFUSED:
 		snprintf(text, BUS_CLOSE_TEXT_SIZE, "refused (%s): %s",
 			 bus_refusal_name(close->refusal), close->detail);

@@ -189,6 +189,11 @@ struct bus_channel *bus_transport_open(struct bus_transport *transport,
 				   handlers, context);
 }
 
+void bus_transport_shorten(struct bus_transport *transport, const struct node_address *to)
+{
+	bus_channel_shorten(&transport->shared, to);
+}
+
 static void on_connection(struct evconnlistener *listener, evutil_socket_t fd,
 			  struct sockaddr *from, int size, void *context)
 {

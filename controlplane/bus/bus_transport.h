@@ -98,6 +98,11 @@ struct bus_channel *bus_transport_open(struct bus_transport *transport,
 				       const struct node_address *to, const char *service,
 				       const struct bus_channel_handlers *handlers, void *context);
 
+/* Says that the path to that host may lose full-size frames. For ten minutes, channels that this
+ * node opens to it have short segments. An open channel that times out has the same effect.
+ */
+void bus_transport_shorten(struct bus_transport *transport, const struct node_address *to);
+
 /* Other keys from now on; see bus_crypto_set_keys(). */
 void bus_transport_set_keys(struct bus_transport *transport, const struct bus_keys *keys);
 

@@ -67,9 +67,13 @@ static void fail(struct exchange *exchange, enum bus_close_kind kind)
 
 static void on_timeout(evutil_socket_t fd, short events, void *context)
 {
+	struct exchange *exchange = context;
+
 	(void)fd;
 	(void)events;
-	fail(context, BUS_CLOSE_TIMEOUT);
+	if (exchange->is_own)
+		bus_transport_shorten(exchange->owner->transport, &exchange->to);
+	fail(exchange, BUS_CLOSE_STALLED);
 }
 
 static int send_state(struct exchange *exchange, bool is_request, struct gossip_extent extent)

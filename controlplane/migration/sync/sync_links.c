@@ -264,6 +264,18 @@ void sync_links_reset(struct sync_links *links, uint64_t node)
 	link->retry_ms = SYNC_LINKS_RETRY_MS;
 }
 
+void sync_links_shorten(struct sync_links *links, uint64_t node)
+{
+	const struct sync_link *link = find(links, node);
+	struct node_address address;
+
+	if (!links->host.find_address(links->host.context, node, &address))
+		return;
+	bus_transport_shorten(links->transport, &address);
+	if (link && channel_of(link) && !bus_channel_is_short(channel_of(link)))
+		sync_links_reset(links, node);
+}
+
 /* ---- life ---- */
 
 int sync_links_create(struct sync_links **links, struct bus_transport *transport,

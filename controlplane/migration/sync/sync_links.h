@@ -54,6 +54,9 @@ bool sync_links_is_backlogged(const struct sync_links *links, uint64_t node);
 /* Ends the channels to a node that is dead, or lives anew. */
 void sync_links_reset(struct sync_links *links, uint64_t node);
 
+/* Says that the node loses full-size frames. A channel that sends those is replaced. */
+void sync_links_shorten(struct sync_links *links, uint64_t node);
+
 /* Opens what is to be opened again, closes what is not needed any more; called every 100 ms or so. */
 void sync_links_tick(struct sync_links *links);
 
