@@ -138,12 +138,14 @@ void cluster_view_room(const json_t *reply, FILE *out)
 
 	if (!json_text_at(reply, "room.fills_first")[0])
 		return;
-	paragraph_print_field(out, "memory", LABEL_WIDTH,
-			      "%s fills first: it is %" PRIu64 " %% full, and is full when the cluster is at %" PRIu64 " %%. %s%s",
-			      json_text_at(reply, "room.fills_first"),
-			      json_integer_at(reply, "room.fill_percent"),
-			      json_integer_at(reply, "room.usable_percent"),
-			      needed[0] ? "There is no room to lose " : "There is room to lose a node", needed);
+	paragraph_print_field(
+		out, "memory", LABEL_WIDTH,
+		"%s fills first: it is %" PRIu64 " %% full if its reserves are left aside, and is "
+		"full when the cluster is at %" PRIu64 " %%. %s%s",
+		json_text_at(reply, "room.fills_first"),
+		json_integer_at(reply, "room.fill_percent"),
+		json_integer_at(reply, "room.usable_percent"),
+		needed[0] ? "There is no room to lose " : "There is room to lose a node", needed);
 }
 
 const char *cluster_view_state(const json_t *node)
