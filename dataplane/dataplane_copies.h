@@ -43,8 +43,9 @@ enum peer_reach dataplane_peer_reach(const struct dataplane *dataplane, uint32_t
  * the time after which it wants an earlier call, or 0.
  */
 uint32_t dataplane_try_paths(struct dataplane *dataplane, uint64_t now_ms);
-enum peer_symptom dataplane_peer_symptom(const struct dataplane *dataplane, uint32_t ipv4,
-					 uint64_t token);
+/* Returns the path to that node, which lives until the routes change, or NULL. */
+struct peer_path *dataplane_peer_path(const struct dataplane *dataplane, uint32_t ipv4,
+				      uint64_t token);
 
 /* So many backups of the partition are in step: 0 until this is called. Workers know it before they get a later command. */
 void dataplane_set_backups(struct dataplane *dataplane, uint32_t partition, uint32_t count);

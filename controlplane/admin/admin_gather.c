@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/cluster/contract.h"
+
 /* Nodes asked at once; the relay has room for other requests meanwhile. */
 #define GATHERED_AT_ONCE (ADMIN_RELAY_COUNT_MAX / 2)
 
@@ -74,7 +76,7 @@ static void ask_more(struct gathering *gathering)
 	       gathering->next < membership_index_end(membership)) {
 		const struct member *member = membership_at(membership, gathering->next++);
 
-		if (member && member_state(member) <= MEMBER_SUSPECT)
+		if (member_is_present(member))
 			ask_one(gathering, &member->node);
 	}
 	gathering->is_asking = false;

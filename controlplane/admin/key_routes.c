@@ -159,7 +159,7 @@ static void find_page(const struct migration_routes *routes, struct key_query *q
 		append_packed(reply);
 		return;
 	}
-	if (owner && member_state(owner) <= MEMBER_SUSPECT && routes->relay)
+	if (member_is_present(owner) && routes->relay)
 		relay_query(routes, &owner->node, query, reply);
 	else
 		admin_reply_error(reply, 503,

@@ -24,7 +24,7 @@
 static bool is_lost(const struct cluster *cluster, const struct member *owner)
 {
 	return !member_may_run(cluster, owner) ||
-	       (member_state(owner) == MEMBER_SUSPECT && !cluster_sees_majority(cluster));
+	       (member_is_suspected(owner) && !cluster_sees_majority(cluster));
 }
 
 enum cluster_service cluster_service_of(const struct cluster *cluster, uint32_t partition)
@@ -59,13 +59,12 @@ bool cluster_is_lost(const struct cluster *cluster, uint32_t partition)
 	if (owner && cluster_cache_standing(cluster, owner) != TABLE_ACTIVE &&
 	    cluster_find_backups(cluster, partition, backups) == 0)
 		return true;
-	if (!owner || member_state(owner) == MEMBER_ALIVE)
+	if (!owner || member_is_heard(owner))
 		return false;
-	if (member_state(owner) <= MEMBER_DEAD && cluster_backups_wanted(cluster) == 0 &&
+	if (member_is_counted(owner) && cluster_backups_wanted(cluster) == 0 &&
 	    cluster_entry(cluster, partition)->backups[0].id == 0)
-		return member_state(owner) == MEMBER_DEAD || has_ended(cluster, owner);
-	return member_state(owner) >= MEMBER_DEAD &&
-	       cluster_now(cluster) >= owner->since_ms + SUCCESSION_MS &&
+		return member_is_unreached(owner) || has_ended(cluster, owner);
+	return member_is_absent(owner) && cluster_now(cluster) >= owner->since_ms + SUCCESSION_MS &&
 	       cluster_find_backups(cluster, partition, backups) == 0;
 }
 
@@ -75,7 +74,7 @@ static bool are_all_alive(const struct cluster *cluster)
 	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
-		if (member && (member_state(member) != MEMBER_ALIVE ||
+		if (member && (!member_is_heard(member) ||
 			       cluster_cache_standing(cluster, member) != TABLE_ACTIVE))
 			return false;
 	}

@@ -37,7 +37,7 @@ bool cluster_first_table_needs(const struct cluster *cluster, const struct membe
 {
 	if (!member || !member_may_serve_again(member))
 		return false;
-	return cluster_is_counted(member) || member->node.way == NODE_WAY_TABLE ||
+	return member_is_counted(member) || member->node.way == NODE_WAY_TABLE ||
 	       (is_owner(cluster, member) && !does_any_owner_run(cluster));
 }
 
@@ -51,8 +51,7 @@ static uint32_t count_absent_for_first_table(const struct cluster *cluster,
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
-		if (cluster_first_table_needs(cluster, member) &&
-		    member_state(member) >= MEMBER_DEAD) {
+		if (cluster_first_table_needs(cluster, member) && member_is_absent(member)) {
 			*absent = member;
 			count++;
 		}
@@ -127,8 +126,7 @@ static uint32_t name_absent_of_table(const struct cluster *cluster,
 		const struct member *member =
 			membership_find(cluster_members(cluster), voters->ids[i].node);
 
-		if ((member && member_state(member) == MEMBER_ALIVE) ||
-		    cluster->intent.off[i] == voters->ids[i].node)
+		if (member_is_heard(member) || cluster->intent.off[i] == voters->ids[i].node)
 			continue;
 		size += (size_t)snprintf(
 			text + size, CLUSTER_VOTERS_TEXT_SIZE - size, "%s%s",
@@ -142,7 +140,7 @@ static uint32_t name_absent_of_table(const struct cluster *cluster,
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
 		if (count < RAFT_VOTER_COUNT_MAX && cluster_era_awaits_member(cluster, i) &&
-		    member_state(member) != MEMBER_ALIVE &&
+		    !member_is_heard(member) &&
 		    raft_voters_find(voters, member->node.id) == RAFT_VOTER_COUNT_MAX)
 			size += (size_t)snprintf(text + size, CLUSTER_VOTERS_TEXT_SIZE - size,
 						 "%s%s", count++ > 0 ? ", " : "",
@@ -250,8 +248,7 @@ bool cluster_are_voters_chosen(const struct cluster *cluster)
 		const struct table_member *row =
 			member ? cluster_table_find(table, member->node.id) : NULL;
 
-		if (!member || member_state(member) != MEMBER_ALIVE ||
-		    member->node.state != NODE_ACTIVE)
+		if (!member_is_heard(member) || member->node.state != NODE_ACTIVE)
 			continue;
 		if (!row || row->life.generation != member->node.generation ||
 		    row->storage_id == TABLE_STORAGE_ID_UNKNOWN)

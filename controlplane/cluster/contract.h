@@ -33,6 +33,7 @@
 #include "controlplane/cluster/cluster_voters.h"
 #include "controlplane/cluster/data_network.h"
 #include "controlplane/cluster/member_status.h"
+#include "controlplane/cluster/member_verdict.h"
 #include "controlplane/cluster/own_record.h"
 #include "controlplane/cluster/resize.h"
 #include "controlplane/cluster/state_file.h"

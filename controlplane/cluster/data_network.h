@@ -4,6 +4,7 @@
 #define CONTROLPLANE_CLUSTER_DATA_NETWORK_H
 
 #include "controlplane/cluster/cluster.h"
+#include "dataplane/core/peer_path.h"
 
 /* Whether clients should turn to other nodes, because for some seconds this node has not served or has been cut off on the data network. */
 bool cluster_sends_clients_away(const struct cluster *cluster);
@@ -20,6 +21,15 @@ bool cluster_lacks_data_network(const struct cluster *cluster);
 
 /* Whether neither of the two reports that it misses the other on the data network. */
 bool nodes_are_linked(const struct node *a, const struct node *b);
+
+/* Returns what 'node' reports of its path to 'other'. */
+enum peer_symptom node_symptom_towards(const struct node *node, const struct node *other);
+
+/* Returns the worse of the symptoms that the two report of each other, without any blame. */
+enum peer_symptom nodes_symptom(const struct node *a, const struct node *b);
+
+/* Whether a path of this node has a fault that can hold messages of the bus up. */
+bool cluster_has_bad_path(const struct cluster *cluster);
 
 /* Whether 'end' goes on when its link to 'other' is broken. That is the end with fewer broken links, else the leader, and else the one with the
  * lower id. Only if cluster_uses_table().

@@ -68,8 +68,8 @@ bool cluster_is_voter_lost(const struct cluster *cluster, struct raft_id voter)
 	const struct member *member = membership_find(cluster_members(cluster), voter.node);
 	const struct proven_end *end;
 
-	if (!row || row->has_disk || row->storage_id != voter.storage_id || !member ||
-	    member_state(member) < MEMBER_DEAD || member->node.generation != row->life.generation)
+	if (!row || row->has_disk || row->storage_id != voter.storage_id ||
+	    !member_is_absent(member) || member->node.generation != row->life.generation)
 		return false;
 	end = find_end(cluster, &row->life);
 	return end && end->was_in_touch;
@@ -95,16 +95,14 @@ static enum table_standing find_standing(const struct cluster *cluster, const st
 enum table_standing cluster_cache_standing(const struct cluster *cluster,
 					   const struct member *member)
 {
-	if (member_state(member) >= MEMBER_DEAD ||
-	    !node_health_allows_takeover(&member->node.health))
+	if (member_is_absent(member) || !node_health_allows_takeover(&member->node.health))
 		return TABLE_ACTIVE;
 	return find_standing(cluster, member);
 }
 
 bool cluster_is_out(const struct cluster *cluster, const struct member *member)
 {
-	return member_state(member) >= MEMBER_DEAD ||
-	       cluster_cache_standing(cluster, member) == TABLE_EXPIRED;
+	return member_is_absent(member) || cluster_cache_standing(cluster, member) == TABLE_EXPIRED;
 }
 
 /* Returns when the member's lease surely ends. This goes by the process that the table names, which may be an earlier one than
@@ -123,7 +121,7 @@ static uint64_t find_expiry_ms(const struct cluster *cluster, const struct membe
 
 uint64_t cluster_stopped_at_ms(const struct cluster *cluster, const struct member *member)
 {
-	if (member_state(member) > MEMBER_DEAD)
+	if (member_is_gone(member))
 		return 0;
 	if (!cluster_is_out(cluster, member))
 		return CLUSTER_NEVER;
@@ -153,7 +151,7 @@ enum member_state member_reported_state(const struct cluster *cluster, const str
 	bool is_silent = member_has_lost_lease(cluster, member) &&
 			 !(member->node.health.troubles & NODE_TROUBLE_FENCED);
 
-	if (member_state(member) != MEMBER_ALIVE || member->node.id == cluster->config.self.id)
+	if (!member_is_heard(member) || member->node.id == cluster->config.self.id)
 		return member_state(member);
 	return is_silent || member_is_end_proven(cluster, member) ? MEMBER_SUSPECT : MEMBER_ALIVE;
 }
@@ -266,13 +264,13 @@ bool cluster_is_planned_with(const struct cluster *cluster, const struct member 
 {
 	struct node_life life;
 
-	if (!member || member_state(member) > MEMBER_SUSPECT)
+	if (!member_is_present(member))
 		return false;
 	life = member_life(member);
 	if (member->node.state != NODE_ACTIVE)
 		return true;
 	return cluster_is_active(cluster, &life) && !cluster_is_shunned(cluster, member) &&
-	       (member_state(member) == MEMBER_ALIVE || !cluster_is_end_proven(cluster, &life)) &&
+	       (member_is_heard(member) || !cluster_is_end_proven(cluster, &life)) &&
 	       !(member->node.health.troubles & NODE_TROUBLE_PORT_DOWN &&
 		 cluster_backups_wanted(cluster) > 0);
 }

@@ -3,7 +3,7 @@
  *
  * There are three sources, and each can be wrong in its own way:
  *
- *   gossip      says alive, suspect, dead or left. It is quick, but a "dead" member may only be cut off from this node, and still serve.
+ *   gossip      gives the verdict of member_verdict.h. It is quick, but an unreached member may only be cut off from this node, and still serve.
  *   the table   says active, suspended or expired. Only "expired" is certain, and it takes as long as a lease.
  *   a proof     comes within milliseconds, when the member's host refuses a connection to its bus. A dead host gives none.
  *
@@ -45,21 +45,19 @@ static inline bool member_is_end_proven(const struct cluster *cluster, const str
 /* Whether the process has surely ended: it has said good-bye, or its host has given a proof. */
 static inline bool member_has_ended(const struct cluster *cluster, const struct member *member)
 {
-	return (member && member_state(member) == MEMBER_LEFT) ||
-	       member_is_end_proven(cluster, member);
+	return member_has_left(member) || member_is_end_proven(cluster, member);
 }
 
 /* Whether the process probably runs. A suspect member counts, because most suspicions are wrong. */
 static inline bool member_may_run(const struct cluster *cluster, const struct member *member)
 {
-	return member && member_state(member) <= MEMBER_SUSPECT &&
-	       !member_is_end_proven(cluster, member);
+	return member && member_is_present(member) && !member_is_end_proven(cluster, member);
 }
 
 /* Whether the process runs, and nobody suspects it. */
 static inline bool member_answers(const struct cluster *cluster, const struct member *member)
 {
-	return member_may_run(cluster, member) && member_state(member) == MEMBER_ALIVE;
+	return member && member_may_run(cluster, member) && member_is_heard(member);
 }
 
 /* Whether that voter's votes are gone for good, because it had no disk and its process has surely ended. Only if cluster_uses_table().
@@ -68,27 +66,6 @@ static inline bool member_answers(const struct cluster *cluster, const struct me
  * When a wakes up, it finds that b and c have ended. Its table is outdated, and it must not go on alone beside d and e.
  */
 bool cluster_is_voter_lost(const struct cluster *cluster, struct raft_id voter);
-
-/* --- Does it get its work done? --- */
-
-/* Whether the node says that it does not: it has no link, a worker stands still, or it is sick. */
-static inline bool node_is_unfit(const struct node *node)
-{
-	return node->health.is_sick ||
-	       (node->health.troubles & (NODE_TROUBLE_PORT_DOWN | NODE_TROUBLE_STALLED));
-}
-
-/* Whether the member is unfit, or gossip does not call it alive. */
-static inline bool member_is_troubled(const struct member *member)
-{
-	return member && (member_state(member) != MEMBER_ALIVE || node_is_unfit(&member->node));
-}
-
-/* Whether the member has found that its network loses frames: see health/sickness.h. */
-static inline bool member_is_sick(const struct member *member)
-{
-	return member && member->node.health.is_sick;
-}
 
 /* --- May it serve? --- */
 
@@ -104,8 +81,7 @@ static inline bool member_is_active(const struct cluster *cluster, const struct 
 /* Whether the table lets the member serve, and gossip has not declared it dead. */
 static inline bool member_may_serve(const struct cluster *cluster, const struct member *member)
 {
-	return member && member_state(member) <= MEMBER_SUSPECT &&
-	       member_is_active(cluster, member);
+	return member && member_is_present(member) && member_is_active(cluster, member);
 }
 
 /* Whether the table lets the process serve, and no proof of its end has come. Gossip need not know it. */
@@ -136,8 +112,7 @@ bool cluster_has_overlap(const struct cluster *cluster, uint64_t id);
 /* Whether the member is thought alive, stays in the cluster, and has a weight. Such a member is called a taker. */
 static inline bool member_is_taker(const struct member *member)
 {
-	return member && member_state(member) <= MEMBER_SUSPECT &&
-	       member->node.state == NODE_ACTIVE && member->node.weight > 0;
+	return member && member_stays(member) && member->node.weight > 0;
 }
 
 /* Counts the takers, without the member 'except' and without those in 'except_zone'. Each of these may be 0. */
@@ -149,15 +124,15 @@ uint32_t cluster_count_running_takers(const struct cluster *cluster, uint64_t ex
 /* Whether an owner may send the member a new copy. */
 static inline bool member_may_get_copy(const struct cluster *cluster, const struct member *member)
 {
-	return member_is_taker(member) && member_may_run(cluster, member) &&
-	       !member_is_sick(member);
+	return member && member_is_serving(member) && member->node.weight > 0 &&
+	       member_may_run(cluster, member);
 }
 
 /* Whether the member can take a partition that has lost its owner. Its weight is left to the caller. */
 static inline bool member_may_take_over(const struct cluster *cluster, const struct member *member)
 {
-	return member && member_state(member) == MEMBER_ALIVE && !member_is_sick(member) &&
-	       member->node.state == NODE_ACTIVE && member_is_active(cluster, member);
+	return member && member_is_heard(member) && member_is_serving(member) &&
+	       member_is_active(cluster, member);
 }
 
 /* Whether the member has failed again and again, and has not been well for long enough since. It is the last choice for a missing copy. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/cluster/member_verdict.h"
 #include "controlplane/membership/node_session.h"
 
 /* A member as the table's node number 'index', found by id. */
@@ -16,8 +17,8 @@ struct route_node {
 /* A node that has changed its family may remember members of the former one. */
 static bool is_reachable(const struct node *self, const struct member *member)
 {
-	return member && member_state(member) <= MEMBER_SUSPECT &&
-	       !node_address_is_wildcard(&member->node.data) && member->node.workers > 0 &&
+	return member_is_present(member) && !node_address_is_wildcard(&member->node.data) &&
+	       member->node.workers > 0 &&
 	       node_address_family(&member->node.data) == node_address_family(&self->data);
 }
 

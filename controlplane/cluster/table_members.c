@@ -45,8 +45,8 @@ static void end_proven_lives(struct cluster *cluster)
 		const struct node_life *life = &cluster->ended[i].life;
 		const struct member *member = membership_find(cluster_members(cluster), life->id);
 
-		if (member && (member_state(member) != MEMBER_ALIVE ||
-			       member->node.generation != life->generation))
+		if (member &&
+		    (!member_is_heard(member) || member->node.generation != life->generation))
 			propose_about(cluster, TABLE_END_LIFE, *life);
 	}
 }
@@ -62,7 +62,7 @@ static void repeat_promises(struct cluster *cluster)
 		const struct member *member =
 			membership_find(cluster_members(cluster), cluster->intent.off[i]);
 
-		if (member && member_state(member) != MEMBER_REMOVED)
+		if (member && !member_is_removed(member))
 			cluster->intent.off[i] = 0;
 		if (cluster->intent.off[i] != 0)
 			table_node_declare_off(cluster->table.node, cluster_now(cluster),
@@ -108,13 +108,12 @@ static void tend_row(struct cluster *cluster, const struct table_member *row)
 {
 	const struct member *member = membership_find(cluster_members(cluster), row->life.id);
 
-	if (member && member_state(member) < MEMBER_LEFT)
+	if (member_is_counted(member))
 		return;
 	if (member && member->node.generation < row->life.generation &&
 	    member->rumor.generation < row->life.generation)
 		return; /* Gossip has not heard of the row's process yet. */
-	if (member && member_state(member) == MEMBER_LEFT &&
-	    member->node.generation == row->life.generation)
+	if (member_has_left(member) && member->node.generation == row->life.generation)
 		propose_about(cluster, TABLE_END_LIFE, row->life);
 	if (member && !(member_may_serve_again(member) && row->has_disk))
 		propose_about(cluster, TABLE_RETIRE, row->life);
@@ -142,7 +141,7 @@ static bool may_forget(const struct cluster *cluster, const struct member *membe
 	const struct cluster_table *table = cluster_table_of(cluster);
 	const struct table_member *row;
 
-	if (!member || member_state(member) < MEMBER_DEAD || !member_may_serve_again(member) ||
+	if (!member_is_absent(member) || !member_may_serve_again(member) ||
 	    member_age_ms(member, cluster_now(cluster)) < cluster->config.forget_ms)
 		return false;
 	row = cluster_table_find(table, member->node.id);

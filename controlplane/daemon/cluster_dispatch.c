@@ -79,9 +79,9 @@ static void hear_notes(struct cluster *cluster, const struct gossip_action *acti
 {
 	const struct member *member = membership_find(cluster_members(cluster), action->id);
 
-	if (!cluster_is_counted(member) || !cluster_uses_table(cluster))
+	if (!member_is_counted(member) || !cluster_uses_table(cluster))
 		return;
-	if (member_state(member) == MEMBER_DEAD)
+	if (member_is_unreached(member))
 		recovery_end_orders_against(cluster, action->id);
 	cluster_tell_listener(cluster, action->id, action->notes);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reports the members and links that lose frames on the data network. */
+/* Reports the members and links that lose frames or stall copies. */
 #include <stdio.h>
 
 #include "controlplane/health/findings.h"
@@ -19,7 +19,7 @@ static void check_links(struct findings *f, enum peer_symptom symptom, const boo
 			const struct member *a = membership_at(members, j),
 					    *b = membership_at(members, i);
 
-			if (is_skipped[j] || sickness_between(&a->node, &b->node) != symptom ||
+			if (is_skipped[j] || nodes_symptom(&a->node, &b->node) != symptom ||
 			    count++ > 0)
 				continue;
 			ends[0] = a->node.name;
@@ -29,10 +29,10 @@ static void check_links(struct findings *f, enum peer_symptom symptom, const boo
 	if (count > 1)
 		snprintf(more, sizeof(more), ", and on %u more of its links", count - 1);
 	if (count > 0)
-		cluster_check_notice(
-			f, "link_sick",
-			"the data network %s between %s and %s%s. The likely cause is %s: %s",
-			words->symptom, ends[0], ends[1], more, words->cause, words->remedy);
+		cluster_check_notice(f, "link_sick",
+				     "%s %s between %s and %s%s. The likely cause is %s: %s",
+				     words->network, words->symptom, ends[0], ends[1], more,
+				     words->cause, words->remedy);
 }
 
 void cluster_check_paths(struct findings *f)
@@ -46,10 +46,10 @@ void cluster_check_paths(struct findings *f)
 		is_skipped[i] = !member || symptom != PEER_SOUND;
 		if (member && symptom != PEER_SOUND)
 			cluster_check_found(
-				f, "member_sick",
-				"%s %s on the data network%s. The likely cause is %s: %s",
+				f, "member_sick", "%s %s on %s%s. The likely cause is %s: %s",
 				member->node.name, sickness_words(symptom)->symptom,
-				member->node.health.is_sick
+				sickness_words(symptom)->network,
+				member_is_sick(member)
 					? ", so it gives its partitions and clients away"
 					: "",
 				sickness_words(symptom)->cause, sickness_words(symptom)->remedy);

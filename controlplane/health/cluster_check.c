@@ -53,7 +53,7 @@ static const char *dead_name(const struct findings *f)
 	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
 		const struct member *member = membership_at(membership, i);
 
-		if (member && member_state(member) == MEMBER_DEAD &&
+		if (member_is_unreached(member) &&
 		    (!cluster_uses_table(f->cluster) ||
 		     raft_voters_find(&cluster_raft(f->cluster)->saved.base.voters,
 				      member->node.id) < RAFT_VOTER_COUNT_MAX))
@@ -106,7 +106,7 @@ static const struct member *find_dead_backup(const struct findings *f, uint64_t 
 			const struct member *member =
 				membership_find(cluster_members(f->cluster), entry->backups[i].id);
 
-			if (member && member_state(member) == MEMBER_DEAD &&
+			if (member_is_unreached(member) &&
 			    member->node.generation == entry->backups[i].generation &&
 			    !member_has_ended(f->cluster, member))
 				return member;
@@ -175,9 +175,9 @@ static void check_members(struct findings *f)
 	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
 		const struct member *member = membership_at(membership, i);
 
-		if (!member || member_state(member) > MEMBER_DEAD)
+		if (!member_is_counted(member))
 			continue;
-		if (member_state(member) == MEMBER_DEAD)
+		if (member_is_unreached(member))
 			check_dead(f, member);
 		else if (member_is_end_proven(f->cluster, member))
 			cluster_check_found(
@@ -249,8 +249,7 @@ static void check_restoring(struct findings *f)
 	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
 		const struct member *member = membership_at(membership, i);
 
-		is_file_away |= member && member_state(member) >= MEMBER_DEAD &&
-				member_may_serve_again(member) &&
+		is_file_away |= member_is_absent(member) && member_may_serve_again(member) &&
 				member->node.health.troubles & NODE_TROUBLE_OFFERS;
 	}
 	for (uint32_t i = 1; is_file_away && i < membership_index_end(membership); i++) {
@@ -294,7 +293,7 @@ static void check_ownerless(struct findings *f)
 		const struct member *member = membership_at(membership, i);
 		uint32_t owned = member ? cluster_count_uncopied(f->cluster, member->node.id) : 0;
 
-		if (owned > 0 && member_state(member) > MEMBER_DEAD && member->node.name[0])
+		if (owned > 0 && member_is_gone(member) && member->node.name[0])
 			tell_ownerless(f, &member->node, owned);
 	}
 }

@@ -10,7 +10,7 @@ static bool runs_with_weight(const struct cluster *cluster, const struct node_li
 {
 	const struct member *member = membership_find(cluster_members(cluster), life->id);
 
-	return member && member_state(member) < MEMBER_DEAD && member->node.weight > 0 &&
+	return member_is_present(member) && member->node.weight > 0 &&
 	       member->node.generation == life->generation;
 }
 

@@ -47,7 +47,7 @@ static uint64_t find_member(const struct cluster *cluster, const struct dataplan
 	for (uint32_t i = 1; i < membership_index_end(membership); i++) {
 		const struct member *member = membership_at(membership, i);
 
-		if (member && member_state(member) <= MEMBER_SUSPECT &&
+		if (member_is_present(member) &&
 		    node_address_alias(&member->node.data) == peer->ipv4 &&
 		    peer->port >= member->node.data.port &&
 		    peer->port - member->node.data.port < RTE_MAX(member->node.workers, 1))
@@ -309,7 +309,7 @@ static void look_at_port(struct health_watch *watch, const struct health_source 
 	dataplane_counters(source->dataplane, &sums);
 	bytes = sums.values[COUNT_BYTES_RECEIVED] + sums.values[COUNT_BYTES_TRANSMITTED];
 	/* Traffic from before a fault does not count, so it must meet a lossy path. */
-	if (cluster_self(source->cluster)->health.paths.symptoms[0] < PEER_LOSSY)
+	if (cluster_self(source->cluster)->health.paths.symptoms[0] < PEER_STALLS)
 		watch->swamped_until_ms = 0;
 	if (bytes - watch->port_bytes > SWAMPING_BYTES ||
 	    (port.rx_missed != watch->port_missed &&
@@ -318,8 +318,8 @@ static void look_at_port(struct health_watch *watch, const struct health_source 
 	watch->port_bytes = bytes;
 	watch->port_frames = sums.values[COUNT_FRAMES_RECEIVED];
 	watch->port_missed = port.rx_missed;
-	sickness_look(source->cluster, source->dataplane, source->now_ms < watch->swamped_until_ms,
-		      health);
+	sickness_look(source->cluster, source->dataplane, migrator_trials(source->migrator),
+		      source->now_ms < watch->swamped_until_ms, health);
 }
 
 /* Adds whether this node is fenced, and the losses that it knows of. If it is cut off, the others learn of the fence only when

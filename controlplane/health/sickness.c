@@ -6,29 +6,30 @@
 #include <rte_common.h>
 
 #include "controlplane/membership/contract.h"
+#include "controlplane/migration/contract.h"
 #include "dataplane/dataplane_copies.h"
 
-static uint32_t symptom_towards(const struct node *node, const struct node *other)
-{
-	for (uint32_t i = 0; i < NODE_PATHS_MAX; i++) {
-		if (node->health.paths.ids[i] == other->id)
-			return node->health.paths.symptoms[i];
-	}
-	return PEER_SOUND;
-}
+/* The first symptom and all worse ones hold work up. From the second on they blame the peer. */
+#define HARMFUL PEER_STALLS
+#define BLAMING PEER_STALLS_ALONE
 
-static uint32_t count_paths(const struct node *node, enum peer_symptom least)
+/* Counts the node's paths to running members that have at least that symptom. */
+static uint32_t count_paths(const struct cluster *cluster, const struct node *node,
+			    enum peer_symptom least)
 {
+	const struct node_paths *paths = &node->health.paths;
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < NODE_PATHS_MAX; i++)
-		count += node->health.paths.symptoms[i] >= least;
+		count += paths->symptoms[i] >= least &&
+			 member_may_run(cluster,
+					membership_find(cluster_members(cluster), paths->ids[i]));
 	return count;
 }
 
 static bool are_few(const struct cluster *cluster, uint32_t path_count)
 {
-	return 2 * path_count < membership_live_count(cluster_members(cluster));
+	return path_count <= 1 || 2 * path_count < cluster_count_members(cluster);
 }
 
 /* Whether most of the node's paths are free of that symptom. Otherwise it may be the cause. A full
@@ -37,32 +38,56 @@ static bool are_few(const struct cluster *cluster, uint32_t path_count)
 static bool is_credible(const struct cluster *cluster, const struct node *node,
 			enum peer_symptom symptom)
 {
-	const uint32_t count = count_paths(node, symptom);
+	const uint32_t count = count_paths(cluster, node, symptom);
 
 	return count < NODE_PATHS_MAX ? are_few(cluster, count)
-				      : count_paths(node, PEER_LOSSY_ALONE) > 0;
+				      : count_paths(cluster, node, BLAMING) > 0;
 }
 
 /* ---- this node ---- */
 
 /* If only the link between two members is lossy, the one with the higher id gives way. */
-static bool yields_link(const struct node *self, const struct node *other)
+static bool yields_link(const struct cluster *cluster, const struct node *other)
 {
-	return self->id > other->id && symptom_towards(self, other) == PEER_LOSSY_ALONE &&
-	       count_paths(self, PEER_LOSSY) == 1 && count_paths(other, PEER_LOSSY) == 1;
+	const struct node *self = cluster_self(cluster);
+
+	return self->id > other->id && node_symptom_towards(self, other) == PEER_LOSSY_ALONE &&
+	       count_paths(cluster, self, HARMFUL) == 1 &&
+	       count_paths(cluster, other, HARMFUL) == 1;
 }
 
-static enum peer_symptom find_symptom(const struct dataplane *dataplane, const struct node *self,
-				      const struct node *other)
+/* Returns what this node has against the member at 'index'. A path ends with the member's process,
+ * so this node's record carries the blame over to the next one.
+ */
+static enum peer_symptom find_symptom(const struct cluster *cluster,
+				      const struct dataplane *dataplane,
+				      const struct sync_trials *trials, uint32_t index)
 {
-	return dataplane_peer_symptom(dataplane, node_address_alias(&other->data),
-				      node_session_token(self, other));
+	const struct member *member = membership_at(cluster_members(cluster), index);
+	const struct node *self = cluster_self(cluster);
+	enum peer_symptom earlier;
+	struct peer_path *path;
+
+	if (!member || !member_may_serve_again(member) ||
+	    !(member->node.features & WIRE_FEATURE_TRIALS))
+		return PEER_SOUND;
+	earlier = node_symptom_towards(self, &member->node);
+	path = dataplane_peer_path(dataplane, node_address_alias(&member->node.data),
+				   node_session_token(self, &member->node));
+	if (!path || !member_may_run(cluster, member))
+		return earlier >= BLAMING ? earlier : PEER_SOUND;
+	if (earlier == PEER_LOSSY_ALONE)
+		peer_path_inherit_blame(path);
+	if (peer_symptom_without_blame(node_symptom_towards(&member->node, self)) == PEER_LOSSY)
+		peer_path_doubt(path);
+	return RTE_MAX(peer_path_symptom(path), sync_trials_symptom(trials, index));
 }
 
 /* A member without streams to this node notices the losses late. So once two members accuse this
- * node, its own trials speak for the others.
+ * node, its own 'symptoms' speak for the others. One accuser is enough if no other member is left,
+ * because it has found the blame by comparison with a third.
  */
-static bool is_accused(const struct cluster *cluster, const struct dataplane *dataplane)
+static bool is_accused(const struct cluster *cluster, const enum peer_symptom *symptoms)
 {
 	const struct node *self = cluster_self(cluster);
 	uint32_t count = 1, accusers = 0, sufferers = 0;
@@ -71,22 +96,23 @@ static bool is_accused(const struct cluster *cluster, const struct dataplane *da
 		const struct member *member = membership_at(cluster_members(cluster), i);
 		bool accuses, suffers;
 
-		if (!member_may_run(cluster, member))
+		if (!member_may_run(cluster, member) || member_is_sick(member))
 			continue;
-		accuses = symptom_towards(&member->node, self) == PEER_LOSSY_ALONE;
-		suffers = accuses || find_symptom(dataplane, self, &member->node) >= PEER_LOSSY;
-		if (accuses && yields_link(self, &member->node))
+		accuses = node_symptom_towards(&member->node, self) >= BLAMING;
+		suffers = accuses || symptoms[i] >= HARMFUL;
+		if (accuses && yields_link(cluster, &member->node))
 			return true;
 		/* A witness need not be on the data network. */
 		count += suffers || nodes_are_linked(self, &member->node);
-		if (!is_credible(cluster, &member->node, PEER_LOSSY))
+		if (!is_credible(cluster, &member->node, HARMFUL))
 			continue;
 		/* A full list may have had no place for this node. */
-		accusers += accuses || (suffers && count_paths(&member->node, PEER_LOSSY_ALONE) ==
-							   NODE_PATHS_MAX);
+		accusers += accuses ||
+			    (suffers &&
+			     member->node.health.paths.symptoms[NODE_PATHS_MAX - 1] >= BLAMING);
 		sufferers += suffers;
 	}
-	return accusers >= 2 && 2 * sufferers > count;
+	return count == 2 ? accusers == 1 : accusers >= 2 && 2 * sufferers > count;
 }
 
 static void add_path(struct node_paths *paths, uint64_t id, uint32_t symptom)
@@ -101,23 +127,20 @@ static void add_path(struct node_paths *paths, uint64_t id, uint32_t symptom)
 	}
 }
 
-static void collect_paths(const struct cluster *cluster, const struct dataplane *dataplane,
+static void collect_paths(const struct cluster *cluster, const enum peer_symptom *symptoms,
 			  struct node_paths *paths)
 {
-	uint32_t lossy_count = 0;
+	uint32_t harmful_count = 0;
 
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
-		enum peer_symptom symptom;
 
-		if (!member_may_run(cluster, member))
-			continue;
-		symptom = find_symptom(dataplane, cluster_self(cluster), &member->node);
-		lossy_count += symptom >= PEER_LOSSY;
-		add_path(paths, member->node.id, symptom);
+		harmful_count += symptoms[i] >= HARMFUL && member_may_run(cluster, member);
+		if (member)
+			add_path(paths, member->node.id, symptoms[i]);
 	}
-	for (uint32_t i = 0; i < NODE_PATHS_MAX && !are_few(cluster, lossy_count); i++)
-		paths->symptoms[i] = RTE_MIN(paths->symptoms[i], (uint32_t)PEER_LOSSY);
+	for (uint32_t i = 0; i < NODE_PATHS_MAX && !are_few(cluster, harmful_count); i++)
+		paths->symptoms[i] = peer_symptom_without_blame(paths->symptoms[i]);
 }
 
 /* Whether the others can take writes without this node. If too many are sick for that, those with
@@ -144,16 +167,19 @@ static bool is_dispensable(const struct cluster *cluster)
 }
 
 void sickness_look(const struct cluster *cluster, const struct dataplane *dataplane,
-		   bool is_swamped, struct node_health *health)
+		   const struct sync_trials *trials, bool is_swamped, struct node_health *health)
 {
 	const struct node *self = cluster_self(cluster);
+	enum peer_symptom symptoms[NODE_COUNT_MAX] = { PEER_SOUND };
 
-	collect_paths(cluster, dataplane, &health->paths);
-	health->is_sick = (self->health.is_sick || !is_swamped) && is_accused(cluster, dataplane) &&
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++)
+		symptoms[i] = find_symptom(cluster, dataplane, trials, i);
+	collect_paths(cluster, symptoms, &health->paths);
+	health->is_sick = (self->health.is_sick || !is_swamped) && is_accused(cluster, symptoms) &&
 			  is_dispensable(cluster);
 	if (health->is_sick && !self->health.is_sick)
 		log_warning(cluster_log(cluster), "cluster",
-			    "this node loses frames on the data network, and gives its partitions "
+			    "this node loses frames or stalls copies, and gives its partitions "
 			    "and clients away: see godwitctl cluster check");
 	else if (!health->is_sick && self->health.is_sick)
 		log_info(cluster_log(cluster), "cluster", "this node no longer counts as sick");
@@ -161,14 +187,9 @@ void sickness_look(const struct cluster *cluster, const struct dataplane *datapl
 
 /* ---- what operators are told ---- */
 
-enum peer_symptom sickness_between(const struct node *a, const struct node *b)
-{
-	const uint32_t worst = RTE_MAX(symptom_towards(a, b), symptom_towards(b, a));
-
-	return worst > PEER_LOSSY ? PEER_LOSSY : (enum peer_symptom)worst;
-}
-
-/* A member is to blame for a shape that is lost between it and most members, but not among these. */
+/* A member is to blame for a shape that is lost between it and two members whose other paths
+ * work. No majority is needed, because nodes with cards send each other no series.
+ */
 enum peer_symptom sickness_of(const struct cluster *cluster, const struct member *member)
 {
 	const struct membership *members = cluster_members(cluster);
@@ -176,34 +197,36 @@ enum peer_symptom sickness_of(const struct cluster *cluster, const struct member
 
 	if (!member_may_run(cluster, member))
 		return PEER_SOUND;
-	if (member->node.health.is_sick)
-		return PEER_LOSSY;
 	for (uint32_t i = 0; i < membership_index_end(members); i++) {
 		const struct member *other = membership_living_at(members, i);
 		const enum peer_symptom symptom =
-			other ? sickness_between(&member->node, &other->node) : PEER_SOUND;
+			other ? nodes_symptom(&member->node, &other->node) : PEER_SOUND;
 
-		if (symptom != PEER_SOUND && symptom != PEER_LOSSY &&
-		    is_credible(cluster, &other->node, symptom) &&
-		    2 * ++counts[symptom] > membership_live_count(members))
-			return symptom;
+		counts[symptom] +=
+			symptom != PEER_SOUND && is_credible(cluster, &other->node, symptom);
 	}
-	return PEER_SOUND;
+	if (member_is_sick(member))
+		return counts[PEER_STALLS] > counts[PEER_LOSSY] ? PEER_STALLS : PEER_LOSSY;
+	if (counts[PEER_LOSES_FULL_FRAMES] >= 2)
+		return PEER_LOSES_FULL_FRAMES;
+	return counts[PEER_LOSES_SERIES] >= 2 ? PEER_LOSES_SERIES : PEER_SOUND;
 }
 
 const struct sickness_words *sickness_words(enum peer_symptom symptom)
 {
 	static const struct sickness_words words[] = {
-		[PEER_LOSES_SERIES] = { "loses series of datagrams",
+		[PEER_LOSES_SERIES] = { "loses series of datagrams", "the data network",
 					"a faulty offload or generic XDP",
 					"repair that, or set data.segmentation: off. Members send "
 					"single datagrams meanwhile" },
-		[PEER_LOSES_FULL_FRAMES] = { "loses full-size frames",
+		[PEER_LOSES_FULL_FRAMES] = { "loses full-size frames", "the data network",
 					     "a switch port or tunnel with a smaller MTU",
 					     "raise that, or lower the MTU of the hosts' "
-					     "interfaces. Members send short frames meanwhile, but "
-					     "new copies may fail" },
-		[PEER_LOSSY] = { "loses many frames", "a bad cable, card or switch port",
+					     "interfaces. Members send short frames meanwhile" },
+		[PEER_STALLS] = { "stalls copies", "the bus", "a firewall or a faulty offload",
+				  "check that TCP to cluster.listen carries long messages" },
+		[PEER_LOSSY] = { "loses many frames", "the data network",
+				 "a bad cable, card or switch port",
 				 "look at their error counters (ip -s link)" },
 	};
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds the member that is to blame when paths of the data network lose frames.
+/* Finds the member that is to blame when paths lose frames, or full syncs stand still.
  *
- * Each member announces what its trials have found (peer_path.h). A node calls itself sick if most
- * members lose frames only with it. It is then unfit, like a node without a link: it agrees to polls
- * about itself, gets no copies, and sends its clients away. Its trials go on, and end that state.
+ * Each member announces what its trials have found (peer_path.h, sync_trials.h). A node calls
+ * itself sick if most members have such trouble only with it, and member_verdict.h follows its
+ * word: it agrees to polls about itself, gets no copies, and sends its clients away. Only trials
+ * that pass withdraw the blame. Neither a restart nor another member's death does.
  *
  * For example, the cable of c is bad. Both a and b report that c is lossy while their path to each
  * other works, so c gives way. If the switch is bad, no path works, and nobody gives way.
@@ -15,15 +16,13 @@
 #include "dataplane/core/peer_path.h"
 
 struct dataplane;
+struct sync_trials;
 
 /* Puts this node's paths into 'health', and whether it is sick. 'is_swamped' says that its own
  * traffic can explain losses. It does not become sick then, because its load would only move on.
  */
 void sickness_look(const struct cluster *cluster, const struct dataplane *dataplane,
-		   bool is_swamped, struct node_health *health);
-
-/* Returns the worse of the symptoms that two members report of each other, at most PEER_LOSSY. */
-enum peer_symptom sickness_between(const struct node *a, const struct node *b);
+		   const struct sync_trials *trials, bool is_swamped, struct node_health *health);
 
 /* Returns the symptom for which the member is to blame, or PEER_SOUND. 'member' may be NULL. */
 enum peer_symptom sickness_of(const struct cluster *cluster, const struct member *member);
@@ -31,11 +30,12 @@ enum peer_symptom sickness_of(const struct cluster *cluster, const struct member
 /* Operators read these words. */
 struct sickness_words {
 	const char *symptom;
+	const char *network;
 	const char *cause;
 	const char *remedy;
 };
 
-/* 'symptom' is a result of the two functions above, and not PEER_SOUND. */
+/* 'symptom' is a result of sickness_of() or nodes_symptom(), and not PEER_SOUND. */
 const struct sickness_words *sickness_words(enum peer_symptom symptom);
 
 #endif

@@ -61,10 +61,10 @@ static bool is_drained(const struct cluster *cluster)
 
 /* ---- ending after the hand-over ---- */
 
-/* Whether the member can take partitions now. A sick one can: it returns when it is needed. */
+/* Whether the member can take partitions now. */
 static bool is_taker(const struct cluster *cluster __rte_unused, const struct member *member)
 {
-	return member_state(member) <= MEMBER_SUSPECT && member->node.state == NODE_ACTIVE;
+	return member_stays(member);
 }
 
 /* Whether the member can take partitions now or later. A member that counts as dead may only be paused or cut off.
@@ -77,9 +77,9 @@ static bool may_become_taker(const struct cluster *cluster, const struct member 
 	const struct cluster_leaving *leaving = &join_of(cluster)->leaving;
 	bool was_away = member->since_ms < leaving->told_ms;
 
-	if (member_state(member) <= MEMBER_SUSPECT)
+	if (member_is_present(member))
 		return is_taker(cluster, member);
-	if (member_state(member) == MEMBER_DEAD)
+	if (member_is_unreached(member))
 		return !(cluster_config_of(cluster)->has_snapshots && was_away &&
 			 leaving->saw_majority);
 	return member_may_serve_again(member) && was_away &&
@@ -251,7 +251,7 @@ static void report(struct cluster *cluster)
 
 static bool is_leaving_too(const struct cluster *cluster __rte_unused, const struct member *member)
 {
-	return member_state(member) <= MEMBER_SUSPECT && member->node.state == NODE_LEAVING;
+	return member_is_leaving(member);
 }
 
 /* Whether this node must run a little longer, so that other stopping members hear that it stops

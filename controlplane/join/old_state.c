@@ -48,10 +48,10 @@ static bool may_be_alive(struct cluster *cluster, const struct member *member)
 	const bool is_heard =
 		cluster_now(cluster) - member->heard_ms < MEMBERSHIP_MAJORITY_WINDOW_MS;
 
-	if (member_state(member) > MEMBER_DEAD || member_is_end_proven(cluster, member))
+	if (member_is_gone(member) || member_is_end_proven(cluster, member))
 		return false;
 	if (!cluster_has_had_lease(cluster) || !cluster_uses_table(cluster))
-		return is_heard && member_state(member) != MEMBER_DEAD;
+		return is_heard && !member_is_unreached(member);
 	if (is_heard)
 		return true;
 	if (!cluster_sees_majority(cluster)) {

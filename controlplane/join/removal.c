@@ -66,29 +66,29 @@ int cluster_remove(struct cluster *cluster, const char *name, char *error)
 {
 	const struct member *member = find_by_name(cluster, name);
 
-	if (!member || member_state(member) == MEMBER_REMOVED)
+	if (!member || member_is_removed(member))
 		return refuse(error, -ENOENT,
 			      "no member is named %.64s; godwitctl nodes lists them", name);
 	if (member->node.id == cluster_self_id(cluster))
 		return refuse(error, -EPERM,
 			      "a node cannot remove itself: ask another node to do it, or run "
 			      "godwitctl cluster leave");
-	if (member_state(member) == MEMBER_ALIVE || member_state(member) == MEMBER_SUSPECT)
+	if (member_is_present(member))
 		return refuse(error, -EBUSY,
 			      "%s is alive: run godwitctl cluster leave at its admin address, or "
 			      "stop it first",
 			      name);
 	if (cluster_table_count_owned(cluster_owners(cluster), member->node.id) > 0)
 		return refuse_owner(cluster, name, error);
-	if (member_state(member) == MEMBER_DEAD && !cluster_has_had_lease(cluster) &&
+	if (member_is_unreached(member) && !cluster_has_had_lease(cluster) &&
 	    cluster_sees_majority(cluster))
 		return refuse_unadmitted(name, error);
-	if (member_state(member) == MEMBER_DEAD && cluster_may_be_in_step(cluster, member))
+	if (member_is_unreached(member) && cluster_may_be_in_step(cluster, member))
 		return refuse(error, -EBUSY,
 			      "%s may have the last copy of a partition: %s; or, "
 			      "if it is off for good, run godwitctl cluster remove %s --is-off",
 			      name, advise_waiting(cluster), name);
-	if (member_state(member) == MEMBER_DEAD && !cluster_majority_misses(cluster, member))
+	if (member_is_unreached(member) && !cluster_majority_misses(cluster, member))
 		return refuse(
 			error, -EAGAIN,
 			"this node cannot reach a majority of the voters, so %s may only be "
@@ -113,7 +113,7 @@ static int check_member(const struct cluster *cluster, const struct member *memb
 		return refuse(
 			error, -EPERM,
 			"this node is running: only a member that is off can be removed like this");
-	if (member_state(member) <= MEMBER_SUSPECT)
+	if (member_is_present(member))
 		return refuse(error, -EBUSY,
 			      "%s is not known to be dead: stop it, and try again when godwitctl "
 			      "nodes shows it as dead",
@@ -134,7 +134,7 @@ int cluster_give_up(struct cluster *cluster, const char *name, char *error)
 				 : RAFT_VOTER_COUNT_MAX;
 	int result;
 
-	if ((!member || member_state(member) == MEMBER_REMOVED) && place == RAFT_VOTER_COUNT_MAX)
+	if ((!member || member_is_removed(member)) && place == RAFT_VOTER_COUNT_MAX)
 		return refuse(error, -ENOENT,
 			      "no member is named %.64s; godwitctl nodes lists them", name);
 	result = member ? check_member(cluster, member, error) : 0;

@@ -16,8 +16,7 @@ static const struct table_member *find_willing(const struct cluster *cluster,
 {
 	const struct table_member *row;
 
-	if (!member || member_state(member) > MEMBER_SUSPECT || member->node.state != NODE_ACTIVE ||
-	    (member->node.health.troubles & NODE_TROUBLE_STOPPING))
+	if (!member_stays(member) || (member->node.health.troubles & NODE_TROUBLE_STOPPING))
 		return NULL;
 	row = cluster_table_find(cluster_table_of(cluster), member->node.id);
 	return row && row->may_vote ? row : NULL;

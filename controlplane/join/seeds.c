@@ -43,7 +43,7 @@ void cluster_offer_seeds(struct cluster *cluster, const struct node_address *see
 
 static bool is_missed(const struct member *member)
 {
-	return member && member_state(member) >= MEMBER_DEAD && member_may_serve_again(member);
+	return member_is_absent(member) && member_may_serve_again(member);
 }
 
 bool cluster_needs_seeds(const struct cluster *cluster)

@@ -3,7 +3,6 @@
 #include "controlplane/join/stop_progress.h"
 
 #include "controlplane/placement/contract.h"
-#include "dataplane/core/peer_path.h"
 #include "storage/prng.h"
 
 /* The full syncs of other owners count as progress for so long after the last sign of it. */
@@ -21,7 +20,7 @@ static bool has_other_holder(const struct cluster *cluster, const struct partiti
 		const struct node_life *life = partition_entry_life(entry, i);
 		const struct member *member = membership_find(cluster_members(cluster), life->id);
 
-		if (life->id != cluster_self_id(cluster) && member_may_get_copy(cluster, member) &&
+		if (life->id != cluster_self_id(cluster) && member_is_taker(member) &&
 		    !member_is_troubled(member) && member->node.generation == life->generation &&
 		    life_may_serve(cluster, life))
 			return true;
@@ -54,23 +53,6 @@ static void note_peak(struct stop_progress *progress, const struct cluster *clus
 		progress->peak_bytes = bytes;
 }
 
-/* Whether a path of this node has a fault that can stall TCP. Lost series cannot. */
-static bool has_bad_path(const struct cluster *cluster)
-{
-	for (uint32_t i = 0; i < membership_index_end(cluster_members(cluster)); i++) {
-		const struct member *member = membership_living_at(cluster_members(cluster), i);
-
-		for (uint32_t k = 0; member && k < NODE_PATHS_MAX; k++) {
-			const struct node_paths *paths = &member->node.health.paths;
-
-			if (paths->symptoms[k] >= PEER_LOSES_FULL_FRAMES &&
-			    (i == 0 || paths->ids[k] == cluster_self_id(cluster)))
-				return true;
-		}
-	}
-	return false;
-}
-
 bool stop_progress_is_vain(struct stop_progress *progress, const struct cluster *cluster)
 {
 	bool is_of_use = !cluster_has_lease(cluster) || !cluster_sees_majority(cluster);
@@ -88,7 +70,7 @@ bool stop_progress_is_vain(struct stop_progress *progress, const struct cluster 
 		is_any_sent |= is_sent_by_other(cluster, p);
 	}
 	/* A node without copies waits for the others' saves, of which a bad path may never tell. */
-	is_of_use |= left == 0 && !has_bad_path(cluster);
+	is_of_use |= left == 0 && !cluster_has_bad_path(cluster);
 	if (is_any_sent)
 		note_peak(progress, cluster);
 	stamp = prng_digest(prng_digest(progress->batch_count, left), progress->peak_bytes);

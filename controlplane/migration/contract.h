@@ -21,5 +21,6 @@
 #include "controlplane/migration/sync/migration.h"
 #include "controlplane/migration/sync/sync_links.h"
 #include "controlplane/migration/sync/sync_sizes.h"
+#include "controlplane/migration/sync_trials.h"
 
 #endif

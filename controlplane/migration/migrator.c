@@ -22,7 +22,7 @@ const struct member *migrator_find_living(const struct migrator *migrator, uint6
 {
 	const struct member *member = membership_find(members_of(migrator), node);
 
-	return member && member_state(member) <= MEMBER_SUSPECT ? member : NULL;
+	return member_is_present(member) ? member : NULL;
 }
 
 static void wake(void *context)
@@ -48,6 +48,8 @@ static bool take(struct migrator *migrator, uint64_t sender, const struct sync_f
 	struct sync_batch batch;
 	struct sync_ack ack;
 
+	if (sync_trials_take(&migrator->trials, sender, frame))
+		return true;
 	if (sync_ack_decode(&ack, frame) == 0)
 		full_syncs_take_ack(&migrator->syncs, sender, &ack);
 	else if (sync_batch_decode(&batch, frame) == 0 && batch.attempt == FULL_SYNC_ATTEMPT)
@@ -117,6 +119,8 @@ int migrator_create(struct migrator **migrator, const struct migrator_options *o
 					  .send = options->host.send,
 					  .is_backlogged = options->host.is_backlogged,
 					  .context = options->host.context };
+	new->trials.cluster = options->cluster;
+	new->trials.syncs = &new->syncs;
 	copy_budget_init(&new->budget, options->migration.cpu_permille, migrator_now(new));
 	new->keeper = create_keeper(new);
 	if (!new->keeper) {
@@ -157,6 +161,11 @@ uint32_t migrator_ended(const struct migrator *migrator)
 const struct keeper *migrator_keeper(const struct migrator *migrator)
 {
 	return migrator->keeper;
+}
+
+const struct sync_trials *migrator_trials(const struct migrator *migrator)
+{
+	return &migrator->trials;
 }
 
 /* ---- the end ---- */

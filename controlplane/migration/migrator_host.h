@@ -77,6 +77,7 @@ uint32_t migrator_ended(const struct migrator *migrator);
 
 /* For looking. */
 const struct keeper *migrator_keeper(const struct migrator *migrator);
+const struct sync_trials *migrator_trials(const struct migrator *migrator);
 
 /* --- The end --- */
 

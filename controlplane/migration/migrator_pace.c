@@ -150,6 +150,7 @@ void migrator_run(struct migrator *migrator)
 	run_syncs(migrator);
 	if (migrator->syncs.has_news)
 		run_keeper(migrator);
+	sync_trials_run(&migrator->trials);
 	measure_speed(migrator);
 	cluster_note_batches(migrator->options.cluster, migrator->syncs.counters.batches_acked);
 }

@@ -10,6 +10,7 @@
 #include "controlplane/migration/handover_time.h"
 #include "controlplane/migration/migrator_host.h"
 #include "controlplane/migration/migrator_phases.h"
+#include "controlplane/migration/sync_trials.h"
 
 /* Bytes a second, lately. */
 struct migrator_rate {
@@ -61,6 +62,7 @@ struct migrator {
 
 	struct keeper *keeper;
 	struct full_syncs syncs;
+	struct sync_trials trials;
 	struct copy_budget budget;
 	struct handover_speed speed;
 

@@ -73,9 +73,7 @@ static void gather_members(const struct cluster *cluster, struct plan_facts *fac
 		node = &member->node;
 		facts->members[facts->member_count++] = (struct plan_member){
 			.id = node->id,
-			.weight = node->state == NODE_ACTIVE && !member_is_sick(member)
-					  ? node->weight
-					  : 0,
+			.weight = member_is_serving(member) ? node->weight : 0,
 			.memory_mb = node->memory_mb,
 			.workers = MAX(node->workers, 1u),
 			.zone = node->zone,

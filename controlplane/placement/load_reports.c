@@ -17,8 +17,7 @@ const struct node *placement_planner(const struct cluster *cluster)
 	if (!cluster_uses_table(cluster))
 		return cluster_self(cluster);
 	leader = membership_find(cluster_members(cluster), cluster_raft(cluster)->leader);
-	return leader && member_state(leader) <= MEMBER_SUSPECT ? &leader->node
-								: cluster_self(cluster);
+	return member_is_present(leader) ? &leader->node : cluster_self(cluster);
 }
 
 const struct node *placement_find_by_mode(const struct cluster *cluster, bool is_load)

@@ -144,7 +144,7 @@ void recovery_publish_losses(struct cluster *cluster)
  */
 static bool has_lost_by_stop(const struct cluster *cluster, const struct member *member)
 {
-	if (!member || member_state(member) == MEMBER_REMOVED || member->items_lost == 0 ||
+	if (!member || member_is_removed(member) || member->items_lost == 0 ||
 	    member->loss_ms < recovery_of(cluster)->loss_accepted_at_ms)
 		return false;
 	if (member->is_loss_guessed)

@@ -163,8 +163,7 @@ const struct member *recovery_find_unsaved(const struct cluster *cluster)
 		    !recovery_needs_snapshot(cluster, p))
 			continue;
 		if (!cluster_self(cluster)->is_returning ||
-		    (member_state(owner) <= MEMBER_SUSPECT &&
-		     !has_trouble(owner, NODE_TROUBLE_SNAPSHOT)))
+		    (member_is_present(owner) && !has_trouble(owner, NODE_TROUBLE_SNAPSHOT)))
 			return owner;
 	}
 	return NULL;
@@ -274,8 +273,8 @@ const struct member *recovery_find_absent_file(const struct cluster *cluster, ui
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
-		if (member && member_state(member) >= MEMBER_DEAD &&
-		    member_may_serve_again(member) && may_have_newer(cluster, member, partition))
+		if (member_is_absent(member) && member_may_serve_again(member) &&
+		    may_have_newer(cluster, member, partition))
 			return member;
 	}
 	return NULL;
@@ -296,8 +295,7 @@ const struct member *recovery_find_possible_holder(const struct cluster *cluster
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
-		if (member && member_state(member) == MEMBER_DEAD &&
-		    is_marked_by(member, partition))
+		if (member_is_unreached(member) && is_marked_by(member, partition))
 			return member;
 	}
 	return recovery_find_absent_file(cluster, partition);

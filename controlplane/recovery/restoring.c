@@ -189,7 +189,7 @@ static bool has_crashed_since(const struct gossip_state *state, const struct mem
 
 	if (is_known && !is_same_life && (member->node.health.troubles & NODE_TROUBLE_CRASHED))
 		return true;
-	if (member_state(member) != MEMBER_DEAD && member_state(member) != MEMBER_REMOVED)
+	if (!member_is_unreached(member) && !member_is_removed(member))
 		return false;
 	return is_known && !(is_same_life && then.state == NODE_LEFT) &&
 	       !has_rumor(state, &member->rumor);

@@ -37,8 +37,7 @@ static bool is_claimed(const struct cluster *cluster, uint32_t partition)
 	    cluster_table_epoch(owners, partition))
 		return false;
 	owner = membership_find(cluster_members(cluster), cluster_table_owner(owners, partition));
-	return recovery_is_lost_here(cluster, partition) || !owner ||
-	       member_state(owner) > MEMBER_DEAD ||
+	return recovery_is_lost_here(cluster, partition) || !member_is_counted(owner) ||
 	       (cluster_is_out(cluster, owner) &&
 		owner->since_ms <= recovery_of(cluster)->claimed_ms);
 }

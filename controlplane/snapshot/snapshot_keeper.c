@@ -146,7 +146,7 @@ static bool look_at_members(struct snapshot_keeper *keeper)
 
 	for (uint32_t i = 1; i < membership_index_end(members); i++) {
 		const struct member *member = membership_at(members, i);
-		uint64_t id = member && member_state(member) <= MEMBER_DEAD ? member->node.id : 0;
+		uint64_t id = member_is_counted(member) ? member->node.id : 0;
 		bool is_awaited = member && member_may_serve_again(member);
 
 		has_come |= id != 0 && id != keeper->member_ids[i];
@@ -675,7 +675,7 @@ static bool may_await_plan(const struct snapshot_keeper *keeper)
 		if (ledger->present[p].epoch_last == 0 || ledger->filed[p].epoch_last != 0)
 			continue;
 		giver = membership_find(members, keeper->givers[p]);
-		if (!giver || member_state(giver) != MEMBER_ALIVE ||
+		if (!member_is_heard(giver) ||
 		    !(giver->node.health.troubles & NODE_TROUBLE_OFFERS) ||
 		    (giver->node.health.troubles & NODE_TROUBLE_SNAPSHOT))
 			return false;

@@ -175,6 +175,7 @@ static void judge_loss(struct peer_path *path, bool has_loss, uint32_t took_ms)
 	if (path->contrary_ms < (path->is_lossy ? LOSS_LOW_MS : LOSS_HIGH_MS))
 		return;
 	path->is_lossy = !path->is_lossy;
+	path->was_lossy = true;
 	path->contrary_ms = 0;
 }
 
@@ -217,6 +218,20 @@ void peer_path_compare(struct peer_path *path, const struct peer_path *other)
 	else if (path->loss > MAX(LOSS_HIGH, LOSS_FACTOR * other->loss) &&
 		 other->unanswered_count == 0)
 		path->is_lossy_alone = true;
+}
+
+void peer_path_doubt(struct peer_path *path)
+{
+	path->loss = MAX(path->loss, 2 * LOSS_DOUBTED);
+}
+
+void peer_path_inherit_blame(struct peer_path *path)
+{
+	if (path->was_lossy)
+		return;
+	path->is_lossy = path->is_lossy_alone = path->was_lossy = true;
+	path->loss = MAX(path->loss, LOSS_HIGH);
+	path->contrary_ms = 0;
 }
 
 enum peer_symptom peer_path_symptom(const struct peer_path *path)

@@ -44,11 +44,21 @@ enum peer_symptom {
 	PEER_SOUND = 0,
 	PEER_LOSES_SERIES = 1,
 	PEER_LOSES_FULL_FRAMES = 2,
-	PEER_LOSSY = 3,
-	/* The path is lossy while another path of this node works. */
-	PEER_LOSSY_ALONE = 4,
+	/* Full syncs stand still on the bus. The control plane finds that out: see sync_trials.h. */
+	PEER_STALLS = 3,
+	PEER_LOSSY = 4,
+	/* These two blame the peer, because another path of this node works. */
+	PEER_STALLS_ALONE = 5,
+	PEER_LOSSY_ALONE = 6,
 	PEER_SYMPTOM_COUNT,
 };
+
+static inline enum peer_symptom peer_symptom_without_blame(enum peer_symptom symptom)
+{
+	if (symptom == PEER_STALLS_ALONE)
+		return PEER_STALLS;
+	return symptom == PEER_LOSSY_ALONE ? PEER_LOSSY : symptom;
+}
 
 /* All zeros are a sound path. */
 struct peer_path {
@@ -63,6 +73,8 @@ struct peer_path {
 
 	bool is_lossy;
 	bool is_lossy_alone;
+	/* It has been lossy at some time. */
+	bool was_lossy;
 	/* The open trial has these shapes, as bits. It is 0 between two trials. */
 	uint32_t shapes;
 	uint64_t tried_ms;
@@ -106,6 +118,12 @@ bool peer_path_conclude(struct peer_path *path, uint64_t now_ms);
 
 /* Compares the path with one that is not lossy. 'other' is NULL if this node has no such path. */
 void peer_path_compare(struct peer_path *path, const struct peer_path *other);
+
+/* Has the path tried at a short interval for a while, because the peer reports losses on it. */
+void peer_path_doubt(struct peer_path *path);
+
+/* Gives a new path the blame of an earlier one to the same member, until its own trials pass. */
+void peer_path_inherit_blame(struct peer_path *path);
 
 enum peer_symptom peer_path_symptom(const struct peer_path *path);
 

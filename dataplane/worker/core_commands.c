@@ -6,6 +6,7 @@
 
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/worker/request_watch.h"
+#include "storage/shard_shelf.h"
 
 /* A record that finds no memory waits so long for what is being freed or built. */
 #define APPLY_PATIENCE_MS 2000u
@@ -100,6 +101,13 @@ static bool drop(struct core *core, struct partition *partition, struct partitio
 	return command->is_done || command->slot_max == 0;
 }
 
+/* Notes the result of a slice. Returns whether the command is done. */
+static bool is_settled_by(struct partition_command *command, enum status status)
+{
+	command->is_ok = status == STATUS_OK;
+	return status != STATUS_RETRY;
+}
+
 /* Counts the partitions that are being copied. */
 static void note_move(struct core *core, const struct partition *partition, bool was_moving)
 {
@@ -123,6 +131,13 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		copy_core_drop(core, command->partition);
 		/* An old copy only stops taking writes, and keeps all its slots. */
 		return command->slot_max == 0 || drop(core, partition, command, work_max);
+	case PARTITION_SHELVE:
+		return is_settled_by(command, shard_shelve(core->shard, partition, work_max));
+	case PARTITION_UNSHELVE:
+		return is_settled_by(command, shard_unshelve(core->shard, partition, work_max));
+	case PARTITION_CLEAR_SHELF:
+		shard_clear_shelf(core->shard, partition);
+		break;
 	case PARTITION_BEGIN_IMPORT:
 		command->is_ok = begin_import(partition);
 		break;
@@ -151,8 +166,9 @@ static void answer(const struct partition *partition, struct partition_command *
 
 static bool is_pressing(const struct partition_command *command)
 {
-	return command->kind == PARTITION_APPLY ? command->is_pressing
-						: command->kind != PARTITION_DROP;
+	return command->kind == PARTITION_APPLY
+		       ? command->is_pressing
+		       : command->kind != PARTITION_DROP && command->kind != PARTITION_SHELVE;
 }
 
 static void push_lane(struct partition_lanes *lanes, struct partition_command *first)

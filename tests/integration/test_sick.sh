@@ -153,6 +153,32 @@ test_a_node_that_loses_full_frames_stops() {
 	stop_c_under_load
 }
 
+has_a_share_again() {
+	ctl a nodes | awk '$1 == "c" && $4 >= 18 { found = 1 } END { exit !found }'
+}
+
+test_a_node_that_loses_full_frames_joins_again() {
+	production_form
+	store_sizes a
+	lose_full_frames
+	node_kill c
+	wait_until 30 owns a c 0
+	production_start c
+	wait_until 90 has_a_share_again
+	check_sizes a
+}
+
+test_a_full_store_gets_its_share_back_after_a_pause() {
+	production_form --set storage.memory=64M
+	in_net hub "$BUILD/godwit-bench" --server "$(data_address a)" --admin "$(data_address a):7781" --follow-map --quiet \
+		--load 75k --value-size 1000 --duration 0 >"$WORK/bench.log" 2>&1
+	fault c pause on
+	wait_until 30 owns a c 0
+	wait_until 30 logged a 'node=c .*to=dead'
+	fault c pause off
+	wait_until 60 has_a_share_again
+}
+
 test_a_node_that_loses_a_fifth_stops() {
 	begin
 	switch_drops {i,o}"ifname data-c $FIFTH"

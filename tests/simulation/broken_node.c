@@ -72,8 +72,6 @@ struct trial {
 	uint32_t keepers; /* nodes that keep data: the first ones */
 	bool wants_share; /* the victim asks for partitions, as a rebalance does */
 	uint64_t served_us[SIM_PARTITION_MAX];
-	/* Clients had been told these versions when the fault began. */
-	uint64_t versions[SIM_PARTITION_MAX];
 };
 
 static const struct layout *layout_of(uint64_t seed)
@@ -194,8 +192,9 @@ static void strike(struct trial *trial, uint64_t duration_us)
 		if (i == trial->victim || fault->is_everywhere)
 			sim->servers[i].defects = fault->defects;
 	}
+	/* No write from before the fault may be lost, whatever follows. */
 	for (uint32_t p = 0; p < sim->partition_count; p++)
-		trial->versions[p] = sim->history.fates[p].version;
+		sim->history.fates[p].kept_version = sim->history.fates[p].version;
 	if (fault->is_stall)
 		sim_stall_worker(sim, trial->victim,
 				 sim_below(sim, sim->worker_counts[sim->places[trial->victim]]),
@@ -284,53 +283,39 @@ static bool goes_on_alone(const struct sim *sim, uint32_t index)
 	return false;
 }
 
-/* If only the two ends of a broken link have data, one of them goes on alone. Its death may lose
- * the writes since the cut, but no earlier one, unless a new copy has begun to replace the old one.
- * Returns whether the victim is that end.
+/* If only the two ends of a broken link have data, one of them goes on alone. Its death takes the
+ * writes since the cut with it. The other end's old copies are used once it has started again.
  */
-static bool expect_old_copies(const struct trial *trial)
+static bool has_only_copies(const struct trial *trial)
 {
-	struct sim *sim = trial->sim;
-	const struct keeper *other;
-
-	if (!trial->fault->is_of_pair || trial->keepers != 2 || sim->node_count == 2 ||
-	    trial->layout->is.remote || trial->victim >= trial->keepers ||
-	    !goes_on_alone(sim, trial->victim))
-		return false;
-	other = migrator_keeper(sim->servers[1 - trial->victim].node->migrator);
-	sim->forgives_nothing = false;
-	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		const struct keeper *own =
-			migrator_keeper(sim->servers[trial->victim].node->migrator);
-
-		if (!sending_find_new(&own->replica[p]) && other->replica[p].held.offer.kind == 0)
-			sim->history.fates[p].kept_version = trial->versions[p];
-	}
-	return true;
+	return trial->fault->is_of_pair && trial->keepers == 2 && trial->sim->node_count > 2 &&
+	       !trial->layout->is.remote && trial->victim < trial->keepers &&
+	       goes_on_alone(trial->sim, trial->victim);
 }
 
 /* A node that recovers has little time to make up for what it did. */
 static void die(struct trial *trial)
 {
 	struct sim *sim = trial->sim;
-	bool was_alone;
 
 	trial->wants_share = false;
 	if (sim_below(sim, 2)) {
 		sim_repair(sim);
 		pass_time(trial, UINT64_C(1000) << sim_below(sim, 13), false);
 	}
-	was_alone = expect_old_copies(trial);
+	sim->forgives_nothing = !has_only_copies(trial);
 	if (sim_below(sim, 2))
 		sim_prove_death(sim, trial->victim);
 	sim_crash_node(sim, trial->victim);
 	if (sim_has(sim, SIM_FAULT_WIPE))
 		sim_wipe(sim, trial->victim);
-	if (sim_has(sim, SIM_FAULT_DISKS))
+	if (!sim->forgives_nothing)
+		sim_restart_node(sim, trial->victim);
+	else if (sim_has(sim, SIM_FAULT_DISKS))
 		sim_push(sim, (struct sim_event){ .kind = EVENT_RESTART, .node = trial->victim },
 			 sim_below(sim, OUTAGE_US_MAX), NULL, 0);
 	sim_repair(sim);
-	pass_time(trial, OUTAGE_US_MAX + 2 * LOOK_US, trial->layout->node_count > 2 && !was_alone);
+	pass_time(trial, OUTAGE_US_MAX + 2 * LOOK_US, trial->layout->node_count > 2);
 }
 
 static void run(void *context, struct sim *sim)

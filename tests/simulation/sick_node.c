@@ -8,6 +8,7 @@
 #define SECOND_US UINT64_C(1000000)
 #define INVARIANT 23u
 #define CLIENT_PAUSE_US 10000u
+#define FRAME_SIZE 1500u
 #define MEASURE_US (3 * SECOND_US)
 /* docs/guarantees.md promises this share of the former rate after this time. */
 #define RATE_PERCENT 80u
@@ -104,13 +105,23 @@ static uint64_t measure(struct sim *sim)
 	return count_answers(sim) - before;
 }
 
-/* A slow link only has to slow the clients down. */
-static void expect_progress(struct sim *sim, uint64_t before, bool is_slow)
+/* Returns the answers that are due instead of 'before'. A request and its write to a replica may each
+ * cross a slow link twice. Any other sickness must cost nothing.
+ */
+static uint64_t find_due(const struct sim_sickness *sickness, uint64_t before)
+{
+	const uint64_t frame_us =
+		sickness->bytes_per_s ? FRAME_SIZE * SECOND_US / sickness->bytes_per_s : 0;
+
+	return before * CLIENT_PAUSE_US / (CLIENT_PAUSE_US + 4 * (sickness->queued_us + frame_us));
+}
+
+static void expect_progress(struct sim *sim, uint64_t before)
 {
 	const uint64_t after = measure(sim);
 
 	sim_tell(sim, "clients got %" PRIu64 " answers, and %" PRIu64 " before", after, before);
-	if (is_slow ? after == 0 : 100 * after < RATE_PERCENT * before)
+	if (100 * after < RATE_PERCENT * before)
 		sim_history_violate(&sim->history, INVARIANT,
 				    "clients of healthy nodes get %" PRIu64
 				    " answers instead of %" PRIu64,
@@ -135,8 +146,24 @@ static void stop_victim(struct sim *sim, uint32_t victim, uint64_t before)
 		sim_history_violate(&sim->history, INVARIANT, "the sick node does not stop");
 	sim->servers[victim].is_away = true;
 	sim_run_for(sim, 5 * SECOND_US, NULL);
-	expect_progress(sim, before, false);
+	expect_progress(sim, before);
 	sim->servers[victim].is_away = false;
+}
+
+/* Nodes with cards send no series. With series on one link only, either end may be the cause. */
+static enum peer_symptom find_symptom(const struct sim *sim, uint32_t victim,
+				      enum sim_sickness_kind kind)
+{
+	uint32_t link_count = 0;
+
+	if (kind >= SIM_IS_NARROW)
+		return PEER_SOUND;
+	if (kind != SIM_LOSES_SERIES)
+		return kind == SIM_LOSES_FULL_FRAMES ? PEER_LOSES_FULL_FRAMES : PEER_LOSSY;
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		link_count += i != victim && (sim->servers[i].node->options.gathers ||
+					      sim->servers[victim].node->options.gathers);
+	return link_count >= 2 ? PEER_LOSES_SERIES : PEER_SOUND;
 }
 
 static void expect_blame(struct sim *sim, uint32_t victim, enum peer_symptom symptom)
@@ -177,11 +204,8 @@ static void run(void *context __rte_unused, struct sim *sim)
 		sick_node_expect_calm(sim, RECOVERY_US);
 	else
 		sim_run_for(sim, RECOVERY_US, NULL);
-	expect_progress(sim, before, kind >= SIM_IS_NARROW);
-	/* Nodes with cards send no series, so they cannot tell who loses them. */
-	if (kind != SIM_LOSES_SERIES && kind < SIM_IS_NARROW)
-		expect_blame(sim, victim,
-			     kind == SIM_LOSES_FULL_FRAMES ? PEER_LOSES_FULL_FRAMES : PEER_LOSSY);
+	expect_progress(sim, find_due(&sim->servers[victim].sickness, before));
+	expect_blame(sim, victim, find_symptom(sim, victim, kind));
 	sim_mend(sim);
 	sick_node_prepare(sim);
 }

@@ -7,7 +7,7 @@
 
 void sim_make_sick(struct sim *sim, uint32_t index, enum sim_sickness_kind kind)
 {
-	const uint32_t percent = 20 + sim_below(sim, 11), scale = sim_below(sim, 4);
+	const uint32_t percent = 15 + sim_below(sim, 16), scale = sim_below(sim, 4);
 	const struct {
 		const char *text;
 		struct sim_sickness is;

@@ -5,6 +5,7 @@
 #include "controlplane/migration/copies/keeper_state.h"
 #include "controlplane/migration/migrator_state.h"
 #include "controlplane/recovery/contract.h"
+#include "dataplane/inspect/dataplane_memory.h"
 #include "dataplane/replication/replication_state.h"
 #include "tests/simulation/scenes.h"
 #include "tests/simulation/sick_node.h"
@@ -111,7 +112,7 @@ SCENE(a_lost_series_holds_no_stream_up, .copies = 2, .layout = &pair)
 	sick_node_expect_calm(sim, 5 * SECOND_US);
 	CU_ASSERT_EQUAL(keeper_find_awaited(migrator_keeper(node->migrator), partition), 0);
 	CU_ASSERT_EQUAL(
-		sickness_between(cluster_self(node->cluster), cluster_self(cluster_at(sim, 1))),
+		nodes_symptom(cluster_self(node->cluster), cluster_self(cluster_at(sim, 1))),
 		PEER_LOSES_SERIES);
 }
 
@@ -196,8 +197,10 @@ SCENE(a_swamped_node_does_not_become_sick, .copies = 2)
 	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
 	sim_run_for(sim, 15 * SECOND_US, NULL);
 	node->cluster->config.copies_min = 1;
-	sickness_look(node->cluster, &node->dataplane.dataplane, true, &swamped);
-	sickness_look(node->cluster, &node->dataplane.dataplane, false, &calm);
+	sickness_look(node->cluster, &node->dataplane.dataplane, migrator_trials(node->migrator),
+		      true, &swamped);
+	sickness_look(node->cluster, &node->dataplane.dataplane, migrator_trials(node->migrator),
+		      false, &calm);
 	CU_ASSERT(calm.is_sick && !swamped.is_sick);
 }
 
@@ -247,7 +250,7 @@ SCENE(a_sick_leader_steps_down, .copies = 2)
 {
 	CU_ASSERT_EQUAL(cluster_raft(cluster_at(sim, 1))->leader, sim_node_id(0));
 	sim->servers[0].sickness.inbound_percent = 15;
-	sim_run_for(sim, 40 * SECOND_US, NULL);
+	sim_run_for(sim, 15 * SECOND_US, NULL);
 	CU_ASSERT_NOT_EQUAL(cluster_raft(cluster_at(sim, 1))->leader, sim_node_id(0));
 }
 
@@ -265,6 +268,83 @@ SCENE(a_new_replica_on_a_slow_link_is_kept, .copies = 2)
 		CU_ASSERT_NOT_EQUAL(cluster_entry(cluster_at(sim, 0), p)->backups[0].id, 0);
 	CU_ASSERT(keeper_counters(keeper)->failed - failed < sim->partition_count);
 	sim_repair(sim);
+}
+
+static bool is_last_sick(struct sim *sim)
+{
+	return cluster_self(cluster_at(sim, 2))->health.is_sick;
+}
+
+static bool has_last_a_copy(struct sim *sim)
+{
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
+			if (partition_entry_life(cluster_entry(cluster_at(sim, 0), p), i)->id ==
+			    sim_node_id(2))
+				return true;
+		}
+	}
+	return false;
+}
+
+static void expect_return_only_after_repair(struct sim *sim)
+{
+	CU_ASSERT_FALSE(sim_run_for(sim, 40 * SECOND_US, has_last_a_copy));
+	CU_ASSERT(is_last_sick(sim));
+	sim_mend(sim);
+	for (uint32_t i = 0; i < 2; i++)
+		sim_break(sim, 2, i);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, has_last_a_copy));
+}
+
+SCENE(a_restart_is_no_repair, .copies = 2)
+{
+	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	sim_crash_node(sim, 2);
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	sim_restart_node(sim, 2);
+	expect_return_only_after_repair(sim);
+}
+
+SCENE(another_death_is_no_repair, .copies = 2)
+{
+	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	sim_prove_death(sim, 1);
+	sim_crash_node(sim, 1);
+	expect_return_only_after_repair(sim);
+}
+
+/* Breaks the channels of the nodes from 'first' on, and asks for full syncs to node 2. */
+static void stall_syncs(struct sim *sim, uint32_t first)
+{
+	for (uint32_t a = first; a < sim->node_count; a++) {
+		for (uint32_t b = 0; b < a; b++)
+			sim_link_of(sim, a, b)->is_broken = sim_link_of(sim, b, a)->is_broken =
+				true;
+	}
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (cluster_own_entry(cluster_at(sim, 2), p)->epoch == 0)
+			sim_order(sim, 2, p);
+	}
+}
+
+SCENE(a_node_whose_syncs_stall_is_left_out, .copies = 2)
+{
+	stall_syncs(sim, 2);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_last_sick));
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT(is_only_problem(sim, "node-2 stalls copies on the bus"));
+	expect_return_only_after_repair(sim);
+}
+
+SCENE(nobody_is_left_out_if_all_syncs_stall, .copies = 2)
+{
+	stall_syncs(sim, 0);
+	CU_ASSERT_FALSE(sim_run_for(sim, 60 * SECOND_US, is_last_sick));
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		sim_break(sim, i, (i + 1) % sim->node_count);
 }
 
 /* ---- stops ---- */
@@ -373,30 +453,63 @@ SCENE(a_stop_saves_the_last_old_copy, .copies = 2, .layout = &pair, .faults = SI
 	CU_ASSERT_NOT_EQUAL(sim->servers[1 - alone].life, life);
 }
 
-SCENE(old_copies_stay_while_no_batch_arrives, .copies = 2, .layout = &pair)
+static uint32_t count_shelved(const struct sim *sim, uint32_t index)
 {
-	const uint32_t alone = break_link(sim);
-	const struct keeper *keeper = migrator_keeper(sim->servers[1 - alone].node->migrator);
-	uint32_t gone = 0;
+	const struct keeper *keeper = migrator_keeper(sim->servers[index].node->migrator);
+	uint32_t count = 0;
 
-	sim_mend(sim);
-	/* The channel seems to work, but delivers nothing for a minute. */
-	sim_link_of(sim, alone, 1 - alone)->free_us = sim->now_us + 61 * SECOND_US;
-	sim_run_for(sim, 60 * SECOND_US, NULL);
 	for (uint32_t p = 0; p < sim->partition_count; p++)
-		gone += keeper->replica[p].made_way_ms != 0;
-	printf("# %u old copies are gone\n", gone);
-	CU_ASSERT(gone > 0 && gone <= keeper->options.sending_max);
+		count += keeper->replica[p].shelved.version != 0;
+	return count;
 }
 
-SCENE(an_old_copy_stays_if_the_new_one_cannot_fit, .copies = 2, .layout = &pair, .is_filling = true)
+/* Repairs the link, but holds all batches up. Returns the node that has gone on. */
+static uint32_t begin_new_copies(struct sim *sim)
+{
+	const uint32_t alone = break_link(sim);
+
+	sim_mend(sim);
+	sim_link_of(sim, alone, 1 - alone)->free_us = sim->now_us + 9 * SECOND_US;
+	sim_run_for(sim, 8 * SECOND_US, NULL);
+	CU_ASSERT(count_shelved(sim, 1 - alone) > 0);
+	return alone;
+}
+
+SCENE(an_old_copy_outlives_an_unfinished_new_one, .copies = 2, .layout = &pair)
+{
+	sim_crash_node(sim, begin_new_copies(sim));
+}
+
+SCENE(an_old_copy_comes_back_without_a_majority, .copies = 2, .layout = &pair)
+{
+	const uint32_t alone = begin_new_copies(sim);
+
+	sim->servers[2].paused_us = sim->now_us + 60 * SECOND_US;
+	sim_crash_node(sim, alone);
+	sim_run_for(sim, 59 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(count_shelved(sim, 1 - alone), 0);
+}
+
+SCENE(a_new_copy_in_step_clears_the_shelf, .copies = 2, .layout = &pair)
+{
+	const uint32_t alone = begin_new_copies(sim);
+
+	sim_run_for(sim, 20 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(count_shelved(sim, 1 - alone), 0);
+}
+
+/* Offers a new copy of that share of the free memory for an old copy, and returns its partition. */
+static const struct replica *invite(struct sim *sim, uint32_t percent)
 {
 	const uint32_t other = 1 - break_link(sim);
 	struct keeper *keeper = sim->servers[other].node->migrator->keeper;
 	struct replica *replica = keeper->replica;
+	struct room room;
 
+	dataplane_room(keeper->options.dataplane, DATAPLANE_ANY_PARTITION, &room);
 	while (replica < keeper->replica + sim->partition_count - 1 && !replica->has_old_copy)
 		replica++;
+	CU_ASSERT(replica->has_old_copy);
 	backup_hear(
 		keeper, replica, sim_node_id(1 - other),
 		&(struct copy_note){
@@ -405,9 +518,23 @@ SCENE(an_old_copy_stays_if_the_new_one_cannot_fit, .copies = 2, .layout = &pair,
 			.copy = 1,
 			.kind_of_copy = COPY_BACKUP,
 			.epoch = cluster_entry(cluster_at(sim, other), replica->partition)->epoch,
-			.items = 1000,
-			.bytes = UINT32_MAX });
+			.items = 1,
+			.bytes = room.free_bytes * percent / 100 });
 	sim_run_for(sim, SECOND_US, NULL);
+	return replica;
+}
+
+SCENE(an_old_copy_goes_if_only_one_copy_fits, .copies = 2, .layout = &pair, .is_filling = true)
+{
+	const struct replica *replica = invite(sim, 99);
+
+	CU_ASSERT(!replica->has_old_copy && replica->shelved.version == 0);
+}
+
+SCENE(an_old_copy_stays_if_the_new_one_cannot_fit, .copies = 2, .layout = &pair, .is_filling = true)
+{
+	const struct replica *replica = invite(sim, 1000);
+
 	CU_ASSERT_EQUAL(replica->taking.obstacle, MIGRATION_OUT_OF_MEMORY);
 	CU_ASSERT(replica->has_old_copy);
 }
@@ -493,6 +620,10 @@ int main(void)
 		UNIT_TEST(a_sick_node_is_one_problem),
 		UNIT_TEST(a_sick_leader_steps_down),
 		UNIT_TEST(a_new_replica_on_a_slow_link_is_kept),
+		UNIT_TEST(a_restart_is_no_repair),
+		UNIT_TEST(another_death_is_no_repair),
+		UNIT_TEST(a_node_whose_syncs_stall_is_left_out),
+		UNIT_TEST(nobody_is_left_out_if_all_syncs_stall),
 		UNIT_TEST(a_stop_without_progress_ends),
 		UNIT_TEST(a_stop_with_last_copies_waits),
 		UNIT_TEST(a_stop_waits_for_replicas_that_may_lag),
@@ -500,7 +631,10 @@ int main(void)
 		UNIT_TEST(an_old_copy_outlives_the_end_that_went_on),
 		UNIT_TEST(an_old_copy_behind_a_broken_link_is_awaited),
 		UNIT_TEST(a_stop_saves_the_last_old_copy),
-		UNIT_TEST(old_copies_stay_while_no_batch_arrives),
+		UNIT_TEST(an_old_copy_outlives_an_unfinished_new_one),
+		UNIT_TEST(an_old_copy_comes_back_without_a_majority),
+		UNIT_TEST(a_new_copy_in_step_clears_the_shelf),
+		UNIT_TEST(an_old_copy_goes_if_only_one_copy_fits),
 		UNIT_TEST(an_old_copy_stays_if_the_new_one_cannot_fit),
 		UNIT_TEST(an_old_copy_goes_before_an_older_file),
 		UNIT_TEST(a_newer_file_goes_before_an_old_copy),

@@ -80,10 +80,8 @@ static const struct member *find_living(const struct end_watch *watch, const str
 {
 	const struct member *member = membership_find(cluster_members(watch->cluster), life->id);
 
-	return member && member_state(member) <= MEMBER_SUSPECT &&
-			       member->node.generation == life->generation
-		       ? member
-		       : NULL;
+	return member_is_present(member) && member->node.generation == life->generation ? member
+											: NULL;
 }
 
 static void add(struct end_watch *watch, const struct node_life *life)

@@ -126,6 +126,8 @@ struct keeper_view {
 	bool is_settled;  /* no vote, command or first copy is under way */
 	bool has_heir;    /* it is an heir, or has handed over to one */
 	bool is_doubted;  /* a cache is about to delete the items, which may be outdated */
+	/* The partition's items are only a part of a copy: see old_copy.h. */
+	bool is_being_replaced;
 	bool may_be_last; /* it has all items of a partition that is between two owners */
 };
 

@@ -87,12 +87,11 @@ static struct room_need find_rest(const struct replica *replica)
 }
 
 /* Whether the copy fits beside all that are on their way here. Those of other workers take the node's memory, but not this worker's index. */
-static bool has_room_for(const struct keeper *keeper, uint32_t partition, enum copy_kind kind,
+static bool has_room_for(const struct keeper *keeper, uint32_t partition, enum room_use use,
 			 struct room_need need)
 {
 	uint32_t worker_count = dataplane_worker_count(keeper->options.dataplane);
 	const struct partition_set *due = keeper_due(keeper);
-	enum room_use use = refill_covers(keeper, partition) ? ROOM_FOR_REFILL : ROOM_FOR_COPY;
 	struct room room;
 
 	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
@@ -104,7 +103,7 @@ static bool has_room_for(const struct keeper *keeper, uint32_t partition, enum c
 			need.entries += rest.entries;
 	}
 	dataplane_room(keeper->options.dataplane, partition, &room);
-	return room_take(&room, need, kind == COPY_HEIR ? ROOM_FOR_OWNER : use) == ROOM_NO_LIMIT;
+	return room_take(&room, need, use) == ROOM_NO_LIMIT;
 }
 
 static bool is_planned_here(const struct keeper *keeper, const struct replica *replica)
@@ -147,22 +146,35 @@ static struct room_need expect_arrivals(struct keeper *keeper, const struct repl
 	return sum;
 }
 
-/* Decides whether the old copy makes way. Only what the new one adds needs room, and no reserve
- * counts: a node that is full of old copies would otherwise never get a new one.
- */
-static enum copy_reason judge_replacement(const struct keeper *keeper,
-					  const struct replica *replica)
+static enum room_use find_use(const struct keeper *keeper, const struct replica *replica)
+{
+	if (replica->held.offer.kind_of_copy == COPY_HEIR)
+		return ROOM_FOR_OWNER;
+	return refill_covers(keeper, replica->partition) ? ROOM_FOR_REFILL : ROOM_FOR_COPY;
+}
+
+static bool has_any_old_copy(const struct replica *replica)
+{
+	return replica->has_old_copy || replica->shelved.version != 0;
+}
+
+static bool fits_offer(const struct keeper *keeper, const struct replica *replica,
+		       enum room_use use, struct room_need freed)
 {
 	struct room_need need = room_need_of(replica->held.offer.items, replica->held.offer.bytes);
-	const struct room_need old =
-		dataplane_room_needed(keeper->options.dataplane, replica->partition);
 
-	if (old_copy_went_in_vain(keeper, replica->held.offerer.life.id))
-		return COPY_REASON_BUSY;
-	need.bytes -= RTE_MIN(need.bytes, old.bytes);
-	need.entries -= RTE_MIN(need.entries, old.entries);
-	return has_room_for(keeper, replica->partition, COPY_HEIR, need) ? COPY_REASON_NONE
-									 : COPY_REASON_NO_MEMORY;
+	need.bytes -= RTE_MIN(need.bytes, freed.bytes);
+	need.entries -= RTE_MIN(need.entries, freed.entries);
+	return has_room_for(keeper, replica->partition, use, need);
+}
+
+/* A shelf frees the old copy's entries of the index. It must not make this node refuse writes. */
+static bool fits_beside_old_copy(const struct keeper *keeper, const struct replica *replica)
+{
+	const enum room_use use = find_use(keeper, replica);
+
+	return fits_offer(keeper, replica, use > ROOM_FOR_WRITES ? use : ROOM_FOR_WRITES,
+			  (struct room_need){ .entries = old_copy_room(keeper, replica).entries });
 }
 
 static enum copy_reason judge_invitation(struct keeper *keeper, struct replica *replica)
@@ -172,15 +184,15 @@ static enum copy_reason judge_invitation(struct keeper *keeper, struct replica *
 	bool is_heir = offer->kind_of_copy == COPY_HEIR;
 
 	if (offer->kind != COPY_NOTE_INVITE || (!is_heir && offer->kind_of_copy != COPY_BACKUP) ||
-	    (is_heir && replica->taking.job == 0) || !keeper->is_able ||
-	    cluster_phase(keeper->options.cluster) != CLUSTER_MEMBER ||
+	    (is_heir ? replica->taking.job == 0 : gossip_self(keeper->gossip)->health.is_sick) ||
+	    !keeper->is_able || cluster_phase(keeper->options.cluster) != CLUSTER_MEMBER ||
 	    offer->epoch !=
 		    cluster_table_epoch(cluster_owners(keeper->options.cluster), offer->partition))
 		return COPY_REASON_BUSY;
-	if (replica->has_old_copy)
-		return judge_replacement(keeper, replica);
-	return !has_room_for(keeper, replica->partition, kind,
-			     room_need_of(offer->items, offer->bytes)) ||
+	/* A node that is full of old copies would never get a new one if reserves counted. */
+	return !fits_offer(keeper, replica,
+			   has_any_old_copy(replica) ? ROOM_FOR_OWNER : find_use(keeper, replica),
+			   old_copy_room(keeper, replica)) ||
 			       !keeper_prepare(keeper, kind)
 		       ? COPY_REASON_NO_MEMORY
 		       : COPY_REASON_NONE;
@@ -194,17 +206,12 @@ void backup_take_offer(struct keeper *keeper, struct replica *replica)
 	if (full_sync_find(keeper->options.syncs, replica->partition))
 		return; /* an earlier one is ending */
 	reason = judge_invitation(keeper, replica);
-	/* The invitation is judged again when the old copy has made room. */
-	if (replica->has_old_copy && reason == COPY_REASON_NONE) {
-		replica->made_way_ms = held->offer.items > 0 ? keeper->now_ms : 0;
-		backup_drop(keeper, replica);
+	if (reason == COPY_REASON_NONE && has_any_old_copy(replica) &&
+	    !old_copy_make_way(keeper, replica, fits_beside_old_copy(keeper, replica)))
 		return;
-	}
 	if (reason != COPY_REASON_NONE) {
-		if (reason == COPY_REASON_NO_MEMORY) {
+		if (reason == COPY_REASON_NO_MEMORY)
 			replica->taking.obstacle = MIGRATION_OUT_OF_MEMORY;
-			replica->made_way_ms = 0;
-		}
 		decline(keeper, held->offerer.life.id, &held->offer, reason);
 		held->offer.kind = 0;
 		return;
@@ -236,14 +243,14 @@ static bool watch_sync(struct keeper *keeper, struct replica *replica)
 {
 	const struct full_sync *sync = full_sync_find(keeper->options.syncs, replica->partition);
 
-	if (replica->entry.epoch != 0 || (sync && sync->items > 0))
-		replica->made_way_ms = 0;
 	if (!sync || sync->is_source || sync->state == FULL_SYNC_ENDING)
 		return true;
 	replica->progress.items = sync->items;
 	replica->progress.bytes = sync->bytes;
 	if (sync->state == FULL_SYNC_FAILED) {
 		replica->taking.obstacle = sync->reason;
+		replica->shelved.is_in_the_way =
+			replica->shelved.version != 0 && sync->reason == MIGRATION_OUT_OF_MEMORY;
 		return false;
 	}
 	if (replica->entry.epoch != 0 || !replica_proposal_is(replica, PROPOSAL_NONE) ||
@@ -292,15 +299,14 @@ static bool is_owner_gone(struct keeper *keeper, const struct replica *replica)
 		return keeper->now_ms >= quiet_ms + ENDED_MS;
 	if (!cluster_is_active(keeper->options.cluster, &held->peer.life))
 		return true;
-	/* A sick owner may have the only copy, so a new one is finished before it takes over. */
-	if (replica->entry.epoch == 0 && member_is_sick(keeper_find(keeper, &held->peer.life)))
-		return false;
 	if (held->expecting_ms != 0)
 		return keeper_is_lost(keeper, &held->peer.life, held->expecting_ms);
+	/* A new copy cannot take over, so it goes on for as long as the owner sends. */
 	return keeper_is_lost(keeper, &held->peer.life, quiet_ms) &&
 	       (keeper->now_ms >= RTE_MAX(quiet_ms, keeper->awake_ms) +
 					  keeper_times_of(keeper, &held->peer.life).claim_ms ||
-		member_is_troubled(keeper_find(keeper, &held->peer.life)));
+		(replica->entry.epoch != 0 &&
+		 member_is_troubled(keeper_find(keeper, &held->peer.life))));
 }
 
 /* A lane that was closed or forgotten while its owner was lost is never opened again. */
@@ -328,7 +334,7 @@ static bool stops_after_owner(const struct keeper *keeper, const struct replica 
 	if (!cluster_is_about_to_end(keeper->options.cluster))
 		return false;
 	owner = membership_find(keeper->members, replica->held.peer.life.id);
-	return owner && member_state(owner) == MEMBER_LEFT;
+	return member_has_left(owner);
 }
 
 static void step_following(struct keeper *keeper, struct replica *replica)
@@ -562,6 +568,8 @@ void backup_step(struct keeper *keeper, struct replica *replica)
 	if (partition_entry_compare(own, &replica->held.first) >= 0 &&
 	    partition_entry_compare(own, &replica->entry) > 0)
 		replica->entry = *own;
+	if (old_copy_watch_shelf(keeper, replica))
+		return;
 	if (replica->held.is_dismissed || is_left_out(keeper, replica) ||
 	    !watch_sync(keeper, replica)) {
 		old_copy_retire(keeper, replica);
@@ -587,6 +595,12 @@ void backup_done(struct keeper *keeper, struct replica *replica)
 		replica->giving.target = 0;
 		replica->is_doubted = false;
 		keeper_move(keeper, replica, KEEPER_IDLE);
+		break;
+	case PARTITION_SHELVE:
+	case PARTITION_UNSHELVE:
+		old_copy_moved(keeper, replica);
+		break;
+	case PARTITION_CLEAR_SHELF:
 		break;
 	case PARTITION_VERIFY:
 		heir_verified(keeper, replica);

@@ -44,8 +44,7 @@ static bool may_do_without_peer(const struct keeper *keeper, const struct replic
 		return false;
 	return (member->node.generation > held->peer.life.generation &&
 		compare_peer_file(keeper, replica) == RECOVERY_FILE_NOT_NEWER) ||
-	       member_state(member) == MEMBER_REMOVED ||
-	       (held->is_insisting && member_state(member) >= MEMBER_DEAD);
+	       member_is_removed(member) || (held->is_insisting && member_is_absent(member));
 }
 
 /* Whether the epoch is later than 'first' by at most one change of the owner. A new era raises it without any. */
@@ -192,7 +191,7 @@ static void step_following(struct keeper *keeper, struct replica *replica)
 
 	if (replica->taking.job == 0 || held_is(held, HEIR_SHUT_OUT)) {
 		backup_drop(keeper, replica);
-	} else if (!owner || member_state(owner) == MEMBER_DEAD) {
+	} else if (!owner || member_is_unreached(owner)) {
 		keeper_command(keeper, replica, PARTITION_STOP_COPY);
 	} else if (held_is(held, HEIR_ASKED_TO_BID)) {
 		bid(keeper, replica);
@@ -212,7 +211,7 @@ static void step_closed(struct keeper *keeper, struct replica *replica)
 	const struct held_copy *held = &replica->held;
 	const struct member *owner = membership_find(keeper->members, held->peer.life.id);
 	bool may_take = held->is_verified && replica->taking.job != 0 && owner &&
-			member_state(owner) != MEMBER_LEFT &&
+			!member_has_left(owner) &&
 			compare_peer_file(keeper, replica) != RECOVERY_FILE_NEWER;
 
 	if (held_is(held, HEIR_VERIFIED) || (may_take && may_do_without_peer(keeper, replica)))

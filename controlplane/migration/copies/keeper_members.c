@@ -63,11 +63,6 @@ void keeper_look_at_members(struct keeper *keeper)
 	keeper->candidates_stamp = stamp;
 }
 
-bool keeper_is_voter(const struct member *member)
-{
-	return member && member_state(member) <= MEMBER_DEAD;
-}
-
 uint32_t keeper_index_of(const struct keeper *keeper, const struct member *member)
 {
 	uint32_t index = 0;
@@ -81,8 +76,8 @@ const struct member *keeper_find(const struct keeper *keeper, const struct node_
 {
 	const struct member *member = membership_find(keeper->members, life->id);
 
-	return keeper_is_voter(member) && member->node.generation == life->generation ? member
-										      : NULL;
+	return member_is_counted(member) && member->node.generation == life->generation ? member
+											: NULL;
 }
 
 struct keeper_peer keeper_peer_of(const struct keeper *keeper, uint64_t id)

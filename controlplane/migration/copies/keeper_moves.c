@@ -31,7 +31,7 @@ static void watch_target(const struct keeper *keeper, struct replica *replica)
 				       ? keeper->options.syncs->options->silence_ms_max
 				       : TARGET_MS;
 
-	if (!member || member_state(member) >= MEMBER_DEAD)
+	if (!member_is_present(member))
 		end_giving(replica, MIGRATION_PEER_DEAD);
 	else if (keeper->now_ms >=
 		 RTE_MAX(replica->giving.heard_ms, keeper->awake_ms) + patience_ms)
@@ -89,7 +89,7 @@ static bool may_give_to(const struct keeper *keeper, const struct replica *repli
 		return false;
 	if (cluster_backups_wanted(keeper->options.cluster) > 0)
 		return keeper_may_reach(keeper, member);
-	return member && member_state(member) <= MEMBER_SUSPECT;
+	return member_is_present(member);
 }
 
 static void hear_want(struct keeper *keeper, struct replica *replica, uint64_t from, uint64_t job)

@@ -206,16 +206,16 @@ static uint64_t find_next_backup(const struct keeper *keeper, struct replica *re
 		       : 0;
 }
 
-/* Whether this node is sick, and a healthy backup is about to take the partition over. That backup
+/* Whether this node is unfit, and a fit backup is about to take the partition over. That backup
  * falls silent first. If it were replaced for that, each successor would begin the wait anew.
  */
 static bool awaits_takeover(const struct keeper *keeper, const struct replica *replica)
 {
-	for (uint32_t i = 0; gossip_self(keeper->gossip)->health.is_sick && i < BACKUP_COUNT_MAX;
+	for (uint32_t i = 0; node_is_unfit(gossip_self(keeper->gossip)) && i < BACKUP_COUNT_MAX;
 	     i++) {
 		const struct member *backup = keeper_find(keeper, &replica->entry.backups[i]);
 
-		if (backup && !member_is_sick(backup))
+		if (backup && !node_is_unfit(&backup->node))
 			return true;
 	}
 	return false;

@@ -67,7 +67,7 @@ static enum peer_reach data_reach(const struct keeper *keeper, const struct memb
 /* A member that has lost its lease no longer counts in polls, so any number of members can die one after the other. */
 static bool is_polled(const struct keeper *keeper, const struct member *member)
 {
-	return keeper_is_voter(member) && member_is_active(keeper->options.cluster, member);
+	return member_is_counted(member) && member_is_active(keeper->options.cluster, member);
 }
 
 bool keeper_may_reach(const struct keeper *keeper, const struct member *member)
@@ -82,13 +82,15 @@ static bool is_silent_on_bus(const struct keeper *keeper, const struct keeper_pr
 					 keeper_times_of(keeper, &probe->life).silent_ms;
 }
 
-/* No PING goes to a member that counts as dead. A sick one answers, but counts as silent. */
+/* PINGs speak only for a member that works. None goes to an unreached one. */
 static bool is_silent_on_data(const struct keeper *keeper, const struct keeper_probe *probe,
 			      const struct member *member)
 {
-	if (member_state(member) == MEMBER_DEAD)
+	const enum member_verdict verdict = member_verdict(member);
+
+	if (verdict == MEMBER_VERDICT_UNREACHED)
 		return probe->says_unfit || node_is_unfit(&member->node);
-	return member_is_sick(member) || data_reach(keeper, member) == PEER_SILENT;
+	return verdict > MEMBER_VERDICT_LEAVING || data_reach(keeper, member) == PEER_SILENT;
 }
 
 static bool reaches_data_network(const struct keeper *keeper)

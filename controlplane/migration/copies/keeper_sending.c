@@ -217,7 +217,7 @@ static bool has_ended(const struct keeper *keeper, const struct sent_copy *copy)
 	const struct member *member = keeper_find(keeper, &copy->peer.life);
 
 	return !member || keeper_has_ended(keeper, &copy->peer) ||
-	       (copy->kind == COPY_HEIR && member_state(member) == MEMBER_DEAD);
+	       (copy->kind == COPY_HEIR && member_is_unreached(member));
 }
 
 void sending_watch(struct keeper *keeper, struct replica *replica, struct sent_copy *copy)

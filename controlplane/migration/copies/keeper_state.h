@@ -117,8 +117,7 @@ struct replica {
 
 	/* The items here are those of a copy that was left out: see old_copy.h. */
 	bool has_old_copy;
-	/* The old copy then made way for a new one, of which nothing has come yet. Else it is 0. */
-	uint64_t made_way_ms;
+	struct shelved_copy shelved;
 	struct sync_progress progress;
 	struct giving_side giving;
 	struct taking_side taking;
@@ -187,6 +186,8 @@ struct keeper {
 	uint64_t deposals;
 	uint64_t repair_at_ms; /* No missing copy is begun before. */
 	struct refill refill;
+	/* Until then a shelved copy is expected to give its memory back. */
+	uint64_t room_due_ms;
 	/* The last invitation that this node has taken. */
 	uint32_t invited_partition;
 	struct room_need invited_need;
@@ -286,8 +287,6 @@ void keeper_note_closed(struct keeper *keeper, const struct node_life *life);
 /* Whether that life may still send on such a lane. A new copy from it would join the lane, and would never be answered. */
 bool keeper_has_closed(const struct keeper *keeper, const struct node_life *life);
 
-/* Accepts NULL. */
-bool keeper_is_voter(const struct member *member);
 uint32_t keeper_index_of(const struct keeper *keeper, const struct member *member);
 
 /* --- keeper_poll.c --- */

@@ -39,10 +39,10 @@ static bool is_gone(const struct keeper *keeper, const struct node_life *life,
 	if (!member)
 		return kind == RECOVERY_AFTER_CLAIM;
 	if (member->node.generation > life->generation || has_successor(keeper, life) ||
-	    member_state(member) == MEMBER_REMOVED)
+	    member_is_removed(member))
 		return true;
 	return member->node.generation == life->generation &&
-	       (member_state(member) == MEMBER_LEFT ||
+	       (member_has_left(member) ||
 		(kind == RECOVERY_AFTER_CLAIM &&
 		 cluster_stopped_at_ms(keeper->options.cluster, member) <= keeper->now_ms));
 }

@@ -15,7 +15,7 @@ bool last_copy_is_here(const struct keeper *keeper, const struct cluster *cluste
 	if (keeper_view(keeper, partition).may_be_last)
 		return true;
 	if (is_stopping && recovery_has_last_old_copy(cluster, partition))
-		return keeper_view(keeper, partition).role != KEEPER_DROPPING;
+		return !keeper_view(keeper, partition).is_being_replaced;
 	if (life->id == 0 || partition_set_has(cluster_held(cluster), partition) ||
 	    !keeper_view(keeper, partition).is_in_step)
 		return false;
@@ -25,7 +25,7 @@ bool last_copy_is_here(const struct keeper *keeper, const struct cluster *cluste
 	owner = membership_find(gossip_membership(gossip), life->id);
 	if (!owner || owner->node.generation != life->generation)
 		return true;
-	if (member_state(owner) == MEMBER_LEFT)
+	if (member_has_left(owner))
 		return false;
 	return is_stopping ? !member_answers(cluster, owner) : !member_may_run(cluster, owner);
 }

@@ -4,9 +4,14 @@
 
 #include "controlplane/migration/copies/keeper_state.h"
 #include "controlplane/recovery/contract.h"
+#include "dataplane/inspect/dataplane_memory.h"
 
-/* The first batch of a full sync is overdue after this time. */
-#define FIRST_BATCH_MS 1000u
+/* A shelf hinders compaction. So it is used only for this long after an attempt at a new copy,
+ * which is longer than an owner's pause between two attempts.
+ */
+#define SHELVED_MS 60000u
+/* The memory of a cleared shelf is awaited for this long. */
+#define FREEING_MS 100u
 
 /* Whether the other members that run have fewer copies of the partition than the cluster keeps. */
 static bool lacks_successor(const struct keeper *keeper, uint32_t partition)
@@ -65,13 +70,122 @@ static void claim_with_old_copy(struct keeper *keeper, struct replica *replica)
 	ownership_take(keeper, replica, entry);
 }
 
+/* ---- the shelf ---- */
+
+static void clear_shelf(struct keeper *keeper, struct replica *replica)
+{
+	replica->shelved = (struct shelved_copy){ 0 };
+	keeper_command(keeper, replica, PARTITION_CLEAR_SHELF);
+}
+
+static void move_items(struct keeper *keeper, struct replica *replica,
+		       enum partition_command_kind kind)
+{
+	keeper_move(keeper, replica, KEEPER_DROPPING);
+	keeper_command(keeper, replica, kind);
+}
+
+static void give_up_for_room(struct keeper *keeper, struct replica *replica)
+{
+	log_warning(keeper->options.log, "copies",
+		    "drops an old copy before the new one is whole, because the memory cannot hold "
+		    "both: keep the partition's owner running",
+		    "partition=%u", replica->partition);
+	if (replica->shelved.version != 0)
+		clear_shelf(keeper, replica);
+	else
+		backup_drop(keeper, replica);
+}
+
+struct room_need old_copy_room(const struct keeper *keeper, const struct replica *replica)
+{
+	return replica->has_old_copy
+		       ? dataplane_room_needed(keeper->options.dataplane, replica->partition)
+		       : (struct room_need){ .bytes = replica->shelved.bytes };
+}
+
+bool old_copy_make_way(struct keeper *keeper, struct replica *replica, bool fit_both)
+{
+	if (!fit_both || replica->shelved.is_in_the_way) {
+		if (keeper->now_ms >= keeper->room_due_ms)
+			give_up_for_room(keeper, replica);
+		return false;
+	}
+	if (!replica->has_old_copy)
+		return true;
+	replica->shelved =
+		(struct shelved_copy){ .version = find_version(keeper, replica->partition),
+				       .bytes = old_copy_room(keeper, replica).bytes };
+	replica->has_old_copy = false;
+	move_items(keeper, replica, PARTITION_SHELVE);
+	return false;
+}
+
+void old_copy_moved(struct keeper *keeper, struct replica *replica)
+{
+	keeper_move(keeper, replica, KEEPER_IDLE);
+	if (replica->command.is_ok && replica->command.kind == PARTITION_SHELVE)
+		return;
+	replica->shelved = (struct shelved_copy){ 0 };
+	replica->has_old_copy = true;
+	if (!replica->command.is_ok)
+		give_up_for_room(keeper, replica);
+}
+
+/* Whether the new copy is not whole, and has no owner left to finish it. No poll tells a node
+ * without a majority so, and a stop has to find the old copy in the partition to save it.
+ */
+static bool is_new_copy_stranded(const struct keeper *keeper, const struct replica *replica)
+{
+	const struct cluster *cluster = keeper->options.cluster;
+
+	return recovery_has_last_old_copy(cluster, replica->partition) &&
+	       (node_is_stopping(gossip_self(keeper->gossip)) ||
+		!member_may_run(cluster, keeper_find(keeper, &replica->held.peer.life))) &&
+	       partition_is_merging(
+		       dataplane_partition(keeper->options.dataplane, replica->partition));
+}
+
+bool old_copy_watch_shelf(struct keeper *keeper, struct replica *replica)
+{
+	if (replica->shelved.version == 0)
+		return false;
+	keeper->room_due_ms = keeper->now_ms + FREEING_MS;
+	if (replica->entry.epoch != 0 || replica->held.is_verified)
+		clear_shelf(keeper, replica);
+	else if (is_new_copy_stranded(keeper, replica))
+		backup_drop(keeper, replica);
+	return replica->has_command;
+}
+
+static bool is_due_back(const struct keeper *keeper, const struct replica *replica)
+{
+	const struct cluster *cluster = keeper->options.cluster;
+
+	if (recovery_stage(cluster, replica->partition) != RECOVERY_IDLE)
+		return true;
+	return replica->held.offer.kind == 0 &&
+	       (recovery_has_last_old_copy(cluster, replica->partition) ||
+		keeper->now_ms >= replica->since_ms + SHELVED_MS);
+}
+
+static bool step_shelved(struct keeper *keeper, struct replica *replica)
+{
+	if (!lacks_successor(keeper, replica->partition))
+		clear_shelf(keeper, replica);
+	else if (is_due_back(keeper, replica))
+		move_items(keeper, replica, PARTITION_UNSHELVE);
+	return replica->has_command;
+}
+
+/* ---- steps ---- */
+
 bool old_copy_step(struct keeper *keeper, struct replica *replica)
 {
 	enum recovery_old_copy fate;
 
-	if (replica->made_way_ms != 0 &&
-	    (replica_is_mine(keeper, replica) || !lacks_successor(keeper, replica->partition)))
-		replica->made_way_ms = 0;
+	if (replica->shelved.version != 0)
+		return step_shelved(keeper, replica);
 	if (!replica->has_old_copy)
 		return false;
 	fate = recovery_judge_old_copy(keeper->options.cluster, replica->partition);
@@ -81,21 +195,6 @@ bool old_copy_step(struct keeper *keeper, struct replica *replica)
 		 !lacks_successor(keeper, replica->partition))
 		backup_drop(keeper, replica);
 	return !replica_is(replica, KEEPER_IDLE);
-}
-
-bool old_copy_went_in_vain(const struct keeper *keeper, uint64_t owner)
-{
-	const struct cluster *cluster = keeper->options.cluster;
-
-	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
-		const uint64_t since_ms = keeper->replica[p].made_way_ms;
-
-		if (since_ms != 0 && keeper->now_ms >= since_ms + FIRST_BATCH_MS &&
-		    !keeper->replica[p].has_old_copy &&
-		    cluster_entry(cluster, p)->owner.id == owner)
-			return true;
-	}
-	return false;
 }
 
 /* A backup behind a broken link hears no DISMISS, so it offers its copy before it retires it. */
@@ -109,7 +208,8 @@ void old_copy_offer(const struct keeper *keeper, const struct replica *replica)
 
 	/* The offer stands during a drop, so that no recovery uses the partition meanwhile. */
 	if (!replica_is(replica, KEEPER_DROPPING))
-		recovery_offer_old_copy(
-			cluster, partition,
-			replica->has_old_copy || is_left_out ? find_version(keeper, partition) : 0);
+		recovery_offer_old_copy(cluster, partition,
+					replica->has_old_copy || is_left_out
+						? find_version(keeper, partition)
+						: replica->shelved.version);
 }

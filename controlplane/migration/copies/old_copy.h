@@ -6,9 +6,16 @@
  * every write up to the cut. b offers that old copy as it offers its snapshot (offers.h), and takes
  * the partition with it if no member has anything newer. The loss of later writes is reported.
  *
- * The partition's role is KEEPER_IDLE meanwhile, and nothing changes its items. A node has room for
- * one copy of a partition, so the old one also goes when a new one begins here. A cache keeps none,
- * because it must not bring old values back.
+ * The partition's role is KEEPER_IDLE meanwhile, and nothing changes its items. While a new copy
+ * arrives here, the old one lies on the partition's shelf (shard_shelf.h), and is still on offer:
+ *
+ *                    an invitation                  the new copy is in step
+ *   in the partition -------------> on the shelf --------------------------> freed
+ *                    <-------------
+ *                    the new copy has failed, and the old one may be needed
+ *
+ * It goes earlier only if the memory cannot hold both. A cache keeps none, because it must not
+ * bring old values back.
  */
 #ifndef CONTROLPLANE_MIGRATION_COPIES_OLD_COPY_H
 #define CONTROLPLANE_MIGRATION_COPIES_OLD_COPY_H
@@ -16,21 +23,40 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "storage/room.h"
+
 struct keeper;
 struct replica;
+
+/* This describes an old copy on its shelf. It is all zero if there is none. */
+struct shelved_copy {
+	uint64_t version;
+	uint64_t bytes;
+	/* A new copy has run out of memory beside it. */
+	bool is_in_the_way;
+};
 
 /* Ends a copy that the table does without. Its items stay if they may be the last resort. */
 void old_copy_retire(struct keeper *keeper, struct replica *replica);
 
-/* Drops the old copy of an idle partition, or claims the partition with it, if either is due.
+/* Drops, unshelves or claims with the old copy of an idle partition, if that is due.
  * Returns whether it has done one of these.
  */
 bool old_copy_step(struct keeper *keeper, struct replica *replica);
 
-/* Whether an old copy has made way for a new one from that owner, which does not arrive. The other
- * old copies then stay until it does.
+/* Looks after the shelf of a partition that takes a new copy. Returns true if it gave a command. */
+bool old_copy_watch_shelf(struct keeper *keeper, struct replica *replica);
+
+/* Returns the room that the partition's old copy takes. */
+struct room_need old_copy_room(const struct keeper *keeper, const struct replica *replica);
+
+/* Clears the way for a new copy, which may begin if this returns true. Otherwise its invitation is
+ * judged again later. 'fit_both' says that the memory can hold the old copy and the new one.
  */
-bool old_copy_went_in_vain(const struct keeper *keeper, uint64_t owner);
+bool old_copy_make_way(struct keeper *keeper, struct replica *replica, bool fit_both);
+
+/* Takes the answer to PARTITION_SHELVE or PARTITION_UNSHELVE. */
+void old_copy_moved(struct keeper *keeper, struct replica *replica);
 
 /* Tells recovery/ what this node has. The keeper calls it after the partition's steps. */
 void old_copy_offer(const struct keeper *keeper, const struct replica *replica);

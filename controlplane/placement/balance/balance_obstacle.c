@@ -79,7 +79,7 @@ static const char *look_at_partitions(const struct cluster *cluster, uint32_t co
 		const struct member *owner =
 			membership_find(gossip_membership(gossip), cluster_table_owner(owners, p));
 
-		if (!owner || member_state(owner) != MEMBER_ALIVE)
+		if (!member_is_heard(owner))
 			return "a partition has no living owner";
 		if (copies > 1 && !partition_set_has(planned, p) &&
 		    1 + cluster_find_backups(cluster, p, backups) < copies)

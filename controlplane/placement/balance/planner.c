@@ -44,7 +44,7 @@ static uint32_t count_movable(const struct planner *planner)
 		const struct member *owner =
 			membership_find(members_of(planner), cluster_table_owner(owners, p));
 
-		count += owner && member_state(owner) <= MEMBER_SUSPECT;
+		count += member_is_present(owner);
 	}
 	return count;
 }

@@ -304,6 +304,17 @@ void recovery_offer_old_copy(struct cluster *cluster __rte_unused, uint32_t part
 {
 }
 
+bool recovery_has_last_old_copy(const struct cluster *cluster __rte_unused,
+				uint32_t partition __rte_unused)
+{
+	return false;
+}
+
+bool partition_is_merging(const struct partition *partition __rte_unused)
+{
+	abort();
+}
+
 enum recovery_old_copy recovery_judge_old_copy(const struct cluster *cluster __rte_unused,
 					       uint32_t partition __rte_unused)
 {

@@ -248,6 +248,7 @@ int dataplane_submit(struct dataplane *dataplane, struct partition_command *comm
 		worker->taking = 0;
 		command->is_done = worker->is_verified;
 		break;
+	case PARTITION_SHELVE:
 	case PARTITION_DROP:
 		*worker = (struct worker){ .closed = worker->closed, .access = worker->access };
 		break;
