@@ -68,7 +68,7 @@ static void remove_last(struct shard *shard, struct shelf_page **list)
 
 	if (--page->count > 0)
 		return;
-	*list = page->next;
+	__atomic_store_n(list, page->next, __ATOMIC_RELAXED);
 	shard_item_discard(shard, page->block);
 }
 
@@ -78,7 +78,7 @@ void shard_clear_shelf(struct shard *shard, const struct partition *partition)
 
 	if (shelf->top) {
 		shelf->bottom->next = shard->cleared_pages;
-		shard->cleared_pages = shelf->top;
+		__atomic_store_n(&shard->cleared_pages, shelf->top, __ATOMIC_RELAXED);
 	}
 	*shelf = (struct shelf){ 0 };
 }
@@ -92,6 +92,11 @@ uint32_t shard_sweep_shelves(struct shard *shard, uint32_t work_max)
 		remove_last(shard, &shard->cleared_pages);
 	}
 	return work;
+}
+
+bool shard_sweeps_shelves(const struct shard *shard)
+{
+	return __atomic_load_n(&shard->cleared_pages, __ATOMIC_RELAXED) != NULL;
 }
 
 /* ---- to the shelf ---- */

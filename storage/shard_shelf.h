@@ -32,4 +32,7 @@ void shard_clear_shelf(struct shard *shard, const struct partition *partition);
 /* Frees up to 'work_max' items of cleared shelves, and returns their number. */
 uint32_t shard_sweep_shelves(struct shard *shard, uint32_t work_max);
 
+/* Whether such items are left. Any thread may ask. */
+bool shard_sweeps_shelves(const struct shard *shard);
+
 #endif

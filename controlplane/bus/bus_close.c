@@ -21,8 +21,8 @@ const char *bus_close_text(const struct bus_close *close, char text[BUS_CLOSE_TE
 		break;
 	case BUS_CLOSE_STALLED:
 		snprintf(text, BUS_CLOSE_TEXT_SIZE,
-			 "answers short messages, but no long ones: check the MTU on the way. The "
-			 "next attempt uses short frames");
+			 "answers short messages, but no long ones: check the MTU on the way, "
+			 "and its load. The next attempt uses short frames");
 		break;
 	case BUS_CLOSE_REFUSED:
 		snprintf(text, BUS_CLOSE_TEXT_SIZE, "refused (%s): %s",

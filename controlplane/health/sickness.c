@@ -85,12 +85,13 @@ static enum peer_symptom find_symptom(const struct cluster *cluster,
 
 /* A member without streams to this node notices the losses late. So once two members accuse this
  * node, its own 'symptoms' speak for the others. One accuser is enough if no other member is left,
- * because it has found the blame by comparison with a third.
+ * because it has found the blame by comparison with a third. If both have, the lower id stays.
  */
 static bool is_accused(const struct cluster *cluster, const enum peer_symptom *symptoms)
 {
 	const struct node *self = cluster_self(cluster);
 	uint32_t count = 1, accusers = 0, sufferers = 0;
+	bool wins_tie = false;
 
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
@@ -107,12 +108,12 @@ static bool is_accused(const struct cluster *cluster, const enum peer_symptom *s
 		if (!is_credible(cluster, &member->node, HARMFUL))
 			continue;
 		/* A full list may have had no place for this node. */
-		accusers += accuses ||
-			    (suffers &&
-			     member->node.health.paths.symptoms[NODE_PATHS_MAX - 1] >= BLAMING);
+		accusers += accuses || (suffers && count_paths(cluster, &member->node, BLAMING) ==
+							   NODE_PATHS_MAX);
+		wins_tie |= symptoms[i] >= BLAMING && self->id < member->node.id;
 		sufferers += suffers;
 	}
-	return count == 2 ? accusers == 1 : accusers >= 2 && 2 * sufferers > count;
+	return count == 2 ? accusers == 1 && !wins_tie : accusers >= 2 && 2 * sufferers > count;
 }
 
 static void add_path(struct node_paths *paths, uint64_t id, uint32_t symptom)
@@ -135,8 +136,17 @@ static void collect_paths(const struct cluster *cluster, const enum peer_symptom
 	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
 		const struct member *member = membership_at(cluster_members(cluster), i);
 
-		harmful_count += symptoms[i] >= HARMFUL && member_may_run(cluster, member);
-		if (member)
+		if (!member_may_run(cluster, member))
+			continue;
+		harmful_count += symptoms[i] >= HARMFUL;
+		add_path(paths, member->node.id, symptoms[i]);
+	}
+	/* The blame of absent members gets only the places that are left. */
+	for (uint32_t i = 1; i < membership_index_end(cluster_members(cluster)); i++) {
+		const struct member *member = membership_at(cluster_members(cluster), i);
+
+		if (symptoms[i] != PEER_SOUND && !member_may_run(cluster, member) &&
+		    paths->symptoms[NODE_PATHS_MAX - 1] == PEER_SOUND)
 			add_path(paths, member->node.id, symptoms[i]);
 	}
 	for (uint32_t i = 0; i < NODE_PATHS_MAX && !are_few(cluster, harmful_count); i++)

@@ -56,7 +56,7 @@ static bool is_drained(const struct cluster *cluster)
 
 	return owned_count(cluster) == 0 && partition_set_is_empty(&self->migrating_partitions) &&
 	       partition_set_is_empty(&self->importing_partitions) &&
-	       !recovery_is_under_way(cluster);
+	       !recovery_is_under_way(cluster) && !recovery_awaits_old_copy(cluster);
 }
 
 /* ---- ending after the hand-over ---- */
@@ -208,6 +208,8 @@ static const char *find_reason_to_end(const struct cluster *cluster)
 {
 	if (cluster_now(cluster) >= join_of(cluster)->leaving.stop_at_ms)
 		return "the time that cluster.handover_ms gives is over";
+	if (recovery_awaits_old_copy(cluster))
+		return NULL;
 	if (join_of(cluster)->leaving.is_vain)
 		return "the hand-over makes no progress";
 	if (may_have_last_copies(cluster) && has_member(cluster, may_become_taker))

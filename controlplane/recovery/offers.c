@@ -113,6 +113,21 @@ bool recovery_has_last_old_copy(const struct cluster *cluster, uint32_t partitio
 	return true;
 }
 
+void recovery_note_replacement(struct cluster *cluster, uint32_t partition, bool is_under_way)
+{
+	recovery_of(cluster)->offers.is_being_replaced[partition] = is_under_way;
+}
+
+bool recovery_awaits_old_copy(const struct cluster *cluster)
+{
+	for (uint32_t p = 0; p < cluster_config_of(cluster)->partition_count; p++) {
+		if (recovery_of(cluster)->offers.is_being_replaced[p] &&
+		    recovery_has_last_old_copy(cluster, p))
+			return true;
+	}
+	return false;
+}
+
 static bool has_old_copies(const struct member *member)
 {
 	return member && member->node.health.has_old_copies;

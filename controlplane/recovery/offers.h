@@ -34,6 +34,12 @@ void recovery_recall_saved_table(struct cluster *cluster);
  */
 void recovery_offer_old_copy(struct cluster *cluster, uint32_t partition, uint64_t version);
 
+/* Notes whether the partition's items are only a part of a copy, while the old one is kept aside. */
+void recovery_note_replacement(struct cluster *cluster, uint32_t partition, bool is_under_way);
+
+/* Whether a last old copy has to return to its partition before a stop can save or report it. */
+bool recovery_awaits_old_copy(const struct cluster *cluster);
+
 /* Whether this node has an old copy, and no process that the partition's entry names answers. */
 bool recovery_has_last_old_copy(const struct cluster *cluster, uint32_t partition);
 

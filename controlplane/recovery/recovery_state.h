@@ -45,6 +45,8 @@ struct recovery_offers {
 	/* See recovery_offer_old_copy(). So many of these versions are not 0. */
 	uint64_t old_versions[PARTITION_COUNT_MAX];
 	uint32_t old_count;
+	/* See recovery_note_replacement(). */
+	bool is_being_replaced[PARTITION_COUNT_MAX];
 	/* The members are told the higher of a partition's rank and its old version. */
 	uint64_t best[PARTITION_COUNT_MAX];
 	/* See recovery_note_loaded(). An epoch becomes 0 when its partition is taken or forgotten. */

@@ -4,6 +4,7 @@
 
 #include "dataplane/dataplane_state.h"
 #include "dataplane/net/port_buffers.h"
+#include "storage/shard_shelf.h"
 
 void dataplane_memory(const struct dataplane *dp, struct dataplane_memory *memory)
 {
@@ -31,6 +32,15 @@ void dataplane_memory(const struct dataplane *dp, struct dataplane_memory *memor
 		memory->index += stats.index_bytes;
 	}
 	memory->overhead = lent > memory->data ? lent - memory->data : 0;
+}
+
+bool dataplane_sweeps_shelves(const struct dataplane *dp)
+{
+	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
+		if (shard_sweeps_shelves(dp->workers[i].shard))
+			return true;
+	}
+	return false;
 }
 
 void dataplane_room(const struct dataplane *dp, uint32_t partition, struct room *room)

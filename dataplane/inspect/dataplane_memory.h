@@ -25,6 +25,9 @@ struct dataplane_memory {
 /* Numbers of about one moment. Any thread. */
 void dataplane_memory(const struct dataplane *dataplane, struct dataplane_memory *memory);
 
+/* Whether a worker is still freeing the items of an old copy. Any thread may ask. */
+bool dataplane_sweeps_shelves(const struct dataplane *dataplane);
+
 /* For dataplane_room(): no partition in particular. */
 #define DATAPLANE_ANY_PARTITION UINT32_MAX
 

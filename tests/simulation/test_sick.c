@@ -225,6 +225,14 @@ SCENE(a_lossy_rack_stays_left_out, .copies = 2, .node_count = 12)
 		for (uint32_t i = 0; i < sim->node_count; i++)
 			CU_ASSERT_EQUAL(cluster_self(cluster_at(sim, i))->health.is_sick, i >= 7);
 	}
+	/* The blame of the stopped rack must not hide the next fault. */
+	for (uint32_t i = 7; i < sim->node_count; i++)
+		sim_crash_node(sim, i);
+	sim_make_sick(sim, 2, SIM_LOSES_FULL_FRAMES);
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+	CU_ASSERT_EQUAL(
+		nodes_symptom(cluster_self(cluster_at(sim, 0)), cluster_self(cluster_at(sim, 2))),
+		PEER_LOSES_FULL_FRAMES);
 }
 
 SCENE(a_sick_node_hands_its_only_copies_over, .copies = 1)
@@ -490,6 +498,23 @@ SCENE(an_old_copy_comes_back_without_a_majority, .copies = 2, .layout = &pair)
 	CU_ASSERT_EQUAL(count_shelved(sim, 1 - alone), 0);
 }
 
+SCENE(a_stop_saves_an_old_copy_from_its_shelf, .copies = 2, .layout = &pair,
+      .faults = SIM_FAULT_SNAPSHOT)
+{
+	const uint32_t alone = begin_new_copies(sim);
+	const struct cluster *cluster = cluster_at(sim, 1 - alone);
+
+	sim->servers[2].paused_us = sim->now_us + 30 * SECOND_US;
+	sim_stall_worker(sim, 1 - alone, 0, 12 * SECOND_US);
+	sim_prove_death(sim, alone);
+	sim_crash_node(sim, alone);
+	sim_wipe(sim, alone);
+	sim_run_for(sim, 10 * SECOND_US, NULL);
+	CU_ASSERT(recovery_awaits_old_copy(cluster));
+	CU_ASSERT(sim_tell_to_stop(sim, 1 - alone, 10000));
+	sim_run_for(sim, 30 * SECOND_US, NULL);
+}
+
 SCENE(a_new_copy_in_step_clears_the_shelf, .copies = 2, .layout = &pair)
 {
 	const uint32_t alone = begin_new_copies(sim);
@@ -498,7 +523,20 @@ SCENE(a_new_copy_in_step_clears_the_shelf, .copies = 2, .layout = &pair)
 	CU_ASSERT_EQUAL(count_shelved(sim, 1 - alone), 0);
 }
 
-/* Offers a new copy of that share of the free memory for an old copy, and returns its partition. */
+/* Returns the bytes of the smallest copy that does not fit. */
+static uint64_t find_misfit(const struct room *room, enum room_use use)
+{
+	for (uint64_t bytes = 0;; bytes += 8) {
+		struct room left = *room;
+
+		if (room_take(&left, room_need_of(1, bytes), use) != ROOM_NO_LIMIT)
+			return bytes;
+	}
+}
+
+/* Offers a new copy for an old one, and returns its partition. Beside the old copies, the new one
+ * lacks that share of their bytes.
+ */
 static const struct replica *invite(struct sim *sim, uint32_t percent)
 {
 	const uint32_t other = 1 - break_link(sim);
@@ -519,21 +557,24 @@ static const struct replica *invite(struct sim *sim, uint32_t percent)
 			.kind_of_copy = COPY_BACKUP,
 			.epoch = cluster_entry(cluster_at(sim, other), replica->partition)->epoch,
 			.items = 1,
-			.bytes = room.free_bytes * percent / 100 });
+			.bytes = find_misfit(&room, refill_covers(keeper, replica->partition)
+							    ? ROOM_FOR_REFILL
+							    : ROOM_FOR_COPY) +
+				 old_copy_total_bytes(keeper) * percent / 100 });
 	sim_run_for(sim, SECOND_US, NULL);
 	return replica;
 }
 
 SCENE(an_old_copy_goes_if_only_one_copy_fits, .copies = 2, .layout = &pair, .is_filling = true)
 {
-	const struct replica *replica = invite(sim, 99);
+	const struct replica *replica = invite(sim, 1);
 
 	CU_ASSERT(!replica->has_old_copy && replica->shelved.version == 0);
 }
 
 SCENE(an_old_copy_stays_if_the_new_one_cannot_fit, .copies = 2, .layout = &pair, .is_filling = true)
 {
-	const struct replica *replica = invite(sim, 1000);
+	const struct replica *replica = invite(sim, 110);
 
 	CU_ASSERT_EQUAL(replica->taking.obstacle, MIGRATION_OUT_OF_MEMORY);
 	CU_ASSERT(replica->has_old_copy);
@@ -633,6 +674,7 @@ int main(void)
 		UNIT_TEST(a_stop_saves_the_last_old_copy),
 		UNIT_TEST(an_old_copy_outlives_an_unfinished_new_one),
 		UNIT_TEST(an_old_copy_comes_back_without_a_majority),
+		UNIT_TEST(a_stop_saves_an_old_copy_from_its_shelf),
 		UNIT_TEST(a_new_copy_in_step_clears_the_shelf),
 		UNIT_TEST(an_old_copy_goes_if_only_one_copy_fits),
 		UNIT_TEST(an_old_copy_stays_if_the_new_one_cannot_fit),

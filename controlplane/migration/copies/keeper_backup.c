@@ -177,6 +177,19 @@ static bool fits_beside_old_copy(const struct keeper *keeper, const struct repli
 			  (struct room_need){ .entries = old_copy_room(keeper, replica).entries });
 }
 
+/* A node that is full of old copies may have to drop several before the first new one fits. */
+static bool may_come_to_fit(const struct keeper *keeper, const struct replica *replica)
+{
+	struct room_need freed = old_copy_room(keeper, replica);
+
+	if (fits_offer(keeper, replica, find_use(keeper, replica), freed))
+		return true;
+	if (!has_any_old_copy(replica))
+		return false;
+	freed.bytes = old_copy_total_bytes(keeper);
+	return fits_offer(keeper, replica, find_use(keeper, replica), freed);
+}
+
 static enum copy_reason judge_invitation(struct keeper *keeper, struct replica *replica)
 {
 	const struct copy_note *offer = &replica->held.offer;
@@ -189,11 +202,7 @@ static enum copy_reason judge_invitation(struct keeper *keeper, struct replica *
 	    offer->epoch !=
 		    cluster_table_epoch(cluster_owners(keeper->options.cluster), offer->partition))
 		return COPY_REASON_BUSY;
-	/* A node that is full of old copies would never get a new one if reserves counted. */
-	return !fits_offer(keeper, replica,
-			   has_any_old_copy(replica) ? ROOM_FOR_OWNER : find_use(keeper, replica),
-			   old_copy_room(keeper, replica)) ||
-			       !keeper_prepare(keeper, kind)
+	return !may_come_to_fit(keeper, replica) || !keeper_prepare(keeper, kind)
 		       ? COPY_REASON_NO_MEMORY
 		       : COPY_REASON_NONE;
 }

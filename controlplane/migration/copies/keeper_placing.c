@@ -215,7 +215,8 @@ static bool awaits_takeover(const struct keeper *keeper, const struct replica *r
 	     i++) {
 		const struct member *backup = keeper_find(keeper, &replica->entry.backups[i]);
 
-		if (backup && !node_is_unfit(&backup->node))
+		if (member_may_run(keeper->options.cluster, backup) &&
+		    !node_is_unfit(&backup->node))
 			return true;
 	}
 	return false;

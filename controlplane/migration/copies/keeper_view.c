@@ -36,8 +36,7 @@ struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition)
 			      replica->giving.target == 0,
 		.has_heir = replica_has_heir(replica),
 		.is_doubted = replica->is_doubted,
-		.is_being_replaced = replica_is(replica, KEEPER_DROPPING) ||
-				     (replica->shelved.version != 0 && replica->entry.epoch == 0),
+		.is_being_replaced = old_copy_is_being_replaced(keeper, replica),
 		.may_be_last = replica_has_heir(replica) && held_has_handed_items(&replica->held),
 	};
 }

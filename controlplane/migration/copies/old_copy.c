@@ -10,7 +10,7 @@
  * which is longer than an owner's pause between two attempts.
  */
 #define SHELVED_MS 60000u
-/* The memory of a cleared shelf is awaited for this long. */
+/* The memory of a cleared shelf is awaited for this long after its last item was retired. */
 #define FREEING_MS 100u
 
 /* Whether the other members that run have fewer copies of the partition than the cluster keeps. */
@@ -104,9 +104,33 @@ struct room_need old_copy_room(const struct keeper *keeper, const struct replica
 		       : (struct room_need){ .bytes = replica->shelved.bytes };
 }
 
+uint64_t old_copy_total_bytes(const struct keeper *keeper)
+{
+	uint64_t bytes = 0;
+
+	for (uint32_t p = 0; p < cluster_owners(keeper->options.cluster)->partition_count; p++)
+		bytes += old_copy_room(keeper, &keeper->replica[p]).bytes;
+	return bytes;
+}
+
+bool old_copy_is_being_replaced(const struct keeper *keeper, const struct replica *replica)
+{
+	const struct partition *partition;
+
+	if (replica_is(replica, KEEPER_DROPPING))
+		return true;
+	if (replica->shelved.version == 0 || replica->entry.epoch != 0)
+		return false;
+	partition = dataplane_partition(keeper->options.dataplane, replica->partition);
+	return replica->has_command || !partition_is_copy(partition) ||
+	       partition_is_merging(partition);
+}
+
 bool old_copy_make_way(struct keeper *keeper, struct replica *replica, bool fit_both)
 {
 	if (!fit_both || replica->shelved.is_in_the_way) {
+		if (dataplane_sweeps_shelves(keeper->options.dataplane))
+			keeper->room_due_ms = keeper->now_ms + FREEING_MS;
 		if (keeper->now_ms >= keeper->room_due_ms)
 			give_up_for_room(keeper, replica);
 		return false;
@@ -206,6 +230,7 @@ void old_copy_offer(const struct keeper *keeper, const struct replica *replica)
 				 cluster_own_entry(cluster, partition)->epoch == 0 &&
 				 is_worth_keeping(keeper, replica);
 
+	recovery_note_replacement(cluster, partition, old_copy_is_being_replaced(keeper, replica));
 	/* The offer stands during a drop, so that no recovery uses the partition meanwhile. */
 	if (!replica_is(replica, KEEPER_DROPPING))
 		recovery_offer_old_copy(cluster, partition,

@@ -50,6 +50,12 @@ bool old_copy_watch_shelf(struct keeper *keeper, struct replica *replica);
 /* Returns the room that the partition's old copy takes. */
 struct room_need old_copy_room(const struct keeper *keeper, const struct replica *replica);
 
+/* Returns the bytes of all old copies of this node. */
+uint64_t old_copy_total_bytes(const struct keeper *keeper);
+
+/* Whether the partition holds neither its old copy nor a whole new one. */
+bool old_copy_is_being_replaced(const struct keeper *keeper, const struct replica *replica);
+
 /* Clears the way for a new copy, which may begin if this returns true. Otherwise its invitation is
  * judged again later. 'fit_both' says that the memory can hold the old copy and the new one.
  */
