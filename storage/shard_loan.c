@@ -37,11 +37,15 @@ static uint64_t bytes_requested(const struct shard *shard)
 	return stats.bytes_requested;
 }
 
+/* The shard has not grown during its loan while it has at most so many bytes of items. */
+static uint64_t bytes_allowed(const struct shard *shard)
+{
+	return shard->loan.bytes_before + shard->retired_bytes + shard->held_bytes;
+}
+
 enum status shard_loan_room(const struct shard *shard, uint32_t size)
 {
-	if (!shard->loan.is_open || bytes_requested(shard) + size <= shard->loan.bytes_before +
-									     shard->retired_bytes +
-									     shard->held_bytes)
+	if (!shard->loan.is_open || bytes_requested(shard) + size <= bytes_allowed(shard))
 		return STATUS_OK;
 	return shard_is_sweeping(shard) ? STATUS_RETRY : STATUS_NO_SPACE;
 }
@@ -67,7 +71,7 @@ void shard_loan_count_script(struct shard *shard)
 static uint64_t slabs_max(const struct shard *shard)
 {
 	const uint64_t bytes = bytes_requested(shard);
-	const uint64_t growth = bytes - MIN(bytes, shard->loan.bytes_before);
+	const uint64_t growth = bytes - MIN(bytes, bytes_allowed(shard));
 	struct large_upload_stats uploads;
 
 	if (shard->loan.change == ITEM_IS_LABELED)
