@@ -346,6 +346,7 @@ static struct sealed_session *session_of(const struct core *core, const struct p
 
 /* The cipher writes where the card has just written, and the reply is longer than the request. So
  * these lines are fetched for writing. Without -mprfchw the compiler would fetch them for reading.
+ * The line before the frame is among them, because virtio writes its own header there.
  */
 static void prefetch(const struct sealed_session *session, const struct packet_view *view)
 {
@@ -354,7 +355,7 @@ static void prefetch(const struct sealed_session *session, const struct packet_v
 
 	rte_prefetch0(session);
 	seal_key_prefetch(key_of(session));
-	for (uint32_t at = 0; at < size; at += RTE_CACHE_LINE_SIZE) {
+	for (int at = -RTE_CACHE_LINE_SIZE; at < (int)size; at += RTE_CACHE_LINE_SIZE) {
 #ifdef RTE_ARCH_X86
 		__asm__ volatile("prefetchw (%0)" : : "r"(view->frame + at));
 #else
