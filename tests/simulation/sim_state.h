@@ -242,6 +242,11 @@ struct sim {
 	bool is_answered;
 };
 
+static inline bool sim_is_quiet(const struct sim *sim)
+{
+	return sim->options.script && sim->options.script->is_quiet;
+}
+
 /* ---- sim_state.c ---- */
 
 /* A line of the story. */
