@@ -9,6 +9,7 @@
 #include "dataplane/dataplane_state.h"
 #include "dataplane/memcached/memcached_session.h"
 #include "dataplane/resp/resp_session.h"
+#include "dataplane/own_client/core_client.h"
 
 /* Share of the memory for items that may wait for slow clients besides. */
 #define HELD_SHARE 16u
@@ -85,17 +86,17 @@ int dataplane_front_create(struct front_node **result, struct dataplane *dp,
 		return -ENOMEM;
 	memset(node, 0, sizeof(*node));
 	node->shared = dp->shared;
-	node->dialects[FRONT_MEMCACHED] = &memcached_dialect;
+	node->dialects[DIALECT_MEMCACHED] = &memcached_dialect;
 	node->limits = options->limits;
 	node->networks = options->networks;
 	node->settings = options->settings;
 	node->memory_limit_bytes = dp->options.memory_limit_bytes;
 	if (options->serves_resp) {
-		node->dialects[FRONT_RESP] = &resp_dialect;
-		node->dialects[FRONT_RESP_CLUSTER] = &resp_cluster_dialect;
-		node->states[FRONT_RESP] = resp_node_create(&options->resp);
+		node->dialects[DIALECT_RESP] = &resp_dialect;
+		node->dialects[DIALECT_RESP_CLUSTER] = &resp_cluster_dialect;
+		node->states[DIALECT_RESP] = resp_node_create(&options->resp);
 	}
-	status = options->serves_resp && !node->states[FRONT_RESP]
+	status = options->serves_resp && !node->states[DIALECT_RESP]
 			 ? -ENOMEM
 			 : make_fronts(node, &dp->options);
 	if (status == 0)
@@ -117,14 +118,13 @@ void dataplane_front_destroy(struct front_node *node)
 	front_handshakes_destroy(node->handshakes);
 	for (uint32_t i = 0; i < node->front_count; i++)
 		front_destroy(node->fronts[i]);
-	resp_node_destroy(node->states[FRONT_RESP]);
+	resp_node_destroy(node->states[DIALECT_RESP]);
 	reclaim_destroy(node->old_users);
 	users_destroy((void *)(uintptr_t)node->users);
 	free(node);
 }
 
-int dataplane_front_listen(struct front_node *node, int fd, enum front_dialect_index dialect,
-			   bool is_tls)
+int dataplane_front_listen(struct front_node *node, int fd, uint32_t dialect, bool is_tls)
 {
 	return front_listen(node->fronts[0], fd, dialect, is_tls);
 }
@@ -152,7 +152,7 @@ int dataplane_front_set_users(struct front_node *node, const struct users *users
 	return 0;
 }
 
-void dataplane_front_counters(const struct front_node *node, enum front_dialect_index dialect,
+void dataplane_front_counters(const struct front_node *node, uint32_t dialect,
 			      struct front_counters *sums)
 {
 	memset(sums, 0, sizeof(*sums));
@@ -168,8 +168,7 @@ void dataplane_front_clients(const struct front_node *node,
 		front_read_clients(node->fronts[i], clients);
 }
 
-struct client_refusal dataplane_front_refusals(const struct front_node *node,
-					       enum front_dialect_index dialect,
+struct client_refusal dataplane_front_refusals(const struct front_node *node, uint32_t dialect,
 					       enum front_refusal_kind kind,
 					       uint64_t seen[WORKER_COUNT_MAX])
 {
@@ -178,4 +177,9 @@ struct client_refusal dataplane_front_refusals(const struct front_node *node,
 	for (uint32_t i = 0; i < node->front_count; i++)
 		client_refusal_gather(&news, &node->hosts[i]->refusals[dialect][kind], &seen[i]);
 	return news;
+}
+
+int dataplane_control_client(struct dataplane *dataplane, struct control_client **client)
+{
+	return control_client_create(client, dataplane->shared);
 }

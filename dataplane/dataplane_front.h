@@ -5,8 +5,8 @@
 
 #include "dataplane/dataplane.h"
 #include "dataplane/front/front.h"
-#include "dataplane/front/front_handshakes.h"
 #include "dataplane/resp/resp_node.h"
+#include "dataplane/memcached/memcached_counters.h"
 
 struct dataplane_front_options {
 	struct front_limits limits; /* but for 'held_size_max' */
@@ -33,8 +33,7 @@ int dataplane_front_create(struct front_node **node, struct dataplane *dataplane
 void dataplane_front_destroy(struct front_node *node);
 
 /* Lets the workers accept what connects to the listening socket 'fd', which does not block and outlives 'node'. 0 or -errno. */
-int dataplane_front_listen(struct front_node *node, int fd, enum front_dialect_index dialect,
-			   bool is_tls);
+int dataplane_front_listen(struct front_node *node, int fd, uint32_t dialect, bool is_tls);
 
 /* Clients that connect from now on are judged by 'context', of which a reference is taken. Does nothing for fronts without TLS. */
 void dataplane_front_set_tls(struct front_node *node, SSL_CTX *context);
@@ -45,7 +44,7 @@ void dataplane_front_set_tls(struct front_node *node, SSL_CTX *context);
 int dataplane_front_set_users(struct front_node *node, const struct users *users);
 
 /* As dataplane_counters(), of the dialect's table. */
-void dataplane_front_counters(const struct front_node *node, enum front_dialect_index dialect,
+void dataplane_front_counters(const struct front_node *node, uint32_t dialect,
 			      struct front_counters *sums);
 
 /* Fills 'clients' with those of the last second. Some of its rows stay free. */
@@ -53,8 +52,7 @@ void dataplane_front_clients(const struct front_node *node,
 			     struct front_client clients[FRONT_CENSUS_CLIENTS]);
 
 /* What the fronts have refused of one kind since 'seen', which has a count for each front, is zero at first, and is moved on. */
-struct client_refusal dataplane_front_refusals(const struct front_node *node,
-					       enum front_dialect_index dialect,
+struct client_refusal dataplane_front_refusals(const struct front_node *node, uint32_t dialect,
 					       enum front_refusal_kind kind,
 					       uint64_t seen[WORKER_COUNT_MAX]);
 

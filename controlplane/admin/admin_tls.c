@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "dataplane/front/front_refusal.h"
+#include "dataplane/front/front.h"
 
 #define EVENTS_MAX 32
 /* Unfinished handshakes may have so many descriptors, and a quarter of all. */

@@ -6,7 +6,7 @@
 #include <event2/event.h>
 
 #include "controlplane/util/log.h"
-#include "dataplane/front/front_handshakes.h"
+#include "dataplane/front/front.h"
 
 #define ADMIN_TLS_HANDSHAKES_MAX 32u
 /* So many hosts are remembered for their probes, and so many connections may pass the others after each probe. */

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "dataplane/front/front_refusal.h"
+#include "dataplane/front/front.h"
 
 /* A page of another site can then neither run an item as a script nor learn whether it exists. */
 #define HEADERS_OF_ALL                                                                             \

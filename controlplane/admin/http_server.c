@@ -15,7 +15,7 @@
 #include "controlplane/admin/http_connection.h"
 #include "controlplane/admin/http_reply.h"
 #include "dataplane/access/tls_stream.h"
-#include "dataplane/front/front_refusal.h"
+#include "dataplane/front/front.h"
 
 #define EVENTS_MAX 256
 #define LOOK_MS 250

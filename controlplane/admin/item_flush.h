@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "controlplane/admin/admin_http.h"
-#include "dataplane/control_client.h"
+#include "dataplane/own_client/core_client.h"
 
 /* Requests of all flushes that are open at a time: most places of the client are left to items. */
 #define ITEM_FLUSH_OPEN_MAX 16u

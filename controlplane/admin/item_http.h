@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #include "controlplane/admin/admin_http.h"
-#include "dataplane/control_client.h"
+#include "dataplane/own_client/core_client.h"
 #include "dataplane/wire/wire_format.h"
 
 /*      GET                             GET      200 and the value

@@ -9,8 +9,7 @@
 #include "controlplane/admin/http_server.h"
 #include "controlplane/admin/item_flush.h"
 #include "controlplane/admin/item_http.h"
-#include "dataplane/control_client.h"
-#include "dataplane/own_client/core_transfer.h"
+#include "dataplane/own_client/core_client.h"
 
 struct item_service {
 	const struct world *world;

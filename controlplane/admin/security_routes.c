@@ -12,7 +12,7 @@
 #include "controlplane/admin/inspection_parts.h"
 #include "controlplane/util/printable.h"
 #include "dataplane/core/client_access.h"
-#include "dataplane/front/front_refusal.h"
+#include "dataplane/front/front.h"
 
 #define PATH_SECURITY "/v1/security"
 #define PATH_SECURITY_HERE "/v1/security/local"

@@ -23,6 +23,7 @@
 #include "controlplane/util/refusal_log.h"
 #include "dataplane/dataplane_front.h"
 #include "dataplane/memcached/memcached_counters.h"
+#include "dataplane/front/front_dialect.h"
 
 #define BACKLOG 1024
 
@@ -238,8 +239,8 @@ static void make_settings(struct front_settings *settings, const struct options 
 	settings->forbids_flush = !options->memcached_flush_all;
 	settings->uses_ring = options->tcp_io_uring;
 	settings->forbids_listing = !options->memcached_list_keys;
-	settings->orders_connection[FRONT_MEMCACHED] = options->tcp_order != OPTION_ORDER_KEY;
-	settings->orders_connection[FRONT_RESP] = options->tcp_order == OPTION_ORDER_CONNECTION;
+	settings->orders_connection[DIALECT_MEMCACHED] = options->tcp_order != OPTION_ORDER_KEY;
+	settings->orders_connection[DIALECT_RESP] = options->tcp_order == OPTION_ORDER_CONNECTION;
 	settings->evicts = options->storage_eviction != EVICTION_NONE;
 	settings->has_tls = options_front_has_tls(options);
 	settings->backlog = BACKLOG;
@@ -333,7 +334,7 @@ void front_daemon_destroy(struct front_daemon *daemon)
 
 /* ---- refusals ---- */
 
-static void log_refusals(struct front_daemon *daemon, enum front_dialect_index dialect)
+static void log_refusals(struct front_daemon *daemon, uint32_t dialect)
 {
 	static const char *const messages[FRONT_REFUSAL_KINDS] = {
 		/* clang-format off */
@@ -365,7 +366,7 @@ static void log_refusals(struct front_daemon *daemon, enum front_dialect_index d
 }
 
 /* A core keeps only its last refusal of each kind, so each look finds one command at most. */
-static void watch_refusals(struct front_daemon *daemon, enum front_dialect_index dialect)
+static void watch_refusals(struct front_daemon *daemon, uint32_t dialect)
 {
 	static const enum node_refusal_reason reasons[FRONT_REFUSAL_KINDS] = {
 		[FRONT_REFUSAL_MISSING] = NODE_REFUSAL_MISSING,
@@ -401,9 +402,9 @@ static void start_listening(struct front_daemon *daemon)
 
 	for (uint32_t i = 0; i < daemon->socket_count; i++) {
 		const struct bound_socket *bound = &daemon->sockets[i];
-		enum front_dialect_index dialect = bound->door.is_cluster ? FRONT_RESP_CLUSTER
-						   : bound->door.is_resp  ? FRONT_RESP
-									  : FRONT_MEMCACHED;
+		uint32_t dialect = bound->door.is_cluster ? DIALECT_RESP_CLUSTER
+				   : bound->door.is_resp  ? DIALECT_RESP
+							  : DIALECT_MEMCACHED;
 		const char *module = daemon->node->dialects[dialect]->name;
 		const char *name = describe(bound->listener, text);
 		int result = listen(bound->fd, BACKLOG) == 0 ? 0 : -errno;
@@ -441,7 +442,7 @@ void front_daemon_look(struct front_daemon *daemon)
 
 /* ---- counters ---- */
 
-static void read_counters(const struct front_daemon *daemon, enum front_dialect_index dialect,
+static void read_counters(const struct front_daemon *daemon, uint32_t dialect,
 			  const struct counter_table *table, uint64_t *values)
 {
 	struct front_counters sums = { 0 };
@@ -453,7 +454,7 @@ static void read_counters(const struct front_daemon *daemon, enum front_dialect_
 
 void front_daemon_memcached_counters(const void *context, uint64_t *values)
 {
-	read_counters(context, FRONT_MEMCACHED, &memcached_counter_table, values);
+	read_counters(context, DIALECT_MEMCACHED, &memcached_counter_table, values);
 }
 
 const struct front_node *front_daemon_node(const struct front_daemon *daemon)
@@ -463,5 +464,5 @@ const struct front_node *front_daemon_node(const struct front_daemon *daemon)
 
 void front_daemon_resp_counters(const void *context, uint64_t *values)
 {
-	read_counters(context, FRONT_RESP, &resp_counter_table, values);
+	read_counters(context, DIALECT_RESP, &resp_counter_table, values);
 }

@@ -25,7 +25,7 @@
 #include "controlplane/daemon/secrets_reload.h"
 #include "controlplane/daemon/snapshot_daemon.h"
 #include "controlplane/daemon/watch_daemon.h"
-#include "dataplane/control_client.h"
+#include "dataplane/own_client/core_client.h"
 #include "dataplane/dataplane.h"
 
 #define ERROR_SIZE 512u

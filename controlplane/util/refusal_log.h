@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "controlplane/util/log.h"
-#include "dataplane/front/front_refusal.h"
+#include "dataplane/front/front.h"
 #include "storage/limits.h"
 
 #define REFUSAL_LOG_MS 60000u

@@ -136,7 +136,7 @@ void front_accept_some(struct front *front, const struct front_dialect *dialect,
 	}
 }
 
-int front_listen(struct front *front, int fd, enum front_dialect_index dialect, bool is_tls)
+int front_listen(struct front *front, int fd, uint32_t dialect, bool is_tls)
 {
 	if (front->listener_count == LISTENERS_MAX)
 		return -ENOSPC;

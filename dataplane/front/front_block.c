@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Each block begins with its size and kind, so that it is counted out exactly as it was counted in. */
-#include "dataplane/front/front_block.h"
+#include "dataplane/front/front_host.h"
 
 #include <stdlib.h>
 
@@ -49,8 +49,7 @@ void front_block_free(struct front_host *host, const void *block)
 {
 	if (!block)
 		return;
-	if (host)
-		front_room_count(host, head_of(block)->kind, -(int64_t)head_of(block)->size);
+	front_room_count(host, head_of(block)->kind, -(int64_t)head_of(block)->size);
 	free(head_of(block));
 }
 
@@ -81,8 +80,7 @@ void *front_block_of_wish(struct front_host *host, const struct front_wish *wish
 	if (!head)
 		return NULL;
 	*head = (struct head){ size, wish->kind };
-	if (host)
-		front_room_count(host, wish->kind, size);
+	front_room_count(host, wish->kind, size);
 	return head + 1;
 }
 

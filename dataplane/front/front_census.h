@@ -3,23 +3,7 @@
 #ifndef DATAPLANE_FRONT_FRONT_CENSUS_H
 #define DATAPLANE_FRONT_FRONT_CENSUS_H
 
-#include "dataplane/access/users.h"
-#include "dataplane/wire/node_address.h"
-
-#define FRONT_CENSUS_MS 1000u
-/* Clients that one census keeps. Beyond that, heavier ones displace lighter ones. */
-#define FRONT_CENSUS_CLIENTS 256u
-
-/* All connections that one host has to one protocol as one user. */
-struct front_client {
-	struct node_address address; /* has the port of the heaviest connection */
-	const char *protocol;        /* a constant; NULL: the row is free */
-	char user[USER_NAME_SIZE_MAX + 1];
-	uint32_t connection_count;
-	uint64_t requests; /* in a published census, those of one second */
-	uint64_t held_size;
-	uint64_t heaviest; /* the weight of that connection */
-};
+#include "dataplane/front/front.h"
 
 /* Thread safety: one core adds and publishes, and never waits. Any thread reads. */
 struct front_census;

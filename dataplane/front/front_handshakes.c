@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Connections come and go through epolls: a socket that is added to one reports at once that it can be written. */
-#include "dataplane/front/front_handshakes.h"
+#include "dataplane/front/front.h"
 
 #include <assert.h>
 #include <errno.h>

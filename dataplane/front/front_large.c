@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The budget of values that go ahead, and replies in pieces. */
-#include "dataplane/front/front_large.h"
+#include "dataplane/front/front_host.h"
 
 #include <string.h>
 #include <sys/param.h>

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Adds up what the fronts and workers have counted. */
-#include "dataplane/front/front_node.h"
+#include "dataplane/front/front.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
+#include "dataplane/front/front_host.h"
 
-void front_node_add_up(const struct front_node *node, enum front_dialect_index dialect,
-		       struct front_totals *totals)
+void front_node_add_up(const struct front_node *node, uint32_t dialect, struct front_totals *totals)
 {
 	struct front_counters counters = { 0 };
 
@@ -69,4 +69,28 @@ const char *front_client_text(struct node_address client, char text[FRONT_CLIENT
 	else
 		node_address_format(&client, text);
 	return text;
+}
+
+uint64_t front_node_started_ms(const struct front_node *node)
+{
+	return node->shared->started_ms;
+}
+
+uint64_t front_node_unix_ms(const struct front_node *node)
+{
+	return core_shared_unix_ms(node->shared, front_node_now_ms(node));
+}
+
+uint32_t front_node_value_size_max(const struct front_node *node)
+{
+	return RTE_MAX(node->shared->large_value_size_max, node->shared->value_size_max);
+}
+
+void front_node_reset_sums(struct front_node *node, uint32_t dialect)
+{
+	struct front_totals totals;
+
+	front_node_add_up(node, dialect, &totals);
+	for (uint32_t i = 0; i < FRONT_SUM_COUNT; i++)
+		__atomic_store_n(&node->sums_at_reset[i], totals.sums[i], __ATOMIC_RELAXED);
 }

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Holds the table of removals, which docs/reference/resp.md shows under "A refused write". */
-#include "dataplane/front/front_removal.h"
-
-#include "dataplane/front/front_session.h"
+#include "dataplane/front/front_host.h"
 
 /* For these reasons Godwit refuses a valid write, while a delete can still succeed. */
 #define LIMITS                                                                                     \
@@ -20,7 +18,7 @@ bool front_removes_key(const struct front_host *host, enum front_write write,
 	} reasons[FRONT_WRITE_KINDS] = {
 		[FRONT_WRITE_DEPENDS] = { 0, 0 },
 		[FRONT_WRITE_REPLACES] = { LIMITS, 0 },
-		[FRONT_WRITE_MEMCACHED_SET] = { LIMITS, LIMITS },
+		[FRONT_WRITE_PROMISES_MISS] = { LIMITS, LIMITS },
 	};
 
 	assert(write < FRONT_WRITE_KINDS && reason <= FRONT_REFUSAL_KINDS);

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The life of hosts and sessions, and the loop that lets a dialect take commands and tell replies. */
-#include "dataplane/front/front_session.h"
+#include "dataplane/front/front_host.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
 #include "dataplane/core/core_outbox.h"
-#include "dataplane/front/front_entry.h"
-#include "dataplane/front/front_node.h"
+#include "dataplane/front/front.h"
 
 static uint8_t pass_answer(void *context, struct core_question *question)
 {
@@ -21,11 +20,28 @@ static uint8_t pass_answer(void *context, struct core_question *question)
 	return asker->answered(asker, question);
 }
 
+static bool start_dialect(struct front_host *host, const struct front_dialect *dialect)
+{
+	host->states[dialect->index] = calloc(1, dialect->state_size);
+	if (!host->states[dialect->index])
+		return false;
+	host->pools.memory.has_stages |= dialect->builds_replies;
+	host->pools.memory.loan_size_max += dialect->loan_size_max;
+	if (dialect->turn) {
+		assert(!host->turn);
+		host->turn = dialect->turn;
+	}
+	if (dialect->start)
+		dialect->start(host);
+	return true;
+}
+
 int front_host_init(struct front_host *host, uint64_t seed)
 {
 	const struct core_shared *shared = host->core->shared;
 	const struct core_client_world world = core_client_world_of(host->core);
 
+	front_host_read_core(host);
 	front_pools_init(&host->pools);
 	host->entries = calloc(FRONT_ENTRIES_MAX, FRONT_ENTRY_SIZE);
 	host->partition_keys = calloc(shared->partition_count, sizeof(*host->partition_keys));
@@ -39,10 +55,9 @@ int front_host_init(struct front_host *host, uint64_t seed)
 	wire_partition_keys(host->partition_keys, shared->partition_count, shared->has_slots);
 	for (uint32_t i = 0; i < FRONT_DIALECTS; i++) {
 		const struct front_dialect *dialect = host->node->dialects[i];
-		int result = dialect && dialect->start ? dialect->start(host) : 0;
 
-		if (result != 0)
-			return result;
+		if (dialect && !start_dialect(host, dialect))
+			return -ENOMEM;
 	}
 	return host->wait_ms ? core_client_limit_wait(host->client, host->wait_ms) : 0;
 }
@@ -50,8 +65,9 @@ int front_host_init(struct front_host *host, uint64_t seed)
 void front_host_fini(struct front_host *host)
 {
 	for (uint32_t i = 0; i < FRONT_DIALECTS; i++) {
-		if (host->states[i])
+		if (host->states[i] && host->node->dialects[i]->stop)
 			host->node->dialects[i]->stop(host);
+		free(host->states[i]);
 	}
 	core_client_destroy(host->client);
 	free(host->scratch);
@@ -59,20 +75,37 @@ void front_host_fini(struct front_host *host)
 	free(host->entries);
 }
 
+/* Wakes the waiters that can have their memory or their time now. */
+static __rte_noinline void turn_pools(struct front_host *host)
+{
+	struct front_pools *pools = &host->pools;
+
+	front_waiters_drop_woken(host);
+	front_pools_renew_time(pools);
+	pools->is_busy = pools->waiter_count > 0 || pools->memory.silent_nodes != 0;
+	if (!pools->is_busy)
+		return;
+	front_memory_survey(host);
+	front_time_deal(host);
+	front_memory_deal(host);
+}
+
 void front_host_turn(struct front_host *host)
 {
 	front_host_move_values(host);
 	/* Sessions and the dialects' own work each get a share of time, so that neither starves the other. */
 	front_pools_renew_time(&host->pools);
-	for (uint32_t i = 0; i < FRONT_DIALECTS; i++) {
-		if (host->states[i])
-			host->node->dialects[i]->turn(host);
+	if (host->turn) {
+		const enum front_awaits awaits = host->turn(host);
+
+		host->is_starved = awaits != FRONT_AWAITS_EVENT;
+		host->needs_turn = awaits == FRONT_AWAITS_TURN;
 	}
 	core_client_poll(host->client);
 	if (core_client_open(host->client) > 0 || host->transfers.count > 0)
 		core_client_send(host->client, CORE_CLIENT_ALL);
 	if (unlikely(host->pools.is_busy))
-		front_pools_turn(host);
+		turn_pools(host);
 }
 
 uint64_t front_host_due_ms(const struct front_host *host)
@@ -115,11 +148,14 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 		}
 	}
 	for (;;) {
-		size_t taken = session->dialect->take(session, bytes + *done, size - *done);
+		const struct front_parsed parsed =
+			session->dialect->take(session, bytes + *done, size - *done);
+		const size_t taken = parsed.size;
 		uint32_t open_count = session->open_count;
 		uint32_t entry_count = session->entry_count;
 
 		*done += taken;
+		session->need = parsed.need;
 		/* Other workers get their share first, so that they wake up while this one executes its own. */
 		if (open_count >= FRONT_PIPELINE_MIN && taken > 0 && !session->host->is_gathering) {
 			core_client_send(session->host->client, CORE_CLIENT_WORKERS);
@@ -128,8 +164,13 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 		if (open_count > 0 &&
 		    !(session->host->is_gathering && open_count == 1 && *done == size))
 			core_client_send(session->host->client, CORE_CLIENT_SELF);
-		if (entry_count > 0 && !session->dialect->tell(session, output))
-			return false;
+		if (entry_count > 0) {
+			const enum front_awaits awaits = session->dialect->tell(session, output);
+
+			if (awaits == FRONT_AWAITS_OUTPUT)
+				return false;
+			session->is_starved = awaits == FRONT_AWAITS_OTHERS;
+		}
 		if (size - *done < session->need && !session->first)
 			return true;
 		if (taken == 0 && session->open_count >= open_count &&

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* While a pool is short, this takes it back from the connections that hold most of it without progress. */
-#include "dataplane/front/front_entry.h"
+#include "dataplane/front/front_host.h"
 #include "dataplane/front/front_state.h"
 
 #define SCAN_MS 50u
@@ -34,32 +34,6 @@ static uint64_t room_of(const struct connection *connection)
 static uint64_t entries_of(const struct connection *connection)
 {
 	return connection->session.entry_count;
-}
-
-static void close_for(struct front *front, struct connection *connection, const char *name)
-{
-	const struct linger reset = { .l_onoff = 1 };
-
-	/* After an orderly close, the kernel would keep the unread bytes for minutes, at the node's cost. */
-	if (!connection->is_writable)
-		setsockopt(connection->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
-	front_count(connection->session.counters, FRONT_COUNT_SLOW_KICKS);
-	front_note_refusal(&connection->session, FRONT_REFUSAL_SLOW, name, NULL);
-	front_connection_lose(front, connection);
-}
-
-#define BUFFERS "closed: it held unread replies or commands"
-
-bool front_stall_make_room(struct front *front, struct connection *connection, size_t size)
-{
-	struct connection *largest = connection; /* holds only its spool while it is served */
-
-	for (struct connection *other = front->open.oldest; other; other = other->younger) {
-		if (held_size_of(other) > held_size_of(largest))
-			largest = other;
-	}
-	close_for(front, held_size_of(largest) < size ? connection : largest, BUFFERS);
-	return !connection->is_lost;
 }
 
 /* ---- progress ---- */
@@ -137,9 +111,9 @@ static void relieve(struct front *front, struct shortage shortage)
 		    weight_of(front, connection, &shortage) <= weight_max / 2)
 			continue;
 		freed += shortage.held_by(connection);
-		close_for(front, connection, shortage.name);
+		front_connection_kick(front, connection, shortage.name);
 	}
-	close_for(front, heaviest, shortage.name); /* The log names the last one. */
+	front_connection_kick(front, heaviest, shortage.name); /* The log names the last one. */
 }
 
 /* ---- the pools ---- */
@@ -167,13 +141,13 @@ static void scan(struct front *front)
 		buffers.missing += INPUT_SIZE;
 	}
 	relieve(front, (struct shortage){ room_of, host->large_size_max,
-					  host->pools.wanted + host->pools.refused,
+					  host->pools.wanted + host->pools.memory.refused,
 					  "closed: it held memory for values in transit", NULL,
-					  host->pools.leader });
+					  host->pools.memory.leader });
 	relieve(front, (struct shortage){ entries_of, FRONT_ENTRIES_RESERVE, missing_entries(host),
 					  "closed: it held open commands", NULL, NULL });
 	relieve(front, buffers);
-	host->pools.refused = 0;
+	host->pools.memory.refused = 0;
 }
 
 /* Answers that cannot be told yet leave their parcels, which every request needs. They then count as bytes that wait for clients, as the
@@ -203,7 +177,7 @@ void front_stall_look(struct front *front)
 
 	free_parcels(front);
 	if (front->core->now_ms >= front->scanned_ms + SCAN_MS &&
-	    (host->pools.wanted + host->pools.refused + missing_entries(host) > 0 ||
+	    (host->pools.wanted + host->pools.memory.refused + missing_entries(host) > 0 ||
 	     front->has_unread_pipelines))
 		scan(front);
 }

@@ -12,7 +12,8 @@
 #include <sys/socket.h>
 
 #include "dataplane/front/front.h"
-#include "dataplane/front/front_handshakes.h"
+#include "dataplane/front/front_census.h"
+#include "dataplane/front/front_host.h"
 #include "dataplane/front/front_ring.h"
 
 /* Events of one call, and connections that a turn serves. */
@@ -159,7 +160,7 @@ static inline uint64_t tag(int fd, enum event_tag tag)
 
 /* The tag of a listener or an arrival has its dialect above the descriptor. */
 #define EVENT_DIALECT_SHIFT 40
-static inline uint64_t tag_with(int fd, enum event_tag kind, enum front_dialect_index dialect)
+static inline uint64_t tag_with(int fd, enum event_tag kind, uint32_t dialect)
 {
 	return (uint64_t)dialect << EVENT_DIALECT_SHIFT | tag(fd, kind);
 }
@@ -211,11 +212,6 @@ static inline uint64_t held_size_of(const struct connection *connection)
 /* To be called every STALL_LOOK_MS while the core is awake. */
 void front_stall_look(struct front *front);
 
-/* The buffers have no room for 'size' bytes of the connection that is being served, and these cannot wait. So the connection that holds
- * most is closed at once. False: it was this one.
- */
-bool front_stall_make_room(struct front *front, struct connection *connection, size_t size);
-
 /* ---- front_connection.c ---- */
 
 /* Notes the own address of a socket for "stats conns", and returns it. */
@@ -237,6 +233,11 @@ void front_connection_lose(struct front *front, struct connection *connection);
 
 /* Clients that send one command at a time share a lookup, so that their cache misses overlap: all are read first, then all are answered. */
 uint32_t front_connections_serve(struct front *front);
+
+#define BUFFERS "closed: it held unread replies or commands"
+
+/* Closes a connection that holds up other clients, and logs 'name' as the reason. */
+void front_connection_kick(struct front *front, struct connection *connection, const char *name);
 
 void front_connections_close(struct front *front);
 

@@ -1,16 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Joins the front's pool of memory to the transfers of the node's own client. */
-#include "dataplane/front/front_value.h"
-
-#include "dataplane/front/front_large.h"
+#include "dataplane/front/front_host.h"
 
 static enum front_verdict ask_pool(const struct front_value_user *user, struct front_place place,
 				   struct front_wish *wish)
 {
 	const struct front_session *session = user->entry ? user->entry->question.asker : NULL;
 
-	if (!user->host)
-		return FRONT_GO;
 	if (session ? session->first == user->entry : user->is_awaited)
 		return front_room_ask_for_value(user->host, place, wish);
 	if (session && !front_large_admit(user->entry, (uint32_t)wish->size))
@@ -71,12 +67,6 @@ void front_value_read(struct front_value *value, struct wire_outline outline,
 
 	value->wants_bytes = range.size > 0;
 	core_transfer_read(&value->parts, &get, &outline, range, deadline_ms);
-}
-
-void front_value_write(struct front_value *value, const struct wire_request_op *write,
-		       uint64_t deadline_ms)
-{
-	core_transfer_write(&value->parts, write, deadline_ms);
 }
 
 enum front_value_result front_value_result(const struct front_value *value)

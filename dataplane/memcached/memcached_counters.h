@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "dataplane/front/front_counters.h"
+#include "dataplane/front/front.h"
 
 /* X(CONSTANT, name, help): `stats` says "name", the node's counters and metrics "memcached_name". */
 #define MEMCACHED_COUNTERS(X)                                                                      \
@@ -30,6 +30,9 @@
 	X(TOUCH_MISSES, touch_misses, "keys to touch that were not there")                         \
 	X(STORE_TOO_LARGE, store_too_large, "values refused because they are too large")           \
 	X(STORE_NO_MEMORY, store_no_memory, "values refused because memory is full")
+
+/* The front knows this dialect, and its counters, by this index. */
+#define DIALECT_MEMCACHED 0u
 
 enum memcached_counter {
 #define MEMCACHED_COUNTER_ENUM(constant, name, help) MEMCACHED_COUNT_##constant,

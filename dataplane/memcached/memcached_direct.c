@@ -5,7 +5,6 @@
 #include "dataplane/memcached/memcached_direct.h"
 
 #include "dataplane/memcached/memcached_binary_reply.h"
-#include "dataplane/worker/direct_read.h"
 
 #define END "END\r\n"
 
@@ -52,7 +51,7 @@ static bool is_plain_read(const struct memcached_command *command)
 static void gather(struct memcached_session *session, struct group *group, const uint8_t *bytes,
 		   size_t size, size_t at)
 {
-	const struct core *core = session->front.host->core;
+	const struct front_host *host = session->front.host;
 	struct memcached_parser *parser = &session->parser;
 	const struct memcached_place before = parser->place;
 
@@ -64,9 +63,8 @@ static void gather(struct memcached_session *session, struct group *group, const
 		if (!is_plain_read(&command) ||
 		    (group->user &&
 		     !user_may_use_key(group->user, USER_READ, command.key, command.key_size)) ||
-		    !direct_read_add(
-			    core, &group->batch, command.key, command.key_size,
-			    core_partition_of(core->shared, command.key, command.key_size)))
+		    !front_read_add(host, &group->batch, command.key, command.key_size,
+				    front_partition_of(host, command.key, command.key_size)))
 			break;
 		read->input_end = at;
 		read->place = parser->place;
@@ -82,8 +80,8 @@ static bool join_parts(const struct front_host *host, const struct shard_batch *
 	const struct item *item = batch->items[i];
 
 	return !item || likely(!item_is_manifest(item)) ||
-	       (key_walk_value_size(item) <= host->core->shared->value_size_max &&
-		direct_read_parts(host->core, batch, i, host->scratch));
+	       (key_walk_value_size(item) <= host->value_size_max &&
+		front_read_parts(host, batch, i, host->scratch));
 }
 
 static void write_reply(struct front_session *front, const struct read *read,
@@ -105,7 +103,8 @@ static void write_reply(struct front_session *front, const struct read *read,
 				   : memcached_reply_write(begin, &read->form, &answer);
 	if (read->ends_line)
 		end = mempcpy(end, END, strlen(END));
-	front->gathered = read->place.has_keys ? front->gathered + (size_t)(end - begin) : 0;
+	front_session_hold_back(front,
+				read->place.has_keys ? front->gathered + (size_t)(end - begin) : 0);
 	output->used += (size_t)(end - begin);
 }
 
@@ -113,8 +112,8 @@ static void write_reply(struct front_session *front, const struct read *read,
 static uint32_t answer_group(struct front_session *front, struct group *group,
 			     struct front_output *output)
 {
-	const uint32_t readable = direct_read(front->host->core, &group->batch);
-	const size_t room_min = front_output_size_min(front->host);
+	const uint32_t readable = front_read(front->host, &group->batch);
+	const size_t room_min = front->host->output_size_min;
 	uint32_t count = 0, misses;
 
 	for (; count < readable && output->used + room_min <= output->size &&
@@ -122,11 +121,11 @@ static uint32_t answer_group(struct front_session *front, struct group *group,
 	     count++)
 		write_reply(front, &group->reads[count], &group->batch.keys[count],
 			    group->batch.items[count], output);
-	misses = direct_read_count(front->host->core, &group->batch, count);
+	misses = front_read_count(front->host, &group->batch, count);
 	front_count_add(front->counters, MEMCACHED_COUNT_CMD_GET, count);
 	front_count_add(front->counters, MEMCACHED_COUNT_GET_HITS, count - misses);
 	front_count_add(front->counters, MEMCACHED_COUNT_GET_MISSES, misses);
-	front->request_count += count;
+	front_session_count(front, count);
 	return count;
 }
 

@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_DIRECT_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_DIRECT_H
 
-#include "dataplane/memcached/memcached_session.h"
+#include "dataplane/memcached/memcached_state.h"
 
 /* This is read_directly() of struct front_dialect. */
 size_t memcached_direct_read(struct front_session *front, const uint8_t *bytes, size_t size,

@@ -66,31 +66,6 @@ void memcached_entries_forget(struct front_session *front)
 
 /* ---- answers ---- */
 
-enum memcached_result memcached_result_of_status(uint8_t status)
-{
-	switch (status) {
-	case WIRE_OK:
-	case CORE_STATUS_IN_PARTS:
-		return MEMCACHED_DONE;
-	case WIRE_NOT_FOUND:
-		return MEMCACHED_ABSENT;
-	case WIRE_EXISTS_ALREADY:
-		return MEMCACHED_PRESENT;
-	case WIRE_VERSION_MISMATCH:
-		return MEMCACHED_CHANGED;
-	case WIRE_NOT_A_NUMBER:
-		return MEMCACHED_NO_NUMBER;
-	case WIRE_TOO_LARGE:
-		return MEMCACHED_TOO_LARGE;
-	case WIRE_NO_SPACE:
-		return MEMCACHED_NO_MEMORY;
-	case WIRE_TOO_FEW_COPIES:
-		return MEMCACHED_TOO_FEW_COPIES;
-	default:
-		return MEMCACHED_REFUSED;
-	}
-}
-
 /* Of an item that expires at once another operation tells what became of it. */
 static enum memcached_result result_of_expired(const struct memcached_form *form,
 					       enum memcached_result result)
@@ -166,31 +141,6 @@ static enum memcached_result result_in_cache(const struct memcached_entry *entry
 	}
 }
 
-static enum front_refusal_kind reason_of(enum memcached_result result)
-{
-	switch (result) {
-	case MEMCACHED_TOO_LARGE:
-		return FRONT_REFUSAL_TOO_LARGE;
-	case MEMCACHED_NO_MEMORY:
-		return FRONT_REFUSAL_NO_MEMORY;
-	case MEMCACHED_NO_NUMBER:
-	case MEMCACHED_BAD_DATA:
-		return FRONT_REFUSAL_COMMAND;
-	default:
-		return FRONT_REFUSAL_CLUSTER;
-	}
-}
-
-bool memcached_removes_key(const struct memcached_session *session, uint8_t verb, bool has_cas,
-			   enum memcached_result result)
-{
-	enum front_write write = FRONT_WRITE_DEPENDS;
-
-	if (verb == MEMCACHED_SET && !has_cas)
-		write = FRONT_WRITE_MEMCACHED_SET;
-	return front_removes_key(session->front.host, write, reason_of(result));
-}
-
 /* Whether the owner has refused the entry's write, and its key is to be deleted next. */
 static bool is_to_remove(struct memcached_entry *entry)
 {
@@ -233,23 +183,24 @@ static bool lacks_value(const struct memcached_entry *entry)
 static uint8_t find_large(struct memcached_entry *entry)
 {
 	const struct wire_reply_op *reply = &entry->front.question.reply;
+	bool is_large = false;
 
 	if (!is_read(entry) || entry->front.is_large ||
 	    entry->front.question.outcome != CORE_ANSWERED)
 		return 0;
 	if (reply->opcode == WIRE_TOUCH) {
-		entry->front.is_large = reply->status == WIRE_OK || reply->status == WIRE_NO_SPACE;
+		is_large = reply->status == WIRE_OK || reply->status == WIRE_NO_SPACE;
 	} else if (reply->status == CORE_STATUS_IN_PARTS) {
 		if (reply->opcode == WIRE_GET_AND_TOUCH)
 			return WIRE_TOUCH;
-		entry->front.is_large = true;
+		is_large = true;
 	} else if (reply->status == WIRE_OK) {
-		entry->front.is_large =
-			reply->opcode == WIRE_META
-				? lacks_value(entry)
-				: entry->removes_after || memcached_entry_has_to_claim(entry);
+		is_large = reply->opcode == WIRE_META
+				   ? lacks_value(entry)
+				   : entry->removes_after || memcached_entry_has_to_claim(entry);
 	}
-	memcached_session_of(entry)->front.large_count += entry->front.is_large;
+	if (is_large)
+		front_entry_mark_large(&entry->front);
 	return 0;
 }
 
@@ -259,8 +210,7 @@ static void find_large_result(struct memcached_entry *entry)
 	if (entry->front.is_large || entry->front.question.outcome != CORE_ANSWERED ||
 	    entry->front.question.reply.status != CORE_STATUS_OUTGROWN)
 		return;
-	entry->front.is_large = true;
-	memcached_session_of(entry)->front.large_count++;
+	front_entry_mark_large(&entry->front);
 }
 
 uint8_t memcached_entry_done(void *context, struct core_question *question)
@@ -312,7 +262,7 @@ static void read_answer(const struct memcached_session *session,
 	answer->result = (uint8_t)result_of(entry);
 	if (unlikely(answer->result == MEMCACHED_NOT_YET || answer->result == MEMCACHED_UNKNOWN)) {
 		front_count(session->front.counters, MEMCACHED_COUNT_UNANSWERED);
-		if (session->front.host->core->route->is_cache)
+		if (front_route(session->front.host)->is_cache)
 			answer->result = (uint8_t)result_in_cache(entry, answer->result);
 	}
 	answer->ttl_s = session->aside_ttl_s;
@@ -356,8 +306,8 @@ static void count_error(struct memcached_session *session, uint8_t verb, uint8_t
 		front_count(session->front.counters, MEMCACHED_COUNT_STORE_TOO_LARGE);
 	else if (result == MEMCACHED_NO_MEMORY)
 		front_count(session->front.counters, MEMCACHED_COUNT_STORE_NO_MEMORY);
-	front_count_refusal(&session->front, reason_of(result), memcached_reply_error(result),
-			    verb_names[verb]);
+	front_count_refusal(&session->front, memcached_reason_of(result),
+			    memcached_reply_error(result), verb_names[verb]);
 }
 
 static void count_hit(struct front_counters *counters, uint8_t result, enum memcached_counter hits,
@@ -438,7 +388,7 @@ static void break_reply(struct memcached_session *session, struct front_output *
 			const char *error)
 {
 	output->used -= session->front.gathered;
-	session->front.gathered = 0;
+	front_session_hold_back(&session->front, 0);
 	write_text(output, error);
 }
 
@@ -447,7 +397,7 @@ static void end_keys(struct memcached_session *session, struct front_output *out
 	if (likely(!session->is_broken))
 		write_text(output, "END\r\n");
 	session->is_broken = false;
-	session->front.gathered = 0;
+	front_session_hold_back(&session->front, 0);
 }
 
 static void tell_key(struct memcached_session *session, const struct memcached_entry *entry,
@@ -467,7 +417,7 @@ static void tell_key(struct memcached_session *session, const struct memcached_e
 		size_t size = (size_t)(memcached_reply_write(at, &entry->form, &answer) - at);
 
 		output->used += size;
-		session->front.gathered += size;
+		front_session_hold_back(&session->front, session->front.gathered + size);
 	}
 	if (entry->ends_line && likely(!entry->front.is_large))
 		end_keys(session, output);
@@ -676,7 +626,7 @@ static void tell_list(struct memcached_session *session, struct front_output *ou
 	static_assert(MEMCACHED_LISTING_ROOM_MIN <= FRONT_PAGE_SIZE_MAX, "there is room");
 	if (!front_time_ask(front, front_place_of_entry(front)))
 		return;
-	end = memcached_listing_write(&session->listing, front->host->core, at,
+	end = memcached_listing_write(&session->listing, front->host, at,
 				      output->bytes + output->size);
 	output->used += (size_t)(end - at);
 	front_time_count(front, core_clock_read_ns(CLOCK_MONOTONIC) - began_ns);
@@ -746,10 +696,19 @@ static bool is_due(struct memcached_session *session)
 	return !has_operation(entry) || entry->front.question.outcome != CORE_OPEN;
 }
 
-bool memcached_entries_tell(struct front_session *front, struct front_output *output)
+/* Returns what the transfers that have just run are waiting for. */
+static enum front_awaits awaited_by(struct memcached_session *session)
+{
+	if (likely(!session->is_starved))
+		return FRONT_AWAITS_EVENT;
+	session->is_starved = false;
+	return FRONT_AWAITS_OTHERS;
+}
+
+enum front_awaits memcached_entries_tell(struct front_session *front, struct front_output *output)
 {
 	struct memcached_session *session = (struct memcached_session *)front;
-	size_t size_min = front_output_size_min(session->front.host);
+	size_t size_min = session->front.host->output_size_min;
 
 	while (session->front.first) {
 		struct memcached_entry *entry = memcached_entry_of(session->front.first);
@@ -757,28 +716,28 @@ bool memcached_entries_tell(struct front_session *front, struct front_output *ou
 		if (!is_due(session)) {
 			if (unlikely(front->large_count > 0))
 				memcached_transfers_run_ahead(front);
-			return true;
+			return awaited_by(session);
 		}
 		if (unlikely(output->size - output->used < size_min))
-			return false;
+			return FRONT_AWAITS_OUTPUT;
 		if (likely(!entry->front.is_large))
 			tell(session, entry, output);
 		else if (!tell_large(session, entry, output))
-			return false;
+			return FRONT_AWAITS_OUTPUT;
 		if (unlikely(entry->kind == ENTRY_LIST) && session->listing.is_open) {
 			if (front->waiter)
-				return true;
+				return FRONT_AWAITS_EVENT;
 			continue;
 		}
 		remove_first(front);
 	}
-	return true;
+	return FRONT_AWAITS_EVENT;
 }
 
-void memcached_entries_settle(struct front_session *front, struct front_output *output)
+enum front_awaits memcached_entries_settle(struct front_session *front, struct front_output *output)
 {
 	struct memcached_session *session = (struct memcached_session *)front;
-	size_t size_min = front_output_size_min(front->host);
+	size_t size_min = front->host->output_size_min;
 	struct memcached_entry *entry;
 
 	while ((entry = memcached_entry_of(front->first)) && !entry->front.is_large &&
@@ -787,8 +746,8 @@ void memcached_entries_settle(struct front_session *front, struct front_output *
 		tell(session, entry, output);
 		remove_first(front);
 	}
-	front->gathered = 0;
-	front->is_starved = false;
+	front_session_hold_back(front, 0);
 	if (entry && entry->transfer)
 		memcached_transfer_run(entry);
+	return awaited_by(session);
 }

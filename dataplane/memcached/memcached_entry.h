@@ -3,108 +3,18 @@
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_ENTRY_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_ENTRY_H
 
-#include "dataplane/front/front_entry.h"
-#include "dataplane/front/front_removal.h"
-#include "dataplane/memcached/memcached_session.h"
-#include "dataplane/wire/wire_meta.h"
-
-struct memcached_transfer;
-
-enum memcached_entry_kind {
-	/* With an operation. */
-	ENTRY_REPLY,  /* its answer is the reply */
-	ENTRY_KEY,    /* is a part of the reply to get */
-	ENTRY_TTL,    /* is told by the next entry */
-	ENTRY_SILENT, /* is nothing, unless it went wrong: then it is the next ENTRY_RESULT's */
-	/* Without. */
-	ENTRY_RESULT, /* the reply is by 'refusal' */
-	ENTRY_TEXT,
-	ENTRY_KEYS_END,
-	ENTRY_STATS,
-	ENTRY_SERVERS,
-	ENTRY_LIST, /* the session's */
-};
-
-struct memcached_entry {
-	struct front_entry front; /* the value of a large one comes or goes by 'transfer' */
-	const char *text;
-	uint8_t kind; /* enum memcached_entry_kind */
-	uint8_t refusal; /* enum memcached_result that is told, whatever the operation was answered; DONE = none */
-	uint8_t refusal_kind; /* of ENTRY_TEXT: the command's */
-	uint8_t refused_verb; /* likewise */
-	bool is_over;
-	bool creates;       /* mg has N */
-	bool removes_after; /* a read with a time that is past */
-	bool ends_line;
-	bool breaks_reply;
-	bool knows_ttl;      /* 'ttl_s' is told of an item that is there, not what it had left */
-	uint32_t value_size; /* of the command */
-	uint64_t cas;        /* of the command */
-	int64_t ttl_s;
-	int64_t initial_ttl_s;               /* is told of an item that the command makes */
-	struct memcached_transfer *transfer; /* NULL: has not begun */
-	struct memcached_form form;
-};
-
-static_assert(sizeof(struct memcached_entry) <= FRONT_ENTRY_SIZE, "it fits its place");
-static_assert(MEMCACHED_REPLY_SIZE_MAX <= FRONT_REPLY_SIZE_MAX,
-	      "the front leaves room for a reply");
-
-static inline struct memcached_entry *memcached_entry_of(struct front_entry *entry)
-{
-	return (struct memcached_entry *)entry;
-}
-
-static inline struct memcached_session *memcached_session_of(const struct memcached_entry *entry)
-{
-	return entry->front.question.asker;
-}
-
-static inline bool memcached_entry_extends(const struct memcached_entry *entry)
-{
-	return memcached_verb_extends(entry->form.verb);
-}
-
-/* What t tells of an item that had so long left, or WIRE_META_NEVER. */
-static inline int64_t memcached_entry_ttl_s(const struct memcached_entry *entry, uint32_t left_s)
-{
-	if (entry->knows_ttl)
-		return entry->ttl_s;
-	return left_s == WIRE_META_NEVER ? -1 : (int64_t)left_s;
-}
-
-/* Whether the reply to a read has the value. */
-static inline bool memcached_form_wants_value(const struct memcached_form *form)
-{
-	return form->is_meta ? form->meta.wants_value : form->verb == MEMCACHED_GET;
-}
-
-/* Whether a plain GET has found a stale item that nobody was told to renew, for an mg: then the owner has to choose. */
-static inline bool memcached_entry_has_to_claim(const struct memcached_entry *entry)
-{
-	const struct wire_reply_op *reply = &entry->front.question.reply;
-
-	return (reply->flags & (WIRE_REPLY_STALE | WIRE_REPLY_TAKEN)) == WIRE_REPLY_STALE &&
-	       reply->opcode == WIRE_GET && entry->form.is_meta &&
-	       entry->form.verb == MEMCACHED_GET;
-}
+#include "dataplane/memcached/memcached_state.h"
 
 /* Adds the last entry; there is one free. */
 struct memcached_entry *memcached_entry_add(struct memcached_session *session,
 					    enum memcached_entry_kind kind,
 					    const struct memcached_command *command);
 
-/* What an operation's status tells the client. */
-enum memcached_result memcached_result_of_status(uint8_t status);
-
-/* Whether a command with this enum memcached_verb removes its key after that result. */
-bool memcached_removes_key(const struct memcached_session *session, uint8_t verb, bool has_cas,
-			   enum memcached_result result);
-
 /* These are answered(), tell(), settle() and close() of struct front_dialect. */
 uint8_t memcached_entry_done(void *context, struct core_question *question);
-bool memcached_entries_tell(struct front_session *front, struct front_output *output);
-void memcached_entries_settle(struct front_session *front, struct front_output *output);
+enum front_awaits memcached_entries_tell(struct front_session *front, struct front_output *output);
+enum front_awaits memcached_entries_settle(struct front_session *front,
+					   struct front_output *output);
 void memcached_entries_forget(struct front_session *front);
 
 #endif

@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "dataplane/core/core_time.h"
+#include "dataplane/front/front_dialect.h"
 #include "dataplane/memcached/memcached_base64.h"
 #include "dataplane/memcached/memcached_command.h"
 #include "dataplane/memcached/memcached_number.h"
@@ -46,11 +46,11 @@ static bool is_word(const struct item *item)
 }
 
 /* Unix time; 0 = never. */
-static uint64_t expiry_s(const struct core *core, const struct item *item)
+static uint64_t expiry_s(const struct front_host *host, const struct item *item)
 {
 	if (!item_has_expiry(item))
 		return 0;
-	return (item_expires_at_ms(item) - core_item_ms(core) + core_time_calendar_ms(core) + 999) /
+	return (item_expires_at_ms(item) - front_item_ms(host) + front_calendar_ms(host) + 999) /
 	       1000;
 }
 
@@ -96,24 +96,22 @@ static const struct {
 	[MEMCACHED_LIST_CACHEDUMP] = { write_cachedump, "END\r\n" },
 };
 
-static uint8_t *write_items(struct memcached_listing *listing, const struct core *core, uint8_t *at,
-			    const uint8_t *end)
+static uint8_t *write_items(struct memcached_listing *listing, const struct front_host *host,
+			    uint8_t *at, const uint8_t *end)
 {
 	uint32_t partition = listing->cursor.partition;
-	const struct core *owner = core->shared->cores[core->shared->worker_of[partition]];
 	const struct item *items[GROUP];
 	struct key_walk walk;
 
-	key_walk_open(&walk, shard_partition(owner->shard, partition),
-		      core->route->epochs[partition], &listing->cursor, MEMCACHED_LISTING_SLOTS_MAX,
-		      core_item_ms(core));
+	key_walk_open(&walk, front_partition(host, partition), front_route(host)->epochs[partition],
+		      &listing->cursor, MEMCACHED_LISTING_SLOTS_MAX, front_item_ms(host));
 	while (!key_walk_is_over(&walk) && (size_t)(end - at) >= GROUP_SIZE_MAX) {
 		uint32_t count = key_walk_next(&walk, items, GROUP);
 
 		for (uint32_t i = 0; i < count && listing->left > 0; i++) {
 			const uint8_t *before = at;
 
-			at = forms[listing->form].write(at, items[i], expiry_s(core, items[i]));
+			at = forms[listing->form].write(at, items[i], expiry_s(host, items[i]));
 			listing->left -= at != before;
 		}
 	}
@@ -121,15 +119,16 @@ static uint8_t *write_items(struct memcached_listing *listing, const struct core
 	return at;
 }
 
-uint8_t *memcached_listing_write(struct memcached_listing *listing, const struct core *core,
+uint8_t *memcached_listing_write(struct memcached_listing *listing, const struct front_host *host,
 				 uint8_t *at, const uint8_t *end)
 {
 	struct key_cursor *cursor = &listing->cursor;
-	uint32_t partition_count = core->shared->partition_count;
+	uint32_t partition_count = host->partition_count;
 
-	while (cursor->partition < partition_count && !route_is_own(core->route, cursor->partition))
+	while (cursor->partition < partition_count &&
+	       !route_is_own(front_route(host), cursor->partition))
 		*cursor = (struct key_cursor){ .partition = cursor->partition + 1 };
 	listing->is_open = cursor->partition < partition_count && listing->left > 0;
-	return listing->is_open ? write_items(listing, core, at, end)
+	return listing->is_open ? write_items(listing, host, at, end)
 				: memcached_write_text(at, forms[listing->form].end);
 }

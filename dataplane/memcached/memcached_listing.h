@@ -3,8 +3,8 @@
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_LISTING_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_LISTING_H
 
+#include "dataplane/front/front_dialect.h"
 #include "dataplane/worker/key_walk.h"
-#include "dataplane/core/core_state.h"
 
 /* Slots that one piece passes at most, and bytes of room that it needs. */
 #define MEMCACHED_LISTING_SLOTS_MAX 256u
@@ -18,7 +18,7 @@ struct memcached_listing {
 };
 
 /* Writes the next piece between 'at' and 'end'; returns the byte behind it. The last piece clears 'is_open'. In a turn of 'core'. */
-uint8_t *memcached_listing_write(struct memcached_listing *listing, const struct core *core,
+uint8_t *memcached_listing_write(struct memcached_listing *listing, const struct front_host *host,
 				 uint8_t *at, const uint8_t *end);
 
 #endif

@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_LOGIN_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_LOGIN_H
 
-#include "dataplane/memcached/memcached_session.h"
+#include "dataplane/memcached/memcached_state.h"
 
 /* Judges a command by the session's user; 'command' becomes the answer, unless it is allowed.
  *

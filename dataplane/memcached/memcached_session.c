@@ -5,8 +5,7 @@
 #include <rte_branch_prediction.h>
 #include <sys/param.h>
 
-#include "dataplane/core/core_time.h"
-#include "dataplane/front/front_large.h"
+#include "dataplane/front/front_dialect.h"
 #include "dataplane/memcached/memcached_direct.h"
 #include "dataplane/memcached/memcached_entry.h"
 #include "dataplane/memcached/memcached_expiry.h"
@@ -50,8 +49,7 @@ static struct question question_of(const struct memcached_command *command, uint
 /* Returns the expiry by the item clock if the client gave a date, and otherwise 0. */
 static uint64_t date_of(const struct memcached_session *session, struct memcached_expiry expiry)
 {
-	return expiry.until_date_ms ? core_item_ms(session->front.host->core) + expiry.until_date_ms
-				    : 0;
+	return expiry.until_date_ms ? front_item_ms(session->front.host) + expiry.until_date_ms : 0;
 }
 
 static void set_expiry(const struct memcached_session *session, struct wire_request_op *op,
@@ -67,7 +65,7 @@ static void set_expiry(const struct memcached_session *session, struct wire_requ
 
 static struct memcached_expiry expiry_of(const struct memcached_session *session, int64_t said)
 {
-	uint64_t now_ms = core_time_calendar_ms(session->front.host->core);
+	uint64_t now_ms = front_calendar_ms(session->front.host);
 
 	return session->parser.dialect == MEMCACHED_DIALECT_BINARY
 		       ? memcached_expiry_of_seconds(said, now_ms)
@@ -277,13 +275,13 @@ static bool stores_stamp(const struct memcached_command *command)
 static bool is_storable(const struct memcached_session *session,
 			const struct memcached_command *command)
 {
-	const struct core_shared *shared = session->front.host->core->shared;
+	const struct front_host *host = session->front.host;
 	/* with a version, a time to live and client flags */
 	uint32_t size = WIRE_HEADER_SIZE + WIRE_REQUEST_OP_SIZE + 8 + 4 + 4 + command->key_size +
 			(stores_stamp(command) ? WIRE_META_SIZE : 0);
 
 	return !command->is_too_large &&
-	       command->value_size + (command->client_flags ? 4 : 0) <= shared->value_size_max &&
+	       command->value_size + (command->client_flags ? 4 : 0) <= host->value_size_max &&
 	       size + command->value_size <= core_client_datagram_size(session->front.host->client);
 }
 
@@ -291,7 +289,7 @@ static bool is_storable(const struct memcached_session *session,
 static bool is_divisible(const struct memcached_session *session,
 			 const struct memcached_command *command)
 {
-	return command->value_size <= session->front.host->core->shared->large_value_size_max;
+	return command->value_size <= session->front.host->large_value_size_max;
 }
 
 static uint8_t opcode_of(const struct memcached_command *command)
@@ -504,7 +502,7 @@ static bool act_flush(struct memcached_session *session, const struct memcached_
 		front_note_flush(&session->front, "flush_all");
 	if (command->expiry > 0)
 		delay = expiry_of(session, command->expiry);
-	for (; session->step < host->core->shared->partition_count; session->step++) {
+	for (; session->step < host->partition_count; session->step++) {
 		struct question question = question_of(command, WIRE_FLUSH);
 
 		if (host->free_count < (session->front.first ? FRONT_ENTRIES_RESERVE : 2))
@@ -571,7 +569,7 @@ static bool act_quit(struct memcached_session *session, const struct memcached_c
 			command->refused_verb;
 	else if (command->text)
 		front_count_refusal(&session->front, FRONT_REFUSAL_COMMAND, command->text, NULL);
-	session->front.is_over = true;
+	front_session_end(&session->front);
 	return true;
 }
 
@@ -632,7 +630,7 @@ static bool act(struct memcached_session *session, struct memcached_command *com
 	if (!acts[command->verb](session, command))
 		return false;
 	session->step = 0;
-	session->front.request_count++;
+	front_session_count(&session->front, 1);
 	return true;
 }
 
@@ -669,13 +667,12 @@ static size_t take_commands(struct memcached_session *session, const uint8_t *by
 
 /* ---- the dialect ---- */
 
-static size_t take(struct front_session *front, const uint8_t *bytes, size_t size)
+static struct front_parsed take(struct front_session *front, const uint8_t *bytes, size_t size)
 {
 	struct memcached_session *session = (struct memcached_session *)front;
 	size_t done = take_commands(session, bytes, size);
 
-	front->need = MAX(session->parser.need, 1);
-	return done;
+	return (struct front_parsed){ done, MAX(session->parser.need, 1) };
 }
 
 static void open_session(struct front_session *front)
@@ -685,7 +682,7 @@ static void open_session(struct front_session *front)
 	session->stats = memcached_stats_write;
 	session->aside_ttl_s = -1;
 	memcached_parser_init(&session->parser, front->host->line_size_max,
-			      front->host->core->shared->value_size_max);
+			      front->host->value_size_max);
 }
 
 static bool is_filling(const struct front_session *front)
@@ -697,11 +694,12 @@ static bool is_filling(const struct front_session *front)
 
 const struct front_dialect memcached_dialect = {
 	.name = "memcached",
-	.index = FRONT_MEMCACHED,
-	.variant = FRONT_MEMCACHED,
+	.index = DIALECT_MEMCACHED,
+	.variant = DIALECT_MEMCACHED,
 	.too_many = "ERROR Too many open connections\r\n",
 	.fenced = "SERVER_ERROR " FRONT_FENCED_TEXT "\r\n",
 	.session_size = sizeof(struct memcached_session),
+	.state_size = sizeof(struct memcached_host),
 	.open = open_session,
 	.close = memcached_entries_forget,
 	.take = take,

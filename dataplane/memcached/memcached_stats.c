@@ -43,22 +43,12 @@ static void say_number(struct page *page, const char *name, uint64_t number)
 /* Since "stats reset". Another thread may reset meanwhile, at higher sums. */
 static void add_up(const struct front_node *node, struct front_totals *totals)
 {
-	front_node_add_up(node, FRONT_MEMCACHED, totals);
+	front_node_add_up(node, DIALECT_MEMCACHED, totals);
 	for (uint32_t i = 0; i < FRONT_SUM_COUNT; i++) {
 		uint64_t before = __atomic_load_n(&node->sums_at_reset[i], __ATOMIC_RELAXED);
 
 		totals->sums[i] -= before < totals->sums[i] ? before : totals->sums[i];
 	}
-}
-
-/* The counters themselves go on, for /metrics. */
-static void reset(struct front_node *node)
-{
-	struct front_totals totals;
-
-	front_node_add_up(node, FRONT_MEMCACHED, &totals);
-	for (uint32_t i = 0; i < FRONT_SUM_COUNT; i++)
-		__atomic_store_n(&node->sums_at_reset[i], totals.sums[i], __ATOMIC_RELAXED);
 }
 
 static void say_process(struct page *page, const struct front_node *node)
@@ -67,8 +57,8 @@ static void say_process(struct page *page, const struct front_node *node)
 
 	getrusage(RUSAGE_SELF, &usage);
 	say_number(page, "pid", (uint64_t)getpid());
-	say_number(page, "uptime", (front_node_now_ms(node) - node->shared->started_ms) / 1000);
-	say_number(page, "time", core_shared_unix_ms(node->shared, front_node_now_ms(node)) / 1000);
+	say_number(page, "uptime", (front_node_now_ms(node) - front_node_started_ms(node)) / 1000);
+	say_number(page, "time", front_node_unix_ms(node) / 1000);
 	say(page, "version", "%s", MEMCACHED_VERSION);
 	say(page, "godwit_version", "%s", GODWIT_VERSION);
 	say_number(page, "pointer_size", 8 * sizeof(void *));
@@ -145,10 +135,7 @@ static void say_settings(struct page *page, const struct front_node *node)
 	say_number(page, "tcp_backlog", settings->backlog);
 	say_number(page, "num_threads", node->front_count);
 	say_number(page, "idle_timeout", node->limits.idle_ms / 1000);
-	say_number(page, "item_size_max",
-		   node->shared->large_value_size_max > node->shared->value_size_max
-			   ? node->shared->large_value_size_max
-			   : node->shared->value_size_max);
+	say_number(page, "item_size_max", front_node_value_size_max(node));
 	say(page, "cas_enabled", "yes");
 	say(page, "flush_enabled", "%s", settings->forbids_flush ? "no" : "yes");
 	say(page, "dump_enabled", "%s", settings->forbids_listing ? "no" : "yes");
@@ -269,7 +256,7 @@ uint8_t *memcached_stats_write(struct front_node *node, const char *argument, ui
 	struct page page = { at, at + FRONT_PAGE_SIZE_MAX };
 
 	if (begins(argument, "reset"))
-		reset(node);
+		front_node_reset_sums(node, DIALECT_MEMCACHED);
 	for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
 		if (!begins(argument, pages[i].argument))
 			continue;
@@ -285,7 +272,7 @@ uint8_t *memcached_servers_write(const struct front_node *node, struct node_addr
 				 uint8_t *at)
 {
 	char body[FRONT_SERVERS_SIZE + 32], address[FRONT_CLIENT_TEXT_SIZE];
-	uint64_t version = node->shared->started_ms / 1000;
+	uint64_t version = front_node_started_ms(node) / 1000;
 	int size;
 
 	node_address_format_host(&asked, address);

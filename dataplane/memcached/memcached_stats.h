@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_STATS_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_STATS_H
 
-#include "dataplane/front/front.h"
+#include "dataplane/front/front_dialect.h"
 
 /* Writes what "stats ARGUMENT" answers, in at most FRONT_PAGE_SIZE_MAX bytes and a last line. Returns the byte behind it. */
 uint8_t *memcached_stats_write(struct front_node *node, const char *argument, uint8_t *at);

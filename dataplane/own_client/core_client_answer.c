@@ -7,16 +7,17 @@
 #include <sys/param.h>
 
 #include "dataplane/core/request_local.h"
-#include "dataplane/wire/wire_meta.h"
-#include "dataplane/wire/wire_opcode.h"
-#include "dataplane/wire/wire_partition.h"
-#include "dataplane/wire/wire_part.h"
-#include "dataplane/wire/wire_recall.h"
-#include "dataplane/wire/wire_terms.h"
 #include "dataplane/own_client/core_client_ask.h"
+#include "dataplane/own_client/core_client_deadline.h"
 #include "dataplane/own_client/core_client_near.h"
 #include "dataplane/own_client/core_client_pace.h"
 #include "dataplane/own_client/core_client_probe.h"
+#include "dataplane/wire/wire_meta.h"
+#include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_part.h"
+#include "dataplane/wire/wire_partition.h"
+#include "dataplane/wire/wire_recall.h"
+#include "dataplane/wire/wire_terms.h"
 #include "dataplane/worker/request_forward.h"
 
 /* Refused by a node that is not the owner, or not any more: who is it will be known soon. */
@@ -82,29 +83,14 @@ static bool has_owner(const struct core_client *client, const struct core_questi
 	       (node == route->self || request_forward_reaches(&route->peers[node]));
 }
 
-/* Its owner lives, and puts it off. Those who reserve a key take turns as uploads do, so they may exceed a limited wait. */
-static void note_sign(const struct core_client *client, struct core_question *question)
-{
-	if (is_put_off_by_reservation(question) && !(question->marks & CORE_MARK_MET_RESERVATION)) {
-		question->marks |= CORE_MARK_MET_RESERVATION;
-		if (wire_terms_reserve(question->parcel->terms) && client->wait_ms != 0 &&
-		    question->end_ms != 0)
-			question->end_ms = core_client_now_ms(client) + CORE_CLIENT_DEADLINE_MS;
-	}
-	question->deadline_ms = MIN(
-		core_client_now_ms(client) +
-			core_client_silence_ms(client, core_client_partition_of(client, question)),
-		question->end_ms);
-}
-
 /* Put off or refused: not executed. */
 static void take_refusal(struct core_client *client, struct core_question *question,
-			 uint64_t wait_ms)
+			 uint64_t delay_ms)
 {
-	if (core_client_is_late(client, question, core_client_now_ms(client) + wait_ms))
+	if (core_client_is_late(client, question, core_client_now_ms(client) + delay_ms))
 		core_client_finish(client, question, CORE_NOT_APPLIED);
 	else
-		core_client_ask_again(client, question, wait_ms);
+		core_client_ask_again(client, question, delay_ms);
 }
 
 static uint32_t retry_wait_ms(struct core_question *question)
@@ -217,7 +203,7 @@ static void take_reply(struct core_client *client, struct core_question *questio
 	}
 	switch (reply->status) {
 	case WIRE_RETRY:
-		note_sign(client, question);
+		core_client_extend_deadline(client, question);
 		if (question->is_part && question->takes_retry)
 			core_client_finish(client, question, CORE_ANSWERED);
 		else if (is_put_off_by_reservation(question) && !question->is_alone)
@@ -228,7 +214,7 @@ static void take_reply(struct core_client *client, struct core_question *questio
 	case WIRE_NOT_OWNER:
 		/* two nodes may each think for a while that the other one has it */
 		if (has_owner(client, question))
-			note_sign(client, question);
+			core_client_extend_deadline(client, question);
 		take_refusal(client, question, REFUSED_WAIT_MS);
 		break;
 	case WIRE_UNAVAILABLE:
@@ -315,7 +301,7 @@ void core_client_answer(struct core_client *client, struct rte_mbuf *mbuf)
 		core_client_note_reply(client, parcel);
 	if (unlikely(is_open_still(parcel))) {
 		for (uint32_t i = 0; i < parcel->count; i++)
-			note_sign(client, parcel->questions[i]);
+			core_client_extend_deadline(client, parcel->questions[i]);
 		parcel->interval_ms = REQUEST_LOCAL_REPEAT_MS;
 		parcel->due_ms = core_client_now_ms(client) + retry_wait_ms(parcel->questions[0]);
 		rte_pktmbuf_free(mbuf);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "dataplane/core/request_local.h"
+#include "dataplane/own_client/core_client_deadline.h"
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_part.h"
@@ -121,6 +122,7 @@ static struct core_parcel *open_parcel(struct core_client *client, uint32_t dest
 
 void core_client_renumber(struct core_client *client, struct core_parcel *parcel)
 {
+	assert(!parcel->is_sent);
 	client->places[parcel->sequence % PLACES] = NULL;
 	parcel->sequence = next_sequence(client);
 	client->places[parcel->sequence % PLACES] = parcel;
@@ -199,27 +201,6 @@ struct core_parcel *core_client_parcel_for(struct core_client *client, uint32_t 
 
 /* ---- asking ---- */
 
-uint32_t core_client_silence_ms(const struct core_client *client, uint32_t partition)
-{
-	if (core_client_is_impatient(client, partition))
-		return client->wait_ms;
-	return route_of(client)->keeps_copies ? REQUEST_LOCAL_FAILOVER_MS : CORE_CLIENT_SILENCE_MS;
-}
-
-/* The parts of large values take turns for an owner's uploads, so they may be put off for longer than 'wait_ms'. */
-void core_client_begin_time(const struct core_client *client, struct core_question *question,
-			    uint8_t opcode, uint32_t partition)
-{
-	uint64_t now_ms = *client->world.now_ms;
-	bool is_brief = is_control(client) ||
-			(core_client_is_impatient(client, partition) && opcode != WIRE_PUT_PART);
-
-	question->is_write = wire_opcode_rule(opcode)->is_write;
-	question->marks = 0;
-	question->deadline_ms = now_ms + core_client_silence_ms(client, partition);
-	question->end_ms = is_brief ? question->deadline_ms : now_ms + CORE_CLIENT_DEADLINE_MS;
-}
-
 static void begin_question(struct core_client *client, struct core_question *question,
 			   uint8_t opcode, uint32_t partition)
 {
@@ -230,10 +211,10 @@ static void begin_question(struct core_client *client, struct core_question *que
 }
 
 void core_client_ask_again(struct core_client *client, struct core_question *question,
-			   uint64_t wait_ms)
+			   uint64_t delay_ms)
 {
-	client->has_more |= wait_ms == 0;
-	question->due_ms = core_client_now_ms(client) + wait_ms;
+	client->has_more |= delay_ms == 0;
+	question->due_ms = core_client_now_ms(client) + delay_ms;
 	question->next = client->again;
 	client->again = question;
 }

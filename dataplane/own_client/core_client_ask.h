@@ -22,28 +22,12 @@ struct core_parcel *core_client_parcel_for(struct core_client *client, uint32_t 
 bool core_client_ask_in(struct core_client *client, struct core_parcel *parcel, uint32_t partition,
 			struct core_question *question, const struct wire_request_op *op);
 
-/* Asks the question again after 'wait_ms'. */
+/* Asks the question again after 'delay_ms'. */
 void core_client_ask_again(struct core_client *client, struct core_question *question,
-			   uint64_t wait_ms);
+			   uint64_t delay_ms);
 
 /* For whom the operation is, by the routes of this turn. */
 uint32_t core_client_destination(struct core_client *client, const struct wire_request_op *op);
-
-/* Whether 'wait_ms' limits the questions for the partition. A node that needs no other one for an answer is at worst busy. */
-static inline bool core_client_is_impatient(const struct core_client *client, uint32_t partition)
-{
-	const struct route_table *route = route_of(client);
-
-	return client->wait_ms != 0 &&
-	       (route->keeps_copies || route->access[partition] != ROUTE_SERVED);
-}
-
-/* How long a question waits for a sign of its owner. */
-uint32_t core_client_silence_ms(const struct core_client *client, uint32_t partition);
-
-/* Sets the deadlines of a question whose 'opcode' is asked for the first time. */
-void core_client_begin_time(const struct core_client *client, struct core_question *question,
-			    uint8_t opcode, uint32_t partition);
 
 /* A parcel for this operation alone, or NULL. */
 struct core_parcel *core_client_open_alone(struct core_client *client, uint64_t token,

@@ -2,7 +2,8 @@
 /* The values stand behind the request, which is not sent again once it has its reply. */
 #include "dataplane/own_client/core_client_near.h"
 
-#include "dataplane/own_client/near_value.h"
+#include "dataplane/core/core_state.h"
+#include "dataplane/own_client/core_client.h"
 
 /* So many names are tried for an offer, because the place of a name may be taken. */
 #define OFFER_TRIES_MAX 4u

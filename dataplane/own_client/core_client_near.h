@@ -12,4 +12,10 @@
 /* For a question that was answered TOO_LARGE. Returns whether its reply is an OK now. */
 bool core_client_fill_near(const struct core_client *client, struct core_question *question);
 
+/* Offers the first 'size' bytes of the write's value as the token's next upload: see value_offer.h.
+ * NULL: they have to go in parts, for example because another node owns the key.
+ */
+struct value_offer *core_client_offer(const struct core_client *client, struct core_token *token,
+				      const struct wire_request_op *write, uint32_t size);
+
 #endif

@@ -5,8 +5,8 @@
 #include <sys/param.h>
 
 #include "dataplane/core/peer_room.h"
-#include "dataplane/wire/wire_terms.h"
 #include "dataplane/own_client/core_client_ask.h"
+#include "dataplane/wire/wire_terms.h"
 
 /* Operations of a smaller mean size never wait for a window. */
 #define LARGE_OPERATION_SIZE 512u
@@ -14,8 +14,6 @@
 #define WINDOW_SIZE_PER_MS (1u << 20)
 /* A window has at most so many full datagrams, so that one node leaves parcels to the others. */
 #define WINDOW_DATAGRAMS_MAX (PARCELS_MAX / 4)
-/* A datagram is repeated after three round trips, and its answer takes another one. */
-#define GRACE_ROUND_TRIPS 4u
 
 /* ---- tokens ---- */
 
@@ -125,34 +123,6 @@ void core_client_pace(struct core_client *client, struct core_parcel *parcel)
 	/* The transfer of a part has claimed its bytes already. */
 	if (first->is_part || claim_in(client, parcel->window, &parcel->claim))
 		send_first(&parcel->claim, client);
-}
-
-/* A limited wait is meant for a silent owner. If the owner answers this client's other large requests, the question was only lost among them.
- * It is then repeated until its 'end_ms', which is later than its deadline for the parts of an upload.
- */
-static uint64_t extended_deadline_ms(const struct core_client *client,
-				     const struct core_question *question)
-{
-	const uint32_t partition = core_client_partition_of(client, question);
-	const struct core_window *window =
-		&client->windows[route_of(client)->owners[partition] % WINDOWS_MAX];
-	const uint64_t heard_until_ms =
-		MIN(window->answered_ms + client->wait_ms, question->end_ms);
-
-	if (client->wait_ms == 0)
-		return question->deadline_ms;
-	return MAX(question->deadline_ms, heard_until_ms) +
-	       GRACE_ROUND_TRIPS * core_window_longest_ms(window, core_client_now_ms(client));
-}
-
-/* The deadline 0 says that the asker has given up. */
-bool core_client_is_late(const struct core_client *client, const struct core_question *question,
-			 uint64_t at_ms)
-{
-	const uint64_t deadline_ms = question->deadline_ms;
-
-	return at_ms >= deadline_ms &&
-	       (deadline_ms == 0 || at_ms >= extended_deadline_ms(client, question));
 }
 
 void core_client_note_reply(const struct core_client *client, struct core_parcel *parcel)

@@ -25,12 +25,4 @@ static inline void core_client_leave_window(struct core_parcel *parcel)
 		core_window_release(parcel->window, &parcel->claim);
 }
 
-/* Whether the question's time is over at 'at_ms'. A limited wait is longer while large values queue on the way to the owner. */
-bool core_client_is_late(const struct core_client *client, const struct core_question *question,
-			 uint64_t at_ms);
-
-/* The window of the key's owner, as one bit. */
-uint64_t core_client_window_bit(const struct core_client *client, const uint8_t *key,
-				uint32_t key_size);
-
 #endif

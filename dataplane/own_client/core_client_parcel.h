@@ -3,10 +3,10 @@
 #ifndef DATAPLANE_OWN_CLIENT_CORE_CLIENT_PARCEL_H
 #define DATAPLANE_OWN_CLIENT_CORE_CLIENT_PARCEL_H
 
-#include "dataplane/own_client/core_client.h"
 #include "dataplane/core/route_table.h"
-#include "dataplane/wire/wire_partition.h"
+#include "dataplane/own_client/core_client.h"
 #include "dataplane/own_client/core_window.h"
+#include "dataplane/wire/wire_partition.h"
 #include "storage/prng.h"
 
 /* Parcels in use, and those of them that are being filled. */
@@ -17,6 +17,16 @@
 
 /* In a larger cluster, several nodes share a window. */
 #define WINDOWS_MAX 64u
+
+/* A request gets one of these policies when it is made, and keeps it. */
+enum proxy_policy {
+	/* The request waits through a failover, for CORE_CLIENT_DEADLINE_MS at most. */
+	PROXY_POLICY_PATIENT,
+	/* The request waits for other nodes only as long as the option tcp.wait_ms allows. */
+	PROXY_POLICY_LIMITED,
+	/* The request is the control thread's. A RETRY from its owner does not extend its time. */
+	PROXY_POLICY_CONTROL,
+};
 
 /* Whom the operations of a parcel are for. */
 enum destination {
@@ -87,9 +97,12 @@ struct core_client {
 	struct core_parcel *free;
 	struct core_parcel *keeping; /* takes the operations that are kept, and is never sent */
 	uint32_t used_count;         /* parcels */
-	uint32_t wait_ms;            /* 0 = core_client_limit_wait() was not called */
-	uint32_t probe_count;        /* that are open */
-	struct core_probe *probes;   /* by partition */
+				     /* New requests get this enum proxy_policy. */
+	uint8_t policy;
+	/* This is tcp.wait_ms. Only the functions of core_client_deadline.h read it. */
+	uint32_t wait_ms;
+	uint32_t probe_count;      /* that are open */
+	struct core_probe *probes; /* by partition */
 	uint8_t (*probe_keys)[WIRE_PARTITION_KEY_SIZE];
 	size_t parcel_size;
 	uint64_t aside_size;
@@ -148,5 +161,10 @@ uint32_t core_client_partition_of(const struct core_client *client,
 
 /* Sends a copy of the parcel. Without memory the copy is lost, as on any way. */
 void core_client_transmit(struct core_client *client, struct core_parcel *parcel);
+
+uint64_t core_client_now_ms(const struct core_client *client);
+
+/* The question, which was asked alone, is given up at 'end_ms' at the latest. */
+void core_question_limit(struct core_question *question, uint64_t end_ms);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "dataplane/core/core_state.h"
 #include "dataplane/own_client/core_client_ask.h"
+#include "dataplane/own_client/core_client_deadline.h"
 
 /* So many probes have a parcel each. Further ones share parcels, and are answered when all partitions in their parcel are. */
 #define ALONE_MAX 64u
@@ -20,7 +21,7 @@ int core_client_limit_wait(struct core_client *client, uint32_t wait_ms)
 	if (!client->probes || !client->probe_keys)
 		return -ENOMEM;
 	wire_partition_keys(client->probe_keys, count, client->world.shared->has_slots);
-	client->wait_ms = wait_ms;
+	core_client_set_wait(client, wait_ms);
 	return 0;
 }
 
@@ -50,7 +51,7 @@ void core_client_note_silence(struct core_client *client, const struct core_ques
 	uint32_t partition = core_client_partition_of(client, question);
 	uint16_t owner = route->owners[partition];
 
-	if (!core_client_is_impatient(client, partition) || question->deadline_ms == 0)
+	if (!core_client_is_impatient(client, question, partition) || question->deadline_ms == 0)
 		return;
 	if (!question->parcel->is_sent) /* it has only waited in this node */
 		return;

@@ -5,14 +5,11 @@
 #include <rte_branch_prediction.h>
 
 #include "dataplane/core/request_local.h"
+#include "dataplane/own_client/core_client_ask.h"
+#include "dataplane/own_client/core_client_deadline.h"
+#include "dataplane/own_client/core_client_pace.h"
 #include "dataplane/wire/wire_recall.h"
 #include "dataplane/wire/wire_terms.h"
-#include "dataplane/own_client/core_client_ask.h"
-#include "dataplane/own_client/core_client_pace.h"
-
-/* Deadlines and changes of owners are looked at so often at least, and so many times within a limited wait. */
-#define LOOK_MS 20u
-#define LOOKS_PER_WAIT 16u
 
 /* ---- time ---- */
 
@@ -59,19 +56,6 @@ static void recall_all(struct core_client *client, struct core_parcel *parcel)
 	}
 }
 
-/* Under a limited wait, a question that was asked again must not get the time of a newer one in its parcel. */
-static bool is_late(const struct core_client *client, const struct core_parcel *parcel,
-		    uint64_t now_ms)
-{
-	const struct core_question *earliest = parcel->questions[0];
-
-	for (uint32_t i = 1; client->wait_ms != 0 && i < parcel->count; i++) {
-		if (parcel->questions[i]->deadline_ms < earliest->deadline_ms)
-			earliest = parcel->questions[i];
-	}
-	return core_client_is_late(client, earliest, now_ms);
-}
-
 /* The answer to a write that has just left tells more than "unknown". A read that reserves its key may be parked, as a write may. */
 static bool is_answer_near(const struct core_parcel *parcel, uint64_t now_ms)
 {
@@ -88,7 +72,7 @@ static void look_at_parcels(struct core_client *client)
 
 		if (!parcel || (!parcel->is_sent && !parcel->window))
 			continue;
-		if (is_late(client, parcel, now_ms)) {
+		if (core_parcel_is_late(client, parcel, now_ms)) {
 			if (!is_answer_near(parcel, now_ms))
 				give_up(client, parcel);
 			continue;
@@ -97,7 +81,8 @@ static void look_at_parcels(struct core_client *client)
 			continue;
 		/* A limited wait may end before the next repetition, so a RECALL does not wait for that. */
 		if (now_ms < parcel->due_ms &&
-		    !(client->wait_ms != 0 && has_successor(client, parcel)))
+		    !(parcel->questions[0]->policy == PROXY_POLICY_LIMITED &&
+		      has_successor(client, parcel)))
 			continue;
 		if (parcel->window && parcel->is_unanswered)
 			core_window_note_silence(parcel->window, now_ms);
@@ -241,14 +226,9 @@ void core_client_poll(struct core_client *client)
 		look_at_questions(client);
 }
 
-static uint32_t look_ms(const struct core_client *client)
-{
-	return client->wait_ms ? RTE_MIN(client->wait_ms / LOOKS_PER_WAIT, LOOK_MS) : LOOK_MS;
-}
-
 uint64_t core_client_due_ms(const struct core_client *client)
 {
-	uint64_t now_ms = core_client_now_ms(client), due_ms = now_ms + look_ms(client);
+	uint64_t now_ms = core_client_now_ms(client), due_ms = now_ms + core_client_look_ms(client);
 	uint32_t count = RTE_MIN(client->sequence - client->sequence_first + 1, PLACES);
 
 	if (client->open_count == 0)

@@ -7,6 +7,8 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "dataplane/own_client/core_client.h"
+
 /* A parcel with large values, or a value in parts, claims bytes of its owner's window before it is sent. Claims that find no room wait
  * in their order. Each kind has its own queue and leaves a quarter of the window to the other, so a parcel never waits behind megabytes.
  *
@@ -34,17 +36,6 @@ enum core_claim_state {
 	CORE_CLAIM_NONE,
 	CORE_CLAIM_WAITING,
 	CORE_CLAIM_HELD,
-};
-
-/* The claimant sets the first four fields. */
-struct core_claim {
-	void (*granted)(struct core_claim *claim, void *context); /* after it has waited */
-	uint32_t size;     /* bytes that it wants; once it is granted, those that it got */
-	uint32_t size_min; /* bytes of one datagram, which it gets in any case */
-	uint8_t kind;      /* enum core_claim_kind */
-	uint8_t state;     /* enum core_claim_state */
-	uint64_t since_ms; /* of its last progress */
-	TAILQ_ENTRY(core_claim) link;
 };
 
 TAILQ_HEAD(core_claims, core_claim);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Looks a value up in the shard of any worker, as a reader under RCU. */
-#include "dataplane/own_client/near_value.h"
+#include "dataplane/own_client/core_client.h"
 
+#include "dataplane/core/core_state.h"
 #include "dataplane/wire/wire_partition.h"
 
 static const struct shard *shard_of(const struct core_shared *shared, uint32_t partition)

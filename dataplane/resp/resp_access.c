@@ -65,3 +65,13 @@ struct resp_reply resp_access_judge(const struct user *user, const struct resp_c
 		FRONT_REFUSAL_DENIED,
 		"NOPERM this user lacks the right for this command, or for one of its keys");
 }
+
+struct resp_reply resp_access_check(struct resp_session *session,
+				    const struct resp_command *command, uint32_t word_count)
+{
+	const struct users *users = front_users_of(session->front.host);
+
+	return users ? resp_access_judge(front_session_user(&session->front, users), command,
+					 RTE_MIN(word_count, command->count))
+		     : resp_nothing();
+}

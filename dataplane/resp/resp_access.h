@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_RESP_RESP_ACCESS_H
 #define DATAPLANE_RESP_RESP_ACCESS_H
 
-#include "dataplane/resp/resp_command.h"
+#include "dataplane/resp/resp_state.h"
 
 /* Returns RESP_NOTHING, or the error. 'user' NULL: the client has not logged in. Only keys among the first 'word_count' words are judged.
  *
@@ -11,5 +11,9 @@
  */
 struct resp_reply resp_access_judge(const struct user *user, const struct resp_command *command,
 				    uint32_t word_count);
+
+/* Returns RESP_NOTHING if the session's user may send the command, as far as its first 'word_count' words tell. */
+struct resp_reply resp_access_check(struct resp_session *session,
+				    const struct resp_command *command, uint32_t word_count);
 
 #endif

@@ -2,7 +2,7 @@
 /* The image defines what each command means. The unit test compares every shortcut with it. */
 #include "dataplane/resp/resp_action.h"
 
-#include "dataplane/core/core_time.h"
+#include "dataplane/front/front_dialect.h"
 #include "dataplane/resp/resp_float.h"
 #include "dataplane/resp/resp_hash.h"
 #include "dataplane/wire/wire_date.h"
@@ -164,13 +164,13 @@ static struct resp_reply reply_to_ttl(const struct resp_action *action, int64_t 
 
 static struct resp_reply apply_ttl(const struct resp_action *action, struct resp_image *image)
 {
-	const struct core *core = image->host->core;
+	const struct front_host *host = image->host;
 	int64_t ms = image->value.at ? image->ttl_ms : -2;
 
 	image->has_used_ttl = true;
 	if (ms >= 0 && action->verb == RESP_EXPIRETIME)
-		ms = (int64_t)(resp_image_date(image) - core_item_ms(core) +
-			       core_time_calendar_ms(core));
+		ms = (int64_t)(resp_image_date(image) - front_item_ms(host) +
+			       front_calendar_ms(host));
 	return reply_to_ttl(action, ms);
 }
 

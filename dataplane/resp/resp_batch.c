@@ -100,8 +100,7 @@ static bool add_watch(struct resp_batch *batch)
 	return resp_word_compare(resp_key_stored(batch->database, check->key, room), stored) == 0;
 }
 
-/* Returns RESP_NOTHING if a transaction, or MSET, may use a second key. */
-static struct resp_reply check_second_key(const struct front_host *host, bool is_watching)
+struct resp_reply resp_batch_check_second_key(const struct front_host *host, bool is_watching)
 {
 	if (is_watching)
 		return resp_refusal(
@@ -120,63 +119,9 @@ static struct resp_reply check_keys(struct front_host *host, struct resp_batch *
 
 	if (!link_calls(host, batch))
 		return resp_no_room();
-	return has_other_key || batch->has_several_keys ? check_second_key(host, batch->is_watching)
-							: resp_nothing();
-}
-
-/* Sets '*key' to NULL if the command has no key, or is wrong or forbidden and so will use none. False: it has to wait. */
-static bool find_first_key(struct front_session *front, const struct resp_command *command,
-			   const struct resp_word **key)
-{
-	struct resp_action action;
-	struct resp_reply error;
-	struct resp_word word;
-
-	if (command->rule->verb == RESP_EVAL)
-		return resp_script_find_key(front, command, key);
-	*key = NULL;
-	if (command->rule->verb > RESP_EVAL)
-		return true;
-	error = resp_command_read(front->host, command, 0, &word, &action);
-	if (error.kind == RESP_NOTHING)
-		*key = &command->words[1];
-	resp_reply_replace(front->host, &error, resp_nothing());
-	return true;
-}
-
-/* Whether the last queued command, whose first key is 'key', names only the watched key or the first key of its transaction. */
-static bool keeps_to_one_key(struct resp_session *session, const struct resp_word *key)
-{
-	const struct resp_word watched = { session->watch.key, session->watch.key_size };
-	struct resp_transaction *transaction = &session->transaction;
-	const struct resp_command *command = transaction->last;
-	uint8_t room[WIRE_KEY_SIZE_MAX];
-
-	if (watched.size > 0 &&
-	    resp_word_compare(resp_key_stored(session->database, *key, room), watched) != 0)
-		return false;
-	if (!transaction->key)
-		transaction->key = key;
-	for (size_t i = 0; i < resp_command_key_count(command); i++) {
-		if (resp_word_compare(key[command->rule->fold == RESP_FOLD_OK ? 2 * i : i],
-				      *transaction->key) != 0)
-			return false;
-	}
-	return true;
-}
-
-bool resp_batch_check_queued(struct resp_session *session, struct resp_reply *error)
-{
-	const struct resp_word *key;
-
-	*error = check_second_key(session->front.host, session->watch.key_size > 0);
-	if (error->kind == RESP_NOTHING)
-		return true;
-	if (!find_first_key(&session->front, session->transaction.last, &key))
-		return false;
-	if (!key || keeps_to_one_key(session, key))
-		*error = resp_nothing();
-	return true;
+	return has_other_key || batch->has_several_keys
+		       ? resp_batch_check_second_key(host, batch->is_watching)
+		       : resp_nothing();
 }
 
 bool resp_batch_create(struct resp_session *session, struct resp_command *commands,
@@ -355,6 +300,7 @@ void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 
 void resp_batch_join(struct front_host *host, struct resp_batch *batch)
 {
+	assert(batch->is_split && !batch->is_joined);
 	batch->is_joined = true;
 	if (takes_verdict(batch) && batch->verdict.kind != RESP_NOTHING) {
 		drop_replies(host, batch->calls, batch->count);

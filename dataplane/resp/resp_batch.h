@@ -5,9 +5,6 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/* Sets '*error' to RESP_NOTHING if the session's transaction may use the keys of its last command too. False: it has to wait. */
-bool resp_batch_check_queued(struct resp_session *session, struct resp_reply *error);
-
 /* Makes the session's 'batch' of one lasting command, or of those of a transaction with its 'watch'. False: there is no room, and the
  * caller keeps the commands.
  */
@@ -46,5 +43,8 @@ void resp_batch_join(struct front_host *host, struct resp_batch *batch);
  */
 void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 			   const struct resp_call *last);
+
+/* Returns RESP_NOTHING if a transaction, or MSET, may use a second key. */
+struct resp_reply resp_batch_check_second_key(const struct front_host *host, bool is_watching);
 
 #endif

@@ -33,17 +33,19 @@ void resp_buffer_add(struct front_host *host, struct resp_buffer *buffer, const 
 	buffer->size += (uint32_t)size;
 }
 
-void resp_buffer_print(struct front_host *host, struct resp_buffer *buffer, const char *format, ...)
+void resp_page_print(struct resp_page *page, const char *format, ...)
 {
 	va_list arguments;
 	char text[512];
 	int size;
 
+	if (page->is_muted)
+		return;
 	va_start(arguments, format);
 	size = vsnprintf(text, sizeof(text), format, arguments);
 	va_end(arguments);
 	assert((size_t)size < sizeof(text));
-	resp_buffer_add(host, buffer, text, (size_t)size);
+	resp_buffer_add(page->host, &page->buffer, text, (size_t)size);
 }
 
 void resp_buffer_prepend(struct front_host *host, struct resp_buffer *buffer,

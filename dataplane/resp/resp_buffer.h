@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_RESP_RESP_BUFFER_H
 #define DATAPLANE_RESP_RESP_BUFFER_H
 
-#include "dataplane/front/front_block.h"
+#include "dataplane/front/front_dialect.h"
 
 /* Bytes that grow. A buffer is all zero at first. */
 struct resp_buffer {
@@ -17,12 +17,22 @@ struct resp_buffer {
 bool resp_buffer_reserve(struct front_host *host, struct resp_buffer *buffer, size_t size);
 void resp_buffer_add(struct front_host *host, struct resp_buffer *buffer, const void *bytes,
 		     size_t size);
-/* Adds formatted text of less than 512 bytes. */
-__attribute__((format(printf, 3, 4))) void
-resp_buffer_print(struct front_host *host, struct resp_buffer *buffer, const char *format, ...);
+
 /* Puts the bytes of 'head' before those of the buffer, without a second copy of these, and clears 'head'. */
 void resp_buffer_prepend(struct front_host *host, struct resp_buffer *buffer,
 			 struct resp_buffer *head);
 void resp_buffer_clear(struct front_host *host, struct resp_buffer *buffer);
+
+/* A page gathers formatted text, for replies such as those of INFO and CLUSTER. */
+struct resp_page {
+	struct front_host *host;
+	struct resp_buffer buffer;
+	/* While this is set, text is dropped. */
+	bool is_muted;
+};
+
+/* Adds formatted text of less than 512 bytes. */
+__attribute__((format(printf, 2, 3))) void resp_page_print(struct resp_page *page,
+							   const char *format, ...);
 
 #endif

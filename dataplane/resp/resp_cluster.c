@@ -10,7 +10,7 @@
 struct page {
 	const struct resp_session *session;
 	const struct route_table *route;
-	struct resp_buffer buffer;
+	struct resp_page out;
 	/* These are the ranges of slots in ascending order. Neighbours have different nodes. */
 	uint32_t range_count;
 	struct range {
@@ -20,19 +20,18 @@ struct page {
 	} ranges[PARTITION_COUNT_MAX];
 };
 
-#define SAY(page, ...) resp_buffer_print((page)->session->front.host, &(page)->buffer, __VA_ARGS__)
-
 static void add(struct page *page, struct resp_reply reply)
 {
-	resp_reply_encode(page->session->front.host, &page->buffer, reply, page->session->is_resp3);
+	resp_reply_encode(page->session->front.host, &page->out.buffer, reply,
+			  page->session->is_resp3);
 }
 
 /* Turns the lines that the page has into one string. */
 static void close_text(struct page *page)
 {
-	struct resp_buffer text = page->buffer;
+	struct resp_buffer text = page->out.buffer;
 
-	page->buffer = (struct resp_buffer){ .has_failed = text.has_failed };
+	page->out.buffer = (struct resp_buffer){ .has_failed = text.has_failed };
 	if (!text.has_failed)
 		add(page, resp_string(text.bytes, text.size));
 	resp_buffer_clear(page->session->front.host, &text);
@@ -65,16 +64,18 @@ static void say_slots(struct page *page)
 {
 	const uint32_t mentions = page->session->is_resp3 ? 1 : 2;
 
-	SAY(page, "*%u\r\n", page->range_count);
+	resp_page_print(&page->out, "*%u\r\n", page->range_count);
 	for (const struct range *at = page->ranges; at < page->ranges + page->range_count; at++) {
 		const struct client_endpoint endpoint =
 			resp_redirect_endpoint(&page->session->front, at->node);
 
-		SAY(page, "*%u\r\n:%u\r\n:%u\r\n", 2 + mentions, at->first, at->last);
+		resp_page_print(&page->out, "*%u\r\n:%u\r\n:%u\r\n", 2 + mentions, at->first,
+				at->last);
 		for (uint32_t i = 0; i < mentions; i++)
-			SAY(page, "*3\r\n$%zu\r\n%s\r\n:%u\r\n$40\r\n" ID_FORMAT "\r\n",
-			    strlen(endpoint.host), endpoint.host, endpoint.port,
-			    page->route->contacts[at->node].id);
+			resp_page_print(&page->out,
+					"*3\r\n$%zu\r\n%s\r\n:%u\r\n$40\r\n" ID_FORMAT "\r\n",
+					strlen(endpoint.host), endpoint.host, endpoint.port,
+					page->route->contacts[at->node].id);
 	}
 }
 
@@ -82,14 +83,14 @@ static void say_node(struct page *page, uint16_t node)
 {
 	const struct client_endpoint endpoint = resp_redirect_endpoint(&page->session->front, node);
 
-	SAY(page, ID_FORMAT " %s:%u@0 %smaster - 0 0 %u connected", page->route->contacts[node].id,
-	    endpoint.host, endpoint.port, node == page->route->self ? "myself," : "",
-	    page->route->map_version);
+	resp_page_print(&page->out, ID_FORMAT " %s:%u@0 %smaster - 0 0 %u connected",
+			page->route->contacts[node].id, endpoint.host, endpoint.port,
+			node == page->route->self ? "myself," : "", page->route->map_version);
 	for (const struct range *at = page->ranges; at < page->ranges + page->range_count; at++) {
 		if (at->node == node)
-			SAY(page, " %u-%u", at->first, at->last);
+			resp_page_print(&page->out, " %u-%u", at->first, at->last);
 	}
-	SAY(page, "\n");
+	resp_page_print(&page->out, "\n");
 }
 
 static void say_nodes(struct page *page)
@@ -113,12 +114,13 @@ static void say_info(struct page *page)
 		if (route->owners[partition] == WIRE_MAP_NO_OWNER)
 			failed += WIRE_SLOT_COUNT / route->partition_count;
 	}
-	SAY(page,
-	    "cluster_state:ok\r\ncluster_slots_assigned:%u\r\ncluster_slots_ok:%u\r\n"
-	    "cluster_slots_pfail:0\r\ncluster_slots_fail:%u\r\ncluster_known_nodes:%u\r\n"
-	    "cluster_size:%u\r\ncluster_current_epoch:%u\r\ncluster_my_epoch:%u\r\n",
-	    WIRE_SLOT_COUNT, WIRE_SLOT_COUNT - failed, failed, node_count, node_count,
-	    route->map_version, route->map_version);
+	resp_page_print(
+		&page->out,
+		"cluster_state:ok\r\ncluster_slots_assigned:%u\r\ncluster_slots_ok:%u\r\n"
+		"cluster_slots_pfail:0\r\ncluster_slots_fail:%u\r\ncluster_known_nodes:%u\r\n"
+		"cluster_size:%u\r\ncluster_current_epoch:%u\r\ncluster_my_epoch:%u\r\n",
+		WIRE_SLOT_COUNT, WIRE_SLOT_COUNT - failed, failed, node_count, node_count,
+		route->map_version, route->map_version);
 	close_text(page);
 }
 
@@ -139,12 +141,13 @@ static struct resp_reply answer_cluster(struct page *page, const struct resp_com
 	else if (is_subcommand(command, "info", 2))
 		say_info(page);
 	else if (is_subcommand(command, "myid", 2))
-		SAY(page, "$40\r\n" ID_FORMAT "\r\n", page->route->contacts[page->route->self].id);
+		resp_page_print(&page->out, "$40\r\n" ID_FORMAT "\r\n",
+				page->route->contacts[page->route->self].id);
 	else
 		return resp_error(
 			"ERR unknown subcommand or wrong number of arguments: CLUSTER has "
 			"SLOTS, NODES, INFO, MYID and KEYSLOT");
-	return resp_reply_of_buffer(page->session->front.host, &page->buffer);
+	return resp_reply_of_buffer(page->session->front.host, &page->out.buffer);
 }
 
 /* ---- COMMAND ---- */
@@ -159,11 +162,12 @@ static void say_rule(struct page *page, const struct resp_rule *rule)
 
 	if (keys.first != 0 && rule->verb != RESP_WATCH)
 		flag = rule->verb < RESP_WATCH ? "readonly" : "write";
-	SAY(page, "*%d\r\n$%zu\r\n%s\r\n:%d\r\n*1\r\n+%s\r\n", page->session->is_resp3 ? 10 : 6,
-	    strlen(rule->name), rule->name, rule->arity, flag);
-	SAY(page, ":%d\r\n:%d\r\n:%d\r\n", keys.first, keys.last, keys.step);
+	resp_page_print(&page->out, "*%d\r\n$%zu\r\n%s\r\n:%d\r\n*1\r\n+%s\r\n",
+			page->session->is_resp3 ? 10 : 6, strlen(rule->name), rule->name,
+			rule->arity, flag);
+	resp_page_print(&page->out, ":%d\r\n:%d\r\n:%d\r\n", keys.first, keys.last, keys.step);
 	if (page->session->is_resp3)
-		SAY(page, "*0\r\n*0\r\n*0\r\n*0\r\n");
+		resp_page_print(&page->out, "*0\r\n*0\r\n*0\r\n*0\r\n");
 }
 
 static struct resp_reply answer_command(struct page *page, const struct resp_command *command)
@@ -180,7 +184,7 @@ static struct resp_reply answer_command(struct page *page, const struct resp_com
 			"COUNT and INFO");
 	if (command->count > 2)
 		count = command->count - 2;
-	SAY(page, "*%u\r\n", count);
+	resp_page_print(&page->out, "*%u\r\n", count);
 	for (uint32_t i = 0; i < count; i++) {
 		const struct resp_rule *rule =
 			command->count > 2 ? resp_rule_find(command->words[2 + i]) : &rules[i];
@@ -190,13 +194,15 @@ static struct resp_reply answer_command(struct page *page, const struct resp_com
 		else
 			add(page, resp_null());
 	}
-	return resp_reply_of_buffer(page->session->front.host, &page->buffer);
+	return resp_reply_of_buffer(page->session->front.host, &page->out.buffer);
 }
 
 struct resp_reply resp_cluster_answer(const struct resp_session *session,
 				      const struct resp_command *command)
 {
-	struct page page = { .session = session, .route = session->front.host->core->route };
+	struct page page = { .session = session,
+			     .out.host = session->front.host,
+			     .route = front_route(session->front.host) };
 
 	return resp_word_is(command->words[0], "cluster") ? answer_cluster(&page, command)
 							  : answer_command(&page, command);

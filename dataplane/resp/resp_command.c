@@ -4,7 +4,7 @@
 
 #include <math.h>
 
-#include "dataplane/core/core_time.h"
+#include "dataplane/front/front_dialect.h"
 #include "dataplane/resp/resp_float.h"
 #include "dataplane/wire/wire_ttl.h"
 
@@ -325,7 +325,7 @@ static uint16_t option_of(struct resp_word word, uint16_t allowed)
 static struct resp_reply read_time(struct front_host *host, const struct resp_command *command,
 				   struct resp_word word, struct resp_action *action)
 {
-	const int64_t now_ms = (int64_t)core_time_calendar_ms(host->core);
+	const int64_t now_ms = (int64_t)front_calendar_ms(host);
 	int64_t at_ms;
 
 	if (!resp_word_number(word, &at_ms))
@@ -337,7 +337,7 @@ static struct resp_reply read_time(struct front_host *host, const struct resp_co
 				 command->rule->name);
 	action->number = at_ms <= now_ms ? 0 : RTE_MIN(at_ms - now_ms, (int64_t)WIRE_TTL_MS_MAX);
 	if ((action->options & RESP_IS_ABSOLUTE) && action->number > 0)
-		action->number += (int64_t)core_item_ms(host->core);
+		action->number += (int64_t)front_item_ms(host);
 	return resp_nothing();
 }
 

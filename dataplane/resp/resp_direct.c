@@ -3,7 +3,6 @@
 #include "dataplane/resp/resp_direct.h"
 
 #include "dataplane/resp/resp_redirect.h"
-#include "dataplane/worker/direct_read.h"
 
 /* The keys of a group's commands are looked up together. */
 struct group {
@@ -33,10 +32,10 @@ static bool may_be_read(const uint8_t *at, size_t size)
 static bool add_keys(const struct front_session *front, struct group *group,
 		     const struct resp_word *keys, uint32_t count)
 {
-	const struct core *core = front->host->core;
+	const struct front_host *host = front->host;
 	const bool has_one_slot = resp_is_cluster_client(front);
 	const uint32_t slot = has_one_slot ? wire_slot_of(keys->at, keys->size) : 0;
-	uint32_t partition = wire_slot_partition(slot, core->shared->partition_count);
+	uint32_t partition = wire_slot_partition(slot, host->partition_count);
 
 	for (const struct resp_word *key = keys; key < keys + count; key++) {
 		if (!resp_key_is_stored_as_is(((const struct resp_session *)front)->database,
@@ -44,10 +43,10 @@ static bool add_keys(const struct front_session *front, struct group *group,
 		    (group->user && !user_may_use_key(group->user, USER_READ, key->at, key->size)))
 			return false;
 		if (!has_one_slot)
-			partition = core_partition_of(core->shared, key->at, key->size);
+			partition = front_partition_of(host, key->at, key->size);
 		else if (key != keys && wire_slot_of(key->at, key->size) != slot)
 			return false;
-		if (!direct_read_add(core, &group->batch, key->at, key->size, partition))
+		if (!front_read_add(host, &group->batch, key->at, key->size, partition))
 			return false;
 	}
 	return true;
@@ -91,7 +90,7 @@ static uint8_t *put_value(const struct resp_session *session, const struct shard
 		return resp_reply_put(at, resp_string(item_value(item), item_body_size(item)),
 				      false);
 	at = resp_reply_put_length(at, key_walk_value_size(item));
-	if (!direct_read_parts(session->front.host->core, batch, i, at))
+	if (!front_read_parts(session->front.host, batch, i, at))
 		return NULL;
 	return mempcpy(at + key_walk_value_size(item), "\r\n", 2);
 }
@@ -122,7 +121,7 @@ static uint32_t answer(struct resp_session *session, struct group *group,
 		       struct front_output *output)
 {
 	struct front_session *front = &session->front;
-	const uint32_t readable = direct_read(front->host->core, &group->batch);
+	const uint32_t readable = front_read(front->host, &group->batch);
 	uint32_t count = 0, key_count = 0, misses;
 
 	for (const struct read *read = group->reads; count < group->count; read++, count++) {
@@ -131,11 +130,11 @@ static uint32_t answer(struct resp_session *session, struct group *group,
 			break;
 		key_count = read->key_end;
 	}
-	misses = direct_read_count(front->host->core, &group->batch, key_count);
+	misses = front_read_count(front->host, &group->batch, key_count);
 	front_count_add(front->counters, RESP_COUNT_COMMANDS, count);
 	front_count_add(front->counters, RESP_COUNT_GET_HITS, key_count - misses);
 	front_count_add(front->counters, RESP_COUNT_GET_MISSES, misses);
-	front->request_count += count;
+	front_session_count(front, count);
 	return count;
 }
 
@@ -149,7 +148,7 @@ size_t resp_direct_read(struct front_session *front, const uint8_t *bytes, size_
 	uint32_t count;
 
 	if (!may_be_read(bytes, size) || session->batch || session->parser.count > 0 ||
-	    session->parser.is_whole || session->transaction.is_open)
+	    session->parser.is_whole || resp_in_transaction(session))
 		return 0;
 	group.user = users ? front_session_known_user(front, users) : NULL;
 	if (users && !group.user)

@@ -3,6 +3,7 @@
 #include "dataplane/resp/resp_entry.h"
 
 #include "dataplane/resp/resp_batch.h"
+#include "dataplane/resp/resp_call.h"
 #include "dataplane/resp/resp_fetch.h"
 #include "dataplane/resp/resp_rename.h"
 #include "dataplane/resp/resp_share.h"
@@ -11,12 +12,26 @@
 
 /* ---- adding ---- */
 
-void resp_entry_say(struct resp_session *session, struct resp_reply reply)
+struct resp_reply resp_counted(struct resp_session *session, const struct resp_rule *rule,
+			       struct resp_reply reply)
 {
-	struct resp_entry *entry = resp_session_add(session, RESP_ENTRY_SINGLE);
+	if (reply.kind == RESP_ERROR) {
+		resp_count_error(&session->front, &reply, rule);
+		reply.refusal = FRONT_REFUSAL_KINDS;
+	}
+	return reply;
+}
 
+bool resp_entry_say(struct resp_session *session, struct resp_reply reply)
+{
+	struct resp_entry *entry;
+
+	if (reply.kind == RESP_NOTHING)
+		return true;
+	entry = resp_session_add(session, RESP_ENTRY_SINGLE);
 	entry->own.reply = reply;
 	entry->is_done = true;
+	return true;
 }
 
 enum front_asked resp_entry_ask(struct resp_session *session, struct resp_word key,
@@ -116,7 +131,7 @@ static __rte_noinline void remember_added(const struct resp_entry *entry)
 		return;
 	value.at = core_question_value(question, &value.size);
 	key.at = core_question_key(question, &key.size);
-	resp_hint_item(&resp_host_of(host)->hints, host->core, entry->front.hash, key, value,
+	resp_hint_item(&resp_host_of(host)->hints, host, entry->front.hash, key, value,
 		       question->reply.version);
 }
 
@@ -161,8 +176,7 @@ uint8_t resp_entry_answered(void *context, struct core_question *question)
 	} else {
 		entry->is_fetching = entry->is_near = false;
 		entry->fetch = NULL;
-		entry->front.is_large = true;
-		session->front.large_count++;
+		front_entry_mark_large(&entry->front);
 	}
 	front_session_answered(&session->front);
 	return 0;
@@ -215,7 +229,7 @@ static __rte_noinline const struct resp_rule *rule_of(const struct resp_entry *e
 static inline bool tell_reply(struct resp_session *session, const struct resp_entry *entry,
 			      const struct resp_reply *reply, struct front_output *output)
 {
-	if (unlikely(output->size - output->used < front_output_size_min(session->front.host)) ||
+	if (unlikely(output->size - output->used < session->front.host->output_size_min) ||
 	    !resp_reply_write(reply, entry->is_resp3, &session->told, output))
 		return false;
 	if (unlikely(reply->kind == RESP_ERROR))
@@ -304,7 +318,7 @@ static inline void remove_first(struct front_session *front)
 	front_entry_remove_first(front);
 }
 
-bool resp_entries_tell(struct front_session *front, struct front_output *output)
+enum front_awaits resp_entries_tell(struct front_session *front, struct front_output *output)
 {
 	struct resp_session *session = (struct resp_session *)front;
 	struct resp_entry *entry;
@@ -312,22 +326,25 @@ bool resp_entries_tell(struct front_session *front, struct front_output *output)
 	while ((entry = (struct resp_entry *)front->first) &&
 	       (entry->is_done || go_on(session, entry, output))) {
 		if (!tell(session, entry, output))
-			return false;
+			return FRONT_AWAITS_OUTPUT;
 		remove_first(front);
 	}
 	if (unlikely(front->large_count > 0))
 		resp_fetch_ahead(front);
-	return true;
+	if (entry && unlikely(entry->kind == RESP_ENTRY_WALK) &&
+	    resp_walk_is_starved(session->walk))
+		return FRONT_AWAITS_OTHERS;
+	return FRONT_AWAITS_EVENT;
 }
 
-void resp_entries_settle(struct front_session *front, struct front_output *output)
+enum front_awaits resp_entries_settle(struct front_session *front, struct front_output *output)
 {
 	struct resp_entry *entry;
 
 	while ((entry = (struct resp_entry *)front->first) && entry->is_done &&
 	       !entry->front.is_large && tell((struct resp_session *)front, entry, output))
 		remove_first(front);
-	front->is_starved = false;
+	return FRONT_AWAITS_EVENT;
 }
 
 void resp_entry_moved(struct front_entry *front)

@@ -6,7 +6,7 @@
 #include "dataplane/resp/resp_state.h"
 
 /* Adds an entry that only tells 'reply', and takes what that owns. */
-void resp_entry_say(struct resp_session *session, struct resp_reply reply);
+bool resp_entry_say(struct resp_session *session, struct resp_reply reply);
 
 /* Adds an entry that carries out the action by one operation, and tells its reply. It borrows nothing. 'permits' is of enum front_permit.
  * FRONT_TO_QUEUE: the action needs a step.
@@ -26,8 +26,8 @@ bool resp_entry_add_stale(struct resp_session *session, struct resp_word key);
 /* These are answered(), begin(), tell() and settle() of struct front_dialect. */
 uint8_t resp_entry_answered(void *context, struct core_question *question);
 void resp_entry_begin(struct front_entry *front);
-bool resp_entries_tell(struct front_session *front, struct front_output *output);
-void resp_entries_settle(struct front_session *front, struct front_output *output);
+enum front_awaits resp_entries_tell(struct front_session *front, struct front_output *output);
+enum front_awaits resp_entries_settle(struct front_session *front, struct front_output *output);
 
 /* The entries' share of moved(), held_size() and leave() of struct front_dialect. */
 void resp_entry_moved(struct front_entry *front);
@@ -36,5 +36,9 @@ void resp_entries_leave(struct front_session *front);
 
 /* Removes all entries of a session that ends. */
 void resp_entries_forget(struct front_session *front);
+
+/* Counts an error while its command and its user are still known. The result is not counted again when it is told. */
+struct resp_reply resp_counted(struct resp_session *session, const struct resp_rule *rule,
+			       struct resp_reply reply);
 
 #endif

@@ -2,11 +2,9 @@
 /* An entry keeps its question, which has its key, until it is done, begins a transfer, or goes to a step. */
 #include "dataplane/resp/resp_fetch.h"
 
-#include "dataplane/front/front_entry.h"
-#include "dataplane/front/front_large.h"
-#include "dataplane/front/front_value.h"
+#include "dataplane/front/front_dialect.h"
+#include "dataplane/resp/resp_call.h"
 #include "dataplane/resp/resp_step.h"
-#include "dataplane/own_client/near_value.h"
 
 struct resp_fetch {
 	struct resp_entry *entry; /* that owns it; those that share it follow by 'next_in_step' */
@@ -30,7 +28,7 @@ static struct resp_word key_of(const struct resp_entry *entry)
 static struct resp_fetch **place_of(const struct resp_entry *entry)
 {
 	return &resp_host_of(host_of(entry))
-			->fetches[core_hash_bucket(entry->front.hash, RESP_STEP_BUCKETS)];
+			->fetches[front_hash_bucket(entry->front.hash, RESP_STEP_BUCKETS)];
 }
 
 static struct resp_word key_of_fetch(const struct resp_fetch *fetch)
@@ -89,7 +87,7 @@ static bool read_near(struct resp_entry *entry, const struct wire_outline *outli
 	const struct resp_word key = key_of(entry);
 	struct near_value near;
 
-	if (!near_value_find(host_of(entry)->core, key.at, key.size, outline, &near))
+	if (!front_find_near(host_of(entry), key.at, key.size, outline, &near))
 		return false;
 	finish_with(entry, value, outline->size);
 	if (entry->kind == RESP_ENTRY_SINGLE && outline->size > FRONT_PAGE_SIZE_MAX &&
@@ -179,7 +177,7 @@ static void await(struct resp_entry *entry, struct resp_entry *next)
 {
 	entry->next_in_step = next;
 	entry->is_fetching = true;
-	resp_session_of(entry)->front.open_count++;
+	front_session_await(&resp_session_of(entry)->front);
 }
 
 /* The transfer ends with the version that the entry's own GET has found, or with a later state of the key. Either is a valid reply. */
@@ -217,7 +215,7 @@ static void begin_fetch(struct resp_entry *entry, uint8_t *room)
 	end_question(entry);
 	await(entry, NULL);
 	front_value_read(&fetch->value, outline, FRONT_VALUE_ALL,
-			 host->core->now_ms + FRONT_TRANSFER_MS_MAX);
+			 front_now_ms(host) + FRONT_TRANSFER_MS_MAX);
 	if (front_value_result(&fetch->value) != FRONT_VALUE_MOVING)
 		take_result(fetch);
 }
@@ -275,7 +273,7 @@ static bool wants_to_go_ahead(struct front_entry *front, bool has_room)
 		return false;
 	outline = core_question_outline(&front->question);
 	key = key_of(entry);
-	entry->is_near = near_value_find(host_of(entry)->core, key.at, key.size, &outline, &near);
+	entry->is_near = front_find_near(host_of(entry), key.at, key.size, &outline, &near);
 	return !entry->is_near;
 }
 

@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_RESP_RESP_HINT_H
 #define DATAPLANE_RESP_RESP_HINT_H
 
-#include "dataplane/core/core_state.h"
+#include "dataplane/front/front_dialect.h"
 #include "dataplane/resp/resp_parser.h"
 
 /* Lock libraries use tokens of 16 to 44 bytes. */
@@ -34,22 +34,22 @@ struct resp_hints {
 };
 
 /* Remembers an item without client flags, if its value is short. */
-void resp_hint_item(struct resp_hints *hints, const struct core *core, uint32_t hash,
+void resp_hint_item(struct resp_hints *hints, const struct front_host *host, uint32_t hash,
 		    struct resp_word key, struct resp_word value, uint64_t version);
 
 /* Moves the key's guess to 'taken', so that it is tried once. False: there is none. */
-bool resp_hint_take(struct resp_hints *hints, const struct core *core, uint32_t hash,
+bool resp_hint_take(struct resp_hints *hints, const struct front_host *host, uint32_t hash,
 		    struct resp_word key, struct resp_guess *taken);
 
 static inline void resp_hint_busy(struct resp_hints *hints, uint32_t hash, uint64_t until_ms)
 {
-	hints->busy[core_hash_bucket(hash, RESP_BUSY_KEYS)] =
+	hints->busy[front_hash_bucket(hash, RESP_BUSY_KEYS)] =
 		(struct resp_busy_key){ hash, until_ms };
 }
 
 static inline bool resp_hint_is_busy(const struct resp_hints *hints, uint32_t hash, uint64_t now_ms)
 {
-	const struct resp_busy_key *key = &hints->busy[core_hash_bucket(hash, RESP_BUSY_KEYS)];
+	const struct resp_busy_key *key = &hints->busy[front_hash_bucket(hash, RESP_BUSY_KEYS)];
 
 	return key->hash == hash && now_ms < key->until_ms;
 }

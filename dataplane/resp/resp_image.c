@@ -9,6 +9,7 @@ void resp_image_outline(struct resp_image *image, struct wire_outline outline,
 {
 	static const uint8_t no_bytes[1];
 
+	assert(!image->is_changed);
 	image->value = (struct resp_word){ no_bytes, outline.size };
 	image->version = outline.version;
 	image->client_flags = outline.client_flags;
@@ -42,7 +43,7 @@ void resp_image_set_ttl(struct resp_image *image, int64_t ttl_ms)
 
 void resp_image_set_date(struct resp_image *image, uint64_t date_ms)
 {
-	const uint64_t now_ms = core_item_ms(image->host->core);
+	const uint64_t now_ms = front_item_ms(image->host);
 
 	resp_image_set_ttl(image, date_ms > now_ms ? (int64_t)(date_ms - now_ms) : 0);
 	image->date_ms = date_ms;
@@ -52,7 +53,7 @@ uint64_t resp_image_date(const struct resp_image *image)
 {
 	if (image->date_ms != 0 || image->ttl_ms == RESP_TTL_NONE)
 		return image->date_ms;
-	return core_item_ms(image->host->core) + (uint64_t)image->ttl_ms;
+	return front_item_ms(image->host) + (uint64_t)image->ttl_ms;
 }
 
 void resp_image_set_value(struct resp_image *image, struct resp_word value, bool is_hash)

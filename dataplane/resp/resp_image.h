@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_RESP_RESP_IMAGE_H
 #define DATAPLANE_RESP_RESP_IMAGE_H
 
-#include "dataplane/front/front_removal.h"
+#include "dataplane/front/front_dialect.h"
 #include "dataplane/resp/resp_parser.h"
 #include "dataplane/resp/resp_reply.h"
 

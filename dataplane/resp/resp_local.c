@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "dataplane/front/front_node.h"
+#include "dataplane/front/front_dialect.h"
 #include "dataplane/resp/resp_cluster.h"
 #include "dataplane/resp/resp_redirect.h"
 #include "dataplane/resp/resp_script.h"
@@ -175,8 +175,8 @@ static struct resp_reply answer_time(const struct resp_session *session)
 	struct front_host *host = session->front.host;
 	const struct resp_reply replies[] = {
 		resp_number(RESP_ARRAY, 2),
-		resp_line(host, RESP_STRING, "%" PRIu64, core_unix_ms(host->core) / 1000),
-		resp_line(host, RESP_STRING, "%" PRIu64, core_unix_ms(host->core) % 1000 * 1000),
+		resp_line(host, RESP_STRING, "%" PRIu64, front_unix_ms(host) / 1000),
+		resp_line(host, RESP_STRING, "%" PRIu64, front_unix_ms(host) % 1000 * 1000),
 	};
 
 	return join(session, replies, RTE_DIM(replies));
@@ -184,32 +184,27 @@ static struct resp_reply answer_time(const struct resp_session *session)
 
 struct page {
 	const struct resp_command *command;
-	bool is_wanted; /* the section that is being written */
-	struct front_host *host;
-	struct resp_buffer buffer;
+	struct resp_page out;
 };
-
-#define SAY(page, ...)                                                                             \
-	((page)->is_wanted ? resp_buffer_print((page)->host, &(page)->buffer, __VA_ARGS__)         \
-			   : (void)0)
 
 static void say_number(struct page *page, const char *name, uint64_t number)
 {
-	SAY(page, "%s:%" PRIu64 "\r\n", name, number);
+	resp_page_print(&page->out, "%s:%" PRIu64 "\r\n", name, number);
 }
 
 static void begin_section(struct page *page, const char *name)
 {
-	page->is_wanted = page->command->count == 1;
+	bool is_wanted = page->command->count == 1;
+
 	for (uint32_t i = 1; i < page->command->count; i++) {
 		const struct resp_word word = page->command->words[i];
 
-		page->is_wanted |= resp_word_is(word, name) || resp_word_is(word, "all") ||
-				   resp_word_is(word, "default") ||
-				   resp_word_is(word, "everything");
+		is_wanted |= resp_word_is(word, name) || resp_word_is(word, "all") ||
+			     resp_word_is(word, "default") || resp_word_is(word, "everything");
 	}
-	SAY(page, "%s# %c%s\r\n", page->buffer.size > 0 ? "\r\n" : "", name[0] - 'a' + 'A',
-	    name + 1);
+	page->out.is_muted = !is_wanted;
+	resp_page_print(&page->out, "%s# %c%s\r\n", page->out.buffer.size > 0 ? "\r\n" : "",
+			name[0] - 'a' + 'A', name + 1);
 }
 
 static void say_statistics(struct page *page, const uint64_t *sums)
@@ -231,18 +226,18 @@ static struct resp_reply answer_info(const struct front_session *front,
 				     const struct resp_command *command)
 {
 	const struct front_node *node = front->host->node;
-	struct page page = { .command = command, .host = front->host };
+	struct page page = { .command = command, .out.host = front->host };
 	struct front_totals totals;
 	struct resp_reply reply;
 
-	front_node_add_up(node, FRONT_RESP, &totals);
+	front_node_add_up(node, DIALECT_RESP, &totals);
 	begin_section(&page, "server");
-	SAY(&page, "redis_version:%s\r\ngodwit_version:%s\r\nredis_mode:%s\r\n", REDIS_VERSION,
-	    GODWIT_VERSION, mode_of(front));
+	resp_page_print(&page.out, "redis_version:%s\r\ngodwit_version:%s\r\nredis_mode:%s\r\n",
+			REDIS_VERSION, GODWIT_VERSION, mode_of(front));
 	say_number(&page, "process_id", (uint64_t)getpid());
 	say_number(&page, "tcp_port", front_client_is_unix(front->server) ? 0 : front->server.port);
 	say_number(&page, "uptime_in_seconds",
-		   (front->host->core->now_ms - node->shared->started_ms) / 1000);
+		   (front_now_ms(front->host) - front_node_started_ms(node)) / 1000);
 	begin_section(&page, "clients");
 	say_number(&page, "connected_clients",
 		   __atomic_load_n(&node->connection_count, __ATOMIC_RELAXED));
@@ -250,25 +245,28 @@ static struct resp_reply answer_info(const struct front_session *front,
 	say_number(&page, "blocked_clients", 0);
 	begin_section(&page, "memory");
 	say_number(&page, "used_memory", totals.item_bytes);
-	SAY(&page, "used_memory_human:%.2fM\r\n", (double)totals.item_bytes / (1 << 20));
+	resp_page_print(&page.out, "used_memory_human:%.2fM\r\n",
+			(double)totals.item_bytes / (1 << 20));
 	say_number(&page, "maxmemory", node->memory_limit_bytes);
-	SAY(&page, "maxmemory_policy:%s\r\n", node->settings.evicts ? "allkeys-lru" : "noeviction");
+	resp_page_print(&page.out, "maxmemory_policy:%s\r\n",
+			node->settings.evicts ? "allkeys-lru" : "noeviction");
 	begin_section(&page, "persistence");
 	say_number(&page, "loading", 0);
 	say_statistics(&page, totals.sums);
 	begin_section(&page, "replication");
-	SAY(&page, "role:master\r\nconnected_slaves:0\r\n");
+	resp_page_print(&page.out, "role:master\r\nconnected_slaves:0\r\n");
 	begin_section(&page, "cluster");
 	say_number(&page, "cluster_enabled", resp_is_cluster_client(front));
 	begin_section(&page, "keyspace");
 	if (totals.items > 0)
-		SAY(&page, "db0:keys=%" PRIu64 ",expires=0,avg_ttl=0\r\n", totals.items);
-	reply = resp_string(page.buffer.bytes ? page.buffer.bytes : (const void *)"",
-			    page.buffer.size);
-	if (page.buffer.has_failed)
+		resp_page_print(&page.out, "db0:keys=%" PRIu64 ",expires=0,avg_ttl=0\r\n",
+				totals.items);
+	reply = resp_string(page.out.buffer.bytes ? page.out.buffer.bytes : (const void *)"",
+			    page.out.buffer.size);
+	if (page.out.buffer.has_failed)
 		reply = resp_no_room();
 	resp_reply_keep(front->host, &reply);
-	resp_buffer_clear(front->host, &page.buffer);
+	resp_buffer_clear(front->host, &page.out.buffer);
 	return reply;
 }
 

@@ -5,7 +5,7 @@
 
 #include <pthread.h>
 
-#include "dataplane/front/front_counters.h"
+#include "dataplane/front/front.h"
 #include "dataplane/resp/resp_parser.h"
 
 /* X(CONSTANT, name, help): the node's counters and metrics say "resp_name". */
@@ -21,6 +21,10 @@
 	X(REDIRECTIONS, redirections, "commands of cluster clients that were answered MOVED")      \
 	X(SCRIPTS, scripts, "runs of scripts")                                                     \
 	X(SCRIPTS_STOPPED, scripts_stopped, "runs of scripts that met a limit")
+
+/* The front knows this dialect, and its variant for cluster clients, by these indexes. */
+#define DIALECT_RESP 1u
+#define DIALECT_RESP_CLUSTER FRONT_DIALECTS
 
 enum resp_counter {
 #define RESP_COUNTER_ENUM(constant, name, help) RESP_COUNT_##constant,

@@ -2,7 +2,7 @@
 /* Reads the routes of the session's core to choose between MOVED and carrying a command out. */
 #include "dataplane/resp/resp_redirect.h"
 
-#include "dataplane/worker/request_forward.h"
+#include "dataplane/front/front_dialect.h"
 
 /* A client cannot follow redirections if it comes back for one slot for CIRCLE_MS, with no pause
  * over CIRCLE_PAUSE_MS.
@@ -12,17 +12,17 @@
 
 static const struct client_endpoint *endpoint_of(const struct front_session *session, uint16_t node)
 {
-	return &session->host->core->route->contacts[node].endpoints[session->is_tls];
+	return &front_route(session->host)->contacts[node].endpoints[session->is_tls];
 }
 
 /* A client that is sent to this node's own address would come back for ever. */
 bool resp_redirect_may_name(const struct front_session *session, uint16_t node)
 {
-	const struct route_table *route = session->host->core->route;
+	const struct route_table *route = front_route(session->host);
 	const struct client_endpoint *endpoint = endpoint_of(session, node);
 
 	return node == route->self ||
-	       (endpoint->port != 0 && request_forward_reaches(&route->peers[node]) &&
+	       (endpoint->port != 0 && front_reaches_node(session->host, node) &&
 		!client_endpoint_equals(endpoint, endpoint_of(session, route->self)));
 }
 
@@ -31,7 +31,7 @@ bool resp_redirect_may_name(const struct front_session *session, uint16_t node)
  */
 static uint16_t find_stand_in(const struct front_session *session)
 {
-	const struct route_table *route = session->host->core->route;
+	const struct route_table *route = front_route(session->host);
 	uint16_t found = route->self;
 
 	for (uint16_t node = 0; node < route->node_count; node++) {
@@ -44,7 +44,7 @@ static uint16_t find_stand_in(const struct front_session *session)
 
 uint16_t resp_redirect_node_of(const struct front_session *session, uint32_t partition)
 {
-	const struct route_table *route = session->host->core->route;
+	const struct route_table *route = front_route(session->host);
 	const uint16_t owner = route->owners[partition];
 
 	if (owner == route->self || owner == WIRE_MAP_NO_OWNER)
@@ -73,11 +73,11 @@ struct client_endpoint resp_redirect_endpoint(const struct front_session *sessio
 static bool is_bound_to_node(const struct resp_session *session, uint32_t slot, uint64_t settled_ms)
 {
 	const bool may_overtake =
-		session->front.host->core->now_ms - session->circle.last_ms <= CIRCLE_PAUSE_MS &&
+		front_now_ms(session->front.host) - session->circle.last_ms <= CIRCLE_PAUSE_MS &&
 		(session->circle.slot_bits >> slot % 64 & 1);
 
 	return session->watch.key_size > 0 ||
-	       (session->transaction.is_open &&
+	       (resp_in_transaction(session) &&
 		(session->transaction.first || session->is_stepwise ||
 		 (session->opened_ms < settled_ms && !may_overtake)));
 }
@@ -106,16 +106,16 @@ static __rte_noinline struct resp_reply redirect(struct resp_session *session, u
 						 uint32_t partition)
 {
 	struct front_session *front = &session->front;
-	const struct core *core = front->host->core;
+	const struct front_host *host = front->host;
 	const uint16_t node = resp_redirect_node_of(front, partition);
 	const uint64_t settled_ms =
-		core->route->epoch_learned_ms[partition] + RESP_REDIRECT_AFTER_MS;
+		front_route(host)->epoch_learned_ms[partition] + RESP_REDIRECT_AFTER_MS;
 	struct client_endpoint endpoint;
 	struct resp_reply reply;
 
-	if (node == core->route->self || core->now_ms < settled_ms ||
+	if (node == front_route(host)->self || front_now_ms(host) < settled_ms ||
 	    is_bound_to_node(session, slot, settled_ms) ||
-	    goes_in_circles(&session->circle, slot, core->now_ms))
+	    goes_in_circles(&session->circle, slot, front_now_ms(host)))
 		return resp_nothing();
 	endpoint = resp_redirect_endpoint(front, node);
 	reply = resp_line(front->host, RESP_ERROR, "MOVED %u %s:%u", slot, endpoint.host,
@@ -133,7 +133,7 @@ static uint32_t slot_of(struct resp_word key)
 struct resp_reply resp_redirect_judge(struct resp_session *session,
 				      const struct resp_command *command)
 {
-	const struct route_table *route = session->front.host->core->route;
+	const struct route_table *route = front_route(session->front.host);
 	const struct resp_key_words keys = resp_command_key_words(command);
 	uint32_t slot, partition;
 

@@ -16,7 +16,7 @@
 
 static inline bool resp_is_cluster_client(const struct front_session *session)
 {
-	return session->dialect->variant == FRONT_RESP_CLUSTER;
+	return session->dialect->variant == DIALECT_RESP_CLUSTER;
 }
 
 /* Whether the session's client can be sent to that node of the routes. */

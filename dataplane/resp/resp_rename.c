@@ -87,7 +87,7 @@ static struct resp_reply fail(const struct resp_batch *batch, struct resp_reply 
 
 static struct resp_reply try_again(const struct front_host *host, struct resp_batch *batch)
 {
-	if (host->core->now_ms >= batch->rename.end_ms)
+	if (front_now_ms(host) >= batch->rename.end_ms)
 		return fail(batch, resp_failure(CORE_NOT_APPLIED, 0));
 	core_reservation_note_conflict(&batch->rename.reservation);
 	end_attempt(host, batch);
@@ -108,7 +108,7 @@ static struct resp_reply begin_copy(const struct front_host *host, struct resp_b
 	struct resp_rename *rename = &batch->rename;
 	const uint32_t lasts_ms = wire_terms_reservation_ms(rename->reservation.terms);
 
-	if (host->core->now_ms > rename->reserved_ms + lasts_ms / 2 &&
+	if (front_now_ms(host) > rename->reserved_ms + lasts_ms / 2 &&
 	    rename->reservation.level < WIRE_RESERVATION_LEVEL_MAX)
 		return try_again(host, batch);
 	batch->carried = dump;
@@ -177,7 +177,7 @@ void resp_rename_prepare(const struct resp_session *session, struct resp_batch *
 		return;
 	}
 	batch->is_renaming = true;
-	batch->rename.end_ms = host->core->now_ms + CORE_CLIENT_DEADLINE_MS;
+	batch->rename.end_ms = front_now_ms(host) + CORE_CLIENT_DEADLINE_MS;
 	batch->rename.reservation.level = FIRST_LEVEL;
 	begin_attempt(host, batch);
 }
@@ -191,7 +191,7 @@ void resp_rename_go_on(struct front_host *host, struct resp_batch *batch)
 	front_block_free(host, batch->carried);
 	batch->carried = NULL;
 	if (batch->rename.reserved_ms == 0)
-		batch->rename.reserved_ms = host->core->now_ms;
+		batch->rename.reserved_ms = front_now_ms(host);
 	reply = end_phase(host, batch, call->reply);
 	resp_reply_replace(host, &call->reply, reply);
 	if (reply.kind == RESP_NOTHING)

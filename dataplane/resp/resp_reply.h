@@ -3,8 +3,8 @@
 #ifndef DATAPLANE_RESP_RESP_REPLY_H
 #define DATAPLANE_RESP_RESP_REPLY_H
 
-#include "dataplane/resp/resp_parser.h"
 #include "dataplane/resp/resp_buffer.h"
+#include "dataplane/resp/resp_parser.h"
 #include "dataplane/worker/decimal.h"
 
 enum resp_kind {

@@ -181,7 +181,7 @@ static int redis_pcall(lua_State *lua)
 	for (int i = 0; i < count; i++)
 		words[i] = word_at(lua, i + 1);
 	if (resp_word_is(words[0], "time"))
-		return push_time(lua, core_unix_ms(run->host->core));
+		return push_time(lua, front_unix_ms(run->host));
 	run->last = apply(lua, run, &command);
 	if (run->image->missing_size > 0)
 		return fail(lua, resp_no_room());
@@ -431,7 +431,7 @@ static struct resp_reply enter(struct run *run, lua_CFunction function)
 		front_time_rest(run->front, RTE_MIN(state->sandbox.spent_ns,
 						    SLOWDOWN_MAX * state->sandbox.overrun_ns));
 	if (state->sandbox.has_met_limit)
-		front_count(&run->host->counters[FRONT_RESP], RESP_COUNT_SCRIPTS_STOPPED);
+		front_count(&run->host->counters[DIALECT_RESP], RESP_COUNT_SCRIPTS_STOPPED);
 	return run->last;
 }
 
@@ -454,7 +454,7 @@ struct resp_reply resp_script_run(struct front_session *front, const struct resp
 		run.digest = resp_digest_of(script);
 		run.source = script;
 	}
-	front_count(&host->counters[FRONT_RESP], RESP_COUNT_SCRIPTS);
+	front_count(&host->counters[DIALECT_RESP], RESP_COUNT_SCRIPTS);
 	image->reached = FRONT_WRITE_DEPENDS;
 	error = enter(&run, evaluate);
 	reached = image->reached;
@@ -624,7 +624,7 @@ struct resp_reply resp_script_manage(struct resp_session *session,
 	    command->count - 2 <= RESP_SCRIPTS_MAX)
 		return tell_known(host, command);
 	if (resp_word_is(command->words[1], "flush") && command->count <= 3) {
-		resp_node_flush_scripts(resp_host_of(host)->node, core_unix_ms(host->core));
+		resp_node_flush_scripts(resp_host_of(host)->node, front_unix_ms(host));
 		return resp_status("OK");
 	}
 	if (!resp_word_is(command->words[1], "load") || command->count != 3)

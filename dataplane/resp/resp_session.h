@@ -3,11 +3,7 @@
 #ifndef DATAPLANE_RESP_RESP_SESSION_H
 #define DATAPLANE_RESP_RESP_SESSION_H
 
-#include "dataplane/front/front_session.h"
-
-#define RESP_QUEUED_MAX 100000u
-/* The scripts of a transaction run without a pause, so they are fewer. INFO counts as one. */
-#define RESP_QUEUED_SCRIPTS_MAX 100u
+#include "dataplane/front/front_dialect.h"
 
 extern const struct front_dialect resp_dialect;
 /* This variant sends its clients to the owners of their keys: see resp_redirect.h. */

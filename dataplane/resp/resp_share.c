@@ -17,14 +17,14 @@ static void ask(struct resp_session *session, const struct resp_digest *digest,
 	entry->batch = NULL;
 	entry->own = *call;
 	entry->calls = &entry->own;
-	entry->front.hash = core_key_hash(session->front.host->core->shared, key, sizeof(key));
+	front_entry_set_key(&entry->front, key, sizeof(key));
 	front_entry_hold(&session->front, &entry->front);
 	resp_step_join(entry, (struct resp_word){ key, sizeof(key) });
 }
 
 static bool is_alone(const struct resp_session *session)
 {
-	return session->front.host->core->route->node_count == 1;
+	return front_route(session->front.host)->node_count == 1;
 }
 
 /* Returns the command's digest number 'index', or NULL. */
@@ -73,7 +73,7 @@ bool resp_share_publish(struct resp_session *session, const struct resp_command 
 	session->batch->carried = value = front_block_resize(host, NULL, call.action.value.size);
 	if (!value)
 		return false;
-	wire_put_u64(value, core_unix_ms(host->core));
+	wire_put_u64(value, front_unix_ms(host));
 	memcpy(value + TIME_SIZE, command->words[2].at, command->words[2].size);
 	call.action.value.at = value;
 	digest = resp_digest_read((struct resp_word){ reply->bytes, reply->size });

@@ -242,7 +242,7 @@ size_t resp_stale_take(struct resp_session *session, const uint8_t *bytes, size_
 	session->parser.is_whole = session->stale->parser.is_whole;
 	session->parser.error = session->stale->parser.error;
 	if (taken == 0)
-		session->front.need = size + 1;
+		session->need = size + 1;
 	return taken;
 }
 
@@ -253,9 +253,9 @@ bool resp_stale_finish(struct resp_session *session)
 	if (!read_kept(session) || session->front.first)
 		return false;
 	if (stale->is_delete && !stale->is_incomplete)
-		session->refusal = resp_integer(stale->removed_count);
+		session->pending_reply = resp_integer(stale->removed_count);
 	else if (stale->is_delete && stale->removed_count > 0)
-		session->refusal = resp_failure(CORE_UNKNOWN, 0);
+		session->pending_reply = resp_failure(CORE_UNKNOWN, 0);
 	resp_stale_destroy(session);
 	return true;
 }

@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_RESP_RESP_STATE_H
 #define DATAPLANE_RESP_RESP_STATE_H
 
-#include "dataplane/front/front_entry.h"
+#include "dataplane/front/front_dialect.h"
 #include "dataplane/resp/resp_command.h"
 #include "dataplane/resp/resp_hint.h"
 #include "dataplane/resp/resp_key.h"
@@ -31,6 +31,8 @@ struct resp_host {
 	struct resp_fetch *fetches[RESP_STEP_BUCKETS]; /* the newest one for each hash, or NULL */
 	struct resp_step *ready;                       /* steps that can go on, oldest first */
 	struct resp_step *ready_last;
+	/* A step in 'ready' was woken, and does not merely poll. */
+	bool has_woken;
 	uint64_t steps_size;    /* RESP_STEP_SIZE for each step */
 	uint64_t session_count; /* since the start */
 	uint32_t flushes;       /* of the node's scripts, as the sandbox has seen them */
@@ -128,6 +130,19 @@ struct resp_entry {
 
 static_assert(sizeof(struct resp_entry) <= FRONT_ENTRY_SIZE, "it fits its place");
 
+/* resp_transaction.h shows the transitions. */
+enum resp_transaction_state {
+	RESP_TRANSACTION_NONE,
+	/* MULTI has come, and commands are kept until EXEC. */
+	RESP_TRANSACTION_QUEUING,
+	/* The last command gets its reply when its keys have been checked. */
+	RESP_TRANSACTION_CHECKING,
+	/* A command was wrong, as it would be in Redis. Later ones are dropped, and EXEC fails. */
+	RESP_TRANSACTION_FAILED,
+	/* A valid command exceeded Godwit's limits. EXEC fails, and a cache invalidates the keys. */
+	RESP_TRANSACTION_DECLINED,
+};
+
 /* See resp_stale.h. */
 struct resp_stale {
 	struct resp_command *commands; /* are read first */
@@ -157,21 +172,22 @@ struct resp_session {
 	bool is_unfinished; /* it has asked for the memory of an unfinished command or transaction */
 	uint32_t told;      /* bytes of a large reply */
 	uint64_t id;
+	/* The parser can go on when the input has so many bytes. */
+	size_t need;
 	uint64_t
 		unfinished_size; /* bytes of 'text' and 'transaction', as the host has counted them */
 	/* A long command gathers in 'text', unless it is skipped because of 'refusal'. */
 	struct resp_parser parser;
 	struct resp_buffer text;
 	/* This reply is told next. It is the error of a declined command, or the QUEUED of a command in a transaction. */
-	struct resp_reply refusal;
+	struct resp_reply pending_reply;
 	struct resp_stale *stale; /* delays that reply; may be NULL */
 	struct resp_batch
 		*batch; /* whose entries are being added; no later command begins meanwhile */
 	struct resp_walk *walk;
 	struct resp_transaction {
-		bool is_open;
-		bool has_failed;   /* a command was refused, so EXEC will be */
-		bool is_unchecked; /* the keys of 'last' are checked before it gets its reply */
+		/* This is an enum resp_transaction_state. */
+		uint8_t state;
 		uint8_t script_count;
 		uint32_t count;
 		/* This is the error of EXEC after a command was declined that Redis would have queued. Otherwise it is NULL. */
@@ -206,7 +222,7 @@ struct resp_session {
 
 static inline struct resp_host *resp_host_of(const struct front_host *host)
 {
-	return host->states[FRONT_RESP];
+	return host->states[DIALECT_RESP];
 }
 
 static inline struct resp_session *resp_session_of(const struct resp_entry *entry)
@@ -227,6 +243,11 @@ static inline struct resp_entry *resp_session_add(struct resp_session *session,
 	entry->batch = session->batch;
 	entry->own.reply = resp_nothing();
 	return entry;
+}
+
+static inline bool resp_in_transaction(const struct resp_session *session)
+{
+	return session->transaction.state != RESP_TRANSACTION_NONE;
 }
 
 #endif

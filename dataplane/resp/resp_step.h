@@ -31,14 +31,9 @@ void resp_step_join(struct resp_entry *entry, struct resp_word key);
 void resp_step_note_leaver(const struct resp_entry *entry);
 
 /* Lets the steps go on that can. */
-void resp_steps_run(struct front_host *host);
+enum front_awaits resp_steps_run(struct front_host *host);
 
 /* Frees all steps of a host that ends. Their entries are not touched. */
 void resp_steps_destroy(struct front_host *host);
-
-/* Gives the entry's calls their replies for an operation that was not answered. In a cache without copies, an entry that only reads finds its key absent. */
-void resp_calls_go_unanswered(struct resp_entry *entry, uint8_t outcome);
-/* Gives them the error for a lack of memory. The rest of their batch will not wait for memory again. */
-void resp_calls_lack_room(struct resp_entry *entry);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include <assert.h>
 
-#include "dataplane/front/front_removal.h"
+#include "dataplane/front/front_dialect.h"
 #include "dataplane/resp/resp_parser.h"
 
 enum resp_verb {

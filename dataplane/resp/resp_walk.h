@@ -21,4 +21,7 @@ struct resp_reply resp_walk_run(struct resp_walk *walk);
 /* No operation is on its way, or none will be answered. Accepts NULL. */
 void resp_walk_destroy(struct resp_walk *walk);
 
+/* Whether the walk could send nothing, because all parcels are in use. */
+bool resp_walk_is_starved(const struct resp_walk *walk);
+
 #endif

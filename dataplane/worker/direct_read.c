@@ -5,6 +5,7 @@
 #include "dataplane/replication/copy_wait.h"
 #include "dataplane/worker/request_watch.h"
 #include "storage/shard_copy.h"
+#include "dataplane/worker/read_rule.h"
 
 static const struct core *owner_of(const struct core *core, const struct key_ref *key)
 {

@@ -9,23 +9,26 @@
 #ifndef DATAPLANE_WORKER_DIRECT_READ_H
 #define DATAPLANE_WORKER_DIRECT_READ_H
 
+#include "dataplane/core/route_table.h"
 #include "dataplane/worker/key_walk.h"
-#include "dataplane/worker/read_rule.h"
+#include "storage/shard.h"
+
+struct core;
 
 /* A longer value is sent from its parts, which is cheaper than a copy. */
 #define DIRECT_READ_SIZE_MAX 65536u
 
 /* Adds a key, which is borrowed. False: the batch is full, or this node does not own the key. */
-static inline bool direct_read_add(const struct core *core, struct shard_batch *batch,
-				   const uint8_t *key, uint32_t size, uint32_t partition)
+static inline bool direct_read_add(const struct route_table *route, const struct key_secret *secret,
+				   struct shard_batch *batch, const uint8_t *key, uint32_t size,
+				   uint32_t partition)
 {
-	if (batch->count == SHARD_BATCH_MAX || !route_is_own(core->route, partition))
+	if (batch->count == SHARD_BATCH_MAX || !route_is_own(route, partition))
 		return false;
-	batch->keys[batch->count++] =
-		(struct key_ref){ .digest = key_digest(&core->shared->key_secret, key, size),
-				  .bytes = key,
-				  .size = (uint16_t)size,
-				  .partition = (uint16_t)partition };
+	batch->keys[batch->count++] = (struct key_ref){ .digest = key_digest(secret, key, size),
+							.bytes = key,
+							.size = (uint16_t)size,
+							.partition = (uint16_t)partition };
 	return true;
 }
 

@@ -5,6 +5,7 @@
 #include "dataplane/resp/resp_command.h"
 #include "dataplane/wire/wire_hash.h"
 #include "tests/fuzz/fuzz.h"
+#include "dataplane/front/front_host.h"
 
 static struct resp_reply run(struct resp_image *image, const char *name, struct resp_word field,
 			     struct resp_word value)
@@ -51,12 +52,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	static struct core_shared shared = { .large_value_size_max = 1u << 20 };
 	static struct route_table route;
 	static struct core core = { .shared = &shared, .route = &route };
-	static struct front_host host = { .core = &core, .pools.has_stages = true };
+	static struct front_host host = { .core = &core, .pools.memory.has_stages = true };
 	struct resp_image image = { .host = &host,
 				    .value = { data, (uint32_t)size },
 				    .is_hash = true };
 	struct resp_word lines[2];
 
+	front_host_read_core(&host);
 	for (size_t i = 0; i < RTE_DIM(lines); i++) {
 		const uint8_t *end =
 			size > 0 ? memchr(image.value.at, '\n', image.value.size) : NULL;

@@ -5,6 +5,7 @@
 #include "dataplane/resp/resp_command.h"
 #include "dataplane/resp/resp_key.h"
 #include "tests/fuzz/fuzz.h"
+#include "dataplane/front/front_host.h"
 
 #define WORDS_MAX 64u
 
@@ -64,7 +65,8 @@ static void check_command(struct resp_command *command)
 	core.route = &route;
 	shared.large_value_size_max = 1000;
 	host.core = &core;
-	host.pools.has_stages = true;
+	front_host_read_core(&host);
+	host.pools.memory.has_stages = true;
 	check_key(command->words[command->count / 2], image.value, command->count % 2);
 	reply = resp_command_identify(&host, command);
 	if (reply.kind == RESP_NOTHING && command->rule->verb < RESP_EVAL) {

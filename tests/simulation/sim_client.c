@@ -94,8 +94,8 @@ void sim_client_read_directly(struct sim_history *history, struct core *core, ui
 	struct shard_batch batch;
 
 	batch.count = 0;
-	if (!direct_read_add(core, &batch, (const uint8_t *)name, (uint32_t)strlen(name),
-			     history->keys[key].partition) ||
+	if (!direct_read_add(core->route, &core->shared->key_secret, &batch, (const uint8_t *)name,
+			     (uint32_t)strlen(name), history->keys[key].partition) ||
 	    direct_read(core, &batch) == 0)
 		return;
 	item = batch.items[0];

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/control_client.h"
+#include "dataplane/own_client/core_client.h"
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/replication/copy_core.h"

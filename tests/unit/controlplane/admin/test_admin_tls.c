@@ -5,7 +5,7 @@
 #include <signal.h>
 #include <sys/socket.h>
 
-#include "dataplane/front/front_refusal.h"
+#include "dataplane/front/front.h"
 #include "tests/unit/tls_fixture.h"
 
 #define STALLED_COUNT (7 * ADMIN_TLS_HANDSHAKES_MAX)

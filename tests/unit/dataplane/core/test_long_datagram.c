@@ -2,7 +2,7 @@
 /* Long datagrams between two nodes and to clients: cut, gathered, lost, sealed, and beside a node that takes none. */
 #include <stdlib.h>
 
-#include "dataplane/control_client.h"
+#include "dataplane/own_client/core_client.h"
 #include "dataplane/net/packet_build.h"
 #include "storage/large_value.h"
 #include "tests/unit/unit.h"

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "controlplane/config/users_file.h"
-#include "dataplane/front/front_node.h"
+#include "dataplane/front/front.h"
 #include "dataplane/memcached/memcached_session.h"
 #include "dataplane/own_client/core_client_parcel.h"
 #include "dataplane/resp/resp_state.h"
@@ -18,6 +18,7 @@
 #include "dataplane/core/request_local.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"
+#include "dataplane/front/front_host.h"
 
 /* Bytes that may wait for the client to read them, and all that it has read. */
 #define OUTPUT_SIZE 200000u
@@ -87,8 +88,8 @@ static inline struct story *begin_sized(const struct front_dialect *dialect, uin
 	story->node.shared = story->cluster.nodes[0].shared;
 	story->node.dialects[dialect->index] = dialect;
 	story->node.hosts[story->node.front_count++] = &story->host;
-	if (dialect->index == FRONT_RESP)
-		story->node.states[FRONT_RESP] =
+	if (dialect->index == DIALECT_RESP)
+		story->node.states[DIALECT_RESP] =
 			resp_node_create(&(struct resp_settings){ .lets_trusted_script = true });
 	story->host = (struct front_host){ .core = core,
 					   .node = &story->node,
@@ -118,12 +119,13 @@ static inline void end(struct story *story)
 	CU_ASSERT_EQUAL(story->host.large_size, 0);
 	CU_ASSERT_EQUAL(story->host.transfers.count, 0);
 	CU_ASSERT_EQUAL(story->host.ahead_size, 0);
-	CU_ASSERT_EQUAL(story->host.pools.waiter_count + story->host.pools.unfinished_size, 0);
+	CU_ASSERT_EQUAL(story->host.pools.waiter_count + story->host.pools.memory.unfinished_size,
+			0);
 	CU_ASSERT_EQUAL(story->host.waiting_count, 0);
 	CU_ASSERT_EQUAL(story->host.free_count, FRONT_ENTRIES_MAX);
 	CU_ASSERT_EQUAL(mbufs_left(), story->mbufs_before);
 	front_host_fini(&story->host);
-	resp_node_destroy(story->node.states[FRONT_RESP]);
+	resp_node_destroy(story->node.states[DIALECT_RESP]);
 	users_destroy((void *)(uintptr_t)story->users);
 	unit_cluster_destroy(&story->cluster);
 	free(story);

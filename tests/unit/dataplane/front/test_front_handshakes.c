@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The thread of the handshakes, with this test as its front. */
 #include "dataplane/core/core_clock.h"
-#include "dataplane/front/front_handshakes.h"
+#include "dataplane/front/front.h"
 
 #include <poll.h>
 #include <signal.h>

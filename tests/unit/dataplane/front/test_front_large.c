@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Large values in both dialects: they travel together, within windows, and not at all if this node has them. */
-#include "dataplane/front/front_large.h"
+#include "dataplane/front/front_host.h"
 
-#include "dataplane/own_client/near_value.h"
+#include "dataplane/own_client/core_client.h"
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/resp/resp_session.h"
 #include "storage/shard_state.h"
@@ -468,6 +468,7 @@ static void replies_that_cannot_leave_yet_leave_room_for_the_first_one(void)
 	finish(story);
 	story->host.large_size_max = 300000;
 	story->host.core->shared->large_value_size_max = 100000;
+	front_host_read_core(&story->host);
 	deaf_node = 2;
 	for (uint32_t i = 0; i < 30; i++) {
 		add(&input, "multi\r\nget %1$s\r\nexists %1$s\r\nexec\r\n",
@@ -542,7 +543,7 @@ static void an_append_whose_client_has_left_loses_its_turn(void)
 	add_value(&input, 20000, 1);
 	front_session_init(&left.front, &story->host, &memcached_dialect);
 	front_session_run(&left.front, (uint8_t *)input.bytes, input.size, &done, &output);
-	CU_ASSERT_FATAL(!LIST_EMPTY(&story->host.extensions));
+	CU_ASSERT_FATAL(!LIST_EMPTY(&memcached_host_of(&story->host)->extensions));
 	make_trips(story, 300);
 	CU_ASSERT_EQUAL(count_at(story, 1, COUNT_OP_CAS), 1);
 	memcached_dialect.close(&left.front);

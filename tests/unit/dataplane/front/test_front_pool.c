@@ -3,7 +3,7 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "dataplane/front/front_entry.h"
+#include "dataplane/front/front_host.h"
 #include "dataplane/front/front_state.h"
 #include "tests/unit/dataplane/resp/resp_story.h"
 
@@ -34,7 +34,7 @@ static void open_front(uint32_t node_count)
 	check(story, set_large("page", 100000), "+OK ");
 	check(story, "SET a 1\n", "+OK ");
 	settings_of(story)->lets_others_script = true;
-	story->node.dialects[FRONT_MEMCACHED] = &memcached_dialect;
+	story->node.dialects[DIALECT_MEMCACHED] = &memcached_dialect;
 	story->node.limits = (struct front_limits){ .line_size_max = MEMCACHED_LINE_SIZE_MAX,
 						    .output_size_max = 1u << 20,
 						    .held_size_max = ROOM_SIZE,
@@ -126,7 +126,7 @@ static bool is_closed(int client)
 
 static uint64_t script_count(void)
 {
-	return front->host.counters[FRONT_RESP].values[RESP_COUNT_SCRIPTS];
+	return front->host.counters[DIALECT_RESP].values[RESP_COUNT_SCRIPTS];
 }
 
 static void expect_reserves(void)
@@ -182,7 +182,7 @@ static void a_trickling_client_is_closed_only_when_others_wait(void)
 	}
 	CU_ASSERT_EQUAL(front->connection_count, client_count - 1);
 	CU_ASSERT_EQUAL(front->host.pools.waiter_count, 0);
-	CU_ASSERT_EQUAL(front->host.refusals[FRONT_MEMCACHED][FRONT_REFUSAL_SLOW].count, 1);
+	CU_ASSERT_EQUAL(front->host.refusals[DIALECT_MEMCACHED][FRONT_REFUSAL_SLOW].count, 1);
 	close_front();
 }
 
@@ -336,7 +336,7 @@ static void a_stop_spares_a_script_that_waits_for_its_turn(void)
 	idle = connect_saying(&resp_dialect, "", 1);
 	waiting = connect_saying(&resp_dialect, "MULTI\nEVAL return 1 a\n", 1);
 	front->open.youngest->session.has_overrun = true;
-	front->host.pools.rests_until_ms = front->core->now_ms + 50;
+	front->host.pools.time.rests_until_ms = front->core->now_ms + 50;
 	CU_ASSERT_TRUE(hears(waiting, "", "+OK\r\n", 5));
 	take_turns(5);
 	CU_ASSERT_EQUAL(front->host.pools.waiter_count, 1);
@@ -417,7 +417,7 @@ static void long_pipelines_that_wait_leave_entries_to_others(void)
 static void without_stages_long_values_leave_room_for_shorter_ones(void)
 {
 	open_front(1);
-	front->host.pools.has_stages = false;
+	front->host.pools.memory.has_stages = false;
 	front->host.large_size_max = 4 * LARGE + 10000;
 	crowd(&memcached_dialect, 10, "get k\r\n", 1);
 	crowd(&memcached_dialect, 1,
@@ -434,7 +434,7 @@ static void a_value_fits_beside_the_appends_that_wait_for_it(void)
 
 	open_front(1);
 	host = &front->host;
-	host->pools.has_stages = false;
+	host->pools.memory.has_stages = false;
 	host->large_size = front_room_limit(host, FRONT_STAGE_COMMAND) - LARGE / 2;
 	CU_ASSERT_EQUAL(front_room_ask_for_value(host, FRONT_NO_PLACE, &wish), FRONT_WAIT);
 	host->added_size = host->large_size;

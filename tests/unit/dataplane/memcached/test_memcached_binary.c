@@ -344,6 +344,7 @@ static void large_values_come_back(void)
 		exchange(story, size <= UNIT_NODE_LARGE_VALUE_MAX ? "" : "0:5");
 	}
 	story->cluster.nodes[0].shared->large_value_size_max = LARGE - 1;
+	front_host_read_core(&story->host);
 	ASK(APPENDQ, .key = "a", .value = large);
 	ASK(SETQ, .key = "a", .value = large);
 	ASK(GET, .key = "a");

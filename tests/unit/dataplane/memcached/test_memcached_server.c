@@ -128,7 +128,7 @@ static void what_is_forbidden_is_not_done(void)
 	CU_ASSERT_EQUAL(said(story)[BINARY_AT_STATUS + 1], BINARY_AUTH_FAILED);
 	story->session.parser.dialect = MEMCACHED_DIALECT_TEXT;
 	talk(story, "get a\r\n", "VALUE a 0 1\r\nx\r\nEND\r\n");
-	CU_ASSERT_EQUAL(story->host.refusals[FRONT_MEMCACHED][FRONT_REFUSAL_FORBIDDEN].count, 5);
+	CU_ASSERT_EQUAL(story->host.refusals[DIALECT_MEMCACHED][FRONT_REFUSAL_FORBIDDEN].count, 5);
 	end(story);
 }
 
@@ -136,7 +136,7 @@ static void refusals_are_noted_also_when_nobody_is_told(void)
 {
 	struct story *story = begin(1, 1);
 	const struct client_refusal *noted =
-		&story->host.refusals[FRONT_MEMCACHED][FRONT_REFUSAL_COMMAND];
+		&story->host.refusals[DIALECT_MEMCACHED][FRONT_REFUSAL_COMMAND];
 
 	story->session.front.client = node_address_ipv4(0x0a000001, 4000);
 	talk(story,

@@ -336,6 +336,7 @@ static void too_large_values_leave_nothing(void)
 	char input[4096];
 
 	story->cluster.nodes[0].shared->large_value_size_max = 2999;
+	front_host_read_core(&story->host);
 	talk(story, "set a 0 0 1\r\nx\r\n", "STORED\r\n");
 	sprintf(input, "set a 0 0 3000\r\n%03000d\r\nget a\r\n", 1);
 	talk(story, input, "SERVER_ERROR object too large for cache\r\nEND\r\n");
@@ -418,7 +419,7 @@ static void a_user_has_only_its_keys(void)
 	     "flush_all\r\nlru_crawler metadump all\r\nstats cachedump 1 0\r\nstats reset\r\n",
 	     DENIED DENIED DENIED DENIED);
 	CU_ASSERT_EQUAL(story->front.counters->values[MEMCACHED_COUNT_DENIED], 11);
-	CU_ASSERT_EQUAL(story->host.refusals[FRONT_MEMCACHED][FRONT_REFUSAL_DENIED].count, 11);
+	CU_ASSERT_EQUAL(story->host.refusals[DIALECT_MEMCACHED][FRONT_REFUSAL_DENIED].count, 11);
 	use_users_file(story, "ann read" SECRET "*");
 	talk(story, "get other\r\n", "VALUE other 0 1\r\nx\r\nEND\r\n");
 	end(story);

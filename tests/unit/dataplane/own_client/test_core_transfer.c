@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "dataplane/control_client.h"
+#include "dataplane/own_client/core_client.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_partition.h"
 #include "tests/unit/unit.h"

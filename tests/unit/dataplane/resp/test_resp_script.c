@@ -76,13 +76,13 @@ static void a_long_compilation_waits_for_its_turn(void)
 
 		resp_sandbox_reset(&resp_host_of(&story->host)->sandbox);
 		story->front.has_overrun = false;
-		story->host.pools.rests_until_ms = rest_end_ms;
+		story->host.pools.time.rests_until_ms = rest_end_ms;
 		check(story,
 		      has_key ? text("EVALSHA %s 1 k\n", digest.text)
 			      : text("EVAL \"local a = 7 return a%s\" 0\n", chain),
 		      ":7 ");
 		CU_ASSERT(story->host.core->now_ms >= rest_end_ms);
-		CU_ASSERT(story->host.pools.rests_until_ms > rest_end_ms);
+		CU_ASSERT(story->host.pools.time.rests_until_ms > rest_end_ms);
 	}
 	end(story);
 }
@@ -95,7 +95,7 @@ static void the_check_of_a_queued_script_waits_for_its_turn_and_loads_nothing(vo
 	const uint64_t rest_end_ms = story->host.core->now_ms + 100;
 
 	story->front.has_overrun = true;
-	story->host.pools.rests_until_ms = rest_end_ms;
+	story->host.pools.time.rests_until_ms = rest_end_ms;
 	check(story, "WATCH k\nMULTI\nEVAL return 1 k\nDISCARD\n", "+OK +OK +QUEUED +OK ");
 	CU_ASSERT(story->host.core->now_ms >= rest_end_ms);
 	check(story, text("EVALSHA %s 0\n", digest.text), "-NOSCRIPT ~");
@@ -115,11 +115,11 @@ static void the_log_names_only_commands_of_redis(void)
 {
 	struct story *story = begin(1, 1);
 	const struct client_refusal *note =
-		&story->host.refusals[FRONT_RESP][FRONT_REFUSAL_COMMAND];
+		&story->host.refusals[DIALECT_RESP][FRONT_REFUSAL_COMMAND];
 
 	check(story, "secret\n", "-ERR unknown~");
 	CU_ASSERT(note->count == 1 && !note->command);
-	note = &story->host.refusals[FRONT_RESP][FRONT_REFUSAL_MISSING];
+	note = &story->host.refusals[DIALECT_RESP][FRONT_REFUSAL_MISSING];
 	check(story, "ZAdd a 1 b\n", "-ERR unknown~");
 	CU_ASSERT(note->command && strcmp(note->command, "zadd") == 0);
 	check(story, "EVAL \"redis.call('LPUSH', KEYS[1], 1, 2)\" 1 k\n", "-ERR unknown~");

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Whole conversations without sockets: commands, transactions, lists of keys, and what is refused. */
 #include "tests/unit/dataplane/resp/resp_story.h"
+#include "dataplane/resp/resp_transaction.h"
 
 static void commands_may_come_byte_by_byte(void)
 {

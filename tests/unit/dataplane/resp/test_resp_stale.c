@@ -308,7 +308,8 @@ static void a_write_that_has_waited_too_long_removes_its_key(void)
 
 	check(story, "HSET h f old\n", ":1 ");
 	story->front.has_overrun = true;
-	story->host.pools.rests_until_ms = story->host.core->now_ms + CORE_CLIENT_DEADLINE_MS + 100;
+	story->host.pools.time.rests_until_ms =
+		story->host.core->now_ms + CORE_CLIENT_DEADLINE_MS + 100;
 	check(story, "HSET h f new\nAPPEND k new\nMULTI\nSET a new\nAPPEND a new\nEXEC\n", "");
 	check(story, "EXISTS h\nEXISTS a\nGET k\n",
 	      "-TRYAGAIN ~ -TRYAGAIN ~ +OK +QUEUED +QUEUED -TRYAGAIN ~ :1 :0 $3 old ");
@@ -320,7 +321,7 @@ static void short_runs_end_the_overtime_of_a_connection(void)
 	struct story *story = begin_as(true);
 
 	front_time_rest(&story->front, 0);
-	story->host.pools.running = FRONT_OVERTIME;
+	story->host.pools.time.running = FRONT_OVERTIME;
 	front_time_count(&story->front, 1);
 	CU_ASSERT(story->front.has_overrun);
 	for (int run = 0; run < UINT8_MAX; run++)

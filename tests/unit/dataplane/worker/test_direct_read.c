@@ -11,7 +11,8 @@ static int read_at(struct core *core)
 {
 	struct shard_batch batch = { 0 };
 
-	if (!direct_read_add(core, &batch, (const uint8_t *)KEY, 1, partition) ||
+	if (!direct_read_add(core->route, &core->shared->key_secret, &batch, (const uint8_t *)KEY,
+			     1, partition) ||
 	    direct_read(core, &batch) == 0)
 		return NOT_READ;
 	return batch.items[0] ? item_value(batch.items[0])[0] : ABSENT;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The control thread's requests: each is one question, a transfer, or a GET that becomes one. */
-#include "dataplane/control_client.h"
+#include "dataplane/own_client/core_client.h"
 
 #include <errno.h>
 #include <rte_ring.h>
@@ -9,11 +9,10 @@
 #include <sys/queue.h>
 #include <sys/random.h>
 
-#include "dataplane/dataplane_state.h"
 #include "dataplane/core/core_mailbox.h"
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/core/request_local.h"
-#include "dataplane/front/front_value.h"
+#include "dataplane/wire/wire_meta.h"
 
 /* Large values whose parts are under way, while the others wait; and those parts of one. */
 #define TRANSFERS_MAX 8u
@@ -38,7 +37,10 @@ struct control_request {
 	uint64_t look_ms;     /* when to ask whether the caller has gone */
 	struct wire_request_op op;
 	struct wire_outline outline;
-	struct front_value value;
+	struct core_transfer parts;
+	/* This owned block holds a large value, or is NULL. */
+	uint8_t *bytes;
+	uint8_t key[WIRE_KEY_SIZE_MAX];
 };
 
 TAILQ_HEAD(control_requests, control_request);
@@ -117,16 +119,12 @@ int control_client_create(struct control_client **result, const struct core_shar
 	return 0;
 }
 
-int dataplane_control_client(struct dataplane *dataplane, struct control_client **client)
-{
-	return control_client_create(client, dataplane->shared);
-}
-
 /* ---- answers ---- */
 
 static void finish(struct control_client *client, struct control_request *request,
 		   struct control_answer answer)
 {
+	assert(answer.outcome != CORE_OPEN);
 	if (answer.outcome == CORE_NOT_APPLIED && answer.status == WIRE_UNAVAILABLE)
 		answer.outcome = CORE_ANSWERED;
 	TAILQ_REMOVE(&client->requests, request, link);
@@ -137,7 +135,8 @@ static void finish(struct control_client *client, struct control_request *reques
 	request->caller.done(request->caller.context, &answer);
 	if (request->question.parcel)
 		core_question_end(client->client, &request->question);
-	front_value_fini(&request->value);
+	core_transfer_fini(&request->parts);
+	free(request->bytes);
 	free(request);
 }
 
@@ -164,17 +163,17 @@ static struct control_answer answer_of_question(const struct core_question *ques
 
 static struct control_answer answer_of_transfer(const struct control_request *request)
 {
-	const struct wire_transfer *machine = &request->value.parts.machine;
-	struct control_answer answer = { (enum core_outcome)request->value.parts.outcome,
+	const struct wire_transfer *machine = &request->parts.machine;
+	struct control_answer answer = { (enum core_outcome)request->parts.outcome,
 					 .status = machine->status };
 
 	if (answer.outcome != CORE_ANSWERED)
 		return answer;
 	answer.version = machine->version;
-	if (front_value_result(&request->value) == FRONT_VALUE_LACKS_ROOM) {
+	if (answer.status == WIRE_RETRY) {
 		answer.outcome = CORE_NOT_APPLIED;
 	} else if (answer.status == WIRE_OK && !is_upload(request)) {
-		answer.value = request->value.bytes;
+		answer.value = request->bytes;
 		answer.value_size = machine->total;
 		answer.client_flags =
 			request->op.flags & WIRE_CLIENT_FLAGS ? machine->client_flags : 0;
@@ -191,7 +190,7 @@ void control_client_destroy(struct control_client *client)
 	for (struct control_request *request = TAILQ_FIRST(&client->requests); request;
 	     request = next) {
 		bool is_sent = request->state == REQUEST_ASKED ||
-			       request->value.parts.machine.state == WIRE_TRANSFER_PUBLISHING;
+			       request->parts.machine.state == WIRE_TRANSFER_PUBLISHING;
 
 		next = TAILQ_NEXT(request, link);
 		finish(client, request,
@@ -230,7 +229,7 @@ static bool is_abandoned(const struct control_client *client, struct control_req
 
 static void run_transfer(struct control_client *client, struct control_request *request)
 {
-	struct core_transfer *transfer = &request->value.parts;
+	struct core_transfer *transfer = &request->parts;
 
 	if (is_abandoned(client, request))
 		core_transfer_cancel(transfer);
@@ -244,6 +243,35 @@ static bool has_room(const struct control_request *request)
 	       request->caller.reserve(request->caller.context, request->outline.size) == 0;
 }
 
+/* Gives a read the buffer for its value. WIRE_RETRY tells the caller that there was no memory. */
+static uint8_t *allocate_value(struct core_transfer *parts, uint32_t size)
+{
+	struct control_request *request = container_of(parts, struct control_request, parts);
+
+	if (request->caller.wants_only_size) {
+		wire_transfer_stop(&parts->machine, WIRE_OK);
+		return NULL;
+	}
+	free(request->bytes);
+	request->bytes = malloc((size_t)size + WIRE_TRAILER_SIZE_MAX);
+	if (!request->bytes)
+		parts->machine.status = WIRE_RETRY;
+	return request->bytes;
+}
+
+static void begin_reading(struct control_request *request)
+{
+	const struct wire_request_op get = { .opcode = WIRE_GET,
+					     .flags = WIRE_CLIENT_FLAGS,
+					     .key = request->key,
+					     .key_size = request->op.key_size };
+	const struct wire_transfer_range range = { 0, request->caller.wants_only_size
+							      ? 0
+							      : UINT32_MAX };
+
+	core_transfer_read(&request->parts, &get, &request->outline, range, request->deadline_ms);
+}
+
 static void wait_for_turn(struct control_client *client, struct control_request *request)
 {
 	if (client->now_ms >= request->deadline_ms || is_abandoned(client, request) ||
@@ -255,12 +283,9 @@ static void wait_for_turn(struct control_client *client, struct control_request 
 	if (client->transfer_count == TRANSFERS_MAX)
 		return;
 	if (!is_upload(request))
-		front_value_read(&request->value, request->outline,
-				 request->caller.wants_only_size ? FRONT_VALUE_NO_BYTES
-								 : FRONT_VALUE_ALL,
-				 request->deadline_ms);
+		begin_reading(request);
 	else
-		front_value_write(&request->value, &request->op, request->deadline_ms);
+		core_transfer_write(&request->parts, &request->op, request->deadline_ms);
 	request->state = REQUEST_TRANSFERRING;
 	client->transfer_count++;
 	run_transfer(client, request);
@@ -325,10 +350,10 @@ static int begin_upload(struct control_client *client, struct control_request *r
 {
 	if (client->upload_count == CONTROL_UPLOADS_MAX)
 		return -EAGAIN;
-	if (front_value_find_room(&request->value.user, FRONT_NO_PLACE, request->op.value_size,
-				  &request->value.bytes) != FRONT_GO)
+	request->bytes = malloc((size_t)request->op.value_size + WIRE_TRAILER_SIZE_MAX);
+	if (!request->bytes)
 		return -ENOMEM;
-	request->op.value = memcpy(request->value.bytes, request->op.value, request->op.value_size);
+	request->op.value = memcpy(request->bytes, request->op.value, request->op.value_size);
 	request->state = REQUEST_WAITING;
 	client->upload_count++;
 	return 0;
@@ -365,10 +390,9 @@ int control_client_send(struct control_client *client, const struct wire_request
 	request->deadline_ms = now_ms + CONTROL_LARGE_MS_MAX;
 	request->look_ms = now_ms + CONTROL_GONE_MS;
 	request->op = *op;
-	request->op.key = request->value.key;
-	front_value_init(&request->value,
-			 (struct front_value_user){ .key = op->key, .key_size = op->key_size },
-			 &client->transfers, NULL, NULL);
+	request->op.key = memcpy(request->key, op->key, op->key_size);
+	request->parts.all = &client->transfers;
+	request->parts.room = allocate_value;
 	error = core_client_fits(client->client, op) ? begin_question(client, request)
 						     : begin_upload(client, request);
 	if (error != 0) {

@@ -1,0 +1,315 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The queues, and what fits. docs/decisions/0062-pools.md has the reasons. */
+#include "dataplane/front/front_waiter.h"
+
+#define SMALL_SIZE_MAX 16384u
+#define RESERVE_SIZE (FRONT_STAGE_SIZE / 4)
+/* A small command gets at most this part of what is left of the reserve, so the smallest ones find room longest. */
+#define SMALL_SHARE 8u
+#define MEDIUM_SIZE_MAX (128u << 10)
+#define SHORT_BLOCK_SIZE 4096u
+/* Bytes that a request may need beside the largest value. */
+#define MARGIN_SIZE 65536u
+
+#define SURVEY_MS 50u
+#define SILENT_MS 200u
+
+/* ---- what fits ---- */
+
+uint64_t front_room_limit(const struct front_host *host, enum front_stage stage)
+{
+	const uint64_t value = front_value_size_max(host);
+
+	if (!host->pools.memory.has_stages)
+		return host->large_size_max + value + MARGIN_SIZE;
+	return host->large_size_max + ((uint64_t)stage + 1) * (value + FRONT_STAGE_SIZE);
+}
+
+uint64_t front_room_lent(const struct front_host *host)
+{
+	return RTE_MIN(host->pools.queues[FRONT_SMALL].used, host->pools.memory.loan_size_max);
+}
+
+static uint64_t total_with(const struct front_host *host, uint64_t size)
+{
+	return host->large_size - front_room_lent(host) + host->pools.promised + size;
+}
+
+static uint8_t kind_of(bool is_value, uint64_t size)
+{
+	if (size > MEDIUM_SIZE_MAX)
+		return is_value ? FRONT_LONG_VALUE : FRONT_LONG_COMMAND;
+	if (is_value)
+		return size > SMALL_SIZE_MAX ? FRONT_VALUE : FRONT_SHORT_VALUE;
+	return size > SMALL_SIZE_MAX ? FRONT_COMMAND : FRONT_SHORT_COMMAND;
+}
+
+static bool is_for_value(uint8_t kind)
+{
+	return kind >= FRONT_SHORT_VALUE && kind <= FRONT_LONG_VALUE;
+}
+
+bool front_room_is_value_awaited(const struct front_session *session)
+{
+	return session->waiter && is_for_value(session->waiter->kind);
+}
+
+static bool is_oldest(const struct front_pools *pools, uint64_t ticket)
+{
+	for (uint32_t kind = FRONT_LEADER; pools->wanted > 0 && kind < FRONT_STUCK; kind++) {
+		if (head_of(pools, kind) && head_of(pools, kind)->ticket < ticket)
+			return false;
+	}
+	return true;
+}
+
+/* Bytes that wait for a silent node do not use up a reserve. */
+static bool fits_reserve(const struct front_host *host, uint8_t kind, uint64_t size)
+{
+	const struct front_queue *queue = &host->pools.queues[kind];
+	uint64_t used = queue->used - RTE_MIN(queue->stuck, queue->used) + queue->promised;
+	bool is_long = kind == FRONT_LONG_COMMAND || kind == FRONT_LONG_VALUE;
+
+	return used == 0 ||
+	       used + size <= (is_long ? front_value_size_max(host) + MARGIN_SIZE : RESERVE_SIZE);
+}
+
+/* Bytes of the unfinished commands that do not lead. */
+static uint64_t unled_size(const struct front_pools *pools)
+{
+	return pools->memory.unfinished_size - pools->memory.led_size +
+	       pools->queues[FRONT_GROWTH].promised;
+}
+
+static bool has_share(const struct front_host *host, uint8_t kind, uint64_t size, uint64_t ticket)
+{
+	return (total_with(host, size) <= host->large_size_max &&
+		is_oldest(&host->pools, ticket)) ||
+	       fits_reserve(host, kind, size);
+}
+
+static bool may_grow(const struct front_host *host, uint64_t size, uint64_t ticket)
+{
+	const struct front_pools *pools = &host->pools;
+
+	if (unled_size(pools) + size <= host->large_size_max / 2 &&
+	    has_share(host, FRONT_GROWTH, size, ticket))
+		return true;
+	return !pools->memory.leader && pools->queues[FRONT_GROWTH].promised == 0 &&
+	       is_oldest(pools, ticket);
+}
+
+/* Without stages all reserves share the size of one value, so a long one leaves these bytes to shorter ones. */
+static uint64_t left_by(const struct front_host *host, uint64_t size)
+{
+	if (host->pools.memory.has_stages || size <= MEDIUM_SIZE_MAX)
+		return 0;
+	return RTE_MIN(host->large_size_max / 8, (uint64_t)RESERVE_SIZE);
+}
+
+/* Whether the oldest request of a kind fits. */
+static bool fits(const struct front_host *host, uint8_t kind, uint64_t size, uint64_t ticket)
+{
+	const bool is_value = is_for_value(kind);
+	const uint64_t limit =
+		front_room_limit(host, is_value ? FRONT_STAGE_VALUE : FRONT_STAGE_COMMAND);
+
+	if (kind == FRONT_LEADER)
+		return total_with(host, size) <= limit + RESERVE_SIZE;
+	if (kind == FRONT_STUCK)
+		return total_with(host, size) <= host->large_size_max / 2;
+	/* A value of any size fits beside the bytes that may be waiting for it. */
+	if (is_value && total_with(host, 0) <= host->ahead_size + host->added_size)
+		return true;
+	if (total_with(host, size) + left_by(host, size) > limit)
+		return false;
+	return kind == FRONT_GROWTH ? may_grow(host, size, ticket)
+				    : has_share(host, kind, size, ticket);
+}
+
+bool front_room_is_spare(const struct front_host *host, uint64_t size)
+{
+	return total_with(host, size) <= host->large_size_max &&
+	       is_oldest(&host->pools, UINT64_MAX);
+}
+
+bool front_room_has(struct front_host *host, uint64_t size)
+{
+	uint64_t reserve = size > SHORT_BLOCK_SIZE ? RESERVE_SIZE : 0;
+
+	if (host->large_size - front_room_lent(host) + size + reserve <=
+	    front_room_limit(host, FRONT_STAGE_REPLY))
+		return true;
+	host->pools.memory.refused += size;
+	return false;
+}
+
+void front_room_count(struct front_host *host, uint8_t kind, int64_t size)
+{
+	assert(size >= 0 || host->pools.queues[kind].used >= (uint64_t)-size);
+	host->large_size += (uint64_t)size;
+	host->pools.queues[kind].used += (uint64_t)size;
+}
+
+/* ---- asking for memory ---- */
+
+static bool has_silent_owner(const struct front_host *host, const struct front_wish *wish)
+{
+	return host->pools.memory.silent_nodes != 0 && wish->key && wish->kind != FRONT_LEADER &&
+	       (host->pools.memory.silent_nodes &
+		core_client_window_bit(host->client, wish->key, wish->key_size));
+}
+
+static enum front_verdict ask(struct front_host *host, struct front_place place,
+			      const struct front_wish *wish)
+{
+	const struct front_waiter *waiter = place.waiter ? *place.waiter : NULL;
+	const uint8_t kind = has_silent_owner(host, wish) ? FRONT_STUCK : wish->kind;
+	enum front_verdict verdict = FRONT_REFUSED;
+
+	if (waiter ? is_granted(place, kind) && wish->size <= waiter->size
+		   : !head_of(&host->pools, kind) && fits(host, kind, wish->size, UINT64_MAX))
+		verdict = FRONT_GO;
+	else if (!place.waiter || ((!waiter || host->core->now_ms < waiter->end_ms) &&
+				   front_waiter_enqueue(host, place, kind, wish->size)))
+		return FRONT_WAIT;
+	front_place_leave(host, place.waiter);
+	return verdict;
+}
+
+enum front_verdict front_room_ask_for_value(struct front_host *host, struct front_place place,
+					    struct front_wish *wish)
+{
+	wish->kind = kind_of(true, wish->size);
+	return ask(host, place, wish);
+}
+
+/* Whether the command passes all queues. It counts against the reserve only if it needs that. */
+static bool admit_small(const struct front_session *session, struct front_wish *wish)
+{
+	const struct front_host *host = session->host;
+	const struct front_pools *pools = &host->pools;
+	const uint64_t total = total_with(host, wish->size), weight = SMALL_SHARE * wish->size;
+	const uint64_t used = pools->queues[FRONT_SMALL].used;
+	const bool may_hold = !wish->is_unfinished ||
+			      unled_size(pools) + weight <= host->large_size_max / 2 + RESERVE_SIZE;
+
+	if (session->first || wish->held_size + wish->size > SMALL_SIZE_MAX)
+		return false;
+	wish->kind = may_hold && total <= host->large_size_max ? FRONT_SPARE : FRONT_SMALL;
+	return wish->kind == FRONT_SPARE ||
+	       (used + weight <= pools->memory.loan_size_max + (may_hold ? RESERVE_SIZE : 0) &&
+		total <= front_room_limit(host, FRONT_STAGE_REPLY));
+}
+
+enum front_verdict front_room_ask_for_command(struct front_session *session,
+					      struct front_wish *wish)
+{
+	struct front_host *host = session->host;
+	struct front_pools *pools = &host->pools;
+	const struct front_place place = front_place_of_command(session);
+	const uint64_t limit = front_room_limit(host, FRONT_STAGE_COMMAND);
+	const uint64_t whole = wish->held_size + wish->size, half = host->large_size_max / 2;
+	enum front_verdict verdict = FRONT_REFUSED;
+
+	if (admit_small(session, wish)) {
+		front_place_leave(host, place.waiter);
+		return FRONT_GO;
+	}
+	wish->kind = wish->is_unfinished ? FRONT_GROWTH : kind_of(false, wish->size);
+	if (wish->is_walk)
+		wish->kind = FRONT_WALK;
+	if (pools->memory.leader == session)
+		wish->kind = FRONT_LEADER;
+	if (whole <= limit)
+		verdict = ask(host, place, wish);
+	if (verdict != FRONT_GO && whole > limit - half) {
+		front_place_leave(host, place.waiter);
+		return FRONT_REFUSED;
+	}
+	if (verdict == FRONT_GO && wish->is_unfinished && !pools->memory.leader &&
+	    unled_size(pools) + wish->size > half) {
+		pools->memory.leader = session;
+		pools->memory.led_size = wish->held_size;
+	}
+	return verdict;
+}
+
+void front_room_note_unfinished(const struct front_session *session, uint64_t before, uint64_t size)
+{
+	struct front_pools *pools = &session->host->pools;
+
+	assert(pools->memory.unfinished_size >= before);
+	pools->memory.unfinished_size += size - before;
+	if (pools->memory.leader != session)
+		return;
+	pools->memory.led_size = size;
+	if (size == 0)
+		pools->memory.leader = NULL;
+}
+
+/* ---- turns ---- */
+
+/* Looks at the oldest request of each kind. Returns whether it has woken one. */
+static bool deal_memory(struct front_host *host)
+{
+	bool has_woken = false;
+
+	for (uint32_t kind = FRONT_LEADER; kind <= FRONT_STUCK; kind++) {
+		struct front_waiter *oldest = head_of(&host->pools, kind);
+		bool has_room = oldest && fits(host, oldest->kind, oldest->size, oldest->ticket);
+
+		if (!oldest || (!has_room && host->core->now_ms < oldest->end_ms))
+			continue;
+		front_waiter_wake(&host->pools, oldest, has_room ? WAITER_GRANTED : WAITER_WOKEN);
+		has_woken = true;
+	}
+	return has_woken;
+}
+
+static void survey_transfers(struct front_host *host, const struct core_transfer_list *list)
+{
+	for (const struct core_transfer *transfer = TAILQ_FIRST(list); transfer;
+	     transfer = TAILQ_NEXT(transfer, link)) {
+		const struct wire_request_op *op = &transfer->whole;
+		const uint64_t bit = core_client_window_bit(host->client, op->key, op->key_size);
+		const uint32_t size = transfer->machine.total;
+
+		if (core_transfer_is_stalled(transfer, SILENT_MS))
+			host->pools.memory.silent_nodes |= bit;
+		if (host->pools.memory.silent_nodes & bit)
+			host->pools.queues[kind_of(op->opcode == WIRE_GET, size)].stuck += size;
+	}
+}
+
+/* Finds the nodes for which values wait in vain. When these change, all requests for memory ask again, and so choose their queue anew. */
+static void survey(struct front_host *host)
+{
+	struct front_pools *pools = &host->pools;
+	const uint64_t before = pools->memory.silent_nodes;
+
+	pools->memory.surveyed_ms = host->core->now_ms;
+	pools->memory.silent_nodes = 0;
+	survey_transfers(host, &host->transfers.busy);
+	for (uint32_t kind = FRONT_LEADER; kind <= FRONT_STUCK; kind++) {
+		pools->queues[kind].stuck = 0;
+		while (pools->memory.silent_nodes != before && head_of(pools, kind))
+			front_waiter_wake(pools, head_of(pools, kind), WAITER_WOKEN);
+	}
+	if (pools->memory.silent_nodes == 0)
+		return;
+	survey_transfers(host, &host->transfers.busy);
+	survey_transfers(host, &host->transfers.idle);
+}
+
+void front_memory_survey(struct front_host *host)
+{
+	if (host->core->now_ms >= host->pools.memory.surveyed_ms + SURVEY_MS)
+		survey(host);
+}
+
+void front_memory_deal(struct front_host *host)
+{
+	while (deal_memory(host))
+		;
+}

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Is described by its header. */
+#include "dataplane/front/front_waiter.h"
+
+#define TURN_WAKES_MAX 16u
+/* A session uses little time while it stays within this part of the thread's time, apart from a burst. */
+#define BRIEF_SHARE 16u
+#define BRIEF_BURST_US 500u
+/* A short run earns one credit, and a longer one costs several. So one run that the kernel has interrupted does not spoil a record. */
+#define SHORT_RUN_NS 200000u
+#define LONG_RUN_CREDITS 4u
+#define CREDIT_MIN 2u
+#define CREDIT_MAX 16u
+#define DEBT_US_MAX 1000000u
+#define REST_FACTOR 3u
+
+/* The clock has only 32 bits here, so a debt that has long been paid looks too large. */
+static uint32_t debt_us_of(const struct front_session *session)
+{
+	uint32_t debt_us = session->busy_until_us - (uint32_t)(session->host->core->now_ms * 1000);
+
+	return debt_us <= DEBT_US_MAX ? debt_us : 0;
+}
+
+static uint8_t time_kind_of(const struct front_session *session)
+{
+	if (session->has_overrun)
+		return FRONT_OVERTIME;
+	if (session->is_listing || debt_us_of(session) >= BRIEF_SHARE * BRIEF_BURST_US)
+		return FRONT_TIME;
+	return session->credit >= CREDIT_MIN ? FRONT_BRIEF_TIME : FRONT_TRIAL_TIME;
+}
+
+static bool has_time(const struct front_host *host, uint8_t kind)
+{
+	return host->pools.queues[kind].used < FRONT_TURN_NS &&
+	       (kind != FRONT_OVERTIME || host->core->now_ms >= host->pools.time.rests_until_ms);
+}
+
+bool front_time_ask(const struct front_session *session, struct front_place place)
+{
+	struct front_host *host = session->host;
+	const struct front_waiter *waiter = place.waiter ? *place.waiter : NULL;
+	uint8_t kind = time_kind_of(session);
+
+	/* A session's debt fades while it waits, but that must not move it to the reserve. */
+	if (waiter && waiter->kind == FRONT_TIME && kind < FRONT_TIME)
+		kind = FRONT_TIME;
+	else if (waiter && waiter->kind != kind)
+		front_place_leave(host, place.waiter);
+	if (!is_granted(place, kind) && !has_time(host, kind) &&
+	    (!place.waiter || front_waiter_enqueue(host, place, kind, 0)))
+		return false;
+	front_place_leave(host, place.waiter);
+	host->pools.time.running = kind;
+	return true;
+}
+
+void front_time_count(struct front_session *session, uint64_t ns)
+{
+	struct front_pools *pools = &session->host->pools;
+	uint64_t debt_us = debt_us_of(session);
+
+	assert(pools->time.running >= FRONT_BRIEF_TIME);
+	if (pools->time.running == FRONT_TIME)
+		debt_us = RTE_MAX(debt_us, BRIEF_SHARE * BRIEF_BURST_US);
+	if (ns <= SHORT_RUN_NS)
+		session->credit = (uint8_t)RTE_MIN(session->credit + 1u, CREDIT_MAX);
+	else
+		session->credit -= (uint8_t)RTE_MIN((uint32_t)session->credit, LONG_RUN_CREDITS);
+	session->has_overrun &= session->credit < CREDIT_MAX;
+	debt_us += BRIEF_SHARE * (session->credit > 0 ? RTE_MIN(ns, SHORT_RUN_NS) : ns) / 1000;
+	pools->queues[pools->time.running].used += ns;
+	pools->is_busy = true;
+	session->busy_until_us = (uint32_t)(session->host->core->now_ms * 1000 +
+					    RTE_MIN(debt_us, (uint64_t)DEBT_US_MAX));
+}
+
+/* The core's clock still tells the time before the run. */
+void front_time_rest(struct front_session *session, uint64_t ns)
+{
+	struct front_host *host = session->host;
+
+	session->has_overrun = true;
+	session->credit = 0;
+	if (host->pools.time.running == FRONT_OVERTIME)
+		host->pools.time.rests_until_ms =
+			host->core->now_ms + (1 + REST_FACTOR) * (ns / 1000000);
+}
+
+/* The oldest request runs in any case. The next ones keep their places if the turn has no time left for them. */
+static void deal_time(struct front_host *host, uint8_t kind)
+{
+	struct front_pools *pools = &host->pools;
+
+	for (uint32_t i = 0; i < TURN_WAKES_MAX && head_of(pools, kind) && has_time(host, kind);
+	     i++)
+		front_waiter_wake(pools, head_of(pools, kind),
+				  i == 0 ? WAITER_GRANTED : WAITER_WOKEN);
+}
+
+void front_time_deal(struct front_host *host)
+{
+	for (uint32_t kind = FRONT_BRIEF_TIME; kind < FRONT_KINDS; kind++)
+		deal_time(host, (uint8_t)kind);
+}

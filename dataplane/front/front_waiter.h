@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Is described by its header. */
+#ifndef DATAPLANE_FRONT_FRONT_WAITER_H
+#define DATAPLANE_FRONT_FRONT_WAITER_H
+
+#include "dataplane/front/front_host.h"
+
+enum waiter_state {
+	WAITER_QUEUED,
+	WAITER_WOKEN,
+	WAITER_GRANTED, /* it was woken, and its request will succeed */
+};
+
+struct front_waiter {
+	TAILQ_ENTRY(front_waiter) link;
+	struct front_place place;
+	uint64_t ticket;
+	uint64_t end_ms;
+	uint64_t size;
+	uint8_t kind;
+	uint8_t state;
+};
+
+static_assert(sizeof(struct front_waiter) + sizeof(size_t) <= FRONT_WAITER_SIZE, "it is counted");
+
+static inline struct front_waiter *head_of(const struct front_pools *pools, uint32_t kind)
+{
+	return TAILQ_FIRST(&pools->queues[kind].waiters);
+}
+
+static inline bool is_granted(struct front_place place, uint8_t kind)
+{
+	return place.waiter && *place.waiter && (*place.waiter)->state == WAITER_GRANTED &&
+	       (*place.waiter)->kind == kind;
+}
+
+/* A request that waits already keeps its age. False: there is no memory. */
+bool front_waiter_enqueue(struct front_host *host, struct front_place place, uint8_t kind,
+			  uint64_t size);
+
+void front_waiter_wake(struct front_pools *pools, struct front_waiter *waiter,
+		       enum waiter_state state);
+
+#endif
