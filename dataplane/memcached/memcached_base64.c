@@ -1,67 +1,43 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Four characters for three bytes, by the alphabet of RFC 4648. */
+/* Is described by its header. */
 #include "dataplane/memcached/memcached_base64.h"
 
+#include <sodium/utils.h>
 #include <stdbool.h>
+#include <string.h>
 
-static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-/* 64 and more: no character of the alphabet. */
-static uint32_t value_of(uint8_t character)
+static bool decode(const void *text, size_t size, uint8_t *bytes)
 {
-	if (character >= 'A' && character <= 'Z')
-		return (uint32_t)(character - 'A');
-	if (character >= 'a' && character <= 'z')
-		return (uint32_t)(character - 'a') + 26;
-	if (character >= '0' && character <= '9')
-		return (uint32_t)(character - '0') + 52;
-	return character == '+' ? 62 : character == '/' ? 63 : 64;
-}
-
-/* The three bytes of four characters, of which the last 'padding' ones are padding. */
-static bool read_group(const uint8_t *text, uint32_t padding, uint32_t *group)
-{
-	*group = 0;
-	for (uint32_t i = 0; i < 4; i++) {
-		uint32_t value = i < 4 - padding ? value_of(text[i]) : 0;
-
-		if (value > 63)
-			return false;
-		*group = *group << 6 | value;
-	}
-	return true;
+	return sodium_base642bin(bytes, size / 4 * 3, text, size, NULL, NULL, NULL,
+				 sodium_base64_VARIANT_ORIGINAL_NO_PADDING) == 0;
 }
 
 size_t memcached_base64_read(const uint8_t *text, size_t size, uint8_t *bytes)
 {
-	size_t count = 0;
+	size_t padding = 0;
+	uint8_t last[4];
 
-	if (size % 4 != 0)
+	if (size == 0 || size % 4 != 0)
 		return 0;
-	for (size_t at = 0; at < size; at += 4) {
-		uint32_t padding = 0;
-		uint32_t group;
-
-		if (at + 4 == size && text[size - 1] == '=')
-			padding = text[size - 2] == '=' ? 2 : 1;
-		if (!read_group(text + at, padding, &group))
+	/* libsodium 1.0.18 does not reject bytes beyond ASCII. */
+	for (size_t i = 0; i < size; i++) {
+		if (text[i] > 127)
 			return 0;
-		for (uint32_t i = 0; i < 3 - padding; i++)
-			bytes[count++] = (uint8_t)(group >> (16 - 8 * i));
 	}
-	return count;
+	/* Unused bits before the padding may be set, which libsodium would reject. So the padding is
+ * decoded as zero bits, and its bytes are dropped.
+ */
+	memcpy(last, text + size - 4, sizeof(last));
+	while (padding < 2 && last[3 - padding] == '=')
+		last[3 - padding++] = 'A';
+	if (!decode(text, size - 4, bytes) || !decode(last, 4, bytes + size / 4 * 3 - 3))
+		return 0;
+	return size / 4 * 3 - padding;
 }
 
 uint8_t *memcached_base64_write(uint8_t *text, const uint8_t *bytes, size_t size)
 {
-	for (size_t at = 0; at < size; at += 3) {
-		uint32_t left = (uint32_t)(size - at < 3 ? size - at : 3);
-		uint32_t group = 0;
-
-		for (uint32_t i = 0; i < 3; i++)
-			group = group << 8 | (i < left ? bytes[at + i] : 0);
-		for (uint32_t i = 0; i < 4; i++)
-			*text++ = i <= left ? (uint8_t)alphabet[group >> (18 - 6 * i) & 63] : '=';
-	}
-	return text;
+	sodium_bin2base64((char *)text, MEMCACHED_BASE64_SIZE(size) + 1, bytes, size,
+			  sodium_base64_VARIANT_ORIGINAL);
+	return text + MEMCACHED_BASE64_SIZE(size);
 }

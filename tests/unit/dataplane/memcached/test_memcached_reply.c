@@ -132,8 +132,8 @@ static void base64_comes_back(void)
 
 static void base64_is_strict(void)
 {
-	static const char *const wrong[] = { "",     "Y",    "YQ",       "YQ=",  "Y===",
-					     "====", "YQ=a", "YQ==YQ==", "Y!==", "Y Q=" };
+	static const char *const wrong[] = { "",     "Y",        "YQ",   "YQ=",  "Y===",   "====",
+					     "YQ=a", "YQ==YQ==", "Y!==", "Y Q=", "YWJ\xff" };
 	uint8_t bytes[16];
 
 	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
@@ -142,6 +142,9 @@ static void base64_is_strict(void)
 			0);
 	CU_ASSERT_EQUAL(memcached_base64_read((const uint8_t *)"YQ==", 4, bytes), 1);
 	CU_ASSERT_EQUAL(bytes[0], 'a');
+	/* The unused bits before the padding need not be zero. */
+	CU_ASSERT_EQUAL(memcached_base64_read((const uint8_t *)"YWJjYR==", 8, bytes), 4);
+	CU_ASSERT_EQUAL(memcmp(bytes, "abca", 4), 0);
 }
 
 #define NOW_MS UINT64_C(1797596185500)

@@ -8,58 +8,6 @@
 /* Bytes of the output that stay free for a line behind a value. */
 #define LINE_SIZE 16u
 
-/* ---- going ahead ---- */
-
-static uint32_t cost_of(uint32_t size)
-{
-	return size + (uint32_t)sizeof(struct core_transfer);
-}
-
-static bool has_room(const struct front_session *session, uint32_t size)
-{
-	const struct front_host *host = session->host;
-
-	return session->ahead_size + size <= FRONT_AHEAD_SIZE_MAX &&
-	       host->ahead_size + size <= host->large_size_max / 4 &&
-	       front_room_is_spare(host, size + host->large_size_max / 4);
-}
-
-bool front_large_has_room(const struct front_session *session, uint32_t size)
-{
-	return has_room(session, cost_of(size));
-}
-
-/* Bytes by which the entry's count would grow. */
-static uint32_t growth_of(const struct front_entry *entry, uint32_t size)
-{
-	const struct front_session *session = entry->question.asker;
-
-	return session->first == entry ? 0 : cost_of(size) - MIN(cost_of(size), entry->ahead_size);
-}
-
-void front_large_count(struct front_entry *entry, uint32_t size)
-{
-	struct front_session *session = entry->question.asker;
-	uint32_t more = growth_of(entry, size);
-
-	assert(entry->is_large);
-	entry->ahead_size += more;
-	session->ahead_size += more;
-	session->host->ahead_size += more;
-}
-
-bool front_large_admit(struct front_entry *entry, uint32_t size)
-{
-	uint32_t more = growth_of(entry, size);
-
-	if (more > 0 && !has_room(entry->question.asker, more))
-		return false;
-	front_large_count(entry, size);
-	return true;
-}
-
-/* ---- telling ---- */
-
 /* Removes the first 'size' bytes of the pieces. Returns how many are left. */
 static size_t skip(struct iovec *pieces, uint32_t count, size_t size)
 {
