@@ -9,14 +9,14 @@
 #include "dataplane/dataplane_state.h"
 #include "dataplane/memcached/memcached_session.h"
 #include "dataplane/resp/resp_session.h"
-#include "dataplane/own_client/core_client.h"
+#include "dataplane/proxy/proxy.h"
 
 /* Share of the memory for items that may wait for slow clients besides. */
 #define HELD_SHARE 16u
 
-/* A connection without its session, and a parcel without its datagram. The parcels' margin covers the census. */
+/* A connection without its session, and a datagram without its datagram. The datagrams' margin covers the census. */
 #define CONNECTION_BYTES 144u
-#define PARCEL_BYTES 512u
+#define DATAGRAM_BYTES 512u
 
 static int make_fronts(struct front_node *node, const struct dataplane_options *options)
 {
@@ -51,8 +51,8 @@ uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
 {
 	uint64_t fronts =
 		options->guest_core_count ? options->guest_core_count : options->worker_count;
-	uint64_t front = FRONT_ENTRIES_MAX * (uint64_t)FRONT_ENTRY_SIZE +
-			 CORE_CLIENT_PARCELS_MAX * (PARCEL_BYTES + port_mtu_max(&options->port)) +
+	uint64_t front = FRONT_SLOTS_MAX * (uint64_t)FRONT_SLOT_SIZE +
+			 PROXY_DATAGRAMS_MAX * (DATAGRAM_BYTES + port_mtu_max(&options->port)) +
 			 limits->output_size_max + FRONT_SETTLED_SIZE + options->value_size_max;
 	uint64_t session = RTE_MAX(memcached_dialect.session_size,
 				   serves_resp ? resp_dialect.session_size : 0);
@@ -179,7 +179,7 @@ struct client_refusal dataplane_front_refusals(const struct front_node *node, ui
 	return news;
 }
 
-int dataplane_control_client(struct dataplane *dataplane, struct control_client **client)
+int dataplane_proxy_control(struct dataplane *dataplane, struct proxy_control **client)
 {
-	return control_client_create(client, dataplane->shared);
+	return proxy_control_create(client, dataplane->shared);
 }

@@ -117,7 +117,7 @@ void admin_tls_accept(struct admin_tls *tls, int fd)
 {
 	const struct node_address client = front_client_at(fd);
 	const bool is_urgent = may_go_first(tls, client);
-	struct front_arrival *arrival =
+	struct front_incoming *arrival =
 		is_urgent || !is_line_full(tls) ? malloc(sizeof(*arrival)) : NULL;
 
 	if (!arrival) {
@@ -125,13 +125,13 @@ void admin_tls_accept(struct admin_tls *tls, int fd)
 		close(fd);
 		return;
 	}
-	*arrival = (struct front_arrival){ .fd = fd,
-					   .client = client,
-					   .epoll = tls->epoll,
-					   .event = (uintptr_t)arrival,
-					   .is_urgent = is_urgent };
+	*arrival = (struct front_incoming){ .fd = fd,
+					    .client = client,
+					    .epoll = tls->epoll,
+					    .event = (uintptr_t)arrival,
+					    .is_urgent = is_urgent };
 	if (!front_handshakes_begin(tls->handshakes, arrival)) {
-		front_arrival_destroy(arrival);
+		front_incoming_destroy(arrival);
 		return;
 	}
 	__atomic_add_fetch(&tls->pending, 1, __ATOMIC_RELAXED);
@@ -139,14 +139,14 @@ void admin_tls_accept(struct admin_tls *tls, int fd)
 }
 
 /* NULL: no handshake has ended. */
-static struct front_arrival *take_arrival(struct admin_tls *tls)
+static struct front_incoming *take_arrival(struct admin_tls *tls)
 {
-	struct front_arrival *arrival;
+	struct front_incoming *arrival;
 	struct epoll_event event;
 
 	if (epoll_wait(tls->epoll, &event, 1, 0) != 1)
 		return NULL;
-	arrival = (struct front_arrival *)(uintptr_t)event.data.u64;
+	arrival = (struct front_incoming *)(uintptr_t)event.data.u64;
 	epoll_ctl(tls->epoll, EPOLL_CTL_DEL, arrival->fd, NULL);
 	__atomic_sub_fetch(&tls->pending, 1, __ATOMIC_RELAXED);
 	--*pending_of(tls, arrival->client);
@@ -156,7 +156,7 @@ static struct front_arrival *take_arrival(struct admin_tls *tls)
 static void on_arrivals(evutil_socket_t fd, short events, void *context)
 {
 	struct admin_tls *tls = context;
-	struct front_arrival *arrival;
+	struct front_incoming *arrival;
 
 	(void)fd, (void)events;
 	for (int i = 0; i < EVENTS_MAX && (arrival = take_arrival(tls)); i++) {
@@ -167,7 +167,7 @@ static void on_arrivals(evutil_socket_t fd, short events, void *context)
 		}
 		if (arrival->failure)
 			count_failure(tls, arrival->client, arrival->failure);
-		front_arrival_destroy(arrival);
+		front_incoming_destroy(arrival);
 	}
 }
 
@@ -197,8 +197,8 @@ void admin_tls_destroy(struct admin_tls *tls)
 	if (!tls)
 		return;
 	front_handshakes_destroy(tls->handshakes);
-	for (struct front_arrival *arrival; (arrival = take_arrival(tls));)
-		front_arrival_destroy(arrival);
+	for (struct front_incoming *arrival; (arrival = take_arrival(tls));)
+		front_incoming_destroy(arrival);
 	if (tls->event)
 		event_free(tls->event);
 	if (tls->epoll >= 0)

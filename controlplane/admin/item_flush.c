@@ -77,20 +77,20 @@ static void finish(struct flush *flush)
 
 /* ---- requests ---- */
 
-static void on_answer(void *context, const struct control_answer *answer)
+static void on_answer(void *context, const struct proxy_control_answer *answer)
 {
 	struct flush *flush = context;
 
 	flush->open--;
 	flush->flushes->open--;
-	if (answer->outcome != CORE_ANSWERED)
+	if (answer->outcome != PROXY_ANSWERED)
 		return;
 	flush->flushed += answer->status == WIRE_OK;
 	flush->lacks_copies |= answer->status == WIRE_TOO_FEW_COPIES;
 }
 
 /* False: not now. */
-static bool send_next(struct flush *flush, struct control_client *client, uint64_t now_ms)
+static bool send_next(struct flush *flush, struct proxy_control *client, uint64_t now_ms)
 {
 	struct item_flushes *flushes = flush->flushes;
 	const struct wire_request_op op = {
@@ -100,10 +100,10 @@ static bool send_next(struct flush *flush, struct control_client *client, uint64
 		.key = flushes->keys[flush->next],
 		.key_size = WIRE_PARTITION_KEY_SIZE,
 	};
-	const struct control_caller caller = { .done = on_answer, .context = flush };
+	const struct proxy_control_caller caller = { .done = on_answer, .context = flush };
 
 	if (flushes->open == ITEM_FLUSH_OPEN_MAX ||
-	    control_client_send(client, &op, now_ms, &caller) != 0)
+	    proxy_control_send(client, &op, now_ms, &caller) != 0)
 		return false;
 	flush->next++;
 	flush->open++;
@@ -117,7 +117,7 @@ static bool has_next(const struct flush *flush, uint64_t now_ms)
 	return flush->next < flush->flushes->partition_count && now_ms < flush->end_ms;
 }
 
-bool item_flushes_poll(struct item_flushes *flushes, struct control_client *client, uint64_t now_ms)
+bool item_flushes_poll(struct item_flushes *flushes, struct proxy_control *client, uint64_t now_ms)
 {
 	struct flush *flush = TAILQ_FIRST(&flushes->list);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* POST /v1/flush: empties all partitions of the cluster through the node's own client. */
+/* POST /v1/flush: empties all partitions of the cluster through the node's proxy. */
 #ifndef CONTROLPLANE_ADMIN_ITEM_FLUSH_H
 #define CONTROLPLANE_ADMIN_ITEM_FLUSH_H
 
@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "controlplane/admin/admin_http.h"
-#include "dataplane/own_client/core_client.h"
+#include "dataplane/proxy/proxy.h"
 
 /* Requests of all flushes that are open at a time: most places of the client are left to items. */
 #define ITEM_FLUSH_OPEN_MAX 16u
@@ -36,7 +36,6 @@ bool item_flushes_start(struct item_flushes *flushes, const struct admin_request
 /* Sends what may be sent by 'client', and replies to what is done. Returns whether flushes are open: then call it again within about a
  * millisecond.
  */
-bool item_flushes_poll(struct item_flushes *flushes, struct control_client *client,
-		       uint64_t now_ms);
+bool item_flushes_poll(struct item_flushes *flushes, struct proxy_control *client, uint64_t now_ms);
 
 #endif

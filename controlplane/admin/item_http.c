@@ -282,7 +282,7 @@ static void reply_about(struct admin_reply *reply, int status, uint64_t version,
 	reply->is_routine = true;
 }
 
-static void reply_ok(enum wire_opcode opcode, const struct control_answer *answer,
+static void reply_ok(enum wire_opcode opcode, const struct proxy_control_answer *answer,
 		     struct admin_reply *reply)
 {
 	if (answer->version != 0)
@@ -301,7 +301,7 @@ static void reply_ok(enum wire_opcode opcode, const struct control_answer *answe
 	}
 }
 
-static void reply_status(enum wire_opcode opcode, const struct control_answer *answer,
+static void reply_status(enum wire_opcode opcode, const struct proxy_control_answer *answer,
 			 struct admin_reply *reply)
 {
 	switch ((enum wire_status)answer->status) {
@@ -347,18 +347,18 @@ static void reply_status(enum wire_opcode opcode, const struct control_answer *a
 	}
 }
 
-void item_http_answer(enum wire_opcode opcode, const struct control_answer *answer,
+void item_http_answer(enum wire_opcode opcode, const struct proxy_control_answer *answer,
 		      struct admin_reply *reply)
 {
 	switch (answer->outcome) {
-	case CORE_ANSWERED:
+	case PROXY_ANSWERED:
 		reply_status(opcode, answer, reply);
 		break;
-	case CORE_NOT_APPLIED:
+	case PROXY_NOT_APPLIED:
 		reply_put_off(opcode, (enum wire_status)answer->status, reply);
 		break;
-	case CORE_OPEN:
-	case CORE_UNKNOWN:
+	case PROXY_OPEN:
+	case PROXY_UNKNOWN:
 		reply_unknown(opcode, reply);
 		break;
 	}

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #include "controlplane/admin/admin_http.h"
-#include "dataplane/own_client/core_client.h"
+#include "dataplane/proxy/proxy.h"
 #include "dataplane/wire/wire_format.h"
 
 /*      GET                             GET      200 and the value
@@ -32,7 +32,7 @@ bool item_http_read(const struct admin_request *request, struct wire_request_op 
 		    uint32_t *client_flags, struct admin_reply *reply);
 
 /* Makes the reply of what became of the operation. */
-void item_http_answer(enum wire_opcode opcode, const struct control_answer *answer,
+void item_http_answer(enum wire_opcode opcode, const struct proxy_control_answer *answer,
 		      struct admin_reply *reply);
 
 /* The replies to operations that were not made: too large, or too many are open. */

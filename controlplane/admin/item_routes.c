@@ -9,16 +9,16 @@
 #include "controlplane/admin/http_server.h"
 #include "controlplane/admin/item_flush.h"
 #include "controlplane/admin/item_http.h"
-#include "dataplane/own_client/core_client.h"
+#include "dataplane/proxy/proxy.h"
 
 struct item_service {
 	const struct world *world;
-	struct control_client *client;
+	struct proxy_control *client;
 	struct item_flushes *flushes;
 	struct event *timer;
 };
 
-static_assert(CONTROL_LARGE_MS_MAX + CORE_TRANSFER_LAST_MS < ADMIN_TIMEOUT_S * 1000,
+static_assert(PROXY_CONTROL_LARGE_MS_MAX + PROXY_TRANSFER_LAST_MS < ADMIN_TIMEOUT_S * 1000,
 	      "no request waits longer for its reply than the server waits for a client");
 
 /* An open request. */
@@ -32,7 +32,7 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
 {
 	struct item_service *service = context;
 	uint64_t now_ms = world_now_ms(service->world);
-	bool is_open = control_client_poll(service->client, now_ms);
+	bool is_open = proxy_control_poll(service->client, now_ms);
 
 	(void)fd;
 	(void)what;
@@ -41,7 +41,7 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
 }
 
 struct item_service *item_service_create(struct event_base *base, const struct world *world,
-					 struct control_client *client)
+					 struct proxy_control *client)
 {
 	struct item_service *service = calloc(1, sizeof(*service));
 
@@ -49,8 +49,8 @@ struct item_service *item_service_create(struct event_base *base, const struct w
 		return NULL;
 	service->world = world;
 	service->timer = event_new(base, -1, EV_PERSIST, on_timer, service);
-	service->flushes = item_flushes_create(control_client_partition_count(client),
-					       control_client_has_slots(client));
+	service->flushes = item_flushes_create(proxy_control_partition_count(client),
+					       proxy_control_has_slots(client));
 	service->client = client;
 	if (service->timer && service->flushes)
 		return service;
@@ -65,13 +65,13 @@ void item_service_destroy(struct item_service *service)
 {
 	if (!service)
 		return;
-	control_client_destroy(service->client);
+	proxy_control_destroy(service->client);
 	item_flushes_destroy(service->flushes);
 	event_free(service->timer);
 	free(service);
 }
 
-static void on_answer(void *context, const struct control_answer *answer)
+static void on_answer(void *context, const struct proxy_control_answer *answer)
 {
 	struct item_request *request = context;
 
@@ -106,16 +106,17 @@ static void send_request(struct item_service *service, const struct wire_request
 			 struct item_request *request, bool is_head)
 {
 	struct admin_reply *reply = request->reply;
-	const struct control_caller caller = { on_answer, has_gone, request, reserve, is_head };
+	const struct proxy_control_caller caller = { on_answer, has_gone, request, reserve,
+						     is_head };
 
-	switch (control_client_send(service->client, op, world_now_ms(service->world), &caller)) {
+	switch (proxy_control_send(service->client, op, world_now_ms(service->world), &caller)) {
 	case 0:
 		reply->is_deferred = true;
 		start_timer(service);
 		return;
 	case -EMSGSIZE:
 		item_http_too_large(request->value_size,
-				    control_client_value_size_max(service->client, op->key_size),
+				    proxy_control_value_size_max(service->client, op->key_size),
 				    reply);
 		break;
 	case -EAGAIN:

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* /v1/items and /v1/flush: items by HTTP, through the node's own client. */
+/* /v1/items and /v1/flush: items by HTTP, through the node's proxy. */
 #ifndef CONTROLPLANE_ADMIN_ITEM_ROUTES_H
 #define CONTROLPLANE_ADMIN_ITEM_ROUTES_H
 
@@ -8,7 +8,7 @@
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/util/world.h"
 
-struct control_client;
+struct proxy_control;
 
 /* Thread safety: control thread only. */
 struct item_service;
@@ -18,7 +18,7 @@ struct item_service;
 
 /* Takes 'client' when it succeeds; 'world' outlives the service. NULL without memory. */
 struct item_service *item_service_create(struct event_base *base, const struct world *world,
-					 struct control_client *client);
+					 struct proxy_control *client);
 
 /* Replies to what is open as if the time were over; to be called before its admin server ends. Accepts NULL. */
 void item_service_destroy(struct item_service *service);

@@ -25,7 +25,7 @@
 #include "controlplane/daemon/secrets_reload.h"
 #include "controlplane/daemon/snapshot_daemon.h"
 #include "controlplane/daemon/watch_daemon.h"
-#include "dataplane/own_client/core_client.h"
+#include "dataplane/proxy/proxy.h"
 #include "dataplane/dataplane.h"
 
 #define ERROR_SIZE 512u
@@ -37,7 +37,7 @@
  */
 #define FINISH_MS_MAX 4500u
 #define MIGRATIONS_MS_MAX 1000u
-#define HTTP_MS_MAX (CORE_CLIENT_SILENCE_MS + 200u)
+#define HTTP_MS_MAX (PROXY_SILENCE_MS + 200u)
 #define ANSWERS_MS_MAX 200u
 #define STOP_S_MAX 5u
 

@@ -253,17 +253,17 @@ static void stop_admin(struct daemon *daemon)
 
 static int start_items(struct daemon *daemon, char *error)
 {
-	struct control_client *client;
+	struct proxy_control *client;
 
 	if (!daemon->admin)
 		return 0;
 	snprintf(error, ERROR_SIZE, "out of memory");
-	if (dataplane_control_client(daemon->dataplane, &client) != 0)
+	if (dataplane_proxy_control(daemon->dataplane, &client) != 0)
 		return -1;
 	daemon->items = item_service_create(control_loop_base(daemon->loop),
 					    &daemon->process->world, client);
 	if (!daemon->items) {
-		control_client_destroy(client);
+		proxy_control_destroy(client);
 		return -1;
 	}
 	if (admin_http_add_routes(daemon->admin, item_order_routes, daemon->items) != 0)

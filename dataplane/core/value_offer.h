@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Lets a worker store a large value straight from the memory of another part of its node.
  *
- * The node's own client offers the bytes under the name of an upload, and sends only the write that
+ * The node's proxy offers the bytes under the name of an upload, and sends only the write that
  * publishes this upload. A worker that does not find the offer, or has no room for it at once,
  * answers NO_UPLOAD, and the value then goes in parts. So an offer changes no outcome.
  *

@@ -137,7 +137,7 @@ struct front_handshake_limits {
 #define FRONT_HANDSHAKE_CROWDED_MS_MAX 1000u
 
 /* A connection on its way from the listener to its front. */
-struct front_arrival {
+struct front_incoming {
 	int fd;
 	uint32_t dialect; /* enum front_dialect_index */
 	struct node_address client;
@@ -152,12 +152,12 @@ struct front_arrival {
 	uint8_t state;
 	uint64_t arrived_ms;
 	uint64_t begun_ms;
-	TAILQ_ENTRY(front_arrival) by_age;
-	TAILQ_ENTRY(front_arrival) in_state;
+	TAILQ_ENTRY(front_incoming) by_age;
+	TAILQ_ENTRY(front_incoming) in_state;
 };
 
 /* Closes its socket, too. */
-void front_arrival_destroy(struct front_arrival *arrival);
+void front_incoming_destroy(struct front_incoming *incoming);
 
 /* Thread safety: any thread may call front_handshakes_begin() and front_handshakes_set_context(). */
 struct front_handshakes;
@@ -178,7 +178,7 @@ void front_handshakes_destroy(struct front_handshakes *handshakes);
 void front_handshakes_set_context(struct front_handshakes *handshakes, SSL_CTX *context);
 
 /* Takes an arrival from calloc(), whose members above 'tls' are set. It costs one system call. False: the caller still owns it. */
-bool front_handshakes_begin(struct front_handshakes *handshakes, struct front_arrival *arrival);
+bool front_handshakes_begin(struct front_handshakes *handshakes, struct front_incoming *incoming);
 
 /* ---- the node ---- */
 

@@ -31,38 +31,38 @@ static void refuse(struct front *front, const struct front_dialect *dialect, int
 /* The connection reaches the front 'to' when its handshake has ended. False: there is no memory. */
 static bool begin_handshake(const struct front *to, const struct front_dialect *dialect, int fd)
 {
-	struct front_arrival *arrival = calloc(1, sizeof(*arrival));
+	struct front_incoming *incoming = calloc(1, sizeof(*incoming));
 	const int on = 1;
 
-	if (!arrival)
+	if (!incoming)
 		return false;
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)); /* fails for Unix sockets */
-	arrival->fd = fd;
-	arrival->dialect = dialect->variant;
-	arrival->client = front_client_at(fd);
-	arrival->epoll = to->epoll;
-	arrival->event = (uintptr_t)arrival | EVENT_TLS_ARRIVAL;
-	if (front_handshakes_begin(to->node->handshakes, arrival))
+	incoming->fd = fd;
+	incoming->dialect = dialect->variant;
+	incoming->client = front_client_at(fd);
+	incoming->epoll = to->epoll;
+	incoming->event = (uintptr_t)incoming | EVENT_TLS_INCOMING;
+	if (front_handshakes_begin(to->node->handshakes, incoming))
 		return true;
-	free(arrival);
+	free(incoming);
 	return false;
 }
 
-void front_accept_arrival(struct front *front, struct front_arrival *arrival)
+void front_accept_incoming(struct front *front, struct front_incoming *incoming)
 {
-	const struct front_dialect *dialect = front->node->dialects[arrival->dialect];
+	const struct front_dialect *dialect = front->node->dialects[incoming->dialect];
 
-	if (arrival->tls) {
-		front_connection_open(front, dialect, arrival->fd, arrival->tls, EPOLL_CTL_MOD);
-		free(arrival);
+	if (incoming->tls) {
+		front_connection_open(front, dialect, incoming->fd, incoming->tls, EPOLL_CTL_MOD);
+		free(incoming);
 		return;
 	}
-	if (arrival->failure) {
+	if (incoming->failure) {
 		front_count(&front->host.counters[dialect->index], FRONT_COUNT_TLS_ERRORS);
 		client_refusal_note(&front->host.refusals[dialect->index][FRONT_REFUSAL_HANDSHAKE],
-				    arrival->client, arrival->failure);
+				    incoming->client, incoming->failure);
 	}
-	front_arrival_destroy(arrival);
+	front_incoming_destroy(incoming);
 	__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
 }
 
@@ -86,7 +86,7 @@ static void deal(struct front *front, const struct front_dialect *dialect, int f
 		front_connection_open(front, dialect, fd, NULL, EPOLL_CTL_ADD);
 	} else if (is_tls ? !begin_handshake(to, dialect, fd)
 			  : !watch(to->epoll, EPOLL_CTL_ADD, fd, EVENTS_OF_CONNECTION,
-				   tag_with(fd, EVENT_ARRIVAL, dialect->variant))) {
+				   tag_with(fd, EVENT_INCOMING, dialect->variant))) {
 		__atomic_sub_fetch(&node->connection_count, 1, __ATOMIC_RELAXED);
 		refuse(front, dialect, fd, FRONT_REFUSAL_TOO_MANY, NULL);
 	}

@@ -28,17 +28,17 @@ void *front_block_resize(struct front_host *host, void *block, size_t size)
 	if (size > BLOCK_SIZE_MAX)
 		return NULL;
 	size += sizeof(*head);
-	if (size > before.size && !front_room_has(host, size - before.size))
+	if (size > before.size && !front_memory_has(host, size - before.size))
 		return NULL;
 	head = realloc(old, size);
 	if (!head)
 		return NULL;
-	front_room_count(host, before.kind, (int64_t)size - before.size);
+	front_memory_count(host, before.kind, (int64_t)size - before.size);
 	*head = (struct head){ (uint32_t)size, before.kind };
 	return head + 1;
 }
 
-void *front_block_take(struct front_host *host, size_t size)
+void *front_block_calloc(struct front_host *host, size_t size)
 {
 	void *block = front_block_resize(host, NULL, size);
 
@@ -49,7 +49,7 @@ void front_block_free(struct front_host *host, const void *block)
 {
 	if (!block)
 		return;
-	front_room_count(host, head_of(block)->kind, -(int64_t)head_of(block)->size);
+	front_memory_count(host, head_of(block)->kind, -(int64_t)head_of(block)->size);
 	free(head_of(block));
 }
 
@@ -57,8 +57,8 @@ void front_block_assign(struct front_host *host, const void *block, uint8_t kind
 {
 	if (!block || head_of(block)->kind == kind)
 		return;
-	front_room_count(host, head_of(block)->kind, -(int64_t)head_of(block)->size);
-	front_room_count(host, kind, head_of(block)->size);
+	front_memory_count(host, head_of(block)->kind, -(int64_t)head_of(block)->size);
+	front_memory_count(host, kind, head_of(block)->size);
 	head_of(block)->kind = kind;
 }
 
@@ -72,15 +72,16 @@ uint32_t front_block_size(const void *block)
 	return block ? head_of(block)->size : 0;
 }
 
-void *front_block_of_wish(struct front_host *host, const struct front_wish *wish, uint32_t more)
+void *front_block_of_allocation(struct front_host *host, const struct front_allocation *allocation,
+				uint32_t more)
 {
-	const uint32_t size = (uint32_t)(sizeof(struct head) + wish->size + more);
+	const uint32_t size = (uint32_t)(sizeof(struct head) + allocation->size + more);
 	struct head *head = malloc(size);
 
 	if (!head)
 		return NULL;
-	*head = (struct head){ size, wish->kind };
-	front_room_count(host, wish->kind, size);
+	*head = (struct head){ size, allocation->kind };
+	front_memory_count(host, allocation->kind, size);
 	return head + 1;
 }
 

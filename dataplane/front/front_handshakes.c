@@ -35,7 +35,7 @@ enum state {
 	STATE_SLOW, /* it goes on without a place */
 };
 
-TAILQ_HEAD(arrivals, front_arrival);
+TAILQ_HEAD(incoming_list, front_incoming);
 
 struct front_handshakes {
 	struct front_handshake_limits limits;
@@ -47,10 +47,10 @@ struct front_handshakes {
 	pthread_mutex_t lock;
 	SSL_CTX *context; /* under the lock */
 	/* Each list has its oldest arrival first. */
-	struct arrivals all;
-	struct arrivals silent;
-	struct arrivals waiting;
-	struct arrivals shaking;
+	struct incoming_list all;
+	struct incoming_list silent;
+	struct incoming_list waiting;
+	struct incoming_list shaking;
 	uint32_t shaking_count;
 	uint32_t slow_count;
 	uint32_t haste_credit; /* see make_room() */
@@ -68,121 +68,121 @@ static bool add_to(int epoll, int fd, uint64_t data)
 	return epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event) == 0;
 }
 
-void front_arrival_destroy(struct front_arrival *arrival)
+void front_incoming_destroy(struct front_incoming *incoming)
 {
-	tls_stream_destroy(arrival->tls);
-	close(arrival->fd);
-	free(arrival);
+	tls_stream_destroy(incoming->tls);
+	close(incoming->fd);
+	free(incoming);
 }
 
 /* ---- the steps of an arrival ---- */
 
-static void give_back(struct front_handshakes *handshakes, struct front_arrival *arrival)
+static void give_back(struct front_handshakes *handshakes, struct front_incoming *incoming)
 {
-	TAILQ_REMOVE(&handshakes->all, arrival, by_age);
-	if (arrival->state == STATE_SILENT)
-		TAILQ_REMOVE(&handshakes->silent, arrival, in_state);
-	if (arrival->state == STATE_WAITING)
-		TAILQ_REMOVE(&handshakes->waiting, arrival, in_state);
-	if (arrival->state == STATE_SHAKING) {
-		TAILQ_REMOVE(&handshakes->shaking, arrival, in_state);
+	TAILQ_REMOVE(&handshakes->all, incoming, by_age);
+	if (incoming->state == STATE_SILENT)
+		TAILQ_REMOVE(&handshakes->silent, incoming, in_state);
+	if (incoming->state == STATE_WAITING)
+		TAILQ_REMOVE(&handshakes->waiting, incoming, in_state);
+	if (incoming->state == STATE_SHAKING) {
+		TAILQ_REMOVE(&handshakes->shaking, incoming, in_state);
 		handshakes->shaking_count--;
 	}
-	handshakes->slow_count -= arrival->state == STATE_SLOW;
-	assert(TAILQ_FIRST(&handshakes->all) != arrival &&
-	       TAILQ_FIRST(&handshakes->silent) != arrival &&
-	       TAILQ_FIRST(&handshakes->waiting) != arrival &&
-	       TAILQ_FIRST(&handshakes->shaking) != arrival);
-	epoll_ctl(handshakes->epoll, EPOLL_CTL_DEL, arrival->fd, NULL);
-	if (add_to(arrival->epoll, arrival->fd, arrival->event))
+	handshakes->slow_count -= incoming->state == STATE_SLOW;
+	assert(TAILQ_FIRST(&handshakes->all) != incoming &&
+	       TAILQ_FIRST(&handshakes->silent) != incoming &&
+	       TAILQ_FIRST(&handshakes->waiting) != incoming &&
+	       TAILQ_FIRST(&handshakes->shaking) != incoming);
+	epoll_ctl(handshakes->epoll, EPOLL_CTL_DEL, incoming->fd, NULL);
+	if (add_to(incoming->epoll, incoming->fd, incoming->event))
 		return;
-	front_arrival_destroy(arrival);
+	front_incoming_destroy(incoming);
 	__atomic_sub_fetch(handshakes->connection_count, 1, __ATOMIC_RELAXED);
 }
 
 /* The front counts the failure. A socket that is shut down has an event for it, whatever its client does. */
-static void fail(struct front_handshakes *handshakes, struct front_arrival *arrival,
+static void fail(struct front_handshakes *handshakes, struct front_incoming *incoming,
 		 const char *failure)
 {
-	tls_stream_destroy(arrival->tls);
-	arrival->tls = NULL;
-	arrival->failure = failure;
-	shutdown(arrival->fd, SHUT_RDWR);
-	give_back(handshakes, arrival);
+	tls_stream_destroy(incoming->tls);
+	incoming->tls = NULL;
+	incoming->failure = failure;
+	shutdown(incoming->fd, SHUT_RDWR);
+	give_back(handshakes, incoming);
 }
 
 /* Returns whether the arrival still has its place. */
-static bool shake(struct front_handshakes *handshakes, struct front_arrival *arrival)
+static bool shake(struct front_handshakes *handshakes, struct front_incoming *incoming)
 {
 	const char *failure = "out of memory";
-	int result = arrival->tls ? tls_stream_shake(arrival->tls, &failure) : -ENOMEM;
+	int result = incoming->tls ? tls_stream_shake(incoming->tls, &failure) : -ENOMEM;
 
 	if (result == 0)
 		handshakes->haste_credit -= MIN(handshakes->haste_credit, HASTE - 1);
 	if (result == 0)
-		give_back(handshakes, arrival);
+		give_back(handshakes, incoming);
 	else if (result != -EAGAIN)
-		fail(handshakes, arrival, failure);
+		fail(handshakes, incoming, failure);
 	return result == -EAGAIN;
 }
 
 /* A client that has closed its sending side can never finish a handshake. */
-static bool has_left(const struct front_arrival *arrival)
+static bool has_left(const struct front_incoming *incoming)
 {
-	struct pollfd end = { .fd = arrival->fd, .events = POLLRDHUP };
+	struct pollfd end = { .fd = incoming->fd, .events = POLLRDHUP };
 
 	return poll(&end, 1, 0) > 0;
 }
 
-static void take_place(struct front_handshakes *handshakes, struct front_arrival *arrival)
+static void take_seat(struct front_handshakes *handshakes, struct front_incoming *incoming)
 {
-	if (has_left(arrival)) {
-		fail(handshakes, arrival, LEFT);
+	if (has_left(incoming)) {
+		fail(handshakes, incoming, LEFT);
 		return;
 	}
-	TAILQ_REMOVE(&handshakes->waiting, arrival, in_state);
-	TAILQ_INSERT_TAIL(&handshakes->shaking, arrival, in_state);
+	TAILQ_REMOVE(&handshakes->waiting, incoming, in_state);
+	TAILQ_INSERT_TAIL(&handshakes->shaking, incoming, in_state);
 	handshakes->shaking_count++;
-	arrival->state = STATE_SHAKING;
-	arrival->begun_ms = now_ms();
+	incoming->state = STATE_SHAKING;
+	incoming->begun_ms = now_ms();
 	pthread_mutex_lock(&handshakes->lock);
-	arrival->tls = tls_stream_create(handshakes->context, arrival->fd);
+	incoming->tls = tls_stream_create(handshakes->context, incoming->fd);
 	pthread_mutex_unlock(&handshakes->lock);
-	shake(handshakes, arrival);
+	shake(handshakes, incoming);
 }
 
 /* A load balancer that only connects and leaves has not failed. */
-static void hear_first_byte(struct front_handshakes *handshakes, struct front_arrival *arrival)
+static void hear_first_byte(struct front_handshakes *handshakes, struct front_incoming *incoming)
 {
 	uint8_t byte;
-	ssize_t count = recv(arrival->fd, &byte, sizeof(byte), MSG_PEEK | MSG_DONTWAIT);
+	ssize_t count = recv(incoming->fd, &byte, sizeof(byte), MSG_PEEK | MSG_DONTWAIT);
 
 	if (count > 0) {
-		TAILQ_REMOVE(&handshakes->silent, arrival, in_state);
-		arrival->state = STATE_WAITING;
-		if (arrival->is_urgent)
-			TAILQ_INSERT_HEAD(&handshakes->waiting, arrival, in_state);
+		TAILQ_REMOVE(&handshakes->silent, incoming, in_state);
+		incoming->state = STATE_WAITING;
+		if (incoming->is_urgent)
+			TAILQ_INSERT_HEAD(&handshakes->waiting, incoming, in_state);
 		else
-			TAILQ_INSERT_TAIL(&handshakes->waiting, arrival, in_state);
+			TAILQ_INSERT_TAIL(&handshakes->waiting, incoming, in_state);
 	} else if (count == 0 || errno != EAGAIN) {
-		fail(handshakes, arrival, NULL);
+		fail(handshakes, incoming, NULL);
 	}
 }
 
-static void take_event(struct front_handshakes *handshakes, struct front_arrival *arrival)
+static void take_event(struct front_handshakes *handshakes, struct front_incoming *incoming)
 {
-	if (arrival->state == STATE_NEW) {
-		arrival->state = STATE_SILENT;
-		arrival->arrived_ms = now_ms();
-		TAILQ_INSERT_TAIL(&handshakes->all, arrival, by_age);
-		TAILQ_INSERT_TAIL(&handshakes->silent, arrival, in_state);
+	if (incoming->state == STATE_NEW) {
+		incoming->state = STATE_SILENT;
+		incoming->arrived_ms = now_ms();
+		TAILQ_INSERT_TAIL(&handshakes->all, incoming, by_age);
+		TAILQ_INSERT_TAIL(&handshakes->silent, incoming, in_state);
 	}
-	if (arrival->state == STATE_SILENT)
-		hear_first_byte(handshakes, arrival);
-	else if (arrival->state >= STATE_SHAKING)
-		shake(handshakes, arrival);
-	else if (has_left(arrival))
-		fail(handshakes, arrival, LEFT);
+	if (incoming->state == STATE_SILENT)
+		hear_first_byte(handshakes, incoming);
+	else if (incoming->state >= STATE_SHAKING)
+		shake(handshakes, incoming);
+	else if (has_left(incoming))
+		fail(handshakes, incoming, LEFT);
 }
 
 /* ---- the thread ---- */
@@ -203,7 +203,7 @@ static bool are_connections_scarce(const struct front_handshakes *handshakes)
 
 static void end_late(struct front_handshakes *handshakes)
 {
-	struct front_arrival *oldest;
+	struct front_incoming *oldest;
 
 	while ((oldest = TAILQ_FIRST(&handshakes->all)) &&
 	       oldest->arrived_ms + handshakes->limits.ms_max <= now_ms())
@@ -214,16 +214,16 @@ static void end_late(struct front_handshakes *handshakes)
 }
 
 /* Some clients begin all handshakes of a pool before they finish one. So a slow one is ended only if there is no memory for it. */
-static void give_up_place(struct front_handshakes *handshakes, struct front_arrival *arrival)
+static void give_up_seat(struct front_handshakes *handshakes, struct front_incoming *incoming)
 {
 	if (handshakes->slow_count >= unused_connections(handshakes)) {
-		fail(handshakes, arrival, "the handshake was slow while others waited");
+		fail(handshakes, incoming, "the handshake was slow while others waited");
 		return;
 	}
-	TAILQ_REMOVE(&handshakes->shaking, arrival, in_state);
+	TAILQ_REMOVE(&handshakes->shaking, incoming, in_state);
 	handshakes->shaking_count--;
 	handshakes->slow_count++;
-	arrival->state = STATE_SLOW;
+	incoming->state = STATE_SLOW;
 }
 
 /* Returns whether a place is free. The oldest handshake may only have waited for this thread, so it gets one more try.
@@ -231,11 +231,11 @@ static void give_up_place(struct front_handshakes *handshakes, struct front_arri
  */
 static bool make_room(struct front_handshakes *handshakes)
 {
-	struct front_arrival *oldest = TAILQ_FIRST(&handshakes->shaking);
+	struct front_incoming *oldest = TAILQ_FIRST(&handshakes->shaking);
 	uint32_t haste = handshakes->haste_credit > 2 * handshakes->limits.count_max ? HASTE : 1;
-	const uint32_t places = handshakes->limits.count_max;
+	const uint32_t seats = handshakes->limits.count_max;
 
-	if (handshakes->shaking_count < places)
+	if (handshakes->shaking_count < seats)
 		return true;
 	if (now_ms() < oldest->begun_ms + handshakes->limits.crowded_ms_max / haste)
 		return false;
@@ -244,7 +244,7 @@ static bool make_room(struct front_handshakes *handshakes)
 			handshakes->haste_credit--;
 		else if (handshakes->haste_credit < HASTE * handshakes->limits.count_max)
 			handshakes->haste_credit += HASTE - 1;
-		give_up_place(handshakes, oldest);
+		give_up_seat(handshakes, oldest);
 	}
 	return true;
 }
@@ -271,14 +271,14 @@ static void *run(void *context)
 		if (TAILQ_EMPTY(&handshakes->waiting)) {
 			handshakes->haste_credit = 0;
 		} else if (make_room(handshakes)) {
-			take_place(handshakes, TAILQ_FIRST(&handshakes->waiting));
+			take_seat(handshakes, TAILQ_FIRST(&handshakes->waiting));
 			wait_ms = 0;
 		}
 	}
 	return NULL;
 }
 
-/* ---- life ---- */
+/* ---- creating and destroying ---- */
 
 int front_handshakes_create(struct front_handshakes **result, SSL_CTX *context,
 			    const struct front_handshake_limits *limits, uint32_t *connection_count)
@@ -314,16 +314,16 @@ int front_handshakes_create(struct front_handshakes **result, SSL_CTX *context,
 
 void front_handshakes_destroy(struct front_handshakes *handshakes)
 {
-	struct front_arrival *arrival, *next;
+	struct front_incoming *incoming, *next;
 
 	if (!handshakes)
 		return;
 	/* An epoll reports in order, so the thread has listed all arrivals when it sees this event. */
 	if (handshakes->has_thread && eventfd_write(handshakes->stop, 1) == 0)
 		pthread_join(handshakes->thread, NULL);
-	for (arrival = TAILQ_FIRST(&handshakes->all); arrival; arrival = next) {
-		next = TAILQ_NEXT(arrival, by_age);
-		front_arrival_destroy(arrival);
+	for (incoming = TAILQ_FIRST(&handshakes->all); incoming; incoming = next) {
+		next = TAILQ_NEXT(incoming, by_age);
+		front_incoming_destroy(incoming);
 	}
 	if (handshakes->epoll >= 0)
 		close(handshakes->epoll);
@@ -343,7 +343,7 @@ void front_handshakes_set_context(struct front_handshakes *handshakes, SSL_CTX *
 	pthread_mutex_unlock(&handshakes->lock);
 }
 
-bool front_handshakes_begin(struct front_handshakes *handshakes, struct front_arrival *arrival)
+bool front_handshakes_begin(struct front_handshakes *handshakes, struct front_incoming *incoming)
 {
-	return add_to(handshakes->epoll, arrival->fd, (uintptr_t)arrival);
+	return add_to(handshakes->epoll, incoming->fd, (uintptr_t)incoming);
 }

@@ -15,7 +15,7 @@ void front_host_fini(struct front_host *host);
 static inline void front_host_move_values(struct front_host *host)
 {
 	if (unlikely(host->transfers.count > 0))
-		core_transfers_run(&host->transfers);
+		proxy_transfers_run(&host->transfers);
 }
 
 /* Ends a turn of the core: the dialects do their own work, and all operations are sent, repeated or given up. */
@@ -51,22 +51,22 @@ void front_note_refusal(const struct front_session *session, enum front_refusal_
 /* Copies what dialects may know of the thread into the host. front_host_init() calls it. */
 void front_host_read_core(struct front_host *host);
 
-/* For core_client_allow_followers(): the entry waits in its line again. */
-void front_entry_put_back(struct core_question *question);
+/* For proxy_allow_followers(): the reply slot waits in its key queue again. */
+void front_slot_put_back(struct proxy_request *request);
 
-/* Moves the answers that the session has not told yet out of their parcels. */
-void front_entries_set_aside(struct front_session *session);
+/* Moves the answers that the session has not sent yet out of their datagrams. */
+void front_slots_set_aside(struct front_session *session);
 
-/* Bytes of values that a session moves behind its first entry at most. */
+/* Bytes of values that a session moves behind its first slot at most. */
 #define FRONT_AHEAD_SIZE_MAX (8u << 20)
 
-/* A value whose owner has not told its size counts as so many bytes until its first part comes. */
+/* A value whose owner has not sent its size counts as so many bytes until its first part comes. */
 #define FRONT_AHEAD_SIZE_GUESS 16384u
 
-/* Whether the entry may have a value of 'size' bytes in memory now. The first entry of a session always may. Later ones cannot be told
- * yet, so together they get only a quarter of the room for large values. Their bytes count until the entry is removed.
+/* Whether the reply slot may have a value of 'size' bytes in memory now. The first slot of a session always may. Later ones cannot be sent
+ * yet, so together they get only a quarter of the room for large values. Their bytes count until the reply slot is removed.
  */
-bool front_large_admit(struct front_entry *entry, uint32_t size);
+bool front_large_admit(struct front_slot *slot, uint32_t size);
 
 /* Whether the block has at least 'size' bytes for its user. Accepts NULL. */
 bool front_block_holds(const void *block, size_t size);
@@ -88,15 +88,15 @@ static inline void front_pools_renew_time(struct front_pools *pools)
 		pools->queues[kind].used = 0;
 }
 
-/* Asks for the memory of a value that a session's first entry reads. */
-enum front_verdict front_room_ask_for_value(struct front_host *host, struct front_place place,
-					    struct front_wish *wish);
+/* Asks for the memory of a value that a session's first slot reads. */
+enum front_verdict front_memory_ask_for_value(struct front_host *host, struct front_waker waker,
+					      struct front_allocation *allocation);
 
-/* Whether the session's first entry waits for the memory of a value. */
-bool front_room_is_value_awaited(const struct front_session *session);
+/* Whether the session's first slot waits for the memory of a value. */
+bool front_memory_is_value_awaited(const struct front_session *session);
 
 /* Counts bytes in, or out if 'size' is negative. */
-void front_room_count(struct front_host *host, uint8_t kind, int64_t size);
+void front_memory_count(struct front_host *host, uint8_t kind, int64_t size);
 
 /* Removes the waiters that were woken in the last turn and have not asked again. */
 void front_waiters_drop_woken(struct front_host *host);

@@ -20,7 +20,7 @@
 /* How often sockets are looked at while no client is connected. */
 #define LOOK_MS 1u
 /* With 'spares_kernel': bytes of replies that are made before they are sent. */
-#define STEP_SIZE (FRONT_TRANSFER_OUTPUT_SIZE + FRONT_PAGE_SIZE_MAX)
+#define CHUNK_SIZE (FRONT_TRANSFER_OUTPUT_SIZE + FRONT_PAGE_SIZE_MAX)
 /* Scripts and patterns make turns long. A request then must not wait one turn for each list of events before its own. */
 #define BUSY_FETCHES_MAX 16u
 /* The alert that ends a stream of TLS has at most so many bytes. */
@@ -104,10 +104,10 @@ static bool awaits_only_reads(const struct connection *connection)
 	const struct front_session *session = &connection->session;
 	int unread = 0;
 
-	if (!session->is_listing && !front_room_is_value_awaited(session))
+	if (!session->is_listing && !front_memory_is_value_awaited(session))
 		return false;
-	for (const struct front_entry *entry = session->first; entry; entry = entry->next) {
-		if (entry->use > FRONT_USE_READ)
+	for (const struct front_slot *slot = session->first; slot; slot = slot->next) {
+		if (slot->use > FRONT_USE_READ)
 			return false;
 	}
 	ioctl(connection->fd, FIONREAD, &unread);
@@ -135,10 +135,10 @@ static void take_event(struct front *front, const struct epoll_event *event)
 		front_accept_some(front, front->node->dialects[dialect], fd,
 				  (event->data.u64 & EVENT_TAGS) == EVENT_TLS_LISTENER);
 		return;
-	case EVENT_TLS_ARRIVAL:
-		front_accept_arrival(front, arrival_of(event));
+	case EVENT_TLS_INCOMING:
+		front_accept_incoming(front, incoming_of(event));
 		return;
-	case EVENT_ARRIVAL:
+	case EVENT_INCOMING:
 		front_connection_open(front, front->node->dialects[dialect], fd, NULL,
 				      EPOLL_CTL_MOD);
 		return;
@@ -235,7 +235,7 @@ static void answer(void *context, struct rte_mbuf *mbuf)
 {
 	struct front *front = context;
 
-	core_client_answer(front->host.client, mbuf);
+	proxy_answer(front->host.proxy, mbuf);
 }
 
 static uint64_t due_ms(void *context)
@@ -305,7 +305,7 @@ static bool wait_for_events(void *context, uint32_t ns)
 	return may_have_frames(front);
 }
 
-/* ---- life ---- */
+/* ---- creating and destroying ---- */
 
 static void session_ready(struct front_session *session)
 {
@@ -347,8 +347,8 @@ static int make(struct front *front)
 		return -errno;
 	front->input = malloc(INPUT_SIZE);
 	front->output = malloc(limits->output_size_max + FRONT_SETTLED_SIZE);
-	front->step_size = limits->spares_kernel ? RTE_MIN(limits->output_size_max, STEP_SIZE)
-						 : limits->output_size_max;
+	front->chunk_size = limits->spares_kernel ? RTE_MIN(limits->output_size_max, CHUNK_SIZE)
+						  : limits->output_size_max;
 	front->census = front_census_create();
 	front->ring = front->node->settings.uses_ring ? front_ring_create() : NULL;
 	front->shown_since_ms = 1;
@@ -407,14 +407,14 @@ int front_create(struct front_node *node, struct core *core)
 }
 
 /* Frees the arrivals among the events that were fetched. Returns how many there were. */
-static uint32_t drop_arrivals(struct front *front)
+static uint32_t drop_incoming_list(struct front *front)
 {
 	uint32_t count = 0;
 
 	for (int i = 0; i < front->event_count; i++) {
-		if ((front->events[i].data.u64 & EVENT_TAGS) != EVENT_TLS_ARRIVAL)
+		if ((front->events[i].data.u64 & EVENT_TAGS) != EVENT_TLS_INCOMING)
 			continue;
-		front_arrival_destroy(arrival_of(&front->events[i]));
+		front_incoming_destroy(incoming_of(&front->events[i]));
 		count++;
 	}
 	return count;
@@ -425,10 +425,10 @@ void front_destroy(struct front *front)
 	if (!front)
 		return;
 	front_connections_close(front);
-	drop_arrivals(front);
+	drop_incoming_list(front);
 	do
 		fetch_events(front, 0);
-	while (drop_arrivals(front) > 0);
+	while (drop_incoming_list(front) > 0);
 	front_host_fini(&front->host);
 	if (front->epoll >= 0)
 		close(front->epoll);

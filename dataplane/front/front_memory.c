@@ -16,7 +16,7 @@
 
 /* ---- what fits ---- */
 
-uint64_t front_room_limit(const struct front_host *host, enum front_stage stage)
+uint64_t front_memory_limit(const struct front_host *host, enum front_stage stage)
 {
 	const uint64_t value = front_value_size_max(host);
 
@@ -25,14 +25,14 @@ uint64_t front_room_limit(const struct front_host *host, enum front_stage stage)
 	return host->large_size_max + ((uint64_t)stage + 1) * (value + FRONT_STAGE_SIZE);
 }
 
-uint64_t front_room_lent(const struct front_host *host)
+uint64_t front_memory_borrowed(const struct front_host *host)
 {
-	return RTE_MIN(host->pools.queues[FRONT_SMALL].used, host->pools.memory.loan_size_max);
+	return RTE_MIN(host->pools.queues[FRONT_SMALL].used, host->pools.memory.borrowed_size_max);
 }
 
 static uint64_t total_with(const struct front_host *host, uint64_t size)
 {
-	return host->large_size - front_room_lent(host) + host->pools.promised + size;
+	return host->large_size - front_memory_borrowed(host) + host->pools.promised + size;
 }
 
 static uint8_t kind_of(bool is_value, uint64_t size)
@@ -49,7 +49,7 @@ static bool is_for_value(uint8_t kind)
 	return kind >= FRONT_SHORT_VALUE && kind <= FRONT_LONG_VALUE;
 }
 
-bool front_room_is_value_awaited(const struct front_session *session)
+bool front_memory_is_value_awaited(const struct front_session *session)
 {
 	return session->waiter && is_for_value(session->waiter->kind);
 }
@@ -112,7 +112,7 @@ static bool fits(const struct front_host *host, uint8_t kind, uint64_t size, uin
 {
 	const bool is_value = is_for_value(kind);
 	const uint64_t limit =
-		front_room_limit(host, is_value ? FRONT_STAGE_VALUE : FRONT_STAGE_COMMAND);
+		front_memory_limit(host, is_value ? FRONT_STAGE_VALUE : FRONT_STAGE_COMMAND);
 
 	if (kind == FRONT_LEADER)
 		return total_with(host, size) <= limit + RESERVE_SIZE;
@@ -127,24 +127,24 @@ static bool fits(const struct front_host *host, uint8_t kind, uint64_t size, uin
 				    : has_share(host, kind, size, ticket);
 }
 
-bool front_room_is_spare(const struct front_host *host, uint64_t size)
+bool front_memory_is_spare(const struct front_host *host, uint64_t size)
 {
 	return total_with(host, size) <= host->large_size_max &&
 	       is_oldest(&host->pools, UINT64_MAX);
 }
 
-bool front_room_has(struct front_host *host, uint64_t size)
+bool front_memory_has(struct front_host *host, uint64_t size)
 {
 	uint64_t reserve = size > SHORT_BLOCK_SIZE ? RESERVE_SIZE : 0;
 
-	if (host->large_size - front_room_lent(host) + size + reserve <=
-	    front_room_limit(host, FRONT_STAGE_REPLY))
+	if (host->large_size - front_memory_borrowed(host) + size + reserve <=
+	    front_memory_limit(host, FRONT_STAGE_REPLY))
 		return true;
 	host->pools.memory.refused += size;
 	return false;
 }
 
-void front_room_count(struct front_host *host, uint8_t kind, int64_t size)
+void front_memory_count(struct front_host *host, uint8_t kind, int64_t size)
 {
 	assert(size >= 0 || host->pools.queues[kind].used >= (uint64_t)-size);
 	host->large_size += (uint64_t)size;
@@ -153,89 +153,95 @@ void front_room_count(struct front_host *host, uint8_t kind, int64_t size)
 
 /* ---- asking for memory ---- */
 
-static bool has_silent_owner(const struct front_host *host, const struct front_wish *wish)
+static bool has_silent_owner(const struct front_host *host,
+			     const struct front_allocation *allocation)
 {
-	return host->pools.memory.silent_nodes != 0 && wish->key && wish->kind != FRONT_LEADER &&
+	return host->pools.memory.silent_nodes != 0 && allocation->key &&
+	       allocation->kind != FRONT_LEADER &&
 	       (host->pools.memory.silent_nodes &
-		core_client_window_bit(host->client, wish->key, wish->key_size));
+		proxy_window_bit(host->proxy, allocation->key, allocation->key_size));
 }
 
-static enum front_verdict ask(struct front_host *host, struct front_place place,
-			      const struct front_wish *wish)
+static enum front_verdict ask(struct front_host *host, struct front_waker waker,
+			      const struct front_allocation *allocation)
 {
-	const struct front_waiter *waiter = place.waiter ? *place.waiter : NULL;
-	const uint8_t kind = has_silent_owner(host, wish) ? FRONT_STUCK : wish->kind;
+	const struct front_waiter *waiter = waker.waiter ? *waker.waiter : NULL;
+	const uint8_t kind = has_silent_owner(host, allocation) ? FRONT_STUCK : allocation->kind;
 	enum front_verdict verdict = FRONT_REFUSED;
 
-	if (waiter ? is_granted(place, kind) && wish->size <= waiter->size
-		   : !head_of(&host->pools, kind) && fits(host, kind, wish->size, UINT64_MAX))
+	if (waiter ? is_granted(waker, kind) && allocation->size <= waiter->size
+		   : !head_of(&host->pools, kind) && fits(host, kind, allocation->size, UINT64_MAX))
 		verdict = FRONT_GO;
-	else if (!place.waiter || ((!waiter || host->core->now_ms < waiter->end_ms) &&
-				   front_waiter_enqueue(host, place, kind, wish->size)))
+	else if (!waker.waiter || ((!waiter || host->core->now_ms < waiter->end_ms) &&
+				   front_waiter_enqueue(host, waker, kind, allocation->size)))
 		return FRONT_WAIT;
-	front_place_leave(host, place.waiter);
+	front_waiter_cancel(host, waker.waiter);
 	return verdict;
 }
 
-enum front_verdict front_room_ask_for_value(struct front_host *host, struct front_place place,
-					    struct front_wish *wish)
+enum front_verdict front_memory_ask_for_value(struct front_host *host, struct front_waker waker,
+					      struct front_allocation *allocation)
 {
-	wish->kind = kind_of(true, wish->size);
-	return ask(host, place, wish);
+	allocation->kind = kind_of(true, allocation->size);
+	return ask(host, waker, allocation);
 }
 
 /* Whether the command passes all queues. It counts against the reserve only if it needs that. */
-static bool admit_small(const struct front_session *session, struct front_wish *wish)
+static bool admit_small(const struct front_session *session, struct front_allocation *allocation)
 {
 	const struct front_host *host = session->host;
 	const struct front_pools *pools = &host->pools;
-	const uint64_t total = total_with(host, wish->size), weight = SMALL_SHARE * wish->size;
+	const uint64_t total = total_with(host, allocation->size),
+		       weight = SMALL_SHARE * allocation->size;
 	const uint64_t used = pools->queues[FRONT_SMALL].used;
-	const bool may_hold = !wish->is_unfinished ||
+	const bool may_hold = !allocation->is_unfinished ||
 			      unled_size(pools) + weight <= host->large_size_max / 2 + RESERVE_SIZE;
 
-	if (session->first || wish->held_size + wish->size > SMALL_SIZE_MAX)
+	if (session->first || allocation->held_size + allocation->size > SMALL_SIZE_MAX)
 		return false;
-	wish->kind = may_hold && total <= host->large_size_max ? FRONT_SPARE : FRONT_SMALL;
-	return wish->kind == FRONT_SPARE ||
-	       (used + weight <= pools->memory.loan_size_max + (may_hold ? RESERVE_SIZE : 0) &&
-		total <= front_room_limit(host, FRONT_STAGE_REPLY));
+	allocation->kind = may_hold && total <= host->large_size_max ? FRONT_SPARE : FRONT_SMALL;
+	return allocation->kind == FRONT_SPARE ||
+	       (used + weight <= pools->memory.borrowed_size_max + (may_hold ? RESERVE_SIZE : 0) &&
+		total <= front_memory_limit(host, FRONT_STAGE_REPLY));
 }
 
-enum front_verdict front_room_ask_for_command(struct front_session *session,
-					      struct front_wish *wish)
+enum front_verdict front_memory_ask_for_command(struct front_session *session,
+						struct front_allocation *allocation)
 {
 	struct front_host *host = session->host;
 	struct front_pools *pools = &host->pools;
-	const struct front_place place = front_place_of_command(session);
-	const uint64_t limit = front_room_limit(host, FRONT_STAGE_COMMAND);
-	const uint64_t whole = wish->held_size + wish->size, half = host->large_size_max / 2;
+	const struct front_waker waker = front_waker_of_command(session);
+	const uint64_t limit = front_memory_limit(host, FRONT_STAGE_COMMAND);
+	const uint64_t whole = allocation->held_size + allocation->size,
+		       half = host->large_size_max / 2;
 	enum front_verdict verdict = FRONT_REFUSED;
 
-	if (admit_small(session, wish)) {
-		front_place_leave(host, place.waiter);
+	if (admit_small(session, allocation)) {
+		front_waiter_cancel(host, waker.waiter);
 		return FRONT_GO;
 	}
-	wish->kind = wish->is_unfinished ? FRONT_GROWTH : kind_of(false, wish->size);
-	if (wish->is_walk)
-		wish->kind = FRONT_WALK;
+	allocation->kind =
+		allocation->is_unfinished ? FRONT_GROWTH : kind_of(false, allocation->size);
+	if (allocation->is_scan)
+		allocation->kind = FRONT_SCAN;
 	if (pools->memory.leader == session)
-		wish->kind = FRONT_LEADER;
+		allocation->kind = FRONT_LEADER;
 	if (whole <= limit)
-		verdict = ask(host, place, wish);
+		verdict = ask(host, waker, allocation);
 	if (verdict != FRONT_GO && whole > limit - half) {
-		front_place_leave(host, place.waiter);
+		front_waiter_cancel(host, waker.waiter);
 		return FRONT_REFUSED;
 	}
-	if (verdict == FRONT_GO && wish->is_unfinished && !pools->memory.leader &&
-	    unled_size(pools) + wish->size > half) {
+	if (verdict == FRONT_GO && allocation->is_unfinished && !pools->memory.leader &&
+	    unled_size(pools) + allocation->size > half) {
 		pools->memory.leader = session;
-		pools->memory.led_size = wish->held_size;
+		pools->memory.led_size = allocation->held_size;
 	}
 	return verdict;
 }
 
-void front_room_note_unfinished(const struct front_session *session, uint64_t before, uint64_t size)
+void front_memory_note_unfinished(const struct front_session *session, uint64_t before,
+				  uint64_t size)
 {
 	struct front_pools *pools = &session->host->pools;
 
@@ -267,15 +273,15 @@ static bool deal_memory(struct front_host *host)
 	return has_woken;
 }
 
-static void survey_transfers(struct front_host *host, const struct core_transfer_list *list)
+static void survey_transfers(struct front_host *host, const struct proxy_transfer_list *list)
 {
-	for (const struct core_transfer *transfer = TAILQ_FIRST(list); transfer;
+	for (const struct proxy_transfer *transfer = TAILQ_FIRST(list); transfer;
 	     transfer = TAILQ_NEXT(transfer, link)) {
 		const struct wire_request_op *op = &transfer->whole;
-		const uint64_t bit = core_client_window_bit(host->client, op->key, op->key_size);
+		const uint64_t bit = proxy_window_bit(host->proxy, op->key, op->key_size);
 		const uint32_t size = transfer->machine.total;
 
-		if (core_transfer_is_stalled(transfer, SILENT_MS))
+		if (proxy_transfer_is_stalled(transfer, SILENT_MS))
 			host->pools.memory.silent_nodes |= bit;
 		if (host->pools.memory.silent_nodes & bit)
 			host->pools.queues[kind_of(op->opcode == WIRE_GET, size)].stuck += size;

@@ -31,24 +31,24 @@ static size_t room_of(const struct front_output *output)
 	return end - MIN(end, output->used);
 }
 
-bool front_large_tell(struct front_output *output, struct iovec *pieces, uint32_t count,
-		      uint32_t *told, bool is_last)
+bool front_large_send(struct front_output *output, struct iovec *pieces, uint32_t count,
+		      uint32_t *sent, bool is_last)
 {
-	size_t left = skip(pieces, count, *told);
+	size_t left = skip(pieces, count, *sent);
 
 	assert(count <= FRONT_PIECES_MAX);
 	if (output->pass && (is_last || left > room_of(output))) {
-		size_t sent = output->pass(output, pieces, count);
+		size_t passed = output->pass(output, pieces, count);
 
-		left = skip(pieces, count, sent);
-		*told += (uint32_t)sent;
+		left = skip(pieces, count, passed);
+		*sent += (uint32_t)passed;
 	}
 	for (uint32_t i = 0; i < count && left > 0; i++) {
 		size_t size = MIN(pieces[i].iov_len, room_of(output));
 
 		memcpy(output->bytes + output->used, pieces[i].iov_base, size);
 		output->used += size;
-		*told += (uint32_t)size;
+		*sent += (uint32_t)size;
 		left -= size;
 	}
 	return left == 0;

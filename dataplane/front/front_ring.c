@@ -40,14 +40,14 @@ static uint32_t submit(struct io_uring *ring, struct front_ring_call *calls, uin
 	int submitted;
 
 	for (struct front_ring_call *call = calls; call < calls + count; call++) {
-		struct io_uring_sqe *entry = io_uring_get_sqe(ring);
+		struct io_uring_sqe *sqe = io_uring_get_sqe(ring);
 
-		assert(entry);
+		assert(sqe);
 		if (sends)
-			io_uring_prep_send(entry, call->fd, call->bytes, call->size, SEND_FLAGS);
+			io_uring_prep_send(sqe, call->fd, call->bytes, call->size, SEND_FLAGS);
 		else
-			io_uring_prep_recv(entry, call->fd, call->bytes, call->size, MSG_DONTWAIT);
-		io_uring_sqe_set_data(entry, &call->result);
+			io_uring_prep_recv(sqe, call->fd, call->bytes, call->size, MSG_DONTWAIT);
+		io_uring_sqe_set_data(sqe, &call->result);
 	}
 	submitted = io_uring_submit(ring);
 	for (int i = 0; i < submitted; i++) {

@@ -8,16 +8,16 @@
 #include "dataplane/core/core_outbox.h"
 #include "dataplane/front/front.h"
 
-static uint8_t pass_answer(void *context, struct core_question *question)
+static uint8_t pass_answer(void *context, struct proxy_request *request)
 {
-	struct front_asker *asker = question->asker;
+	struct front_caller *caller = request->caller;
 
 	(void)context;
-	if (unlikely(question->is_part)) {
-		core_transfers_note_answer(question);
+	if (unlikely(request->is_part)) {
+		proxy_transfers_note_answer(request);
 		return 0;
 	}
-	return asker->answered(asker, question);
+	return caller->answered(caller, request);
 }
 
 static bool start_dialect(struct front_host *host, const struct front_dialect *dialect)
@@ -26,7 +26,7 @@ static bool start_dialect(struct front_host *host, const struct front_dialect *d
 	if (!host->states[dialect->index])
 		return false;
 	host->pools.memory.has_stages |= dialect->builds_replies;
-	host->pools.memory.loan_size_max += dialect->loan_size_max;
+	host->pools.memory.borrowed_size_max += dialect->borrowed_size_max;
 	if (dialect->turn) {
 		assert(!host->turn);
 		host->turn = dialect->turn;
@@ -39,19 +39,19 @@ static bool start_dialect(struct front_host *host, const struct front_dialect *d
 int front_host_init(struct front_host *host, uint64_t seed)
 {
 	const struct core_shared *shared = host->core->shared;
-	const struct core_client_world world = core_client_world_of(host->core);
+	const struct proxy_world world = proxy_world_of(host->core);
 
 	front_host_read_core(host);
 	front_pools_init(&host->pools);
-	host->entries = calloc(FRONT_ENTRIES_MAX, FRONT_ENTRY_SIZE);
+	host->slots = calloc(FRONT_SLOTS_MAX, FRONT_SLOT_SIZE);
 	host->partition_keys = calloc(shared->partition_count, sizeof(*host->partition_keys));
 	host->scratch = malloc(shared->datagram_size_max);
-	if (!host->entries || !host->partition_keys || !host->scratch ||
-	    core_client_create(&host->client, &world, seed, pass_answer, NULL) != 0)
+	if (!host->slots || !host->partition_keys || !host->scratch ||
+	    proxy_create(&host->proxy, &world, seed, pass_answer, NULL) != 0)
 		return -ENOMEM;
-	core_client_allow_followers(host->client, front_entry_put_back);
-	host->free_count = FRONT_ENTRIES_MAX;
-	core_transfers_init(&host->transfers, host->client, host->core);
+	proxy_allow_followers(host->proxy, front_slot_put_back);
+	host->free_count = FRONT_SLOTS_MAX;
+	proxy_transfers_init(&host->transfers, host->proxy, host->core);
 	wire_partition_keys(host->partition_keys, shared->partition_count, shared->has_slots);
 	for (uint32_t i = 0; i < FRONT_DIALECTS; i++) {
 		const struct front_dialect *dialect = host->node->dialects[i];
@@ -59,7 +59,7 @@ int front_host_init(struct front_host *host, uint64_t seed)
 		if (dialect && !start_dialect(host, dialect))
 			return -ENOMEM;
 	}
-	return host->wait_ms ? core_client_limit_wait(host->client, host->wait_ms) : 0;
+	return host->wait_ms ? proxy_limit_wait(host->proxy, host->wait_ms) : 0;
 }
 
 void front_host_fini(struct front_host *host)
@@ -69,10 +69,10 @@ void front_host_fini(struct front_host *host)
 			host->node->dialects[i]->stop(host);
 		free(host->states[i]);
 	}
-	core_client_destroy(host->client);
+	proxy_destroy(host->proxy);
 	free(host->scratch);
 	free(host->partition_keys);
-	free(host->entries);
+	free(host->slots);
 }
 
 /* Wakes the waiters that can have their memory or their time now. */
@@ -101,35 +101,35 @@ void front_host_turn(struct front_host *host)
 		host->is_starved = awaits != FRONT_AWAITS_EVENT;
 		host->needs_turn = awaits == FRONT_AWAITS_TURN;
 	}
-	core_client_poll(host->client);
-	if (core_client_open(host->client) > 0 || host->transfers.count > 0)
-		core_client_send(host->client, CORE_CLIENT_ALL);
+	proxy_poll(host->proxy);
+	if (proxy_open(host->proxy) > 0 || host->transfers.count > 0)
+		proxy_send(host->proxy, PROXY_ALL);
 	if (unlikely(host->pools.is_busy))
 		turn_pools(host);
 }
 
 uint64_t front_host_due_ms(const struct front_host *host)
 {
-	uint64_t due_ms = core_client_due_ms(host->client);
+	uint64_t due_ms = proxy_due_ms(host->proxy);
 
 	if (unlikely(host->is_starved || host->pools.is_busy))
 		due_ms = RTE_MIN(due_ms, host->core->now_ms + FRONT_STARVED_MS);
 	return likely(host->transfers.count == 0)
 		       ? due_ms
-		       : RTE_MIN(due_ms, core_transfers_due_ms(&host->transfers));
+		       : RTE_MIN(due_ms, proxy_transfers_due_ms(&host->transfers));
 }
 
 void front_session_init(struct front_session *session, struct front_host *host,
 			const struct front_dialect *dialect)
 {
 	memset(session, 0, dialect->session_size);
-	session->asker.answered = dialect->answered;
+	session->caller.answered = dialect->answered;
 	session->dialect = dialect;
 	session->host = host;
 	session->counters = &host->counters[dialect->index];
 	session->need = 1;
 	session->busy_until_us = (uint32_t)(host->core->now_ms * 1000);
-	session->line_mask =
+	session->key_queue_mask =
 		host->node->settings.orders_connection[dialect->index] ? 0 : UINT32_MAX;
 	dialect->open(session);
 }
@@ -138,7 +138,7 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 		       size_t *done, struct front_output *output)
 {
 	session->is_starved = false;
-	/* Without entries, every earlier command has taken effect and has its reply. */
+	/* Without reply slots, every earlier command has taken effect and has its reply. */
 	if (*done < size && !session->first && !session->waiter && !session->is_over) {
 		*done += session->dialect->read_directly(session, bytes + *done, size - *done,
 							 output);
@@ -149,23 +149,23 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 	}
 	for (;;) {
 		const struct front_parsed parsed =
-			session->dialect->take(session, bytes + *done, size - *done);
+			session->dialect->parse(session, bytes + *done, size - *done);
 		const size_t taken = parsed.size;
 		uint32_t open_count = session->open_count;
-		uint32_t entry_count = session->entry_count;
+		uint32_t slot_count = session->slot_count;
 
 		*done += taken;
 		session->need = parsed.need;
 		/* Other workers get their share first, so that they wake up while this one executes its own. */
 		if (open_count >= FRONT_PIPELINE_MIN && taken > 0 && !session->host->is_gathering) {
-			core_client_send(session->host->client, CORE_CLIENT_WORKERS);
+			proxy_send(session->host->proxy, PROXY_WORKERS);
 			core_outbox_flush(session->host->core);
 		}
 		if (open_count > 0 &&
 		    !(session->host->is_gathering && open_count == 1 && *done == size))
-			core_client_send(session->host->client, CORE_CLIENT_SELF);
-		if (entry_count > 0) {
-			const enum front_awaits awaits = session->dialect->tell(session, output);
+			proxy_send(session->host->proxy, PROXY_SELF);
+		if (slot_count > 0) {
+			const enum front_awaits awaits = session->dialect->send(session, output);
 
 			if (awaits == FRONT_AWAITS_OUTPUT)
 				return false;
@@ -174,7 +174,7 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 		if (size - *done < session->need && !session->first)
 			return true;
 		if (taken == 0 && session->open_count >= open_count &&
-		    session->entry_count >= entry_count)
+		    session->slot_count >= slot_count)
 			return true;
 	}
 }

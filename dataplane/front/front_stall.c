@@ -31,9 +31,9 @@ static uint64_t room_of(const struct connection *connection)
 	return connection->session.dialect->held_size(&connection->session);
 }
 
-static uint64_t entries_of(const struct connection *connection)
+static uint64_t slots_of(const struct connection *connection)
 {
-	return connection->session.entry_count;
+	return connection->session.slot_count;
 }
 
 /* ---- progress ---- */
@@ -118,11 +118,11 @@ static void relieve(struct front *front, struct shortage shortage)
 
 /* ---- the pools ---- */
 
-static uint32_t missing_entries(const struct front_host *host)
+static uint32_t missing_slots(const struct front_host *host)
 {
-	if (core_client_is_full(host->client))
-		return FRONT_ENTRIES_RESERVE;
-	return FRONT_ENTRIES_RESERVE - RTE_MIN(host->free_count, FRONT_ENTRIES_RESERVE);
+	if (proxy_is_full(host->proxy))
+		return FRONT_SLOTS_RESERVE;
+	return FRONT_SLOTS_RESERVE - RTE_MIN(host->free_count, FRONT_SLOTS_RESERVE);
 }
 
 static void scan(struct front *front)
@@ -144,28 +144,27 @@ static void scan(struct front *front)
 					  host->pools.wanted + host->pools.memory.refused,
 					  "closed: it held memory for values in transit", NULL,
 					  host->pools.memory.leader });
-	relieve(front, (struct shortage){ entries_of, FRONT_ENTRIES_RESERVE, missing_entries(host),
+	relieve(front, (struct shortage){ slots_of, FRONT_SLOTS_RESERVE, missing_slots(host),
 					  "closed: it held open commands", NULL, NULL });
 	relieve(front, buffers);
 	host->pools.memory.refused = 0;
 }
 
-/* Answers that cannot be told yet leave their parcels, which every request needs. They then count as bytes that wait for clients, as the
+/* Answers that cannot be sent yet leave their datagrams, which every request needs. They then count as bytes that wait for clients, as the
  * places in the queues do.
  */
-static void free_parcels(struct front *front)
+static void free_datagrams(struct front *front)
 {
 	struct front_host *host = &front->host;
 	const uint64_t size_max = front->held_size_max / 2;
-	struct connection *connection =
-		core_client_is_crowded(host->client) ? front->open.oldest : NULL;
+	struct connection *connection = proxy_is_crowded(host->proxy) ? front->open.oldest : NULL;
 
 	for (; connection && connection->active_ms + STALL_LOOK_MS <= front->core->now_ms &&
-	       core_client_aside_size(host->client) < size_max;
+	       proxy_aside_size(host->proxy) < size_max;
 	     connection = connection->younger)
-		front_entries_set_aside(&connection->session);
+		front_slots_set_aside(&connection->session);
 	front->held_size -= front->aside_size;
-	front->aside_size = core_client_aside_size(host->client) +
+	front->aside_size = proxy_aside_size(host->proxy) +
 			    (uint64_t)host->pools.waiter_count * FRONT_WAITER_SIZE;
 	front->aside_size = RTE_MIN(front->aside_size, size_max);
 	front->held_size += front->aside_size;
@@ -175,9 +174,9 @@ void front_stall_look(struct front *front)
 {
 	const struct front_host *host = &front->host;
 
-	free_parcels(front);
+	free_datagrams(front);
 	if (front->core->now_ms >= front->scanned_ms + SCAN_MS &&
-	    (host->pools.wanted + host->pools.memory.refused + missing_entries(host) > 0 ||
+	    (host->pools.wanted + host->pools.memory.refused + missing_slots(host) > 0 ||
 	     front->has_unread_pipelines))
 		scan(front);
 }

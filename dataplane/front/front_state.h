@@ -125,8 +125,8 @@ struct front {
 	struct ages lost; /* those that wait for answers nobody reads */
 	uint8_t *input;
 	uint8_t *output;
-	size_t step_size; /* of 'output', which is filled while a client reads */
-	int event_count;  /* fetched and not yet taken */
+	size_t chunk_size; /* of 'output', which is filled while a client reads */
+	int event_count;   /* fetched and not yet taken */
 	struct epoll_event events[EVENTS_MAX];
 	/* Without a ring, no batch is opened. */
 	struct front_ring *ring;
@@ -137,11 +137,11 @@ struct front {
 enum event_tag {
 	EVENT_CONNECTION = 0, /* with the address of a connection */
 	EVENT_LISTENER = 1,
-	EVENT_ARRIVAL = 2, /* a connection that another worker has accepted */
-	EVENT_BELL = 3,    /* only ends a sleep: mail, a datagram, the alarm */
+	EVENT_INCOMING = 2, /* a connection that another worker has accepted */
+	EVENT_BELL = 3,     /* only ends a sleep: mail, a datagram, the alarm */
 	EVENT_TLS_LISTENER = 4,
-	EVENT_TLS_ARRIVAL = 5, /* with the address of a front_arrival */
-	EVENT_TAGS = 7,        /* all bits */
+	EVENT_TLS_INCOMING = 5, /* with the address of a front_incoming */
+	EVENT_TAGS = 7,         /* all bits */
 };
 #define EVENT_FD_SHIFT 3
 #define EVENTS_OF_CONNECTION (EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET)
@@ -165,7 +165,7 @@ static inline uint64_t tag_with(int fd, enum event_tag kind, uint32_t dialect)
 	return (uint64_t)dialect << EVENT_DIALECT_SHIFT | tag(fd, kind);
 }
 
-static inline struct front_arrival *arrival_of(const struct epoll_event *event)
+static inline struct front_incoming *incoming_of(const struct epoll_event *event)
 {
 	return (void *)(uintptr_t)(event->data.u64 & ~(uint64_t)EVENT_TAGS);
 }
@@ -247,7 +247,7 @@ void front_accept_some(struct front *front, const struct front_dialect *dialect,
 		       bool is_tls);
 
 /* Takes a connection whose handshake has ended. */
-void front_accept_arrival(struct front *front, struct front_arrival *arrival);
+void front_accept_incoming(struct front *front, struct front_incoming *incoming);
 
 /* Who connects from here on is refused, and tries another node. */
 void front_accept_stop(struct front *front);

@@ -60,12 +60,12 @@ struct key_digest front_key_digest(const struct front_host *host, const uint8_t 
 	return key_digest(host->key_secret, key, size);
 }
 
-void front_entry_set_key(struct front_entry *entry, const uint8_t *key, uint32_t size)
+void front_slot_set_key(struct front_slot *slot, const uint8_t *key, uint32_t size)
 {
-	const struct front_session *session = entry->question.asker;
+	const struct front_session *session = slot->request.caller;
 
-	assert(entry->use == FRONT_USE_NONE);
-	entry->hash = core_key_hash(session->host->core->shared, key, size);
+	assert(slot->use == FRONT_USE_NONE);
+	slot->hash = core_key_hash(session->host->core->shared, key, size);
 }
 
 uint32_t front_hash_bucket(uint32_t hash, uint32_t count)
@@ -73,10 +73,10 @@ uint32_t front_hash_bucket(uint32_t hash, uint32_t count)
 	return core_hash_bucket(hash, count);
 }
 
-bool front_find_near(const struct front_host *host, const uint8_t *key, uint32_t key_size,
-		     const struct wire_outline *outline, struct near_value *value)
+bool front_find_local(const struct front_host *host, const uint8_t *key, uint32_t key_size,
+		      const struct wire_outline *outline, struct proxy_local_value *value)
 {
-	return near_value_find(host->core, key, key_size, outline, value);
+	return proxy_local_value_find(host->core, key, key_size, outline, value);
 }
 
 uint32_t front_read(const struct front_host *host, struct shard_batch *batch)

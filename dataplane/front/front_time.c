@@ -37,21 +37,21 @@ static bool has_time(const struct front_host *host, uint8_t kind)
 	       (kind != FRONT_OVERTIME || host->core->now_ms >= host->pools.time.rests_until_ms);
 }
 
-bool front_time_ask(const struct front_session *session, struct front_place place)
+bool front_time_ask(const struct front_session *session, struct front_waker waker)
 {
 	struct front_host *host = session->host;
-	const struct front_waiter *waiter = place.waiter ? *place.waiter : NULL;
+	const struct front_waiter *waiter = waker.waiter ? *waker.waiter : NULL;
 	uint8_t kind = time_kind_of(session);
 
 	/* A session's debt fades while it waits, but that must not move it to the reserve. */
 	if (waiter && waiter->kind == FRONT_TIME && kind < FRONT_TIME)
 		kind = FRONT_TIME;
 	else if (waiter && waiter->kind != kind)
-		front_place_leave(host, place.waiter);
-	if (!is_granted(place, kind) && !has_time(host, kind) &&
-	    (!place.waiter || front_waiter_enqueue(host, place, kind, 0)))
+		front_waiter_cancel(host, waker.waiter);
+	if (!is_granted(waker, kind) && !has_time(host, kind) &&
+	    (!waker.waiter || front_waiter_enqueue(host, waker, kind, 0)))
 		return false;
-	front_place_leave(host, place.waiter);
+	front_waiter_cancel(host, waker.waiter);
 	host->pools.time.running = kind;
 	return true;
 }

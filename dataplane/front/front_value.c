@@ -1,39 +1,41 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Joins the front's pool of memory to the transfers of the node's own client. */
+/* Joins the front's pool of memory to the transfers of the proxy. */
 #include "dataplane/front/front_host.h"
 
 #include <sys/param.h>
 
-static enum front_verdict ask_pool(const struct front_value_user *user, struct front_place place,
-				   struct front_wish *wish)
+static enum front_verdict ask_pool(const struct front_value_user *user, struct front_waker waker,
+				   struct front_allocation *allocation)
 {
-	const struct front_session *session = user->entry ? user->entry->question.asker : NULL;
+	const struct front_session *session = user->slot ? user->slot->request.caller : NULL;
 
-	if (session ? session->first == user->entry : user->is_awaited)
-		return front_room_ask_for_value(user->host, place, wish);
-	if (session && !front_large_admit(user->entry, (uint32_t)wish->size))
+	if (session ? session->first == user->slot : user->is_awaited)
+		return front_memory_ask_for_value(user->host, waker, allocation);
+	if (session && !front_large_admit(user->slot, (uint32_t)allocation->size))
 		return FRONT_WAIT;
-	return front_room_is_spare(user->host, wish->size) ? FRONT_GO : FRONT_WAIT;
+	return front_memory_is_spare(user->host, allocation->size) ? FRONT_GO : FRONT_WAIT;
 }
 
-enum front_verdict front_value_find_room(const struct front_value_user *user,
-					 struct front_place place, uint32_t size, uint8_t **block)
+enum front_verdict front_value_find_memory(const struct front_value_user *user,
+					   struct front_waker waker, uint32_t size, uint8_t **block)
 {
-	struct front_wish wish = { .size = size, .key = user->key, .key_size = user->key_size };
+	struct front_allocation allocation = { .size = size,
+					       .key = user->key,
+					       .key_size = user->key_size };
 	enum front_verdict verdict;
 
 	if (front_block_holds(*block, size + FRONT_VALUE_TRAILER_SIZE))
 		return FRONT_GO;
 	front_block_free(user->host, *block);
-	verdict = ask_pool(user, place, &wish);
-	*block = verdict == FRONT_GO
-			 ? front_block_of_wish(user->host, &wish, FRONT_VALUE_TRAILER_SIZE)
-			 : NULL;
+	verdict = ask_pool(user, waker, &allocation);
+	*block = verdict == FRONT_GO ? front_block_of_allocation(user->host, &allocation,
+								 FRONT_VALUE_TRAILER_SIZE)
+				     : NULL;
 	return verdict == FRONT_GO && !*block ? FRONT_REFUSED : verdict;
 }
 
-/* This is a core_transfer_room. A read that is under way cannot wait for memory. */
-static uint8_t *room_for_read(struct core_transfer *parts, uint32_t size)
+/* This is a proxy_transfer_allocate. A read that is under way cannot wait for memory. */
+static uint8_t *allocate_for_read(struct proxy_transfer *parts, uint32_t size)
 {
 	struct front_value *value = container_of(parts, struct front_value, parts);
 
@@ -42,19 +44,19 @@ static uint8_t *room_for_read(struct core_transfer *parts, uint32_t size)
 		return NULL;
 	}
 	/* The first part may have been the whole value, which has ended the machine with OK. */
-	if (front_value_find_room(&value->user, FRONT_NO_PLACE, size + value->added_size,
-				  &value->bytes) != FRONT_GO)
+	if (front_value_find_memory(&value->user, FRONT_NO_WAKER, size + value->added_size,
+				    &value->bytes) != FRONT_GO)
 		parts->machine.status = WIRE_RETRY;
 	return value->bytes;
 }
 
 void front_value_init(struct front_value *value, struct front_value_user user,
-		      struct core_transfers *all, void (*done)(void *context), void *context)
+		      struct proxy_transfers *all, void (*done)(void *context), void *context)
 {
 	value->user = user;
 	value->user.key = memcpy(value->key, user.key, user.key_size);
 	value->parts.all = all;
-	value->parts.room = room_for_read;
+	value->parts.allocate = allocate_for_read;
 	value->parts.done = done;
 	value->parts.context = context;
 }
@@ -68,14 +70,14 @@ void front_value_read(struct front_value *value, struct wire_outline outline,
 					     .key_size = value->user.key_size };
 
 	value->wants_bytes = range.size > 0;
-	core_transfer_read(&value->parts, &get, &outline, range, deadline_ms);
+	proxy_transfer_read(&value->parts, &get, &outline, range, deadline_ms);
 }
 
 enum front_value_result front_value_result(const struct front_value *value)
 {
-	if (!core_transfer_is_over(&value->parts))
+	if (!proxy_transfer_is_over(&value->parts))
 		return FRONT_VALUE_MOVING;
-	if (value->parts.outcome != CORE_ANSWERED)
+	if (value->parts.outcome != PROXY_ANSWERED)
 		return FRONT_VALUE_UNANSWERED;
 	switch (value->parts.machine.status) {
 	case WIRE_OK:
@@ -83,7 +85,7 @@ enum front_value_result front_value_result(const struct front_value *value)
 	case WIRE_NOT_FOUND:
 		return FRONT_VALUE_ABSENT;
 	case WIRE_RETRY:
-		return FRONT_VALUE_LACKS_ROOM;
+		return FRONT_VALUE_LACKS_MEMORY;
 	default:
 		return FRONT_VALUE_REFUSED;
 	}
@@ -97,25 +99,25 @@ void front_value_drop_bytes(struct front_value *value)
 
 void front_value_fini(struct front_value *value)
 {
-	core_transfer_fini(&value->parts);
+	proxy_transfer_fini(&value->parts);
 	front_value_drop_bytes(value);
 }
 
 void front_values_go_ahead(const struct front_session *session,
-			   bool (*wants)(struct front_entry *entry, bool has_room),
-			   void (*begin)(struct front_entry *entry))
+			   bool (*wants)(struct front_slot *slot, bool has_room),
+			   void (*begin)(struct front_slot *slot))
 {
 	bool has_room = true;
 
-	for (struct front_entry *entry = session->first->next; entry; entry = entry->next) {
+	for (struct front_slot *slot = session->first->next; slot; slot = slot->next) {
 		uint32_t size;
 
-		if (!entry->is_large || !wants(entry, has_room))
+		if (!slot->is_large || !wants(slot, has_room))
 			continue;
-		size = core_question_outline(&entry->question).size;
-		has_room = front_large_admit(entry, size ? size : FRONT_AHEAD_SIZE_GUESS);
+		size = proxy_request_outline(&slot->request).size;
+		has_room = front_large_admit(slot, size ? size : FRONT_AHEAD_SIZE_GUESS);
 		if (has_room)
-			begin(entry);
+			begin(slot);
 	}
 }
 
@@ -123,7 +125,7 @@ void front_values_go_ahead(const struct front_session *session,
 
 static uint32_t cost_of(uint32_t size)
 {
-	return size + (uint32_t)sizeof(struct core_transfer);
+	return size + (uint32_t)sizeof(struct proxy_transfer);
 }
 
 static bool fits_budget(const struct front_session *session, uint32_t size)
@@ -132,39 +134,39 @@ static bool fits_budget(const struct front_session *session, uint32_t size)
 
 	return session->ahead_size + size <= FRONT_AHEAD_SIZE_MAX &&
 	       host->ahead_size + size <= host->large_size_max / 4 &&
-	       front_room_is_spare(host, size + host->large_size_max / 4);
+	       front_memory_is_spare(host, size + host->large_size_max / 4);
 }
 
-bool front_large_has_room(const struct front_session *session, uint32_t size)
+bool front_large_fits_budget(const struct front_session *session, uint32_t size)
 {
 	return fits_budget(session, cost_of(size));
 }
 
-/* Bytes by which the entry's count would grow. */
-static uint32_t growth_of(const struct front_entry *entry, uint32_t size)
+/* Bytes by which the reply slot's count would grow. */
+static uint32_t growth_of(const struct front_slot *slot, uint32_t size)
 {
-	const struct front_session *session = entry->question.asker;
+	const struct front_session *session = slot->request.caller;
 
-	return session->first == entry ? 0 : cost_of(size) - MIN(cost_of(size), entry->ahead_size);
+	return session->first == slot ? 0 : cost_of(size) - MIN(cost_of(size), slot->ahead_size);
 }
 
-void front_large_count(struct front_entry *entry, uint32_t size)
+void front_large_count(struct front_slot *slot, uint32_t size)
 {
-	struct front_session *session = entry->question.asker;
-	uint32_t more = growth_of(entry, size);
+	struct front_session *session = slot->request.caller;
+	uint32_t more = growth_of(slot, size);
 
-	assert(entry->is_large);
-	entry->ahead_size += more;
+	assert(slot->is_large);
+	slot->ahead_size += more;
 	session->ahead_size += more;
 	session->host->ahead_size += more;
 }
 
-bool front_large_admit(struct front_entry *entry, uint32_t size)
+bool front_large_admit(struct front_slot *slot, uint32_t size)
 {
-	uint32_t more = growth_of(entry, size);
+	uint32_t more = growth_of(slot, size);
 
-	if (more > 0 && !fits_budget(entry->question.asker, more))
+	if (more > 0 && !fits_budget(slot->request.caller, more))
 		return false;
-	front_large_count(entry, size);
+	front_large_count(slot, size);
 	return true;
 }

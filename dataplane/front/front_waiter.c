@@ -40,11 +40,11 @@ static void insert_by_age(struct front_waiters *waiters, struct front_waiter *wa
 	TAILQ_INSERT_BEFORE(other, waiter, link);
 }
 
-bool front_waiter_enqueue(struct front_host *host, struct front_place place, uint8_t kind,
+bool front_waiter_enqueue(struct front_host *host, struct front_waker waker, uint8_t kind,
 			  uint64_t size)
 {
 	struct front_pools *pools = &host->pools;
-	struct front_waiter *waiter = *place.waiter;
+	struct front_waiter *waiter = *waker.waiter;
 
 	if (waiter && waiter->state == WAITER_QUEUED && waiter->kind == kind &&
 	    waiter->size == size)
@@ -52,12 +52,12 @@ bool front_waiter_enqueue(struct front_host *host, struct front_place place, uin
 	if (waiter) {
 		unlist(pools, waiter);
 	} else {
-		*place.waiter = waiter = malloc(sizeof(*waiter));
+		*waker.waiter = waiter = malloc(sizeof(*waiter));
 		if (!waiter)
 			return false;
-		waiter->place = place;
+		waiter->waker = waker;
 		waiter->ticket = ++pools->tickets;
-		waiter->end_ms = host->core->now_ms + CORE_CLIENT_DEADLINE_MS;
+		waiter->end_ms = host->core->now_ms + PROXY_DEADLINE_MS;
 		pools->waiter_count++;
 	}
 	waiter->kind = kind;
@@ -80,10 +80,10 @@ void front_waiter_wake(struct front_pools *pools, struct front_waiter *waiter,
 		pools->queues[waiter->kind].promised += waiter->size;
 		pools->promised += waiter->size;
 	}
-	waiter->place.wake(waiter->place.context);
+	waiter->waker.wake(waiter->waker.context);
 }
 
-void front_place_leave(struct front_host *host, struct front_waiter **waiter)
+void front_waiter_cancel(struct front_host *host, struct front_waiter **waiter)
 {
 	if (!waiter || !*waiter)
 		return;
@@ -100,23 +100,23 @@ static void wake_session(void *context)
 	session->host->ready(session);
 }
 
-struct front_place front_place_of_entry(struct front_session *session)
+struct front_waker front_waker_of_slot(struct front_session *session)
 {
-	return (struct front_place){ &session->waiter, wake_session, session };
+	return (struct front_waker){ &session->waiter, wake_session, session };
 }
 
-/* A session with entries runs again when they go on. */
-struct front_place front_place_of_command(struct front_session *session)
+/* A session with reply slots runs again when they go on. */
+struct front_waker front_waker_of_command(struct front_session *session)
 {
-	return session->first ? FRONT_NO_PLACE : front_place_of_entry(session);
+	return session->first ? FRONT_NO_WAKER : front_waker_of_slot(session);
 }
 
 void front_waiters_drop_woken(struct front_host *host)
 {
 	while (!TAILQ_EMPTY(&host->pools.woken)) {
-		const struct front_place place = TAILQ_FIRST(&host->pools.woken)->place;
+		const struct front_waker waker = TAILQ_FIRST(&host->pools.woken)->waker;
 
-		front_place_leave(host, place.waiter);
-		place.wake(place.context);
+		front_waiter_cancel(host, waker.waiter);
+		waker.wake(waker.context);
 	}
 }

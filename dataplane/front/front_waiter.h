@@ -13,7 +13,7 @@ enum waiter_state {
 
 struct front_waiter {
 	TAILQ_ENTRY(front_waiter) link;
-	struct front_place place;
+	struct front_waker waker;
 	uint64_t ticket;
 	uint64_t end_ms;
 	uint64_t size;
@@ -28,14 +28,14 @@ static inline struct front_waiter *head_of(const struct front_pools *pools, uint
 	return TAILQ_FIRST(&pools->queues[kind].waiters);
 }
 
-static inline bool is_granted(struct front_place place, uint8_t kind)
+static inline bool is_granted(struct front_waker waker, uint8_t kind)
 {
-	return place.waiter && *place.waiter && (*place.waiter)->state == WAITER_GRANTED &&
-	       (*place.waiter)->kind == kind;
+	return waker.waiter && *waker.waiter && (*waker.waiter)->state == WAITER_GRANTED &&
+	       (*waker.waiter)->kind == kind;
 }
 
 /* A request that waits already keeps its age. False: there is no memory. */
-bool front_waiter_enqueue(struct front_host *host, struct front_place place, uint8_t kind,
+bool front_waiter_enqueue(struct front_host *host, struct front_waker waker, uint8_t kind,
 			  uint64_t size);
 
 void front_waiter_wake(struct front_pools *pools, struct front_waiter *waiter,

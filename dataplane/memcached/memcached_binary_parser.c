@@ -23,7 +23,7 @@ enum trait {
 	OPTIONAL = 1 << 2, /* it may lack its key or its extras */
 	CAS = 1 << 3,      /* a CAS value other than 0 is a condition */
 	QUIET = 1 << 4,
-	TELLS_KEY = 1 << 5,
+	RETURNS_KEY = 1 << 5,
 	DOWN = 1 << 6,
 };
 
@@ -35,12 +35,12 @@ static const struct rule {
 } rules[UINT8_MAX + 1] = {
 	[BINARY_GET] =        { MEMCACHED_GET,     EXTRAS_NONE,  KEY },
 	[BINARY_GETQ] =       { MEMCACHED_GET,     EXTRAS_NONE,  KEY | QUIET },
-	[BINARY_GETK] =       { MEMCACHED_GET,     EXTRAS_NONE,  KEY | TELLS_KEY },
-	[BINARY_GETKQ] =      { MEMCACHED_GET,     EXTRAS_NONE,  KEY | TELLS_KEY | QUIET },
+	[BINARY_GETK] =       { MEMCACHED_GET,     EXTRAS_NONE,  KEY | RETURNS_KEY },
+	[BINARY_GETKQ] =      { MEMCACHED_GET,     EXTRAS_NONE,  KEY | RETURNS_KEY | QUIET },
 	[BINARY_GAT] =        { MEMCACHED_GET,     EXTRAS_TIME,  KEY },
 	[BINARY_GATQ] =       { MEMCACHED_GET,     EXTRAS_TIME,  KEY | QUIET },
-	[BINARY_GATK] =       { MEMCACHED_GET,     EXTRAS_TIME,  KEY | TELLS_KEY },
-	[BINARY_GATKQ] =      { MEMCACHED_GET,     EXTRAS_TIME,  KEY | TELLS_KEY | QUIET },
+	[BINARY_GATK] =       { MEMCACHED_GET,     EXTRAS_TIME,  KEY | RETURNS_KEY },
+	[BINARY_GATKQ] =      { MEMCACHED_GET,     EXTRAS_TIME,  KEY | RETURNS_KEY | QUIET },
 	[BINARY_TOUCH] =      { MEMCACHED_TOUCH,   EXTRAS_TIME,  KEY },
 	[BINARY_SET] =        { MEMCACHED_SET,     EXTRAS_STORE, KEY | VALUE | CAS },
 	[BINARY_SETQ] =       { MEMCACHED_SET,     EXTRAS_STORE, KEY | VALUE | CAS | QUIET },
@@ -156,13 +156,13 @@ static size_t read_request(struct memcached_parser *parser, const uint8_t *bytes
 	command->verb = rule->verb;
 	command->is_quiet = rule->traits & QUIET;
 	command->is_down = rule->traits & DOWN;
-	command->binary.wants_key = rule->traits & TELLS_KEY;
+	command->binary.wants_key = rule->traits & RETURNS_KEY;
 	command->key = bytes + value_at - sizes->key;
 	command->key_size = (uint8_t)sizes->key;
 	command->value_size = sizes->value;
 	command->is_too_large = is_too_large;
 	if (is_too_large)
-		parser->place.skip = sizes->value;
+		parser->position.skip = sizes->value;
 	else if (rule->traits & VALUE)
 		command->value = bytes + value_at;
 	read_extras(command, bytes + BINARY_HEADER_SIZE, sizes->extras);
@@ -205,7 +205,7 @@ size_t memcached_binary_parse(struct memcached_parser *parser, const uint8_t *by
 		return refuse(command, MEMCACHED_QUIT, BINARY_INVALID);
 	rule = &rules[command->binary.opcode];
 	if (rule->verb == MEMCACHED_NOTHING) {
-		parser->place.skip = body_size;
+		parser->position.skip = body_size;
 		return refuse(command, MEMCACHED_SAY, BINARY_UNKNOWN_COMMAND);
 	}
 	if (!fits(rule, &sizes))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Answers in, bytes out: what clients of the binary protocol are told. Each function returns the byte behind what it wrote. */
+/* Answers in, bytes out: what clients of the binary protocol are sent. Each function returns the byte behind what it wrote. */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_BINARY_REPLY_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_BINARY_REPLY_H
 

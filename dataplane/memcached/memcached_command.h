@@ -60,22 +60,22 @@ struct memcached_meta {
 };
 
 /* What the flags of a meta command ask beyond those of other commands. Times are as clients write them. */
-struct memcached_wishes {
-	bool peeks;                  /* u */
-	bool wants_use;              /* h */
-	bool invalidates;            /* I */
-	bool empties;                /* x */
-	bool renews_later;           /* R stands behind T, and looks at its time */
-	bool tells_touch;            /* so does t */
-	int64_t renewal;             /* R; 0 = none */
-	int64_t told_initial_expiry; /* what t tells of an item that the command makes */
-	uint64_t new_cas;            /* E; 0 = none */
+struct memcached_meta_flags {
+	bool peeks;                      /* u */
+	bool wants_use;                  /* h */
+	bool invalidates;                /* I */
+	bool empties;                    /* x */
+	bool renews_later;               /* R stands behind T, and looks at its time */
+	bool returns_touch;              /* so does t */
+	int64_t renewal;                 /* R; 0 = none */
+	int64_t reported_initial_expiry; /* what t tells of an item that the command makes */
+	uint64_t new_cas;                /* E; 0 = none */
 };
 
 /* Keys, values and texts are borrowed: from the bytes that were parsed, and from the parser. */
 struct memcached_command {
 	uint8_t verb;         /* enum memcached_verb */
-	bool is_meta;         /* then 'meta' and 'wishes' are filled */
+	bool is_meta;         /* then 'meta' and 'meta_flags' are filled */
 	bool is_binary;       /* then 'binary' is filled */
 	bool is_quiet;        /* noreply, q */
 	bool wants_cas;       /* gets, gats */
@@ -87,7 +87,7 @@ struct memcached_command {
 	bool creates;         /* an item that is not there: by 'initial' and 'initial_expiry' */
 	bool is_too_large;    /* its value is thrown away */
 	uint8_t list_form;    /* enum memcached_list_form */
-	uint8_t refusal_kind; /* enum front_refusal_kind, if what it is told is an error */
+	uint8_t refusal_kind; /* enum front_refusal_kind, if what it is sent is an error */
 	uint8_t refused_verb; /* that it had before it was refused; MEMCACHED_NOTHING: none */
 	uint8_t key_size;
 	uint32_t value_size;
@@ -102,7 +102,7 @@ struct memcached_command {
 	uint64_t initial;
 	int64_t initial_expiry;
 	struct memcached_meta meta;
-	struct memcached_wishes wishes;
+	struct memcached_meta_flags meta_flags;
 	struct memcached_binary binary;
 };
 

@@ -15,7 +15,7 @@ struct group {
 	struct read {
 		/* These say where the input and the parser stand behind the key. */
 		size_t input_end;
-		struct memcached_place place;
+		struct memcached_position position;
 		bool ends_line;
 		struct memcached_form form;
 	} reads[SHARD_BATCH_MAX];
@@ -30,7 +30,7 @@ static bool may_be_read(const struct memcached_parser *parser, const uint8_t *at
 	if (parser->dialect == MEMCACHED_DIALECT_BINARY)
 		return at[1] == BINARY_GET || at[1] == BINARY_GETK || at[1] == BINARY_GETQ ||
 		       at[1] == BINARY_GETKQ;
-	return parser->place.has_keys || at[0] == 'g' || at[1] == 'g';
+	return parser->position.has_keys || at[0] == 'g' || at[1] == 'g';
 }
 
 /* Whether the command asks for nothing that only the owner's worker can do or tell. A key in base64
@@ -38,13 +38,13 @@ static bool may_be_read(const struct memcached_parser *parser, const uint8_t *at
  */
 static bool is_plain_read(const struct memcached_command *command)
 {
-	const struct memcached_wishes *wishes = &command->wishes;
+	const struct memcached_meta_flags *meta_flags = &command->meta_flags;
 
 	if (command->verb != MEMCACHED_GET || command->has_expiry || command->has_cas)
 		return false;
 	return !command->is_meta ||
-	       !(command->creates || wishes->renewal != 0 || wishes->wants_use || wishes->peeks ||
-		 command->meta.wants_ttl || command->meta.has_binary_key);
+	       !(command->creates || meta_flags->renewal != 0 || meta_flags->wants_use ||
+		 meta_flags->peeks || command->meta.wants_ttl || command->meta.has_binary_key);
 }
 
 /* Fills the group with the reads that begin at offset 'at' of the input. */
@@ -53,7 +53,7 @@ static void gather(struct memcached_session *session, struct group *group, const
 {
 	const struct front_host *host = session->front.host;
 	struct memcached_parser *parser = &session->parser;
-	const struct memcached_place before = parser->place;
+	const struct memcached_position before = parser->position;
 
 	group->batch.count = 0;
 	for (struct read *read = group->reads; may_be_read(parser, bytes + at, size - at); read++) {
@@ -67,11 +67,11 @@ static void gather(struct memcached_session *session, struct group *group, const
 				    front_partition_of(host, command.key, command.key_size)))
 			break;
 		read->input_end = at;
-		read->place = parser->place;
+		read->position = parser->position;
 		read->ends_line = command.ends_line && !command.is_meta && !command.is_binary;
 		memcached_form_fill(&read->form, &command);
 	}
-	parser->place = before;
+	parser->position = before;
 }
 
 /* Joins a value that is stored in parts in the host's scratch. False: it needs a request. */
@@ -103,8 +103,8 @@ static void write_reply(struct front_session *front, const struct read *read,
 				   : memcached_reply_write(begin, &read->form, &answer);
 	if (read->ends_line)
 		end = mempcpy(end, END, strlen(END));
-	front_session_hold_back(front,
-				read->place.has_keys ? front->gathered + (size_t)(end - begin) : 0);
+	front_session_hold_back(
+		front, read->position.has_keys ? front->gathered + (size_t)(end - begin) : 0);
 	output->used += (size_t)(end - begin);
 }
 
@@ -148,7 +148,7 @@ size_t memcached_direct_read(struct front_session *front, const uint8_t *bytes, 
 		if (count == 0)
 			break;
 		done = group.reads[count - 1].input_end;
-		session->parser.place = group.reads[count - 1].place;
+		session->parser.position = group.reads[count - 1].position;
 	} while (count == SHARD_BATCH_MAX);
 	return done;
 }

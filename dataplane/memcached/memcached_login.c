@@ -26,8 +26,8 @@ static bool may_be_login(const struct memcached_command *command)
 
 static void skip_keys(struct memcached_session *session)
 {
-	session->parser.place.skips_line |= session->parser.place.has_keys;
-	session->parser.place.has_keys = false;
+	session->parser.position.skips_line |= session->parser.position.has_keys;
+	session->parser.position.has_keys = false;
 }
 
 /* ---- before the user is known ---- */
@@ -66,7 +66,7 @@ static void judge_binary(struct memcached_command *command)
 static bool changes_item(const struct memcached_command *command)
 {
 	return command->has_expiry ||
-	       (command->is_meta && (command->creates || command->wishes.renewal != 0));
+	       (command->is_meta && (command->creates || command->meta_flags.renewal != 0));
 }
 
 static bool is_allowed(const struct user *user, const struct memcached_command *command)

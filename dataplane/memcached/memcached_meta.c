@@ -44,12 +44,12 @@ static const char *give_back(const struct reading *reading, char letter)
 		return NULL;
 	command->meta.returns[command->meta.return_count++] = letter;
 	command->meta.wants_size |= letter == 's';
-	command->wishes.wants_use |= letter == 'h';
+	command->meta_flags.wants_use |= letter == 'h';
 	if (letter != 't')
 		return NULL;
 	command->meta.wants_ttl = true;
-	command->wishes.tells_touch = command->has_expiry;
-	command->wishes.told_initial_expiry = command->initial_expiry;
+	command->meta_flags.returns_touch = command->has_expiry;
+	command->meta_flags.reported_initial_expiry = command->initial_expiry;
 	return NULL;
 }
 
@@ -116,11 +116,11 @@ static const char *read_numbers(struct memcached_command *command, char letter,
 		is_good = memcached_read_u64(token, &command->initial);
 		break;
 	case 'R':
-		command->wishes.renews_later = command->has_expiry;
-		is_good = memcached_read_i64(token, &command->wishes.renewal);
+		command->meta_flags.renews_later = command->has_expiry;
+		is_good = memcached_read_i64(token, &command->meta_flags.renewal);
 		break;
 	case 'E':
-		is_good = memcached_read_u64(token, &command->wishes.new_cas);
+		is_good = memcached_read_u64(token, &command->meta_flags.new_cas);
 		break;
 	}
 	return is_good ? NULL : BAD_TOKEN;
@@ -150,13 +150,13 @@ static const char *read_flag(struct reading *reading, struct memcached_word flag
 	case 't':
 		return give_back(reading, letter);
 	case 'u':
-		command->wishes.peeks = true;
+		command->meta_flags.peeks = true;
 		return NULL;
 	case 'I':
-		command->wishes.invalidates = true;
+		command->meta_flags.invalidates = true;
 		return NULL;
 	case 'x':
-		command->wishes.empties = true;
+		command->meta_flags.empties = true;
 		return NULL;
 	case 'L': /* for proxies */
 	case 'P':
@@ -247,7 +247,7 @@ const char *memcached_meta_read(struct memcached_command *command,
 	command->is_meta = true;
 	command->delta = 1;
 	command->meta = (struct memcached_meta){ 0 };
-	command->wishes = (struct memcached_wishes){ 0 };
+	command->meta_flags = (struct memcached_meta_flags){ 0 };
 	refusal = read_flags(&reading, flags, count);
 	return refusal && is_terse && !strstr(refusal, "invalid mode")
 		       ? "CLIENT_ERROR invalid or duplicate flag\r\n"

@@ -54,10 +54,10 @@ static const uint8_t *find_end(const uint8_t *at, const uint8_t *end)
 /* The line's end where the next key could be. */
 static void end_keys(struct memcached_parser *parser, struct memcached_command *command)
 {
-	struct memcached_place *place = &parser->place;
+	struct memcached_position *position = &parser->position;
 
-	place->has_keys = false;
-	if (!place->has_key && !place->touches)
+	position->has_keys = false;
+	if (!position->has_key && !position->touches)
 		say(command, ERROR);
 	else
 		command->verb = MEMCACHED_GET_END;
@@ -65,8 +65,8 @@ static void end_keys(struct memcached_parser *parser, struct memcached_command *
 
 static void refuse_key(struct memcached_parser *parser, struct memcached_command *command)
 {
-	parser->place.has_keys = false;
-	parser->place.skips_line = true;
+	parser->position.has_keys = false;
+	parser->position.skips_line = true;
 	command->breaks_reply = true;
 	say(command, BAD_FORMAT);
 }
@@ -75,7 +75,7 @@ static void refuse_key(struct memcached_parser *parser, struct memcached_command
 static size_t parse_key(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
 			struct memcached_command *command)
 {
-	struct memcached_place *place = &parser->place;
+	struct memcached_position *position = &parser->position;
 	const uint8_t *end = bytes + size;
 	const uint8_t *at = bytes;
 	const uint8_t *key_end;
@@ -103,21 +103,21 @@ static size_t parse_key(struct memcached_parser *parser, const uint8_t *bytes, s
 	command->verb = MEMCACHED_GET;
 	command->key = at;
 	command->key_size = (uint8_t)key_size;
-	command->wants_cas = place->wants_cas;
-	command->has_expiry = place->touches;
-	command->expiry = place->expiry;
+	command->wants_cas = position->wants_cas;
+	command->has_expiry = position->touches;
+	command->expiry = position->expiry;
 	command->ends_line = *key_end == '\n';
-	place->has_key = true;
-	place->has_keys = !command->ends_line;
+	position->has_key = true;
+	position->has_keys = !command->ends_line;
 	return (size_t)(key_end + 1 - bytes);
 }
 
 static void begin_keys(struct memcached_parser *parser, bool wants_cas)
 {
-	parser->place.has_keys = true;
-	parser->place.has_key = false;
-	parser->place.touches = false;
-	parser->place.wants_cas = wants_cas;
+	parser->position.has_keys = true;
+	parser->position.has_key = false;
+	parser->position.touches = false;
+	parser->position.wants_cas = wants_cas;
 }
 
 /* The name of a command that is followed by keys, with a space behind it: its size, or 0. */
@@ -148,8 +148,8 @@ static size_t begin_touching_keys(struct memcached_parser *parser, const uint8_t
 	if (expiry_end == end || expiry.size == 0 || (expiry.size == 1 && expiry.at[0] == '\r'))
 		return 0;
 	begin_keys(parser, wants_cas);
-	parser->place.touches = true;
-	if (!memcached_read_i64(expiry, &parser->place.expiry)) {
+	parser->position.touches = true;
+	if (!memcached_read_i64(expiry, &parser->position.expiry)) {
 		refuse_key(parser, command);
 		say(command, BAD_EXPIRY);
 	}
@@ -200,7 +200,7 @@ static size_t take_value(struct memcached_parser *parser, const struct line *lin
 
 	if (command->value_size > parser->value_size_max) {
 		command->is_too_large = true;
-		parser->place.skip = data_size;
+		parser->position.skip = data_size;
 		return line->size;
 	}
 	if (line->left < data_size) {
@@ -489,7 +489,7 @@ static size_t parse_meta_set(struct memcached_parser *parser, const struct line 
 		return line->size;
 	if (read_meta(parser, line, 3, command))
 		return take_value(parser, line, command);
-	parser->place.skip = (uint64_t)command->value_size + 2;
+	parser->position.skip = (uint64_t)command->value_size + 2;
 	return line->size;
 }
 
@@ -589,7 +589,7 @@ static size_t parse_line(struct memcached_parser *parser, const uint8_t *bytes, 
 		return 0;
 	}
 	if (!end) {
-		parser->place.skips_line = true;
+		parser->position.skips_line = true;
 		say(command, "CLIENT_ERROR line too long\r\n");
 		return size_max;
 	}
@@ -603,16 +603,16 @@ static size_t parse_line(struct memcached_parser *parser, const uint8_t *bytes, 
 /* ---- all ---- */
 
 /* Throws away what is to be; returns how much. */
-static size_t skip(struct memcached_place *place, const uint8_t *bytes, size_t size)
+static size_t skip(struct memcached_position *position, const uint8_t *bytes, size_t size)
 {
-	size_t skipped = size < place->skip ? size : (size_t)place->skip;
+	size_t skipped = size < position->skip ? size : (size_t)position->skip;
 	const uint8_t *end;
 
-	place->skip -= skipped;
-	if (!place->skips_line || place->skip > 0 || skipped == size)
+	position->skip -= skipped;
+	if (!position->skips_line || position->skip > 0 || skipped == size)
 		return skipped;
 	end = memchr(bytes + skipped, '\n', size - skipped);
-	place->skips_line = !end;
+	position->skips_line = !end;
 	return end ? (size_t)(end + 1 - bytes) : size;
 }
 
@@ -624,7 +624,7 @@ static size_t parse_next(struct memcached_parser *parser, const uint8_t *bytes, 
 
 	while (begun < size && begun < parser->line_size_max && bytes[begun] == ' ')
 		begun++;
-	if (!parser->place.has_keys) {
+	if (!parser->position.has_keys) {
 		size_t name = keys_name(bytes + begun, size - begun, &wants_cas);
 
 		if (name > 0)
@@ -643,14 +643,14 @@ static size_t parse_next(struct memcached_parser *parser, const uint8_t *bytes, 
 size_t memcached_parse(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
 		       struct memcached_command *command)
 {
-	struct memcached_place *place = &parser->place;
+	struct memcached_position *position = &parser->position;
 	size_t taken = 0;
 
 	memset(command, 0, offsetof(struct memcached_command, meta));
 	parser->need = 1;
-	if (place->skip > 0 || place->skips_line)
-		taken = skip(place, bytes, size);
-	if (place->skip > 0 || place->skips_line || taken == size)
+	if (position->skip > 0 || position->skips_line)
+		taken = skip(position, bytes, size);
+	if (position->skip > 0 || position->skips_line || taken == size)
 		return taken;
 	if (parser->dialect != MEMCACHED_DIALECT_TEXT) {
 		if (parser->dialect == MEMCACHED_DIALECT_OPEN)

@@ -18,7 +18,7 @@ enum memcached_dialect {
 };
 
 /* Where the parser stands between two calls. A copy of it takes the parser back. */
-struct memcached_place {
+struct memcached_position {
 	uint64_t skip;   /* bytes still to be thrown away */
 	int64_t expiry;  /* of gat */
 	bool skips_line; /* and then all to the end of a line */
@@ -34,7 +34,7 @@ struct memcached_place {
  * Thread safety: belongs to one connection.
  */
 struct memcached_parser {
-	struct memcached_place place;
+	struct memcached_position position;
 	uint8_t dialect; /* enum memcached_dialect */
 	uint32_t line_size_max;
 	uint32_t value_size_max; /* larger ones are thrown away, and their commands told so */

@@ -168,17 +168,17 @@ static uint8_t *write_return(uint8_t *at, char letter, const struct memcached_fo
 	}
 }
 
-/* Without an item only the key and the opaque can be told; ms tells that its item has no version. */
+/* Without an item only the key and the opaque can be sent; ms tells that its item has no version. */
 static uint8_t *write_returns(uint8_t *at, const struct memcached_form *form,
 			      const struct memcached_answer *answer)
 {
-	bool tells_all = answer->result == MEMCACHED_DONE ||
-			 (form->verb != MEMCACHED_GET && form->verb != MEMCACHED_COUNT);
+	bool returns_all = answer->result == MEMCACHED_DONE ||
+			   (form->verb != MEMCACHED_GET && form->verb != MEMCACHED_COUNT);
 
 	for (uint32_t i = 0; i < form->meta.return_count; i++) {
 		char letter = form->meta.returns[i];
 
-		if (tells_all || letter == 'k' || letter == 'O')
+		if (returns_all || letter == 'k' || letter == 'O')
 			at = write_return(at, letter, form, answer);
 	}
 	return at;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Answers in, bytes out: what memcached's clients are told. */
+/* Answers in, bytes out: what memcached's clients are sent. */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_REPLY_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_REPLY_H
 
@@ -16,7 +16,7 @@ enum memcached_result {
 	MEMCACHED_TOO_LARGE,
 	MEMCACHED_NO_MEMORY,
 	MEMCACHED_NOT_YET, /* not done, for too long: a partition has no owner that answers */
-	MEMCACHED_BUSY, /* not done, for too long, although the owner answers: never told as a miss */
+	MEMCACHED_BUSY, /* not done, for too long, although the owner answers: never sent as a miss */
 	MEMCACHED_UNKNOWN, /* it may have been done */
 	MEMCACHED_REFUSED, /* not all nodes can do it */
 	MEMCACHED_TOO_FEW_COPIES,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From commands to operations. What becomes of their answers is in memcached_entry.c. */
+/* From commands to operations. What becomes of their answers is in memcached_slot.c. */
 #include "dataplane/memcached/memcached_session.h"
 
 #include <rte_branch_prediction.h>
@@ -7,41 +7,39 @@
 
 #include "dataplane/front/front_dialect.h"
 #include "dataplane/memcached/memcached_direct.h"
-#include "dataplane/memcached/memcached_entry.h"
 #include "dataplane/memcached/memcached_expiry.h"
 #include "dataplane/memcached/memcached_login.h"
+#include "dataplane/memcached/memcached_slot.h"
 #include "dataplane/memcached/memcached_stats.h"
 #include "dataplane/memcached/memcached_transfer.h"
 #include "dataplane/wire/wire_date.h"
 
 /* ---- asking ---- */
 
-/* What is asked for a command, and how its answer is told. */
-struct question {
+/* What is asked for a command, and how its answer is sent. */
+struct plan {
 	const struct memcached_command *command;
 	struct wire_request_op op;
-	enum memcached_entry_kind kind;
+	enum memcached_slot_kind kind;
 	bool is_over; /* the item expires at once, so another operation stands for the command's */
 };
 
 /* False: it has to wait. */
-static bool ask(struct memcached_session *session, const struct question *question)
+static bool ask(struct memcached_session *session, const struct plan *plan)
 {
-	struct memcached_entry *entry =
-		memcached_entry_add(session, question->kind, question->command);
+	struct memcached_slot *slot = memcached_slot_add(session, plan->kind, plan->command);
 
-	entry->is_over = question->is_over;
+	slot->is_over = plan->is_over;
 	/* Only flush_all is silent, and it begins when all earlier commands are finished. */
-	return front_entry_ask(&session->front, &question->op,
-			       question->kind == ENTRY_SILENT ? FRONT_SAME_COMMAND : 0) ==
-	       FRONT_ASKED;
+	return front_slot_ask(&session->front, &plan->op,
+			      plan->kind == SLOT_SILENT ? FRONT_SAME_COMMAND : 0) == FRONT_ASKED;
 }
 
-static struct question question_of(const struct memcached_command *command, uint8_t opcode)
+static struct plan plan_of(const struct memcached_command *command, uint8_t opcode)
 {
-	return (struct question){
+	return (struct plan){
 		.command = command,
-		.kind = ENTRY_REPLY,
+		.kind = SLOT_REPLY,
 		.op = { .opcode = opcode, .key = command->key, .key_size = command->key_size },
 	};
 }
@@ -91,7 +89,7 @@ static int64_t seconds_of(const struct memcached_expiry *expiry)
 static bool refuse(struct memcached_session *session, const struct memcached_command *command,
 		   enum memcached_result refusal)
 {
-	memcached_entry_add(session, ENTRY_RESULT, command)->refusal = (uint8_t)refusal;
+	memcached_slot_add(session, SLOT_RESULT, command)->refusal = (uint8_t)refusal;
 	return true;
 }
 
@@ -108,7 +106,7 @@ static int64_t seconds_said(const struct memcached_session *session, int64_t sai
 static struct wire_meta meta_of(const struct memcached_session *session,
 				const struct memcached_command *command)
 {
-	const struct memcached_wishes *wishes = &command->wishes;
+	const struct memcached_meta_flags *meta_flags = &command->meta_flags;
 	struct wire_meta meta = { .client_flags = command->client_flags };
 
 	if (command->has_expiry && !memcached_verb_extends(command->verb) &&
@@ -126,38 +124,38 @@ static struct wire_meta meta_of(const struct memcached_session *session,
 	}
 	if (!command->is_meta)
 		return meta;
-	meta.mode |= (wishes->peeks ? WIRE_META_PEEK : 0) |
-		     (wishes->renews_later ? WIRE_META_RENEW_LATER : 0) |
-		     (wishes->empties ? WIRE_META_EMPTY : 0);
-	if (wishes->invalidates && !memcached_verb_extends(command->verb))
+	meta.mode |= (meta_flags->peeks ? WIRE_META_PEEK : 0) |
+		     (meta_flags->renews_later ? WIRE_META_RENEW_LATER : 0) |
+		     (meta_flags->empties ? WIRE_META_EMPTY : 0);
+	if (meta_flags->invalidates && !memcached_verb_extends(command->verb))
 		meta.mode |= WIRE_META_INVALIDATE;
-	meta.renew_s = (uint32_t)MAX(seconds_said(session, wishes->renewal), 0);
-	meta.cas = wishes->new_cas;
+	meta.renew_s = (uint32_t)MAX(seconds_said(session, meta_flags->renewal), 0);
+	meta.cas = meta_flags->new_cas;
 	return meta;
 }
 
-/* Asks the question's operation in a META. */
-static bool ask_in_meta(struct memcached_session *session, struct question *question,
+/* Asks the request's operation in a META. */
+static bool ask_in_meta(struct memcached_session *session, struct plan *plan,
 			const struct wire_meta *meta)
 {
-	struct wire_request_op *op = &question->op;
+	struct wire_request_op *op = &plan->op;
 
 	if (op->value_size > 0)
 		memmove(session->front.host->scratch, op->value, op->value_size);
 	wire_meta_wrap(op, session->front.host->scratch, meta);
-	return ask(session, question);
+	return ask(session, plan);
 }
 
-/* For the last entry: t tells what the flags before it have made of the item's time. */
+/* For the last slot: t tells what the flags before it have made of the item's time. */
 static void note_times(struct memcached_session *session, const struct memcached_command *command)
 {
-	struct memcached_entry *entry = memcached_entry_of(session->front.last);
+	struct memcached_slot *slot = memcached_slot_of(session->front.last);
 
-	entry->knows_ttl = command->is_meta && command->wishes.tells_touch;
+	slot->knows_ttl = command->is_meta && command->meta_flags.returns_touch;
 	if (!command->is_meta)
 		return;
-	entry->ttl_s = seconds_said(session, command->expiry);
-	entry->initial_ttl_s = seconds_said(session, command->wishes.told_initial_expiry);
+	slot->ttl_s = seconds_said(session, command->expiry);
+	slot->initial_ttl_s = seconds_said(session, command->meta_flags.reported_initial_expiry);
 }
 
 /* ---- reads ---- */
@@ -165,12 +163,12 @@ static void note_times(struct memcached_session *session, const struct memcached
 /* The first step of a command: asks for the time that the item has left, which the next reply is to tell. */
 static bool ask_ttl(struct memcached_session *session, const struct memcached_command *command)
 {
-	struct question question = question_of(command, WIRE_TTL);
+	struct plan plan = plan_of(command, WIRE_TTL);
 
 	if (session->step > 0)
 		return true;
-	question.kind = ENTRY_TTL;
-	if (!ask(session, &question))
+	plan.kind = SLOT_TTL;
+	if (!ask(session, &plan))
 		return false;
 	note_times(session, command);
 	session->step = 1;
@@ -186,64 +184,64 @@ static bool wants_ttl(const struct memcached_command *command)
 static bool needs_meta(const struct memcached_command *command,
 		       const struct memcached_expiry *expiry)
 {
-	const struct memcached_wishes *wishes = &command->wishes;
+	const struct memcached_meta_flags *meta_flags = &command->meta_flags;
 
 	if (likely(!command->is_meta))
 		return expiry->is_over;
-	return command->creates || wishes->renewal != 0 || wishes->wants_use ||
-	       command->has_expiry || wishes->peeks;
+	return command->creates || meta_flags->renewal != 0 || meta_flags->wants_use ||
+	       command->has_expiry || meta_flags->peeks;
 }
 
-static bool ask_found(struct memcached_session *session, struct question *question)
+static bool ask_found(struct memcached_session *session, struct plan *plan)
 {
-	const struct memcached_command *command = question->command;
+	const struct memcached_command *command = plan->command;
 	struct wire_meta meta = meta_of(session, command);
 
 	if (command->is_meta ? command->meta.wants_value : command->verb == MEMCACHED_GET)
 		meta.mode |= WIRE_META_VALUE;
-	if (!ask_in_meta(session, question, &meta))
+	if (!ask_in_meta(session, plan, &meta))
 		return false;
 	note_times(session, command);
 	return true;
 }
 
-static bool ask_value(struct memcached_session *session, struct question *question)
+static bool ask_value(struct memcached_session *session, struct plan *plan)
 {
-	const struct memcached_command *command = question->command;
+	const struct memcached_command *command = plan->command;
 
 	if (wants_ttl(command) && !ask_ttl(session, command))
 		return false;
-	if (question->op.flags & WIRE_HAS_TTL)
-		question->op.opcode = WIRE_GET_AND_TOUCH;
-	question->op.flags |= WIRE_CLIENT_FLAGS;
-	if (question->kind == ENTRY_REPLY || command->wants_cas || command->has_expiry)
-		question->op.flags |= WIRE_BY_CAS;
-	return ask(session, question);
+	if (plan->op.flags & WIRE_HAS_TTL)
+		plan->op.opcode = WIRE_GET_AND_TOUCH;
+	plan->op.flags |= WIRE_CLIENT_FLAGS;
+	if (plan->kind == SLOT_REPLY || command->wants_cas || command->has_expiry)
+		plan->op.flags |= WIRE_BY_CAS;
+	return ask(session, plan);
 }
 
 /* With a time that is past, the owner reads and removes. A transfer does it if the value is large. */
 static bool act_get(struct memcached_session *session, const struct memcached_command *command)
 {
-	struct question question = question_of(command, WIRE_GET);
+	struct plan plan = plan_of(command, WIRE_GET);
 	struct memcached_expiry expiry = { 0 };
 
 	if (command->has_expiry) {
 		expiry = expiry_of(session, command->expiry);
-		set_expiry(session, &question.op, &expiry);
+		set_expiry(session, &plan.op, &expiry);
 	}
-	question.kind = command->is_meta || command->is_binary ? ENTRY_REPLY : ENTRY_KEY;
-	if (unlikely(needs_meta(command, &expiry)) ? !ask_found(session, &question)
-						   : !ask_value(session, &question))
+	plan.kind = command->is_meta || command->is_binary ? SLOT_REPLY : SLOT_KEY;
+	if (unlikely(needs_meta(command, &expiry)) ? !ask_found(session, &plan)
+						   : !ask_value(session, &plan))
 		return false;
-	memcached_entry_of(session->front.last)->removes_after = expiry.is_over;
+	memcached_slot_of(session->front.last)->removes_after = expiry.is_over;
 	return true;
 }
 
 static bool act_debug(struct memcached_session *session, const struct memcached_command *command)
 {
-	struct question question = question_of(command, WIRE_GET);
+	struct plan plan = plan_of(command, WIRE_GET);
 
-	return ask_ttl(session, command) && ask_value(session, &question);
+	return ask_ttl(session, command) && ask_value(session, &plan);
 }
 
 /* ---- writes ---- */
@@ -266,9 +264,9 @@ static void set_value(const struct memcached_session *session, struct wire_reque
 /* ms with E, or with I and C. */
 static bool stores_stamp(const struct memcached_command *command)
 {
-	return command->is_meta &&
-	       (command->wishes.new_cas != 0 || (command->wishes.invalidates && command->has_cas &&
-						 command->verb == MEMCACHED_SET));
+	return command->is_meta && (command->meta_flags.new_cas != 0 ||
+				    (command->meta_flags.invalidates && command->has_cas &&
+				     command->verb == MEMCACHED_SET));
 }
 
 /* Whether the command's value fits an item and a request: no parts are needed. */
@@ -282,7 +280,7 @@ static bool is_storable(const struct memcached_session *session,
 
 	return !command->is_too_large &&
 	       command->value_size + (command->client_flags ? 4 : 0) <= host->value_size_max &&
-	       size + command->value_size <= core_client_datagram_size(session->front.host->client);
+	       size + command->value_size <= proxy_datagram_size(session->front.host->proxy);
 }
 
 /* Whether it can be stored in parts. */
@@ -313,24 +311,24 @@ static bool act_store_expired(struct memcached_session *session,
 			      const struct memcached_command *command)
 {
 	bool is_add = command->verb == MEMCACHED_ADD;
-	struct question question = question_of(command, is_add ? WIRE_EXISTS : WIRE_DELETE);
+	struct plan plan = plan_of(command, is_add ? WIRE_EXISTS : WIRE_DELETE);
 
-	question.is_over = true;
+	plan.is_over = true;
 	if (!is_add)
-		set_cas(&question.op, command);
-	return ask(session, &question);
+		set_cas(&plan.op, command);
+	return ask(session, &plan);
 }
 
 static bool act_refuse_value(struct memcached_session *session,
 			     const struct memcached_command *command, enum memcached_result refusal)
 {
-	struct question question = question_of(command, WIRE_DELETE);
+	struct plan plan = plan_of(command, WIRE_DELETE);
 
 	if (!memcached_removes_key(session, command->verb, command->has_cas, refusal))
 		return refuse(session, command, refusal);
-	if (!ask(session, &question))
+	if (!ask(session, &plan))
 		return false;
-	memcached_entry_of(session->front.last)->refusal = (uint8_t)refusal;
+	memcached_slot_of(session->front.last)->refusal = (uint8_t)refusal;
 	return true;
 }
 
@@ -339,43 +337,43 @@ static bool may_store_ahead(const struct memcached_session *session,
 			    const struct memcached_command *command)
 {
 	return !memcached_verb_extends(command->verb) &&
-	       front_entry_is_line_empty(&session->front, command->key, command->key_size) &&
-	       front_large_has_room(&session->front, command->value_size);
+	       front_slot_is_key_queue_empty(&session->front, command->key, command->key_size) &&
+	       front_large_fits_budget(&session->front, command->value_size);
 }
 
 /* The bytes of the value are behind the command, or still to come: then the session takes them instead of the parser, which would throw them
  * away.
  */
-static bool act_store_large(struct memcached_session *session, const struct question *question)
+static bool act_store_large(struct memcached_session *session, const struct plan *plan)
 {
-	const struct memcached_command *command = question->command;
+	const struct memcached_command *command = plan->command;
 	struct memcached_transfer *transfer;
-	struct memcached_entry *entry;
+	struct memcached_slot *slot;
 	enum front_verdict verdict;
 
 	if (session->front.first && !may_store_ahead(session, command))
 		return false;
-	transfer = memcached_transfer_begin_store(session, &question->op, command, &verdict);
+	transfer = memcached_transfer_begin_store(session, &plan->op, command, &verdict);
 	if (!transfer)
 		return verdict == FRONT_REFUSED &&
 		       act_refuse_value(session, command, MEMCACHED_NO_MEMORY);
 	if (stores_stamp(command) || command->creates)
 		transfer->meta = meta_of(session, command);
 	transfer->is_wrapped = stores_stamp(command);
-	entry = memcached_entry_add(session, ENTRY_REPLY, command);
-	memcached_transfer_attach(transfer, entry);
+	slot = memcached_slot_add(session, SLOT_REPLY, command);
+	memcached_transfer_attach(transfer, slot);
 	if (command->is_too_large)
-		session->parser.place.skip = 0;
+		session->parser.position.skip = 0;
 	else
 		memcached_transfer_fill(transfer, command->value, transfer->missing);
 	return true;
 }
 
-static bool act_extend(struct memcached_session *session, struct question *question)
+static bool act_extend(struct memcached_session *session, struct plan *plan)
 {
-	question->op.value = question->command->value;
-	question->op.value_size = question->command->value_size;
-	return ask(session, question);
+	plan->op.value = plan->command->value;
+	plan->op.value_size = plan->command->value_size;
+	return ask(session, plan);
 }
 
 /* An owner's append has no condition, makes no item, and tells no size. */
@@ -388,7 +386,7 @@ static bool is_plain_extension(const struct memcached_command *command)
 static bool act_store(struct memcached_session *session, const struct memcached_command *command)
 {
 	bool extends = memcached_verb_extends(command->verb);
-	struct question question = question_of(command, opcode_of(command));
+	struct plan plan = plan_of(command, opcode_of(command));
 	struct memcached_expiry expiry = { 0 };
 	bool is_large = !is_storable(session, command);
 	bool is_wrapped = stores_stamp(command);
@@ -398,55 +396,54 @@ static bool act_store(struct memcached_session *session, const struct memcached_
 		return act_refuse_value(session, command, MEMCACHED_TOO_LARGE);
 	/* The way of large values reads the item and stores it by CAS. */
 	if (extends && !is_plain_extension(command))
-		return act_store_large(session, &question);
+		return act_store_large(session, &plan);
 	if (extends)
-		return is_large ? act_store_large(session, &question)
-				: act_extend(session, &question);
+		return is_large ? act_store_large(session, &plan) : act_extend(session, &plan);
 	if (command->has_expiry)
 		expiry = expiry_of(session, command->expiry);
 	if (expiry.is_over && !is_wrapped)
 		return act_store_expired(session, command);
 	if (expiry.ttl > 0)
-		set_expiry(session, &question.op, &expiry);
-	if (question.op.opcode == WIRE_CAS)
-		set_cas(&question.op, command);
+		set_expiry(session, &plan.op, &expiry);
+	if (plan.op.opcode == WIRE_CAS)
+		set_cas(&plan.op, command);
 	if (is_large)
-		return act_store_large(session, &question);
-	set_value(session, &question.op, command);
+		return act_store_large(session, &plan);
+	set_value(session, &plan.op, command);
 	if (likely(!is_wrapped))
-		return ask(session, &question);
+		return ask(session, &plan);
 	meta = meta_of(session, command);
-	return ask_in_meta(session, &question, &meta);
+	return ask_in_meta(session, &plan, &meta);
 }
 
 static bool act_delete(struct memcached_session *session, const struct memcached_command *command)
 {
-	struct question question = question_of(command, WIRE_DELETE);
+	struct plan plan = plan_of(command, WIRE_DELETE);
 	struct wire_meta meta;
 
-	set_cas(&question.op, command);
-	if (!command->is_meta || !(command->wishes.invalidates || command->wishes.empties))
-		return ask(session, &question);
+	set_cas(&plan.op, command);
+	if (!command->is_meta || !(command->meta_flags.invalidates || command->meta_flags.empties))
+		return ask(session, &plan);
 	if (command->has_expiry) {
 		const struct memcached_expiry expiry = expiry_of(session, command->expiry);
 
-		set_expiry(session, &question.op, &expiry);
+		set_expiry(session, &plan.op, &expiry);
 	}
 	meta = meta_of(session, command);
-	return ask_in_meta(session, &question, &meta);
+	return ask_in_meta(session, &plan, &meta);
 }
 
 static bool act_touch(struct memcached_session *session, const struct memcached_command *command)
 {
 	struct memcached_expiry expiry = expiry_of(session, command->expiry);
-	struct question question = question_of(command, expiry.is_over ? WIRE_DELETE : WIRE_TOUCH);
+	struct plan plan = plan_of(command, expiry.is_over ? WIRE_DELETE : WIRE_TOUCH);
 
 	/* its answer has the client flags, which only a read tells */
 	if (command->is_binary)
 		return act_get(session, command);
-	set_expiry(session, &question.op, &expiry);
-	question.op.flags |= WIRE_BY_CAS;
-	return ask(session, &question);
+	set_expiry(session, &plan.op, &expiry);
+	plan.op.flags |= WIRE_BY_CAS;
+	return ask(session, &plan);
 }
 
 /* COUNT has one ttl, and none that is over. */
@@ -461,7 +458,7 @@ static bool counts_in_meta(const struct memcached_command *command,
 
 static bool act_count(struct memcached_session *session, const struct memcached_command *command)
 {
-	struct question question = question_of(command, WIRE_COUNT);
+	struct plan plan = plan_of(command, WIRE_COUNT);
 	struct memcached_expiry expiry = { 0 };
 	uint8_t value[WIRE_COUNT_INITIAL_SIZE];
 	struct wire_meta meta;
@@ -475,19 +472,19 @@ static bool act_count(struct memcached_session *session, const struct memcached_
 	is_wrapped = counts_in_meta(command, &expiry);
 	if (expiry.is_over)
 		expiry = memcached_expiry_after_ms(1);
-	set_expiry(session, &question.op, &expiry);
-	set_cas(&question.op, command);
-	question.op.flags |= WIRE_BY_CAS;
+	set_expiry(session, &plan.op, &expiry);
+	set_cas(&plan.op, command);
+	plan.op.flags |= WIRE_BY_CAS;
 	wire_put_u64(value, command->delta);
 	value[WIRE_AT_COUNT_MODE] = (uint8_t)((command->is_down ? WIRE_COUNT_DOWN : 0) |
 					      (command->has_expiry ? WIRE_COUNT_SETS_TTL : 0));
 	wire_put_u64(value + WIRE_COUNT_SIZE, command->initial);
-	question.op.value = value;
-	question.op.value_size = command->creates ? WIRE_COUNT_INITIAL_SIZE : WIRE_COUNT_SIZE;
+	plan.op.value = value;
+	plan.op.value_size = command->creates ? WIRE_COUNT_INITIAL_SIZE : WIRE_COUNT_SIZE;
 	if (likely(!is_wrapped))
-		return ask(session, &question);
+		return ask(session, &plan);
 	meta = meta_of(session, command);
-	return ask_in_meta(session, &question, &meta);
+	return ask_in_meta(session, &plan, &meta);
 }
 
 /* One operation for each partition, all on their way together. */
@@ -503,27 +500,26 @@ static bool act_flush(struct memcached_session *session, const struct memcached_
 	if (command->expiry > 0)
 		delay = expiry_of(session, command->expiry);
 	for (; session->step < host->partition_count; session->step++) {
-		struct question question = question_of(command, WIRE_FLUSH);
+		struct plan plan = plan_of(command, WIRE_FLUSH);
 
-		if (host->free_count < (session->front.first ? FRONT_ENTRIES_RESERVE : 2))
+		if (host->free_count < (session->front.first ? FRONT_SLOTS_RESERVE : 2))
 			return false;
-		question.op.key = host->partition_keys[session->step];
-		question.op.key_size = WIRE_PARTITION_KEY_SIZE;
-		question.kind = ENTRY_SILENT;
+		plan.op.key = host->partition_keys[session->step];
+		plan.op.key_size = WIRE_PARTITION_KEY_SIZE;
+		plan.kind = SLOT_SILENT;
 		if (delay.ttl > 0)
-			set_expiry(session, &question.op, &delay);
-		if (!ask(session, &question))
+			set_expiry(session, &plan.op, &delay);
+		if (!ask(session, &plan))
 			return false;
 	}
-	front_entry_hold(&session->front,
-			 &memcached_entry_add(session, ENTRY_RESULT, command)->front);
+	front_slot_hold(&session->front, &memcached_slot_add(session, SLOT_RESULT, command)->front);
 	front_count(session->front.counters, MEMCACHED_COUNT_CMD_FLUSH);
 	return true;
 }
 
 /* ---- others ---- */
 
-/* Also what is quiet has an entry, so that an error is counted. */
+/* Also what is quiet has a reply slot, so that an error is counted. */
 /* A node reads its certificates again by itself, so refresh_certs has nothing to do. */
 static bool act_say(struct memcached_session *session, const struct memcached_command *command)
 {
@@ -531,7 +527,7 @@ static bool act_say(struct memcached_session *session, const struct memcached_co
 
 	if (said.text == memcached_no_tls && session->front.host->has_tls)
 		said.text = "OK\r\n";
-	memcached_entry_add(session, ENTRY_TEXT, &said)->refused_verb = said.refused_verb;
+	memcached_slot_add(session, SLOT_TEXT, &said)->refused_verb = said.refused_verb;
 	return true;
 }
 
@@ -540,32 +536,32 @@ static bool act_list(struct memcached_session *session, const struct memcached_c
 	session->listing = (struct memcached_listing){ .left = command->delta,
 						       .form = command->list_form,
 						       .is_open = true };
-	memcached_entry_add(session, ENTRY_LIST, command);
+	memcached_slot_add(session, SLOT_LIST, command);
 	return true;
 }
 
 static bool act_servers(struct memcached_session *session, const struct memcached_command *command)
 {
-	memcached_entry_add(session, ENTRY_SERVERS, command);
+	memcached_slot_add(session, SLOT_SERVERS, command);
 	return true;
 }
 
 static bool act_end_keys(struct memcached_session *session, const struct memcached_command *command)
 {
-	memcached_entry_add(session, ENTRY_KEYS_END, command);
+	memcached_slot_add(session, SLOT_KEYS_END, command);
 	return true;
 }
 
 static bool act_stats(struct memcached_session *session, const struct memcached_command *command)
 {
-	memcached_entry_add(session, ENTRY_STATS, command);
+	memcached_slot_add(session, SLOT_STATS, command);
 	return true;
 }
 
 static bool act_quit(struct memcached_session *session, const struct memcached_command *command)
 {
 	if (command->is_binary)
-		memcached_entry_add(session, ENTRY_TEXT, command)->refused_verb =
+		memcached_slot_add(session, SLOT_TEXT, command)->refused_verb =
 			command->refused_verb;
 	else if (command->text)
 		front_count_refusal(&session->front, FRONT_REFUSAL_COMMAND, command->text, NULL);
@@ -637,11 +633,11 @@ static bool act(struct memcached_session *session, struct memcached_command *com
 /* A session that is over still finishes the line of keys that it has begun. */
 static bool has_ended(const struct memcached_session *session)
 {
-	return unlikely(session->front.is_over) && !session->parser.place.has_keys;
+	return unlikely(session->front.is_over) && !session->parser.position.has_keys;
 }
 
 /* Asks what commands ask, until one has to wait, or is not whole. Returns how many bytes are done with. */
-static size_t take_commands(struct memcached_session *session, const uint8_t *bytes, size_t size)
+static size_t parse_commands(struct memcached_session *session, const uint8_t *bytes, size_t size)
 {
 	struct memcached_parser *parser = &session->parser;
 	size_t done = 0;
@@ -649,15 +645,15 @@ static size_t take_commands(struct memcached_session *session, const uint8_t *by
 	if (unlikely(session->store))
 		return memcached_transfer_fill(session->store, bytes, size);
 	while (!has_ended(session) && !session->store && !session->front.is_held &&
-	       !session->listing.is_open && front_entry_has_room(&session->front, done > 0)) {
-		struct memcached_place before = parser->place;
+	       !session->listing.is_open && front_slot_has_room(&session->front, done > 0)) {
+		struct memcached_position before = parser->position;
 		struct memcached_command command;
 		size_t taken = memcached_parse(parser, bytes + done, size - done, &command);
 
 		if (command.verb == MEMCACHED_NOTHING)
 			return done + taken;
 		if (!act(session, &command)) {
-			parser->place = before;
+			parser->position = before;
 			break;
 		}
 		done += taken;
@@ -667,10 +663,10 @@ static size_t take_commands(struct memcached_session *session, const uint8_t *by
 
 /* ---- the dialect ---- */
 
-static struct front_parsed take(struct front_session *front, const uint8_t *bytes, size_t size)
+static struct front_parsed parse(struct front_session *front, const uint8_t *bytes, size_t size)
 {
 	struct memcached_session *session = (struct memcached_session *)front;
-	size_t done = take_commands(session, bytes, size);
+	size_t done = parse_commands(session, bytes, size);
 
 	return (struct front_parsed){ done, MAX(session->parser.need, 1) };
 }
@@ -701,12 +697,12 @@ const struct front_dialect memcached_dialect = {
 	.session_size = sizeof(struct memcached_session),
 	.state_size = sizeof(struct memcached_host),
 	.open = open_session,
-	.close = memcached_entries_forget,
-	.take = take,
+	.close = memcached_slots_forget,
+	.parse = parse,
 	.read_directly = memcached_direct_read,
-	.answered = memcached_entry_done,
-	.tell = memcached_entries_tell,
-	.settle = memcached_entries_settle,
+	.answered = memcached_slot_done,
+	.send = memcached_slots_send,
+	.settle = memcached_slots_settle,
 	.is_filling = is_filling,
 	.fill = memcached_transfers_fill,
 	.held_size = memcached_transfers_size,

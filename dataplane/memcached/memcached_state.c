@@ -6,7 +6,7 @@ enum memcached_result memcached_result_of_status(uint8_t status)
 {
 	switch (status) {
 	case WIRE_OK:
-	case CORE_STATUS_IN_PARTS:
+	case PROXY_STATUS_IN_PARTS:
 		return MEMCACHED_DONE;
 	case WIRE_NOT_FOUND:
 		return MEMCACHED_ABSENT;

@@ -41,27 +41,27 @@ struct memcached_session {
 
 struct memcached_transfer;
 
-enum memcached_entry_kind {
+enum memcached_slot_kind {
 	/* With an operation. */
-	ENTRY_REPLY,  /* its answer is the reply */
-	ENTRY_KEY,    /* is a part of the reply to get */
-	ENTRY_TTL,    /* is told by the next entry */
-	ENTRY_SILENT, /* is nothing, unless it went wrong: then it is the next ENTRY_RESULT's */
+	SLOT_REPLY,  /* its answer is the reply */
+	SLOT_KEY,    /* is a part of the reply to get */
+	SLOT_TTL,    /* is sent by the next reply slot */
+	SLOT_SILENT, /* is nothing, unless it went wrong: then it is the next SLOT_RESULT's */
 	/* Without. */
-	ENTRY_RESULT, /* the reply is by 'refusal' */
-	ENTRY_TEXT,
-	ENTRY_KEYS_END,
-	ENTRY_STATS,
-	ENTRY_SERVERS,
-	ENTRY_LIST, /* the session's */
+	SLOT_RESULT, /* the reply is by 'refusal' */
+	SLOT_TEXT,
+	SLOT_KEYS_END,
+	SLOT_STATS,
+	SLOT_SERVERS,
+	SLOT_LIST, /* the session's */
 };
 
-struct memcached_entry {
-	struct front_entry front; /* the value of a large one comes or goes by 'transfer' */
+struct memcached_slot {
+	struct front_slot front; /* the value of a large one comes or goes by 'transfer' */
 	const char *text;
-	uint8_t kind; /* enum memcached_entry_kind */
-	uint8_t refusal; /* enum memcached_result that is told, whatever the operation was answered; DONE = none */
-	uint8_t refusal_kind; /* of ENTRY_TEXT: the command's */
+	uint8_t kind; /* enum memcached_slot_kind */
+	uint8_t refusal; /* enum memcached_result that is sent, whatever the operation was answered; DONE = none */
+	uint8_t refusal_kind; /* of SLOT_TEXT: the command's */
 	uint8_t refused_verb; /* likewise */
 	bool is_over;
 	bool creates;       /* mg has N */
@@ -77,30 +77,30 @@ struct memcached_entry {
 	struct memcached_form form;
 };
 
-static_assert(sizeof(struct memcached_entry) <= FRONT_ENTRY_SIZE, "it fits its place");
+static_assert(sizeof(struct memcached_slot) <= FRONT_SLOT_SIZE, "it fits its place");
 static_assert(MEMCACHED_REPLY_SIZE_MAX <= FRONT_REPLY_SIZE_MAX,
 	      "the front leaves room for a reply");
 
-static inline struct memcached_entry *memcached_entry_of(struct front_entry *entry)
+static inline struct memcached_slot *memcached_slot_of(struct front_slot *slot)
 {
-	return (struct memcached_entry *)entry;
+	return (struct memcached_slot *)slot;
 }
 
-static inline struct memcached_session *memcached_session_of(const struct memcached_entry *entry)
+static inline struct memcached_session *memcached_session_of(const struct memcached_slot *slot)
 {
-	return entry->front.question.asker;
+	return slot->front.request.caller;
 }
 
-static inline bool memcached_entry_extends(const struct memcached_entry *entry)
+static inline bool memcached_slot_extends(const struct memcached_slot *slot)
 {
-	return memcached_verb_extends(entry->form.verb);
+	return memcached_verb_extends(slot->form.verb);
 }
 
 /* What t tells of an item that had so long left, or WIRE_META_NEVER. */
-static inline int64_t memcached_entry_ttl_s(const struct memcached_entry *entry, uint32_t left_s)
+static inline int64_t memcached_slot_ttl_s(const struct memcached_slot *slot, uint32_t left_s)
 {
-	if (entry->knows_ttl)
-		return entry->ttl_s;
+	if (slot->knows_ttl)
+		return slot->ttl_s;
 	return left_s == WIRE_META_NEVER ? -1 : (int64_t)left_s;
 }
 
@@ -111,13 +111,12 @@ static inline bool memcached_form_wants_value(const struct memcached_form *form)
 }
 
 /* Whether a plain GET has found a stale item that nobody was told to renew, for an mg: then the owner has to choose. */
-static inline bool memcached_entry_has_to_claim(const struct memcached_entry *entry)
+static inline bool memcached_slot_has_to_claim(const struct memcached_slot *slot)
 {
-	const struct wire_reply_op *reply = &entry->front.question.reply;
+	const struct wire_reply_op *reply = &slot->front.request.reply;
 
 	return (reply->flags & (WIRE_REPLY_STALE | WIRE_REPLY_TAKEN)) == WIRE_REPLY_STALE &&
-	       reply->opcode == WIRE_GET && entry->form.is_meta &&
-	       entry->form.verb == MEMCACHED_GET;
+	       reply->opcode == WIRE_GET && slot->form.is_meta && slot->form.verb == MEMCACHED_GET;
 }
 
 /* What an operation's status tells the client. */

@@ -58,7 +58,7 @@ struct packet_view {
 	 * bytes further into the frame, and source_* are the client's. Never set by packet_parse().
 	 */
 	bool is_forwarded;
-	bool is_local; /* the control thread's, see core_client.h. Never set by packet_parse(). */
+	bool is_local; /* the control thread's, see proxy.h. Never set by packet_parse(). */
 };
 static_assert(sizeof(struct packet_view) <= 64, "one cache line");
 

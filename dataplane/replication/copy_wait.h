@@ -16,7 +16,7 @@ void copy_wait_widen(struct core *core, const struct request *request, uint32_t 
 bool copy_wait_takes_value(struct core *core, const struct request *request, uint32_t partition,
 			   uint32_t size);
 
-/* A part was stored. If a lane is behind, the answer to a node's own client waits for it, so that the client sends no faster than the lane. */
+/* A part was stored. If a lane is behind, the answer to a node's proxy waits for it, so that the client sends no faster than the lane. */
 void copy_wait_pace(struct core *core, const struct request *request, uint16_t partition);
 /* Whether each copy of the partition has room for so many bytes of records. */
 bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The image defines what each command means. The unit test compares every shortcut with it. */
+/* The working copy defines what each command means. The unit test compares every shortcut with it. */
 #include "dataplane/resp/resp_action.h"
 
 #include "dataplane/front/front_dialect.h"
@@ -9,89 +9,93 @@
 
 static_assert((int64_t)WIRE_TTL_NEVER == RESP_TTL_NONE, "an answer's number is a ttl as it is");
 
-/* ---- on an image ---- */
+/* ---- on a working copy ---- */
 
 static int64_t time_of(const struct resp_action *action)
 {
 	return action->options & RESP_HAS_TIME ? action->number : RESP_TTL_NONE;
 }
 
-static void set_time(const struct resp_action *action, struct resp_image *image)
+static void set_time(const struct resp_action *action, struct resp_working_copy *working)
 {
 	if (action->options & RESP_IS_ABSOLUTE)
-		resp_image_set_date(image, (uint64_t)action->number);
+		resp_working_copy_set_date(working, (uint64_t)action->number);
 	else
-		resp_image_set_ttl(image, time_of(action));
+		resp_working_copy_set_ttl(working, time_of(action));
 }
 
 static struct resp_reply reply_to_set(const struct resp_action *action, bool is_done)
 {
-	if (action->options & RESP_TELLS_COUNT)
+	if (action->options & RESP_RETURNS_COUNT)
 		return resp_integer(is_done);
 	return is_done ? resp_status("OK") : resp_null();
 }
 
-static bool apply_set(const struct resp_action *action, struct resp_image *image)
+static bool apply_set(const struct resp_action *action, struct resp_working_copy *working)
 {
-	if (action->options & (image->value.at ? RESP_NX : RESP_XX))
+	if (action->options & (working->value.at ? RESP_NX : RESP_XX))
 		return false;
-	resp_image_set_value(image, action->value, false);
-	image->client_flags = 0;
+	resp_working_copy_set_value(working, action->value, false);
+	working->client_flags = 0;
 	if (!(action->options & RESP_KEEPS_TTL))
-		set_time(action, image);
+		set_time(action, working);
 	return true;
 }
 
-static struct resp_reply apply_incr(const struct resp_action *action, struct resp_image *image)
+static struct resp_reply apply_incr(const struct resp_action *action,
+				    struct resp_working_copy *working)
 {
 	int64_t number = 0;
 
-	if (image->value.at && !decimal_read(image->value.at, image->value.size, &number))
+	if (working->value.at && !decimal_read(working->value.at, working->value.size, &number))
 		return resp_error(RESP_NO_INTEGER);
 	if (__builtin_add_overflow(number, action->number, &number))
 		return resp_error(RESP_OVERFLOW);
-	resp_image_set_value(
-		image, (struct resp_word){ image->digits, decimal_write(image->digits, number) },
+	resp_working_copy_set_value(
+		working,
+		(struct resp_word){ working->digits, decimal_write(working->digits, number) },
 		false);
 	return resp_integer(number);
 }
 
 /* Stores the first 'kept_size' bytes of the value, and 'more' behind them. Returns the new size, or the error. */
-static struct resp_reply extend(struct resp_image *image, uint32_t kept_size, struct resp_word more)
+static struct resp_reply extend(struct resp_working_copy *working, uint32_t kept_size,
+				struct resp_word more)
 {
 	const uint32_t size = kept_size + more.size;
 	uint8_t *block;
 
-	if (size > front_value_size_max(image->host))
-		return resp_failure(CORE_ANSWERED, WIRE_TOO_LARGE);
-	block = resp_image_take_room(image, size);
+	if (size > front_value_size_max(working->host))
+		return resp_failure(PROXY_ANSWERED, WIRE_TOO_LARGE);
+	block = resp_working_copy_allocate(working, size);
 	if (!block)
-		return resp_no_room();
-	if (image->value.at)
-		memcpy(block, image->value.at, kept_size);
+		return resp_no_memory();
+	if (working->value.at)
+		memcpy(block, working->value.at, kept_size);
 	memcpy(block + kept_size, more.at, more.size);
-	resp_image_adopt(image, block, size, false);
+	resp_working_copy_adopt(working, block, size, false);
 	return resp_integer(size);
 }
 
-static struct resp_reply apply_float(const struct resp_action *action, struct resp_image *image)
+static struct resp_reply apply_float(const struct resp_action *action,
+				     struct resp_working_copy *working)
 {
 	char text[RESP_FLOAT_SIZE_MAX];
 	long double number, delta;
 	struct resp_reply reply;
 	struct resp_word sum;
 
-	if (!resp_float_read(image->value, &number) || !resp_float_read(action->value, &delta))
+	if (!resp_float_read(working->value, &number) || !resp_float_read(action->value, &delta))
 		return resp_error(RESP_NO_FLOAT);
 	sum = resp_float_write(number + delta, text);
-	reply = sum.at ? extend(image, 0, sum) : resp_error(RESP_NOT_FINITE);
-	return reply.kind == RESP_ERROR ? reply : resp_string_or_null(image->value);
+	reply = sum.at ? extend(working, 0, sum) : resp_error(RESP_NOT_FINITE);
+	return reply.kind == RESP_ERROR ? reply : resp_string_or_null(working->value);
 }
 
 /* Negative offsets count from the end. */
-static struct resp_reply range_of(struct resp_image *image, int64_t first, int64_t last)
+static struct resp_reply range_of(struct resp_working_copy *working, int64_t first, int64_t last)
 {
-	const struct resp_word value = image->value;
+	const struct resp_word value = working->value;
 	const bool is_reversed = first < 0 && last < first;
 
 	first = first < 0 ? RTE_MAX(first + value.size, INT64_C(0)) : first;
@@ -99,59 +103,63 @@ static struct resp_reply range_of(struct resp_image *image, int64_t first, int64
 	last = RTE_MIN(last, (int64_t)value.size - 1);
 	if (is_reversed || first > last)
 		return resp_string("", 0);
-	if (!resp_image_has(image, (struct wire_transfer_range){ (uint32_t)first,
-								 (uint32_t)(last - first + 1) }))
-		return resp_no_room();
+	if (!resp_working_copy_has(
+		    working,
+		    (struct wire_transfer_range){ (uint32_t)first, (uint32_t)(last - first + 1) }))
+		return resp_no_memory();
 	return resp_string(value.at + first, (size_t)(last - first + 1));
 }
 
-static struct resp_reply dump_of(struct resp_image *image)
+static struct resp_reply dump_of(struct resp_working_copy *working)
 {
 	struct resp_reply reply;
 	struct resp_dump *dump;
 
-	image->has_used_ttl = true;
-	if (!image->value.at)
+	working->has_used_ttl = true;
+	if (!working->value.at)
 		return resp_null();
-	dump = (void *)resp_image_take_room(image, sizeof(*dump) + image->value.size);
+	dump = (void *)resp_working_copy_allocate(working, sizeof(*dump) + working->value.size);
 	if (!dump)
-		return resp_no_room();
-	*dump = (struct resp_dump){ image->version, resp_image_date(image), image->client_flags,
-				    image->value.size, image->is_hash };
-	memcpy(dump->bytes, image->value.at, dump->size);
+		return resp_no_memory();
+	*dump = (struct resp_dump){ working->version, resp_working_copy_date(working),
+				    working->client_flags, working->value.size, working->is_hash };
+	memcpy(dump->bytes, working->value.at, dump->size);
 	reply = resp_string(dump, sizeof(*dump) + dump->size);
 	reply.is_owned = true;
 	return reply;
 }
 
-static struct resp_reply apply_restore(const struct resp_action *action, struct resp_image *image)
+static struct resp_reply apply_restore(const struct resp_action *action,
+				       struct resp_working_copy *working)
 {
 	const struct resp_dump *dump = action->dump;
 
-	resp_image_set_value(image, (struct resp_word){ dump->bytes, dump->size }, dump->is_hash);
-	image->client_flags = dump->client_flags;
+	resp_working_copy_set_value(working, (struct resp_word){ dump->bytes, dump->size },
+				    dump->is_hash);
+	working->client_flags = dump->client_flags;
 	if (dump->date_ms != 0)
-		resp_image_set_date(image, dump->date_ms);
+		resp_working_copy_set_date(working, dump->date_ms);
 	else
-		resp_image_set_ttl(image, RESP_TTL_NONE);
+		resp_working_copy_set_ttl(working, RESP_TTL_NONE);
 	return resp_integer(0);
 }
 
 /* Gives a key that is there the action's time, or none, if the action's conditions hold. */
-static bool apply_time(const struct resp_action *action, struct resp_image *image)
+static bool apply_time(const struct resp_action *action, struct resp_working_copy *working)
 {
-	bool has_ttl = image->ttl_ms != RESP_TTL_NONE;
-	int64_t old_ms = has_ttl ? image->ttl_ms : INT64_MAX;
+	bool has_ttl = working->ttl_ms != RESP_TTL_NONE;
+	int64_t old_ms = has_ttl ? working->ttl_ms : INT64_MAX;
 
 	if (has_ttl && (action->options & RESP_IS_ABSOLUTE))
-		old_ms = (int64_t)resp_image_date(image);
+		old_ms = (int64_t)resp_working_copy_date(working);
 	if (action->options & (RESP_NX | RESP_XX | RESP_GT | RESP_LT | RESP_ENDS_TTL))
-		image->has_used_ttl = true;
-	if (!image->value.at || (action->options & (has_ttl ? RESP_NX : RESP_XX | RESP_ENDS_TTL)) ||
+		working->has_used_ttl = true;
+	if (!working->value.at ||
+	    (action->options & (has_ttl ? RESP_NX : RESP_XX | RESP_ENDS_TTL)) ||
 	    ((action->options & RESP_GT) && action->number <= old_ms) ||
 	    ((action->options & RESP_LT) && action->number >= old_ms))
 		return false;
-	set_time(action, image);
+	set_time(action, working);
 	return true;
 }
 
@@ -162,14 +170,15 @@ static struct resp_reply reply_to_ttl(const struct resp_action *action, int64_t 
 				    : ttl_ms);
 }
 
-static struct resp_reply apply_ttl(const struct resp_action *action, struct resp_image *image)
+static struct resp_reply apply_ttl(const struct resp_action *action,
+				   struct resp_working_copy *working)
 {
-	const struct front_host *host = image->host;
-	int64_t ms = image->value.at ? image->ttl_ms : -2;
+	const struct front_host *host = working->host;
+	int64_t ms = working->value.at ? working->ttl_ms : -2;
 
-	image->has_used_ttl = true;
+	working->has_used_ttl = true;
 	if (ms >= 0 && action->verb == RESP_EXPIRETIME)
-		ms = (int64_t)(resp_image_date(image) - front_item_ms(host) +
+		ms = (int64_t)(resp_working_copy_date(working) - front_item_ms(host) +
 			       front_calendar_ms(host));
 	return reply_to_ttl(action, ms);
 }
@@ -179,60 +188,61 @@ static struct resp_reply reply_to_type(bool is_there, bool is_hash)
 	return resp_status(!is_there ? "none" : is_hash ? "hash" : "string");
 }
 
-static struct resp_reply apply_to_whole(const struct resp_action *action, struct resp_image *image)
+static struct resp_reply apply_to_whole(const struct resp_action *action,
+					struct resp_working_copy *working)
 {
-	const bool is_there = image->value.at != NULL;
-	const struct resp_reply old = resp_string_or_null(image->value);
+	const bool is_there = working->value.at != NULL;
+	const struct resp_reply old = resp_string_or_null(working->value);
 	struct resp_reply reply = old;
 
 	switch (action->verb) {
 	case RESP_EXISTS:
 		return resp_integer(is_there);
 	case RESP_TYPE:
-		return reply_to_type(is_there, image->is_hash);
+		return reply_to_type(is_there, working->is_hash);
 	case RESP_TTL:
 	case RESP_EXPIRETIME:
-		return apply_ttl(action, image);
+		return apply_ttl(action, working);
 	case RESP_STRLEN:
-		return resp_integer(image->value.size);
+		return resp_integer(working->value.size);
 	case RESP_INCR:
-		return apply_incr(action, image);
+		return apply_incr(action, working);
 	case RESP_INCR_FLOAT:
-		return apply_float(action, image);
+		return apply_float(action, working);
 	case RESP_GETRANGE:
-		return range_of(image, action->number, action->last);
+		return range_of(working, action->number, action->last);
 	case RESP_APPEND:
-		return extend(image, image->value.size, action->value);
+		return extend(working, working->value.size, action->value);
 	case RESP_HOLD:
-		return resp_integer((int64_t)image->version);
+		return resp_integer((int64_t)working->version);
 	case RESP_DUMP:
-		return dump_of(image);
+		return dump_of(working);
 	case RESP_RESTORE:
-		return apply_restore(action, image);
+		return apply_restore(action, working);
 	case RESP_TAKE:
-		resp_image_set_ttl(image, 0);
+		resp_working_copy_set_ttl(working, 0);
 		return resp_integer(0);
 	case RESP_EVICT:
-		resp_image_set_ttl(image, 0);
-		return resp_failure(CORE_ANSWERED, (uint8_t)action->number);
+		resp_working_copy_set_ttl(working, 0);
+		return resp_failure(PROXY_ANSWERED, (uint8_t)action->number);
 	case RESP_SET:
-		reply = reply_to_set(action, apply_set(action, image));
+		reply = reply_to_set(action, apply_set(action, working));
 		break;
 	case RESP_DEL:
 		if (is_there)
-			resp_image_set_ttl(image, 0);
+			resp_working_copy_set_ttl(working, 0);
 		reply = resp_integer(is_there);
 		break;
 	case RESP_EXPIRE:
 	case RESP_PERSIST:
-		return resp_integer(apply_time(action, image));
+		return resp_integer(apply_time(action, working));
 	case RESP_GETEX:
-		apply_time(action, image);
+		apply_time(action, working);
 		break;
 	default:
 		break;
 	}
-	return action->options & RESP_TELLS_OLD ? old : reply;
+	return action->options & RESP_RETURNS_OLD ? old : reply;
 }
 
 struct resp_reply resp_action_wrong_type(const struct resp_action *action)
@@ -247,7 +257,7 @@ static bool needs_string(const struct resp_action *action)
 	const uint64_t verbs = RESP_VERB(RESP_GET) | RESP_VERBS(RESP_STRLEN, RESP_GETRANGE) |
 			       RESP_VERBS(RESP_INCR, RESP_APPEND) | RESP_VERB(RESP_GETEX);
 
-	return (RESP_VERB(action->verb) & verbs) || (action->options & RESP_TELLS_OLD);
+	return (RESP_VERB(action->verb) & verbs) || (action->options & RESP_RETURNS_OLD);
 }
 
 static bool needs_all_bytes(const struct resp_action *action)
@@ -255,25 +265,26 @@ static bool needs_all_bytes(const struct resp_action *action)
 	const uint64_t verbs = RESP_VERB(RESP_GET) | RESP_VERBS(RESP_INCR, RESP_APPEND) |
 			       RESP_VERB(RESP_GETEX) | RESP_VERB(RESP_DUMP) | RESP_HASH_VERBS;
 
-	return (RESP_VERB(action->verb) & verbs) || (action->options & RESP_TELLS_OLD);
+	return (RESP_VERB(action->verb) & verbs) || (action->options & RESP_RETURNS_OLD);
 }
 
-struct resp_reply resp_action_apply(const struct resp_action *action, struct resp_image *image)
+struct resp_reply resp_action_apply(const struct resp_action *action,
+				    struct resp_working_copy *working)
 {
 	const bool needs_hash = RESP_VERB(action->verb) & RESP_HASH_VERBS;
 	const enum front_write write = resp_write_of(action->verb, action->options);
 	struct resp_reply reply;
 
-	if (image->value.at && (image->is_hash ? needs_string(action) : needs_hash))
+	if (working->value.at && (working->is_hash ? needs_string(action) : needs_hash))
 		return resp_action_wrong_type(action);
 	if (needs_all_bytes(action) &&
-	    !resp_image_has(image, (struct wire_transfer_range){ 0, image->value.size }))
-		return resp_no_room();
-	reply = needs_hash ? resp_hash_apply(action, image) : apply_to_whole(action, image);
+	    !resp_working_copy_has(working, (struct wire_transfer_range){ 0, working->value.size }))
+		return resp_no_memory();
+	reply = needs_hash ? resp_hash_apply(action, working) : apply_to_whole(action, working);
 	if (reply.kind == RESP_ERROR)
-		resp_image_refuse(image, write, reply.refusal);
+		resp_working_copy_refuse(working, write, reply.refusal);
 	else
-		resp_image_reach(image, write);
+		resp_working_copy_reach(working, write);
 	return reply;
 }
 
@@ -292,7 +303,7 @@ bool resp_action_shortcut(const struct resp_action *action, struct wire_request_
 	uint16_t conditions = action->options & (RESP_NX | RESP_XX | RESP_GT | RESP_LT);
 
 	op->opcode = opcodes[action->verb];
-	if (action->options & (RESP_TELLS_OLD | RESP_KEEPS_TTL | RESP_ENDS_TTL))
+	if (action->options & (RESP_RETURNS_OLD | RESP_KEEPS_TTL | RESP_ENDS_TTL))
 		return false;
 	if (action->verb == RESP_SET) {
 		if (conditions)
@@ -320,17 +331,18 @@ static __rte_noinline struct resp_reply conclude_any(const struct resp_action *a
 						     const struct wire_reply_op *answer)
 {
 	const bool is_ok = answer->status == WIRE_OK;
-	const bool is_hash = (is_ok || answer->status == CORE_STATUS_IN_PARTS) &&
+	const bool is_hash = (is_ok || answer->status == PROXY_STATUS_IN_PARTS) &&
 			     (answer->flags & WIRE_REPLY_HASH);
 
 	if (is_hash && needs_string(action))
 		return resp_action_wrong_type(action);
 	if (unlikely(!is_ok && answer->status != WIRE_NOT_FOUND &&
 		     answer->status != WIRE_EXISTS_ALREADY)) {
-		if (answer->status == WIRE_NOT_A_NUMBER || answer->status == CORE_STATUS_IN_PARTS ||
-		    answer->status == WIRE_TOO_LARGE || answer->status == WIRE_NO_SPACE)
+		if (answer->status == WIRE_NOT_A_NUMBER ||
+		    answer->status == PROXY_STATUS_IN_PARTS || answer->status == WIRE_TOO_LARGE ||
+		    answer->status == WIRE_NO_SPACE)
 			return resp_nothing();
-		return resp_failure(CORE_ANSWERED, answer->status);
+		return resp_failure(PROXY_ANSWERED, answer->status);
 	}
 	switch (action->verb) {
 	case RESP_GET:

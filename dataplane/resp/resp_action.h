@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a command does to one key: as a function of the key's image, and as a single operation where one will do. */
+/* What a command does to one key: as a function of the key's working copy, and as a single operation where one will do. */
 #ifndef DATAPLANE_RESP_RESP_ACTION_H
 #define DATAPLANE_RESP_RESP_ACTION_H
 
-#include "dataplane/resp/resp_image.h"
 #include "dataplane/resp/resp_verb.h"
+#include "dataplane/resp/resp_working_copy.h"
 
 /* Carries out any action but EVAL. A string that the reply does not own is borrowed until the next action. */
-struct resp_reply resp_action_apply(const struct resp_action *action, struct resp_image *image);
+struct resp_reply resp_action_apply(const struct resp_action *action,
+				    struct resp_working_copy *working);
 
 /* Completes 'op', which has only its key, as the one operation that does the same. Its value may be in 'numbers'. False: there is none. */
 bool resp_action_shortcut(const struct resp_action *action, struct wire_request_op *op,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* MULTI, MGET a b, INCR a, EXEC becomes the calls:   array of 2 | MGET's array | GET a | GET b | INCR a,   and GET a leads to INCR a. */
+/* MULTI, MGET a b, INCR a, EXEC becomes the tasks:   array of 2 | MGET's array | GET a | GET b | INCR a,   and GET a leads to INCR a. */
 #include "dataplane/resp/resp_batch.h"
 
 #include <stdlib.h>
@@ -11,15 +11,15 @@
 
 /* ---- splitting ---- */
 
-static uint32_t call_count_of(const struct resp_command *command)
+static uint32_t task_count_of(const struct resp_command *command)
 {
 	return command->rule->fold == RESP_FOLD_NONE ? 1 : 1 + resp_command_key_count(command);
 }
 
 static void split(struct resp_session *session, const struct resp_command *command,
-		  struct resp_call *head)
+		  struct resp_task *head)
 {
-	struct resp_call *call = head;
+	struct resp_task *task = head;
 
 	if (command->rule->verb == RESP_RENAME) {
 		resp_rename_prepare(session, session->batch);
@@ -34,42 +34,42 @@ static void split(struct resp_session *session, const struct resp_command *comma
 		return;
 	}
 	head->fold = command->rule->fold;
-	head->part_count = call_count_of(command) - 1;
-	call += head->part_count > 0;
-	for (uint32_t i = 0; i < resp_command_key_count(command); i++, call++) {
-		call->reply = resp_command_read(session->front.host, command, i, &call->key,
-						&call->action);
-		if (call->reply.kind != RESP_NOTHING) {
-			call->key.at = NULL;
+	head->part_count = task_count_of(command) - 1;
+	task += head->part_count > 0;
+	for (uint32_t i = 0; i < resp_command_key_count(command); i++, task++) {
+		task->reply = resp_command_read(session->front.host, command, i, &task->key,
+						&task->action);
+		if (task->reply.kind != RESP_NOTHING) {
+			task->key.at = NULL;
 			return;
 		}
 	}
 	head->action.options |= session->is_resp3 ? RESP_IN_RESP3 : 0;
 }
 
-static int compare_calls(const void *left, const void *right)
+static int compare_tasks(const void *left, const void *right)
 {
-	const struct resp_call *a = *(struct resp_call *const *)left,
-			       *b = *(struct resp_call *const *)right;
+	const struct resp_task *a = *(struct resp_task *const *)left,
+			       *b = *(struct resp_task *const *)right;
 	int order = resp_word_compare(a->key, b->key);
 
 	return order != 0 ? order : (a > b) - (a < b);
 }
 
-/* Links the calls of each key in their order, so that they run on one image. False: there is no room. */
-static bool link_calls(struct front_host *host, struct resp_batch *batch)
+/* Links the tasks of each key in their order, so that they run on one working copy. False: there is no memory. */
+static bool link_tasks(struct front_host *host, struct resp_batch *batch)
 {
-	struct resp_call **sorted =
-		front_block_resize(host, NULL, batch->count * sizeof(struct resp_call *));
+	struct resp_task **sorted =
+		front_block_resize(host, NULL, batch->count * sizeof(struct resp_task *));
 	uint32_t count = 0;
 
 	if (!sorted)
 		return false;
 	for (uint32_t i = 0; i < batch->count; i++) {
-		if (batch->calls[i].key.at)
-			sorted[count++] = &batch->calls[i];
+		if (batch->tasks[i].key.at)
+			sorted[count++] = &batch->tasks[i];
 	}
-	qsort(sorted, count, sizeof(struct resp_call *), compare_calls);
+	qsort(sorted, count, sizeof(struct resp_task *), compare_tasks);
 	for (uint32_t i = 1; i < count; i++) {
 		sorted[i]->follows = resp_word_compare(sorted[i - 1]->key, sorted[i]->key) == 0;
 		if (sorted[i]->follows)
@@ -81,21 +81,21 @@ static bool link_calls(struct front_host *host, struct resp_batch *batch)
 	return true;
 }
 
-/* The watched key is checked by a last call, whose reply is not told. So a transaction that names no key is checked, too.
+/* The watched key is checked by a last task, whose reply is not sent. So a transaction that names no key is checked, too.
  * False: the transaction names another key.
  */
 static bool add_watch(struct resp_batch *batch)
 {
-	struct resp_call *check = &batch->calls[batch->count++];
+	struct resp_task *check = &batch->tasks[batch->count++];
 	const struct resp_word stored = { (const uint8_t *)(check + 1), batch->watched_size };
 	uint8_t room[WIRE_KEY_SIZE_MAX];
 
 	batch->is_watching = true;
 	check->action.verb = RESP_EXISTS;
 	check->key = resp_key_listed(stored);
-	for (const struct resp_call *call = batch->calls; call < check; call++) {
-		if (call->key.at)
-			check->key = call->key;
+	for (const struct resp_task *task = batch->tasks; task < check; task++) {
+		if (task->key.at)
+			check->key = task->key;
 	}
 	return resp_word_compare(resp_key_stored(batch->database, check->key, room), stored) == 0;
 }
@@ -117,8 +117,8 @@ static struct resp_reply check_keys(struct front_host *host, struct resp_batch *
 {
 	bool has_other_key = batch->watched_size > 0 && !add_watch(batch);
 
-	if (!link_calls(host, batch))
-		return resp_no_room();
+	if (!link_tasks(host, batch))
+		return resp_no_memory();
 	return has_other_key || batch->has_several_keys
 		       ? resp_batch_check_second_key(host, batch->is_watching)
 		       : resp_nothing();
@@ -134,9 +134,9 @@ bool resp_batch_create(struct resp_session *session, struct resp_command *comman
 
 	for (const struct resp_command *command = commands; command;
 	     command = command->next, command_count++)
-		count += call_count_of(command);
-	batch = front_block_take(host, sizeof(*batch) + count * sizeof(batch->calls[0]) +
-					       (watch ? watch->key_size : 0));
+		count += task_count_of(command);
+	batch = front_block_calloc(host, sizeof(*batch) + count * sizeof(batch->tasks[0]) +
+						 (watch ? watch->key_size : 0));
 	if (!batch)
 		return false;
 	batch->unsplit = batch->commands = commands;
@@ -144,10 +144,10 @@ bool resp_batch_create(struct resp_session *session, struct resp_command *comman
 	batch->is_transaction = watch != NULL;
 	batch->is_stepwise = session->is_stepwise && !session->is_resp3;
 	if (watch) {
-		batch->calls[batch->count++].reply = resp_number(RESP_ARRAY, command_count);
+		batch->tasks[batch->count++].reply = resp_number(RESP_ARRAY, command_count);
 		batch->watched_version = watch->version;
 		batch->watched_size = watch->key_size;
-		memcpy(&batch->calls[count], watch->key, watch->key_size);
+		memcpy(&batch->tasks[count], watch->key, watch->key_size);
 	}
 	session->batch = batch;
 	return true;
@@ -162,26 +162,26 @@ struct resp_reply resp_batch_split(struct resp_session *session)
 		const struct resp_command *command = batch->unsplit;
 		const bool has_script =
 			command->rule->verb == RESP_EVAL || command->rule->verb == RESP_SCRIPT;
-		struct resp_call *head = &batch->calls[batch->count];
+		struct resp_task *head = &batch->tasks[batch->count];
 
 		if (has_script && (resp_share_fetch(session, command) ||
-				   !front_time_ask(front, front_place_of_command(front))))
+				   !front_time_ask(front, front_waker_of_command(front))))
 			return resp_nothing();
 		split(session, command, head);
 		if (has_script && resp_script_is_put_off(&head->reply)) {
-			*head = (struct resp_call){ 0 };
+			*head = (struct resp_task){ 0 };
 			continue;
 		}
-		batch->count += call_count_of(command);
+		batch->count += task_count_of(command);
 		batch->unsplit = command->next;
 		batch->sought_count = 0;
 		if (has_script && resp_share_publish(session, command, &head->reply))
 			return resp_nothing();
 	}
 	batch->is_split = true;
-	if (batch->is_transaction || batch->calls[0].fold == RESP_FOLD_OK)
+	if (batch->is_transaction || batch->tasks[0].fold == RESP_FOLD_OK)
 		return check_keys(front->host, batch);
-	return batch->commands->rule->verb == RESP_RENAME ? batch->calls->reply : resp_nothing();
+	return batch->commands->rule->verb == RESP_RENAME ? batch->tasks->reply : resp_nothing();
 }
 
 uint64_t resp_batch_size(const struct resp_batch *batch)
@@ -191,22 +191,22 @@ uint64_t resp_batch_size(const struct resp_batch *batch)
 	if (!batch)
 		return 0;
 	size += resp_commands_size(batch->commands) + front_block_size(batch->carried);
-	for (uint32_t i = batch->told; i < batch->count; i++)
-		size += batch->calls[i].reply.is_owned ? batch->calls[i].reply.size : 0;
+	for (uint32_t i = batch->sent; i < batch->count; i++)
+		size += batch->tasks[i].reply.is_owned ? batch->tasks[i].reply.size : 0;
 	return size;
 }
 
-static void drop_replies(struct front_host *host, struct resp_call *calls, uint32_t count)
+static void drop_replies(struct front_host *host, struct resp_task *tasks, uint32_t count)
 {
 	for (uint32_t i = 0; i < count; i++)
-		resp_reply_replace(host, &calls[i].reply, resp_nothing());
+		resp_reply_replace(host, &tasks[i].reply, resp_nothing());
 }
 
 void resp_batch_destroy(struct front_host *host, struct resp_batch *batch)
 {
 	if (!batch)
 		return;
-	drop_replies(host, batch->calls, batch->count);
+	drop_replies(host, batch->tasks, batch->count);
 	resp_commands_destroy(host, batch->commands);
 	front_block_free(host, batch->carried);
 	front_block_free(host, batch);
@@ -214,14 +214,14 @@ void resp_batch_destroy(struct front_host *host, struct resp_batch *batch)
 
 /* ---- joining ---- */
 
-/* One key that fails makes the whole command fail. "Not done" is told only if it holds for all keys that were to be written. */
-static void fold(struct front_host *host, struct resp_call *head)
+/* One key that fails makes the whole command fail. "Not done" is sent only if it holds for all keys that were to be written. */
+static void fold(struct front_host *host, struct resp_task *head)
 {
-	struct resp_call *parts = head + 1, *failed = NULL;
+	struct resp_task *parts = head + 1, *failed = NULL;
 	bool are_alike = true;
 	int64_t sum = 0;
 
-	for (struct resp_call *part = parts; part < parts + head->part_count; part++) {
+	for (struct resp_task *part = parts; part < parts + head->part_count; part++) {
 		if (part->reply.kind == RESP_ERROR && !failed)
 			failed = part;
 		else if (part->reply.kind == RESP_INTEGER)
@@ -231,7 +231,7 @@ static void fold(struct front_host *host, struct resp_call *head)
 	}
 	if (failed && failed->reply.refusal == FRONT_REFUSAL_CLUSTER && !are_alike &&
 	    !resp_action_is_read(&failed->action)) {
-		head->reply = resp_failure(CORE_UNKNOWN, 0);
+		head->reply = resp_failure(PROXY_UNKNOWN, 0);
 	} else if (failed) {
 		head->reply = failed->reply;
 		failed->reply = resp_nothing();
@@ -244,18 +244,18 @@ static void fold(struct front_host *host, struct resp_call *head)
 	drop_replies(host, parts, head->part_count);
 }
 
-static bool has_error(const struct resp_call *call, const struct resp_call *end)
+static bool has_error(const struct resp_task *task, const struct resp_task *end)
 {
-	while (call < end && call->reply.kind != RESP_ERROR)
-		call++;
-	return call < end;
+	while (task < end && task->reply.kind != RESP_ERROR)
+		task++;
+	return task < end;
 }
 
-/* The calls before 'end' are done. A command that has further parts stops the joining, unless it is an MGET that has not failed. */
+/* The tasks before 'end' are done. A command that has further parts stops the joining, unless it is an MGET that has not failed. */
 static void join_until(struct front_host *host, struct resp_batch *batch,
-		       const struct resp_call *end)
+		       const struct resp_task *end)
 {
-	for (struct resp_call *head = &batch->calls[batch->joined]; head < end;
+	for (struct resp_task *head = &batch->tasks[batch->joined]; head < end;
 	     head++, batch->joined++) {
 		if (head->fold == RESP_FOLD_NONE)
 			continue;
@@ -278,20 +278,20 @@ static bool takes_verdict(const struct resp_batch *batch)
 }
 
 /* Whether the batch is an MGET in which no key after 'last' can fail any more. Its further values then need not be kept. */
-static bool is_rest_sound(struct resp_batch *batch, const struct resp_call *last)
+static bool is_rest_sound(struct resp_batch *batch, const struct resp_task *last)
 {
-	const struct resp_call *call = &batch->calls[batch->count - 1 - batch->sound];
+	const struct resp_task *task = &batch->tasks[batch->count - 1 - batch->sound];
 
-	if (batch->calls[0].fold != RESP_FOLD_ARRAY)
+	if (batch->tasks[0].fold != RESP_FOLD_ARRAY)
 		return false;
-	for (; call > last && (call->reply.kind == RESP_STRING || call->reply.kind == RESP_NULL);
-	     call--)
+	for (; task > last && (task->reply.kind == RESP_STRING || task->reply.kind == RESP_NULL);
+	     task--)
 		batch->sound++;
-	return call <= last;
+	return task <= last;
 }
 
 void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
-			   const struct resp_call *last)
+			   const struct resp_task *last)
 {
 	if ((host->large_size > host->large_size_max / 2 || is_rest_sound(batch, last)) &&
 	    !batch->stays_whole && !takes_verdict(batch))
@@ -303,13 +303,13 @@ void resp_batch_join(struct front_host *host, struct resp_batch *batch)
 	assert(batch->is_split && !batch->is_joined);
 	batch->is_joined = true;
 	if (takes_verdict(batch) && batch->verdict.kind != RESP_NOTHING) {
-		drop_replies(host, batch->calls, batch->count);
+		drop_replies(host, batch->tasks, batch->count);
 		/* After WATCH, php-redis would take a marked error for a conflict, and repeat a transaction that may be done. */
-		batch->calls[0].reply = batch->is_stepwise && !batch->is_watching
+		batch->tasks[0].reply = batch->is_stepwise && !batch->is_watching
 						? resp_exec_error(host, batch->verdict)
 						: batch->verdict;
 		batch->joined = 1;
 		return;
 	}
-	join_until(host, batch, batch->calls + batch->count - batch->is_watching);
+	join_until(host, batch, batch->tasks + batch->count - batch->is_watching);
 }

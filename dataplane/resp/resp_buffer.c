@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A buffer doubles while it is small, and then grows in equal steps. */
+/* A buffer doubles while it is small, and then grows in equal updates. */
 #include "dataplane/resp/resp_buffer.h"
 
 #include <stdarg.h>

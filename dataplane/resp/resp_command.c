@@ -29,10 +29,10 @@ static const struct resp_rule rules[] = {
 	{ "ping", -1, RESP_PING, RESP_FOLD_NONE, 0 },
 	{ "mset", -3, RESP_SET, RESP_FOLD_OK, 0 },
 	{ "psetex", 4, RESP_SET, RESP_FOLD_NONE, MS },
-	{ "setnx", 3, RESP_SET, RESP_FOLD_NONE, RESP_NX | RESP_TELLS_COUNT },
-	{ "getset", 3, RESP_SET, RESP_FOLD_NONE, RESP_TELLS_OLD },
+	{ "setnx", 3, RESP_SET, RESP_FOLD_NONE, RESP_NX | RESP_RETURNS_COUNT },
+	{ "getset", 3, RESP_SET, RESP_FOLD_NONE, RESP_RETURNS_OLD },
 	{ "unlink", -2, RESP_DEL, RESP_FOLD_SUM, 0 },
-	{ "getdel", 2, RESP_DEL, RESP_FOLD_NONE, RESP_TELLS_OLD },
+	{ "getdel", 2, RESP_DEL, RESP_FOLD_NONE, RESP_RETURNS_OLD },
 	{ "getex", -2, RESP_GETEX, RESP_FOLD_NONE, 0 },
 	{ "incrby", 3, RESP_INCR, RESP_FOLD_NONE, 0 },
 	{ "decr", 2, RESP_INCR, RESP_FOLD_NONE, RESP_IS_DOWN },
@@ -48,9 +48,9 @@ static const struct resp_rule rules[] = {
 	{ "hgetall", 2, RESP_HGETALL, RESP_FOLD_NONE, 0 },
 	{ "hmget", -3, RESP_HMGET, RESP_FOLD_NONE, 0 },
 	{ "hget", 3, RESP_HGET, RESP_FOLD_NONE, 0 },
-	{ "hset", -4, RESP_HSET, RESP_FOLD_NONE, RESP_TELLS_COUNT },
+	{ "hset", -4, RESP_HSET, RESP_FOLD_NONE, RESP_RETURNS_COUNT },
 	{ "hmset", -4, RESP_HSET, RESP_FOLD_NONE, 0 },
-	{ "hsetnx", 4, RESP_HSET, RESP_FOLD_NONE, RESP_NX | RESP_TELLS_COUNT },
+	{ "hsetnx", 4, RESP_HSET, RESP_FOLD_NONE, RESP_NX | RESP_RETURNS_COUNT },
 	{ "hdel", -3, RESP_HDEL, RESP_FOLD_NONE, 0 },
 	{ "hincrby", 4, RESP_HINCR, RESP_FOLD_NONE, 0 },
 	{ "hincrbyfloat", 4, RESP_HINCR_FLOAT, RESP_FOLD_NONE, 0 },
@@ -62,7 +62,7 @@ static const struct resp_rule rules[] = {
 	{ "getrange", 4, RESP_GETRANGE, RESP_FOLD_NONE, 0 },
 	{ "append", 3, RESP_APPEND, RESP_FOLD_NONE, 0 },
 	{ "incrbyfloat", 3, RESP_INCR_FLOAT, RESP_FOLD_NONE, 0 },
-	{ "msetnx", -3, RESP_SET, RESP_FOLD_NONE, RESP_NX | RESP_TELLS_COUNT },
+	{ "msetnx", -3, RESP_SET, RESP_FOLD_NONE, RESP_NX | RESP_RETURNS_COUNT },
 	{ "expiretime", 2, RESP_EXPIRETIME, RESP_FOLD_NONE, RESP_IN_SECONDS },
 	{ "pexpiretime", 2, RESP_EXPIRETIME, RESP_FOLD_NONE, 0 },
 	{ "rename", 3, RESP_RENAME, RESP_FOLD_NONE, 0 },
@@ -308,7 +308,7 @@ static uint16_t option_of(struct resp_word word, uint16_t allowed)
 		{ "xx", RESP_XX },
 		{ "gt", RESP_GT },
 		{ "lt", RESP_LT },
-		{ "get", RESP_TELLS_OLD },
+		{ "get", RESP_RETURNS_OLD },
 		{ "exat", SECONDS | RESP_IS_ABSOLUTE },
 		{ "pxat", MS | RESP_IS_ABSOLUTE },
 		{ "keepttl", RESP_KEEPS_TTL },
@@ -479,7 +479,7 @@ struct resp_reply resp_command_read(struct front_host *host, const struct resp_c
 		if (rule->options & RESP_NX)
 			return refuse_msetnx(host, command);
 		return read_options(host, command, 3,
-				    RESP_NX | RESP_XX | RESP_TELLS_OLD | RESP_KEEPS_TTL, action);
+				    RESP_NX | RESP_XX | RESP_RETURNS_OLD | RESP_KEEPS_TTL, action);
 	case RESP_GET:
 		return resp_nothing();
 	default:

@@ -65,7 +65,7 @@ struct resp_reply resp_command_identify(struct front_host *host, struct resp_com
 /* Counts an error, and notes it for the log. 'rule' is NULL if the command is not known. */
 void resp_count_error(struct front_session *session, const struct resp_reply *error,
 		      const struct resp_rule *rule);
-/* Does the same for an error of resp_command_identify(). The result is not counted again when it is told. */
+/* Does the same for an error of resp_command_identify(). The result is not counted again when it is sent. */
 struct resp_reply resp_count_unidentified(struct front_session *session,
 					  const struct resp_command *command,
 					  struct resp_reply error);
@@ -95,7 +95,7 @@ struct resp_reply resp_command_read(struct front_host *host, const struct resp_c
 				    uint32_t index, struct resp_word *key,
 				    struct resp_action *action);
 
-/* Makes a lasting command of 'like', whose bytes are in 'text', and takes these out of the buffer. NULL: there is no room. */
+/* Makes a lasting command of 'like', whose bytes are in 'text', and takes these out of the buffer. NULL: there is no memory. */
 struct resp_command *resp_command_create(struct front_host *host, const struct resp_command *like,
 					 struct resp_buffer *text);
 

@@ -34,8 +34,8 @@ static bool add_keys(const struct front_session *front, struct group *group,
 {
 	const struct front_host *host = front->host;
 	const bool has_one_slot = resp_is_cluster_client(front);
-	const uint32_t slot = has_one_slot ? wire_slot_of(keys->at, keys->size) : 0;
-	uint32_t partition = wire_slot_partition(slot, host->partition_count);
+	const uint32_t hash_slot = has_one_slot ? wire_slot_of(keys->at, keys->size) : 0;
+	uint32_t partition = wire_slot_partition(hash_slot, host->partition_count);
 
 	for (const struct resp_word *key = keys; key < keys + count; key++) {
 		if (!resp_key_is_stored_as_is(((const struct resp_session *)front)->database,
@@ -44,7 +44,7 @@ static bool add_keys(const struct front_session *front, struct group *group,
 			return false;
 		if (!has_one_slot)
 			partition = front_partition_of(host, key->at, key->size);
-		else if (key != keys && wire_slot_of(key->at, key->size) != slot)
+		else if (key != keys && wire_slot_of(key->at, key->size) != hash_slot)
 			return false;
 		if (!front_read_add(host, &group->batch, key->at, key->size, partition))
 			return false;

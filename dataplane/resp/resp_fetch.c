@@ -1,34 +1,34 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* An entry keeps its question, which has its key, until it is done, begins a transfer, or goes to a step. */
+/* A reply slot keeps its request, which has its key, until it is done, begins a transfer, or goes to an update. */
 #include "dataplane/resp/resp_fetch.h"
 
 #include "dataplane/front/front_dialect.h"
-#include "dataplane/resp/resp_call.h"
-#include "dataplane/resp/resp_step.h"
+#include "dataplane/resp/resp_task.h"
+#include "dataplane/resp/resp_update.h"
 
 struct resp_fetch {
-	struct resp_entry *entry; /* that owns it; those that share it follow by 'next_in_step' */
-	uint64_t version;         /* that their GETs have found; 0 = it is not known */
+	struct resp_slot *slot; /* that owns it; those that share it follow by 'next_in_update' */
+	uint64_t version;       /* that their GETs have found; 0 = it is not known */
 	struct front_value value;
 };
 
-static struct front_host *host_of(const struct resp_entry *entry)
+static struct front_host *host_of(const struct resp_slot *slot)
 {
-	return resp_session_of(entry)->front.host;
+	return resp_session_of(slot)->front.host;
 }
 
-static struct resp_word key_of(const struct resp_entry *entry)
+static struct resp_word key_of(const struct resp_slot *slot)
 {
 	struct resp_word key;
 
-	key.at = core_question_key(&entry->front.question, &key.size);
+	key.at = proxy_request_key(&slot->front.request, &key.size);
 	return key;
 }
 
-static struct resp_fetch **place_of(const struct resp_entry *entry)
+static struct resp_fetch **place_of(const struct resp_slot *slot)
 {
-	return &resp_host_of(host_of(entry))
-			->fetches[front_hash_bucket(entry->front.hash, RESP_STEP_BUCKETS)];
+	return &resp_host_of(host_of(slot))
+			->fetches[front_hash_bucket(slot->front.hash, RESP_UPDATE_BUCKETS)];
 }
 
 static struct resp_word key_of_fetch(const struct resp_fetch *fetch)
@@ -36,250 +36,251 @@ static struct resp_word key_of_fetch(const struct resp_fetch *fetch)
 	return (struct resp_word){ fetch->value.key, fetch->value.user.key_size };
 }
 
-static struct front_value_user user_of(struct resp_entry *entry)
+static struct front_value_user user_of(struct resp_slot *slot)
 {
-	const struct resp_word key = key_of(entry);
+	const struct resp_word key = key_of(slot);
 
-	return (struct front_value_user){ host_of(entry), &entry->front, .key = key.at,
+	return (struct front_value_user){ host_of(slot), &slot->front, .key = key.at,
 					  .key_size = (uint16_t)key.size };
 }
 
-static void end_question(struct resp_entry *entry)
+static void end_request(struct resp_slot *slot)
 {
-	if (entry->front.question.parcel)
-		core_question_end(host_of(entry)->client, &entry->front.question);
+	if (slot->front.request.datagram)
+		proxy_request_end(host_of(slot)->proxy, &slot->front.request);
 }
 
-static void finish(struct resp_entry *entry)
+static void finish(struct resp_slot *slot)
 {
-	end_question(entry);
-	entry->is_done = true;
-	front_entry_leave_line(&entry->front);
+	end_request(slot);
+	slot->is_done = true;
+	front_slot_leave_key_queue(&slot->front);
 }
 
 /* The reply takes the block 'value'. */
-static void finish_with(struct resp_entry *entry, const uint8_t *value, uint32_t size)
+static void finish_with(struct resp_slot *slot, const uint8_t *value, uint32_t size)
 {
-	entry->calls->reply = resp_string(value, size);
-	entry->calls->reply.is_owned = true;
-	finish(entry);
+	slot->tasks->reply = resp_string(value, size);
+	slot->tasks->reply.is_owned = true;
+	finish(slot);
 }
 
 /* ---- from this node ---- */
 
-/* Returns whether the whole reply is told. */
-static bool tell_near(const struct resp_entry *entry, const struct near_value *near,
-		      struct front_output *output)
+/* Returns whether the whole reply is sent. */
+static bool send_local(const struct resp_slot *slot, const struct proxy_local_value *local,
+		       struct front_output *output)
 {
 	struct iovec pieces[FRONT_PIECES_MAX];
 
-	for (uint32_t i = 0; i < near->count; i++)
-		pieces[i + 1] = near_value_piece(near, i);
-	return resp_reply_write_pieces(&entry->calls->reply, pieces, near->count + 2,
-				       &resp_session_of(entry)->told, output);
+	for (uint32_t i = 0; i < local->count; i++)
+		pieces[i + 1] = proxy_local_value_piece(local, i);
+	return resp_reply_write_pieces(&slot->tasks->reply, pieces, local->count + 2,
+				       &resp_session_of(slot)->sent, output);
 }
 
 /* The items may be gone after this turn, so the room for what the client does not take is made first. */
-static bool read_near(struct resp_entry *entry, const struct wire_outline *outline, uint8_t *value,
-		      struct front_output *output)
+static bool read_local(struct resp_slot *slot, const struct wire_outline *outline, uint8_t *value,
+		       struct front_output *output)
 {
-	struct resp_session *session = resp_session_of(entry);
-	const struct resp_word key = key_of(entry);
-	struct near_value near;
+	struct resp_session *session = resp_session_of(slot);
+	const struct resp_word key = key_of(slot);
+	struct proxy_local_value local;
 
-	if (!front_find_near(host_of(entry), key.at, key.size, outline, &near))
+	if (!front_find_local(host_of(slot), key.at, key.size, outline, &local))
 		return false;
-	finish_with(entry, value, outline->size);
-	if (entry->kind == RESP_ENTRY_SINGLE && outline->size > FRONT_PAGE_SIZE_MAX &&
-	    near.count + 2 <= FRONT_PIECES_MAX && tell_near(entry, &near, output)) {
+	finish_with(slot, value, outline->size);
+	if (slot->kind == RESP_SLOT_SINGLE && outline->size > FRONT_PAGE_SIZE_MAX &&
+	    local.count + 2 <= FRONT_PIECES_MAX && send_local(slot, &local, output)) {
 		front_count(session->front.counters, RESP_COUNT_GET_HITS);
-		resp_reply_replace(host_of(entry), &entry->calls->reply, resp_nothing());
+		resp_reply_replace(host_of(slot), &slot->tasks->reply, resp_nothing());
 	} else {
-		near_value_copy(&near, session->told - RTE_MIN(session->told, RESP_HEAD_SIZE_MAX),
-				value);
+		proxy_local_value_copy(
+			&local, session->sent - RTE_MIN(session->sent, RESP_HEAD_SIZE_MAX), value);
 	}
 	return true;
 }
 
 /* ---- from the owner ---- */
 
-void resp_fetch_forget(struct resp_entry *entry)
+void resp_fetch_forget(struct resp_slot *slot)
 {
-	struct resp_fetch *fetch = entry->fetch;
+	struct resp_fetch *fetch = slot->fetch;
 
 	if (!fetch)
 		return;
-	if (*place_of(entry) == fetch)
-		*place_of(entry) = NULL;
+	if (*place_of(slot) == fetch)
+		*place_of(slot) = NULL;
 	front_value_fini(&fetch->value);
-	front_block_free(host_of(entry), fetch);
-	entry->fetch = NULL;
+	front_block_free(host_of(slot), fetch);
+	slot->fetch = NULL;
 }
 
-uint32_t resp_fetch_size(const struct resp_entry *entry)
+uint32_t resp_fetch_size(const struct resp_slot *slot)
 {
-	return entry->fetch ? front_block_size(entry->fetch->value.bytes) : 0;
+	return slot->fetch ? front_block_size(slot->fetch->value.bytes) : 0;
 }
 
-void resp_fetch_give_up(struct resp_entry *entry)
+void resp_fetch_give_up(struct resp_slot *slot)
 {
-	if (!entry->fetch || entry->next_in_step)
+	if (!slot->fetch || slot->next_in_update)
 		return;
-	entry->fetch->version = 0; /* nobody may share its failure */
-	core_transfer_cancel(&entry->fetch->value.parts);
+	slot->fetch->version = 0; /* nobody may share its failure */
+	proxy_transfer_cancel(&slot->fetch->value.parts);
 }
 
-/* Gives the result to one of its entries. The owner comes last, and takes the value itself. */
-static void conclude(struct resp_fetch *fetch, struct resp_entry *entry)
+/* Gives the result to one of its reply slots. The owner comes last, and takes the value itself. */
+static void conclude(struct resp_fetch *fetch, struct resp_slot *slot)
 {
 	const struct wire_transfer *machine = &fetch->value.parts.machine;
 	const enum front_value_result result = front_value_result(&fetch->value);
 
 	if (result == FRONT_VALUE_UNANSWERED) {
-		if (!resp_session_of(entry)->front.has_left)
-			resp_calls_go_unanswered(entry, fetch->value.parts.outcome);
-		finish(entry);
+		if (!resp_session_of(slot)->front.has_left)
+			resp_tasks_go_unanswered(slot, fetch->value.parts.outcome);
+		finish(slot);
 	} else if (result == FRONT_VALUE_ABSENT) {
-		entry->calls->reply = resp_null();
-		finish(entry);
+		slot->tasks->reply = resp_null();
+		finish(slot);
 	} else if (machine->is_hash) {
-		entry->calls->reply = resp_action_wrong_type(&entry->calls->action);
-		finish(entry);
-	} else if (result == FRONT_VALUE_DONE && entry == fetch->entry) {
-		finish_with(entry, fetch->value.bytes, machine->total);
+		slot->tasks->reply = resp_action_wrong_type(&slot->tasks->action);
+		finish(slot);
+	} else if (result == FRONT_VALUE_DONE && slot == fetch->slot) {
+		finish_with(slot, fetch->value.bytes, machine->total);
 		fetch->value.bytes = NULL;
 	} else if (result == FRONT_VALUE_DONE) {
-		const struct front_value_user user = { host_of(entry), .entry = &entry->front };
+		const struct front_value_user user = { host_of(slot), .slot = &slot->front };
 		uint8_t *copy = NULL;
 
 		assert(fetch->value.bytes);
-		if (front_value_find_room(&user, FRONT_NO_PLACE, machine->total, &copy) == FRONT_GO)
-			finish_with(entry, memcpy(copy, fetch->value.bytes, machine->total),
+		if (front_value_find_memory(&user, FRONT_NO_WAKER, machine->total, &copy) ==
+		    FRONT_GO)
+			finish_with(slot, memcpy(copy, fetch->value.bytes, machine->total),
 				    machine->total);
 	}
-	entry->is_fetching = false;
-	front_session_answered(&resp_session_of(entry)->front);
+	slot->is_fetching = false;
+	front_session_answered(&resp_session_of(slot)->front);
 }
 
 static void take_result(void *context)
 {
 	struct resp_fetch *fetch = context;
-	struct resp_entry *owner = fetch->entry;
+	struct resp_slot *owner = fetch->slot;
 
-	for (struct resp_entry *entry = owner->next_in_step; entry; entry = entry->next_in_step)
-		conclude(fetch, entry);
+	for (struct resp_slot *slot = owner->next_in_update; slot; slot = slot->next_in_update)
+		conclude(fetch, slot);
 	conclude(fetch, owner);
 	if (owner->is_done)
 		resp_fetch_forget(owner);
 }
 
-static void await(struct resp_entry *entry, struct resp_entry *next)
+static void await(struct resp_slot *slot, struct resp_slot *next)
 {
-	entry->next_in_step = next;
-	entry->is_fetching = true;
-	front_session_await(&resp_session_of(entry)->front);
+	slot->next_in_update = next;
+	slot->is_fetching = true;
+	front_session_await(&resp_session_of(slot)->front);
 }
 
-/* The transfer ends with the version that the entry's own GET has found, or with a later state of the key. Either is a valid reply. */
-static bool share(struct resp_entry *entry, uint64_t version)
+/* The transfer ends with the version that the reply slot's own GET has found, or with a later state of the key. Either is a valid reply. */
+static bool share(struct resp_slot *slot, uint64_t version)
 {
-	const struct resp_fetch *fetch = *place_of(entry);
+	const struct resp_fetch *fetch = *place_of(slot);
 
 	if (!fetch || version == 0 || fetch->version != version ||
-	    core_transfer_is_over(&fetch->value.parts) ||
-	    resp_word_compare(key_of_fetch(fetch), key_of(entry)) != 0 ||
-	    core_client_is_crowded(host_of(entry)->client) || host_of(entry)->pools.wanted > 0)
+	    proxy_transfer_is_over(&fetch->value.parts) ||
+	    resp_word_compare(key_of_fetch(fetch), key_of(slot)) != 0 ||
+	    proxy_is_crowded(host_of(slot)->proxy) || host_of(slot)->pools.wanted > 0)
 		return false;
-	await(entry, fetch->entry->next_in_step);
-	fetch->entry->next_in_step = entry;
+	await(slot, fetch->slot->next_in_update);
+	fetch->slot->next_in_update = slot;
 	return true;
 }
 
-/* Takes the block 'room', which may be NULL. Without memory it leaves the entry as it is. */
-static void begin_fetch(struct resp_entry *entry, uint8_t *room)
+/* Takes the block 'room', which may be NULL. Without memory it leaves the reply slot as it is. */
+static void begin_fetch(struct resp_slot *slot, uint8_t *room)
 {
-	const struct wire_outline outline = core_question_outline(&entry->front.question);
-	struct front_host *host = host_of(entry);
+	const struct wire_outline outline = proxy_request_outline(&slot->front.request);
+	struct front_host *host = host_of(slot);
 	struct resp_fetch *fetch =
-		share(entry, outline.version) ? NULL : front_block_take(host, sizeof(*fetch));
+		share(slot, outline.version) ? NULL : front_block_calloc(host, sizeof(*fetch));
 
 	if (!fetch) {
 		front_block_free(host, room);
 		return;
 	}
-	front_value_init(&fetch->value, user_of(entry), &host->transfers, take_result, fetch);
+	front_value_init(&fetch->value, user_of(slot), &host->transfers, take_result, fetch);
 	fetch->value.bytes = room;
-	fetch->entry = entry;
+	fetch->slot = slot;
 	fetch->version = outline.version;
-	*place_of(entry) = entry->fetch = fetch;
-	end_question(entry);
-	await(entry, NULL);
+	*place_of(slot) = slot->fetch = fetch;
+	end_request(slot);
+	await(slot, NULL);
 	front_value_read(&fetch->value, outline, FRONT_VALUE_ALL,
 			 front_now_ms(host) + FRONT_TRANSFER_MS_MAX);
 	if (front_value_result(&fetch->value) != FRONT_VALUE_MOVING)
 		take_result(fetch);
 }
 
-/* ---- entries ---- */
+/* ---- reply slots ---- */
 
-/* False: the entry waits for memory. */
-static bool begin_first(struct resp_entry *entry, struct front_output *output)
+/* False: the reply slot waits for memory. */
+static bool begin_first(struct resp_slot *slot, struct front_output *output)
 {
-	const struct wire_outline outline = core_question_outline(&entry->front.question);
-	const struct front_value_user user = user_of(entry);
-	struct front_session *front = &resp_session_of(entry)->front;
+	const struct wire_outline outline = proxy_request_outline(&slot->front.request);
+	const struct front_value_user user = user_of(slot);
+	struct front_session *front = &resp_session_of(slot)->front;
 	uint8_t *room = NULL;
 	enum front_verdict verdict = FRONT_REFUSED;
 
 	if (outline.version == 0) {
-		begin_fetch(entry, NULL);
+		begin_fetch(slot, NULL);
 		return true;
 	}
-	if (!entry->batch || entry->batch->reply_size + outline.size <=
-				     front_room_limit(front->host, FRONT_STAGE_VALUE))
-		verdict = front_value_find_room(&user, front_place_of_entry(front), outline.size,
-						&room);
+	if (!slot->batch || slot->batch->reply_size + outline.size <=
+				    front_memory_limit(front->host, FRONT_STAGE_VALUE))
+		verdict = front_value_find_memory(&user, front_waker_of_slot(front), outline.size,
+						  &room);
 	if (verdict == FRONT_REFUSED) {
-		resp_calls_lack_room(entry);
-		finish(entry);
-	} else if (verdict == FRONT_GO && !read_near(entry, &outline, room, output)) {
-		begin_fetch(entry, room);
+		resp_tasks_lack_memory(slot);
+		finish(slot);
+	} else if (verdict == FRONT_GO && !read_local(slot, &outline, room, output)) {
+		begin_fetch(slot, room);
 	}
 	return verdict != FRONT_WAIT;
 }
 
-void resp_fetch_first(struct resp_entry *entry, struct front_output *output)
+void resp_fetch_first(struct resp_slot *slot, struct front_output *output)
 {
-	const struct core_question *question = &entry->front.question;
+	const struct proxy_request *request = &slot->front.request;
 
-	if (!entry->is_fetching && question->parcel && !begin_first(entry, output))
+	if (!slot->is_fetching && request->datagram && !begin_first(slot, output))
 		return;
-	if (entry->is_done || entry->is_fetching || (!entry->fetch && !question->parcel))
+	if (slot->is_done || slot->is_fetching || (!slot->fetch && !request->datagram))
 		return;
-	resp_step_join(entry, entry->fetch ? key_of_fetch(entry->fetch) : key_of(entry));
-	resp_fetch_forget(entry);
-	end_question(entry);
+	resp_update_join(slot, slot->fetch ? key_of_fetch(slot->fetch) : key_of(slot));
+	resp_fetch_forget(slot);
+	end_request(slot);
 }
 
-/* A value that this node has stays where it is until its entry is the first one. */
-static bool wants_to_go_ahead(struct front_entry *front, bool has_room)
+/* A value that this node has stays where it is until its reply slot is the first one. */
+static bool wants_to_go_ahead(struct front_slot *front, bool has_room)
 {
-	struct resp_entry *entry = (struct resp_entry *)front;
+	struct resp_slot *slot = (struct resp_slot *)front;
 	struct wire_outline outline;
-	struct near_value near;
+	struct proxy_local_value local;
 	struct resp_word key;
 
-	if (!has_room || !resp_fetch_is_wanted(entry) || entry->is_near || front->ahead_size > 0)
+	if (!has_room || !resp_fetch_is_wanted(slot) || slot->is_local || front->ahead_size > 0)
 		return false;
-	outline = core_question_outline(&front->question);
-	key = key_of(entry);
-	entry->is_near = front_find_near(host_of(entry), key.at, key.size, &outline, &near);
-	return !entry->is_near;
+	outline = proxy_request_outline(&front->request);
+	key = key_of(slot);
+	slot->is_local = front_find_local(host_of(slot), key.at, key.size, &outline, &local);
+	return !slot->is_local;
 }
 
-static void go_ahead(struct front_entry *entry)
+static void go_ahead(struct front_slot *slot)
 {
-	begin_fetch((struct resp_entry *)entry, NULL);
+	begin_fetch((struct resp_slot *)slot, NULL);
 }
 
 void resp_fetch_ahead(const struct front_session *front)

@@ -7,12 +7,12 @@
 
 #define FIELDS_MAX WIRE_HASH_FIELDS_MAX
 static_assert(FIELDS_MAX == 1000, "the errors name the limit");
-#define SLOT_COUNT 2048u
-static_assert(SLOT_COUNT > FIELDS_MAX, "each search ends at a free slot");
+#define BUCKET_COUNT 2048u
+static_assert(BUCKET_COUNT > FIELDS_MAX, "each search ends at a free slot");
 
 struct fields {
 	uint32_t count;
-	uint16_t slots[SLOT_COUNT]; /* an open table by digest, of indexes plus 1 */
+	uint16_t buckets[BUCKET_COUNT]; /* an open table by digest, of indexes plus 1 */
 	uint32_t
 		digests[FIELDS_MAX]; /* of the names, so that a search does not compare long ones */
 	struct resp_word words[2 * FIELDS_MAX]; /* names and values alternate */
@@ -29,7 +29,7 @@ static struct resp_word *pair_at(struct fields *fields, size_t index)
 static void clear(struct fields *fields)
 {
 	fields->count = 0;
-	memset(fields->slots, 0, sizeof(fields->slots));
+	memset(fields->buckets, 0, sizeof(fields->buckets));
 }
 
 /* False: the list is full. */
@@ -42,9 +42,9 @@ static bool add_field(struct fields *fields, struct resp_word name, struct resp_
 	pair_at(fields, fields->count)[0] = name;
 	pair_at(fields, fields->count)[1] = value;
 	fields->digests[fields->count++] = at;
-	while (fields->slots[at % SLOT_COUNT] != 0)
+	while (fields->buckets[at % BUCKET_COUNT] != 0)
 		at++;
-	fields->slots[at % SLOT_COUNT] = (uint16_t)fields->count;
+	fields->buckets[at % BUCKET_COUNT] = (uint16_t)fields->count;
 	return true;
 }
 
@@ -53,8 +53,8 @@ static struct resp_word *find_value(struct fields *fields, struct resp_word name
 {
 	const uint32_t digest = wire_key_hash(name.at, name.size);
 
-	for (uint32_t at = digest; fields->slots[at % SLOT_COUNT] != 0; at++) {
-		const uint32_t i = fields->slots[at % SLOT_COUNT] - 1u;
+	for (uint32_t at = digest; fields->buckets[at % BUCKET_COUNT] != 0; at++) {
+		const uint32_t i = fields->buckets[at % BUCKET_COUNT] - 1u;
 
 		if (fields->digests[i] == digest &&
 		    resp_word_compare(*pair_at(fields, i), name) == 0)
@@ -109,31 +109,32 @@ static uint8_t *encode(uint8_t *at, const struct resp_word *words, uint32_t coun
 }
 
 /* Makes the list the key's value. Returns 'reply', or the error. */
-static struct resp_reply pack(const struct fields *fields, struct resp_image *image,
+static struct resp_reply pack(const struct fields *fields, struct resp_working_copy *working,
 			      struct resp_reply reply)
 {
 	const size_t size = encoded_size(fields->words, 2 * fields->count);
 	uint8_t *block;
 
 	if (fields->count == 0) {
-		resp_image_set_ttl(image, 0);
+		resp_working_copy_set_ttl(working, 0);
 		return reply;
 	}
-	if (size > front_value_size_max(image->host))
+	if (size > front_value_size_max(working->host))
 		return resp_refusal(
 			FRONT_REFUSAL_TOO_LARGE,
 			"ERR hash exceeds maximum allowed size (storage.value_size_max)");
-	block = resp_image_take_room(image, size);
+	block = resp_working_copy_allocate(working, size);
 	if (!block)
-		return resp_no_room();
+		return resp_no_memory();
 	encode(block, fields->words, 2 * fields->count, false);
-	resp_image_adopt(image, block, size, true);
+	resp_working_copy_adopt(working, block, size, true);
 	return reply;
 }
 
 /* ---- reads ---- */
 
-static struct resp_reply tell_words(const struct resp_action *action, struct resp_image *image,
+static struct resp_reply send_words(const struct resp_action *action,
+				    struct resp_working_copy *working,
 				    const struct resp_word *words, uint32_t count)
 {
 	const bool is_resp3 = action->options & RESP_IN_RESP3;
@@ -143,17 +144,18 @@ static struct resp_reply tell_words(const struct resp_action *action, struct res
 	struct resp_buffer buffer = { 0 };
 	uint8_t *at;
 
-	buffer.bytes = resp_image_take_room(image, RESP_HEAD_SIZE_MAX + encoded_size(words, count));
+	buffer.bytes = resp_working_copy_allocate(working,
+						  RESP_HEAD_SIZE_MAX + encoded_size(words, count));
 	if (!buffer.bytes)
-		return resp_no_room();
+		return resp_no_memory();
 	at = resp_reply_put(buffer.bytes, head, is_resp3);
 	buffer.size = (uint32_t)(encode(at, words, count, is_resp3) - buffer.bytes);
-	return resp_reply_of_buffer(image->host, &buffer);
+	return resp_reply_of_buffer(working->host, &buffer);
 }
 
 /* Answers HMGET, HKEYS and HVALS. */
-static struct resp_reply tell_some(const struct resp_action *action, struct resp_image *image,
-				   struct fields *fields)
+static struct resp_reply send_some(const struct resp_action *action,
+				   struct resp_working_copy *working, struct fields *fields)
 {
 	const uint32_t count = action->verb == RESP_HMGET ? action->word_count - 2 : fields->count;
 	struct resp_word words[FIELDS_MAX];
@@ -164,11 +166,11 @@ static struct resp_reply tell_some(const struct resp_action *action, struct resp
 				   ? value_of(fields, action->words[2 + i])
 				   : pair_at(fields, i)[action->verb == RESP_HVALS];
 	/* A command that repeats a large field could otherwise hold the thread for long. */
-	if (encoded_size(words, count) > (size_t)image->value.size + FRONT_STAGE_SIZE)
+	if (encoded_size(words, count) > (size_t)working->value.size + FRONT_STAGE_SIZE)
 		return resp_refusal(
 			FRONT_REFUSAL_MISSING,
 			"ERR the reply is much larger than the hash: name each field once");
-	return tell_words(action, image, words, count);
+	return send_words(action, working, words, count);
 }
 
 /* ---- writes ---- */
@@ -190,8 +192,8 @@ static bool set_field(struct fields *fields, struct resp_word name, struct resp_
 	return place || add_field(fields, name, value);
 }
 
-static struct resp_reply set_fields(const struct resp_action *action, struct resp_image *image,
-				    struct fields *fields)
+static struct resp_reply set_fields(const struct resp_action *action,
+				    struct resp_working_copy *working, struct fields *fields)
 {
 	const uint32_t count_before = fields->count;
 
@@ -202,13 +204,14 @@ static struct resp_reply set_fields(const struct resp_action *action, struct res
 		    !set_field(fields, action->words[i], action->words[i + 1]))
 			return too_many_fields();
 	}
-	return pack(fields, image,
-		    action->options & RESP_TELLS_COUNT ? resp_integer(fields->count - count_before)
-						       : resp_status("OK"));
+	return pack(fields, working,
+		    action->options & RESP_RETURNS_COUNT
+			    ? resp_integer(fields->count - count_before)
+			    : resp_status("OK"));
 }
 
-static struct resp_reply delete_fields(const struct resp_action *action, struct resp_image *image,
-				       struct fields *fields)
+static struct resp_reply delete_fields(const struct resp_action *action,
+				       struct resp_working_copy *working, struct fields *fields)
 {
 	const uint32_t count_before = fields->count;
 
@@ -225,11 +228,11 @@ static struct resp_reply delete_fields(const struct resp_action *action, struct 
 	}
 	if (fields->count == count_before)
 		return resp_integer(0);
-	return pack(fields, image, resp_integer(count_before - fields->count));
+	return pack(fields, working, resp_integer(count_before - fields->count));
 }
 
-static struct resp_reply add_integer(const struct resp_action *action, struct resp_image *image,
-				     struct fields *fields)
+static struct resp_reply add_integer(const struct resp_action *action,
+				     struct resp_working_copy *working, struct fields *fields)
 {
 	const struct resp_word name = action->words[2], old = value_of(fields, name);
 	uint8_t *digits = (uint8_t *)fields->sum;
@@ -241,10 +244,10 @@ static struct resp_reply add_integer(const struct resp_action *action, struct re
 		return resp_error(RESP_OVERFLOW);
 	if (!set_field(fields, name, (struct resp_word){ digits, decimal_write(digits, number) }))
 		return too_many_fields();
-	return pack(fields, image, resp_integer(number));
+	return pack(fields, working, resp_integer(number));
 }
 
-static struct resp_reply add_float(const struct resp_word *words, struct resp_image *image,
+static struct resp_reply add_float(const struct resp_word *words, struct resp_working_copy *working,
 				   struct fields *fields)
 {
 	long double number, delta;
@@ -257,27 +260,28 @@ static struct resp_reply add_float(const struct resp_word *words, struct resp_im
 	sum = resp_float_write(number + delta, fields->sum);
 	if (!sum.at)
 		return resp_error(RESP_NOT_FINITE);
-	error = set_field(fields, words[2], sum) ? pack(fields, image, resp_nothing())
+	error = set_field(fields, words[2], sum) ? pack(fields, working, resp_nothing())
 						 : too_many_fields();
 	if (error.kind != RESP_NOTHING)
 		return error;
 	/* The reply borrows the sum from the new value. */
-	unpack(fields, image->value);
+	unpack(fields, working->value);
 	return resp_string_or_null(value_of(fields, words[2]));
 }
 
 /* ---- all commands ---- */
 
-struct resp_reply resp_hash_apply(const struct resp_action *action, struct resp_image *image)
+struct resp_reply resp_hash_apply(const struct resp_action *action,
+				  struct resp_working_copy *working)
 {
 	const struct resp_word *words = action->words;
 	struct fields fields;
 
-	assert(image->is_hash || !image->value.at);
+	assert(working->is_hash || !working->value.at);
 	if (action->verb == RESP_HMGET && action->word_count - 2 > FIELDS_MAX)
 		return resp_refusal(FRONT_REFUSAL_MISSING,
 				    "ERR a command may name at most 1000 fields");
-	if (!unpack(&fields, image->value))
+	if (!unpack(&fields, working->value))
 		return resp_error(
 			"ERR another client has stored this hash in a wrong form: delete it");
 	switch (action->verb) {
@@ -290,16 +294,16 @@ struct resp_reply resp_hash_apply(const struct resp_action *action, struct resp_
 	case RESP_HLEN:
 		return resp_integer(fields.count);
 	case RESP_HGETALL:
-		return tell_words(action, image, fields.words, 2 * fields.count);
+		return send_words(action, working, fields.words, 2 * fields.count);
 	case RESP_HSET:
-		return set_fields(action, image, &fields);
+		return set_fields(action, working, &fields);
 	case RESP_HDEL:
-		return delete_fields(action, image, &fields);
+		return delete_fields(action, working, &fields);
 	case RESP_HINCR:
-		return add_integer(action, image, &fields);
+		return add_integer(action, working, &fields);
 	case RESP_HINCR_FLOAT:
-		return add_float(words, image, &fields);
+		return add_float(words, working, &fields);
 	default:
-		return tell_some(action, image, &fields);
+		return send_some(action, working, &fields);
 	}
 }

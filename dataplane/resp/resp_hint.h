@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a core remembers about keys to save a step a round trip. A wrong hint costs an attempt, and never changes a result. */
+/* What a core remembers about keys to save an update a round trip. A wrong hint costs an attempt, and never changes a result. */
 #ifndef DATAPLANE_RESP_RESP_HINT_H
 #define DATAPLANE_RESP_RESP_HINT_H
 
@@ -10,7 +10,7 @@
 #define RESP_GUESS_SIZE_MAX 47u
 #define RESP_GUESSES 280u
 #define RESP_BUSY_KEYS 128u
-/* Steps reserve a key at once for so long after a conflict. */
+/* Updates reserve a key at once for so long after a conflict. */
 #define RESP_BUSY_MS 500u
 
 /* An item that this core has added. It is likely to be a lock, and still the same when its script releases it.

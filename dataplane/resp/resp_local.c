@@ -264,7 +264,7 @@ static struct resp_reply answer_info(const struct front_session *front,
 	reply = resp_string(page.out.buffer.bytes ? page.out.buffer.bytes : (const void *)"",
 			    page.out.buffer.size);
 	if (page.out.buffer.has_failed)
-		reply = resp_no_room();
+		reply = resp_no_memory();
 	resp_reply_keep(front->host, &reply);
 	resp_buffer_clear(front->host, &page.out.buffer);
 	return reply;

@@ -70,11 +70,12 @@ struct client_endpoint resp_redirect_endpoint(const struct front_session *sessio
  * so its connection is older than any move that it has missed. But a transaction must not overtake
  * a command of its slot that was just redirected, and that its client is yet to repeat.
  */
-static bool is_bound_to_node(const struct resp_session *session, uint32_t slot, uint64_t settled_ms)
+static bool is_bound_to_node(const struct resp_session *session, uint32_t hash_slot,
+			     uint64_t settled_ms)
 {
 	const bool may_overtake =
 		front_now_ms(session->front.host) - session->circle.last_ms <= CIRCLE_PAUSE_MS &&
-		(session->circle.slot_bits >> slot % 64 & 1);
+		(session->circle.slot_bits >> hash_slot % 64 & 1);
 
 	return session->watch.key_size > 0 ||
 	       (resp_in_transaction(session) &&
@@ -88,21 +89,21 @@ static bool is_bound_to_node(const struct resp_session *session, uint32_t slot, 
  * is redirected, and repeats this without end. A client with a time-out under CIRCLE_MS leaves the
  * circle by itself, which is better, because it then connects again.
  */
-static bool goes_in_circles(struct resp_circle *circle, uint32_t slot, uint64_t now_ms)
+static bool goes_in_circles(struct resp_circle *circle, uint32_t hash_slot, uint64_t now_ms)
 {
 	if (circle->last_ms - circle->began_ms >= CIRCLE_MS)
 		return true;
 	if (now_ms - circle->last_ms > CIRCLE_PAUSE_MS)
 		circle->slot_bits = 0;
-	if (slot != circle->slot || circle->slot_bits == 0)
+	if (hash_slot != circle->hash_slot || circle->slot_bits == 0)
 		circle->began_ms = now_ms;
-	circle->slot = slot;
-	circle->slot_bits |= UINT64_C(1) << slot % 64;
+	circle->hash_slot = hash_slot;
+	circle->slot_bits |= UINT64_C(1) << hash_slot % 64;
 	circle->last_ms = now_ms;
 	return false;
 }
 
-static __rte_noinline struct resp_reply redirect(struct resp_session *session, uint32_t slot,
+static __rte_noinline struct resp_reply redirect(struct resp_session *session, uint32_t hash_slot,
 						 uint32_t partition)
 {
 	struct front_session *front = &session->front;
@@ -114,11 +115,11 @@ static __rte_noinline struct resp_reply redirect(struct resp_session *session, u
 	struct resp_reply reply;
 
 	if (node == front_route(host)->self || front_now_ms(host) < settled_ms ||
-	    is_bound_to_node(session, slot, settled_ms) ||
-	    goes_in_circles(&session->circle, slot, front_now_ms(host)))
+	    is_bound_to_node(session, hash_slot, settled_ms) ||
+	    goes_in_circles(&session->circle, hash_slot, front_now_ms(host)))
 		return resp_nothing();
 	endpoint = resp_redirect_endpoint(front, node);
-	reply = resp_line(front->host, RESP_ERROR, "MOVED %u %s:%u", slot, endpoint.host,
+	reply = resp_line(front->host, RESP_ERROR, "MOVED %u %s:%u", hash_slot, endpoint.host,
 			  endpoint.port);
 	reply.refusal = FRONT_REFUSAL_KINDS;
 	front_count(front->counters, RESP_COUNT_REDIRECTIONS);
@@ -135,17 +136,17 @@ struct resp_reply resp_redirect_judge(struct resp_session *session,
 {
 	const struct route_table *route = front_route(session->front.host);
 	const struct resp_key_words keys = resp_command_key_words(command);
-	uint32_t slot, partition;
+	uint32_t hash_slot, partition;
 
 	/* After a redirected WATCH, this node could still take the transaction, without its guard. */
 	if (keys.first == 0 || command->rule->verb == RESP_WATCH)
 		return resp_nothing();
-	slot = slot_of(command->words[keys.first]);
+	hash_slot = slot_of(command->words[keys.first]);
 	for (int32_t i = keys.first + keys.step; i <= keys.last; i += keys.step) {
-		if (slot_of(command->words[i]) != slot)
+		if (slot_of(command->words[i]) != hash_slot)
 			return resp_error("CROSSSLOT Keys in request don't hash to the same slot");
 	}
-	partition = wire_slot_partition(slot, route->partition_count);
+	partition = wire_slot_partition(hash_slot, route->partition_count);
 	return likely(route_is_own(route, partition)) ? resp_nothing()
-						      : redirect(session, slot, partition);
+						      : redirect(session, hash_slot, partition);
 }

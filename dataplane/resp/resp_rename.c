@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Chooses the next call of a RENAME by the reply of its last one. The batch carries the item only
+/* Chooses the next task of a RENAME by the reply of its last one. The batch carries the item only
  * from its read to its write, so it never holds one value while it waits for another.
  */
 #include "dataplane/resp/resp_rename.h"
@@ -34,13 +34,13 @@ static struct resp_reply no_such_key(void)
 	return resp_refusal(FRONT_REFUSAL_KINDS, "ERR no such key");
 }
 
-/* Returns RESP_NOTHING, as all functions here do if another call follows. */
+/* Returns RESP_NOTHING, as all functions here do if another task follows. */
 static struct resp_reply begin_phase(struct resp_batch *batch, enum phase phase, uint64_t version)
 {
 	static const struct {
 		uint8_t verb;
 		uint8_t key;
-	} calls[] = {
+	} tasks[] = {
 		[PHASE_RESERVE_OLD] = { RESP_HOLD, OLD_KEY },
 		[PHASE_RESERVE_NEW] = { RESP_HOLD, NEW_KEY },
 		[PHASE_READ] = { RESP_DUMP, OLD_KEY },
@@ -50,10 +50,10 @@ static struct resp_reply begin_phase(struct resp_batch *batch, enum phase phase,
 	};
 
 	batch->rename.phase = (uint8_t)phase;
-	batch->calls->action = (struct resp_action){ .verb = calls[phase].verb,
+	batch->tasks->action = (struct resp_action){ .verb = tasks[phase].verb,
 						     .number = (int64_t)version,
 						     .dump = batch->carried };
-	batch->calls->key = batch->commands->words[calls[phase].key];
+	batch->tasks->key = batch->commands->words[tasks[phase].key];
 	batch->begun = 0;
 	batch->reply_size = 0;
 	return resp_nothing();
@@ -61,7 +61,7 @@ static struct resp_reply begin_phase(struct resp_batch *batch, enum phase phase,
 
 static struct resp_reply begin_attempt(const struct front_host *host, struct resp_batch *batch)
 {
-	core_reservation_begin(host->client, &batch->rename.reservation);
+	proxy_reservation_begin(host->proxy, &batch->rename.reservation);
 	batch->rename.reserved_ms = 0;
 	return begin_phase(batch, compare_keys(batch) <= 0 ? PHASE_RESERVE_OLD : PHASE_RESERVE_NEW,
 			   0);
@@ -70,26 +70,26 @@ static struct resp_reply begin_attempt(const struct front_host *host, struct res
 static void end_attempt(const struct front_host *host, struct resp_batch *batch)
 {
 	for (uint32_t i = OLD_KEY; i <= NEW_KEY; i++) {
-		struct core_reservation reservation = batch->rename.reservation;
+		struct proxy_reservation reservation = batch->rename.reservation;
 		uint8_t room[WIRE_KEY_SIZE_MAX];
 		const struct resp_word key =
 			resp_key_stored(batch->database, batch->commands->words[i], room);
 
-		core_reservation_end(host->client, &reservation, key.at, (uint16_t)key.size);
+		proxy_reservation_end(host->proxy, &reservation, key.at, (uint16_t)key.size);
 	}
-	core_reservation_forget(&batch->rename.reservation);
+	proxy_reservation_forget(&batch->rename.reservation);
 }
 
 static struct resp_reply fail(const struct resp_batch *batch, struct resp_reply error)
 {
-	return batch->rename.has_copied ? resp_failure(CORE_UNKNOWN, 0) : error;
+	return batch->rename.has_copied ? resp_failure(PROXY_UNKNOWN, 0) : error;
 }
 
 static struct resp_reply try_again(const struct front_host *host, struct resp_batch *batch)
 {
 	if (front_now_ms(host) >= batch->rename.end_ms)
-		return fail(batch, resp_failure(CORE_NOT_APPLIED, 0));
-	core_reservation_note_conflict(&batch->rename.reservation);
+		return fail(batch, resp_failure(PROXY_NOT_APPLIED, 0));
+	proxy_reservation_note_conflict(&batch->rename.reservation);
 	end_attempt(host, batch);
 	return begin_attempt(host, batch);
 }
@@ -104,7 +104,7 @@ static struct resp_reply miss_old_key(struct resp_batch *batch)
 /* Nothing is written under a reservation that is half over, if a longer one can be had. */
 static struct resp_reply begin_copy(const struct front_host *host, struct resp_batch *batch)
 {
-	const struct resp_dump *dump = (const void *)batch->calls->reply.bytes;
+	const struct resp_dump *dump = (const void *)batch->tasks->reply.bytes;
 	struct resp_rename *rename = &batch->rename;
 	const uint32_t lasts_ms = wire_terms_reservation_ms(rename->reservation.terms);
 
@@ -112,7 +112,7 @@ static struct resp_reply begin_copy(const struct front_host *host, struct resp_b
 	    rename->reservation.level < WIRE_RESERVATION_LEVEL_MAX)
 		return try_again(host, batch);
 	batch->carried = dump;
-	batch->calls->reply = resp_nothing();
+	batch->tasks->reply = resp_nothing();
 	rename->old_version = dump->version;
 	return begin_phase(batch, PHASE_COPY, rename->new_version);
 }
@@ -133,9 +133,9 @@ static struct resp_reply end_phase(const struct front_host *host, struct resp_ba
 {
 	const bool is_null = last.kind == RESP_NULL;
 
-	/* A call has no reply if its client has left. */
+	/* A task has no reply if its client has left. */
 	if (last.kind == RESP_NOTHING)
-		last = resp_failure(CORE_NOT_APPLIED, 0);
+		last = resp_failure(PROXY_NOT_APPLIED, 0);
 	if (last.kind == RESP_ERROR)
 		return fail(batch, last);
 	switch ((enum phase)batch->rename.phase) {
@@ -156,12 +156,12 @@ static struct resp_reply end_phase(const struct front_host *host, struct resp_ba
 		if (is_null)
 			return try_again(host, batch);
 		/* The two writes have ended the reservations. */
-		core_reservation_forget(&batch->rename.reservation);
+		proxy_reservation_forget(&batch->rename.reservation);
 		return resp_status("OK");
 	case PHASE_UNDO:
 		break;
 	}
-	return is_null ? resp_failure(CORE_UNKNOWN, 0) : no_such_key();
+	return is_null ? resp_failure(PROXY_UNKNOWN, 0) : no_such_key();
 }
 
 void resp_rename_prepare(const struct resp_session *session, struct resp_batch *batch)
@@ -170,30 +170,30 @@ void resp_rename_prepare(const struct resp_session *session, struct resp_batch *
 
 	batch->stays_whole = true;
 	if (compare_keys(batch) != 0 && !resp_host_of(host)->node->settings.allows_several_keys) {
-		batch->calls->reply =
+		batch->tasks->reply =
 			resp_refusal(FRONT_REFUSAL_FORBIDDEN,
 				     "CROSSSLOT Godwit cannot rename atomically: set "
 				     "resp.several_keys: on to let RENAME copy and delete");
 		return;
 	}
 	batch->is_renaming = true;
-	batch->rename.end_ms = front_now_ms(host) + CORE_CLIENT_DEADLINE_MS;
+	batch->rename.end_ms = front_now_ms(host) + PROXY_DEADLINE_MS;
 	batch->rename.reservation.level = FIRST_LEVEL;
 	begin_attempt(host, batch);
 }
 
 void resp_rename_go_on(struct front_host *host, struct resp_batch *batch)
 {
-	struct resp_call *call = batch->calls;
+	struct resp_task *task = batch->tasks;
 	struct resp_reply reply;
 
-	assert(call->reply.is_owned == (call->reply.kind == RESP_STRING));
+	assert(task->reply.is_owned == (task->reply.kind == RESP_STRING));
 	front_block_free(host, batch->carried);
 	batch->carried = NULL;
 	if (batch->rename.reserved_ms == 0)
 		batch->rename.reserved_ms = front_now_ms(host);
-	reply = end_phase(host, batch, call->reply);
-	resp_reply_replace(host, &call->reply, reply);
+	reply = end_phase(host, batch, task->reply);
+	resp_reply_replace(host, &task->reply, reply);
 	if (reply.kind == RESP_NOTHING)
 		return;
 	end_attempt(host, batch);

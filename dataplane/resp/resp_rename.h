@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Carries out RENAME, whose two keys may have different owners, as a series of calls. */
+/* Carries out RENAME, whose two keys may have different owners, as a series of tasks. */
 #ifndef DATAPLANE_RESP_RESP_RENAME_H
 #define DATAPLANE_RESP_RESP_RENAME_H
 
@@ -20,13 +20,13 @@
  * 4. A RENAME that loses the old key to another client deletes its copy. But if that copy has
  *    replaced a value, it may have replaced the winner's. It then stays, and the outcome is unknown.
  *
- * The batch has one call, which is used for each phase in turn.
+ * The batch has one task, which is used for each phase in turn.
  */
 
-/* Makes the first call of a new batch. If the command is refused, the call has its reply and no key. */
+/* Makes the first task of a new batch. If the command is refused, the task has its reply and no key. */
 void resp_rename_prepare(const struct resp_session *session, struct resp_batch *batch);
 
-/* The batch's call is done. Makes it the next one, or gives it the reply of the command. */
+/* The batch's task is done. Makes it the next one, or gives it the reply of the command. */
 void resp_rename_go_on(struct front_host *host, struct resp_batch *batch);
 
 #endif

@@ -39,7 +39,7 @@ struct resp_reply resp_exec_error(struct front_host *host, struct resp_reply rep
 	return marked.is_owned ? marked : reply;
 }
 
-struct resp_reply resp_no_room(void)
+struct resp_reply resp_no_memory(void)
 {
 	return resp_refusal(FRONT_REFUSAL_NO_MEMORY,
 			    "OOM the command or its reply finds no room in transit: use fewer keys "
@@ -48,10 +48,10 @@ struct resp_reply resp_no_room(void)
 
 struct resp_reply resp_failure(uint8_t outcome, uint8_t status)
 {
-	if (outcome == CORE_UNKNOWN)
+	if (outcome == PROXY_UNKNOWN)
 		return resp_refusal(FRONT_REFUSAL_CLUSTER,
 				    "ERR may be done or not: read before you repeat it");
-	if (outcome != CORE_ANSWERED)
+	if (outcome != PROXY_ANSWERED)
 		return resp_refusal(FRONT_REFUSAL_CLUSTER,
 				    "TRYAGAIN not done: the key's owner is away or busy");
 	switch (status) {
@@ -81,7 +81,7 @@ bool resp_reply_keep(struct front_host *host, struct resp_reply *reply)
 		return true;
 	copy = front_block_resize(host, NULL, reply->size);
 	if (!copy) {
-		*reply = resp_no_room();
+		*reply = resp_no_memory();
 		return false;
 	}
 	reply->bytes = memcpy(copy, reply->bytes, reply->size);
@@ -165,35 +165,35 @@ struct resp_reply resp_reply_of_buffer(struct front_host *host, struct resp_buff
 
 	if (buffer->has_failed) {
 		resp_buffer_clear(host, buffer);
-		return resp_no_room();
+		return resp_no_memory();
 	}
 	*buffer = (struct resp_buffer){ 0 };
 	return reply;
 }
 
 bool resp_reply_write_pieces(const struct resp_reply *reply, struct iovec *pieces, uint32_t count,
-			     uint32_t *told, struct front_output *output)
+			     uint32_t *sent, struct front_output *output)
 {
 	const struct front_session *session = output->session;
 	uint8_t head[RESP_HEAD_SIZE_MAX], end[] = { '\r', '\n' };
 
 	pieces[0] = (struct iovec){ head, (size_t)(write_head(head, reply, false) - head) };
 	pieces[count - 1] = (struct iovec){ end, sizeof(end) };
-	if (!front_large_tell(output, pieces, count, told, session && session->entry_count == 1))
+	if (!front_large_send(output, pieces, count, sent, session && session->slot_count == 1))
 		return false;
-	*told = 0;
+	*sent = 0;
 	return true;
 }
 
-static __rte_noinline bool write_large(const struct resp_reply *reply, uint32_t *told,
+static __rte_noinline bool write_large(const struct resp_reply *reply, uint32_t *sent,
 				       struct front_output *output)
 {
 	struct iovec pieces[3] = { [1] = { (void *)(uintptr_t)reply->bytes, reply->size } };
 
-	return resp_reply_write_pieces(reply, pieces, RTE_DIM(pieces), told, output);
+	return resp_reply_write_pieces(reply, pieces, RTE_DIM(pieces), sent, output);
 }
 
-bool resp_reply_write(const struct resp_reply *reply, bool is_resp3, uint32_t *told,
+bool resp_reply_write(const struct resp_reply *reply, bool is_resp3, uint32_t *sent,
 		      struct front_output *output)
 {
 	uint8_t *at = output->bytes + output->used;
@@ -201,7 +201,7 @@ bool resp_reply_write(const struct resp_reply *reply, bool is_resp3, uint32_t *t
 	if (unlikely(reply->kind == RESP_NOTHING))
 		return true;
 	if (unlikely(reply->size > FRONT_PAGE_SIZE_MAX))
-		return write_large(reply, told, output);
+		return write_large(reply, sent, output);
 	output->used = (size_t)(write_whole(at, reply, is_resp3) - output->bytes);
 	return true;
 }

@@ -108,13 +108,13 @@ resp_line(struct front_host *host, enum resp_kind kind, const char *format, ...)
  */
 struct resp_reply resp_exec_error(struct front_host *host, struct resp_reply reply);
 
-/* The error for a command or a reply that finds no room in the front. */
-struct resp_reply resp_no_room(void);
+/* The error for a command or a reply that finds no memory in the front. */
+struct resp_reply resp_no_memory(void);
 
-/* The error for an operation with this enum core_outcome and, if it was answered, this enum wire_status. */
+/* The error for an operation with this enum proxy_outcome and, if it was answered, this enum wire_status. */
 struct resp_reply resp_failure(uint8_t outcome, uint8_t status);
 
-/* Copies the bytes that a string has borrowed. False: there is no room, and the reply has become that error. */
+/* Copies the bytes that a string has borrowed. False: there is no memory, and the reply has become that error. */
 bool resp_reply_keep(struct front_host *host, struct resp_reply *reply);
 
 /* Frees what '*reply' owns, and replaces it. */
@@ -140,10 +140,10 @@ void resp_reply_encode(struct front_host *host, struct resp_buffer *buffer, stru
 struct resp_reply resp_reply_of_buffer(struct front_host *host, struct resp_buffer *buffer);
 
 /* Adds the reply to an output that has front_output_size_min() left. '*told' is 0 at first. False: a large reply goes on in the next call. */
-bool resp_reply_write(const struct resp_reply *reply, bool is_resp3, uint32_t *told,
+bool resp_reply_write(const struct resp_reply *reply, bool is_resp3, uint32_t *sent,
 		      struct front_output *output);
 /* Does the same for a large reply whose bytes are in 'pieces'. The first and the last piece are left free for this function. */
 bool resp_reply_write_pieces(const struct resp_reply *reply, struct iovec *pieces, uint32_t count,
-			     uint32_t *told, struct front_output *output);
+			     uint32_t *sent, struct front_output *output);
 
 #endif

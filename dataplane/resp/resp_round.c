@@ -2,86 +2,86 @@
 /* Is described by its header. */
 #include "dataplane/resp/resp_round.h"
 
-/* ---- entries ---- */
+/* ---- reply slots ---- */
 
-static void finish(struct resp_entry *entry)
+static void finish(struct resp_slot *slot)
 {
-	entry->is_done = true;
-	front_entry_leave_line(&entry->front);
-	front_session_answered(&resp_session_of(entry)->front);
+	slot->is_done = true;
+	front_slot_leave_key_queue(&slot->front);
+	front_session_answered(&resp_session_of(slot)->front);
 }
 
-void resp_round_finish_first(struct resp_step *step)
+void resp_round_finish_first(struct resp_update *update)
 {
-	struct resp_entry *entry = step->first;
+	struct resp_slot *slot = update->first;
 
-	step->first = entry->next_in_step;
-	step->single_count -= step->single_count > 0;
-	finish(entry);
+	update->first = slot->next_in_update;
+	update->single_count -= update->single_count > 0;
+	finish(slot);
 }
 
-bool resp_round_is_needless(const struct resp_entry *entry)
+bool resp_round_is_needless(const struct resp_slot *slot)
 {
-	if (!resp_session_of(entry)->front.has_left)
+	if (!resp_session_of(slot)->front.has_left)
 		return false;
-	for (const struct front_entry *next = &entry->front; next; next = next->younger) {
-		const struct resp_entry *later = (const struct resp_entry *)next;
+	for (const struct front_slot *next = &slot->front; next; next = next->younger) {
+		const struct resp_slot *later = (const struct resp_slot *)next;
 
 		if (next->use != FRONT_USE_READ &&
 		    (next->use != FRONT_USE_QUEUED || later->batch->has_several_keys ||
-		     later->calls->action.verb != RESP_EVAL))
-			return resp_calls_only_read(entry);
+		     later->tasks->action.verb != RESP_EVAL))
+			return resp_tasks_only_read(slot);
 	}
 	return true;
 }
 
-void resp_round_drop_needless(struct resp_step *step)
+void resp_round_drop_needless(struct resp_update *update)
 {
-	struct resp_entry **link = &step->first, *previous = NULL, *entry;
+	struct resp_slot **link = &update->first, *previous = NULL, *slot;
 
-	while ((entry = *link)) {
-		if (!resp_round_is_needless(entry)) {
-			previous = entry;
-			link = &entry->next_in_step;
+	while ((slot = *link)) {
+		if (!resp_round_is_needless(slot)) {
+			previous = slot;
+			link = &slot->next_in_update;
 			continue;
 		}
-		*link = entry->next_in_step;
-		if (step->last == entry)
-			step->last = previous;
-		finish(entry);
+		*link = slot->next_in_update;
+		if (update->last == slot)
+			update->last = previous;
+		finish(slot);
 	}
-	step->has_leavers = false;
+	update->has_leavers = false;
 }
 
-/* Whether a session can tell nothing before this step goes on. Only such a step queues for memory. */
-static bool is_awaited(const struct resp_step *step)
+/* Whether a session can tell nothing before this update goes on. Only such an update queues for memory. */
+static bool is_awaited(const struct resp_update *update)
 {
-	const struct resp_entry *entry = step->first;
+	const struct resp_slot *slot = update->first;
 
-	while (entry && !leads_session(entry) && !resp_session_of(entry)->front.has_left)
-		entry = entry->next_in_step;
-	return entry != NULL;
+	while (slot && !leads_session(slot) && !resp_session_of(slot)->front.has_left)
+		slot = slot->next_in_update;
+	return slot != NULL;
 }
 
 /* ---- what states share ---- */
 
-static void enlist(struct resp_step *step)
+static void enlist(struct resp_update *update)
 {
-	struct resp_host *state = resp_host_of(step->host);
+	struct resp_host *state = resp_host_of(update->host);
 
-	if (step->is_ready)
+	if (update->is_ready)
 		return;
-	step->is_ready = true;
-	step->next_ready = NULL;
-	*(state->ready ? &state->ready_last->next_ready : &state->ready) = step;
-	state->ready_last = step;
+	update->is_ready = true;
+	update->next_ready = NULL;
+	*(state->ready ? &state->ready_last->next_ready : &state->ready) = update;
+	state->ready_last = update;
 }
 
-void resp_round_make_ready(struct resp_step *step)
+void resp_round_make_ready(struct resp_update *update)
 {
-	resp_host_of(step->host)->has_woken = true;
-	front_host_wake(step->host);
-	enlist(step);
+	resp_host_of(update->host)->has_woken = true;
+	front_host_wake(update->host);
+	enlist(update);
 }
 
 static void wake(void *context)
@@ -89,158 +89,161 @@ static void wake(void *context)
 	resp_round_make_ready(context);
 }
 
-struct front_place resp_round_place(struct resp_step *step)
+struct front_waker resp_round_waker(struct resp_update *update)
 {
-	return (struct front_place){ &step->waiter, wake, step };
+	return (struct front_waker){ &update->waiter, wake, update };
 }
 
 /* The replies to changes that were not written are void, and the next round needs their room to read the key. */
-static void drop_replies(struct resp_step *step)
+static void drop_replies(struct resp_update *update)
 {
-	struct resp_entry *entry = step->first;
+	struct resp_slot *slot = update->first;
 
-	for (uint32_t i = 0; i < step->round.count && entry; i++, entry = entry->next_in_step)
-		resp_calls_set_replies(entry, resp_nothing());
+	for (uint32_t i = 0; i < update->round.count && slot; i++, slot = slot->next_in_update)
+		resp_tasks_set_replies(slot, resp_nothing());
 }
 
-static void end_reservation(struct resp_step *step)
+static void end_reservation(struct resp_update *update)
 {
-	if (!step->is_renaming)
-		core_reservation_end(step->host->client, &step->reservation, step->key,
-				     step->key_size);
+	if (!update->is_renaming)
+		proxy_reservation_end(update->host->proxy, &update->reservation, update->key,
+				      update->key_size);
 }
 
-bool resp_round_end(struct resp_step *step)
+bool resp_round_end(struct resp_update *update)
 {
-	struct round *round = &step->round;
+	struct round *round = &update->round;
 
-	front_place_leave(step->host, &step->waiter);
-	end_question(step, &round->question);
-	end_question(step, &round->ttl);
-	if (round->image.is_changed)
-		drop_replies(step);
+	front_waiter_cancel(update->host, &update->waiter);
+	end_request(update, &round->request);
+	end_request(update, &round->ttl);
+	if (round->working.is_changed)
+		drop_replies(update);
 	if (round->large)
 		front_value_fini(round->large);
-	front_block_free(step->host, round->large);
-	front_block_free(step->host, round->value);
-	front_block_free(step->host, round->image.made);
+	front_block_free(update->host, round->large);
+	front_block_free(update->host, round->value);
+	front_block_free(update->host, round->working.made);
 	memset(round, 0, sizeof(*round));
-	end_reservation(step);
-	return go_to(step, STEP_BEGIN);
+	end_reservation(update);
+	return go_to(update, UPDATE_BEGIN);
 }
 
-bool resp_round_finish(struct resp_step *step, uint8_t outcome, uint8_t status)
+bool resp_round_finish(struct resp_update *update, uint8_t outcome, uint8_t status)
 {
-	const bool has_refusal = step->round.refusal.kind != RESP_NOTHING;
-	const bool is_refused =
-		step->round.image.is_changed && (has_refusal || outcome == CORE_NOT_APPLIED ||
-						 (outcome == CORE_ANSWERED && status != WIRE_OK));
+	const bool has_refusal = update->round.refusal.kind != RESP_NOTHING;
+	const bool is_refused = update->round.working.is_changed &&
+				(has_refusal || outcome == PROXY_NOT_APPLIED ||
+				 (outcome == PROXY_ANSWERED && status != WIRE_OK));
 
-	for (; step->round.count > 0 && step->first; step->round.count--) {
-		if (is_refused && resp_calls_only_read(step->first))
+	for (; update->round.count > 0 && update->first; update->round.count--) {
+		if (is_refused && resp_tasks_only_read(update->first))
 			break;
 		if (has_refusal)
-			resp_calls_set_replies(step->first, step->round.refusal);
-		else if (outcome != CORE_ANSWERED)
-			resp_calls_go_unanswered(step->first, outcome);
+			resp_tasks_set_replies(update->first, update->round.refusal);
+		else if (outcome != PROXY_ANSWERED)
+			resp_tasks_go_unanswered(update->first, outcome);
 		else if (status != WIRE_OK)
-			resp_calls_set_replies(step->first, resp_failure(outcome, status));
-		resp_round_finish_first(step);
+			resp_tasks_set_replies(update->first, resp_failure(outcome, status));
+		resp_round_finish_first(update);
 	}
-	return resp_round_end(step);
+	return resp_round_end(update);
 }
 
-bool resp_round_evict(struct resp_step *step, struct resp_reply refusal)
+bool resp_round_evict(struct resp_update *update, struct resp_reply refusal)
 {
-	end_question(step, &step->round.question);
-	end_reservation(step);
-	step->round.refusal = refusal;
-	resp_image_set_ttl(&step->round.image, 0);
-	return go_to(step, STEP_WRITE);
+	end_request(update, &update->round.request);
+	end_reservation(update);
+	update->round.refusal = refusal;
+	resp_working_copy_set_ttl(&update->round.working, 0);
+	return go_to(update, UPDATE_WRITE);
 }
 
-bool resp_round_meet_conflict(struct resp_step *step)
+bool resp_round_meet_conflict(struct resp_update *update)
 {
-	if (step->is_renaming && step->round.image.is_changed) {
-		resp_calls_set_replies(step->first, resp_null());
-		resp_round_finish_first(step);
+	if (update->is_renaming && update->round.working.is_changed) {
+		resp_tasks_set_replies(update->first, resp_null());
+		resp_round_finish_first(update);
 	}
-	if (step->round.is_guessed || step->is_renaming)
-		return resp_round_end(step);
-	front_count(&step->host->counters[DIALECT_RESP], RESP_COUNT_STEP_CONFLICTS);
-	core_reservation_note_conflict(&step->reservation);
-	resp_hint_busy(hints_of(step), step->hash, front_now_ms(step->host) + RESP_BUSY_MS);
-	step->has_lost = true;
-	return resp_round_end(step);
+	if (update->round.is_guessed || update->is_renaming)
+		return resp_round_end(update);
+	front_count(&update->host->counters[DIALECT_RESP], RESP_COUNT_STEP_CONFLICTS);
+	proxy_reservation_note_conflict(&update->reservation);
+	resp_hint_busy(hints_of(update), update->hash, front_now_ms(update->host) + RESP_BUSY_MS);
+	update->has_lost = true;
+	return resp_round_end(update);
 }
 
-bool resp_round_starve(struct resp_step *step)
+bool resp_round_starve(struct resp_update *update)
 {
-	if (is_late(step))
-		return step->round.refusal.kind == RESP_NOTHING
-			       ? resp_round_end(step)
-			       : resp_round_finish(step, CORE_NOT_APPLIED, 0);
-	enlist(step);
+	if (is_late(update))
+		return update->round.refusal.kind == RESP_NOTHING
+			       ? resp_round_end(update)
+			       : resp_round_finish(update, PROXY_NOT_APPLIED, 0);
+	enlist(update);
 	return false;
 }
 
-bool resp_round_lack_memory(struct resp_step *step, size_t size)
+bool resp_round_lack_memory(struct resp_update *update, size_t size)
 {
-	const struct resp_batch *batch = step->first->batch;
+	const struct resp_batch *batch = update->first->batch;
 
-	if (batch && batch->reply_size + size > front_room_limit(step->host, FRONT_STAGE_COMMAND))
-		step->first->end_ms = 0;
-	step->paused_until_ms = front_now_ms(step->host) + (step->wanted_size ? 0 : 2);
-	return resp_round_end(step);
+	if (batch &&
+	    batch->reply_size + size > front_memory_limit(update->host, FRONT_STAGE_COMMAND))
+		update->first->end_ms = 0;
+	update->paused_until_ms = front_now_ms(update->host) + (update->wanted_size ? 0 : 2);
+	return resp_round_end(update);
 }
 
-bool resp_round_ask(struct resp_step *step, struct core_question *question,
+bool resp_round_ask(struct resp_update *update, struct proxy_request *request,
 		    struct wire_request_op op)
 {
-	question->asker = step;
-	if (question->parcel)
+	request->caller = update;
+	if (request->datagram)
 		return true;
-	return step->reservation.terms != 0
-		       ? core_reservation_ask(step->host->client, &step->reservation, question, &op)
-		       : core_client_ask(step->host->client, step->hash, question, &op);
+	return update->reservation.terms != 0
+		       ? proxy_reservation_ask(update->host->proxy, &update->reservation, request,
+					       &op)
+		       : proxy_ask(update->host->proxy, update->hash, request, &op);
 }
 
-static struct front_value_user user_of(const struct resp_step *step)
+static struct front_value_user user_of(const struct resp_update *update)
 {
-	return (struct front_value_user){ step->host, NULL, is_awaited(step), step->key_size,
-					  step->key };
+	return (struct front_value_user){ update->host, NULL, is_awaited(update), update->key_size,
+					  update->key };
 }
 
-bool resp_round_await_room(struct resp_step *step)
+bool resp_round_await_memory(struct resp_update *update)
 {
-	const struct front_value_user user = user_of(step);
+	const struct front_value_user user = user_of(update);
 
-	if (front_value_find_room(&user, resp_round_place(step), step->wanted_size,
-				  &step->round.value) == FRONT_GO)
-		step->wanted_size = 0;
-	return step->wanted_size == 0;
+	if (front_value_find_memory(&user, resp_round_waker(update), update->wanted_size,
+				    &update->round.value) == FRONT_GO)
+		update->wanted_size = 0;
+	return update->wanted_size == 0;
 }
 
-bool resp_round_copy_value(struct resp_step *step, const uint8_t *bytes, uint32_t size)
+bool resp_round_copy_value(struct resp_update *update, const uint8_t *bytes, uint32_t size)
 {
-	struct round *round = &step->round;
+	struct round *round = &update->round;
 
-	front_block_free(step->host, round->value);
-	round->value = front_block_resize(step->host, NULL, size + FRONT_VALUE_TRAILER_SIZE);
+	front_block_free(update->host, round->value);
+	round->value = front_block_resize(update->host, NULL, size + FRONT_VALUE_TRAILER_SIZE);
 	if (round->value)
-		round->image.value = (struct resp_word){ memcpy(round->value, bytes, size), size };
+		round->working.value =
+			(struct resp_word){ memcpy(round->value, bytes, size), size };
 	return round->value != NULL;
 }
 
-bool resp_round_make_large(struct resp_step *step)
+bool resp_round_make_large(struct resp_update *update)
 {
-	struct round *round = &step->round;
+	struct round *round = &update->round;
 
 	if (!round->large)
-		round->large = front_block_take(step->host, sizeof(*round->large));
+		round->large = front_block_calloc(update->host, sizeof(*round->large));
 	if (!round->large)
 		return false;
-	front_value_init(round->large, user_of(step), &step->host->transfers, wake, step);
-	round->large->parts.last_terms = core_reservation_last_terms(&step->reservation);
+	front_value_init(round->large, user_of(update), &update->host->transfers, wake, update);
+	round->large->parts.last_terms = proxy_reservation_last_terms(&update->reservation);
 	return true;
 }

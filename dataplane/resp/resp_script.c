@@ -13,7 +13,7 @@
 #define SLOWDOWN_MAX 4u
 #define DEPTH_MAX 8u
 #define ELEMENTS_MAX 10000u
-/* Under this name the registry keeps the string that the image borrows. */
+/* Under this name the registry keeps the string that the working copy borrows. */
 #define ANCHOR "value"
 
 static const char put_off[] = "TRYAGAIN the script waits to be compiled";
@@ -24,9 +24,9 @@ struct run {
 	struct resp_digest digest;
 	struct resp_word source; /* 'at' NULL: the node is to have it */
 	bool is_trial;           /* the compiled script is not kept */
-	const struct resp_call *call;
+	const struct resp_task *task;
 	bool is_resp3;
-	struct resp_image *image;
+	struct resp_working_copy *working;
 	const uint8_t *anchored;
 	bool is_declined;       /* its last command is one that Redis would have carried out */
 	struct resp_reply last; /* of the last command */
@@ -109,7 +109,7 @@ static struct resp_word word_at(lua_State *lua, int index)
 
 static bool is_own_key(const struct run *run, struct resp_word key)
 {
-	return run->call->key.at && resp_word_compare(key, run->call->key) == 0;
+	return run->task->key.at && resp_word_compare(key, run->task->key) == 0;
 }
 
 /* Returns what Redis would do to the script's key by this command, which Godwit lacks. */
@@ -131,7 +131,8 @@ static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_comm
 
 	run->is_declined = resp_reply_is_limit(&error);
 	if (run->is_declined)
-		resp_image_refuse(run->image, write_of_missing(run, command), error.refusal);
+		resp_working_copy_refuse(run->working, write_of_missing(run, command),
+					 error.refusal);
 	if (error.kind != RESP_NOTHING)
 		return resp_count_unidentified(run->front, command, error);
 	if (command->rule->verb >= RESP_EVAL || command->rule->verb == RESP_WATCH)
@@ -146,13 +147,13 @@ static struct resp_reply apply(lua_State *lua, struct run *run, struct resp_comm
 			     FRONT_REFUSAL_MISSING,
 			     "CROSSSLOT a script may use only one key, which has to be KEYS[1]"));
 	if (action.verb == RESP_SET && action.value.size > front_value_size_max(run->host)) {
-		resp_image_refuse(run->image, resp_write_of(action.verb, action.options),
-				  FRONT_REFUSAL_TOO_LARGE);
-		return resp_failure(CORE_ANSWERED, WIRE_TOO_LARGE);
+		resp_working_copy_refuse(run->working, resp_write_of(action.verb, action.options),
+					 FRONT_REFUSAL_TOO_LARGE);
+		return resp_failure(PROXY_ANSWERED, WIRE_TOO_LARGE);
 	}
 	if (RESP_VERB(action.verb) & RESP_COSTLY_VERBS)
 		resp_sandbox_check_time(lua);
-	return resp_action_apply(&action, run->image);
+	return resp_action_apply(&action, run->working);
 }
 
 static int push_time(lua_State *lua, uint64_t now_ms)
@@ -183,8 +184,8 @@ static int redis_pcall(lua_State *lua)
 	if (resp_word_is(words[0], "time"))
 		return push_time(lua, front_unix_ms(run->host));
 	run->last = apply(lua, run, &command);
-	if (run->image->missing_size > 0)
-		return fail(lua, resp_no_room());
+	if (run->working->missing_size > 0)
+		return fail(lua, resp_no_memory());
 	push_reply(lua, &run->last);
 	if (run->last.kind != RESP_ERROR && command.rule->fold == RESP_FOLD_ARRAY) {
 		lua_createtable(lua, 1, 0);
@@ -192,7 +193,7 @@ static int redis_pcall(lua_State *lua)
 		lua_rawseti(lua, -2, 1);
 	}
 	for (int i = 2; i < count; i++) {
-		if (words[i].at != run->image->value.at)
+		if (words[i].at != run->working->value.at)
 			continue;
 		lua_pushvalue(lua, i + 1);
 		lua_setfield(lua, LUA_REGISTRYINDEX, ANCHOR);
@@ -375,9 +376,9 @@ static void set_words(lua_State *lua, const char *name, const struct resp_word *
 static int evaluate(lua_State *lua)
 {
 	struct run *run = resp_sandbox_context(lua);
-	const struct resp_command *command = run->call->action.command;
-	const int64_t key_count = run->call->action.number;
-	struct resp_word *value = &run->image->value;
+	const struct resp_command *command = run->task->action.command;
+	const int64_t key_count = run->task->action.number;
+	struct resp_word *value = &run->working->value;
 	uint8_t *made;
 
 	compile(lua);
@@ -386,13 +387,14 @@ static int evaluate(lua_State *lua)
 	resp_sandbox_call(lua);
 	encode(lua, run, 0);
 	if (run->result.has_failed)
-		return fail(lua, resp_no_room());
+		return fail(lua, resp_no_memory());
 	if (!value->at || value->at != run->anchored)
 		return 0;
-	made = resp_image_take_room(run->image, value->size);
+	made = resp_working_copy_allocate(run->working, value->size);
 	if (!made)
-		return fail(lua, resp_no_room());
-	resp_image_adopt(run->image, memcpy(made, value->at, value->size), value->size, false);
+		return fail(lua, resp_no_memory());
+	resp_working_copy_adopt(run->working, memcpy(made, value->at, value->size), value->size,
+				false);
 	return 0;
 }
 
@@ -435,38 +437,39 @@ static struct resp_reply enter(struct run *run, lua_CFunction function)
 	return run->last;
 }
 
-struct resp_reply resp_script_run(struct front_session *front, const struct resp_call *call,
-				  bool is_resp3, struct resp_image *image)
+struct resp_reply resp_script_run(struct front_session *front, const struct resp_task *task,
+				  bool is_resp3, struct resp_working_copy *working)
 {
 	struct front_host *host = front->host;
 	struct run run = {
-		.front = front, .host = host, .call = call, .is_resp3 = is_resp3, .image = image
+		.front = front, .host = host, .task = task, .is_resp3 = is_resp3, .working = working
 	};
-	const struct resp_word script = call->action.command->words[1];
-	const struct resp_image before = resp_image_save(image);
+	const struct resp_word script = task->action.command->words[1];
+	const struct resp_working_copy before = resp_working_copy_save(working);
 	enum front_write reached;
 	uint32_t missing_size;
 	struct resp_reply error;
 
-	if (call->action.options & RESP_BY_DIGEST) {
+	if (task->action.options & RESP_BY_DIGEST) {
 		run.digest = resp_digest_read(script);
 	} else {
 		run.digest = resp_digest_of(script);
 		run.source = script;
 	}
 	front_count(&host->counters[DIALECT_RESP], RESP_COUNT_SCRIPTS);
-	image->reached = FRONT_WRITE_DEPENDS;
+	working->reached = FRONT_WRITE_DEPENDS;
 	error = enter(&run, evaluate);
-	reached = image->reached;
+	reached = working->reached;
 	if (error.kind == RESP_NOTHING) {
-		resp_image_reach(image, before.reached);
-		resp_image_commit(image, &before);
+		resp_working_copy_reach(working, before.reached);
+		resp_working_copy_commit(working, &before);
 		return resp_reply_of_buffer(host, &run.result);
 	}
-	missing_size = image->missing_size;
-	resp_image_undo(image, &before);
-	image->missing_size = missing_size;
-	resp_image_refuse(image, reached, run.is_declined ? FRONT_REFUSAL_MISSING : error.refusal);
+	missing_size = working->missing_size;
+	resp_working_copy_undo(working, &before);
+	working->missing_size = missing_size;
+	resp_working_copy_refuse(working, reached,
+				 run.is_declined ? FRONT_REFUSAL_MISSING : error.refusal);
 	resp_buffer_clear(host, &run.result);
 	return error;
 }
@@ -488,7 +491,7 @@ static struct resp_reply load(struct front_session *front, struct resp_word sour
 	error = enter(&run, compile);
 	if (error.kind == RESP_NOTHING && !is_trial &&
 	    !resp_node_add_script(resp_host_of(host)->node, digest, source))
-		return resp_no_room();
+		return resp_no_memory();
 	return error;
 }
 
@@ -561,7 +564,7 @@ bool resp_script_find_key(struct front_session *front, const struct resp_command
 	if (!*key || (command->rule->options & RESP_BY_DIGEST))
 		return true;
 	do {
-		if (!front_time_ask(front, front_place_of_command(front)))
+		if (!front_time_ask(front, front_waker_of_command(front)))
 			return false;
 		error = load(front, command->words[1], &digest, true);
 	} while (resp_script_is_put_off(&error));
@@ -572,30 +575,30 @@ bool resp_script_find_key(struct front_session *front, const struct resp_command
 }
 
 void resp_script_prepare(struct resp_session *session, const struct resp_command *command,
-			 struct resp_call *call)
+			 struct resp_task *task)
 {
-	struct resp_image none = { .host = session->front.host };
+	struct resp_working_copy none = { .host = session->front.host };
 	struct resp_digest digest;
 
-	call->action = (struct resp_action){ .verb = RESP_EVAL,
+	task->action = (struct resp_action){ .verb = RESP_EVAL,
 					     .options = command->rule->options,
 					     .command = command };
-	call->reply = check_eval(&session->front, command, &call->action.number);
-	if (call->reply.kind == RESP_NOTHING && !(command->rule->options & RESP_BY_DIGEST))
-		call->reply = load(&session->front, command->words[1], &digest, false);
-	if (call->reply.kind != RESP_NOTHING) {
+	task->reply = check_eval(&session->front, command, &task->action.number);
+	if (task->reply.kind == RESP_NOTHING && !(command->rule->options & RESP_BY_DIGEST))
+		task->reply = load(&session->front, command->words[1], &digest, false);
+	if (task->reply.kind != RESP_NOTHING) {
 		/* In a transaction it would count for EXEC, and the advice would name another option. */
-		resp_count_error(&session->front, &call->reply, command->rule);
-		call->reply.refusal = FRONT_REFUSAL_KINDS;
+		resp_count_error(&session->front, &task->reply, command->rule);
+		task->reply.refusal = FRONT_REFUSAL_KINDS;
 		return;
 	}
-	if (call->action.number > 0)
-		call->key = command->words[3];
+	if (task->action.number > 0)
+		task->key = command->words[3];
 	else
-		call->reply = resp_script_run(&session->front, call, session->is_resp3, &none);
+		task->reply = resp_script_run(&session->front, task, session->is_resp3, &none);
 }
 
-static struct resp_reply tell_known(struct front_host *host, const struct resp_command *command)
+static struct resp_reply send_known(struct front_host *host, const struct resp_command *command)
 {
 	struct resp_buffer buffer = { 0 };
 
@@ -622,7 +625,7 @@ struct resp_reply resp_script_manage(struct resp_session *session,
 		return reply;
 	if (resp_word_is(command->words[1], "exists") && command->count > 2 &&
 	    command->count - 2 <= RESP_SCRIPTS_MAX)
-		return tell_known(host, command);
+		return send_known(host, command);
 	if (resp_word_is(command->words[1], "flush") && command->count <= 3) {
 		resp_node_flush_scripts(resp_host_of(host)->node, front_unix_ms(host));
 		return resp_status("OK");

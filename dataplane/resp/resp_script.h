@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* EVAL, EVALSHA and SCRIPT: scripts run commands on the image of one key. */
+/* EVAL, EVALSHA and SCRIPT: scripts run commands on the working copy of one key. */
 #ifndef DATAPLANE_RESP_RESP_SCRIPT_H
 #define DATAPLANE_RESP_RESP_SCRIPT_H
 
@@ -37,10 +37,10 @@ struct resp_reply resp_script_manage(struct resp_session *session,
 
 /* Makes a zeroed call of EVAL or EVALSHA. If the command is refused, or names no key and so runs at once, the call has its reply and no key. */
 void resp_script_prepare(struct resp_session *session, const struct resp_command *command,
-			 struct resp_call *call);
+			 struct resp_task *task);
 
-/* Runs such a call, and returns its reply. A script that fails leaves the image as it was, but for 'missing_size' and resp_image_refuse(). */
-struct resp_reply resp_script_run(struct front_session *front, const struct resp_call *call,
-				  bool is_resp3, struct resp_image *image);
+/* Runs such a call, and returns its reply. A script that fails leaves the working copy as it was, but for 'missing_size' and resp_working_copy_refuse(). */
+struct resp_reply resp_script_run(struct front_session *front, const struct resp_task *task,
+				  bool is_resp3, struct resp_working_copy *working);
 
 #endif

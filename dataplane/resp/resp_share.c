@@ -3,23 +3,23 @@
 #include "dataplane/resp/resp_share.h"
 
 #include "dataplane/resp/resp_script.h"
-#include "dataplane/resp/resp_step.h"
+#include "dataplane/resp/resp_update.h"
 
 #define TIME_SIZE 8u
 
 static void ask(struct resp_session *session, const struct resp_digest *digest,
-		const struct resp_call *call)
+		const struct resp_task *task)
 {
 	uint8_t key[2 + sizeof(digest->text) - 1] = { RESP_KEY_MARK, RESP_KEY_MARK };
-	struct resp_entry *entry = resp_session_add(session, RESP_ENTRY_SHARE);
+	struct resp_slot *slot = resp_session_add(session, RESP_SLOT_SHARE);
 
 	memcpy(key + 2, digest->text, sizeof(key) - 2);
-	entry->batch = NULL;
-	entry->own = *call;
-	entry->calls = &entry->own;
-	front_entry_set_key(&entry->front, key, sizeof(key));
-	front_entry_hold(&session->front, &entry->front);
-	resp_step_join(entry, (struct resp_word){ key, sizeof(key) });
+	slot->batch = NULL;
+	slot->own = *task;
+	slot->tasks = &slot->own;
+	front_slot_set_key(&slot->front, key, sizeof(key));
+	front_slot_hold(&session->front, &slot->front);
+	resp_update_join(slot, (struct resp_word){ key, sizeof(key) });
 }
 
 static bool is_alone(const struct resp_session *session)
@@ -50,7 +50,7 @@ bool resp_share_fetch(struct resp_session *session, const struct resp_command *c
 		if (resp_node_may_have_script(node, &digest) ||
 		    !resp_script_is_allowed(&session->front))
 			continue;
-		ask(session, &digest, &(struct resp_call){ .action.verb = RESP_GET, .key = *word });
+		ask(session, &digest, &(struct resp_task){ .action.verb = RESP_GET, .key = *word });
 		return true;
 	}
 	return false;
@@ -59,7 +59,7 @@ bool resp_share_fetch(struct resp_session *session, const struct resp_command *c
 bool resp_share_publish(struct resp_session *session, const struct resp_command *command,
 			const struct resp_reply *reply)
 {
-	struct resp_call call = { .action = { .verb = RESP_SET,
+	struct resp_task task = { .action = { .verb = RESP_SET,
 					      .options = RESP_HAS_TIME,
 					      .number = RESP_SHARE_TTL_MS } };
 	struct front_host *host = session->front.host;
@@ -69,23 +69,23 @@ bool resp_share_publish(struct resp_session *session, const struct resp_command 
 	if (command->rule->verb != RESP_SCRIPT || reply->kind != RESP_STRING || is_alone(session))
 		return false;
 	front_block_free(host, session->batch->carried);
-	call.action.value.size = TIME_SIZE + command->words[2].size;
-	session->batch->carried = value = front_block_resize(host, NULL, call.action.value.size);
+	task.action.value.size = TIME_SIZE + command->words[2].size;
+	session->batch->carried = value = front_block_resize(host, NULL, task.action.value.size);
 	if (!value)
 		return false;
 	wire_put_u64(value, front_unix_ms(host));
 	memcpy(value + TIME_SIZE, command->words[2].at, command->words[2].size);
-	call.action.value.at = value;
+	task.action.value.at = value;
 	digest = resp_digest_read((struct resp_word){ reply->bytes, reply->size });
-	ask(session, &digest, &call);
+	ask(session, &digest, &task);
 	return true;
 }
 
 /* Clients of other ports can write the item, so only a source with the digest that was asked for counts. */
-void resp_share_take(const struct resp_entry *entry)
+void resp_share_take(const struct resp_slot *slot)
 {
-	struct resp_node *node = resp_host_of(resp_session_of(entry)->front.host)->node;
-	const struct resp_reply *reply = &entry->own.reply;
+	struct resp_node *node = resp_host_of(resp_session_of(slot)->front.host)->node;
+	const struct resp_reply *reply = &slot->own.reply;
 	struct resp_digest digest;
 	struct resp_word source;
 
@@ -95,6 +95,6 @@ void resp_share_take(const struct resp_entry *entry)
 		return;
 	source = (struct resp_word){ reply->bytes + TIME_SIZE, reply->size - TIME_SIZE };
 	digest = resp_digest_of(source);
-	if (digest.text[0] && resp_word_is(entry->own.key, digest.text))
+	if (digest.text[0] && resp_word_is(slot->own.key, digest.text))
 		resp_node_add_script(node, &digest, source);
 }

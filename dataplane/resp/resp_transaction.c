@@ -4,10 +4,10 @@
 
 #include "dataplane/resp/resp_access.h"
 #include "dataplane/resp/resp_batch.h"
-#include "dataplane/resp/resp_entry.h"
+#include "dataplane/resp/resp_invalidation.h"
 #include "dataplane/resp/resp_redirect.h"
 #include "dataplane/resp/resp_script.h"
-#include "dataplane/resp/resp_stale.h"
+#include "dataplane/resp/resp_slot.h"
 
 #define ABORTED "EXECABORT Transaction discarded because of previous errors."
 
@@ -29,7 +29,7 @@ void resp_transaction_fail(struct resp_session *session)
 }
 
 /* Whether the last transaction came as php-redis' cluster client sends it. That client stays in
- * step with its replies only if a transaction fails at EXEC, and a DISCARD then succeeds.
+ * update with its replies only if a transaction fails at EXEC, and a DISCARD then succeeds.
  */
 static bool must_fail_at_exec(const struct resp_session *session)
 {
@@ -45,13 +45,13 @@ void resp_transaction_decline(struct resp_session *session, const struct resp_ru
 	const char *exec_error =
 		error.kind == RESP_ERROR ? ABORTED : session->transaction.exec_error;
 
-	resp_stale_begin(session, session->transaction.first, &error, is_queued);
+	resp_invalidation_begin(session, session->transaction.first, &error, is_queued);
 	session->transaction =
 		(struct resp_transaction){ .state = is_queued ? RESP_TRANSACTION_DECLINED
 							      : RESP_TRANSACTION_NONE,
 					   .exec_error = is_queued ? exec_error : NULL };
 	session->watch.has_failed |= rule && rule->verb == RESP_WATCH;
-	/* A DEL that has found no room may still succeed. */
+	/* A DEL that has found no memory may still succeed. */
 	session->pending_reply =
 		rule && rule->verb == RESP_DEL ? error : resp_counted(session, rule, error);
 }
@@ -69,7 +69,7 @@ void resp_transaction_decline_batch(struct resp_session *session, struct resp_co
 	const struct resp_rule *rule =
 		is_transaction ? resp_rule_of_verb(RESP_EXEC) : commands->rule;
 
-	resp_stale_begin(session, commands, &error, is_transaction);
+	resp_invalidation_begin(session, commands, &error, is_transaction);
 	if (rule->verb != RESP_DEL)
 		error = resp_counted(session, rule, error);
 	session->pending_reply = is_transaction ? as_exec_error(session, error) : error;
@@ -245,7 +245,7 @@ static struct resp_reply execute(struct resp_session *session)
 		return as_exec_error(session, error);
 	session->transaction.first = NULL;
 	if (!resp_batch_create(session, commands, &watch))
-		resp_transaction_decline_batch(session, commands, true, resp_no_room());
+		resp_transaction_decline_batch(session, commands, true, resp_no_memory());
 	front_block_assign(session->front.host, session->batch, kind);
 	return resp_nothing();
 }
@@ -282,10 +282,10 @@ bool resp_transaction_watch(struct resp_session *session, const struct resp_comm
 	bool is_other = watched.size > 0 && resp_word_compare(key, watched) != 0;
 
 	if (resp_in_transaction(session))
-		return resp_entry_say(session, resp_error("ERR WATCH inside MULTI is not allowed"));
+		return resp_slot_say(session, resp_error("ERR WATCH inside MULTI is not allowed"));
 	if (command->count > 2 || (is_watching && is_other)) {
 		session->watch.has_failed = true;
-		return resp_entry_say(
+		return resp_slot_say(
 			session,
 			resp_counted(session, command->rule,
 				     resp_refusal(FRONT_REFUSAL_MISSING,
@@ -293,11 +293,11 @@ bool resp_transaction_watch(struct resp_session *session, const struct resp_comm
 						  "Godwit cannot use several keys atomically")));
 	}
 	if (is_watching)
-		return resp_entry_say(session, resp_status("OK"));
-	if (resp_entry_ask(session, command->words[1], &(struct resp_action){ .verb = RESP_WATCH },
-			   0) != FRONT_ASKED)
+		return resp_slot_say(session, resp_status("OK"));
+	if (resp_slot_ask(session, command->words[1], &(struct resp_action){ .verb = RESP_WATCH },
+			  0) != FRONT_ASKED)
 		return false;
-	front_entry_hold(&session->front, session->front.last);
+	front_slot_hold(&session->front, session->front.last);
 	session->watch.has_failed |= is_other;
 	memcpy(session->watch.key, key.at, key.size);
 	session->watch.key_size = (uint8_t)key.size;

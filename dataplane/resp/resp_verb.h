@@ -65,7 +65,7 @@ enum resp_verb {
 	RESP_AUTH,
 	RESP_SELECT,
 	RESP_CLUSTER, /* CLUSTER and COMMAND */
-	/* This one is a series of calls. */
+	/* This one is a series of tasks. */
 	RESP_RENAME,
 	/* These visit all partitions. */
 	RESP_SCAN,
@@ -94,8 +94,8 @@ enum resp_option {
 	RESP_XX = 0x02,
 	RESP_GT = 0x04,
 	RESP_LT = 0x08,
-	RESP_TELLS_OLD = 0x10,   /* the reply is the value that the key had */
-	RESP_TELLS_COUNT = 0x20, /* the reply is 1 or 0 */
+	RESP_RETURNS_OLD = 0x10,   /* the reply is the value that the key had */
+	RESP_RETURNS_COUNT = 0x20, /* the reply is 1 or 0 */
 	RESP_KEEPS_TTL = 0x40,
 	RESP_ENDS_TTL = 0x80,
 	RESP_HAS_TIME = 0x100,
@@ -156,7 +156,7 @@ static inline bool resp_action_is_blind(const struct resp_action *action)
 	if (action->verb == RESP_EVICT)
 		return true;
 	return action->verb == RESP_SET &&
-	       !(action->options & (RESP_NX | RESP_XX | RESP_TELLS_OLD | RESP_KEEPS_TTL));
+	       !(action->options & (RESP_NX | RESP_XX | RESP_RETURNS_OLD | RESP_KEEPS_TTL));
 }
 
 #endif

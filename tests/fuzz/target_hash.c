@@ -7,8 +7,8 @@
 #include "tests/fuzz/fuzz.h"
 #include "dataplane/front/front_host.h"
 
-static struct resp_reply run(struct resp_image *image, const char *name, struct resp_word field,
-			     struct resp_word value)
+static struct resp_reply run(struct resp_working_copy *image, const char *name,
+			     struct resp_word field, struct resp_word value)
 {
 	const struct resp_word words[] = {
 		{ (const uint8_t *)name, (uint32_t)strlen(name) }, field, field, value
@@ -23,7 +23,8 @@ static struct resp_reply run(struct resp_image *image, const char *name, struct 
 	return reply.kind == RESP_NOTHING ? resp_action_apply(&action, image) : reply;
 }
 
-static void check_commands(struct resp_image *image, struct resp_word field, struct resp_word value)
+static void check_commands(struct resp_working_copy *image, struct resp_word field,
+			   struct resp_word value)
 {
 	static const char *const names[] = { "hgetall", "hkeys",   "hvals",   "hmget",
 					     "hstrlen", "hexists", "hincrby", "hincrbyfloat",
@@ -53,9 +54,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	static struct route_table route;
 	static struct core core = { .shared = &shared, .route = &route };
 	static struct front_host host = { .core = &core, .pools.memory.has_stages = true };
-	struct resp_image image = { .host = &host,
-				    .value = { data, (uint32_t)size },
-				    .is_hash = true };
+	struct resp_working_copy image = { .host = &host,
+					   .value = { data, (uint32_t)size },
+					   .is_hash = true };
 	struct resp_word lines[2];
 
 	front_host_read_core(&host);

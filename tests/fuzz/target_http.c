@@ -72,8 +72,8 @@ static void check_read(const struct admin_request *request)
 static void check_answer(struct fuzz_reader *reader)
 {
 	struct admin_reply reply = { .text = evbuffer_new() };
-	struct control_answer answer = {
-		.outcome = (enum core_outcome)(CORE_ANSWERED + fuzz_u8(reader) % 3),
+	struct proxy_control_answer answer = {
+		.outcome = (enum proxy_outcome)(PROXY_ANSWERED + fuzz_u8(reader) % 3),
 		.status = fuzz_u8(reader),
 		.version = fuzz_number(reader, 8),
 	};
@@ -84,7 +84,7 @@ static void check_answer(struct fuzz_reader *reader)
 	answer.value_size = (uint32_t)size;
 	item_http_answer((enum wire_opcode)opcode, &answer, &reply);
 	FUZZ_CHECK(reply.json || reply.content_type);
-	FUZZ_CHECK(reply.status < 400 ? answer.outcome == CORE_ANSWERED && answer.status == WIRE_OK
+	FUZZ_CHECK(reply.status < 400 ? answer.outcome == PROXY_ANSWERED && answer.status == WIRE_OK
 				      : json_object_get(reply.json, "error") != NULL);
 	json_decref(reply.json);
 	evbuffer_free(reply.text);

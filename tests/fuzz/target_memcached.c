@@ -47,9 +47,10 @@ static uint64_t digest_of(const struct memcached_command *command)
 		digest = add_bytes(digest, more, sizeof(more));
 	}
 	if (command->is_meta) {
-		const struct memcached_wishes *wishes = &command->wishes;
-		const uint64_t more[] = { wishes->peeks, wishes->invalidates, wishes->empties,
-					  wishes->new_cas, (uint64_t)wishes->renewal };
+		const struct memcached_meta_flags *meta_flags = &command->meta_flags;
+		const uint64_t more[] = { meta_flags->peeks, meta_flags->invalidates,
+					  meta_flags->empties, meta_flags->new_cas,
+					  (uint64_t)meta_flags->renewal };
 
 		FUZZ_CHECK(command->meta.return_count <= MEMCACHED_RETURNS_MAX);
 		digest = add_bytes(digest, more, sizeof(more));

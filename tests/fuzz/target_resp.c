@@ -53,9 +53,9 @@ static void check_command(struct resp_command *command)
 	static struct route_table route;
 	static struct core core;
 	static struct front_host host;
-	struct resp_image image = { .host = &host,
-				    .value = command->words[command->count - 1],
-				    .ttl_ms = 1000 };
+	struct resp_working_copy image = { .host = &host,
+					   .value = command->words[command->count - 1],
+					   .ttl_ms = 1000 };
 	struct resp_action action;
 	struct resp_reply reply;
 	struct resp_word key;

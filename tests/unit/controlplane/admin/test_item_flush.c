@@ -11,7 +11,7 @@
 #define PARTITIONS 64u
 
 struct asked {
-	struct control_caller caller;
+	struct proxy_control_caller caller;
 	uint32_t partition;
 };
 
@@ -26,8 +26,8 @@ static struct stage {
 	struct admin_reply reply;
 } stage;
 
-int control_client_send(struct control_client *client, const struct wire_request_op *op,
-			uint64_t now_ms, const struct control_caller *caller)
+int proxy_control_send(struct proxy_control *client, const struct wire_request_op *op,
+		       uint64_t now_ms, const struct proxy_control_caller *caller)
 {
 	uint32_t partition = wire_partition_of(op->key, op->key_size, PARTITIONS);
 
@@ -80,9 +80,10 @@ static bool poll_at(uint64_t now_ms)
 }
 
 /* Answers all that is open; partitions from 'first_bad' on with 'bad'. */
-static void answer_all(uint32_t first_bad, struct control_answer bad)
+static void answer_all(uint32_t first_bad, struct proxy_control_answer bad)
 {
-	const struct control_answer good = { CORE_ANSWERED, .status = WIRE_OK, .version = 1 };
+	const struct proxy_control_answer good = { PROXY_ANSWERED, .status = WIRE_OK,
+						   .version = 1 };
 	uint32_t count = stage.open_count;
 
 	stage.open_count = 0;
@@ -94,7 +95,7 @@ static void answer_all(uint32_t first_bad, struct control_answer bad)
 	}
 }
 
-static void run(uint32_t first_bad, struct control_answer bad)
+static void run(uint32_t first_bad, struct proxy_control_answer bad)
 {
 	for (uint32_t turn = 0; turn < PARTITIONS && poll_at(turn); turn++) {
 		CU_ASSERT(stage.open_count <= ITEM_FLUSH_OPEN_MAX);
@@ -127,7 +128,7 @@ static void each_partition_is_flushed_once(void)
 		begin();
 		CU_ASSERT(start(rows[i].body));
 		CU_ASSERT(stage.reply.is_deferred);
-		run(PARTITIONS, (struct control_answer){ 0 });
+		run(PARTITIONS, (struct proxy_control_answer){ 0 });
 		for (uint32_t partition = 0; partition < PARTITIONS; partition++)
 			CU_ASSERT_EQUAL(stage.asked_count[partition], 1);
 		CU_ASSERT_EQUAL(stage.ttl_ms, rows[i].ttl_ms);
@@ -159,10 +160,10 @@ static void a_wrong_body_is_refused(void)
 
 static void partitions_that_were_not_flushed_are_told(void)
 {
-	static const struct control_answer bad[] = {
-		{ CORE_ANSWERED, .status = WIRE_UNAVAILABLE },
-		{ CORE_NOT_APPLIED, .status = WIRE_RETRY },
-		{ CORE_UNKNOWN, .status = WIRE_OK },
+	static const struct proxy_control_answer bad[] = {
+		{ PROXY_ANSWERED, .status = WIRE_UNAVAILABLE },
+		{ PROXY_NOT_APPLIED, .status = WIRE_RETRY },
+		{ PROXY_UNKNOWN, .status = WIRE_OK },
 	};
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
@@ -188,7 +189,7 @@ static void time_ends_a_flush(void)
 	CU_ASSERT_EQUAL(stage.open_count, 3);
 	CU_ASSERT(poll_at(ITEM_FLUSH_MS_MAX));
 	CU_ASSERT_EQUAL(stage.finished, 0);
-	answer_all(PARTITIONS, (struct control_answer){ 0 });
+	answer_all(PARTITIONS, (struct proxy_control_answer){ 0 });
 	CU_ASSERT_FALSE(poll_at(ITEM_FLUSH_MS_MAX));
 	CU_ASSERT_EQUAL(stage.finished, 1);
 	CU_ASSERT_PTR_NOT_NULL(strstr(message(), "only 3 of 64"));
@@ -204,7 +205,7 @@ static void the_reply_comes_before_the_connection_is_closed(void)
 	CU_ASSERT(poll_at(ADMIN_TIMEOUT_S * 1000 - 500));
 	CU_ASSERT_EQUAL(stage.finished, 1);
 	CU_ASSERT_EQUAL(stage.reply.status, 503);
-	answer_all(PARTITIONS, (struct control_answer){ 0 });
+	answer_all(PARTITIONS, (struct proxy_control_answer){ 0 });
 	CU_ASSERT_FALSE(poll_at(ADMIN_TIMEOUT_S * 1000));
 	CU_ASSERT_EQUAL(stage.finished, 1);
 	end();
@@ -215,7 +216,7 @@ static void a_node_that_ends_replies(void)
 	begin();
 	CU_ASSERT(start("{}"));
 	CU_ASSERT(poll_at(0));
-	answer_all(0, (struct control_answer){ .outcome = CORE_UNKNOWN });
+	answer_all(0, (struct proxy_control_answer){ .outcome = PROXY_UNKNOWN });
 	item_flushes_destroy(stage.flushes);
 	stage.flushes = NULL;
 	CU_ASSERT_EQUAL(stage.finished, 1);

@@ -242,87 +242,87 @@ static void answers_are_status_codes(void)
 {
 	static const struct {
 		enum wire_opcode opcode;
-		struct control_answer answer;
+		struct proxy_control_answer answer;
 		int status; /* 0 = 200 */
 		const char *etag;
 		const char *outcome;
 		bool is_routine;
 	} rows[] = {
 		{ WIRE_SET,
-		  { CORE_ANSWERED, .status = WIRE_OK, .version = 9 },
+		  { PROXY_ANSWERED, .status = WIRE_OK, .version = 9 },
 		  0,
 		  "\"9\"",
 		  "",
 		  false },
 		{ WIRE_CAS,
-		  { CORE_ANSWERED, .status = WIRE_OK, .version = 9 },
+		  { PROXY_ANSWERED, .status = WIRE_OK, .version = 9 },
 		  0,
 		  "\"9\"",
 		  "",
 		  false },
 		{ WIRE_GET,
-		  { CORE_ANSWERED, .status = WIRE_OK, .version = UINT64_MAX },
+		  { PROXY_ANSWERED, .status = WIRE_OK, .version = UINT64_MAX },
 		  0,
 		  "\"18446744073709551615\"",
 		  "",
 		  false },
 		{ WIRE_DELETE,
-		  { CORE_ANSWERED, .status = WIRE_OK, .version = 9 },
+		  { PROXY_ANSWERED, .status = WIRE_OK, .version = 9 },
 		  204,
 		  "\"9\"",
 		  "",
 		  false },
-		{ WIRE_GET, { CORE_ANSWERED, .status = WIRE_NOT_FOUND }, 404, "", "", true },
-		{ WIRE_CAS, { CORE_ANSWERED, .status = WIRE_NOT_FOUND }, 404, "", "", true },
+		{ WIRE_GET, { PROXY_ANSWERED, .status = WIRE_NOT_FOUND }, 404, "", "", true },
+		{ WIRE_CAS, { PROXY_ANSWERED, .status = WIRE_NOT_FOUND }, 404, "", "", true },
 		{ WIRE_ADD,
-		  { CORE_ANSWERED, .status = WIRE_EXISTS_ALREADY, .version = 3 },
+		  { PROXY_ANSWERED, .status = WIRE_EXISTS_ALREADY, .version = 3 },
 		  409,
 		  "\"3\"",
 		  "",
 		  true },
 		{ WIRE_CAS,
-		  { CORE_ANSWERED, .status = WIRE_VERSION_MISMATCH, .version = 3 },
+		  { PROXY_ANSWERED, .status = WIRE_VERSION_MISMATCH, .version = 3 },
 		  409,
 		  "\"3\"",
 		  "",
 		  true },
-		{ WIRE_SET, { CORE_ANSWERED, .status = WIRE_TOO_LARGE }, 413, "", "", false },
-		{ WIRE_SET, { CORE_ANSWERED, .status = WIRE_NO_SPACE }, 507, "", "", false },
+		{ WIRE_SET, { PROXY_ANSWERED, .status = WIRE_TOO_LARGE }, 413, "", "", false },
+		{ WIRE_SET, { PROXY_ANSWERED, .status = WIRE_NO_SPACE }, 507, "", "", false },
 		{ WIRE_SET,
-		  { CORE_ANSWERED, .status = WIRE_UNAVAILABLE },
+		  { PROXY_ANSWERED, .status = WIRE_UNAVAILABLE },
 		  503,
 		  "",
 		  "not applied",
 		  false },
 		{ WIRE_GET,
-		  { CORE_ANSWERED, .status = WIRE_UNAVAILABLE },
+		  { PROXY_ANSWERED, .status = WIRE_UNAVAILABLE },
 		  503,
 		  "",
 		  "not read",
 		  false },
-		{ WIRE_SET, { CORE_ANSWERED, .status = WIRE_BAD_REQUEST }, 500, "", "", false },
-		{ WIRE_SET, { CORE_ANSWERED, .status = 200 }, 500, "", "", false },
+		{ WIRE_SET, { PROXY_ANSWERED, .status = WIRE_BAD_REQUEST }, 500, "", "", false },
+		{ WIRE_SET, { PROXY_ANSWERED, .status = 200 }, 500, "", "", false },
 		{ WIRE_SET,
-		  { CORE_NOT_APPLIED, .status = WIRE_RETRY },
+		  { PROXY_NOT_APPLIED, .status = WIRE_RETRY },
 		  503,
 		  "",
 		  "not applied",
 		  false },
 		{ WIRE_SET,
-		  { CORE_NOT_APPLIED, .status = WIRE_NOT_OWNER },
+		  { PROXY_NOT_APPLIED, .status = WIRE_NOT_OWNER },
 		  503,
 		  "",
 		  "not applied",
 		  false },
 		{ WIRE_GET,
-		  { CORE_NOT_APPLIED, .status = WIRE_RETRY },
+		  { PROXY_NOT_APPLIED, .status = WIRE_RETRY },
 		  503,
 		  "",
 		  "not read",
 		  false },
-		{ WIRE_SET, { CORE_UNKNOWN, .status = WIRE_RETRY }, 503, "", "unknown", false },
-		{ WIRE_DELETE, { CORE_UNKNOWN, .status = WIRE_RETRY }, 503, "", "unknown", false },
-		{ WIRE_GET, { CORE_UNKNOWN, .status = WIRE_RETRY }, 503, "", "not read", false },
+		{ WIRE_SET, { PROXY_UNKNOWN, .status = WIRE_RETRY }, 503, "", "unknown", false },
+		{ WIRE_DELETE, { PROXY_UNKNOWN, .status = WIRE_RETRY }, 503, "", "unknown", false },
+		{ WIRE_GET, { PROXY_UNKNOWN, .status = WIRE_RETRY }, 503, "", "not read", false },
 	};
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
@@ -343,8 +343,9 @@ static void answers_are_status_codes(void)
 
 static void a_value_is_the_body(void)
 {
-	const struct control_answer answer = { CORE_ANSWERED, .status = WIRE_OK, .version = 5,
-					       .value = (const uint8_t *)"a\0b", .value_size = 3 };
+	const struct proxy_control_answer answer = { PROXY_ANSWERED, .status = WIRE_OK,
+						     .version = 5, .value = (const uint8_t *)"a\0b",
+						     .value_size = 3 };
 	struct exchange e;
 
 	exchange_init(&e, ADMIN_GET, "key");
@@ -358,8 +359,8 @@ static void a_value_is_the_body(void)
 
 static void client_flags_are_a_header(void)
 {
-	const struct control_answer answer = { CORE_ANSWERED, .status = WIRE_OK,
-					       .client_flags = UINT32_MAX };
+	const struct proxy_control_answer answer = { PROXY_ANSWERED, .status = WIRE_OK,
+						     .client_flags = UINT32_MAX };
 	struct exchange e;
 
 	exchange_init(&e, ADMIN_GET, "key");
@@ -370,8 +371,8 @@ static void client_flags_are_a_header(void)
 
 static void a_write_tells_the_version(void)
 {
-	const struct control_answer answer = { CORE_ANSWERED, .status = WIRE_OK,
-					       .version = UINT64_C(1) << 60 };
+	const struct proxy_control_answer answer = { PROXY_ANSWERED, .status = WIRE_OK,
+						     .version = UINT64_C(1) << 60 };
 	struct exchange e;
 
 	exchange_init(&e, ADMIN_PUT, "key");

@@ -2,7 +2,7 @@
 /* Long datagrams between two nodes and to clients: cut, gathered, lost, sealed, and beside a node that takes none. */
 #include <stdlib.h>
 
-#include "dataplane/own_client/core_client.h"
+#include "dataplane/proxy/proxy.h"
 #include "dataplane/net/packet_build.h"
 #include "storage/large_value.h"
 #include "tests/unit/unit.h"
@@ -24,13 +24,13 @@ enum form {
 
 static struct unit_cluster cluster;
 static struct story {
-	struct control_client *client;
+	struct proxy_control *client;
 	uint64_t now_ms;
 	uint64_t random;          /* 0 = the network has no faults */
 	uint32_t replies_to_lose; /* frames of the owner */
 	size_t frame_size_max;
 	uint32_t answers;
-	struct control_answer answer;
+	struct proxy_control_answer answer;
 	uint8_t got[SIZE_MAX_TRIED];
 	uint8_t value[SIZE_MAX_TRIED];
 } story;
@@ -64,12 +64,12 @@ static void begin(unsigned form)
 	}
 	unit_cluster_agree(&cluster, 0, OWNER, 1);
 	unit_cluster_introduce(&cluster);
-	CU_ASSERT_EQUAL_FATAL(control_client_create(&story.client, cluster.nodes[ENTRY].shared), 0);
+	CU_ASSERT_EQUAL_FATAL(proxy_control_create(&story.client, cluster.nodes[ENTRY].shared), 0);
 }
 
 static void end(void)
 {
-	control_client_destroy(story.client);
+	proxy_control_destroy(story.client);
 	unit_cluster_destroy(&cluster);
 	CU_ASSERT_EQUAL(rte_mempool_in_use_count(rte_mempool_lookup("unit_node")), 0);
 	CU_ASSERT_EQUAL(rte_mempool_in_use_count(rte_mempool_lookup("unit_node_long")), 0);
@@ -80,7 +80,7 @@ static uint64_t counter(uint32_t node, const char *name)
 	return unit_node_counter(&cluster.nodes[node], name);
 }
 
-static void take_answer(void *context, const struct control_answer *answer)
+static void take_answer(void *context, const struct proxy_control_answer *answer)
 {
 	(void)context;
 	story.answers++;
@@ -92,16 +92,17 @@ static void take_answer(void *context, const struct control_answer *answer)
 static enum wire_status ask(struct wire_request_op op)
 {
 	story.answers = 0;
-	CU_ASSERT_EQUAL_FATAL(control_client_send(story.client, &op, story.now_ms,
-						  &(struct control_caller){ .done = take_answer }),
-			      0);
-	while (control_client_poll(story.client, ++story.now_ms)) {
+	CU_ASSERT_EQUAL_FATAL(
+		proxy_control_send(story.client, &op, story.now_ms,
+				   &(struct proxy_control_caller){ .done = take_answer }),
+		0);
+	while (proxy_control_poll(story.client, ++story.now_ms)) {
 		unit_cluster_advance(&cluster, 1);
 		unit_node_turn(&cluster.nodes[OWNER]);
 		unit_node_turn(&cluster.nodes[ENTRY]);
 		unit_cluster_pump(&cluster);
 	}
-	CU_ASSERT(story.answers == 1 && story.answer.outcome == CORE_ANSWERED);
+	CU_ASSERT(story.answers == 1 && story.answer.outcome == PROXY_ANSWERED);
 	return (enum wire_status)story.answer.status;
 }
 

@@ -12,7 +12,7 @@
 #include "controlplane/config/users_file.h"
 #include "dataplane/front/front.h"
 #include "dataplane/memcached/memcached_session.h"
-#include "dataplane/own_client/core_client_parcel.h"
+#include "dataplane/proxy/proxy_datagram.h"
 #include "dataplane/resp/resp_state.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/core/request_local.h"
@@ -58,7 +58,7 @@ static inline void answer(void *context, struct rte_mbuf *mbuf)
 {
 	struct story *story = context;
 
-	core_client_answer(story->host.client, mbuf);
+	proxy_answer(story->host.proxy, mbuf);
 }
 
 static inline void send_with_room(void *context, struct rte_mbuf *mbuf, uint32_t dispatcher)
@@ -67,7 +67,7 @@ static inline void send_with_room(void *context, struct rte_mbuf *mbuf, uint32_t
 	struct story *story = core->guest.context;
 
 	unit_node_make_tx_room(&story->cluster.nodes[0], core);
-	core_client_world_of(core).send(core, mbuf, dispatcher);
+	proxy_world_of(core).send(core, mbuf, dispatcher);
 }
 
 /* With 'has_segments', the nodes exchange long datagrams. */
@@ -98,7 +98,7 @@ static inline struct story *begin_sized(const struct front_dialect *dialect, uin
 					   .line_size_max = MEMCACHED_LINE_SIZE_MAX,
 					   .large_size_max = HEARD_SIZE };
 	CU_ASSERT_EQUAL_FATAL(front_host_init(&story->host, 7), 0);
-	story->host.client->world.send = send_with_room;
+	story->host.proxy->world.send = send_with_room;
 	core->guest = (struct core_guest){ .answer = answer, .context = story };
 	front_session_init(&story->front, &story->host, dialect);
 	story->output.bytes = story->bytes;
@@ -122,7 +122,7 @@ static inline void end(struct story *story)
 	CU_ASSERT_EQUAL(story->host.pools.waiter_count + story->host.pools.memory.unfinished_size,
 			0);
 	CU_ASSERT_EQUAL(story->host.waiting_count, 0);
-	CU_ASSERT_EQUAL(story->host.free_count, FRONT_ENTRIES_MAX);
+	CU_ASSERT_EQUAL(story->host.free_count, FRONT_SLOTS_MAX);
 	CU_ASSERT_EQUAL(mbufs_left(), story->mbufs_before);
 	front_host_fini(&story->host);
 	resp_node_destroy(story->node.states[DIALECT_RESP]);
@@ -231,7 +231,7 @@ static inline void pass_ms(struct story *story, uint32_t ms)
 	}
 }
 
-/* Another client repeats 'command' until the story's own client has all its replies. Both must finish while the clock stands still. */
+/* Another client repeats 'command' until the story's proxy has all its replies. Both must finish while the clock stands still. */
 static inline void run_beside(struct story *story, const char *command)
 {
 	static uint8_t bytes[OUTPUT_SIZE];

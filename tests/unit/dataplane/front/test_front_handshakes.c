@@ -40,7 +40,7 @@ static void end(struct stage *stage)
 
 static SSL *connect_client(struct stage *stage)
 {
-	struct front_arrival *arrival = calloc(1, sizeof(*arrival));
+	struct front_incoming *arrival = calloc(1, sizeof(*arrival));
 	int fds[2];
 
 	CU_ASSERT_FATAL(arrival && socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds) == 0);
@@ -77,7 +77,7 @@ static void finish(SSL *client)
 static void expect_arrival(const struct stage *stage, const char *outcome)
 {
 	struct epoll_event event;
-	struct front_arrival *arrival;
+	struct front_incoming *arrival;
 
 	CU_ASSERT_EQUAL_FATAL(epoll_wait(stage->epoll, &event, 1, PATIENCE_MS), 1);
 	arrival = (void *)(uintptr_t)event.data.u64;
@@ -85,7 +85,7 @@ static void expect_arrival(const struct stage *stage, const char *outcome)
 				      : arrival->failure ? arrival->failure
 							 : "left",
 				      outcome));
-	front_arrival_destroy(arrival);
+	front_incoming_destroy(arrival);
 }
 
 static void a_handshake_has_a_deadline(void)

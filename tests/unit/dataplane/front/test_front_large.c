@@ -2,7 +2,7 @@
 /* Large values in both dialects: they travel together, within windows, and not at all if this node has them. */
 #include "dataplane/front/front_host.h"
 
-#include "dataplane/own_client/core_client.h"
+#include "dataplane/proxy/proxy.h"
 #include "dataplane/replication/copy_core.h"
 #include "dataplane/resp/resp_session.h"
 #include "storage/shard_state.h"
@@ -299,7 +299,7 @@ static void a_backup_takes_the_bytes_from_its_own_memory(void)
 
 static void only_the_outlined_version_of_a_copy_is_near(void)
 {
-	static struct near_value near;
+	static struct proxy_local_value near;
 	struct story *story = begin(&resp_dialect);
 	const struct core *core = story->host.core;
 	const char *key = key_of(0, 0);
@@ -309,11 +309,11 @@ static void only_the_outlined_version_of_a_copy_is_near(void)
 	add_sets(story, 0, 1, outline.size);
 	finish(story);
 	outline.version = partition_version(shard_partition(core->shard, 0)) + 1;
-	CU_ASSERT_FALSE(near_value_find(core, (const uint8_t *)key, size, &outline, &near));
+	CU_ASSERT_FALSE(proxy_local_value_find(core, (const uint8_t *)key, size, &outline, &near));
 	outline.version--;
-	CU_ASSERT(near_value_find(core, (const uint8_t *)key, size, &outline, &near));
+	CU_ASSERT(proxy_local_value_find(core, (const uint8_t *)key, size, &outline, &near));
 	unit_cluster_agree(&story->cluster, 0, 1, 3);
-	CU_ASSERT_FALSE(near_value_find(core, (const uint8_t *)key, size, &outline, &near));
+	CU_ASSERT_FALSE(proxy_local_value_find(core, (const uint8_t *)key, size, &outline, &near));
 	end(story);
 }
 
@@ -363,7 +363,7 @@ static void a_refused_value_asks_with_one_part(void)
 	unit_node_set_access(&story->cluster.nodes[1], 1, ROUTE_REFUSED);
 	add_sets(story, 1, 1, 1000000);
 	make_trips(story, 500);
-	CU_ASSERT(count_at(story, 1, COUNT_STATUS_RETRY) < CORE_TRANSFER_PARTS_MAX + 35);
+	CU_ASSERT(count_at(story, 1, COUNT_STATUS_RETRY) < PROXY_TRANSFER_PARTS_MAX + 35);
 	unit_node_set_access(&story->cluster.nodes[1], 1, ROUTE_BY_OWNER);
 	CU_ASSERT(finish(story) < 40);
 	end(story);
@@ -564,7 +564,7 @@ static void a_limited_wait_allows_for_an_owner_that_is_slow_now(void)
 {
 	FOR_EACH_DIALECT()
 	{
-		CU_ASSERT_EQUAL_FATAL(core_client_limit_wait(story->host.client, 250), 0);
+		CU_ASSERT_EQUAL_FATAL(proxy_limit_wait(story->host.proxy, 250), 0);
 		store_after_ms(story, 100);
 		store_after_ms(story, 320);
 		make_trips(story, 6500);
@@ -584,16 +584,16 @@ static void an_upload_outlasts_losses_while_its_owner_answers_others(void)
 {
 	FOR_EACH_DIALECT()
 	{
-		struct core_client *client = story->host.client;
+		struct proxy *client = story->host.proxy;
 
-		CU_ASSERT_EQUAL_FATAL(core_client_limit_wait(client, 250), 0);
+		CU_ASSERT_EQUAL_FATAL(proxy_limit_wait(client, 250), 0);
 		deaf_node = 1;
 		add_sets(story, 1, 1, 500000);
 		for (uint32_t tenth = 0; tenth < 14; tenth++) {
-			const uint64_t now_ms = core_client_now_ms(client);
+			const uint64_t now_ms = proxy_now_ms(client);
 
 			for (uint32_t i = 0; i < RTE_DIM(client->windows); i++)
-				core_window_note_answer(&client->windows[i], 0, now_ms, now_ms);
+				proxy_window_note_answer(&client->windows[i], 0, now_ms, now_ms);
 			if (tenth == 10)
 				deaf_node = UNIT_CLUSTER_NODES_MAX;
 			make_trips(story, 100);
@@ -607,11 +607,11 @@ static void a_slow_owner_is_asked_again_for_what_did_not_fit(void)
 {
 	FOR_EACH_DIALECT()
 	{
-		CU_ASSERT_EQUAL_FATAL(core_client_limit_wait(story->host.client, 250), 0);
+		CU_ASSERT_EQUAL_FATAL(proxy_limit_wait(story->host.proxy, 250), 0);
 		store_after_ms(story, 100);
 		add_sets(story, 1, 4, 5000);
 		finish(story);
-		story->host.client->value_size = story->host.client->value_room = 10;
+		story->host.proxy->value_size = story->host.proxy->value_room = 10;
 		deaf_node = 1;
 		add_reads(story, "get", 4, 5000);
 		make_trips(story, 300);
@@ -687,7 +687,7 @@ static void hundreds_of_writes_for_a_silent_backup_let_others_pass(void)
 		const uint64_t version = partition_version(shard_partition(owner->shard, 4));
 		const uint32_t count = size == 4000 ? 400 : 30;
 
-		story->host.client->port_room = CORE_WINDOW_SIZE_MIN;
+		story->host.proxy->port_room = PROXY_WINDOW_SIZE_MIN;
 		add_backup(story, 2);
 		deaf_node = 2;
 		add_sets(story, 1, count, size);
@@ -726,14 +726,14 @@ static bool has_backup(const struct story *story, uint32_t size)
 		partition_version(shard_partition(shard_at(story, 2), 0)), .size = size
 	};
 	const char *key = key_of(0, 0);
-	struct near_value near;
+	struct proxy_local_value near;
 
 	wanted.size = 0;
 	add_value(&wanted, size, size);
-	if (!near_value_find(story->cluster.nodes[2].cores[0], (const uint8_t *)key,
-			     (uint32_t)strlen(key), &outline, &near))
+	if (!proxy_local_value_find(story->cluster.nodes[2].cores[0], (const uint8_t *)key,
+				    (uint32_t)strlen(key), &outline, &near))
 		return false;
-	near_value_copy(&near, 0, (uint8_t *)found.bytes);
+	proxy_local_value_copy(&near, 0, (uint8_t *)found.bytes);
 	return memcmp(found.bytes, wanted.bytes, size) == 0;
 }
 

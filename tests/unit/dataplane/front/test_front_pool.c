@@ -20,7 +20,7 @@ static uint32_t client_count;
 static void send_by_front(void *context, struct rte_mbuf *mbuf, uint32_t dispatcher)
 {
 	unit_node_make_tx_room(&story->cluster.nodes[0], context);
-	core_client_world_of(context).send(context, mbuf, dispatcher);
+	proxy_world_of(context).send(context, mbuf, dispatcher);
 }
 
 /* Node 0 owns the key "own". With two nodes, node 1 owns "k". Both keys have a large value. */
@@ -41,7 +41,7 @@ static void open_front(uint32_t node_count)
 						    .spares_kernel = true };
 	CU_ASSERT_EQUAL_FATAL(front_create(&story->node, story->host.core), 0);
 	front = story->node.fronts[1];
-	front->host.client->world.send = send_by_front;
+	front->host.proxy->world.send = send_by_front;
 	front->core->guest.wait = NULL; /* each turn fetches its own events */
 	client_count = 0;
 }
@@ -67,7 +67,7 @@ static void close_front(void)
 	take_turns(1000);
 	CU_ASSERT_EQUAL(front->connection_count + front->held_size + front->host.large_size, 0);
 	CU_ASSERT_EQUAL(front->host.pools.waiter_count + front->host.pools.promised, 0);
-	CU_ASSERT_EQUAL(front->host.client->used_count, 0);
+	CU_ASSERT_EQUAL(front->host.proxy->used_count, 0);
 	front_destroy(front);
 	end(story);
 }
@@ -158,8 +158,8 @@ static void answers_that_wait_leave_their_parcels_and_stay_the_same(void)
 	client = connect_saying(&resp_dialect, "GET k\nGET a\nGET none\nGET a\n", 1);
 	crowd(&resp_dialect, 350, text("GET k\nSET b %01000d\n", 2), 5);
 	take_turns(20);
-	CU_ASSERT_FALSE(core_client_is_crowded(front->host.client));
-	CU_ASSERT(core_client_aside_size(front->host.client) > 0);
+	CU_ASSERT_FALSE(proxy_is_crowded(front->host.proxy));
+	CU_ASSERT(proxy_aside_size(front->host.proxy) > 0);
 	CU_ASSERT_TRUE(hears(client, "", "07\r\n$1\r\n1\r\n$-1\r\n$1\r\n1\r\n", 50));
 	close_front();
 }
@@ -319,7 +319,7 @@ static void scripts_of_a_client_that_has_left_do_not_run(void)
 
 	open_front(1);
 	crowd(&resp_dialect, 20, LOOP "1 x\n", 1000);
-	CU_ASSERT(front->host.free_count < FRONT_ENTRIES_MAX - 100);
+	CU_ASSERT(front->host.free_count < FRONT_SLOTS_MAX - 100);
 	while (front->open.oldest)
 		front_connection_lose(front, front->open.oldest);
 	before = script_count();
@@ -407,9 +407,9 @@ static void long_pipelines_that_wait_leave_entries_to_others(void)
 {
 	open_front(2);
 	story->cluster.decide = silence_node_1;
-	crowd(&resp_dialect, 100, "GETDEL k\n", FRONT_SESSION_ENTRIES_MAX);
+	crowd(&resp_dialect, 100, "GETDEL k\n", FRONT_SESSION_SLOTS_MAX);
 	take_turns(20);
-	CU_ASSERT(front->host.free_count <= FRONT_ENTRIES_RESERVE);
+	CU_ASSERT(front->host.free_count <= FRONT_SLOTS_RESERVE);
 	CU_ASSERT_TRUE(is_served("EXISTS own\n", ":1\r\n", 20));
 	close_front();
 }
@@ -429,23 +429,23 @@ static void without_stages_long_values_leave_room_for_shorter_ones(void)
 
 static void a_value_fits_beside_the_appends_that_wait_for_it(void)
 {
-	struct front_wish wish = { .size = LARGE };
+	struct front_allocation allocation = { .size = LARGE };
 	struct front_host *host;
 
 	open_front(1);
 	host = &front->host;
 	host->pools.memory.has_stages = false;
-	host->large_size = front_room_limit(host, FRONT_STAGE_COMMAND) - LARGE / 2;
-	CU_ASSERT_EQUAL(front_room_ask_for_value(host, FRONT_NO_PLACE, &wish), FRONT_WAIT);
+	host->large_size = front_memory_limit(host, FRONT_STAGE_COMMAND) - LARGE / 2;
+	CU_ASSERT_EQUAL(front_memory_ask_for_value(host, FRONT_NO_WAKER, &allocation), FRONT_WAIT);
 	host->added_size = host->large_size;
-	CU_ASSERT_EQUAL(front_room_ask_for_value(host, FRONT_NO_PLACE, &wish), FRONT_GO);
+	CU_ASSERT_EQUAL(front_memory_ask_for_value(host, FRONT_NO_WAKER, &allocation), FRONT_GO);
 	host->added_size = host->large_size = 0;
 	close_front();
 }
 
 static bool runs_for(struct front_session *session, uint64_t ns)
 {
-	if (!front_time_ask(session, FRONT_NO_PLACE))
+	if (!front_time_ask(session, FRONT_NO_WAKER))
 		return false;
 	front_time_count(session, ns);
 	return true;

@@ -381,16 +381,16 @@ static void a_place_takes_it_back(void)
 	static const char input[] = "get a b\r\n";
 	struct memcached_command command;
 	struct memcached_parser parser;
-	struct memcached_place before;
+	struct memcached_position before;
 	size_t taken;
 
 	memcached_parser_init(&parser, MEMCACHED_LINE_SIZE_MAX, VALUE_SIZE_MAX);
 	for (uint32_t i = 0; i < 3; i++) {
-		before = parser.place;
+		before = parser.position;
 		taken = memcached_parse(&parser, (const uint8_t *)input, 9, &command);
 		CU_ASSERT_EQUAL(taken, 6);
 		CU_ASSERT_EQUAL(command.key[0], 'a');
-		parser.place = before;
+		parser.position = before;
 	}
 }
 

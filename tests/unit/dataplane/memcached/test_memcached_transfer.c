@@ -276,7 +276,7 @@ static void a_partition_moves_while_a_value_comes(void)
 	for (uint32_t i = 0; i < 3; i++)
 		turn(story);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(story->front.first);
-	CU_ASSERT(memcached_entry_of(story->front.first)->transfer->value.parts.machine.done - 1 <
+	CU_ASSERT(memcached_slot_of(story->front.first)->transfer->value.parts.machine.done - 1 <
 		  LARGE - 1);
 	move(story, 2, 0, 1, 3);
 	expect_text(story, &talk->expected);

@@ -130,7 +130,7 @@ static inline void interfere(struct story *story, const char *input)
 	for (uint32_t i = 0; i < 10; i++) {
 		front_session_run(&other.front, (const uint8_t *)input, strlen(input), &done,
 				  &output);
-		core_client_send(story->host.client, CORE_CLIENT_ALL);
+		proxy_send(story->host.proxy, PROXY_ALL);
 		unit_node_receive(&story->cluster.nodes[0], 0, NULL, NULL, 0);
 		unit_cluster_pump(&story->cluster);
 	}

@@ -280,7 +280,7 @@ static void check_rivals(struct story *story, const char *input, size_t expected
 
 	for (struct rival *rival = rivals; rival < rivals + RIVAL_COUNT; rival++)
 		front_session_init(&rival->session.front, &story->host, &resp_dialect);
-	for (uint32_t i = 0; i < CORE_CLIENT_DEADLINE_MS && finished < RIVAL_COUNT; i++) {
+	for (uint32_t i = 0; i < PROXY_DEADLINE_MS && finished < RIVAL_COUNT; i++) {
 		finished = 0;
 		for (struct rival *rival = rivals; rival < rivals + RIVAL_COUNT; rival++) {
 			struct front_output output = { .bytes = bytes, .size = sizeof(bytes) };
@@ -516,7 +516,7 @@ static void by_connection_a_step_holds_up_later_commands(void)
 	struct story *story = begin(3, 1);
 	char key[16];
 
-	story->front.line_mask = 0;
+	story->front.key_queue_mask = 0;
 	key_in(wire_partition_of("k", 1, UNIT_CLUSTER_PARTITIONS) == 2 ? 5 : 2, key);
 	story->cluster.decide = silence_node_1;
 	give_text(story, "GETSET k v\nGETSET %s v\nDEL %s k %s\n", key, key, key);
@@ -534,7 +534,7 @@ static void a_write_without_an_answer_is_not_repeated(void)
 	give_text(story, "MULTI\nINCR k\nINCR k\nEXEC\n");
 	turn(story);
 	story->cluster.decide = silence_node_1;
-	pass_ms(story, CORE_CLIENT_SILENCE_MS + 100);
+	pass_ms(story, PROXY_SILENCE_MS + 100);
 	story->cluster.decide = NULL;
 	pass_ms(story, 500);
 	check(story, "", "+OK +QUEUED +QUEUED -ERR may be done or not~");

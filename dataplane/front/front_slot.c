@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The key queues of reply slots. Keys are told apart by 32 bits of their hash: two that share them only wait for each other without need. */
+#include "dataplane/front/front_host.h"
+
+#include "dataplane/wire/wire_opcode.h"
+
+/* Returns the link to the youngest reply slot of the key queue, or the empty link at which a new key queue is added. */
+static inline struct front_slot **find_key_queue(const struct front_session *session, uint32_t hash)
+{
+	uint64_t mixed = ((uintptr_t)session + (hash & session->key_queue_mask)) *
+			 UINT64_C(0x9e3779b97f4a7c15);
+	struct front_slot **link = &session->host->key_queues[mixed >> (64 - FRONT_KEY_QUEUE_BITS)];
+
+	while (*link && ((((*link)->hash ^ hash) & session->key_queue_mask) != 0 ||
+			 (*link)->request.caller != session))
+		link = &(*link)->next_key_queue;
+	return link;
+}
+
+/* Whether the reply slot was asked behind older ones that are not finished. */
+static inline bool is_following(const struct front_slot *slot)
+{
+	return (slot->request.marks & PROXY_MARK_FOLLOWS) && slot->older;
+}
+
+/* Whether a reply slot behind 'older' may go on by itself. */
+static inline bool may_go(const struct front_slot *older, uint8_t use, uint32_t hash)
+{
+	if (likely(!older))
+		return true;
+	if (older->is_waiting || use == FRONT_USE_WRITE)
+		return false;
+	if (use == FRONT_USE_QUEUED)
+		return older->use == use && older->hash == hash;
+	return (older->use == use ||
+		(use == FRONT_USE_WRITE_MORE && older->use == FRONT_USE_WRITE)) &&
+	       !is_following(older);
+}
+
+/* Asks the reply slot behind all older ones of its key queue, if they are in one datagram that has not left. 'op' is as for proxy_follow(). */
+static bool follow(const struct front_slot *older, struct front_slot *slot, uint32_t hash,
+		   const struct wire_request_op *op)
+{
+	const struct front_session *session = slot->request.caller;
+
+	for (const struct front_slot *other = older; other; other = other->older) {
+		if (other->is_waiting || other->is_large || other->use == FRONT_USE_QUEUED ||
+		    other->request.datagram != older->request.datagram ||
+		    other->use == FRONT_USE_WRITE_MORE)
+			return false;
+		if (is_following(other))
+			break;
+	}
+	return proxy_follow(session->host->proxy,
+			    (struct proxy_lead){ &older->request, older->hash, hash },
+			    &slot->request, op);
+}
+
+static void begin_waiting(struct front_session *session, struct front_slot *slot)
+{
+	slot->is_waiting = true;
+	session->waiting_count++;
+	session->host->waiting_count++;
+}
+
+static inline void join_key_queue(struct front_slot **link, struct front_slot *slot, uint32_t hash,
+				  uint8_t use)
+{
+	struct front_slot *older = *link;
+
+	slot->hash = hash;
+	slot->use = use;
+	slot->older = older;
+	slot->younger = NULL;
+	slot->next_key_queue = older ? older->next_key_queue : NULL;
+	if (older)
+		older->younger = slot;
+	*link = slot;
+}
+
+/* Removes the last slot, which was never asked. Returns 'result'. */
+static enum front_asked take_back(struct front_session *session, enum front_asked result)
+{
+	struct front_slot *slot = session->last;
+	struct front_slot **link = &session->first;
+
+	for (session->last = NULL; *link != slot; link = &(*link)->next)
+		session->last = *link;
+	*link = NULL;
+	session->slot_count--;
+	slot->next = session->host->free;
+	session->host->free = slot;
+	session->host->free_count++;
+	return result;
+}
+
+enum front_asked front_slot_ask(struct front_session *session, const struct wire_request_op *op,
+				uint32_t permits)
+{
+	struct front_host *host = session->host;
+	struct front_slot *slot = session->last;
+	uint8_t use = wire_opcode_rule(op->opcode)->is_write ? FRONT_USE_WRITE : FRONT_USE_READ;
+	uint32_t hash = core_key_hash(host->core->shared, op->key, op->key_size);
+	struct front_slot **link = find_key_queue(session, hash);
+	const struct front_slot *older = *link;
+
+	if (older && (permits & FRONT_SAME_COMMAND) && use == FRONT_USE_WRITE &&
+	    session->key_queue_mask == 0)
+		use = FRONT_USE_WRITE_MORE;
+	if (!older || may_go(older, use, hash)) {
+		if (unlikely(!proxy_ask(host->proxy, hash, &slot->request, op)))
+			return take_back(session, FRONT_NOT_NOW);
+		session->open_count++;
+	} else if (follow(older, slot, hash, op)) {
+		session->open_count++;
+	} else if ((permits & FRONT_MAY_QUEUE) && older->is_waiting && older->use != use &&
+		   older->hash == hash) {
+		return take_back(session, FRONT_TO_QUEUE);
+	} else {
+		if (session->waiting_count >= FRONT_SESSION_WAITING_MAX ||
+		    host->waiting_count >= FRONT_WAITING_MAX ||
+		    !proxy_keep(host->proxy, &slot->request, op))
+			return take_back(session, FRONT_NOT_NOW);
+		begin_waiting(session, slot);
+	}
+	join_key_queue(link, slot, hash, use);
+	return FRONT_ASKED;
+}
+
+bool front_slot_is_key_queue_empty(const struct front_session *session, const uint8_t *key,
+				   uint32_t key_size)
+{
+	return !*find_key_queue(session, core_key_hash(session->host->core->shared, key, key_size));
+}
+
+void front_slot_queue(struct front_session *session, const uint8_t *key, uint32_t key_size)
+{
+	struct front_slot *slot = session->last;
+	uint32_t hash = core_key_hash(session->host->core->shared, key, key_size);
+
+	join_key_queue(find_key_queue(session, hash), slot, hash, FRONT_USE_QUEUED);
+	slot->is_waiting = !may_go(slot->older, slot->use, hash);
+	if (!slot->is_waiting && session->dialect->begin)
+		session->dialect->begin(slot);
+}
+
+static __rte_noinline void let_go(struct front_session *session, struct front_slot *slot)
+{
+	for (; slot && slot->is_waiting; slot = slot->younger) {
+		const bool goes = may_go(slot->older, slot->use, slot->hash);
+
+		if (slot->use == FRONT_USE_QUEUED) {
+			if (!goes)
+				return;
+			slot->is_waiting = false;
+			session->dialect->begin(slot);
+			continue;
+		}
+		if (goes)
+			proxy_ask_kept(session->host->proxy, &slot->request);
+		else if (!follow(slot->older, slot, slot->hash, NULL))
+			return;
+		slot->is_waiting = false;
+		session->waiting_count--;
+		session->host->waiting_count--;
+		session->open_count++;
+	}
+}
+
+void front_slot_put_back(struct proxy_request *request)
+{
+	struct front_slot *slot = (struct front_slot *)request;
+	struct front_session *session = request->caller;
+
+	begin_waiting(session, slot);
+	let_go(session, slot);
+	front_session_answered(session);
+}
+
+void front_slot_leave_key_queue(struct front_slot *slot)
+{
+	struct front_session *session = slot->request.caller;
+	struct front_slot *older = slot->older;
+
+	if (slot->use == FRONT_USE_NONE)
+		return;
+	slot->use = FRONT_USE_NONE;
+	if (unlikely(older)) {
+		older->younger = slot->younger;
+		older->next_key_queue = slot->next_key_queue;
+	}
+	if (likely(!slot->younger)) {
+		*find_key_queue(session, slot->hash) = older ? older : slot->next_key_queue;
+		return;
+	}
+	slot->younger->older = older;
+	if (slot->younger->is_waiting)
+		let_go(session, slot->younger);
+}
+
+void front_slots_set_aside(struct front_session *session)
+{
+	for (struct front_slot *slot = session->first; slot;) {
+		struct proxy_request *requests[PROXY_DATAGRAM_OPERATIONS_MAX];
+		uint32_t count = 0;
+
+		for (; slot && count < RTE_DIM(requests); slot = slot->next) {
+			if (!slot->is_waiting && proxy_request_ties_datagram(&slot->request))
+				requests[count++] = &slot->request;
+		}
+		if (count > 0)
+			proxy_set_aside(session->host->proxy, requests, count);
+		for (uint32_t i = 0; i < count && session->dialect->moved; i++)
+			session->dialect->moved((struct front_slot *)requests[i]);
+	}
+}
+
+void front_slots_abandon(struct front_session *session)
+{
+	front_waiter_cancel(session->host, &session->waiter);
+	for (struct front_slot *slot = session->first; slot; slot = slot->next)
+		slot->is_waiting = false;
+	session->host->waiting_count -= session->waiting_count;
+	session->waiting_count = 0;
+}

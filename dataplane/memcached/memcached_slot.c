@@ -1,0 +1,749 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* From the answers of operations to replies, in the order of the commands. */
+#include "dataplane/memcached/memcached_slot.h"
+
+#include <assert.h>
+#include <rte_branch_prediction.h>
+#include <stdio.h>
+
+#include "dataplane/memcached/memcached_binary_reply.h"
+#include "dataplane/memcached/memcached_number.h"
+#include "dataplane/memcached/memcached_stats.h"
+#include "dataplane/memcached/memcached_transfer.h"
+
+/* ---- the list ---- */
+
+/* The argument of stats goes where meta commands have their opaque. */
+static void keep_argument(struct memcached_slot *slot, const struct memcached_command *command)
+{
+	snprintf((char *)slot->form.meta.opaque, MEMCACHED_OPAQUE_MAX, "%s", command->text);
+}
+
+struct memcached_slot *memcached_slot_add(struct memcached_session *session,
+					  enum memcached_slot_kind kind,
+					  const struct memcached_command *command)
+{
+	struct memcached_slot *slot = memcached_slot_of(front_slot_add(&session->front));
+
+	slot->text = command->text;
+	slot->kind = (uint8_t)kind;
+	slot->refusal = MEMCACHED_DONE;
+	slot->refusal_kind = command->refusal_kind;
+	slot->is_over = false;
+	slot->removes_after = false;
+	slot->value_size = command->value_size;
+	slot->transfer = NULL;
+	slot->ends_line = command->ends_line;
+	slot->breaks_reply = command->breaks_reply;
+	memcached_form_fill(&slot->form, command);
+	if (command->is_meta) {
+		slot->creates = command->creates;
+		slot->cas = command->cas;
+	} else if (unlikely(kind == SLOT_STATS)) {
+		keep_argument(slot, command);
+	}
+	return slot;
+}
+
+static bool has_operation(const struct memcached_slot *slot)
+{
+	return slot->kind < SLOT_RESULT;
+}
+
+static void remove_first(struct front_session *front)
+{
+	if (unlikely(front->first->is_large))
+		memcached_transfer_end(memcached_slot_of(front->first)->transfer);
+	front_slot_remove_first(front);
+}
+
+void memcached_slots_forget(struct front_session *front)
+{
+	front_slots_abandon(front);
+	while (front->first)
+		remove_first(front);
+}
+
+/* ---- answers ---- */
+
+/* Of an item that expires at once another operation tells what became of it. */
+static enum memcached_result result_of_expired(const struct memcached_form *form,
+					       enum memcached_result result)
+{
+	bool needs_none =
+		form->verb == MEMCACHED_ADD || (form->verb == MEMCACHED_SET && !form->has_cas);
+
+	if (form->verb == MEMCACHED_ADD && result == MEMCACHED_DONE)
+		return MEMCACHED_PRESENT;
+	return needs_none && result == MEMCACHED_ABSENT ? MEMCACHED_DONE : result;
+}
+
+/* The binary protocol's touch is a gat that leaves the value out. */
+static bool is_read(const struct memcached_slot *slot)
+{
+	return slot->form.verb == MEMCACHED_GET || slot->form.verb == MEMCACHED_DEBUG ||
+	       (slot->form.verb == MEMCACHED_TOUCH && slot->form.is_binary);
+}
+
+/* A read that had to be repeated in a datagram of its own has found its item. */
+static enum memcached_result result_of_failure(const struct proxy_request *request)
+{
+	if (request->outcome == PROXY_UNKNOWN)
+		return MEMCACHED_UNKNOWN;
+	return request->is_alone && request->reply.status == PROXY_STATUS_IN_PARTS
+		       ? MEMCACHED_BUSY
+		       : MEMCACHED_NOT_YET;
+}
+
+static enum memcached_result result_of(const struct memcached_slot *slot)
+{
+	const struct proxy_request *request = &slot->front.request;
+	enum memcached_result result;
+
+	if (unlikely(slot->refusal != MEMCACHED_DONE) || !has_operation(slot))
+		return (enum memcached_result)slot->refusal;
+	if (unlikely(slot->front.is_large) && is_read(slot))
+		return slot->form.verb == MEMCACHED_TOUCH && request->reply.status == WIRE_NO_SPACE
+			       ? MEMCACHED_NO_MEMORY
+			       : MEMCACHED_DONE;
+	if (unlikely(request->outcome != PROXY_ANSWERED))
+		return result_of_failure(request);
+	result = memcached_result_of_status(request->reply.status);
+	/* the value came all the same */
+	if (unlikely(result == MEMCACHED_NO_MEMORY) && slot->form.verb == MEMCACHED_GET)
+		return MEMCACHED_DONE;
+	return unlikely(slot->is_over) ? result_of_expired(&slot->form, result) : result;
+}
+
+/* What a cache says when the key's owner does not answer. A delete keeps its error: if the owner is only cut off, the item may come back. */
+static enum memcached_result result_in_cache(const struct memcached_slot *slot,
+					     enum memcached_result result)
+{
+	if (slot->form.verb == MEMCACHED_GET || slot->form.verb == MEMCACHED_DEBUG)
+		return MEMCACHED_ABSENT;
+	if (result == MEMCACHED_UNKNOWN || slot->is_over)
+		return result;
+	switch (slot->form.verb) {
+	case MEMCACHED_TOUCH:
+	case MEMCACHED_COUNT:
+		return MEMCACHED_ABSENT;
+	case MEMCACHED_SET:
+		/* memcached never says NOT_STORED to cas */
+		return slot->form.has_cas ? MEMCACHED_ABSENT : MEMCACHED_NOT_STORED;
+	case MEMCACHED_ADD:
+	case MEMCACHED_REPLACE:
+	case MEMCACHED_APPEND:
+	case MEMCACHED_PREPEND:
+		return MEMCACHED_NOT_STORED;
+	default:
+		return result;
+	}
+}
+
+/* Whether the owner has refused the reply slot's write, and its key is to be deleted next. */
+static bool is_to_remove(struct memcached_slot *slot)
+{
+	const struct proxy_request *request = &slot->front.request;
+	enum memcached_result result;
+
+	if (likely(request->reply.status == WIRE_OK || request->reply.status == WIRE_NOT_FOUND) ||
+	    request->outcome != PROXY_ANSWERED || slot->refusal != MEMCACHED_DONE)
+		return false;
+	result = memcached_result_of_status(request->reply.status);
+	if (!memcached_removes_key(memcached_session_of(slot), slot->form.verb, slot->form.has_cas,
+				   result))
+		return false;
+	slot->refusal = (uint8_t)result;
+	return true;
+}
+
+static bool may_be_large(const struct memcached_slot *slot)
+{
+	const struct wire_reply_op *reply = &slot->front.request.reply;
+
+	return reply->status == PROXY_STATUS_IN_PARTS || reply->opcode == WIRE_TOUCH ||
+	       reply->opcode == WIRE_META || (reply->flags & WIRE_REPLY_STALE) ||
+	       slot->removes_after;
+}
+
+/* Of META's OK. */
+static bool lacks_value(const struct memcached_slot *slot)
+{
+	const struct wire_reply_op *reply = &slot->front.request.reply;
+
+	return memcached_form_wants_value(&slot->form) &&
+	       reply->value_size - WIRE_META_FOUND_SIZE != wire_meta_found_read(reply->value).size;
+}
+
+/* A value that no reply takes is read in parts. gat touches it first; a node that has no memory for that gives it all the same.
+ * Any other read that needs a further step goes that way, too.
+ * Returns what is to be asked next; 0 = nothing.
+ */
+static uint8_t find_large(struct memcached_slot *slot)
+{
+	const struct wire_reply_op *reply = &slot->front.request.reply;
+	bool is_large = false;
+
+	if (!is_read(slot) || slot->front.is_large || slot->front.request.outcome != PROXY_ANSWERED)
+		return 0;
+	if (reply->opcode == WIRE_TOUCH) {
+		is_large = reply->status == WIRE_OK || reply->status == WIRE_NO_SPACE;
+	} else if (reply->status == PROXY_STATUS_IN_PARTS) {
+		if (reply->opcode == WIRE_GET_AND_TOUCH)
+			return WIRE_TOUCH;
+		is_large = true;
+	} else if (reply->status == WIRE_OK) {
+		is_large = reply->opcode == WIRE_META
+				   ? lacks_value(slot)
+				   : slot->removes_after || memcached_slot_has_to_claim(slot);
+	}
+	if (is_large)
+		front_slot_mark_large(&slot->front);
+	return 0;
+}
+
+/* An owner appends and prepends only as far as the result fits a datagram. Beyond that a transfer does it. */
+static void find_large_result(struct memcached_slot *slot)
+{
+	if (slot->front.is_large || slot->front.request.outcome != PROXY_ANSWERED ||
+	    slot->front.request.reply.status != PROXY_STATUS_OUTGROWN)
+		return;
+	front_slot_mark_large(&slot->front);
+}
+
+uint8_t memcached_slot_done(void *context, struct proxy_request *request)
+{
+	struct memcached_slot *slot = (struct memcached_slot *)request;
+
+	if (unlikely(is_to_remove(slot)))
+		return WIRE_DELETE;
+	if (unlikely(may_be_large(slot)) && find_large(slot) != 0)
+		return WIRE_TOUCH;
+	if (unlikely(memcached_slot_extends(slot)))
+		find_large_result(slot);
+	if (likely(!slot->front.is_large))
+		front_slot_leave_key_queue(&slot->front);
+	front_session_answered(context);
+	return 0;
+}
+
+static void read_value(const struct wire_reply_op *reply, struct memcached_answer *answer)
+{
+	answer->value = reply->value;
+	answer->value_size = reply->value_size;
+	answer->client_flags = 0;
+	if (!(reply->flags & WIRE_REPLY_CLIENT_FLAGS) || reply->value_size < sizeof(uint32_t))
+		return;
+	answer->value_size -= (uint32_t)sizeof(uint32_t);
+	answer->client_flags = wire_get_u32(reply->value + answer->value_size);
+}
+
+/* The OK of a META that reads. */
+static void read_found(const struct memcached_slot *slot, struct memcached_answer *answer)
+{
+	const struct wire_reply_op *reply = &slot->front.request.reply;
+	const struct wire_meta_found found = wire_meta_found_read(reply->value);
+
+	answer->value = reply->value + WIRE_META_FOUND_SIZE;
+	answer->value_size = found.size;
+	answer->client_flags = found.client_flags;
+	answer->ttl_s = reply->flags & WIRE_REPLY_CREATED ? slot->initial_ttl_s
+							  : memcached_slot_ttl_s(slot, found.ttl_s);
+}
+
+static void read_answer(const struct memcached_session *session, const struct memcached_slot *slot,
+			struct memcached_answer *answer)
+{
+	const struct wire_reply_op *reply = &slot->front.request.reply;
+
+	answer->result = (uint8_t)result_of(slot);
+	if (unlikely(answer->result == MEMCACHED_NOT_YET || answer->result == MEMCACHED_UNKNOWN)) {
+		front_count(session->front.counters, MEMCACHED_COUNT_UNANSWERED);
+		if (front_route(session->front.host)->is_cache)
+			answer->result = (uint8_t)result_in_cache(slot, answer->result);
+	}
+	answer->ttl_s = session->aside_ttl_s;
+	answer->marks = reply->flags;
+	answer->cas = reply->version;
+	answer->value_size = slot->value_size;
+	answer->number = 0;
+	answer->is_value_apart = false;
+	if (unlikely(slot->front.is_large)) {
+		memcached_transfer_answer(slot->transfer, answer);
+		return;
+	}
+	answer->key = proxy_request_key(&slot->front.request, &answer->key_size);
+	if (answer->result != MEMCACHED_DONE)
+		return;
+	if (slot->form.verb == MEMCACHED_COUNT && reply->value_size == sizeof(uint64_t))
+		answer->number = wire_get_u64(reply->value);
+	else if (unlikely(reply->opcode == WIRE_META) && is_read(slot))
+		read_found(slot, answer);
+	else if (is_read(slot))
+		read_value(reply, answer);
+}
+
+/* ---- counters ---- */
+
+/* The log calls meta commands and binary ones by the names of their classic forms. */
+static const char *const verb_names[MEMCACHED_SERVERS + 1] = {
+	[MEMCACHED_GET] = "get",        [MEMCACHED_SET] = "set",
+	[MEMCACHED_ADD] = "add",        [MEMCACHED_REPLACE] = "replace",
+	[MEMCACHED_APPEND] = "append",  [MEMCACHED_PREPEND] = "prepend",
+	[MEMCACHED_DELETE] = "delete",  [MEMCACHED_COUNT] = "incr/decr",
+	[MEMCACHED_TOUCH] = "touch",    [MEMCACHED_DEBUG] = "me",
+	[MEMCACHED_STATS] = "stats",    [MEMCACHED_FLUSH] = "flush_all",
+	[MEMCACHED_SASL] = "sasl",      [MEMCACHED_LIST] = "metadump",
+	[MEMCACHED_SERVERS] = "config",
+};
+
+static void count_error(struct memcached_session *session, uint8_t verb, uint8_t result)
+{
+	if (result == MEMCACHED_TOO_LARGE)
+		front_count(session->front.counters, MEMCACHED_COUNT_STORE_TOO_LARGE);
+	else if (result == MEMCACHED_NO_MEMORY)
+		front_count(session->front.counters, MEMCACHED_COUNT_STORE_NO_MEMORY);
+	front_count_refusal(&session->front, memcached_reason_of(result),
+			    memcached_reply_error(result), verb_names[verb]);
+}
+
+static void count_hit(struct front_counters *counters, uint8_t result, enum memcached_counter hits,
+		      enum memcached_counter misses)
+{
+	if (result == MEMCACHED_DONE || result == MEMCACHED_ABSENT)
+		front_count(counters, result == MEMCACHED_DONE ? hits : misses);
+}
+
+static void count_store(struct front_counters *counters, const struct memcached_slot *slot,
+			uint8_t result)
+{
+	front_count(counters, MEMCACHED_COUNT_CMD_SET);
+	if (!slot->form.has_cas || slot->form.verb == MEMCACHED_ADD || memcached_slot_extends(slot))
+		return;
+	if (result == MEMCACHED_CHANGED)
+		front_count(counters, MEMCACHED_COUNT_CAS_BADVAL);
+	else
+		count_hit(counters, result, MEMCACHED_COUNT_CAS_HITS, MEMCACHED_COUNT_CAS_MISSES);
+}
+
+static void count_touch(struct front_counters *counters, uint8_t result)
+{
+	front_count(counters, MEMCACHED_COUNT_CMD_TOUCH);
+	count_hit(counters, result, MEMCACHED_COUNT_TOUCH_HITS, MEMCACHED_COUNT_TOUCH_MISSES);
+}
+
+static void count_result(struct front_counters *counters, const struct memcached_slot *slot,
+			 uint8_t result)
+{
+	if (unlikely(slot->form.verb == MEMCACHED_DEBUG))
+		front_count(counters, MEMCACHED_COUNT_CMD_META);
+	if (unlikely(memcached_reply_error(result)))
+		count_error(memcached_session_of(slot), slot->form.verb, result);
+	switch (slot->form.verb) {
+	case MEMCACHED_GET:
+		front_count(counters, MEMCACHED_COUNT_CMD_GET);
+		count_hit(counters, result, MEMCACHED_COUNT_GET_HITS, MEMCACHED_COUNT_GET_MISSES);
+		if (slot->form.has_expiry)
+			count_touch(counters, result);
+		break;
+	case MEMCACHED_DELETE:
+		count_hit(counters, result, MEMCACHED_COUNT_DELETE_HITS,
+			  MEMCACHED_COUNT_DELETE_MISSES);
+		break;
+	case MEMCACHED_COUNT:
+		if (slot->form.is_down)
+			count_hit(counters, result, MEMCACHED_COUNT_DECR_HITS,
+				  MEMCACHED_COUNT_DECR_MISSES);
+		else
+			count_hit(counters, result, MEMCACHED_COUNT_INCR_HITS,
+				  MEMCACHED_COUNT_INCR_MISSES);
+		break;
+	case MEMCACHED_TOUCH:
+		count_touch(counters, result);
+		break;
+	case MEMCACHED_DEBUG:
+	case MEMCACHED_FLUSH:
+		break;
+	default:
+		count_store(counters, slot, result);
+	}
+}
+
+/* ---- sending replies ---- */
+
+static void write_text(struct front_output *output, const char *text)
+{
+	size_t size = strlen(text);
+
+	memcpy(output->bytes + output->used, text, size);
+	output->used += size;
+}
+
+/* Says an error instead of what was gathered of a reply; if some of it has left, after that. */
+static void break_reply(struct memcached_session *session, struct front_output *output,
+			const char *error)
+{
+	output->used -= session->front.gathered;
+	front_session_hold_back(&session->front, 0);
+	write_text(output, error);
+}
+
+static void end_keys(struct memcached_session *session, struct front_output *output)
+{
+	if (likely(!session->is_broken))
+		write_text(output, "END\r\n");
+	session->is_broken = false;
+	front_session_hold_back(&session->front, 0);
+}
+
+static void send_key(struct memcached_session *session, const struct memcached_slot *slot,
+		     struct front_output *output)
+{
+	uint8_t *at = output->bytes + output->used;
+	struct memcached_answer answer;
+	const char *error;
+
+	read_answer(session, slot, &answer);
+	error = memcached_reply_error(answer.result);
+	count_result(session->front.counters, slot, answer.result);
+	if (unlikely(error && !session->is_broken)) {
+		break_reply(session, output, error);
+		session->is_broken = true;
+	} else if (likely(!session->is_broken)) {
+		size_t size = (size_t)(memcached_reply_write(at, &slot->form, &answer) - at);
+
+		output->used += size;
+		front_session_hold_back(&session->front, session->front.gathered + size);
+	}
+	if (slot->ends_line && likely(!slot->front.is_large))
+		end_keys(session, output);
+}
+
+/* "too large" is said of the command's own value, not of what it would add up to. */
+static void hide_sum(const struct memcached_slot *slot, struct memcached_answer *answer)
+{
+	if (unlikely(answer->result == MEMCACHED_TOO_LARGE) && memcached_slot_extends(slot))
+		answer->result = MEMCACHED_NOT_STORED;
+}
+
+/* mg with C leaves out a value that the client has already. With N, where no owner can choose a winner, every client wins: otherwise
+ * nobody would compute the value.
+ */
+static void adjust_mg(struct memcached_slot *slot, struct memcached_answer *answer)
+{
+	if (answer->result == MEMCACHED_DONE && slot->form.has_cas && answer->cas == slot->cas)
+		slot->form.meta.wants_value = false;
+	if (answer->result == MEMCACHED_ABSENT && slot->creates &&
+	    result_of(slot) != MEMCACHED_ABSENT)
+		*answer = (struct memcached_answer){ .result = MEMCACHED_DONE,
+						     .marks = WIRE_REPLY_WON,
+						     .key = answer->key,
+						     .key_size = answer->key_size,
+						     .ttl_s = slot->initial_ttl_s };
+}
+
+static void send_reply(struct memcached_session *session, struct memcached_slot *slot,
+		       struct front_output *output)
+{
+	uint8_t *at = output->bytes + output->used;
+	struct memcached_answer answer;
+
+	read_answer(session, slot, &answer);
+	session->aside_ttl_s = -1;
+	count_result(session->front.counters, slot, answer.result);
+	hide_sum(slot, &answer);
+	if (slot->form.is_meta && slot->form.verb == MEMCACHED_GET)
+		adjust_mg(slot, &answer);
+	output->used += (size_t)(memcached_reply_write(at, &slot->form, &answer) - at);
+}
+
+/* A binary multi-get is a row of getkq that a noop or a get ends. memcached never fails one of the row, and clients that meet an error there stop
+ * reading, and then take the rest for the answers to their next requests. So the request that ends the row tells the error.
+ */
+static void send_binary_reply(struct memcached_session *session, struct memcached_slot *slot,
+			      struct front_output *output)
+{
+	const struct memcached_form *form = &slot->form;
+	uint8_t *at = output->bytes + output->used;
+	struct memcached_answer answer;
+
+	if (unlikely(session->keys_result != MEMCACHED_DONE) &&
+	    (form->binary.opcode == BINARY_GET || form->binary.opcode == BINARY_GETK)) {
+		slot->refusal = session->keys_result;
+		session->keys_result = MEMCACHED_DONE;
+	}
+	read_answer(session, slot, &answer);
+	count_result(session->front.counters, slot, answer.result);
+	if (form->is_quiet && form->binary.wants_key &&
+	    unlikely(memcached_reply_error(answer.result))) {
+		if (session->keys_result != MEMCACHED_UNKNOWN)
+			session->keys_result = answer.result;
+		return;
+	}
+	hide_sum(slot, &answer);
+	output->used += (size_t)(memcached_binary_reply_write(at, form, &answer) - at);
+}
+
+/* Of a command without an operation of its own: what became of those that were silent. */
+static void send_result(struct memcached_session *session, const struct memcached_slot *slot,
+			struct front_output *output)
+{
+	uint8_t *at = output->bytes + output->used;
+	struct memcached_answer answer = { .result = slot->refusal, .ttl_s = -1 };
+
+	if (answer.result == MEMCACHED_DONE)
+		answer.result = session->aside_result;
+	if (answer.result == MEMCACHED_TOO_FEW_COPIES && session->may_have_flushed)
+		answer.result = MEMCACHED_UNKNOWN;
+	session->aside_result = MEMCACHED_DONE;
+	session->may_have_flushed = false;
+	if (memcached_reply_error(answer.result))
+		count_error(session, slot->form.verb, answer.result);
+	if (slot->form.is_binary)
+		at = memcached_binary_reply_write(at, &slot->form, &answer);
+	else
+		at = memcached_reply_write(at, &slot->form, &answer);
+	output->used = (size_t)(at - output->bytes);
+}
+
+/* What is not yet told, or not by itself. */
+static void put_aside(struct memcached_session *session, const struct memcached_slot *slot)
+{
+	const struct wire_reply_op *reply = &slot->front.request.reply;
+	enum memcached_result result = result_of(slot);
+	uint64_t ms;
+
+	if (slot->kind == SLOT_SILENT) {
+		if (result == MEMCACHED_DONE || result == MEMCACHED_UNKNOWN)
+			session->may_have_flushed = true;
+		if (memcached_reply_error((uint8_t)result))
+			session->aside_result = (uint8_t)result;
+		return;
+	}
+	session->aside_ttl_s = slot->initial_ttl_s;
+	if (result != MEMCACHED_DONE || reply->value_size != sizeof(ms))
+		return;
+	ms = wire_get_u64(reply->value);
+	session->aside_ttl_s = memcached_slot_ttl_s(
+		slot, ms == WIRE_TTL_NEVER ? WIRE_META_NEVER : (uint32_t)((ms + 999) / 1000));
+}
+
+static bool is_error(const char *text)
+{
+	return strncmp(text, "ERROR", 5) == 0 || strstr(text, "_ERROR ") ||
+	       strncmp(text, "BADCLASS", 8) == 0 || strncmp(text, "Error", 5) == 0;
+}
+
+static void send_text(struct memcached_session *session, const struct memcached_slot *slot,
+		      struct front_output *output)
+{
+	if (is_error(slot->text))
+		front_count_refusal(&session->front, slot->refusal_kind, slot->text,
+				    verb_names[slot->refused_verb]);
+	if (slot->form.is_quiet)
+		return;
+	if (!slot->breaks_reply) {
+		write_text(output, slot->text);
+		return;
+	}
+	if (!session->is_broken)
+		break_reply(session, output, slot->text);
+	session->is_broken = false;
+}
+
+static void send_binary_text(struct memcached_session *session, const struct memcached_slot *slot,
+			     struct front_output *output)
+{
+	const struct memcached_binary *request = &slot->form.binary;
+	uint8_t *at = output->bytes + output->used;
+
+	if (request->status != BINARY_OK && request->status != BINARY_AUTH_GOES_ON)
+		front_count_refusal(&session->front, slot->refusal_kind, "a binary status",
+				    verb_names[slot->refused_verb]);
+	if (unlikely(session->keys_result != MEMCACHED_DONE) && slot->form.verb == MEMCACHED_SAY &&
+	    request->opcode == BINARY_NOOP) {
+		at = memcached_binary_reply_fail(at, request, session->keys_result);
+		session->keys_result = MEMCACHED_DONE;
+	} else if (!slot->form.is_quiet) {
+		at = memcached_binary_reply_say(at, request, slot->text);
+	}
+	output->used = (size_t)(at - output->bytes);
+}
+
+/* A page that is refused is one line: ERROR or CLIENT_ERROR. The shortest page is OK. */
+static void count_refused_page(struct memcached_session *session, const uint8_t *page)
+{
+	if (memcmp(page, "ERR", 3) == 0 || memcmp(page, "CLI", 3) == 0)
+		front_count_refusal(&session->front, FRONT_REFUSAL_COMMAND,
+				    "an error to stats or config", NULL);
+}
+
+/* Not inlined: its page would be on the stack of every reply. */
+static __attribute__((noinline)) uint8_t *write_binary_stats(struct memcached_session *session,
+							     const struct memcached_form *form,
+							     uint8_t *at)
+{
+	uint8_t lines[FRONT_PAGE_SIZE_MAX + sizeof("END\r\n")];
+	const uint8_t *end =
+		session->stats(session->front.host->node, (const char *)form->meta.opaque, lines);
+
+	count_refused_page(session, lines);
+	return memcached_binary_reply_stats(at, FRONT_PAGE_SIZE_MAX, &form->binary, lines,
+					    (size_t)(end - lines));
+}
+
+static void send_page(struct memcached_session *session, const struct memcached_slot *slot,
+		      struct front_output *output)
+{
+	struct front_host *host = session->front.host;
+	uint8_t *at = output->bytes + output->used;
+	const uint8_t *end;
+
+	if (slot->form.is_binary) {
+		end = write_binary_stats(session, &slot->form, at);
+	} else {
+		end = slot->kind == SLOT_SERVERS
+			      ? memcached_servers_write(host->node, session->front.server, at)
+			      : session->stats(host->node, (const char *)slot->form.meta.opaque,
+					       at);
+		count_refused_page(session, at);
+	}
+	output->used += (size_t)(end - at);
+}
+
+/* Adds one piece, if the session has time for it. */
+static void send_list(struct memcached_session *session, struct front_output *output)
+{
+	struct front_session *front = &session->front;
+	const uint64_t began_ns = core_clock_read_ns(CLOCK_MONOTONIC);
+	uint8_t *at = output->bytes + output->used;
+	const uint8_t *end;
+
+	static_assert(MEMCACHED_LISTING_ROOM_MIN <= FRONT_PAGE_SIZE_MAX, "there is room");
+	if (!front_time_ask(front, front_waker_of_slot(front)))
+		return;
+	end = memcached_listing_write(&session->listing, front->host, at,
+				      output->bytes + output->size);
+	output->used += (size_t)(end - at);
+	front_time_count(front, core_clock_read_ns(CLOCK_MONOTONIC) - began_ns);
+}
+
+static void send_slot(struct memcached_session *session, struct memcached_slot *slot,
+		      struct front_output *output)
+{
+	switch ((enum memcached_slot_kind)slot->kind) {
+	case SLOT_KEY:
+		send_key(session, slot, output);
+		break;
+	case SLOT_REPLY:
+		if (slot->form.is_binary)
+			send_binary_reply(session, slot, output);
+		else
+			send_reply(session, slot, output);
+		break;
+	case SLOT_TTL:
+	case SLOT_SILENT:
+		put_aside(session, slot);
+		break;
+	case SLOT_RESULT:
+		send_result(session, slot, output);
+		break;
+	case SLOT_TEXT:
+		if (slot->form.is_binary)
+			send_binary_text(session, slot, output);
+		else
+			send_text(session, slot, output);
+		break;
+	case SLOT_KEYS_END:
+		end_keys(session, output);
+		break;
+	case SLOT_STATS:
+	case SLOT_SERVERS:
+		send_page(session, slot, output);
+		break;
+	case SLOT_LIST:
+		send_list(session, output);
+		break;
+	}
+}
+
+/* Tells the reply of a command whose value no datagram can carry, as far as there is room. False: there is more. */
+static bool send_large(struct memcached_session *session, struct memcached_slot *slot,
+		       struct front_output *output)
+{
+	if (!slot->transfer->is_sent)
+		send_slot(session, slot, output);
+	slot->transfer->is_sent = true;
+	if (!(slot->kind == SLOT_KEY && session->is_broken) &&
+	    !memcached_transfer_write(slot->transfer, output))
+		return false;
+	if (slot->kind == SLOT_KEY && slot->ends_line)
+		end_keys(session, output);
+	return true;
+}
+
+/* Whether the first slot can be sent. */
+static bool is_due(struct memcached_session *session)
+{
+	struct memcached_slot *slot = memcached_slot_of(session->front.first);
+
+	if (unlikely(slot->front.is_large))
+		return memcached_transfer_run(slot);
+	return !has_operation(slot) || slot->front.request.outcome != PROXY_OPEN;
+}
+
+/* Returns what the transfers that have just run are waiting for. */
+static enum front_awaits awaited_by(struct memcached_session *session)
+{
+	if (likely(!session->is_starved))
+		return FRONT_AWAITS_EVENT;
+	session->is_starved = false;
+	return FRONT_AWAITS_OTHERS;
+}
+
+enum front_awaits memcached_slots_send(struct front_session *front, struct front_output *output)
+{
+	struct memcached_session *session = (struct memcached_session *)front;
+	size_t size_min = session->front.host->output_size_min;
+
+	while (session->front.first) {
+		struct memcached_slot *slot = memcached_slot_of(session->front.first);
+
+		if (!is_due(session)) {
+			if (unlikely(front->large_count > 0))
+				memcached_transfers_run_ahead(front);
+			return awaited_by(session);
+		}
+		if (unlikely(output->size - output->used < size_min))
+			return FRONT_AWAITS_OUTPUT;
+		if (likely(!slot->front.is_large))
+			send_slot(session, slot, output);
+		else if (!send_large(session, slot, output))
+			return FRONT_AWAITS_OUTPUT;
+		if (unlikely(slot->kind == SLOT_LIST) && session->listing.is_open) {
+			if (front->waiter)
+				return FRONT_AWAITS_EVENT;
+			continue;
+		}
+		remove_first(front);
+	}
+	return FRONT_AWAITS_EVENT;
+}
+
+enum front_awaits memcached_slots_settle(struct front_session *front, struct front_output *output)
+{
+	struct memcached_session *session = (struct memcached_session *)front;
+	size_t size_min = front->host->output_size_min;
+	struct memcached_slot *slot;
+
+	while ((slot = memcached_slot_of(front->first)) && !slot->front.is_large &&
+	       slot->kind != SLOT_LIST && is_due(session) &&
+	       output->size - output->used >= size_min) {
+		send_slot(session, slot, output);
+		remove_first(front);
+	}
+	front_session_hold_back(front, 0);
+	if (slot && slot->transfer)
+		memcached_transfer_run(slot);
+	return awaited_by(session);
+}

@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Judges the answers in a reply. */
+#include "dataplane/proxy/proxy_answer.h"
+
+#include <rte_branch_prediction.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "dataplane/core/request_local.h"
+#include "dataplane/proxy/proxy_ask.h"
+#include "dataplane/proxy/proxy_deadline.h"
+#include "dataplane/proxy/proxy_local.h"
+#include "dataplane/proxy/proxy_pace.h"
+#include "dataplane/proxy/proxy_probe.h"
+#include "dataplane/wire/wire_meta.h"
+#include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_part.h"
+#include "dataplane/wire/wire_partition.h"
+#include "dataplane/wire/wire_recall.h"
+#include "dataplane/wire/wire_terms.h"
+#include "dataplane/worker/request_forward.h"
+
+/* Refused by a node that is not the owner, or not any more: who is it will be known soon. */
+#define REFUSED_WAIT_MS 5u
+/* A large value that is put off waits twice as long after every fourth time, up to this count. */
+#define REFUSALS_MAX 12u
+/* A reply leaves room for values that are a quarter longer than the recent ones, but by no more bytes than this. */
+#define VALUE_MARGIN_MAX 256u
+
+/* The request is its write again. */
+static void end_recall(struct proxy *proxy, struct proxy_request *request)
+{
+	proxy_release(proxy, request->datagram);
+	request->datagram = request->unanswered;
+	request->at = request->unanswered_at;
+	request->unanswered = NULL;
+	request->is_write = true;
+}
+
+/* Another version may come from a later command of the same connection, so its value must not be the answer. */
+static bool has_read_touched(const struct proxy_request *request, enum proxy_outcome outcome)
+{
+	return outcome == PROXY_ANSWERED && request->reply.status == WIRE_OK &&
+	       request->reply.version == wire_get_u64(request->number);
+}
+
+void proxy_finish(struct proxy *proxy, struct proxy_request *request, enum proxy_outcome outcome)
+{
+	if (unlikely(request->unanswered)) {
+		end_recall(proxy, request);
+		outcome = PROXY_UNKNOWN;
+	}
+	if (unlikely(request->marks & PROXY_MARK_READS_TOUCHED)) {
+		request->marks &= (uint8_t)~PROXY_MARK_READS_TOUCHED;
+		outcome = has_read_touched(request, outcome) ? PROXY_ANSWERED : PROXY_UNKNOWN;
+	}
+	request->outcome = (uint8_t)outcome;
+	if (unlikely(proxy_is_probe(proxy, request))) {
+		request->becomes = proxy_take_probe(proxy, request);
+	} else {
+		if (unlikely(outcome != PROXY_ANSWERED))
+			proxy_note_silence(proxy, request);
+		request->becomes = proxy->done(proxy->context, request);
+	}
+	if (likely(request->becomes == 0)) {
+		proxy->open_count--;
+		return;
+	}
+	request->outcome = PROXY_OPEN;
+	proxy_begin_time(proxy, request, request->becomes, proxy_partition_of(proxy, request));
+	proxy_ask_again(proxy, request, 0);
+}
+
+/* Whether somebody is there who can do it, by the routes of this turn. */
+static bool has_owner(const struct proxy *proxy, const struct proxy_request *request)
+{
+	const struct route_table *route = route_of(proxy);
+	uint16_t node = route->owners[proxy_partition_of(proxy, request)];
+
+	return node != WIRE_MAP_NO_OWNER &&
+	       (node == route->self || request_forward_reaches(&route->peers[node]));
+}
+
+/* Put off or refused: not executed. */
+static void take_refusal(struct proxy *proxy, struct proxy_request *request, uint64_t delay_ms)
+{
+	if (proxy_is_late(proxy, request, proxy_now_ms(proxy) + delay_ms))
+		proxy_finish(proxy, request, PROXY_NOT_APPLIED);
+	else
+		proxy_ask_again(proxy, request, delay_ms);
+}
+
+static uint32_t retry_wait_ms(struct proxy_request *request)
+{
+	if (request->datagram->window && request->refusal_count < REFUSALS_MAX)
+		request->refusal_count++;
+	return request_local_wait_ms(&request->reply) << request->refusal_count / 4;
+}
+
+/* What answers are likely to take: a moving average that is quick to grow. */
+static inline void learn_value_size(struct proxy *proxy, uint32_t size)
+{
+	if (size == proxy->value_size)
+		return;
+	proxy->value_size = size > proxy->value_size
+				    ? (proxy->value_size + size + 1) / 2
+				    : proxy->value_size - (proxy->value_size - size) / 16;
+	proxy->value_room = proxy->value_size + MIN(proxy->value_size / 4, VALUE_MARGIN_MAX);
+}
+
+void proxy_note_value_size(struct proxy *proxy, uint32_t size)
+{
+	if (size <= proxy_datagram_size(proxy))
+		learn_value_size(proxy, size);
+}
+
+static bool has_value(const struct wire_reply_op *reply)
+{
+	if (reply->status != WIRE_OK || wire_opcode_is_part(reply->opcode))
+		return false;
+	return wire_opcode_rule(reply->opcode)->returns_value ||
+	       (reply->opcode == WIRE_META && reply->value_size > WIRE_META_FOUND_SIZE);
+}
+
+static uint8_t meaning_of_too_large(uint8_t opcode)
+{
+	if (opcode == WIRE_GET || opcode == WIRE_GET_AND_TOUCH)
+		return PROXY_STATUS_IN_PARTS;
+	return opcode == WIRE_APPEND || opcode == WIRE_PREPEND ? PROXY_STATUS_OUTGROWN
+							       : WIRE_TOO_LARGE;
+}
+
+/* Whether a read was perhaps TOO_LARGE only beside the others of its datagram. */
+static bool may_fit_alone(struct proxy *proxy, const struct proxy_request *request)
+{
+	const struct wire_outline outline = proxy_request_outline(request);
+
+	if (request->is_write || request->is_alone || request->datagram->count == 1 ||
+	    outline.size > proxy_datagram_size(proxy))
+		return false;
+	if (outline.version != 0)
+		learn_value_size(proxy, outline.size);
+	return true;
+}
+
+/* Makes the reply of a RECALL that of its write. False: the outcome stays unknown. */
+static bool take_recalled(struct proxy *proxy, struct proxy_request *request)
+{
+	const struct proxy_datagram *write = request->unanswered;
+	struct wire_reply_op *reply = &request->reply;
+	struct wire_request_op op = { 0 };
+
+	wire_request_op_read(write->bytes + request->unanswered_at, write->bytes + write->size,
+			     &op);
+	assert(op.value); /* This client has written the operation itself. */
+	if (!wire_recall_conclude(reply, wire_meta_opcode(&op),
+				  proxy_now_ms(proxy) - write->opened_ms))
+		return false;
+	reply->opcode = op.opcode;
+	reply->value = memcpy(request->number, reply->value, sizeof(request->number));
+	end_recall(proxy, request);
+	return true;
+}
+
+static void ask_alone(struct proxy *proxy, struct proxy_request *request)
+{
+	request->is_alone = true;
+	request->marks &= (uint8_t)~PROXY_MARK_FOLLOWS;
+	proxy_ask_again(proxy, request, 0);
+}
+
+static void read_touched(struct proxy *proxy, struct proxy_request *request)
+{
+	wire_put_u64(request->number, request->reply.version);
+	request->marks |= PROXY_MARK_READS_TOUCHED;
+	request->becomes = WIRE_GET;
+	request->is_write = false;
+	ask_alone(proxy, request);
+}
+
+static void take_reply(struct proxy *proxy, struct proxy_request *request)
+{
+	const struct wire_reply_op *reply = &request->reply;
+
+	if (unlikely(request->unanswered) && !wire_status_is_refusal(reply->status)) {
+		if (!take_recalled(proxy, request)) {
+			proxy_finish(proxy, request, PROXY_UNKNOWN);
+			return;
+		}
+		if (wire_recall_lacks_value(reply)) {
+			read_touched(proxy, request);
+			return;
+		}
+	}
+	if (unlikely(wire_status_is_refusal(reply->status)) &&
+	    (request->marks & PROXY_MARK_FOLLOWS) && !request->unanswered) {
+		proxy->open_count--;
+		proxy->put_back(request);
+		return;
+	}
+	switch (reply->status) {
+	case WIRE_RETRY:
+		proxy_extend_deadline(proxy, request);
+		if (request->is_part && request->takes_retry)
+			proxy_finish(proxy, request, PROXY_ANSWERED);
+		else if (is_put_off_by_reservation(request) && !request->is_alone)
+			ask_alone(proxy, request); /* so that its owner can park it */
+		else
+			take_refusal(proxy, request, retry_wait_ms(request));
+		break;
+	case WIRE_NOT_OWNER:
+		/* two nodes may each think for a while that the other one has it */
+		if (has_owner(proxy, request))
+			proxy_extend_deadline(proxy, request);
+		take_refusal(proxy, request, REFUSED_WAIT_MS);
+		break;
+	case WIRE_UNAVAILABLE:
+		if ((is_control(proxy) && !route_of(proxy)->keeps_copies) ||
+		    route_of(proxy)->is_lost[proxy_partition_of(proxy, request)])
+			proxy_request_limit(request, 0);
+		take_refusal(proxy, request, REFUSED_WAIT_MS);
+		break;
+	case WIRE_TOO_LARGE:
+		request->reply.status = meaning_of_too_large(reply->opcode);
+		if (!proxy_fill_local(proxy, request) && may_fit_alone(proxy, request)) {
+			ask_alone(proxy, request);
+			break;
+		}
+		/* fall through */
+	default:
+		if (has_value(reply))
+			learn_value_size(proxy, reply->value_size);
+		proxy_finish(proxy, request, PROXY_ANSWERED);
+	}
+}
+
+/* Whether the node remembers nothing of the request, and another copy may be on its way: it must be asked by the same bytes. */
+static bool is_open_still(const struct proxy_datagram *datagram)
+{
+	if (!datagram->has_write || !(datagram->is_ambiguous || is_remote(datagram)))
+		return false;
+	for (uint32_t i = 0; i < datagram->count; i++) {
+		if (datagram->requests[i]->is_write &&
+		    datagram->requests[i]->reply.status != WIRE_RETRY)
+			return false;
+	}
+	return true;
+}
+
+/* One answer for each request; or one for the whole request, which is a mistake of this node. */
+static bool read_replies(const struct proxy_datagram *datagram, const uint8_t *payload, size_t size)
+{
+	const uint8_t *at = payload + WIRE_HEADER_SIZE;
+	bool is_refused = payload[WIRE_AT_OP_COUNT] != datagram->count;
+
+	for (uint32_t i = 0; i < datagram->count && at; i++) {
+		at = wire_reply_op_read(is_refused ? payload + WIRE_HEADER_SIZE : at,
+					payload + size, &datagram->requests[i]->reply);
+	}
+	return at != NULL;
+}
+
+static void settle(struct proxy *proxy, struct proxy_datagram *datagram)
+{
+	proxy->by_sequence[datagram->sequence % SEQUENCE_BUCKETS] = NULL;
+	proxy_leave_window(datagram);
+	datagram->held++; /* until all were told */
+	for (uint32_t i = 0; i < datagram->count; i++)
+		take_reply(proxy, datagram->requests[i]);
+	proxy_release(proxy, datagram);
+}
+
+static struct proxy_datagram *find_datagram(const struct proxy *proxy,
+					    const struct wire_header *header)
+{
+	struct proxy_datagram *datagram = proxy->by_sequence[header->sequence % SEQUENCE_BUCKETS];
+
+	return datagram && datagram->is_sent && datagram->sequence == header->sequence &&
+			       datagram->token == header->token
+		       ? datagram
+		       : NULL;
+}
+
+void proxy_answer(struct proxy *proxy, struct rte_mbuf *mbuf)
+{
+	const uint8_t *payload = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD);
+	size_t size = mbuf->data_len - PACKET_AT_UDP_PAYLOAD;
+	struct proxy_datagram *datagram;
+	struct wire_header header;
+
+	datagram = wire_header_read(payload, size, &header) ? find_datagram(proxy, &header) : NULL;
+	if (!datagram || !read_replies(datagram, payload, size)) {
+		rte_pktmbuf_free(mbuf);
+		return;
+	}
+	datagram->is_unanswered = false;
+	if (unlikely(datagram->window))
+		proxy_note_reply(proxy, datagram);
+	if (unlikely(is_open_still(datagram))) {
+		for (uint32_t i = 0; i < datagram->count; i++)
+			proxy_extend_deadline(proxy, datagram->requests[i]);
+		datagram->interval_ms = REQUEST_LOCAL_REPEAT_MS;
+		datagram->due_ms = proxy_now_ms(proxy) + retry_wait_ms(datagram->requests[0]);
+		rte_pktmbuf_free(mbuf);
+		return;
+	}
+	datagram->reply = mbuf;
+	settle(proxy, datagram);
+}

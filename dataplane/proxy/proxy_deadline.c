@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Is described by its header. */
+#include "dataplane/proxy/proxy_deadline.h"
+
+#include <sys/param.h>
+
+/* Deadlines and changes of owners are looked at so often at least, and so many times within a limited wait. */
+#define LOOK_MS 20u
+#define LOOKS_PER_WAIT 16u
+
+/* A datagram is repeated after three round trips, and its answer takes another one. */
+#define GRACE_ROUND_TRIPS 4u
+
+void proxy_set_wait(struct proxy *proxy, uint32_t wait_ms)
+{
+	assert(proxy->policy == PROXY_POLICY_PATIENT && wait_ms > 0);
+	proxy->policy = PROXY_POLICY_LIMITED;
+	proxy->wait_ms = wait_ms;
+}
+
+uint32_t proxy_look_ms(const struct proxy *proxy)
+{
+	return proxy->policy == PROXY_POLICY_LIMITED ? MIN(proxy->wait_ms / LOOKS_PER_WAIT, LOOK_MS)
+						     : LOOK_MS;
+}
+
+void proxy_extend_deadline(const struct proxy *proxy, struct proxy_request *request)
+{
+	if (is_put_off_by_reservation(request) && !(request->marks & PROXY_MARK_MET_RESERVATION)) {
+		request->marks |= PROXY_MARK_MET_RESERVATION;
+		if (wire_terms_reserve(request->datagram->terms) &&
+		    request->policy == PROXY_POLICY_LIMITED && request->end_ms != 0)
+			request->end_ms = proxy_now_ms(proxy) + PROXY_DEADLINE_MS;
+	}
+	request->deadline_ms =
+		MIN(proxy_now_ms(proxy) +
+			    proxy_silence_ms(proxy, request, proxy_partition_of(proxy, request)),
+		    request->end_ms);
+}
+
+/* A limited wait is meant for a silent owner. If the owner answers this client's other large requests, the request was only lost among them.
+ * It is then repeated until its 'end_ms', which is later than its deadline for the parts of an upload.
+ */
+static uint64_t extended_deadline_ms(const struct proxy *proxy, const struct proxy_request *request)
+{
+	const uint32_t partition = proxy_partition_of(proxy, request);
+	const struct proxy_window *window =
+		&proxy->windows[route_of(proxy)->owners[partition] % WINDOWS_MAX];
+	const uint64_t heard_until_ms = MIN(window->answered_ms + proxy->wait_ms, request->end_ms);
+
+	if (request->policy != PROXY_POLICY_LIMITED)
+		return request->deadline_ms;
+	return MAX(request->deadline_ms, heard_until_ms) +
+	       GRACE_ROUND_TRIPS * proxy_window_longest_ms(window, proxy_now_ms(proxy));
+}
+
+/* The deadline 0 says that the caller has given up. */
+bool proxy_is_late(const struct proxy *proxy, const struct proxy_request *request, uint64_t at_ms)
+{
+	const uint64_t deadline_ms = request->deadline_ms;
+
+	return at_ms >= deadline_ms &&
+	       (deadline_ms == 0 || at_ms >= extended_deadline_ms(proxy, request));
+}
+
+bool proxy_datagram_is_late(const struct proxy *proxy, const struct proxy_datagram *datagram,
+			    uint64_t now_ms)
+{
+	const struct proxy_request *earliest = datagram->requests[0];
+
+	for (uint32_t i = 1; earliest->policy == PROXY_POLICY_LIMITED && i < datagram->count; i++) {
+		if (datagram->requests[i]->deadline_ms < earliest->deadline_ms)
+			earliest = datagram->requests[i];
+	}
+	return proxy_is_late(proxy, earliest, now_ms);
+}

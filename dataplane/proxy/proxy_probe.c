@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Silence is noted for each partition, because a healthy owner also holds the replies of those partitions whose backup is silent. */
+#include "dataplane/proxy/proxy_probe.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "dataplane/core/core_state.h"
+#include "dataplane/proxy/proxy_ask.h"
+#include "dataplane/proxy/proxy_deadline.h"
+
+/* So many probes have a datagram each. Further ones share datagrams, and are answered when all partitions in their datagram are. */
+#define ALONE_MAX 64u
+
+int proxy_limit_wait(struct proxy *proxy, uint32_t wait_ms)
+{
+	uint32_t count = proxy->world.shared->partition_count;
+
+	proxy->probes = calloc(count, sizeof(*proxy->probes));
+	proxy->probe_keys = calloc(count, sizeof(*proxy->probe_keys));
+	if (!proxy->probes || !proxy->probe_keys)
+		return -ENOMEM;
+	wire_partition_keys(proxy->probe_keys, count, proxy->world.shared->has_slots);
+	proxy_set_wait(proxy, wait_ms);
+	return 0;
+}
+
+/* Without a datagram for its probe, the partition does not count as silent. */
+static void begin_probe(struct proxy *proxy, uint32_t partition)
+{
+	const struct wire_request_op op = { .opcode = WIRE_EXISTS,
+					    .key = proxy->probe_keys[partition],
+					    .key_size = WIRE_PARTITION_KEY_SIZE };
+	struct proxy_probe *probe = &proxy->probes[partition];
+
+	probe->epoch = route_of(proxy)->epochs[partition];
+	if (probe->request.datagram)
+		return;
+	probe->request.caller = proxy;
+	if (proxy->probe_count < ALONE_MAX
+		    ? proxy_ask_alone(proxy, &probe->request, &op, 0)
+		    : proxy_ask(proxy, core_key_hash(proxy->world.shared, op.key, op.key_size),
+				&probe->request, &op))
+		proxy->probe_count++;
+}
+
+void proxy_note_silence(struct proxy *proxy, const struct proxy_request *request)
+{
+	const struct route_table *route = route_of(proxy);
+	uint32_t partition = proxy_partition_of(proxy, request);
+	uint16_t owner = route->owners[partition];
+
+	if (!proxy_is_impatient(proxy, request, partition) || request->deadline_ms == 0)
+		return;
+	if (!request->datagram->is_sent) /* it has only waited in this node */
+		return;
+	if (request->marks & PROXY_MARK_MET_RESERVATION)
+		return;
+	begin_probe(proxy, partition);
+	/* An owner that puts a request off is alive, so its other partitions are not in doubt. */
+	if (owner == route->self ||
+	    (!request->datagram->is_unanswered && request->reply.status == WIRE_RETRY))
+		return;
+	for (uint32_t other = 0; other < route->partition_count; other++) {
+		if (route->owners[other] == owner)
+			begin_probe(proxy, other);
+	}
+}
+
+/* A lost partition needs no probe, because its requests end at once anyway. */
+uint8_t proxy_take_probe(struct proxy *proxy, struct proxy_request *request)
+{
+	if (request->outcome != PROXY_ANSWERED &&
+	    !route_of(proxy)->is_lost[proxy_partition_of(proxy, request)])
+		return WIRE_EXISTS;
+	proxy_request_end(proxy, request);
+	proxy->probe_count--;
+	return 0;
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How the proxy learns that a partition is silent, and that it answers again. */
+#ifndef DATAPLANE_PROXY_PROXY_PROBE_H
+#define DATAPLANE_PROXY_PROXY_PROBE_H
+
+#include "dataplane/proxy/proxy_datagram.h"
+
+/* The request has ended without an answer. If it has waited for all of 'wait_ms', its partition counts as silent from now on. */
+void proxy_note_silence(struct proxy *proxy, const struct proxy_request *request);
+
+static inline bool proxy_is_probe(const struct proxy *proxy, const struct proxy_request *request)
+{
+	return proxy->probe_count > 0 && request->caller == proxy;
+}
+
+/* Takes the outcome of a probe, as a proxy_request_done does. */
+uint8_t proxy_take_probe(struct proxy *proxy, struct proxy_request *request);
+
+#endif

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Decides which operations may share a datagram in order, and names reservations. */
+#include "dataplane/proxy/proxy.h"
+
+#include "dataplane/core/request_local.h"
+#include "dataplane/proxy/proxy_ask.h"
+#include "dataplane/wire/wire_opcode.h"
+
+static_assert(PROXY_DATAGRAM_OPERATIONS_MAX <= WIRE_TERMS_OPERATIONS_MAX, "each has a bit");
+
+static uint32_t partition_of(const struct proxy *proxy, uint32_t hash)
+{
+	return hash & (proxy->world.shared->partition_count - 1);
+}
+
+/* ---- followers ---- */
+
+void proxy_allow_followers(struct proxy *proxy, void (*put_back)(struct proxy_request *request))
+{
+	proxy->put_back = put_back;
+}
+
+/* A backup gets the writes of one partition in order, so after a failover the first ones of a datagram are applied and the others are not.
+ * That does not hold across partitions, and a read that is repeated then would see later writes.
+ * Without copies, reads stay out of datagrams that may be repeated, because an owner remembers only so many bytes of replies.
+ */
+static bool keeps_order(const struct proxy *proxy, struct proxy_lead lead, bool is_write)
+{
+	const bool are_writes = is_write && lead.request->is_write;
+
+	if (route_of(proxy)->keeps_copies)
+		return are_writes &&
+		       partition_of(proxy, lead.hash) == partition_of(proxy, lead.follower_hash);
+	return are_writes || lead.request->datagram->destination == TO_SELF;
+}
+
+bool proxy_follow(struct proxy *proxy, struct proxy_lead lead, struct proxy_request *request,
+		  const struct wire_request_op *op)
+{
+	struct proxy_datagram *datagram = lead.request->datagram,
+			      *kept = op ? NULL : request->datagram;
+	struct wire_request_op kept_op;
+
+	if (!op) {
+		kept_op = proxy_operation_of(request);
+		op = &kept_op;
+	}
+	if (!datagram->takes_followers ||
+	    !keeps_order(proxy, lead, wire_opcode_rule(op->opcode)->is_write) ||
+	    !proxy_ask_in(proxy, datagram, partition_of(proxy, lead.follower_hash), request, op))
+		return false;
+	request->marks |= PROXY_MARK_FOLLOWS;
+	datagram->terms |= 1u << (datagram->count - 1);
+	if (kept)
+		proxy_release(proxy, kept);
+	return true;
+}
+
+/* ---- reservations ---- */
+
+void proxy_reservation_begin(struct proxy *proxy, struct proxy_reservation *reservation)
+{
+	assert(reservation->terms == 0);
+	reservation->terms = wire_terms_reserving((uint32_t)proxy_draw(proxy), reservation->level);
+}
+
+/* No datagram has the sequence 0, so the answer is dropped. If the request is lost, the reservation ends by its time. */
+static void send_end(struct proxy *proxy, const struct wire_request_op *op, uint32_t terms)
+{
+	const struct proxy_world *world = &proxy->world;
+	const uint32_t partition =
+		partition_of(proxy, core_key_hash(proxy->world.shared, op->key, op->key_size));
+	uint8_t bytes[WIRE_HEADER_SIZE + WIRE_REQUEST_OP_SIZE + WIRE_KEY_SIZE_MAX] = { 0 };
+	const uint8_t *end = wire_request_op_write(bytes + WIRE_HEADER_SIZE, op);
+	const struct request_local request = {
+		.worker = world->shared->worker_of[partition],
+		.port = request_local_port(world->index),
+		.size = (uint16_t)(end - bytes),
+		.datagram = bytes,
+		.header = { .kind = WIRE_REQUEST,
+			    .op_count = 1,
+			    .token = proxy->token,
+			    .map_version = terms },
+	};
+	struct rte_mbuf *mbuf = request_local_packet(world->shared, &request);
+
+	if (mbuf)
+		world->send(world->context, mbuf, request.worker);
+}
+
+void proxy_reservation_end(struct proxy *proxy, struct proxy_reservation *reservation,
+			   const uint8_t *key, uint16_t key_size)
+{
+	const struct wire_request_op op = { .opcode = WIRE_EXISTS,
+					    .key = key,
+					    .key_size = key_size };
+
+	if (reservation->terms != 0)
+		send_end(proxy, &op, proxy_reservation_last_terms(reservation));
+	proxy_reservation_forget(reservation);
+}
+
+bool proxy_reservation_ask(struct proxy *proxy, const struct proxy_reservation *reservation,
+			   struct proxy_request *request, const struct wire_request_op *op)
+{
+	if (!proxy_ask_alone(proxy, request, op, 0))
+		return false;
+	proxy_request_set_terms(request, request->is_write
+						 ? proxy_reservation_last_terms(reservation)
+						 : reservation->terms);
+	return true;
+}
+
+/* A request for a silent partition has no datagram of its own, and is never sent. */
+void proxy_request_set_terms(struct proxy_request *request, uint32_t terms)
+{
+	if (request->is_alone)
+		request->datagram->terms = terms;
+}

@@ -1,0 +1,432 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A visit reads one partition page by page. A partition's slots change with its owner, so the visit begins again at a new epoch. */
+#include "dataplane/resp/resp_scan.h"
+
+#include <inttypes.h>
+
+#include "dataplane/resp/resp_redirect.h"
+
+#define VISITS_MAX 8u
+#define PAGE_KEYS_MAX 64u
+#define SHORT_PATTERN_SIZE 32u
+#define RESTARTS_MAX 100u
+#define SCAN_COUNT_DEFAULT 10
+#define SCAN_COUNT_MAX 10000
+/* A SCAN that finds few keys ends after so many pages. */
+#define SCAN_PAGES_MAX 256u
+/* Each page counts as so much time, which stands for its owner's work, and limits the datagrams that scans take in a turn. */
+#define PAGE_NS 10000u
+
+/* SCAN's cursor has 53 bits, which JavaScript's numbers hold:   epoch 13 | slot 28 | partition 12 */
+#define SLOT_SHIFT 12
+#define EPOCH_SHIFT 40
+#define EPOCH_MASK 0x1fffu
+#define SLOT_MASK 0xfffffffu
+static_assert(PARTITION_COUNT_MAX == 1u << SLOT_SHIFT, "the cursor has room for each partition");
+
+struct visit {
+	bool is_open;
+	bool has_last_page;
+	uint32_t partition;
+	uint32_t slot;
+	uint32_t epoch; /* its low bits */
+	uint32_t restarts;
+	uint64_t found_count;
+	struct resp_buffer found; /* keys, as replies */
+	struct proxy_request request;
+	/* The keys of a page are matched before the next page is asked for. */
+	uint32_t done_size; /* bytes of 'keys' */
+	uint32_t keys_size;
+	uint8_t keys[WIRE_KEYS_PAGE_SIZE_MAX];
+};
+
+struct resp_scan {
+	struct front_caller caller;
+	struct front_session *front;
+	uint8_t verb; /* enum resp_verb */
+	uint8_t database;
+	bool may_have_written;
+	uint64_t starved_ms; /* since then it has found no datagram; 0 = it has one */
+	uint32_t next_partition;
+	uint32_t page_count;
+	int64_t keys_left;    /* that SCAN still looks at */
+	uint64_t found_count; /* by the visits that are over */
+	struct resp_buffer found;
+	struct resp_reply error;
+	struct wire_keys selection;
+	struct resp_word pattern;
+	uint8_t prefix[WIRE_KEY_SIZE_MAX];
+	uint8_t pattern_bytes[RESP_PATTERN_SIZE_MAX];
+	uint32_t visit_count;
+	struct visit visits[];
+};
+
+/* ---- creating and destroying ---- */
+
+static uint8_t take_answer(void *context, struct proxy_request *request)
+{
+	const struct resp_scan *scan = context;
+
+	(void)request;
+	front_session_answered(scan->front);
+	return 0;
+}
+
+/* False: no key has that type. */
+static bool select_type(struct resp_scan *scan, struct resp_word type)
+{
+	const bool is_string = resp_word_is(type, "string");
+
+	scan->selection.left_out = is_string ? WIRE_KEYS_HASHES : WIRE_KEYS_STRINGS;
+	return is_string || resp_word_is(type, "hash");
+}
+
+/* Returns the first partition from this one on that the scan visits. A cluster client joins the
+ * listings of all nodes, so each lists only its share of the map. A flush always visits all
+ * partitions, because it would otherwise miss those that move, and report success.
+ */
+static uint32_t find_partition(const struct resp_scan *scan, uint32_t partition)
+{
+	const struct route_table *route = front_route(scan->front->host);
+
+	if (!resp_is_cluster_client(scan->front) || scan->verb >= RESP_FLUSHDB)
+		return partition;
+	while (partition < route->partition_count &&
+	       resp_redirect_node_of(scan->front, partition) != route->self)
+		partition++;
+	return partition;
+}
+
+static struct resp_reply read_scan(struct resp_scan *scan, const struct resp_command *command)
+{
+	const uint32_t partition_count = scan->front->host->partition_count;
+	const struct resp_word *words = command->words;
+	struct visit *visit = scan->visits;
+	uint64_t cursor;
+
+	if (!decimal_read_unsigned(words[1].at, words[1].size, &cursor))
+		return resp_error("ERR invalid cursor");
+	visit->partition = cursor ? cursor % PARTITION_COUNT_MAX : find_partition(scan, 0);
+	visit->slot = cursor >> SLOT_SHIFT & SLOT_MASK;
+	visit->epoch = cursor >> EPOCH_SHIFT & EPOCH_MASK;
+	scan->keys_left = SCAN_COUNT_DEFAULT;
+	for (uint32_t i = 2; i < command->count; i += 2) {
+		bool is_count = resp_word_is(words[i], "count"),
+		     is_type = resp_word_is(words[i], "type");
+
+		if (i + 1 == command->count ||
+		    !(is_count || is_type || resp_word_is(words[i], "match")))
+			return resp_error(RESP_SYNTAX);
+		if (is_count && !resp_word_number(words[i + 1], &scan->keys_left))
+			return resp_error(RESP_NO_INTEGER);
+		if (is_type && !select_type(scan, words[i + 1]))
+			visit->partition = partition_count;
+		if (!is_count && !is_type)
+			scan->pattern = words[i + 1];
+	}
+	visit->is_open = visit->partition < partition_count;
+	scan->next_partition = visit->partition + 1;
+	scan->keys_left = RTE_MIN(scan->keys_left, SCAN_COUNT_MAX);
+	return scan->keys_left < 1 ? resp_error(RESP_SYNTAX) : resp_nothing();
+}
+
+static struct resp_reply read_command(struct resp_scan *scan, const struct resp_command *command)
+{
+	const struct front_host *host = scan->front->host;
+
+	if (scan->verb >= RESP_FLUSHDB && host->forbids_flush)
+		return resp_refusal(FRONT_REFUSAL_FORBIDDEN,
+				    "NOPERM flushing is switched off by tcp.flush_all");
+	if (scan->verb <= RESP_KEYS && host->forbids_listing)
+		return resp_refusal(FRONT_REFUSAL_FORBIDDEN,
+				    "NOPERM listing keys is switched off by tcp.list_keys");
+	if (scan->verb == RESP_SCAN)
+		return read_scan(scan, command);
+	if (scan->verb == RESP_KEYS)
+		scan->pattern = command->words[1];
+	else if (command->count > 2 ||
+		 (command->count == 2 && !resp_word_is(command->words[1], "async") &&
+		  !resp_word_is(command->words[1], "sync")))
+		return resp_error(RESP_SYNTAX);
+	return resp_nothing();
+}
+
+static uint32_t visit_count_of(const struct resp_command *command)
+{
+	return command->rule->verb == RESP_SCAN ? 1 : VISITS_MAX;
+}
+
+size_t resp_scan_size(const struct resp_command *command)
+{
+	return sizeof(struct resp_scan) + visit_count_of(command) * sizeof(struct visit);
+}
+
+uint64_t resp_scan_held_size(const struct resp_scan *scan)
+{
+	uint64_t size = scan ? front_block_size(scan) + scan->found.capacity : 0;
+
+	for (uint32_t i = 0; scan && i < scan->visit_count; i++)
+		size += scan->visits[i].found.capacity;
+	return size;
+}
+
+struct resp_reply resp_scan_create(struct resp_session *session, const struct resp_command *command)
+{
+	struct front_host *host = session->front.host;
+	struct resp_scan *scan = front_block_calloc(host, resp_scan_size(command));
+	struct resp_reply error;
+
+	if (!scan)
+		return resp_no_memory();
+	scan->caller.answered = take_answer;
+	scan->front = &session->front;
+	scan->verb = command->rule->verb;
+	scan->database = session->database;
+	scan->visit_count = visit_count_of(command);
+	scan->keys_left = INT64_MAX;
+	scan->pattern = (struct resp_word){ (const uint8_t *)"*", 1 };
+	error = read_command(scan, command);
+	if (error.kind == RESP_NOTHING && scan->pattern.size > RESP_PATTERN_SIZE_MAX)
+		error = resp_line(host, RESP_ERROR, "ERR a pattern may have at most %u bytes",
+				  RESP_PATTERN_SIZE_MAX);
+	if (error.kind != RESP_NOTHING) {
+		front_block_free(host, scan);
+		return error;
+	}
+	scan->pattern.at = memcpy(scan->pattern_bytes, scan->pattern.at, scan->pattern.size);
+	resp_key_select(&scan->selection, session->database, scan->pattern, scan->prefix);
+	if (scan->verb >= RESP_FLUSHDB)
+		front_note_flush(scan->front, command->rule->name);
+	front_session_set_listing(&session->front, scan->verb < RESP_FLUSHDB);
+	session->scan = scan;
+	return error;
+}
+
+void resp_scan_destroy(struct resp_scan *scan)
+{
+	struct front_host *host;
+
+	if (!scan)
+		return;
+	host = scan->front->host;
+	front_session_set_listing(scan->front, false);
+	for (struct visit *visit = scan->visits; visit < scan->visits + scan->visit_count;
+	     visit++) {
+		if (visit->request.datagram)
+			proxy_request_end(host->proxy, &visit->request);
+		resp_buffer_clear(host, &visit->found);
+	}
+	resp_buffer_clear(host, &scan->found);
+	front_block_free(host, scan);
+}
+
+/* ---- answers ---- */
+
+static bool asks_for_flush(const struct resp_scan *scan)
+{
+	return scan->verb >= RESP_FLUSHDB;
+}
+
+static bool is_good(struct resp_scan *scan, const struct proxy_request *request)
+{
+	uint8_t status = request->reply.status;
+	bool is_done = request->outcome == PROXY_ANSWERED &&
+		       (status == WIRE_OK || status == WIRE_NOT_FOUND);
+
+	scan->may_have_written |=
+		request->is_write && (is_done || request->outcome == PROXY_UNKNOWN);
+	if (!is_done)
+		scan->error = resp_failure(request->outcome, status);
+	return is_done;
+}
+
+static void match_key(const struct resp_scan *scan, struct visit *visit)
+{
+	const uint8_t *at = visit->keys + visit->done_size;
+	const struct resp_word key = resp_key_listed((struct resp_word){ at + 1, *at });
+
+	visit->done_size += 1u + *at;
+	if (!resp_key_matches(key, scan->pattern))
+		return;
+	resp_reply_encode(scan->front->host, &visit->found, resp_string(key.at, key.size), false);
+	visit->found_count++;
+}
+
+/* False: the scan waits for time. Only a long pattern makes it worth while to ask again after each key. */
+static bool match_keys(const struct resp_scan *scan, struct visit *visit)
+{
+	while (visit->done_size < visit->keys_size) {
+		const uint64_t began_ns = core_clock_read_ns(CLOCK_MONOTONIC);
+
+		if (!front_time_ask(scan->front, front_waker_of_slot(scan->front)))
+			return false;
+		do
+			match_key(scan, visit);
+		while (scan->pattern.size <= SHORT_PATTERN_SIZE &&
+		       visit->done_size < visit->keys_size);
+		front_time_count(scan->front, core_clock_read_ns(CLOCK_MONOTONIC) - began_ns);
+	}
+	return true;
+}
+
+static void take_page(struct resp_scan *scan, struct visit *visit)
+{
+	struct wire_keys_page page = { 0 };
+
+	if (!asks_for_flush(scan) && !wire_keys_page_read(&visit->request.reply, &page)) {
+		scan->error = resp_failure(PROXY_ANSWERED, WIRE_BAD_REQUEST);
+		return;
+	}
+	scan->page_count++;
+	if (visit->slot != 0 && visit->epoch != (page.epoch & EPOCH_MASK)) {
+		visit->slot = 0;
+		visit->found_count = 0;
+		resp_buffer_clear(scan->front->host, &visit->found);
+		if (++visit->restarts > RESTARTS_MAX)
+			scan->error = resp_failure(PROXY_NOT_APPLIED, 0);
+		return;
+	}
+	visit->slot = page.next_slot;
+	visit->epoch = page.epoch & EPOCH_MASK;
+	visit->has_last_page = page.next_slot == 0;
+	scan->keys_left -= page.count;
+	if (scan->verb == RESP_DBSIZE) {
+		visit->found_count += page.count;
+	} else if (page.size > 0) {
+		memcpy(visit->keys, page.keys, page.size);
+		visit->keys_size = page.size;
+		visit->done_size = 0;
+	}
+}
+
+static void collect(struct resp_scan *scan, struct visit *visit)
+{
+	resp_buffer_add(scan->front->host, &scan->found, visit->found.bytes, visit->found.size);
+	if (visit->found.has_failed || scan->found.has_failed)
+		scan->error = resp_no_memory();
+	scan->found_count += visit->found_count;
+	visit->found_count = 0;
+	resp_buffer_clear(scan->front->host, &visit->found);
+}
+
+static void take_answers(struct resp_scan *scan, struct visit *visit)
+{
+	const struct front_host *host = scan->front->host;
+
+	if (visit->request.datagram) {
+		if (is_good(scan, &visit->request))
+			take_page(scan, visit);
+		proxy_request_end(host->proxy, &visit->request);
+	}
+}
+
+/* Turns to the next partition at the end of the visit's own. */
+static void move_on(struct resp_scan *scan, struct visit *visit)
+{
+	const struct front_host *host = scan->front->host;
+
+	if (visit->is_open && (!visit->has_last_page || visit->done_size < visit->keys_size))
+		return;
+	collect(scan, visit);
+	scan->next_partition = find_partition(scan, scan->next_partition);
+	visit->is_open = scan->next_partition < host->partition_count;
+	visit->partition = scan->next_partition;
+	visit->has_last_page = false;
+	visit->restarts = 0;
+	scan->next_partition += visit->is_open;
+}
+
+/* ---- requests ---- */
+
+static void ask_page(struct resp_scan *scan, struct visit *visit)
+{
+	const struct front_host *host = scan->front->host;
+	struct wire_request_op op = { .opcode = WIRE_FLUSH,
+				      .key = host->partition_keys[visit->partition],
+				      .key_size = WIRE_PARTITION_KEY_SIZE,
+				      .value = &scan->database,
+				      .value_size = scan->verb == RESP_FLUSHDB };
+
+	if (!asks_for_flush(scan)) {
+		scan->selection.slot = visit->slot;
+		scan->selection.count_max =
+			scan->verb == RESP_DBSIZE
+				? 0
+				: (uint16_t)RTE_MIN(scan->keys_left, PAGE_KEYS_MAX);
+		op.opcode = WIRE_KEYS;
+		op.value = host->scratch;
+		op.value_size = wire_keys_write(host->scratch, &scan->selection);
+	}
+	visit->request.caller = scan;
+	if (proxy_ask_alone(host->proxy, &visit->request, &op, 0))
+		front_session_await(scan->front);
+}
+
+/* ---- the reply ---- */
+
+static struct resp_reply conclude(struct resp_scan *scan)
+{
+	struct front_host *host = scan->front->host;
+	struct visit *visit = scan->visits;
+	uint64_t cursor = (uint64_t)visit->epoch << EPOCH_SHIFT |
+			  (uint64_t)visit->slot << SLOT_SHIFT | visit->partition;
+	struct resp_buffer reply = { 0 };
+
+	collect(scan, visit);
+	if (scan->error.kind != RESP_NOTHING)
+		return scan->may_have_written ? resp_failure(PROXY_UNKNOWN, 0) : scan->error;
+	if (scan->verb >= RESP_DBSIZE)
+		return scan->verb == RESP_DBSIZE ? resp_integer((int64_t)scan->found_count)
+						 : resp_status("OK");
+	if (scan->verb == RESP_SCAN) {
+		/* The cursor 0 ends a scan. At the first slot the epoch does not count, so another one names the very beginning. */
+		cursor = !visit->is_open ? 0 : cursor ? cursor : UINT64_C(1) << EPOCH_SHIFT;
+		resp_reply_encode(host, &reply, resp_number(RESP_ARRAY, 2), false);
+		resp_reply_encode(host, &reply, resp_line(host, RESP_STRING, "%" PRIu64, cursor),
+				  false);
+	}
+	resp_reply_encode(host, &reply, resp_number(RESP_ARRAY, (int64_t)scan->found_count), false);
+	resp_buffer_prepend(host, &scan->found, &reply);
+	return resp_reply_of_buffer(host, &scan->found);
+}
+
+/* The visits go in lockstep: when all their answers are there, each asks once more. */
+struct resp_reply resp_scan_run(struct resp_scan *scan)
+{
+	struct front_session *front = scan->front;
+	bool is_open = false;
+
+	if (front->open_count > 0)
+		return resp_nothing();
+	for (uint32_t i = 0; i < scan->visit_count; i++)
+		take_answers(scan, &scan->visits[i]);
+	for (uint32_t i = 0; i < scan->visit_count; i++) {
+		if (!match_keys(scan, &scan->visits[i]))
+			return resp_nothing();
+		move_on(scan, &scan->visits[i]);
+		is_open |= scan->visits[i].is_open;
+	}
+	if (!is_open || scan->error.kind != RESP_NOTHING || scan->keys_left <= 0 ||
+	    (scan->verb == RESP_SCAN && scan->page_count >= SCAN_PAGES_MAX))
+		return conclude(scan);
+	if (!front_time_ask(front, front_waker_of_slot(front)))
+		return resp_nothing();
+	front_time_count(front, (uint64_t)scan->visit_count * PAGE_NS);
+	for (struct visit *visit = scan->visits; visit < scan->visits + scan->visit_count;
+	     visit++) {
+		if (visit->is_open)
+			ask_page(scan, visit);
+	}
+	if (front->open_count > 0)
+		scan->starved_ms = 0;
+	else if (scan->starved_ms == 0)
+		scan->starved_ms = front_now_ms(front->host);
+	else if (front_now_ms(front->host) >= scan->starved_ms + PROXY_DEADLINE_MS)
+		scan->error = resp_failure(PROXY_NOT_APPLIED, 0);
+	return resp_nothing();
+}
+
+bool resp_scan_is_starved(const struct resp_scan *scan)
+{
+	return scan->starved_ms != 0 && !scan->front->waiter;
+}

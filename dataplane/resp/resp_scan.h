@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* SCAN, KEYS, DBSIZE, FLUSHDB and FLUSHALL, which visit the partitions of the whole cluster. */
+#ifndef DATAPLANE_RESP_RESP_SCAN_H
+#define DATAPLANE_RESP_RESP_SCAN_H
+
+#include "dataplane/resp/resp_state.h"
+
+/* Bytes that the command's scan takes beside the keys that it finds. */
+size_t resp_scan_size(const struct resp_command *command);
+
+/* Bytes that the scan holds now. Accepts NULL. */
+uint64_t resp_scan_held_size(const struct resp_scan *scan);
+
+/* Makes the session's 'scan'. Returns RESP_NOTHING, or the reply that is sent instead. */
+struct resp_reply resp_scan_create(struct resp_session *session,
+				   const struct resp_command *command);
+
+/* Takes the answers that have come, and asks for more. Returns the reply, or RESP_NOTHING while the scan goes on. */
+struct resp_reply resp_scan_run(struct resp_scan *scan);
+
+/* No operation is on its way, or none will be answered. Accepts NULL. */
+void resp_scan_destroy(struct resp_scan *scan);
+
+/* Whether the scan could send nothing, because all datagrams are in use. */
+bool resp_scan_is_starved(const struct resp_scan *scan);
+
+#endif

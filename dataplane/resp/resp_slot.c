@@ -1,0 +1,394 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* From tasks to operations and updates, and from their answers to the output. */
+#include "dataplane/resp/resp_slot.h"
+
+#include "dataplane/resp/resp_batch.h"
+#include "dataplane/resp/resp_fetch.h"
+#include "dataplane/resp/resp_rename.h"
+#include "dataplane/resp/resp_scan.h"
+#include "dataplane/resp/resp_share.h"
+#include "dataplane/resp/resp_task.h"
+#include "dataplane/resp/resp_update.h"
+
+/* ---- adding ---- */
+
+struct resp_reply resp_counted(struct resp_session *session, const struct resp_rule *rule,
+			       struct resp_reply reply)
+{
+	if (reply.kind == RESP_ERROR) {
+		resp_count_error(&session->front, &reply, rule);
+		reply.refusal = FRONT_REFUSAL_KINDS;
+	}
+	return reply;
+}
+
+bool resp_slot_say(struct resp_session *session, struct resp_reply reply)
+{
+	struct resp_slot *slot;
+
+	if (reply.kind == RESP_NOTHING)
+		return true;
+	slot = resp_session_add(session, RESP_SLOT_SINGLE);
+	slot->own.reply = reply;
+	slot->is_done = true;
+	return true;
+}
+
+enum front_asked resp_slot_ask(struct resp_session *session, struct resp_word key,
+			       const struct resp_action *action, uint32_t permits)
+{
+	uint8_t room[WIRE_KEY_SIZE_MAX], numbers[16];
+	const struct resp_word stored = resp_key_stored(session->database, key, room);
+	struct wire_request_op op = { .key = stored.at, .key_size = (uint16_t)stored.size };
+	struct resp_slot *slot;
+
+	if (!resp_action_shortcut(action, &op, numbers) ||
+	    (action->verb == RESP_SET && !proxy_fits(session->front.host->proxy, &op)))
+		return FRONT_TO_QUEUE;
+	slot = resp_session_add(session, RESP_SLOT_SINGLE);
+	slot->own.action.verb = action->verb;
+	slot->own.action.options = action->options;
+	slot->own.action.number = action->number;
+	slot->own.next = NULL;
+	slot->tasks = &slot->own;
+	return front_slot_ask(&session->front, &op, permits);
+}
+
+bool resp_slot_add_next(struct resp_session *session)
+{
+	struct resp_batch *batch = session->batch;
+	struct resp_task *task = &batch->tasks[batch->begun];
+	const bool is_same_command = !batch->is_transaction && batch->begun > 0 && task[-1].key.at;
+	enum front_asked asked = FRONT_TO_QUEUE;
+	struct resp_slot *slot;
+
+	/* The reservations of a RENAME would hold up the earlier writes of its own session. */
+	if (unlikely(batch->is_renaming) && session->front.first)
+		return false;
+	if (unlikely(batch->is_renaming) && batch->begun > 0) {
+		resp_rename_go_on(session->front.host, batch);
+		return true;
+	}
+	task = resp_batch_next_task(batch);
+	if (!task) {
+		resp_session_add(session, RESP_SLOT_BATCH)->is_done = true;
+		session->batch = NULL;
+		return true;
+	}
+	if (!task->next && !batch->is_watching)
+		asked = resp_slot_ask(session, task->key, &task->action,
+				      is_same_command ? FRONT_SAME_COMMAND : FRONT_MAY_QUEUE);
+	if (asked == FRONT_NOT_NOW)
+		return false;
+	batch->begun++;
+	slot = asked == FRONT_ASKED ? (struct resp_slot *)session->front.last
+				    : resp_session_add(session, RESP_SLOT_PART);
+	slot->kind = RESP_SLOT_PART;
+	slot->tasks = task;
+	if (asked == FRONT_TO_QUEUE) {
+		uint8_t room[WIRE_KEY_SIZE_MAX];
+		const struct resp_word stored = resp_key_stored(batch->database, task->key, room);
+
+		if (batch->is_renaming)
+			front_slot_hold(&session->front, &slot->front);
+		front_slot_queue(&session->front, stored.at, stored.size);
+	}
+	return true;
+}
+
+void resp_slot_add_scan(struct resp_session *session)
+{
+	front_slot_hold(&session->front, &resp_session_add(session, RESP_SLOT_SCAN)->front);
+}
+
+bool resp_slot_add_invalidation(struct resp_session *session, struct resp_word key)
+{
+	const struct resp_action action = { .verb = RESP_DEL };
+
+	if (resp_slot_ask(session, key, &action, 0) != FRONT_ASKED)
+		return false;
+	((struct resp_slot *)session->front.last)->kind = RESP_SLOT_INVALIDATION;
+	return true;
+}
+
+/* ---- carrying out ---- */
+
+void resp_slot_begin(struct front_slot *front)
+{
+	struct resp_slot *slot = (struct resp_slot *)front;
+	uint8_t room[WIRE_KEY_SIZE_MAX];
+
+	resp_update_join(slot, resp_key_stored(slot->batch->database, slot->tasks->key, room));
+}
+
+static __rte_noinline void remember_added(const struct resp_slot *slot)
+{
+	const struct proxy_request *request = &slot->front.request;
+	const struct front_host *host = resp_session_of(slot)->front.host;
+	struct resp_word key, value;
+
+	if (request->outcome != PROXY_ANSWERED || request->reply.status != WIRE_OK)
+		return;
+	value.at = proxy_request_value(request, &value.size);
+	key.at = proxy_request_key(request, &key.size);
+	resp_hint_item(&resp_host_of(host)->hints, host, slot->front.hash, key, value,
+		       request->reply.version);
+}
+
+/* Takes an answer from which no reply follows at once. False: the task needs a fetch or an update. */
+static __rte_noinline bool conclude_refused(const struct resp_session *session,
+					    struct resp_task *task, uint8_t status)
+{
+	const struct resp_reply error = resp_failure(PROXY_ANSWERED, status);
+
+	if (status != WIRE_NO_SPACE && task->action.verb != RESP_SET)
+		return false;
+	if (front_removes_key(session->front.host,
+			      resp_write_of(task->action.verb, task->action.options),
+			      error.refusal)) {
+		task->action = (struct resp_action){ .verb = RESP_EVICT, .number = status };
+		return false;
+	}
+	task->reply = error;
+	return true;
+}
+
+uint8_t resp_slot_answered(void *context, struct proxy_request *request)
+{
+	struct resp_slot *slot = (struct resp_slot *)request;
+	struct resp_session *session = context;
+	struct resp_task *task = slot->tasks;
+
+	if (likely(request->outcome == PROXY_ANSWERED))
+		task->reply = resp_action_conclude(&task->action, &request->reply);
+	else
+		resp_tasks_go_unanswered(slot, request->outcome);
+	if (unlikely(request->reply.opcode == WIRE_ADD))
+		remember_added(slot);
+	if (unlikely(task->action.verb == RESP_WATCH)) {
+		session->watch.version = request->reply.version;
+		session->watch.is_unanswered = task->reply.kind == RESP_ERROR;
+	}
+	if (likely(task->reply.kind != RESP_NOTHING) ||
+	    conclude_refused(session, task, request->reply.status)) {
+		slot->is_done = true;
+		front_slot_leave_key_queue(&slot->front);
+	} else {
+		slot->is_fetching = slot->is_local = false;
+		slot->fetch = NULL;
+		front_slot_mark_large(&slot->front);
+	}
+	front_session_answered(&session->front);
+	return 0;
+}
+
+/* Goes on with a first slot that is not done. Returns whether it is done now. */
+static __rte_noinline bool go_on(struct resp_session *session, struct resp_slot *slot,
+				 struct front_output *output)
+{
+	struct proxy_request *request = &slot->front.request;
+	struct resp_word key;
+
+	if (resp_fetch_is_wanted(slot)) {
+		resp_fetch_first(slot, output);
+	} else if (slot->front.is_large && request->datagram) {
+		key.at = proxy_request_key(request, &key.size);
+		resp_update_join(slot, key);
+		proxy_request_end(session->front.host->proxy, request);
+	} else if (slot->kind == RESP_SLOT_SCAN) {
+		slot->own.reply = resp_scan_run(session->scan);
+		if (slot->own.reply.kind == RESP_NOTHING)
+			return false;
+		resp_scan_destroy(session->scan);
+		session->scan = NULL;
+		slot->kind = RESP_SLOT_SINGLE;
+		slot->is_done = true;
+	}
+	return slot->is_done;
+}
+
+/* ---- sending replies ---- */
+
+static inline void count_hit(const struct front_session *front, const struct resp_task *task)
+{
+	if ((task->action.verb == RESP_GET || task->action.verb == RESP_GETEX) &&
+	    (task->reply.kind == RESP_STRING || task->reply.kind == RESP_NULL))
+		front_count(front->counters, task->reply.kind == RESP_STRING
+						     ? RESP_COUNT_GET_HITS
+						     : RESP_COUNT_GET_MISSES);
+}
+
+static __rte_noinline const struct resp_rule *rule_of(const struct resp_slot *slot)
+{
+	if (slot->kind == RESP_SLOT_PART || slot->kind == RESP_SLOT_BATCH)
+		return slot->batch->is_transaction ? resp_rule_of_verb(RESP_EXEC)
+						   : slot->batch->commands->rule;
+	return slot->tasks ? resp_rule_of_verb(slot->tasks->action.verb) : NULL;
+}
+
+static inline bool send_reply(struct resp_session *session, const struct resp_slot *slot,
+			      const struct resp_reply *reply, struct front_output *output)
+{
+	if (unlikely(output->size - output->used < session->front.host->output_size_min) ||
+	    !resp_reply_write(reply, slot->is_resp3, &session->sent, output))
+		return false;
+	if (unlikely(reply->kind == RESP_ERROR))
+		resp_count_error(&session->front, reply, rule_of(slot));
+	return true;
+}
+
+/* Tells the replies of the reply slot's batch that are joined, and frees them. False: the output has no room for the rest. */
+static bool send_tasks(struct resp_session *session, const struct resp_slot *slot,
+		       struct front_output *output)
+{
+	struct resp_batch *batch = slot->batch;
+
+	for (; batch->sent < batch->joined; batch->sent++) {
+		struct resp_task *task = &batch->tasks[batch->sent];
+
+		if (!send_reply(session, slot, &task->reply, output))
+			return false;
+		if (task == slot->tasks)
+			count_hit(&session->front, task);
+		resp_reply_replace(session->front.host, &task->reply, resp_nothing());
+		batch->reply_size = 0;
+	}
+	return true;
+}
+
+static bool is_last_part(const struct resp_slot *slot)
+{
+	const struct resp_slot *next = (const struct resp_slot *)slot->front.next;
+
+	return next && next->kind == RESP_SLOT_BATCH;
+}
+
+static void note_removal(struct resp_session *session, const struct resp_reply *reply)
+{
+	/* A delete that has failed may have been done. */
+	session->invalidation->removed_count += reply->kind == RESP_INTEGER ? reply->number : 1;
+	session->invalidation->is_incomplete |= reply->kind != RESP_INTEGER;
+}
+
+/* False: the output has no room for the rest. */
+static inline bool send_slot(struct resp_session *session, const struct resp_slot *slot,
+			     struct front_output *output)
+{
+	struct resp_batch *batch = slot->batch;
+
+	if (likely(slot->kind == RESP_SLOT_SINGLE)) {
+		if (!send_reply(session, slot, &slot->own.reply, output))
+			return false;
+		if (slot->tasks)
+			count_hit(&session->front, slot->tasks);
+	} else if (slot->kind == RESP_SLOT_PART) {
+		resp_batch_join_early(session->front.host, batch, slot->tasks);
+		if (!send_tasks(session, slot, output))
+			return false;
+		for (struct resp_task *task = slot->tasks; task; task = task->next) {
+			count_hit(&session->front, task);
+			resp_reply_keep(session->front.host, &task->reply);
+			batch->reply_size += task->reply.size;
+			/* The batch's next value may need the reserve that this one came from. */
+			if (task->reply.is_owned && !is_last_part(slot) && !batch->is_renaming)
+				front_block_assign(session->front.host, task->reply.bytes,
+						   FRONT_SPARE);
+		}
+	} else if (slot->kind == RESP_SLOT_INVALIDATION) {
+		note_removal(session, &slot->own.reply);
+	} else if (slot->kind == RESP_SLOT_SHARE) {
+		resp_share_take(slot);
+	} else {
+		if (!batch->is_joined)
+			resp_batch_join(session->front.host, batch);
+		return send_tasks(session, slot, output);
+	}
+	return true;
+}
+
+static inline void remove_first(struct front_session *front)
+{
+	struct resp_slot *slot = (struct resp_slot *)front->first;
+
+	resp_reply_replace(front->host, &slot->own.reply, resp_nothing());
+	if (unlikely(slot->kind == RESP_SLOT_BATCH))
+		resp_batch_destroy(front->host, slot->batch);
+	if (unlikely(slot->front.is_large))
+		resp_fetch_forget(slot);
+	front_slot_remove_first(front);
+}
+
+enum front_awaits resp_slots_send(struct front_session *front, struct front_output *output)
+{
+	struct resp_session *session = (struct resp_session *)front;
+	struct resp_slot *slot;
+
+	while ((slot = (struct resp_slot *)front->first) &&
+	       (slot->is_done || go_on(session, slot, output))) {
+		if (!send_slot(session, slot, output))
+			return FRONT_AWAITS_OUTPUT;
+		remove_first(front);
+	}
+	if (unlikely(front->large_count > 0))
+		resp_fetch_ahead(front);
+	if (slot && unlikely(slot->kind == RESP_SLOT_SCAN) && resp_scan_is_starved(session->scan))
+		return FRONT_AWAITS_OTHERS;
+	return FRONT_AWAITS_EVENT;
+}
+
+enum front_awaits resp_slots_settle(struct front_session *front, struct front_output *output)
+{
+	struct resp_slot *slot;
+
+	while ((slot = (struct resp_slot *)front->first) && slot->is_done &&
+	       !slot->front.is_large && send_slot((struct resp_session *)front, slot, output))
+		remove_first(front);
+	return FRONT_AWAITS_EVENT;
+}
+
+void resp_slot_moved(struct front_slot *front)
+{
+	struct resp_reply *reply = &((struct resp_slot *)front)->tasks->reply;
+
+	if (reply->kind == RESP_STRING && !reply->is_owned)
+		reply->bytes = front->request.reply.value;
+}
+
+uint64_t resp_slots_size(const struct front_session *front)
+{
+	uint64_t size = 0;
+
+	for (const struct front_slot *next = front->first; next; next = next->next) {
+		const struct resp_slot *slot = (const struct resp_slot *)next;
+
+		size += slot->own.reply.is_owned ? slot->own.reply.size : 0;
+		if (slot->kind == RESP_SLOT_BATCH)
+			size += resp_batch_size(slot->batch);
+		if (next->is_large)
+			size += resp_fetch_size(slot);
+	}
+	return size;
+}
+
+void resp_slots_leave(struct front_session *front)
+{
+	while (front->first && ((struct resp_slot *)front->first)->is_done)
+		remove_first(front);
+	for (struct front_slot *next = front->first; next; next = next->next) {
+		struct resp_slot *slot = (struct resp_slot *)next;
+
+		if (slot->is_done)
+			continue;
+		if (next->is_large)
+			resp_fetch_give_up(slot);
+		if (next->use != FRONT_USE_NONE && !next->is_waiting && !next->request.datagram)
+			resp_update_note_leaver(slot);
+	}
+}
+
+void resp_slots_forget(struct front_session *front)
+{
+	front_slots_abandon(front);
+	while (front->first)
+		remove_first(front);
+}

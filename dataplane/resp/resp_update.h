@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The update makes any tasks on one key atomic: it reads the key, runs them on its working copy, and writes that back if the key has not changed. */
+#ifndef DATAPLANE_RESP_RESP_UPDATE_H
+#define DATAPLANE_RESP_RESP_UPDATE_H
+
+#include "dataplane/resp/resp_state.h"
+
+/*      BEGIN -> READ -> [READ_PARTS] -> RUN -> WRITE -> STORING or WRITE_PARTS
+ *        ^                               |                  |
+ *        +-------------------------------+------------------+   after a conflict, and for the reply slots that have come since
+ *
+ * A core has one update for each key. The reply slots that wait when a round begins share its read and its write, so a hot key costs two round
+ * trips for many commands. A write whose outcome is unknown is never repeated.
+ *
+ * After a conflict, the read reserves the key at its owner until the write. A round that can guess the item skips the read.
+ *
+ * Each task of a RENAME gets an update of its own, because the key's common update may be waiting for
+ * that RENAME's reservation. Such an update either reads or writes, and reports a conflict to its task.
+ */
+
+/* Bytes of an update at most. There is one for each reply slot at worst. */
+#define RESP_UPDATE_SIZE 768u
+#define RESP_UPDATES_SIZE ((uint64_t)FRONT_SLOTS_MAX * RESP_UPDATE_SIZE)
+/* So many updates are rare, so small commands may borrow this much of their memory. */
+#define RESP_UPDATES_BORROWED_SIZE (RESP_UPDATES_SIZE / 2)
+
+/* Lets the update of the stored key carry out the reply slot's tasks. The reply slot counts as open in its session until it is done. */
+void resp_update_join(struct resp_slot *slot, struct resp_word key);
+
+/* The reply slot's client has left. If the reply slot waits in an update, that update drops it before its next round. */
+void resp_update_note_leaver(const struct resp_slot *slot);
+
+/* Lets the updates go on that can. */
+enum front_awaits resp_updates_run(struct front_host *host);
+
+/* Frees all updates of a host that ends. Their reply slots are not touched. */
+void resp_updates_destroy(struct front_host *host);
+
+#endif

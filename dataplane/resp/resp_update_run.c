@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Is described by its header. */
+#include "dataplane/resp/resp_round.h"
+
+#include "dataplane/resp/resp_script.h"
+
+/* A round's replies with values of this size take only a quarter of a stage of the room. */
+#define SHORT_VALUE_SIZE (FRONT_STAGE_SIZE / 4 / ROUND_SLOTS_MAX)
+
+#define OUT_OF_TIME SIZE_MAX
+
+/* Gives the call its reply. False: it has to wait for time. */
+static bool run_task(struct resp_update *update, const struct resp_slot *slot,
+		     struct resp_task *task)
+{
+	struct front_session *front = &resp_session_of(slot)->front;
+	struct resp_working_copy *working = &update->round.working;
+	uint64_t began_ns;
+
+	if (!(RESP_VERB(task->action.verb) & (RESP_COSTLY_VERBS | RESP_VERB(RESP_EVAL)))) {
+		task->reply = resp_action_apply(&task->action, working);
+		return true;
+	}
+	if (!front_time_ask(front,
+			    slot == update->first ? resp_round_waker(update) : FRONT_NO_WAKER))
+		return false;
+	if (task->action.verb == RESP_EVAL) {
+		task->reply = resp_script_run(front, task, slot->is_resp3, working);
+		return !resp_script_is_put_off(&task->reply) || run_task(update, slot, task);
+	}
+	began_ns = core_clock_read_ns(CLOCK_MONOTONIC);
+	task->reply = resp_action_apply(&task->action, working);
+	front_time_count(front, core_clock_read_ns(CLOCK_MONOTONIC) - began_ns);
+	return true;
+}
+
+/* Returns 0, or how many bytes of replies found no memory, or OUT_OF_TIME. The working copy is then as it was before this call of the function.
+ * But a reply slot that no change precedes keeps what it has done when it is out of time, and waits with its next 'task'.
+ */
+static size_t run_slot(struct resp_update *update, struct resp_slot *slot)
+{
+	struct resp_working_copy *working = &update->round.working;
+	const struct resp_batch *batch = slot->batch;
+	struct resp_working_copy before;
+	struct resp_task *task = update->round.task;
+	size_t size = 1;
+
+	update->round.task = NULL;
+	if (!task && batch && batch->is_watching &&
+	    (working->is_changed || update->round.working.version != batch->watched_version)) {
+		resp_tasks_set_replies(slot, resp_number(RESP_NULL_ARRAY, 0));
+		return 0;
+	}
+	if (!task) {
+		resp_tasks_set_replies(slot, resp_nothing());
+		task = slot->tasks;
+	}
+	before = resp_working_copy_save(working);
+	if (task == slot->tasks)
+		working->reached = FRONT_WRITE_DEPENDS;
+	for (; task; task = task->next) {
+		if (!run_task(update, slot, task)) {
+			size = OUT_OF_TIME;
+			break;
+		}
+		size += (size_t)task->reply.size + working->missing_size;
+		if (working->missing_size > 0 || !resp_reply_keep(update->host, &task->reply))
+			break;
+		if (task->reply.is_owned && leads_session(slot))
+			front_block_assign(update->host, task->reply.bytes,
+					   front_block_kind(update->round.value));
+	}
+	if (!task && working->is_invalidated) {
+		if (working->value.at)
+			resp_working_copy_set_ttl(working, 0);
+		working->is_invalidated = false;
+	}
+	if (task && (size != OUT_OF_TIME || slot != update->first)) {
+		resp_tasks_set_replies(slot, resp_nothing());
+		resp_working_copy_undo(working, &before);
+	} else {
+		update->round.task = task;
+		resp_working_copy_commit(working, &before);
+	}
+	return task ? size : 0;
+}
+
+/* Whether a further reply slot of the round could reply with the value. Room must remain for the write. A reply that cannot leave yet must
+ * also spare the room that its session's first slot needs.
+ */
+static bool has_memory_for_reply(const struct resp_update *update, const struct resp_slot *slot)
+{
+	const uint32_t size = update->round.working.value.size;
+
+	if (size <= SHORT_VALUE_SIZE ||
+	    (resp_action_is_blind(&slot->tasks->action) && !slot->tasks->next))
+		return true;
+	if (!leads_session(slot))
+		return front_memory_is_spare(update->host, size);
+	return update->host->pools.wanted == 0 &&
+	       front_memory_has(update->host, size + 2 * sizeof(struct front_value));
+}
+
+/* The first of the round's 'count' reply slots needs bytes that the working copy lacks. It runs again when they
+ * have come. A reply slot that asks for a second range gets the whole value.
+ */
+static bool fetch_wanted(struct resp_update *update, uint32_t count, bool has_asked)
+{
+	/* It has kept changes while it waited for time, so only a new round can undo them. */
+	if (update->round.working.is_changed) {
+		update->moves_all = true;
+		return resp_round_end(update);
+	}
+	update->round.count = count;
+	return resp_update_begin_parts(update, has_asked ? FRONT_VALUE_ALL : update->round.wanted);
+}
+
+bool resp_update_run(struct resp_update *update)
+{
+	struct round *round = &update->round;
+	struct resp_slot *slot = update->first;
+	const struct resp_session *previous = NULL;
+	uint32_t left = round->count;
+
+	if (round->task && (is_late(update) || resp_round_is_needless(slot)))
+		return resp_round_end(update);
+	round->working.host = update->host;
+	for (round->count = 0; left > 0 && slot; left--) {
+		const bool has_asked = !previous && round->working.known.size > 0;
+		size_t missing;
+
+		if (round->working.is_changed && resp_tasks_only_read(slot) &&
+		    resp_session_of(slot) != previous)
+			break;
+		if (previous && !has_memory_for_reply(update, slot))
+			break;
+		previous = resp_session_of(slot);
+		round->wanted.size = 0;
+		missing = run_slot(update, slot);
+		if (round->task) {
+			round->count = left;
+			return false;
+		}
+		if (round->wanted.size > 0 && round->count == 0)
+			return fetch_wanted(update, left, has_asked);
+		if (missing > 0)
+			return round->count > 0 ? go_to(update, UPDATE_WRITE)
+						: resp_round_lack_memory(update, missing);
+		if (round->is_guessed &&
+		    (!round->working.is_changed || round->working.has_used_ttl))
+			return resp_round_end(update);
+		update->paused_until_ms = 0;
+		slot = slot->next_in_update;
+		if (round->working.is_changed)
+			round->count++;
+		else
+			resp_round_finish_first(update);
+	}
+	if (round->count > 0)
+		return go_to(update, UPDATE_WRITE);
+	/* Scripts that have stopped writing, as a limiter's do at its limit, need no reservations. */
+	if (update->reservation.terms != 0 && !update->is_renaming)
+		resp_hint_busy(hints_of(update), update->hash, 0);
+	return resp_round_end(update);
+}

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Is described by its header. */
+#include "dataplane/resp/resp_round.h"
+
+#include "dataplane/wire/wire_date.h"
+
+/* Whether the round has changed nothing but the time of a value that is stored in parts. */
+static bool only_touches(const struct resp_update *update)
+{
+	const struct resp_working_copy *working = &update->round.working;
+
+	return !working->has_new_value && !update->moves_all &&
+	       (working->wanted || working->value.size > update->host->item_value_size_max);
+}
+
+static struct wire_request_op with_time(struct wire_request_op op,
+					const struct resp_working_copy *working)
+{
+	if (working->ttl_ms == RESP_TTL_NONE)
+		return op;
+	if (!working->has_new_ttl)
+		op.flags |= WIRE_KEEP_TTL;
+	else if (working->date_ms != 0)
+		wire_set_date(&op, working->date_ms);
+	else
+		wire_set_ttl(&op, (uint64_t)working->ttl_ms);
+	return op;
+}
+
+static struct wire_request_op write_of(struct resp_update *update)
+{
+	struct round *round = &update->round;
+	struct resp_working_copy *working = &round->working;
+	uint8_t *value = (uint8_t *)(uintptr_t)working->value.at;
+	struct wire_request_op op =
+		operation(update, WIRE_DELETE, round->working.version ? WIRE_HAS_VERSION : 0);
+
+	op.version = round->working.version;
+	if (!working->value.at)
+		return op;
+	if (only_touches(update)) {
+		op.opcode = WIRE_TOUCH;
+		op.flags |= WIRE_HAS_TTL;
+		return with_time(op, working);
+	}
+	op.opcode = round->is_blind ? WIRE_SET : round->working.version ? WIRE_CAS : WIRE_ADD;
+	op.value = working->value.at;
+	op.value_size = working->value.size;
+	if (working->client_flags != 0) {
+		wire_put_u32(value + op.value_size, working->client_flags);
+		op.flags |= WIRE_CLIENT_FLAGS;
+		op.value_size += WIRE_CLIENT_FLAGS_SIZE;
+	}
+	if (working->is_hash)
+		wire_meta_wrap(&op, value, &(struct wire_meta){ .mode = WIRE_META_HASH });
+	return with_time(op, working);
+}
+
+bool resp_update_write_key(struct resp_update *update)
+{
+	const struct wire_request_op op = write_of(update);
+	struct front_host *host = update->host;
+
+	assert(update->round.working.is_changed && update->round.count > 0);
+
+	/* The key was absent and is absent again. A DELETE would remove what another client has stored since. */
+	if (op.opcode == WIRE_DELETE && update->round.working.version == 0 &&
+	    !update->round.is_blind)
+		return resp_round_finish(update, PROXY_ANSWERED, WIRE_OK);
+	if (proxy_fits(host->proxy, &op))
+		return resp_round_ask(update, &update->round.request, op)
+			       ? go_to(update, UPDATE_STORING)
+			       : resp_round_starve(update);
+	if (!resp_round_make_large(update))
+		return resp_round_lack_memory(update, 0);
+	proxy_transfer_write(&update->round.large->parts, &op,
+			     front_now_ms(host) + FRONT_TRANSFER_MS_MAX);
+	return go_to(update, UPDATE_WRITE_PARTS);
+}
+
+/* A script has taken a lock, or has extended one. */
+static void remember_written(const struct resp_update *update)
+{
+	const struct round *round = &update->round;
+
+	if (update->state == UPDATE_STORING && round->working.value.at && !round->working.is_hash &&
+	    round->working.client_flags == 0 &&
+	    (round->is_guessed || round->request.reply.opcode == WIRE_ADD))
+		resp_hint_item(hints_of(update), update->host, update->hash,
+			       (struct resp_word){ update->key, update->key_size },
+			       round->working.value, round->request.reply.version);
+}
+
+/* Only the reply slot whose own write is too much may fail. */
+static bool meet_limit(struct resp_update *update, uint8_t status)
+{
+	const struct round *round = &update->round;
+	const struct resp_reply error = resp_failure(PROXY_ANSWERED, status);
+
+	if (round->count > 1) {
+		update->single_count = round->count;
+		return resp_round_end(update);
+	}
+	if (front_removes_key(update->host, round->working.reached, error.refusal))
+		return resp_round_evict(update, error);
+	return resp_round_finish(update, PROXY_ANSWERED, status);
+}
+
+bool resp_update_end_writing(struct resp_update *update, uint8_t outcome, uint8_t status,
+			     uint64_t version)
+{
+	front_count(&update->host->counters[DIALECT_RESP], RESP_COUNT_STEP_WRITES);
+	if (outcome != PROXY_ANSWERED)
+		return resp_round_finish(update, outcome, status);
+	/* An owner of release 0.4.0 knows no TOUCH with a version. */
+	if (status == WIRE_BAD_REQUEST && only_touches(update)) {
+		update->moves_all = true;
+		return resp_round_end(update);
+	}
+	if (status == WIRE_NOT_FOUND && update->round.is_blind)
+		status = WIRE_OK;
+	if (status == WIRE_NOT_FOUND || status == WIRE_EXISTS_ALREADY ||
+	    status == WIRE_VERSION_MISMATCH)
+		return resp_round_meet_conflict(update);
+	if ((status == WIRE_NO_SPACE || status == WIRE_TOO_LARGE) && update->round.working.value.at)
+		return meet_limit(update, status);
+	if (status == WIRE_OK) {
+		proxy_reservation_forget(&update->reservation);
+		remember_written(update);
+		if (update->is_renaming)
+			resp_tasks_set_replies(update->first, resp_integer((int64_t)version));
+	}
+	return resp_round_finish(update, outcome, status);
+}
