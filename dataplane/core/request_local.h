@@ -7,7 +7,7 @@
 
 #include "dataplane/core/core_state.h"
 
-/* Requests of the control thread (see proxy.h) come by mail, those of workers (see proxy.h) are dispatched by themselves. Their
+/* Requests of the control thread come by mail, those of workers (see proxy.h) are dispatched by themselves. Their
  * views say is_local, and by the source port who asked. In a FORWARD they are those of the address REQUEST_LOCAL_IPV4, from which nothing
  * can come by the port: packet_parse() drops it.
  *

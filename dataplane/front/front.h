@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* This is the front's contract with the code that assembles and watches a node. A front serves the
+ * TCP connections of one thread. Protocols plug in through front_dialect.h. All other headers of
+ * this folder are private.
+ *
+ * The control thread creates and destroys fronts. Each section says what other threads may do.
+ */
 #ifndef DATAPLANE_FRONT_FRONT_H
 #define DATAPLANE_FRONT_FRONT_H
 
@@ -66,7 +71,7 @@ static inline void front_count(struct front_counters *counters, uint32_t counter
 	front_count_add(counters, counter, 1);
 }
 
-/* Adds 'counters' to 'sums'. Any thread. */
+/* Adds 'counters' to 'sums'. Any thread may call it. */
 static inline void front_counters_sum(struct front_counters *sums,
 				      const struct front_counters *counters)
 {
@@ -77,23 +82,30 @@ static inline void front_counters_sum(struct front_counters *sums,
 /* ---- refusals and clients ---- */
 
 enum front_refusal_kind {
-	FRONT_REFUSAL_COMMAND,   /* it is unknown or malformed */
-	FRONT_REFUSAL_MISSING,   /* Redis can do it, and Godwit cannot */
-	FRONT_REFUSAL_FORBIDDEN, /* an option has switched it off */
+	/* The command is unknown or malformed. */
+	FRONT_REFUSAL_COMMAND,
+	/* The command is valid in its protocol, but Godwit cannot run it. */
+	FRONT_REFUSAL_MISSING,
+	/* An option has switched the command off. */
+	FRONT_REFUSAL_FORBIDDEN,
 	FRONT_REFUSAL_LOGIN,
-	FRONT_REFUSAL_DENIED, /* its user lacks the right or the key */
+	/* The user may not use the command or its key. */
+	FRONT_REFUSAL_DENIED,
 	FRONT_REFUSAL_TOO_LARGE,
 	FRONT_REFUSAL_NO_MEMORY,
-	FRONT_REFUSAL_CLUSTER, /* it could not do it */
+	/* The cluster could not carry the command out. */
+	FRONT_REFUSAL_CLUSTER,
+	/* The client comes from a network that is not allowed. */
 	FRONT_REFUSAL_STRANGER,
 	FRONT_REFUSAL_TOO_MANY,
 	FRONT_REFUSAL_SLOW,
 	FRONT_REFUSAL_HANDSHAKE,
+	/* The node is cut off from its cluster. */
 	FRONT_REFUSAL_FENCED,
 	FRONT_REFUSAL_KINDS,
 };
 
-/* A client is its address and port, or this. */
+/* A client of a Unix socket has no address, and gets this one. */
 #define FRONT_CLIENT_UNIX ((struct node_address){ .port = 1 })
 #define FRONT_CLIENT_TEXT_SIZE NODE_ADDRESS_TEXT_SIZE
 
@@ -102,33 +114,43 @@ static inline bool front_client_is_unix(struct node_address client)
 	return node_address_equals(&client, &FRONT_CLIENT_UNIX);
 }
 
-/* Whether a client that has reached the address 'server' runs on this host. A host on another link may have the same link-local address. */
+/* Whether a client that has reached the address 'server' runs on this host. A host on another link
+ * may have the same link-local address.
+ */
 static inline bool front_client_is_local(struct node_address client, struct node_address server)
 {
 	return node_address_is_loopback(&client) ||
 	       (node_address_same_host(&client, &server) && !node_address_is_link_local(&client));
 }
 
-/* The client of a socket, also if it has gone: getpeername() would not tell that one. In front_node.c. */
+/* Returns the address of a socket's client. Unlike getpeername(), it works after the client has
+ * gone.
+ */
 struct node_address front_client_at(int fd);
 /* The address that this client has reached, or at which a socket listens. */
 struct node_address front_server_at(int fd);
 
-/* "10.0.0.1:40000", "[fd00::1]:40000", "unix" or "unknown"; returns 'text'. In front_node.c. */
+/* Writes "10.0.0.1:40000", "[fd00::1]:40000", "unix" or "unknown", and returns 'text'. */
 const char *front_client_text(struct node_address client, char text[FRONT_CLIENT_TEXT_SIZE]);
 
 /* ---- TLS handshakes ---- */
 
-/*      accepted --> silent --first byte--> waiting --a place is free--> shaking --> back at a front
+/* A connection goes from silent to waiting when its first byte comes, and to shaking when it gets
+ * one of a limited number of seats. Then it returns to a front.
  *
- * A connection takes a place, and OpenSSL's memory, only once its client has sent something. In every state it fails at its deadline.
- * Places go by age, and none goes to a client that has left.
+ * So it uses OpenSSL's memory only once its client has sent something. In every state it fails at
+ * its deadline. Seats are given by age, and never to a client that has left.
  */
 struct front_handshake_limits {
-	uint32_t count_max;      /* places */
-	uint32_t ms_max;         /* from the arrival to the end of the handshake */
-	uint32_t crowded_ms_max; /* for which a handshake keeps its place while others wait */
-	/* Memory is planned for so many connections, so each unused one lets a slow handshake go on. 0: none is planned. */
+	/* There are so many seats: handshakes that run at the same time. */
+	uint32_t count_max;
+	/* A handshake must end within this time after its connection was accepted. */
+	uint32_t ms_max;
+	/* While others wait, a handshake keeps its seat only for this time. */
+	uint32_t crowded_ms_max;
+	/* Memory is planned for so many connections, which may be 0. The memory of each unused one
+	 * lets one slow handshake continue.
+	 */
 	uint32_t connections_max;
 };
 
@@ -139,16 +161,24 @@ struct front_handshake_limits {
 /* A connection on its way from the listener to its front. */
 struct front_incoming {
 	int fd;
-	uint32_t dialect; /* enum front_dialect_index */
+	/* This is the index of the listener's dialect. */
+	uint32_t dialect;
 	struct node_address client;
-	/* When the handshake has ended, 'fd' is added to this epoll with 'event'. Who takes that event owns the arrival. */
+	/* When the handshake has ended, 'fd' is added to this epoll with 'event'. The thread that
+	 * gets the event then owns this struct.
+	 */
 	int epoll;
 	uint64_t event;
-	bool is_urgent;         /* it passes those that wait for a place */
-	struct tls_stream *tls; /* NULL: the handshake has failed */
-	const char *failure;    /* why, as a constant; NULL: the client left without a word */
+	/* The connection goes ahead of those that wait for their handshake. */
+	bool is_urgent;
+	/* This is NULL if the handshake has failed. */
+	struct tls_stream *tls;
+	/* This constant says why the handshake failed. It is NULL if the client left without
+	 * sending anything.
+	 */
+	const char *failure;
 
-	/* The thread's own: */
+	/* Only the handshake thread uses the remaining fields. */
 	uint8_t state;
 	uint64_t arrived_ms;
 	uint64_t begun_ms;
@@ -156,115 +186,150 @@ struct front_incoming {
 	TAILQ_ENTRY(front_incoming) in_state;
 };
 
-/* Closes its socket, too. */
+/* Frees the connection, and closes its socket. */
 void front_incoming_destroy(struct front_incoming *incoming);
 
-/* Thread safety: any thread may call front_handshakes_begin() and front_handshakes_set_context(). */
+/* Thread safety: any thread may call front_handshakes_begin() and front_handshakes_set_context().
+ */
 struct front_handshakes;
 
-/* That it opens for itself. */
+/* The handshake thread opens so many file descriptors for itself. */
 #define FRONT_HANDSHAKES_DESCRIPTORS 2u
 
-/* Starts the thread, which takes a reference of 'context'. '*connection_count' is lowered, atomically, for each arrival that the
- * thread cannot give back. 0 or -errno.
+/* Starts the thread, which takes a reference of 'context'. It lowers '*connection_count' atomically
+ * for each connection that it cannot hand back. Returns 0 or -errno.
  */
 int front_handshakes_create(struct front_handshakes **handshakes, SSL_CTX *context,
 			    const struct front_handshake_limits *limits,
 			    uint32_t *connection_count);
-/* Ends the thread, and destroys the arrivals that it still has. Accepts NULL. */
+/* Ends the thread, and closes the connections that it still has. Accepts NULL. */
 void front_handshakes_destroy(struct front_handshakes *handshakes);
 
 /* Handshakes that begin from now on use 'context', of which a reference is taken. */
 void front_handshakes_set_context(struct front_handshakes *handshakes, SSL_CTX *context);
 
-/* Takes an arrival from calloc(), whose members above 'tls' are set. It costs one system call. False: the caller still owns it. */
+/* Hands a connection to the thread. It comes from calloc(), and its fields above 'tls' are set.
+ * After false, the caller still owns it.
+ */
 bool front_handshakes_begin(struct front_handshakes *handshakes, struct front_incoming *incoming);
 
 /* ---- the node ---- */
 
 struct front_limits {
-	uint32_t connections_max; /* of the node */
-	uint32_t idle_ms;         /* after which a connection is closed; 0 = never */
-	uint32_t wait_ms;         /* see struct front_host */
+	/* The whole node serves at most so many connections. */
+	uint32_t connections_max;
+	/* A connection is closed after it has been idle for so long. 0 means never. */
+	uint32_t idle_ms;
+	/* This is the option tcp.wait_ms: see proxy_limit_wait(). */
+	uint32_t wait_ms;
 	uint32_t line_size_max;
-	uint32_t output_size_max; /* bytes of replies that may wait for one client to read them */
-	uint64_t held_size_max;   /* bytes that may wait for all clients of a worker, or of them */
-	bool spares_kernel;       /* the kernel's buffers count against a limit, too */
+	/* So many bytes of replies may wait for one client to read them. */
+	uint32_t output_size_max;
+	/* One thread buffers at most so many bytes of input and output for all its clients. */
+	uint64_t held_size_max;
+	/* The kernel's socket buffers count against a memory limit too, so they are kept small. */
+	bool spares_kernel;
 };
 
-/* Bytes beyond 'output_size_max', for the replies to commands that were begun when their client stopped reading. */
+/* Bytes beyond 'output_size_max', for the replies to commands that were begun when their client
+ * stopped reading.
+ */
 #define FRONT_SETTLED_SIZE (512u << 10)
 
-/* What clients may do, and what they are told about the node. */
 #define FRONT_SERVERS_SIZE 4224u
 struct front_settings {
 	bool forbids_flush;
 	bool forbids_listing;
-	bool orders_connection[FRONT_DIALECTS]; /* see front_session.h */
+	/* The dialect orders all commands of a connection, and not only those on the same key. */
+	bool orders_connection[FRONT_DIALECTS];
 	bool evicts;
 	bool has_tls;
-	bool uses_ring;       /* See front_ring.h. */
-	uint16_t port;        /* of the first address; 0 = there is none */
-	uint32_t socket_mode; /* of 'path' */
+	/* Sockets are read and written in batches, by io_uring. */
+	bool uses_ring;
+	/* This is the port of the first listener, or 0 if there is none. */
+	uint16_t port;
+	/* These are the permissions of the Unix socket. */
+	uint32_t socket_mode;
 	uint32_t backlog;
 	char address[NODE_ADDRESS_TEXT_SIZE];
-	char path[108]; /* of the first Unix socket */
-	char servers
-		[FRONT_SERVERS_SIZE]; /* "NAME|ADDRESS|PORT ..."; empty: the one that was asked */
+	/* This is the path of the first Unix socket. */
+	char path[108];
+	/* Auto discovery reports this list, as "NAME|ADDRESS|PORT ...". If it is empty, the node
+	 * reports itself.
+	 */
+	char servers[FRONT_SERVERS_SIZE];
 };
 
-/* What "stats reset" makes 0 beside the counters. */
+/* These sums of the storage follow a dialect's counters in struct front_totals. */
 enum front_sum {
 	FRONT_SUM_EXPIRED = FRONT_COUNTERS_MAX,
 	FRONT_SUM_EVICTED,
 	FRONT_SUM_COUNT,
 };
 
-/* A connection as "stats conns" shows it. Any thread reads it; the front that has its descriptor writes it. */
+/* Connections with a descriptor below this are listed in statistics. The front that serves one
+ * writes its row, and any thread reads it.
+ */
 #define FRONT_PEERS_MAX 4096u
 struct front_peer {
 	struct address_cell client;
-	struct address_cell server; /* the address that it has reached; a listener has only this */
-	uint64_t active_ms;         /* to a second */
+	/* The client has connected to this address. A listener has only this field. */
+	struct address_cell server;
+	/* The connection was last active at this time, to within a second. */
+	uint64_t active_ms;
 };
 
 struct front;
 struct front_handshakes;
 struct reclaim;
 
-/* That a front opens for itself. */
+/* A front opens so many file descriptors for itself. */
 #define FRONT_DESCRIPTORS 4u
 
 /* What the fronts of a node share. */
 struct front_node {
 	struct core_shared *shared;
 	struct front_limits limits;
-	struct network_list networks; /* who may connect from beyond this host; empty = all */
+	/* Remote clients must come from these networks. An empty list allows all. */
+	struct network_list networks;
 	struct front_settings settings;
-	uint64_t memory_limit_bytes; /* of items */
-	const struct users *users;   /* is read under RCU; see struct front_host */
-	struct reclaim *old_users;   /* the control thread's */
-	const struct front_dialect *dialects[FRONT_VARIANTS]; /* NULL: it is not served */
-	void *states[FRONT_DIALECTS];        /* what each of them shares among the fronts */
-	struct front_handshakes *handshakes; /* NULL: no listener has TLS */
+	/* Items may use so much memory. */
+	uint64_t memory_limit_bytes;
+	/* The users are read under RCU. NULL means that nobody has to log in. */
+	const struct users *users;
+	/* The control thread frees replaced sets of users through this. */
+	struct reclaim *old_users;
+	/* A dialect that the node does not serve is NULL. */
+	const struct front_dialect *dialects[FRONT_VARIANTS];
+	/* Each dialect may keep state here that all threads share. */
+	void *states[FRONT_DIALECTS];
+	/* This is NULL if no listener has TLS. */
+	struct front_handshakes *handshakes;
 	uint32_t front_count;
-	uint32_t next; /* that gets the next connection; the accepting worker's */
-	_Alignas(64) uint32_t connection_count; /* now; changed by all workers */
+	/* This chooses the front for the next connection. Only the accepting thread uses it. */
+	uint32_t next;
+	/* So many connections are open. All fronts change it atomically. */
+	_Alignas(64) uint32_t connection_count;
 	struct front *fronts[WORKER_COUNT_MAX];
-	const struct front_host *hosts
-		[WORKER_COUNT_MAX]; /* of these; other threads read their counters and refusals */
-	uint64_t sums_at_reset[FRONT_SUM_COUNT];  /* naturally atomic; any front */
-	struct front_peer peers[FRONT_PEERS_MAX]; /* by descriptor */
+	/* Other threads read each front's counters and refusals through these. */
+	const struct front_host *hosts[WORKER_COUNT_MAX];
+	/* The sums had these values when a client last reset the statistics. Access is atomic. */
+	uint64_t sums_at_reset[FRONT_SUM_COUNT];
+	/* The index is the socket's descriptor. */
+	struct front_peer peers[FRONT_PEERS_MAX];
 };
 
 /* All fronts and workers of a node together, since its start. */
 struct front_totals {
-	uint64_t sums[FRONT_SUM_COUNT]; /* the counters of one dialect, and enum front_sum */
+	/* The counters of one dialect come first, and then those of enum front_sum. */
+	uint64_t sums[FRONT_SUM_COUNT];
 	uint64_t items;
 	uint64_t item_bytes;
 };
 
-/* Any thread may call these two. */
+/* Adds up a dialect's counters over all fronts. Any thread may call this and the next five
+ * functions.
+ */
 void front_node_add_up(const struct front_node *node, uint32_t dialect,
 		       struct front_totals *totals);
 uint64_t front_node_now_ms(const struct front_node *node);
@@ -284,29 +349,37 @@ struct core;
 
 #define FRONT_CENSUS_MS 1000u
 
-/* Clients that one census keeps. Beyond that, heavier ones displace lighter ones. */
+/* A census keeps so many clients. Beyond that, busier ones displace the others. */
 #define FRONT_CENSUS_CLIENTS 256u
 
-/* All connections that one host has to one protocol as one user. */
+/* This sums up all connections that one machine has to one protocol as one user. */
 struct front_client {
-	struct node_address address; /* has the port of the heaviest connection */
-	const char *protocol;        /* a constant; NULL: the row is free */
+	/* The port is that of the client's busiest connection. */
+	struct node_address address;
+	/* This is a constant string, or NULL in an unused row. */
+	const char *protocol;
 	char user[USER_NAME_SIZE_MAX + 1];
 	uint32_t connection_count;
-	uint64_t requests; /* in a published census, those of one second */
+	/* In a published census, these are the requests per second. */
+	uint64_t requests;
 	uint64_t held_size;
-	uint64_t heaviest; /* the weight of that connection */
+	/* This is the load of the busiest connection, from its requests and its memory. */
+	uint64_t heaviest;
 };
 
-/* Makes the node's next front, as the guest of 'core'. 0 or -errno. */
+/* Creates the node's next front, which the loop of 'core' will run. Returns 0 or -errno. */
 int front_create(struct front_node *node, struct core *core);
-/* Closes its connections. The core does not run. Accepts NULL. */
+/* Closes all connections, and frees the front. Its thread must have stopped. Accepts NULL. */
 void front_destroy(struct front *front);
 
-/* Accepts what connects to the listening socket 'fd', which stays the caller's, and deals it out to all workers. Any thread. 0 or -errno. */
+/* Accepts clients from the listening socket 'fd', which the caller still owns, and spreads them
+ * over all fronts. Any thread may call it. Returns 0 or -errno.
+ */
 int front_listen(struct front *front, int fd, uint32_t dialect, bool is_tls);
 
-/* As front_census_read(). Any thread. */
+/* Adds the front's busiest clients to 'clients', which has FRONT_CENSUS_CLIENTS rows and is zeroed
+ * at first. Any thread may call it.
+ */
 void front_read_clients(const struct front *front, struct front_client *clients);
 
 #endif

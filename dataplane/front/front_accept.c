@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Accepts or refuses new clients, and deals their connections to the fronts. */
+/* Accepts or refuses new clients, and gives their connections to the fronts in turn. The node never
+ * serves more connections than its limit.
+ *
+ * The first front accepts. The control thread adds the listeners.
+ */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -28,7 +32,9 @@ static void refuse(struct front *front, const struct front_dialect *dialect, int
 	close(fd);
 }
 
-/* The connection reaches the front 'to' when its handshake has ended. False: there is no memory. */
+/* The connection reaches the front 'to' when its handshake has ended. Returns false if there is no
+ * memory.
+ */
 static bool begin_handshake(const struct front *to, const struct front_dialect *dialect, int fd)
 {
 	struct front_incoming *incoming = calloc(1, sizeof(*incoming));
@@ -36,7 +42,8 @@ static bool begin_handshake(const struct front *to, const struct front_dialect *
 
 	if (!incoming)
 		return false;
-	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)); /* fails for Unix sockets */
+	/* This fails harmlessly for a Unix socket. */
+	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 	incoming->fd = fd;
 	incoming->dialect = dialect->variant;
 	incoming->client = front_client_at(fd);
@@ -92,7 +99,9 @@ static void deal(struct front *front, const struct front_dialect *dialect, int f
 	}
 }
 
-/* Without a descriptor the connection would stay in the queue, and call without end. */
+/* Refuses a client when descriptors have run out. It would otherwise stay in the backlog, and wake
+ * the thread for ever.
+ */
 static void refuse_by_spare(struct front *front, const struct front_dialect *dialect, int listener,
 			    bool is_tls)
 {
@@ -113,7 +122,8 @@ static void refuse_by_spare(struct front *front, const struct front_dialect *dia
 void front_accept_some(struct front *front, const struct front_dialect *dialect, int listener,
 		       bool is_tls)
 {
-	if (front->spare < 0) /* another thread took its number */
+	/* Another thread may have taken the descriptor while it was closed. */
+	if (front->spare < 0)
 		front->spare = epoll_create1(EPOLL_CLOEXEC);
 	for (uint32_t i = 0; i < ACCEPTS_MAX; i++) {
 		struct sockaddr_storage address = { 0 };

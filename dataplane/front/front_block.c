@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Each block begins with its size and kind, so that it is counted out exactly as it was counted in. */
+/* Allocates memory for commands, values and replies, and counts it against the memory budget. Each
+ * block begins with its size and kind, so that it is counted out exactly as it was counted in.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/front/front_host.h"
 
 #include <stdlib.h>
 
-/* Sizes of replies have 32 bits. */
+/* A block is limited, because the size of a reply must fit 32 bits. */
 #define BLOCK_SIZE_MAX (1u << 30)
 
 struct head {

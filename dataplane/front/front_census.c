@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Two small hash tables: the core fills one while readers see the other. */
+/* Counts once a second which clients of a front send the most requests and hold the most memory. It
+ * has two small hash tables, so that counting never waits for a reader.
+ *
+ * The front's thread fills one table while any thread reads the other.
+ */
 #include "dataplane/front/front_census.h"
 
 #include <pthread.h>
@@ -8,11 +12,12 @@
 #include "dataplane/wire/wire_partition.h"
 
 #define PROBES_MAX 16u
-/* So many bytes weigh as much as one request. */
+/* When clients are ranked, so many bytes of memory count as much as one request. */
 #define REQUEST_WEIGHT 1024u
 
 struct front_census {
-	pthread_mutex_t lock; /* of 'shown' and its table */
+	/* This protects 'shown', and the table that it selects. */
+	pthread_mutex_t lock;
 	bool shown;
 	struct front_client tables[2][FRONT_CENSUS_CLIENTS];
 };

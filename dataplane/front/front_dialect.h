@@ -1,5 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* This is the front's contract with a dialect, which implements a protocol that TCP clients speak.
+ * The front owns the sockets, the order of commands, and the budgets of memory and time. It calls
+ * the dialect's parse() with a client's input. The dialect adds a reply slot for each command, and
+ * requests its operation through the proxy. When the answer has come, the front calls send(), which
+ * writes the replies in the order of the slots.
+ *
+ * A dialect may read the hosts, sessions and slots defined here, but changes them only through
+ * these functions. It returns what it waits for.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_FRONT_FRONT_DIALECT_H
 #define DATAPLANE_FRONT_FRONT_DIALECT_H
 
@@ -17,62 +27,84 @@
 
 /* ---- the pools of memory and time ---- */
 
-/* Each kind of request has a queue, which is served by age, and a reserve, so that no other kind can hold it up. The common room goes to
- * the oldest request of all. front_stall.c closes the connections that hold a pool without progress.
+/* A command that finds no memory or time becomes a waiter. Each kind of waiter has a queue, which
+ * is served by age, and a reserve, so that no other kind can hold it up. The common budget goes to
+ * the oldest waiter of all.
  *
- *      ask --does not fit--> queued --fits, or is late--> woken --asks again in the next turn--> goes on
- *
- * A request that was woken and does not ask again loses its place.
- *
- * Thread safety: that of the host.
+ * A waiter is woken when its turn or its deadline has come. It must then ask again in the next
+ * turn, or it is dropped.
  */
 struct front_host;
 struct front_session;
 struct front_waiter;
 
 enum front_kind {
-	FRONT_SPARE, /* memory that a request can do without; it never waits */
-	FRONT_SMALL, /* a short command of a session that has nothing else under way; it never waits */
-	FRONT_LEADER, /* see front_memory_ask_for_command() */
+	/* A command can do without this memory, so it never waits for it. */
+	FRONT_SPARE,
+	/* This is for a short command of a session that has nothing else under way. It never waits.
+	 */
+	FRONT_SMALL,
+	/* This is for the one unfinished command that may exceed the share of such commands. */
+	FRONT_LEADER,
+	/* This is for a command or a transaction that will ask for more before it begins. */
 	FRONT_GROWTH,
+	/* These three are for a whole command: up to 16 KiB, up to 128 KiB, and larger. */
 	FRONT_SHORT_COMMAND,
 	FRONT_COMMAND,
 	FRONT_LONG_COMMAND,
-	FRONT_SCAN, /* a command that visits all partitions, and so keeps its memory for long */
-	FRONT_SHORT_VALUE, /* a value that is read for a session's first slot */
+	/* This is for a command that visits all partitions, and so keeps its memory for long. */
+	FRONT_SCAN,
+	/* These three are for the value that a session's first slot reads: up to 16 KiB, up to 128
+	 * KiB, and larger.
+	 */
+	FRONT_SHORT_VALUE,
 	FRONT_VALUE,
 	FRONT_LONG_VALUE,
-	FRONT_STUCK,      /* a command or a value whose owner does not answer at present */
-	FRONT_BRIEF_TIME, /* time for a session that has lately used little of it, in short runs */
-	FRONT_TRIAL_TIME, /* the same for one that has no record of short runs */
+	/* This is for a command or a value whose owner does not answer at present. */
+	FRONT_STUCK,
+	/* This is time for a session that has lately used little of it, in short runs. */
+	FRONT_BRIEF_TIME,
+	/* This is time for a session that has used little, but has no history of short runs. */
+	FRONT_TRIAL_TIME,
+	/* This is time for listings, and for sessions that have lately used much of it. */
 	FRONT_TIME,
-	FRONT_OVERTIME, /* time for a session whose run has exceeded its limit, until it has earned its full credit again */
+	/* This is time for a session whose script has exceeded a limit, until enough short runs
+	 * have followed.
+	 */
+	FRONT_OVERTIME,
 	FRONT_KINDS,
 };
 
 enum front_verdict {
 	FRONT_GO,
 	FRONT_WAIT,
-	FRONT_REFUSED, /* the request has waited for PROXY_DEADLINE_MS, or can never fit */
+	/* The allocation has waited for PROXY_DEADLINE_MS, or can never fit. */
+	FRONT_REFUSED,
 };
 
-/* The further a command has come, the more memory it may use. So the commands that hold memory can finish, and give it back. */
+/* The further a command has come, the more memory it may use. So the commands that hold memory can
+ * finish, and give it back.
+ */
 enum front_stage {
 	FRONT_STAGE_COMMAND,
-	FRONT_STAGE_VALUE, /* a large value is read for it */
+	/* A large value is being read for the command. */
+	FRONT_STAGE_VALUE,
 	FRONT_STAGE_REPLY,
 };
 
-/* With 'has_stages', each stage adds the size of the largest value, and this, to the common room. */
+/* Each stage may exceed the previous one's limit by this and the size of the largest value. */
 #define FRONT_STAGE_SIZE (1u << 20)
 
 TAILQ_HEAD(front_waiters, front_waiter);
 
 struct front_queue {
 	struct front_waiters waiters;
-	uint64_t used;     /* bytes, or nanoseconds of this turn */
-	uint64_t promised; /* bytes, to those that were woken */
-	uint64_t stuck;    /* the bytes of 'used' that wait for silent nodes */
+	/* The kind holds so many bytes, or has run for so many nanoseconds in this turn. */
+	uint64_t used;
+	/* So many bytes are set aside for waiters that were woken. */
+	uint64_t promised;
+	/* So many bytes of 'used' belong to values whose owner does not answer. */
+	uint64_t stuck;
 };
 
 /* front_memory.c owns this state. */
@@ -120,40 +152,49 @@ struct front_pools {
 	struct front_time_pool time;
 };
 
-/* Where a request keeps its place in a queue, and whom the pool wakes. 'waiter' NULL: the request does not queue. */
+/* Says where a caller keeps its waiter, and which function wakes it. If 'waiter' is NULL, the
+ * caller does not queue.
+ */
 struct front_waker {
-	struct front_waiter **waiter; /* points to NULL while nothing waits */
+	/* This points to NULL while the caller does not wait. */
+	struct front_waiter **waiter;
 	void (*wake)(void *context);
 	void *context;
 };
 
 #define FRONT_NO_WAKER ((struct front_waker){ 0 })
 
-/* A session has one place. It is for its first slot, or for its next command if it has no reply slot. */
+/* A session has at most one waiter. It is for its first slot, or for its next command if it has no
+ * slot.
+ */
 struct front_waker front_waker_of_slot(struct front_session *session);
 struct front_waker front_waker_of_command(struct front_session *session);
-/* Gives a place up. '*waiter' may be NULL. */
+/* Removes the waiter from its queue, and frees it. '*waiter' may be NULL. */
 void front_waiter_cancel(struct front_host *host, struct front_waiter **waiter);
 
 /* ---- memory ---- */
 
 struct front_allocation {
 	uint64_t size;
-	const uint8_t *key; /* NULL: it is not known */
+	/* The memory is for this key, which is NULL if it is not known yet. */
+	const uint8_t *key;
 	uint32_t key_size;
-	/* Only a command has these three. */
-	uint64_t held_size; /* bytes that it has already */
-	bool is_unfinished; /* it will ask for more before it begins */
+	/* The command holds so many bytes already. */
+	uint64_t held_size;
+	/* The command will ask for more memory before it begins. */
+	bool is_unfinished;
 	bool is_scan;
-	/* With FRONT_GO, the caller takes the bytes at once, and counts them under this enum front_kind. */
+	/* With FRONT_GO, the caller takes the bytes at once, and counts them under this enum
+	 * front_kind.
+	 */
 	uint8_t kind;
 };
 
 /* Asks for the memory of a session's next command.
  *
- * Unfinished commands and transactions hold memory while they wait for more, so they could all wait for each other. To prevent that, they
- * share only half of the common room, and one session at a time, the leader, may use the rest. A command that needs more than this rest
- * does not wait.
+ * Unfinished commands and transactions hold memory while they wait for more, so they could all wait
+ * for each other. To prevent that, they share only half of the budget, and one session at a time,
+ * the leader, may use the rest. A command that needs more than this rest does not wait.
  */
 enum front_verdict front_memory_ask_for_command(struct front_session *session,
 						struct front_allocation *allocation);
@@ -161,45 +202,59 @@ enum front_verdict front_memory_ask_for_command(struct front_session *session,
 void front_memory_note_unfinished(const struct front_session *session, uint64_t before,
 				  uint64_t size);
 
-/* Bytes of the loan that are in use. They take nothing from the room or from the other reserves. */
+/* Returns the bytes that small commands have borrowed from a dialect. They do not count against the
+ * budget.
+ */
 uint64_t front_memory_borrowed(const struct front_host *host);
-/* Whether the common room has 'size' bytes that no request waits for. */
+/* Whether the budget has 'size' free bytes that nobody waits for. */
 bool front_memory_is_spare(const struct front_host *host, uint64_t size);
-/* Whether a command that was admitted may take a further block of 'size' bytes. Short blocks have a reserve. */
+/* Whether a command that was admitted may take a further block of 'size' bytes. Short blocks have a
+ * reserve.
+ */
 bool front_memory_has(struct front_host *host, uint64_t size);
 uint64_t front_memory_limit(const struct front_host *host, enum front_stage stage);
 
 /* ---- time ---- */
 
-/* Whether the session may run a script, match a pattern or list keys now. Each queue moves in every turn, except during a rest. */
+/* Whether the session may run a script, match a pattern or list keys now. If not, 'waker' is called
+ * when it may ask again.
+ */
 bool front_time_ask(const struct front_session *session, struct front_waker waker);
-/* Counts the run that has followed such a request. */
+/* Charges the session for the run that front_time_ask() has allowed. */
 void front_time_count(struct front_session *session, uint64_t ns);
-/* A run that met its limit has held the thread for 'ns'. All sessions with such runs then pause for a multiple of that. */
+/* Notes that a script was stopped at a limit after 'ns'. If its session has done that before, all
+ * such sessions pause for a multiple of that time.
+ */
 void front_time_rest(struct front_session *session, uint64_t ns);
 
 /* ---- dialects, hosts and sessions ---- */
 
-/* The commands of a key queue take effect in their order, except that neighbouring reads may pass each other. With order by connection, a session
- * has one key queue. With order by key it has one for each key, and other clients may see its commands for different keys in another order.
- * Replies leave in the order of the commands.
+/* A session is one client's connection, without its socket. A host is what the sessions of a thread
+ * share.
  *
- * Thread safety: a host, its sessions and their reply slots belong to one core.
+ * The commands of a key queue take effect in their order, except that neighbouring reads may pass
+ * each other. With order by connection, a session has one queue for all keys. With order by key it
+ * has one for each key, and other clients may see its commands for different keys in another order.
+ * Replies leave in the order of the commands.
  */
 
-/* Commands, and keys of them, that wait for their answers: of all sessions of a core, and of one. */
+/* A thread has so many reply slots, and one session may use so many of them. */
 #define FRONT_SLOTS_MAX 16384u
 #define FRONT_SESSION_SLOTS_MAX 512u
-/* The last so many are only for sessions that have none. */
+/* The last so many free slots are only for sessions that have none. */
 #define FRONT_SLOTS_RESERVE (FRONT_SLOTS_MAX / 2)
-/* That one command may need. */
+/* One command may need so many reply slots at once. */
 #define FRONT_COMMAND_SLOTS_MAX 4u
 
-/* A large value has so long from its first part to its result, however often its owner puts it off or changes. */
+/* The transfer of a large value must end within this time, however often its owner delays it or
+ * changes.
+ */
 #define FRONT_TRANSFER_MS_MAX 30000u
-/* Bytes of output behind which the rest of a large value waits until they are sent. */
+/* A large value fills the output only up to this size. Its rest waits until that is sent. */
 #define FRONT_TRANSFER_OUTPUT_SIZE 65536u
-/* Bytes of a page of statistics, and bytes that a reply takes beside its value or page. */
+/* These are the largest page of statistics, and the most bytes that a reply has beside its value or
+ * page.
+ */
 #define FRONT_PAGE_SIZE_MAX 16384u
 #define FRONT_REPLY_SIZE_MAX 640u
 
@@ -207,41 +262,65 @@ struct front_output {
 	uint8_t *bytes;
 	size_t used;
 	size_t size;
-	/* Sends the used bytes and then 'pieces', as far as the client takes them now. Returns how many bytes of 'pieces'. May be NULL. */
+	/* Writes the used bytes and then 'pieces' to the socket, as far as it accepts them. Returns
+	 * how many bytes of 'pieces' were written. It may be NULL.
+	 */
 	size_t (*pass)(struct front_output *output, const struct iovec *pieces, uint32_t count);
-	struct front_session *session; /* for 'pass' */
+	/* pass() finds the socket through this session. */
+	struct front_session *session;
 };
 
-/* The first member of whatever asks the proxy. A request's 'caller' points to it. */
+/* Whatever makes requests through the host's proxy begins with this. A request's 'caller' points to
+ * it.
+ */
 struct front_caller {
-	proxy_request_done *answered; /* gets the caller as its context */
+	/* This gets each outcome, with the caller as its context. */
+	proxy_request_done *answered;
 };
 
-/* How a reply slot uses its key. Neighbours in a key queue need not wait for each other if both read, or if both are queued for one key. */
+/* How a reply slot uses its key. Neighbours in a key queue need not wait for each other if both
+ * read, or if both are queued for one key.
+ */
 enum front_use {
-	FRONT_USE_NONE, /* it stands in no key queue */
+	/* The slot is in no key queue. */
+	FRONT_USE_NONE,
 	FRONT_USE_READ,
 	FRONT_USE_WRITE,
-	FRONT_USE_WRITE_MORE, /* by connection: it writes a further key of the older slot's command */
-	FRONT_USE_QUEUED, /* the dialect carries it out, and keeps the order among such reply slots */
+	/* The slot writes a further key of the previous slot's command. Only order by connection
+	 * uses this.
+	 */
+	FRONT_USE_WRITE_MORE,
+	/* The dialect carries the slot out itself, and keeps the order among such slots. */
+	FRONT_USE_QUEUED,
 };
 
-/* Something that a session still has to tell. A dialect's reply slot begins with it, and has at most FRONT_SLOT_SIZE bytes. */
+/* A reply slot keeps the position of a reply until it is sent. A dialect's slot begins with struct
+ * front_slot, and has at most so many bytes.
+ */
 #define FRONT_SLOT_SIZE 288u
 struct front_slot {
-	struct proxy_request
-		request; /* is first, so that it leads to the reply slot; its caller is the session */
+	/* This comes first, so that a request can be cast to its slot. Its caller is the session.
+	 */
+	struct proxy_request request;
 	struct front_slot *next;
-	/* The session's unfinished reply slots form key queues. The youngest one of each is in the host's 'key_queues'. */
+	/* The session's unfinished reply slots form key queues. The youngest one of each is in the
+	 * host's 'key_queues'.
+	 */
 	struct front_slot *older;
 	struct front_slot *younger;
 	struct front_slot *next_key_queue;
-	uint32_t ahead_size; /* see front_large_admit(); 0 in a free reply slot */
-	uint32_t hash;       /* of the key */
-	uint8_t use;         /* enum front_use */
-	bool is_waiting;     /* for an older slot of its key queue */
-	bool is_large; /* the dialect moves its value apart from its request, and tells it piece by piece */
-	bool holds; /* no later command begins until it is sent */
+	/* The slot's value counts as so many bytes that are transferred ahead of their turn. */
+	uint32_t ahead_size;
+	/* This is the hash of the key. */
+	uint32_t hash;
+	/* This is an enum front_use. */
+	uint8_t use;
+	/* The slot waits for an older one in its key queue. */
+	bool is_waiting;
+	/* One request cannot finish the slot, usually because its value travels in parts. */
+	bool is_large;
+	/* No later command begins until this reply is sent. */
+	bool holds;
 };
 
 #define FRONT_FENCED_TEXT "this node is cut off from its cluster: connect to another node"
@@ -267,44 +346,59 @@ struct front_parsed {
 
 /* A protocol that clients speak. Each listener names one. */
 struct front_dialect {
-	const char *name; /* of its options and its lines in the log */
+	/* Options and the log call the dialect by this name. */
+	const char *name;
 	uint32_t index;
 	/* A listener names the dialect by this. It differs from 'index' only in a variant. */
 	uint32_t variant;
-	const char *too_many; /* is sent to a connection that is one too many */
-	const char *fenced; /* is sent to a new connection while the routes have 'is_long_fenced' */
-	bool reads_ahead;   /* its clients may send a whole pipeline before they read any reply */
-	size_t session_size; /* of its session, which begins with a front_session */
+	/* This error is sent to a connection beyond the node's limit. */
+	const char *too_many;
+	/* This error is sent to a new connection while the node is cut off from its cluster. */
+	const char *fenced;
+	/* The dialect's clients may send a whole pipeline before they read any reply. */
+	bool reads_ahead;
+	/* The dialect's session has so many bytes, and begins with a struct front_session. */
+	size_t session_size;
 	void (*open)(struct front_session *session);
-	/* Forgets the reply slots. No operation is on its way, or none will be answered. */
+	/* Frees the session's slots and memory. No answer will come for it any more. */
 	void (*close)(struct front_session *session);
-	/* Parses and begins commands until one has to wait or is incomplete. Sets 'need', and returns how many bytes are done with. */
+	/* Parses and begins commands until one has to wait or is incomplete. */
 	struct front_parsed (*parse)(struct front_session *session, const uint8_t *bytes,
 				     size_t size);
-	/* Answers the first commands by direct_read.h, as far as that can be done. The session has
-	 * no reply slots. Returns how many bytes those commands had.
+	/* Answers the first commands straight from this node's items, as far as it can. The session
+	 * has no slots. Returns how many bytes it has consumed.
 	 */
 	size_t (*read_directly)(struct front_session *session, const uint8_t *bytes, size_t size,
 				struct front_output *output);
 	/* Takes the answer to a reply slot's operation; its context is the session. */
 	proxy_request_done *answered;
-	/* Begins a reply slot of FRONT_USE_QUEUED when its turn has come. NULL: the dialect queues reply slots only in empty key queues. */
+	/* Begins a slot of FRONT_USE_QUEUED when the older ones allow that. It is NULL if the
+	 * dialect uses only empty key queues.
+	 */
 	void (*begin)(struct front_slot *slot);
-	/* Adds the replies that are due to 'output'. False: there are more, for which it has no room. */
+	/* Adds the replies that are ready to 'output', in their order. */
 	enum front_awaits (*send)(struct front_session *session, struct front_output *output);
-	/* Does the same for a client that does not read, up to the first large value, so that reply slots and datagrams serve other sessions. */
+	/* Does the same for a client that does not read, up to the first large value, so that reply
+	 * slots and datagrams serve other sessions.
+	 */
 	enum front_awaits (*settle)(struct front_session *session, struct front_output *output);
-	/* Whether the session holds memory for an incomplete command, and waits only for its client. */
+	/* Whether the session holds memory for an incomplete command, and waits only for its
+	 * client.
+	 */
 	bool (*is_filling)(const struct front_session *session);
-	/* Counts 'filled' bytes that were received straight into a large value. Returns where that
-	 * value's next bytes belong, which is nowhere if the session does not wait for any.
+	/* Notes that 'filled' bytes were received straight into a large value. Returns the buffer
+	 * for that value's next bytes, which is empty if none are expected.
 	 */
 	struct iovec (*fill)(struct front_session *session, size_t filled);
-	/* Bytes of the memory in transit that the session holds, without small overheads. */
+	/* Returns about how many bytes of the memory budget the session holds. */
 	uint64_t (*held_size)(const struct front_session *session);
-	/* The value of the reply slot's answer has moved. NULL: the dialect keeps no pointer to it. */
+	/* Is called when the value of a slot's answer has moved in memory. It is NULL if the
+	 * dialect keeps no pointer to that value.
+	 */
 	void (*moved)(struct front_slot *slot);
-	/* Frees what it can of a session with 'has_left' that still has open operations. It is called after each answer. */
+	/* Frees what it can of a session with 'has_left' that still has open operations. It is
+	 * called after each answer.
+	 */
 	void (*leave)(struct front_session *session);
 	/* The host's 'states' gets a zeroed block of so many bytes for the dialect. */
 	size_t state_size;
@@ -322,12 +416,14 @@ struct front_dialect {
 
 #define FRONT_KEY_QUEUE_BITS 9u
 
-/* What the sessions of a core share. */
+/* A host is what the sessions of one thread share. */
 struct front_host {
 	/* Only the front knows this type. Dialects use the functions under "the thread". */
 	struct core *core;
 	struct front_node *node;
-	/* '*users' NULL: nobody has to log in. Any thread may change it. */
+	/* This points to the current users, which are NULL if nobody has to log in. Another thread
+	 * may replace them.
+	 */
 	const struct users *const *users;
 	/* Called when a session that waited can go on. */
 	void (*ready)(struct front_session *session);
@@ -335,8 +431,10 @@ struct front_host {
 	bool forbids_listing;
 	bool has_tls;
 	uint32_t line_size_max;
-	uint32_t wait_ms;        /* see proxy_limit_wait(); 0 = no such limit */
-	uint64_t large_size_max; /* of 'large_size'; the reserves of front_pool.h come on top */
+	/* This is passed to proxy_limit_wait(), unless it is 0. */
+	uint32_t wait_ms;
+	/* This is the memory budget, which limits 'large_size'. The reserves come on top. */
+	uint64_t large_size_max;
 
 	struct proxy *proxy;
 	/* These two point to the clock and the routes of the current turn. */
@@ -357,25 +455,39 @@ struct front_host {
 	uint32_t output_size_min;
 	/* This is turn() of the dialect that has one, or NULL. */
 	enum front_awaits (*turn)(struct front_host *host);
-	struct front_slot *free; /* of those that were used before */
-	uint32_t free_count;     /* with the others: the last ones, which need not be resident */
-	uint32_t waiting_count;  /* operations that wait for their keys */
+	/* This lists the free slots that have been used before. */
+	struct front_slot *free;
+	/* So many slots are free, including those whose memory was never touched. */
+	uint32_t free_count;
+	/* So many operations wait in key queues. */
+	uint32_t waiting_count;
 	uint8_t *slots;
-	uint8_t (*partition_keys)[WIRE_PARTITION_KEY_SIZE]; /* a key of each partition */
-	uint8_t *scratch;                                   /* has room for a datagram */
-	uint64_t large_size; /* bytes of values that no datagram can carry, whole in memory */
-	bool is_gathering; /* a single operation is not sent: the caller sends those of many sessions together */
-	bool is_starved; /* a dialect waits for what others use, as a starved session does */
-	bool needs_turn; /* a dialect has work that no answer will wake */
+	/* This has one key of each partition, to address requests for a whole partition. */
+	uint8_t (*partition_keys)[WIRE_PARTITION_KEY_SIZE];
+	/* A dialect may build a value here. It has the size of a datagram. */
+	uint8_t *scratch;
+	/* Commands, values and replies hold so many bytes of the memory budget. */
+	uint64_t large_size;
+	/* Several sessions are being served, so their single requests are collected and sent
+	 * together.
+	 */
+	bool is_gathering;
+	/* A dialect's turn() has unfinished work, and must be called again soon. */
+	bool is_starved;
+	/* A dialect's turn() can go on at once, so the thread must not sleep. */
+	bool needs_turn;
 	void *states[FRONT_DIALECTS];
 	struct front_pools pools;
-	uint64_t ahead_size; /* the sum of that of all reply slots */
+	/* This is the sum of 'ahead_size' over all slots. */
+	uint64_t ahead_size;
 	struct proxy_transfers transfers;
 	struct front_counters counters[FRONT_DIALECTS];
 	struct client_refusal refusals[FRONT_DIALECTS][FRONT_REFUSAL_KINDS];
-	struct front_slot *key_queues[1u << FRONT_KEY_QUEUE_BITS]; /* by session and key */
+	/* This hash table finds the youngest slot of a key queue, by session and key. */
+	struct front_slot *key_queues[1u << FRONT_KEY_QUEUE_BITS];
 
-	uint64_t added_size; /* the share of 'large_size' that such commands have brought */
+	/* So many bytes of 'large_size' wait to be appended or prepended to a value. */
+	uint64_t added_size;
 };
 
 struct front_session {
@@ -383,34 +495,60 @@ struct front_session {
 	const struct front_dialect *dialect;
 	struct front_host *host;
 	struct front_counters *counters;
-	struct front_slot *first; /* of those that wait, in the order of the commands */
+	/* The reply slots form a list in the order of the commands. */
+	struct front_slot *first;
 	struct front_slot *last;
 	uint32_t slot_count;
-	uint32_t open_count;    /* of operations on their way */
-	uint16_t waiting_count; /* of operations that wait for their keys */
-	uint16_t large_count;   /* of reply slots with 'is_large' */
-	uint32_t ahead_size;    /* the sum of that of its reply slots */
-	bool is_over;           /* the client said goodbye, or is refused: nothing more is read */
-	bool is_known;          /* the user has logged in */
-	bool is_starved;  /* it waits for a datagram or a rival, and is to be run in each turn */
-	bool has_left;    /* its connection is closed */
-	bool is_tls;      /* The client has connected with TLS. */
-	bool has_overrun; /* see FRONT_OVERTIME */
-	bool is_listing;  /* its last slot lists or counts keys, and changes nothing */
-	uint8_t credit;   /* grows with each short run; see front_time_count() */
-	bool is_held;     /* a reply slot has 'holds' */
-	size_t need;      /* bytes of input with which it could go on */
-	size_t gathered;  /* bytes at the end of the output that are a reply without its end */
-	struct front_waiter *waiter; /* its place in a queue of the pools, or NULL */
-	uint64_t request_count;      /* since the last census */
-	struct node_address client;  /* see front_refusal.h; set by whoever knows it */
-	struct node_address server;  /* the address that the client has reached, in the same form */
-	uint32_t
-		key_queue_mask; /* the bits of a key's hash that choose its key queue: all or none */
-	uint64_t users_serial;  /* of the set that 'user' is in; 0 = it has to be found */
+	/* So many requests, transfers and updates are under way. */
+	uint32_t open_count;
+	/* So many operations wait in key queues. */
+	uint16_t waiting_count;
+	/* So many slots have 'is_large'. */
+	uint16_t large_count;
+	/* This is the sum of 'ahead_size' over the session's slots. */
+	uint32_t ahead_size;
+	/* The client has quit or was refused, so no further command is read. */
+	bool is_over;
+	/* The user has logged in. */
+	bool is_known;
+	/* The dialect has returned FRONT_AWAITS_OTHERS, so the session runs in each turn. */
+	bool is_starved;
+	/* The connection is closed. */
+	bool has_left;
+	/* The client has connected with TLS. */
+	bool is_tls;
+	/* One of its scripts has exceeded a limit, so it queues under FRONT_OVERTIME. */
+	bool has_overrun;
+	/* The last command lists or counts keys, and changes nothing. */
+	bool is_listing;
+	/* This grows with each short run of a costly command, and shrinks with each long one. */
+	uint8_t credit;
+	/* A slot with 'holds' keeps later commands from beginning. */
+	bool is_held;
+	/* The dialect can go on when so many bytes of input are there. */
+	size_t need;
+	/* The last so many bytes of output are an incomplete reply, and are held back. */
+	size_t gathered;
+	/* The session waits for memory or time, unless this is NULL. */
+	struct front_waiter *waiter;
+	/* So many commands have come since the clients were last counted. */
+	uint64_t request_count;
+	/* This is the client's address, or FRONT_CLIENT_UNIX. */
+	struct node_address client;
+	/* The client has connected to this address. */
+	struct node_address server;
+	/* These bits of a key's hash choose its queue: all with order by key, none with order by
+	 * connection.
+	 */
+	uint32_t key_queue_mask;
+	/* 'user' belongs to the set of users with this serial. With 0 it has to be looked up. */
+	uint64_t users_serial;
 	const struct user *user;
 	struct user_proof proof;
-	uint32_t busy_until_us; /* see front_time_count() */
+	/* Each costly command moves this time further ahead. Far ahead, it marks a heavy user of
+	 * the thread.
+	 */
+	uint32_t busy_until_us;
 };
 
 /* ---- the thread ---- */
@@ -444,7 +582,9 @@ static inline void front_host_wake(struct front_host *host)
 	host->needs_turn = true;
 }
 
-/* Adds a key, which is borrowed. False: the batch is full, or this node does not own the key. */
+/* Adds a key for front_read(), without copying it. Returns false if the batch is full, or this node
+ * does not own the key.
+ */
 static inline bool front_read_add(const struct front_host *host, struct shard_batch *batch,
 				  const uint8_t *key, uint32_t size, uint32_t partition)
 {
@@ -470,12 +610,15 @@ struct key_digest front_key_digest(const struct front_host *host, const uint8_t 
 void front_slot_set_key(struct front_slot *slot, const uint8_t *key, uint32_t size);
 /* Chooses one of 'count' buckets for the hash of a key. */
 uint32_t front_hash_bucket(uint32_t hash, uint32_t count);
-/* Finds the outlined version of a value in this node's memory. False: the node lacks it. */
+/* Finds the outlined version of a value in this node's memory. Returns false if the node lacks it.
+ */
 bool front_find_local(const struct front_host *host, const uint8_t *key, uint32_t key_size,
 		      const struct wire_outline *outline, struct proxy_local_value *value);
 /* Looks the keys up in this node, and returns how many of the first ones may be answered. */
 uint32_t front_read(const struct front_host *host, struct shard_batch *batch);
-/* Copies the value of key 'i', which is stored in parts. False: it has just been replaced. */
+/* Copies the value of key 'i', which is stored in parts. Returns false if it has just been
+ * replaced.
+ */
 bool front_read_parts(const struct front_host *host, const struct shard_batch *batch, uint32_t i,
 		      uint8_t *to);
 /* Counts the first 'count' keys as answered GETs. Returns how many were absent. */
@@ -521,16 +664,18 @@ static inline void front_session_answered(struct front_session *session)
 	session->host->ready(session);
 }
 
-/* NULL: nobody has to log in. The set stays valid for this turn of the core. */
+/* Returns the users, which stay valid for this turn, or NULL if nobody has to log in. */
 static inline const struct users *front_users_of(const struct front_host *host)
 {
 	return __atomic_load_n(host->users, __ATOMIC_ACQUIRE);
 }
 
-/* For front_session_user(). */
+/* Looks the session's user up again after the users have changed. */
 void front_session_find_user(struct front_session *session, const struct users *users);
 
-/* Returns the user whose rights the session has now; NULL: it has none. A session whose user is gone from 'users' is ended. */
+/* Returns the user whose rights the session has now; NULL: it has none. A session whose user is
+ * gone from 'users' is ended.
+ */
 static inline const struct user *front_session_user(struct front_session *session,
 						    const struct users *users)
 {
@@ -539,19 +684,23 @@ static inline const struct user *front_session_user(struct front_session *sessio
 	return session->user;
 }
 
-/* Does the same without a search, so it also returns NULL if the users have changed. */
+/* Returns the session's user without looking it up, or NULL if the users have changed since. */
 static inline const struct user *front_session_known_user(const struct front_session *session,
 							  const struct users *users)
 {
 	return session->users_serial == users->serial ? session->user : NULL;
 }
 
-/* Counts an attempt to log in. If 'text' is the "name secret" of a user, the session becomes that user's, and true is returned. */
+/* Counts an attempt to log in. If 'text' is the "name secret" of a user, the session becomes that
+ * user's, and true is returned.
+ */
 bool front_session_log_in(struct front_session *session, const struct users *users,
 			  const uint8_t *text, uint32_t size);
 void front_session_log_out(struct front_session *session);
 
-/* Counts a command as refused, and notes it for the log. 'answer' is a constant, and so is the name 'command', which may be NULL. */
+/* Counts a command as refused, and notes it for the log. 'answer' is a constant, and so is the name
+ * 'command', which may be NULL.
+ */
 void front_count_refusal(struct front_session *session, enum front_refusal_kind kind,
 			 const char *answer, const char *command);
 /* Notes for the log that the session begins a flush. */
@@ -559,14 +708,18 @@ void front_note_flush(const struct front_session *session, const char *command);
 
 /* ---- reply slots ---- */
 
-/* Operations that may wait for their keys, in a session and in a host. Each may later take a datagram of its own. */
+/* So many operations may wait in key queues, in one session and in one thread. The limit exists
+ * because each may later need a datagram of its own.
+ */
 #define FRONT_SESSION_WAITING_MAX 64u
 #define FRONT_WAITING_MAX (PROXY_DATAGRAMS_MAX / 4)
 
-/* Whether the session may begin another command. 'has_begun' says that it has begun one since it last told replies.
+/* Whether the session may begin another command. 'has_begun' says that it has begun one since it
+ * last sent replies.
  *
- * After each datagram's worth of commands, what this core can answer is answered and told. So only a session that waits for others gets many
- * reply slots. Their answers keep datagrams in use, so such a session stops while datagrams are scarce: its first slot may need another one.
+ * A session pauses after each datagram's worth of commands, to send the replies that are ready. So
+ * it gets many slots only while it waits for other threads or nodes. Unsent answers keep datagrams
+ * in use, so it also stops while datagrams are scarce: its first slot may need another one.
  */
 static inline bool front_slot_has_room(const struct front_session *session, bool has_begun)
 {
@@ -579,7 +732,7 @@ static inline bool front_slot_has_room(const struct front_session *session, bool
 		(!has_begun || session->slot_count % PROXY_DATAGRAM_OPERATIONS_MAX != 0));
 }
 
-/* Adds the session's last slot. The host has a free one. */
+/* Appends a reply slot to the session. The caller has checked front_slot_has_room(). */
 static inline struct front_slot *front_slot_add(struct front_session *session)
 {
 	struct front_host *host = session->host;
@@ -604,27 +757,38 @@ static inline struct front_slot *front_slot_add(struct front_session *session)
 
 /* What a dialect allows for an operation that has an older slot in its key queue. */
 enum front_permit {
-	FRONT_MAY_QUEUE = 0x01, /* the dialect can carry it out by front_slot_queue(), too */
+	/* The dialect could also carry the operation out itself, after front_slot_queue(). */
+	FRONT_MAY_QUEUE = 0x01,
 	FRONT_SAME_COMMAND =
-		0x02, /* it needs no order with the reply slot before it, unless by key */
+		/* The operation belongs to the same command as the previous slot, so only an equal
+		 * key orders the two.
+		 */
+	0x02,
 };
 
 enum front_asked {
 	FRONT_ASKED,
-	FRONT_NOT_NOW, /* there is no room for it */
-	FRONT_TO_QUEUE, /* its key queue alternates between uses, each of which would cost a round trip */
+	/* No datagram is free, or too many operations wait. The dialect tries again later. */
+	FRONT_NOT_NOW,
+	/* The dialect should use front_slot_queue(), because reads and writes of the key alternate,
+	 * and each would cost a round trip.
+	 */
+	FRONT_TO_QUEUE,
 };
 
-/* Asks the operation for the session's last slot, as soon as the older reply slots of its key queue allow that. The operation is copied.
- * 'permits' is of enum front_permit. Unless the result is FRONT_ASKED, the reply slot was removed.
+/* Requests the operation for the session's last slot, as soon as the older slots of its key queue
+ * allow that. The operation is copied. 'permits' has bits of enum front_permit. Unless the result
+ * is FRONT_ASKED, the slot was removed.
  */
 enum front_asked front_slot_ask(struct front_session *session, const struct wire_request_op *op,
 				uint32_t permits);
 
-/* Whether no unfinished reply slot of the session stands in the key queue of the key. */
+/* Whether the session has no unfinished slot in the queue of this key. */
 bool front_slot_is_key_queue_empty(const struct front_session *session, const uint8_t *key,
 				   uint32_t key_size);
-/* Puts the session's last slot into the key queue of a key. The dialect's begin() gets it when its turn has come, perhaps at once. */
+/* Puts the session's last slot into the key queue of a key. The dialect's begin() gets it when its
+ * turn has come, perhaps at once.
+ */
 void front_slot_queue(struct front_session *session, const uint8_t *key, uint32_t key_size);
 
 /* The reply slot has finished with its key, so younger reply slots of its key queue go on. */
@@ -637,7 +801,9 @@ static inline void front_slot_hold(struct front_session *session, struct front_s
 	session->is_held = true;
 }
 
-/* Dissolves the key queues of a session that ends, so that removing its reply slots begins nothing. It also leaves its queue. */
+/* Cancels all waiting of a session that ends, so that removing its slots starts no further
+ * operation.
+ */
 void front_slots_abandon(struct front_session *session);
 
 /* Frees the first slot, and its operation. */
@@ -678,23 +844,23 @@ static inline void front_slot_mark_large(struct front_slot *slot)
 
 /* ---- blocks of memory ---- */
 
-/* Works as realloc() does, within the limit of the last stage. */
+/* Works as realloc() does, but also fails if the memory budget is used up. */
 void *front_block_resize(struct front_host *host, void *block, size_t size);
 /* Returns zeroed memory, or NULL. */
 void *front_block_calloc(struct front_host *host, size_t size);
 /* Accepts NULL. */
 void front_block_free(struct front_host *host, const void *block);
 
-/* From now on the block counts under that enum front_kind. A new block counts as FRONT_SPARE. Accepts NULL. */
+/* From now on the block counts under that enum front_kind. A new block counts as FRONT_SPARE.
+ * Accepts NULL.
+ */
 void front_block_assign(struct front_host *host, const void *block, uint8_t kind);
-/* Accepts NULL. */
+/* Returns the bytes that the block counts in the budget, or 0 for NULL. */
 uint32_t front_block_size(const void *block);
-/* Returns its enum front_kind. Accepts NULL. */
+/* Returns the enum front_kind under which the block counts. Accepts NULL. */
 uint8_t front_block_kind(const void *block);
 
-/* Returns the memory of a wish that the pool has granted, and 'more' bytes beside it, or NULL. The
- * control thread has limits of its own, and passes no host to this and to front_block_free().
- */
+/* Allocates what the pool has granted, and 'more' further bytes. Returns NULL on failure. */
 void *front_block_of_allocation(struct front_host *host, const struct front_allocation *allocation,
 				uint32_t more);
 
@@ -706,23 +872,27 @@ static inline void front_memory_count_added(struct front_host *host, int64_t siz
 
 /* ---- large replies ---- */
 
-/* Pieces of one reply at most. */
+/* A reply for front_large_send() has at most so many pieces. */
 #define FRONT_PIECES_MAX 256u
 
-/* Whether a further reply slot of the session would be admitted. */
+/* Whether a slot behind the session's first one could have a value of 'size' bytes in memory now.
+ */
 bool front_large_fits_budget(const struct front_session *session, uint32_t size);
-/* Counts the value of such a reply slot without judging it again. */
+/* Counts the slot's value against that budget, without checking the limit. */
 void front_large_count(struct front_slot *slot, uint32_t size);
 
-/* Tells a reply that consists of 'pieces', from its byte '*told' on, and moves '*told'. It changes 'pieces'. What the client's socket
- * takes at once is not copied. 'is_last' says that no other reply could share that system call. False: the output has no room for the rest.
+/* Sends a reply that consists of 'pieces', from its byte '*sent' on. It advances '*sent', and
+ * changes 'pieces'. 'is_last' says that no other reply could share the system call. Returns false
+ * if the output is full before the end.
  */
 bool front_large_send(struct front_output *output, struct iovec *pieces, uint32_t count,
 		      uint32_t *sent, bool is_last);
 
 /* ---- large values ---- */
 
-/* A value's block has so many bytes behind the value, for the end of a line or of a request. */
+/* A value's block has so many spare bytes at its end, for a CRLF or for an operation's client flags
+ * and metadata.
+ */
 #define FRONT_VALUE_TRAILER_SIZE WIRE_TRAILER_SIZE_MAX
 
 #define FRONT_VALUE_ALL ((struct wire_transfer_range){ 0, UINT32_MAX })
@@ -731,9 +901,11 @@ bool front_large_send(struct front_output *output, struct iovec *pieces, uint32_
 /* Says for whom a value is moved. Only a value that a client waits for may queue for memory. */
 struct front_value_user {
 	struct front_host *host;
-	/* The value of a reply slot is awaited while that is its session's first. It may be NULL. */
+	/* The value belongs to this slot, which may be NULL. The client waits for it while the slot
+	 * is its session's first.
+	 */
 	struct front_slot *slot;
-	/* This says the same of a value that has no reply slot of its own. */
+	/* For a value without a slot, this says whether a client needs it next. */
 	bool is_awaited;
 	uint16_t key_size;
 	const uint8_t *key;
@@ -745,20 +917,21 @@ enum front_value_result {
 	FRONT_VALUE_ABSENT,
 	/* A read has found no memory for the value's size. */
 	FRONT_VALUE_LACKS_MEMORY,
-	/* The owner has given another status. */
+	/* The owner has answered with an error, which is in 'parts.machine.status'. */
 	FRONT_VALUE_REFUSED,
-	/* The outcome tells whether a write may have been applied. */
+	/* No answer came. 'parts.outcome' says whether a write may have been applied. */
 	FRONT_VALUE_UNANSWERED,
 };
 
 struct front_value {
 	struct front_value_user user;
-	/* This block is owned, or NULL. The user may put one here, or take it away. */
+	/* This owned block holds the value, or is NULL. The caller may supply it, or take it away.
+	 */
 	uint8_t *bytes;
-	/* A read leaves room for so many bytes that the user will add. */
+	/* A read allocates so many further bytes, for an append. */
 	uint32_t added_size;
 	bool wants_bytes;
-	/* This has the outcome, and its machine has the status, the size and the version. */
+	/* This transfer has the outcome. Its 'machine' has the status, the size and the version. */
 	struct proxy_transfer parts;
 	uint8_t key[WIRE_KEY_SIZE_MAX];
 };
@@ -772,8 +945,8 @@ enum front_verdict front_value_find_memory(const struct front_value_user *user,
 void front_value_init(struct front_value *value, struct front_value_user user,
 		      struct proxy_transfers *all, void (*done)(void *context), void *context);
 
-/* Begins to read 'range' of the value, which takes its usual place in the block, and the client
- * flags. 'outline' may be all zero. With FRONT_VALUE_NO_BYTES it takes no memory.
+/* Begins to read the client flags and 'range' of the value. The bytes keep their offsets in the
+ * block. 'outline' may be all zero. FRONT_VALUE_NO_BYTES allocates nothing.
  */
 void front_value_read(struct front_value *value, struct wire_outline outline,
 		      struct wire_transfer_range range, uint64_t deadline_ms);
@@ -785,8 +958,8 @@ void front_value_drop_bytes(struct front_value *value);
 /* Ends what is under way without a call of done(), and frees the block. */
 void front_value_fini(struct front_value *value);
 
-/* Begins to fetch the values behind the session's first slot, as far as front_large_admit()
- * allows. 'wants' sees each large reply slot, and learns whether it could still be admitted.
+/* Begins to fetch the values behind the session's first slot, as far as the budget allows. It calls
+ * wants() for each large slot, and begin() for those that want a value and fit.
  */
 void front_values_go_ahead(const struct front_session *session,
 			   bool (*wants)(struct front_slot *slot, bool has_room),
@@ -800,13 +973,14 @@ enum front_write {
 	FRONT_WRITE_DEPENDS,
 	/* It replaces or deletes the value, whatever that was. */
 	FRONT_WRITE_REPLACES,
-	/* It is memcached's set, after whose refusal that protocol promises a miss. */
+	/* It replaces the value, and its protocol promises a miss after a refusal, even in a store.
+	 */
 	FRONT_WRITE_PROMISES_MISS,
 	FRONT_WRITE_KINDS,
 };
 
-/* Whether the caller has to delete the key before it tells the refusal. A write that has waited
- * too long for its turn has the reason FRONT_REFUSAL_SLOW. FRONT_REFUSAL_KINDS is no refusal.
+/* Whether the caller has to delete the key before it tells the refusal. A write that has waited too
+ * long for its turn has the reason FRONT_REFUSAL_SLOW. FRONT_REFUSAL_KINDS is no refusal.
  */
 bool front_removes_key(const struct front_host *host, enum front_write write,
 		       enum front_refusal_kind reason);

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Connections come and go through epolls: a socket that is added to one reports at once that it can be written. */
+/* Does the TLS handshakes of all listeners, so that no request waits for a signature. Every
+ * handshake ends by its deadline. A connection moves between threads by being added to the other's
+ * epoll, which reports at once that it is writable.
+ *
+ * It has a thread of its own, godwit-tls.
+ */
 #include "dataplane/front/front.h"
 
 #include <assert.h>
@@ -18,11 +23,13 @@
 
 #define EVENTS_MAX 64
 #define EVENTS (EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET)
-/* How often deadlines are looked at while there are arrivals. */
+/* Deadlines are checked so often while there are handshakes. */
 #define LOOK_MS 50
-/* While most handshakes turn out to be slow, each keeps its place for only this part of the usual time. */
+/* While most handshakes turn out to be slow, the time that each may keep its seat is divided by
+ * this.
+ */
 #define HASTE 5u
-/* Connections are scarce when at most this part of them is unused. */
+/* Connections count as scarce when at most a 16th of the allowed number is unused. */
 #define SCARCE_SHARE 16u
 
 #define LEFT "the client left before its handshake began"
@@ -32,7 +39,8 @@ enum state {
 	STATE_SILENT,
 	STATE_WAITING,
 	STATE_SHAKING,
-	STATE_SLOW, /* it goes on without a place */
+	/* The handshake has lost its seat, but may still finish. */
+	STATE_SLOW,
 };
 
 TAILQ_HEAD(incoming_list, front_incoming);
@@ -41,19 +49,22 @@ struct front_handshakes {
 	struct front_handshake_limits limits;
 	uint32_t *connection_count;
 	int epoll;
-	int stop; /* an eventfd, whose event has no pointer */
+	/* This eventfd ends the thread. Its event has no pointer. */
+	int stop;
 	pthread_t thread;
 	bool has_thread;
 	pthread_mutex_t lock;
-	SSL_CTX *context; /* under the lock */
-	/* Each list has its oldest arrival first. */
+	/* 'lock' protects this. */
+	SSL_CTX *context;
+	/* Each list has its oldest connection first. */
 	struct incoming_list all;
 	struct incoming_list silent;
 	struct incoming_list waiting;
 	struct incoming_list shaking;
 	uint32_t shaking_count;
 	uint32_t slow_count;
-	uint32_t haste_credit; /* see make_room() */
+	/* This grows with each slow handshake. While it is high, seats are taken away sooner. */
+	uint32_t haste_credit;
 };
 
 static uint64_t now_ms(void)
@@ -75,7 +86,7 @@ void front_incoming_destroy(struct front_incoming *incoming)
 	free(incoming);
 }
 
-/* ---- the steps of an arrival ---- */
+/* ---- one handshake ---- */
 
 static void give_back(struct front_handshakes *handshakes, struct front_incoming *incoming)
 {
@@ -100,7 +111,9 @@ static void give_back(struct front_handshakes *handshakes, struct front_incoming
 	__atomic_sub_fetch(handshakes->connection_count, 1, __ATOMIC_RELAXED);
 }
 
-/* The front counts the failure. A socket that is shut down has an event for it, whatever its client does. */
+/* Hands a failed connection to its front, which counts the failure. shutdown() makes sure that the
+ * front gets an event.
+ */
 static void fail(struct front_handshakes *handshakes, struct front_incoming *incoming,
 		 const char *failure)
 {
@@ -111,7 +124,7 @@ static void fail(struct front_handshakes *handshakes, struct front_incoming *inc
 	give_back(handshakes, incoming);
 }
 
-/* Returns whether the arrival still has its place. */
+/* Continues the handshake. Returns whether it is still unfinished. */
 static bool shake(struct front_handshakes *handshakes, struct front_incoming *incoming)
 {
 	const char *failure = "out of memory";
@@ -213,7 +226,9 @@ static void end_late(struct front_handshakes *handshakes)
 		fail(handshakes, oldest, "the client sent nothing while connections were scarce");
 }
 
-/* Some clients begin all handshakes of a pool before they finish one. So a slow one is ended only if there is no memory for it. */
+/* Some clients begin all handshakes of a pool before they finish one. So a slow one is ended only
+ * if there is no memory for it.
+ */
 static void give_up_seat(struct front_handshakes *handshakes, struct front_incoming *incoming)
 {
 	if (handshakes->slow_count >= unused_connections(handshakes)) {
@@ -226,8 +241,9 @@ static void give_up_seat(struct front_handshakes *handshakes, struct front_incom
 	incoming->state = STATE_SLOW;
 }
 
-/* Returns whether a place is free. The oldest handshake may only have waited for this thread, so it gets one more try.
- * Only a handshake that had the full time earns haste, and each hasty end spends some. So haste cannot keep distant clients out.
+/* Returns whether a seat is free, perhaps after taking it from the oldest handshake. That one gets
+ * a last try, because it may only have waited for this thread. Each shortened time uses up
+ * 'haste_credit', so distant clients get the full time again.
  */
 static bool make_room(struct front_handshakes *handshakes)
 {
@@ -267,7 +283,9 @@ static void *run(void *context)
 		}
 		end_late(handshakes);
 		wait_ms = TAILQ_EMPTY(&handshakes->all) ? -1 : LOOK_MS;
-		/* Each round signs once, so that handshakes which have begun finish before their clients give up. */
+		/* Each pass begins only one handshake, so that those which have begun finish before
+		 * their clients give up.
+		 */
 		if (TAILQ_EMPTY(&handshakes->waiting)) {
 			handshakes->haste_credit = 0;
 		} else if (make_room(handshakes)) {
@@ -318,7 +336,9 @@ void front_handshakes_destroy(struct front_handshakes *handshakes)
 
 	if (!handshakes)
 		return;
-	/* An epoll reports in order, so the thread has listed all arrivals when it sees this event. */
+	/* An epoll reports in order, so the thread has listed all connections when it sees this
+	 * event.
+	 */
 	if (handshakes->has_thread && eventfd_write(handshakes->stop, 1) == 0)
 		pthread_join(handshakes->thread, NULL);
 	for (incoming = TAILQ_FIRST(&handshakes->all); incoming; incoming = next) {

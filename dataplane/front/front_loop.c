@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Edge-triggered epoll: a connection costs one system call to read and one to write, and none to be waited for. */
+/* Creates a front, and runs its share of each turn of the thread's loop: events, connections and
+ * timers. Its epoll is edge-triggered, so waiting for a connection costs no system call of its own.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/front/front.h"
 
 #include <errno.h>
@@ -19,9 +23,11 @@
 
 /* How often sockets are looked at while no client is connected. */
 #define LOOK_MS 1u
-/* With 'spares_kernel': bytes of replies that are made before they are sent. */
+/* With 'spares_kernel', replies are written to the socket in chunks of this size. */
 #define CHUNK_SIZE (FRONT_TRANSFER_OUTPUT_SIZE + FRONT_PAGE_SIZE_MAX)
-/* Scripts and patterns make turns long. A request then must not wait one turn for each list of events before its own. */
+/* While scripts make turns long, a turn calls epoll_wait() up to so many times, so that no ready
+ * client waits for several turns.
+ */
 #define BUSY_FETCHES_MAX 16u
 /* The alert that ends a stream of TLS has at most so many bytes. */
 #define TLS_ALERT_SIZE 31
@@ -41,7 +47,9 @@ static bool is_at_rest(const struct connection *connection)
 	       recv(connection->fd, &byte, sizeof(byte), MSG_PEEK | MSG_DONTWAIT) < 0;
 }
 
-/* The node is about to end. This closes connections between two commands, so that a command without an answer was not carried out. */
+/* The node is about to end. This closes connections between two commands, so that a command without
+ * an answer was not carried out.
+ */
 static void turn_away(struct front *front)
 {
 	struct connection *connection = front->open.oldest;
@@ -59,7 +67,9 @@ static void turn_away(struct front *front)
 	}
 }
 
-/* The node cannot serve. Each connection gets the replies to the commands that have begun, and is then closed. */
+/* The node cannot serve. Each connection gets the replies to the commands that have begun, and is
+ * then closed.
+ */
 static void send_away(struct front *front)
 {
 	for (struct connection *connection = front->open.oldest; connection;
@@ -74,7 +84,8 @@ static void send_away(struct front *front)
 
 /* ---- the census ---- */
 
-/* A front that has rested for two counts has nothing new to show. */
+/* Publishes the list of the busiest clients, unless nothing has happened since the last one began.
+ */
 static void take_census(struct front *front)
 {
 	const uint64_t ms = front->core->now_ms - front->counted_ms;
@@ -115,7 +126,10 @@ static bool awaits_only_reads(const struct connection *connection)
 	       !connection->is_readable && unread <= (connection->tls ? TLS_ALERT_SIZE : 0);
 }
 
-/* A client that has only closed its sending side may still read, as nc does. Writes go on until a reply fails, because some clients expect no reply. */
+/* Whether a client that has hung up can be dropped at once. One that has only closed its sending
+ * side may still read, as nc does. Its writes go on until sending a reply fails, because some
+ * clients expect none.
+ */
 static __rte_noinline bool has_given_up(const struct connection *connection, uint32_t events)
 {
 	if ((events & EPOLLERR) && connection->session.waiter && connection->session.first)
@@ -167,7 +181,8 @@ static void fetch_events(struct front *front, int timeout_ms)
 
 static bool has_to_fetch(const struct front *front)
 {
-	/* A core that sleeps here calls wait_for_events() between its turns. */
+	/* A thread that sleeps in this epoll has fetched its events in wait_for_events() already.
+	 */
 	if (front->event_count > 0 || core_sleep_is_in_guest(front->core))
 		return false;
 	return front->connection_count > 0 || front->core->now_ms >= front->looked_ms + LOOK_MS;
@@ -267,7 +282,9 @@ static uint64_t due_ms(void *context)
 	return due;
 }
 
-/* A sleep with its own time-out programs the CPU's timer twice, which is slow in a virtual machine. One alarm serves many sleeps. */
+/* A sleep with its own time-out programs the CPU's timer twice, which is slow in a virtual machine.
+ * One alarm serves many sleeps.
+ */
 static void set_alarm(struct front *front, uint32_t ns)
 {
 	uint64_t alarm_ms = front->core->now_ms + ns / 1000000u;
@@ -283,7 +300,9 @@ static void set_alarm(struct front *front, uint32_t ns)
 	front->has_served_since_alarm = false;
 }
 
-/* The port is level-triggered, so it is named for as long as it has frames. A full list may have left it out. */
+/* Whether the data port may have frames. epoll reports it for as long as it has some, but a full
+ * list of events may have left it out.
+ */
 static bool may_have_frames(const struct front *front)
 {
 	const uint64_t port = tag(core_sleep_port_fd(front->core), EVENT_BELL);
@@ -313,14 +332,14 @@ static void session_ready(struct front_session *session)
 		    container_of(session, struct connection, session));
 }
 
-/* Edge-triggered, so that they need not be read. */
+/* Watches a descriptor that only wakes the thread. It is edge-triggered, so it need not be read. */
 static bool watch_bell(const struct front *front, int fd)
 {
 	return fd >= 0 &&
 	       watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN | EPOLLET, tag(fd, EVENT_BELL));
 }
 
-/* Where the core sleeps in wait_for_events(). */
+/* If the thread sleeps in this front's epoll, its mailbox and its data port must wake it too. */
 static bool watch_core(const struct front *front)
 {
 	const struct core *core = front->core;
@@ -406,7 +425,7 @@ int front_create(struct front_node *node, struct core *core)
 	return 0;
 }
 
-/* Frees the arrivals among the events that were fetched. Returns how many there were. */
+/* Closes the new TLS connections among the fetched events. Returns how many there were. */
 static uint32_t drop_incoming_list(struct front *front)
 {
 	uint32_t count = 0;

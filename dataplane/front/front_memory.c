@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The queues, and what fits. docs/decisions/0062-pools.md has the reasons. */
+/* Decides which commands and values get memory from a front's budget, and which must wait. Each
+ * kind has a reserve, so no kind can starve another. docs/decisions/0062-pools.md has the reasons.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/front/front_waiter.h"
 
 #define SMALL_SIZE_MAX 16384u
 #define RESERVE_SIZE (FRONT_STAGE_SIZE / 4)
-/* A small command gets at most this part of what is left of the reserve, so the smallest ones find room longest. */
+/* A small command may use at most an eighth of the remaining reserve, so the smallest ones are
+ * admitted longest.
+ */
 #define SMALL_SHARE 8u
 #define MEDIUM_SIZE_MAX (128u << 10)
 #define SHORT_BLOCK_SIZE 4096u
-/* Bytes that a request may need beside the largest value. */
+/* An allocation may need so many bytes more than the largest value. */
 #define MARGIN_SIZE 65536u
 
 #define SURVEY_MS 50u
@@ -63,7 +69,9 @@ static bool is_oldest(const struct front_pools *pools, uint64_t ticket)
 	return true;
 }
 
-/* Bytes that wait for a silent node do not use up a reserve. */
+/* Whether 'size' bytes fit the kind's own reserve. Values whose owner does not answer are not
+ * counted against it.
+ */
 static bool fits_reserve(const struct front_host *host, uint8_t kind, uint64_t size)
 {
 	const struct front_queue *queue = &host->pools.queues[kind];
@@ -74,7 +82,7 @@ static bool fits_reserve(const struct front_host *host, uint8_t kind, uint64_t s
 	       used + size <= (is_long ? front_value_size_max(host) + MARGIN_SIZE : RESERVE_SIZE);
 }
 
-/* Bytes of the unfinished commands that do not lead. */
+/* Returns the bytes of all unfinished commands except the leader's. */
 static uint64_t unled_size(const struct front_pools *pools)
 {
 	return pools->memory.unfinished_size - pools->memory.led_size +
@@ -99,7 +107,9 @@ static bool may_grow(const struct front_host *host, uint64_t size, uint64_t tick
 	       is_oldest(pools, ticket);
 }
 
-/* Without stages all reserves share the size of one value, so a long one leaves these bytes to shorter ones. */
+/* Returns the bytes that a long allocation must leave free for shorter ones. That is needed without
+ * stages, where all reserves share the size of one value.
+ */
 static uint64_t left_by(const struct front_host *host, uint64_t size)
 {
 	if (host->pools.memory.has_stages || size <= MEDIUM_SIZE_MAX)
@@ -107,7 +117,7 @@ static uint64_t left_by(const struct front_host *host, uint64_t size)
 	return RTE_MIN(host->large_size_max / 8, (uint64_t)RESERVE_SIZE);
 }
 
-/* Whether the oldest request of a kind fits. */
+/* Whether the oldest waiter of a kind can have 'size' bytes now. */
 static bool fits(const struct front_host *host, uint8_t kind, uint64_t size, uint64_t ticket)
 {
 	const bool is_value = is_for_value(kind);
@@ -118,7 +128,9 @@ static bool fits(const struct front_host *host, uint8_t kind, uint64_t size, uin
 		return total_with(host, size) <= limit + RESERVE_SIZE;
 	if (kind == FRONT_STUCK)
 		return total_with(host, size) <= host->large_size_max / 2;
-	/* A value of any size fits beside the bytes that may be waiting for it. */
+	/* If all memory is held by commands that may be waiting for this value, it must be
+	 * admitted, or none could finish.
+	 */
 	if (is_value && total_with(host, 0) <= host->ahead_size + host->added_size)
 		return true;
 	if (total_with(host, size) + left_by(host, size) > limit)
@@ -186,7 +198,9 @@ enum front_verdict front_memory_ask_for_value(struct front_host *host, struct fr
 	return ask(host, waker, allocation);
 }
 
-/* Whether the command passes all queues. It counts against the reserve only if it needs that. */
+/* Whether a short command is admitted without queueing. It uses the reserve of FRONT_SMALL only if
+ * the common budget is full.
+ */
 static bool admit_small(const struct front_session *session, struct front_allocation *allocation)
 {
 	const struct front_host *host = session->host;
@@ -256,7 +270,9 @@ void front_memory_note_unfinished(const struct front_session *session, uint64_t 
 
 /* ---- turns ---- */
 
-/* Looks at the oldest request of each kind. Returns whether it has woken one. */
+/* Wakes the oldest waiter of each kind, if its memory is free or its deadline has passed. Returns
+ * whether it woke any.
+ */
 static bool deal_memory(struct front_host *host)
 {
 	bool has_woken = false;
@@ -288,7 +304,9 @@ static void survey_transfers(struct front_host *host, const struct proxy_transfe
 	}
 }
 
-/* Finds the nodes for which values wait in vain. When these change, all requests for memory ask again, and so choose their queue anew. */
+/* Finds the nodes that do not answer transfers. When that set changes, all waiters for memory are
+ * woken, so that they choose their queue again.
+ */
 static void survey(struct front_host *host)
 {
 	struct front_pools *pools = &host->pools;

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Adds up what the fronts and workers have counted. */
+/* Adds up the counters of all fronts and workers, and finds the addresses of sockets. It takes no
+ * lock.
+ *
+ * Any thread may call it.
+ */
 #include "dataplane/front/front.h"
 
 #include <arpa/inet.h>
@@ -25,7 +29,7 @@ void front_node_add_up(const struct front_node *node, uint32_t dialect, struct f
 	}
 }
 
-/* As the cores' clocks tell it. That of a core that sleeps stands still. */
+/* Reads the kernel's clock, because the cached time of a sleeping thread stands still. */
 uint64_t front_node_now_ms(const struct front_node *node)
 {
 	return (node->shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
@@ -38,7 +42,9 @@ static struct node_address client_of_name(const union socket_name *name)
 	return node_address_is_none(&address) ? FRONT_CLIENT_UNIX : address;
 }
 
-/* SO_PEERNAME refuses more room than the name has, so the larger size is tried first. */
+/* SO_PEERNAME fails for a buffer that is larger than the address, so the size of IPv6 is tried
+ * first, and then that of IPv4.
+ */
 struct node_address front_client_at(int fd)
 {
 	union socket_name name = { .ipv6 = { 0 } };

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The budget of values that go ahead, and replies in pieces. */
+/* Sends a large reply piece by piece. Bytes that the socket accepts at once are not copied, and the
+ * rest never overfills the output.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/front/front_host.h"
 
 #include <string.h>

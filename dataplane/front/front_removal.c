@@ -1,5 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Holds the table of removals, which docs/reference/resp.md shows under "A refused write". */
+/* Decides whether a refused write removes its key. Most cache libraries ignore the error of a
+ * write, and would go on reading the old value. So a cache removes the key of a write that would
+ * have replaced the value whatever it was. Any other write might have left the value alone, and
+ * that value may be another client's lock. docs/reference/resp.md shows the table under "A refused
+ * write".
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/front/front_host.h"
 
 /* For these reasons Godwit refuses a valid write, while a delete can still succeed. */

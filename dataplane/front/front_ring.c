@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Submits calls with MSG_DONTWAIT, which the kernel completes during the submission. */
+/* Reads or writes many sockets with one system call, by io_uring. Calls have MSG_DONTWAIT, so the
+ * kernel completes them during the submission.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/front/front_ring.h"
 
 #include <assert.h>

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads or writes many sockets with one system call, by io_uring.
+/* Reads or writes many sockets with one system call, by io_uring. No call waits for its socket, and
+ * all have ended when front_ring_run() returns. So the kernel keeps no buffer and no descriptor,
+ * and epoll remains the only way to wait.
  *
- * No call waits for its socket, and all have ended when front_ring_run() returns. So the kernel
- * keeps no buffer and no descriptor, and epoll remains the only way to wait.
- *
- * Thread safety: one thread at a time.
+ * It runs on the thread that serves the connection.
  */
 #ifndef DATAPLANE_FRONT_FRONT_RING_H
 #define DATAPLANE_FRONT_FRONT_RING_H

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The life of hosts and sessions, and the loop that lets a dialect take commands and tell replies. */
+/* Creates hosts and sessions, logs users in, and lets a dialect parse commands and send replies. A
+ * session runs until it can make no more progress. Nothing here uses a socket.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/front/front_host.h"
 
 #include <errno.h>
@@ -93,7 +97,9 @@ static __rte_noinline void turn_pools(struct front_host *host)
 void front_host_turn(struct front_host *host)
 {
 	front_host_move_values(host);
-	/* Sessions and the dialects' own work each get a share of time, so that neither starves the other. */
+	/* Sessions and the dialects' own work each get a share of time, so that neither starves the
+	 * other.
+	 */
 	front_pools_renew_time(&host->pools);
 	if (host->turn) {
 		const enum front_awaits awaits = host->turn(host);
@@ -156,7 +162,9 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 
 		*done += taken;
 		session->need = parsed.need;
-		/* Other workers get their share first, so that they wake up while this one executes its own. */
+		/* Writes for other workers are sent first, so that those wake up while this thread
+		 * executes its own operations.
+		 */
 		if (open_count >= FRONT_PIPELINE_MIN && taken > 0 && !session->host->is_gathering) {
 			proxy_send(session->host->proxy, PROXY_WORKERS);
 			core_outbox_flush(session->host->core);
@@ -189,7 +197,9 @@ static const struct user *find_by_proof(const struct users *users, const struct 
 	return proof->kind == USER_BY_NOTHING ? NULL : users_find(users, proof);
 }
 
-/* A client whose secret was removed is disconnected, because clients log in again only on a new connection. */
+/* A client whose secret was removed is disconnected, because clients log in again only on a new
+ * connection.
+ */
 void front_session_find_user(struct front_session *session, const struct users *users)
 {
 	static const struct user_proof nothing = { USER_BY_NOTHING, { 0 } };

@@ -1,10 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The key queues of reply slots. Keys are told apart by 32 bits of their hash: two that share them only wait for each other without need. */
+/* Keeps a session's commands in order, by putting their reply slots into key queues. A command
+ * takes effect only after the conflicting older ones of its queue. Keys are compared by 32 bits of
+ * their hash, so a collision only causes a needless wait.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/front/front_host.h"
 
 #include "dataplane/wire/wire_opcode.h"
 
-/* Returns the link to the youngest reply slot of the key queue, or the empty link at which a new key queue is added. */
+/* Returns the link to the youngest reply slot of the key queue, or the empty link at which a new
+ * key queue is added.
+ */
 static inline struct front_slot **find_key_queue(const struct front_session *session, uint32_t hash)
 {
 	uint64_t mixed = ((uintptr_t)session + (hash & session->key_queue_mask)) *
@@ -17,13 +24,13 @@ static inline struct front_slot **find_key_queue(const struct front_session *ses
 	return link;
 }
 
-/* Whether the reply slot was asked behind older ones that are not finished. */
+/* Whether the slot's request shares a datagram with unfinished older ones that it depends on. */
 static inline bool is_following(const struct front_slot *slot)
 {
 	return (slot->request.marks & PROXY_MARK_FOLLOWS) && slot->older;
 }
 
-/* Whether a reply slot behind 'older' may go on by itself. */
+/* Whether a slot may start without waiting for 'older', the previous one in its key queue. */
 static inline bool may_go(const struct front_slot *older, uint8_t use, uint32_t hash)
 {
 	if (likely(!older))
@@ -37,7 +44,9 @@ static inline bool may_go(const struct front_slot *older, uint8_t use, uint32_t 
 	       !is_following(older);
 }
 
-/* Asks the reply slot behind all older ones of its key queue, if they are in one datagram that has not left. 'op' is as for proxy_follow(). */
+/* Adds the slot's request to the unsent datagram that has all older requests of its key queue, if
+ * there is one. 'op' is as for proxy_follow().
+ */
 static bool follow(const struct front_slot *older, struct front_slot *slot, uint32_t hash,
 		   const struct wire_request_op *op)
 {

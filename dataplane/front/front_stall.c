@@ -1,29 +1,41 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* While a pool is short, this takes it back from the connections that hold most of it without progress. */
+/* Closes connections that hold scarce memory or reply slots without making progress. It closes none
+ * unless other clients lack what they hold.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/front/front_host.h"
 #include "dataplane/front/front_state.h"
 
 #define SCAN_MS 50u
 #define STALLED_MS 1000u
-/* After stalled connections were found to hold half of a pool, the next ones get less time for a while. Only a connection that had the
- * full time begins such a while, so that it cannot go on at the cost of distant clients.
+/* When stalled connections hold half of a pool, the shorter limit applies for HASTE_MS. Only a
+ * connection that has stalled for the full STALLED_MS starts that period, so it cannot renew itself
+ * at the cost of distant clients.
  */
 #define HASTY_STALLED_MS 200u
 #define HASTE_MS 3000u
-/* A client makes progress when it has moved this part of what it holds, or else so many bytes. */
+/* A client makes progress when it has sent or read an eighth of the bytes that it holds, or
+ * PROGRESS_SIZE_MAX.
+ */
 #define PROGRESS_SHARE 8u
 #define PROGRESS_SIZE_MAX 65536u
-/* Stalled connections that together hold less than this part of a pool are not the cause of its shortage. */
+/* Stalled connections are closed only if together they hold at least an eighth of the scarce
+ * resource.
+ */
 #define BLAMED_SHARE 8u
 
-/* A pool, and what others lack of it. */
+/* Describes a scarce resource: its size, and how much of it waiting clients lack. */
 struct shortage {
 	uint64_t (*held_by)(const struct connection *connection);
 	uint64_t size;
 	uint64_t missing;
-	const char *name;                   /* for the log */
-	const struct connection *spared;    /* is the only one that waits for the pool */
-	const struct front_session *leader; /* holds others up however little it has */
+	/* The log gives this reason for closing a connection. */
+	const char *name;
+	/* This connection is the only one that waits, so closing it would help nobody. */
+	const struct connection *spared;
+	/* This session blocks others however little it holds. */
+	const struct front_session *leader;
 };
 
 static uint64_t room_of(const struct connection *connection)
@@ -51,7 +63,9 @@ static bool waits_for_client(const struct connection *connection)
 		connection->input.size < session->need);
 }
 
-/* Nobody has watched the connections before a shortage, so at its beginning each last byte counts as progress. */
+/* Progress is tracked only during a shortage. When one begins ('is_new'), a connection's last
+ * activity counts as progress.
+ */
 static void note_progress(const struct front *front, struct connection *connection, bool is_new)
 {
 	if (!waits_for_client(connection))
@@ -113,7 +127,8 @@ static void relieve(struct front *front, struct shortage shortage)
 		freed += shortage.held_by(connection);
 		front_connection_kick(front, connection, shortage.name);
 	}
-	front_connection_kick(front, heaviest, shortage.name); /* The log names the last one. */
+	/* The heaviest is closed last, because the log names only the last one. */
+	front_connection_kick(front, heaviest, shortage.name);
 }
 
 /* ---- the pools ---- */
@@ -150,8 +165,8 @@ static void scan(struct front *front)
 	host->pools.memory.refused = 0;
 }
 
-/* Answers that cannot be sent yet leave their datagrams, which every request needs. They then count as bytes that wait for clients, as the
- * places in the queues do.
+/* While datagrams are scarce, this copies unsent answers out of them. Those copies and the waiters
+ * count against the limit of the buffers.
  */
 static void free_datagrams(struct front *front)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The state that the files of a front share. front.c waits for events and takes turns, front_accept.c admits clients,
- * front_connection.c serves them, and front_stall.c closes those that hold others up.
+/* Holds the state of a front's sockets. It is private to four files: front_loop.c waits for events,
+ * front_accept.c admits clients, front_connection.c serves them, and front_stall.c closes those
+ * that hold others up.
  *
- * Thread safety: only the front's core uses it. Another front only adds descriptors to its epoll.
+ * Only the front's thread uses it. Other threads only add descriptors to its epoll.
  */
 #ifndef DATAPLANE_FRONT_FRONT_STATE_H
 #define DATAPLANE_FRONT_FRONT_STATE_H
@@ -16,58 +17,77 @@
 #include "dataplane/front/front_host.h"
 #include "dataplane/front/front_ring.h"
 
-/* Events of one call, and connections that a turn serves. */
+/* One call of epoll_wait() fetches at most so many events. */
 #define EVENTS_MAX 64u
 #define INPUT_SIZE 65536u
 /* How often connections are searched for idle ones, and how often the pools are looked at. */
 #define IDLE_LOOK_MS 100u
 #define STALL_LOOK_MS 5u
-#define LISTENERS_MAX (2 * 8u * FRONT_VARIANTS) /* in clear, and with TLS */
+/* Each variant has up to eight listeners without TLS, and eight with it. */
+#define LISTENERS_MAX (2 * 8u * FRONT_VARIANTS)
 
-/* Bytes that wait between two turns. */
+/* This keeps a connection's unparsed input or unsent output between two turns. */
 struct held {
 	uint8_t *bytes;
 	size_t size;
 };
 
-/* Input that was read ahead, piece by piece. It follows the held input. */
+/* A spool buffers the commands of a client that keeps sending without reading. They come after the
+ * connection's held input.
+ */
 struct spool {
 	struct spool_piece *first;
 	struct spool_piece *last;
-	size_t size; /* of the pieces, with their heads */
+	/* The pieces take so many bytes, including their headers. */
+	size_t size;
 };
 
 struct connection {
 	int fd;
 	bool is_readable;
 	bool is_writable;
-	bool is_shut;        /* the end of its input has arrived: no further event will tell it */
-	bool has_ended;      /* the client sends nothing more */
-	bool is_lost;        /* nor does it read */
-	bool is_listed;      /* as one that is to be served */
-	bool is_collecting;  /* its output waits for further replies of its pipeline */
-	bool has_one_batch;  /* all its open commands have arrived together */
-	bool sends_much;     /* Its last read would not have fitted BATCH_READ_SIZE. */
-	uint32_t moved_size; /* bytes that its client has sent or read since 'progress_ms' */
-	struct tls_stream *tls; /* NULL: it is in clear */
-	/* This read was made for it together with others, and is yet to be taken. It may be NULL. */
+	/* epoll has reported the end of the input, and will not report it again. */
+	bool is_shut;
+	/* The client sends nothing more. */
+	bool has_ended;
+	/* The socket is closed. The struct remains until its requests have ended. */
+	bool is_lost;
+	/* The connection is in the front's list 'to_serve'. */
+	bool is_listed;
+	/* The output is held back, to be sent together with further replies of the same pipeline.
+	 */
+	bool is_collecting;
+	/* All unanswered commands came in one read, so the client probably waits for all their
+	 * replies.
+	 */
+	bool has_one_batch;
+	/* Its last read would not have fitted BATCH_READ_SIZE. */
+	bool sends_much;
+	/* The client has sent or read so many bytes since 'progress_ms'. */
+	uint32_t moved_size;
+	/* This is NULL without TLS. */
+	struct tls_stream *tls;
+	/* This is the connection's unprocessed result of a batched read, or NULL. */
 	const struct front_ring_call *read;
 	struct held input;
 	struct held output;
 	struct spool spool;
-	uint64_t active_ms;      /* when it last sent or read something */
-	uint64_t progress_ms;    /* is kept up only while a pool is short */
-	struct connection *next; /* that is to be served */
+	/* The client last sent or read something at this time. */
+	uint64_t active_ms;
+	/* The client last made real progress at this time. It is updated only during a shortage. */
+	uint64_t progress_ms;
+	/* This links the list 'to_serve'. */
+	struct connection *next;
 	LIST_ENTRY(connection) collecting;
 	struct connection *older;
 	struct connection *younger;
-	struct front_session
-		session; /* is last, because the rest of the dialect's session follows it */
+	/* This comes last, because the rest of the dialect's session follows it. */
+	struct front_session session;
 };
 
 LIST_HEAD(connections, connection);
 
-/* Connections by their last activity. */
+/* This lists connections in the order of their last activity. */
 struct ages {
 	struct connection *oldest;
 	struct connection *youngest;
@@ -94,11 +114,16 @@ struct front {
 	struct front_node *node;
 	struct core *core;
 	int epoll;
-	int alarm; /* a timer that ends sleeps */
+	/* This timerfd wakes the thread from epoll_wait(). */
+	int alarm;
 	bool is_alarm_set;
-	uint64_t alarm_ms; /* when it rings, rounded down */
+	/* The timer expires at this time, rounded down. */
+	uint64_t alarm_ms;
 	bool has_served_since_alarm;
-	int spare; /* descriptor that is given up to refuse a connection when there is no other */
+	/* When descriptors run out, this one is closed, so that a client can be accepted and
+	 * refused.
+	 */
+	int spare;
 	uint64_t held_size;
 	uint64_t held_size_max;
 	uint64_t looked_ms;
@@ -106,42 +131,57 @@ struct front {
 	uint64_t stalled_looked_ms;
 	uint64_t scanned_ms;
 	uint64_t hasty_until_ms;
-	uint64_t aside_size; /* the share of 'held_size' that is not in the connections' buffers */
+	/* So many bytes of 'held_size' are waiters and answers on the heap, and not buffers. */
+	uint64_t aside_size;
 	uint64_t turned_away_ms;
 	struct front_census *census;
 	uint64_t counted_ms;
-	uint64_t changed_ms; /* when a client last did something, as far as the census has seen */
-	uint64_t shown_since_ms; /* when the published count began */
+	/* A client last did something at this time, as far as the census has seen. */
+	uint64_t changed_ms;
+	/* The published census began at this time. */
+	uint64_t shown_since_ms;
 	uint32_t listener_count;
 	int listeners[LISTENERS_MAX];
 	uint32_t connection_count;
-	bool has_unread_pipelines; /* a connection waits for room to read ahead */
-	bool has_work;             /* one of those to be served is not merely starved */
+	/* A connection waits for room to read ahead. */
+	bool has_unread_pipelines;
+	/* A connection in 'to_serve' can make progress, so the thread must not sleep. */
+	bool has_work;
 	struct connection *to_serve;
 	struct connection *to_serve_last;
-	struct connections collecting; /* those with 'is_collecting', which all send ... */
-	uint64_t collects_until_ms;    /* ... at this time */
+	/* These connections hold short replies back, to send them together with later ones. */
+	struct connections collecting;
+	/* They all send at this time. */
+	uint64_t collects_until_ms;
 	struct ages open;
-	struct ages lost; /* those that wait for answers nobody reads */
+	/* These connections are closed, but still have requests under way. */
+	struct ages lost;
 	uint8_t *input;
 	uint8_t *output;
-	size_t chunk_size; /* of 'output', which is filled while a client reads */
-	int event_count;   /* fetched and not yet taken */
+	/* The output is filled up to this size before it is written to the socket. */
+	size_t chunk_size;
+	/* So many events were fetched and not yet handled. */
+	int event_count;
 	struct epoll_event events[EVENTS_MAX];
-	/* Without a ring, no batch is opened. */
+	/* This is NULL without io_uring, and 'batch' is then unused. */
 	struct front_ring *ring;
 	struct socket_batch batch;
 };
 
 /* What an event is about: one of these, together with a descriptor or with an address. */
 enum event_tag {
-	EVENT_CONNECTION = 0, /* with the address of a connection */
+	/* The event has a pointer to a connection. */
+	EVENT_CONNECTION = 0,
 	EVENT_LISTENER = 1,
-	EVENT_INCOMING = 2, /* a connection that another worker has accepted */
-	EVENT_BELL = 3,     /* only ends a sleep: mail, a datagram, the alarm */
+	/* The event has the descriptor of a connection that another thread has accepted. */
+	EVENT_INCOMING = 2,
+	/* The event only wakes the thread, for mail, a datagram or the timer. */
+	EVENT_BELL = 3,
 	EVENT_TLS_LISTENER = 4,
-	EVENT_TLS_INCOMING = 5, /* with the address of a front_incoming */
-	EVENT_TAGS = 7,         /* all bits */
+	/* The event has a pointer to a struct front_incoming. */
+	EVENT_TLS_INCOMING = 5,
+	/* This masks the tag. */
+	EVENT_TAGS = 7,
 };
 #define EVENT_FD_SHIFT 3
 #define EVENTS_OF_CONNECTION (EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET)
@@ -158,7 +198,7 @@ static inline uint64_t tag(int fd, enum event_tag tag)
 	return (uint64_t)fd << EVENT_FD_SHIFT | tag;
 }
 
-/* The tag of a listener or an arrival has its dialect above the descriptor. */
+/* The event of a listener or a new connection has its dialect above the descriptor. */
 #define EVENT_DIALECT_SHIFT 40
 static inline uint64_t tag_with(int fd, enum event_tag kind, uint32_t dialect)
 {
@@ -209,29 +249,33 @@ static inline uint64_t held_size_of(const struct connection *connection)
 
 /* ---- front_stall.c ---- */
 
-/* To be called every STALL_LOOK_MS while the core is awake. */
+/* Checks for shortages, and closes stalled connections. Call it every STALL_LOOK_MS while the
+ * thread is awake.
+ */
 void front_stall_look(struct front *front);
 
 /* ---- front_connection.c ---- */
 
-/* Notes the own address of a socket for "stats conns", and returns it. */
+/* Records a socket's local address for the statistics, and returns it. */
 struct node_address front_show_server(const struct front *front, int fd);
 
 void front_count_rejected(struct front *front, const struct front_dialect *dialect,
 			  enum front_refusal_kind kind, struct node_address client,
 			  const char *answer);
 
-/* Takes the descriptor, and its stream if it has one. */
+/* Creates a connection, which then owns 'fd' and 'tls'. 'operation' is for epoll_ctl(). */
 void front_connection_open(struct front *front, const struct front_dialect *dialect, int fd,
 			   struct tls_stream *tls, int operation);
 
 /* Adds the connection to the census. */
 void front_connection_count(struct front *front, struct connection *connection);
 
-/* The socket is closed at once, the rest when no operation is on its way. */
+/* Closes the socket at once. The connection is freed when its requests have ended. */
 void front_connection_lose(struct front *front, struct connection *connection);
 
-/* Clients that send one command at a time share a lookup, so that their cache misses overlap: all are read first, then all are answered. */
+/* Serves the ready connections, and returns how many. All are read before any is answered, so that
+ * the cache misses of their lookups overlap.
+ */
 uint32_t front_connections_serve(struct front *front);
 
 #define BUFFERS "closed: it held unread replies or commands"
@@ -249,7 +293,7 @@ void front_accept_some(struct front *front, const struct front_dialect *dialect,
 /* Takes a connection whose handshake has ended. */
 void front_accept_incoming(struct front *front, struct front_incoming *incoming);
 
-/* Who connects from here on is refused, and tries another node. */
+/* Shuts the listeners down, so that new clients try another node. */
 void front_accept_stop(struct front *front);
 
 #endif

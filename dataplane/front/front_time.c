@@ -1,12 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Shares a thread's time among costly commands, such as scripts and listings. Sessions with short
+ * runs never queue behind those with long runs.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/front/front_waiter.h"
 
 #define TURN_WAKES_MAX 16u
-/* A session uses little time while it stays within this part of the thread's time, apart from a burst. */
+/* A session counts as a light user while it takes under a 16th of the thread's time, apart from a
+ * burst.
+ */
 #define BRIEF_SHARE 16u
 #define BRIEF_BURST_US 500u
-/* A short run earns one credit, and a longer one costs several. So one run that the kernel has interrupted does not spoil a record. */
+/* A short run earns one credit, and a longer one costs several. So one run that the kernel has
+ * interrupted does not spoil a record.
+ */
 #define SHORT_RUN_NS 200000u
 #define LONG_RUN_CREDITS 4u
 #define CREDIT_MIN 2u
@@ -14,7 +22,9 @@
 #define DEBT_US_MAX 1000000u
 #define REST_FACTOR 3u
 
-/* The clock has only 32 bits here, so a debt that has long been paid looks too large. */
+/* Returns how far 'busy_until_us' lies ahead. It has only 32 bits, so a time in the past looks
+ * huge, and counts as 0.
+ */
 static uint32_t debt_us_of(const struct front_session *session)
 {
 	uint32_t debt_us = session->busy_until_us - (uint32_t)(session->host->core->now_ms * 1000);
@@ -43,7 +53,9 @@ bool front_time_ask(const struct front_session *session, struct front_waker wake
 	const struct front_waiter *waiter = waker.waiter ? *waker.waiter : NULL;
 	uint8_t kind = time_kind_of(session);
 
-	/* A session's debt fades while it waits, but that must not move it to the reserve. */
+	/* A heavy user looks lighter the longer it waits, but must not move to the queues of light
+	 * users.
+	 */
 	if (waiter && waiter->kind == FRONT_TIME && kind < FRONT_TIME)
 		kind = FRONT_TIME;
 	else if (waiter && waiter->kind != kind)
@@ -76,7 +88,7 @@ void front_time_count(struct front_session *session, uint64_t ns)
 					    RTE_MIN(debt_us, (uint64_t)DEBT_US_MAX));
 }
 
-/* The core's clock still tells the time before the run. */
+/* 'now_ms' is still the time before the run, so the run's own length is added to the pause. */
 void front_time_rest(struct front_session *session, uint64_t ns)
 {
 	struct front_host *host = session->host;
@@ -88,7 +100,9 @@ void front_time_rest(struct front_session *session, uint64_t ns)
 			host->core->now_ms + (1 + REST_FACTOR) * (ns / 1000000);
 }
 
-/* The oldest request runs in any case. The next ones keep their places if the turn has no time left for them. */
+/* Wakes the first waiters of a queue. The oldest will run in any case, and the others only if the
+ * turn has time left.
+ */
 static void deal_time(struct front_host *host, uint8_t kind)
 {
 	struct front_pools *pools = &host->pools;

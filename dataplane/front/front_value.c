@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Joins the front's pool of memory to the transfers of the proxy. */
+/* Finds memory for a value that fits no datagram, and reads it through the proxy. Only the value
+ * that a client needs next may queue for memory, so values that are fetched ahead cannot block it.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/front/front_host.h"
 
 #include <sys/param.h>
@@ -34,7 +38,7 @@ enum front_verdict front_value_find_memory(const struct front_value_user *user,
 	return verdict == FRONT_GO && !*block ? FRONT_REFUSED : verdict;
 }
 
-/* This is a proxy_transfer_allocate. A read that is under way cannot wait for memory. */
+/* Allocates the buffer of a read. A read that is under way cannot wait for memory. */
 static uint8_t *allocate_for_read(struct proxy_transfer *parts, uint32_t size)
 {
 	struct front_value *value = container_of(parts, struct front_value, parts);
@@ -43,7 +47,8 @@ static uint8_t *allocate_for_read(struct proxy_transfer *parts, uint32_t size)
 		wire_transfer_stop(&parts->machine, WIRE_OK);
 		return NULL;
 	}
-	/* The first part may have been the whole value, which has ended the machine with OK. */
+	/* If the first part was the whole value, the status is OK already, and must be overwritten.
+	 */
 	if (front_value_find_memory(&value->user, FRONT_NO_WAKER, size + value->added_size,
 				    &value->bytes) != FRONT_GO)
 		parts->machine.status = WIRE_RETRY;
@@ -142,7 +147,7 @@ bool front_large_fits_budget(const struct front_session *session, uint32_t size)
 	return fits_budget(session, cost_of(size));
 }
 
-/* Bytes by which the reply slot's count would grow. */
+/* Returns by how much the slot's 'ahead_size' must grow for a value of 'size' bytes. */
 static uint32_t growth_of(const struct front_slot *slot, uint32_t size)
 {
 	const struct front_session *session = slot->request.caller;

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Keeps the queues in which commands wait for memory or time. A waiter keeps its age and its
+ * deadline when it changes its queue.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/front/front_waiter.h"
 
 #include <stdlib.h>
@@ -105,7 +109,7 @@ struct front_waker front_waker_of_slot(struct front_session *session)
 	return (struct front_waker){ &session->waiter, wake_session, session };
 }
 
-/* A session with reply slots runs again when they go on. */
+/* A session that has slots needs no waiter, because their answers will wake it. */
 struct front_waker front_waker_of_command(struct front_session *session)
 {
 	return session->first ? FRONT_NO_WAKER : front_waker_of_slot(session);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Keeps the queues in which commands wait for memory or time. Each queue is ordered by age.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_FRONT_FRONT_WAITER_H
 #define DATAPLANE_FRONT_FRONT_WAITER_H
 
@@ -8,7 +11,8 @@
 enum waiter_state {
 	WAITER_QUEUED,
 	WAITER_WOKEN,
-	WAITER_GRANTED, /* it was woken, and its request will succeed */
+	/* The waiter was woken, and will succeed when it asks again. */
+	WAITER_GRANTED,
 };
 
 struct front_waiter {
@@ -34,7 +38,9 @@ static inline bool is_granted(struct front_waker waker, uint8_t kind)
 	       (*waker.waiter)->kind == kind;
 }
 
-/* A request that waits already keeps its age. False: there is no memory. */
+/* Queues the caller for 'size' bytes, or for time. One that waits already keeps its age. Returns
+ * false if malloc() fails.
+ */
 bool front_waiter_enqueue(struct front_host *host, struct front_waker waker, uint8_t kind,
 			  uint64_t size);
 

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Encodes and decodes the binary keys of meta commands. libsodium does the work. Text without its
+ * padding is refused.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #include "dataplane/memcached/memcached_base64.h"
 
 #include <sodium/utils.h>
@@ -24,9 +28,9 @@ size_t memcached_base64_read(const uint8_t *text, size_t size, uint8_t *bytes)
 		if (text[i] > 127)
 			return 0;
 	}
-	/* Unused bits before the padding may be set, which libsodium would reject. So the padding is
- * decoded as zero bits, and its bytes are dropped.
- */
+	/* Unused bits before the padding may be set, which libsodium would reject. So the padding
+	 * is decoded as zero bits, and its bytes are dropped.
+	 */
 	memcpy(last, text + size - 4, sizeof(last));
 	while (padding < 2 && last[3 - padding] == '=')
 		last[3 - padding++] = 'A';

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The packets of memcached's binary protocol. */
+/* Defines the packets of memcached's binary protocol. The numbers are those of memcached 1.6.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_BINARY_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_BINARY_H
 
@@ -12,18 +15,22 @@
 #define BINARY_RESPONSE 0x81u
 
 enum binary_offset {
-	BINARY_AT_MAGIC = 0,       /* u8 */
-	BINARY_AT_OPCODE = 1,      /* u8 */
-	BINARY_AT_KEY_SIZE = 2,    /* u16 */
-	BINARY_AT_EXTRAS_SIZE = 4, /* u8 */
-	BINARY_AT_DATA_TYPE = 5,   /* u8; not read, and 0 in responses */
-	BINARY_AT_STATUS = 6,      /* u16; not read in requests */
-	BINARY_AT_BODY_SIZE = 8,   /* u32 */
-	BINARY_AT_OPAQUE = 12,     /* u32 */
-	BINARY_AT_CAS = 16,        /* u64 */
+	BINARY_AT_MAGIC = 0,
+	BINARY_AT_OPCODE = 1,
+	BINARY_AT_KEY_SIZE = 2,
+	BINARY_AT_EXTRAS_SIZE = 4,
+	/* The data type is ignored in requests, and 0 in responses. */
+	BINARY_AT_DATA_TYPE = 5,
+	/* The status is ignored in requests. */
+	BINARY_AT_STATUS = 6,
+	BINARY_AT_BODY_SIZE = 8,
+	BINARY_AT_OPAQUE = 12,
+	BINARY_AT_CAS = 16,
 };
 
-/* Those that memcached 1.6 knows. A final Q is the quiet form, K the one that returns the key. */
+/* These are the opcodes of memcached 1.6. A final Q marks the quiet form, and K the one that
+ * returns the key.
+ */
 enum binary_opcode {
 	BINARY_GET = 0x00,
 	BINARY_SET = 0x01,
@@ -79,11 +86,13 @@ enum binary_status {
 	BINARY_TEMPORARY_FAILURE = 0x86,
 };
 
-/* What the response needs of its request. */
+/* A response needs these fields of its request. */
 struct memcached_binary {
 	uint32_t opaque;
-	uint8_t opcode; /* enum binary_opcode, or any other */
-	uint8_t status; /* enum binary_status of a request that needs no operation */
+	/* This is an enum binary_opcode, or an unknown one that the client has sent. */
+	uint8_t opcode;
+	/* A request that needs no operation is answered with this enum binary_status. */
+	uint8_t status;
 	bool wants_key;
 };
 

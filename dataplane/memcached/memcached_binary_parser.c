@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Packets to commands. What memcached 1.6 answers to a packet that is wrong, this answers too. */
+/* Parses memcached's binary protocol into commands. A malformed packet gets the same answer as from
+ * memcached 1.6.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #include "dataplane/memcached/memcached_binary_parser.h"
 
 #include <sys/param.h>
@@ -9,19 +13,26 @@
 /* Each kind of extras is known by its size. */
 enum extras {
 	EXTRAS_NONE = 0,
-	EXTRAS_TIME = 4,   /* expiry u32, or the delay of a flush */
-	EXTRAS_STORE = 8,  /* client flags u32 | expiry u32 */
-	EXTRAS_COUNT = 20, /* delta u64 | initial u64 | its expiry u32 */
+	/* These extras are an expiry or the delay of a flush, as u32. */
+	EXTRAS_TIME = 4,
+	/* These are the client flags and the expiry, each as u32. */
+	EXTRAS_STORE = 8,
+	/* These are the delta and the initial value as u64, and the expiry as u32. */
+	EXTRAS_COUNT = 20,
 };
 
-/* As the expiry of a counter: a missing one is not made. */
+/* With this expiry, a missing counter is not created. */
 #define NO_INITIAL UINT32_MAX
 
 enum trait {
-	KEY = 1 << 0,      /* it needs a key */
-	VALUE = 1 << 1,    /* it may have a value */
-	OPTIONAL = 1 << 2, /* it may lack its key or its extras */
-	CAS = 1 << 3,      /* a CAS value other than 0 is a condition */
+	/* The request needs a key. */
+	KEY = 1 << 0,
+	/* The request may have a value. */
+	VALUE = 1 << 1,
+	/* The request may lack its key or its extras. */
+	OPTIONAL = 1 << 2,
+	/* A CAS value other than 0 is a condition. */
+	CAS = 1 << 3,
 	QUIET = 1 << 4,
 	RETURNS_KEY = 1 << 5,
 	DOWN = 1 << 6,
@@ -29,7 +40,8 @@ enum trait {
 
 /* clang-format off */
 static const struct rule {
-	uint8_t verb; /* MEMCACHED_NOTHING = the opcode is unknown */
+	/* An unknown opcode has MEMCACHED_NOTHING. */
+	uint8_t verb;
 	uint8_t extras;
 	uint8_t traits;
 } rules[UINT8_MAX + 1] = {
@@ -71,7 +83,7 @@ static const struct rule {
 };
 /* clang-format on */
 
-/* Of the parts of a body. */
+/* These are the sizes of the three parts of a packet's body. */
 struct sizes {
 	uint32_t extras;
 	uint32_t key;
@@ -89,7 +101,8 @@ static bool fits(const struct rule *rule, const struct sizes *sizes)
 	return sizes->value == 0 || (rule->traits & VALUE);
 }
 
-/* An answer without an operation. Returns what the header takes. */
+/* Makes the command an error with that status. Returns the size of the header, which is consumed.
+ */
 static size_t refuse(struct memcached_command *command, enum memcached_verb verb,
 		     enum binary_status status)
 {
@@ -130,7 +143,7 @@ static void read_cas(struct memcached_command *command, const uint8_t *header)
 		command->verb = MEMCACHED_REPLACE;
 }
 
-/* The key of a stat request names its page. */
+/* The key of a binary stat request is the argument of "stats". */
 static void read_argument(struct memcached_parser *parser, struct memcached_command *command)
 {
 	size_t size = MIN(command->key_size, sizeof(parser->argument) - 1);
@@ -140,7 +153,9 @@ static void read_argument(struct memcached_parser *parser, struct memcached_comm
 	command->text = parser->argument;
 }
 
-/* Of a header that is good. A value that is too large for the parser is not waited for. */
+/* Reads the body behind a valid header. It does not wait for a value that is too large for the
+ * parser.
+ */
 static size_t read_request(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
 			   const struct sizes *sizes, struct memcached_command *command)
 {
@@ -192,7 +207,8 @@ size_t memcached_binary_parse(struct memcached_parser *parser, const uint8_t *by
 		.opcode = bytes[BINARY_AT_OPCODE],
 	};
 	if (bytes[BINARY_AT_MAGIC] != BINARY_REQUEST) {
-		command->is_quiet = true; /* this is no request, so it gets no response */
+		/* This is no request, so it gets no response. */
+		command->is_quiet = true;
 		return refuse(command, MEMCACHED_QUIT, BINARY_INVALID);
 	}
 	body_size = wire_get_u32(bytes + BINARY_AT_BODY_SIZE);

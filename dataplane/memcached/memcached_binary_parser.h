@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Bytes in, commands out: memcached's binary protocol. */
+/* Parses memcached's binary protocol into commands. It allocates nothing.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_BINARY_PARSER_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_BINARY_PARSER_H
 
 #include "dataplane/memcached/memcached_parser.h"
 
-/* The part of memcached_parse() for a connection that speaks it; 'command' is cleared.
+/* Does the work of memcached_parse() for the binary protocol. The caller has zeroed 'command'.
  *
- * Every length is judged by the header alone, before anything waits for the body. A request that breaks the protocol becomes a MEMCACHED_QUIT with
- * a status: where the next one begins is not known.
+ * All lengths are checked in the header, before the body is awaited. A malformed request becomes a
+ * MEMCACHED_QUIT with an error status, because the next one could not be found.
  */
 size_t memcached_binary_parse(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
 			      struct memcached_command *command);

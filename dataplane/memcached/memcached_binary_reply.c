@@ -1,14 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Headers, and the bodies behind them. */
+/* Writes the responses of memcached's binary protocol. Each response repeats the opcode and the
+ * opaque of its request.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #include "dataplane/memcached/memcached_binary_reply.h"
 
 #include "dataplane/wire/wire_codec.h"
 
-/* Clients take a CAS value of 0 for a failure. An item that expired as it was stored has no version, and is told one that no item has. */
+/* Clients take a CAS value of 0 for a failure. An item that expired as it was stored has no
+ * version, and is told one that no item has.
+ */
 #define CAS_OF_NO_ITEM UINT64_MAX
 
 struct header {
-	uint8_t status; /* enum binary_status */
+	/* This is an enum binary_status. */
+	uint8_t status;
 	uint8_t extras_size;
 	uint32_t key_size;
 	uint32_t value_size;
@@ -46,7 +53,9 @@ static uint8_t *write_message(uint8_t *at, const struct memcached_binary *reques
 
 /* ---- what went wrong ---- */
 
-/* The bytes that memcached sends with a status; NULL: it never sends that status, or nothing with it. */
+/* The bytes that memcached sends with a status; NULL: it never sends that status, or nothing with
+ * it.
+ */
 static const char *message_of(uint8_t status)
 {
 	static const char *const messages[UINT8_MAX + 1] = {
@@ -81,7 +90,9 @@ static const uint8_t statuses[MEMCACHED_RESULT_COUNT] = {
 	[MEMCACHED_BAD_DATA] = BINARY_INVALID,
 };
 
-/* What only a cluster can suffer has the words of the text protocol, without the first one and the line's end. */
+/* An error that memcached lacks gets the message of the text protocol, without its first word and
+ * its CRLF.
+ */
 static uint8_t *write_failure(uint8_t *at, const struct memcached_form *form, uint8_t result)
 {
 	bool extends = memcached_verb_extends(form->verb);
@@ -104,7 +115,7 @@ uint8_t *memcached_binary_reply_fail(uint8_t *at, const struct memcached_binary 
 
 /* ---- results ---- */
 
-/* Of get, gat and touch. */
+/* Writes the response to a get, gat or touch that has found its item. */
 static uint8_t *write_item(uint8_t *at, const struct memcached_form *form,
 			   const struct memcached_answer *answer)
 {

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a memcached client asks for: one command, or one key of a command with many. */
+/* Defines a parsed command, or one key of a command with many. The text, meta and binary protocols
+ * all produce this one form.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_COMMAND_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_COMMAND_H
 
@@ -8,29 +12,41 @@
 
 #include "dataplane/memcached/memcached_binary.h"
 
-/* The level of compatibility: clients compare it, and some refuse to talk to a server below 1. Godwit's own release is in `stats`. */
+/* The node reports this version of memcached, because some clients refuse a server below 1.
+ * Godwit's own release is in `stats`.
+ */
 #define MEMCACHED_VERSION "1.6.99"
 
 enum memcached_verb {
-	MEMCACHED_NOTHING, /* the parser needs more bytes */
-	MEMCACHED_SAY,     /* nothing but an answer: 'text' */
-	MEMCACHED_GET,     /* one key of get, gets, gat and gats; mg */
-	MEMCACHED_GET_END, /* the end of a line of keys, where the last key did not tell */
+	/* The parser needs more bytes. */
+	MEMCACHED_NOTHING,
+	/* The command needs no operation, and is answered with 'text'. */
+	MEMCACHED_SAY,
+	/* This is mg, or one key of get, gets, gat or gats. */
+	MEMCACHED_GET,
+	/* A line of keys has ended, and its last key did not have 'ends_line'. */
+	MEMCACHED_GET_END,
 	MEMCACHED_SET,
 	MEMCACHED_ADD,
 	MEMCACHED_REPLACE,
 	MEMCACHED_APPEND,
 	MEMCACHED_PREPEND,
 	MEMCACHED_DELETE,
-	MEMCACHED_COUNT, /* incr, decr, ma */
+	/* This is incr, decr or ma. */
+	MEMCACHED_COUNT,
 	MEMCACHED_TOUCH,
-	MEMCACHED_DEBUG, /* me */
+	/* This is the meta command me. */
+	MEMCACHED_DEBUG,
 	MEMCACHED_FLUSH,
 	MEMCACHED_STATS,
-	MEMCACHED_QUIT, /* the connection ends; a binary one may have an answer, as MEMCACHED_SAY */
-	MEMCACHED_SASL, /* list, auth and step: 'key' = the mechanism, 'value' = its message */
-	MEMCACHED_LIST, /* keys: 'delta' of them at most, in 'list_form' */
-	MEMCACHED_SERVERS, /* config get cluster */
+	/* The connection ends. In the binary protocol it may get a last response. */
+	MEMCACHED_QUIT,
+	/* This is a request of SASL. 'key' has the mechanism, and 'value' its message. */
+	MEMCACHED_SASL,
+	/* This lists at most 'delta' keys, in 'list_form'. */
+	MEMCACHED_LIST,
+	/* This is "config get cluster". */
+	MEMCACHED_SERVERS,
 };
 
 static inline bool memcached_verb_extends(uint8_t verb)
@@ -44,59 +60,94 @@ enum memcached_list_form {
 	MEMCACHED_LIST_CACHEDUMP,
 };
 
-/* Letters of flags whose values a meta command wants back, and the opaque that it gets back. */
+/* A meta command may ask for so many return flags, and its opaque token may have so many bytes. */
 #define MEMCACHED_RETURNS_MAX 12u
 #define MEMCACHED_OPAQUE_MAX 31u
 
 struct memcached_meta {
 	uint8_t return_count;
 	uint8_t opaque_size;
-	bool wants_value;                    /* v */
-	bool wants_ttl;                      /* t */
-	bool wants_size;                     /* s */
-	bool has_binary_key;                 /* b: the key came in base64, and goes back in it */
-	char returns[MEMCACHED_RETURNS_MAX]; /* in the order of the request */
+	/* The flag v asks for the value. */
+	bool wants_value;
+	/* The flag t asks for the time to live. */
+	bool wants_ttl;
+	/* The flag s asks for the value's size. */
+	bool wants_size;
+	/* With the flag b, the key comes and returns in base64. */
+	bool has_binary_key;
+	/* The reply has these flags, in the order of the request. */
+	char returns[MEMCACHED_RETURNS_MAX];
 	uint8_t opaque[MEMCACHED_OPAQUE_MAX];
 };
 
-/* What the flags of a meta command ask beyond those of other commands. Times are as clients write them. */
+/* These are the flags that only meta commands have. Times are as the client wrote them. */
 struct memcached_meta_flags {
-	bool peeks;                      /* u */
-	bool wants_use;                  /* h */
-	bool invalidates;                /* I */
-	bool empties;                    /* x */
-	bool renews_later;               /* R stands behind T, and looks at its time */
-	bool returns_touch;              /* so does t */
-	int64_t renewal;                 /* R; 0 = none */
-	int64_t reported_initial_expiry; /* what t tells of an item that the command makes */
-	uint64_t new_cas;                /* E; 0 = none */
+	/* With the flag u, the read does not count as a use of the item. */
+	bool peeks;
+	/* The flag h asks whether the item was read before. */
+	bool wants_use;
+	/* The flag I marks the item as stale. */
+	bool invalidates;
+	/* The flag x removes the value, and keeps the item. */
+	bool empties;
+	/* The flag R follows T, so it is compared with the new time to live. */
+	bool renews_later;
+	/* The flag t follows T, so it returns the new time to live. */
+	bool returns_touch;
+	/* With the flag R, a client wins the right to renew an item that has less time left than
+	 * this.
+	 */
+	int64_t renewal;
+	/* The flag t returns this time for an item that the command creates. */
+	int64_t reported_initial_expiry;
+	/* The flag E gives the item this CAS value, unless it is 0. */
+	uint64_t new_cas;
 };
 
 /* Keys, values and texts are borrowed: from the bytes that were parsed, and from the parser. */
 struct memcached_command {
-	uint8_t verb;         /* enum memcached_verb */
-	bool is_meta;         /* then 'meta' and 'meta_flags' are filled */
-	bool is_binary;       /* then 'binary' is filled */
-	bool is_quiet;        /* noreply, q */
-	bool wants_cas;       /* gets, gats */
-	bool ends_line;       /* the last key of its line */
-	bool breaks_reply;    /* said instead of all that the line's keys before would have got */
-	bool has_expiry;      /* 'expiry' was given, in commands that need none */
-	bool has_cas;         /* only if the item has the version 'cas' */
-	bool is_down;         /* decr */
-	bool creates;         /* an item that is not there: by 'initial' and 'initial_expiry' */
-	bool is_too_large;    /* its value is thrown away */
-	uint8_t list_form;    /* enum memcached_list_form */
-	uint8_t refusal_kind; /* enum front_refusal_kind, if what it is sent is an error */
-	uint8_t refused_verb; /* that it had before it was refused; MEMCACHED_NOTHING: none */
+	/* This is an enum memcached_verb. */
+	uint8_t verb;
+	/* This is a meta command, so 'meta' and 'meta_flags' are filled. */
+	bool is_meta;
+	/* This is a binary command, so 'binary' is filled. */
+	bool is_binary;
+	/* The command has noreply, the flag q or a quiet opcode. */
+	bool is_quiet;
+	/* The reply includes the CAS value, as for gets and gats. */
+	bool wants_cas;
+	/* This is the last key of its line. */
+	bool ends_line;
+	/* This error replaces the replies to the earlier keys of its line. */
+	bool breaks_reply;
+	/* The client has given 'expiry'. */
+	bool has_expiry;
+	/* The command applies only if the item has the CAS value 'cas'. */
+	bool has_cas;
+	/* The counter is decremented. */
+	bool is_down;
+	/* A missing item is created, with 'initial' and 'initial_expiry'. */
+	bool creates;
+	/* The value is too long for the parser, which skips it unless a transfer takes it. */
+	bool is_too_large;
+	/* This is an enum memcached_list_form. */
+	uint8_t list_form;
+	/* If the reply is an error, it is logged under this enum front_refusal_kind. */
+	uint8_t refusal_kind;
+	/* A refused command had this verb. Otherwise it is MEMCACHED_NOTHING. */
+	uint8_t refused_verb;
 	uint8_t key_size;
 	uint32_t value_size;
 	uint32_t client_flags;
 	const uint8_t *key;
 	const uint8_t *value;
-	const char *
-		text; /* a line with its end, or a binary answer's value; of STATS: NUL-terminated argument */
-	int64_t expiry; /* as clients write it, see memcached_expiry.h; of FLUSH: the delay */
+	/* This is the reply's whole line, or the value of a binary response. For stats it is the
+	 * argument.
+	 */
+	const char *text;
+	/* This time is as the client wrote it: see memcached_expiry.h. For a flush it is the delay.
+	 */
+	int64_t expiry;
 	uint64_t cas;
 	uint64_t delta;
 	uint64_t initial;

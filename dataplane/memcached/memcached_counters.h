@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What memcached's clients did, counted as memcached counts it. */
+/* Lists the counters of memcached's port. They count as memcached's own do.
+ *
+ * Each front's thread counts, and any thread reads.
+ */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_COUNTERS_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_COUNTERS_H
 
@@ -7,7 +10,8 @@
 
 #include "dataplane/front/front.h"
 
-/* X(CONSTANT, name, help): `stats` says "name", the node's counters and metrics "memcached_name". */
+/* X(CONSTANT, name, help): `stats` says "name", the node's counters and metrics "memcached_name".
+ */
 #define MEMCACHED_COUNTERS(X)                                                                      \
 	FRONT_COUNTERS(X)                                                                          \
 	X(CMD_GET, cmd_get, "keys asked for")                                                      \
@@ -43,7 +47,7 @@ enum memcached_counter {
 
 static_assert(MEMCACHED_COUNTER_COUNT <= FRONT_COUNTERS_MAX, "they fit");
 
-/* Of struct front_counters; its rows stand in the order of enum memcached_counter. */
+/* Describes the dialect's struct front_counters, in the order of enum memcached_counter. */
 extern const struct counter_table memcached_counter_table;
 
 #endif

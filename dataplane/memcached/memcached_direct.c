@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Stops before the first key that would have to wait or get an error, also within a line of keys.
- * The parser is put back to that key, and memcached_session.c takes it.
+/* Answers plain reads of all three protocols straight from this node's items, without the proxy. It
+ * stops before the first key that would wait or fail, and rewinds the parser to it for
+ * memcached_session.c.
+ *
+ * It runs on the thread that serves the connection.
  */
 #include "dataplane/memcached/memcached_direct.h"
 
@@ -33,8 +36,8 @@ static bool may_be_read(const struct memcached_parser *parser, const uint8_t *at
 	return parser->position.has_keys || at[0] == 'g' || at[1] == 'g';
 }
 
-/* Whether the command asks for nothing that only the owner's worker can do or tell. A key in base64
- * is left out too, because the parser has room for only one.
+/* Whether the command only reads the value, and changes nothing in the item. A key in base64 does
+ * not qualify, because the parser can keep only one decoded key.
  */
 static bool is_plain_read(const struct memcached_command *command)
 {
@@ -74,7 +77,8 @@ static void gather(struct memcached_session *session, struct group *group, const
 	parser->position = before;
 }
 
-/* Joins a value that is stored in parts in the host's scratch. False: it needs a request. */
+/* Joins a value that is stored in parts in the host's scratch. Returns false if it needs a request.
+ */
 static bool join_parts(const struct front_host *host, const struct shard_batch *batch, uint32_t i)
 {
 	const struct item *item = batch->items[i];

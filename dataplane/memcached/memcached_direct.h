@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Answers plain reads of all three protocols from the shards straight into the output. */
+/* Answers plain reads of all three protocols straight from this node's items, without the proxy. It
+ * never waits.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_DIRECT_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_DIRECT_H
 

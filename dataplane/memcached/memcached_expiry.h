@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* When items expire, as memcached's clients say it, for requests of this node. */
+/* Converts memcached's expiry times to those of the UDP protocol. A date stays exact to the
+ * millisecond.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_EXPIRY_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_EXPIRY_H
 
@@ -8,18 +12,23 @@
 
 #include "dataplane/wire/wire_format.h"
 
-/* A client says: 0: never; up to 30 days: seconds from now; more: Unix time. What is past, or negative, is over at once. */
+/* An expiry of 0 means never. Up to 30 days it is seconds from now, and beyond that a Unix time. A
+ * past or negative one expires at once.
+ */
 #define MEMCACHED_RELATIVE_S_MAX (60 * 60 * 24 * 30)
 
 struct memcached_expiry {
-	bool is_over;  /* at once: the item is to go */
-	uint8_t flags; /* of the request operation: enum wire_request_flag */
-	uint32_t ttl;  /* in the unit that 'flags' tells; 0 = never */
+	/* The time is past, so the item is to be removed. */
+	bool is_over;
+	/* The operation gets these bits of enum wire_request_flag. */
+	uint8_t flags;
+	/* This is in milliseconds, or with WIRE_TTL_SECONDS in seconds. 0 means never. */
+	uint32_t ttl;
 	/* If the client gave a date, this is the exact time until then. Otherwise it is 0. */
 	uint64_t until_date_ms;
 };
 
-/* Milliseconds as long as the field can hold them, else seconds. */
+/* Returns an expiry in milliseconds if that fits 32 bits, and otherwise in seconds. */
 static inline struct memcached_expiry memcached_expiry_after_ms(int64_t ms)
 {
 	if (ms <= 0)
@@ -48,7 +57,9 @@ static inline struct memcached_expiry memcached_expiry_of_seconds(int64_t second
 	return expiry;
 }
 
-/* In text only 32 bits of 'said' count, with a sign, as with memcached: clients send -1 as 4294967295. */
+/* In text only 32 bits of 'said' count, with a sign, as with memcached: clients send -1 as
+ * 4294967295.
+ */
 static inline struct memcached_expiry memcached_expiry_read(int64_t said, uint64_t now_ms)
 {
 	return memcached_expiry_of_seconds((int32_t)said, now_ms);

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From items to lines. Other clients than memcached's store keys of any bytes, and none of them may end a word or a line. */
+/* Lists the keys of this node's partitions, for metadump, mgdump and cachedump. Other ports store
+ * keys of any bytes, so a key that would break a line is encoded or left out.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/memcached/memcached_listing.h"
 
 #include <assert.h>
@@ -10,13 +14,13 @@
 #include "dataplane/memcached/memcached_command.h"
 #include "dataplane/memcached/memcached_number.h"
 
-/* Items that are fetched from memory at once, and the bytes of a line: each of its key's as three, and the rest. */
+/* So many items are fetched at once. In a line, each byte of a key may become three. */
 #define GROUP 16u
 #define LINE_SIZE_MAX (3u * UINT8_MAX + 128u)
 #define GROUP_SIZE_MAX (GROUP * LINE_SIZE_MAX + sizeof("END\r\n"))
 static_assert(GROUP_SIZE_MAX <= MEMCACHED_LISTING_ROOM_MIN, "each piece makes progress");
 
-/* As in a URL. */
+/* Writes the key with percent-encoding, as in a URL. */
 static uint8_t *write_encoded(uint8_t *at, const uint8_t *key, uint32_t size)
 {
 	for (uint32_t i = 0; i < size; i++) {
@@ -45,7 +49,7 @@ static bool is_word(const struct item *item)
 	return true;
 }
 
-/* Unix time; 0 = never. */
+/* Returns the item's expiry as Unix time, or 0 if it has none. */
 static uint64_t expiry_s(const struct front_host *host, const struct item *item)
 {
 	if (!item_has_expiry(item))
@@ -54,7 +58,7 @@ static uint64_t expiry_s(const struct front_host *host, const struct item *item)
 	       1000;
 }
 
-/* Items do not know when they were read last. */
+/* 'la' is always 0, because items do not record when they were last read. */
 static uint8_t *write_metadump(uint8_t *at, const struct item *item, uint64_t expiry)
 {
 	at = write_encoded(memcached_write_text(at, "key="), item_key(item), item->key_size);
@@ -76,7 +80,7 @@ static uint8_t *write_mgdump(uint8_t *at, const struct item *item, uint64_t expi
 				    " b\r\n");
 }
 
-/* This form has no way to encode a key. */
+/* cachedump cannot encode a key, so it leaves out those with spaces or control characters. */
 static uint8_t *write_cachedump(uint8_t *at, const struct item *item, uint64_t expiry)
 {
 	if (!is_word(item))

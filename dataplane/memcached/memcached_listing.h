@@ -1,23 +1,33 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The keys of this node's partitions, as memcached's commands list them: a short piece at a time, and without memory of its own. */
+/* Lists the keys of this node's partitions, for metadump, mgdump and cachedump. It writes a short
+ * piece at a time, and allocates nothing.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_LISTING_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_LISTING_H
 
 #include "dataplane/front/front_dialect.h"
 #include "dataplane/worker/key_walk.h"
 
-/* Slots that one piece passes at most, and bytes of room that it needs. */
+/* One piece of a listing examines at most so many cells of the index, and needs so many bytes of
+ * output.
+ */
 #define MEMCACHED_LISTING_SLOTS_MAX 256u
 #define MEMCACHED_LISTING_ROOM_MIN 15000u
 
 struct memcached_listing {
 	struct key_cursor cursor;
-	uint64_t left; /* keys that may still be listed */
-	uint8_t form;  /* enum memcached_list_form */
+	/* So many more keys may be listed. */
+	uint64_t left;
+	/* This is an enum memcached_list_form. */
+	uint8_t form;
 	bool is_open;
 };
 
-/* Writes the next piece between 'at' and 'end'; returns the byte behind it. The last piece clears 'is_open'. In a turn of 'core'. */
+/* Writes the next piece between 'at' and 'end', and returns its end. The last piece clears
+ * 'is_open'.
+ */
 uint8_t *memcached_listing_write(struct memcached_listing *listing, const struct front_host *host,
 				 uint8_t *at, const uint8_t *end);
 

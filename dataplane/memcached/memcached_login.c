@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Names and passwords of clients. */
+/* Logs memcached's clients in, and checks their rights. It accepts the text protocol's login by
+ * set, and SASL PLAIN. A denied command never reaches an item.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/memcached/memcached_login.h"
 
 #include <rte_branch_prediction.h>
@@ -8,7 +12,8 @@
 
 #define MECHANISM "PLAIN"
 
-/* One attempt with "name password"; no user has a 'size' of 0. */
+/* Tries to log in with "name password". A 'size' of 0 always fails. A failure logs the client out.
+ */
 static void try_users(struct memcached_session *session, const struct users *users,
 		      const uint8_t *text, uint32_t size)
 {
@@ -94,7 +99,9 @@ static bool is_allowed(const struct user *user, const struct memcached_command *
 	}
 }
 
-/* In a line of keys, the error stands for the whole reply. */
+/* Turns the command into "permission denied". In a get of several keys, that error replaces the
+ * whole reply.
+ */
 static void deny(struct memcached_session *session, struct memcached_command *command)
 {
 	bool is_classic = !command->is_meta && !command->is_binary;
@@ -108,7 +115,9 @@ static void deny(struct memcached_session *session, struct memcached_command *co
 	skip_keys(session);
 }
 
-/* Otherwise the secret would be stored as an item. */
+/* Whether the first set of a client that needs no login is a login anyway. Its secret would
+ * otherwise be stored as an item.
+ */
 static bool is_needless_login(struct memcached_session *session, const struct users *users,
 			      const struct memcached_command *command)
 {
@@ -134,8 +143,8 @@ void memcached_judge(struct memcached_session *session, const struct users *user
 
 /* ---- SASL ---- */
 
-/* PLAIN's message is: whom the client acts for, NUL, its name, NUL, its password. Nobody may act for another. Writes "name password" and returns
- * its size; 0: the message is wrong.
+/* PLAIN's message is: whom the client acts for, NUL, its name, NUL, its password. Nobody may act
+ * for another. Writes "name password" and returns its size; 0: the message is wrong.
  */
 static uint32_t read_plain(const struct memcached_command *command,
 			   uint8_t text[USER_LOGIN_SIZE_MAX])
@@ -159,7 +168,9 @@ static uint32_t read_plain(const struct memcached_command *command,
 	return (uint32_t)size;
 }
 
-/* The message comes with the auth request. If that has none, the client is asked for it, and sends it by a step. */
+/* Checks the credentials of SASL PLAIN. If the AUTH request has none, the client is asked to send
+ * them in a STEP request.
+ */
 static enum binary_status authenticate(struct memcached_session *session, const struct users *users,
 				       const struct memcached_command *command)
 {

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One letter, and perhaps a token behind it. */
+/* Parses the flags of meta commands. A flag is one letter, perhaps with a token behind it, and may
+ * appear once.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #include "dataplane/memcached/memcached_meta.h"
 
 #include "dataplane/memcached/memcached_base64.h"
@@ -8,12 +12,14 @@
 #define BAD_TOKEN "CLIENT_ERROR bad token in command line format\r\n"
 #define BAD_MODE_SIZE "CLIENT_ERROR incorrect length for M token\r\n"
 
-/* What was read so far. */
+/* This is the state while one command's flags are parsed. */
 struct reading {
 	struct memcached_command *command;
 	uint8_t *key;
-	uint64_t seen[2]; /* a bit for each letter */
-	char mode;        /* M; 0 = none */
+	/* Each letter that has appeared has its bit set. */
+	uint64_t seen[2];
+	/* This is the token of the flag M, or 0. */
+	char mode;
 };
 
 static bool has_seen(const struct reading *reading, char letter)
@@ -21,7 +27,7 @@ static bool has_seen(const struct reading *reading, char letter)
 	return reading->seen[letter >> 6] >> (letter & 63) & 1;
 }
 
-/* What each command can give back: the letters of others are ignored, as memcached does. */
+/* Returns the flags that the command can return. It ignores the others, as memcached does. */
 static const char *returns_of(uint8_t verb)
 {
 	switch (verb) {
@@ -77,7 +83,7 @@ static const char *decode_key(const struct reading *reading)
 	return NULL;
 }
 
-/* Truncated as memcached does. */
+/* Client flags are truncated to 32 bits, as in memcached. */
 static const char *read_client_flags(struct memcached_command *command, struct memcached_word token)
 {
 	uint64_t flags;
@@ -88,7 +94,9 @@ static const char *read_client_flags(struct memcached_command *command, struct m
 	return NULL;
 }
 
-/* mg and ma carry their flags out in their order: of T and N the later one counts for a new item. */
+/* Reads a flag that has a number. Flags apply in their order, so the later one of T and N gives a
+ * new item its expiry.
+ */
 static const char *read_numbers(struct memcached_command *command, char letter,
 				struct memcached_word token)
 {
@@ -158,7 +166,8 @@ static const char *read_flag(struct reading *reading, struct memcached_word flag
 	case 'x':
 		command->meta_flags.empties = true;
 		return NULL;
-	case 'L': /* for proxies */
+	/* L and P are hints for memcached's proxies, and are ignored. */
+	case 'L':
 	case 'P':
 		return NULL;
 	case 'O':
@@ -231,7 +240,7 @@ static const char *read_flags(struct reading *reading, const struct memcached_wo
 		refusal = set_mode(command, reading->mode);
 	if (!refusal && command->verb == MEMCACHED_COUNT)
 		refusal = set_direction(command, reading->mode);
-	/* for these C0 is no condition */
+	/* For counters, append and prepend, a CAS value of 0 means no condition. */
 	if (command->verb == MEMCACHED_COUNT || memcached_verb_extends(command->verb))
 		command->has_cas = command->cas != 0;
 	return refusal;

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Words and numbers as memcached reads and writes them. */
+/* Reads and writes the words and numbers of memcached's text protocol. It accepts what memcached
+ * accepts.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_NUMBER_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_NUMBER_H
 
@@ -23,13 +27,15 @@ static inline uint8_t *memcached_write_text(uint8_t *at, const char *text)
 	return mempcpy(at, text, strlen(text));
 }
 
-/* Tabs, line feeds and the like; words hold no spaces. */
+/* Whether the byte is white space. A word never contains the space character itself. */
 static inline bool memcached_is_blank(uint8_t byte)
 {
 	return byte >= '\t' && byte <= '\r';
 }
 
-/* Decimal digits, perhaps after blanks and a '+', perhaps before a blank and whatever follows it: all that memcached takes. */
+/* Reads a decimal number. As in memcached, white space and a '+' may precede it, and anything after
+ * further white space is ignored.
+ */
 static inline bool memcached_read_u64(struct memcached_word word, uint64_t *number)
 {
 	const uint8_t *end = word.at + word.size;
@@ -53,7 +59,7 @@ static inline bool memcached_read_u64(struct memcached_word word, uint64_t *numb
 	return true;
 }
 
-/* The same, perhaps with a '-'. */
+/* Does the same for a number that may be negative. */
 static inline bool memcached_read_i64(struct memcached_word word, int64_t *number)
 {
 	bool is_negative = word.size > 0 && word.at[0] == '-';

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lines to commands. What memcached 1.6 answers to a line that is wrong, this answers too. */
+/* Parses a client's input into memcached's commands. This file has the text and meta commands. A
+ * malformed line gets the same answer as from memcached 1.6.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/memcached/memcached_parser.h"
 
 #include <limits.h>
@@ -22,8 +26,10 @@ const char memcached_no_tls[] = "Error TLS not enabled\r\n";
 struct line {
 	uint32_t count;
 	struct memcached_word words[WORDS_MAX];
-	size_t size;           /* with its end */
-	const uint8_t *behind; /* what follows it */
+	/* The size includes the line's end. */
+	size_t size;
+	/* The input goes on here, for 'left' bytes. */
+	const uint8_t *behind;
 	size_t left;
 };
 
@@ -51,7 +57,7 @@ static const uint8_t *find_end(const uint8_t *at, const uint8_t *end)
 	return at;
 }
 
-/* The line's end where the next key could be. */
+/* Handles a line that ends where another key could stand. A get without any key is an error. */
 static void end_keys(struct memcached_parser *parser, struct memcached_command *command)
 {
 	struct memcached_position *position = &parser->position;
@@ -120,7 +126,7 @@ static void begin_keys(struct memcached_parser *parser, bool wants_cas)
 	parser->position.wants_cas = wants_cas;
 }
 
-/* The name of a command that is followed by keys, with a space behind it: its size, or 0. */
+/* Returns the size of a leading "get ", "gets " or "bget ", or 0. */
 static size_t keys_name(const uint8_t *at, size_t size, bool *wants_cas)
 {
 	*wants_cas = size > 5 && memcmp(at, "gets ", 5) == 0;
@@ -129,7 +135,9 @@ static size_t keys_name(const uint8_t *at, size_t size, bool *wants_cas)
 	return size > 4 && memcmp(at, "get ", 4) == 0 ? 4 : 0;
 }
 
-/* gat and gats have an expiry before their keys, which is refused as soon as it is whole. Returns 0 when this is none, or not whole. */
+/* Reads the name and the expiry of gat or gats, and returns their size. Returns 0 for another
+ * command, or if they are incomplete.
+ */
 static size_t begin_touching_keys(struct memcached_parser *parser, const uint8_t *bytes,
 				  size_t size, struct memcached_command *command)
 {
@@ -176,7 +184,7 @@ static void split(struct line *line, const uint8_t *at, const uint8_t *end)
 	}
 }
 
-/* The last word may ask for silence; what is refused before that was read is refused aloud. */
+/* A final noreply suppresses the reply. Errors that are found before this call are still sent. */
 static void read_noreply(struct memcached_command *command, const struct line *line)
 {
 	command->is_quiet = memcached_word_is(line->words[line->count - 1], "noreply");
@@ -192,7 +200,7 @@ static bool read_key(struct memcached_command *command, struct memcached_word wo
 	return false;
 }
 
-/* The value behind the line. Returns what line and value take, or 0 when the value is not whole. */
+/* Reads the value behind the line. Returns the size of both, or 0 if the value is incomplete. */
 static size_t take_value(struct memcached_parser *parser, const struct line *line,
 			 struct memcached_command *command)
 {
@@ -259,7 +267,7 @@ static size_t parse_cas(struct memcached_parser *parser, const struct line *line
 	return parse_storage(parser, line, command);
 }
 
-/* Old clients send a time behind the key: only 0 was ever meant by it. */
+/* Old clients send a time behind the key. Only 0 is accepted. */
 static size_t parse_delete(struct memcached_parser *parser, const struct line *line,
 			   struct memcached_command *command)
 {
@@ -351,7 +359,7 @@ static size_t parse_config(struct memcached_parser *parser, const struct line *l
 
 /* ---- lists of keys ---- */
 
-/* memcached has classes by size, 1 to 63. Here all items are of the first. */
+/* memcached has the slab classes 1 to 63. Godwit reports all items in class 1. */
 #define CLASS_OF_ALL 1u
 #define CLASS_MAX 63u
 
@@ -362,7 +370,7 @@ static void list(struct memcached_command *command, enum memcached_list_form for
 	command->delta = count;
 }
 
-/* "all", "hash" or "1,2,3". False: it is none of them. */
+/* Reads a list of slab classes: "all", "hash" or "1,2,3". Returns false for anything else. */
 static bool read_classes(struct memcached_word word, bool *has_items)
 {
 	const uint8_t *end = word.at + word.size;
@@ -383,7 +391,7 @@ static bool read_classes(struct memcached_word word, bool *has_items)
 	return true;
 }
 
-/* Expired items are removed all the time, so a crawl needs no order. */
+/* Expired items are removed all the time, so "lru_crawler crawl" does nothing. */
 static size_t parse_crawler(struct memcached_parser *parser, const struct line *line,
 			    struct memcached_command *command)
 {
@@ -404,7 +412,9 @@ static size_t parse_crawler(struct memcached_parser *parser, const struct line *
 	return line->size;
 }
 
-/* Clients ask for one class after the other, until one is refused. */
+/* Parses "stats cachedump CLASS LIMIT". Clients ask for one slab class after the other, until one
+ * is refused.
+ */
 static size_t parse_cachedump(const struct line *line, struct memcached_command *command)
 {
 	uint64_t number, limit;
@@ -471,7 +481,9 @@ static size_t parse_meta(struct memcached_parser *parser, const struct line *lin
 	return line->size;
 }
 
-/* Once the value's size is known, the value of a line that is refused is no command. */
+/* If ms is refused after its size was read, its value is skipped, so that it is not parsed as
+ * commands.
+ */
 static size_t parse_meta_set(struct memcached_parser *parser, const struct line *line,
 			     struct memcached_command *command)
 {
@@ -493,7 +505,7 @@ static size_t parse_meta_set(struct memcached_parser *parser, const struct line 
 	return line->size;
 }
 
-/* Of its flags only b is looked at. */
+/* The command me ignores all flags but b. */
 static size_t parse_debug(struct memcached_parser *parser, const struct line *line,
 			  struct memcached_command *command)
 {
@@ -514,11 +526,13 @@ static const struct name {
 	const char *name;
 	uint8_t size;
 	uint8_t verb;
-	uint8_t words_min; /* with the name; fewer and more are an ERROR */
+	/* The command has so many words, including its name. Fewer or more are an ERROR. */
+	uint8_t words_min;
 	uint8_t words_max;
 	size_t (*parse)(struct memcached_parser *parser, const struct line *line,
 			struct memcached_command *command);
-	const char *text; /* the answer, where it is always the same */
+	/* This is the reply, if it is always the same. */
+	const char *text;
 } names[] = {
 	{ NAME("set"), MEMCACHED_SET, 5, 6, parse_storage, NULL },
 	{ NAME("mg"), MEMCACHED_GET, 2, UINT8_MAX, parse_meta, NULL },
@@ -547,7 +561,9 @@ static const struct name {
 	{ NAME("refresh_certs"), MEMCACHED_SAY, 1, 2, parse_noreply, memcached_no_tls },
 	{ NAME("lru_crawler"), MEMCACHED_SAY, 3, 3, parse_crawler, NULL },
 	{ NAME("config"), MEMCACHED_SERVERS, 3, 3, parse_config, NULL },
-	/* a browser, or a request that somebody smuggles; the text is for the log */
+	/* HTTP from a browser could smuggle commands in, so it ends the connection. The text is for
+	 * the log.
+	 */
 	{ NAME("GET"), MEMCACHED_QUIT, 2, UINT8_MAX, NULL, HTTP },
 	{ NAME("POST"), MEMCACHED_QUIT, 2, UINT8_MAX, NULL, HTTP },
 };
@@ -576,7 +592,7 @@ static size_t parse_words(struct memcached_parser *parser, const struct line *li
 	return name->parse ? name->parse(parser, line, command) : line->size;
 }
 
-/* A line that has to be whole. */
+/* Parses any command but a line of keys. It waits until the line is whole. */
 static size_t parse_line(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
 			 struct memcached_command *command)
 {
@@ -602,7 +618,7 @@ static size_t parse_line(struct memcached_parser *parser, const uint8_t *bytes, 
 
 /* ---- all ---- */
 
-/* Throws away what is to be; returns how much. */
+/* Discards input as 'skip' and 'skips_line' demand. Returns how many bytes. */
 static size_t skip(struct memcached_position *position, const uint8_t *bytes, size_t size)
 {
 	size_t skipped = size < position->skip ? size : (size_t)position->skip;

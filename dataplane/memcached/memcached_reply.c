@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lines of words, numbers and values. */
+/* Writes the replies to memcached's text and meta commands. They have the form that memcached 1.6
+ * gives them.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #include "dataplane/memcached/memcached_reply.h"
 
 #include "dataplane/memcached/memcached_base64.h"
@@ -19,7 +23,6 @@ static uint8_t *write_value(uint8_t *at, const uint8_t *value, uint32_t size)
 	return write_bytes(at, "\r\n", 2);
 }
 
-/* The value of an item. */
 static uint8_t *write_answer(uint8_t *at, const struct memcached_answer *answer)
 {
 	return answer->is_value_apart ? at : write_value(at, answer->value, answer->value_size);
@@ -159,7 +162,8 @@ static uint8_t *write_return(uint8_t *at, char letter, const struct memcached_fo
 		return memcached_write_u64(at, answer->client_flags);
 	case 'h':
 		return memcached_write_text(at, answer->marks & WIRE_REPLY_USED ? "1" : "0");
-	case 'l': /* items do not know when they were read last */
+	/* Items do not know when they were read last. */
+	case 'l':
 		return memcached_write_text(at, "0");
 	case 's':
 		return memcached_write_u64(at, answer->value_size);
@@ -168,7 +172,9 @@ static uint8_t *write_return(uint8_t *at, char letter, const struct memcached_fo
 	}
 }
 
-/* Without an item only the key and the opaque can be sent; ms tells that its item has no version. */
+/* Writes the return flags. A failed mg or ma returns only the key and the opaque. A failed ms
+ * returns the CAS value 0.
+ */
 static uint8_t *write_returns(uint8_t *at, const struct memcached_form *form,
 			      const struct memcached_answer *answer)
 {
@@ -228,7 +234,7 @@ static uint8_t *write_meta(uint8_t *at, const struct memcached_form *form,
 					     : write_answer(at, answer);
 }
 
-/* What is known of an item. */
+/* Writes the reply to the meta command me. */
 static uint8_t *write_debug(uint8_t *at, const struct memcached_form *form,
 			    const struct memcached_answer *answer)
 {

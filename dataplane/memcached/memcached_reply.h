@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Answers in, bytes out: what memcached's clients are sent. */
+/* Writes the replies to memcached's text and meta commands. A reply has at most
+ * MEMCACHED_REPLY_SIZE_MAX bytes beside its value.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_REPLY_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_REPLY_H
 
@@ -8,32 +12,46 @@
 /* What became of a command. */
 enum memcached_result {
 	MEMCACHED_DONE,
-	MEMCACHED_ABSENT,     /* there is no such item */
-	MEMCACHED_PRESENT,    /* there is one: add stores nothing */
-	MEMCACHED_CHANGED,    /* it has another version */
-	MEMCACHED_NOT_STORED, /* a cache has no owner for it */
+	/* There is no such item. */
+	MEMCACHED_ABSENT,
+	/* The item exists, so add has stored nothing. */
+	MEMCACHED_PRESENT,
+	/* The item has another CAS value. */
+	MEMCACHED_CHANGED,
+	/* A cache has dropped the write, because the key's owner does not answer. */
+	MEMCACHED_NOT_STORED,
 	MEMCACHED_NO_NUMBER,
 	MEMCACHED_TOO_LARGE,
 	MEMCACHED_NO_MEMORY,
-	MEMCACHED_NOT_YET, /* not done, for too long: a partition has no owner that answers */
-	MEMCACHED_BUSY, /* not done, for too long, although the owner answers: never sent as a miss */
-	MEMCACHED_UNKNOWN, /* it may have been done */
-	MEMCACHED_REFUSED, /* not all nodes can do it */
+	/* The command was not done, because no owner answered in time. */
+	MEMCACHED_NOT_YET,
+	/* The command was not done in time, although the owner answers. This never becomes a miss.
+	 */
+	MEMCACHED_BUSY,
+	/* The command may or may not have been done. */
+	MEMCACHED_UNKNOWN,
+	/* Not all nodes of the cluster support the command. */
+	MEMCACHED_REFUSED,
 	MEMCACHED_TOO_FEW_COPIES,
-	MEMCACHED_BAD_DATA, /* the value has another end than its size says */
+	/* The value does not end where its size says. */
+	MEMCACHED_BAD_DATA,
 	MEMCACHED_RESULT_COUNT,
 };
 
 /* What is kept of a command until its answer is there. */
 struct memcached_form {
-	uint8_t verb;   /* enum memcached_verb */
-	bool is_meta;   /* then 'meta' is filled */
-	bool is_binary; /* then 'binary' is filled */
+	/* This is an enum memcached_verb. */
+	uint8_t verb;
+	/* This is a meta command, so 'meta' is filled. */
+	bool is_meta;
+	/* This is a binary command, so 'binary' is filled. */
+	bool is_binary;
 	bool is_quiet;
 	bool wants_cas;
 	bool has_cas;
 	bool has_expiry;
-	bool is_down; /* decr */
+	/* The counter is decremented. */
+	bool is_down;
 	struct memcached_meta meta;
 	struct memcached_binary binary;
 };
@@ -56,17 +74,22 @@ static inline void memcached_form_fill(struct memcached_form *form,
 }
 
 struct memcached_answer {
-	uint8_t result;      /* enum memcached_result */
-	bool is_value_apart; /* the value and its end are not written, but follow */
-	uint8_t marks;       /* of mg: enum wire_reply_flag */
+	/* This is an enum memcached_result. */
+	uint8_t result;
+	/* Only the reply's head is written. The caller sends the value afterwards. */
+	bool is_value_apart;
+	/* mg reports these bits of enum wire_reply_flag as W, X, Z and h. */
+	uint8_t marks;
 	uint32_t key_size;
 	uint32_t value_size;
 	uint32_t client_flags;
 	const uint8_t *key;
 	const uint8_t *value;
 	uint64_t cas;
-	uint64_t number; /* of COUNT */
-	int64_t ttl_s;   /* -1 = never expires */
+	/* This is a counter's new value. */
+	uint64_t number;
+	/* This is -1 if the item never expires. */
+	int64_t ttl_s;
 };
 
 /* Bytes that an answer takes beside its value. */

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From commands to operations. What becomes of their answers is in memcached_slot.c. */
+/* Implements memcached's protocols as a dialect of the front. It turns commands into requests,
+ * whose answers memcached_slot.c handles. A command that has to wait stays in the input, and is
+ * parsed again.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/memcached/memcached_session.h"
 
 #include <rte_branch_prediction.h>
@@ -16,21 +21,24 @@
 
 /* ---- asking ---- */
 
-/* What is asked for a command, and how its answer is sent. */
+/* A plan has the operation for a command, and the kind of slot that handles its answer. */
 struct plan {
 	const struct memcached_command *command;
 	struct wire_request_op op;
 	enum memcached_slot_kind kind;
-	bool is_over; /* the item expires at once, so another operation stands for the command's */
+	/* The item would expire at once, so a DELETE or EXISTS replaces the store. */
+	bool is_over;
 };
 
-/* False: it has to wait. */
+/* Adds a slot, and makes its request. Returns false if the command has to wait. */
 static bool ask(struct memcached_session *session, const struct plan *plan)
 {
 	struct memcached_slot *slot = memcached_slot_add(session, plan->kind, plan->command);
 
 	slot->is_over = plan->is_over;
-	/* Only flush_all is silent, and it begins when all earlier commands are finished. */
+	/* Only flush_all has silent slots. They need no order, because it begins when all earlier
+	 * commands are finished.
+	 */
 	return front_slot_ask(&session->front, &plan->op,
 			      plan->kind == SLOT_SILENT ? FRONT_SAME_COMMAND : 0) == FRONT_ASKED;
 }
@@ -102,7 +110,9 @@ static int64_t seconds_said(const struct memcached_session *session, int64_t sai
 	return seconds_of(&expiry);
 }
 
-/* What a META adds to the command's operation. The owner looks only at what that operation takes. */
+/* Translates the command's flags for a WIRE_META operation. The owner ignores those that do not
+ * apply.
+ */
 static struct wire_meta meta_of(const struct memcached_session *session,
 				const struct memcached_command *command)
 {
@@ -134,7 +144,7 @@ static struct wire_meta meta_of(const struct memcached_session *session,
 	return meta;
 }
 
-/* Asks the request's operation in a META. */
+/* Wraps the plan's operation in a WIRE_META, and requests it. */
 static bool ask_in_meta(struct memcached_session *session, struct plan *plan,
 			const struct wire_meta *meta)
 {
@@ -146,7 +156,9 @@ static bool ask_in_meta(struct memcached_session *session, struct plan *plan,
 	return ask(session, plan);
 }
 
-/* For the last slot: t tells what the flags before it have made of the item's time. */
+/* Notes in the last slot which time the flag t returns. That depends on whether T or N came before
+ * it.
+ */
 static void note_times(struct memcached_session *session, const struct memcached_command *command)
 {
 	struct memcached_slot *slot = memcached_slot_of(session->front.last);
@@ -160,7 +172,8 @@ static void note_times(struct memcached_session *session, const struct memcached
 
 /* ---- reads ---- */
 
-/* The first step of a command: asks for the time that the item has left, which the next reply is to tell. */
+/* Requests the item's time to live for the command's reply, unless an earlier attempt has done so.
+ */
 static bool ask_ttl(struct memcached_session *session, const struct memcached_command *command)
 {
 	struct plan plan = plan_of(command, WIRE_TTL);
@@ -180,7 +193,9 @@ static bool wants_ttl(const struct memcached_command *command)
 	return command->is_meta && command->meta.wants_ttl;
 }
 
-/* Whether the owner has more to do than a GET or a GET_AND_TOUCH does. */
+/* Whether the read needs WIRE_META, because a plain GET or GET_AND_TOUCH cannot carry out its
+ * flags.
+ */
 static bool needs_meta(const struct memcached_command *command,
 		       const struct memcached_expiry *expiry)
 {
@@ -219,7 +234,9 @@ static bool ask_value(struct memcached_session *session, struct plan *plan)
 	return ask(session, plan);
 }
 
-/* With a time that is past, the owner reads and removes. A transfer does it if the value is large. */
+/* Begins a read. If it sets an expiry in the past, the owner also removes the item, or a transfer
+ * does if the value is large.
+ */
 static bool act_get(struct memcached_session *session, const struct memcached_command *command)
 {
 	struct plan plan = plan_of(command, WIRE_GET);
@@ -261,7 +278,8 @@ static void set_value(const struct memcached_session *session, struct wire_reque
 	wire_put_u32(session->front.host->scratch + command->value_size, command->client_flags);
 }
 
-/* ms with E, or with I and C. */
+/* Whether the item needs extended metadata: the command has the flag E, or is an ms with I and C.
+ */
 static bool stores_stamp(const struct memcached_command *command)
 {
 	return command->is_meta && (command->meta_flags.new_cas != 0 ||
@@ -274,7 +292,7 @@ static bool is_storable(const struct memcached_session *session,
 			const struct memcached_command *command)
 {
 	const struct front_host *host = session->front.host;
-	/* with a version, a time to live and client flags */
+	/* 8 + 4 + 4 bytes are for a version, a time to live and client flags. */
 	uint32_t size = WIRE_HEADER_SIZE + WIRE_REQUEST_OP_SIZE + 8 + 4 + 4 + command->key_size +
 			(stores_stamp(command) ? WIRE_META_SIZE : 0);
 
@@ -283,7 +301,7 @@ static bool is_storable(const struct memcached_session *session,
 	       size + command->value_size <= proxy_datagram_size(session->front.host->proxy);
 }
 
-/* Whether it can be stored in parts. */
+/* Whether the value is within the limit for values that are stored in parts. */
 static bool is_divisible(const struct memcached_session *session,
 			 const struct memcached_command *command)
 {
@@ -306,7 +324,9 @@ static uint8_t opcode_of(const struct memcached_command *command)
 	}
 }
 
-/* An item that expires at once is not stored. What its key had is gone, and add needs to know whether it had anything. */
+/* An item that expires at once is not stored. Its key is deleted instead, and add only checks
+ * whether the key exists.
+ */
 static bool act_store_expired(struct memcached_session *session,
 			      const struct memcached_command *command)
 {
@@ -332,7 +352,9 @@ static bool act_refuse_value(struct memcached_session *session,
 	return true;
 }
 
-/* Whether a large store may begin while earlier commands are under way. append and prepend need memory for a value of unknown size. */
+/* Whether a large store may begin while earlier commands are under way. append and prepend need
+ * memory for a value of unknown size.
+ */
 static bool may_store_ahead(const struct memcached_session *session,
 			    const struct memcached_command *command)
 {
@@ -341,8 +363,8 @@ static bool may_store_ahead(const struct memcached_session *session,
 	       front_large_fits_budget(&session->front, command->value_size);
 }
 
-/* The bytes of the value are behind the command, or still to come: then the session takes them instead of the parser, which would throw them
- * away.
+/* Begins a store that needs a transfer. If the value is still to come, the transfer receives it,
+ * and the parser must not skip it.
  */
 static bool act_store_large(struct memcached_session *session, const struct plan *plan)
 {
@@ -376,7 +398,9 @@ static bool act_extend(struct memcached_session *session, struct plan *plan)
 	return ask(session, plan);
 }
 
-/* An owner's append has no condition, makes no item, and tells no size. */
+/* Whether the owner's own APPEND or PREPEND will do. It checks no CAS value, creates no item, and
+ * returns no size.
+ */
 static bool is_plain_extension(const struct memcached_command *command)
 {
 	return !command->has_cas && !command->creates && !stores_stamp(command) &&
@@ -394,7 +418,7 @@ static bool act_store(struct memcached_session *session, const struct memcached_
 
 	if (is_large && !is_divisible(session, command))
 		return act_refuse_value(session, command, MEMCACHED_TOO_LARGE);
-	/* The way of large values reads the item and stores it by CAS. */
+	/* A transfer reads the item, and stores the result by CAS. */
 	if (extends && !is_plain_extension(command))
 		return act_store_large(session, &plan);
 	if (extends)
@@ -438,7 +462,7 @@ static bool act_touch(struct memcached_session *session, const struct memcached_
 	struct memcached_expiry expiry = expiry_of(session, command->expiry);
 	struct plan plan = plan_of(command, expiry.is_over ? WIRE_DELETE : WIRE_TOUCH);
 
-	/* its answer has the client flags, which only a read tells */
+	/* A binary touch returns the client flags, which only a read finds. */
 	if (command->is_binary)
 		return act_get(session, command);
 	set_expiry(session, &plan.op, &expiry);
@@ -446,7 +470,9 @@ static bool act_touch(struct memcached_session *session, const struct memcached_
 	return ask(session, &plan);
 }
 
-/* COUNT has one ttl, and none that is over. */
+/* Whether the command needs WIRE_META. A plain WIRE_COUNT has only one time to live, which cannot
+ * be past.
+ */
 static bool counts_in_meta(const struct memcached_command *command,
 			   const struct memcached_expiry *expiry)
 {
@@ -487,7 +513,7 @@ static bool act_count(struct memcached_session *session, const struct memcached_
 	return ask_in_meta(session, &plan, &meta);
 }
 
-/* One operation for each partition, all on their way together. */
+/* Sends one flush for each partition, without waiting between them. */
 static bool act_flush(struct memcached_session *session, const struct memcached_command *command)
 {
 	const struct front_host *host = session->front.host;
@@ -519,8 +545,9 @@ static bool act_flush(struct memcached_session *session, const struct memcached_
 
 /* ---- others ---- */
 
-/* Also what is quiet has a reply slot, so that an error is counted. */
-/* A node reads its certificates again by itself, so refresh_certs has nothing to do. */
+/* Adds a fixed reply. A quiet command gets a slot too, so that its error is counted. refresh_certs
+ * only says OK, because a node reloads its certificates by itself.
+ */
 static bool act_say(struct memcached_session *session, const struct memcached_command *command)
 {
 	struct memcached_command said = *command;
@@ -618,7 +645,7 @@ static bool act(struct memcached_session *session, struct memcached_command *com
 {
 	const struct users *users = front_users_of(session->front.host);
 
-	/* A command that had to wait after its first step was judged before that. */
+	/* A command that continues after its first request has had its rights checked already. */
 	if (unlikely(users) && session->step == 0)
 		memcached_judge(session, users, command);
 	if (unlikely(command->verb == MEMCACHED_FLUSH || command->verb == MEMCACHED_LIST))
@@ -636,7 +663,7 @@ static bool has_ended(const struct memcached_session *session)
 	return unlikely(session->front.is_over) && !session->parser.position.has_keys;
 }
 
-/* Asks what commands ask, until one has to wait, or is not whole. Returns how many bytes are done with. */
+/* Parses and begins commands until one has to wait or is incomplete. Returns the bytes consumed. */
 static size_t parse_commands(struct memcached_session *session, const uint8_t *bytes, size_t size)
 {
 	struct memcached_parser *parser = &session->parser;

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One client of memcached's protocol, text or binary: its bytes become operations, their answers its replies, in order. Without sockets and clocks. */
+/* Implements memcached's protocols as a dialect of the front. The first byte of a connection
+ * chooses between text and binary.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_SESSION_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_SESSION_H
 

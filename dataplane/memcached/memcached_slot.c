@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From the answers of operations to replies, in the order of the commands. */
+/* Turns the answers to a session's requests into memcached's replies. It sends them in the order of
+ * the commands, and counts hits, misses and errors.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/memcached/memcached_slot.h"
 
 #include <assert.h>
@@ -13,7 +17,7 @@
 
 /* ---- the list ---- */
 
-/* The argument of stats goes where meta commands have their opaque. */
+/* Stores the argument of stats in the field 'opaque', which only meta commands need otherwise. */
 static void keep_argument(struct memcached_slot *slot, const struct memcached_command *command)
 {
 	snprintf((char *)slot->form.meta.opaque, MEMCACHED_OPAQUE_MAX, "%s", command->text);
@@ -66,7 +70,8 @@ void memcached_slots_forget(struct front_session *front)
 
 /* ---- answers ---- */
 
-/* Of an item that expires at once another operation tells what became of it. */
+/* A store with a past expiry was sent as DELETE or EXISTS. This turns that result into the store's.
+ */
 static enum memcached_result result_of_expired(const struct memcached_form *form,
 					       enum memcached_result result)
 {
@@ -85,7 +90,9 @@ static bool is_read(const struct memcached_slot *slot)
 	       (slot->form.verb == MEMCACHED_TOUCH && slot->form.is_binary);
 }
 
-/* A read that had to be repeated in a datagram of its own has found its item. */
+/* A read that was repeated alone because its value was large has found its item, so its failure
+ * must not become a miss.
+ */
 static enum memcached_result result_of_failure(const struct proxy_request *request)
 {
 	if (request->outcome == PROXY_UNKNOWN)
@@ -109,13 +116,15 @@ static enum memcached_result result_of(const struct memcached_slot *slot)
 	if (unlikely(request->outcome != PROXY_ANSWERED))
 		return result_of_failure(request);
 	result = memcached_result_of_status(request->reply.status);
-	/* the value came all the same */
+	/* A full node could not change the expiry, but has returned the value. */
 	if (unlikely(result == MEMCACHED_NO_MEMORY) && slot->form.verb == MEMCACHED_GET)
 		return MEMCACHED_DONE;
 	return unlikely(slot->is_over) ? result_of_expired(&slot->form, result) : result;
 }
 
-/* What a cache says when the key's owner does not answer. A delete keeps its error: if the owner is only cut off, the item may come back. */
+/* What a cache says when the key's owner does not answer. A delete keeps its error: if the owner is
+ * only cut off, the item may come back.
+ */
 static enum memcached_result result_in_cache(const struct memcached_slot *slot,
 					     enum memcached_result result)
 {
@@ -128,7 +137,7 @@ static enum memcached_result result_in_cache(const struct memcached_slot *slot,
 	case MEMCACHED_COUNT:
 		return MEMCACHED_ABSENT;
 	case MEMCACHED_SET:
-		/* memcached never says NOT_STORED to cas */
+		/* memcached never answers cas with NOT_STORED. */
 		return slot->form.has_cas ? MEMCACHED_ABSENT : MEMCACHED_NOT_STORED;
 	case MEMCACHED_ADD:
 	case MEMCACHED_REPLACE:
@@ -166,7 +175,8 @@ static bool may_be_large(const struct memcached_slot *slot)
 	       slot->removes_after;
 }
 
-/* Of META's OK. */
+/* Whether a successful WIRE_META has left out a value that the client wants, because it is large.
+ */
 static bool lacks_value(const struct memcached_slot *slot)
 {
 	const struct wire_reply_op *reply = &slot->front.request.reply;
@@ -175,9 +185,8 @@ static bool lacks_value(const struct memcached_slot *slot)
 	       reply->value_size - WIRE_META_FOUND_SIZE != wire_meta_found_read(reply->value).size;
 }
 
-/* A value that no reply takes is read in parts. gat touches it first; a node that has no memory for that gives it all the same.
- * Any other read that needs a further step goes that way, too.
- * Returns what is to be asked next; 0 = nothing.
+/* Marks the slot as large if its read needs a transfer. A gat of a large value first touches the
+ * item, and reads it even if a full node refuses that. Returns the opcode to request next, or 0.
  */
 static uint8_t find_large(struct memcached_slot *slot)
 {
@@ -202,7 +211,9 @@ static uint8_t find_large(struct memcached_slot *slot)
 	return 0;
 }
 
-/* An owner appends and prepends only as far as the result fits a datagram. Beyond that a transfer does it. */
+/* An owner appends and prepends only as far as the result fits a datagram. Beyond that a transfer
+ * does it.
+ */
 static void find_large_result(struct memcached_slot *slot)
 {
 	if (slot->front.is_large || slot->front.request.outcome != PROXY_ANSWERED ||
@@ -238,7 +249,7 @@ static void read_value(const struct wire_reply_op *reply, struct memcached_answe
 	answer->client_flags = wire_get_u32(reply->value + answer->value_size);
 }
 
-/* The OK of a META that reads. */
+/* Fills 'answer' from the successful reply to a read by WIRE_META. */
 static void read_found(const struct memcached_slot *slot, struct memcached_answer *answer)
 {
 	const struct wire_reply_op *reply = &slot->front.request.reply;
@@ -379,7 +390,9 @@ static void write_text(struct front_output *output, const char *text)
 	output->used += size;
 }
 
-/* Says an error instead of what was gathered of a reply; if some of it has left, after that. */
+/* Replaces the held-back part of a reply by an error. Bytes that have been sent already stay before
+ * it.
+ */
 static void break_reply(struct memcached_session *session, struct front_output *output,
 			const char *error)
 {
@@ -419,15 +432,17 @@ static void send_key(struct memcached_session *session, const struct memcached_s
 		end_keys(session, output);
 }
 
-/* "too large" is said of the command's own value, not of what it would add up to. */
+/* An append whose result would be too large gets NOT_STORED. "Too large" is only for a command's
+ * own value.
+ */
 static void hide_sum(const struct memcached_slot *slot, struct memcached_answer *answer)
 {
 	if (unlikely(answer->result == MEMCACHED_TOO_LARGE) && memcached_slot_extends(slot))
 		answer->result = MEMCACHED_NOT_STORED;
 }
 
-/* mg with C leaves out a value that the client has already. With N, where no owner can choose a winner, every client wins: otherwise
- * nobody would compute the value.
+/* An mg with the flag C leaves out a value that the client has already. With N, every client is
+ * told to compute the value while the owner does not answer, because otherwise none would.
  */
 static void adjust_mg(struct memcached_slot *slot, struct memcached_answer *answer)
 {
@@ -457,8 +472,9 @@ static void send_reply(struct memcached_session *session, struct memcached_slot 
 	output->used += (size_t)(memcached_reply_write(at, &slot->form, &answer) - at);
 }
 
-/* A binary multi-get is a row of getkq that a noop or a get ends. memcached never fails one of the row, and clients that meet an error there stop
- * reading, and then take the rest for the answers to their next requests. So the request that ends the row tells the error.
+/* A binary multi-get is a row of getkq that a noop or a get ends. memcached never fails one of the
+ * row, and clients that meet an error there stop reading, and then take the rest for the answers to
+ * their next requests. So the request that ends the row tells the error.
  */
 static void send_binary_reply(struct memcached_session *session, struct memcached_slot *slot,
 			      struct front_output *output)
@@ -484,7 +500,8 @@ static void send_binary_reply(struct memcached_session *session, struct memcache
 	output->used += (size_t)(memcached_binary_reply_write(at, form, &answer) - at);
 }
 
-/* Of a command without an operation of its own: what became of those that were silent. */
+/* Sends the reply of a command that has no request of its own: a refusal, or the result of a flush.
+ */
 static void send_result(struct memcached_session *session, const struct memcached_slot *slot,
 			struct front_output *output)
 {
@@ -506,7 +523,7 @@ static void send_result(struct memcached_session *session, const struct memcache
 	output->used = (size_t)(at - output->bytes);
 }
 
-/* What is not yet told, or not by itself. */
+/* Keeps the answer of a SLOT_SILENT or SLOT_TTL for the reply of a later slot. */
 static void put_aside(struct memcached_session *session, const struct memcached_slot *slot)
 {
 	const struct wire_reply_op *reply = &slot->front.request.reply;
@@ -570,7 +587,9 @@ static void send_binary_text(struct memcached_session *session, const struct mem
 	output->used = (size_t)(at - output->bytes);
 }
 
-/* A page that is refused is one line: ERROR or CLIENT_ERROR. The shortest page is OK. */
+/* Counts a page of statistics that is an ERROR or a CLIENT_ERROR. Even the shortest page has three
+ * bytes.
+ */
 static void count_refused_page(struct memcached_session *session, const uint8_t *page)
 {
 	if (memcmp(page, "ERR", 3) == 0 || memcmp(page, "CLI", 3) == 0)
@@ -578,7 +597,7 @@ static void count_refused_page(struct memcached_session *session, const uint8_t 
 				    "an error to stats or config", NULL);
 }
 
-/* Not inlined: its page would be on the stack of every reply. */
+/* This is not inlined, because its large buffer would then be on the stack for every reply. */
 static __attribute__((noinline)) uint8_t *write_binary_stats(struct memcached_session *session,
 							     const struct memcached_form *form,
 							     uint8_t *at)
@@ -611,7 +630,7 @@ static void send_page(struct memcached_session *session, const struct memcached_
 	output->used += (size_t)(end - at);
 }
 
-/* Adds one piece, if the session has time for it. */
+/* Adds one piece of a listing of keys, if the session gets time for it. */
 static void send_list(struct memcached_session *session, struct front_output *output)
 {
 	struct front_session *front = &session->front;
@@ -667,7 +686,9 @@ static void send_slot(struct memcached_session *session, struct memcached_slot *
 	}
 }
 
-/* Tells the reply of a command whose value no datagram can carry, as far as there is room. False: there is more. */
+/* Sends the reply of a slot that has a transfer. Returns false if the output is full before its
+ * end.
+ */
 static bool send_large(struct memcached_session *session, struct memcached_slot *slot,
 		       struct front_output *output)
 {

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a session still has to tell, in order: a reply slot for each operation, and for what needs none. Its own files alone use it. */
+/* Turns the answers to a session's requests into memcached's replies. Replies leave in the order of
+ * the commands.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_SLOT_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_SLOT_H
 
 #include "dataplane/memcached/memcached_state.h"
 
-/* Adds the last slot; there is one free. */
+/* Appends a reply slot to the session. The caller has checked front_slot_has_room(). */
 struct memcached_slot *memcached_slot_add(struct memcached_session *session,
 					  enum memcached_slot_kind kind,
 					  const struct memcached_command *command);
 
-/* These are answered(), tell(), settle() and close() of struct front_dialect. */
+/* These are answered(), send(), settle() and close() of struct front_dialect. */
 uint8_t memcached_slot_done(void *context, struct proxy_request *request);
 enum front_awaits memcached_slots_send(struct front_session *front, struct front_output *output);
 enum front_awaits memcached_slots_settle(struct front_session *front, struct front_output *output);

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Holds what the files of memcached's protocols share. It maps statuses to results in one place, so
+ * small and large values fail alike.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/memcached/memcached_state.h"
 
 enum memcached_result memcached_result_of_status(uint8_t status)

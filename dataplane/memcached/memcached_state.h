@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Holds what the files of memcached's protocols share. It defines the state of a thread, of a
+ * connection and of a reply slot. The front knows none of it.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_MEMCACHED_MEMCACHED_STATE_H
 #define DATAPLANE_MEMCACHED_MEMCACHED_STATE_H
 
@@ -25,55 +29,84 @@ struct memcached_session {
 	uint8_t *(*stats)(struct front_node *node, const char *argument, uint8_t *at);
 	/* A transfer has stopped for something that other sessions use. */
 	bool is_starved;
-	bool awaits_step;   /* SASL has asked the client for its name and password */
-	bool has_tried_set; /* see memcached_judge() */
-	bool is_broken;     /* an error was said instead of the reply that is being written */
-	/* A large value that the client sends. No later command begins before all its bytes are here. */
+	/* SASL has asked the client for its name and password. */
+	bool awaits_step;
+	/* The first set has come. Only that one may be a login of a client that needs none. */
+	bool has_tried_set;
+	/* An error has replaced the reply to the current line of keys, so its other keys get none.
+	 */
+	bool is_broken;
+	/* A large value that the client sends. No later command begins before all its bytes are
+	 * here.
+	 */
 	struct memcached_transfer *store;
-	uint8_t aside_result; /* enum memcached_result of operations that have no reply of their own */
-	bool may_have_flushed; /* one of those, its partition */
-	uint8_t keys_result; /* enum memcached_result of a binary multi-get that has not come to its end */
-	uint32_t step; /* of the next command, done before it had to wait */
+	/* This enum memcached_result keeps the last error among the requests of a flush. */
+	uint8_t aside_result;
+	/* At least one partition may have been flushed. */
+	bool may_have_flushed;
+	/* This enum memcached_result keeps the error of a binary multi-get until its last request.
+	 */
+	uint8_t keys_result;
+	/* The current command had made so many requests when it had to wait. */
+	uint32_t step;
 	int64_t aside_ttl_s;
-	struct memcached_listing listing; /* nothing behind one that is open is begun */
+	/* No later command begins while this listing is open. */
+	struct memcached_listing listing;
 	struct memcached_parser parser;
 };
 
 struct memcached_transfer;
 
 enum memcached_slot_kind {
-	/* With an operation. */
-	SLOT_REPLY,  /* its answer is the reply */
-	SLOT_KEY,    /* is a part of the reply to get */
-	SLOT_TTL,    /* is sent by the next reply slot */
-	SLOT_SILENT, /* is nothing, unless it went wrong: then it is the next SLOT_RESULT's */
-	/* Without. */
-	SLOT_RESULT, /* the reply is by 'refusal' */
+	/* The answer to the slot's request becomes the whole reply. */
+	SLOT_REPLY,
+	/* The answer is one key's part of the reply to get. */
+	SLOT_KEY,
+	/* The answer is a time to live, which the next slot's reply includes. */
+	SLOT_TTL,
+	/* The answer causes no reply. The next SLOT_RESULT reports it if it is an error. */
+	SLOT_SILENT,
+	/* The reply follows from 'refusal'. This kind and the later ones have no request. */
+	SLOT_RESULT,
 	SLOT_TEXT,
 	SLOT_KEYS_END,
 	SLOT_STATS,
 	SLOT_SERVERS,
-	SLOT_LIST, /* the session's */
+	/* The slot sends the session's listing of keys. */
+	SLOT_LIST,
 };
 
 struct memcached_slot {
-	struct front_slot front; /* the value of a large one comes or goes by 'transfer' */
+	struct front_slot front;
 	const char *text;
-	uint8_t kind; /* enum memcached_slot_kind */
-	uint8_t refusal; /* enum memcached_result that is sent, whatever the operation was answered; DONE = none */
-	uint8_t refusal_kind; /* of SLOT_TEXT: the command's */
-	uint8_t refused_verb; /* likewise */
+	/* This is an enum memcached_slot_kind. */
+	uint8_t kind;
+	/* Unless this enum memcached_result is MEMCACHED_DONE, it replaces the request's own
+	 * result.
+	 */
+	uint8_t refusal;
+	/* An error of SLOT_TEXT is logged under this enum front_refusal_kind. */
+	uint8_t refusal_kind;
+	/* The log names this verb with it. */
+	uint8_t refused_verb;
 	bool is_over;
-	bool creates;       /* mg has N */
-	bool removes_after; /* a read with a time that is past */
+	/* The command has the flag N, which creates a missing item. */
+	bool creates;
+	/* The read sets an expiry in the past, so the item is removed afterwards. */
+	bool removes_after;
 	bool ends_line;
 	bool breaks_reply;
-	bool knows_ttl;      /* 'ttl_s' is told of an item that is there, not what it had left */
-	uint32_t value_size; /* of the command */
-	uint64_t cas;        /* of the command */
+	/* The reply reports 'ttl_s', and not the time that the item had left. */
+	bool knows_ttl;
+	/* The command's value has this size. */
+	uint32_t value_size;
+	/* The command has given this CAS value. */
+	uint64_t cas;
 	int64_t ttl_s;
-	int64_t initial_ttl_s;               /* is told of an item that the command makes */
-	struct memcached_transfer *transfer; /* NULL: has not begun */
+	/* The reply reports this time for an item that the command creates. */
+	int64_t initial_ttl_s;
+	/* This is NULL until a slot with 'is_large' begins its transfer. */
+	struct memcached_transfer *transfer;
 	struct memcached_form form;
 };
 
@@ -96,7 +129,8 @@ static inline bool memcached_slot_extends(const struct memcached_slot *slot)
 	return memcached_verb_extends(slot->form.verb);
 }
 
-/* What t tells of an item that had so long left, or WIRE_META_NEVER. */
+/* Returns the value of the flag t for an item that had 'left_s' seconds left, or WIRE_META_NEVER.
+ */
 static inline int64_t memcached_slot_ttl_s(const struct memcached_slot *slot, uint32_t left_s)
 {
 	if (slot->knows_ttl)
@@ -110,7 +144,9 @@ static inline bool memcached_form_wants_value(const struct memcached_form *form)
 	return form->is_meta ? form->meta.wants_value : form->verb == MEMCACHED_GET;
 }
 
-/* Whether a plain GET has found a stale item that nobody was told to renew, for an mg: then the owner has to choose. */
+/* Whether an mg has found a stale item that no client is renewing. It must then ask the owner
+ * whether this client is to renew it.
+ */
 static inline bool memcached_slot_has_to_claim(const struct memcached_slot *slot)
 {
 	const struct wire_reply_op *reply = &slot->front.request.reply;
@@ -119,7 +155,7 @@ static inline bool memcached_slot_has_to_claim(const struct memcached_slot *slot
 	       reply->opcode == WIRE_GET && slot->form.is_meta && slot->form.verb == MEMCACHED_GET;
 }
 
-/* What an operation's status tells the client. */
+/* Maps an operation's enum wire_status to the command's result. */
 enum memcached_result memcached_result_of_status(uint8_t status);
 
 /* Whether a command with this enum memcached_verb removes its key after that result. */

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What "stats" answers: the names that memcached's tools read, and Godwit's own. */
+/* Answers "stats" and "config get cluster". It gives the names that memcached's tools read, and
+ * Godwit's own.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/memcached/memcached_stats.h"
 
 #include <inttypes.h>
@@ -27,7 +31,7 @@ struct page {
 	uint8_t *end;
 };
 
-/* What does not fit is left out; there is room for all. */
+/* Adds one STAT line, unless the page is full. */
 __attribute__((format(printf, 3, 4))) static void say(struct page *page, const char *name,
 						      const char *format, ...)
 {
@@ -49,7 +53,9 @@ static void say_number(struct page *page, const char *name, uint64_t number)
 	say(page, name, "%" PRIu64, number);
 }
 
-/* Since "stats reset". Another thread may reset meanwhile, at higher sums. */
+/* Returns the sums since "stats reset". Another thread may reset them meanwhile, so they are
+ * clamped at 0.
+ */
 static void add_up(const struct front_node *node, struct front_totals *totals)
 {
 	front_node_add_up(node, DIALECT_MEMCACHED, totals);
@@ -157,7 +163,9 @@ static void say_settings(struct page *page, const struct front_node *node)
 	say(page, "auth_enabled_ascii", "%s", has_users);
 }
 
-/* All items are of one class here: enough for tools that add up classes. */
+/* Answers "stats items". All items are reported in one slab class, which is enough for tools that
+ * add classes up.
+ */
 static void say_items(struct page *page, const struct front_node *node)
 {
 	struct front_totals totals;
@@ -276,7 +284,9 @@ uint8_t *memcached_stats_write(struct front_node *node, const char *argument, ui
 	return memcached_write_text(at, "ERROR\r\n");
 }
 
-/* The form of ElastiCache's auto discovery. Clients take a list whose version is higher, and ours can change only at a start. */
+/* The form of ElastiCache's auto discovery. Clients take a list whose version is higher, and ours
+ * can change only at a start.
+ */
 uint8_t *memcached_servers_write(const struct front_node *node, struct node_address asked,
 				 uint8_t *at)
 {

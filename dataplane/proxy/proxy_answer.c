@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Judges the answers in a reply. */
+/* Matches a reply with its requests, and decides for each whether it is finished or sent again. A
+ * write goes into a new datagram only if it is known not to have been applied.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #include "dataplane/proxy/proxy_answer.h"
 
 #include <rte_branch_prediction.h>
@@ -20,14 +24,17 @@
 #include "dataplane/wire/wire_terms.h"
 #include "dataplane/worker/request_forward.h"
 
-/* Refused by a node that is not the owner, or not any more: who is it will be known soon. */
+/* A request that has reached the wrong node waits so long for newer routes. */
 #define REFUSED_WAIT_MS 5u
-/* A large value that is put off waits twice as long after every fourth time, up to this count. */
+/* The delay before a large value is sent again doubles with every fourth RETRY, up to this count.
+ */
 #define REFUSALS_MAX 12u
-/* A reply leaves room for values that are a quarter longer than the recent ones, but by no more bytes than this. */
+/* Replies are planned for values a quarter longer than the recent ones, but at most so many bytes
+ * longer.
+ */
 #define VALUE_MARGIN_MAX 256u
 
-/* The request is its write again. */
+/* Restores the original write in a request that has asked a new owner for that write's outcome. */
 static void end_recall(struct proxy *proxy, struct proxy_request *request)
 {
 	proxy_release(proxy, request->datagram);
@@ -37,7 +44,9 @@ static void end_recall(struct proxy *proxy, struct proxy_request *request)
 	request->is_write = true;
 }
 
-/* Another version may come from a later command of the same connection, so its value must not be the answer. */
+/* Whether the GET has found the version that the lost GET_AND_TOUCH touched. Another version may
+ * come from a later command of the same connection, and must not be the answer.
+ */
 static bool has_read_touched(const struct proxy_request *request, enum proxy_outcome outcome)
 {
 	return outcome == PROXY_ANSWERED && request->reply.status == WIRE_OK &&
@@ -71,7 +80,7 @@ void proxy_finish(struct proxy *proxy, struct proxy_request *request, enum proxy
 	proxy_ask_again(proxy, request, 0);
 }
 
-/* Whether somebody is there who can do it, by the routes of this turn. */
+/* Whether the request's key has an owner that this node can reach. */
 static bool has_owner(const struct proxy *proxy, const struct proxy_request *request)
 {
 	const struct route_table *route = route_of(proxy);
@@ -81,7 +90,7 @@ static bool has_owner(const struct proxy *proxy, const struct proxy_request *req
 	       (node == route->self || request_forward_reaches(&route->peers[node]));
 }
 
-/* Put off or refused: not executed. */
+/* Repeats a request that was not executed after 'delay_ms', unless its deadline comes first. */
 static void take_refusal(struct proxy *proxy, struct proxy_request *request, uint64_t delay_ms)
 {
 	if (proxy_is_late(proxy, request, proxy_now_ms(proxy) + delay_ms))
@@ -97,7 +106,9 @@ static uint32_t retry_wait_ms(struct proxy_request *request)
 	return request_local_wait_ms(&request->reply) << request->refusal_count / 4;
 }
 
-/* What answers are likely to take: a moving average that is quick to grow. */
+/* Updates the expected size of values, which is a moving average that grows fast and shrinks
+ * slowly.
+ */
 static inline void learn_value_size(struct proxy *proxy, uint32_t size)
 {
 	if (size == proxy->value_size)
@@ -130,7 +141,7 @@ static uint8_t meaning_of_too_large(uint8_t opcode)
 							       : WIRE_TOO_LARGE;
 }
 
-/* Whether a read was perhaps TOO_LARGE only beside the others of its datagram. */
+/* Whether a read may have got TOO_LARGE only because other values had filled the reply. */
 static bool may_fit_alone(struct proxy *proxy, const struct proxy_request *request)
 {
 	const struct wire_outline outline = proxy_request_outline(request);
@@ -143,7 +154,9 @@ static bool may_fit_alone(struct proxy *proxy, const struct proxy_request *reque
 	return true;
 }
 
-/* Makes the reply of a RECALL that of its write. False: the outcome stays unknown. */
+/* Turns the new owner's report about a write into that write's reply. Returns false if the outcome
+ * stays unknown.
+ */
 static bool take_recalled(struct proxy *proxy, struct proxy_request *request)
 {
 	const struct proxy_datagram *write = request->unanswered;
@@ -152,7 +165,8 @@ static bool take_recalled(struct proxy *proxy, struct proxy_request *request)
 
 	wire_request_op_read(write->bytes + request->unanswered_at, write->bytes + write->size,
 			     &op);
-	assert(op.value); /* This client has written the operation itself. */
+	/* The proxy has encoded this operation itself, so it is valid. */
+	assert(op.value);
 	if (!wire_recall_conclude(reply, wire_meta_opcode(&op),
 				  proxy_now_ms(proxy) - write->opened_ms))
 		return false;
@@ -204,12 +218,15 @@ static void take_reply(struct proxy *proxy, struct proxy_request *request)
 		if (request->is_part && request->takes_retry)
 			proxy_finish(proxy, request, PROXY_ANSWERED);
 		else if (is_put_off_by_reservation(request) && !request->is_alone)
-			ask_alone(proxy, request); /* so that its owner can park it */
+			/* The owner can park a request until the key is free only if it comes
+			 * alone.
+			 */
+			ask_alone(proxy, request);
 		else
 			take_refusal(proxy, request, retry_wait_ms(request));
 		break;
 	case WIRE_NOT_OWNER:
-		/* two nodes may each think for a while that the other one has it */
+		/* During a move, two nodes may each name the other as the owner for a while. */
 		if (has_owner(proxy, request))
 			proxy_extend_deadline(proxy, request);
 		take_refusal(proxy, request, REFUSED_WAIT_MS);
@@ -234,7 +251,9 @@ static void take_reply(struct proxy *proxy, struct proxy_request *request)
 	}
 }
 
-/* Whether the node remembers nothing of the request, and another copy may be on its way: it must be asked by the same bytes. */
+/* Whether the same datagram must be repeated. All its writes got RETRY, but another transmission
+ * may still be executed, so a new sequence number could apply them twice.
+ */
 static bool is_open_still(const struct proxy_datagram *datagram)
 {
 	if (!datagram->has_write || !(datagram->is_ambiguous || is_remote(datagram)))
@@ -247,7 +266,9 @@ static bool is_open_still(const struct proxy_datagram *datagram)
 	return true;
 }
 
-/* One answer for each request; or one for the whole request, which is a mistake of this node. */
+/* Reads one answer for each request. If the owner has refused the datagram as a whole, all get that
+ * one answer.
+ */
 static bool read_replies(const struct proxy_datagram *datagram, const uint8_t *payload, size_t size)
 {
 	const uint8_t *at = payload + WIRE_HEADER_SIZE;
@@ -264,7 +285,8 @@ static void settle(struct proxy *proxy, struct proxy_datagram *datagram)
 {
 	proxy->by_sequence[datagram->sequence % SEQUENCE_BUCKETS] = NULL;
 	proxy_leave_window(datagram);
-	datagram->held++; /* until all were told */
+	/* This keeps the datagram while callers end their requests. */
+	datagram->held++;
 	for (uint32_t i = 0; i < datagram->count; i++)
 		take_reply(proxy, datagram->requests[i]);
 	proxy_release(proxy, datagram);

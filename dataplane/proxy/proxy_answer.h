@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How the proxy ends requests. */
+/* Matches a reply with its requests, and decides for each whether it is finished or sent again. A
+ * caller learns each outcome once.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #ifndef DATAPLANE_PROXY_PROXY_ANSWER_H
 #define DATAPLANE_PROXY_PROXY_ANSWER_H
 
@@ -8,7 +12,9 @@
 /* Ends the request, and tells its caller. */
 void proxy_finish(struct proxy *proxy, struct proxy_request *request, enum proxy_outcome outcome);
 
-/* A value is fetched in parts. If a datagram could have carried it, later replies leave room for such values. */
+/* Notes the size of a value that is fetched in parts. If it would have fitted a datagram, later
+ * datagrams get fewer reads, so that their replies fit.
+ */
 void proxy_note_value_size(struct proxy *proxy, uint32_t size);
 
 #endif

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Chooses whom to ask, and fills datagrams. */
+/* Chooses the destination of each request, and packs requests into datagrams. A datagram has one
+ * destination, and fits the size that all members accept.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #include "dataplane/proxy/proxy_ask.h"
 
 #include <rte_branch_prediction.h>
@@ -15,7 +19,9 @@
 
 /* ---- whom to ask ---- */
 
-/* With copies a reply may have to wait for the backup, and only the owner knows. */
+/* With replicas, only the partition's own worker knows whether a read must wait for an unconfirmed
+ * write.
+ */
 static uint32_t destination_of_read(const struct proxy *proxy, uint32_t worker)
 {
 	if (worker == proxy->world.index || !route_of(proxy)->keeps_copies)
@@ -46,7 +52,9 @@ static inline uint32_t destination_of(const struct proxy *proxy, uint32_t partit
 
 /* ---- filling datagrams ---- */
 
-/* Bytes of a reply, with a value if it returns one. One that finds no room is asked for again, alone. */
+/* Estimates the size of the operation's answer. A read whose value then does not fit is repeated
+ * alone.
+ */
 static uint32_t reply_size_of(const struct proxy *proxy, const struct wire_request_op *op)
 {
 	const struct wire_opcode_rule *rule = wire_opcode_rule(op->opcode);
@@ -76,7 +84,7 @@ static void renew_token(struct proxy *proxy)
 	proxy->sequence_first = proxy->sequence;
 }
 
-/* A sequence that no open datagram has; those of one token only grow. */
+/* Returns a sequence number whose bucket is free. Under one token, the numbers only grow. */
 static uint32_t next_sequence(struct proxy *proxy)
 {
 	do {
@@ -137,7 +145,8 @@ void proxy_close_datagram(struct proxy *proxy, uint32_t index)
 	proxy->closed = datagram;
 }
 
-/* The one to 'destination' that has room, by its index; FILLING_MAX: none. */
+/* Returns the index in 'filling' of a datagram to 'destination' with enough space, or FILLING_MAX.
+ */
 static uint32_t find_filling(const struct proxy *proxy, uint32_t destination,
 			     const struct wire_request_op *op)
 {
@@ -239,7 +248,7 @@ bool proxy_keep(struct proxy *proxy, struct proxy_request *request,
 	return true;
 }
 
-/* The request goes into its datagram at once, so that others can follow it. */
+/* The request joins an unsent datagram at once, so that proxy_follow() can add later ones to it. */
 void proxy_ask_kept(struct proxy *proxy, struct proxy_request *request)
 {
 	const struct wire_request_op op = proxy_operation_of(request);
@@ -282,7 +291,9 @@ __attribute__((flatten)) bool proxy_ask_in(struct proxy *proxy, struct proxy_dat
 	return true;
 }
 
-/* The request is for a silent partition. It ends at the next proxy_send(), without having been sent. */
+/* The request is for a silent partition. It ends at the next proxy_send(), without having been
+ * sent.
+ */
 static __attribute__((noinline)) bool
 ask_in_vain(struct proxy *proxy, struct proxy_request *request, const struct wire_request_op *op)
 {

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The control thread's requests: each is one request, a transfer, or a GET that becomes one. */
+/* Carries out the operations of the HTTP interface, on items of any size. Each is a job: one
+ * request, a transfer in parts, or a GET that becomes a transfer. Every accepted job calls its
+ * caller exactly once.
+ *
+ * The control thread runs it.
+ */
 #include "dataplane/proxy/proxy.h"
 
 #include <errno.h>
@@ -14,7 +19,7 @@
 #include "dataplane/core/request_local.h"
 #include "dataplane/wire/wire_meta.h"
 
-/* Large values whose parts are under way, while the others wait; and those parts of one. */
+/* So many large values are transferred at once, each with so many parts under way. */
 #define TRANSFERS_MAX 8u
 #define WINDOW_MAX 16u
 #define GONE_LOOK_MS 100u
@@ -23,18 +28,22 @@ static_assert(PROXY_CONTROL_SMALL_MAX + TRANSFERS_MAX * WINDOW_MAX <= REQUEST_LO
 	      "all answers find room");
 
 enum job_state {
-	JOB_ASKED,   /* by 'request' */
-	JOB_WAITING, /* for its turn to transfer */
+	/* The job's single request is under way. */
+	JOB_ASKED,
+	/* The job waits until fewer than TRANSFERS_MAX transfers run. */
+	JOB_WAITING,
 	JOB_TRANSFERRING,
 };
 
 struct control_job {
-	struct proxy_request request; /* first, so that it leads to the request */
+	struct proxy_request request;
 	TAILQ_ENTRY(control_job) link;
 	struct proxy_control_caller caller;
 	enum job_state state;
-	uint64_t deadline_ms; /* of its transfer */
-	uint64_t look_ms;     /* when to ask whether the caller has gone */
+	/* A transfer must end by this time. */
+	uint64_t deadline_ms;
+	/* At this time the job next checks whether its caller has gone. */
+	uint64_t look_ms;
 	struct wire_request_op op;
 	struct wire_outline outline;
 	struct proxy_transfer parts;
@@ -53,7 +62,8 @@ struct proxy_control {
 	struct control_jobs jobs;
 	uint32_t count;
 	uint32_t asked_count;
-	uint32_t upload_count; /* waiting ones too */
+	/* So many jobs write a large value, or wait to do so. */
+	uint32_t upload_count;
 	uint32_t transfer_count;
 	struct proxy_transfers transfers;
 };
@@ -68,7 +78,7 @@ static bool is_upload(const struct control_job *job)
 	return job->state != JOB_ASKED && job->op.opcode != WIRE_GET;
 }
 
-/* ---- the world of its proxy ---- */
+/* ---- what the proxy calls ---- */
 
 static void post(void *context, struct rte_mbuf *mbuf, uint32_t worker)
 {
@@ -77,7 +87,7 @@ static void post(void *context, struct rte_mbuf *mbuf, uint32_t worker)
 	core_post(control->shared, mbuf, worker);
 }
 
-/* As proxy_request_done. The next poll finds the answer, and no other operation follows it. */
+/* Implements proxy_request_done. proxy_control_poll() finds the outcome later. */
 static uint8_t on_answer(void *context, struct proxy_request *request)
 {
 	(void)context;
@@ -147,7 +157,8 @@ static struct proxy_control_answer answer_of_request(const struct proxy_request 
 					       .status = reply->status };
 
 	if (answer.outcome != PROXY_ANSWERED) {
-		if (!request->is_write && reply->opcode == 0) /* nobody has refused it */
+		/* A read without any answer is reported as unknown, and not as refused. */
+		if (!request->is_write && reply->opcode == 0)
 			answer.outcome = PROXY_UNKNOWN;
 		return answer;
 	}
@@ -199,7 +210,7 @@ void proxy_control_destroy(struct proxy_control *control)
 	free(control);
 }
 
-/* ---- steps ---- */
+/* ---- the states of a job ---- */
 
 static void take_request(struct proxy_control *control, struct control_job *job)
 {

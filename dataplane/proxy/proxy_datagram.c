@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Creates the client, sends and frees its datagrams, and shows callers their answers. */
+/* Holds the proxy's state and its datagrams. It transmits them through a worker of this node, and
+ * frees each when its last request has ended.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #include "dataplane/proxy/proxy_datagram.h"
 
 #include <errno.h>
@@ -16,7 +20,7 @@
 #include "dataplane/worker/core_loop.h"
 #include "dataplane/worker/request_dispatch.h"
 
-/* ---- the world ---- */
+/* ---- the thread ---- */
 
 uint64_t proxy_now_ms(const struct proxy *proxy)
 {
@@ -41,7 +45,7 @@ static void send_by_core(void *context, struct rte_mbuf *mbuf, uint32_t dispatch
 	struct core *core = context;
 
 	core->calm_until_ms = 0;
-	/* each packet makes one frame at most, and a request for a station */
+	/* Each packet causes at most one frame and one request for a neighbour's address. */
 	if (unlikely(core->tx_count + 2 > CORE_TX_MAX || segment_series_is_full(core)))
 		core_transmit(core);
 	if (dispatcher != core->index)
@@ -101,7 +105,8 @@ int proxy_create(struct proxy **result, const struct proxy_world *world, uint64_
 {
 	size_t size = world->shared->datagram_size_max;
 	struct proxy *proxy = calloc(1, sizeof(*proxy));
-	uint8_t *bytes = calloc(DATAGRAMS_MAX, size); /* touched as far as it is needed */
+	/* Pages of this block become resident only when they are used. */
+	uint8_t *bytes = calloc(DATAGRAMS_MAX, size);
 
 	if (!proxy || !bytes) {
 		free(proxy);
@@ -172,7 +177,9 @@ uint32_t proxy_partition_of(const struct proxy *proxy, const struct proxy_reques
 	return core_partition_of(proxy->world.shared, op.key, op.key_size);
 }
 
-/* The worker whose port and queue the datagram takes if it leaves the node; the same for all its copies. */
+/* Returns the worker through which the datagram would leave the node. Every repetition takes the
+ * same one.
+ */
 static uint32_t exit_worker(const struct proxy *proxy, const struct proxy_datagram *datagram)
 {
 	const struct core_shared *shared = proxy->world.shared;
@@ -184,7 +191,9 @@ static uint32_t exit_worker(const struct proxy *proxy, const struct proxy_datagr
 	return shared->worker_of[core_partition_of(shared, op.key, op.key_size)];
 }
 
-/* The core that dispatches a copy. One that is no worker cannot forward, so it keeps only reads that the routes of this turn serve here. */
+/* Returns the core that dispatches this transmission. A core that is no worker cannot forward, so
+ * it keeps only the first transmission of local reads.
+ */
 static uint32_t dispatcher_of(const struct proxy *proxy, const struct proxy_datagram *datagram,
 			      uint32_t worker)
 {

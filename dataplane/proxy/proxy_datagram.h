@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The state of the proxy, and the datagrams in which it sends operations. */
+/* Holds the proxy's state and its datagrams. Their number is fixed, so a request allocates no
+ * memory.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #ifndef DATAPLANE_PROXY_PROXY_DATAGRAM_H
 #define DATAPLANE_PROXY_PROXY_DATAGRAM_H
 
@@ -9,11 +13,12 @@
 #include "dataplane/wire/wire_partition.h"
 #include "storage/prng.h"
 
-/* Datagrams in use, and those of them that are being filled. */
+/* So many datagrams may be in use, and so many of them may be open for further requests. */
 #define DATAGRAMS_MAX PROXY_DATAGRAMS_MAX
 #define FILLING_MAX 32u
 
-#define SEQUENCE_BUCKETS (2 * DATAGRAMS_MAX) /* by sequence */
+/* The table that finds a datagram by its sequence number has this size. */
+#define SEQUENCE_BUCKETS (2 * DATAGRAMS_MAX)
 
 /* In a larger cluster, several nodes share a window. */
 #define WINDOWS_MAX 64u
@@ -28,43 +33,68 @@ enum proxy_policy {
 	PROXY_POLICY_CONTROL,
 };
 
-/* Whom the operations of a datagram are for. */
+/* Requests may share a datagram if they have the same destination. The high byte is its kind. */
 enum destination {
-	TO_SELF = 0,                /* this worker, and reads of all partitions of this node */
-	TO_WORKER = 1 << 24,        /* | worker: writes */
-	TO_READ_AT_OWNER = 6 << 24, /* | worker: with copies, the reads of its partitions */
-	TO_NODE = 2 << 24,          /* | node, with copies also the worker there: reads */
-	TO_NODE_WORKER = 3 << 24, /* | node, worker there and worker here that it passes: writes */
-	TO_NOBODY_YET = 4 << 24,  /* | partition: changes its owner */
+	/* This thread executes the operations itself. */
+	TO_SELF = 0,
+	/* They are writes for another worker of this node, whose index is in the low bits. */
+	TO_WORKER = 1 << 24,
+	/* They are reads that such a worker must answer, because they may wait for a replica. */
+	TO_READ_AT_OWNER = 6 << 24,
+	/* They are reads for another node. The low bits name it, and with replicas also its worker.
+	 */
+	TO_NODE = 2 << 24,
+	/* They are writes for another node. The low bits name it, its worker, and the local worker
+	 * that forwards them.
+	 */
+	TO_NODE_WORKER = 3 << 24,
+	/* Their partition, which is in the low bits, is changing its owner. */
+	TO_NOBODY_YET = 4 << 24,
 };
 
 struct proxy_datagram {
-	struct proxy_datagram *next; /* that is free, or as open */
+	/* This links the list 'free' or 'closed'. */
+	struct proxy_datagram *next;
 	uint64_t token;
 	uint32_t sequence;
 	uint32_t destination;
 	uint32_t interval_ms;
-	uint32_t map_version; /* when it was opened, ... */
-	uint64_t opened_ms;   /* ... which was then */
-	uint64_t sent_ms;     /* for the last time */
+	/* The map had this version when the datagram got its first request. */
+	uint32_t map_version;
+	uint64_t opened_ms;
+	/* The datagram was last transmitted at this time. */
+	uint64_t sent_ms;
 	uint64_t due_ms;
-	uint16_t size;       /* of 'bytes' */
-	uint16_t reply_size; /* that its answers are expected to take */
-	uint16_t local_size; /* of the values behind the request: see proxy_local.h */
+	/* So many of 'bytes' are filled. */
+	uint16_t size;
+	/* The reply is expected to have so many bytes. */
+	uint16_t reply_size;
+	/* So many bytes behind the operations hold values that proxy_fill_local() has copied. */
+	uint16_t local_size;
 	uint8_t count;
-	uint8_t held; /* requests that still need it */
+	/* So many requests still refer to the datagram. */
+	uint8_t held;
 	bool has_write;
-	bool takes_followers; /* it is being filled, and all its operations begin their commands */
+	/* proxy_follow() may add requests: the datagram is being filled, and has no repeated
+	 * operation.
+	 */
+	bool takes_followers;
 	bool is_sent;
-	bool is_unanswered; /* a copy is on its way */
-	bool is_ambiguous;  /* so were two at a time: an answer may be to either */
-	bool has_borrowed;  /* its token */
-	bool is_aside;      /* it is a block of proxy_set_aside(), of 'claim.size' bytes */
-	uint32_t terms;     /* see wire_terms.h */
+	/* The last transmission has had no reply yet. */
+	bool is_unanswered;
+	/* Two transmissions were under way at once, so a reply may belong to either. */
+	bool is_ambiguous;
+	/* The token is from 'borrowed', and must be returned. */
+	bool has_borrowed;
+	/* This is no real datagram, but a block of proxy_set_aside() with 'claim.size' bytes. */
+	bool is_aside;
+	/* These bits ask the owner for an order or a reservation: see wire_terms.h. */
+	uint32_t terms;
 	struct rte_mbuf *reply;
-	struct proxy_window *window; /* NULL: it has no large values */
+	/* This is NULL unless the datagram carries large values. */
+	struct proxy_window *window;
 	struct proxy_request *requests[PROXY_DATAGRAM_OPERATIONS_MAX];
-	uint8_t *bytes; /* of the datagram */
+	uint8_t *bytes;
 	/* Only a datagram with a window has these. */
 	struct proxy_claim claim;
 	struct proxy_token borrowed;
@@ -73,9 +103,10 @@ struct proxy_datagram {
 
 /* Asks a silent partition again and again, until its owner answers. */
 struct proxy_probe {
-	struct proxy_request
-		request; /* is first; it has a datagram while the partition counts as silent */
-	uint32_t epoch;  /* of the partition when it fell silent */
+	/* The partition counts as silent while this request has a datagram. */
+	struct proxy_request request;
+	/* The partition had this epoch when it fell silent. */
+	uint32_t epoch;
 };
 
 struct proxy {
@@ -85,38 +116,56 @@ struct proxy {
 	void *context;
 	struct prng random;
 	uint64_t token;
-	uint32_t sequence;       /* of the last datagram */
-	uint32_t wraps;          /* of 'sequence': tokens of callers change with it */
-	uint32_t sequence_first; /* no datagram of this token before it is open */
-	uint32_t open_count;     /* requests */
-	uint32_t value_size;     /* that answers are likely to have */
-	uint32_t value_room;     /* that a reply leaves for each of them */
+	/* The newest datagram has this sequence number. */
+	uint32_t sequence;
+	/* 'sequence' has wrapped so often. This is mixed into tokens, so that no number repeats
+	 * under one token.
+	 */
+	uint32_t wraps;
+	/* No datagram of the current token with an earlier number is unanswered. */
+	uint32_t sequence_first;
+	/* So many requests have no outcome yet. */
+	uint32_t open_count;
+	/* This is a moving average of the sizes of values in replies. */
+	uint32_t value_size;
+	/* Each read is planned with so many bytes for its value. */
+	uint32_t value_room;
 	uint32_t filling_count;
 	struct proxy_datagram *filling[FILLING_MAX];
-	struct proxy_datagram *closed; /* full, not sent */
+	/* These datagrams are complete, and wait to be sent. */
+	struct proxy_datagram *closed;
 	struct proxy_datagram *free;
-	struct proxy_datagram *keeping; /* takes the operations that are kept, and is never sent */
-	uint32_t used_count;            /* datagrams */
+	/* This holds the operations of proxy_keep(), and is never sent. */
+	struct proxy_datagram *keeping;
+	/* So many datagrams are in use. */
+	uint32_t used_count;
 	/* New requests get this enum proxy_policy. */
 	uint8_t policy;
 	/* This is tcp.wait_ms. Only the functions of proxy_deadline.h read it. */
 	uint32_t wait_ms;
-	uint32_t probe_count;       /* that are open */
-	struct proxy_probe *probes; /* by partition */
+	/* So many partitions are being probed. */
+	uint32_t probe_count;
+	/* The index is the partition. */
+	struct proxy_probe *probes;
 	uint8_t (*probe_keys)[WIRE_PARTITION_KEY_SIZE];
 	size_t datagram_size;
 	uint64_t aside_size;
-	uint32_t made_count; /* datagrams after so many were never used, and need not be resident */
+	/* So many datagrams have ever been used. The memory of the others is untouched. */
+	uint32_t made_count;
 	struct proxy_request *again;
-	bool has_more; /* of these, to be asked at once */
+	/* Some request is to be sent at once, so proxy_send() makes another pass. */
+	bool has_more;
 	uint64_t looked_ms;
-	uint64_t awaited_windows; /* bit i: claims may wait in window i */
-	uint32_t port_room;       /* see peer_room.h */
+	/* Bit i says that claims may be waiting in window i. */
+	uint64_t awaited_windows;
+	/* This node's port can buffer so many bytes: see peer_room.h. */
+	uint32_t port_room;
 	uint32_t spare_count;
 	struct proxy_token spare_tokens[DATAGRAMS_MAX];
-	struct proxy_window windows[WINDOWS_MAX]; /* by node */
-	struct proxy_datagram *by_sequence
-		[SEQUENCE_BUCKETS]; /* by sequence: those that are sent and have no final answer */
+	/* The index is the node, modulo WINDOWS_MAX. */
+	struct proxy_window windows[WINDOWS_MAX];
+	/* This finds the datagrams that have no final reply, by their sequence number. */
+	struct proxy_datagram *by_sequence[SEQUENCE_BUCKETS];
 	struct proxy_datagram datagrams[DATAGRAMS_MAX];
 };
 
@@ -143,13 +192,15 @@ static inline bool is_put_off_by_reservation(const struct proxy_request *request
 /* A random number that is not 0, and lacks WIRE_TOKEN_IS_SHARED. */
 uint64_t proxy_draw(struct proxy *proxy);
 
-/* Lends a token that nothing else uses until it is returned. Tokens are used again, because each takes a replay window at its owners. */
+/* Lends a token that nothing else uses until it is returned. Tokens are reused, because owners keep
+ * a record of each to detect repetitions.
+ */
 struct proxy_token proxy_borrow_token(struct proxy *proxy);
 void proxy_return_token(struct proxy *proxy, struct proxy_token token);
-/* The last free datagram is replaced as long as there are new ones. */
+/* Refills an empty free list with a datagram that was never used, if one is left. */
 void proxy_add_datagram(struct proxy *proxy);
 
-/* A request needs the datagram no more. The last one frees it. */
+/* Drops one reference to the datagram. The last one frees it. */
 void proxy_release(struct proxy *proxy, struct proxy_datagram *datagram);
 
 /* The operation as it stands in its datagram. */
@@ -157,7 +208,9 @@ struct wire_request_op proxy_operation_of(const struct proxy_request *request);
 
 uint32_t proxy_partition_of(const struct proxy *proxy, const struct proxy_request *request);
 
-/* Sends a copy of the datagram. Without memory the copy is lost, as on any way. */
+/* Transmits the datagram. If no packet buffer is free, that counts as a loss, and it is repeated
+ * later.
+ */
 void proxy_transmit(struct proxy *proxy, struct proxy_datagram *datagram);
 
 uint64_t proxy_now_ms(const struct proxy *proxy);

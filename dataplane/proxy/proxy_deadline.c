@@ -1,14 +1,22 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Decides how long a request may wait. It extends a deadline only while there are signs that the
+ * key's owner is alive.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #include "dataplane/proxy/proxy_deadline.h"
 
 #include <sys/param.h>
 
-/* Deadlines and changes of owners are looked at so often at least, and so many times within a limited wait. */
+/* Deadlines and owners are checked at least so often, and at least so many times within
+ * tcp.wait_ms.
+ */
 #define LOOK_MS 20u
 #define LOOKS_PER_WAIT 16u
 
-/* A datagram is repeated after three round trips, and its answer takes another one. */
+/* A deadline is extended by so many round trips: three until a lost datagram is repeated, and one
+ * for its answer.
+ */
 #define GRACE_ROUND_TRIPS 4u
 
 void proxy_set_wait(struct proxy *proxy, uint32_t wait_ms)
@@ -38,8 +46,8 @@ void proxy_extend_deadline(const struct proxy *proxy, struct proxy_request *requ
 		    request->end_ms);
 }
 
-/* A limited wait is meant for a silent owner. If the owner answers this client's other large requests, the request was only lost among them.
- * It is then repeated until its 'end_ms', which is later than its deadline for the parts of an upload.
+/* tcp.wait_ms is meant for a silent owner. If the owner answers other large requests, this one was
+ * only lost or delayed among them, and gets more time.
  */
 static uint64_t extended_deadline_ms(const struct proxy *proxy, const struct proxy_request *request)
 {

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Decides how long a request may wait. The request gets its policy when it is made, and only this
+ * module reads tcp.wait_ms.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #ifndef DATAPLANE_PROXY_PROXY_DEADLINE_H
 #define DATAPLANE_PROXY_PROXY_DEADLINE_H
 
@@ -50,13 +54,19 @@ void proxy_set_wait(struct proxy *proxy, uint32_t wait_ms);
 /* Returns the longest time that may pass between two checks of the deadlines. */
 uint32_t proxy_look_ms(const struct proxy *proxy);
 
-/* Whether the request's time is over at 'at_ms'. A limited wait is longer while large values queue on the way to the owner. */
+/* Whether the request's deadline has passed at 'at_ms'. tcp.wait_ms is extended while large values
+ * queue on the path to the owner.
+ */
 bool proxy_is_late(const struct proxy *proxy, const struct proxy_request *request, uint64_t at_ms);
 
-/* Its owner lives, and puts it off. Those who reserve a key take turns as uploads do, so they may exceed a limited wait. */
+/* Extends the deadline of a request whose owner has put it off, and so is alive. Requests that
+ * reserve a key take turns, so they may exceed tcp.wait_ms.
+ */
 void proxy_extend_deadline(const struct proxy *proxy, struct proxy_request *request);
 
-/* Under a limited wait, a request that was asked again must not get the time of a newer one in its datagram. */
+/* Whether the datagram is to be given up. Under tcp.wait_ms its earliest deadline counts, so that a
+ * repeated request gains no time from newer ones.
+ */
 bool proxy_datagram_is_late(const struct proxy *proxy, const struct proxy_datagram *datagram,
 			    uint64_t now_ms);
 

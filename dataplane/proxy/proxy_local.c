@@ -1,11 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The values stand behind the request, which is not sent again once it has its reply. */
+/* Moves a large value without the network, if this node has it or is to store it. It completes a
+ * GET from this node's replica only in the version that the owner has named.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #include "dataplane/proxy/proxy_local.h"
 
 #include "dataplane/core/core_state.h"
 #include "dataplane/proxy/proxy.h"
 
-/* So many names are tried for an offer, because the place of a name may be taken. */
+/* An offer tries so many upload numbers, because a number's cell in the worker's table may be in
+ * use.
+ */
 #define OFFER_TRIES_MAX 4u
 
 static const struct shard *shard_of(const struct core_shared *shared, uint32_t partition)
@@ -13,7 +19,9 @@ static const struct shard *shard_of(const struct core_shared *shared, uint32_t p
 	return shared->cores[shared->worker_of[partition]]->shard;
 }
 
-/* Items that are neither served nor a copy, such as those of an old snapshot, may have their versions from another history. */
+/* Looks only in partitions that this node serves or replicates. Other items, such as those of an
+ * old snapshot, may have other bytes under the same version.
+ */
 static struct item *find_item(const struct core *core, uint32_t partition, const uint8_t *key,
 			      uint32_t key_size)
 {

@@ -1,15 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Completes an outline to the whole answer of a GET, if the value fits a datagram and this node has it. */
+/* Moves a large value without the network, if this node has it or is to store it. The caller gets
+ * the same answer as from the network.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #ifndef DATAPLANE_PROXY_PROXY_LOCAL_H
 #define DATAPLANE_PROXY_PROXY_LOCAL_H
 
 #include "dataplane/proxy/proxy_datagram.h"
 
-/* An owner does not send a value that is stored in parts to its own backup, but only the outline. The client copies the value into the
- * unused bytes of the datagram, so its callers see an ordinary OK.
+/* An owner sends its own replica only the size and version of a value that is stored in parts. The
+ * proxy then copies the value from this node into the unused end of the datagram, so callers see an
+ * ordinary OK.
  */
 
-/* For a request that was answered TOO_LARGE. Returns whether its reply is an OK now. */
+/* Tries that for a request that was answered TOO_LARGE. Returns whether its reply is now an OK. */
 bool proxy_fill_local(const struct proxy *proxy, struct proxy_request *request);
 
 /* Offers the first 'size' bytes of the write's value as the token's next upload: see value_offer.h.

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Between datagrams and the windows of their owners. */
+/* Holds datagrams with large values back until the congestion window of their owner has space.
+ * Small operations and those with a reservation pass at once.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #include "dataplane/proxy/proxy_pace.h"
 
 #include <sys/param.h>
@@ -10,14 +14,20 @@
 
 /* Operations of a smaller mean size never wait for a window. */
 #define LARGE_OPERATION_SIZE 512u
-/* A window has at most so many bytes for each millisecond of its round trip, which the owner's lanes can borrow. */
+/* A window has at most so many bytes for each millisecond of its round trip. The owner's
+ * replication can buffer that much.
+ */
 #define WINDOW_SIZE_PER_MS (1u << 20)
-/* A window has at most so many full datagrams, so that one node leaves datagrams to the others. */
+/* A window has at most so many full datagrams, so that requests for one slow node cannot use up all
+ * of them.
+ */
 #define WINDOW_DATAGRAMS_MAX (DATAGRAMS_MAX / 4)
 
 /* ---- tokens ---- */
 
-/* A write gets a long reply only under a token of its own. The sequence is renewed because those of a token must grow. */
+/* An owner remembers a long reply to a write only under a token that is not shared, so such a
+ * datagram borrows one. It gets a new sequence number, because those of a token must grow.
+ */
 static void choose_token(struct proxy *proxy, struct proxy_datagram *datagram)
 {
 	if (datagram->reply_size <= WIRE_SHARED_REPLY_SIZE_MAX || !is_remote(datagram) ||
@@ -105,7 +115,9 @@ void proxy_pace(struct proxy *proxy, struct proxy_datagram *datagram)
 	const struct proxy_request *first = datagram->requests[0];
 	const uint32_t weight = weight_of(datagram);
 	bool leaves_node = is_remote(datagram) || datagram->destination >> 24 == TO_NODE >> 24;
-	/* The writes that fill the window may be waiting for this datagram. */
+	/* A datagram with a reservation bypasses the window, because the writes that fill it may be
+	 * waiting for the reserved key.
+	 */
 	bool has_reservation = datagram->terms & WIRE_TERMS_RESERVATION;
 
 	if (!first->is_part &&
@@ -119,7 +131,7 @@ void proxy_pace(struct proxy *proxy, struct proxy_datagram *datagram)
 						.size = weight,
 						.size_min = weight,
 						.kind = PROXY_CLAIM_DATAGRAM };
-	/* The transfer of a part has claimed its bytes already. */
+	/* A part needs no claim of its own, because its transfer has one. */
 	if (first->is_part || claim_in(proxy, datagram->window, &datagram->claim))
 		send_first(&datagram->claim, proxy);
 }
@@ -128,7 +140,7 @@ void proxy_note_reply(const struct proxy *proxy, struct proxy_datagram *datagram
 {
 	uint64_t now_ms = proxy_now_ms(proxy);
 
-	/* A reserved key says nothing about the way to its owner. */
+	/* A RETRY for a reserved key is no sign of congestion. */
 	if (is_put_off_by_reservation(datagram->requests[0]))
 		proxy_leave_window(datagram);
 	else if (datagram->requests[0]->reply.status == WIRE_RETRY)

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Silence is noted for each partition, because a healthy owner also holds the replies of those partitions whose backup is silent. */
+/* Detects that a partition does not answer, and probes it until it does. Silence is noted for each
+ * partition, because a healthy owner also holds the replies of those partitions whose backup is
+ * silent.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #include "dataplane/proxy/proxy_probe.h"
 
 #include <errno.h>
@@ -9,7 +14,9 @@
 #include "dataplane/proxy/proxy_ask.h"
 #include "dataplane/proxy/proxy_deadline.h"
 
-/* So many probes have a datagram each. Further ones share datagrams, and are answered when all partitions in their datagram are. */
+/* So many probes have a datagram each. Further ones share datagrams, and are answered when all
+ * partitions in their datagram are.
+ */
 #define ALONE_MAX 64u
 
 int proxy_limit_wait(struct proxy *proxy, uint32_t wait_ms)
@@ -25,7 +32,9 @@ int proxy_limit_wait(struct proxy *proxy, uint32_t wait_ms)
 	return 0;
 }
 
-/* Without a datagram for its probe, the partition does not count as silent. */
+/* Starts to probe a partition. If no datagram is free for that, the partition is not marked as
+ * silent.
+ */
 static void begin_probe(struct proxy *proxy, uint32_t partition)
 {
 	const struct wire_request_op op = { .opcode = WIRE_EXISTS,
@@ -52,7 +61,8 @@ void proxy_note_silence(struct proxy *proxy, const struct proxy_request *request
 
 	if (!proxy_is_impatient(proxy, request, partition) || request->deadline_ms == 0)
 		return;
-	if (!request->datagram->is_sent) /* it has only waited in this node */
+	/* A request that was never sent says nothing about its owner. */
+	if (!request->datagram->is_sent)
 		return;
 	if (request->marks & PROXY_MARK_MET_RESERVATION)
 		return;

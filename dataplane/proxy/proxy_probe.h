@@ -1,11 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How the proxy learns that a partition is silent, and that it answers again. */
+/* Detects that a partition does not answer, and probes it until it does. Meanwhile its requests
+ * fail at once. This happens only with tcp.wait_ms.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #ifndef DATAPLANE_PROXY_PROXY_PROBE_H
 #define DATAPLANE_PROXY_PROXY_PROBE_H
 
 #include "dataplane/proxy/proxy_datagram.h"
 
-/* The request has ended without an answer. If it has waited for all of 'wait_ms', its partition counts as silent from now on. */
+/* The request has ended without an answer. If it has waited for all of 'wait_ms', its partition
+ * counts as silent from now on.
+ */
 void proxy_note_silence(struct proxy *proxy, const struct proxy_request *request);
 
 static inline bool proxy_is_probe(const struct proxy *proxy, const struct proxy_request *request)

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Decides which operations may share a datagram in order, and names reservations. */
+/* Lets ordered operations share a datagram, and reserves busy keys at their owners. Operations
+ * share a datagram only if a failover cannot change their order.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #include "dataplane/proxy/proxy.h"
 
 #include "dataplane/core/request_local.h"
@@ -20,9 +24,10 @@ void proxy_allow_followers(struct proxy *proxy, void (*put_back)(struct proxy_re
 	proxy->put_back = put_back;
 }
 
-/* A backup gets the writes of one partition in order, so after a failover the first ones of a datagram are applied and the others are not.
- * That does not hold across partitions, and a read that is repeated then would see later writes.
- * Without copies, reads stay out of datagrams that may be repeated, because an owner remembers only so many bytes of replies.
+/* A backup gets the writes of one partition in order, so after a failover the first ones of a
+ * datagram are applied and the others are not. That does not hold across partitions, and a read
+ * that is repeated then would see later writes. Without copies, reads stay out of datagrams that
+ * may be repeated, because an owner remembers only so many bytes of replies.
  */
 static bool keeps_order(const struct proxy *proxy, struct proxy_lead lead, bool is_write)
 {
@@ -64,7 +69,9 @@ void proxy_reservation_begin(struct proxy *proxy, struct proxy_reservation *rese
 	reservation->terms = wire_terms_reserving((uint32_t)proxy_draw(proxy), reservation->level);
 }
 
-/* No datagram has the sequence 0, so the answer is dropped. If the request is lost, the reservation ends by its time. */
+/* Tells the owner that a reservation has ended. The answer is dropped, because no datagram has the
+ * sequence 0. If the message is lost, the reservation times out.
+ */
 static void send_end(struct proxy *proxy, const struct wire_request_op *op, uint32_t terms)
 {
 	const struct proxy_world *world = &proxy->world;

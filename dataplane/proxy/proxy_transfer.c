@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Parts of a large value as requests of the proxy. */
+/* Reads or writes a large value in parts, each of which is one request. wire_transfer.h chooses the
+ * parts. A transfer stays within its owner's window, and ends by its deadline.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #include "dataplane/proxy/proxy.h"
 
 #include <assert.h>
@@ -22,7 +26,7 @@ static uint32_t put_part_size(const struct proxy_transfer *transfer)
 				  transfer->whole.key_size);
 }
 
-/* 'list' may be NULL. */
+/* Moves the transfer to 'list', or with NULL out of all lists. */
 static void move_to(struct proxy_transfer *transfer, struct proxy_transfer_list *list)
 {
 	if (transfer->list == list)
@@ -61,7 +65,9 @@ void proxy_transfer_cancel(struct proxy_transfer *transfer)
 	move_to(transfer, &transfer->all->ready);
 }
 
-/* False: a worker is reading the value just now. */
+/* Takes back a value that was offered to a local worker. Returns false while the worker is copying
+ * it.
+ */
 static bool withdraw_offer(struct proxy_transfer *transfer)
 {
 	if (transfer->offer && value_offer_withdraw(transfer->offer))
@@ -73,7 +79,7 @@ void proxy_transfer_fini(struct proxy_transfer *transfer)
 {
 	if (!transfer->is_moving)
 		return;
-	/* Only a thread that stops ends a write early, and the worker's operation waits for nothing. */
+	/* This spins only when the thread stops, and only until the worker has copied the value. */
 	while (!withdraw_offer(transfer))
 		rte_pause();
 	for (; transfer->open != 0; transfer->open &= transfer->open - 1)
@@ -90,7 +96,9 @@ void proxy_transfer_fini(struct proxy_transfer *transfer)
 
 /* ---- answers ---- */
 
-/* The version and the size of a read are known. Makes room for it, and ends it if this node has its bytes. */
+/* Allocates the buffer of a read whose size is now known. If this node has that version, it copies
+ * the value and ends the read.
+ */
 static void take_size(struct proxy_transfer *transfer)
 {
 	struct wire_transfer *machine = &transfer->machine;
@@ -116,7 +124,9 @@ static void take_part(struct proxy_transfer *transfer, const struct proxy_part *
 	struct wire_transfer_bytes got;
 	enum wire_transfer_verdict verdict;
 
-	/* the client has asked again for as long as that made sense */
+	/* The proxy has repeated the part until its deadline, so the transfer fails if it still
+	 * needs it.
+	 */
 	if (request->outcome != PROXY_ANSWERED) {
 		if (part->part.round == machine->round &&
 		    !wire_transfer_is_overtaken(machine, &part->part))
@@ -133,7 +143,7 @@ static void take_part(struct proxy_transfer *transfer, const struct proxy_part *
 		memcpy(transfer->bytes + got.offset, got.bytes, got.size);
 }
 
-/* Returns whether there were some. */
+/* Processes the parts that have their outcome. Returns whether there were any. */
 static bool take_parts(struct proxy_transfer *transfer)
 {
 	const uint32_t open = transfer->open;
@@ -152,7 +162,7 @@ static bool take_parts(struct proxy_transfer *transfer)
 
 /* ---- asking ---- */
 
-/* Bytes that it could have under way now. */
+/* Returns how many bytes of its window the transfer could use now. */
 static uint32_t wanted_size(const struct proxy_transfer *transfer)
 {
 	const struct wire_transfer *machine = &transfer->machine;
@@ -163,7 +173,9 @@ static uint32_t wanted_size(const struct proxy_transfer *transfer)
 		       machine->limits.window * machine->limits.part_size);
 }
 
-/* One part may always be open. Further ones need bytes of the claim, and leave half of the datagrams to others. The write needs no bytes. */
+/* Whether another request may be sent. One is always allowed. Further ones leave half of the
+ * datagrams to others, and need space in the window, except for the final write.
+ */
 static bool may_ask(const struct proxy_transfer *transfer)
 {
 	const struct wire_transfer *machine = &transfer->machine;
@@ -209,21 +221,25 @@ static void prepare_upload(struct proxy_transfer *transfer)
 					      &transfer->whole, machine->total);
 		machine->upload =
 			transfer->offer ? transfer->token.upload : ++transfer->token.upload;
-		/* All bytes count as sent. If the write is answered NO_UPLOAD, a new round sends them. */
+		/* An offered value needs no parts. If the worker answers NO_UPLOAD, they are sent
+		 * after all.
+		 */
 		if (transfer->offer)
 			wire_transfer_narrow(machine, (struct wire_transfer_range){ 0 });
 	}
-	/* The parts get another name, so that their write does not find the offer. */
+	/* The worker has not taken the offer. The parts get a new upload number, so that their
+	 * write does not find it.
+	 */
 	if (transfer->offer && machine->round > 0 && machine->upload == transfer->offer->upload) {
 		machine->upload = ++transfer->token.upload;
 		machine->is_eager = true;
 	}
-	/* a member with a smaller MTU has joined */
+	/* Parts must shrink when a member with a smaller MTU has joined. */
 	if (put_part_size(transfer) < machine->limits.part_size) {
 		wire_transfer_resize(machine, put_part_size(transfer), ++transfer->token.upload);
 		give_up_parts(transfer);
 	}
-	/* a long key in a small datagram leaves no room for a part */
+	/* A long key in a small datagram leaves no room for a part. */
 	if (machine->limits.part_size < WIRE_PART_SIZE_MIN)
 		fail(transfer, PROXY_ANSWERED, WIRE_TOO_LARGE);
 }
@@ -249,7 +265,9 @@ static void ask_parts(struct proxy_transfer *transfer, uint64_t now_ms)
 
 /* ---- moving ---- */
 
-/* Asks what may be asked, and lists the transfer by what it waits for then. */
+/* Requests as many parts as the window allows, and moves the transfer to the list for what it then
+ * waits for.
+ */
 static void go_on(struct proxy_transfer *transfer)
 {
 	const struct wire_transfer *machine = &transfer->machine;
@@ -286,7 +304,9 @@ static void start(struct proxy_transfer *transfer)
 						.size_min = transfer->machine.limits.part_size,
 						.kind = PROXY_CLAIM_TRANSFER };
 	transfer->window = proxy_claim(transfer->all->proxy, &transfer->whole, &transfer->claim);
-	/* The writes that fill the window may be waiting for this transfer's reservation. */
+	/* A transfer with a reservation does not queue, because the writes that fill the window may
+	 * be waiting for the reserved key.
+	 */
 	if (transfer->last_terms != 0 && transfer->claim.state == PROXY_CLAIM_WAITING)
 		proxy_window_renew(transfer->window, &transfer->claim, transfer->claim.size,
 				   proxy_now_ms(transfer->all->proxy));

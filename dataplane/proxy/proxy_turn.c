@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Sends what is filled, repeats what is unanswered, and gives up what is late. */
+/* Sends filled datagrams, repeats unanswered ones, and gives up late ones. After a failover it asks
+ * the new owner what became of a write, instead of repeating the write.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #include "dataplane/proxy/proxy_answer.h"
 
 #include <rte_branch_prediction.h>
@@ -55,7 +59,9 @@ static void recall_all(struct proxy *proxy, struct proxy_datagram *datagram)
 	}
 }
 
-/* The answer to a write that has just left tells more than "unknown". A read that reserves its key may be parked, as a write may. */
+/* Whether a late datagram was sent so recently that its answer is worth waiting for. That spares a
+ * write an unknown outcome. A read that reserves its key is treated alike.
+ */
 static bool is_answer_due(const struct proxy_datagram *datagram, uint64_t now_ms)
 {
 	return (datagram->has_write || wire_terms_reserve(datagram->terms)) &&
@@ -76,9 +82,12 @@ static void look_at_datagrams(struct proxy *proxy)
 				give_up(proxy, datagram);
 			continue;
 		}
-		if (!datagram->is_sent) /* it waits for its window */
+		/* An unsent datagram is waiting for space in its window. */
+		if (!datagram->is_sent)
 			continue;
-		/* A limited wait may end before the next repetition, so a RECALL does not wait for that. */
+		/* tcp.wait_ms may end before the next repetition, so a new owner is asked about a
+		 * write at once.
+		 */
 		if (now_ms < datagram->due_ms &&
 		    !(datagram->requests[0]->policy == PROXY_POLICY_LIMITED &&
 		      has_successor(proxy, datagram)))
@@ -92,7 +101,7 @@ static void look_at_datagrams(struct proxy *proxy)
 	}
 }
 
-/* What follows 'op', on the same key. */
+/* Builds the operation that the caller wants after 'op', on the same key. */
 static struct wire_request_op successor(const struct wire_request_op *op, uint8_t opcode)
 {
 	struct wire_request_op next = { .opcode = opcode,
@@ -119,7 +128,7 @@ static struct wire_request_op recall_of(const struct proxy_request *request,
 	return wire_recall_operation(&write, &recall, value);
 }
 
-/* Puts the request into another datagram. False: there is none. */
+/* Puts the request into another datagram. Returns false if there is none. */
 static bool move_request(struct proxy *proxy, struct proxy_request *request)
 {
 	struct wire_request_op op = proxy_operation_of(request);
@@ -136,7 +145,8 @@ static bool move_request(struct proxy *proxy, struct proxy_request *request)
 			   : proxy_datagram_for(proxy, proxy_destination(proxy, &op), &op);
 	if (!datagram)
 		return false;
-	/* The owner cannot know whether such an operation finishes its command. */
+	/* A repeated operation may not be the last one of its command, so nothing may depend on it.
+	 */
 	datagram->takes_followers = false;
 	if ((before->terms & WIRE_TERMS_RESERVATION) && !request->unanswered)
 		datagram->terms = before->terms;
@@ -233,7 +243,10 @@ uint64_t proxy_due_ms(const struct proxy *proxy)
 		return UINT64_MAX;
 	if (proxy->has_more || proxy->closed || proxy->filling_count > 0)
 		return now_ms;
-	if (proxy->awaited_windows) /* a stalled claim may lose its bytes */
+	/* Windows with waiting claims are checked every millisecond, because a stalled claim may
+	 * free its bytes.
+	 */
+	if (proxy->awaited_windows)
 		return now_ms + 1;
 	for (const struct proxy_request *again = proxy->again; again; again = again->next)
 		due_ms = RTE_MIN(due_ms, again->due_ms);

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Queues of claims, and the size of a window. */
+/* Limits the bytes of large values that are on their way to one node, by a congestion window.
+ * Waiting claims of one kind are granted in their order.
+ *
+ * It runs on the thread that owns the proxy: a front's, or the control thread.
+ */
 #include "dataplane/proxy/proxy_window.h"
 
 #include <assert.h>
@@ -8,9 +12,10 @@
 #include "dataplane/core/request_local.h"
 
 #define SHORTEST_KEPT_MS 1000u
-/* The longest round trip loses a millisecond in this time. */
+/* The remembered longest round trip shrinks by one millisecond in each such period. */
 #define LONGEST_FADE_MS 16u
-/* The clock counts whole milliseconds, so this is at least one. */
+/* The clock counts whole milliseconds, so a difference of two means that at least one has passed.
+ */
 #define HASTY_MS_MIN 2u
 
 /* ---- its size ---- */
@@ -27,7 +32,7 @@ void proxy_window_limit(struct proxy_window *window, uint32_t size_max)
 	window->size = MIN(window->size, window->size_max);
 }
 
-/* A write takes two round trips, one of them to the backup. */
+/* The timeout is three average round trips, because a write also waits for the owner's replica. */
 uint32_t proxy_window_wait_ms(const struct proxy_window *window)
 {
 	uint32_t wait_ms = MAX(3 * window->round_trip_us / 1000, REQUEST_LOCAL_REPEAT_MS);
@@ -47,7 +52,7 @@ void proxy_window_note_answer(struct proxy_window *window, uint32_t size, uint64
 
 	window->round_trip_us = (7 * window->round_trip_us + 1000 * ms) / 8;
 	if (ms <= window->shortest_ms || now_ms >= window->shortest_until_ms) {
-		/* One late answer after a pause says little about the way. */
+		/* One late answer after a pause says little about the network. */
 		window->shortest_ms = MIN(ms, window->round_trip_us / 1000);
 		window->shortest_until_ms = now_ms + SHORTEST_KEPT_MS;
 	}
@@ -55,7 +60,8 @@ void proxy_window_note_answer(struct proxy_window *window, uint32_t size, uint64
 	window->is_doubtful = false;
 	window->answered_ms = now_ms;
 	window->slow_until_ms = MAX(window->slow_until_ms, now_ms + (uint64_t)ms * LONGEST_FADE_MS);
-	if (ms >= REQUEST_LOCAL_REPEAT_MS) /* a missing answer has come */
+	/* An answer this late shows that the owner was only slow. */
+	if (ms >= REQUEST_LOCAL_REPEAT_MS)
 		window->hasty_until_ms = 0;
 }
 
@@ -85,7 +91,9 @@ static uint32_t room_for(const struct proxy_window *window, uint8_t kind)
 	return window->size - MIN(taken, window->size);
 }
 
-/* A transfer to a node that may be silent begins with one part, so that it ties up only one datagram. */
+/* A transfer to a node that may be silent begins with one part, so that it ties up only one
+ * datagram.
+ */
 static uint32_t first_size_of(const struct proxy_window *window, const struct proxy_claim *claim)
 {
 	uint32_t size = window->is_doubtful ? 0 : MIN(claim->size, window->size / 4);
@@ -146,7 +154,9 @@ bool proxy_window_claim(struct proxy_window *window, struct proxy_claim *claim, 
 	return false;
 }
 
-/* Each transfer that is admitted in place of a stalled one takes another datagram. */
+/* Takes their bytes from claims without progress. While datagrams are scarce, transfers get the
+ * full time, because each new one would use another datagram.
+ */
 static void release_stalled(struct proxy_window *window, uint64_t now_ms)
 {
 	const uint32_t wait_ms = proxy_window_wait_ms(window);
@@ -159,7 +169,9 @@ static void release_stalled(struct proxy_window *window, uint64_t now_ms)
 		const bool is_overdue = now_ms >= claim->since_ms + wait_ms;
 
 		next = TAILQ_NEXT(claim, link);
-		/* The last request of an upload is short, so only its claim shows that it has no answer. */
+		/* An overdue claim counts as a missing answer. An upload's final write bypasses the
+		 * window, so nothing else would show that.
+		 */
 		if (is_overdue)
 			window->hasty_until_ms = now_ms + REQUEST_LOCAL_REPEAT_MS_MAX;
 		if (is_overdue || claim->kind == PROXY_CLAIM_DATAGRAM || !window->spares_datagrams)

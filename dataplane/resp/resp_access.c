@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a command needs follows from its verb. Errors begin as those of Redis' ACL do. */
+/* Decides whether a user may send a command. The needed right follows from the command's verb.
+ * Errors begin as those of Redis' ACL do.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_access.h"
 
 static bool may_use_keys(const struct user *user, const struct resp_command *command,

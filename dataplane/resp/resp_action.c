@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The working copy defines what each command means. The unit test compares every shortcut with it. */
+/* Defines what a command does to one key, which is called its action. An action runs on a working
+ * copy, or becomes one operation. A unit test checks that both give the same reply.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_action.h"
 
 #include "dataplane/front/front_dialect.h"
@@ -58,7 +62,9 @@ static struct resp_reply apply_incr(const struct resp_action *action,
 	return resp_integer(number);
 }
 
-/* Stores the first 'kept_size' bytes of the value, and 'more' behind them. Returns the new size, or the error. */
+/* Stores the first 'kept_size' bytes of the value, and 'more' behind them. Returns the new size, or
+ * the error.
+ */
 static struct resp_reply extend(struct resp_working_copy *working, uint32_t kept_size,
 				struct resp_word more)
 {
@@ -144,7 +150,9 @@ static struct resp_reply apply_restore(const struct resp_action *action,
 	return resp_integer(0);
 }
 
-/* Gives a key that is there the action's time, or none, if the action's conditions hold. */
+/* Sets or removes the expiry of an existing key, if the conditions NX, XX, GT and LT allow it.
+ * Returns whether it did.
+ */
 static bool apply_time(const struct resp_action *action, struct resp_working_copy *working)
 {
 	bool has_ttl = working->ttl_ms != RESP_TTL_NONE;

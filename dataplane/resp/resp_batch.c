@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* MULTI, MGET a b, INCR a, EXEC becomes the tasks:   array of 2 | MGET's array | GET a | GET b | INCR a,   and GET a leads to INCR a. */
+/* Splits a transaction or a command into tasks on single keys, and joins their replies. For
+ * example, MULTI, MGET a b, INCR a, EXEC becomes five tasks: EXEC's array, MGET's array, GET a, GET
+ * b and INCR a. The two tasks on a are linked, and run atomically.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_batch.h"
 
 #include <stdlib.h>
@@ -56,7 +61,9 @@ static int compare_tasks(const void *left, const void *right)
 	return order != 0 ? order : (a > b) - (a < b);
 }
 
-/* Links the tasks of each key in their order, so that they run on one working copy. False: there is no memory. */
+/* Links the tasks of each key in their order, so that they run on one working copy. Returns false
+ * if there is no memory.
+ */
 static bool link_tasks(struct front_host *host, struct resp_batch *batch)
 {
 	struct resp_task **sorted =
@@ -81,8 +88,8 @@ static bool link_tasks(struct front_host *host, struct resp_batch *batch)
 	return true;
 }
 
-/* The watched key is checked by a last task, whose reply is not sent. So a transaction that names no key is checked, too.
- * False: the transaction names another key.
+/* The watched key is checked by a last task, whose reply is not sent. So a transaction that names
+ * no key is checked, too. Returns false if the transaction names another key.
  */
 static bool add_watch(struct resp_batch *batch)
 {
@@ -214,7 +221,9 @@ void resp_batch_destroy(struct front_host *host, struct resp_batch *batch)
 
 /* ---- joining ---- */
 
-/* One key that fails makes the whole command fail. "Not done" is sent only if it holds for all keys that were to be written. */
+/* Combines the replies for a command's keys. One failed key fails the command. The error says "not
+ * done" only if that holds for all keys that were to be written.
+ */
 static void fold(struct front_host *host, struct resp_task *head)
 {
 	struct resp_task *parts = head + 1, *failed = NULL;
@@ -251,7 +260,9 @@ static bool has_error(const struct resp_task *task, const struct resp_task *end)
 	return task < end;
 }
 
-/* The tasks before 'end' are done. A command that has further parts stops the joining, unless it is an MGET that has not failed. */
+/* Combines the replies of the tasks before 'end', which are done. It stops at a command with
+ * unfinished keys, unless that is an MGET without an error.
+ */
 static void join_until(struct front_host *host, struct resp_batch *batch,
 		       const struct resp_task *end)
 {
@@ -277,7 +288,9 @@ static bool takes_verdict(const struct resp_batch *batch)
 	return batch->is_transaction && !batch->has_several_keys;
 }
 
-/* Whether the batch is an MGET in which no key after 'last' can fail any more. Its further values then need not be kept. */
+/* Whether the batch is an MGET in which no key after 'last' can fail any more. Its further values
+ * then need not be kept.
+ */
 static bool is_rest_sound(struct resp_batch *batch, const struct resp_task *last)
 {
 	const struct resp_task *task = &batch->tasks[batch->count - 1 - batch->sound];
@@ -304,7 +317,9 @@ void resp_batch_join(struct front_host *host, struct resp_batch *batch)
 	batch->is_joined = true;
 	if (takes_verdict(batch) && batch->verdict.kind != RESP_NOTHING) {
 		drop_replies(host, batch->tasks, batch->count);
-		/* After WATCH, php-redis would take a marked error for a conflict, and repeat a transaction that may be done. */
+		/* After WATCH the error gets no prefix, because php-redis would take that for a
+		 * conflict, and repeat a transaction that may be done.
+		 */
 		batch->tasks[0].reply = batch->is_stepwise && !batch->is_watching
 						? resp_exec_error(host, batch->verdict)
 						: batch->verdict;

@@ -1,22 +1,28 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Splits commands into tasks on single keys, and joins the replies of these tasks. */
+/* Splits a transaction or a command into tasks on single keys, and joins their replies. A
+ * transaction's tasks on one key run together, in their order.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_BATCH_H
 #define DATAPLANE_RESP_RESP_BATCH_H
 
 #include "dataplane/resp/resp_state.h"
 
-/* Makes the session's 'batch' of one lasting command, or of those of a transaction with its 'watch'. False: there is no memory, and the
- * caller keeps the commands.
+/* Creates the session's 'batch' from one command on the heap, or from a transaction's commands and
+ * its 'watch'. Returns false without memory, and the caller then keeps the commands.
  */
 bool resp_batch_create(struct resp_session *session, struct resp_command *commands,
 		       const struct resp_watch *watch);
 
-/* Makes the tasks of the session's new batch, as far as it has time for their scripts. Returns RESP_NOTHING, or the error that is sent
- * instead; the caller then destroys the batch.
+/* Makes the tasks of the session's new batch, as far as it has time for their scripts. Returns
+ * RESP_NOTHING, or the error that is sent instead; the caller then destroys the batch.
  */
 struct resp_reply resp_batch_split(struct resp_session *session);
 
-/* Advances 'begun' to the next task that needs a reply slot, and returns that task. Returns NULL if none is left. */
+/* Advances 'begun' to the next task that needs a reply slot, and returns that task. Returns NULL if
+ * none is left.
+ */
 static inline struct resp_task *resp_batch_next_task(struct resp_batch *batch)
 {
 	for (; batch->begun < batch->count; batch->begun++) {
@@ -34,12 +40,15 @@ uint64_t resp_batch_size(const struct resp_batch *batch);
 /* Accepts NULL. */
 void resp_batch_destroy(struct front_host *host, struct resp_batch *batch);
 
-/* All tasks are done. Afterwards their replies, one after the other, are the reply of the batch. */
+/* Combines the replies when all tasks are done. Sent one after the other, they then form the
+ * batch's reply.
+ */
 void resp_batch_join(struct front_host *host, struct resp_batch *batch);
 
-/* Half-built replies would wait for each other's room. So while half of the room is used, this joins the tasks up to 'last', which are
- * done, as far as they can be sent. A key of such an MGET that fails afterwards is an error within the array.
- * It also joins them if all later keys of an MGET have succeeded.
+/* Releases the replies up to 'last' for sending before the batch is done. It does so if all later
+ * keys of an MGET have succeeded, or while half of the memory budget is used, because half-built
+ * replies could wait for each other's memory. A key that fails afterwards becomes an error within
+ * the array.
  */
 void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 			   const struct resp_task *last);

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A buffer doubles while it is small, and then grows in equal updates. */
+/* Gathers the bytes of a command or a reply within the front's memory budget. A buffer doubles
+ * while it is small, and then grows by equal amounts.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_buffer.h"
 
 #include <stdarg.h>

@@ -1,16 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Gathers the bytes of a command or a reply in a block of the front. */
+/* Gathers the bytes of a command or a reply within the front's memory budget. A failed allocation
+ * is remembered, so callers check only at the end.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_BUFFER_H
 #define DATAPLANE_RESP_RESP_BUFFER_H
 
 #include "dataplane/front/front_dialect.h"
 
-/* Bytes that grow. A buffer is all zero at first. */
+/* A buffer grows as bytes are added. It is all zero at first. */
 struct resp_buffer {
 	uint8_t *bytes;
 	uint32_t size;
 	uint32_t capacity;
-	bool has_failed; /* something was left out for lack of memory */
+	/* Something was left out for lack of memory. */
+	bool has_failed;
 };
 
 /* Makes room for 'size' more bytes. */
@@ -18,7 +23,9 @@ bool resp_buffer_reserve(struct front_host *host, struct resp_buffer *buffer, si
 void resp_buffer_add(struct front_host *host, struct resp_buffer *buffer, const void *bytes,
 		     size_t size);
 
-/* Puts the bytes of 'head' before those of the buffer, without a second copy of these, and clears 'head'. */
+/* Puts the bytes of 'head' before those of the buffer, without a second copy of these, and clears
+ * 'head'.
+ */
 void resp_buffer_prepend(struct front_host *host, struct resp_buffer *buffer,
 			 struct resp_buffer *head);
 void resp_buffer_clear(struct front_host *host, struct resp_buffer *buffer);

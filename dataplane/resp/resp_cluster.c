@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Shows each member as a primary. Godwit's replicas serve no clients, so they are not shown. */
+/* Answers CLUSTER and COMMAND, by which a cluster client learns the nodes and finds commands' keys.
+ * Each member is shown as a primary, because Godwit's replicas serve no clients.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_cluster.h"
 
 #include <inttypes.h>
@@ -11,7 +15,8 @@ struct page {
 	const struct resp_session *session;
 	const struct route_table *route;
 	struct resp_page out;
-	/* These are the ranges of slots in ascending order. Neighbours have different nodes. */
+	/* These are the ranges of hash slots in ascending order. Neighbours have different nodes.
+	 */
 	uint32_t range_count;
 	struct range {
 		uint16_t first;
@@ -102,7 +107,8 @@ static void say_nodes(struct page *page)
 	close_text(page);
 }
 
-/* The state is always ok, because clients refuse to use any slot of a cluster that has failed. */
+/* The state is always ok, because clients refuse to use any hash slot of a cluster that has failed.
+ */
 static void say_info(struct page *page)
 {
 	const struct route_table *route = page->route;

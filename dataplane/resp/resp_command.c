@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From words to rules and actions. Errors have the words of Redis where clients look at them. */
+/* Has the table of Redis' commands, and turns a command's arguments into an action. Errors have
+ * Redis' wording where clients depend on it.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_command.h"
 
 #include <math.h>
@@ -84,12 +88,14 @@ static const struct resp_rule rules[] = {
 	{ "script", -2, RESP_SCRIPT, RESP_FOLD_NONE, 0 },
 	{ "readonly", 1, RESP_READONLY, RESP_FOLD_NONE, 0 },
 	{ "quit", -1, RESP_QUIT, RESP_FOLD_NONE, 0 },
-	/* A web page can make a browser send HTTP to this port. The connection ends before the request's body is read as commands. */
+	/* A web page can make a browser send HTTP to this port. The connection ends before the
+	 * request's body is read as commands.
+	 */
 	{ "post", -1, RESP_QUIT, RESP_FOLD_NONE, 0 },
 	{ "host:", -1, RESP_QUIT, RESP_FOLD_NONE, 0 },
 };
 
-/* The last two rules are no commands. */
+/* The last two rules only catch HTTP, so they are not listed. */
 const struct resp_rule *resp_rules(uint32_t *count)
 {
 	*count = RTE_DIM(rules) - 2;
@@ -147,7 +153,9 @@ void resp_count_error(struct front_session *session, const struct resp_reply *er
 				    rule ? rule->name : NULL);
 }
 
-/* The commands of Redis that Godwit lacks. The log names only these, because any other word may be a secret. */
+/* The commands of Redis that Godwit lacks. The log names only these, because any other word may be
+ * a secret.
+ */
 static const char *const missing_names[] = {
 	/* clang-format off */
 	"acl", "bgrewriteaof", "bgsave", "bitcount", "bitfield", "bitfield_ro", "bitop", "bitpos",
@@ -186,7 +194,7 @@ static const char *find_missing(struct resp_word name)
 
 const struct resp_rule *resp_rule_of_missing_write(struct resp_word name)
 {
-	/* RESP_NX holds unless the command says REPLACE. */
+	/* RESTORE has RESP_NX, because it overwrites a key only if it says REPLACE. */
 	static const struct resp_rule writes[] = {
 		{ .name = "sdiffstore", .verb = RESP_SET },
 		{ .name = "sinterstore", .verb = RESP_SET },
@@ -487,7 +495,7 @@ struct resp_reply resp_command_read(struct front_host *host, const struct resp_c
 	}
 }
 
-/* ---- lasting commands ---- */
+/* ---- commands that were copied out of the input ---- */
 
 struct resp_command *resp_command_create(struct front_host *host, const struct resp_command *like,
 					 struct resp_buffer *text)

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The table of commands, and what their words mean. */
+/* Has the table of Redis' commands, and turns a command's arguments into an action. It changes no
+ * item.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_COMMAND_H
 #define DATAPLANE_RESP_RESP_COMMAND_H
 
@@ -7,25 +11,33 @@
 
 /* How the replies for the keys of a command become one. */
 enum resp_fold {
-	RESP_FOLD_NONE, /* the command has at most one key */
+	/* The command has at most one key. */
+	RESP_FOLD_NONE,
 	RESP_FOLD_SUM,
 	RESP_FOLD_ARRAY,
-	RESP_FOLD_OK, /* MSET, in which a value follows each key */
+	/* The reply is OK. This is MSET, in which a value follows each key. */
+	RESP_FOLD_OK,
 };
 
 struct resp_rule {
 	char name[13];
-	int8_t arity;     /* words with the name; -n: at least n */
-	uint8_t verb;     /* enum resp_verb */
-	uint8_t fold;     /* enum resp_fold */
-	uint16_t options; /* enum resp_option: those that the name implies */
+	/* The command has so many words, including its name. -n means at least n. */
+	int8_t arity;
+	/* This is an enum resp_verb. */
+	uint8_t verb;
+	/* This is an enum resp_fold. */
+	uint8_t fold;
+	/* The name implies these bits of enum resp_option. */
+	uint16_t options;
 };
 
 struct resp_command {
 	const struct resp_rule *rule;
 	const struct resp_word *words;
 	uint32_t count;
-	/* A command that outlives the client's input has these. It and its text are blocks of front_block.h. */
+	/* A command that was copied out of the input has these fields. It and its text are blocks
+	 * of the memory budget.
+	 */
 	uint32_t text_size;
 	const uint8_t *text;
 	struct resp_command *next;
@@ -51,21 +63,25 @@ const struct resp_rule *resp_rule_of_cluster(struct resp_word name);
 /* Returns the rule of the command with that name, or NULL. */
 const struct resp_rule *resp_rule_find(struct resp_word name);
 
-/* If Godwit lacks the command, and Redis can replace any value by it, this returns a rule that
- * tells where its key is. Otherwise it returns NULL.
+/* Returns a rule for a command that Godwit lacks and that would overwrite a key in Redis, so that a
+ * cache can invalidate that key. Otherwise it returns NULL.
  */
 const struct resp_rule *resp_rule_of_missing_write(struct resp_word name);
 
-/* Returns which word of a command that replaces a value names the first key that it writes. */
+/* Returns the index of the word that names the first key which the command overwrites. */
 uint32_t resp_rule_written_word(const struct resp_rule *rule);
 
-/* Sets the command's rule by its first word, and checks the number of words. Returns RESP_NOTHING, or the error. */
+/* Sets the command's rule by its first word, and checks the number of words. Returns RESP_NOTHING,
+ * or the error.
+ */
 struct resp_reply resp_command_identify(struct front_host *host, struct resp_command *command);
 
 /* Counts an error, and notes it for the log. 'rule' is NULL if the command is not known. */
 void resp_count_error(struct front_session *session, const struct resp_reply *error,
 		      const struct resp_rule *rule);
-/* Does the same for an error of resp_command_identify(). The result is not counted again when it is sent. */
+/* Does the same for an error of resp_command_identify(). The result is not counted again when it is
+ * sent.
+ */
 struct resp_reply resp_count_unidentified(struct front_session *session,
 					  const struct resp_command *command,
 					  struct resp_reply error);
@@ -79,10 +95,12 @@ static inline bool resp_rule_takes(const struct resp_rule *rule, int64_t word_co
 	return rule->arity > 0 ? word_count == rule->arity : word_count >= -rule->arity;
 }
 
-/* Reads one option of SET or GETEX: a kind of time, or one of 'allowed'. It returns 0 for any other word, and for one that contradicts the 'earlier' options. */
+/* Reads one option of SET or GETEX: a kind of time, or one of 'allowed'. It returns 0 for any other
+ * word, and for one that contradicts the 'earlier' options.
+ */
 uint16_t resp_option_read(struct resp_word word, uint16_t allowed, uint16_t earlier);
 
-/* The next two are for verbs below RESP_EVAL. */
+/* This function and the next accept only verbs below RESP_EVAL, which work on keys. */
 static inline uint32_t resp_command_key_count(const struct resp_command *command)
 {
 	if (command->rule->fold == RESP_FOLD_NONE)
@@ -90,19 +108,23 @@ static inline uint32_t resp_command_key_count(const struct resp_command *command
 	return command->rule->fold == RESP_FOLD_OK ? command->count / 2 : command->count - 1;
 }
 
-/* Reads what the command does to its key number 'index'. The results borrow from its words. Returns RESP_NOTHING, or the error. */
+/* Reads what the command does to its key number 'index'. The results borrow from its words. Returns
+ * RESP_NOTHING, or the error.
+ */
 struct resp_reply resp_command_read(struct front_host *host, const struct resp_command *command,
 				    uint32_t index, struct resp_word *key,
 				    struct resp_action *action);
 
-/* Makes a lasting command of 'like', whose bytes are in 'text', and takes these out of the buffer. NULL: there is no memory. */
+/* Copies the command 'like' to the heap. The copy takes over the bytes of 'text'. Returns NULL
+ * without memory.
+ */
 struct resp_command *resp_command_create(struct front_host *host, const struct resp_command *like,
 					 struct resp_buffer *text);
 
-/* Returns the bytes that a list of lasting commands takes. */
+/* Returns the bytes that a list of copied commands holds. */
 uint64_t resp_commands_size(const struct resp_command *first);
 
-/* Frees a list of lasting commands. Accepts NULL. */
+/* Frees a list of copied commands. Accepts NULL. */
 void resp_commands_destroy(struct front_host *host, struct resp_command *first);
 
 #endif

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Stops before the first command that would have to wait or get an error. resp_session.c takes it. */
+/* Answers GET and MGET straight from this node's items, without the proxy. It stops before the
+ * first command that would wait or fail, which resp_session.c then handles.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_direct.h"
 
 #include "dataplane/resp/resp_redirect.h"
@@ -10,7 +14,8 @@ struct group {
 	const struct user *user;
 	uint32_t count;
 	struct read {
-		/* The command ends at this offset of the input, and before this key of the batch. */
+		/* The command ends at this offset of the input, and before this key of the batch.
+		 */
 		uint32_t input_end;
 		uint8_t key_end;
 		bool is_mget;
@@ -95,7 +100,9 @@ static uint8_t *put_value(const struct resp_session *session, const struct shard
 	return mempcpy(at + key_walk_value_size(item), "\r\n", 2);
 }
 
-/* Writes the reply of the command that begins with key 'first'. False: it needs a request. */
+/* Writes the reply of the command that begins with key 'first'. Returns false if it needs a
+ * request.
+ */
 static bool write_reply(const struct resp_session *session, const struct shard_batch *batch,
 			uint32_t first, const struct read *read, struct front_output *output)
 {

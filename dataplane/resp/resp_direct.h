@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Answers GET and MGET from the shards straight into the output. */
+/* Answers GET and MGET straight from this node's items, without the proxy. It never waits.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_DIRECT_H
 #define DATAPLANE_RESP_RESP_DIRECT_H
 

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A reply slot keeps its request, which has its key, until it is done, begins a transfer, or goes to an update. */
+/* Fetches the large value of a GET, from this node's memory or in parts from its owner. A slot
+ * keeps its request, which holds its key, until it is done or a transfer or an update has copied
+ * the key.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_fetch.h"
 
 #include "dataplane/front/front_dialect.h"
@@ -7,8 +12,10 @@
 #include "dataplane/resp/resp_update.h"
 
 struct resp_fetch {
-	struct resp_slot *slot; /* that owns it; those that share it follow by 'next_in_update' */
-	uint64_t version;       /* that their GETs have found; 0 = it is not known */
+	/* This slot owns the fetch. Those that share it are linked by 'next_in_update'. */
+	struct resp_slot *slot;
+	/* The GETs have found this version. With 0, no further slot may share the fetch. */
+	uint64_t version;
 	struct front_value value;
 };
 
@@ -79,7 +86,9 @@ static bool send_local(const struct resp_slot *slot, const struct proxy_local_va
 				       &resp_session_of(slot)->sent, output);
 }
 
-/* The items may be gone after this turn, so the room for what the client does not take is made first. */
+/* Answers from this node's items, if it has that version. They may be gone after this turn, so what
+ * the socket does not accept is copied to 'value'.
+ */
 static bool read_local(struct resp_slot *slot, const struct wire_outline *outline, uint8_t *value,
 		       struct front_output *output)
 {
@@ -125,11 +134,14 @@ void resp_fetch_give_up(struct resp_slot *slot)
 {
 	if (!slot->fetch || slot->next_in_update)
 		return;
-	slot->fetch->version = 0; /* nobody may share its failure */
+	/* No other slot may join a cancelled fetch. */
+	slot->fetch->version = 0;
 	proxy_transfer_cancel(&slot->fetch->value.parts);
 }
 
-/* Gives the result to one of its reply slots. The owner comes last, and takes the value itself. */
+/* Gives the result to one of the fetch's slots. Each gets a copy, except the owning slot, which
+ * comes last.
+ */
 static void conclude(struct resp_fetch *fetch, struct resp_slot *slot)
 {
 	const struct wire_transfer *machine = &fetch->value.parts.machine;
@@ -181,7 +193,9 @@ static void await(struct resp_slot *slot, struct resp_slot *next)
 	front_session_await(&resp_session_of(slot)->front);
 }
 
-/* The transfer ends with the version that the reply slot's own GET has found, or with a later state of the key. Either is a valid reply. */
+/* Joins a running fetch of the same key and version. It ends with that version or a later one, and
+ * either is a valid reply.
+ */
 static bool share(struct resp_slot *slot, uint64_t version)
 {
 	const struct resp_fetch *fetch = *place_of(slot);
@@ -196,7 +210,9 @@ static bool share(struct resp_slot *slot, uint64_t version)
 	return true;
 }
 
-/* Takes the block 'room', which may be NULL. Without memory it leaves the reply slot as it is. */
+/* Starts or joins a fetch, and takes over the block 'room', which may be NULL. Without memory the
+ * slot stays as it is.
+ */
 static void begin_fetch(struct resp_slot *slot, uint8_t *room)
 {
 	const struct wire_outline outline = proxy_request_outline(&slot->front.request);
@@ -223,7 +239,7 @@ static void begin_fetch(struct resp_slot *slot, uint8_t *room)
 
 /* ---- reply slots ---- */
 
-/* False: the reply slot waits for memory. */
+/* Returns false if the reply slot waits for memory. */
 static bool begin_first(struct resp_slot *slot, struct front_output *output)
 {
 	const struct wire_outline outline = proxy_request_outline(&slot->front.request);
@@ -262,7 +278,7 @@ void resp_fetch_first(struct resp_slot *slot, struct front_output *output)
 	end_request(slot);
 }
 
-/* A value that this node has stays where it is until its reply slot is the first one. */
+/* Whether to fetch a slot's value before its turn. That is needless if this node has the value. */
 static bool wants_to_go_ahead(struct front_slot *front, bool has_room)
 {
 	struct resp_slot *slot = (struct resp_slot *)front;

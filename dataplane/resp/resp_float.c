@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A node never sets a locale, so the C library reads and writes a decimal point. */
+/* Reads and writes the numbers of INCRBYFLOAT and HINCRBYFLOAT. A node never sets a locale, so the
+ * C library reads and writes a decimal point.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #include "dataplane/resp/resp_float.h"
 
 #include <ctype.h>

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The numbers of INCRBYFLOAT and HINCRBYFLOAT, which Redis computes as long doubles. Pure. */
+/* Reads and writes the numbers of INCRBYFLOAT and HINCRBYFLOAT. They are long doubles, as in Redis.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #ifndef DATAPLANE_RESP_RESP_FLOAT_H
 #define DATAPLANE_RESP_RESP_FLOAT_H
 

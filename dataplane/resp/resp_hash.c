@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Each command unpacks the hash into a list of borrowed fields, and a write packs that list anew. Fields keep their order. */
+/* Runs the commands for hashes on a key's working copy. Each command unpacks the hash into a list
+ * of borrowed fields, and a write packs that list anew. Fields keep their order.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_hash.h"
 
 #include "dataplane/resp/resp_float.h"
@@ -12,11 +16,14 @@ static_assert(BUCKET_COUNT > FIELDS_MAX, "each search ends at a free slot");
 
 struct fields {
 	uint32_t count;
-	uint16_t buckets[BUCKET_COUNT]; /* an open table by digest, of indexes plus 1 */
-	uint32_t
-		digests[FIELDS_MAX]; /* of the names, so that a search does not compare long ones */
-	struct resp_word words[2 * FIELDS_MAX]; /* names and values alternate */
-	char sum[RESP_FLOAT_SIZE_MAX];          /* the value that an increment has made */
+	/* This hash table has open addressing. A bucket holds a field's index plus 1, or 0. */
+	uint16_t buckets[BUCKET_COUNT];
+	/* These hashes of the names spare a search most comparisons. */
+	uint32_t digests[FIELDS_MAX];
+	/* Names and values alternate. */
+	struct resp_word words[2 * FIELDS_MAX];
+	/* An increment writes its result here. */
+	char sum[RESP_FLOAT_SIZE_MAX];
 };
 
 /* ---- the list ---- */
@@ -32,7 +39,7 @@ static void clear(struct fields *fields)
 	memset(fields->buckets, 0, sizeof(fields->buckets));
 }
 
-/* False: the list is full. */
+/* Returns false if the list is full. */
 static bool add_field(struct fields *fields, struct resp_word name, struct resp_word value)
 {
 	uint32_t at = wire_key_hash(name.at, name.size);
@@ -182,7 +189,7 @@ static struct resp_reply too_many_fields(void)
 			    "outgrows them: spread them over several keys");
 }
 
-/* False: the list is full. */
+/* Returns false if the list is full. */
 static bool set_field(struct fields *fields, struct resp_word name, struct resp_word value)
 {
 	struct resp_word *place = find_value(fields, name);

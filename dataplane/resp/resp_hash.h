@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The commands for hashes, as functions of a key's working copy. wire_hash.h has the bytes of a hash. */
+/* Runs the commands for hashes on a key's working copy. wire_hash.h has the stored format. A failed
+ * command changes nothing.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_HASH_H
 #define DATAPLANE_RESP_RESP_HASH_H
 
 #include "dataplane/resp/resp_verb.h"
 #include "dataplane/resp/resp_working_copy.h"
 
-/* Is resp_action_apply() for one of RESP_HASH_VERBS and a key that is a hash or absent. After an error the working copy is unchanged. */
+/* Is resp_action_apply() for one of RESP_HASH_VERBS and a key that is a hash or absent. After an
+ * error the working copy is unchanged.
+ */
 struct resp_reply resp_hash_apply(const struct resp_action *action,
 				  struct resp_working_copy *working);
 

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps and finds guessed items. */
+/* Remembers recently added items and busy keys, to save an update a round trip. A guessed item is
+ * used once, and only under the map in which it was noted.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_hint.h"
 
 #include <string.h>

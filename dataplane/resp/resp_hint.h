@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a core remembers about keys to save an update a round trip. A wrong hint costs an attempt, and never changes a result. */
+/* Remembers recently added items and busy keys, to save an update a round trip. A wrong hint costs
+ * an attempt, and never changes a result.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_HINT_H
 #define DATAPLANE_RESP_RESP_HINT_H
 
@@ -13,18 +17,20 @@
 /* Updates reserve a key at once for so long after a conflict. */
 #define RESP_BUSY_MS 500u
 
-/* An item that this core has added. It is likely to be a lock, and still the same when its script releases it.
- * The key's secret digest names it, because anybody can make a key with the same hash. Its version is unique while the map stays the same.
+/* This remembers an item that the thread has added. It is probably a lock, and unchanged when a
+ * script releases it. The key's secret digest identifies it, because anybody can make a key with
+ * the same hash. Its version is unique while the map stays the same.
  */
 struct resp_guess {
-	uint64_t version; /* 0: there is no guess */
+	/* This is 0 if there is no guess. */
+	uint64_t version;
 	struct key_digest digest;
 	uint32_t map_version;
 	uint8_t size;
 	uint8_t value[RESP_GUESS_SIZE_MAX];
 };
 
-/* Each key has one place in each table, by its hash. Thread safety: the core's own. */
+/* A key's hash chooses one cell in each table, and a newer key overwrites it. */
 struct resp_hints {
 	struct resp_guess guesses[RESP_GUESSES];
 	struct resp_busy_key {
@@ -37,7 +43,7 @@ struct resp_hints {
 void resp_hint_item(struct resp_hints *hints, const struct front_host *host, uint32_t hash,
 		    struct resp_word key, struct resp_word value, uint64_t version);
 
-/* Moves the key's guess to 'taken', so that it is tried once. False: there is none. */
+/* Moves the key's guess to 'taken', so that it is tried once. Returns false if there is none. */
 bool resp_hint_take(struct resp_hints *hints, const struct front_host *host, uint32_t hash,
 		    struct resp_word key, struct resp_guess *taken);
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads declined commands word by word, and deletes the keys that front_removes_key() names. It
+/* When a cache refuses a write, this deletes its keys, so that nobody reads the old values. It
  * keeps only one key at a time, so a command of any length needs no further memory.
+ *
+ * It runs on the thread that serves the connection.
  */
 #include "dataplane/resp/resp_invalidation.h"
 
@@ -8,10 +10,12 @@
 
 #include "dataplane/resp/resp_slot.h"
 
-/* A word up to this size waits in the connection's input until it is whole. A longer one is skipped. */
+/* A word up to this size waits in the connection's input until it is whole. A longer one is
+ * skipped.
+ */
 #define WORD_SIZE_MAX (RESP_LINE_SIZE_MAX - RESP_HEAD_SIZE_MAX)
 
-/* A command is declined if Redis would carry it out and Godwit cannot. */
+/* Whether such a write removes its key when Godwit declines it. */
 static bool removes(const struct resp_session *session, enum front_write write)
 {
 	return front_removes_key(session->front.host, write, FRONT_REFUSAL_MISSING);
@@ -34,7 +38,9 @@ void resp_invalidation_begin(struct resp_session *session, struct resp_command *
 	struct front_host *host = session->front.host;
 
 	assert(!session->invalidation);
-	/* These few bytes belong to the connection, because they are needed when the room is used up. */
+	/* These few bytes are outside the memory budget, because they are needed when it is used
+	 * up.
+	 */
 	if (removes(session, at_most) || may_be_delete)
 		session->invalidation = calloc(1, sizeof(*session->invalidation));
 	if (!session->invalidation) {
@@ -67,7 +73,7 @@ void resp_invalidation_destroy(struct resp_session *session)
 	session->invalidation = NULL;
 }
 
-/* ---- words; one that was skipped is absent ---- */
+/* ---- words. One that was too long to keep has 'at' NULL. ---- */
 
 static void read_name(struct resp_session *session, struct resp_word name)
 {
@@ -109,8 +115,8 @@ static void read_key(struct resp_session *session, struct resp_word key)
 	invalidation->is_due = invalidation->rule->fold != RESP_FOLD_NONE;
 }
 
-/* Whether a time or an option lets a SET replace any value. A malformed one does not, and neither do NX and
- * the comparisons of newer releases of Redis, such as IFEQ.
+/* Whether a time or an option lets a SET replace any value. A malformed one does not, and neither
+ * do NX and the comparisons of newer releases of Redis, such as IFEQ.
  */
 static bool read_set_option(struct resp_invalidation *invalidation, struct resp_word word)
 {
@@ -141,12 +147,14 @@ static void read_argument(struct resp_session *session, struct resp_word word, u
 		if (!word.at || !read_set_option(invalidation, word))
 			invalidation->options |= RESP_NX;
 	} else if (index > 2 && (rule->options & RESP_NX) && resp_word_is(word, "replace")) {
-		/* This is RESTORE. */
+		/* The option REPLACE makes RESTORE overwrite its key. */
 		invalidation->options = 0;
 	}
 }
 
-/* Reads the head of the command, or one word, or a piece of a long word. Returns 0 if it needs more bytes. */
+/* Reads the head of the command, or one word, or a piece of a long word. Returns 0 if it needs more
+ * bytes.
+ */
 static size_t read_piece(struct resp_session *session, const uint8_t *bytes, size_t size)
 {
 	struct resp_parser *parser = &session->invalidation->parser;
@@ -181,7 +189,7 @@ static size_t read_piece(struct resp_session *session, const uint8_t *bytes, siz
 
 /* ---- deletes ---- */
 
-/* False: a key that is due has to wait. */
+/* Deletes the remembered key, once no later word can spare it. Returns false if it has to wait. */
 static bool delete_due(struct resp_session *session)
 {
 	struct resp_invalidation *invalidation = session->invalidation;
@@ -214,7 +222,7 @@ static void drop_first_command(struct front_host *host, struct resp_invalidation
 	invalidation->done_size = 0;
 }
 
-/* Reads the commands that are in memory. False: it has to wait. */
+/* Reads the commands that are in memory. Returns false if it has to wait. */
 static bool read_kept(struct resp_session *session)
 {
 	struct resp_invalidation *invalidation = session->invalidation;
@@ -229,7 +237,8 @@ static bool read_kept(struct resp_session *session)
 			const size_t taken = read_piece(session, bytes + invalidation->done_size,
 							size - invalidation->done_size);
 
-			assert(taken > 0); /* These bytes have been parsed before. */
+			/* These bytes have been parsed before. */
+			assert(taken > 0);
 			invalidation->done_size += taken;
 		} else if (invalidation->commands) {
 			drop_first_command(session->front.host, invalidation);

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Prefixes, digests and patterns of keys. */
+/* Maps the keys of Redis' databases to stored keys, and matches patterns. A key that would be too
+ * long is shortened with its SHA-256.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #include "dataplane/resp/resp_key.h"
 
 #include <sodium/crypto_hash_sha256.h>
@@ -68,7 +72,8 @@ static bool is_in_class(struct resp_word pattern, uint32_t *at, uint8_t byte)
 	return is_found != is_negated;
 }
 
-/* Whether the pattern's element at '*at', which is no star, takes the byte. Moves '*at' behind it. */
+/* Whether the pattern's element at '*at', which is no star, takes the byte. Moves '*at' behind it.
+ */
 static bool takes(struct resp_word pattern, uint32_t *at, uint8_t byte)
 {
 	uint8_t first = pattern.at[(*at)++];
@@ -80,7 +85,8 @@ static bool takes(struct resp_word pattern, uint32_t *at, uint8_t byte)
 	return first == '?' || first == byte;
 }
 
-/* After a mismatch, only the last star takes one more byte. Earlier stars never need to take more. */
+/* After a mismatch, only the last star takes one more byte. Earlier stars never need to take more.
+ */
 bool resp_key_matches(struct resp_word key, struct resp_word pattern)
 {
 	uint32_t at = 0, behind_star = 0, star_end = 0;

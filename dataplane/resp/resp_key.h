@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How a key of a database is stored, and which keys a pattern names. Pure. */
+/* Maps the keys of Redis' databases to stored keys, and matches patterns. A stored key has 1 to 250
+ * bytes.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #ifndef DATAPLANE_RESP_RESP_KEY_H
 #define DATAPLANE_RESP_RESP_KEY_H
 
@@ -7,8 +11,9 @@
 #include "dataplane/wire/wire_keys.h"
 #include "storage/database.h"
 
-/* A key of database n is stored behind the bytes 0xff and n. A key of database 0 is stored as it is, so that all other clients share it,
- * unless it is empty or begins with 0xff. What would be longer than 250 bytes becomes its first 217, 0xff and the key's SHA-256.
+/* A key of database n is stored behind the bytes 0xff and n. A key of database 0 is stored as it
+ * is, so that all other clients share it, unless it is empty or begins with 0xff. What would be
+ * longer than 250 bytes becomes its first 217, 0xff and the key's SHA-256.
  */
 #define RESP_DATABASES DATABASE_COUNT
 #define RESP_KEY_MARK DATABASE_MARK
@@ -31,14 +36,20 @@ static inline struct resp_word resp_key_stored(uint8_t database, struct resp_wor
 	return resp_key_build(database, key, room);
 }
 
-/* Returns the name under which a stored key is listed. Commands with that name reach the key, also if it was shortened. */
+/* Returns the name under which a stored key is listed. Commands with that name reach the key, also
+ * if it was shortened.
+ */
 struct resp_word resp_key_listed(struct resp_word stored);
 
-/* Makes 'request' select the keys of the database that begin as the pattern does. Its prefix is written to 'room'. */
+/* Makes 'request' select the keys of the database that begin as the pattern does. Its prefix is
+ * written to 'room'.
+ */
 void resp_key_select(struct wire_keys *request, uint8_t database, struct resp_word pattern,
 		     uint8_t room[WIRE_KEY_SIZE_MAX]);
 
-/* Patterns have *, ?, [a-c], [^a] and \ before a byte that stands for itself. The time is at most the product of both sizes. */
+/* Patterns have *, ?, [a-c], [^a] and \ before a byte that stands for itself. The time is at most
+ * the product of both sizes.
+ */
 bool resp_key_matches(struct resp_word key, struct resp_word pattern);
 
 #endif

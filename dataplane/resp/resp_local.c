@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Logins, the settings of a connection, and INFO. On the plain port a node says that it stands alone, because it answers for every key. */
+/* Answers the commands that need no key, such as PING, HELLO, AUTH and INFO. On the plain port a
+ * node says that it stands alone, because it answers for every key.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_local.h"
 
 #include <inttypes.h>
@@ -30,7 +34,9 @@ static struct resp_reply log_in(struct front_session *front, struct resp_word na
 	uint8_t text[USER_LOGIN_SIZE_MAX] = { 0 };
 	uint32_t size = 0;
 
-	/* Without users, Redis lets the user 'default' in with any password. That is no login, so it opens no scripts. */
+	/* Without users, Redis accepts the user 'default' with any password. That does not count as
+	 * a login for resp.scripts.
+	 */
 	if (!users)
 		return resp_word_is(name, "default") ? resp_status("OK") : refuse_needless_login();
 	if (name.size + 1 + password.size <= sizeof(text)) {

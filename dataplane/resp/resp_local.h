@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Commands that the front answers by itself. */
+/* Answers the commands that need no key, such as PING, HELLO, AUTH and INFO. It asks no other node.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_LOCAL_H
 #define DATAPLANE_RESP_RESP_LOCAL_H
 

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A script that one connection has loaded must be known on all others, whichever thread serves them. */
+/* Holds what all clients of Redis' protocol at a node share: settings, scripts and the names of
+ * counters. A script that one connection has loaded must be known on all others, whichever thread
+ * serves them.
+ *
+ * Any thread may call it. A mutex protects the scripts.
+ */
 #include "dataplane/resp/resp_node.h"
 
 #include <ctype.h>

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What all clients of Redis' protocol at a node share: settings, the sources of scripts, and the table of counters. */
+/* Holds what all clients of Redis' protocol at a node share: settings, scripts and the names of
+ * counters. It keeps at most RESP_SCRIPTS_MAX scripts.
+ *
+ * Any thread may call it. A mutex protects the scripts.
+ */
 #ifndef DATAPLANE_RESP_RESP_NODE_H
 #define DATAPLANE_RESP_RESP_NODE_H
 
@@ -40,10 +44,13 @@ extern const struct counter_table resp_counter_table;
 #define RESP_SOURCE_SIZE_MAX 16384u
 
 struct resp_settings {
-	bool lets_trusted_script; /* clients that have logged in, or come from this host */
+	/* Clients that have logged in, or come from this machine, may run scripts. */
+	bool lets_trusted_script;
 	bool lets_others_script;
-	bool allows_several_keys; /* in MSET and transactions, which are then not atomic */
-	bool marks_exec_errors;   /* see resp_exec_error() */
+	/* MSET and transactions may use several keys, and are then not atomic. */
+	bool allows_several_keys;
+	/* Errors of EXEC get a prefix that php-redis 5 needs: see resp_exec_error(). */
+	bool marks_exec_errors;
 };
 
 /* The SHA-1 of a script's source, in lower-case hexadecimal digits. */
@@ -51,17 +58,24 @@ struct resp_digest {
 	char text[41];
 };
 
-/* Thread safety: any thread may call the functions but the first two. They hold 'lock' for a search and one copy. */
+/* Thread safety: any thread may call the functions but the first two. They hold 'lock' for a search
+ * and one copy.
+ */
 struct resp_node {
 	struct resp_settings settings;
-	uint32_t
-		flushes; /* is naturally atomic; threads drop their compiled scripts when it changes */
-	uint64_t flushed_ms; /* is naturally atomic; the Unix time of the last SCRIPT FLUSH */
-	uint64_t beginnings
-		[RESP_SCRIPTS_MAX]; /* are naturally atomic; of the digests in 'scripts', then 0 */
+	/* This counts SCRIPT FLUSH, atomically. Threads drop their compiled scripts when it
+	 * changes.
+	 */
+	uint32_t flushes;
+	/* This is the Unix time of the last SCRIPT FLUSH. Access is atomic. */
+	uint64_t flushed_ms;
+	/* These are the first eight digits of each script's digest, for a search without the lock.
+	 */
+	uint64_t beginnings[RESP_SCRIPTS_MAX];
 	pthread_mutex_t lock;
 	uint32_t script_count;
-	uint32_t oldest; /* is replaced next when all places are taken */
+	/* The next script is stored at this index, and replaces the oldest if the table is full. */
+	uint32_t oldest;
 	struct resp_source {
 		struct resp_digest digest;
 		uint32_t size;
@@ -69,7 +83,7 @@ struct resp_node {
 	} scripts[RESP_SCRIPTS_MAX];
 };
 
-/* NULL without memory. */
+/* Returns NULL without memory. */
 struct resp_node *resp_node_create(const struct resp_settings *settings);
 /* Accepts NULL. */
 void resp_node_destroy(struct resp_node *node);
@@ -78,13 +92,17 @@ struct resp_digest resp_digest_of(struct resp_word source);
 /* Reads a digest as a client names it. A word of another size gives one that no script has. */
 struct resp_digest resp_digest_read(struct resp_word word);
 
-/* Remembers a source of at most RESP_SOURCE_SIZE_MAX bytes. False: there is no memory. */
+/* Remembers a source of at most RESP_SOURCE_SIZE_MAX bytes. Returns false if there is no memory. */
 bool resp_node_add_script(struct resp_node *node, const struct resp_digest *digest,
 			  struct resp_word source);
-/* Returns the size of the source, or -1 if it is unknown. Copies it to 'source' unless that is NULL. */
+/* Returns the size of the source, or -1 if it is unknown. Copies it to 'source' unless that is
+ * NULL.
+ */
 int32_t resp_node_find_script(struct resp_node *node, const struct resp_digest *digest,
 			      uint8_t *source);
-/* Takes no lock. It may be wrong while scripts change, and for one digest in billions. */
+/* Whether the node probably has the script. It takes no lock, so it may be wrong while scripts
+ * change, and for one digest in billions.
+ */
 bool resp_node_may_have_script(const struct resp_node *node, const struct resp_digest *digest);
 void resp_node_flush_scripts(struct resp_node *node, uint64_t now_ms);
 

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lengths are read and checked before the bytes that they announce are looked at. */
+/* Splits the input of Redis' protocol into commands and their words: the name and the arguments.
+ * Lengths are read and checked before the bytes that they announce are looked at.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #include "dataplane/resp/resp_parser.h"
 
 #include <ctype.h>
@@ -9,12 +13,16 @@
 
 #define PROTOCOL "ERR Protocol error: "
 #define DIGITS_MAX 10
-/* The heads in the array of a line have this size, with leading zeros, so that they can be written after their words. */
+/* When an inline command becomes an array, each length gets this fixed size, with leading zeros. So
+ * it can be written after its word.
+ */
 #define HEAD_SIZE 8u
 
 /* ---- arrays ---- */
 
-/* Redis ignores an array with a negative length. 'at' is behind the minus sign. Returns as read_head() does. */
+/* Redis ignores an array with a negative length. 'at' is behind the minus sign. Returns as
+ * read_head() does.
+ */
 static __attribute__((noinline, cold)) const uint8_t *
 skip_negative(struct resp_parser *parser, const uint8_t *at, const uint8_t *end)
 {
@@ -30,7 +38,9 @@ skip_negative(struct resp_parser *parser, const uint8_t *at, const uint8_t *end)
 	return NULL;
 }
 
-/* Reads "*N" or "$N" with its CRLF. Returns the byte behind them; NULL if they are incomplete, or after setting the error. */
+/* Reads "*N" or "$N" with its CRLF. Returns the byte behind them; NULL if they are incomplete, or
+ * after setting the error.
+ */
 static inline const uint8_t *read_head(struct resp_parser *parser, const uint8_t *at,
 				       const uint8_t *end, uint8_t mark, uint32_t *result)
 {
@@ -84,7 +94,7 @@ size_t resp_parse(struct resp_parser *restrict parser, const uint8_t *bytes, siz
 			at = word.at;
 		}
 		if ((size_t)(end - at) < parser->missing) {
-			/* The two bytes of a word's end are taken together. */
+			/* The CRLF behind a word is consumed only as a whole. */
 			end -= (size_t)(end - at) == parser->missing - 1;
 			parser->missing -= (uint32_t)(end - at);
 			return (size_t)(end - bytes);
@@ -128,7 +138,9 @@ static uint8_t read_escape(struct line *line)
 	return (uint8_t)(hex_value(line->at[-2]) * 16 + hex_value(line->at[-1]));
 }
 
-/* Copies one word without its quotes. False: a quote is not closed, or the word goes on behind it. */
+/* Copies one word without its quotes. Returns false if a quote is not closed, or the word goes on
+ * behind it.
+ */
 static bool copy_word(struct line *line)
 {
 	uint8_t quote = 0;

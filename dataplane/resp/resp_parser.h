@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Splits the bytes of a client of Redis' protocol into commands and their words. It is pure, and allocates nothing. */
+/* Splits the input of Redis' protocol into commands and their words: the name and the arguments. It
+ * allocates nothing.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #ifndef DATAPLANE_RESP_RESP_PARSER_H
 #define DATAPLANE_RESP_RESP_PARSER_H
 
@@ -7,7 +11,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A command is an array of strings, and nothing may be nested in it:   *2 CRLF $3 CRLF GET CRLF $1 CRLF a CRLF */
+/* A command is an array of strings, and nothing may be nested in it: *2 CRLF $3 CRLF GET CRLF $1
+ * CRLF a CRLF
+ */
 #define RESP_WORDS_MAX (1u << 20)
 #define RESP_WORD_SIZE_MAX (512u << 20)
 
@@ -22,23 +28,28 @@ struct resp_word {
 
 /* Where the parser stands in one command. It is all zero at the command's beginning. */
 struct resp_parser {
-	uint32_t count;    /* of the command's words; a whole command with 0 is to be ignored */
-	uint32_t begun;    /* words whose length was read */
-	uint32_t missing;  /* bytes of the last of these that were not yet given, with its CRLF */
-	uint32_t size_max; /* of these words */
+	/* The command has so many words. A whole command with none is to be ignored. */
+	uint32_t count;
+	/* The lengths of so many words have been read. */
+	uint32_t begun;
+	/* The current word still lacks so many bytes, including its CRLF. */
+	uint32_t missing;
+	/* The longest word so far has this size. */
+	uint32_t size_max;
 	bool is_whole;
-	const char *
-		error; /* The client has broken the protocol, so the next command cannot be found. */
+	/* The client has broken the protocol, so the next command cannot be found. */
+	const char *error;
 };
 
-/* Goes on until the command is whole, is wrong, or needs more bytes. Returns how many it took; the rest is to be given again.
- * The first 'words_max' words are noted in 'words'. They are valid if this one call took the whole command.
+/* Goes on until the command is whole, is wrong, or needs more bytes. Returns how many it took; the
+ * rest is to be given again. The first 'words_max' words are noted in 'words'. They are valid if
+ * this one call took the whole command.
  */
 size_t resp_parse(struct resp_parser *parser, const uint8_t *bytes, size_t size,
 		  struct resp_word *words, uint32_t words_max);
 
-/* Turns the line at 'bytes' into an array for resp_parse(), which is written to 'array'. Returns how many bytes the line has; 0 if it is
- * incomplete, or after setting '*error'.
+/* Turns the line at 'bytes' into an array for resp_parse(), which is written to 'array'. Returns
+ * how many bytes the line has; 0 if it is incomplete, or after setting '*error'.
  */
 size_t resp_parse_line(const uint8_t *bytes, size_t size, uint8_t array[RESP_LINE_ARRAY_SIZE],
 		       const char **error);

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads the routes of the session's core to choose between MOVED and carrying a command out. */
+/* Decides whether a cluster client gets MOVED, and to which node. When in doubt, this node carries
+ * the command out itself.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_redirect.h"
 
 #include "dataplane/front/front_dialect.h"
 
-/* A client cannot follow redirections if it comes back for one slot for CIRCLE_MS, with no pause
- * over CIRCLE_PAUSE_MS.
+/* A client cannot follow redirections if it comes back for one hash slot for CIRCLE_MS, with no
+ * pause over CIRCLE_PAUSE_MS.
  */
 #define CIRCLE_MS 5000u
 #define CIRCLE_PAUSE_MS 500u
@@ -68,7 +72,7 @@ struct client_endpoint resp_redirect_endpoint(const struct front_session *sessio
  * php-redis and node-redis cannot repeat a transaction elsewhere, so a move must not cause a MOVED
  * within theirs. php-redis sends it command by command. node-redis connects when it reads the map,
  * so its connection is older than any move that it has missed. But a transaction must not overtake
- * a command of its slot that was just redirected, and that its client is yet to repeat.
+ * a command of its hash slot that was just redirected, and that its client is yet to repeat.
  */
 static bool is_bound_to_node(const struct resp_session *session, uint32_t hash_slot,
 			     uint64_t settled_ms)
@@ -138,7 +142,9 @@ struct resp_reply resp_redirect_judge(struct resp_session *session,
 	const struct resp_key_words keys = resp_command_key_words(command);
 	uint32_t hash_slot, partition;
 
-	/* After a redirected WATCH, this node could still take the transaction, without its guard. */
+	/* WATCH is never redirected, because this node could then still run the transaction,
+	 * without watching the key.
+	 */
 	if (keys.first == 0 || command->rule->verb == RESP_WATCH)
 		return resp_nothing();
 	hash_slot = slot_of(command->words[keys.first]);

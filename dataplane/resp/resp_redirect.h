@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Decides to which node a cluster client sends the keys of a slot.
+/* Decides whether a cluster client gets MOVED, and to which node. That is only advice. A node
+ * forwards whatever command it accepts, as on the plain port, so no guarantee depends on a client's
+ * map.
  *
- * That is only advice. A node forwards whatever command it takes, as on the plain port, so no
- * guarantee depends on a client's map.
+ * It runs on the thread that serves the connection.
  */
 #ifndef DATAPLANE_RESP_RESP_REDIRECT_H
 #define DATAPLANE_RESP_RESP_REDIRECT_H
@@ -30,7 +31,8 @@ uint16_t resp_redirect_node_of(const struct front_session *session, uint32_t par
 /* Returns where the session's client reaches a node that may be named. */
 struct client_endpoint resp_redirect_endpoint(const struct front_session *session, uint16_t node);
 
-/* Returns MOVED or CROSSSLOT, or RESP_NOTHING if this node takes the command. All words are known. */
+/* Returns MOVED or CROSSSLOT, or RESP_NOTHING if this node takes the command. All words are known.
+ */
 struct resp_reply resp_redirect_judge(struct resp_session *session,
 				      const struct resp_command *command);
 

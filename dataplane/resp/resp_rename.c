@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Chooses the next task of a RENAME by the reply of its last one. The batch carries the item only
- * from its read to its write, so it never holds one value while it waits for another.
+/* Carries out RENAME, whose two keys may have different owners, as a series of tasks. The batch
+ * holds the item only from its read to its write, so it never holds one value while it waits for
+ * another.
+ *
+ * It runs on the thread that serves the connection.
  */
 #include "dataplane/resp/resp_rename.h"
 
-/* The reservations have to last for five round trips and two transfers of the value. */
+/* RENAME begins with longer reservations, which must last for five round trips and two transfers of
+ * the value.
+ */
 #define FIRST_LEVEL 2u
 
 /* These are the places of the keys among the command's words. */
@@ -13,7 +18,7 @@ enum { OLD_KEY = 1, NEW_KEY = 2 };
 enum phase {
 	PHASE_RESERVE_OLD,
 	PHASE_RESERVE_NEW,
-	/* This reserves the old key too, if its name is the later one. */
+	/* This read also reserves the old key, if that sorts after the new one. */
 	PHASE_READ,
 	PHASE_COPY,
 	PHASE_DELETE,
@@ -101,7 +106,9 @@ static struct resp_reply miss_old_key(struct resp_batch *batch)
 	return fail(batch, no_such_key());
 }
 
-/* Nothing is written under a reservation that is half over, if a longer one can be had. */
+/* Begins to store the new key. If half of the reservation's time is gone, it starts again with a
+ * longer one instead.
+ */
 static struct resp_reply begin_copy(const struct front_host *host, struct resp_batch *batch)
 {
 	const struct resp_dump *dump = (const void *)batch->tasks->reply.bytes;

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Every reply is a head, its bytes if it has any, and CRLF. */
+/* Builds replies, and encodes them in versions 2 and 3 of Redis' protocol. Every reply is a head,
+ * its bytes if it has any, and CRLF.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_reply.h"
 
 #include <stdarg.h>

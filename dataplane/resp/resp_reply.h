@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A reply, or one element of it, and its bytes in versions 2 and 3 of the protocol. */
+/* Builds replies, and encodes them in versions 2 and 3 of Redis' protocol. A reply that finds no
+ * memory becomes an OOM error.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_REPLY_H
 #define DATAPLANE_RESP_RESP_REPLY_H
 
@@ -8,10 +12,13 @@
 #include "dataplane/worker/decimal.h"
 
 enum resp_kind {
-	RESP_NOTHING, /* takes no bytes */
+	/* This stands for no reply, or for no error. Nothing is sent. */
+	RESP_NOTHING,
 	RESP_NULL,
 	RESP_NULL_ARRAY,
-	/* These have a number. The elements of an array, and the pairs of a map, are the replies that follow. */
+	/* These have a number. The elements of an array, and the pairs of a map, are the replies
+	 * that follow.
+	 */
 	RESP_INTEGER,
 	RESP_ARRAY,
 	RESP_MAP,
@@ -19,13 +26,19 @@ enum resp_kind {
 	RESP_STATUS,
 	RESP_ERROR,
 	RESP_STRING,
-	RESP_ENCODED, /* whole replies, without their last CRLF */
+	/* The bytes are encoded replies, without their last CRLF. */
+	RESP_ENCODED,
 };
 
 struct resp_reply {
-	uint8_t kind;    /* enum resp_kind */
-	uint8_t refusal; /* of an error: enum front_refusal_kind; FRONT_REFUSAL_KINDS for one that is normal, and is not logged */
-	bool is_owned; /* 'bytes' is a block of front_block.h; otherwise they are a constant, or borrowed by a string */
+	/* This is an enum resp_kind. */
+	uint8_t kind;
+	/* An error is logged under this enum front_refusal_kind. With FRONT_REFUSAL_KINDS it is not
+	 * logged.
+	 */
+	uint8_t refusal;
+	/* The reply must free 'bytes'. Otherwise they are constant or borrowed. */
+	bool is_owned;
 	uint32_t size;
 	union {
 		int64_t number;
@@ -33,7 +46,7 @@ struct resp_reply {
 	};
 };
 
-/* Bytes before those of a reply, at most. */
+/* The type and the length before a reply's bytes take at most so much. */
 #define RESP_HEAD_SIZE_MAX 24u
 
 #define RESP_SYNTAX "ERR syntax error"
@@ -70,7 +83,7 @@ static inline struct resp_reply resp_string_or_null(struct resp_word word)
 	return word.at ? resp_string(word.at, word.size) : resp_null();
 }
 
-/* The texts of the next three are constants. */
+/* The next three functions do not copy 'text', so it must be a constant. */
 static inline struct resp_reply resp_status(const char *text)
 {
 	return (struct resp_reply){ .kind = RESP_STATUS,
@@ -92,7 +105,9 @@ static inline struct resp_reply resp_error(const char *text)
 	return resp_refusal(FRONT_REFUSAL_COMMAND, text);
 }
 
-/* Whether it is an error for a command that Redis would have carried out, and that would fail again. */
+/* Whether it is an error for a command that Redis would have carried out, and that would fail
+ * again.
+ */
 static inline bool resp_reply_is_limit(const struct resp_reply *reply)
 {
 	return reply->kind == RESP_ERROR && (reply->refusal == FRONT_REFUSAL_TOO_LARGE ||
@@ -103,18 +118,23 @@ static inline bool resp_reply_is_limit(const struct resp_reply *reply)
 __attribute__((format(printf, 3, 4))) struct resp_reply
 resp_line(struct front_host *host, enum resp_kind kind, const char *format, ...);
 
-/* Returns a constant reply of EXEC in the form for a client that waits for each reply of its transaction. php-redis 5 is one. It takes
- * any reply for an array and waits for the elements, unless the reply begins with a negative count. So an error gets "-1 " before it.
+/* Returns a constant reply of EXEC in the form for a client that waits for each reply of its
+ * transaction. php-redis 5 is one. It takes any reply for an array and waits for the elements,
+ * unless the reply begins with a negative count. So an error gets "-1 " before it.
  */
 struct resp_reply resp_exec_error(struct front_host *host, struct resp_reply reply);
 
 /* The error for a command or a reply that finds no memory in the front. */
 struct resp_reply resp_no_memory(void);
 
-/* The error for an operation with this enum proxy_outcome and, if it was answered, this enum wire_status. */
+/* The error for an operation with this enum proxy_outcome and, if it was answered, this enum
+ * wire_status.
+ */
 struct resp_reply resp_failure(uint8_t outcome, uint8_t status);
 
-/* Copies the bytes that a string has borrowed. False: there is no memory, and the reply has become that error. */
+/* Copies the bytes that a string has borrowed. Returns false if there is no memory, and the reply
+ * has become that error.
+ */
 bool resp_reply_keep(struct front_host *host, struct resp_reply *reply);
 
 /* Frees what '*reply' owns, and replaces it. */
@@ -139,10 +159,14 @@ void resp_reply_encode(struct front_host *host, struct resp_buffer *buffer, stru
 /* Takes the replies that were encoded into the buffer, which is empty afterwards. */
 struct resp_reply resp_reply_of_buffer(struct front_host *host, struct resp_buffer *buffer);
 
-/* Adds the reply to an output that has front_output_size_min() left. '*told' is 0 at first. False: a large reply goes on in the next call. */
+/* Adds the reply to an output that has 'output_size_min' left. '*sent' is 0 at first. Returns false
+ * if a large reply needs another call.
+ */
 bool resp_reply_write(const struct resp_reply *reply, bool is_resp3, uint32_t *sent,
 		      struct front_output *output);
-/* Does the same for a large reply whose bytes are in 'pieces'. The first and the last piece are left free for this function. */
+/* Does the same for a large reply whose bytes are in 'pieces'. The first and the last piece are
+ * left free for this function.
+ */
 bool resp_reply_write_pieces(const struct resp_reply *reply, struct iovec *pieces, uint32_t count,
 			     uint32_t *sent, struct front_output *output);
 

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Holds what the states of an update share. A round is one attempt to read, change and write the
+ * key. When a round ends, its memory is freed, and replies to unwritten changes are dropped.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_round.h"
 
 /* ---- reply slots ---- */
@@ -50,10 +54,10 @@ void resp_round_drop_needless(struct resp_update *update)
 			update->last = previous;
 		finish(slot);
 	}
-	update->has_leavers = false;
+	update->has_closed_sessions = false;
 }
 
-/* Whether a session can tell nothing before this update goes on. Only such an update queues for memory. */
+/* Whether some session's next reply depends on this update. Only then may it queue for memory. */
 static bool is_awaited(const struct resp_update *update)
 {
 	const struct resp_slot *slot = update->first;
@@ -94,7 +98,9 @@ struct front_waker resp_round_waker(struct resp_update *update)
 	return (struct front_waker){ &update->waiter, wake, update };
 }
 
-/* The replies to changes that were not written are void, and the next round needs their room to read the key. */
+/* Frees the replies to changes that were not written. The next round needs their memory to read the
+ * key.
+ */
 static void drop_replies(struct resp_update *update)
 {
 	struct resp_slot *slot = update->first;

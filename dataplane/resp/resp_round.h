@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Holds what the states of an update share. A round is one attempt to read, change and write the
+ * key. resp_update.h shows the states. Only its files use this header.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_ROUND_H
 #define DATAPLANE_RESP_RESP_ROUND_H
 
@@ -20,38 +24,51 @@ enum update_state {
 struct resp_update {
 	struct front_caller caller;
 	struct front_host *host;
-	struct resp_update *next; /* in its bucket */
+	/* This links the updates of one bucket. */
+	struct resp_update *next;
 	struct resp_update *next_ready;
 	bool is_ready;
-	bool has_lost; /* its last round met a conflict */
-	bool has_leavers;
-	/* Its rounds read and write whole values, because an outline has not been enough. */
+	/* The last round met a conflict, so the next one reserves the key. */
+	bool has_lost;
+	bool has_closed_sessions;
+	/* Rounds read and write the whole value, because working with a part of it has failed. */
 	bool moves_all;
-	/* Its only reply slot is of a RENAME, which also begins and ends the reservation. */
+	/* The update serves one task of a RENAME, which manages the reservation itself. */
 	bool is_renaming;
 	enum update_state state;
-	uint32_t
-		single_count; /* so many first reply slots get a round each, because their common write was refused */
+	/* The first so many slots get a round each, because their common write was refused. */
+	uint32_t single_count;
 	struct resp_slot *first;
 	struct resp_slot *last;
-	uint64_t paused_until_ms; /* for lack of memory */
-	uint32_t wanted_size;     /* of a value that found no memory, or 0 */
+	/* After a lack of memory, no round begins before this time. */
+	uint64_t paused_until_ms;
+	/* The next round first waits for so many bytes of memory, unless this is 0. */
+	uint32_t wanted_size;
 	struct front_waiter *waiter;
 	struct proxy_reservation reservation;
 	struct round {
-		uint32_t count; /* of the first reply slots, which take part */
-		bool is_blind;  /* the key is written without having been read */
-		bool is_guessed; /* the working copy is from a hint, and only the write can confirm it */
+		/* The first so many slots take part in the round. */
+		uint32_t count;
+		/* The key is written without having been read. */
+		bool is_blind;
+		/* The working copy is from a hint, and only the write can confirm it. */
+		bool is_guessed;
 		bool needs_ttl;
-		struct resp_reply
-			refusal; /* of the round's write; a cache removes the key before it tells that */
-		uint8_t *value; /* that was read, with room for a trailer behind it */
-		/* The first slot has stopped for these bytes of the value, which the working copy lacks. */
+		/* The round's write was refused with this error. A cache removes the key before it
+		 * sends it.
+		 */
+		struct resp_reply refusal;
+		/* This block has the value that was read, and space for a trailer. */
+		uint8_t *value;
+		/* The first slot has stopped for these bytes of the value, which the working copy
+		 * lacks.
+		 */
 		struct wire_transfer_range wanted;
-		struct resp_task
-			*task; /* with which the first slot goes on when it has time again */
+		/* The first slot continues with this task when it gets time again. */
+		struct resp_task *task;
 		struct front_value *large;
-		struct proxy_request request; /* reads the value, and later writes it */
+		/* This request reads the value, and later writes it. */
+		struct proxy_request request;
 		struct proxy_request ttl;
 		struct resp_working_copy working;
 	} round;
@@ -102,65 +119,79 @@ static inline bool is_late(const struct resp_update *update)
 
 /* ---- what the states share ---- */
 
+/* Removes the first slot from the update, and lets its session send the reply. */
 void resp_round_finish_first(struct resp_update *update);
 
-/* Reads of a client that has left are dropped. So are its scripts, unless a later write of their line will take effect. */
+/* Whether the slot can be dropped because its client has left. That holds for reads, and for
+ * scripts unless a later write of their key queue will take effect.
+ */
 bool resp_round_is_needless(const struct resp_slot *slot);
 
-/* Finishing a reply slot may add another one to the update. */
+/* Drops the slots that nobody needs any more. Finishing one may add another to the update. */
 void resp_round_drop_needless(struct resp_update *update);
 
+/* Makes the update run before the thread sleeps. */
 void resp_round_make_ready(struct resp_update *update);
 
 struct front_waker resp_round_waker(struct resp_update *update);
 
-/* No request is open. The reply slots that are not finished take part in the next round. */
+/* Frees what the round holds. No request may be open. Unfinished slots take part in the next round.
+ */
 bool resp_round_end(struct resp_update *update);
 
-/* Ends the reply slots of the round with the result of its last operation. If a write was certainly not applied, a reply slot that only reads does
- * not fail with it, but begins the next round.
+/* Ends the reply slots of the round with the result of its last operation. If a write was certainly
+ * not applied, a reply slot that only reads does not fail with it, but begins the next round.
  */
 bool resp_round_finish(struct resp_update *update, uint8_t outcome, uint8_t status);
 
-/* Removes the key, and then ends the round's reply slots with 'refusal'. A round that has read the
- * key removes only that version, because its scripts might have spared another one.
+/* Deletes the key, and then fails the round's slots with 'refusal'. If the round has read the key,
+ * it deletes only that version, because its scripts might not have written another one.
  */
 bool resp_round_evict(struct resp_update *update, struct resp_reply refusal);
 
+/* Ends a round whose key another client has changed. */
 bool resp_round_meet_conflict(struct resp_update *update);
 
-/* Waits for something that others use, so that no answer will wake the update. It runs in each turn, but lets the core sleep. */
+/* Waits for something that others use, so that no answer will wake the update. It runs in each
+ * turn, but lets the core sleep.
+ */
 bool resp_round_starve(struct resp_update *update);
 
-/* Tries again a little later, unless the replies of the reply slot's own batch leave no room for 'size' more bytes. */
+/* Ends a round that has found no memory, to try again soon. If the batch's own replies leave no
+ * space for 'size' bytes, waiting cannot help, and the slot fails.
+ */
 bool resp_round_lack_memory(struct resp_update *update, size_t size);
 
-/* Does nothing if the request was asked already. */
+/* Makes the request, unless that was done already. Returns false if no datagram is free. */
 bool resp_round_ask(struct resp_update *update, struct proxy_request *request,
 		    struct wire_request_op op);
 
 /* Queues for the memory of the value that has found none. Returns whether the round has it. */
 bool resp_round_await_memory(struct resp_update *update);
 
-/* Makes a copy of a short value the working copy's. False: there is no memory. */
+/* Copies a short value into the working copy. Returns false without memory. */
 bool resp_round_copy_value(struct resp_update *update, const uint8_t *bytes, uint32_t size);
 
+/* Prepares the round for a transfer in parts. Returns false without memory. */
 bool resp_round_make_large(struct resp_update *update);
 
 /* ---- the states. Each function returns whether the next state may follow at once. ---- */
 
-/* Only reply slots that are here before the read may take part. A later one could miss a write that was acknowledged before it came. */
+/* Begins a round with the slots that wait now. A later slot must not share its read, or it could
+ * miss a write that was acknowledged before it came.
+ */
 bool resp_update_begin(struct resp_update *update);
 
 bool resp_update_read_key(struct resp_update *update);
 
-/* Reads bytes of the value that the working copy outlines. */
+/* Begins to read 'range' of a large value, whose size and version the working copy has. */
 bool resp_update_begin_parts(struct resp_update *update, struct wire_transfer_range range);
 
 bool resp_update_read_parts(struct resp_update *update);
 
-/* Reply slots before the first change are finished at once. After a change, a reply slot that only reads is left for the next round, so that it does
- * not fail with another client's write. Behind a reply slot of its proxy it takes part, or a pipeline would need a round for each read.
+/* Runs the round's slots on the working copy. Those before the first change finish at once. After a
+ * change, another client's read is left for the next round, so that it cannot fail with the write.
+ * The writer's own reads take part, or a pipeline would need a round for each.
  */
 bool resp_update_run(struct resp_update *update);
 

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Scripts get no pcall, so they cannot catch the error that ends them. They get no patterns, because no hook interrupts one. */
+/* Runs Lua scripts within limits of time, instructions and memory. Scripts get no pcall, so they
+ * cannot catch the error that ends them. They get no patterns, because no hook interrupts one.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_sandbox.h"
 
 #include <lauxlib.h>
@@ -15,7 +19,9 @@
 #define SOURCE_PIECE_SIZE 256u
 #define UNPACK_MAX 1000
 #define LIST_LENGTH_MAX 10000
-/* Reading the CPU clock is a system call, so only a run that is heavy or has lasted this long begins to look at it. */
+/* Reading the CPU clock is a system call, so only a run that is heavy or has lasted this long
+ * begins to look at it.
+ */
 #define UNTIMED_NS 100000u
 #define ENVIRONMENT "environment"
 
@@ -34,7 +40,9 @@ void *resp_sandbox_context(lua_State *lua)
 
 /* ---- limits ---- */
 
-/* The limit is on CPU time, so that a script does not fail because its thread had to wait for a CPU. */
+/* The limit is on CPU time, so that a script does not fail because its thread had to wait for a
+ * CPU.
+ */
 static bool is_late(struct resp_sandbox *sandbox, uint64_t ns_max)
 {
 	uint64_t passed_ns = core_clock_read_ns(CLOCK_MONOTONIC) - sandbox->began_ns;
@@ -99,7 +107,9 @@ static void *allocate(void *context, void *block, size_t old_size, size_t size)
 
 	if (size > sandbox->size_max - others)
 		return NULL;
-	/* Lua allows lua_sethook() at any moment, even in a signal handler. It comes first because the block may be the stack. */
+	/* Lua allows lua_sethook() at any moment, even in a signal handler. It comes first because
+	 * the block may be the stack.
+	 */
 	if (size >= HEAVY_SIZE && !sandbox->is_heavy && sandbox->lua) {
 		sandbox->is_heavy = true;
 		set_hook(sandbox);
@@ -161,7 +171,9 @@ static int unpack(lua_State *lua)
 	return count;
 }
 
-/* Lua 5.4's math.min and math.max compare strings as texts. Scripts that were written for Redis give them ARGV, and mean numbers. */
+/* Lua 5.4's math.min and math.max compare strings as texts. Scripts that were written for Redis
+ * give them ARGV, and mean numbers.
+ */
 static int call_with_numbers(lua_State *lua)
 {
 	int count = lua_gettop(lua);
@@ -186,7 +198,9 @@ static void give_numbers_to(lua_State *lua, const char *name)
 	lua_setfield(lua, -2, name);
 }
 
-/* All scripts share one generator, so none may seed it. Lua's own seed is the same for states that follow each other within a second. */
+/* All scripts share one generator, so none may seed it. Lua's own seed is the same for states that
+ * follow each other within a second.
+ */
 static void push_math(lua_State *lua)
 {
 	luaL_requiref(lua, LUA_MATHLIBNAME, luaopen_math, 0);
@@ -198,7 +212,9 @@ static void push_math(lua_State *lua)
 	lua_setfield(lua, -2, "randomseed");
 }
 
-/* A table with a few far-apart keys can have a huge length, and table.insert() would move that many elements without a pause. */
+/* A table with a few far-apart keys can have a huge length, and table.insert() would move that many
+ * elements without a pause.
+ */
 static int call_with_list(lua_State *lua)
 {
 	luaL_checktype(lua, 1, LUA_TTABLE);
@@ -212,7 +228,8 @@ static int call_with_list(lua_State *lua)
 	return lua_gettop(lua);
 }
 
-/* Replaces the library on top of the stack by one with only these functions. 'wrapper' may be NULL. */
+/* Replaces the library on top of the stack by one with only these functions. 'wrapper' may be NULL.
+ */
 static void keep_only(lua_State *lua, const char *const *names, lua_CFunction wrapper)
 {
 	lua_newtable(lua);
@@ -236,7 +253,9 @@ static void offer_strings_and_tables(lua_State *lua)
 	lua_pushvalue(lua, -1);
 	make_read_only(lua);
 	lua_setglobal(lua, "string");
-	/* The metatable of strings leads to the whole library so far. Any other name must give nil, because scripts ask replies for 'err'. */
+	/* Methods of strings would still reach the whole library, so they are restricted too. An
+	 * unknown name must give nil, because scripts test replies for 'err'.
+	 */
 	lua_pushliteral(lua, "");
 	lua_getmetatable(lua, -1);
 	lua_pushvalue(lua, -3);

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A visit reads one partition page by page. A partition's slots change with its owner, so the visit begins again at a new epoch. */
+/* Implements SCAN, KEYS, DBSIZE, FLUSHDB and FLUSHALL, which visit the partitions of the whole
+ * cluster. A visit reads one partition page by page. Positions are valid only at one owner, so a
+ * visit begins again when the partition has moved.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_scan.h"
 
 #include <inttypes.h>
@@ -14,28 +19,35 @@
 #define SCAN_COUNT_MAX 10000
 /* A SCAN that finds few keys ends after so many pages. */
 #define SCAN_PAGES_MAX 256u
-/* Each page counts as so much time, which stands for its owner's work, and limits the datagrams that scans take in a turn. */
+/* Each page is charged as so much time. That stands for its owner's work, and limits the requests
+ * of scans in one turn.
+ */
 #define PAGE_NS 10000u
 
-/* SCAN's cursor has 53 bits, which JavaScript's numbers hold:   epoch 13 | slot 28 | partition 12 */
-#define SLOT_SHIFT 12
+/* SCAN's cursor has 53 bits, which JavaScript's numbers hold: epoch 13 | position 28 | partition 12
+ */
+#define POSITION_SHIFT 12
 #define EPOCH_SHIFT 40
 #define EPOCH_MASK 0x1fffu
-#define SLOT_MASK 0xfffffffu
-static_assert(PARTITION_COUNT_MAX == 1u << SLOT_SHIFT, "the cursor has room for each partition");
+#define POSITION_MASK 0xfffffffu
+static_assert(PARTITION_COUNT_MAX == 1u << POSITION_SHIFT,
+	      "the cursor has room for each partition");
 
 struct visit {
 	bool is_open;
 	bool has_last_page;
 	uint32_t partition;
-	uint32_t slot;
-	uint32_t epoch; /* its low bits */
+	uint32_t position;
+	/* These are the low bits of the partition's epoch, which changes when it moves. */
+	uint32_t epoch;
 	uint32_t restarts;
 	uint64_t found_count;
-	struct resp_buffer found; /* keys, as replies */
+	/* The matching keys gather here, encoded as replies. */
+	struct resp_buffer found;
 	struct proxy_request request;
 	/* The keys of a page are matched before the next page is asked for. */
-	uint32_t done_size; /* bytes of 'keys' */
+	/* So many bytes of 'keys' have been matched. */
+	uint32_t done_size;
 	uint32_t keys_size;
 	uint8_t keys[WIRE_KEYS_PAGE_SIZE_MAX];
 };
@@ -43,14 +55,18 @@ struct visit {
 struct resp_scan {
 	struct front_caller caller;
 	struct front_session *front;
-	uint8_t verb; /* enum resp_verb */
+	/* This is an enum resp_verb. */
+	uint8_t verb;
 	uint8_t database;
 	bool may_have_written;
-	uint64_t starved_ms; /* since then it has found no datagram; 0 = it has one */
+	/* The scan has found no free datagram since this time. Otherwise it is 0. */
+	uint64_t starved_ms;
 	uint32_t next_partition;
 	uint32_t page_count;
-	int64_t keys_left;    /* that SCAN still looks at */
-	uint64_t found_count; /* by the visits that are over */
+	/* SCAN examines about so many more keys before it replies. */
+	int64_t keys_left;
+	/* The finished visits have found so many keys. */
+	uint64_t found_count;
 	struct resp_buffer found;
 	struct resp_reply error;
 	struct wire_keys selection;
@@ -72,7 +88,7 @@ static uint8_t take_answer(void *context, struct proxy_request *request)
 	return 0;
 }
 
-/* False: no key has that type. */
+/* Returns false if no key has that type. */
 static bool select_type(struct resp_scan *scan, struct resp_word type)
 {
 	const bool is_string = resp_word_is(type, "string");
@@ -107,7 +123,7 @@ static struct resp_reply read_scan(struct resp_scan *scan, const struct resp_com
 	if (!decimal_read_unsigned(words[1].at, words[1].size, &cursor))
 		return resp_error("ERR invalid cursor");
 	visit->partition = cursor ? cursor % PARTITION_COUNT_MAX : find_partition(scan, 0);
-	visit->slot = cursor >> SLOT_SHIFT & SLOT_MASK;
+	visit->position = cursor >> POSITION_SHIFT & POSITION_MASK;
 	visit->epoch = cursor >> EPOCH_SHIFT & EPOCH_MASK;
 	scan->keys_left = SCAN_COUNT_DEFAULT;
 	for (uint32_t i = 2; i < command->count; i += 2) {
@@ -252,7 +268,9 @@ static void match_key(const struct resp_scan *scan, struct visit *visit)
 	visit->found_count++;
 }
 
-/* False: the scan waits for time. Only a long pattern makes it worth while to ask again after each key. */
+/* Returns false if the scan waits for time. Only a long pattern makes it worth while to ask again
+ * after each key.
+ */
 static bool match_keys(const struct resp_scan *scan, struct visit *visit)
 {
 	while (visit->done_size < visit->keys_size) {
@@ -278,15 +296,15 @@ static void take_page(struct resp_scan *scan, struct visit *visit)
 		return;
 	}
 	scan->page_count++;
-	if (visit->slot != 0 && visit->epoch != (page.epoch & EPOCH_MASK)) {
-		visit->slot = 0;
+	if (visit->position != 0 && visit->epoch != (page.epoch & EPOCH_MASK)) {
+		visit->position = 0;
 		visit->found_count = 0;
 		resp_buffer_clear(scan->front->host, &visit->found);
 		if (++visit->restarts > RESTARTS_MAX)
 			scan->error = resp_failure(PROXY_NOT_APPLIED, 0);
 		return;
 	}
-	visit->slot = page.next_slot;
+	visit->position = page.next_slot;
 	visit->epoch = page.epoch & EPOCH_MASK;
 	visit->has_last_page = page.next_slot == 0;
 	scan->keys_left -= page.count;
@@ -320,7 +338,7 @@ static void take_answers(struct resp_scan *scan, struct visit *visit)
 	}
 }
 
-/* Turns to the next partition at the end of the visit's own. */
+/* Moves the visit to the next partition when it has finished its own. */
 static void move_on(struct resp_scan *scan, struct visit *visit)
 {
 	const struct front_host *host = scan->front->host;
@@ -348,7 +366,7 @@ static void ask_page(struct resp_scan *scan, struct visit *visit)
 				      .value_size = scan->verb == RESP_FLUSHDB };
 
 	if (!asks_for_flush(scan)) {
-		scan->selection.slot = visit->slot;
+		scan->selection.slot = visit->position;
 		scan->selection.count_max =
 			scan->verb == RESP_DBSIZE
 				? 0
@@ -369,7 +387,7 @@ static struct resp_reply conclude(struct resp_scan *scan)
 	struct front_host *host = scan->front->host;
 	struct visit *visit = scan->visits;
 	uint64_t cursor = (uint64_t)visit->epoch << EPOCH_SHIFT |
-			  (uint64_t)visit->slot << SLOT_SHIFT | visit->partition;
+			  (uint64_t)visit->position << POSITION_SHIFT | visit->partition;
 	struct resp_buffer reply = { 0 };
 
 	collect(scan, visit);
@@ -379,7 +397,9 @@ static struct resp_reply conclude(struct resp_scan *scan)
 		return scan->verb == RESP_DBSIZE ? resp_integer((int64_t)scan->found_count)
 						 : resp_status("OK");
 	if (scan->verb == RESP_SCAN) {
-		/* The cursor 0 ends a scan. At the first slot the epoch does not count, so another one names the very beginning. */
+		/* The cursor 0 would end the scan. So the very beginning is encoded with the epoch
+		 * 1, which is ignored there.
+		 */
 		cursor = !visit->is_open ? 0 : cursor ? cursor : UINT64_C(1) << EPOCH_SHIFT;
 		resp_reply_encode(host, &reply, resp_number(RESP_ARRAY, 2), false);
 		resp_reply_encode(host, &reply, resp_line(host, RESP_STRING, "%" PRIu64, cursor),

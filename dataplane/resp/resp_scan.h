@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* SCAN, KEYS, DBSIZE, FLUSHDB and FLUSHALL, which visit the partitions of the whole cluster. */
+/* Implements SCAN, KEYS, DBSIZE, FLUSHDB and FLUSHALL, which visit the partitions of the whole
+ * cluster. They share the thread's time with other clients.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_SCAN_H
 #define DATAPLANE_RESP_RESP_SCAN_H
 
@@ -15,10 +19,12 @@ uint64_t resp_scan_held_size(const struct resp_scan *scan);
 struct resp_reply resp_scan_create(struct resp_session *session,
 				   const struct resp_command *command);
 
-/* Takes the answers that have come, and asks for more. Returns the reply, or RESP_NOTHING while the scan goes on. */
+/* Takes the answers that have come, and asks for more. Returns the reply, or RESP_NOTHING while the
+ * scan goes on.
+ */
 struct resp_reply resp_scan_run(struct resp_scan *scan);
 
-/* No operation is on its way, or none will be answered. Accepts NULL. */
+/* Frees a scan for which no answer will come any more. Accepts NULL. */
 void resp_scan_destroy(struct resp_scan *scan);
 
 /* Whether the scan could send nothing, because all datagrams are in use. */

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Between Lua's values and commands and replies. A Lua error jumps out of these functions, so 'struct run' owns all that they allocate. */
+/* Implements EVAL, EVALSHA and SCRIPT. It converts between Lua's values, commands and replies. A
+ * Lua error jumps out of these functions, so struct run owns all that they allocate.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_script.h"
 
 #include <lauxlib.h>
@@ -9,7 +13,9 @@
 #include "dataplane/wire/wire_hash.h"
 
 #define CALL_WORDS_MAX 1024
-/* On a busy host a long run holds up others for more than its CPU time. The rest after it counts up to this multiple. */
+/* On a busy machine a script blocks its thread for longer than its CPU time. At most this multiple
+ * counts for the pause that follows.
+ */
 #define SLOWDOWN_MAX 4u
 #define DEPTH_MAX 8u
 #define ELEMENTS_MAX 10000u
@@ -22,14 +28,18 @@ struct run {
 	struct front_session *front;
 	struct front_host *host;
 	struct resp_digest digest;
-	struct resp_word source; /* 'at' NULL: the node is to have it */
-	bool is_trial;           /* the compiled script is not kept */
+	/* If 'at' is NULL, the source is looked up by its digest. */
+	struct resp_word source;
+	/* The script is compiled only to check it, and is not kept. */
+	bool is_trial;
 	const struct resp_task *task;
 	bool is_resp3;
 	struct resp_working_copy *working;
 	const uint8_t *anchored;
-	bool is_declined;       /* its last command is one that Redis would have carried out */
-	struct resp_reply last; /* of the last command */
+	/* The script's last command exists in Redis, but not in Godwit. */
+	bool is_declined;
+	/* This is the reply of the script's last command. */
+	struct resp_reply last;
 	bool fails_with_last;
 	uint32_t element_count;
 	struct resp_buffer result;
@@ -56,7 +66,9 @@ static int wrap(lua_State *lua, const char *field)
 	return 1;
 }
 
-/* Pushes the reply of a command for hashes, which is an array of strings and nulls in version 2 of the protocol. */
+/* Pushes the reply of a command for hashes, which is an array of strings and nulls in version 2 of
+ * the protocol.
+ */
 static void push_array(lua_State *lua, const struct resp_reply *reply)
 {
 	const uint8_t *end = reply->bytes + reply->size + 2;
@@ -211,7 +223,7 @@ static int redis_call(lua_State *lua)
 	return run->fails_with_last ? lua_error(lua) : 1;
 }
 
-/* An error begins with a code, so a single word gets the usual one. */
+/* An error must begin with a code, so a message of a single word gets "ERR " before it. */
 static int redis_error_reply(lua_State *lua)
 {
 	const char *text = luaL_checkstring(lua, 1);
@@ -233,7 +245,7 @@ static int redis_replicate_commands(lua_State *lua)
 	return 1;
 }
 
-/* The node's log never shows what clients send. */
+/* redis.log() does nothing, because the node's log never shows what clients send. */
 static int redis_log(lua_State *lua)
 {
 	(void)lua;
@@ -259,7 +271,8 @@ void resp_script_init(struct front_host *host)
 
 /* ---- results ---- */
 
-/* Returns that field of the table on top of the stack, if it is a string. The table keeps it alive. */
+/* Returns that field of the table on top of the stack, if it is a string. The table keeps it alive.
+ */
 static const char *text_field(lua_State *lua, const char *field)
 {
 	const char *text;
@@ -306,7 +319,9 @@ static struct resp_reply reply_of(lua_State *lua, const struct run *run)
 	}
 }
 
-/* Pops a value into the result. A table may hold itself, or one large string many times, so each dimension has a limit. */
+/* Pops a value into the result. A table may hold itself, or one large string many times, so each
+ * dimension has a limit.
+ */
 static void encode(lua_State *lua, struct run *run, uint32_t depth)
 {
 	struct resp_sandbox *sandbox = &resp_host_of(run->host)->sandbox;
@@ -474,7 +489,9 @@ struct resp_reply resp_script_run(struct front_session *front, const struct resp
 	return error;
 }
 
-/* Compiles a source, and makes it known to the whole node unless this is a trial. Returns RESP_NOTHING, or the error. */
+/* Compiles a source, and makes it known to the whole node unless this is a trial. Returns
+ * RESP_NOTHING, or the error.
+ */
 static struct resp_reply load(struct front_session *front, struct resp_word source,
 			      struct resp_digest *digest, bool is_trial)
 {
@@ -587,7 +604,9 @@ void resp_script_prepare(struct resp_session *session, const struct resp_command
 	if (task->reply.kind == RESP_NOTHING && !(command->rule->options & RESP_BY_DIGEST))
 		task->reply = load(&session->front, command->words[1], &digest, false);
 	if (task->reply.kind != RESP_NOTHING) {
-		/* In a transaction it would count for EXEC, and the advice would name another option. */
+		/* The error is counted here. Later it would count for EXEC, and the log would give
+		 * the wrong advice.
+		 */
 		resp_count_error(&session->front, &task->reply, command->rule);
 		task->reply.refusal = FRONT_REFUSAL_KINDS;
 		return;

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Redis' protocol, versions 2 and 3, as a dialect of the front. Its node has a struct resp_node in 'states'. */
+/* Implements Redis' protocol as a dialect of the front. It speaks versions 2 and 3. The node's
+ * 'states' must hold a struct resp_node for it.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_SESSION_H
 #define DATAPLANE_RESP_RESP_SESSION_H
 

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The key is 0xff 0xff and the digest. The value is the Unix time of the load in milliseconds, as u64, and the source. */
+/* Shares the scripts of SCRIPT LOAD among the nodes of a cluster, as items outside all databases.
+ * The key is 0xff 0xff and the digest. The value is the Unix time of the load in milliseconds, as
+ * u64, and the source.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_share.h"
 
 #include "dataplane/resp/resp_script.h"
@@ -81,7 +86,9 @@ bool resp_share_publish(struct resp_session *session, const struct resp_command 
 	return true;
 }
 
-/* Clients of other ports can write the item, so only a source with the digest that was asked for counts. */
+/* Clients of other ports can write the item, so only a source with the digest that was asked for
+ * counts.
+ */
 void resp_share_take(const struct resp_slot *slot)
 {
 	struct resp_node *node = resp_host_of(resp_session_of(slot)->front.host)->node;

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From tasks to operations and updates, and from their answers to the output. */
+/* Carries out a session's tasks through reply slots, and sends their replies in order. A task
+ * becomes one request if it can, and otherwise a fetch or an update.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_slot.h"
 
 #include "dataplane/resp/resp_batch.h"
@@ -135,7 +139,9 @@ static __rte_noinline void remember_added(const struct resp_slot *slot)
 		       request->reply.version);
 }
 
-/* Takes an answer from which no reply follows at once. False: the task needs a fetch or an update. */
+/* Handles an answer that has given the task no reply. Returns false if the task needs a fetch or an
+ * update.
+ */
 static __rte_noinline bool conclude_refused(const struct resp_session *session,
 					    struct resp_task *task, uint8_t status)
 {
@@ -237,7 +243,7 @@ static inline bool send_reply(struct resp_session *session, const struct resp_sl
 	return true;
 }
 
-/* Tells the replies of the reply slot's batch that are joined, and frees them. False: the output has no room for the rest. */
+/* Sends and frees the batch's replies that are ready. Returns false if the output is full. */
 static bool send_tasks(struct resp_session *session, const struct resp_slot *slot,
 		       struct front_output *output)
 {
@@ -265,12 +271,12 @@ static bool is_last_part(const struct resp_slot *slot)
 
 static void note_removal(struct resp_session *session, const struct resp_reply *reply)
 {
-	/* A delete that has failed may have been done. */
+	/* A delete that has failed may have been applied, so it counts as a removal. */
 	session->invalidation->removed_count += reply->kind == RESP_INTEGER ? reply->number : 1;
 	session->invalidation->is_incomplete |= reply->kind != RESP_INTEGER;
 }
 
-/* False: the output has no room for the rest. */
+/* Returns false if the output has no room for the rest. */
 static inline bool send_slot(struct resp_session *session, const struct resp_slot *slot,
 			     struct front_output *output)
 {
@@ -289,7 +295,9 @@ static inline bool send_slot(struct resp_session *session, const struct resp_slo
 			count_hit(&session->front, task);
 			resp_reply_keep(session->front.host, &task->reply);
 			batch->reply_size += task->reply.size;
-			/* The batch's next value may need the reserve that this one came from. */
+			/* The value stops counting against its reserve of memory, which the batch's
+			 * next value may need.
+			 */
 			if (task->reply.is_owned && !is_last_part(slot) && !batch->is_renaming)
 				front_block_assign(session->front.host, task->reply.bytes,
 						   FRONT_SPARE);
@@ -382,7 +390,7 @@ void resp_slots_leave(struct front_session *front)
 		if (next->is_large)
 			resp_fetch_give_up(slot);
 		if (next->use != FRONT_USE_NONE && !next->is_waiting && !next->request.datagram)
-			resp_update_note_leaver(slot);
+			resp_update_note_closed(slot);
 	}
 }
 

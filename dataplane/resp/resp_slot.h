@@ -1,35 +1,47 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The reply slots of a session: they carry out its tasks, and tell the replies in order. The host has a free reply slot for each that is added. */
+/* Carries out a session's tasks through reply slots, and sends their replies in order. Callers
+ * check front_slot_has_room() before they add a slot.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_SLOT_H
 #define DATAPLANE_RESP_RESP_SLOT_H
 
 #include "dataplane/resp/resp_state.h"
 
-/* Adds a reply slot that only tells 'reply', and takes what that owns. */
+/* Adds a slot that only sends 'reply', and takes over its memory. RESP_NOTHING adds none. It
+ * returns true, for callers that report a finished command so.
+ */
 bool resp_slot_say(struct resp_session *session, struct resp_reply reply);
 
-/* Adds a reply slot that carries out the action by one operation, and tells its reply. It borrows nothing. 'permits' is of enum front_permit.
- * FRONT_TO_QUEUE: the action needs an update.
+/* Adds a slot that carries out the action by one request. Key and value are copied. 'permits' has
+ * bits of enum front_permit. FRONT_TO_QUEUE means that the action needs an update.
  */
 enum front_asked resp_slot_ask(struct resp_session *session, struct resp_word key,
 			       const struct resp_action *action, uint32_t permits);
 
-/* Adds the next reply slot of the session's 'batch', which is NULL after the last one. False: it has to wait. */
+/* Adds the next reply slot of the session's 'batch', which is NULL after the last one. Returns
+ * false if it has to wait.
+ */
 bool resp_slot_add_next(struct resp_session *session);
 
-/* Adds the reply slot of the session's 'scan'. It begins after all earlier commands, and holds up all later ones. */
+/* Adds the reply slot of the session's 'scan'. It begins after all earlier commands, and holds up
+ * all later ones.
+ */
 void resp_slot_add_scan(struct resp_session *session);
 
-/* Adds a reply slot that deletes the key for the session's 'invalidation'. False: it has to wait. */
+/* Adds a reply slot that deletes the key for the session's 'invalidation'. Returns false if it has
+ * to wait.
+ */
 bool resp_slot_add_invalidation(struct resp_session *session, struct resp_word key);
 
-/* These are answered(), begin(), tell() and settle() of struct front_dialect. */
+/* These are answered(), begin(), send() and settle() of struct front_dialect. */
 uint8_t resp_slot_answered(void *context, struct proxy_request *request);
 void resp_slot_begin(struct front_slot *front);
 enum front_awaits resp_slots_send(struct front_session *front, struct front_output *output);
 enum front_awaits resp_slots_settle(struct front_session *front, struct front_output *output);
 
-/* The reply slots' share of moved(), held_size() and leave() of struct front_dialect. */
+/* These do the slots' part of moved(), held_size() and leave() of struct front_dialect. */
 void resp_slot_moved(struct front_slot *front);
 uint64_t resp_slots_size(const struct front_session *front);
 void resp_slots_leave(struct front_session *front);
@@ -37,7 +49,9 @@ void resp_slots_leave(struct front_session *front);
 /* Removes all reply slots of a session that ends. */
 void resp_slots_forget(struct front_session *front);
 
-/* Counts an error while its command and its user are still known. The result is not counted again when it is sent. */
+/* Counts an error while its command and its user are still known. The result is not counted again
+ * when it is sent.
+ */
 struct resp_reply resp_counted(struct resp_session *session, const struct resp_rule *rule,
 			       struct resp_reply reply);
 

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The state of a core and of a session that the files of this dialect share. All of it belongs to one core. */
+/* Defines the state that the files of Redis' protocol share, for a thread and for a connection. The
+ * front knows none of it.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_STATE_H
 #define DATAPLANE_RESP_RESP_STATE_H
 
@@ -10,45 +14,52 @@
 #include "dataplane/resp/resp_node.h"
 #include "dataplane/resp/resp_sandbox.h"
 
-/* The way of a command:
+/* resp_session.c parses a command. resp_local.c answers it at once, resp_scan.c visits all
+ * partitions for it, or resp_transaction.c queues it. resp_batch.c splits a transaction or a
+ * command with several keys into tasks.
  *
- *      resp_session    takes it from the input
- *        resp_local    answers it at once
- *        resp_scan     visits all partitions for it
- *        resp_invalidation    removes its keys if a cache declines it
- *        resp_batch    splits it, or a transaction, into tasks, and joins their replies
- *      resp_slot      carries out the tasks for one key, by one operation or else by
- *        resp_fetch    fetching the large value of a GET, or
- *        resp_update     reading the key, running them and their scripts on its working copy, and writing it back
+ * resp_slot.c carries out the tasks for one key by one request. If that cannot do it, resp_fetch.c
+ * fetches a large value, or resp_update.c reads, changes and writes the key.
  */
 
 #define RESP_UPDATE_BUCKETS 1024u
 
 struct resp_host {
 	struct resp_node *node;
-	struct resp_update *updates[RESP_UPDATE_BUCKETS]; /* by the hash of their keys */
+	/* This hash table finds the running update of a key. */
+	struct resp_update *updates[RESP_UPDATE_BUCKETS];
 	struct resp_hints hints;
-	struct resp_fetch *fetches[RESP_UPDATE_BUCKETS]; /* the newest one for each hash, or NULL */
-	struct resp_update *ready;                       /* updates that can go on, oldest first */
+	/* Each bucket has the newest fetch of its keys, which other GETs may share, or NULL. */
+	struct resp_fetch *fetches[RESP_UPDATE_BUCKETS];
+	/* These updates can go on. The oldest is first. */
+	struct resp_update *ready;
 	struct resp_update *ready_last;
 	/* An update in 'ready' was woken, and does not merely poll. */
 	bool has_woken;
-	uint64_t updates_size;  /* RESP_UPDATE_SIZE for each update */
-	uint64_t session_count; /* since the start */
-	uint32_t flushes;       /* of the node's scripts, as the sandbox has seen them */
+	/* Each update counts here with RESP_UPDATE_SIZE bytes. */
+	uint64_t updates_size;
+	/* So many sessions were opened since the start. */
+	uint64_t session_count;
+	/* The sandbox was last used at this count of SCRIPT FLUSH. */
+	uint32_t flushes;
 	struct resp_sandbox sandbox;
 	uint8_t line_array[RESP_LINE_ARRAY_SIZE];
 };
 
-/* What a command does to one key, and its reply. A task without a key has its reply from the beginning. */
+/* A task is an action, its key and its reply. A task without a key needs no request. */
 struct resp_task {
 	struct resp_action action;
-	struct resp_word key; /* as the client names it; 'at' NULL: it has none */
+	/* This is the key as the client names it. 'at' is NULL if there is none. */
+	struct resp_word key;
 	struct resp_reply reply;
-	struct resp_task *next; /* of the transaction, for the same key */
-	bool follows;           /* it is the 'next' of another task */
-	uint8_t fold;        /* enum resp_fold: its reply is made of those of the following ... */
-	uint32_t part_count; /* ... so many tasks */
+	/* This is the transaction's next task on the same key. */
+	struct resp_task *next;
+	/* The task is the 'next' of another one, and needs no slot of its own. */
+	bool follows;
+	/* This enum resp_fold says how the replies of the following tasks make up this one's. */
+	uint8_t fold;
+	/* So many following tasks belong to the same command. */
+	uint32_t part_count;
 };
 
 /* This is how far a RENAME has come; see resp_rename.h. */
@@ -70,33 +81,52 @@ struct resp_rename {
 	uint64_t copy_version;
 };
 
-/* The tasks of a transaction, or of a command that is more than one operation, in the order of their replies. */
+/* The tasks of a transaction, or of a command that is more than one operation, in the order of
+ * their replies.
+ */
 struct resp_batch {
-	struct resp_command *commands;      /* are owned */
-	const struct resp_command *unsplit; /* the next of them that has no tasks yet */
-	bool is_split;                      /* resp_batch_split() has finished */
-	uint8_t watched_size;               /* of the watched key, which follows the tasks */
+	/* The batch owns this list. */
+	struct resp_command *commands;
+	/* This is the first command that has no tasks yet. */
+	const struct resp_command *unsplit;
+	/* resp_batch_split() has finished. */
+	bool is_split;
+	/* The watched key has this size, and is stored behind 'tasks'. */
+	uint8_t watched_size;
 	uint8_t database;
 	bool is_transaction;
 	bool has_several_keys;
-	bool is_stepwise;      /* as in its session */
-	bool is_watching;      /* the tasks run only if their key has 'watched_version' */
-	bool is_joined;        /* resp_batch_join() was called */
-	bool stays_whole;      /* see resp_batch_join_early() */
-	bool is_renaming;      /* a further task may follow; see resp_rename.h */
-	uint32_t sought_count; /* digests of 'unsplit' that resp_share_fetch() has passed */
-	const void *
-		carried; /* an owned block with the item that RENAME or SCRIPT LOAD stores, or NULL */
+	/* The client waits for each reply of its transaction, so errors need resp_exec_error(). */
+	bool is_stepwise;
+	/* The tasks run only if their key has 'watched_version'. */
+	bool is_watching;
+	/* resp_batch_join() was called. */
+	bool is_joined;
+	/* No reply may be sent before all tasks are done. */
+	bool stays_whole;
+	/* The batch is a RENAME that may need a further task. */
+	bool is_renaming;
+	/* resp_share_fetch() has looked for so many scripts of the command 'unsplit'. */
+	uint32_t sought_count;
+	/* This owned block has the item that RENAME or SCRIPT LOAD stores, or is NULL. */
+	const void *carried;
 	uint64_t watched_version;
 	struct resp_rename rename;
-	/* Replaces the reply of a transaction on one key: the key was not as watched, or could not be reached. */
+	/* This replaces the whole reply of a transaction on one key, if the watched key has changed
+	 * or could not be reached.
+	 */
 	struct resp_reply verdict;
-	uint64_t
-		reply_size; /* bytes of the replies so far; RESP_BATCH_FULL after one has found no memory */
-	uint32_t begun;  /* tasks that were given to reply slots */
-	uint32_t joined; /* tasks whose replies may be sent */
+	/* The unsent replies hold so many bytes. It is RESP_BATCH_FULL after one has found no
+	 * memory.
+	 */
+	uint64_t reply_size;
+	/* So many tasks have been given to reply slots. */
+	uint32_t begun;
+	/* The replies of so many tasks may be sent. */
+	uint32_t joined;
 	uint32_t sent;
-	uint32_t sound; /* the last so many tasks of an MGET are known to have succeeded */
+	/* The last so many tasks of an MGET are known to have succeeded. */
+	uint32_t sound;
 	uint32_t count;
 	struct resp_task tasks[];
 };
@@ -104,28 +134,43 @@ struct resp_batch {
 #define RESP_BATCH_FULL (UINT64_MAX / 2)
 
 enum resp_slot_kind {
-	RESP_SLOT_SINGLE, /* tells the reply of 'own' */
-	RESP_SLOT_PART,   /* carries out the tasks of a batch for one key, and tells nothing */
-	RESP_SLOT_BATCH,  /* follows these, owns the batch, and tells its replies */
-	RESP_SLOT_SCAN,   /* runs the session's scan, and then becomes a single one */
-	RESP_SLOT_INVALIDATION, /* adds the reply of 'own' to the session's 'invalidation' */
-	RESP_SLOT_SHARE,        /* gives it to resp_share.h */
+	/* The slot sends the reply of its task 'own'. */
+	RESP_SLOT_SINGLE,
+	/* The slot carries out a batch's tasks on one key. */
+	RESP_SLOT_PART,
+	/* The slot follows the parts of a batch, owns the batch, and sends its remaining replies.
+	 */
+	RESP_SLOT_BATCH,
+	/* The slot runs the session's scan, and then becomes RESP_SLOT_SINGLE. */
+	RESP_SLOT_SCAN,
+	/* The slot deletes a key of a declined command, and sends nothing. */
+	RESP_SLOT_INVALIDATION,
+	/* The slot reads or stores a shared script, and sends nothing. */
+	RESP_SLOT_SHARE,
 };
 
 struct resp_slot {
 	struct front_slot front;
-	uint8_t kind; /* enum resp_slot_kind */
+	/* This is an enum resp_slot_kind. */
+	uint8_t kind;
 	bool is_resp3;
-	bool is_done; /* its tasks have their replies */
-	/* Only a reply slot with 'is_large' has these three. */
-	bool is_fetching; /* it waits for its own fetch, or for that of another reply slot */
-	bool is_local;    /* this node had its value when it last looked */
-	struct resp_fetch *fetch; /* is owned; may be NULL */
+	/* Its tasks have their replies. */
+	bool is_done;
+	/* The slot waits for its own fetch or a shared one. This and the next two are valid only
+	 * with 'is_large'.
+	 */
+	bool is_fetching;
+	/* This node had the value at the last check, so it is not fetched ahead. */
+	bool is_local;
+	/* The slot owns this fetch, which may be NULL. */
+	struct resp_fetch *fetch;
 	struct resp_task *tasks;
-	struct resp_batch *batch; /* or NULL */
+	/* The tasks belong to this batch, which may be NULL. */
+	struct resp_batch *batch;
 	struct resp_task own;
 	struct resp_slot *next_in_update;
-	uint64_t end_ms; /* of its time in an update */
+	/* An update gives the slot up at this time. */
+	uint64_t end_ms;
 };
 
 static_assert(sizeof(struct resp_slot) <= FRONT_SLOT_SIZE, "it fits its place");
@@ -139,26 +184,35 @@ enum resp_transaction_state {
 	RESP_TRANSACTION_CHECKING,
 	/* A command was wrong, as it would be in Redis. Later ones are dropped, and EXEC fails. */
 	RESP_TRANSACTION_FAILED,
-	/* A valid command exceeded Godwit's limits. EXEC fails, and a cache invalidates the keys. */
+	/* A valid command exceeded Godwit's limits. EXEC fails, and a cache invalidates the keys.
+	 */
 	RESP_TRANSACTION_DECLINED,
 };
 
-/* See resp_invalidation.h. */
+/* This is the progress of deleting the keys of declined commands: see resp_invalidation.h. */
 struct resp_invalidation {
-	struct resp_command *commands; /* are read first */
+	/* These commands are read first, then 'text', and then the input. */
+	struct resp_command *commands;
 	struct resp_buffer text;
-	size_t done_size; /* of the first of these */
+	/* So many bytes of the current command have been read. */
+	size_t done_size;
 	struct resp_parser parser;
-	const struct resp_rule *rule; /* NULL: no further word of the command matters */
-	bool may_be_delete;           /* a single command has found no memory */
+	/* This is NULL if no further word of the command matters. */
+	const struct resp_rule *rule;
+	/* A single command has found no memory. If it is a DEL, it can still succeed here. */
+	bool may_be_delete;
 	bool is_delete;
-	bool is_incomplete; /* a key was left out, or its delete has failed */
+	/* A key was left out, or its delete has failed. */
+	bool is_incomplete;
 	int64_t removed_count;
 	/* These are the command's enum resp_option, as far as its words have come. */
 	uint16_t options;
-	bool is_due;                    /* no later word can spare 'key' */
-	uint8_t key_size;               /* 0: there is no key */
-	uint8_t key[WIRE_KEY_SIZE_MAX]; /* as it is stored */
+	/* 'key' can be deleted now, because no later option, such as NX, can spare it. */
+	bool is_due;
+	/* This is 0 if there is no key. */
+	uint8_t key_size;
+	/* The key is in its stored form. */
+	uint8_t key[WIRE_KEY_SIZE_MAX];
 	/* The next word after the key is a time. */
 	bool awaits_time;
 };
@@ -169,53 +223,69 @@ struct resp_session {
 	struct front_session front;
 	bool is_resp3;
 	uint8_t database;
-	bool is_unfinished; /* it has asked for the memory of an unfinished command or transaction */
-	uint32_t sent;      /* bytes of a large reply */
+	/* The session has asked for memory for an unfinished command or transaction. */
+	bool is_unfinished;
+	/* So many bytes of the current large reply have been sent. */
+	uint32_t sent;
 	uint64_t id;
 	/* The parser can go on when the input has so many bytes. */
 	size_t need;
-	uint64_t
-		unfinished_size; /* bytes of 'text' and 'transaction', as the host has counted them */
-	/* A long command gathers in 'text', unless it is skipped because of 'refusal'. */
+	/* The front has counted so many bytes for 'text' and 'transaction'. */
+	uint64_t unfinished_size;
+	/* A long command gathers in 'text', unless it was declined and is skipped. */
 	struct resp_parser parser;
 	struct resp_buffer text;
-	/* This reply is sent next. It is the error of a declined command, or the QUEUED of a command in a transaction. */
+	/* This reply is sent next. It is the error of a declined command, or the QUEUED of a
+	 * command in a transaction.
+	 */
 	struct resp_reply pending_reply;
-	struct resp_invalidation *invalidation; /* delays that reply; may be NULL */
-	struct resp_batch
-		*batch; /* whose reply slots are being added; no later command begins meanwhile */
+	/* Unless this is NULL, keys must be deleted before 'pending_reply' is sent. */
+	struct resp_invalidation *invalidation;
+	/* The slots of this batch are being added. No later command begins meanwhile. */
+	struct resp_batch *batch;
 	struct resp_scan *scan;
 	struct resp_transaction {
 		/* This is an enum resp_transaction_state. */
 		uint8_t state;
 		uint8_t script_count;
 		uint32_t count;
-		/* This is the error of EXEC after a command was declined that Redis would have queued. Otherwise it is NULL. */
+		/* This is the error of EXEC after a command was declined that Redis would have
+		 * queued. Otherwise it is NULL.
+		 */
 		const char *exec_error;
-		const struct resp_word *key; /* the first one that its commands name, or NULL */
-		uint64_t size; /* bytes that its commands take, or will take as a batch */
+		/* This is the first key that the commands name, or NULL. */
+		const struct resp_word *key;
+		/* The commands take so many bytes, including those of their future batch. */
+		uint64_t size;
 		struct resp_command *first;
 		struct resp_command *last;
 	} transaction;
 	struct resp_watch {
-		bool has_failed;                /* a WATCH was refused, so EXEC will be */
-		bool is_unanswered;             /* EXEC is refused unless WATCH is repeated */
-		uint8_t key_size;               /* 0: no key is watched */
-		uint8_t key[WIRE_KEY_SIZE_MAX]; /* as it is stored */
-		uint64_t version;               /* 0: it was absent */
+		/* A WATCH was refused, so EXEC will fail. */
+		bool has_failed;
+		/* WATCH has got no answer, so EXEC fails unless WATCH is repeated. */
+		bool is_unanswered;
+		/* This is 0 if no key is watched. */
+		uint8_t key_size;
+		/* The key is in its stored form. */
+		uint8_t key[WIRE_KEY_SIZE_MAX];
+		/* WATCH has found this version. 0 means that the key was absent. */
+		uint64_t version;
 	} watch;
 	char name[RESP_NAME_SIZE_MAX + 1];
-	/* The last MULTI came without the next command. The plain port notes that only with
-	 * resp.mark_exec_errors.
+	/* The last MULTI came alone, so the client probably waits for each reply. The plain port
+	 * notes that only with resp.mark_exec_errors.
 	 */
 	bool is_stepwise;
 	uint64_t opened_ms;
-	/* These are the latest redirections in a row that have named one slot. */
+	/* These are the latest redirections in a row that have named one hash slot. */
 	struct resp_circle {
 		uint64_t began_ms;
 		uint64_t last_ms;
 		uint32_t hash_slot;
-		/* Each redirection since the last pause has set the bit of its slot, modulo 64. */
+		/* Each redirection since the last pause has set the bit of its hash slot, modulo
+		 * 64.
+		 */
 		uint64_t slot_bits;
 	} circle;
 };
@@ -230,7 +300,7 @@ static inline struct resp_session *resp_session_of(const struct resp_slot *slot)
 	return slot->front.request.caller;
 }
 
-/* Adds the session's last slot. The host has a free one. */
+/* Appends a reply slot to the session. The caller has checked front_slot_has_room(). */
 static inline struct resp_slot *resp_session_add(struct resp_session *session,
 						 enum resp_slot_kind kind)
 {

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Gives all tasks of a reply slot a common result, such as a failure. Only reads may turn a missing
+ * answer into a miss.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_task.h"
 
 bool resp_tasks_only_read(const struct resp_slot *slot)

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Gives all tasks of a reply slot a common result, such as a failure. Their earlier replies are
+ * freed.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_TASK_H
 #define DATAPLANE_RESP_RESP_TASK_H
 
@@ -10,13 +14,17 @@ bool resp_tasks_only_read(const struct resp_slot *slot);
 /* Returns what a reply slot that has not run would have done to its key. */
 enum front_write resp_tasks_intent(const struct resp_slot *slot);
 
-/* 'reply' owns nothing. */
+/* Gives all tasks of the slot the same reply, which must own no memory. */
 void resp_tasks_set_replies(struct resp_slot *slot, struct resp_reply reply);
 
-/* Gives the reply slot's tasks their replies for an operation that was not answered. In a cache without copies, a reply slot that only reads finds its key absent. */
+/* Gives the reply slot's tasks their replies for an operation that was not answered. In a cache
+ * without copies, a reply slot that only reads finds its key absent.
+ */
 void resp_tasks_go_unanswered(struct resp_slot *slot, uint8_t outcome);
 
-/* Gives them the error for a lack of memory. The rest of their batch will not wait for memory again. */
+/* Gives them the error for a lack of memory. The rest of their batch will not wait for memory
+ * again.
+ */
 void resp_tasks_lack_memory(struct resp_slot *slot);
 
 #endif

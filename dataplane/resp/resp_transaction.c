@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Holds the state machine of MULTI, EXEC, DISCARD and WATCH. Only this file changes a transaction's
+ * state. EXEC hands the queued commands to resp_batch.c.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_transaction.h"
 
 #include "dataplane/resp/resp_access.h"
@@ -28,8 +32,8 @@ void resp_transaction_fail(struct resp_session *session)
 	session->transaction.state = RESP_TRANSACTION_FAILED;
 }
 
-/* Whether the last transaction came as php-redis' cluster client sends it. That client stays in
- * update with its replies only if a transaction fails at EXEC, and a DISCARD then succeeds.
+/* Whether the client looks like php-redis' cluster client. That client matches replies to commands
+ * correctly only if a transaction fails at EXEC, and a DISCARD then succeeds.
  */
 static bool must_fail_at_exec(const struct resp_session *session)
 {
@@ -41,7 +45,9 @@ void resp_transaction_decline(struct resp_session *session, const struct resp_ru
 			      struct resp_reply error)
 {
 	const bool is_queued = resp_in_transaction(session);
-	/* The commands that follow a declined one get QUEUED in place of an error, and do not change the reply of EXEC. */
+	/* The commands that follow a declined one get QUEUED in place of an error, and do not
+	 * change the reply of EXEC.
+	 */
 	const char *exec_error =
 		error.kind == RESP_ERROR ? ABORTED : session->transaction.exec_error;
 
@@ -51,7 +57,8 @@ void resp_transaction_decline(struct resp_session *session, const struct resp_ru
 							      : RESP_TRANSACTION_NONE,
 					   .exec_error = is_queued ? exec_error : NULL };
 	session->watch.has_failed |= rule && rule->verb == RESP_WATCH;
-	/* A DEL that has found no memory may still succeed. */
+	/* The error of a DEL is not counted yet, because the invalidation may still carry it out.
+	 */
 	session->pending_reply =
 		rule && rule->verb == RESP_DEL ? error : resp_counted(session, rule, error);
 }
@@ -91,7 +98,9 @@ void resp_transaction_defer_error(struct resp_session *session)
 
 /* ---- queuing ---- */
 
-/* Sets '*key' to NULL if the command has no key, or is wrong or forbidden and so will use none. False: it has to wait. */
+/* Sets '*key' to NULL if the command has no key, or is wrong or forbidden and so will use none.
+ * Returns false if it has to wait.
+ */
 static bool find_first_key(struct front_session *front, const struct resp_command *command,
 			   const struct resp_word **key)
 {
@@ -111,7 +120,9 @@ static bool find_first_key(struct front_session *front, const struct resp_comman
 	return true;
 }
 
-/* Whether the last queued command, whose first key is 'key', names only the watched key or the first key of its transaction. */
+/* Whether the last queued command, whose first key is 'key', names only the watched key or the
+ * first key of its transaction.
+ */
 static bool keeps_to_one_key(struct resp_session *session, const struct resp_word *key)
 {
 	const struct resp_word watched = { session->watch.key, session->watch.key_size };
@@ -200,7 +211,9 @@ bool resp_transaction_check_last(struct resp_session *session)
 	if (error.kind == RESP_NOTHING)
 		return true;
 	resp_transaction_decline(session, resp_rule_of_verb(RESP_EXEC), error);
-	/* EXEC repeats the error, because programs for release 0.3.0 expect CROSSSLOT from EXEC. The error's text is a constant. */
+	/* EXEC repeats the error, because programs for release 0.3.0 expect CROSSSLOT from EXEC.
+	 * The error's text is a constant.
+	 */
 	assert(!error.is_owned);
 	session->transaction.exec_error = (const char *)error.bytes;
 	return true;
@@ -216,7 +229,9 @@ bool resp_transaction_is_empty(const struct resp_session *session)
 
 /* ---- MULTI, EXEC, DISCARD and WATCH ---- */
 
-/* Returns RESP_NOTHING, or the reply of EXEC. The user may have lost rights since the commands were queued. */
+/* Returns RESP_NOTHING, or the reply of EXEC. The user may have lost rights since the commands were
+ * queued.
+ */
 static struct resp_reply check_queued(struct resp_session *session)
 {
 	struct resp_reply error = resp_nothing();

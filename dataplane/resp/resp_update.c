@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Each state has a function, which returns whether the next one may follow at once. */
+/* Runs the commands that need a key's value as an optimistic transaction, which is called an
+ * update. This file finds or creates a key's update, and drives its states. Slots are served in the
+ * order in which they joined.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_update.h"
 
 #include <stdlib.h>
 
 #include "dataplane/resp/resp_round.h"
 
-/* An update on this core's own key needs three passes: to read, to write, and to take the answer. */
+/* An update on this core's own key needs three passes: to read, to write, and to take the answer.
+ */
 #define PASSES_MAX 3u
 
 static_assert(sizeof(struct resp_update) <= RESP_UPDATE_SIZE, "the plan of memory has its size");
@@ -47,7 +53,9 @@ static struct resp_update **bucket_of(const struct front_host *host, uint32_t ha
 	return &resp_host_of(host)->updates[front_hash_bucket(hash, RESP_UPDATE_BUCKETS)];
 }
 
-/* Returns the link to the update that a reply slot can share, or the empty link at the bucket's end. */
+/* Returns the link to the update that a reply slot can share, or the empty link at the bucket's
+ * end.
+ */
 static struct resp_update **find(struct resp_update **link, struct resp_word key, bool is_renaming)
 {
 	while (*link &&
@@ -73,7 +81,9 @@ static uint8_t take_answer(void *context, struct proxy_request *request)
 	return 0;
 }
 
-/* What is lent to waiting transactions does not count against a connection's only command, which has a reserve. */
+/* Memory that small commands have borrowed is not available for updates, except for a connection's
+ * only command.
+ */
 static struct resp_update *allocate_update(const struct front_session *session)
 {
 	struct resp_host *state = resp_host_of(session->host);
@@ -114,13 +124,13 @@ void resp_update_join(struct resp_slot *slot, struct resp_word key)
 	}
 	slot->end_ms = front_now_ms(front->host) + PROXY_DEADLINE_MS;
 	slot->next_in_update = NULL;
-	update->has_leavers |= front->has_left;
+	update->has_closed_sessions |= front->has_left;
 	*(update->first ? &update->last->next_in_update : &update->first) = slot;
 	update->last = slot;
 	front_session_await(front);
 }
 
-void resp_update_note_leaver(const struct resp_slot *slot)
+void resp_update_note_closed(const struct resp_slot *slot)
 {
 	const struct resp_host *state = resp_host_of(resp_session_of(slot)->front.host);
 
@@ -129,7 +139,7 @@ void resp_update_note_leaver(const struct resp_slot *slot)
 	     update; update = update->next) {
 		if (update->hash != slot->front.hash)
 			continue;
-		update->has_leavers = true;
+		update->has_closed_sessions = true;
 		if (update->waiter)
 			resp_round_make_ready(update);
 	}
@@ -170,7 +180,8 @@ void resp_updates_destroy(struct front_host *host)
 		for (struct resp_update *update = resp_host_of(host)->updates[i], *next; update;
 		     update = next) {
 			next = update->next;
-			update->first = NULL; /* the sessions are closed */
+			/* The sessions are closed already, and their slots are gone. */
+			update->first = NULL;
 			proxy_reservation_forget(&update->reservation);
 			resp_round_end(update);
 			free(update);

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The update makes any tasks on one key atomic: it reads the key, runs them on its working copy, and writes that back if the key has not changed. */
+/* Runs the commands that need a key's value as an optimistic transaction, which is called an
+ * update. It reads the key, changes a working copy, and writes that back by CAS. A conflict starts
+ * it again, so the commands are atomic.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_UPDATE_H
 #define DATAPLANE_RESP_RESP_UPDATE_H
 
@@ -7,30 +12,38 @@
 
 /*      BEGIN -> READ -> [READ_PARTS] -> RUN -> WRITE -> STORING or WRITE_PARTS
  *        ^                               |                  |
- *        +-------------------------------+------------------+   after a conflict, and for the reply slots that have come since
+ *        +-------------------------------+------------------+   after a conflict, or for new slots
  *
- * A core has one update for each key. The reply slots that wait when a round begins share its read and its write, so a hot key costs two round
- * trips for many commands. A write whose outcome is unknown is never repeated.
+ * A core has one update for each key. The reply slots that wait when a round begins share its read
+ * and its write, so a hot key costs two round trips for many commands. A write whose outcome is
+ * unknown is never repeated.
  *
- * After a conflict, the read reserves the key at its owner until the write. A round that can guess the item skips the read.
+ * After a conflict, the read reserves the key at its owner until the write. A round that can guess
+ * the item skips the read.
  *
- * Each task of a RENAME gets an update of its own, because the key's common update may be waiting for
- * that RENAME's reservation. Such an update either reads or writes, and reports a conflict to its task.
+ * Each task of a RENAME gets an update of its own, because the key's common update may be waiting
+ * for that RENAME's reservation. Such an update either reads or writes, and reports a conflict to
+ * its task.
  */
 
-/* Bytes of an update at most. There is one for each reply slot at worst. */
+/* An update has at most so many bytes. At worst there is one for each reply slot. */
 #define RESP_UPDATE_SIZE 768u
 #define RESP_UPDATES_SIZE ((uint64_t)FRONT_SLOTS_MAX * RESP_UPDATE_SIZE)
-/* So many updates are rare, so small commands may borrow this much of their memory. */
+/* Few updates usually run, so small commands may borrow this much of the memory planned for them.
+ */
 #define RESP_UPDATES_BORROWED_SIZE (RESP_UPDATES_SIZE / 2)
 
-/* Lets the update of the stored key carry out the reply slot's tasks. The reply slot counts as open in its session until it is done. */
+/* Lets the update of the stored key carry out the reply slot's tasks. The reply slot counts as open
+ * in its session until it is done.
+ */
 void resp_update_join(struct resp_slot *slot, struct resp_word key);
 
-/* The reply slot's client has left. If the reply slot waits in an update, that update drops it before its next round. */
-void resp_update_note_leaver(const struct resp_slot *slot);
+/* The reply slot's client has left. If the reply slot waits in an update, that update drops it
+ * before its next round.
+ */
+void resp_update_note_closed(const struct resp_slot *slot);
 
-/* Lets the updates go on that can. */
+/* Runs all updates that are ready. This is turn() of struct front_dialect. */
 enum front_awaits resp_updates_run(struct front_host *host);
 
 /* Frees all updates of a host that ends. Their reply slots are not touched. */

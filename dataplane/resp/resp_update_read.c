@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Begins a round of an update: it chooses the slots that take part, and reads the key into the
+ * working copy. The value and its expiry always belong to one version.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_round.h"
 
 #include "dataplane/wire/wire_date.h"
@@ -21,7 +25,9 @@ bool resp_update_begin_parts(struct resp_update *update, struct wire_transfer_ra
 	return go_to(update, UPDATE_READ_PARTS);
 }
 
-/* Takes the working copy from a hint, for a single task. Its time to live is unknown, and a write keeps it. */
+/* Takes the working copy from a hint, for a single task. Its time to live is unknown, and a write
+ * keeps it.
+ */
 static bool guess(struct resp_update *update)
 {
 	const struct resp_slot *first = update->first;
@@ -59,7 +65,9 @@ static bool give_up_first(struct resp_update *update)
 		resp_tasks_lack_memory(update->first);
 	else
 		resp_tasks_set_replies(update->first, resp_failure(PROXY_NOT_APPLIED, 0));
-	/* A RENAME that is this late has lost its reservations, and a rival may have stored the key. */
+	/* A RENAME that is this late has lost its reservations, and a rival may have stored the
+	 * key.
+	 */
 	if (!update->is_renaming &&
 	    front_removes_key(update->host, resp_tasks_intent(update->first), FRONT_REFUSAL_SLOW)) {
 		update->round.count = 1;
@@ -76,7 +84,7 @@ bool resp_update_begin(struct resp_update *update)
 	struct round *round = &update->round;
 	bool may_write = false;
 
-	if (update->has_leavers) {
+	if (update->has_closed_sessions) {
 		resp_round_drop_needless(update);
 		return true;
 	}

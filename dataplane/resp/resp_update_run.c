@@ -1,15 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Runs the tasks of a round on the working copy. The changes of a slot are written either all or
+ * not at all.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_round.h"
 
 #include "dataplane/resp/resp_script.h"
 
-/* A round's replies with values of this size take only a quarter of a stage of the room. */
+/* Replies with values up to this size need no check of memory, because a whole round of them is
+ * small.
+ */
 #define SHORT_VALUE_SIZE (FRONT_STAGE_SIZE / 4 / ROUND_SLOTS_MAX)
 
 #define OUT_OF_TIME SIZE_MAX
 
-/* Gives the call its reply. False: it has to wait for time. */
+/* Runs one task, and stores its reply. Returns false if it has to wait for time. */
 static bool run_task(struct resp_update *update, const struct resp_slot *slot,
 		     struct resp_task *task)
 {
@@ -34,8 +40,9 @@ static bool run_task(struct resp_update *update, const struct resp_slot *slot,
 	return true;
 }
 
-/* Returns 0, or how many bytes of replies found no memory, or OUT_OF_TIME. The working copy is then as it was before this call of the function.
- * But a reply slot that no change precedes keeps what it has done when it is out of time, and waits with its next 'task'.
+/* Runs the slot's tasks, and returns 0 when all are done. Otherwise it undoes their changes, and
+ * returns the bytes that were lacking, or OUT_OF_TIME. Only the update's first slot keeps its
+ * changes when it is out of time, and continues later.
  */
 static size_t run_slot(struct resp_update *update, struct resp_slot *slot)
 {
@@ -85,8 +92,8 @@ static size_t run_slot(struct resp_update *update, struct resp_slot *slot)
 	return task ? size : 0;
 }
 
-/* Whether a further reply slot of the round could reply with the value. Room must remain for the write. A reply that cannot leave yet must
- * also spare the room that its session's first slot needs.
+/* Whether there is memory for one more reply with the value, and then for the write. A reply that
+ * cannot be sent yet may use only memory that nobody waits for.
  */
 static bool has_memory_for_reply(const struct resp_update *update, const struct resp_slot *slot)
 {
@@ -101,12 +108,12 @@ static bool has_memory_for_reply(const struct resp_update *update, const struct 
 	       front_memory_has(update->host, size + 2 * sizeof(struct front_value));
 }
 
-/* The first of the round's 'count' reply slots needs bytes that the working copy lacks. It runs again when they
- * have come. A reply slot that asks for a second range gets the whole value.
+/* The first of the round's 'count' reply slots needs bytes that the working copy lacks. It runs
+ * again when they have come. A reply slot that asks for a second range gets the whole value.
  */
 static bool fetch_wanted(struct resp_update *update, uint32_t count, bool has_asked)
 {
-	/* It has kept changes while it waited for time, so only a new round can undo them. */
+	/* The slot has kept changes while it waited for time, so only a new round can undo them. */
 	if (update->round.working.is_changed) {
 		update->moves_all = true;
 		return resp_round_end(update);
@@ -158,7 +165,9 @@ bool resp_update_run(struct resp_update *update)
 	}
 	if (round->count > 0)
 		return go_to(update, UPDATE_WRITE);
-	/* Scripts that have stopped writing, as a limiter's do at its limit, need no reservations. */
+	/* The round has reserved the key but written nothing, as a rate limiter does at its limit.
+	 * So the key no longer counts as busy.
+	 */
 	if (update->reservation.terms != 0 && !update->is_renaming)
 		resp_hint_busy(hints_of(update), update->hash, 0);
 	return resp_round_end(update);

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Is described by its header. */
+/* Writes an update's working copy back, and handles conflicts and refusals. A write that depends on
+ * the old value succeeds only if the key is unchanged. One with an unknown outcome is never
+ * repeated.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_round.h"
 
 #include "dataplane/wire/wire_date.h"
@@ -63,7 +68,9 @@ bool resp_update_write_key(struct resp_update *update)
 
 	assert(update->round.working.is_changed && update->round.count > 0);
 
-	/* The key was absent and is absent again. A DELETE would remove what another client has stored since. */
+	/* The key was absent and is absent again. A DELETE would remove what another client has
+	 * stored since.
+	 */
 	if (op.opcode == WIRE_DELETE && update->round.working.version == 0 &&
 	    !update->round.is_blind)
 		return resp_round_finish(update, PROXY_ANSWERED, WIRE_OK);
@@ -78,7 +85,8 @@ bool resp_update_write_key(struct resp_update *update)
 	return go_to(update, UPDATE_WRITE_PARTS);
 }
 
-/* A script has taken a lock, or has extended one. */
+/* Remembers an item that looks like a lock, so that the script which releases it can skip its read.
+ */
 static void remember_written(const struct resp_update *update)
 {
 	const struct round *round = &update->round;
@@ -91,7 +99,9 @@ static void remember_written(const struct resp_update *update)
 			       round->working.value, round->request.reply.version);
 }
 
-/* Only the reply slot whose own write is too much may fail. */
+/* Handles a write that was too large, or found the store full. If several slots shared it, each
+ * tries alone, so that only the guilty one fails.
+ */
 static bool meet_limit(struct resp_update *update, uint8_t status)
 {
 	const struct round *round = &update->round;

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The verbs and options of commands, and the action that they describe for one key. Pure. */
+/* Defines the verbs and options of commands. Commands that do the same, such as SET and SETEX,
+ * share a verb. The verbs are ordered in groups, so code may compare them.
+ *
+ * It has no state of its own, so any thread may use it.
+ */
 #ifndef DATAPLANE_RESP_RESP_VERB_H
 #define DATAPLANE_RESP_RESP_VERB_H
 
@@ -45,7 +49,8 @@ enum resp_verb {
 	 */
 	RESP_RESTORE,
 	RESP_TAKE,
-	/* This deletes the key of a write that was refused with the action's number as its status. */
+	/* This deletes the key of a write that was refused with the action's number as its status.
+	 */
 	RESP_EVICT,
 	RESP_EXPIRE,
 	RESP_PERSIST,
@@ -60,12 +65,15 @@ enum resp_verb {
 	RESP_SCRIPT,
 	RESP_READONLY,
 	RESP_UNWATCH,
-	/* The same, but a transaction cannot hold them, nor any below. */
+	/* The front answers these by itself too. They and all later verbs cannot be queued in a
+	 * transaction.
+	 */
 	RESP_HELLO,
 	RESP_AUTH,
 	RESP_SELECT,
-	RESP_CLUSTER, /* CLUSTER and COMMAND */
-	/* This one is a series of tasks. */
+	/* This stands for both CLUSTER and COMMAND. */
+	RESP_CLUSTER,
+	/* RENAME runs as a series of tasks. */
 	RESP_RENAME,
 	/* These visit all partitions. */
 	RESP_SCAN,
@@ -94,8 +102,10 @@ enum resp_option {
 	RESP_XX = 0x02,
 	RESP_GT = 0x04,
 	RESP_LT = 0x08,
-	RESP_RETURNS_OLD = 0x10,   /* the reply is the value that the key had */
-	RESP_RETURNS_COUNT = 0x20, /* the reply is 1 or 0 */
+	/* The reply is the value that the key had. */
+	RESP_RETURNS_OLD = 0x10,
+	/* The reply is 1 or 0. */
+	RESP_RETURNS_COUNT = 0x20,
 	RESP_KEEPS_TTL = 0x40,
 	RESP_ENDS_TTL = 0x80,
 	RESP_HAS_TIME = 0x100,
@@ -103,14 +113,17 @@ enum resp_option {
 	RESP_IS_ABSOLUTE = 0x400,
 	RESP_IS_DOWN = 0x800,
 	RESP_BY_DIGEST = 0x1000,
-	RESP_SKIPS_HASH = 0x2000, /* a hash counts as absent */
-	RESP_IN_RESP3 = 0x4000,   /* an array in the reply is encoded for that version */
+	/* A hash counts as absent. */
+	RESP_SKIPS_HASH = 0x2000,
+	/* An array in the reply is encoded for version 3 of the protocol. */
+	RESP_IN_RESP3 = 0x4000,
 };
 
-/* An item on its way to another key. */
+/* This holds the item that RENAME copies. */
 struct resp_dump {
 	uint64_t version;
-	uint64_t date_ms; /* 0: it never expires */
+	/* This is 0 if it never expires. */
+	uint64_t date_ms;
 	uint32_t client_flags;
 	uint32_t size;
 	bool is_hash;
@@ -118,21 +131,27 @@ struct resp_dump {
 };
 
 struct resp_action {
-	uint8_t verb;     /* enum resp_verb, up to RESP_EVAL */
-	uint16_t options; /* enum resp_option */
+	/* This is an enum resp_verb, up to RESP_EVAL. */
+	uint8_t verb;
+	/* These are bits of enum resp_option. */
+	uint16_t options;
 	/* INCR adds this. With RESP_HAS_TIME it is a time to live in milliseconds, or with
 	 * RESP_IS_ABSOLUTE a date by the item clock. A time of 0 is past.
 	 */
 	int64_t number;
 	union {
-		struct resp_word value;             /* of SET, APPEND and INCRBYFLOAT */
-		const struct resp_command *command; /* of EVAL */
+		/* SET, APPEND and INCRBYFLOAT have this argument. */
+		struct resp_word value;
+		/* EVAL keeps its whole command. */
+		const struct resp_command *command;
 		struct {
-			const struct resp_word *words; /* of a whole command for hashes */
+			/* A command for hashes keeps all its words. */
+			const struct resp_word *words;
 			uint32_t word_count;
 		};
 		const struct resp_dump *dump;
-		int64_t last; /* of GETRANGE, whose first offset is 'number' */
+		/* GETRANGE reads from the offset 'number' to this one. */
+		int64_t last;
 	};
 };
 

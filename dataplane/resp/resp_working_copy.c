@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A working copy and each of its saved states own at most one block, however many commands change the value. */
+/* Holds a key's value and expiry while commands change them, between the key's read and its write.
+ * A working copy and each of its saved states own at most one block, however many commands change
+ * the value.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #include "dataplane/resp/resp_working_copy.h"
 
 #include "dataplane/wire/wire_meta.h"

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A key as commands see and change it, between its read and its write. */
+/* Holds a key's value and expiry while commands change them, between the key's read and its write.
+ * No other client sees the changes before that write.
+ *
+ * It runs on the thread that serves the connection.
+ */
 #ifndef DATAPLANE_RESP_RESP_WORKING_COPY_H
 #define DATAPLANE_RESP_RESP_WORKING_COPY_H
 
@@ -9,37 +13,48 @@
 
 #define RESP_TTL_NONE (-1)
 
-/* A hash, and a value with client flags, has room for wire_trailer_size() behind it. Thread safety: that of the host. */
+/* If the value is a hash or has client flags, its buffer has wire_trailer_size() spare bytes at the
+ * end.
+ */
 struct resp_working_copy {
 	struct front_host *host;
-	struct resp_word
-		value;  /* is borrowed, or is in 'digits' or 'made'; 'at' NULL: the key is absent */
-	uint8_t *made;  /* an owned block of front_block.h, or NULL */
-	int64_t ttl_ms; /* or RESP_TTL_NONE */
+	/* The bytes are borrowed, or are in 'digits' or 'made'. 'at' is NULL if the key is absent.
+	 */
+	struct resp_word value;
+	/* This owned block holds a value that a command has built, or is NULL. */
+	uint8_t *made;
+	/* This is RESP_TTL_NONE if the key never expires. */
+	int64_t ttl_ms;
 	/* The key ends at this time of the item clock. With 0, 'ttl_ms' counts from the write. */
 	uint64_t date_ms;
-	uint64_t version; /* that was read; 0: the key was absent */
+	/* The key was read in this version. 0 means that it was absent. */
+	uint64_t version;
 	/* Unless this is NULL, only the bytes 'known' of the value were read. A command that needs
 	 * others names them here, and sets 'missing_size'.
 	 */
 	struct wire_transfer_range *wanted;
 	struct wire_transfer_range known;
 	uint32_t client_flags;
-	uint32_t
-		missing_size; /* bytes for which a command has found no memory; it may be run again */
+	/* A command has stopped because it lacked so many bytes, and may be run again. */
+	uint32_t missing_size;
 	bool is_hash;
-	/* A refusal has removed the key. What the same transaction writes later must go too. */
+	/* A cache has removed the key after a refused write. Later writes of the same transaction
+	 * are removed too.
+	 */
 	bool is_invalidated;
-	/* This is the highest enum front_write that the running transaction or script has reached. */
+	/* This is the highest enum front_write among the commands that the transaction or script
+	 * has run so far.
+	 */
 	uint8_t reached;
 	bool is_changed;
 	bool has_new_value;
 	bool has_new_ttl;
-	bool has_used_ttl; /* a reply or a change depends on 'ttl_ms' */
+	/* A reply or a change depends on 'ttl_ms'. */
+	bool has_used_ttl;
 	uint8_t digits[DECIMAL_SIZE_MAX + WIRE_CLIENT_FLAGS_SIZE];
 };
 
-/* The key has the outlined value, of which no byte is known yet. */
+/* Gives the working copy the size, type and version of a value whose bytes have not been read. */
 void resp_working_copy_outline(struct resp_working_copy *working, struct wire_outline outline,
 			       struct wire_transfer_range *wanted);
 
@@ -56,7 +71,9 @@ uint64_t resp_working_copy_date(const struct resp_working_copy *working);
 void resp_working_copy_set_value(struct resp_working_copy *working, struct resp_word value,
 				 bool is_hash);
 
-/* Returns a block of front_block.h for a value or a reply, with room for a trailer. NULL: 'missing_size' is set. */
+/* Allocates a block for a value or a reply, with space for a trailer. On failure it sets
+ * 'missing_size', and returns NULL.
+ */
 uint8_t *resp_working_copy_allocate(struct resp_working_copy *working, size_t size);
 /* Makes such a block the value. What has borrowed the earlier value is invalid afterwards. */
 void resp_working_copy_adopt(struct resp_working_copy *working, uint8_t *block, size_t size,
@@ -73,7 +90,9 @@ static inline void resp_working_copy_reach(struct resp_working_copy *working,
 void resp_working_copy_refuse(struct resp_working_copy *working, enum front_write write,
 			      enum front_refusal_kind reason);
 
-/* Returns a state that the working copy can go back to. Exactly one of the two other functions must follow. Such pairs may be nested. */
+/* Returns a state that the working copy can go back to. Exactly one of the two other functions must
+ * follow. Such pairs may be nested.
+ */
 struct resp_working_copy resp_working_copy_save(struct resp_working_copy *working);
 void resp_working_copy_commit(struct resp_working_copy *working,
 			      const struct resp_working_copy *saved);
