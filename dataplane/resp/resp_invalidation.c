@@ -260,7 +260,7 @@ size_t resp_invalidation_parse(struct resp_session *session, const uint8_t *byte
 	session->parser.is_whole = session->invalidation->parser.is_whole;
 	session->parser.error = session->invalidation->parser.error;
 	if (taken == 0)
-		session->need = size + 1;
+		session->need = (uint32_t)size + 1;
 	return taken;
 }
 

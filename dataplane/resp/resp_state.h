@@ -34,14 +34,14 @@ struct resp_host {
 	/* These updates can go on. The oldest is first. */
 	struct resp_update *ready;
 	struct resp_update *ready_last;
-	/* An update in 'ready' was woken, and does not merely poll. */
-	bool has_woken;
 	/* Each update counts here with RESP_UPDATE_SIZE bytes. */
 	uint64_t updates_size;
 	/* So many sessions were opened since the start. */
 	uint64_t session_count;
 	/* The sandbox was last used at this count of SCRIPT FLUSH. */
 	uint32_t flushes;
+	/* An update in 'ready' was woken, and does not merely poll. */
+	bool has_woken;
 	struct resp_sandbox sandbox;
 	uint8_t line_array[RESP_LINE_ARRAY_SIZE];
 };
@@ -228,8 +228,6 @@ struct resp_session {
 	/* So many bytes of the current large reply have been sent. */
 	uint32_t sent;
 	uint64_t id;
-	/* The parser can go on when the input has so many bytes. */
-	size_t need;
 	/* The front has counted so many bytes for 'text' and 'transaction'. */
 	uint64_t unfinished_size;
 	/* A long command gathers in 'text', unless it was declined and is skipped. */
@@ -277,6 +275,8 @@ struct resp_session {
 	 * notes that only with resp.mark_exec_errors.
 	 */
 	bool is_stepwise;
+	/* The parser can go on when the input has so many bytes. */
+	uint32_t need;
 	uint64_t opened_ms;
 	/* These are the latest redirections in a row that have named one hash slot. */
 	struct resp_circle {
