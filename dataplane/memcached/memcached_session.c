@@ -71,7 +71,10 @@ static void set_expiry(const struct memcached_session *session, struct wire_requ
 
 static struct memcached_expiry expiry_of(const struct memcached_session *session, int64_t said)
 {
-	uint64_t now_ms = front_calendar_ms(session->front.host);
+	/* Only a date needs the calendar. */
+	const uint64_t now_ms = (uint64_t)said <= MEMCACHED_RELATIVE_S_MAX
+					? 0
+					: front_calendar_ms(session->front.host);
 
 	return session->parser.dialect == MEMCACHED_DIALECT_BINARY
 		       ? memcached_expiry_of_seconds(said, now_ms)
