@@ -305,6 +305,25 @@ static void expect_return_only_after_repair(struct sim *sim)
 	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, has_last_a_copy));
 }
 
+SCENE(a_sick_owner_begins_no_copy, .copies = 2)
+{
+	const struct keeper *keeper = migrator_keeper(sim->servers[2].node->migrator);
+	uint32_t invited = 0;
+
+	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
+	CU_ASSERT(sim_run_for(sim, 15 * SECOND_US, is_last_sick));
+	CU_ASSERT(count_owned(sim, 2) > 0);
+	for (uint32_t p = 0; p < sim->partition_count; p++) {
+		if (partition_set_has(sim->servers[2].node->held, p))
+			sim_order(sim, cluster_own_entry(cluster_at(sim, 0), p)->epoch != 0, p);
+	}
+	for (uint32_t turn = 0; turn < 3000; turn++) {
+		sim_run_for(sim, MS, NULL);
+		invited += keeper->sending_count;
+	}
+	CU_ASSERT_EQUAL(invited, 0);
+}
+
 SCENE(a_restart_is_no_repair, .copies = 2)
 {
 	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
@@ -661,6 +680,7 @@ int main(void)
 		UNIT_TEST(a_sick_node_is_one_problem),
 		UNIT_TEST(a_sick_leader_steps_down),
 		UNIT_TEST(a_new_replica_on_a_slow_link_is_kept),
+		UNIT_TEST(a_sick_owner_begins_no_copy),
 		UNIT_TEST(a_restart_is_no_repair),
 		UNIT_TEST(another_death_is_no_repair),
 		UNIT_TEST(a_node_whose_syncs_stall_is_left_out),
