@@ -39,7 +39,9 @@ def run_client(number: int, answers: list[int], is_over: threading.Event) -> Non
             assert reply.startswith(b"-") or reply in possible[key], f"{key} is wrong"
         answers[number] += not reply.startswith(b"-")
     for key, values in possible.items():
-        assert link.ask("GET", key) in values, f"{key} is lost"
+        reply = link.ask("GET", key)
+        assert not reply.startswith(b"-"), f"{key} cannot be read: {reply!r}"
+        assert reply in values, f"{key} is lost"
 
 
 def main() -> None:
