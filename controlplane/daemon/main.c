@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* godwitd: what the command line asks for; a node runs with its log and signals around it. */
 #include <errno.h>
+#include <event2/event.h>
 #include <limits.h>
 #include <sched.h>
 #include <stdio.h>
@@ -13,7 +14,7 @@
 #include "controlplane/daemon/host/config_check.h"
 #include "controlplane/daemon/process/signals.h"
 #include "controlplane/join/contract.h"
-#include "controlplane/util/event_log.h"
+#include "controlplane/util/log.h"
 #include "controlplane/util/pipe_copy.h"
 #include "storage/release.h"
 
@@ -29,6 +30,27 @@ static void raise_file_limit(void)
 		return;
 	limit.rlim_cur = limit.rlim_max;
 	setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+/* What libevent has to say goes into the node's log. */
+
+/* File-level state, alas: the callback is told nothing but the message. */
+static const struct log *caught;
+
+static void on_message(int severity, const char *message)
+{
+	if (caught && severity != EVENT_LOG_DEBUG)
+		log_warning(caught, "libevent", "says", "text=\"%s\"", message);
+}
+
+/* libevent would write to stderr itself, in its own form, and wait for whoever reads it. From here
+ * on its messages are lines of 'log', as many as a call site may write; NULL: they are dropped. One
+ * thread.
+ */
+static void event_log_catch(const struct log *log)
+{
+	caught = log;
+	event_set_log_callback(on_message);
 }
 
 /* Whatever holds up those who read the log, the node starts, runs and ends without them. */

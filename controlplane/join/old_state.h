@@ -4,7 +4,7 @@
  * Such a process has a member's name and the cluster's id, and its generation is the newest. Three checks hold it back:
  *
  * 1. No process at another address takes the name of a member that lives.
- * 2. No state is taken whose table has forked from this node's (table_history.h). Gossip listens to a restarted member only after it has
+ * 2. No state is taken whose table has forked from this node's (old_state.c). Gossip listens to a restarted member only after it has
  *    taken that member's state, or has heard of it from a node that did.
  * 3. A voter that has lost its votes helps to begin no era before it has heard every member that may remember a later table.
  *

@@ -17,10 +17,11 @@
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/recovery/contract.h"
 #include "controlplane/snapshot/snapshot_advice.h"
+#include "controlplane/snapshot/snapshot_job.h"
 #include "controlplane/snapshot/snapshot_ledger.h"
-#include "controlplane/snapshot/snapshot_note.h"
 #include "controlplane/snapshot/snapshot_watch.h"
 #include "dataplane/inspect/dataplane_shard.h"
+#include "storage/snapshot_file.h"
 
 /* A node saves so long after a partition has come or gone. Later changes do not put that save off. */
 #define CHANGE_MS 2000u
@@ -33,6 +34,74 @@
 /* Saves in a row that are begun anew because somebody has interfered. */
 #define REPEATS_MAX 3u
 #define NEVER UINT64_MAX
+
+/* A look at a snapshot, and changes on their way to its end, by a thread: the control thread must
+ * not wait for a disk.
+ */
+
+#define SNAPSHOT_NOTE_STATE_SIZE                                                                   \
+	(SNAPSHOT_ROOM_BEFORE + GOSSIP_STATE_SIZE_MAX + SNAPSHOT_ROOM_BEHIND)
+
+/* Thread safety: the control thread fills it in, and leaves it and the file alone while the job runs. */
+struct snapshot_note {
+	struct snapshot_file *file;
+	struct snapshot_head head;
+	bool is_look; /* it adds nothing */
+	/* What the node knows of its cluster, SNAPSHOT_ROOM_BEFORE bytes into memory of SNAPSHOT_NOTE_STATE_SIZE that the note frees; NULL: it adds the changes instead. */
+	uint8_t *state;
+	uint32_t state_size;
+	uint32_t count;
+	struct snapshot_change changes[PARTITION_COUNT_MAX];
+
+	struct snapshot_job job;
+	int error;
+	enum snapshot_presence presence;
+};
+
+static int add(struct snapshot_note *note)
+{
+	struct snapshot_section section = { .kind = SNAPSHOT_CLUSTER, .size = note->state_size };
+
+	if (!note->state)
+		return snapshot_file_note(note->file, &note->head, note->changes, note->count);
+	return snapshot_file_extend(note->file, &note->head, &section,
+				    note->state + SNAPSHOT_ROOM_BEFORE);
+}
+
+static void free_state(struct snapshot_note *note)
+{
+	free(note->state);
+	note->state = NULL;
+}
+
+static void work(void *context, struct reader *reader)
+{
+	struct snapshot_note *note = context;
+
+	(void)reader;
+	note->presence = snapshot_file_look(note->file);
+	note->error = note->is_look ? 0 : add(note);
+}
+
+/* Begins snapshot_file_look() and the addition to the file. 0 or -errno. */
+static int snapshot_note_begin(struct snapshot_note *note)
+{
+	int error;
+
+	note->job = (struct snapshot_job){ .work = work, .context = note };
+	error = snapshot_job_begin(&note->job);
+	if (error != 0)
+		free_state(note);
+	return error;
+}
+
+/* Waits until it is done. 0 or -errno. */
+static int snapshot_note_end(struct snapshot_note *note)
+{
+	snapshot_job_end(&note->job);
+	free_state(note);
+	return note->error;
+}
 
 struct snapshot_keeper {
 	struct snapshot_keeper_options options;

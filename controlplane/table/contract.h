@@ -14,7 +14,6 @@
 #include "controlplane/table/partition_goal.h"
 #include "controlplane/table/raft.h"
 #include "controlplane/table/table_bundle.h"
-#include "controlplane/table/table_history.h"
 #include "controlplane/table/table_leader.h"
 #include "controlplane/table/table_message.h"
 #include "controlplane/table/table_node.h"

@@ -89,7 +89,7 @@ struct port {
 	char device[DATAPLANE_TEXT_SIZE];
 	char driver[32]; /* of DPDK */
 	uint16_t claim_count;
-	int claims[WORKER_COUNT_MAX]; /* see port_claim.h */
+	int claims[WORKER_COUNT_MAX]; /* see port.c */
 	struct port_log log;          /* of its opening */
 	int (*run_timers)(void);      /* of DPDK's drivers; NULL = there are none */
 	struct port_opening *opening; /* how it was set up, for the next time */
