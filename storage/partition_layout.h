@@ -122,13 +122,4 @@ static inline struct item *partition_slot_item(const struct partition *partition
 	return partition_word_item(partition, partition_slot_at(partition, slot));
 }
 
-/* Fetches the entry that partition_slot_item() will read. */
-static inline void partition_slot_prefetch_entry(const struct partition *partition, uint32_t slot)
-{
-	uint32_t word = __atomic_load_n(partition_slot_at(partition, slot), __ATOMIC_ACQUIRE);
-
-	if (word & SLOT_USED)
-		index_locator_prefetch(partition->tables, word >> 1);
-}
-
 #endif

@@ -392,16 +392,6 @@ enum session_hello_result session_grant(struct session_table *table,
 	return SESSION_GRANTED;
 }
 
-enum session_hello_result session_hello(struct session_table *table,
-					const struct session_greeting *greeting, uint64_t now_ms,
-					struct session_answer *answer)
-{
-	enum session_hello_result result = session_challenge(table, greeting, false, now_ms, answer);
-
-	return result == SESSION_GRANTED ? session_grant(table, greeting, false, now_ms, answer)
-					 : result;
-}
-
 void session_end(struct session_table *table, uint32_t session_id)
 {
 	uint32_t slot = session_slot(table, session_id);

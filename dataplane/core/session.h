@@ -151,12 +151,8 @@ struct session_greeting {
  * nonce ends it and opens a new one, and the nonce of an ended one is a late copy, which is only
  * challenged. In a full table the session idle for longest is replaced, if no copy of its writes can
  * come any more.
- */
-enum session_hello_result session_hello(struct session_table *table,
-					const struct session_greeting *greeting, uint64_t now_ms,
-					struct session_answer *answer);
-
-/* The two steps of session_hello(), for a caller that has to check more between them. The first returns SESSION_GRANTED if the challenge is
+ *
+ * There are two steps, because the caller checks more between them. The first returns SESSION_GRANTED if the challenge is
  * right, and remembers nothing.
  */
 enum session_hello_result session_challenge(struct session_table *table,

@@ -4,6 +4,7 @@
 #define DATAPLANE_CORE_SIPHASH_H
 
 #include <endian.h>
+#include <sodium/crypto_shorthash_siphash24.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -29,52 +30,14 @@ static inline struct siphash_key siphash_key_load(const void *bytes)
 	return (struct siphash_key){ siphash_load(bytes), siphash_load((const char *)bytes + 8) };
 }
 
-static inline uint64_t siphash_rotate(uint64_t v, unsigned bits)
-{
-	return v << bits | v >> (64 - bits);
-}
-
-static inline void siphash_round(uint64_t v[4])
-{
-	v[0] += v[1];
-	v[2] += v[3];
-	v[1] = siphash_rotate(v[1], 13) ^ v[0];
-	v[3] = siphash_rotate(v[3], 16) ^ v[2];
-	v[0] = siphash_rotate(v[0], 32);
-	v[2] += v[1];
-	v[0] += v[3];
-	v[1] = siphash_rotate(v[1], 17) ^ v[2];
-	v[3] = siphash_rotate(v[3], 21) ^ v[0];
-	v[2] = siphash_rotate(v[2], 32);
-}
-
-static inline void siphash_word(uint64_t v[4], uint64_t word)
-{
-	v[3] ^= word;
-	siphash_round(v);
-	siphash_round(v);
-	v[0] ^= word;
-}
-
 /* The hash of 'size' bytes under 'key'. Pure; time depends on 'size' alone. */
 static inline uint64_t siphash(struct siphash_key key, const void *bytes, size_t size)
 {
-	uint64_t v[4] = { key.low ^ 0x736f6d6570736575u, key.high ^ 0x646f72616e646f6du,
-			  key.low ^ 0x6c7967656e657261u, key.high ^ 0x7465646279746573u };
-	const uint8_t *at = bytes;
-	uint8_t last[8] = { 0 };
-	size_t left;
+	const uint64_t key_bytes[] = { htole64(key.low), htole64(key.high) };
+	uint8_t hash[crypto_shorthash_siphash24_BYTES];
 
-	for (left = size; left >= 8; left -= 8, at += 8)
-		siphash_word(v, siphash_load(at));
-	if (left > 0)
-		memcpy(last, at, left);
-	last[7] = (uint8_t)size;
-	siphash_word(v, siphash_load(last));
-	v[2] ^= 0xff;
-	for (int i = 0; i < 4; i++)
-		siphash_round(v);
-	return v[0] ^ v[1] ^ v[2] ^ v[3];
+	crypto_shorthash_siphash24(hash, bytes, size, (const uint8_t *)key_bytes);
+	return siphash_load(hash);
 }
 
 #endif

@@ -23,6 +23,7 @@
 #include "tests/bench/bench_median.h"
 #include "tests/unit/unit_node.h"
 #include "tests/unit/unit_require.h"
+#include "tests/unit/unit_session.h"
 
 #define PARTITIONS 16u
 #define SESSIONS 32u

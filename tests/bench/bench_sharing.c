@@ -18,6 +18,7 @@
 #include "tests/bench/access_trace.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_node.h"
+#include "tests/unit/unit_session.h"
 
 #define WORKERS 2u
 #define CONTROL 2u /* the thread that counts grace periods */

@@ -11,6 +11,7 @@
 #include "dataplane/wire/wire_map.h"
 #include "dataplane/worker/core_burst.h"
 #include "dataplane/worker/request_control.h"
+#include "tests/unit/unit_session.h"
 
 #define CLIENT_IPV4 0x0a010164u
 #define CLIENT_PORT 40000u

@@ -3,6 +3,7 @@
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/unit_login.h"
 #include "tests/unit/unit_node.h"
+#include "tests/unit/unit_session.h"
 
 #define WORKERS 2u
 #define KEY "bank:1" /* the user has only keys that begin with "shop:" */

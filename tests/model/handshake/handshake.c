@@ -13,6 +13,7 @@
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_login.h"
 #include "tests/unit/unit_node.h"
+#include "tests/unit/unit_session.h"
 
 #define WRITES 2u
 #define MOVES_MAX 4u

@@ -11,6 +11,7 @@
 #include "controlplane/membership/membership_parts.h"
 #include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_membership.h"
 
 #define SELF_ID 1u
 

@@ -9,6 +9,7 @@
 #include <ucontext.h>
 
 #include "tests/unit/unit.h"
+#include "tests/unit/unit_session.h"
 
 #define IPV4 0x0a000002u
 #define PORT 40000u
