@@ -212,15 +212,6 @@ struct partition *dataplane_partition(const struct dataplane *dp, uint32_t parti
 	return shard_partition(dp->workers[dp->shared->worker_of[partition]].shard, partition);
 }
 
-uint32_t dataplane_parked(const struct dataplane *dp)
-{
-	uint32_t count = 0;
-
-	for (uint32_t i = 0; i < dp->options.worker_count; i++)
-		count += __atomic_load_n(&dp->workers[i].core->parking.count, __ATOMIC_RELAXED);
-	return count;
-}
-
 /* ---- readers ---- */
 
 struct reader *dataplane_reader_register(struct dataplane *dp, const char *name)

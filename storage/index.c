@@ -99,11 +99,6 @@ struct index {
 
 /* --- Life --- */
 
-uint64_t index_bytes_max(uint32_t capacity)
-{
-	return ((uint64_t)index_plan_capacity(capacity) + 1) * INDEX_BYTES_PER_ENTRY;
-}
-
 static void repay(const struct index *index, uint64_t bytes)
 {
 	if (index->memory)
@@ -161,24 +156,13 @@ static void generation_destroy(struct index *index, struct generation *generatio
 	index->table_count--;
 }
 
-/* A table needs more while it is built than later, with slots and all. */
-static uint64_t bytes_to_build(uint32_t entry_max)
-{
-	return ((uint64_t)entry_max + 1) * INDEX_TABLE_BYTES_PER_ENTRY;
-}
-
-uint64_t index_build_bytes_max(uint32_t capacity)
-{
-	return bytes_to_build(index_plan_capacity(capacity));
-}
-
 static bool borrow(const struct index *index, uint32_t entry_max)
 {
 	if (!index->memory)
 		return true;
 	if (!__atomic_load_n(&index->is_urgent, __ATOMIC_RELAXED))
-		return item_memory_borrow(index->memory, bytes_to_build(entry_max));
-	item_memory_borrow_anyway(index->memory, bytes_to_build(entry_max));
+		return item_memory_borrow(index->memory, index_table_bytes_to_build(entry_max));
+	item_memory_borrow_anyway(index->memory, index_table_bytes_to_build(entry_max));
 	return true;
 }
 
@@ -189,11 +173,11 @@ static struct generation *generation_create(struct index *index, uint32_t entry_
 	char name[NAME_SIZE];
 
 	if (!generation) {
-		repay(index, bytes_to_build(entry_max));
+		repay(index, index_table_bytes_to_build(entry_max));
 		return NULL;
 	}
 	index->table_count++;
-	generation->borrowed_bytes = bytes_to_build(entry_max);
+	generation->borrowed_bytes = index_table_bytes_to_build(entry_max);
 	snprintf(name, sizeof(name), "%s_%u", index->name, index->tables_made++ % 1000000);
 	generation->table = index_table_create(name, entry_max);
 	if (!generation->table) {
@@ -1052,7 +1036,8 @@ static uint32_t borrow_up_to(const struct index *index, uint32_t wanted)
 	const uint32_t twice = (uint32_t)index_capacity(index) * 2 + 1;
 
 	for (; wanted > twice; wanted /= 2) {
-		if (!index->memory || item_memory_borrow(index->memory, bytes_to_build(wanted)))
+		if (!index->memory ||
+		    item_memory_borrow(index->memory, index_table_bytes_to_build(wanted)))
 			return wanted;
 	}
 	return borrow(index, twice) ? twice : 0;

@@ -59,14 +59,6 @@ struct index_stats {
 	bool is_plain; /* the layout of the current rte_hash is not known: see index_buckets.h */
 };
 
-/* The most that a table for 'capacity' entries takes, with a slot for each. That also covers the moment when the one before it, which
- * has borrowed half as much, is destroyed: DPDK then writes to all that it has reserved.
- */
-#define INDEX_BYTES_PER_ENTRY (RTE_CACHE_LINE_SIZE > 64 ? 32u : 24u)
-uint64_t index_bytes_max(uint32_t capacity);
-/* While that table is built. */
-uint64_t index_build_bytes_max(uint32_t capacity);
-
 /* 0, -ENOMEM or -EINVAL. */
 int index_create(struct index **index, const struct index_options *options);
 /* Only when no reader is left and the owner's reclaim was destroyed. Accepts NULL. */

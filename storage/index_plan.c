@@ -19,6 +19,16 @@ uint32_t index_plan_capacity(uint64_t entries)
 	return capacity;
 }
 
+uint64_t index_bytes_max(uint32_t capacity)
+{
+	return ((uint64_t)index_plan_capacity(capacity) + 1) * INDEX_BYTES_PER_ENTRY;
+}
+
+uint64_t index_build_bytes_max(uint32_t capacity)
+{
+	return index_table_bytes_to_build(index_plan_capacity(capacity));
+}
+
 static uint64_t items_held(struct index_budget budget, uint64_t item_size, uint32_t capacity)
 {
 	uint64_t shared = budget.shared_bytes ? budget.shared_bytes : UINT64_MAX;

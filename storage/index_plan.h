@@ -3,6 +3,7 @@
 #ifndef STORAGE_INDEX_PLAN_H
 #define STORAGE_INDEX_PLAN_H
 
+#include <rte_config.h>
 #include <stdint.h>
 
 /* One worker's share of the node's memory. Keys spread evenly, so all workers need their shares at about the same time. */
@@ -21,5 +22,13 @@ uint32_t index_plan_last(struct index_budget budget, uint64_t item_size);
  * take the memory that is needed to build it.
  */
 uint32_t index_plan_next(struct index_budget budget, uint64_t item_size, uint32_t capacity);
+
+/* The most that a table for 'capacity' entries takes, with a slot for each. That also covers the moment when the one before it, which
+ * has borrowed half as much, is destroyed: DPDK then writes to all that it has reserved.
+ */
+#define INDEX_BYTES_PER_ENTRY (RTE_CACHE_LINE_SIZE > 64 ? 32u : 24u)
+uint64_t index_bytes_max(uint32_t capacity);
+/* While that table is built. */
+uint64_t index_build_bytes_max(uint32_t capacity);
 
 #endif

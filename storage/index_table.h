@@ -175,4 +175,10 @@ static inline void index_locator_prefetch(const struct index_tables *tables, uin
 		rte_prefetch0(&table->entries[locator / INDEX_GENERATIONS]);
 }
 
+/* A table needs more while it is built than later, with slots and all. */
+static inline uint64_t index_table_bytes_to_build(uint32_t entry_max)
+{
+	return ((uint64_t)entry_max + 1) * INDEX_TABLE_BYTES_PER_ENTRY;
+}
+
 #endif

@@ -9,10 +9,10 @@
 #include <openssl/ssl.h>
 #include <stdio.h>
 #include <sys/param.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "dataplane/core/client_access.h"
-#include "dataplane/core/core_clock.h"
 #include "dataplane/wire/node_address.h"
 
 #define ADMINS_MAX 16u
@@ -60,7 +60,10 @@ static struct tls_login *login_of(struct godwit_security *security)
 
 static uint64_t now_ms(void)
 {
-	return core_clock_read_ns(CLOCK_MONOTONIC) / 1000000u;
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (uint64_t)now.tv_sec * 1000u + (uint64_t)now.tv_nsec / 1000000u;
 }
 
 /* ---- the cipher ---- */

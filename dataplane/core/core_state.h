@@ -377,4 +377,14 @@ static inline bool core_may_serve(const struct core *core)
 	return until_ms == 0 || (core->now_ms < until_ms && !core->is_time_held);
 }
 
+/* Returns a buffer for a frame of 'frame_size' bytes, which has room to be forwarded or sealed, or NULL. Any thread may call it. */
+static inline struct rte_mbuf *core_allocate_datagram(const struct core_shared *shared,
+						      size_t frame_size)
+{
+	const bool is_long =
+		frame_size > PACKET_HEADERS_SIZE + shared->short_size_max && shared->long_pool;
+
+	return rte_pktmbuf_alloc(is_long ? shared->long_pool : shared->pool);
+}
+
 #endif

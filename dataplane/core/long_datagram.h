@@ -25,16 +25,6 @@ static inline uint32_t long_datagram_frame_size(const struct core_shared *shared
 	return PACKET_HEADERS_SIZE + WIRE_FORWARD_SIZE + short_size + shared->forward_tail_size;
 }
 
-/* Returns a buffer for a frame of 'frame_size' bytes, which has room to be forwarded or sealed, or NULL. Any thread may call it. */
-static inline struct rte_mbuf *long_datagram_allocate(const struct core_shared *shared,
-						      size_t frame_size)
-{
-	const bool is_long =
-		frame_size > PACKET_HEADERS_SIZE + shared->short_size_max && shared->long_pool;
-
-	return rte_pktmbuf_alloc(is_long ? shared->long_pool : shared->pool);
-}
-
 /* Copies the first 'size' bytes of a frame, and the IPv6 addresses before it. */
 void long_datagram_copy(const struct core_shared *shared, struct rte_mbuf *to,
 			const struct rte_mbuf *from, size_t size);

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/core/core_counters.h"
 #include "dataplane/wire/wire_format.h"
+#include "storage/counter.h"
 
 #define NONE UINT32_MAX
 #define NO_BLOCK 0u
@@ -133,10 +133,10 @@ void replay_table_destroy(struct replay_table *table)
 	free(table);
 }
 
-static void count_shortage(const struct replay_table *table, enum core_counter counter)
+static void count_shortage(uint64_t *counter)
 {
-	if (table->counters)
-		core_count(table->counters, counter);
+	if (counter)
+		counter_add(counter, 1);
 }
 
 /* ---- what remains of a block that is taken back ---- */
@@ -266,7 +266,7 @@ static void reclaim_block(struct replay_table *table, uint64_t now_ms)
 		if (pool->touched < pool->count)
 			return;
 		window->has_evictions = true;
-		count_shortage(table, COUNT_REPLAY_EVICTIONS);
+		count_shortage(table->evictions);
 	}
 	if (place < SLOT_PLACES)
 		retire_slots(window, slots_of(pool, block));
@@ -394,7 +394,7 @@ static __rte_noinline uint32_t open_window(struct replay_table *table, uint32_t 
 	uint32_t index;
 
 	if (is_barred(table, token, now_ms) || !make_room(table, session_id, now_ms)) {
-		count_shortage(table, COUNT_REPLAY_WINDOWS_FULL);
+		count_shortage(table->windows_full);
 		return NONE;
 	}
 	index = table->free;

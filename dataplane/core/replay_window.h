@@ -12,8 +12,6 @@
 
 #include "dataplane/core/age_list.h"
 
-struct core_counters;
-
 /* Sequences per session, of which each remembers the newest write: sequence s shares its slot
  * with s - 1024, s - 2048, ... A write is refused as old only when a newer one has taken its
  * slot, so any 1,024 successive sequences are safe.
@@ -158,7 +156,7 @@ struct replay_table {
 	uint64_t now_ms;    /* of the last begin, to REPLAY_TOUCH_MS */
 	struct age_list ages;
 	struct replay_pool pool;
-	struct core_counters *counters; /* see replay_count_in() */
+	uint64_t *windows_full, *evictions;       /* see replay_count_in() */
 	struct replay_bar bars[REPLAY_BAR_COUNT]; /* by token */
 };
 
@@ -166,10 +164,12 @@ struct replay_table {
 int replay_table_create(struct replay_table **table, const struct replay_options *options);
 void replay_table_destroy(struct replay_table *table);
 
-/* From now on the table counts its shortages of windows and blocks in the worker's 'counters'. */
-static inline void replay_count_in(struct replay_table *table, struct core_counters *counters)
+/* From now on the table counts its shortages of windows and blocks in these two counters. */
+static inline void replay_count_in(struct replay_table *table, uint64_t *windows_full,
+				   uint64_t *evictions)
 {
-	table->counters = counters;
+	table->windows_full = windows_full;
+	table->evictions = evictions;
 }
 
 /* Dropping FORGOTTEN, EVICTED and OLD is the honest answer: the client reports UNKNOWN, since neither "done"

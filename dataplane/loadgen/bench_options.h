@@ -9,10 +9,11 @@
 #include <stdint.h>
 
 #include "dataplane/client/client_playground.h"
-#include "dataplane/dataplane.h"
 #include "dataplane/loadgen/frame_switch.h"
 #include "dataplane/loadgen/load_settings.h"
 #include "dataplane/loadgen/server_choice.h"
+#include "dataplane/net/port_options.h"
+#include "storage/limits.h"
 
 #define BENCH_CPUS_MAX 1024u
 #define BENCH_EAL_ARGS_MAX 96

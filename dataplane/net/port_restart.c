@@ -2,72 +2,11 @@
 /* Keeps workers off the device while it is set up. */
 #include "dataplane/net/port_restart.h"
 
-#include <dlfcn.h>
 #include <errno.h>
 #include <rte_ethdev.h>
-#include <stdio.h>
 
-#include "dataplane/net/port_driver.h"
+#include "dataplane/net/port_reset.h"
 #include "dataplane/net/port_setup.h"
-
-/* Workers that are in the middle of a burst finish it first. Returns false if one does not. */
-static bool close_queues(struct port *port)
-{
-	__atomic_store_n(&port->open_queues, 0, __ATOMIC_SEQ_CST);
-	return port_guards_wait(port->guards, 2u * port_queues(port));
-}
-
-/* The rings may be invalid once this returns, so it does not wait for the port's thread. */
-static int on_reset(uint16_t id, enum rte_eth_event_type event, void *context, void *result)
-{
-	struct port *port = context;
-
-	(void)id;
-	(void)result;
-	if (event == RTE_ETH_EVENT_INTR_RMV)
-		__atomic_store_n(&port->is_removed, true, __ATOMIC_RELAXED);
-	__atomic_store_n(&port->needs_restart, true, __ATOMIC_SEQ_CST);
-	close_queues(port);
-	return 0;
-}
-
-/* The drivers that have timers bring their library along; this program does not link it, as most machines do not need it. */
-static void find_timers(struct port *port)
-{
-	char library[32];
-	void *handle;
-	int (*init)(void);
-
-	snprintf(library, sizeof(library), "librte_timer.so.%d", PORT_DRIVER_ABI);
-	handle = dlopen(library, RTLD_NOW | RTLD_NOLOAD);
-	if (!handle)
-		return;
-	*(void **)&init = dlsym(handle, "rte_timer_subsystem_init");
-	*(void **)&port->run_timers = dlsym(handle, "rte_timer_manage");
-	if (!init || init() == -ENOMEM)
-		port->run_timers = NULL;
-	dlclose(handle); /* the driver keeps it */
-}
-
-void port_restart_watch(struct port *port)
-{
-	if (port->kind != PORT_PCI)
-		return;
-	find_timers(port);
-	rte_eth_dev_callback_register(port->device_ids[0], RTE_ETH_EVENT_INTR_RESET, on_reset,
-				      port);
-	rte_eth_dev_callback_register(port->device_ids[0], RTE_ETH_EVENT_INTR_RMV, on_reset, port);
-}
-
-void port_restart_unwatch(struct port *port)
-{
-	if (port->kind != PORT_PCI || port->device_count == 0)
-		return;
-	rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RESET, on_reset,
-					port);
-	rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RMV, on_reset,
-					port);
-}
 
 /* A driver that resets its card by itself tells nobody, but the card may have a new address. */
 static bool is_deaf(const struct port *port)
@@ -95,7 +34,7 @@ void port_restart_with(struct port *port, uint16_t queues)
 
 static int pause_workers(struct port_opening *o)
 {
-	if (close_queues(o->port))
+	if (port_reset_close_queues(o->port))
 		return 0;
 	return failure_set(o->failure, -EBUSY,
 			   "a worker stalls in the driver: restart the node if this lasts");
@@ -137,6 +76,6 @@ int port_restart(struct port *port, char *error, size_t error_size)
 	__atomic_store_n(&port->transmit_queues, port->queues, __ATOMIC_RELAXED);
 	__atomic_store_n(&port->open_queues, port->queues, __ATOMIC_SEQ_CST);
 	if (__atomic_load_n(&port->needs_restart, __ATOMIC_SEQ_CST)) /* It was reset once more. */
-		close_queues(port);
+		port_reset_close_queues(port);
 	return 0;
 }

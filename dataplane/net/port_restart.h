@@ -7,13 +7,6 @@
 
 #include "dataplane/net/port.h"
 
-/* From here on port->needs_restart is set when the driver tells of a reset: of a virtual function whose host was reset, or of ena after an
- * error. It is also set when the card is removed; restarts then fail until the card is back. In both cases the
- * workers stop polling at once.
- */
-void port_restart_watch(struct port *port);
-void port_restart_unwatch(struct port *port);
-
 /* Whether there was one. Also runs the timers by which drivers look after their cards (ena's watchdog): to be called a few times a second, by
  * the thread that opened the port.
  */

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/core/core_counters.h"
+#include "dataplane/wire/wire_format.h"
 #include "tests/unit/unit.h"
 
 #define ID 0x01000005u
@@ -248,14 +248,14 @@ static void windows_run_out_and_come_back(void)
 static void own_clients_have_windows_in_reserve(void)
 {
 	struct replay_table *table = make(REPLAY_OWN_SHARE, 0);
-	struct core_counters counters = { 0 };
+	uint64_t windows_full = 0, evictions = 0;
 	struct replay_ticket ticket;
 
-	replay_count_in(table, &counters);
+	replay_count_in(table, &windows_full, &evictions);
 	for (uint64_t token = 1; token < REPLAY_OWN_SHARE; token++)
 		CU_ASSERT_EQUAL(write_once(table, token, 1, 16, T0), REPLAY_NEW);
 	CU_ASSERT_EQUAL(write_once(table, TOKEN, 1, 16, T0), REPLAY_NO_WINDOW);
-	CU_ASSERT_EQUAL(core_counter_read(&counters, COUNT_REPLAY_WINDOWS_FULL), 1);
+	CU_ASSERT_EQUAL(windows_full, 1);
 	CU_ASSERT_EQUAL(replay_begin(table, 0, TOKEN, 1, T0, &ticket), REPLAY_NEW);
 	CU_ASSERT_EQUAL(replay_begin(table, 0, TOKEN + 1, 1, T0, &ticket), REPLAY_NO_WINDOW);
 	replay_table_destroy(table);
@@ -283,14 +283,14 @@ static void all_sessions_write_steadily_in_little_memory(void)
 static void an_evicted_write_is_not_executed_again(void)
 {
 	struct replay_table *table = make(16, 1);
-	struct core_counters counters = { 0 };
+	uint64_t windows_full = 0, evictions = 0;
 
-	replay_count_in(table, &counters);
+	replay_count_in(table, &windows_full, &evictions);
 	CU_ASSERT_EQUAL(write_once(table, 1, 1, 16, T0), REPLAY_NEW);
 	CU_ASSERT_EQUAL(write_once(table, 1, 3, 16, T0), REPLAY_NEW);
 	CU_ASSERT_EQUAL(write_once(table, 1, 4, 16, T0), REPLAY_NEW);
 	CU_ASSERT_EQUAL(write_once(table, 2, 1, 16, T0), REPLAY_NEW);
-	CU_ASSERT_EQUAL(core_counter_read(&counters, COUNT_REPLAY_EVICTIONS), 1);
+	CU_ASSERT_EQUAL(evictions, 1);
 	CU_ASSERT_EQUAL(write_once(table, 1, 1, 16, T0), REPLAY_EVICTED);
 	CU_ASSERT_EQUAL(write_once(table, 1, 3, 16, T0), REPLAY_EVICTED);
 	CU_ASSERT_TRUE(copy_answered(table, 1, 4, 16, T0));
@@ -336,14 +336,14 @@ static void long_replies_give_their_blocks_back(void)
 static void old_blocks_are_reused_before_new_ones(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct core_counters counters = { 0 };
+	uint64_t windows_full = 0, evictions = 0;
 	uint64_t now = T0;
 
-	replay_count_in(table, &counters);
+	replay_count_in(table, &windows_full, &evictions);
 	for (uint32_t sequence = 1; sequence < 1000; sequence++, now += 1000)
 		CU_ASSERT_EQUAL(write_once(table, 1, sequence, 16, now), REPLAY_NEW);
 	CU_ASSERT(table->pool.touched <= 6);
-	CU_ASSERT_EQUAL(core_counter_read(&counters, COUNT_REPLAY_EVICTIONS), 0);
+	CU_ASSERT_EQUAL(evictions, 0);
 	for (uint32_t sequence = 975; sequence < 1000; sequence++)
 		CU_ASSERT_TRUE(copy_answered(table, 1, sequence, 16, now));
 	for (uint32_t sequence = 1; sequence < 900; sequence++)

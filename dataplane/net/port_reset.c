@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Registers for the events of the driver, and finds the timers that raise some of them. */
+#include "dataplane/net/port_reset.h"
+
+#include <dlfcn.h>
+#include <errno.h>
+#include <rte_ethdev.h>
+#include <stdio.h>
+
+#include "dataplane/net/port_driver.h"
+
+bool port_reset_close_queues(struct port *port)
+{
+	__atomic_store_n(&port->open_queues, 0, __ATOMIC_SEQ_CST);
+	return port_guards_wait(port->guards, 2u * port_queues(port));
+}
+
+/* The rings may be invalid once this returns, so it does not wait for the port's thread. */
+static int on_reset(uint16_t id, enum rte_eth_event_type event, void *context, void *result)
+{
+	struct port *port = context;
+
+	(void)id;
+	(void)result;
+	if (event == RTE_ETH_EVENT_INTR_RMV)
+		__atomic_store_n(&port->is_removed, true, __ATOMIC_RELAXED);
+	__atomic_store_n(&port->needs_restart, true, __ATOMIC_SEQ_CST);
+	port_reset_close_queues(port);
+	return 0;
+}
+
+/* The drivers that have timers bring their library along; this program does not link it, as most machines do not need it. */
+static void find_timers(struct port *port)
+{
+	char library[32];
+	void *handle;
+	int (*init)(void);
+
+	snprintf(library, sizeof(library), "librte_timer.so.%d", PORT_DRIVER_ABI);
+	handle = dlopen(library, RTLD_NOW | RTLD_NOLOAD);
+	if (!handle)
+		return;
+	*(void **)&init = dlsym(handle, "rte_timer_subsystem_init");
+	*(void **)&port->run_timers = dlsym(handle, "rte_timer_manage");
+	if (!init || init() == -ENOMEM)
+		port->run_timers = NULL;
+	dlclose(handle); /* the driver keeps it */
+}
+
+void port_reset_watch(struct port *port)
+{
+	if (port->kind != PORT_PCI)
+		return;
+	find_timers(port);
+	rte_eth_dev_callback_register(port->device_ids[0], RTE_ETH_EVENT_INTR_RESET, on_reset,
+				      port);
+	rte_eth_dev_callback_register(port->device_ids[0], RTE_ETH_EVENT_INTR_RMV, on_reset, port);
+}
+
+void port_reset_unwatch(struct port *port)
+{
+	if (port->kind != PORT_PCI || port->device_count == 0)
+		return;
+	rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RESET, on_reset,
+					port);
+	rte_eth_dev_callback_unregister(port->device_ids[0], RTE_ETH_EVENT_INTR_RMV, on_reset,
+					port);
+}
