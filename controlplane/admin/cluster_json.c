@@ -6,6 +6,8 @@
 
 #include "controlplane/admin/number_json.h"
 #include "controlplane/bus/bus_transport.h"
+#include "controlplane/cluster/cluster_counters.h"
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/cluster_check.h"
 #include "controlplane/health/margin.h"

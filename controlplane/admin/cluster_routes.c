@@ -7,6 +7,7 @@
 #include "controlplane/admin/admin_body.h"
 #include "controlplane/admin/cluster_json.h"
 #include "controlplane/admin/order_reply.h"
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/placement/contract.h"

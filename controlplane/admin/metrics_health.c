@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/cluster_check.h"
 #include "controlplane/health/margin.h"

@@ -2,6 +2,7 @@
 /* Gathers facts from the workers and the cluster, and judges them. */
 #include "controlplane/admin/node_probes.h"
 
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/margin.h"
 #include "controlplane/placement/contract.h"

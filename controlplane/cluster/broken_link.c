@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Chooses between the two ends of a broken link. The keepers' model links this rule without the rest of the cluster. */
-#include "controlplane/cluster/cluster_entries.h"
-#include "controlplane/cluster/data_network.h"
+#include "controlplane/cluster/cluster_moves.h"
 
 bool cluster_prefers_end(const struct cluster *cluster, const struct node *end,
 			 const struct node *other)

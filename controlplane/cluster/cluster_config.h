@@ -8,7 +8,6 @@
 #include <stdint.h>
 
 #include "controlplane/bus/bus_crypto.h"
-#include "controlplane/cluster/cluster_snapshot.h"
 #include "controlplane/config/options.h"
 #include "controlplane/membership/node.h"
 #include "controlplane/util/world.h"

@@ -7,8 +7,8 @@
 
 #include "controlplane/bus/bus_crypto.h"
 #include "controlplane/bus/bus_transport.h"
-#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/cluster/contract.h"
 #include "dataplane/core/counter_table.h"
 
 /* Everything that is counted, at one moment. */

@@ -4,7 +4,7 @@
 #define CONTROLPLANE_CLUSTER_CLUSTER_COUNTERS_H
 
 #include "controlplane/bus/bus_transport.h"
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 #include "dataplane/core/counter_table.h"
 
 extern const struct counter_table cluster_counter_table;

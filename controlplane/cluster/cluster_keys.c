@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Reloads the cluster's keys, and gives them to the bus and to the workers in the same turn. */
-#include "controlplane/cluster/cluster_keys.h"
-
 #include <errno.h>
 #include <string.h>
 
 #include "controlplane/bus/bus_crypto.h"
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_config.h"
-#include "controlplane/cluster/cluster_routing.h"
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/util/secret_file.h"
 

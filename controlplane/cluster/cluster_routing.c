@@ -1,19 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Builds the workers' routes. Any module may mark the routes as outdated, and they are then rebuilt once, when the turn ends. */
-#include "controlplane/cluster/cluster_routing.h"
-
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "controlplane/cluster/cluster.h"
-#include "controlplane/cluster/cluster_clock.h"
-#include "controlplane/cluster/cluster_entries.h"
-#include "controlplane/cluster/cluster_lease.h"
-#include "controlplane/cluster/cluster_service.h"
-#include "controlplane/cluster/cluster_settings.h"
+#include "controlplane/cluster/cluster_moves.h"
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/cluster_state.h"
-#include "controlplane/cluster/data_network.h"
 #include "controlplane/cluster/route_publish.h"
 #include "controlplane/table/cluster_table.h"
 #include "dataplane/core/route_table.h"

@@ -1,14 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Finds out whether a partition is served, from its entry in the table and from what is known about its owner. */
-#include "controlplane/cluster/cluster_service.h"
-
 #include "controlplane/cluster/cluster.h"
-#include "controlplane/cluster/cluster_copies.h"
-#include "controlplane/cluster/cluster_entries.h"
-#include "controlplane/cluster/cluster_lease.h"
-#include "controlplane/cluster/cluster_settings.h"
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/cluster_state.h"
-#include "controlplane/cluster/member_status.h"
 #include "controlplane/table/cluster_table.h"
 
 /* After an owner has died or left, its partitions do not count as lost for this long. That gives this node time to learn that a

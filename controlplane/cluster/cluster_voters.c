@@ -1,16 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Compares the voters in the table with what gossip knows of them. */
-#include "controlplane/cluster/cluster_voters.h"
-
 #include <errno.h>
 #include <rte_common.h>
 #include <stdio.h>
 
 #include "controlplane/cluster/cluster.h"
-#include "controlplane/cluster/cluster_entries.h"
-#include "controlplane/cluster/cluster_lease.h"
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/cluster_state.h"
-#include "controlplane/cluster/member_status.h"
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/voter_spread.h"
 

@@ -1,14 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Combines gossip, the table and the proofs of ended processes. */
-#include "controlplane/cluster/member_status.h"
-
 #include <sys/param.h>
 
 #include "controlplane/cluster/cluster.h"
-#include "controlplane/cluster/cluster_entries.h"
-#include "controlplane/cluster/cluster_lease.h"
-#include "controlplane/cluster/cluster_notes.h"
-#include "controlplane/cluster/cluster_settings.h"
+#include "controlplane/cluster/cluster_moves.h"
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/membership/partition_entry.h"
 #include "controlplane/table/cluster_table.h"

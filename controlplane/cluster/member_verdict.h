@@ -2,7 +2,7 @@
 /* Gives the one verdict on a member, from gossip's probes and from the work that it gets done.
  *
  * Placement, takeovers, stops, recovery and health ask the questions below, and never gossip's own
- * state. member_status.h adds what the table and the proofs of ended processes say.
+ * state. contract.h adds what the table and the proofs of ended processes say.
  *
  * Every 'member' may be NULL, and the answer to each question is then no. All functions are pure.
  */

@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Creates and updates this node's gossip record. An update copies the record, changes some fields, and gives the copy to gossip. */
-#include "controlplane/cluster/own_record.h"
-
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_config.h"
-#include "controlplane/cluster/cluster_routing.h"
-#include "controlplane/cluster/cluster_snapshot.h"
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/cluster_state.h"
 
 int cluster_start_gossip(struct cluster *cluster, struct gossip_guard guard)

@@ -6,12 +6,7 @@
 #include <xxhash.h>
 
 #include "controlplane/cluster/cluster.h"
-#include "controlplane/cluster/cluster_entries.h"
-#include "controlplane/cluster/cluster_lease.h"
-#include "controlplane/cluster/cluster_settings.h"
 #include "controlplane/cluster/cluster_state.h"
-#include "controlplane/cluster/cluster_voters.h"
-#include "controlplane/cluster/member_status.h"
 #include "controlplane/membership/partition_entry.h"
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/table_node.h"

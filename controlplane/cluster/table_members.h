@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_CLUSTER_TABLE_MEMBERS_H
 #define CONTROLPLANE_CLUSTER_TABLE_MEMBERS_H
 
-#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/contract.h"
 #include "controlplane/table/cluster_table.h"
 
 /* Tells the table which processes have ended. The leader also removes members that hold nothing and have been away for

@@ -7,6 +7,7 @@
 #include <stddef.h>
 
 #include "controlplane/bus/bus_transport.h"
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 
 struct cluster_daemon_options {

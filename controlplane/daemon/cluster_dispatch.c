@@ -10,6 +10,8 @@
 
 #include "controlplane/bus/bus_close.h"
 #include "controlplane/bus/bus_greeting.h"
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/join/old_state.h"

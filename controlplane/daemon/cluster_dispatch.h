@@ -4,6 +4,7 @@
 #define CONTROLPLANE_DAEMON_CLUSTER_DISPATCH_H
 
 #include "controlplane/bus/bus_close.h"
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/gossip_message.h"
 

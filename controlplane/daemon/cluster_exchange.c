@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
 
 /* One exchange under way, begun here or there. */

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "controlplane/bus/bus_transport.h"
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/gossip_message.h"
 

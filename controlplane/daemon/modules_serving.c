@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/daemon/host/dataplane_options.h"
 #include "controlplane/daemon/host/memory_plan.h"
 #include "controlplane/daemon/modules.h"

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/config/memcached_users.h"
 #include "controlplane/config/options_tls.h"

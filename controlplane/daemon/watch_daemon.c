@@ -2,6 +2,8 @@
 /* Connects the watches of controlplane/admin/ to the node's parts and to the loop's timers. */
 #include "controlplane/daemon/watch_daemon.h"
 
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_counters.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/migrator_daemon.h"
 #include "dataplane/dataplane_copies.h"

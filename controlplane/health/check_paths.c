@@ -2,6 +2,7 @@
 /* Reports the members and links that lose frames or stall copies. */
 #include <stdio.h>
 
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/health/findings.h"
 #include "controlplane/health/sickness.h"
 

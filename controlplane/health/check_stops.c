@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "controlplane/cluster/contract.h"
+#include "controlplane/cluster/resize.h"
 #include "controlplane/health/findings.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/table/cluster_table.h"

@@ -5,7 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/contract.h"
+#include "controlplane/cluster/resize.h"
 #include "controlplane/health/findings.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/recovery/contract.h"

@@ -8,6 +8,7 @@
 
 #include <rte_common.h>
 
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/contract.h"
 
 /* Returns NULL if all partitions are served, and will be. */

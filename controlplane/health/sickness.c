@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <rte_common.h>
 
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/membership/contract.h"
 #include "controlplane/migration/contract.h"
 #include "dataplane/dataplane_copies.h"

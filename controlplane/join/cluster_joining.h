@@ -5,6 +5,7 @@
 
 #include "controlplane/bus/bus_close.h"
 #include "controlplane/bus/bus_greeting.h"
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
 
 /* Creates the state of this folder, which free() releases. Returns NULL if there is no memory. */

@@ -6,6 +6,7 @@
 
 #include "controlplane/bus/bus_close.h"
 #include "controlplane/bus/bus_greeting.h"
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/config/options.h"
 #include "controlplane/join/join_policy.h"

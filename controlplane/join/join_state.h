@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_JOIN_JOIN_STATE_H
 #define CONTROLPLANE_JOIN_JOIN_STATE_H
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/cluster_door.h"
 #include "controlplane/join/join_policy.h"

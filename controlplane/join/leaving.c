@@ -7,7 +7,9 @@
 #include <errno.h>
 #include <rte_common.h>
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
+#include "controlplane/cluster/resize.h"
 #include "controlplane/join/join_state.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"

@@ -2,6 +2,8 @@
 /* Calls the members whose records are of a release that is too old, and exits if one answers. */
 #include "controlplane/join/old_release.h"
 
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/join/join_state.h"
 
 #define CALL_MS 500u

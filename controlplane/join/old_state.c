@@ -8,6 +8,8 @@
 #include <stdlib.h>
 
 #include "controlplane/bus/bus_greeting.h"
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/cluster_joining.h"
 #include "controlplane/join/join_policy.h"

@@ -4,7 +4,9 @@
 
 #include <errno.h>
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
+#include "controlplane/cluster/resize.h"
 #include "controlplane/join/orders.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/table/cluster_table.h"

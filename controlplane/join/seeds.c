@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/cluster_joining.h"
 #include "controlplane/join/join_state.h"

@@ -2,6 +2,7 @@
 /* Reads the progress of a stop from the table and from the members' records. */
 #include "controlplane/join/stop_progress.h"
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/placement/contract.h"
 #include "storage/prng.h"
 

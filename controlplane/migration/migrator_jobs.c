@@ -5,6 +5,7 @@
 #include <rte_common.h>
 #include <stdlib.h>
 
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator_state.h"
 

@@ -21,7 +21,7 @@ struct partition_claims {
 };
 
 /* Takes 'partition': with the data that is here when a migration of it is under way at this node, else empty. Refused as long as
- * somebody may serve it (member_status.h). 0 or -errno. Thread safety: that of the cluster and the migrator.
+ * somebody may serve it (contract.h). 0 or -errno. Thread safety: that of the cluster and the migrator.
  */
 int partition_claim(struct cluster *cluster, struct migrator *migrator, uint32_t partition,
 		    struct partition_claims *claims);

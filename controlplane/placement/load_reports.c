@@ -2,6 +2,7 @@
 /* Sends and receives load reports, and reads the mode of balancing from the members' records. */
 #include "controlplane/placement/load_reports.h"
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/load_message.h"
 #include "controlplane/placement/placement_state.h"

@@ -5,6 +5,7 @@
  */
 #include "controlplane/recovery/losses.h"
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/membership/node_record.h"

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/membership/partition_entry.h"

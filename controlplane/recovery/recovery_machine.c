@@ -6,6 +6,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/partition_entry.h"
 #include "controlplane/membership/partition_map.h"

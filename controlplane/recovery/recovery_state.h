@@ -3,6 +3,7 @@
 #ifndef CONTROLPLANE_RECOVERY_RECOVERY_STATE_H
 #define CONTROLPLANE_RECOVERY_RECOVERY_STATE_H
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/partition_loss.h"
 #include "controlplane/recovery/offers.h"

@@ -7,7 +7,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
+#include "controlplane/cluster/resize.h"
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/recovery/offers.h"
 #include "controlplane/recovery/recovery_machine.h"

@@ -4,7 +4,9 @@
 
 #include <assert.h>
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
+#include "controlplane/cluster/resize.h"
 #include "controlplane/membership/partition_loss.h"
 #include "controlplane/recovery/losses.h"
 #include "controlplane/recovery/offers.h"

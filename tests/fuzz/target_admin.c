@@ -6,6 +6,8 @@
 
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/admin/cluster_routes.h"
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/cluster_dispatch.h"
 #include "controlplane/join/contract.h"

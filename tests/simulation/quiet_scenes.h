@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster.h"
 #include "tests/simulation/file_scenes.h"
 
 #define PARTITIONS 8u

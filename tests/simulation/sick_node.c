@@ -2,6 +2,7 @@
 /* Checks invariant 23 by the answers that the clients of the healthy nodes get. */
 #include "tests/simulation/sick_node.h"
 
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/health/contract.h"
 #include "tests/simulation/sim_state.h"
 

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 
 /* No member moves so often that it gets this home. */

@@ -5,6 +5,7 @@
 #ifndef TESTS_SIMULATION_SIM_DISK_H
 #define TESTS_SIMULATION_SIM_DISK_H
 
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
 #include "storage/prng.h"
 #include "storage/reader.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters that change their size: operators have them rebalanced, nodes leave, come back, and join anew. */
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/placement/plan/plan.h"
 #include "controlplane/cluster/resize.h"

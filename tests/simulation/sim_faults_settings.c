@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Operators change keys, and what nodes do when their members change; and order a member to found or join a cluster. */
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/contract.h"

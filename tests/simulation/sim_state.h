@@ -3,6 +3,7 @@
 #ifndef TESTS_SIMULATION_SIM_STATE_H
 #define TESTS_SIMULATION_SIM_STATE_H
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/node_watch.h"
 #include "controlplane/bus/bus_crypto.h"

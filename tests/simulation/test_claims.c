@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Claims of partitions and removals of members, by a node that does not know all that has happened. */
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "tests/simulation/file_scenes.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Nodes start with wrong wall clocks, or their clocks jump. The clients judge each time to live by true time, to the millisecond. Node 0 owns all partitions at first. */
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/contract.h"
 #include "tests/simulation/file_scenes.h"
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters with copies and snapshots: a sample of seeds, and scripts for what seeds have found. */
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/contract.h"

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A cluster's life with its table: nodes that die and are replaced, proxies, elections and broken links. */
+#include "controlplane/cluster/cluster_host.h"
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/cluster_check.h"
 #include "controlplane/health/margin.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The cluster survives as many crashes as it says, and not one more. */
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/health/margin.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/scenes.h"

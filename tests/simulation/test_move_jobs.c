@@ -5,6 +5,7 @@
 #include <urcu-qsbr.h>
 
 #include "controlplane/admin/cluster_json.h"
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/placement/contract.h"
 #include "dataplane/wire/wire_partition.h"
 #include "tests/simulation/move_scenes.h"

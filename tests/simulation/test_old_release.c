@@ -2,6 +2,7 @@
 /* A node starts while node 1 announces the features of release 0.3.0. Node 0 admits it, as a member
  * of 0.4.0 does. test_old_releases.sh tries the real releases.
  */
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "dataplane/wire/wire_format.h"
 #include "tests/simulation/file_scenes.h"

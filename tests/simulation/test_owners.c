@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Invariants 19 and 20 in fixed scenes: two nodes never answer for one partition, and a cache never returns an overwritten value. */
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/contract.h"
 #include "tests/simulation/heir_failpoint.h"

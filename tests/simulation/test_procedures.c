@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A stop is never worse than a crash, and old state never wins over newer state. `simulate --procedures` tries further moments. */
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/contract.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What random seeds meet too seldom to show a protection: each case is made by a script, or is a seed that has met it. */
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"

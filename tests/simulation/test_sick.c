@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Scenes with nodes that are sick or slow, and with copies that were left out. */
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/health/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"

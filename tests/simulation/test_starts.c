@@ -2,6 +2,10 @@
 /* These scenes show when a node that starts or returns may create a cluster, and when it may serve
  * its partitions: with their items, from its file, or empty.
  */
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/cluster_host.h"
+#include "controlplane/cluster/cluster_moves.h"
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/join/join_state.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* These scenes show when a node ends that is stopped, leaves or is removed, and what others see. */
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/join/contract.h"
 #include "tests/simulation/quiet_scenes.h"
 

@@ -3,6 +3,7 @@
 #include "controlplane/admin/cluster_json.h"
 #include "controlplane/admin/metrics_health.h"
 #include "controlplane/bus/bus_transport.h"
+#include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "tests/simulation/quiet_scenes.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The hand-over is the cluster's; here it gets its time, and what is left is counted. */
 #include "controlplane/daemon/process/node_stop.h"
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/migration/copies/last_copy.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A partition's owner: has its backups entered, begins to serve after a claim, and hands over. */
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/epoch_renewal.h"
 #include "controlplane/migration/copies/keeper_state.h"

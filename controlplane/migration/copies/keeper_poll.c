@@ -2,6 +2,7 @@
 /* Polls: a node counts as lost only when a majority of the members has tried to reach it, and failed. Decision 0022 has the argument. */
 #include <stdlib.h>
 
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 

@@ -2,6 +2,7 @@
 /* Questions and notes, gathered into few packets. */
 #include <stdlib.h>
 
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "controlplane/cluster/contract.h"
+#include "controlplane/cluster/resize.h"
 #include "controlplane/placement/balance/balance_obstacle.h"
 #include "controlplane/placement/contract.h"
 #include "storage/prng.h"

@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/keeper_state.h"
 #include "tests/model/model_visited.h"

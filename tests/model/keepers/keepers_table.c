@@ -2,6 +2,7 @@
 /* The table is one object that applies commands in the order of their arrival. Each node has a copy that may lag, and a lease. */
 #include <stdlib.h>
 
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "tests/model/keepers/keepers.h"
 

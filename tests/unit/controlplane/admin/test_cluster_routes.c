@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "controlplane/admin/cluster_json.h"
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/placement/contract.h"

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/cluster/resize.h"
 #include "controlplane/join/contract.h"

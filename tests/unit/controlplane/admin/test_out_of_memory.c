@@ -2,6 +2,7 @@
 /* Whatever allocation fails while a part of the control plane is made or asked: it says so, gives back what it had taken, and can be made
  * the next time.
  */
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "tests/unit/failing_memory.h"
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The table of limits and docs/reference/limits.md name only counters and options that exist, and agree with each other. */
+#include "controlplane/cluster/cluster_counters.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/limit_table.h"
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Which members the nodes of a large cache watch. The cluster and the bus are stand-ins. */
+#include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/end_watch.h"
 
