@@ -25,21 +25,23 @@ void dataplane_copy_status(const struct dataplane *dp, uint32_t partition, uint3
 {
 	const struct replication *replication = copies_of(dp, partition);
 	const struct copy_status *from;
-	uint16_t way;
+	uint16_t stream_slot;
 
 	*status = (struct copy_status){ .state = COPY_NONE };
 	if (!replication)
 		return;
 	from = &replication->out[partition].slots[slot].status;
-	way = __atomic_load_n(&replication->out[partition].slots[slot].way, __ATOMIC_ACQUIRE);
-	if (way == COPY_WAY_NONE)
+	stream_slot = __atomic_load_n(&replication->out[partition].slots[slot].stream_slot,
+				      __ATOMIC_ACQUIRE);
+	if (stream_slot == STREAM_SLOT_NONE)
 		return;
 	status->state = __atomic_load_n(&from->state, __ATOMIC_ACQUIRE);
 	status->refusal = __atomic_load_n(&from->refusal, __ATOMIC_RELAXED);
 	status->copy = __atomic_load_n(&from->copy, __ATOMIC_RELAXED);
 	status->version_acked = __atomic_load_n(&from->version_acked, __ATOMIC_RELAXED);
 	status->answered_ms = monotonic_ms(
-		dp, __atomic_load_n(&replication->ways[way].answered_ms, __ATOMIC_RELAXED));
+		dp, __atomic_load_n(&replication->stream_slots[stream_slot].answered_ms,
+				    __ATOMIC_RELAXED));
 }
 
 uint64_t dataplane_copy_answered_ms(const struct dataplane *dp, uint32_t partition)
@@ -58,7 +60,7 @@ uint64_t dataplane_copy_ignored_ms(const struct dataplane *dp, uint32_t partitio
 			   : 0;
 }
 
-bool dataplane_has_troubled_lane(const struct dataplane *dp, uint64_t since_ms)
+bool dataplane_has_troubled_stream(const struct dataplane *dp, uint64_t since_ms)
 {
 	for (uint32_t i = 0; i < dp->options.worker_count; i++) {
 		const struct replication *replication =

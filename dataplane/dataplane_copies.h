@@ -20,15 +20,17 @@
 void dataplane_copy_status(const struct dataplane *dataplane, uint32_t partition, uint32_t slot,
 			   struct copy_status *status);
 
-/* When this node last acknowledged anything new on the lane by which it takes a copy of the partition; 0 = never. */
+/* When this node last acknowledged anything new on the stream by which it takes a copy of the
+ * partition; 0 = never.
+ */
 uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane, uint32_t partition);
-/* When the owner last sent on a lane that this one has closed or forgotten; 0 = never. */
+/* When the owner last sent on a stream that this one has closed or forgotten; 0 = never. */
 uint64_t dataplane_copy_ignored_ms(const struct dataplane *dataplane, uint32_t partition);
 
-/* Whether a lane to or from a backup has had nothing new acknowledged after 'since_ms', or a backup has refused its copy. Its cost does not
- * depend on the number of partitions.
+/* Whether a stream to or from a backup has had nothing new acknowledged after 'since_ms', or a
+ * backup has refused its copy. Its cost does not depend on the number of partitions.
  */
-bool dataplane_has_troubled_lane(const struct dataplane *dataplane, uint64_t since_ms);
+bool dataplane_has_troubled_stream(const struct dataplane *dataplane, uint64_t since_ms);
 
 /* The worker of a full backup for which 'worker' has refused a write since the last call; all zero: there is none. */
 struct dataplane_peer dataplane_take_full_backup(struct dataplane *dataplane, uint32_t worker);
@@ -50,7 +52,9 @@ struct peer_path *dataplane_peer_path(const struct dataplane *dataplane, uint32_
 /* So many backups of the partition are in step: 0 until this is called. Workers know it before they get a later command. */
 void dataplane_set_backups(struct dataplane *dataplane, uint32_t partition, uint32_t count);
 
-/* The most that a worker takes for copies and moves, beside what its lanes borrow from its pool and from the items' memory. Pure. */
+/* The most that a worker takes for copies and moves, beside what its streams borrow from its pool
+ * and from the items' memory. Pure.
+ */
 uint64_t dataplane_copies_bytes_max(uint32_t mtu);
 
 /* Prepares all workers for copies. Commands about them may follow once the workers go by routes that are set after this call. 

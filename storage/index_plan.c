@@ -7,7 +7,9 @@
 #include "storage/index.h"
 #include "storage/index_table.h"
 
-/* A plan leaves this share of the budget to lanes, to partly used slabs, and to the items that come while a table waits for its turn. */
+/* A plan leaves this share of the budget to replication streams, to partly used slabs, and to the
+ * items that come while a table waits for its turn.
+ */
 #define MARGIN_SHARE 8u
 
 uint32_t index_plan_capacity(uint64_t entries)

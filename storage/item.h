@@ -20,7 +20,7 @@
  *      +---------+------+--------+----------+-------+-----+-------+--------------+---------+
  *                                                                  0 or 4 bytes   0 or 6
  *
- * With ITEM_STAMPED a stamp follows the value. Both together are the item's body, which travels to other nodes in one piece.
+ * With ITEM_HAS_XMETA extended metadata follows the value. Both together are the item's body, which travels to other nodes in one piece.
  *
  * Its partition is not in it: those who write know it from the key, those who walk over slots from the walk.
  *
@@ -46,8 +46,8 @@ struct item {
 #define ITEM_HEADER_SIZE 16u
 #define ITEM_CLIENT_FLAGS_SIZE 4u
 #define ITEM_EXPIRY_SIZE 6u
-#define ITEM_STAMP_SIZE 9u
-#define ITEM_BODY_SIZE_MAX (VALUE_SIZE_MAX + ITEM_STAMP_SIZE)
+#define ITEM_XMETA_SIZE 9u
+#define ITEM_BODY_SIZE_MAX (VALUE_SIZE_MAX + ITEM_XMETA_SIZE)
 static_assert(sizeof(struct item) == ITEM_HEADER_SIZE, "the header is 16 bytes");
 static_assert(offsetof(struct item, bytes) == ITEM_HEADER_SIZE, "no padding before the key");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the low 6 bytes of an expiry come first");
@@ -61,22 +61,22 @@ enum item_flag {
 	ITEM_TOMBSTONE = 1 << 3, /* of an import: the key was removed; expired for whoever looks */
 	ITEM_PART = 1 << 4,      /* some bytes of a large value: see large_value.h */
 	ITEM_MANIFEST = 1 << 5,  /* the key has a large value; this tells its parts */
-	ITEM_STAMPED = 1 << 6,   /* it has a stamp; never changes once it is published */
-	/* Both the shard and a lane hold this part: see large_part_lend(). */
+	ITEM_HAS_XMETA = 1 << 6, /* it has extended metadata; never changes once it is published */
+	/* Both the shard and a replication stream hold this part: see large_part_lend(). */
 	ITEM_LENT = 1 << 7,
 };
 
 /* What memcached's and Redis' clients know of an item beside its version. As bytes: cas u64, little-endian, and marks u8. */
-struct item_stamp {
+struct item_xmeta {
 	uint64_t cas;  /* its CAS value; 0 = the version is */
-	uint8_t marks; /* enum item_stamp_mark */
+	uint8_t marks; /* enum item_xmeta_mark */
 };
 
-enum item_stamp_mark {
-	STAMP_STALE = 0x01,  /* it was invalidated, and is served until it is renewed */
-	STAMP_TAKEN = 0x02,  /* a client was told to renew it */
-	STAMP_VACANT = 0x04, /* it was made for that alone, and has no value yet */
-	STAMP_HASH = 0x08, /* its value holds the fields of a hash; release 0.3.0 never sets this */
+enum item_xmeta_mark {
+	XMETA_STALE = 0x01,  /* it was invalidated, and is served until it is renewed */
+	XMETA_TAKEN = 0x02,  /* a client was told to renew it */
+	XMETA_VACANT = 0x04, /* it was made for that alone, and has no value yet */
+	XMETA_HASH = 0x08, /* its value holds the fields of a hash; release 0.3.0 never sets this */
 };
 
 /* What an item has beside key and value; it costs memory only where it is not 0. */
@@ -110,9 +110,9 @@ static inline uint8_t item_flags(const struct item *item)
 	return __atomic_load_n(&item->flags, __ATOMIC_RELAXED);
 }
 
-static inline bool item_is_stamped(const struct item *item)
+static inline bool item_has_xmeta(const struct item *item)
 {
-	return __builtin_expect(item_flags(item) & ITEM_STAMPED, 0);
+	return __builtin_expect(item_flags(item) & ITEM_HAS_XMETA, 0);
 }
 
 static inline uint32_t item_body_size(const struct item *item)
@@ -122,7 +122,7 @@ static inline uint32_t item_body_size(const struct item *item)
 
 static inline uint32_t item_value_size(const struct item *item)
 {
-	return item_is_stamped(item) ? item_body_size(item) - ITEM_STAMP_SIZE : item_body_size(item);
+	return item_has_xmeta(item) ? item_body_size(item) - ITEM_XMETA_SIZE : item_body_size(item);
 }
 
 static inline const uint8_t *item_value(const struct item *item)
@@ -136,25 +136,25 @@ static inline uint32_t item_payload_size(const struct item *item)
 	return item->key_size + item_body_size(item);
 }
 
-/* Its 'cas' is never 0. An item without a stamp has its version there, and no marks. */
-static inline struct item_stamp item_stamp(const struct item *item)
+/* Its 'cas' is never 0. An item without extended metadata has its version there, and no marks. */
+static inline struct item_xmeta item_xmeta(const struct item *item)
 {
-	struct item_stamp stamp = { 0 };
+	struct item_xmeta xmeta = { 0 };
 
-	if (item_is_stamped(item)) {
-		const uint8_t *at = item->bytes + item_payload_size(item) - ITEM_STAMP_SIZE;
+	if (item_has_xmeta(item)) {
+		const uint8_t *at = item->bytes + item_payload_size(item) - ITEM_XMETA_SIZE;
 
-		memcpy(&stamp.cas, at, sizeof(stamp.cas));
-		stamp.marks = at[sizeof(stamp.cas)];
+		memcpy(&xmeta.cas, at, sizeof(xmeta.cas));
+		xmeta.marks = at[sizeof(xmeta.cas)];
 	}
-	if (stamp.cas == 0)
-		stamp.cas = item->version;
-	return stamp;
+	if (xmeta.cas == 0)
+		xmeta.cas = item->version;
+	return xmeta;
 }
 
 static inline bool item_is_hash(const struct item *item)
 {
-	return item_stamp(item).marks & STAMP_HASH;
+	return item_xmeta(item).marks & XMETA_HASH;
 }
 
 static inline uint32_t item_client_flags(const struct item *item)
@@ -268,17 +268,17 @@ static inline uint8_t *item_value_unpublished(struct item *item)
 	return item->bytes + item->key_size;
 }
 
-static inline void item_stamp_encode(uint8_t at[ITEM_STAMP_SIZE], struct item_stamp stamp)
+static inline void item_xmeta_encode(uint8_t at[ITEM_XMETA_SIZE], struct item_xmeta xmeta)
 {
-	memcpy(at, &stamp.cas, sizeof(stamp.cas));
-	at[sizeof(stamp.cas)] = stamp.marks;
+	memcpy(at, &xmeta.cas, sizeof(xmeta.cas));
+	at[sizeof(xmeta.cas)] = xmeta.marks;
 }
 
-/* For an item that was laid out with ITEM_STAMP_SIZE more bytes than its value has. */
-static inline void item_stamp_write(struct item *item, struct item_stamp stamp)
+/* For an item that was laid out with ITEM_XMETA_SIZE more bytes than its value has. */
+static inline void item_xmeta_write(struct item *item, struct item_xmeta xmeta)
 {
-	item_stamp_encode(item->bytes + item_payload_size(item) - ITEM_STAMP_SIZE, stamp);
-	item->flags |= ITEM_STAMPED;
+	item_xmeta_encode(item->bytes + item_payload_size(item) - ITEM_XMETA_SIZE, xmeta);
+	item->flags |= ITEM_HAS_XMETA;
 }
 
 static inline bool item_is_marked_used(const struct item *item)

@@ -177,14 +177,15 @@ struct item *large_part_create_blank(struct shard *shard);
 /* Frees '*blank' unless it is NULL, and makes it NULL. */
 void large_part_drop_blank(struct shard *shard, struct item **blank);
 
-/* A lane may send from a published part itself. The part's memory then stays until
- * large_part_give_back(), even if its value is replaced. False: another lane has the part.
+/* A replication stream may send from a published part itself. The part's memory then stays until
+ * large_part_give_back(), even if its value is replaced. False: another replication stream has the
+ * part.
  */
 bool large_part_lend(struct item *part);
 void large_part_give_back(struct shard *shard, struct item *part);
 
-/* shard_retire() calls this for a part that is lent. The lane will retire it. */
-void large_part_leave_to_lane(struct shard *shard, struct item *part);
+/* shard_retire() calls this for a part that is lent. The replication stream will retire it. */
+void large_part_leave_to_stream(struct shard *shard, struct item *part);
 
 /* The caller keeps 'part' unless the result is STATUS_OK. */
 enum status large_part_publish(struct shard *shard, struct partition *partition, uint64_t id,

@@ -20,7 +20,7 @@ struct record {
 	uint8_t key_size;     /* 1..KEY_SIZE_MAX bytes */
 	uint8_t large;        /* ITEM_PART or ITEM_MANIFEST, as in the item's flags; 0 = neither */
 	uint8_t marks;        /* of ITEM_MARKS, likewise; 0 = none, or the sender does not tell */
-	bool is_stamped;      /* the value is the body of an item with ITEM_STAMPED */
+	bool has_xmeta;       /* the value is the body of an item with ITEM_HAS_XMETA */
 	bool is_tombstone;
 	bool is_flush; /* now, or at 'expires_at_ms' when that is not 0; the key means nothing */
 };
@@ -38,14 +38,14 @@ static inline struct record record_of_item(const struct item *item)
 		.key_size = item->key_size,
 		.large = item_flags(item) & ITEM_LARGE,
 		.marks = item_flags(item) & ITEM_MARKS,
-		.is_stamped = item_is_stamped(item),
+		.has_xmeta = item_has_xmeta(item),
 	};
 }
 
-/* Bytes of a body without its stamp; more than any value has if there is no room for the stamp. */
-static inline uint32_t record_bare_size(uint32_t body_size, bool is_stamped)
+/* Bytes of a body without its extended metadata; more than any value has if there is no room for the extended metadata. */
+static inline uint32_t record_bare_size(uint32_t body_size, bool has_xmeta)
 {
-	return body_size - (is_stamped ? ITEM_STAMP_SIZE : 0);
+	return body_size - (has_xmeta ? ITEM_XMETA_SIZE : 0);
 }
 
 /* The record of the removal of 'item' by the write 'version'; borrows the item. */

@@ -268,7 +268,7 @@ void shard_retire(struct shard *shard, struct item *item)
 	uint32_t size = item_size(item);
 
 	if (unlikely(item_flags(item) & ITEM_LENT)) {
-		large_part_leave_to_lane(shard, item);
+		large_part_leave_to_stream(shard, item);
 		return;
 	}
 	item_flag_set(item, ITEM_RETIRED);

@@ -25,7 +25,9 @@
 /* A shard counts as full so long after it had to evict. */
 #define FULL_MS 20u
 
-/* A cache frees so many bytes of slabs at a time, also without writes, while the items owe memory to lanes or an index. */
+/* A cache frees so many bytes of slabs at a time, also without writes, while the items owe memory
+ * to replication streams or an index.
+ */
 #define DEBT_STEP_BYTES (4 * (uint64_t)ITEM_SLAB_SIZE)
 
 /* --- Growth of the index --- */

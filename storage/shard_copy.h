@@ -61,7 +61,7 @@ bool shard_is_freeing(const struct shard *shard);
 /* Whether it is about to remove the items of a flushed database, which gives its backups room, too. */
 bool shard_hides_items(const struct shard *shard);
 
-/* The node's memory for items, from which lanes borrow. */
+/* The node's memory for items, from which replication streams borrow. */
 struct item_memory *shard_memory(const struct shard *shard);
 
 /* A shard can evict only what it owns. Left alone, the fullest node would give up all of that for the copies of others. So owners evict for it. */

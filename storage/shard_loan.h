@@ -13,7 +13,7 @@ struct shard;
 /* What a write does to the item of its key. */
 enum item_change {
 	ITEM_GROWS, /* the key is new, or gets a longer value */
-	ITEM_IS_LABELED, /* the value is no longer, but a first expiry, flags or a stamp need a larger block */
+	ITEM_IS_LABELED, /* the value is no longer, but a first expiry, flags or extended metadata need a larger block */
 	ITEM_FITS,
 	ITEM_IS_SCRIPT, /* the key is new, but locks cannot be released without it */
 };

@@ -35,8 +35,8 @@ struct item *shard_item_of_record(struct shard *shard, const struct key_ref *key
 	item->version = record->version;
 	/* a part is marked until its manifest claims it: see large_check.h */
 	item->flags |= record->large | (record->large & ITEM_PART ? ITEM_VISITED : record->marks);
-	if (record->is_stamped)
-		item->flags |= ITEM_STAMPED;
+	if (record->has_xmeta)
+		item->flags |= ITEM_HAS_XMETA;
 	if (record->is_tombstone)
 		item->flags |= ITEM_TOMBSTONE;
 	return item;

@@ -64,7 +64,9 @@ struct shard {
 	bool has_timed_versions; /* see version_first_sequence() */
 	uint64_t now_ms;         /* of the last background slice */
 	uint64_t item_shift_ms;  /* see shard_set_item_shift() */
-	/* So many bytes of parts are no longer published, and are still held by lanes. */
+	/* So many bytes of parts are no longer published, and are still held by replication
+	 * streams.
+	 */
 	uint64_t held_bytes;
 	uint64_t retired_bytes;  /* of items not yet free */
 	uint32_t retired_lately; /* since the last background slice */
@@ -169,7 +171,9 @@ void shard_flush_init(struct shard *shard);
 void shard_note_flush(struct shard *shard, const struct partition *partition);
 /* Removes flushed items from the next slots. Returns the slots passed. */
 uint32_t shard_sweep_flushed(struct shard *shard, uint32_t slot_max);
-/* The same for hidden items, at a pace that backups can follow. If memory is short, only their lanes limit it. */
+/* The same for hidden items, at a pace that backups can follow. If memory is short, only their
+ * replication streams limit it.
+ */
 uint32_t shard_sweep_hidden(struct shard *shard, uint32_t slot_max, bool is_urgent);
 
 /* Whether a flush is about to free memory. */

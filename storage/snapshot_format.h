@@ -155,7 +155,8 @@ struct snapshot_partition {
 	uint32_t partition;
 	/* The node has owned the partition from one epoch to the other without a break, so that nobody else has newer data of them. */
 	uint32_t epoch;
-	uint32_t epoch_last; /* 0 = a former partition: it has left the node since it was saved */
+	uint32_t
+		epoch_last; /* 0 = a previously owned partition: it has left the node since it was saved */
 	uint32_t first_section; /* sections of items with a lower number do not count */
 	uint64_t version;       /* the highest that a write has had */
 	uint64_t flushed;       /* items up to this version are gone, should any be in the file */
@@ -181,8 +182,9 @@ static inline uint64_t snapshot_partition_rank(const struct snapshot_partition *
 #define SNAPSHOT_DATED_PARTITION_SIZE 56u
 #define SNAPSHOT_PARTITIONS_SIZE_MAX (8u + PARTITION_COUNT_MAX * SNAPSHOT_DATED_PARTITION_SIZE)
 
-/* Writes contents for 'count' rows, of a node or cluster with 'partition_count' partitions; returns their size.
- * A former partition is written with its first epoch as its last one, so a change must follow that says that it has left.
+/* Writes contents for 'count' rows, of a node or cluster with 'partition_count' partitions; returns
+ * their size. A previously owned partition is written with its first epoch as its last one, so a
+ * change must follow that says that it has left.
  */
 uint32_t snapshot_partitions_write(uint8_t *contents, uint32_t partition_count,
 				   const struct snapshot_partition *rows, uint32_t count);

@@ -37,12 +37,12 @@ struct snapshot_reader {
 /* What is known of a snapshot beside its items. */
 struct snapshot_info {
 	uint32_t partition_count; /* of the node or cluster that it is of */
-	/* 'row_count' partitions that the node still has, and behind them 'former_count' that have left it. Only the first are loaded at a
-	 * start, or exported.
+	/* 'row_count' partitions that the node still has, and behind them 'previous_count' that
+	 * have left it. Only the first are loaded at a start, or exported.
 	 */
 	struct snapshot_partition *rows;
 	uint32_t row_count;
-	uint32_t former_count;
+	uint32_t previous_count;
 	uint8_t *cluster; /* NULL: it was a node by itself */
 	uint32_t cluster_size;
 	uint8_t *later_cluster; /* the last that was added to the finished file; NULL: none */

@@ -96,7 +96,7 @@ enum snapshot_outcome snapshot_salvage(struct snapshot_salvage *salvage, const c
 	outcome = snapshot_reader_info(&pass.reader, &pass.info);
 	note(&pass, outcome, pass.reader.problem);
 	pass.has_rows =
-		outcome == SNAPSHOT_GOOD || pass.info.row_count + pass.info.former_count > 0;
+		outcome == SNAPSHOT_GOOD || pass.info.row_count + pass.info.previous_count > 0;
 	salvage->partition_count = pass.info.partition_count;
 	for (uint32_t i = 0; salvage->take_partition && i < pass.info.row_count; i++)
 		salvage->take_partition(salvage->context, pass.info.rows[i].partition);

@@ -27,7 +27,9 @@ static bool is_large(const struct item *item)
 	return item_flags(item) & ITEM_MANIFEST;
 }
 
-/* Of a stamp, a snapshot keeps only the mark of a hash. An item that is stale or vacant would come back as a good one. */
+/* Of extended metadata, a snapshot keeps only the mark of a hash. An item that is stale or vacant
+ * would come back as a good one.
+ */
 static bool is_wanted(const struct item *item, const struct partition *partition, uint64_t now_ms)
 {
 	uint8_t flags = item_flags(item);
@@ -35,7 +37,7 @@ static bool is_wanted(const struct item *item, const struct partition *partition
 	return !(flags & (ITEM_TOMBSTONE | ITEM_PART)) &&
 	       item->version > partition_flushed(partition) && !partition_hides(partition, item) &&
 	       !item_is_expired(item, now_ms) &&
-	       !(item_stamp(item).marks & (STAMP_STALE | STAMP_VACANT));
+	       !(item_xmeta(item).marks & (XMETA_STALE | XMETA_VACANT));
 }
 
 static struct snapshot_record record_of(const struct item *item)

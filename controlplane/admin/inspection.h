@@ -23,7 +23,7 @@ struct inspection {
 	const struct cluster *cluster;
 	const struct migrator *migrator;
 	struct admin_relay *relay;              /* NULL without a bus */
-	struct snapshot_keeper *snapshots;      /* NULL = off */
+	struct snapshot_scheduler *snapshots;   /* NULL = off */
 	uint64_t library_bytes;                 /* see process_library_bytes() */
 	const struct balancer *balancer;        /* NULL = none */
 	double (*read_throttled_s)(void);       /* by a limit of CPU time; NULL = never */

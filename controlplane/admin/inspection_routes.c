@@ -76,7 +76,7 @@ static json_t *overview_of(const struct node_report *report, const struct reques
 static json_t *failovers_json(const struct migrator *migrator)
 {
 	uint64_t now_ms;
-	const struct failover_log *log = keeper_failovers(migrator_keeper(migrator), &now_ms);
+	const struct failover_log *log = manager_failovers(migrator_manager(migrator), &now_ms);
 	json_t *array = json_array();
 
 	for (uint32_t i = 0; array && i < log->count; i++) {

@@ -125,11 +125,11 @@ static void write_loss(const struct cluster *cluster, struct metrics_text *text)
 		      partition_loss_format(&loss, list), (double)loss.last_ms / 1000);
 }
 
-static void write_snapshots(const struct snapshot_keeper *snapshots, struct metrics_text *text)
+static void write_snapshots(const struct snapshot_scheduler *snapshots, struct metrics_text *text)
 {
 	struct snapshot_status status;
 
-	snapshot_keeper_status(snapshots, &status);
+	snapshot_scheduler_status(snapshots, &status);
 	write_one(text, "godwit_snapshot_saves_total", "counter", (double)status.saves,
 		  "Snapshots saved.");
 	write_one(text, "godwit_snapshot_failures_total", "counter", (double)status.failures,
@@ -148,7 +148,7 @@ static void write_snapshots(const struct snapshot_keeper *snapshots, struct metr
 		  "Size of the snapshot.");
 }
 
-void metrics_health_write(const struct cluster *cluster, const struct snapshot_keeper *snapshots,
+void metrics_health_write(const struct cluster *cluster, const struct snapshot_scheduler *snapshots,
 			  struct metrics_text *text)
 {
 	write_cluster(cluster, text);

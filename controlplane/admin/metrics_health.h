@@ -7,7 +7,7 @@
 #include "controlplane/snapshot/snapshot_keeper.h"
 
 /* 'snapshots' is NULL when they are off. */
-void metrics_health_write(const struct cluster *cluster, const struct snapshot_keeper *snapshots,
+void metrics_health_write(const struct cluster *cluster, const struct snapshot_scheduler *snapshots,
 			  struct metrics_text *text);
 
 #endif

@@ -59,8 +59,9 @@ void history_reading_make(struct history_reading *reading, const struct node_rep
 /* Adds what happened since the last reading; the first one has nothing before it, and only begins the history. */
 void node_history_add(struct node_history *history, const struct history_reading *reading);
 
-/* {"started_unix_ms", "interval_ms", "samples": [{"uptime_ms", "operations_per_s", ...}]}, the oldest first, of those taken after the uptime
- * 'after_ms'; all if that has not come yet, as it is of an earlier life. A new reference, NULL when out of memory.
+/* {"started_unix_ms", "interval_ms", "samples": [{"uptime_ms", "operations_per_s", ...}]}, the
+ * oldest first, of those taken after the uptime 'after_ms'; all if that has not come yet, as it is
+ * of an earlier instance. A new reference, NULL when out of memory.
  */
 json_t *node_history_json(const struct node_history *history, uint64_t after_ms);
 

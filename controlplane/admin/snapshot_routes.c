@@ -35,7 +35,7 @@ static json_t *snapshot_here(const struct inspection *inspection)
 	if (!inspection->snapshots)
 		return json_pack("{ss sb}", "state", "off", "is_needed",
 				 keeps_items(inspection->cluster));
-	snapshot_keeper_status(inspection->snapshots, &status);
+	snapshot_scheduler_status(inspection->snapshots, &status);
 	json = json_pack("{ss ss? sI sI so}", "state", states[status.activity], "failure",
 			 status.failure, "bytes_written", (json_int_t)status.bytes_written,
 			 "took_ms", (json_int_t)status.took_ms, "file", file_json(&status));
@@ -85,7 +85,7 @@ static bool order(const struct inspection *inspection, const struct admin_reques
 	if (!admin_body_read(request, reply, "{}", "{!}"))
 		return false;
 	if (inspection->snapshots)
-		snapshot_keeper_order(inspection->snapshots);
+		snapshot_scheduler_order(inspection->snapshots);
 	return true;
 }
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Chooses between the two ends of a broken link. The keepers' model links this rule without the rest of the cluster. */
+/* Chooses between the two ends of a broken link. The replica managers' model links this rule
+ * without the rest of the cluster.
+ */
 #include "controlplane/cluster/cluster_moves.h"
 
 bool cluster_prefers_end(const struct cluster *cluster, const struct node *end,

@@ -13,7 +13,7 @@
  */
 struct cluster_observer {
 	void *context;
-	void (*life_ended)(void *context, uint64_t id);
+	void (*instance_ended)(void *context, uint64_t id);
 };
 
 /* There is one observer. */
@@ -26,8 +26,8 @@ void cluster_observe(struct cluster *cluster, struct cluster_observer observer);
  */
 bool cluster_is_voted_out(const struct cluster *cluster, uint32_t partition);
 
-/* Asks the leader for a new lease at once. If the keeper replicates any partition, it is woken when
- * the lease arrives.
+/* Asks the leader for a new lease at once. If the replica manager replicates any partition, it is
+ * woken when the lease arrives.
  */
 void cluster_ask_voters(struct cluster *cluster);
 
@@ -39,7 +39,7 @@ bool cluster_has_reached_voters(const struct cluster *cluster, uint64_t since_ms
 /* --- Members (member_status.c) --- */
 
 /* Notes that the kernel of that process's host has said that the process is gone. */
-void cluster_prove_end(struct cluster *cluster, const struct node_life *life);
+void cluster_prove_end(struct cluster *cluster, const struct node_instance *instance);
 
 /* Whether the member is flapping, and the cluster can do without it. Such a member gets no
  * partitions.
@@ -52,21 +52,21 @@ bool cluster_is_shunned(const struct cluster *cluster, const struct member *memb
 bool cluster_is_lost(const struct cluster *cluster, uint32_t partition);
 
 /* Whether this node is a cache that must discard all its items, because most voters have lost their
- * state and have begun a new era. The node serves nothing until the keeper has given up the items
- * and has called cluster_end_doubt().
+ * state and have begun a new era. The node serves nothing until the replica manager has given up
+ * the items and has called cluster_note_stale_dropped().
  *
  * For example, a is cut off, b takes over its partition, and a client overwrites a key there. Then
  * b and c restart without disks. The only table that is left still names a as the owner, so a would
  * serve the key's old value.
  */
-bool cluster_doubts_all(const struct cluster *cluster);
+bool cluster_may_all_be_stale(const struct cluster *cluster);
 
-void cluster_end_doubt(struct cluster *cluster);
+void cluster_note_stale_dropped(struct cluster *cluster);
 
 /* --- Backups (cluster_copies.c) --- */
 
-/* The keeper reports here whether it still takes part in replicating any partition. A node does not
- * finish leaving while it does.
+/* The replica manager reports here whether it still takes part in replicating any partition. A node
+ * does not finish leaving while it does.
  */
 void cluster_set_keeping(struct cluster *cluster, bool is_keeping);
 
@@ -96,7 +96,7 @@ void cluster_announce(struct cluster *cluster, const struct partition_set *impor
 /* Announces the partitions for which this node is sending or receiving a new backup. */
 void cluster_announce_backups(struct cluster *cluster, const struct partition_set *syncing);
 
-/* --- Notes between keepers (cluster_notes.c) --- */
+/* --- Notes between replica managers (cluster_notes.c) --- */
 
 struct cluster_listener {
 	void *context;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Sends the keeper's notes in gossip's datagrams, and passes received notes to the listener that the keeper has registered. */
+/* Sends the replica manager's notes in gossip's datagrams, and passes received notes to the
+ * listener that the replica manager has registered.
+ */
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/cluster_state.h"

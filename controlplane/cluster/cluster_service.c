@@ -103,8 +103,9 @@ void cluster_set_held(struct cluster *cluster, uint32_t partition, bool is_held)
 	cluster->are_routes_old = true;
 }
 
-/* The keeper gives up a partition that the table has given to another owner only at its next step. A new lease may arrive
- * before that step, so holding the partition is not enough: the table is checked here too.
+/* The replica manager gives up a partition that the table has given to another owner only at its
+ * next step. A new lease may arrive before that step, so holding the partition is not enough: the
+ * table is checked here too.
  */
 bool cluster_may_serve(const struct cluster *cluster, uint32_t partition)
 {
@@ -124,13 +125,13 @@ void cluster_end_withholding(struct cluster *cluster)
 	partition_set_clear(&cluster->unreported);
 }
 
-bool cluster_doubts_all(const struct cluster *cluster)
+bool cluster_may_all_be_stale(const struct cluster *cluster)
 {
-	return cluster->doubts_all;
+	return cluster->may_all_be_stale;
 }
 
-void cluster_end_doubt(struct cluster *cluster)
+void cluster_note_stale_dropped(struct cluster *cluster)
 {
-	cluster->doubts_all = false;
+	cluster->may_all_be_stale = false;
 	cluster->are_routes_old = true;
 }

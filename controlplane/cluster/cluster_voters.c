@@ -75,7 +75,7 @@ static bool may_vote_by_now(const struct cluster *cluster, const struct member *
 		cluster_table_find(cluster_table_of(cluster), member->node.id);
 
 	return !member_has_ended(cluster, member) &&
-	       (!row || row->life.generation != member->node.generation ||
+	       (!row || row->instance.generation != member->node.generation ||
 		(row->may_vote && row->standing == TABLE_ACTIVE));
 }
 
@@ -215,7 +215,7 @@ static bool votes_now(const struct cluster *cluster, struct raft_id voter)
 	const struct member *member = membership_find(cluster_members(cluster), voter.node);
 
 	return row && row->storage_id == voter.storage_id && member_answers(cluster, member) &&
-	       member->node.generation == row->life.generation;
+	       member->node.generation == row->instance.generation;
 }
 
 uint32_t cluster_count_able_voters(const struct cluster *cluster, uint32_t except_zone)
@@ -246,7 +246,7 @@ bool cluster_are_voters_chosen(const struct cluster *cluster)
 
 		if (!member_is_heard(member) || member->node.state != NODE_ACTIVE)
 			continue;
-		if (!row || row->life.generation != member->node.generation ||
+		if (!row || row->instance.generation != member->node.generation ||
 		    row->storage_id == TABLE_STORAGE_ID_UNKNOWN)
 			return false;
 		stays[row - table->members] = true;

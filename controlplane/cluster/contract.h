@@ -85,7 +85,7 @@ const struct membership *cluster_members(const struct cluster *cluster);
 
 bool cluster_is_in(const struct cluster *cluster, enum cluster_phase phase);
 
-struct node_life cluster_life(const struct cluster *cluster);
+struct node_instance cluster_instance(const struct cluster *cluster);
 
 struct log *cluster_log(const struct cluster *cluster);
 
@@ -176,18 +176,18 @@ void cluster_send_proposals(struct cluster *cluster);
 #define CLUSTER_NEVER UINT64_MAX
 
 /* Returns the process that the member's record describes. 'member' is not NULL. */
-static inline struct node_life member_life(const struct member *member)
+static inline struct node_instance member_instance(const struct member *member)
 {
-	return (struct node_life){ member->node.id, member->node.generation };
+	return (struct node_instance){ member->node.id, member->node.generation };
 }
 
-bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life);
+bool cluster_is_end_proven(const struct cluster *cluster, const struct node_instance *instance);
 
 static inline bool member_is_end_proven(const struct cluster *cluster, const struct member *member)
 {
 	return member &&
-	       cluster_is_end_proven(
-		       cluster, &(struct node_life){ member->node.id, member->node.generation });
+	       cluster_is_end_proven(cluster, &(struct node_instance){ member->node.id,
+								       member->node.generation });
 }
 
 /* Whether the process has surely ended: it has said good-bye, or its host has given a proof. */
@@ -211,20 +211,22 @@ static inline bool member_answers(const struct cluster *cluster, const struct me
 /* Whether the table lets that process have a lease. Without the table that is not known, and the
  * answer is yes.
  */
-bool cluster_is_active(const struct cluster *cluster, const struct node_life *life);
+bool cluster_is_active(const struct cluster *cluster, const struct node_instance *instance);
 
 static inline bool member_is_active(const struct cluster *cluster, const struct member *member)
 {
-	return member && cluster_is_active(cluster, &(struct node_life){ member->node.id,
-									 member->node.generation });
+	return member &&
+	       cluster_is_active(cluster, &(struct node_instance){ member->node.id,
+								   member->node.generation });
 }
 
 /* Whether the table lets the process serve, and no proof of its end has come. Gossip need not know
  * it.
  */
-static inline bool life_may_serve(const struct cluster *cluster, const struct node_life *life)
+static inline bool instance_may_serve(const struct cluster *cluster,
+				      const struct node_instance *instance)
 {
-	return cluster_is_active(cluster, life) && !cluster_is_end_proven(cluster, life);
+	return cluster_is_active(cluster, instance) && !cluster_is_end_proven(cluster, instance);
 }
 
 /* Returns the time on this node's clock from which the member surely serves nothing. That is 0 if

@@ -24,35 +24,35 @@ static bool is_in_touch(const struct cluster *cluster)
 		       UINT64_C(3) * failover_times(cluster->config.failover_ms).ask_ms;
 }
 
-void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
+void cluster_prove_end(struct cluster *cluster, const struct node_instance *instance)
 {
 	uint64_t now_ms = cluster_now(cluster);
 	char name[NODE_NAME_SIZE];
 
 	cluster->ended[cluster->ended_count++ % CLUSTER_ENDED_MAX] =
-		(struct proven_end){ *life, is_in_touch(cluster) };
+		(struct proven_end){ *instance, is_in_touch(cluster) };
 	log_info(cluster->options.log, "copies", "the process of a member has ended", "node=%s",
-		 membership_name(cluster_members(cluster), life->id, name));
+		 membership_name(cluster_members(cluster), instance->id, name));
 	if (cluster_uses_table(cluster)) {
-		table_node_hear_end(cluster->table.node, now_ms, life->id);
+		table_node_hear_end(cluster->table.node, now_ms, instance->id);
 		cluster_hurry_table(cluster);
 	}
-	cluster_tell_listener(cluster, life->id, NULL);
+	cluster_tell_listener(cluster, instance->id, NULL);
 }
 
 static const struct proven_end *find_end(const struct cluster *cluster,
-					 const struct node_life *life)
+					 const struct node_instance *instance)
 {
 	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->ended_count; i++) {
-		if (node_life_equals(&cluster->ended[i].life, life))
+		if (node_instance_equals(&cluster->ended[i].instance, instance))
 			return &cluster->ended[i];
 	}
 	return NULL;
 }
 
-bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
+bool cluster_is_end_proven(const struct cluster *cluster, const struct node_instance *instance)
 {
-	return find_end(cluster, life) != NULL;
+	return find_end(cluster, instance) != NULL;
 }
 
 /* ---- may it serve? ---- */
@@ -65,17 +65,17 @@ bool cluster_is_voter_lost(const struct cluster *cluster, struct raft_id voter)
 	const struct proven_end *end;
 
 	if (!row || row->has_disk || row->storage_id != voter.storage_id ||
-	    !member_is_absent(member) || member->node.generation != row->life.generation)
+	    !member_is_absent(member) || member->node.generation != row->instance.generation)
 		return false;
-	end = find_end(cluster, &row->life);
+	end = find_end(cluster, &row->instance);
 	return end && end->was_in_touch;
 }
 
-bool cluster_is_active(const struct cluster *cluster, const struct node_life *life)
+bool cluster_is_active(const struct cluster *cluster, const struct node_instance *instance)
 {
 	const struct cluster_table *table = cluster_table_of(cluster);
 
-	return !table || cluster_table_standing_of(table, life) == TABLE_ACTIVE;
+	return !table || cluster_table_standing_of(table, instance) == TABLE_ACTIVE;
 }
 
 /* A process that still waits for its row has lost nothing, and counts as active. */
@@ -84,8 +84,8 @@ static enum table_standing find_standing(const struct cluster *cluster, const st
 	const struct cluster_table *table = cluster_table_of(cluster);
 	const struct table_member *row = table ? cluster_table_find(table, member->node.id) : NULL;
 
-	return row && row->life.generation == member->node.generation ? row->standing
-								      : TABLE_ACTIVE;
+	return row && row->instance.generation == member->node.generation ? row->standing
+									  : TABLE_ACTIVE;
 }
 
 enum table_standing cluster_cache_standing(const struct cluster *cluster,
@@ -111,7 +111,7 @@ static uint64_t find_expiry_ms(const struct cluster *cluster, const struct membe
 
 	if (!cluster_has_lease(cluster) || !cluster_sees_majority(cluster))
 		return CLUSTER_NEVER;
-	return row ? table_node_expiry_ms(cluster->table.node, cluster_now(cluster), &row->life)
+	return row ? table_node_expiry_ms(cluster->table.node, cluster_now(cluster), &row->instance)
 		   : 0;
 }
 
@@ -132,7 +132,7 @@ bool cluster_has_overlap(const struct cluster *cluster, uint64_t id)
 	if (!cluster_uses_table(cluster))
 		return false;
 	row = cluster_table_find(cluster_table_of(cluster), id);
-	return row && member && row->life.generation != member->node.generation &&
+	return row && member && row->instance.generation != member->node.generation &&
 	       row->standing != TABLE_EXPIRED;
 }
 
@@ -258,15 +258,15 @@ bool cluster_is_shunned(const struct cluster *cluster, const struct member *memb
  */
 bool cluster_is_planned_with(const struct cluster *cluster, const struct member *member)
 {
-	struct node_life life;
+	struct node_instance instance;
 
 	if (!member_is_present(member))
 		return false;
-	life = member_life(member);
+	instance = member_instance(member);
 	if (member->node.state != NODE_ACTIVE)
 		return true;
-	return cluster_is_active(cluster, &life) && !cluster_is_shunned(cluster, member) &&
-	       (member_is_heard(member) || !cluster_is_end_proven(cluster, &life)) &&
+	return cluster_is_active(cluster, &instance) && !cluster_is_shunned(cluster, member) &&
+	       (member_is_heard(member) || !cluster_is_end_proven(cluster, &instance)) &&
 	       !(member->node.health.troubles & NODE_TROUBLE_PORT_DOWN &&
 		 cluster_backups_wanted(cluster) > 0);
 }

@@ -47,14 +47,14 @@ static bool seals(const struct node *node)
 	return node->features & WIRE_FEATURE_SEALS;
 }
 
-static struct peer_life life_of(const struct node *node)
+static struct peer_instance instance_of(const struct node *node)
 {
-	struct peer_life life;
+	struct peer_instance instance;
 
-	static_assert(sizeof(life) == sizeof(node->id) + NODE_SECRET_SIZE, "id and secret");
-	wire_put_u64(life.bytes, node->id);
-	memcpy(life.bytes + sizeof(node->id), node->session_secret, NODE_SECRET_SIZE);
-	return life;
+	static_assert(sizeof(instance) == sizeof(node->id) + NODE_SECRET_SIZE, "id and secret");
+	wire_put_u64(instance.bytes, node->id);
+	memcpy(instance.bytes + sizeof(node->id), node->session_secret, NODE_SECRET_SIZE);
+	return instance;
 }
 
 static struct route_peer peer_of(const struct node *self, const struct node *other)
@@ -63,7 +63,7 @@ static struct route_peer peer_of(const struct node *self, const struct node *oth
 				   .token_out = node_session_token(self, other),
 				   .features = other->features,
 				   .is_sealed = seals(self) && seals(other),
-				   .life = life_of(other) };
+				   .instance = instance_of(other) };
 
 	route_peer_set_sizes(&peer, other->datagram_size_max, self->datagram_size_max,
 			     self->features & other->features & WIRE_FEATURE_SEGMENTS);
@@ -77,7 +77,7 @@ static void fill_secrets(struct peer_secrets *secrets, const struct node *self,
 	assert(keys->count > 0);
 	secrets->key_count = keys->count;
 	memcpy(secrets->keys, keys->items, keys->count * sizeof(keys->items[0]));
-	secrets->self = life_of(self);
+	secrets->self = instance_of(self);
 }
 
 /* This node first, then all whom requests can be sent to. */

@@ -318,7 +318,9 @@ static int create_events(struct state_file *file)
 	return file->done && event_add(file->done, NULL) == 0 ? 0 : -ENOMEM;
 }
 
-/* The node is about to answer without its votes, so no later life may find them. Returns whether one might. */
+/* The node is about to answer without its votes, so no later instance may find them. Returns
+ * whether one might.
+ */
 static bool discard(const char *path)
 {
 	struct stat status;

@@ -11,9 +11,10 @@
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/table_node.h"
 
-static void propose_about(struct cluster *cluster, enum table_verb verb, struct node_life life)
+static void propose_about(struct cluster *cluster, enum table_verb verb,
+			  struct node_instance instance)
 {
-	cluster_propose(cluster, &(struct table_command){ .verb = verb, .life = life });
+	cluster_propose(cluster, &(struct table_command){ .verb = verb, .instance = instance });
 }
 
 /* ---- processes that have ended ---- */
@@ -21,28 +22,30 @@ static void propose_about(struct cluster *cluster, enum table_verb verb, struct 
 /* Tells the table that this node's previous process has ended, if that had the same bus address. This process has bound that
  * address, so the previous one cannot be running.
  */
-static void end_earlier_life(struct cluster *cluster)
+static void end_earlier_instance(struct cluster *cluster)
 {
 	const struct table_member self = cluster_describe_row(gossip_self(cluster->gossip));
 	const struct table_member *row =
-		cluster_table_find(cluster_table_of(cluster), self.life.id);
+		cluster_table_find(cluster_table_of(cluster), self.instance.id);
 
-	if (row && row->place == self.place && !node_life_equals(&row->life, &self.life))
-		propose_about(cluster, TABLE_END_LIFE, row->life);
+	if (row && row->place == self.place &&
+	    !node_instance_equals(&row->instance, &self.instance))
+		propose_about(cluster, TABLE_END_INSTANCE, row->instance);
 }
 
 /* Tells the table of the processes whose end was proven. The proof is a refused connection, which a firewall can cause too. So
  * it counts only if gossip no longer sees that process alive either.
  */
-static void end_proven_lives(struct cluster *cluster)
+static void end_proven_instances(struct cluster *cluster)
 {
 	for (uint32_t i = 0; i < CLUSTER_ENDED_MAX && i < cluster->ended_count; i++) {
-		const struct node_life *life = &cluster->ended[i].life;
-		const struct member *member = membership_find(cluster_members(cluster), life->id);
+		const struct node_instance *instance = &cluster->ended[i].instance;
+		const struct member *member =
+			membership_find(cluster_members(cluster), instance->id);
 
 		if (member &&
-		    (!member_is_heard(member) || member->node.generation != life->generation))
-			propose_about(cluster, TABLE_END_LIFE, *life);
+		    (!member_is_heard(member) || member->node.generation != instance->generation))
+			propose_about(cluster, TABLE_END_INSTANCE, *instance);
 	}
 }
 
@@ -72,9 +75,9 @@ static bool may_miss_voters(const struct cluster *cluster)
 
 	for (const struct table_member *row = table->members;
 	     row < table->members + table->member_end; row++) {
-		if (row->may_vote && !cluster_is_end_proven(cluster, &row->life) &&
+		if (row->may_vote && !cluster_is_end_proven(cluster, &row->instance) &&
 		    !member_answers(cluster,
-				    membership_find(cluster_members(cluster), row->life.id)))
+				    membership_find(cluster_members(cluster), row->instance.id)))
 			return true;
 	}
 	return false;
@@ -101,19 +104,19 @@ static void declare_lost_voters(struct cluster *cluster)
 
 static void tend_row(struct cluster *cluster, const struct table_member *row)
 {
-	const struct member *member = membership_find(cluster_members(cluster), row->life.id);
+	const struct member *member = membership_find(cluster_members(cluster), row->instance.id);
 
 	if (member_is_counted(member))
 		return;
-	if (member && member->node.generation < row->life.generation &&
-	    member->rumor.generation < row->life.generation)
+	if (member && member->node.generation < row->instance.generation &&
+	    member->rumor.generation < row->instance.generation)
 		return; /* Gossip has not heard of the row's process yet. */
-	if (member_has_left(member) && member->node.generation == row->life.generation)
-		propose_about(cluster, TABLE_END_LIFE, row->life);
+	if (member_has_left(member) && member->node.generation == row->instance.generation)
+		propose_about(cluster, TABLE_END_INSTANCE, row->instance);
 	if (member && !(member_may_serve_again(member) && row->has_disk))
-		propose_about(cluster, TABLE_RETIRE, row->life);
+		propose_about(cluster, TABLE_RETIRE, row->instance);
 	if (!member || !member_may_serve_again(member))
-		propose_about(cluster, TABLE_REMOVE_MEMBER, row->life);
+		propose_about(cluster, TABLE_REMOVE_MEMBER, row->instance);
 }
 
 /* Whether any running member is restoring partitions or has a move in doubt. It may be waiting for a dead member's data
@@ -164,11 +167,11 @@ void cluster_tend_members(struct cluster *cluster)
 {
 	const struct cluster_table *table = cluster_table_of(cluster);
 
-	end_earlier_life(cluster);
-	end_proven_lives(cluster);
+	end_earlier_instance(cluster);
+	end_proven_instances(cluster);
 	if (cluster_raft(cluster)->role == RAFT_LEADER) {
 		for (uint32_t row = 0; row < table->member_end; row++) {
-			if (table->members[row].life.id != 0)
+			if (table->members[row].instance.id != 0)
 				tend_row(cluster, &table->members[row]);
 		}
 		if (cluster_has_lease(cluster))
@@ -182,7 +185,7 @@ void cluster_tend_members(struct cluster *cluster)
 struct table_member cluster_describe_row(const struct node *node)
 {
 	return (struct table_member){
-		.life = { node->id, node->generation },
+		.instance = { node->id, node->generation },
 		.storage_id = TABLE_STORAGE_ID_UNKNOWN,
 		.place = XXH3_64bits_withSeed(node->control.ip, sizeof(node->control.ip),
 					      node->control.port),

@@ -101,7 +101,7 @@ static void await_first_seed(const struct daemon *daemon)
 		event_base_loop(control_loop_base(daemon->loop), EVLOOP_ONCE);
 }
 
-static void plan_next_life(const struct daemon *daemon)
+static void plan_next_instance(const struct daemon *daemon)
 {
 	struct process *process = daemon->process;
 
@@ -115,7 +115,7 @@ static void plan_next_life(const struct daemon *daemon)
 static void serve(struct daemon *daemon)
 {
 	const struct node_stop stop = {
-		daemon->loop,      daemon->cluster, daemon_keeper(daemon),
+		daemon->loop,      daemon->cluster, daemon_manager(daemon),
 		daemon->dataplane, daemon->log,     daemon->options->cluster_handover_ms
 	};
 	int signal;
@@ -127,7 +127,7 @@ static void serve(struct daemon *daemon)
 	daemon->is_stopping = true;
 	daemon->starts_anew &= signal == 0;
 	if (daemon->starts_anew)
-		plan_next_life(daemon);
+		plan_next_instance(daemon);
 	else
 		service_manager_tell(&daemon->manager, "STOPPING=1\nSTATUS=stopping");
 	log_info(daemon->log, "node", "stopping", "signal=%s", signal ? strsignal(signal) : "none");

@@ -25,7 +25,9 @@ struct process {
 	struct world world;
 	struct log log;
 	struct log_writer *log_writer;
-	/* After daemon_run(): whether the node wants another life at once, and what that is told. */
+	/* After daemon_run(): whether the node wants another instance at once, and what that is
+	 * told.
+	 */
 	bool starts_anew;
 	char rejoin[CLUSTER_SEEDS_TEXT_SIZE]; /* its cluster.join; "" = the same */
 	uint32_t partitions_found;            /* the number that the cluster has; 0 = unknown */

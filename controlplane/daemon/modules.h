@@ -82,9 +82,9 @@ struct daemon {
 	bool has_all_modules;     /* all have started, and none has stopped */
 };
 
-static inline const struct keeper *daemon_keeper(const struct daemon *daemon)
+static inline const struct replica_manager *daemon_manager(const struct daemon *daemon)
 {
-	return migrator_keeper(migrator_daemon_migrator(daemon->migrations));
+	return migrator_manager(migrator_daemon_migrator(daemon->migrations));
 }
 
 /* A module that cannot start writes the reason and the remedy into 'error', which has ERROR_SIZE bytes. Either function may be NULL. */

@@ -136,7 +136,7 @@ static int start_inspection(struct daemon *daemon, char *error)
 		.relay = daemon->steering.relay,
 		.reader = daemon->steering.reader,
 		.load_floor = daemon->options->cluster_balance_floor,
-		.snapshots = snapshot_daemon_keeper(daemon->snapshots),
+		.snapshots = snapshot_daemon_scheduler(daemon->snapshots),
 	};
 	snprintf(error, ERROR_SIZE, "out of memory");
 	if (!daemon->inspection.log)

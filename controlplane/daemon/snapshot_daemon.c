@@ -32,7 +32,7 @@ struct snapshot_daemon {
 	struct snapshot_found found;
 	bool is_loaded_in_part;
 	struct snapshot_restore *restore;
-	struct snapshot_keeper *keeper;
+	struct snapshot_scheduler *scheduler;
 	struct cluster *cluster;
 	struct event *timer; /* of a node by itself, between the beats */
 	uint64_t asked_ms;   /* for more time, */
@@ -273,13 +273,13 @@ static void tick(void *context)
 {
 	struct snapshot_daemon *daemon = context;
 
-	if (!daemon->keeper)
+	if (!daemon->scheduler)
 		return;
 	report_left_out(daemon);
-	snapshot_keeper_tick(daemon->keeper);
+	snapshot_scheduler_tick(daemon->scheduler);
 	tell_health(daemon);
-	if (daemon->timer && snapshot_keeper_is_working(daemon->keeper))
-		event_add(daemon->timer, &(struct timeval){ 0, SNAPSHOT_KEEPER_TICK_MS * 1000 });
+	if (daemon->timer && snapshot_scheduler_is_working(daemon->scheduler))
+		event_add(daemon->timer, &(struct timeval){ 0, SNAPSHOT_SCHEDULER_TICK_MS * 1000 });
 }
 
 static void on_timer(evutil_socket_t fd, short events, void *context)
@@ -295,17 +295,17 @@ static int start_ticks(struct snapshot_daemon *daemon)
 	struct control_loop *loop = daemon->options.loop;
 
 	if (cluster_config_of(daemon->cluster)->has_bus)
-		return control_loop_every(loop, SNAPSHOT_KEEPER_TICK_MS, tick, daemon);
+		return control_loop_every(loop, SNAPSHOT_SCHEDULER_TICK_MS, tick, daemon);
 	daemon->timer = evtimer_new(control_loop_base(loop), on_timer, daemon);
 	return daemon->timer ? control_loop_every(loop, CONTROL_LOOP_BEAT_MS, tick, daemon)
 			     : -ENOMEM;
 }
 
-static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *dataplane,
-			struct cluster *cluster, const struct keeper *copies)
+static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dataplane,
+			   struct cluster *cluster, const struct replica_manager *copies)
 {
 	const struct snapshot_load_options loading = load_options(daemon, dataplane);
-	const struct snapshot_keeper_options options = {
+	const struct snapshot_scheduler_options options = {
 		.file = daemon->file,
 		.restore = snapshot_restore_create(&loading, cluster, daemon->options.log),
 		.head = daemon->found.reader.head,
@@ -322,8 +322,8 @@ static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *datapl
 
 	daemon->cluster = cluster;
 	daemon->restore = options.restore;
-	daemon->keeper = options.restore ? snapshot_keeper_create(&options) : NULL;
-	if (!daemon->keeper)
+	daemon->scheduler = options.restore ? snapshot_scheduler_create(&options) : NULL;
+	if (!daemon->scheduler)
 		return -1;
 	while (!cluster_config_of(cluster)->has_bus && !snapshot_restore_is_done(daemon->restore)) {
 		tick(daemon);
@@ -333,8 +333,8 @@ static int start_keeper(struct snapshot_daemon *daemon, struct dataplane *datapl
 }
 
 int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,
-			  struct cluster_daemon *cluster, const struct keeper *copies, char *error,
-			  size_t error_size)
+			  struct cluster_daemon *cluster, const struct replica_manager *copies,
+			  char *error, size_t error_size)
 {
 	if (!daemon)
 		return 0;
@@ -344,11 +344,11 @@ int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *data
 		if (outcome != SNAPSHOT_GOOD)
 			return refuse_file(daemon, outcome, error, error_size);
 		if (is_signalled(daemon))
-			return 0; /* without a keeper, so that half a load is never saved */
+			return 0; /* without a scheduler, so that half a load is never saved */
 		cluster_daemon_start(cluster);
 	}
 	snprintf(error, error_size, "out of memory");
-	return start_keeper(daemon, dataplane, cluster_daemon_cluster(cluster), copies);
+	return start_scheduler(daemon, dataplane, cluster_daemon_cluster(cluster), copies);
 }
 
 /* ---- the end ---- */
@@ -360,11 +360,11 @@ static int save_and_wait(struct snapshot_daemon *daemon)
 
 	service_manager_ask_for_time(daemon->options.manager, STALL_S_MAX);
 	control_loop_guard_stop(STALL_S_MAX);
-	snapshot_keeper_order(daemon->keeper);
+	snapshot_scheduler_order(daemon->scheduler);
 	do {
-		snapshot_keeper_tick(daemon->keeper);
+		snapshot_scheduler_tick(daemon->scheduler);
 		pause_shortly();
-		snapshot_keeper_status(daemon->keeper, &status);
+		snapshot_scheduler_status(daemon->scheduler, &status);
 		if (ask_for_time(daemon, status.bytes_written))
 			control_loop_guard_stop(STALL_S_MAX);
 	} while (status.activity == SNAPSHOT_SAVING);
@@ -405,26 +405,26 @@ bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves)
 {
 	bool is_ok;
 
-	if (!snapshot_daemon_keeper(daemon))
+	if (!snapshot_daemon_scheduler(daemon))
 		return true;
 	control_loop_guard_stop(STALL_S_MAX);
-	snapshot_keeper_stop(daemon->keeper);
+	snapshot_scheduler_stop(daemon->scheduler);
 	is_ok = !saves || save_last(daemon);
-	snapshot_keeper_destroy(daemon->keeper);
-	daemon->keeper = NULL;
+	snapshot_scheduler_destroy(daemon->scheduler);
+	daemon->scheduler = NULL;
 	return is_ok;
 }
 
-struct snapshot_keeper *snapshot_daemon_keeper(const struct snapshot_daemon *daemon)
+struct snapshot_scheduler *snapshot_daemon_scheduler(const struct snapshot_daemon *daemon)
 {
-	return daemon ? daemon->keeper : NULL;
+	return daemon ? daemon->scheduler : NULL;
 }
 
 bool snapshot_daemon_is_failing(const struct snapshot_daemon *daemon)
 {
 	struct snapshot_status status = { 0 };
 
-	if (snapshot_daemon_keeper(daemon))
-		snapshot_keeper_status(daemon->keeper, &status);
+	if (snapshot_daemon_scheduler(daemon))
+		snapshot_scheduler_status(daemon->scheduler, &status);
 	return status.failure != NULL;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A node's snapshot at its start and at its end. In between it is the keeper's. */
+/* A node's snapshot at its start and at its end. In between it is the scheduler's. */
 #ifndef CONTROLPLANE_DAEMON_SNAPSHOT_DAEMON_H
 #define CONTROLPLANE_DAEMON_SNAPSHOT_DAEMON_H
 
@@ -44,13 +44,13 @@ void snapshot_daemon_plan(struct snapshot_daemon *daemon, struct dataplane_optio
  * Without one it is called before the workers start.
  */
 int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,
-			  struct cluster_daemon *cluster, const struct keeper *copies, char *error,
-			  size_t error_size);
+			  struct cluster_daemon *cluster, const struct replica_manager *copies,
+			  char *error, size_t error_size);
 /* When the workers have stopped: saves for the last time if 'saves'. False: that failed, and is logged. Changes the time of control_loop_guard_stop(). */
 bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves);
 
 /* From start to stop; else NULL. */
-struct snapshot_keeper *snapshot_daemon_keeper(const struct snapshot_daemon *daemon);
+struct snapshot_scheduler *snapshot_daemon_scheduler(const struct snapshot_daemon *daemon);
 /* Whether the last save has failed, or its file is changed or gone. */
 bool snapshot_daemon_is_failing(const struct snapshot_daemon *daemon);
 

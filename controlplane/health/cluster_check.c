@@ -309,7 +309,7 @@ static void check_unknown_owners(struct findings *f)
 	char name[NODE_NAME_SIZE];
 
 	for (uint32_t row = 0; table && row < table->member_end; row++) {
-		uint64_t id = table->members[row].life.id;
+		uint64_t id = table->members[row].instance.id;
 		uint32_t owned;
 
 		if (table->members[row].standing != TABLE_EXPIRED ||

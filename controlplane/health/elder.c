@@ -6,12 +6,12 @@
 #include "controlplane/membership/partition_entry.h"
 #include "controlplane/table/cluster_table.h"
 
-static bool runs_with_weight(const struct cluster *cluster, const struct node_life *life)
+static bool runs_with_weight(const struct cluster *cluster, const struct node_instance *instance)
 {
-	const struct member *member = membership_find(cluster_members(cluster), life->id);
+	const struct member *member = membership_find(cluster_members(cluster), instance->id);
 
 	return member_is_present(member) && member->node.weight > 0 &&
-	       member->node.generation == life->generation;
+	       member->node.generation == instance->generation;
 }
 
 bool cluster_has_elder(const struct cluster *cluster, struct cluster_elder *elder)
@@ -24,12 +24,12 @@ bool cluster_has_elder(const struct cluster *cluster, struct cluster_elder *elde
 		return table != NULL;
 	if (!elder->is_admitted)
 		*elder = (struct cluster_elder){ .is_admitted = true, .own_version = own->version };
-	if (runs_with_weight(cluster, &elder->life))
+	if (runs_with_weight(cluster, &elder->instance))
 		return true;
 	for (uint32_t row = 0; row < table->member_end; row++) {
 		if (table->members[row].version < elder->own_version &&
-		    runs_with_weight(cluster, &table->members[row].life)) {
-			elder->life = table->members[row].life;
+		    runs_with_weight(cluster, &table->members[row].instance)) {
+			elder->instance = table->members[row].instance;
 			return true;
 		}
 	}

@@ -14,7 +14,7 @@
 struct cluster_elder {
 	bool is_admitted;
 	uint64_t own_version;
-	struct node_life life;
+	struct node_instance instance;
 };
 
 /* Whether a running member with a weight, an elder, was admitted before this node. While this node has a table but no lease it cannot tell,

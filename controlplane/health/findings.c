@@ -93,5 +93,5 @@ const struct member *cluster_check_living(const struct findings *findings, uint3
 bool cluster_check_has_ended(const struct findings *findings, const struct node *node)
 {
 	return cluster_is_end_proven(findings->cluster,
-				     &(struct node_life){ node->id, node->generation });
+				     &(struct node_instance){ node->id, node->generation });
 }

@@ -114,14 +114,15 @@ static void add_silent(const struct health_watch *watch, const struct cluster *c
 /* Also counts a member as silent if a replication stream waits for it. A member of release 0.4.0
  * takes only small PINGs, which do not reveal a path that loses large frames.
  */
-static void look_at_lanes(const struct health_watch *watch, const struct health_source *source,
-			  struct node_health *health)
+static void look_at_streams(const struct health_watch *watch, const struct health_source *source,
+			    struct node_health *health)
 {
-	const struct keeper *keeper = migrator_keeper(source->migrator);
+	const struct replica_manager *manager = migrator_manager(source->migrator);
 	uint32_t count = cluster_owners(source->cluster)->partition_count;
 
 	for (uint32_t partition = 0; partition < count; partition++)
-		add_silent(watch, source->cluster, health, keeper_find_awaited(keeper, partition));
+		add_silent(watch, source->cluster, health,
+			   manager_find_awaited(manager, partition));
 }
 
 static void look_at_peers(const struct health_watch *watch, const struct health_source *source,
@@ -359,7 +360,7 @@ void health_watch_look(struct health_watch *watch, const struct health_source *s
 
 	look_at_presences(watch, source->cluster);
 	look_at_peers(watch, source, &health);
-	look_at_lanes(watch, source, &health);
+	look_at_streams(watch, source, &health);
 	look_at_counters(watch, source, &health);
 	look_at_room(watch, source, &health);
 	look_at_port(watch, source, &health);

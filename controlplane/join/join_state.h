@@ -63,7 +63,7 @@ struct first_table {
 #define OLD_STATE_FORK_MAX 8u
 
 struct old_state {
-	struct node_life forks[OLD_STATE_FORK_MAX];
+	struct node_instance forks[OLD_STATE_FORK_MAX];
 	/* This counts all forks ever noted. Each new one overwrites the oldest in 'forks'. */
 	uint32_t fork_count;
 	/* The last state with a forked table came from this address, at this time. The time is 0 if

@@ -180,7 +180,7 @@ static bool cluster_may_another_vote(const struct cluster *cluster, bool is_now)
 		const struct table_member *row =
 			find_willing(cluster, membership_at(cluster_members(cluster), i));
 
-		if (row && (!is_now || life_may_serve(cluster, &row->life)))
+		if (row && (!is_now || instance_may_serve(cluster, &row->instance)))
 			return true;
 	}
 	return false;
@@ -195,7 +195,7 @@ static bool does_majority_stay(const struct cluster *cluster)
 		const struct table_member *row = find_willing(
 			cluster, membership_find(cluster_members(cluster), voters->ids[i].node));
 
-		count += row && life_may_serve(cluster, &row->life) &&
+		count += row && instance_may_serve(cluster, &row->instance) &&
 			 row->storage_id == voters->ids[i].storage_id;
 	}
 	return 2 * count > voters->count;

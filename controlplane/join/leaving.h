@@ -31,8 +31,8 @@ void cluster_say_goodbye(struct cluster *cluster);
 
 /* ---- the progress of a stop ---- */
 
-/* Notes whether the keeper has claimed a partition that it does not serve yet. A stopping node with
- * snapshots briefly waits for the outcome, so that it saves those items.
+/* Notes whether the replica manager has claimed a partition that it does not serve yet. A stopping
+ * node with snapshots briefly waits for the outcome, so that it saves those items.
  */
 void cluster_set_claiming(struct cluster *cluster, bool is_claiming);
 

@@ -23,20 +23,20 @@ void old_release_tick(struct cluster *cluster)
 /* Whether this node's snapshot may have a newer map than that process. One that has run since the
  * save knows all that the file has.
  */
-static bool may_know_more(const struct cluster *cluster, const struct node_life *life)
+static bool may_know_more(const struct cluster *cluster, const struct node_instance *instance)
 {
 	struct node then;
 
 	return join_of(cluster)->remembered != 0 &&
-	       !(cluster_recall_record(cluster_config_of(cluster)->snapshot, life->id, &then) &&
-		 then.generation == life->generation);
+	       !(cluster_recall_record(cluster_config_of(cluster)->snapshot, instance->id, &then) &&
+		 then.generation == instance->generation);
 }
 
 /* The old members would count an exiting node as dead, and so against their majority, unless it
  * says good-bye. But after a good-bye they go on without its snapshot. So it says none to members
  * that have started from files themselves, and may need the owners in that snapshot.
  */
-void old_release_meet(struct cluster *cluster, const char *name, struct node_life life,
+void old_release_meet(struct cluster *cluster, const char *name, struct node_instance instance,
 		      uint32_t features)
 {
 	struct node self = *cluster_self(cluster);
@@ -47,7 +47,7 @@ void old_release_meet(struct cluster *cluster, const char *name, struct node_lif
 	} else if (!cluster_is_ending(cluster)) {
 		log_error(cluster_log(cluster), "cluster", "cannot join the cluster:", "%s %s",
 			  name, node_too_old_text(features));
-		cluster_change_intent(cluster)->is_excluded = may_know_more(cluster, &life);
+		cluster_change_intent(cluster)->is_excluded = may_know_more(cluster, &instance);
 		self.is_returning = join_of(cluster)->remembered != 0;
 		cluster_step(cluster,
 			     &(struct gossip_event){ .kind = GOSSIP_UPDATE_SELF, .node = &self });

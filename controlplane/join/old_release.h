@@ -20,7 +20,7 @@ void old_release_tick(struct cluster *cluster);
 /* A process of a release that is too old has answered a call. This node exits if it has never had
  * a lease. Otherwise it may have the only copy of some items, so it only logs the refusal.
  */
-void old_release_meet(struct cluster *cluster, const char *name, struct node_life life,
+void old_release_meet(struct cluster *cluster, const char *name, struct node_instance instance,
 		      uint32_t features);
 
 #endif

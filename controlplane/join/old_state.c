@@ -67,16 +67,16 @@ static bool may_be_alive(struct cluster *cluster, const struct member *member)
  * Before that it may be this node's earlier process, whose clock was ahead. Gossip then gives this
  * node a higher generation.
  */
-bool old_state_is_namesake(struct cluster *cluster, struct node_life life,
+bool old_state_is_namesake(struct cluster *cluster, struct node_instance instance,
 			   const struct node_address *control)
 {
-	const struct member *member = membership_find(cluster_members(cluster), life.id);
+	const struct member *member = membership_find(cluster_members(cluster), instance.id);
 
-	if (!member || member->node.generation == life.generation ||
+	if (!member || member->node.generation == instance.generation ||
 	    node_address_equals(&member->node.control, control))
 		return false;
-	return life.id == cluster_self_id(cluster) ? cluster_has_had_lease(cluster)
-						   : may_be_alive(cluster, member);
+	return instance.id == cluster_self_id(cluster) ? cluster_has_had_lease(cluster)
+						       : may_be_alive(cluster, member);
 }
 
 /* Members do not call a node that they have replaced. So this node asks the silent member, which answers or says that this node must end. */
@@ -97,7 +97,7 @@ static bool admits_record(void *context, const struct node *node)
 	const struct member *member = membership_find(cluster_members(cluster), node->id);
 
 	return !member || node->generation <= member->node.generation ||
-	       !old_state_is_namesake(cluster, (struct node_life){ node->id, node->generation },
+	       !old_state_is_namesake(cluster, (struct node_instance){ node->id, node->generation },
 				      &node->control);
 }
 
@@ -142,7 +142,7 @@ bool old_state_believes(const struct cluster *cluster, const struct bus_peer *pe
 	const struct member *member = membership_find(cluster_members(cluster), peer->id);
 
 	if (!cluster_has_had_lease(cluster) ||
-	    cluster_is_active(cluster, &(struct node_life){ peer->id, peer->generation }))
+	    cluster_is_active(cluster, &(struct node_instance){ peer->id, peer->generation }))
 		return true;
 	return !cluster_sees_majority(cluster) &&
 	       (!member || node_address_equals(&member->node.control, &peer->control));
@@ -161,7 +161,7 @@ bool old_state_believes(const struct cluster *cluster, const struct bus_peer *pe
 
 /* A table as one process has it. */
 struct table_copy {
-	struct node_life holder;
+	struct node_instance holder;
 	struct raft_base base;
 	const struct cluster_table *table;
 };
@@ -177,11 +177,11 @@ static bool has_other_old_row(const struct table_copy *ahead, const struct table
 	for (uint32_t i = 0; i < ahead->table->member_end; i++) {
 		const struct table_member *row = &ahead->table->members[i], *known;
 
-		if (row->life.id == 0 || row->version > behind->base.index)
+		if (row->instance.id == 0 || row->version > behind->base.index)
 			continue;
-		known = cluster_table_find(behind->table, row->life.id);
+		known = cluster_table_find(behind->table, row->instance.id);
 		if (!known || known->version != row->version ||
-		    !node_life_equals(&known->life, &row->life))
+		    !node_instance_equals(&known->instance, &row->instance))
 			return true;
 	}
 	return false;
@@ -193,8 +193,8 @@ static bool lacks_admission(const struct table_copy *ahead, const struct table_c
 	const struct table_member *admitted = cluster_table_find(behind->table, behind->holder.id);
 	const struct table_member *row = cluster_table_find(ahead->table, behind->holder.id);
 
-	return admitted && row && row->life.generation < admitted->life.generation &&
-	       !node_life_equals(&row->life, &behind->holder);
+	return admitted && row && row->instance.generation < admitted->instance.generation &&
+	       !node_instance_equals(&row->instance, &behind->holder);
 }
 
 /* Whether the table that is further lacks something that is committed in the other one. A result of
@@ -224,7 +224,8 @@ static bool table_history_is_lone_fork(const struct table_copy *lone,
 	const struct raft_id voter = lone->base.voters.ids[0];
 
 	if (lone->base.voters.count != 1 || voter.node != lone->holder.id ||
-	    other->base.voters.count == 1 || !row || node_life_equals(&row->life, &lone->holder))
+	    other->base.voters.count == 1 || !row ||
+	    node_instance_equals(&row->instance, &lone->holder))
 		return false;
 	return is_same_era(lone, other) ||
 	       (raft_term_compare(lone->base.era, other->base.era) > 0 && row->has_disk &&
@@ -246,7 +247,7 @@ static bool table_history_has_lost_voters(const struct table_copy *earlier,
 		const struct table_member *now = cluster_table_find(later->table, voter.node);
 
 		lost += now && now->storage_id != voter.storage_id &&
-			(!then || now->life.generation >= then->life.generation);
+			(!then || now->instance.generation >= then->instance.generation);
 	}
 	return 2 * lost > voters->count;
 }
@@ -275,7 +276,7 @@ static struct cluster_table *find_own(const struct cluster *cluster, uint64_t cl
 	const struct cluster_state_file *file = &cluster_config_of(cluster)->state_file;
 	struct cluster_table *table;
 
-	*own = (struct table_copy){ .holder = cluster_life(cluster),
+	*own = (struct table_copy){ .holder = cluster_instance(cluster),
 				    .table = cluster_table_of(cluster) };
 	if (own->table)
 		own->base = cluster_raft(cluster)->saved.base;
@@ -298,14 +299,15 @@ static bool has_old_files(const struct cluster *cluster, const struct table_copy
 	const struct table_member *missed = cluster_table_find(own->table, other->holder.id);
 	struct node saver;
 
-	if (!missed || node_life_equals(&missed->life, &other->holder) ||
+	if (!missed || node_instance_equals(&missed->instance, &other->holder) ||
 	    raft_term_compare(own->base.era, other->base.era) != 0)
 		return false;
 	if (!table_history_is_lone_fork(own, other) ||
 	    !cluster_recall_record(cluster_config_of(cluster)->snapshot, own->holder.id, &saver))
 		return false;
 	return other->holder.generation < own->holder.generation ||
-	       cluster_table_find(other->table, own->holder.id)->life.generation > saver.generation;
+	       cluster_table_find(other->table, own->holder.id)->instance.generation >
+		       saver.generation;
 }
 
 /* The files count as those of another cluster from now on. So the snapshot is kept under another name, and its items are reported as lost. */
@@ -323,9 +325,9 @@ static bool may_still_vote(const struct table_copy *earlier, const struct table_
 	const struct table_member *row = cluster_table_find(earlier->table, earlier->holder.id);
 
 	return row &&
-	       raft_voters_have(
-		       &earlier->base.voters,
-		       (struct raft_id){ .node = row->life.id, .storage_id = row->storage_id }) &&
+	       raft_voters_have(&earlier->base.voters,
+				(struct raft_id){ .node = row->instance.id,
+						  .storage_id = row->storage_id }) &&
 	       !table_history_has_lost_voters(earlier, later);
 }
 
@@ -378,10 +380,10 @@ static bool admits_table(struct cluster *cluster, const struct gossip_state *sta
 	return is_admitted;
 }
 
-static struct node_life *find_fork(struct old_state *old, struct node_life life)
+static struct node_instance *find_fork(struct old_state *old, struct node_instance instance)
 {
 	for (uint32_t i = 0; i < OLD_STATE_FORK_MAX; i++) {
-		if (node_life_equals(&old->forks[i], &life))
+		if (node_instance_equals(&old->forks[i], &instance))
 			return &old->forks[i];
 	}
 	return NULL;
@@ -391,7 +393,7 @@ static bool admits_sender(void *context, uint64_t id, uint64_t generation)
 {
 	struct cluster *cluster = context;
 
-	return !find_fork(&join_of(cluster)->old_state, (struct node_life){ id, generation });
+	return !find_fork(&join_of(cluster)->old_state, (struct node_instance){ id, generation });
 }
 
 static void note_fork(struct cluster *cluster, const struct gossip_state *state)
@@ -404,7 +406,7 @@ static void note_fork(struct cluster *cluster, const struct gossip_state *state)
 	if (!admits_sender(cluster, state->sender, state->generation))
 		return;
 	old->forks[old->fork_count++ % OLD_STATE_FORK_MAX] =
-		(struct node_life){ state->sender, state->generation };
+		(struct node_instance){ state->sender, state->generation };
 	log_error(cluster_log(cluster), "cluster",
 		  "refused a node whose table has another history: see godwitctl cluster check",
 		  "at=%s", node_address_format(&state->reply_to, address));
@@ -413,7 +415,7 @@ static void note_fork(struct cluster *cluster, const struct gossip_state *state)
 static bool admits_state(void *context, const struct gossip_state *state)
 {
 	struct cluster *cluster = context;
-	struct node_life *fork;
+	struct node_instance *fork;
 
 	if (comes_with_namesakes(cluster, state))
 		return false;
@@ -422,9 +424,9 @@ static bool admits_state(void *context, const struct gossip_state *state)
 		return false;
 	}
 	fork = find_fork(&join_of(cluster)->old_state,
-			 (struct node_life){ state->sender, state->generation });
+			 (struct node_instance){ state->sender, state->generation });
 	if (fork)
-		*fork = (struct node_life){ 0 };
+		*fork = (struct node_instance){ 0 };
 	return true;
 }
 

@@ -22,10 +22,10 @@
  */
 struct gossip_guard old_state_guard(struct cluster *cluster);
 
-/* Whether the process 'life' is a namesake: it has the name of a member that may be alive, but runs
- * at another bus address, 'control'.
+/* Whether the process 'instance' is a namesake: it has the name of a member that may be alive, but
+ * runs at another bus address, 'control'.
  */
-bool old_state_is_namesake(struct cluster *cluster, struct node_life life,
+bool old_state_is_namesake(struct cluster *cluster, struct node_instance instance,
 			   const struct node_address *control);
 
 /* Calls the silent member for whose name a namesake waits, if there is one. */

@@ -18,12 +18,14 @@ static bool has_other_holder(const struct cluster *cluster, const struct partiti
 	    cluster_config_of(cluster)->acknowledges_locally)
 		return false;
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
-		const struct node_life *life = partition_entry_life(entry, i);
-		const struct member *member = membership_find(cluster_members(cluster), life->id);
+		const struct node_instance *instance = partition_entry_instance(entry, i);
+		const struct member *member =
+			membership_find(cluster_members(cluster), instance->id);
 
-		if (life->id != cluster_self_id(cluster) && member_is_taker(member) &&
-		    !member_is_troubled(member) && member->node.generation == life->generation &&
-		    life_may_serve(cluster, life))
+		if (instance->id != cluster_self_id(cluster) && member_is_taker(member) &&
+		    !member_is_troubled(member) &&
+		    member->node.generation == instance->generation &&
+		    instance_may_serve(cluster, instance))
 			return true;
 	}
 	return false;

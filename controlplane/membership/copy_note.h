@@ -22,14 +22,16 @@ enum copy_note_kind {
 	COPY_NOTE_SEARCH =
 		11, /* who would take the partition empty, or misses a backup: do you have any data? */
 	COPY_NOTE_NOTHING = 12, /* the answer, if it is no */
-	/* About a life, not a partition: 'copy' is its id, 'version' its generation, 'items' the asker's time. */
+	/* About an instance, not a partition: 'copy' is its id, 'version' its generation, 'items'
+	 * the asker's time.
+	 */
 	COPY_NOTE_POLL = 13, /* do you reach it? 'obstacle' is an enum copy_link */
 	COPY_NOTE_REACHED = 14,
 	COPY_NOTE_UNREACHED = 15,
 	COPY_NOTE_ABSTAINED = 16, /* reaches neither it nor the asker on the data network */
 	COPY_NOTE_STATUS = 17,    /* owner, in answer to WANT: obstacle */
-	COPY_NOTE_BID = 18,       /* owner, to its heir: ask the members for the next epoch */
-	COPY_NOTE_PROMISED = 19,  /* heir: a majority has promised it */
+	COPY_NOTE_BID = 18, /* owner, to its migration target: ask the members for the next epoch */
+	COPY_NOTE_PROMISED = 19, /* migration target: a majority has promised it */
 	COPY_NOTE_HAND_OVER =
 		20, /* owner: serves no more, claim it if you have this; version, items, digest */
 	COPY_NOTE_KIND_COUNT,
@@ -38,11 +40,11 @@ enum copy_note_kind {
 /* On the wire, too. Release 0.1.0 used the number 0. */
 enum copy_kind {
 	COPY_BACKUP = 1, /* a backup whose items come by a full sync */
-	COPY_HEIR =
+	COPY_MOVE_TARGET =
 		2, /* likewise, in a cluster without backups: it is to be the owner, and no reply waits for it */
 };
 
-/* What the asker of a poll says about its own link to the life. The numbers are on the wire. */
+/* What the asker of a poll says about its own link to the instance. The numbers are on the wire. */
 enum copy_link {
 	COPY_LINK_DOUBTED = 0,
 	COPY_LINK_NO_DATA = 1, /* The data network has carried nothing for seconds. */

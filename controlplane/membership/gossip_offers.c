@@ -6,7 +6,7 @@
 #include <string.h>
 
 struct member_offers {
-	struct node_life life;
+	struct node_instance instance;
 	uint32_t count; /* of versions; 0 = it offers nothing */
 	uint64_t versions[];
 };
@@ -16,15 +16,15 @@ void gossip_offer(struct gossip *gossip, const uint64_t *versions)
 	gossip->offered = versions;
 }
 
-/* NULL: no member lives at that index, or it has told nothing in its present life. */
+/* NULL: no member lives at that index, or it has told nothing in its present instance. */
 static struct member_offers *find_offers(const struct gossip *gossip, uint32_t index)
 {
 	const struct member *member = membership_living_at(gossip->membership, index);
 	struct member_offers *offers = gossip->offers[index];
 
-	if (!member || !offers || offers->life.id != member->node.id)
+	if (!member || !offers || offers->instance.id != member->node.id)
 		return NULL;
-	return offers->life.generation == member->node.generation ? offers : NULL;
+	return offers->instance.generation == member->node.generation ? offers : NULL;
 }
 
 bool gossip_find_offer(const struct gossip *gossip, uint32_t partition, struct gossip_offer *best)
@@ -35,7 +35,8 @@ bool gossip_find_offer(const struct gossip *gossip, uint32_t partition, struct g
 
 		if (offers && partition < offers->count &&
 		    offers->versions[partition] > best->version)
-			*best = (struct gossip_offer){ offers->life, offers->versions[partition] };
+			*best = (struct gossip_offer){ offers->instance,
+						       offers->versions[partition] };
 	}
 	return best->version != 0;
 }
@@ -45,7 +46,7 @@ static uint64_t *find_version(const struct gossip *gossip, uint64_t id, uint32_t
 	for (uint32_t i = 1; i < membership_index_end(gossip->membership); i++) {
 		struct member_offers *offers = gossip->offers[i];
 
-		if (offers && offers->life.id == id && partition < offers->count &&
+		if (offers && offers->instance.id == id && partition < offers->count &&
 		    find_offers(gossip, i))
 			return &offers->versions[partition];
 	}

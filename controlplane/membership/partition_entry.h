@@ -9,24 +9,27 @@
 #include "storage/limits.h"
 
 /* One run of a node's process: what was in its memory ends with it. */
-struct node_life {
+struct node_instance {
 	uint64_t id; /* of the node; 0 = nobody */
 	uint64_t generation;
 };
 
-static inline bool node_life_equals(const struct node_life *a, const struct node_life *b)
+static inline bool node_instance_equals(const struct node_instance *a,
+					const struct node_instance *b)
 {
 	return a->id == b->id && a->generation == b->generation;
 }
 
-/* The lives that have every write of a partition that was acknowledged. Of two entries the one with the greater (epoch, change) is
- * newer. An entry holds when it is committed. No two entries have the same epoch and change.
+/* The instances that have every write of a partition that was acknowledged. Of two entries the one
+ * with the greater (epoch, change) is newer. An entry holds when it is committed. No two entries
+ * have the same epoch and change.
  */
 struct partition_entry {
 	uint32_t epoch;  /* as in the partition map; 0 = there is no entry */
 	uint32_t change; /* 0 = the first of its epoch */
-	struct node_life owner;
-	struct node_life backups[BACKUP_COUNT_MAX]; /* in step with the owner; any may be nobody */
+	struct node_instance owner;
+	struct node_instance
+		backups[BACKUP_COUNT_MAX]; /* in step with the owner; any may be nobody */
 };
 
 /* Less than, equal to or greater than 0 as 'a' is older than, as old as or newer than 'b'. */
@@ -39,19 +42,19 @@ static inline int partition_entry_compare(const struct partition_entry *a,
 }
 
 /* The owner for 0, the backups for 1 to BACKUP_COUNT_MAX. */
-static inline const struct node_life *partition_entry_life(const struct partition_entry *entry,
-							   uint32_t i)
+static inline const struct node_instance *
+partition_entry_instance(const struct partition_entry *entry, uint32_t i)
 {
 	return i == 0 ? &entry->owner : &entry->backups[i - 1];
 }
 
 static inline bool partition_entry_names(const struct partition_entry *entry,
-					 const struct node_life *life)
+					 const struct node_instance *instance)
 {
-	bool is_named = node_life_equals(&entry->owner, life);
+	bool is_named = node_instance_equals(&entry->owner, instance);
 
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++)
-		is_named |= node_life_equals(&entry->backups[i], life);
+		is_named |= node_instance_equals(&entry->backups[i], instance);
 	return is_named;
 }
 

@@ -38,7 +38,7 @@ static void on_life_ended(void *context, uint64_t id)
 	struct migrator *migrator = context;
 
 	migrator->options.host.reset(migrator->options.host.context, id);
-	keeper_hurry(migrator->keeper);
+	manager_hurry(migrator->manager);
 }
 
 /* ---- frames ---- */
@@ -86,11 +86,11 @@ void migrator_connected(struct migrator *migrator, uint64_t node)
 
 /* ---- life ---- */
 
-static struct keeper *create_keeper(struct migrator *migrator)
+static struct replica_manager *create_manager(struct migrator *migrator)
 {
 	const struct migrator_options *options = &migrator->options;
 
-	return keeper_create(&(struct keeper_options){
+	return manager_create(&(struct manager_options){
 		.cluster = options->cluster,
 		.dataplane = options->dataplane,
 		.world = options->world,
@@ -123,8 +123,8 @@ int migrator_create(struct migrator **migrator, const struct migrator_options *o
 	new->trials.cluster = options->cluster;
 	new->trials.syncs = &new->syncs;
 	copy_budget_init(&new->budget, options->migration.cpu_permille, migrator_now(new));
-	new->keeper = create_keeper(new);
-	if (!new->keeper) {
+	new->manager = create_manager(new);
+	if (!new->manager) {
 		free(new);
 		return -ENOMEM;
 	}
@@ -143,7 +143,7 @@ void migrator_destroy(struct migrator *migrator)
 		migrator->jobs = job->next;
 		free(job);
 	}
-	keeper_destroy(migrator->keeper);
+	manager_destroy(migrator->manager);
 	full_syncs_fini(&migrator->syncs);
 	free(migrator);
 }
@@ -159,9 +159,9 @@ uint32_t migrator_ended(const struct migrator *migrator)
 	return migrator->past_count;
 }
 
-const struct keeper *migrator_keeper(const struct migrator *migrator)
+const struct replica_manager *migrator_manager(const struct migrator *migrator)
 {
-	return migrator->keeper;
+	return migrator->manager;
 }
 
 const struct sync_trials *migrator_trials(const struct migrator *migrator)
@@ -174,7 +174,7 @@ const struct sync_trials *migrator_trials(const struct migrator *migrator)
 void migrator_stop(struct migrator *migrator)
 {
 	migrator->is_stopping = true;
-	keeper_hurry(migrator->keeper);
+	manager_hurry(migrator->manager);
 }
 
 bool migrator_is_decided(const struct migrator *migrator)

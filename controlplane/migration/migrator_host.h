@@ -76,7 +76,7 @@ bool migrator_gives_way(const struct migrator *migrator);
 uint32_t migrator_ended(const struct migrator *migrator);
 
 /* For looking. */
-const struct keeper *migrator_keeper(const struct migrator *migrator);
+const struct replica_manager *migrator_manager(const struct migrator *migrator);
 const struct sync_trials *migrator_trials(const struct migrator *migrator);
 
 /* --- The end --- */

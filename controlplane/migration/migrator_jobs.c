@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The keeper moves partitions and makes backups. Here they are announced, listed, logged and counted, and a move that cannot end well is given up. */
+/* The replica manager moves partitions and makes backups. Here they are announced, listed, logged
+ * and counted, and a move that cannot end well is given up.
+ */
 #include <errno.h>
 #include <inttypes.h>
 #include <rte_common.h>
@@ -189,7 +191,7 @@ static void end(struct migrator *migrator, struct migrator_job *job, enum migrat
 	if (!job->seen.is_backup)
 		tell_end(migrator, job, reason);
 	if (!job->seen.is_backup && !job->seen.is_source)
-		keeper_give_up(migrator->keeper, job->seen.partition, reason);
+		manager_give_up(migrator->manager, job->seen.partition, reason);
 	migrator_mark(migrator, marks_of(migrator, &job->seen), job->seen.partition, false);
 	free(job);
 }
@@ -214,8 +216,8 @@ bool migrator_view_move(const struct migrator *migrator, uint32_t partition,
 	if (partition >= cluster_owners(migrator->options.cluster)->partition_count)
 		return false;
 	if (!partition_set_has(&migrator->importing, partition))
-		return keeper_view_giving(migrator->keeper, partition, move);
-	keeper_view_taking(migrator->keeper, partition, move);
+		return manager_view_giving(migrator->manager, partition, move);
+	manager_view_taking(migrator->manager, partition, move);
 	move->peer = migrator_find_job(migrator, move)->seen.peer;
 	return true;
 }
@@ -232,7 +234,7 @@ void migrator_cancel_move(struct migrator *migrator, const struct migration_view
 	struct migrator_job *job = migrator_find_job(migrator, move);
 
 	if (move->is_source)
-		keeper_refuse(migrator->keeper, move->partition);
+		manager_refuse(migrator->manager, move->partition);
 	if (job)
 		end(migrator, job, MIGRATION_CANCELLED);
 }
@@ -250,9 +252,9 @@ int migrator_begin_move(struct migrator *migrator, uint32_t partition, uint64_t 
 
 	if (partition_set_count(&migrator->importing) >= migrator->options.target_max)
 		return -ENOSPC;
-	job = keeper_want(migrator->keeper, partition, view.job) ? begin(migrator, &view) : NULL;
+	job = manager_want(migrator->manager, partition, view.job) ? begin(migrator, &view) : NULL;
 	if (!job) {
-		keeper_want(migrator->keeper, partition, 0);
+		manager_want(migrator->manager, partition, 0);
 		return -ENOMEM;
 	}
 	job->generation = generation;
@@ -274,7 +276,7 @@ static enum migration_reason find_obstacle(const struct migrator *migrator,
 	if (cluster_table_owner(cluster_owners(migrator->options.cluster), view->partition) !=
 	    view->peer)
 		return MIGRATION_SUPERSEDED;
-	if (has_source_ended && keeper_view(migrator->keeper, view->partition).has_heir)
+	if (has_source_ended && manager_view(migrator->manager, view->partition).has_move_target)
 		return MIGRATION_NO_REASON;
 	/* A stopping source cancels the move just before its goodbye, and this node may read both messages in one turn. */
 	if (view->reason != MIGRATION_NO_REASON && !migration_reason_is_transient(view->reason))
@@ -310,7 +312,7 @@ static void follow_taking(struct migrator *migrator, struct migrator_job *move)
 {
 	uint32_t partition = move->seen.partition;
 	struct migration_view view;
-	uint64_t served_ms = keeper_view_taking(migrator->keeper, partition, &view);
+	uint64_t served_ms = manager_view_taking(migrator->manager, partition, &view);
 	enum migration_reason reason;
 
 	if (partition_set_has(migrator->held, partition) &&
@@ -333,7 +335,7 @@ static void follow_taking(struct migrator *migrator, struct migrator_job *move)
 static void follow_giving(struct migrator *migrator, struct migrator_job *move)
 {
 	struct migration_view view;
-	bool goes_on = keeper_view_giving(migrator->keeper, move->seen.partition, &view);
+	bool goes_on = manager_view_giving(migrator->manager, move->seen.partition, &view);
 
 	if (goes_on && view.job == move->seen.job && view.attempt == move->seen.attempt) {
 		update(migrator, move, &view);
@@ -352,16 +354,16 @@ static void follow_backup(struct migrator *migrator, struct migrator_job *job)
 {
 	struct migration_view view;
 
-	if (keeper_view_backup(migrator->keeper, job->seen.partition, &view) &&
+	if (manager_view_backup(migrator->manager, job->seen.partition, &view) &&
 	    view.job == job->seen.job)
 		update(migrator, job, &view);
 	else
 		end(migrator, job, MIGRATION_NO_REASON);
 }
 
-void migrator_follow_keeper(struct migrator *migrator)
+void migrator_follow_manager(struct migrator *migrator)
 {
-	const struct partition_set *due = keeper_due(migrator->keeper);
+	const struct partition_set *due = manager_due(migrator->manager);
 	struct migration_view view;
 
 	for (struct migrator_job *job = migrator->jobs, *next; job; job = next) {
@@ -375,10 +377,10 @@ void migrator_follow_keeper(struct migrator *migrator)
 	}
 	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(due, p + 1)) {
-		if (keeper_view_giving(migrator->keeper, p, &view) &&
+		if (manager_view_giving(migrator->manager, p, &view) &&
 		    !partition_set_has(&migrator->migrating, p))
 			begin(migrator, &view);
-		if (keeper_view_backup(migrator->keeper, p, &view) &&
+		if (manager_view_backup(migrator->manager, p, &view) &&
 		    !partition_set_has(&migrator->syncing, p))
 			begin(migrator, &view);
 	}

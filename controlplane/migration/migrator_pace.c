@@ -47,7 +47,7 @@ static bool has_time(const struct migrator *migrator)
 
 bool migrator_gives_way(const struct migrator *migrator)
 {
-	return has_time(migrator) && !keeper_is_handing_over(migrator->keeper);
+	return has_time(migrator) && !manager_is_handing_over(migrator->manager);
 }
 
 /* The job whose batch the control thread scans in this run: one, so that messages wait for no more, and each job in turn. None while requests wait
@@ -57,7 +57,7 @@ static const struct full_sync *choose_scan(struct migrator *migrator)
 {
 	const struct full_sync *chosen = NULL;
 
-	if (keeper_is_handing_over(migrator->keeper) && has_time(migrator))
+	if (manager_is_handing_over(migrator->manager) && has_time(migrator))
 		return NULL;
 	for (const struct full_sync *sync = migrator->syncs.first; sync; sync = sync->next) {
 		if (full_sync_wants_scan(sync) &&
@@ -133,23 +133,23 @@ uint64_t migrator_handover_ms(const struct migrator *migrator)
 					RTE_MIN(held.partitions, options->target_max));
 }
 
-static void run_keeper(struct migrator *migrator)
+static void run_manager(struct migrator *migrator)
 {
 	if (migrator->syncs.has_news)
-		keeper_hurry(migrator->keeper);
+		manager_hurry(migrator->manager);
 	migrator->syncs.has_news = false;
-	if (keeper_run(migrator->keeper))
-		migrator_follow_keeper(migrator);
+	if (manager_run(migrator->manager))
+		migrator_follow_manager(migrator);
 }
 
-/* The keeper comes first: requests may wait for it, and a batch takes long. */
+/* The replica manager comes first: requests may wait for it, and a batch takes long. */
 void migrator_run(struct migrator *migrator)
 {
 	charge(migrator);
-	run_keeper(migrator);
+	run_manager(migrator);
 	run_syncs(migrator);
 	if (migrator->syncs.has_news)
-		run_keeper(migrator);
+		run_manager(migrator);
 	sync_trials_run(&migrator->trials);
 	measure_speed(migrator);
 	cluster_note_batches(migrator->options.cluster, migrator->syncs.counters.batches_acked);
@@ -180,7 +180,7 @@ static uint64_t pace_us(const struct migrator *migrator, enum migration_pace pac
 
 uint64_t migrator_wait_us(const struct migrator *migrator)
 {
-	uint64_t wait_us = keeper_wait_us(migrator->keeper);
+	uint64_t wait_us = manager_wait_us(migrator->manager);
 
 	for (const struct full_sync *sync = migrator->syncs.first; sync; sync = sync->next)
 		wait_us =

@@ -117,8 +117,9 @@ int migrator_cancel(struct migrator *migrator, uint32_t partition, char *error)
 static bool is_handing_over(const struct migrator *migrator, uint32_t partition)
 {
 	return partition < cluster_owners(migrator->options.cluster)->partition_count &&
-	       cluster_table_owner(cluster_owners(migrator->options.cluster), partition) == migrator->self &&
-	       keeper_view(migrator->keeper, partition).is_in_step &&
+	       cluster_table_owner(cluster_owners(migrator->options.cluster), partition) ==
+		       migrator->self &&
+	       manager_view(migrator->manager, partition).is_in_step &&
 	       !partition_set_has(migrator->held, partition);
 }
 
@@ -144,11 +145,11 @@ bool migrator_has_move_in_doubt(const struct migrator *migrator)
 /* With backups the members see to it. */
 static int claim_move(struct migrator *migrator, const struct migration_view *move)
 {
-	if (!keeper_view(migrator->keeper, move->partition).has_heir)
+	if (!manager_view(migrator->manager, move->partition).has_move_target)
 		return cluster_backups_wanted(migrator->options.cluster) > 0 ? -ENOENT : -EBUSY;
 	if (!is_stranded(migrator, move))
 		return -EBUSY;
-	keeper_insist(migrator->keeper, move->partition);
+	manager_insist(migrator->manager, move->partition);
 	return 0;
 }
 

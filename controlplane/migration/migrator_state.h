@@ -27,10 +27,11 @@ struct migrator_stay {
 	uint64_t since_ms; /* 0 = it was not seen yet */
 };
 
-/* What the keeper does not remember of this node's end of a move, or of a new backup: its times, and how it stood before it ended. */
+/* What the replica manager does not remember of this node's end of a move, or of a new backup: its times, and how it stood before it ended. */
 struct migrator_job {
 	struct migrator_job *next;
-	struct migration_view seen; /* after the keeper's last run; a target's 'peer' is the node that it asked */
+	struct migration_view
+		seen; /* after the replica manager's last run; a target's 'peer' is the node that it asked */
 	uint64_t generation;        /* at a target: the source's */
 	uint64_t started_ms;
 	uint64_t advanced_ms; /* when its bytes or its phase last changed */
@@ -49,7 +50,7 @@ struct migrator_counters {
 	uint64_t malformed;
 	uint64_t unused; /* always 0: for counters that stay because scripts read them */
 	struct full_sync_counters syncs;
-	struct keeper_counters copies;
+	struct manager_counters copies;
 };
 
 struct migrator {
@@ -60,7 +61,7 @@ struct migrator {
 	struct migrator_phases phases;
 	bool is_stopping;
 
-	struct keeper *keeper;
+	struct replica_manager *manager;
 	struct full_syncs syncs;
 	struct sync_trials trials;
 	struct copy_budget budget;
@@ -91,21 +92,21 @@ const struct member *migrator_find_living(const struct migrator *migrator, uint6
 /* Whether migration.cpu holds back the job whose source is that node. */
 bool migrator_is_held_back(const struct migrator *migrator, uint64_t source);
 
-/* --- migrator_jobs.c: what the keeper does, announced, listed and counted --- */
+/* --- migrator_jobs.c: what the replica manager does, announced, listed and counted --- */
 
 /* This node asks for the partition; 'generation' is the owner's. 0, -ENOSPC or -ENOMEM. */
 int migrator_begin_move(struct migrator *migrator, uint32_t partition, uint64_t generation);
-/* The record of the job that 'view' shows. NULL: the keeper has not run since the job began. */
+/* The record of the job that 'view' shows. NULL: the replica manager has not run since the job began. */
 struct migrator_job *migrator_find_job(const struct migrator *migrator,
 				       const struct migration_view *view);
-/* What the keeper says of the partition's move, without times. False: this node is no end of one. */
+/* What the replica manager says of the partition's move, without times. False: this node is no end of one. */
 bool migrator_view_move(const struct migrator *migrator, uint32_t partition,
 			struct migration_view *move);
 /* Whether the owner has let the partition go, or is about to. */
 bool migrator_is_move_decided(const struct migration_view *move);
 /* Ends a move that is not decided. */
 void migrator_cancel_move(struct migrator *migrator, const struct migration_view *move);
-/* After the keeper has run. */
-void migrator_follow_keeper(struct migrator *migrator);
+/* After the replica manager has run. */
+void migrator_follow_manager(struct migrator *migrator);
 
 #endif

@@ -19,7 +19,7 @@ static uint64_t find_rate(const struct migrator *migrator, const struct migrator
 	return limit > 0 ? RTE_MIN(mean, limit) : mean;
 }
 
-/* Adds what the keeper does not know: times, the name of the phase, and whether the job gives way to requests. */
+/* Adds what the replica manager does not know: times, the name of the phase, and whether the job gives way to requests. */
 static void complete(const struct migrator *migrator, struct migration_view *view)
 {
 	const struct migrator_job *job = migrator_find_job(migrator, view);
@@ -42,14 +42,14 @@ static void complete(const struct migrator *migrator, struct migration_view *vie
 uint32_t migrator_list(const struct migrator *migrator, struct migration_view *views,
 		       uint32_t view_max)
 {
-	const struct partition_set *due = keeper_due(migrator->keeper);
+	const struct partition_set *due = manager_due(migrator->manager);
 	uint32_t count = 0;
 
 	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(due, p + 1)) {
 		if (count < view_max && migrator_view_move(migrator, p, &views[count]))
 			complete(migrator, &views[count++]);
-		if (count < view_max && keeper_view_backup(migrator->keeper, p, &views[count]))
+		if (count < view_max && manager_view_backup(migrator->manager, p, &views[count]))
 			complete(migrator, &views[count++]);
 	}
 	return count;
@@ -137,6 +137,6 @@ void migrator_counters(const void *context, uint64_t *values)
 	struct migrator_counters counters = migrator->counters;
 
 	counters.syncs = migrator->syncs.counters;
-	counters.copies = *keeper_counters(migrator->keeper);
+	counters.copies = *manager_counters(migrator->manager);
 	counter_table_read(&migrator_counter_table, &counters, values);
 }

@@ -19,7 +19,7 @@ void placement_recall_places(struct cluster *cluster)
 	struct placement *placement = placement_of(cluster);
 	struct raft_position position;
 	struct cluster_table *table;
-	struct node_life saver;
+	struct node_instance saver;
 
 	if (!config->self.health.settings.evicts || placement->former)
 		return;
@@ -29,7 +29,7 @@ void placement_recall_places(struct cluster *cluster)
 	for (uint32_t p = 0; table && placement->former && p < table->partition_count; p++) {
 		for (uint32_t i = 0; i < COPY_COUNT_MAX; i++)
 			placement->former[p].nodes[i] =
-				partition_entry_life(&table->entries[p], i)->id;
+				partition_entry_instance(&table->entries[p], i)->id;
 	}
 	free(table);
 }

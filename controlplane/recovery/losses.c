@@ -70,7 +70,7 @@ void recovery_note_loss(struct cluster *cluster, uint32_t partition, enum loss_c
 	}
 }
 
-bool recovery_doubt(struct cluster *cluster, uint32_t partition, enum loss_cause cause)
+bool recovery_note_maybe_stale(struct cluster *cluster, uint32_t partition, enum loss_cause cause)
 {
 	if (cluster_is_cache(cluster))
 		return true;
@@ -78,10 +78,10 @@ bool recovery_doubt(struct cluster *cluster, uint32_t partition, enum loss_cause
 	return false;
 }
 
-void recovery_drop_doubted(struct cluster *cluster, uint32_t partition)
+void recovery_drop_maybe_stale(struct cluster *cluster, uint32_t partition)
 {
 	recovery_hold(cluster, partition, false);
-	recovery_at(cluster, partition)->is_doubted = true;
+	recovery_at(cluster, partition)->may_be_stale = true;
 }
 
 void recovery_note_loss_of_era(struct cluster *cluster, const struct cluster_table *table)

@@ -19,12 +19,12 @@ void recovery_note_loss(struct cluster *cluster, uint32_t partition, enum loss_c
 /* Decides about a copy on this node that may lack writes. In a cache it returns true, and the
  * caller must empty the copy. A store keeps the items, so there it notes a loss and returns false.
  */
-bool recovery_doubt(struct cluster *cluster, uint32_t partition, enum loss_cause cause);
+bool recovery_note_maybe_stale(struct cluster *cluster, uint32_t partition, enum loss_cause cause);
 
-/* Stops holding a partition for which recovery_doubt() has returned true. This node will take it
- * back empty, even if a snapshot has it.
+/* Stops holding a partition for which recovery_note_maybe_stale() has returned true. This node will
+ * take it back empty, even if a snapshot has it.
  */
-void recovery_drop_doubted(struct cluster *cluster, uint32_t partition);
+void recovery_drop_maybe_stale(struct cluster *cluster, uint32_t partition);
 
 /* Lets the leader of a store note a possible loss of all partitions, once in each new era, because
  * a new era may have forgotten commits. The leader settles an era only after it has led for two

@@ -67,11 +67,11 @@ bool recovery_offers_items(const struct cluster *cluster, uint32_t partition)
 void recovery_recall_saved_table(struct cluster *cluster)
 {
 	struct recovery_offers *offers = &recovery_of(cluster)->offers;
-	struct node_life saver;
+	struct node_instance saver;
 	struct cluster_table *table = cluster_recall_table(cluster, &offers->saved_table, &saver);
 
 	for (uint32_t p = 0; table && p < table->partition_count; p++) {
-		if (node_life_equals(&table->entries[p].owner, &saver))
+		if (node_instance_equals(&table->entries[p].owner, &saver))
 			partition_set_add(&offers->saved_own, p);
 	}
 	free(table);
@@ -105,11 +105,13 @@ bool recovery_has_last_old_copy(const struct cluster *cluster, uint32_t partitio
 	if (recovery_of(cluster)->offers.old_versions[partition] == 0)
 		return false;
 	for (uint32_t i = 0; i < COPY_COUNT_MAX; i++) {
-		const struct node_life *life =
-			partition_entry_life(cluster_entry(cluster, partition), i);
-		const struct member *member = membership_find(cluster_members(cluster), life->id);
+		const struct node_instance *instance =
+			partition_entry_instance(cluster_entry(cluster, partition), i);
+		const struct member *member =
+			membership_find(cluster_members(cluster), instance->id);
 
-		if (member_answers(cluster, member) && member->node.generation == life->generation)
+		if (member_answers(cluster, member) &&
+		    member->node.generation == instance->generation)
 			return false;
 	}
 	return true;
@@ -206,7 +208,7 @@ static bool has_copies(const struct cluster *cluster, uint64_t id)
 {
 	for (uint32_t p = 0; p < cluster_owners(cluster)->partition_count; p++) {
 		for (uint32_t i = 0; i < COPY_COUNT_MAX; i++) {
-			if (partition_entry_life(cluster_entry(cluster, p), i)->id == id)
+			if (partition_entry_instance(cluster_entry(cluster, p), i)->id == id)
 				return true;
 		}
 	}
@@ -384,13 +386,13 @@ bool recovery_pass_to_newer(struct cluster *cluster, uint32_t partition)
 	    !has_items(offer.version) ||
 	    offer.version <= recovery_of(cluster)->offers.best[partition])
 		return false;
-	gossip_forget_offer(cluster_change_gossip(cluster), partition, offer.life.id);
-	if (recovery_pass(cluster, partition, epoch + 1, offer.life.id) != 0)
+	gossip_forget_offer(cluster_change_gossip(cluster), partition, offer.instance.id);
+	if (recovery_pass(cluster, partition, epoch + 1, offer.instance.id) != 0)
 		return false;
 	log_info(cluster_log(cluster), "cluster",
 		 "gives a partition to the member whose snapshot or old copy has its newest items",
 		 "partition=%u node=%s", partition,
-		 membership_name(cluster_members(cluster), offer.life.id, name));
+		 membership_name(cluster_members(cluster), offer.instance.id, name));
 	return true;
 }
 

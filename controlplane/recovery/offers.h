@@ -45,7 +45,7 @@ bool recovery_has_last_old_copy(const struct cluster *cluster, uint32_t partitio
 
 enum recovery_old_copy {
 	RECOVERY_OLD_COPY_WAITS,
-	/* No member has newer items, so the keeper claims the partition with these. */
+	/* No member has newer items, so the replica manager claims the partition with these. */
 	RECOVERY_OLD_COPY_IS_LAST,
 	/* This node's file is at least as new, and can be loaded when the copy is dropped. */
 	RECOVERY_OLD_COPY_IS_IN_THE_WAY,

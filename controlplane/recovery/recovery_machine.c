@@ -81,7 +81,7 @@ bool recovery_has_same_entry(const struct cluster *cluster, uint32_t partition)
 
 bool recovery_is_unowned(const struct cluster *cluster, uint32_t partition)
 {
-	const struct node_life self = cluster_life(cluster);
+	const struct node_instance self = cluster_instance(cluster);
 
 	return recovery_has_same_entry(cluster, partition) &&
 	       cluster_table_is_vacant(cluster_table_of(cluster), partition, &self);
@@ -122,7 +122,7 @@ void recovery_hold(struct cluster *cluster, uint32_t partition, bool is_held)
 	if (!is_held)
 		return;
 	state->is_unserved = false;
-	state->is_doubted = false;
+	state->may_be_stale = false;
 	if (recovery_stage(cluster, partition) != RECOVERY_IDLE)
 		recovery_move(cluster, partition, RECOVERY_IDLE);
 }
@@ -199,13 +199,13 @@ static void propose_owner(struct cluster *cluster, uint32_t partition)
 		.partition = partition,
 		.epoch = state->epoch,
 		.change = state->change,
-		.next = { .epoch = state->next_epoch, .owner = cluster_life(cluster) },
+		.next = { .epoch = state->next_epoch, .owner = cluster_instance(cluster) },
 	};
 
 	if (recovery_stage(cluster, partition) == RECOVERY_PASSING) {
 		command.verb = TABLE_PASS_VACANT;
-		command.life = cluster_life(cluster);
-		command.next.owner = (struct node_life){ .id = state->receiver };
+		command.instance = cluster_instance(cluster);
+		command.next.owner = (struct node_instance){ .id = state->receiver };
 	}
 	cluster_propose(cluster, &command);
 }
@@ -215,7 +215,7 @@ void recovery_follow_command(struct cluster *cluster, uint32_t partition, bool r
 	const struct recovery_partition *state = recovery_at(cluster, partition);
 	const struct partition_entry *entry = cluster_entry(cluster, partition);
 	const bool is_passing = recovery_stage(cluster, partition) == RECOVERY_PASSING;
-	const struct node_life self = cluster_life(cluster);
+	const struct node_instance self = cluster_instance(cluster);
 
 	assert(recovery_is_asking_for(cluster, partition));
 	if (recovery_is_unowned(cluster, partition)) {
@@ -225,7 +225,7 @@ void recovery_follow_command(struct cluster *cluster, uint32_t partition, bool r
 	}
 	recovery_move(cluster, partition, RECOVERY_IDLE);
 	if (!is_passing && entry->epoch == state->next_epoch &&
-	    node_life_equals(&entry->owner, &self))
+	    node_instance_equals(&entry->owner, &self))
 		recovery_hold(cluster, partition, true);
 	/* This node forgot the receiver's offer when it began to pass. If the pass has failed, it must hear that offer again. */
 	if (is_passing && entry->owner.id != state->receiver)

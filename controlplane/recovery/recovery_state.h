@@ -34,7 +34,7 @@ struct recovery_partition {
 	enum recovery_source source;
 	/* This verdict holds only while the partition is CLEARED. */
 	enum recovery_old_copy old_copy;
-	bool is_doubted; /* This cache has deleted the items, so its snapshot must not bring them back. */
+	bool may_be_stale; /* This cache has deleted the items, so its snapshot must not bring them back. */
 	bool is_unserved; /* The partition was taken with the snapshot's items, and has not been held since. */
 
 	bool is_wait_logged; /* The log has named a dead member that may have the items. */

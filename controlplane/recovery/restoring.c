@@ -54,7 +54,8 @@ void recovery_begin_offering(struct cluster *cluster)
 
 /* ---- choosing the file ---- */
 
-/* Lets the keeper use or drop its old copy. Like a file, that is used only by the owner. */
+/* Lets the replica manager use or drop its old copy. Like a file, that is used only by the owner.
+ */
 static void settle_old_copy(struct cluster *cluster, uint32_t partition)
 {
 	const struct recovery_offers *offers = &recovery_of(cluster)->offers;
@@ -75,7 +76,7 @@ bool recovery_pass_to_snapshot(struct cluster *cluster, uint32_t partition)
 
 	/* A cache must not bring back older values when it takes another node's partition over, or has deleted its own. */
 	if (cluster_config_of(cluster)->self.health.settings.is_cache &&
-	    (!cluster_is_mine(cluster, partition) || state->is_doubted))
+	    (!cluster_is_mine(cluster, partition) || state->may_be_stale))
 		return false;
 	if (recovery_pass_to_newer(cluster, partition))
 		return true;
@@ -187,13 +188,13 @@ static bool has_crashed_since(const struct gossip_state *state, const struct mem
 {
 	struct node then;
 	bool is_known = cluster_find_record(state, member->node.id, &then);
-	bool is_same_life = is_known && then.generation == member->node.generation;
+	bool is_same_instance = is_known && then.generation == member->node.generation;
 
-	if (is_known && !is_same_life && (member->node.health.troubles & NODE_TROUBLE_CRASHED))
+	if (is_known && !is_same_instance && (member->node.health.troubles & NODE_TROUBLE_CRASHED))
 		return true;
 	if (!member_is_unreached(member) && !member_is_removed(member))
 		return false;
-	return is_known && !(is_same_life && then.state == NODE_LEFT) &&
+	return is_known && !(is_same_instance && then.state == NODE_LEFT) &&
 	       !has_rumor(state, &member->rumor);
 }
 

@@ -14,7 +14,8 @@ enum recovery_reason {
 };
 
 /* Returns why this node should recover the partition now, or RECOVERY_NO_REASON. While there is a
- * reason, the keeper searches for a running copy, and calls recovery_begin() if there is none.
+ * reason, the replica manager searches for a running copy, and calls recovery_begin() if there is
+ * none.
  */
 enum recovery_reason recovery_reason(const struct cluster *cluster, uint32_t partition);
 
@@ -33,7 +34,9 @@ void recovery_end_orders_against(struct cluster *cluster, uint64_t id);
  */
 uint32_t recovery_claims_pending(const struct cluster *cluster);
 
-/* Begins a recovery, after the keeper has found that none of the processes that the partition's entry names has a copy. The partition must be RECOVERY_IDLE. */
+/* Begins a recovery, after the replica manager has found that none of the processes that the
+ * partition's entry names has a copy. The partition must be RECOVERY_IDLE.
+ */
 void recovery_begin(struct cluster *cluster, uint32_t partition);
 
 /* A recovery waits so long at most for members that do not tell what their snapshots have. */

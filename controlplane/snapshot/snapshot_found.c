@@ -156,7 +156,7 @@ enum snapshot_outcome snapshot_found_open(struct snapshot_found *found, const ch
 	/* as when a service is configured after its first start, or a founder has given way to an older cluster */
 	if ((found->reader.head.items == 0 || found->is_left_out) &&
 	    (!found->info.cluster || options->partitions_origin == PARTITIONS_OF_CLUSTER)) {
-		found->info.row_count = found->info.former_count = 0;
+		found->info.row_count = found->info.previous_count = 0;
 		return SNAPSHOT_GOOD;
 	}
 	if (found->reader.head.has_slots != has_slots) {

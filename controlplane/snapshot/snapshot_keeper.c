@@ -103,8 +103,8 @@ static int snapshot_note_end(struct snapshot_note *note)
 	return note->error;
 }
 
-struct snapshot_keeper {
-	struct snapshot_keeper_options options;
+struct snapshot_scheduler {
+	struct snapshot_scheduler_options options;
 	struct snapshot_status status; /* what cannot be worked out when it is asked for */
 	struct snapshot_ledger ledger;
 	struct snapshot_plan plan;
@@ -140,67 +140,68 @@ struct snapshot_keeper {
 	struct snapshot_aside aside;
 };
 
-static uint64_t now_of(const struct snapshot_keeper *keeper)
+static uint64_t now_of(const struct snapshot_scheduler *scheduler)
 {
-	return world_now_ms(keeper->options.world);
+	return world_now_ms(scheduler->options.world);
 }
 
 /* ---- what the node has ---- */
 
-static uint64_t version_of(const struct snapshot_keeper *keeper, uint32_t partition)
+static uint64_t version_of(const struct snapshot_scheduler *scheduler, uint32_t partition)
 {
-	return partition_version(dataplane_partition(keeper->options.dataplane, partition));
+	return partition_version(dataplane_partition(scheduler->options.dataplane, partition));
 }
 
-static struct snapshot_tenure find_tenure(const struct snapshot_keeper *keeper, uint32_t p)
+static struct snapshot_tenure find_tenure(const struct snapshot_scheduler *scheduler, uint32_t p)
 {
-	const struct snapshot_partition *row = snapshot_restore_row(keeper->options.restore, p);
-	const struct gossip *gossip = cluster_gossip(keeper->options.cluster);
-	uint32_t breaks = dataplane_drops(keeper->options.dataplane, p) + keeper->departures[p];
-	bool is_held = partition_set_has(cluster_held(keeper->options.cluster), p);
+	const struct snapshot_partition *row = snapshot_restore_row(scheduler->options.restore, p);
+	const struct gossip *gossip = cluster_gossip(scheduler->options.cluster);
+	uint32_t breaks =
+		dataplane_drops(scheduler->options.dataplane, p) + scheduler->departures[p];
+	bool is_held = partition_set_has(cluster_held(scheduler->options.cluster), p);
 	bool is_owned = gossip_is_joined(gossip) &&
-			cluster_table_owner(cluster_owners(keeper->options.cluster), p) ==
+			cluster_table_owner(cluster_owners(scheduler->options.cluster), p) ==
 				gossip_self(gossip)->id;
-	uint32_t epoch = cluster_table_epoch(cluster_owners(keeper->options.cluster), p);
+	uint32_t epoch = cluster_table_epoch(cluster_owners(scheduler->options.cluster), p);
 
 	if (row)
 		return (struct snapshot_tenure){ row->epoch, row->epoch_last, breaks };
-	if (snapshot_restore_is_old(keeper->options.restore, p) && !is_held)
+	if (snapshot_restore_is_old(scheduler->options.restore, p) && !is_held)
 		return (struct snapshot_tenure){ 0 };
 	/* In the middle of a hand-over, which may still fail. A migration changes the map first, a move to a backup stops serving first. */
-	if (is_held != is_owned && keeper->ledger.present[p].epoch_last != 0 &&
-	    keeper->ledger.present[p].breaks == breaks)
-		return keeper->ledger.present[p];
+	if (is_held != is_owned && scheduler->ledger.present[p].epoch_last != 0 &&
+	    scheduler->ledger.present[p].breaks == breaks)
+		return scheduler->ledger.present[p];
 	if (is_held && is_owned)
 		return (struct snapshot_tenure){ epoch, epoch, breaks };
-	if (!last_copy_is_here(keeper->options.copies, keeper->options.cluster, p,
-			       keeper->is_stopped))
+	if (!last_copy_is_here(scheduler->options.copies, scheduler->options.cluster, p,
+			       scheduler->is_stopped))
 		return (struct snapshot_tenure){ 0 };
 	/* The map may already have a later epoch than this copy. With that epoch the row would rank above newer ones. */
 	return (struct snapshot_tenure){
-		RTE_MIN(RTE_MAX(version_epoch(version_of(keeper, p)), 1u), epoch), epoch, breaks
+		RTE_MIN(RTE_MAX(version_epoch(version_of(scheduler, p)), 1u), epoch), epoch, breaks
 	};
 }
 
 /* Returns whether a partition has come or gone. A save that is not confirmed yet takes account of those that go, so they do not count then. */
-static bool look_at_partitions(struct snapshot_keeper *keeper)
+static bool look_at_partitions(struct snapshot_scheduler *scheduler)
 {
-	const struct gossip *gossip = cluster_gossip(keeper->options.cluster);
-	bool counts_departures = !keeper->save || keeper->is_confirmed, has_moved = false;
+	const struct gossip *gossip = cluster_gossip(scheduler->options.cluster);
+	bool counts_departures = !scheduler->save || scheduler->is_confirmed, has_moved = false;
 
-	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
-		struct snapshot_tenure *known = &keeper->ledger.present[p];
-		const struct snapshot_tenure found = find_tenure(keeper, p);
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
+		struct snapshot_tenure *known = &scheduler->ledger.present[p];
+		const struct snapshot_tenure found = find_tenure(scheduler, p);
 
 		if (found.epoch != 0 || counts_departures)
 			has_moved |= (known->epoch == 0) != (found.epoch == 0) ||
 				     known->breaks != found.breaks;
-		keeper->departures[p] += known->epoch != 0 && found.epoch == 0;
+		scheduler->departures[p] += known->epoch != 0 && found.epoch == 0;
 		*known = found;
-		if (cluster_table_owner(cluster_owners(keeper->options.cluster), p) !=
+		if (cluster_table_owner(cluster_owners(scheduler->options.cluster), p) !=
 		    gossip_self(gossip)->id)
-			keeper->givers[p] =
-				cluster_table_owner(cluster_owners(keeper->options.cluster), p);
+			scheduler->givers[p] =
+				cluster_table_owner(cluster_owners(scheduler->options.cluster), p);
 	}
 	return has_moved;
 }
@@ -208,9 +209,9 @@ static bool look_at_partitions(struct snapshot_keeper *keeper)
 /* Counts members that come, or go for good, and returns whether one has come. With a file that lacks a member, this node would continue the cluster with too small a majority.
  * With one that names a former member, it would wait for that node.
  */
-static bool look_at_members(struct snapshot_keeper *keeper)
+static bool look_at_members(struct snapshot_scheduler *scheduler)
 {
-	const struct membership *members = cluster_members(keeper->options.cluster);
+	const struct membership *members = cluster_members(scheduler->options.cluster);
 	bool has_come = false, has_gone = false;
 
 	for (uint32_t i = 1; i < membership_index_end(members); i++) {
@@ -218,72 +219,73 @@ static bool look_at_members(struct snapshot_keeper *keeper)
 		uint64_t id = member_is_counted(member) ? member->node.id : 0;
 		bool is_awaited = member && member_may_serve_again(member);
 
-		has_come |= id != 0 && id != keeper->member_ids[i];
-		has_gone |= keeper->is_awaited[i] && !is_awaited;
-		keeper->member_ids[i] = id;
-		keeper->is_awaited[i] = is_awaited;
+		has_come |= id != 0 && id != scheduler->member_ids[i];
+		has_gone |= scheduler->is_awaited[i] && !is_awaited;
+		scheduler->member_ids[i] = id;
+		scheduler->is_awaited[i] = is_awaited;
 	}
-	keeper->member_changes += has_come || has_gone;
+	scheduler->member_changes += has_come || has_gone;
 	return has_come;
 }
 
 /* Whether the node has items that it has not loaded: it serves them, or keeps their last copy. */
-static bool has_new_items(const struct snapshot_keeper *keeper)
+static bool has_new_items(const struct snapshot_scheduler *scheduler)
 {
-	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
-		if (!snapshot_restore_row(keeper->options.restore, p) &&
-		    find_tenure(keeper, p).epoch_last != 0)
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
+		if (!snapshot_restore_row(scheduler->options.restore, p) &&
+		    find_tenure(scheduler, p).epoch_last != 0)
 			return true;
 	}
-	return !partition_set_is_empty(cluster_held(keeper->options.cluster));
+	return !partition_set_is_empty(cluster_held(scheduler->options.cluster));
 }
 
-static bool is_waiting(const struct snapshot_keeper *keeper)
+static bool is_waiting(const struct snapshot_scheduler *scheduler)
 {
-	const struct cluster *cluster = keeper->options.cluster;
+	const struct cluster *cluster = scheduler->options.cluster;
 
 	return !gossip_is_joined(cluster_gossip(cluster)) ||
-	       (!snapshot_restore_is_done(keeper->options.restore) && !has_new_items(keeper));
+	       (!snapshot_restore_is_done(scheduler->options.restore) && !has_new_items(scheduler));
 }
 
 /* Whether the node has loaded a file, has not begun to serve, and that file is not there any more. */
-static bool must_rewrite(const struct snapshot_keeper *keeper)
+static bool must_rewrite(const struct snapshot_scheduler *scheduler)
 {
-	return keeper->options.head.saved_ms != 0 && keeper->watch.presence != SNAPSHOT_IS_INTACT;
+	return scheduler->options.head.saved_ms != 0 &&
+	       scheduler->watch.presence != SNAPSHOT_IS_INTACT;
 }
 
-static bool may_save(const struct snapshot_keeper *keeper)
+static bool may_save(const struct snapshot_scheduler *scheduler)
 {
-	return !is_waiting(keeper) || must_rewrite(keeper);
+	return !is_waiting(scheduler) || must_rewrite(scheduler);
 }
 
 /* Whether the file is still the one that a member has saved. Nothing is added to it: epochs of a node by itself mean nothing in the cluster. */
-static bool is_borrowed(const struct snapshot_keeper *keeper)
+static bool is_borrowed(const struct snapshot_scheduler *scheduler)
 {
-	return keeper->options.is_of_member && keeper->status.saves == 0;
+	return scheduler->options.is_of_member && scheduler->status.saves == 0;
 }
 
 /* Whether the file has items that the operator may want to export. */
-static bool has_orphans(const struct snapshot_keeper *keeper)
+static bool has_orphans(const struct snapshot_scheduler *scheduler)
 {
-	return snapshot_restore_orphans(keeper->options.restore) > keeper->orphans_kept ||
-	       (keeper->options.is_loaded_in_part && keeper->status.saves == 0) ||
-	       is_borrowed(keeper);
+	return snapshot_restore_orphans(scheduler->options.restore) > scheduler->orphans_kept ||
+	       (scheduler->options.is_loaded_in_part && scheduler->status.saves == 0) ||
+	       is_borrowed(scheduler);
 }
 
 /* ---- the real file ---- */
 
 /* Only while no thread has the file. */
-static void read_names(struct snapshot_keeper *keeper)
+static void read_names(struct snapshot_scheduler *scheduler)
 {
-	const struct snapshot_aside *aside = snapshot_file_aside(keeper->options.file);
+	const struct snapshot_aside *aside = snapshot_file_aside(scheduler->options.file);
 
-	snprintf(keeper->path, sizeof(keeper->path), "%s",
-		 snapshot_file_path(keeper->options.file));
-	if (aside->count == keeper->aside.count)
+	snprintf(scheduler->path, sizeof(scheduler->path), "%s",
+		 snapshot_file_path(scheduler->options.file));
+	if (aside->count == scheduler->aside.count)
 		return;
-	keeper->aside = *aside;
-	log_warning(keeper->options.log, "snapshot",
+	scheduler->aside = *aside;
+	log_warning(scheduler->options.log, "snapshot",
 		    aside->is_snapshot
 			    ? "kept a file that may have items which this node does not have. To "
 			      "store all its items, run " SNAPSHOT_IMPORT_ADVICE
@@ -293,85 +295,87 @@ static void read_names(struct snapshot_keeper *keeper)
 		    "file=\"%s\"", aside->path);
 }
 
-/* The file cannot be relied on. What was loaded from it is still here, and the next save writes it again. The former partitions of a file that
- * was only changed stay on offer: that save copies them if the file's id and checksums are still right.
+/* The file cannot be relied on. What was loaded from it is still here, and the next save writes it
+ * again. The previously owned partitions of a file that was only changed stay on offer: that save
+ * copies them if the file's id and checksums are still right.
  */
-static void forget_file(struct snapshot_keeper *keeper, bool is_gone)
+static void forget_file(struct snapshot_scheduler *scheduler, bool is_gone)
 {
-	keeper->status.head = (struct snapshot_head){ .id = is_gone ? 0 : keeper->status.head.id };
-	memset(keeper->ledger.filed, 0, sizeof(keeper->ledger.filed));
-	for (uint32_t p = 0; is_gone && p < keeper->ledger.partition_count; p++) {
-		if (!snapshot_restore_row(keeper->options.restore, p))
-			recovery_offer_snapshot(keeper->options.cluster, p, 0);
+	scheduler->status.head =
+		(struct snapshot_head){ .id = is_gone ? 0 : scheduler->status.head.id };
+	memset(scheduler->ledger.filed, 0, sizeof(scheduler->ledger.filed));
+	for (uint32_t p = 0; is_gone && p < scheduler->ledger.partition_count; p++) {
+		if (!snapshot_restore_row(scheduler->options.restore, p))
+			recovery_offer_snapshot(scheduler->options.cluster, p, 0);
 	}
 }
 
-static void conclude_look(struct snapshot_keeper *keeper, enum snapshot_presence presence)
+static void conclude_look(struct snapshot_scheduler *scheduler, enum snapshot_presence presence)
 {
 	char text[LOG_LINE_SIZE];
 
-	if (!snapshot_watch_see(&keeper->watch, presence,
-				!is_waiting(keeper) || keeper->options.head.saved_ms != 0,
-				now_of(keeper)))
+	if (!snapshot_watch_see(&scheduler->watch, presence,
+				!is_waiting(scheduler) || scheduler->options.head.saved_ms != 0,
+				now_of(scheduler)))
 		return;
 	if (presence == SNAPSHOT_IS_TOUCHED) {
-		if (!is_borrowed(keeper))
-			log_info(keeper->options.log, "snapshot",
+		if (!is_borrowed(scheduler))
+			log_info(scheduler->options.log, "snapshot",
 				 "the file's links or rights were set, so this node saves again");
 		return;
 	}
-	snprintf(text, sizeof(text), "%s, so this node saves again%s", keeper->watch.trouble,
+	snprintf(text, sizeof(text), "%s, so this node saves again%s", scheduler->watch.trouble,
 		 presence == SNAPSHOT_IS_OTHER
 			 ? " and keeps that file. To use another snapshot, stop the node first"
 			 : "");
-	log_warning(keeper->options.log, "snapshot", text, "path=\"%s\" wait_ms=%" PRIu64,
-		    keeper->path,
-		    RTE_MAX(keeper->watch.repair_at_ms, now_of(keeper)) - now_of(keeper));
-	forget_file(keeper, presence != SNAPSHOT_IS_CHANGED);
+	log_warning(scheduler->options.log, "snapshot", text, "path=\"%s\" wait_ms=%" PRIu64,
+		    scheduler->path,
+		    RTE_MAX(scheduler->watch.repair_at_ms, now_of(scheduler)) - now_of(scheduler));
+	forget_file(scheduler, presence != SNAPSHOT_IS_CHANGED);
 }
 
 /* ---- notes ---- */
 
 /* Of a partition that was loaded and is not served yet; else 0. */
-static uint64_t loaded_version(const struct snapshot_keeper *keeper, uint32_t partition)
+static uint64_t loaded_version(const struct snapshot_scheduler *scheduler, uint32_t partition)
 {
 	const struct snapshot_partition *row =
-		snapshot_restore_row(keeper->options.restore, partition);
+		snapshot_restore_row(scheduler->options.restore, partition);
 
 	return row ? row->version : 0;
 }
 
 /* A mark that follows the first write is late for those before it. With copies every loss is told, so there it comes first. */
-static bool marks_in_advance(const struct snapshot_keeper *keeper)
+static bool marks_in_advance(const struct snapshot_scheduler *scheduler)
 {
-	return cluster_backups_wanted(keeper->options.cluster) > 0 && !keeper->is_stopped;
+	return cluster_backups_wanted(scheduler->options.cluster) > 0 && !scheduler->is_stopped;
 }
 
 /* The epochs that a restore notes hide why it suspects a loss, so the mark comes before them. */
-static bool must_mark_first(const struct snapshot_keeper *keeper)
+static bool must_mark_first(const struct snapshot_scheduler *scheduler)
 {
-	const struct snapshot_restore *restore = keeper->options.restore;
+	const struct snapshot_restore *restore = scheduler->options.restore;
 
-	return !keeper->is_marked && keeper->watch.presence == SNAPSHOT_IS_INTACT &&
+	return !scheduler->is_marked && scheduler->watch.presence == SNAPSHOT_IS_INTACT &&
 	       snapshot_restore_is_taking(restore) && snapshot_restore_suspects_loss(restore);
 }
 
 /* The next start has to know whether a crash has cost writes. Nothing is added to the file during a save, so it is marked before one. */
-static bool must_mark(const struct snapshot_keeper *keeper, bool is_save_due)
+static bool must_mark(const struct snapshot_scheduler *scheduler, bool is_save_due)
 {
-	const struct snapshot_ledger *ledger = &keeper->ledger;
+	const struct snapshot_ledger *ledger = &scheduler->ledger;
 
-	if (keeper->is_marked)
+	if (scheduler->is_marked)
 		return false;
-	if (keeper->watch.presence == SNAPSHOT_IS_INTACT && marks_in_advance(keeper) &&
-	    (snapshot_restore_is_taking(keeper->options.restore) || !is_waiting(keeper)))
+	if (scheduler->watch.presence == SNAPSHOT_IS_INTACT && marks_in_advance(scheduler) &&
+	    (snapshot_restore_is_taking(scheduler->options.restore) || !is_waiting(scheduler)))
 		return true;
-	if (keeper->watch.presence == SNAPSHOT_IS_INTACT && is_save_due && !keeper->is_stopped &&
-	    snapshot_ledger_covered(ledger) > 0)
+	if (scheduler->watch.presence == SNAPSHOT_IS_INTACT && is_save_due &&
+	    !scheduler->is_stopped && snapshot_ledger_covered(ledger) > 0)
 		return true;
 	for (uint32_t p = 0; p < ledger->partition_count; p++) {
 		if (ledger->filed[p].epoch_last != 0 && ledger->present[p].epoch_last != 0 &&
-		    version_of(keeper, p) > keeper->versions[p])
+		    version_of(scheduler, p) > scheduler->versions[p])
 			return true;
 	}
 	return false;
@@ -385,20 +389,20 @@ static bool stays_member(const struct cluster *cluster)
 }
 
 /* A save may be far off, and none is made during a restore. */
-static bool must_note_members(const struct snapshot_keeper *keeper)
+static bool must_note_members(const struct snapshot_scheduler *scheduler)
 {
-	const struct gossip *gossip = cluster_gossip(keeper->options.cluster);
+	const struct gossip *gossip = cluster_gossip(scheduler->options.cluster);
 
-	return keeper->member_changes != keeper->member_changes_filed &&
-	       keeper->watch.presence == SNAPSHOT_IS_INTACT && gossip_is_joined(gossip) &&
-	       keeper->cluster_filed == gossip_cluster_id(gossip) &&
-	       stays_member(keeper->options.cluster) && !keeper->is_stopped;
+	return scheduler->member_changes != scheduler->member_changes_filed &&
+	       scheduler->watch.presence == SNAPSHOT_IS_INTACT && gossip_is_joined(gossip) &&
+	       scheduler->cluster_filed == gossip_cluster_id(gossip) &&
+	       stays_member(scheduler->options.cluster) && !scheduler->is_stopped;
 }
 
-static int plan_members(struct snapshot_keeper *keeper)
+static int plan_members(struct snapshot_scheduler *scheduler)
 {
 	uint8_t *state = malloc(SNAPSHOT_NOTE_STATE_SIZE);
-	int size = state ? cluster_give_state(keeper->options.cluster, false, GOSSIP_EXTENT_ALL,
+	int size = state ? cluster_give_state(scheduler->options.cluster, false, GOSSIP_EXTENT_ALL,
 					      state + SNAPSHOT_ROOM_BEFORE, GOSSIP_STATE_SIZE_MAX)
 			 : -ENOMEM;
 
@@ -406,301 +410,304 @@ static int plan_members(struct snapshot_keeper *keeper)
 		free(state);
 		return size;
 	}
-	keeper->note.state = state;
-	keeper->note.state_size = (uint32_t)size;
-	keeper->member_changes_planned = keeper->member_changes;
+	scheduler->note.state = state;
+	scheduler->note.state_size = (uint32_t)size;
+	scheduler->member_changes_planned = scheduler->member_changes;
 	return 0;
 }
 
-static void fail_note(struct snapshot_keeper *keeper, int error)
+static void fail_note(struct snapshot_scheduler *scheduler, int error)
 {
-	keeper->note_at_ms = now_of(keeper) + RETRY_MS;
-	keeper->save_at_ms = now_of(keeper);
-	if (error != -EMLINK && keeper->watch.presence == SNAPSHOT_IS_INTACT)
-		log_warning(keeper->options.log, "snapshot",
+	scheduler->note_at_ms = now_of(scheduler) + RETRY_MS;
+	scheduler->save_at_ms = now_of(scheduler);
+	if (error != -EMLINK && scheduler->watch.presence == SNAPSHOT_IS_INTACT)
+		log_warning(scheduler->options.log, "snapshot",
 			    "cannot add to the file, and saves a new one", "reason=\"%s\"",
 			    strerror(-error));
 }
 
-static void end_note(struct snapshot_keeper *keeper)
+static void end_note(struct snapshot_scheduler *scheduler)
 {
-	struct snapshot_note *note = &keeper->note;
+	struct snapshot_note *note = &scheduler->note;
 	bool has_members = note->state != NULL;
 	int error = snapshot_note_end(note);
 
 	if (error == 0 && has_members) {
-		keeper->member_changes_filed = keeper->member_changes_planned;
+		scheduler->member_changes_filed = scheduler->member_changes_planned;
 	} else if (error == 0 && !note->is_look) {
-		snapshot_ledger_note(&keeper->ledger, note->changes, note->count);
-		keeper->is_marked |= note->count == 0;
+		snapshot_ledger_note(&scheduler->ledger, note->changes, note->count);
+		scheduler->is_marked |= note->count == 0;
 	}
-	conclude_look(keeper, note->presence);
+	conclude_look(scheduler, note->presence);
 	if (error != 0)
-		fail_note(keeper, error);
+		fail_note(scheduler, error);
 }
 
 /* False: there is nothing to note and no look is due, or it cannot be done. */
-static bool begin_note(struct snapshot_keeper *keeper, bool is_save_due)
+static bool begin_note(struct snapshot_scheduler *scheduler, bool is_save_due)
 {
-	struct snapshot_note *note = &keeper->note;
-	bool has_members = must_note_members(keeper);
-	bool marks = must_mark_first(keeper);
+	struct snapshot_note *note = &scheduler->note;
+	bool has_members = must_note_members(scheduler);
+	bool marks = must_mark_first(scheduler);
 	int error;
 
 	note->count = marks ? 0
-			    : snapshot_ledger_changes(&keeper->ledger, !has_orphans(keeper),
+			    : snapshot_ledger_changes(&scheduler->ledger, !has_orphans(scheduler),
 						      note->changes);
-	marks |= must_mark(keeper, is_save_due);
-	note->is_look = is_borrowed(keeper) || (!has_members && note->count == 0 && !marks) ||
-			now_of(keeper) < keeper->note_at_ms;
-	if (note->is_look && (keeper->is_ordered || now_of(keeper) < keeper->watch.look_at_ms))
+	marks |= must_mark(scheduler, is_save_due);
+	note->is_look = is_borrowed(scheduler) || (!has_members && note->count == 0 && !marks) ||
+			now_of(scheduler) < scheduler->note_at_ms;
+	if (note->is_look &&
+	    (scheduler->is_ordered || now_of(scheduler) < scheduler->watch.look_at_ms))
 		return false;
-	note->file = keeper->options.file;
-	note->head = keeper->status.head;
-	keeper->watch.look_at_ms = now_of(keeper) + SNAPSHOT_LOOK_MS;
-	error = has_members && !note->is_look ? plan_members(keeper) : 0;
+	note->file = scheduler->options.file;
+	note->head = scheduler->status.head;
+	scheduler->watch.look_at_ms = now_of(scheduler) + SNAPSHOT_LOOK_MS;
+	error = has_members && !note->is_look ? plan_members(scheduler) : 0;
 	if (error == 0)
 		error = snapshot_note_begin(note);
 	if (error != 0 && !note->is_look)
-		fail_note(keeper, error);
+		fail_note(scheduler, error);
 	return error == 0;
 }
 
 /* ---- saves ---- */
 
 /* Whether the calendar was corrected since the last save. After a power failure, the file would seem older or newer than it is. */
-static bool is_misdated(const struct snapshot_keeper *keeper)
+static bool is_misdated(const struct snapshot_scheduler *scheduler)
 {
-	const struct snapshot_head *head = &keeper->status.head;
+	const struct snapshot_head *head = &scheduler->status.head;
 
-	return head->saved_ms != 0 && !keeper->save && !is_waiting(keeper) &&
-	       keeper->status.error == 0 &&
-	       llabs(cluster_clock(keeper->options.cluster)->calendar_ahead_ms -
+	return head->saved_ms != 0 && !scheduler->save && !is_waiting(scheduler) &&
+	       scheduler->status.error == 0 &&
+	       llabs(cluster_clock(scheduler->options.cluster)->calendar_ahead_ms -
 		     head->clock.calendar_ahead_ms) > MISDATED_MS;
 }
 
-static void schedule(struct snapshot_keeper *keeper)
+static void schedule(struct snapshot_scheduler *scheduler)
 {
-	uint32_t wait_ms = keeper->options.interval_ms;
+	uint32_t wait_ms = scheduler->options.interval_ms;
 
-	if (keeper->status.error != 0 && (wait_ms == 0 || wait_ms > RETRY_MS))
+	if (scheduler->status.error != 0 && (wait_ms == 0 || wait_ms > RETRY_MS))
 		wait_ms = RETRY_MS;
-	keeper->save_at_ms = wait_ms == 0 ? NEVER : now_of(keeper) + wait_ms;
+	scheduler->save_at_ms = wait_ms == 0 ? NEVER : now_of(scheduler) + wait_ms;
 }
 
-static void fail(struct snapshot_keeper *keeper, int error)
+static void fail(struct snapshot_scheduler *scheduler, int error)
 {
 	char text[LOG_LINE_SIZE];
 
-	snapshot_watch_saved(&keeper->watch, false);
-	if (error == -ESTALE && keeper->repeats++ < REPEATS_MAX) {
-		log_warning(keeper->options.log, "snapshot",
+	snapshot_watch_saved(&scheduler->watch, false);
+	if (error == -ESTALE && scheduler->repeats++ < REPEATS_MAX) {
+		log_warning(scheduler->options.log, "snapshot",
 			    "the folder was changed during the save, so this node saves again",
-			    "path=\"%s\"", keeper->path);
-		keeper->is_ordered = true;
+			    "path=\"%s\"", scheduler->path);
+		scheduler->is_ordered = true;
 		return;
 	}
-	keeper->repeats = 0;
+	scheduler->repeats = 0;
 	snprintf(text, sizeof(text), "cannot save, and will try again: %s", snapshot_remedy(error));
-	if (error != keeper->status.error)
-		log_error(keeper->options.log, "snapshot", text, "path=\"%s\" reason=\"%s\"",
-			  keeper->status.path, strerror(-error));
-	keeper->status.error = error;
-	keeper->status.failures++;
-	schedule(keeper);
+	if (error != scheduler->status.error)
+		log_error(scheduler->options.log, "snapshot", text, "path=\"%s\" reason=\"%s\"",
+			  scheduler->status.path, strerror(-error));
+	scheduler->status.error = error;
+	scheduler->status.failures++;
+	schedule(scheduler);
 }
 
-static void offer_file(struct snapshot_keeper *keeper, const struct snapshot_plan *plan)
+static void offer_file(struct snapshot_scheduler *scheduler, const struct snapshot_plan *plan)
 {
-	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++)
-		recovery_offer_snapshot(keeper->options.cluster, p, 0);
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++)
+		recovery_offer_snapshot(scheduler->options.cluster, p, 0);
 	for (uint32_t i = 0; i < plan->count; i++)
-		recovery_offer_snapshot(keeper->options.cluster, plan->rows[i].partition,
+		recovery_offer_snapshot(scheduler->options.cluster, plan->rows[i].partition,
 					snapshot_partition_rank(&plan->rows[i]));
 }
 
-static void succeed(struct snapshot_keeper *keeper, const struct snapshot_result *result)
+static void succeed(struct snapshot_scheduler *scheduler, const struct snapshot_result *result)
 {
-	const struct snapshot_plan *plan = snapshot_save_plan(keeper->save);
+	const struct snapshot_plan *plan = snapshot_save_plan(scheduler->save);
 
-	snapshot_ledger_file(&keeper->ledger, plan);
-	if (!keeper->is_rewriting)
-		offer_file(keeper, plan);
-	keeper->orphans_kept = keeper->orphans_planned;
-	keeper->member_changes_filed = keeper->member_changes_planned;
-	keeper->cluster_filed = keeper->cluster_planned;
-	keeper->note_at_ms = 0;
-	keeper->is_marked = plan->is_outdated;
-	memcpy(keeper->versions, keeper->versions_planned, sizeof(keeper->versions));
-	keeper->repeats = 0;
-	snapshot_watch_saved(&keeper->watch, true);
-	keeper->status.head = result->head;
-	keeper->status.took_ms = result->took_ms;
-	keeper->status.error = 0;
-	keeper->status.saves++;
-	if (!keeper->is_rewriting)
-		schedule(keeper);
-	log_info(keeper->options.log, "snapshot", "saved",
+	snapshot_ledger_file(&scheduler->ledger, plan);
+	if (!scheduler->is_rewriting)
+		offer_file(scheduler, plan);
+	scheduler->orphans_kept = scheduler->orphans_planned;
+	scheduler->member_changes_filed = scheduler->member_changes_planned;
+	scheduler->cluster_filed = scheduler->cluster_planned;
+	scheduler->note_at_ms = 0;
+	scheduler->is_marked = plan->is_outdated;
+	memcpy(scheduler->versions, scheduler->versions_planned, sizeof(scheduler->versions));
+	scheduler->repeats = 0;
+	snapshot_watch_saved(&scheduler->watch, true);
+	scheduler->status.head = result->head;
+	scheduler->status.took_ms = result->took_ms;
+	scheduler->status.error = 0;
+	scheduler->status.saves++;
+	if (!scheduler->is_rewriting)
+		schedule(scheduler);
+	log_info(scheduler->options.log, "snapshot", "saved",
 		 "items=%" PRIu64 " bytes=%" PRIu64 " ms=%" PRIu64, result->head.items,
 		 result->head.size, result->took_ms);
 	if (result->missed > 0)
-		log_warning(keeper->options.log, "snapshot",
+		log_warning(scheduler->options.log, "snapshot",
 			    "large values were left out, because parts of them were lost with "
 			    "their former owner",
 			    "items=%" PRIu64, result->missed);
 	if (result->dropped > 0)
-		log_warning(keeper->options.log, "snapshot",
+		log_warning(scheduler->options.log, "snapshot",
 			    "could not read former partitions from the last file, and their new "
 			    "owners have not saved them: run godwitctl snapshot save",
 			    "partitions=%u", result->dropped);
 }
 
-static void begin_save(struct snapshot_keeper *keeper)
+static void begin_save(struct snapshot_scheduler *scheduler)
 {
 	const struct snapshot_head date =
-		is_waiting(keeper) && keeper->options.head.saved_ms != 0
-			? keeper->options.head
-			: item_clock_date(cluster_clock(keeper->options.cluster));
+		is_waiting(scheduler) && scheduler->options.head.saved_ms != 0
+			? scheduler->options.head
+			: item_clock_date(cluster_clock(scheduler->options.cluster));
 	const struct snapshot_save_options options = {
-		.file = keeper->options.file,
-		.dataplane = keeper->options.dataplane,
-		.world = keeper->options.world,
-		.partition_count = keeper->ledger.partition_count,
-		.has_slots = cluster_config_has_slots(cluster_config_of(keeper->options.cluster)),
+		.file = scheduler->options.file,
+		.dataplane = scheduler->options.dataplane,
+		.world = scheduler->options.world,
+		.partition_count = scheduler->ledger.partition_count,
+		.has_slots =
+			cluster_config_has_slots(cluster_config_of(scheduler->options.cluster)),
 		.saved_ms = date.saved_ms,
 		.clock = date.clock,
-		.is_last = keeper->is_stopped,
-		.present_id = keeper->status.head.id,
-		.keeps_old = has_orphans(keeper),
+		.is_last = scheduler->is_stopped,
+		.present_id = scheduler->status.head.id,
+		.keeps_old = has_orphans(scheduler),
 	};
 	int error;
 
-	keeper->is_ordered = false;
-	keeper->is_confirmed = false;
-	keeper->is_rewriting = is_waiting(keeper);
-	keeper->change_at_ms = NEVER;
-	keeper->orphans_planned = snapshot_restore_orphans(keeper->options.restore);
-	snapshot_ledger_plan(&keeper->ledger, &keeper->plan);
-	keeper->plan.is_outdated = snapshot_restore_suspects_loss(keeper->options.restore) ||
-				   (marks_in_advance(keeper) && !is_waiting(keeper));
-	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++)
-		keeper->versions_planned[p] =
-			RTE_MAX(version_of(keeper, p), loaded_version(keeper, p));
-	for (uint32_t i = 0; i < keeper->plan.count; i++)
-		keeper->plan.rows[i].version =
-			loaded_version(keeper, keeper->plan.rows[i].partition);
-	error = snapshot_save_begin(&keeper->save, &options, &keeper->plan);
+	scheduler->is_ordered = false;
+	scheduler->is_confirmed = false;
+	scheduler->is_rewriting = is_waiting(scheduler);
+	scheduler->change_at_ms = NEVER;
+	scheduler->orphans_planned = snapshot_restore_orphans(scheduler->options.restore);
+	snapshot_ledger_plan(&scheduler->ledger, &scheduler->plan);
+	scheduler->plan.is_outdated = snapshot_restore_suspects_loss(scheduler->options.restore) ||
+				      (marks_in_advance(scheduler) && !is_waiting(scheduler));
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++)
+		scheduler->versions_planned[p] =
+			RTE_MAX(version_of(scheduler, p), loaded_version(scheduler, p));
+	for (uint32_t i = 0; i < scheduler->plan.count; i++)
+		scheduler->plan.rows[i].version =
+			loaded_version(scheduler, scheduler->plan.rows[i].partition);
+	error = snapshot_save_begin(&scheduler->save, &options, &scheduler->plan);
 	if (error != 0)
-		fail(keeper, error);
+		fail(scheduler, error);
 }
 
 /* The file says of the cluster what the loaded one did: the node may be in none yet, or in another one. */
-static void confirm_rewrite(struct snapshot_keeper *keeper)
+static void confirm_rewrite(struct snapshot_scheduler *scheduler)
 {
-	const struct cluster_snapshot *kept = cluster_config_of(keeper->options.cluster)->snapshot;
+	const struct cluster_snapshot *kept =
+		cluster_config_of(scheduler->options.cluster)->snapshot;
 
-	keeper->member_changes_planned = 0;
-	keeper->cluster_planned = kept->cluster_id;
-	snapshot_save_confirm(keeper->save, kept->state, kept->state_size);
+	scheduler->member_changes_planned = 0;
+	scheduler->cluster_planned = kept->cluster_id;
+	snapshot_save_confirm(scheduler->save, kept->state, kept->state_size);
 }
 
-static void confirm_with_state(struct snapshot_keeper *keeper)
+static void confirm_with_state(struct snapshot_scheduler *scheduler)
 {
-	struct cluster *cluster = keeper->options.cluster;
+	struct cluster *cluster = scheduler->options.cluster;
 	uint8_t *state = malloc(GOSSIP_STATE_SIZE_MAX);
 	int size = state ? 0 : -ENOMEM;
 
 	if (state && stays_member(cluster))
 		size = cluster_give_state(cluster, false, GOSSIP_EXTENT_ALL, state,
 					  GOSSIP_STATE_SIZE_MAX);
-	keeper->member_changes_planned = keeper->member_changes;
-	keeper->cluster_planned = size > 0 ? gossip_cluster_id(cluster_gossip(cluster)) : 0;
+	scheduler->member_changes_planned = scheduler->member_changes;
+	scheduler->cluster_planned = size > 0 ? gossip_cluster_id(cluster_gossip(cluster)) : 0;
 	if (size < 0)
-		snapshot_save_cancel(keeper->save);
+		snapshot_save_cancel(scheduler->save);
 	else
-		snapshot_save_confirm(keeper->save, state, (uint32_t)size);
+		snapshot_save_confirm(scheduler->save, state, (uint32_t)size);
 	free(state);
 }
 
 /* Whether a partition that is saved was written during the scan, which may have missed that write. */
-static bool has_missed_writes(const struct snapshot_keeper *keeper,
+static bool has_missed_writes(const struct snapshot_scheduler *scheduler,
 			      const struct snapshot_plan *plan)
 {
 	for (const struct snapshot_partition *row = plan->rows; row < plan->rows + plan->count;
 	     row++) {
-		if (row->epoch != 0 &&
-		    version_of(keeper, row->partition) > keeper->versions_planned[row->partition])
+		if (row->epoch != 0 && version_of(scheduler, row->partition) >
+					       scheduler->versions_planned[row->partition])
 			return true;
 	}
 	return false;
 }
 
-static void confirm_save(struct snapshot_keeper *keeper)
+static void confirm_save(struct snapshot_scheduler *scheduler)
 {
-	struct snapshot_plan *plan = snapshot_save_plan(keeper->save);
+	struct snapshot_plan *plan = snapshot_save_plan(scheduler->save);
 
-	keeper->is_confirmed = true;
-	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
+	scheduler->is_confirmed = true;
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
 		/* A node that still waits cannot know what the new owners have saved. */
-		if (keeper->is_rewriting
-			    ? recovery_offers_items(keeper->options.cluster, p)
-			    : stays_member(keeper->options.cluster) &&
-				      recovery_needs_snapshot(keeper->options.cluster, p))
-			partition_set_add(&plan->former, p);
+		if (scheduler->is_rewriting
+			    ? recovery_offers_items(scheduler->options.cluster, p)
+			    : stays_member(scheduler->options.cluster) &&
+				      recovery_needs_snapshot(scheduler->options.cluster, p))
+			partition_set_add(&plan->previous, p);
 	}
-	snapshot_ledger_confirm(&keeper->ledger, plan);
-	plan->is_outdated |= has_missed_writes(keeper, plan);
-	if (keeper->is_rewriting)
-		confirm_rewrite(keeper);
+	snapshot_ledger_confirm(&scheduler->ledger, plan);
+	plan->is_outdated |= has_missed_writes(scheduler, plan);
+	if (scheduler->is_rewriting)
+		confirm_rewrite(scheduler);
 	else
-		confirm_with_state(keeper);
+		confirm_with_state(scheduler);
 }
 
-static void end_save(struct snapshot_keeper *keeper, bool is_wanted)
+static void end_save(struct snapshot_scheduler *scheduler, bool is_wanted)
 {
-	const struct snapshot_result *result = snapshot_save_wait(keeper->save);
+	const struct snapshot_result *result = snapshot_save_wait(scheduler->save);
 
-	read_names(keeper);
+	read_names(scheduler);
 	if (result->error == 0)
-		succeed(keeper, result);
+		succeed(scheduler, result);
 	else if (is_wanted)
-		fail(keeper, result->error);
-	snapshot_save_destroy(keeper->save);
-	keeper->save = NULL;
-	keeper->status.bytes_written = 0;
+		fail(scheduler, result->error);
+	snapshot_save_destroy(scheduler->save);
+	scheduler->save = NULL;
+	scheduler->status.bytes_written = 0;
 }
 
-static void follow_save(struct snapshot_keeper *keeper)
+static void follow_save(struct snapshot_scheduler *scheduler)
 {
 	struct snapshot_progress progress;
 
-	snapshot_save_progress(keeper->save, &progress);
-	keeper->status.bytes_written = progress.bytes;
-	if (progress.state == SNAPSHOT_SAVE_ASKING && !keeper->is_confirmed)
-		confirm_save(keeper);
+	snapshot_save_progress(scheduler->save, &progress);
+	scheduler->status.bytes_written = progress.bytes;
+	if (progress.state == SNAPSHOT_SAVE_ASKING && !scheduler->is_confirmed)
+		confirm_save(scheduler);
 	else if (progress.state == SNAPSHOT_SAVE_DONE)
-		end_save(keeper, true);
+		end_save(scheduler, true);
 }
 
-static bool has_writes(const struct snapshot_keeper *keeper)
+static bool has_writes(const struct snapshot_scheduler *scheduler)
 {
-	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
-		if (version_of(keeper, p) > keeper->versions[p])
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
+		if (version_of(scheduler, p) > scheduler->versions[p])
 			return true;
 	}
 	return false;
 }
 
 /* Whether a member's file is in its place, and no save has failed. It stays there for the member's next start until a client writes. */
-static bool spares_file(const struct snapshot_keeper *keeper)
+static bool spares_file(const struct snapshot_scheduler *scheduler)
 {
-	return is_borrowed(keeper) && keeper->status.error == 0 && !keeper->watch.trouble;
+	return is_borrowed(scheduler) && scheduler->status.error == 0 && !scheduler->watch.trouble;
 }
 
-static bool is_awaited(const struct snapshot_keeper *keeper)
+static bool is_awaited(const struct snapshot_scheduler *scheduler)
 {
-	return keeper->status.error == 0 && !keeper->save &&
-	       recovery_is_save_awaited(keeper->options.cluster);
+	return scheduler->status.error == 0 && !scheduler->save &&
+	       recovery_is_save_awaited(scheduler->options.cluster);
 }
 
 /* The table names a new owner some milliseconds before it holds the partition. A save that began in between would have to be repeated. */
@@ -711,21 +718,21 @@ static bool are_moves_over(const struct cluster *cluster)
 		       cluster_table_count_owned(cluster_owners(cluster), cluster_self_id(cluster));
 }
 
-static bool is_due(const struct snapshot_keeper *keeper)
+static bool is_due(const struct snapshot_scheduler *scheduler)
 {
-	uint64_t now_ms = now_of(keeper);
+	uint64_t now_ms = now_of(scheduler);
 
-	if (!may_save(keeper) ||
-	    (!keeper->is_stopped && snapshot_restore_is_loading(keeper->options.restore)))
+	if (!may_save(scheduler) ||
+	    (!scheduler->is_stopped && snapshot_restore_is_loading(scheduler->options.restore)))
 		return false;
-	if (spares_file(keeper))
-		return keeper->is_ordered || has_writes(keeper);
-	if (!keeper->is_stopped && snapshot_watch_is_repair_due(&keeper->watch, now_ms))
+	if (spares_file(scheduler))
+		return scheduler->is_ordered || has_writes(scheduler);
+	if (!scheduler->is_stopped && snapshot_watch_is_repair_due(&scheduler->watch, now_ms))
 		return true;
-	if (keeper->is_ordered || keeper->is_stopped)
-		return keeper->is_ordered;
-	return now_ms >= RTE_MIN(keeper->save_at_ms, keeper->change_at_ms) ||
-	       (is_awaited(keeper) && are_moves_over(keeper->options.cluster));
+	if (scheduler->is_ordered || scheduler->is_stopped)
+		return scheduler->is_ordered;
+	return now_ms >= RTE_MIN(scheduler->save_at_ms, scheduler->change_at_ms) ||
+	       (is_awaited(scheduler) && are_moves_over(scheduler->options.cluster));
 }
 
 /* ---- all ---- */
@@ -733,145 +740,149 @@ static bool is_due(const struct snapshot_keeper *keeper)
 /* Each save writes all partitions, so the moves of one plan share a save. That is safe while the former owners keep those partitions in their
  * files, which cannot be assumed of one that has failed or cannot save.
  */
-static bool may_await_plan(const struct snapshot_keeper *keeper)
+static bool may_await_plan(const struct snapshot_scheduler *scheduler)
 {
-	const struct membership *members = cluster_members(keeper->options.cluster);
-	const struct snapshot_ledger *ledger = &keeper->ledger;
+	const struct membership *members = cluster_members(scheduler->options.cluster);
+	const struct snapshot_ledger *ledger = &scheduler->ledger;
 
 	for (uint32_t p = 0; p < ledger->partition_count; p++) {
 		const struct member *giver;
 
 		if (ledger->present[p].epoch_last == 0 || ledger->filed[p].epoch_last != 0)
 			continue;
-		giver = membership_find(members, keeper->givers[p]);
+		giver = membership_find(members, scheduler->givers[p]);
 		if (!member_is_heard(giver) ||
 		    !(giver->node.health.troubles & NODE_TROUBLE_OFFERS) ||
 		    (giver->node.health.troubles & NODE_TROUBLE_SNAPSHOT))
 			return false;
 	}
-	return placement_expects_moves(keeper->options.cluster);
+	return placement_expects_moves(scheduler->options.cluster);
 }
 
-static void follow_changes(struct snapshot_keeper *keeper)
+static void follow_changes(struct snapshot_scheduler *scheduler)
 {
-	bool lacks_member = look_at_members(keeper) && !must_note_members(keeper);
-	bool has_moved = look_at_partitions(keeper);
-	bool is_urgent = lacks_member || is_misdated(keeper) || is_awaited(keeper);
+	bool lacks_member = look_at_members(scheduler) && !must_note_members(scheduler);
+	bool has_moved = look_at_partitions(scheduler);
+	bool is_urgent = lacks_member || is_misdated(scheduler) || is_awaited(scheduler);
 	uint32_t wait_ms;
 
-	if (!is_urgent && !has_moved && keeper->change_at_ms == NEVER)
+	if (!is_urgent && !has_moved && scheduler->change_at_ms == NEVER)
 		return;
-	wait_ms = !is_urgent && may_await_plan(keeper) ? PLAN_MS : CHANGE_MS;
-	keeper->change_at_ms = RTE_MIN(keeper->change_at_ms, now_of(keeper) + wait_ms);
+	wait_ms = !is_urgent && may_await_plan(scheduler) ? PLAN_MS : CHANGE_MS;
+	scheduler->change_at_ms = RTE_MIN(scheduler->change_at_ms, now_of(scheduler) + wait_ms);
 }
 
-void snapshot_keeper_tick(struct snapshot_keeper *keeper)
+void snapshot_scheduler_tick(struct snapshot_scheduler *scheduler)
 {
 	bool is_noted, is_save_due;
 
-	follow_changes(keeper);
+	follow_changes(scheduler);
 	/* A service manager may kill a node that waits for the others, so that node saves first. */
-	if (!keeper->was_stop_blocked && cluster_is_stop_blocked(keeper->options.cluster)) {
-		keeper->was_stop_blocked = true;
-		keeper->is_ordered = true;
+	if (!scheduler->was_stop_blocked && cluster_is_stop_blocked(scheduler->options.cluster)) {
+		scheduler->was_stop_blocked = true;
+		scheduler->is_ordered = true;
 	}
-	if (keeper->note.job.is_running && snapshot_job_is_done(&keeper->note.job))
-		end_note(keeper);
-	if (keeper->save) {
-		follow_save(keeper);
+	if (scheduler->note.job.is_running && snapshot_job_is_done(&scheduler->note.job))
+		end_note(scheduler);
+	if (scheduler->save) {
+		follow_save(scheduler);
 		return;
 	}
-	is_save_due = is_due(keeper);
-	is_noted = !keeper->note.job.is_running && !begin_note(keeper, is_save_due);
+	is_save_due = is_due(scheduler);
+	is_noted = !scheduler->note.job.is_running && !begin_note(scheduler, is_save_due);
 	if (is_noted && is_save_due) {
-		begin_save(keeper);
-	} else if (!keeper->is_stopped) {
-		snapshot_restore_step(keeper->options.restore, is_noted);
-		snapshot_restore_load(keeper->options.restore, keeper->path,
-				      keeper->status.head.id);
+		begin_save(scheduler);
+	} else if (!scheduler->is_stopped) {
+		snapshot_restore_step(scheduler->options.restore, is_noted);
+		snapshot_restore_load(scheduler->options.restore, scheduler->path,
+				      scheduler->status.head.id);
 	}
 }
 
-bool snapshot_keeper_is_working(const struct snapshot_keeper *keeper)
+bool snapshot_scheduler_is_working(const struct snapshot_scheduler *scheduler)
 {
-	return keeper->save || keeper->note.job.is_running;
+	return scheduler->save || scheduler->note.job.is_running;
 }
 
-void snapshot_keeper_order(struct snapshot_keeper *keeper)
+void snapshot_scheduler_order(struct snapshot_scheduler *scheduler)
 {
-	bool is_needless = keeper->is_stopped && spares_file(keeper) && !has_writes(keeper);
+	bool is_needless =
+		scheduler->is_stopped && spares_file(scheduler) && !has_writes(scheduler);
 
-	keeper->is_ordered = may_save(keeper) && !is_needless;
+	scheduler->is_ordered = may_save(scheduler) && !is_needless;
 }
 
-static void end_work(struct snapshot_keeper *keeper)
+static void end_work(struct snapshot_scheduler *scheduler)
 {
-	keeper->is_stopped = true;
-	if (keeper->note.job.is_running)
-		end_note(keeper);
-	if (keeper->save) {
-		snapshot_save_cancel(keeper->save);
-		end_save(keeper, false);
+	scheduler->is_stopped = true;
+	if (scheduler->note.job.is_running)
+		end_note(scheduler);
+	if (scheduler->save) {
+		snapshot_save_cancel(scheduler->save);
+		end_save(scheduler, false);
 	}
 }
 
-void snapshot_keeper_stop(struct snapshot_keeper *keeper)
+void snapshot_scheduler_stop(struct snapshot_scheduler *scheduler)
 {
-	end_work(keeper);
-	conclude_look(keeper, snapshot_file_look(keeper->options.file));
+	end_work(scheduler);
+	conclude_look(scheduler, snapshot_file_look(scheduler->options.file));
 }
 
-void snapshot_keeper_status(const struct snapshot_keeper *keeper, struct snapshot_status *status)
+void snapshot_scheduler_status(const struct snapshot_scheduler *scheduler,
+			       struct snapshot_status *status)
 {
-	uint64_t now_ms = world_unix_ms(keeper->options.world) -
-			  (uint64_t)cluster_clock_offset_ms(keeper->options.cluster);
+	uint64_t now_ms = world_unix_ms(scheduler->options.world) -
+			  (uint64_t)cluster_clock_offset_ms(scheduler->options.cluster);
 
-	*status = keeper->status;
-	status->failure = status->error != 0 ? strerror(-status->error) : keeper->watch.trouble;
-	status->partitions = snapshot_ledger_covered(&keeper->ledger);
+	*status = scheduler->status;
+	status->failure = status->error != 0 ? strerror(-status->error) : scheduler->watch.trouble;
+	status->partitions = snapshot_ledger_covered(&scheduler->ledger);
 	if (status->head.saved_ms != 0 && now_ms > status->head.saved_ms)
 		status->age_ms = now_ms - status->head.saved_ms;
-	if (may_save(keeper) && (keeper->save || keeper->is_ordered))
+	if (may_save(scheduler) && (scheduler->save || scheduler->is_ordered))
 		status->activity = SNAPSHOT_SAVING;
-	else if (is_waiting(keeper))
+	else if (is_waiting(scheduler))
 		status->activity = SNAPSHOT_WAITING;
 }
 
-struct snapshot_keeper *snapshot_keeper_create(const struct snapshot_keeper_options *options)
+struct snapshot_scheduler *
+snapshot_scheduler_create(const struct snapshot_scheduler_options *options)
 {
-	struct snapshot_keeper *keeper = calloc(1, sizeof(*keeper));
+	struct snapshot_scheduler *scheduler = calloc(1, sizeof(*scheduler));
 
-	if (!keeper)
+	if (!scheduler)
 		return NULL;
-	keeper->options = *options;
-	keeper->status.path = keeper->path;
-	keeper->status.aside = &keeper->aside;
-	keeper->watch.presence =
+	scheduler->options = *options;
+	scheduler->status.path = scheduler->path;
+	scheduler->status.aside = &scheduler->aside;
+	scheduler->watch.presence =
 		options->head.saved_ms != 0 ? SNAPSHOT_IS_INTACT : SNAPSHOT_IS_MISSING;
-	read_names(keeper);
-	keeper->status.interval_ms = options->interval_ms;
-	keeper->status.head = options->head;
-	keeper->change_at_ms = NEVER;
+	read_names(scheduler);
+	scheduler->status.interval_ms = options->interval_ms;
+	scheduler->status.head = options->head;
+	scheduler->change_at_ms = NEVER;
 	if (cluster_config_of(options->cluster)->snapshot)
-		keeper->cluster_filed = cluster_config_of(options->cluster)->snapshot->cluster_id;
-	keeper->ledger.partition_count = cluster_config_of(options->cluster)->partition_count;
-	look_at_partitions(keeper);
-	for (uint32_t p = 0; p < keeper->ledger.partition_count; p++) {
+		scheduler->cluster_filed =
+			cluster_config_of(options->cluster)->snapshot->cluster_id;
+	scheduler->ledger.partition_count = cluster_config_of(options->cluster)->partition_count;
+	look_at_partitions(scheduler);
+	for (uint32_t p = 0; p < scheduler->ledger.partition_count; p++) {
 		if (snapshot_restore_row(options->restore, p))
-			keeper->ledger.filed[p] = keeper->ledger.present[p];
-		keeper->versions[p] = loaded_version(keeper, p);
+			scheduler->ledger.filed[p] = scheduler->ledger.present[p];
+		scheduler->versions[p] = loaded_version(scheduler, p);
 	}
-	keeper->is_marked = snapshot_restore_is_outdated(options->restore);
-	schedule(keeper);
+	scheduler->is_marked = snapshot_restore_is_outdated(options->restore);
+	schedule(scheduler);
 	/* After a crash a member finds its cluster by the file, and its items count only in the cluster that the file names. */
 	if (cluster_config_of(options->cluster)->has_bus && options->is_without_cluster)
-		keeper->save_at_ms = now_of(keeper);
-	return keeper;
+		scheduler->save_at_ms = now_of(scheduler);
+	return scheduler;
 }
 
-void snapshot_keeper_destroy(struct snapshot_keeper *keeper)
+void snapshot_scheduler_destroy(struct snapshot_scheduler *scheduler)
 {
-	if (keeper)
-		end_work(keeper);
-	free(keeper);
+	if (scheduler)
+		end_work(scheduler);
+	free(scheduler);
 }

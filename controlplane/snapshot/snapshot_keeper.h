@@ -8,15 +8,15 @@
 #include "storage/snapshot_file.h"
 
 /* All is borrowed. */
-struct snapshot_keeper_options {
+struct snapshot_scheduler_options {
 	struct snapshot_file *file;
-	struct snapshot_restore *restore; /* no step was made yet; the keeper makes them */
+	struct snapshot_restore *restore; /* no step was made yet; the scheduler makes them */
 	struct snapshot_head head;        /* of the file that was loaded; all 0 = none */
 	bool is_without_cluster;          /* there is no file, or it names no cluster */
 	bool is_loaded_in_part;           /* items of the file did not fit */
 	bool is_of_member;                /* see snapshot_found */
 	struct cluster *cluster;
-	const struct keeper *copies;
+	const struct replica_manager *copies;
 	struct dataplane *dataplane;
 	const struct world *world;
 	const struct log *log;
@@ -46,25 +46,27 @@ struct snapshot_status {
 };
 
 /* Thread safety: none; the control thread owns it. Only stop and destroy wait for the disk. */
-struct snapshot_keeper;
+struct snapshot_scheduler;
 
 /* NULL: no memory. */
-struct snapshot_keeper *snapshot_keeper_create(const struct snapshot_keeper_options *options);
+struct snapshot_scheduler *
+snapshot_scheduler_create(const struct snapshot_scheduler_options *options);
 /* Accepts NULL. */
-void snapshot_keeper_destroy(struct snapshot_keeper *keeper);
+void snapshot_scheduler_destroy(struct snapshot_scheduler *scheduler);
 
-/* To be called every SNAPSHOT_KEEPER_TICK_MS, or more often. */
-#define SNAPSHOT_KEEPER_TICK_MS 20u
-void snapshot_keeper_tick(struct snapshot_keeper *keeper);
+/* To be called every SNAPSHOT_SCHEDULER_TICK_MS, or more often. */
+#define SNAPSHOT_SCHEDULER_TICK_MS 20u
+void snapshot_scheduler_tick(struct snapshot_scheduler *scheduler);
 /* Whether it writes a file. On a node without a bus fewer ticks do while it does not. */
-bool snapshot_keeper_is_working(const struct snapshot_keeper *keeper);
+bool snapshot_scheduler_is_working(const struct snapshot_scheduler *scheduler);
 
 /* Has all saved that was written up to now: a save that is under way is followed by another one. */
-void snapshot_keeper_order(struct snapshot_keeper *keeper);
+void snapshot_scheduler_order(struct snapshot_scheduler *scheduler);
 
 /* The workers have stopped. Ends what is under way; from now on it saves on order only, at full speed. */
-void snapshot_keeper_stop(struct snapshot_keeper *keeper);
+void snapshot_scheduler_stop(struct snapshot_scheduler *scheduler);
 
-void snapshot_keeper_status(const struct snapshot_keeper *keeper, struct snapshot_status *status);
+void snapshot_scheduler_status(const struct snapshot_scheduler *scheduler,
+			       struct snapshot_status *status);
 
 #endif

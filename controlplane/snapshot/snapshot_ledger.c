@@ -33,7 +33,7 @@ void snapshot_ledger_confirm(const struct snapshot_ledger *ledger, struct snapsh
 
 		if (goes_on(present, ledger->breaks_planned[row->partition])) {
 			row->epoch_last = present->epoch_last;
-			partition_set_remove(&plan->former, row->partition);
+			partition_set_remove(&plan->previous, row->partition);
 		} else {
 			row->epoch = 0;
 		}

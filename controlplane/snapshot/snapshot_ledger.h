@@ -23,7 +23,9 @@ struct snapshot_ledger {
 
 /* A save begins: fills 'plan' with all that the node has. */
 void snapshot_ledger_plan(struct snapshot_ledger *ledger, struct snapshot_plan *plan);
-/* Its scan is over: marks the rows of partitions that have left meanwhile, also if they are back. Takes the others out of 'plan->former'. */
+/* Its scan is over: marks the rows of partitions that have left meanwhile, also if they are back.
+ * Takes the others out of 'plan->previous'.
+ */
 void snapshot_ledger_confirm(const struct snapshot_ledger *ledger, struct snapshot_plan *plan);
 /* The file has these rows of the last plan, and no others. */
 void snapshot_ledger_file(struct snapshot_ledger *ledger, const struct snapshot_plan *plan);

@@ -27,8 +27,10 @@
 #define LARGE_RECORDS_MORE 3u
 /* Bytes of such a value, at least: no datagram is so small. */
 #define LARGE_SIZE_MIN 256u
-/* Bytes beside the file's that such a record takes: the key of a part, or a manifest with its stamp. */
-#define LARGE_ROOM (LARGE_MANIFEST_SIZE + ITEM_STAMP_SIZE)
+/* Bytes beside the file's that such a record takes: the key of a part, or a manifest with its
+ * extended metadata.
+ */
+#define LARGE_ROOM (LARGE_MANIFEST_SIZE + ITEM_XMETA_SIZE)
 /* A worker gives up a record after 2 s without memory; it may wait for an index that grows. */
 #define ATTEMPTS_MAX 3u
 
@@ -110,16 +112,16 @@ static void write_part_key(uint8_t bytes[LARGE_PART_KEY_SIZE], uint32_t partitio
 	wire_put_u64(bytes + 4, id);
 }
 
-/* Makes the last record a hash. 'end' is behind its value, and has room for a stamp. */
-static void stamp_as_hash(struct block *block, uint8_t *end)
+/* Makes the last record a hash. 'end' is behind its value, and has room for extended metadata. */
+static void mark_as_hash(struct block *block, uint8_t *end)
 {
 	struct record *record =
 		(struct record *)(void *)block->records.bytes + block->record_count - 1;
 
 	assert(end == record->value + record->value_size);
-	item_stamp_encode(end, (struct item_stamp){ .marks = STAMP_HASH });
-	record->value_size += ITEM_STAMP_SIZE;
-	record->is_stamped = true;
+	item_xmeta_encode(end, (struct item_xmeta){ .marks = XMETA_HASH });
+	record->value_size += ITEM_XMETA_SIZE;
+	record->has_xmeta = true;
 }
 
 /* As an upload would have left it: the parts first. The version has no other value of this partition, so it is as good as a number of an upload. */
@@ -151,7 +153,7 @@ static void add_large(struct block *block, uint32_t partition, const struct snap
 					      .value_size = LARGE_MANIFEST_SIZE,
 					      .large = ITEM_MANIFEST };
 	if (from->is_hash)
-		stamp_as_hash(block, bytes + LARGE_MANIFEST_SIZE);
+		mark_as_hash(block, bytes + LARGE_MANIFEST_SIZE);
 }
 
 static void add_small(struct block *block, const struct snapshot_record *from)
@@ -165,15 +167,17 @@ static void add_small(struct block *block, const struct snapshot_record *from)
 					      .value_size = (uint16_t)from->value_size };
 }
 
-/* The record's head has been read, and is longer than a stamp. So key and value move into it, and leave room behind them. */
+/* The record's head has been read, and is longer than extended metadata. So key and value move into
+ * it, and leave room behind them.
+ */
 static void add_small_hash(struct block *block, struct snapshot_record *from)
 {
-	uint8_t *key = block->buffer.bytes + (from->key - block->buffer.bytes) - ITEM_STAMP_SIZE;
+	uint8_t *key = block->buffer.bytes + (from->key - block->buffer.bytes) - ITEM_XMETA_SIZE;
 
 	from->key = memmove(key, from->key, (size_t)from->key_size + from->value_size);
 	from->value = key + from->key_size;
 	add_small(block, from);
-	stamp_as_hash(block, key + from->key_size + from->value_size);
+	mark_as_hash(block, key + from->key_size + from->value_size);
 }
 
 /* Parts round to other sizes than one item does. In another layout than before, the items of a full node might not fit. */
@@ -564,7 +568,7 @@ struct snapshot_reload {
 	struct partition_set failed;
 	uint32_t drops[PARTITION_COUNT_MAX]; /* dataplane_drops() at the beginning */
 	struct snapshot_job job;
-	struct snapshot_former former;
+	struct snapshot_previous previous;
 	bool is_open;
 	enum snapshot_outcome outcome; /* GOOD while there may be more sections */
 	uint32_t next_flush;           /* the partition whose flush comes next */
@@ -576,10 +580,10 @@ static uint32_t read_block(struct snapshot_reload *reload, struct block *block)
 {
 	struct snapshot_section section;
 
-	reload->outcome = snapshot_former_next(&reload->former, &section, &block->buffer);
+	reload->outcome = snapshot_previous_next(&reload->previous, &section, &block->buffer);
 	if (reload->outcome != SNAPSHOT_GOOD)
 		return 0;
-	reload->load.rows[section.partition] = reload->former.rows[section.partition];
+	reload->load.rows[section.partition] = reload->previous.rows[section.partition];
 	if (decode(&reload->load, block, &section) != SNAPSHOT_GOOD)
 		partition_set_add(&reload->failed, section.partition);
 	else if (block->record_count > 0)
@@ -591,7 +595,7 @@ static uint32_t read_block(struct snapshot_reload *reload, struct block *block)
 static void read_flush(struct snapshot_reload *reload, struct block *block)
 {
 	while (reload->next_flush < PARTITION_COUNT_MAX && !block->is_busy) {
-		const struct snapshot_partition *row = reload->former.rows[reload->next_flush++];
+		const struct snapshot_partition *row = reload->previous.rows[reload->next_flush++];
 
 		if (!row || row->flush_at_ms == 0)
 			continue;
@@ -612,8 +616,8 @@ static void read_round(void *context, struct reader *reader)
 
 	(void)reader;
 	if (!reload->is_open)
-		reload->outcome = snapshot_former_open(&reload->former, reload->path, reload->id,
-						       &reload->wanted);
+		reload->outcome = snapshot_previous_open(&reload->previous, reload->path,
+							 reload->id, &reload->wanted);
 	reload->is_open = true;
 	for (uint32_t i = 0; i < ROUND_BLOCK_COUNT && size < ROUND_SIZE; i++) {
 		free_block(&reload->blocks[i]);
@@ -673,7 +677,7 @@ const struct snapshot_partition *snapshot_reload_row(const struct snapshot_reloa
 {
 	return partition_set_has(&reload->failed, partition)
 		       ? NULL
-		       : snapshot_former_row(&reload->former, partition);
+		       : snapshot_previous_row(&reload->previous, partition);
 }
 
 bool snapshot_reload_is_full(const struct snapshot_reload *reload)
@@ -690,7 +694,7 @@ struct snapshot_reload *snapshot_reload_begin(const struct snapshot_load_options
 	if (!reload)
 		return NULL;
 	reload->options = *options;
-	reload->options.reader = &reload->former.reader;
+	reload->options.reader = &reload->previous.reader;
 	reload->load.options = &reload->options;
 	reload->load.loaded = &reload->loaded;
 	snprintf(reload->path, sizeof(reload->path), "%s", path);
@@ -711,7 +715,7 @@ void snapshot_reload_destroy(struct snapshot_reload *reload)
 	if (!reload)
 		return;
 	snapshot_job_end(&reload->job);
-	snapshot_former_close(&reload->former);
+	snapshot_previous_close(&reload->previous);
 	for (uint32_t i = 0; i < ROUND_BLOCK_COUNT; i++)
 		free_block(&reload->blocks[i]);
 	free(reload);

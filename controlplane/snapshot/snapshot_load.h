@@ -66,7 +66,9 @@ void snapshot_reload_destroy(struct snapshot_reload *reload);
 /* Does what can be done without waiting, and returns whether the load has ended. A partition that somebody drops meanwhile gets no more items. */
 bool snapshot_reload_step(struct snapshot_reload *reload);
 
-/* After the end: the row of a partition that is complete, as snapshot_former_row() gives it. NULL: the partition is incomplete. */
+/* After the end: the row of a partition that is complete, as snapshot_previous_row() gives it.
+ * NULL: the partition is incomplete.
+ */
 const struct snapshot_partition *snapshot_reload_row(const struct snapshot_reload *reload,
 						     uint32_t partition);
 /* After the end: whether memory, and not the file, is why partitions are incomplete. */

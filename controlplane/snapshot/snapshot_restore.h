@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Partitions that were loaded from a snapshot, until each is served or dropped as the cluster judges. Most are loaded at the start. A former
- * partition is loaded later, and only if the cluster asks for it.
+/* Partitions that were loaded from a snapshot, until each is served or dropped as the cluster
+ * judges. Most are loaded at the start. A previously owned partition is loaded later, and only if
+ * the cluster asks for it.
  */
 #ifndef CONTROLPLANE_SNAPSHOT_SNAPSHOT_RESTORE_H
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_RESTORE_H
@@ -23,7 +24,9 @@ void snapshot_restore_destroy(struct snapshot_restore *restore);
 
 /* Does what can be done without waiting. 'is_noted': the file has the epochs that snapshot_restore_row() tells, or cannot be written. */
 void snapshot_restore_step(struct snapshot_restore *restore, bool is_noted);
-/* Begins or continues to load the former partitions that the cluster asks for. The node's file is at 'path', and its head has 'id'. */
+/* Begins or continues to load the previously owned partitions that the cluster asks for. The node's
+ * file is at 'path', and its head has 'id'.
+ */
 void snapshot_restore_load(struct snapshot_restore *restore, const char *path, uint64_t id);
 /* Whether such a load is under way. The file must not be replaced meanwhile. */
 bool snapshot_restore_is_loading(const struct snapshot_restore *restore);

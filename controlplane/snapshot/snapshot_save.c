@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The first job saves the items. The second one copies former partitions and ends the file. */
+/* The first job saves the items. The second one copies previously owned partitions and ends the
+ * file.
+ */
 #include "controlplane/snapshot/snapshot_save.h"
 
 #include <errno.h>
@@ -45,7 +47,7 @@ static int append(struct snapshot_save *save, struct snapshot_section *section)
 	return snapshot_items_append(&save->items, section, contents_of(save));
 }
 
-/* ---- former partitions ---- */
+/* ---- previously owned partitions ---- */
 
 static int copy_section(struct snapshot_save *save, struct snapshot_section *section,
 			const uint8_t *contents)
@@ -60,19 +62,22 @@ static int copy_section(struct snapshot_save *save, struct snapshot_section *sec
 }
 
 /* The calendar may have been corrected since the present file was saved. */
-static int64_t correction_ms(const struct snapshot_save *save, const struct snapshot_former *former)
+static int64_t correction_ms(const struct snapshot_save *save,
+			     const struct snapshot_previous *previous)
 {
-	return save->options.clock.calendar_ahead_ms - former->reader.head.clock.calendar_ahead_ms;
+	return save->options.clock.calendar_ahead_ms -
+	       previous->reader.head.clock.calendar_ahead_ms;
 }
 
-static int copy_sections(struct snapshot_save *save, struct snapshot_former *former)
+static int copy_sections(struct snapshot_save *save, struct snapshot_previous *previous)
 {
 	struct snapshot_buffer buffer = { 0 };
 	struct snapshot_section section;
 	int result = 0;
 
-	while (result == 0 && snapshot_former_next(former, &section, &buffer) == SNAPSHOT_GOOD) {
-		snapshot_records_shift(buffer.bytes, section.size, correction_ms(save, former));
+	while (result == 0 &&
+	       snapshot_previous_next(previous, &section, &buffer) == SNAPSHOT_GOOD) {
+		snapshot_records_shift(buffer.bytes, section.size, correction_ms(save, previous));
 		result = copy_section(save, &section, buffer.bytes);
 	}
 	free(buffer.bytes);
@@ -87,44 +92,44 @@ static int compare_rows(const void *a, const void *b)
 }
 
 /* A partition that left during the scan already has some sections in the new file. 'first_section' leaves these out. */
-static void add_former_rows(struct snapshot_save *save, const struct snapshot_former *former,
-			    uint32_t first_section)
+static void add_previous_rows(struct snapshot_save *save, const struct snapshot_previous *previous,
+			      uint32_t first_section)
 {
 	struct snapshot_plan *plan = &save->plan;
 
-	for (uint32_t p = partition_set_next(&plan->former, 0); p < PARTITION_COUNT_MAX;
-	     p = partition_set_next(&plan->former, p + 1)) {
-		const struct snapshot_partition *row = snapshot_former_row(former, p);
+	for (uint32_t p = partition_set_next(&plan->previous, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(&plan->previous, p + 1)) {
+		const struct snapshot_partition *row = snapshot_previous_row(previous, p);
 
 		save->result.dropped += !row;
 		if (!row)
 			continue;
 		plan->rows[plan->count] = *row;
 		plan->rows[plan->count].flush_at_ms =
-			snapshot_shift_time(row->flush_at_ms, correction_ms(save, former));
+			snapshot_shift_time(row->flush_at_ms, correction_ms(save, previous));
 		plan->rows[plan->count++].first_section = first_section;
 	}
 	qsort(plan->rows, plan->count, sizeof(*plan->rows), compare_rows);
 }
 
 /* A present file that cannot be read does not fail the save, because no later save could succeed either. */
-static int copy_former(struct snapshot_save *save)
+static int copy_previous(struct snapshot_save *save)
 {
 	uint32_t first_section = save->items.sections;
-	struct snapshot_former *former;
+	struct snapshot_previous *previous;
 	int result = 0;
 
-	if (partition_set_is_empty(&save->plan.former))
+	if (partition_set_is_empty(&save->plan.previous))
 		return 0;
-	former = malloc(sizeof(*former));
-	if (!former)
+	previous = malloc(sizeof(*previous));
+	if (!previous)
 		return -ENOMEM;
-	if (snapshot_former_open(former, snapshot_file_path(save->options.file),
-				 save->options.present_id, &save->plan.former) == SNAPSHOT_GOOD)
-		result = copy_sections(save, former);
-	add_former_rows(save, former, first_section);
-	snapshot_former_close(former);
-	free(former);
+	if (snapshot_previous_open(previous, snapshot_file_path(save->options.file),
+				   save->options.present_id, &save->plan.previous) == SNAPSHOT_GOOD)
+		result = copy_sections(save, previous);
+	add_previous_rows(save, previous, first_section);
+	snapshot_previous_close(previous);
+	free(previous);
 	return result;
 }
 
@@ -195,7 +200,7 @@ static int finish(struct snapshot_save *save)
 	int result;
 
 	remove_lost(&save->plan);
-	result = copy_former(save);
+	result = copy_previous(save);
 	if (result == 0)
 		result = append_partitions(save, head);
 	if (result == 0)

@@ -14,8 +14,9 @@
 /*      begin                    confirm
  *      -----> SCANNING -> ASKING ------> FINISHING -> DONE
  *
- * Partitions may move to other nodes while they are scanned. So the control thread, which knows, is asked at the end which of them are still
- * this node's. It also names the former partitions that are to be copied from the present file.
+ * Partitions may move to other nodes while they are scanned. So the control thread, which knows, is
+ * asked at the end which of them are still this node's. It also names the previously owned
+ * partitions that are to be copied from the present file.
  */
 enum snapshot_save_state {
 	SNAPSHOT_SAVE_SCANNING,
@@ -29,7 +30,7 @@ struct snapshot_plan {
 	uint32_t count;
 	struct snapshot_partition rows[PARTITION_COUNT_MAX];
 	/* Partitions without a row that are copied from the present file. Each gets a row with 'epoch_last' 0 if that succeeds. */
-	struct partition_set former;
+	struct partition_set previous;
 	bool is_outdated; /* the file says from the start that it may lack later writes */
 };
 
@@ -57,7 +58,8 @@ struct snapshot_result {
 	int error;                 /* 0 or -errno; -ECANCELED: snapshot_save_cancel() */
 	struct snapshot_head head; /* of the file, when it is there */
 	uint64_t missed;           /* large values, see snapshot_scan.h */
-	uint32_t dropped; /* former partitions that could not be read from the present file */
+	uint32_t
+		dropped; /* previously owned partitions that could not be read from the present file */
 	uint64_t took_ms;
 };
 

@@ -30,7 +30,7 @@ uint32_t cluster_table_partition_of(const struct cluster_table *table, const voi
 static uint32_t find_row(const struct cluster_table *table, uint64_t id)
 {
 	for (uint32_t row = 0; row < table->member_end; row++) {
-		if (table->members[row].life.id == id)
+		if (table->members[row].instance.id == id)
 			return row;
 	}
 	return id == 0 ? table->member_end : NODE_COUNT_MAX;
@@ -44,18 +44,19 @@ const struct table_member *cluster_table_find(const struct cluster_table *table,
 }
 
 enum table_standing cluster_table_standing_of(const struct cluster_table *table,
-					      const struct node_life *life)
+					      const struct node_instance *instance)
 {
-	const struct table_member *member = cluster_table_find(table, life->id);
+	const struct table_member *member = cluster_table_find(table, instance->id);
 
-	return member && node_life_equals(&member->life, life) ? member->standing : TABLE_EXPIRED;
+	return member && node_instance_equals(&member->instance, instance) ? member->standing
+									   : TABLE_EXPIRED;
 }
 
 bool cluster_table_names(const struct cluster_table *table, uint64_t id)
 {
 	for (uint32_t p = 0; p < table->partition_count; p++) {
 		for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
-			if (partition_entry_life(&table->entries[p], i)->id == id)
+			if (partition_entry_instance(&table->entries[p], i)->id == id)
 				return true;
 		}
 	}
@@ -63,24 +64,24 @@ bool cluster_table_names(const struct cluster_table *table, uint64_t id)
 }
 
 bool cluster_table_is_vacant(const struct cluster_table *table, uint32_t partition,
-			     const struct node_life *taker)
+			     const struct node_instance *taker)
 {
-	const struct node_life *owner = &table->entries[partition].owner;
+	const struct node_instance *owner = &table->entries[partition].owner;
 
-	return node_life_equals(owner, taker) ||
+	return node_instance_equals(owner, taker) ||
 	       cluster_table_standing_of(table, owner) == TABLE_EXPIRED;
 }
 
-/* Returns the places of all lives but one, as TABLE_PLACE_BITS describes them. */
+/* Returns the places of all instances but one, as TABLE_PLACE_BITS describes them. */
 static uint32_t find_places_without(const struct partition_entry *entry,
-				    const struct node_life *dropped)
+				    const struct node_instance *dropped)
 {
 	uint32_t places = 0;
 
 	for (uint32_t i = 1 + BACKUP_COUNT_MAX; i > 0; i--) {
-		const struct node_life *life = partition_entry_life(entry, i - 1);
+		const struct node_instance *instance = partition_entry_instance(entry, i - 1);
 
-		if (life->id != 0 && !node_life_equals(life, dropped))
+		if (instance->id != 0 && !node_instance_equals(instance, dropped))
 			places = places << TABLE_PLACE_BITS | i;
 	}
 	return places;
@@ -100,18 +101,18 @@ struct table_command cluster_table_unbundle(const struct cluster_table *table,
 	if (bundle->verb == TABLE_TAKE_VACANCIES) {
 		single.verb = TABLE_TAKE_VACANT;
 		next->epoch = entry->epoch + bundle->epoch;
-		next->owner = bundle->life;
+		next->owner = bundle->instance;
 		return single;
 	}
-	places = bundle->epoch ?: find_places_without(entry, &bundle->life);
+	places = bundle->epoch ?: find_places_without(entry, &bundle->instance);
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++, places >>= TABLE_PLACE_BITS) {
 		const uint32_t place = places % (1u << TABLE_PLACE_BITS);
 
 		if (place != 0)
 			*(i == 0 ? &next->owner : &next->backups[i - 1]) =
-				*partition_entry_life(entry, place - 1);
+				*partition_entry_instance(entry, place - 1);
 	}
-	keeps_owner = node_life_equals(&next->owner, &entry->owner);
+	keeps_owner = node_instance_equals(&next->owner, &entry->owner);
 	single.verb = keeps_owner ? TABLE_SET_BACKUPS : TABLE_TAKE_COPY;
 	next->epoch = keeps_owner ? entry->epoch : entry->epoch + 1;
 	next->change = keeps_owner ? entry->change + 1 : 0;
@@ -122,29 +123,29 @@ struct table_command cluster_table_unbundle(const struct cluster_table *table,
 
 static bool allows_member(const struct cluster_table *table, const struct table_command *command)
 {
-	const struct table_member *row = cluster_table_find(table, command->member.life.id);
+	const struct table_member *row = cluster_table_find(table, command->member.instance.id);
 
-	if (command->member.life.id == 0 || command->version != (row ? row->version : 0))
+	if (command->member.instance.id == 0 || command->version != (row ? row->version : 0))
 		return false;
 	if (!row)
 		return find_row(table, 0) < NODE_COUNT_MAX;
-	return node_life_equals(&row->life, &command->member.life) ||
+	return node_instance_equals(&row->instance, &command->member.instance) ||
 	       row->standing == TABLE_EXPIRED;
 }
 
-static bool allows_life(const struct cluster_table *table, const struct table_command *command)
+static bool allows_instance(const struct cluster_table *table, const struct table_command *command)
 {
-	const struct table_member *row = cluster_table_find(table, command->life.id);
+	const struct table_member *row = cluster_table_find(table, command->instance.id);
 
-	if (!row || !node_life_equals(&row->life, &command->life))
+	if (!row || !node_instance_equals(&row->instance, &command->instance))
 		return false;
 	if (command->verb == TABLE_SET_ORDER)
 		return row->order != command->order;
-	if (command->verb == TABLE_END_LIFE)
+	if (command->verb == TABLE_END_INSTANCE)
 		return row->standing != TABLE_EXPIRED;
 	if (command->verb == TABLE_RETIRE)
 		return row->may_vote;
-	return row->standing == TABLE_EXPIRED && !cluster_table_names(table, row->life.id);
+	return row->standing == TABLE_EXPIRED && !cluster_table_names(table, row->instance.id);
 }
 
 /* An owner makes new backups itself. A new owner can keep only those that have every write already. */
@@ -152,7 +153,7 @@ static bool keeps_only_named(const struct partition_entry *entry,
 			     const struct table_command *command)
 {
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		const struct node_life *backup = &command->next.backups[i];
+		const struct node_instance *backup = &command->next.backups[i];
 
 		if (backup->id != 0 &&
 		    (command->verb != TABLE_TAKE_COPY || !partition_entry_names(entry, backup)))
@@ -164,8 +165,8 @@ static bool keeps_only_named(const struct partition_entry *entry,
 static bool allows_partition(const struct cluster_table *table, const struct table_command *command)
 {
 	const struct partition_entry *entry, *next = &command->next;
-	const struct node_life *proposer =
-		command->verb == TABLE_PASS_VACANT ? &command->life : &next->owner;
+	const struct node_instance *proposer =
+		command->verb == TABLE_PASS_VACANT ? &command->instance : &next->owner;
 
 	if (command->partition >= table->partition_count || table->is_settling ||
 	    cluster_table_standing_of(table, proposer) != TABLE_ACTIVE)
@@ -174,8 +175,8 @@ static bool allows_partition(const struct cluster_table *table, const struct tab
 	if (entry->epoch != command->epoch || entry->change != command->change)
 		return false;
 	if (command->verb == TABLE_SET_BACKUPS)
-		return node_life_equals(&entry->owner, proposer) && next->epoch == entry->epoch &&
-		       next->change > entry->change;
+		return node_instance_equals(&entry->owner, proposer) &&
+		       next->epoch == entry->epoch && next->change > entry->change;
 	if (next->epoch <= entry->epoch || next->epoch > PARTITION_EPOCH_MAX ||
 	    next->owner.id == 0 || !keeps_only_named(entry, command))
 		return false;
@@ -230,10 +231,10 @@ bool cluster_table_allows(const struct cluster_table *table, const struct table_
 	case TABLE_SET_MEMBER:
 		return allows_member(table, command);
 	case TABLE_REMOVE_MEMBER:
-	case TABLE_END_LIFE:
+	case TABLE_END_INSTANCE:
 	case TABLE_RETIRE:
 	case TABLE_SET_ORDER:
-		return allows_life(table, command);
+		return allows_instance(table, command);
 	case TABLE_SET_BACKUPS:
 	case TABLE_TAKE_COPY:
 	case TABLE_TAKE_GIVEN:
@@ -249,7 +250,7 @@ bool cluster_table_allows(const struct cluster_table *table, const struct table_
 		return table->is_settling;
 	case TABLE_PLAN:
 		return allows_piece(table, command);
-	case TABLE_DROP_LIFE:
+	case TABLE_DROP_INSTANCE:
 	case TABLE_TAKE_VACANCIES:
 		return allows_bundle(table, command);
 	case TABLE_VERB_END:
@@ -263,13 +264,13 @@ bool cluster_table_allows(const struct cluster_table *table, const struct table_
 static void set_member(struct cluster_table *table, uint64_t index,
 		       const struct table_member *member)
 {
-	uint32_t row = find_row(table, member->life.id);
+	uint32_t row = find_row(table, member->instance.id);
 	enum table_order order = TABLE_NO_ORDER;
 
 	if (row == NODE_COUNT_MAX)
 		row = find_row(table, 0);
 	else if (table->members[row].order == TABLE_ORDER_LEAVE ||
-		 node_life_equals(&table->members[row].life, &member->life))
+		 node_instance_equals(&table->members[row].instance, &member->instance))
 		order = table->members[row].order;
 	table->members[row] = *member;
 	table->members[row].order = order;
@@ -277,13 +278,13 @@ static void set_member(struct cluster_table *table, uint64_t index,
 	table->member_end = MAX(table->member_end, row + 1);
 }
 
-static void change_life(struct cluster_table *table, uint64_t index,
-			const struct table_command *command)
+static void change_instance(struct cluster_table *table, uint64_t index,
+			    const struct table_command *command)
 {
-	struct table_member *row = &table->members[find_row(table, command->life.id)];
+	struct table_member *row = &table->members[find_row(table, command->instance.id)];
 
 	row->version = index;
-	if (command->verb == TABLE_END_LIFE)
+	if (command->verb == TABLE_END_INSTANCE)
 		row->standing = TABLE_EXPIRED;
 	else if (command->verb == TABLE_RETIRE)
 		row->may_vote = false;
@@ -339,16 +340,16 @@ bool cluster_table_apply(struct cluster_table *table, uint64_t index,
 		set_member(table, index, &command->member);
 		break;
 	case TABLE_REMOVE_MEMBER:
-	case TABLE_END_LIFE:
+	case TABLE_END_INSTANCE:
 	case TABLE_RETIRE:
-		change_life(table, index, command);
+		change_instance(table, index, command);
 		break;
 	case TABLE_SET_ORDER:
-		table->members[find_row(table, command->life.id)].order = command->order;
+		table->members[find_row(table, command->instance.id)].order = command->order;
 		break;
 	case TABLE_SET_COPIES:
 		table->copies = command->copies;
-		table->copies_source = command->life.id;
+		table->copies_source = command->instance.id;
 		table->copies_version = index;
 		break;
 	case TABLE_MERGE_LOSS:
@@ -360,7 +361,7 @@ bool cluster_table_apply(struct cluster_table *table, uint64_t index,
 	case TABLE_PLAN:
 		take_piece(table, index, &command->piece);
 		break;
-	case TABLE_DROP_LIFE:
+	case TABLE_DROP_INSTANCE:
 	case TABLE_TAKE_VACANCIES:
 		apply_bundle(table, command);
 		break;

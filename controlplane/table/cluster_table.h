@@ -13,13 +13,13 @@
  *              and hears the answer            for most of a lease
  *      (none) ---------------------> ACTIVE <--------------------> SUSPENDED
  *         ^                           ^  |     it is heard again       |
- *         |              this life or |  | its process has             | its last lease
+ *         |          this instance or |  | its process has             | its last lease
  *         | removed,     another asks |  v ended for certain           | has run out
  *         +------------------------- EXPIRED <-------------------------+
  *           or forgotten
  *
- * Only an active life serves. A row gets another life only when it has expired, so a life that has no row has expired, too.
- * The numbers are on the wire: never change one.
+ * Only an active instance serves. A row gets another instance only when it has expired, so an
+ * instance that has no row has expired, too. The numbers are on the wire: never change one.
  */
 enum table_standing {
 	TABLE_ACTIVE = 1,
@@ -30,20 +30,20 @@ enum table_standing {
 /* What the operator has ordered about a member. The numbers are on the wire: never change one. */
 enum table_order {
 	TABLE_NO_ORDER = 0,
-	TABLE_ORDER_LEAVE = 1,  /* This order passes to the member's next life. */
-	TABLE_ORDER_REMOVE = 2, /* The life is removed. */
+	TABLE_ORDER_LEAVE = 1,  /* This order passes to the member's next instance. */
+	TABLE_ORDER_REMOVE = 2, /* The instance is removed. */
 	TABLE_ORDER_OFF =
-		3, /* The life is removed, and the operator has promised that it is off. */
+		3, /* The instance is removed, and the operator has promised that it is off. */
 };
 
 /* A member's failures are counted up to this number. */
 #define TABLE_FAILURES_MAX 8u
 
 struct table_member {
-	struct node_life life; /* id 0: the row is free */
-	uint64_t storage_id;   /* see struct raft_id */
-	uint64_t place;        /* a hash of its bus address, which only one process can have */
-	uint32_t zone;         /* 0: none */
+	struct node_instance instance; /* id 0: the row is free */
+	uint64_t storage_id;           /* see struct raft_id */
+	uint64_t place; /* a hash of its bus address, which only one process can have */
+	uint32_t zone;  /* 0: none */
 	uint32_t lease_ms;
 	bool may_vote; /* false for a proxy, and for a node that is stopping or was removed */
 	bool has_disk;
@@ -55,7 +55,7 @@ struct table_member {
 	/* No command depends on the following fields. They are 0 in rows of release 0.3.0. */
 	uint16_t failover_ms; /* See failover_times.h. */
 	bool is_weightless;   /* Its cluster.weight is 0, so it is a proxy or a witness. */
-	uint8_t failures; /* The node has failed so often lately, in this life and in earlier ones. */
+	uint8_t failures; /* The node has failed so often lately, in this instance and in earlier ones. */
 	bool is_flapping; /* It has failed too often, and gets no data for a while. */
 };
 
@@ -111,35 +111,37 @@ struct cluster_table {
 /* The numbers are on the wire: never change one. */
 enum table_verb {
 	TABLE_SET_MEMBER = 1,    /* only the leader proposes it */
-	TABLE_REMOVE_MEMBER = 2, /* 'life' has expired, and no entry names its node */
+	TABLE_REMOVE_MEMBER = 2, /* 'instance' has expired, and no entry names its node */
 	TABLE_SET_BACKUPS = 3,   /* by the owner */
-	TABLE_TAKE_COPY = 4,     /* by a life that the entry names */
+	TABLE_TAKE_COPY = 4,     /* by an instance that the entry names */
 	TABLE_TAKE_GIVEN = 5,    /* by the target of a move, which the owner has handed over to */
-	TABLE_TAKE_VACANT = 6,   /* by any life, if the owner has expired or is that life */
-	TABLE_PASS_VACANT = 7,   /* likewise, by 'life', to the node that has the newest file */
-	TABLE_SET_COPIES = 8,    /* the id in 'life' is its source */
+	TABLE_TAKE_VACANT = 6,   /* by any instance, if the owner has expired or is that instance */
+	TABLE_PASS_VACANT = 7,   /* likewise, by 'instance', to the node that has the newest file */
+	TABLE_SET_COPIES = 8,    /* the id in 'instance' is its source */
 	TABLE_MERGE_LOSS = 9,    /* new losses, or the operator's acceptance */
 	TABLE_SETTLE = 10,       /* only the leader proposes it */
-	TABLE_END_LIFE = 11,     /* the process of 'life' has ended for certain */
-	TABLE_RETIRE = 12,       /* 'life' was removed or has left, so nobody waits for its vote */
-	TABLE_PLAN = 13,         /* a piece of a plan, a request for one, or the end of a goal */
-	TABLE_SET_ORDER = 14,    /* about 'life' */
+	TABLE_END_INSTANCE = 11, /* the process of 'instance' has ended for certain */
+	TABLE_RETIRE = 12,    /* 'instance' was removed or has left, so nobody waits for its vote */
+	TABLE_PLAN = 13,      /* a piece of a plan, a request for one, or the end of a goal */
+	TABLE_SET_ORDER = 14, /* about 'instance' */
 	/* These two are bundles, as table_bundle.h describes them. */
-	TABLE_DROP_LIFE = 15, /* The entries lose 'life'. 'epoch' says who stays. */
+	TABLE_DROP_INSTANCE = 15, /* The entries lose 'instance'. 'epoch' says who stays. */
 	TABLE_TAKE_VACANCIES =
-		16, /* 'life' takes vacant partitions, and raises each epoch by 'epoch'. */
+		16, /* 'instance' takes vacant partitions, and raises each epoch by 'epoch'. */
 	TABLE_VERB_END,
 };
 
-/* If the 'epoch' of TABLE_DROP_LIFE is 0, all other lives stay in their order, so the first backup follows a dropped owner. Otherwise it has
- * TABLE_PLACE_BITS for each place of the next entry, beginning with the owner's. They name the place that this life has had: 1 is the owner, 2 and
- * 3 are the backups, and 0 is nobody. For example, 3 means that the second backup goes on alone.
+/* If the 'epoch' of TABLE_DROP_INSTANCE is 0, all other instances stay in their order, so the first
+ * backup follows a dropped owner. Otherwise it has TABLE_PLACE_BITS for each place of the next
+ * entry, beginning with the owner's. They name the place that this instance has had: 1 is the
+ * owner, 2 and 3 are the backups, and 0 is nobody. For example, 3 means that the second backup goes
+ * on alone.
  */
 #define TABLE_PLACE_BITS 2u
 
 static inline bool table_verb_is_bundle(enum table_verb verb)
 {
-	return verb == TABLE_DROP_LIFE || verb == TABLE_TAKE_VACANCIES;
+	return verb == TABLE_DROP_INSTANCE || verb == TABLE_TAKE_VACANCIES;
 }
 
 /* Each command names the state that it expects, and has no effect in any other. So it may be repeated, and arrive late. */
@@ -147,7 +149,7 @@ struct table_command {
 	enum table_verb verb;
 	uint64_t version; /* expected: of the member (0: no row), the copies or the plan */
 	struct table_member member;
-	struct node_life life;
+	struct node_instance instance;
 	uint32_t copies;
 	enum table_order order;
 	union {
@@ -173,16 +175,16 @@ uint32_t cluster_table_partition_of(const struct cluster_table *table, const voi
 /* NULL: the node has no row. */
 const struct table_member *cluster_table_find(const struct cluster_table *table, uint64_t id);
 
-/* The standing of that life, whether or not it has a row. */
+/* The standing of that instance, whether or not it has a row. */
 enum table_standing cluster_table_standing_of(const struct cluster_table *table,
-					      const struct node_life *life);
+					      const struct node_instance *instance);
 
 /* Whether any partition's entry names the node. */
 bool cluster_table_names(const struct cluster_table *table, uint64_t id);
 
 /* Whether 'taker' may take the partition without its owner's word. */
 bool cluster_table_is_vacant(const struct cluster_table *table, uint32_t partition,
-			     const struct node_life *taker);
+			     const struct node_instance *taker);
 
 /* A goal that the partition has reached already ends at once. */
 void cluster_table_set_goal(struct cluster_table *table, uint32_t partition,

@@ -18,7 +18,7 @@ struct failover_times failover_times(uint32_t failover_ms)
 	const uint32_t ms = failover_ms != 0 ? failover_ms : FAILOVER_MS_MAX;
 	const struct failover_times times = {
 		.clock_percent = between(ms, 130, 200),
-		.lane_lease_ms = between(ms, 500, FAILOVER_LANE_LEASE_MS_MAX),
+		.stream_lease_ms = between(ms, 500, FAILOVER_STREAM_LEASE_MS_MAX),
 		.claim_ms = between(ms, 700, FAILOVER_CLAIM_MS_MAX),
 		.doubt_ms = between(ms, 150, 500),
 		.silent_ms = between(ms, 400, 1000),
@@ -31,18 +31,19 @@ struct failover_times failover_times(uint32_t failover_ms)
 
 	assert(ms >= FAILOVER_MS_MIN && ms <= FAILOVER_MS_MAX);
 	/* An owner with the slowest clock has stopped answering before its backup takes over. */
-	assert(times.lane_lease_ms * times.clock_percent < times.claim_ms * 100);
+	assert(times.stream_lease_ms * times.clock_percent < times.claim_ms * 100);
 	/* A healthy member keeps its lease while a dead leader is replaced. */
 	assert(2 * (times.ask_ms + times.heartbeat_ms + times.election_ms) < times.table_lease_ms);
 	return times;
 }
 
 struct failover_times failover_times_of(const struct cluster_table *table,
-					const struct node_life *life)
+					const struct node_instance *instance)
 {
-	const struct table_member *row = cluster_table_find(table, life->id);
+	const struct table_member *row = cluster_table_find(table, instance->id);
 
-	return failover_times(row && node_life_equals(&row->life, life) ? row->failover_ms : 0);
+	return failover_times(
+		row && node_instance_equals(&row->instance, instance) ? row->failover_ms : 0);
 }
 
 struct failover_times failover_times_shortest(const struct cluster_table *table)

@@ -32,7 +32,7 @@ static struct partition_goal holders_of(const struct partition_entry *entry)
 	struct partition_goal holders = { 0 };
 
 	for (uint32_t i = 0; i < COPY_COUNT_MAX; i++)
-		holders.nodes[i] = partition_entry_life(entry, i)->id;
+		holders.nodes[i] = partition_entry_instance(entry, i)->id;
 	return holders;
 }
 

@@ -9,7 +9,9 @@ struct cluster_table;
 
 #define COPY_COUNT_MAX (1u + BACKUP_COUNT_MAX)
 
-/* A goal binds nobody: owners and backups change only by the commands of their keepers. All zero: the partition stays where it is. */
+/* A goal binds nobody: owners and backups change only by the commands of their replica managers.
+ * All zero: the partition stays where it is.
+ */
 struct partition_goal {
 	uint64_t nodes[COPY_COUNT_MAX]; /* the owner, and then the backups; 0: none */
 	uint32_t load;                  /* in a plan by load, for the log */

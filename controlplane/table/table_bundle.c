@@ -15,30 +15,32 @@ static void add_partition(struct table_command *bundle, const struct cluster_tab
 	bundle->change += table->entries[partition].change;
 }
 
-/* Returns a life that 'entry' names and 'next' does not, or one with id 0. */
-static struct node_life find_dropped(const struct partition_entry *entry,
-				     const struct partition_entry *next)
+/* Returns an instance that 'entry' names and 'next' does not, or one with id 0. */
+static struct node_instance find_dropped(const struct partition_entry *entry,
+					 const struct partition_entry *next)
 {
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
-		const struct node_life *life = partition_entry_life(entry, i);
+		const struct node_instance *instance = partition_entry_instance(entry, i);
 
-		if (life->id != 0 && !partition_entry_names(next, life))
-			return *life;
+		if (instance->id != 0 && !partition_entry_names(next, instance))
+			return *instance;
 	}
-	return (struct node_life){ 0 };
+	return (struct node_instance){ 0 };
 }
 
-/* Returns the places that the lives of 'next' have in 'entry', as TABLE_PLACE_BITS describes them. */
+/* Returns the places that the instances of 'next' have in 'entry', as TABLE_PLACE_BITS describes
+ * them.
+ */
 static uint32_t find_places(const struct partition_entry *entry, const struct partition_entry *next)
 {
 	uint32_t places = 0;
 
 	static_assert(2 + BACKUP_COUNT_MAX == 1u << TABLE_PLACE_BITS, "each value names a place");
 	for (uint32_t to = 0; to <= BACKUP_COUNT_MAX; to++) {
-		const struct node_life *life = partition_entry_life(next, to);
+		const struct node_instance *instance = partition_entry_instance(next, to);
 
-		for (uint32_t from = 0; life->id != 0 && from <= BACKUP_COUNT_MAX; from++) {
-			if (node_life_equals(life, partition_entry_life(entry, from)))
+		for (uint32_t from = 0; instance->id != 0 && from <= BACKUP_COUNT_MAX; from++) {
+			if (node_instance_equals(instance, partition_entry_instance(entry, from)))
 				places |= (1 + from) << to * TABLE_PLACE_BITS;
 		}
 	}
@@ -63,27 +65,28 @@ bool table_bundle_make(struct table_command *bundle, const struct cluster_table 
 
 	if (command->verb == TABLE_TAKE_VACANT)
 		*bundle = (struct table_command){ .verb = TABLE_TAKE_VACANCIES,
-						  .life = next->owner,
+						  .instance = next->owner,
 						  .epoch = next->epoch - command->epoch };
 	else if (command->verb == TABLE_TAKE_COPY || command->verb == TABLE_SET_BACKUPS)
 		*bundle = (struct table_command){
-			.verb = TABLE_DROP_LIFE,
-			.life = find_dropped(&table->entries[command->partition], next)
+			.verb = TABLE_DROP_INSTANCE,
+			.instance = find_dropped(&table->entries[command->partition], next)
 		};
 	else
 		return false;
 	partition_set_clear(&bundle->partitions);
 	add_partition(bundle, table, command->partition);
-	if (bundle->verb == TABLE_DROP_LIFE && !stands_for(bundle, table, command))
+	if (bundle->verb == TABLE_DROP_INSTANCE && !stands_for(bundle, table, command))
 		bundle->epoch = find_places(&table->entries[command->partition], next);
-	return bundle->life.id != 0 && stands_for(bundle, table, command);
+	return bundle->instance.id != 0 && stands_for(bundle, table, command);
 }
 
 bool table_bundle_merge(struct table_command *bundle, const struct cluster_table *table,
 			const struct table_command *other)
 {
 	if (!table_verb_is_bundle(bundle->verb) || bundle->verb != other->verb ||
-	    bundle->epoch != other->epoch || !node_life_equals(&bundle->life, &other->life))
+	    bundle->epoch != other->epoch ||
+	    !node_instance_equals(&bundle->instance, &other->instance))
 		return false;
 	for (uint32_t p = partition_set_next(&other->partitions, 0); p < table->partition_count;
 	     p = partition_set_next(&other->partitions, p + 1))
@@ -93,9 +96,10 @@ bool table_bundle_merge(struct table_command *bundle, const struct cluster_table
 
 bool table_bundle_deposes(const struct cluster_table *table, const struct table_command *command)
 {
-	for (uint32_t p = 0; command->verb == TABLE_DROP_LIFE && p < table->partition_count; p++) {
+	for (uint32_t p = 0; command->verb == TABLE_DROP_INSTANCE && p < table->partition_count;
+	     p++) {
 		if (partition_set_has(&command->partitions, p) &&
-		    node_life_equals(&table->entries[p].owner, &command->life))
+		    node_instance_equals(&table->entries[p].owner, &command->instance))
 			return true;
 	}
 	return false;

@@ -35,7 +35,7 @@
 static_assert(TABLE_ORDER_OFF == TRAIT_ORDER_MASK && TABLE_FAILURES_MAX <= TRAIT_FAILURES_MASK,
 	      "each trait fits into its bits");
 
-#define LIFE_WORDS_MAX (2 * (1 + BACKUP_COUNT_MAX))
+#define INSTANCE_WORDS_MAX (2 * (1 + BACKUP_COUNT_MAX))
 
 /* An encoded message, with what it points at. */
 struct entry_message {
@@ -46,7 +46,7 @@ struct entry_message {
 
 struct partition_message {
 	Godwit__TablePartition message;
-	uint64_t lives[LIFE_WORDS_MAX];
+	uint64_t instances[INSTANCE_WORDS_MAX];
 };
 
 struct piece_message {
@@ -116,8 +116,8 @@ static Godwit__TableMember *member_encode(const struct table_member *member,
 					  Godwit__TableMember *message)
 {
 	godwit__table_member__init(message);
-	message->id = member->life.id;
-	message->generation = member->life.generation;
+	message->id = member->instance.id;
+	message->generation = member->instance.generation;
 	message->storage_id = member->storage_id;
 	message->place = member->place;
 	message->zone = member->zone;
@@ -130,7 +130,7 @@ static Godwit__TableMember *member_encode(const struct table_member *member,
 			  (member->is_flapping ? TRAIT_FLAPPING : 0) |
 			  (uint32_t)member->failures << TRAIT_FAILURES_SHIFT |
 			  (uint32_t)member->failover_ms << TRAIT_FAILOVER_SHIFT;
-	return member->life.id != 0 ? message : NULL;
+	return member->instance.id != 0 ? message : NULL;
 }
 
 static bool member_decode(struct table_member *member, const Godwit__TableMember *message)
@@ -147,7 +147,7 @@ static bool member_decode(struct table_member *member, const Godwit__TableMember
 		return false;
 	if (failover_ms != 0 && (failover_ms < FAILOVER_MS_MIN || failover_ms > FAILOVER_MS_MAX))
 		return false;
-	*member = (struct table_member){ .life = { message->id, message->generation },
+	*member = (struct table_member){ .instance = { message->id, message->generation },
 					 .storage_id = message->storage_id,
 					 .place = message->place,
 					 .zone = message->zone,
@@ -172,14 +172,14 @@ static Godwit__TablePartition *partition_encode(const struct partition_entry *en
 	godwit__table_partition__init(message);
 	message->epoch = entry->epoch;
 	message->change = entry->change;
-	message->lives = room->lives;
+	message->instances = room->instances;
 	for (size_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
-		const struct node_life *life = partition_entry_life(entry, (uint32_t)i);
+		const struct node_instance *instance = partition_entry_instance(entry, (uint32_t)i);
 
-		room->lives[2 * i] = life->id;
-		room->lives[2 * i + 1] = life->generation;
-		if (life->id != 0)
-			message->n_lives = 2 * i + 2;
+		room->instances[2 * i] = instance->id;
+		room->instances[2 * i + 1] = instance->generation;
+		if (instance->id != 0)
+			message->n_instances = 2 * i + 2;
 	}
 	return message;
 }
@@ -189,14 +189,15 @@ static bool partition_decode(struct partition_entry *entry, const Godwit__TableP
 	*entry = (struct partition_entry){ 0 };
 	if (!message)
 		return true;
-	if (message->epoch > PARTITION_EPOCH_MAX || message->n_lives > LIFE_WORDS_MAX ||
-	    message->n_lives % 2 != 0)
+	if (message->epoch > PARTITION_EPOCH_MAX || message->n_instances > INSTANCE_WORDS_MAX ||
+	    message->n_instances % 2 != 0)
 		return false;
 	entry->epoch = message->epoch;
 	entry->change = message->change;
-	for (size_t i = 0; i < message->n_lives / 2; i++)
+	for (size_t i = 0; i < message->n_instances / 2; i++)
 		*(i == 0 ? &entry->owner : &entry->backups[i - 1]) =
-			(struct node_life){ message->lives[2 * i], message->lives[2 * i + 1] };
+			(struct node_instance){ message->instances[2 * i],
+						message->instances[2 * i + 1] };
 	return true;
 }
 
@@ -308,7 +309,7 @@ static void bundle_encode(const struct table_command *bundle, Godwit__TableComma
 
 static bool bundle_decode(struct table_command *bundle, const Godwit__TableCommand *message)
 {
-	bundle->life = (struct node_life){ message->id, message->generation };
+	bundle->instance = (struct node_instance){ message->id, message->generation };
 	bundle->version = message->version;
 	bundle->epoch = message->epoch;
 	bundle->change = message->change;
@@ -371,8 +372,8 @@ void table_commands_encode(const struct table_command *commands, uint32_t count,
 		message->order = command->order;
 		message->version = command->version;
 		message->member = member_encode(&command->member, &members[i]);
-		message->id = command->life.id;
-		message->generation = command->life.generation;
+		message->id = command->instance.id;
+		message->generation = command->instance.generation;
 		message->copies = command->copies;
 		message->partition = command->partition;
 		message->epoch = command->epoch;
@@ -397,7 +398,7 @@ void table_commands_encode(const struct table_command *commands, uint32_t count,
 /* It keeps only what the verb needs, so that the leader can encode any ten that the table allows. */
 static bool command_decode(struct table_command *command, const Godwit__TableCommand *message)
 {
-	const struct node_life life = { message->id, message->generation };
+	const struct node_instance instance = { message->id, message->generation };
 	uint32_t verb = message->later_verb != 0 ? message->later_verb : message->verb;
 
 	if (verb < TABLE_SET_MEMBER || verb >= TABLE_VERB_END || message->order > TABLE_ORDER_OFF)
@@ -410,29 +411,30 @@ static bool command_decode(struct table_command *command, const Godwit__TableCom
 	case TABLE_SET_COPIES:
 		command->version = message->version;
 		command->copies = message->copies;
-		command->life.id = life.id;
+		command->instance.id = instance.id;
 		return true;
 	case TABLE_SET_ORDER:
-		command->life = life;
+		command->instance = instance;
 		command->order = (enum table_order)message->order;
 		return true;
 	case TABLE_PLAN:
 		command->version = message->version;
 		return piece_decode(&command->piece, message->plan);
-	case TABLE_DROP_LIFE:
+	case TABLE_DROP_INSTANCE:
 	case TABLE_TAKE_VACANCIES:
 		return bundle_decode(command, message);
 	case TABLE_MERGE_LOSS:
 		return partition_loss_decode(&command->loss, message->loss.data,
 					     message->loss.len) == 0;
 	case TABLE_REMOVE_MEMBER:
-	case TABLE_END_LIFE:
+	case TABLE_END_INSTANCE:
 	case TABLE_RETIRE:
 	case TABLE_SETTLE:
-		command->life = life;
+		command->instance = instance;
 		return true;
 	default:
-		command->life = command->verb == TABLE_PASS_VACANT ? life : (struct node_life){ 0 };
+		command->instance =
+			command->verb == TABLE_PASS_VACANT ? instance : (struct node_instance){ 0 };
 		command->partition = message->partition;
 		command->epoch = message->epoch;
 		command->change = message->change;
@@ -517,10 +519,10 @@ static bool is_complete(const struct table_packet *packet)
 		       (!raft->entry || (raft->entry->index == raft->position.index + 1 &&
 					 is_applicable(raft->entry)));
 	case TABLE_ASK:
-		return packet->member.life.id == raft->from.node &&
+		return packet->member.instance.id == raft->from.node &&
 		       packet->member.standing == TABLE_ACTIVE;
 	case TABLE_PROPOSE:
-		return raft->entry && has_commands(raft->entry) && packet->member.life.id == 0;
+		return raft->entry && has_commands(raft->entry) && packet->member.instance.id == 0;
 	case TABLE_COMMITTED:
 		return raft->entry && is_applicable(raft->entry);
 	default:

@@ -19,7 +19,7 @@
 /* These follow enum raft_kind. The numbers are on the wire: never change one. */
 enum table_kind {
 	TABLE_ASK = RAFT_APPENDED + 1, /* for a lease; with 'member', 'asked_ms' and 'age_ms' */
-	TABLE_GRANT, /* with the ask's 'asked_ms' and life; not 'is_granted' for a life without a row */
+	TABLE_GRANT, /* with the ask's 'asked_ms' and instance; not 'is_granted' for an instance without a row */
 	TABLE_PROPOSE,   /* the entry's payload has the commands */
 	TABLE_COMMITTED, /* with the entry */
 };

@@ -78,7 +78,7 @@ static const struct table_member *find_best(const struct raft_voters *voters, ui
 
 	for (uint32_t row = 0; row < table->member_end; row++) {
 		const struct table_member *member = &table->members[row];
-		uint32_t own_place = raft_voters_find(voters, member->life.id);
+		uint32_t own_place = raft_voters_find(voters, member->instance.id);
 		uint32_t cost;
 
 		if (member->standing != TABLE_ACTIVE || !member->may_vote || !reachable[row] ||
@@ -101,7 +101,7 @@ static bool put_better(struct raft_voters *voters, uint32_t place, uint32_t cost
 
 	if (!best || cost_of(voters, place, table, best) >= cost)
 		return false;
-	voters->ids[place] = (struct raft_id){ best->life.id, best->storage_id };
+	voters->ids[place] = (struct raft_id){ best->instance.id, best->storage_id };
 	return true;
 }
 

@@ -268,7 +268,7 @@ static void greet_others(struct godwit *client)
 }
 
 /* Most former nodes have ended, and asking each in turn would delay every failover. Without a session they are greeted several at a time.
- * A write may be recalled until its time is over, and its session has to stay for that.
+ * A write may be queried until its time is over, and its session has to stay for that.
  */
 static void leave_former_nodes(struct godwit *client)
 {

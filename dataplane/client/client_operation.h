@@ -21,7 +21,7 @@
 struct client_request;
 struct client_session;
 struct client_transfer;
-struct client_recall;
+struct client_query;
 
 TAILQ_HEAD(client_operation_list, client_operation);
 
@@ -51,7 +51,7 @@ struct client_operation {
 	uint64_t deadline_us;
 	godwit_callback *callback;
 	void *context;
-	struct client_recall *recall;     /* the write that it asks about, or NULL */
+	struct client_query *query;       /* the write that it asks about, or NULL */
 	struct client_transfer *transfer; /* that brings its value in parts, or NULL */
 	struct client_transfer *part_of;  /* NULL for all that callers have made */
 	struct wire_transfer_part part;   /* of a part, and of the write that publishes parts */
@@ -59,7 +59,7 @@ struct client_operation {
 	bool tells_type;                  /* the result's number may have GODWIT_ITEM_HASH */
 	bool reads_after;                 /* a TOUCH that was a GET_AND_TOUCH ... */
 	bool reads_flags_after;           /* ... with client flags */
-	uint64_t touched_version;         /* If it was recalled, the read must find this version. */
+	uint64_t touched_version;         /* If it was queried, the read must find this version. */
 	/* The item ends at this date, unless it is 0. The head of a large value has no room for it. */
 	uint64_t date_ms;
 	uint32_t value_size;

@@ -6,7 +6,7 @@
 
 #include "dataplane/wire/wire_recall.h"
 
-struct client_recall {
+struct client_query {
 	uint64_t first_sent_us;
 	uint8_t *wire; /* these are the write's */
 	uint32_t wire_size;
@@ -16,24 +16,24 @@ struct client_recall {
 	uint8_t bytes[]; /* of the RECALL */
 };
 
-bool client_recall_begin(struct client_operation *operation, const struct client_request *request)
+bool client_query_begin(struct client_operation *operation, const struct client_request *request)
 {
 	const struct wire_request_op write = { .key = client_operation_key(operation),
 					       .key_size = operation->key_size };
-	const struct wire_recall about = { request->token, request->session_id, request->sequence,
-					   (uint8_t)operation->request_index, operation->opcode };
-	uint8_t value[WIRE_RECALL_SIZE];
-	const struct wire_request_op op = wire_recall_operation(&write, &about, value);
-	struct client_recall *recall = malloc(sizeof(*recall) + wire_request_op_size(&op));
+	const struct wire_query about = { request->token, request->session_id, request->sequence,
+					  (uint8_t)operation->request_index, operation->opcode };
+	uint8_t value[WIRE_QUERY_SIZE];
+	const struct wire_request_op op = wire_query_operation(&write, &about, value);
+	struct client_query *query = malloc(sizeof(*query) + wire_request_op_size(&op));
 
-	if (!recall)
+	if (!query)
 		return false;
-	*recall = (struct client_recall){ request->first_sent_us, operation->wire,
-					  operation->wire_size,   operation->value_size,
-					  operation->key_offset,  operation->opcode };
-	wire_request_op_write(recall->bytes, &op);
-	operation->recall = recall;
-	operation->wire = recall->bytes;
+	*query = (struct client_query){ request->first_sent_us, operation->wire,
+					operation->wire_size,   operation->value_size,
+					operation->key_offset,  operation->opcode };
+	wire_request_op_write(query->bytes, &op);
+	operation->query = query;
+	operation->wire = query->bytes;
 	operation->wire_size = (uint32_t)wire_request_op_size(&op);
 	operation->value_size = sizeof(value);
 	operation->key_offset = WIRE_REQUEST_OP_SIZE;
@@ -42,18 +42,18 @@ bool client_recall_begin(struct client_operation *operation, const struct client
 	return true;
 }
 
-uint64_t client_recall_end(struct client_operation *operation)
+uint64_t client_query_end(struct client_operation *operation)
 {
-	struct client_recall *recall = operation->recall;
-	uint64_t first_sent_us = recall->first_sent_us;
+	struct client_query *query = operation->query;
+	uint64_t first_sent_us = query->first_sent_us;
 
-	operation->recall = NULL;
-	operation->wire = recall->wire;
-	operation->wire_size = recall->wire_size;
-	operation->value_size = recall->value_size;
-	operation->key_offset = recall->key_offset;
-	operation->opcode = recall->opcode;
+	operation->query = NULL;
+	operation->wire = query->wire;
+	operation->wire_size = query->wire_size;
+	operation->value_size = query->value_size;
+	operation->key_offset = query->key_offset;
+	operation->opcode = query->opcode;
 	operation->is_write = true;
-	free(recall);
+	free(query);
 	return first_sent_us;
 }

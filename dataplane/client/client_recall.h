@@ -7,9 +7,9 @@
 #include "dataplane/client/client_request.h"
 
 /* The write, just taken out of 'request', is routed and repeated like a read from now on. False: no memory, and nothing has changed. */
-bool client_recall_begin(struct client_operation *operation, const struct client_request *request);
+bool client_query_begin(struct client_operation *operation, const struct client_request *request);
 
 /* It is the write again. Returns when that was first sent. The operation is in no queue and no request. */
-uint64_t client_recall_end(struct client_operation *operation);
+uint64_t client_query_end(struct client_operation *operation);
 
 #endif

@@ -54,7 +54,7 @@ struct client_operation *client_request_take_operation(struct client_request *re
 void client_request_dissolve(struct godwit *client, struct client_request *request);
 
 /* The same, but its writes ask the next owner whether they were executed. */
-void client_request_recall_all(struct godwit *client, struct client_request *request);
+void client_request_query_all(struct godwit *client, struct client_request *request);
 
 /* ---- client_request_build.c ---- */
 

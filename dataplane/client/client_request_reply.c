@@ -193,7 +193,7 @@ static void doubt_retry(struct godwit *client, struct client_session *session,
 			const struct client_operation *operation)
 {
 	if (!client->fetch.is_forced &&
-	    (operation->recall || age_us_of(client, operation) >= RETRY_DOUBT_US))
+	    (operation->query || age_us_of(client, operation) >= RETRY_DOUBT_US))
 		client_map_want_elsewhere(client, session);
 }
 
@@ -229,7 +229,7 @@ static void take_reply(struct godwit *client, const struct client_request *reque
 		redirect(client, operation, session->address, reply);
 	} else if (reply->status == WIRE_TOO_LARGE && request->op_count > 1 &&
 		   wire_opcode_rule(operation->opcode)->returns_value && !operation->transfer &&
-		   wire_outline_of(reply).size < session->long_size_max) {
+		   wire_descriptor_of(reply).size < session->long_size_max) {
 		ask_with_more_room(client, request, operation);
 	} else if (reply->status == WIRE_UNAVAILABLE &&
 		   look_elsewhere(client, session, operation)) {
@@ -247,25 +247,25 @@ static void take_reply(struct godwit *client, const struct client_request *reque
 static void conclude(struct godwit *client, const struct client_request *request,
 		     struct client_operation *operation, const struct wire_reply_op *reply)
 {
-	struct wire_reply_op recalled;
+	struct wire_reply_op queried;
 	uint64_t sent_us;
 
-	if (!operation->recall || wire_status_is_refusal(reply->status)) {
+	if (!operation->query || wire_status_is_refusal(reply->status)) {
 		take_reply(client, request, operation, reply);
 		return;
 	}
-	recalled = *reply;
-	sent_us = client_recall_end(operation);
-	if (!wire_recall_conclude(&recalled, operation->opcode,
-				  (client_now_us(client) - sent_us) / 1000)) {
+	queried = *reply;
+	sent_us = client_query_end(operation);
+	if (!wire_query_conclude(&queried, operation->opcode,
+				 (client_now_us(client) - sent_us) / 1000)) {
 		client_complete_status(client, operation, GODWIT_UNKNOWN);
 		return;
 	}
-	if (wire_recall_lacks_value(&recalled)) {
+	if (wire_query_lacks_value(&queried)) {
 		client_transfer_touch_first(operation);
-		operation->touched_version = recalled.version;
+		operation->touched_version = queried.version;
 	}
-	take_reply(client, request, operation, &recalled);
+	take_reply(client, request, operation, &queried);
 }
 
 /* Refused writes stay and are sent again; the others get what they were answered. */
@@ -384,7 +384,7 @@ static void unwrap_limited(struct godwit *client, const struct client_session *s
 	reply->value_size -= WIRE_PART_TOTAL_SIZE;
 	if (reply->value_size - flags_size == total)
 		return;
-	/* The bytes of the value must not be taken for an outline. */
+	/* The bytes of the value must not be taken for a descriptor. */
 	reply->value_size = 0;
 	reply->status = WIRE_TOO_LARGE;
 	client_request_note_value_size(client, MIN(total, session->path.size_max), true);
@@ -481,7 +481,7 @@ void client_request_judge_orphans(struct godwit *client, struct client_session *
 void client_request_abandon(struct godwit *client, struct client_request *request)
 {
 	if (client->has_copies)
-		client_request_recall_all(client, request);
+		client_request_query_all(client, request);
 	else
 		end_all(client, request, GODWIT_UNKNOWN);
 }

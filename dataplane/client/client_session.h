@@ -127,7 +127,7 @@ struct client_session *client_session_lookup(const struct godwit *client,
 void client_session_destroy_all(struct godwit *client);
 
 /* Tells the server that an open session is over, by one datagram, which may be lost. The server then forgets the
- * session's writes, so none of them may be outstanding or being recalled.
+ * session's writes, so none of them may be outstanding or being queried.
  */
 void client_session_leave(struct godwit *client, struct client_session *session);
 

@@ -70,7 +70,7 @@ struct core_shared {
 	bool idle_yields;
 	bool has_guest_cores;
 	bool skips_samples; /* of keys */
-	bool refuses_clear; /* no client gets a session without a ticket */
+	bool refuses_clear; /* no client gets a session without a deduplication slot */
 	struct port *port; /* NULL where a test moves the packets */
 	struct rte_mempool *pool;        /* of packets that a core sends unasked */
 	struct rte_mempool *long_pool;   /* of long datagrams; it is 'pool' if they fit a frame */
@@ -168,12 +168,12 @@ struct request {
 	uint32_t reserved;    /* bytes that the operations not yet executed take at least */
 	uint16_t op_first;    /* of its operations in the batch */
 	uint16_t op_end;      /* behind the last one */
-	bool has_ticket;      /* it writes, and is marked in the replay window */
+	bool has_dedup_slot;  /* it writes, and is marked in the replay window */
 	bool is_open;         /* its answer is RETRY, and the same bytes may come again */
-	uint8_t executed;     /* with a ticket, on a node that keeps copies: operations so far */
+	uint8_t executed; /* with a deduplication slot, on a node that keeps copies: operations so far */
 	bool tells_cas;       /* some reply may have a CAS value for its version */
-	uint32_t writes_open; /* with a ticket: writes that were not put off by RETRY */
-	struct replay_ticket ticket;
+	uint32_t writes_open; /* with a deduplication slot: writes that were not put off by RETRY */
+	struct dedup_slot dedup_slot;
 };
 
 /* Operations of one or more requests that are looked up together. */
@@ -225,7 +225,7 @@ struct core_reservations {
 	bool has_passing;  /* a slot waits for the next pass */
 	struct reservation {
 		uint32_t digest; /* of the key */
-		uint32_t terms;  /* of the last request that reserved the slot */
+		uint32_t options; /* of the last request that reserved the slot */
 		uint64_t until_ms;
 		uint64_t free_at_pass;
 	} slots[RESERVATION_SLOTS];
@@ -322,7 +322,7 @@ struct core {
 	struct core_parking parking;
 	struct core_reservations reservations;
 	struct rte_ring *commands;    /* of struct partition_command, from the control plane */
-	struct partition_lanes lanes; /* those that were looked at and are not done */
+	struct command_queues command_queues; /* those that were looked at and are not done */
 	struct core_ring_wait ring_wait;
 	uint64_t routes_seen; /* serial of 'route': no request is being executed by an older one; UINT64_MAX: asleep */
 

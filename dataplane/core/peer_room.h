@@ -17,8 +17,9 @@ static inline uint32_t peer_room_of_port(const struct port *port)
 				       : PEER_ROOM_OF_DEVICE;
 }
 
-/* Each peer has two shares of 'room': one for its lane, and one for values of the nodes' own clients. The members of a cluster are
- * taken to have sockets of the same size. Bytes on a long way are in no socket, so each millisecond of the round trip adds a share.
+/* Each peer has two shares of 'room': one for its stream, and one for values of the nodes' own
+ * clients. The members of a cluster are taken to have sockets of the same size. Bytes on a long way
+ * are in no socket, so each millisecond of the round trip adds a share.
  */
 static inline uint64_t peer_room_share(uint32_t room, const struct route_table *route,
 				       uint32_t round_trip_ms)

@@ -7,10 +7,12 @@
 
 #include "dataplane/core/core_state.h"
 
-/* Two lives seal all that they send each other, or nothing: their records decide it, so there is no handshake and no moment of change.
- * Between opening and sealing a datagram is clear text. Replay windows, lanes and held replies never see a sealed one.
+/* Two instances seal all that they send each other, or nothing: their records decide it, so there
+ * is no handshake and no moment of change. Between opening and sealing a datagram is clear text.
+ * Replay windows, streams and held replies never see a sealed one.
  *
- * A fresh datagram may come twice, as on any network, and replay windows and lanes recognize it. An older one is dropped.
+ * A fresh datagram may come twice, as on any network, and replay windows and streams recognize it.
+ * An older one is dropped.
  *
  * Thread safety: the core's own, but for peer_seal_prepare().
  */

@@ -441,14 +441,14 @@ static __rte_noinline struct replay_slot *find_slot(const struct replay_table *t
 				 : slot_in(table, block, sequence);
 }
 
-/* The slot that has the ticket's write, if any has. The caller compares its sequence. */
+/* The slot that has the deduplication slot's write, if any has. The caller compares its sequence. */
 static inline struct replay_slot *slot_of(const struct replay_table *table,
-					  struct replay_ticket ticket)
+					  struct dedup_slot dedup_slot)
 {
-	if (unlikely(table->pool.loans[ticket.block].tag !=
-		     slot_tag(ticket.window, ticket.sequence)))
-		return find_slot(table, ticket.window, ticket.sequence);
-	return slot_in(table, ticket.block, ticket.sequence);
+	if (unlikely(table->pool.loans[dedup_slot.block].tag !=
+		     slot_tag(dedup_slot.window, dedup_slot.sequence)))
+		return find_slot(table, dedup_slot.window, dedup_slot.sequence);
+	return slot_in(table, dedup_slot.block, dedup_slot.sequence);
 }
 
 /* The verdict on a sequence whose slot is taken by itself or a newer one. */
@@ -475,12 +475,12 @@ static __rte_noinline enum replay_verdict judge_seen(const struct replay_window 
 
 static inline enum replay_verdict begin_in_block(struct replay_table *table,
 						 const struct replay_window *window,
-						 struct replay_ticket *ticket)
+						 struct dedup_slot *dedup_slot)
 {
-	const uint32_t sequence = ticket->sequence;
+	const uint32_t sequence = dedup_slot->sequence;
 	struct replay_slot *slot = slot_in(table, window->block, sequence);
 
-	ticket->block = window->block;
+	dedup_slot->block = window->block;
 	if (unlikely(sequence <= slot->sequence))
 		return judge_seen(window, slot, sequence);
 	__builtin_prefetch(slot + 2, 1); /* the next cache line, for the session's next writes */
@@ -493,36 +493,37 @@ static inline enum replay_verdict begin_in_block(struct replay_table *table,
 static __rte_noinline enum replay_verdict prepare_and_begin(struct replay_table *table,
 							    uint32_t session_id, uint64_t token,
 							    uint64_t now_ms,
-							    struct replay_ticket *ticket)
+							    struct dedup_slot *dedup_slot)
 {
 	struct replay_window *window;
 
-	if (unlikely(ticket->window == NONE))
-		ticket->window = open_window(table, session_id, token, now_ms);
-	if (unlikely(ticket->window == NONE))
+	if (unlikely(dedup_slot->window == NONE))
+		dedup_slot->window = open_window(table, session_id, token, now_ms);
+	if (unlikely(dedup_slot->window == NONE))
 		return REPLAY_NO_WINDOW;
-	window = &table->windows[ticket->window];
+	window = &table->windows[dedup_slot->window];
 	if (unlikely(is_touch_due(window, now_ms))) {
 		window->touched_ms = now_ms;
-		age_list_renew(&table->ages, ticket->window);
+		age_list_renew(&table->ages, dedup_slot->window);
 	}
 	table->now_ms = now_ms;
-	window->block = use_block(table, slot_tag(ticket->window, ticket->sequence), now_ms);
-	window->group = ticket->sequence / REPLAY_BLOCK_SLOT_COUNT;
-	return begin_in_block(table, window, ticket);
+	window->block =
+		use_block(table, slot_tag(dedup_slot->window, dedup_slot->sequence), now_ms);
+	window->group = dedup_slot->sequence / REPLAY_BLOCK_SLOT_COUNT;
+	return begin_in_block(table, window, dedup_slot);
 }
 
 enum replay_verdict replay_begin(struct replay_table *table, uint32_t session_id, uint64_t token,
-				 uint32_t sequence, uint64_t now_ms, struct replay_ticket *ticket)
+				 uint32_t sequence, uint64_t now_ms, struct dedup_slot *dedup_slot)
 {
 	const uint32_t index = find(table, session_id, token);
 
-	ticket->window = index;
-	ticket->sequence = sequence;
+	dedup_slot->window = index;
+	dedup_slot->sequence = sequence;
 	if (unlikely(index == NONE || is_touch_due(&table->windows[index], now_ms) ||
 		     table->windows[index].group != sequence / REPLAY_BLOCK_SLOT_COUNT))
-		return prepare_and_begin(table, session_id, token, now_ms, ticket);
-	return begin_in_block(table, &table->windows[index], ticket);
+		return prepare_and_begin(table, session_id, token, now_ms, dedup_slot);
+	return begin_in_block(table, &table->windows[index], dedup_slot);
 }
 
 /* ---- replies ---- */
@@ -577,12 +578,12 @@ static_assert(REPLAY_SIZE_FORWARDED < REPLAY_SIZE_IN_PROGRESS &&
  * shares its slot: then that is the one remembered, and copies of this one are OLD.
  */
 static inline struct replay_slot *in_progress(const struct replay_table *table,
-					      struct replay_ticket ticket)
+					      struct dedup_slot dedup_slot)
 {
-	struct replay_slot *slot = slot_of(table, ticket);
+	struct replay_slot *slot = slot_of(table, dedup_slot);
 
-	return slot->sequence == ticket.sequence && slot->size >= REPLAY_SIZE_FORWARDED ? slot
-											: NULL;
+	return slot->sequence == dedup_slot.sequence && slot->size >= REPLAY_SIZE_FORWARDED ? slot
+											    : NULL;
 }
 
 static void forget_reply(struct replay_slot *slot)
@@ -606,46 +607,47 @@ static __rte_noinline void keep_reply(struct replay_table *table, uint32_t windo
 	}
 }
 
-void replay_commit(struct replay_table *table, struct replay_ticket ticket, uint8_t op_count,
+void replay_commit(struct replay_table *table, struct dedup_slot dedup_slot, uint8_t op_count,
 		   const uint8_t *replies, size_t size)
 {
-	struct replay_slot *slot = in_progress(table, ticket);
+	struct replay_slot *slot = in_progress(table, dedup_slot);
 
 	if (!slot)
 		return;
 	slot->op_count = op_count;
 	if (size != WIRE_REPLY_OP_SIZE) {
-		keep_reply(table, ticket.window, slot, replies, size);
+		keep_reply(table, dedup_slot.window, slot, replies, size);
 		return;
 	}
 	memcpy(slot->reply, replies, WIRE_REPLY_OP_SIZE); /* of one SET: two instructions */
 	slot->size = WIRE_REPLY_OP_SIZE;
 }
 
-void replay_commit_unknown(struct replay_table *table, struct replay_ticket ticket)
+void replay_commit_unknown(struct replay_table *table, struct dedup_slot dedup_slot)
 {
-	struct replay_slot *slot = in_progress(table, ticket);
+	struct replay_slot *slot = in_progress(table, dedup_slot);
 
 	if (slot)
 		forget_reply(slot);
 }
 
-void replay_cancel(struct replay_table *table, struct replay_ticket ticket)
+void replay_cancel(struct replay_table *table, struct dedup_slot dedup_slot)
 {
-	struct replay_slot *slot = in_progress(table, ticket);
+	struct replay_slot *slot = in_progress(table, dedup_slot);
 
 	if (!slot)
 		return;
 	/* What the slot held before is not known any more; whatever it was is at least this old. */
-	slot->sequence =
-		ticket.sequence > REPLAY_WINDOW_SIZE ? ticket.sequence - REPLAY_WINDOW_SIZE : 0;
+	slot->sequence = dedup_slot.sequence > REPLAY_WINDOW_SIZE
+				 ? dedup_slot.sequence - REPLAY_WINDOW_SIZE
+				 : 0;
 	forget_reply(slot);
 }
 
-void replay_bind(struct replay_table *table, struct replay_ticket ticket,
+void replay_bind(struct replay_table *table, struct dedup_slot dedup_slot,
 		 const struct replay_binding *binding)
 {
-	struct replay_slot *slot = in_progress(table, ticket);
+	struct replay_slot *slot = in_progress(table, dedup_slot);
 
 	if (!slot)
 		return;
@@ -653,31 +655,31 @@ void replay_bind(struct replay_table *table, struct replay_ticket ticket,
 	slot->size = REPLAY_SIZE_FORWARDED;
 }
 
-struct replay_binding replay_binding(const struct replay_table *table, struct replay_ticket ticket)
+struct replay_binding replay_binding(const struct replay_table *table, struct dedup_slot dedup_slot)
 {
-	return slot_of(table, ticket)->binding;
+	return slot_of(table, dedup_slot)->binding;
 }
 
 bool replay_is_forwarded(const struct replay_table *table, uint32_t session_id, uint64_t token,
-			 uint32_t sequence, struct replay_ticket *ticket)
+			 uint32_t sequence, struct dedup_slot *dedup_slot)
 {
 	const struct replay_slot *slot;
 	uint32_t index = find(table, session_id, token);
 
 	if (index == NONE)
 		return false;
-	*ticket = (struct replay_ticket){ .window = index, .sequence = sequence };
-	slot = in_progress(table, *ticket);
+	*dedup_slot = (struct dedup_slot){ .window = index, .sequence = sequence };
+	slot = in_progress(table, *dedup_slot);
 	return slot && slot->size == REPLAY_SIZE_FORWARDED;
 }
 
-size_t replay_reply_copy(const struct replay_table *table, struct replay_ticket ticket, uint8_t *to,
-			 uint8_t *op_count)
+size_t replay_reply_copy(const struct replay_table *table, struct dedup_slot dedup_slot,
+			 uint8_t *to, uint8_t *op_count)
 {
-	const struct replay_slot *slot = slot_of(table, ticket);
+	const struct replay_slot *slot = slot_of(table, dedup_slot);
 
 	if (slot->size > REPLAY_SLOT_REPLY_SIZE)
-		ring_get(table, ticket.window, slot->ring_at, to, slot->size);
+		ring_get(table, dedup_slot.window, slot->ring_at, to, slot->size);
 	else
 		memcpy(to, slot->reply, slot->size);
 	*op_count = slot->op_count;

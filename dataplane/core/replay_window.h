@@ -176,8 +176,8 @@ static inline void replay_count_in(struct replay_table *table, uint64_t *windows
  * with a made-up reply nor "failed" would be true.
  */
 enum replay_verdict {
-	REPLAY_NEW,         /* never executed: execute, then commit or cancel the ticket */
-	REPLAY_KNOWN,       /* executed: answer what replay_reply_copy() gives, execute nothing */
+	REPLAY_NEW,   /* never executed: execute, then commit or cancel the deduplication slot */
+	REPLAY_KNOWN, /* executed: answer what replay_reply_copy() gives, execute nothing */
 	REPLAY_IN_PROGRESS, /* a copy is being executed and will be answered: drop this one */
 	REPLAY_FORGOTTEN,   /* executed, but the reply is no longer kept: drop */
 	REPLAY_EVICTED,     /* perhaps executed, but its block was taken back early: drop */
@@ -189,29 +189,29 @@ enum replay_verdict {
 /* Names a write between its begin and its commit. May be carried through mailboxes; ends within
  * REPLAY_IDLE_MIN_MS.
  */
-struct replay_ticket {
+struct dedup_slot {
 	uint32_t window;
 	uint32_t sequence;
 	uint32_t block; /* that had its slot at the begin */
 };
 
 /* Asks whether the write 'sequence' of the session may be executed, and marks it as in progress
- * when it may. The session has been checked by the caller; token is not 0. 'ticket' is filled for
+ * when it may. The session has been checked by the caller; token is not 0. 'dedup_slot' is filled for
  * REPLAY_NEW, REPLAY_KNOWN and REPLAY_FORWARDED.
  */
 enum replay_verdict replay_begin(struct replay_table *table, uint32_t session_id, uint64_t token,
-				 uint32_t sequence, uint64_t now_ms, struct replay_ticket *ticket);
+				 uint32_t sequence, uint64_t now_ms, struct dedup_slot *dedup_slot);
 
-/* Remembers what the write of 'ticket' was answered: 'size' bytes of reply operations, copied. A
+/* Remembers what the write of 'dedup_slot' was answered: 'size' bytes of reply operations, copied. A
  * reply of over REPLAY_RING_SIZE / 2 is forgotten at once: its copies will get REPLAY_FORGOTTEN.
  */
-void replay_commit(struct replay_table *table, struct replay_ticket ticket, uint8_t op_count,
+void replay_commit(struct replay_table *table, struct dedup_slot dedup_slot, uint8_t op_count,
 		   const uint8_t *replies, size_t size);
 
 /* Instead of a commit: the write was executed, but its reply is lost. Its retransmissions will get REPLAY_FORGOTTEN. */
-void replay_commit_unknown(struct replay_table *table, struct replay_ticket ticket);
+void replay_commit_unknown(struct replay_table *table, struct dedup_slot dedup_slot);
 
-/* Forgets the session's window: the session is over, so that no copy of its writes is let in. No ticket
+/* Forgets the session's window: the session is over, so that no copy of its writes is let in. No deduplication slot
  * of it is open.
  */
 void replay_forget(struct replay_table *table, uint32_t session_id, uint64_t token);
@@ -222,27 +222,28 @@ void replay_bar(struct replay_table *table, uint64_t token, uint64_t now_ms, uin
 /* Instead of a commit: the write is forwarded. It stays bound to that node until its answer is committed:
  * only that node knows whether it executed it, so no other may be asked.
  */
-void replay_bind(struct replay_table *table, struct replay_ticket ticket,
+void replay_bind(struct replay_table *table, struct dedup_slot dedup_slot,
 		 const struct replay_binding *binding);
 
 /* The binding of REPLAY_FORWARDED. */
-struct replay_binding replay_binding(const struct replay_table *table, struct replay_ticket ticket);
+struct replay_binding replay_binding(const struct replay_table *table,
+				     struct dedup_slot dedup_slot);
 
-/* Whether the write is bound to a node and not answered; then fills 'ticket', for replay_binding() and
+/* Whether the write is bound to a node and not answered; then fills 'dedup_slot', for replay_binding() and
  * replay_commit().
  */
 bool replay_is_forwarded(const struct replay_table *table, uint32_t session_id, uint64_t token,
-			 uint32_t sequence, struct replay_ticket *ticket);
+			 uint32_t sequence, struct dedup_slot *dedup_slot);
 
 /* Takes the mark back: nothing of the request was executed (it was refused as a whole), so its
  * sequence may come again.
  */
-void replay_cancel(struct replay_table *table, struct replay_ticket ticket);
+void replay_cancel(struct replay_table *table, struct dedup_slot dedup_slot);
 
 /* Writes the reply of REPLAY_KNOWN to 'to', which has room for any datagram this worker sends;
  * returns its bytes and sets '*op_count'.
  */
-size_t replay_reply_copy(const struct replay_table *table, struct replay_ticket ticket, uint8_t *to,
-			 uint8_t *op_count);
+size_t replay_reply_copy(const struct replay_table *table, struct dedup_slot dedup_slot,
+			 uint8_t *to, uint8_t *op_count);
 
 #endif

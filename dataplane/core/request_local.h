@@ -34,14 +34,14 @@ static inline uint16_t request_local_port(uint32_t worker)
 
 /* Where a backup may take over, a request waits so long for a sign of its owner. */
 #define REQUEST_LOCAL_FAILOVER_MS 6000u
-/* A write without an answer for so long is recalled if the map has changed by then. */
-#define REQUEST_LOCAL_RECALL_MS 200u
+/* A write without an answer for so long is queried if the map has changed by then. */
+#define REQUEST_LOCAL_QUERY_MS 200u
 
 /* Whether a write that was first sent 'age_ms' ago, under 'map_version', may wait for a node that does not own it any more. */
-static inline bool request_local_needs_recall(const struct route_table *route, uint32_t map_version,
-					      uint64_t age_ms)
+static inline bool request_local_needs_query(const struct route_table *route, uint32_t map_version,
+					     uint64_t age_ms)
 {
-	return route->keeps_copies && age_ms >= REQUEST_LOCAL_RECALL_MS &&
+	return route->keeps_copies && age_ms >= REQUEST_LOCAL_QUERY_MS &&
 	       route->map_version != map_version;
 }
 

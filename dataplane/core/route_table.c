@@ -223,13 +223,14 @@ int route_meet_neighbors(struct route_table *table, const struct route_table *be
 
 /* The keys that 'before' has for the same life of that node; NULL: it has none. */
 static struct peer_keys *find_keys(const struct route_table *before,
-				   const struct wire_map_node *node, const struct peer_life *life)
+				   const struct wire_map_node *node,
+				   const struct peer_instance *instance)
 {
 	const struct route_peer *peer;
 	uint32_t step = 0;
 
 	while ((peer = route_next_peer(before, node->ipv4, node->base_port, &step))) {
-		if (memcmp(&peer->life, life, sizeof(*life)) == 0)
+		if (memcmp(&peer->instance, instance, sizeof(*instance)) == 0)
 			return peer->keys;
 	}
 	return NULL;
@@ -246,10 +247,10 @@ int route_meet_keys(struct route_table *table, const struct route_table *before,
 
 		if (!peer->is_sealed || peer->keys)
 			continue;
-		known = find_keys(before, &table->nodes[i], &peer->life);
-		peer->keys = known && is_same
-				     ? peer_keys_acquire(known)
-				     : peer_keys_create(cipher, &table->secrets, &peer->life, known);
+		known = find_keys(before, &table->nodes[i], &peer->instance);
+		peer->keys = known && is_same ? peer_keys_acquire(known)
+					      : peer_keys_create(cipher, &table->secrets,
+								 &peer->instance, known);
 		if (!peer->keys)
 			return -ENOMEM;
 	}

@@ -5,10 +5,12 @@
 
 #include "dataplane/core/core_state.h"
 
-/* The core that receives the segments joins them, because a port gives all packets of a flow to one queue.
+/* The core that receives the segments joins them, because a port gives all packets of a flow to one
+ * queue.
  *
- * A burst of segments may hold more datagrams than a burst has room for, and no later frame may overtake them: a lane would take that for
- * a loss. So the whole burst waits in a backlog, and the core receives nothing new while core->has_backlog is set.
+ * A burst of segments may hold more datagrams than a burst has room for, and no later frame may
+ * overtake them: a stream would take that for a loss. So the whole burst waits in a backlog, and
+ * the core receives nothing new while core->has_backlog is set.
  *
  * Thread safety: the core's own.
  */

@@ -610,10 +610,10 @@ struct key_digest front_key_digest(const struct front_host *host, const uint8_t 
 void front_slot_set_key(struct front_slot *slot, const uint8_t *key, uint32_t size);
 /* Chooses one of 'count' buckets for the hash of a key. */
 uint32_t front_hash_bucket(uint32_t hash, uint32_t count);
-/* Finds the outlined version of a value in this node's memory. Returns false if the node lacks it.
+/* Finds the described version of a value in this node's memory. Returns false if the node lacks it.
  */
 bool front_find_local(const struct front_host *host, const uint8_t *key, uint32_t key_size,
-		      const struct wire_outline *outline, struct proxy_local_value *value);
+		      const struct wire_descriptor *descriptor, struct proxy_local_value *value);
 /* Looks the keys up in this node, and returns how many of the first ones may be answered. */
 uint32_t front_read(const struct front_host *host, struct shard_batch *batch);
 /* Copies the value of key 'i', which is stored in parts. Returns false if it has just been
@@ -946,9 +946,9 @@ void front_value_init(struct front_value *value, struct front_value_user user,
 		      struct proxy_transfers *all, void (*done)(void *context), void *context);
 
 /* Begins to read the client flags and 'range' of the value. The bytes keep their offsets in the
- * block. 'outline' may be all zero. FRONT_VALUE_NO_BYTES allocates nothing.
+ * block. 'descriptor' may be all zero. FRONT_VALUE_NO_BYTES allocates nothing.
  */
-void front_value_read(struct front_value *value, struct wire_outline outline,
+void front_value_read(struct front_value *value, struct wire_descriptor descriptor,
 		      struct wire_transfer_range range, uint64_t deadline_ms);
 
 enum front_value_result front_value_result(const struct front_value *value);

@@ -78,9 +78,9 @@ uint32_t front_hash_bucket(uint32_t hash, uint32_t count)
 }
 
 bool front_find_local(const struct front_host *host, const uint8_t *key, uint32_t key_size,
-		      const struct wire_outline *outline, struct proxy_local_value *value)
+		      const struct wire_descriptor *descriptor, struct proxy_local_value *value)
 {
-	return proxy_local_value_find(host->core, key, key_size, outline, value);
+	return proxy_local_value_find(host->core, key, key_size, descriptor, value);
 }
 
 uint32_t front_read(const struct front_host *host, struct shard_batch *batch)

@@ -66,7 +66,7 @@ void front_value_init(struct front_value *value, struct front_value_user user,
 	value->parts.context = context;
 }
 
-void front_value_read(struct front_value *value, struct wire_outline outline,
+void front_value_read(struct front_value *value, struct wire_descriptor descriptor,
 		      struct wire_transfer_range range, uint64_t deadline_ms)
 {
 	const struct wire_request_op get = { .opcode = WIRE_GET,
@@ -75,7 +75,7 @@ void front_value_read(struct front_value *value, struct wire_outline outline,
 					     .key_size = value->user.key_size };
 
 	value->wants_bytes = range.size > 0;
-	proxy_transfer_read(&value->parts, &get, &outline, range, deadline_ms);
+	proxy_transfer_read(&value->parts, &get, &descriptor, range, deadline_ms);
 }
 
 enum front_value_result front_value_result(const struct front_value *value)
@@ -119,7 +119,7 @@ void front_values_go_ahead(const struct front_session *session,
 
 		if (!slot->is_large || !wants(slot, has_room))
 			continue;
-		size = proxy_request_outline(&slot->request).size;
+		size = proxy_request_descriptor(&slot->request).size;
 		has_room = front_large_admit(slot, size ? size : FRONT_AHEAD_SIZE_GUESS);
 		if (has_room)
 			begin(slot);

@@ -31,7 +31,7 @@ struct request {
 	uint32_t kept_before; /* the flow's 'kept_bytes' when it began */
 	uint8_t op_count; /* 0 = answered, the place is free */
 	uint8_t tries;    /* transmissions so far */
-	uint8_t lane;     /* of the large value that it is about, from 1 on; 0 = none */
+	uint8_t channel;  /* of the large value that it is about, from 1 on; 0 = none */
 };
 
 /* Thread safety: one thread at a time. */
@@ -40,7 +40,7 @@ struct flow {
 	uint32_t index;         /* of the transport's flow */
 	uint16_t server_worker; /* that it talks to */
 	/* So many large values are on their way in this session. */
-	uint16_t lane_count;
+	uint16_t channel_count;
 	/* This is the next flow in the list of its struct load_place. */
 	struct flow *next;
 	uint32_t session_id;
@@ -117,7 +117,7 @@ static inline struct request *flow_begin(struct flow *flow)
 	request->sequence = sequence;
 	request->kept_before = flow->kept_bytes;
 	request->tries = 0;
-	request->lane = 0;
+	request->channel = 0;
 	return request;
 }
 

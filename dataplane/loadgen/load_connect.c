@@ -363,7 +363,7 @@ static void move_flow(struct load_worker *worker, uint32_t share, uint16_t to)
 		struct flow *flow = worker->flows[i];
 		struct load_place *from = &worker->places[flow->server_worker];
 
-		if (from->flow_count <= share || flow == from->current || flow->lane_count > 0 ||
+		if (from->flow_count <= share || flow == from->current || flow->channel_count > 0 ||
 		    flow->sequence_oldest != flow->sequence_next)
 			continue;
 		if (flow->state == FLOW_OPEN)

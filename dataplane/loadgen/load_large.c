@@ -7,7 +7,7 @@
 #include "dataplane/loadgen/value_pattern.h"
 #include "dataplane/wire/wire_transfer.h"
 
-#define LANES WIRE_UPLOADS_MAX
+#define CHANNELS WIRE_UPLOADS_MAX
 
 /* Parts of all values on their way. A socket's buffer takes so many bytes by default. */
 #define PARTS_MAX 32u
@@ -15,7 +15,7 @@
 
 #define LINE_COUNT_MAX 4096u
 
-struct lane {
+struct channel {
 	struct flow *flow; /* NULL = free; an upload belongs to one session */
 	struct operation operation;
 	struct wire_transfer transfer;
@@ -31,11 +31,11 @@ struct load_large {
 	uint32_t datagram_size;
 	uint32_t uploads; /* begun so far */
 	uint32_t parts_free;
-	uint32_t turn; /* lanes send a part each in turn */
-	struct lane lanes[LANES];
+	uint32_t turn; /* channels send a part each in turn */
+	struct channel channels[CHANNELS];
 	struct put_off_queue line;
 	struct put_off_operation in_line[LINE_COUNT_MAX];
-	uint8_t bytes[]; /* with a ledger: the largest value, for each lane */
+	uint8_t bytes[]; /* with a ledger: the largest value, for each channel */
 };
 
 static uint32_t datagram_size(const struct load_worker *worker)
@@ -55,7 +55,7 @@ struct load_large *load_large_create(const struct load_worker *worker)
 {
 	const struct load_settings *settings = worker->settings;
 	size_t room = settings->ledger ? workload_value_size_max(&settings->workload) : 0;
-	struct load_large *large = calloc(1, sizeof(*large) + LANES * room);
+	struct load_large *large = calloc(1, sizeof(*large) + CHANNELS * room);
 
 	if (!large)
 		return NULL;
@@ -100,7 +100,7 @@ uint32_t load_large_take_writes(struct load_worker *worker, struct operation *op
 	return kept;
 }
 
-/* Gives a free lane to the first in line. */
+/* Gives a free channel to the first in line. */
 static void begin(struct load_worker *worker, uint32_t index, uint64_t now)
 {
 	const struct load_settings *settings = worker->settings;
@@ -112,26 +112,26 @@ static void begin(struct load_worker *worker, uint32_t index, uint64_t now)
 	const struct wire_transfer_limits limits = {
 		.part_size = wire_put_part_room(large->datagram_size, format->key_size) & ~7u,
 		.window = PARTS_MAX,
-		.deadline = UINT64_MAX, /* see pause_lane() */
+		.deadline = UINT64_MAX, /* see pause_channel() */
 	};
-	struct lane *lane = &large->lanes[index];
+	struct channel *channel = &large->channels[index];
 	size_t room;
 
 	if (!flow)
 		return;
 	room = workload_value_size_max(&settings->workload);
-	flow->lane_count++;
-	*lane = (struct lane){ .flow = flow,
-			       .operation = first->operation,
-			       .bytes = settings->ledger ? large->bytes + index * room : NULL,
-			       .planned = first->planned,
-			       .begun = now };
-	if (operation_rule(lane->operation.kind)->is_write)
-		wire_transfer_init_write(&lane->transfer, limits,
-					 operation_value_size(format, &lane->operation),
+	flow->channel_count++;
+	*channel = (struct channel){ .flow = flow,
+				     .operation = first->operation,
+				     .bytes = settings->ledger ? large->bytes + index * room : NULL,
+				     .planned = first->planned,
+				     .begun = now };
+	if (operation_rule(channel->operation.kind)->is_write)
+		wire_transfer_init_write(&channel->transfer, limits,
+					 operation_value_size(format, &channel->operation),
 					 ++large->uploads);
 	else
-		wire_transfer_init_read(&lane->transfer, limits);
+		wire_transfer_init_read(&channel->transfer, limits);
 	put_off_take(&large->line, 0);
 }
 
@@ -140,19 +140,20 @@ static void begin(struct load_worker *worker, uint32_t index, uint64_t now)
 /* A request remembers its part in the place of its only operation. */
 static_assert(sizeof(struct wire_transfer_part) <= sizeof(struct operation), "it fits there");
 
-static struct wire_transfer_part part_of(const struct lane *lane, const struct request *request)
+static struct wire_transfer_part part_of(const struct channel *channel,
+					 const struct request *request)
 {
 	struct wire_transfer_part part;
 
-	memcpy(&part, flow_operations_of(lane->flow, request), sizeof(part));
+	memcpy(&part, flow_operations_of(channel->flow, request), sizeof(part));
 	return part;
 }
 
 uint8_t *load_large_write(const struct load_worker *worker, const struct request *request,
 			  uint8_t *at)
 {
-	const struct lane *lane = &worker->large->lanes[request->lane - 1];
-	const struct wire_transfer_part part = part_of(lane, request);
+	const struct channel *channel = &worker->large->channels[request->channel - 1];
+	const struct wire_transfer_part part = part_of(channel, request);
 	uint8_t head[WIRE_REQUEST_OP_SIZE + 12 + WIRE_KEY_SIZE_MAX] = { 0 };
 	uint8_t value[WIRE_PUT_PART_SIZE];
 	struct wire_request_op whole = { 0 }, op;
@@ -161,26 +162,26 @@ uint8_t *load_large_write(const struct load_worker *worker, const struct request
 
 	wire_request_op_read(head,
 			     operation_write_head(&worker->settings->workload.format,
-						  &lane->operation, 0, 0, head),
+						  &channel->operation, 0, 0, head),
 			     &whole);
 	whole.value = NULL; /* a part's bytes are made where they are sent */
-	op = wire_transfer_request(&lane->transfer, &part, &whole, value);
+	op = wire_transfer_request(&channel->transfer, &part, &whole, value);
 	if (op.opcode != WIRE_PUT_PART)
 		return wire_request_op_write(at, &op);
 	size = op.value_size;
 	op.value_size = sizeof(value);
 	bytes = wire_request_op_write(at, &op);
 	wire_put_u32(at + 4, size);
-	value_pattern_write_part(bytes, part.offset, part.size, lane->operation.key,
-				 operation_write_number(&lane->operation));
+	value_pattern_write_part(bytes, part.offset, part.size, channel->operation.key,
+				 operation_write_number(&channel->operation));
 	return bytes + part.size;
 }
 
-/* Whether the lane may have a step to take. */
-static bool may_step(const struct load_large *large, const struct lane *lane, uint64_t now)
+/* Whether the channel may have a step to take. */
+static bool may_step(const struct load_large *large, const struct channel *channel, uint64_t now)
 {
-	return lane->flow && large->parts_free > 0 && now >= lane->paused_until &&
-	       flow_has_room(lane->flow);
+	return channel->flow && large->parts_free > 0 && now >= channel->paused_until &&
+	       flow_has_room(channel->flow);
 }
 
 bool load_large_prepare(struct load_worker *worker, uint64_t now)
@@ -188,10 +189,10 @@ bool load_large_prepare(struct load_worker *worker, uint64_t now)
 	struct load_large *large = worker->large;
 	bool has_step = false;
 
-	for (uint32_t i = 0; i < LANES; i++) {
-		if (!large->lanes[i].flow)
+	for (uint32_t i = 0; i < CHANNELS; i++) {
+		if (!large->channels[i].flow)
 			begin(worker, i, now);
-		has_step |= may_step(large, &large->lanes[i], now);
+		has_step |= may_step(large, &large->channels[i], now);
 	}
 	return has_step;
 }
@@ -200,21 +201,22 @@ struct request *load_large_next(struct load_worker *worker, uint64_t now, struct
 {
 	struct load_large *large = worker->large;
 
-	for (uint32_t tried = 0; tried < LANES; tried++) {
-		uint32_t index = large->turn++ % LANES;
-		struct lane *lane = &large->lanes[index];
+	for (uint32_t tried = 0; tried < CHANNELS; tried++) {
+		uint32_t index = large->turn++ % CHANNELS;
+		struct channel *channel = &large->channels[index];
 		struct request *request;
 		struct wire_transfer_part part;
 
-		if (!may_step(large, lane, now) || !wire_transfer_next(&lane->transfer, now, &part))
+		if (!may_step(large, channel, now) ||
+		    !wire_transfer_next(&channel->transfer, now, &part))
 			continue;
 		large->parts_free--;
-		*flow = lane->flow;
-		request = flow_begin(lane->flow);
-		request->lane = (uint8_t)(index + 1);
+		*flow = channel->flow;
+		request = flow_begin(channel->flow);
+		request->channel = (uint8_t)(index + 1);
 		request->op_count = 1;
-		request->planned = lane->planned;
-		memcpy(flow_operations_of(lane->flow, request), &part, sizeof(part));
+		request->planned = channel->planned;
+		memcpy(flow_operations_of(channel->flow, request), &part, sizeof(part));
 		return request;
 	}
 	return NULL;
@@ -223,34 +225,35 @@ struct request *load_large_next(struct load_worker *worker, uint64_t now, struct
 /* ---- replies ---- */
 
 /* A run tries until its time-out, the load phases longer. */
-static void pause_lane(const struct load_worker *worker, struct lane *lane, uint64_t now)
+static void pause_channel(const struct load_worker *worker, struct channel *channel, uint64_t now)
 {
 	const struct load_settings *settings = worker->settings;
 
-	lane->paused_until = now + clock_ticks(&settings->clock, PUT_OFF_US_DEFAULT / 1e6);
-	if (worker->phase.kind == LOAD_RUN && now - lane->begun > settings->timeout_ticks)
-		wire_transfer_stop(&lane->transfer, WIRE_RETRY);
+	channel->paused_until = now + clock_ticks(&settings->clock, PUT_OFF_US_DEFAULT / 1e6);
+	if (worker->phase.kind == LOAD_RUN && now - channel->begun > settings->timeout_ticks)
+		wire_transfer_stop(&channel->transfer, WIRE_RETRY);
 }
 
-static void take_part(struct load_worker *worker, struct lane *lane,
+static void take_part(struct load_worker *worker, struct channel *channel,
 		      const struct wire_transfer_part *part, const struct wire_reply_op *reply,
 		      uint64_t now)
 {
 	struct wire_transfer_bytes bytes;
 
-	switch (wire_transfer_take(&lane->transfer, part, reply, &bytes)) {
+	switch (wire_transfer_take(&channel->transfer, part, reply, &bytes)) {
 	case WIRE_TRANSFER_SIZED:
 	case WIRE_TRANSFER_BYTES:
-		if (lane->transfer.total > workload_value_size_max(&worker->settings->workload)) {
-			lane->is_too_large = true;
-			wire_transfer_stop(&lane->transfer, WIRE_TOO_LARGE);
-		} else if (lane->bytes) {
-			memcpy(lane->bytes + bytes.offset, bytes.bytes, bytes.size);
+		if (channel->transfer.total >
+		    workload_value_size_max(&worker->settings->workload)) {
+			channel->is_too_large = true;
+			wire_transfer_stop(&channel->transfer, WIRE_TOO_LARGE);
+		} else if (channel->bytes) {
+			memcpy(channel->bytes + bytes.offset, bytes.bytes, bytes.size);
 		}
 		break;
 	case WIRE_TRANSFER_AGAIN:
 	case WIRE_TRANSFER_ANEW:
-		pause_lane(worker, lane, now);
+		pause_channel(worker, channel, now);
 		if (worker->phase.kind != LOAD_RUN)
 			load_reply_note_refusal(worker, reply->status, now);
 		break;
@@ -262,33 +265,33 @@ static void take_part(struct load_worker *worker, struct lane *lane,
 void load_large_take(struct load_worker *worker, struct request *request,
 		     const struct wire_reply_op *reply, uint64_t now)
 {
-	struct lane *lane = &worker->large->lanes[request->lane - 1];
-	const struct wire_transfer_part part = part_of(lane, request);
-	struct wire_transfer *transfer = &lane->transfer;
+	struct channel *channel = &worker->large->channels[request->channel - 1];
+	const struct wire_transfer_part part = part_of(channel, request);
+	struct wire_transfer *transfer = &channel->transfer;
 	struct wire_reply_op result;
 
 	if (reply) {
-		take_part(worker, lane, &part, reply, now);
+		take_part(worker, channel, &part, reply, now);
 	} else {
-		lane->is_lost = true;
+		channel->is_lost = true;
 		wire_transfer_stop(transfer, WIRE_UNAVAILABLE);
 		wire_transfer_put_back(transfer, &part);
 	}
-	flow_end(lane->flow, request);
+	flow_end(channel->flow, request);
 	worker->large->parts_free++;
 	if (!wire_transfer_is_over(transfer) || transfer->open > 0)
 		return;
-	lane->flow->lane_count--;
-	lane->flow = NULL;
+	channel->flow->channel_count--;
+	channel->flow = NULL;
 	worker->outstanding--;
 	result = (struct wire_reply_op){
-		.status = lane->is_too_large ? WIRE_TOO_LARGE : transfer->status,
+		.status = channel->is_too_large ? WIRE_TOO_LARGE : transfer->status,
 		.version = transfer->version,
 	};
-	if (result.status == WIRE_OK && !operation_rule(lane->operation.kind)->is_write) {
-		result.value = lane->bytes;
+	if (result.status == WIRE_OK && !operation_rule(channel->operation.kind)->is_write) {
+		result.value = channel->bytes;
 		result.value_size = transfer->total;
 	}
-	load_reply_take_large(worker, &lane->operation, lane->planned,
-			      lane->is_lost ? NULL : &result, now);
+	load_reply_take_large(worker, &channel->operation, channel->planned,
+			      channel->is_lost ? NULL : &result, now);
 }

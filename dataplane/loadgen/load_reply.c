@@ -322,7 +322,7 @@ void load_reply_give_up(struct load_worker *worker, struct flow *flow, struct re
 	if (worker->phase.kind != LOAD_RUN)
 		load_worker_fail(worker, "no reply to a request of the load phase after %u tries",
 				 request->tries);
-	if (request->lane != 0) {
+	if (request->channel != 0) {
 		load_large_take(worker, request, NULL, request->sent);
 		return;
 	}
@@ -429,7 +429,7 @@ void load_reply_take(struct load_worker *worker, const struct transport_datagram
 		tally_add(&worker->rest->unexpected, 1);
 	else if (header.op_count == 0)
 		take_need_hello(flow, load_worker_tally(worker, request->planned));
-	else if (request->lane != 0)
+	else if (request->channel != 0)
 		take_part(worker, request, datagram, now);
 	else if (!stays(worker, request, datagram))
 		take_answer(worker, flow, request, datagram, now);

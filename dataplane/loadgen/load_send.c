@@ -57,7 +57,7 @@ static void encode(const struct load_worker *worker, struct flow *flow,
 	uint8_t *at = datagram->payload + WIRE_HEADER_SIZE;
 
 	flow_write_header(flow, request, datagram->payload);
-	if (__builtin_expect(request->lane != 0, 0)) {
+	if (__builtin_expect(request->channel != 0, 0)) {
 		at = load_large_write(worker, request, at);
 	} else {
 		for (uint32_t i = 0; i < request->op_count; i++)

@@ -64,7 +64,7 @@ static uint8_t *write_metadump(uint8_t *at, const struct item *item, uint64_t ex
 	at = write_encoded(memcached_write_text(at, "key="), item_key(item), item->key_size);
 	at = memcached_write_text(at, " exp=");
 	at = expiry == 0 ? memcached_write_text(at, "-1") : memcached_write_u64(at, expiry);
-	at = memcached_write_u64(memcached_write_text(at, " la=0 cas="), item_stamp(item).cas);
+	at = memcached_write_u64(memcached_write_text(at, " la=0 cas="), item_xmeta(item).cas);
 	at = memcached_write_text(at, " fetch=no cls=1 size=");
 	at = memcached_write_u64(at, (uint64_t)item->key_size + key_walk_value_size(item));
 	return memcached_write_text(at, "\n");

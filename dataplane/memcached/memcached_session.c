@@ -283,7 +283,7 @@ static void set_value(const struct memcached_session *session, struct wire_reque
 
 /* Whether the item needs extended metadata: the command has the flag E, or is an ms with I and C.
  */
-static bool stores_stamp(const struct memcached_command *command)
+static bool stores_xmeta(const struct memcached_command *command)
 {
 	return command->is_meta && (command->meta_flags.new_cas != 0 ||
 				    (command->meta_flags.invalidates && command->has_cas &&
@@ -297,7 +297,7 @@ static bool is_storable(const struct memcached_session *session,
 	const struct front_host *host = session->front.host;
 	/* 8 + 4 + 4 bytes are for a version, a time to live and client flags. */
 	uint32_t size = WIRE_HEADER_SIZE + WIRE_REQUEST_OP_SIZE + 8 + 4 + 4 + command->key_size +
-			(stores_stamp(command) ? WIRE_META_SIZE : 0);
+			(stores_xmeta(command) ? WIRE_META_SIZE : 0);
 
 	return !command->is_too_large &&
 	       command->value_size + (command->client_flags ? 4 : 0) <= host->value_size_max &&
@@ -382,9 +382,9 @@ static bool act_store_large(struct memcached_session *session, const struct plan
 	if (!transfer)
 		return verdict == FRONT_REFUSED &&
 		       act_refuse_value(session, command, MEMCACHED_NO_MEMORY);
-	if (stores_stamp(command) || command->creates)
+	if (stores_xmeta(command) || command->creates)
 		transfer->meta = meta_of(session, command);
-	transfer->is_wrapped = stores_stamp(command);
+	transfer->is_wrapped = stores_xmeta(command);
 	slot = memcached_slot_add(session, SLOT_REPLY, command);
 	memcached_transfer_attach(transfer, slot);
 	if (command->is_too_large)
@@ -406,7 +406,7 @@ static bool act_extend(struct memcached_session *session, struct plan *plan)
  */
 static bool is_plain_extension(const struct memcached_command *command)
 {
-	return !command->has_cas && !command->creates && !stores_stamp(command) &&
+	return !command->has_cas && !command->creates && !stores_xmeta(command) &&
 	       !(command->is_meta && command->meta.wants_size);
 }
 
@@ -416,7 +416,7 @@ static bool act_store(struct memcached_session *session, const struct memcached_
 	struct plan plan = plan_of(command, opcode_of(command));
 	struct memcached_expiry expiry = { 0 };
 	bool is_large = !is_storable(session, command);
-	bool is_wrapped = stores_stamp(command);
+	bool is_wrapped = stores_xmeta(command);
 	struct wire_meta meta;
 
 	if (is_large && !is_divisible(session, command))
@@ -482,7 +482,7 @@ static bool counts_in_meta(const struct memcached_command *command,
 	bool has_two_times = command->creates && command->has_expiry &&
 			     command->initial_expiry != command->expiry;
 
-	return stores_stamp(command) || has_two_times || expiry->is_over;
+	return stores_xmeta(command) || has_two_times || expiry->is_over;
 }
 
 static bool act_count(struct memcached_session *session, const struct memcached_command *command)

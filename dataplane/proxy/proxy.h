@@ -248,7 +248,7 @@ bool proxy_is_crowded(const struct proxy *proxy);
 const uint8_t *proxy_request_key(const struct proxy_request *request, uint32_t *size);
 
 /* Returns the size and version that came with PROXY_STATUS_IN_PARTS, or all zero. */
-struct wire_outline proxy_request_outline(const struct proxy_request *request);
+struct wire_descriptor proxy_request_descriptor(const struct proxy_request *request);
 
 /* The operation's value, until proxy_request_end(). */
 const uint8_t *proxy_request_value(const struct proxy_request *request, uint32_t *size);
@@ -296,7 +296,7 @@ bool proxy_follow(struct proxy *proxy, struct proxy_lead lead, struct proxy_requ
  */
 struct proxy_reservation {
 	/* This identifies the reservation to the owner. With 0, nothing is reserved. */
-	uint32_t terms;
+	uint32_t options;
 	uint8_t level;
 };
 
@@ -310,9 +310,9 @@ bool proxy_reservation_ask(struct proxy *proxy, const struct proxy_reservation *
 			   struct proxy_request *request, const struct wire_request_op *op);
 
 /* Returns what the attempt's write must carry to end the reservation, or 0. */
-static inline uint32_t proxy_reservation_last_terms(const struct proxy_reservation *reservation)
+static inline uint32_t proxy_reservation_last_options(const struct proxy_reservation *reservation)
 {
-	return reservation->terms ? reservation->terms | WIRE_TERMS_ENDS : 0;
+	return reservation->options ? reservation->options | WIRE_OPTIONS_ENDS : 0;
 }
 
 /* Notes that another write came first. If the key was reserved, the time was too short, and the
@@ -320,7 +320,7 @@ static inline uint32_t proxy_reservation_last_terms(const struct proxy_reservati
  */
 static inline void proxy_reservation_note_conflict(struct proxy_reservation *reservation)
 {
-	if (reservation->terms != 0 && reservation->level < WIRE_RESERVATION_LEVEL_MAX)
+	if (reservation->options != 0 && reservation->level < WIRE_RESERVATION_LEVEL_MAX)
 		reservation->level++;
 }
 
@@ -333,11 +333,11 @@ void proxy_reservation_end(struct proxy *proxy, struct proxy_reservation *reserv
 /* Ends the attempt without telling the owner, as after its write. */
 static inline void proxy_reservation_forget(struct proxy_reservation *reservation)
 {
-	reservation->terms = 0;
+	reservation->options = 0;
 }
 
 /* Attaches a reservation, or 0, to a request that proxy_ask_alone() has just made. */
-void proxy_request_set_terms(struct proxy_request *request, uint32_t terms);
+void proxy_request_set_options(struct proxy_request *request, uint32_t options);
 
 /* ---- large values ---- */
 
@@ -411,8 +411,8 @@ struct proxy_transfer {
 	 */
 	void (*done)(void *context);
 	void *context;
-	/* If the caller has reserved the key, this is proxy_reservation_last_terms(). */
-	uint32_t last_terms;
+	/* If the caller has reserved the key, this is proxy_reservation_last_options(). */
+	uint32_t last_options;
 
 	/* This chooses the parts, and ends with the status, the size and the version. */
 	struct wire_transfer machine;
@@ -456,14 +456,14 @@ void proxy_transfers_run(struct proxy_transfers *all);
 uint64_t proxy_transfers_due_ms(const struct proxy_transfers *all);
 
 /* Begins to read the key of 'get', with its client flags if that asks for them. The key outlives
- * the transfer. 'outline' is what such a GET was answered, and may be all zero. A version that this
- * node has is copied from its memory.
+ * the transfer. 'descriptor' is what such a GET was answered, and may be all zero. A version that
+ * this node has is copied from its memory.
  *
- * Of the outlined version it reads only 'range', as far as the value has it. Of any other version
+ * Of the described version it reads only 'range', as far as the value has it. Of any other version
  * it reads all bytes.
  */
 void proxy_transfer_read(struct proxy_transfer *transfer, const struct wire_request_op *get,
-			 const struct wire_outline *outline, struct wire_transfer_range range,
+			 const struct wire_descriptor *descriptor, struct wire_transfer_range range,
 			 uint64_t deadline_ms);
 /* Begins a write, whose key and value outlive the transfer. */
 void proxy_transfer_write(struct proxy_transfer *transfer, const struct wire_request_op *write,
@@ -506,9 +506,10 @@ struct proxy_local_value {
 	struct item *items[LARGE_PARTS_MAX];
 };
 
-/* Returns whether this node has all bytes of the value that the owner has outlined. */
+/* Returns whether this node has all bytes of the value that the owner has described. */
 bool proxy_local_value_find(const struct core *core, const uint8_t *key, uint32_t key_size,
-			    const struct wire_outline *outline, struct proxy_local_value *value);
+			    const struct wire_descriptor *descriptor,
+			    struct proxy_local_value *value);
 /* Copies the bytes from 'offset' on to the same offset of 'bytes'. It may copy some earlier ones
  * too.
  */

@@ -35,7 +35,7 @@
 #define VALUE_MARGIN_MAX 256u
 
 /* Restores the original write in a request that has asked a new owner for that write's outcome. */
-static void end_recall(struct proxy *proxy, struct proxy_request *request)
+static void end_query(struct proxy *proxy, struct proxy_request *request)
 {
 	proxy_release(proxy, request->datagram);
 	request->datagram = request->unanswered;
@@ -56,7 +56,7 @@ static bool has_read_touched(const struct proxy_request *request, enum proxy_out
 void proxy_finish(struct proxy *proxy, struct proxy_request *request, enum proxy_outcome outcome)
 {
 	if (unlikely(request->unanswered)) {
-		end_recall(proxy, request);
+		end_query(proxy, request);
 		outcome = PROXY_UNKNOWN;
 	}
 	if (unlikely(request->marks & PROXY_MARK_READS_TOUCHED)) {
@@ -144,20 +144,20 @@ static uint8_t meaning_of_too_large(uint8_t opcode)
 /* Whether a read may have got TOO_LARGE only because other values had filled the reply. */
 static bool may_fit_alone(struct proxy *proxy, const struct proxy_request *request)
 {
-	const struct wire_outline outline = proxy_request_outline(request);
+	const struct wire_descriptor descriptor = proxy_request_descriptor(request);
 
 	if (request->is_write || request->is_alone || request->datagram->count == 1 ||
-	    outline.size > proxy_datagram_size(proxy))
+	    descriptor.size > proxy_datagram_size(proxy))
 		return false;
-	if (outline.version != 0)
-		learn_value_size(proxy, outline.size);
+	if (descriptor.version != 0)
+		learn_value_size(proxy, descriptor.size);
 	return true;
 }
 
 /* Turns the new owner's report about a write into that write's reply. Returns false if the outcome
  * stays unknown.
  */
-static bool take_recalled(struct proxy *proxy, struct proxy_request *request)
+static bool take_queried(struct proxy *proxy, struct proxy_request *request)
 {
 	const struct proxy_datagram *write = request->unanswered;
 	struct wire_reply_op *reply = &request->reply;
@@ -167,12 +167,12 @@ static bool take_recalled(struct proxy *proxy, struct proxy_request *request)
 			     &op);
 	/* The proxy has encoded this operation itself, so it is valid. */
 	assert(op.value);
-	if (!wire_recall_conclude(reply, wire_meta_opcode(&op),
-				  proxy_now_ms(proxy) - write->opened_ms))
+	if (!wire_query_conclude(reply, wire_meta_opcode(&op),
+				 proxy_now_ms(proxy) - write->opened_ms))
 		return false;
 	reply->opcode = op.opcode;
 	reply->value = memcpy(request->number, reply->value, sizeof(request->number));
-	end_recall(proxy, request);
+	end_query(proxy, request);
 	return true;
 }
 
@@ -197,11 +197,11 @@ static void take_reply(struct proxy *proxy, struct proxy_request *request)
 	const struct wire_reply_op *reply = &request->reply;
 
 	if (unlikely(request->unanswered) && !wire_status_is_refusal(reply->status)) {
-		if (!take_recalled(proxy, request)) {
+		if (!take_queried(proxy, request)) {
 			proxy_finish(proxy, request, PROXY_UNKNOWN);
 			return;
 		}
-		if (wire_recall_lacks_value(reply)) {
+		if (wire_query_lacks_value(reply)) {
 			read_touched(proxy, request);
 			return;
 		}

@@ -45,7 +45,7 @@ struct control_job {
 	/* At this time the job next checks whether its caller has gone. */
 	uint64_t look_ms;
 	struct wire_request_op op;
-	struct wire_outline outline;
+	struct wire_descriptor descriptor;
 	struct proxy_transfer parts;
 	/* This owned block holds a large value, or is NULL. */
 	uint8_t *bytes;
@@ -222,7 +222,7 @@ static void take_request(struct proxy_control *control, struct control_job *job)
 		finish(control, job, answer_of_request(request));
 		return;
 	}
-	job->outline = proxy_request_outline(request);
+	job->descriptor = proxy_request_descriptor(request);
 	proxy_request_end(control->proxy, &job->request);
 	control->asked_count--;
 	job->state = JOB_WAITING;
@@ -249,7 +249,7 @@ static void run_transfer(struct proxy_control *control, struct control_job *job)
 static bool has_room(const struct control_job *job)
 {
 	return is_upload(job) || job->caller.wants_only_size || !job->caller.reserve ||
-	       job->caller.reserve(job->caller.context, job->outline.size) == 0;
+	       job->caller.reserve(job->caller.context, job->descriptor.size) == 0;
 }
 
 /* Gives a read the buffer for its value. WIRE_RETRY tells the caller that there was no memory. */
@@ -277,7 +277,7 @@ static void begin_reading(struct control_job *job)
 	const struct wire_transfer_range range = { 0,
 						   job->caller.wants_only_size ? 0 : UINT32_MAX };
 
-	proxy_transfer_read(&job->parts, &get, &job->outline, range, job->deadline_ms);
+	proxy_transfer_read(&job->parts, &get, &job->descriptor, range, job->deadline_ms);
 }
 
 static void wait_for_turn(struct proxy_control *control, struct control_job *job)

@@ -218,7 +218,7 @@ static struct rte_mbuf *make_packet(const struct proxy *proxy,
 			    .session_id = REQUEST_LOCAL_SESSION_ID,
 			    .token = datagram->token,
 			    .sequence = datagram->sequence,
-			    .map_version = datagram->terms },
+			    .map_version = datagram->options },
 	};
 
 	if (unlikely(datagram->bytes[WIRE_HEADER_SIZE] == WIRE_PUT_PART)) {
@@ -351,12 +351,12 @@ const uint8_t *proxy_request_value(const struct proxy_request *request, uint32_t
 	return op.value;
 }
 
-struct wire_outline proxy_request_outline(const struct proxy_request *request)
+struct wire_descriptor proxy_request_descriptor(const struct proxy_request *request)
 {
 	struct wire_reply_op reply = request->reply;
 
 	reply.status = reply.status == PROXY_STATUS_IN_PARTS ? WIRE_TOO_LARGE : WIRE_OK;
-	return wire_outline_of(&reply);
+	return wire_descriptor_of(&reply);
 }
 
 void proxy_request_end(struct proxy *proxy, struct proxy_request *request)

@@ -36,7 +36,7 @@ void proxy_extend_deadline(const struct proxy *proxy, struct proxy_request *requ
 {
 	if (is_put_off_by_reservation(request) && !(request->marks & PROXY_MARK_MET_RESERVATION)) {
 		request->marks |= PROXY_MARK_MET_RESERVATION;
-		if (wire_terms_reserve(request->datagram->terms) &&
+		if (wire_options_reserve(request->datagram->options) &&
 		    request->policy == PROXY_POLICY_LIMITED && request->end_ms != 0)
 			request->end_ms = proxy_now_ms(proxy) + PROXY_DEADLINE_MS;
 	}

@@ -42,14 +42,15 @@ static struct item *find_item(const struct core *core, uint32_t partition, const
 }
 
 bool proxy_local_value_find(const struct core *core, const uint8_t *key, uint32_t key_size,
-			    const struct wire_outline *outline, struct proxy_local_value *value)
+			    const struct wire_descriptor *descriptor,
+			    struct proxy_local_value *value)
 {
 	const uint32_t partition = core_partition_of(core->shared, key, key_size);
 	const struct shard *shard = shard_of(core->shared, partition);
 	struct item *item = find_item(core, partition, key, key_size);
 	uint32_t size = 0;
 
-	if (!item || item->version != outline->version)
+	if (!item || item->version != descriptor->version)
 		return false;
 	value->count = 1;
 	value->items[0] = item;
@@ -64,7 +65,7 @@ bool proxy_local_value_find(const struct core *core, const uint8_t *key, uint32_
 	}
 	for (uint32_t i = 0; i < value->count; i++)
 		size += item_value_size(value->items[i]);
-	return size == outline->size;
+	return size == descriptor->size;
 }
 
 void proxy_local_value_copy(const struct proxy_local_value *value, uint32_t offset, uint8_t *bytes)
@@ -84,22 +85,23 @@ bool proxy_fill_local(const struct proxy *proxy, struct proxy_request *request)
 {
 	struct wire_reply_op *reply = &request->reply;
 	struct proxy_datagram *datagram = request->datagram;
-	const struct wire_outline outline = proxy_request_outline(request);
-	const uint32_t size = outline.size + (outline.client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0);
+	const struct wire_descriptor descriptor = proxy_request_descriptor(request);
+	const uint32_t size =
+		descriptor.size + (descriptor.client_flags ? WIRE_CLIENT_FLAGS_SIZE : 0);
 	const uint32_t at = (uint32_t)datagram->size + datagram->local_size;
 	struct wire_request_op op;
 	struct proxy_local_value local;
 
-	if (is_control(proxy) || outline.version == 0 || at + size > proxy->datagram_size)
+	if (is_control(proxy) || descriptor.version == 0 || at + size > proxy->datagram_size)
 		return false;
 	op = proxy_operation_of(request);
 	if (op.opcode != WIRE_GET ||
 	    !proxy_local_value_find(proxy->world.shared->cores[proxy->world.index], op.key,
-				    op.key_size, &outline, &local))
+				    op.key_size, &descriptor, &local))
 		return false;
 	proxy_local_value_copy(&local, 0, datagram->bytes + at);
-	if (outline.client_flags) {
-		wire_put_u32(datagram->bytes + at + outline.size, outline.client_flags);
+	if (descriptor.client_flags) {
+		wire_put_u32(datagram->bytes + at + descriptor.size, descriptor.client_flags);
 		reply->flags |= WIRE_REPLY_CLIENT_FLAGS;
 	}
 	datagram->local_size = (uint16_t)(datagram->local_size + size);

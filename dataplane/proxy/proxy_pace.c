@@ -118,7 +118,7 @@ void proxy_pace(struct proxy *proxy, struct proxy_datagram *datagram)
 	/* A datagram with a reservation bypasses the window, because the writes that fill it may be
 	 * waiting for the reserved key.
 	 */
-	bool has_reservation = datagram->terms & WIRE_TERMS_RESERVATION;
+	bool has_reservation = datagram->options & WIRE_OPTIONS_RESERVATION;
 
 	if (!first->is_part &&
 	    (!leaves_node || has_reservation || weight < datagram->count * LARGE_OPERATION_SIZE)) {

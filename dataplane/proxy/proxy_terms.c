@@ -10,7 +10,7 @@
 #include "dataplane/proxy/proxy_ask.h"
 #include "dataplane/wire/wire_opcode.h"
 
-static_assert(PROXY_DATAGRAM_OPERATIONS_MAX <= WIRE_TERMS_OPERATIONS_MAX, "each has a bit");
+static_assert(PROXY_DATAGRAM_OPERATIONS_MAX <= WIRE_OPTIONS_OPERATIONS_MAX, "each has a bit");
 
 static uint32_t partition_of(const struct proxy *proxy, uint32_t hash)
 {
@@ -55,7 +55,7 @@ bool proxy_follow(struct proxy *proxy, struct proxy_lead lead, struct proxy_requ
 	    !proxy_ask_in(proxy, datagram, partition_of(proxy, lead.follower_hash), request, op))
 		return false;
 	request->marks |= PROXY_MARK_FOLLOWS;
-	datagram->terms |= 1u << (datagram->count - 1);
+	datagram->options |= 1u << (datagram->count - 1);
 	if (kept)
 		proxy_release(proxy, kept);
 	return true;
@@ -65,14 +65,15 @@ bool proxy_follow(struct proxy *proxy, struct proxy_lead lead, struct proxy_requ
 
 void proxy_reservation_begin(struct proxy *proxy, struct proxy_reservation *reservation)
 {
-	assert(reservation->terms == 0);
-	reservation->terms = wire_terms_reserving((uint32_t)proxy_draw(proxy), reservation->level);
+	assert(reservation->options == 0);
+	reservation->options =
+		wire_options_reserving((uint32_t)proxy_draw(proxy), reservation->level);
 }
 
 /* Tells the owner that a reservation has ended. The answer is dropped, because no datagram has the
  * sequence 0. If the message is lost, the reservation times out.
  */
-static void send_end(struct proxy *proxy, const struct wire_request_op *op, uint32_t terms)
+static void send_end(struct proxy *proxy, const struct wire_request_op *op, uint32_t options)
 {
 	const struct proxy_world *world = &proxy->world;
 	const uint32_t partition =
@@ -87,7 +88,7 @@ static void send_end(struct proxy *proxy, const struct wire_request_op *op, uint
 		.header = { .kind = WIRE_REQUEST,
 			    .op_count = 1,
 			    .token = proxy->token,
-			    .map_version = terms },
+			    .map_version = options },
 	};
 	struct rte_mbuf *mbuf = request_local_packet(world->shared, &request);
 
@@ -102,8 +103,8 @@ void proxy_reservation_end(struct proxy *proxy, struct proxy_reservation *reserv
 					    .key = key,
 					    .key_size = key_size };
 
-	if (reservation->terms != 0)
-		send_end(proxy, &op, proxy_reservation_last_terms(reservation));
+	if (reservation->options != 0)
+		send_end(proxy, &op, proxy_reservation_last_options(reservation));
 	proxy_reservation_forget(reservation);
 }
 
@@ -112,15 +113,15 @@ bool proxy_reservation_ask(struct proxy *proxy, const struct proxy_reservation *
 {
 	if (!proxy_ask_alone(proxy, request, op, 0))
 		return false;
-	proxy_request_set_terms(request, request->is_write
-						 ? proxy_reservation_last_terms(reservation)
-						 : reservation->terms);
+	proxy_request_set_options(request, request->is_write
+						   ? proxy_reservation_last_options(reservation)
+						   : reservation->options);
 	return true;
 }
 
 /* A request for a silent partition has no datagram of its own, and is never sent. */
-void proxy_request_set_terms(struct proxy_request *request, uint32_t terms)
+void proxy_request_set_options(struct proxy_request *request, uint32_t options)
 {
 	if (request->is_alone)
-		request->datagram->terms = terms;
+		request->datagram->options = options;
 }

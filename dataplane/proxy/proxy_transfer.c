@@ -102,7 +102,8 @@ void proxy_transfer_fini(struct proxy_transfer *transfer)
 static void take_size(struct proxy_transfer *transfer)
 {
 	struct wire_transfer *machine = &transfer->machine;
-	const struct wire_outline outline = { .version = machine->version, .size = machine->total };
+	const struct wire_descriptor descriptor = { .version = machine->version,
+						    .size = machine->total };
 	struct proxy_local_value local;
 
 	proxy_note_value_size(transfer->all->proxy, machine->total);
@@ -111,7 +112,7 @@ static void take_size(struct proxy_transfer *transfer)
 		wire_transfer_stop(machine, WIRE_RETRY);
 	if (wire_transfer_is_over(machine) || machine->gap_count > 0 || !transfer->all->core ||
 	    !proxy_local_value_find(transfer->all->core, transfer->whole.key,
-				    transfer->whole.key_size, &outline, &local))
+				    transfer->whole.key_size, &descriptor, &local))
 		return;
 	proxy_local_value_copy(&local, 0, transfer->bytes);
 	wire_transfer_stop(machine, WIRE_OK);
@@ -205,7 +206,7 @@ static bool ask_part(struct proxy_transfer *transfer, struct proxy_part *part)
 		return false;
 	if (wire_transfer_is_publication(&part->part)) {
 		end_ms += PROXY_TRANSFER_LAST_MS;
-		proxy_request_set_terms(&part->request, transfer->last_terms);
+		proxy_request_set_options(&part->request, transfer->last_options);
 	}
 	proxy_request_limit(&part->request, end_ms);
 	return true;
@@ -307,7 +308,7 @@ static void start(struct proxy_transfer *transfer)
 	/* A transfer with a reservation does not queue, because the writes that fill the window may
 	 * be waiting for the reserved key.
 	 */
-	if (transfer->last_terms != 0 && transfer->claim.state == PROXY_CLAIM_WAITING)
+	if (transfer->last_options != 0 && transfer->claim.state == PROXY_CLAIM_WAITING)
 		proxy_window_renew(transfer->window, &transfer->claim, transfer->claim.size,
 				   proxy_now_ms(transfer->all->proxy));
 	go_on(transfer);
@@ -320,7 +321,7 @@ static struct wire_transfer_limits limits_of(const struct proxy_transfer *transf
 }
 
 void proxy_transfer_read(struct proxy_transfer *transfer, const struct wire_request_op *get,
-			 const struct wire_outline *outline, struct wire_transfer_range range,
+			 const struct wire_descriptor *descriptor, struct wire_transfer_range range,
 			 uint64_t deadline_ms)
 {
 	uint32_t part_size = wire_get_part_room(proxy_datagram_size(transfer->all->proxy));
@@ -330,8 +331,8 @@ void proxy_transfer_read(struct proxy_transfer *transfer, const struct wire_requ
 	transfer->whole = *get;
 	transfer->outcome = PROXY_ANSWERED;
 	wire_transfer_init_read(&transfer->machine, limits_of(transfer, part_size, deadline_ms));
-	if (outline->version != 0) {
-		wire_transfer_skip_sizing(&transfer->machine, outline);
+	if (descriptor->version != 0) {
+		wire_transfer_skip_sizing(&transfer->machine, descriptor);
 		wire_transfer_narrow(&transfer->machine, range);
 		take_size(transfer);
 	}

@@ -37,11 +37,11 @@ static void give_up(struct proxy *proxy, struct proxy_datagram *datagram)
 static bool has_successor(struct proxy *proxy, const struct proxy_datagram *datagram)
 {
 	return datagram->has_write && datagram->is_unanswered &&
-	       request_local_needs_recall(route_of(proxy), datagram->map_version,
-					  proxy_now_ms(proxy) - datagram->opened_ms);
+	       request_local_needs_query(route_of(proxy), datagram->map_version,
+					 proxy_now_ms(proxy) - datagram->opened_ms);
 }
 
-static void recall_all(struct proxy *proxy, struct proxy_datagram *datagram)
+static void query_all(struct proxy *proxy, struct proxy_datagram *datagram)
 {
 	proxy->by_sequence[datagram->sequence % SEQUENCE_BUCKETS] = NULL;
 	proxy_leave_window(datagram);
@@ -64,7 +64,7 @@ static void recall_all(struct proxy *proxy, struct proxy_datagram *datagram)
  */
 static bool is_answer_due(const struct proxy_datagram *datagram, uint64_t now_ms)
 {
-	return (datagram->has_write || wire_terms_reserve(datagram->terms)) &&
+	return (datagram->has_write || wire_options_reserve(datagram->options)) &&
 	       datagram->is_unanswered && now_ms < datagram->sent_ms + REQUEST_LOCAL_REPEAT_MS;
 }
 
@@ -95,7 +95,7 @@ static void look_at_datagrams(struct proxy *proxy)
 		if (datagram->window && datagram->is_unanswered)
 			proxy_window_note_silence(datagram->window, now_ms);
 		if (has_successor(proxy, datagram))
-			recall_all(proxy, datagram);
+			query_all(proxy, datagram);
 		else
 			proxy_transmit(proxy, datagram);
 	}
@@ -117,15 +117,15 @@ static struct wire_request_op successor(const struct wire_request_op *op, uint8_
 	return next;
 }
 
-static struct wire_request_op recall_of(const struct proxy_request *request,
-					uint8_t value[WIRE_RECALL_SIZE])
+static struct wire_request_op query_of(const struct proxy_request *request,
+				       uint8_t value[WIRE_QUERY_SIZE])
 {
 	const struct wire_request_op write = proxy_operation_of(request);
-	const struct wire_recall recall = { request->datagram->token, REQUEST_LOCAL_SESSION_ID,
-					    request->datagram->sequence, request->unanswered_index,
-					    write.opcode };
+	const struct wire_query query = { request->datagram->token, REQUEST_LOCAL_SESSION_ID,
+					  request->datagram->sequence, request->unanswered_index,
+					  write.opcode };
 
-	return wire_recall_operation(&write, &recall, value);
+	return wire_query_operation(&write, &query, value);
 }
 
 /* Puts the request into another datagram. Returns false if there is none. */
@@ -133,13 +133,13 @@ static bool move_request(struct proxy *proxy, struct proxy_request *request)
 {
 	struct wire_request_op op = proxy_operation_of(request);
 	struct proxy_datagram *before = request->datagram;
-	uint8_t recall[WIRE_RECALL_SIZE];
+	uint8_t query[WIRE_QUERY_SIZE];
 	struct proxy_datagram *datagram;
 
 	if (request->becomes)
 		op = successor(&op, request->becomes);
 	else if (request->unanswered == before)
-		op = recall_of(request, recall);
+		op = query_of(request, query);
 	datagram = request->is_alone
 			   ? proxy_open_alone(proxy, request->token, &op)
 			   : proxy_datagram_for(proxy, proxy_destination(proxy, &op), &op);
@@ -148,8 +148,8 @@ static bool move_request(struct proxy *proxy, struct proxy_request *request)
 	/* A repeated operation may not be the last one of its command, so nothing may depend on it.
 	 */
 	datagram->takes_followers = false;
-	if ((before->terms & WIRE_TERMS_RESERVATION) && !request->unanswered)
-		datagram->terms = before->terms;
+	if ((before->options & WIRE_OPTIONS_RESERVATION) && !request->unanswered)
+		datagram->options = before->options;
 	proxy_put_into(proxy, datagram, request, &op);
 	proxy_release(proxy, before);
 	return true;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The copies that a worker takes, the lives and lanes that they come by, and the order of COPYs. */
+/* The copies that a worker takes, the instances and streams that they come by, and the order of
+ * COPYs.
+ */
 #include "dataplane/replication/copy_apply.h"
 
 #include <assert.h>
@@ -35,7 +37,7 @@ uint64_t copy_apply_bytes_beyond(const struct copy_apply *apply)
 	       sizeof(struct copy_source);
 }
 
-struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *recalled,
+struct copy_apply *copy_apply_create(struct shard *shard, struct query_list *queried,
 				     struct core_counters *counters, uint32_t partition_count,
 				     uint32_t worker_count)
 {
@@ -50,22 +52,22 @@ struct copy_apply *copy_apply_create(struct shard *shard, struct recall_list *re
 		answer_count /= 2;
 	apply->answers = malloc((size_t)own_max * answer_count * sizeof(*apply->answers));
 	apply->place_max = own_max + COPY_SOURCES_SPARE;
-	apply->lives = calloc(apply->place_max, sizeof(*apply->lives));
+	apply->instances = calloc(apply->place_max, sizeof(*apply->instances));
 	apply->sources = malloc(apply->place_max * sizeof(*apply->sources));
 	apply->statuses = calloc(apply->place_max, sizeof(*apply->statuses));
-	if (!apply->taken || !apply->answers || !apply->lives || !apply->sources ||
+	if (!apply->taken || !apply->answers || !apply->instances || !apply->sources ||
 	    !apply->statuses) {
 		copy_apply_destroy(apply);
 		return NULL;
 	}
 	for (uint32_t i = 0; i < partition_count; i++) {
-		apply->taken[i].life = apply->taken[i].source = NOBODY;
+		apply->taken[i].instance = apply->taken[i].source = NOBODY;
 		answer_log_init(&apply->taken[i].answers,
 				apply->answers + (size_t)(i / worker_count) * answer_count,
 				answer_count);
 	}
 	apply->shard = shard;
-	apply->recalled = recalled;
+	apply->queried = queried;
 	apply->counters = counters;
 	apply->partition_count = partition_count;
 	return apply;
@@ -77,68 +79,68 @@ void copy_apply_destroy(struct copy_apply *apply)
 		return;
 	free(apply->taken);
 	free(apply->answers);
-	free(apply->lives);
+	free(apply->instances);
 	free(apply->sources);
 	free(apply->statuses);
 	free(apply);
 }
 
-/* ---- lives ---- */
+/* ---- instances ---- */
 
-static bool is_same(struct copy_life a, struct copy_life b)
+static bool is_same(struct copy_instance a, struct copy_instance b)
 {
 	return a.token == b.token && a.ipv4 == b.ipv4;
 }
 
-static struct life *find_life(struct copy_apply *apply, struct copy_life life)
+static struct instance *find_instance(struct copy_apply *apply, struct copy_instance instance)
 {
-	for (uint32_t i = 0; i < apply->life_count; i++) {
-		if (is_same(apply->lives[i].is, life))
-			return &apply->lives[i];
+	for (uint32_t i = 0; i < apply->instance_count; i++) {
+		if (is_same(apply->instances[i].is, instance))
+			return &apply->instances[i];
 	}
 	return NULL;
 }
 
-static void forget_life(struct copy_apply *apply, struct life *life)
+static void forget_instance(struct copy_apply *apply, struct instance *instance)
 {
 	for (uint32_t i = 0; i < apply->source_count; i++) {
-		if (apply->sources[i].life == life)
-			apply->sources[i].life = NULL;
+		if (apply->sources[i].instance == instance)
+			apply->sources[i].instance = NULL;
 	}
-	*life = (struct life){ 0 };
+	*instance = (struct instance){ 0 };
 }
 
-/* A place for a life, perhaps that of one that sends no copies. */
-static struct life *meet_life(struct copy_apply *apply, struct copy_life is)
+/* A place for an instance, perhaps that of one that sends no copies. */
+static struct instance *meet_instance(struct copy_apply *apply, struct copy_instance is)
 {
-	struct life *life = find_life(apply, is);
+	struct instance *instance = find_instance(apply, is);
 
-	for (uint32_t i = 0; i < apply->life_count && !life; i++) {
-		if (apply->lives[i].copies == 0)
-			life = &apply->lives[i];
+	for (uint32_t i = 0; i < apply->instance_count && !instance; i++) {
+		if (apply->instances[i].copies == 0)
+			instance = &apply->instances[i];
 	}
-	if (!life && apply->life_count < apply->place_max)
-		life = &apply->lives[apply->life_count++];
-	if (!life || is_same(life->is, is))
-		return life;
-	forget_life(apply, life);
-	life->is = is;
-	return life;
+	if (!instance && apply->instance_count < apply->place_max)
+		instance = &apply->instances[apply->instance_count++];
+	if (!instance || is_same(instance->is, is))
+		return instance;
+	forget_instance(apply, instance);
+	instance->is = is;
+	return instance;
 }
 
 bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t copy,
-		      struct copy_life is, bool keeps_reserve)
+		      struct copy_instance is, bool keeps_reserve)
 {
-	struct life *life;
+	struct instance *instance;
 
 	copy_apply_end(apply, partition);
-	life = meet_life(apply, is);
-	if (!life) {
+	instance = meet_instance(apply, is);
+	if (!instance) {
 		core_count(apply->counters, COUNT_LANES_IN_FULL);
 		return false;
 	}
-	life->is_open = true;
-	life->copies++;
+	instance->is_open = true;
+	instance->copies++;
 	apply->copy_count++;
 	apply->new_count++;
 	apply->taken[partition].keeps_reserve = keeps_reserve;
@@ -146,7 +148,7 @@ bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t cop
 	apply->taken[partition].copy = copy;
 	apply->taken[partition].is_refused = false;
 	apply->taken[partition].is_whole = false;
-	__atomic_store_n(&apply->taken[partition].life, (uint16_t)(life - apply->lives),
+	__atomic_store_n(&apply->taken[partition].instance, (uint16_t)(instance - apply->instances),
 			 __ATOMIC_RELEASE);
 	return true;
 }
@@ -176,18 +178,20 @@ void copy_apply_stop(struct copy_apply *apply, uint32_t partition)
 	apply->taken[partition].is_refused = true;
 }
 
-/* A later copy opens the life again, but not these lanes: the owner may not know yet that it has lost the partition. */
+/* A later copy opens the instance again, but not these streams: the owner may not know yet that it
+ * has lost the partition.
+ */
 void copy_apply_close(struct copy_apply *apply, uint32_t partition)
 {
-	struct life *life;
+	struct instance *instance;
 
-	if (apply->taken[partition].life == NOBODY)
+	if (apply->taken[partition].instance == NOBODY)
 		return;
 	copy_apply_stop(apply, partition);
-	life = &apply->lives[apply->taken[partition].life];
-	life->is_open = false;
+	instance = &apply->instances[apply->taken[partition].instance];
+	instance->is_open = false;
 	for (uint32_t i = 0; i < apply->source_count; i++)
-		apply->sources[i].is_closed |= apply->sources[i].life == life;
+		apply->sources[i].is_closed |= apply->sources[i].instance == instance;
 }
 
 bool copy_apply_is_whole(const struct copy_apply *apply, uint32_t partition)
@@ -198,12 +202,12 @@ bool copy_apply_is_whole(const struct copy_apply *apply, uint32_t partition)
 uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
 {
 	struct taken *taken = &apply->taken[partition];
-	struct life *life;
+	struct instance *instance;
 
-	if (taken->life == NOBODY)
+	if (taken->instance == NOBODY)
 		return 0;
-	life = &apply->lives[taken->life];
-	life->copies--;
+	instance = &apply->instances[taken->instance];
+	instance->copies--;
 	set_source(apply, taken, NOBODY);
 	apply->copy_count--;
 	apply->new_count -= !taken->is_whole;
@@ -211,28 +215,29 @@ uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
 			 partition_version(shard_partition(apply->shard, partition)),
 			 apply->now_ms);
 	taken->copy = 0;
-	__atomic_store_n(&taken->life, NOBODY, __ATOMIC_RELAXED);
-	return life->clock_ms;
+	__atomic_store_n(&taken->instance, NOBODY, __ATOMIC_RELAXED);
+	return instance->clock_ms;
 }
 
 uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partition)
 {
-	uint16_t life = __atomic_load_n(&apply->taken[partition].life, __ATOMIC_ACQUIRE);
+	uint16_t instance = __atomic_load_n(&apply->taken[partition].instance, __ATOMIC_ACQUIRE);
 	uint16_t source = __atomic_load_n(&apply->taken[partition].source, __ATOMIC_RELAXED);
 
-	if (life == NOBODY)
+	if (instance == NOBODY)
 		return 0;
-	return __atomic_load_n(source == NOBODY ? &apply->lives[life].answered_ms
+	return __atomic_load_n(source == NOBODY ? &apply->instances[instance].answered_ms
 						: &apply->statuses[source].answered_ms,
 			       __ATOMIC_RELAXED);
 }
 
 uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partition)
 {
-	uint16_t life = __atomic_load_n(&apply->taken[partition].life, __ATOMIC_ACQUIRE);
+	uint16_t instance = __atomic_load_n(&apply->taken[partition].instance, __ATOMIC_ACQUIRE);
 
-	return life == NOBODY ? 0
-			      : __atomic_load_n(&apply->lives[life].ignored_ms, __ATOMIC_RELAXED);
+	return instance == NOBODY
+		       ? 0
+		       : __atomic_load_n(&apply->instances[instance].ignored_ms, __ATOMIC_RELAXED);
 }
 
 uint64_t copy_apply_all_answered_ms(const struct copy_apply *apply)
@@ -268,8 +273,9 @@ uint8_t copy_apply_fullness(const struct copy_apply *apply)
 
 /* ---- sources ---- */
 
-/* A lane whose copies have all ended, while its life still sends others; NULL: there is none. If that lane does go on, it is
- * ignored as any forgotten one is, and its owner begins another. A closed lane keeps its place, because it must never be answered again.
+/* A stream whose copies have all ended, while its instance still sends others; NULL: there is none.
+ * If that stream does go on, it is ignored as any forgotten one is, and its owner begins another. A
+ * closed stream keeps its place, because it must never be answered again.
  */
 static struct copy_source *find_abandoned(struct copy_apply *apply, uint64_t now_ms)
 {
@@ -283,18 +289,18 @@ static struct copy_source *find_abandoned(struct copy_apply *apply, uint64_t now
 	return NULL;
 }
 
-/* Of a life that is open; NULL: there are too many. */
-static struct copy_source *find_source(struct copy_apply *apply, struct life *life, uint16_t port,
-				       uint64_t now_ms)
+/* Of an instance that is open; NULL: there are too many. */
+static struct copy_source *find_source(struct copy_apply *apply, struct instance *instance,
+				       uint16_t port, uint64_t now_ms)
 {
 	struct copy_source *place = NULL;
 
 	for (uint32_t i = 0; i < apply->source_count; i++) {
 		struct copy_source *source = &apply->sources[i];
 
-		if (source->life == life && source->port == port)
+		if (source->instance == instance && source->port == port)
 			return source;
-		if (!source->life || source->life->copies == 0)
+		if (!source->instance || source->instance->copies == 0)
 			place = source;
 	}
 	if (!place && apply->source_count < apply->place_max)
@@ -307,20 +313,20 @@ static struct copy_source *find_source(struct copy_apply *apply, struct life *li
 		return NULL;
 	}
 	memset(place, 0, offsetof(struct copy_source, pieces));
-	place->life = life;
+	place->instance = instance;
 	place->port = port;
 	return place;
 }
 
-static void renew_source(struct copy_source *source, uint32_t lane)
+static void renew_source(struct copy_source *source, uint32_t stream)
 {
-	struct life *life = source->life;
+	struct instance *instance = source->instance;
 	uint16_t port = source->port;
 
 	memset(source, 0, offsetof(struct copy_source, pieces));
-	source->life = life;
+	source->instance = instance;
 	source->port = port;
-	source->lane = lane;
+	source->stream = stream;
 }
 
 /* The owner knows of those up to 'answered'. */
@@ -337,19 +343,23 @@ static void forget_refusals(struct copy_source *source, uint64_t answered)
 
 /* ---- datagrams ---- */
 
-static struct copy_source *ignore(struct life *life, uint64_t now_ms)
+static struct copy_source *ignore(struct instance *instance, uint64_t now_ms)
 {
-	__atomic_store_n(&life->ignored_ms, now_ms, __ATOMIC_RELAXED);
+	__atomic_store_n(&instance->ignored_ms, now_ms, __ATOMIC_RELAXED);
 	return NULL;
 }
 
-/* Whether the lane's refusals have a place for each copy of one more COPY, and for that of each gathered write. */
+/* Whether the stream's refusals have a place for each copy of one more COPY, and for that of each
+ * gathered write.
+ */
 static bool has_room_to_refuse(const struct copy_apply *apply, const struct copy_source *source)
 {
 	return source->refused_count + apply->count + WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX;
 }
 
-/* So many refusals stop the lane, so the next answer must let the owner confirm them all. A COPY that is not done is refused anew when it comes again. */
+/* So many refusals stop the stream, so the next answer must let the owner confirm them all. A COPY
+ * that is not done is refused anew when it comes again.
+ */
 static void let_refusals_end(struct copy_source *source)
 {
 	for (uint32_t i = 0; i < source->refused_count; i++)
@@ -370,17 +380,17 @@ void copy_apply_finish(struct copy_apply *apply)
 		return;
 	__atomic_store_n(&apply->statuses[source - apply->sources].answered_ms, apply->now_ms,
 			 __ATOMIC_RELAXED);
-	__atomic_store_n(&source->life->answered_ms, apply->now_ms, __ATOMIC_RELAXED);
+	__atomic_store_n(&source->instance->answered_ms, apply->now_ms, __ATOMIC_RELAXED);
 }
 
-/* Whether the COPY may join those that are gathered: it is the next of their lane. */
-static bool follows(const struct copy_apply *apply, const struct life *life, uint16_t port,
+/* Whether the COPY may join those that are gathered: it is the next of their stream. */
+static bool follows(const struct copy_apply *apply, const struct instance *instance, uint16_t port,
 		    const struct wire_copy_head *head)
 {
 	const struct copy_source *source = apply->source;
 
-	return source && source->life == life && source->port == port &&
-	       source->lane == head->lane && head->number == source->number + 1 &&
+	return source && source->instance == instance && source->port == port &&
+	       source->stream == head->stream && head->number == source->number + 1 &&
 	       has_room_to_refuse(apply, source);
 }
 
@@ -389,30 +399,31 @@ void copy_apply_set_blank(struct copy_apply *apply, struct item **blank)
 	apply->blank = blank;
 }
 
-struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life is, uint16_t port,
-				    const uint8_t *body, size_t size, uint64_t now_ms)
+struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_instance is,
+				    uint16_t port, const uint8_t *body, size_t size,
+				    uint64_t now_ms)
 {
 	const struct wire_copy_head head = wire_copy_head_read(body);
-	struct life *life = is.token == 0 ? NULL : find_life(apply, is);
+	struct instance *instance = is.token == 0 ? NULL : find_instance(apply, is);
 	struct copy_source *source;
 
-	if (!follows(apply, life, port, &head))
+	if (!follows(apply, instance, port, &head))
 		copy_apply_finish(apply);
-	if (!life)
+	if (!instance)
 		return NULL;
-	if (!life->is_open)
-		return ignore(life, now_ms);
-	source = find_source(apply, life, port, now_ms);
+	if (!instance->is_open)
+		return ignore(instance, now_ms);
+	source = find_source(apply, instance, port, now_ms);
 	if (!source)
-		return ignore(life, now_ms);
-	if (head.lane < source->lane)
+		return ignore(instance, now_ms);
+	if (head.stream < source->stream)
 		return NULL;
-	if (head.lane > source->lane)
-		renew_source(source, head.lane);
+	if (head.stream > source->stream)
+		renew_source(source, head.stream);
 	if (source->is_closed)
-		return ignore(life, now_ms);
-	if (head.answered > source->number) /* this end has forgotten the lane */
-		return ignore(life, now_ms);
+		return ignore(instance, now_ms);
+	if (head.answered > source->number) /* this end has forgotten the stream */
+		return ignore(instance, now_ms);
 	forget_refusals(source, head.answered);
 	source->has_double |= head.number <= source->number;
 	if (!apply->source)
@@ -424,15 +435,15 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_life i
 	    !copy_records_take(apply, body + WIRE_COPY_HEAD_SIZE, body + size))
 		return source;
 	source->number = head.number;
-	if (head.clock_ms > life->clock_ms ||
+	if (head.clock_ms > instance->clock_ms ||
 	    head.clock_ms < source->clock_ms) /* or it was set back */
-		life->clock_ms = head.clock_ms;
+		instance->clock_ms = head.clock_ms;
 	source->clock_ms = head.clock_ms;
 	return source;
 }
 
 /* Copies that are still arriving would lower the mean. While there are only such copies, the largest stands for all. */
-static uint64_t mean_copy_bytes(const struct copy_apply *apply, const struct life *life)
+static uint64_t mean_copy_bytes(const struct copy_apply *apply, const struct instance *instance)
 {
 	uint64_t bytes = 0, largest = 0;
 	uint32_t count = 0;
@@ -440,7 +451,7 @@ static uint64_t mean_copy_bytes(const struct copy_apply *apply, const struct lif
 	for (uint32_t i = 0; i < apply->partition_count; i++) {
 		struct partition_stats stats;
 
-		if (apply->taken[i].life != life - apply->lives)
+		if (apply->taken[i].instance != instance - apply->instances)
 			continue;
 		partition_stats(shard_partition(apply->shard, i), &stats);
 		largest = stats.item_bytes > largest ? stats.item_bytes : largest;
@@ -450,37 +461,38 @@ static uint64_t mean_copy_bytes(const struct copy_apply *apply, const struct lif
 	return count > 0 ? bytes / count : largest;
 }
 
-/* Whether the copies of the life take more than their share of a full shard. */
-static bool is_crowding(const struct copy_apply *apply, struct life *life, uint64_t now_ms)
+/* Whether the copies of the instance take more than their share of a full shard. */
+static bool is_crowding(const struct copy_apply *apply, struct instance *instance, uint64_t now_ms)
 {
-	if (!shard_is_full(apply->shard) && now_ms >= life->awaited_until_ms)
+	if (!shard_is_full(apply->shard) && now_ms >= instance->awaited_until_ms)
 		return false;
-	if (now_ms >= life->weighed_ms + WEIGH_MS) {
+	if (now_ms >= instance->weighed_ms + WEIGH_MS) {
 		uint64_t owned = shard_mean_owned_bytes(apply->shard);
-		uint64_t copied = mean_copy_bytes(apply, life);
+		uint64_t copied = mean_copy_bytes(apply, instance);
 
-		life->is_crowding = copied > owned + owned / CROWDING_SHARE;
-		if (copied <= life->awaited_bytes)
-			life->awaited_until_ms = 0;
-		life->weighed_ms = now_ms;
+		instance->is_crowding = copied > owned + owned / CROWDING_SHARE;
+		if (copied <= instance->awaited_bytes)
+			instance->awaited_until_ms = 0;
+		instance->weighed_ms = now_ms;
 	}
-	return life->is_crowding;
+	return instance->is_crowding;
 }
 
 /* A shard counts as full only while it evicts. The request to the owner has to outlast that, because the batches now wait. */
-static bool press_owner(const struct copy_apply *apply, struct life *life, uint64_t now_ms)
+static bool press_owner(const struct copy_apply *apply, struct instance *instance, uint64_t now_ms)
 {
-	/* An owner whose lane was silent for a whole wait cannot hear the request. */
-	bool is_deaf = now_ms >= life->awaited_until_ms &&
-		       life->answered_ms + COPY_EVICTION_PATIENCE_MS <= life->awaited_until_ms;
+	/* An owner whose stream was silent for a whole wait cannot hear the request. */
+	bool is_deaf =
+		now_ms >= instance->awaited_until_ms &&
+		instance->answered_ms + COPY_EVICTION_PATIENCE_MS <= instance->awaited_until_ms;
 
-	if (is_deaf || !is_crowding(apply, life, now_ms))
+	if (is_deaf || !is_crowding(apply, instance, now_ms))
 		return false;
-	if (now_ms >= life->awaited_until_ms && shard_is_full(apply->shard)) {
-		uint64_t copied = mean_copy_bytes(apply, life);
+	if (now_ms >= instance->awaited_until_ms && shard_is_full(apply->shard)) {
+		uint64_t copied = mean_copy_bytes(apply, instance);
 
-		life->awaited_bytes = copied - copied / AWAITED_SHARE;
-		life->awaited_until_ms = now_ms + COPY_EVICTION_PATIENCE_MS;
+		instance->awaited_bytes = copied - copied / AWAITED_SHARE;
+		instance->awaited_until_ms = now_ms + COPY_EVICTION_PATIENCE_MS;
 	}
 	return true;
 }
@@ -491,8 +503,8 @@ bool copy_apply_await_eviction(struct copy_apply *apply, uint32_t partition, uin
 
 	if (taken->waits_until_ms == 0)
 		taken->waits_until_ms = now_ms + COPY_EVICTION_PATIENCE_MS;
-	if (taken->life == NOBODY || now_ms >= taken->waits_until_ms ||
-	    !press_owner(apply, &apply->lives[taken->life], now_ms))
+	if (taken->instance == NOBODY || now_ms >= taken->waits_until_ms ||
+	    !press_owner(apply, &apply->instances[taken->instance], now_ms))
 		taken->waits_until_ms = 0;
 	return taken->waits_until_ms != 0;
 }
@@ -502,13 +514,13 @@ void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
 {
 	assert(!apply->source);
 	copied->number = source->number;
-	copied->lane = source->lane;
+	copied->stream = source->stream;
 	copied->flags = (source->has_gap ? WIRE_COPIED_GAP : 0) |
 			(source->has_double ? WIRE_COPIED_DOUBLE : 0) | WIRE_COPIED_JOINS;
 	if (shard_evicts(apply->shard))
 		copied->flags |= WIRE_COPIED_EVICTS;
 	source->has_double = false;
-	if (is_crowding(apply, source->life, now_ms))
+	if (is_crowding(apply, source->instance, now_ms))
 		copied->flags |= WIRE_COPIED_CROWDED;
 	copied->flags |= copy_apply_fullness(apply);
 	copied->refusal_count = (uint8_t)source->refused_count;

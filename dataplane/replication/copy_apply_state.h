@@ -12,12 +12,12 @@
 
 #define NOBODY UINT16_MAX
 
-struct life {
-	struct copy_life is; /* token 0 = the place is free */
+struct instance {
+	struct copy_instance is; /* token 0 = the place is free */
 	bool is_open;
 	bool is_crowding;
 	uint64_t weighed_ms;
-	uint64_t awaited_until_ms; /* batches wait until then for this life to evict, */
+	uint64_t awaited_until_ms; /* batches wait until then for this instance to evict, */
 	uint64_t awaited_bytes;    /* or until its copies have this mean size */
 	uint32_t copies;
 	uint64_t clock_ms;    /* its own, as last heard */
@@ -27,9 +27,9 @@ struct life {
 
 /* The copy that a partition takes. */
 struct taken {
-	uint64_t copy;   /* 0 = none */
-	uint16_t life;   /* naturally atomic */
-	uint16_t source; /* likewise; NOBODY until a lane has brought something of it */
+	uint64_t copy;     /* 0 = none */
+	uint16_t instance; /* naturally atomic */
+	uint16_t source;   /* likewise; NOBODY until a stream has brought something of it */
 	bool is_refused;
 	bool is_whole;
 	bool keeps_reserve;
@@ -44,9 +44,9 @@ struct refused {
 };
 
 struct copy_source {
-	struct life *life; /* NULL: the place is free */
+	struct instance *instance; /* NULL: the place is free */
 	uint16_t port;
-	uint32_t lane;
+	uint32_t stream;
 	uint64_t number;         /* all up to this one is done, or gathered */
 	uint32_t done;           /* records of the next, when it has found no memory */
 	uint64_t stuck_since_ms; /* 0 = it goes on */
@@ -69,7 +69,7 @@ struct source_status {
 	uint32_t copies;      /* that have this place as their source */
 };
 
-/* Where a record stands in its lane. */
+/* Where a record stands in its stream. */
 struct record_place {
 	uint64_t number;   /* of its COPY */
 	uint32_t position; /* in it */
@@ -77,7 +77,7 @@ struct record_place {
 
 struct copy_apply {
 	struct shard *shard;
-	struct recall_list *recalled;
+	struct query_list *queried;
 	struct core_counters *counters;
 	uint32_t partition_count;
 	uint32_t copy_count;
@@ -85,7 +85,7 @@ struct copy_apply {
 	struct taken *taken;           /* by partition */
 	struct logged_answer *answers; /* of all of them; touched as far as they are used */
 
-	/* The COPYs that are being done. All are of one lane. */
+	/* The COPYs that are being done. All are of one stream. */
 	struct copy_source *source; /* NULL: there are none */
 	uint64_t number_before;     /* its 'number' before them */
 	uint64_t now_ms;
@@ -96,11 +96,11 @@ struct copy_apply {
 	struct copied_write writes[SHARD_BATCH_MAX];
 	struct record_place places[SHARD_BATCH_MAX];
 
-	uint32_t life_count; /* places that were ever taken, the first ones */
+	uint32_t instance_count; /* places that were ever taken, the first ones */
 	uint32_t source_count;
 	uint32_t
 		place_max; /* of each of the next three, which are touched as far as they are used */
-	struct life *lives;
+	struct instance *instances;
 	struct copy_source *sources;
 	struct source_status *statuses;
 };

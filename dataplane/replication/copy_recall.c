@@ -22,7 +22,7 @@ static uint64_t tag_of(uint64_t token, uint32_t sequence, uint8_t index)
 
 /* The answer to operation 'i' of the batch, in a record of its own. */
 static __rte_noinline void tell_answer(const struct core *core, uint32_t i, uint64_t tag,
-				       const uint8_t *answer, struct copy_stream *stream)
+				       const uint8_t *answer, struct copy_feed *feed)
 {
 	const uint64_t told = wire_get_u64(answer + 8);
 	uint8_t value[WIRE_COPY_ANSWER_CAS_SIZE] = { 0 };
@@ -43,18 +43,18 @@ static __rte_noinline void tell_answer(const struct core *core, uint32_t i, uint
 		wire_put_u64(value + 2 * sizeof(uint64_t), told);
 		record.value_size = sizeof(value);
 	}
-	copy_stream_tell(stream, &record);
+	copy_feed_tell(feed, &record);
 }
 
-/* The write 'version' is in the open COPY of the lane, so its reply has to wait for that lane. Noting this here spares copy_wait_note() its
- * judgement.
+/* The write 'version' is in the open COPY of the stream, so its reply has to wait for that stream.
+ * Noting this here spares copy_wait_note() its judgement.
  */
 static inline void await_write(struct replication *replication, struct copy_out *out,
 			       uint64_t version)
 {
-	if (copy_lane_done(out->stream.lane) >= out->marked_turn)
+	if (copy_stream_done(out->feed.stream) >= out->marked_turn)
 		copy_out_move_mark(out, version, replication->turn);
-	copy_need_add(&replication->noted, out->way, out->stream.name.partition);
+	copy_need_add(&replication->noted, out->stream_slot, out->feed.name.partition);
 }
 
 /* Whether the answer to operation 'i' of the batch is OK with its version, and tells nothing else. */
@@ -76,14 +76,14 @@ static __rte_always_inline void tell_backups(const struct core *core, uint32_t i
 	bool is_noted = !replication->settings.answers_at_once;
 
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-		struct copy_stream *stream = &out->stream;
-		const bool is_in_order = stream->partition && !stream->is_syncing;
+		struct copy_feed *feed = &out->feed;
+		const bool is_in_order = feed->partition && !feed->is_syncing;
 
-		if (unlikely(!is_in_order || !is_plain || stream->is_broken ||
-			     !copy_lane_join_answer(stream->lane, stream->name, version, tag))) {
+		if (unlikely(!is_in_order || !is_plain || feed->is_broken ||
+			     !copy_stream_join_answer(feed->stream, feed->name, version, tag))) {
 			is_noted &= !out->is_needed;
 			if (is_in_order)
-				tell_answer(core, i, tag, answer, stream);
+				tell_answer(core, i, tag, answer, feed);
 		} else if (is_noted && out->is_needed) {
 			await_write(replication, out, version);
 		}
@@ -91,8 +91,8 @@ static __rte_always_inline void tell_backups(const struct core *core, uint32_t i
 	replication->noted_ops |= (uint64_t)is_noted << i;
 }
 
-void copy_recall_note(const struct core *core, struct request *request, uint32_t i,
-		      const uint8_t *answer)
+void copy_query_note(const struct core *core, struct request *request, uint32_t i,
+		     const uint8_t *answer)
 {
 	const struct wire_header *wire = &request->view->wire;
 	const struct request_op *op = &core->batch.ops[i];
@@ -105,7 +105,7 @@ void copy_recall_note(const struct core *core, struct request *request, uint32_t
 		tell_backups(core, i, tag, answer, is_plain_answer(core, i, answer));
 }
 
-bool copy_recall_may_forward(const struct core *core, uint32_t partition)
+bool copy_query_may_forward(const struct core *core, uint32_t partition)
 {
 	const struct copy_outs *outs = &core->replication->out[partition];
 
@@ -132,10 +132,10 @@ static void reply_not_seen(struct core *core, struct request *request, uint64_t 
 
 /* This node has answered the datagram itself. */
 static void reply_remembered(struct core *core, struct request *request,
-			     struct replay_ticket ticket, uint8_t index, uint64_t reach_ms)
+			     struct dedup_slot dedup_slot, uint8_t index, uint64_t reach_ms)
 {
 	uint8_t replies[DATAGRAM_SIZE_MAX], count;
-	const uint8_t *end = replies + replay_reply_copy(core->replay, ticket, replies, &count);
+	const uint8_t *end = replies + replay_reply_copy(core->replay, dedup_slot, replies, &count);
 	const uint8_t *at = replies;
 	struct wire_reply_op op = { 0 };
 
@@ -152,38 +152,38 @@ static void reply_remembered(struct core *core, struct request *request,
 
 /* The client will send the write anew. So its first datagram has to be dropped by this node and by every later owner. */
 static void rule_out(struct core *core, struct request *request, uint16_t partition,
-		     const struct wire_recall *recall, uint64_t reach_ms)
+		     const struct wire_query *query, uint64_t reach_ms)
 {
-	const struct recalled_write write = { recall->token, recall->session_id, recall->sequence,
-					      core->now_ms + RECALL_LIST_MS, partition };
+	const struct queried_write write = { query->token, query->session_id, query->sequence,
+					     core->now_ms + QUERY_LIST_MS, partition };
 	struct copy_outs *outs = &core->replication->out[partition];
 
 	if (!copy_wait_may_tell(core, partition, RECALLED_SIZE)) {
 		request_reply_retry(core, request, WIRE_RECALL);
 		return;
 	}
-	if (!recall_list_add(core->replication->recalled, &write, core->now_ms)) {
+	if (!query_list_add(core->replication->queried, &write, core->now_ms)) {
 		core_count(&core->counters, COUNT_RECALL_LIST_FULL);
 		reply_not_seen(core, request, 0);
 		return;
 	}
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++)
-		copy_send_recalled(core, out, &write);
+		copy_send_queried(core, out, &write);
 	reply_not_seen(core, request, reach_ms);
 }
 
-void copy_recall_answer(struct core *core, struct request *request, uint32_t i)
+void copy_query_answer(struct core *core, struct request *request, uint32_t i)
 {
-	const struct wire_recall recall = wire_recall_read(core->batch.ops[i].wire.value);
+	const struct wire_query query = wire_query_read(core->batch.ops[i].wire.value);
 	const uint16_t partition = core->batch.keys.keys[i].partition;
 	const struct answer_log *log = copy_apply_answers(core->replication->apply, partition);
 	const struct logged_answer *found =
-		answer_log_find(log, tag_of(recall.token, recall.sequence, recall.index));
-	bool may_remove = recall.opcode == WIRE_DELETE || recall.opcode == WIRE_META;
+		answer_log_find(log, tag_of(query.token, query.sequence, query.index));
+	bool may_remove = query.opcode == WIRE_DELETE || query.opcode == WIRE_META;
 	uint64_t reach_ms = answer_log_reach_ms(log, may_remove, core->now_ms);
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 
-	if (recall.token == 0) {
+	if (query.token == 0) {
 		request_reply_status(core, request, WIRE_RECALL, WIRE_BAD_REQUEST, 0);
 		return;
 	}
@@ -191,16 +191,16 @@ void copy_recall_answer(struct core *core, struct request *request, uint32_t i)
 		reply_known(core, request, found->status, found->told, found->number);
 		return;
 	}
-	switch (replay_begin(core->replay, recall.session_id, recall.token, recall.sequence,
-			     core->now_ms, &ticket)) {
+	switch (replay_begin(core->replay, query.session_id, query.token, query.sequence,
+			     core->now_ms, &dedup_slot)) {
 	case REPLAY_NEW:
-		replay_cancel(core->replay, ticket);
+		replay_cancel(core->replay, dedup_slot);
 		/* fall through */
 	case REPLAY_FORWARDED:
-		rule_out(core, request, partition, &recall, reach_ms);
+		rule_out(core, request, partition, &query, reach_ms);
 		break;
 	case REPLAY_KNOWN:
-		reply_remembered(core, request, ticket, recall.index, reach_ms);
+		reply_remembered(core, request, dedup_slot, query.index, reach_ms);
 		break;
 	case REPLAY_IN_PROGRESS:
 	case REPLAY_NO_WINDOW:

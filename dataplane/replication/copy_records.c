@@ -116,11 +116,11 @@ bool copy_records_write(struct copy_apply *apply)
 }
 
 /* Not with &&: gcc would read both fields in one word, which has to wait until their stores are done. */
-static bool is_stamped(const struct wire_copy_record *record)
+static bool has_xmeta(const struct wire_copy_record *record)
 {
 	if (record->kind != WIRE_COPY_TOUCH)
-		return record->kind == WIRE_COPY_PUT_STAMPED;
-	return record->value_size == ITEM_STAMP_SIZE;
+		return record->kind == WIRE_COPY_PUT_XMETA;
+	return record->value_size == ITEM_XMETA_SIZE;
 }
 
 static __rte_always_inline struct copied_write *add_write(struct copy_apply *apply,
@@ -150,7 +150,7 @@ static __rte_always_inline struct copied_write *add_write(struct copy_apply *app
 			.value_size = record->value_size,
 			.large = record->flags & ITEM_LARGE,
 			.marks = record->marks & ITEM_MARKS,
-			.is_stamped = is_stamped(record),
+			.has_xmeta = has_xmeta(record),
 		},
 	};
 	return write;
@@ -197,7 +197,7 @@ static bool take_last_piece(struct copy_apply *apply, uint16_t partition,
 	struct copied_write *write;
 
 	if (!is_going_on(apply, partition, record) ||
-	    record_bare_size(source->piece_size + record->value_size, is_stamped(record)) >
+	    record_bare_size(source->piece_size + record->value_size, has_xmeta(record)) >
 		    VALUE_SIZE_MAX) {
 		give_up(apply, partition, WIRE_REFUSED_DIFFERS);
 		return true;
@@ -214,10 +214,10 @@ static bool take_last_piece(struct copy_apply *apply, uint16_t partition,
 
 static __rte_always_inline bool makes_sense(const struct wire_copy_record *record)
 {
-	uint32_t size = record_bare_size(record->value_size, is_stamped(record));
+	uint32_t size = record_bare_size(record->value_size, has_xmeta(record));
 	struct large_manifest manifest;
 
-	/* the last piece may have less than the stamp */
+	/* the last piece may have less than the extended metadata */
 	if (record->key_size == 0 || record->key_size > KEY_SIZE_MAX ||
 	    (size > VALUE_SIZE_MAX && !(record->flags & WIRE_COPY_CONTINUED)))
 		return false;
@@ -265,7 +265,7 @@ static bool take_keyed(struct copy_apply *apply, uint16_t partition, enum copied
 		       const struct wire_copy_record *record)
 {
 	if (record->key_size > 0 && record->key_size <= KEY_SIZE_MAX &&
-	    (record->value_size == 0 || is_stamped(record)))
+	    (record->value_size == 0 || has_xmeta(record)))
 		add_write(apply, partition, kind, record);
 	else
 		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
@@ -366,13 +366,13 @@ static __rte_always_inline bool take_put_answered(struct copy_apply *apply, uint
 	return apply->taken[partition].is_refused || take_answer(apply, partition, &record);
 }
 
-static bool take_recalled(struct copy_apply *apply, uint16_t partition,
-			  const struct wire_copy_record *record)
+static bool take_queried(struct copy_apply *apply, uint16_t partition,
+			 const struct wire_copy_record *record)
 {
-	struct recalled_write write = { .partition = partition };
+	struct queried_write write = { .partition = partition };
 
 	if (record->value_size != WIRE_COPY_RECALLED_SIZE || wire_get_u64(record->value) == 0 ||
-	    wire_get_u32(record->value + 16) > RECALL_LIST_MS) {
+	    wire_get_u32(record->value + 16) > QUERY_LIST_MS) {
 		give_up(apply, partition, WIRE_REFUSED_MALFORMED);
 		return true;
 	}
@@ -380,7 +380,7 @@ static bool take_recalled(struct copy_apply *apply, uint16_t partition,
 	write.session_id = wire_get_u32(record->value + 8);
 	write.sequence = wire_get_u32(record->value + 12);
 	write.until_ms = apply->now_ms + wire_get_u32(record->value + 16);
-	if (!recall_list_add(apply->recalled, &write, apply->now_ms)) {
+	if (!query_list_add(apply->queried, &write, apply->now_ms)) {
 		core_count(apply->counters, COUNT_RECALL_LIST_FULL);
 		give_up(apply, partition, WIRE_REFUSED_NO_SPACE);
 	}
@@ -398,7 +398,7 @@ static __rte_noinline bool take_other(struct copy_apply *apply, uint16_t partiti
 		return false;
 	switch ((enum wire_copy_kind)record->kind) {
 	case WIRE_COPY_PUT:
-	case WIRE_COPY_PUT_STAMPED:
+	case WIRE_COPY_PUT_XMETA:
 		return apply->blank ? take_blank(apply, partition, read)
 				    : take_put(apply, partition, record);
 	case WIRE_COPY_TOUCH:
@@ -422,7 +422,7 @@ static __rte_noinline bool take_other(struct copy_apply *apply, uint16_t partiti
 	case WIRE_COPY_ANSWER:
 		return take_answer(apply, partition, record);
 	case WIRE_COPY_RECALLED:
-		return take_recalled(apply, partition, record);
+		return take_queried(apply, partition, record);
 	case WIRE_COPY_USE:
 		return take_keyed(apply, partition, COPIED_USE, record);
 	case WIRE_COPY_PUT_ANSWERED: /* take_record() does it */
@@ -459,7 +459,8 @@ static bool is_taken(const struct copy_apply *apply, const struct wire_copy_sect
 	if (section->partition >= apply->partition_count || section->copy == 0)
 		return false;
 	taken = &apply->taken[section->partition];
-	return taken->copy == section->copy && &apply->lives[taken->life] == apply->source->life;
+	return taken->copy == section->copy &&
+	       &apply->instances[taken->instance] == apply->source->instance;
 }
 
 /* Returns the byte behind the section; NULL: it makes no sense, or has to wait. */

@@ -18,8 +18,8 @@ struct copy_apply;
  */
 bool copy_records_take(struct copy_apply *apply, const uint8_t *at, const uint8_t *end);
 
-/* Does the writes that were gathered. False: one has to wait for memory, and the lane is set back to the COPY before that write's.
- * copy_records_take() may call this too.
+/* Does the writes that were gathered. False: one has to wait for memory, and the stream is set back
+ * to the COPY before that write's. copy_records_take() may call this too.
  */
 bool copy_records_write(struct copy_apply *apply);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The owner's side of replication: lanes to peers, what goes there, and what the backups have. */
+/* The owner's side of replication: streams to peers, what goes there, and what the backups have. */
 #ifndef DATAPLANE_REPLICATION_COPY_SEND_H
 #define DATAPLANE_REPLICATION_COPY_SEND_H
 
@@ -18,8 +18,10 @@ void copy_send_need(struct core *core, struct copy_out *out);
 void copy_send_renew(struct core *core, uint32_t partition);
 /* Whether this node may answer for the copy's partition without asking. */
 bool copy_send_is_leased(const struct core *core, const struct copy_out *out);
-/* The answer to a write: WIRE_OK if each backup has acknowledged a datagram that was sent within the last lease. Else WIRE_RETRY, because a lane that
- * is new will soon answer, and a silent backup will soon be given up. After two leases a backup may be the owner, and WIRE_UNAVAILABLE sends clients there.
+/* The answer to a write: WIRE_OK if each backup has acknowledged a datagram that was sent within
+ * the last lease. Else WIRE_RETRY, because a stream that is new will soon answer, and a silent
+ * backup will soon be given up. After two leases a backup may be the owner, and WIRE_UNAVAILABLE
+ * sends clients there.
  */
 enum wire_status copy_send_judge_lease(const struct core *core, uint32_t partition);
 /* The clock has moved: replies about partitions whose lease is over are looked at from now on. */
@@ -36,19 +38,19 @@ enum wire_status copy_send_room(struct core *core, uint32_t partition, bool adds
 void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
 			   const struct packet_view *view);
 /* Tells a backup that 'write' must never be executed. */
-void copy_send_recalled(const struct core *core, struct copy_out *out,
-			const struct recalled_write *write);
+void copy_send_queried(const struct core *core, struct copy_out *out,
+		       const struct queried_write *write);
 /* Once each turn: looks at one of the copies that no reply waits for. */
 void copy_send_look_at_new(struct core *core);
-/* A lane that has sent nothing for so long says that its owner lives. */
+/* A stream that has sent nothing for so long says that its owner lives. */
 uint32_t copy_send_idle_ms(const struct core *core);
 
-/* Idle lanes all speak at multiples of that time, so that one wake-up serves them. */
+/* Idle streams all speak at multiples of that time, so that one wake-up serves them. */
 static inline uint64_t copy_send_beat_after(uint64_t ms, uint32_t idle_ms)
 {
 	return ms - ms % idle_ms + idle_ms;
 }
-/* When the clock has moved: checks backups, keeps lanes alive. */
+/* When the clock has moved: checks backups, keeps streams alive. */
 void copy_send_tick(struct core *core);
 /* Puts datagrams into core->tx as long as there is room. */
 void copy_send_transmit(struct core *core);

@@ -17,7 +17,9 @@ struct copy_settings {
 	uint32_t
 		lease_ms; /* it answers for so long after it sent a datagram that the backups have acknowledged */
 	bool answers_at_once; /* replies wait for the lease only, not for their writes to be copied */
-	/* Bytes in a lane, from which on a full sync leaves new writes to another scan. The lanes of a worker together borrow twice as much at most. */
+	/* Bytes in a stream, from which on a full sync leaves new writes to another scan. The
+	 * streams of a worker together borrow twice as much at most.
+	 */
 	uint32_t backlog_max;
 };
 
@@ -26,8 +28,9 @@ enum copy_state {
 	COPY_SENDING, /* what was there when it was opened is on its way */
 	COPY_WHOLE,   /* the other node has acknowledged all of it, and gets each write since */
 	COPY_REFUSED, /* the other node does not take it (any more), has no memory for it, or lives anew; until PARTITION_COPY_END */
-	/* A write found no room in the lane of a needed copy. This node may be the broken one, so the copy counts as refused only when the other
-	 * node has acknowledged all that was in the lane.
+	/* A write found no room in the stream of a needed copy. This node may be the broken one, so
+	 * the copy counts as refused only when the other node has acknowledged all that was in the
+	 * stream.
 	 */
 	COPY_OVERFLOWED,
 };
@@ -47,7 +50,7 @@ struct copy_status {
 	enum copy_state state;
 	uint64_t answered_ms;   /* when that worker last acknowledged anything new; 0 = never */
 	uint64_t version_acked; /* the copy has all writes up to this one */
-	enum wire_refusal_reason refusal; /* of COPY_REFUSED; 0 = its lane has overflowed */
+	enum wire_refusal_reason refusal; /* of COPY_REFUSED; 0 = its stream has overflowed */
 };
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The COPYs of a burst are applied together, and each lane is answered once. */
+/* The COPYs of a burst are applied together, and each stream is answered once. */
 #include "dataplane/replication/copy_take.h"
 
 #include "dataplane/core/request_reply.h"
@@ -24,15 +24,15 @@ void copy_take_receive(struct core *core, struct rte_mbuf *mbuf, const struct pa
 static struct copy_source *take(struct core *core, struct copy_arrival *arrival)
 {
 	const struct packet_view *view = arrival->view;
-	const struct copy_life life = { view->wire.token, view->source_ipv4 };
+	const struct copy_instance instance = { view->wire.token, view->source_ipv4 };
 
 	copy_apply_set_blank(core->replication->apply, arrival->blank ? &arrival->blank : NULL);
-	return copy_apply_take(core->replication->apply, life, view->source_port,
+	return copy_apply_take(core->replication->apply, instance, view->source_port,
 			       view->payload + WIRE_HEADER_SIZE,
 			       view->payload_size - WIRE_HEADER_SIZE, core->now_ms);
 }
 
-/* The answer takes the place of the last COPY of its lane. */
+/* The answer takes the place of the last COPY of its stream. */
 static void answer(struct core *core, const struct copy_arrival *arrival)
 {
 	const struct packet_view *view = arrival->view;

@@ -26,8 +26,8 @@
 #define ROUND_TRIP_MS_MAX 1500u
 /* The longest round trip is forgotten by an eighth each time. */
 #define FORGET_MS 250u
-/* A queue that stays long for this time, though the lane has only one COPY in it, may be a way that has become longer. But only by so
- * much: it may also be the queue of other lanes.
+/* A queue that stays long for this time, though the stream has only one COPY in it, may be a way
+ * that has become longer. But only by so much: it may also be the queue of other streams.
  */
 #define ALONE_MS 3000u
 #define LONGER_WAY_MS_MAX 300u
@@ -104,7 +104,9 @@ void copy_window_advance(struct copy_window *window, const struct copy_progress 
 		resize(window, RTE_MIN(window->size, progress->underway) + 1);
 }
 
-/* So the first sending was not lost, but slow. Without this a lane whose wait is too short would repeat every COPY, and never learn better. */
+/* So the first sending was not lost, but slow. Without this a stream whose wait is too short would
+ * repeat every COPY, and never learn better.
+ */
 void copy_window_note_double(struct copy_window *window, uint64_t now_ms)
 {
 	if (window->doubtful_ms != 0)

@@ -1,28 +1,30 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How many COPYs a lane has on their way, and how long it waits before it sends one again. */
+/* How many COPYs a stream has on their way, and how long it waits before it sends one again. */
 #ifndef DATAPLANE_REPLICATION_COPY_WINDOW_H
 #define DATAPLANE_REPLICATION_COPY_WINDOW_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A lane must not fill a narrow link: what waits in its queue delays the PINGs by which the members judge the node, and what follows a lost COPY
- * is carried in vain. The time in queues is what a round trip takes more than the shortest one.
+/* A stream must not fill a narrow link: what waits in its queue delays the PINGs by which the
+ * members judge the node, and what follows a lost COPY is carried in vain. The time in queues is
+ * what a round trip takes more than the shortest one.
  *
  *      event                              the window
  *      an answer, short queues            grows by what was acknowledged
  *      an answer, longer queues           grows by one in a round trip
  *      an answer, long queues; a gap      is halved
- *      no answer in time                  is one: the lane sends nothing new, so the other node sees that this one hears nothing
+ *      no answer in time                  is one: the stream sends nothing new, so the other node sees that this one hears nothing
  *
- * Queues count as short while the lane adds little to what a single COPY meets. So a way that has become longer does not keep it small.
- * A long COPY counts as many times as it would fill frames of 1,500 bytes.
+ * Queues count as short while the stream adds little to what a single COPY meets. So a way that has
+ * become longer does not keep it small. A long COPY counts as many times as it would fill frames of
+ * 1,500 bytes.
  *
  * Thread safety: one thread. Time is the caller's.
  */
 struct copy_window {
 	uint32_t size;     /* COPYs under way at most */
-	uint32_t size_max; /* by the bytes of its lane; counts only if it is large */
+	uint32_t size_max; /* by the bytes of its stream; counts only if it is large */
 	uint32_t credit;   /* COPYs that were acknowledged since it last changed */
 	uint32_t patience; /* time-outs in a row: each doubles the wait */
 	/* Round trips. */

@@ -10,13 +10,13 @@
  *
  * Thread safety: one worker.
  */
-struct recall_list;
+struct query_list;
 
 /* Writes that a list holds at a time, and how long it holds each. */
-#define RECALL_LIST_MAX 65536u
-#define RECALL_LIST_MS REPLAY_IDLE_MIN_MS
+#define QUERY_LIST_MAX 65536u
+#define QUERY_LIST_MS REPLAY_IDLE_MIN_MS
 
-struct recalled_write {
+struct queried_write {
 	uint64_t token; /* these three are from the header of its datagram */
 	uint32_t session_id;
 	uint32_t sequence;
@@ -25,21 +25,21 @@ struct recalled_write {
 };
 
 /* NULL: no memory. 'replay' outlives the list. */
-struct recall_list *recall_list_create(struct replay_table *replay, uint32_t partition_count);
+struct query_list *query_list_create(struct replay_table *replay, uint32_t partition_count);
 /* Accepts NULL. */
-void recall_list_destroy(struct recall_list *list);
+void query_list_destroy(struct query_list *list);
 /* What a full one takes. Pure. */
-uint64_t recall_list_bytes_max(void);
+uint64_t query_list_bytes_max(void);
 
 /* This worker drops the write from now on. False: the list has no room. */
-bool recall_list_add(struct recall_list *list, const struct recalled_write *write, uint64_t now_ms);
+bool query_list_add(struct query_list *list, const struct queried_write *write, uint64_t now_ms);
 
 /* This node no longer has the partition. A later copy brings the writes again. */
-void recall_list_clear(struct recall_list *list, uint32_t partition);
+void query_list_clear(struct query_list *list, uint32_t partition);
 
 /* Positions in the list, from the newest write of a partition to its oldest; 0 = the end. */
-uint64_t recall_list_first(const struct recall_list *list, uint32_t partition);
+uint64_t query_list_first(const struct query_list *list, uint32_t partition);
 /* The write at '*position', which moves on. NULL: it is the end. The write's time may be over. */
-const struct recalled_write *recall_list_next(const struct recall_list *list, uint64_t *position);
+const struct queried_write *query_list_next(const struct query_list *list, uint64_t *position);
 
 #endif

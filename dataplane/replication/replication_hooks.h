@@ -18,7 +18,7 @@
 
 enum write_admission {
 	WRITE_ADMITTED,
-	WRITE_PUT_OFF, /* a lane is full: it is to be answered RETRY */
+	WRITE_PUT_OFF, /* a stream is full: it is to be answered RETRY */
 	WRITE_SHED,    /* the worker is overloaded, too: it is to be dropped */
 };
 
@@ -34,7 +34,7 @@ static inline enum write_admission replication_admit(struct core *core,
 /* Whether a write to another node's partition may be forwarded there. */
 static inline bool replication_may_forward(const struct core *core, uint32_t partition)
 {
-	return !core->has_backups || copy_recall_may_forward(core, partition);
+	return !core->has_backups || copy_query_may_forward(core, partition);
 }
 
 /* WIRE_OK if the partition and its backups have memory for more items; else the answer to what needs some. */
@@ -47,7 +47,7 @@ static inline enum wire_status replication_room(struct core *core, uint32_t part
 /* Whether the operations of the request are to pass the next two. */
 static inline bool replication_covers(const struct core *core, const struct request *request)
 {
-	return unlikely(core->has_backups) && request->has_ticket;
+	return unlikely(core->has_backups) && request->has_dedup_slot;
 }
 
 /* Notes whether operation 'i' of the batch has to ask for room, and refuses it if the lease is over. A backup may then have taken the partition, and
@@ -90,11 +90,11 @@ static inline void replication_after_piece(struct core *core, const struct reque
 		copy_wait_pace(core, request, partition);
 }
 
-/* The shard has put the write into the streams. Its 'answer' follows it there. */
+/* The shard has put the write into the feeds. Its 'answer' follows it there. */
 static inline void replication_after_operation(struct core *core, struct request *request,
 					       uint32_t i, const uint8_t *answer)
 {
-	copy_recall_note(core, request, i, answer);
+	copy_query_note(core, request, i, answer);
 }
 
 /* ---- before the reply ---- */
@@ -114,7 +114,7 @@ static inline bool replication_before_reply(struct core *core, struct request *r
 	if (likely(!core->has_backups))
 		return false;
 	*need = copy_wait_need(core, request);
-	return need->lanes != 0;
+	return need->streams != 0;
 }
 
 static inline void replication_hold(struct core *core, const struct request *request,

@@ -22,15 +22,16 @@ struct reply_hold {
 /* A reply tells of several partitions. */
 #define HELD_SEVERAL UINT16_MAX
 
-/* Lane i has bit i modulo this number. A reply about several partitions waits for all lanes that share a bit, which is safe. A reply about one
- * partition waits only for the lanes of that partition.
+/* Stream i has bit i modulo this number. A reply about several partitions waits for all streams
+ * that share a bit, which is safe. A reply about one partition waits only for the streams of that
+ * partition.
  */
-#define HELD_LANE_BITS 64u
+#define HELD_STREAM_BITS 64u
 
 struct held_reply {
 	struct queued queued;
-	uint64_t turn;  /* it goes when all up to this turn is done ... */
-	uint64_t lanes; /* ... in the lanes that have these bits */
+	uint64_t turn;    /* it goes when all up to this turn is done ... */
+	uint64_t streams; /* ... in the streams that have these bits */
 	uint64_t since_ms;
 	uint64_t token; /* of the session that asked, and its number */
 	uint32_t session_id;
@@ -38,8 +39,8 @@ struct held_reply {
 	uint16_t size;       /* bytes of the frame */
 	uint16_t replies_at; /* where its operations begin */
 	uint16_t local_port; /* see request_local.h */
-	struct replay_ticket ticket;
-	bool has_ticket; /* it answers a write, which is remembered when the reply goes */
+	struct dedup_slot dedup_slot;
+	bool has_dedup_slot; /* it answers a write, which is remembered when the reply goes */
 	bool is_local;
 	bool is_offloaded; /* the port fills its checksums */
 	bool has_left;

@@ -89,17 +89,17 @@ static bool send_local(const struct resp_slot *slot, const struct proxy_local_va
 /* Answers from this node's items, if it has that version. They may be gone after this turn, so what
  * the socket does not accept is copied to 'value'.
  */
-static bool read_local(struct resp_slot *slot, const struct wire_outline *outline, uint8_t *value,
-		       struct front_output *output)
+static bool read_local(struct resp_slot *slot, const struct wire_descriptor *descriptor,
+		       uint8_t *value, struct front_output *output)
 {
 	struct resp_session *session = resp_session_of(slot);
 	const struct resp_word key = key_of(slot);
 	struct proxy_local_value local;
 
-	if (!front_find_local(host_of(slot), key.at, key.size, outline, &local))
+	if (!front_find_local(host_of(slot), key.at, key.size, descriptor, &local))
 		return false;
-	finish_with(slot, value, outline->size);
-	if (slot->kind == RESP_SLOT_SINGLE && outline->size > FRONT_PAGE_SIZE_MAX &&
+	finish_with(slot, value, descriptor->size);
+	if (slot->kind == RESP_SLOT_SINGLE && descriptor->size > FRONT_PAGE_SIZE_MAX &&
 	    local.count + 2 <= FRONT_PIECES_MAX && send_local(slot, &local, output)) {
 		front_count(session->front.counters, RESP_COUNT_GET_HITS);
 		resp_reply_replace(host_of(slot), &slot->tasks->reply, resp_nothing());
@@ -215,10 +215,10 @@ static bool share(struct resp_slot *slot, uint64_t version)
  */
 static void begin_fetch(struct resp_slot *slot, uint8_t *room)
 {
-	const struct wire_outline outline = proxy_request_outline(&slot->front.request);
+	const struct wire_descriptor descriptor = proxy_request_descriptor(&slot->front.request);
 	struct front_host *host = host_of(slot);
 	struct resp_fetch *fetch =
-		share(slot, outline.version) ? NULL : front_block_calloc(host, sizeof(*fetch));
+		share(slot, descriptor.version) ? NULL : front_block_calloc(host, sizeof(*fetch));
 
 	if (!fetch) {
 		front_block_free(host, room);
@@ -227,11 +227,11 @@ static void begin_fetch(struct resp_slot *slot, uint8_t *room)
 	front_value_init(&fetch->value, user_of(slot), &host->transfers, take_result, fetch);
 	fetch->value.bytes = room;
 	fetch->slot = slot;
-	fetch->version = outline.version;
+	fetch->version = descriptor.version;
 	*place_of(slot) = slot->fetch = fetch;
 	end_request(slot);
 	await(slot, NULL);
-	front_value_read(&fetch->value, outline, FRONT_VALUE_ALL,
+	front_value_read(&fetch->value, descriptor, FRONT_VALUE_ALL,
 			 front_now_ms(host) + FRONT_TRANSFER_MS_MAX);
 	if (front_value_result(&fetch->value) != FRONT_VALUE_MOVING)
 		take_result(fetch);
@@ -242,24 +242,24 @@ static void begin_fetch(struct resp_slot *slot, uint8_t *room)
 /* Returns false if the reply slot waits for memory. */
 static bool begin_first(struct resp_slot *slot, struct front_output *output)
 {
-	const struct wire_outline outline = proxy_request_outline(&slot->front.request);
+	const struct wire_descriptor descriptor = proxy_request_descriptor(&slot->front.request);
 	const struct front_value_user user = user_of(slot);
 	struct front_session *front = &resp_session_of(slot)->front;
 	uint8_t *room = NULL;
 	enum front_verdict verdict = FRONT_REFUSED;
 
-	if (outline.version == 0) {
+	if (descriptor.version == 0) {
 		begin_fetch(slot, NULL);
 		return true;
 	}
-	if (!slot->batch || slot->batch->reply_size + outline.size <=
+	if (!slot->batch || slot->batch->reply_size + descriptor.size <=
 				    front_memory_limit(front->host, FRONT_STAGE_VALUE))
-		verdict = front_value_find_memory(&user, front_waker_of_slot(front), outline.size,
-						  &room);
+		verdict = front_value_find_memory(&user, front_waker_of_slot(front),
+						  descriptor.size, &room);
 	if (verdict == FRONT_REFUSED) {
 		resp_tasks_lack_memory(slot);
 		finish(slot);
-	} else if (verdict == FRONT_GO && !read_local(slot, &outline, room, output)) {
+	} else if (verdict == FRONT_GO && !read_local(slot, &descriptor, room, output)) {
 		begin_fetch(slot, room);
 	}
 	return verdict != FRONT_WAIT;
@@ -282,15 +282,15 @@ void resp_fetch_first(struct resp_slot *slot, struct front_output *output)
 static bool wants_to_go_ahead(struct front_slot *front, bool has_room)
 {
 	struct resp_slot *slot = (struct resp_slot *)front;
-	struct wire_outline outline;
+	struct wire_descriptor descriptor;
 	struct proxy_local_value local;
 	struct resp_word key;
 
 	if (!has_room || !resp_fetch_is_wanted(slot) || slot->is_local || front->ahead_size > 0)
 		return false;
-	outline = proxy_request_outline(&front->request);
+	descriptor = proxy_request_descriptor(&front->request);
 	key = key_of(slot);
-	slot->is_local = front_find_local(host_of(slot), key.at, key.size, &outline, &local);
+	slot->is_local = front_find_local(host_of(slot), key.at, key.size, &descriptor, &local);
 	return !slot->is_local;
 }
 

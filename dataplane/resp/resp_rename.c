@@ -113,7 +113,7 @@ static struct resp_reply begin_copy(const struct front_host *host, struct resp_b
 {
 	const struct resp_dump *dump = (const void *)batch->tasks->reply.bytes;
 	struct resp_rename *rename = &batch->rename;
-	const uint32_t lasts_ms = wire_terms_reservation_ms(rename->reservation.terms);
+	const uint32_t lasts_ms = wire_options_reservation_ms(rename->reservation.options);
 
 	if (front_now_ms(host) > rename->reserved_ms + lasts_ms / 2 &&
 	    rename->reservation.level < WIRE_RESERVATION_LEVEL_MAX)

@@ -207,7 +207,7 @@ bool resp_round_ask(struct resp_update *update, struct proxy_request *request,
 	request->caller = update;
 	if (request->datagram)
 		return true;
-	return update->reservation.terms != 0
+	return update->reservation.options != 0
 		       ? proxy_reservation_ask(update->host->proxy, &update->reservation, request,
 					       &op)
 		       : proxy_ask(update->host->proxy, update->hash, request, &op);
@@ -250,6 +250,6 @@ bool resp_round_make_large(struct resp_update *update)
 	if (!round->large)
 		return false;
 	front_value_init(round->large, user_of(update), &update->host->transfers, wake, update);
-	round->large->parts.last_terms = proxy_reservation_last_terms(&update->reservation);
+	round->large->parts.last_options = proxy_reservation_last_options(&update->reservation);
 	return true;
 }

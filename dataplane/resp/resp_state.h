@@ -69,7 +69,7 @@ struct resp_rename {
 	bool has_copied;
 	/* It has thereby replaced a value that was not its own copy. */
 	bool has_replaced;
-	/* Both keys are reserved under these terms, since 'reserved_ms'. */
+	/* Both keys are reserved under these request options, since 'reserved_ms'. */
 	struct proxy_reservation reservation;
 	uint64_t reserved_ms;
 	/* No further attempt begins after this time. */

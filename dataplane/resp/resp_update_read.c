@@ -12,15 +12,15 @@ bool resp_update_begin_parts(struct resp_update *update, struct wire_transfer_ra
 {
 	struct round *round = &update->round;
 	struct resp_working_copy *working = &round->working;
-	const struct wire_outline outline = { working->version, working->value.size,
-					      working->client_flags, working->is_hash };
+	const struct wire_descriptor descriptor = { working->version, working->value.size,
+						    working->client_flags, working->is_hash };
 
 	if (!resp_round_make_large(update))
 		return resp_round_lack_memory(update, 0);
 	working->known = range;
 	round->large->bytes = round->value;
 	round->value = NULL;
-	front_value_read(round->large, outline, range,
+	front_value_read(round->large, descriptor, range,
 			 front_now_ms(update->host) + FRONT_TRANSFER_MS_MAX);
 	return go_to(update, UPDATE_READ_PARTS);
 }
@@ -153,7 +153,7 @@ bool resp_update_read_key(struct resp_update *update)
 	const struct wire_request_op read =
 		needs_only_version(update) ? operation(update, WIRE_EXISTS, 0)
 					   : operation(update, WIRE_GET, WIRE_CLIENT_FLAGS);
-	struct wire_outline outline;
+	struct wire_descriptor descriptor;
 	bool is_asked =
 		resp_round_ask(update, &round->request, read) &&
 		(!round->needs_ttl ||
@@ -178,15 +178,15 @@ bool resp_update_read_key(struct resp_update *update)
 		round->working.is_hash = reply->flags & WIRE_REPLY_HASH;
 		round->working.client_flags = has_flags ? wire_get_u32(reply->value + size) : 0;
 	}
-	outline = proxy_request_outline(&round->request);
+	descriptor = proxy_request_descriptor(&round->request);
 	end_request(update, &round->request);
 	end_request(update, &round->ttl);
 	if (reply->status != PROXY_STATUS_IN_PARTS)
 		return end_reading(update, PROXY_ANSWERED, reply->status, reply->version);
-	resp_working_copy_outline(&round->working, outline, &round->wanted);
-	return outline.version == 0 || update->moves_all
+	resp_working_copy_descriptor(&round->working, descriptor, &round->wanted);
+	return descriptor.version == 0 || update->moves_all
 		       ? resp_update_begin_parts(update, FRONT_VALUE_ALL)
-		       : end_reading(update, PROXY_ANSWERED, WIRE_OK, outline.version);
+		       : end_reading(update, PROXY_ANSWERED, WIRE_OK, descriptor.version);
 }
 
 bool resp_update_read_parts(struct resp_update *update)

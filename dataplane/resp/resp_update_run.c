@@ -168,7 +168,7 @@ bool resp_update_run(struct resp_update *update)
 	/* The round has reserved the key but written nothing, as a rate limiter does at its limit.
 	 * So the key no longer counts as busy.
 	 */
-	if (update->reservation.terms != 0 && !update->is_renaming)
+	if (update->reservation.options != 0 && !update->is_renaming)
 		resp_hint_busy(hints_of(update), update->hash, 0);
 	return resp_round_end(update);
 }

@@ -9,16 +9,17 @@
 
 #include "dataplane/wire/wire_meta.h"
 
-void resp_working_copy_outline(struct resp_working_copy *working, struct wire_outline outline,
-			       struct wire_transfer_range *wanted)
+void resp_working_copy_descriptor(struct resp_working_copy *working,
+				  struct wire_descriptor descriptor,
+				  struct wire_transfer_range *wanted)
 {
 	static const uint8_t no_bytes[1];
 
 	assert(!working->is_changed);
-	working->value = (struct resp_word){ no_bytes, outline.size };
-	working->version = outline.version;
-	working->client_flags = outline.client_flags;
-	working->is_hash = outline.is_hash;
+	working->value = (struct resp_word){ no_bytes, descriptor.size };
+	working->version = descriptor.version;
+	working->client_flags = descriptor.client_flags;
+	working->is_hash = descriptor.is_hash;
 	working->wanted = wanted;
 }
 

@@ -55,8 +55,9 @@ struct resp_working_copy {
 };
 
 /* Gives the working copy the size, type and version of a value whose bytes have not been read. */
-void resp_working_copy_outline(struct resp_working_copy *working, struct wire_outline outline,
-			       struct wire_transfer_range *wanted);
+void resp_working_copy_descriptor(struct resp_working_copy *working,
+				  struct wire_descriptor descriptor,
+				  struct wire_transfer_range *wanted);
 
 /* Whether the working copy has these bytes of its value. If not, the command will be run again. */
 bool resp_working_copy_has(struct resp_working_copy *working, struct wire_transfer_range range);

@@ -5,18 +5,21 @@
 
 #include "dataplane/wire/wire_codec.h"
 
-/* Both have the token of the two nodes' session in their header, as FORWARD has. A lane leads from one worker of an owner to one worker of another node.
+/* Both have the token of the two nodes' session in their header, as FORWARD has. A stream leads
+ * from one worker of an owner to one worker of another node.
  *
- * COPY:     0 number u64 | 8 answered u64 | 16 clock_ms u64 | 24 lane u32 | 28 zero u32 | 32 sections, to the end of the datagram
+ * COPY:     0 number u64 | 8 answered u64 | 16 clock_ms u64 | 24 stream u32 | 28 zero u32 | 32 sections, to the end of the datagram
  * section:  0 copy u64 | 8 partition u16 | 10 record_count u16 | 12 records
  * record:   0 kind u8 | 1 flags u8 | 2 value_size u16 | 4 client_flags u32 | 8 version u64 | 16 key_size u8 | 17 marks u8 | 18 expires_at_ms u48 |
  *           24 key | value
  *
- * COPIED:   0 number u64 | 8 lane u32 | 12 flags u8 | 13 refusal_count u8 | 14 zero u16 | 16 refusals
+ * COPIED:   0 number u64 | 8 stream u32 | 12 flags u8 | 13 refusal_count u8 | 14 zero u16 | 16 refusals
  * refusal:  0 copy u64 | 8 partition u16 | 10 reason u16
  *
- * COPYs of a lane are numbered 1, 2, 3, ... and done in this order; one that comes too early is forgotten. COPIED tells up to which number all is done, and
- * every refused copy that an earlier number named and the owner may not know of: 'answered' is the number that the owner knows to be done.
+ * COPYs of a stream are numbered 1, 2, 3, ... and done in this order; one that comes too early is
+ * forgotten. COPIED tells up to which number all is done, and every refused copy that an earlier
+ * number named and the owner may not know of: 'answered' is the number that the owner knows to be
+ * done.
  */
 #define WIRE_COPY_HEAD_SIZE 32u
 #define WIRE_COPY_SECTION_SIZE 12u
@@ -31,7 +34,7 @@
 enum wire_copy_kind {
 	WIRE_COPY_PUT = 1, /* the key has this value */
 	WIRE_COPY_TOUCH =
-		2, /* the key's value has this version, expiry and these client flags; value: its stamp, if it has one */
+		2, /* the key's value has this version, expiry and these client flags; value: its extended metadata, if it has one */
 	WIRE_COPY_REMOVE = 3, /* the key has no value any more */
 	WIRE_COPY_FLUSH =
 		4, /* all values are flushed: now, or at 'expires_at_ms' when that is not 0; no key */
@@ -44,8 +47,10 @@ enum wire_copy_kind {
 	/* A write that must be dropped for so long; value: token u64, session_id u32, sequence u32, ms u32; no key. */
 	WIRE_COPY_RECALLED = 9,
 	WIRE_COPY_USE = 10, /* the key was used for the first time; only after WIRE_COPIED_EVICTS */
-	/* PUT of an item with a stamp, which follows the value. An older release would not see a flag, and take it for a part of the value. */
-	WIRE_COPY_PUT_STAMPED = 11,
+	/* PUT of an item with extended metadata, which follows the value. An older release would
+	 * not see a flag, and take it for a part of the value.
+	 */
+	WIRE_COPY_PUT_XMETA = 11,
 	/* PUT, and the ANSWER "OK" with its version, whose tag u64 follows the value; only after WIRE_COPIED_JOINS. */
 	WIRE_COPY_PUT_ANSWERED = 12,
 	/* The older items of a database count as absent; value: its number u8; no key. An older release refuses the copy. */
@@ -102,7 +107,7 @@ struct wire_copy_head {
 	uint64_t number;
 	uint64_t answered;
 	uint64_t clock_ms; /* the owner's, by which items expire */
-	uint32_t lane;     /* a new one of the same two workers has a higher number */
+	uint32_t stream;   /* a new one of the same two workers has a higher number */
 };
 
 /* Writes WIRE_COPY_HEAD_SIZE bytes. */
@@ -111,7 +116,7 @@ static inline void wire_copy_head_write(uint8_t *at, const struct wire_copy_head
 	wire_put_u64(at, head->number);
 	wire_put_u64(at + 8, head->answered);
 	wire_put_u64(at + 16, head->clock_ms);
-	wire_put_u32(at + 24, head->lane);
+	wire_put_u32(at + 24, head->stream);
 	wire_put_u32(at + 28, 0);
 }
 
@@ -122,7 +127,7 @@ static inline struct wire_copy_head wire_copy_head_read(const uint8_t *at)
 		.number = wire_get_u64(at),
 		.answered = wire_get_u64(at + 8),
 		.clock_ms = wire_get_u64(at + 16),
-		.lane = wire_get_u32(at + 24),
+		.stream = wire_get_u32(at + 24),
 	};
 }
 
@@ -229,7 +234,7 @@ struct wire_refusal {
 
 struct wire_copied {
 	uint64_t number;
-	uint32_t lane;
+	uint32_t stream;
 	uint8_t flags;         /* enum wire_copied_flag */
 	uint8_t refusal_count; /* at most WIRE_REFUSALS_MAX */
 	struct wire_refusal refusals[WIRE_REFUSALS_MAX];
@@ -243,7 +248,7 @@ static inline size_t wire_copied_write(uint8_t *at, const struct wire_copied *co
 	uint8_t *to = at + WIRE_COPIED_HEAD_SIZE;
 
 	wire_put_u64(at, copied->number);
-	wire_put_u32(at + 8, copied->lane);
+	wire_put_u32(at + 8, copied->stream);
 	at[12] = copied->flags;
 	at[13] = copied->refusal_count;
 	wire_put_u16(at + 14, 0);
@@ -263,7 +268,7 @@ static inline bool wire_copied_read(const uint8_t *at, size_t size, struct wire_
 	if (size < WIRE_COPIED_HEAD_SIZE)
 		return false;
 	copied->number = wire_get_u64(at);
-	copied->lane = wire_get_u32(at + 8);
+	copied->stream = wire_get_u32(at + 8);
 	copied->flags = at[12];
 	copied->refusal_count = at[13];
 	if (copied->refusal_count > WIRE_REFUSALS_MAX ||

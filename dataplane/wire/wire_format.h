@@ -113,7 +113,7 @@ enum wire_feature {
 	WIRE_FEATURE_PREPEND = 0x80,
 	WIRE_FEATURE_COPIES =
 		0x100, /* COPY, COPIED and RECALL. Clients are told only by nodes that keep copies */
-	WIRE_FEATURE_META = 0x200, /* META and BY_CAS: items may have stamps */
+	WIRE_FEATURE_META = 0x200, /* META and BY_CAS: items may have extended metadata */
 	/* Copies get their items over the bus, and a vote ends each move. Clients are not told. */
 	WIRE_FEATURE_FULL_SYNC = 0x400,
 	WIRE_FEATURE_TABLE =
@@ -128,8 +128,8 @@ enum wire_feature {
 	WIRE_FEATURE_ORDERS = 0x8000,
 	/* The node takes segments from members: see wire_segment.h. Clients are not told. */
 	WIRE_FEATURE_SEGMENTS = 0x10000,
-	/* The node honours the terms of other nodes' requests: see wire_terms.h. Clients are not told. */
-	WIRE_FEATURE_TERMS = 0x40000,
+	/* The node honours the options of other nodes' requests: see wire_terms.h. Clients are not told. */
+	WIRE_FEATURE_OPTIONS = 0x40000,
 	/* The node takes dates from other nodes: see wire_date.h. Clients are not told. */
 	WIRE_FEATURE_DATES = 0x2000000,
 	/* The node knows WIRE_COPY_DATABASE_FLUSH. Clients are not told. */

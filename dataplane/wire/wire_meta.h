@@ -5,10 +5,12 @@
 
 #include "dataplane/wire/wire_codec.h"
 
-/* An item's CAS value is its version, unless a stamp (storage/item.h) tells another one. With BY_CAS an operation compares and tells CAS
- * values instead of versions, and a touch leaves the CAS value as it is.
+/* An item's CAS value is its version, unless extended metadata (storage/item.h) tells another one.
+ * With BY_CAS an operation compares and tells CAS values instead of versions, and a touch leaves
+ * the CAS value as it is.
  *
- * META has the flags, key and value of the operation in it: GET, DELETE, SET, ADD, REPLACE, CAS or COUNT. Behind that value:
+ * META has the flags, key and value of the operation in it: GET, DELETE, SET, ADD, REPLACE, CAS or
+ * COUNT. Behind that value:
  *
  *      0 opcode u8 | 1 mode u8 | 2 zero u16 | 4 initial_ttl_s u32 | 8 renew_s u32 | 12 client_flags u32 | 16 cas u64
  *

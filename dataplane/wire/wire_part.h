@@ -84,40 +84,40 @@ static inline struct wire_upload wire_upload_read(const uint8_t *value)
 	return (struct wire_upload){ wire_get_u32(value), wire_get_u32(value + 4) };
 }
 
-/* An owner outlines the value in its TOO_LARGE to a GET, if the reply has room and the client is
+/* An owner describes the value in its TOO_LARGE to a GET, if the reply has room and the client is
  * a node or takes segments. The version is never a CAS value.
  *
  *      0 version u64 | 8 size u32 | 12 client_flags u32
  */
-#define WIRE_OUTLINE_SIZE 16u
+#define WIRE_DESCRIPTOR_SIZE 16u
 
-struct wire_outline {
-	uint64_t version; /* 0 = there is no outline */
+struct wire_descriptor {
+	uint64_t version; /* 0 = there is no descriptor */
 	uint32_t size;
 	uint32_t client_flags;
 	bool is_hash; /* travels in the reply's flags */
 };
 
-static inline void wire_outline_write(uint8_t *value, const struct wire_outline *outline)
+static inline void wire_descriptor_write(uint8_t *value, const struct wire_descriptor *descriptor)
 {
-	wire_put_u64(value, outline->version);
-	wire_put_u32(value + 8, outline->size);
-	wire_put_u32(value + 12, outline->client_flags);
+	wire_put_u64(value, descriptor->version);
+	wire_put_u32(value + 8, descriptor->size);
+	wire_put_u32(value + 12, descriptor->client_flags);
 }
 
 /* The largest value of any node, whatever its settings are today. */
 #define WIRE_TRANSFER_SIZE_MAX (16u << 20)
 
 /* All zero unless the reply has a valid one. */
-static inline struct wire_outline wire_outline_of(const struct wire_reply_op *reply)
+static inline struct wire_descriptor wire_descriptor_of(const struct wire_reply_op *reply)
 {
 	const uint8_t *value = reply->value;
 
-	if (reply->status != WIRE_TOO_LARGE || reply->value_size < WIRE_OUTLINE_SIZE ||
+	if (reply->status != WIRE_TOO_LARGE || reply->value_size < WIRE_DESCRIPTOR_SIZE ||
 	    wire_get_u64(value) == 0 || wire_get_u32(value + 8) - 1 >= WIRE_TRANSFER_SIZE_MAX)
-		return (struct wire_outline){ 0 };
-	return (struct wire_outline){ wire_get_u64(value), wire_get_u32(value + 8),
-				      wire_get_u32(value + 12), reply->flags & WIRE_REPLY_HASH };
+		return (struct wire_descriptor){ 0 };
+	return (struct wire_descriptor){ wire_get_u64(value), wire_get_u32(value + 8),
+					 wire_get_u32(value + 12), reply->flags & WIRE_REPLY_HASH };
 }
 
 /* Bytes of the value that a PUT_PART of a key of 'key_size' bytes can bring in a datagram of 'datagram_size'. */

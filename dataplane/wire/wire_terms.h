@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The terms of a request that a node has made itself: the order of its operations, or the reservation of its key. */
+/* The options of a request that a node has made itself: the order of its operations, or the reservation of its key. */
 #ifndef DATAPLANE_WIRE_WIRE_TERMS_H
 #define DATAPLANE_WIRE_WIRE_TERMS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The terms stand in the header's map_version. Every value is valid.
+/* The request options stand in the header's map_version. Every value is valid.
  *
  *      31                                       5 4        2    1     0
  *      +------------------------------------------------------------+---+
@@ -17,14 +17,15 @@
  *
  * A follower is answered RETRY if any operation before it in the request is left unfinished.
  *
- * The second form reserves the key of the first operation for a holder, which is a random number, or ends that reservation after the
- * operation. Meanwhile the owner lets all other writes of the key wait.
+ * The second form reserves the key of the first operation for a holder, which is a random number,
+ * or ends that reservation after the operation. Meanwhile the owner lets all other writes of the
+ * key wait.
  */
-#define WIRE_TERMS_OPERATIONS_MAX 32u
-#define WIRE_TERMS_RESERVATION 1u
-#define WIRE_TERMS_ENDS 2u
-#define WIRE_TERMS_LEVEL_SHIFT 2u
-#define WIRE_TERMS_HOLDER_SHIFT 5u
+#define WIRE_OPTIONS_OPERATIONS_MAX 32u
+#define WIRE_OPTIONS_RESERVATION 1u
+#define WIRE_OPTIONS_ENDS 2u
+#define WIRE_OPTIONS_LEVEL_SHIFT 2u
+#define WIRE_OPTIONS_HOLDER_SHIFT 5u
 
 /* A reservation of level 0 ends by itself after so long. Each further level doubles the time. */
 #define WIRE_RESERVATION_MS 125u
@@ -38,26 +39,28 @@
 #define WIRE_TOKEN_IS_SHARED (UINT64_C(1) << 63)
 #define WIRE_SHARED_REPLY_SIZE_MAX 2048u
 
-/* Returns terms that reserve a key. With WIRE_TERMS_ENDS added, they end that reservation. */
-static inline uint32_t wire_terms_reserving(uint32_t holder, uint32_t level)
+/* Returns request options that reserve a key. With WIRE_OPTIONS_ENDS added, they end that
+ * reservation.
+ */
+static inline uint32_t wire_options_reserving(uint32_t holder, uint32_t level)
 {
-	return holder << WIRE_TERMS_HOLDER_SHIFT | level << WIRE_TERMS_LEVEL_SHIFT |
-	       WIRE_TERMS_RESERVATION;
+	return holder << WIRE_OPTIONS_HOLDER_SHIFT | level << WIRE_OPTIONS_LEVEL_SHIFT |
+	       WIRE_OPTIONS_RESERVATION;
 }
 
-static inline bool wire_terms_reserve(uint32_t terms)
+static inline bool wire_options_reserve(uint32_t options)
 {
-	return (terms & WIRE_TERMS_RESERVATION) && !(terms & WIRE_TERMS_ENDS);
+	return (options & WIRE_OPTIONS_RESERVATION) && !(options & WIRE_OPTIONS_ENDS);
 }
 
-static inline uint32_t wire_terms_followers(uint32_t terms)
+static inline uint32_t wire_options_followers(uint32_t options)
 {
-	return terms & WIRE_TERMS_RESERVATION ? 0 : terms;
+	return options & WIRE_OPTIONS_RESERVATION ? 0 : options;
 }
 
-static inline uint32_t wire_terms_reservation_ms(uint32_t terms)
+static inline uint32_t wire_options_reservation_ms(uint32_t options)
 {
-	uint32_t level = terms % (1u << WIRE_TERMS_HOLDER_SHIFT) >> WIRE_TERMS_LEVEL_SHIFT;
+	uint32_t level = options % (1u << WIRE_OPTIONS_HOLDER_SHIFT) >> WIRE_OPTIONS_LEVEL_SHIFT;
 
 	return WIRE_RESERVATION_MS
 	       << (level < WIRE_RESERVATION_LEVEL_MAX ? level : WIRE_RESERVATION_LEVEL_MAX);

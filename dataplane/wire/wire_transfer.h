@@ -108,8 +108,11 @@ struct wire_transfer_bytes {
  */
 void wire_transfer_init_read(struct wire_transfer *transfer, struct wire_transfer_limits limits);
 
-/* A read that has named no part yet begins with the outlined version, and asks for a whole window at once. No SIZED tells its size. */
-void wire_transfer_skip_sizing(struct wire_transfer *transfer, const struct wire_outline *outline);
+/* A read that has named no part yet begins with the described version, and asks for a whole window
+ * at once. No SIZED tells its size.
+ */
+void wire_transfer_skip_sizing(struct wire_transfer *transfer,
+			       const struct wire_descriptor *descriptor);
 /* Writes 'total' bytes, 1 or more, without the client flags. 'upload' is a number that the session has not used. */
 void wire_transfer_init_write(struct wire_transfer *transfer, struct wire_transfer_limits limits,
 			      uint32_t total, uint32_t upload);

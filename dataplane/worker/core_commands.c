@@ -111,8 +111,8 @@ static bool is_settled_by(struct partition_command *command, enum status status)
 /* Counts the partitions that are being copied. */
 static void note_move(struct core *core, const struct partition *partition, bool was_moving)
 {
-	core->lanes.moving += is_moving(partition);
-	core->lanes.moving -= was_moving;
+	core->command_queues.moving += is_moving(partition);
+	core->command_queues.moving -= was_moving;
 }
 
 /* One step. True: the command is done. */
@@ -162,7 +162,7 @@ static void answer(const struct partition *partition, struct partition_command *
 	__atomic_store_n(&command->is_finished, true, __ATOMIC_RELEASE);
 }
 
-/* ---- lanes: what waits, in the order of each partition ---- */
+/* ---- queues: what waits, in the order of each partition ---- */
 
 static bool is_pressing(const struct partition_command *command)
 {
@@ -171,53 +171,53 @@ static bool is_pressing(const struct partition_command *command)
 		       : command->kind != PARTITION_DROP && command->kind != PARTITION_SHELVE;
 }
 
-static void push_lane(struct partition_lanes *lanes, struct partition_command *first)
+static void push_queue(struct command_queues *queues, struct partition_command *first)
 {
-	first->next_lane = NULL;
-	if (lanes->first)
-		lanes->last->next_lane = first;
+	first->next_queue = NULL;
+	if (queues->first)
+		queues->last->next_queue = first;
 	else
-		lanes->first = first;
-	lanes->last = first;
+		queues->first = first;
+	queues->last = first;
 }
 
-static struct partition_command *pop_lane(struct partition_lanes *lanes)
+static struct partition_command *pop_queue(struct command_queues *queues)
 {
-	struct partition_command *first = lanes->first;
+	struct partition_command *first = queues->first;
 
 	if (first)
-		lanes->first = first->next_lane;
+		queues->first = first->next_queue;
 	return first;
 }
 
-static void line_up(struct partition_lanes *lanes, struct partition_command *command)
+static void line_up(struct command_queues *queues, struct partition_command *command)
 {
-	struct partition_command *first = lanes->first;
+	struct partition_command *first = queues->first;
 
 	while (first && first->partition != command->partition)
-		first = first->next_lane;
+		first = first->next_queue;
 	command->next = NULL;
 	command->last = command;
-	lanes->pressing += is_pressing(command);
+	queues->pressing += is_pressing(command);
 	if (first) {
 		first->last->next = command;
 		first->last = command;
-	} else if (is_pressing(command) && lanes->first) {
-		command->next_lane = lanes->first;
-		lanes->first = command;
+	} else if (is_pressing(command) && queues->first) {
+		command->next_queue = queues->first;
+		queues->first = command;
 	} else {
-		push_lane(lanes, command);
+		push_queue(queues, command);
 	}
 }
 
 /* What follows a command that is done; the latter is no longer the worker's once it is answered. */
-static void advance_lane(struct partition_lanes *lanes, const struct partition_command *done)
+static void advance_queue(struct command_queues *queues, const struct partition_command *done)
 {
-	lanes->pressing -= is_pressing(done);
+	queues->pressing -= is_pressing(done);
 	if (!done->next)
 		return;
 	done->next->last = done->last;
-	push_lane(lanes, done->next);
+	push_queue(queues, done->next);
 }
 
 static void take_command(struct core *core)
@@ -225,7 +225,7 @@ static void take_command(struct core *core)
 	struct partition_command *command;
 
 	if (rte_ring_sc_dequeue(core->commands, (void **)&command) == 0)
-		line_up(&core->lanes, command);
+		line_up(&core->command_queues, command);
 }
 
 /* A pressing batch waits only when it has found no room. The wait does not count against its patience for memory. */
@@ -245,11 +245,11 @@ static bool waits_for_table(const struct core *core, struct partition_command *c
 /* Takes the first command that can go on. Those before it go to the end of the line. */
 static struct partition_command *pop_ready(struct core *core)
 {
-	const struct partition_command *last = core->lanes.last;
+	const struct partition_command *last = core->command_queues.last;
 	struct partition_command *command;
 
-	while ((command = pop_lane(&core->lanes)) && waits_for_table(core, command)) {
-		push_lane(&core->lanes, command);
+	while ((command = pop_queue(&core->command_queues)) && waits_for_table(core, command)) {
+		push_queue(&core->command_queues, command);
 		if (command == last)
 			return NULL;
 	}
@@ -271,32 +271,32 @@ static bool run_next(struct core *core, uint32_t work_max)
 	if (command->kind < PARTITION_COPY_TO)
 		note_move(core, partition, was_moving); /* replication counts its own */
 	if (is_over) {
-		advance_lane(&core->lanes, command);
+		advance_queue(&core->command_queues, command);
 		answer(partition, command);
 	} else {
-		push_lane(&core->lanes, command);
+		push_queue(&core->command_queues, command);
 	}
 	return true;
 }
 
 static bool run_slice(struct core *core, bool is_idle)
 {
-	struct partition_lanes *lanes = &core->lanes;
+	struct command_queues *queues = &core->command_queues;
 	uint64_t start = rte_rdtsc(), now = start, before;
 	bool has_run = false;
 
-	if (lanes->pressing == 0 && !move_share_is_due(&lanes->share, start, is_idle))
+	if (queues->pressing == 0 && !move_share_is_due(&queues->share, start, is_idle))
 		return false;
 	do {
 		before = now;
-		if (!run_next(core, lanes->share.step_work))
+		if (!run_next(core, queues->share.step_work))
 			break;
 		has_run = true;
 		now = rte_rdtsc();
-	} while (lanes->first && move_share_has_room(&lanes->share, now - start, now - before));
+	} while (queues->first && move_share_has_room(&queues->share, now - start, now - before));
 	if (!has_run)
 		return !rte_ring_empty(core->commands);
-	move_share_charge(&lanes->share, start, now);
+	move_share_charge(&queues->share, start, now);
 	request_watch_slice(core, now - start);
 	return true;
 }
@@ -304,7 +304,7 @@ static bool run_slice(struct core *core, bool is_idle)
 bool partition_command_turn(struct core *core, bool is_idle)
 {
 	take_command(core);
-	return unlikely(core->lanes.first != NULL) && run_slice(core, is_idle);
+	return unlikely(core->command_queues.first != NULL) && run_slice(core, is_idle);
 }
 
 bool partition_command_run(struct core *core, uint32_t work_max)

@@ -226,8 +226,9 @@ static bool has_emptied_port(const struct core *core)
 static bool has_finished(const struct core_idle *idle, const struct core *core)
 {
 	return core->is_port_empty && !core->has_backlog && !core->has_uncut &&
-	       !core->had_command && !core->lanes.first && rte_ring_empty(core->commands) &&
-	       core->mail_senders == 0 && !core->reservations.has_passing && may_rest(idle, core) &&
+	       !core->had_command && !core->command_queues.first &&
+	       rte_ring_empty(core->commands) && core->mail_senders == 0 &&
+	       !core->reservations.has_passing && may_rest(idle, core) &&
 	       !shard_rest_is_behind(core->shard);
 }
 
@@ -270,7 +271,7 @@ void core_idle_after_turn(struct core_idle *idle, struct core *core, bool has_wo
 		if (sleep_at_once(idle, core))
 			return;
 	}
-	if (core->lanes.moving > 0 || copy_core_is_syncing(core))
+	if (core->command_queues.moving > 0 || copy_core_is_syncing(core))
 		idle->moving_until_ms = core->now_ms + MOVING_AFTER_MS;
 	if (is_worker && shared->idle_adaptive) {
 		tell_housekeeper(idle, core);

@@ -96,7 +96,8 @@ void request_answer_retry(struct core *core, struct request *request,
 void request_answer_repeat(struct core *core, struct request *request)
 {
 	uint8_t op_count;
-	size_t size = replay_reply_copy(core->replay, request->ticket, core->scratch, &op_count);
+	size_t size =
+		replay_reply_copy(core->replay, request->dedup_slot, core->scratch, &op_count);
 
 	core_count(&core->counters, COUNT_REQUESTS_REPEATED);
 	request->payload[WIRE_AT_OP_COUNT] = op_count;

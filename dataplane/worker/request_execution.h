@@ -15,7 +15,7 @@
 
 /* What META decides about the item that the operation in it makes. */
 struct execution_extra {
-	struct item_stamp stamp; /* all 0 = it gets none */
+	struct item_xmeta xmeta; /* all 0 = it gets none */
 	bool sets_expiry;
 	uint64_t expires_at_ms;
 };
@@ -69,15 +69,15 @@ static inline struct item *live_item(const struct execution *e)
 /* The item's version, as the operation compares and tells it. */
 static inline uint64_t version_for(const struct execution *e, const struct item *item)
 {
-	return e->op->flags & WIRE_BY_CAS ? item_stamp(item).cas : item->version;
+	return e->op->flags & WIRE_BY_CAS ? item_xmeta(item).cas : item->version;
 }
 
 /* ---- answers ---- */
 
-static inline uint8_t reply_flags_of(struct item_stamp stamp)
+static inline uint8_t reply_flags_of(struct item_xmeta xmeta)
 {
-	return (stamp.marks & STAMP_STALE ? WIRE_REPLY_STALE : 0) |
-	       (stamp.marks & STAMP_TAKEN ? WIRE_REPLY_TAKEN : 0);
+	return (xmeta.marks & XMETA_STALE ? WIRE_REPLY_STALE : 0) |
+	       (xmeta.marks & XMETA_TAKEN ? WIRE_REPLY_TAKEN : 0);
 }
 
 /* Adds the item's type to the reply that begins at 'answer'. */
@@ -183,29 +183,29 @@ static inline struct item *allocate_item(const struct execution *e, uint32_t val
 				   (struct item_shape){ value_size, body_size, attributes });
 }
 
-/* As create_item(), with a stamp unless that is all 0. */
-static inline struct item *create_stamped(const struct execution *e, uint32_t value_size,
-					  struct item_attributes attributes,
-					  struct item_stamp stamp)
+/* As create_item(), with extended metadata unless that is all 0. */
+static inline struct item *create_with_xmeta(const struct execution *e, uint32_t value_size,
+					     struct item_attributes attributes,
+					     struct item_xmeta xmeta)
 {
-	bool has_stamp = stamp.cas != 0 || stamp.marks != 0;
+	bool has_xmeta = xmeta.cas != 0 || xmeta.marks != 0;
 	struct item *item = allocate_item(
-		e, value_size, value_size + (has_stamp ? ITEM_STAMP_SIZE : 0), attributes);
+		e, value_size, value_size + (has_xmeta ? ITEM_XMETA_SIZE : 0), attributes);
 
-	if (item && has_stamp)
-		item_stamp_write(item, stamp);
+	if (item && has_xmeta)
+		item_xmeta_write(item, xmeta);
 	return item;
 }
 
 /* A new item with the value, type and client flags of 'old'. */
 static inline struct item *create_like(const struct execution *e, const struct item *old,
-				       uint64_t expires_at_ms, struct item_stamp stamp)
+				       uint64_t expires_at_ms, struct item_xmeta xmeta)
 {
 	const struct item_attributes attributes = { expires_at_ms, item_client_flags(old) };
 	struct item *item;
 
-	stamp.marks |= item_stamp(old).marks & STAMP_HASH;
-	item = create_stamped(e, item_value_size(old), attributes, stamp);
+	xmeta.marks |= item_xmeta(old).marks & XMETA_HASH;
+	item = create_with_xmeta(e, item_value_size(old), attributes, xmeta);
 	if (!item)
 		return NULL;
 	rte_memcpy(item_value_unpublished(item), item_value(old), item_value_size(old));
@@ -220,7 +220,7 @@ static inline struct item *create_item(const struct execution *e, uint32_t value
 	if (unlikely(e->extra)) {
 		if (e->extra->sets_expiry)
 			attributes.expires_at_ms = e->extra->expires_at_ms;
-		return create_stamped(e, value_size, attributes, e->extra->stamp);
+		return create_with_xmeta(e, value_size, attributes, e->extra->xmeta);
 	}
 	return allocate_item(e, value_size, value_size, attributes);
 }

@@ -12,7 +12,9 @@
  * Thread safety: the core's own.
  */
 
-/* Whether a GET comes from the TCP front of a backup, which has the value and needs only its outline. */
+/* Whether a GET comes from the TCP front of a backup, which has the value and needs only its
+ * descriptor.
+ */
 bool request_needs_no_bytes(const struct execution *e, const struct item *item);
 /* Answers a GET whose item does not fit the reply. Any core that may read the item. */
 void request_reply_too_large(const struct execution *e, const struct item *item);

@@ -19,7 +19,7 @@ static bool is_held(const struct core *core, const struct reservation *reservati
 
 static bool is_named(const struct reservation *reservation, const struct packet_view *view)
 {
-	return reservation->terms == (request_terms(view) & ~WIRE_TERMS_ENDS);
+	return reservation->options == (request_options(view) & ~WIRE_OPTIONS_ENDS);
 }
 
 bool request_awaits_reservation(const struct core *core, const struct packet_view *view,
@@ -29,14 +29,14 @@ bool request_awaits_reservation(const struct core *core, const struct packet_vie
 
 	if (is_held(core, reservation))
 		return !is_named(reservation, view);
-	return wire_terms_reserve(request_terms(view)) &&
+	return wire_options_reserve(request_options(view)) &&
 	       core->reservations.passes < reservation->free_at_pass;
 }
 
 uint32_t request_reserve(struct core *core, const struct request *request)
 {
 	const uint32_t digest = digest_of(core, request->op_first);
-	const uint32_t slot = digest % RESERVATION_SLOTS, terms = request_terms(request->view);
+	const uint32_t slot = digest % RESERVATION_SLOTS, options = request_options(request->view);
 	struct core_reservations *all = &core->reservations;
 	struct reservation *reservation = &all->slots[slot];
 
@@ -46,8 +46,8 @@ uint32_t request_reserve(struct core *core, const struct request *request)
 	if (request_awaits_reservation(core, request->view, slot))
 		return slot;
 	reservation->digest = digest;
-	reservation->terms = terms;
-	reservation->until_ms = core->now_ms + wire_terms_reservation_ms(terms);
+	reservation->options = options;
+	reservation->until_ms = core->now_ms + wire_options_reservation_ms(options);
 	all->until_ms = RTE_MAX(all->until_ms, reservation->until_ms);
 	core_count(&core->counters, COUNT_KEYS_RESERVED);
 	return RESERVATION_NONE;

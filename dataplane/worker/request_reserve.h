@@ -17,7 +17,7 @@
 #define RESERVATION_NONE UINT32_MAX
 
 /* Returns 0 for a client's request. */
-static inline uint32_t request_terms(const struct packet_view *view)
+static inline uint32_t request_options(const struct packet_view *view)
 {
 	return view->source_ipv4 == REQUEST_LOCAL_IPV4 ? view->wire.map_version : 0;
 }

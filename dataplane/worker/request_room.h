@@ -14,7 +14,7 @@
 
 struct item_shape {
 	uint32_t value_size;
-	uint32_t body_size; /* with the stamp */
+	uint32_t body_size; /* with the extended metadata */
 	struct item_attributes attributes;
 };
 

@@ -158,12 +158,12 @@ enum wire_status request_publish_touched(const struct execution *e, const struct
 	struct item *touched = NULL;
 	uint64_t version;
 
-	if (item_is_stamped(old) || keeps_cas) {
-		touched = create_like(e, old, expires_at_ms, item_stamp(old));
+	if (item_has_xmeta(old) || keeps_cas) {
+		touched = create_like(e, old, expires_at_ms, item_xmeta(old));
 		status = publish(e, touched, &version);
 	}
-	if (status == WIRE_NO_SPACE && !item_is_stamped(old)) {
-		touched = create_like(e, old, expires_at_ms, (struct item_stamp){ 0 });
+	if (status == WIRE_NO_SPACE && !item_has_xmeta(old)) {
+		touched = create_like(e, old, expires_at_ms, (struct item_xmeta){ 0 });
 		status = publish(e, touched, &version);
 	}
 	if (status == WIRE_OK)

@@ -19,8 +19,8 @@ void request_prepend(const struct execution *e);
 void request_touch(const struct execution *e);
 void request_get_and_touch(const struct execution *e);
 
-/* Publishes 'old' with another expiry. A stamp that is there stays. Else 'keeps_cas' makes one, if there is memory for it: a touch does not fail
- * for that. '*item' is set on WIRE_OK.
+/* Publishes 'old' with another expiry. Extended metadata that is there stays. Else 'keeps_cas'
+ * makes one, if there is memory for it: a touch does not fail for that. '*item' is set on WIRE_OK.
  */
 enum wire_status request_publish_touched(const struct execution *e, const struct item *old,
 					 uint64_t expires_at_ms, bool keeps_cas,

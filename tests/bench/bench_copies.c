@@ -117,7 +117,7 @@ static void set_routes(enum kind kind, enum role role)
 	route_peer_set_sizes(&table->peers[other], UNIT_NODE_DATAGRAM_MAX, 0, false);
 	if (kind == SEALED) {
 		table->secrets = (struct peer_secrets){ 1, { "a key" }, { { (uint8_t)role } } };
-		table->peers[other].life = (struct peer_life){ { (uint8_t)other } };
+		table->peers[other].instance = (struct peer_instance){ { (uint8_t)other } };
 		table->peers[other].is_sealed = true;
 	}
 	unit_node_set_routes(&nodes[kind][role].unit, table);

@@ -174,15 +174,15 @@ replica_of() {
 # end_primary PORT TERM|KILL: with TERM, its replica takes over first, and clients get as much time as Godwit gives them.
 end_primary() {
 	wait_until 30 replies_with state=online -p "$1" info replication
-	HEIR=$(replica_of "$1")
+	SUCCESSOR=$(replica_of "$1")
 	if [ "$2" = TERM ]; then
-		cli -p "$HEIR" cluster failover >"$WORK/output"
-		wait_until 30 replies_with ^master -p "$HEIR" role
+		cli -p "$SUCCESSOR" cluster failover >"$WORK/output"
+		wait_until 30 replies_with ^master -p "$SUCCESSOR" role
 		sleep 5
 	fi
 	node_signal "redis$1" "$2"
 	node_reap "redis$1"
-	wait_until 30 replies_with ^master -p "$HEIR" role
+	wait_until 30 replies_with ^master -p "$SUCCESSOR" role
 }
 
 test_the_same_events_in_a_cluster_of_redis() {
@@ -202,7 +202,7 @@ test_the_same_events_in_a_cluster_of_redis() {
 		--cluster-slots 1024 --cluster-yes >"$WORK/output"
 	count join
 	end_primary 7001 TERM
-	first=$HEIR
+	first=$SUCCESSOR
 	count stop
 	start_redis_member 7001
 	count return

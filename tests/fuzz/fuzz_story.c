@@ -490,7 +490,7 @@ static void step_forward(struct story *story)
 	/* mostly in a session that the client has with the other node */
 	if (!(choice & 0x40) && story->datagram.size >= WIRE_HEADER_SIZE)
 		story->datagram.payload[WIRE_AT_TOKEN] ^= (uint8_t)from;
-	/* The other node has made the request itself, and gives it terms. */
+	/* The other node has made the request itself, and gives it request options. */
 	if ((choice & 0x82) == 0x82 && story->datagram.size >= WIRE_HEADER_SIZE) {
 		body.client_ipv4 = 0;
 		wire_put_u32(story->datagram.payload + WIRE_AT_MAP_VERSION, fuzz_u8(&story->reader));

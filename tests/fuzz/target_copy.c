@@ -13,11 +13,11 @@
 #define BODY_MAX 2048u
 #define PORT 7700u
 
-static const struct copy_life life = { 0x0102030405060708, 0x0a000001 };
+static const struct copy_instance instance = { 0x0102030405060708, 0x0a000001 };
 
 static struct fixture fixture;
 static struct replay_table *replay;
-static struct recall_list *recalled;
+static struct query_list *queried;
 static struct core_counters counters;
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)
@@ -85,11 +85,11 @@ static struct copy_apply *begin(bool is_merging)
 	struct copy_apply *apply;
 
 	FUZZ_CHECK(replay_table_create(&replay, &(struct replay_options){ 2, 32 }) == 0);
-	recalled = recall_list_create(replay, 1);
-	apply = copy_apply_create(fixture.shard, recalled, &counters, 1, 1);
-	FUZZ_CHECK(recalled && apply);
+	queried = query_list_create(replay, 1);
+	apply = copy_apply_create(fixture.shard, queried, &counters, 1, 1);
+	FUZZ_CHECK(queried && apply);
 	partition_begin_copy(fixture_partition(&fixture), is_merging);
-	FUZZ_CHECK(copy_apply_begin(apply, 0, COPY, life, true));
+	FUZZ_CHECK(copy_apply_begin(apply, 0, COPY, instance, true));
 	return apply;
 }
 
@@ -109,7 +109,7 @@ static void end(struct copy_apply *apply)
 	partition_stats(partition, &stats);
 	FUZZ_CHECK(stats.items + stats.item_bytes + stats.digest + stats.parts == 0);
 	copy_apply_destroy(apply);
-	recall_list_destroy(recalled);
+	query_list_destroy(queried);
 	replay_table_destroy(replay);
 	for (uint32_t i = 0; i < 8; i++)
 		fixture_turn(&fixture);
@@ -134,14 +134,14 @@ static void take(struct copy_apply *apply, struct fuzz_reader *reader, uint64_t 
 		wire_put_u64(body + 8, wire_get_u64(body + 8) % (*number + 1));
 		wire_put_u32(body + 24, 1);
 	}
-	source = copy_apply_take(apply, life, PORT, body, size, fixture.now_ms);
+	source = copy_apply_take(apply, instance, PORT, body, size, fixture.now_ms);
 	copy_apply_finish(apply);
 	if (!source)
 		return;
 	copy_apply_answer(apply, source, &copied, fixture.now_ms);
 	FUZZ_CHECK(copied.refusal_count <= WIRE_REFUSALS_MAX);
-	FUZZ_CHECK(copied.lane != 1 || copied.number == *number || copied.number == *number + 1);
-	if (copied.lane == 1)
+	FUZZ_CHECK(copied.stream != 1 || copied.number == *number || copied.number == *number + 1);
+	if (copied.stream == 1)
 		*number = copied.number;
 	for (uint32_t i = 0; i < copied.refusal_count; i++)
 		FUZZ_CHECK(copied.refusals[i].reason >= WIRE_REFUSED_UNKNOWN &&
@@ -192,32 +192,32 @@ static void check_sending(const uint8_t *data, size_t size)
 {
 	const struct wire_copy_record record = { .kind = WIRE_COPY_FLUSH, .version = 1 };
 	struct fuzz_reader reader = fuzz_reader(data, size);
-	struct copy_lane *lane = copy_lane_create(BODY_MAX);
+	struct copy_stream *stream = copy_stream_create(BODY_MAX);
 	uint64_t done = 0, now_ms = 1000;
 	uint32_t sent_size;
 
-	FUZZ_CHECK(lane);
-	copy_lane_begin(lane, 1, 0);
+	FUZZ_CHECK(stream);
+	copy_stream_begin(stream, 1, 0);
 	for (uint64_t turn = 1; fuzz_left(&reader) > 0; turn++) {
 		uint8_t what = fuzz_u8(&reader);
 		uint64_t now_done;
 
 		if (what & 1)
-			copy_lane_put(lane, (struct copy_name){ 1, 0 }, &record, turn);
+			copy_stream_put(stream, (struct copy_name){ 1, 0 }, &record, turn);
 		if (what & 2)
-			FUZZ_CHECK(!copy_lane_next(lane, now_ms, &sent_size) ||
+			FUZZ_CHECK(!copy_stream_next(stream, now_ms, &sent_size) ||
 				   sent_size <= BODY_MAX);
 		if (what & 4)
-			copy_lane_acknowledge(lane, fuzz_number(&reader, what & 64 ? 8 : 1),
-					      what & 8 ? WIRE_COPIED_GAP : WIRE_COPIED_DOUBLE,
-					      now_ms);
+			copy_stream_acknowledge(stream, fuzz_number(&reader, what & 64 ? 8 : 1),
+						what & 8 ? WIRE_COPIED_GAP : WIRE_COPIED_DOUBLE,
+						now_ms);
 		if (what & 16)
-			copy_lane_tick(lane, now_ms += what);
-		now_done = copy_lane_done(lane);
+			copy_stream_tick(stream, now_ms += what);
+		now_done = copy_stream_done(stream);
 		FUZZ_CHECK(now_done == UINT64_MAX || (now_done >= done && now_done < turn));
 		done = now_done == UINT64_MAX ? turn : now_done;
 	}
-	copy_lane_destroy(lane);
+	copy_stream_destroy(stream);
 }
 
 static void (*const checks[])(const uint8_t *data, size_t size) = {

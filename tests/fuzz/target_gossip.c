@@ -292,7 +292,7 @@ static void add_notes(struct gossip_packet *packet, unsigned *seed)
 		note->version = fuzz_interesting(seed, 64);
 		note->items = fuzz_interesting(seed, 64);
 		note->digest = fuzz_interesting(seed, 64);
-		note->kind_of_copy = fuzz_below(seed, COPY_HEIR + 2);
+		note->kind_of_copy = fuzz_below(seed, COPY_MOVE_TARGET + 2);
 		note->obstacle = (uint32_t)fuzz_interesting(seed, 32);
 	}
 }

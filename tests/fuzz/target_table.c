@@ -64,7 +64,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	static struct mail mail;
 	const struct table_options options = {
 		.host = { &mail, on_send, on_send_state, NULL, NULL, NULL },
-		.self = { .life = { SELF, 1 },
+		.self = { .instance = { SELF, 1 },
 			  .storage_id = 1,
 			  .lease_ms = 5000,
 			  .may_vote = true },
@@ -78,7 +78,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	FUZZ_CHECK(table);
 	for (uint32_t p = 0; p < table->partition_count; p++)
 		table->entries[p] =
-			(struct partition_entry){ .epoch = 1, .owner = options.self.life };
+			(struct partition_entry){ .epoch = 1, .owner = options.self.instance };
 	table_node_found(node, 1, table);
 	run(node, &mail, 1);
 	run(node, &mail, 100);

@@ -87,7 +87,7 @@ static uint64_t make_slot(struct fuzz_reader *reader, uint8_t *slot, size_t slot
 	return flags & (WRONG_MAGIC | WRONG_INODE | WRONG_CHECKSUM) ? 0 : number;
 }
 
-/* Whatever the file had, the next life finds what this one saves. */
+/* Whatever the file had, the next instance finds what this one saves. */
 static void check_save(struct state_file *file)
 {
 	struct cluster_state_file content;

@@ -44,15 +44,15 @@ static void check_request_ops(const uint8_t *data, size_t size)
 	}
 }
 
-static void check_outline(const struct wire_reply_op *op)
+static void check_descriptor(const struct wire_reply_op *op)
 {
-	const struct wire_outline outline = wire_outline_of(op);
-	uint8_t copy[WIRE_OUTLINE_SIZE];
+	const struct wire_descriptor descriptor = wire_descriptor_of(op);
+	uint8_t copy[WIRE_DESCRIPTOR_SIZE];
 
-	FUZZ_CHECK((outline.version == 0) == (outline.size == 0));
-	FUZZ_CHECK(outline.size <= WIRE_TRANSFER_SIZE_MAX);
-	wire_outline_write(copy, &outline);
-	FUZZ_CHECK(outline.version == 0 || memcmp(copy, op->value, sizeof(copy)) == 0);
+	FUZZ_CHECK((descriptor.version == 0) == (descriptor.size == 0));
+	FUZZ_CHECK(descriptor.size <= WIRE_TRANSFER_SIZE_MAX);
+	wire_descriptor_write(copy, &descriptor);
+	FUZZ_CHECK(descriptor.version == 0 || memcmp(copy, op->value, sizeof(copy)) == 0);
 }
 
 static void check_reply_ops(const uint8_t *data, size_t size)
@@ -73,7 +73,7 @@ static void check_reply_ops(const uint8_t *data, size_t size)
 			   copy + sizeof(copy));
 		FUZZ_CHECK(again.opcode == op.opcode && again.status == op.status &&
 			   again.version == op.version);
-		check_outline(&op);
+		check_descriptor(&op);
 	}
 }
 

@@ -82,7 +82,7 @@ def eager(relay: Relay) -> None:
         assert relay.longest_message > 32000, "the parts have not left together"
 
 
-def outline(relay: Relay) -> None:
+def descriptor(relay: Relay) -> None:
     with relay.client() as client:
         client.set("k", bytes(32768))
         assert client.get("k") == bytes(32768)

@@ -100,7 +100,7 @@ test_items_expire_and_are_freed_without_requests() {
 	node_stop a
 }
 
-# Lanes keep their leases, and no worker is taken for a stalled one.
+# Streams keep their leases, and no worker is taken for a stalled one.
 test_a_cluster_with_copies_sleeps_and_keeps_its_backups() {
 	local number
 	net_create a

@@ -22,7 +22,7 @@ node_on_sockets() {
 
 test_no_call_waits_for_a_reply_that_it_does_not_need() {
 	node_on_sockets
-	calls a 127.0.0.1 eager outline guess direct expiry
+	calls a 127.0.0.1 eager descriptor guess direct expiry
 }
 
 test_an_imported_date_holds_while_its_write_waits() {
@@ -51,7 +51,7 @@ test_a_node_of_the_last_release_is_asked_in_the_same_way() {
 	calls a 127.0.0.1 eager guess direct corrected_dates
 }
 
-test_a_client_of_the_last_release_reads_past_the_outline() {
+test_a_client_of_the_last_release_reads_past_the_descriptor() {
 	use_release "$LAST_RELEASE"
 	node_on_sockets
 	head -c 100000 /dev/urandom >"$WORK/value"

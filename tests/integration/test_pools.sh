@@ -167,7 +167,7 @@ test_the_replay_windows_of_clients_that_vanished_serve_new_ones() {
 }
 
 # The one worker of n1 owns all partitions, and their backups are at 70 workers.
-test_a_worker_has_lanes_to_all_workers_of_larger_nodes() {
+test_a_worker_has_streams_to_all_workers_of_larger_nodes() {
 	local n options=(--set cluster.copies=3 --set cluster.auto_rebalance=off --set cluster.handover_ms=0)
 	prefer_this_case # A node that starts anew has 5 s to end its 35 workers, however few CPUs they share.
 	net_create a

@@ -58,7 +58,7 @@ class Item(NamedTuple):
     flags: int
     ttl: int
     version: int | None = None  # None: no door has told it yet
-    is_stamped: bool = False  # memcached's door has touched it, and tells 'cas' instead of the version
+    has_xmeta: bool = False  # memcached's door has touched it, and tells 'cas' instead of the version
     cas: int | None = None
 
 
@@ -127,7 +127,7 @@ class Model:
     def seen_by(self, door, key):
         """The item, with the version that this door tells. None is no item."""
         item = self.items.get(key)
-        return item._replace(version=item.cas) if item and item.is_stamped and door.tells_cas else item
+        return item._replace(version=item.cas) if item and item.has_xmeta and door.tells_cas else item
 
     def check(self, door, request, answer, or_else=()):
         """Raises a Failure unless the answer is right. 'or_else' has statuses that are right as well, and change nothing; but
@@ -146,7 +146,7 @@ class Model:
         stamps = door.tells_cas and request.kind in ("touch", "get_and_touch") and answer.status == expected.status == "ok"
         if stamps:
             expected = expected._replace(version=before.version)
-            after = after._replace(version=before.version, is_stamped=True)
+            after = after._replace(version=before.version, has_xmeta=True)
         if not agrees(answer, expected):
             if answer.status not in or_else:
                 raise Failure(f"{door}: {request}: expected {expected}, not {answer}")
@@ -160,7 +160,7 @@ class Model:
             if before is not None and after is not before and answer.version == before.version and after.value != before.value:
                 raise Failure(f"{door}: {request}: another value has the same version {answer.version}")
             after = after._replace(version=answer.version)
-        if after.is_stamped and door.tells_cas:
+        if after.has_xmeta and door.tells_cas:
             after = after._replace(cas=after.version, version=None if stamps else self.items[request.key].version)
         self.items[request.key] = after
 

@@ -10,7 +10,7 @@
 #define CLIENT_PAUSE_US 100000u
 /* What docs/guarantees.md promises. */
 #define OUTAGE_US_MAX (5 * SECOND_US)
-/* A lane that works has answered within this time. */
+/* A stream that works has answered within this time. */
 #define LIVELY_MS 400u
 /* Until then the healthy nodes have made new copies. */
 #define REPAIR_US (7 * SECOND_US)
@@ -69,8 +69,8 @@ struct trial {
 	const struct fault *fault;
 	const struct layout *layout;
 	uint32_t victim;
-	uint32_t keepers; /* nodes that keep data: the first ones */
-	bool wants_share; /* the victim asks for partitions, as a rebalance does */
+	uint32_t managers; /* nodes that keep data: the first ones */
+	bool wants_share;  /* the victim asks for partitions, as a rebalance does */
 	uint64_t served_us[SIM_PARTITION_MAX];
 };
 
@@ -158,7 +158,7 @@ static bool is_service_promised(const struct trial *trial)
 	if (trial->layout->node_count == 2 || fault->is_slow || fault->is_everywhere)
 		return false;
 	if (fault->is_of_pair)
-		return trial->keepers > trial->sim->options.copies;
+		return trial->managers > trial->sim->options.copies;
 	return !trial->layout->is.remote || !(fault->defects & SIM_DEFECT_DATA) ||
 	       (fault->defects & SIM_DEFECT_LINK);
 }
@@ -204,18 +204,18 @@ static void strike(struct trial *trial, uint64_t duration_us)
 	if (fault->is_slow)
 		slow_down(trial);
 	if (fault->is_of_pair)
-		sim_link_of(sim, trial->victim, (trial->victim + 1) % trial->keepers)->is_data_cut =
-			true;
+		sim_link_of(sim, trial->victim, (trial->victim + 1) % trial->managers)
+			->is_data_cut = true;
 }
 
 /* ---- a run ---- */
 
 static bool is_spread(struct sim *sim)
 {
-	uint32_t keepers = sim_keeper_count(sim);
+	uint32_t managers = sim_manager_count(sim);
 
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		if (!sim_node_serves(sim->servers[p % keepers].node, p) ||
+		if (!sim_node_serves(sim->servers[p % managers].node, p) ||
 		    !sim_are_copies_settled(sim, p))
 			return false;
 	}
@@ -228,7 +228,7 @@ static bool spread(struct trial *trial)
 
 	for (uint32_t round = 0; round < 40; round++) {
 		for (uint32_t p = 0; p < sim->partition_count; p++)
-			sim_order(sim, p % trial->keepers, p);
+			sim_order(sim, p % trial->managers, p);
 		if (sim_run_for(sim, SECOND_US / 4, is_spread))
 			return true;
 	}
@@ -245,7 +245,7 @@ static void prepare(struct trial *trial)
 	if (sim_below(sim, 3) != 0)
 		return;
 	for (uint32_t p = 0; p < sim->partition_count; p++)
-		sim_order(sim, sim_below(sim, trial->keepers), p);
+		sim_order(sim, sim_below(sim, trial->managers), p);
 	sim_run_for(sim, sim_below(sim, 20000), NULL);
 }
 
@@ -255,14 +255,14 @@ static void check_repair(const struct trial *trial)
 	struct sim *sim = trial->sim;
 
 	if (!(trial->fault->defects & SIM_DEFECT_DATA) || !is_service_promised(trial) ||
-	    trial->keepers <= sim->options.copies)
+	    trial->managers <= sim->options.copies)
 		return;
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		uint32_t count = 0;
 
 		for (uint32_t i = 0; i < sim->node_count; i++)
 			count += i != trial->victim &&
-				 keeper_view(migrator_keeper(sim->servers[i].node->migrator), p)
+				 manager_view(migrator_manager(sim->servers[i].node->migrator), p)
 					 .is_in_step;
 		sim->result->counts.unrepaired += count < sim->options.copies;
 	}
@@ -271,10 +271,11 @@ static void check_repair(const struct trial *trial)
 /* Whether the node has proposed or won an entry that names no backup. */
 static bool goes_on_alone(const struct sim *sim, uint32_t index)
 {
-	const struct keeper *keeper = migrator_keeper(sim->servers[index].node->migrator);
+	const struct replica_manager *manager =
+		migrator_manager(sim->servers[index].node->migrator);
 
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		const struct replica *replica = &keeper->replica[p];
+		const struct replica *replica = &manager->replica[p];
 
 		if (!replica_proposal_is(replica, PROPOSAL_NONE) &&
 		    replica->proposal.next.backups[0].id == 0)
@@ -288,8 +289,8 @@ static bool goes_on_alone(const struct sim *sim, uint32_t index)
  */
 static bool has_only_copies(const struct trial *trial)
 {
-	return trial->fault->is_of_pair && trial->keepers == 2 && trial->sim->node_count > 2 &&
-	       !trial->layout->is.remote && trial->victim < trial->keepers &&
+	return trial->fault->is_of_pair && trial->managers == 2 && trial->sim->node_count > 2 &&
+	       !trial->layout->is.remote && trial->victim < trial->managers &&
 	       goes_on_alone(trial->sim, trial->victim);
 }
 
@@ -324,7 +325,7 @@ static void run(void *context, struct sim *sim)
 		.sim = sim,
 		.fault = &faults[sim->options.seed % RTE_DIM(faults)],
 		.layout = layout_of(sim->options.seed),
-		.keepers = sim_keeper_count(sim),
+		.managers = sim_manager_count(sim),
 	};
 	uint64_t duration_us = sim_below(sim, (sim_below(sim, 2) ? 6 : 16) * SECOND_US);
 
@@ -337,7 +338,7 @@ static void run(void *context, struct sim *sim)
 	prepare(&trial);
 	strike(&trial, duration_us);
 	trial.wants_share =
-		trial.victim < trial.keepers && !trial.fault->is_pause && sim_below(sim, 3) == 0;
+		trial.victim < trial.managers && !trial.fault->is_pause && sim_below(sim, 3) == 0;
 	pass_time(&trial, RTE_MIN(duration_us, REPAIR_US), is_service_promised(&trial));
 	if (duration_us > REPAIR_US) {
 		check_repair(&trial);

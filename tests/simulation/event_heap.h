@@ -17,7 +17,7 @@ struct sim_event {
 	uint32_t home; /* of whom is asked, or answers */
 	uint32_t key_stage; /* of the keys that a datagram of the bus was sealed with */
 	uint64_t
-		life; /* of the node when the event was made; the harness skips those of earlier lives */
+		instance; /* of the node when the event was made; the harness skips those of earlier lives */
 	uint64_t number;
 	bool is_damaged;  /* the bytes are not those that were sent */
 	bool is_unknown;  /* of a kind that only a later release knows */

@@ -17,7 +17,7 @@ static inline void let_clients_rest(struct sim *sim)
 
 static inline void save_at(struct sim *sim, uint32_t index)
 {
-	snapshot_keeper_order(sim->servers[index].node->snapshots->keeper);
+	snapshot_scheduler_order(sim->servers[index].node->snapshots->scheduler);
 	sim_run_for(sim, SECOND_US / 4, NULL);
 }
 

@@ -14,7 +14,7 @@
 #define BUSY_PAUSE_US 300u
 #define CALM_PAUSE_US 50000u
 #define BUSY_US (100 * MS)
-#define STALL_US (600 * MS) /* longer than an owner waits for its heir */
+#define STALL_US (600 * MS) /* longer than an owner waits for its target */
 /* Until the partition is served again: by itself, and after a restart or for an operator, who wait for a fence. */
 #define OUTAGE_US (3000 * MS)
 #define FENCED_OUTAGE_US (20000 * MS)
@@ -86,7 +86,7 @@ static const struct fault {
 	{ "rival order", STRIKE_RIVAL, THIRD },
 };
 
-static_assert(HEIR_FAILPOINT_COUNT == PLOT_COUNT * RTE_DIM(faults) * STEPS, "all of them");
+static_assert(TARGET_FAILPOINT_COUNT == PLOT_COUNT * RTE_DIM(faults) * STEPS, "all of them");
 
 struct choice {
 	enum plot plot;
@@ -97,7 +97,7 @@ struct choice {
 /* Where there is no third node, its faults are plain moves. */
 static struct choice choice_of(uint64_t seed)
 {
-	uint32_t n = (uint32_t)(seed * STRIDE % HEIR_FAILPOINT_COUNT);
+	uint32_t n = (uint32_t)(seed * STRIDE % TARGET_FAILPOINT_COUNT);
 	struct choice choice = { n % PLOT_COUNT, faults[n / PLOT_COUNT % RTE_DIM(faults)],
 				 (uint32_t)(n / PLOT_COUNT / RTE_DIM(faults)) };
 
@@ -113,22 +113,23 @@ static enum role other_end(enum role role)
 
 /* ---- what the nodes have ---- */
 
-static const struct keeper *keeper_of(const struct sim *sim, uint32_t index)
+static const struct replica_manager *manager_of(const struct sim *sim, uint32_t index)
 {
-	return migrator_keeper(sim->servers[index].node->migrator);
+	return migrator_manager(sim->servers[index].node->migrator);
 }
 
 static const struct replica *kept_of(const struct sim *sim, uint32_t index)
 {
 	static const struct replica idle;
-	const struct keeper *keeper = keeper_of(sim, index);
+	const struct replica_manager *manager = manager_of(sim, index);
 
-	return keeper->replica ? &keeper->replica[PARTITION] : &idle;
+	return manager->replica ? &manager->replica[PARTITION] : &idle;
 }
 
-static bool is_told(const struct replica *heir)
+static bool is_told(const struct replica *move_target)
 {
-	return held_by_heir(&heir->held) && heir->held.machine.state >= HEIR_TOLD;
+	return held_by_move_target(&move_target->held) &&
+	       move_target->held.machine.state >= MOVE_TARGET_TOLD;
 }
 
 /* Roles and votes do not tell the steps of the two ends apart. */
@@ -144,7 +145,7 @@ static uint64_t state_of(const struct sim *sim)
 		target->progress.items != 0,
 		replica_proposal_is(target, PROPOSAL_PREPARED),
 		is_told(target),
-		held_is(&target->held, HEIR_VERIFIED),
+		held_is(&target->held, MOVE_TARGET_VERIFIED),
 	};
 	uint64_t state = copy_failpoint_state(sim);
 
@@ -162,7 +163,7 @@ static bool has_target_served(const struct sim *sim)
 
 static bool is_target_sure(const struct sim *sim)
 {
-	return has_target_served(sim) || held_is(&kept_of(sim, TARGET)->held, HEIR_VERIFIED);
+	return has_target_served(sim) || held_is(&kept_of(sim, TARGET)->held, MOVE_TARGET_VERIFIED);
 }
 
 /* By the items, not by what the target says. A cold copy is known to be whole only by the source's word. */
@@ -210,7 +211,7 @@ static enum role expect_without(const struct sim *sim, const struct choice *choi
 	if (choice->fault.victim == SOURCE)
 		return (has_majority ? is_target_sure(sim) : has_target_served(sim)) ? TARGET
 										     : NOBODY;
-	if (has_target_served(sim) || held_is(&target->held, HEIR_VERIFIED))
+	if (has_target_served(sim) || held_is(&target->held, MOVE_TARGET_VERIFIED))
 		return NOBODY;
 	return has_majority || !replica_proposal_is(target, PROPOSAL_PREPARED) ? SOURCE : NOBODY;
 }
@@ -366,10 +367,10 @@ static void claim_as_operator(struct sim *sim, const struct choice *choice)
 
 static bool is_target_silent(struct sim *sim)
 {
-	const struct keeper *keeper = keeper_of(sim, SOURCE);
-	const struct keeper_peer peer = keeper_peer_of(keeper, sim_node_id(TARGET));
+	const struct replica_manager *manager = manager_of(sim, SOURCE);
+	const struct manager_peer peer = manager_peer_of(manager, sim_node_id(TARGET));
 
-	return keeper_data_reach(keeper, &peer) == PEER_SILENT;
+	return manager_data_reach(manager, &peer) == PEER_SILENT;
 }
 
 static bool is_served(struct sim *sim)
@@ -402,7 +403,7 @@ static void run(void *context, struct sim *sim)
 	(void)context;
 	begin_move(sim, choice.plot);
 	while (step < choice.step &&
-	       !(has_target_served(sim) && replica_is(kept_of(sim, SOURCE), KEEPER_IDLE)) &&
+	       !(has_target_served(sim) && replica_is(kept_of(sim, SOURCE), MANAGER_IDLE)) &&
 	       copy_failpoint_take_step(sim, state_of))
 		step++;
 	sim_tell(sim, "plot %d, step %u of %u: %s, node %d", (int)choice.plot, step, choice.step,
@@ -422,7 +423,7 @@ static void run(void *context, struct sim *sim)
 		check_server(sim, expected, "while the other node is away");
 }
 
-void heir_failpoint_choose(struct sim_options *options)
+void target_failpoint_choose(struct sim_options *options)
 {
 	static const struct sim_script script = { .run = run };
 	enum plot plot = choice_of(options->seed).plot;
@@ -434,7 +435,7 @@ void heir_failpoint_choose(struct sim_options *options)
 	options->is_unfenced = plot == PLOT_UNFENCED;
 }
 
-bool heir_failpoint_loses_an_end(uint64_t seed)
+bool target_failpoint_loses_an_end(uint64_t seed)
 {
 	const struct choice choice = choice_of(seed);
 

@@ -6,12 +6,12 @@
 #include "tests/simulation/sim.h"
 
 /* Combinations of the cluster, the step, and the fault with the node that it strikes. Successive seeds take each of them once. */
-#define HEIR_FAILPOINT_COUNT 3472u
+#define TARGET_FAILPOINT_COUNT 3472u
 
 /* Sets nodes, copies, fencing, faults and script by options->seed. */
-void heir_failpoint_choose(struct sim_options *options);
+void target_failpoint_choose(struct sim_options *options);
 
 /* Whether the seed cuts off or restarts one end of a move among three nodes, so that the other end may go on without it. */
-bool heir_failpoint_loses_an_end(uint64_t seed);
+bool target_failpoint_loses_an_end(uint64_t seed);
 
 #endif

@@ -23,7 +23,7 @@ int main(void)
 	printf("%u nodes, %u partitions: %s after %" PRIu64
 	       " ms of virtual time; a worker has up to %u lanes\n",
 	       NODE_COUNT, wide.partition_count,
-	       ms < MS_MAX ? "all copies are made" : "NOT SETTLED", ms, wide_count_lanes(&wide));
+	       ms < MS_MAX ? "all copies are made" : "NOT SETTLED", ms, wide_count_streams(&wide));
 	buffers = rte_mempool_in_use_count(wide.nodes[0]->dataplane.node.pool);
 	printf("%u packet buffers are in use\n", buffers);
 	wide_fini(&wide);

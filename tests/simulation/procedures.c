@@ -23,7 +23,7 @@ struct trial {
 	uint32_t handled; /* and in all on these. */
 	uint32_t victim;  /* The fault hits this node. */
 	uint64_t fault_us;
-	uint64_t lives[SIM_NODE_SMALL_MAX]; /* These ran when the procedure began. */
+	uint64_t instances[SIM_NODE_SMALL_MAX]; /* These ran when the procedure began. */
 };
 
 /* ---- what is expected ---- */
@@ -65,14 +65,14 @@ static void settle(struct sim *sim)
 	expect(sim, 60, sim_is_settled, "the cluster does not settle before the procedure");
 }
 
-static void note_lives(struct trial *trial)
+static void note_instances(struct trial *trial)
 {
 	for (uint32_t i = 0; i < trial->sim->node_count; i++)
-		trial->lives[i] = trial->sim->servers[i].life;
+		trial->instances[i] = trial->sim->servers[i].instance;
 }
 
 /* A silent member cannot be told from a dead one, so a clone may take the victim's place. */
-static void check_lives(const struct trial *trial)
+static void check_instances(const struct trial *trial)
 {
 	struct sim *sim = trial->sim;
 	bool has_victim =
@@ -81,7 +81,7 @@ static void check_lives(const struct trial *trial)
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		if ((trial->handled >> i & 1) || (has_victim && i == trial->victim))
 			continue;
-		if (!sim->servers[i].node || sim->servers[i].life != trial->lives[i])
+		if (!sim->servers[i].node || sim->servers[i].instance != trial->instances[i])
 			sim_history_violate(&sim->history, INVARIANT_SERVICE,
 					    "the healthy node %u has ended", i);
 	}
@@ -213,7 +213,7 @@ static void restore(struct trial *trial)
 	const struct sim_node_options options = sim->servers[trial->subject].node->options;
 	struct sim_disk *backup = back_up_last_node(trial);
 
-	note_lives(trial);
+	note_instances(trial);
 	sim_crash_node(sim, trial->subject);
 	sim_forget_disk(sim, trial->subject);
 	sim_run_for(sim, 8 * SECOND_US, NULL);
@@ -290,10 +290,10 @@ static void run(void *context __rte_unused, struct sim *sim)
 					   : sim_below(sim, 7 * SECOND_US);
 	sim_set_pauses(sim, CLIENT_PAUSE_US);
 	settle(sim);
-	note_lives(&trial);
+	note_instances(&trial);
 	sim->forgives_nothing = true;
 	procedures[trial.procedure].run(&trial);
-	check_lives(&trial);
+	check_instances(&trial);
 }
 
 static bool watch(void *context __rte_unused, struct sim *sim,

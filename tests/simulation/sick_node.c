@@ -72,7 +72,7 @@ static bool is_any_left_out(struct sim *sim)
 		uint32_t count = 0;
 
 		for (uint32_t i = 1; i <= BACKUP_COUNT_MAX; i++)
-			count += partition_entry_life(cluster_entry(cluster, p), i)->id != 0;
+			count += partition_entry_instance(cluster_entry(cluster, p), i)->id != 0;
 		if (count < cluster_backups_wanted(cluster))
 			return true;
 	}

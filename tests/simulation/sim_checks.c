@@ -13,7 +13,7 @@
 
 static void check_owner(struct sim *sim, uint32_t node, uint32_t partition, uint32_t epoch)
 {
-	uint64_t owner = (uint64_t)node << 32 | sim_server_of(sim, node)->life;
+	uint64_t owner = (uint64_t)node << 32 | sim_server_of(sim, node)->instance;
 
 	if (epoch < sim->epochs[partition])
 		return; /* it has not heard yet; what it answers is seen by the clients */
@@ -89,7 +89,7 @@ void sim_forget_removals(struct sim *sim, uint32_t wiped)
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct server *server = &sim->servers[i];
 
-		if (server->off_life != 0 && server->off_life == server->life &&
+		if (server->off_instance != 0 && server->off_instance == server->instance &&
 		    server->remover == wiped)
 			forget_epochs(sim, true);
 	}
@@ -111,7 +111,7 @@ bool sim_is_copied(const struct sim *sim, uint32_t partition)
 		const struct sim_node *node = sim->servers[i].node;
 
 		if (node && (partition_set_has(node->held, partition) ||
-			     keeper_view(migrator_keeper(node->migrator), partition).may_be_last))
+			     manager_view(migrator_manager(node->migrator), partition).may_be_last))
 			return true;
 	}
 	return false;

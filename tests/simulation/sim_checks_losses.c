@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What must hold when the lives of a partition end: the newest file counts, and what is lost is told. Versions say what is newer. */
+/* What must hold when the instances of a partition end: the newest file counts, and what is lost is
+ * told. Versions say what is newer.
+ */
 #include <inttypes.h>
 
 #include "controlplane/cluster/contract.h"
@@ -29,22 +31,23 @@ static uint64_t rank_of(uint32_t epoch, uint64_t version)
 	return RTE_MAX(version, version_make(epoch, version != 0));
 }
 
-/* How the node sees this very life; MEMBER_UNKNOWN: it knows another one, or none. */
-static enum member_state state_of(const struct sim_node *node, const struct node_life *life)
+/* How the node sees this very instance; MEMBER_UNKNOWN: it knows another one, or none. */
+static enum member_state state_of(const struct sim_node *node, const struct node_instance *instance)
 {
-	const struct member *member = membership_find(gossip_membership(node->gossip), life->id);
+	const struct member *member =
+		membership_find(gossip_membership(node->gossip), instance->id);
 
-	return member && member->node.generation == life->generation ? member_state(member)
-								     : MEMBER_UNKNOWN;
+	return member && member->node.generation == instance->generation ? member_state(member)
+									 : MEMBER_UNKNOWN;
 }
 
 /* ---- files at a start ---- */
 
 static bool sees_alive(const struct sim_node *node, const struct sim_node *other)
 {
-	const struct node_life life = { other->id, gossip_self(other->gossip)->generation };
+	const struct node_instance instance = { other->id, gossip_self(other->gossip)->generation };
 
-	return state_of(node, &life) == MEMBER_ALIVE;
+	return state_of(node, &instance) == MEMBER_ALIVE;
 }
 
 void sim_note_file(struct sim *sim, uint32_t index)
@@ -63,7 +66,7 @@ void sim_note_file(struct sim *sim, uint32_t index)
 		server->met_us[i] = sim->servers[i].met_us[index] = 0;
 }
 
-/* A life has begun. Members drop what they have loaded, though it may end before it serves. */
+/* An instance has begun. Members drop what they have loaded, though it may end before it serves. */
 static void forget_files(struct sim *sim, uint32_t partition)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++)
@@ -88,12 +91,13 @@ static void note_partings(const struct sim *sim, struct server *server)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct sim_node *other = sim->servers[i].node;
-		struct node_life life;
+		struct node_instance instance;
 
 		if (!other || server->met_us[i] == 0)
 			continue;
-		life = (struct node_life){ other->id, gossip_self(other->gossip)->generation };
-		if (state_of(server->node, &life) == MEMBER_DEAD)
+		instance =
+			(struct node_instance){ other->id, gossip_self(other->gossip)->generation };
+		if (state_of(server->node, &instance) == MEMBER_DEAD)
 			server->met_us[i] = UINT64_MAX;
 	}
 }
@@ -175,10 +179,10 @@ static void check_taken(struct sim *sim, uint32_t index, uint32_t partition)
 		check_newest_file(sim, index, partition, version);
 }
 
-static enum keeper_role role_of(const struct sim_node *node, uint32_t partition)
+static enum manager_role role_of(const struct sim_node *node, uint32_t partition)
 {
-	return node->migrator ? keeper_view(migrator_keeper(node->migrator), partition).role
-			      : KEEPER_IDLE;
+	return node->migrator ? manager_view(migrator_manager(node->migrator), partition).role
+			      : MANAGER_IDLE;
 }
 
 /* A report names all partitions that were ever lost. A new one is about those that the node has taken and not yet served. It has also taken one
@@ -194,7 +198,7 @@ static void see_report(struct sim *sim, struct server *server)
 	if (loss->node != server->node->id || !is_new)
 		return;
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		bool is_taken = role_of(server->node, p) == KEEPER_PROMOTING ||
+		bool is_taken = role_of(server->node, p) == MANAGER_PROMOTING ||
 				recovery_stage(server->node->cluster, p) == RECOVERY_TAKING ||
 				(partition_map_owner(map, p) == loss->node &&
 				 (partition_map_epoch(map, p) != server->served[p] ||
@@ -206,7 +210,7 @@ static void see_report(struct sim *sim, struct server *server)
 }
 
 /* A member drops what it has loaded once it knows an owner that has data, though that may be fenced and never serve. */
-static void note_heirs(struct sim *sim, struct server *server)
+static void note_move_targets(struct sim *sim, struct server *server)
 {
 	const struct partition_map *map = gossip_map(server->node->gossip);
 
@@ -273,7 +277,7 @@ void sim_check_taken(struct sim *sim, uint32_t index)
 		return;
 	sim_note_saved(sim, index);
 	note_partings(sim, server);
-	note_heirs(sim, server);
+	note_move_targets(sim, server);
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		note_vote(sim, server, p);
 		taken |= (uint64_t)(recovery_stage(server->node->cluster, p) == RECOVERY_TAKING)
@@ -295,7 +299,7 @@ void sim_check_taken(struct sim *sim, uint32_t index)
 static bool has_last_copy(const struct sim *sim, uint32_t index, uint32_t partition)
 {
 	const struct sim_node *node = sim->servers[index].node;
-	const struct node_life *owner = sim_find_last_owner(sim, index, partition);
+	const struct node_instance *owner = sim_find_last_owner(sim, index, partition);
 
 	if (!owner || sim->history.fates[partition].is_orphan)
 		return false;

@@ -20,7 +20,7 @@ static void check_copies(struct sim *sim, uint32_t index)
 					    "partition %u: the copy differs from the original, says node %u",
 					    views[i].partition, index);
 	}
-	if (keeper_counters(migrator_keeper(migrator))->differed > 0)
+	if (manager_counters(migrator_manager(migrator))->differed > 0)
 		sim_history_violate(&sim->history, 2, "a copy differs from the original, says node %u", index);
 }
 

@@ -139,10 +139,11 @@ static void check_minority(struct sim *sim, uint32_t index)
 /* A cache may miss. So the keys of a partition that it is about to empty may be absent afterwards. */
 static void note_doubts(struct sim *sim, uint32_t index)
 {
-	const struct keeper *keeper = migrator_keeper(sim->servers[index].node->migrator);
+	const struct replica_manager *manager =
+		migrator_manager(sim->servers[index].node->migrator);
 
 	for (uint32_t p = 0; sim->options.is_cache && p < sim->partition_count; p++)
-		sim->is_given_up[p] |= keeper_view(keeper, p).is_doubted;
+		sim->is_given_up[p] |= manager_view(manager, p).may_be_stale;
 }
 
 void sim_check_one_owner(struct sim *sim, uint32_t index)

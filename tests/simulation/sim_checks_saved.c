@@ -112,7 +112,7 @@ void sim_forget_disk(struct sim *sim, uint32_t index)
 
 	if (!sim_disk_open(sim->servers[index].disk, &reader, &info))
 		return;
-	for (uint32_t i = 0; i < info.row_count + info.former_count; i++)
+	for (uint32_t i = 0; i < info.row_count + info.previous_count; i++)
 		forget_partition(sim, info.rows[i].partition, sim->epochs[info.rows[i].partition]);
 	snapshot_info_free(&info);
 	snapshot_reader_close(&reader);

@@ -38,7 +38,7 @@
 #define DEAF_ONE_IN 4u
 #define DEAF_US_MAX 5000000u
 #define HAUNT_ONE_IN 3u
-/* Twice as much is within RECALL_LIST_MS. */
+/* Twice as much is within QUERY_LIST_MS. */
 #define LATE_US_MAX 8000000u
 #define WATCH_US_MAX 80000u
 
@@ -279,7 +279,7 @@ static void give_up(struct sim_client *client)
 {
 	if (client->state == SIM_CLIENT_ASKING && is_unanswered(client))
 		suspect_place(client);
-	finish(client, client->is_sent || client->recall.token ? SIM_UNKNOWN : SIM_NOT_DONE, 0);
+	finish(client, client->is_sent || client->query.token ? SIM_UNKNOWN : SIM_NOT_DONE, 0);
 }
 
 /* ---- sending ---- */
@@ -365,11 +365,11 @@ static void build_request(struct sim_client *client)
 	}
 	if (client->in_parts)
 		ask_for_parts(client, &op, value);
-	if (client->recall.token) {
+	if (client->query.token) {
 		op.opcode = WIRE_RECALL;
 		op.flags = 0;
-		op.value_size = WIRE_RECALL_SIZE;
-		wire_recall_write(value, &client->recall);
+		op.value_size = WIRE_QUERY_SIZE;
+		wire_query_write(value, &client->query);
 	} else {
 		client->sent_us = client->now_us;
 	}
@@ -428,7 +428,7 @@ static uint32_t choose_ttl(struct sim_client *client)
 static void note_begin(struct sim_client *client)
 {
 	client->begun_us = client->now_us;
-	client->recall.token = 0;
+	client->query.token = 0;
 	client->give_up_us = client->now_us + SIM_OPERATION_MS * 1000;
 	client->is_sent = false;
 	client->is_part_there = false;
@@ -582,14 +582,14 @@ static void leave_alone(struct sim_client *client)
 }
 
 /* Whether the write is asked about elsewhere from now on. */
-static bool recalls(struct sim_client *client)
+static bool queries(struct sim_client *client)
 {
 	const struct unit_client *session = session_of(client);
 	uint8_t opcode = client->datagram.payload[WIRE_HEADER_SIZE];
 
-	if (client->options.may_recall && wire_opcode_rule(opcode)->is_write) {
-		client->recall = (struct wire_recall){ session->token, session->session_id,
-						       session->sequence, 0, opcode };
+	if (client->options.may_query && wire_opcode_rule(opcode)->is_write) {
+		client->query = (struct wire_query){ session->token, session->session_id,
+						     session->sequence, 0, opcode };
 		tell(client, "recalls", 0);
 		client->late = (struct sim_late_write){ .key = client->key,
 							.forgotten = key_of(client)->forgotten };
@@ -597,10 +597,10 @@ static bool recalls(struct sim_client *client)
 					       &client->datagram);
 		note_unsettled(client);
 	}
-	return client->recall.token != 0;
+	return client->query.token != 0;
 }
 
-/* It has no effect, whoever owns the partition by now. Only a partition that was lost has forgotten the recall. */
+/* It has no effect, whoever owns the partition by now. Only a partition that was lost has forgotten the outcome query. */
 static void send_late(struct sim_client *client)
 {
 	struct sim_late_write *late = &client->late;
@@ -641,7 +641,7 @@ void sim_client_run(struct sim_client *client, uint64_t now_us)
 		return;
 	case SIM_CLIENT_ASKING:
 		if ((!is_write(client) && is_unanswered(client)) ||
-		    (client->tries >= UNANSWERED_MAX && recalls(client)))
+		    (client->tries >= UNANSWERED_MAX && queries(client)))
 			leave_alone(client);
 		else
 			transmit(client, &client->datagram);
@@ -808,18 +808,18 @@ static void take_result(struct sim_client *client, const struct wire_reply_op *o
 
 static void take_answer(struct sim_client *client, struct wire_reply_op *op)
 {
-	if (client->recall.token == 0 || wire_status_is_refusal(op->status)) {
+	if (client->query.token == 0 || wire_status_is_refusal(op->status)) {
 		take_result(client, op);
 		return;
 	}
-	if (!wire_recall_conclude(op, client->recall.opcode,
-				  (client->now_us - client->sent_us) / 1000)) {
+	if (!wire_query_conclude(op, client->query.opcode,
+				 (client->now_us - client->sent_us) / 1000)) {
 		finish(client, SIM_UNKNOWN, 0);
 		return;
 	}
 	tell(client, "recalled status", op->status);
-	client->recall.token = 0;
-	client->counts.recalled++;
+	client->query.token = 0;
+	client->counts.queried++;
 	if (client->options.sends_late)
 		client->late.due_us = client->now_us + chance(client, LATE_US_MAX);
 	if (op->status == WIRE_RETRY)

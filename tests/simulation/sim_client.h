@@ -51,7 +51,7 @@ struct sim_client_counts {
 	uint64_t unknown;
 	uint64_t failed; /* certainly not executed, until the end of the operation's time */
 	uint64_t redirected;
-	uint64_t recalled; /* writes whose outcome a RECALL told */
+	uint64_t queried; /* writes whose outcome a RECALL told */
 	uint64_t haunted;
 	uint64_t lost; /* how often it knew no node's address any more, and was told */
 	uint64_t longest_us;
@@ -69,8 +69,8 @@ struct sim_client_options {
 	bool is_expiring;  /* half of what it writes has a time to live */
 	bool has_long_ttls; /* some of these outlast a restart */
 	bool is_flushing;  /* flushes a partition now and then */
-	bool may_recall;   /* asks other nodes about writes without an answer */
-	bool sends_late;   /* the first datagram of a recalled write arrives seconds later */
+	bool may_query;    /* asks other nodes about writes without an answer */
+	bool sends_late;   /* the first datagram of a queried write arrives seconds later */
 	bool is_watching;  /* writes nothing, and reads the keys that others are writing */
 	/* Where each node is, when that may change, else NULL: node n is at place n. Looked at only to see whether the client is lost. */
 	const uint32_t *places;
@@ -81,11 +81,11 @@ struct sim_client_options {
 	void *context;
 };
 
-/* The last write that was recalled. */
+/* The last write that was queried. */
 struct sim_late_write {
 	uint64_t due_us;    /* 0 = it is not to be sent */
 	uint32_t key;
-	uint32_t forgotten; /* of the key, at the recall */
+	uint32_t forgotten; /* of the key, at the outcome query */
 	size_t size;
 	uint8_t frame[SIM_FRAME_SIZE];
 };
@@ -126,7 +126,7 @@ struct sim_client {
 	bool is_sent; /* the request was sent, and nobody said that it was not executed */
 	struct unit_datagram datagram;
 	uint64_t sent_us;          /* the write, for the first time */
-	struct wire_recall recall; /* the write that is asked about; token 0: none */
+	struct wire_query query;   /* the write that is asked about; token 0: none */
 	struct sim_late_write late;
 	bool is_asleep;
 	uint64_t deaf_until_us;  /* until then it believes nobody who names another owner */

@@ -36,7 +36,7 @@ void sim_configure_copies(const struct sim *sim, struct sim_node_options *option
 		options->weight = 0;
 }
 
-uint32_t sim_keeper_count(const struct sim *sim)
+uint32_t sim_manager_count(const struct sim *sim)
 {
 	const struct sim_layout *layout = sim->options.layout;
 
@@ -101,7 +101,8 @@ void sim_check_copy_orders(struct sim *sim)
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		uint32_t count = sim_count_copies(sim, p);
 
-		if (count < sim_keeper_count(sim) ? !(allowed >> count & 1) : allowed >> count == 0)
+		if (count < sim_manager_count(sim) ? !(allowed >> count & 1)
+						   : allowed >> count == 0)
 			sim_history_violate(
 				&sim->history, 5,
 				"partition %u has %u copies, against an acknowledged order", p,
@@ -118,9 +119,9 @@ void sim_change_copies(struct sim *sim)
 		sim_order_copies(sim, index);
 }
 
-static struct node_life life_of(const struct sim_node *node)
+static struct node_instance instance_of(const struct sim_node *node)
 {
-	return (struct node_life){ node->id, gossip_self(node->gossip)->generation };
+	return (struct node_instance){ node->id, gossip_self(node->gossip)->generation };
 }
 
 void sim_prove_death(struct sim *sim, uint32_t index)
@@ -130,8 +131,8 @@ void sim_prove_death(struct sim *sim, uint32_t index)
 			.kind = EVENT_PROOF,
 			.node = i,
 			.from = index,
-			.life = sim->servers[i].life,
-			.number = life_of(sim->servers[index].node).generation
+			.instance = sim->servers[i].instance,
+			.number = instance_of(sim->servers[index].node).generation
 		};
 
 		if (i != index && !sim_is_cut(sim, &event))
@@ -173,17 +174,17 @@ static struct partition_entry find_newest(const struct sim *sim, uint32_t partit
 	return newest.epoch >= epoch ? newest : (struct partition_entry){ 0 };
 }
 
-/* Whether a life that the entry names outlives node 'index'. */
+/* Whether an instance that the entry names outlives node 'index'. */
 static bool has_survivor(const struct sim *sim, uint32_t index, const struct partition_entry *entry)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct sim_node *node = sim->servers[i].node;
-		struct node_life life;
+		struct node_instance instance;
 
 		if (i == index || !node)
 			continue;
-		life = life_of(node);
-		if (partition_entry_names(entry, &life))
+		instance = instance_of(node);
+		if (partition_entry_names(entry, &instance))
 			return true;
 	}
 	return false;
@@ -223,13 +224,14 @@ static void judge_late_commit(struct sim *sim, uint32_t index, uint32_t partitio
 
 void sim_note_proposals(struct sim *sim, uint32_t index)
 {
-	const struct keeper *keeper = migrator_keeper(sim->servers[index].node->migrator);
+	const struct replica_manager *manager =
+		migrator_manager(sim->servers[index].node->migrator);
 
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		judge_late_commit(sim, index, p);
-	for (uint32_t p = 0; keeper->replica && sim_has_copies(sim) && p < sim->partition_count;
+	for (uint32_t p = 0; manager->replica && sim_has_copies(sim) && p < sim->partition_count;
 	     p++) {
-		const struct replica *replica = &keeper->replica[p];
+		const struct replica *replica = &manager->replica[p];
 
 		if (replica_proposal_is(replica, PROPOSAL_OPEN) && !replica->proposal.is_held)
 			note_proposal(&sim->proposals[p], &replica->proposal);
@@ -280,7 +282,7 @@ bool sim_is_stranded(const struct sim *sim, uint32_t index)
 			continue;
 		row = cluster_table_find(cluster_table_of(sim->servers[i].node->cluster), node->id);
 		return !row ||
-		       (row->standing == TABLE_EXPIRED && sim->servers[index].off_life != 0);
+		       (row->standing == TABLE_EXPIRED && sim->servers[index].off_instance != 0);
 	}
 	return false;
 }
@@ -301,23 +303,23 @@ void sim_forget_commits(struct sim *sim)
 	}
 }
 
-const struct node_life *sim_find_last_owner(const struct sim *sim, uint32_t index,
-					    uint32_t partition)
+const struct node_instance *sim_find_last_owner(const struct sim *sim, uint32_t index,
+						uint32_t partition)
 {
 	const struct sim_node *node = sim->servers[index].node;
 	const struct partition_entry *own = cluster_own_entry(node->cluster, partition);
 	const struct partition_entry newest = find_newest(sim, partition);
-	const struct node_life life = life_of(node);
+	const struct node_instance instance = instance_of(node);
 
-	if (newest.epoch == 0 || !partition_entry_names(&newest, &life) ||
+	if (newest.epoch == 0 || !partition_entry_names(&newest, &instance) ||
 	    partition_entry_compare(own, &newest) < 0 || has_survivor(sim, index, &newest))
 		return NULL;
 	return &own->owner;
 }
 
-static struct keeper_view view_of(const struct sim_node *node, uint32_t partition)
+static struct manager_view view_of(const struct sim_node *node, uint32_t partition)
 {
-	return keeper_view(migrator_keeper(node->migrator), partition);
+	return manager_view(migrator_manager(node->migrator), partition);
 }
 
 bool sim_is_vacated(const struct sim *sim, uint32_t partition, uint32_t epoch)
@@ -374,7 +376,7 @@ void sim_note_copies(struct sim *sim, uint32_t index)
 
 bool sim_is_backup(const struct sim_node *node, uint32_t partition)
 {
-	return view_of(node, partition).role == KEEPER_FOLLOWING;
+	return view_of(node, partition).role == MANAGER_FOLLOWING;
 }
 
 bool sim_are_copies_settled(const struct sim *sim, uint32_t partition)
@@ -389,7 +391,7 @@ bool sim_are_copies_settled(const struct sim *sim, uint32_t partition)
 
 		if (node && (!view_of(node, partition).is_settled ||
 			     count != RTE_MIN(cluster_backups_wanted(node->cluster),
-					      sim_keeper_count(sim) - 1) ||
+					      sim_manager_count(sim) - 1) ||
 			     (count > 0 &&
 			      cluster_find_backups(node->cluster, partition, backups) != count)))
 			return false;

@@ -95,7 +95,7 @@ struct snapshot_partition sim_disk_read_row(const struct sim_disk *disk, uint32_
 
 	if (!sim_disk_open(disk, &reader, &info))
 		return row;
-	for (uint32_t i = 0; i < info.row_count + info.former_count; i++) {
+	for (uint32_t i = 0; i < info.row_count + info.previous_count; i++) {
 		if (info.rows[i].partition == partition)
 			row = info.rows[i];
 	}

@@ -66,7 +66,9 @@ void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from, bool has_vo
 /* Returns false if there is no file. Otherwise the caller closes 'reader' and frees 'info'. */
 bool sim_disk_open(const struct sim_disk *disk, struct snapshot_reader *reader,
 		   struct snapshot_info *info);
-/* Returns what the file has of a present or former partition now. All fields are 0 if it has nothing. */
+/* Returns what the file has of a present or previously owned partition now. All fields are 0 if it
+ * has nothing.
+ */
 struct snapshot_partition sim_disk_read_row(const struct sim_disk *disk, uint32_t partition);
 
 /* Jobs are those of this disk from now on, and read items as 'reader'. */

@@ -110,7 +110,7 @@ static bool remove_node(struct sim *sim, uint32_t at, uint32_t of)
 		 is_off ? ", which is off," : "", at);
 	if (is_off) {
 		sim->cutoff.minority = 0;
-		sim->servers[of].off_life = sim->servers[of].life;
+		sim->servers[of].off_instance = sim->servers[of].instance;
 		sim->servers[of].remover = at;
 	}
 	for (uint32_t p = 0; p < sim->partition_count; p++)

@@ -111,7 +111,7 @@ static bool save_all(struct sim *sim)
 	sim_tell(sim, "an operator has all nodes save");
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		if (sim->servers[i].node)
-			snapshot_keeper_order(sim->servers[i].node->snapshots->keeper);
+			snapshot_scheduler_order(sim->servers[i].node->snapshots->scheduler);
 	}
 	return true;
 }

@@ -147,7 +147,7 @@ static void return_in(struct sim *sim, uint32_t index, uint64_t delay_us)
 	sim_push(sim,
 		 (struct sim_event){ .kind = EVENT_RESTART,
 				     .node = index,
-				     .life = sim_server_of(sim, index)->life },
+				     .instance = sim_server_of(sim, index)->instance },
 		 delay_us, NULL, 0);
 }
 

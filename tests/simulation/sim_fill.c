@@ -164,8 +164,8 @@ static void check_copied(struct sim *sim, uint32_t from, const uint8_t *datagram
 		const struct wire_refusal *refusal = &copied.refusals[i];
 
 		if (refusal->reason == WIRE_REFUSED_NO_SPACE &&
-		    keeper_view(migrator_keeper(sim->servers[from].node->migrator),
-				refusal->partition)
+		    manager_view(migrator_manager(sim->servers[from].node->migrator),
+				 refusal->partition)
 			    .is_in_step)
 			sim_history_violate(
 				&sim->history, 22,

@@ -186,7 +186,7 @@ void sim_take_gossip(struct sim *sim, const struct sim_event *event)
 				    "node %u opens a %s datagram of the bus: %s", event->node,
 				    event->is_damaged ? "damaged" : "good",
 				    bus_result_name(result));
-	if (event->is_replayed && event->number == server->life && result == BUS_OK)
+	if (event->is_replayed && event->number == server->instance && result == BUS_OK)
 		sim_history_violate(&sim->history, SIM_INVARIANT_REFUSAL,
 				    "node %u opens a datagram of the bus again", event->node);
 	if (result != BUS_OK)
@@ -218,7 +218,7 @@ static void send_ask(void *context, uint32_t from, uint32_t address, enum sim_pu
 				     .from = from,
 				     .partition = purpose,
 				     .number = round,
-				     .life = sim_server_of(sim, from)->life },
+				     .instance = sim_server_of(sim, from)->instance },
 		 queue(sim, from, to, size) + delay_of_state(sim, to), renewed, size);
 }
 
@@ -236,8 +236,9 @@ static void send_answer(void *context, uint32_t from, const uint8_t *bytes, size
 				     .home = sim->homes[from],
 				     .partition = (uint32_t)(sim->asked & 3),
 				     .number = sim->asked >> 2,
-				     .life = sim->asker_life },
-		 queue(sim, from, sim->asker, size) + delay_of_state(sim, sim->asker), renewed, size);
+				     .instance = sim->asker_life },
+		 queue(sim, from, sim->asker, size) + delay_of_state(sim, sim->asker), renewed,
+		 size);
 }
 
 void sim_reconnect_later(struct sim *sim, uint32_t from, uint32_t to)
@@ -246,7 +247,7 @@ void sim_reconnect_later(struct sim *sim, uint32_t from, uint32_t to)
 		 (struct sim_event){ .kind = EVENT_RECONNECT,
 				     .node = to,
 				     .from = from,
-				     .life = sim_server_of(sim, from)->life },
+				     .instance = sim_server_of(sim, from)->instance },
 		 50000 + sim_below(sim, RECONNECT_US_MAX), NULL, 0);
 }
 
@@ -259,7 +260,7 @@ static void send_sync(void *context, uint32_t from, uint32_t to, const uint8_t *
 				   .node = to,
 				   .from = from,
 				   .number = link->connection,
-				   .life = sim_server_of(sim, to)->life };
+				   .instance = sim_server_of(sim, to)->instance };
 	size_t renewed_size;
 	uint8_t *damaged;
 
@@ -390,7 +391,7 @@ static void take_ask(struct sim *sim, const struct sim_event *event)
 	uint64_t malformed = gossip_counters(node->gossip)->refused_malformed;
 
 	sim->asker = event->from;
-	sim->asker_life = event->life;
+	sim->asker_life = event->instance;
 	sim->asked = event->number << 2 | event->partition;
 	sim_node_take_ask(node, sim->now_us, event->bytes, event->size);
 	check_state(sim, node, malformed);
@@ -406,7 +407,7 @@ void sim_ask(struct sim *sim, const struct sim_event *event)
 					  .home = event->home,
 					  .partition = event->partition,
 					  .number = event->number,
-					  .life = event->life };
+					  .instance = event->instance };
 
 	sim->is_answered = false;
 	if (server->node && event->home == sim->homes[event->node] && !sim_is_cut(sim, event) &&

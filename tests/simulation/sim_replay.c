@@ -85,7 +85,7 @@ static void keep(struct sim *sim, const struct sim_event *event)
 		abort();
 	memcpy(kept->bytes, event->bytes, event->size);
 	if (event->kind == EVENT_GOSSIP)
-		kept->number = sim_server_of(sim, event->node)->life;
+		kept->number = sim_server_of(sim, event->node)->instance;
 }
 
 static void repeat(struct sim *sim)
@@ -101,7 +101,7 @@ static void repeat(struct sim *sim)
 		event.number = sim_link_of(sim, event.from, event.node)->connection;
 	}
 	sim->result->counts.replayed++;
-	event.life = 0;
+	event.instance = 0;
 	event.is_replayed = true;
 	sim_push(sim, event, 1 + below(sim, DELAY_US_MAX), kept->bytes, kept->size);
 }

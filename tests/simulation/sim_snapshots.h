@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The production code of snapshots in one life of a simulated node, called in the order of snapshot_daemon.c. */
+/* The production code of snapshots in one instance of a simulated node, called in the order of
+ * snapshot_daemon.c.
+ */
 #ifndef TESTS_SIMULATION_SIM_SNAPSHOTS_H
 #define TESTS_SIMULATION_SIM_SNAPSHOTS_H
 
@@ -16,7 +18,7 @@ struct sim_snapshots {
 	struct snapshot_found found;
 	bool is_loaded_in_part;
 	struct snapshot_restore *restore;
-	struct snapshot_keeper *keeper; /* NULL before the start */
+	struct snapshot_scheduler *scheduler; /* NULL before the start */
 	uint32_t load_turns;
 	uint64_t tick_us; /* of the next one */
 };

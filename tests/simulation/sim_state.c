@@ -59,7 +59,9 @@ void sim_turn_in(struct sim *sim, uint32_t index, uint64_t delay_us)
 	if (server->turn_us > sim->now_us && server->turn_us <= sim->now_us + delay_us)
 		return;
 	server->turn_us = sim->now_us + delay_us;
-	sim_push(sim, (struct sim_event){ .kind = EVENT_TURN, .node = index, .life = server->life },
+	sim_push(sim,
+		 (struct sim_event){
+			 .kind = EVENT_TURN, .node = index, .instance = server->instance },
 		 delay_us, NULL, 0);
 }
 

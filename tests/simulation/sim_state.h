@@ -95,7 +95,7 @@ struct sim_sickness {
 struct server {
 	struct sim_node *node; /* NULL while it is down */
 	struct sim_clock clock;
-	uint64_t life;
+	uint64_t instance;
 	bool is_back;       /* in this life it has joined, and asked the others what it missed */
 	uint64_t turn_us;   /* of the TURN event that counts */
 	uint32_t vain_turns; /* since something reached it */
@@ -105,7 +105,7 @@ struct server {
 	bool has_left;      /* likewise, as it was asked to */
 	bool is_stopping;   /* was told to: it starts again afterwards */
 	bool is_away;       /* has left, or not joined yet: nobody misses it */
-	uint64_t off_life;  /* An operator has removed this life as off for good, or it is 0. */
+	uint64_t off_instance; /* An operator has removed this life as off for good, or it is 0. */
 	uint32_t remover;   /* The operator did that at this node. */
 	uint16_t weight;
 	uint32_t copies_option; /* cluster.copies of its next lives; 0 = that of the run */
@@ -544,7 +544,7 @@ static inline bool sim_has_fixed_copies(const struct sim *sim)
 /* Adds what a node that starts says about copies. */
 void sim_configure_copies(const struct sim *sim, struct sim_node_options *options);
 /* Members that keep data. */
-uint32_t sim_keeper_count(const struct sim *sim);
+uint32_t sim_manager_count(const struct sim *sim);
 /* Perhaps an operator sets their number. */
 void sim_change_copies(struct sim *sim);
 /* An operator sets it at that node, if the run allows changes. */
@@ -562,7 +562,8 @@ bool sim_must_survive(struct sim *sim, uint32_t index, uint32_t partition, bool 
 /* A new era has begun. A partition need not survive if no node remembers an entry that names a living node. */
 void sim_forget_commits(struct sim *sim);
 /* The owner that the newest entry names, if it also names the life of the node and no other that runs; else NULL. */
-const struct node_life *sim_find_last_owner(const struct sim *sim, uint32_t index, uint32_t partition);
+const struct node_instance *sim_find_last_owner(const struct sim *sim, uint32_t index,
+						uint32_t partition);
 /* The node begins to serve the partition in a new epoch (invariant 11). */
 void sim_check_promotion(struct sim *sim, uint32_t index, uint32_t partition, uint32_t epoch);
 /* Notes the partitions that have cluster.copies_min at the node now (invariant 13). */

@@ -13,7 +13,7 @@
 #include "tests/unit/unit.h"
 
 #define MS UINT64_C(1000)
-/* Between two turns of what stands in for gossip and the keeper. */
+/* Between two turns of what stands in for gossip and the replica manager. */
 #define TURN_US (100 * MS)
 #define DIGEST_COUNT 4096u
 
@@ -40,11 +40,12 @@ static bool is_among(uint64_t bits, const struct table_site *site)
 	return index_of(site) < TABLE_HARNESS_BITS && (bits >> index_of(site) & 1);
 }
 
-static struct table_site *site_of(struct table_harness *harness, const struct node_life *life)
+static struct table_site *site_of(struct table_harness *harness,
+				  const struct node_instance *instance)
 {
-	struct table_site *site = &harness->sites[life->id - 1];
+	struct table_site *site = &harness->sites[instance->id - 1];
 
-	return site->later && life->generation > site->life.generation ? site->later : site;
+	return site->later && instance->generation > site->instance.generation ? site->later : site;
 }
 
 static uint64_t clock_ms(struct table_site *site)
@@ -63,7 +64,7 @@ static void schedule(struct table_site *site, enum event_kind kind, uint64_t del
 			(struct sim_event){ .at_us = site->harness->now_us + delay_us,
 					    .kind = kind,
 					    .node = index_of(site),
-					    .life = site->life.generation },
+					    .instance = site->instance.generation },
 			bytes, size);
 }
 
@@ -181,8 +182,8 @@ static uint64_t digest_of(const struct cluster_table *table)
 	}
 	for (const struct table_member *m = table->members; m < table->members + table->member_end;
 	     m++) {
-		if (m->life.id != 0)
-			digest += mix(mix(mix(m->storage_id, m->life.generation), m->version),
+		if (m->instance.id != 0)
+			digest += mix(mix(mix(m->storage_id, m->instance.generation), m->version),
 				      m->standing);
 	}
 	return digest;
@@ -231,7 +232,7 @@ static const struct partition_entry *served_entry(struct table_site *site, uint3
 	const struct cluster_table *table = site->node ? table_node_table(site->node) : NULL;
 
 	if (!table || table->partition_count == 0 ||
-	    !node_life_equals(&table->entries[partition].owner, &site->life) ||
+	    !node_instance_equals(&table->entries[partition].owner, &site->instance) ||
 	    !table_harness_is_serving(site->harness, index_of(site)))
 		return NULL;
 	return &table->entries[partition];
@@ -264,7 +265,7 @@ static void check_owner(struct table_site *site, uint32_t partition)
 		last->epoch = 0;
 	if (entry->epoch < last->epoch)
 		violate(harness, "an epoch is served after a later one");
-	if (entry->epoch == last->epoch && !node_life_equals(&last->owner, &site->life))
+	if (entry->epoch == last->epoch && !node_instance_equals(&last->owner, &site->instance))
 		violate(harness, "an epoch has two owners");
 	harness->served_eras[partition] = site->checked.era;
 	*last = *entry;
@@ -288,18 +289,18 @@ void table_harness_touch(struct table_harness *harness, uint32_t index)
 		check_owner(site, p);
 }
 
-static void tell_end(struct table_site *site, struct node_life life)
+static void tell_end(struct table_site *site, struct node_instance instance)
 {
-	const struct table_command end = { .verb = TABLE_END_LIFE, .life = life };
+	const struct table_command end = { .verb = TABLE_END_INSTANCE, .instance = instance };
 
 	if (!cluster_table_allows(table_node_table(site->node), &end))
 		return;
-	table_node_hear_end(site->node, clock_ms(site), life.id);
+	table_node_hear_end(site->node, clock_ms(site), instance.id);
 	table_node_propose(site->node, clock_ms(site), &end, 1);
 }
 
 /* Stands in for gossip: the node hears of a newer table, and finds out that a process has ended.
- * A host says nothing about a life that runs elsewhere.
+ * A host says nothing about an instance that runs elsewhere.
  */
 static void meet(struct table_site *site, struct table_site *other)
 {
@@ -310,8 +311,9 @@ static void meet(struct table_site *site, struct table_site *other)
 
 	if (row && !other->later &&
 	    (is_among(site->declared_off, other) ||
-	     (is_answering && (!other->node || !node_life_equals(&row->life, &other->life)))))
-		tell_end(site, row->life);
+	     (is_answering &&
+	      (!other->node || !node_instance_equals(&row->instance, &other->instance)))))
+		tell_end(site, row->instance);
 	if (is_answering && other->node) {
 		const struct raft_position position = raft_position(table_node_raft(other->node));
 
@@ -320,7 +322,7 @@ static void meet(struct table_site *site, struct table_site *other)
 	}
 }
 
-/* Stands in for the keeper of a cache. */
+/* Stands in for the replica manager of a cache. */
 static void take_vacant(struct table_site *site)
 {
 	const struct cluster_table *table = table_node_table(site->node);
@@ -332,9 +334,9 @@ static void take_vacant(struct table_site *site)
 						    .epoch = entry->epoch,
 						    .change = entry->change,
 						    .next = { .epoch = entry->epoch + 1,
-							      .owner = site->life } };
+							      .owner = site->instance } };
 
-		if (!node_life_equals(&entry->owner, &site->life) &&
+		if (!node_instance_equals(&entry->owner, &site->instance) &&
 		    cluster_table_allows(table, &take) && table_harness_draw(site->harness, 2) == 0)
 			table_node_propose(site->node, clock_ms(site), &take, 1);
 	}
@@ -365,7 +367,7 @@ static void handle(struct table_harness *harness, struct sim_event *event)
 	bool is_from_network = event->kind == EVENT_DATAGRAM || event->kind == EVENT_STATE;
 	int result = 0;
 
-	if (!site->node || (!is_from_network && event->life != site->life.generation) ||
+	if (!site->node || (!is_from_network && event->instance != site->instance.generation) ||
 	    (event->kind == EVENT_TIMER && event->at_us != site->timer_us))
 		return;
 	if (event->kind == EVENT_DATAGRAM) {
@@ -428,7 +430,7 @@ struct table_harness *table_harness_create(uint64_t seed, uint32_t site_count)
 	assert(harness->digests);
 	for (uint32_t i = 0; i < site_count; i++)
 		harness->sites[i] = (struct table_site){
-			.life.id = i + 1,
+			.instance.id = i + 1,
 			.harness = harness,
 			.clock_us = (1000 + table_harness_draw(harness, 1000000)) * MS,
 		};
@@ -452,7 +454,7 @@ void table_harness_start(struct table_harness *harness, uint32_t index)
 	const struct table_options options = {
 		.host = { site, on_send, on_send_state, site->has_disk ? on_save : NULL, NULL,
 			  NULL },
-		.self = { .life = { site->life.id, ++site->life.generation },
+		.self = { .instance = { site->instance.id, ++site->instance.generation },
 			  .storage_id = unit_random(&harness->random) | 1,
 			  .zone = site->zone,
 			  .lease_ms = TABLE_HARNESS_LEASE_MS,
@@ -470,8 +472,8 @@ void table_harness_start(struct table_harness *harness, uint32_t index)
 
 void table_harness_start_elsewhere(struct table_harness *harness, uint32_t index, uint32_t earlier)
 {
-	assert(harness->sites[index].life.generation == 0 && !harness->sites[earlier].later);
-	harness->sites[index].life = harness->sites[earlier].life;
+	assert(harness->sites[index].instance.generation == 0 && !harness->sites[earlier].later);
+	harness->sites[index].instance = harness->sites[earlier].instance;
 	harness->sites[earlier].later = &harness->sites[index];
 	table_harness_start(harness, index);
 }
@@ -617,7 +619,7 @@ bool table_harness_is_well(struct table_harness *harness)
 					   table_node_raft(site->node)->saved.id);
 	}
 	for (uint32_t p = 0; p < TABLE_HARNESS_PARTITIONS; p++) {
-		const struct node_life *owner = &harness->served[p].owner;
+		const struct node_instance *owner = &harness->served[p].owner;
 
 		if (owner->id == 0 || !served_entry(site_of(harness, owner), p))
 			return false;

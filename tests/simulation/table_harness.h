@@ -29,12 +29,12 @@ struct table_site {
 	uint64_t save_ms;   /* each save takes so much longer; UINT64_MAX: it never ends */
 
 	struct table_node *node; /* NULL: no process runs */
-	struct node_life life;
+	struct node_instance instance;
 	bool is_host_up;       /* while no process runs: others can find that out */
 	bool is_off;           /* the operator has said so at some node */
 	uint64_t declared_off; /* the hosts (bits) of which the operator has said so here */
 	struct table_site
-		*later; /* the host that runs a later life of this node; NULL: none does */
+		*later; /* the host that runs a later instance of this node; NULL: none does */
 	uint8_t *file;
 	size_t file_size;
 
@@ -75,7 +75,9 @@ uint32_t table_harness_draw(struct table_harness *harness, uint32_t bound);
 
 /* Starts a process, with the host's state file if it has one. */
 void table_harness_start(struct table_harness *harness, uint32_t site);
-/* Starts a later life of the node 'earlier' on a host that was never used. What is sent to the node goes to both hosts. */
+/* Starts a later instance of the node 'earlier' on a host that was never used. What is sent to the
+ * node goes to both hosts.
+ */
 void table_harness_start_elsewhere(struct table_harness *harness, uint32_t site, uint32_t earlier);
 /* Starts the first 'count' hosts. The first one creates a store, and the others join it. */
 void table_harness_found(struct table_harness *harness, uint32_t count);

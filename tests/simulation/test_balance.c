@@ -238,7 +238,7 @@ static uint64_t copies_begun(const struct sim *sim)
 	uint64_t count = 0;
 
 	for (uint32_t i = 0; i < sim->node_count; i++)
-		count += keeper_counters(migrator_keeper(sim->servers[i].node->migrator))->begun;
+		count += manager_counters(migrator_manager(sim->servers[i].node->migrator))->begun;
 	return count;
 }
 
@@ -246,13 +246,14 @@ static uint64_t copies_begun(const struct sim *sim)
 static uint32_t count_shared(const struct sim *sim, uint32_t index)
 {
 	const struct sim_node *owner = sim->servers[0].node;
-	const struct node_life life = { sim_node_id(index),
-					gossip_self(sim->servers[index].node->gossip)->generation };
+	const struct node_instance instance = {
+		sim_node_id(index), gossip_self(sim->servers[index].node->gossip)->generation
+	};
 	uint32_t count = 0;
 
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		count += sim_node_serves(owner, p) &&
-			 partition_entry_names(cluster_entry(owner->cluster, p), &life);
+			 partition_entry_names(cluster_entry(owner->cluster, p), &instance);
 	return count;
 }
 

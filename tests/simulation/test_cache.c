@@ -163,7 +163,7 @@ static void a_cache_does_not_empty_a_store(void)
 	CU_ASSERT_EQUAL(play(lose_a_store, true).takeovers, 0);
 }
 
-/* Each survivor thinks that it is the heir. */
+/* Each survivor thinks that it is the migration target. */
 static void claim_twice(void *context, struct sim *sim)
 {
 	struct partition_claims claims;
@@ -185,7 +185,7 @@ static void claim_twice(void *context, struct sim *sim)
 	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, are_all_taken));
 }
 
-static void of_two_heirs_the_vote_chooses_one(void)
+static void of_two_targets_the_vote_chooses_one(void)
 {
 	play(claim_twice, true);
 }
@@ -213,7 +213,7 @@ int main(void)
 		UNIT_TEST(a_node_without_a_fence_is_not_succeeded),
 		UNIT_TEST(a_backup_goes_first),
 		UNIT_TEST(stopped_members_hold_up_no_takeover),
-		UNIT_TEST(of_two_heirs_the_vote_chooses_one),
+		UNIT_TEST(of_two_targets_the_vote_chooses_one),
 		UNIT_TEST(caches_outlive_all_faults),
 		{ 0 },
 	};

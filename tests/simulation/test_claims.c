@@ -7,11 +7,13 @@
 
 static bool has_owner_handed_over(struct sim *sim)
 {
-	return keeper_view(migrator_keeper(sim->servers[0].node->migrator), 0).role ==
-	       KEEPER_CLOSED;
+	return manager_view(migrator_manager(sim->servers[0].node->migrator), 0).role ==
+	       MANAGER_CLOSED;
 }
 
-/* The owner does not hear that its heir has taken the partition, and claims it back while it still has a lease. */
+/* The owner does not hear that its migration target has taken the partition, and claims it back
+ * while it still has a lease.
+ */
 static void deafen_the_former_owner(void *context __rte_unused, struct sim *sim)
 {
 	sim_run_for(sim, 3 * SECOND_US, NULL);
@@ -28,7 +30,7 @@ static void deafen_the_former_owner(void *context __rte_unused, struct sim *sim)
 }
 
 /* Whether the owner gets as far as its claim depends on the seed. */
-static void a_former_owner_does_not_serve_beside_its_heir(void)
+static void a_former_owner_does_not_serve_beside_its_target(void)
 {
 	for (uint32_t seed = 1; seed <= 6; seed++)
 		run(&(struct sim_options){
@@ -131,7 +133,7 @@ SCENE(a_node_that_joins_a_cut_off_leader_removes_nobody, .node_count = 5,
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(a_former_owner_does_not_serve_beside_its_heir),
+		UNIT_TEST(a_former_owner_does_not_serve_beside_its_target),
 		UNIT_TEST(a_claim_finds_the_items_in_the_file_of_a_former_owner),
 		UNIT_TEST(a_waiting_claim_ends_when_the_owner_is_heard),
 		UNIT_TEST(a_node_that_joins_a_cut_off_leader_removes_nobody),

@@ -156,7 +156,7 @@ SCENE(datagrams_from_before_a_blackout_set_no_clock,
 	for (uint32_t i = 0; i < SIM_KEPT_MAX; i++) {
 		struct sim_event event = sim->kept[i];
 
-		event.life = 0;
+		event.instance = 0;
 		if (event.bytes && event.kind == EVENT_GOSSIP)
 			sim_push(sim, event, 1, event.bytes, event.size);
 	}
@@ -253,8 +253,8 @@ SCENE(jumps_of_the_voters_expire_no_member_early, .copies = 1, .node_count = 3)
 
 static bool has_node_1_closed_its_copy(struct sim *sim)
 {
-	return keeper_view(migrator_keeper(sim->servers[1].node->migrator), 0).role ==
-	       KEEPER_CLOSED;
+	return manager_view(migrator_manager(sim->servers[1].node->migrator), 0).role ==
+	       MANAGER_CLOSED;
 }
 
 /* The replicas of a suspected owner stop acknowledging, and then wait out its lease. */
@@ -271,11 +271,12 @@ SCENE(a_jump_of_a_replica_shortens_no_lease, .copies = 3, .node_count = 3)
 
 static bool is_node_1_named(struct sim *sim)
 {
-	const struct node_life life = { sim_node_id(1),
-					gossip_self(sim->servers[1].node->gossip)->generation };
+	const struct node_instance instance = {
+		sim_node_id(1), gossip_self(sim->servers[1].node->gossip)->generation
+	};
 
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
-		if (partition_entry_names(cluster_entry(cluster_at(sim, 0), p), &life))
+		if (partition_entry_names(cluster_entry(cluster_at(sim, 0), p), &instance))
 			return true;
 	}
 	return false;

@@ -43,8 +43,9 @@ static void a_broken_node_costs_nothing_with_or_without_its_disk(void)
 	}
 }
 
-/* The only other file names no cluster; a member that was given up is back when the vote ends; two lives start from one file with a clock that was set back;
- * two nodes that started together take the same epoch.
+/* The only other file names no cluster; a member that was given up is back when the vote ends; two
+ * instances start from one file with a clock that was set back; two nodes that started together
+ * take the same epoch.
  */
 static void seeds_that_have_failed(void)
 {
@@ -125,7 +126,7 @@ static void crash_after_first_writes(void *context, struct sim *sim)
 	prepare(sim);
 	set_idle(sim, true);
 	sim_run_for(sim, SECOND_US / 5, NULL);
-	snapshot_keeper_order(sim->servers[0].node->snapshots->keeper);
+	snapshot_scheduler_order(sim->servers[0].node->snapshots->scheduler);
 	sim_run_for(sim, SECOND_US / 5, NULL);
 	versions = sum_told_versions(sim);
 	set_idle(sim, false);
@@ -292,7 +293,7 @@ static void a_node_that_is_still_restoring_saves_its_last_copies(void)
 }
 
 /* Node 1 never comes back with its file, so only the witness could have known of the failover. */
-static void give_up_the_heir(void *context, struct sim *sim)
+static void give_up_the_target(void *context, struct sim *sim)
 {
 	char error[CLUSTER_ERROR_SIZE];
 
@@ -307,7 +308,7 @@ static void give_up_the_heir(void *context, struct sim *sim)
 
 static void a_failover_to_a_member_that_is_given_up_is_told(void)
 {
-	CU_ASSERT(play_in(give_up_the_heir, 3, &with_witness).told > 0);
+	CU_ASSERT(play_in(give_up_the_target, 3, &with_witness).told > 0);
 }
 
 static void hold_snapshots(struct sim *sim, uint32_t index, bool is_held)
@@ -329,7 +330,7 @@ static void save_three_ages(struct sim *sim)
 		CU_ASSERT(sim_order(sim, (i + 1) % 3, 0));
 		sim_run_for(sim, 4 * SECOND_US, NULL);
 	}
-	snapshot_keeper_order(sim->servers[3].node->snapshots->keeper);
+	snapshot_scheduler_order(sim->servers[3].node->snapshots->scheduler);
 	sim_run_for(sim, SECOND_US, NULL);
 }
 
@@ -394,7 +395,7 @@ static void the_second_newest_file_counts_when_the_newest_is_gone(void)
 	play(lose_the_newest_file, 4);
 }
 
-/* Node 0 hears no offer until it has found that no life has partition 0. */
+/* Node 0 hears no offer until it has found that no instance has partition 0. */
 static void miss_the_offers(void *context, struct sim *sim)
 {
 	struct sim_node *owner;
@@ -491,8 +492,8 @@ static void save_a_vote_against_the_backup(void *context, struct sim *sim)
 	sim_run_for(sim, 8 * SECOND_US, NULL);
 	set_idle(sim, true);
 	sim_run_for(sim, SECOND_US / 5, NULL);
-	snapshot_keeper_order(sim->servers[0].node->snapshots->keeper);
-	snapshot_keeper_order(sim->servers[other].node->snapshots->keeper);
+	snapshot_scheduler_order(sim->servers[0].node->snapshots->scheduler);
+	snapshot_scheduler_order(sim->servers[other].node->snapshots->scheduler);
 	sim_run_for(sim, SECOND_US / 2, NULL);
 	sim_crash_node(sim, 0);
 	sim_crash_node(sim, other);

@@ -76,11 +76,13 @@ SCENE(a_crash_right_after_a_save_reports_the_writes_behind_its_scan, WITH_DISKS,
 	CU_ASSERT(loss.causes & LOSS_OLDER_FILE);
 }
 
-static bool has_heir_bid(struct sim *sim)
+static bool has_move_target_bid(struct sim *sim)
 {
-	const struct keeper *heir = migrator_keeper(sim->servers[1].node->migrator);
+	const struct replica_manager *move_target =
+		migrator_manager(sim->servers[1].node->migrator);
 
-	return heir->replica && !replica_proposal_is(&heir->replica[0], PROPOSAL_NONE);
+	return move_target->replica &&
+	       !replica_proposal_is(&move_target->replica[0], PROPOSAL_NONE);
 }
 
 static void restart_owner_elsewhere(struct sim *sim, struct sim_disk *disk)
@@ -92,8 +94,10 @@ static void restart_owner_elsewhere(struct sim *sim, struct sim_disk *disk)
 	sim_restart_node(sim, 0);
 }
 
-/* The heir has a complete copy when its owner is cut off. The owner saves further writes. It is started on a host that lacks its disk,
- * and then with the disk, all before its first process has expired. A claim that the heir had sent in between would be committed then.
+/* The migration target has a complete copy when its owner is cut off. The owner saves further
+ * writes. It is started on a host that lacks its disk, and then with the disk, all before its first
+ * process has expired. A claim that the migration target had sent in between would be committed
+ * then.
  */
 SCENE(an_owner_that_first_starts_without_its_disk_keeps_its_saved_items, WITH_DISKS,
       .node_count = 5)
@@ -103,7 +107,7 @@ SCENE(an_owner_that_first_starts_without_its_disk_keeps_its_saved_items, WITH_DI
 
 	prepare(sim);
 	CU_ASSERT(sim_order(sim, 1, 0));
-	step_until(sim, has_heir_bid);
+	step_until(sim, has_move_target_bid);
 	sim_cut(sim, 1, 0);
 	sim_run_for(sim, 10 * MS, NULL);
 	sim_cut_group_off(sim, 1u << 0);

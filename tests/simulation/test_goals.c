@@ -39,7 +39,7 @@ static uint64_t copies_begun(const struct sim *sim)
 
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		if (sim->servers[i].node)
-			count += keeper_counters(migrator_keeper(sim->servers[i].node->migrator))
+			count += manager_counters(migrator_manager(sim->servers[i].node->migrator))
 					 ->begun;
 	}
 	return count;
@@ -100,7 +100,7 @@ static uint64_t saves_at(const struct sim *sim, uint32_t index)
 {
 	struct snapshot_status status;
 
-	snapshot_keeper_status(sim->servers[index].node->snapshots->keeper, &status);
+	snapshot_scheduler_status(sim->servers[index].node->snapshots->scheduler, &status);
 	return status.saves;
 }
 

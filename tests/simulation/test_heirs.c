@@ -23,10 +23,10 @@ static void a_fault_at_any_step_has_its_defined_end(void)
 		struct sim_options options = { .seed = seed };
 		struct sim_result result;
 
-		heir_failpoint_choose(&options);
+		target_failpoint_choose(&options);
 		sim_run(&options, &result);
 		if (result.violation.invariant != 0)
-			printf("%s: build/simulate --heir-failpoints --seed %" PRIu64 "\n",
+			printf("%s: build/simulate --target-failpoints --seed %" PRIu64 "\n",
 			       result.violation.story, seed);
 		CU_ASSERT_EQUAL(result.violation.invariant, 0);
 	}
@@ -52,9 +52,9 @@ static void split(struct sim *sim)
 static const struct sent_copy *copy_of(const struct sim *sim)
 {
 	static const struct sent_copy none;
-	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+	const struct replica_manager *manager = migrator_manager(sim->servers[0].node->migrator);
 
-	return keeper->replica ? &keeper->replica[0].owner.copies[0] : &none;
+	return manager->replica ? &manager->replica[0].owner.copies[0] : &none;
 }
 
 static void move_until_checking(struct sim *sim)
@@ -68,35 +68,38 @@ static void move_until_checking(struct sim *sim)
 	CU_ASSERT_EQUAL(copy_of(sim)->state, SENT_CHECKING);
 }
 
-static bool has_lane_run_over(struct sim *sim)
+static bool has_stream_run_over(struct sim *sim)
 {
 	struct sim_node *node = sim->servers[0].node;
 
 	if (!partition_export_has_room(unit_dataplane_partition(&node->dataplane, 0)))
 		sim_history_violate(&sim->history, 4, "writes wait for the heir");
-	return migrator_keeper(node->migrator)->replica[0].giving.obstacle == MIGRATION_DELTAS_LOST;
+	return migrator_manager(node->migrator)->replica[0].giving.obstacle ==
+	       MIGRATION_DELTAS_LOST;
 }
 
-/* The heir takes writes in order by then, so that none is left out. */
-static void fill_the_lane(void *context, struct sim *sim)
+/* The target takes writes in order by then, so that none is left out. */
+static void fill_the_stream(void *context, struct sim *sim)
 {
 	(void)context;
 	sim_run_for(sim, SECOND_US / 10, NULL);
 	move_until_checking(sim);
 	split(sim);
 	sim_set_pauses(sim, 20);
-	CU_ASSERT(sim_run_for(sim, 8 * SECOND_US, has_lane_run_over));
+	CU_ASSERT(sim_run_for(sim, 8 * SECOND_US, has_stream_run_over));
 	CU_ASSERT(sim_cancel(sim, 1, 0)); /* the next attempt would be cold */
 	sim_set_pauses(sim, 1000);
 }
 
-static void a_full_lane_to_an_heir_delays_no_write(void)
+static void a_full_stream_to_a_target_delays_no_write(void)
 {
-	CU_ASSERT_EQUAL(play(fill_the_lane, 3).violation.invariant, 0);
+	CU_ASSERT_EQUAL(play(fill_the_stream, 3).violation.invariant, 0);
 }
 
-/* The owner has told its count, and then waits in vain for its lane. In a live partition, items would expire or be evicted. */
-static void silence_the_lane_at_the_hand_over(void *context, struct sim *sim)
+/* The owner has told its count, and then waits in vain for its stream. In a live partition, items
+ * would expire or be evicted.
+ */
+static void silence_the_stream_at_the_hand_over(void *context, struct sim *sim)
 {
 	struct sim_node *owner = sim->servers[0].node;
 	const struct partition *partition = unit_dataplane_partition(&owner->dataplane, 0);
@@ -108,8 +111,8 @@ static void silence_the_lane_at_the_hand_over(void *context, struct sim *sim)
 	sim_set_pauses(sim, 30000);
 	sim_run_for(sim, SECOND_US / 10, NULL);
 	move_until_checking(sim);
-	replica = &migrator_keeper(owner->migrator)->replica[0];
-	while (!replica_is(replica, KEEPER_CLOSED) && sim->now_us < end_us &&
+	replica = &migrator_manager(owner->migrator)->replica[0];
+	while (!replica_is(replica, MANAGER_CLOSED) && sim->now_us < end_us &&
 	       sim->history.violation.invariant == 0)
 		sim_run_for(sim, 1, NULL);
 	split(sim);
@@ -124,10 +127,10 @@ static void silence_the_lane_at_the_hand_over(void *context, struct sim *sim)
 
 static void nothing_expires_after_the_owner_has_counted(void)
 {
-	CU_ASSERT_EQUAL(play(silence_the_lane_at_the_hand_over, 3).violation.invariant, 0);
+	CU_ASSERT_EQUAL(play(silence_the_stream_at_the_hand_over, 3).violation.invariant, 0);
 }
 
-/* A cold move has no lane, whose check would find it first. */
+/* A cold move has no stream, whose check would find it first. */
 static void spoil_a_cold_copy(void *context, struct sim *sim)
 {
 	(void)context;
@@ -142,7 +145,7 @@ static void spoil_a_cold_copy(void *context, struct sim *sim)
 }
 
 /* To the simulation, finding that out is a violation. */
-static void an_heir_claims_no_copy_that_differs(void)
+static void a_target_claims_no_copy_that_differs(void)
 {
 	const struct sim_result result = play(spoil_a_cold_copy, 3);
 
@@ -156,20 +159,21 @@ static bool is_claimed(struct sim *sim)
 	return sim_node_claim(sim->servers[2].node, sim->now_us, 0, &claims) == 0;
 }
 
-/* Runs until the heir has its owner's word. */
+/* Runs until the target has its owner's word. */
 static void move_until_handed_over(struct sim *sim)
 {
-	const struct keeper *heir = migrator_keeper(sim->servers[1].node->migrator);
+	const struct replica_manager *move_target =
+		migrator_manager(sim->servers[1].node->migrator);
 	uint64_t end_us = sim->now_us + SECOND_US;
 
 	sim_set_pauses(sim, 30000);
 	move_until_checking(sim);
-	while (heir->replica[0].held.hand_over.kind == 0 && sim->now_us < end_us &&
+	while (move_target->replica[0].held.hand_over.kind == 0 && sim->now_us < end_us &&
 	       sim->history.violation.invariant == 0)
 		sim_run_for(sim, 1, NULL);
 }
 
-static void isolate_heir(struct sim *sim)
+static void isolate_move_target(struct sim *sim)
 {
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		sim_cut(sim, 1, i);
@@ -177,12 +181,14 @@ static void isolate_heir(struct sim *sim)
 	}
 }
 
-/* The heir has its promises and its owner's word, and is cut off before it claims. The owner dies, and an operator takes the partition empty. */
-static void wake_a_late_heir(void *context, struct sim *sim)
+/* The target has its promises and its owner's word, and is cut off before it claims. The owner
+ * dies, and an operator takes the partition empty.
+ */
+static void wake_a_late_target(void *context, struct sim *sim)
 {
 	(void)context;
 	move_until_handed_over(sim);
-	isolate_heir(sim);
+	isolate_move_target(sim);
 	sim_crash_node(sim, 0);
 	sim->is_given_up[0] = true;
 	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_claimed));
@@ -190,9 +196,9 @@ static void wake_a_late_heir(void *context, struct sim *sim)
 	CU_ASSERT(sim_node_serves(sim->servers[2].node, 0));
 }
 
-static void a_late_heir_loses_to_an_operators_claim(void)
+static void a_late_target_loses_to_an_operators_claim(void)
 {
-	CU_ASSERT_EQUAL(play(wake_a_late_heir, 5).violation.invariant, 0);
+	CU_ASSERT_EQUAL(play(wake_a_late_target, 5).violation.invariant, 0);
 }
 
 static bool has_moved(struct sim *sim)
@@ -202,12 +208,12 @@ static bool has_moved(struct sim *sim)
 
 static bool has_owner_closed(struct sim *sim)
 {
-	return keeper_view(migrator_keeper(sim->servers[0].node->migrator), 0).role ==
-	       KEEPER_CLOSED;
+	return manager_view(migrator_manager(sim->servers[0].node->migrator), 0).role ==
+	       MANAGER_CLOSED;
 }
 
-/* The heir still has its lease, but the others hear neither it nor the owner. Its claim could not be committed, and a restarted
- * owner would learn from nobody that the heir has the items.
+/* The target still has its lease, but the others hear neither it nor the owner. Its claim could not
+ * be committed, and a restarted owner would learn from nobody that the target has the items.
  */
 static void bid_while_cut_off(void *context, struct sim *sim)
 {
@@ -225,7 +231,7 @@ static void bid_while_cut_off(void *context, struct sim *sim)
 	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, has_moved));
 }
 
-static void no_partition_is_handed_to_an_heir_that_is_cut_off_from_the_voters(void)
+static void no_partition_is_handed_to_a_target_that_is_cut_off_from_the_voters(void)
 {
 	CU_ASSERT_EQUAL(play(bid_while_cut_off, 5).violation.invariant, 0);
 }
@@ -235,8 +241,8 @@ static bool has_scanned_again(struct sim *sim)
 	return copy_of(sim)->rescans > 0;
 }
 
-/* The lane has room for a few writes, and is slow. */
-static void overrun_the_lane(struct sim *sim)
+/* The stream has room for a few writes, and is slow. */
+static void overrun_the_stream(struct sim *sim)
 {
 	sim_link_of(sim, 0, 1)->bytes_per_s = 10000; /* so that each scan takes its time */
 	sim_link_of(sim, 0, 1)->clogged_until_us = sim->now_us + 8 * SECOND_US;
@@ -247,7 +253,9 @@ static void overrun_the_lane(struct sim *sim)
 	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, has_scanned_again));
 }
 
-/* The heir's claim does not arrive, so the owner takes the partition back. It dies before it serves again. */
+/* The target's claim does not arrive, so the owner takes the partition back. It dies before it
+ * serves again.
+ */
 static void kill_the_owner_that_has_won(struct sim *sim)
 {
 	const struct cluster *owner = sim->servers[0].node->cluster;
@@ -255,7 +263,7 @@ static void kill_the_owner_that_has_won(struct sim *sim)
 
 	sim_run_for(sim, SECOND_US, NULL);
 	move_until_handed_over(sim);
-	isolate_heir(sim);
+	isolate_move_target(sim);
 	sim_run_for(sim, 100 * MS, NULL);
 	sim_stall_worker(sim, 0, 0, SECOND_US);
 	while (cluster_entry(owner, 0)->epoch == 1 && sim->now_us < end_us &&
@@ -276,7 +284,7 @@ static void restart_the_winner(void *context, struct sim *sim)
 	CU_ASSERT(sim_run_for(sim, 4 * SECOND_US, has_moved));
 }
 
-static bool is_claimed_at_heir(struct sim *sim)
+static bool is_claimed_at_move_target(struct sim *sim)
 {
 	struct partition_claims claims;
 
@@ -287,22 +295,22 @@ static void give_the_winner_up(void *context, struct sim *sim)
 {
 	(void)context;
 	kill_the_owner_that_has_won(sim);
-	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_claimed_at_heir));
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_claimed_at_move_target));
 	CU_ASSERT(sim_run_for(sim, SECOND_US, has_moved));
 }
 
-static void an_heir_keeps_its_copy_until_the_owner_that_has_won_serves(void)
+static void a_target_keeps_its_copy_until_the_owner_that_has_won_serves(void)
 {
 	CU_ASSERT_EQUAL(play(restart_the_winner, 3).violation.invariant, 0);
 	CU_ASSERT_EQUAL(play(give_the_winner_up, 3).violation.invariant, 0);
 }
 
-/* The owner saves early, so its file lacks writes that the heir has. */
+/* The owner saves early, so its file lacks writes that the target has. */
 static void restart_the_winner_with_a_file(void *context, struct sim *sim)
 {
 	(void)context;
 	prepare(sim);
-	snapshot_keeper_order(sim->servers[0].node->snapshots->keeper);
+	snapshot_scheduler_order(sim->servers[0].node->snapshots->scheduler);
 	sim_run_for(sim, SECOND_US / 4, NULL);
 	for (uint32_t i = 0; i < sim->node_count; i++)
 		sim->servers[i].disk->file.is_off = true;
@@ -317,7 +325,7 @@ static void restart_the_winner_with_a_file(void *context, struct sim *sim)
 }
 
 /* In some seeds the two happen to exchange their states in time. */
-static void an_heir_keeps_a_copy_that_is_newer_than_the_owners_file(void)
+static void a_target_keeps_a_copy_that_is_newer_than_the_owners_file(void)
 {
 	for (uint32_t i = 0; i < 6; i++)
 		run(&(struct sim_options){
@@ -328,13 +336,13 @@ static void an_heir_keeps_a_copy_that_is_newer_than_the_owners_file(void)
 			.script = &(struct sim_script){ .run = restart_the_winner_with_a_file } });
 }
 
-/* The owner crashes with the majority, while the heir has all items and waits for its commit. */
+/* The owner crashes with the majority, while the target has all items and waits for its commit. */
 static void lose_the_majority(void *context, struct sim *sim)
 {
 	(void)context;
 	sim_run_for(sim, SECOND_US, NULL);
 	move_until_handed_over(sim);
-	isolate_heir(sim);
+	isolate_move_target(sim);
 	sim_run_for(sim, 100 * MS, NULL);
 	sim_crash_node(sim, 0);
 	sim_crash_node(sim, 2);
@@ -346,12 +354,12 @@ static void lose_the_majority(void *context, struct sim *sim)
 	CU_ASSERT_EQUAL(sim->result->counts.eras, 1);
 }
 
-static void an_heir_keeps_its_items_in_a_new_era(void)
+static void a_target_keeps_its_items_in_a_new_era(void)
 {
 	CU_ASSERT_EQUAL(play(lose_the_majority, 3).violation.invariant, 0);
 }
 
-static bool has_heir_ended(struct sim *sim)
+static bool has_move_target_ended(struct sim *sim)
 {
 	return !sim->servers[1].node;
 }
@@ -361,8 +369,10 @@ static bool does_owner_serve(struct sim *sim)
 	return sim_node_serves(sim->servers[0].node, 0);
 }
 
-/* The heir is stopped before its claim is committed, and saves its copy. The owner crashes, and is back before the heir. */
-static void stop_the_heir(void *context, struct sim *sim)
+/* The target is stopped before its claim is committed, and saves its copy. The owner crashes, and
+ * is back before the target.
+ */
+static void stop_the_target(void *context, struct sim *sim)
 {
 	(void)context;
 	prepare(sim);
@@ -372,7 +382,7 @@ static void stop_the_heir(void *context, struct sim *sim)
 	sim_run_for(sim, 100 * MS, NULL);
 	CU_ASSERT(sim_tell_to_stop(sim, 1, 100));
 	sim->servers[1].is_away = true;
-	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, has_heir_ended));
+	CU_ASSERT(sim_run_for(sim, 20 * SECOND_US, has_move_target_ended));
 	sim_mend(sim);
 	sim_set_pauses(sim, SECOND_US / 10);
 	sim->first_seed = 2;
@@ -382,22 +392,22 @@ static void stop_the_heir(void *context, struct sim *sim)
 	sim_restart_node(sim, 1);
 }
 
-static void an_owner_waits_for_the_file_of_a_stopped_heir(void)
+static void an_owner_waits_for_the_file_of_a_stopped_target(void)
 {
 	run(&(struct sim_options){ .seed = SEED,
 				   .node_count = 3,
 				   .faults = SIM_FAULT_SNAPSHOT,
 				   .is_every_fault = true,
-				   .script = &(struct sim_script){ .run = stop_the_heir } });
+				   .script = &(struct sim_script){ .run = stop_the_target } });
 }
 
 static void write_in_a_burst(void *context, struct sim *sim)
 {
 	(void)context;
-	overrun_the_lane(sim);
+	overrun_the_stream(sim);
 	sim_set_pauses(sim, SECOND_US / 10);
 	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, has_moved));
-	CU_ASSERT_EQUAL(migrator_keeper(sim->servers[0].node->migrator)->replica[0].giving.attempt,
+	CU_ASSERT_EQUAL(migrator_manager(sim->servers[0].node->migrator)->replica[0].giving.attempt,
 			1);
 	sim_repair(sim);
 }
@@ -410,15 +420,15 @@ static bool is_at_last_scan(struct sim *sim)
 static void write_too_fast(void *context, struct sim *sim)
 {
 	(void)context;
-	overrun_the_lane(sim);
+	overrun_the_stream(sim);
 	CU_ASSERT(sim_run_for(sim, 8 * SECOND_US, is_at_last_scan));
-	CU_ASSERT(sim_run_for(sim, SECOND_US, has_lane_run_over));
+	CU_ASSERT(sim_run_for(sim, SECOND_US, has_stream_run_over));
 	sim_set_pauses(sim, SECOND_US / 10);
 	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, has_moved));
 	sim_repair(sim);
 }
 
-static void play_with_small_lanes(void (*scene)(void *context, struct sim *sim))
+static void play_with_small_streams(void (*scene)(void *context, struct sim *sim))
 {
 	const struct sim_script script = { .run = scene };
 	struct sim_result result;
@@ -434,28 +444,28 @@ static void play_with_small_lanes(void (*scene)(void *context, struct sim *sim))
 
 static void a_burst_of_writes_costs_a_scan_and_no_attempt(void)
 {
-	play_with_small_lanes(write_in_a_burst);
+	play_with_small_streams(write_in_a_burst);
 }
 
-static void scans_end_when_writes_stay_faster_than_the_lane(void)
+static void scans_end_when_writes_stay_faster_than_the_stream(void)
 {
-	play_with_small_lanes(write_too_fast);
+	play_with_small_streams(write_too_fast);
 }
 
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(a_full_lane_to_an_heir_delays_no_write),
+		UNIT_TEST(a_full_stream_to_a_target_delays_no_write),
 		UNIT_TEST(a_burst_of_writes_costs_a_scan_and_no_attempt),
-		UNIT_TEST(scans_end_when_writes_stay_faster_than_the_lane),
+		UNIT_TEST(scans_end_when_writes_stay_faster_than_the_stream),
 		UNIT_TEST(nothing_expires_after_the_owner_has_counted),
-		UNIT_TEST(an_heir_claims_no_copy_that_differs),
-		UNIT_TEST(a_late_heir_loses_to_an_operators_claim),
-		UNIT_TEST(no_partition_is_handed_to_an_heir_that_is_cut_off_from_the_voters),
-		UNIT_TEST(an_heir_keeps_its_copy_until_the_owner_that_has_won_serves),
-		UNIT_TEST(an_heir_keeps_a_copy_that_is_newer_than_the_owners_file),
-		UNIT_TEST(an_heir_keeps_its_items_in_a_new_era),
-		UNIT_TEST(an_owner_waits_for_the_file_of_a_stopped_heir),
+		UNIT_TEST(a_target_claims_no_copy_that_differs),
+		UNIT_TEST(a_late_target_loses_to_an_operators_claim),
+		UNIT_TEST(no_partition_is_handed_to_a_target_that_is_cut_off_from_the_voters),
+		UNIT_TEST(a_target_keeps_its_copy_until_the_owner_that_has_won_serves),
+		UNIT_TEST(a_target_keeps_a_copy_that_is_newer_than_the_owners_file),
+		UNIT_TEST(a_target_keeps_its_items_in_a_new_era),
+		UNIT_TEST(an_owner_waits_for_the_file_of_a_stopped_target),
 		UNIT_TEST(a_fault_at_any_step_has_its_defined_end),
 		{ 0 },
 	};

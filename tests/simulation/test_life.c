@@ -123,16 +123,16 @@ static bool has_new_leader(struct sim *sim)
 /* The leader's last heartbeats arrive after the proof of its end, and before the other two reach each other. */
 SCENE(a_late_heartbeat_does_not_delay_the_election, .node_count = 3)
 {
-	struct node_life life;
+	struct node_instance instance;
 
 	begin(sim);
 	CU_ASSERT_EQUAL_FATAL(find_leader(sim), 0);
-	life = (struct node_life){ sim_node_id(0),
-				   gossip_self(sim->servers[0].node->gossip)->generation };
+	instance = (struct node_instance){ sim_node_id(0),
+					   gossip_self(sim->servers[0].node->gossip)->generation };
 	sim_cut(sim, 1, 2);
 	sim_cut(sim, 2, 1);
 	for (uint32_t i = 1; i < 3; i++)
-		cluster_prove_end(cluster_at(sim, i), &life);
+		cluster_prove_end(cluster_at(sim, i), &instance);
 	sim_run_for(sim, 250 * MS, NULL);
 	sim_crash_node(sim, 0);
 	sim_mend(sim);
@@ -215,7 +215,7 @@ SCENE(a_node_that_has_just_joined_does_not_count_as_cut_off, .node_count = 3)
 static void take_late_ask(struct sim *sim, const struct table_member *member, uint64_t asked_ms)
 {
 	const struct table_packet ask = { .kind = TABLE_ASK,
-					  .raft.from = { member->life.id, member->storage_id },
+					  .raft.from = { member->instance.id, member->storage_id },
 					  .member = *member,
 					  .asked_ms = asked_ms };
 	uint8_t bytes[TABLE_PACKET_SIZE_MAX];

@@ -30,7 +30,7 @@ static const struct cluster *find_living(const struct sim *sim)
 
 static bool holds_partition_0(const struct sim *sim, uint32_t index)
 {
-	return keeper_view(migrator_keeper(sim->servers[index].node->migrator), 0).is_in_step ||
+	return manager_view(migrator_manager(sim->servers[index].node->migrator), 0).is_in_step ||
 	       sim_node_serves(sim->servers[index].node, 0);
 }
 

@@ -31,7 +31,7 @@ QUIET_SCENES(a_target_that_dies_costs_nothing, 3, THREE_NODES)
 }
 
 /* With the old votes the target has the promises for epoch 2. No operator is needed. */
-QUIET_SCENES(an_owner_that_hears_nothing_of_its_heir_takes_the_partition_back, 2, THREE_NODES)
+QUIET_SCENES(an_owner_that_hears_nothing_of_its_target_takes_the_partition_back, 2, THREE_NODES)
 {
 	static const char *const states[] = { "fencing", "committing" };
 
@@ -75,7 +75,7 @@ QUIET_SCENE(a_source_that_dies_when_it_has_handed_over_is_succeeded, THREE_NODES
 }
 
 /* The source may be alive behind a broken link, and may have taken more writes. */
-static void leave_a_whole_heir(struct sim *sim)
+static void leave_a_whole_target(struct sim *sim)
 {
 	move_until(sim, 1, "verified", 0);
 	run_ms(sim, 1); /* the check arrives */
@@ -97,20 +97,20 @@ static uint32_t losses_at(struct sim *sim, uint32_t peer)
 	return loss.causes;
 }
 
-QUIET_SCENE(a_whole_heir_of_a_dead_source_waits_for_the_operator, THREE_NODES)
+QUIET_SCENE(a_whole_target_of_a_dead_source_waits_for_the_operator, THREE_NODES)
 {
 	char error[MIGRATOR_ERROR_SIZE];
 
-	leave_a_whole_heir(sim);
+	leave_a_whole_target(sim);
 	CU_ASSERT_EQUAL(migrator_claim(migrator_at(sim, 1), P, error), 0);
 	run_to_rest(sim);
 	expect_owner(sim, 1, 2);
 	CU_ASSERT_EQUAL(losses_at(sim, 1), 0);
 }
 
-QUIET_SCENE(a_whole_heir_succeeds_a_source_that_comes_back_empty, THREE_NODES)
+QUIET_SCENE(a_whole_target_succeeds_a_source_that_comes_back_empty, THREE_NODES)
 {
-	leave_a_whole_heir(sim);
+	leave_a_whole_target(sim);
 	sim_restart_node(sim, 0);
 	RUN_UNTIL(sim, WAIT_MS_MAX, sim_are_all_joined(sim));
 	run_to_rest(sim);
@@ -120,7 +120,7 @@ QUIET_SCENE(a_whole_heir_succeeds_a_source_that_comes_back_empty, THREE_NODES)
 }
 
 /* The old process may only be cut off. */
-QUIET_SCENE(an_heir_waits_out_the_fence_of_a_source_that_starts_elsewhere, THREE_NODES)
+QUIET_SCENE(a_target_waits_out_the_fence_of_a_source_that_starts_elsewhere, THREE_NODES)
 {
 	move_until(sim, 1, "verified", 0);
 	run_ms(sim, 1); /* the check arrives */
@@ -128,11 +128,11 @@ QUIET_SCENE(an_heir_waits_out_the_fence_of_a_source_that_starts_elsewhere, THREE
 	sim->homes[0]++;
 	sim_restart_node(sim, 0);
 	run_ms(sim, 2 * SIM_FENCE_MS);
-	/* The table admits the new life only when the earlier one has expired. */
+	/* The table admits the new instance only when the earlier one has expired. */
 	CU_ASSERT_FALSE(cluster_is_serving(cluster_at(sim, 0)));
 	CU_ASSERT_EQUAL(find_server(sim), NODES);
 	run_to_rest(sim);
-	run_ms(sim, 10); /* the heir serves when the table has the possible loss */
+	run_ms(sim, 10); /* the migration target serves when the table has the possible loss */
 	expect_owner(sim, 1, epoch_at(sim, 1, P));
 }
 
@@ -160,7 +160,7 @@ QUIET_SCENE(a_cut_link_delays_and_loses_nothing, THREE_NODES)
 	CU_ASSERT(cuts > 60);
 }
 
-/* There is no lane, so writes wait. */
+/* There is no stream, so writes wait. */
 QUIET_SCENE(without_the_data_network_a_partition_moves_cold, THREE_NODES)
 {
 	fill(sim);
@@ -192,12 +192,12 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_target_that_dies_costs_nothing),
-		UNIT_TEST(an_owner_that_hears_nothing_of_its_heir_takes_the_partition_back),
+		UNIT_TEST(an_owner_that_hears_nothing_of_its_target_takes_the_partition_back),
 		UNIT_TEST(a_source_that_dies_before_all_was_sent_leaves_nothing_at_the_target),
 		UNIT_TEST(a_source_that_dies_when_it_has_handed_over_is_succeeded),
-		UNIT_TEST(a_whole_heir_of_a_dead_source_waits_for_the_operator),
-		UNIT_TEST(a_whole_heir_succeeds_a_source_that_comes_back_empty),
-		UNIT_TEST(an_heir_waits_out_the_fence_of_a_source_that_starts_elsewhere),
+		UNIT_TEST(a_whole_target_of_a_dead_source_waits_for_the_operator),
+		UNIT_TEST(a_whole_target_succeeds_a_source_that_comes_back_empty),
+		UNIT_TEST(a_target_waits_out_the_fence_of_a_source_that_starts_elsewhere),
 		UNIT_TEST(a_cut_link_delays_and_loses_nothing),
 		UNIT_TEST(without_the_data_network_a_partition_moves_cold),
 		UNIT_TEST(data_that_another_node_claimed_is_dropped),

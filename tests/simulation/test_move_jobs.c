@@ -278,8 +278,8 @@ QUIET_SCENE(a_move_asked_for_by_an_outdated_map_follows_the_new_owner, THREE_NOD
 	CU_ASSERT_EQUAL(counter_at(sim, 2, "migrations_in_started"), 1);
 }
 
-/* The data network loses all for a moment, while far more is written than the lane holds. */
-QUIET_SCENE(writes_that_overrun_the_lane_do_not_restart_a_move, THREE_NODES)
+/* The data network loses all for a moment, while far more is written than the stream holds. */
+QUIET_SCENE(writes_that_overrun_the_stream_do_not_restart_a_move, THREE_NODES)
 {
 	fill(sim);
 	migrator_set_rate(migrator_at(sim, 0), 1000000);
@@ -310,7 +310,7 @@ int main(void)
 		UNIT_TEST(a_move_says_that_it_waits_for_a_new_backup),
 		UNIT_TEST(after_a_move_with_one_copy_any_worker_still_answers_reads),
 		UNIT_TEST(a_move_asked_for_by_an_outdated_map_follows_the_new_owner),
-		UNIT_TEST(writes_that_overrun_the_lane_do_not_restart_a_move),
+		UNIT_TEST(writes_that_overrun_the_stream_do_not_restart_a_move),
 		{ NULL, NULL },
 	};
 

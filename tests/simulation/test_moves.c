@@ -162,7 +162,7 @@ QUIET_SCENE(a_node_that_stops_keeps_what_is_undecided, THREE_NODES)
 	CU_ASSERT_TRUE(migrator_is_idle(migrator_at(sim, 0)));
 }
 
-QUIET_SCENE(the_list_follows_the_keeper_without_a_run_of_the_migrator, THREE_NODES)
+QUIET_SCENE(the_list_follows_the_manager_without_a_run_of_the_migrator, THREE_NODES)
 {
 	struct migrator *source = migrator_at(sim, 0);
 	char error[MIGRATOR_ERROR_SIZE];
@@ -171,7 +171,7 @@ QUIET_SCENE(the_list_follows_the_keeper_without_a_run_of_the_migrator, THREE_NOD
 	fill(sim);
 	CU_ASSERT_EQUAL(import(sim, 1, P), 0);
 	run_to_state(sim, 0, "copying");
-	keeper_refuse(source->keeper, P);
+	manager_refuse(source->manager, P);
 	CU_ASSERT_EQUAL(migrator_list(source, &view, 1), 0);
 	CU_ASSERT_EQUAL(migrator_cancel(source, P, error), -ENOENT);
 	run_to_rest(sim);
@@ -195,7 +195,7 @@ QUIET_SCENE(what_is_no_frame_is_counted, THREE_NODES)
 	CU_ASSERT_TRUE(migrator_is_idle(migrator));
 }
 
-/* Its clock went back: it outbids its earlier life when it joins. */
+/* Its clock went back: it outbids its earlier instance when it joins. */
 QUIET_SCENE(a_later_generation_makes_new_machines, THREE_NODES)
 {
 	const uint64_t earlier = record_at(sim, 1)->generation;
@@ -255,7 +255,7 @@ int main(void)
 		UNIT_TEST(a_running_copy_takes_on_a_new_rate),
 		UNIT_TEST(a_third_node_waits_for_its_turn),
 		UNIT_TEST(a_node_that_stops_keeps_what_is_undecided),
-		UNIT_TEST(the_list_follows_the_keeper_without_a_run_of_the_migrator),
+		UNIT_TEST(the_list_follows_the_manager_without_a_run_of_the_migrator),
 		UNIT_TEST(what_is_no_frame_is_counted),
 		UNIT_TEST(a_later_generation_makes_new_machines),
 		UNIT_TEST(each_phase_counts_once_for_a_move),

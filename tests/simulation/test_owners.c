@@ -252,11 +252,11 @@ static void a_store_reports_a_takeover_that_was_forgotten(void)
 /* The faults that make a node take a partition without the other end of its move. */
 static void a_cache_returns_no_old_value_after_a_fault_at_the_hand_over(void)
 {
-	for (uint64_t seed = 1; seed <= HEIR_FAILPOINT_COUNT; seed++) {
+	for (uint64_t seed = 1; seed <= TARGET_FAILPOINT_COUNT; seed++) {
 		struct sim_options options = { .seed = seed, .is_cache = true };
 
-		heir_failpoint_choose(&options);
-		if (heir_failpoint_loses_an_end(seed))
+		target_failpoint_choose(&options);
+		if (target_failpoint_loses_an_end(seed))
 			run(&options);
 	}
 }

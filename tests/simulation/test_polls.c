@@ -49,7 +49,7 @@ static void die(struct sim *sim)
 }
 
 /* As a burst of evictions does. */
-static void overflow_lanes(struct sim *sim)
+static void overflow_streams(struct sim *sim)
 {
 	const struct unit_node *node = &sim->servers[0].node->dataplane.node;
 
@@ -57,8 +57,8 @@ static void overflow_lanes(struct sim *sim)
 		struct copy_outs *outs = &node->cores[p % sim->worker_count]->replication->out[p];
 
 		for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-			while (out->stream.partition && !out->stream.is_broken)
-				copy_stream_check(&out->stream);
+			while (out->feed.partition && !out->feed.is_broken)
+				copy_feed_check(&out->feed);
 		}
 	}
 }
@@ -69,27 +69,27 @@ static void overflow_while_deaf(void *context, struct sim *sim)
 	begin(sim);
 	sim->servers[0].defects = SIM_DEFECT_DATA_IN;
 	sim_run_for(sim, SECOND_US / 10, NULL);
-	overflow_lanes(sim);
+	overflow_streams(sim);
 	CU_ASSERT(sim_run_for(sim, 5 * SECOND_US, is_taken_over));
 	die(sim);
 }
 
-static void a_lane_that_overflows_is_no_refusal(void)
+static void a_stream_that_overflows_is_no_refusal(void)
 {
 	play(1, 3, NULL, overflow_while_deaf);
 }
 
 static void overflow_while_healthy(void *context, struct sim *sim)
 {
-	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+	const struct replica_manager *manager = migrator_manager(sim->servers[0].node->migrator);
 	uint64_t failed;
 
 	(void)context;
 	begin(sim);
-	failed = keeper_counters(keeper)->failed;
-	overflow_lanes(sim);
+	failed = manager_counters(manager)->failed;
+	overflow_streams(sim);
 	sim_run_for(sim, SECOND_US, NULL);
-	CU_ASSERT_EQUAL(keeper_counters(keeper)->failed - failed, sim->partition_count);
+	CU_ASSERT_EQUAL(manager_counters(manager)->failed - failed, sim->partition_count);
 	CU_ASSERT(are_all_copied(sim));
 }
 
@@ -116,10 +116,12 @@ static void a_witness_without_data_network_abstains(void)
 
 static uint64_t awaited_by_owner(struct sim *sim)
 {
-	return keeper_find_awaited(migrator_keeper(sim->servers[0].node->migrator), 0);
+	return manager_find_awaited(migrator_manager(sim->servers[0].node->migrator), 0);
 }
 
-/* For cluster check. With a broken bus the lane is silent, too, but the data network is not the cause. */
+/* For cluster check. With a broken bus the stream is silent, too, but the data network is not the
+ * cause.
+ */
 static void lose_copies(void *context, struct sim *sim)
 {
 	(void)context;
@@ -141,7 +143,7 @@ static void an_owner_names_the_backup_that_writes_wait_for(void)
 	play(1, 2, NULL, lose_copies);
 }
 
-/* The owner's lanes work, so it is never quiet. Only gossip tells that something is wrong. */
+/* The owner's streams work, so it is never quiet. Only gossip tells that something is wrong. */
 static void cut_bus_cable(void *context, struct sim *sim)
 {
 	(void)context;
@@ -166,8 +168,8 @@ static uint64_t count_given_up(const struct sim *sim)
 	uint64_t count = 0;
 
 	for (uint32_t i = 0; i < sim->node_count; i++) {
-		const struct keeper_counters *counters =
-			keeper_counters(migrator_keeper(sim->servers[i].node->migrator));
+		const struct manager_counters *counters =
+			manager_counters(migrator_manager(sim->servers[i].node->migrator));
 
 		count += counters->failed + counters->failovers;
 	}
@@ -228,8 +230,8 @@ static void a_switch_that_comes_back_costs_no_copy(void)
 
 static bool has_handed_over(struct sim *sim)
 {
-	return keeper_view(migrator_keeper(sim->servers[0].node->migrator), 0).role ==
-	       KEEPER_CLOSED;
+	return manager_view(migrator_manager(sim->servers[0].node->migrator), 0).role ==
+	       MANAGER_CLOSED;
 }
 
 /* Without a witness the old owner wins no vote. The target counts as dead, and has announced the move. */
@@ -262,7 +264,7 @@ static void an_old_owner_that_has_all_is_not_told_to_accept_a_loss(void)
 
 static void take_back_from_the_target(void *context, struct sim *sim)
 {
-	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+	const struct replica_manager *manager = migrator_manager(sim->servers[0].node->migrator);
 	uint64_t now_ms;
 
 	(void)context;
@@ -274,8 +276,8 @@ static void take_back_from_the_target(void *context, struct sim *sim)
 	sim->servers[1].defects = SIM_DEFECT_BUS;
 	CU_ASSERT(sim_run_for(sim, 15 * SECOND_US, is_served_again));
 	sim_run_for(sim, SECOND_US, NULL);
-	CU_ASSERT_EQUAL(keeper_counters(keeper)->failovers, 0);
-	CU_ASSERT_EQUAL(keeper_failovers(keeper, &now_ms)->count, 0);
+	CU_ASSERT_EQUAL(manager_counters(manager)->failovers, 0);
+	CU_ASSERT_EQUAL(manager_failovers(manager, &now_ms)->count, 0);
 	sim_repair(sim);
 }
 
@@ -404,7 +406,7 @@ static void nobody_polls_while_the_voters_are_silent(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(a_lane_that_overflows_is_no_refusal),
+		UNIT_TEST(a_stream_that_overflows_is_no_refusal),
 		UNIT_TEST(a_backup_that_answers_after_an_overflow_is_copied_anew),
 		UNIT_TEST(a_witness_without_data_network_abstains),
 		UNIT_TEST(an_owner_names_the_backup_that_writes_wait_for),

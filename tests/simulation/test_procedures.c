@@ -113,10 +113,10 @@ SCENE(a_node_saves_before_it_waits, STORE_OF(3), WITH_DISKS)
 	sim_crash_node(sim, 1);
 	sim_crash_node(sim, 2);
 	sim_run_for(sim, 40 * SECOND_US, NULL);
-	snapshot_keeper_status(sim->servers[0].node->snapshots->keeper, &before);
+	snapshot_scheduler_status(sim->servers[0].node->snapshots->scheduler, &before);
 	CU_ASSERT(sim_tell_to_stop(sim, 0, HANDOVER_MS));
 	sim_run_for(sim, 5 * SECOND_US, NULL);
-	snapshot_keeper_status(sim->servers[0].node->snapshots->keeper, &after);
+	snapshot_scheduler_status(sim->servers[0].node->snapshots->scheduler, &after);
 	CU_ASSERT_EQUAL(after.saves, before.saves + 1);
 }
 
@@ -283,7 +283,7 @@ SCENE(a_node_without_a_lease_guards_the_name_of_a_suspect, STORE_OF(3))
 {
 	const struct node_address elsewhere = node_address_ipv4(0x0a00c803, 7800);
 	struct cluster *cluster = sim->servers[0].node->cluster;
-	struct node_life clone = { .id = sim_node_id(2) };
+	struct node_instance clone = { .id = sim_node_id(2) };
 
 	begin(sim);
 	sim->servers[2].paused_us = sim->now_us + 2 * SECOND_US;

@@ -59,7 +59,7 @@ static void kill_node(struct sim *sim, uint32_t index)
 
 static const struct replica *kept_at_owner(const struct sim *sim)
 {
-	return &migrator_keeper(sim->servers[0].node->migrator)->replica[0];
+	return &migrator_manager(sim->servers[0].node->migrator)->replica[0];
 }
 
 /* ---- copies ---- */
@@ -74,30 +74,30 @@ SCENE(an_owner_that_is_cut_off_is_replaced_after_its_lease, .copies = 2, .node_c
 
 static void spend_sequences(struct sim *sim)
 {
-	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+	const struct replica_manager *manager = migrator_manager(sim->servers[0].node->migrator);
 
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		partition_note_version(
-			dataplane_partition(keeper->options.dataplane, p),
+			dataplane_partition(manager->options.dataplane, p),
 			version_make(
-				cluster_table_epoch(cluster_owners(keeper->options.cluster), p),
+				cluster_table_epoch(cluster_owners(manager->options.cluster), p),
 				RENEWAL_SEQUENCE));
 }
 
 static void renew_epochs(struct sim *sim)
 {
-	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+	const struct replica_manager *manager = migrator_manager(sim->servers[0].node->migrator);
 	uint64_t begun;
 	uint32_t epoch;
 
 	begin(sim);
 	sim->forgives_nothing = true;
-	begun = keeper->counters.begun;
-	epoch = cluster_table_epoch(cluster_owners(keeper->options.cluster), 0);
+	begun = manager->counters.begun;
+	epoch = cluster_table_epoch(cluster_owners(manager->options.cluster), 0);
 	spend_sequences(sim);
 	sim_run_for(sim, 2 * SECOND_US, NULL);
-	CU_ASSERT(sim_node_serves(sim->servers[0].node, 0) && keeper->counters.begun == begun);
-	CU_ASSERT_EQUAL(partition_epoch(dataplane_partition(keeper->options.dataplane, 0)),
+	CU_ASSERT(sim_node_serves(sim->servers[0].node, 0) && manager->counters.begun == begun);
+	CU_ASSERT_EQUAL(partition_epoch(dataplane_partition(manager->options.dataplane, 0)),
 			epoch + 1);
 	CU_ASSERT(!sim_has_copies(sim) || are_all_copied(sim));
 }
@@ -111,9 +111,9 @@ SCENE(backups_follow_a_new_epoch_and_survive_its_owner, .copies = 3, .node_count
 {
 	renew_epochs(sim);
 	spend_sequences(sim);
-	for (uint32_t i = 0; i < 20000 && replica_is(kept_at_owner(sim), KEEPER_OWNING); i++)
+	for (uint32_t i = 0; i < 20000 && replica_is(kept_at_owner(sim), MANAGER_OWNING); i++)
 		sim_run_for(sim, MS / 10, NULL);
-	CU_ASSERT_FALSE(replica_is(kept_at_owner(sim), KEEPER_OWNING));
+	CU_ASSERT_FALSE(replica_is(kept_at_owner(sim), MANAGER_OWNING));
 	kill_node(sim, 0);
 	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_taken_over));
 	sim_run_for(sim, SECOND_US, NULL);
@@ -124,7 +124,7 @@ static const struct sim_layout outvoted_backups = { .witnesses = ~7u, .proxies =
 
 static const struct replica *kept_at(const struct sim *sim, uint32_t index)
 {
-	return &migrator_keeper(sim->servers[index].node->migrator)->replica[0];
+	return &migrator_manager(sim->servers[index].node->migrator)->replica[0];
 }
 
 /* Kills the owner, and returns the node that takes partition 0, before it has heard its backup. */
@@ -136,7 +136,7 @@ static uint32_t promote_a_backup(struct sim *sim)
 	while (sim->now_us < end_us && sim->history.violation.invariant == 0) {
 		sim_run_for(sim, 1, NULL);
 		for (uint32_t i = 1; i <= 2; i++) {
-			if (replica_is(kept_at(sim, i), KEEPER_PROMOTING))
+			if (replica_is(kept_at(sim, i), MANAGER_PROMOTING))
 				return i;
 		}
 	}
@@ -161,13 +161,13 @@ SCENE(a_backup_that_missed_the_epoch_is_not_named_again, .copies = 3, .node_coun
       .layout = &outvoted_backups)
 {
 	const struct cluster *witness = sim->servers[3].node->cluster;
-	struct node_life backup;
+	struct node_instance backup;
 	uint32_t owner;
 
 	begin(sim);
 	owner = promote_a_backup(sim);
 	CU_ASSERT_NOT_EQUAL_FATAL(owner, 0);
-	backup = cluster_life(sim->servers[3 - owner].node->cluster);
+	backup = cluster_instance(sim->servers[3 - owner].node->cluster);
 	CU_ASSERT(partition_entry_names(&kept_at(sim, owner)->entry, &backup));
 	sim_cut(sim, owner, 3 - owner);
 	for (uint32_t i = 1; i < sim->node_count; i++)
@@ -175,7 +175,7 @@ SCENE(a_backup_that_missed_the_epoch_is_not_named_again, .copies = 3, .node_coun
 	show_state(sim, owner, backup.id, NODE_LEAVING);
 	CU_ASSERT_FALSE(partition_entry_names(cluster_entry(witness, 0), &backup));
 	show_state(sim, owner, backup.id, NODE_ACTIVE);
-	CU_ASSERT(replica_is(kept_at(sim, 3 - owner), KEEPER_IDLE));
+	CU_ASSERT(replica_is(kept_at(sim, 3 - owner), MANAGER_IDLE));
 	sim_mend(sim);
 	sim_cut(sim, owner, 3 - owner);
 	sim_run_for(sim, 600 * MS, NULL);
@@ -205,11 +205,11 @@ SCENE(a_backup_that_was_left_out_keeps_its_copy, .copies = 2, .node_count = 5,
 		sim_cut(sim, i, 1);
 	kill_node(sim, 0);
 	sim_run_for(sim, SECOND_US, NULL);
-	CU_ASSERT(replica_is(kept_at(sim, 1), KEEPER_CLAIMING));
+	CU_ASSERT(replica_is(kept_at(sim, 1), MANAGER_CLAIMING));
 	sim_mend(sim);
-	for (uint32_t i = 0; i < 5000 && replica_is(kept_at(sim, 1), KEEPER_CLAIMING); i++)
+	for (uint32_t i = 0; i < 5000 && replica_is(kept_at(sim, 1), MANAGER_CLAIMING); i++)
 		sim_run_for(sim, MS, NULL);
-	CU_ASSERT(replica_is(kept_at(sim, 1), KEEPER_CLOSED));
+	CU_ASSERT(replica_is(kept_at(sim, 1), MANAGER_CLOSED));
 }
 
 /* Node 1 lacks the last writes, and node 2 has them if it is a backup. */
@@ -238,7 +238,7 @@ SCENE(a_backup_that_differs_from_the_new_owner_is_copied_anew, .copies = 3, .nod
 
 	lose_the_last_writes(sim);
 	for (uint32_t i = 1; i < sim->node_count; i++)
-		begun += keeper_counters(migrator_keeper(sim->servers[i].node->migrator))->begun;
+		begun += manager_counters(migrator_manager(sim->servers[i].node->migrator))->begun;
 	CU_ASSERT(begun > 0);
 }
 
@@ -279,7 +279,7 @@ SCENE(a_deaf_owner_is_replaced_in_time, .copies = 2, .node_count = 3)
 {
 	begin(sim);
 	sim->servers[0].defects = SIM_DEFECT_DATA_IN;
-	CU_ASSERT(sim_run_for(sim, KEEPER_CLAIM_MS * MS + 500 * MS, is_taken_over));
+	CU_ASSERT(sim_run_for(sim, MANAGER_CLAIM_MS * MS + 500 * MS, is_taken_over));
 	sim_repair(sim);
 }
 
@@ -292,8 +292,8 @@ SCENE(an_owner_with_a_stalled_worker_is_replaced_in_time, .copies = 2, .node_cou
 
 static bool is_node_1_promoting(struct sim *sim)
 {
-	return keeper_view(migrator_keeper(sim->servers[1].node->migrator), 0).role ==
-	       KEEPER_PROMOTING;
+	return manager_view(migrator_manager(sim->servers[1].node->migrator), 0).role ==
+	       MANAGER_PROMOTING;
 }
 
 static bool is_served_by_node_0(struct sim *sim)
@@ -310,8 +310,9 @@ static void set_probe_interval(struct sim *sim, uint32_t interval_ms)
 	}
 }
 
-/* Node 1 has won partition 0, and never hears that its backup is ready. Partition 2 has the same worker, and keeps the lane to that backup
- * busy. Gossip probes too seldom to suspect node 1 in time.
+/* Node 1 has won partition 0, and never hears that its backup is ready. Partition 2 has the same
+ * worker, and keeps the stream to that backup busy. Gossip probes too seldom to suspect node 1 in
+ * time.
  */
 SCENE(a_new_owner_that_never_serves_is_replaced_in_time, .copies = 2, .node_count = 3,
       .layout = &pair)
@@ -351,21 +352,22 @@ SCENE(a_backup_that_only_the_owner_misses_is_replaced, .copies = 2, .node_count 
 
 static bool is_node_1_silent(struct sim *sim)
 {
-	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
-	const struct keeper_peer peer = keeper_peer_of(keeper, sim_node_id(1));
+	const struct replica_manager *manager = migrator_manager(sim->servers[0].node->migrator);
+	const struct manager_peer peer = manager_peer_of(manager, sim_node_id(1));
 
-	return keeper_data_reach(keeper, &peer) == PEER_SILENT;
+	return manager_data_reach(manager, &peer) == PEER_SILENT;
 }
 
 SCENE(no_new_copy_goes_to_a_silent_node, .copies = 2, .node_count = 3)
 {
-	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
+	const struct replica_manager *manager = migrator_manager(sim->servers[0].node->migrator);
 
 	begin(sim);
 	CU_ASSERT_FALSE(has_node_2_all_copies(sim));
 	sim->servers[1].defects = SIM_DEFECT_DATA;
 	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, is_node_1_silent));
-	CU_ASSERT_FALSE(keeper_may_reach(keeper, membership_find(keeper->members, sim_node_id(1))));
+	CU_ASSERT_FALSE(
+		manager_may_reach(manager, membership_find(manager->members, sim_node_id(1))));
 	CU_ASSERT(sim_run_for(sim, OUTAGE_US_MAX, has_node_2_all_copies));
 	sim_repair(sim);
 }
@@ -375,8 +377,8 @@ static void expect_no_change(struct sim *sim)
 {
 	sim_run_for(sim, 6 * SECOND_US, NULL);
 	for (uint32_t i = 0; i < sim->node_count; i++) {
-		const struct keeper_counters *counters =
-			keeper_counters(migrator_keeper(sim->servers[i].node->migrator));
+		const struct manager_counters *counters =
+			manager_counters(migrator_manager(sim->servers[i].node->migrator));
 
 		CU_ASSERT_EQUAL(counters->failed + counters->failovers, 0);
 	}
@@ -483,7 +485,7 @@ static bool has_moved(struct sim *sim)
 
 static bool is_owner_freezing(const struct sim *sim)
 {
-	return migrator_keeper(sim->servers[0].node->migrator)->replica &&
+	return migrator_manager(sim->servers[0].node->migrator)->replica &&
 	       kept_at_owner(sim)->has_command &&
 	       kept_at_owner(sim)->command.kind == PARTITION_FREEZE;
 }

@@ -84,16 +84,20 @@ static bool does_node_1_serve(struct sim *sim)
 	return sim_node_serves(sim->servers[1].node, 0);
 }
 
-/* Node 0 has just closed its lanes from node 1. After a hand-over it would be a backup on such a lane, and take the partition back. */
-SCENE(partitions_do_not_return_over_a_closed_lane, .copies = 2, .node_count = 3)
+/* Node 0 has just closed its streams from node 1. After a hand-over it would be a backup on such a
+ * stream, and take the partition back.
+ */
+SCENE(partitions_do_not_return_over_a_closed_stream, .copies = 2, .node_count = 3)
 {
-	struct node_life life = { .id = sim_node_id(1) };
+	struct node_instance instance = { .id = sim_node_id(1) };
 
 	sim_set_pauses(sim, 20 * MS);
 	sim_run_for(sim, 5 * SECOND_US, NULL);
 	CU_ASSERT_FATAL(sim_node_serves(sim->servers[0].node, 0));
-	life.generation = gossip_self(sim->servers[1].node->gossip)->generation;
-	keeper_note_closed((struct keeper *)migrator_keeper(sim->servers[0].node->migrator), &life);
+	instance.generation = gossip_self(sim->servers[1].node->gossip)->generation;
+	manager_note_closed(
+		(struct replica_manager *)migrator_manager(sim->servers[0].node->migrator),
+		&instance);
 	CU_ASSERT(sim_order(sim, 1, 0));
 	CU_ASSERT_FALSE(sim_run_for(sim, 2 * SECOND_US, does_node_1_serve));
 	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, does_node_1_serve));
@@ -146,7 +150,7 @@ SCENE(a_leaving_node_that_is_stopped_with_its_copies_is_expected_back, .copies =
 
 static const struct replica *find_replica(const struct sim *sim, uint32_t index)
 {
-	return &migrator_keeper(sim->servers[index].node->migrator)->replica[0];
+	return &migrator_manager(sim->servers[index].node->migrator)->replica[0];
 }
 
 /* Returns the node to which node 0 sends a copy of partition 0 that is in this state, or 0. */
@@ -185,7 +189,7 @@ SCENE(an_unnamed_copy_of_an_expired_owner_holds_up_no_leave, .copies = 2, .node_
 	sim_run_for(sim, 100 * MS, NULL);
 	sim->servers[0].defects |= SIM_DEFECT_DATA;
 	sim_run_for(sim, 25 * SECOND_US, NULL);
-	CU_ASSERT(replica_is(find_replica(sim, backup), KEEPER_CLOSED));
+	CU_ASSERT(replica_is(find_replica(sim, backup), MANAGER_CLOSED));
 	CU_ASSERT_EQUAL(sim_node_leave(sim->servers[backup].node, sim->now_us, true, error), 0);
 	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, has_a_node_left));
 	sim_repair(sim);
@@ -226,10 +230,10 @@ static void a_backup_that_is_named_again_still_has_its_copy(void)
 		.seed = 720002973, .copies = 2, .node_count = 3, .faults = SIM_FAULT_ALL });
 }
 
-/* Node 1 is cut off with the last copies. Node 2 knows only an earlier life of it, as it would
+/* Node 1 is cut off with the last copies. Node 2 knows only an earlier instance of it, as it would
  * after a restart from a snapshot.
  */
-SCENE(the_last_copy_of_an_unknown_life_is_not_removed, .copies = 2, .node_count = 5,
+SCENE(the_last_copy_of_an_unknown_instance_is_not_removed, .copies = 2, .node_count = 5,
       .partition_count = 4, .layout = &(struct sim_layout){ .witnesses = ~3u, .proxies = 2u })
 {
 	char error[CLUSTER_ERROR_SIZE] = "";
@@ -272,7 +276,7 @@ static void restart_removed_voters(void *context __rte_unused, struct sim *sim)
 	for (uint32_t i = 1; i <= 2; i++) {
 		CU_ASSERT(sim_node_remove(sim->servers[0].node, sim->now_us,
 					  i == 1 ? "node-1" : "node-2", true, error) == 0);
-		sim->servers[i].off_life = sim->servers[i].life;
+		sim->servers[i].off_instance = sim->servers[i].instance;
 	}
 	sim_run_for(sim, 20 * SECOND_US, NULL);
 	cut_links_of(sim, 0);
@@ -347,14 +351,14 @@ int main(void)
 		UNIT_TEST(a_claim_that_has_ended_hides_no_later_loss),
 		UNIT_TEST(a_claim_outlasts_a_failed_load),
 		UNIT_TEST(a_leaving_node_that_is_stopped_with_its_copies_is_expected_back),
-		UNIT_TEST(partitions_do_not_return_over_a_closed_lane),
+		UNIT_TEST(partitions_do_not_return_over_a_closed_stream),
 		UNIT_TEST(an_owner_saves_for_a_leaving_backup_with_a_newer_file),
 		UNIT_TEST(a_backup_that_a_new_era_forgets_is_reported_as_lost),
 		UNIT_TEST(a_cache_starts_with_the_part_of_its_file_that_fits),
 		UNIT_TEST(sealed_nodes_keep_the_invariants),
 		UNIT_TEST(an_unnamed_copy_of_an_expired_owner_holds_up_no_leave),
 		UNIT_TEST(a_backup_that_is_named_again_still_has_its_copy),
-		UNIT_TEST(the_last_copy_of_an_unknown_life_is_not_removed),
+		UNIT_TEST(the_last_copy_of_an_unknown_instance_is_not_removed),
 		UNIT_TEST(removed_voters_that_go_on_alone_report_a_fork),
 		UNIT_TEST(a_voter_that_a_new_era_never_knew_reports_a_fork),
 		UNIT_TEST(a_removed_voter_continues_a_cluster_that_has_forgotten_all),

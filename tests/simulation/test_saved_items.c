@@ -23,7 +23,7 @@ struct scene {
 
 static void order_save(struct sim *sim, uint32_t index)
 {
-	snapshot_keeper_order(sim->servers[index].node->snapshots->keeper);
+	snapshot_scheduler_order(sim->servers[index].node->snapshots->scheduler);
 	sim_run_for(sim, SECOND_US / 4, NULL);
 }
 
@@ -119,7 +119,7 @@ static void begin_long_scan(struct sim *sim)
 {
 	struct sim_disk *disk = sim->servers[0].disk;
 
-	snapshot_keeper_order(sim->servers[0].node->snapshots->keeper);
+	snapshot_scheduler_order(sim->servers[0].node->snapshots->scheduler);
 	disk->holds_scans = true;
 	sim_run_for(sim, SECOND_US / 4, NULL);
 	CU_ASSERT(disk->file.next_fd >= 0);
@@ -288,7 +288,7 @@ static void crash_all_and_serve_without_node_0(struct sim *sim)
 
 	CU_ASSERT_PTR_NULL(sim->servers[0].node);
 	crash_all(sim);
-	sim->servers[0].life++; /* a return that was planned for it does not happen */
+	sim->servers[0].instance++; /* a return that was planned for it does not happen */
 	for (uint32_t i = 1; i < sim->node_count; i++)
 		sim_restart_node(sim, i);
 	sim_run_for(sim, 15 * SECOND_US, NULL);
@@ -319,7 +319,7 @@ static struct snapshot_status status_of(const struct sim *sim, uint32_t index)
 {
 	struct snapshot_status status;
 
-	snapshot_keeper_status(sim->servers[index].node->snapshots->keeper, &status);
+	snapshot_scheduler_status(sim->servers[index].node->snapshots->scheduler, &status);
 	return status;
 }
 
@@ -340,13 +340,17 @@ static void the_target_saves_while_more_arrives_and_the_source_then_lets_go(void
 	play((struct scene){ move_one_by_one, crash_all, 0, false }, 1);
 }
 
-/* The heir keeps its whole copy of an owner that is cut off. That owner takes further writes, and saves them. */
+/* The migration target keeps its whole copy of an owner that is cut off. That owner takes further
+ * writes, and saves them.
+ */
 static void cut_the_owner_off(struct sim *sim)
 {
-	const struct keeper *heir = migrator_keeper(sim->servers[1].node->migrator);
+	const struct replica_manager *move_target =
+		migrator_manager(sim->servers[1].node->migrator);
 
 	CU_ASSERT(sim_order(sim, 1, 0));
-	while ((!heir->replica || replica_proposal_is(&heir->replica[0], PROPOSAL_NONE)) &&
+	while ((!move_target->replica ||
+		replica_proposal_is(&move_target->replica[0], PROPOSAL_NONE)) &&
 	       sim->now_us < 30 * SECOND_US)
 		sim_run_for(sim, 1, NULL); /* one event */
 	sim_cut(sim, 1, 0); /* so the copy gets whole, and the owner does not hear that */
@@ -356,7 +360,7 @@ static void cut_the_owner_off(struct sim *sim)
 	sim_run_for(sim, SECOND_US / 2, NULL);
 	order_save(sim, 0);
 	sim_run_for(sim, 6 * SECOND_US, NULL);
-	CU_ASSERT_EQUAL(keeper_view(heir, 0).role, KEEPER_CLOSED);
+	CU_ASSERT_EQUAL(manager_view(move_target, 0).role, MANAGER_CLOSED);
 }
 
 static void crash_source(struct sim *sim)
@@ -364,12 +368,12 @@ static void crash_source(struct sim *sim)
 	sim_crash_node(sim, 0);
 }
 
-static void an_heir_gives_way_to_a_newer_file(void)
+static void a_target_gives_way_to_a_newer_file(void)
 {
 	play((struct scene){ cut_the_owner_off, crash_source, 0, false }, 1);
 }
 
-/* ---- somebody touches the only file that has a former partition ---- */
+/* ---- somebody touches the only file that has a previously owned partition ---- */
 
 static void disturb(struct sim *sim, enum snapshot_presence presence)
 {
@@ -393,7 +397,7 @@ static void set_its_mode_while_the_node_waits(struct sim *sim)
 	disturb(sim, SNAPSHOT_IS_TOUCHED);
 }
 
-static void a_file_that_is_saved_again_keeps_its_former_partitions(void)
+static void a_file_that_is_saved_again_keeps_previously_owned_partitions(void)
 {
 	play((struct scene){ move_and_save, change_the_file, 0, false }, 1);
 	play((struct scene){ move_and_save, set_its_mode_while_the_node_waits, 0, false }, 1);
@@ -444,7 +448,7 @@ static void a_new_file_that_lacks_writes_says_so_from_the_start(void)
 	play((struct scene){ write_behind_the_scan, expect_report_after_crash, 0, false }, 1);
 }
 
-/* Only the backup of partition 0 saves the last writes. Its next life reaches nobody. */
+/* Only the backup of partition 0 saves the last writes. Its next instance reaches nobody. */
 static void stop_backup_after_crash(struct sim *sim)
 {
 	uint32_t backup = 1;
@@ -537,8 +541,8 @@ int main(void)
 		UNIT_TEST(a_node_does_not_leave_before_the_others_have_saved),
 		UNIT_TEST(nobody_waits_for_a_former_member_after_a_power_failure),
 		UNIT_TEST(the_target_saves_while_more_arrives_and_the_source_then_lets_go),
-		UNIT_TEST(an_heir_gives_way_to_a_newer_file),
-		UNIT_TEST(a_file_that_is_saved_again_keeps_its_former_partitions),
+		UNIT_TEST(a_target_gives_way_to_a_newer_file),
+		UNIT_TEST(a_file_that_is_saved_again_keeps_previously_owned_partitions),
 		UNIT_TEST(writes_during_a_save_are_reported_as_lost),
 		UNIT_TEST(a_new_file_that_lacks_writes_says_so_from_the_start),
 		UNIT_TEST(a_backup_is_awaited_although_copies_were_switched_off),

@@ -110,9 +110,9 @@ SCENE(a_lost_series_holds_no_stream_up, .copies = 2, .layout = &pair)
 	sim_make_sick(sim, 1, SIM_LOSES_SERIES);
 	/* These records make one datagram of several frames. */
 	for (uint32_t i = 0; i < 100; i++)
-		copy_stream_check(&outs->slots[outs->slot_end - 1].stream);
+		copy_feed_check(&outs->slots[outs->slot_end - 1].feed);
 	sick_node_expect_calm(sim, 5 * SECOND_US);
-	CU_ASSERT_EQUAL(keeper_find_awaited(migrator_keeper(node->migrator), partition), 0);
+	CU_ASSERT_EQUAL(manager_find_awaited(migrator_manager(node->migrator), partition), 0);
 	CU_ASSERT_EQUAL(
 		nodes_symptom(cluster_self(node->cluster), cluster_self(cluster_at(sim, 1))),
 		PEER_LOSES_SERIES);
@@ -156,13 +156,13 @@ SCENE(a_few_losses_in_a_row_begin_no_new_copy, .copies = 2)
 	uint64_t begun[3];
 
 	for (uint32_t i = 0; i < RTE_DIM(begun); i++) {
-		begun[i] = keeper_counters(sim->servers[i].node->migrator->keeper)->begun;
+		begun[i] = manager_counters(sim->servers[i].node->migrator->manager)->begun;
 		sim->servers[i].sickness =
 			(struct sim_sickness){ .inbound_percent = 15, .queued_us = 100000 };
 	}
 	sick_node_expect_calm(sim, 120 * SECOND_US);
 	for (uint32_t i = 0; i < RTE_DIM(begun); i++)
-		CU_ASSERT_EQUAL(keeper_counters(sim->servers[i].node->migrator->keeper)->begun,
+		CU_ASSERT_EQUAL(manager_counters(sim->servers[i].node->migrator->manager)->begun,
 				begun[i]);
 }
 
@@ -266,8 +266,8 @@ SCENE(a_sick_leader_steps_down, .copies = 2)
 
 SCENE(a_new_replica_on_a_slow_link_is_kept, .copies = 2)
 {
-	const struct keeper *keeper = migrator_keeper(sim->servers[0].node->migrator);
-	const uint64_t failed = keeper_counters(keeper)->failed;
+	const struct replica_manager *manager = migrator_manager(sim->servers[0].node->migrator);
+	const uint64_t failed = manager_counters(manager)->failed;
 
 	sim_prove_death(sim, 2);
 	sim_crash_node(sim, 2);
@@ -276,7 +276,7 @@ SCENE(a_new_replica_on_a_slow_link_is_kept, .copies = 2)
 	sim_run_for(sim, 30 * SECOND_US, NULL);
 	for (uint32_t p = 0; p < sim->partition_count; p++)
 		CU_ASSERT_NOT_EQUAL(cluster_entry(cluster_at(sim, 0), p)->backups[0].id, 0);
-	CU_ASSERT(keeper_counters(keeper)->failed - failed < sim->partition_count);
+	CU_ASSERT(manager_counters(manager)->failed - failed < sim->partition_count);
 	sim_repair(sim);
 }
 
@@ -289,7 +289,7 @@ static bool has_last_a_copy(struct sim *sim)
 {
 	for (uint32_t p = 0; p < sim->partition_count; p++) {
 		for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
-			if (partition_entry_life(cluster_entry(cluster_at(sim, 0), p), i)->id ==
+			if (partition_entry_instance(cluster_entry(cluster_at(sim, 0), p), i)->id ==
 			    sim_node_id(2))
 				return true;
 		}
@@ -309,7 +309,7 @@ static void expect_return_only_after_repair(struct sim *sim)
 
 SCENE(a_sick_owner_begins_no_copy, .copies = 2)
 {
-	const struct keeper *keeper = migrator_keeper(sim->servers[2].node->migrator);
+	const struct replica_manager *manager = migrator_manager(sim->servers[2].node->migrator);
 	uint32_t invited = 0;
 
 	sim_make_sick(sim, 2, SIM_LOSES_INBOUND);
@@ -321,7 +321,7 @@ SCENE(a_sick_owner_begins_no_copy, .copies = 2)
 	}
 	for (uint32_t turn = 0; turn < 3000; turn++) {
 		sim_run_for(sim, MS, NULL);
-		invited += keeper->sending_count;
+		invited += manager->sending_count;
 	}
 	CU_ASSERT_EQUAL(invited, 0);
 }
@@ -472,23 +472,24 @@ SCENE(an_old_copy_behind_a_broken_link_is_awaited, .copies = 2, .layout = &pair)
 SCENE(a_stop_saves_the_last_old_copy, .copies = 2, .layout = &pair, .faults = SIM_FAULT_SNAPSHOT)
 {
 	const uint32_t alone = break_link(sim);
-	const uint64_t life = sim->servers[1 - alone].life;
+	const uint64_t instance = sim->servers[1 - alone].instance;
 
 	sim_crash_node(sim, alone);
 	sim_wipe(sim, alone);
 	sim_run_for(sim, 15 * SECOND_US, NULL);
 	CU_ASSERT(sim_tell_to_stop(sim, 1 - alone, 5000));
 	sim_run_for(sim, 30 * SECOND_US, NULL);
-	CU_ASSERT_NOT_EQUAL(sim->servers[1 - alone].life, life);
+	CU_ASSERT_NOT_EQUAL(sim->servers[1 - alone].instance, instance);
 }
 
 static uint32_t count_shelved(const struct sim *sim, uint32_t index)
 {
-	const struct keeper *keeper = migrator_keeper(sim->servers[index].node->migrator);
+	const struct replica_manager *manager =
+		migrator_manager(sim->servers[index].node->migrator);
 	uint32_t count = 0;
 
 	for (uint32_t p = 0; p < sim->partition_count; p++)
-		count += keeper->replica[p].shelved.version != 0;
+		count += manager->replica[p].shelved.version != 0;
 	return count;
 }
 
@@ -561,16 +562,16 @@ static uint64_t find_misfit(const struct room *room, enum room_use use)
 static const struct replica *invite(struct sim *sim, uint32_t percent)
 {
 	const uint32_t other = 1 - break_link(sim);
-	struct keeper *keeper = sim->servers[other].node->migrator->keeper;
-	struct replica *replica = keeper->replica;
+	struct replica_manager *manager = sim->servers[other].node->migrator->manager;
+	struct replica *replica = manager->replica;
 	struct room room;
 
-	dataplane_room(keeper->options.dataplane, DATAPLANE_ANY_PARTITION, &room);
-	while (replica < keeper->replica + sim->partition_count - 1 && !replica->has_old_copy)
+	dataplane_room(manager->options.dataplane, DATAPLANE_ANY_PARTITION, &room);
+	while (replica < manager->replica + sim->partition_count - 1 && !replica->has_old_copy)
 		replica++;
 	CU_ASSERT(replica->has_old_copy);
 	backup_hear(
-		keeper, replica, sim_node_id(1 - other),
+		manager, replica, sim_node_id(1 - other),
 		&(struct copy_note){
 			.kind = COPY_NOTE_INVITE,
 			.partition = replica->partition,
@@ -578,10 +579,10 @@ static const struct replica *invite(struct sim *sim, uint32_t percent)
 			.kind_of_copy = COPY_BACKUP,
 			.epoch = cluster_entry(cluster_at(sim, other), replica->partition)->epoch,
 			.items = 1,
-			.bytes = find_misfit(&room, refill_covers(keeper, replica->partition)
+			.bytes = find_misfit(&room, refill_covers(manager, replica->partition)
 							    ? ROOM_FOR_REFILL
 							    : ROOM_FOR_COPY) +
-				 old_copy_total_bytes(keeper) * percent / 100 });
+				 old_copy_total_bytes(manager) * percent / 100 });
 	sim_run_for(sim, SECOND_US, NULL);
 	return replica;
 }

@@ -139,7 +139,7 @@ QUIET_SCENE(a_caller_that_is_gone_holds_no_roll_call_up_for_ever, .node_count = 
 	CU_ASSERT_EQUAL(cluster_phase(cluster_at(sim, 0)), CLUSTER_MEMBER);
 }
 
-QUIET_SCENE(a_new_life_takes_back_what_the_earlier_one_had_in_the_next_epoch, .node_count = 3)
+QUIET_SCENE(a_new_instance_takes_back_what_the_earlier_one_had_in_the_next_epoch, .node_count = 3)
 {
 	sim_crash_node(sim, 0);
 	run_ms(sim, 1000);
@@ -221,7 +221,7 @@ QUIET_SCENE(what_a_dead_member_may_bring_is_not_taken_back_empty, .node_count = 
 	CU_ASSERT_TRUE(serves(sim, 1, 3));
 }
 
-QUIET_SCENE(the_mark_of_a_life_that_is_over_means_nothing, .node_count = 5)
+QUIET_SCENE(the_mark_of_an_instance_that_is_over_means_nothing, .node_count = 5)
 {
 	lose_a_target_in_doubt(sim);
 	sim_crash_node(sim, 0);
@@ -447,7 +447,7 @@ QUIET_SCENE(what_another_node_has_had_since_is_old, .node_count = 3)
 			RECOVERY_SNAPSHOT_IS_FOREIGN);
 }
 
-/* Node 1 still has the life in which it got partition 3 from node 0, which is dead and may have
+/* Node 1 still has the instance in which it got partition 3 from node 0, which is dead and may have
  * more.
  */
 QUIET_SCENE(what_a_dead_member_may_bring_is_not_served_from_disk, .node_count = 5)
@@ -517,11 +517,11 @@ int main(void)
 		UNIT_TEST(a_founder_that_members_call_creates_no_second_cluster),
 		UNIT_TEST(of_two_founders_one_is_enough_that_knows_the_other),
 		UNIT_TEST(a_caller_that_is_gone_holds_no_roll_call_up_for_ever),
-		UNIT_TEST(a_new_life_takes_back_what_the_earlier_one_had_in_the_next_epoch),
+		UNIT_TEST(a_new_instance_takes_back_what_the_earlier_one_had_in_the_next_epoch),
 		UNIT_TEST(a_node_that_is_cut_off_serves_nothing_until_it_has_a_lease_again),
 		UNIT_TEST(the_operator_gives_up_what_a_dead_node_had),
 		UNIT_TEST(what_a_dead_member_may_bring_is_not_taken_back_empty),
-		UNIT_TEST(the_mark_of_a_life_that_is_over_means_nothing),
+		UNIT_TEST(the_mark_of_an_instance_that_is_over_means_nothing),
 		UNIT_TEST(the_operator_gives_up_what_a_dead_member_may_bring),
 		UNIT_TEST(who_forgot_what_it_confirmed_waits_for_those_that_know),
 		UNIT_TEST(a_node_that_waits_for_a_dead_member_logs_the_command_that_removes_it),

@@ -80,17 +80,17 @@ static bool is_in_later_era(struct table_harness *h, uint32_t site)
 	return base_at(h, site)->era.number > 1;
 }
 
-/* How the leader's table sees the life that runs on that host. */
+/* How the leader's table sees the instance that runs on that host. */
 static enum table_standing standing_of(struct table_harness *h, uint32_t site)
 {
 	uint32_t leader = table_harness_leader(h);
 
 	return leader < h->site_count
-		       ? cluster_table_standing_of(table_at(h, leader), &h->sites[site].life)
+		       ? cluster_table_standing_of(table_at(h, leader), &h->sites[site].instance)
 		       : 0;
 }
 
-/* Returns the milliseconds until that life has the standing. */
+/* Returns the milliseconds until that instance has the standing. */
 static uint64_t time_standing(struct table_harness *h, uint32_t site, enum table_standing standing)
 {
 	for (uint64_t passed_ms = 0; passed_ms < 30000; passed_ms++) {
@@ -119,7 +119,9 @@ static void restart(struct table_harness *h, uint32_t site)
 	table_harness_start(h, site);
 }
 
-/* Repeats a command every 100 ms, as a keeper would. Returns the milliseconds until the proposer's table has it. */
+/* Repeats a command every 100 ms, as a replica manager would. Returns the milliseconds until the
+ * proposer's table has it.
+ */
 static uint64_t time_write(struct table_harness *h, uint32_t site)
 {
 	uint64_t version = table_at(h, site)->copies_version;
@@ -297,9 +299,9 @@ static void a_silent_voter_of_three_is_dropped_only_when_it_is_retired(void)
 	table_harness_run(h, 60000);
 	CU_ASSERT_EQUAL(standing_of(h, silent), TABLE_EXPIRED);
 	CU_ASSERT_TRUE(votes(h, silent));
-	table_harness_propose(
-		h, leader,
-		&(struct table_command){ .verb = TABLE_RETIRE, .life = h->sites[silent].life });
+	table_harness_propose(h, leader,
+			      &(struct table_command){ .verb = TABLE_RETIRE,
+						       .instance = h->sites[silent].instance });
 	CU_ASSERT_TRUE(all_serve_for(h, 1000));
 	CU_ASSERT_FALSE(votes(h, silent));
 	CU_ASSERT_EQUAL(base_at(h, leader)->voters.count, 2);
@@ -463,8 +465,10 @@ static void leases_last_while_commands_are_committed_steadily(void)
 	finish(h);
 }
 
-/* The harness checks that the earlier life has stopped serving before another node takes its partitions. */
-static void a_later_life_elsewhere_suspends_the_earlier_one_and_waits_for_it(void)
+/* The harness checks that the earlier instance has stopped serving before another node takes its
+ * partitions.
+ */
+static void a_later_instance_elsewhere_suspends_the_earlier_one_and_waits_for_it(void)
 {
 	struct table_harness *h = cluster_of(7, 1, false);
 	uint32_t earlier = find_follower(h, false);
@@ -486,7 +490,7 @@ static void a_later_life_elsewhere_suspends_the_earlier_one_and_waits_for_it(voi
 	finish(h);
 }
 
-static void an_earlier_life_that_is_still_heard_gives_way_to_a_later_one(void)
+static void an_earlier_instance_that_is_still_heard_gives_way_to_a_later_one(void)
 {
 	struct table_harness *h = cluster_of(7, 1, false);
 	uint32_t earlier = find_follower(h, false);
@@ -502,7 +506,7 @@ static void an_earlier_life_that_is_still_heard_gives_way_to_a_later_one(void)
 	finish(h);
 }
 
-static void an_unfit_node_expires_and_returns_as_the_same_life(void)
+static void an_unfit_node_expires_and_returns_as_the_same_instance(void)
 {
 	for (uint32_t role = 0; role < 3; role++) {
 		struct table_harness *h = cluster_of(7, 0, false);
@@ -1000,9 +1004,9 @@ int main(void)
 		UNIT_TEST(a_node_that_cannot_hear_does_not_depose_the_leader),
 		UNIT_TEST(a_cut_off_owner_with_a_slow_clock_stops_before_another_begins),
 		UNIT_TEST(leases_last_while_commands_are_committed_steadily),
-		UNIT_TEST(a_later_life_elsewhere_suspends_the_earlier_one_and_waits_for_it),
-		UNIT_TEST(an_earlier_life_that_is_still_heard_gives_way_to_a_later_one),
-		UNIT_TEST(an_unfit_node_expires_and_returns_as_the_same_life),
+		UNIT_TEST(a_later_instance_elsewhere_suspends_the_earlier_one_and_waits_for_it),
+		UNIT_TEST(an_earlier_instance_that_is_still_heard_gives_way_to_a_later_one),
+		UNIT_TEST(an_unfit_node_expires_and_returns_as_the_same_instance),
 		UNIT_TEST(every_commit_reaches_a_thousand_nodes_at_once),
 		UNIT_TEST(nodes_without_disks_restart_one_after_the_other_and_forget_nothing),
 		UNIT_TEST(a_power_failure_forgets_no_committed_command),

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Clusters with many lanes make all copies, and many partitions cost the keeper neither work nor time. */
+/* Clusters with many streams make all copies, and many partitions cost the replica manager neither
+ * work nor time.
+ */
 #include "controlplane/migration/copies/keeper_state.h"
 #include "tests/simulation/wide_cluster.h"
 #include "tests/unit/unit.h"
@@ -8,7 +10,7 @@
 #define OUTAGE_MS_MAX 5000u
 
 /* The first node is alone in its zone, so it also has the backups of all 80 other workers. */
-static void one_worker_has_lanes_to_and_from_more_than_64(void)
+static void one_worker_has_streams_to_and_from_more_than_64(void)
 {
 	struct wide_cluster wide = {
 		.partition_count = 512, .step_ms = 10, .weight = 1, .rebalances = true
@@ -18,7 +20,7 @@ static void one_worker_has_lanes_to_and_from_more_than_64(void)
 	wide_add(&wide, 39, 2);
 	wide_add(&wide, 41, 2);
 	CU_ASSERT(wide_run(&wide, wide_has_all_copies, MS_MAX) < MS_MAX);
-	CU_ASSERT(wide_count_lanes(&wide) > 64);
+	CU_ASSERT(wide_count_streams(&wide) > 64);
 	CU_ASSERT_EQUAL(
 		wide.nodes[0]->dataplane.node.cores[0]->counters.values[COUNT_LANES_IN_FULL], 0);
 	wide_fini(&wide);
@@ -41,11 +43,11 @@ static bool do_survivors_serve_all(const struct wide_cluster *wide)
 static bool have_backups_begun(const struct wide_cluster *wide)
 {
 	for (uint32_t i = 1; i < wide->node_count; i++) {
-		const struct replica *replica = migrator_keeper(wide->nodes[i]->migrator)->replica;
+		const struct replica *replica = migrator_manager(wide->nodes[i]->migrator)->replica;
 
 		for (uint32_t p = 0; p < wide->partition_count; p++) {
-			if (replica_is(&replica[p], KEEPER_FOLLOWING) && !replica[p].has_command &&
-			    replica[p].held.peer.life.id == wide->nodes[0]->id)
+			if (replica_is(&replica[p], MANAGER_FOLLOWING) && !replica[p].has_command &&
+			    replica[p].held.peer.instance.id == wide->nodes[0]->id)
 				return false;
 		}
 	}
@@ -54,26 +56,28 @@ static bool have_backups_begun(const struct wide_cluster *wide)
 
 static uint32_t count_open_proposals(const struct wide_cluster *wide)
 {
-	const struct keeper *keeper = migrator_keeper(wide->nodes[1]->migrator);
+	const struct replica_manager *manager = migrator_manager(wide->nodes[1]->migrator);
 	uint32_t count = 0;
 
 	for (uint32_t p = 0; p < wide->partition_count; p++)
-		count += replica_proposal_is(&keeper->replica[p], PROPOSAL_OPEN);
+		count += replica_proposal_is(&manager->replica[p], PROPOSAL_OPEN);
 	return count;
 }
 
-/* A run of the keeper takes no virtual time. So this asks whether the commits of the first burst have made one due. */
-static void check_pause_of_keeper(struct wide_cluster *wide)
+/* A run of the replica manager takes no virtual time. So this asks whether the commits of the first
+ * burst have made one due.
+ */
+static void check_pause_of_manager(struct wide_cluster *wide)
 {
 	uint64_t end_ms = wide->now_ms + OUTAGE_MS_MAX;
 
 	while (count_open_proposals(wide) < 128 && wide->now_ms < end_ms)
 		wide_run(wide, NULL, 1);
 	CU_ASSERT(wide->now_ms < end_ms);
-	CU_ASSERT(keeper_wait_us(migrator_keeper(wide->nodes[1]->migrator)) > 0);
+	CU_ASSERT(manager_wait_us(migrator_manager(wide->nodes[1]->migrator)) > 0);
 }
 
-/* Gossip finds nothing wrong with the owner, so only the quiet lanes can wake the partitions. */
+/* Gossip finds nothing wrong with the owner, so only the quiet streams can wake the partitions. */
 static uint64_t measure_failover_ms(uint32_t partition_count, uint64_t *begin_ms)
 {
 	struct wide_cluster wide = { .partition_count = partition_count, .step_ms = 5 };
@@ -84,16 +88,16 @@ static uint64_t measure_failover_ms(uint32_t partition_count, uint64_t *begin_ms
 	CU_ASSERT(wide_run(&wide, wide_has_all_copies, MS_MAX) < MS_MAX);
 	wide_run(&wide, NULL, 1000 - wide.now_ms % 1000 + 1000);
 	for (uint32_t i = 0; i < 3; i++) {
-		const struct keeper *keeper = migrator_keeper(wide.nodes[i]->migrator);
+		const struct replica_manager *manager = migrator_manager(wide.nodes[i]->migrator);
 
 		/* A few backups may still be moving to better places. */
-		CU_ASSERT(partition_set_count(keeper_due(keeper)) <= 32);
+		CU_ASSERT(partition_set_count(manager_due(manager)) <= 32);
 	}
 	wide.loses_frames[0] = true;
 	ms = wide.now_ms;
 	*begin_ms = wide_run(&wide, have_backups_begun, MS_MAX);
 	if (partition_count > 1000)
-		check_pause_of_keeper(&wide);
+		check_pause_of_manager(&wide);
 	wide_run(&wide, do_survivors_serve_all, MS_MAX);
 	ms = wide.now_ms - ms;
 	printf("# %u partitions began to fail over after %" PRIu64
@@ -143,7 +147,7 @@ static void polls_stay_few_while_thirty_nodes_join(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(one_worker_has_lanes_to_and_from_more_than_64),
+		UNIT_TEST(one_worker_has_streams_to_and_from_more_than_64),
 		UNIT_TEST(polls_stay_few_while_thirty_nodes_join),
 		UNIT_TEST(settled_partitions_rest_and_fail_over_in_time),
 		{ 0 },

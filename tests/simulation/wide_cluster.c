@@ -175,7 +175,7 @@ static bool has_commands(const struct sim_node *node)
 	for (uint32_t i = 0; i < node->options.worker_count; i++) {
 		const struct core *core = node->dataplane.node.cores[i];
 
-		if (core->lanes.first || !rte_ring_empty(core->commands))
+		if (core->command_queues.first || !rte_ring_empty(core->commands))
 			return true;
 	}
 	return false;
@@ -244,7 +244,7 @@ bool wide_has_all_copies(const struct wide_cluster *wide)
 	return count == wide->partition_count;
 }
 
-uint32_t wide_count_lanes(const struct wide_cluster *wide)
+uint32_t wide_count_streams(const struct wide_cluster *wide)
 {
 	uint32_t most = 0;
 
@@ -254,8 +254,10 @@ uint32_t wide_count_lanes(const struct wide_cluster *wide)
 				wide->nodes[i]->dataplane.node.cores[worker]->replication;
 			uint32_t count = 0;
 
-			for (uint32_t way = 0; replication && way < replication->way_count; way++)
-				count += replication->ways[way].copies > 0;
+			for (uint32_t stream_slot = 0;
+			     replication && stream_slot < replication->stream_slot_count;
+			     stream_slot++)
+				count += replication->stream_slots[stream_slot].copies > 0;
 			most = RTE_MAX(most, count);
 		}
 	}

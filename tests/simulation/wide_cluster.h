@@ -33,7 +33,7 @@ uint64_t wide_run(struct wide_cluster *wide, bool (*is_reached)(const struct wid
 /* Whether all nodes are settled, and each partition is served by a worker whose replies wait for a whole copy that the table names. */
 bool wide_has_all_copies(const struct wide_cluster *wide);
 
-/* The most lanes with copies that one worker has. */
-uint32_t wide_count_lanes(const struct wide_cluster *wide);
+/* The most streams with copies that one worker has. */
+uint32_t wide_count_streams(const struct wide_cluster *wide);
 
 #endif

@@ -36,7 +36,7 @@ static void fill_peers(const struct unit_cluster *cluster, uint32_t node, struct
 					     cluster->nodes[other].shared->long_pool);
 		table->peers[other].is_sealed =
 			cluster->secrets[node].key_count > 0 && cluster->secrets[other].key_count > 0;
-		table->peers[other].life = cluster->secrets[other].self;
+		table->peers[other].instance = cluster->secrets[other].self;
 	}
 	table->secrets = cluster->secrets[node];
 }

@@ -95,7 +95,7 @@ static void create_shared(struct unit_node *node, const struct unit_node_options
 	shared->has_slots = options->has_slots;
 	shared->large_value_size_max = UNIT_NODE_LARGE_VALUE_MAX;
 	long_datagram_set_sizes(shared, UNIT_NODE_DATAGRAM_MAX);
-	shared->boot_id = 77 + options->life;
+	shared->boot_id = 77 + options->instance;
 	unit_node_mac(mac, options->number);
 	packet_local_init(&shared->local, mac, self.ipv4, UNIT_NODE_PORT, self.worker_count);
 	shared->pool = node->pool = mbuf_pool();
@@ -146,7 +146,7 @@ static void create_core(struct unit_node *node, const struct unit_node_options *
 	snprintf(name, sizeof(name), "u%u.%u", options->number % 1000, made++ % 1000000);
 	memset(seed, (int)(16 * options->number + i + options->number / 16 * 8) + 1, sizeof(seed));
 	for (size_t at = 0; at < sizeof(seed); at += 16)
-		memcpy(seed + at, &options->life, sizeof(options->life));
+		memcpy(seed + at, &options->instance, sizeof(options->instance));
 	require(shard_create(&parts.shard, &shard) == 0, "no shard");
 	require(session_table_create(&parts.sessions, i, or_default(options->session_count, 64),
 				     seed) == 0,

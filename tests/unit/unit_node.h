@@ -36,7 +36,7 @@ struct unit_node_options {
 	uint32_t number;           /* of the node: its address is UNIT_NODE_IPV4 + number */
 	bool is_evicting;          /* a full node evicts */
 	bool has_slots;            /* Keys are placed by Redis' slots. */
-	uint64_t life;             /* of the node: another one has other secrets */
+	uint64_t instance;         /* of the node: another one has other secrets */
 	uint32_t replay_scale;     /* times the room for remembered replies; 0 = 1 */
 	uint64_t sequence_first;   /* see version_first_sequence() */
 };

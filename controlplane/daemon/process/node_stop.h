@@ -14,7 +14,7 @@
 struct node_stop {
 	struct control_loop *loop;
 	struct cluster *cluster;
-	const struct keeper *copies;
+	const struct replica_manager *copies;
 	const struct dataplane *dataplane;
 	const struct log *log;
 	uint32_t handover_ms; /* at most */

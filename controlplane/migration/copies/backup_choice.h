@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* An owner spreads its backups over so many members: few lanes make large batches. */
+/* An owner spreads its backups over so many members: few streams make large batches. */
 #define BACKUP_SPREAD_MAX 4u
 
 struct backup_candidate {

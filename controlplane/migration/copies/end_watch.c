@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One channel for each life that is watched. */
+/* One channel for each instance that is watched. */
 #include "controlplane/migration/copies/end_watch.h"
 
 #include <errno.h>
@@ -19,7 +19,7 @@
 
 struct watched {
 	struct end_watch *watch;
-	struct node_life life; /* id 0 = the place is free */
+	struct node_instance instance; /* id 0 = the place is free */
 	struct node_address address;
 	struct bus_channel *channel;
 	bool is_open;
@@ -64,7 +64,7 @@ static void on_closed(void *context, struct bus_channel *channel, const struct b
 		watched->open_at_ms = now_ms + RETRY_MS;
 	} else if (close->error == ECONNREFUSED) {
 		watched->open_at_ms = UINT64_MAX;
-		cluster_prove_end(watched->watch->cluster, &watched->life);
+		cluster_prove_end(watched->watch->cluster, &watched->instance);
 	}
 }
 
@@ -77,28 +77,30 @@ static void open_channel(struct watched *watched)
 					      &handlers, watched);
 }
 
-static const struct member *find_living(const struct end_watch *watch, const struct node_life *life)
+static const struct member *find_living(const struct end_watch *watch,
+					const struct node_instance *instance)
 {
-	const struct member *member = membership_find(cluster_members(watch->cluster), life->id);
+	const struct member *member =
+		membership_find(cluster_members(watch->cluster), instance->id);
 
-	return member_is_present(member) && member->node.generation == life->generation ? member
-											: NULL;
+	return member_is_present(member) && member->node.generation == instance->generation ? member
+											    : NULL;
 }
 
-static void add(struct end_watch *watch, const struct node_life *life)
+static void add(struct end_watch *watch, const struct node_instance *instance)
 {
-	const struct member *member = find_living(watch, life);
+	const struct member *member = find_living(watch, instance);
 	struct watched *place = NULL;
 
 	for (uint32_t i = 0; i < WATCHED_MAX && member; i++) {
-		if (node_life_equals(&watch->watched[i].life, life))
+		if (node_instance_equals(&watch->watched[i].instance, instance))
 			return;
-		if (!place && watch->watched[i].life.id == 0)
+		if (!place && watch->watched[i].instance.id == 0)
 			place = &watch->watched[i];
 	}
 	if (place)
 		*place = (struct watched){ .watch = watch,
-					   .life = *life,
+					   .instance = *instance,
 					   .address = member->node.control };
 }
 
@@ -110,8 +112,8 @@ static void add_partners(struct end_watch *watch)
 		const struct partition_entry *own = cluster_own_entry(watch->cluster, p);
 
 		for (uint32_t i = 0; i <= BACKUP_COUNT_MAX && own->epoch != 0; i++) {
-			if (partition_entry_life(own, i)->id != gossip_self(gossip)->id)
-				add(watch, partition_entry_life(own, i));
+			if (partition_entry_instance(own, i)->id != gossip_self(gossip)->id)
+				add(watch, partition_entry_instance(own, i));
 		}
 	}
 }
@@ -143,8 +145,8 @@ static void add_voters(struct end_watch *watch)
 		const struct table_member *row =
 			cluster_table_find(table, raft->saved.base.voters.ids[i].node);
 
-		if (row && row->life.id != raft->saved.id.node)
-			add(watch, &row->life);
+		if (row && row->instance.id != raft->saved.id.node)
+			add(watch, &row->instance);
 	}
 }
 
@@ -153,12 +155,12 @@ static uint32_t count_free_places(const struct end_watch *watch)
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < WATCHED_MAX; i++)
-		count += watch->watched[i].life.id == 0;
+		count += watch->watched[i].instance.id == 0;
 	return count;
 }
 
-/* Any cache may be the heir of any other. Each node begins at another member, or the oldest ones would use up their channels for watchers.
- * Some places stay free for new voters.
+/* Any cache may be the migration target of any other. Each node begins at another member, or the
+ * oldest ones would use up their channels for watchers. Some places stay free for new voters.
  */
 static void add_caches(struct end_watch *watch)
 {
@@ -171,7 +173,8 @@ static void add_caches(struct end_watch *watch)
 
 		if (member && &member->node != membership_self(members) &&
 		    member->node.health.settings.is_cache)
-			add(watch, &(struct node_life){ member->node.id, member->node.generation });
+			add(watch,
+			    &(struct node_instance){ member->node.id, member->node.generation });
 	}
 }
 
@@ -189,7 +192,7 @@ void end_watch_tick(struct end_watch *watch)
 		add_caches(watch);
 	for (struct watched *watched = watch->watched; watched < watch->watched + WATCHED_MAX;
 	     watched++) {
-		if (!find_living(watch, &watched->life)) {
+		if (!find_living(watch, &watched->instance)) {
 			bus_channel_close(watched->channel);
 			*watched = (struct watched){ 0 };
 		} else if (!watched->channel && now_ms >= watched->open_at_ms) {

@@ -13,16 +13,16 @@
 #define RENEWAL_LOOK_MS 1000u
 
 /* This also holds for a sequence that has carried under an earlier release. */
-static inline bool renewal_is_due(const struct keeper *keeper, uint32_t partition)
+static inline bool renewal_is_due(const struct replica_manager *manager, uint32_t partition)
 {
 	const uint32_t epoch =
-		cluster_table_epoch(cluster_owners(keeper->options.cluster), partition);
+		cluster_table_epoch(cluster_owners(manager->options.cluster), partition);
 	struct partition_stats stats;
 
 	if (epoch >= PARTITION_EPOCH_MAX ||
-	    !partition_set_has(cluster_held(keeper->options.cluster), partition))
+	    !partition_set_has(cluster_held(manager->options.cluster), partition))
 		return false;
-	partition_stats(dataplane_partition(keeper->options.dataplane, partition), &stats);
+	partition_stats(dataplane_partition(manager->options.dataplane, partition), &stats);
 	return stats.version_last >= version_make(epoch, RENEWAL_SEQUENCE);
 }
 

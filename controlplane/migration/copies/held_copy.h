@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The items that a node has of a partition which it does not serve: as its backup, as its heir, or as its former owner. */
+/* The items that a node has of a partition which it does not serve: as its backup, as its migration
+ * target, or as its former owner.
+ */
 #ifndef CONTROLPLANE_MIGRATION_COPIES_HELD_COPY_H
 #define CONTROLPLANE_MIGRATION_COPIES_HELD_COPY_H
 
@@ -9,8 +11,8 @@
 #include "controlplane/util/state_machine.h"
 
 /* The process at the other end of a copy. */
-struct keeper_peer {
-	struct node_life life;
+struct manager_peer {
+	struct node_instance instance;
 	struct node_address control;
 	uint64_t token_in;
 	uint64_t token_out;
@@ -20,30 +22,32 @@ struct keeper_peer {
 /* Each of the three holders has its own states. A copy keeps its holder until another copy takes its place. */
 enum held_state {
 	BACKUP_WATCHING,  /* it waits for the owner to fail or to let go */
-	BACKUP_SHUT_OUT,  /* the owner waits for this copy on a lane that is closed here */
-	BACKUP_ABANDONED, /* it has closed its lanes to the owner, and is about to claim */
+	BACKUP_SHUT_OUT,  /* the owner waits for this copy on a stream that is closed here */
+	BACKUP_ABANDONED, /* it has closed its streams to the owner, and is about to claim */
 	BACKUP_RELEASED,  /* the owner serves no more, and has told it to claim */
 
-	HEIR_RECEIVING,
-	HEIR_ASKED_TO_BID, /* it owes the owner the promises of a majority */
-	HEIR_SHUT_OUT,     /* the owner waits for this copy on a lane that is closed here */
-	HEIR_TOLD,         /* the owner serves no more, and has said what the copy must contain */
-	HEIR_VERIFYING,    /* the worker compares the copy with that */
-	HEIR_VERIFIED,
-	HEIR_SUCCEEDING, /* it claims after an owner that has taken the partition back, and is gone */
+	MOVE_TARGET_RECEIVING,
+	MOVE_TARGET_ASKED_TO_BID, /* it owes the owner the promises of a majority */
+	MOVE_TARGET_SHUT_OUT, /* the owner waits for this copy on a stream that is closed here */
+	MOVE_TARGET_TOLD, /* the owner serves no more, and has said what the copy must contain */
+	MOVE_TARGET_VERIFYING, /* the worker compares the copy with that */
+	MOVE_TARGET_VERIFIED,
+	MOVE_TARGET_SUCCEEDING, /* it claims after an owner that has taken the partition back, and is gone */
 
 	FORMER_DEPOSED,      /* it stopped serving without a successor */
 	FORMER_RELEASING,    /* it has told a backup to claim */
-	FORMER_HANDING_OVER, /* it has told an heir to claim */
-	FORMER_SUCCEEDING,   /* it claims after an heir that may have served, and is gone */
+	FORMER_HANDING_OVER, /* it has told a migration target to claim */
+	FORMER_SUCCEEDING, /* it claims after a migration target that may have served, and is gone */
 
 	HELD_STATE_COUNT,
 };
 
-/* A keeper has one for each partition. It counts in the roles FOLLOWING, CLOSED, CLAIMING and PROMOTING, and an offer also in IDLE. */
+/* A replica manager has one for each partition. It counts in the roles FOLLOWING, CLOSED, CLAIMING
+ * and PROMOTING, and an offer also in IDLE.
+ */
 struct held_copy {
 	struct state_machine machine; /* enum held_state */
-	struct keeper_peer peer;      /* the owner, or the node that this one has handed over to */
+	struct manager_peer peer;     /* the owner, or the node that this one has handed over to */
 	uint64_t number;
 	struct partition_entry first; /* the first epoch and change that may be about this copy */
 	uint64_t version;             /* of the last write, once the copy is closed */
@@ -59,10 +63,10 @@ struct held_copy {
 
 	/* Both ends of a move without backups have these. */
 	struct copy_note hand_over;
-	bool is_insisting; /* see keeper_insist() */
+	bool is_insisting; /* see manager_insist() */
 
 	struct copy_note offer; /* an INVITE or RESUME that waits for its turn; kind 0 = none */
-	struct keeper_peer offerer;
+	struct manager_peer offerer;
 };
 
 /* Forgets all about the former copy. */
@@ -80,22 +84,23 @@ static inline bool held_by_backup(const struct held_copy *held)
 	return held->machine.state <= BACKUP_RELEASED;
 }
 
-static inline bool held_by_heir(const struct held_copy *held)
+static inline bool held_by_move_target(const struct held_copy *held)
 {
-	return held->machine.state >= HEIR_RECEIVING && held->machine.state <= HEIR_SUCCEEDING;
+	return held->machine.state >= MOVE_TARGET_RECEIVING &&
+	       held->machine.state <= MOVE_TARGET_SUCCEEDING;
 }
 
 /* Whether this node is one end of a move without backups. */
-static inline bool held_has_heir(const struct held_copy *held)
+static inline bool held_has_move_target(const struct held_copy *held)
 {
-	return held_by_heir(held) || held->machine.state >= FORMER_HANDING_OVER;
+	return held_by_move_target(held) || held->machine.state >= FORMER_HANDING_OVER;
 }
 
 /* Whether the owner has let go of the partition for this node. */
 static inline bool held_is_released(const struct held_copy *held)
 {
-	return held_is(held, BACKUP_RELEASED) || held_is(held, HEIR_VERIFYING) ||
-	       held_is(held, HEIR_VERIFIED);
+	return held_is(held, BACKUP_RELEASED) || held_is(held, MOVE_TARGET_VERIFYING) ||
+	       held_is(held, MOVE_TARGET_VERIFIED);
 }
 
 /* Whether this node has let go of the partition for its peer. */
@@ -107,7 +112,7 @@ static inline bool held_is_releasing(const struct held_copy *held)
 /* Whether this node is one end of a move without backups, and has every write up to the hand-over. */
 static inline bool held_has_handed_items(const struct held_copy *held)
 {
-	return held_has_heir(held) && held->machine.state >= HEIR_VERIFIED;
+	return held_has_move_target(held) && held->machine.state >= MOVE_TARGET_VERIFIED;
 }
 
 #endif

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps the copies of partitions: finds backups for this node's, is a backup of others', hands over and takes over. */
+/* The replica manager keeps the copies of partitions: finds backups for this node's, is a backup of
+ * others', hands over and takes over.
+ */
 #ifndef CONTROLPLANE_MIGRATION_COPIES_KEEPER_H
 #define CONTROLPLANE_MIGRATION_COPIES_KEEPER_H
 
@@ -25,43 +27,48 @@ struct full_syncs;
  *                           ^                                                                |
  *                           +------------ the other backups follow, or are voted out --------+
  *
- * A backup also returns from CLAIMING to CLOSED: when a new owner asks it to go on, or when its own owner has left it out and may name it again.
+ * A backup also returns from CLAIMING to CLOSED: when a new owner asks it to go on, or when its own
+ * owner has left it out and may name it again.
  *
  * A copy that is voted out may keep its items in IDLE, and go to CLAIMING as a last resort: see
  * old_copy.h. That reports a loss, so the following rules do not cover it.
  *
  * Four rules keep every acknowledged write:
  * 1. Replies wait for a backup from before an entry names it until the table has one that does not.
- * 2. Only a life that the newest entry names takes the partition with data.
+ * 2. Only an instance that the newest entry names takes the partition with data.
  * 3. It claims only when the owner cannot answer any more.
  * 4. No node gives up another one that has the data, unless that has ended, says so itself, is replaced, or is lost to a majority.
  *
- * Without backups the target of a move, the heir, is named by no entry before its own, and no reply waits for it: see keeper_heir.c.
- * held_copy.h has the states of a node that holds items which it does not serve, and ownership.h the way to change an entry.
+ * Without backups the target of a move is named by no entry before its own, and no reply waits for
+ * it: see keeper_heir.c. The names with move_target are about that case alone. With backups, the
+ * target becomes a backup first. held_copy.h has the states of a node that holds items which it
+ * does not serve, and ownership.h the way to change an entry.
  */
-enum keeper_role {
-	KEEPER_IDLE,
-	KEEPER_OWNING,
-	KEEPER_FOLLOWING,
-	KEEPER_CLOSED,
-	KEEPER_CLAIMING,
-	KEEPER_PROMOTING,
-	KEEPER_DROPPING, /* on the way to IDLE */
-	KEEPER_ROLE_COUNT,
+enum manager_role {
+	MANAGER_IDLE,
+	MANAGER_OWNING,
+	MANAGER_FOLLOWING,
+	MANAGER_CLOSED,
+	MANAGER_CLAIMING,
+	MANAGER_PROMOTING,
+	MANAGER_DROPPING, /* on the way to IDLE */
+	MANAGER_ROLE_COUNT,
 };
 
-/* The longest lease on a lane, and the longest wait for its end. A failover goes by the owner's own times, which may be shorter. */
-#define KEEPER_LEASE_MS FAILOVER_LANE_LEASE_MS_MAX
-#define KEEPER_CLAIM_MS FAILOVER_CLAIM_MS_MAX
+/* The longest lease on a stream, and the longest wait for its end. A failover goes by the owner's
+ * own times, which may be shorter.
+ */
+#define MANAGER_LEASE_MS FAILOVER_STREAM_LEASE_MS_MAX
+#define MANAGER_CLAIM_MS FAILOVER_CLAIM_MS_MAX
 
-/* None of them calls the keeper, except to look. */
-struct keeper_host {
+/* None of them calls the replica manager, except to look. */
+struct manager_host {
 	void *context;
-	/* keeper_wait_us() is less than it was. */
+	/* manager_wait_us() is less than it was. */
 	void (*wake)(void *context);
 };
 
-struct keeper_options {
+struct manager_options {
 	struct cluster *cluster;
 	struct dataplane *dataplane;
 	const struct world *world;
@@ -71,10 +78,10 @@ struct keeper_options {
 		sending_max; /* full syncs that this node sends at once, if one is for a new backup ... */
 	uint32_t giving_max;  /* ... and if it is for a move */
 	uint32_t backlog_max; /* see struct copy_settings */
-	struct keeper_host host;
+	struct manager_host host;
 };
 
-struct keeper_counters {
+struct manager_counters {
 	uint64_t begun;
 	uint64_t resumed;
 	uint64_t failed;
@@ -94,57 +101,61 @@ struct keeper_counters {
  *
  * Thread safety: none; the control thread owns it. It knows no socket and no clock.
  */
-struct keeper;
+struct replica_manager;
 
 /* NULL: no memory. */
-struct keeper *keeper_create(const struct keeper_options *options);
+struct replica_manager *manager_create(const struct manager_options *options);
 /* Once the workers are stopped. Accepts NULL. */
-void keeper_destroy(struct keeper *keeper);
+void manager_destroy(struct replica_manager *manager);
 
-/* Does what is due; false: nothing was. To be called several times a second, and when keeper_wait_us() is over. */
-bool keeper_run(struct keeper *keeper);
-uint64_t keeper_wait_us(const struct keeper *keeper);
+/* Does what is due; false: nothing was. To be called several times a second, and when
+ * manager_wait_us() is over.
+ */
+bool manager_run(struct replica_manager *manager);
+uint64_t manager_wait_us(const struct replica_manager *manager);
 /* The partitions that get a step in the next run. Every move and every new backup is among them. */
-const struct partition_set *keeper_due(const struct keeper *keeper);
+const struct partition_set *manager_due(const struct replica_manager *manager);
 /* A full sync has news. */
-void keeper_hurry(struct keeper *keeper);
+void manager_hurry(struct replica_manager *manager);
 /* Whether requests wait for a hand-over that this node takes part in, and that is not stalled. */
-bool keeper_is_handing_over(const struct keeper *keeper);
+bool manager_is_handing_over(const struct replica_manager *manager);
 
 /* This node asks the partition's owner to hand it over, by the move of that number; 0 = no longer. False: there is no memory. */
-bool keeper_want(struct keeper *keeper, uint32_t partition, uint64_t job);
+bool manager_want(struct replica_manager *manager, uint32_t partition, uint64_t job);
 /* It wants it no longer, and the owner is told why. */
-void keeper_give_up(struct keeper *keeper, uint32_t partition, enum migration_reason reason);
+void manager_give_up(struct replica_manager *manager, uint32_t partition,
+		     enum migration_reason reason);
 /* This node, the owner, ends the move that is asked of it. */
-void keeper_refuse(struct keeper *keeper, uint32_t partition);
+void manager_refuse(struct replica_manager *manager, uint32_t partition);
 /* The other end of a move is dead, and the operator accepts the loss of what only that has: this node takes the partition with its own items. */
-void keeper_insist(struct keeper *keeper, uint32_t partition);
+void manager_insist(struct replica_manager *manager, uint32_t partition);
 
-struct keeper_view {
-	enum keeper_role role;
-	bool is_in_step;  /* an entry names this node */
-	bool is_settled;  /* no vote, command or first copy is under way */
-	bool has_heir;    /* it is an heir, or has handed over to one */
-	bool is_doubted;  /* a cache is about to delete the items, which may be outdated */
+struct manager_view {
+	enum manager_role role;
+	bool is_in_step;      /* an entry names this node */
+	bool is_settled;      /* no vote, command or first copy is under way */
+	bool has_move_target; /* it is a migration target, or has handed over to one */
+	bool may_be_stale;    /* a cache is about to delete the items, which may be outdated */
 	/* The partition's items are only a part of a copy: see old_copy.h. */
 	bool is_being_replaced;
 	bool may_be_last; /* it has all items of a partition that is between two owners */
 };
 
-struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition);
+struct manager_view manager_view(const struct replica_manager *manager, uint32_t partition);
 /* What operators see, without times, rates and names. False: this node gives the partition to nobody. */
-bool keeper_view_giving(const struct keeper *keeper, uint32_t partition,
-			struct migration_view *view);
+bool manager_view_giving(const struct replica_manager *manager, uint32_t partition,
+			 struct migration_view *view);
 /* Of a partition that is wanted. 'reason' is the last obstacle. Returns when its owner last said that it is at work. */
-uint64_t keeper_view_taking(const struct keeper *keeper, uint32_t partition,
-			    struct migration_view *view);
+uint64_t manager_view_taking(const struct replica_manager *manager, uint32_t partition,
+			     struct migration_view *view);
 /* False: this node neither sends nor takes a new backup of it, apart from a move. */
-bool keeper_view_backup(const struct keeper *keeper, uint32_t partition,
-			struct migration_view *view);
-/* A member that writes of the partition wait for: its lane is not answered; 0 = none. */
-uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition);
-const struct keeper_counters *keeper_counters(const struct keeper *keeper);
+bool manager_view_backup(const struct replica_manager *manager, uint32_t partition,
+			 struct migration_view *view);
+/* A member that writes of the partition wait for: its stream is not answered; 0 = none. */
+uint64_t manager_find_awaited(const struct replica_manager *manager, uint32_t partition);
+const struct manager_counters *manager_counters(const struct replica_manager *manager);
 /* '*now_ms' is the present on the clock of its times. */
-const struct failover_log *keeper_failovers(const struct keeper *keeper, uint64_t *now_ms);
+const struct failover_log *manager_failovers(const struct replica_manager *manager,
+					     uint64_t *now_ms);
 
 #endif

@@ -9,72 +9,74 @@
 /* Between two attempts to hand over. */
 #define HAND_OVER_PAUSE_MS 1000u
 
-void owner_begin(struct keeper *keeper, struct replica *replica)
+void owner_begin(struct replica_manager *manager, struct replica *replica)
 {
-	replica->entry = *cluster_entry(keeper->options.cluster, replica->partition);
+	replica->entry = *cluster_entry(manager->options.cluster, replica->partition);
 	replica->owner = (struct owner_side){ 0 };
-	keeper_move(keeper, replica, KEEPER_OWNING);
+	manager_move(manager, replica, MANAGER_OWNING);
 }
 
 /* No entry names the other end of a move with one copy, but that node may have served, too. An operator's claim accepts a store's loss. */
-static void doubt_move(const struct keeper *keeper, struct replica *replica)
+static void doubt_move(const struct replica_manager *manager, struct replica *replica)
 {
 	const struct held_copy *was = &replica->held;
-	struct cluster *cluster = keeper->options.cluster;
+	struct cluster *cluster = manager->options.cluster;
 
 	if (was->is_insisting && !cluster_is_cache(cluster))
 		return;
-	if (held_is(was, FORMER_SUCCEEDING) || (held_by_heir(was) && !held_is(was, HEIR_VERIFIED)))
-		replica->is_doubted |=
-			recovery_doubt(cluster, replica->partition, LOSS_UNFINISHED_MOVE);
+	if (held_is(was, FORMER_SUCCEEDING) ||
+	    (held_by_move_target(was) && !held_is(was, MOVE_TARGET_VERIFIED)))
+		replica->may_be_stale |= recovery_note_maybe_stale(cluster, replica->partition,
+								   LOSS_UNFINISHED_MOVE);
 }
 
-void owner_promote(struct keeper *keeper, struct replica *replica)
+void owner_promote(struct replica_manager *manager, struct replica *replica)
 {
-	if (replica_has_heir(replica))
-		doubt_move(keeper, replica);
+	if (replica_has_move_target(replica))
+		doubt_move(manager, replica);
 	if (replica->has_old_copy)
-		recovery_doubt(keeper->options.cluster, replica->partition, LOSS_OLD_COPY);
+		recovery_note_maybe_stale(manager->options.cluster, replica->partition,
+					  LOSS_OLD_COPY);
 	replica->has_old_copy = false;
 	replica->entry = replica->proposal.next;
 	replica->owner = (struct owner_side){ 0 };
-	keeper_move(keeper, replica, KEEPER_PROMOTING);
+	manager_move(manager, replica, MANAGER_PROMOTING);
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
-		struct keeper_peer peer = keeper_peer_of(keeper, replica->entry.backups[i].id);
+		struct manager_peer peer = manager_peer_of(manager, replica->entry.backups[i].id);
 
-		peer.life = replica->entry.backups[i];
-		if (peer.life.id != 0)
-			sending_begin(keeper, replica, peer)->is_named = true;
+		peer.instance = replica->entry.backups[i];
+		if (peer.instance.id != 0)
+			sending_begin(manager, replica, peer)->is_named = true;
 	}
 }
 
 /* ---- being deposed ---- */
 
-static bool is_deposed(const struct keeper *keeper, const struct replica *replica)
+static bool is_deposed(const struct replica_manager *manager, const struct replica *replica)
 {
 	const struct partition_entry *own =
-		cluster_own_entry(keeper->options.cluster, replica->partition);
+		cluster_own_entry(manager->options.cluster, replica->partition);
 
 	/* It claims the partition again, and is emptied then. */
-	if (replica_is(replica, KEEPER_OWNING) && replica->is_doubted)
+	if (replica_is(replica, MANAGER_OWNING) && replica->may_be_stale)
 		return true;
-	if (replica_is(replica, KEEPER_OWNING) &&
-	    cluster_is_voted_out(keeper->options.cluster, replica->partition))
+	if (replica_is(replica, MANAGER_OWNING) &&
+	    cluster_is_voted_out(manager->options.cluster, replica->partition))
 		return true;
 	/* two backups have claimed one after the other, and would wait for each other */
-	if (replica_is(replica, KEEPER_PROMOTING) && own->epoch > replica->proposal.next.epoch)
+	if (replica_is(replica, MANAGER_PROMOTING) && own->epoch > replica->proposal.next.epoch)
 		return true;
 	return replica_proposal_is(replica, PROPOSAL_LOST) ||
-	       (cluster_table_owner(cluster_owners(keeper->options.cluster), replica->partition) !=
-			keeper->self.id &&
-		cluster_table_epoch(cluster_owners(keeper->options.cluster), replica->partition) >=
+	       (cluster_table_owner(cluster_owners(manager->options.cluster), replica->partition) !=
+			manager->self.id &&
+		cluster_table_epoch(cluster_owners(manager->options.cluster), replica->partition) >=
 			replica->entry.epoch);
 }
 
-static void stop_serving(const struct keeper *keeper, const struct replica *replica)
+static void stop_serving(const struct replica_manager *manager, const struct replica *replica)
 {
-	recovery_hold(keeper->options.cluster, replica->partition, false);
-	cluster_publish(keeper->options.cluster);
+	recovery_hold(manager->options.cluster, replica->partition, false);
+	cluster_publish(manager->options.cluster);
 }
 
 /* ---- proposals ---- */
@@ -88,7 +90,8 @@ static void follow_proposal(struct replica *replica)
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
 		struct sent_copy *copy = &replica->owner.copies[slot];
 
-		if (copy->is_named && !partition_entry_names(&replica->entry, &copy->peer.life)) {
+		if (copy->is_named &&
+		    !partition_entry_names(&replica->entry, &copy->peer.instance)) {
 			copy->is_named = false;
 			copy->is_given_up = true;
 		}
@@ -98,14 +101,14 @@ static void follow_proposal(struct replica *replica)
 /* The owner may change back to a backup that it has left out, because such a backup keeps its copy: see end_lost_claim(). A backup that has not yet
  * followed a new owner into its epoch drops its copy when it is left out, so it is given up for good.
  */
-static void propose(struct keeper *keeper, struct replica *replica)
+static void propose(struct replica_manager *manager, struct replica *replica)
 {
-	struct partition_entry next = { .owner = keeper->self };
+	struct partition_entry next = { .owner = manager->self };
 
-	placing_select(keeper, replica, next.backups);
+	placing_select(manager, replica, next.backups);
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
 		struct sent_copy *copy = &replica->owner.copies[slot];
-		const bool is_selected = partition_entry_names(&next, &copy->peer.life);
+		const bool is_selected = partition_entry_names(&next, &copy->peer.instance);
 
 		if (copy->state == SENT_NEEDED && !copy->is_named) {
 			copy->is_named = is_selected;
@@ -114,24 +117,25 @@ static void propose(struct keeper *keeper, struct replica *replica)
 			copy->is_given_up |= !is_selected;
 		}
 	}
-	ownership_set_backups(keeper, replica, next.backups);
+	ownership_set_backups(manager, replica, next.backups);
 }
 
 /* ---- steps ---- */
 
-static void watch_copies(struct keeper *keeper, struct replica *replica)
+static void watch_copies(struct replica_manager *manager, struct replica *replica)
 {
 	struct owner_side *owner = &replica->owner;
 
 	for (struct sent_copy *copy = owner->copies; copy < owner->copies + COPY_SLOTS; copy++) {
 		if (copy->state == SENT_NONE)
 			continue;
-		sending_watch(keeper, replica, copy);
+		sending_watch(manager, replica, copy);
 		if (copy->is_for_move && !copy->is_named &&
-		    copy->peer.life.id != replica->giving.target)
+		    copy->peer.instance.id != replica->giving.target)
 			copy->is_given_up = true;
 		/* no entry will name it, and a move would wait for it */
-		if (keeper->backups_wanted == 0 && copy->kind != COPY_HEIR && !copy->is_named)
+		if (manager->backups_wanted == 0 && copy->kind != COPY_MOVE_TARGET &&
+		    !copy->is_named)
 			copy->is_given_up = true;
 	}
 }
@@ -148,45 +152,48 @@ static bool is_steady(const struct replica *replica)
 	return replica_is_decided(replica);
 }
 
-bool owner_park(struct keeper *keeper, struct replica *replica, enum partition_access access)
+bool owner_park(struct replica_manager *manager, struct replica *replica,
+		enum partition_access access)
 {
-	if (dataplane_set_access(keeper->options.dataplane, replica->partition, access) != 0)
+	if (dataplane_set_access(manager->options.dataplane, replica->partition, access) != 0)
 		return false;
 	replica->is_parking = true;
 	return true;
 }
 
-static void hand_over(struct keeper *keeper, struct replica *replica,
+static void hand_over(struct replica_manager *manager, struct replica *replica,
 		      const struct sent_copy *target)
 {
-	/* This node would become the target's backup on a closed lane, and take the partition back, again and again. */
-	if (keeper_has_closed(keeper, &target->peer.life))
+	/* This node would become the target's backup on a closed stream, and take the partition
+	 * back, again and again.
+	 */
+	if (manager_has_closed(manager, &target->peer.instance))
 		return;
-	if (!keeper_is_due(keeper, &replica->owner.hand_over_at_ms, HAND_OVER_PAUSE_MS) ||
-	    !owner_park(keeper, replica, PARTITION_ALL_FENCED))
+	if (!manager_is_due(manager, &replica->owner.hand_over_at_ms, HAND_OVER_PAUSE_MS) ||
+	    !owner_park(manager, replica, PARTITION_ALL_FENCED))
 		return;
-	keeper_command(keeper, replica, PARTITION_COPY_DRAIN)->slot =
+	manager_command(manager, replica, PARTITION_COPY_DRAIN)->slot =
 		(uint32_t)(target - replica->owner.copies);
 }
 
 /* This is a hand-over to itself: requests wait, the backups get the last writes, and they go on with their copies in the next epoch. */
-static void renew_epoch(struct keeper *keeper, struct replica *replica)
+static void renew_epoch(struct replica_manager *manager, struct replica *replica)
 {
-	if (!keeper_is_due(keeper, &replica->owner.hand_over_at_ms, HAND_OVER_PAUSE_MS) ||
-	    !keeper_prepare(keeper, COPY_HEIR) ||
-	    !owner_park(keeper, replica, PARTITION_ALL_FENCED))
+	if (!manager_is_due(manager, &replica->owner.hand_over_at_ms, HAND_OVER_PAUSE_MS) ||
+	    !manager_prepare(manager, COPY_MOVE_TARGET) ||
+	    !owner_park(manager, replica, PARTITION_ALL_FENCED))
 		return;
 	replica->owner.is_renewing = true;
-	keeper_command(keeper, replica, PARTITION_COPY_DRAIN);
+	manager_command(manager, replica, PARTITION_COPY_DRAIN);
 }
 
-static void finalize(struct keeper *keeper, struct replica *replica)
+static void finalize(struct replica_manager *manager, struct replica *replica)
 {
-	struct partition_command *command = keeper_command(keeper, replica, PARTITION_FINALIZE);
+	struct partition_command *command = manager_command(manager, replica, PARTITION_FINALIZE);
 
 	command->epoch = replica->entry.epoch;
 	command->version = replica->held.hand_over.version;
-	command->is_emptied = replica->is_doubted;
+	command->is_emptied = replica->may_be_stale;
 }
 
 /* A hand-over would wait for it in vain, and keep it from being replaced. */
@@ -199,47 +206,48 @@ static bool has_silent_copy(const struct replica *replica)
 	return false;
 }
 
-static void step_steady(struct keeper *keeper, struct replica *replica)
+static void step_steady(struct replica_manager *manager, struct replica *replica)
 {
 	const struct sent_copy *target = sending_find(replica, replica->giving.target);
 
-	if (replica_is(replica, KEEPER_PROMOTING))
-		finalize(keeper, replica);
-	else if (keeper->is_able && replica->giving.target == 0 && !has_silent_copy(replica) &&
-		 renewal_is_due(keeper, replica->partition))
-		renew_epoch(keeper, replica);
-	else if (keeper->backups_wanted == 0 && replica->giving.target == 0 && !replica->is_parking)
-		keeper_move(keeper, replica, KEEPER_IDLE);
-	else if (keeper->is_able && target && !has_silent_copy(replica))
-		hand_over(keeper, replica, target);
-	else if (keeper->is_able)
-		placing_invite(keeper, replica);
+	if (replica_is(replica, MANAGER_PROMOTING))
+		finalize(manager, replica);
+	else if (manager->is_able && replica->giving.target == 0 && !has_silent_copy(replica) &&
+		 renewal_is_due(manager, replica->partition))
+		renew_epoch(manager, replica);
+	else if (manager->backups_wanted == 0 && replica->giving.target == 0 &&
+		 !replica->is_parking)
+		manager_move(manager, replica, MANAGER_IDLE);
+	else if (manager->is_able && target && !has_silent_copy(replica))
+		hand_over(manager, replica, target);
+	else if (manager->is_able)
+		placing_invite(manager, replica);
 }
 
-void owner_step(struct keeper *keeper, struct replica *replica)
+void owner_step(struct replica_manager *manager, struct replica *replica)
 {
 	follow_proposal(replica);
-	if (is_deposed(keeper, replica)) {
-		keeper->deposals += replica_is(replica, KEEPER_OWNING);
-		if (keeper->backups_wanted == 0 && replica_is(replica, KEEPER_OWNING) &&
-		    !replica_is_mine(keeper, replica))
-			replica_log_ownership_lost(keeper, replica);
+	if (is_deposed(manager, replica)) {
+		manager->deposals += replica_is(replica, MANAGER_OWNING);
+		if (manager->backups_wanted == 0 && replica_is(replica, MANAGER_OWNING) &&
+		    !replica_is_mine(manager, replica))
+			replica_log_ownership_lost(manager, replica);
 		ownership_withdraw(replica);
 		replica->giving.target = 0;
 		replica->giving.obstacle = MIGRATION_SUPERSEDED;
-		stop_serving(keeper, replica);
-		full_sync_end(keeper->options.syncs, replica->partition);
-		keeper_command(keeper, replica, PARTITION_DEMOTE);
+		stop_serving(manager, replica);
+		full_sync_end(manager->options.syncs, replica->partition);
+		manager_command(manager, replica, PARTITION_DEMOTE);
 		return;
 	}
-	watch_copies(keeper, replica);
-	propose(keeper, replica);
+	watch_copies(manager, replica);
+	propose(manager, replica);
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
-		if (sending_command(keeper, replica, &replica->owner.copies[slot]))
+		if (sending_command(manager, replica, &replica->owner.copies[slot]))
 			return;
 	}
 	if (is_steady(replica))
-		step_steady(keeper, replica);
+		step_steady(manager, replica);
 }
 
 /* ---- commands that are done ---- */
@@ -248,11 +256,11 @@ static enum held_state find_former_state(const struct sent_copy *successor)
 {
 	if (!successor)
 		return FORMER_DEPOSED;
-	return successor->kind == COPY_HEIR ? FORMER_HANDING_OVER : FORMER_RELEASING;
+	return successor->kind == COPY_MOVE_TARGET ? FORMER_HANDING_OVER : FORMER_RELEASING;
 }
 
 /* This node still has all that was acknowledged. If nobody goes on with it or votes it out, it claims the partition again. */
-void owner_step_down(struct keeper *keeper, struct replica *replica,
+void owner_step_down(struct replica_manager *manager, struct replica *replica,
 		     const struct sent_copy *successor)
 {
 	struct held_copy *held = &replica->held;
@@ -260,17 +268,17 @@ void owner_step_down(struct keeper *keeper, struct replica *replica,
 	held_begin(held, find_former_state(successor));
 	held->first = replica->entry;
 	held->version = replica->command.stats.version_last;
-	held->heard_ms = keeper->now_ms;
+	held->heard_ms = manager->now_ms;
 	held->is_verified = true;
 	if (successor) {
 		held->peer = successor->peer;
 		held->number = successor->number;
-		stop_serving(keeper, replica);
+		stop_serving(manager, replica);
 	}
 	held->claim_at_ms =
-		keeper->now_ms + keeper_times_of(keeper, &held->peer.life).lane_lease_ms;
+		manager->now_ms + manager_times_of(manager, &held->peer.instance).stream_lease_ms;
 	replica->owner = (struct owner_side){ 0 };
-	keeper_move(keeper, replica, KEEPER_CLOSED);
+	manager_move(manager, replica, MANAGER_CLOSED);
 }
 
 static const char *tell_takeover(const struct held_copy *was)
@@ -281,8 +289,8 @@ static const char *tell_takeover(const struct held_copy *was)
 		return "took its own partition again";
 	if (held_is_releasing(was))
 		return "took a partition back: the target of its move has not taken it";
-	return held_by_heir(was) ? "took over a partition without its owner, which is dead"
-				 : "took over a partition whose owner has failed";
+	return held_by_move_target(was) ? "took over a partition without its owner, which is dead"
+					: "took over a partition whose owner has failed";
 }
 
 /* Not the end of a move, nor an owner that has stepped down and takes its own partition back. */
@@ -291,92 +299,92 @@ static bool is_failover(const struct held_copy *was)
 	return held_by_backup(was) && !held_is(was, BACKUP_RELEASED);
 }
 
-static void serve(struct keeper *keeper, struct replica *replica)
+static void serve(struct replica_manager *manager, struct replica *replica)
 {
 	const struct held_copy *was = &replica->held;
 	char name[NODE_NAME_SIZE];
 
-	replica->is_doubted &= !replica->command.is_emptied;
-	if (!ownership_announce(keeper, replica))
+	replica->may_be_stale &= !replica->command.is_emptied;
+	if (!ownership_announce(manager, replica))
 		return; /* it is deposed at its next step */
-	keeper_move(keeper, replica, KEEPER_OWNING);
-	recovery_hold(keeper->options.cluster, replica->partition, true);
-	membership_name(keeper->members, was->peer.life.id, name);
+	manager_move(manager, replica, MANAGER_OWNING);
+	recovery_hold(manager->options.cluster, replica->partition, true);
+	membership_name(manager->members, was->peer.instance.id, name);
 	if (is_failover(was)) {
-		keeper->counters.failovers++;
-		failover_log_note(&keeper->failovers, name, keeper->now_ms);
+		manager->counters.failovers++;
+		failover_log_note(&manager->failovers, name, manager->now_ms);
 	}
 	replica->giving.target = 0;
 	replica->giving.obstacle = MIGRATION_PEER_SILENT;
-	log_info(keeper->options.log, held_has_heir(was) ? "migration" : "copies",
+	log_info(manager->options.log, held_has_move_target(was) ? "migration" : "copies",
 		 tell_takeover(was), "partition=%u from=%s epoch=%u items=%" PRIu64,
 		 replica->partition, name, replica->entry.epoch, replica->command.stats.items);
 }
 
-static void end_drain(struct keeper *keeper, struct replica *replica)
+static void end_drain(struct replica_manager *manager, struct replica *replica)
 {
 	const bool is_renewing = replica->owner.is_renewing;
 
 	replica->owner.is_renewing = false;
 	if (!replica->command.is_ok)
 		return;
-	owner_step_down(keeper, replica,
+	owner_step_down(manager, replica,
 			is_renewing ? NULL : &replica->owner.copies[replica->command.slot]);
 	if (is_renewing) {
-		stop_serving(keeper, replica);
-		backup_claim(keeper, replica);
+		stop_serving(manager, replica);
+		backup_claim(manager, replica);
 	}
 }
 
-void owner_done(struct keeper *keeper, struct replica *replica)
+void owner_done(struct replica_manager *manager, struct replica *replica)
 {
 	switch (replica->command.kind) {
 	case PARTITION_FINALIZE:
-		serve(keeper, replica);
+		serve(manager, replica);
 		break;
 	case PARTITION_COPY_DRAIN:
-		end_drain(keeper, replica);
+		end_drain(manager, replica);
 		break;
 	case PARTITION_FREEZE:
-		heir_hand_over(keeper, replica);
+		move_target_hand_over(manager, replica);
 		break;
 	case PARTITION_DEMOTE:
-		owner_step_down(keeper, replica, NULL);
+		owner_step_down(manager, replica, NULL);
 		break;
 	default:
-		sending_done(keeper, replica);
+		sending_done(manager, replica);
 		break;
 	}
 }
 
 /* ---- notes ---- */
 
-void owner_tell_serving(struct keeper *keeper, const struct replica *replica, uint64_t to)
+void owner_tell_serving(struct replica_manager *manager, const struct replica *replica, uint64_t to)
 {
 	/* The note is about no copy, but one with the number 0 would be refused. */
-	keeper_tell(keeper, to,
-		    &(struct copy_note){ .kind = COPY_NOTE_SERVING,
-					 .partition = replica->partition,
-					 .epoch = replica->entry.epoch,
-					 .copy = 1 });
+	manager_tell(manager, to,
+		     &(struct copy_note){ .kind = COPY_NOTE_SERVING,
+					  .partition = replica->partition,
+					  .epoch = replica->entry.epoch,
+					  .copy = 1 });
 }
 
 /* Right after a hand-over the other backups hear from the new owner. */
-void owner_hear_holder(struct keeper *keeper, struct replica *replica, uint64_t from,
+void owner_hear_holder(struct replica_manager *manager, struct replica *replica, uint64_t from,
 		       const struct copy_note *note)
 {
 	const struct sent_copy *copy = sending_find(replica, from);
 	uint64_t number = note->copy;
 
-	if (note->epoch != 0 && replica_is(replica, KEEPER_OWNING))
-		owner_tell_serving(keeper, replica, from);
-	if (replica_is(replica, KEEPER_PROMOTING) ||
+	if (note->epoch != 0 && replica_is(replica, MANAGER_OWNING))
+		owner_tell_serving(manager, replica, from);
+	if (replica_is(replica, MANAGER_PROMOTING) ||
 	    (copy && (copy->number == number || copy->is_named)))
 		return;
-	if (partition_set_has(cluster_held(keeper->options.cluster), replica->partition))
-		keeper_say(keeper, from, COPY_NOTE_DISMISS, replica, number);
-	else if (!replica_is(replica, KEEPER_OWNING) &&
-		 keeper->now_ms >=
-			 replica->since_ms + keeper_times_of(keeper, &keeper->self).claim_ms)
-		keeper_say(keeper, from, COPY_NOTE_RELEASE, replica, number);
+	if (partition_set_has(cluster_held(manager->options.cluster), replica->partition))
+		manager_say(manager, from, COPY_NOTE_DISMISS, replica, number);
+	else if (!replica_is(replica, MANAGER_OWNING) &&
+		 manager->now_ms >=
+			 replica->since_ms + manager_times_of(manager, &manager->self).claim_ms)
+		manager_say(manager, from, COPY_NOTE_RELEASE, replica, number);
 }

@@ -17,57 +17,59 @@
  * member remembers the earlier process. But an entry names only processes that the table has
  * admitted, so any other process in that node's row has come after them.
  */
-static bool has_successor(const struct keeper *keeper, const struct node_life *life)
+static bool has_successor(const struct replica_manager *manager,
+			  const struct node_instance *instance)
 {
-	const struct cluster_table *table = cluster_table_of(keeper->options.cluster);
-	const struct table_member *row = table ? cluster_table_find(table, life->id) : NULL;
+	const struct cluster_table *table = cluster_table_of(manager->options.cluster);
+	const struct table_member *row = table ? cluster_table_find(table, instance->id) : NULL;
 
-	return row && !node_life_equals(&row->life, life);
+	return row && !node_instance_equals(&row->instance, instance);
 }
 
 /* Whether the process need not be asked for a copy. That is so if it belongs to this node, was
  * replaced or removed, or has left. A process that is merely silent counts as gone only after a
  * claim, and once it has surely stopped serving.
  */
-static bool is_gone(const struct keeper *keeper, const struct node_life *life,
+static bool is_gone(const struct replica_manager *manager, const struct node_instance *instance,
 		    enum recovery_reason kind)
 {
-	const struct member *member = membership_find(keeper->members, life->id);
+	const struct member *member = membership_find(manager->members, instance->id);
 
-	if (life->id == 0 || life->id == keeper->self.id)
+	if (instance->id == 0 || instance->id == manager->self.id)
 		return true;
 	if (!member)
 		return kind == RECOVERY_AFTER_CLAIM;
-	if (member->node.generation > life->generation || has_successor(keeper, life) ||
+	if (member->node.generation > instance->generation || has_successor(manager, instance) ||
 	    member_is_removed(member))
 		return true;
-	return member->node.generation == life->generation &&
+	return member->node.generation == instance->generation &&
 	       (member_has_left(member) ||
 		(kind == RECOVERY_AFTER_CLAIM &&
-		 cluster_stopped_at_ms(keeper->options.cluster, member) <= keeper->now_ms));
+		 cluster_stopped_at_ms(manager->options.cluster, member) <= manager->now_ms));
 }
 
 /* Asks each process of the entry that may still have a copy. Returns true if none is left to ask.
  */
-static bool search(struct keeper *keeper, struct replica *replica, enum recovery_reason kind)
+static bool search(struct replica_manager *manager, struct replica *replica,
+		   enum recovery_reason kind)
 {
 	struct vacancy_side *vacancy = &replica->vacancy;
 	bool is_vacant = true;
 
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
-		const struct node_life *life = partition_entry_life(&vacancy->entry, i);
+		const struct node_instance *instance = partition_entry_instance(&vacancy->entry, i);
 
-		if (vacancy->has_nothing[i] || is_gone(keeper, life, kind))
+		if (vacancy->has_nothing[i] || is_gone(manager, instance, kind))
 			continue;
 		is_vacant = false;
-		keeper_say(keeper, life->id, COPY_NOTE_SEARCH, replica, vacancy->search);
+		manager_say(manager, instance->id, COPY_NOTE_SEARCH, replica, vacancy->search);
 	}
 	return is_vacant;
 }
 
-void vacancy_step(struct keeper *keeper, struct replica *replica)
+void vacancy_step(struct replica_manager *manager, struct replica *replica)
 {
-	struct cluster *cluster = keeper->options.cluster;
+	struct cluster *cluster = manager->options.cluster;
 	const enum recovery_reason reason = recovery_reason(cluster, replica->partition);
 	const struct partition_entry *entry = cluster_entry(cluster, replica->partition);
 	struct vacancy_side *vacancy = &replica->vacancy;
@@ -77,10 +79,10 @@ void vacancy_step(struct keeper *keeper, struct replica *replica)
 	/* Answers about another entry do not count, so each entry gets a new search with a new number. */
 	if (partition_entry_compare(entry, &vacancy->entry) != 0)
 		*vacancy = (struct vacancy_side){
-			.entry = *entry, .search = world_random_u64(keeper->options.world) | 1
+			.entry = *entry, .search = world_random_u64(manager->options.world) | 1
 		};
-	if (!keeper_is_due(keeper, &vacancy->ask_at_ms, SEARCH_MS) ||
-	    !search(keeper, replica, reason))
+	if (!manager_is_due(manager, &vacancy->ask_at_ms, SEARCH_MS) ||
+	    !search(manager, replica, reason))
 		return;
 	replica->entry = (struct partition_entry){ 0 };
 	recovery_begin(cluster, replica->partition);
@@ -89,21 +91,21 @@ void vacancy_step(struct keeper *keeper, struct replica *replica)
 /* Answers another node's search if this node has no copy, or notes such an answer to its own
  * search.
  */
-void vacancy_hear(struct keeper *keeper, struct replica *replica, uint64_t from,
+void vacancy_hear(struct replica_manager *manager, struct replica *replica, uint64_t from,
 		  const struct copy_note *note)
 {
 	struct vacancy_side *vacancy = &replica->vacancy;
 
 	if (note->kind == COPY_NOTE_SEARCH) {
-		if (replica_is(replica, KEEPER_IDLE) &&
-		    cluster_table_owner(cluster_owners(keeper->options.cluster),
-					replica->partition) != keeper->self.id)
-			keeper_say(keeper, from, COPY_NOTE_NOTHING, replica, note->copy);
+		if (replica_is(replica, MANAGER_IDLE) &&
+		    cluster_table_owner(cluster_owners(manager->options.cluster),
+					replica->partition) != manager->self.id)
+			manager_say(manager, from, COPY_NOTE_NOTHING, replica, note->copy);
 		return;
 	}
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX && note->copy == vacancy->search; i++) {
-		const struct node_life *life = partition_entry_life(&vacancy->entry, i);
+		const struct node_instance *instance = partition_entry_instance(&vacancy->entry, i);
 
-		vacancy->has_nothing[i] |= life->id == from && keeper_find(keeper, life);
+		vacancy->has_nothing[i] |= instance->id == from && manager_find(manager, instance);
 	}
 }

@@ -1,60 +1,62 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the node's other parts, and operators, see of a keeper. */
+/* What the node's other parts, and operators, see of a replica manager. */
 #include "controlplane/migration/copies/keeper_state.h"
 
 /* Where either node has another trouble, that is the cause. A stalled worker is known as one before a claim would be due. */
-uint64_t keeper_find_awaited(const struct keeper *keeper, uint32_t partition)
+uint64_t manager_find_awaited(const struct replica_manager *manager, uint32_t partition)
 {
-	if (!partition_set_has(keeper_due(keeper), partition))
+	if (!partition_set_has(manager_due(manager), partition))
 		return 0;
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
-		const struct sent_copy *copy = &keeper->replica[partition].owner.copies[slot];
+		const struct sent_copy *copy = &manager->replica[partition].owner.copies[slot];
 		struct copy_status status;
 
-		if (copy->state != SENT_NEEDED || !copy->is_silent || !keeper->is_able ||
-		    member_is_troubled(keeper_find(keeper, &copy->peer.life)))
+		if (copy->state != SENT_NEEDED || !copy->is_silent || !manager->is_able ||
+		    member_is_troubled(manager_find(manager, &copy->peer.instance)))
 			continue;
-		dataplane_copy_status(keeper->options.dataplane, partition, slot, &status);
-		if (keeper->now_ms >= status.answered_ms + KEEPER_CLAIM_MS)
-			return copy->peer.life.id;
+		dataplane_copy_status(manager->options.dataplane, partition, slot, &status);
+		if (manager->now_ms >= status.answered_ms + MANAGER_CLAIM_MS)
+			return copy->peer.instance.id;
 	}
 	return 0;
 }
 
-struct keeper_view keeper_view(const struct keeper *keeper, uint32_t partition)
+struct manager_view manager_view(const struct replica_manager *manager, uint32_t partition)
 {
-	const struct replica *replica = keeper->replica ? &keeper->replica[partition] : NULL;
+	const struct replica *replica = manager->replica ? &manager->replica[partition] : NULL;
 
 	if (!replica)
-		return (struct keeper_view){ .role = KEEPER_IDLE, .is_settled = true };
-	return (struct keeper_view){
-		.role = (enum keeper_role)replica->machine.state,
-		.is_in_step = !replica_is(replica, KEEPER_IDLE) && replica->entry.epoch != 0,
-		.is_settled = replica->machine.state <= KEEPER_FOLLOWING &&
+		return (struct manager_view){ .role = MANAGER_IDLE, .is_settled = true };
+	return (struct manager_view){
+		.role = (enum manager_role)replica->machine.state,
+		.is_in_step = !replica_is(replica, MANAGER_IDLE) && replica->entry.epoch != 0,
+		.is_settled = replica->machine.state <= MANAGER_FOLLOWING &&
 			      replica_is_decided(replica) && !replica->has_command &&
-			      !sending_find_new(replica) && !replica_has_heir(replica) &&
+			      !sending_find_new(replica) && !replica_has_move_target(replica) &&
 			      replica->giving.target == 0,
-		.has_heir = replica_has_heir(replica),
-		.is_doubted = replica->is_doubted,
-		.is_being_replaced = old_copy_is_being_replaced(keeper, replica),
-		.may_be_last = replica_has_heir(replica) && held_has_handed_items(&replica->held),
+		.has_move_target = replica_has_move_target(replica),
+		.may_be_stale = replica->may_be_stale,
+		.is_being_replaced = old_copy_is_being_replaced(manager, replica),
+		.may_be_last =
+			replica_has_move_target(replica) && held_has_handed_items(&replica->held),
 	};
 }
 
-const struct partition_set *keeper_due(const struct keeper *keeper)
+const struct partition_set *manager_due(const struct replica_manager *manager)
 {
-	return &keeper->agenda.due;
+	return &manager->agenda.due;
 }
 
-const struct keeper_counters *keeper_counters(const struct keeper *keeper)
+const struct manager_counters *manager_counters(const struct replica_manager *manager)
 {
-	return &keeper->counters;
+	return &manager->counters;
 }
 
-const struct failover_log *keeper_failovers(const struct keeper *keeper, uint64_t *now_ms)
+const struct failover_log *manager_failovers(const struct replica_manager *manager,
+					     uint64_t *now_ms)
 {
-	*now_ms = world_now_ms(keeper->options.world);
-	return &keeper->failovers;
+	*now_ms = world_now_ms(manager->options.world);
+	return &manager->failovers;
 }
 
 /* ---- moves and new backups ---- */
@@ -88,8 +90,8 @@ static enum migration_source_state phase_of_giving(const struct replica *replica
 {
 	const struct sent_copy *copy = sending_find_new(replica);
 
-	if (!replica_is(replica, KEEPER_OWNING))
-		return replica_is(replica, KEEPER_DROPPING) ? SOURCE_DROPPING : SOURCE_COMMITTING;
+	if (!replica_is(replica, MANAGER_OWNING))
+		return replica_is(replica, MANAGER_DROPPING) ? SOURCE_DROPPING : SOURCE_COMMITTING;
 	if (replica->has_command && (replica->command.kind == PARTITION_FREEZE ||
 				     replica->command.kind == PARTITION_COPY_DRAIN))
 		return SOURCE_FENCING;
@@ -102,10 +104,10 @@ static enum migration_source_state phase_of_giving(const struct replica *replica
 	return SOURCE_CHECKING;
 }
 
-bool keeper_view_giving(const struct keeper *keeper, uint32_t partition,
-			struct migration_view *view)
+bool manager_view_giving(const struct replica_manager *manager, uint32_t partition,
+			 struct migration_view *view)
 {
-	const struct replica *replica = keeper->replica ? &keeper->replica[partition] : NULL;
+	const struct replica *replica = manager->replica ? &manager->replica[partition] : NULL;
 	const struct sent_copy *copy;
 
 	if (!replica || replica->giving.job == 0)
@@ -122,8 +124,9 @@ bool keeper_view_giving(const struct keeper *keeper, uint32_t partition,
 	view->attempt = RTE_MAX(replica->giving.attempt, 1u);
 	view->peer = replica->giving.target;
 	view->phase = phase_of_giving(replica);
-	view->is_in_doubt = view->phase == SOURCE_COMMITTING && !replica_is(replica, KEEPER_CLOSED);
-	return replica->giving.target != 0 && !replica_is(replica, KEEPER_IDLE);
+	view->is_in_doubt =
+		view->phase == SOURCE_COMMITTING && !replica_is(replica, MANAGER_CLOSED);
+	return replica->giving.target != 0 && !replica_is(replica, MANAGER_IDLE);
 }
 
 static enum migration_target_state phase_of_taking(const struct replica *replica)
@@ -132,56 +135,57 @@ static enum migration_target_state phase_of_taking(const struct replica *replica
 			   !replica_proposal_is(replica, PROPOSAL_NONE) ||
 			   replica->held.is_verified;
 
-	switch ((enum keeper_role)replica->machine.state) {
-	case KEEPER_FOLLOWING:
-	case KEEPER_CLOSED:
+	switch ((enum manager_role)replica->machine.state) {
+	case MANAGER_FOLLOWING:
+	case MANAGER_CLOSED:
 		if (held_is_released(&replica->held) &&
-		    (replica->entry.epoch != 0 || replica_has_heir(replica)))
+		    (replica->entry.epoch != 0 || replica_has_move_target(replica)))
 			return TARGET_READY;
 		return is_verified ? TARGET_VERIFIED : TARGET_RECEIVING;
-	case KEEPER_CLAIMING:
-	case KEEPER_PROMOTING:
+	case MANAGER_CLAIMING:
+	case MANAGER_PROMOTING:
 		return TARGET_FINALIZING;
-	case KEEPER_DROPPING:
+	case MANAGER_DROPPING:
 		return TARGET_DISCARDING;
 	default:
 		return replica->taking.attempt > 0 ? TARGET_WAITING : TARGET_PREPARING;
 	}
 }
 
-uint64_t keeper_view_taking(const struct keeper *keeper, uint32_t partition,
-			    struct migration_view *view)
+uint64_t manager_view_taking(const struct replica_manager *manager, uint32_t partition,
+			     struct migration_view *view)
 {
-	const struct replica *replica = &keeper->replica[partition];
+	const struct replica *replica = &manager->replica[partition];
 
 	*view = view_of(replica);
 	view->job = replica->taking.job;
 	view->attempt = RTE_MAX(replica->taking.attempt, 1u);
 	view->reason = replica->taking.obstacle;
 	view->phase = phase_of_taking(replica);
-	view->is_in_doubt = heir_awaits_winner(keeper, replica) ||
-			    (replica_has_heir(replica) && replica_is(replica, KEEPER_CLOSED) &&
-			     replica->held.is_verified && !held_is_released(&replica->held));
+	view->is_in_doubt =
+		move_target_awaits_winner(manager, replica) ||
+		(replica_has_move_target(replica) && replica_is(replica, MANAGER_CLOSED) &&
+		 replica->held.is_verified && !held_is_released(&replica->held));
 	return replica->taking.served_ms;
 }
 
-bool keeper_view_backup(const struct keeper *keeper, uint32_t partition,
-			struct migration_view *view)
+bool manager_view_backup(const struct replica_manager *manager, uint32_t partition,
+			 struct migration_view *view)
 {
-	const struct replica *replica = keeper->replica ? &keeper->replica[partition] : NULL;
+	const struct replica *replica = manager->replica ? &manager->replica[partition] : NULL;
 	const struct sent_copy *copy = replica ? sending_find_new(replica) : NULL;
 
 	if (copy ? copy->is_for_move || copy->is_given_up || copy->state < SENT_SYNCING
-		 : !replica || !replica_is(replica, KEEPER_FOLLOWING) ||
+		 : !replica || !replica_is(replica, MANAGER_FOLLOWING) ||
 			    replica->entry.epoch != 0 || replica->taking.job != 0 ||
-			    replica_has_heir(replica))
+			    replica_has_move_target(replica))
 		return false;
 	*view = view_of(replica);
 	view->is_backup = true;
 	view->reason = is_scanned_again(copy) ? MIGRATION_DELTAS_LOST : MIGRATION_NO_REASON;
 	view->is_source = copy != NULL;
 	view->job = copy ? copy->number : replica->held.number;
-	view->peer = copy ? copy->peer.life.id : replica->held.peer.life.id;
+	view->peer = copy ? copy->peer.instance.id : replica->held.peer.instance.id;
 	view->phase = copy ? (uint32_t)phase_of_copy(copy) : (uint32_t)TARGET_RECEIVING;
 	return true;
 }

@@ -9,7 +9,7 @@
  * enough. An owner that was stopped has seen to its items itself.
  * A stopping node also counts an old copy, if no holder of a newer one answers.
  */
-bool last_copy_is_here(const struct keeper *keeper, const struct cluster *cluster,
+bool last_copy_is_here(const struct replica_manager *manager, const struct cluster *cluster,
 		       uint32_t partition, bool is_stopping);
 
 #endif

@@ -14,227 +14,229 @@
 #define FREEING_MS 100u
 
 /* Whether the other members that run have fewer copies of the partition than the cluster keeps. */
-static bool lacks_successor(const struct keeper *keeper, uint32_t partition)
+static bool lacks_successor(const struct replica_manager *manager, uint32_t partition)
 {
-	const struct cluster *cluster = keeper->options.cluster;
+	const struct cluster *cluster = manager->options.cluster;
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
-		const struct node_life *life =
-			partition_entry_life(cluster_entry(cluster, partition), i);
+		const struct node_instance *instance =
+			partition_entry_instance(cluster_entry(cluster, partition), i);
 
-		count += life->id != keeper->self.id &&
-			 member_may_run(cluster, keeper_find(keeper, life));
+		count += instance->id != manager->self.id &&
+			 member_may_run(cluster, manager_find(manager, instance));
 	}
-	return count <= keeper->backups_wanted;
+	return count <= manager->backups_wanted;
 }
 
-static bool is_worth_keeping(const struct keeper *keeper, const struct replica *replica)
+static bool is_worth_keeping(const struct replica_manager *manager, const struct replica *replica)
 {
 	const bool was_in_step = replica->entry.epoch != 0 || replica->held.is_verified;
 
-	return was_in_step && !held_has_heir(&replica->held) &&
-	       !cluster_is_cache(keeper->options.cluster) &&
-	       lacks_successor(keeper, replica->partition);
+	return was_in_step && !held_has_move_target(&replica->held) &&
+	       !cluster_is_cache(manager->options.cluster) &&
+	       lacks_successor(manager, replica->partition);
 }
 
-static uint64_t find_version(const struct keeper *keeper, uint32_t partition)
+static uint64_t find_version(const struct replica_manager *manager, uint32_t partition)
 {
 	struct partition_stats stats;
 
-	partition_stats(dataplane_partition(keeper->options.dataplane, partition), &stats);
+	partition_stats(dataplane_partition(manager->options.dataplane, partition), &stats);
 	return stats.version_last;
 }
 
-void old_copy_retire(struct keeper *keeper, struct replica *replica)
+void old_copy_retire(struct replica_manager *manager, struct replica *replica)
 {
-	const bool keeps_items =
-		is_worth_keeping(keeper, replica) && find_version(keeper, replica->partition) != 0;
+	const bool keeps_items = is_worth_keeping(manager, replica) &&
+				 find_version(manager, replica->partition) != 0;
 
-	backup_drop(keeper, replica);
+	backup_drop(manager, replica);
 	replica->has_old_copy = keeps_items;
 	if (keeps_items)
 		replica->command.slot_max = 0;
 }
 
 /* owner_promote() notes the loss. If the claim fails, the copy is retired again. */
-static void claim_with_old_copy(struct keeper *keeper, struct replica *replica)
+static void claim_with_old_copy(struct replica_manager *manager, struct replica *replica)
 {
 	const struct partition_entry *entry =
-		cluster_entry(keeper->options.cluster, replica->partition);
+		cluster_entry(manager->options.cluster, replica->partition);
 
 	held_begin(&replica->held, FORMER_DEPOSED);
 	replica->held.first = *entry;
 	replica->held.is_verified = true;
-	backup_begin_claiming(keeper, replica);
-	ownership_take(keeper, replica, entry);
+	backup_begin_claiming(manager, replica);
+	ownership_take(manager, replica, entry);
 }
 
 /* ---- the shelf ---- */
 
-static void clear_shelf(struct keeper *keeper, struct replica *replica)
+static void clear_shelf(struct replica_manager *manager, struct replica *replica)
 {
 	replica->shelved = (struct shelved_copy){ 0 };
-	keeper_command(keeper, replica, PARTITION_CLEAR_SHELF);
+	manager_command(manager, replica, PARTITION_CLEAR_SHELF);
 }
 
-static void move_items(struct keeper *keeper, struct replica *replica,
+static void move_items(struct replica_manager *manager, struct replica *replica,
 		       enum partition_command_kind kind)
 {
-	keeper_move(keeper, replica, KEEPER_DROPPING);
-	keeper_command(keeper, replica, kind);
+	manager_move(manager, replica, MANAGER_DROPPING);
+	manager_command(manager, replica, kind);
 }
 
-static void give_up_for_room(struct keeper *keeper, struct replica *replica)
+static void give_up_for_room(struct replica_manager *manager, struct replica *replica)
 {
-	log_warning(keeper->options.log, "copies",
+	log_warning(manager->options.log, "copies",
 		    "drops an old copy before the new one is whole, because the memory cannot hold "
 		    "both: keep the partition's owner running",
 		    "partition=%u", replica->partition);
 	if (replica->shelved.version != 0)
-		clear_shelf(keeper, replica);
+		clear_shelf(manager, replica);
 	else
-		backup_drop(keeper, replica);
+		backup_drop(manager, replica);
 }
 
-struct room_need old_copy_room(const struct keeper *keeper, const struct replica *replica)
+struct room_need old_copy_room(const struct replica_manager *manager, const struct replica *replica)
 {
 	return replica->has_old_copy
-		       ? dataplane_room_needed(keeper->options.dataplane, replica->partition)
+		       ? dataplane_room_needed(manager->options.dataplane, replica->partition)
 		       : (struct room_need){ .bytes = replica->shelved.bytes };
 }
 
-uint64_t old_copy_total_bytes(const struct keeper *keeper)
+uint64_t old_copy_total_bytes(const struct replica_manager *manager)
 {
 	uint64_t bytes = 0;
 
-	for (uint32_t p = 0; p < cluster_owners(keeper->options.cluster)->partition_count; p++)
-		bytes += old_copy_room(keeper, &keeper->replica[p]).bytes;
+	for (uint32_t p = 0; p < cluster_owners(manager->options.cluster)->partition_count; p++)
+		bytes += old_copy_room(manager, &manager->replica[p]).bytes;
 	return bytes;
 }
 
-bool old_copy_is_being_replaced(const struct keeper *keeper, const struct replica *replica)
+bool old_copy_is_being_replaced(const struct replica_manager *manager,
+				const struct replica *replica)
 {
 	const struct partition *partition;
 
-	if (replica_is(replica, KEEPER_DROPPING))
+	if (replica_is(replica, MANAGER_DROPPING))
 		return true;
 	if (replica->shelved.version == 0 || replica->entry.epoch != 0)
 		return false;
-	partition = dataplane_partition(keeper->options.dataplane, replica->partition);
+	partition = dataplane_partition(manager->options.dataplane, replica->partition);
 	return replica->has_command || !partition_is_copy(partition) ||
 	       partition_is_merging(partition);
 }
 
-bool old_copy_make_way(struct keeper *keeper, struct replica *replica, bool fit_both)
+bool old_copy_make_way(struct replica_manager *manager, struct replica *replica, bool fit_both)
 {
 	if (!fit_both || replica->shelved.is_in_the_way) {
-		if (dataplane_sweeps_shelves(keeper->options.dataplane))
-			keeper->room_due_ms = keeper->now_ms + FREEING_MS;
-		if (keeper->now_ms >= keeper->room_due_ms)
-			give_up_for_room(keeper, replica);
+		if (dataplane_sweeps_shelves(manager->options.dataplane))
+			manager->room_due_ms = manager->now_ms + FREEING_MS;
+		if (manager->now_ms >= manager->room_due_ms)
+			give_up_for_room(manager, replica);
 		return false;
 	}
 	if (!replica->has_old_copy)
 		return true;
 	replica->shelved =
-		(struct shelved_copy){ .version = find_version(keeper, replica->partition),
-				       .bytes = old_copy_room(keeper, replica).bytes };
+		(struct shelved_copy){ .version = find_version(manager, replica->partition),
+				       .bytes = old_copy_room(manager, replica).bytes };
 	replica->has_old_copy = false;
-	move_items(keeper, replica, PARTITION_SHELVE);
+	move_items(manager, replica, PARTITION_SHELVE);
 	return false;
 }
 
-void old_copy_moved(struct keeper *keeper, struct replica *replica)
+void old_copy_moved(struct replica_manager *manager, struct replica *replica)
 {
-	keeper_move(keeper, replica, KEEPER_IDLE);
+	manager_move(manager, replica, MANAGER_IDLE);
 	if (replica->command.is_ok && replica->command.kind == PARTITION_SHELVE)
 		return;
 	replica->shelved = (struct shelved_copy){ 0 };
 	replica->has_old_copy = true;
 	if (!replica->command.is_ok)
-		give_up_for_room(keeper, replica);
+		give_up_for_room(manager, replica);
 }
 
 /* Whether the new copy is not whole, and has no owner left to finish it. No poll tells a node
  * without a majority so, and a stop has to find the old copy in the partition to save it.
  */
-static bool is_new_copy_stranded(const struct keeper *keeper, const struct replica *replica)
+static bool is_new_copy_stranded(const struct replica_manager *manager,
+				 const struct replica *replica)
 {
-	const struct cluster *cluster = keeper->options.cluster;
+	const struct cluster *cluster = manager->options.cluster;
 
 	return recovery_has_last_old_copy(cluster, replica->partition) &&
-	       (node_is_stopping(gossip_self(keeper->gossip)) ||
-		!member_may_run(cluster, keeper_find(keeper, &replica->held.peer.life))) &&
+	       (node_is_stopping(gossip_self(manager->gossip)) ||
+		!member_may_run(cluster, manager_find(manager, &replica->held.peer.instance))) &&
 	       partition_is_merging(
-		       dataplane_partition(keeper->options.dataplane, replica->partition));
+		       dataplane_partition(manager->options.dataplane, replica->partition));
 }
 
-bool old_copy_watch_shelf(struct keeper *keeper, struct replica *replica)
+bool old_copy_watch_shelf(struct replica_manager *manager, struct replica *replica)
 {
 	if (replica->shelved.version == 0)
 		return false;
-	keeper->room_due_ms = keeper->now_ms + FREEING_MS;
+	manager->room_due_ms = manager->now_ms + FREEING_MS;
 	if (replica->entry.epoch != 0 || replica->held.is_verified)
-		clear_shelf(keeper, replica);
-	else if (is_new_copy_stranded(keeper, replica))
-		backup_drop(keeper, replica);
+		clear_shelf(manager, replica);
+	else if (is_new_copy_stranded(manager, replica))
+		backup_drop(manager, replica);
 	return replica->has_command;
 }
 
-static bool is_due_back(const struct keeper *keeper, const struct replica *replica)
+static bool is_due_back(const struct replica_manager *manager, const struct replica *replica)
 {
-	const struct cluster *cluster = keeper->options.cluster;
+	const struct cluster *cluster = manager->options.cluster;
 
 	if (recovery_stage(cluster, replica->partition) != RECOVERY_IDLE)
 		return true;
 	return replica->held.offer.kind == 0 &&
 	       (recovery_has_last_old_copy(cluster, replica->partition) ||
-		keeper->now_ms >= replica->since_ms + SHELVED_MS);
+		manager->now_ms >= replica->since_ms + SHELVED_MS);
 }
 
-static bool step_shelved(struct keeper *keeper, struct replica *replica)
+static bool step_shelved(struct replica_manager *manager, struct replica *replica)
 {
-	if (!lacks_successor(keeper, replica->partition))
-		clear_shelf(keeper, replica);
-	else if (is_due_back(keeper, replica))
-		move_items(keeper, replica, PARTITION_UNSHELVE);
+	if (!lacks_successor(manager, replica->partition))
+		clear_shelf(manager, replica);
+	else if (is_due_back(manager, replica))
+		move_items(manager, replica, PARTITION_UNSHELVE);
 	return replica->has_command;
 }
 
 /* ---- steps ---- */
 
-bool old_copy_step(struct keeper *keeper, struct replica *replica)
+bool old_copy_step(struct replica_manager *manager, struct replica *replica)
 {
 	enum recovery_old_copy fate;
 
 	if (replica->shelved.version != 0)
-		return step_shelved(keeper, replica);
+		return step_shelved(manager, replica);
 	if (!replica->has_old_copy)
 		return false;
-	fate = recovery_judge_old_copy(keeper->options.cluster, replica->partition);
+	fate = recovery_judge_old_copy(manager->options.cluster, replica->partition);
 	if (fate == RECOVERY_OLD_COPY_IS_LAST)
-		claim_with_old_copy(keeper, replica);
+		claim_with_old_copy(manager, replica);
 	else if (fate == RECOVERY_OLD_COPY_IS_IN_THE_WAY ||
-		 !lacks_successor(keeper, replica->partition))
-		backup_drop(keeper, replica);
-	return !replica_is(replica, KEEPER_IDLE);
+		 !lacks_successor(manager, replica->partition))
+		backup_drop(manager, replica);
+	return !replica_is(replica, MANAGER_IDLE);
 }
 
 /* A backup behind a broken link hears no DISMISS, so it offers its copy before it retires it. */
-void old_copy_offer(const struct keeper *keeper, const struct replica *replica)
+void old_copy_offer(const struct replica_manager *manager, const struct replica *replica)
 {
-	struct cluster *cluster = keeper->options.cluster;
+	struct cluster *cluster = manager->options.cluster;
 	const uint32_t partition = replica->partition;
-	const bool is_left_out = !replica_is(replica, KEEPER_IDLE) && !replica_is_owner(replica) &&
+	const bool is_left_out = !replica_is(replica, MANAGER_IDLE) && !replica_is_owner(replica) &&
 				 cluster_own_entry(cluster, partition)->epoch == 0 &&
-				 is_worth_keeping(keeper, replica);
+				 is_worth_keeping(manager, replica);
 
-	recovery_note_replacement(cluster, partition, old_copy_is_being_replaced(keeper, replica));
+	recovery_note_replacement(cluster, partition, old_copy_is_being_replaced(manager, replica));
 	/* The offer stands during a drop, so that no recovery uses the partition meanwhile. */
-	if (!replica_is(replica, KEEPER_DROPPING))
+	if (!replica_is(replica, MANAGER_DROPPING))
 		recovery_offer_old_copy(cluster, partition,
 					replica->has_old_copy || is_left_out
-						? find_version(keeper, partition)
+						? find_version(manager, partition)
 						: replica->shelved.version);
 }

@@ -6,7 +6,7 @@
  * every write up to the cut. b offers that old copy as it offers its snapshot (offers.h), and takes
  * the partition with it if no member has anything newer. The loss of later writes is reported.
  *
- * The partition's role is KEEPER_IDLE meanwhile, and nothing changes its items. While a new copy
+ * The partition's role is MANAGER_IDLE meanwhile, and nothing changes its items. While a new copy
  * arrives here, the old one lies on the partition's shelf (shard_shelf.h), and is still on offer:
  *
  *                    an invitation                  the new copy is in step
@@ -25,7 +25,7 @@
 
 #include "storage/room.h"
 
-struct keeper;
+struct replica_manager;
 struct replica;
 
 /* This describes an old copy on its shelf. It is all zero if there is none. */
@@ -37,34 +37,36 @@ struct shelved_copy {
 };
 
 /* Ends a copy that the table does without. Its items stay if they may be the last resort. */
-void old_copy_retire(struct keeper *keeper, struct replica *replica);
+void old_copy_retire(struct replica_manager *manager, struct replica *replica);
 
 /* Drops, unshelves or claims with the old copy of an idle partition, if that is due.
  * Returns whether it has done one of these.
  */
-bool old_copy_step(struct keeper *keeper, struct replica *replica);
+bool old_copy_step(struct replica_manager *manager, struct replica *replica);
 
 /* Looks after the shelf of a partition that takes a new copy. Returns true if it gave a command. */
-bool old_copy_watch_shelf(struct keeper *keeper, struct replica *replica);
+bool old_copy_watch_shelf(struct replica_manager *manager, struct replica *replica);
 
 /* Returns the room that the partition's old copy takes. */
-struct room_need old_copy_room(const struct keeper *keeper, const struct replica *replica);
+struct room_need old_copy_room(const struct replica_manager *manager,
+			       const struct replica *replica);
 
 /* Returns the bytes of all old copies of this node. */
-uint64_t old_copy_total_bytes(const struct keeper *keeper);
+uint64_t old_copy_total_bytes(const struct replica_manager *manager);
 
 /* Whether the partition holds neither its old copy nor a whole new one. */
-bool old_copy_is_being_replaced(const struct keeper *keeper, const struct replica *replica);
+bool old_copy_is_being_replaced(const struct replica_manager *manager,
+				const struct replica *replica);
 
 /* Clears the way for a new copy, which may begin if this returns true. Otherwise its invitation is
  * judged again later. 'fit_both' says that the memory can hold the old copy and the new one.
  */
-bool old_copy_make_way(struct keeper *keeper, struct replica *replica, bool fit_both);
+bool old_copy_make_way(struct replica_manager *manager, struct replica *replica, bool fit_both);
 
 /* Takes the answer to PARTITION_SHELVE or PARTITION_UNSHELVE. */
-void old_copy_moved(struct keeper *keeper, struct replica *replica);
+void old_copy_moved(struct replica_manager *manager, struct replica *replica);
 
-/* Tells recovery/ what this node has. The keeper calls it after the partition's steps. */
-void old_copy_offer(const struct keeper *keeper, const struct replica *replica);
+/* Tells recovery/ what this node has. The replica manager calls it after the partition's steps. */
+void old_copy_offer(const struct replica_manager *manager, const struct replica *replica);
 
 #endif

@@ -15,15 +15,15 @@
 
 /* ---- proposals ---- */
 
-static void open_proposal(const struct keeper *keeper, struct proposal *proposal)
+static void open_proposal(const struct replica_manager *manager, struct proposal *proposal)
 {
 	proposal->state = PROPOSAL_OPEN;
-	proposal->asked_ms = keeper->now_ms;
+	proposal->asked_ms = manager->now_ms;
 	proposal->send_at_ms = 0;
 }
 
 /* A new owner can keep only those backups that the entry before names. */
-static void build_take_on(const struct keeper *keeper, struct proposal *proposal,
+static void build_take_on(const struct replica_manager *manager, struct proposal *proposal,
 			  struct partition_entry expected)
 {
 	proposal->is_take = true;
@@ -31,53 +31,53 @@ static void build_take_on(const struct keeper *keeper, struct proposal *proposal
 	proposal->expected = expected;
 	proposal->next.epoch = expected.epoch + 1;
 	proposal->next.change = 0;
-	proposal->next.owner = keeper->self;
+	proposal->next.owner = manager->self;
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
 		if (!partition_entry_names(&expected, &proposal->next.backups[i]))
-			proposal->next.backups[i] = (struct node_life){ 0 };
+			proposal->next.backups[i] = (struct node_instance){ 0 };
 	}
-	open_proposal(keeper, proposal);
+	open_proposal(manager, proposal);
 }
 
 /* 'expected' is an entry of this node's own. The backups stay those of the proposal. */
-static void build_change_on(const struct keeper *keeper, struct proposal *proposal,
+static void build_change_on(const struct replica_manager *manager, struct proposal *proposal,
 			    struct partition_entry expected)
 {
 	proposal->is_take = false;
 	proposal->expected = expected;
 	proposal->next.epoch = expected.epoch;
 	proposal->next.change = expected.change + 1;
-	proposal->next.owner = keeper->self;
-	open_proposal(keeper, proposal);
+	proposal->next.owner = manager->self;
+	open_proposal(manager, proposal);
 }
 
-void ownership_take(struct keeper *keeper, struct replica *replica,
+void ownership_take(struct replica_manager *manager, struct replica *replica,
 		    const struct partition_entry *expected)
 {
 	const struct partition_entry known = *expected; /* it may be a part of the last proposal */
 
 	replica->proposal = (struct proposal){ .state = PROPOSAL_NONE };
-	build_take_on(keeper, &replica->proposal, known);
+	build_take_on(manager, &replica->proposal, known);
 }
 
-void ownership_prepare(struct keeper *keeper, struct replica *replica,
+void ownership_prepare(struct replica_manager *manager, struct replica *replica,
 		       const struct partition_entry *expected)
 {
-	ownership_take(keeper, replica, expected);
+	ownership_take(manager, replica, expected);
 	replica->proposal.is_held = true;
 }
 
-void ownership_go_on(struct keeper *keeper, struct replica *replica)
+void ownership_go_on(struct replica_manager *manager, struct replica *replica)
 {
 	replica->proposal.is_held = false;
 	if (replica_proposal_is(replica, PROPOSAL_PREPARED) ||
 	    replica_proposal_is(replica, PROPOSAL_OPEN))
-		open_proposal(keeper, &replica->proposal);
+		open_proposal(manager, &replica->proposal);
 }
 
 /* A command that was sent may be committed yet. So a proposal that is changed back is not decided until the entry has moved on. */
-void ownership_set_backups(struct keeper *keeper, struct replica *replica,
-			   const struct node_life backups[BACKUP_COUNT_MAX])
+void ownership_set_backups(struct replica_manager *manager, struct replica *replica,
+			   const struct node_instance backups[BACKUP_COUNT_MAX])
 {
 	struct proposal *proposal = &replica->proposal;
 	const struct partition_entry last =
@@ -87,9 +87,9 @@ void ownership_set_backups(struct keeper *keeper, struct replica *replica,
 		return;
 	memcpy(proposal->next.backups, backups, sizeof(last.backups));
 	if (replica_is_decided(replica))
-		build_change_on(keeper, proposal, last);
+		build_change_on(manager, proposal, last);
 	else
-		open_proposal(keeper, proposal);
+		open_proposal(manager, proposal);
 }
 
 void ownership_withdraw(struct replica *replica)
@@ -101,36 +101,36 @@ void ownership_follow_role(struct replica *replica)
 {
 	if (!replica_is_owner(replica) &&
 	    !(replica->proposal.is_held &&
-	      (replica_is(replica, KEEPER_CLOSED) || replica_is(replica, KEEPER_CLAIMING))))
+	      (replica_is(replica, MANAGER_CLOSED) || replica_is(replica, MANAGER_CLAIMING))))
 		ownership_withdraw(replica);
 }
 
 /* ---- outcomes ---- */
 
 /* 'entry' is the result of one of this node's commands. No other that it has sent can have an effect any more. */
-static void conclude(const struct keeper *keeper, struct proposal *proposal,
+static void conclude(const struct replica_manager *manager, struct proposal *proposal,
 		     const struct partition_entry *entry)
 {
 	if (memcmp(entry->backups, proposal->next.backups, sizeof(entry->backups)) != 0) {
-		build_change_on(keeper, proposal, *entry);
+		build_change_on(manager, proposal, *entry);
 		return;
 	}
 	proposal->next = *entry;
 	proposal->state = PROPOSAL_DECIDED;
 }
 
-static void follow_entry(const struct keeper *keeper, struct replica *replica,
+static void follow_entry(const struct replica_manager *manager, struct replica *replica,
 			 const struct partition_entry *entry)
 {
 	struct proposal *proposal = &replica->proposal;
-	bool is_own = node_life_equals(&entry->owner, &keeper->self);
+	bool is_own = node_instance_equals(&entry->owner, &manager->self);
 
 	if (is_own && entry->epoch == proposal->next.epoch) {
-		conclude(keeper, proposal, entry);
-	} else if (replica_is(replica, KEEPER_CLAIMING) &&
-		   partition_entry_names(entry, &keeper->self)) {
-		build_take_on(keeper, proposal, *entry);
-		proposal->send_at_ms = is_own ? 0 : keeper->now_ms + RIVAL_MS;
+		conclude(manager, proposal, entry);
+	} else if (replica_is(replica, MANAGER_CLAIMING) &&
+		   partition_entry_names(entry, &manager->self)) {
+		build_take_on(manager, proposal, *entry);
+		proposal->send_at_ms = is_own ? 0 : manager->now_ms + RIVAL_MS;
 	} else {
 		proposal->rival = *entry;
 		proposal->state = PROPOSAL_LOST;
@@ -148,16 +148,16 @@ static bool is_prepared(const struct cluster *cluster, const struct proposal *pr
 	       partition_entry_compare(entry, &proposal->expected) == 0;
 }
 
-void ownership_follow(struct keeper *keeper, struct replica *replica)
+void ownership_follow(struct replica_manager *manager, struct replica *replica)
 {
-	const struct cluster *cluster = keeper->options.cluster;
+	const struct cluster *cluster = manager->options.cluster;
 	const struct partition_entry *entry = cluster_entry(cluster, replica->partition);
 	struct proposal *proposal = &replica->proposal;
 
 	if (replica_is_decided(replica) || replica_proposal_is(replica, PROPOSAL_LOST))
 		return;
 	if (partition_entry_compare(entry, &proposal->expected) > 0)
-		follow_entry(keeper, replica, entry);
+		follow_entry(manager, replica, entry);
 	else if (proposal->is_held)
 		proposal->state =
 			is_prepared(cluster, proposal, entry) ? PROPOSAL_PREPARED : PROPOSAL_OPEN;
@@ -165,32 +165,35 @@ void ownership_follow(struct keeper *keeper, struct replica *replica)
 
 /* ---- commands ---- */
 
-/* An heir that has not got the owner's word, or either end of a move after the other one has won, has to wait until the other has expired. */
-static enum table_verb choose_verb(const struct keeper *keeper, const struct replica *replica)
+/* A migration target that has not got the owner's word, or either end of a move after the other one
+ * has won, has to wait until the other has expired.
+ */
+static enum table_verb choose_verb(const struct replica_manager *manager,
+				   const struct replica *replica)
 {
 	if (!replica->proposal.is_take)
 		return TABLE_SET_BACKUPS;
-	if (partition_entry_names(&replica->proposal.expected, &keeper->self))
+	if (partition_entry_names(&replica->proposal.expected, &manager->self))
 		return TABLE_TAKE_COPY;
-	return held_is(&replica->held, HEIR_VERIFIED) ? TABLE_TAKE_GIVEN : TABLE_TAKE_VACANT;
+	return held_is(&replica->held, MOVE_TARGET_VERIFIED) ? TABLE_TAKE_GIVEN : TABLE_TAKE_VACANT;
 }
 
-void ownership_run(struct keeper *keeper, struct replica *replica)
+void ownership_run(struct replica_manager *manager, struct replica *replica)
 {
 	struct proposal *proposal = &replica->proposal;
 
 	if (!replica_proposal_is(replica, PROPOSAL_OPEN) ||
-	    !keeper_is_due(keeper, &proposal->send_at_ms, REPEAT_MS))
+	    !manager_is_due(manager, &proposal->send_at_ms, REPEAT_MS))
 		return;
 	if (proposal->is_held) {
-		/* Only an heir that still follows its owner has a use for the answer. */
-		if (replica_is(replica, KEEPER_FOLLOWING))
-			cluster_ask_voters(keeper->options.cluster);
+		/* Only a migration target that still follows its owner has a use for the answer. */
+		if (replica_is(replica, MANAGER_FOLLOWING))
+			cluster_ask_voters(manager->options.cluster);
 		return;
 	}
 	proposal->may_be_decided = true;
-	cluster_propose(keeper->options.cluster,
-			&(struct table_command){ .verb = choose_verb(keeper, replica),
+	cluster_propose(manager->options.cluster,
+			&(struct table_command){ .verb = choose_verb(manager, replica),
 						 .partition = replica->partition,
 						 .epoch = proposal->expected.epoch,
 						 .change = proposal->expected.change,
@@ -200,16 +203,16 @@ void ownership_run(struct keeper *keeper, struct replica *replica)
 /* ---- what follows from a decision ---- */
 
 /* The table names an owner before it serves. The other end of a move keeps its items until then, and backups watch it more closely. */
-bool ownership_announce(struct keeper *keeper, const struct replica *replica)
+bool ownership_announce(struct replica_manager *manager, const struct replica *replica)
 {
-	if (cluster_entry(keeper->options.cluster, replica->partition)->epoch !=
+	if (cluster_entry(manager->options.cluster, replica->partition)->epoch !=
 	    replica->entry.epoch)
 		return false;
-	if (held_has_heir(&replica->held))
-		owner_tell_serving(keeper, replica, replica->held.peer.life.id);
+	if (held_has_move_target(&replica->held))
+		owner_tell_serving(manager, replica, replica->held.peer.instance.id);
 	for (uint32_t i = 0; i < BACKUP_COUNT_MAX; i++) {
 		if (replica->entry.backups[i].id != 0)
-			owner_tell_serving(keeper, replica, replica->entry.backups[i].id);
+			owner_tell_serving(manager, replica, replica->entry.backups[i].id);
 	}
 	return true;
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The one way by which a keeper changes who owns a partition and who backs it up.
+/* The one way by which a replica manager changes who owns a partition and who backs it up.
  *
- * A role proposes the next entry, names the entry that it expects to be the newest, and waits for the outcome. The table decides.
- * A partition has one proposal at a time, and a change of its role ends that, unless the new role goes on with it.
+ * A role proposes the next entry, names the entry that it expects to be the newest, and waits for
+ * the outcome. The table decides. A partition has one proposal at a time, and a change of its role
+ * ends that, unless the new role goes on with it.
  */
 #ifndef CONTROLPLANE_MIGRATION_COPIES_OWNERSHIP_H
 #define CONTROLPLANE_MIGRATION_COPIES_OWNERSHIP_H
@@ -10,7 +11,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/partition_entry.h"
 
-struct keeper;
+struct replica_manager;
 struct replica;
 
 enum proposal_state {
@@ -38,29 +39,29 @@ struct proposal {
 /* --- Proposals --- */
 
 /* Proposes this node as the owner, without backups. */
-void ownership_take(struct keeper *keeper, struct replica *replica,
+void ownership_take(struct replica_manager *manager, struct replica *replica,
 		    const struct partition_entry *expected);
 /* The same in two parts. A proposal that is prepared binds nobody, and can be decided right after ownership_go_on(). */
-void ownership_prepare(struct keeper *keeper, struct replica *replica,
+void ownership_prepare(struct replica_manager *manager, struct replica *replica,
 		       const struct partition_entry *expected);
-void ownership_go_on(struct keeper *keeper, struct replica *replica);
+void ownership_go_on(struct replica_manager *manager, struct replica *replica);
 /* Proposes these backups, for the partition that this node owns or is taking. Nothing happens if the last proposal or entry has them. */
-void ownership_set_backups(struct keeper *keeper, struct replica *replica,
-			   const struct node_life backups[BACKUP_COUNT_MAX]);
+void ownership_set_backups(struct replica_manager *manager, struct replica *replica,
+			   const struct node_instance backups[BACKUP_COUNT_MAX]);
 void ownership_withdraw(struct replica *replica);
 
 /* The partition's role has just changed. */
 void ownership_follow_role(struct replica *replica);
 
 /* Before a role takes its steps: finds the outcome of the proposal. */
-void ownership_follow(struct keeper *keeper, struct replica *replica);
+void ownership_follow(struct replica_manager *manager, struct replica *replica);
 
 /* After them: sends the proposal, when that is due. */
-void ownership_run(struct keeper *keeper, struct replica *replica);
+void ownership_run(struct replica_manager *manager, struct replica *replica);
 
 /* --- What follows from a decision --- */
 
 /* This node is ready to serve by its decided entry. False: it must not, because there is a later one already. */
-bool ownership_announce(struct keeper *keeper, const struct replica *replica);
+bool ownership_announce(struct replica_manager *manager, const struct replica *replica);
 
 #endif

@@ -7,37 +7,37 @@
 
 #define LOOK_MS 1000u
 
-static bool lacks_copy(const struct keeper *keeper, uint32_t partition)
+static bool lacks_copy(const struct replica_manager *manager, uint32_t partition)
 {
-	const struct partition_entry *entry = cluster_entry(keeper->options.cluster, partition);
+	const struct partition_entry *entry = cluster_entry(manager->options.cluster, partition);
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++)
-		count += keeper_find(keeper, partition_entry_life(entry, i)) != NULL;
-	return count <= keeper->backups_wanted;
+		count += manager_find(manager, partition_entry_instance(entry, i)) != NULL;
+	return count <= manager->backups_wanted;
 }
 
-void refill_look(struct keeper *keeper)
+void refill_look(struct replica_manager *manager)
 {
 	uint32_t count = 0;
 
-	if (!keeper->is_able || !keeper_is_due(keeper, &keeper->refill.look_at_ms, LOOK_MS))
+	if (!manager->is_able || !manager_is_due(manager, &manager->refill.look_at_ms, LOOK_MS))
 		return;
-	for (uint32_t p = 0; p < cluster_owners(keeper->options.cluster)->partition_count; p++) {
-		if (lacks_copy(keeper, p))
+	for (uint32_t p = 0; p < cluster_owners(manager->options.cluster)->partition_count; p++) {
+		if (lacks_copy(manager, p))
 			return;
-		count += partition_entry_names(cluster_entry(keeper->options.cluster, p),
-					       &keeper->self);
+		count += partition_entry_names(cluster_entry(manager->options.cluster, p),
+					       &manager->self);
 	}
-	keeper->refill.is_known = true;
-	keeper->refill.copy_count = count;
+	manager->refill.is_known = true;
+	manager->refill.copy_count = count;
 }
 
-bool refill_covers(const struct keeper *keeper, uint32_t partition)
+bool refill_covers(const struct replica_manager *manager, uint32_t partition)
 {
 	uint32_t others =
-		keeper->role_count - !replica_is(&keeper->replica[partition], KEEPER_IDLE);
+		manager->role_count - !replica_is(&manager->replica[partition], MANAGER_IDLE);
 
-	return lacks_copy(keeper, partition) &&
-	       (!keeper->refill.is_known || others < keeper->refill.copy_count);
+	return lacks_copy(manager, partition) &&
+	       (!manager->refill.is_known || others < manager->refill.copy_count);
 }

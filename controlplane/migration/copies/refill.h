@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct keeper;
+struct replica_manager;
 
 /* All zero: the node has just started, and does not know how many copies it had. */
 struct refill {
@@ -19,10 +19,10 @@ struct refill {
 	uint32_t copy_count; /* that this node had when the cluster last lacked no copy */
 };
 
-/* To be called in each run of the keeper. */
-void refill_look(struct keeper *keeper);
+/* To be called in each run of the replica manager. */
+void refill_look(struct replica_manager *manager);
 
 /* Whether a new backup of the partition may use this node's reserves. */
-bool refill_covers(const struct keeper *keeper, uint32_t partition);
+bool refill_covers(const struct replica_manager *manager, uint32_t partition);
 
 #endif

@@ -13,11 +13,13 @@
  *      scans the next slots    BATCH n ----------> a worker applies it; the newer version of a key wins
  *      a window is under way   <---------- ACK n   all up to n is applied
  *
- * Batches are taken in order. They travel over a reliable stream, so they are sent again only when that may have lost frames, and never
- * because an ACK is late: a repetition would lengthen the queue that delays it. The keeper begins a full sync at both ends and ends it.
- * New writes go beside it, from worker to worker (copy_stream.h).
+ * Batches are taken in order. They travel over a reliable stream, so they are sent again only when
+ * that may have lost frames, and never because an ACK is late: a repetition would lengthen the
+ * queue that delays it. The replica manager begins a full sync at both ends and ends it. New writes
+ * go beside it, from worker to worker (copy_stream.h).
  *
- * Thread safety: none; the control thread owns all of it. It knows no socket. Members are for reading.
+ * Thread safety: none; the control thread owns all of it. It knows no socket. Members are for
+ * reading.
  */
 enum full_sync_state {
 	FULL_SYNC_RUNNING,
@@ -97,7 +99,7 @@ struct full_syncs {
 /* Once the workers are stopped. */
 void full_syncs_fini(struct full_syncs *all);
 
-/* --- For the keeper --- */
+/* --- For the replica manager --- */
 
 /* NULL: the partition has none. */
 struct full_sync *full_sync_find(const struct full_syncs *all, uint32_t partition);

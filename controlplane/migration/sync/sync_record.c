@@ -36,10 +36,10 @@ static_assert((unsigned)AT_FLAGS + 1 == SYNC_RECORD_HEADER_SIZE, "the key follow
 #define RECORD_PART 0x04u
 #define RECORD_FLUSH 0x08u
 #define RECORD_MANIFEST 0x10u
-#define RECORD_STAMPED 0x20u
+#define RECORD_HAS_XMETA 0x20u
 #define RECORD_FLAGS_KNOWN                                                                         \
 	(RECORD_TOMBSTONE | RECORD_CLIENT_FLAGS | RECORD_PART | RECORD_FLUSH | RECORD_MANIFEST |   \
-	 RECORD_STAMPED)
+	 RECORD_HAS_XMETA)
 
 #define USE_SHIFT 14
 #define VALUE_SIZE_MASK ((1u << USE_SHIFT) - 1)
@@ -63,7 +63,7 @@ static uint8_t flags_of(const struct record *record)
 {
 	return (uint8_t)((record->is_tombstone ? RECORD_TOMBSTONE : 0) |
 			 (record->client_flags ? RECORD_CLIENT_FLAGS : 0) |
-			 (record->is_stamped ? RECORD_STAMPED : 0) |
+			 (record->has_xmeta ? RECORD_HAS_XMETA : 0) |
 			 (record->is_flush ? RECORD_FLUSH : 0) |
 			 (record->large & ITEM_PART ? RECORD_PART : 0) |
 			 (record->large & ITEM_MANIFEST ? RECORD_MANIFEST : 0));
@@ -132,9 +132,9 @@ static bool large_record_is_valid(const struct record *record)
 	struct large_manifest manifest;
 
 	if (record->large == ITEM_PART)
-		return record->key_size == LARGE_PART_KEY_SIZE && !record->is_stamped;
+		return record->key_size == LARGE_PART_KEY_SIZE && !record->has_xmeta;
 	if (record->large != ITEM_MANIFEST || record->is_tombstone ||
-	    record_bare_size(record->value_size, record->is_stamped) != LARGE_MANIFEST_SIZE)
+	    record_bare_size(record->value_size, record->has_xmeta) != LARGE_MANIFEST_SIZE)
 		return false;
 	manifest = large_manifest_read(record->value);
 	return large_manifest_is_valid(&manifest);
@@ -146,7 +146,7 @@ static bool record_is_valid(const struct record *record)
 		return false;
 	if (record->version == 0 || record->key_size == 0 || record->key_size > KEY_SIZE_MAX)
 		return false;
-	if (record_bare_size(record->value_size, record->is_stamped) > VALUE_SIZE_MAX)
+	if (record_bare_size(record->value_size, record->has_xmeta) > VALUE_SIZE_MAX)
 		return false;
 	if (record->is_flush)
 		return (record->value_size == 0 || record_flushes_database(record)) &&
@@ -181,7 +181,7 @@ static size_t read_with_flags(const uint8_t *restrict at, size_t size,
 	record->large = (uint8_t)((flags & RECORD_PART ? ITEM_PART : 0) |
 				  (flags & RECORD_MANIFEST ? ITEM_MANIFEST : 0));
 	record->is_tombstone = flags & RECORD_TOMBSTONE;
-	record->is_stamped = flags & RECORD_STAMPED;
+	record->has_xmeta = flags & RECORD_HAS_XMETA;
 	record->is_flush = flags & RECORD_FLUSH;
 	record->key = at + SYNC_RECORD_HEADER_SIZE;
 	record->value = record->key + record->key_size;

@@ -65,17 +65,17 @@ const struct load_row *balancer_load(const struct balancer *balancer, uint32_t p
 
 static void sample(const struct balancer *balancer)
 {
-	uint64_t lives = membership_lives(balancer->members);
+	uint64_t instances = membership_instances(balancer->members);
 	struct planning *planning = balancer->planning;
 	double loads[PARTITION_COUNT_MAX];
 
 	/* a join or a move can be over between two looks */
-	if (lives != planning->sampled_lives)
+	if (instances != planning->sampled_instances)
 		planning->recent->seconds = planning->calm->seconds = 0;
 	if (cluster_table_map_version(cluster_owners(balancer->options.cluster)) !=
 	    planning->sampled_map)
 		planning->calm->seconds = 0;
-	planning->sampled_lives = lives;
+	planning->sampled_instances = instances;
 	planning->sampled_map =
 		cluster_table_map_version(cluster_owners(balancer->options.cluster));
 	for (uint32_t p = 0; p < balancer->partition_count; p++) {
@@ -129,7 +129,7 @@ static bool gather_members(const struct balancer *balancer)
 			partition_set_add(&facts->one_key, hot);
 	}
 	return planning->recent->seconds >= RECENT_S_MIN &&
-	       planning->sampled_lives == membership_lives(balancer->members);
+	       planning->sampled_instances == membership_instances(balancer->members);
 }
 
 /* ---- a plan ---- */

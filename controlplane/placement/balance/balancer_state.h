@@ -16,7 +16,7 @@ struct planning {
 	struct load_table *table;
 	struct load_window *recent; /* for operators */
 	struct load_window *calm;   /* since the last obstacle or plan */
-	uint64_t sampled_lives;
+	uint64_t sampled_instances;
 	uint64_t sampled_map;
 	const char *state;
 	uint64_t judge_at_ms;

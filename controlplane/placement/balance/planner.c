@@ -53,7 +53,7 @@ static uint32_t count_movable(const struct planner *planner)
 /* A dead member's partitions count once they have living owners. */
 static void watch(struct planner *planner, uint64_t now_ms)
 {
-	uint64_t index = cluster_raft(planner->cluster)->saved.base.index, lives = 0, members;
+	uint64_t index = cluster_raft(planner->cluster)->saved.base.index, instances = 0, members;
 
 	if (index != planner->table_index)
 		planner->calm_since_ms = now_ms;
@@ -62,19 +62,19 @@ static void watch(struct planner *planner, uint64_t now_ms)
 		const struct member *member = membership_living_at(members_of(planner), i);
 
 		if (member)
-			lives += prng_digest(
+			instances += prng_digest(
 				prng_digest(member->node.id, member->node.generation),
 				512u * member_is_sick(member) +
 					256u * cluster_gives_way(planner->cluster, member) +
 					2 * member->node.state +
 					cluster_is_planned_with(planner->cluster, member));
 	}
-	if (lives == planner->lives &&
+	if (instances == planner->instances &&
 	    cluster_table_map_version(owners_of(planner)) == planner->map_stamp)
 		return;
-	planner->lives = lives;
+	planner->instances = instances;
 	planner->map_stamp = cluster_table_map_version(owners_of(planner));
-	members = prng_digest(lives, count_movable(planner));
+	members = prng_digest(instances, count_movable(planner));
 	if (members != planner->members)
 		planner->members_since_ms = now_ms;
 	planner->members = members;

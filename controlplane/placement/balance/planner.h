@@ -23,7 +23,7 @@ struct planner {
 	struct cluster *cluster;
 	const struct log *log;
 
-	uint64_t lives;     /* a digest of the members that take part, */
+	uint64_t instances; /* a digest of the members that take part, */
 	uint64_t map_stamp; /* and of the map when 'members' was computed */
 	uint64_t members;   /* see struct table_plan */
 	uint64_t members_since_ms;

@@ -64,7 +64,7 @@ static struct run {
 
 	struct unit_node node;
 	uint8_t cluster_key;
-	uint32_t executed[WRITES]; /* by the lives of the node that have ended */
+	uint32_t executed[WRITES]; /* by the instances of the node that have ended */
 
 	struct godwit *client;
 	uint8_t is_own_socket;
@@ -261,16 +261,16 @@ static void start_node(void)
 {
 	const struct unit_node_options options = { .partition_count = 1,
 						   .memory_limit_bytes = 8 << 20,
-						   .life = unit_random(&run.random) };
+						   .instance = unit_random(&run.random) };
 
 	unit_node_create(&run.node, &options);
 	unit_node_advance(&run.node, run.now_us / 1000);
-	run.node.shared->boot_id = options.life;
+	run.node.shared->boot_id = options.instance;
 	run.node.shared->started_ms = run.node.cores[0]->now_ms;
 	give_users();
 }
 
-/* Adds what this life of the node has executed, as a client in clear reads it. */
+/* Adds what this instance of the node has executed, as a client in clear reads it. */
 static void end_node(void)
 {
 	struct unit_client reader = { .ipv4 = CLIENT_IPV4, .port = 9 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Faults, repairs, deaths and late messages at every step of three keepers: `keepers [--faults N] [--repairs N] [--deaths N] [--late N]
+/* Faults, repairs, deaths and late messages at every step of three replica managers: `keepers [--faults N] [--repairs N] [--deaths N] [--late N]
  * [--copies 1|2|3] [--witness 0|1] [--move 0|1] [--hasty 0|1] [--table-bits N]`.
  */
 #include "tests/model/keepers/keepers.h"
@@ -29,21 +29,22 @@ static void begin(struct model *model)
 		search_step(model);
 	model->begin_ms = state->now_ms;
 	if (model->moves)
-		state->sites[TARGET].is_wanting = keeper_want(model->hosts[TARGET].keeper, 0, JOB);
+		state->sites[TARGET].is_wanting =
+			manager_want(model->hosts[TARGET].manager, 0, JOB);
 }
 
 static void tell_entry(const char *name, const struct partition_entry *entry)
 {
 	printf(", %s %u.%u of nodes", name, entry->epoch, entry->change);
 	for (uint32_t i = 0; i <= BACKUP_COUNT_MAX; i++) {
-		if (partition_entry_life(entry, i)->id != 0)
-			printf(" %u", index_of(partition_entry_life(entry, i)->id));
+		if (partition_entry_instance(entry, i)->id != 0)
+			printf(" %u", index_of(partition_entry_instance(entry, i)->id));
 	}
 }
 
 static void tell_node(const struct host *host)
 {
-	const struct replica *replica = &host->keeper->replica[0];
+	const struct replica *replica = &host->manager->replica[0];
 
 	printf("node %u is %s", host->index,
 	       host->site->is_dead ? "dead" : state_machine_state_name(&replica->machine));

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A model of three keepers with one partition, and the search through all of its states. */
+/* A model of three replica managers with one partition, and the search through all of its states.
+ */
 #ifndef TESTS_MODEL_KEEPERS_KEEPERS_H
 #define TESTS_MODEL_KEEPERS_KEEPERS_H
 
@@ -10,13 +11,15 @@
 #include "controlplane/migration/copies/keeper_state.h"
 #include "tests/model/model_visited.h"
 
-/* Keepers, polls and the rules of the table are the product's. Gossip, Raft, workers and full syncs are a few lines each.
+/* Replica managers, polls and the rules of the table are the product's. Gossip, Raft, workers and
+ * full syncs are a few lines each.
  *
- * The table decides who owns the partition. A command is a message to the table, and each commit is a
- * message to each active node.
+ * The table decides who owns the partition. A command is a message to the table, and each commit is
+ * a message to each active node.
  *
- * Time passes in ticks, and all that is sent arrives within the tick, in order. Before each tick, and before each message that is no poll, the
- * search also tries each of these, as far as their budgets go:
+ * Time passes in ticks, and all that is sent arrives within the tick, in order. Before each tick,
+ * and before each message that is no poll, the search also tries each of these, as far as their
+ * budgets go:
  *
  *   - a node gets one of the faults; all faults are repaired;
  *   - a node dies, with or without proof: the first broken one, if there is one;
@@ -28,8 +31,9 @@
  *   11  at most one node may answer
  *   12  with one fault at most: a write is acknowledged at least every OUTAGE_MS, where the members can tell who is broken
  *
- * With one copy an operator claims the partition at one end of the move as soon as the other end is dead, and counts as dead. A hasty
- * operator also claims when the other end only counts as dead, and so gives up the writes that it has acknowledged.
+ * With one copy an operator claims the partition at one end of the move as soon as the other end is
+ * dead, and counts as dead. A hasty operator also claims when the other end only counts as dead,
+ * and so gives up the writes that it has acknowledged.
  */
 #define NODES 3u
 #define TARGET 1u /* of the move; its source is node 0 */
@@ -55,7 +59,7 @@ enum defect {
 };
 
 /* A copy that a worker sends. */
-struct lane {
+struct stream {
 	struct copy_status status;
 	uint64_t leased_ms; /* until then */
 	uint32_t to;
@@ -67,12 +71,12 @@ struct lane {
 struct worker {
 	uint64_t version; /* of the last write that it has */
 	uint64_t taking;  /* the number of that copy; 0 = none */
-	uint64_t closed;  /* likewise: its lane is not answered */
+	uint64_t closed;  /* likewise: its stream is not answered */
 	uint64_t answered_ms;
 	uint64_t ignored_ms;
 	bool is_verified;
 	enum partition_access access;
-	struct lane lanes[COPY_SLOTS];
+	struct stream streams[COPY_SLOTS];
 };
 
 /* One end of a full sync. */
@@ -92,13 +96,13 @@ struct sight {
 	uint32_t has_ended;
 };
 
-/* The members of a keeper_probe before its answers, and those of the members that there are. */
-#define PROBE_SIZE (offsetof(struct keeper_probe, answers) + NODES * sizeof(struct poll_answer))
+/* The members of a manager_probe before its answers, and those of the members that there are. */
+#define PROBE_SIZE (offsetof(struct manager_probe, answers) + NODES * sizeof(struct poll_answer))
 
-/* A keeper between two steps. */
-struct keeper_image {
-	uint8_t keeper[offsetof(struct keeper, candidates) +
-		       NODES * sizeof(struct backup_candidate)];
+/* A replica manager between two steps. */
+struct manager_image {
+	uint8_t manager[offsetof(struct replica_manager, candidates) +
+			NODES * sizeof(struct backup_candidate)];
 	uint64_t fit_at_ms; /* It lies behind the candidates, where the bytes above end. */
 	struct replica replica;
 	uint32_t probe_count;
@@ -140,7 +144,7 @@ struct sent_command {
 	enum table_verb verb;
 	uint32_t epoch;
 	uint32_t change;
-	struct node_life life;
+	struct node_instance instance;
 	struct partition_entry next;
 };
 
@@ -180,19 +184,19 @@ struct state {
 	struct table_image table; /* This one is committed. */
 	uint64_t asked_ms[NODES]; /* The leader last granted each node a lease then. */
 	struct site sites[NODES];
-	struct keeper_image images[NODES]; /* up to date only while the search chooses */
+	struct manager_image images[NODES]; /* up to date only while the search chooses */
 	uint32_t late_count;
 	struct message late[LATE_MAX];
 	uint32_t queue_count;
 	struct message queue[QUEUE_MAX]; /* last: only its beginning counts */
 };
 
-/* What a keeper takes for its cluster, gossip, membership and data plane. */
+/* What a replica manager takes for its cluster, gossip, membership and data plane. */
 struct host {
 	struct model *model;
 	struct site *site;
 	uint32_t index;
-	struct keeper *keeper;
+	struct replica_manager *manager;
 	struct cluster_listener listener;
 	struct world world;
 	struct log log;
@@ -240,9 +244,9 @@ static inline uint32_t index_of(uint64_t id)
 	return (uint32_t)(id & 0x7f) - 1;
 }
 
-static inline struct node_life life_of(uint32_t index)
+static inline struct node_instance instance_of(uint32_t index)
 {
-	return (struct node_life){ id_of(index), 1 };
+	return (struct node_instance){ id_of(index), 1 };
 }
 
 static inline struct host *host_of(const void *handle)
@@ -259,7 +263,7 @@ static inline bool is_running(const struct site *site)
 
 /* Node 0 owns the partition. */
 void host_init(struct model *model, uint32_t index);
-/* Until its keeper has nothing more to do. */
+/* Until its replica manager has nothing more to do. */
 void host_run(struct host *host);
 void host_take(struct host *host, const struct message *message);
 /* A tick's gossip, and its operator. */
@@ -288,7 +292,7 @@ bool table_gives_lease(const struct host *host);
 
 /* --- keepers_worker.c --- */
 
-/* A tick's PINGs, a write if it may, and what its lanes send. */
+/* A tick's PINGs, a write if it may, and what its streams send. */
 void worker_tick(struct host *host);
 bool worker_may_answer(const struct host *host);
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a keeper asks of its cluster, in place of the product's functions. Members never restart, join or leave. */
+/* What a replica manager asks of its cluster, in place of the product's functions. Members never
+ * restart, join or leave.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,7 +17,7 @@
 #define SUSPECT_MS 1000u
 #define DEAD_MS 3000u
 #define RUNS_MAX 32u
-/* So short that a cold attempt follows a silent lane while the search still has choices. */
+/* So short that a cold attempt follows a silent stream while the search still has choices. */
 #define SILENCE_MS 2000u
 
 /* ---- the bus ---- */
@@ -162,9 +164,10 @@ bool cluster_has_lease(const struct cluster *cluster)
 	return table_gives_lease(host_of(cluster));
 }
 
-bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
+bool cluster_is_end_proven(const struct cluster *cluster, const struct node_instance *instance)
 {
-	return life->id != 0 && host_of(cluster)->site->sights[index_of(life->id)].has_ended;
+	return instance->id != 0 &&
+	       host_of(cluster)->site->sights[index_of(instance->id)].has_ended;
 }
 
 /* No node of the model starts again, and none has a snapshot. */
@@ -178,23 +181,23 @@ bool cluster_is_cache(const struct cluster *cluster __rte_unused)
 	return false;
 }
 
-bool recovery_doubt(struct cluster *cluster __rte_unused, uint32_t partition __rte_unused,
-		    enum loss_cause cause __rte_unused)
+bool recovery_note_maybe_stale(struct cluster *cluster __rte_unused,
+			       uint32_t partition __rte_unused, enum loss_cause cause __rte_unused)
 {
 	return false;
 }
 
-bool cluster_doubts_all(const struct cluster *cluster __rte_unused)
+bool cluster_may_all_be_stale(const struct cluster *cluster __rte_unused)
 {
 	return false;
 }
 
-void recovery_drop_doubted(struct cluster *cluster, uint32_t partition)
+void recovery_drop_maybe_stale(struct cluster *cluster, uint32_t partition)
 {
 	recovery_hold(cluster, partition, false);
 }
 
-void cluster_end_doubt(struct cluster *cluster __rte_unused)
+void cluster_note_stale_dropped(struct cluster *cluster __rte_unused)
 {
 }
 
@@ -333,7 +336,7 @@ uint64_t cluster_stopped_at_ms(const struct cluster *cluster __rte_unused,
 	abort();
 }
 
-/* ---- the keeper ---- */
+/* ---- the replica manager ---- */
 
 void cluster_listen(struct cluster *cluster, struct cluster_listener listener)
 {
@@ -347,10 +350,10 @@ void host_run(struct host *host)
 
 	show_site(host);
 	if (site->is_wanting && site->is_held)
-		site->is_wanting = !keeper_want(host->keeper, 0, 0);
+		site->is_wanting = !manager_want(host->manager, 0, 0);
 	do
-		keeper_run(host->keeper);
-	while (keeper_wait_us(host->keeper) < 1000 && ++runs < RUNS_MAX);
+		manager_run(host->manager);
+	while (manager_wait_us(host->manager) < 1000 && ++runs < RUNS_MAX);
 }
 
 void host_take(struct host *host, const struct message *message)
@@ -378,18 +381,18 @@ void host_prove_end(struct host *host, uint32_t index)
 
 void host_operate(const struct host *host)
 {
-	const struct replica *replica = host->keeper->replica;
+	const struct replica *replica = host->manager->replica;
 	struct site *site;
 	uint32_t other;
 
-	if (!replica_has_heir(replica))
+	if (!replica_has_move_target(replica))
 		return;
-	other = index_of(replica->held.peer.life.id);
+	other = index_of(replica->held.peer.instance.id);
 	site = &host->model->state.sites[other];
 	if (!host_takes_for_dead(host, other) || !(site->is_dead || host->model->is_hasty))
 		return;
 	site->is_given_up |= !site->is_dead;
-	keeper_insist(host->keeper, 0);
+	manager_insist(host->manager, 0);
 }
 
 static uint64_t now_ms(void *context)
@@ -425,7 +428,7 @@ void host_init(struct model *model, uint32_t index)
 {
 	static const struct migration_options migration = { .silence_ms_max = SILENCE_MS };
 	struct host *host = &model->hosts[index];
-	const struct keeper_options options = {
+	const struct manager_options options = {
 		.cluster = (struct cluster *)host,
 		.dataplane = (struct dataplane *)host,
 		.world = &host->world,
@@ -447,8 +450,8 @@ void host_init(struct model *model, uint32_t index)
 	host->syncs = (struct full_syncs){ .options = &migration, .context = host };
 	for (uint32_t i = 0; i < NODES; i++)
 		host->members[i].node = describe(model, (index + i) % NODES);
-	host->keeper = keeper_create(&options);
+	host->manager = manager_create(&options);
 	/* it makes its roles when it first has work, and the search needs them at once */
-	if (!host->keeper || !keeper_want(host->keeper, 0, 0))
+	if (!host->manager || !manager_want(host->manager, 0, 0))
 		abort();
 }

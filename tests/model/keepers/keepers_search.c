@@ -24,38 +24,38 @@ static const struct {
 	{ "no data passes to the next node", DEFECT_PAIR },
 };
 
-/* ---- keepers as bytes ---- */
+/* ---- replica managers as bytes ---- */
 
-static void save_keeper(struct keeper_image *image, struct keeper *keeper)
+static void save_manager(struct manager_image *image, struct replica_manager *manager)
 {
-	memset(&keeper->counters, 0, sizeof(keeper->counters));
-	memcpy(image->keeper, keeper, sizeof(image->keeper));
-	image->fit_at_ms = keeper->fit_at_ms;
-	image->replica = keeper->replica[0];
+	memset(&manager->counters, 0, sizeof(manager->counters));
+	memcpy(image->manager, manager, sizeof(image->manager));
+	image->fit_at_ms = manager->fit_at_ms;
+	image->replica = manager->replica[0];
 	image->probe_count = 0;
 	memset(image->probes, 0, sizeof(image->probes));
-	for (const struct keeper_probe *probe = keeper->probes; probe; probe = probe->next) {
+	for (const struct manager_probe *probe = manager->probes; probe; probe = probe->next) {
 		uint8_t *bytes = image->probes[image->probe_count++];
 
 		memcpy(bytes, probe, PROBE_SIZE);
-		memset(&bytes[offsetof(struct keeper_probe, next)], 0, sizeof(uintptr_t));
+		memset(&bytes[offsetof(struct manager_probe, next)], 0, sizeof(uintptr_t));
 	}
 }
 
-static void load_keeper(struct keeper *keeper, const struct keeper_image *image)
+static void load_manager(struct replica_manager *manager, const struct manager_image *image)
 {
-	memcpy(keeper, image->keeper, sizeof(image->keeper));
-	keeper->fit_at_ms = image->fit_at_ms;
-	keeper->replica[0] = image->replica;
-	keeper_free_probes(keeper);
+	memcpy(manager, image->manager, sizeof(image->manager));
+	manager->fit_at_ms = image->fit_at_ms;
+	manager->replica[0] = image->replica;
+	manager_free_probes(manager);
 	for (uint32_t i = image->probe_count; i-- > 0;) {
-		struct keeper_probe *probe = malloc(sizeof(*probe));
+		struct manager_probe *probe = malloc(sizeof(*probe));
 
 		if (!probe)
 			abort();
 		memcpy(probe, image->probes[i], PROBE_SIZE);
-		probe->next = keeper->probes;
-		keeper->probes = probe;
+		probe->next = manager->probes;
+		manager->probes = probe;
 	}
 }
 
@@ -99,13 +99,13 @@ static bool is_loss_forgiven(const struct host *host)
 	       (writer->is_dead || (writer->is_given_up && writer != host->site));
 }
 
-/* The table lets any life that it names take the partition. */
+/* The table lets any instance that it names take the partition. */
 static bool is_named_in_vain(const struct host *host)
 {
 	const struct state *state = &host->model->state;
-	const struct node_life life = life_of(host->index);
+	const struct node_instance instance = instance_of(host->index);
 
-	return host->model->copies > 1 && partition_entry_names(&state->table.entry, &life) &&
+	return host->model->copies > 1 && partition_entry_names(&state->table.entry, &instance) &&
 	       host->site->worker.version < state->acked;
 }
 
@@ -208,7 +208,7 @@ static void go_on(struct model *model, const struct state *before, const char *w
 	model->depth--;
 	memcpy(&model->state, before, size_of(before));
 	for (uint32_t i = 0; i < NODES; i++)
-		load_keeper(model->hosts[i].keeper, &before->images[i]);
+		load_manager(model->hosts[i].manager, &before->images[i]);
 }
 
 /* Outages count anew. */
@@ -313,7 +313,7 @@ void search_all(struct model *model)
 
 	while (!model->violation && !is_over(model)) {
 		for (uint32_t i = 0; i < NODES; i++)
-			save_keeper(&state->images[i], model->hosts[i].keeper);
+			save_manager(&state->images[i], model->hosts[i].manager);
 		if (!visited_add(&model->visited, state, size_of(state)))
 			return;
 		memcpy(&before, state, size_of(state));

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a keeper asks of its full syncs, in place of the product's functions. A full sync is one batch. */
+/* What a replica manager asks of its full syncs, in place of the product's functions. A full sync
+ * is one batch.
+ */
 #include <stdlib.h>
 
 #include "tests/model/keepers/keepers.h"
@@ -57,7 +59,7 @@ bool full_sync_receive(struct full_syncs *all, struct full_sync_name name)
 	return begin(all->context, name, false);
 }
 
-/* No lane of the model is ever backed up. */
+/* No stream of the model is ever backed up. */
 void full_sync_scan_again(struct full_sync *sync __rte_unused)
 {
 	abort();

@@ -30,7 +30,7 @@ static struct cluster_table *create_table(void)
 		abort();
 	table->member_end = NODES;
 	for (uint32_t i = 0; i < NODES; i++)
-		table->members[i].life = life_of(i);
+		table->members[i].instance = instance_of(i);
 	return table;
 }
 
@@ -39,7 +39,7 @@ void table_init(struct model *model)
 	struct state *state = &model->state;
 
 	model->table = create_table();
-	state->table.entry = (struct partition_entry){ .epoch = 1, .owner = life_of(0) };
+	state->table.entry = (struct partition_entry){ .epoch = 1, .owner = instance_of(0) };
 	for (uint32_t i = 0; i < NODES; i++) {
 		state->table.standings[i] = TABLE_ACTIVE;
 		state->asked_ms[i] = state->now_ms;
@@ -97,7 +97,7 @@ static void commit(struct model *model, const struct table_command *command)
 void table_take_command(struct model *model, const struct sent_command *sent)
 {
 	commit(model, &(struct table_command){ .verb = sent->verb,
-					       .life = sent->life,
+					       .instance = sent->instance,
 					       .epoch = sent->epoch,
 					       .change = sent->change,
 					       .next = sent->next });
@@ -106,12 +106,14 @@ void table_take_command(struct model *model, const struct sent_command *sent)
 static void set_standing(struct model *model, uint32_t index, enum table_standing standing)
 {
 	if (model->state.table.standings[index] != standing)
-		commit(model, &(struct table_command){
-				      .verb = TABLE_SET_MEMBER,
-				      .member = { .life = life_of(index), .standing = standing } });
+		commit(model, &(struct table_command){ .verb = TABLE_SET_MEMBER,
+						       .member = { .instance = instance_of(index),
+								   .standing = standing } });
 }
 
-/* A life expires one tick after its last lease. The product waits longer, because its clocks may differ. */
+/* An instance expires one tick after its last lease. The product waits longer, because its clocks
+ * may differ.
+ */
 void table_tick(struct model *model)
 {
 	const struct state *state = &model->state;
@@ -146,21 +148,21 @@ static void ask_for_lease(const struct host *host)
 		send_table(state, host->index, state->now_ms);
 }
 
-/* This follows end_proven_lives() of the product. */
-static void end_proven_lives(struct host *host)
+/* This follows end_proven_instances() of the product. */
+static void end_proven_instances(struct host *host)
 {
 	for (uint32_t i = 0; i < NODES; i++) {
 		if (host->site->sights[i].has_ended && host_suspects(host, i))
 			cluster_propose((struct cluster *)host,
-					&(struct table_command){ .verb = TABLE_END_LIFE,
-								 .life = life_of(i) });
+					&(struct table_command){ .verb = TABLE_END_INSTANCE,
+								 .instance = instance_of(i) });
 	}
 }
 
 void table_tick_host(struct host *host)
 {
 	ask_for_lease(host);
-	end_proven_lives(host);
+	end_proven_instances(host);
 }
 
 /* This follows copy_owners() of the product. */
@@ -214,7 +216,7 @@ const struct partition_entry *cluster_own_entry(const struct cluster *cluster, u
 	static const struct partition_entry none;
 	const struct host *host = host_of(cluster);
 	const struct partition_entry *entry = cluster_entry(cluster, partition);
-	const struct node_life self = life_of(host->index);
+	const struct node_instance self = instance_of(host->index);
 
 	return partition_entry_names(entry, &self) ? entry : &none;
 }
@@ -228,14 +230,14 @@ bool cluster_is_voted_out(const struct cluster *cluster, uint32_t partition)
 	return is_another || host->site->is_outdated;
 }
 
-bool cluster_is_active(const struct cluster *cluster, const struct node_life *life)
+bool cluster_is_active(const struct cluster *cluster, const struct node_instance *instance)
 {
 	const struct cluster_table *table = cluster_table_of(cluster);
 
-	return !table || cluster_table_standing_of(table, life) == TABLE_ACTIVE;
+	return !table || cluster_table_standing_of(table, instance) == TABLE_ACTIVE;
 }
 
-/* The model's leader is none of the keepers. */
+/* The model's leader is none of the replica managers. */
 const struct raft *cluster_raft(const struct cluster *cluster __rte_unused)
 {
 	static const struct raft raft;
@@ -252,7 +254,7 @@ void cluster_propose(struct cluster *cluster, const struct table_command *comman
 		return;
 	sent = &bus_enqueue(&host->model->state, MESSAGE_COMMAND, host->index, LEADER)->command;
 	sent->verb = command->verb;
-	sent->life = command->life;
+	sent->instance = command->instance;
 	sent->epoch = command->epoch;
 	sent->change = command->change;
 	sent->next = command->next;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a keeper asks of its data plane, in place of the product's functions. A partition is the version of its last write. */
+/* What a replica manager asks of its data plane, in place of the product's functions. A partition
+ * is the version of its last write.
+ */
 #include <stdlib.h>
 
 #include "storage/version.h"
@@ -26,59 +28,61 @@ static bool data_carries(const struct model *model, uint32_t from, uint32_t to)
 	       !host_takes_for_dead(&model->hosts[to], from);
 }
 
-/* ---- lanes ---- */
+/* ---- streams ---- */
 
 /* A COPY and its COPIED. A repeated one is no sign of life, and a new one follows as soon as it is acknowledged. */
-static void exchange(const struct host *host, struct lane *lane)
+static void exchange(const struct host *host, struct stream *stream)
 {
 	struct model *model = host->model;
-	struct worker *other = &model->state.sites[lane->to].worker;
-	bool is_answered = data_carries(model, lane->to, host->index);
-	bool is_new = !lane->is_unheard || is_answered;
+	struct worker *other = &model->state.sites[stream->to].worker;
+	bool is_answered = data_carries(model, stream->to, host->index);
+	bool is_new = !stream->is_unheard || is_answered;
 	uint64_t now_ms = model->state.now_ms;
 
-	lane->is_unheard = true;
-	if (!data_carries(model, host->index, lane->to))
+	stream->is_unheard = true;
+	if (!data_carries(model, host->index, stream->to))
 		return;
-	if (other->closed == lane->status.copy) {
+	if (other->closed == stream->status.copy) {
 		other->ignored_ms = now_ms;
 		return;
 	}
-	if (other->taking == lane->status.copy && is_new) {
-		other->version = lane->is_synced ? host->site->worker.version : other->version;
-		other->is_verified |= lane->is_synced;
+	if (other->taking == stream->status.copy && is_new) {
+		other->version = stream->is_synced ? host->site->worker.version : other->version;
+		other->is_verified |= stream->is_synced;
 		other->answered_ms = now_ms;
 	}
 	if (!is_answered)
 		return;
-	lane->is_unheard = false;
-	lane->status.answered_ms = now_ms;
-	if (other->taking != lane->status.copy)
-		lane->status.state = COPY_REFUSED;
-	else if (lane->is_synced)
-		lane->status.state = COPY_WHOLE;
-	if (lane->status.state != COPY_WHOLE)
+	stream->is_unheard = false;
+	stream->status.answered_ms = now_ms;
+	if (other->taking != stream->status.copy)
+		stream->status.state = COPY_REFUSED;
+	else if (stream->is_synced)
+		stream->status.state = COPY_WHOLE;
+	if (stream->status.state != COPY_WHOLE)
 		return;
-	lane->status.version_acked = other->version;
-	lane->leased_ms = now_ms + host->lease_ms;
+	stream->status.version_acked = other->version;
+	stream->leased_ms = now_ms + host->lease_ms;
 }
 
 /* Whether the copies that replies wait for have just acknowledged all. */
 static bool exchange_all(const struct host *host)
 {
-	struct lane *lanes = host->site->worker.lanes;
+	struct stream *streams = host->site->worker.streams;
 	bool is_acknowledged = true;
 
-	for (struct lane *lane = lanes; lane < lanes + COPY_SLOTS; lane++) {
-		if (lane->status.state != COPY_NONE && lane->status.state != COPY_REFUSED)
-			exchange(host, lane);
-		is_acknowledged &=
-			!lane->is_needed || (lane->status.state == COPY_WHOLE && !lane->is_unheard);
+	for (struct stream *stream = streams; stream < streams + COPY_SLOTS; stream++) {
+		if (stream->status.state != COPY_NONE && stream->status.state != COPY_REFUSED)
+			exchange(host, stream);
+		is_acknowledged &= !stream->is_needed ||
+				   (stream->status.state == COPY_WHOLE && !stream->is_unheard);
 	}
 	return is_acknowledged;
 }
 
-/* With backups the lanes alone must keep an owner from answering, because a node's lease may be set to a minute. */
+/* With backups the streams alone must keep an owner from answering, because a node's lease may be
+ * set to a minute.
+ */
 static bool is_serving(const struct host *host)
 {
 	return host->site->is_held && (host->model->copies > 1 || table_gives_lease(host));
@@ -91,9 +95,10 @@ bool worker_may_answer(const struct host *host)
 	bool may_answer =
 		!host->site->is_dead && is_serving(host) && worker->access != PARTITION_ALL_FENCED;
 
-	for (const struct lane *lane = worker->lanes; lane < worker->lanes + COPY_SLOTS; lane++)
-		may_answer &= !lane->is_needed || (lane->status.state == COPY_WHOLE &&
-						   host->model->state.now_ms < lane->leased_ms);
+	for (const struct stream *stream = worker->streams; stream < worker->streams + COPY_SLOTS;
+	     stream++)
+		may_answer &= !stream->is_needed || (stream->status.state == COPY_WHOLE &&
+						     host->model->state.now_ms < stream->leased_ms);
 	return may_answer;
 }
 
@@ -149,53 +154,53 @@ void worker_tick(struct host *host)
 
 /* ---- commands ---- */
 
-static bool open_lane(const struct host *host, const struct partition_command *command)
+static bool open_stream(const struct host *host, const struct partition_command *command)
 {
-	struct lane *lane = &host->site->worker.lanes[command->slot];
+	struct stream *stream = &host->site->worker.streams[command->slot];
 	bool is_resumed = command->kind == PARTITION_COPY_ON;
 
 	if (host_takes_for_dead(host, index_of(command->ipv4)))
 		return false;
-	*lane = (struct lane){
+	*stream = (struct stream){
 		.status = { .copy = command->copy,
 			    .state = is_resumed ? COPY_WHOLE : COPY_SENDING },
 		.to = index_of(command->ipv4),
 		.is_synced = is_resumed,
 		.is_needed = is_resumed,
 	};
-	exchange(host, lane);
+	exchange(host, stream);
 	return true;
 }
 
-static bool need(const struct host *host, struct lane *lane)
+static bool need(const struct host *host, struct stream *stream)
 {
-	if (lane->status.state != COPY_WHOLE)
+	if (stream->status.state != COPY_WHOLE)
 		return false;
-	lane->is_needed = true;
-	exchange(host, lane);
-	return lane->status.state == COPY_WHOLE && !lane->is_unheard;
+	stream->is_needed = true;
+	exchange(host, stream);
+	return stream->status.state == COPY_WHOLE && !stream->is_unheard;
 }
 
-static bool end_sync(const struct host *host, struct lane *lane)
+static bool end_sync(const struct host *host, struct stream *stream)
 {
-	if (lane->status.state != COPY_SENDING)
+	if (stream->status.state != COPY_SENDING)
 		return false;
-	lane->is_synced = true;
-	exchange(host, lane);
+	stream->is_synced = true;
+	exchange(host, stream);
 	return true;
 }
 
-/* No reply waits for an heir, but this does. A cold one has no lane. */
-static bool drain(const struct host *host, const struct lane *lane)
+/* No reply waits for a migration target, but this does. A cold one has no stream. */
+static bool drain(const struct host *host, const struct stream *stream)
 {
-	return exchange_all(host) && (lane->status.state == COPY_NONE ||
-				      (lane->status.state == COPY_WHOLE && !lane->is_unheard));
+	return exchange_all(host) && (stream->status.state == COPY_NONE ||
+				      (stream->status.state == COPY_WHOLE && !stream->is_unheard));
 }
 
 static void demote(struct worker *worker)
 {
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
-		worker->lanes[slot] = (struct lane){ 0 };
+		worker->streams[slot] = (struct stream){ 0 };
 }
 
 static bool execute_at_owner(const struct host *host, struct partition_command *command)
@@ -209,17 +214,17 @@ static bool execute_at_owner(const struct host *host, struct partition_command *
 	case PARTITION_FREEZE:
 		return true;
 	case PARTITION_COPY_SYNCED:
-		return end_sync(host, &worker->lanes[command->slot]);
+		return end_sync(host, &worker->streams[command->slot]);
 	case PARTITION_COPY_TO:
 	case PARTITION_COPY_ON:
-		return open_lane(host, command);
+		return open_stream(host, command);
 	case PARTITION_COPY_NEED:
-		return need(host, &worker->lanes[command->slot]);
+		return need(host, &worker->streams[command->slot]);
 	case PARTITION_COPY_END:
-		worker->lanes[command->slot] = (struct lane){ 0 };
+		worker->streams[command->slot] = (struct stream){ 0 };
 		return true;
 	case PARTITION_COPY_DRAIN:
-		if (!drain(host, &worker->lanes[command->slot]))
+		if (!drain(host, &worker->streams[command->slot]))
 			return false;
 		/* fall through */
 	case PARTITION_DEMOTE:
@@ -269,7 +274,7 @@ int dataplane_submit(struct dataplane *dataplane, struct partition_command *comm
 	return 0;
 }
 
-/* With one copy a last write is acknowledged just before, and is still in the lane. */
+/* With one copy a last write is acknowledged just before, and is still in the stream. */
 int dataplane_set_access(struct dataplane *dataplane, uint32_t partition __rte_unused,
 			 enum partition_access access)
 {
@@ -313,7 +318,7 @@ void dataplane_room(const struct dataplane *dataplane __rte_unused, uint32_t par
 void dataplane_copy_status(const struct dataplane *dataplane, uint32_t partition __rte_unused,
 			   uint32_t slot, struct copy_status *status)
 {
-	*status = host_of(dataplane)->site->worker.lanes[slot].status;
+	*status = host_of(dataplane)->site->worker.streams[slot].status;
 }
 
 uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane,
@@ -322,9 +327,11 @@ uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane,
 	return host_of(dataplane)->site->worker.answered_ms;
 }
 
-/* The model's one partition gets a step in every run. test_wide covers the keeper's agenda. */
-bool dataplane_has_troubled_lane(const struct dataplane *dataplane __rte_unused,
-				 uint64_t since_ms __rte_unused)
+/* The model's one partition gets a step in every run. test_wide covers the replica manager's
+ * agenda.
+ */
+bool dataplane_has_troubled_stream(const struct dataplane *dataplane __rte_unused,
+				   uint64_t since_ms __rte_unused)
 {
 	return true;
 }

@@ -48,8 +48,8 @@ static enum status write_record(struct fixture *fixture, enum copied_kind kind,
 	return status;
 }
 
-static enum status by_lane(struct fixture *fixture, enum copied_kind kind, uint64_t number,
-			   uint64_t version)
+static enum status by_stream(struct fixture *fixture, enum copied_kind kind, uint64_t number,
+			     uint64_t version)
 {
 	struct fixture_key key;
 	struct record record = record_of(fixture, &key, number, version);
@@ -95,13 +95,13 @@ static void the_newer_version_wins_in_both_orders(void)
 
 	open_merging(&fixture);
 	by_batch(&fixture, 1, 10);
-	CU_ASSERT_EQUAL(by_lane(&fixture, COPIED_PUT, 1, 11), STATUS_OK);
-	CU_ASSERT_EQUAL(by_lane(&fixture, COPIED_PUT, 2, 21), STATUS_OK);
+	CU_ASSERT_EQUAL(by_stream(&fixture, COPIED_PUT, 1, 11), STATUS_OK);
+	CU_ASSERT_EQUAL(by_stream(&fixture, COPIED_PUT, 2, 21), STATUS_OK);
 	by_batch(&fixture, 2, 20);
 	by_batch(&fixture, 3, 31);
-	CU_ASSERT_EQUAL(by_lane(&fixture, COPIED_PUT, 3, 30), STATUS_OK);
+	CU_ASSERT_EQUAL(by_stream(&fixture, COPIED_PUT, 3, 30), STATUS_OK);
 	by_batch(&fixture, 4, 41);
-	CU_ASSERT_EQUAL(by_lane(&fixture, COPIED_REMOVE, 4, 40), STATUS_OK);
+	CU_ASSERT_EQUAL(by_stream(&fixture, COPIED_REMOVE, 4, 40), STATUS_OK);
 	for (uint64_t number = 1; number <= 4; number++)
 		CU_ASSERT_EQUAL(version_of(&fixture, number), number * 10 + 1);
 	CU_ASSERT_EQUAL(fixture_partition_stats(&fixture).items, 4);
@@ -118,7 +118,7 @@ static void a_tombstone_stops_a_late_batch_and_is_swept_after_the_check(void)
 
 	open_merging(&fixture);
 	by_batch(&fixture, 2, 4);
-	CU_ASSERT_EQUAL(by_lane(&fixture, COPIED_REMOVE, 1, 6), STATUS_OK);
+	CU_ASSERT_EQUAL(by_stream(&fixture, COPIED_REMOVE, 1, 6), STATUS_OK);
 	fixture.now_ms += 100000;
 	sweep(&fixture);
 	by_batch(&fixture, 1, 5);
@@ -132,7 +132,7 @@ static void a_tombstone_stops_a_late_batch_and_is_swept_after_the_check(void)
 	CU_ASSERT_EQUAL(fixture_partition_stats(&fixture).digest, version_digest(4));
 
 	/* In order a removal leaves nothing. */
-	CU_ASSERT_EQUAL(by_lane(&fixture, COPIED_REMOVE, 2, 7), STATUS_OK);
+	CU_ASSERT_EQUAL(by_stream(&fixture, COPIED_REMOVE, 2, 7), STATUS_OK);
 	CU_ASSERT_PTR_NULL(fixture_get(&fixture, 2));
 	fixture_close(&fixture);
 }
@@ -144,9 +144,9 @@ static void tombstones_that_the_sweep_of_a_flush_has_passed_are_swept_too(void)
 	open_merging(&fixture);
 	for (uint64_t number = 0; number < 2000; number++)
 		by_batch(&fixture, number, number + 1);
-	CU_ASSERT_EQUAL(by_lane(&fixture, COPIED_FLUSH, 0, 3000), STATUS_OK);
-	CU_ASSERT_EQUAL(by_lane(&fixture, COPIED_REMOVE, 0, 3001), STATUS_OK);
-	CU_ASSERT_EQUAL(by_lane(&fixture, COPIED_PUT, 1, 3002), STATUS_OK);
+	CU_ASSERT_EQUAL(by_stream(&fixture, COPIED_FLUSH, 0, 3000), STATUS_OK);
+	CU_ASSERT_EQUAL(by_stream(&fixture, COPIED_REMOVE, 0, 3001), STATUS_OK);
+	CU_ASSERT_EQUAL(by_stream(&fixture, COPIED_PUT, 1, 3002), STATUS_OK);
 	by_batch(&fixture, 5000, 2999); /* scanned just before the flush */
 	CU_ASSERT_PTR_NULL(fixture_get(&fixture, 5000));
 	for (uint32_t i = 0; i < 100 && fixture_get(&fixture, 2); i++)
@@ -170,23 +170,23 @@ static void writes_that_build_on_others_are_refused_until_the_check(void)
 
 	open_merging(&fixture);
 	by_batch(&fixture, 1, 5);
-	CU_ASSERT_EQUAL(by_lane(&fixture, COPIED_TOUCH, 1, 6), STATUS_BAD_REQUEST);
-	CU_ASSERT_EQUAL(by_lane(&fixture, COPIED_PARTS, 1, 6), STATUS_BAD_REQUEST);
+	CU_ASSERT_EQUAL(by_stream(&fixture, COPIED_TOUCH, 1, 6), STATUS_BAD_REQUEST);
+	CU_ASSERT_EQUAL(by_stream(&fixture, COPIED_PARTS, 1, 6), STATUS_BAD_REQUEST);
 	CU_ASSERT_EQUAL(fixture_partition_stats(&fixture).version_last, 5);
 	shard_end_merging(fixture.shard, fixture_partition(&fixture));
-	CU_ASSERT_EQUAL(by_lane(&fixture, COPIED_TOUCH, 1, 6), STATUS_OK);
+	CU_ASSERT_EQUAL(by_stream(&fixture, COPIED_TOUCH, 1, 6), STATUS_OK);
 	CU_ASSERT_EQUAL(version_of(&fixture, 1), 6);
 	fixture_close(&fixture);
 }
 
-static void take_all(struct fixture *copy, struct unit_shipped *records, bool is_lane)
+static void take_all(struct fixture *copy, struct unit_shipped *records, bool is_stream)
 {
 	struct record record;
 
 	while (unit_shipped_take(records, &record)) {
 		enum copied_kind kind = record.is_tombstone ? COPIED_REMOVE : COPIED_PUT;
 
-		if (!is_lane)
+		if (!is_stream)
 			apply(copy, record);
 		else
 			CU_ASSERT_EQUAL(write_record(copy, kind, record), STATUS_OK);
@@ -195,9 +195,9 @@ static void take_all(struct fixture *copy, struct unit_shipped *records, bool is
 }
 
 /* After the scan one of three values is replaced, and one removed. */
-static void merge_large_values(bool is_lane_first)
+static void merge_large_values(bool is_stream_first)
 {
-	struct unit_shipped *lane = unit_shipped_create(), *batches = unit_shipped_create();
+	struct unit_shipped *stream = unit_shipped_create(), *batches = unit_shipped_create();
 	struct fixture owner, copy;
 	const struct item *item;
 	uint64_t random = 1, parts;
@@ -206,7 +206,7 @@ static void merge_large_values(bool is_lane_first)
 	open_merging(&copy);
 	for (uint64_t number = 0; number < 3; number++)
 		CU_ASSERT_EQUAL(large_put(&owner, number, 1, LARGE_SIZE, 0, &random), STATUS_OK);
-	partition_begin_export(fixture_partition(&owner), &lane->export, 0);
+	partition_begin_export(fixture_partition(&owner), &stream->export, 0);
 	while ((item = unit_scan_next(fixture_partition(&owner), UINT32_MAX))) {
 		const struct record record = record_of_item(item);
 
@@ -216,8 +216,8 @@ static void merge_large_values(bool is_lane_first)
 	CU_ASSERT_EQUAL(fixture_remove(&owner, 2), STATUS_OK);
 	sweep(&owner);
 	partition_end_export(fixture_partition(&owner));
-	take_all(&copy, is_lane_first ? lane : batches, is_lane_first);
-	take_all(&copy, is_lane_first ? batches : lane, !is_lane_first);
+	take_all(&copy, is_stream_first ? stream : batches, is_stream_first);
+	take_all(&copy, is_stream_first ? batches : stream, !is_stream_first);
 	shard_end_merging(copy.shard, fixture_partition(&copy));
 	sweep(&copy);
 	parts = 0;

@@ -187,7 +187,7 @@ static void a_large_value_is_whole_though_it_is_overwritten(void)
 /* They would come back as good items. */
 static void stale_and_vacant_items_are_left_out(void)
 {
-	static const uint8_t marks[] = { 0, STAMP_TAKEN, STAMP_STALE, STAMP_TAKEN | STAMP_VACANT };
+	static const uint8_t marks[] = { 0, XMETA_TAKEN, XMETA_STALE, XMETA_TAKEN | XMETA_VACANT };
 	static struct seen seen;
 	struct fixture fixture;
 
@@ -198,10 +198,10 @@ static void stale_and_vacant_items_are_left_out(void)
 		struct item *item;
 
 		fixture_batch_one(&fixture, &batch, &key, number);
-		item = shard_item_create(fixture.shard, &batch.keys[0], ITEM_STAMP_SIZE,
+		item = shard_item_create(fixture.shard, &batch.keys[0], ITEM_XMETA_SIZE,
 					 (struct item_attributes){ 0 });
 		CU_ASSERT_PTR_NOT_NULL_FATAL(item);
-		item_stamp_write(item, (struct item_stamp){ 5, marks[number] });
+		item_xmeta_write(item, (struct item_xmeta){ 5, marks[number] });
 		CU_ASSERT_EQUAL(shard_put(fixture.shard, &batch, 0, item), STATUS_OK);
 	}
 	scan(&fixture, &seen, NULL);

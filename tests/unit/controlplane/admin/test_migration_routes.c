@@ -146,9 +146,9 @@ const struct partition_entry *cluster_entry(const struct cluster *cluster, uint3
 	return &entry;
 }
 
-bool cluster_is_active(const struct cluster *cluster, const struct node_life *life)
+bool cluster_is_active(const struct cluster *cluster, const struct node_instance *instance)
 {
-	(void)cluster, (void)life;
+	(void)cluster, (void)instance;
 	return !stage.has_owner_expired;
 }
 

@@ -198,10 +198,10 @@ static void hear(struct membership *members, const char *name)
 						  .record_size = 1 });
 }
 
-bool cluster_is_end_proven(const struct cluster *cluster, const struct node_life *life)
+bool cluster_is_end_proven(const struct cluster *cluster, const struct node_instance *instance)
 {
 	(void)cluster;
-	return life->id == node_id_of_name("d");
+	return instance->id == node_id_of_name("d");
 }
 
 /* Of four members one is dead, and the process of another has ended. What they said no longer counts. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lets a test change a cluster's table without a keeper. */
+/* Lets a test change a cluster's table without a replica manager. */
 #ifndef TESTS_UNIT_CONTROLPLANE_CLUSTER_PROPOSALS_H
 #define TESTS_UNIT_CONTROLPLANE_CLUSTER_PROPOSALS_H
 

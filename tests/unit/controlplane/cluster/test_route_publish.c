@@ -255,8 +255,8 @@ static void test_a_pair_is_sealed_if_both_nodes_seal(void)
 	CU_ASSERT_FATAL(table && table->node_count == 3);
 	CU_ASSERT(table->peers[1].is_sealed && !table->peers[2].is_sealed);
 	CU_ASSERT(table->secrets.key_count == 2 && table->secrets.keys[1][0] == 0x22);
-	CU_ASSERT_EQUAL(wire_get_u64(table->peers[1].life.bytes), other.id);
-	CU_ASSERT(memcmp(table->peers[1].life.bytes + 8, other.session_secret, 16) == 0);
+	CU_ASSERT_EQUAL(wire_get_u64(table->peers[1].instance.bytes), other.id);
+	CU_ASSERT(memcmp(table->peers[1].instance.bytes + 8, other.session_secret, 16) == 0);
 	CU_ASSERT(memcmp(table->secrets.self.bytes + 8, self.session_secret, 16) == 0);
 	route_table_destroy(table);
 	membership_destroy(membership);

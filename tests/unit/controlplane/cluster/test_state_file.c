@@ -371,7 +371,7 @@ static void a_second_opener_is_refused_and_changes_nothing(void)
 	stage_end(&stage);
 }
 
-/* The node goes on voting from memory, so its next life must not find the votes before. */
+/* The node goes on voting from memory, so its next instance must not find the votes before. */
 static void a_failed_save_removes_the_file(void)
 {
 	struct rlimit usual;

@@ -85,7 +85,7 @@ static void the_notes_of_a_move_keep_their_numbers_and_fields(void)
 	for (uint32_t i = 0; i < 4; i++)
 		packet.notes.notes[i] = (struct copy_note){ .kind = kinds[i],
 							    .copy = 1,
-							    .kind_of_copy = COPY_HEIR,
+							    .kind_of_copy = COPY_MOVE_TARGET,
 							    .obstacle = 16,
 							    .digest = UINT64_MAX - i };
 	size = gossip_packet_encode(&packet, bytes, sizeof(bytes));

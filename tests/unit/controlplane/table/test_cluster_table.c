@@ -8,7 +8,7 @@
 #include "controlplane/membership/partition_map.h"
 #include "tests/unit/unit.h"
 
-static const struct node_life a = { 1, 10 }, b = { 2, 20 }, c = { 3, 30 }, nobody;
+static const struct node_instance a = { 1, 10 }, b = { 2, 20 }, c = { 3, 30 }, nobody;
 
 /* The table, and the index of the last entry. */
 struct stage {
@@ -21,31 +21,31 @@ static bool apply(struct stage *stage, struct table_command command)
 	return cluster_table_apply(stage->table, ++stage->index, &command);
 }
 
-static struct table_command setting(const struct stage *stage, struct node_life life,
+static struct table_command setting(const struct stage *stage, struct node_instance instance,
 				    enum table_standing standing)
 {
-	const struct table_member *row = cluster_table_find(stage->table, life.id);
+	const struct table_member *row = cluster_table_find(stage->table, instance.id);
 
 	return (struct table_command){
 		.verb = TABLE_SET_MEMBER,
 		.version = row ? row->version : 0,
-		.member = { .life = life, .may_vote = true, .standing = standing }
+		.member = { .instance = instance, .may_vote = true, .standing = standing }
 	};
 }
 
-static struct table_command about(enum table_verb verb, struct node_life life)
+static struct table_command about(enum table_verb verb, struct node_instance instance)
 {
-	return (struct table_command){ .verb = verb, .life = life };
+	return (struct table_command){ .verb = verb, .instance = instance };
 }
 
-static bool set(struct stage *stage, struct node_life life, enum table_standing standing)
+static bool set(struct stage *stage, struct node_instance instance, enum table_standing standing)
 {
-	return apply(stage, setting(stage, life, standing));
+	return apply(stage, setting(stage, instance, standing));
 }
 
 /* A command about partition 0 that expects its present entry. */
 static struct table_command wish(const struct stage *stage, enum table_verb verb,
-				 struct node_life owner, struct node_life backup)
+				 struct node_instance owner, struct node_instance backup)
 {
 	const struct partition_entry *entry = &stage->table->entries[0];
 	const bool is_same_epoch = verb == TABLE_SET_BACKUPS;
@@ -71,10 +71,10 @@ static struct stage stage_begin(void)
 	return stage;
 }
 
-static void a_row_gets_another_life_only_when_it_has_expired(void)
+static void a_row_gets_another_instance_only_when_it_has_expired(void)
 {
 	struct stage stage = stage_begin();
-	const struct node_life later = { a.id, a.generation + 1 };
+	const struct node_instance later = { a.id, a.generation + 1 };
 
 	CU_ASSERT_FALSE(set(&stage, later, TABLE_ACTIVE));
 	CU_ASSERT_TRUE(set(&stage, a, TABLE_SUSPENDED));
@@ -83,7 +83,7 @@ static void a_row_gets_another_life_only_when_it_has_expired(void)
 	CU_ASSERT_TRUE(set(&stage, later, TABLE_ACTIVE));
 	CU_ASSERT_EQUAL(cluster_table_standing_of(stage.table, &later), TABLE_ACTIVE);
 	CU_ASSERT_EQUAL(cluster_table_standing_of(stage.table, &a), TABLE_EXPIRED);
-	/* The same holds for a life with a lower generation. */
+	/* The same holds for an instance with a lower generation. */
 	CU_ASSERT_FALSE(set(&stage, a, TABLE_ACTIVE));
 	CU_ASSERT_TRUE(set(&stage, later, TABLE_EXPIRED) && set(&stage, a, TABLE_ACTIVE));
 	CU_ASSERT_EQUAL(cluster_table_standing_of(stage.table, &later), TABLE_EXPIRED);
@@ -107,18 +107,18 @@ static void only_an_expired_member_is_removed_and_its_row_is_used_again(void)
 	struct stage stage = stage_begin();
 	uint32_t added = 0;
 
-	while (set(&stage, (struct node_life){ 100 + added, 1 }, TABLE_ACTIVE))
+	while (set(&stage, (struct node_instance){ 100 + added, 1 }, TABLE_ACTIVE))
 		added++;
 	CU_ASSERT_EQUAL(added, NODE_COUNT_MAX - 3);
 	CU_ASSERT_FALSE(apply(&stage, about(TABLE_REMOVE_MEMBER, c)));
 	CU_ASSERT_TRUE(set(&stage, c, TABLE_EXPIRED));
 	CU_ASSERT_TRUE(apply(&stage, about(TABLE_REMOVE_MEMBER, c)));
 	CU_ASSERT_PTR_NULL(cluster_table_find(stage.table, c.id));
-	CU_ASSERT_TRUE(set(&stage, (struct node_life){ 99, 1 }, TABLE_ACTIVE));
+	CU_ASSERT_TRUE(set(&stage, (struct node_instance){ 99, 1 }, TABLE_ACTIVE));
 	free(stage.table);
 }
 
-static void only_a_life_that_the_entry_names_takes_a_partition_with_its_data(void)
+static void only_an_instance_that_the_entry_names_takes_a_partition_with_its_data(void)
 {
 	struct stage stage = stage_begin();
 	const struct partition_entry *entry = &stage.table->entries[0];
@@ -128,7 +128,8 @@ static void only_a_life_that_the_entry_names_takes_a_partition_with_its_data(voi
 	CU_ASSERT_FALSE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, b, c)));
 	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_COPY, b, a)));
 	CU_ASSERT_TRUE(entry->epoch == 2 && entry->change == 0);
-	CU_ASSERT_TRUE(node_life_equals(&entry->owner, &b) && node_life_equals(entry->backups, &a));
+	CU_ASSERT_TRUE(node_instance_equals(&entry->owner, &b) &&
+		       node_instance_equals(entry->backups, &a));
 	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_GIVEN, c, nobody)));
 	CU_ASSERT_FALSE(cluster_table_names(stage.table, a.id));
 	free(stage.table);
@@ -156,21 +157,21 @@ static void a_member_is_removed_only_when_no_entry_names_its_node(void)
 	free(stage.table);
 }
 
-static void only_the_life_of_the_row_is_ended_or_retired(void)
+static void only_the_instance_of_the_row_is_ended_or_retired(void)
 {
 	struct stage stage = stage_begin();
-	const struct node_life earlier = { a.id, a.generation - 1 };
+	const struct node_instance earlier = { a.id, a.generation - 1 };
 	const struct table_member *row = cluster_table_find(stage.table, a.id);
 	const struct table_command late = setting(&stage, a, TABLE_ACTIVE);
 
 	CU_ASSERT_FALSE(apply(&stage, about(TABLE_RETIRE, earlier)));
-	CU_ASSERT_FALSE(apply(&stage, about(TABLE_END_LIFE, earlier)));
+	CU_ASSERT_FALSE(apply(&stage, about(TABLE_END_INSTANCE, earlier)));
 	CU_ASSERT_TRUE(apply(&stage, about(TABLE_RETIRE, a)));
 	CU_ASSERT_TRUE(!row->may_vote && row->standing == TABLE_ACTIVE);
 	CU_ASSERT_FALSE(apply(&stage, about(TABLE_RETIRE, a)));
-	CU_ASSERT_TRUE(apply(&stage, about(TABLE_END_LIFE, a)));
+	CU_ASSERT_TRUE(apply(&stage, about(TABLE_END_INSTANCE, a)));
 	CU_ASSERT_TRUE(row->standing == TABLE_EXPIRED && row->version == stage.index);
-	CU_ASSERT_FALSE(apply(&stage, about(TABLE_END_LIFE, a)));
+	CU_ASSERT_FALSE(apply(&stage, about(TABLE_END_INSTANCE, a)));
 	CU_ASSERT_FALSE(apply(&stage, late));
 	free(stage.table);
 }
@@ -188,7 +189,7 @@ static void a_partition_is_vacant_when_its_owner_has_expired(void)
 	CU_ASSERT_TRUE(set(&stage, c, TABLE_ACTIVE));
 	CU_ASSERT_FALSE(apply(&stage, wish(&stage, TABLE_TAKE_VACANT, c, b)));
 	CU_ASSERT_TRUE(apply(&stage, take));
-	CU_ASSERT_TRUE(node_life_equals(&stage.table->entries[0].owner, &c));
+	CU_ASSERT_TRUE(node_instance_equals(&stage.table->entries[0].owner, &c));
 	CU_ASSERT_FALSE(apply(&stage, take));
 	/* An owner may take its own partition again. */
 	CU_ASSERT_TRUE(apply(&stage, wish(&stage, TABLE_TAKE_VACANT, c, nobody)));
@@ -196,22 +197,22 @@ static void a_partition_is_vacant_when_its_owner_has_expired(void)
 	free(stage.table);
 }
 
-static void an_active_life_passes_a_vacant_partition_to_another_node(void)
+static void an_active_instance_passes_a_vacant_partition_to_another_node(void)
 {
 	struct stage stage = stage_begin();
-	const struct node_life heir = { 9, 0 };
-	struct table_command pass = wish(&stage, TABLE_PASS_VACANT, heir, nobody);
+	const struct node_instance move_target = { 9, 0 };
+	struct table_command pass = wish(&stage, TABLE_PASS_VACANT, move_target, nobody);
 
-	pass.life = c;
+	pass.instance = c;
 	CU_ASSERT_FALSE(apply(&stage, pass));
 	CU_ASSERT_TRUE(set(&stage, a, TABLE_EXPIRED) && set(&stage, c, TABLE_SUSPENDED));
 	CU_ASSERT_FALSE(apply(&stage, pass));
-	pass.life = b;
+	pass.instance = b;
 	pass.next.backups[0] = b;
 	CU_ASSERT_FALSE(apply(&stage, pass));
 	pass.next.backups[0] = nobody;
 	CU_ASSERT_TRUE(apply(&stage, pass));
-	CU_ASSERT_TRUE(node_life_equals(&stage.table->entries[0].owner, &heir));
+	CU_ASSERT_TRUE(node_instance_equals(&stage.table->entries[0].owner, &move_target));
 	CU_ASSERT_EQUAL(stage.table->entries[0].epoch, 2);
 	free(stage.table);
 }
@@ -287,15 +288,15 @@ static void values_out_of_range_have_no_effect(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(a_row_gets_another_life_only_when_it_has_expired),
+		UNIT_TEST(a_row_gets_another_instance_only_when_it_has_expired),
 		UNIT_TEST(a_member_that_has_returned_does_not_expire_by_a_late_command),
 		UNIT_TEST(only_an_expired_member_is_removed_and_its_row_is_used_again),
-		UNIT_TEST(only_a_life_that_the_entry_names_takes_a_partition_with_its_data),
+		UNIT_TEST(only_an_instance_that_the_entry_names_takes_a_partition_with_its_data),
 		UNIT_TEST(a_backup_that_was_voted_out_cannot_take_over_by_a_late_command),
 		UNIT_TEST(a_member_is_removed_only_when_no_entry_names_its_node),
-		UNIT_TEST(only_the_life_of_the_row_is_ended_or_retired),
+		UNIT_TEST(only_the_instance_of_the_row_is_ended_or_retired),
 		UNIT_TEST(a_partition_is_vacant_when_its_owner_has_expired),
-		UNIT_TEST(an_active_life_passes_a_vacant_partition_to_another_node),
+		UNIT_TEST(an_active_instance_passes_a_vacant_partition_to_another_node),
 		UNIT_TEST(the_operator_accepts_only_the_losses_that_were_shown),
 		UNIT_TEST(a_new_era_raises_epochs_and_lets_nobody_take_until_it_has_settled),
 		UNIT_TEST(values_out_of_range_have_no_effect),

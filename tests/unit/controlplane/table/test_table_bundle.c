@@ -7,9 +7,9 @@
 
 #include "tests/unit/unit.h"
 
-static const struct node_life lives[] = { { 1, 10 }, { 2, 20 }, { 3, 30 } };
+static const struct node_instance instances[] = { { 1, 10 }, { 2, 20 }, { 3, 30 } };
 
-/* The three lives own the partitions in turn, and each is backed up by the next one. */
+/* The three instances own the partitions in turn, and each is backed up by the next one. */
 static struct cluster_table *create_table(uint32_t count)
 {
 	struct cluster_table *table = cluster_table_create(count);
@@ -17,31 +17,31 @@ static struct cluster_table *create_table(uint32_t count)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
 	for (; table->member_end < 3; table->member_end++)
 		table->members[table->member_end] =
-			(struct table_member){ .life = lives[table->member_end],
+			(struct table_member){ .instance = instances[table->member_end],
 					       .standing = TABLE_ACTIVE };
 	for (uint32_t p = 0; p < count; p++)
 		table->entries[p] = (struct partition_entry){
-			1 + p % 7, p % 5, lives[p % 3], { lives[(p + 1) % 3] }
+			1 + p % 7, p % 5, instances[p % 3], { instances[(p + 1) % 3] }
 		};
 	return table;
 }
 
-/* Returns what the survivor proposes for a partition that names the first life. */
+/* Returns what the survivor proposes for a partition that names the first instance. */
 static struct table_command drop_first(const struct cluster_table *table, uint32_t partition)
 {
 	const struct partition_entry *entry = &table->entries[partition];
-	struct table_command command = {
-		.verb = TABLE_SET_BACKUPS,
-		.partition = partition,
-		.epoch = entry->epoch,
-		.change = entry->change,
-		.next = { .epoch = entry->epoch, .change = entry->change + 1, .owner = lives[2] }
-	};
+	struct table_command command = { .verb = TABLE_SET_BACKUPS,
+					 .partition = partition,
+					 .epoch = entry->epoch,
+					 .change = entry->change,
+					 .next = { .epoch = entry->epoch,
+						   .change = entry->change + 1,
+						   .owner = instances[2] } };
 
 	if (partition % 3 == 0) {
 		command.verb = TABLE_TAKE_COPY;
-		command.next =
-			(struct partition_entry){ .epoch = entry->epoch + 1, .owner = lives[1] };
+		command.next = (struct partition_entry){ .epoch = entry->epoch + 1,
+							 .owner = instances[1] };
 	}
 	return command;
 }
@@ -71,7 +71,7 @@ static void one_bundle_fails_all_partitions_over(void)
 		CU_ASSERT(p % 3 == 1 || cluster_table_apply(singly, 1, &single));
 	}
 	CU_ASSERT(table_bundle_deposes(table, &bundle) && cluster_table_apply(table, 1, &bundle));
-	CU_ASSERT_FALSE(cluster_table_names(table, lives[0].id));
+	CU_ASSERT_FALSE(cluster_table_names(table, instances[0].id));
 	CU_ASSERT_EQUAL(memcmp(table->entries, singly->entries,
 			       PARTITION_COUNT_MAX * sizeof(table->entries[0])),
 			0);
@@ -99,14 +99,14 @@ static void a_late_bundle_has_no_effect(void)
 	free(table);
 }
 
-/* The first backup has not closed its lanes, so it must not get the partition. */
+/* The first backup has not closed its streams, so it must not get the partition. */
 static void the_claim_of_a_second_backup_makes_that_one_the_owner(void)
 {
 	struct cluster_table *table = create_table(1);
 	struct table_command bundle, claim = drop_first(table, 0);
 
-	table->entries[0].backups[1] = claim.next.owner = lives[2];
-	claim.next.backups[0] = lives[1];
+	table->entries[0].backups[1] = claim.next.owner = instances[2];
+	claim.next.backups[0] = instances[1];
 	CU_ASSERT(cluster_table_allows(table, &claim));
 	CU_ASSERT(table_bundle_make(&bundle, table, &claim) &&
 		  cluster_table_apply(table, 1, &bundle));
@@ -119,7 +119,7 @@ static void a_new_backup_is_not_bundled(void)
 	struct cluster_table *table = create_table(3);
 	struct table_command bundle, change = drop_first(table, 2);
 
-	change.next.backups[0] = lives[1];
+	change.next.backups[0] = instances[1];
 	CU_ASSERT(cluster_table_allows(table, &change));
 	CU_ASSERT_FALSE(table_bundle_make(&bundle, table, &change));
 	free(table);

@@ -15,9 +15,9 @@
 #define ANY UINT64_MAX
 
 static const struct raft_term last_term = { RAFT_TERM_NUMBER_MAX, ANY };
-static const struct node_life last_life = { ANY, ANY };
+static const struct node_instance last_instance = { ANY, ANY };
 static const struct table_member largest_member = {
-	.life = { ANY, ANY },
+	.instance = { ANY, ANY },
 	.storage_id = ANY,
 	.place = ANY,
 	.zone = UINT32_MAX,
@@ -78,11 +78,11 @@ static struct table_command largest_command(enum table_verb verb)
 					       .member = largest_member };
 	case TABLE_SET_COPIES:
 		return (struct table_command){
-			.verb = verb, .version = ANY, .copies = UINT32_MAX, .life.id = ANY
+			.verb = verb, .version = ANY, .copies = UINT32_MAX, .instance.id = ANY
 		};
 	case TABLE_SET_ORDER:
 		return (struct table_command){ .verb = verb,
-					       .life = last_life,
+					       .instance = last_instance,
 					       .order = TABLE_ORDER_OFF };
 	case TABLE_MERGE_LOSS:
 		return (struct table_command){ .verb = verb, .loss = largest_loss() };
@@ -90,18 +90,18 @@ static struct table_command largest_command(enum table_verb verb)
 		return (struct table_command){ .verb = verb,
 					       .version = ANY,
 					       .piece = largest_piece() };
-	case TABLE_DROP_LIFE:
+	case TABLE_DROP_INSTANCE:
 	case TABLE_TAKE_VACANCIES:
-		command.life = last_life;
+		command.instance = last_instance;
 		command.version = ANY;
 		command.epoch = command.change = UINT32_MAX;
 		memset(&command.partitions, 0xaa, sizeof(command.partitions));
 		return command;
 	case TABLE_REMOVE_MEMBER:
-	case TABLE_END_LIFE:
+	case TABLE_END_INSTANCE:
 	case TABLE_RETIRE:
 	case TABLE_SETTLE:
-		return (struct table_command){ .verb = verb, .life = last_life };
+		return (struct table_command){ .verb = verb, .instance = last_instance };
 	default:
 		break;
 	}
@@ -110,7 +110,7 @@ static struct table_command largest_command(enum table_verb verb)
 	command.change = UINT32_MAX;
 	command.next = largest_partition;
 	if (verb == TABLE_PASS_VACANT) {
-		command.life = last_life;
+		command.instance = last_instance;
 		memset(command.next.backups, 0, sizeof(command.next.backups));
 	}
 	return command;
@@ -118,7 +118,7 @@ static struct table_command largest_command(enum table_verb verb)
 
 static bool members_equal(const struct table_member *a, const struct table_member *b)
 {
-	return node_life_equals(&a->life, &b->life) && a->storage_id == b->storage_id &&
+	return node_instance_equals(&a->instance, &b->instance) && a->storage_id == b->storage_id &&
 	       a->place == b->place && a->zone == b->zone && a->lease_ms == b->lease_ms &&
 	       a->may_vote == b->may_vote && a->has_disk == b->has_disk &&
 	       a->standing == b->standing && a->order == b->order && a->version == b->version &&
@@ -159,10 +159,10 @@ static bool unions_equal(const struct table_command *a, const struct table_comma
 static bool commands_equal(const struct table_command *a, const struct table_command *b)
 {
 	return a->verb == b->verb && a->order == b->order && a->version == b->version &&
-	       members_equal(&a->member, &b->member) && node_life_equals(&a->life, &b->life) &&
-	       a->copies == b->copies && a->partition == b->partition && a->epoch == b->epoch &&
-	       a->change == b->change && unions_equal(a, b) &&
-	       memcmp(&a->next, &b->next, sizeof(a->next)) == 0;
+	       members_equal(&a->member, &b->member) &&
+	       node_instance_equals(&a->instance, &b->instance) && a->copies == b->copies &&
+	       a->partition == b->partition && a->epoch == b->epoch && a->change == b->change &&
+	       unions_equal(a, b) && memcmp(&a->next, &b->next, sizeof(a->next)) == 0;
 }
 
 /* An entry with as many copies of the command as fit. */
@@ -331,7 +331,7 @@ static struct cluster_table *largest_table(uint32_t partition_count)
 	table->loss = largest_loss();
 	for (; table->member_end < NODE_COUNT_MAX; table->member_end++) {
 		table->members[table->member_end] = largest_member;
-		table->members[table->member_end].life.id -= table->member_end;
+		table->members[table->member_end].instance.id -= table->member_end;
 	}
 	for (uint32_t p = 0; p < partition_count; p++) {
 		table->entries[p] = largest_partition;

@@ -16,11 +16,11 @@ static void a_restarted_voter_gets_its_vote_while_the_other_leaves(void)
 	const bool reachable[NODE_COUNT_MAX] = { true, true };
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
-	table->members[0] = (struct table_member){ .life = { 1, 1 },
+	table->members[0] = (struct table_member){ .instance = { 1, 1 },
 						   .storage_id = 10,
 						   .standing = TABLE_ACTIVE };
 	table->members[1] = (struct table_member){
-		.life = { 2, 2 }, .storage_id = 21, .may_vote = true, .standing = TABLE_ACTIVE
+		.instance = { 2, 2 }, .storage_id = 21, .may_vote = true, .standing = TABLE_ACTIVE
 	};
 	table->member_end = 2;
 	CU_ASSERT_TRUE(
@@ -41,7 +41,7 @@ static void a_dead_voter_stays_while_two_others_stop(void)
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
 	for (uint32_t row = 0; row < voters.count; row++) {
 		voters.ids[row] = (struct raft_id){ row + 1, 1 };
-		table->members[row] = (struct table_member){ .life = { row + 1, 1 },
+		table->members[row] = (struct table_member){ .instance = { row + 1, 1 },
 							     .storage_id = 1,
 							     .may_vote = true,
 							     .standing = TABLE_ACTIVE };
@@ -105,7 +105,7 @@ static void the_choice_comes_to_rest_and_is_safe_if_any_is(void)
 		for (uint32_t row = 0; row < MEMBERS_MAX; row++) {
 			struct table_member *member = &table->members[row];
 
-			*member = (struct table_member){ .life = { row + 1, 1 },
+			*member = (struct table_member){ .instance = { row + 1, 1 },
 							 .storage_id = 1,
 							 .may_vote = true,
 							 .standing = TABLE_ACTIVE,

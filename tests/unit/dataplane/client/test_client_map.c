@@ -203,7 +203,7 @@ static void nodes_that_never_agree_are_asked_with_pauses(void)
 }
 
 /* The node that owns everything dies; another takes over, and tells so when asked. */
-static void reads_leave_a_dead_node_for_its_heir(void)
+static void reads_leave_a_dead_node_for_its_successor(void)
 {
 	struct fake_server *fake = open_cluster(2, 1, 8);
 	char key[16];
@@ -275,7 +275,7 @@ static void a_map_that_lacks_an_owner_is_fetched_again(void)
 	fake_server_destroy(fake);
 }
 
-static void a_former_session_stays_while_its_writes_may_be_recalled(void)
+static void a_former_session_stays_while_its_writes_may_be_queried(void)
 {
 	struct fake_server *fake = fake_server_create(2, 1, 8);
 	struct godwit_options options = GODWIT_OPTIONS_INIT;
@@ -747,11 +747,11 @@ static void a_node_with_a_silent_port_is_not_asked_for_the_map(void)
 	}
 }
 
-static bool is_recalled_at_last;
+static bool is_queried_at_last;
 
 /* Node 0 takes the write and falls silent. Node 1 puts the RECALL off, and is replaced by node 2 meanwhile. */
-static bool put_recall_off(struct fake_server *fake, struct fake_port *port,
-			   const struct wire_header *header, const uint8_t *bytes, size_t size)
+static bool put_query_off(struct fake_server *fake, struct fake_port *port,
+			  const struct wire_header *header, const uint8_t *bytes, size_t size)
 {
 	if (port->node == 1)
 		fake_server_refuse(fake, port, header, bytes, size, WIRE_RETRY, NULL, 0);
@@ -761,11 +761,11 @@ static bool put_recall_off(struct fake_server *fake, struct fake_port *port,
 		move_all_to(fake, 2);
 		fake->map_version--; /* its replies tell of no newer map */
 	}
-	is_recalled_at_last |= port->node == 2 && bytes[WIRE_HEADER_SIZE] == WIRE_RECALL;
+	is_queried_at_last |= port->node == 2 && bytes[WIRE_HEADER_SIZE] == WIRE_RECALL;
 	return true;
 }
 
-static void a_recall_that_is_put_off_looks_for_a_newer_owner(void)
+static void a_query_that_is_put_off_looks_for_a_newer_owner(void)
 {
 	struct fake_server *fake = fake_server_create(3, 1, 64);
 	struct godwit_options options = GODWIT_OPTIONS_INIT;
@@ -778,10 +778,10 @@ static void a_recall_that_is_put_off_looks_for_a_newer_owner(void)
 	for (uint32_t i = 0; i < fake->port_count; i++)
 		client_session_lookup(fake->client, fake->ports[i].address)->boot_id = i;
 	fake->client->has_copies = true;
-	fake->intercept = put_recall_off;
+	fake->intercept = put_query_off;
 	fake->countdown = 10;
 	godwit_set(fake->client, key, size, "x", 1, 0, NULL);
-	CU_ASSERT_TRUE(is_recalled_at_last);
+	CU_ASSERT_TRUE(is_queried_at_last);
 	fake_server_destroy(fake);
 }
 
@@ -799,10 +799,10 @@ int main(void)
 		UNIT_TEST(a_handle_does_not_wait_at_a_minority_of_two),
 		UNIT_TEST(without_an_owner_the_cluster_says_unavailable),
 		UNIT_TEST(nodes_that_never_agree_are_asked_with_pauses),
-		UNIT_TEST(reads_leave_a_dead_node_for_its_heir),
+		UNIT_TEST(reads_leave_a_dead_node_for_its_successor),
 		UNIT_TEST(nodes_that_have_ended_long_ago_delay_no_search),
 		UNIT_TEST(a_map_that_lacks_an_owner_is_fetched_again),
-		UNIT_TEST(a_former_session_stays_while_its_writes_may_be_recalled),
+		UNIT_TEST(a_former_session_stays_while_its_writes_may_be_queried),
 		UNIT_TEST(greetings_of_nodes_that_have_ended_start_no_further_search),
 		UNIT_TEST(a_write_after_a_pause_is_not_sent_to_a_node_that_is_gone),
 		UNIT_TEST(writes_after_short_pauses_are_not_delayed),
@@ -817,7 +817,7 @@ int main(void)
 		UNIT_TEST(malformed_maps_are_ignored),
 		UNIT_TEST(a_map_that_changes_while_it_is_read_is_read_again),
 		UNIT_TEST(a_node_with_a_silent_port_is_not_asked_for_the_map),
-		UNIT_TEST(a_recall_that_is_put_off_looks_for_a_newer_owner),
+		UNIT_TEST(a_query_that_is_put_off_looks_for_a_newer_owner),
 		{ NULL, NULL },
 	};
 

@@ -88,7 +88,7 @@ static void give_keys(uint32_t node, uint8_t first, uint8_t second)
 	memset(secrets->keys[1], second, sizeof(secrets->keys[1]));
 }
 
-static void give_life(uint32_t node, uint8_t secret)
+static void give_instance(uint32_t node, uint8_t secret)
 {
 	uint8_t *bytes = cluster.secrets[node].self.bytes;
 
@@ -132,7 +132,7 @@ static void begin_with(uint32_t sealing)
 	withholds_forwards = false;
 	partition = wire_partition_of(KEY, strlen(KEY), UNIT_CLUSTER_PARTITIONS);
 	for (uint32_t node = 0; node < NODE_COUNT; node++) {
-		give_life(node, (uint8_t)(0x50 + node));
+		give_instance(node, (uint8_t)(0x50 + node));
 		give_keys(node, sealing >> node & 1 ? OLD_KEY : 0, 0);
 	}
 	publish_all();
@@ -599,8 +599,10 @@ static void no_nonce_is_repeated_when_a_key_returns(void)
 	finish();
 }
 
-/* A new life begins its counters anew. So its keys must be others, whichever of the two nodes has restarted. */
-static void a_new_life_has_other_keys(void)
+/* A new instance begins its counters anew. So its keys must be others, whichever of the two nodes
+ * has restarted.
+ */
+static void a_new_instance_has_other_keys(void)
 {
 	for (uint32_t node = A; node <= B; node++) {
 		struct unit_flight forward;
@@ -608,7 +610,7 @@ static void a_new_life_has_other_keys(void)
 		begin();
 		CU_ASSERT(round_trip(MARK));
 		forward = last_of(WIRE_FORWARD);
-		give_life(node, 0x77);
+		give_instance(node, 0x77);
 		publish_all();
 		inject(forward);
 		CU_ASSERT_EQUAL(counter(A, "drop_seal_forged"), 1);
@@ -635,7 +637,7 @@ int main(void)
 		UNIT_TEST(a_replayed_probe_neither_sets_a_clock_back_nor_is_answered),
 		UNIT_TEST(a_rotation_loses_no_datagram_and_ends_the_old_key),
 		UNIT_TEST(no_nonce_is_repeated_when_a_key_returns),
-		UNIT_TEST(a_new_life_has_other_keys),
+		UNIT_TEST(a_new_instance_has_other_keys),
 		{ NULL, NULL },
 	};
 

@@ -34,9 +34,9 @@ static void make_reply(uint8_t *bytes, size_t size, uint64_t token, uint32_t seq
 }
 
 static enum replay_verdict begin(struct replay_table *table, uint32_t sequence,
-				 struct replay_ticket *ticket)
+				 struct dedup_slot *dedup_slot)
 {
-	return replay_begin(table, ID, TOKEN, sequence, T0, ticket);
+	return replay_begin(table, ID, TOKEN, sequence, T0, dedup_slot);
 }
 
 /* Begins and commits a write with a reply of 'size' bytes; the verdict of the begin. */
@@ -44,12 +44,12 @@ static enum replay_verdict write_once(struct replay_table *table, uint64_t token
 				      size_t size, uint64_t now_ms)
 {
 	uint8_t reply[REPLAY_RING_SIZE];
-	struct replay_ticket ticket;
-	enum replay_verdict verdict = replay_begin(table, ID, token, sequence, now_ms, &ticket);
+	struct dedup_slot dedup_slot;
+	enum replay_verdict verdict = replay_begin(table, ID, token, sequence, now_ms, &dedup_slot);
 
 	make_reply(reply, size, token, sequence);
 	if (verdict == REPLAY_NEW)
-		replay_commit(table, ticket, (uint8_t)(sequence % 255 + 1), reply, size);
+		replay_commit(table, dedup_slot, (uint8_t)(sequence % 255 + 1), reply, size);
 	return verdict;
 }
 
@@ -58,13 +58,13 @@ static bool copy_answered(struct replay_table *table, uint64_t token, uint32_t s
 			  size_t size, uint64_t now_ms)
 {
 	uint8_t wanted[REPLAY_RING_SIZE], got[REPLAY_RING_SIZE];
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 	uint8_t op_count = 0;
 
-	if (replay_begin(table, ID, token, sequence, now_ms, &ticket) != REPLAY_KNOWN)
+	if (replay_begin(table, ID, token, sequence, now_ms, &dedup_slot) != REPLAY_KNOWN)
 		return false;
 	make_reply(wanted, size, token, sequence);
-	return replay_reply_copy(table, ticket, got, &op_count) == size &&
+	return replay_reply_copy(table, dedup_slot, got, &op_count) == size &&
 	       memcmp(got, wanted, size) == 0 && op_count == sequence % 255 + 1;
 }
 
@@ -85,7 +85,7 @@ static void copy_gets_the_same_bytes(void)
 static void copy_of_a_running_write_waits(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct replay_ticket first, copy;
+	struct dedup_slot first, copy;
 	uint8_t reply[16] = { 0 };
 
 	CU_ASSERT_EQUAL(begin(table, 1, &first), REPLAY_NEW);
@@ -100,24 +100,24 @@ static void copy_of_a_running_write_waits(void)
 static void write_with_a_lost_reply_is_not_executed_again(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 
-	CU_ASSERT_EQUAL(begin(table, 1, &ticket), REPLAY_NEW);
-	replay_commit_unknown(table, ticket);
-	CU_ASSERT_EQUAL(begin(table, 1, &ticket), REPLAY_FORGOTTEN);
+	CU_ASSERT_EQUAL(begin(table, 1, &dedup_slot), REPLAY_NEW);
+	replay_commit_unknown(table, dedup_slot);
+	CU_ASSERT_EQUAL(begin(table, 1, &dedup_slot), REPLAY_FORGOTTEN);
 	replay_table_destroy(table);
 }
 
 static void refused_write_may_come_again(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 
 	for (uint32_t sequence = 1; sequence < 5000; sequence += 700) {
-		CU_ASSERT_EQUAL(begin(table, sequence, &ticket), REPLAY_NEW);
-		replay_cancel(table, ticket);
-		CU_ASSERT_EQUAL(begin(table, sequence, &ticket), REPLAY_NEW);
-		replay_cancel(table, ticket);
+		CU_ASSERT_EQUAL(begin(table, sequence, &dedup_slot), REPLAY_NEW);
+		replay_cancel(table, dedup_slot);
+		CU_ASSERT_EQUAL(begin(table, sequence, &dedup_slot), REPLAY_NEW);
+		replay_cancel(table, dedup_slot);
 		CU_ASSERT_EQUAL(write_once(table, TOKEN, sequence, 16, T0), REPLAY_NEW);
 		CU_ASSERT_TRUE(copy_answered(table, TOKEN, sequence, 16, T0));
 	}
@@ -127,36 +127,36 @@ static void refused_write_may_come_again(void)
 static void refused_write_does_not_revive_an_older_one(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 
 	CU_ASSERT_EQUAL(write_once(table, TOKEN, 5, 16, T0), REPLAY_NEW);
-	CU_ASSERT_EQUAL(begin(table, 5 + REPLAY_WINDOW_SIZE, &ticket), REPLAY_NEW);
-	replay_cancel(table, ticket);
-	CU_ASSERT_EQUAL(begin(table, 5, &ticket), REPLAY_FORGOTTEN);
-	CU_ASSERT_EQUAL(begin(table, 5 + REPLAY_WINDOW_SIZE, &ticket), REPLAY_NEW);
+	CU_ASSERT_EQUAL(begin(table, 5 + REPLAY_WINDOW_SIZE, &dedup_slot), REPLAY_NEW);
+	replay_cancel(table, dedup_slot);
+	CU_ASSERT_EQUAL(begin(table, 5, &dedup_slot), REPLAY_FORGOTTEN);
+	CU_ASSERT_EQUAL(begin(table, 5 + REPLAY_WINDOW_SIZE, &dedup_slot), REPLAY_NEW);
 	replay_table_destroy(table);
 }
 
 static void sequence_zero_is_never_executed(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 
-	CU_ASSERT_EQUAL(begin(table, 0, &ticket), REPLAY_OLD);
-	CU_ASSERT_EQUAL(begin(table, UINT32_MAX, &ticket), REPLAY_NEW);
-	CU_ASSERT_EQUAL(begin(table, 0, &ticket), REPLAY_OLD);
+	CU_ASSERT_EQUAL(begin(table, 0, &dedup_slot), REPLAY_OLD);
+	CU_ASSERT_EQUAL(begin(table, UINT32_MAX, &dedup_slot), REPLAY_NEW);
+	CU_ASSERT_EQUAL(begin(table, 0, &dedup_slot), REPLAY_OLD);
 	replay_table_destroy(table);
 }
 
 static void write_behind_the_window_is_old(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 
 	for (uint32_t sequence = 1; sequence <= 2 * REPLAY_WINDOW_SIZE; sequence++)
 		CU_ASSERT_EQUAL(write_once(table, TOKEN, sequence, 16, T0), REPLAY_NEW);
 	for (uint32_t sequence = 1; sequence <= REPLAY_WINDOW_SIZE; sequence++)
-		CU_ASSERT_EQUAL(begin(table, sequence, &ticket), REPLAY_OLD);
+		CU_ASSERT_EQUAL(begin(table, sequence, &dedup_slot), REPLAY_OLD);
 	for (uint32_t sequence = REPLAY_WINDOW_SIZE + 1; sequence <= 2 * REPLAY_WINDOW_SIZE;
 	     sequence++)
 		CU_ASSERT_TRUE(copy_answered(table, TOKEN, sequence, 16, T0));
@@ -167,35 +167,35 @@ static void write_behind_the_window_is_old(void)
 static void overtaken_write_leaves_its_slot_alone(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct replay_ticket parked, ticket;
+	struct dedup_slot parked, dedup_slot;
 	uint8_t reply[16] = { 1 };
 
 	CU_ASSERT_EQUAL(begin(table, 5, &parked), REPLAY_NEW);
 	CU_ASSERT_EQUAL(write_once(table, TOKEN, 5 + REPLAY_WINDOW_SIZE, 16, T0), REPLAY_NEW);
 	replay_commit(table, parked, 1, reply, sizeof(reply));
 	CU_ASSERT_TRUE(copy_answered(table, TOKEN, 5 + REPLAY_WINDOW_SIZE, 16, T0));
-	CU_ASSERT_EQUAL(begin(table, 5, &ticket), REPLAY_OLD);
+	CU_ASSERT_EQUAL(begin(table, 5, &dedup_slot), REPLAY_OLD);
 	CU_ASSERT_EQUAL(begin(table, 6, &parked), REPLAY_NEW);
 	CU_ASSERT_EQUAL(write_once(table, TOKEN, 6 + REPLAY_WINDOW_SIZE, 16, T0), REPLAY_NEW);
 	replay_cancel(table, parked);
 	CU_ASSERT_TRUE(copy_answered(table, TOKEN, 6 + REPLAY_WINDOW_SIZE, 16, T0));
 	CU_ASSERT_EQUAL(begin(table, 7, &parked), REPLAY_NEW);
-	CU_ASSERT_EQUAL(begin(table, 7 + REPLAY_WINDOW_SIZE, &ticket), REPLAY_NEW);
+	CU_ASSERT_EQUAL(begin(table, 7 + REPLAY_WINDOW_SIZE, &dedup_slot), REPLAY_NEW);
 	replay_commit(table, parked, 1, reply, sizeof(reply));
-	CU_ASSERT_EQUAL(begin(table, 7 + REPLAY_WINDOW_SIZE, &ticket), REPLAY_IN_PROGRESS);
+	CU_ASSERT_EQUAL(begin(table, 7 + REPLAY_WINDOW_SIZE, &dedup_slot), REPLAY_IN_PROGRESS);
 	replay_table_destroy(table);
 }
 
 static void overwritten_reply_is_forgotten_not_invented(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 	uint32_t kept = REPLAY_RING_SIZE / 256;
 
 	for (uint32_t sequence = 1; sequence <= 500; sequence++)
 		CU_ASSERT_EQUAL(write_once(table, TOKEN, sequence, 256, T0), REPLAY_NEW);
 	for (uint32_t sequence = 1; sequence <= 500 - kept; sequence++)
-		CU_ASSERT_EQUAL(begin(table, sequence, &ticket), REPLAY_FORGOTTEN);
+		CU_ASSERT_EQUAL(begin(table, sequence, &dedup_slot), REPLAY_FORGOTTEN);
 	for (uint32_t sequence = 501 - kept; sequence <= 500; sequence++)
 		CU_ASSERT_TRUE(copy_answered(table, TOKEN, sequence, 256, T0));
 	replay_table_destroy(table);
@@ -204,24 +204,24 @@ static void overwritten_reply_is_forgotten_not_invented(void)
 static void oversized_reply_is_forgotten_at_once(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 
 	CU_ASSERT_EQUAL(write_once(table, TOKEN, 1, REPLAY_RING_SIZE / 2 + 1, T0), REPLAY_NEW);
-	CU_ASSERT_EQUAL(begin(table, 1, &ticket), REPLAY_FORGOTTEN);
+	CU_ASSERT_EQUAL(begin(table, 1, &dedup_slot), REPLAY_FORGOTTEN);
 	replay_table_destroy(table);
 }
 
 static void sessions_do_not_meet(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 
 	for (uint64_t token = 1; token <= 100; token++)
 		CU_ASSERT_EQUAL(write_once(table, token, 1, 16 + token, T0), REPLAY_NEW);
 	for (uint64_t token = 1; token <= 100; token++)
 		CU_ASSERT_TRUE(copy_answered(table, token, 1, 16 + token, T0));
 	/* The same token under another id is another session. */
-	CU_ASSERT_EQUAL(replay_begin(table, ID + 1, 1, 1, T0, &ticket), REPLAY_NEW);
+	CU_ASSERT_EQUAL(replay_begin(table, ID + 1, 1, 1, T0, &dedup_slot), REPLAY_NEW);
 	replay_table_destroy(table);
 }
 
@@ -249,15 +249,15 @@ static void own_clients_have_windows_in_reserve(void)
 {
 	struct replay_table *table = make(REPLAY_OWN_SHARE, 0);
 	uint64_t windows_full = 0, evictions = 0;
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 
 	replay_count_in(table, &windows_full, &evictions);
 	for (uint64_t token = 1; token < REPLAY_OWN_SHARE; token++)
 		CU_ASSERT_EQUAL(write_once(table, token, 1, 16, T0), REPLAY_NEW);
 	CU_ASSERT_EQUAL(write_once(table, TOKEN, 1, 16, T0), REPLAY_NO_WINDOW);
 	CU_ASSERT_EQUAL(windows_full, 1);
-	CU_ASSERT_EQUAL(replay_begin(table, 0, TOKEN, 1, T0, &ticket), REPLAY_NEW);
-	CU_ASSERT_EQUAL(replay_begin(table, 0, TOKEN + 1, 1, T0, &ticket), REPLAY_NO_WINDOW);
+	CU_ASSERT_EQUAL(replay_begin(table, 0, TOKEN, 1, T0, &dedup_slot), REPLAY_NEW);
+	CU_ASSERT_EQUAL(replay_begin(table, 0, TOKEN + 1, 1, T0, &dedup_slot), REPLAY_NO_WINDOW);
 	replay_table_destroy(table);
 }
 
@@ -302,19 +302,19 @@ static void an_evicted_write_is_not_executed_again(void)
 static void an_open_write_outlives_its_block(void)
 {
 	struct replay_table *table = make(16, 1);
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 	uint8_t reply[16];
 
-	CU_ASSERT_EQUAL(begin(table, 1, &ticket), REPLAY_NEW);
+	CU_ASSERT_EQUAL(begin(table, 1, &dedup_slot), REPLAY_NEW);
 	CU_ASSERT_EQUAL(write_once(table, 2, 1, 16, T0), REPLAY_NEW);
-	replay_cancel(table, ticket);
-	CU_ASSERT_EQUAL(begin(table, 1, &ticket), REPLAY_NEW);
-	replay_bind(table, ticket, &(struct replay_binding){ .token = 77 });
+	replay_cancel(table, dedup_slot);
+	CU_ASSERT_EQUAL(begin(table, 1, &dedup_slot), REPLAY_NEW);
+	replay_bind(table, dedup_slot, &(struct replay_binding){ .token = 77 });
 	CU_ASSERT_TRUE(copy_answered(table, 2, 1, 16, T0));
-	CU_ASSERT_TRUE(replay_is_forwarded(table, ID, TOKEN, 1, &ticket));
-	CU_ASSERT_EQUAL(replay_binding(table, ticket).token, 77);
+	CU_ASSERT_TRUE(replay_is_forwarded(table, ID, TOKEN, 1, &dedup_slot));
+	CU_ASSERT_EQUAL(replay_binding(table, dedup_slot).token, 77);
 	make_reply(reply, sizeof(reply), TOKEN, 1);
-	replay_commit(table, ticket, 2, reply, sizeof(reply));
+	replay_commit(table, dedup_slot, 2, reply, sizeof(reply));
 	CU_ASSERT_TRUE(copy_answered(table, 2, 1, 16, T0));
 	CU_ASSERT_TRUE(copy_answered(table, TOKEN, 1, 16, T0));
 	replay_table_destroy(table);
@@ -388,15 +388,15 @@ static void many_sessions_pass_through_a_small_table(void)
 static void a_forgotten_window_makes_room_at_once(void)
 {
 	struct replay_table *table = make(1, 2);
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 
 	for (uint64_t token = 1; token <= 20; token++) {
 		uint8_t reply[100] = { (uint8_t)token };
 
-		CU_ASSERT_EQUAL(replay_begin(table, ID, token, 1, T0, &ticket), REPLAY_NEW);
-		replay_commit(table, ticket, 5, reply, sizeof(reply));
-		CU_ASSERT_EQUAL(replay_begin(table, ID, token, 1, T0, &ticket), REPLAY_KNOWN);
-		CU_ASSERT_EQUAL(replay_begin(table, ID, 99, 1, T0, &ticket), REPLAY_NO_WINDOW);
+		CU_ASSERT_EQUAL(replay_begin(table, ID, token, 1, T0, &dedup_slot), REPLAY_NEW);
+		replay_commit(table, dedup_slot, 5, reply, sizeof(reply));
+		CU_ASSERT_EQUAL(replay_begin(table, ID, token, 1, T0, &dedup_slot), REPLAY_KNOWN);
+		CU_ASSERT_EQUAL(replay_begin(table, ID, 99, 1, T0, &dedup_slot), REPLAY_NO_WINDOW);
 		replay_forget(table, ID, token);
 		replay_forget(table, ID, token); /* there is none any more */
 	}
@@ -510,17 +510,17 @@ static const struct replay_binding there = { .token = 77, .ipv4 = 0x0a000002, .o
 static void a_forwarded_write_stays_bound_until_it_is_answered(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct replay_ticket ticket, found;
+	struct dedup_slot dedup_slot, found;
 	struct replay_binding binding;
 	uint8_t reply[40], got[64];
 	uint8_t op_count;
 
-	CU_ASSERT_EQUAL(begin(table, 9, &ticket), REPLAY_NEW);
+	CU_ASSERT_EQUAL(begin(table, 9, &dedup_slot), REPLAY_NEW);
 	CU_ASSERT_FALSE(replay_is_forwarded(table, ID, TOKEN, 9, &found));
-	replay_bind(table, ticket, &there);
+	replay_bind(table, dedup_slot, &there);
 	for (int copy = 0; copy < 3; copy++) {
-		CU_ASSERT_EQUAL(begin(table, 9, &ticket), REPLAY_FORWARDED);
-		binding = replay_binding(table, ticket);
+		CU_ASSERT_EQUAL(begin(table, 9, &dedup_slot), REPLAY_FORWARDED);
+		binding = replay_binding(table, dedup_slot);
 		CU_ASSERT_EQUAL(memcmp(&binding, &there, sizeof(there)), 0);
 	}
 	CU_ASSERT_TRUE(replay_is_forwarded(table, ID, TOKEN, 9, &found));
@@ -530,8 +530,8 @@ static void a_forwarded_write_stays_bound_until_it_is_answered(void)
 	memset(reply, 7, sizeof(reply));
 	replay_commit(table, found, 2, reply, sizeof(reply));
 	CU_ASSERT_FALSE(replay_is_forwarded(table, ID, TOKEN, 9, &found));
-	CU_ASSERT_EQUAL(begin(table, 9, &ticket), REPLAY_KNOWN);
-	CU_ASSERT_EQUAL(replay_reply_copy(table, ticket, got, &op_count), sizeof(reply));
+	CU_ASSERT_EQUAL(begin(table, 9, &dedup_slot), REPLAY_KNOWN);
+	CU_ASSERT_EQUAL(replay_reply_copy(table, dedup_slot, got, &op_count), sizeof(reply));
 	CU_ASSERT_EQUAL(memcmp(got, reply, sizeof(reply)), 0);
 	CU_ASSERT_EQUAL(op_count, 2);
 	replay_table_destroy(table);
@@ -540,19 +540,19 @@ static void a_forwarded_write_stays_bound_until_it_is_answered(void)
 static void a_binding_ends_with_its_slot_or_is_taken_back(void)
 {
 	struct replay_table *table = make(0, 0);
-	struct replay_ticket ticket, newer, found;
+	struct dedup_slot dedup_slot, newer, found;
 	uint8_t reply[8] = { 0 };
 
-	begin(table, 9, &ticket);
-	replay_bind(table, ticket, &there);
-	replay_cancel(table, ticket);
-	CU_ASSERT_EQUAL(begin(table, 9, &ticket), REPLAY_NEW);
-	replay_bind(table, ticket, &there);
+	begin(table, 9, &dedup_slot);
+	replay_bind(table, dedup_slot, &there);
+	replay_cancel(table, dedup_slot);
+	CU_ASSERT_EQUAL(begin(table, 9, &dedup_slot), REPLAY_NEW);
+	replay_bind(table, dedup_slot, &there);
 	CU_ASSERT_EQUAL(begin(table, 9 + REPLAY_WINDOW_SIZE, &newer), REPLAY_NEW);
 	CU_ASSERT_FALSE(replay_is_forwarded(table, ID, TOKEN, 9, &found));
-	replay_commit(table, ticket, 1, reply, sizeof(reply)); /* too late: nothing */
-	replay_bind(table, ticket, &there);
-	CU_ASSERT_EQUAL(begin(table, 9, &ticket), REPLAY_OLD);
+	replay_commit(table, dedup_slot, 1, reply, sizeof(reply)); /* too late: nothing */
+	replay_bind(table, dedup_slot, &there);
+	CU_ASSERT_EQUAL(begin(table, 9, &dedup_slot), REPLAY_OLD);
 	CU_ASSERT_EQUAL(begin(table, 9 + REPLAY_WINDOW_SIZE, &newer), REPLAY_IN_PROGRESS);
 	replay_table_destroy(table);
 }

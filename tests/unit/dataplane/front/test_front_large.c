@@ -199,7 +199,9 @@ static void the_values_of_a_pipeline_travel_together(void)
 	}
 }
 
-/* The owner executes the input, but its replies are lost until the map has changed. So the writes are recalled. */
+/* The owner executes the input, but its replies are lost until the map has changed. So the writes
+ * are queried.
+ */
 static void lose_replies_until_the_map_changes(struct story *story)
 {
 	deaf_node = 0;
@@ -208,7 +210,7 @@ static void lose_replies_until_the_map_changes(struct story *story)
 	deaf_node = UNIT_CLUSTER_NODES_MAX;
 }
 
-static void a_recalled_read_that_touches_gets_its_value(void)
+static void a_queried_read_that_touches_gets_its_value(void)
 {
 	FOR_EACH_DIALECT()
 	{
@@ -225,7 +227,7 @@ static void a_recalled_read_that_touches_gets_its_value(void)
 	}
 }
 
-static void a_recalled_read_that_touches_gets_no_later_value(void)
+static void a_queried_read_that_touches_gets_no_later_value(void)
 {
 	struct story *story = begin(&resp_dialect);
 
@@ -297,23 +299,25 @@ static void a_backup_takes_the_bytes_from_its_own_memory(void)
 	}
 }
 
-static void only_the_outlined_version_of_a_copy_is_near(void)
+static void only_the_described_version_of_a_copy_is_near(void)
 {
 	static struct proxy_local_value near;
 	struct story *story = begin(&resp_dialect);
 	const struct core *core = story->host.core;
 	const char *key = key_of(0, 0);
 	const uint32_t size = (uint32_t)strlen(key);
-	struct wire_outline outline = { .size = 20000 };
+	struct wire_descriptor descriptor = { .size = 20000 };
 
-	add_sets(story, 0, 1, outline.size);
+	add_sets(story, 0, 1, descriptor.size);
 	finish(story);
-	outline.version = partition_version(shard_partition(core->shard, 0)) + 1;
-	CU_ASSERT_FALSE(proxy_local_value_find(core, (const uint8_t *)key, size, &outline, &near));
-	outline.version--;
-	CU_ASSERT(proxy_local_value_find(core, (const uint8_t *)key, size, &outline, &near));
+	descriptor.version = partition_version(shard_partition(core->shard, 0)) + 1;
+	CU_ASSERT_FALSE(
+		proxy_local_value_find(core, (const uint8_t *)key, size, &descriptor, &near));
+	descriptor.version--;
+	CU_ASSERT(proxy_local_value_find(core, (const uint8_t *)key, size, &descriptor, &near));
 	unit_cluster_agree(&story->cluster, 0, 1, 3);
-	CU_ASSERT_FALSE(proxy_local_value_find(core, (const uint8_t *)key, size, &outline, &near));
+	CU_ASSERT_FALSE(
+		proxy_local_value_find(core, (const uint8_t *)key, size, &descriptor, &near));
 	end(story);
 }
 
@@ -385,7 +389,7 @@ static void long_replies_to_writes_are_repeated_after_a_loss(void)
 	end(story);
 }
 
-/* The replies have more bytes than the lane's list holds, so some writes have to be put off. */
+/* The replies have more bytes than the stream's list holds, so some writes have to be put off. */
 static void long_replies_that_wait_for_a_backup_are_not_lost(void)
 {
 	struct story *story = begin(&memcached_dialect);
@@ -722,7 +726,7 @@ static struct shard *shard_at(const struct story *story, uint32_t node)
 static bool has_backup(const struct story *story, uint32_t size)
 {
 	static struct text wanted, found;
-	const struct wire_outline outline = {
+	const struct wire_descriptor descriptor = {
 		partition_version(shard_partition(shard_at(story, 2), 0)), .size = size
 	};
 	const char *key = key_of(0, 0);
@@ -731,7 +735,7 @@ static bool has_backup(const struct story *story, uint32_t size)
 	wanted.size = 0;
 	add_value(&wanted, size, size);
 	if (!proxy_local_value_find(story->cluster.nodes[2].cores[0], (const uint8_t *)key,
-				    (uint32_t)strlen(key), &outline, &near))
+				    (uint32_t)strlen(key), &descriptor, &near))
 		return false;
 	proxy_local_value_copy(&near, 0, (uint8_t *)found.bytes);
 	return memcmp(found.bytes, wanted.bytes, size) == 0;
@@ -752,7 +756,7 @@ static void a_write_at_its_owner_is_one_operation(void)
 	}
 }
 
-static void a_value_that_its_lane_cannot_take_goes_in_parts(void)
+static void a_value_that_its_stream_cannot_take_goes_in_parts(void)
 {
 	struct story *story = begin(&resp_dialect);
 
@@ -778,7 +782,7 @@ static void other_copies_may_have_the_size_of_a_part(void)
 	end(story);
 }
 
-static void a_silent_backup_holds_only_the_parts_in_its_lane(void)
+static void a_silent_backup_holds_only_the_parts_in_its_stream(void)
 {
 	for (uint32_t returns = 0; returns < 2; returns++) {
 		struct story *story = begin(&resp_dialect);
@@ -811,13 +815,13 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(the_values_of_a_pipeline_travel_together),
-		UNIT_TEST(a_recalled_read_that_touches_gets_its_value),
-		UNIT_TEST(a_recalled_read_that_touches_gets_no_later_value),
+		UNIT_TEST(a_queried_read_that_touches_gets_its_value),
+		UNIT_TEST(a_queried_read_that_touches_gets_no_later_value),
 		UNIT_TEST(the_commands_of_one_key_keep_their_order),
 		UNIT_TEST(values_go_ahead_only_within_their_share_of_the_memory),
 		UNIT_TEST(readers_of_one_version_share_a_transfer),
 		UNIT_TEST(a_backup_takes_the_bytes_from_its_own_memory),
-		UNIT_TEST(only_the_outlined_version_of_a_copy_is_near),
+		UNIT_TEST(only_the_described_version_of_a_copy_is_near),
 		UNIT_TEST(a_silent_owner_gets_one_window_and_holds_up_no_other),
 		UNIT_TEST(parts_wait_for_a_silent_backup_and_let_others_pass),
 		UNIT_TEST(a_refused_value_asks_with_one_part),
@@ -835,9 +839,9 @@ int main(void)
 		UNIT_TEST(unexpected_long_replies_displace_no_lost_one),
 		UNIT_TEST(hundreds_of_writes_for_a_silent_backup_let_others_pass),
 		UNIT_TEST(a_write_at_its_owner_is_one_operation),
-		UNIT_TEST(a_value_that_its_lane_cannot_take_goes_in_parts),
+		UNIT_TEST(a_value_that_its_stream_cannot_take_goes_in_parts),
 		UNIT_TEST(other_copies_may_have_the_size_of_a_part),
-		UNIT_TEST(a_silent_backup_holds_only_the_parts_in_its_lane),
+		UNIT_TEST(a_silent_backup_holds_only_the_parts_in_its_stream),
 		{ NULL, NULL },
 	};
 

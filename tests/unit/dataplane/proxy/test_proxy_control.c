@@ -461,14 +461,15 @@ static struct story *fail_over(bool loses_replies, uint64_t age_ms)
 {
 	char key[16];
 	struct story *story = story_with_copies(3, key);
-	struct core *heir = story->cluster.nodes[A].cores[1];
+	struct core *move_target = story->cluster.nodes[A].cores[1];
 
 	story->lose = UINT32_MAX;
 	story->loses_replies = loses_replies;
 	ask(story, increment(key));
 	for (uint32_t i = 0; i < 300; i++)
 		CU_ASSERT(look_after(story, 10));
-	answer_log_confirm(copy_apply_answers(heir->replication->apply, 3), heir->now_ms - age_ms);
+	answer_log_confirm(copy_apply_answers(move_target->replication->apply, 3),
+			   move_target->now_ms - age_ms);
 	unit_cluster_believe(&story->cluster, A, 3, A, 3);
 	return story;
 }
@@ -494,7 +495,7 @@ static void a_write_that_is_older_than_the_copy_stays_unknown(void)
 	story_end(story);
 }
 
-static void a_recalled_write_gets_its_first_answer(void)
+static void a_queried_write_gets_its_first_answer(void)
 {
 	char key[16];
 	struct story *story = story_with_copies(3, key);
@@ -569,7 +570,7 @@ int main(void)
 		UNIT_TEST(nobodys_key_is_unavailable),
 		UNIT_TEST(a_write_that_the_next_owner_never_saw_is_sent_anew),
 		UNIT_TEST(a_write_that_is_older_than_the_copy_stays_unknown),
-		UNIT_TEST(a_recalled_write_gets_its_first_answer),
+		UNIT_TEST(a_queried_write_gets_its_first_answer),
 		UNIT_TEST(nobodys_key_is_waited_for),
 		UNIT_TEST(what_comes_by_the_network_is_never_local),
 		{ NULL, NULL },

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Two unit nodes, the owner of a partition and its backup, and a client. The test gives the keeper's orders. */
+/* Two unit nodes, the owner of a partition and its backup, and a client. The test gives the replica
+ * manager's orders.
+ */
 #ifndef TESTS_UNIT_DATAPLANE_REPLICATION_BACKED_PAIR_H
 #define TESTS_UNIT_DATAPLANE_REPLICATION_BACKED_PAIR_H
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* An owner and a node with copies of its partitions: two shards, a lane, and the batches of full syncs. */
+/* An owner and a node with copies of its partitions: two shards, a stream, and the batches of full
+ * syncs.
+ */
 #ifndef TESTS_UNIT_DATAPLANE_REPLICATION_COPY_PAIR_H
 #define TESTS_UNIT_DATAPLANE_REPLICATION_COPY_PAIR_H
 
@@ -20,7 +22,7 @@
 #define BACKLOG_MAX 16384u
 #define SCAN_SLOTS_MAX 64u
 
-static const struct copy_life owner_life = { 0x1122334455667788, 0x0a000001 };
+static const struct copy_instance owner_instance = { 0x1122334455667788, 0x0a000001 };
 
 struct flight {
 	uint32_t size;
@@ -31,13 +33,13 @@ struct flight {
 struct pair {
 	struct fixture owner;
 	struct fixture other;
-	struct copy_lane *lane;
+	struct copy_stream *stream;
 	struct copy_apply *apply;
 	struct core_counters counters;
-	struct copy_stream streams[PARTITIONS];
+	struct copy_feed feeds[PARTITIONS];
 	struct unit_shipped *batches[PARTITIONS]; /* scanned, and on their way */
 	bool is_whole[PARTITIONS];                /* its check was sent */
-	bool is_heir;                             /* the other node is no backup */
+	bool is_move_target;                      /* the other node is no backup */
 	uint32_t rescans;
 	uint64_t turn;
 	uint64_t copies; /* ever opened */
@@ -72,10 +74,10 @@ static inline struct pair *pair_begin_limited(size_t owner_bytes, size_t other_b
 	options.shared_bytes = shared_bytes;
 	fixture_open(&pair->other, &options);
 	memset(pair->other.secret.bytes, 0x31, sizeof(pair->other.secret.bytes));
-	pair->lane = copy_lane_create(PAYLOAD_MAX);
+	pair->stream = copy_stream_create(PAYLOAD_MAX);
 	pair->apply = copy_apply_create(pair->other.shard, NULL, &pair->counters, PARTITIONS, 1);
-	CU_ASSERT_FATAL(pair->lane && pair->apply);
-	copy_lane_begin(pair->lane, 1, 0);
+	CU_ASSERT_FATAL(pair->stream && pair->apply);
+	copy_stream_begin(pair->stream, 1, 0);
 	pair->turn = 1;
 	pair->random = 99;
 	return pair;
@@ -92,10 +94,10 @@ static inline void pair_end(struct pair *pair)
 	while (pair->body_count > 0)
 		free(pair->bodies[--pair->body_count]);
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
-		copy_stream_close(&pair->streams[p]);
+		copy_feed_close(&pair->feeds[p]);
 		unit_shipped_destroy(pair->batches[p]);
 	}
-	copy_lane_destroy(pair->lane);
+	copy_stream_destroy(pair->stream);
 	copy_apply_destroy(pair->apply);
 	fixture_close(&pair->owner);
 	fixture_close(&pair->other);
@@ -116,7 +118,7 @@ static inline struct copy_source *deliver(struct pair *pair, const struct flight
 	uint8_t *body = malloc(size);
 
 	pair->bodies[pair->body_count++] = memcpy(body, flight->payload + WIRE_HEADER_SIZE, size);
-	return copy_apply_take(pair->apply, owner_life, PORT, body, size, pair->owner.now_ms);
+	return copy_apply_take(pair->apply, owner_instance, PORT, body, size, pair->owner.now_ms);
 }
 
 static inline void end_burst(struct pair *pair)
@@ -132,7 +134,7 @@ static inline void depart(struct pair *pair)
 	uint32_t size;
 
 	while (pair->flight_count < FLIGHTS_MAX &&
-	       (payload = copy_lane_next(pair->lane, pair->owner.now_ms, &size))) {
+	       (payload = copy_stream_next(pair->stream, pair->owner.now_ms, &size))) {
 		pair->flights[pair->flight_count].size = size;
 		memcpy(pair->flights[pair->flight_count++].payload, payload, size);
 	}
@@ -144,8 +146,8 @@ static inline void answer(struct pair *pair, struct copy_source *source)
 	copy_apply_answer(pair->apply, source, &pair->copied, pair->owner.now_ms);
 	pair->refusals += pair->copied.refusal_count;
 	if (chance(pair, 100) >= pair->loss)
-		copy_lane_acknowledge(pair->lane, pair->copied.number, pair->copied.flags,
-				      pair->owner.now_ms);
+		copy_stream_acknowledge(pair->stream, pair->copied.number, pair->copied.flags,
+					pair->owner.now_ms);
 }
 
 /* What was sent in this turn, and what was late, arrives; some of it not, or once more later. */
@@ -173,7 +175,7 @@ static inline void pass_time(struct pair *pair, uint64_t ms)
 {
 	pair->owner.now_ms += ms;
 	pair->other.now_ms += ms;
-	copy_lane_tick(pair->lane, pair->owner.now_ms);
+	copy_stream_tick(pair->stream, pair->owner.now_ms);
 	fixture_turn(&pair->owner);
 	fixture_turn(&pair->other);
 }
@@ -181,17 +183,17 @@ static inline void pass_time(struct pair *pair, uint64_t ms)
 static inline void settle(struct pair *pair)
 {
 	pair->loss = 0;
-	for (uint32_t i = 0; i < 3000 && copy_lane_done(pair->lane) != UINT64_MAX; i++) {
+	for (uint32_t i = 0; i < 3000 && copy_stream_done(pair->stream) != UINT64_MAX; i++) {
 		travel(pair);
 		pass_time(pair, 1);
 	}
-	CU_ASSERT_EQUAL_FATAL(copy_lane_done(pair->lane), UINT64_MAX);
+	CU_ASSERT_EQUAL_FATAL(copy_stream_done(pair->stream), UINT64_MAX);
 }
 
 /* ---- a new copy ---- */
 
 /* Both ends of an empty copy. */
-static inline void open_stream(struct pair *pair, uint32_t p, bool is_merging)
+static inline void open_feed(struct pair *pair, uint32_t p, bool is_merging)
 {
 	struct copy_name name = { ++pair->copies, (uint16_t)p };
 	struct partition *copy = shard_partition(pair->other.shard, p);
@@ -200,16 +202,16 @@ static inline void open_stream(struct pair *pair, uint32_t p, bool is_merging)
 		;
 	partition_begin_copy(copy, is_merging);
 	CU_ASSERT_TRUE_FATAL(
-		copy_apply_begin(pair->apply, p, name.copy, owner_life, !pair->is_heir));
-	copy_stream_open(&pair->streams[p], shard_partition(pair->owner.shard, p), pair->lane, name,
-			 &pair->turn);
+		copy_apply_begin(pair->apply, p, name.copy, owner_instance, !pair->is_move_target));
+	copy_feed_open(&pair->feeds[p], shard_partition(pair->owner.shard, p), pair->stream, name,
+		       &pair->turn);
 	pair->is_whole[p] = false;
 }
 
 static inline void begin_sync(struct pair *pair, uint32_t p)
 {
-	open_stream(pair, p, true);
-	copy_stream_begin_sync(&pair->streams[p], BACKLOG_MAX);
+	open_feed(pair, p, true);
+	copy_feed_begin_sync(&pair->feeds[p], BACKLOG_MAX);
 	unit_shipped_destroy(pair->batches[p]);
 	pair->batches[p] = unit_shipped_create();
 }
@@ -218,7 +220,7 @@ static inline void begin_sync(struct pair *pair, uint32_t p)
 static inline uint32_t scan(struct pair *pair, uint32_t p, uint32_t slots)
 {
 	const struct item *items[SCAN_SLOTS_MAX];
-	uint32_t count = partition_export_take(pair->streams[p].partition, slots, items);
+	uint32_t count = partition_export_take(pair->feeds[p].partition, slots, items);
 
 	for (uint32_t i = 0; i < count; i++) {
 		const struct record record = record_of_item(items[i]);
@@ -243,30 +245,32 @@ static inline void apply_batches(struct pair *pair, uint32_t p)
 	}
 }
 
-/* The copy has all batches. As the keeper does it: another scan, or the check; then writes wait for room. */
+/* The copy has all batches. As the replica manager does it: another scan, or the check; then writes
+ * wait for room.
+ */
 static inline void end_scan(struct pair *pair, uint32_t p)
 {
-	struct copy_stream *stream = &pair->streams[p];
+	struct copy_feed *feed = &pair->feeds[p];
 
-	if (stream->missed != 0) {
+	if (feed->missed != 0) {
 		pair->rescans++;
-		copy_stream_sync_again(stream);
+		copy_feed_sync_again(feed);
 		return;
 	}
-	copy_stream_end_sync(stream);
-	stream->is_needed = pair->is_whole[p] = true;
-	copy_stream_check(stream);
+	copy_feed_end_sync(feed);
+	feed->is_needed = pair->is_whole[p] = true;
+	copy_feed_check(feed);
 }
 
-/* One step of a full sync, whose batches are often later than the lane. */
+/* One step of a full sync, whose batches are often later than the stream. */
 static inline void sync_on(struct pair *pair, uint32_t p)
 {
 	scan(pair, p, 1 + chance(pair, 40));
 	if (chance(pair, 4) != 0)
 		return;
 	apply_batches(pair, p);
-	if (partition_export_is_done(pair->streams[p].partition) &&
-	    copy_stream_has_drained(&pair->streams[p]))
+	if (partition_export_is_done(pair->feeds[p].partition) &&
+	    copy_feed_has_drained(&pair->feeds[p]))
 		end_scan(pair, p);
 }
 
@@ -274,7 +278,7 @@ static inline void sync_on(struct pair *pair, uint32_t p)
 static inline void open_copy(struct pair *pair, uint32_t p)
 {
 	begin_sync(pair, p);
-	while (!partition_export_is_done(pair->streams[p].partition))
+	while (!partition_export_is_done(pair->feeds[p].partition))
 		scan(pair, p, SCAN_SLOTS_MAX);
 	apply_batches(pair, p);
 	end_scan(pair, p);
@@ -299,7 +303,7 @@ static inline bool is_same_item(struct pair *pair, const struct item *item, uint
 	copy = batch.items[0];
 	return copy && copy->version == item->version && copy->layout == item->layout &&
 	       (copy->flags & ITEM_LARGE) == (item->flags & ITEM_LARGE) &&
-	       item_is_stamped(copy) == item_is_stamped(item) &&
+	       item_has_xmeta(copy) == item_has_xmeta(item) &&
 	       memcmp(copy->bytes, item->bytes, item_size(item) - ITEM_HEADER_SIZE) == 0;
 }
 
@@ -347,10 +351,12 @@ static inline void put(struct pair *pair, uint64_t number)
 			  chance(pair, 4) ? 0 : pair->owner.now_ms + chance(pair, 3000));
 }
 
-/* The same value with another expiry and other client flags, and every other time with a stamp. */
+/* The same value with another expiry and other client flags, and every other time with extended
+ * metadata.
+ */
 static inline void touch(struct pair *pair, uint64_t number)
 {
-	bool has_stamp = pair->writes % 2;
+	bool has_xmeta = pair->writes % 2;
 	struct shard_batch batch;
 	struct fixture_key key;
 	struct item *item, *old;
@@ -362,15 +368,15 @@ static inline void touch(struct pair *pair, uint64_t number)
 		return;
 	item = shard_item_create(
 		pair->owner.shard, &batch.keys[0],
-		item_value_size(old) + (has_stamp ? ITEM_STAMP_SIZE : 0),
+		item_value_size(old) + (has_xmeta ? ITEM_XMETA_SIZE : 0),
 		(struct item_attributes){ .expires_at_ms = pair->owner.now_ms + 5000,
 					  .client_flags = chance(pair, 3) });
 	if (!item)
 		return;
 	memcpy(item_value_unpublished(item), item_value(old), item_value_size(old));
 	item->flags |= old->flags & ITEM_MANIFEST;
-	if (has_stamp)
-		item_stamp_write(item, (struct item_stamp){ pair->writes, STAMP_STALE });
+	if (has_xmeta)
+		item_xmeta_write(item, (struct item_xmeta){ pair->writes, XMETA_STALE });
 	if (shard_put(pair->owner.shard, &batch, 0, item) != STATUS_OK)
 		shard_item_discard(pair->owner.shard, item);
 }
@@ -422,17 +428,17 @@ static inline void live(struct pair *pair, uint32_t turns)
 {
 	for (uint32_t i = 0; i < turns; i++) {
 		for (uint32_t n = chance(pair, 8); n > 0; n--) {
-			if (copy_lane_room(pair->lane) > copy_lane_room_max(pair->lane) / 2)
+			if (copy_stream_room(pair->stream) > copy_stream_room_max(pair->stream) / 2)
 				happen(pair);
 		}
 		for (uint32_t p = 0; p < PARTITIONS; p++) {
-			struct copy_stream *stream = &pair->streams[p];
+			struct copy_feed *feed = &pair->feeds[p];
 
-			if (stream->is_syncing)
+			if (feed->is_syncing)
 				sync_on(pair, p);
-			else if (stream->partition && pair->is_whole[p] && chance(pair, 4) == 0)
-				copy_stream_check(stream);
-			CU_ASSERT_FALSE(stream->is_broken);
+			else if (feed->partition && pair->is_whole[p] && chance(pair, 4) == 0)
+				copy_feed_check(feed);
+			CU_ASSERT_FALSE(feed->is_broken);
 		}
 		travel(pair);
 		pass_time(pair, chance(pair, 3));

@@ -21,19 +21,20 @@ static void a_copy_equals_its_owner_at_every_version(void)
 	pair_end(pair);
 }
 
-/* Whether the first COPY of a new lane gets an answer. */
-static bool is_answered(struct pair *pair, struct copy_life life, uint16_t port)
+/* Whether the first COPY of a new stream gets an answer. */
+static bool is_answered(struct pair *pair, struct copy_instance instance, uint16_t port)
 {
 	uint8_t body[WIRE_COPY_HEAD_SIZE];
 	struct copy_source *source;
 
-	wire_copy_head_write(body, &(struct wire_copy_head){ .number = 1, .lane = 1 });
-	source = copy_apply_take(pair->apply, life, port, body, sizeof(body), pair->owner.now_ms);
+	wire_copy_head_write(body, &(struct wire_copy_head){ .number = 1, .stream = 1 });
+	source = copy_apply_take(pair->apply, instance, port, body, sizeof(body),
+				 pair->owner.now_ms);
 	copy_apply_finish(pair->apply);
 	return source != NULL;
 }
 
-static void a_lane_without_copies_gives_its_place_to_another(void)
+static void a_stream_without_copies_gives_its_place_to_another(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
 	const uint16_t last = PORT + PLACES;
@@ -41,15 +42,15 @@ static void a_lane_without_copies_gives_its_place_to_another(void)
 	open_copy(pair, 0);
 	settle(pair);
 	for (uint16_t port = PORT + 1; port < last; port++)
-		CU_ASSERT_TRUE(is_answered(pair, owner_life, port));
+		CU_ASSERT_TRUE(is_answered(pair, owner_instance, port));
 	pass_time(pair, COPY_SOURCE_IDLE_MS - 1);
-	CU_ASSERT_FALSE(is_answered(pair, owner_life, last));
+	CU_ASSERT_FALSE(is_answered(pair, owner_instance, last));
 	CU_ASSERT_EQUAL(pair->counters.values[COUNT_LANES_IN_FULL], 1);
 	pass_time(pair, 1);
 	for (uint16_t i = 0; i < (uint16_t)(PLACES - 1); i++)
-		CU_ASSERT_TRUE(is_answered(pair, owner_life, (uint16_t)(last + i)));
-	/* The lane that has the copy was silent for as long, and keeps its place. */
-	CU_ASSERT_FALSE(is_answered(pair, owner_life, PORT + 1));
+		CU_ASSERT_TRUE(is_answered(pair, owner_instance, (uint16_t)(last + i)));
+	/* The stream that has the copy was silent for as long, and keeps its place. */
+	CU_ASSERT_FALSE(is_answered(pair, owner_instance, PORT + 1));
 	pair_end(pair);
 }
 
@@ -61,10 +62,11 @@ static void the_places_of_nodes_whose_copies_have_ended_serve_new_nodes(void)
 	open_copy(pair, 0);
 	settle(pair);
 	for (uint32_t i = 1; i <= 3 * PLACES; i++) {
-		const struct copy_life life = { owner_life.token + i, owner_life.ipv4 + i };
+		const struct copy_instance instance = { owner_instance.token + i,
+							owner_instance.ipv4 + i };
 
-		CU_ASSERT_TRUE(copy_apply_begin(pair->apply, 1, i, life, false));
-		CU_ASSERT_TRUE(is_answered(pair, life, PORT));
+		CU_ASSERT_TRUE(copy_apply_begin(pair->apply, 1, i, instance, false));
+		CU_ASSERT_TRUE(is_answered(pair, instance, PORT));
 		copy_apply_end(pair->apply, 1);
 	}
 	CU_ASSERT_EQUAL(pair->counters.values[COUNT_LANES_IN_FULL], 0);
@@ -93,7 +95,7 @@ static void a_bad_network_changes_nothing(void)
 		live(pair, 400);
 		compare(pair);
 	}
-	CU_ASSERT(copy_lane_stats(pair->lane)->repeated > 100);
+	CU_ASSERT(copy_stream_stats(pair->stream)->repeated > 100);
 	pair_end(pair);
 }
 
@@ -105,7 +107,7 @@ static void copies_begin_in_the_middle(void)
 	for (uint32_t round = 0; round < 40; round++) {
 		uint32_t p = round % PARTITIONS;
 
-		copy_stream_close(&pair->streams[p]);
+		copy_feed_close(&pair->feeds[p]);
 		live(pair, 40);
 		settle(pair);
 		begin_sync(pair, p);
@@ -149,7 +151,7 @@ static void a_copy_without_memory_is_refused(void)
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)4 << 20, EVICTION_NONE);
 	uint64_t number = 0;
 
-	pair->is_heir = true;
+	pair->is_move_target = true;
 	for (uint32_t p = 0; p < PARTITIONS; p++)
 		open_copy(pair, p);
 	while (pair->refusals == 0 && number < 200000) {
@@ -163,11 +165,11 @@ static void a_copy_without_memory_is_refused(void)
 	CU_ASSERT_EQUAL(pair->copied.refusals[0].reason, WIRE_REFUSED_NO_SPACE);
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
 		if (p == pair->copied.refusals[0].partition)
-			copy_stream_close(&pair->streams[p]);
+			copy_feed_close(&pair->feeds[p]);
 	}
 	settle(pair);
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
-		if (pair->streams[p].partition)
+		if (pair->feeds[p].partition)
 			compare_partition(pair, p);
 	}
 	pair_end(pair);
@@ -191,13 +193,13 @@ static uint64_t fill_backup(struct pair *pair)
 	return number;
 }
 
-/* The owner hears of it, and writes a full lane more. */
+/* The owner hears of it, and writes a full stream more. */
 static void a_backup_says_in_time_that_it_is_full(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)8 << 20, EVICTION_NONE);
 	uint64_t number = fill_backup(pair);
 
-	while (copy_lane_room(pair->lane) > 0)
+	while (copy_stream_room(pair->stream) > 0)
 		fixture_put(&pair->owner, ++number, 0);
 	settle(pair);
 	CU_ASSERT_EQUAL(pair->refusals, 0);
@@ -291,10 +293,10 @@ static enum wire_status room_for(struct copy_apply *apply, uint8_t first, uint8_
 				 bool adds_key)
 {
 	static struct core core;
-	static struct copy_way ways[2];
-	static struct replication replication = { .ways = ways };
-	static struct copy_outs outs = { .slots = { { .is_needed = true, .way = 0 },
-						    { .is_needed = true, .way = 1 } },
+	static struct stream_slot stream_slots[2];
+	static struct replication replication = { .stream_slots = stream_slots };
+	static struct copy_outs outs = { .slots = { { .is_needed = true, .stream_slot = 0 },
+						    { .is_needed = true, .stream_slot = 1 } },
 					 .slot_end = 2 };
 
 	core.shard = &written_shard;
@@ -302,8 +304,8 @@ static enum wire_status room_for(struct copy_apply *apply, uint8_t first, uint8_
 	replication.out = &outs;
 	replication.apply = apply;
 	replication.is_full = apply != NULL;
-	replication.ways[0].flags = first;
-	replication.ways[1].flags = second;
+	replication.stream_slots[0].flags = first;
+	replication.stream_slots[1].flags = second;
 	return copy_send_may_be_full(&core, 0) ? copy_send_room(&core, 0, adds_key) : WIRE_OK;
 }
 
@@ -439,10 +441,10 @@ static void depart_with_unknown_copies(struct pair *pair, uint32_t count)
 {
 	const struct wire_copy_record record = { .kind = WIRE_COPY_FLUSH };
 
-	CU_ASSERT(copy_lane_ask(pair->lane, pair->turn));
+	CU_ASSERT(copy_stream_ask(pair->stream, pair->turn));
 	for (uint32_t i = 0; i < count; i++)
-		CU_ASSERT(copy_lane_put(pair->lane, (struct copy_name){ ++pair->copies, 1 },
-					&record, pair->turn));
+		CU_ASSERT(copy_stream_put(pair->stream, (struct copy_name){ ++pair->copies, 1 },
+					  &record, pair->turn));
 	depart(pair);
 }
 
@@ -471,7 +473,7 @@ static void a_burst_is_acknowledged_up_to_the_write_that_waits(void)
 	wait_for_memory_within_a_burst(0);
 }
 
-static void refusals_behind_a_write_that_waits_do_not_stop_the_lane(void)
+static void refusals_behind_a_write_that_waits_do_not_stop_the_stream(void)
 {
 	wait_for_memory_within_a_burst(WIRE_COPY_SECTIONS_MAX - 4);
 }
@@ -488,8 +490,8 @@ static void an_answer_without_a_version_falls_with_the_write_before_it(void)
 		struct pair *pair = pair_without_memory();
 
 		CU_ASSERT_EQUAL(fixture_put(&pair->owner, 0, 0), STATUS_OK);
-		CU_ASSERT(copy_lane_put(pair->lane, (struct copy_name){ pair->copies, 0 }, &answer,
-					pair->turn));
+		CU_ASSERT(copy_stream_put(pair->stream, (struct copy_name){ pair->copies, 0 },
+					  &answer, pair->turn));
 		depart(pair);
 		travel(pair);
 		CU_ASSERT_PTR_NOT_NULL(answer_log_find(copy_apply_answers(pair->apply, 0), 1));
@@ -542,7 +544,7 @@ static struct pair *pair_with_items(enum eviction eviction, uint64_t count, uint
 
 static void a_backup_learns_what_is_used(void)
 {
-	const uint64_t count = 12000; /* more than a lane holds */
+	const uint64_t count = 12000; /* more than a stream holds */
 	struct pair *pair = pair_with_items(EVICTION_ON, count, 8);
 
 	CU_ASSERT(backup_knows_use(pair, count, 8));
@@ -556,7 +558,8 @@ static void a_backup_learns_what_is_used(void)
 		travel(pair);
 	}
 	CU_ASSERT(backup_knows_use(pair, count, 2));
-	/* Reads that find the lane full break no copy, and later ones tell what they could not. */
+	/* Reads that find the stream full break no copy, and later ones tell what they could not.
+	 */
 	for (uint64_t i = 0; i < count; i++)
 		use(pair, i);
 	CU_ASSERT_FALSE(backup_knows_use(pair, count, 1));
@@ -566,7 +569,7 @@ static void a_backup_learns_what_is_used(void)
 	}
 	CU_ASSERT(backup_knows_use(pair, count, 1));
 	for (uint32_t p = 0; p < PARTITIONS; p++)
-		CU_ASSERT_FALSE(pair->streams[p].is_broken);
+		CU_ASSERT_FALSE(pair->feeds[p].is_broken);
 	compare(pair);
 	pair_end(pair);
 }
@@ -579,7 +582,7 @@ static void a_backup_that_does_not_ask_is_sent_no_reads(void)
 	settle(pair);
 	for (uint64_t i = 0; i < KEYS; i++)
 		use(pair, i);
-	CU_ASSERT_EQUAL(copy_lane_done(pair->lane), UINT64_MAX);
+	CU_ASSERT_EQUAL(copy_stream_done(pair->stream), UINT64_MAX);
 	pair_end(pair);
 }
 
@@ -595,27 +598,29 @@ static void a_difference_is_found(void)
 		if (fixture_partition_of(&number, sizeof(number), PARTITIONS) == 0)
 			fixture_remove(&pair->other, number);
 	}
-	copy_stream_check(&pair->streams[0]);
+	copy_feed_check(&pair->feeds[0]);
 	settle(pair);
 	CU_ASSERT_EQUAL_FATAL(pair->copied.refusal_count, 1);
 	CU_ASSERT_EQUAL(pair->copied.refusals[0].reason, WIRE_REFUSED_DIFFERS);
 	pair_end(pair);
 }
 
-/* An owner with more workers than this node sends by several lanes, and one of them may have lost its acknowledgements. */
-static void a_copy_is_as_quiet_as_its_own_lane(void)
+/* An owner with more workers than this node sends by several streams, and one of them may have lost
+ * its acknowledgements.
+ */
+static void a_copy_is_as_quiet_as_its_own_stream(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
-	const struct wire_copy_head head = { .number = 1, .lane = 1 };
+	const struct wire_copy_head head = { .number = 1, .stream = 1 };
 	uint8_t body[WIRE_COPY_HEAD_SIZE];
 	uint64_t answered_ms;
 
 	open_copy(pair, 0);
 	settle(pair);
 	answered_ms = copy_apply_answered_ms(pair->apply, 0);
-	CU_ASSERT(copy_apply_begin(pair->apply, 1, 99, owner_life, true));
+	CU_ASSERT(copy_apply_begin(pair->apply, 1, 99, owner_instance, true));
 	wire_copy_head_write(body, &head);
-	CU_ASSERT_PTR_NOT_NULL(copy_apply_take(pair->apply, owner_life, 1, body, sizeof(body),
+	CU_ASSERT_PTR_NOT_NULL(copy_apply_take(pair->apply, owner_instance, 1, body, sizeof(body),
 					       answered_ms + 1000));
 	copy_apply_finish(pair->apply);
 	CU_ASSERT_EQUAL(copy_apply_answered_ms(pair->apply, 0), answered_ms);
@@ -624,7 +629,7 @@ static void a_copy_is_as_quiet_as_its_own_lane(void)
 }
 
 /* The barrier before a claim. */
-static void a_closed_life_gets_no_answer(void)
+static void a_closed_instance_gets_no_answer(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
 	struct partition *copy = shard_partition(pair->other.shard, 0);
@@ -636,12 +641,12 @@ static void a_closed_life_gets_no_answer(void)
 	settle(pair);
 	CU_ASSERT_EQUAL(copy_apply_answered_ms(pair->apply, 0), pair->owner.now_ms - 1);
 	copy_apply_close(pair->apply, 0);
-	/* another copy from the same life opens no lane that was closed */
-	CU_ASSERT(copy_apply_begin(pair->apply, 1, 99, owner_life, true));
+	/* another copy from the same instance opens no stream that was closed */
+	CU_ASSERT(copy_apply_begin(pair->apply, 1, 99, owner_instance, true));
 	version = partition_version(copy);
 	for (uint64_t number = 0; number < 10; number++)
 		put(pair, number);
-	copy_lane_ask(pair->lane, pair->turn);
+	copy_stream_ask(pair->stream, pair->turn);
 	depart(pair);
 	CU_ASSERT(pair->flight_count > 0);
 	for (uint32_t i = 0; i < pair->flight_count; i++)
@@ -653,19 +658,20 @@ static void a_closed_life_gets_no_answer(void)
 	pair_end(pair);
 }
 
-/* Its owner would wait for ever, so the keeper has to learn of it. */
-static void a_forgotten_lane_is_noted(void)
+/* Its owner would wait for ever, so the replica manager has to learn of it. */
+static void a_forgotten_stream_is_noted(void)
 {
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
-	const struct copy_life other_life = { owner_life.token + 1, owner_life.ipv4 };
+	const struct copy_instance other_instance = { owner_instance.token + 1,
+						      owner_instance.ipv4 };
 
 	open_copy(pair, 0);
 	live(pair, 50);
 	settle(pair);
 	CU_ASSERT_EQUAL(copy_apply_ignored_ms(pair->apply, 0), 0);
-	CU_ASSERT(copy_apply_begin(pair->apply, 0, 98, other_life, true));
-	CU_ASSERT(copy_apply_begin(pair->apply, 0, 99, owner_life, true));
-	copy_lane_ask(pair->lane, pair->turn);
+	CU_ASSERT(copy_apply_begin(pair->apply, 0, 98, other_instance, true));
+	CU_ASSERT(copy_apply_begin(pair->apply, 0, 99, owner_instance, true));
+	copy_stream_ask(pair->stream, pair->turn);
 	depart(pair);
 	CU_ASSERT_FATAL(pair->flight_count > 0);
 	CU_ASSERT_PTR_NULL(deliver(pair, &pair->flights[0]));
@@ -694,7 +700,7 @@ static void what_had_expired_does_not_come_back(void)
 	fixture_batch_one(&pair->owner, &batch, &key, number);
 	fixture_batch_put(&pair->owner, &batch, 0, number, 1, pair->owner.now_ms + 1000);
 	pass_time(pair, 1500);
-	copy_lane_ask(pair->lane, pair->turn);
+	copy_stream_ask(pair->stream, pair->turn);
 	settle(pair);
 	now_ms = pair->other.now_ms;
 	CU_ASSERT_PTR_NOT_NULL_FATAL(fixture_get(&pair->other, number));
@@ -718,7 +724,7 @@ int main(void)
 {
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_copy_equals_its_owner_at_every_version),
-		UNIT_TEST(a_lane_without_copies_gives_its_place_to_another),
+		UNIT_TEST(a_stream_without_copies_gives_its_place_to_another),
 		UNIT_TEST(the_places_of_nodes_whose_copies_have_ended_serve_new_nodes),
 		UNIT_TEST(the_answers_of_a_worker_are_divided_among_its_own_partitions),
 		UNIT_TEST(a_bad_network_changes_nothing),
@@ -734,15 +740,15 @@ int main(void)
 		UNIT_TEST(an_owner_evicts_for_a_full_backup),
 		UNIT_TEST(batches_wait_until_the_owner_has_evicted),
 		UNIT_TEST(a_burst_is_acknowledged_up_to_the_write_that_waits),
-		UNIT_TEST(refusals_behind_a_write_that_waits_do_not_stop_the_lane),
+		UNIT_TEST(refusals_behind_a_write_that_waits_do_not_stop_the_stream),
 		UNIT_TEST(an_answer_without_a_version_falls_with_the_write_before_it),
 		UNIT_TEST(a_malformed_copy_leaves_the_writes_before_it),
 		UNIT_TEST(a_backup_learns_what_is_used),
 		UNIT_TEST(a_backup_that_does_not_ask_is_sent_no_reads),
 		UNIT_TEST(a_difference_is_found),
-		UNIT_TEST(a_copy_is_as_quiet_as_its_own_lane),
-		UNIT_TEST(a_closed_life_gets_no_answer),
-		UNIT_TEST(a_forgotten_lane_is_noted),
+		UNIT_TEST(a_copy_is_as_quiet_as_its_own_stream),
+		UNIT_TEST(a_closed_instance_gets_no_answer),
+		UNIT_TEST(a_forgotten_stream_is_noted),
 		UNIT_TEST(what_had_expired_does_not_come_back),
 		{ NULL, NULL },
 	};

@@ -9,16 +9,16 @@
 
 #define PAYLOAD_MAX 1472u
 #define FLIGHTS_MAX 4096u
-#define LANE 3u
+#define STREAM 3u
 
 struct flight {
 	uint32_t size;
 	uint8_t payload[PAYLOAD_MAX];
 };
 
-/* A lane, what is on its way, and the other end as COPY's description has it. */
+/* A stream, what is on its way, and the other end as COPY's description has it. */
 struct road {
-	struct copy_lane *lane;
+	struct copy_stream *stream;
 	uint64_t now_ms;
 	uint64_t turn;
 	uint64_t random;
@@ -35,10 +35,10 @@ struct road {
 static void road_begin(struct road *road)
 {
 	memset(road, 0, sizeof(*road));
-	road->lane = copy_lane_create(PAYLOAD_MAX);
+	road->stream = copy_stream_create(PAYLOAD_MAX);
 	road->flights = malloc(FLIGHTS_MAX * sizeof(*road->flights));
-	CU_ASSERT_PTR_NOT_NULL_FATAL(road->lane);
-	copy_lane_begin(road->lane, LANE, 0);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(road->stream);
+	copy_stream_begin(road->stream, STREAM, 0);
 	road->now_ms = 1000;
 	road->turn = 1;
 	road->random = 7;
@@ -46,7 +46,7 @@ static void road_begin(struct road *road)
 
 static void road_end(struct road *road)
 {
-	copy_lane_destroy(road->lane);
+	copy_stream_destroy(road->stream);
 	free(road->flights);
 }
 
@@ -77,7 +77,7 @@ static bool put_sized(struct road *road, uint64_t version, uint8_t key_size, uin
 		key[i] = letter(version, i + 1);
 	for (uint32_t i = 0; i < value_size; i++)
 		value[i] = letter(version, i);
-	return copy_lane_put(road->lane, name, &record, road->turn);
+	return copy_stream_put(road->stream, name, &record, road->turn);
 }
 
 static bool put(struct road *road, uint64_t version)
@@ -123,7 +123,7 @@ static void arrive(struct road *road, const struct flight *flight)
 	struct wire_copy_section section = { 0 };
 	struct wire_copy_record record = { 0 };
 
-	CU_ASSERT_EQUAL(head.lane, LANE);
+	CU_ASSERT_EQUAL(head.stream, STREAM);
 	road->has_gap |= head.number > road->number + 1;
 	if (head.number != road->number + 1)
 		return;
@@ -142,14 +142,14 @@ static void arrive(struct road *road, const struct flight *flight)
 
 /* ---- the network ---- */
 
-/* What the lane has to send is on its way; returns how many datagrams that are. */
+/* What the stream has to send is on its way; returns how many datagrams that are. */
 static uint32_t depart(struct road *road)
 {
 	uint32_t count = 0;
 	uint8_t *payload;
 	uint32_t size;
 
-	while ((payload = copy_lane_next(road->lane, road->now_ms, &size))) {
+	while ((payload = copy_stream_next(road->stream, road->now_ms, &size))) {
 		CU_ASSERT_FATAL(size <= PAYLOAD_MAX && road->flight_count < FLIGHTS_MAX);
 		road->flights[road->flight_count].size = size;
 		memcpy(road->flights[road->flight_count++].payload, payload, size);
@@ -161,8 +161,8 @@ static uint32_t depart(struct road *road)
 
 static void answer(struct road *road)
 {
-	copy_lane_acknowledge(road->lane, road->number, road->has_gap ? WIRE_COPIED_GAP : 0,
-			      road->now_ms);
+	copy_stream_acknowledge(road->stream, road->number, road->has_gap ? WIRE_COPIED_GAP : 0,
+				road->now_ms);
 	road->has_gap = false;
 }
 
@@ -212,7 +212,7 @@ static void a_burst_is_one_datagram(void)
 	CU_ASSERT_EQUAL(depart(&road), 3);
 	travel(&road);
 	CU_ASSERT_EQUAL(road.records, 48);
-	CU_ASSERT_EQUAL(copy_lane_stats(road.lane)->repeated, 0);
+	CU_ASSERT_EQUAL(copy_stream_stats(road.stream)->repeated, 0);
 	road_end(&road);
 }
 
@@ -237,24 +237,24 @@ static void a_turn_is_done_when_all_of_it_is_acknowledged(void)
 	struct road road;
 
 	road_begin(&road);
-	CU_ASSERT_EQUAL(copy_lane_done(road.lane), UINT64_MAX);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), UINT64_MAX);
 	put(&road, 1);
-	CU_ASSERT_EQUAL(copy_lane_done(road.lane), 0);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), 0);
 	depart(&road); /* turn 1 ends */
-	CU_ASSERT_EQUAL(copy_lane_done(road.lane), 0);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), 0);
 	put(&road, 2);
-	copy_lane_acknowledge(road.lane, 1, 0, road.now_ms);
-	CU_ASSERT_EQUAL(copy_lane_done(road.lane), 1);
-	copy_lane_acknowledge(road.lane, 2, 0, road.now_ms); /* it was not even sent */
-	CU_ASSERT_EQUAL(copy_lane_done(road.lane), 1);
+	copy_stream_acknowledge(road.stream, 1, 0, road.now_ms);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), 1);
+	copy_stream_acknowledge(road.stream, 2, 0, road.now_ms); /* it was not even sent */
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), 1);
 	depart(&road);
 	travel(&road);
-	CU_ASSERT_EQUAL(copy_lane_done(road.lane), UINT64_MAX);
-	CU_ASSERT_TRUE(copy_lane_ask(road.lane, road.turn));
-	CU_ASSERT_EQUAL(copy_lane_done(road.lane), road.turn - 1);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), UINT64_MAX);
+	CU_ASSERT_TRUE(copy_stream_ask(road.stream, road.turn));
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), road.turn - 1);
 	CU_ASSERT_EQUAL(depart(&road), 1);
 	travel(&road);
-	CU_ASSERT_EQUAL(copy_lane_done(road.lane), UINT64_MAX);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), UINT64_MAX);
 	road_end(&road);
 }
 
@@ -285,10 +285,10 @@ static void a_gap_is_closed_at_once_and_a_lost_end_in_time(void)
 	put(&road, 6);
 	depart(&road);
 	road.flight_count = 0;
-	copy_lane_tick(road.lane, road.now_ms + 1);
+	copy_stream_tick(road.stream, road.now_ms + 1);
 	CU_ASSERT_EQUAL(depart(&road), 0);
 	road.now_ms += 2;
-	copy_lane_tick(road.lane, road.now_ms);
+	copy_stream_tick(road.stream, road.now_ms);
 	CU_ASSERT_EQUAL(depart(&road), 1);
 	travel(&road);
 	CU_ASSERT_EQUAL(road.records, 6);
@@ -303,15 +303,15 @@ static void a_silent_node_is_asked_less_and_less(void)
 	road_begin(&road);
 	put(&road, 1);
 	for (uint32_t ms = 0; ms < 1000; ms++, road.now_ms++) {
-		copy_lane_tick(road.lane, road.now_ms);
+		copy_stream_tick(road.stream, road.now_ms);
 		sent += depart(&road);
 	}
 	CU_ASSERT(sent >= 20 && sent <= 30);
 	road_end(&road);
 }
 
-/* What does not fit is refused whole, and room_max() bytes fit an empty lane. */
-static void a_full_lane_takes_no_more_until_it_is_acknowledged(void)
+/* What does not fit is refused whole, and room_max() bytes fit an empty stream. */
+static void a_full_stream_takes_no_more_until_it_is_acknowledged(void)
 {
 	struct road road;
 	uint64_t version = 0;
@@ -319,14 +319,14 @@ static void a_full_lane_takes_no_more_until_it_is_acknowledged(void)
 	road_begin(&road);
 	for (uint32_t round = 0; round < 20; round++) {
 		uint64_t before = version;
-		uint32_t room = copy_lane_room(road.lane);
+		uint32_t room = copy_stream_room(road.stream);
 		uint64_t bytes = 0;
 
-		CU_ASSERT_EQUAL(room, copy_lane_room_max(road.lane));
+		CU_ASSERT_EQUAL(room, copy_stream_room_max(road.stream));
 		while (put(&road, version + 1))
 			version++;
 		CU_ASSERT_FALSE(put_sized(&road, version + 1, 250, 8192));
-		CU_ASSERT(copy_lane_room(road.lane) < 10000);
+		CU_ASSERT(copy_stream_room(road.stream) < 10000);
 		while (road.number < version && road.records < version) {
 			depart(&road);
 			travel(&road);
@@ -357,51 +357,51 @@ static void nothing_is_lost_on_a_bad_network(void)
 		depart(&road);
 		travel_badly(&road);
 		if (unit_random(&road.random) % 3 == 0)
-			copy_lane_tick(road.lane, ++road.now_ms);
+			copy_stream_tick(road.stream, ++road.now_ms);
 	}
 	CU_ASSERT(version > 30000);
-	CU_ASSERT(copy_lane_stats(road.lane)->repeated > 1000);
+	CU_ASSERT(copy_stream_stats(road.stream)->repeated > 1000);
 	for (uint32_t turn = 0; turn < 200; turn++) {
-		copy_lane_tick(road.lane, ++road.now_ms);
+		copy_stream_tick(road.stream, ++road.now_ms);
 		depart(&road);
 		travel(&road);
 	}
 	CU_ASSERT_EQUAL(road.records, version);
-	CU_ASSERT_EQUAL(copy_lane_done(road.lane), UINT64_MAX);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), UINT64_MAX);
 	road_end(&road);
 }
 
 /* The backup may have acknowledged the first of its datagrams, and that answer may have been on its way since. */
 static void a_lease_counts_from_the_first_sending(void)
 {
-	struct copy_lane *lane = copy_lane_create(1472);
+	struct copy_stream *stream = copy_stream_create(1472);
 	uint32_t size;
 
-	CU_ASSERT_PTR_NOT_NULL_FATAL(lane);
-	CU_ASSERT(copy_lane_ask(lane, 1));
-	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 1000, &size));
-	copy_lane_tick(lane, 3000);
-	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 3000, &size));
-	copy_lane_acknowledge(lane, 1, 0, 5000);
-	CU_ASSERT_EQUAL(copy_lane_stats(lane)->acked_sent_ms, 1000);
-	copy_lane_destroy(lane);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(stream);
+	CU_ASSERT(copy_stream_ask(stream, 1));
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 1000, &size));
+	copy_stream_tick(stream, 3000);
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 3000, &size));
+	copy_stream_acknowledge(stream, 1, 0, 5000);
+	CU_ASSERT_EQUAL(copy_stream_stats(stream)->acked_sent_ms, 1000);
+	copy_stream_destroy(stream);
 }
 
-static void a_lane_without_answers_only_repeats(void)
+static void a_stream_without_answers_only_repeats(void)
 {
-	struct copy_lane *lane = copy_lane_create(1472);
+	struct copy_stream *stream = copy_stream_create(1472);
 	uint32_t size;
 
-	CU_ASSERT_PTR_NOT_NULL_FATAL(lane);
-	CU_ASSERT(copy_lane_ask(lane, 1));
-	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 1000, &size));
-	copy_lane_tick(lane, 1300);
-	CU_ASSERT(copy_lane_ask(lane, 2));
-	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 1300, &size));
-	CU_ASSERT_PTR_NULL(copy_lane_next(lane, 1300, &size));
-	copy_lane_acknowledge(lane, 1, 0, 1400);
-	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(lane, 1400, &size));
-	copy_lane_destroy(lane);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(stream);
+	CU_ASSERT(copy_stream_ask(stream, 1));
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 1000, &size));
+	copy_stream_tick(stream, 1300);
+	CU_ASSERT(copy_stream_ask(stream, 2));
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 1300, &size));
+	CU_ASSERT_PTR_NULL(copy_stream_next(stream, 1300, &size));
+	copy_stream_acknowledge(stream, 1, 0, 1400);
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 1400, &size));
+	copy_stream_destroy(stream);
 }
 
 /* ---- size ---- */
@@ -414,7 +414,9 @@ static const struct wire_copy_record kilobyte = { .kind = WIRE_COPY_PUT,
 						  .value = thousand,
 						  .value_size = sizeof(thousand) };
 
-/* Writes come as fast as the lane lets them in, and the other end does 'rate' COPYs each millisecond. Returns how many were done in the last 100 ms. */
+/* Writes come as fast as the stream lets them in, and the other end does 'rate' COPYs each
+ * millisecond. Returns how many were done in the last 100 ms.
+ */
 static uint64_t carry(struct road *road, struct block_pool *pool, uint32_t round_trip_ms,
 		      uint32_t rate)
 {
@@ -429,12 +431,12 @@ static uint64_t carry(struct road *road, struct block_pool *pool, uint32_t round
 			road->number =
 				arrived < road->number + rate ? arrived : road->number + rate;
 		answer(road);
-		copy_lane_tick(road->lane, road->now_ms);
+		copy_stream_tick(road->stream, road->now_ms);
 		block_pool_grow(pool);
-		while (rate > 0 && copy_lane_room(road->lane) >= 1036)
-			CU_ASSERT_FATAL(copy_lane_put(road->lane, (struct copy_name){ 1, 0 },
-						      &kilobyte, 1));
-		while ((payload = copy_lane_next(road->lane, road->now_ms, &size)))
+		while (rate > 0 && copy_stream_room(road->stream) >= 1036)
+			CU_ASSERT_FATAL(copy_stream_put(road->stream, (struct copy_name){ 1, 0 },
+							&kilobyte, 1));
+		while ((payload = copy_stream_next(road->stream, road->now_ms, &size)))
 			last = wire_copy_head_read(payload + WIRE_HEADER_SIZE).number;
 		sent[ms % DELAY_MS_MAX] = last;
 		before = ms == 199 ? road->number : before;
@@ -442,24 +444,24 @@ static uint64_t carry(struct road *road, struct block_pool *pool, uint32_t round
 	return road->number - before;
 }
 
-static void a_lane_grows_with_its_round_trip_and_not_with_overload(void)
+static void a_stream_grows_with_its_round_trip_and_not_with_overload(void)
 {
 	struct block_pool pool = { .count_max = POOL_BLOCKS };
 	struct road road;
 	uint64_t own;
 
 	road_begin(&road);
-	copy_lane_set_pool(road.lane, &pool);
-	own = copy_lane_stats(road.lane)->limit;
+	copy_stream_set_pool(road.stream, &pool);
+	own = copy_stream_stats(road.stream)->limit;
 	CU_ASSERT_EQUAL(carry(&road, &pool, 1, 40), 100 * 40);
-	CU_ASSERT(copy_lane_stats(road.lane)->limit == own && pool.made == 0);
+	CU_ASSERT(copy_stream_stats(road.stream)->limit == own && pool.made == 0);
 
-	copy_lane_begin(road.lane, LANE, 0);
+	copy_stream_begin(road.stream, STREAM, 0);
 	road.number = 0;
 	CU_ASSERT_EQUAL(carry(&road, &pool, 4, 400), 100 * 400);
-	CU_ASSERT(copy_lane_stats(road.lane)->limit < 5000000);
-	copy_lane_begin(road.lane, LANE, 0);
-	CU_ASSERT(copy_lane_stats(road.lane)->limit == own && pool.lent == 0);
+	CU_ASSERT(copy_stream_stats(road.stream)->limit < 5000000);
+	copy_stream_begin(road.stream, STREAM, 0);
+	CU_ASSERT(copy_stream_stats(road.stream)->limit == own && pool.lent == 0);
 	road_end(&road);
 	block_pool_free(&pool);
 }
@@ -472,29 +474,30 @@ static void a_backlog_takes_no_room_while_the_pool_lasts(void)
 	uint32_t room, size;
 
 	road_begin(&road);
-	copy_lane_set_pool(road.lane, &pool);
-	room = copy_lane_room(road.lane);
-	while (!copy_lane_is_cramped(road.lane, 2)) {
-		CU_ASSERT_FATAL(copy_lane_put_backlog(road.lane, name, &kilobyte, 1));
+	copy_stream_set_pool(road.stream, &pool);
+	room = copy_stream_room(road.stream);
+	while (!copy_stream_is_cramped(road.stream, 2)) {
+		CU_ASSERT_FATAL(copy_stream_put_backlog(road.stream, name, &kilobyte, 1));
 		block_pool_grow(&pool);
 		if (pool.lent > 0 && pool.lent < POOL_BLOCKS)
-			CU_ASSERT_EQUAL_FATAL(copy_lane_room(road.lane), room);
+			CU_ASSERT_EQUAL_FATAL(copy_stream_room(road.stream), room);
 	}
-	CU_ASSERT(copy_lane_stats(road.lane)->backlog > POOL_BLOCKS * BLOCK_SIZE_BYTES / 10 * 9);
-	CU_ASSERT(copy_lane_room(road.lane) > room / 3);
-	while (copy_lane_next(road.lane, road.now_ms, &size)) {
+	CU_ASSERT(copy_stream_stats(road.stream)->backlog >
+		  POOL_BLOCKS * BLOCK_SIZE_BYTES / 10 * 9);
+	CU_ASSERT(copy_stream_room(road.stream) > room / 3);
+	while (copy_stream_next(road.stream, road.now_ms, &size)) {
 		road.number++;
 		answer(&road);
 	}
-	CU_ASSERT_EQUAL(copy_lane_stats(road.lane)->backlog, 0);
-	copy_lane_tick(road.lane, road.now_ms);
+	CU_ASSERT_EQUAL(copy_stream_stats(road.stream)->backlog, 0);
+	copy_stream_tick(road.stream, road.now_ms);
 	CU_ASSERT_EQUAL(pool.lent, 0);
 	road_end(&road);
 	block_pool_free(&pool);
 }
 
-/* The other end pauses, so the lane wants less than it holds. */
-static void a_backlog_borrows_beside_what_a_slowed_lane_still_holds(void)
+/* The other end pauses, so the stream wants less than it holds. */
+static void a_backlog_borrows_beside_what_a_slowed_stream_still_holds(void)
 {
 	struct block_pool pool = { .count_max = POOL_BLOCKS };
 	const struct copy_name name = { 1, 0 };
@@ -502,16 +505,16 @@ static void a_backlog_borrows_beside_what_a_slowed_lane_still_holds(void)
 	uint64_t grown;
 
 	road_begin(&road);
-	copy_lane_set_pool(road.lane, &pool);
+	copy_stream_set_pool(road.stream, &pool);
 	carry(&road, &pool, 4, 100);
-	grown = copy_lane_stats(road.lane)->limit;
-	while (copy_lane_room(road.lane) > 0)
-		CU_ASSERT_FATAL(copy_lane_put(road.lane, name, &kilobyte, 1));
+	grown = copy_stream_stats(road.stream)->limit;
+	while (copy_stream_room(road.stream) > 0)
+		CU_ASSERT_FATAL(copy_stream_put(road.stream, name, &kilobyte, 1));
 	for (uint32_t ms = 0; ms < 60; ms++)
-		copy_lane_tick(road.lane, ++road.now_ms);
-	CU_ASSERT_FATAL(copy_lane_stats(road.lane)->limit < grown / 2);
+		copy_stream_tick(road.stream, ++road.now_ms);
+	CU_ASSERT_FATAL(copy_stream_stats(road.stream)->limit < grown / 2);
 	for (uint32_t i = 0; i < 500; i++) {
-		CU_ASSERT_FATAL(copy_lane_put_backlog(road.lane, name, &kilobyte, 1));
+		CU_ASSERT_FATAL(copy_stream_put_backlog(road.stream, name, &kilobyte, 1));
 		block_pool_grow(&pool);
 	}
 	road_end(&road);
@@ -526,15 +529,15 @@ static void lost_answers_do_not_lengthen_the_wait(void)
 	road_begin(&road);
 	for (uint64_t number = 1; number <= 3; number++) {
 		CU_ASSERT(put_sized(&road, number, 8, 1200));
-		CU_ASSERT_PTR_NOT_NULL(copy_lane_next(road.lane, 1000, &size));
+		CU_ASSERT_PTR_NOT_NULL(copy_stream_next(road.stream, 1000, &size));
 	}
 	/* A round trip takes 200 ms, and only the first answer arrives. */
-	copy_lane_acknowledge(road.lane, 1, 0, 1200);
-	CU_ASSERT_EQUAL(copy_lane_repeat_ms(road.lane), 1200 + 400);
-	copy_lane_tick(road.lane, 1600);
-	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(road.lane, 1600, &size));
-	copy_lane_acknowledge(road.lane, 3, WIRE_COPIED_DOUBLE, 1800);
-	CU_ASSERT_EQUAL(copy_lane_repeat_ms(road.lane), 1800 + 400);
+	copy_stream_acknowledge(road.stream, 1, 0, 1200);
+	CU_ASSERT_EQUAL(copy_stream_repeat_ms(road.stream), 1200 + 400);
+	copy_stream_tick(road.stream, 1600);
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(road.stream, 1600, &size));
+	copy_stream_acknowledge(road.stream, 3, WIRE_COPIED_DOUBLE, 1800);
+	CU_ASSERT_EQUAL(copy_stream_repeat_ms(road.stream), 1800 + 400);
 	road_end(&road);
 }
 
@@ -546,13 +549,13 @@ int main(void)
 		UNIT_TEST(a_turn_is_done_when_all_of_it_is_acknowledged),
 		UNIT_TEST(a_gap_is_closed_at_once_and_a_lost_end_in_time),
 		UNIT_TEST(a_silent_node_is_asked_less_and_less),
-		UNIT_TEST(a_full_lane_takes_no_more_until_it_is_acknowledged),
+		UNIT_TEST(a_full_stream_takes_no_more_until_it_is_acknowledged),
 		UNIT_TEST(a_lease_counts_from_the_first_sending),
 		UNIT_TEST(nothing_is_lost_on_a_bad_network),
-		UNIT_TEST(a_lane_without_answers_only_repeats),
-		UNIT_TEST(a_lane_grows_with_its_round_trip_and_not_with_overload),
+		UNIT_TEST(a_stream_without_answers_only_repeats),
+		UNIT_TEST(a_stream_grows_with_its_round_trip_and_not_with_overload),
 		UNIT_TEST(a_backlog_takes_no_room_while_the_pool_lasts),
-		UNIT_TEST(a_backlog_borrows_beside_what_a_slowed_lane_still_holds),
+		UNIT_TEST(a_backlog_borrows_beside_what_a_slowed_stream_still_holds),
 		UNIT_TEST(lost_answers_do_not_lengthen_the_wait),
 		{ NULL, NULL },
 	};

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* No reply tells of a write that the backup may lack, and no later owner executes a write that was recalled. */
+/* No reply tells of a write that the backup may lack, and no later owner executes a write that was
+ * queried.
+ */
 #include "tests/unit/dataplane/replication/backed_pair.h"
 
 /* The owner executes the write, and the backup's acknowledgement does not arrive. */
@@ -71,7 +73,7 @@ static void an_owner_whose_lease_is_over_executes_no_write(void)
 	unit_cluster_destroy(&cluster);
 }
 
-/* The lane was last answered while no reply waited for it. */
+/* The stream was last answered while no reply waited for it. */
 static void a_backup_that_becomes_needed_without_a_lease_stops_writes(void)
 {
 	struct partition_command need = { .kind = PARTITION_COPY_NEED };
@@ -116,40 +118,40 @@ static void an_idle_owner_keeps_its_lease(void)
 }
 
 /* The owner has never seen this write. */
-static const struct wire_recall late = {
+static const struct wire_query late = {
 	.token = 77, .session_id = 5, .sequence = 1, .opcode = WIRE_SET
 };
 
-static void recall_late_write(void)
+static void query_late_write(void)
 {
 	const struct wire_request_op write = unit_operation(WIRE_SET, KEY, NULL);
-	uint8_t value[WIRE_RECALL_SIZE];
+	uint8_t value[WIRE_QUERY_SIZE];
 
-	CU_ASSERT(ask(wire_recall_operation(&write, &late, value)));
+	CU_ASSERT(ask(wire_query_operation(&write, &late, value)));
 	CU_ASSERT(reply.flags & WIRE_REPLY_NOT_SEEN);
 }
 
 static bool would_backup_execute_late_write(void)
 {
 	struct core *core = cluster.nodes[BACKUP].cores[0];
-	struct replay_ticket ticket;
+	struct dedup_slot dedup_slot;
 
 	return replay_begin(core->replay, late.session_id, late.token, late.sequence, core->now_ms,
-			    &ticket) == REPLAY_NEW;
+			    &dedup_slot) == REPLAY_NEW;
 }
 
-static void a_backup_drops_a_recalled_write(void)
+static void a_backup_drops_a_queried_write(void)
 {
 	begin();
-	recall_late_write();
+	query_late_write();
 	CU_ASSERT_FALSE(would_backup_execute_late_write());
 	unit_cluster_destroy(&cluster);
 }
 
-static void a_new_copy_drops_a_write_that_was_recalled_before(void)
+static void a_new_copy_drops_a_write_that_was_queried_before(void)
 {
 	begin_alone();
-	recall_late_write();
+	query_late_write();
 	copy_empty_partition();
 	CU_ASSERT_FALSE(would_backup_execute_late_write());
 	unit_cluster_destroy(&cluster);
@@ -166,8 +168,8 @@ int main(void)
 		UNIT_TEST(a_backup_that_becomes_needed_without_a_lease_stops_writes),
 		UNIT_TEST(a_full_backup_stops_writes_until_it_has_room),
 		UNIT_TEST(an_idle_owner_keeps_its_lease),
-		UNIT_TEST(a_backup_drops_a_recalled_write),
-		UNIT_TEST(a_new_copy_drops_a_write_that_was_recalled_before),
+		UNIT_TEST(a_backup_drops_a_queried_write),
+		UNIT_TEST(a_new_copy_drops_a_write_that_was_queried_before),
 		{ NULL, NULL },
 	};
 

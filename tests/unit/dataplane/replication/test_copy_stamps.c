@@ -81,18 +81,18 @@ static void a_read_waits_only_for_its_own_item(void)
 /* ---- the answer log ---- */
 
 /* The backup takes over, and is asked about the client's last datagram. */
-static void recall(uint8_t opcode)
+static void query(uint8_t opcode)
 {
 	const struct wire_request_op write = unit_operation(opcode, KEY, NULL);
-	const struct wire_recall last = { client.token, client.session_id, client.sequence, 0,
-					  opcode };
-	uint8_t value[WIRE_RECALL_SIZE];
+	const struct wire_query last = { client.token, client.session_id, client.sequence, 0,
+					 opcode };
+	uint8_t value[WIRE_QUERY_SIZE];
 
 	order(BACKUP, PARTITION_FINALIZE);
 	unit_cluster_believe(&cluster, BACKUP, partition, BACKUP, 2);
 	client = (struct unit_client){ .ipv4 = 0x0a000063, .port = 5001, .node = BACKUP };
 	unit_cluster_hello(&cluster, &client);
-	CU_ASSERT_FATAL(ask(wire_recall_operation(&write, &last, value)));
+	CU_ASSERT_FATAL(ask(wire_query_operation(&write, &last, value)));
 }
 
 static void the_next_owner_tells_the_cas_value(void)
@@ -104,7 +104,7 @@ static void the_next_owner_tells_the_cas_value(void)
 	count.value_size = WIRE_COUNT_SIZE;
 	wire_meta_wrap(&count, value, &(struct wire_meta){ .cas = HUGE_CAS });
 	CU_ASSERT(ask(count));
-	recall(WIRE_META);
+	query(WIRE_META);
 	CU_ASSERT_FALSE(reply.flags & WIRE_REPLY_NOT_SEEN);
 	CU_ASSERT_EQUAL(reply.version, HUGE_CAS);
 	CU_ASSERT_EQUAL(wire_get_u64(reply.value), 6);
@@ -122,7 +122,7 @@ static void a_set_carries_its_answer_to_a_backup_that_knows_how(void)
 		version = reply.version;
 		CU_ASSERT_EQUAL(answered_count, is_old ? 0 : 2);
 		CU_ASSERT_EQUAL(answer_size_max, is_old ? sizeof(uint64_t) : 0);
-		recall(WIRE_SET);
+		query(WIRE_SET);
 		CU_ASSERT(reply.status == WIRE_OK && !(reply.flags & WIRE_REPLY_NOT_SEEN));
 		CU_ASSERT_EQUAL(reply.version, version);
 		CU_ASSERT(ask(unit_operation(WIRE_GET, KEY, NULL)));
@@ -143,7 +143,7 @@ static void a_touch_that_the_copy_lacks_is_forgotten(void)
 	CU_ASSERT(ask(by_cas(WIRE_TOUCH)));
 	/* as if the copy had stayed at the version before, which is the CAS value */
 	answer_log_close(backup_log(), reply.version, 0);
-	recall(WIRE_TOUCH);
+	query(WIRE_TOUCH);
 	CU_ASSERT(reply.flags & WIRE_REPLY_NOT_SEEN);
 	unit_cluster_destroy(&cluster);
 }
@@ -157,7 +157,7 @@ static void a_removal_without_its_answer_may_be_of_a_meta(void)
 		client.sequence++;
 		order(BACKUP, PARTITION_STOP_COPY);
 		backup_log()->has_open_removal = true;
-		recall(opcodes[i]);
+		query(opcodes[i]);
 		CU_ASSERT(reply.flags & WIRE_REPLY_NOT_SEEN);
 		CU_ASSERT_EQUAL(wire_get_u64(reply.value) >= 1000, opcodes[i] == WIRE_SET);
 		unit_cluster_destroy(&cluster);
@@ -167,7 +167,7 @@ static void a_removal_without_its_answer_may_be_of_a_meta(void)
 static void a_miss_waits_for_the_write_that_has_expired(void)
 {
 	struct wire_request_op set = unit_operation(WIRE_SET, KEY, "2");
-	struct copy_lane_stats *lane;
+	struct copy_stream_stats *stream;
 
 	begin();
 	set.flags = WIRE_HAS_TTL;
@@ -176,9 +176,9 @@ static void a_miss_waits_for_the_write_that_has_expired(void)
 	CU_ASSERT_FALSE(ask(set));
 	unit_cluster_advance(&cluster, 10);
 	/* On a slow link, an earlier COPY leaves only now, and is acknowledged. */
-	lane = (struct copy_lane_stats *)copy_lane_stats(
-		cluster.nodes[OWNER].cores[0]->replication->ways[0].lane);
-	lane->acked_item_ms = core_item_ms(cluster.nodes[OWNER].cores[0]);
+	stream = (struct copy_stream_stats *)copy_stream_stats(
+		cluster.nodes[OWNER].cores[0]->replication->stream_slots[0].stream);
+	stream->acked_item_ms = core_item_ms(cluster.nodes[OWNER].cores[0]);
 	CU_ASSERT_FALSE(ask(unit_operation(WIRE_GET, KEY, NULL)));
 	withholds = false;
 	pass(200);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* When a write that finds its lane full is dropped, and when it is answered RETRY. */
+/* When a write that finds its stream full is dropped, and when it is answered RETRY. */
 #include "dataplane/replication/copy_wait.h"
 
 #include "tests/unit/unit.h"
@@ -11,12 +11,13 @@ static struct replication replication;
 
 static void begin(void)
 {
-	static struct copy_way way;
+	static struct stream_slot stream_slot;
 
-	replication = (struct replication){ .ways = &way, .way_count = 1 };
-	replication.ways[0] =
-		(struct copy_way){ .lane = copy_lane_create(1472), .copies = 1, .needed = 1 };
-	CU_ASSERT_PTR_NOT_NULL_FATAL(replication.ways[0].lane);
+	replication = (struct replication){ .stream_slots = &stream_slot, .stream_slot_count = 1 };
+	replication.stream_slots[0] = (struct stream_slot){ .stream = copy_stream_create(1472),
+							    .copies = 1,
+							    .needed = 1 };
+	CU_ASSERT_PTR_NOT_NULL_FATAL(replication.stream_slots[0].stream);
 	core.replication = &replication;
 	core.behind_ms = 0;
 }
@@ -41,7 +42,7 @@ static void only_a_worker_that_is_behind_sheds_and_goes_on_for_a_while(void)
 	CU_ASSERT_TRUE(sheds_at(T0 + 50, false));
 	CU_ASSERT_FALSE(sheds_at(T0 + 200, false));
 	CU_ASSERT_EQUAL(core_counter_read(&core.counters, COUNT_WRITES_SHED), 2);
-	copy_lane_destroy(replication.ways[0].lane);
+	copy_stream_destroy(replication.stream_slots[0].stream);
 }
 
 static void clients_are_told_while_a_backup_is_silent(void)
@@ -50,26 +51,26 @@ static void clients_are_told_while_a_backup_is_silent(void)
 
 	begin();
 	core.behind_ms = T0;
-	CU_ASSERT(copy_lane_ask(replication.ways[0].lane, 1));
-	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(replication.ways[0].lane, T0, &size));
-	copy_lane_tick(replication.ways[0].lane, T0 + 300);
+	CU_ASSERT(copy_stream_ask(replication.stream_slots[0].stream, 1));
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(replication.stream_slots[0].stream, T0, &size));
+	copy_stream_tick(replication.stream_slots[0].stream, T0 + 300);
 	CU_ASSERT_FALSE(sheds_at(T0 + 300, false));
-	copy_lane_destroy(replication.ways[0].lane);
+	copy_stream_destroy(replication.stream_slots[0].stream);
 }
 
-/* No write waits for it, so it explains no full lane. */
+/* No write waits for it, so it explains no full stream. */
 static void a_silent_copy_that_is_not_needed_changes_nothing(void)
 {
 	uint32_t size;
 
 	begin();
-	replication.ways[0].needed = 0;
+	replication.stream_slots[0].needed = 0;
 	core.behind_ms = T0;
-	CU_ASSERT(copy_lane_ask(replication.ways[0].lane, 1));
-	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(replication.ways[0].lane, T0, &size));
-	copy_lane_tick(replication.ways[0].lane, T0 + 300);
+	CU_ASSERT(copy_stream_ask(replication.stream_slots[0].stream, 1));
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(replication.stream_slots[0].stream, T0, &size));
+	copy_stream_tick(replication.stream_slots[0].stream, T0 + 300);
 	CU_ASSERT_TRUE(sheds_at(T0 + 300, false));
-	copy_lane_destroy(replication.ways[0].lane);
+	copy_stream_destroy(replication.stream_slots[0].stream);
 }
 
 int main(void)

@@ -1,19 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lanes that share a narrow link use it well and keep its queue short; on a quick link a loss costs little. */
+/* Streams that share a narrow link use it well and keep its queue short; on a quick link a loss
+ * costs little.
+ */
 #include "dataplane/replication/copy_lane.h"
 
 #include <string.h>
 
 #include "tests/unit/unit.h"
 
-#define LANE_COUNT 4u
+#define STREAM_COUNT 4u
 #define FRAMES_MAX 4096u
 #define VALUE_SIZE 800u
 #define FRAME_MORE 42u /* bytes of headers */
 #define LEASE_MS 1500u
 
 struct frame {
-	uint32_t lane;
+	uint32_t stream;
 	uint64_t number;
 	uint32_t size;
 	uint64_t arrives_ms;
@@ -24,17 +26,17 @@ struct link {
 	uint32_t bytes_per_ms;
 	uint32_t queue_ms_max;
 	uint32_t delay_ms; /* behind the queue */
-	uint32_t backlog;  /* writes that each lane has to do, at any time */
+	uint32_t backlog;  /* writes that each stream has to do, at any time */
 	bool is_hesitant; /* the other end does a COPY only when it comes again, as a full node may */
-	bool has_put_off[LANE_COUNT];
+	bool has_put_off[STREAM_COUNT];
 
 	uint64_t now_ms;
 	uint64_t busy_until; /* in bytes since time 0 */
 	uint32_t first, end;
 	struct frame frames[FRAMES_MAX];
-	struct copy_lane *lanes[LANE_COUNT];
-	uint64_t numbers[LANE_COUNT]; /* done at the other end */
-	uint64_t turns[LANE_COUNT];   /* one for each write */
+	struct copy_stream *streams[STREAM_COUNT];
+	uint64_t numbers[STREAM_COUNT]; /* done at the other end */
+	uint64_t turns[STREAM_COUNT];   /* one for each write */
 
 	/* Of the last run. */
 	uint64_t offered; /* bytes */
@@ -51,16 +53,16 @@ static void begin(void)
 	way.now_ms = 1000;
 	way.bytes_per_ms = 1000000;
 	way.queue_ms_max = 100;
-	for (uint32_t i = 0; i < LANE_COUNT; i++) {
-		way.lanes[i] = copy_lane_create(1400);
-		CU_ASSERT_PTR_NOT_NULL_FATAL(way.lanes[i]);
+	for (uint32_t i = 0; i < STREAM_COUNT; i++) {
+		way.streams[i] = copy_stream_create(1400);
+		CU_ASSERT_PTR_NOT_NULL_FATAL(way.streams[i]);
 	}
 }
 
 static void end(void)
 {
-	for (uint32_t i = 0; i < LANE_COUNT; i++)
-		copy_lane_destroy(way.lanes[i]);
+	for (uint32_t i = 0; i < STREAM_COUNT; i++)
+		copy_stream_destroy(way.streams[i]);
 }
 
 static void put(uint32_t i)
@@ -72,13 +74,13 @@ static void put(uint32_t i)
 						 .value = bytes,
 						 .value_size = VALUE_SIZE };
 
-	CU_ASSERT_FATAL(
-		copy_lane_put(way.lanes[i], (struct copy_name){ 1, 0 }, &record, ++way.turns[i]));
+	CU_ASSERT_FATAL(copy_stream_put(way.streams[i], (struct copy_name){ 1, 0 }, &record,
+					++way.turns[i]));
 }
 
 static uint64_t count_waiting(uint32_t i)
 {
-	uint64_t done = copy_lane_done(way.lanes[i]);
+	uint64_t done = copy_stream_done(way.streams[i]);
 
 	return done == UINT64_MAX ? 0 : way.turns[i] - done;
 }
@@ -107,32 +109,32 @@ static void send_all(uint32_t i)
 
 	while (count_waiting(i) < way.backlog)
 		put(i);
-	copy_lane_tick(way.lanes[i], way.now_ms);
-	while ((payload = copy_lane_next(way.lanes[i], way.now_ms, &size)))
+	copy_stream_tick(way.streams[i], way.now_ms);
+	while ((payload = copy_stream_next(way.streams[i], way.now_ms, &size)))
 		enqueue(i, wire_copy_head_read(payload + WIRE_HEADER_SIZE).number,
 			size + FRAME_MORE);
 }
 
 static void arrive(const struct frame *frame)
 {
-	uint64_t *number = &way.numbers[frame->lane];
+	uint64_t *number = &way.numbers[frame->stream];
 	uint8_t flags = 0;
 
 	if (frame->number != *number + 1) {
 		flags = frame->number > *number ? WIRE_COPIED_GAP : WIRE_COPIED_DOUBLE;
-	} else if (!way.is_hesitant || way.has_put_off[frame->lane]) {
+	} else if (!way.is_hesitant || way.has_put_off[frame->stream]) {
 		++*number;
 		way.useful += frame->size;
-		way.has_put_off[frame->lane] = false;
+		way.has_put_off[frame->stream] = false;
 	} else {
-		way.has_put_off[frame->lane] = true;
+		way.has_put_off[frame->stream] = true;
 	}
-	copy_lane_acknowledge(way.lanes[frame->lane], *number, flags, way.now_ms);
+	copy_stream_acknowledge(way.streams[frame->stream], *number, flags, way.now_ms);
 }
 
 static void note_silence(uint32_t i)
 {
-	uint64_t silent_ms = way.now_ms - copy_lane_stats(way.lanes[i])->answered_ms;
+	uint64_t silent_ms = way.now_ms - copy_stream_stats(way.streams[i])->answered_ms;
 
 	if (count_waiting(i) > 0 && silent_ms > way.silent_ms_max)
 		way.silent_ms_max = silent_ms;
@@ -142,17 +144,19 @@ static void run(uint32_t ms)
 {
 	way.offered = way.useful = way.queued_ms_max = way.silent_ms_max = 0;
 	for (; ms > 0; ms--, way.now_ms++) {
-		for (uint32_t i = 0; i < LANE_COUNT; i++)
-			send_all((uint32_t)((i + way.now_ms) % LANE_COUNT));
+		for (uint32_t i = 0; i < STREAM_COUNT; i++)
+			send_all((uint32_t)((i + way.now_ms) % STREAM_COUNT));
 		while (way.first != way.end &&
 		       way.frames[way.first % FRAMES_MAX].arrives_ms <= way.now_ms)
 			arrive(&way.frames[way.first++ % FRAMES_MAX]);
-		for (uint32_t i = 0; i < LANE_COUNT; i++)
+		for (uint32_t i = 0; i < STREAM_COUNT; i++)
 			note_silence(i);
 	}
 }
 
-/* The lanes have known it as a quick one. Returns the percentage of it that they use, once they have had time to learn. */
+/* The streams have known it as a quick one. Returns the percentage of it that they use, once they
+ * have had time to learn.
+ */
 static uint64_t narrow(uint32_t bytes_per_ms, uint32_t queue_ms_max, uint32_t backlog)
 {
 	way.backlog = backlog;
@@ -202,7 +206,7 @@ static void a_long_way_is_no_queue(void)
 		run(quick_ms ? 12000 : 5000);
 		run(3000);
 		CU_ASSERT_EQUAL(way.offered / VALUE_SIZE / 20, way.useful / VALUE_SIZE / 20);
-		CU_ASSERT(way.useful >= (uint64_t)9 * LANE_COUNT * way.backlog * VALUE_SIZE);
+		CU_ASSERT(way.useful >= (uint64_t)9 * STREAM_COUNT * way.backlog * VALUE_SIZE);
 		end();
 	}
 }
@@ -214,19 +218,19 @@ static void a_way_that_has_become_longer_takes_a_burst(void)
 	run(100);
 	way.delay_ms = 60;
 	run(1000);
-	CU_ASSERT_EQUAL(copy_lane_round_trip_ms(way.lanes[0]), 60);
+	CU_ASSERT_EQUAL(copy_stream_round_trip_ms(way.streams[0]), 60);
 	way.backlog = 128;
 	run(5 * 61);
-	CU_ASSERT(way.useful >= (uint64_t)LANE_COUNT * way.backlog * VALUE_SIZE);
+	CU_ASSERT(way.useful >= (uint64_t)STREAM_COUNT * way.backlog * VALUE_SIZE);
 	end();
 }
 
 static void long_copies_stay_within_the_bytes_of_a_flight(void)
 {
 	begin();
-	copy_lane_destroy(way.lanes[0]);
-	way.lanes[0] = copy_lane_create(8900);
-	copy_lane_limit_flight(way.lanes[0], 50000);
+	copy_stream_destroy(way.streams[0]);
+	way.streams[0] = copy_stream_create(8900);
+	copy_stream_limit_flight(way.streams[0], 50000);
 	way.backlog = 200;
 	send_all(0);
 	CU_ASSERT(way.offered > 40000 && way.offered < 60000);
@@ -241,7 +245,7 @@ static uint32_t lose_one(void)
 	way.backlog = 0;
 	run(1);
 	put(0);
-	CU_ASSERT_PTR_NOT_NULL(copy_lane_next(way.lanes[0], way.now_ms, &size));
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(way.streams[0], way.now_ms, &size));
 	for (; count_waiting(0) > 0 && ms < 2000; ms++)
 		run(1);
 	return ms;
@@ -272,7 +276,7 @@ static void late_answers_after_a_pause_cost_no_lease(void)
 	run(1);
 	for (uint32_t i = 0; i < 3; i++) {
 		put(0);
-		CU_ASSERT_PTR_NOT_NULL(copy_lane_next(way.lanes[0], way.now_ms, &size));
+		CU_ASSERT_PTR_NOT_NULL(copy_stream_next(way.streams[0], way.now_ms, &size));
 	}
 	way.now_ms += 1200;
 	for (uint64_t number = 2; number <= 4; number++)
@@ -292,8 +296,8 @@ static void losses_are_not_taken_for_a_long_round_trip(void)
 
 		put(0);
 		for (uint32_t ms = 0; ms < 500; ms++, way.now_ms++) {
-			copy_lane_tick(way.lanes[0], way.now_ms);
-			sent += copy_lane_next(way.lanes[0], way.now_ms, &size) != NULL;
+			copy_stream_tick(way.streams[0], way.now_ms);
+			sent += copy_stream_next(way.streams[0], way.now_ms, &size) != NULL;
 		}
 		CU_ASSERT(sent >= 10);
 		run(51);

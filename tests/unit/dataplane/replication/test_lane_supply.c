@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One worker under node.memory_max opens lanes to the 24 workers of three other nodes. */
+/* One worker under node.memory_max opens streams to the 24 workers of three other nodes. */
 #include "dataplane/replication/lane_supply.h"
 
 #include "dataplane/replication/copy_core.h"
@@ -11,7 +11,7 @@
 #define MEMORY_BYTES ((size_t)32 << 20)
 #define SLAB_COUNT (MEMORY_BYTES / ITEM_SLAB_SIZE)
 #define PEER_COUNT 3u
-#define LANE_COUNT (PEER_COUNT * UNIT_CLUSTER_PARTITIONS)
+#define STREAM_COUNT (PEER_COUNT * UNIT_CLUSTER_PARTITIONS)
 
 static struct unit_cluster cluster;
 static struct unit_node *const node = &cluster.nodes[0];
@@ -30,14 +30,14 @@ static void begin(bool is_evicting)
 	unit_cluster_publish(&cluster, 0);
 }
 
-/* Each number below LANE_COUNT has a lane of its own. */
-static bool run(enum partition_command_kind kind, uint32_t lane)
+/* Each number below STREAM_COUNT has a stream of its own. */
+static bool run(enum partition_command_kind kind, uint32_t stream)
 {
-	uint32_t slot = lane / UNIT_CLUSTER_PARTITIONS;
+	uint32_t slot = stream / UNIT_CLUSTER_PARTITIONS;
 	struct partition_command command = { .kind = kind,
-					     .partition = lane % UNIT_CLUSTER_PARTITIONS,
+					     .partition = stream % UNIT_CLUSTER_PARTITIONS,
 					     .slot = slot,
-					     .copy = 1 + lane,
+					     .copy = 1 + stream,
 					     .token = node->route->peers[1 + slot].token_out,
 					     .ipv4 = UNIT_NODE_IPV4 + 1 + slot };
 
@@ -46,22 +46,23 @@ static bool run(enum partition_command_kind kind, uint32_t lane)
 	return command.is_ok;
 }
 
-static uint32_t open_lanes(uint32_t first)
+static uint32_t open_streams(uint32_t first)
 {
-	uint32_t lane = first;
+	uint32_t stream = first;
 
-	while (lane < LANE_COUNT && run(PARTITION_COPY_TO, lane))
-		lane++;
-	return lane;
+	while (stream < STREAM_COUNT && run(PARTITION_COPY_TO, stream))
+		stream++;
+	return stream;
 }
 
-/* Whether the items have given up the memory of so many lanes, and no more. */
-static bool have_items_paid_for(uint32_t slabs_before, uint32_t lane_count)
+/* Whether the items have given up the memory of so many streams, and no more. */
+static bool have_items_paid_for(uint32_t slabs_before, uint32_t stream_count)
 {
-	uint64_t lane = lane_supply_lane_bytes(node->shared->datagram_size_max + WIRE_FORWARD_SIZE);
+	uint64_t stream =
+		stream_supply_stream_bytes(node->shared->datagram_size_max + WIRE_FORWARD_SIZE);
 	uint64_t paid = slabs_before - item_memory_slab_count(node->memory);
 
-	return llabs((int64_t)(paid * ITEM_SLAB_SIZE - lane_count * lane)) < ITEM_SLAB_SIZE;
+	return llabs((int64_t)(paid * ITEM_SLAB_SIZE - stream_count * stream)) < ITEM_SLAB_SIZE;
 }
 
 static void pass(uint32_t ms)
@@ -75,23 +76,23 @@ static void pass(uint32_t ms)
 		;
 }
 
-static void further_lanes_take_the_memory_of_items_and_give_it_back(void)
+static void further_streams_take_the_memory_of_items_and_give_it_back(void)
 {
 	uint32_t slabs;
 
 	begin(false);
 	slabs = item_memory_slab_count(node->memory);
-	CU_ASSERT_EQUAL(open_lanes(0), LANE_COUNT);
-	CU_ASSERT(have_items_paid_for(slabs, LANE_COUNT - LANE_SUPPLY_RESERVED));
-	for (uint32_t lane = 0; lane < LANE_COUNT; lane++)
-		run(PARTITION_COPY_END, lane);
-	for (uint32_t lane = 0; lane < LANE_COUNT; lane++)
-		pass(COPY_WAY_UNUSED_MS);
+	CU_ASSERT_EQUAL(open_streams(0), STREAM_COUNT);
+	CU_ASSERT(have_items_paid_for(slabs, STREAM_COUNT - STREAM_SUPPLY_RESERVED));
+	for (uint32_t stream = 0; stream < STREAM_COUNT; stream++)
+		run(PARTITION_COPY_END, stream);
+	for (uint32_t stream = 0; stream < STREAM_COUNT; stream++)
+		pass(STREAM_SLOT_UNUSED_MS);
 	CU_ASSERT(have_items_paid_for(slabs, 0));
 	unit_cluster_destroy(&cluster);
 }
 
-static void a_full_store_gets_its_lanes_and_pays_when_slabs_are_free(void)
+static void a_full_store_gets_its_streams_and_pays_when_slabs_are_free(void)
 {
 	struct item_slab *slabs[SLAB_COUNT + 1];
 	uint32_t count = 0, slab_count;
@@ -100,13 +101,13 @@ static void a_full_store_gets_its_lanes_and_pays_when_slabs_are_free(void)
 	slab_count = item_memory_slab_count(node->memory);
 	while ((slabs[count] = item_memory_take(node->memory)))
 		count++;
-	CU_ASSERT_EQUAL(open_lanes(0), LANE_COUNT);
+	CU_ASSERT_EQUAL(open_streams(0), STREAM_COUNT);
 	CU_ASSERT(item_memory_is_in_debt(node->memory));
 	while (count > 0)
 		item_memory_give(node->memory, slabs[--count]);
 	pass(1);
 	CU_ASSERT_FALSE(item_memory_is_in_debt(node->memory));
-	CU_ASSERT(have_items_paid_for(slab_count, LANE_COUNT - LANE_SUPPLY_RESERVED));
+	CU_ASSERT(have_items_paid_for(slab_count, STREAM_COUNT - STREAM_SUPPLY_RESERVED));
 	unit_cluster_destroy(&cluster);
 }
 
@@ -132,10 +133,10 @@ static void write_items(struct unit_client *client, uint32_t count)
 }
 
 /* The cache gets no further writes meanwhile. */
-static void a_full_cache_evicts_for_its_lanes(void)
+static void a_full_cache_evicts_for_its_streams(void)
 {
 	struct unit_client client = { .ipv4 = 0x0a000063, .port = 5000 };
-	uint32_t lane = 0, slabs;
+	uint32_t stream = 0, slabs;
 
 	begin(true);
 	unit_cluster_hello(&cluster, &client);
@@ -143,21 +144,21 @@ static void a_full_cache_evicts_for_its_lanes(void)
 	CU_ASSERT_FATAL(item_memory_slabs_free(node->memory) < SLAB_COUNT / 16);
 	slabs = item_memory_slab_count(node->memory);
 	for (uint32_t ms = 0;
-	     ms < 2000 && (lane < LANE_COUNT || item_memory_is_in_debt(node->memory)); ms++) {
-		lane = open_lanes(lane);
+	     ms < 2000 && (stream < STREAM_COUNT || item_memory_is_in_debt(node->memory)); ms++) {
+		stream = open_streams(stream);
 		pass(1);
 	}
-	CU_ASSERT_EQUAL(lane, LANE_COUNT);
-	CU_ASSERT(have_items_paid_for(slabs, LANE_COUNT - LANE_SUPPLY_RESERVED));
+	CU_ASSERT_EQUAL(stream, STREAM_COUNT);
+	CU_ASSERT(have_items_paid_for(slabs, STREAM_COUNT - STREAM_SUPPLY_RESERVED));
 	unit_cluster_destroy(&cluster);
 }
 
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(further_lanes_take_the_memory_of_items_and_give_it_back),
-		UNIT_TEST(a_full_store_gets_its_lanes_and_pays_when_slabs_are_free),
-		UNIT_TEST(a_full_cache_evicts_for_its_lanes),
+		UNIT_TEST(further_streams_take_the_memory_of_items_and_give_it_back),
+		UNIT_TEST(a_full_store_gets_its_streams_and_pays_when_slabs_are_free),
+		UNIT_TEST(a_full_cache_evicts_for_its_streams),
 		{ 0 },
 	};
 

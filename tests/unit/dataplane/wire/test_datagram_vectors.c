@@ -290,7 +290,7 @@ static void copy_vectors(void)
 						  .version = (UINT64_C(1) << 40) + 43,
 						  .key = (const uint8_t *)"visits" };
 	const struct wire_copied copied = { .number = 5,
-					    .lane = 1,
+					    .stream = 1,
 					    .refusal_count = 1,
 					    .refusals = { { 8, 51, WIRE_REFUSED_UNKNOWN } } };
 	struct datagram made;

@@ -367,17 +367,17 @@ static void any_guess_gives_one_version_of_the_value(void)
 	}
 }
 
-static void only_a_refusal_carries_an_outline(void)
+static void only_a_refusal_carries_a_descriptor(void)
 {
-	uint8_t value[WIRE_OUTLINE_SIZE] = { 1 };
+	uint8_t value[WIRE_DESCRIPTOR_SIZE] = { 1 };
 	struct wire_reply_op reply = { .status = WIRE_TOO_LARGE,
 				       .value = value,
 				       .value_size = sizeof(value) };
 
 	wire_put_u32(value + 8, SIZE);
-	CU_ASSERT_NOT_EQUAL(wire_outline_of(&reply).version, 0);
+	CU_ASSERT_NOT_EQUAL(wire_descriptor_of(&reply).version, 0);
 	reply.status = WIRE_OK;
-	CU_ASSERT_EQUAL(wire_outline_of(&reply).version, 0);
+	CU_ASSERT_EQUAL(wire_descriptor_of(&reply).version, 0);
 }
 
 int main(void)
@@ -395,7 +395,7 @@ int main(void)
 		UNIT_TEST(the_deadline_ends_all_but_a_write_that_was_sent),
 		UNIT_TEST(replies_that_make_no_sense_end_a_read),
 		UNIT_TEST(any_order_and_any_trouble_give_the_value),
-		UNIT_TEST(only_a_refusal_carries_an_outline),
+		UNIT_TEST(only_a_refusal_carries_a_descriptor),
 		{ NULL, NULL },
 	};
 

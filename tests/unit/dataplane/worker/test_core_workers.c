@@ -525,7 +525,7 @@ static void a_partition_without_owner_is_unavailable(void)
 }
 
 /* As a node that has not joined yet: it keeps no copies, but its cluster may. */
-static void only_an_owner_says_that_it_cannot_recall(void)
+static void only_an_owner_says_that_it_knows_no_outcome(void)
 {
 	static const uint8_t about[24] = { 1 };
 	struct wire_request_op op;
@@ -668,7 +668,7 @@ int main(void)
 		UNIT_TEST(a_full_mailbox_drops_by_name),
 		UNIT_TEST(another_nodes_partition_is_answered_with_its_address),
 		UNIT_TEST(a_partition_without_owner_is_unavailable),
-		UNIT_TEST(only_an_owner_says_that_it_cannot_recall),
+		UNIT_TEST(only_an_owner_says_that_it_knows_no_outcome),
 		UNIT_TEST(a_node_whose_time_is_over_answers_for_nothing_of_its_own),
 		UNIT_TEST(a_partition_taken_empty_numbers_its_writes_from_then),
 		UNIT_TEST(each_core_counts_what_it_executes_of_a_partition),

@@ -130,7 +130,7 @@ static void take_turns(struct scene *scene, bool is_idle)
 	struct core *core = scene->data.node.cores[0];
 
 	for (uint32_t i = 0; i < TURNS_FEW; i++) {
-		core->lanes.share.due_at = UINT64_MAX;
+		core->command_queues.share.due_at = UINT64_MAX;
 		partition_command_turn(core, is_idle);
 	}
 }

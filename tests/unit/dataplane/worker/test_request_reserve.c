@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What an owner makes of the terms of requests. Each request has a letter, and each answer is noted as that letter and its statuses. */
+/* What an owner makes of the options of requests. Each request has a letter, and each answer is noted as that letter and its statuses. */
 #include "dataplane/worker/request_reserve.h"
 
 #include <stdio.h>
@@ -7,8 +7,8 @@
 #include "dataplane/worker/request_dispatch.h"
 #include "tests/unit/dataplane/worker/story.h"
 
-#define FIRST wire_terms_reserving(1, 0)
-#define SECOND wire_terms_reserving(2, 0)
+#define FIRST wire_options_reserving(1, 0)
+#define SECOND wire_options_reserving(2, 0)
 
 static struct story story;
 static char answers[512];
@@ -40,7 +40,7 @@ static void begin(void)
 }
 
 /* Each letter of 'keys' is an operation: a capital sets its key, and a small one gets it. A '?' is an invalid operation. */
-static void request(char name, const char *keys, uint32_t terms)
+static void request(char name, const char *keys, uint32_t options)
 {
 	uint8_t bytes[1400] = { 0 }, *at = bytes + WIRE_HEADER_SIZE;
 	struct request_local local = { .port = request_local_port(0),
@@ -49,7 +49,7 @@ static void request(char name, const char *keys, uint32_t terms)
 						   .op_count = (uint8_t)strlen(keys),
 						   .token = 1,
 						   .sequence = (uint8_t)name,
-						   .map_version = terms } };
+						   .map_version = options } };
 	struct rte_mbuf *mbuf;
 
 	for (; *keys; keys++) {
@@ -82,9 +82,9 @@ static void only_writes_of_the_key_wait_for_its_holder(void)
 	request('A', "k", FIRST);
 	request('B', "K", 0);
 	request('C', "kX", 0);
-	request('D', "k", SECOND | WIRE_TERMS_ENDS);
+	request('D', "k", SECOND | WIRE_OPTIONS_ENDS);
 	expect_after(1, "A+C++D+");
-	request('E', "K", FIRST | WIRE_TERMS_ENDS);
+	request('E', "K", FIRST | WIRE_OPTIONS_ENDS);
 	expect_after(0, "E+B+");
 	story_end(&story);
 }
@@ -95,10 +95,10 @@ static void waiting_writes_run_between_two_holders(void)
 	request('A', "k", FIRST);
 	request('B', "k", SECOND);
 	request('C', "K", 0);
-	request('D', "K", FIRST | WIRE_TERMS_ENDS);
-	request('E', "k", wire_terms_reserving(3, 0));
+	request('D', "K", FIRST | WIRE_OPTIONS_ENDS);
+	request('E', "k", wire_options_reserving(3, 0));
 	expect_after(0, "A+D+C+B+");
-	request('F', "k", SECOND | WIRE_TERMS_ENDS);
+	request('F', "k", SECOND | WIRE_OPTIONS_ENDS);
 	expect_after(0, "F+E+");
 	story_end(&story);
 }
@@ -116,7 +116,7 @@ static void a_reservation_ends_by_its_time(void)
 	request('F', "K", 0);
 	expect_after(0, "E+F+");
 	CU_ASSERT_EQUAL(unit_node_counter(&story.node, "parked_refused"), 0);
-	CU_ASSERT_EQUAL(wire_terms_reservation_ms(UINT32_MAX), 2000);
+	CU_ASSERT_EQUAL(wire_options_reservation_ms(UINT32_MAX), 2000);
 	story_end(&story);
 }
 
@@ -126,7 +126,7 @@ static void a_request_waits_for_one_key_only(void)
 	request('A', "k", FIRST);
 	request('B', "x", SECOND);
 	request('C', "KX", 0);
-	request('D', "K", FIRST | WIRE_TERMS_ENDS);
+	request('D', "K", FIRST | WIRE_OPTIONS_ENDS);
 	expect_after(0, "A+B+D+C+w");
 	story_end(&story);
 }
@@ -146,13 +146,13 @@ static void a_request_of_several_batches_waits_too(void)
 	story_end(&story);
 }
 
-static void the_map_version_of_a_client_is_no_terms(void)
+static void the_map_version_of_a_client_holds_no_options(void)
 {
 	struct packet_view view = { .wire.map_version = FIRST, .is_forwarded = true };
 
-	CU_ASSERT_EQUAL(request_terms(&view), FIRST);
+	CU_ASSERT_EQUAL(request_options(&view), FIRST);
 	view.source_ipv4 = 0x0a010102;
-	CU_ASSERT_EQUAL(request_terms(&view), 0);
+	CU_ASSERT_EQUAL(request_options(&view), 0);
 }
 
 static void followers_stop_behind_an_unfinished_operation(void)
@@ -182,7 +182,7 @@ int main(void)
 		UNIT_TEST(a_reservation_ends_by_its_time),
 		UNIT_TEST(a_request_waits_for_one_key_only),
 		UNIT_TEST(a_request_of_several_batches_waits_too),
-		UNIT_TEST(the_map_version_of_a_client_is_no_terms),
+		UNIT_TEST(the_map_version_of_a_client_holds_no_options),
 		UNIT_TEST(followers_stop_behind_an_unfinished_operation),
 		UNIT_TEST(the_other_clients_of_a_node_do_not_wait),
 		{ NULL, NULL },

@@ -308,8 +308,8 @@ static void a_ttl_may_count_seconds(void)
 	story_end(&story);
 }
 
-/* All memory belongs to one size class, and a stamp needs another. */
-static void a_full_node_touches_without_a_stamp(void)
+/* All memory belongs to one size class, and extended metadata needs another. */
+static void a_full_node_touches_without_xmeta(void)
 {
 	struct wire_request_op touch = unit_operation(WIRE_TOUCH, "k00000", NULL);
 	struct wire_request_op get = unit_operation(WIRE_GET, "k00000", NULL);
@@ -353,7 +353,7 @@ int main(void)
 		UNIT_TEST(every_change_keeps_the_client_flags),
 		UNIT_TEST(a_write_without_room_for_its_client_flags_is_refused),
 		UNIT_TEST(a_ttl_may_count_seconds),
-		UNIT_TEST(a_full_node_touches_without_a_stamp),
+		UNIT_TEST(a_full_node_touches_without_xmeta),
 		{ NULL, NULL },
 	};
 

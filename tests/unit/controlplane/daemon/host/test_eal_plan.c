@@ -531,8 +531,8 @@ static uint64_t member_reserve_mib(const char *pair)
 	return memory_plan_reserve(&f.options) >> 20;
 }
 
-/* Windows of 16 batches are 4 MiB. Lanes, which moves have too, borrow from one ring. */
-static void a_member_keeps_room_for_batches_and_lanes(void)
+/* Windows of 16 batches are 4 MiB. Streams, which moves have too, borrow from one ring. */
+static void a_member_keeps_room_for_batches_and_streams(void)
 {
 	uint64_t usual = member_reserve_mib("migration.jobs=4");
 
@@ -595,7 +595,7 @@ int main(void)
 		UNIT_TEST(the_longest_lists_fit_their_buffers),
 		UNIT_TEST(packet_buffers_decide_the_memory_of_dpdk),
 		UNIT_TEST(a_limit_of_the_process_must_fit_the_machine),
-		UNIT_TEST(a_member_keeps_room_for_batches_and_lanes),
+		UNIT_TEST(a_member_keeps_room_for_batches_and_streams),
 		UNIT_TEST(meminfo_is_understood),
 		UNIT_TEST(memcached_threads_grow_with_the_free_cpus),
 		UNIT_TEST(partitions_follow_workers_and_memory),

@@ -66,9 +66,9 @@ bool cluster_takes_over_caches(const struct cluster *cluster)
 	return true;
 }
 
-void cluster_prove_end(struct cluster *cluster, const struct node_life *life)
+void cluster_prove_end(struct cluster *cluster, const struct node_instance *instance)
 {
-	(void)cluster, (void)life;
+	(void)cluster, (void)instance;
 	abort();
 }
 

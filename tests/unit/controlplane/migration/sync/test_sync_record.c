@@ -144,7 +144,7 @@ static void test_the_largest_record_fits_the_smallest_buffer(void)
 				 .key_size = KEY_SIZE_MAX,
 				 .value = value,
 				 .value_size = ITEM_BODY_SIZE_MAX,
-				 .is_stamped = true,
+				 .has_xmeta = true,
 				 .client_flags = 1 };
 	struct record small = item("k", "", 2);
 	struct sync_batch_writer writer;
@@ -160,7 +160,7 @@ static void test_the_largest_record_fits_the_smallest_buffer(void)
 	CU_ASSERT_EQUAL(decode_batch(&batch, bytes, size), 0);
 	CU_ASSERT_EQUAL(batch.count, 1);
 	CU_ASSERT_FATAL(sync_batch_next(&batch, &(size_t){ 0 }, &small));
-	CU_ASSERT(small.is_stamped && small.value_size == ITEM_BODY_SIZE_MAX);
+	CU_ASSERT(small.has_xmeta && small.value_size == ITEM_BODY_SIZE_MAX);
 }
 
 static void test_a_batch_cut_at_any_byte_is_refused(void)
@@ -212,7 +212,8 @@ static void test_malformed_records_are_refused(void)
 	CU_ASSERT_EQUAL(decode_changed(first + 16, 251), -EINVAL);  /* key too long */
 	CU_ASSERT_EQUAL(decode_changed(first + 17, 4), -EINVAL);    /* unknown flag */
 	CU_ASSERT_EQUAL(decode_changed(first + 17, 2), -EINVAL);    /* no room for client flags */
-	CU_ASSERT_EQUAL(decode_changed(first + 17, 32), -EINVAL);   /* no room for a stamp */
+	CU_ASSERT_EQUAL(decode_changed(first + 17, 32),
+			-EINVAL); /* no room for extended metadata */
 	CU_ASSERT_EQUAL(decode_changed(first + 17, 1), -EINVAL);    /* a tombstone with a value */
 	CU_ASSERT_EQUAL(decode_changed(second + 13, 1), -EINVAL);   /* a tombstone that expires */
 	CU_ASSERT_EQUAL(decode_changed(second + 17, 0), 0);         /* an item, as good as any */
