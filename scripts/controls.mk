@@ -25,7 +25,7 @@ $(MUTANT_OBJ): %.o: %.c | $(patsubst %.proto,$(BUILD)/gen/%.pb-c.h,$(PROTO_SRC))
 
 # The simulation and the model have stand-ins for some files of the product, so each program is linked only with its own helpers.
 UNIT_OBJ := $(call obj,$(wildcard tests/unit/unit_*.c))
-MODEL_OBJ_keepers = $(KEEPERS_OBJ)
+MODEL_OBJ_managers = $(MANAGERS_OBJ)
 MODEL_OBJ_voters = $(VOTERS_OBJ)
 MODEL_OBJ_handshake = $(HANDSHAKE_OBJ)
 objects_of = $(or $(MODEL_OBJ_$(1)),$(call obj,$(patsubst simulate,tests/simulation/simulate,$(1)).c) $(UNIT_OBJ) \

@@ -5,12 +5,12 @@
 
 #include "controlplane/admin/admin_http.h"
 #include "controlplane/admin/admin_relay.h"
+#include "controlplane/admin/request_log.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/node_watch.h"
-#include "controlplane/admin/request_log.h"
-#include "controlplane/placement/balance/balancer.h"
 #include "controlplane/migration/migrator.h"
-#include "controlplane/snapshot/snapshot_keeper.h"
+#include "controlplane/placement/balance/balancer.h"
+#include "controlplane/snapshot/snapshot_scheduler.h"
 
 struct front_node;
 struct security_routes;

@@ -4,7 +4,7 @@
 #define CONTROLPLANE_ADMIN_METRICS_HEALTH_H
 
 #include "controlplane/admin/metrics_text.h"
-#include "controlplane/snapshot/snapshot_keeper.h"
+#include "controlplane/snapshot/snapshot_scheduler.h"
 
 /* 'snapshots' is NULL when they are off. */
 void metrics_health_write(const struct cluster *cluster, const struct snapshot_scheduler *snapshots,

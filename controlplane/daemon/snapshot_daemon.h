@@ -8,7 +8,7 @@
 #include "controlplane/daemon/process/control_loop.h"
 #include "controlplane/daemon/process/service_manager.h"
 #include "controlplane/daemon/process/start_guard.h"
-#include "controlplane/snapshot/snapshot_keeper.h"
+#include "controlplane/snapshot/snapshot_scheduler.h"
 
 /* All is borrowed. */
 struct snapshot_daemon_options {

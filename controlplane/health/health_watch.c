@@ -7,11 +7,11 @@
 #include <stdio.h>
 
 #include "controlplane/cluster/contract.h"
-#include "controlplane/health/sickness.h"
-#include "controlplane/placement/contract.h"
 #include "controlplane/config/option_value.h"
-#include "controlplane/migration/copies/keeper.h"
+#include "controlplane/health/sickness.h"
+#include "controlplane/migration/copies/manager.h"
 #include "controlplane/migration/migrator_host.h"
+#include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "dataplane/core/peer_link.h"
 #include "dataplane/dataplane_copies.h"

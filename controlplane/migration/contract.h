@@ -12,8 +12,8 @@
 #define CONTROLPLANE_MIGRATION_CONTRACT_H
 
 #include "controlplane/migration/copies/end_watch.h"
-#include "controlplane/migration/copies/keeper.h"
 #include "controlplane/migration/copies/last_copy.h"
+#include "controlplane/migration/copies/manager.h"
 #include "controlplane/migration/give_way.h"
 #include "controlplane/migration/migrator.h"
 #include "controlplane/migration/migrator_host.h"

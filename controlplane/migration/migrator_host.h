@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "controlplane/cluster/contract.h"
-#include "controlplane/migration/copies/keeper.h"
+#include "controlplane/migration/copies/manager.h"
 #include "controlplane/migration/copy_budget.h"
 #include "controlplane/migration/migrator.h"
 #include "controlplane/util/log.h"

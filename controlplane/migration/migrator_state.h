@@ -4,7 +4,7 @@
 #ifndef CONTROLPLANE_MIGRATION_MIGRATOR_STATE_H
 #define CONTROLPLANE_MIGRATION_MIGRATOR_STATE_H
 
-#include "controlplane/migration/copies/keeper.h"
+#include "controlplane/migration/copies/manager.h"
 #include "controlplane/migration/copy_budget.h"
 #include "controlplane/migration/sync/full_sync.h"
 #include "controlplane/migration/handover_time.h"

@@ -10,7 +10,7 @@
 
 #include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/snapshot/snapshot_found.h"
-#include "controlplane/snapshot/snapshot_keeper.h"
 #include "controlplane/snapshot/snapshot_load.h"
+#include "controlplane/snapshot/snapshot_scheduler.h"
 
 #endif

@@ -12,8 +12,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "controlplane/snapshot/snapshot_former.h"
 #include "controlplane/snapshot/snapshot_job.h"
+#include "controlplane/snapshot/snapshot_previous.h"
 #include "dataplane/wire/wire_codec.h"
 #include "storage/large_value.h"
 #include "storage/record.h"

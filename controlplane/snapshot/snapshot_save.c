@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/snapshot/snapshot_former.h"
 #include "controlplane/snapshot/snapshot_items.h"
 #include "controlplane/snapshot/snapshot_job.h"
+#include "controlplane/snapshot/snapshot_previous.h"
 #include "dataplane/inspect/dataplane_shard.h"
 #include "storage/snapshot_reader.h"
 

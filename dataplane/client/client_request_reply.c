@@ -4,10 +4,10 @@
 
 #include <sys/param.h>
 
-#include "dataplane/client/client_recall.h"
+#include "dataplane/client/client_query.h"
 #include "dataplane/client/client_request_parts.h"
 #include "dataplane/wire/wire_opcode.h"
-#include "dataplane/wire/wire_recall.h"
+#include "dataplane/wire/wire_query.h"
 
 /* After this many redirections in a row an operation waits a moment: the nodes do not agree yet. */
 #define REDIRECT_COUNT_MAX 3u

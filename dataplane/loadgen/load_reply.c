@@ -2,7 +2,7 @@
 /* Replies: matching, checking, counting. */
 #include "dataplane/loadgen/load_steps.h"
 
-#include "dataplane/wire/wire_recall.h"
+#include "dataplane/wire/wire_query.h"
 
 /* Kinds are counted as they are named in a mix. */
 static unsigned counted_as(const struct operation *operation)

@@ -15,8 +15,8 @@
 #include <sys/uio.h>
 
 #include "dataplane/wire/wire_codec.h"
+#include "dataplane/wire/wire_options.h"
 #include "dataplane/wire/wire_part.h"
-#include "dataplane/wire/wire_terms.h"
 #include "dataplane/wire/wire_transfer.h"
 #include "storage/large_value.h"
 

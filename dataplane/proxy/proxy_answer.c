@@ -18,10 +18,10 @@
 #include "dataplane/proxy/proxy_probe.h"
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_options.h"
 #include "dataplane/wire/wire_part.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/wire/wire_recall.h"
-#include "dataplane/wire/wire_terms.h"
+#include "dataplane/wire/wire_query.h"
 #include "dataplane/worker/request_forward.h"
 
 /* A request that has reached the wrong node waits so long for newer routes. */

@@ -13,9 +13,9 @@
 #include "dataplane/proxy/proxy_deadline.h"
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_options.h"
 #include "dataplane/wire/wire_part.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/wire/wire_terms.h"
 
 /* ---- whom to ask ---- */
 

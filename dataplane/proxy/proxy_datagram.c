@@ -15,8 +15,8 @@
 #include "dataplane/core/peer_room.h"
 #include "dataplane/core/request_local.h"
 #include "dataplane/core/segment_cut.h"
+#include "dataplane/wire/wire_options.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/wire/wire_terms.h"
 #include "dataplane/worker/core_loop.h"
 #include "dataplane/worker/request_dispatch.h"
 

@@ -88,7 +88,7 @@ struct proxy_datagram {
 	bool has_borrowed;
 	/* This is no real datagram, but a block of proxy_set_aside() with 'claim.size' bytes. */
 	bool is_aside;
-	/* These bits ask the owner for an order or a reservation: see wire_terms.h. */
+	/* These bits ask the owner for an order or a reservation: see wire_options.h. */
 	uint32_t options;
 	struct rte_mbuf *reply;
 	/* This is NULL unless the datagram carries large values. */

@@ -10,7 +10,7 @@
 
 #include "dataplane/core/peer_room.h"
 #include "dataplane/proxy/proxy_ask.h"
-#include "dataplane/wire/wire_terms.h"
+#include "dataplane/wire/wire_options.h"
 
 /* Operations of a smaller mean size never wait for a window. */
 #define LARGE_OPERATION_SIZE 512u

@@ -12,8 +12,8 @@
 #include "dataplane/proxy/proxy_ask.h"
 #include "dataplane/proxy/proxy_deadline.h"
 #include "dataplane/proxy/proxy_pace.h"
-#include "dataplane/wire/wire_recall.h"
-#include "dataplane/wire/wire_terms.h"
+#include "dataplane/wire/wire_options.h"
+#include "dataplane/wire/wire_query.h"
 
 /* ---- time ---- */
 

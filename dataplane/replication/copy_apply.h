@@ -6,12 +6,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/wire/wire_copy.h"
 #include "dataplane/core/core_counters.h"
 #include "dataplane/replication/answer_log.h"
-#include "dataplane/replication/copy_life.h"
+#include "dataplane/replication/copy_instance.h"
 #include "dataplane/replication/copy_records.h"
-#include "dataplane/replication/recall_list.h"
+#include "dataplane/replication/query_list.h"
+#include "dataplane/wire/wire_copy.h"
 #include "storage/shard_copy.h"
 
 /* A copy is taken from one instance of a node, which its token names; an instance sends by several

@@ -5,8 +5,8 @@
 
 #include "dataplane/core/core_counters.h"
 #include "dataplane/replication/answer_log.h"
-#include "dataplane/replication/copy_life.h"
-#include "dataplane/replication/recall_list.h"
+#include "dataplane/replication/copy_instance.h"
+#include "dataplane/replication/query_list.h"
 #include "dataplane/wire/wire_copy.h"
 #include "storage/shard_copy.h"
 

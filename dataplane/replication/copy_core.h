@@ -9,7 +9,7 @@
 int copy_core_prepare(struct core *core, const struct copy_settings *settings, bool has_backups);
 /* With the core. Accepts NULL. */
 void copy_core_destroy(struct replication *replication);
-/* The most that a core takes for copies and moves, beside its pool of blocks and what lane_supply.h borrows. Pure. */
+/* The most that a core takes for copies and moves, beside its pool of blocks and what stream_supply.h borrows. Pure. */
 uint64_t copy_core_bytes_max(uint32_t payload_size);
 /* Makes memory that the worker waits for. Returns whether it did anything (housekeeper). */
 bool copy_core_housekeeping(struct core *core);

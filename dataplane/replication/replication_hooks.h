@@ -3,11 +3,11 @@
 #ifndef DATAPLANE_REPLICATION_REPLICATION_HOOKS_H
 #define DATAPLANE_REPLICATION_REPLICATION_HOOKS_H
 
-#include "dataplane/wire/wire_meta.h"
-#include "dataplane/wire/wire_opcode.h"
-#include "dataplane/replication/copy_recall.h"
+#include "dataplane/replication/copy_query.h"
 #include "dataplane/replication/copy_send.h"
 #include "dataplane/replication/copy_wait.h"
+#include "dataplane/wire/wire_meta.h"
+#include "dataplane/wire/wire_opcode.h"
 
 /* Replication calls nothing of the request path back. On a node that keeps no backups each of these is one comparison.
  *

@@ -128,7 +128,7 @@ enum wire_feature {
 	WIRE_FEATURE_ORDERS = 0x8000,
 	/* The node takes segments from members: see wire_segment.h. Clients are not told. */
 	WIRE_FEATURE_SEGMENTS = 0x10000,
-	/* The node honours the options of other nodes' requests: see wire_terms.h. Clients are not told. */
+	/* The node honours the options of other nodes' requests: see wire_options.h. Clients are not told. */
 	WIRE_FEATURE_OPTIONS = 0x40000,
 	/* The node takes dates from other nodes: see wire_date.h. Clients are not told. */
 	WIRE_FEATURE_DATES = 0x2000000,
@@ -163,7 +163,7 @@ enum wire_reply_flag {
 		0x01, /* the value ends with a u32 of the item's client flags, which are not 0 */
 	WIRE_REPLY_NOT_SEEN = 0x02,       /* of RECALL: the node has no answer of that write */
 	WIRE_REPLY_TOO_FEW_COPIES = 0x04, /* of UNAVAILABLE: see WIRE_TOO_FEW_COPIES */
-	WIRE_REPLY_RESERVED = 0x02,       /* of RETRY, only to nodes: see wire_terms.h */
+	WIRE_REPLY_RESERVED = 0x02,       /* of RETRY, only to nodes: see wire_options.h */
 	WIRE_REPLY_HASH = 0x04,           /* of GET, GET_PART and EXISTS that have found a hash */
 	/* Of GET with BY_CAS, and of META's GET: the item as it was found. */
 	WIRE_REPLY_STALE = 0x08,
@@ -202,7 +202,7 @@ enum wire_reply_flag {
  * COUNT          value = delta u64 | mode u8 | [initial u64]. As INCREMENT, but unsigned: upwards it wraps, downwards it ends at 0. The stored
  *                number may have blanks behind it. With HAS_VERSION only that version: VERSION_MISMATCH.
  * PREPEND        as APPEND, at the beginning
- * RECALL         what became of a write whose answer never came: see wire_recall.h
+ * RECALL         what became of a write whose answer never came: see wire_query.h
  * META           another operation, with what memcached's meta commands add to it: see wire_meta.h
  * KEYS           a page of the keys of a partition: see wire_keys.h
  */

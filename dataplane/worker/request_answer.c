@@ -4,9 +4,9 @@
 
 #include "dataplane/core/long_datagram.h"
 #include "dataplane/wire/wire_opcode.h"
+#include "dataplane/wire/wire_options.h"
 #include "dataplane/wire/wire_part.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/wire/wire_terms.h"
 
 uint32_t request_answer_size_max(const struct core *core, const struct request *request,
 				 const struct request_summary *summary)

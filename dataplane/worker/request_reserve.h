@@ -4,7 +4,7 @@
 #define DATAPLANE_WORKER_REQUEST_RESERVE_H
 
 #include "dataplane/core/request_local.h"
-#include "dataplane/wire/wire_terms.h"
+#include "dataplane/wire/wire_options.h"
 
 /*      free --a read reserves--> held --its holder ends it--> passing --the parked writes have run--> free
  *                                  +--------------------------its time is over-----------------------> free

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "dataplane/replication/copy_apply.h"
-#include "dataplane/replication/copy_lane.h"
+#include "dataplane/replication/copy_stream.h"
 #include "storage/item_memory.h"
 #include "storage/shard_copy.h"
 #include "tests/fuzz/fuzz.h"

@@ -2,7 +2,7 @@
 /* Partitions are spread and copied; a node breaks, perhaps recovers, and dies. All the time the partitions are watched for outages. */
 #include "tests/simulation/broken_node.h"
 
-#include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/migration/copies/manager_state.h"
 #include "dataplane/dataplane_copies.h"
 #include "tests/simulation/sim_state.h"
 

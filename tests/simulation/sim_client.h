@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dataplane/wire/wire_recall.h"
+#include "dataplane/wire/wire_query.h"
 #include "storage/prng.h"
 #include "tests/simulation/sim_history.h"
 #include "tests/unit/unit_node.h"

@@ -8,7 +8,7 @@
 #include "controlplane/recovery/recovery_state.h"
 #include "dataplane/replication/copy_core.h"
 #include "tests/simulation/sim_state.h"
-#include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/migration/copies/manager_state.h"
 
 #define CHANGE_STEPS 12u
 #define PROOF_US_MAX 20000u

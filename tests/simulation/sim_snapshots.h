@@ -7,7 +7,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/snapshot/snapshot_found.h"
-#include "controlplane/snapshot/snapshot_keeper.h"
+#include "controlplane/snapshot/snapshot_scheduler.h"
 #include "tests/simulation/sim_disk.h"
 
 struct sim_node;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* What a snapshot must have by the time of a crash, and which file counts afterwards. */
 #include "controlplane/cluster/cluster_state.h"
-#include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/recovery/contract.h"
 #include "tests/simulation/file_scenes.h"
 

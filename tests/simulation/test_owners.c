@@ -3,7 +3,7 @@
 #include "controlplane/cluster/cluster_host.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/contract.h"
-#include "tests/simulation/heir_failpoint.h"
+#include "tests/simulation/target_failpoint.h"
 #include "tests/simulation/scenes.h"
 
 #define TAKEOVER_US_MAX (30 * SECOND_US)

@@ -3,9 +3,9 @@
  * The simulation's invariants judge what the clients see.
  */
 #include "controlplane/cluster/contract.h"
-#include "controlplane/migration/copies/epoch_renewal.h"
-#include "controlplane/migration/copies/keeper_state.h"
 #include "controlplane/membership/membership_parts.h"
+#include "controlplane/migration/copies/epoch_renewal.h"
+#include "controlplane/migration/copies/manager_state.h"
 #include "tests/simulation/disk_scenes.h"
 
 /* What docs/guarantees.md promises. */

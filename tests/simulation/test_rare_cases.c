@@ -3,7 +3,7 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/contract.h"
-#include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/recovery/contract.h"
 #include "controlplane/recovery/recovery_state.h"
 #include "tests/simulation/cluster_scenes.h"

@@ -6,7 +6,7 @@
 #include "controlplane/recovery/contract.h"
 #include "controlplane/recovery/recovery_state.h"
 #include "tests/simulation/disk_scenes.h"
-#include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/migration/copies/manager_state.h"
 
 #define NODE_COUNT 5u
 #define JOINER 4u

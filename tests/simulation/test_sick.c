@@ -4,7 +4,7 @@
 #include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/health/contract.h"
-#include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/migration/migrator_state.h"
 #include "controlplane/recovery/contract.h"
 #include "dataplane/inspect/dataplane_memory.h"

@@ -2,7 +2,7 @@
 /* Clusters with many streams make all copies, and many partitions cost the replica manager neither
  * work nor time.
  */
-#include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/migration/copies/manager_state.h"
 #include "tests/simulation/wide_cluster.h"
 #include "tests/unit/unit.h"
 

@@ -7,7 +7,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/process/control_loop.h"
-#include "controlplane/migration/copies/keeper.h"
+#include "controlplane/migration/copies/manager.h"
 #include "controlplane/util/log.h"
 #include "dataplane/dataplane.h"
 

@@ -4,7 +4,7 @@
 #define CONTROLPLANE_MIGRATION_COPIES_EPOCH_RENEWAL_H
 
 #include "controlplane/cluster/contract.h"
-#include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/migration/copies/manager_state.h"
 #include "storage/partition.h"
 #include "storage/version.h"
 

@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_MIGRATION_COPIES_LAST_COPY_H
 #define CONTROLPLANE_MIGRATION_COPIES_LAST_COPY_H
 
-#include "controlplane/migration/copies/keeper.h"
+#include "controlplane/migration/copies/manager.h"
 
 /* Whether this node is in step with a partition that it does not serve, and the owner has ended or is dead. With 'is_stopping' a doubt is
  * enough. An owner that was stopped has seen to its items itself.

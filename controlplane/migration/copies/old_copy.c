@@ -2,7 +2,7 @@
 /* Decides which copies are kept after they were left out, and for how long. */
 #include "controlplane/migration/copies/old_copy.h"
 
-#include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/recovery/contract.h"
 #include "dataplane/inspect/dataplane_memory.h"
 

@@ -6,7 +6,7 @@
 
 #include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
-#include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/migration/copies/manager_state.h"
 
 /* A command is repeated after so long. */
 #define REPEAT_MS 50u

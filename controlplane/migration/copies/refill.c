@@ -3,7 +3,7 @@
 #include "controlplane/migration/copies/refill.h"
 
 #include "controlplane/cluster/contract.h"
-#include "controlplane/migration/copies/keeper_state.h"
+#include "controlplane/migration/copies/manager_state.h"
 
 #define LOOK_MS 1000u
 

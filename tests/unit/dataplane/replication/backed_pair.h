@@ -5,9 +5,9 @@
 #ifndef TESTS_UNIT_DATAPLANE_REPLICATION_BACKED_PAIR_H
 #define TESTS_UNIT_DATAPLANE_REPLICATION_BACKED_PAIR_H
 
-#include "dataplane/wire/wire_partition.h"
-#include "dataplane/wire/wire_recall.h"
 #include "dataplane/replication/copy_core.h"
+#include "dataplane/wire/wire_partition.h"
+#include "dataplane/wire/wire_query.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "dataplane/replication/copy_apply.h"
-#include "dataplane/replication/copy_stream.h"
+#include "dataplane/replication/copy_feed.h"
 #include "storage/version.h"
 #include "tests/unit/storage/large_fixture.h"
 #include "tests/unit/unit_shipped.h"

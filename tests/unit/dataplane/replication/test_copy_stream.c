@@ -1,270 +1,564 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* During a full sync no write waits for the stream: what finds it backed up is left to another
- * scan.
- */
+/* Records arrive once and in order, whatever becomes of the datagrams. */
 #include "dataplane/replication/copy_stream.h"
 
-#include "storage/version.h"
-#include "tests/unit/dataplane/replication/copy_pair.h"
+#include <stdlib.h>
+#include <string.h>
 
-#define ITEMS 1000u /* several times BACKLOG_MAX */
+#include "tests/unit/unit.h"
 
-/* The key 'i' of partition 0. */
-static uint64_t key_of(uint64_t i)
+#define PAYLOAD_MAX 1472u
+#define FLIGHTS_MAX 4096u
+#define STREAM 3u
+
+struct flight {
+	uint32_t size;
+	uint8_t payload[PAYLOAD_MAX];
+};
+
+/* A stream, what is on its way, and the other end as COPY's description has it. */
+struct road {
+	struct copy_stream *stream;
+	uint64_t now_ms;
+	uint64_t turn;
+	uint64_t random;
+	uint32_t flight_count;
+	struct flight *flights;
+
+	uint64_t number; /* done there */
+	bool has_gap;
+	uint64_t records; /* that arrived; each has its own number as its version */
+	uint32_t piece_size;
+	uint8_t pieces[16384];
+};
+
+static void road_begin(struct road *road)
 {
-	return i * PARTITIONS;
+	memset(road, 0, sizeof(*road));
+	road->stream = copy_stream_create(PAYLOAD_MAX);
+	road->flights = malloc(FLIGHTS_MAX * sizeof(*road->flights));
+	CU_ASSERT_PTR_NOT_NULL_FATAL(road->stream);
+	copy_stream_begin(road->stream, STREAM, 0);
+	road->now_ms = 1000;
+	road->turn = 1;
+	road->random = 7;
 }
 
-static uint32_t scan_all(struct pair *pair)
+static void road_end(struct road *road)
+{
+	copy_stream_destroy(road->stream);
+	free(road->flights);
+}
+
+/* ---- records that tell whether they are whole ---- */
+
+static uint8_t letter(uint64_t version, uint32_t at)
+{
+	return (uint8_t)(version * 31 + at * 7);
+}
+
+static bool put_sized(struct road *road, uint64_t version, uint8_t key_size, uint32_t value_size)
+{
+	uint8_t key[250];
+	uint8_t value[8192];
+	struct wire_copy_record record = {
+		.kind = WIRE_COPY_PUT,
+		.key_size = key_size,
+		.value_size = (uint16_t)value_size,
+		.version = version,
+		.expires_at_ms = version * 3,
+		.client_flags = (uint32_t)version,
+		.key = key,
+		.value = value,
+	};
+	struct copy_name name = { 100 + version % 3, (uint16_t)(version % 3) };
+
+	for (uint32_t i = 0; i < key_size; i++)
+		key[i] = letter(version, i + 1);
+	for (uint32_t i = 0; i < value_size; i++)
+		value[i] = letter(version, i);
+	return copy_stream_put(road->stream, name, &record, road->turn);
+}
+
+static bool put(struct road *road, uint64_t version)
+{
+	uint64_t state = version;
+	uint64_t random = unit_random(&state);
+	uint32_t size = (uint32_t)(random % 100);
+
+	if (random % 50 == 0)
+		size = (uint32_t)(random % 8192);
+	return put_sized(road, version, (uint8_t)(1 + random % 250), size);
+}
+
+static void arrive_record(struct road *road, const struct wire_copy_section *section,
+			  const struct wire_copy_record *record)
+{
+	uint64_t version = road->records + 1;
+	bool is_right = record->version == version && section->copy == 100 + version % 3 &&
+			section->partition == version % 3;
+
+	memcpy(road->pieces + road->piece_size, record->value, record->value_size);
+	road->piece_size += record->value_size;
+	for (uint32_t i = 0; i < road->piece_size; i++)
+		is_right &= road->pieces[i] == letter(version, i);
+	if (!is_right)
+		CU_FAIL_FATAL("a record came out of order, or changed");
+	if (record->kind == WIRE_COPY_PIECE)
+		return;
+	for (uint32_t i = 0; i < record->key_size; i++)
+		is_right &= record->key[i] == letter(version, i + 1);
+	if (!is_right || record->expires_at_ms != version * 3 ||
+	    record->client_flags != (uint32_t)version)
+		CU_FAIL_FATAL("a record changed");
+	road->piece_size = 0;
+	road->records++;
+}
+
+static void arrive(struct road *road, const struct flight *flight)
+{
+	const uint8_t *at = flight->payload + WIRE_HEADER_SIZE;
+	const uint8_t *end = flight->payload + flight->size;
+	struct wire_copy_head head = wire_copy_head_read(at);
+	struct wire_copy_section section = { 0 };
+	struct wire_copy_record record = { 0 };
+
+	CU_ASSERT_EQUAL(head.stream, STREAM);
+	road->has_gap |= head.number > road->number + 1;
+	if (head.number != road->number + 1)
+		return;
+	road->number++;
+	for (at += WIRE_COPY_HEAD_SIZE; at < end;) {
+		at = wire_copy_section_read(at, end, &section);
+		CU_ASSERT_FATAL(at && section.record_count > 0);
+		for (uint32_t i = 0; i < section.record_count; i++) {
+			at = wire_copy_record_read(at, end, &record);
+			CU_ASSERT_PTR_NOT_NULL_FATAL(at);
+			arrive_record(road, &section, &record);
+		}
+	}
+	CU_ASSERT_PTR_EQUAL(at, end);
+}
+
+/* ---- the network ---- */
+
+/* What the stream has to send is on its way; returns how many datagrams that are. */
+static uint32_t depart(struct road *road)
 {
 	uint32_t count = 0;
+	uint8_t *payload;
+	uint32_t size;
 
-	while (!partition_export_is_done(pair->feeds[0].partition))
-		count += scan(pair, 0, SCAN_SLOTS_MAX);
-	apply_batches(pair, 0);
+	while ((payload = copy_stream_next(road->stream, road->now_ms, &size))) {
+		CU_ASSERT_FATAL(size <= PAYLOAD_MAX && road->flight_count < FLIGHTS_MAX);
+		road->flights[road->flight_count].size = size;
+		memcpy(road->flights[road->flight_count++].payload, payload, size);
+		count++;
+	}
+	road->turn++;
 	return count;
 }
 
-static void put_all(struct pair *pair, uint64_t count, uint64_t write)
+static void answer(struct road *road)
 {
-	for (uint64_t i = 0; i < count; i++) {
-		CU_ASSERT_EQUAL_FATAL(fixture_put(&pair->owner, key_of(i), write), STATUS_OK);
-		fixture_turn(&pair->owner);
+	copy_stream_acknowledge(road->stream, road->number, road->has_gap ? WIRE_COPIED_GAP : 0,
+				road->now_ms);
+	road->has_gap = false;
+}
+
+/* All that is on its way arrives in order, and is answered at once. */
+static void travel(struct road *road)
+{
+	for (uint32_t i = 0; i < road->flight_count; i++)
+		arrive(road, &road->flights[i]);
+	road->flight_count = 0;
+	answer(road);
+}
+
+/* Some of it arrives, some of that twice, some late, some never, and so do answers. */
+static void travel_badly(struct road *road)
+{
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < road->flight_count; i++) {
+		uint64_t fate = unit_random(&road->random) % 20;
+
+		if (fate > 1)
+			arrive(road, &road->flights[i]);
+		if (fate == 1 || fate == 2) /* later, or once more */
+			road->flights[kept++] = road->flights[i];
 	}
+	road->flight_count = kept;
+	if (unit_random(&road->random) % 4 != 0)
+		answer(road);
 }
 
-/* The scan has passed 'count' items, and the copy has them. */
-static struct pair *begin_with(uint64_t count)
-{
-	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
+/* ---- tests ---- */
 
-	put_all(pair, count, 1);
-	begin_sync(pair, 0);
-	CU_ASSERT_EQUAL(scan_all(pair), count);
-	return pair;
+static void a_burst_is_one_datagram(void)
+{
+	struct road road;
+
+	road_begin(&road);
+	CU_ASSERT_EQUAL(depart(&road), 0);
+	for (uint64_t version = 1; version <= 8; version++)
+		CU_ASSERT_TRUE(put_sized(&road, version, 16, 32));
+	CU_ASSERT_EQUAL(depart(&road), 1);
+	CU_ASSERT_EQUAL(depart(&road), 0);
+	travel(&road);
+	CU_ASSERT_EQUAL(road.records, 8);
+	for (uint64_t version = 9; version <= 48; version++)
+		CU_ASSERT_TRUE(put_sized(&road, version, 16, 32));
+	CU_ASSERT_EQUAL(depart(&road), 3);
+	travel(&road);
+	CU_ASSERT_EQUAL(road.records, 48);
+	CU_ASSERT_EQUAL(copy_stream_stats(road.stream)->repeated, 0);
+	road_end(&road);
 }
 
-static void end_equal(struct pair *pair, uint64_t items)
+static void values_larger_than_a_datagram_go_in_pieces(void)
 {
-	CU_ASSERT_EQUAL(pair->feeds[0].missed, 0);
-	end_scan(pair, 0);
-	settle(pair);
-	CU_ASSERT_EQUAL(pair->refusals, 0);
-	CU_ASSERT_FALSE(partition_is_merging(fixture_partition(&pair->other)));
-	CU_ASSERT_EQUAL(fixture_partition_stats(&pair->other).items, items);
-	compare_partition(pair, 0);
-	pair_end(pair);
-}
+	struct road road;
+	uint64_t version = 0;
 
-static uint32_t backlog_of(const struct pair *pair)
-{
-	return copy_stream_room_max(pair->stream) - copy_stream_room(pair->stream);
-}
-
-static void a_stream_that_keeps_up_needs_no_second_scan(void)
-{
-	struct pair *pair = begin_with(ITEMS);
-
-	for (uint64_t write = 2; write < 50; write++) {
-		put_all(pair, 20, write);
-		settle(pair);
+	road_begin(&road);
+	for (uint32_t size = 1000; size <= 8192; size += 199) {
+		CU_ASSERT_TRUE(put_sized(&road, ++version, 250, size));
+		CU_ASSERT_TRUE(put_sized(&road, ++version, 1, 0));
+		depart(&road);
+		travel(&road);
 	}
-	end_equal(pair, ITEMS);
+	CU_ASSERT_EQUAL(road.records, version);
+	road_end(&road);
 }
 
-static void a_backlog_leaves_items_out_and_another_scan_brings_them(void)
+static void a_turn_is_done_when_all_of_it_is_acknowledged(void)
 {
-	struct pair *pair = begin_with(ITEMS);
-	struct copy_feed *feed = &pair->feeds[0];
-	uint64_t missed;
+	struct road road;
 
-	put_all(pair, ITEMS, 2);
-	missed = feed->missed;
-	CU_ASSERT_FATAL(missed > ITEMS + 1 && missed < 2 * (uint64_t)ITEMS);
-	CU_ASSERT(backlog_of(pair) <= BACKLOG_MAX + PAYLOAD_MAX);
-	CU_ASSERT_FALSE(feed->is_broken);
-	CU_ASSERT_TRUE(partition_export_has_room(feed->partition));
-	CU_ASSERT_FALSE(copy_feed_has_drained(feed));
-	settle(pair);
-	CU_ASSERT_TRUE(copy_feed_has_drained(feed));
-	CU_ASSERT_EQUAL(fixture_partition_stats(&pair->other).version_last, missed - 1);
-
-	/* The next scan finds this one, too. */
-	put_all(pair, 1, 3);
-	CU_ASSERT_EQUAL(backlog_of(pair), 0);
-	copy_feed_sync_again(feed);
-	CU_ASSERT_EQUAL(scan_all(pair), 2 * ITEMS + 2 - missed);
-	end_equal(pair, ITEMS);
+	road_begin(&road);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), UINT64_MAX);
+	put(&road, 1);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), 0);
+	depart(&road); /* turn 1 ends */
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), 0);
+	put(&road, 2);
+	copy_stream_acknowledge(road.stream, 1, 0, road.now_ms);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), 1);
+	copy_stream_acknowledge(road.stream, 2, 0, road.now_ms); /* it was not even sent */
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), 1);
+	depart(&road);
+	travel(&road);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), UINT64_MAX);
+	CU_ASSERT_TRUE(copy_stream_ask(road.stream, road.turn));
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), road.turn - 1);
+	CU_ASSERT_EQUAL(depart(&road), 1);
+	travel(&road);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), UINT64_MAX);
+	road_end(&road);
 }
 
-/* Whether writes that nobody acknowledges are left out as soon as they exceed the stream's size,
- * after so many further scans.
+static void a_gap_is_closed_at_once_and_a_lost_end_in_time(void)
+{
+	struct road road;
+
+	road_begin(&road);
+	for (uint64_t version = 1; version <= 5; version++) {
+		put(&road, version);
+		depart(&road);
+	}
+	road.flights[1].size = 0; /* lost */
+	for (uint32_t i = 0; i < 5; i++) {
+		if (road.flights[i].size > 0)
+			arrive(&road, &road.flights[i]);
+	}
+	road.flight_count = 0;
+	CU_ASSERT_EQUAL(road.records, 1);
+	answer(&road);
+	CU_ASSERT_EQUAL(depart(&road), 4);
+	road.has_gap = true; /* an older answer comes late */
+	answer(&road);
+	CU_ASSERT_EQUAL(depart(&road), 0);
+	travel(&road);
+	CU_ASSERT_EQUAL(road.records, 5);
+
+	put(&road, 6);
+	depart(&road);
+	road.flight_count = 0;
+	copy_stream_tick(road.stream, road.now_ms + 1);
+	CU_ASSERT_EQUAL(depart(&road), 0);
+	road.now_ms += 2;
+	copy_stream_tick(road.stream, road.now_ms);
+	CU_ASSERT_EQUAL(depart(&road), 1);
+	travel(&road);
+	CU_ASSERT_EQUAL(road.records, 6);
+	road_end(&road);
+}
+
+static void a_silent_node_is_asked_less_and_less(void)
+{
+	struct road road;
+	uint32_t sent = 0;
+
+	road_begin(&road);
+	put(&road, 1);
+	for (uint32_t ms = 0; ms < 1000; ms++, road.now_ms++) {
+		copy_stream_tick(road.stream, road.now_ms);
+		sent += depart(&road);
+	}
+	CU_ASSERT(sent >= 20 && sent <= 30);
+	road_end(&road);
+}
+
+/* What does not fit is refused whole, and room_max() bytes fit an empty stream. */
+static void a_full_stream_takes_no_more_until_it_is_acknowledged(void)
+{
+	struct road road;
+	uint64_t version = 0;
+
+	road_begin(&road);
+	for (uint32_t round = 0; round < 20; round++) {
+		uint64_t before = version;
+		uint32_t room = copy_stream_room(road.stream);
+		uint64_t bytes = 0;
+
+		CU_ASSERT_EQUAL(room, copy_stream_room_max(road.stream));
+		while (put(&road, version + 1))
+			version++;
+		CU_ASSERT_FALSE(put_sized(&road, version + 1, 250, 8192));
+		CU_ASSERT(copy_stream_room(road.stream) < 10000);
+		while (road.number < version && road.records < version) {
+			depart(&road);
+			travel(&road);
+		}
+		for (uint64_t v = before + 1; v <= version; v++) {
+			uint64_t state = v, random = unit_random(&state);
+
+			bytes += 1 + random % 250 + WIRE_COPY_RECORD_SIZE + WIRE_COPY_SECTION_SIZE +
+				 (random % 50 == 0 ? random % 8192 : random % 100);
+		}
+		CU_ASSERT(bytes >= room);
+	}
+	CU_ASSERT_EQUAL(road.records, version);
+	road_end(&road);
+}
+
+static void nothing_is_lost_on_a_bad_network(void)
+{
+	struct road road;
+	uint64_t version = 0;
+
+	road_begin(&road);
+	for (uint32_t turn = 0; turn < 20000; turn++) {
+		uint32_t count = (uint32_t)(unit_random(&road.random) % 12);
+
+		while (count-- > 0 && put(&road, version + 1))
+			version++;
+		depart(&road);
+		travel_badly(&road);
+		if (unit_random(&road.random) % 3 == 0)
+			copy_stream_tick(road.stream, ++road.now_ms);
+	}
+	CU_ASSERT(version > 30000);
+	CU_ASSERT(copy_stream_stats(road.stream)->repeated > 1000);
+	for (uint32_t turn = 0; turn < 200; turn++) {
+		copy_stream_tick(road.stream, ++road.now_ms);
+		depart(&road);
+		travel(&road);
+	}
+	CU_ASSERT_EQUAL(road.records, version);
+	CU_ASSERT_EQUAL(copy_stream_done(road.stream), UINT64_MAX);
+	road_end(&road);
+}
+
+/* The backup may have acknowledged the first of its datagrams, and that answer may have been on its way since. */
+static void a_lease_counts_from_the_first_sending(void)
+{
+	struct copy_stream *stream = copy_stream_create(1472);
+	uint32_t size;
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(stream);
+	CU_ASSERT(copy_stream_ask(stream, 1));
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 1000, &size));
+	copy_stream_tick(stream, 3000);
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 3000, &size));
+	copy_stream_acknowledge(stream, 1, 0, 5000);
+	CU_ASSERT_EQUAL(copy_stream_stats(stream)->acked_sent_ms, 1000);
+	copy_stream_destroy(stream);
+}
+
+static void a_stream_without_answers_only_repeats(void)
+{
+	struct copy_stream *stream = copy_stream_create(1472);
+	uint32_t size;
+
+	CU_ASSERT_PTR_NOT_NULL_FATAL(stream);
+	CU_ASSERT(copy_stream_ask(stream, 1));
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 1000, &size));
+	copy_stream_tick(stream, 1300);
+	CU_ASSERT(copy_stream_ask(stream, 2));
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 1300, &size));
+	CU_ASSERT_PTR_NULL(copy_stream_next(stream, 1300, &size));
+	copy_stream_acknowledge(stream, 1, 0, 1400);
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 1400, &size));
+	copy_stream_destroy(stream);
+}
+
+/* ---- size ---- */
+
+#define POOL_BLOCKS 256u
+#define DELAY_MS_MAX 8u
+
+static const uint8_t thousand[1000];
+static const struct wire_copy_record kilobyte = { .kind = WIRE_COPY_PUT,
+						  .value = thousand,
+						  .value_size = sizeof(thousand) };
+
+/* Writes come as fast as the stream lets them in, and the other end does 'rate' COPYs each
+ * millisecond. Returns how many were done in the last 100 ms.
  */
-static bool does_backlog_stay_small(uint32_t rescans, bool is_awaited)
+static uint64_t carry(struct road *road, struct block_pool *pool, uint32_t round_trip_ms,
+		      uint32_t rate)
 {
-	struct block_pool pool = { .count_max = 256 };
-	struct pair *pair = begin_with(ITEMS);
-	const struct copy_stream_stats *stats = copy_stream_stats(pair->stream);
-	bool is_small;
+	uint64_t sent[DELAY_MS_MAX] = { 0 }, last = road->number, before = 0;
+	const uint8_t *payload;
+	uint32_t size;
 
-	for (uint32_t i = 0; i < rescans; i++) {
-		copy_feed_sync_again(&pair->feeds[0]);
-		scan_all(pair);
+	for (uint32_t ms = 0; ms < 300; ms++, road->now_ms++) {
+		uint64_t arrived = sent[(ms + DELAY_MS_MAX - round_trip_ms) % DELAY_MS_MAX];
+
+		if (arrived > road->number)
+			road->number =
+				arrived < road->number + rate ? arrived : road->number + rate;
+		answer(road);
+		copy_stream_tick(road->stream, road->now_ms);
+		block_pool_grow(pool);
+		while (rate > 0 && copy_stream_room(road->stream) >= 1036)
+			CU_ASSERT_FATAL(copy_stream_put(road->stream, (struct copy_name){ 1, 0 },
+							&kilobyte, 1));
+		while ((payload = copy_stream_next(road->stream, road->now_ms, &size)))
+			last = wire_copy_head_read(payload + WIRE_HEADER_SIZE).number;
+		sent[ms % DELAY_MS_MAX] = last;
+		before = ms == 199 ? road->number : before;
 	}
-	copy_stream_set_pool(pair->stream, &pool);
-	copy_stream_set_awaited(pair->stream, is_awaited);
-	pair->feeds[0].backlog_max = 1u << 20;
-	for (uint64_t write = 2; pair->feeds[0].missed == 0; write++) {
-		put_all(pair, 20, write);
-		copy_stream_tick(pair->stream, 0);
-		block_pool_grow(&pool);
-	}
-	CU_ASSERT(stats->backlog > stats->limit);
-	is_small = stats->backlog <= stats->limit + PAYLOAD_MAX;
-	pair_end(pair);
-	block_pool_free(&pool);
-	return is_small;
+	return road->number - before;
 }
 
-static void a_backlog_stays_small_in_a_stream_that_replies_wait_for(void)
+static void a_stream_grows_with_its_round_trip_and_not_with_overload(void)
 {
-	CU_ASSERT_TRUE(does_backlog_stay_small(COPY_FEED_YIELDING_SCANS, true));
-}
+	struct block_pool pool = { .count_max = POOL_BLOCKS };
+	struct road road;
+	uint64_t own;
 
-static void a_backlog_stays_small_during_the_first_scans(void)
-{
-	CU_ASSERT_TRUE(does_backlog_stay_small(0, false));
-	CU_ASSERT_TRUE(does_backlog_stay_small(COPY_FEED_YIELDING_SCANS - 1, false));
-	CU_ASSERT_FALSE(does_backlog_stay_small(COPY_FEED_YIELDING_SCANS, false));
-}
+	road_begin(&road);
+	copy_stream_set_pool(road.stream, &pool);
+	own = copy_stream_stats(road.stream)->limit;
+	CU_ASSERT_EQUAL(carry(&road, &pool, 1, 40), 100 * 40);
+	CU_ASSERT(copy_stream_stats(road.stream)->limit == own && pool.made == 0);
 
-static void a_scan_that_left_nothing_out_ends_beside_writes_that_are_under_way(void)
-{
-	struct block_pool pool = { .count_max = 256 };
-	struct pair *pair = begin_with(ITEMS);
-	const struct copy_stream_stats *stats = copy_stream_stats(pair->stream);
-
-	copy_stream_set_pool(pair->stream, &pool);
-	pair->feeds[0].backlog_max = 1u << 20;
-	for (uint64_t write = 2; stats->backlog <= stats->limit / 4 * 3; write++) {
-		put_all(pair, 20, write);
-		copy_stream_tick(pair->stream, 0);
-		block_pool_grow(&pool);
-	}
-	CU_ASSERT_EQUAL(pair->feeds[0].missed, 0);
-	CU_ASSERT_TRUE(copy_feed_has_drained(&pair->feeds[0]));
-	pair_end(pair);
+	copy_stream_begin(road.stream, STREAM, 0);
+	road.number = 0;
+	CU_ASSERT_EQUAL(carry(&road, &pool, 4, 400), 100 * 400);
+	CU_ASSERT(copy_stream_stats(road.stream)->limit < 5000000);
+	copy_stream_begin(road.stream, STREAM, 0);
+	CU_ASSERT(copy_stream_stats(road.stream)->limit == own && pool.lent == 0);
+	road_end(&road);
 	block_pool_free(&pool);
 }
 
-static void removals_keep_their_room_beside_a_backlog(void)
+static void a_backlog_takes_no_room_while_the_pool_lasts(void)
 {
-	struct pair *pair = begin_with(ITEMS);
+	struct block_pool pool = { .count_max = POOL_BLOCKS };
+	const struct copy_name name = { 1, 0 };
+	struct road road;
+	uint32_t room, size;
 
-	put_all(pair, ITEMS, 2);
-	for (uint64_t i = 0; i < ITEMS; i += 2)
-		CU_ASSERT_EQUAL(fixture_remove(&pair->owner, key_of(i)), STATUS_OK);
-	CU_ASSERT_FALSE(pair->feeds[0].is_broken);
-	settle(pair);
-	CU_ASSERT_EQUAL(fixture_partition_stats(&pair->other).tombstones, ITEMS / 2);
-
-	/* The second scan has not passed it, but the first one has. */
-	copy_feed_sync_again(&pair->feeds[0]);
-	CU_ASSERT_EQUAL(fixture_remove(&pair->owner, key_of(ITEMS - 1)), STATUS_OK);
-	scan_all(pair);
-	end_equal(pair, ITEMS / 2 - 1);
-}
-
-static void removals_without_room_break_the_feed_and_leave_a_quarter_of_the_stream(void)
-{
-	struct pair *pair = begin_with(0);
-	uint32_t quarter = copy_stream_room_max(pair->stream) / 4, room;
-
-	for (uint32_t i = 0; i < 1000000 && !pair->feeds[0].is_broken; i++) {
-		put_all(pair, 1, 1);
-		CU_ASSERT_EQUAL_FATAL(fixture_remove(&pair->owner, key_of(0)), STATUS_OK);
+	road_begin(&road);
+	copy_stream_set_pool(road.stream, &pool);
+	room = copy_stream_room(road.stream);
+	while (!copy_stream_is_cramped(road.stream, 2)) {
+		CU_ASSERT_FATAL(copy_stream_put_backlog(road.stream, name, &kilobyte, 1));
+		block_pool_grow(&pool);
+		if (pool.lent > 0 && pool.lent < POOL_BLOCKS)
+			CU_ASSERT_EQUAL_FATAL(copy_stream_room(road.stream), room);
 	}
-	room = copy_stream_room(pair->stream);
-	CU_ASSERT_TRUE(pair->feeds[0].is_broken);
-	CU_ASSERT(room < quarter && room + PAYLOAD_MAX >= quarter);
-
-	/* Writes go on, and none is sent behind the gap. */
-	settle(pair);
-	put_all(pair, 1, 1);
-	CU_ASSERT_EQUAL(fixture_remove(&pair->owner, key_of(0)), STATUS_OK);
-	CU_ASSERT_EQUAL(backlog_of(pair), 0);
-	pair_end(pair);
+	CU_ASSERT(copy_stream_stats(road.stream)->backlog >
+		  POOL_BLOCKS * BLOCK_SIZE_BYTES / 10 * 9);
+	CU_ASSERT(copy_stream_room(road.stream) > room / 3);
+	while (copy_stream_next(road.stream, road.now_ms, &size)) {
+		road.number++;
+		answer(&road);
+	}
+	CU_ASSERT_EQUAL(copy_stream_stats(road.stream)->backlog, 0);
+	copy_stream_tick(road.stream, road.now_ms);
+	CU_ASSERT_EQUAL(pool.lent, 0);
+	road_end(&road);
+	block_pool_free(&pool);
 }
 
-/* Its items are newer than the flush, and would overtake it. */
-static void no_second_scan_begins_before_a_flush_is_acknowledged(void)
+/* The other end pauses, so the stream wants less than it holds. */
+static void a_backlog_borrows_beside_what_a_slowed_stream_still_holds(void)
 {
-	struct pair *pair = begin_with(ITEMS);
-	struct copy_feed *feed = &pair->feeds[0];
+	struct block_pool pool = { .count_max = POOL_BLOCKS };
+	const struct copy_name name = { 1, 0 };
+	struct road road;
+	uint64_t grown;
 
-	put_all(pair, ITEMS, 2);
-	settle(pair);
-	shard_flush(pair->owner.shard, 0, 0);
-	put_all(pair, 5, 3);
-	CU_ASSERT(backlog_of(pair) <= PAYLOAD_MAX);
-	CU_ASSERT_FALSE(copy_feed_has_drained(feed));
-	depart(pair);
-	CU_ASSERT_FALSE(copy_feed_has_drained(feed));
-	settle(pair);
-	CU_ASSERT_TRUE(copy_feed_has_drained(feed));
-	copy_feed_sync_again(feed);
-	CU_ASSERT_EQUAL(scan_all(pair), 5);
-	end_equal(pair, 5);
+	road_begin(&road);
+	copy_stream_set_pool(road.stream, &pool);
+	carry(&road, &pool, 4, 100);
+	grown = copy_stream_stats(road.stream)->limit;
+	while (copy_stream_room(road.stream) > 0)
+		CU_ASSERT_FATAL(copy_stream_put(road.stream, name, &kilobyte, 1));
+	for (uint32_t ms = 0; ms < 60; ms++)
+		copy_stream_tick(road.stream, ++road.now_ms);
+	CU_ASSERT_FATAL(copy_stream_stats(road.stream)->limit < grown / 2);
+	for (uint32_t i = 0; i < 500; i++) {
+		CU_ASSERT_FATAL(copy_stream_put_backlog(road.stream, name, &kilobyte, 1));
+		block_pool_grow(&pool);
+	}
+	road_end(&road);
+	block_pool_free(&pool);
 }
 
-/* The stream is ahead of the batch that has the item. */
-static void a_write_that_keeps_the_value_is_shipped_whole(void)
+static void lost_answers_do_not_lengthen_the_wait(void)
 {
-	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
+	struct road road;
+	uint32_t size;
 
-	put_all(pair, 1, 1);
-	begin_sync(pair, 0);
-	CU_ASSERT_EQUAL(scan(pair, 0, 1), 1);
-	touch(pair, key_of(0));
-	settle(pair);
-	CU_ASSERT_PTR_NOT_NULL_FATAL(fixture_get(&pair->other, key_of(0)));
-	apply_batches(pair, 0);
-	CU_ASSERT_EQUAL(fixture_get(&pair->other, key_of(0))->version, version_make(0, 2));
-	end_equal(pair, 1);
-}
-
-static void a_check_before_the_last_batch_is_refused(void)
-{
-	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)32 << 20, EVICTION_NONE);
-
-	put_all(pair, 2, 1);
-	begin_sync(pair, 0);
-	scan(pair, 0, 1);
-	apply_batches(pair, 0);
-	end_scan(pair, 0);
-	settle(pair);
-	CU_ASSERT_EQUAL_FATAL(pair->copied.refusal_count, 1);
-	CU_ASSERT_EQUAL(pair->copied.refusals[0].reason, WIRE_REFUSED_DIFFERS);
-	CU_ASSERT_TRUE(partition_is_merging(fixture_partition(&pair->other)));
-	pair_end(pair);
+	road_begin(&road);
+	for (uint64_t number = 1; number <= 3; number++) {
+		CU_ASSERT(put_sized(&road, number, 8, 1200));
+		CU_ASSERT_PTR_NOT_NULL(copy_stream_next(road.stream, 1000, &size));
+	}
+	/* A round trip takes 200 ms, and only the first answer arrives. */
+	copy_stream_acknowledge(road.stream, 1, 0, 1200);
+	CU_ASSERT_EQUAL(copy_stream_repeat_ms(road.stream), 1200 + 400);
+	copy_stream_tick(road.stream, 1600);
+	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(road.stream, 1600, &size));
+	copy_stream_acknowledge(road.stream, 3, WIRE_COPIED_DOUBLE, 1800);
+	CU_ASSERT_EQUAL(copy_stream_repeat_ms(road.stream), 1800 + 400);
+	road_end(&road);
 }
 
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(a_stream_that_keeps_up_needs_no_second_scan),
-		UNIT_TEST(a_backlog_leaves_items_out_and_another_scan_brings_them),
-		UNIT_TEST(a_backlog_stays_small_in_a_stream_that_replies_wait_for),
-		UNIT_TEST(a_backlog_stays_small_during_the_first_scans),
-		UNIT_TEST(a_scan_that_left_nothing_out_ends_beside_writes_that_are_under_way),
-		UNIT_TEST(removals_keep_their_room_beside_a_backlog),
-		UNIT_TEST(removals_without_room_break_the_feed_and_leave_a_quarter_of_the_stream),
-		UNIT_TEST(no_second_scan_begins_before_a_flush_is_acknowledged),
-		UNIT_TEST(a_write_that_keeps_the_value_is_shipped_whole),
-		UNIT_TEST(a_check_before_the_last_batch_is_refused),
+		UNIT_TEST(a_burst_is_one_datagram),
+		UNIT_TEST(values_larger_than_a_datagram_go_in_pieces),
+		UNIT_TEST(a_turn_is_done_when_all_of_it_is_acknowledged),
+		UNIT_TEST(a_gap_is_closed_at_once_and_a_lost_end_in_time),
+		UNIT_TEST(a_silent_node_is_asked_less_and_less),
+		UNIT_TEST(a_full_stream_takes_no_more_until_it_is_acknowledged),
+		UNIT_TEST(a_lease_counts_from_the_first_sending),
+		UNIT_TEST(nothing_is_lost_on_a_bad_network),
+		UNIT_TEST(a_stream_without_answers_only_repeats),
+		UNIT_TEST(a_stream_grows_with_its_round_trip_and_not_with_overload),
+		UNIT_TEST(a_backlog_takes_no_room_while_the_pool_lasts),
+		UNIT_TEST(a_backlog_borrows_beside_what_a_slowed_stream_still_holds),
+		UNIT_TEST(lost_answers_do_not_lengthen_the_wait),
 		{ NULL, NULL },
 	};
 
-	unit_eal_init();
 	return unit_run("copy_stream", tests);
 }

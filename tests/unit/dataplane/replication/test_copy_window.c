@@ -2,7 +2,7 @@
 /* Streams that share a narrow link use it well and keep its queue short; on a quick link a loss
  * costs little.
  */
-#include "dataplane/replication/copy_lane.h"
+#include "dataplane/replication/copy_stream.h"
 
 #include <string.h>
 

@@ -1,0 +1,324 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The end of a move without backups: the target has a whole copy, claims the partition, and the
+ * owner drops its own.
+ *
+ *   owner                                   target                       voters
+ *   BID ----------------------------------> asks for a new lease -------> confirm
+ *       <------------------------ PROMISED
+ *   parks requests, and serves no more
+ *   HAND_OVER {version, count, digest} ---> waits for the last writes,
+ *                                           compares, claims ----------> commit
+ *       <------------------------- SERVING  serves
+ *   forwards what was parked, drops
+ *
+ * BID comes first, so that requests are parked only when the claim is likely to be committed. No
+ * reply ever waits for the target: it claims only what is equal to a partition that takes no more
+ * writes. An owner that hears nothing claims again. The table lets one of them win. The other one
+ * keeps its items until it hears that the winner serves, and takes the partition if the winner is
+ * gone before that.
+ */
+#include "controlplane/cluster/contract.h"
+#include "controlplane/migration/copies/manager_state.h"
+#include "controlplane/recovery/contract.h"
+#include "controlplane/table/cluster_table.h"
+
+/* An owner gives its target so long, and twice the time that the promises took. */
+#define TAKE_BACK_MS 400u
+#define TAKE_BACK_MS_MAX 3000u
+/* An idle stream is asked ten times in a lease. */
+#define IN_TOUCH_MS (MANAGER_LEASE_MS / 5)
+
+/* The other end may have saved writes that this node's items lack. */
+static enum recovery_file_age compare_peer_file(const struct replica_manager *manager,
+						const struct replica *replica)
+{
+	return recovery_compare_file(manager->options.cluster, replica->held.peer.instance.id,
+				     replica->partition, replica->held.version);
+}
+
+/* Whether the other end has nothing newer for certain, or the operator has given it up; and this node knows what the members know. */
+static bool may_do_without_peer(const struct replica_manager *manager,
+				const struct replica *replica)
+{
+	const struct held_copy *held = &replica->held;
+	const struct member *member = membership_find(manager->members, held->peer.instance.id);
+
+	if (!member || !manager->is_able || !cluster_has_lease(manager->options.cluster) ||
+	    cluster_has_overlap(manager->options.cluster, member->node.id))
+		return false;
+	return (member->node.generation > held->peer.instance.generation &&
+		compare_peer_file(manager, replica) == RECOVERY_FILE_NOT_NEWER) ||
+	       member_is_removed(member) || (held->is_insisting && member_is_absent(member));
+}
+
+/* Whether the epoch is later than 'first' by at most one change of the owner. A new era raises it without any. */
+static bool is_next_epoch(uint32_t epoch, uint32_t first)
+{
+	return epoch > first && (epoch - first) % TABLE_ERA_EPOCHS <= 1;
+}
+
+/* If the winner has saved newer items, it has served. */
+bool move_target_awaits_winner(const struct replica_manager *manager, const struct replica *replica)
+{
+	const struct partition_entry *entry =
+		cluster_entry(manager->options.cluster, replica->partition);
+	const struct held_copy *held = &replica->held;
+
+	return replica_has_move_target(replica) && held_has_handed_items(held) &&
+	       !held->has_peer_served &&
+	       node_instance_equals(&entry->owner, &held->peer.instance) &&
+	       is_next_epoch(entry->epoch, held->first.epoch) &&
+	       compare_peer_file(manager, replica) != RECOVERY_FILE_NEWER;
+}
+
+/* The other end has won, but has died before this node heard that it serves. So this node has the newest items that are left. */
+static bool may_succeed_winner(const struct replica_manager *manager, const struct replica *replica)
+{
+	const struct held_copy *held = &replica->held;
+	const struct partition_entry *rival = &replica->proposal.rival;
+
+	return node_instance_equals(&rival->owner, &held->peer.instance) &&
+	       partition_entry_compare(rival, &replica->proposal.expected) > 0 &&
+	       may_do_without_peer(manager, replica);
+}
+
+static void succeed_winner(struct replica_manager *manager, struct replica *replica)
+{
+	held_advance(&replica->held, held_by_move_target(&replica->held) ? MOVE_TARGET_SUCCEEDING
+									 : FORMER_SUCCEEDING);
+	ownership_take(manager, replica, &replica->proposal.rival);
+}
+
+/* ---- the owner ---- */
+
+/* Requests are parked only while the stream answers. */
+static bool is_in_touch(const struct replica_manager *manager, const struct replica *replica,
+			const struct sent_copy *copy)
+{
+	const struct copy_status status = sending_status(manager, replica, copy);
+
+	return status.state == COPY_WHOLE && manager->now_ms < status.answered_ms + IN_TOUCH_MS;
+}
+
+void move_target_offer(struct replica_manager *manager, struct replica *replica,
+		       struct sent_copy *copy)
+{
+	uint64_t since_ms = RTE_MAX(copy->since_ms, manager->awake_ms);
+
+	if (manager->now_ms >= since_ms + manager->options.syncs->options->silence_ms_max) {
+		sending_fail(manager, replica, copy, MIGRATION_NO_MAJORITY, "");
+	} else if (copy->promised_ms == 0) {
+		if (manager_is_due(manager, &copy->tell_at_ms, MANAGER_REPEAT_MS))
+			manager_say(manager, copy->peer.instance.id, COPY_NOTE_BID, replica,
+				    copy->number);
+	} else if (manager->is_able && replica_is_decided(replica) &&
+		   (copy->is_cold || is_in_touch(manager, replica, copy)) &&
+		   owner_park(manager, replica, PARTITION_ALL_FENCED)) {
+		manager_command(manager, replica, PARTITION_FREEZE)->slot =
+			(uint32_t)(copy - replica->owner.copies);
+	}
+}
+
+/* The stream may still have the last writes. */
+void move_target_hand_over(struct replica_manager *manager, struct replica *replica)
+{
+	const struct partition_stats stats = replica->command.stats;
+	uint32_t slot = replica->command.slot;
+	const struct sent_copy move_target = replica->owner.copies[slot];
+	uint64_t patience_ms = TAKE_BACK_MS + 2 * (move_target.promised_ms - move_target.since_ms);
+
+	owner_step_down(manager, replica, &move_target);
+	replica->held.claim_at_ms =
+		manager->now_ms + RTE_MIN(patience_ms, (uint64_t)TAKE_BACK_MS_MAX);
+	replica->held.tell_at_ms = manager->now_ms + MANAGER_REPEAT_MS;
+	replica->held.hand_over = (struct copy_note){ .kind = COPY_NOTE_HAND_OVER,
+						      .partition = replica->partition,
+						      .copy = move_target.number,
+						      .version = stats.version_last,
+						      .items = stats.items,
+						      .digest = stats.digest };
+	manager_tell(manager, move_target.peer.instance.id, &replica->held.hand_over);
+	manager_command(manager, replica, PARTITION_COPY_DRAIN)->slot = slot;
+	replica->command.is_handed_over = true;
+}
+
+/* The items stay until the map has the next owner, also when the claim is lost. */
+static void step_former_owner(struct replica_manager *manager, struct replica *replica)
+{
+	const struct held_copy *held = &replica->held;
+
+	if (replica_is(replica, MANAGER_CLOSED)) {
+		if (manager->now_ms >= held->claim_at_ms || manager_has_ended(manager, &held->peer))
+			backup_claim(manager, replica);
+	} else if (replica_proposal_is(replica, PROPOSAL_DECIDED)) {
+		owner_promote(manager, replica);
+	} else if (may_succeed_winner(manager, replica)) {
+		succeed_winner(manager, replica);
+	} else if (replica_proposal_is(replica, PROPOSAL_LOST) &&
+		   manager->now_ms >= replica->proposal.asked_ms + MANAGER_LEASE_MS) {
+		/* The answers tell who is next. */
+		ownership_take(manager, replica, &replica->proposal.expected);
+	}
+}
+
+/* ---- the target ---- */
+
+/* On the ground of the entry that the owner had when it sent the copy: if it has claimed again since, this claim is lost. */
+static void bid(struct replica_manager *manager, struct replica *replica)
+{
+	const struct partition_entry *first = &replica->held.first;
+
+	if (replica_proposal_is(replica, PROPOSAL_NONE))
+		ownership_prepare(manager, replica,
+				  &(struct partition_entry){ .epoch = first->epoch,
+							     .change = first->change - 1 });
+}
+
+static void claim(struct replica_manager *manager, struct replica *replica)
+{
+	bid(manager, replica);
+	backup_begin_claiming(manager, replica);
+	ownership_go_on(manager, replica);
+}
+
+static void verify(struct replica_manager *manager, struct replica *replica)
+{
+	struct partition_command *command = manager_command(manager, replica, PARTITION_VERIFY);
+
+	command->version = replica->held.hand_over.version;
+	command->items = replica->held.hand_over.items;
+	command->digest = replica->held.hand_over.digest;
+}
+
+static void step_following(struct replica_manager *manager, struct replica *replica)
+{
+	struct held_copy *held = &replica->held;
+	const struct member *owner = manager_find(manager, &held->peer.instance);
+
+	if (replica->taking.job == 0 || held_is(held, MOVE_TARGET_SHUT_OUT)) {
+		backup_drop(manager, replica);
+	} else if (!owner || member_is_unreached(owner)) {
+		manager_command(manager, replica, PARTITION_STOP_COPY);
+	} else if (held_is(held, MOVE_TARGET_ASKED_TO_BID)) {
+		bid(manager, replica);
+		if (replica_proposal_is(replica, PROPOSAL_PREPARED)) {
+			manager_say(manager, held->peer.instance.id, COPY_NOTE_PROMISED, replica,
+				    held->number);
+			held_advance(held, MOVE_TARGET_RECEIVING);
+		}
+	}
+}
+
+/* A whole copy of an owner that has died without a word lacks its last writes at most. That is better than nothing, or than an older snapshot. An owner that lives dismisses
+ * it, and one that says good-bye has seen to its items itself.
+ */
+static void step_closed(struct replica_manager *manager, struct replica *replica)
+{
+	const struct held_copy *held = &replica->held;
+	const struct member *owner = membership_find(manager->members, held->peer.instance.id);
+	bool may_take = held->is_verified && replica->taking.job != 0 && owner &&
+			!member_has_left(owner) &&
+			compare_peer_file(manager, replica) != RECOVERY_FILE_NEWER;
+
+	if (held_is(held, MOVE_TARGET_VERIFIED) ||
+	    (may_take && may_do_without_peer(manager, replica)))
+		claim(manager, replica);
+	else if (!may_take)
+		backup_drop(manager, replica);
+}
+
+static void step_outvoted(struct replica_manager *manager, struct replica *replica)
+{
+	if (!move_target_awaits_winner(manager, replica))
+		backup_drop(manager, replica);
+	else if (replica_is(replica, MANAGER_CLOSED))
+		manager_move(manager, replica, MANAGER_CLAIMING);
+	else if (may_succeed_winner(manager, replica))
+		succeed_winner(manager, replica);
+}
+
+/* If the last writes have not arrived in time, the target keeps its copy and awaits another
+ * HAND_OVER.
+ */
+void move_target_verified(struct replica_manager *manager, struct replica *replica)
+{
+	const struct partition_command *command = &replica->command;
+	struct held_copy *held = &replica->held;
+	bool differs = command->is_done && !command->is_ok;
+
+	manager->counters.differed += differs;
+	held->is_verified = !differs;
+	held->version = command->is_ok ? command->version : command->stats.version_last;
+	held->has_peer_served = !command->is_ok;
+	held_advance(held, command->is_ok ? MOVE_TARGET_VERIFIED : MOVE_TARGET_RECEIVING);
+	if (replica_is(replica, MANAGER_FOLLOWING))
+		manager_move(manager, replica, MANAGER_CLOSED);
+}
+
+void move_target_step(struct replica_manager *manager, struct replica *replica)
+{
+	struct held_copy *held = &replica->held;
+
+	if (held->is_insisting &&
+	    manager_may_reach(manager, manager_find(manager, &held->peer.instance)))
+		held->is_insisting = false; /* it is back */
+	if (held_is_releasing(held)) {
+		step_former_owner(manager, replica);
+	} else if (replica_proposal_is(replica, PROPOSAL_LOST)) {
+		step_outvoted(manager, replica);
+	} else if (replica_is(replica, MANAGER_CLAIMING)) {
+		if (replica_proposal_is(replica, PROPOSAL_DECIDED))
+			owner_promote(manager, replica);
+	} else if (held_is(held, MOVE_TARGET_TOLD) && replica->taking.job != 0) {
+		held_advance(held, MOVE_TARGET_VERIFYING);
+		verify(manager, replica);
+	} else if (replica_is(replica, MANAGER_FOLLOWING)) {
+		step_following(manager, replica);
+	} else {
+		step_closed(manager, replica);
+	}
+}
+
+/* ---- notes ---- */
+
+/* The owner repeats its word until it hears what became of it. */
+static void answer_late(struct replica_manager *manager, const struct replica *replica,
+			uint64_t from, const struct copy_note *note)
+{
+	bool serves = replica_is_mine(manager, replica) &&
+		      partition_set_has(cluster_held(manager->options.cluster), replica->partition);
+
+	manager_tell(manager, from,
+		     &(struct copy_note){
+			     .kind = serves ? COPY_NOTE_SERVING : COPY_NOTE_DECLINE,
+			     .partition = replica->partition,
+			     .epoch = cluster_table_epoch(cluster_owners(manager->options.cluster),
+							  replica->partition),
+			     .copy = note->copy });
+}
+
+void move_target_hear(struct replica_manager *manager, struct replica *replica, uint64_t from,
+		      const struct copy_note *note)
+{
+	struct held_copy *held = &replica->held;
+	bool is_present = replica_has_move_target(replica) && note->copy == held->number &&
+			  from == held->peer.instance.id;
+
+	if (note->kind == COPY_NOTE_DECLINE) {
+		if (is_present && held_is_releasing(held))
+			held->claim_at_ms = manager->now_ms;
+	} else if (!is_present) {
+		answer_late(manager, replica, from, note);
+	} else if (note->kind == COPY_NOTE_BID) {
+		held_advance(held, MOVE_TARGET_ASKED_TO_BID);
+	} else if (held_by_move_target(held)) {
+		held->hand_over = *note;
+		held_advance(held, MOVE_TARGET_TOLD);
+	}
+}
+
+void manager_insist(struct replica_manager *manager, uint32_t partition)
+{
+	manager->replica[partition].held.is_insisting = true;
+	manager_wake(manager, partition);
+}

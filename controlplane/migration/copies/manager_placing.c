@@ -1,0 +1,250 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Which copies an owner keeps, and where it begins the next one. A backup goes only when its successor is in step. */
+#include <string.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/migration/copies/manager_state.h"
+#include "controlplane/placement/contract.h"
+
+/* Failures are forgotten so long after the last pause that they caused. */
+#define FORGET_MS 60000u
+/* A backup whose node answers PINGs may be silent for so many leases before it is replaced. */
+#define STALLED_LEASES 3u
+
+/* Who has the partition. */
+struct holders {
+	uint32_t count;
+	struct backup_candidate items[1 + COPY_SLOTS];
+};
+
+static void add_holder(const struct replica_manager *manager, struct holders *holders, uint64_t id)
+{
+	const struct member *member = membership_find(manager->members, id);
+
+	holders->items[holders->count++] =
+		(struct backup_candidate){ .id = id, .zone = member ? member->node.zone : 0 };
+}
+
+/* 0: there is nobody. */
+static uint64_t choose(const struct replica_manager *manager, const struct replica *replica,
+		       const struct holders *holders, uint32_t turn)
+{
+	const struct backup_question question = { replica->partition,       manager->candidates,
+						  manager->candidate_count, holders->items,
+						  holders->count,           turn };
+	const struct backup_candidate *chosen = backup_choose(&question);
+
+	return chosen ? chosen->id : 0;
+}
+
+static bool is_candidate(const struct replica_manager *manager, uint64_t id)
+{
+	for (uint32_t i = 0; i < manager->candidate_count; i++) {
+		if (manager->candidates[i].id == id)
+			return true;
+	}
+	return false;
+}
+
+/* A member that the plan wants to have a copy, and that gets none yet; 0: there is none, or none that can take it now. */
+static uint64_t find_planned(const struct replica_manager *manager, struct replica *replica)
+{
+	const struct partition_goal *goal =
+		placement_goal(manager->options.cluster, replica->partition);
+
+	if (!goal)
+		goal = placement_former_places(manager->options.cluster, replica->partition);
+	for (uint32_t i = 0; goal && i < COPY_COUNT_MAX; i++) {
+		if (!sending_find(replica, goal->nodes[i]) && is_candidate(manager, goal->nodes[i]))
+			return goal->nodes[i];
+	}
+	return 0;
+}
+
+/* What has failed may work with other members. */
+static void watch_candidates(const struct replica_manager *manager, struct owner_side *owner)
+{
+	if (owner->candidates_stamp == manager->candidates_stamp)
+		return;
+	owner->candidates_stamp = manager->candidates_stamp;
+	owner->failures = 0;
+	owner->invite_at_ms = 0;
+}
+
+static bool is_leaving(const struct replica_manager *manager, const struct sent_copy *copy)
+{
+	const struct member *member = manager_find(manager, &copy->peer.instance);
+
+	return !member || member->node.state != NODE_ACTIVE;
+}
+
+/* When all nodes of a cache stop, their snapshots have to tell where the replicas were: see former_places.h. */
+static bool stops_with(const struct replica_manager *manager, const struct sent_copy *copy)
+{
+	const struct cluster_config *config = cluster_config_of(manager->options.cluster);
+
+	return config->self.health.settings.evicts && config->has_snapshots &&
+	       node_is_stopping(gossip_self(manager->gossip)) && manager->candidate_count == 0 &&
+	       copy->is_named && manager_find(manager, &copy->peer.instance);
+}
+
+static bool is_usable(const struct sent_copy *copy)
+{
+	return !copy->is_given_up && (copy->state == SENT_NEEDED || copy->is_named);
+}
+
+/* On a full link, a few losses in a row silence a stream for a lease. A new copy would only add to
+ * the load. So a stream gets more time while its node is fit and answers.
+ */
+static bool is_overdue(const struct replica_manager *manager, const struct sent_copy *copy)
+{
+	const struct member *member;
+
+	if (!copy->is_silent)
+		return false;
+	member = manager_find(manager, &copy->peer.instance);
+	return !member || node_is_unfit(&member->node) ||
+	       manager_data_reach(manager, &copy->peer) != PEER_ANSWERS ||
+	       manager->now_ms >=
+		       copy->heard_ms + (uint64_t)STALLED_LEASES *
+						manager_times_of(manager, &copy->peer.instance)
+							.stream_lease_ms;
+}
+
+/* The member for a copy that is missing or silent; 0: none is, or there is nobody. */
+static uint64_t find_missing(const struct replica_manager *manager, const struct replica *replica)
+{
+	struct holders holders = { 0 };
+	uint32_t silent = 0;
+
+	add_holder(manager, &holders, manager->self.id);
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+		const struct sent_copy *copy = &replica->owner.copies[slot];
+
+		if (!is_usable(copy) || is_leaving(manager, copy))
+			continue;
+		add_holder(manager, &holders, copy->peer.instance.id);
+		silent += is_overdue(manager, copy);
+	}
+	return holders.count - silent > manager->backups_wanted
+		       ? 0
+		       : choose(manager, replica, &holders, replica->owner.failures / 2);
+}
+
+/* The higher ones stay. */
+enum rank {
+	RANK_NONE,
+	RANK_SILENT,
+	RANK_LEAVING,
+	RANK_NEW,
+	RANK_NAMED,
+	RANK_PLANNED,
+	RANK_TARGET,
+};
+
+static enum rank rank_of(const struct replica_manager *manager, const struct replica *replica,
+			 const struct sent_copy *copy)
+{
+	const struct partition_goal *goal =
+		placement_goal(manager->options.cluster, replica->partition);
+
+	if (!is_usable(copy))
+		return RANK_NONE;
+	if (is_leaving(manager, copy))
+		return find_missing(manager, replica) || stops_with(manager, copy) ? RANK_LEAVING
+										   : RANK_NONE;
+	if (is_overdue(manager, copy))
+		return RANK_SILENT;
+	if (copy->peer.instance.id == replica->giving.target)
+		return RANK_TARGET;
+	if (goal && partition_goal_names(goal, copy->peer.instance.id))
+		return RANK_PLANNED;
+	return copy->is_named ? RANK_NAMED : RANK_NEW;
+}
+
+void placing_select(struct replica_manager *manager, struct replica *replica,
+		    struct node_instance backups[BACKUP_COUNT_MAX])
+{
+	enum rank ranks[COPY_SLOTS];
+	uint32_t count = 0;
+
+	watch_candidates(manager, &replica->owner);
+	memset(backups, 0, BACKUP_COUNT_MAX * sizeof(*backups));
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
+		ranks[slot] = rank_of(manager, replica, &replica->owner.copies[slot]);
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+		uint32_t better = 0;
+
+		for (uint32_t other = 0; other < COPY_SLOTS; other++)
+			better += ranks[other] > ranks[slot] ||
+				  (other < slot && ranks[other] == ranks[slot]);
+		if (ranks[slot] != RANK_NONE && better < manager->backups_wanted)
+			backups[count++] = replica->owner.copies[slot].peer.instance;
+	}
+}
+
+/* A missing copy does not wait for a plan, and goes elsewhere if the planned member fails. In a cache that has just restarted, it waits
+ * for its former holder or for a plan. Other copies move one at a time, once the owner stays.
+ */
+static uint64_t find_next_backup(const struct replica_manager *manager, struct replica *replica)
+{
+	uint64_t drawn = find_missing(manager, replica), planned = find_planned(manager, replica);
+	const struct partition_goal *goal =
+		placement_goal(manager->options.cluster, replica->partition);
+
+	if (drawn != 0 &&
+	    placement_awaits_former_holder(manager->options.cluster, replica->partition))
+		return planned;
+	if (drawn != 0)
+		return planned != 0 && replica->owner.failures < 2 ? planned : drawn;
+	if (planned == 0 || !goal || manager->sending_count > 0 || goal->moves_owner)
+		return 0;
+	/* With fewer copies than the goal has, the new one would be dropped at once. */
+	return manager->backups_wanted == BACKUP_COUNT_MAX ||
+			       goal->nodes[1 + manager->backups_wanted] == 0
+		       ? planned
+		       : 0;
+}
+
+/* Whether this node is unfit, and a fit backup is about to take the partition over. That backup
+ * falls silent first. If it were replaced for that, each successor would begin the wait anew.
+ */
+static bool awaits_takeover(const struct replica_manager *manager, const struct replica *replica)
+{
+	for (uint32_t i = 0; node_is_unfit(gossip_self(manager->gossip)) && i < BACKUP_COUNT_MAX;
+	     i++) {
+		const struct member *backup = manager_find(manager, &replica->entry.backups[i]);
+
+		if (member_may_run(manager->options.cluster, backup) &&
+		    !node_is_unfit(&backup->node))
+			return true;
+	}
+	return false;
+}
+
+void placing_invite(struct replica_manager *manager, struct replica *replica)
+{
+	struct owner_side *owner = &replica->owner;
+	uint64_t id = sending_find(replica, replica->giving.target) ? 0 : replica->giving.target;
+	struct sent_copy *copy;
+
+	if (manager->now_ms < owner->invite_at_ms || awaits_takeover(manager, replica) ||
+	    (id != 0 && manager->sending_count >= manager->options.giving_max))
+		return;
+	if (manager->now_ms > owner->invite_at_ms + FORGET_MS)
+		owner->failures = 0;
+	if (id == 0 && manager->sending_count < manager->options.sending_max &&
+	    manager->now_ms >= manager->repair_at_ms)
+		id = find_next_backup(manager, replica);
+	if (id == 0 || sending_find(replica, id) ||
+	    (manager->backups_wanted == 0 && !membership_find(manager->members, id)) ||
+	    !manager_prepare(manager,
+			     manager->backups_wanted == 0 ? COPY_MOVE_TARGET : COPY_BACKUP))
+		return;
+	copy = sending_begin(manager, replica, manager_peer_of(manager, id));
+	if (!copy)
+		return;
+	copy->is_for_move = id == replica->giving.target;
+	replica->giving.attempt += copy->is_for_move;
+	manager->sending_count++;
+}

@@ -1,0 +1,411 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What a replica manager is made of: for manager.c and manager_*.c. Others take manager.h. */
+#ifndef CONTROLPLANE_MIGRATION_COPIES_MANAGER_STATE_H
+#define CONTROLPLANE_MIGRATION_COPIES_MANAGER_STATE_H
+
+#include <assert.h>
+#include <inttypes.h>
+#include <rte_common.h>
+
+#include "controlplane/cluster/contract.h"
+#include "controlplane/migration/copies/backup_choice.h"
+#include "controlplane/migration/copies/held_copy.h"
+#include "controlplane/migration/copies/manager.h"
+#include "controlplane/migration/copies/manager_agenda.h"
+#include "controlplane/migration/copies/old_copy.h"
+#include "controlplane/migration/copies/ownership.h"
+#include "controlplane/migration/copies/refill.h"
+#include "controlplane/migration/sync/full_sync.h"
+#include "controlplane/util/state_machine.h"
+#include "dataplane/dataplane.h"
+#include "dataplane/dataplane_copies.h"
+
+/* Between two times that the same note is sent. */
+#define MANAGER_REPEAT_MS 100u
+
+enum sent_state {
+	SENT_NONE,
+	SENT_INVITED,
+	SENT_READY,
+	SENT_SYNCING,
+	SENT_CHECKING, /* until the other node has found its copy equal */
+	SENT_NEEDED,   /* replies wait for it, and it has all that was answered before */
+};
+
+/* How far the last full sync of a partition has come. */
+struct sync_progress {
+	uint64_t items_expected;
+	uint64_t bytes_expected;
+	uint64_t items;
+	uint64_t bytes;
+	uint64_t deltas;
+};
+
+/* A copy that this node sends. */
+struct sent_copy {
+	enum sent_state state;
+	enum copy_kind kind;
+	struct manager_peer peer;
+	uint64_t number;
+	uint64_t since_ms; /* of the state */
+	uint64_t heard_ms; /* its last acknowledgement, or its beginning */
+	uint64_t tell_at_ms;
+	uint64_t search_at_ms;
+	bool is_named; /* by an entry that a majority has accepted, or may yet accept */
+	bool is_given_up;
+	bool is_silent; /* for a lease; a named one may then be replaced: see is_overdue() */
+	bool is_for_move;
+	uint32_t rescans;   /* for writes that found no room in the stream */
+	uint64_t ask_at_ms; /* the worker, whether the scan was the last one */
+	/* Of a migration target: */
+	bool is_cold;         /* no stream leads to it, so writes wait during the full sync */
+	uint64_t promised_ms; /* when it said that it has the promises of a majority; 0 = not yet */
+};
+
+/* The move that is asked of this node: from WANT until the partition has its next owner, or stays. */
+struct giving_side {
+	uint64_t target; /* 0 = there is none */
+	uint64_t job;
+	uint64_t heard_ms; /* its last WANT */
+	uint32_t attempt;
+	enum migration_reason obstacle; /* of the last attempt */
+	uint64_t refused_job;           /* the last one that was cancelled */
+};
+
+/* The move that this node asks for. */
+struct taking_side {
+	uint64_t job; /* 0 = there is none */
+	uint32_t attempt;
+	enum migration_reason obstacle;
+	uint64_t tell_at_ms;
+	uint64_t served_ms; /* when the owner last said that it is at work */
+};
+
+/* OWNING and PROMOTING. */
+struct owner_side {
+	struct sent_copy copies[COPY_SLOTS];
+	uint32_t failures; /* in a row */
+	uint64_t invite_at_ms;
+	uint64_t hand_over_at_ms;
+	bool is_renewing;          /* its drain is for a new epoch, and not for a new owner */
+	uint64_t candidates_stamp; /* the replica manager's, when the failures were counted */
+};
+
+/* An idle partition asks the processes of its entry whether they have a copy, before it is recovered. */
+struct vacancy_side {
+	struct partition_entry entry; /* the newest that is known */
+	uint64_t search;
+	bool has_nothing[1 + BACKUP_COUNT_MAX]; /* its owner and its backups have said so */
+	uint64_t ask_at_ms;
+};
+
+/* One partition. It has at most one command and one proposal at a time. */
+struct replica {
+	uint32_t partition;
+	struct state_machine machine; /* enum manager_role */
+	uint64_t since_ms;            /* of the role */
+	struct partition_entry entry; /* the newest that this node may build on; epoch 0 = none */
+
+	bool has_command;
+	uint64_t command_ms;
+	struct partition_command command;
+
+	struct proposal proposal;
+
+	bool is_parking; /* requests wait here for the next owner */
+	bool may_be_stale; /* a cache's items may be outdated, and are deleted before this node serves again */
+
+	/* The items here are those of a copy that was left out: see old_copy.h. */
+	bool has_old_copy;
+	struct shelved_copy shelved;
+	struct sync_progress progress;
+	struct giving_side giving;
+	struct taking_side taking;
+	struct owner_side owner;
+	struct held_copy held;
+	struct vacancy_side vacancy;
+};
+
+/* A member's last answer to a poll. */
+struct poll_answer {
+	enum copy_note_kind kind; /* 0 = none yet */
+	uint64_t asked_ms;
+};
+
+/* This node tries to reach one instance, for itself or for others. */
+struct manager_probe {
+	struct manager_probe *next;
+	struct node_instance instance;
+	uint64_t wanted_ms;
+	uint64_t heard_ms;     /* on the bus, or when the probe began */
+	uint64_t bus_back_ms;  /* since then it answers there without a pause, */
+	uint64_t data_back_ms; /* and on the data network */
+	uint64_t ask_at_ms;
+	uint64_t linked_ms; /* Until then it was not silent on the data network. */
+	bool says_unfit;    /* of itself */
+
+	/* The poll, while this node has a doubt of its own. */
+	uint64_t doubted_ms;
+	bool is_lost;
+	struct poll_answer answers[NODE_COUNT_MAX]; /* by member */
+};
+
+/* This node has closed its streams from an instance of a member. */
+struct closed_streams {
+	uint64_t generation;
+	/* By then that instance has ended them, unless this node closes another copy. */
+	uint64_t until_ms;
+};
+
+/* What is to be sent to one member at the end of the run. */
+struct manager_letter {
+	uint64_t to;
+	struct note_packet packet;
+};
+
+struct replica_manager {
+	struct manager_options options;
+	const struct gossip *gossip; /* these two are the cluster's */
+	const struct membership *members;
+	struct manager_counters counters;
+	struct failover_log failovers;
+	struct replica *replica; /* by partition; NULL until there is work */
+	bool has_streams;        /* the workers are ready for full syncs, ... */
+	bool has_backups;        /* ... and for replies that wait */
+
+	uint64_t now_ms;
+	uint64_t ran_ms;
+	uint64_t paused_until_ms; /* no run begins before */
+	uint64_t awake_ms;        /* since then this thread has not stood still */
+	uint64_t asleep_ms;       /* It had stood still since then, or its clock has jumped. */
+	uint64_t wait_us;         /* from the last run to the next */
+	bool are_routes_old;
+	bool is_handing_over;
+	uint32_t sending_count;
+	uint32_t role_count; /* partitions that are not MANAGER_IDLE */
+	uint64_t deposals;
+	uint64_t repair_at_ms; /* No missing copy is begun before. */
+	struct refill refill;
+	/* Until then a shelved copy is expected to give its memory back. */
+	uint64_t room_due_ms;
+	/* The last invitation that this node has taken. */
+	uint32_t invited_partition;
+	struct room_need invited_need;
+
+	/* The members, as of this run. */
+	struct node_instance self;
+	uint32_t backups_wanted;
+	bool is_able;                   /* this node serves, and sees a majority */
+	struct failover_times shortest; /* No member has shorter times. */
+	uint64_t candidates_stamp;
+	uint32_t candidate_count;
+	struct backup_candidate candidates[NODE_COUNT_MAX];
+
+	struct manager_probe *probes; /* a list */
+	uint64_t fit_at_ms;           /* this node wins no poll before: it was broken itself */
+
+	struct closed_streams closed[NODE_COUNT_MAX]; /* by member */
+	/* Until then this node holds polls back, because there have been many at once. */
+	uint64_t crowded_until_ms;
+
+	uint32_t letter_count;
+	uint32_t letter_max;
+	struct manager_letter *letters;
+
+	struct manager_agenda agenda;
+};
+
+static inline bool replica_is(const struct replica *replica, enum manager_role role)
+{
+	return replica->machine.state == role;
+}
+
+static inline bool replica_proposal_is(const struct replica *replica, enum proposal_state state)
+{
+	return replica->proposal.state == state;
+}
+
+static inline bool replica_is_decided(const struct replica *replica)
+{
+	return replica_proposal_is(replica, PROPOSAL_NONE) ||
+	       replica_proposal_is(replica, PROPOSAL_DECIDED);
+}
+
+static inline bool replica_is_owner(const struct replica *replica)
+{
+	return replica_is(replica, MANAGER_OWNING) || replica_is(replica, MANAGER_PROMOTING);
+}
+
+static inline bool replica_is_mine(const struct replica_manager *manager,
+				   const struct replica *replica)
+{
+	return cluster_table_owner(cluster_owners(manager->options.cluster), replica->partition) ==
+	       manager->self.id;
+}
+
+/* Whether this node is a migration target, or has handed over to one. */
+static inline bool replica_has_move_target(const struct replica *replica)
+{
+	return held_has_move_target(&replica->held) &&
+	       replica->machine.state >= MANAGER_FOLLOWING &&
+	       replica->machine.state <= MANAGER_PROMOTING;
+}
+
+static inline struct failover_times manager_times_of(const struct replica_manager *manager,
+						     const struct node_instance *instance)
+{
+	const struct cluster_table *table = cluster_table_of(manager->options.cluster);
+
+	return table ? failover_times_of(table, instance) : failover_times(FAILOVER_MS_MAX);
+}
+
+/* --- manager.c --- */
+
+void manager_move(struct replica_manager *manager, struct replica *replica, enum manager_role role);
+/* The partition's next command; the caller fills in the rest. */
+struct partition_command *manager_command(struct replica_manager *manager, struct replica *replica,
+					  enum partition_command_kind kind);
+/* Readies the workers for copies of that kind. False: no memory. */
+bool manager_prepare(struct replica_manager *manager, enum copy_kind kind);
+/* Somebody has claimed a partition without backups while this node was cut off. */
+void replica_log_ownership_lost(struct replica_manager *manager, const struct replica *replica);
+/* The next run comes at once, and gives the partition a step. */
+void manager_wake(struct replica_manager *manager, uint32_t partition);
+/* Whether '*at_ms' has come; then it is set 'interval_ms' ahead. */
+bool manager_is_due(const struct replica_manager *manager, uint64_t *at_ms, uint32_t interval_ms);
+
+/* --- manager_members.c --- */
+
+void manager_look_at_members(struct replica_manager *manager);
+/* The member that is in that instance and has not left; NULL: there is none. */
+const struct member *manager_find(const struct replica_manager *manager,
+				  const struct node_instance *instance);
+/* The present process of member 'id'; all 0 when it is not known. */
+struct manager_peer manager_peer_of(const struct replica_manager *manager, uint64_t id);
+/* Whether that process is certain to answer no client any more. */
+bool manager_has_ended(const struct replica_manager *manager, const struct manager_peer *peer);
+
+/* This node has closed a copy from that instance, and with it the streams that its other copies
+ * share.
+ */
+void manager_note_closed(struct replica_manager *manager, const struct node_instance *instance);
+/* Whether that instance may still send on such a stream. A new copy from it would join the stream,
+ * and would never be answered.
+ */
+bool manager_has_closed(const struct replica_manager *manager,
+			const struct node_instance *instance);
+
+uint32_t manager_index_of(const struct replica_manager *manager, const struct member *member);
+
+/* --- manager_poll.c --- */
+
+/* Whether a majority of the members does not reach the instance, or it is no member any more. They
+ * are asked while this is called in each run, and the instance is troubled or has been quiet since
+ * 'quiet_ms' for too long.
+ */
+bool manager_is_lost(struct replica_manager *manager, const struct node_instance *instance,
+		     uint64_t quiet_ms);
+enum peer_reach manager_data_reach(const struct replica_manager *manager,
+				   const struct manager_peer *peer);
+/* Whether the member is neither troubled nor silent on the data network: only then it gets new copies. Accepts NULL. */
+bool manager_may_reach(const struct replica_manager *manager, const struct member *member);
+void manager_run_probes(struct replica_manager *manager);
+void manager_free_probes(struct replica_manager *manager);
+void manager_hear_poll(struct replica_manager *manager, uint64_t from,
+		       const struct copy_note *note);
+
+/* --- manager_post.c --- */
+
+void manager_tell(struct replica_manager *manager, uint64_t to, const struct copy_note *note);
+/* A note that has nothing but its copy's number. */
+void manager_say(struct replica_manager *manager, uint64_t to, enum copy_note_kind kind,
+		 const struct replica *replica, uint64_t number);
+void manager_send_all(struct replica_manager *manager);
+
+/* --- manager_sending.c: each copy of an owner --- */
+
+/* Invites the peer. NULL: all slots are taken. */
+struct sent_copy *sending_begin(struct replica_manager *manager, struct replica *replica,
+				struct manager_peer peer);
+/* NULL: none goes to that member. */
+struct sent_copy *sending_find(struct replica *replica, uint64_t id);
+void sending_fail(struct replica_manager *manager, struct replica *replica, struct sent_copy *copy,
+		  enum migration_reason reason, const char *text);
+/* The one that no entry names yet; NULL: there is none. */
+const struct sent_copy *sending_find_new(const struct replica *replica);
+struct copy_status sending_status(const struct replica_manager *manager,
+				  const struct replica *replica, const struct sent_copy *copy);
+/* Repeats its invitation, and notices when it fails. */
+void sending_watch(struct replica_manager *manager, struct replica *replica,
+		   struct sent_copy *copy);
+/* Gives the worker the copy's next command, if there is one. */
+bool sending_command(struct replica_manager *manager, struct replica *replica,
+		     struct sent_copy *copy);
+void sending_done(struct replica_manager *manager, struct replica *replica);
+void sending_hear(struct replica_manager *manager, struct replica *replica, uint64_t from,
+		  const struct copy_note *note);
+
+/* --- manager_placing.c: which copies an owner wants --- */
+
+/* The backups that the next entry should name. */
+void placing_select(struct replica_manager *manager, struct replica *replica,
+		    struct node_instance backups[BACKUP_COUNT_MAX]);
+/* Begins a copy, if one is missing or in the wrong place. */
+void placing_invite(struct replica_manager *manager, struct replica *replica);
+
+/* --- manager_moves.c: who wants a partition --- */
+
+/* Asks the owner while this node wants the partition, and forgets a target that asks no more. */
+void moves_step(struct replica_manager *manager, struct replica *replica);
+void moves_hear(struct replica_manager *manager, struct replica *replica, uint64_t from,
+		const struct copy_note *note);
+
+/* --- manager_move_target.c: the hand-over without backups --- */
+
+/* At the owner: a step for the copy, and the end of PARTITION_FREEZE. */
+void move_target_offer(struct replica_manager *manager, struct replica *replica,
+		       struct sent_copy *copy);
+void move_target_hand_over(struct replica_manager *manager, struct replica *replica);
+/* In place of backup_step(), while replica_has_move_target(). */
+void move_target_step(struct replica_manager *manager, struct replica *replica);
+/* Whether the table has given the partition to the other end of the move, which has not said yet that it serves. */
+bool move_target_awaits_winner(const struct replica_manager *manager,
+			       const struct replica *replica);
+
+/* PARTITION_VERIFY is done. */
+void move_target_verified(struct replica_manager *manager, struct replica *replica);
+void move_target_hear(struct replica_manager *manager, struct replica *replica, uint64_t from,
+		      const struct copy_note *note);
+
+/* --- The roles: a step while no command is under way, the end of a command, and a note --- */
+
+void owner_begin(struct replica_manager *manager, struct replica *replica);
+/* The claim is won. */
+void owner_promote(struct replica_manager *manager, struct replica *replica);
+void owner_step(struct replica_manager *manager, struct replica *replica);
+void owner_done(struct replica_manager *manager, struct replica *replica);
+void owner_hear_holder(struct replica_manager *manager, struct replica *replica, uint64_t from,
+		       const struct copy_note *note);
+void owner_tell_serving(struct replica_manager *manager, const struct replica *replica,
+			uint64_t to);
+/* Parks the partition's requests. False: no memory. */
+bool owner_park(struct replica_manager *manager, struct replica *replica,
+		enum partition_access access);
+/* It serves no more, and keeps its items as a copy. 'successor' may be NULL. */
+void owner_step_down(struct replica_manager *manager, struct replica *replica,
+		     const struct sent_copy *successor);
+
+void backup_take_offer(struct replica_manager *manager, struct replica *replica);
+void backup_drop(struct replica_manager *manager, struct replica *replica);
+void backup_begin_claiming(struct replica_manager *manager, struct replica *replica);
+void backup_claim(struct replica_manager *manager, struct replica *replica);
+void backup_step(struct replica_manager *manager, struct replica *replica);
+void backup_done(struct replica_manager *manager, struct replica *replica);
+void backup_hear(struct replica_manager *manager, struct replica *replica, uint64_t from,
+		 const struct copy_note *note);
+
+void vacancy_step(struct replica_manager *manager, struct replica *replica);
+void vacancy_hear(struct replica_manager *manager, struct replica *replica, uint64_t from,
+		  const struct copy_note *note);
+
+#endif

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The options of a request that a node has made itself: the order of its operations, or the reservation of its key. */
+#ifndef DATAPLANE_WIRE_WIRE_OPTIONS_H
+#define DATAPLANE_WIRE_WIRE_OPTIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The request options stand in the header's map_version. Every value is valid.
+ *
+ *      31                                       5 4        2    1     0
+ *      +------------------------------------------------------------+---+
+ *      | bit i: operation i is a follower                           | 0 |
+ *      +-----------------------------------------+----------+-------+---+
+ *      | holder                                  | level    | ends  | 1 |
+ *      +-----------------------------------------+----------+-------+---+
+ *
+ * A follower is answered RETRY if any operation before it in the request is left unfinished.
+ *
+ * The second form reserves the key of the first operation for a holder, which is a random number,
+ * or ends that reservation after the operation. Meanwhile the owner lets all other writes of the
+ * key wait.
+ */
+#define WIRE_OPTIONS_OPERATIONS_MAX 32u
+#define WIRE_OPTIONS_RESERVATION 1u
+#define WIRE_OPTIONS_ENDS 2u
+#define WIRE_OPTIONS_LEVEL_SHIFT 2u
+#define WIRE_OPTIONS_HOLDER_SHIFT 5u
+
+/* A reservation of level 0 ends by itself after so long. Each further level doubles the time. */
+#define WIRE_RESERVATION_MS 125u
+#define WIRE_RESERVATION_LEVEL_MAX 4u
+/* An owner lets a request wait so long for a reserved key, and then answers it. */
+#define WIRE_RESERVATION_WAIT_MS 30u
+
+/* A node sets this bit in a token that many of its requests use at a time. An owner remembers few bytes of replies for each token,
+ * so it answers such a request with at most so many bytes if it writes.
+ */
+#define WIRE_TOKEN_IS_SHARED (UINT64_C(1) << 63)
+#define WIRE_SHARED_REPLY_SIZE_MAX 2048u
+
+/* Returns request options that reserve a key. With WIRE_OPTIONS_ENDS added, they end that
+ * reservation.
+ */
+static inline uint32_t wire_options_reserving(uint32_t holder, uint32_t level)
+{
+	return holder << WIRE_OPTIONS_HOLDER_SHIFT | level << WIRE_OPTIONS_LEVEL_SHIFT |
+	       WIRE_OPTIONS_RESERVATION;
+}
+
+static inline bool wire_options_reserve(uint32_t options)
+{
+	return (options & WIRE_OPTIONS_RESERVATION) && !(options & WIRE_OPTIONS_ENDS);
+}
+
+static inline uint32_t wire_options_followers(uint32_t options)
+{
+	return options & WIRE_OPTIONS_RESERVATION ? 0 : options;
+}
+
+static inline uint32_t wire_options_reservation_ms(uint32_t options)
+{
+	uint32_t level = options % (1u << WIRE_OPTIONS_HOLDER_SHIFT) >> WIRE_OPTIONS_LEVEL_SHIFT;
+
+	return WIRE_RESERVATION_MS
+	       << (level < WIRE_RESERVATION_LEVEL_MAX ? level : WIRE_RESERVATION_LEVEL_MAX);
+}
+
+#endif

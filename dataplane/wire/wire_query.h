@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* RECALL asks a partition's present owner what became of a write that was sent to an earlier one. */
+#ifndef DATAPLANE_WIRE_WIRE_QUERY_H
+#define DATAPLANE_WIRE_WIRE_QUERY_H
+
+#include "dataplane/wire/wire_opcode.h"
+
+/* The key is the write's. The value: 0 token u64 | 8 session_id u32 | 12 sequence u32 | 16 index u8 | 17 opcode u8 | 18 zeros
+ *
+ * The reply is that of the write, and its value always a u64. Or it is OK with WIRE_REPLY_NOT_SEEN: the node will not execute that datagram
+ * any more, and the u64 says for how many milliseconds back it knows every write of the partition.
+ */
+#define WIRE_QUERY_SIZE 24u
+
+struct wire_query {
+	uint64_t token; /* these three are from the header of the write's datagram */
+	uint32_t session_id;
+	uint32_t sequence;
+	uint8_t index; /* among its operations */
+	uint8_t opcode;
+};
+
+static inline void wire_query_write(uint8_t at[WIRE_QUERY_SIZE], const struct wire_query *query)
+{
+	wire_put_u64(at, query->token);
+	wire_put_u32(at + 8, query->session_id);
+	wire_put_u32(at + 12, query->sequence);
+	wire_put_u64(at + 16, (uint64_t)query->index << 56 | (uint64_t)query->opcode << 48);
+}
+
+static inline struct wire_query wire_query_read(const uint8_t at[WIRE_QUERY_SIZE])
+{
+	return (struct wire_query){ wire_get_u64(at), wire_get_u32(at + 8), wire_get_u32(at + 12),
+				    at[16], at[17] };
+}
+
+/* The RECALL of 'write'. It points into 'value', and to the write's key. */
+static inline struct wire_request_op wire_query_operation(const struct wire_request_op *write,
+							  const struct wire_query *query,
+							  uint8_t value[WIRE_QUERY_SIZE])
+{
+	wire_query_write(value, query);
+	return (struct wire_request_op){ .opcode = WIRE_RECALL,
+					 .key = write->key,
+					 .key_size = write->key_size,
+					 .value = value,
+					 .value_size = WIRE_QUERY_SIZE };
+}
+
+/* The operation was not executed, and may be asked again. */
+static inline bool wire_status_is_refusal(uint8_t status)
+{
+	return status == WIRE_RETRY || status == WIRE_NOT_OWNER || status == WIRE_UNAVAILABLE;
+}
+
+/* Turns the reply of a RECALL, which is no refusal, into that of its write: RETRY if that was not executed. The write was first sent 'age_ms'
+ * ago. False: its outcome stays unknown.
+ */
+static inline bool wire_query_conclude(struct wire_reply_op *reply, uint8_t opcode, uint64_t age_ms)
+{
+	const struct wire_opcode_rule *rule = wire_opcode_rule(opcode);
+	uint64_t doubt_ms = 3 + age_ms / 512; /* clocks round, and differ in speed */
+
+	if (reply->value_size != sizeof(uint64_t))
+		return false;
+	reply->opcode = opcode;
+	if (reply->flags & WIRE_REPLY_NOT_SEEN) {
+		reply->status = WIRE_RETRY;
+		reply->value_size = 0;
+		return wire_get_u64(reply->value) > age_ms + doubt_ms;
+	}
+	reply->value_size = reply->status == WIRE_OK ? rule->number_size : 0;
+	if (opcode != WIRE_GET_AND_TOUCH)
+		return !rule->returns_value || reply->status == WIRE_NOT_FOUND;
+	/* TOO_LARGE has touched nothing. */
+	if (reply->status == WIRE_TOO_LARGE)
+		reply->status = WIRE_RETRY;
+	return reply->status != WIRE_NO_SPACE;
+}
+
+/* Whether a concluded reply is that of an executed GET_AND_TOUCH. Replicas remember no values, so the asker has to read the item. */
+static inline bool wire_query_lacks_value(const struct wire_reply_op *reply)
+{
+	return reply->opcode == WIRE_GET_AND_TOUCH && reply->status == WIRE_OK;
+}
+
+#endif
