@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "dataplane/core/client_seal.h"
-#include "dataplane/core/peer_seal.h"
+#include "dataplane/transport/transport_client_seal.h"
+#include "dataplane/transport/transport_peer_seal.h"
 #include "dataplane/dataplane_state.h"
 
 /* Old routes freed with one publication: more than one publication makes. */
@@ -170,7 +170,7 @@ uint64_t dataplane_barrier(const struct dataplane *dp)
 
 bool dataplane_barrier_passed(const struct dataplane *dp, uint64_t barrier)
 {
-	__atomic_thread_fence(__ATOMIC_SEQ_CST); /* for cores that sleep: see core_sleep.c */
+	__atomic_thread_fence(__ATOMIC_SEQ_CST); /* for cores that sleep: see worker_sleep.c */
 	for (uint32_t i = 0; i < dataplane_core_count(dp); i++) {
 		const struct worker *worker = &dp->workers[i];
 

@@ -3,7 +3,7 @@
 #include "dataplane/dataplane_copies.h"
 
 #include "dataplane/dataplane_state.h"
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/replication_core.h"
 #include "storage/shard_copy.h"
 
 /* NULL: the partition's worker has nothing to do with copies yet. */

@@ -5,9 +5,9 @@
 
 #include <stdint.h>
 
-#include "dataplane/replication/copy_status.h"
-#include "dataplane/core/peer_link.h"
+#include "dataplane/core/core_peer_link.h"
 #include "dataplane/dataplane.h"
+#include "dataplane/replication/replication_copy_status.h"
 
 /* Copies are opened and ended by commands: see partition_command.h. A copy that is needed has each write before its client is answered.
  *
@@ -41,7 +41,7 @@ void dataplane_probe_peer(struct dataplane *dataplane, uint32_t ipv4, uint64_t t
 enum peer_reach dataplane_peer_reach(const struct dataplane *dataplane, uint32_t ipv4,
 				     uint64_t token);
 
-/* Sends and judges the trials of peer_path.h. It is to be called several times a second. Returns
+/* Sends and judges the trials of core_peer_path.h. It is to be called several times a second. Returns
  * the time after which it wants an earlier call, or 0.
  */
 uint32_t dataplane_try_paths(struct dataplane *dataplane, uint64_t now_ms);

@@ -13,7 +13,7 @@
 #include "dataplane/net/port_thread.h"
 #include "dataplane/net/port_trial.h"
 #include "dataplane/core/core_state.h"
-#include "dataplane/core/long_buffers.h"
+#include "dataplane/transport/transport_long_buffers.h"
 #include "storage/grace_thread.h"
 #include "storage/control_loan.h"
 #include "storage/item_memory.h"

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dataplane/access/tls_stream.h"
+#include "dataplane/access/access_tls_stream.h"
 
 #define ITEMS "/v1/items/"
 

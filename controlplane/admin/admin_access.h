@@ -4,7 +4,7 @@
 #define CONTROLPLANE_ADMIN_ADMIN_ACCESS_H
 
 #include "controlplane/admin/admin_http.h"
-#include "dataplane/access/users.h"
+#include "dataplane/access/access_users.h"
 
 /* Finds the user by "Bearer SECRET" or by Basic authentication; without that header, by the client's certificate. NULL: there is none.
  * Lines with the proof 'none', and passwords of memcached.password_file, do not count for HTTP.

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "controlplane/util/log.h"
-#include "dataplane/wire/node_address.h"
+#include "dataplane/wire/wire_node_address.h"
 #include "controlplane/util/secret_file.h"
 #include "dataplane/core/counter_table.h"
 

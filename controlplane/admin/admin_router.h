@@ -4,7 +4,7 @@
 #define CONTROLPLANE_ADMIN_ADMIN_ROUTER_H
 
 #include "controlplane/admin/admin_http.h"
-#include "dataplane/access/users.h"
+#include "dataplane/access/access_users.h"
 
 #define ADMIN_ROUTE_TABLES_MAX 16u
 /* While JSON is parsed, a string is in the body, twice in the parser, and in the result. */

@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 
 #include "controlplane/admin/http_reply.h"
-#include "dataplane/access/tls_stream.h"
+#include "dataplane/access/access_tls_stream.h"
 
 /* The rest of a refused request is discarded until it pauses for so long, and for so long at most. */
 #define DISCARD_PAUSE_MS 500u

@@ -14,7 +14,7 @@
 
 #include "controlplane/admin/http_connection.h"
 #include "controlplane/admin/http_reply.h"
-#include "dataplane/access/tls_stream.h"
+#include "dataplane/access/access_tls_stream.h"
 #include "dataplane/front/front.h"
 
 #define EVENTS_MAX 256

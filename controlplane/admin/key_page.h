@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dataplane/worker/key_walk.h"
+#include "dataplane/worker/worker_key_walk.h"
 #include "storage/reader.h"
 
 /* Slots that a page passes at most, some 500 microseconds of the control thread, and keys that it has at most. */

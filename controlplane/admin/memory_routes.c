@@ -5,7 +5,7 @@
 #include "controlplane/admin/inspection_parts.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/util/process_usage.h"
-#include "dataplane/inspect/dataplane_memory.h"
+#include "dataplane/inspect/inspect_memory.h"
 
 /* Those that this node owns, or that are on their way to it. */
 static json_t *partitions_json(const struct inspection *inspection)

@@ -6,8 +6,8 @@
 #include "controlplane/admin/metrics_text.h"
 #include "controlplane/migration/migrator.h"
 #include "controlplane/migration/migrator_phases.h"
-#include "dataplane/inspect/dataplane_memory.h"
 #include "dataplane/dataplane_port.h"
+#include "dataplane/inspect/inspect_memory.h"
 #include "dataplane/worker/request_times.h"
 
 struct metrics_details {

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "controlplane/cluster/contract.h"
-#include "dataplane/wire/text_value.h"
+#include "dataplane/wire/wire_text_value.h"
 
 static void add_members(struct history_level *now, const struct cluster *cluster,
 			const struct membership *members)

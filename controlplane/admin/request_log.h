@@ -8,7 +8,7 @@
 #include "controlplane/admin/key_ranking.h"
 #include "controlplane/membership/node.h"
 #include "controlplane/util/world.h"
-#include "dataplane/inspect/dataplane_watch.h"
+#include "dataplane/inspect/inspect_watch.h"
 
 /* How the data plane is asked; a test plays its own. */
 struct request_source {

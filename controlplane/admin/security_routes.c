@@ -11,7 +11,7 @@
 
 #include "controlplane/admin/inspection_parts.h"
 #include "controlplane/util/printable.h"
-#include "dataplane/core/client_access.h"
+#include "dataplane/crypto/crypto_client_access.h"
 #include "dataplane/front/front.h"
 
 #define PATH_SECURITY "/v1/security"

@@ -6,7 +6,7 @@
 #include "controlplane/admin/inspection.h"
 #include "controlplane/admin/metrics_text.h"
 #include "controlplane/config/options.h"
-#include "dataplane/access/users.h"
+#include "dataplane/access/access_users.h"
 
 /* A certificate that expires within so many days is reported. */
 #define SECURITY_EXPIRY_DAYS 30

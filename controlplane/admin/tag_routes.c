@@ -10,8 +10,8 @@
 #include "controlplane/table/contract.h"
 #include "controlplane/util/json_bytes.h"
 #include "dataplane/dataplane.h"
-#include "dataplane/worker/key_walk.h"
 #include "dataplane/wire/wire_slot.h"
+#include "dataplane/worker/worker_key_walk.h"
 #include "storage/room.h"
 
 /* A heavy tag has a tenth of a node's bytes or load, so there are ten at most. */

@@ -39,8 +39,8 @@
 #include "controlplane/util/log.h"
 #include "controlplane/util/refusal.h"
 #include "controlplane/util/world.h"
-#include "dataplane/core/peer_path.h"
-#include "dataplane/wire/node_address.h"
+#include "dataplane/core/core_peer_path.h"
+#include "dataplane/wire/wire_node_address.h"
 #include "storage/snapshot_format.h"
 
 /* --- This node (cluster.c) --- */

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "controlplane/util/log.h"
-#include "dataplane/access/users.h"
+#include "dataplane/access/access_users.h"
 
 #define MEMCACHED_USERS_MAX 64u
 

@@ -4,7 +4,7 @@
 #define CONTROLPLANE_CONFIG_USERS_FILE_H
 
 #include "controlplane/util/secret_file.h"
-#include "dataplane/access/users.h"
+#include "dataplane/access/access_users.h"
 
 /*      NAME  read|write|admin  sha256:DIGEST|certificate[:ALTERNATIVE_NAME]|none  [* | PREFIX...]
  *

@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 #include "dataplane/client/client_playground.h"
-#include "dataplane/wire/node_address.h"
+#include "dataplane/wire/wire_node_address.h"
 
 /* What godwitctl exits with; scripts may rely on it. */
 enum ctl_exit {

@@ -7,7 +7,7 @@
 #include "controlplane/config/users_file.h"
 #include "controlplane/ctl/secure_files.h"
 #include "controlplane/util/printable.h"
-#include "dataplane/access/users.h"
+#include "dataplane/access/access_users.h"
 
 #define HOST_SIZE_MAX 253u
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"

@@ -10,7 +10,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/config/options.h"
 #include "controlplane/util/log.h"
-#include "dataplane/access/users.h"
+#include "dataplane/access/access_users.h"
 
 struct front_daemon_options {
 	const struct options *options;

@@ -7,7 +7,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/daemon/migrator_daemon.h"
 #include "dataplane/dataplane_copies.h"
-#include "dataplane/inspect/dataplane_watch.h"
+#include "dataplane/inspect/inspect_watch.h"
 #include "dataplane/memcached/memcached_counters.h"
 #include "dataplane/resp/resp_node.h"
 

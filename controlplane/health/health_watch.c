@@ -13,9 +13,9 @@
 #include "controlplane/migration/migrator_host.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
-#include "dataplane/core/peer_link.h"
+#include "dataplane/core/core_peer_link.h"
 #include "dataplane/dataplane_copies.h"
-#include "dataplane/inspect/dataplane_memory.h"
+#include "dataplane/inspect/inspect_memory.h"
 
 /* A link that carries so many bytes between two looks is fast, so its queue can overflow without a
  * delay that trials would notice.

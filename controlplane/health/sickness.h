@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Finds the member that is to blame when paths lose frames, or full syncs stand still.
  *
- * Each member announces what its trials have found (peer_path.h, sync_trials.h). A node calls
+ * Each member announces what its trials have found (core_peer_path.h, sync_trials.h). A node calls
  * itself sick if most members have such trouble only with it, and member_verdict.h follows its
  * word: it agrees to polls about itself, gets no copies, and sends its clients away. Only trials
  * that pass withdraw the blame. Neither a restart nor another member's death does.
@@ -13,7 +13,7 @@
 #define CONTROLPLANE_HEALTH_SICKNESS_H
 
 #include "controlplane/cluster/contract.h"
-#include "dataplane/core/peer_path.h"
+#include "dataplane/core/core_peer_path.h"
 
 struct dataplane;
 struct sync_trials;

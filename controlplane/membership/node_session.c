@@ -5,7 +5,7 @@
 #include <endian.h>
 #include <string.h>
 
-#include "dataplane/core/siphash.h"
+#include "dataplane/crypto/siphash.h"
 
 static bool has_secret(const struct node *node)
 {

@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 #include "controlplane/snapshot/snapshot_job.h"
-#include "dataplane/inspect/dataplane_shard.h"
+#include "dataplane/inspect/inspect_shard.h"
 #include "storage/snapshot_scan.h"
 
 /* A thread scans so many partitions side by side. */

@@ -4,7 +4,7 @@
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_ITEMS_H
 
 #include "controlplane/snapshot/snapshot_save.h"
-#include "dataplane/inspect/dataplane_cpus.h"
+#include "dataplane/inspect/inspect_cpus.h"
 
 #define SNAPSHOT_SCANNERS_MAX 4u
 

@@ -12,7 +12,7 @@
 #include "controlplane/snapshot/snapshot_items.h"
 #include "controlplane/snapshot/snapshot_job.h"
 #include "controlplane/snapshot/snapshot_previous.h"
-#include "dataplane/inspect/dataplane_shard.h"
+#include "dataplane/inspect/inspect_shard.h"
 #include "storage/snapshot_reader.h"
 
 struct snapshot_save {

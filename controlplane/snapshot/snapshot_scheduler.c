@@ -20,7 +20,7 @@
 #include "controlplane/snapshot/snapshot_job.h"
 #include "controlplane/snapshot/snapshot_ledger.h"
 #include "controlplane/snapshot/snapshot_watch.h"
-#include "dataplane/inspect/dataplane_shard.h"
+#include "dataplane/inspect/inspect_shard.h"
 #include "storage/snapshot_file.h"
 
 /* A node saves so long after a partition has come or gone. Later changes do not put that save off. */

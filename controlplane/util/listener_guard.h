@@ -7,7 +7,7 @@
 #include <event2/listener.h>
 
 #include "controlplane/util/log.h"
-#include "dataplane/wire/node_address.h"
+#include "dataplane/wire/wire_node_address.h"
 
 /* How long a listener rests, at most, after an accept() that failed. */
 #define LISTENER_REST_MS 500u

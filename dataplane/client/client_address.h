@@ -3,7 +3,7 @@
 #ifndef DATAPLANE_CLIENT_CLIENT_ADDRESS_H
 #define DATAPLANE_CLIENT_CLIENT_ADDRESS_H
 
-#include "dataplane/wire/node_address.h"
+#include "dataplane/wire/wire_node_address.h"
 
 #define CLIENT_HOST_SIZE_MAX 254u
 

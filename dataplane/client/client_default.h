@@ -8,8 +8,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "dataplane/wire/node_address.h"
 #include "dataplane/wire/wire_format.h"
+#include "dataplane/wire/wire_node_address.h"
 
 #define CLIENT_SERVER_ON_INTERFACE "10.77.0.2:7700"
 #define CLIENT_SERVER_ON_SOCKETS "127.0.0.1:7700"

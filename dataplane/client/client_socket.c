@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "dataplane/wire/udp_series.h"
+#include "dataplane/wire/wire_udp_series.h"
 
 struct envelope {
 	union socket_name name;

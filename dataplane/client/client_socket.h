@@ -9,7 +9,7 @@
 
 #include "dataplane/client/client_address.h"
 #include "dataplane/client/godwit.h"
-#include "dataplane/wire/udp_inbox.h"
+#include "dataplane/wire/wire_udp_inbox.h"
 
 /* Datagrams per system call. */
 #define CLIENT_SOCKET_BURST 32u

@@ -12,8 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "dataplane/core/client_access.h"
-#include "dataplane/wire/node_address.h"
+#include "dataplane/crypto/crypto_client_access.h"
+#include "dataplane/wire/wire_node_address.h"
 
 #define ADMINS_MAX 16u
 #define HOST_SIZE 256u

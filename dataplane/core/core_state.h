@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/access/client_refusal.h"
-#include "dataplane/core/value_offer.h"
+#include "dataplane/access/access_client_refusal.h"
+#include "dataplane/core/core_value_offer.h"
 #include "dataplane/net/packet_parse.h"
 #include "dataplane/net/port.h"
 #include "dataplane/wire/wire_codec.h"
@@ -19,9 +19,9 @@
 #include "dataplane/core/core_counters.h"
 #include "dataplane/core/core_mailbox.h"
 #include "dataplane/core/partition_command.h"
-#include "dataplane/core/replay_window.h"
+#include "dataplane/session/replay_window.h"
 #include "dataplane/core/route_table.h"
-#include "dataplane/core/session.h"
+#include "dataplane/session/session.h"
 #include "storage/bell.h"
 #include "storage/reader.h"
 #include "storage/shard.h"
@@ -51,7 +51,8 @@ struct core_shared {
 	uint32_t worker_count;
 	uint32_t partition_count;   /* a power of two */
 	uint32_t short_size_max;    /* bytes of a request or reply that fits one frame of the port */
-	uint32_t datagram_size_max; /* bytes of one that may be cut into segments: long_datagram.h */
+	uint32_t
+		datagram_size_max; /* bytes of one that may be cut into segments: transport_long_datagram.h */
 	uint32_t forward_tail_size; /* WIRE_FORWARD_TAIL_SIZE on IPv6, else 0 */
 	uint32_t value_size_max;    /* bytes of a value that fits a reply of its own */
 	uint32_t item_value_size_max; /* of one that fits a short reply; others are stored in parts */
@@ -62,7 +63,7 @@ struct core_shared {
 	uint32_t parked_max;        /* requests of each worker; 0 = PARKED_MAX */
 	uint32_t backups_min;       /* writes to a partition with fewer in step are refused */
 	bool polls_kernel; /* each poll of the port is a system call */
-	bool gathers; /* datagrams for one peer share segments: see segment_cut.h */
+	bool gathers;      /* datagrams for one peer share segments: see transport_segment_cut.h */
 	/* Some peer gets single or short frames. The control thread writes it, naturally atomic. */
 	bool has_fallen_back;
 	bool has_slots; /* Keys are placed by wire_slot.h. */
@@ -244,7 +245,7 @@ struct core_guest {
 	/* When it needs a turn though no client asks, by the core's clock. 0: at once, without a nap before. */
 	uint64_t (*due_ms)(void *context);
 	/* Sleeps until a client asks, 'ns' at most, offline for RCU. With 0 it only notes who has. Returns whether the core's port may have
-	 * frames, if it watches that port. See core_sleep.h.
+	 * frames, if it watches that port. See worker_sleep.h.
 	 */
 	bool (*wait)(void *context, uint32_t ns);
 	int fd; /* readable when a client asks */
@@ -301,7 +302,7 @@ struct core {
 	const struct route_table *route; /* found under RCU at its start */
 	uint64_t arrived_tsc; /* when the packets that are processed came: see request_watch.h */
 	uint64_t behind_ms;   /* since then each burst from the port was full; 0 = the last one was not */
-	/* Until then a turn has nothing to do but to serve the guest: see core_idle.h. */
+	/* Until then a turn has nothing to do but to serve the guest: see worker_idle.h. */
 	uint64_t calm_until_ms;
 	bool is_port_empty;   /* it is not read until guest.wait() reports frames */
 	uint32_t watching;    /* enum request_watching: whether somebody wants to know about them */
@@ -336,7 +337,7 @@ struct core {
 	struct client_sealer *client_sealer; /* likewise, before 'access' is published */
 	struct client_refusal refusals[CORE_REFUSAL_KINDS];
 	struct core_counters counters;
-	uint64_t rests;   /* long sleeps: see core_idle.h */
+	uint64_t rests;   /* long sleeps: see worker_idle.h */
 	struct bell bell; /* open if it may sleep */
 	struct client_flushes flushes;
 	_Alignas(64) struct value_offer offers[VALUE_OFFERS];

@@ -139,7 +139,7 @@ static inline void core_build_back(const struct core *core, struct rte_mbuf *mbu
 	enum udp_checksum checksum = core_checksum(core, view->udp_checksum_absent);
 
 	frame[PACKET_AT_UDP_PAYLOAD + WIRE_AT_KIND] = (uint8_t)kind;
-	/* client_seal.c sums such a reply after the cipher. Until then the field only must not be 0. */
+	/* transport_client_seal.c sums such a reply after the cipher. Until then the field only must not be 0. */
 	if (checksum == UDP_CHECKSUM_SOFTWARE && kind == WIRE_REPLY &&
 	    core_will_seal(core, frame)) {
 		core_set_frame(mbuf, packet_build_reply(frame, payload_size, UDP_CHECKSUM_OFFLOAD));

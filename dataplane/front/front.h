@@ -11,13 +11,13 @@
 #include <assert.h>
 #include <sys/queue.h>
 
-#include "dataplane/access/client_refusal.h"
-#include "dataplane/access/tls_stream.h"
-#include "dataplane/access/users.h"
+#include "dataplane/access/access_client_refusal.h"
+#include "dataplane/access/access_tls_stream.h"
+#include "dataplane/access/access_users.h"
 #include "dataplane/core/counter_table.h"
-#include "dataplane/wire/node_address.h"
+#include "dataplane/net/net_network_list.h"
+#include "dataplane/wire/wire_node_address.h"
 #include "storage/limits.h"
-#include "dataplane/net/network_list.h"
 
 /* A node serves so many protocols, which are called dialects. Each has an index below this. */
 #define FRONT_DIALECTS 2u

@@ -23,7 +23,7 @@
 #include "dataplane/proxy/proxy.h"
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/worker/direct_read.h"
+#include "dataplane/worker/worker_direct_read.h"
 
 /* ---- the pools of memory and time ---- */
 

@@ -19,7 +19,7 @@
 
 #include "dataplane/front/front_state.h"
 #include "dataplane/worker/core_loop.h"
-#include "dataplane/worker/core_sleep.h"
+#include "dataplane/worker/worker_sleep.h"
 
 /* How often sockets are looked at while no client is connected. */
 #define LOOK_MS 1u

@@ -7,8 +7,8 @@
 #include "dataplane/front/front_host.h"
 
 #include "dataplane/core/core_time.h"
-#include "dataplane/worker/direct_read.h"
 #include "dataplane/worker/request_forward.h"
+#include "dataplane/worker/worker_direct_read.h"
 
 void front_host_read_core(struct front_host *host)
 {

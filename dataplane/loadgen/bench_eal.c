@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dataplane/net/eal_folder.h"
+#include "dataplane/net/net_eal_folder.h"
 #include "dataplane/net/failure.h"
 #include "dataplane/net/port_pci.h"
 

@@ -17,7 +17,7 @@
 #include "dataplane/loadgen/transport.h"
 #include "dataplane/net/port_pci.h"
 #include "dataplane/wire/wire_format.h"
-#include "dataplane/wire/text_value.h"
+#include "dataplane/wire/wire_text_value.h"
 #include "storage/large_value.h"
 
 #define KEYS_MAX (UINT64_C(1) << 40)

@@ -9,9 +9,9 @@
 #include <stdint.h>
 
 #include "dataplane/client/client_playground.h"
-#include "dataplane/loadgen/frame_switch.h"
+#include "dataplane/loadgen/load_frame_switch.h"
 #include "dataplane/loadgen/load_settings.h"
-#include "dataplane/loadgen/server_choice.h"
+#include "dataplane/loadgen/load_server_choice.h"
 #include "dataplane/net/port_options.h"
 #include "storage/limits.h"
 

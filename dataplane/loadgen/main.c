@@ -11,7 +11,7 @@
 #include "dataplane/loadgen/bench_options.h"
 #include "dataplane/loadgen/bench_eal.h"
 #include "dataplane/loadgen/report.h"
-#include "dataplane/loadgen/report_sum.h"
+#include "dataplane/loadgen/load_report_sum.h"
 #include "dataplane/loadgen/runner.h"
 #include "dataplane/loadgen/transport_dpdk.h"
 #include "dataplane/loadgen/transport_socket.h"

@@ -11,7 +11,7 @@
 #include <time.h>
 
 #include "dataplane/loadgen/load_steps.h"
-#include "dataplane/loadgen/step.h"
+#include "dataplane/loadgen/bench_step.h"
 
 /* Time for all workers to be at their posts before the clock of a run starts. */
 #define RUN_LEAD_SECONDS 0.02

@@ -7,10 +7,10 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "dataplane/loadgen/frame_switch.h"
+#include "dataplane/loadgen/load_frame_switch.h"
 #include "dataplane/loadgen/load_settings.h"
 #include "dataplane/loadgen/load_worker.h"
-#include "dataplane/loadgen/timeline.h"
+#include "dataplane/loadgen/load_timeline.h"
 
 struct runner_plan {
 	bool preload;

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/wire/node_address.h"
+#include "dataplane/wire/wire_node_address.h"
 
 /* Datagrams per call. */
 #define TRANSPORT_BURST_MAX 32u

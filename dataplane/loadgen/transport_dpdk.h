@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dataplane/loadgen/frame_switch.h"
+#include "dataplane/loadgen/load_frame_switch.h"
 #include "dataplane/loadgen/transport.h"
 #include "dataplane/net/port.h"
 

@@ -8,7 +8,7 @@
 #define DATAPLANE_MEMCACHED_MEMCACHED_LISTING_H
 
 #include "dataplane/front/front_dialect.h"
-#include "dataplane/worker/key_walk.h"
+#include "dataplane/worker/worker_key_walk.h"
 
 /* One piece of a listing examines at most so many cells of the index, and needs so many bytes of
  * output.

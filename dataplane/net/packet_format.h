@@ -52,7 +52,7 @@ enum packet_offset {
 	PACKET_ARP_END = 42,
 };
 
-/* A socket port of IPv6 makes the same frames, with aliases (node_address.h) as their IPv4 addresses. The real addresses stand before the
+/* A socket port of IPv6 makes the same frames, with aliases (wire_node_address.h) as their IPv4 addresses. The real addresses stand before the
  * frame, in its buffer's headroom. A reply that is built in place keeps them; whoever makes, moves or copies a frame has to write them.
  *
  *     -32                        -16                                0

@@ -10,7 +10,7 @@
 
 #include "dataplane/net/drop_reason.h"
 #include "dataplane/net/packet_format.h"
-#include "dataplane/wire/node_address.h"
+#include "dataplane/wire/wire_node_address.h"
 #include "dataplane/wire/wire_codec.h"
 
 /* Whom frames must be for. Filled by packet_local_init(); read-only afterwards, so any thread may
@@ -39,7 +39,7 @@ enum packet_kind {
 	PACKET_KIND_ARP_REPLY,   /* to us */
 	PACKET_KIND_SEALED, /* as a datagram, but with the version of wire_seal.h; 'wire' is not set */
 	PACKET_KIND_CLIENT_SEALED, /* likewise with that of wire_client_seal.h */
-	PACKET_KIND_CLIENT_OPENED, /* one of those that is authentic; see client_seal.h */
+	PACKET_KIND_CLIENT_OPENED, /* one of those that is authentic; see transport_client_seal.h */
 	PACKET_KIND_SEGMENT,       /* see wire_segment.h; 'wire' is not set */
 };
 

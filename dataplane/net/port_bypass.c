@@ -9,12 +9,12 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "dataplane/net/net_xdp_filter.h"
+#include "dataplane/net/net_xdp_socket.h"
 #include "dataplane/net/port_kernel.h"
 #include "dataplane/net/port_lower.h"
 #include "dataplane/net/port_opening.h"
 #include "dataplane/net/port_xdp.h"
-#include "dataplane/net/xdp_filter.h"
-#include "dataplane/net/xdp_socket.h"
 #include "storage/counter.h"
 
 /* Reading a UDP socket is a system call. After so many reads in vain, a worker reads it only once in KERNEL_PAUSE_US. */

@@ -13,8 +13,8 @@
 
 #include "dataplane/net/packet_build.h"
 #include "dataplane/net/packet_parse.h"
-#include "dataplane/wire/udp_series.h"
 #include "dataplane/wire/wire_segment.h"
+#include "dataplane/wire/wire_udp_series.h"
 #include "storage/counter.h"
 #include "storage/limits.h"
 

@@ -10,8 +10,8 @@
 #include "dataplane/net/failure.h"
 #include "dataplane/net/port_link.h"
 #include "dataplane/net/port_socket.h"
-#include "dataplane/wire/node_address.h"
-#include "dataplane/wire/udp_inbox.h"
+#include "dataplane/wire/wire_node_address.h"
+#include "dataplane/wire/wire_udp_inbox.h"
 
 /* The kernel keeps Ethernet, IPv4 and UDP headers to itself, and the data plane works on frames. So this port writes headers before each
  * datagram that it receives, sends the payload of each frame to the address in its headers, and answers ARP requests itself.

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dataplane/wire/node_address.h"
+#include "dataplane/wire/wire_node_address.h"
 #include "storage/limits.h"
 
 /* The interface's number; 0 when there is none; -errno when the kernel could not be asked. */

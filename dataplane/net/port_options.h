@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/wire/node_address.h"
+#include "dataplane/wire/wire_node_address.h"
 
 #define DATAPLANE_TEXT_SIZE 256u
 

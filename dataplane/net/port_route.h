@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dataplane/wire/node_address.h"
+#include "dataplane/wire/wire_node_address.h"
 
 struct port_route {
 	bool is_local;               /* the address is one of this host's */

@@ -7,6 +7,7 @@
 #include <rte_ether.h>
 #include <string.h>
 
+#include "dataplane/net/net_xdp_socket.h"
 #include "dataplane/net/port_buffers.h"
 #include "dataplane/net/port_driver.h"
 #include "dataplane/net/port_kernel.h"
@@ -14,7 +15,6 @@
 #include "dataplane/net/port_steer.h"
 #include "dataplane/net/port_wake.h"
 #include "dataplane/net/port_xdp.h"
-#include "dataplane/net/xdp_socket.h"
 
 /* Buffers that a core keeps for itself. A lazy pool has fewer, but not none: a thread that loses its CPU during a visit to the pool's
  * ring makes all others spin until it is back.

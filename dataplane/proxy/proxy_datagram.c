@@ -12,9 +12,9 @@
 #include <sys/param.h>
 
 #include "dataplane/core/core_outbox.h"
-#include "dataplane/core/peer_room.h"
 #include "dataplane/core/request_local.h"
-#include "dataplane/core/segment_cut.h"
+#include "dataplane/transport/transport_peer_room.h"
+#include "dataplane/transport/transport_segment_cut.h"
 #include "dataplane/wire/wire_options.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/worker/core_loop.h"

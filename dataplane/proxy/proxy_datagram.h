@@ -158,7 +158,7 @@ struct proxy {
 	uint64_t looked_ms;
 	/* Bit i says that claims may be waiting in window i. */
 	uint64_t awaited_windows;
-	/* This node's port can buffer so many bytes: see peer_room.h. */
+	/* This node's port can buffer so many bytes: see transport_peer_room.h. */
 	uint32_t port_room;
 	uint32_t spare_count;
 	struct proxy_token spare_tokens[DATAGRAMS_MAX];

@@ -17,7 +17,7 @@
 /* Tries that for a request that was answered TOO_LARGE. Returns whether its reply is now an OK. */
 bool proxy_fill_local(const struct proxy *proxy, struct proxy_request *request);
 
-/* Offers the first 'size' bytes of the write's value as the token's next upload: see value_offer.h.
+/* Offers the first 'size' bytes of the write's value as the token's next upload: see core_value_offer.h.
  * NULL: they have to go in parts, for example because another node owns the key.
  */
 struct value_offer *proxy_offer(const struct proxy *proxy, struct proxy_token *token,

@@ -8,8 +8,8 @@
 
 #include <sys/param.h>
 
-#include "dataplane/core/peer_room.h"
 #include "dataplane/proxy/proxy_ask.h"
+#include "dataplane/transport/transport_peer_room.h"
 #include "dataplane/wire/wire_options.h"
 
 /* Operations of a smaller mean size never wait for a window. */

@@ -3,9 +3,9 @@
 #ifndef DATAPLANE_REPLICATION_REPLICATION_HOOKS_H
 #define DATAPLANE_REPLICATION_REPLICATION_HOOKS_H
 
-#include "dataplane/replication/copy_query.h"
-#include "dataplane/replication/copy_send.h"
-#include "dataplane/replication/copy_wait.h"
+#include "dataplane/replication/replication_query.h"
+#include "dataplane/replication/replication_send.h"
+#include "dataplane/replication/replication_wait.h"
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
 

@@ -9,7 +9,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "dataplane/worker/decimal.h"
+#include "dataplane/wire/decimal.h"
 
 #define PROTOCOL "ERR Protocol error: "
 #define DIGITS_MAX 10

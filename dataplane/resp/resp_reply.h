@@ -9,7 +9,7 @@
 
 #include "dataplane/resp/resp_buffer.h"
 #include "dataplane/resp/resp_parser.h"
-#include "dataplane/worker/decimal.h"
+#include "dataplane/wire/decimal.h"
 
 enum resp_kind {
 	/* This stands for no reply, or for no error. Nothing is sent. */

@@ -57,7 +57,7 @@ enum wire_kind {
  *              28 boot_id u64 | 36 base_port u16 | 38 worker_index u16 | 40 replay_window u32 (sequences) |
  *              44 uptime_ms u32 | 48 ipv4 u32 | 52 features u32 | 56 large_value_size_max u32 | 60 long_size_max u32
  *
- * ipv4 is the alias of the node's address: see node_address.h.
+ * ipv4 is the alias of the node's address: see wire_node_address.h.
  * repeat_ms, uptime_ms and ipv4 may be 0: a client or node that does not tell. features and large_value_size_max may be 0: there are none.
  * long_size_max is the size of the longest datagram of a client with takes_segments = 1: see wire_segment.h. Other clients get 0.
  * stage 1: 'challenge' is to be echoed in a second HELLO from the same address and port.
@@ -140,7 +140,7 @@ enum wire_feature {
 	WIRE_FEATURE_BUNDLES = 0x200000,
 	/* The cluster places keys by wire_slot.h. All its members have this feature, or none. */
 	WIRE_FEATURE_SLOTS = 0x10000000,
-	/* The node answers the long PINGs of peer_path.h. Clients are not told. */
+	/* The node answers the long PINGs of core_peer_path.h. Clients are not told. */
 	WIRE_FEATURE_TRIALS = 0x800000,
 };
 

@@ -19,7 +19,7 @@
  * counter  grows with each datagram of that thread, whatever its key
  *
  * The nonce is three zeros, sealer and counter. The associated data are this header and the two UDP ports. The wrapper does not say
- * where a key comes from or what is encrypted; for nodes that is in peer_keys.h and peer_seal.c. Clients have another wrapper: wire_client_seal.h.
+ * where a key comes from or what is encrypted; for nodes that is in crypto_peer_keys.h and transport_peer_seal.c. Clients have another wrapper: wire_client_seal.h.
  */
 #define WIRE_SEAL_VERSION (0x80u | WIRE_VERSION)
 #define WIRE_SEAL_HEADER_SIZE 16u

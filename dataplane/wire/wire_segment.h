@@ -3,8 +3,8 @@
 #ifndef DATAPLANE_WIRE_WIRE_SEGMENT_H
 #define DATAPLANE_WIRE_WIRE_SEGMENT_H
 
-#include "dataplane/wire/node_address.h"
 #include "dataplane/wire/wire_codec.h"
+#include "dataplane/wire/wire_node_address.h"
 
 /* A segment is the payload of one UDP packet. It has a header and one or more fragments of datagrams:
  *

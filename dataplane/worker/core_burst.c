@@ -6,12 +6,12 @@
 #include <rte_prefetch.h>
 #include <string.h>
 
-#include "dataplane/core/client_seal.h"
+#include "dataplane/transport/transport_client_seal.h"
 #include "dataplane/core/core_outbox.h"
-#include "dataplane/core/long_datagram.h"
-#include "dataplane/core/peer_seal.h"
-#include "dataplane/core/segment_join.h"
-#include "dataplane/replication/copy_take.h"
+#include "dataplane/transport/transport_long_datagram.h"
+#include "dataplane/transport/transport_peer_seal.h"
+#include "dataplane/transport/transport_segment_join.h"
+#include "dataplane/replication/replication_take.h"
 #include "dataplane/net/port_checked.h"
 #include "dataplane/worker/request_control.h"
 #include "dataplane/worker/request_dispatch.h"

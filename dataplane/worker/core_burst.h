@@ -22,7 +22,7 @@ static inline uint32_t core_burst_room(const struct core *core)
 /* Frames that a port received, at most PORT_BURST_MAX. */
 void core_process_burst(struct core *core, struct rte_mbuf **mbufs, uint32_t count);
 
-/* While core->has_backlog is set, the caller calls this in the place of core_process_burst(): see segment_join.h. */
+/* While core->has_backlog is set, the caller calls this in the place of core_process_burst(): see transport_segment_join.h. */
 void core_process_backlog(struct core *core);
 
 /* Packets from the mailboxes of this core, at most core_burst_room(). */

@@ -4,7 +4,7 @@
 
 #include <rte_cycles.h>
 
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/replication_core.h"
 #include "dataplane/worker/request_watch.h"
 #include "storage/shard_shelf.h"
 

@@ -6,7 +6,7 @@
 #include "dataplane/core/core_state.h"
 
 /* Runs one slice of the commands if it is due (the worker, once per turn). Applying and dropping wait for a turn that 'is_idle', or for their
- * floor (move_share.h); all other commands get a slice in every turn, and go first. Returns whether a command got on.
+ * floor (core_move_share.h); all other commands get a slice in every turn, and go first. Returns whether a command got on.
  */
 bool partition_command_turn(struct core *core, bool is_idle);
 

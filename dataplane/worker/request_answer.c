@@ -2,7 +2,7 @@
 /* The answers that are not on the fast path: long ones, refusals and repetitions. */
 #include "dataplane/worker/request_answer.h"
 
-#include "dataplane/core/long_datagram.h"
+#include "dataplane/transport/transport_long_datagram.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_options.h"
 #include "dataplane/wire/wire_part.h"

@@ -5,11 +5,11 @@
 
 #include <rte_branch_prediction.h>
 
-#include "dataplane/wire/wire_opcode.h"
 #include "dataplane/core/core_state.h"
 #include "dataplane/core/request_reply.h"
-#include "dataplane/worker/read_rule.h"
+#include "dataplane/wire/wire_opcode.h"
 #include "dataplane/worker/request_room.h"
+#include "dataplane/worker/worker_read_rule.h"
 #include "storage/bytes.h"
 #include "storage/large_value.h"
 

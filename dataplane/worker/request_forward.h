@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "dataplane/core/core_state.h"
-#include "dataplane/core/peer_send.h"
+#include "dataplane/transport/transport_peer_send.h"
 
 /*      client           entry node                      owner
  *        | REQUEST         |                              |

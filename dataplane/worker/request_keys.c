@@ -5,7 +5,7 @@
 #include <sys/param.h>
 
 #include "dataplane/wire/wire_keys.h"
-#include "dataplane/worker/key_walk.h"
+#include "dataplane/worker/worker_key_walk.h"
 
 #define SLOTS_MAX 1024u
 #define GROUP 16u

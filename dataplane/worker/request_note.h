@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "dataplane/wire/node_address.h"
+#include "dataplane/wire/wire_node_address.h"
 #include "storage/limits.h"
 
 enum request_note_kind {

@@ -3,7 +3,7 @@
 #include "dataplane/worker/request_room.h"
 
 #include "dataplane/replication/replication_hooks.h"
-#include "dataplane/worker/key_walk.h"
+#include "dataplane/worker/worker_key_walk.h"
 #include "storage/database.h"
 #include "storage/shard_loan.h"
 

@@ -3,9 +3,9 @@
 #include "dataplane/worker/request_update.h"
 
 #include "dataplane/core/request_local.h"
-#include "dataplane/worker/decimal.h"
-#include "dataplane/worker/request_part.h"
+#include "dataplane/wire/decimal.h"
 #include "dataplane/worker/request_execution.h"
+#include "dataplane/worker/request_part.h"
 
 /* ---- numbers ---- */
 

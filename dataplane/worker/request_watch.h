@@ -142,7 +142,7 @@ void request_watch_slice(struct core *core, uint64_t ticks);
 void request_watch_note(struct core *core, const struct request *request, uint32_t first,
 			uint32_t end);
 
-/* Does the same for keys of direct_read.h. */
+/* Does the same for keys of worker_direct_read.h. */
 void request_watch_note_direct(struct core *core, const struct key_ref *keys, uint32_t count);
 
 /* ---- for the control thread ---- */

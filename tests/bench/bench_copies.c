@@ -17,7 +17,7 @@
 #include <urcu-qsbr.h>
 #include <valgrind/callgrind.h>
 
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/replication_core.h"
 #include "dataplane/worker/core_loop.h"
 #include "storage/prng.h"
 #include "tests/bench/bench_median.h"

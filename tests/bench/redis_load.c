@@ -18,8 +18,8 @@
 
 #include "dataplane/loadgen/arrival.h"
 #include "dataplane/loadgen/bench_argument.h"
+#include "dataplane/loadgen/bench_step.h"
 #include "dataplane/loadgen/clock.h"
-#include "dataplane/loadgen/step.h"
 #include "dataplane/loadgen/value_pattern.h"
 
 #define SERVERS 2u

@@ -2,8 +2,8 @@
 /* What another node says about copies: COPY to a worker that takes some, COPIED to one that sends. */
 #include <string.h>
 
-#include "dataplane/replication/copy_apply.h"
-#include "dataplane/replication/copy_stream.h"
+#include "dataplane/replication/replication_apply.h"
+#include "dataplane/replication/replication_stream.h"
 #include "storage/item_memory.h"
 #include "storage/shard_copy.h"
 #include "tests/fuzz/fuzz.h"

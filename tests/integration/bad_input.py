@@ -411,7 +411,7 @@ def jumbo(p):
 def every_reason(p):
     """The cases before this one have raised every counter of a drop that a sender alone can raise. forward_bad, _late and _no_peer
     take another node: see forwarding.py. So does copy_bad. hello_not_allowed takes data.allow: see test_ports.sh.
-    The seal_ reasons take a key, and ipv6_bad_source a port of IPv6. segment_missing counts no frame: see test_long_datagram.c."""
+    The seal_ reasons take a key, and ipv6_bad_source a port of IPv6. segment_missing counts no frame: see test_transport_long_datagram.c."""
     quiet = {name[5:] for name, value in p.admin.counters().items() if name.startswith("drop_") and value == 0}
     assert quiet == {"frame_segmented", "frame_oversized", "need_hello_limited", "hello_limited", "session_table_full",
                      "replay_in_progress", "replay_forgotten", "replay_old", "forward_bad", "forward_late", "forward_no_peer",

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Invariant 19: two nodes never answer for one partition, and a minority does not become a majority. */
 #include "controlplane/cluster/contract.h"
-#include "dataplane/replication/copy_send.h"
+#include "dataplane/replication/replication_send.h"
 #include "tests/simulation/sim_state.h"
 
 /* The fence of the slowest clock has closed by then; a second is for what was under way, and for the node's next tick. */

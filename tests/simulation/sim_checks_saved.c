@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/inspect/dataplane_shard.h"
+#include "dataplane/inspect/inspect_shard.h"
 #include "dataplane/wire/wire_codec.h"
 #include "tests/simulation/sim_state.h"
 

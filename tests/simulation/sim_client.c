@@ -11,7 +11,7 @@
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
 #include "dataplane/wire/wire_part.h"
-#include "dataplane/worker/direct_read.h"
+#include "dataplane/worker/worker_direct_read.h"
 
 #define CLIENT_IPV4 0x0a020201u
 #define CLIENT_PORT 9000u

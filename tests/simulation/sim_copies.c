@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Clusters with copies: how they are set up, and what must hold of them. */
+#include "controlplane/cluster/cluster_state.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/join/contract.h"
-#include "controlplane/cluster/cluster_state.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "controlplane/recovery/recovery_state.h"
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/replication_core.h"
 #include "tests/simulation/sim_state.h"
 #include "controlplane/migration/copies/manager_state.h"
 

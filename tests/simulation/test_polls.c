@@ -3,7 +3,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/cluster_check.h"
 #include "controlplane/recovery/contract.h"
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/replication_core.h"
 #include "tests/simulation/scenes.h"
 
 static void play_with_copies(uint64_t seed, uint32_t node_count, uint32_t copies,

@@ -7,7 +7,7 @@
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/migration/migrator_state.h"
 #include "controlplane/recovery/contract.h"
-#include "dataplane/inspect/dataplane_memory.h"
+#include "dataplane/inspect/inspect_memory.h"
 #include "dataplane/replication/replication_state.h"
 #include "tests/simulation/scenes.h"
 #include "tests/simulation/sick_node.h"

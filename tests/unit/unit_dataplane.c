@@ -7,7 +7,7 @@
 #include <string.h>
 #include <urcu-qsbr.h>
 
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/replication_core.h"
 #include "dataplane/worker/core_commands.h"
 #include "dataplane/worker/core_loop.h"
 #include "tests/unit/unit_require.h"

@@ -7,7 +7,7 @@
 
 #include "dataplane/client/client_key.h"
 #include "dataplane/client_tls/godwit_tls.h"
-#include "dataplane/core/client_seal.h"
+#include "dataplane/transport/transport_client_seal.h"
 #include "dataplane/wire/wire_hello.h"
 #include "tests/unit/unit_require.h"
 

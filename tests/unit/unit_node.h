@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "dataplane/core/core_state.h"
-#include "dataplane/core/long_datagram.h"
+#include "dataplane/transport/transport_long_datagram.h"
 #include "dataplane/core/partition_command.h"
 
 #define UNIT_NODE_IPV4 0x0a010101u

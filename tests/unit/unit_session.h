@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_UNIT_SESSION_H
 #define TESTS_UNIT_UNIT_SESSION_H
 
-#include "dataplane/core/session.h"
+#include "dataplane/session/session.h"
 
 static inline enum session_hello_result session_hello(struct session_table *table,
 						      const struct session_greeting *greeting,

@@ -25,7 +25,7 @@
 #include "controlplane/daemon/host/host_check.h"
 #include "controlplane/daemon/host/memory_plan.h"
 #include "controlplane/snapshot/snapshot_found.h"
-#include "dataplane/net/eal_folder.h"
+#include "dataplane/net/net_eal_folder.h"
 #include "storage/snapshot_file.h"
 
 #define ERROR_SIZE 512u

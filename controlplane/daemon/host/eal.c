@@ -12,7 +12,7 @@
 #include <sys/types.h>
 #include <unistd.h>
 
-#include "dataplane/net/eal_folder.h"
+#include "dataplane/net/net_eal_folder.h"
 #include "storage/mapping.h"
 
 /* One whole line of DPDK's log. */

@@ -6,10 +6,10 @@
 
 #include "controlplane/daemon/host/dataplane_options.h"
 #include "controlplane/migration/sync/sync_sizes.h"
-#include "dataplane/core/session.h"
 #include "dataplane/dataplane_copies.h"
 #include "dataplane/dataplane_front.h"
 #include "dataplane/net/port.h"
+#include "dataplane/session/session.h"
 #include "storage/shard.h"
 
 #define MIB ((uint64_t)1 << 20)

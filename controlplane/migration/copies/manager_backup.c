@@ -5,7 +5,7 @@
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
-#include "dataplane/inspect/dataplane_memory.h"
+#include "dataplane/inspect/inspect_memory.h"
 
 /* Between two times that the owner is told of the copy. */
 #define HOLDING_MS 1000u

@@ -4,7 +4,7 @@
 
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/recovery/contract.h"
-#include "dataplane/inspect/dataplane_memory.h"
+#include "dataplane/inspect/inspect_memory.h"
 
 /* A shelf hinders compaction. So it is used only for this long after an attempt at a new copy,
  * which is longer than an owner's pause between two attempts.

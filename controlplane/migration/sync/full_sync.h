@@ -16,7 +16,7 @@
  * Batches are taken in order. They travel over a reliable stream, so they are sent again only when
  * that may have lost frames, and never because an ACK is late: a repetition would lengthen the
  * queue that delays it. The replica manager begins a full sync at both ends and ends it. New writes
- * go beside it, from worker to worker (copy_feed.h).
+ * go beside it, from worker to worker (replication_feed.h).
  *
  * Thread safety: none; the control thread owns all of it. It knows no socket. Members are for
  * reading.

@@ -6,7 +6,7 @@
 #include <sys/param.h>
 
 #include "dataplane/dataplane.h"
-#include "dataplane/inspect/dataplane_watch.h"
+#include "dataplane/inspect/inspect_watch.h"
 #include "storage/room.h"
 #include "storage/version.h"
 

@@ -4,11 +4,11 @@
  */
 #include <stdlib.h>
 
-#include "dataplane/inspect/dataplane_memory.h"
+#include "dataplane/inspect/inspect_memory.h"
 #include "storage/version.h"
 #include "tests/model/managers/managers.h"
 
-/* PINGs are judged as in peer_link.c. */
+/* PINGs are judged as in core_peer_link.c. */
 #define UNSURE_MS (PEER_LINK_URGENT_MISSED_MAX / 2 * PEER_LINK_URGENT_ASK_MS)
 #define SILENT_MS (PEER_LINK_URGENT_MISSED_MAX * PEER_LINK_URGENT_ASK_MS)
 

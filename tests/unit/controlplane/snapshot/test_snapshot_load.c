@@ -12,7 +12,7 @@
 #include <urcu-qsbr.h>
 
 #include "controlplane/snapshot/snapshot_save.h"
-#include "dataplane/inspect/dataplane_shard.h"
+#include "dataplane/inspect/inspect_shard.h"
 #include "storage/large_value.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_dataplane.h"

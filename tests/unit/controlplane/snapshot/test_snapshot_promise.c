@@ -8,7 +8,7 @@
 
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/snapshot/snapshot_load.h"
-#include "dataplane/inspect/dataplane_shard.h"
+#include "dataplane/inspect/inspect_shard.h"
 #include "dataplane/wire/wire_partition.h"
 #include "storage/large_value.h"
 #include "tests/unit/unit.h"

@@ -3,7 +3,7 @@
 #include "dataplane/front/front_host.h"
 
 #include "dataplane/proxy/proxy.h"
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/replication_core.h"
 #include "dataplane/resp/resp_session.h"
 #include "storage/shard_state.h"
 #include "tests/unit/dataplane/front/front_story.h"

@@ -9,7 +9,7 @@
 #include "dataplane/proxy/proxy.h"
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/replication_core.h"
 #include "dataplane/core/request_local.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/unit_cluster.h"

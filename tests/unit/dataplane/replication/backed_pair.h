@@ -5,7 +5,7 @@
 #ifndef TESTS_UNIT_DATAPLANE_REPLICATION_BACKED_PAIR_H
 #define TESTS_UNIT_DATAPLANE_REPLICATION_BACKED_PAIR_H
 
-#include "dataplane/replication/copy_core.h"
+#include "dataplane/replication/replication_core.h"
 #include "dataplane/wire/wire_partition.h"
 #include "dataplane/wire/wire_query.h"
 #include "tests/unit/unit.h"

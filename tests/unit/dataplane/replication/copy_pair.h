@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/replication/copy_apply.h"
-#include "dataplane/replication/copy_feed.h"
+#include "dataplane/replication/replication_apply.h"
+#include "dataplane/replication/replication_feed.h"
 #include "storage/version.h"
 #include "tests/unit/storage/large_fixture.h"
 #include "tests/unit/unit_shipped.h"

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/session/replay_window.h"
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_copy.h"
 #include "dataplane/wire/wire_hello.h"
 #include "dataplane/wire/wire_map.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/core/replay_window.h"
 #include "storage/limits.h"
 #include "tests/unit/unit.h"
 

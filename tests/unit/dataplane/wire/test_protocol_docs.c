@@ -13,8 +13,8 @@
 
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_partition.h"
-#include "dataplane/core/replay_window.h"
-#include "dataplane/core/session.h"
+#include "dataplane/session/replay_window.h"
+#include "dataplane/session/session.h"
 #include "storage/limits.h"
 #include "tests/unit/unit.h"
 

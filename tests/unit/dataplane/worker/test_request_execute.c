@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dataplane/worker/decimal.h"
+#include "dataplane/wire/decimal.h"
 #include "dataplane/worker/request_execute.h"
 #include "tests/unit/dataplane/worker/story.h"
 

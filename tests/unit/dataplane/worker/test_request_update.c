@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dataplane/wire/decimal.h"
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
-#include "dataplane/worker/decimal.h"
 #include "tests/unit/dataplane/worker/story.h"
 
 /* ---- COUNT ---- */

@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* OpenSSL reaches the socket through a BIO of this file, so that a command costs one recv() and one send(), as it does in clear. */
+#include "dataplane/access/access_tls_stream.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <pthread.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+/* Calls of recv() in one read. Each takes up to a record's size. */
+#define RECEIVES_MAX 4u
+/* Bytes of a stream without its buffers, and what a client's certificate adds. */
+#define STATE_SIZE (16u << 10)
+#define CERTIFICATE_SIZE (8u << 10)
+
+struct tls_stream {
+	SSL *ssl;
+	int fd;
+	uint32_t receives_left; /* in this read */
+	uint32_t key_updates;   /* in this read */
+	bool is_open;           /* the handshake is complete, and nothing has failed since */
+	bool is_drained;        /* the socket had no more bytes in this read */
+	bool has_ended;         /* the client sends nothing more */
+	bool has_more;
+	bool read_awaits_write; /* OpenSSL has to send something before it reads on */
+};
+
+/* ---- the socket ---- */
+
+/* The end of the input is kept from OpenSSL, which would refuse to send the replies that a client still waits for. */
+static int receive_bytes(BIO *bio, char *bytes, int size)
+{
+	struct tls_stream *stream = BIO_get_data(bio);
+	ssize_t count;
+
+	BIO_clear_retry_flags(bio);
+	if (stream->is_open && (stream->is_drained || stream->receives_left == 0)) {
+		BIO_set_retry_read(bio);
+		return -1;
+	}
+	count = recv(stream->fd, bytes, (size_t)size, MSG_DONTWAIT);
+	stream->receives_left--;
+	stream->is_drained = count < size;
+	if (count > 0)
+		return (int)count;
+	stream->has_ended = count == 0 || errno != EAGAIN;
+	BIO_set_retry_read(bio);
+	return -1;
+}
+
+static int send_bytes(BIO *bio, const char *bytes, int size)
+{
+	const struct tls_stream *stream = BIO_get_data(bio);
+	ssize_t count = send(stream->fd, bytes, (size_t)size, MSG_NOSIGNAL | MSG_DONTWAIT);
+
+	BIO_clear_retry_flags(bio);
+	if (count < 0 && errno == EAGAIN)
+		BIO_set_retry_write(bio);
+	return (int)count;
+}
+
+static long control(BIO *bio, int command, long number, void *pointer)
+{
+	(void)bio, (void)number, (void)pointer;
+	return command == BIO_CTRL_FLUSH;
+}
+
+/* It is made once, and never changes. NULL without memory. */
+static BIO_METHOD *socket_method;
+
+static void make_socket_method(void)
+{
+	socket_method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "tls_stream");
+	if (!socket_method)
+		return;
+	BIO_meth_set_read(socket_method, receive_bytes);
+	BIO_meth_set_write(socket_method, send_bytes);
+	BIO_meth_set_ctrl(socket_method, control);
+}
+
+/* ---- life ---- */
+
+struct tls_stream *tls_stream_create(SSL_CTX *context, int fd)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	struct tls_stream *stream = calloc(1, sizeof(*stream));
+	BIO *bio;
+
+	if (!stream)
+		return NULL;
+	pthread_once(&once, make_socket_method);
+	stream->fd = fd;
+	stream->ssl = SSL_new(context);
+	bio = stream->ssl && socket_method ? BIO_new(socket_method) : NULL;
+	if (!bio) {
+		tls_stream_destroy(stream);
+		return NULL;
+	}
+	BIO_set_data(bio, stream);
+	SSL_set_bio(stream->ssl, bio, bio);
+	SSL_set_accept_state(stream->ssl);
+	SSL_set_mode(stream->ssl,
+		     SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+	return stream;
+}
+
+void tls_stream_destroy(struct tls_stream *stream)
+{
+	if (!stream)
+		return;
+	if (stream->is_open)
+		SSL_shutdown(stream->ssl);
+	SSL_free(stream->ssl);
+	ERR_clear_error();
+	free(stream);
+}
+
+/* After the handshake, only a change of keys brings OpenSSL back into its state machine. */
+static void count_key_update(const SSL *ssl, int where, int result)
+{
+	struct tls_stream *stream = BIO_get_data(SSL_get_rbio(ssl));
+
+	(void)result;
+	if (where == SSL_CB_ACCEPT_EXIT && ++stream->key_updates > TLS_STREAM_KEY_UPDATES_MAX)
+		stream->receives_left = 0;
+}
+
+int tls_stream_shake(struct tls_stream *stream, const char **failure)
+{
+	int error;
+
+	ERR_clear_error();
+	error = SSL_get_error(stream->ssl, SSL_do_handshake(stream->ssl));
+	/* No ticket follows the client's last message. A client with Nagle's algorithm would hold its first command until the delayed ACK. */
+	setsockopt(stream->fd, IPPROTO_TCP, TCP_QUICKACK, &(int){ 1 }, sizeof(int));
+	if (error == SSL_ERROR_NONE) {
+		/* Nothing was read ahead so far, so the socket tells of the client's first command. */
+		SSL_set_read_ahead(stream->ssl, 1);
+		SSL_set_info_callback(stream->ssl, count_key_update);
+		stream->is_open = true;
+		return 0;
+	}
+	if ((error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) && !stream->has_ended)
+		return -EAGAIN;
+	*failure = error == SSL_ERROR_SSL ? ERR_reason_error_string(ERR_peek_error()) : NULL;
+	if (SSL_get_verify_result(stream->ssl) != X509_V_OK)
+		*failure = X509_verify_cert_error_string(SSL_get_verify_result(stream->ssl));
+	if (!*failure)
+		*failure = "the client has closed the connection";
+	return -EPROTO;
+}
+
+/* ---- bytes ---- */
+
+static ssize_t fail_with(int error)
+{
+	errno = error;
+	return -1;
+}
+
+/* SSL_get_error() needs an empty queue of errors. Looking at the queue is much cheaper than clearing it. */
+static void forget_errors(void)
+{
+	if (ERR_peek_error() != 0)
+		ERR_clear_error();
+}
+
+/* Decrypts records until 'bytes' is full or none is left. Returns SSL_get_error() of the last attempt. */
+static int read_records(struct tls_stream *stream, uint8_t *bytes, size_t size, size_t *done)
+{
+	while (*done < size) {
+		size_t count;
+
+		if (stream->is_drained && !SSL_has_pending(stream->ssl))
+			return SSL_ERROR_WANT_READ;
+		if (!SSL_read_ex(stream->ssl, bytes + *done, size - *done, &count))
+			return SSL_get_error(stream->ssl, 0);
+		*done += count;
+	}
+	return SSL_ERROR_NONE;
+}
+
+ssize_t tls_stream_read(struct tls_stream *stream, void *bytes, size_t size)
+{
+	size_t done = 0;
+	int error;
+
+	stream->has_more = false;
+	if (!stream->is_open || stream->has_ended)
+		return 0;
+	stream->receives_left = RECEIVES_MAX;
+	stream->key_updates = 0;
+	stream->is_drained = false;
+	forget_errors();
+	error = read_records(stream, bytes, size, &done);
+	stream->has_ended |= error == SSL_ERROR_ZERO_RETURN;
+	stream->read_awaits_write = error == SSL_ERROR_WANT_WRITE;
+	if (error == SSL_ERROR_SSL || error == SSL_ERROR_SYSCALL ||
+	    stream->key_updates > TLS_STREAM_KEY_UPDATES_MAX) {
+		stream->is_open = false;
+		return fail_with(EPROTO);
+	}
+	if (done == 0 && stream->has_ended)
+		return 0;
+	stream->has_more = done == size || stream->has_ended ||
+			   (!stream->is_drained && !stream->read_awaits_write);
+	return done > 0 ? (ssize_t)done : fail_with(EAGAIN);
+}
+
+ssize_t tls_stream_write(struct tls_stream *stream, const void *bytes, size_t size)
+{
+	size_t done = 0, count;
+
+	if (!stream->is_open)
+		return fail_with(EPIPE);
+	forget_errors();
+	while (done < size &&
+	       SSL_write_ex(stream->ssl, (const uint8_t *)bytes + done, size - done, &count))
+		done += count;
+	if (done < size && SSL_get_error(stream->ssl, 0) != SSL_ERROR_WANT_WRITE) {
+		stream->is_open = false;
+		return fail_with(EPIPE);
+	}
+	stream->has_more |= stream->read_awaits_write && done > 0;
+	return done > 0 ? (ssize_t)done : fail_with(EAGAIN);
+}
+
+bool tls_stream_has_more(const struct tls_stream *stream)
+{
+	return stream->has_more;
+}
+
+/* OpenSSL before 3.0.14 would also free the buffer of a record of which only the header has come. */
+size_t tls_stream_shrink(struct tls_stream *stream)
+{
+	if (SSL_has_pending(stream->ssl) || strcmp(SSL_rstate_string(stream->ssl), "RH") != 0 ||
+	    !SSL_free_buffers(stream->ssl))
+		return TLS_STREAM_SIZE_MAX;
+	return STATE_SIZE + (SSL_get0_peer_certificate(stream->ssl) ? CERTIFICATE_SIZE : 0);
+}
+
+/* ---- the client ---- */
+
+static const ASN1_STRING *first_of_type(const GENERAL_NAMES *names, int wanted)
+{
+	for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+		int type;
+		const void *value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
+
+		if (type == wanted)
+			return value;
+	}
+	return NULL;
+}
+
+static struct user_proof proof_of_alternative_name(const X509 *certificate)
+{
+	GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+	const ASN1_STRING *name = first_of_type(names, GEN_URI);
+	struct user_proof proof = { USER_BY_NOTHING, { 0 } };
+
+	if (!name)
+		name = first_of_type(names, GEN_DNS);
+	if (name)
+		proof = user_proof_of_alternative_name(ASN1_STRING_get0_data(name),
+						       (size_t)ASN1_STRING_length(name));
+	GENERAL_NAMES_free(names);
+	return proof;
+}
+
+struct user_proof tls_stream_proof(const struct tls_stream *stream)
+{
+	const X509 *certificate = SSL_get0_peer_certificate(stream->ssl);
+	struct user_proof proof = { USER_BY_NOTHING, { 0 } };
+	const X509_NAME *subject;
+	unsigned char *name;
+	int at, size;
+
+	if (!certificate || SSL_get_verify_result(stream->ssl) != X509_V_OK)
+		return proof;
+	subject = X509_get_subject_name(certificate);
+	at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+	if (at < 0)
+		return proof_of_alternative_name(certificate);
+	if (X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
+		return proof;
+	size = ASN1_STRING_to_UTF8(&name,
+				   X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+	if (size < 0)
+		return proof;
+	proof = user_proof_of(USER_BY_CERTIFICATE, name, (size_t)size);
+	OPENSSL_free(name);
+	return proof;
+}

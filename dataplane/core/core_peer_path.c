@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Plans the trials of a path, and judges their answers. */
+#include "dataplane/core/core_peer_path.h"
+
+#include <sys/param.h>
+
+#define BIT(shape) (1u << (shape))
+/* A sequence has the shape above so many bits of the time at which the PING was sent. */
+#define TIME_BITS 24u
+#define TIME_MASK ((1u << TIME_BITS) - 1)
+
+/* A sound path is tried at the first interval, and at the second while a stream repeats itself. */
+#define ROUTINE_MS 1000u
+#define STALLED_MS 150u
+/* Each trial without any answer makes the next one wait so much longer. */
+#define UNANSWERED_MS 5u
+/* Clocks of milliseconds and sleeping workers add so much to a round trip without a queue. */
+#define JITTER_MS 3u
+/* After so many slow trials in a row that lose nothing, the way counts as longer, and not as full.
+ * A full link that loses LOSS_HIGH passes them once in a billion times. Series are judged earlier,
+ * because a mistake about them costs little.
+ */
+#define LONGER_WAY_TRIALS 128u
+#define LONGER_WAY_SERIES_TRIALS 32u
+
+/* A shape is given up after so many failures in a row, and used again after as many passes. */
+#define STREAK 8
+
+/* The last trial counts for this share of 'loss'. A trial has two frames in each direction, so a
+ * path that loses 1 % of all frames fails 4 % of its trials.
+ */
+#define LOSS_WEIGHT 32u
+#define PERCENT 10000u
+#define LOSS_DOUBTED (2 * PERCENT)
+/* A path becomes lossy when its loss stays above the first level, and sound below the second. */
+#define LOSS_HIGH (15 * PERCENT)
+#define LOSS_HIGH_MS 1500u
+#define LOSS_LOW (8 * PERCENT)
+#define LOSS_LOW_MS 5000u
+/* Another path works if it loses less by this factor. */
+#define LOSS_FACTOR 4u
+
+/* ---- sending ---- */
+
+static enum peer_shape frame_in_use(const struct peer_path *path)
+{
+	return path->loses_full_frames ? PEER_SHAPE_SHORT : PEER_SHAPE_FULL;
+}
+
+static bool doubts_series(const struct peer_path *path)
+{
+	return path->streaks[PEER_SHAPE_SERIES] < 0 && path->streaks[PEER_SHAPE_FULL] > 0 &&
+	       !path->loses_series && path->loss < LOSS_LOW;
+}
+
+bool peer_path_is_doubted(const struct peer_path *path)
+{
+	return path->loss >= LOSS_DOUBTED || path->is_lossy || path->unanswered_count > 0 ||
+	       doubts_series(path);
+}
+
+uint32_t peer_path_plan(const struct peer_path *path, bool is_urgent, uint64_t now_ms)
+{
+	const bool has_stalled = __atomic_load_n(&path->has_stalled, __ATOMIC_RELAXED);
+	const uint32_t interval_ms = has_stalled ? STALLED_MS : ROUTINE_MS;
+	uint32_t shapes = BIT(PEER_SHAPE_TINY) | BIT(PEER_SHAPE_FULL);
+
+	if (path->shapes != 0 ||
+	    (!is_urgent && !peer_path_is_doubted(path) && now_ms < path->tried_ms + interval_ms))
+		return 0;
+	if (path->loses_full_frames || path->streaks[PEER_SHAPE_FULL] < -1)
+		shapes |= BIT(PEER_SHAPE_SHORT);
+	if (doubts_series(path) || now_ms >= path->series_tried_ms + interval_ms)
+		shapes |= BIT(PEER_SHAPE_SERIES);
+	return shapes;
+}
+
+void peer_path_begin(struct peer_path *path, uint32_t shapes, uint64_t now_ms)
+{
+	path->shapes = shapes;
+	path->tried_ms = now_ms;
+	if (shapes & BIT(PEER_SHAPE_SERIES))
+		path->series_tried_ms = now_ms;
+	__atomic_store_n(&path->has_stalled, false, __ATOMIC_RELAXED);
+}
+
+uint32_t peer_path_sequence(enum peer_shape shape, uint64_t now_ms)
+{
+	return PEER_TRIAL_MARK | (uint32_t)shape << TIME_BITS | ((uint32_t)now_ms & TIME_MASK);
+}
+
+/* ---- judging ---- */
+
+void peer_path_answered(struct peer_path *path, uint32_t sequence, uint64_t now_ms)
+{
+	uint32_t round_trip_ms = ((uint32_t)now_ms - sequence) & TIME_MASK;
+
+	/* The worker may have read its clock before the control thread did. */
+	if (round_trip_ms > TIME_MASK / 2)
+		round_trip_ms = 0;
+	__atomic_store_n(&path->answers[(sequence >> TIME_BITS) % PEER_SHAPE_COUNT],
+			 (uint64_t)sequence << 32 | round_trip_ms, __ATOMIC_RELAXED);
+}
+
+/* Returns the shapes of the open trial that have passed, and lowers '*fastest_ms' to their least
+ * round trip. Late answers to earlier trials only make the next wait longer.
+ */
+static uint32_t take_answers(struct peer_path *path, uint32_t *fastest_ms)
+{
+	uint32_t passed = 0;
+
+	path->slowest_ms = path->slowest_ms * 3 / 4;
+	for (enum peer_shape shape = 0; shape < PEER_SHAPE_COUNT; shape++) {
+		const uint64_t answer =
+			__atomic_exchange_n(&path->answers[shape], 0, __ATOMIC_RELAXED);
+
+		path->slowest_ms = MAX(path->slowest_ms, MIN((uint32_t)answer, ROUTINE_MS));
+		if (answer >> 32 != peer_path_sequence(shape, path->tried_ms))
+			continue;
+		passed |= BIT(shape);
+		*fastest_ms = MIN(*fastest_ms, (uint32_t)answer);
+	}
+	return passed;
+}
+
+/* Learns the round trip of the empty path. Returns whether this trial has waited in a queue. */
+static bool has_met_queue(struct peer_path *path, uint32_t fastest_ms, bool has_loss)
+{
+	const uint32_t quick_ms = fastest_ms + fastest_ms / 8 + JITTER_MS;
+
+	path->slow_count = fastest_ms >= path->quick_ms && !has_loss ? path->slow_count + 1 : 0;
+	if (path->quick_ms == 0 || quick_ms < path->quick_ms ||
+	    path->slow_count == LONGER_WAY_TRIALS)
+		path->quick_ms = quick_ms;
+	return fastest_ms >= path->quick_ms;
+}
+
+static bool is_shape_lost(const struct peer_path *path, enum peer_shape shape, bool was_lost)
+{
+	if (was_lost)
+		return path->streaks[shape] < STREAK;
+	return path->streaks[shape] == -STREAK && path->streaks[shape - 1] >= STREAK / 2;
+}
+
+static void judge_shapes(struct peer_path *path, uint32_t shapes, uint32_t passed)
+{
+	/* A series that is lost together with a single frame says nothing about series. */
+	if (!(passed & BIT(PEER_SHAPE_FULL)))
+		shapes &= ~BIT(PEER_SHAPE_SERIES);
+	for (enum peer_shape shape = 0; shape < PEER_SHAPE_COUNT; shape++) {
+		int8_t *streak = &path->streaks[shape];
+
+		if (passed & BIT(shape))
+			*streak = (int8_t)(*streak < 0 ? 1 : MIN(*streak + 1, STREAK));
+		else if (shapes & BIT(shape))
+			*streak = (int8_t)(*streak > 0 ? -1 : MAX(*streak - 1, -STREAK));
+	}
+	__atomic_store_n(&path->loses_series,
+			 is_shape_lost(path, PEER_SHAPE_SERIES, path->loses_series),
+			 __ATOMIC_RELAXED);
+	__atomic_store_n(&path->loses_full_frames,
+			 is_shape_lost(path, PEER_SHAPE_FULL, path->loses_full_frames),
+			 __ATOMIC_RELAXED);
+}
+
+static void judge_loss(struct peer_path *path, bool has_loss, uint32_t took_ms)
+{
+	bool is_contrary;
+
+	path->loss =
+		(path->loss * (LOSS_WEIGHT - 1) + (has_loss ? 100 * PERCENT : 0)) / LOSS_WEIGHT;
+	is_contrary = path->is_lossy ? path->loss < LOSS_LOW : path->loss > LOSS_HIGH;
+	/* One trial is no proof of a lasting state, however long it has taken. */
+	path->contrary_ms = is_contrary ? path->contrary_ms + MIN(took_ms, 3 * PEER_TRIAL_MS) : 0;
+	if (path->contrary_ms < (path->is_lossy ? LOSS_LOW_MS : LOSS_HIGH_MS))
+		return;
+	path->is_lossy = !path->is_lossy;
+	path->was_lossy = true;
+	path->contrary_ms = 0;
+}
+
+bool peer_path_conclude(struct peer_path *path, uint64_t now_ms)
+{
+	const uint32_t wait_ms =
+		PEER_TRIAL_MS + 2 * path->slowest_ms + UNANSWERED_MS * path->unanswered_count;
+	const uint32_t shapes = path->shapes;
+	uint32_t passed, fastest_ms = UINT32_MAX;
+	bool has_loss;
+
+	if (shapes == 0 || now_ms < path->tried_ms + wait_ms)
+		return false;
+	path->shapes = 0;
+	passed = take_answers(path, &fastest_ms);
+	if (passed == 0) {
+		path->unanswered_count += wait_ms < ROUTINE_MS;
+		return false;
+	}
+	has_loss = shapes & ~passed & (BIT(PEER_SHAPE_TINY) | BIT(frame_in_use(path)));
+	if (has_met_queue(path, fastest_ms, has_loss)) {
+		/* The delay may be a tunnel with a smaller MTU. A short queue drops any series. */
+		judge_shapes(path,
+			     path->slow_count < LONGER_WAY_SERIES_TRIALS
+				     ? shapes & ~BIT(PEER_SHAPE_SERIES)
+				     : shapes,
+			     passed);
+	} else {
+		judge_shapes(path, shapes, passed);
+		judge_loss(path, has_loss, wait_ms * (1 + path->unanswered_count));
+	}
+	path->unanswered_count = 0;
+	return true;
+}
+
+void peer_path_compare(struct peer_path *path, const struct peer_path *other)
+{
+	if (!path->is_lossy || !other)
+		path->is_lossy_alone = false;
+	else if (path->loss > MAX(LOSS_HIGH, LOSS_FACTOR * other->loss) &&
+		 other->unanswered_count == 0)
+		path->is_lossy_alone = true;
+}
+
+void peer_path_doubt(struct peer_path *path)
+{
+	path->loss = MAX(path->loss, 2 * LOSS_DOUBTED);
+}
+
+void peer_path_inherit_blame(struct peer_path *path)
+{
+	if (path->was_lossy)
+		return;
+	path->is_lossy = path->is_lossy_alone = path->was_lossy = true;
+	path->loss = MAX(path->loss, LOSS_HIGH);
+	path->contrary_ms = 0;
+}
+
+enum peer_symptom peer_path_symptom(const struct peer_path *path)
+{
+	if (path->is_lossy)
+		return path->is_lossy_alone ? PEER_LOSSY_ALONE : PEER_LOSSY;
+	if (path->loses_full_frames)
+		return PEER_LOSES_FULL_FRAMES;
+	return path->loses_series ? PEER_LOSES_SERIES : PEER_SOUND;
+}

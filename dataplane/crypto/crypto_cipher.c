@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* intel-ipsec-mb works with keys that were expanded once. OpenSSL has one context for each thread, and expands a key for each datagram. */
+#include "dataplane/crypto/crypto_cipher.h"
+
+#include <openssl/core_names.h>
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/kdf.h>
+#include <stdlib.h>
+
+#ifdef GODWIT_HAS_IPSEC_MB
+#define NO_COMPAT_IMB_API_053 /* the old names of its macros collide with OpenSSL's */
+#include <intel-ipsec-mb.h>
+#endif
+
+/* Bytes at the start of a key that a short message needs: the round keys, and the first powers of the hash key. */
+#define KEY_HOT_SIZE 384u
+
+struct seal_cipher {
+	EVP_CIPHER_CTX *openssl; /* NULL: intel-ipsec-mb does the work */
+#ifdef GODWIT_HAS_IPSEC_MB
+	aes_gcm_pre_t expand;
+	aes_gcm_enc_dec_t encrypt;
+	aes_gcm_enc_dec_t decrypt;
+	/* These take a message in steps. Index 1 encrypts, and index 0 decrypts. */
+	aes_gcm_init_t begin;
+	aes_gcm_enc_dec_update_t update[2];
+	aes_gcm_enc_dec_finalize_t finalize[2];
+	struct gcm_context_data state; /* of one message */
+#endif
+};
+
+struct seal_key {
+#ifdef GODWIT_HAS_IPSEC_MB
+	_Alignas(64) struct gcm_key_data expanded;
+#endif
+	_Alignas(64) uint8_t bytes[WIRE_SEAL_KEY_SIZE];
+};
+
+/* ---- ciphers ---- */
+
+/* The library's manager chooses the functions for this CPU. They do not use it, and it is large, so it is freed at once. */
+static bool choose_ipsec_mb(struct seal_cipher *cipher)
+{
+#ifdef GODWIT_HAS_IPSEC_MB
+	IMB_MGR *manager = alloc_mb_mgr(0);
+	bool is_usable = manager && (manager->features & IMB_CPUFLAGS_SSE) == IMB_CPUFLAGS_SSE;
+
+	if (is_usable) {
+		init_mb_mgr_auto(manager, NULL);
+		cipher->expand = manager->gcm256_pre;
+		cipher->encrypt = manager->gcm256_enc;
+		cipher->decrypt = manager->gcm256_dec;
+		cipher->begin = manager->gcm256_init;
+		cipher->update[false] = manager->gcm256_dec_update;
+		cipher->update[true] = manager->gcm256_enc_update;
+		cipher->finalize[false] = manager->gcm256_dec_finalize;
+		cipher->finalize[true] = manager->gcm256_enc_finalize;
+	}
+	if (manager)
+		free_mb_mgr(manager);
+	return is_usable && cipher->expand && cipher->encrypt && cipher->decrypt;
+#else
+	(void)cipher;
+	return false;
+#endif
+}
+
+struct seal_cipher *seal_cipher_create(enum seal_library library)
+{
+	struct seal_cipher *cipher = calloc(1, sizeof(*cipher));
+
+	if (!cipher || (library == SEAL_FASTEST && choose_ipsec_mb(cipher)))
+		return cipher;
+	cipher->openssl = EVP_CIPHER_CTX_new();
+	if (cipher->openssl &&
+	    EVP_CipherInit_ex2(cipher->openssl, EVP_aes_256_gcm(), NULL, NULL, 1, NULL) == 1)
+		return cipher;
+	seal_cipher_destroy(cipher);
+	return NULL;
+}
+
+void seal_cipher_destroy(struct seal_cipher *cipher)
+{
+	if (!cipher)
+		return;
+	EVP_CIPHER_CTX_free(cipher->openssl);
+	free(cipher);
+}
+
+/* ---- keys ---- */
+
+struct seal_key *seal_key_init(void *memory, const struct seal_cipher *cipher,
+			       const uint8_t bytes[WIRE_SEAL_KEY_SIZE])
+{
+	struct seal_key *key = memory;
+
+	static_assert(sizeof(*key) <= SEAL_KEY_BYTES, "a key fits");
+	memcpy(key->bytes, bytes, sizeof(key->bytes));
+#ifdef GODWIT_HAS_IPSEC_MB
+	if (!cipher->openssl)
+		cipher->expand(bytes, &key->expanded);
+#else
+	(void)cipher;
+#endif
+	return key;
+}
+
+struct seal_key *seal_key_create(const struct seal_cipher *cipher,
+				 const uint8_t bytes[WIRE_SEAL_KEY_SIZE])
+{
+	void *memory = aligned_alloc(_Alignof(struct seal_key), sizeof(struct seal_key));
+
+	return memory ? seal_key_init(memory, cipher, bytes) : NULL;
+}
+
+void seal_key_destroy(struct seal_key *key)
+{
+	if (key)
+		OPENSSL_cleanse(key, sizeof(*key));
+	free(key);
+}
+
+bool seal_derive(uint8_t bytes[WIRE_SEAL_KEY_SIZE], const uint8_t secret[WIRE_SEAL_KEY_SIZE],
+		 const uint8_t *info, size_t info_size)
+{
+	char digest[] = "SHA256";
+	const OSSL_PARAM parameters[] = {
+		OSSL_PARAM_construct_utf8_string(OSSL_KDF_PARAM_DIGEST, digest, 0),
+		OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_KEY, (void *)secret,
+						  WIRE_SEAL_KEY_SIZE),
+		OSSL_PARAM_construct_octet_string(OSSL_KDF_PARAM_INFO, (void *)info, info_size),
+		OSSL_PARAM_construct_end(),
+	};
+	EVP_KDF *hkdf = EVP_KDF_fetch(NULL, "HKDF", NULL);
+	EVP_KDF_CTX *context = hkdf ? EVP_KDF_CTX_new(hkdf) : NULL;
+	bool is_done =
+		context && EVP_KDF_derive(context, bytes, WIRE_SEAL_KEY_SIZE, parameters) == 1;
+
+	EVP_KDF_CTX_free(context);
+	EVP_KDF_free(hkdf);
+	return is_done;
+}
+
+struct seal_key *seal_key_derive(const struct seal_cipher *cipher,
+				 const uint8_t secret[WIRE_SEAL_KEY_SIZE], const void *info,
+				 size_t info_size)
+{
+	uint8_t bytes[WIRE_SEAL_KEY_SIZE];
+	struct seal_key *key =
+		seal_derive(bytes, secret, info, info_size) ? seal_key_create(cipher, bytes) : NULL;
+
+	OPENSSL_cleanse(bytes, sizeof(bytes));
+	return key;
+}
+
+void seal_key_prefetch(const struct seal_key *key)
+{
+	for (size_t at = 0; at < sizeof(*key) && at < KEY_HOT_SIZE; at += 64)
+		__builtin_prefetch((const uint8_t *)key + at);
+}
+
+/* ---- datagrams ---- */
+
+struct message {
+	const uint8_t *nonce;
+	const uint8_t *associated;
+	size_t associated_size;
+	const uint8_t *from;
+	uint8_t *to;
+	size_t size; /* of the text; the tag stands behind the encrypted one */
+};
+
+/* The first of the 'count' pieces has the nonce and the associated bytes, and the last one the tag. */
+static bool run_openssl(EVP_CIPHER_CTX *openssl, const struct seal_key *key,
+			const struct message *pieces, size_t count, bool encrypts)
+{
+	const struct message *last = &pieces[count - 1];
+	uint8_t *tag = encrypts ? last->to + last->size : (uint8_t *)last->from + last->size;
+	int written;
+	bool is_ok =
+		EVP_CipherInit_ex2(openssl, NULL, key->bytes, pieces->nonce, encrypts, NULL) == 1 &&
+		EVP_CipherUpdate(openssl, NULL, &written, pieces->associated,
+				 (int)pieces->associated_size) == 1;
+
+	for (const struct message *m = pieces; m <= last && is_ok; m++)
+		is_ok = EVP_CipherUpdate(openssl, m->to, &written, m->from, (int)m->size) == 1;
+	return is_ok &&
+	       (encrypts || EVP_CIPHER_CTX_ctrl(openssl, EVP_CTRL_AEAD_SET_TAG, WIRE_SEAL_TAG_SIZE,
+						tag) == 1) &&
+	       EVP_CipherFinal_ex(openssl, last->to + last->size, &written) == 1 &&
+	       (!encrypts ||
+		EVP_CIPHER_CTX_ctrl(openssl, EVP_CTRL_AEAD_GET_TAG, WIRE_SEAL_TAG_SIZE, tag) == 1);
+}
+
+static inline bool encrypt_message(struct seal_cipher *cipher, const struct seal_key *key,
+				   struct message m)
+{
+#ifdef GODWIT_HAS_IPSEC_MB
+	if (!cipher->openssl) {
+		cipher->encrypt(&key->expanded, &cipher->state, m.to, m.from, m.size, m.nonce,
+				m.associated, m.associated_size, m.to + m.size, WIRE_SEAL_TAG_SIZE);
+		return true;
+	}
+#endif
+	return run_openssl(cipher->openssl, key, (struct message[]){ m }, 1, true);
+}
+
+static inline bool decrypt_message(struct seal_cipher *cipher, const struct seal_key *key,
+				   struct message m)
+{
+#ifdef GODWIT_HAS_IPSEC_MB
+	if (!cipher->openssl) {
+		uint8_t tag[WIRE_SEAL_TAG_SIZE];
+
+		cipher->decrypt(&key->expanded, &cipher->state, m.to, m.from, m.size, m.nonce,
+				m.associated, m.associated_size, tag, sizeof(tag));
+		return CRYPTO_memcmp(tag, m.from + m.size, sizeof(tag)) == 0;
+	}
+#endif
+	return run_openssl(cipher->openssl, key, (struct message[]){ m }, 1, false);
+}
+
+static inline struct message message_of(const struct wire_seal_context *context,
+					const uint8_t *from, uint8_t *to, size_t size)
+{
+	return (struct message){
+		context->nonce, context->associated, sizeof(context->associated), from, to, size
+	};
+}
+
+static inline struct message message_in(uint8_t *datagram, size_t size)
+{
+	uint8_t *text = datagram + WIRE_AT_CLIENT_TEXT;
+
+	return (struct message){
+		datagram + WIRE_AT_CLIENT_NONCE, datagram, WIRE_AT_CLIENT_TEXT, text, text,
+		wire_client_seal_text_size(size)
+	};
+}
+
+bool seal_encrypt(struct seal_cipher *cipher, const struct seal_key *key,
+		  const struct wire_seal_context *context, const uint8_t *plain, size_t size,
+		  uint8_t *sealed)
+{
+	return encrypt_message(cipher, key, message_of(context, plain, sealed, size));
+}
+
+bool seal_decrypt(struct seal_cipher *cipher, const struct seal_key *key,
+		  const struct wire_seal_context *context, const uint8_t *sealed, size_t size,
+		  uint8_t *plain)
+{
+	return decrypt_message(cipher, key, message_of(context, sealed, plain, size));
+}
+
+bool seal_encrypt_datagram(struct seal_cipher *cipher, const struct seal_key *key,
+			   uint8_t *datagram, size_t size)
+{
+	return encrypt_message(cipher, key, message_in(datagram, size));
+}
+
+bool seal_decrypt_datagram(struct seal_cipher *cipher, const struct seal_key *key,
+			   uint8_t *datagram, size_t size)
+{
+	return decrypt_message(cipher, key, message_in(datagram, size));
+}
+
+bool seal_run_halves(struct seal_cipher *cipher, const struct seal_key *key,
+		     const struct wire_seal_context *context, const struct seal_halves *text,
+		     bool encrypts)
+{
+	uint8_t *sealed = text->sealed;
+	struct message halves[2];
+
+	for (size_t i = 0; i < 2; sealed += text->sizes[i++])
+		halves[i] = encrypts ? message_of(context, text->plain[i], sealed, text->sizes[i])
+				     : message_of(context, sealed, text->plain[i], text->sizes[i]);
+#ifdef GODWIT_HAS_IPSEC_MB
+	if (!cipher->openssl) {
+		uint8_t tag[WIRE_SEAL_TAG_SIZE];
+
+		cipher->begin(&key->expanded, &cipher->state, context->nonce, context->associated,
+			      sizeof(context->associated));
+		for (size_t i = 0; i < 2; i++)
+			cipher->update[encrypts](&key->expanded, &cipher->state, halves[i].to,
+						 halves[i].from, halves[i].size);
+		cipher->finalize[encrypts](&key->expanded, &cipher->state, encrypts ? sealed : tag,
+					   sizeof(tag));
+		return encrypts || CRYPTO_memcmp(tag, sealed, sizeof(tag)) == 0;
+	}
+#endif
+	return run_openssl(cipher->openssl, key, halves, 2, encrypts);
+}

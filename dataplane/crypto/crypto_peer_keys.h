@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The keys that this node shares with one instance of another node, and what it knows of that
+ * instance's clock.
+ */
+#ifndef DATAPLANE_CRYPTO_CRYPTO_PEER_KEYS_H
+#define DATAPLANE_CRYPTO_CRYPTO_PEER_KEYS_H
+
+#include "dataplane/crypto/crypto_cipher.h"
+
+/* A cluster has a second key while its key is being changed. */
+#define PEER_KEY_COUNT_MAX 2u
+
+/* Between two questions for a clock that is not known yet. */
+#define PEER_CLOCK_ASK_MS 20u
+/* The sequence of a PING that only asks for the clock, and of a PONG that only tells it. */
+#define PEER_CLOCK_SEQUENCE 0u
+
+/* One run of a node's process: its id as a big-endian u64, and the 16 random bytes that it drew at its start. */
+struct peer_instance {
+	uint8_t bytes[24];
+};
+
+/* What this node derives all its keys from. Two of these are compared as bytes, so unused keys are zero. */
+struct peer_secrets {
+	uint32_t key_count; /* of the cluster; 0 = this node seals nothing */
+	uint8_t keys[PEER_KEY_COUNT_MAX][WIRE_SEAL_KEY_SIZE];
+	struct peer_instance self;
+};
+
+/* The key from instance A to instance B is
+ *
+ *      HKDF-SHA256(the cluster's key, info = "godwit node seal 1", A, B)
+ *
+ * Only A seals with it, and each worker of A has one counter for all its life. So no nonce is used
+ * twice with a key, even if the cluster returns to an earlier key. A node seals with the cluster's
+ * first key and opens with both, as its bus does.
+ *
+ * Thread safety: the keys are read-only, and 'references' is the control thread's. Any worker may
+ * call the functions on the clock.
+ */
+struct peer_keys {
+	struct seal_key *out;
+	struct seal_key *in[PEER_KEY_COUNT_MAX]; /* the second may be NULL */
+	uint32_t references;                     /* route tables that name it */
+	uint64_t heard_ms; /* the latest reading of its clock that the peer has told; 0 = none */
+	uint64_t ahead_ms; /* that reading minus this node's clock when it came, modulo 2^64 */
+	uint64_t ask_ms;   /* from then on the peer may be asked for its clock again */
+};
+
+/* Returns keys with one reference, or NULL without memory. They take over the clock of 'earlier', which is NULL or of the same peer. */
+struct peer_keys *peer_keys_create(const struct seal_cipher *cipher,
+				   const struct peer_secrets *secrets,
+				   const struct peer_instance *peer,
+				   const struct peer_keys *earlier);
+
+/* Both accept NULL. The last release wipes and frees the keys. */
+struct peer_keys *peer_keys_acquire(struct peer_keys *keys);
+void peer_keys_release(struct peer_keys *keys);
+
+/* An authentic datagram says that the peer's clock showed 'clock_ms'. Returns whether that is later than all it has told before. */
+bool peer_keys_hear_clock(struct peer_keys *keys, uint64_t clock_ms, uint64_t now_ms);
+
+/* Returns the stamp for a datagram to the peer; 0: its clock is not known. A reading is old when it arrives, so the stamp is never ahead
+ * of the peer's clock, as long as both clocks run at the same rate.
+ */
+uint32_t peer_keys_stamp(const struct peer_keys *keys, uint64_t now_ms);
+
+/* Returns whether the peer may be asked for its clock now, and notes that it was. */
+bool peer_keys_ask_clock(struct peer_keys *keys, uint64_t now_ms);
+
+#endif

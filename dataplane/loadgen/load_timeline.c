@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Points from the difference of two histograms. */
+#include "dataplane/loadgen/load_timeline.h"
+
+#include <stdlib.h>
+
+struct timeline *timeline_create(uint32_t capacity)
+{
+	struct timeline *timeline =
+		calloc(1, sizeof(*timeline) + capacity * sizeof(timeline->points[0]));
+
+	if (timeline)
+		timeline->capacity = capacity;
+	return timeline;
+}
+
+void timeline_add(struct timeline *timeline, const struct histogram *all, double now_seconds)
+{
+	struct histogram *interval = &timeline->interval;
+
+	if (timeline->count == timeline->capacity)
+		return;
+	*interval = *all;
+	histogram_subtract(interval, &timeline->seen);
+	timeline->points[timeline->count++] = (struct timeline_point){
+		.from_seconds = timeline->seconds,
+		.seconds = now_seconds - timeline->seconds,
+		.ops = histogram_count(interval),
+		.p50_ns = histogram_percentile(interval, 50.0),
+		.p99_ns = histogram_percentile(interval, 99.0),
+		.max_ns = interval->max,
+	};
+	timeline->seconds = now_seconds;
+	timeline->seen = *all;
+}

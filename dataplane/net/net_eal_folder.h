@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Where DPDK keeps the files of a process. */
+#ifndef DATAPLANE_NET_NET_EAL_FOLDER_H
+#define DATAPLANE_NET_NET_EAL_FOLDER_H
+
+#include <stddef.h>
+#include <stdlib.h>
+
+/* Before rte_eal_init(): an empty variable counts as not set. DPDK would make its folder in the root of the file system. */
+static inline void eal_folder_prepare(void)
+{
+	static const char *const names[] = { "RUNTIME_DIRECTORY", "XDG_RUNTIME_DIR" };
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		const char *folder = getenv(names[i]);
+
+		if (folder && !folder[0])
+			unsetenv(names[i]);
+	}
+}
+
+#endif

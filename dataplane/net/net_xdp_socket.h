@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* An AF_XDP socket on one queue of an interface, with frame memory of its own. */
+#ifndef DATAPLANE_NET_NET_XDP_SOCKET_H
+#define DATAPLANE_NET_NET_XDP_SOCKET_H
+
+#include <rte_mbuf.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* A frame must fit a page of 4,096 bytes, behind the kernel's headroom of 256 bytes and the Ethernet header. */
+#define XDP_SOCKET_MTU_MAX 3826u
+
+/* The kernel copies frames to and from the socket's memory. The card never receives into it, so a node that stalls takes no buffers
+ * from the host's own traffic.
+ *
+ * Thread safety: one thread receives and transmits. Any thread may call xdp_socket_is_bound() and xdp_socket_missed().
+ */
+struct xdp_socket;
+
+struct xdp_socket_options {
+	const char *device;
+	uint32_t queue;
+	uint32_t ring_size; /* frames each way, a power of two */
+	uint32_t mtu;
+	bool transmits;
+	struct rte_mempool *pool;
+};
+
+/* Returns the bytes that the kernel locks for one direction of a socket. Pure. */
+uint64_t xdp_socket_ring_bytes(uint32_t ring_size, uint32_t mtu);
+
+/* Returns 0 or -errno. -EBUSY means that the queue has another socket. */
+int xdp_socket_open(struct xdp_socket **socket, const struct xdp_socket_options *options);
+
+/* Accepts NULL. */
+void xdp_socket_close(struct xdp_socket *socket);
+
+/* Returns the size of the socket's frame memory, all of which is resident. */
+uint64_t xdp_socket_bytes(const struct xdp_socket *socket);
+
+/* The descriptor is readable while frames wait. */
+int xdp_socket_fd(const struct xdp_socket *socket);
+
+/* Works like port_receive(). Frames stay in the ring while the pool has no buffers. */
+uint16_t xdp_socket_receive(struct xdp_socket *socket, struct rte_mbuf **mbufs, uint16_t count);
+
+/* Works like port_transmit(), but the frames leave only with xdp_socket_flush(). */
+uint16_t xdp_socket_transmit(struct xdp_socket *socket, struct rte_mbuf **mbufs, uint16_t count);
+
+/* Makes a system call if frames wait to be sent. Those that the interface has no room for wait for the next call. */
+void xdp_socket_flush(struct xdp_socket *socket);
+
+/* Tells whether frames wait for the next xdp_socket_flush(). */
+bool xdp_socket_has_unsent(const struct xdp_socket *socket);
+
+/* Returns false once the interface was removed, or has left the network namespace. */
+bool xdp_socket_is_bound(const struct xdp_socket *socket);
+
+/* Returns how many frames the kernel has dropped because the ring was full or they were too large. */
+uint64_t xdp_socket_missed(const struct xdp_socket *socket);
+
+#endif

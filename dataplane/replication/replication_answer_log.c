@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The ring, and how far back it is complete. */
+#include "dataplane/replication/replication_answer_log.h"
+
+#include <stddef.h>
+
+void answer_log_init(struct answer_log *log, struct logged_answer *answers, uint32_t count)
+{
+	*log = (struct answer_log){ .answers = answers, .mask = count - 1 };
+}
+
+void answer_log_clear(struct answer_log *log)
+{
+	answer_log_init(log, log->answers, log->mask + 1);
+}
+
+static uint64_t count_kept(const struct answer_log *log)
+{
+	return log->count <= log->mask ? log->count : (uint64_t)log->mask + 1;
+}
+
+void answer_log_confirm(struct answer_log *log, uint64_t now_ms)
+{
+	log->has_open_write = false;
+	log->has_open_removal = false;
+	if (log->since_ms == 0)
+		log->since_ms = now_ms;
+}
+
+void answer_log_close(struct answer_log *log, uint64_t version, uint64_t last_ms)
+{
+	for (uint64_t i = 0; i < count_kept(log); i++) {
+		if (log->answers[i].version > version) /* its write found no memory */
+			log->answers[i].tag = 0;
+	}
+	if (log->has_open_write && log->since_ms != 0)
+		log->since_ms = last_ms;
+	if (log->has_open_removal)
+		log->removals_since_ms = last_ms;
+}
+
+const struct logged_answer *answer_log_find(const struct answer_log *log, uint64_t tag)
+{
+	for (uint64_t i = 0; i < count_kept(log); i++) {
+		if (log->answers[i].tag == tag)
+			return &log->answers[i];
+	}
+	return NULL;
+}
+
+uint64_t answer_log_reach_ms(const struct answer_log *log, bool is_removal, uint64_t now_ms)
+{
+	uint64_t since_ms = log->since_ms;
+	uint64_t oldest_ms =
+		log->count > log->mask ? log->answers[log->count & log->mask].at_ms : 0;
+
+	if (since_ms == 0)
+		return 0;
+	if (oldest_ms > since_ms)
+		since_ms = oldest_ms;
+	if (is_removal && log->removals_since_ms > since_ms)
+		since_ms = log->removals_since_ms;
+	return now_ms - since_ms;
+}

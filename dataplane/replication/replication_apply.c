@@ -1,0 +1,530 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The copies that a worker takes, the instances and streams that they come by, and the order of
+ * COPYs.
+ */
+#include "dataplane/replication/replication_apply.h"
+
+#include <assert.h>
+#include <rte_common.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "dataplane/replication/replication_apply_state.h"
+
+/* Answers that a worker keeps, for all its partitions together and for one. */
+#define ANSWERS_MAX (1u << 18)
+#define PARTITION_ANSWERS_MAX 4096u
+/* A full backup compares sizes so often. It minds copies that are larger than its own partitions by this share. */
+#define WEIGH_MS 4u
+#define CROWDING_SHARE 4u
+/* The batches of a new copy then wait until the owner has evicted this share. */
+#define AWAITED_SHARE 32u
+
+static_assert(WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX, "all copies of a COPY may be refused");
+static_assert(PARTITION_COUNT_MAX + COPY_SOURCES_SPARE <= NOBODY, "places have numbers of 16 bits");
+
+uint64_t copy_apply_bytes_max(void)
+{
+	return sizeof(struct copy_apply) + COPY_SOURCES_SPARE * sizeof(struct copy_source) +
+	       ANSWERS_MAX * sizeof(struct logged_answer);
+}
+
+uint64_t copy_apply_bytes_beyond(const struct copy_apply *apply)
+{
+	uint32_t count = __atomic_load_n(&apply->source_count, __ATOMIC_RELAXED);
+
+	return (RTE_MAX(count, COPY_SOURCES_SPARE) - COPY_SOURCES_SPARE) *
+	       sizeof(struct copy_source);
+}
+
+struct copy_apply *copy_apply_create(struct shard *shard, struct query_list *queried,
+				     struct core_counters *counters, uint32_t partition_count,
+				     uint32_t worker_count)
+{
+	uint32_t own_max = (partition_count + worker_count - 1) / worker_count;
+	struct copy_apply *apply = calloc(1, sizeof(*apply));
+	uint32_t answer_count = PARTITION_ANSWERS_MAX;
+
+	if (!apply)
+		return NULL;
+	apply->taken = calloc(partition_count, sizeof(*apply->taken));
+	while (answer_count * own_max > ANSWERS_MAX)
+		answer_count /= 2;
+	apply->answers = malloc((size_t)own_max * answer_count * sizeof(*apply->answers));
+	apply->place_max = own_max + COPY_SOURCES_SPARE;
+	apply->instances = calloc(apply->place_max, sizeof(*apply->instances));
+	apply->sources = malloc(apply->place_max * sizeof(*apply->sources));
+	apply->statuses = calloc(apply->place_max, sizeof(*apply->statuses));
+	if (!apply->taken || !apply->answers || !apply->instances || !apply->sources ||
+	    !apply->statuses) {
+		copy_apply_destroy(apply);
+		return NULL;
+	}
+	for (uint32_t i = 0; i < partition_count; i++) {
+		apply->taken[i].instance = apply->taken[i].source = NOBODY;
+		answer_log_init(&apply->taken[i].answers,
+				apply->answers + (size_t)(i / worker_count) * answer_count,
+				answer_count);
+	}
+	apply->shard = shard;
+	apply->queried = queried;
+	apply->counters = counters;
+	apply->partition_count = partition_count;
+	return apply;
+}
+
+void copy_apply_destroy(struct copy_apply *apply)
+{
+	if (!apply)
+		return;
+	free(apply->taken);
+	free(apply->answers);
+	free(apply->instances);
+	free(apply->sources);
+	free(apply->statuses);
+	free(apply);
+}
+
+/* ---- instances ---- */
+
+static bool is_same(struct copy_instance a, struct copy_instance b)
+{
+	return a.token == b.token && a.ipv4 == b.ipv4;
+}
+
+static struct instance *find_instance(struct copy_apply *apply, struct copy_instance instance)
+{
+	for (uint32_t i = 0; i < apply->instance_count; i++) {
+		if (is_same(apply->instances[i].is, instance))
+			return &apply->instances[i];
+	}
+	return NULL;
+}
+
+static void forget_instance(struct copy_apply *apply, struct instance *instance)
+{
+	for (uint32_t i = 0; i < apply->source_count; i++) {
+		if (apply->sources[i].instance == instance)
+			apply->sources[i].instance = NULL;
+	}
+	*instance = (struct instance){ 0 };
+}
+
+/* A place for an instance, perhaps that of one that sends no copies. */
+static struct instance *meet_instance(struct copy_apply *apply, struct copy_instance is)
+{
+	struct instance *instance = find_instance(apply, is);
+
+	for (uint32_t i = 0; i < apply->instance_count && !instance; i++) {
+		if (apply->instances[i].copies == 0)
+			instance = &apply->instances[i];
+	}
+	if (!instance && apply->instance_count < apply->place_max)
+		instance = &apply->instances[apply->instance_count++];
+	if (!instance || is_same(instance->is, is))
+		return instance;
+	forget_instance(apply, instance);
+	instance->is = is;
+	return instance;
+}
+
+bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t copy,
+		      struct copy_instance is, bool keeps_reserve)
+{
+	struct instance *instance;
+
+	copy_apply_end(apply, partition);
+	instance = meet_instance(apply, is);
+	if (!instance) {
+		core_count(apply->counters, COUNT_LANES_IN_FULL);
+		return false;
+	}
+	instance->is_open = true;
+	instance->copies++;
+	apply->copy_count++;
+	apply->new_count++;
+	apply->taken[partition].keeps_reserve = keeps_reserve;
+	apply->taken[partition].is_refill = false;
+	apply->taken[partition].copy = copy;
+	apply->taken[partition].is_refused = false;
+	apply->taken[partition].is_whole = false;
+	__atomic_store_n(&apply->taken[partition].instance, (uint16_t)(instance - apply->instances),
+			 __ATOMIC_RELEASE);
+	return true;
+}
+
+bool copy_apply_takes(const struct copy_apply *apply, uint32_t partition)
+{
+	return apply->taken[partition].copy != 0 && !apply->taken[partition].is_refused;
+}
+
+void copy_apply_refill(struct copy_apply *apply, uint32_t partition)
+{
+	apply->taken[partition].is_refill = true;
+}
+
+bool copy_apply_has_room(const struct copy_apply *apply, uint32_t partition)
+{
+	return taken_has_room(apply, partition);
+}
+
+uint32_t copy_apply_new_count(const struct copy_apply *apply)
+{
+	return apply->new_count;
+}
+
+void copy_apply_stop(struct copy_apply *apply, uint32_t partition)
+{
+	apply->taken[partition].is_refused = true;
+}
+
+/* A later copy opens the instance again, but not these streams: the owner may not know yet that it
+ * has lost the partition.
+ */
+void copy_apply_close(struct copy_apply *apply, uint32_t partition)
+{
+	struct instance *instance;
+
+	if (apply->taken[partition].instance == NOBODY)
+		return;
+	copy_apply_stop(apply, partition);
+	instance = &apply->instances[apply->taken[partition].instance];
+	instance->is_open = false;
+	for (uint32_t i = 0; i < apply->source_count; i++)
+		apply->sources[i].is_closed |= apply->sources[i].instance == instance;
+}
+
+bool copy_apply_is_whole(const struct copy_apply *apply, uint32_t partition)
+{
+	return apply->taken[partition].is_whole;
+}
+
+uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
+{
+	struct taken *taken = &apply->taken[partition];
+	struct instance *instance;
+
+	if (taken->instance == NOBODY)
+		return 0;
+	instance = &apply->instances[taken->instance];
+	instance->copies--;
+	set_source(apply, taken, NOBODY);
+	apply->copy_count--;
+	apply->new_count -= !taken->is_whole;
+	answer_log_close(&taken->answers,
+			 partition_version(shard_partition(apply->shard, partition)),
+			 apply->now_ms);
+	taken->copy = 0;
+	__atomic_store_n(&taken->instance, NOBODY, __ATOMIC_RELAXED);
+	return instance->clock_ms;
+}
+
+uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partition)
+{
+	uint16_t instance = __atomic_load_n(&apply->taken[partition].instance, __ATOMIC_ACQUIRE);
+	uint16_t source = __atomic_load_n(&apply->taken[partition].source, __ATOMIC_RELAXED);
+
+	if (instance == NOBODY)
+		return 0;
+	return __atomic_load_n(source == NOBODY ? &apply->instances[instance].answered_ms
+						: &apply->statuses[source].answered_ms,
+			       __ATOMIC_RELAXED);
+}
+
+uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partition)
+{
+	uint16_t instance = __atomic_load_n(&apply->taken[partition].instance, __ATOMIC_ACQUIRE);
+
+	return instance == NOBODY
+		       ? 0
+		       : __atomic_load_n(&apply->instances[instance].ignored_ms, __ATOMIC_RELAXED);
+}
+
+uint64_t copy_apply_all_answered_ms(const struct copy_apply *apply)
+{
+	uint32_t count = __atomic_load_n(&apply->source_count, __ATOMIC_RELAXED);
+	uint64_t oldest_ms = UINT64_MAX;
+
+	for (uint32_t i = 0; i < count; i++) {
+		uint64_t ms = __atomic_load_n(&apply->statuses[i].answered_ms, __ATOMIC_RELAXED);
+
+		if (ms < oldest_ms && __atomic_load_n(&apply->statuses[i].copies, __ATOMIC_RELAXED))
+			oldest_ms = ms;
+	}
+	return oldest_ms;
+}
+
+struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition)
+{
+	return &apply->taken[partition].answers;
+}
+
+uint8_t copy_apply_fullness(const struct copy_apply *apply)
+{
+	enum room_limit limit = apply->copy_count == 0
+					? ROOM_NO_LIMIT
+					: shard_find_limit(apply->shard, ROOM_FOR_WRITES);
+
+	if (limit == ROOM_NO_LIMIT)
+		return 0;
+	return WIRE_COPIED_FULL | (shard_is_freeing(apply->shard) ? WIRE_COPIED_FREEING : 0) |
+	       (limit == ROOM_INDEX || limit == ROOM_WORKER ? WIRE_COPIED_NO_NEW_KEYS : 0);
+}
+
+/* ---- sources ---- */
+
+/* A stream whose copies have all ended, while its instance still sends others; NULL: there is none.
+ * If that stream does go on, it is ignored as any forgotten one is, and its owner begins another. A
+ * closed stream keeps its place, because it must never be answered again.
+ */
+static struct copy_source *find_abandoned(struct copy_apply *apply, uint64_t now_ms)
+{
+	for (uint32_t i = 0; i < apply->source_count; i++) {
+		struct copy_source *source = &apply->sources[i];
+
+		if (apply->statuses[i].copies == 0 && !source->is_closed &&
+		    now_ms >= source->heard_ms + COPY_SOURCE_IDLE_MS)
+			return source;
+	}
+	return NULL;
+}
+
+/* Of an instance that is open; NULL: there are too many. */
+static struct copy_source *find_source(struct copy_apply *apply, struct instance *instance,
+				       uint16_t port, uint64_t now_ms)
+{
+	struct copy_source *place = NULL;
+
+	for (uint32_t i = 0; i < apply->source_count; i++) {
+		struct copy_source *source = &apply->sources[i];
+
+		if (source->instance == instance && source->port == port)
+			return source;
+		if (!source->instance || source->instance->copies == 0)
+			place = source;
+	}
+	if (!place && apply->source_count < apply->place_max)
+		place = &apply->sources[__atomic_fetch_add(&apply->source_count, 1,
+							   __ATOMIC_RELAXED)];
+	if (!place)
+		place = find_abandoned(apply, now_ms);
+	if (!place) {
+		core_count(apply->counters, COUNT_LANES_IN_FULL);
+		return NULL;
+	}
+	memset(place, 0, offsetof(struct copy_source, pieces));
+	place->instance = instance;
+	place->port = port;
+	return place;
+}
+
+static void renew_source(struct copy_source *source, uint32_t stream)
+{
+	struct instance *instance = source->instance;
+	uint16_t port = source->port;
+
+	memset(source, 0, offsetof(struct copy_source, pieces));
+	source->instance = instance;
+	source->port = port;
+	source->stream = stream;
+}
+
+/* The owner knows of those up to 'answered'. */
+static void forget_refusals(struct copy_source *source, uint64_t answered)
+{
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < source->refused_count; i++) {
+		if (source->refused[i].number > answered)
+			source->refused[kept++] = source->refused[i];
+	}
+	source->refused_count = kept;
+}
+
+/* ---- datagrams ---- */
+
+static struct copy_source *ignore(struct instance *instance, uint64_t now_ms)
+{
+	__atomic_store_n(&instance->ignored_ms, now_ms, __ATOMIC_RELAXED);
+	return NULL;
+}
+
+/* Whether the stream's refusals have a place for each copy of one more COPY, and for that of each
+ * gathered write.
+ */
+static bool has_room_to_refuse(const struct copy_apply *apply, const struct copy_source *source)
+{
+	return source->refused_count + apply->count + WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX;
+}
+
+/* So many refusals stop the stream, so the next answer must let the owner confirm them all. A COPY
+ * that is not done is refused anew when it comes again.
+ */
+static void let_refusals_end(struct copy_source *source)
+{
+	for (uint32_t i = 0; i < source->refused_count; i++)
+		source->refused[i].number = RTE_MIN(source->refused[i].number, source->number);
+}
+
+void copy_apply_finish(struct copy_apply *apply)
+{
+	struct copy_source *source = apply->source;
+
+	if (!source)
+		return;
+	copy_records_write(apply);
+	apply->source = NULL;
+	if (!has_room_to_refuse(apply, source))
+		let_refusals_end(source);
+	if (source->number == apply->number_before)
+		return;
+	__atomic_store_n(&apply->statuses[source - apply->sources].answered_ms, apply->now_ms,
+			 __ATOMIC_RELAXED);
+	__atomic_store_n(&source->instance->answered_ms, apply->now_ms, __ATOMIC_RELAXED);
+}
+
+/* Whether the COPY may join those that are gathered: it is the next of their stream. */
+static bool follows(const struct copy_apply *apply, const struct instance *instance, uint16_t port,
+		    const struct wire_copy_head *head)
+{
+	const struct copy_source *source = apply->source;
+
+	return source && source->instance == instance && source->port == port &&
+	       source->stream == head->stream && head->number == source->number + 1 &&
+	       has_room_to_refuse(apply, source);
+}
+
+void copy_apply_set_blank(struct copy_apply *apply, struct item **blank)
+{
+	apply->blank = blank;
+}
+
+struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_instance is,
+				    uint16_t port, const uint8_t *body, size_t size,
+				    uint64_t now_ms)
+{
+	const struct wire_copy_head head = wire_copy_head_read(body);
+	struct instance *instance = is.token == 0 ? NULL : find_instance(apply, is);
+	struct copy_source *source;
+
+	if (!follows(apply, instance, port, &head))
+		copy_apply_finish(apply);
+	if (!instance)
+		return NULL;
+	if (!instance->is_open)
+		return ignore(instance, now_ms);
+	source = find_source(apply, instance, port, now_ms);
+	if (!source)
+		return ignore(instance, now_ms);
+	if (head.stream < source->stream)
+		return NULL;
+	if (head.stream > source->stream)
+		renew_source(source, head.stream);
+	if (source->is_closed)
+		return ignore(instance, now_ms);
+	if (head.answered > source->number) /* this end has forgotten the stream */
+		return ignore(instance, now_ms);
+	forget_refusals(source, head.answered);
+	source->has_double |= head.number <= source->number;
+	if (!apply->source)
+		apply->number_before = source->number;
+	apply->source = source;
+	apply->now_ms = source->heard_ms = now_ms;
+	source->has_gap |= head.number > source->number + 1;
+	if (head.number != source->number + 1 || !has_room_to_refuse(apply, source) ||
+	    !copy_records_take(apply, body + WIRE_COPY_HEAD_SIZE, body + size))
+		return source;
+	source->number = head.number;
+	if (head.clock_ms > instance->clock_ms ||
+	    head.clock_ms < source->clock_ms) /* or it was set back */
+		instance->clock_ms = head.clock_ms;
+	source->clock_ms = head.clock_ms;
+	return source;
+}
+
+/* Copies that are still arriving would lower the mean. While there are only such copies, the largest stands for all. */
+static uint64_t mean_copy_bytes(const struct copy_apply *apply, const struct instance *instance)
+{
+	uint64_t bytes = 0, largest = 0;
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < apply->partition_count; i++) {
+		struct partition_stats stats;
+
+		if (apply->taken[i].instance != instance - apply->instances)
+			continue;
+		partition_stats(shard_partition(apply->shard, i), &stats);
+		largest = stats.item_bytes > largest ? stats.item_bytes : largest;
+		bytes += apply->taken[i].is_whole ? stats.item_bytes : 0;
+		count += apply->taken[i].is_whole;
+	}
+	return count > 0 ? bytes / count : largest;
+}
+
+/* Whether the copies of the instance take more than their share of a full shard. */
+static bool is_crowding(const struct copy_apply *apply, struct instance *instance, uint64_t now_ms)
+{
+	if (!shard_is_full(apply->shard) && now_ms >= instance->awaited_until_ms)
+		return false;
+	if (now_ms >= instance->weighed_ms + WEIGH_MS) {
+		uint64_t owned = shard_mean_owned_bytes(apply->shard);
+		uint64_t copied = mean_copy_bytes(apply, instance);
+
+		instance->is_crowding = copied > owned + owned / CROWDING_SHARE;
+		if (copied <= instance->awaited_bytes)
+			instance->awaited_until_ms = 0;
+		instance->weighed_ms = now_ms;
+	}
+	return instance->is_crowding;
+}
+
+/* A shard counts as full only while it evicts. The request to the owner has to outlast that, because the batches now wait. */
+static bool press_owner(const struct copy_apply *apply, struct instance *instance, uint64_t now_ms)
+{
+	/* An owner whose stream was silent for a whole wait cannot hear the request. */
+	bool is_deaf =
+		now_ms >= instance->awaited_until_ms &&
+		instance->answered_ms + COPY_EVICTION_PATIENCE_MS <= instance->awaited_until_ms;
+
+	if (is_deaf || !is_crowding(apply, instance, now_ms))
+		return false;
+	if (now_ms >= instance->awaited_until_ms && shard_is_full(apply->shard)) {
+		uint64_t copied = mean_copy_bytes(apply, instance);
+
+		instance->awaited_bytes = copied - copied / AWAITED_SHARE;
+		instance->awaited_until_ms = now_ms + COPY_EVICTION_PATIENCE_MS;
+	}
+	return true;
+}
+
+bool copy_apply_await_eviction(struct copy_apply *apply, uint32_t partition, uint64_t now_ms)
+{
+	struct taken *taken = &apply->taken[partition];
+
+	if (taken->waits_until_ms == 0)
+		taken->waits_until_ms = now_ms + COPY_EVICTION_PATIENCE_MS;
+	if (taken->instance == NOBODY || now_ms >= taken->waits_until_ms ||
+	    !press_owner(apply, &apply->instances[taken->instance], now_ms))
+		taken->waits_until_ms = 0;
+	return taken->waits_until_ms != 0;
+}
+
+void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
+		       struct wire_copied *copied, uint64_t now_ms)
+{
+	assert(!apply->source);
+	copied->number = source->number;
+	copied->stream = source->stream;
+	copied->flags = (source->has_gap ? WIRE_COPIED_GAP : 0) |
+			(source->has_double ? WIRE_COPIED_DOUBLE : 0) | WIRE_COPIED_JOINS;
+	if (shard_evicts(apply->shard))
+		copied->flags |= WIRE_COPIED_EVICTS;
+	source->has_double = false;
+	if (is_crowding(apply, source->instance, now_ms))
+		copied->flags |= WIRE_COPIED_CROWDED;
+	copied->flags |= copy_apply_fullness(apply);
+	copied->refusal_count = (uint8_t)source->refused_count;
+	for (uint32_t i = 0; i < source->refused_count; i++)
+		copied->refusals[i] = source->refused[i].is;
+	source->has_gap = false;
+}

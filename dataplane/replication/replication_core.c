@@ -1,0 +1,372 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Memory for replication, the order of its turn, and each command about copies. */
+#include "dataplane/replication/replication_core.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "dataplane/replication/replication_send.h"
+#include "dataplane/replication/replication_stream_supply.h"
+#include "dataplane/replication/replication_take.h"
+#include "dataplane/replication/replication_wait.h"
+#include "dataplane/transport/transport_peer_room.h"
+
+/* Commands wait so long for copies to acknowledge. */
+#define AWAIT_MS 500u
+
+/* ---- life ---- */
+
+static struct replication *create(struct core *core)
+{
+	uint32_t partition_count = core->shared->partition_count;
+	uint32_t worker_count = core->shared->worker_count;
+	struct replication *replication = calloc(1, sizeof(*replication));
+
+	if (!replication)
+		return NULL;
+	replication->told = malloc(partition_count * sizeof(*replication->told));
+	replication->out = calloc(partition_count, sizeof(*replication->out));
+	replication->queried = query_list_create(core->replay, partition_count);
+	replication->apply = copy_apply_create(core->shard, replication->queried, &core->counters,
+					       partition_count, worker_count);
+	replication->stream_slot_max =
+		(partition_count + worker_count - 1) / worker_count * COPY_SLOTS;
+	replication->stream_slots =
+		calloc(replication->stream_slot_max, sizeof(*replication->stream_slots));
+	if (!replication->told || !replication->out || !replication->queried ||
+	    !replication->apply || !replication->stream_slots) {
+		copy_core_destroy(replication);
+		return NULL;
+	}
+	for (uint32_t p = 0; p < partition_count; p++)
+		replication->told[p] = UINT64_MAX;
+	/* The slots of other workers' partitions are never read, so their pages stay untouched. */
+	for (uint32_t p = core->index; p < partition_count; p += worker_count) {
+		for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
+			replication->out[p].slots[slot].stream_slot = STREAM_SLOT_NONE;
+	}
+	replication->port_room = peer_room_of_port(core->shared->port);
+	replication->turn = 1;
+	replication->all_answered_ms = UINT64_MAX;
+	replication->new_next = core->index;
+	replication->check_next = core->index;
+	return replication;
+}
+
+int copy_core_prepare(struct core *core, const struct copy_settings *settings, bool has_backups)
+{
+	if (!core->replication) {
+		struct replication *replication = create(core);
+
+		if (!replication)
+			return -ENOMEM;
+		replication->settings = *settings;
+		replication->pool.count_max = settings->backlog_max / (BLOCK_SIZE_BYTES / 2);
+		__atomic_store_n(&core->replication, replication, __ATOMIC_RELEASE);
+	}
+	if (has_backups)
+		__atomic_store_n(&core->has_backups, true, __ATOMIC_RELEASE);
+	return 0;
+}
+
+void copy_core_destroy(struct replication *replication)
+{
+	if (!replication)
+		return;
+	for (uint32_t i = 0; i < replication->stream_slot_count; i++) {
+		copy_stream_destroy(replication->stream_slots[i].stream);
+		reply_hold_destroy(replication->stream_slots[i].held);
+	}
+	copy_stream_destroy(replication->spare_stream);
+	reply_hold_destroy(replication->spare_held);
+	copy_stream_destroy(replication->retired_stream);
+	reply_hold_destroy(replication->retired_held);
+	free(replication->stream_slots);
+	block_pool_free(&replication->pool);
+	copy_apply_destroy(replication->apply);
+	query_list_destroy(replication->queried);
+	free(replication->out);
+	free(replication->told);
+	free(replication);
+}
+
+uint64_t copy_core_bytes_max(uint32_t payload_size)
+{
+	return copy_apply_bytes_max() + query_list_bytes_max() +
+	       STREAM_SUPPLY_RESERVED * stream_supply_stream_bytes(payload_size);
+}
+
+bool copy_core_housekeeping(struct core *core)
+{
+	struct replication *replication = __atomic_load_n(&core->replication, __ATOMIC_ACQUIRE);
+
+	return replication &&
+	       (stream_supply_housekeeping(core) || block_pool_grow(&replication->pool));
+}
+
+/* ---- turns ---- */
+
+bool copy_core_turn(struct core *core)
+{
+	struct replication *replication = core->replication;
+
+	if (replication->arrival_count > 0)
+		copy_take_all(core);
+	replication->is_full = core->has_backups && copy_apply_fullness(replication->apply) != 0;
+	if (replication->stream_slot_count == 0) {
+		replication->turn++;
+		return !replication_may_send(core);
+	}
+	copy_send_look_at_new(core);
+	if (core->now_ms != replication->ticked_ms) {
+		copy_send_tick(core);
+		copy_wait_expire(core);
+	}
+	copy_send_transmit(core);
+	copy_wait_release(core);
+	replication->turn++;
+	return !replication_may_send(core);
+}
+
+/* ---- commands ---- */
+
+static void begin_awaiting(const struct core *core, struct partition_command *command)
+{
+	command->awaited_turn = core->replication->turn;
+	command->stuck_since_ms = core->now_ms;
+}
+
+static bool is_late(const struct core *core, const struct partition_command *command)
+{
+	return core->now_ms >= command->stuck_since_ms + AWAIT_MS;
+}
+
+/* Whether the copy has all that was written before the command began. */
+static bool has_caught_up(const struct core *core, const struct copy_out *out,
+			  const struct partition_command *command)
+{
+	return out->status.state == COPY_WHOLE && !out->feed.is_broken &&
+	       copy_stream_done(core->replication->stream_slots[out->stream_slot].stream) >=
+		       command->awaited_turn;
+}
+
+/* Replies wait from the first slice on; after a failure, until the copy is ended. A repeated
+ * command waits for the same writes as the first one.
+ */
+static bool need(struct core *core, struct partition_command *command)
+{
+	struct copy_out *out = &core->replication->out[command->partition].slots[command->slot];
+
+	if (out->status.state == COPY_WHOLE && !out->is_needed)
+		copy_send_need(core, out);
+	if (command->stuck_since_ms == 0)
+		command->stuck_since_ms = core->now_ms;
+	command->awaited_turn = out->needed_turn;
+	command->is_ok = has_caught_up(core, out, command);
+	return command->is_ok || is_late(core, command);
+}
+
+static void note_lost(struct core *core, uint32_t partition)
+{
+	struct replication *replication = core->replication;
+
+	replication->out[partition].lost_ms = core->now_ms;
+	replication->out[partition].lost_turn = replication->lost_turn = replication->turn;
+}
+
+static void demote(struct core *core, struct partition *partition)
+{
+	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
+		copy_send_end(core,
+			      &core->replication->out[partition_number(partition)].slots[slot]);
+	partition_end_export(partition);
+	partition_become_copy(partition);
+}
+
+/* No request reaches the partition meanwhile. The last check gives the copies its version.
+ *
+ * A migration target may still verify its copy after a failure, by the count that it was told. So
+ * that partition stays frozen.
+ */
+static bool drain(struct core *core, struct partition *partition, struct partition_command *command)
+{
+	struct copy_out *slots = core->replication->out[command->partition].slots;
+	bool is_first = command->stuck_since_ms == 0, is_hopeless;
+
+	if (is_first) {
+		begin_awaiting(core, command);
+		partition_freeze(partition);
+	}
+	is_hopeless = is_late(core, command);
+	for (struct copy_out *out = slots; out < slots + COPY_SLOTS; out++) {
+		if (is_first && out->status.state == COPY_WHOLE)
+			copy_feed_check(&out->feed);
+		if (out->stream_slot == STREAM_SLOT_NONE ||
+		    (!out->is_needed && out != &slots[command->slot]))
+			continue;
+		command->is_ok &= has_caught_up(core, out, command);
+		is_hopeless |= copy_state_is_broken(out->status.state);
+	}
+	if (command->is_ok)
+		demote(core, partition);
+	else if (is_hopeless && !command->is_handed_over)
+		partition_thaw(partition);
+	return command->is_ok || is_hopeless;
+}
+
+static void ship_nothing(struct partition_export *export, const struct record *record)
+{
+	(void)export, (void)record;
+}
+
+/* The commands about a copy without a stream. */
+static void run_cold(struct partition *partition, struct partition_command *command)
+{
+	static struct partition_export nowhere = { .ship = ship_nothing };
+
+	command->is_done = true;
+	command->is_ok = !partition_is_importing(partition);
+	if (!command->is_ok)
+		return;
+	partition_end_export(partition);
+	if (command->kind == PARTITION_COPY_TO) {
+		partition_freeze(partition);
+		partition_begin_export(partition, &nowhere, 0);
+	} else if (command->kind == PARTITION_COPY_END) {
+		partition_thaw(partition);
+	}
+}
+
+/* A copy that still merges has had no stream, and has all that it will get. */
+static bool verify(struct core *core, struct partition *partition,
+		   struct partition_command *command)
+{
+	struct partition_stats *stats = &command->stats;
+
+	if (command->stuck_since_ms == 0)
+		begin_awaiting(core, command);
+	partition_stats(partition, stats);
+	command->is_done =
+		partition_is_merging(partition) || stats->version_last >= command->version;
+	if (!command->is_done && !is_late(core, command) &&
+	    copy_apply_takes(core->replication->apply, command->partition))
+		return false;
+	copy_apply_stop(core->replication->apply, command->partition);
+	shard_end_merging(core->shard, partition);
+	command->is_ok = command->is_done && stats->items == command->items &&
+			 stats->digest == command->digest;
+	return true;
+}
+
+static bool take_from(struct core *core, const struct partition_command *command)
+{
+	const struct copy_instance instance = { command->token, command->ipv4 };
+
+	return command->copy != 0 && command->token != 0 &&
+	       copy_apply_begin(core->replication->apply, command->partition, command->copy,
+				instance, command->keeps_reserve);
+}
+
+static bool begin_copy(struct core *core, struct partition *partition,
+		       const struct partition_command *command)
+{
+	struct partition_stats stats;
+
+	partition_stats(partition, &stats);
+	if (stats.items + stats.tombstones + stats.parts > 0 || partition_is_importing(partition) ||
+	    partition_export_of(partition) || !take_from(core, command))
+		return false;
+	if (command->is_refill)
+		copy_apply_refill(core->replication->apply, command->partition);
+	partition_begin_copy(partition, true);
+	return true;
+}
+
+bool copy_core_command(struct core *core, struct partition *partition,
+		       struct partition_command *command)
+{
+	struct replication *replication = core->replication;
+
+	command->is_ok = replication != NULL;
+	if (!replication)
+		return true;
+	if (command->kind <= PARTITION_COPY_END && command->is_cold) {
+		run_cold(partition, command);
+		return true;
+	}
+	switch (command->kind) {
+	case PARTITION_COPY_SYNCED:
+		copy_send_synced(core, &replication->out[command->partition].slots[command->slot],
+				 command);
+		return true;
+	case PARTITION_VERIFY:
+		return verify(core, partition, command);
+	case PARTITION_COPY_TO:
+	case PARTITION_COPY_ON:
+		return copy_send_open(core, partition, command);
+	case PARTITION_COPY_NEED:
+		return need(core, command);
+	case PARTITION_COPY_END:
+		copy_send_end(core, &replication->out[command->partition].slots[command->slot]);
+		return true;
+	case PARTITION_COPY_DRAIN:
+		return drain(core, partition, command);
+	case PARTITION_DEMOTE:
+		if (!command->is_handed_over)
+			note_lost(core, command->partition);
+		demote(core, partition);
+		return true;
+	case PARTITION_BEGIN_COPY:
+		command->is_ok = begin_copy(core, partition, command);
+		return true;
+	case PARTITION_RESUME_COPY:
+		command->is_ok = partition_is_copy(partition) && take_from(core, command);
+		return true;
+	case PARTITION_CLOSE_COPY:
+	case PARTITION_STOP_COPY:
+		if (command->kind == PARTITION_CLOSE_COPY)
+			copy_apply_close(replication->apply, command->partition);
+		copy_apply_stop(replication->apply, command->partition);
+		command->is_done = copy_apply_is_whole(replication->apply, command->partition);
+		return true;
+	default:
+		return true;
+	}
+}
+
+bool copy_core_may_apply(const struct core *core, const struct partition *partition)
+{
+	return !partition_is_copy(partition) ||
+	       (partition_is_merging(partition) &&
+		copy_apply_has_room(core->replication->apply, partition_number(partition)));
+}
+
+bool copy_core_awaits_eviction(const struct core *core, const struct partition *partition,
+			       struct partition_command *command)
+{
+	/* Only an owner with backups evicts for another node. A batch that has begun, or waits for memory, goes on. */
+	return core->has_backups && partition_is_copy(partition) && command->records_applied == 0 &&
+	       command->stuck_since_ms == 0 &&
+	       copy_apply_await_eviction(core->replication->apply, command->partition,
+					 core->now_ms);
+}
+
+bool copy_core_is_syncing(const struct core *core)
+{
+	return core->replication && (core->replication->sending_count > 0 ||
+				     copy_apply_new_count(core->replication->apply) > 0);
+}
+
+uint64_t copy_core_end_taking(struct core *core, uint32_t partition)
+{
+	return core->replication ? copy_apply_end(core->replication->apply, partition) : 0;
+}
+
+void copy_core_drop(struct core *core, uint32_t partition)
+{
+	if (!core->replication)
+		return;
+	copy_apply_end(core->replication->apply, partition);
+	query_list_clear(core->replication->queried, partition);
+	answer_log_clear(copy_apply_answers(core->replication->apply, partition));
+}

@@ -1,0 +1,350 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* From writes of a partition to records of a stream. */
+#include "dataplane/replication/replication_feed.h"
+
+#include <rte_common.h>
+#include <stddef.h>
+#include <string.h>
+
+#include "storage/partition_databases.h"
+
+/* A copy that no reply waits for leaves this share of a stream to the others. */
+#define NEEDED_SHARE 4u
+
+static struct copy_feed *feed_of(struct partition_listener *listener)
+{
+	return (struct copy_feed *)(void *)listener;
+}
+
+static inline void put(struct copy_feed *feed, const struct wire_copy_record *record)
+{
+	struct copy_stream *stream = feed->stream;
+
+	if (!feed->is_needed)
+		feed->is_broken = feed->is_broken || copy_stream_is_cramped(stream, NEEDED_SHARE) ||
+				  !copy_stream_put_backlog(stream, feed->name, record, *feed->turn);
+	else if (!feed->is_broken && !copy_stream_put(stream, feed->name, record, *feed->turn))
+		feed->is_broken = true;
+}
+
+static inline void put_record(struct copy_feed *feed, enum wire_copy_kind kind,
+			      const struct record *record)
+{
+	put(feed, &(struct wire_copy_record){ .kind = (uint8_t)kind,
+					      .flags = record->large,
+					      .marks = record->marks,
+					      .key_size = record->key_size,
+					      .value_size = record->value_size,
+					      .client_flags = record->client_flags,
+					      .version = record->version,
+					      .expires_at_ms = record->expires_at_ms,
+					      .key = record->key,
+					      .value = record->value });
+}
+
+static enum wire_copy_kind kind_of(const struct record *record)
+{
+	if (record->is_tombstone)
+		return WIRE_COPY_REMOVE;
+	return record->has_xmeta ? WIRE_COPY_PUT_XMETA : WIRE_COPY_PUT;
+}
+
+static void put_item(struct copy_feed *feed, const struct item *item)
+{
+	const struct record record = record_of_item(item);
+
+	put_record(feed, kind_of(&record), &record);
+}
+
+/* ---- what the partition tells ---- */
+
+/* The copy has the value of 'old', and 'item' has the same. */
+static bool keeps_value(const struct copy_feed *feed, const struct item *item,
+			const struct item *old)
+{
+	return old && !(item_flags(old) & ITEM_TOMBSTONE) &&
+	       item_value_size(old) == item_value_size(item) &&
+	       (item_flags(old) & ITEM_LARGE) == (item_flags(item) & ITEM_LARGE) &&
+	       memcmp(item_value(old), item_value(item), item_value_size(item)) == 0 &&
+	       old->version > partition_flushed(feed->partition);
+}
+
+static void put_touch(struct copy_feed *feed, const struct item *item)
+{
+	const struct wire_copy_record record = {
+		.kind = WIRE_COPY_TOUCH,
+		.flags = item_flags(item) & ITEM_LARGE,
+		.marks = item_flags(item) & ITEM_MARKS,
+		.key_size = item->key_size,
+		.client_flags = item_client_flags(item),
+		.version = item->version,
+		.expires_at_ms = item_expires_at_ms(item),
+		.key = item_key(item),
+		.value = item_value(item) + item_value_size(item),
+		.value_size = item_has_xmeta(item) ? ITEM_XMETA_SIZE : 0,
+	};
+
+	put(feed, &record);
+}
+
+static void put_parts(struct copy_feed *feed, uint64_t id, uint32_t count, uint64_t version)
+{
+	uint8_t value[WIRE_COPY_PARTS_SIZE];
+	const struct wire_copy_record record = { .kind = WIRE_COPY_PARTS,
+						 .version = version,
+						 .value = value,
+						 .value_size = sizeof(value) };
+
+	wire_put_u64(value, id);
+	wire_put_u32(value + 8, count);
+	put(feed, &record);
+}
+
+/* Whether the item is small, has no extended metadata, and has another value than 'old'. That is so
+ * for most writes.
+ */
+static bool is_plain_and_new(const struct item *item, const struct item *old)
+{
+	const uint32_t size = item_body_size(item);
+
+	if ((item_flags(item) & (ITEM_LARGE | ITEM_HAS_XMETA)) || (old && item_has_xmeta(old)))
+		return false;
+	return !old || item_body_size(old) != size ||
+	       (size >= 8 && memcmp(item_value(old), item_value(item), 8) != 0) ||
+	       memcmp(item_value(old), item_value(item), size) != 0;
+}
+
+static __rte_noinline void put_write(struct copy_feed *feed, const struct item *item,
+				     const struct item *old)
+{
+	/* This is the owner's thread, so it may mark the part as lent. */
+	if ((item_flags(item) & ITEM_PART) && feed->is_needed && !feed->is_broken &&
+	    copy_stream_put_part(feed->stream, feed->name, (struct item *)item, *feed->turn))
+		return;
+	if (keeps_value(feed, item, old))
+		put_touch(feed, item);
+	else
+		put_item(feed, item);
+}
+
+static void put_removal(struct copy_feed *feed, const struct item *item, uint64_t version)
+{
+	const struct record record = record_of_removal(item, version);
+
+	feed->removed = version;
+	put_record(feed, WIRE_COPY_REMOVE, &record);
+}
+
+static void put_flush(struct copy_feed *feed, const struct record *flush)
+{
+	const struct wire_copy_record record = {
+		.kind = record_flushes_database(flush) ? WIRE_COPY_DATABASE_FLUSH : WIRE_COPY_FLUSH,
+		.version = flush->version,
+		.expires_at_ms = flush->expires_at_ms,
+		.value = flush->value,
+		.value_size = flush->value_size,
+	};
+
+	/* An export begins with earlier flushes. */
+	if (flush->version > feed->removed)
+		feed->removed = flush->version;
+	put(feed, &record);
+}
+
+/* The next one from 'feed' on that takes writes in order. */
+static struct copy_feed *in_order(struct copy_feed *feed)
+{
+	while (feed && feed->is_syncing)
+		feed = feed->next;
+	return feed;
+}
+
+#define FOR_EACH_IN_ORDER(listener)                                                                \
+	for (struct copy_feed *feed = in_order(feed_of(listener)); feed;                           \
+	     feed = in_order(feed->next))
+
+static void on_put(struct partition_listener *listener, const struct item *item,
+		   const struct item *old)
+{
+	const bool is_plain = is_plain_and_new(item, old);
+
+	FOR_EACH_IN_ORDER(listener)
+	{
+		if (!is_plain || !feed->is_needed || feed->is_broken ||
+		    !copy_stream_put_item(feed->stream, feed->name, item))
+			put_write(feed, item, old);
+	}
+}
+
+static void on_removed(struct partition_listener *listener, const struct item *item,
+		       uint64_t version)
+{
+	FOR_EACH_IN_ORDER(listener)
+	put_removal(feed, item, version);
+}
+
+static void on_flushed(struct partition_listener *listener, const struct record *flush)
+{
+	FOR_EACH_IN_ORDER(listener)
+	put_flush(feed, flush);
+}
+
+static void on_parts_removed(struct partition_listener *listener, uint64_t id, uint32_t count,
+			     uint64_t version)
+{
+	FOR_EACH_IN_ORDER(listener)
+	put_parts(feed, id, count, version);
+}
+
+bool copy_feed_has_room(const struct copy_feed *feed)
+{
+	return copy_stream_room(feed->stream) >= copy_stream_room_max(feed->stream) / 2;
+}
+
+static bool have_all_room(const struct partition_listener *listener)
+{
+	const struct copy_feed *feed = (const struct copy_feed *)(const void *)listener;
+
+	while (feed && (!feed->is_needed ||
+			(copy_feed_has_room(feed) && !copy_stream_is_unheard(feed->stream))))
+		feed = feed->next;
+	return !feed;
+}
+
+/* It leaves room for writes. An item that is not migrated yet takes its mark along. */
+static bool on_used(struct partition_listener *listener, const struct item *item)
+{
+	const struct wire_copy_record record = { .kind = WIRE_COPY_USE,
+						 .key_size = item->key_size,
+						 .key = item_key(item) };
+	bool is_told = true;
+
+	for (struct copy_feed *feed = feed_of(listener); feed; feed = feed->next) {
+		if (!copy_stream_wants_use(feed->stream) ||
+		    (feed->is_syncing && !partition_is_key_migrated(feed->partition, item->slot)))
+			continue;
+		if (copy_feed_has_room(feed))
+			put(feed, &record);
+		else
+			is_told = false;
+	}
+	return is_told;
+}
+
+/* ---- the full sync ---- */
+
+static bool has_backlog(const struct copy_feed *feed, uint32_t share, bool may_give_way)
+{
+	uint64_t backlog = copy_stream_stats(feed->stream)->backlog;
+	bool gives_way = may_give_way && feed->rescans < COPY_FEED_YIELDING_SCANS;
+
+	return backlog > feed->backlog_max / share ||
+	       backlog > copy_stream_backlog_max(feed->stream, gives_way) / share ||
+	       copy_stream_is_cramped(feed->stream, 2);
+}
+
+static void ship(struct partition_export *export, const struct record *record)
+{
+	struct copy_feed *feed =
+		(struct copy_feed *)(void *)((char *)export - offsetof(struct copy_feed, export));
+
+	if (record->is_flush) {
+		feed->flushed_turn = *feed->turn;
+		put_flush(feed, record);
+	} else if (record->is_tombstone) {
+		feed->removed = record->version;
+		put_record(feed, WIRE_COPY_REMOVE, record);
+	} else if (feed->missed == 0 && has_backlog(feed, 1, true)) {
+		feed->missed = record->version;
+	} else if (feed->missed == 0) {
+		put_record(feed, kind_of(record), record);
+	}
+}
+
+void copy_feed_begin_sync(struct copy_feed *feed, uint32_t backlog_max)
+{
+	feed->export.ship = ship;
+	feed->is_syncing = true;
+	feed->backlog_max = backlog_max;
+	partition_begin_export(feed->partition, &feed->export, 0);
+}
+
+/* No item of the next scan may overtake a flush. A feed that has left nothing out goes on sending
+ * every write, so it must not wait for a backlog that only leaving items out would remove.
+ */
+bool copy_feed_has_drained(const struct copy_feed *feed)
+{
+	return !has_backlog(feed, 2, feed->missed != 0) &&
+	       (feed->missed == 0 || copy_stream_done(feed->stream) >= feed->flushed_turn);
+}
+
+void copy_feed_sync_again(struct copy_feed *feed)
+{
+	uint64_t since = feed->missed;
+
+	feed->missed = 0;
+	feed->rescans++;
+	partition_end_export(feed->partition);
+	partition_begin_export(feed->partition, &feed->export, since);
+}
+
+void copy_feed_end_sync(struct copy_feed *feed)
+{
+	if (feed->is_syncing)
+		partition_end_export(feed->partition);
+	feed->is_syncing = false;
+}
+
+/* ---- life ---- */
+
+void copy_feed_open(struct copy_feed *feed, struct partition *partition, struct copy_stream *stream,
+		    struct copy_name name, const uint64_t *turn)
+{
+	*feed = (struct copy_feed){
+		.listener = { on_put, on_removed, on_flushed, on_parts_removed, on_used,
+			      have_all_room },
+		.partition = partition,
+		.stream = stream,
+		.turn = turn,
+		.name = name,
+		.removed = partition_version(partition),
+	};
+	feed->next = feed_of(partition_listen(partition, &feed->listener));
+}
+
+void copy_feed_close(struct copy_feed *feed)
+{
+	struct copy_feed *first, **link = &first;
+
+	if (!feed->partition)
+		return;
+	copy_feed_end_sync(feed);
+	first = feed_of(partition_listen(feed->partition, NULL));
+	while (*link != feed)
+		link = &(*link)->next;
+	*link = feed->next;
+	partition_listen(feed->partition, first ? &first->listener : NULL);
+	feed->partition = NULL;
+}
+
+void copy_feed_tell(struct copy_feed *feed, const struct wire_copy_record *record)
+{
+	put(feed, record);
+}
+
+void copy_feed_check(struct copy_feed *feed)
+{
+	const bool is_swept = !partition_has_hidden_items(feed->partition);
+	uint8_t value[WIRE_COPY_CHECK_SIZE];
+	const struct wire_copy_record record = { .kind = WIRE_COPY_CHECK,
+						 .marks = is_swept ? WIRE_COPY_SWEPT : 0,
+						 .version = partition_version(feed->partition),
+						 .value = value,
+						 .value_size = sizeof(value) };
+	struct partition_stats stats;
+
+	partition_stats(feed->partition, &stats);
+	wire_put_u64(value, stats.items);
+	wire_put_u64(value + 8, stats.digest);
+	put(feed, &record);
+}

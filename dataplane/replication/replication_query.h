@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Answers that outlive their owner: backups keep them, and RECALL asks the next owner for them. */
+#ifndef DATAPLANE_REPLICATION_REPLICATION_QUERY_H
+#define DATAPLANE_REPLICATION_REPLICATION_QUERY_H
+
+#include "dataplane/replication/replication_state.h"
+
+/* Sends the backups the 'answer' to operation 'i' of the batch, if that was a write. For each operation of a request that writes, in order. */
+void copy_query_note(const struct core *core, struct request *request, uint32_t i,
+		     const uint8_t *answer);
+/* Executes operation 'i' of the batch, a RECALL. */
+void copy_query_answer(struct core *core, struct request *request, uint32_t i);
+/* False right after this node has lost the partition: a write that has waited here may have been
+ * queried and sent anew meanwhile.
+ */
+bool copy_query_may_forward(const struct core *core, uint32_t partition);
+
+#endif

@@ -1,0 +1,825 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Streams, leases and acknowledgements. */
+#include "dataplane/replication/replication_send.h"
+
+#include <stddef.h>
+#include <string.h>
+
+#include "dataplane/core/request_reply.h"
+#include "dataplane/transport/transport_long_datagram.h"
+#include "dataplane/transport/transport_part_copy.h"
+#include "dataplane/transport/transport_peer_room.h"
+#include "dataplane/transport/transport_peer_seal.h"
+#include "dataplane/transport/transport_peer_send.h"
+#include "storage/shard_copy.h"
+
+/* Queried writes that a new copy is sent in one turn. */
+#define PASSED_ON_MAX 32u
+/* A whole copy is compared so often. */
+#define CHECK_MS 1000u
+/* An idle stream says so often that the owner lives, and is answered: a share of the lease. */
+#define IDLE_SHARE 10u
+/* So much of a stream is left to removals: two full nodes must be able to evict. A new copy breaks
+ * sooner (replication_feed.c).
+ */
+#define TIGHT_EIGHTHS 1u
+#define TIGHT_EIGHTHS_NEW 3u
+/* The other workers are looked at so often, and no COPY goes while one has made no turn for so long: shares of the lease. */
+#define LOOK_SHARE 20u
+#define STALL_SHARE 2u
+
+static bool is_open(const struct copy_out *out)
+{
+	return out->stream_slot != STREAM_SLOT_NONE;
+}
+
+static void set_state(struct replication *replication, struct copy_out *out, enum copy_state state)
+{
+	replication->sending_count -= out->status.state == COPY_SENDING;
+	replication->sending_count += state == COPY_SENDING;
+	__atomic_store_n(&out->status.state, state, __ATOMIC_RELEASE);
+}
+
+/* The copy gets no more writes. */
+static void break_off(struct replication *replication, struct copy_out *out, enum copy_state state)
+{
+	if (!is_open(out))
+		return;
+	copy_feed_close(&out->feed);
+	replication->stream_slots[out->stream_slot].refused +=
+		out->is_needed && !copy_state_is_broken(out->status.state);
+	__atomic_store_n(&replication->told[out->feed.name.partition], 0, __ATOMIC_RELEASE);
+	set_state(replication, out, state);
+	__atomic_store_n(&replication->all_answered_ms, 0, __ATOMIC_RELAXED);
+}
+
+/* ---- stream slots ---- */
+
+/* The worker that has the partition there. False: there is no session with the node. */
+static bool find_other(const struct core *core, const struct partition_command *command,
+		       struct stream_slot *stream_slot)
+{
+	const struct route_table *route = core->route;
+	const struct route_peer *peer =
+		route_find_peer(route, command->ipv4, command->token, ROUTE_OUT);
+	const struct wire_map_node *node;
+
+	if (!peer)
+		return false;
+	node = &route->nodes[peer - route->peers];
+	stream_slot->instance = (struct copy_instance){ command->token, command->ipv4 };
+	stream_slot->port = (uint16_t)(node->base_port + command->partition % node->worker_count);
+	stream_slot->peer = peer;
+	return true;
+}
+
+static bool leads_to(const struct stream_slot *stream_slot, const struct stream_slot *other)
+{
+	return stream_slot->copies > 0 && stream_slot->instance.token == other->instance.token &&
+	       stream_slot->instance.ipv4 == other->instance.ipv4 &&
+	       stream_slot->port == other->port;
+}
+
+static bool is_free(const struct stream_slot *stream_slot)
+{
+	return stream_slot->stream && stream_slot->copies == 0 && stream_slot->held->count == 0;
+}
+
+/* A place with memory; NULL: there is none yet. */
+static struct stream_slot *find_place(struct replication *replication)
+{
+	uint32_t empty = replication->stream_slot_count;
+	struct stream_slot *stream_slot;
+
+	for (uint32_t i = 0; i < replication->stream_slot_count; i++) {
+		if (is_free(&replication->stream_slots[i]))
+			return &replication->stream_slots[i];
+		if (!replication->stream_slots[i].stream && i < empty)
+			empty = i;
+	}
+	/* If all places are taken, one of them has no copy, and is free when its replies have left. */
+	if (empty == replication->stream_slot_max ||
+	    !__atomic_load_n(&replication->spare_stream, __ATOMIC_ACQUIRE)) {
+		__atomic_store_n(&replication->wants_spare, 1, __ATOMIC_RELAXED);
+		return NULL;
+	}
+	__atomic_store_n(&replication->wants_spare, 0, __ATOMIC_RELAXED);
+	stream_slot = &replication->stream_slots[empty];
+	replication->stream_slot_count = RTE_MAX(replication->stream_slot_count, empty + 1);
+	stream_slot->stream = replication->spare_stream;
+	stream_slot->held = replication->spare_held;
+	copy_stream_set_pool(stream_slot->stream, &replication->pool);
+	replication->spare_held = NULL;
+	__atomic_store_n(&replication->spare_stream, NULL, __ATOMIC_RELEASE);
+	return stream_slot;
+}
+
+/* Hands the memory of a free place to the housekeeping thread, which takes one at a time. */
+static void retire(struct replication *replication, struct stream_slot *stream_slot)
+{
+	if (__atomic_load_n(&replication->retired_stream, __ATOMIC_ACQUIRE))
+		return;
+	reply_hold_fit(stream_slot->held, &replication->pool, 0);
+	replication->retired_held = stream_slot->held;
+	__atomic_store_n(&replication->retired_stream, stream_slot->stream, __ATOMIC_RELEASE);
+	replication->streams_retired++;
+	stream_slot->stream = NULL;
+	stream_slot->held = NULL;
+	while (replication->stream_slot_count > 0 &&
+	       !replication->stream_slots[replication->stream_slot_count - 1].stream)
+		replication->stream_slot_count--;
+}
+
+/* Bytes of the largest COPY that both nodes take, also when it is sealed. */
+static uint32_t copy_size_max(const struct core *core, const struct route_peer *peer)
+{
+	uint32_t size = core->shared->datagram_size_max;
+
+	if (peer->datagram_size_max != 0)
+		size = RTE_MIN(size, peer->datagram_size_max);
+	return size + WIRE_FORWARD_SIZE - (peer->is_sealed ? PEER_SEAL_COPY_GROWTH : 0);
+}
+
+static struct stream_slot *find_stream_slot(const struct core *core,
+					    const struct stream_slot *wanted)
+{
+	struct replication *replication = core->replication;
+	struct stream_slot *stream_slot;
+
+	for (uint32_t i = 0; i < replication->stream_slot_count; i++) {
+		if (leads_to(&replication->stream_slots[i], wanted))
+			return &replication->stream_slots[i];
+	}
+	stream_slot = find_place(replication);
+	if (!stream_slot)
+		return NULL;
+	/* The control thread may be reading this, for the copy that had this slot before. */
+	__atomic_store_n(&stream_slot->answered_ms, 0, __ATOMIC_RELAXED);
+	memset((char *)stream_slot + offsetof(struct stream_slot, instance), 0,
+	       sizeof(*stream_slot) - offsetof(struct stream_slot, instance));
+	stream_slot->instance = wanted->instance;
+	stream_slot->port = wanted->port;
+	stream_slot->stream_id = ++replication->streams_begun;
+	copy_stream_set_shard(stream_slot->stream, core->shard);
+	copy_stream_begin(stream_slot->stream, stream_slot->stream_id,
+			  copy_size_max(core, wanted->peer));
+	return stream_slot;
+}
+
+/* A node that is missing in the routes may be back soon: until then nothing is sent. */
+static const struct route_peer *peer_of(struct core *core, struct stream_slot *stream_slot)
+{
+	const struct route_table *route = core->route;
+
+	if (likely(stream_slot->peer_serial == route->serial && stream_slot->peer))
+		return stream_slot->peer;
+	stream_slot->peer = route_find_peer(route, stream_slot->instance.ipv4,
+					    stream_slot->instance.token, ROUTE_OUT);
+	stream_slot->peer_serial = route->serial;
+	return stream_slot->peer;
+}
+
+/* ---- copies ---- */
+
+void copy_send_need(struct core *core, struct copy_out *out)
+{
+	struct replication *replication = core->replication;
+
+	replication->stream_slots[out->stream_slot].needed++;
+	__atomic_store_n(&replication->writable_until_ms, 0, __ATOMIC_RELEASE);
+	__atomic_store_n(&replication->told[out->feed.name.partition], 0, __ATOMIC_RELEASE);
+	out->is_needed = out->feed.is_needed = true;
+	out->needed_turn = replication->turn;
+	out->marked_version = partition_version(out->feed.partition);
+	out->marked_turn = replication->turn;
+	copy_feed_check(&out->feed);
+}
+
+bool copy_send_open(struct core *core, struct partition *partition,
+		    struct partition_command *command)
+{
+	struct replication *replication = core->replication;
+	struct copy_outs *outs = &replication->out[command->partition];
+	struct copy_out *out = &outs->slots[command->slot];
+	const struct copy_name name = { command->copy, (uint16_t)command->partition };
+	bool is_resumed = command->kind == PARTITION_COPY_ON;
+	struct stream_slot wanted = { 0 };
+	struct stream_slot *stream_slot;
+
+	command->is_ok = false;
+	if (is_open(out) || partition_is_importing(partition) != is_resumed ||
+	    partition_export_of(partition) || !find_other(core, command, &wanted))
+		return true;
+	stream_slot = find_stream_slot(core, &wanted);
+	if (!stream_slot)
+		return false;
+	command->is_ok = true;
+	*out = (struct copy_out){ .stream_slot = STREAM_SLOT_NONE,
+				  .status = { .copy = command->copy } };
+	__atomic_store_n(&out->stream_slot, (uint16_t)(stream_slot - replication->stream_slots),
+			 __ATOMIC_RELEASE);
+	outs->slot_end = RTE_MAX(outs->slot_end, command->slot + 1);
+	replication->has_new[command->partition / 64] |= UINT64_C(1) << command->partition % 64;
+	replication->open_count++;
+	stream_slot->copies++;
+	copy_feed_open(&out->feed, partition, stream_slot->stream, name, &replication->turn);
+	if (is_resumed) {
+		copy_send_need(core, out);
+	} else {
+		copy_feed_begin_sync(&out->feed, replication->settings.backlog_max);
+		out->queried_next = query_list_first(replication->queried, command->partition);
+		answer_log_confirm(copy_apply_answers(replication->apply, command->partition),
+				   core->now_ms);
+	}
+	set_state(replication, out, is_resumed ? COPY_WHOLE : COPY_SENDING);
+	return true;
+}
+
+/* While a stream is nearly full nothing expires or is evicted by itself in its partitions. */
+static void update_rest(struct core *core, uint32_t partition)
+{
+	const struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
+	bool is_tight = false;
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++)
+		is_tight |= is_open(out) && replication->stream_slots[out->stream_slot].is_tight;
+	partition_rest(shard_partition(core->shard, partition), is_tight);
+}
+
+void copy_send_end(struct core *core, struct copy_out *out)
+{
+	struct replication *replication = core->replication;
+	uint32_t partition = out->feed.name.partition;
+	struct copy_outs *outs = &replication->out[partition];
+	struct stream_slot *stream_slot;
+
+	if (!is_open(out))
+		return;
+	stream_slot = &replication->stream_slots[out->stream_slot];
+	copy_feed_close(&out->feed);
+	stream_slot->refused -= out->is_needed && copy_state_is_broken(out->status.state);
+	stream_slot->needed -= out->is_needed;
+	if (--stream_slot->copies == 0) /* it gives back what it has borrowed */
+		copy_stream_begin(stream_slot->stream, stream_slot->stream_id, 0);
+	stream_slot->is_changed = true;
+	stream_slot->ended_ms = core->now_ms;
+	replication->open_count--;
+	out->is_needed = false;
+	out->stream_slot = STREAM_SLOT_NONE;
+	set_state(replication, out, COPY_NONE);
+	while (outs->slot_end > 0 && !is_open(&outs->slots[outs->slot_end - 1]))
+		outs->slot_end--;
+	update_rest(core, partition);
+	copy_send_renew(core, partition);
+}
+
+static uint64_t lease_end_ms(const struct replication *replication,
+			     const struct stream_slot *stream_slot)
+{
+	return copy_stream_stats(stream_slot->stream)->acked_sent_ms +
+	       replication->settings.lease_ms;
+}
+
+static bool is_stream_slot_leased(const struct core *core, const struct stream_slot *stream_slot)
+{
+	return core->now_ms < lease_end_ms(core->replication, stream_slot);
+}
+
+/* The stream's lease counts for a copy once the other node has accepted its first check as a needed
+ * one.
+ */
+bool copy_send_is_leased(const struct core *core, const struct copy_out *out)
+{
+	const struct stream_slot *stream_slot = &core->replication->stream_slots[out->stream_slot];
+
+	return out->status.state == COPY_WHOLE && is_stream_slot_leased(core, stream_slot) &&
+	       copy_stream_done(stream_slot->stream) >= out->needed_turn;
+}
+
+enum wire_status copy_send_judge_lease(const struct core *core, uint32_t partition)
+{
+	const struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
+	enum wire_status status = WIRE_OK;
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		uint64_t acked_ms;
+
+		if (!out->is_needed || likely(is_stream_slot_leased(
+					       core, &replication->stream_slots[out->stream_slot])))
+			continue;
+		acked_ms = copy_stream_stats(replication->stream_slots[out->stream_slot].stream)
+				   ->acked_sent_ms;
+		if (acked_ms != 0 && core->now_ms >= acked_ms + 2 * replication->settings.lease_ms)
+			return WIRE_UNAVAILABLE;
+		status = WIRE_RETRY;
+	}
+	return status;
+}
+
+void copy_send_end_leases(struct core *core)
+{
+	struct replication *replication = core->replication;
+	bool is_any_over = false;
+
+	replication->leases_ms = core->now_ms;
+	for (uint32_t i = 0; i < replication->stream_slot_count; i++)
+		is_any_over |= replication->stream_slots[i].needed > 0 &&
+			       !is_stream_slot_leased(core, &replication->stream_slots[i]);
+	for (uint32_t p = 0; is_any_over && p < core->shared->partition_count; p++)
+		__atomic_store_n(&replication->told[p], 0, __ATOMIC_RELEASE);
+}
+
+/* A mark is a version and the turn in which it was the newest: when that turn is done, the copy has all up to it. So nobody has to look through what is
+ * acknowledged, and no reply waits much longer than it must.
+ */
+static void renew_mark(struct replication *replication, struct copy_out *out)
+{
+	uint64_t done = copy_stream_done(replication->stream_slots[out->stream_slot].stream);
+	uint64_t version;
+
+	if (out->feed.is_broken && !copy_state_is_broken(out->status.state)) {
+		out->marked_turn = replication->turn;
+		break_off(replication, out, COPY_OVERFLOWED);
+	}
+	if (done < out->marked_turn)
+		return;
+	if (copy_state_is_broken(out->status.state)) {
+		set_state(replication, out, COPY_REFUSED);
+		return;
+	}
+	version = partition_version(out->feed.partition);
+	if (done == UINT64_MAX)
+		out->marked_version = version;
+	copy_out_move_mark(out, version, replication->turn);
+}
+
+void copy_send_renew(struct core *core, uint32_t partition)
+{
+	struct replication *replication = core->replication;
+	struct copy_outs *outs = &replication->out[partition];
+	uint64_t told = UINT64_MAX;
+
+	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (!out->is_needed)
+			continue;
+		renew_mark(replication, out);
+		if (!copy_send_is_leased(core, out))
+			told = 0;
+		else if (!replication->settings.answers_at_once)
+			told = RTE_MIN(told, out->status.version_acked);
+	}
+	__atomic_store_n(&replication->told[partition], told, __ATOMIC_RELEASE);
+}
+
+bool copy_send_may_be_full(const struct core *core, uint32_t partition)
+{
+	const struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->is_needed &&
+		    (replication->stream_slots[out->stream_slot].flags & WIRE_COPIED_FULL))
+			return true;
+	}
+	return replication->is_full;
+}
+
+bool copy_send_is_backup(const struct core *core, uint32_t partition, uint32_t ipv4)
+{
+	const struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
+
+	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->is_needed &&
+		    replication->stream_slots[out->stream_slot].instance.ipv4 == ipv4)
+			return true;
+	}
+	return false;
+}
+
+static enum wire_status answer_by_flags(uint8_t flags, bool adds_key)
+{
+	if (!(flags & WIRE_COPIED_FULL) || (!adds_key && (flags & WIRE_COPIED_NO_NEW_KEYS)))
+		return WIRE_OK;
+	return flags & WIRE_COPIED_FREEING ? WIRE_RETRY : WIRE_NO_SPACE;
+}
+
+enum wire_status copy_send_room(struct core *core, uint32_t partition, bool adds_key)
+{
+	struct replication *replication = core->replication;
+	const struct copy_outs *outs = &replication->out[partition];
+	enum wire_status room = WIRE_OK;
+
+	if (replication->is_full) /* a flush may have come in this turn */
+		room = answer_by_flags(copy_apply_fullness(replication->apply), adds_key);
+	for (const struct copy_out *out = outs->slots;
+	     out < copy_outs_end(outs) && room != WIRE_NO_SPACE; out++) {
+		const struct stream_slot *stream_slot =
+			out->is_needed ? &replication->stream_slots[out->stream_slot] : NULL;
+		enum wire_status answer =
+			stream_slot ? answer_by_flags(stream_slot->flags, adds_key) : WIRE_OK;
+
+		if (answer == WIRE_NO_SPACE && shard_hides_items(core->shard))
+			answer = WIRE_RETRY;
+		if (answer != WIRE_OK)
+			room = answer;
+		if (answer != WIRE_NO_SPACE)
+			continue;
+		core_count(&core->counters, COUNT_NO_SPACE_AT_BACKUP);
+		__atomic_store_n(&replication->full_backup,
+				 (uint64_t)stream_slot->instance.ipv4 << 16 | stream_slot->port,
+				 __ATOMIC_RELAXED);
+	}
+	return room;
+}
+
+/* ---- answers ---- */
+
+/* The stream slot that the answer came back. */
+static struct stream_slot *stream_slot_of(struct core *core, const struct packet_view *view)
+{
+	const struct route_peer *peer =
+		route_find_peer(core->route, view->source_ipv4, view->wire.token, ROUTE_IN);
+	struct replication *replication = core->replication;
+
+	for (uint32_t i = 0; peer && i < replication->stream_slot_count; i++) {
+		struct stream_slot *stream_slot = &replication->stream_slots[i];
+
+		if (stream_slot->copies > 0 && stream_slot->instance.token == peer->token_out &&
+		    stream_slot->port == view->source_port)
+			return stream_slot;
+	}
+	return NULL;
+}
+
+static void note_refusals(struct core *core, const struct wire_copied *copied)
+{
+	struct replication *replication = core->replication;
+
+	for (uint32_t i = 0; i < copied->refusal_count; i++) {
+		const struct wire_refusal *refusal = &copied->refusals[i];
+
+		if (refusal->partition >= core->shared->partition_count ||
+		    core->shared->worker_of[refusal->partition] != core->index)
+			continue;
+		for (uint32_t slot = 0; slot < COPY_SLOTS; slot++) {
+			struct copy_out *out = &replication->out[refusal->partition].slots[slot];
+
+			if (out->status.copy != refusal->copy)
+				continue;
+			if (!copy_state_is_broken(out->status.state))
+				__atomic_store_n(&out->status.refusal, refusal->reason,
+						 __ATOMIC_RELAXED);
+			break_off(replication, out, COPY_REFUSED);
+		}
+	}
+}
+
+/* A stream has a later lease, or other flags. */
+static void renew_writable(struct replication *replication)
+{
+	uint64_t until_ms = UINT64_MAX;
+
+	for (uint32_t i = 0; i < replication->stream_slot_count; i++) {
+		const struct stream_slot *stream_slot = &replication->stream_slots[i];
+
+		if (stream_slot->needed > 0 && (stream_slot->flags & WIRE_COPIED_FULL))
+			until_ms = 0;
+		else if (stream_slot->needed > 0)
+			until_ms = RTE_MIN(until_ms, lease_end_ms(replication, stream_slot));
+	}
+	__atomic_store_n(&replication->writable_until_ms, until_ms, __ATOMIC_RELEASE);
+}
+
+void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
+{
+	struct stream_slot *stream_slot = core->replication ? stream_slot_of(core, view) : NULL;
+	struct wire_copied copied;
+
+	if (!stream_slot) {
+		core_drop(core, mbuf, DROP_COPY_FOREIGN);
+		return;
+	}
+	if (!wire_copied_read(view->payload + WIRE_HEADER_SIZE,
+			      view->payload_size - WIRE_HEADER_SIZE, &copied)) {
+		core_drop(core, mbuf, DROP_COPY_BAD);
+		return;
+	}
+	if (copied.stream == stream_slot->stream_id) {
+		note_refusals(core, &copied); /* first: they are not acknowledged */
+		copy_stream_acknowledge(stream_slot->stream, copied.number, copied.flags,
+					core->now_ms);
+		__atomic_store_n(&stream_slot->answered_ms,
+				 copy_stream_stats(stream_slot->stream)->answered_ms,
+				 __ATOMIC_RELAXED);
+		stream_slot->flags = copied.flags;
+		renew_writable(core->replication);
+		if ((copied.flags & WIRE_COPIED_CROWDED) && core->has_backups)
+			shard_ask_to_evict(core->shard);
+	}
+	rte_pktmbuf_free(mbuf);
+}
+
+/* ---- queried writes ---- */
+
+void copy_send_queried(const struct core *core, struct copy_out *out,
+		       const struct queried_write *write)
+{
+	uint8_t value[WIRE_COPY_RECALLED_SIZE];
+
+	if (!out->feed.partition || write->until_ms <= core->now_ms)
+		return;
+	wire_put_u64(value, write->token);
+	wire_put_u32(value + 8, write->session_id);
+	wire_put_u32(value + 12, write->sequence);
+	wire_put_u32(value + 16,
+		     (uint32_t)RTE_MIN(write->until_ms - core->now_ms, (uint64_t)QUERY_LIST_MS));
+	copy_feed_tell(&out->feed, &(struct wire_copy_record){ .kind = WIRE_COPY_RECALLED,
+							       .value = value,
+							       .value_size = sizeof(value) });
+}
+
+/* Sends a new backup some of the writes that were queried before it was opened. True: it has been
+ * sent all.
+ */
+static bool pass_on_queried(const struct core *core, struct copy_out *out)
+{
+	for (uint32_t i = 0; i < PASSED_ON_MAX && copy_feed_has_room(&out->feed); i++) {
+		const struct queried_write *write =
+			query_list_next(core->replication->queried, &out->queried_next);
+
+		if (!write)
+			break;
+		copy_send_queried(core, out, write);
+	}
+	return out->queried_next == 0;
+}
+
+/* ---- each turn ---- */
+
+static void send_check(const struct core *core, struct copy_out *out)
+{
+	copy_feed_check(&out->feed);
+	out->is_checked = true;
+	out->checked_turn = core->replication->turn;
+	out->checked_ms = core->now_ms;
+}
+
+void copy_send_synced(struct core *core, struct copy_out *out, struct partition_command *command)
+{
+	command->is_ok = out->feed.partition && !out->feed.is_broken &&
+			 copy_feed_has_drained(&out->feed) && pass_on_queried(core, out);
+	command->is_done = out->feed.missed == 0;
+	if (command->is_ok && command->is_done) {
+		copy_feed_end_sync(&out->feed);
+		send_check(core, out);
+	} else if (command->is_ok) {
+		copy_feed_sync_again(&out->feed);
+	}
+}
+
+/* The copy is whole when the other node has acknowledged its first check. */
+static void look_at_new(struct core *core, struct copy_out *out)
+{
+	struct replication *replication = core->replication;
+
+	if (core->has_backups && !out->is_checked)
+		shard_note_arrival(core->shard);
+	if (!out->is_checked)
+		pass_on_queried(core, out);
+	if (out->feed.is_broken)
+		break_off(replication, out, COPY_REFUSED);
+	else if (out->status.state == COPY_SENDING && out->is_checked &&
+		 copy_stream_done(replication->stream_slots[out->stream_slot].stream) >=
+			 out->checked_turn)
+		set_state(replication, out, COPY_WHOLE);
+}
+
+/* The next of this worker's partitions. */
+static uint32_t step(const struct core *core, uint32_t partition)
+{
+	uint32_t next = partition + core->shared->worker_count;
+
+	return next < core->shared->partition_count ? next : core->index;
+}
+
+/* Whether there is a copy that no reply waits for. */
+static bool has_new(const struct replication *replication)
+{
+	uint32_t needed = 0;
+
+	for (uint32_t i = 0; i < replication->stream_slot_count; i++)
+		needed += replication->stream_slots[i].needed;
+	return replication->open_count > needed;
+}
+
+/* The next partition in 'has_new', in a circle; PARTITION_COUNT_MAX: there is none. */
+static uint32_t find_new(const struct replication *replication)
+{
+	uint32_t from = replication->new_next;
+
+	for (uint32_t i = 0; i <= RTE_DIM(replication->has_new); i++) {
+		uint64_t bits = replication->has_new[from / 64] >> from % 64;
+
+		if (bits)
+			return from + (uint32_t)__builtin_ctzll(bits);
+		from = (from / 64 + 1) * 64 % PARTITION_COUNT_MAX;
+	}
+	return PARTITION_COUNT_MAX;
+}
+
+void copy_send_look_at_new(struct core *core)
+{
+	struct replication *replication = core->replication;
+	uint32_t partition;
+
+	if (likely(!has_new(replication)))
+		return;
+	while ((partition = find_new(replication)) < PARTITION_COUNT_MAX) {
+		struct copy_outs *outs = &replication->out[partition];
+
+		replication->new_next = step(core, partition);
+		for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+			if (!is_open(out) || out->is_needed ||
+			    copy_state_is_broken(out->status.state))
+				continue;
+			look_at_new(core, out);
+			return;
+		}
+		replication->has_new[partition / 64] &= ~(UINT64_C(1) << partition % 64);
+	}
+}
+
+static void look_at_next(struct core *core)
+{
+	struct replication *replication = core->replication;
+	struct copy_outs *outs = &replication->out[replication->check_next];
+
+	copy_send_renew(core, replication->check_next);
+	replication->check_next = step(core, replication->check_next);
+	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
+		if (out->status.state != COPY_WHOLE || core->now_ms < out->checked_ms + CHECK_MS ||
+		    replication->stream_slots[out->stream_slot].is_tight)
+			continue;
+		out->checked_ms = core->now_ms;
+		copy_feed_check(&out->feed);
+	}
+}
+
+static void rest_all(struct core *core, struct stream_slot *stream_slot, bool is_tight)
+{
+	stream_slot->is_tight = is_tight;
+	for (uint32_t p = core->index; p < core->shared->partition_count;
+	     p += core->shared->worker_count)
+		update_rest(core, p);
+}
+
+uint32_t copy_send_idle_ms(const struct core *core)
+{
+	return core->replication->settings.lease_ms / IDLE_SHARE;
+}
+
+/* A stream whose time for an answer is over has its path tried. */
+static void note_stall(struct core *core, struct stream_slot *stream_slot)
+{
+	const struct route_peer *peer;
+
+	if (copy_stream_stats(stream_slot->stream)->underway == 0 ||
+	    core->now_ms < copy_stream_repeat_ms(stream_slot->stream))
+		return;
+	peer = peer_of(core, stream_slot);
+	if (peer && peer->link)
+		peer_path_note_stall(&peer->link->path);
+}
+
+static void tick_stream_slot(struct core *core, struct stream_slot *stream_slot)
+{
+	uint32_t idle_ms = copy_send_idle_ms(core);
+	uint32_t eighths =
+		stream_slot->copies > stream_slot->needed ? TIGHT_EIGHTHS_NEW : TIGHT_EIGHTHS;
+	bool is_tight = copy_stream_room(stream_slot->stream) <
+			copy_stream_room_max(stream_slot->stream) / 8 * eighths;
+
+	copy_stream_set_awaited(stream_slot->stream, stream_slot->needed > 0);
+	copy_stream_limit_flight(stream_slot->stream,
+				 peer_room_share(core->replication->port_room, core->route,
+						 copy_stream_round_trip_ms(stream_slot->stream)));
+	note_stall(core, stream_slot);
+	copy_stream_tick(stream_slot->stream, core->now_ms);
+	if (core->now_ms >=
+	    copy_send_beat_after(copy_stream_stats(stream_slot->stream)->sent_ms, idle_ms))
+		copy_stream_ask(stream_slot->stream, core->replication->turn);
+	if (is_tight != stream_slot->is_tight)
+		rest_all(core, stream_slot, is_tight);
+}
+
+static void look_at_workers(struct core *core)
+{
+	struct replication *replication = core->replication;
+	const struct core_shared *shared = core->shared;
+	uint64_t beats[WORKER_COUNT_MAX];
+
+	if (core->now_ms < replication->all_turned_ms + replication->settings.lease_ms / LOOK_SHARE)
+		return;
+	for (uint32_t i = 0; i < shared->worker_count; i++) {
+		beats[i] = core_counter_read(&shared->cores[i]->counters, COUNT_HEARTBEATS);
+		if (i != core->index && beats[i] == replication->beats[i])
+			return;
+	}
+	memcpy(replication->beats, beats, shared->worker_count * sizeof(*beats));
+	replication->all_turned_ms = core->now_ms;
+}
+
+/* A stalled worker may have the frames of any partition, and the backups wait out the lease of the last COPY before they take over. So the
+ * whole node falls silent soon after one worker does.
+ */
+static bool waits_for_worker(const struct core *core)
+{
+	const struct replication *replication = core->replication;
+
+	return core->now_ms >=
+	       replication->all_turned_ms + replication->settings.lease_ms / STALL_SHARE;
+}
+
+void copy_send_tick(struct core *core)
+{
+	struct replication *replication = core->replication;
+	const uint64_t own_count = core->shared->partition_count / core->shared->worker_count + 1;
+	uint64_t answered_ms = UINT64_MAX;
+
+	look_at_workers(core);
+	for (uint32_t i = 0; i < replication->stream_slot_count; i++) {
+		struct stream_slot *stream_slot = &replication->stream_slots[i];
+
+		if (stream_slot->copies > 0)
+			tick_stream_slot(core, stream_slot);
+		else if (is_free(stream_slot) &&
+			 core->now_ms >= stream_slot->ended_ms + STREAM_SLOT_UNUSED_MS)
+			retire(replication, stream_slot);
+		if (stream_slot->needed > 0)
+			answered_ms = stream_slot->refused > 0
+					      ? 0
+					      : RTE_MIN(answered_ms, stream_slot->answered_ms);
+	}
+	__atomic_store_n(&replication->all_answered_ms, answered_ms, __ATOMIC_RELAXED);
+	/* One partition is looked at for each millisecond, also for those that the worker has rested. */
+	for (uint64_t i = RTE_MIN(core->now_ms - replication->ticked_ms, own_count); i > 0; i--)
+		look_at_next(core);
+	replication->ticked_ms = core->now_ms;
+}
+
+/* ---- datagrams ---- */
+
+/* A stream packet is copied, for the driver frees what it sent. Without a buffer it is lost, and retransmitted. */
+static void transmit(struct core *core, struct stream_slot *stream_slot,
+		     const struct route_peer *peer)
+{
+	struct peer_address address = { .ipv4 = stream_slot->instance.ipv4,
+					.port = stream_slot->port };
+	const uint8_t *payload;
+	uint32_t size;
+
+	if (peer_resolve(core, peer, replication_queue(core), &address) != NEXT_HOP_KNOWN)
+		return;
+	copy_stream_set_item_shift(stream_slot->stream, core->item_shift_ms);
+	while (replication_may_send(core) &&
+	       (payload = copy_stream_next(stream_slot->stream, core->now_ms, &size))) {
+		struct rte_mbuf *mbuf =
+			core_allocate_datagram(core->shared, PACKET_HEADERS_SIZE + size);
+		const struct item *part = copy_stream_sent_part(stream_slot->stream);
+
+		if (unlikely(!mbuf)) {
+			core_count(&core->counters, COUNT_PACKET_BUFFERS_FULL);
+			continue;
+		}
+		memcpy(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD), payload,
+		       part ? size - LARGE_PART_SIZE : size);
+		core_mail(mbuf)->queue = replication_queue(core);
+		core_count(&core->counters, COUNT_COPIES_SENT);
+		if (part)
+			peer_send_part(core, mbuf, &address, peer->keys, part);
+		else
+			peer_send(core, mbuf, &address, WIRE_COPY, size);
+	}
+}
+
+void copy_send_transmit(struct core *core)
+{
+	struct replication *replication = core->replication;
+
+	if (unlikely(waits_for_worker(core)))
+		return;
+	for (uint32_t i = 0; i < replication->stream_slot_count; i++) {
+		struct stream_slot *stream_slot = &replication->stream_slots[i];
+		const struct route_peer *peer;
+
+		if (stream_slot->copies == 0 || !copy_stream_has_more(stream_slot->stream) ||
+		    !replication_may_send(core))
+			continue;
+		peer = peer_of(core, stream_slot);
+		if (peer)
+			transmit(core, stream_slot, peer);
+	}
+}

@@ -1,0 +1,677 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A queue of datagrams under construction, under way, or to be sent again. */
+#include "dataplane/replication/replication_stream.h"
+
+#include <rte_bitops.h>
+#include <rte_common.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "dataplane/replication/replication_window.h"
+#include "dataplane/transport/transport_part_copy.h"
+#include "storage/bytes.h"
+#include "storage/item.h"
+
+/* Without borrowing, a stream holds so many full payloads, up to so many bytes. */
+#define PAYLOADS_MIN 128u
+#define OWN_SIZE_MAX (384u << 10)
+/* A value in pieces may want so many COPYs, but no more bytes than three of the longest ones have. */
+#define PIECES_MAX 12u
+#define PIECES_SIZE_MAX (28u << 10)
+/* For large values a stream grows up to so many times what it has carried in one measurement,
+ * within these sizes.
+ */
+#define WIDE_MEASURES 16u
+#define WIDE_SIZE_FIRST (2u << 20)
+#define WIDE_SIZE_MAX (4u << 20)
+#define FIRST_SECTION (WIRE_HEADER_SIZE + WIRE_COPY_HEAD_SIZE)
+/* A stream's blocks go round and leave the cache, so a record fetches the lines of later ones. */
+#define RECORDS_AHEAD_SIZE 256u
+
+/* Without an answer for so long a stream does not move. */
+#define UNHEARD_MS 250u
+
+/* What a stream carries is measured for so long, and a round trip: threads that wait for a CPU
+ * answer in bursts.
+ */
+#define MEASURE_MS 16u
+/* The window counts a COPY once for each frame of this size that it needs. */
+#define FRAME_SIZE 1500u
+
+/* A COPY. */
+struct kept {
+	struct queued queued;
+	/* This borrowed part has the end of the payload. It may be NULL. */
+	struct item *part;
+	uint64_t turn;    /* of its first record */
+	uint64_t sent_ms; /* for the first time */
+	uint64_t item_ms; /* the same moment by the item clock */
+	uint32_t last_ms; /* the last time, in 32 bits */
+	uint32_t backlog; /* bytes that are acknowledged with it */
+	uint16_t size;    /* bytes, once it is closed */
+	bool is_repeated;
+	bool is_single; /* it is one frame, and was first sent when no other was on its way */
+	uint8_t payload[];
+};
+
+/* Numbers: acked < next <= closed + 1, and next <= sent_max + 1. The queue begins with number acked + 1, and the open COPY is its last. */
+struct copy_stream {
+	struct copy_stream_stats stats; /* first */
+	struct block_queue queue;
+	struct shard *shard;
+	struct block_pool *pool;
+	uint64_t own_size;     /* bytes */
+	uint32_t own_size_max; /* of payloads, as the queue is made for */
+	uint32_t id;
+	uint32_t payload_size_max;
+
+	uint64_t item_shift_ms;
+	uint64_t acked;
+	uint64_t next; /* to be sent */
+	uint64_t closed_last;
+	uint64_t sent_max; /* the highest ever sent */
+
+	struct kept *sent_last; /* number next - 1, unless that is acknowledged */
+
+	/* Bytes. */
+	uint64_t wanted;         /* by the round trip */
+	uint64_t used;           /* by closed COPYs */
+	uint64_t carried;        /* acknowledged since 'measured_ms' */
+	uint64_t carried_before; /* in the last measurement */
+	uint64_t wide;           /* see copy_stream_widen(); 0 = no large value waits */
+	uint64_t measured_ms;
+	bool is_awaited;
+	bool is_short; /* of memory for 'wanted' and 'backlog' */
+
+	uint32_t size;          /* bytes of the open COPY; 0 = none is open */
+	uint32_t section_at;    /* in it; 0 = none yet */
+	uint32_t record_at;     /* the last of that section */
+	uint64_t copy;          /* of the section */
+	uint16_t record_count;  /* likewise */
+	uint32_t section_count; /* of the open COPY */
+
+	struct copy_window window;
+	uint32_t frames;      /* of the COPYs after 'acked' and before 'next' */
+	uint32_t frames_sent; /* likewise up to 'sent_max' */
+	uint32_t frames_max;  /* see copy_stream_limit_flight() */
+	uint64_t gap_at;      /* all from this number on was sent again because of a gap */
+	uint64_t progress_ms; /* since then the same COPY is the next to be acknowledged */
+	bool is_unheard;
+	uint8_t flags; /* of the last COPIED */
+};
+
+/* Bytes in the queue, of a COPY with a payload of 'size'. */
+static uint32_t kept_size(uint32_t size)
+{
+	return RTE_ALIGN((uint32_t)offsetof(struct kept, payload) + size, 8);
+}
+
+static uint32_t frames_of(const struct kept *copy)
+{
+	return (copy->size + FRAME_SIZE - 1) / FRAME_SIZE;
+}
+
+static struct kept *oldest(const struct copy_stream *stream)
+{
+	return (struct kept *)stream->queue.first;
+}
+
+static struct kept *newest(const struct copy_stream *stream)
+{
+	return (struct kept *)stream->queue.last;
+}
+
+uint32_t copy_stream_own_size(uint32_t payload_size_max)
+{
+	return RTE_MIN(PAYLOADS_MIN * rte_align32pow2(payload_size_max), OWN_SIZE_MAX);
+}
+
+struct copy_stream *copy_stream_create(uint32_t payload_size_max)
+{
+	struct copy_stream *stream = calloc(1, sizeof(*stream));
+
+	if (!stream)
+		return NULL;
+	if (!block_queue_init(&stream->queue, copy_stream_own_size(payload_size_max),
+			      kept_size(payload_size_max))) {
+		copy_stream_destroy(stream);
+		return NULL;
+	}
+	stream->own_size = block_queue_fit(&stream->queue, NULL, 0);
+	stream->own_size_max = payload_size_max;
+	copy_stream_begin(stream, 0, 0);
+	return stream;
+}
+
+void copy_stream_destroy(struct copy_stream *stream)
+{
+	if (stream)
+		block_queue_free(&stream->queue);
+	free(stream);
+}
+
+void copy_stream_set_pool(struct copy_stream *stream, struct block_pool *pool)
+{
+	stream->pool = pool;
+}
+
+void copy_stream_set_shard(struct copy_stream *stream, struct shard *shard)
+{
+	stream->shard = shard;
+}
+
+static void pop_oldest(struct copy_stream *stream)
+{
+	if (oldest(stream)->part)
+		large_part_give_back(stream->shard, oldest(stream)->part);
+	block_queue_pop(&stream->queue);
+}
+
+/* It may hold more than it wants now: a backlog must not take the last room beside that. */
+static void fit(struct copy_stream *stream)
+{
+	uint64_t backlog = stream->stats.backlog;
+	uint64_t held = backlog > 0 ? stream->used + stream->size + stream->own_size / 4 : 0;
+	uint64_t wanted = RTE_MAX(stream->wanted, stream->wide);
+	uint64_t needed = RTE_MAX(wanted + backlog, held);
+	uint64_t size = block_queue_fit(&stream->queue, stream->pool, needed);
+
+	stream->is_short = size < needed;
+	stream->stats.limit = RTE_MIN(RTE_MAX(size, stream->own_size + backlog) - backlog, wanted);
+}
+
+void copy_stream_begin(struct copy_stream *stream, uint32_t id, uint32_t other_size_max)
+{
+	size_t constant = offsetof(struct copy_stream, id);
+
+	while (oldest(stream))
+		pop_oldest(stream);
+	memset((uint8_t *)stream + constant, 0, sizeof(*stream) - constant);
+	stream->stats = (struct copy_stream_stats){ .done = UINT64_MAX };
+	stream->id = id;
+	stream->payload_size_max = other_size_max != 0 && other_size_max < stream->own_size_max
+					   ? other_size_max
+					   : stream->own_size_max;
+	stream->next = 1;
+	stream->frames_max = UINT32_MAX;
+	stream->wanted = stream->own_size;
+	fit(stream);
+	copy_window_begin(&stream->window);
+}
+
+/* ---- room ---- */
+
+/* Of so many bytes: each COPY has a head, and is half full on average, and a value that goes in pieces wants all its COPYs at once. */
+static uint32_t room_of(const struct copy_stream *stream, uint64_t left)
+{
+	uint64_t pieces =
+		RTE_MIN(PIECES_MAX * kept_size(stream->payload_size_max), PIECES_SIZE_MAX);
+
+	return left > pieces ? (uint32_t)((left - pieces) / 8 * 7) : 0;
+}
+
+uint32_t copy_stream_room(const struct copy_stream *stream)
+{
+	uint64_t limit = stream->stats.limit + stream->stats.backlog,
+		 used = stream->used + stream->size;
+
+	return used < limit
+		       ? room_of(stream, RTE_MIN(limit - used, block_queue_room(&stream->queue)))
+		       : 0;
+}
+
+uint32_t copy_stream_room_max(const struct copy_stream *stream)
+{
+	return room_of(stream, stream->stats.limit);
+}
+
+/* Parts may fill only half of a stream. Half of the pool is left to backlogs and to held replies.
+ */
+void copy_stream_widen(struct copy_stream *stream, uint32_t size, bool is_paced)
+{
+	uint64_t carried = RTE_MAX(stream->carried, stream->carried_before);
+	uint64_t allowed = RTE_MAX(WIDE_MEASURES * carried, is_paced ? WIDE_SIZE_FIRST : 0);
+	uint64_t wide = RTE_MIN(2 * (stream->used + size) + stream->own_size, allowed);
+
+	if (wide <= stream->stats.limit || !stream->pool || stream->is_unheard ||
+	    stream->pool->lent >= stream->pool->count_max / 2 ||
+	    copy_window_is_jammed(&stream->window))
+		return;
+	stream->wide = RTE_MIN(wide, WIDE_SIZE_MAX);
+	fit(stream);
+}
+
+void copy_stream_limit_flight(struct copy_stream *stream, uint64_t size)
+{
+	stream->frames_max = (uint32_t)(size / FRAME_SIZE) + 1;
+}
+
+uint32_t copy_stream_round_trip_ms(const struct copy_stream *stream)
+{
+	return stream->window.way_ms;
+}
+
+uint64_t copy_stream_used(const struct copy_stream *stream)
+{
+	return stream->used + stream->size;
+}
+
+void copy_stream_set_awaited(struct copy_stream *stream, bool is_awaited)
+{
+	stream->is_awaited = is_awaited;
+}
+
+uint64_t copy_stream_backlog_max(const struct copy_stream *stream, bool gives_way)
+{
+	return stream->is_awaited || gives_way ? stream->wanted : UINT64_MAX;
+}
+
+bool copy_stream_is_cramped(const struct copy_stream *stream, uint32_t share)
+{
+	return stream->is_short &&
+	       copy_stream_room(stream) < room_of(stream, stream->own_size) / share;
+}
+
+/* A clock of milliseconds shows a round trip as up to one shorter than it is. */
+static void measure(struct copy_stream *stream, uint64_t now_ms)
+{
+	uint64_t round_trip_ms = (stream->acked > 0 ? stream->window.shortest_ms : 0) + UINT64_C(1);
+
+	if (now_ms < stream->measured_ms + MEASURE_MS + round_trip_ms)
+		return;
+	stream->wanted =
+		RTE_MAX(2 * stream->carried * round_trip_ms / (now_ms - stream->measured_ms),
+			stream->own_size);
+	stream->window.size_max =
+		(uint32_t)(stream->wanted / RTE_MIN(stream->payload_size_max, FRAME_SIZE));
+	stream->wide =
+		stream->used == 0 ? 0 : RTE_MIN(stream->wide, 2 * stream->used + stream->own_size);
+	stream->carried_before = stream->carried;
+	stream->carried = 0;
+	stream->measured_ms = now_ms;
+}
+
+/* ---- the open COPY ---- */
+
+static bool open_copy(struct copy_stream *stream, uint64_t turn)
+{
+	struct kept *copy = block_queue_add(&stream->queue, kept_size(stream->payload_size_max));
+
+	if (!copy)
+		return false;
+	copy->turn = turn;
+	stream->stats.done = oldest(stream)->turn - 1;
+	copy->part = NULL;
+	copy->backlog = 0;
+	copy->is_repeated = false;
+	stream->size = FIRST_SECTION;
+	stream->section_at = 0;
+	stream->section_count = 0;
+	return true;
+}
+
+static void close_copy(struct copy_stream *stream)
+{
+	newest(stream)->size = (uint16_t)stream->size;
+	block_queue_trim(&stream->queue,
+			 kept_size(stream->size - (newest(stream)->part ? LARGE_PART_SIZE : 0)));
+	stream->used += kept_size(stream->size);
+	stream->closed_last++;
+	stream->size = 0;
+}
+
+/* Whether the record belongs to the last section of the open COPY. */
+static bool goes_on(const struct copy_stream *stream, struct copy_name name)
+{
+	return stream->copy == name.copy && stream->size > 0 && stream->section_at > 0 &&
+	       stream->record_count < UINT16_MAX;
+}
+
+static bool fits(const struct copy_stream *stream, struct copy_name name, uint32_t size)
+{
+	if (goes_on(stream, name))
+		return stream->size + size <= stream->payload_size_max;
+	return stream->section_count < WIRE_COPY_SECTIONS_MAX &&
+	       stream->size + WIRE_COPY_SECTION_SIZE + size <= stream->payload_size_max;
+}
+
+/* Counts a record of 'size' bytes, which fits the open COPY, and returns its place. */
+static __rte_always_inline uint8_t *add_record(struct copy_stream *stream, struct copy_name name,
+					       uint32_t size)
+{
+	uint8_t *payload = newest(stream)->payload;
+	uint32_t at = stream->size;
+
+	if (goes_on(stream, name)) {
+		stream->record_count++;
+	} else {
+		stream->section_at = at;
+		stream->copy = name.copy;
+		stream->record_count = 1;
+		stream->section_count++;
+		at += WIRE_COPY_SECTION_SIZE;
+	}
+	stream->record_at = at;
+	stream->size = at + size;
+	wire_copy_section_write(
+		payload + stream->section_at,
+		&(struct wire_copy_section){ name.copy, name.partition, stream->record_count });
+	return payload + at;
+}
+
+static __rte_noinline bool open_next(struct copy_stream *stream, uint64_t turn)
+{
+	if (stream->size > 0)
+		close_copy(stream);
+	return open_copy(stream, turn);
+}
+
+/* A record that fits a datagram. */
+static __rte_always_inline bool put_whole(struct copy_stream *stream, struct copy_name name,
+					  const struct wire_copy_record *restrict record,
+					  uint64_t turn)
+{
+	uint32_t size = (uint32_t)wire_copy_record_size(record);
+
+	if ((stream->size == 0 || !fits(stream, name, size)) && !open_next(stream, turn))
+		return false;
+	wire_copy_record_write(add_record(stream, name, size), record);
+	return true;
+}
+
+/* Bytes of the largest record. */
+static uint32_t record_size_max(const struct copy_stream *stream)
+{
+	return stream->payload_size_max - FIRST_SECTION - WIRE_COPY_SECTION_SIZE;
+}
+
+/* The end of the value goes with the key, in a full datagram; what is before it in others. */
+static __rte_noinline bool put_in_pieces(struct copy_stream *stream, struct copy_name name,
+					 const struct wire_copy_record *record, uint64_t turn)
+{
+	uint32_t piece_max = record_size_max(stream) - WIRE_COPY_RECORD_SIZE;
+	uint32_t before = record->value_size - (piece_max - record->key_size);
+	uint32_t copies = before / piece_max + 3;
+	struct wire_copy_record piece = { .kind = WIRE_COPY_PIECE, .version = record->version };
+	struct wire_copy_record last = *record;
+
+	if (block_queue_room(&stream->queue) <
+	    (uint64_t)copies * kept_size(stream->payload_size_max))
+		return false;
+	for (uint32_t at = 0; at < before; at += piece.value_size) {
+		piece.value = record->value + at;
+		piece.value_size = (uint16_t)(before - at < piece_max ? before - at : piece_max);
+		put_whole(stream, name, &piece, turn);
+	}
+	last.flags |= WIRE_COPY_CONTINUED;
+	last.value += before;
+	last.value_size = (uint16_t)(last.value_size - before);
+	return put_whole(stream, name, &last, turn);
+}
+
+bool copy_stream_put(struct copy_stream *stream, struct copy_name name,
+		     const struct wire_copy_record *record, uint64_t turn)
+{
+	if (wire_copy_record_size(record) <= record_size_max(stream))
+		return put_whole(stream, name, record, turn);
+	return put_in_pieces(stream, name, record, turn);
+}
+
+bool copy_stream_put_item(struct copy_stream *stream, struct copy_name name,
+			  const struct item *item)
+{
+	const uint32_t size = item_payload_size(item);
+	uint8_t *at;
+
+	if (stream->size == 0 ||
+	    !fits(stream, name, WIRE_COPY_RECORD_SIZE + size + WIRE_COPY_TAG_SIZE))
+		return false;
+	at = add_record(stream, name, WIRE_COPY_RECORD_SIZE + size);
+	at = wire_copy_record_write_head(
+		at, &(struct wire_copy_record){ .kind = WIRE_COPY_PUT,
+						.marks = item_flags(item) & ITEM_MARKS,
+						.key_size = item->key_size,
+						.value_size = (uint16_t)item_body_size(item),
+						.client_flags = item_client_flags(item),
+						.version = item->version,
+						.expires_at_ms = item_expires_at_ms(item) });
+	__builtin_prefetch(at + RECORDS_AHEAD_SIZE, 1);
+	__builtin_prefetch(at + RECORDS_AHEAD_SIZE + RTE_CACHE_LINE_SIZE, 1);
+	bytes_copy(at, item->bytes, size);
+	return true;
+}
+
+bool copy_stream_put_part(struct copy_stream *stream, struct copy_name name, struct item *part,
+			  uint64_t turn)
+{
+	const struct wire_copy_record record = { .kind = WIRE_COPY_PUT,
+						 .flags = WIRE_COPY_PART,
+						 .key_size = LARGE_PART_KEY_SIZE,
+						 .value_size = LARGE_PART_SIZE,
+						 .version = part->version };
+	uint8_t *at;
+
+	if (item_body_size(part) != LARGE_PART_SIZE ||
+	    WIRE_HEADER_SIZE + PART_COPY_SIZE > stream->payload_size_max ||
+	    !open_next(stream, turn))
+		return false;
+	at = add_record(stream, name, (uint32_t)wire_copy_record_size(&record));
+	at = mempcpy(wire_copy_record_write_head(at, &record), item_key(part), LARGE_PART_KEY_SIZE);
+	if (stream->shard && stream->used + stream->size <= stream->stats.limit &&
+	    large_part_lend(part))
+		newest(stream)->part = part;
+	else
+		memcpy(at, item_value(part), LARGE_PART_SIZE);
+	close_copy(stream);
+	return true;
+}
+
+bool copy_stream_put_backlog(struct copy_stream *stream, struct copy_name name,
+			     const struct wire_copy_record *record, uint64_t turn)
+{
+	uint64_t before = stream->used + stream->size;
+	uint32_t size;
+
+	if (!copy_stream_put(stream, name, record, turn))
+		return false;
+	size = (uint32_t)(stream->used + stream->size - before);
+	newest(stream)->backlog += size;
+	stream->stats.backlog += size;
+	fit(stream);
+	return true;
+}
+
+bool copy_stream_join_answer(struct copy_stream *stream, struct copy_name name, uint64_t version,
+			     uint64_t tag)
+{
+	const uint32_t size = stream->size;
+	uint8_t *payload, *last;
+
+	if (!(stream->flags & WIRE_COPIED_JOINS) || !goes_on(stream, name) ||
+	    size + WIRE_COPY_TAG_SIZE > stream->payload_size_max)
+		return false;
+	payload = newest(stream)->payload;
+	last = payload + stream->record_at;
+	if (last[0] != WIRE_COPY_PUT || last[1] != 0 || wire_get_u64(last + 8) != version)
+		return false;
+	stream->size = size + WIRE_COPY_TAG_SIZE;
+	last[0] = WIRE_COPY_PUT_ANSWERED;
+	wire_put_u16(last + 2, (uint16_t)(wire_get_u16(last + 2) + WIRE_COPY_TAG_SIZE));
+	wire_put_u64(payload + size, tag);
+	return true;
+}
+
+bool copy_stream_ask(struct copy_stream *stream, uint64_t turn)
+{
+	return stream->size > 0 || open_copy(stream, turn);
+}
+
+/* ---- sending ---- */
+
+static void write_head(struct copy_stream *stream, uint64_t number, struct kept *copy)
+{
+	const struct wire_copy_head head = {
+		.number = number,
+		.answered = stream->acked,
+		.clock_ms = copy->item_ms,
+		.stream = stream->id,
+	};
+
+	wire_copy_head_write(copy->payload + WIRE_HEADER_SIZE, &head);
+}
+
+static void note_sent(struct copy_stream *stream, struct kept *copy, uint64_t now_ms)
+{
+	stream->frames += frames_of(copy);
+	if (stream->next > stream->sent_max) {
+		stream->frames_sent += frames_of(copy);
+		copy->is_single = stream->frames_sent == 1;
+		stream->sent_max = stream->next;
+		copy->sent_ms = now_ms;
+		copy->item_ms = now_ms + stream->item_shift_ms;
+	} else {
+		copy->is_repeated = true;
+		stream->stats.repeated++;
+	}
+	copy->last_ms = (uint32_t)now_ms;
+	if (stream->next == stream->acked + 1)
+		stream->progress_ms = now_ms;
+	stream->stats.sent_ms = now_ms;
+	stream->stats.sent++;
+}
+
+void copy_stream_set_item_shift(struct copy_stream *stream, uint64_t shift_ms)
+{
+	stream->item_shift_ms = shift_ms;
+}
+
+bool copy_stream_wants_use(const struct copy_stream *stream)
+{
+	return stream->flags & WIRE_COPIED_EVICTS;
+}
+
+bool copy_stream_has_more(const struct copy_stream *stream)
+{
+	return (stream->next <= stream->closed_last || stream->size > 0) &&
+	       stream->frames < RTE_MIN(stream->window.size, stream->frames_max);
+}
+
+bool copy_stream_is_unheard(const struct copy_stream *stream)
+{
+	return stream->is_unheard;
+}
+
+uint8_t *copy_stream_next(struct copy_stream *stream, uint64_t now_ms, uint32_t *size)
+{
+	struct kept *copy;
+
+	if (!copy_stream_has_more(stream))
+		return NULL;
+	if (stream->next > stream->closed_last)
+		close_copy(stream);
+	copy = stream->next == stream->acked + 1 ? oldest(stream)
+						 : (struct kept *)stream->sent_last->queued.next;
+	stream->sent_last = copy;
+	note_sent(stream, copy, now_ms);
+	write_head(stream, stream->next, copy);
+	stream->stats.underway = (uint32_t)(stream->next - stream->acked);
+	stream->next++;
+	*size = copy->size;
+	return copy->payload;
+}
+
+const struct item *copy_stream_sent_part(const struct copy_stream *stream)
+{
+	return stream->sent_last->part;
+}
+
+/* ---- answers ---- */
+
+/* Removes so many COPYs, and returns the last of them, which stands until the next one is opened. */
+static const struct kept *forget(struct copy_stream *stream, uint64_t count)
+{
+	const struct kept *copy;
+
+	do {
+		copy = oldest(stream);
+		stream->used -= kept_size(copy->size);
+		stream->carried += kept_size(copy->size);
+		stream->frames_sent -= frames_of(copy);
+		stream->stats.backlog -= copy->backlog;
+		pop_oldest(stream);
+	} while (--count > 0);
+	stream->stats.done = oldest(stream) ? oldest(stream)->turn - 1 : UINT64_MAX;
+	return copy;
+}
+
+/* After lost answers, the repetition of the oldest COPY brings one for all. Its round trip counts
+ * then. That of the newest would include the wait, and so lengthen each further wait.
+ */
+static void advance(struct copy_stream *stream, uint64_t number, uint64_t now_ms)
+{
+	const uint32_t frames_sent = stream->frames_sent;
+	const uint32_t repeated_ms = stream->flags & WIRE_COPIED_DOUBLE
+					     ? (uint32_t)now_ms - oldest(stream)->last_ms
+					     : UINT32_MAX;
+	const struct kept *copy = forget(stream, number - stream->acked);
+	const struct copy_progress progress = {
+		.count = frames_sent - stream->frames_sent,
+		.underway = frames_sent,
+		.first_ms = (uint32_t)(now_ms - copy->sent_ms),
+		.last_ms = RTE_MIN((uint32_t)now_ms - copy->last_ms, repeated_ms),
+		.is_repeated = copy->is_repeated,
+		.is_single = copy->is_single,
+	};
+
+	copy_window_advance(&stream->window, &progress, now_ms);
+	stream->stats.acked_sent_ms = copy->sent_ms;
+	stream->stats.acked_item_ms = copy->item_ms;
+	stream->stats.answered_ms = now_ms;
+	stream->acked = number;
+	stream->frames -= RTE_MIN(stream->frames, progress.count);
+	if (stream->next <= number)
+		stream->next = number + 1;
+	stream->stats.underway = (uint32_t)(stream->next - 1 - number);
+	stream->progress_ms = now_ms;
+	stream->is_unheard = false;
+}
+
+void copy_stream_acknowledge(struct copy_stream *stream, uint64_t number, uint8_t flags,
+			     uint64_t now_ms)
+{
+	bool has_gap = flags & WIRE_COPIED_GAP;
+
+	if (number < stream->acked || number > stream->sent_max)
+		return;
+	stream->flags = flags;
+	if (number > stream->acked)
+		advance(stream, number, now_ms);
+	else if (!has_gap && (flags & WIRE_COPIED_DOUBLE))
+		copy_window_note_double(&stream->window, now_ms);
+	/* once for each gap: what was on its way behind it will say so, too */
+	if (!has_gap || stream->gap_at == number + 1 || stream->next == number + 1)
+		return;
+	stream->gap_at = number + 1;
+	copy_window_note_gap(&stream->window, stream->frames);
+	stream->frames = 0;
+	stream->next = stream->acked + 1;
+}
+
+uint64_t copy_stream_repeat_ms(const struct copy_stream *stream)
+{
+	return stream->progress_ms + copy_window_wait_ms(&stream->window);
+}
+
+void copy_stream_tick(struct copy_stream *stream, uint64_t now_ms)
+{
+	measure(stream, now_ms);
+	fit(stream);
+	if (stream->next == stream->acked + 1 || now_ms < copy_stream_repeat_ms(stream))
+		return;
+	copy_window_time_out(&stream->window);
+	stream->progress_ms = now_ms;
+	stream->is_unheard = now_ms >= oldest(stream)->sent_ms + UNHEARD_MS &&
+			     now_ms >= stream->stats.answered_ms + UNHEARD_MS;
+	stream->frames = 0;
+	stream->next = stream->acked + 1;
+}

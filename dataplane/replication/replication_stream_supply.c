@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The housekeeping thread counts the streams that it has made, and borrows before the worker gets
+ * one.
+ */
+#include "dataplane/replication/replication_stream_supply.h"
+
+#include <malloc.h>
+
+#include "storage/item_memory.h"
+
+/* Bytes of replies that wait for a stream: so many of the largest, and many more of writes. */
+#define HELD_FRAMES 256u
+/* A stream and its replies have no more bytes of their own, however long the datagrams are. */
+#define BOTH_SIZE_MAX (768u << 10)
+
+/* Of the largest datagram between nodes. */
+static uint32_t payload_size_max(const struct core *core)
+{
+	return core->shared->datagram_size_max + WIRE_FORWARD_SIZE +
+	       core->shared->forward_tail_size;
+}
+
+static uint32_t held_size(uint32_t payload_size)
+{
+	return RTE_MIN(rte_align32pow2(HELD_FRAMES * payload_size),
+		       BOTH_SIZE_MAX - copy_stream_own_size(payload_size));
+}
+
+/* Each of the two queues has one block more than it asks for. */
+uint64_t stream_supply_stream_bytes(uint32_t payload_size)
+{
+	return copy_stream_own_size(payload_size) + held_size(payload_size) + 2 * BLOCK_SIZE_BYTES;
+}
+
+/* The kernel gets the pages of freed streams before the items get their slabs back. */
+static void account(const struct core *core, uint32_t stream_count)
+{
+	struct replication *replication = core->replication;
+	struct item_memory *memory = shard_memory(core->shard);
+	uint64_t bytes = (RTE_MAX(stream_count, STREAM_SUPPLY_RESERVED) - STREAM_SUPPLY_RESERVED) *
+				 stream_supply_stream_bytes(payload_size_max(core)) +
+			 copy_apply_bytes_beyond(replication->apply);
+
+	if (bytes > replication->borrowed_bytes) {
+		item_memory_borrow_anyway(memory, bytes - replication->borrowed_bytes);
+	} else if (bytes < replication->borrowed_bytes) {
+		if (item_memory_spare_bytes(memory) != SIZE_MAX)
+			malloc_trim(0);
+		item_memory_repay(memory, replication->borrowed_bytes - bytes);
+	}
+	replication->borrowed_bytes = bytes;
+	replication->stream_count = stream_count;
+}
+
+/* Returns whether there was one. */
+static bool free_retired(struct replication *replication)
+{
+	struct copy_stream *stream =
+		__atomic_load_n(&replication->retired_stream, __ATOMIC_ACQUIRE);
+
+	if (!stream)
+		return false;
+	copy_stream_destroy(stream);
+	reply_hold_destroy(replication->retired_held);
+	replication->retired_held = NULL;
+	__atomic_store_n(&replication->retired_stream, NULL, __ATOMIC_RELEASE);
+	return true;
+}
+
+/* NULL: the host has no memory, so it is tried again. */
+static struct copy_stream *make_spare(const struct core *core)
+{
+	struct replication *replication = core->replication;
+	uint32_t size = payload_size_max(core);
+
+	if (!replication->spare_held)
+		replication->spare_held =
+			reply_hold_create(held_size(size), PACKET_HEADERS_SIZE + size);
+	return replication->spare_held ? copy_stream_create(size) : NULL;
+}
+
+bool stream_supply_housekeeping(const struct core *core)
+{
+	struct replication *replication = core->replication;
+	uint32_t count = replication->stream_count - free_retired(replication);
+	bool is_wanted = __atomic_load_n(&replication->wants_spare, __ATOMIC_RELAXED) &&
+			 !__atomic_load_n(&replication->spare_stream, __ATOMIC_ACQUIRE);
+	struct copy_stream *stream = is_wanted ? make_spare(core) : NULL;
+
+	account(core, count + (stream != NULL));
+	if (!stream)
+		return false;
+	__atomic_store_n(&replication->wants_spare, 0, __ATOMIC_RELAXED);
+	__atomic_store_n(&replication->spare_stream, stream, __ATOMIC_RELEASE);
+	return true;
+}

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* From round trips and losses to a window and a wait. */
+#include "dataplane/replication/replication_window.h"
+
+#include <rte_common.h>
+
+#define WINDOW_FIRST 64u
+#define WINDOW_MAX 512u
+/* A gap does not make it smaller while the queues are short. */
+#define WINDOW_QUICK 8u
+/* Times in queues. */
+#define QUEUE_SHORT_MS 25u
+#define QUEUE_LONG_MS 200u
+
+/* The wait on a quick link. Clocks have milliseconds: 2 of them are more than one. */
+#define WAIT_MS_MIN 2u
+#define WAIT_MS_QUICK 50u
+#define PATIENCE_MAX 5u
+/* On a slow link it is doubled so often, and only up to this time: a few losses in a row must not cost the lease. */
+#define SLOW_PATIENCE_MAX 2u
+#define WAIT_MS_DOUBLED 400u
+/* The late answers after a pause of the other node must not make the next loss expensive: a round trip counts as no more than twice the
+ * recent one and this, and of answers that come together only the first raises it.
+ */
+#define RISE_MS 200u
+#define ROUND_TRIP_MS_MAX 1500u
+/* The longest round trip is forgotten by an eighth each time. */
+#define FORGET_MS 250u
+/* A queue that stays long for this time, though the stream has only one COPY in it, may be a way
+ * that has become longer. But only by so much: it may also be the queue of other streams.
+ */
+#define ALONE_MS 3000u
+#define LONGER_WAY_MS_MAX 300u
+
+void copy_window_begin(struct copy_window *window)
+{
+	*window = (struct copy_window){ .size = WINDOW_FIRST, .shortest_ms = UINT32_MAX };
+}
+
+static void note_round_trip(struct copy_window *window, uint32_t ms, uint64_t now_ms)
+{
+	bool may_rise = now_ms >= window->risen_ms + QUEUE_SHORT_MS;
+
+	ms = RTE_MIN(ms, may_rise ? 2 * window->recent_ms + RISE_MS
+				  : RTE_MAX(window->recent_ms, RISE_MS));
+	ms = RTE_MIN(ms, ROUND_TRIP_MS_MAX);
+	if (ms > window->recent_ms)
+		window->risen_ms = now_ms;
+	window->recent_ms = RTE_MAX(ms, window->recent_ms * 3 / 4);
+	window->longest_ms = RTE_MAX(ms, window->longest_ms);
+	if (now_ms < window->forgotten_ms + FORGET_MS)
+		return;
+	window->forgotten_ms = now_ms;
+	window->longest_ms -= (window->longest_ms + 7) / 8;
+}
+
+static uint32_t queued_ms(const struct copy_window *window, uint32_t round_trip_ms)
+{
+	return round_trip_ms > window->shortest_ms ? round_trip_ms - window->shortest_ms : 0;
+}
+
+static void note_shortest(struct copy_window *window, const struct copy_progress *progress,
+			  uint64_t now_ms)
+{
+	if (window->size > 1 || queued_ms(window, progress->last_ms) < QUEUE_LONG_MS)
+		window->alone_ms = 0;
+	else if (window->alone_ms == 0)
+		window->alone_ms = now_ms;
+	else if (now_ms >= window->alone_ms + ALONE_MS && !progress->is_repeated)
+		window->shortest_ms = RTE_MAX(window->shortest_ms, LONGER_WAY_MS_MAX);
+	window->shortest_ms = RTE_MIN(window->shortest_ms, progress->first_ms);
+}
+
+static void resize(struct copy_window *window, uint32_t size)
+{
+	uint32_t size_max = RTE_MAX(window->size_max, WINDOW_MAX);
+
+	window->size = size == 0 ? 1 : RTE_MIN(size, size_max);
+	window->credit = 0;
+}
+
+void copy_window_advance(struct copy_window *window, const struct copy_progress *progress,
+			 uint64_t now_ms)
+{
+	uint32_t ms = progress->last_ms;
+
+	note_shortest(window, progress, now_ms);
+	window->doubtful_ms = progress->is_repeated ? progress->first_ms : 0;
+	note_round_trip(window, ms, now_ms);
+	if (progress->is_single && !progress->is_repeated) {
+		window->single_ms = ms;
+		window->way_ms += ms / 8;
+	}
+	window->way_ms = RTE_MIN(window->way_ms, progress->first_ms);
+	window->way_ms = RTE_MAX(window->way_ms, window->shortest_ms);
+	window->patience = 0;
+	window->credit += progress->count;
+	if (queued_ms(window, ms) >= QUEUE_LONG_MS)
+		resize(window, RTE_MIN(window->size, progress->underway) / 2);
+	else if (RTE_MAX(ms, window->recent_ms) <
+		 RTE_MAX(window->shortest_ms, window->single_ms) + QUEUE_SHORT_MS)
+		resize(window, window->size + progress->count);
+	else if (window->credit >= window->size)
+		resize(window, RTE_MIN(window->size, progress->underway) + 1);
+}
+
+/* So the first sending was not lost, but slow. Without this a stream whose wait is too short would
+ * repeat every COPY, and never learn better.
+ */
+void copy_window_note_double(struct copy_window *window, uint64_t now_ms)
+{
+	if (window->doubtful_ms != 0)
+		note_round_trip(window, window->doubtful_ms, now_ms);
+	window->doubtful_ms = 0;
+}
+
+void copy_window_note_gap(struct copy_window *window, uint32_t underway)
+{
+	if (queued_ms(window, window->recent_ms) >= QUEUE_SHORT_MS)
+		resize(window, RTE_MIN(window->size, underway) / 2);
+	else if (window->size > WINDOW_QUICK)
+		resize(window, RTE_MAX(window->size / 2, WINDOW_QUICK));
+}
+
+void copy_window_time_out(struct copy_window *window)
+{
+	window->patience += window->patience < PATIENCE_MAX;
+	resize(window, 1);
+}
+
+bool copy_window_is_jammed(const struct copy_window *window)
+{
+	return queued_ms(window, window->recent_ms) >= QUEUE_LONG_MS;
+}
+
+uint32_t copy_window_wait_ms(const struct copy_window *window)
+{
+	uint32_t quick_ms = (2 * window->longest_ms + WAIT_MS_MIN) << window->patience;
+	uint32_t doubled_ms = 2 * window->recent_ms << RTE_MIN(window->patience, SLOW_PATIENCE_MAX);
+	uint32_t slow_ms = 2 * window->recent_ms;
+
+	quick_ms = RTE_MIN(quick_ms, WAIT_MS_QUICK);
+	doubled_ms = RTE_MIN(doubled_ms, WAIT_MS_DOUBLED);
+	slow_ms = RTE_MAX(slow_ms, doubled_ms);
+	return RTE_MAX(quick_ms, slow_ms);
+}

@@ -1,0 +1,553 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The cipher works in the frame. A frame whose text is not authentic is dropped before anything reads that text. */
+#include "dataplane/transport/transport_client_seal.h"
+
+#include <errno.h>
+#include <rte_prefetch.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+
+#include "dataplane/core/request_reply.h"
+#include "dataplane/wire/wire_opcode.h"
+#include "storage/reclaim.h"
+
+static_assert(WORKER_COUNT_MAX << SESSION_WORKER_SHIFT <= WIRE_SESSION_SEALED &&
+		      WORKER_COUNT_MAX <= WIRE_CLIENT_SEALER,
+	      "the number of a worker leaves the marks of sealed sessions and of clients alone");
+
+/* How many datagrams ahead of the cipher their keys are fetched. */
+#define KEYS_AHEAD 2u
+/* At most so many bytes of a frame's buffer are fetched ahead. */
+#define FRAME_AHEAD_SIZE 1024u
+
+/* Thread safety: any worker reads 'token', 'proof' and 'key' under RCU. The rest belongs to the worker that granted it. */
+struct sealed_session {
+	_Alignas(64) uint64_t token;
+	uint64_t expiry_ms;
+	uint64_t users_serial;   /* of the set that 'user' was looked up in */
+	const struct user *user; /* NULL: it was removed */
+	bool may_do_all;
+	struct user_proof proof;
+	struct sealed_session *next_free;
+	_Alignas(64) uint8_t key[SEAL_KEY_BYTES];
+};
+static_assert(sizeof(struct sealed_session) + sizeof(void *) <= CLIENT_SEAL_SESSION_BYTES,
+	      "the plan of memory has room for it");
+
+/* Sessions beyond those of the table: one that is being granted, and replaced ones that wait for a grace period. */
+#define SESSIONS_SPARE 1024u
+
+struct client_sealer {
+	_Alignas(64) struct seal_cipher *cipher;
+	uint64_t counter; /* of the next datagram; it is never set back */
+	uint64_t grants_ms;
+	uint32_t grant_count;    /* in that millisecond */
+	struct reclaim *retired; /* sessions that were replaced; later grants free them */
+	/* With thousands of sessions on small pages, each datagram would miss the TLB. So they are in one mapping. */
+	struct sealed_session *pool;
+	uint32_t touched; /* sessions from this one on were never used, and are not resident */
+	struct sealed_session *free;
+	_Alignas(64) uint32_t slot_count;
+	struct sealed_session *
+		*slots; /* as in the table of sessions, which tells if one has ended */
+};
+
+/* ---- life ---- */
+
+static const struct seal_key *key_of(const struct sealed_session *session)
+{
+	return (const struct seal_key *)session->key;
+}
+
+static size_t pool_size_of(const struct client_sealer *sealer)
+{
+	return ((size_t)sealer->slot_count + SESSIONS_SPARE) * sizeof(struct sealed_session);
+}
+
+/* NULL: all are in use. */
+static struct sealed_session *take_session(struct client_sealer *sealer)
+{
+	struct sealed_session *session;
+
+	reclaim_poll(sealer->retired, CLIENT_SEAL_GRANTS_PER_MS);
+	session = sealer->free;
+	if (session)
+		sealer->free = session->next_free;
+	else if (sealer->touched < sealer->slot_count + SESSIONS_SPARE)
+		session = &sealer->pool[sealer->touched++];
+	return session;
+}
+
+static void free_session(void *context, void *object, uint32_t argument)
+{
+	struct client_sealer *sealer = context;
+	struct sealed_session *session = object;
+
+	(void)argument;
+	explicit_bzero(session, sizeof(*session));
+	session->next_free = sealer->free;
+	sealer->free = session;
+}
+
+void client_sealer_destroy(struct client_sealer *sealer)
+{
+	if (!sealer)
+		return;
+	reclaim_destroy(sealer->retired);
+	if (sealer->pool != MAP_FAILED)
+		munmap(sealer->pool, pool_size_of(sealer));
+	free((void *)sealer->slots);
+	seal_cipher_destroy(sealer->cipher);
+	free(sealer);
+}
+
+static struct client_sealer *create_sealer(uint32_t slot_count, struct grace_period *period)
+{
+	struct client_sealer *sealer =
+		aligned_alloc(_Alignof(struct client_sealer), sizeof(*sealer));
+
+	if (!sealer)
+		return NULL;
+	*sealer = (struct client_sealer){ .cipher = seal_cipher_create(SEAL_FASTEST),
+					  .slot_count = slot_count,
+					  .slots = calloc(slot_count, sizeof(void *)) };
+	sealer->pool = mmap(NULL, pool_size_of(sealer), PROT_READ | PROT_WRITE,
+			    MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+	if (!sealer->cipher || !sealer->slots || sealer->pool == MAP_FAILED ||
+	    reclaim_create(&sealer->retired, period, free_session, sealer) < 0) {
+		client_sealer_destroy(sealer);
+		return NULL;
+	}
+	madvise(sealer->pool, pool_size_of(sealer), MADV_HUGEPAGE);
+	return sealer;
+}
+
+int client_seal_prepare(struct core_shared *shared, struct grace_period *period)
+{
+	for (uint32_t i = 0; i < shared->worker_count; i++) {
+		struct core *core = shared->cores[i];
+
+		if (!core->client_sealer)
+			core->client_sealer = create_sealer(core->sessions->count_max, period);
+		if (!core->client_sealer)
+			return -ENOMEM;
+	}
+	return 0;
+}
+
+static const struct client_access *access_of(const struct core *core)
+{
+	return __atomic_load_n(&core->shared->access, __ATOMIC_ACQUIRE);
+}
+
+/* Returns the last sealed session that had this id at the worker 'owner'; NULL: there was none. The node has users. */
+static struct sealed_session *find(const struct core *owner, uint32_t session_id)
+{
+	const struct client_sealer *sealer = owner->client_sealer;
+	uint32_t slot =
+		session_id - 1 - (WIRE_SESSION_SEALED | owner->index << SESSION_WORKER_SHIFT);
+
+	return slot < sealer->slot_count ? __atomic_load_n(&sealer->slots[slot], __ATOMIC_ACQUIRE)
+					 : NULL;
+}
+
+/* The sealer's byte tells a client's datagram from one of this node that is sent back to it. */
+static bool decrypt(const struct core *core, const struct seal_key *key, uint8_t *datagram,
+		    size_t size)
+{
+	return datagram[WIRE_AT_CLIENT_SEALER] == WIRE_CLIENT_SEALER &&
+	       seal_decrypt_datagram(core->client_sealer->cipher, key, datagram, size);
+}
+
+/* ---- the handshake ---- */
+
+static bool may_grant(struct client_sealer *sealer, uint64_t now_ms)
+{
+	if (sealer->grants_ms != now_ms)
+		sealer->grant_count = 0;
+	sealer->grants_ms = now_ms;
+	return sealer->grant_count++ < CLIENT_SEAL_GRANTS_PER_MS;
+}
+
+/* NULL: there is no room, or OpenSSL has no memory. */
+static struct sealed_session *create_session(struct client_sealer *sealer,
+					     const struct ticket *ticket, const uint8_t *hello)
+{
+	const struct wire_client_seal_info info = wire_client_seal_info_of(hello);
+	struct sealed_session *session = NULL;
+	uint8_t key[WIRE_SEAL_KEY_SIZE];
+
+	if (seal_derive(key, ticket->secret, (const uint8_t *)&info, sizeof(info)))
+		session = take_session(sealer);
+	if (session) {
+		*session = (struct sealed_session){ .expiry_ms = wire_get_u64(ticket->expiry_ms),
+						    .proof = ticket->proof };
+		seal_key_init(session->key, sealer->cipher, key);
+	}
+	explicit_bzero(key, sizeof(key));
+	return session;
+}
+
+/* Whether the sender of the HELLO has the ticket's secret, and has written all of the HELLO. */
+static bool is_proved(const struct core *core, const struct sealed_session *session,
+		      const uint8_t *hello)
+{
+	uint8_t proof[WIRE_HELLO_PROOF_SIZE];
+	uint32_t stamp;
+
+	memcpy(proof, hello + WIRE_HELLO_SIZE + TICKET_SIZE, sizeof(proof));
+	return decrypt(core, key_of(session), proof, sizeof(proof)) &&
+	       memcmp(proof, hello, wire_client_seal_unwrap(proof, sizeof(proof), &stamp)) == 0;
+}
+
+/* Takes 'session'. A token keeps its first key: otherwise another user could take a session over by a HELLO with its nonce. */
+static void install(struct core *core, struct sealed_session *session,
+		    const struct session_answer *answer)
+{
+	struct client_sealer *sealer = core->client_sealer;
+	struct sealed_session **slot =
+		&sealer->slots[session_slot(core->sessions, answer->session_id)];
+	struct sealed_session *before = *slot;
+
+	if (before && before->token == answer->token) {
+		free_session(sealer, session, 0);
+		return;
+	}
+	session->token = answer->token;
+	__atomic_store_n(slot, session, __ATOMIC_RELEASE);
+	if (!before)
+		return;
+	reclaim_retire(sealer->retired, before, 0);
+	bell_ring(&core->shared->housekeeper);
+}
+
+enum drop_reason client_seal_grant(struct core *core, const struct packet_view *hello,
+				   const struct session_greeting *greeting,
+				   struct session_answer *answer, const char **refusal)
+{
+	const struct client_access *access = access_of(core);
+	struct sealed_session *session = NULL;
+	enum drop_reason reason = DROP_NONE;
+	struct ticket ticket;
+
+	*refusal = access ? client_access_check(access, core->client_sealer->cipher,
+						hello->payload + WIRE_HELLO_SIZE,
+						core_unix_ms(core), &ticket)
+			  : "this node has no users.file";
+	if (*refusal)
+		return DROP_NONE;
+	if (may_grant(core->client_sealer, core->now_ms))
+		session = create_session(core->client_sealer, &ticket, hello->payload);
+	explicit_bzero(&ticket, sizeof(ticket));
+	if (!session)
+		return DROP_HELLO_LIMITED;
+	if (!is_proved(core, session, hello->payload))
+		reason = DROP_SEAL_FORGED;
+	else if (session_grant(core->sessions, greeting, true, core->now_ms, answer) !=
+		 SESSION_GRANTED)
+		reason = DROP_SESSION_TABLE_FULL;
+	if (reason != DROP_NONE) {
+		free_session(core->client_sealer, session, 0);
+		return reason;
+	}
+	install(core, session, answer);
+	answer->session_id |= WIRE_SESSION_SEALED;
+	return DROP_NONE;
+}
+
+/* ---- rights ---- */
+
+static bool may_ask(const struct user *user, const struct wire_request_op *op)
+{
+	const bool writes = wire_opcode_rule(op->opcode)->is_write || op->opcode == WIRE_PUT_PART ||
+			    op->opcode == WIRE_RECALL;
+	const enum user_right right = writes ? USER_WRITE : USER_READ;
+
+	if (op->opcode == WIRE_FLUSH || op->opcode == WIRE_KEYS)
+		return user_may_use_all_keys(user, right);
+	return user_may_use_key(user, right, op->key, op->key_size);
+}
+
+/* NULL: there is no such operation. */
+static const char *name_of_opcode(uint32_t opcode)
+{
+	if (opcode < WIRE_GET || opcode >= WIRE_OPCODE_COUNT)
+		return NULL;
+	return core_counter_table.rows[COUNT_OP_GET + opcode - WIRE_GET].name + strlen("op_");
+}
+
+/* Marks the operations that 'user' may not ask for; NULL may ask for none. The request then goes its usual way, so the replay window
+ * remembers a refusal, and a change of rights between two copies of a write cannot make it happen twice. Returns whether one writes.
+ */
+static bool judge_operations(struct core *core, const struct user *user, uint8_t *datagram,
+			     const struct packet_view *view)
+{
+	const uint8_t *at = datagram + WIRE_HEADER_SIZE, *next;
+	struct wire_request_op op;
+	bool writes = false;
+
+	for (; (next = wire_request_op_read(at, datagram + view->payload_size, &op)); at = next) {
+		if (likely(op.opcode == WIRE_GET && user) &&
+		    user_may_use_key(user, USER_READ, op.key, op.key_size))
+			continue;
+		writes |= wire_opcode_rule(op.opcode)->is_write;
+		if (user && may_ask(user, &op))
+			continue;
+		datagram[at - datagram + 1] |= WIRE_IS_DENIED;
+		client_refusal_note_by(&core->refusals[CORE_REFUSAL_DENIED],
+				       packet_client(&core->shared->local, view), "DENIED", user,
+				       name_of_opcode(op.opcode));
+	}
+	return writes;
+}
+
+static void find_user(struct sealed_session *session, const struct users *users)
+{
+	session->users_serial = users->serial;
+	session->user = users_find(users, &session->proof);
+	session->may_do_all = session->user && user_may_use_all_keys(session->user, USER_WRITE);
+}
+
+/* A read is answered at any age, because its reply is how a client that has paused learns the clock. */
+static enum drop_reason judge_request(struct core *core, struct sealed_session *session,
+				      uint8_t *datagram, const struct packet_view *view,
+				      uint32_t stamp)
+{
+	const struct users *users = access_of(core)->users;
+	const bool is_fresh = wire_client_seal_is_fresh(stamp, core->now_ms);
+
+	if (unlikely(session->users_serial != users->serial))
+		find_user(session, users);
+	if (likely(session->may_do_all && is_fresh))
+		return DROP_NONE;
+	return judge_operations(core, session->user, datagram, view) && !is_fresh ? DROP_SEAL_STALE
+										  : DROP_NONE;
+}
+
+const struct user *client_seal_user(const struct core *core, const struct packet_view *view)
+{
+	const uint32_t id = view->wire.session_id;
+	const struct sealed_session *session;
+
+	if (!(id & WIRE_SESSION_SEALED) || !access_of(core))
+		return NULL;
+	session = find(core->shared->cores[session_worker(id & ~WIRE_SESSION_SEALED)], id);
+	return session && session->token == view->wire.token
+		       ? users_find(access_of(core)->users, &session->proof)
+		       : NULL;
+}
+
+/* ---- opening ---- */
+
+static struct sealed_session *session_of(const struct core *core, const struct packet_view *view)
+{
+	return find(core, wire_get_u32(view->payload + WIRE_AT_SESSION_ID));
+}
+
+/* The cipher writes where the card has just written, and the reply is longer than the request. So
+ * these lines are fetched for writing. Without -mprfchw the compiler would fetch them for reading.
+ * The line before the frame is among them, because virtio writes its own header there.
+ */
+static void prefetch(const struct sealed_session *session, const struct packet_view *view)
+{
+	const uint32_t size =
+		RTE_MIN(PACKET_HEADERS_SIZE + 2u * view->payload_size, FRAME_AHEAD_SIZE);
+
+	rte_prefetch0(session);
+	seal_key_prefetch(key_of(session));
+	for (int at = -RTE_CACHE_LINE_SIZE; at < (int)size; at += RTE_CACHE_LINE_SIZE) {
+#ifdef RTE_ARCH_X86
+		__asm__ volatile("prefetchw (%0)" : : "r"(view->frame + at));
+#else
+		__builtin_prefetch(view->frame + at, 1);
+#endif
+	}
+}
+
+/* Each key and frame is fetched while the datagrams before it are decrypted. */
+void client_seal_decrypt(const struct core *core, struct packet_view *views,
+			 const enum drop_reason *reasons, uint32_t count)
+{
+	const uint32_t own_port = core->shared->local.port_base + core->index;
+	const struct sealed_session *sessions[PORT_BURST_MAX];
+	struct packet_view *sealed[PORT_BURST_MAX];
+	uint32_t found = 0;
+
+	if (!access_of(core))
+		return;
+	for (uint32_t i = 0; i < count; i++) {
+		if (reasons[i] != DROP_NONE || views[i].kind != PACKET_KIND_CLIENT_SEALED ||
+		    views[i].destination_port != own_port)
+			continue;
+		sessions[found] = session_of(core, &views[i]);
+		sealed[found] = &views[i];
+		if (found < KEYS_AHEAD && sessions[found])
+			prefetch(sessions[found], &views[i]);
+		found += sessions[found] != NULL;
+	}
+	for (uint32_t i = 0; i < found; i++) {
+		uint8_t *datagram = (uint8_t *)sealed[i]->payload;
+		const uint32_t id =
+			wire_get_u32(datagram + WIRE_AT_SESSION_ID) & ~WIRE_SESSION_SEALED;
+
+		if (i + KEYS_AHEAD < found)
+			prefetch(sessions[i + KEYS_AHEAD], sealed[i + KEYS_AHEAD]);
+		rte_prefetch0(&core->sessions->sessions[session_slot(core->sessions, id)]);
+		if (likely(core_unix_ms(core) < sessions[i]->expiry_ms &&
+			   decrypt(core, key_of(sessions[i]), datagram, sealed[i]->payload_size)))
+			sealed[i]->kind = PACKET_KIND_CLIENT_OPENED;
+	}
+}
+
+/* Answers a NEED_HELLO in clear. Its token is the datagram's counter, which only who has seen the datagram knows. */
+static __rte_noinline bool refuse_session(struct core *core, struct rte_mbuf *mbuf,
+					  const struct packet_view *view, uint64_t counter)
+{
+	if (!client_seal_is_on(core)) {
+		core_drop(core, mbuf, DROP_WIRE_BAD_VERSION);
+		return false;
+	}
+	if (!session_may_refuse(core->sessions, core->now_ms)) {
+		core_drop(core, mbuf, DROP_NEED_HELLO_LIMITED);
+		return false;
+	}
+	core_count(&core->counters, COUNT_NEED_HELLOS);
+	wire_header_write(rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD),
+			  &(struct wire_header){ .token = counter });
+	core_send_reply(core, mbuf, view, WIRE_REPLY, WIRE_HEADER_SIZE);
+	return false;
+}
+
+/* A datagram that the key does not open may be of an earlier session with the same id, so it gets NEED_HELLO, too. */
+bool client_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view)
+{
+	uint8_t *datagram = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD);
+	const uint64_t endpoint =
+		session_endpoint(view->source_ipv4, view->source_port) | SESSION_ENDPOINT_SEALED;
+	const uint64_t counter = wire_client_seal_counter(datagram);
+	enum drop_reason reason;
+	uint32_t stamp;
+
+	if (unlikely(view->kind != PACKET_KIND_CLIENT_OPENED))
+		return refuse_session(core, mbuf, view, counter);
+	view->payload_size =
+		(uint16_t)wire_client_seal_unwrap(datagram, view->payload_size, &stamp);
+	wire_header_read(datagram, WIRE_HEADER_SIZE, &view->wire);
+	if (unlikely(!session_check_at(core->sessions, view->wire.session_id & ~WIRE_SESSION_SEALED,
+				       view->wire.token, endpoint, core->now_ms)))
+		return refuse_session(core, mbuf, view, counter);
+	if (unlikely(core->sessions->ipv6s) &&
+	    !session_check_ipv6(core->sessions, view->wire.session_id & ~WIRE_SESSION_SEALED,
+				view->wire.token, packet_remote_ipv6(view->frame)))
+		return refuse_session(core, mbuf, view, counter);
+	if (likely(view->wire.kind == WIRE_REQUEST))
+		reason = judge_request(core, session_of(core, view), datagram, view, stamp);
+	else if (view->wire.kind == WIRE_MAP_REQUEST || view->wire.kind == WIRE_GOODBYE)
+		reason = packet_parse_payload(view);
+	else
+		reason = DROP_WIRE_UNEXPECTED_KIND;
+	if (unlikely(reason != DROP_NONE))
+		core_drop(core, mbuf, reason);
+	return reason == DROP_NONE;
+}
+
+/* ---- sealing ---- */
+
+/* A PONG has any bytes that its PING had, and frames of other protocols have any bytes in the place of the header. */
+static bool is_for_sealed_session(const uint8_t *frame)
+{
+	const uint8_t *datagram = frame + PACKET_AT_UDP_PAYLOAD;
+	const uint8_t kind = datagram[WIRE_AT_KIND];
+
+	return (wire_get_u32(datagram + WIRE_AT_SESSION_ID) & WIRE_SESSION_SEALED) &&
+	       (kind == WIRE_REPLY || kind == WIRE_HELLO_REPLY || kind == WIRE_MAP_REPLY) &&
+	       packet_is_udp(frame);
+}
+
+/* Returns the key for a reply; NULL: its session has been replaced. */
+static const struct seal_key *key_for(const struct core *core, const uint8_t *datagram)
+{
+	const uint32_t id = wire_get_u32(datagram + WIRE_AT_SESSION_ID);
+	const uint32_t worker = session_worker(id & ~WIRE_SESSION_SEALED);
+	const struct sealed_session *session =
+		worker < core->shared->worker_count ? find(core->shared->cores[worker], id) : NULL;
+
+	return session && session->token == wire_get_u64(datagram + WIRE_AT_TOKEN) ? key_of(session)
+										   : NULL;
+}
+
+/* Returns the frame, with room for the wrapper behind it. The reply of another node stands further back in its buffer, and may fill it. */
+static uint8_t *make_room(struct rte_mbuf *mbuf)
+{
+	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+
+	if (likely(rte_pktmbuf_tailroom(mbuf) >= WIRE_CLIENT_SEAL_GROWTH))
+		return frame;
+	assert(mbuf->data_off >= WIRE_FORWARD_SIZE + PACKET_BEFORE_REMOTE_IPV6);
+	mbuf->data_off = (uint16_t)(mbuf->data_off - WIRE_FORWARD_SIZE);
+	packet_set_remote_ipv6(frame - WIRE_FORWARD_SIZE, packet_remote_ipv6(frame));
+	return memmove(frame - WIRE_FORWARD_SIZE, frame, mbuf->data_len);
+}
+
+static enum udp_checksum checksum_of(const struct core *core, const uint8_t *frame)
+{
+	return core_checksum(core, wire_get_u16(frame + PACKET_AT_UDP_CHECKSUM) == 0);
+}
+
+/* Does all but the encryption, and a checksum over its result. */
+static void wrap(const struct core *core, struct rte_mbuf *mbuf, uint32_t stamp)
+{
+	uint8_t *frame = make_room(mbuf);
+	const size_t size = wire_client_seal_wrap(
+		frame + PACKET_AT_UDP_PAYLOAD, mbuf->data_len - PACKET_HEADERS_SIZE,
+		(uint8_t)core->index, stamp, core->client_sealer->counter++);
+
+	mbuf->pkt_len = mbuf->data_len = (uint16_t)(PACKET_HEADERS_SIZE + size);
+	if (checksum_of(core, frame) != UDP_CHECKSUM_SOFTWARE)
+		packet_build_resized(frame, size, checksum_of(core, frame));
+}
+
+/* Returns whether the frame may leave. */
+static bool encrypt_frame(const struct core *core, struct rte_mbuf *mbuf,
+			  const struct seal_key *key)
+{
+	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
+	const size_t size = mbuf->data_len - PACKET_HEADERS_SIZE;
+	const bool is_sealed = seal_encrypt_datagram(core->client_sealer->cipher, key,
+						     frame + PACKET_AT_UDP_PAYLOAD, size);
+
+	if (checksum_of(core, frame) == UDP_CHECKSUM_SOFTWARE)
+		packet_build_resized(frame, size, UDP_CHECKSUM_SOFTWARE);
+	return is_sealed;
+}
+
+/* The cipher would have to wait for bytes that were stored just before. So all frames are wrapped first. */
+void client_seal_each_frame(struct core *core)
+{
+	const uint32_t stamp = wire_seal_stamp_of(core->now_ms);
+	const struct seal_key *keys[CORE_TX_MAX];
+	uint32_t count = 0, kept = 0;
+
+	for (uint32_t i = 0; i < core->tx_count; i++) {
+		struct rte_mbuf *mbuf = core->tx[i];
+		const uint8_t *frame = rte_pktmbuf_mtod(mbuf, const uint8_t *);
+
+		keys[count] = NULL;
+		if (is_for_sealed_session(frame)) {
+			keys[count] = key_for(core, frame + PACKET_AT_UDP_PAYLOAD);
+			if (unlikely(!keys[count])) {
+				core_drop(core, mbuf, DROP_SEAL_NO_KEY);
+				continue;
+			}
+			wrap(core, mbuf, stamp);
+		}
+		core->tx[count++] = mbuf;
+	}
+	for (uint32_t i = 0; i < count; i++) {
+		if (!keys[i] || encrypt_frame(core, core->tx[i], keys[i]))
+			core->tx[kept++] = core->tx[i];
+		else
+			core_drop(core, core->tx[i], DROP_SEAL_NO_KEY);
+	}
+	core->tx_count = kept;
+}

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Makes a lazy pool, and compares its growth with that of the port's. */
+#include "dataplane/transport/transport_long_buffers.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "dataplane/net/port_buffers.h"
+#include "dataplane/transport/transport_long_datagram.h"
+#include "storage/item_class.h"
+
+/* Each parked request may be long. The others are in bursts, mailboxes and the joiner, or are replies that a front has not sent yet. */
+#define BUFFERS_PER_CORE (PARKED_MAX + 1024u)
+/* A node needs this share of them to serve at all, so it makes them also when it is full. */
+#define NEEDED_SHARE 4u
+/* A core reuses the buffers that it freed last, which the CPU still has in its cache. The pool itself gives out the oldest. */
+#define CACHE_SIZE 128u
+
+int long_buffers_init(struct long_buffers *buffers, struct core_shared *shared, const char *name,
+		      uint32_t core_count)
+{
+	char pool_name[RTE_MEMPOOL_NAMESIZE];
+
+	*buffers = (struct long_buffers){ 0 };
+	shared->long_pool = shared->pool;
+	if (shared->port->mtu >= PORT_MTU_MAX)
+		return 0;
+	snprintf(pool_name, sizeof(pool_name), "%s_long", name);
+	buffers->pool =
+		port_buffers_create_lazy(pool_name, core_count * BUFFERS_PER_CORE, CACHE_SIZE,
+					 sizeof(struct core_mail), LONG_DATAGRAM_ROOM);
+	shared->long_pool = buffers->pool;
+	return buffers->pool ? 0 : -ENOMEM;
+}
+
+void long_buffers_fini(struct long_buffers *buffers)
+{
+	rte_mempool_free(buffers->pool);
+}
+
+/* The last tenth of the slabs is left to the items. A cache keeps some free, and would evict for each that it lends. */
+static uint64_t unused_bytes(const struct item_memory *memory)
+{
+	const uint32_t free_count = item_memory_slabs_free(memory);
+	const uint32_t kept_count = RTE_MIN(item_memory_slab_count(memory) / 10, free_count);
+
+	return item_memory_spare_bytes(memory) +
+	       (uint64_t)(free_count - kept_count) * ITEM_SLAB_SIZE;
+}
+
+void long_buffers_account(struct long_buffers *buffers, const struct core_shared *shared,
+			  struct item_memory *memory)
+{
+	uint64_t made, covered = buffers->borrowed_bytes;
+
+	if (!buffers->pool || item_memory_spare_bytes(memory) == SIZE_MAX)
+		return;
+	made = port_buffers_growth(buffers->pool).made_bytes;
+	if (port_buffers_are_lazy(shared->port->kind))
+		covered += port_buffers_growth(shared->pool).unmade_bytes;
+	if (made > covered) {
+		item_memory_borrow_anyway(memory, made - covered);
+		buffers->borrowed_bytes += made - covered;
+		covered = made;
+	}
+	port_buffers_limit(buffers->pool, covered + unused_bytes(memory),
+			   buffers->pool->size / NEEDED_SHARE);
+}

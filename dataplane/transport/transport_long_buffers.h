@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The node's pool of buffers for long datagrams, and how it stays within the limit of memory. */
+#ifndef DATAPLANE_TRANSPORT_TRANSPORT_LONG_BUFFERS_H
+#define DATAPLANE_TRANSPORT_TRANSPORT_LONG_BUFFERS_H
+
+#include "dataplane/core/core_state.h"
+#include "storage/item_memory.h"
+
+/* A buffer is made when it is first needed. The node has reserved memory for all buffers of its port, but a port of the kernel seldom
+ * makes them all. Long buffers take what it leaves, and borrow the rest from the items for as long as those have room.
+ *
+ * Thread safety: any thread uses 'pool'. The rest is the housekeeping thread's while the node runs.
+ */
+struct long_buffers {
+	struct rte_mempool *pool; /* NULL: the port's buffers are long enough */
+	uint64_t borrowed_bytes;
+};
+
+/* Sets the long pool of 'shared', which has its port. Returns 0 or -ENOMEM. */
+int long_buffers_init(struct long_buffers *buffers, struct core_shared *shared, const char *name,
+		      uint32_t core_count);
+/* Nobody may hold a buffer any more. Accepts zeros. */
+void long_buffers_fini(struct long_buffers *buffers);
+
+/* Borrows for the buffers that were made since the last call, and sets how many more may be made. */
+void long_buffers_account(struct long_buffers *buffers, const struct core_shared *shared,
+			  struct item_memory *memory);
+
+#endif

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* How many bytes a worker may have under way to or from one other node, so that no socket overflows. */
+#ifndef DATAPLANE_TRANSPORT_TRANSPORT_PEER_ROOM_H
+#define DATAPLANE_TRANSPORT_TRANSPORT_PEER_ROOM_H
+
+#include "dataplane/core/core_state.h"
+#include "dataplane/net/port_datagram.h"
+
+#define PEER_ROOM_MIN (64u << 10)
+/* A port without sockets counts as having so many bytes. */
+#define PEER_ROOM_OF_DEVICE (64u << 20)
+
+/* Bytes that a worker's socket holds. This is a system call, so callers keep the result. */
+static inline uint32_t peer_room_of_port(const struct port *port)
+{
+	return port && port->datagrams ? port_datagrams_room(port->datagrams).granted
+				       : PEER_ROOM_OF_DEVICE;
+}
+
+/* Each peer has two shares of 'room': one for its stream, and one for values of the nodes' own
+ * clients. The members of a cluster are taken to have sockets of the same size. Bytes on a long way
+ * are in no socket, so each millisecond of the round trip adds a share.
+ */
+static inline uint64_t peer_room_share(uint32_t room, const struct route_table *route,
+				       uint32_t round_trip_ms)
+{
+	uint32_t peer_count = route->node_count > 1 ? route->node_count - 1u : 1;
+
+	return RTE_MAX(room / (2 * peer_count), PEER_ROOM_MIN) * (round_trip_ms + UINT64_C(1));
+}
+
+#endif

@@ -1,0 +1,334 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Sorts frames by their flow, and writes each flow as a series of segments. */
+#include "dataplane/transport/transport_segment_cut.h"
+
+#include <stdlib.h>
+
+#include "dataplane/core/request_reply.h"
+#include "dataplane/crypto/siphash.h"
+#include "dataplane/transport/transport_segment_gather.h"
+#include "dataplane/wire/wire_client_seal.h"
+
+/* Both addresses and both ports follow each other in a frame. */
+#define FLOW_SIZE ((size_t)PACKET_AT_UDP_LENGTH - PACKET_AT_IPV4_SOURCE)
+
+struct segment_cutter {
+	uint32_t cut_count; /* datagrams so far */
+	/* Some of the frames that are being sent are long. Otherwise no reply need look for one. */
+	bool has_long_buffers;
+	uint32_t waiting_count;
+	struct rte_mbuf *waiting[2 * CORE_TX_MAX];
+};
+
+/* The segments of one flow, while they are written. */
+struct series {
+	struct core *core;
+	const struct segment_sink *sink;
+	uint32_t frame_size; /* of each segment but the last */
+	uint32_t number_base;
+	/* The kernel must not join these frames into one message. */
+	bool is_single;
+	struct rte_mbuf *segment; /* NULL: the next fragment begins one */
+	uint8_t *at;
+	uint8_t *end;
+};
+
+struct segment_cutter *segment_cutter_create(void)
+{
+	return calloc(1, sizeof(struct segment_cutter));
+}
+
+void segment_cutter_destroy(struct segment_cutter *cutter)
+{
+	if (cutter)
+		rte_pktmbuf_free_bulk(cutter->waiting, cutter->waiting_count);
+	free(cutter);
+}
+
+/* ---- for whom a frame is ---- */
+
+static uint8_t *frame_of(const struct rte_mbuf *mbuf)
+{
+	return rte_pktmbuf_mtod(mbuf, uint8_t *);
+}
+
+/* Returns 0 for ARP and ICMP. Sealed datagrams show their kind in the same place as clear ones. */
+static uint8_t kind_of(const struct rte_mbuf *mbuf)
+{
+	const uint8_t *frame = frame_of(mbuf);
+
+	return packet_is_udp(frame) ? frame[PACKET_AT_UDP_PAYLOAD + WIRE_AT_KIND] : 0;
+}
+
+/* A client has tried its path with datagrams of this size. */
+static uint32_t frame_size_for_client(const struct core *core, const uint8_t *frame)
+{
+	const bool is_sealed =
+		frame[PACKET_AT_UDP_PAYLOAD + WIRE_AT_VERSION] == WIRE_CLIENT_SEAL_VERSION;
+
+	return PACKET_HEADERS_SIZE + core->shared->short_size_max +
+	       (is_sealed ? WIRE_CLIENT_SEAL_GROWTH : 0);
+}
+
+/* An old and a new instance of a node may have the same address. The result suits both. */
+static uint32_t frame_size_for_peer(const struct core *core, const uint8_t *frame,
+				    bool *takes_segments, enum peer_shape *shape)
+{
+	const uint32_t ipv4 = wire_get_u32(frame + PACKET_AT_IPV4_DESTINATION);
+	const uint16_t port = wire_get_u16(frame + PACKET_AT_UDP_DESTINATION);
+	uint32_t size = core->shared->short_size_max, step = 0;
+	const struct route_peer *peer = route_next_peer(core->route, ipv4, port, &step);
+
+	*takes_segments = peer != NULL;
+	for (; peer; peer = route_next_peer(core->route, ipv4, port, &step)) {
+		*takes_segments &= peer->takes_segments;
+		if (peer->takes_segments && peer->link)
+			*shape = RTE_MIN(*shape, peer_path_shape(&peer->link->path));
+		if (peer->takes_segments)
+			size = RTE_MIN(size, peer->short_size_max);
+	}
+	return long_datagram_frame_size(core->shared, size);
+}
+
+/* Sets the shape of the frames for a datagram. Returns whether others may share its segments. */
+static bool choose_shape(struct series *series, const struct rte_mbuf *mbuf)
+{
+	const struct core_shared *shared = series->core->shared;
+	const uint8_t kind = kind_of(mbuf);
+	const bool is_probe = kind == WIRE_PING || kind == WIRE_PONG;
+	enum peer_shape shape = PEER_SHAPE_SERIES;
+	bool takes_segments = false;
+
+	if (kind == WIRE_REPLY)
+		series->frame_size = frame_size_for_client(series->core, frame_of(mbuf));
+	else if (is_probe || wire_kind_is_of_members(kind))
+		series->frame_size =
+			frame_size_for_peer(series->core, frame_of(mbuf), &takes_segments, &shape);
+	if (!takes_segments)
+		return false;
+	/* A probe keeps its own shape, so that it finds out when a path is repaired. */
+	if (is_probe && mbuf->data_len == PACKET_HEADERS_SIZE + PEER_SERIES_PING_SIZE) {
+		series->frame_size = RTE_MIN(series->frame_size, PEER_SERIES_PING_SIZE / 2);
+		return false;
+	}
+	if (!is_probe && shape == PEER_SHAPE_SHORT)
+		series->frame_size = RTE_MIN(series->frame_size, PEER_SHORT_FRAME_SIZE);
+	series->is_single = (is_probe || shape != PEER_SHAPE_SERIES) &&
+			    (shared->gathers || (shared->port && shared->port->datagrams));
+	return !is_probe && shared->gathers;
+}
+
+/* ---- writing ---- */
+
+static void emit(const struct series *series, struct rte_mbuf *mbuf)
+{
+	if (series->core->tx_count == CORE_TX_MAX)
+		series->sink->transmit(series->core, series->sink->context);
+	if (series->is_single)
+		mbuf->ol_flags |= PORT_DATAGRAM_ALONE;
+	core_send_frame(series->core, mbuf);
+}
+
+/* Returns a buffer of the port with the first 'size' bytes of the frame, or NULL. */
+static struct rte_mbuf *copy_for_port(struct core *core, const struct rte_mbuf *mbuf, size_t size)
+{
+	struct rte_mbuf *copy = rte_pktmbuf_alloc(core->shared->pool);
+
+	if (likely(copy))
+		long_datagram_copy(core->shared, copy, mbuf, size);
+	else
+		core_count(&core->counters, COUNT_PACKET_BUFFERS_FULL);
+	return copy;
+}
+
+/* The short answer to a long datagram stands in a long buffer. */
+static void emit_uncut(const struct series *series, struct rte_mbuf *mbuf)
+{
+	struct rte_mbuf *copy;
+
+	if (mbuf->pool == series->core->shared->pool) {
+		emit(series, mbuf);
+		return;
+	}
+	copy = copy_for_port(series->core, mbuf, mbuf->data_len);
+	if (likely(copy)) {
+		core_set_frame(copy, mbuf->data_len);
+		copy->ol_flags = mbuf->ol_flags;
+		copy->tx_offload = mbuf->tx_offload;
+		emit(series, copy);
+	}
+	rte_pktmbuf_free(mbuf);
+}
+
+static void close_segment(struct series *series)
+{
+	const enum udp_checksum checksum = core_checksum(series->core, false);
+	struct rte_mbuf *segment = series->segment;
+	size_t size;
+
+	if (!segment)
+		return;
+	size = (size_t)(series->at - frame_of(segment)) - PACKET_HEADERS_SIZE;
+	core_set_frame(segment, packet_build_resized(frame_of(segment), size, checksum));
+	if (checksum == UDP_CHECKSUM_OFFLOAD)
+		core_offload_checksums(segment);
+	core_count(&series->core->counters, COUNT_SEGMENTS_SENT);
+	emit(series, segment);
+	series->segment = NULL;
+}
+
+/* Makes room for a fragment of 'datagram'. Returns false if there is no buffer. */
+static bool open_segment(struct series *series, const struct rte_mbuf *datagram)
+{
+	if (series->segment && wire_segment_goes_on(series->at, series->end))
+		return true;
+	if (series->segment) {
+		memset(series->at, 0, (size_t)(series->end - series->at));
+		series->at = series->end;
+		close_segment(series);
+	}
+	series->segment = copy_for_port(series->core, datagram, PACKET_HEADERS_SIZE);
+	if (unlikely(!series->segment))
+		return false;
+	series->at = wire_segment_begin(frame_of(series->segment) + PACKET_HEADERS_SIZE,
+					(uint8_t)series->core->index);
+	series->end = frame_of(series->segment) + series->frame_size;
+	return true;
+}
+
+static void cut(struct series *series, struct rte_mbuf *datagram)
+{
+	const uint16_t size = (uint16_t)(datagram->data_len - PACKET_HEADERS_SIZE);
+	struct wire_fragment rest = { .number = series->number_base +
+						series->core->cutter->cut_count++,
+				      .total = size,
+				      .size = size,
+				      .bytes = frame_of(datagram) + PACKET_HEADERS_SIZE };
+
+	while (rest.size > 0 && open_segment(series, datagram))
+		series->at = wire_fragment_write(series->at, series->end, &rest);
+	rte_pktmbuf_free(datagram);
+}
+
+/* Only the first fragment has the datagram's token. So the numbers of a flow must be hard to guess
+ * for whoever does not see that flow, or they could forge the other fragments. The numbers also
+ * differ from those of the node's last instance.
+ */
+static uint32_t number_base_of(const struct core *core, const uint8_t *frame)
+{
+	return (uint32_t)siphash(siphash_key_load(core->shared->key_secret.bytes),
+				 frame + PACKET_AT_IPV4_SOURCE, FLOW_SIZE) +
+	       (uint32_t)core->shared->boot_id;
+}
+
+/* ---- flows ---- */
+
+/* Returns the next frame from 'at' on that has the flow of 'mbuf', or 'end'. */
+static struct rte_mbuf **next_of_flow(const struct rte_mbuf *mbuf, struct rte_mbuf **at,
+				      struct rte_mbuf **end)
+{
+	while (at < end && (!*at || memcmp(frame_of(*at) + PACKET_AT_IPV4_SOURCE,
+					   frame_of(mbuf) + PACKET_AT_IPV4_SOURCE, FLOW_SIZE) != 0))
+		at++;
+	return at;
+}
+
+/* Only a client that takes segments gets a long reply. Its short replies then share that series. */
+static bool has_long_reply(const struct series *series, struct rte_mbuf **first,
+			   struct rte_mbuf **end)
+{
+	struct rte_mbuf **at = first;
+
+	if (!series->core->cutter->has_long_buffers || kind_of(*first) != WIRE_REPLY)
+		return false;
+	while (at < end && (kind_of(*at) != WIRE_REPLY || (*at)->data_len <= series->frame_size))
+		at = next_of_flow(*first, at + 1, end);
+	return at < end;
+}
+
+/* Returns how many of the flow's first datagrams have left without frames. */
+static uint32_t send_gathered(const struct series *series, struct rte_mbuf **flow, uint32_t count)
+{
+	struct core *core = series->core;
+	uint32_t done = 0, sent = 1;
+
+	if (series->is_single || !core->shared->gathers || !core->shared->port)
+		return 0;
+	for (; done < count && sent > 0; done += sent) {
+		sent = segment_gather_send(core, flow + done, count - done, series->frame_size,
+					   series->number_base + core->cutter->cut_count);
+		core->cutter->cut_count += sent;
+	}
+	rte_pktmbuf_free_bulk(flow, done);
+	return done;
+}
+
+/* Sends the frame at 'at', and those up to 'end' that may share its segments. Their places become NULL. */
+static void send_flow(struct core *core, const struct segment_sink *sink, struct rte_mbuf **at,
+		      struct rte_mbuf **end)
+{
+	struct series series = { .core = core, .sink = sink, .frame_size = UINT16_MAX };
+	struct rte_mbuf *flow[RTE_DIM(core->cutter->waiting)];
+	uint32_t count = 0;
+	bool has_long = false;
+
+	if (!choose_shape(&series, *at) && !has_long_reply(&series, at, end))
+		end = at + 1;
+	if ((*at)->data_len <= series.frame_size && next_of_flow(*at, at + 1, end) == end) {
+		emit_uncut(&series, *at);
+		return;
+	}
+	series.number_base = number_base_of(core, frame_of(*at));
+	for (; at < end; at = next_of_flow(flow[0], at + 1, end)) {
+		if (count > 0 && kind_of(flow[0]) == WIRE_REPLY && kind_of(*at) != WIRE_REPLY)
+			continue;
+		has_long |= (*at)->data_len > series.frame_size;
+		flow[count++] = *at;
+		*at = NULL;
+	}
+	for (uint32_t i = has_long ? send_gathered(&series, flow, count) : 0; i < count; i++)
+		cut(&series, flow[i]);
+	close_segment(&series);
+}
+
+static void send_all(struct core *core, const struct segment_sink *sink, struct rte_mbuf **mbufs,
+		     uint32_t count)
+{
+	assert(core->tx_count == 0);
+	for (uint32_t i = 0; i < count; i++) {
+		if (mbufs[i])
+			send_flow(core, sink, mbufs + i, mbufs + count);
+	}
+	if (core->tx_count > 0)
+		sink->transmit(core, sink->context);
+}
+
+void segment_cut_finish(struct core *core, const struct segment_sink *sink)
+{
+	send_all(core, sink, core->cutter->waiting, core->cutter->waiting_count);
+	core->cutter->waiting_count = 0;
+	core->has_uncut = false;
+}
+
+void segment_cut_frames(struct core *core, const struct segment_sink *sink)
+{
+	struct segment_cutter *cutter = core->cutter;
+	const bool is_full = segment_series_is_full(core);
+	struct rte_mbuf *others[CORE_TX_MAX];
+	uint32_t count = 0;
+
+	cutter->has_long_buffers = false;
+	for (uint32_t i = 0; i < core->tx_count; i++) {
+		cutter->has_long_buffers |=
+			core->shared->gathers && core->tx[i]->pool != core->shared->pool;
+		if (core->shared->gathers && wire_kind_is_of_members(kind_of(core->tx[i])))
+			cutter->waiting[cutter->waiting_count++] = core->tx[i];
+		else
+			others[count++] = core->tx[i];
+	}
+	core->tx_count = 0;
+	core->has_uncut = cutter->waiting_count > 0;
+	send_all(core, sink, others, count);
+	if (is_full || cutter->waiting_count > RTE_DIM(cutter->waiting) - CORE_TX_MAX)
+		segment_cut_finish(core, sink);
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Where Redis' cluster clients reach a member. Each member announces that to the others. */
+#ifndef DATAPLANE_WIRE_WIRE_CLIENT_ENDPOINT_H
+#define DATAPLANE_WIRE_WIRE_CLIENT_ENDPOINT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+
+/* Two hosts of this size, with their NULs, fit into a member's record beside all that it needs. */
+#define CLIENT_HOST_SIZE 202u
+
+/* A member has one endpoint for each of these. */
+enum client_transport {
+	CLIENT_IN_CLEAR,
+	CLIENT_WITH_TLS,
+	CLIENT_TRANSPORTS,
+};
+
+struct client_endpoint {
+	/* The port is 0 if the member does not listen. */
+	uint16_t port;
+	/* This is a name, or an address without brackets. Only a node by itself leaves it empty. */
+	char host[CLIENT_HOST_SIZE];
+};
+
+/* A valid host has no byte that separates the fields of MOVED or CLUSTER NODES. */
+static inline bool client_host_is_valid(const char *host)
+{
+	const size_t size = strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+					 "0123456789-_.:");
+
+	return size < CLIENT_HOST_SIZE && host[size] == '\0';
+}
+
+static inline bool client_endpoint_equals(const struct client_endpoint *a,
+					  const struct client_endpoint *b)
+{
+	return a->port == b->port && strcmp(a->host, b->host) == 0;
+}
+
+#endif

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Numbers, ports, addresses and CPU lists as people write them: the one reader for clients, nodes and tools. */
+#ifndef DATAPLANE_WIRE_WIRE_TEXT_VALUE_H
+#define DATAPLANE_WIRE_WIRE_TEXT_VALUE_H
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The decimal number at 'text', which must start with a digit; '*end' = the character behind it. */
+static inline bool text_number(const char *text, uint64_t *number, const char **end)
+{
+	char *rest;
+
+	if (text[0] < '0' || text[0] > '9')
+		return false;
+	errno = 0;
+	*number = strtoull(text, &rest, 10);
+	*end = rest;
+	return errno == 0;
+}
+
+/* A port, 1 to 65535, that ends at 'end'. */
+static inline bool text_port(const char *text, const char *end, uint16_t *port)
+{
+	const char *rest;
+	uint64_t number;
+
+	if (!text_number(text, &number, &rest) || rest != end || number == 0 || number > UINT16_MAX)
+		return false;
+	*port = (uint16_t)number;
+	return true;
+}
+
+/* An IPv4 address that ends at 'end'; '*ipv4' in host byte order. */
+static inline bool text_ipv4(const char *text, const char *end, uint32_t *ipv4)
+{
+	char address[INET_ADDRSTRLEN];
+	struct in_addr number;
+
+	if ((size_t)(end - text) >= sizeof(address))
+		return false;
+	memcpy(address, text, (size_t)(end - text));
+	address[end - text] = '\0';
+	if (inet_pton(AF_INET, address, &number) != 1)
+		return false;
+	*ipv4 = ntohl(number.s_addr);
+	return true;
+}
+
+/* The next CPUs of a list such as "1,2, 8-11": 'first' to 'last'. '*at' moves on; it is at the end of the text after the last ones. */
+static inline bool text_cpus(const char **at, uint64_t *first, uint64_t *last)
+{
+	const char *end = *at + strspn(*at, " ");
+
+	if (!text_number(end, first, &end))
+		return false;
+	*last = *first;
+	if (*end == '-' && !text_number(end + 1, last, &end))
+		return false;
+	end += strspn(end, " ");
+	/* A comma at the end promises more. */
+	if (*last < *first || (*end != '\0' && (*end != ',' || end[1] == '\0')))
+		return false;
+	*at = end + (*end == ',');
+	return true;
+}
+
+#endif

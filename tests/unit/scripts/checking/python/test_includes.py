@@ -1,0 +1,74 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Runs scripts/check-includes on trees of a few files."""
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+TOP = pathlib.Path(__file__).resolve().parents[5]
+sys.dont_write_bytecode = True
+sys.path.append(str(TOP / "tests/unit/dataplane/client/python"))
+
+import unit  # noqa: E402
+
+
+def calling(name, other):
+    return f"void {name}(void)\n{{\n\t{other}();\n}}\n"
+
+
+class Includes(unittest.TestCase):
+    def expect(self, files, complaint):
+        with tempfile.TemporaryDirectory() as root:
+            for name, text in {"controlplane/cluster/contract.h": "", **files}.items():
+                path = pathlib.Path(root, name)
+                path.parent.mkdir(parents=True, exist_ok=True)
+                path.write_text(text)
+            done = subprocess.run([sys.executable, TOP / "scripts/check-includes", root], capture_output=True, text=True)
+        self.assertEqual(done.returncode, 1 if complaint else 0, done.stderr)
+        self.assertIn(complaint, done.stderr)
+
+    def expect_include(self, folder, header, complaint):
+        self.expect({f"{folder}/a.c": f'#include "{header}"\n'}, complaint)
+
+    def test_a_folder_uses_what_is_listed(self):
+        for header in "dataplane/crypto/b.h", "dataplane/wire/b.h", "storage/b.h":
+            self.expect_include("dataplane/session", header, "")
+
+    def test_no_include_leads_upward(self):
+        self.expect_include("dataplane/session", "dataplane/core/b.h", "may not use dataplane/core/")
+        self.expect_include("dataplane/proxy", "dataplane/b.h", "may not use dataplane/")
+        self.expect_include("storage", "dataplane/wire/b.h", "may not use dataplane/wire/")
+        self.expect_include("dataplane", "controlplane/util/b.h", "comes before controlplane/")
+
+    def test_a_lower_folder_must_be_listed_too(self):
+        self.expect_include("dataplane/resp", "dataplane/replication/b.h", "may not use dataplane/replication/")
+        self.expect_include("dataplane/client", "storage/shard.h", "knows nothing of the server")
+
+    def test_a_new_folder_needs_a_row(self):
+        self.expect({"dataplane/other/a.c": ""}, "has no place for dataplane/other/")
+
+    def test_only_drivers_get_past_the_contract(self):
+        self.expect_include("controlplane/health", "controlplane/cluster/contract.h", "")
+        self.expect_include("controlplane/join", "controlplane/cluster/cluster.h", "")
+        self.expect_include("controlplane/health", "controlplane/cluster/cluster.h", "open only to")
+        self.expect_include("controlplane/join", "controlplane/cluster/cluster_state.h", "private to cluster/")
+
+    def test_circles_are_found_everywhere(self):
+        for folder in "storage", "dataplane", "dataplane/net", "dataplane/front", "dataplane/client", "controlplane/ctl":
+            self.expect({f"{folder}/a.c": calling("a", "b"), f"{folder}/b.c": calling("b", "a")}, "in a circle")
+
+    def test_a_circle_may_not_leave_its_machine(self):
+        shard = {"storage/shard.c": calling("a", "b")}
+        self.expect({**shard, "storage/eviction.c": calling("b", "a")}, "")
+        self.expect({**shard, "storage/index.c": calling("b", "a")}, "in a circle")
+
+    def test_a_shared_header_hides_no_circle(self):
+        files = {"dataplane/net/port.h": "static inline " + calling("between", "b"), "dataplane/net/a.c": calling("a", "between")}
+        self.expect({**files, "dataplane/net/b.c": calling("b", "c")}, "")
+        self.expect({**files, "dataplane/net/b.c": calling("b", "a")}, "in a circle")
+
+
+if __name__ == "__main__":
+    unit.run()
