@@ -48,7 +48,8 @@ uint64_t dataplane_copy_answered_ms(const struct dataplane *dp, uint32_t partiti
 {
 	const struct replication *replication = copies_of(dp, partition);
 
-	return replication ? monotonic_ms(dp, copy_apply_answered_ms(replication->apply, partition))
+	return replication ? monotonic_ms(dp, replication_apply_answered_ms(replication->apply,
+									    partition))
 			   : 0;
 }
 
@@ -56,7 +57,8 @@ uint64_t dataplane_copy_ignored_ms(const struct dataplane *dp, uint32_t partitio
 {
 	const struct replication *replication = copies_of(dp, partition);
 
-	return replication ? monotonic_ms(dp, copy_apply_ignored_ms(replication->apply, partition))
+	return replication ? monotonic_ms(dp, replication_apply_ignored_ms(replication->apply,
+									   partition))
 			   : 0;
 }
 
@@ -70,7 +72,7 @@ bool dataplane_has_troubled_stream(const struct dataplane *dp, uint64_t since_ms
 		if (!replication)
 			continue;
 		ms = RTE_MIN(__atomic_load_n(&replication->all_answered_ms, __ATOMIC_RELAXED),
-			     copy_apply_all_answered_ms(replication->apply));
+			     replication_apply_all_answered_ms(replication->apply));
 		if (ms != UINT64_MAX && monotonic_ms(dp, ms) <= since_ms)
 			return true;
 	}
@@ -96,7 +98,7 @@ void dataplane_set_backups(struct dataplane *dp, uint32_t partition, uint32_t co
 
 uint64_t dataplane_copies_bytes_max(uint32_t mtu)
 {
-	return copy_core_bytes_max(mtu);
+	return replication_core_bytes_max(mtu);
 }
 
 void dataplane_open_reserves(struct dataplane *dp, bool is_open)
@@ -111,7 +113,7 @@ int dataplane_keep_copies(struct dataplane *dp, const struct copy_settings *sett
 	int result = 0;
 
 	for (uint32_t i = 0; i < dp->options.worker_count && result == 0; i++)
-		result = copy_core_prepare(dp->workers[i].core, settings, has_backups);
+		result = replication_core_prepare(dp->workers[i].core, settings, has_backups);
 	dp->keeps_copies |= has_backups && result == 0;
 	dataplane_wake(dp);
 	return result;

@@ -81,7 +81,7 @@ int pipe_copy_take(const char *path)
 }
 
 /* Reads and closes 'stream'. Returns another one with the same bytes, or NULL with errno. */
-static FILE *copy_feed(const char *path, FILE *stream)
+static FILE *replication_feed(const char *path, FILE *stream)
 {
 	char *bytes = malloc(STREAM_SIZE_MAX);
 	const size_t size = bytes ? fread(bytes, 1, STREAM_SIZE_MAX, stream) : 0;
@@ -108,10 +108,10 @@ FILE *pipe_copy_fopen(const char *path)
 	if (fd >= 0)
 		return fdopen(fd, "r");
 	if (strcmp(path, "-") == 0)
-		return copy_feed(path, stdin);
+		return replication_feed(path, stdin);
 	file = fopen(path, "re");
 	if (file && fstat(fileno(file), &about) == 0 && S_ISFIFO(about.st_mode))
-		return copy_feed(path, file);
+		return replication_feed(path, file);
 	return file;
 }
 

@@ -183,7 +183,7 @@ static bool has_to_fetch(const struct front *front)
 {
 	/* A thread that sleeps in this epoll has fetched its events in wait_for_events() already.
 	 */
-	if (front->event_count > 0 || core_sleep_is_in_guest(front->core))
+	if (front->event_count > 0 || worker_sleep_is_in_guest(front->core))
 		return false;
 	return front->connection_count > 0 || front->core->now_ms >= front->looked_ms + LOOK_MS;
 }
@@ -305,7 +305,7 @@ static void set_alarm(struct front *front, uint32_t ns)
  */
 static bool may_have_frames(const struct front *front)
 {
-	const uint64_t port = tag(core_sleep_port_fd(front->core), EVENT_BELL);
+	const uint64_t port = tag(worker_sleep_port_fd(front->core), EVENT_BELL);
 
 	for (int i = 0; i < front->event_count; i++) {
 		if (front->events[i].data.u64 == port)
@@ -345,9 +345,9 @@ static bool watch_core(const struct front *front)
 	const struct core *core = front->core;
 	int fd;
 
-	if (!core->bell.is_open || !core_sleep_is_in_guest(core))
+	if (!core->bell.is_open || !worker_sleep_is_in_guest(core))
 		return true;
-	fd = core_sleep_port_fd(core);
+	fd = worker_sleep_port_fd(core);
 	return watch_bell(front, core->bell.fd) &&
 	       (fd < 0 || watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN, tag(fd, EVENT_BELL)));
 }

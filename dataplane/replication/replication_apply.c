@@ -23,13 +23,13 @@
 static_assert(WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX, "all copies of a COPY may be refused");
 static_assert(PARTITION_COUNT_MAX + COPY_SOURCES_SPARE <= NOBODY, "places have numbers of 16 bits");
 
-uint64_t copy_apply_bytes_max(void)
+uint64_t replication_apply_bytes_max(void)
 {
-	return sizeof(struct copy_apply) + COPY_SOURCES_SPARE * sizeof(struct copy_source) +
+	return sizeof(struct replication_apply) + COPY_SOURCES_SPARE * sizeof(struct copy_source) +
 	       ANSWERS_MAX * sizeof(struct logged_answer);
 }
 
-uint64_t copy_apply_bytes_beyond(const struct copy_apply *apply)
+uint64_t replication_apply_bytes_beyond(const struct replication_apply *apply)
 {
 	uint32_t count = __atomic_load_n(&apply->source_count, __ATOMIC_RELAXED);
 
@@ -37,12 +37,12 @@ uint64_t copy_apply_bytes_beyond(const struct copy_apply *apply)
 	       sizeof(struct copy_source);
 }
 
-struct copy_apply *copy_apply_create(struct shard *shard, struct query_list *queried,
-				     struct core_counters *counters, uint32_t partition_count,
-				     uint32_t worker_count)
+struct replication_apply *replication_apply_create(struct shard *shard, struct query_list *queried,
+						   struct core_counters *counters,
+						   uint32_t partition_count, uint32_t worker_count)
 {
 	uint32_t own_max = (partition_count + worker_count - 1) / worker_count;
-	struct copy_apply *apply = calloc(1, sizeof(*apply));
+	struct replication_apply *apply = calloc(1, sizeof(*apply));
 	uint32_t answer_count = PARTITION_ANSWERS_MAX;
 
 	if (!apply)
@@ -57,7 +57,7 @@ struct copy_apply *copy_apply_create(struct shard *shard, struct query_list *que
 	apply->statuses = calloc(apply->place_max, sizeof(*apply->statuses));
 	if (!apply->taken || !apply->answers || !apply->instances || !apply->sources ||
 	    !apply->statuses) {
-		copy_apply_destroy(apply);
+		replication_apply_destroy(apply);
 		return NULL;
 	}
 	for (uint32_t i = 0; i < partition_count; i++) {
@@ -73,7 +73,7 @@ struct copy_apply *copy_apply_create(struct shard *shard, struct query_list *que
 	return apply;
 }
 
-void copy_apply_destroy(struct copy_apply *apply)
+void replication_apply_destroy(struct replication_apply *apply)
 {
 	if (!apply)
 		return;
@@ -92,7 +92,8 @@ static bool is_same(struct copy_instance a, struct copy_instance b)
 	return a.token == b.token && a.ipv4 == b.ipv4;
 }
 
-static struct instance *find_instance(struct copy_apply *apply, struct copy_instance instance)
+static struct instance *find_instance(struct replication_apply *apply,
+				      struct copy_instance instance)
 {
 	for (uint32_t i = 0; i < apply->instance_count; i++) {
 		if (is_same(apply->instances[i].is, instance))
@@ -101,7 +102,7 @@ static struct instance *find_instance(struct copy_apply *apply, struct copy_inst
 	return NULL;
 }
 
-static void forget_instance(struct copy_apply *apply, struct instance *instance)
+static void forget_instance(struct replication_apply *apply, struct instance *instance)
 {
 	for (uint32_t i = 0; i < apply->source_count; i++) {
 		if (apply->sources[i].instance == instance)
@@ -111,7 +112,7 @@ static void forget_instance(struct copy_apply *apply, struct instance *instance)
 }
 
 /* A place for an instance, perhaps that of one that sends no copies. */
-static struct instance *meet_instance(struct copy_apply *apply, struct copy_instance is)
+static struct instance *meet_instance(struct replication_apply *apply, struct copy_instance is)
 {
 	struct instance *instance = find_instance(apply, is);
 
@@ -128,12 +129,12 @@ static struct instance *meet_instance(struct copy_apply *apply, struct copy_inst
 	return instance;
 }
 
-bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t copy,
-		      struct copy_instance is, bool keeps_reserve)
+bool replication_apply_begin(struct replication_apply *apply, uint32_t partition, uint64_t copy,
+			     struct copy_instance is, bool keeps_reserve)
 {
 	struct instance *instance;
 
-	copy_apply_end(apply, partition);
+	replication_apply_end(apply, partition);
 	instance = meet_instance(apply, is);
 	if (!instance) {
 		core_count(apply->counters, COUNT_LANES_IN_FULL);
@@ -153,27 +154,27 @@ bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t cop
 	return true;
 }
 
-bool copy_apply_takes(const struct copy_apply *apply, uint32_t partition)
+bool replication_apply_takes(const struct replication_apply *apply, uint32_t partition)
 {
 	return apply->taken[partition].copy != 0 && !apply->taken[partition].is_refused;
 }
 
-void copy_apply_refill(struct copy_apply *apply, uint32_t partition)
+void replication_apply_refill(struct replication_apply *apply, uint32_t partition)
 {
 	apply->taken[partition].is_refill = true;
 }
 
-bool copy_apply_has_room(const struct copy_apply *apply, uint32_t partition)
+bool replication_apply_has_room(const struct replication_apply *apply, uint32_t partition)
 {
 	return taken_has_room(apply, partition);
 }
 
-uint32_t copy_apply_new_count(const struct copy_apply *apply)
+uint32_t replication_apply_new_count(const struct replication_apply *apply)
 {
 	return apply->new_count;
 }
 
-void copy_apply_stop(struct copy_apply *apply, uint32_t partition)
+void replication_apply_stop(struct replication_apply *apply, uint32_t partition)
 {
 	apply->taken[partition].is_refused = true;
 }
@@ -181,25 +182,25 @@ void copy_apply_stop(struct copy_apply *apply, uint32_t partition)
 /* A later copy opens the instance again, but not these streams: the owner may not know yet that it
  * has lost the partition.
  */
-void copy_apply_close(struct copy_apply *apply, uint32_t partition)
+void replication_apply_close(struct replication_apply *apply, uint32_t partition)
 {
 	struct instance *instance;
 
 	if (apply->taken[partition].instance == NOBODY)
 		return;
-	copy_apply_stop(apply, partition);
+	replication_apply_stop(apply, partition);
 	instance = &apply->instances[apply->taken[partition].instance];
 	instance->is_open = false;
 	for (uint32_t i = 0; i < apply->source_count; i++)
 		apply->sources[i].is_closed |= apply->sources[i].instance == instance;
 }
 
-bool copy_apply_is_whole(const struct copy_apply *apply, uint32_t partition)
+bool replication_apply_is_whole(const struct replication_apply *apply, uint32_t partition)
 {
 	return apply->taken[partition].is_whole;
 }
 
-uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
+uint64_t replication_apply_end(struct replication_apply *apply, uint32_t partition)
 {
 	struct taken *taken = &apply->taken[partition];
 	struct instance *instance;
@@ -219,7 +220,7 @@ uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition)
 	return instance->clock_ms;
 }
 
-uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partition)
+uint64_t replication_apply_answered_ms(const struct replication_apply *apply, uint32_t partition)
 {
 	uint16_t instance = __atomic_load_n(&apply->taken[partition].instance, __ATOMIC_ACQUIRE);
 	uint16_t source = __atomic_load_n(&apply->taken[partition].source, __ATOMIC_RELAXED);
@@ -231,7 +232,7 @@ uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partiti
 			       __ATOMIC_RELAXED);
 }
 
-uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partition)
+uint64_t replication_apply_ignored_ms(const struct replication_apply *apply, uint32_t partition)
 {
 	uint16_t instance = __atomic_load_n(&apply->taken[partition].instance, __ATOMIC_ACQUIRE);
 
@@ -240,7 +241,7 @@ uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partitio
 		       : __atomic_load_n(&apply->instances[instance].ignored_ms, __ATOMIC_RELAXED);
 }
 
-uint64_t copy_apply_all_answered_ms(const struct copy_apply *apply)
+uint64_t replication_apply_all_answered_ms(const struct replication_apply *apply)
 {
 	uint32_t count = __atomic_load_n(&apply->source_count, __ATOMIC_RELAXED);
 	uint64_t oldest_ms = UINT64_MAX;
@@ -254,12 +255,12 @@ uint64_t copy_apply_all_answered_ms(const struct copy_apply *apply)
 	return oldest_ms;
 }
 
-struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition)
+struct answer_log *replication_apply_answers(struct replication_apply *apply, uint32_t partition)
 {
 	return &apply->taken[partition].answers;
 }
 
-uint8_t copy_apply_fullness(const struct copy_apply *apply)
+uint8_t replication_apply_fullness(const struct replication_apply *apply)
 {
 	enum room_limit limit = apply->copy_count == 0
 					? ROOM_NO_LIMIT
@@ -277,7 +278,7 @@ uint8_t copy_apply_fullness(const struct copy_apply *apply)
  * If that stream does go on, it is ignored as any forgotten one is, and its owner begins another. A
  * closed stream keeps its place, because it must never be answered again.
  */
-static struct copy_source *find_abandoned(struct copy_apply *apply, uint64_t now_ms)
+static struct copy_source *find_abandoned(struct replication_apply *apply, uint64_t now_ms)
 {
 	for (uint32_t i = 0; i < apply->source_count; i++) {
 		struct copy_source *source = &apply->sources[i];
@@ -290,7 +291,7 @@ static struct copy_source *find_abandoned(struct copy_apply *apply, uint64_t now
 }
 
 /* Of an instance that is open; NULL: there are too many. */
-static struct copy_source *find_source(struct copy_apply *apply, struct instance *instance,
+static struct copy_source *find_source(struct replication_apply *apply, struct instance *instance,
 				       uint16_t port, uint64_t now_ms)
 {
 	struct copy_source *place = NULL;
@@ -352,7 +353,8 @@ static struct copy_source *ignore(struct instance *instance, uint64_t now_ms)
 /* Whether the stream's refusals have a place for each copy of one more COPY, and for that of each
  * gathered write.
  */
-static bool has_room_to_refuse(const struct copy_apply *apply, const struct copy_source *source)
+static bool has_room_to_refuse(const struct replication_apply *apply,
+			       const struct copy_source *source)
 {
 	return source->refused_count + apply->count + WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX;
 }
@@ -366,13 +368,13 @@ static void let_refusals_end(struct copy_source *source)
 		source->refused[i].number = RTE_MIN(source->refused[i].number, source->number);
 }
 
-void copy_apply_finish(struct copy_apply *apply)
+void replication_apply_finish(struct replication_apply *apply)
 {
 	struct copy_source *source = apply->source;
 
 	if (!source)
 		return;
-	copy_records_write(apply);
+	replication_records_write(apply);
 	apply->source = NULL;
 	if (!has_room_to_refuse(apply, source))
 		let_refusals_end(source);
@@ -384,8 +386,8 @@ void copy_apply_finish(struct copy_apply *apply)
 }
 
 /* Whether the COPY may join those that are gathered: it is the next of their stream. */
-static bool follows(const struct copy_apply *apply, const struct instance *instance, uint16_t port,
-		    const struct wire_copy_head *head)
+static bool follows(const struct replication_apply *apply, const struct instance *instance,
+		    uint16_t port, const struct wire_copy_head *head)
 {
 	const struct copy_source *source = apply->source;
 
@@ -394,21 +396,21 @@ static bool follows(const struct copy_apply *apply, const struct instance *insta
 	       has_room_to_refuse(apply, source);
 }
 
-void copy_apply_set_blank(struct copy_apply *apply, struct item **blank)
+void replication_apply_set_blank(struct replication_apply *apply, struct item **blank)
 {
 	apply->blank = blank;
 }
 
-struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_instance is,
-				    uint16_t port, const uint8_t *body, size_t size,
-				    uint64_t now_ms)
+struct copy_source *replication_apply_take(struct replication_apply *apply, struct copy_instance is,
+					   uint16_t port, const uint8_t *body, size_t size,
+					   uint64_t now_ms)
 {
 	const struct wire_copy_head head = wire_copy_head_read(body);
 	struct instance *instance = is.token == 0 ? NULL : find_instance(apply, is);
 	struct copy_source *source;
 
 	if (!follows(apply, instance, port, &head))
-		copy_apply_finish(apply);
+		replication_apply_finish(apply);
 	if (!instance)
 		return NULL;
 	if (!instance->is_open)
@@ -432,7 +434,7 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_instan
 	apply->now_ms = source->heard_ms = now_ms;
 	source->has_gap |= head.number > source->number + 1;
 	if (head.number != source->number + 1 || !has_room_to_refuse(apply, source) ||
-	    !copy_records_take(apply, body + WIRE_COPY_HEAD_SIZE, body + size))
+	    !replication_records_take(apply, body + WIRE_COPY_HEAD_SIZE, body + size))
 		return source;
 	source->number = head.number;
 	if (head.clock_ms > instance->clock_ms ||
@@ -443,7 +445,8 @@ struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_instan
 }
 
 /* Copies that are still arriving would lower the mean. While there are only such copies, the largest stands for all. */
-static uint64_t mean_copy_bytes(const struct copy_apply *apply, const struct instance *instance)
+static uint64_t mean_copy_bytes(const struct replication_apply *apply,
+				const struct instance *instance)
 {
 	uint64_t bytes = 0, largest = 0;
 	uint32_t count = 0;
@@ -462,7 +465,8 @@ static uint64_t mean_copy_bytes(const struct copy_apply *apply, const struct ins
 }
 
 /* Whether the copies of the instance take more than their share of a full shard. */
-static bool is_crowding(const struct copy_apply *apply, struct instance *instance, uint64_t now_ms)
+static bool is_crowding(const struct replication_apply *apply, struct instance *instance,
+			uint64_t now_ms)
 {
 	if (!shard_is_full(apply->shard) && now_ms >= instance->awaited_until_ms)
 		return false;
@@ -479,7 +483,8 @@ static bool is_crowding(const struct copy_apply *apply, struct instance *instanc
 }
 
 /* A shard counts as full only while it evicts. The request to the owner has to outlast that, because the batches now wait. */
-static bool press_owner(const struct copy_apply *apply, struct instance *instance, uint64_t now_ms)
+static bool press_owner(const struct replication_apply *apply, struct instance *instance,
+			uint64_t now_ms)
 {
 	/* An owner whose stream was silent for a whole wait cannot hear the request. */
 	bool is_deaf =
@@ -497,7 +502,8 @@ static bool press_owner(const struct copy_apply *apply, struct instance *instanc
 	return true;
 }
 
-bool copy_apply_await_eviction(struct copy_apply *apply, uint32_t partition, uint64_t now_ms)
+bool replication_apply_await_eviction(struct replication_apply *apply, uint32_t partition,
+				      uint64_t now_ms)
 {
 	struct taken *taken = &apply->taken[partition];
 
@@ -509,8 +515,8 @@ bool copy_apply_await_eviction(struct copy_apply *apply, uint32_t partition, uin
 	return taken->waits_until_ms != 0;
 }
 
-void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
-		       struct wire_copied *copied, uint64_t now_ms)
+void replication_apply_answer(struct replication_apply *apply, struct copy_source *source,
+			      struct wire_copied *copied, uint64_t now_ms)
 {
 	assert(!apply->source);
 	copied->number = source->number;
@@ -522,7 +528,7 @@ void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
 	source->has_double = false;
 	if (is_crowding(apply, source->instance, now_ms))
 		copied->flags |= WIRE_COPIED_CROWDED;
-	copied->flags |= copy_apply_fullness(apply);
+	copied->flags |= replication_apply_fullness(apply);
 	copied->refusal_count = (uint8_t)source->refused_count;
 	for (uint32_t i = 0; i < source->refused_count; i++)
 		copied->refusals[i] = source->refused[i].is;

@@ -23,7 +23,7 @@
  *
  * Thread safety: the worker alone, but for the functions that say otherwise.
  */
-struct copy_apply;
+struct replication_apply;
 
 /* A worker has a place for a stream for each of its partitions, and so many more for streams whose
  * copies have ended.
@@ -37,69 +37,70 @@ struct copy_apply;
 #define COPY_EVICTION_PATIENCE_MS 1000u
 
 /* NULL: no memory. The shard, the list and the worker's counters outlive it. The worker has one in 'worker_count' of the partitions. */
-struct copy_apply *copy_apply_create(struct shard *shard, struct query_list *queried,
-				     struct core_counters *counters, uint32_t partition_count,
-				     uint32_t worker_count);
+struct replication_apply *replication_apply_create(struct shard *shard, struct query_list *queried,
+						   struct core_counters *counters,
+						   uint32_t partition_count, uint32_t worker_count);
 /* Accepts NULL. */
-void copy_apply_destroy(struct copy_apply *apply);
+void replication_apply_destroy(struct replication_apply *apply);
 /* What one takes when its logs of answers are full, and COPY_SOURCES_SPARE streams lead to it.
  * Pure.
  */
-uint64_t copy_apply_bytes_max(void);
+uint64_t replication_apply_bytes_max(void);
 /* What further streams to it have ever taken. Any thread. */
-uint64_t copy_apply_bytes_beyond(const struct copy_apply *apply);
+uint64_t replication_apply_bytes_beyond(const struct replication_apply *apply);
 
 /* The partition, one of this worker, takes copy 'copy' from now on. False: too many instances send
  * copies. With 'keeps_reserve' it is refused when the shard has too little room for a new one.
  */
-bool copy_apply_begin(struct copy_apply *apply, uint32_t partition, uint64_t copy,
-		      struct copy_instance instance, bool keeps_reserve);
+bool replication_apply_begin(struct replication_apply *apply, uint32_t partition, uint64_t copy,
+			     struct copy_instance instance, bool keeps_reserve);
 /* Whether it does, and has not refused it. */
-bool copy_apply_takes(const struct copy_apply *apply, uint32_t partition);
+bool replication_apply_takes(const struct replication_apply *apply, uint32_t partition);
 /* The copy that has just begun may use the reserves: see ROOM_FOR_REFILL. */
-void copy_apply_refill(struct copy_apply *apply, uint32_t partition);
+void replication_apply_refill(struct replication_apply *apply, uint32_t partition);
 /* Whether a copy that is not whole yet may grow. */
-bool copy_apply_has_room(const struct copy_apply *apply, uint32_t partition);
+bool replication_apply_has_room(const struct replication_apply *apply, uint32_t partition);
 /* Returns whether the next batch of this copy should wait, because the shard is full and asks the copy's owner to evict. */
-bool copy_apply_await_eviction(struct copy_apply *apply, uint32_t partition, uint64_t now_ms);
+bool replication_apply_await_eviction(struct replication_apply *apply, uint32_t partition,
+				      uint64_t now_ms);
 /* Copies that are taken, and are not whole yet. */
-uint32_t copy_apply_new_count(const struct copy_apply *apply);
+uint32_t replication_apply_new_count(const struct replication_apply *apply);
 
 /* The barrier before a claim: the present streams of the instance that sends the partition's copy
  * are never answered again, so their leases end.
  */
-void copy_apply_close(struct copy_apply *apply, uint32_t partition);
+void replication_apply_close(struct replication_apply *apply, uint32_t partition);
 
 /* This copy is refused from now on; its stream goes on. */
-void copy_apply_stop(struct copy_apply *apply, uint32_t partition);
+void replication_apply_stop(struct replication_apply *apply, uint32_t partition);
 
 /* Whether the copy has once been found equal to its owner's partition. */
-bool copy_apply_is_whole(const struct copy_apply *apply, uint32_t partition);
+bool replication_apply_is_whole(const struct replication_apply *apply, uint32_t partition);
 
 /* The partition takes nothing more. Returns the clock of its owner, as last heard; 0: it took no copy. */
-uint64_t copy_apply_end(struct copy_apply *apply, uint32_t partition);
+uint64_t replication_apply_end(struct replication_apply *apply, uint32_t partition);
 
 /* When a new COPY of the stream that carries the partition's copy was last done, by the cores'
  * clocks; 0 = never. Until that stream is known, any of its instance counts. Any thread. A repeated
  * COPY does not: its answer gives no longer lease, and an owner that hears nothing repeats for
  * ever.
  */
-uint64_t copy_apply_answered_ms(const struct copy_apply *apply, uint32_t partition);
+uint64_t replication_apply_answered_ms(const struct replication_apply *apply, uint32_t partition);
 /* Likewise, when that instance last sent on a stream that cannot go on: it is closed, forgotten, or
  * one too many.
  */
-uint64_t copy_apply_ignored_ms(const struct copy_apply *apply, uint32_t partition);
+uint64_t replication_apply_ignored_ms(const struct replication_apply *apply, uint32_t partition);
 
-/* The oldest copy_apply_answered_ms() of all copies whose stream is known; UINT64_MAX: there is
+/* The oldest replication_apply_answered_ms() of all copies whose stream is known; UINT64_MAX: there is
  * none. Any thread.
  */
-uint64_t copy_apply_all_answered_ms(const struct copy_apply *apply);
+uint64_t replication_apply_all_answered_ms(const struct replication_apply *apply);
 
 /* What the owners of the partition have answered. It stays when the copy ends. */
-struct answer_log *copy_apply_answers(struct copy_apply *apply, uint32_t partition);
+struct answer_log *replication_apply_answers(struct replication_apply *apply, uint32_t partition);
 
 /* WIRE_COPIED_FULL, perhaps with the flags that go with it, if the room that is left is needed for the writes that owners have on their way; else 0. */
-uint8_t copy_apply_fullness(const struct copy_apply *apply);
+uint8_t replication_apply_fullness(const struct replication_apply *apply);
 
 /* A stream as its end sees it. */
 struct copy_source;
@@ -109,23 +110,23 @@ struct copy_source;
  * NULL: nobody.
  *
  * The writes of successive COPYs of a stream are gathered, because a larger batch waits less for
- * memory. So 'body' is borrowed until copy_apply_finish(), and the worker calls nothing else of
+ * memory. So 'body' is borrowed until replication_apply_finish(), and the worker calls nothing else of
  * this module or of the shard before that.
  */
-struct copy_source *copy_apply_take(struct copy_apply *apply, struct copy_instance instance,
-				    uint16_t port, const uint8_t *body, size_t size,
-				    uint64_t now_ms);
+struct copy_source *replication_apply_take(struct replication_apply *apply,
+					   struct copy_instance instance, uint16_t port,
+					   const uint8_t *body, size_t size, uint64_t now_ms);
 
 /* Says for the next COPY whether it is one of transport_part_copy.h whose end is in a blank part. 'blank' is
  * as in struct copied_write, or NULL.
  */
-void copy_apply_set_blank(struct copy_apply *apply, struct item **blank);
+void replication_apply_set_blank(struct replication_apply *apply, struct item **blank);
 
 /* Does the writes that are gathered. */
-void copy_apply_finish(struct copy_apply *apply);
+void replication_apply_finish(struct replication_apply *apply);
 
 /* The answer, up to the last COPY that was taken. */
-void copy_apply_answer(struct copy_apply *apply, struct copy_source *source,
-		       struct wire_copied *copied, uint64_t now_ms);
+void replication_apply_answer(struct replication_apply *apply, struct copy_source *source,
+			      struct wire_copied *copied, uint64_t now_ms);
 
 #endif

@@ -75,7 +75,7 @@ struct record_place {
 	uint32_t position; /* in it */
 };
 
-struct copy_apply {
+struct replication_apply {
 	struct shard *shard;
 	struct query_list *queried;
 	struct core_counters *counters;
@@ -89,7 +89,7 @@ struct copy_apply {
 	struct copy_source *source; /* NULL: there are none */
 	uint64_t number_before;     /* its 'number' before them */
 	uint64_t now_ms;
-	/* See copy_apply_set_blank(). */
+	/* See replication_apply_set_blank(). */
 	struct item **blank;
 	uint32_t position; /* of the next record */
 	uint32_t count;    /* writes gathered */
@@ -105,7 +105,7 @@ struct copy_apply {
 	struct source_status *statuses;
 };
 
-static inline void set_source(struct copy_apply *apply, struct taken *taken, uint16_t source)
+static inline void set_source(struct replication_apply *apply, struct taken *taken, uint16_t source)
 {
 	if (taken->source == source)
 		return;
@@ -116,7 +116,7 @@ static inline void set_source(struct copy_apply *apply, struct taken *taken, uin
 	__atomic_store_n(&taken->source, source, __ATOMIC_RELAXED);
 }
 
-static inline bool taken_has_room(const struct copy_apply *apply, uint32_t partition)
+static inline bool taken_has_room(const struct replication_apply *apply, uint32_t partition)
 {
 	return !apply->taken[partition].keeps_reserve || apply->taken[partition].is_refill ||
 	       shard_find_limit(apply->shard, ROOM_FOR_COPY) == ROOM_NO_LIMIT;

@@ -27,15 +27,15 @@ static struct replication *create(struct core *core)
 	replication->told = malloc(partition_count * sizeof(*replication->told));
 	replication->out = calloc(partition_count, sizeof(*replication->out));
 	replication->queried = query_list_create(core->replay, partition_count);
-	replication->apply = copy_apply_create(core->shard, replication->queried, &core->counters,
-					       partition_count, worker_count);
+	replication->apply = replication_apply_create(
+		core->shard, replication->queried, &core->counters, partition_count, worker_count);
 	replication->stream_slot_max =
 		(partition_count + worker_count - 1) / worker_count * COPY_SLOTS;
 	replication->stream_slots =
 		calloc(replication->stream_slot_max, sizeof(*replication->stream_slots));
 	if (!replication->told || !replication->out || !replication->queried ||
 	    !replication->apply || !replication->stream_slots) {
-		copy_core_destroy(replication);
+		replication_core_destroy(replication);
 		return NULL;
 	}
 	for (uint32_t p = 0; p < partition_count; p++)
@@ -53,7 +53,8 @@ static struct replication *create(struct core *core)
 	return replication;
 }
 
-int copy_core_prepare(struct core *core, const struct copy_settings *settings, bool has_backups)
+int replication_core_prepare(struct core *core, const struct copy_settings *settings,
+			     bool has_backups)
 {
 	if (!core->replication) {
 		struct replication *replication = create(core);
@@ -69,34 +70,34 @@ int copy_core_prepare(struct core *core, const struct copy_settings *settings, b
 	return 0;
 }
 
-void copy_core_destroy(struct replication *replication)
+void replication_core_destroy(struct replication *replication)
 {
 	if (!replication)
 		return;
 	for (uint32_t i = 0; i < replication->stream_slot_count; i++) {
-		copy_stream_destroy(replication->stream_slots[i].stream);
+		replication_stream_destroy(replication->stream_slots[i].stream);
 		reply_hold_destroy(replication->stream_slots[i].held);
 	}
-	copy_stream_destroy(replication->spare_stream);
+	replication_stream_destroy(replication->spare_stream);
 	reply_hold_destroy(replication->spare_held);
-	copy_stream_destroy(replication->retired_stream);
+	replication_stream_destroy(replication->retired_stream);
 	reply_hold_destroy(replication->retired_held);
 	free(replication->stream_slots);
 	block_pool_free(&replication->pool);
-	copy_apply_destroy(replication->apply);
+	replication_apply_destroy(replication->apply);
 	query_list_destroy(replication->queried);
 	free(replication->out);
 	free(replication->told);
 	free(replication);
 }
 
-uint64_t copy_core_bytes_max(uint32_t payload_size)
+uint64_t replication_core_bytes_max(uint32_t payload_size)
 {
-	return copy_apply_bytes_max() + query_list_bytes_max() +
+	return replication_apply_bytes_max() + query_list_bytes_max() +
 	       STREAM_SUPPLY_RESERVED * stream_supply_stream_bytes(payload_size);
 }
 
-bool copy_core_housekeeping(struct core *core)
+bool replication_core_housekeeping(struct core *core)
 {
 	struct replication *replication = __atomic_load_n(&core->replication, __ATOMIC_ACQUIRE);
 
@@ -106,24 +107,25 @@ bool copy_core_housekeeping(struct core *core)
 
 /* ---- turns ---- */
 
-bool copy_core_turn(struct core *core)
+bool replication_core_turn(struct core *core)
 {
 	struct replication *replication = core->replication;
 
 	if (replication->arrival_count > 0)
-		copy_take_all(core);
-	replication->is_full = core->has_backups && copy_apply_fullness(replication->apply) != 0;
+		replication_take_all(core);
+	replication->is_full =
+		core->has_backups && replication_apply_fullness(replication->apply) != 0;
 	if (replication->stream_slot_count == 0) {
 		replication->turn++;
 		return !replication_may_send(core);
 	}
-	copy_send_look_at_new(core);
+	replication_send_look_at_new(core);
 	if (core->now_ms != replication->ticked_ms) {
-		copy_send_tick(core);
-		copy_wait_expire(core);
+		replication_send_tick(core);
+		replication_wait_expire(core);
 	}
-	copy_send_transmit(core);
-	copy_wait_release(core);
+	replication_send_transmit(core);
+	replication_wait_release(core);
 	replication->turn++;
 	return !replication_may_send(core);
 }
@@ -146,7 +148,7 @@ static bool has_caught_up(const struct core *core, const struct copy_out *out,
 			  const struct partition_command *command)
 {
 	return out->status.state == COPY_WHOLE && !out->feed.is_broken &&
-	       copy_stream_done(core->replication->stream_slots[out->stream_slot].stream) >=
+	       replication_stream_done(core->replication->stream_slots[out->stream_slot].stream) >=
 		       command->awaited_turn;
 }
 
@@ -158,7 +160,7 @@ static bool need(struct core *core, struct partition_command *command)
 	struct copy_out *out = &core->replication->out[command->partition].slots[command->slot];
 
 	if (out->status.state == COPY_WHOLE && !out->is_needed)
-		copy_send_need(core, out);
+		replication_send_need(core, out);
 	if (command->stuck_since_ms == 0)
 		command->stuck_since_ms = core->now_ms;
 	command->awaited_turn = out->needed_turn;
@@ -177,8 +179,8 @@ static void note_lost(struct core *core, uint32_t partition)
 static void demote(struct core *core, struct partition *partition)
 {
 	for (uint32_t slot = 0; slot < COPY_SLOTS; slot++)
-		copy_send_end(core,
-			      &core->replication->out[partition_number(partition)].slots[slot]);
+		replication_send_end(
+			core, &core->replication->out[partition_number(partition)].slots[slot]);
 	partition_end_export(partition);
 	partition_become_copy(partition);
 }
@@ -200,7 +202,7 @@ static bool drain(struct core *core, struct partition *partition, struct partiti
 	is_hopeless = is_late(core, command);
 	for (struct copy_out *out = slots; out < slots + COPY_SLOTS; out++) {
 		if (is_first && out->status.state == COPY_WHOLE)
-			copy_feed_check(&out->feed);
+			replication_feed_check(&out->feed);
 		if (out->stream_slot == STREAM_SLOT_NONE ||
 		    (!out->is_needed && out != &slots[command->slot]))
 			continue;
@@ -249,9 +251,9 @@ static bool verify(struct core *core, struct partition *partition,
 	command->is_done =
 		partition_is_merging(partition) || stats->version_last >= command->version;
 	if (!command->is_done && !is_late(core, command) &&
-	    copy_apply_takes(core->replication->apply, command->partition))
+	    replication_apply_takes(core->replication->apply, command->partition))
 		return false;
-	copy_apply_stop(core->replication->apply, command->partition);
+	replication_apply_stop(core->replication->apply, command->partition);
 	shard_end_merging(core->shard, partition);
 	command->is_ok = command->is_done && stats->items == command->items &&
 			 stats->digest == command->digest;
@@ -263,8 +265,8 @@ static bool take_from(struct core *core, const struct partition_command *command
 	const struct copy_instance instance = { command->token, command->ipv4 };
 
 	return command->copy != 0 && command->token != 0 &&
-	       copy_apply_begin(core->replication->apply, command->partition, command->copy,
-				instance, command->keeps_reserve);
+	       replication_apply_begin(core->replication->apply, command->partition, command->copy,
+				       instance, command->keeps_reserve);
 }
 
 static bool begin_copy(struct core *core, struct partition *partition,
@@ -277,13 +279,13 @@ static bool begin_copy(struct core *core, struct partition *partition,
 	    partition_export_of(partition) || !take_from(core, command))
 		return false;
 	if (command->is_refill)
-		copy_apply_refill(core->replication->apply, command->partition);
+		replication_apply_refill(core->replication->apply, command->partition);
 	partition_begin_copy(partition, true);
 	return true;
 }
 
-bool copy_core_command(struct core *core, struct partition *partition,
-		       struct partition_command *command)
+bool replication_core_command(struct core *core, struct partition *partition,
+			      struct partition_command *command)
 {
 	struct replication *replication = core->replication;
 
@@ -296,18 +298,19 @@ bool copy_core_command(struct core *core, struct partition *partition,
 	}
 	switch (command->kind) {
 	case PARTITION_COPY_SYNCED:
-		copy_send_synced(core, &replication->out[command->partition].slots[command->slot],
-				 command);
+		replication_send_synced(
+			core, &replication->out[command->partition].slots[command->slot], command);
 		return true;
 	case PARTITION_VERIFY:
 		return verify(core, partition, command);
 	case PARTITION_COPY_TO:
 	case PARTITION_COPY_ON:
-		return copy_send_open(core, partition, command);
+		return replication_send_open(core, partition, command);
 	case PARTITION_COPY_NEED:
 		return need(core, command);
 	case PARTITION_COPY_END:
-		copy_send_end(core, &replication->out[command->partition].slots[command->slot]);
+		replication_send_end(core,
+				     &replication->out[command->partition].slots[command->slot]);
 		return true;
 	case PARTITION_COPY_DRAIN:
 		return drain(core, partition, command);
@@ -325,48 +328,49 @@ bool copy_core_command(struct core *core, struct partition *partition,
 	case PARTITION_CLOSE_COPY:
 	case PARTITION_STOP_COPY:
 		if (command->kind == PARTITION_CLOSE_COPY)
-			copy_apply_close(replication->apply, command->partition);
-		copy_apply_stop(replication->apply, command->partition);
-		command->is_done = copy_apply_is_whole(replication->apply, command->partition);
+			replication_apply_close(replication->apply, command->partition);
+		replication_apply_stop(replication->apply, command->partition);
+		command->is_done =
+			replication_apply_is_whole(replication->apply, command->partition);
 		return true;
 	default:
 		return true;
 	}
 }
 
-bool copy_core_may_apply(const struct core *core, const struct partition *partition)
+bool replication_core_may_apply(const struct core *core, const struct partition *partition)
 {
 	return !partition_is_copy(partition) ||
 	       (partition_is_merging(partition) &&
-		copy_apply_has_room(core->replication->apply, partition_number(partition)));
+		replication_apply_has_room(core->replication->apply, partition_number(partition)));
 }
 
-bool copy_core_awaits_eviction(const struct core *core, const struct partition *partition,
-			       struct partition_command *command)
+bool replication_core_awaits_eviction(const struct core *core, const struct partition *partition,
+				      struct partition_command *command)
 {
 	/* Only an owner with backups evicts for another node. A batch that has begun, or waits for memory, goes on. */
 	return core->has_backups && partition_is_copy(partition) && command->records_applied == 0 &&
 	       command->stuck_since_ms == 0 &&
-	       copy_apply_await_eviction(core->replication->apply, command->partition,
-					 core->now_ms);
+	       replication_apply_await_eviction(core->replication->apply, command->partition,
+						core->now_ms);
 }
 
-bool copy_core_is_syncing(const struct core *core)
+bool replication_core_is_syncing(const struct core *core)
 {
 	return core->replication && (core->replication->sending_count > 0 ||
-				     copy_apply_new_count(core->replication->apply) > 0);
+				     replication_apply_new_count(core->replication->apply) > 0);
 }
 
-uint64_t copy_core_end_taking(struct core *core, uint32_t partition)
+uint64_t replication_core_end_taking(struct core *core, uint32_t partition)
 {
-	return core->replication ? copy_apply_end(core->replication->apply, partition) : 0;
+	return core->replication ? replication_apply_end(core->replication->apply, partition) : 0;
 }
 
-void copy_core_drop(struct core *core, uint32_t partition)
+void replication_core_drop(struct core *core, uint32_t partition)
 {
 	if (!core->replication)
 		return;
-	copy_apply_end(core->replication->apply, partition);
+	replication_apply_end(core->replication->apply, partition);
 	query_list_clear(core->replication->queried, partition);
-	answer_log_clear(copy_apply_answers(core->replication->apply, partition));
+	answer_log_clear(replication_apply_answers(core->replication->apply, partition));
 }

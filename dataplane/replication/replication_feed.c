@@ -11,23 +11,25 @@
 /* A copy that no reply waits for leaves this share of a stream to the others. */
 #define NEEDED_SHARE 4u
 
-static struct copy_feed *feed_of(struct partition_listener *listener)
+static struct replication_feed *feed_of(struct partition_listener *listener)
 {
-	return (struct copy_feed *)(void *)listener;
+	return (struct replication_feed *)(void *)listener;
 }
 
-static inline void put(struct copy_feed *feed, const struct wire_copy_record *record)
+static inline void put(struct replication_feed *feed, const struct wire_copy_record *record)
 {
-	struct copy_stream *stream = feed->stream;
+	struct replication_stream *stream = feed->stream;
 
 	if (!feed->is_needed)
-		feed->is_broken = feed->is_broken || copy_stream_is_cramped(stream, NEEDED_SHARE) ||
-				  !copy_stream_put_backlog(stream, feed->name, record, *feed->turn);
-	else if (!feed->is_broken && !copy_stream_put(stream, feed->name, record, *feed->turn))
+		feed->is_broken =
+			feed->is_broken || replication_stream_is_cramped(stream, NEEDED_SHARE) ||
+			!replication_stream_put_backlog(stream, feed->name, record, *feed->turn);
+	else if (!feed->is_broken &&
+		 !replication_stream_put(stream, feed->name, record, *feed->turn))
 		feed->is_broken = true;
 }
 
-static inline void put_record(struct copy_feed *feed, enum wire_copy_kind kind,
+static inline void put_record(struct replication_feed *feed, enum wire_copy_kind kind,
 			      const struct record *record)
 {
 	put(feed, &(struct wire_copy_record){ .kind = (uint8_t)kind,
@@ -49,7 +51,7 @@ static enum wire_copy_kind kind_of(const struct record *record)
 	return record->has_xmeta ? WIRE_COPY_PUT_XMETA : WIRE_COPY_PUT;
 }
 
-static void put_item(struct copy_feed *feed, const struct item *item)
+static void put_item(struct replication_feed *feed, const struct item *item)
 {
 	const struct record record = record_of_item(item);
 
@@ -59,7 +61,7 @@ static void put_item(struct copy_feed *feed, const struct item *item)
 /* ---- what the partition tells ---- */
 
 /* The copy has the value of 'old', and 'item' has the same. */
-static bool keeps_value(const struct copy_feed *feed, const struct item *item,
+static bool keeps_value(const struct replication_feed *feed, const struct item *item,
 			const struct item *old)
 {
 	return old && !(item_flags(old) & ITEM_TOMBSTONE) &&
@@ -69,7 +71,7 @@ static bool keeps_value(const struct copy_feed *feed, const struct item *item,
 	       old->version > partition_flushed(feed->partition);
 }
 
-static void put_touch(struct copy_feed *feed, const struct item *item)
+static void put_touch(struct replication_feed *feed, const struct item *item)
 {
 	const struct wire_copy_record record = {
 		.kind = WIRE_COPY_TOUCH,
@@ -87,7 +89,7 @@ static void put_touch(struct copy_feed *feed, const struct item *item)
 	put(feed, &record);
 }
 
-static void put_parts(struct copy_feed *feed, uint64_t id, uint32_t count, uint64_t version)
+static void put_parts(struct replication_feed *feed, uint64_t id, uint32_t count, uint64_t version)
 {
 	uint8_t value[WIRE_COPY_PARTS_SIZE];
 	const struct wire_copy_record record = { .kind = WIRE_COPY_PARTS,
@@ -114,12 +116,12 @@ static bool is_plain_and_new(const struct item *item, const struct item *old)
 	       memcmp(item_value(old), item_value(item), size) != 0;
 }
 
-static __rte_noinline void put_write(struct copy_feed *feed, const struct item *item,
+static __rte_noinline void put_write(struct replication_feed *feed, const struct item *item,
 				     const struct item *old)
 {
 	/* This is the owner's thread, so it may mark the part as lent. */
 	if ((item_flags(item) & ITEM_PART) && feed->is_needed && !feed->is_broken &&
-	    copy_stream_put_part(feed->stream, feed->name, (struct item *)item, *feed->turn))
+	    replication_stream_put_part(feed->stream, feed->name, (struct item *)item, *feed->turn))
 		return;
 	if (keeps_value(feed, item, old))
 		put_touch(feed, item);
@@ -127,7 +129,7 @@ static __rte_noinline void put_write(struct copy_feed *feed, const struct item *
 		put_item(feed, item);
 }
 
-static void put_removal(struct copy_feed *feed, const struct item *item, uint64_t version)
+static void put_removal(struct replication_feed *feed, const struct item *item, uint64_t version)
 {
 	const struct record record = record_of_removal(item, version);
 
@@ -135,7 +137,7 @@ static void put_removal(struct copy_feed *feed, const struct item *item, uint64_
 	put_record(feed, WIRE_COPY_REMOVE, &record);
 }
 
-static void put_flush(struct copy_feed *feed, const struct record *flush)
+static void put_flush(struct replication_feed *feed, const struct record *flush)
 {
 	const struct wire_copy_record record = {
 		.kind = record_flushes_database(flush) ? WIRE_COPY_DATABASE_FLUSH : WIRE_COPY_FLUSH,
@@ -152,7 +154,7 @@ static void put_flush(struct copy_feed *feed, const struct record *flush)
 }
 
 /* The next one from 'feed' on that takes writes in order. */
-static struct copy_feed *in_order(struct copy_feed *feed)
+static struct replication_feed *in_order(struct replication_feed *feed)
 {
 	while (feed && feed->is_syncing)
 		feed = feed->next;
@@ -160,7 +162,7 @@ static struct copy_feed *in_order(struct copy_feed *feed)
 }
 
 #define FOR_EACH_IN_ORDER(listener)                                                                \
-	for (struct copy_feed *feed = in_order(feed_of(listener)); feed;                           \
+	for (struct replication_feed *feed = in_order(feed_of(listener)); feed;                    \
 	     feed = in_order(feed->next))
 
 static void on_put(struct partition_listener *listener, const struct item *item,
@@ -171,7 +173,7 @@ static void on_put(struct partition_listener *listener, const struct item *item,
 	FOR_EACH_IN_ORDER(listener)
 	{
 		if (!is_plain || !feed->is_needed || feed->is_broken ||
-		    !copy_stream_put_item(feed->stream, feed->name, item))
+		    !replication_stream_put_item(feed->stream, feed->name, item))
 			put_write(feed, item, old);
 	}
 }
@@ -196,17 +198,19 @@ static void on_parts_removed(struct partition_listener *listener, uint64_t id, u
 	put_parts(feed, id, count, version);
 }
 
-bool copy_feed_has_room(const struct copy_feed *feed)
+bool replication_feed_has_room(const struct replication_feed *feed)
 {
-	return copy_stream_room(feed->stream) >= copy_stream_room_max(feed->stream) / 2;
+	return replication_stream_room(feed->stream) >=
+	       replication_stream_room_max(feed->stream) / 2;
 }
 
 static bool have_all_room(const struct partition_listener *listener)
 {
-	const struct copy_feed *feed = (const struct copy_feed *)(const void *)listener;
+	const struct replication_feed *feed =
+		(const struct replication_feed *)(const void *)listener;
 
-	while (feed && (!feed->is_needed ||
-			(copy_feed_has_room(feed) && !copy_stream_is_unheard(feed->stream))))
+	while (feed && (!feed->is_needed || (replication_feed_has_room(feed) &&
+					     !replication_stream_is_unheard(feed->stream))))
 		feed = feed->next;
 	return !feed;
 }
@@ -219,11 +223,11 @@ static bool on_used(struct partition_listener *listener, const struct item *item
 						 .key = item_key(item) };
 	bool is_told = true;
 
-	for (struct copy_feed *feed = feed_of(listener); feed; feed = feed->next) {
-		if (!copy_stream_wants_use(feed->stream) ||
+	for (struct replication_feed *feed = feed_of(listener); feed; feed = feed->next) {
+		if (!replication_stream_wants_use(feed->stream) ||
 		    (feed->is_syncing && !partition_is_key_migrated(feed->partition, item->slot)))
 			continue;
-		if (copy_feed_has_room(feed))
+		if (replication_feed_has_room(feed))
 			put(feed, &record);
 		else
 			is_told = false;
@@ -233,20 +237,21 @@ static bool on_used(struct partition_listener *listener, const struct item *item
 
 /* ---- the full sync ---- */
 
-static bool has_backlog(const struct copy_feed *feed, uint32_t share, bool may_give_way)
+static bool has_backlog(const struct replication_feed *feed, uint32_t share, bool may_give_way)
 {
-	uint64_t backlog = copy_stream_stats(feed->stream)->backlog;
-	bool gives_way = may_give_way && feed->rescans < COPY_FEED_YIELDING_SCANS;
+	uint64_t backlog = replication_stream_stats(feed->stream)->backlog;
+	bool gives_way = may_give_way && feed->rescans < REPLICATION_FEED_YIELDING_SCANS;
 
 	return backlog > feed->backlog_max / share ||
-	       backlog > copy_stream_backlog_max(feed->stream, gives_way) / share ||
-	       copy_stream_is_cramped(feed->stream, 2);
+	       backlog > replication_stream_backlog_max(feed->stream, gives_way) / share ||
+	       replication_stream_is_cramped(feed->stream, 2);
 }
 
 static void ship(struct partition_export *export, const struct record *record)
 {
-	struct copy_feed *feed =
-		(struct copy_feed *)(void *)((char *)export - offsetof(struct copy_feed, export));
+	struct replication_feed *feed =
+		(struct replication_feed *)(void *)((char *)export -
+						    offsetof(struct replication_feed, export));
 
 	if (record->is_flush) {
 		feed->flushed_turn = *feed->turn;
@@ -261,7 +266,7 @@ static void ship(struct partition_export *export, const struct record *record)
 	}
 }
 
-void copy_feed_begin_sync(struct copy_feed *feed, uint32_t backlog_max)
+void replication_feed_begin_sync(struct replication_feed *feed, uint32_t backlog_max)
 {
 	feed->export.ship = ship;
 	feed->is_syncing = true;
@@ -272,13 +277,13 @@ void copy_feed_begin_sync(struct copy_feed *feed, uint32_t backlog_max)
 /* No item of the next scan may overtake a flush. A feed that has left nothing out goes on sending
  * every write, so it must not wait for a backlog that only leaving items out would remove.
  */
-bool copy_feed_has_drained(const struct copy_feed *feed)
+bool replication_feed_has_drained(const struct replication_feed *feed)
 {
 	return !has_backlog(feed, 2, feed->missed != 0) &&
-	       (feed->missed == 0 || copy_stream_done(feed->stream) >= feed->flushed_turn);
+	       (feed->missed == 0 || replication_stream_done(feed->stream) >= feed->flushed_turn);
 }
 
-void copy_feed_sync_again(struct copy_feed *feed)
+void replication_feed_sync_again(struct replication_feed *feed)
 {
 	uint64_t since = feed->missed;
 
@@ -288,7 +293,7 @@ void copy_feed_sync_again(struct copy_feed *feed)
 	partition_begin_export(feed->partition, &feed->export, since);
 }
 
-void copy_feed_end_sync(struct copy_feed *feed)
+void replication_feed_end_sync(struct replication_feed *feed)
 {
 	if (feed->is_syncing)
 		partition_end_export(feed->partition);
@@ -297,10 +302,11 @@ void copy_feed_end_sync(struct copy_feed *feed)
 
 /* ---- life ---- */
 
-void copy_feed_open(struct copy_feed *feed, struct partition *partition, struct copy_stream *stream,
-		    struct copy_name name, const uint64_t *turn)
+void replication_feed_open(struct replication_feed *feed, struct partition *partition,
+			   struct replication_stream *stream, struct copy_name name,
+			   const uint64_t *turn)
 {
-	*feed = (struct copy_feed){
+	*feed = (struct replication_feed){
 		.listener = { on_put, on_removed, on_flushed, on_parts_removed, on_used,
 			      have_all_room },
 		.partition = partition,
@@ -312,13 +318,13 @@ void copy_feed_open(struct copy_feed *feed, struct partition *partition, struct 
 	feed->next = feed_of(partition_listen(partition, &feed->listener));
 }
 
-void copy_feed_close(struct copy_feed *feed)
+void replication_feed_close(struct replication_feed *feed)
 {
-	struct copy_feed *first, **link = &first;
+	struct replication_feed *first, **link = &first;
 
 	if (!feed->partition)
 		return;
-	copy_feed_end_sync(feed);
+	replication_feed_end_sync(feed);
 	first = feed_of(partition_listen(feed->partition, NULL));
 	while (*link != feed)
 		link = &(*link)->next;
@@ -327,12 +333,12 @@ void copy_feed_close(struct copy_feed *feed)
 	feed->partition = NULL;
 }
 
-void copy_feed_tell(struct copy_feed *feed, const struct wire_copy_record *record)
+void replication_feed_tell(struct replication_feed *feed, const struct wire_copy_record *record)
 {
 	put(feed, record);
 }
 
-void copy_feed_check(struct copy_feed *feed)
+void replication_feed_check(struct replication_feed *feed)
 {
 	const bool is_swept = !partition_has_hidden_items(feed->partition);
 	uint8_t value[WIRE_COPY_CHECK_SIZE];

@@ -14,7 +14,7 @@
  * part of its load. So during this many scans the feed leaves items out as soon as its backlog
  * exceeds the stream's size. Each scan is shorter than the one before, and so is the overload.
  */
-#define COPY_FEED_YIELDING_SCANS 4u
+#define REPLICATION_FEED_YIELDING_SCANS 4u
 
 /* During the full sync a feed carries what the scan will not find (partition_export.h): whole items
  * and removals, which the copy merges with the batches. After it, it carries every write in order
@@ -26,12 +26,12 @@
  *
  * Thread safety: the partition's worker alone.
  */
-struct copy_feed {
+struct replication_feed {
 	struct partition_listener listener; /* first */
 	struct partition *partition;        /* NULL: it is closed */
-	struct copy_stream *stream;
-	struct copy_feed *next; /* of the same partition; the first one listens for all */
-	const uint64_t *turn;   /* of the worker's loop */
+	struct replication_stream *stream;
+	struct replication_feed *next; /* of the same partition; the first one listens for all */
+	const uint64_t *turn;          /* of the worker's loop */
 	struct copy_name name;
 	uint64_t removed; /* version of the newest removal or flush since it was opened */
 	bool is_needed;   /* replies wait for it, and writes wait for room in the stream */
@@ -49,31 +49,32 @@ struct copy_feed {
 /* From now on the partition's writes are sent, to a copy that has all that is there. '*turn'
  * outlives the feed.
  */
-void copy_feed_open(struct copy_feed *feed, struct partition *partition, struct copy_stream *stream,
-		    struct copy_name name, const uint64_t *turn);
+void replication_feed_open(struct replication_feed *feed, struct partition *partition,
+			   struct replication_stream *stream, struct copy_name name,
+			   const uint64_t *turn);
 /* Accepts a closed one. */
-void copy_feed_close(struct copy_feed *feed);
+void replication_feed_close(struct replication_feed *feed);
 
 /* The copy of a feed that was just opened is empty: an export begins. 'backlog_max' as in struct
  * copy_settings.
  */
-void copy_feed_begin_sync(struct copy_feed *feed, uint32_t backlog_max);
+void replication_feed_begin_sync(struct replication_feed *feed, uint32_t backlog_max);
 /* Whether the stream has drained so far that one of the next two may follow, once the copy has all
  * batches.
  */
-bool copy_feed_has_drained(const struct copy_feed *feed);
+bool replication_feed_has_drained(const struct replication_feed *feed);
 /* Begins another export, of the items that were missed. */
-void copy_feed_sync_again(struct copy_feed *feed);
+void replication_feed_sync_again(struct replication_feed *feed);
 /* None were missed. */
-void copy_feed_end_sync(struct copy_feed *feed);
+void replication_feed_end_sync(struct replication_feed *feed);
 
 /* Whether half of the stream is free. */
-bool copy_feed_has_room(const struct copy_feed *feed);
+bool replication_feed_has_room(const struct replication_feed *feed);
 
 /* A record that changes no item. */
-void copy_feed_tell(struct copy_feed *feed, const struct wire_copy_record *record);
+void replication_feed_tell(struct replication_feed *feed, const struct wire_copy_record *record);
 
 /* Has the other node compare its copy with the partition as it is now. */
-void copy_feed_check(struct copy_feed *feed);
+void replication_feed_check(struct replication_feed *feed);
 
 #endif

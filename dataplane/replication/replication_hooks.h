@@ -26,22 +26,22 @@ enum write_admission {
 static inline enum write_admission replication_admit(struct core *core,
 						     const struct request *request)
 {
-	if (likely(!core->has_backups) || copy_wait_may_write(core, request))
+	if (likely(!core->has_backups) || replication_wait_may_write(core, request))
 		return WRITE_ADMITTED;
-	return copy_wait_sheds(core, request) ? WRITE_SHED : WRITE_PUT_OFF;
+	return replication_wait_sheds(core, request) ? WRITE_SHED : WRITE_PUT_OFF;
 }
 
 /* Whether a write to another node's partition may be forwarded there. */
 static inline bool replication_may_forward(const struct core *core, uint32_t partition)
 {
-	return !core->has_backups || copy_query_may_forward(core, partition);
+	return !core->has_backups || replication_query_may_forward(core, partition);
 }
 
 /* WIRE_OK if the partition and its backups have memory for more items; else the answer to what needs some. */
 static inline enum wire_status replication_room(struct core *core, uint32_t partition,
 						bool adds_key)
 {
-	return core->has_backups ? copy_send_room(core, partition, adds_key) : WIRE_OK;
+	return core->has_backups ? replication_send_room(core, partition, adds_key) : WIRE_OK;
 }
 
 /* Whether the operations of the request are to pass the next two. */
@@ -62,8 +62,8 @@ static inline void replication_before_write(struct core *core, uint32_t i)
 		   !core->replication->is_full))
 		return;
 	if (likely(op->refusal == WIRE_OK))
-		op->refusal = (uint8_t)copy_send_judge_lease(core, partition);
-	core->may_be_full |= copy_send_may_be_full(core, partition);
+		op->refusal = (uint8_t)replication_send_judge_lease(core, partition);
+	core->may_be_full |= replication_send_may_be_full(core, partition);
 }
 
 /* Before a piece of an upload is stored. It may complete parts of 'size' bytes. */
@@ -71,14 +71,14 @@ static inline void replication_before_piece(struct core *core, const struct requ
 					    uint16_t partition, uint32_t size)
 {
 	if (core->has_backups)
-		copy_wait_widen(core, request, partition, size);
+		replication_wait_widen(core, request, partition, size);
 }
 
 /* Whether all parts of a value of 'size' bytes may be stored by one operation. */
 static inline bool replication_takes_value(struct core *core, const struct request *request,
 					   uint16_t partition, uint32_t size)
 {
-	return !core->replication || copy_wait_takes_value(core, request, partition, size);
+	return !core->replication || replication_wait_takes_value(core, request, partition, size);
 }
 
 /* ---- after each operation ---- */
@@ -87,14 +87,14 @@ static inline void replication_after_piece(struct core *core, const struct reque
 					   uint16_t partition)
 {
 	if (core->has_backups)
-		copy_wait_pace(core, request, partition);
+		replication_wait_pace(core, request, partition);
 }
 
 /* The shard has put the write into the feeds. Its 'answer' follows it there. */
 static inline void replication_after_operation(struct core *core, struct request *request,
 					       uint32_t i, const uint8_t *answer)
 {
-	copy_query_note(core, request, i, answer);
+	replication_query_note(core, request, i, answer);
 }
 
 /* ---- before the reply ---- */
@@ -104,7 +104,7 @@ static inline void replication_note_batch(struct core *core, const struct reques
 					  const uint8_t *answers)
 {
 	if (core->has_backups)
-		copy_wait_note(core, request, 0, core->batch.keys.count, answers);
+		replication_wait_note(core, request, 0, core->batch.keys.count, answers);
 }
 
 /* Whether the reply has to wait for backups. Then its frame is for replication_hold(), with '*need'. */
@@ -113,14 +113,14 @@ static inline bool replication_before_reply(struct core *core, struct request *r
 {
 	if (likely(!core->has_backups))
 		return false;
-	*need = copy_wait_need(core, request);
+	*need = replication_wait_need(core, request);
 	return need->streams != 0;
 }
 
 static inline void replication_hold(struct core *core, const struct request *request,
 				    const struct copy_need *need)
 {
-	copy_wait_hold(core, request, need);
+	replication_wait_hold(core, request, need);
 }
 
 #endif

@@ -22,7 +22,7 @@ static uint64_t tag_of(uint64_t token, uint32_t sequence, uint8_t index)
 
 /* The answer to operation 'i' of the batch, in a record of its own. */
 static __rte_noinline void tell_answer(const struct core *core, uint32_t i, uint64_t tag,
-				       const uint8_t *answer, struct copy_feed *feed)
+				       const uint8_t *answer, struct replication_feed *feed)
 {
 	const uint64_t told = wire_get_u64(answer + 8);
 	uint8_t value[WIRE_COPY_ANSWER_CAS_SIZE] = { 0 };
@@ -38,21 +38,21 @@ static __rte_noinline void tell_answer(const struct core *core, uint32_t i, uint
 		record.value_size = 2 * sizeof(uint64_t);
 	}
 	if (unlikely(wire_tells_cas(&core->batch.ops[i].wire)))
-		record.version = copy_wait_version(core, i, answer);
+		record.version = replication_wait_version(core, i, answer);
 	if (unlikely(record.version != told)) {
 		wire_put_u64(value + 2 * sizeof(uint64_t), told);
 		record.value_size = sizeof(value);
 	}
-	copy_feed_tell(feed, &record);
+	replication_feed_tell(feed, &record);
 }
 
 /* The write 'version' is in the open COPY of the stream, so its reply has to wait for that stream.
- * Noting this here spares copy_wait_note() its judgement.
+ * Noting this here spares replication_wait_note() its judgement.
  */
 static inline void await_write(struct replication *replication, struct copy_out *out,
 			       uint64_t version)
 {
-	if (copy_stream_done(out->feed.stream) >= out->marked_turn)
+	if (replication_stream_done(out->feed.stream) >= out->marked_turn)
 		copy_out_move_mark(out, version, replication->turn);
 	copy_need_add(&replication->noted, out->stream_slot, out->feed.name.partition);
 }
@@ -63,7 +63,7 @@ static bool is_plain_answer(const struct core *core, uint32_t i, const uint8_t *
 	return answer[WIRE_AT_REPLY_STATUS] == WIRE_OK &&
 	       wire_get_u32(answer + 4) != sizeof(uint64_t) &&
 	       (!wire_tells_cas(&core->batch.ops[i].wire) ||
-		copy_wait_version(core, i, answer) == wire_get_u64(answer + 8));
+		replication_wait_version(core, i, answer) == wire_get_u64(answer + 8));
 }
 
 /* Of operation 'i' of the batch. */
@@ -76,11 +76,12 @@ static __rte_always_inline void tell_backups(const struct core *core, uint32_t i
 	bool is_noted = !replication->settings.answers_at_once;
 
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-		struct copy_feed *feed = &out->feed;
+		struct replication_feed *feed = &out->feed;
 		const bool is_in_order = feed->partition && !feed->is_syncing;
 
 		if (unlikely(!is_in_order || !is_plain || feed->is_broken ||
-			     !copy_stream_join_answer(feed->stream, feed->name, version, tag))) {
+			     !replication_stream_join_answer(feed->stream, feed->name, version,
+							     tag))) {
 			is_noted &= !out->is_needed;
 			if (is_in_order)
 				tell_answer(core, i, tag, answer, feed);
@@ -91,8 +92,8 @@ static __rte_always_inline void tell_backups(const struct core *core, uint32_t i
 	replication->noted_ops |= (uint64_t)is_noted << i;
 }
 
-void copy_query_note(const struct core *core, struct request *request, uint32_t i,
-		     const uint8_t *answer)
+void replication_query_note(const struct core *core, struct request *request, uint32_t i,
+			    const uint8_t *answer)
 {
 	const struct wire_header *wire = &request->view->wire;
 	const struct request_op *op = &core->batch.ops[i];
@@ -105,7 +106,7 @@ void copy_query_note(const struct core *core, struct request *request, uint32_t 
 		tell_backups(core, i, tag, answer, is_plain_answer(core, i, answer));
 }
 
-bool copy_query_may_forward(const struct core *core, uint32_t partition)
+bool replication_query_may_forward(const struct core *core, uint32_t partition)
 {
 	const struct copy_outs *outs = &core->replication->out[partition];
 
@@ -158,7 +159,7 @@ static void rule_out(struct core *core, struct request *request, uint16_t partit
 					     core->now_ms + QUERY_LIST_MS, partition };
 	struct copy_outs *outs = &core->replication->out[partition];
 
-	if (!copy_wait_may_tell(core, partition, RECALLED_SIZE)) {
+	if (!replication_wait_may_tell(core, partition, RECALLED_SIZE)) {
 		request_reply_retry(core, request, WIRE_RECALL);
 		return;
 	}
@@ -168,15 +169,16 @@ static void rule_out(struct core *core, struct request *request, uint16_t partit
 		return;
 	}
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++)
-		copy_send_queried(core, out, &write);
+		replication_send_queried(core, out, &write);
 	reply_not_seen(core, request, reach_ms);
 }
 
-void copy_query_answer(struct core *core, struct request *request, uint32_t i)
+void replication_query_answer(struct core *core, struct request *request, uint32_t i)
 {
 	const struct wire_query query = wire_query_read(core->batch.ops[i].wire.value);
 	const uint16_t partition = core->batch.keys.keys[i].partition;
-	const struct answer_log *log = copy_apply_answers(core->replication->apply, partition);
+	const struct answer_log *log =
+		replication_apply_answers(core->replication->apply, partition);
 	const struct logged_answer *found =
 		answer_log_find(log, tag_of(query.token, query.sequence, query.index));
 	bool may_remove = query.opcode == WIRE_DELETE || query.opcode == WIRE_META;

@@ -6,13 +6,13 @@
 #include "dataplane/replication/replication_state.h"
 
 /* Sends the backups the 'answer' to operation 'i' of the batch, if that was a write. For each operation of a request that writes, in order. */
-void copy_query_note(const struct core *core, struct request *request, uint32_t i,
-		     const uint8_t *answer);
+void replication_query_note(const struct core *core, struct request *request, uint32_t i,
+			    const uint8_t *answer);
 /* Executes operation 'i' of the batch, a RECALL. */
-void copy_query_answer(struct core *core, struct request *request, uint32_t i);
+void replication_query_answer(struct core *core, struct request *request, uint32_t i);
 /* False right after this node has lost the partition: a write that has waited here may have been
  * queried and sent anew meanwhile.
  */
-bool copy_query_may_forward(const struct core *core, uint32_t partition);
+bool replication_query_may_forward(const struct core *core, uint32_t partition);
 
 #endif

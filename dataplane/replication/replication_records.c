@@ -18,8 +18,8 @@ static_assert((int)WIRE_COPY_USED == ITEM_USED && (int)WIRE_COPY_VISITED == ITEM
 
 /* ---- refusals ---- */
 
-/* There is a place: see copy_apply_take(). */
-static void refuse(struct copy_apply *apply, uint64_t copy, uint16_t partition,
+/* There is a place: see replication_apply_take(). */
+static void refuse(struct replication_apply *apply, uint64_t copy, uint16_t partition,
 		   enum wire_refusal_reason reason)
 {
 	struct copy_source *source = apply->source;
@@ -35,7 +35,8 @@ static void refuse(struct copy_apply *apply, uint64_t copy, uint16_t partition,
 }
 
 /* A copy that was taken up to now. */
-static void give_up(struct copy_apply *apply, uint16_t partition, enum wire_refusal_reason reason)
+static void give_up(struct replication_apply *apply, uint16_t partition,
+		    enum wire_refusal_reason reason)
 {
 	refuse(apply, apply->taken[partition].copy, partition, reason);
 	apply->taken[partition].is_refused = true;
@@ -44,7 +45,7 @@ static void give_up(struct copy_apply *apply, uint16_t partition, enum wire_refu
 /* ---- writing ---- */
 
 /* Forgets the writes before 'from', and those of copies that were refused. */
-static void drop_writes(struct copy_apply *apply, uint32_t from)
+static void drop_writes(struct replication_apply *apply, uint32_t from)
 {
 	uint32_t kept = 0;
 
@@ -65,7 +66,7 @@ static bool may_wait(struct copy_source *source, uint64_t now_ms, uint32_t patie
 }
 
 /* Whether the copy is a backup of a store that has all its items. Its owner stops writing when this node is full, so what still comes is bounded. */
-static bool must_keep(const struct copy_apply *apply, uint16_t partition)
+static bool must_keep(const struct replication_apply *apply, uint16_t partition)
 {
 	const struct taken *taken = &apply->taken[partition];
 
@@ -73,7 +74,7 @@ static bool must_keep(const struct copy_apply *apply, uint16_t partition)
 }
 
 /* Deals with write 'i', which has failed with 'status', and forgets those before it. False: it has to wait for memory. */
-static bool handle_failure(struct copy_apply *apply, uint32_t i, enum status status)
+static bool handle_failure(struct replication_apply *apply, uint32_t i, enum status status)
 {
 	struct copy_source *source = apply->source;
 	uint16_t partition = apply->writes[i].partition;
@@ -97,7 +98,7 @@ static bool handle_failure(struct copy_apply *apply, uint32_t i, enum status sta
 	return true;
 }
 
-bool copy_records_write(struct copy_apply *apply)
+bool replication_records_write(struct replication_apply *apply)
 {
 	while (apply->count > 0) {
 		enum status status;
@@ -123,7 +124,7 @@ static bool has_xmeta(const struct wire_copy_record *record)
 	return record->value_size == ITEM_XMETA_SIZE;
 }
 
-static __rte_always_inline struct copied_write *add_write(struct copy_apply *apply,
+static __rte_always_inline struct copied_write *add_write(struct replication_apply *apply,
 							  uint16_t partition, enum copied_kind kind,
 							  const struct wire_copy_record *record)
 {
@@ -160,7 +161,7 @@ static __rte_always_inline struct copied_write *add_write(struct copy_apply *app
 
 /* Each returns false when the record has to wait for memory; then nothing of it was done. */
 
-static bool is_going_on(const struct copy_apply *apply, uint16_t partition,
+static bool is_going_on(const struct replication_apply *apply, uint16_t partition,
 			const struct wire_copy_record *record)
 {
 	const struct copy_source *source = apply->source;
@@ -169,12 +170,13 @@ static bool is_going_on(const struct copy_apply *apply, uint16_t partition,
 	       source->piece_copy == apply->taken[partition].copy;
 }
 
-static bool take_piece(struct copy_apply *apply, uint16_t partition,
+static bool take_piece(struct replication_apply *apply, uint16_t partition,
 		       const struct wire_copy_record *record)
 {
 	struct copy_source *source = apply->source;
 
-	if (!copy_records_write(apply)) /* the last value may still stand where this one comes */
+	if (!replication_records_write(
+		    apply)) /* the last value may still stand where this one comes */
 		return false;
 	if (!is_going_on(apply, partition, record))
 		source->piece_size = 0;
@@ -190,7 +192,7 @@ static bool take_piece(struct copy_apply *apply, uint16_t partition,
 }
 
 /* The end of a value whose beginning came in pieces. */
-static bool take_last_piece(struct copy_apply *apply, uint16_t partition,
+static bool take_last_piece(struct replication_apply *apply, uint16_t partition,
 			    const struct wire_copy_record *record)
 {
 	struct copy_source *source = apply->source;
@@ -206,7 +208,7 @@ static bool take_last_piece(struct copy_apply *apply, uint16_t partition,
 	write = add_write(apply, partition, COPIED_PUT, record);
 	write->record.value = source->pieces;
 	write->record.value_size = (uint16_t)(source->piece_size + record->value_size);
-	if (!copy_records_write(apply))
+	if (!replication_records_write(apply))
 		return false;
 	source->piece_version = 0;
 	return true;
@@ -229,7 +231,7 @@ static __rte_always_inline bool makes_sense(const struct wire_copy_record *recor
 	return large_manifest_is_valid(&manifest);
 }
 
-static __rte_always_inline bool take_put(struct copy_apply *apply, uint16_t partition,
+static __rte_always_inline bool take_put(struct replication_apply *apply, uint16_t partition,
 					 const struct wire_copy_record *record)
 {
 	if (!makes_sense(record)) {
@@ -249,7 +251,8 @@ static __rte_always_inline bool take_put(struct copy_apply *apply, uint16_t part
 }
 
 /* The record is the only one of its COPY, and its value is in a blank part. */
-static bool take_blank(struct copy_apply *apply, uint16_t partition, struct wire_copy_record record)
+static bool take_blank(struct replication_apply *apply, uint16_t partition,
+		       struct wire_copy_record record)
 {
 	const uint32_t index = apply->count;
 
@@ -261,7 +264,7 @@ static bool take_blank(struct copy_apply *apply, uint16_t partition, struct wire
 	return true;
 }
 
-static bool take_keyed(struct copy_apply *apply, uint16_t partition, enum copied_kind kind,
+static bool take_keyed(struct replication_apply *apply, uint16_t partition, enum copied_kind kind,
 		       const struct wire_copy_record *record)
 {
 	if (record->key_size > 0 && record->key_size <= KEY_SIZE_MAX &&
@@ -272,7 +275,7 @@ static bool take_keyed(struct copy_apply *apply, uint16_t partition, enum copied
 	return true;
 }
 
-static bool take_parts(struct copy_apply *apply, uint16_t partition,
+static bool take_parts(struct replication_apply *apply, uint16_t partition,
 		       const struct wire_copy_record *record)
 {
 	struct copied_write *write;
@@ -289,13 +292,13 @@ static bool take_parts(struct copy_apply *apply, uint16_t partition,
 }
 
 /* Compares the copy with its owner's partition at the same version. */
-static bool take_check(struct copy_apply *apply, uint16_t partition,
+static bool take_check(struct replication_apply *apply, uint16_t partition,
 		       const struct wire_copy_record *record)
 {
 	struct partition_stats stats;
 
 	add_write(apply, partition, COPIED_MARK, record);
-	if (!copy_records_write(apply))
+	if (!replication_records_write(apply))
 		return false;
 	partition_stats(shard_partition(apply->shard, partition), &stats);
 	if (!apply->taken[partition].is_refused &&
@@ -315,7 +318,7 @@ static bool take_check(struct copy_apply *apply, uint16_t partition,
 }
 
 /* An answer without a version, such as NOT_FOUND, is true only after the writes before it. Returns the last of those that may still fail; 0 = none. */
-static uint64_t version_gathered(const struct copy_apply *apply, uint16_t partition)
+static uint64_t version_gathered(const struct replication_apply *apply, uint16_t partition)
 {
 	uint64_t version = 0;
 
@@ -326,7 +329,7 @@ static uint64_t version_gathered(const struct copy_apply *apply, uint16_t partit
 	return version;
 }
 
-static __rte_always_inline bool take_answer(struct copy_apply *apply, uint16_t partition,
+static __rte_always_inline bool take_answer(struct replication_apply *apply, uint16_t partition,
 					    const struct wire_copy_record *record)
 {
 	if (record->value_size < sizeof(uint64_t) || record->flags >= WIRE_STATUS_COUNT) {
@@ -352,7 +355,8 @@ static __rte_always_inline bool take_answer(struct copy_apply *apply, uint16_t p
 }
 
 /* Makes the write of the record, and then its answer. */
-static __rte_always_inline bool take_put_answered(struct copy_apply *apply, uint16_t partition,
+static __rte_always_inline bool take_put_answered(struct replication_apply *apply,
+						  uint16_t partition,
 						  struct wire_copy_record record)
 {
 	if (record.value_size < WIRE_COPY_TAG_SIZE || record.flags != 0) {
@@ -366,7 +370,7 @@ static __rte_always_inline bool take_put_answered(struct copy_apply *apply, uint
 	return apply->taken[partition].is_refused || take_answer(apply, partition, &record);
 }
 
-static bool take_queried(struct copy_apply *apply, uint16_t partition,
+static bool take_queried(struct replication_apply *apply, uint16_t partition,
 			 const struct wire_copy_record *record)
 {
 	struct queried_write write = { .partition = partition };
@@ -388,7 +392,7 @@ static bool take_queried(struct copy_apply *apply, uint16_t partition,
 }
 
 /* Reads the record again, which has its bytes up to 'end'. So the caller's copy of a PUT_ANSWERED can stay in registers. */
-static __rte_noinline bool take_other(struct copy_apply *apply, uint16_t partition,
+static __rte_noinline bool take_other(struct replication_apply *apply, uint16_t partition,
 				      const uint8_t *at, const uint8_t *end)
 {
 	struct wire_copy_record read;
@@ -433,14 +437,14 @@ static __rte_noinline bool take_other(struct copy_apply *apply, uint16_t partiti
 }
 
 /* Returns the byte behind the record; NULL: it makes no sense, or has to wait. */
-static __rte_always_inline const uint8_t *take_record(struct copy_apply *apply, uint16_t partition,
-						      const uint8_t *at, const uint8_t *end,
-						      bool is_wanted)
+static __rte_always_inline const uint8_t *take_record(struct replication_apply *apply,
+						      uint16_t partition, const uint8_t *at,
+						      const uint8_t *end, bool is_wanted)
 {
 	struct wire_copy_record record;
 	const uint8_t *next;
 
-	if (unlikely(apply->count == SHARD_BATCH_MAX) && !copy_records_write(apply))
+	if (unlikely(apply->count == SHARD_BATCH_MAX) && !replication_records_write(apply))
 		return NULL;
 	next = wire_copy_record_read(at, end, &record);
 	if (unlikely(!next || !is_wanted || apply->taken[partition].is_refused))
@@ -452,7 +456,7 @@ static __rte_always_inline const uint8_t *take_record(struct copy_apply *apply, 
 
 /* ---- sections ---- */
 
-static bool is_taken(const struct copy_apply *apply, const struct wire_copy_section *section)
+static bool is_taken(const struct replication_apply *apply, const struct wire_copy_section *section)
 {
 	const struct taken *taken;
 
@@ -464,7 +468,8 @@ static bool is_taken(const struct copy_apply *apply, const struct wire_copy_sect
 }
 
 /* Returns the byte behind the section; NULL: it makes no sense, or has to wait. */
-static const uint8_t *take_section(struct copy_apply *apply, const uint8_t *at, const uint8_t *end)
+static const uint8_t *take_section(struct replication_apply *apply, const uint8_t *at,
+				   const uint8_t *end)
 {
 	struct wire_copy_section section;
 	bool is_wanted;
@@ -482,7 +487,8 @@ static const uint8_t *take_section(struct copy_apply *apply, const uint8_t *at, 
 	return at;
 }
 
-bool copy_records_take(struct copy_apply *apply, const uint8_t *at, const uint8_t *end)
+bool replication_records_take(struct replication_apply *apply, const uint8_t *at,
+			      const uint8_t *end)
 {
 	uint32_t sections = 0;
 

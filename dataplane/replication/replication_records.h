@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct copy_apply;
+struct replication_apply;
 
 /* A record that finds no memory waits so long for what is being freed; then its copy is refused. */
 #define COPY_PATIENCE_MS 250u
@@ -16,11 +16,12 @@ struct copy_apply;
 /* Takes the sections of the next COPY of apply->source, or the rest of them. Their writes may only be gathered. False: it is not done yet, and has to
  * come again. One that makes no sense is never done.
  */
-bool copy_records_take(struct copy_apply *apply, const uint8_t *at, const uint8_t *end);
+bool replication_records_take(struct replication_apply *apply, const uint8_t *at,
+			      const uint8_t *end);
 
 /* Does the writes that were gathered. False: one has to wait for memory, and the stream is set back
- * to the COPY before that write's. copy_records_take() may call this too.
+ * to the COPY before that write's. replication_records_take() may call this too.
  */
-bool copy_records_write(struct copy_apply *apply);
+bool replication_records_write(struct replication_apply *apply);
 
 #endif

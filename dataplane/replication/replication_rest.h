@@ -10,9 +10,9 @@
 /* Thread safety: the worker's. All accept one without replication. */
 
 /* By the core's clock, unless a packet or a command comes; UINT64_MAX: never. */
-uint64_t copy_rest_due_ms(const struct core *core);
+uint64_t replication_rest_due_ms(const struct core *core);
 
-/* Another number whenever copy_core_housekeeping() may have new work. */
-uint64_t copy_rest_mark(const struct core *core);
+/* Another number whenever replication_core_housekeeping() may have new work. */
+uint64_t replication_rest_mark(const struct core *core);
 
 #endif

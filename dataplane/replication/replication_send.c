@@ -45,7 +45,7 @@ static void break_off(struct replication *replication, struct copy_out *out, enu
 {
 	if (!is_open(out))
 		return;
-	copy_feed_close(&out->feed);
+	replication_feed_close(&out->feed);
 	replication->stream_slots[out->stream_slot].refused +=
 		out->is_needed && !copy_state_is_broken(out->status.state);
 	__atomic_store_n(&replication->told[out->feed.name.partition], 0, __ATOMIC_RELEASE);
@@ -108,7 +108,7 @@ static struct stream_slot *find_place(struct replication *replication)
 	replication->stream_slot_count = RTE_MAX(replication->stream_slot_count, empty + 1);
 	stream_slot->stream = replication->spare_stream;
 	stream_slot->held = replication->spare_held;
-	copy_stream_set_pool(stream_slot->stream, &replication->pool);
+	replication_stream_set_pool(stream_slot->stream, &replication->pool);
 	replication->spare_held = NULL;
 	__atomic_store_n(&replication->spare_stream, NULL, __ATOMIC_RELEASE);
 	return stream_slot;
@@ -160,9 +160,9 @@ static struct stream_slot *find_stream_slot(const struct core *core,
 	stream_slot->instance = wanted->instance;
 	stream_slot->port = wanted->port;
 	stream_slot->stream_id = ++replication->streams_begun;
-	copy_stream_set_shard(stream_slot->stream, core->shard);
-	copy_stream_begin(stream_slot->stream, stream_slot->stream_id,
-			  copy_size_max(core, wanted->peer));
+	replication_stream_set_shard(stream_slot->stream, core->shard);
+	replication_stream_begin(stream_slot->stream, stream_slot->stream_id,
+				 copy_size_max(core, wanted->peer));
 	return stream_slot;
 }
 
@@ -181,7 +181,7 @@ static const struct route_peer *peer_of(struct core *core, struct stream_slot *s
 
 /* ---- copies ---- */
 
-void copy_send_need(struct core *core, struct copy_out *out)
+void replication_send_need(struct core *core, struct copy_out *out)
 {
 	struct replication *replication = core->replication;
 
@@ -192,11 +192,11 @@ void copy_send_need(struct core *core, struct copy_out *out)
 	out->needed_turn = replication->turn;
 	out->marked_version = partition_version(out->feed.partition);
 	out->marked_turn = replication->turn;
-	copy_feed_check(&out->feed);
+	replication_feed_check(&out->feed);
 }
 
-bool copy_send_open(struct core *core, struct partition *partition,
-		    struct partition_command *command)
+bool replication_send_open(struct core *core, struct partition *partition,
+			   struct partition_command *command)
 {
 	struct replication *replication = core->replication;
 	struct copy_outs *outs = &replication->out[command->partition];
@@ -222,14 +222,15 @@ bool copy_send_open(struct core *core, struct partition *partition,
 	replication->has_new[command->partition / 64] |= UINT64_C(1) << command->partition % 64;
 	replication->open_count++;
 	stream_slot->copies++;
-	copy_feed_open(&out->feed, partition, stream_slot->stream, name, &replication->turn);
+	replication_feed_open(&out->feed, partition, stream_slot->stream, name, &replication->turn);
 	if (is_resumed) {
-		copy_send_need(core, out);
+		replication_send_need(core, out);
 	} else {
-		copy_feed_begin_sync(&out->feed, replication->settings.backlog_max);
+		replication_feed_begin_sync(&out->feed, replication->settings.backlog_max);
 		out->queried_next = query_list_first(replication->queried, command->partition);
-		answer_log_confirm(copy_apply_answers(replication->apply, command->partition),
-				   core->now_ms);
+		answer_log_confirm(
+			replication_apply_answers(replication->apply, command->partition),
+			core->now_ms);
 	}
 	set_state(replication, out, is_resumed ? COPY_WHOLE : COPY_SENDING);
 	return true;
@@ -247,7 +248,7 @@ static void update_rest(struct core *core, uint32_t partition)
 	partition_rest(shard_partition(core->shard, partition), is_tight);
 }
 
-void copy_send_end(struct core *core, struct copy_out *out)
+void replication_send_end(struct core *core, struct copy_out *out)
 {
 	struct replication *replication = core->replication;
 	uint32_t partition = out->feed.name.partition;
@@ -257,11 +258,11 @@ void copy_send_end(struct core *core, struct copy_out *out)
 	if (!is_open(out))
 		return;
 	stream_slot = &replication->stream_slots[out->stream_slot];
-	copy_feed_close(&out->feed);
+	replication_feed_close(&out->feed);
 	stream_slot->refused -= out->is_needed && copy_state_is_broken(out->status.state);
 	stream_slot->needed -= out->is_needed;
 	if (--stream_slot->copies == 0) /* it gives back what it has borrowed */
-		copy_stream_begin(stream_slot->stream, stream_slot->stream_id, 0);
+		replication_stream_begin(stream_slot->stream, stream_slot->stream_id, 0);
 	stream_slot->is_changed = true;
 	stream_slot->ended_ms = core->now_ms;
 	replication->open_count--;
@@ -271,13 +272,13 @@ void copy_send_end(struct core *core, struct copy_out *out)
 	while (outs->slot_end > 0 && !is_open(&outs->slots[outs->slot_end - 1]))
 		outs->slot_end--;
 	update_rest(core, partition);
-	copy_send_renew(core, partition);
+	replication_send_renew(core, partition);
 }
 
 static uint64_t lease_end_ms(const struct replication *replication,
 			     const struct stream_slot *stream_slot)
 {
-	return copy_stream_stats(stream_slot->stream)->acked_sent_ms +
+	return replication_stream_stats(stream_slot->stream)->acked_sent_ms +
 	       replication->settings.lease_ms;
 }
 
@@ -289,15 +290,15 @@ static bool is_stream_slot_leased(const struct core *core, const struct stream_s
 /* The stream's lease counts for a copy once the other node has accepted its first check as a needed
  * one.
  */
-bool copy_send_is_leased(const struct core *core, const struct copy_out *out)
+bool replication_send_is_leased(const struct core *core, const struct copy_out *out)
 {
 	const struct stream_slot *stream_slot = &core->replication->stream_slots[out->stream_slot];
 
 	return out->status.state == COPY_WHOLE && is_stream_slot_leased(core, stream_slot) &&
-	       copy_stream_done(stream_slot->stream) >= out->needed_turn;
+	       replication_stream_done(stream_slot->stream) >= out->needed_turn;
 }
 
-enum wire_status copy_send_judge_lease(const struct core *core, uint32_t partition)
+enum wire_status replication_send_judge_lease(const struct core *core, uint32_t partition)
 {
 	const struct replication *replication = core->replication;
 	const struct copy_outs *outs = &replication->out[partition];
@@ -309,8 +310,9 @@ enum wire_status copy_send_judge_lease(const struct core *core, uint32_t partiti
 		if (!out->is_needed || likely(is_stream_slot_leased(
 					       core, &replication->stream_slots[out->stream_slot])))
 			continue;
-		acked_ms = copy_stream_stats(replication->stream_slots[out->stream_slot].stream)
-				   ->acked_sent_ms;
+		acked_ms =
+			replication_stream_stats(replication->stream_slots[out->stream_slot].stream)
+				->acked_sent_ms;
 		if (acked_ms != 0 && core->now_ms >= acked_ms + 2 * replication->settings.lease_ms)
 			return WIRE_UNAVAILABLE;
 		status = WIRE_RETRY;
@@ -318,7 +320,7 @@ enum wire_status copy_send_judge_lease(const struct core *core, uint32_t partiti
 	return status;
 }
 
-void copy_send_end_leases(struct core *core)
+void replication_send_end_leases(struct core *core)
 {
 	struct replication *replication = core->replication;
 	bool is_any_over = false;
@@ -336,7 +338,7 @@ void copy_send_end_leases(struct core *core)
  */
 static void renew_mark(struct replication *replication, struct copy_out *out)
 {
-	uint64_t done = copy_stream_done(replication->stream_slots[out->stream_slot].stream);
+	uint64_t done = replication_stream_done(replication->stream_slots[out->stream_slot].stream);
 	uint64_t version;
 
 	if (out->feed.is_broken && !copy_state_is_broken(out->status.state)) {
@@ -355,7 +357,7 @@ static void renew_mark(struct replication *replication, struct copy_out *out)
 	copy_out_move_mark(out, version, replication->turn);
 }
 
-void copy_send_renew(struct core *core, uint32_t partition)
+void replication_send_renew(struct core *core, uint32_t partition)
 {
 	struct replication *replication = core->replication;
 	struct copy_outs *outs = &replication->out[partition];
@@ -365,7 +367,7 @@ void copy_send_renew(struct core *core, uint32_t partition)
 		if (!out->is_needed)
 			continue;
 		renew_mark(replication, out);
-		if (!copy_send_is_leased(core, out))
+		if (!replication_send_is_leased(core, out))
 			told = 0;
 		else if (!replication->settings.answers_at_once)
 			told = RTE_MIN(told, out->status.version_acked);
@@ -373,7 +375,7 @@ void copy_send_renew(struct core *core, uint32_t partition)
 	__atomic_store_n(&replication->told[partition], told, __ATOMIC_RELEASE);
 }
 
-bool copy_send_may_be_full(const struct core *core, uint32_t partition)
+bool replication_send_may_be_full(const struct core *core, uint32_t partition)
 {
 	const struct replication *replication = core->replication;
 	const struct copy_outs *outs = &replication->out[partition];
@@ -386,7 +388,7 @@ bool copy_send_may_be_full(const struct core *core, uint32_t partition)
 	return replication->is_full;
 }
 
-bool copy_send_is_backup(const struct core *core, uint32_t partition, uint32_t ipv4)
+bool replication_send_is_backup(const struct core *core, uint32_t partition, uint32_t ipv4)
 {
 	const struct replication *replication = core->replication;
 	const struct copy_outs *outs = &replication->out[partition];
@@ -406,14 +408,14 @@ static enum wire_status answer_by_flags(uint8_t flags, bool adds_key)
 	return flags & WIRE_COPIED_FREEING ? WIRE_RETRY : WIRE_NO_SPACE;
 }
 
-enum wire_status copy_send_room(struct core *core, uint32_t partition, bool adds_key)
+enum wire_status replication_send_room(struct core *core, uint32_t partition, bool adds_key)
 {
 	struct replication *replication = core->replication;
 	const struct copy_outs *outs = &replication->out[partition];
 	enum wire_status room = WIRE_OK;
 
 	if (replication->is_full) /* a flush may have come in this turn */
-		room = answer_by_flags(copy_apply_fullness(replication->apply), adds_key);
+		room = answer_by_flags(replication_apply_fullness(replication->apply), adds_key);
 	for (const struct copy_out *out = outs->slots;
 	     out < copy_outs_end(outs) && room != WIRE_NO_SPACE; out++) {
 		const struct stream_slot *stream_slot =
@@ -493,7 +495,8 @@ static void renew_writable(struct replication *replication)
 	__atomic_store_n(&replication->writable_until_ms, until_ms, __ATOMIC_RELEASE);
 }
 
-void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view)
+void replication_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
+				  const struct packet_view *view)
 {
 	struct stream_slot *stream_slot = core->replication ? stream_slot_of(core, view) : NULL;
 	struct wire_copied copied;
@@ -509,10 +512,10 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struc
 	}
 	if (copied.stream == stream_slot->stream_id) {
 		note_refusals(core, &copied); /* first: they are not acknowledged */
-		copy_stream_acknowledge(stream_slot->stream, copied.number, copied.flags,
-					core->now_ms);
+		replication_stream_acknowledge(stream_slot->stream, copied.number, copied.flags,
+					       core->now_ms);
 		__atomic_store_n(&stream_slot->answered_ms,
-				 copy_stream_stats(stream_slot->stream)->answered_ms,
+				 replication_stream_stats(stream_slot->stream)->answered_ms,
 				 __ATOMIC_RELAXED);
 		stream_slot->flags = copied.flags;
 		renew_writable(core->replication);
@@ -524,8 +527,8 @@ void copy_send_acknowledge(struct core *core, struct rte_mbuf *mbuf, const struc
 
 /* ---- queried writes ---- */
 
-void copy_send_queried(const struct core *core, struct copy_out *out,
-		       const struct queried_write *write)
+void replication_send_queried(const struct core *core, struct copy_out *out,
+			      const struct queried_write *write)
 {
 	uint8_t value[WIRE_COPY_RECALLED_SIZE];
 
@@ -536,9 +539,10 @@ void copy_send_queried(const struct core *core, struct copy_out *out,
 	wire_put_u32(value + 12, write->sequence);
 	wire_put_u32(value + 16,
 		     (uint32_t)RTE_MIN(write->until_ms - core->now_ms, (uint64_t)QUERY_LIST_MS));
-	copy_feed_tell(&out->feed, &(struct wire_copy_record){ .kind = WIRE_COPY_RECALLED,
-							       .value = value,
-							       .value_size = sizeof(value) });
+	replication_feed_tell(&out->feed,
+			      &(struct wire_copy_record){ .kind = WIRE_COPY_RECALLED,
+							  .value = value,
+							  .value_size = sizeof(value) });
 }
 
 /* Sends a new backup some of the writes that were queried before it was opened. True: it has been
@@ -546,13 +550,13 @@ void copy_send_queried(const struct core *core, struct copy_out *out,
  */
 static bool pass_on_queried(const struct core *core, struct copy_out *out)
 {
-	for (uint32_t i = 0; i < PASSED_ON_MAX && copy_feed_has_room(&out->feed); i++) {
+	for (uint32_t i = 0; i < PASSED_ON_MAX && replication_feed_has_room(&out->feed); i++) {
 		const struct queried_write *write =
 			query_list_next(core->replication->queried, &out->queried_next);
 
 		if (!write)
 			break;
-		copy_send_queried(core, out, write);
+		replication_send_queried(core, out, write);
 	}
 	return out->queried_next == 0;
 }
@@ -561,22 +565,23 @@ static bool pass_on_queried(const struct core *core, struct copy_out *out)
 
 static void send_check(const struct core *core, struct copy_out *out)
 {
-	copy_feed_check(&out->feed);
+	replication_feed_check(&out->feed);
 	out->is_checked = true;
 	out->checked_turn = core->replication->turn;
 	out->checked_ms = core->now_ms;
 }
 
-void copy_send_synced(struct core *core, struct copy_out *out, struct partition_command *command)
+void replication_send_synced(struct core *core, struct copy_out *out,
+			     struct partition_command *command)
 {
 	command->is_ok = out->feed.partition && !out->feed.is_broken &&
-			 copy_feed_has_drained(&out->feed) && pass_on_queried(core, out);
+			 replication_feed_has_drained(&out->feed) && pass_on_queried(core, out);
 	command->is_done = out->feed.missed == 0;
 	if (command->is_ok && command->is_done) {
-		copy_feed_end_sync(&out->feed);
+		replication_feed_end_sync(&out->feed);
 		send_check(core, out);
 	} else if (command->is_ok) {
-		copy_feed_sync_again(&out->feed);
+		replication_feed_sync_again(&out->feed);
 	}
 }
 
@@ -592,7 +597,7 @@ static void look_at_new(struct core *core, struct copy_out *out)
 	if (out->feed.is_broken)
 		break_off(replication, out, COPY_REFUSED);
 	else if (out->status.state == COPY_SENDING && out->is_checked &&
-		 copy_stream_done(replication->stream_slots[out->stream_slot].stream) >=
+		 replication_stream_done(replication->stream_slots[out->stream_slot].stream) >=
 			 out->checked_turn)
 		set_state(replication, out, COPY_WHOLE);
 }
@@ -630,7 +635,7 @@ static uint32_t find_new(const struct replication *replication)
 	return PARTITION_COUNT_MAX;
 }
 
-void copy_send_look_at_new(struct core *core)
+void replication_send_look_at_new(struct core *core)
 {
 	struct replication *replication = core->replication;
 	uint32_t partition;
@@ -657,14 +662,14 @@ static void look_at_next(struct core *core)
 	struct replication *replication = core->replication;
 	struct copy_outs *outs = &replication->out[replication->check_next];
 
-	copy_send_renew(core, replication->check_next);
+	replication_send_renew(core, replication->check_next);
 	replication->check_next = step(core, replication->check_next);
 	for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 		if (out->status.state != COPY_WHOLE || core->now_ms < out->checked_ms + CHECK_MS ||
 		    replication->stream_slots[out->stream_slot].is_tight)
 			continue;
 		out->checked_ms = core->now_ms;
-		copy_feed_check(&out->feed);
+		replication_feed_check(&out->feed);
 	}
 }
 
@@ -676,7 +681,7 @@ static void rest_all(struct core *core, struct stream_slot *stream_slot, bool is
 		update_rest(core, p);
 }
 
-uint32_t copy_send_idle_ms(const struct core *core)
+uint32_t replication_send_idle_ms(const struct core *core)
 {
 	return core->replication->settings.lease_ms / IDLE_SHARE;
 }
@@ -686,8 +691,8 @@ static void note_stall(struct core *core, struct stream_slot *stream_slot)
 {
 	const struct route_peer *peer;
 
-	if (copy_stream_stats(stream_slot->stream)->underway == 0 ||
-	    core->now_ms < copy_stream_repeat_ms(stream_slot->stream))
+	if (replication_stream_stats(stream_slot->stream)->underway == 0 ||
+	    core->now_ms < replication_stream_repeat_ms(stream_slot->stream))
 		return;
 	peer = peer_of(core, stream_slot);
 	if (peer && peer->link)
@@ -696,21 +701,23 @@ static void note_stall(struct core *core, struct stream_slot *stream_slot)
 
 static void tick_stream_slot(struct core *core, struct stream_slot *stream_slot)
 {
-	uint32_t idle_ms = copy_send_idle_ms(core);
+	uint32_t idle_ms = replication_send_idle_ms(core);
 	uint32_t eighths =
 		stream_slot->copies > stream_slot->needed ? TIGHT_EIGHTHS_NEW : TIGHT_EIGHTHS;
-	bool is_tight = copy_stream_room(stream_slot->stream) <
-			copy_stream_room_max(stream_slot->stream) / 8 * eighths;
+	bool is_tight = replication_stream_room(stream_slot->stream) <
+			replication_stream_room_max(stream_slot->stream) / 8 * eighths;
 
-	copy_stream_set_awaited(stream_slot->stream, stream_slot->needed > 0);
-	copy_stream_limit_flight(stream_slot->stream,
-				 peer_room_share(core->replication->port_room, core->route,
-						 copy_stream_round_trip_ms(stream_slot->stream)));
+	replication_stream_set_awaited(stream_slot->stream, stream_slot->needed > 0);
+	replication_stream_limit_flight(
+		stream_slot->stream,
+		peer_room_share(core->replication->port_room, core->route,
+				replication_stream_round_trip_ms(stream_slot->stream)));
 	note_stall(core, stream_slot);
-	copy_stream_tick(stream_slot->stream, core->now_ms);
+	replication_stream_tick(stream_slot->stream, core->now_ms);
 	if (core->now_ms >=
-	    copy_send_beat_after(copy_stream_stats(stream_slot->stream)->sent_ms, idle_ms))
-		copy_stream_ask(stream_slot->stream, core->replication->turn);
+	    replication_send_beat_after(replication_stream_stats(stream_slot->stream)->sent_ms,
+					idle_ms))
+		replication_stream_ask(stream_slot->stream, core->replication->turn);
 	if (is_tight != stream_slot->is_tight)
 		rest_all(core, stream_slot, is_tight);
 }
@@ -743,7 +750,7 @@ static bool waits_for_worker(const struct core *core)
 	       replication->all_turned_ms + replication->settings.lease_ms / STALL_SHARE;
 }
 
-void copy_send_tick(struct core *core)
+void replication_send_tick(struct core *core)
 {
 	struct replication *replication = core->replication;
 	const uint64_t own_count = core->shared->partition_count / core->shared->worker_count + 1;
@@ -783,12 +790,12 @@ static void transmit(struct core *core, struct stream_slot *stream_slot,
 
 	if (peer_resolve(core, peer, replication_queue(core), &address) != NEXT_HOP_KNOWN)
 		return;
-	copy_stream_set_item_shift(stream_slot->stream, core->item_shift_ms);
+	replication_stream_set_item_shift(stream_slot->stream, core->item_shift_ms);
 	while (replication_may_send(core) &&
-	       (payload = copy_stream_next(stream_slot->stream, core->now_ms, &size))) {
+	       (payload = replication_stream_next(stream_slot->stream, core->now_ms, &size))) {
 		struct rte_mbuf *mbuf =
 			core_allocate_datagram(core->shared, PACKET_HEADERS_SIZE + size);
-		const struct item *part = copy_stream_sent_part(stream_slot->stream);
+		const struct item *part = replication_stream_sent_part(stream_slot->stream);
 
 		if (unlikely(!mbuf)) {
 			core_count(&core->counters, COUNT_PACKET_BUFFERS_FULL);
@@ -805,7 +812,7 @@ static void transmit(struct core *core, struct stream_slot *stream_slot,
 	}
 }
 
-void copy_send_transmit(struct core *core)
+void replication_send_transmit(struct core *core)
 {
 	struct replication *replication = core->replication;
 
@@ -815,7 +822,7 @@ void copy_send_transmit(struct core *core)
 		struct stream_slot *stream_slot = &replication->stream_slots[i];
 		const struct route_peer *peer;
 
-		if (stream_slot->copies == 0 || !copy_stream_has_more(stream_slot->stream) ||
+		if (stream_slot->copies == 0 || !replication_stream_has_more(stream_slot->stream) ||
 		    !replication_may_send(core))
 			continue;
 		peer = peer_of(core, stream_slot);

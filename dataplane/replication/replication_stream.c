@@ -55,8 +55,8 @@ struct kept {
 };
 
 /* Numbers: acked < next <= closed + 1, and next <= sent_max + 1. The queue begins with number acked + 1, and the open COPY is its last. */
-struct copy_stream {
-	struct copy_stream_stats stats; /* first */
+struct replication_stream {
+	struct replication_stream_stats stats; /* first */
 	struct block_queue queue;
 	struct shard *shard;
 	struct block_pool *pool;
@@ -78,7 +78,7 @@ struct copy_stream {
 	uint64_t used;           /* by closed COPYs */
 	uint64_t carried;        /* acknowledged since 'measured_ms' */
 	uint64_t carried_before; /* in the last measurement */
-	uint64_t wide;           /* see copy_stream_widen(); 0 = no large value waits */
+	uint64_t wide;           /* see replication_stream_widen(); 0 = no large value waits */
 	uint64_t measured_ms;
 	bool is_awaited;
 	bool is_short; /* of memory for 'wanted' and 'backlog' */
@@ -90,10 +90,10 @@ struct copy_stream {
 	uint16_t record_count;  /* likewise */
 	uint32_t section_count; /* of the open COPY */
 
-	struct copy_window window;
+	struct replication_window window;
 	uint32_t frames;      /* of the COPYs after 'acked' and before 'next' */
 	uint32_t frames_sent; /* likewise up to 'sent_max' */
-	uint32_t frames_max;  /* see copy_stream_limit_flight() */
+	uint32_t frames_max;  /* see replication_stream_limit_flight() */
 	uint64_t gap_at;      /* all from this number on was sent again because of a gap */
 	uint64_t progress_ms; /* since then the same COPY is the next to be acknowledged */
 	bool is_unheard;
@@ -111,56 +111,56 @@ static uint32_t frames_of(const struct kept *copy)
 	return (copy->size + FRAME_SIZE - 1) / FRAME_SIZE;
 }
 
-static struct kept *oldest(const struct copy_stream *stream)
+static struct kept *oldest(const struct replication_stream *stream)
 {
 	return (struct kept *)stream->queue.first;
 }
 
-static struct kept *newest(const struct copy_stream *stream)
+static struct kept *newest(const struct replication_stream *stream)
 {
 	return (struct kept *)stream->queue.last;
 }
 
-uint32_t copy_stream_own_size(uint32_t payload_size_max)
+uint32_t replication_stream_own_size(uint32_t payload_size_max)
 {
 	return RTE_MIN(PAYLOADS_MIN * rte_align32pow2(payload_size_max), OWN_SIZE_MAX);
 }
 
-struct copy_stream *copy_stream_create(uint32_t payload_size_max)
+struct replication_stream *replication_stream_create(uint32_t payload_size_max)
 {
-	struct copy_stream *stream = calloc(1, sizeof(*stream));
+	struct replication_stream *stream = calloc(1, sizeof(*stream));
 
 	if (!stream)
 		return NULL;
-	if (!block_queue_init(&stream->queue, copy_stream_own_size(payload_size_max),
+	if (!block_queue_init(&stream->queue, replication_stream_own_size(payload_size_max),
 			      kept_size(payload_size_max))) {
-		copy_stream_destroy(stream);
+		replication_stream_destroy(stream);
 		return NULL;
 	}
 	stream->own_size = block_queue_fit(&stream->queue, NULL, 0);
 	stream->own_size_max = payload_size_max;
-	copy_stream_begin(stream, 0, 0);
+	replication_stream_begin(stream, 0, 0);
 	return stream;
 }
 
-void copy_stream_destroy(struct copy_stream *stream)
+void replication_stream_destroy(struct replication_stream *stream)
 {
 	if (stream)
 		block_queue_free(&stream->queue);
 	free(stream);
 }
 
-void copy_stream_set_pool(struct copy_stream *stream, struct block_pool *pool)
+void replication_stream_set_pool(struct replication_stream *stream, struct block_pool *pool)
 {
 	stream->pool = pool;
 }
 
-void copy_stream_set_shard(struct copy_stream *stream, struct shard *shard)
+void replication_stream_set_shard(struct replication_stream *stream, struct shard *shard)
 {
 	stream->shard = shard;
 }
 
-static void pop_oldest(struct copy_stream *stream)
+static void pop_oldest(struct replication_stream *stream)
 {
 	if (oldest(stream)->part)
 		large_part_give_back(stream->shard, oldest(stream)->part);
@@ -168,7 +168,7 @@ static void pop_oldest(struct copy_stream *stream)
 }
 
 /* It may hold more than it wants now: a backlog must not take the last room beside that. */
-static void fit(struct copy_stream *stream)
+static void fit(struct replication_stream *stream)
 {
 	uint64_t backlog = stream->stats.backlog;
 	uint64_t held = backlog > 0 ? stream->used + stream->size + stream->own_size / 4 : 0;
@@ -180,14 +180,15 @@ static void fit(struct copy_stream *stream)
 	stream->stats.limit = RTE_MIN(RTE_MAX(size, stream->own_size + backlog) - backlog, wanted);
 }
 
-void copy_stream_begin(struct copy_stream *stream, uint32_t id, uint32_t other_size_max)
+void replication_stream_begin(struct replication_stream *stream, uint32_t id,
+			      uint32_t other_size_max)
 {
-	size_t constant = offsetof(struct copy_stream, id);
+	size_t constant = offsetof(struct replication_stream, id);
 
 	while (oldest(stream))
 		pop_oldest(stream);
 	memset((uint8_t *)stream + constant, 0, sizeof(*stream) - constant);
-	stream->stats = (struct copy_stream_stats){ .done = UINT64_MAX };
+	stream->stats = (struct replication_stream_stats){ .done = UINT64_MAX };
 	stream->id = id;
 	stream->payload_size_max = other_size_max != 0 && other_size_max < stream->own_size_max
 					   ? other_size_max
@@ -196,13 +197,13 @@ void copy_stream_begin(struct copy_stream *stream, uint32_t id, uint32_t other_s
 	stream->frames_max = UINT32_MAX;
 	stream->wanted = stream->own_size;
 	fit(stream);
-	copy_window_begin(&stream->window);
+	replication_window_begin(&stream->window);
 }
 
 /* ---- room ---- */
 
 /* Of so many bytes: each COPY has a head, and is half full on average, and a value that goes in pieces wants all its COPYs at once. */
-static uint32_t room_of(const struct copy_stream *stream, uint64_t left)
+static uint32_t room_of(const struct replication_stream *stream, uint64_t left)
 {
 	uint64_t pieces =
 		RTE_MIN(PIECES_MAX * kept_size(stream->payload_size_max), PIECES_SIZE_MAX);
@@ -210,7 +211,7 @@ static uint32_t room_of(const struct copy_stream *stream, uint64_t left)
 	return left > pieces ? (uint32_t)((left - pieces) / 8 * 7) : 0;
 }
 
-uint32_t copy_stream_room(const struct copy_stream *stream)
+uint32_t replication_stream_room(const struct replication_stream *stream)
 {
 	uint64_t limit = stream->stats.limit + stream->stats.backlog,
 		 used = stream->used + stream->size;
@@ -220,14 +221,14 @@ uint32_t copy_stream_room(const struct copy_stream *stream)
 		       : 0;
 }
 
-uint32_t copy_stream_room_max(const struct copy_stream *stream)
+uint32_t replication_stream_room_max(const struct replication_stream *stream)
 {
 	return room_of(stream, stream->stats.limit);
 }
 
 /* Parts may fill only half of a stream. Half of the pool is left to backlogs and to held replies.
  */
-void copy_stream_widen(struct copy_stream *stream, uint32_t size, bool is_paced)
+void replication_stream_widen(struct replication_stream *stream, uint32_t size, bool is_paced)
 {
 	uint64_t carried = RTE_MAX(stream->carried, stream->carried_before);
 	uint64_t allowed = RTE_MAX(WIDE_MEASURES * carried, is_paced ? WIDE_SIZE_FIRST : 0);
@@ -235,45 +236,45 @@ void copy_stream_widen(struct copy_stream *stream, uint32_t size, bool is_paced)
 
 	if (wide <= stream->stats.limit || !stream->pool || stream->is_unheard ||
 	    stream->pool->lent >= stream->pool->count_max / 2 ||
-	    copy_window_is_jammed(&stream->window))
+	    replication_window_is_jammed(&stream->window))
 		return;
 	stream->wide = RTE_MIN(wide, WIDE_SIZE_MAX);
 	fit(stream);
 }
 
-void copy_stream_limit_flight(struct copy_stream *stream, uint64_t size)
+void replication_stream_limit_flight(struct replication_stream *stream, uint64_t size)
 {
 	stream->frames_max = (uint32_t)(size / FRAME_SIZE) + 1;
 }
 
-uint32_t copy_stream_round_trip_ms(const struct copy_stream *stream)
+uint32_t replication_stream_round_trip_ms(const struct replication_stream *stream)
 {
 	return stream->window.way_ms;
 }
 
-uint64_t copy_stream_used(const struct copy_stream *stream)
+uint64_t replication_stream_used(const struct replication_stream *stream)
 {
 	return stream->used + stream->size;
 }
 
-void copy_stream_set_awaited(struct copy_stream *stream, bool is_awaited)
+void replication_stream_set_awaited(struct replication_stream *stream, bool is_awaited)
 {
 	stream->is_awaited = is_awaited;
 }
 
-uint64_t copy_stream_backlog_max(const struct copy_stream *stream, bool gives_way)
+uint64_t replication_stream_backlog_max(const struct replication_stream *stream, bool gives_way)
 {
 	return stream->is_awaited || gives_way ? stream->wanted : UINT64_MAX;
 }
 
-bool copy_stream_is_cramped(const struct copy_stream *stream, uint32_t share)
+bool replication_stream_is_cramped(const struct replication_stream *stream, uint32_t share)
 {
 	return stream->is_short &&
-	       copy_stream_room(stream) < room_of(stream, stream->own_size) / share;
+	       replication_stream_room(stream) < room_of(stream, stream->own_size) / share;
 }
 
 /* A clock of milliseconds shows a round trip as up to one shorter than it is. */
-static void measure(struct copy_stream *stream, uint64_t now_ms)
+static void measure(struct replication_stream *stream, uint64_t now_ms)
 {
 	uint64_t round_trip_ms = (stream->acked > 0 ? stream->window.shortest_ms : 0) + UINT64_C(1);
 
@@ -293,7 +294,7 @@ static void measure(struct copy_stream *stream, uint64_t now_ms)
 
 /* ---- the open COPY ---- */
 
-static bool open_copy(struct copy_stream *stream, uint64_t turn)
+static bool open_copy(struct replication_stream *stream, uint64_t turn)
 {
 	struct kept *copy = block_queue_add(&stream->queue, kept_size(stream->payload_size_max));
 
@@ -310,7 +311,7 @@ static bool open_copy(struct copy_stream *stream, uint64_t turn)
 	return true;
 }
 
-static void close_copy(struct copy_stream *stream)
+static void close_copy(struct replication_stream *stream)
 {
 	newest(stream)->size = (uint16_t)stream->size;
 	block_queue_trim(&stream->queue,
@@ -321,13 +322,13 @@ static void close_copy(struct copy_stream *stream)
 }
 
 /* Whether the record belongs to the last section of the open COPY. */
-static bool goes_on(const struct copy_stream *stream, struct copy_name name)
+static bool goes_on(const struct replication_stream *stream, struct copy_name name)
 {
 	return stream->copy == name.copy && stream->size > 0 && stream->section_at > 0 &&
 	       stream->record_count < UINT16_MAX;
 }
 
-static bool fits(const struct copy_stream *stream, struct copy_name name, uint32_t size)
+static bool fits(const struct replication_stream *stream, struct copy_name name, uint32_t size)
 {
 	if (goes_on(stream, name))
 		return stream->size + size <= stream->payload_size_max;
@@ -336,8 +337,8 @@ static bool fits(const struct copy_stream *stream, struct copy_name name, uint32
 }
 
 /* Counts a record of 'size' bytes, which fits the open COPY, and returns its place. */
-static __rte_always_inline uint8_t *add_record(struct copy_stream *stream, struct copy_name name,
-					       uint32_t size)
+static __rte_always_inline uint8_t *add_record(struct replication_stream *stream,
+					       struct copy_name name, uint32_t size)
 {
 	uint8_t *payload = newest(stream)->payload;
 	uint32_t at = stream->size;
@@ -359,7 +360,7 @@ static __rte_always_inline uint8_t *add_record(struct copy_stream *stream, struc
 	return payload + at;
 }
 
-static __rte_noinline bool open_next(struct copy_stream *stream, uint64_t turn)
+static __rte_noinline bool open_next(struct replication_stream *stream, uint64_t turn)
 {
 	if (stream->size > 0)
 		close_copy(stream);
@@ -367,7 +368,7 @@ static __rte_noinline bool open_next(struct copy_stream *stream, uint64_t turn)
 }
 
 /* A record that fits a datagram. */
-static __rte_always_inline bool put_whole(struct copy_stream *stream, struct copy_name name,
+static __rte_always_inline bool put_whole(struct replication_stream *stream, struct copy_name name,
 					  const struct wire_copy_record *restrict record,
 					  uint64_t turn)
 {
@@ -380,13 +381,13 @@ static __rte_always_inline bool put_whole(struct copy_stream *stream, struct cop
 }
 
 /* Bytes of the largest record. */
-static uint32_t record_size_max(const struct copy_stream *stream)
+static uint32_t record_size_max(const struct replication_stream *stream)
 {
 	return stream->payload_size_max - FIRST_SECTION - WIRE_COPY_SECTION_SIZE;
 }
 
 /* The end of the value goes with the key, in a full datagram; what is before it in others. */
-static __rte_noinline bool put_in_pieces(struct copy_stream *stream, struct copy_name name,
+static __rte_noinline bool put_in_pieces(struct replication_stream *stream, struct copy_name name,
 					 const struct wire_copy_record *record, uint64_t turn)
 {
 	uint32_t piece_max = record_size_max(stream) - WIRE_COPY_RECORD_SIZE;
@@ -409,16 +410,16 @@ static __rte_noinline bool put_in_pieces(struct copy_stream *stream, struct copy
 	return put_whole(stream, name, &last, turn);
 }
 
-bool copy_stream_put(struct copy_stream *stream, struct copy_name name,
-		     const struct wire_copy_record *record, uint64_t turn)
+bool replication_stream_put(struct replication_stream *stream, struct copy_name name,
+			    const struct wire_copy_record *record, uint64_t turn)
 {
 	if (wire_copy_record_size(record) <= record_size_max(stream))
 		return put_whole(stream, name, record, turn);
 	return put_in_pieces(stream, name, record, turn);
 }
 
-bool copy_stream_put_item(struct copy_stream *stream, struct copy_name name,
-			  const struct item *item)
+bool replication_stream_put_item(struct replication_stream *stream, struct copy_name name,
+				 const struct item *item)
 {
 	const uint32_t size = item_payload_size(item);
 	uint8_t *at;
@@ -441,8 +442,8 @@ bool copy_stream_put_item(struct copy_stream *stream, struct copy_name name,
 	return true;
 }
 
-bool copy_stream_put_part(struct copy_stream *stream, struct copy_name name, struct item *part,
-			  uint64_t turn)
+bool replication_stream_put_part(struct replication_stream *stream, struct copy_name name,
+				 struct item *part, uint64_t turn)
 {
 	const struct wire_copy_record record = { .kind = WIRE_COPY_PUT,
 						 .flags = WIRE_COPY_PART,
@@ -466,13 +467,13 @@ bool copy_stream_put_part(struct copy_stream *stream, struct copy_name name, str
 	return true;
 }
 
-bool copy_stream_put_backlog(struct copy_stream *stream, struct copy_name name,
-			     const struct wire_copy_record *record, uint64_t turn)
+bool replication_stream_put_backlog(struct replication_stream *stream, struct copy_name name,
+				    const struct wire_copy_record *record, uint64_t turn)
 {
 	uint64_t before = stream->used + stream->size;
 	uint32_t size;
 
-	if (!copy_stream_put(stream, name, record, turn))
+	if (!replication_stream_put(stream, name, record, turn))
 		return false;
 	size = (uint32_t)(stream->used + stream->size - before);
 	newest(stream)->backlog += size;
@@ -481,8 +482,8 @@ bool copy_stream_put_backlog(struct copy_stream *stream, struct copy_name name,
 	return true;
 }
 
-bool copy_stream_join_answer(struct copy_stream *stream, struct copy_name name, uint64_t version,
-			     uint64_t tag)
+bool replication_stream_join_answer(struct replication_stream *stream, struct copy_name name,
+				    uint64_t version, uint64_t tag)
 {
 	const uint32_t size = stream->size;
 	uint8_t *payload, *last;
@@ -501,14 +502,14 @@ bool copy_stream_join_answer(struct copy_stream *stream, struct copy_name name, 
 	return true;
 }
 
-bool copy_stream_ask(struct copy_stream *stream, uint64_t turn)
+bool replication_stream_ask(struct replication_stream *stream, uint64_t turn)
 {
 	return stream->size > 0 || open_copy(stream, turn);
 }
 
 /* ---- sending ---- */
 
-static void write_head(struct copy_stream *stream, uint64_t number, struct kept *copy)
+static void write_head(struct replication_stream *stream, uint64_t number, struct kept *copy)
 {
 	const struct wire_copy_head head = {
 		.number = number,
@@ -520,7 +521,7 @@ static void write_head(struct copy_stream *stream, uint64_t number, struct kept 
 	wire_copy_head_write(copy->payload + WIRE_HEADER_SIZE, &head);
 }
 
-static void note_sent(struct copy_stream *stream, struct kept *copy, uint64_t now_ms)
+static void note_sent(struct replication_stream *stream, struct kept *copy, uint64_t now_ms)
 {
 	stream->frames += frames_of(copy);
 	if (stream->next > stream->sent_max) {
@@ -540,32 +541,32 @@ static void note_sent(struct copy_stream *stream, struct kept *copy, uint64_t no
 	stream->stats.sent++;
 }
 
-void copy_stream_set_item_shift(struct copy_stream *stream, uint64_t shift_ms)
+void replication_stream_set_item_shift(struct replication_stream *stream, uint64_t shift_ms)
 {
 	stream->item_shift_ms = shift_ms;
 }
 
-bool copy_stream_wants_use(const struct copy_stream *stream)
+bool replication_stream_wants_use(const struct replication_stream *stream)
 {
 	return stream->flags & WIRE_COPIED_EVICTS;
 }
 
-bool copy_stream_has_more(const struct copy_stream *stream)
+bool replication_stream_has_more(const struct replication_stream *stream)
 {
 	return (stream->next <= stream->closed_last || stream->size > 0) &&
 	       stream->frames < RTE_MIN(stream->window.size, stream->frames_max);
 }
 
-bool copy_stream_is_unheard(const struct copy_stream *stream)
+bool replication_stream_is_unheard(const struct replication_stream *stream)
 {
 	return stream->is_unheard;
 }
 
-uint8_t *copy_stream_next(struct copy_stream *stream, uint64_t now_ms, uint32_t *size)
+uint8_t *replication_stream_next(struct replication_stream *stream, uint64_t now_ms, uint32_t *size)
 {
 	struct kept *copy;
 
-	if (!copy_stream_has_more(stream))
+	if (!replication_stream_has_more(stream))
 		return NULL;
 	if (stream->next > stream->closed_last)
 		close_copy(stream);
@@ -580,7 +581,7 @@ uint8_t *copy_stream_next(struct copy_stream *stream, uint64_t now_ms, uint32_t 
 	return copy->payload;
 }
 
-const struct item *copy_stream_sent_part(const struct copy_stream *stream)
+const struct item *replication_stream_sent_part(const struct replication_stream *stream)
 {
 	return stream->sent_last->part;
 }
@@ -588,7 +589,7 @@ const struct item *copy_stream_sent_part(const struct copy_stream *stream)
 /* ---- answers ---- */
 
 /* Removes so many COPYs, and returns the last of them, which stands until the next one is opened. */
-static const struct kept *forget(struct copy_stream *stream, uint64_t count)
+static const struct kept *forget(struct replication_stream *stream, uint64_t count)
 {
 	const struct kept *copy;
 
@@ -607,7 +608,7 @@ static const struct kept *forget(struct copy_stream *stream, uint64_t count)
 /* After lost answers, the repetition of the oldest COPY brings one for all. Its round trip counts
  * then. That of the newest would include the wait, and so lengthen each further wait.
  */
-static void advance(struct copy_stream *stream, uint64_t number, uint64_t now_ms)
+static void advance(struct replication_stream *stream, uint64_t number, uint64_t now_ms)
 {
 	const uint32_t frames_sent = stream->frames_sent;
 	const uint32_t repeated_ms = stream->flags & WIRE_COPIED_DOUBLE
@@ -623,7 +624,7 @@ static void advance(struct copy_stream *stream, uint64_t number, uint64_t now_ms
 		.is_single = copy->is_single,
 	};
 
-	copy_window_advance(&stream->window, &progress, now_ms);
+	replication_window_advance(&stream->window, &progress, now_ms);
 	stream->stats.acked_sent_ms = copy->sent_ms;
 	stream->stats.acked_item_ms = copy->item_ms;
 	stream->stats.answered_ms = now_ms;
@@ -636,8 +637,8 @@ static void advance(struct copy_stream *stream, uint64_t number, uint64_t now_ms
 	stream->is_unheard = false;
 }
 
-void copy_stream_acknowledge(struct copy_stream *stream, uint64_t number, uint8_t flags,
-			     uint64_t now_ms)
+void replication_stream_acknowledge(struct replication_stream *stream, uint64_t number,
+				    uint8_t flags, uint64_t now_ms)
 {
 	bool has_gap = flags & WIRE_COPIED_GAP;
 
@@ -647,28 +648,28 @@ void copy_stream_acknowledge(struct copy_stream *stream, uint64_t number, uint8_
 	if (number > stream->acked)
 		advance(stream, number, now_ms);
 	else if (!has_gap && (flags & WIRE_COPIED_DOUBLE))
-		copy_window_note_double(&stream->window, now_ms);
+		replication_window_note_double(&stream->window, now_ms);
 	/* once for each gap: what was on its way behind it will say so, too */
 	if (!has_gap || stream->gap_at == number + 1 || stream->next == number + 1)
 		return;
 	stream->gap_at = number + 1;
-	copy_window_note_gap(&stream->window, stream->frames);
+	replication_window_note_gap(&stream->window, stream->frames);
 	stream->frames = 0;
 	stream->next = stream->acked + 1;
 }
 
-uint64_t copy_stream_repeat_ms(const struct copy_stream *stream)
+uint64_t replication_stream_repeat_ms(const struct replication_stream *stream)
 {
-	return stream->progress_ms + copy_window_wait_ms(&stream->window);
+	return stream->progress_ms + replication_window_wait_ms(&stream->window);
 }
 
-void copy_stream_tick(struct copy_stream *stream, uint64_t now_ms)
+void replication_stream_tick(struct replication_stream *stream, uint64_t now_ms)
 {
 	measure(stream, now_ms);
 	fit(stream);
-	if (stream->next == stream->acked + 1 || now_ms < copy_stream_repeat_ms(stream))
+	if (stream->next == stream->acked + 1 || now_ms < replication_stream_repeat_ms(stream))
 		return;
-	copy_window_time_out(&stream->window);
+	replication_window_time_out(&stream->window);
 	stream->progress_ms = now_ms;
 	stream->is_unheard = now_ms >= oldest(stream)->sent_ms + UNHEARD_MS &&
 			     now_ms >= stream->stats.answered_ms + UNHEARD_MS;

@@ -28,26 +28,27 @@
  *
  * Thread safety: one thread. Time and sending are the caller's.
  */
-struct copy_stream;
+struct replication_stream;
 
 /* Datagrams have 'payload_size_max' bytes at most, up to half a block. NULL: no memory. */
-struct copy_stream *copy_stream_create(uint32_t payload_size_max);
+struct replication_stream *replication_stream_create(uint32_t payload_size_max);
 /* Accepts NULL. */
-void copy_stream_destroy(struct copy_stream *stream);
+void replication_stream_destroy(struct replication_stream *stream);
 /* Bytes that one has without borrowing, about. Pure. */
-uint32_t copy_stream_own_size(uint32_t payload_size_max);
+uint32_t replication_stream_own_size(uint32_t payload_size_max);
 /* Without one it does not grow. */
-void copy_stream_set_pool(struct copy_stream *stream, struct block_pool *pool);
+void replication_stream_set_pool(struct replication_stream *stream, struct block_pool *pool);
 
 /* Without a shard it copies all parts. */
 struct shard;
-void copy_stream_set_shard(struct copy_stream *stream, struct shard *shard);
+void replication_stream_set_shard(struct replication_stream *stream, struct shard *shard);
 
 /* Begins with number 1, and forgets what it had. 'id' is higher than those of all streams between
  * the same two workers before. Its datagrams are no larger than the other end takes:
  * 'other_size_max' bytes, or 0 when that is not known.
  */
-void copy_stream_begin(struct copy_stream *stream, uint32_t id, uint32_t other_size_max);
+void replication_stream_begin(struct replication_stream *stream, uint32_t id,
+			      uint32_t other_size_max);
 
 /* Which copy a record is for. */
 struct copy_name {
@@ -56,96 +57,97 @@ struct copy_name {
 };
 
 /* Bytes of records, each with WIRE_COPY_RECORD_SIZE and WIRE_COPY_SECTION_SIZE, that are sure to find room. */
-uint32_t copy_stream_room(const struct copy_stream *stream);
+uint32_t replication_stream_room(const struct replication_stream *stream);
 
 /* Bytes of records that an empty stream takes. */
-uint32_t copy_stream_room_max(const struct copy_stream *stream);
+uint32_t replication_stream_room_max(const struct replication_stream *stream);
 
 /* Large values come in bursts, so the stream borrows room for 'size' more bytes of them, unless its
  * link is slow. 'is_paced' says that their sender waits for this stream, which then need not have
  * proved its speed.
  */
-void copy_stream_widen(struct copy_stream *stream, uint32_t size, bool is_paced);
+void replication_stream_widen(struct replication_stream *stream, uint32_t size, bool is_paced);
 
 /* From now on it has about 'size' bytes on their way at most, whatever its window allows. */
-void copy_stream_limit_flight(struct copy_stream *stream, uint64_t size);
+void replication_stream_limit_flight(struct replication_stream *stream, uint64_t size);
 /* The round trip without queues, as far as that is known; 0 before the first answer. */
-uint32_t copy_stream_round_trip_ms(const struct copy_stream *stream);
+uint32_t replication_stream_round_trip_ms(const struct replication_stream *stream);
 /* Bytes that are not acknowledged. */
-uint64_t copy_stream_used(const struct copy_stream *stream);
+uint64_t replication_stream_used(const struct replication_stream *stream);
 
 /* Adds a record, which is copied. One that fits no datagram goes in pieces. False: no room, and nothing was added. */
-bool copy_stream_put(struct copy_stream *stream, struct copy_name name,
-		     const struct wire_copy_record *record, uint64_t turn);
+bool replication_stream_put(struct replication_stream *stream, struct copy_name name,
+			    const struct wire_copy_record *record, uint64_t turn);
 
 /* The same for its backlog. */
-bool copy_stream_put_backlog(struct copy_stream *stream, struct copy_name name,
-			     const struct wire_copy_record *record, uint64_t turn);
+bool replication_stream_put_backlog(struct replication_stream *stream, struct copy_name name,
+				    const struct wire_copy_record *record, uint64_t turn);
 /* Whether replies wait for some of its records. These queue behind the backlog, which then should
  * be no larger than the stream.
  */
-void copy_stream_set_awaited(struct copy_stream *stream, bool is_awaited);
+void replication_stream_set_awaited(struct replication_stream *stream, bool is_awaited);
 /* Bytes of backlog that the stream tolerates: its size if replies wait for it or 'gives_way' is
  * set, else UINT64_MAX.
  */
-uint64_t copy_stream_backlog_max(const struct copy_stream *stream, bool gives_way);
+uint64_t replication_stream_backlog_max(const struct replication_stream *stream, bool gives_way);
 /* Whether it could not borrow enough for it, and less than this share of its room is left. */
-bool copy_stream_is_cramped(const struct copy_stream *stream, uint32_t share);
+bool replication_stream_is_cramped(const struct replication_stream *stream, uint32_t share);
 
 /* Adds the ANSWER "OK" with 'version' to the last record, if that makes a PUT_ANSWERED. False: it needs a record of its own. */
-bool copy_stream_join_answer(struct copy_stream *stream, struct copy_name name, uint64_t version,
-			     uint64_t tag);
+bool replication_stream_join_answer(struct replication_stream *stream, struct copy_name name,
+				    uint64_t version, uint64_t tag);
 
 /* Adds the PUT of an item that is small and has no extended metadata, straight from the item.
  * False: no COPY is open that has room for it and for its answer, and nothing was added.
  */
 struct item;
-bool copy_stream_put_item(struct copy_stream *stream, struct copy_name name,
-			  const struct item *item);
+bool replication_stream_put_item(struct replication_stream *stream, struct copy_name name,
+				 const struct item *item);
 
 /* Adds the PUT of a full part as a COPY of its own, and borrows the part until that COPY is
  * acknowledged. Borrowed parts count against the stream's size, so a silent replica holds back no
- * more than that. False: the part has to go by copy_stream_put().
+ * more than that. False: the part has to go by replication_stream_put().
  */
-bool copy_stream_put_part(struct copy_stream *stream, struct copy_name name, struct item *part,
-			  uint64_t turn);
+bool replication_stream_put_part(struct replication_stream *stream, struct copy_name name,
+				 struct item *part, uint64_t turn);
 
 /* Makes sure that a COPY is sent that was closed in this turn or later, though it may be empty: its acknowledgement tells that the other node still takes
  * what is sent. False: no room.
  */
-bool copy_stream_ask(struct copy_stream *stream, uint64_t turn);
+bool replication_stream_ask(struct replication_stream *stream, uint64_t turn);
 
 /* Whether the other end has said that it takes WIRE_COPY_USE. */
-bool copy_stream_wants_use(const struct copy_stream *stream);
+bool replication_stream_wants_use(const struct replication_stream *stream);
 
 /* Whether there may be something to send. */
-bool copy_stream_has_more(const struct copy_stream *stream);
+bool replication_stream_has_more(const struct replication_stream *stream);
 
 /* Whether it has repeated a COPY, and heard nothing new for a quarter of a second. */
-bool copy_stream_is_unheard(const struct copy_stream *stream);
+bool replication_stream_is_unheard(const struct replication_stream *stream);
 
 /* The next datagram to send, of '*size' bytes, or NULL. It stands in the stream until the next
  * call; its first WIRE_HEADER_SIZE bytes are the caller's.
  */
-uint8_t *copy_stream_next(struct copy_stream *stream, uint64_t now_ms, uint32_t *size);
+uint8_t *replication_stream_next(struct replication_stream *stream, uint64_t now_ms,
+				 uint32_t *size);
 /* Returns the part that has the last LARGE_PART_SIZE bytes of that datagram, or NULL. */
-const struct item *copy_stream_sent_part(const struct copy_stream *stream);
+const struct item *replication_stream_sent_part(const struct replication_stream *stream);
 
 /* The COPYs that are first sent from now on tell an item clock that is 'shift_ms' ahead of 'now_ms', modulo 2^64. */
-void copy_stream_set_item_shift(struct copy_stream *stream, uint64_t shift_ms);
+void replication_stream_set_item_shift(struct replication_stream *stream, uint64_t shift_ms);
 
 /* COPIED says so, with these enum wire_copied_flag. Numbers that were not sent are ignored. */
-void copy_stream_acknowledge(struct copy_stream *stream, uint64_t number, uint8_t flags,
-			     uint64_t now_ms);
+void replication_stream_acknowledge(struct replication_stream *stream, uint64_t number,
+				    uint8_t flags, uint64_t now_ms);
 
 /* To be called when the clock moves: sends again what waits for too long, and adjusts the size. */
-void copy_stream_tick(struct copy_stream *stream, uint64_t now_ms);
-/* When copy_stream_tick() sends the COPYs that are under way again, unless an answer comes first.
+void replication_stream_tick(struct replication_stream *stream, uint64_t now_ms);
+/* When replication_stream_tick() sends the COPYs that are under way again, unless an answer comes first.
  */
-uint64_t copy_stream_repeat_ms(const struct copy_stream *stream);
+uint64_t replication_stream_repeat_ms(const struct replication_stream *stream);
 
-struct copy_stream_stats {
-	uint64_t done;    /* see copy_stream_done() */
+struct replication_stream_stats {
+	uint64_t done;    /* see replication_stream_done() */
 	uint64_t limit;   /* its size in bytes, without the backlog */
 	uint64_t backlog; /* bytes that are not acknowledged */
 	uint64_t
@@ -159,15 +161,16 @@ struct copy_stream_stats {
 };
 
 /* A stream begins with them: each write asks several times. */
-static inline const struct copy_stream_stats *copy_stream_stats(const struct copy_stream *stream)
+static inline const struct replication_stream_stats *
+replication_stream_stats(const struct replication_stream *stream)
 {
-	return (const struct copy_stream_stats *)(const void *)stream;
+	return (const struct replication_stream_stats *)(const void *)stream;
 }
 
 /* All records up to this turn are acknowledged; UINT64_MAX: all there are. */
-static inline uint64_t copy_stream_done(const struct copy_stream *stream)
+static inline uint64_t replication_stream_done(const struct replication_stream *stream)
 {
-	return copy_stream_stats(stream)->done;
+	return replication_stream_stats(stream)->done;
 }
 
 #endif

@@ -23,13 +23,14 @@ static uint32_t payload_size_max(const struct core *core)
 static uint32_t held_size(uint32_t payload_size)
 {
 	return RTE_MIN(rte_align32pow2(HELD_FRAMES * payload_size),
-		       BOTH_SIZE_MAX - copy_stream_own_size(payload_size));
+		       BOTH_SIZE_MAX - replication_stream_own_size(payload_size));
 }
 
 /* Each of the two queues has one block more than it asks for. */
 uint64_t stream_supply_stream_bytes(uint32_t payload_size)
 {
-	return copy_stream_own_size(payload_size) + held_size(payload_size) + 2 * BLOCK_SIZE_BYTES;
+	return replication_stream_own_size(payload_size) + held_size(payload_size) +
+	       2 * BLOCK_SIZE_BYTES;
 }
 
 /* The kernel gets the pages of freed streams before the items get their slabs back. */
@@ -39,7 +40,7 @@ static void account(const struct core *core, uint32_t stream_count)
 	struct item_memory *memory = shard_memory(core->shard);
 	uint64_t bytes = (RTE_MAX(stream_count, STREAM_SUPPLY_RESERVED) - STREAM_SUPPLY_RESERVED) *
 				 stream_supply_stream_bytes(payload_size_max(core)) +
-			 copy_apply_bytes_beyond(replication->apply);
+			 replication_apply_bytes_beyond(replication->apply);
 
 	if (bytes > replication->borrowed_bytes) {
 		item_memory_borrow_anyway(memory, bytes - replication->borrowed_bytes);
@@ -55,12 +56,12 @@ static void account(const struct core *core, uint32_t stream_count)
 /* Returns whether there was one. */
 static bool free_retired(struct replication *replication)
 {
-	struct copy_stream *stream =
+	struct replication_stream *stream =
 		__atomic_load_n(&replication->retired_stream, __ATOMIC_ACQUIRE);
 
 	if (!stream)
 		return false;
-	copy_stream_destroy(stream);
+	replication_stream_destroy(stream);
 	reply_hold_destroy(replication->retired_held);
 	replication->retired_held = NULL;
 	__atomic_store_n(&replication->retired_stream, NULL, __ATOMIC_RELEASE);
@@ -68,7 +69,7 @@ static bool free_retired(struct replication *replication)
 }
 
 /* NULL: the host has no memory, so it is tried again. */
-static struct copy_stream *make_spare(const struct core *core)
+static struct replication_stream *make_spare(const struct core *core)
 {
 	struct replication *replication = core->replication;
 	uint32_t size = payload_size_max(core);
@@ -76,7 +77,7 @@ static struct copy_stream *make_spare(const struct core *core)
 	if (!replication->spare_held)
 		replication->spare_held =
 			reply_hold_create(held_size(size), PACKET_HEADERS_SIZE + size);
-	return replication->spare_held ? copy_stream_create(size) : NULL;
+	return replication->spare_held ? replication_stream_create(size) : NULL;
 }
 
 bool stream_supply_housekeeping(const struct core *core)
@@ -85,7 +86,7 @@ bool stream_supply_housekeeping(const struct core *core)
 	uint32_t count = replication->stream_count - free_retired(replication);
 	bool is_wanted = __atomic_load_n(&replication->wants_spare, __ATOMIC_RELAXED) &&
 			 !__atomic_load_n(&replication->spare_stream, __ATOMIC_ACQUIRE);
-	struct copy_stream *stream = is_wanted ? make_spare(core) : NULL;
+	struct replication_stream *stream = is_wanted ? make_spare(core) : NULL;
 
 	account(core, count + (stream != NULL));
 	if (!stream)

@@ -5,8 +5,8 @@
 #include "dataplane/core/request_reply.h"
 #include "storage/large_value.h"
 
-void copy_take_receive(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view,
-		       struct item *blank)
+void replication_take_receive(struct core *core, struct rte_mbuf *mbuf,
+			      const struct packet_view *view, struct item *blank)
 {
 	struct replication *replication = core->replication;
 
@@ -26,10 +26,11 @@ static struct copy_source *take(struct core *core, struct copy_arrival *arrival)
 	const struct packet_view *view = arrival->view;
 	const struct copy_instance instance = { view->wire.token, view->source_ipv4 };
 
-	copy_apply_set_blank(core->replication->apply, arrival->blank ? &arrival->blank : NULL);
-	return copy_apply_take(core->replication->apply, instance, view->source_port,
-			       view->payload + WIRE_HEADER_SIZE,
-			       view->payload_size - WIRE_HEADER_SIZE, core->now_ms);
+	replication_apply_set_blank(core->replication->apply,
+				    arrival->blank ? &arrival->blank : NULL);
+	return replication_apply_take(core->replication->apply, instance, view->source_port,
+				      view->payload + WIRE_HEADER_SIZE,
+				      view->payload_size - WIRE_HEADER_SIZE, core->now_ms);
 }
 
 /* The answer takes the place of the last COPY of its stream. */
@@ -46,7 +47,7 @@ static void answer(struct core *core, const struct copy_arrival *arrival)
 		core_drop(core, arrival->mbuf, DROP_COPY_FOREIGN);
 		return;
 	}
-	copy_apply_answer(core->replication->apply, arrival->source, &copied, core->now_ms);
+	replication_apply_answer(core->replication->apply, arrival->source, &copied, core->now_ms);
 	wire_put_u64(payload + WIRE_AT_TOKEN, peer->token_out);
 	size = wire_copied_write(payload + WIRE_HEADER_SIZE, &copied);
 	core_send_reply(core, arrival->mbuf, view, WIRE_COPIED, WIRE_HEADER_SIZE + size);
@@ -64,7 +65,7 @@ static bool is_last(const struct replication *replication, uint32_t i)
 }
 
 /* Those that were done and wait for nothing but room in core->tx are answered by the next call. */
-void copy_take_all(struct core *core)
+void replication_take_all(struct core *core)
 {
 	struct replication *replication = core->replication;
 	uint32_t left = 0;
@@ -76,7 +77,7 @@ void copy_take_all(struct core *core)
 			arrival->source = take(core, arrival);
 		arrival->is_done = true;
 	}
-	copy_apply_finish(replication->apply);
+	replication_apply_finish(replication->apply);
 	for (uint32_t i = 0; i < replication->arrival_count; i++) {
 		large_part_drop_blank(core->shard, &replication->arrivals[i].blank);
 		if (!replication->arrivals[i].source)

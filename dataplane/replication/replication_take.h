@@ -6,9 +6,9 @@
 #include "dataplane/replication/replication_state.h"
 
 /* A COPY; it is done at the end of the burst. Takes 'mbuf', and the 'blank' of peer_seal_open(). */
-void copy_take_receive(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view,
-		       struct item *blank);
+void replication_take_receive(struct core *core, struct rte_mbuf *mbuf,
+			      const struct packet_view *view, struct item *blank);
 /* Does them, and answers each stream once. */
-void copy_take_all(struct core *core);
+void replication_take_all(struct core *core);
 
 #endif

@@ -44,8 +44,8 @@ static bool has_room(const struct core *core, const struct stream_slot *stream_s
 {
 	uint32_t admitted = core->replication->admitted_size;
 
-	return (copy_stream_room(stream_slot->stream) >= size + admitted ||
-		(admitted == 0 && copy_stream_done(stream_slot->stream) == UINT64_MAX)) &&
+	return (replication_stream_room(stream_slot->stream) >= size + admitted ||
+		(admitted == 0 && replication_stream_done(stream_slot->stream) == UINT64_MAX)) &&
 	       reply_hold_has_room(stream_slot->held, core->replication->promised_size);
 }
 
@@ -93,7 +93,7 @@ static bool have_all_streams_room(const struct core *core, uint32_t size)
 	return true;
 }
 
-bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size)
+bool replication_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size)
 {
 	const struct replication *replication = core->replication;
 	const struct copy_outs *outs = &replication->out[partition];
@@ -113,7 +113,7 @@ static bool have_own_streams_room(const struct core *core, const struct request 
 				  uint32_t size)
 {
 	for (uint32_t i = request->op_first; i < request->op_end; i++) {
-		if (!copy_wait_may_tell(core, core->batch.keys.keys[i].partition, size))
+		if (!replication_wait_may_tell(core, core->batch.keys.keys[i].partition, size))
 			return false;
 	}
 	return true;
@@ -134,8 +134,8 @@ static bool is_long_part(const struct request *request)
 	       request->payload[WIRE_HEADER_SIZE] == WIRE_PUT_PART;
 }
 
-void copy_wait_widen(struct core *core, const struct request *request, uint32_t partition,
-		     uint32_t size)
+void replication_wait_widen(struct core *core, const struct request *request, uint32_t partition,
+			    uint32_t size)
 {
 	struct replication *replication = core->replication;
 	const struct copy_outs *outs = &replication->out[partition];
@@ -148,8 +148,9 @@ void copy_wait_widen(struct core *core, const struct request *request, uint32_t 
 			continue;
 		reply_hold_widen(stream_slot->held, &replication->pool, replication->promised_size);
 		if (size >= request->view->wire.op_count * LARGE_OPERATION_SIZE)
-			copy_stream_widen(stream_slot->stream, size + replication->admitted_size,
-					  is_paced(request) || is_long_part(request));
+			replication_stream_widen(stream_slot->stream,
+						 size + replication->admitted_size,
+						 is_paced(request) || is_long_part(request));
 	}
 }
 
@@ -157,11 +158,11 @@ static __rte_noinline bool find_room(struct core *core, const struct request *re
 				     uint32_t size)
 {
 	for (uint32_t i = request->op_first; i < request->op_end; i++)
-		copy_wait_widen(core, request, core->batch.keys.keys[i].partition, size);
+		replication_wait_widen(core, request, core->batch.keys.keys[i].partition, size);
 	return have_own_streams_room(core, request, size);
 }
 
-bool copy_wait_may_write(struct core *core, const struct request *request)
+bool replication_wait_may_write(struct core *core, const struct request *request)
 {
 	struct replication *replication = core->replication;
 	const uint32_t op_count = request->view->wire.op_count;
@@ -188,37 +189,37 @@ bool copy_wait_may_write(struct core *core, const struct request *request)
 }
 
 /* A copy that no reply waits for would be broken off by such a burst. */
-bool copy_wait_takes_value(struct core *core, const struct request *request, uint32_t partition,
-			   uint32_t size)
+bool replication_wait_takes_value(struct core *core, const struct request *request,
+				  uint32_t partition, uint32_t size)
 {
 	const struct replication *replication = core->replication;
 	const struct copy_outs *outs = &replication->out[partition];
 
 	size += (size / LARGE_PART_SIZE + LARGE_PARTS_AT_ONCE_MAX) * RECORD_MORE;
-	copy_wait_widen(core, request, partition, size);
+	replication_wait_widen(core, request, partition, size);
 	size += replication->admitted_size;
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
-		const struct copy_stream *stream =
+		const struct replication_stream *stream =
 			out->stream_slot == STREAM_SLOT_NONE
 				? NULL
 				: replication->stream_slots[out->stream_slot].stream;
 
-		if (stream &&
-		    (!out->is_needed || copy_stream_is_unheard(stream) ||
-		     copy_stream_room(stream) < size + copy_stream_room_max(stream) / 8 * 3))
+		if (stream && (!out->is_needed || replication_stream_is_unheard(stream) ||
+			       replication_stream_room(stream) <
+				       size + replication_stream_room_max(stream) / 8 * 3))
 			return false;
 	}
 	return true;
 }
 
-void copy_wait_pace(struct core *core, const struct request *request, uint16_t partition)
+void replication_wait_pace(struct core *core, const struct request *request, uint16_t partition)
 {
 	struct replication *replication = core->replication;
 	const struct copy_outs *outs = &replication->out[partition];
 
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 		if (out->is_needed && is_paced(request) && !replication->settings.answers_at_once &&
-		    copy_stream_used(replication->stream_slots[out->stream_slot].stream) >
+		    replication_stream_used(replication->stream_slots[out->stream_slot].stream) >
 			    PACED_SIZE)
 			copy_need_add(&replication->noted, out->stream_slot, partition);
 	}
@@ -232,14 +233,14 @@ static bool are_streams_moving(const struct core *core)
 	for (const struct stream_slot *stream_slot = replication->stream_slots;
 	     stream_slot < replication->stream_slots + replication->stream_slot_count;
 	     stream_slot++) {
-		if (stream_slot->needed > 0 &&
-		    (stream_slot->refused > 0 || copy_stream_is_unheard(stream_slot->stream)))
+		if (stream_slot->needed > 0 && (stream_slot->refused > 0 ||
+						replication_stream_is_unheard(stream_slot->stream)))
 			return false;
 	}
 	return true;
 }
 
-bool copy_wait_sheds(struct core *core, const struct request *request)
+bool replication_wait_sheds(struct core *core, const struct request *request)
 {
 	struct replication *replication = core->replication;
 	bool is_behind = core->behind_ms != 0 && core->now_ms >= core->behind_ms + BEHIND_MS;
@@ -264,7 +265,7 @@ static uint64_t absent_since_ms(const struct core *core, const struct item *item
 							 : core_item_ms(core);
 }
 
-uint64_t copy_wait_version(const struct core *core, uint32_t i, const uint8_t *answer)
+uint64_t replication_wait_version(const struct core *core, uint32_t i, const uint8_t *answer)
 {
 	const struct shard_batch *keys = &core->batch.keys;
 	uint64_t version = wire_get_u64(answer + 8);
@@ -293,12 +294,13 @@ static uint64_t version_told(const struct copy_out *out, const uint8_t *answer, 
 static bool needs_fresh_ack(const struct core *core, const struct item *found,
 			    const struct copy_out *out, const uint8_t *answer)
 {
-	const struct copy_stream *stream = core->replication->stream_slots[out->stream_slot].stream;
+	const struct replication_stream *stream =
+		core->replication->stream_slots[out->stream_slot].stream;
 
-	return !copy_send_is_leased(core, out) ||
+	return !replication_send_is_leased(core, out) ||
 	       (answer[WIRE_AT_REPLY_FLAGS] & WIRE_REPLY_NOT_SEEN) ||
 	       (answer[WIRE_AT_REPLY_STATUS] == WIRE_NOT_FOUND &&
-		absent_since_ms(core, found) > copy_stream_stats(stream)->acked_item_ms);
+		absent_since_ms(core, found) > replication_stream_stats(stream)->acked_item_ms);
 }
 
 enum wait {
@@ -331,15 +333,15 @@ static __rte_noinline void judge(struct core *core, uint32_t i, const uint8_t *a
 	if (core->batch.ops[i].refusal != WIRE_OK || answer[WIRE_AT_REPLY_STATUS] == WIRE_RETRY ||
 	    core->batch.ops[i].wire.opcode == WIRE_PUT_PART)
 		return;
-	copy_send_renew(core, partition);
+	replication_send_renew(core, partition);
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 		const enum wait wait =
 			find_wait(core, out, answer, version, core->batch.keys.items[i]);
 
 		if (wait == WAIT_FOR_FRESH_ACK)
-			replication->noted.has_no_room |=
-				!copy_stream_ask(replication->stream_slots[out->stream_slot].stream,
-						 replication->turn);
+			replication->noted.has_no_room |= !replication_stream_ask(
+				replication->stream_slots[out->stream_slot].stream,
+				replication->turn);
 		if (wait != WAIT_NOT)
 			copy_need_add(&replication->noted, out->stream_slot, partition);
 	}
@@ -353,8 +355,8 @@ static __rte_always_inline void note(struct core *core, uint32_t first, uint32_t
 	const uint64_t noted_ops = core->replication->noted_ops;
 
 	for (uint32_t i = first; i < end; i++) {
-		uint64_t version =
-			tells_cas ? copy_wait_version(core, i, answer) : wire_get_u64(answer + 8);
+		uint64_t version = tells_cas ? replication_wait_version(core, i, answer)
+					     : wire_get_u64(answer + 8);
 
 		if (version - 1 >= told[core->batch.keys.keys[i].partition] &&
 		    unlikely(!(noted_ops >> i & 1)))
@@ -368,11 +370,11 @@ static bool are_all_noted(uint64_t noted_ops, uint32_t first, uint32_t end)
 	return first == end || ~noted_ops >> first << (64 - (end - first)) == 0;
 }
 
-void copy_wait_note(struct core *core, const struct request *request, uint32_t first, uint32_t end,
-		    const uint8_t *answer)
+void replication_wait_note(struct core *core, const struct request *request, uint32_t first,
+			   uint32_t end, const uint8_t *answer)
 {
 	if (unlikely(core->now_ms != core->replication->leases_ms))
-		copy_send_end_leases(core);
+		replication_send_end_leases(core);
 	if (unlikely(request->tells_cas))
 		note(core, first, end, answer, true);
 	else if (!are_all_noted(core->replication->noted_ops, first, end))
@@ -390,8 +392,8 @@ static bool is_published(const struct core *core, const struct replication *repl
 	       core->now_ms < __atomic_load_n(&replication->writable_until_ms, __ATOMIC_RELAXED);
 }
 
-bool copy_wait_may_answer(struct core *core, const struct core *owner, uint32_t partition,
-			  const struct item *item)
+bool replication_wait_may_answer(struct core *core, const struct core *owner, uint32_t partition,
+				 const struct item *item)
 {
 	const uint64_t version = item ? item->version : 0;
 	uint8_t answer[WIRE_REPLY_OP_SIZE];
@@ -403,7 +405,7 @@ bool copy_wait_may_answer(struct core *core, const struct core *owner, uint32_t 
 		return true;
 	if (owner != core)
 		return false;
-	copy_send_renew(core, partition);
+	replication_send_renew(core, partition);
 	wire_reply_op_write(answer, WIRE_GET, item ? WIRE_OK : WIRE_NOT_FOUND, version, 0);
 	outs = &core->replication->out[partition];
 	for (const struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
@@ -419,7 +421,7 @@ static bool waits_for(const struct replication *replication, const struct held_r
 		      uint16_t i)
 {
 	const struct stream_slot *stream_slot = &replication->stream_slots[i];
-	bool is_behind = copy_stream_done(stream_slot->stream) < held->turn;
+	bool is_behind = replication_stream_done(stream_slot->stream) < held->turn;
 	const struct copy_outs *outs;
 
 	if (!is_behind && stream_slot->refused == 0)
@@ -496,7 +498,8 @@ static void fill(const struct core *core, struct held_reply *held, const struct 
 	memcpy(held->frame, rte_pktmbuf_mtod(mbuf, const void *), held->size);
 }
 
-void copy_wait_hold(struct core *core, const struct request *request, const struct copy_need *need)
+void replication_wait_hold(struct core *core, const struct request *request,
+			   const struct copy_need *need)
 {
 	struct stream_slot *stream_slot = &core->replication->stream_slots[need->stream_slot];
 	struct held_reply *held = reply_hold_add(stream_slot->held, request->mbuf->data_len);
@@ -504,7 +507,7 @@ void copy_wait_hold(struct core *core, const struct request *request, const stru
 	if (likely(held)) {
 		fill(core, held, request, need);
 		core_count(&core->counters, COUNT_REPLIES_HELD);
-	} else if (request->has_dedup_slot) { /* not after copy_wait_may_write() */
+	} else if (request->has_dedup_slot) { /* not after replication_wait_may_write() */
 		replay_commit_unknown(core->replay, request->dedup_slot);
 	}
 	rte_pktmbuf_free(request->mbuf);
@@ -537,7 +540,7 @@ static bool may_hold_read(const struct core *core, const struct request *request
 				   size + core->replication->promised_size + BLOCK_SIZE_BYTES);
 }
 
-struct copy_need copy_wait_need(struct core *core, struct request *request)
+struct copy_need replication_wait_need(struct core *core, struct request *request)
 {
 	struct replication *replication = core->replication;
 	struct copy_need need;
@@ -545,7 +548,7 @@ struct copy_need copy_wait_need(struct core *core, struct request *request)
 	/* A guest receives without reading the clock. Leases count by a time after the request came. */
 	if (request->view->is_local && core->shared->port)
 		core_time_read(core);
-	copy_wait_note(core, request, request->op_first, request->op_end, request->reply);
+	replication_wait_note(core, request, request->op_first, request->op_end, request->reply);
 	need = replication->noted;
 	if (likely(need.streams == 0))
 		return need;
@@ -635,7 +638,7 @@ static void release(struct core *core, uint16_t i)
 {
 	struct stream_slot *stream_slot = &core->replication->stream_slots[i];
 	uint64_t done =
-		stream_slot->copies > 0 ? copy_stream_done(stream_slot->stream) : UINT64_MAX;
+		stream_slot->copies > 0 ? replication_stream_done(stream_slot->stream) : UINT64_MAX;
 	struct held_reply *held = reply_hold_first(stream_slot->held);
 
 	while (held && replication_may_send(core) &&
@@ -650,7 +653,7 @@ static void release(struct core *core, uint16_t i)
 		stream_slot->is_changed = false;
 }
 
-void copy_wait_release(struct core *core)
+void replication_wait_release(struct core *core)
 {
 	struct replication *replication = core->replication;
 
@@ -662,7 +665,7 @@ void copy_wait_release(struct core *core)
 	}
 }
 
-void copy_wait_expire(struct core *core)
+void replication_wait_expire(struct core *core)
 {
 	struct replication *replication = core->replication;
 
@@ -677,14 +680,14 @@ void copy_wait_expire(struct core *core)
 			forget_write(core, held);
 			reply_hold_remove(list, held);
 		}
-		reply_hold_fit(
-			list, &replication->pool,
-			HELD_PER_RECORD *
-				copy_stream_stats(replication->stream_slots[i].stream)->limit);
+		reply_hold_fit(list, &replication->pool,
+			       HELD_PER_RECORD *
+				       replication_stream_stats(replication->stream_slots[i].stream)
+					       ->limit);
 	}
 }
 
-void copy_wait_forget(struct core *core, uint32_t session_id, uint64_t token)
+void replication_wait_forget(struct core *core, uint32_t session_id, uint64_t token)
 {
 	struct replication *replication = core->replication;
 

@@ -8,50 +8,51 @@
 /* Whether the writes of a request find room in all their streams, and their reply there, too; else
  * it is to be answered RETRY ...
  */
-bool copy_wait_may_write(struct core *core, const struct request *request);
+bool replication_wait_may_write(struct core *core, const struct request *request);
 /* ... or dropped, if this says so. Acknowledgements wait in the port's queue behind such requests, and an answer costs nearly as much as a write. */
-bool copy_wait_sheds(struct core *core, const struct request *request);
+bool replication_wait_sheds(struct core *core, const struct request *request);
 /* Lets the partition's streams borrow for 'size' bytes of the request's records, if its values are
  * large, and for the batch's replies.
  */
-void copy_wait_widen(struct core *core, const struct request *request, uint32_t partition,
-		     uint32_t size);
+void replication_wait_widen(struct core *core, const struct request *request, uint32_t partition,
+			    uint32_t size);
 /* Whether all streams of the partition take a value of 'size' bytes at once, and keep room for
  * others.
  */
-bool copy_wait_takes_value(struct core *core, const struct request *request, uint32_t partition,
-			   uint32_t size);
+bool replication_wait_takes_value(struct core *core, const struct request *request,
+				  uint32_t partition, uint32_t size);
 
 /* A part was stored. If a stream is behind, the answer to a node's proxy waits for it, so that the
  * client sends no faster than the stream.
  */
-void copy_wait_pace(struct core *core, const struct request *request, uint16_t partition);
+void replication_wait_pace(struct core *core, const struct request *request, uint16_t partition);
 /* Whether each copy of the partition has room for so many bytes of records. */
-bool copy_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size);
+bool replication_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size);
 /* The version that 'answer', to operation 'i' of the batch, tells of; 0 = none. Behind a CAS value that is the version of the item which the operation
  * has found or made, or the partition's newest if it has removed the item.
  */
-uint64_t copy_wait_version(const struct core *core, uint32_t i, const uint8_t *answer);
+uint64_t replication_wait_version(const struct core *core, uint32_t i, const uint8_t *answer);
 /* Notes what the answers to operations first..end-1 of the batch, from 'answer' on, have to wait for: for requests of several batches. */
-void copy_wait_note(struct core *core, const struct request *request, uint32_t first, uint32_t end,
-		    const uint8_t *answer);
+void replication_wait_note(struct core *core, const struct request *request, uint32_t first,
+			   uint32_t end, const uint8_t *answer);
 /* What the reply to a request that was executed has to wait for; no streams: it may go. A read that
  * cannot wait gets the answers RETRY.
  */
-struct copy_need copy_wait_need(struct core *core, struct request *request);
+struct copy_need replication_wait_need(struct core *core, struct request *request);
 /* Takes the request's mbuf, with the finished frame of a reply that has to wait. Its deduplication
  * slot is committed when the reply goes.
  */
-void copy_wait_hold(struct core *core, const struct request *request, const struct copy_need *need);
+void replication_wait_hold(struct core *core, const struct request *request,
+			   const struct copy_need *need);
 /* Lets replies go as long as core->tx has room. */
-void copy_wait_release(struct core *core);
+void replication_wait_release(struct core *core);
 /* The session is over: what its writes were answered is not remembered. */
-void copy_wait_forget(struct core *core, uint32_t session_id, uint64_t token);
+void replication_wait_forget(struct core *core, uint32_t session_id, uint64_t token);
 /* Drops replies that have waited for too long, and fits their memory to the streams. */
-void copy_wait_expire(struct core *core);
+void replication_wait_expire(struct core *core);
 
 /* Whether any core may answer at once with a live item of the worker 'owner', or for NULL with a miss. */
-bool copy_wait_may_answer(struct core *core, const struct core *owner, uint32_t partition,
-			  const struct item *item);
+bool replication_wait_may_answer(struct core *core, const struct core *owner, uint32_t partition,
+				 const struct item *item);
 
 #endif

@@ -32,12 +32,12 @@
 #define ALONE_MS 3000u
 #define LONGER_WAY_MS_MAX 300u
 
-void copy_window_begin(struct copy_window *window)
+void replication_window_begin(struct replication_window *window)
 {
-	*window = (struct copy_window){ .size = WINDOW_FIRST, .shortest_ms = UINT32_MAX };
+	*window = (struct replication_window){ .size = WINDOW_FIRST, .shortest_ms = UINT32_MAX };
 }
 
-static void note_round_trip(struct copy_window *window, uint32_t ms, uint64_t now_ms)
+static void note_round_trip(struct replication_window *window, uint32_t ms, uint64_t now_ms)
 {
 	bool may_rise = now_ms >= window->risen_ms + QUEUE_SHORT_MS;
 
@@ -54,12 +54,12 @@ static void note_round_trip(struct copy_window *window, uint32_t ms, uint64_t no
 	window->longest_ms -= (window->longest_ms + 7) / 8;
 }
 
-static uint32_t queued_ms(const struct copy_window *window, uint32_t round_trip_ms)
+static uint32_t queued_ms(const struct replication_window *window, uint32_t round_trip_ms)
 {
 	return round_trip_ms > window->shortest_ms ? round_trip_ms - window->shortest_ms : 0;
 }
 
-static void note_shortest(struct copy_window *window, const struct copy_progress *progress,
+static void note_shortest(struct replication_window *window, const struct copy_progress *progress,
 			  uint64_t now_ms)
 {
 	if (window->size > 1 || queued_ms(window, progress->last_ms) < QUEUE_LONG_MS)
@@ -71,7 +71,7 @@ static void note_shortest(struct copy_window *window, const struct copy_progress
 	window->shortest_ms = RTE_MIN(window->shortest_ms, progress->first_ms);
 }
 
-static void resize(struct copy_window *window, uint32_t size)
+static void resize(struct replication_window *window, uint32_t size)
 {
 	uint32_t size_max = RTE_MAX(window->size_max, WINDOW_MAX);
 
@@ -79,8 +79,8 @@ static void resize(struct copy_window *window, uint32_t size)
 	window->credit = 0;
 }
 
-void copy_window_advance(struct copy_window *window, const struct copy_progress *progress,
-			 uint64_t now_ms)
+void replication_window_advance(struct replication_window *window,
+				const struct copy_progress *progress, uint64_t now_ms)
 {
 	uint32_t ms = progress->last_ms;
 
@@ -107,14 +107,14 @@ void copy_window_advance(struct copy_window *window, const struct copy_progress 
 /* So the first sending was not lost, but slow. Without this a stream whose wait is too short would
  * repeat every COPY, and never learn better.
  */
-void copy_window_note_double(struct copy_window *window, uint64_t now_ms)
+void replication_window_note_double(struct replication_window *window, uint64_t now_ms)
 {
 	if (window->doubtful_ms != 0)
 		note_round_trip(window, window->doubtful_ms, now_ms);
 	window->doubtful_ms = 0;
 }
 
-void copy_window_note_gap(struct copy_window *window, uint32_t underway)
+void replication_window_note_gap(struct replication_window *window, uint32_t underway)
 {
 	if (queued_ms(window, window->recent_ms) >= QUEUE_SHORT_MS)
 		resize(window, RTE_MIN(window->size, underway) / 2);
@@ -122,18 +122,18 @@ void copy_window_note_gap(struct copy_window *window, uint32_t underway)
 		resize(window, RTE_MAX(window->size / 2, WINDOW_QUICK));
 }
 
-void copy_window_time_out(struct copy_window *window)
+void replication_window_time_out(struct replication_window *window)
 {
 	window->patience += window->patience < PATIENCE_MAX;
 	resize(window, 1);
 }
 
-bool copy_window_is_jammed(const struct copy_window *window)
+bool replication_window_is_jammed(const struct replication_window *window)
 {
 	return queued_ms(window, window->recent_ms) >= QUEUE_LONG_MS;
 }
 
-uint32_t copy_window_wait_ms(const struct copy_window *window)
+uint32_t replication_window_wait_ms(const struct replication_window *window)
 {
 	uint32_t quick_ms = (2 * window->longest_ms + WAIT_MS_MIN) << window->patience;
 	uint32_t doubled_ms = 2 * window->recent_ms << RTE_MIN(window->patience, SLOW_PATIENCE_MAX);

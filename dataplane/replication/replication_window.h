@@ -22,7 +22,7 @@
  *
  * Thread safety: one thread. Time is the caller's.
  */
-struct copy_window {
+struct replication_window {
 	uint32_t size;     /* COPYs under way at most */
 	uint32_t size_max; /* by the bytes of its stream; counts only if it is large */
 	uint32_t credit;   /* COPYs that were acknowledged since it last changed */
@@ -49,19 +49,19 @@ struct copy_progress {
 	bool is_single;    /* that COPY: none was on its way before it */
 };
 
-void copy_window_begin(struct copy_window *window);
+void replication_window_begin(struct replication_window *window);
 
-void copy_window_advance(struct copy_window *window, const struct copy_progress *progress,
-			 uint64_t now_ms);
+void replication_window_advance(struct replication_window *window,
+				const struct copy_progress *progress, uint64_t now_ms);
 /* A COPY has arrived twice. */
-void copy_window_note_double(struct copy_window *window, uint64_t now_ms);
-void copy_window_note_gap(struct copy_window *window, uint32_t underway);
-void copy_window_time_out(struct copy_window *window);
+void replication_window_note_double(struct replication_window *window, uint64_t now_ms);
+void replication_window_note_gap(struct replication_window *window, uint32_t underway);
+void replication_window_time_out(struct replication_window *window);
 
 /* Whether COPYs wait in long queues on their way. */
-bool copy_window_is_jammed(const struct copy_window *window);
+bool replication_window_is_jammed(const struct replication_window *window);
 
 /* After so long without an answer a COPY is sent again. */
-uint32_t copy_window_wait_ms(const struct copy_window *window);
+uint32_t replication_window_wait_ms(const struct replication_window *window);
 
 #endif

@@ -82,7 +82,7 @@ static void process_sealed(struct core *core, struct rte_mbuf *mbuf, struct pack
 		if (!peer_seal_open(core, mbuf, view, &blank))
 			return;
 		if (blank)
-			copy_take_receive(core, mbuf, view, blank);
+			replication_take_receive(core, mbuf, view, blank);
 		else
 			request_control(core, mbuf, view);
 	} else {

@@ -38,7 +38,7 @@ static bool begin_import(struct partition *partition)
 static bool finalize(struct core *core, struct partition *partition,
 		     const struct partition_command *command)
 {
-	uint64_t clock_ms = copy_core_end_taking(core, command->partition);
+	uint64_t clock_ms = replication_core_end_taking(core, command->partition);
 
 	if (!partition_is_importing(partition))
 		return false;
@@ -128,7 +128,7 @@ static bool run(struct core *core, struct partition *partition, struct partition
 			partition_freeze(partition);
 		break;
 	case PARTITION_DROP:
-		copy_core_drop(core, command->partition);
+		replication_core_drop(core, command->partition);
 		/* An old copy only stops taking writes, and keeps all its slots. */
 		return command->slot_max == 0 || drop(core, partition, command, work_max);
 	case PARTITION_SHELVE:
@@ -142,8 +142,9 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		command->is_ok = begin_import(partition);
 		break;
 	case PARTITION_APPLY:
-		if (partition_is_importing(partition) && copy_core_may_apply(core, partition))
-			return !copy_core_awaits_eviction(core, partition, command) &&
+		if (partition_is_importing(partition) &&
+		    replication_core_may_apply(core, partition))
+			return !replication_core_awaits_eviction(core, partition, command) &&
 			       apply(core, partition, command, work_max);
 		command->is_ok = false;
 		break;
@@ -151,7 +152,7 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		command->is_ok = finalize(core, partition, command);
 		break;
 	default:
-		return copy_core_command(core, partition, command);
+		return replication_core_command(core, partition, command);
 	}
 	return true;
 }

@@ -47,7 +47,7 @@ static bool use(struct core *core, const struct key_ref *key, struct item *item)
 	if (item && (item_has_xmeta(item) || key_walk_value_size(item) > DIRECT_READ_SIZE_MAX ||
 		     !read_rule_is_live(core, owner->shard, key->partition, item)))
 		return false;
-	if (!copy_wait_may_answer(core, owner, key->partition, item))
+	if (!replication_wait_may_answer(core, owner, key->partition, item))
 		return false;
 	if (!item || likely(item_is_marked_used(item)))
 		return true;

@@ -51,7 +51,7 @@
 #define GATHER_US_MAX 1000u
 #define GATHER_PAUSE_FACTOR 16u
 
-static void offer_cpu(struct core_idle *idle)
+static void offer_cpu(struct worker_idle *idle)
 {
 	uint64_t left = rte_rdtsc(), back;
 
@@ -60,7 +60,7 @@ static void offer_cpu(struct core_idle *idle)
 	idle->offer_at_tsc = back + move_share_turn(idle->round_ticks, back - left);
 }
 
-static void note_turn(struct core_idle *idle, const struct core *core, bool has_worked)
+static void note_turn(struct worker_idle *idle, const struct core *core, bool has_worked)
 {
 	uint64_t began_tsc = core->watch->turn_tsc;
 
@@ -73,9 +73,9 @@ static void note_turn(struct core_idle *idle, const struct core *core, bool has_
 	idle->turns = has_worked ? 0 : RTE_MIN(idle->turns + 1, UINT32_C(1) << 16);
 }
 
-static void tell_housekeeper(struct core_idle *idle, struct core *core)
+static void tell_housekeeper(struct worker_idle *idle, struct core *core)
 {
-	uint64_t copies = copy_rest_mark(core);
+	uint64_t copies = replication_rest_mark(core);
 
 	if (shard_rest_wants_housekeeping(&idle->shard, core->shard) || copies != idle->copies_told)
 		bell_ring(&core->shared->housekeeper);
@@ -88,17 +88,17 @@ static bool has_unsent(const struct core *core)
 	       (core_is_worker(core) && port_wake_has_unsent(core->shared->port, core->index));
 }
 
-static bool may_rest(const struct core_idle *idle, const struct core *core)
+static bool may_rest(const struct worker_idle *idle, const struct core *core)
 {
-	return core_sleep_is_woken(core) && !idle->is_woken_by_port &&
+	return worker_sleep_is_woken(core) && !idle->is_woken_by_port &&
 	       core->now_ms >= idle->moving_until_ms && core->command_seen == CORE_RUN &&
 	       core->parking.count == 0 && !has_unsent(core);
 }
 
 /* Requests that wait for a core without a CPU are noticed only if it oversleeps. So a rest is no longer than the time since the last request. */
-static uint64_t rest_ms_max(struct core_idle *idle, const struct core *core)
+static uint64_t rest_ms_max(struct worker_idle *idle, const struct core *core)
 {
-	const uint32_t ms_min = core_is_worker(core) && core_sleep_is_in_guest(core)
+	const uint32_t ms_min = core_is_worker(core) && worker_sleep_is_in_guest(core)
 					? CALM_REST_MS_MIN
 					: REST_MS_MIN;
 	uint64_t asked = core_counters_asked(&core->counters);
@@ -110,7 +110,7 @@ static uint64_t rest_ms_max(struct core_idle *idle, const struct core *core)
 }
 
 /* Returns when the core needs a turn though nothing wakes it. It is calm until then. */
-static uint64_t due_ms_of(struct core_idle *idle, struct core *core)
+static uint64_t due_ms_of(struct worker_idle *idle, struct core *core)
 {
 	uint64_t due_ms;
 
@@ -120,34 +120,34 @@ static uint64_t due_ms_of(struct core_idle *idle, struct core *core)
 	if (!core_is_worker(core))
 		return due_ms;
 	due_ms = RTE_MIN(due_ms, shard_rest_due_ms(&idle->shard, core->shard, core->now_ms));
-	due_ms = RTE_MIN(due_ms, copy_rest_due_ms(core));
-	if (core_sleep_is_in_guest(core))
+	due_ms = RTE_MIN(due_ms, replication_rest_due_ms(core));
+	if (worker_sleep_is_in_guest(core))
 		core->calm_until_ms = due_ms;
 	return due_ms;
 }
 
-static void rest(struct core_idle *idle, struct core *core, uint32_t ms)
+static void rest(struct worker_idle *idle, struct core *core, uint32_t ms)
 {
 	__atomic_store_n(&core->rests, core->rests + 1, __ATOMIC_RELAXED);
-	idle->is_woken_by_port = core_sleep(core, ms * NS_PER_MS, true);
+	idle->is_woken_by_port = worker_sleep(core, ms * NS_PER_MS, true);
 }
 
 /* A port that has woken the core in vain may go on like that, so every other nap is without it. */
-static void nap(struct core_idle *idle, struct core *core, uint32_t naps)
+static void nap(struct worker_idle *idle, struct core *core, uint32_t naps)
 {
 	uint32_t ns = IDLE_SLEEP_NS_MIN + naps * (IDLE_SLEEP_NS_MIN / 10);
 
 	idle->is_woken_by_port =
-		core_sleep(core, RTE_MIN(ns, CORE_NAP_NS_MAX), !idle->is_woken_by_port);
+		worker_sleep(core, RTE_MIN(ns, CORE_NAP_NS_MAX), !idle->is_woken_by_port);
 }
 
-static uint32_t turns_before_sleep(const struct core_idle *idle, const struct core *core)
+static uint32_t turns_before_sleep(const struct worker_idle *idle, const struct core *core)
 {
 	if (!core->shared->idle_adaptive)
 		return IDLE_TURNS_BEFORE_SLEEP_BESIDE_SPINNING;
-	if (core_sleep_is_in_guest(core) || core->now_ms < idle->moving_until_ms)
+	if (worker_sleep_is_in_guest(core) || core->now_ms < idle->moving_until_ms)
 		return IDLE_TURNS_BEFORE_SLEEP_WOKEN;
-	if (!core_sleep_is_woken(core))
+	if (!worker_sleep_is_woken(core))
 		return IDLE_TURNS_BEFORE_SLEEP;
 	/* memcached's threads need the CPU, and their mail wakes the worker */
 	if (core->shared->has_guest_cores && core->shared->port->datagrams)
@@ -160,7 +160,7 @@ static uint32_t turns_before_sleep(const struct core_idle *idle, const struct co
 /* A sleeping core interrupts the other threads of its CPU for each single request. So under load it first lets them finish their turns, and
  * then finds several requests at once. On a CPU of its own this returns immediately.
  */
-static void let_requests_gather(struct core_idle *idle, const struct core *core)
+static void let_requests_gather(struct worker_idle *idle, const struct core *core)
 {
 	const uint64_t asked = core_counters_asked(&core->counters), left = rte_rdtsc();
 	const bool is_loaded = asked - idle->asked_at_pause >= GATHER_REQUESTS_MIN;
@@ -175,8 +175,8 @@ static void let_requests_gather(struct core_idle *idle, const struct core *core)
 		idle->gather_at_tsc = left + away * GATHER_PAUSE_FACTOR;
 }
 
-/* After a turn without anything to do. Returns whether it has called core_sleep(). */
-static bool be_idle(struct core_idle *idle, struct core *core)
+/* After a turn without anything to do. Returns whether it has called worker_sleep(). */
+static bool be_idle(struct worker_idle *idle, struct core *core)
 {
 	uint32_t turns = turns_before_sleep(idle, core);
 	uint64_t due_ms;
@@ -197,8 +197,8 @@ static bool be_idle(struct core_idle *idle, struct core *core)
 	return true;
 }
 
-/* After a turn without packets. Returns whether it has called core_sleep(). */
-static bool give_way(struct core_idle *idle, struct core *core, bool has_worked)
+/* After a turn without packets. Returns whether it has called worker_sleep(). */
+static bool give_way(struct worker_idle *idle, struct core *core, bool has_worked)
 {
 	if (!core_is_worker(core))
 		return be_idle(idle, core);
@@ -218,12 +218,12 @@ static bool has_emptied_port(const struct core *core)
 {
 	const struct port *port = core->shared->port;
 
-	return core_sleep_is_in_guest(core) && port->wakes && !port->bypass &&
+	return worker_sleep_is_in_guest(core) && port->wakes && !port->bypass &&
 	       core->behind_ms == 0 && !port_wake_has_frames(port, core->index);
 }
 
 /* Whether a turn with packets has left nothing that another turn would find. */
-static bool has_finished(const struct core_idle *idle, const struct core *core)
+static bool has_finished(const struct worker_idle *idle, const struct core *core)
 {
 	return core->is_port_empty && !core->has_backlog && !core->has_uncut &&
 	       !core->had_command && !core->command_queues.first &&
@@ -233,7 +233,7 @@ static bool has_finished(const struct core_idle *idle, const struct core *core)
 }
 
 /* Sleeps without the empty turn that usually comes first. False: the guest has more to do. */
-static bool sleep_at_once(struct core_idle *idle, struct core *core)
+static bool sleep_at_once(struct worker_idle *idle, struct core *core)
 {
 	idle->turns = IDLE_TURNS_BEFORE_SLEEP_WOKEN;
 	if (be_idle(idle, core)) {
@@ -246,16 +246,17 @@ static bool sleep_at_once(struct core_idle *idle, struct core *core)
 	return false;
 }
 
-void core_idle_init(struct core_idle *idle, const struct core *core)
+void worker_idle_init(struct worker_idle *idle, const struct core *core)
 {
-	*idle = (struct core_idle){ .round_ticks = rte_get_tsc_hz() * MOVE_ROUND_NS / 1000000000u };
+	*idle = (struct worker_idle){ .round_ticks =
+					      rte_get_tsc_hz() * MOVE_ROUND_NS / 1000000000u };
 	idle->poll_ticks = rte_get_tsc_hz() * POLL_US / US_PER_S;
 	prctl(PR_SET_TIMERSLACK, TIMER_SLACK_NS);
 	if (core->shared->idle_adaptive)
 		thread_slice_set(SLICE_NS);
 }
 
-void core_idle_after_turn(struct core_idle *idle, struct core *core, bool has_worked)
+void worker_idle_after_turn(struct worker_idle *idle, struct core *core, bool has_worked)
 {
 	const struct core_shared *shared = core->shared;
 	uint64_t busy_turns = core->counters.values[COUNT_BUSY_TURNS];
@@ -271,7 +272,7 @@ void core_idle_after_turn(struct core_idle *idle, struct core *core, bool has_wo
 		if (sleep_at_once(idle, core))
 			return;
 	}
-	if (core->command_queues.moving > 0 || copy_core_is_syncing(core))
+	if (core->command_queues.moving > 0 || replication_core_is_syncing(core))
 		idle->moving_until_ms = core->now_ms + MOVING_AFTER_MS;
 	if (is_worker && shared->idle_adaptive) {
 		tell_housekeeper(idle, core);
@@ -287,5 +288,5 @@ void core_idle_after_turn(struct core_idle *idle, struct core *core, bool has_wo
 	}
 	idle->unlooked = 0;
 	if (had_packets || !give_way(idle, core, has_worked))
-		core_sleep_look(core);
+		worker_sleep_look(core);
 }

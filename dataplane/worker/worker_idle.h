@@ -26,10 +26,10 @@
 #define CORE_REST_MS_MAX 500u
 
 /* Thread safety: the core's own. */
-struct core_idle {
+struct worker_idle {
 	uint32_t turns;        /* without anything to do, in a row */
 	uint32_t spell;        /* grows with each short wait for work, and halves with a long one */
-	uint32_t unlooked;     /* turns since the last sleep or core_sleep_look() */
+	uint32_t unlooked;     /* turns since the last sleep or worker_sleep_look() */
 	bool is_woken_by_port; /* and no frame has come since */
 	uint64_t busy_turns;   /* with packets, as counted after the turn before */
 	uint64_t round_ticks;  /* MOVE_ROUND_NS */
@@ -47,9 +47,9 @@ struct core_idle {
 };
 
 /* Called by the core's thread, whose scheduling it sets up. */
-void core_idle_init(struct core_idle *idle, const struct core *core);
+void worker_idle_init(struct worker_idle *idle, const struct core *core);
 
 /* After each turn. The core holds nothing that it found under RCU. */
-void core_idle_after_turn(struct core_idle *idle, struct core *core, bool has_worked);
+void worker_idle_after_turn(struct worker_idle *idle, struct core *core, bool has_worked);
 
 #endif

@@ -8,12 +8,12 @@
 #include "dataplane/net/port_wake.h"
 #include "dataplane/worker/request_watch.h"
 
-bool core_sleep_is_woken(const struct core *core)
+bool worker_sleep_is_woken(const struct core *core)
 {
 	return !core_is_worker(core) || core->shared->port->wakes;
 }
 
-bool core_sleep_is_in_guest(const struct core *core)
+bool worker_sleep_is_in_guest(const struct core *core)
 {
 	const struct core_shared *shared = core->shared;
 
@@ -21,7 +21,7 @@ bool core_sleep_is_in_guest(const struct core *core)
 	       (core->guest.wait && shared->port->datagrams && shared->idle_adaptive);
 }
 
-int core_sleep_port_fd(const struct core *core)
+int worker_sleep_port_fd(const struct core *core)
 {
 	return core_is_worker(core) ? port_wake_fd(core->shared->port, core->index) : -1;
 }
@@ -32,9 +32,9 @@ static void wait_in_guest(struct core *core, uint32_t ns)
 		core->is_port_empty = false;
 }
 
-void core_sleep_look(struct core *core)
+void worker_sleep_look(struct core *core)
 {
-	if (core->guest.wait && core_sleep_is_in_guest(core))
+	if (core->guest.wait && worker_sleep_is_in_guest(core))
 		wait_in_guest(core, 0);
 }
 
@@ -43,7 +43,7 @@ static bool wait_for_all(struct core *core, uint32_t ns, bool watches_port)
 	enum { BELL, PORT, GUEST };
 	struct pollfd watched[] = {
 		[BELL] = { .fd = core->bell.fd, .events = POLLIN },
-		[PORT] = { .fd = watches_port ? core_sleep_port_fd(core) : -1, .events = POLLIN },
+		[PORT] = { .fd = watches_port ? worker_sleep_port_fd(core) : -1, .events = POLLIN },
 		[GUEST] = { .fd = core->guest.wait ? core->guest.fd : -1, .events = POLLIN },
 	};
 	const struct timespec limit = { .tv_nsec = ns };
@@ -72,7 +72,7 @@ static bool wait_offline(struct core *core, uint32_t ns, bool watches_port)
 	if (core->parking.count == 0)
 		__atomic_store_n(&core->routes_seen, UINT64_MAX, __ATOMIC_RELEASE);
 	reader_offline(core->reader);
-	if (core->guest.wait && core_sleep_is_in_guest(core))
+	if (core->guest.wait && worker_sleep_is_in_guest(core))
 		wait_in_guest(core, ns);
 	else
 		has_frames = wait_for_all(core, ns, watches_port);
@@ -82,14 +82,14 @@ static bool wait_offline(struct core *core, uint32_t ns, bool watches_port)
 	return has_frames;
 }
 
-bool core_sleep(struct core *core, uint32_t ns, bool watches_port)
+bool worker_sleep(struct core *core, uint32_t ns, bool watches_port)
 {
 	bool has_frames = false;
 
 	if (bell_begin_sleep(&core->bell))
 		has_frames = wait_offline(core, ns, watches_port);
 	else
-		core_sleep_look(core);
+		worker_sleep_look(core);
 	if (bell_reset(&core->bell))
 		core->calm_until_ms = 0;
 	return has_frames;

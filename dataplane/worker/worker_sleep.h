@@ -12,22 +12,22 @@
 #define CORE_NAP_NS_MAX 500000u
 
 /* Whether frames, clients and the bell all end a sleep at once. */
-bool core_sleep_is_woken(const struct core *core);
+bool worker_sleep_is_woken(const struct core *core);
 
-/* Whether guest.wait() does all the waiting, and so has to watch the core's bell and core_sleep_port_fd() too. */
-bool core_sleep_is_in_guest(const struct core *core);
+/* Whether guest.wait() does all the waiting, and so has to watch the core's bell and worker_sleep_port_fd() too. */
+bool worker_sleep_is_in_guest(const struct core *core);
 
 /* Readable when the core's queue has frames; -1: there is no such thing. */
-int core_sleep_port_fd(const struct core *core);
+int worker_sleep_port_fd(const struct core *core);
 
-/* Notes the clients and frames that have come, without a sleep. A core that sleeps in its guest learns of them only by this and by core_sleep(),
+/* Notes the clients and frames that have come, without a sleep. A core that sleeps in its guest learns of them only by this and by worker_sleep(),
  * and makes a turn after each call of either.
  */
-void core_sleep_look(struct core *core);
+void worker_sleep_look(struct core *core);
 
 /* Sleeps 'ns' at most (less than a second), offline for RCU, and not at all if the bell was rung. By the core's thread, between two turns.
  * Returns whether the port has ended it, which it can only with 'watches_port'.
  */
-bool core_sleep(struct core *core, uint32_t ns, bool watches_port);
+bool worker_sleep(struct core *core, uint32_t ns, bool watches_port);
 
 #endif

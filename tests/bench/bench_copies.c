@@ -162,7 +162,7 @@ static void create_node(enum kind kind, enum role role)
 		node->clients[i] = open_session(core, number, (uint16_t)(5000 + i));
 	if (kind != ALONE) {
 		node->other = &nodes[kind][role == OWNER ? BACKUP : OWNER];
-		require(copy_core_prepare(core, &settings, true) == 0, "no memory");
+		require(replication_core_prepare(core, &settings, true) == 0, "no memory");
 		set_routes(kind, role);
 	}
 	core->shared->port = open_port(number, true);
@@ -225,7 +225,7 @@ static void keep_house(struct unit_node *unit)
 {
 	unit->period->completed = ++unit->period->started;
 	shard_housekeeping(unit->cores[0]->shard);
-	copy_core_housekeeping(unit->cores[0]);
+	replication_core_housekeeping(unit->cores[0]);
 }
 
 static uint32_t turn_all(struct node *owner)

@@ -80,26 +80,26 @@ static void check_copied(const uint8_t *data, size_t size)
 
 /* ---- a worker that takes copies ---- */
 
-static struct copy_apply *begin(bool is_merging)
+static struct replication_apply *begin(bool is_merging)
 {
-	struct copy_apply *apply;
+	struct replication_apply *apply;
 
 	FUZZ_CHECK(replay_table_create(&replay, &(struct replay_options){ 2, 32 }) == 0);
 	queried = query_list_create(replay, 1);
-	apply = copy_apply_create(fixture.shard, queried, &counters, 1, 1);
+	apply = replication_apply_create(fixture.shard, queried, &counters, 1, 1);
 	FUZZ_CHECK(queried && apply);
 	partition_begin_copy(fixture_partition(&fixture), is_merging);
-	FUZZ_CHECK(copy_apply_begin(apply, 0, COPY, instance, true));
+	FUZZ_CHECK(replication_apply_begin(apply, 0, COPY, instance, true));
 	return apply;
 }
 
 /* What was taken can be served, and dropped. */
-static void end(struct copy_apply *apply)
+static void end(struct replication_apply *apply)
 {
 	struct partition *partition = fixture_partition(&fixture);
 	struct partition_stats stats;
 
-	copy_apply_end(apply, 0);
+	replication_apply_end(apply, 0);
 	partition_finalize_import(partition, partition_epoch(partition), 0);
 	shard_check_import(fixture.shard, partition);
 	fixture_turn(&fixture);
@@ -108,7 +108,7 @@ static void end(struct copy_apply *apply)
 		;
 	partition_stats(partition, &stats);
 	FUZZ_CHECK(stats.items + stats.item_bytes + stats.digest + stats.parts == 0);
-	copy_apply_destroy(apply);
+	replication_apply_destroy(apply);
 	query_list_destroy(queried);
 	replay_table_destroy(replay);
 	for (uint32_t i = 0; i < 8; i++)
@@ -116,7 +116,7 @@ static void end(struct copy_apply *apply)
 }
 
 /* A COPY with the next number, unless the input wants its own. */
-static void take(struct copy_apply *apply, struct fuzz_reader *reader, uint64_t *number)
+static void take(struct replication_apply *apply, struct fuzz_reader *reader, uint64_t *number)
 {
 	bool is_next = fuzz_u8(reader) % 8 != 0;
 	uint16_t wanted = fuzz_u16(reader);
@@ -134,11 +134,11 @@ static void take(struct copy_apply *apply, struct fuzz_reader *reader, uint64_t 
 		wire_put_u64(body + 8, wire_get_u64(body + 8) % (*number + 1));
 		wire_put_u32(body + 24, 1);
 	}
-	source = copy_apply_take(apply, instance, PORT, body, size, fixture.now_ms);
-	copy_apply_finish(apply);
+	source = replication_apply_take(apply, instance, PORT, body, size, fixture.now_ms);
+	replication_apply_finish(apply);
 	if (!source)
 		return;
-	copy_apply_answer(apply, source, &copied, fixture.now_ms);
+	replication_apply_answer(apply, source, &copied, fixture.now_ms);
 	FUZZ_CHECK(copied.refusal_count <= WIRE_REFUSALS_MAX);
 	FUZZ_CHECK(copied.stream != 1 || copied.number == *number || copied.number == *number + 1);
 	if (copied.stream == 1)
@@ -165,7 +165,7 @@ static void end_merging(void)
 static void take_all(const uint8_t *data, size_t size, bool is_merging)
 {
 	struct fuzz_reader reader = fuzz_reader(data, size);
-	struct copy_apply *apply = begin(is_merging);
+	struct replication_apply *apply = begin(is_merging);
 	uint64_t number = 0;
 
 	while (fuzz_left(&reader) > 0) {
@@ -192,32 +192,32 @@ static void check_sending(const uint8_t *data, size_t size)
 {
 	const struct wire_copy_record record = { .kind = WIRE_COPY_FLUSH, .version = 1 };
 	struct fuzz_reader reader = fuzz_reader(data, size);
-	struct copy_stream *stream = copy_stream_create(BODY_MAX);
+	struct replication_stream *stream = replication_stream_create(BODY_MAX);
 	uint64_t done = 0, now_ms = 1000;
 	uint32_t sent_size;
 
 	FUZZ_CHECK(stream);
-	copy_stream_begin(stream, 1, 0);
+	replication_stream_begin(stream, 1, 0);
 	for (uint64_t turn = 1; fuzz_left(&reader) > 0; turn++) {
 		uint8_t what = fuzz_u8(&reader);
 		uint64_t now_done;
 
 		if (what & 1)
-			copy_stream_put(stream, (struct copy_name){ 1, 0 }, &record, turn);
+			replication_stream_put(stream, (struct copy_name){ 1, 0 }, &record, turn);
 		if (what & 2)
-			FUZZ_CHECK(!copy_stream_next(stream, now_ms, &sent_size) ||
+			FUZZ_CHECK(!replication_stream_next(stream, now_ms, &sent_size) ||
 				   sent_size <= BODY_MAX);
 		if (what & 4)
-			copy_stream_acknowledge(stream, fuzz_number(&reader, what & 64 ? 8 : 1),
-						what & 8 ? WIRE_COPIED_GAP : WIRE_COPIED_DOUBLE,
-						now_ms);
+			replication_stream_acknowledge(
+				stream, fuzz_number(&reader, what & 64 ? 8 : 1),
+				what & 8 ? WIRE_COPIED_GAP : WIRE_COPIED_DOUBLE, now_ms);
 		if (what & 16)
-			copy_stream_tick(stream, now_ms += what);
-		now_done = copy_stream_done(stream);
+			replication_stream_tick(stream, now_ms += what);
+		now_done = replication_stream_done(stream);
 		FUZZ_CHECK(now_done == UINT64_MAX || (now_done >= done && now_done < turn));
 		done = now_done == UINT64_MAX ? turn : now_done;
 	}
-	copy_stream_destroy(stream);
+	replication_stream_destroy(stream);
 }
 
 static void (*const checks[])(const uint8_t *data, size_t size) = {

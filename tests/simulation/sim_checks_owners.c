@@ -13,7 +13,7 @@ static bool has_leases(const struct core *core, uint32_t partition)
 	for (uint32_t slot = 0; core->replication && slot < COPY_SLOTS; slot++) {
 		const struct copy_out *out = &core->replication->out[partition].slots[slot];
 
-		if (out->is_needed && !copy_send_is_leased(core, out))
+		if (out->is_needed && !replication_send_is_leased(core, out))
 			return false;
 	}
 	return true;

@@ -608,7 +608,8 @@ static void refuse_a_copy(void *context, struct sim *sim)
 	hold_snapshots(sim, 0, true);
 	hold_snapshots(sim, 2, true);
 	sim->servers[1].defects = SIM_DEFECT_BUS_IN;
-	copy_apply_stop(sim->servers[1].node->dataplane.node.cores[0]->replication->apply, 0);
+	replication_apply_stop(sim->servers[1].node->dataplane.node.cores[0]->replication->apply,
+			       0);
 	sim_run_for(sim, SECOND_US / 2, NULL);
 	leave_only(sim, 1);
 }

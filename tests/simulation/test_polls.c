@@ -58,7 +58,7 @@ static void overflow_streams(struct sim *sim)
 
 		for (struct copy_out *out = outs->slots; out < copy_outs_end(outs); out++) {
 			while (out->feed.partition && !out->feed.is_broken)
-				copy_feed_check(&out->feed);
+				replication_feed_check(&out->feed);
 		}
 	}
 }

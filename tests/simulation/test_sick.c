@@ -110,7 +110,7 @@ SCENE(a_lost_series_holds_no_stream_up, .copies = 2, .layout = &pair)
 	sim_make_sick(sim, 1, SIM_LOSES_SERIES);
 	/* These records make one datagram of several frames. */
 	for (uint32_t i = 0; i < 100; i++)
-		copy_feed_check(&outs->slots[outs->slot_end - 1].feed);
+		replication_feed_check(&outs->slots[outs->slot_end - 1].feed);
 	sick_node_expect_calm(sim, 5 * SECOND_US);
 	CU_ASSERT_EQUAL(manager_find_awaited(migrator_manager(node->migrator), partition), 0);
 	CU_ASSERT_EQUAL(

@@ -71,7 +71,7 @@ void unit_dataplane_turn(struct unit_dataplane *dataplane)
 		if (!(node->stalled >> i & 1))
 			work(node->cores[i]);
 		shard_housekeeping(node->cores[i]->shard);
-		copy_core_housekeeping(node->cores[i]);
+		replication_core_housekeeping(node->cores[i]);
 	}
 	unit_node_gather(node);
 	node->period->started++;

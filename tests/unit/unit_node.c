@@ -192,7 +192,7 @@ void unit_node_destroy(struct unit_node *node)
 		struct core *core = node->cores[i];
 
 		shard_destroy(core->shard);
-		copy_core_destroy(core->replication);
+		replication_core_destroy(core->replication);
 		session_table_destroy(core->sessions);
 		replay_table_destroy(core->replay);
 		core_destroy(core);
@@ -210,7 +210,7 @@ void unit_node_settle_once(struct unit_node *node)
 	node->period->completed = node->period->started;
 	for (uint32_t i = 0; i < node->shared->worker_count; i++) {
 		shard_housekeeping(node->cores[i]->shard);
-		copy_core_housekeeping(node->cores[i]);
+		replication_core_housekeeping(node->cores[i]);
 		shard_background(node->cores[i]->shard, node->cores[i]->now_ms, 4096);
 	}
 }
@@ -252,7 +252,7 @@ static void collect(struct unit_node *node, struct core *core)
 
 	take_frames(node, core);
 	while (has_more) {
-		has_more = copy_core_turn(core);
+		has_more = replication_core_turn(core);
 		take_frames(node, core);
 	}
 	if (core->has_uncut)

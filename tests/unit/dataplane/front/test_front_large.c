@@ -174,8 +174,8 @@ static void add_backup(struct story *story, uint32_t backup)
 {
 	story->cluster.keeps_copies = true;
 	for (uint32_t i = 0; i < 3; i++)
-		copy_core_prepare(story->cluster.nodes[i].cores[0],
-				  &(struct copy_settings){ 1500, false, 4u << 20 }, true);
+		replication_core_prepare(story->cluster.nodes[i].cores[0],
+					 &(struct copy_settings){ 1500, false, 4u << 20 }, true);
 	share_partitions(story);
 	order(story, backup, backup, PARTITION_BEGIN_COPY);
 	order(story, copied, backup, PARTITION_COPY_TO);

@@ -449,8 +449,9 @@ static struct story *story_with_copies(uint32_t partition, char key[16])
 	struct story *story = story_of_two(partition, key);
 
 	for (uint32_t i = 0; i < 4; i++)
-		CU_ASSERT_EQUAL(
-			copy_core_prepare(story->cluster.nodes[i / 2].cores[i % 2], &settings, true), 0);
+		CU_ASSERT_EQUAL(replication_core_prepare(story->cluster.nodes[i / 2].cores[i % 2],
+							 &settings, true),
+				0);
 	story->cluster.keeps_copies = true;
 	unit_cluster_agree(&story->cluster, partition, B, 2);
 	return story;
@@ -468,7 +469,7 @@ static struct story *fail_over(bool loses_replies, uint64_t age_ms)
 	ask(story, increment(key));
 	for (uint32_t i = 0; i < 300; i++)
 		CU_ASSERT(look_after(story, 10));
-	answer_log_confirm(copy_apply_answers(move_target->replication->apply, 3),
+	answer_log_confirm(replication_apply_answers(move_target->replication->apply, 3),
 			   move_target->now_ms - age_ms);
 	unit_cluster_believe(&story->cluster, A, 3, A, 3);
 	return story;

@@ -136,10 +136,10 @@ static inline void begin_alone(void)
 	answer_size_max = answered_count = 0;
 	partition = wire_partition_of(KEY, 1, UNIT_CLUSTER_PARTITIONS);
 	for (uint32_t node = 0; node < 2; node++)
-		CU_ASSERT_EQUAL_FATAL(
-			copy_core_prepare(cluster.nodes[node].cores[0],
-					  &(struct copy_settings){ 1500, false, 65536 }, true),
-			0);
+		CU_ASSERT_EQUAL_FATAL(replication_core_prepare(
+					      cluster.nodes[node].cores[0],
+					      &(struct copy_settings){ 1500, false, 65536 }, true),
+				      0);
 	unit_cluster_agree(&cluster, partition, OWNER, 1);
 	unit_cluster_introduce(&cluster);
 	client = (struct unit_client){ .ipv4 = 0x0a000063, .port = 5000 };

@@ -33,10 +33,10 @@ struct flight {
 struct pair {
 	struct fixture owner;
 	struct fixture other;
-	struct copy_stream *stream;
-	struct copy_apply *apply;
+	struct replication_stream *stream;
+	struct replication_apply *apply;
 	struct core_counters counters;
-	struct copy_feed feeds[PARTITIONS];
+	struct replication_feed feeds[PARTITIONS];
 	struct unit_shipped *batches[PARTITIONS]; /* scanned, and on their way */
 	bool is_whole[PARTITIONS];                /* its check was sent */
 	bool is_move_target;                      /* the other node is no backup */
@@ -74,10 +74,11 @@ static inline struct pair *pair_begin_limited(size_t owner_bytes, size_t other_b
 	options.shared_bytes = shared_bytes;
 	fixture_open(&pair->other, &options);
 	memset(pair->other.secret.bytes, 0x31, sizeof(pair->other.secret.bytes));
-	pair->stream = copy_stream_create(PAYLOAD_MAX);
-	pair->apply = copy_apply_create(pair->other.shard, NULL, &pair->counters, PARTITIONS, 1);
+	pair->stream = replication_stream_create(PAYLOAD_MAX);
+	pair->apply =
+		replication_apply_create(pair->other.shard, NULL, &pair->counters, PARTITIONS, 1);
 	CU_ASSERT_FATAL(pair->stream && pair->apply);
-	copy_stream_begin(pair->stream, 1, 0);
+	replication_stream_begin(pair->stream, 1, 0);
 	pair->turn = 1;
 	pair->random = 99;
 	return pair;
@@ -94,11 +95,11 @@ static inline void pair_end(struct pair *pair)
 	while (pair->body_count > 0)
 		free(pair->bodies[--pair->body_count]);
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
-		copy_feed_close(&pair->feeds[p]);
+		replication_feed_close(&pair->feeds[p]);
 		unit_shipped_destroy(pair->batches[p]);
 	}
-	copy_stream_destroy(pair->stream);
-	copy_apply_destroy(pair->apply);
+	replication_stream_destroy(pair->stream);
+	replication_apply_destroy(pair->apply);
 	fixture_close(&pair->owner);
 	fixture_close(&pair->other);
 	free(pair);
@@ -118,12 +119,13 @@ static inline struct copy_source *deliver(struct pair *pair, const struct flight
 	uint8_t *body = malloc(size);
 
 	pair->bodies[pair->body_count++] = memcpy(body, flight->payload + WIRE_HEADER_SIZE, size);
-	return copy_apply_take(pair->apply, owner_instance, PORT, body, size, pair->owner.now_ms);
+	return replication_apply_take(pair->apply, owner_instance, PORT, body, size,
+				      pair->owner.now_ms);
 }
 
 static inline void end_burst(struct pair *pair)
 {
-	copy_apply_finish(pair->apply);
+	replication_apply_finish(pair->apply);
 	while (pair->body_count > 0)
 		free(pair->bodies[--pair->body_count]);
 }
@@ -134,7 +136,7 @@ static inline void depart(struct pair *pair)
 	uint32_t size;
 
 	while (pair->flight_count < FLIGHTS_MAX &&
-	       (payload = copy_stream_next(pair->stream, pair->owner.now_ms, &size))) {
+	       (payload = replication_stream_next(pair->stream, pair->owner.now_ms, &size))) {
 		pair->flights[pair->flight_count].size = size;
 		memcpy(pair->flights[pair->flight_count++].payload, payload, size);
 	}
@@ -143,11 +145,11 @@ static inline void depart(struct pair *pair)
 
 static inline void answer(struct pair *pair, struct copy_source *source)
 {
-	copy_apply_answer(pair->apply, source, &pair->copied, pair->owner.now_ms);
+	replication_apply_answer(pair->apply, source, &pair->copied, pair->owner.now_ms);
 	pair->refusals += pair->copied.refusal_count;
 	if (chance(pair, 100) >= pair->loss)
-		copy_stream_acknowledge(pair->stream, pair->copied.number, pair->copied.flags,
-					pair->owner.now_ms);
+		replication_stream_acknowledge(pair->stream, pair->copied.number,
+					       pair->copied.flags, pair->owner.now_ms);
 }
 
 /* What was sent in this turn, and what was late, arrives; some of it not, or once more later. */
@@ -175,7 +177,7 @@ static inline void pass_time(struct pair *pair, uint64_t ms)
 {
 	pair->owner.now_ms += ms;
 	pair->other.now_ms += ms;
-	copy_stream_tick(pair->stream, pair->owner.now_ms);
+	replication_stream_tick(pair->stream, pair->owner.now_ms);
 	fixture_turn(&pair->owner);
 	fixture_turn(&pair->other);
 }
@@ -183,11 +185,11 @@ static inline void pass_time(struct pair *pair, uint64_t ms)
 static inline void settle(struct pair *pair)
 {
 	pair->loss = 0;
-	for (uint32_t i = 0; i < 3000 && copy_stream_done(pair->stream) != UINT64_MAX; i++) {
+	for (uint32_t i = 0; i < 3000 && replication_stream_done(pair->stream) != UINT64_MAX; i++) {
 		travel(pair);
 		pass_time(pair, 1);
 	}
-	CU_ASSERT_EQUAL_FATAL(copy_stream_done(pair->stream), UINT64_MAX);
+	CU_ASSERT_EQUAL_FATAL(replication_stream_done(pair->stream), UINT64_MAX);
 }
 
 /* ---- a new copy ---- */
@@ -201,17 +203,17 @@ static inline void open_feed(struct pair *pair, uint32_t p, bool is_merging)
 	while (!shard_drop_slice(pair->other.shard, copy, 1024))
 		;
 	partition_begin_copy(copy, is_merging);
-	CU_ASSERT_TRUE_FATAL(
-		copy_apply_begin(pair->apply, p, name.copy, owner_instance, !pair->is_move_target));
-	copy_feed_open(&pair->feeds[p], shard_partition(pair->owner.shard, p), pair->stream, name,
-		       &pair->turn);
+	CU_ASSERT_TRUE_FATAL(replication_apply_begin(pair->apply, p, name.copy, owner_instance,
+						     !pair->is_move_target));
+	replication_feed_open(&pair->feeds[p], shard_partition(pair->owner.shard, p), pair->stream,
+			      name, &pair->turn);
 	pair->is_whole[p] = false;
 }
 
 static inline void begin_sync(struct pair *pair, uint32_t p)
 {
 	open_feed(pair, p, true);
-	copy_feed_begin_sync(&pair->feeds[p], BACKLOG_MAX);
+	replication_feed_begin_sync(&pair->feeds[p], BACKLOG_MAX);
 	unit_shipped_destroy(pair->batches[p]);
 	pair->batches[p] = unit_shipped_create();
 }
@@ -250,16 +252,16 @@ static inline void apply_batches(struct pair *pair, uint32_t p)
  */
 static inline void end_scan(struct pair *pair, uint32_t p)
 {
-	struct copy_feed *feed = &pair->feeds[p];
+	struct replication_feed *feed = &pair->feeds[p];
 
 	if (feed->missed != 0) {
 		pair->rescans++;
-		copy_feed_sync_again(feed);
+		replication_feed_sync_again(feed);
 		return;
 	}
-	copy_feed_end_sync(feed);
+	replication_feed_end_sync(feed);
 	feed->is_needed = pair->is_whole[p] = true;
-	copy_feed_check(feed);
+	replication_feed_check(feed);
 }
 
 /* One step of a full sync, whose batches are often later than the stream. */
@@ -270,7 +272,7 @@ static inline void sync_on(struct pair *pair, uint32_t p)
 		return;
 	apply_batches(pair, p);
 	if (partition_export_is_done(pair->feeds[p].partition) &&
-	    copy_feed_has_drained(&pair->feeds[p]))
+	    replication_feed_has_drained(&pair->feeds[p]))
 		end_scan(pair, p);
 }
 
@@ -428,16 +430,17 @@ static inline void live(struct pair *pair, uint32_t turns)
 {
 	for (uint32_t i = 0; i < turns; i++) {
 		for (uint32_t n = chance(pair, 8); n > 0; n--) {
-			if (copy_stream_room(pair->stream) > copy_stream_room_max(pair->stream) / 2)
+			if (replication_stream_room(pair->stream) >
+			    replication_stream_room_max(pair->stream) / 2)
 				happen(pair);
 		}
 		for (uint32_t p = 0; p < PARTITIONS; p++) {
-			struct copy_feed *feed = &pair->feeds[p];
+			struct replication_feed *feed = &pair->feeds[p];
 
 			if (feed->is_syncing)
 				sync_on(pair, p);
 			else if (feed->partition && pair->is_whole[p] && chance(pair, 4) == 0)
-				copy_feed_check(feed);
+				replication_feed_check(feed);
 			CU_ASSERT_FALSE(feed->is_broken);
 		}
 		travel(pair);

@@ -28,9 +28,9 @@ static bool is_answered(struct pair *pair, struct copy_instance instance, uint16
 	struct copy_source *source;
 
 	wire_copy_head_write(body, &(struct wire_copy_head){ .number = 1, .stream = 1 });
-	source = copy_apply_take(pair->apply, instance, port, body, sizeof(body),
-				 pair->owner.now_ms);
-	copy_apply_finish(pair->apply);
+	source = replication_apply_take(pair->apply, instance, port, body, sizeof(body),
+					pair->owner.now_ms);
+	replication_apply_finish(pair->apply);
 	return source != NULL;
 }
 
@@ -65,23 +65,25 @@ static void the_places_of_nodes_whose_copies_have_ended_serve_new_nodes(void)
 		const struct copy_instance instance = { owner_instance.token + i,
 							owner_instance.ipv4 + i };
 
-		CU_ASSERT_TRUE(copy_apply_begin(pair->apply, 1, i, instance, false));
+		CU_ASSERT_TRUE(replication_apply_begin(pair->apply, 1, i, instance, false));
 		CU_ASSERT_TRUE(is_answered(pair, instance, PORT));
-		copy_apply_end(pair->apply, 1);
+		replication_apply_end(pair->apply, 1);
 	}
 	CU_ASSERT_EQUAL(pair->counters.values[COUNT_LANES_IN_FULL], 0);
-	CU_ASSERT_TRUE(copy_apply_takes(pair->apply, 0));
+	CU_ASSERT_TRUE(replication_apply_takes(pair->apply, 0));
 	pair_end(pair);
 }
 
 static void the_answers_of_a_worker_are_divided_among_its_own_partitions(void)
 {
-	struct copy_apply *apply = copy_apply_create(NULL, NULL, NULL, PARTITION_COUNT_MAX, 32);
-	const struct answer_log *first = copy_apply_answers(apply, 5);
+	struct replication_apply *apply =
+		replication_apply_create(NULL, NULL, NULL, PARTITION_COUNT_MAX, 32);
+	const struct answer_log *first = replication_apply_answers(apply, 5);
 
 	CU_ASSERT_EQUAL(first->mask + 1, 2048);
-	CU_ASSERT_PTR_EQUAL(copy_apply_answers(apply, 5 + 32)->answers, first->answers + 2048);
-	copy_apply_destroy(apply);
+	CU_ASSERT_PTR_EQUAL(replication_apply_answers(apply, 5 + 32)->answers,
+			    first->answers + 2048);
+	replication_apply_destroy(apply);
 }
 
 static void a_bad_network_changes_nothing(void)
@@ -95,7 +97,7 @@ static void a_bad_network_changes_nothing(void)
 		live(pair, 400);
 		compare(pair);
 	}
-	CU_ASSERT(copy_stream_stats(pair->stream)->repeated > 100);
+	CU_ASSERT(replication_stream_stats(pair->stream)->repeated > 100);
 	pair_end(pair);
 }
 
@@ -107,7 +109,7 @@ static void copies_begin_in_the_middle(void)
 	for (uint32_t round = 0; round < 40; round++) {
 		uint32_t p = round % PARTITIONS;
 
-		copy_feed_close(&pair->feeds[p]);
+		replication_feed_close(&pair->feeds[p]);
 		live(pair, 40);
 		settle(pair);
 		begin_sync(pair, p);
@@ -165,7 +167,7 @@ static void a_copy_without_memory_is_refused(void)
 	CU_ASSERT_EQUAL(pair->copied.refusals[0].reason, WIRE_REFUSED_NO_SPACE);
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
 		if (p == pair->copied.refusals[0].partition)
-			copy_feed_close(&pair->feeds[p]);
+			replication_feed_close(&pair->feeds[p]);
 	}
 	settle(pair);
 	for (uint32_t p = 0; p < PARTITIONS; p++) {
@@ -199,7 +201,7 @@ static void a_backup_says_in_time_that_it_is_full(void)
 	struct pair *pair = pair_begin((size_t)32 << 20, (size_t)8 << 20, EVICTION_NONE);
 	uint64_t number = fill_backup(pair);
 
-	while (copy_stream_room(pair->stream) > 0)
+	while (replication_stream_room(pair->stream) > 0)
 		fixture_put(&pair->owner, ++number, 0);
 	settle(pair);
 	CU_ASSERT_EQUAL(pair->refusals, 0);
@@ -235,7 +237,7 @@ static void expect_debts_paid(struct pair *pair)
 		pass_time(pair, 1);
 		item_memory_housekeeping(pair->other.memory);
 	}
-	CU_ASSERT_EQUAL(copy_apply_fullness(pair->apply), 0);
+	CU_ASSERT_EQUAL(replication_apply_fullness(pair->apply), 0);
 }
 
 /* What is under way can be more than the reserve: large values, or items of many sizes. */
@@ -289,7 +291,7 @@ static void a_backup_keeps_its_copy_beyond_its_index(void)
 static struct shard written_shard;
 
 /* What a write meets at a node that keeps the copies of 'apply', if any, and whose two backups have answered with these flags. */
-static enum wire_status room_for(struct copy_apply *apply, uint8_t first, uint8_t second,
+static enum wire_status room_for(struct replication_apply *apply, uint8_t first, uint8_t second,
 				 bool adds_key)
 {
 	static struct core core;
@@ -306,10 +308,11 @@ static enum wire_status room_for(struct copy_apply *apply, uint8_t first, uint8_
 	replication.is_full = apply != NULL;
 	replication.stream_slots[0].flags = first;
 	replication.stream_slots[1].flags = second;
-	return copy_send_may_be_full(&core, 0) ? copy_send_room(&core, 0, adds_key) : WIRE_OK;
+	return replication_send_may_be_full(&core, 0) ? replication_send_room(&core, 0, adds_key)
+						      : WIRE_OK;
 }
 
-static enum wire_status room_at(struct copy_apply *apply, uint8_t first, uint8_t second)
+static enum wire_status room_at(struct replication_apply *apply, uint8_t first, uint8_t second)
 {
 	return room_for(apply, first, second, true);
 }
@@ -387,7 +390,7 @@ static void an_owner_evicts_for_a_full_backup(void)
 
 static bool batches_wait(struct pair *pair)
 {
-	return copy_apply_await_eviction(pair->apply, 0, pair->other.now_ms);
+	return replication_apply_await_eviction(pair->apply, 0, pair->other.now_ms);
 }
 
 static void batches_wait_until_the_owner_has_evicted(void)
@@ -441,10 +444,11 @@ static void depart_with_unknown_copies(struct pair *pair, uint32_t count)
 {
 	const struct wire_copy_record record = { .kind = WIRE_COPY_FLUSH };
 
-	CU_ASSERT(copy_stream_ask(pair->stream, pair->turn));
+	CU_ASSERT(replication_stream_ask(pair->stream, pair->turn));
 	for (uint32_t i = 0; i < count; i++)
-		CU_ASSERT(copy_stream_put(pair->stream, (struct copy_name){ ++pair->copies, 1 },
-					  &record, pair->turn));
+		CU_ASSERT(replication_stream_put(pair->stream,
+						 (struct copy_name){ ++pair->copies, 1 }, &record,
+						 pair->turn));
 	depart(pair);
 }
 
@@ -490,15 +494,17 @@ static void an_answer_without_a_version_falls_with_the_write_before_it(void)
 		struct pair *pair = pair_without_memory();
 
 		CU_ASSERT_EQUAL(fixture_put(&pair->owner, 0, 0), STATUS_OK);
-		CU_ASSERT(copy_stream_put(pair->stream, (struct copy_name){ pair->copies, 0 },
-					  &answer, pair->turn));
+		CU_ASSERT(replication_stream_put(
+			pair->stream, (struct copy_name){ pair->copies, 0 }, &answer, pair->turn));
 		depart(pair);
 		travel(pair);
-		CU_ASSERT_PTR_NOT_NULL(answer_log_find(copy_apply_answers(pair->apply, 0), 1));
+		CU_ASSERT_PTR_NOT_NULL(
+			answer_log_find(replication_apply_answers(pair->apply, 0), 1));
 		if (finds_memory)
 			settle(pair);
-		copy_apply_end(pair->apply, 0);
-		CU_ASSERT_EQUAL(answer_log_find(copy_apply_answers(pair->apply, 0), 1) != NULL,
+		replication_apply_end(pair->apply, 0);
+		CU_ASSERT_EQUAL(answer_log_find(replication_apply_answers(pair->apply, 0), 1) !=
+					NULL,
 				finds_memory);
 		pair_end(pair);
 	}
@@ -582,7 +588,7 @@ static void a_backup_that_does_not_ask_is_sent_no_reads(void)
 	settle(pair);
 	for (uint64_t i = 0; i < KEYS; i++)
 		use(pair, i);
-	CU_ASSERT_EQUAL(copy_stream_done(pair->stream), UINT64_MAX);
+	CU_ASSERT_EQUAL(replication_stream_done(pair->stream), UINT64_MAX);
 	pair_end(pair);
 }
 
@@ -598,7 +604,7 @@ static void a_difference_is_found(void)
 		if (fixture_partition_of(&number, sizeof(number), PARTITIONS) == 0)
 			fixture_remove(&pair->other, number);
 	}
-	copy_feed_check(&pair->feeds[0]);
+	replication_feed_check(&pair->feeds[0]);
 	settle(pair);
 	CU_ASSERT_EQUAL_FATAL(pair->copied.refusal_count, 1);
 	CU_ASSERT_EQUAL(pair->copied.refusals[0].reason, WIRE_REFUSED_DIFFERS);
@@ -617,14 +623,14 @@ static void a_copy_is_as_quiet_as_its_own_stream(void)
 
 	open_copy(pair, 0);
 	settle(pair);
-	answered_ms = copy_apply_answered_ms(pair->apply, 0);
-	CU_ASSERT(copy_apply_begin(pair->apply, 1, 99, owner_instance, true));
+	answered_ms = replication_apply_answered_ms(pair->apply, 0);
+	CU_ASSERT(replication_apply_begin(pair->apply, 1, 99, owner_instance, true));
 	wire_copy_head_write(body, &head);
-	CU_ASSERT_PTR_NOT_NULL(copy_apply_take(pair->apply, owner_instance, 1, body, sizeof(body),
-					       answered_ms + 1000));
-	copy_apply_finish(pair->apply);
-	CU_ASSERT_EQUAL(copy_apply_answered_ms(pair->apply, 0), answered_ms);
-	CU_ASSERT_EQUAL(copy_apply_answered_ms(pair->apply, 1), answered_ms + 1000);
+	CU_ASSERT_PTR_NOT_NULL(replication_apply_take(pair->apply, owner_instance, 1, body,
+						      sizeof(body), answered_ms + 1000));
+	replication_apply_finish(pair->apply);
+	CU_ASSERT_EQUAL(replication_apply_answered_ms(pair->apply, 0), answered_ms);
+	CU_ASSERT_EQUAL(replication_apply_answered_ms(pair->apply, 1), answered_ms + 1000);
 	pair_end(pair);
 }
 
@@ -639,20 +645,20 @@ static void a_closed_instance_gets_no_answer(void)
 	open_copy(pair, 1);
 	live(pair, 50);
 	settle(pair);
-	CU_ASSERT_EQUAL(copy_apply_answered_ms(pair->apply, 0), pair->owner.now_ms - 1);
-	copy_apply_close(pair->apply, 0);
+	CU_ASSERT_EQUAL(replication_apply_answered_ms(pair->apply, 0), pair->owner.now_ms - 1);
+	replication_apply_close(pair->apply, 0);
 	/* another copy from the same instance opens no stream that was closed */
-	CU_ASSERT(copy_apply_begin(pair->apply, 1, 99, owner_instance, true));
+	CU_ASSERT(replication_apply_begin(pair->apply, 1, 99, owner_instance, true));
 	version = partition_version(copy);
 	for (uint64_t number = 0; number < 10; number++)
 		put(pair, number);
-	copy_stream_ask(pair->stream, pair->turn);
+	replication_stream_ask(pair->stream, pair->turn);
 	depart(pair);
 	CU_ASSERT(pair->flight_count > 0);
 	for (uint32_t i = 0; i < pair->flight_count; i++)
 		CU_ASSERT_PTR_NULL(deliver(pair, &pair->flights[i]));
 	CU_ASSERT_EQUAL(partition_version(copy), version);
-	CU_ASSERT_EQUAL(copy_apply_end(pair->apply, 0), pair->owner.now_ms - 1);
+	CU_ASSERT_EQUAL(replication_apply_end(pair->apply, 0), pair->owner.now_ms - 1);
 	partition_finalize_import(copy, 7, 0);
 	CU_ASSERT_EQUAL(partition_version_next(copy), version_make(7, 1));
 	pair_end(pair);
@@ -668,14 +674,14 @@ static void a_forgotten_stream_is_noted(void)
 	open_copy(pair, 0);
 	live(pair, 50);
 	settle(pair);
-	CU_ASSERT_EQUAL(copy_apply_ignored_ms(pair->apply, 0), 0);
-	CU_ASSERT(copy_apply_begin(pair->apply, 0, 98, other_instance, true));
-	CU_ASSERT(copy_apply_begin(pair->apply, 0, 99, owner_instance, true));
-	copy_stream_ask(pair->stream, pair->turn);
+	CU_ASSERT_EQUAL(replication_apply_ignored_ms(pair->apply, 0), 0);
+	CU_ASSERT(replication_apply_begin(pair->apply, 0, 98, other_instance, true));
+	CU_ASSERT(replication_apply_begin(pair->apply, 0, 99, owner_instance, true));
+	replication_stream_ask(pair->stream, pair->turn);
 	depart(pair);
 	CU_ASSERT_FATAL(pair->flight_count > 0);
 	CU_ASSERT_PTR_NULL(deliver(pair, &pair->flights[0]));
-	CU_ASSERT_NOT_EQUAL(copy_apply_ignored_ms(pair->apply, 0), 0);
+	CU_ASSERT_NOT_EQUAL(replication_apply_ignored_ms(pair->apply, 0), 0);
 	pair_end(pair);
 }
 
@@ -700,7 +706,7 @@ static void what_had_expired_does_not_come_back(void)
 	fixture_batch_one(&pair->owner, &batch, &key, number);
 	fixture_batch_put(&pair->owner, &batch, 0, number, 1, pair->owner.now_ms + 1000);
 	pass_time(pair, 1500);
-	copy_stream_ask(pair->stream, pair->turn);
+	replication_stream_ask(pair->stream, pair->turn);
 	settle(pair);
 	now_ms = pair->other.now_ms;
 	CU_ASSERT_PTR_NOT_NULL_FATAL(fixture_get(&pair->other, number));
@@ -708,7 +714,7 @@ static void what_had_expired_does_not_come_back(void)
 	partition_finalize_import(copy, 7, 0);
 	shard_keep_clock(shard, copy, now_ms + 3600000); /* Such an owner's clock has jumped. */
 	CU_ASSERT_FALSE(shard_may_be_flushed(shard, now_ms));
-	shard_keep_clock(shard, copy, copy_apply_end(pair->apply, 0));
+	shard_keep_clock(shard, copy, replication_apply_end(pair->apply, 0));
 	CU_ASSERT_TRUE(shard_may_be_flushed(shard, now_ms));
 	CU_ASSERT_TRUE(shard_is_flushed(shard, 0, fixture_get(&pair->other, number), now_ms));
 	fixture_batch_one(&pair->other, &batch, &key, other_number);

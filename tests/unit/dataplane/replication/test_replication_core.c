@@ -129,8 +129,9 @@ static void begin(bool has_backups, bool is_cold)
 	withholds = false;
 	partition = wire_partition_of(KEY, 1, UNIT_CLUSTER_PARTITIONS);
 	for (uint32_t node = 0; node < 2; node++)
-		CU_ASSERT_EQUAL_FATAL(
-			copy_core_prepare(cluster.nodes[node].cores[0], &settings, has_backups), 0);
+		CU_ASSERT_EQUAL_FATAL(replication_core_prepare(cluster.nodes[node].cores[0],
+							       &settings, has_backups),
+				      0);
 	unit_cluster_agree(&cluster, partition, OWNER, 1);
 	unit_cluster_introduce(&cluster);
 	client = (struct unit_client){ .ipv4 = 0x0a000063, .port = 5000 };

@@ -58,7 +58,7 @@ static void end_equal(struct pair *pair, uint64_t items)
 
 static uint32_t backlog_of(const struct pair *pair)
 {
-	return copy_stream_room_max(pair->stream) - copy_stream_room(pair->stream);
+	return replication_stream_room_max(pair->stream) - replication_stream_room(pair->stream);
 }
 
 static void a_stream_that_keeps_up_needs_no_second_scan(void)
@@ -75,7 +75,7 @@ static void a_stream_that_keeps_up_needs_no_second_scan(void)
 static void a_backlog_leaves_items_out_and_another_scan_brings_them(void)
 {
 	struct pair *pair = begin_with(ITEMS);
-	struct copy_feed *feed = &pair->feeds[0];
+	struct replication_feed *feed = &pair->feeds[0];
 	uint64_t missed;
 
 	put_all(pair, ITEMS, 2);
@@ -84,15 +84,15 @@ static void a_backlog_leaves_items_out_and_another_scan_brings_them(void)
 	CU_ASSERT(backlog_of(pair) <= BACKLOG_MAX + PAYLOAD_MAX);
 	CU_ASSERT_FALSE(feed->is_broken);
 	CU_ASSERT_TRUE(partition_export_has_room(feed->partition));
-	CU_ASSERT_FALSE(copy_feed_has_drained(feed));
+	CU_ASSERT_FALSE(replication_feed_has_drained(feed));
 	settle(pair);
-	CU_ASSERT_TRUE(copy_feed_has_drained(feed));
+	CU_ASSERT_TRUE(replication_feed_has_drained(feed));
 	CU_ASSERT_EQUAL(fixture_partition_stats(&pair->other).version_last, missed - 1);
 
 	/* The next scan finds this one, too. */
 	put_all(pair, 1, 3);
 	CU_ASSERT_EQUAL(backlog_of(pair), 0);
-	copy_feed_sync_again(feed);
+	replication_feed_sync_again(feed);
 	CU_ASSERT_EQUAL(scan_all(pair), 2 * ITEMS + 2 - missed);
 	end_equal(pair, ITEMS);
 }
@@ -104,19 +104,19 @@ static bool does_backlog_stay_small(uint32_t rescans, bool is_awaited)
 {
 	struct block_pool pool = { .count_max = 256 };
 	struct pair *pair = begin_with(ITEMS);
-	const struct copy_stream_stats *stats = copy_stream_stats(pair->stream);
+	const struct replication_stream_stats *stats = replication_stream_stats(pair->stream);
 	bool is_small;
 
 	for (uint32_t i = 0; i < rescans; i++) {
-		copy_feed_sync_again(&pair->feeds[0]);
+		replication_feed_sync_again(&pair->feeds[0]);
 		scan_all(pair);
 	}
-	copy_stream_set_pool(pair->stream, &pool);
-	copy_stream_set_awaited(pair->stream, is_awaited);
+	replication_stream_set_pool(pair->stream, &pool);
+	replication_stream_set_awaited(pair->stream, is_awaited);
 	pair->feeds[0].backlog_max = 1u << 20;
 	for (uint64_t write = 2; pair->feeds[0].missed == 0; write++) {
 		put_all(pair, 20, write);
-		copy_stream_tick(pair->stream, 0);
+		replication_stream_tick(pair->stream, 0);
 		block_pool_grow(&pool);
 	}
 	CU_ASSERT(stats->backlog > stats->limit);
@@ -128,31 +128,31 @@ static bool does_backlog_stay_small(uint32_t rescans, bool is_awaited)
 
 static void a_backlog_stays_small_in_a_stream_that_replies_wait_for(void)
 {
-	CU_ASSERT_TRUE(does_backlog_stay_small(COPY_FEED_YIELDING_SCANS, true));
+	CU_ASSERT_TRUE(does_backlog_stay_small(REPLICATION_FEED_YIELDING_SCANS, true));
 }
 
 static void a_backlog_stays_small_during_the_first_scans(void)
 {
 	CU_ASSERT_TRUE(does_backlog_stay_small(0, false));
-	CU_ASSERT_TRUE(does_backlog_stay_small(COPY_FEED_YIELDING_SCANS - 1, false));
-	CU_ASSERT_FALSE(does_backlog_stay_small(COPY_FEED_YIELDING_SCANS, false));
+	CU_ASSERT_TRUE(does_backlog_stay_small(REPLICATION_FEED_YIELDING_SCANS - 1, false));
+	CU_ASSERT_FALSE(does_backlog_stay_small(REPLICATION_FEED_YIELDING_SCANS, false));
 }
 
 static void a_scan_that_left_nothing_out_ends_beside_writes_that_are_under_way(void)
 {
 	struct block_pool pool = { .count_max = 256 };
 	struct pair *pair = begin_with(ITEMS);
-	const struct copy_stream_stats *stats = copy_stream_stats(pair->stream);
+	const struct replication_stream_stats *stats = replication_stream_stats(pair->stream);
 
-	copy_stream_set_pool(pair->stream, &pool);
+	replication_stream_set_pool(pair->stream, &pool);
 	pair->feeds[0].backlog_max = 1u << 20;
 	for (uint64_t write = 2; stats->backlog <= stats->limit / 4 * 3; write++) {
 		put_all(pair, 20, write);
-		copy_stream_tick(pair->stream, 0);
+		replication_stream_tick(pair->stream, 0);
 		block_pool_grow(&pool);
 	}
 	CU_ASSERT_EQUAL(pair->feeds[0].missed, 0);
-	CU_ASSERT_TRUE(copy_feed_has_drained(&pair->feeds[0]));
+	CU_ASSERT_TRUE(replication_feed_has_drained(&pair->feeds[0]));
 	pair_end(pair);
 	block_pool_free(&pool);
 }
@@ -169,7 +169,7 @@ static void removals_keep_their_room_beside_a_backlog(void)
 	CU_ASSERT_EQUAL(fixture_partition_stats(&pair->other).tombstones, ITEMS / 2);
 
 	/* The second scan has not passed it, but the first one has. */
-	copy_feed_sync_again(&pair->feeds[0]);
+	replication_feed_sync_again(&pair->feeds[0]);
 	CU_ASSERT_EQUAL(fixture_remove(&pair->owner, key_of(ITEMS - 1)), STATUS_OK);
 	scan_all(pair);
 	end_equal(pair, ITEMS / 2 - 1);
@@ -178,13 +178,13 @@ static void removals_keep_their_room_beside_a_backlog(void)
 static void removals_without_room_break_the_feed_and_leave_a_quarter_of_the_stream(void)
 {
 	struct pair *pair = begin_with(0);
-	uint32_t quarter = copy_stream_room_max(pair->stream) / 4, room;
+	uint32_t quarter = replication_stream_room_max(pair->stream) / 4, room;
 
 	for (uint32_t i = 0; i < 1000000 && !pair->feeds[0].is_broken; i++) {
 		put_all(pair, 1, 1);
 		CU_ASSERT_EQUAL_FATAL(fixture_remove(&pair->owner, key_of(0)), STATUS_OK);
 	}
-	room = copy_stream_room(pair->stream);
+	room = replication_stream_room(pair->stream);
 	CU_ASSERT_TRUE(pair->feeds[0].is_broken);
 	CU_ASSERT(room < quarter && room + PAYLOAD_MAX >= quarter);
 
@@ -200,19 +200,19 @@ static void removals_without_room_break_the_feed_and_leave_a_quarter_of_the_stre
 static void no_second_scan_begins_before_a_flush_is_acknowledged(void)
 {
 	struct pair *pair = begin_with(ITEMS);
-	struct copy_feed *feed = &pair->feeds[0];
+	struct replication_feed *feed = &pair->feeds[0];
 
 	put_all(pair, ITEMS, 2);
 	settle(pair);
 	shard_flush(pair->owner.shard, 0, 0);
 	put_all(pair, 5, 3);
 	CU_ASSERT(backlog_of(pair) <= PAYLOAD_MAX);
-	CU_ASSERT_FALSE(copy_feed_has_drained(feed));
+	CU_ASSERT_FALSE(replication_feed_has_drained(feed));
 	depart(pair);
-	CU_ASSERT_FALSE(copy_feed_has_drained(feed));
+	CU_ASSERT_FALSE(replication_feed_has_drained(feed));
 	settle(pair);
-	CU_ASSERT_TRUE(copy_feed_has_drained(feed));
-	copy_feed_sync_again(feed);
+	CU_ASSERT_TRUE(replication_feed_has_drained(feed));
+	replication_feed_sync_again(feed);
 	CU_ASSERT_EQUAL(scan_all(pair), 5);
 	end_equal(pair, 5);
 }

@@ -17,7 +17,8 @@ static void an_owner_wakes_only_to_repeat_an_unanswered_copy(void)
 	for (uint32_t i = 0; i < 3; i++) {
 		uint64_t sent = core_counter_read(&core->counters, COUNT_COPIES_SENT);
 
-		unit_cluster_advance(&cluster, (uint32_t)(copy_rest_due_ms(core) - core->now_ms));
+		unit_cluster_advance(&cluster,
+				     (uint32_t)(replication_rest_due_ms(core) - core->now_ms));
 		unit_node_turn(&cluster.nodes[OWNER]);
 		unit_cluster_pump(&cluster);
 		CU_ASSERT_EQUAL(core_counter_read(&core->counters, COUNT_COPIES_SENT), sent + 1);

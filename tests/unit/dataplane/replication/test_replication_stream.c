@@ -18,7 +18,7 @@ struct flight {
 
 /* A stream, what is on its way, and the other end as COPY's description has it. */
 struct road {
-	struct copy_stream *stream;
+	struct replication_stream *stream;
 	uint64_t now_ms;
 	uint64_t turn;
 	uint64_t random;
@@ -35,10 +35,10 @@ struct road {
 static void road_begin(struct road *road)
 {
 	memset(road, 0, sizeof(*road));
-	road->stream = copy_stream_create(PAYLOAD_MAX);
+	road->stream = replication_stream_create(PAYLOAD_MAX);
 	road->flights = malloc(FLIGHTS_MAX * sizeof(*road->flights));
 	CU_ASSERT_PTR_NOT_NULL_FATAL(road->stream);
-	copy_stream_begin(road->stream, STREAM, 0);
+	replication_stream_begin(road->stream, STREAM, 0);
 	road->now_ms = 1000;
 	road->turn = 1;
 	road->random = 7;
@@ -46,7 +46,7 @@ static void road_begin(struct road *road)
 
 static void road_end(struct road *road)
 {
-	copy_stream_destroy(road->stream);
+	replication_stream_destroy(road->stream);
 	free(road->flights);
 }
 
@@ -77,7 +77,7 @@ static bool put_sized(struct road *road, uint64_t version, uint8_t key_size, uin
 		key[i] = letter(version, i + 1);
 	for (uint32_t i = 0; i < value_size; i++)
 		value[i] = letter(version, i);
-	return copy_stream_put(road->stream, name, &record, road->turn);
+	return replication_stream_put(road->stream, name, &record, road->turn);
 }
 
 static bool put(struct road *road, uint64_t version)
@@ -149,7 +149,7 @@ static uint32_t depart(struct road *road)
 	uint8_t *payload;
 	uint32_t size;
 
-	while ((payload = copy_stream_next(road->stream, road->now_ms, &size))) {
+	while ((payload = replication_stream_next(road->stream, road->now_ms, &size))) {
 		CU_ASSERT_FATAL(size <= PAYLOAD_MAX && road->flight_count < FLIGHTS_MAX);
 		road->flights[road->flight_count].size = size;
 		memcpy(road->flights[road->flight_count++].payload, payload, size);
@@ -161,8 +161,8 @@ static uint32_t depart(struct road *road)
 
 static void answer(struct road *road)
 {
-	copy_stream_acknowledge(road->stream, road->number, road->has_gap ? WIRE_COPIED_GAP : 0,
-				road->now_ms);
+	replication_stream_acknowledge(road->stream, road->number,
+				       road->has_gap ? WIRE_COPIED_GAP : 0, road->now_ms);
 	road->has_gap = false;
 }
 
@@ -212,7 +212,7 @@ static void a_burst_is_one_datagram(void)
 	CU_ASSERT_EQUAL(depart(&road), 3);
 	travel(&road);
 	CU_ASSERT_EQUAL(road.records, 48);
-	CU_ASSERT_EQUAL(copy_stream_stats(road.stream)->repeated, 0);
+	CU_ASSERT_EQUAL(replication_stream_stats(road.stream)->repeated, 0);
 	road_end(&road);
 }
 
@@ -237,24 +237,24 @@ static void a_turn_is_done_when_all_of_it_is_acknowledged(void)
 	struct road road;
 
 	road_begin(&road);
-	CU_ASSERT_EQUAL(copy_stream_done(road.stream), UINT64_MAX);
+	CU_ASSERT_EQUAL(replication_stream_done(road.stream), UINT64_MAX);
 	put(&road, 1);
-	CU_ASSERT_EQUAL(copy_stream_done(road.stream), 0);
+	CU_ASSERT_EQUAL(replication_stream_done(road.stream), 0);
 	depart(&road); /* turn 1 ends */
-	CU_ASSERT_EQUAL(copy_stream_done(road.stream), 0);
+	CU_ASSERT_EQUAL(replication_stream_done(road.stream), 0);
 	put(&road, 2);
-	copy_stream_acknowledge(road.stream, 1, 0, road.now_ms);
-	CU_ASSERT_EQUAL(copy_stream_done(road.stream), 1);
-	copy_stream_acknowledge(road.stream, 2, 0, road.now_ms); /* it was not even sent */
-	CU_ASSERT_EQUAL(copy_stream_done(road.stream), 1);
+	replication_stream_acknowledge(road.stream, 1, 0, road.now_ms);
+	CU_ASSERT_EQUAL(replication_stream_done(road.stream), 1);
+	replication_stream_acknowledge(road.stream, 2, 0, road.now_ms); /* it was not even sent */
+	CU_ASSERT_EQUAL(replication_stream_done(road.stream), 1);
 	depart(&road);
 	travel(&road);
-	CU_ASSERT_EQUAL(copy_stream_done(road.stream), UINT64_MAX);
-	CU_ASSERT_TRUE(copy_stream_ask(road.stream, road.turn));
-	CU_ASSERT_EQUAL(copy_stream_done(road.stream), road.turn - 1);
+	CU_ASSERT_EQUAL(replication_stream_done(road.stream), UINT64_MAX);
+	CU_ASSERT_TRUE(replication_stream_ask(road.stream, road.turn));
+	CU_ASSERT_EQUAL(replication_stream_done(road.stream), road.turn - 1);
 	CU_ASSERT_EQUAL(depart(&road), 1);
 	travel(&road);
-	CU_ASSERT_EQUAL(copy_stream_done(road.stream), UINT64_MAX);
+	CU_ASSERT_EQUAL(replication_stream_done(road.stream), UINT64_MAX);
 	road_end(&road);
 }
 
@@ -285,10 +285,10 @@ static void a_gap_is_closed_at_once_and_a_lost_end_in_time(void)
 	put(&road, 6);
 	depart(&road);
 	road.flight_count = 0;
-	copy_stream_tick(road.stream, road.now_ms + 1);
+	replication_stream_tick(road.stream, road.now_ms + 1);
 	CU_ASSERT_EQUAL(depart(&road), 0);
 	road.now_ms += 2;
-	copy_stream_tick(road.stream, road.now_ms);
+	replication_stream_tick(road.stream, road.now_ms);
 	CU_ASSERT_EQUAL(depart(&road), 1);
 	travel(&road);
 	CU_ASSERT_EQUAL(road.records, 6);
@@ -303,7 +303,7 @@ static void a_silent_node_is_asked_less_and_less(void)
 	road_begin(&road);
 	put(&road, 1);
 	for (uint32_t ms = 0; ms < 1000; ms++, road.now_ms++) {
-		copy_stream_tick(road.stream, road.now_ms);
+		replication_stream_tick(road.stream, road.now_ms);
 		sent += depart(&road);
 	}
 	CU_ASSERT(sent >= 20 && sent <= 30);
@@ -319,14 +319,14 @@ static void a_full_stream_takes_no_more_until_it_is_acknowledged(void)
 	road_begin(&road);
 	for (uint32_t round = 0; round < 20; round++) {
 		uint64_t before = version;
-		uint32_t room = copy_stream_room(road.stream);
+		uint32_t room = replication_stream_room(road.stream);
 		uint64_t bytes = 0;
 
-		CU_ASSERT_EQUAL(room, copy_stream_room_max(road.stream));
+		CU_ASSERT_EQUAL(room, replication_stream_room_max(road.stream));
 		while (put(&road, version + 1))
 			version++;
 		CU_ASSERT_FALSE(put_sized(&road, version + 1, 250, 8192));
-		CU_ASSERT(copy_stream_room(road.stream) < 10000);
+		CU_ASSERT(replication_stream_room(road.stream) < 10000);
 		while (road.number < version && road.records < version) {
 			depart(&road);
 			travel(&road);
@@ -357,51 +357,51 @@ static void nothing_is_lost_on_a_bad_network(void)
 		depart(&road);
 		travel_badly(&road);
 		if (unit_random(&road.random) % 3 == 0)
-			copy_stream_tick(road.stream, ++road.now_ms);
+			replication_stream_tick(road.stream, ++road.now_ms);
 	}
 	CU_ASSERT(version > 30000);
-	CU_ASSERT(copy_stream_stats(road.stream)->repeated > 1000);
+	CU_ASSERT(replication_stream_stats(road.stream)->repeated > 1000);
 	for (uint32_t turn = 0; turn < 200; turn++) {
-		copy_stream_tick(road.stream, ++road.now_ms);
+		replication_stream_tick(road.stream, ++road.now_ms);
 		depart(&road);
 		travel(&road);
 	}
 	CU_ASSERT_EQUAL(road.records, version);
-	CU_ASSERT_EQUAL(copy_stream_done(road.stream), UINT64_MAX);
+	CU_ASSERT_EQUAL(replication_stream_done(road.stream), UINT64_MAX);
 	road_end(&road);
 }
 
 /* The backup may have acknowledged the first of its datagrams, and that answer may have been on its way since. */
 static void a_lease_counts_from_the_first_sending(void)
 {
-	struct copy_stream *stream = copy_stream_create(1472);
+	struct replication_stream *stream = replication_stream_create(1472);
 	uint32_t size;
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(stream);
-	CU_ASSERT(copy_stream_ask(stream, 1));
-	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 1000, &size));
-	copy_stream_tick(stream, 3000);
-	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 3000, &size));
-	copy_stream_acknowledge(stream, 1, 0, 5000);
-	CU_ASSERT_EQUAL(copy_stream_stats(stream)->acked_sent_ms, 1000);
-	copy_stream_destroy(stream);
+	CU_ASSERT(replication_stream_ask(stream, 1));
+	CU_ASSERT_PTR_NOT_NULL(replication_stream_next(stream, 1000, &size));
+	replication_stream_tick(stream, 3000);
+	CU_ASSERT_PTR_NOT_NULL(replication_stream_next(stream, 3000, &size));
+	replication_stream_acknowledge(stream, 1, 0, 5000);
+	CU_ASSERT_EQUAL(replication_stream_stats(stream)->acked_sent_ms, 1000);
+	replication_stream_destroy(stream);
 }
 
 static void a_stream_without_answers_only_repeats(void)
 {
-	struct copy_stream *stream = copy_stream_create(1472);
+	struct replication_stream *stream = replication_stream_create(1472);
 	uint32_t size;
 
 	CU_ASSERT_PTR_NOT_NULL_FATAL(stream);
-	CU_ASSERT(copy_stream_ask(stream, 1));
-	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 1000, &size));
-	copy_stream_tick(stream, 1300);
-	CU_ASSERT(copy_stream_ask(stream, 2));
-	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 1300, &size));
-	CU_ASSERT_PTR_NULL(copy_stream_next(stream, 1300, &size));
-	copy_stream_acknowledge(stream, 1, 0, 1400);
-	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(stream, 1400, &size));
-	copy_stream_destroy(stream);
+	CU_ASSERT(replication_stream_ask(stream, 1));
+	CU_ASSERT_PTR_NOT_NULL(replication_stream_next(stream, 1000, &size));
+	replication_stream_tick(stream, 1300);
+	CU_ASSERT(replication_stream_ask(stream, 2));
+	CU_ASSERT_PTR_NOT_NULL(replication_stream_next(stream, 1300, &size));
+	CU_ASSERT_PTR_NULL(replication_stream_next(stream, 1300, &size));
+	replication_stream_acknowledge(stream, 1, 0, 1400);
+	CU_ASSERT_PTR_NOT_NULL(replication_stream_next(stream, 1400, &size));
+	replication_stream_destroy(stream);
 }
 
 /* ---- size ---- */
@@ -431,12 +431,12 @@ static uint64_t carry(struct road *road, struct block_pool *pool, uint32_t round
 			road->number =
 				arrived < road->number + rate ? arrived : road->number + rate;
 		answer(road);
-		copy_stream_tick(road->stream, road->now_ms);
+		replication_stream_tick(road->stream, road->now_ms);
 		block_pool_grow(pool);
-		while (rate > 0 && copy_stream_room(road->stream) >= 1036)
-			CU_ASSERT_FATAL(copy_stream_put(road->stream, (struct copy_name){ 1, 0 },
-							&kilobyte, 1));
-		while ((payload = copy_stream_next(road->stream, road->now_ms, &size)))
+		while (rate > 0 && replication_stream_room(road->stream) >= 1036)
+			CU_ASSERT_FATAL(replication_stream_put(
+				road->stream, (struct copy_name){ 1, 0 }, &kilobyte, 1));
+		while ((payload = replication_stream_next(road->stream, road->now_ms, &size)))
 			last = wire_copy_head_read(payload + WIRE_HEADER_SIZE).number;
 		sent[ms % DELAY_MS_MAX] = last;
 		before = ms == 199 ? road->number : before;
@@ -451,17 +451,17 @@ static void a_stream_grows_with_its_round_trip_and_not_with_overload(void)
 	uint64_t own;
 
 	road_begin(&road);
-	copy_stream_set_pool(road.stream, &pool);
-	own = copy_stream_stats(road.stream)->limit;
+	replication_stream_set_pool(road.stream, &pool);
+	own = replication_stream_stats(road.stream)->limit;
 	CU_ASSERT_EQUAL(carry(&road, &pool, 1, 40), 100 * 40);
-	CU_ASSERT(copy_stream_stats(road.stream)->limit == own && pool.made == 0);
+	CU_ASSERT(replication_stream_stats(road.stream)->limit == own && pool.made == 0);
 
-	copy_stream_begin(road.stream, STREAM, 0);
+	replication_stream_begin(road.stream, STREAM, 0);
 	road.number = 0;
 	CU_ASSERT_EQUAL(carry(&road, &pool, 4, 400), 100 * 400);
-	CU_ASSERT(copy_stream_stats(road.stream)->limit < 5000000);
-	copy_stream_begin(road.stream, STREAM, 0);
-	CU_ASSERT(copy_stream_stats(road.stream)->limit == own && pool.lent == 0);
+	CU_ASSERT(replication_stream_stats(road.stream)->limit < 5000000);
+	replication_stream_begin(road.stream, STREAM, 0);
+	CU_ASSERT(replication_stream_stats(road.stream)->limit == own && pool.lent == 0);
 	road_end(&road);
 	block_pool_free(&pool);
 }
@@ -474,23 +474,23 @@ static void a_backlog_takes_no_room_while_the_pool_lasts(void)
 	uint32_t room, size;
 
 	road_begin(&road);
-	copy_stream_set_pool(road.stream, &pool);
-	room = copy_stream_room(road.stream);
-	while (!copy_stream_is_cramped(road.stream, 2)) {
-		CU_ASSERT_FATAL(copy_stream_put_backlog(road.stream, name, &kilobyte, 1));
+	replication_stream_set_pool(road.stream, &pool);
+	room = replication_stream_room(road.stream);
+	while (!replication_stream_is_cramped(road.stream, 2)) {
+		CU_ASSERT_FATAL(replication_stream_put_backlog(road.stream, name, &kilobyte, 1));
 		block_pool_grow(&pool);
 		if (pool.lent > 0 && pool.lent < POOL_BLOCKS)
-			CU_ASSERT_EQUAL_FATAL(copy_stream_room(road.stream), room);
+			CU_ASSERT_EQUAL_FATAL(replication_stream_room(road.stream), room);
 	}
-	CU_ASSERT(copy_stream_stats(road.stream)->backlog >
+	CU_ASSERT(replication_stream_stats(road.stream)->backlog >
 		  POOL_BLOCKS * BLOCK_SIZE_BYTES / 10 * 9);
-	CU_ASSERT(copy_stream_room(road.stream) > room / 3);
-	while (copy_stream_next(road.stream, road.now_ms, &size)) {
+	CU_ASSERT(replication_stream_room(road.stream) > room / 3);
+	while (replication_stream_next(road.stream, road.now_ms, &size)) {
 		road.number++;
 		answer(&road);
 	}
-	CU_ASSERT_EQUAL(copy_stream_stats(road.stream)->backlog, 0);
-	copy_stream_tick(road.stream, road.now_ms);
+	CU_ASSERT_EQUAL(replication_stream_stats(road.stream)->backlog, 0);
+	replication_stream_tick(road.stream, road.now_ms);
 	CU_ASSERT_EQUAL(pool.lent, 0);
 	road_end(&road);
 	block_pool_free(&pool);
@@ -505,16 +505,16 @@ static void a_backlog_borrows_beside_what_a_slowed_stream_still_holds(void)
 	uint64_t grown;
 
 	road_begin(&road);
-	copy_stream_set_pool(road.stream, &pool);
+	replication_stream_set_pool(road.stream, &pool);
 	carry(&road, &pool, 4, 100);
-	grown = copy_stream_stats(road.stream)->limit;
-	while (copy_stream_room(road.stream) > 0)
-		CU_ASSERT_FATAL(copy_stream_put(road.stream, name, &kilobyte, 1));
+	grown = replication_stream_stats(road.stream)->limit;
+	while (replication_stream_room(road.stream) > 0)
+		CU_ASSERT_FATAL(replication_stream_put(road.stream, name, &kilobyte, 1));
 	for (uint32_t ms = 0; ms < 60; ms++)
-		copy_stream_tick(road.stream, ++road.now_ms);
-	CU_ASSERT_FATAL(copy_stream_stats(road.stream)->limit < grown / 2);
+		replication_stream_tick(road.stream, ++road.now_ms);
+	CU_ASSERT_FATAL(replication_stream_stats(road.stream)->limit < grown / 2);
 	for (uint32_t i = 0; i < 500; i++) {
-		CU_ASSERT_FATAL(copy_stream_put_backlog(road.stream, name, &kilobyte, 1));
+		CU_ASSERT_FATAL(replication_stream_put_backlog(road.stream, name, &kilobyte, 1));
 		block_pool_grow(&pool);
 	}
 	road_end(&road);
@@ -529,15 +529,15 @@ static void lost_answers_do_not_lengthen_the_wait(void)
 	road_begin(&road);
 	for (uint64_t number = 1; number <= 3; number++) {
 		CU_ASSERT(put_sized(&road, number, 8, 1200));
-		CU_ASSERT_PTR_NOT_NULL(copy_stream_next(road.stream, 1000, &size));
+		CU_ASSERT_PTR_NOT_NULL(replication_stream_next(road.stream, 1000, &size));
 	}
 	/* A round trip takes 200 ms, and only the first answer arrives. */
-	copy_stream_acknowledge(road.stream, 1, 0, 1200);
-	CU_ASSERT_EQUAL(copy_stream_repeat_ms(road.stream), 1200 + 400);
-	copy_stream_tick(road.stream, 1600);
-	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(road.stream, 1600, &size));
-	copy_stream_acknowledge(road.stream, 3, WIRE_COPIED_DOUBLE, 1800);
-	CU_ASSERT_EQUAL(copy_stream_repeat_ms(road.stream), 1800 + 400);
+	replication_stream_acknowledge(road.stream, 1, 0, 1200);
+	CU_ASSERT_EQUAL(replication_stream_repeat_ms(road.stream), 1200 + 400);
+	replication_stream_tick(road.stream, 1600);
+	CU_ASSERT_PTR_NOT_NULL(replication_stream_next(road.stream, 1600, &size));
+	replication_stream_acknowledge(road.stream, 3, WIRE_COPIED_DOUBLE, 1800);
+	CU_ASSERT_EQUAL(replication_stream_repeat_ms(road.stream), 1800 + 400);
 	road_end(&road);
 }
 

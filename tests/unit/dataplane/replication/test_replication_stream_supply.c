@@ -25,8 +25,9 @@ static void begin(bool is_evicting)
 						      .memory_limit_bytes = MEMORY_BYTES,
 						      .shared_bytes = MEMORY_BYTES,
 						      .is_evicting = is_evicting });
-	CU_ASSERT_FATAL(copy_core_prepare(node->cores[0],
-					  &(struct copy_settings){ .lease_ms = 1500 }, false) == 0);
+	CU_ASSERT_FATAL(replication_core_prepare(node->cores[0],
+						 &(struct copy_settings){ .lease_ms = 1500 },
+						 false) == 0);
 	unit_cluster_publish(&cluster, 0);
 }
 

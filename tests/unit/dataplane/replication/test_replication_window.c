@@ -34,7 +34,7 @@ struct link {
 	uint64_t busy_until; /* in bytes since time 0 */
 	uint32_t first, end;
 	struct frame frames[FRAMES_MAX];
-	struct copy_stream *streams[STREAM_COUNT];
+	struct replication_stream *streams[STREAM_COUNT];
 	uint64_t numbers[STREAM_COUNT]; /* done at the other end */
 	uint64_t turns[STREAM_COUNT];   /* one for each write */
 
@@ -54,7 +54,7 @@ static void begin(void)
 	way.bytes_per_ms = 1000000;
 	way.queue_ms_max = 100;
 	for (uint32_t i = 0; i < STREAM_COUNT; i++) {
-		way.streams[i] = copy_stream_create(1400);
+		way.streams[i] = replication_stream_create(1400);
 		CU_ASSERT_PTR_NOT_NULL_FATAL(way.streams[i]);
 	}
 }
@@ -62,7 +62,7 @@ static void begin(void)
 static void end(void)
 {
 	for (uint32_t i = 0; i < STREAM_COUNT; i++)
-		copy_stream_destroy(way.streams[i]);
+		replication_stream_destroy(way.streams[i]);
 }
 
 static void put(uint32_t i)
@@ -74,13 +74,13 @@ static void put(uint32_t i)
 						 .value = bytes,
 						 .value_size = VALUE_SIZE };
 
-	CU_ASSERT_FATAL(copy_stream_put(way.streams[i], (struct copy_name){ 1, 0 }, &record,
-					++way.turns[i]));
+	CU_ASSERT_FATAL(replication_stream_put(way.streams[i], (struct copy_name){ 1, 0 }, &record,
+					       ++way.turns[i]));
 }
 
 static uint64_t count_waiting(uint32_t i)
 {
-	uint64_t done = copy_stream_done(way.streams[i]);
+	uint64_t done = replication_stream_done(way.streams[i]);
 
 	return done == UINT64_MAX ? 0 : way.turns[i] - done;
 }
@@ -109,8 +109,8 @@ static void send_all(uint32_t i)
 
 	while (count_waiting(i) < way.backlog)
 		put(i);
-	copy_stream_tick(way.streams[i], way.now_ms);
-	while ((payload = copy_stream_next(way.streams[i], way.now_ms, &size)))
+	replication_stream_tick(way.streams[i], way.now_ms);
+	while ((payload = replication_stream_next(way.streams[i], way.now_ms, &size)))
 		enqueue(i, wire_copy_head_read(payload + WIRE_HEADER_SIZE).number,
 			size + FRAME_MORE);
 }
@@ -129,12 +129,12 @@ static void arrive(const struct frame *frame)
 	} else {
 		way.has_put_off[frame->stream] = true;
 	}
-	copy_stream_acknowledge(way.streams[frame->stream], *number, flags, way.now_ms);
+	replication_stream_acknowledge(way.streams[frame->stream], *number, flags, way.now_ms);
 }
 
 static void note_silence(uint32_t i)
 {
-	uint64_t silent_ms = way.now_ms - copy_stream_stats(way.streams[i])->answered_ms;
+	uint64_t silent_ms = way.now_ms - replication_stream_stats(way.streams[i])->answered_ms;
 
 	if (count_waiting(i) > 0 && silent_ms > way.silent_ms_max)
 		way.silent_ms_max = silent_ms;
@@ -218,7 +218,7 @@ static void a_way_that_has_become_longer_takes_a_burst(void)
 	run(100);
 	way.delay_ms = 60;
 	run(1000);
-	CU_ASSERT_EQUAL(copy_stream_round_trip_ms(way.streams[0]), 60);
+	CU_ASSERT_EQUAL(replication_stream_round_trip_ms(way.streams[0]), 60);
 	way.backlog = 128;
 	run(5 * 61);
 	CU_ASSERT(way.useful >= (uint64_t)STREAM_COUNT * way.backlog * VALUE_SIZE);
@@ -228,9 +228,9 @@ static void a_way_that_has_become_longer_takes_a_burst(void)
 static void long_copies_stay_within_the_bytes_of_a_flight(void)
 {
 	begin();
-	copy_stream_destroy(way.streams[0]);
-	way.streams[0] = copy_stream_create(8900);
-	copy_stream_limit_flight(way.streams[0], 50000);
+	replication_stream_destroy(way.streams[0]);
+	way.streams[0] = replication_stream_create(8900);
+	replication_stream_limit_flight(way.streams[0], 50000);
 	way.backlog = 200;
 	send_all(0);
 	CU_ASSERT(way.offered > 40000 && way.offered < 60000);
@@ -245,7 +245,7 @@ static uint32_t lose_one(void)
 	way.backlog = 0;
 	run(1);
 	put(0);
-	CU_ASSERT_PTR_NOT_NULL(copy_stream_next(way.streams[0], way.now_ms, &size));
+	CU_ASSERT_PTR_NOT_NULL(replication_stream_next(way.streams[0], way.now_ms, &size));
 	for (; count_waiting(0) > 0 && ms < 2000; ms++)
 		run(1);
 	return ms;
@@ -276,7 +276,7 @@ static void late_answers_after_a_pause_cost_no_lease(void)
 	run(1);
 	for (uint32_t i = 0; i < 3; i++) {
 		put(0);
-		CU_ASSERT_PTR_NOT_NULL(copy_stream_next(way.streams[0], way.now_ms, &size));
+		CU_ASSERT_PTR_NOT_NULL(replication_stream_next(way.streams[0], way.now_ms, &size));
 	}
 	way.now_ms += 1200;
 	for (uint64_t number = 2; number <= 4; number++)
@@ -296,8 +296,8 @@ static void losses_are_not_taken_for_a_long_round_trip(void)
 
 		put(0);
 		for (uint32_t ms = 0; ms < 500; ms++, way.now_ms++) {
-			copy_stream_tick(way.streams[0], way.now_ms);
-			sent += copy_stream_next(way.streams[0], way.now_ms, &size) != NULL;
+			replication_stream_tick(way.streams[0], way.now_ms);
+			sent += replication_stream_next(way.streams[0], way.now_ms, &size) != NULL;
 		}
 		CU_ASSERT(sent >= 10);
 		run(51);

@@ -134,7 +134,8 @@ static void a_set_carries_its_answer_to_a_backup_that_knows_how(void)
 
 static struct answer_log *backup_log(void)
 {
-	return copy_apply_answers(cluster.nodes[BACKUP].cores[0]->replication->apply, partition);
+	return replication_apply_answers(cluster.nodes[BACKUP].cores[0]->replication->apply,
+					 partition);
 }
 
 static void a_touch_that_the_copy_lacks_is_forgotten(void)
@@ -167,7 +168,7 @@ static void a_removal_without_its_answer_may_be_of_a_meta(void)
 static void a_miss_waits_for_the_write_that_has_expired(void)
 {
 	struct wire_request_op set = unit_operation(WIRE_SET, KEY, "2");
-	struct copy_stream_stats *stream;
+	struct replication_stream_stats *stream;
 
 	begin();
 	set.flags = WIRE_HAS_TTL;
@@ -176,7 +177,7 @@ static void a_miss_waits_for_the_write_that_has_expired(void)
 	CU_ASSERT_FALSE(ask(set));
 	unit_cluster_advance(&cluster, 10);
 	/* On a slow link, an earlier COPY leaves only now, and is acknowledged. */
-	stream = (struct copy_stream_stats *)copy_stream_stats(
+	stream = (struct replication_stream_stats *)replication_stream_stats(
 		cluster.nodes[OWNER].cores[0]->replication->stream_slots[0].stream);
 	stream->acked_item_ms = core_item_ms(cluster.nodes[OWNER].cores[0]);
 	CU_ASSERT_FALSE(ask(unit_operation(WIRE_GET, KEY, NULL)));

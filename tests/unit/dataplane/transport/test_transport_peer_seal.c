@@ -221,8 +221,8 @@ static void add_backup(void)
 	cluster.keeps_copies = true;
 	for (uint32_t i = 0; i < NODE_COUNT * WORKERS; i++)
 		CU_ASSERT_EQUAL_FATAL(
-			copy_core_prepare(cluster.nodes[i / WORKERS].cores[i % WORKERS], &settings,
-					  true),
+			replication_core_prepare(cluster.nodes[i / WORKERS].cores[i % WORKERS],
+						 &settings, true),
 			0);
 	publish_all();
 	pass(1);
