@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What workers tell about the copies that they send and take. */
+/* Reads the workers' state of replication for the control thread, and prepares them for copies. */
 #include "dataplane/dataplane_copies.h"
 
 #include "dataplane/dataplane_state.h"
@@ -14,7 +14,7 @@ static struct replication *copies_of(const struct dataplane *dp, uint32_t partit
 	return __atomic_load_n(&core->replication, __ATOMIC_ACQUIRE);
 }
 
-/* Of the cores' clocks, which tell unix time; 0 stays 0. */
+/* Converts a time of the cores' clocks to the monotonic clock. 0 stays 0. */
 static uint64_t monotonic_ms(const struct dataplane *dp, uint64_t unix_ms)
 {
 	return unix_ms ? unix_ms - dp->shared->clock_epoch_ns / 1000000u : 0;
@@ -92,7 +92,8 @@ struct dataplane_peer dataplane_take_full_backup(struct dataplane *dp, uint32_t 
 
 void dataplane_set_backups(struct dataplane *dp, uint32_t partition, uint32_t count)
 {
-	if (dp->shared->backups[partition] != count) /* workers keep the cache line */
+	/* A needless store would take the cache line from the workers. */
+	if (dp->shared->backups[partition] != count)
 		__atomic_store_n(&dp->shared->backups[partition], (uint8_t)count, __ATOMIC_RELAXED);
 }
 

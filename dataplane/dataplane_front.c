@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One front for each guest core, or else for each worker, and what they share. */
+/* Creates one front for each TCP thread, or else for each worker, and the state that they share. */
 #include "dataplane/dataplane_front.h"
 
 #include <errno.h>
@@ -11,10 +11,12 @@
 #include "dataplane/resp/resp_session.h"
 #include "dataplane/proxy/proxy.h"
 
-/* Share of the memory for items that may wait for slow clients besides. */
+/* Output that waits for slow clients may take this share of the items' limit, on top of it. */
 #define HELD_SHARE 16u
 
-/* A connection without its session, and a datagram without its datagram. The datagrams' margin covers the census. */
+/* These are the bytes of a connection without its session, and of a proxy's datagram without its
+ * payload. The margin in the second covers the census of clients.
+ */
 #define CONNECTION_BYTES 144u
 #define DATAGRAM_BYTES 512u
 
@@ -41,10 +43,13 @@ uint32_t dataplane_front_descriptors(uint32_t worker_count, uint32_t guest_core_
 
 	if (guest_core_count == 0)
 		return of_tls + FRONT_DESCRIPTORS * worker_count;
-	return of_tls + (FRONT_DESCRIPTORS + 1) * guest_core_count; /* with their bells */
+	/* Each TCP thread also has a descriptor for its bell. */
+	return of_tls + (FRONT_DESCRIPTORS + 1) * guest_core_count;
 }
 
-/* As much as waits for slow clients may be in large values, and one value more. */
+/* 'buffer_bytes_max' counts twice: for output to slow clients, and for large values. Each front may
+ * hold one value more.
+ */
 uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
 				   const struct front_limits *limits, bool serves_resp,
 				   bool has_tls)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Asks the port, and lets a worker send. */
+/* Reads the port's link, sends ARP packets through a worker, and follows restarts of the card. */
 #include "dataplane/dataplane_port.h"
 
 #include <rte_mbuf.h>
@@ -72,6 +72,7 @@ int dataplane_port_restarted(struct dataplane *dp, char *error, size_t error_siz
 		return reading.restart_result;
 	dp->port_restarts = reading.restarts;
 	adopt_mac(dp, reading.mac);
-	dp->is_link_up = false; /* what is known of the queues is not sure any more */
+	/* This makes dataplane_try_queues() test the queues again. */
+	dp->is_link_up = false;
 	return 1;
 }

@@ -51,7 +51,7 @@ static enum port_probe_verdict probe(struct dataplane *dp)
 	return verdict;
 }
 
-/* Of clients and other nodes, not of this node's HTTP interface. */
+/* Counts the requests from the network, and those that came by another worker's queue. */
 static void count_requests(const struct dataplane *dp, uint64_t *requests, uint64_t *passed_on)
 {
 	struct core_counters sums;
@@ -63,7 +63,9 @@ static void count_requests(const struct dataplane *dp, uint64_t *requests, uint6
 	*passed_on = sums.values[COUNT_HANDED_TO_PORT];
 }
 
-/* Workers without a queue always get their packets from others: then clients' packets say nothing. */
+/* Judges the steering by clients' requests. They prove nothing if some workers have no queue, and
+ * so always get their packets from others.
+ */
 static enum port_probe_verdict judge_clients(const struct dataplane *dp)
 {
 	uint64_t requests, passed_on;
@@ -75,7 +77,9 @@ static enum port_probe_verdict judge_clients(const struct dataplane *dp)
 	return port_probe_judge_clients(requests, passed_on - dp->passed_on);
 }
 
-/* The card gets fewer queues. When one alone did not help, the card was not the cause, and gets all of them back. */
+/* The card gets fewer queues. When one alone did not help, the card was not the cause, and gets all
+ * of them back.
+ */
 static enum dataplane_queues give_up_queues(struct dataplane *dp)
 {
 	uint16_t queues = port_probe_fewer_queues(&dp->probe);
@@ -90,7 +94,9 @@ static enum dataplane_queues give_up_queues(struct dataplane *dp)
 	return dp->is_network_to_blame ? DATAPLANE_QUEUES_CUT : DATAPLANE_QUEUES_LOST;
 }
 
-/* A card that does not obey its rules or its key gets the next way of steering. Only a card that has none left is reported as mixed. */
+/* A card that does not obey its rules or its key gets the next way of steering. Only a card that
+ * has none left is reported as mixed.
+ */
 static enum dataplane_queues settle(struct dataplane *dp, enum port_probe_verdict verdict)
 {
 	const bool was_mixed = dp->steering == STEERING_MIXED;
@@ -115,7 +121,9 @@ static void begin_probes(struct dataplane *dp)
 	count_requests(dp, &dp->requests, &dp->passed_on);
 }
 
-/* Frames that a card received before it had its steerer must not count against that steerer. Each turn of a worker takes a burst of them. */
+/* Frames that a card received before it had its steerer must not count against that steerer. Each
+ * turn of a worker takes a burst of them.
+ */
 static void begin_steering_trial(struct dataplane *dp)
 {
 	const uint32_t ring_size = RTE_MAX(dp->options.port.ring_size, PORT_RING_SIZE_DEFAULT);
@@ -165,7 +173,8 @@ static void begin_trials(struct dataplane *dp)
 	begin_steering_trial(dp);
 }
 
-/* Each queue of a memif is a client's, and the kernel brings packets to the socket of their port. */
+/* Each queue of a memif is a client's, and the kernel brings packets to the socket of their port.
+ */
 static bool may_mix_queues(const struct dataplane *dp)
 {
 	return dp->options.worker_count > 1 && dp->port->kind != PORT_MEMIF &&

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A note is a sequence lock with two counters, so that no core waits for the reader. */
+/* Passes refusals and flushes from the cores to the control thread. A note is a sequence lock with
+ * two counters, so that no core waits for the reader.
+ */
 #include "dataplane/access/access_client_refusal.h"
 
 #include <rte_atomic.h>

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What was refused to whom, and who has asked for a flush: cores note it, and the control thread logs it. */
+/* What was refused to whom, and who has asked for a flush: cores note it, and the control thread
+ * logs it.
+ */
 #ifndef DATAPLANE_ACCESS_ACCESS_CLIENT_REFUSAL_H
 #define DATAPLANE_ACCESS_ACCESS_CLIENT_REFUSAL_H
 
@@ -10,7 +12,8 @@
 
 /* An address that one thread writes while others read it. All zero: none.
  *
- * It is too long for one atomic store, so the word of the port also has a hash of the other two, by which a reader knows a mixture.
+ * It is too long for one atomic store, so the word of the port also has a hash of the other two, by
+ * which a reader knows a mixture.
  */
 struct address_cell {
 	uint64_t ip[2];
@@ -38,7 +41,7 @@ static inline void address_cell_write(struct address_cell *cell, struct node_add
 			 __ATOMIC_RELAXED);
 }
 
-/* None if the writer has stopped in the middle. */
+/* Returns NODE_ADDRESS_NONE if the writer has stopped in the middle of a write. */
 static inline struct node_address address_cell_read(const struct address_cell *cell)
 {
 	for (uint32_t i = 0; i < ADDRESS_CELL_TRIES; i++) {
@@ -53,10 +56,11 @@ static inline struct node_address address_cell_read(const struct address_cell *c
 	return NODE_ADDRESS_NONE;
 }
 
-/* Of one kind. It holds no byte that a client has sent: a line that is refused may be a password.
+/* Counts the refusals of one kind, and describes the last. It holds no byte that a client has sent:
+ * a line that is refused may be a password.
  *
- * Thread safety: one core writes; any thread reads by client_refusal_gather(). 'begun' is ahead of 'count' while the core writes, so a
- * reader never pairs one client's address with another's user.
+ * Thread safety: one core writes; any thread reads by client_refusal_gather(). 'begun' is ahead of
+ * 'count' while the core writes, so a reader never pairs one client's address with another's user.
  */
 struct client_refusal {
 	uint64_t count;
@@ -64,9 +68,12 @@ struct client_refusal {
 	/* So many of the last refusals in a row were of 'command'. */
 	uint64_t command_count;
 	struct address_cell client;
-	const char *answer;            /* a constant; may end with a line's end */
-	const char *command;           /* a constant; NULL: it is not known */
-	char user[USER_NAME_SIZE_MAX]; /* ends with a zero if it is shorter; "": nobody */
+	/* This is a string constant, which may end with a line break. */
+	const char *answer;
+	/* This is a string constant, or NULL if the command is not known. */
+	const char *command;
+	/* The name ends with a zero unless it fills the array. It is empty without a user. */
+	char user[USER_NAME_SIZE_MAX];
 };
 
 /* 'user' and 'command' may be NULL. */
@@ -79,27 +86,35 @@ static inline void client_refusal_note(struct client_refusal *refusal, struct no
 	client_refusal_note_by(refusal, client, answer, NULL, NULL);
 }
 
-/* Adds to 'news' what one core has noted since its count was '*seen', which is moved on. If the core is writing all the time, that is
- * left to the next call.
+/* Adds to 'news' what one core has noted since its count was '*seen', which is moved on. If the
+ * core is writing all the time, that is left to the next call.
  */
 void client_refusal_gather(struct client_refusal *news, const struct client_refusal *refusal,
 			   uint64_t *seen);
 
 #define CLIENT_FLUSHES_MAX 8u
 
-/* The last flushes that one core was asked for. In each note, 'answer' is the port's name in the log. */
+/* The last flushes that one core was asked for. In each note, 'answer' is the port's name in the
+ * log.
+ */
 struct client_flushes {
 	struct client_refusal notes[CLIENT_FLUSHES_MAX];
-	uint32_t last; /* these two belong to the core */
+	/* This indexes the newest note. Only the core uses it and 'last_ms'. */
+	uint32_t last;
 	uint64_t last_ms;
-	uint64_t seen[CLIENT_FLUSHES_MAX]; /* belongs to the reader */
+	/* The reader keeps here the count of each note that it has taken. */
+	uint64_t seen[CLIENT_FLUSHES_MAX];
 };
 
-/* The same request of the same client is noted once a second, because the data port gets one for each partition. */
+/* The same request of the same client is noted once a second, because the data port gets one for
+ * each partition.
+ */
 void client_flushes_note(struct client_flushes *flushes, struct node_address client,
 			 const char *port, const struct user *user, const char *command,
 			 uint64_t now_ms);
-/* Takes a note that was not taken yet, whose count includes those that it has replaced. False: there is none. */
+/* Takes a note that was not taken yet, whose count includes those that it has replaced. False:
+ * there is none.
+ */
 bool client_flushes_take(struct client_flushes *flushes, struct client_refusal *flush);
 
 #endif

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* OpenSSL reaches the socket through a BIO of this file, so that a command costs one recv() and one send(), as it does in clear. */
+/* Runs TLS on a client's socket. OpenSSL reaches the socket through a BIO of this file, so that a
+ * command costs one recv() and one send(), as it does in clear.
+ */
 #include "dataplane/access/access_tls_stream.h"
 
 #include <errno.h>
@@ -14,7 +16,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* Calls of recv() in one read. Each takes up to a record's size. */
+/* One read calls recv() at most so often. Each call takes up to a record's size. */
 #define RECEIVES_MAX 4u
 /* Bytes of a stream without its buffers, and what a client's certificate adds. */
 #define STATE_SIZE (16u << 10)
@@ -23,18 +25,26 @@
 struct tls_stream {
 	SSL *ssl;
 	int fd;
-	uint32_t receives_left; /* in this read */
-	uint32_t key_updates;   /* in this read */
-	bool is_open;           /* the handshake is complete, and nothing has failed since */
-	bool is_drained;        /* the socket had no more bytes in this read */
-	bool has_ended;         /* the client sends nothing more */
+	/* The present read may call recv() so many more times. */
+	uint32_t receives_left;
+	/* The client has changed its keys so often in this read. */
+	uint32_t key_updates;
+	/* The handshake is complete, and nothing has failed since. */
+	bool is_open;
+	/* The socket had no more bytes in this read. */
+	bool is_drained;
+	/* The client sends nothing more. */
+	bool has_ended;
 	bool has_more;
-	bool read_awaits_write; /* OpenSSL has to send something before it reads on */
+	/* OpenSSL has to send something before it reads on. */
+	bool read_awaits_write;
 };
 
 /* ---- the socket ---- */
 
-/* The end of the input is kept from OpenSSL, which would refuse to send the replies that a client still waits for. */
+/* The end of the input is kept from OpenSSL, which would refuse to send the replies that a client
+ * still waits for.
+ */
 static int receive_bytes(BIO *bio, char *bytes, int size)
 {
 	struct tls_stream *stream = BIO_get_data(bio);
@@ -85,7 +95,7 @@ static void make_socket_method(void)
 	BIO_meth_set_ctrl(socket_method, control);
 }
 
-/* ---- life ---- */
+/* ---- setting up and ending ---- */
 
 struct tls_stream *tls_stream_create(SSL_CTX *context, int fd)
 {
@@ -138,10 +148,13 @@ int tls_stream_shake(struct tls_stream *stream, const char **failure)
 
 	ERR_clear_error();
 	error = SSL_get_error(stream->ssl, SSL_do_handshake(stream->ssl));
-	/* No ticket follows the client's last message. A client with Nagle's algorithm would hold its first command until the delayed ACK. */
+	/* No ticket follows the client's last message. A client with Nagle's algorithm would hold
+	 * its first command until the delayed ACK.
+	 */
 	setsockopt(stream->fd, IPPROTO_TCP, TCP_QUICKACK, &(int){ 1 }, sizeof(int));
 	if (error == SSL_ERROR_NONE) {
-		/* Nothing was read ahead so far, so the socket tells of the client's first command. */
+		/* Nothing was read ahead so far, so the socket tells of the client's first command.
+		 */
 		SSL_set_read_ahead(stream->ssl, 1);
 		SSL_set_info_callback(stream->ssl, count_key_update);
 		stream->is_open = true;
@@ -165,14 +178,18 @@ static ssize_t fail_with(int error)
 	return -1;
 }
 
-/* SSL_get_error() needs an empty queue of errors. Looking at the queue is much cheaper than clearing it. */
+/* SSL_get_error() needs an empty queue of errors. Looking at the queue is much cheaper than
+ * clearing it.
+ */
 static void forget_errors(void)
 {
 	if (ERR_peek_error() != 0)
 		ERR_clear_error();
 }
 
-/* Decrypts records until 'bytes' is full or none is left. Returns SSL_get_error() of the last attempt. */
+/* Decrypts records until 'bytes' is full or none is left. Returns SSL_get_error() of the last
+ * attempt.
+ */
 static int read_records(struct tls_stream *stream, uint8_t *bytes, size_t size, size_t *done)
 {
 	while (*done < size) {
@@ -237,7 +254,8 @@ bool tls_stream_has_more(const struct tls_stream *stream)
 	return stream->has_more;
 }
 
-/* OpenSSL before 3.0.14 would also free the buffer of a record of which only the header has come. */
+/* OpenSSL before 3.0.14 would also free the buffer of a record of which only the header has come.
+ */
 size_t tls_stream_shrink(struct tls_stream *stream)
 {
 	if (SSL_has_pending(stream->ssl) || strcmp(SSL_rstate_string(stream->ssl), "RH") != 0 ||

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The server's side of TLS on a socket that does not block, and that an edge-triggered epoll watches. */
+/* The server's side of TLS on a socket that does not block, and that an edge-triggered epoll
+ * watches.
+ */
 #ifndef DATAPLANE_ACCESS_ACCESS_TLS_STREAM_H
 #define DATAPLANE_ACCESS_ACCESS_TLS_STREAM_H
 
@@ -13,7 +15,9 @@
 /* Bytes that a stream may take: OpenSSL's state, and one record for each direction. */
 #define TLS_STREAM_SIZE_MAX (64u << 10)
 
-/* A client that changes its keys more often in one read is taken for broken, because each change costs far more than a command. */
+/* A client that changes its keys more often in one read is taken for broken, because each change
+ * costs far more than a command.
+ */
 #define TLS_STREAM_KEY_UPDATES_MAX 4u
 
 /* Thread safety: one thread at a time. */
@@ -24,27 +28,30 @@ struct tls_stream *tls_stream_create(SSL_CTX *context, int fd);
 /* Tells the client that nothing more comes, if the socket has room for that. Accepts NULL. */
 void tls_stream_destroy(struct tls_stream *stream);
 
-/* Goes on with the handshake, which may take milliseconds. Returns 0 when it is complete, -EAGAIN when it waits for the socket, or
- * -EPROTO after setting '*failure' to a constant that says why it has failed.
+/* Goes on with the handshake, which may take milliseconds. Returns 0 when it is complete, -EAGAIN
+ * when it waits for the socket, or -EPROTO after setting '*failure' to a constant that says why it
+ * has failed.
  */
 int tls_stream_shake(struct tls_stream *stream, const char **failure);
 
-/* These work like recv() and send(), after the handshake. A read does a limited amount of work. Bytes that a write has not taken must
- * begin the next write.
+/* These work like recv() and send(), after the handshake. A read does a limited amount of work.
+ * Bytes that a write has not taken must begin the next write.
  */
 ssize_t tls_stream_read(struct tls_stream *stream, void *bytes, size_t size);
 ssize_t tls_stream_write(struct tls_stream *stream, const void *bytes, size_t size);
 
-/* Returns whether another read may get somewhere although no event of the socket has come since the last one. */
+/* Returns whether another read may get somewhere although no event of the socket has come since the
+ * last one.
+ */
 bool tls_stream_has_more(const struct tls_stream *stream);
 
-/* Frees the buffers that hold no part of a record, and returns the bytes that the stream still takes. The next read or write allocates
- * them again, so this is not for workers.
+/* Frees the buffers that hold no part of a record, and returns the bytes that the stream still
+ * takes. The next read or write allocates them again, so this is not for workers.
  */
 size_t tls_stream_shrink(struct tls_stream *stream);
 
-/* Returns the name of the client's verified certificate as a proof: its only common name, or, if it has none, its first URI or else its
- * first DNS name. USER_BY_NOTHING: there is no such name.
+/* Returns the name of the client's verified certificate as a proof: its only common name, or, if it
+ * has none, its first URI or else its first DNS name. USER_BY_NOTHING: there is no such name.
  */
 struct user_proof tls_stream_proof(const struct tls_stream *stream);
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A set is small, so it is searched from its beginning to its end. */
+/* Finds users by their proofs, and checks their rights. A set is small, so it is searched from its
+ * beginning to its end.
+ */
 #include "dataplane/access/access_users.h"
 
 #include <sodium.h>

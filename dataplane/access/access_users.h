@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Who may do what: users, their proofs, and their rights. It knows no protocol, no file and no clock. */
+/* Who may do what: users, their proofs, and their rights. It knows no protocol, no file and no
+ * clock.
+ */
 #ifndef DATAPLANE_ACCESS_ACCESS_USERS_H
 #define DATAPLANE_ACCESS_ACCESS_USERS_H
 
@@ -8,7 +10,8 @@
 #include <stdint.h>
 
 #define USERS_MAX 256u
-#define USER_NAME_SIZE_MAX 64u /* as a certificate's common name */
+/* This is also the limit of a certificate's common name. */
+#define USER_NAME_SIZE_MAX 64u
 #define USER_PREFIXES_MAX 16u
 #define USER_PREFIX_SIZE_MAX 64u
 #define USER_DIGEST_SIZE 32u
@@ -23,33 +26,46 @@ enum user_right {
 };
 
 enum user_proof_kind {
-	USER_BY_NOTHING,     /* the user of all who have not logged in; the digest is zeros */
-	USER_BY_SECRET,      /* the digest is the SHA-256 of the secret */
-	USER_BY_CERTIFICATE, /* of the common name, or of an alternative name */
-	USER_BY_PASSWORD,    /* of "name password", from memcached.password_file */
+	/* This is the user of all who have not logged in; the digest is zeros. */
+	USER_BY_NOTHING,
+	/* The digest is the SHA-256 of the secret. */
+	USER_BY_SECRET,
+	/* The digest is that of the common name, or of an alternative name. */
+	USER_BY_CERTIFICATE,
+	/* The digest is that of "name password", from memcached.password_file. */
+	USER_BY_PASSWORD,
 };
 
-/* What a client has shown. A session keeps it, and finds its user by it in each new set of users. */
+/* What a client has shown. A session keeps it, and finds its user by it in each new set of users.
+ */
 struct user_proof {
-	uint8_t kind; /* enum user_proof_kind */
+	/* This is an enum user_proof_kind. */
+	uint8_t kind;
 	uint8_t digest[USER_DIGEST_SIZE];
 };
 
 struct user {
 	struct user_proof proof;
-	uint8_t right; /* enum user_right */
+	/* This is an enum user_right. */
+	uint8_t right;
 	bool has_all_keys;
 	uint8_t prefix_count;
-	char name[USER_NAME_SIZE_MAX + 1]; /* "" for USER_BY_PASSWORD */
+	/* The name is empty for USER_BY_PASSWORD. */
+	char name[USER_NAME_SIZE_MAX + 1];
 	struct user_prefix {
 		uint8_t size;
 		uint8_t bytes[USER_PREFIX_SIZE_MAX];
 	} prefixes[USER_PREFIXES_MAX];
 };
 
-/* Thread safety: a set does not change once it is in use, so any thread may read it. Nothing here takes more than microseconds. */
+/* Thread safety: a set does not change once it is in use, so any thread may read it. Nothing here
+ * takes more than microseconds.
+ */
 struct users {
-	uint64_t serial; /* set by who puts it in use; differs from 0 and from all sets before */
+	/* Whoever publishes the set gives it a serial that differs from 0 and from all earlier
+	 * ones.
+	 */
+	uint64_t serial;
 	uint32_t count;
 	uint32_t capacity;
 	struct user items[];
@@ -70,12 +86,18 @@ struct user_proof user_proof_of(enum user_proof_kind kind, const void *bytes, si
 /* Makes the proof of a certificate's URI or DNS name. It differs from that of every common name. */
 struct user_proof user_proof_of_alternative_name(const void *bytes, size_t size);
 
-/* Sets have the same digest if they give the same rights to the same users of users.file, in any order of lines and prefixes. */
+/* Sets have the same digest if they give the same rights to the same users of users.file, in any
+ * order of lines and prefixes.
+ */
 void users_digest(const struct users *users, uint8_t digest[USER_DIGEST_SIZE]);
 
-/* These return NULL if there is no such user. Their time does not depend on how nearly a secret is right. */
+/* These return NULL if there is no such user. Their time does not depend on how nearly a secret is
+ * right.
+ */
 const struct user *users_find(const struct users *users, const struct user_proof *proof);
-/* 'text' is a name, the byte 'separator' and a secret. The name "default" fits every secret, because Redis' clients send it for none. */
+/* 'text' is a name, the byte 'separator' and a secret. The name "default" fits every secret,
+ * because Redis' clients send it for none.
+ */
 const struct user *users_find_by_secret(const struct users *users, const uint8_t *text, size_t size,
 					uint8_t separator);
 /* 'text' is "name secret" or "name password". */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Counting PINGs that were not answered. */
+/* Schedules the PINGs to a node, and marks it as silent when too many get no answer. */
 #include "dataplane/core/core_peer_link.h"
 
 /* Whether one of the PINGs to the present port was answered. */

@@ -16,7 +16,7 @@
 #define UNANSWERED_MS 5u
 /* Clocks of milliseconds and sleeping workers add so much to a round trip without a queue. */
 #define JITTER_MS 3u
-/* After so many slow trials in a row that lose nothing, the way counts as longer, and not as full.
+/* After so many slow trials in a row that lose nothing, the path counts as longer, and not as full.
  * A full link that loses LOSS_HIGH passes them once in a billion times. Series are judged earlier,
  * because a mistake about them costs little.
  */

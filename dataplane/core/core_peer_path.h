@@ -6,11 +6,11 @@
  * fault of the path. A full link, a paused peer and a cut therefore make no path lossy.
  *
  * If one shape keeps failing while a simpler one passes, the workers fall back to the simpler one
- * (transport_segment_cut.h), until the trials pass again. If the shape in use is often lost, the path is
- * lossy. A sound path has one trial a second, and a doubted one up to forty.
+ * (transport_segment_cut.h), until the trials pass again. If the shape in use is often lost, the
+ * path is lossy. A sound path has one trial a second, and a doubted one up to forty.
  *
- * Thread safety: the control thread calls these, except for those marked (worker). Times are by
- * the workers' clock.
+ * Thread safety: the control thread calls these, except for those marked (worker). Times are by the
+ * workers' clock.
  */
 #ifndef DATAPLANE_CORE_CORE_PEER_PATH_H
 #define DATAPLANE_CORE_CORE_PEER_PATH_H
@@ -44,7 +44,8 @@ enum peer_symptom {
 	PEER_SOUND = 0,
 	PEER_LOSES_SERIES = 1,
 	PEER_LOSES_FULL_FRAMES = 2,
-	/* Full syncs stand still on the bus. The control plane finds that out: see sync_trials.h. */
+	/* Full syncs stand still on the bus. The control plane finds that out: see sync_trials.h.
+	 */
 	PEER_STALLS = 3,
 	PEER_LOSSY = 4,
 	/* These two blame the peer, because another path of this node works. */
@@ -113,7 +114,8 @@ static inline void peer_path_note_stall(struct peer_path *path)
 	__atomic_store_n(&path->has_stalled, true, __ATOMIC_RELAXED);
 }
 
-/* Judges the open trial if its time is over. Returns true if it has done so, and found an answer. */
+/* Judges the open trial if its time is over. Returns true if it has done so, and found an answer.
+ */
 bool peer_path_conclude(struct peer_path *path, uint64_t now_ms);
 
 /* Compares the path with one that is not lossy. 'other' is NULL if this node has no such path. */

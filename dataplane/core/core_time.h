@@ -4,6 +4,8 @@
  * The item time stands still while the node's lease is over. A far jump ends the lease in the same
  * reading of the clock, so no sweep, write or replica ever sees the wrong time. The control thread
  * grants the next lease only after it has published a time that the members have confirmed.
+ *
+ * Thread safety: only the core's own thread runs this.
  */
 #ifndef DATAPLANE_CORE_CORE_TIME_H
 #define DATAPLANE_CORE_CORE_TIME_H
@@ -30,8 +32,8 @@ static inline uint64_t core_time_under_lease(struct core *core, uint64_t until_m
 	return core->leased_item_ms;
 }
 
-/* A new shift may make up for a jump that the core has not seen yet, so it reads the kernel's clock.
- * Without a port, a test sets the time.
+/* A new shift may make up for a jump that the core has not seen yet, so it reads the kernel's
+ * clock. Without a port, a test sets the time.
  */
 static inline void core_time_take_shift(struct core *core, uint64_t shift_ms)
 {

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* intel-ipsec-mb works with keys that were expanded once. OpenSSL has one context for each thread, and expands a key for each datagram. */
+/* Implements the cipher with two libraries. intel-ipsec-mb works with keys that were expanded once.
+ * OpenSSL has one context for each thread, and expands a key for each datagram.
+ */
 #include "dataplane/crypto/crypto_cipher.h"
 
 #include <openssl/core_names.h>
@@ -13,11 +15,14 @@
 #include <intel-ipsec-mb.h>
 #endif
 
-/* Bytes at the start of a key that a short message needs: the round keys, and the first powers of the hash key. */
+/* Bytes at the start of a key that a short message needs: the round keys, and the first powers of
+ * the hash key.
+ */
 #define KEY_HOT_SIZE 384u
 
 struct seal_cipher {
-	EVP_CIPHER_CTX *openssl; /* NULL: intel-ipsec-mb does the work */
+	/* This is NULL if intel-ipsec-mb does the work. */
+	EVP_CIPHER_CTX *openssl;
 #ifdef GODWIT_HAS_IPSEC_MB
 	aes_gcm_pre_t expand;
 	aes_gcm_enc_dec_t encrypt;
@@ -26,7 +31,8 @@ struct seal_cipher {
 	aes_gcm_init_t begin;
 	aes_gcm_enc_dec_update_t update[2];
 	aes_gcm_enc_dec_finalize_t finalize[2];
-	struct gcm_context_data state; /* of one message */
+	/* This is the state of the present message. */
+	struct gcm_context_data state;
 #endif
 };
 
@@ -39,7 +45,9 @@ struct seal_key {
 
 /* ---- ciphers ---- */
 
-/* The library's manager chooses the functions for this CPU. They do not use it, and it is large, so it is freed at once. */
+/* The library's manager chooses the functions for this CPU. They do not use it, and it is large, so
+ * it is freed at once.
+ */
 static bool choose_ipsec_mb(struct seal_cipher *cipher)
 {
 #ifdef GODWIT_HAS_IPSEC_MB
@@ -168,10 +176,12 @@ struct message {
 	size_t associated_size;
 	const uint8_t *from;
 	uint8_t *to;
-	size_t size; /* of the text; the tag stands behind the encrypted one */
+	/* The text has so many bytes. The tag follows the encrypted text. */
+	size_t size;
 };
 
-/* The first of the 'count' pieces has the nonce and the associated bytes, and the last one the tag. */
+/* The first of the 'count' pieces has the nonce and the associated bytes, and the last one the tag.
+ */
 static bool run_openssl(EVP_CIPHER_CTX *openssl, const struct seal_key *key,
 			const struct message *pieces, size_t count, bool encrypts)
 {

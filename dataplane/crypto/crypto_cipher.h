@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* AES-256-GCM and HKDF-SHA256 for sealed datagrams, by the fastest library that this build and this CPU have. */
+/* AES-256-GCM and HKDF-SHA256 for sealed datagrams, by the fastest library that this build and this
+ * CPU have.
+ */
 #ifndef DATAPLANE_CRYPTO_CRYPTO_CIPHER_H
 #define DATAPLANE_CRYPTO_CRYPTO_CIPHER_H
 
@@ -7,11 +9,14 @@
 
 /* Both libraries give the same bytes. */
 enum seal_library {
-	SEAL_FASTEST, /* intel-ipsec-mb if the build has it and the CPU has AES-NI, otherwise OpenSSL */
+	/* This is intel-ipsec-mb if the build has it and the CPU has AES-NI, otherwise OpenSSL. */
+	SEAL_FASTEST,
 	SEAL_OPENSSL,
 };
 
-/* Thread safety: one thread seals and opens with a cipher; any thread may pass it to seal_key_create() meanwhile. */
+/* Thread safety: one thread seals and opens with a cipher; any thread may pass it to
+ * seal_key_create() meanwhile.
+ */
 struct seal_cipher;
 
 /* NULL without memory, or if OpenSSL offers no AES-256-GCM. */
@@ -19,24 +24,30 @@ struct seal_cipher *seal_cipher_create(enum seal_library library);
 /* Accepts NULL. */
 void seal_cipher_destroy(struct seal_cipher *cipher);
 
-/* A key, prepared for all ciphers that were created with the same 'library'. Thread safety: it is read-only. */
+/* A key, prepared for all ciphers that were created with the same 'library'. Thread safety: it is
+ * read-only.
+ */
 struct seal_key;
 
 /* NULL without memory. */
 struct seal_key *seal_key_create(const struct seal_cipher *cipher,
 				 const uint8_t bytes[WIRE_SEAL_KEY_SIZE]);
-/* The same in the caller's SEAL_KEY_BYTES bytes, which are aligned to 64. The caller wipes them. Version 2.0 of intel-ipsec-mb needs that many. */
+/* seal_key_init() makes a key in so many bytes of the caller, who aligns them to 64 and wipes them.
+ * Version 2.0 of intel-ipsec-mb needs that many.
+ */
 #define SEAL_KEY_BYTES 1344u
 struct seal_key *seal_key_init(void *memory, const struct seal_cipher *cipher,
 			       const uint8_t bytes[WIRE_SEAL_KEY_SIZE]);
 /* Wipes the key. Accepts NULL. */
 void seal_key_destroy(struct seal_key *key);
 
-/* Derives 'bytes' from 'secret' by HKDF-SHA256 without a salt. Returns false if OpenSSL fails, as it does without memory. */
+/* Derives 'bytes' from 'secret' by HKDF-SHA256 without a salt. Returns false if OpenSSL fails, as
+ * it does without memory.
+ */
 bool seal_derive(uint8_t bytes[WIRE_SEAL_KEY_SIZE], const uint8_t secret[WIRE_SEAL_KEY_SIZE],
 		 const uint8_t *info, size_t info_size);
 
-/* Both steps in one. NULL if either fails. */
+/* Calls seal_derive() and seal_key_create(). Returns NULL if either fails. */
 struct seal_key *seal_key_derive(const struct seal_cipher *cipher,
 				 const uint8_t secret[WIRE_SEAL_KEY_SIZE], const void *info,
 				 size_t info_size);
@@ -44,19 +55,25 @@ struct seal_key *seal_key_derive(const struct seal_cipher *cipher,
 /* Fetches what the following functions read of the key for a short datagram. */
 void seal_key_prefetch(const struct seal_key *key);
 
-/* The next two functions neither allocate nor call the kernel. Their 'plain' and 'sealed' are the same, or do not overlap. */
+/* The next two functions neither allocate nor call the kernel. Their 'plain' and 'sealed' are the
+ * same, or do not overlap.
+ */
 
-/* Writes 'size' encrypted bytes and the tag to 'sealed'. If it returns false, the library has failed and nothing may be sent. */
+/* Writes 'size' encrypted bytes and the tag to 'sealed'. If it returns false, the library has
+ * failed and nothing may be sent.
+ */
 bool seal_encrypt(struct seal_cipher *cipher, const struct seal_key *key,
 		  const struct wire_seal_context *context, const uint8_t *plain, size_t size,
 		  uint8_t *sealed);
 
-/* 'sealed' has 'size' bytes and the tag. Returns whether they are authentic; otherwise 'plain' must not be read. */
+/* 'sealed' has 'size' bytes and the tag. Returns whether they are authentic; otherwise 'plain' must
+ * not be read.
+ */
 bool seal_decrypt(struct seal_cipher *cipher, const struct seal_key *key,
 		  const struct wire_seal_context *context, const uint8_t *sealed, size_t size,
 		  uint8_t *plain);
 
-/* The same for a datagram of wire_client_seal.h, in place. 'size' includes the tag. */
+/* These encrypt and decrypt a datagram of wire_client_seal.h in place. 'size' includes the tag. */
 bool seal_encrypt_datagram(struct seal_cipher *cipher, const struct seal_key *key,
 			   uint8_t *datagram, size_t size);
 bool seal_decrypt_datagram(struct seal_cipher *cipher, const struct seal_key *key,

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* All nodes seal tickets with one key, so the nonces are random. They are safe for 2^32 tickets under each key of the cluster. */
+/* Issues and checks the tickets of clients. All nodes seal tickets with one key, so the nonces are
+ * random. They are safe for 2^32 tickets under each key of the cluster.
+ */
 #include "dataplane/crypto/crypto_client_access.h"
 
 #include <stdlib.h>

@@ -65,7 +65,9 @@ void peer_keys_release(struct peer_keys *keys)
 	free(keys);
 }
 
-/* Two workers may store at once. Either one's 'ahead_ms' is a valid estimate, and it is stored before 'heard_ms' says that there is one. */
+/* Two workers may store at once. Either one's 'ahead_ms' is a valid estimate, and it is stored
+ * before 'heard_ms' says that there is one.
+ */
 bool peer_keys_hear_clock(struct peer_keys *keys, uint64_t clock_ms, uint64_t now_ms)
 {
 	if (clock_ms <= __atomic_load_n(&keys->heard_ms, __ATOMIC_RELAXED))

@@ -10,19 +10,24 @@
 /* A cluster has a second key while its key is being changed. */
 #define PEER_KEY_COUNT_MAX 2u
 
-/* Between two questions for a clock that is not known yet. */
+/* A peer whose clock is not known yet is asked for it at this interval. */
 #define PEER_CLOCK_ASK_MS 20u
 /* The sequence of a PING that only asks for the clock, and of a PONG that only tells it. */
 #define PEER_CLOCK_SEQUENCE 0u
 
-/* One run of a node's process: its id as a big-endian u64, and the 16 random bytes that it drew at its start. */
+/* One run of a node's process: its id as a big-endian u64, and the 16 random bytes that it drew at
+ * its start.
+ */
 struct peer_instance {
 	uint8_t bytes[24];
 };
 
-/* What this node derives all its keys from. Two of these are compared as bytes, so unused keys are zero. */
+/* What this node derives all its keys from. Two of these are compared as bytes, so unused keys are
+ * zero.
+ */
 struct peer_secrets {
-	uint32_t key_count; /* of the cluster; 0 = this node seals nothing */
+	/* The cluster has so many keys. With 0 this node seals nothing. */
+	uint32_t key_count;
 	uint8_t keys[PEER_KEY_COUNT_MAX][WIRE_SEAL_KEY_SIZE];
 	struct peer_instance self;
 };
@@ -40,14 +45,21 @@ struct peer_secrets {
  */
 struct peer_keys {
 	struct seal_key *out;
-	struct seal_key *in[PEER_KEY_COUNT_MAX]; /* the second may be NULL */
-	uint32_t references;                     /* route tables that name it */
-	uint64_t heard_ms; /* the latest reading of its clock that the peer has told; 0 = none */
-	uint64_t ahead_ms; /* that reading minus this node's clock when it came, modulo 2^64 */
-	uint64_t ask_ms;   /* from then on the peer may be asked for its clock again */
+	/* These open the peer's datagrams. The second may be NULL. */
+	struct seal_key *in[PEER_KEY_COUNT_MAX];
+	/* So many route tables name these keys. */
+	uint32_t references;
+	/* This is the latest reading of its clock that the peer has told, or 0. */
+	uint64_t heard_ms;
+	/* This is 'heard_ms' minus this node's clock when it came, modulo 2^64. */
+	uint64_t ahead_ms;
+	/* From then on the peer may be asked for its clock again. */
+	uint64_t ask_ms;
 };
 
-/* Returns keys with one reference, or NULL without memory. They take over the clock of 'earlier', which is NULL or of the same peer. */
+/* Returns keys with one reference, or NULL without memory. They take over the clock of 'earlier',
+ * which is NULL or of the same peer.
+ */
 struct peer_keys *peer_keys_create(const struct seal_cipher *cipher,
 				   const struct peer_secrets *secrets,
 				   const struct peer_instance *peer,
@@ -57,11 +69,14 @@ struct peer_keys *peer_keys_create(const struct seal_cipher *cipher,
 struct peer_keys *peer_keys_acquire(struct peer_keys *keys);
 void peer_keys_release(struct peer_keys *keys);
 
-/* An authentic datagram says that the peer's clock showed 'clock_ms'. Returns whether that is later than all it has told before. */
+/* An authentic datagram says that the peer's clock showed 'clock_ms'. Returns whether that is later
+ * than all it has told before.
+ */
 bool peer_keys_hear_clock(struct peer_keys *keys, uint64_t clock_ms, uint64_t now_ms);
 
-/* Returns the stamp for a datagram to the peer; 0: its clock is not known. A reading is old when it arrives, so the stamp is never ahead
- * of the peer's clock, as long as both clocks run at the same rate.
+/* Returns the stamp for a datagram to the peer; 0: its clock is not known. A reading is old when it
+ * arrives, so the stamp is never ahead of the peer's clock, as long as both clocks run at the same
+ * rate.
  */
 uint32_t peer_keys_stamp(const struct peer_keys *keys, uint64_t now_ms);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Compares the cores' counts of requests with those of the last look. */
+/* Finds the busy cores, by comparing their counts of requests with those of the last look. */
 #include "dataplane/inspect/inspect_cpus.h"
 
 #include "dataplane/dataplane_state.h"

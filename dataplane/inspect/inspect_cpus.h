@@ -19,11 +19,14 @@ struct cpu_look {
 	uint64_t requests[WORKER_COUNT_MAX];
 };
 
-/* Returns how many threads the node's shared CPUs and its limit on buffers allow if each takes 'bytes', and at least 1. */
+/* Returns how many threads the node's shared CPUs and its limit on buffers allow if each takes
+ * 'bytes', and at least 1.
+ */
 uint32_t dataplane_background_threads(const struct dataplane *dataplane, uint64_t bytes);
 
-/* Tells whether 'threads' threads can run without delaying requests. That is so if no core on the shared CPUs is busy, or if each busy
- * core still has a CPU and one more is left for the kernel and this host's clients. Any thread may ask.
+/* Tells whether 'threads' threads can run without delaying requests. That is so if no core on the
+ * shared CPUs is busy, or if each busy core still has a CPU and one more is left for the kernel and
+ * this host's clients. Any thread may ask.
  */
 bool dataplane_has_free_cpus(const struct dataplane *dataplane, struct cpu_look *look,
 			     uint32_t threads, uint64_t now_ms);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Sums over shards. */
+/* Sums up the memory and the room of all shards and packet buffers. */
 #include "dataplane/inspect/inspect_memory.h"
 
 #include "dataplane/dataplane_state.h"

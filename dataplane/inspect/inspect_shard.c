@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Shards by the partitions they have. */
+/* Finds the shard of a partition, and sums up the shards' item memory. */
 #include "dataplane/inspect/inspect_shard.h"
 
 #include "dataplane/dataplane_state.h"

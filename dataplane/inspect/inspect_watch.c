@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The workers' notes, worker by worker. */
+/* Collects the cores' request times, notes and traffic for the control plane. */
 #include "dataplane/inspect/inspect_watch.h"
 
 #include <string.h>

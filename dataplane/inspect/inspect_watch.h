@@ -14,10 +14,14 @@ struct dataplane;
 /* How long requests took since the start, all workers together. Any thread. */
 void dataplane_request_times(const struct dataplane *dataplane, struct request_times *sums);
 
-/* From now on a request that takes 'us' or longer is slow: it is counted and noted; 0 = none is. Any thread. */
+/* From now on a request that takes 'us' or longer is slow: it is counted and noted; 0 = none is.
+ * Any thread.
+ */
 void dataplane_set_slow(struct dataplane *dataplane, uint32_t us);
 
-/* Copies what 'worker' has noted since the last time, REQUEST_NOTES_MAX notes at most; returns how many. The control thread. */
+/* Copies what 'worker' has noted since the last time, REQUEST_NOTES_MAX notes at most; returns how
+ * many. The control thread.
+ */
 uint32_t dataplane_take_notes(struct dataplane *dataplane, uint32_t worker,
 			      struct request_note *notes);
 

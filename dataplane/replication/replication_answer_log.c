@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The ring, and how far back it is complete. */
+/* Implements the ring of answers. It never claims to be complete for a time from which an answer
+ * may be missing.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #include "dataplane/replication/replication_answer_log.h"
 
 #include <stddef.h>

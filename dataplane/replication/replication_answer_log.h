@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the owner of a partition answered to its last writes, kept by a backup for the clients that did not hear it. */
+/* Keeps, at a backup, the owner's answers to its last writes. After a failover, a client that got
+ * no reply learns the outcome from it.
+ */
 #ifndef DATAPLANE_REPLICATION_REPLICATION_ANSWER_LOG_H
 #define DATAPLANE_REPLICATION_REPLICATION_ANSWER_LOG_H
 
@@ -7,32 +9,41 @@
 #include <stdint.h>
 
 struct logged_answer {
-	uint64_t tag;     /* names the write; 0 = none */
-	uint64_t version; /* that the copy must have for the answer to be true */
-	uint64_t told;    /* in the reply's version field: that version, or a CAS value */
+	/* This hash of the request identifies the write. It is 0 in a discarded answer. */
+	uint64_t tag;
+	/* The answer is true only if the copy has this version. */
+	uint64_t version;
+	/* The reply's version field had this: that version, or a CAS value. */
+	uint64_t told;
 	uint64_t number;
-	uint64_t at_ms : 56; /* when it came */
+	/* The answer arrived at this time. */
+	uint64_t at_ms : 56;
 	uint64_t status : 8;
 };
 
-/* A ring that is only written, and searched after a failover. An answer follows the records of its write, so the last records may lack theirs.
+/* A ring that is only written, and searched after a failover. An answer follows the records of its
+ * write, so the last records may lack theirs.
  *
  * Thread safety: the partition's worker alone.
  */
 struct answer_log {
 	struct logged_answer *answers;
 	uint32_t mask;
-	uint64_t count; /* ever */
-	uint64_t
-		since_ms; /* every later write is here, or in the replay window; 0 = nothing is known */
-	uint64_t removals_since_ms; /* the same for DELETE and META, if that is later */
-	bool has_open_write;        /* records have come since the last answer */
-	bool has_open_removal;      /* which is usual: items expire */
+	/* So many answers were added, including overwritten ones. */
+	uint64_t count;
+	/* Every write after this time is here or in the replay window. With 0, nothing is known. */
+	uint64_t since_ms;
+	/* This replaces 'since_ms' for DELETE and META, if it is later. */
+	uint64_t removals_since_ms;
+	/* A write has arrived since the last answer, so its own answer may be missing. */
+	bool has_open_write;
+	/* A removal has arrived since the last answer. That is usual, because items expire. */
+	bool has_open_removal;
 };
 
 /* 'answers' has 'count' places, a power of two, and outlives the log. */
 void answer_log_init(struct answer_log *log, struct logged_answer *answers, uint32_t count);
-/* The partition's items are gone, or come from elsewhere. */
+/* Forgets all answers, when the partition's items are dropped or replaced. */
 void answer_log_clear(struct answer_log *log);
 
 static inline void answer_log_add(struct answer_log *log, const struct logged_answer *answer)
@@ -43,14 +54,18 @@ static inline void answer_log_add(struct answer_log *log, const struct logged_an
 	log->has_open_removal = false;
 }
 
-/* No answer is outstanding, and all will be seen from now on. */
+/* Notes that no answer is outstanding, and that the log will get every later one. */
 void answer_log_confirm(struct answer_log *log, uint64_t now_ms);
-/* Nothing more comes from this owner. The copy has all up to 'version'; the last record came at 'last_ms' or before. */
+/* Notes that nothing more comes from this owner, and discards answers to writes after 'version',
+ * which the copy lacks. The last record came no later than 'last_ms'.
+ */
 void answer_log_close(struct answer_log *log, uint64_t version, uint64_t last_ms);
 
-/* NULL: it is not there. */
+/* Returns the answer to the write 'tag', or NULL. */
 const struct logged_answer *answer_log_find(const struct answer_log *log, uint64_t tag);
-/* For how many milliseconds back a write that is not found was not executed. */
+/* Returns for how many milliseconds back the log is complete. A younger write that is not found was
+ * not executed.
+ */
 uint64_t answer_log_reach_ms(const struct answer_log *log, bool is_removal, uint64_t now_ms);
 
 #endif

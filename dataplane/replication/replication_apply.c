@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The copies that a worker takes, the instances and streams that they come by, and the order of
- * COPYs.
+/* Tracks a worker's incoming copies, with their senders and streams. It accepts a stream's COPY
+ * datagrams only in order, and acknowledges only applied ones.
+ *
+ * Thread safety: the worker runs this, except where the header says otherwise.
  */
 #include "dataplane/replication/replication_apply.h"
 
@@ -11,13 +13,15 @@
 
 #include "dataplane/replication/replication_apply_state.h"
 
-/* Answers that a worker keeps, for all its partitions together and for one. */
+/* A worker's answer logs keep at most so many answers in total, and for one partition. */
 #define ANSWERS_MAX (1u << 18)
 #define PARTITION_ANSWERS_MAX 4096u
-/* A full backup compares sizes so often. It minds copies that are larger than its own partitions by this share. */
+/* A full cache compares partition sizes every WEIGH_MS. It asks an owner to evict if that owner's
+ * copies exceed its own partitions by 1/CROWDING_SHARE.
+ */
 #define WEIGH_MS 4u
 #define CROWDING_SHARE 4u
-/* The batches of a new copy then wait until the owner has evicted this share. */
+/* The batches of a new copy wait until an owner that was asked to evict has freed this share. */
 #define AWAITED_SHARE 32u
 
 static_assert(WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX, "all copies of a COPY may be refused");
@@ -111,7 +115,7 @@ static void forget_instance(struct replication_apply *apply, struct instance *in
 	*instance = (struct instance){ 0 };
 }
 
-/* A place for an instance, perhaps that of one that sends no copies. */
+/* Finds or adds the instance, reusing the entry of one without copies. NULL: the table is full. */
 static struct instance *meet_instance(struct replication_apply *apply, struct copy_instance is)
 {
 	struct instance *instance = find_instance(apply, is);
@@ -290,7 +294,7 @@ static struct copy_source *find_abandoned(struct replication_apply *apply, uint6
 	return NULL;
 }
 
-/* Of an instance that is open; NULL: there are too many. */
+/* Finds or adds the stream from 'port' of an open instance. NULL: there are too many streams. */
 static struct copy_source *find_source(struct replication_apply *apply, struct instance *instance,
 				       uint16_t port, uint64_t now_ms)
 {
@@ -330,7 +334,7 @@ static void renew_source(struct copy_source *source, uint32_t stream)
 	source->stream = stream;
 }
 
-/* The owner knows of those up to 'answered'. */
+/* Drops the refusals that the owner has seen, which are those of COPYs up to 'answered'. */
 static void forget_refusals(struct copy_source *source, uint64_t answered)
 {
 	uint32_t kept = 0;
@@ -359,8 +363,8 @@ static bool has_room_to_refuse(const struct replication_apply *apply,
 	return source->refused_count + apply->count + WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX;
 }
 
-/* So many refusals stop the stream, so the next answer must let the owner confirm them all. A COPY
- * that is not done is refused anew when it comes again.
+/* A full list of refusals stops the stream. This dates them back to the last applied COPY, so that
+ * the owner can confirm them all. A later COPY is refused anew when it is repeated.
  */
 static void let_refusals_end(struct copy_source *source)
 {
@@ -437,14 +441,16 @@ struct copy_source *replication_apply_take(struct replication_apply *apply, stru
 	    !replication_records_take(apply, body + WIRE_COPY_HEAD_SIZE, body + size))
 		return source;
 	source->number = head.number;
-	if (head.clock_ms > instance->clock_ms ||
-	    head.clock_ms < source->clock_ms) /* or it was set back */
+	/* An earlier time on the same stream means that the owner's clock was set back. */
+	if (head.clock_ms > instance->clock_ms || head.clock_ms < source->clock_ms)
 		instance->clock_ms = head.clock_ms;
 	source->clock_ms = head.clock_ms;
 	return source;
 }
 
-/* Copies that are still arriving would lower the mean. While there are only such copies, the largest stands for all. */
+/* Returns the mean size of the instance's whole copies. If none is whole yet, it returns the size
+ * of the largest.
+ */
 static uint64_t mean_copy_bytes(const struct replication_apply *apply,
 				const struct instance *instance)
 {
@@ -482,7 +488,9 @@ static bool is_crowding(const struct replication_apply *apply, struct instance *
 	return instance->is_crowding;
 }
 
-/* A shard counts as full only while it evicts. The request to the owner has to outlast that, because the batches now wait. */
+/* Returns whether the owner is asked to evict, and begins a timed wait for that. The request needs
+ * its own timer: a shard counts as full only while it evicts, which stops once batches wait.
+ */
 static bool press_owner(const struct replication_apply *apply, struct instance *instance,
 			uint64_t now_ms)
 {

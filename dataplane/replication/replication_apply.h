@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What one worker takes of the partitions that other nodes own: in order, without gaps, and acknowledged only when it is done. */
+/* Applies the streams by which a worker receives copies of other nodes' partitions. Their
+ * datagrams, the COPYs, are applied in order and without gaps, and only then acknowledged.
+ */
 #ifndef DATAPLANE_REPLICATION_REPLICATION_APPLY_H
 #define DATAPLANE_REPLICATION_REPLICATION_APPLY_H
 
@@ -25,8 +27,8 @@
  */
 struct replication_apply;
 
-/* A worker has a place for a stream for each of its partitions, and so many more for streams whose
- * copies have ended.
+/* A worker can receive one stream for each of its partitions, and so many more whose copies have
+ * ended.
  */
 #define COPY_SOURCES_SPARE 64u
 /* The place of a stream that carries no copy may go to another stream when it has been silent for
@@ -36,73 +38,80 @@ struct replication_apply;
 /* A batch of a new copy waits so long at most for its owner to evict. */
 #define COPY_EVICTION_PATIENCE_MS 1000u
 
-/* NULL: no memory. The shard, the list and the worker's counters outlive it. The worker has one in 'worker_count' of the partitions. */
+/* Returns NULL without memory. The shard, the list and the counters must outlive the result. The
+ * partitions are spread evenly over 'worker_count' workers.
+ */
 struct replication_apply *replication_apply_create(struct shard *shard, struct query_list *queried,
 						   struct core_counters *counters,
 						   uint32_t partition_count, uint32_t worker_count);
 /* Accepts NULL. */
 void replication_apply_destroy(struct replication_apply *apply);
-/* What one takes when its logs of answers are full, and COPY_SOURCES_SPARE streams lead to it.
- * Pure.
- */
+/* Returns the memory needed with full answer logs and COPY_SOURCES_SPARE incoming streams. Pure. */
 uint64_t replication_apply_bytes_max(void);
-/* What further streams to it have ever taken. Any thread. */
+/* Returns the peak memory of incoming streams beyond COPY_SOURCES_SPARE. Any thread may ask. */
 uint64_t replication_apply_bytes_beyond(const struct replication_apply *apply);
 
-/* The partition, one of this worker, takes copy 'copy' from now on. False: too many instances send
- * copies. With 'keeps_reserve' it is refused when the shard has too little room for a new one.
+/* Lets a partition of this worker receive the copy with the number 'copy'. Returns false if too
+ * many instances send copies. With 'keeps_reserve', the copy is refused if the shard runs short of
+ * room before it is whole.
  */
 bool replication_apply_begin(struct replication_apply *apply, uint32_t partition, uint64_t copy,
 			     struct copy_instance instance, bool keeps_reserve);
-/* Whether it does, and has not refused it. */
+/* Whether the partition receives a copy that has not been refused. */
 bool replication_apply_takes(const struct replication_apply *apply, uint32_t partition);
 /* The copy that has just begun may use the reserves: see ROOM_FOR_REFILL. */
 void replication_apply_refill(struct replication_apply *apply, uint32_t partition);
 /* Whether a copy that is not whole yet may grow. */
 bool replication_apply_has_room(const struct replication_apply *apply, uint32_t partition);
-/* Returns whether the next batch of this copy should wait, because the shard is full and asks the copy's owner to evict. */
+/* Returns whether the next batch of this copy should wait, because the shard is full and asks the
+ * copy's owner to evict.
+ */
 bool replication_apply_await_eviction(struct replication_apply *apply, uint32_t partition,
 				      uint64_t now_ms);
-/* Copies that are taken, and are not whole yet. */
+/* Returns how many incoming copies are not whole yet. */
 uint32_t replication_apply_new_count(const struct replication_apply *apply);
 
-/* The barrier before a claim: the present streams of the instance that sends the partition's copy
- * are never answered again, so their leases end.
+/* Stops answering the present streams of the partition's owner for ever, so that their leases end.
+ * This must precede a claim.
  */
 void replication_apply_close(struct replication_apply *apply, uint32_t partition);
 
-/* This copy is refused from now on; its stream goes on. */
+/* Refuses the partition's copy from now on. Its stream goes on for other copies. */
 void replication_apply_stop(struct replication_apply *apply, uint32_t partition);
 
 /* Whether the copy has once been found equal to its owner's partition. */
 bool replication_apply_is_whole(const struct replication_apply *apply, uint32_t partition);
 
-/* The partition takes nothing more. Returns the clock of its owner, as last heard; 0: it took no copy. */
+/* Ends the partition's incoming copy. Returns the owner's item clock as last heard, or 0 if there
+ * was no copy.
+ */
 uint64_t replication_apply_end(struct replication_apply *apply, uint32_t partition);
 
-/* When a new COPY of the stream that carries the partition's copy was last done, by the cores'
- * clocks; 0 = never. Until that stream is known, any of its instance counts. Any thread. A repeated
- * COPY does not: its answer gives no longer lease, and an owner that hears nothing repeats for
- * ever.
+/* Returns when a new COPY was last applied on the stream of the partition's copy, by the cores'
+ * clocks, or 0. Until that stream is known, any stream of its sender counts. Repeated COPYs do not
+ * count: they lengthen no lease, and an owner that hears nothing repeats for ever. Any thread may
+ * ask.
  */
 uint64_t replication_apply_answered_ms(const struct replication_apply *apply, uint32_t partition);
-/* Likewise, when that instance last sent on a stream that cannot go on: it is closed, forgotten, or
- * one too many.
+/* Returns when the partition's owner last sent on a stream that is ignored here, because it is
+ * closed, forgotten, or one too many. Any thread may ask.
  */
 uint64_t replication_apply_ignored_ms(const struct replication_apply *apply, uint32_t partition);
 
-/* The oldest replication_apply_answered_ms() of all copies whose stream is known; UINT64_MAX: there is
- * none. Any thread.
+/* The oldest replication_apply_answered_ms() of all copies whose stream is known; UINT64_MAX: there
+ * is none. Any thread.
  */
 uint64_t replication_apply_all_answered_ms(const struct replication_apply *apply);
 
-/* What the owners of the partition have answered. It stays when the copy ends. */
+/* Returns the log of the owners' answers for the partition. It outlasts the copy. */
 struct answer_log *replication_apply_answers(struct replication_apply *apply, uint32_t partition);
 
-/* WIRE_COPIED_FULL, perhaps with the flags that go with it, if the room that is left is needed for the writes that owners have on their way; else 0. */
+/* WIRE_COPIED_FULL, perhaps with the flags that go with it, if the room that is left is needed for
+ * the writes that owners have on their way; else 0.
+ */
 uint8_t replication_apply_fullness(const struct replication_apply *apply);
 
-/* A stream as its end sees it. */
+/* This is the receiver's state of one stream. */
 struct copy_source;
 
 /* Takes a COPY that has come from UDP port 'port' of an instance: 'size' bytes behind the wire
@@ -110,22 +119,22 @@ struct copy_source;
  * NULL: nobody.
  *
  * The writes of successive COPYs of a stream are gathered, because a larger batch waits less for
- * memory. So 'body' is borrowed until replication_apply_finish(), and the worker calls nothing else of
- * this module or of the shard before that.
+ * memory. So 'body' is borrowed until replication_apply_finish(), and the worker calls nothing else
+ * of this module or of the shard before that.
  */
 struct copy_source *replication_apply_take(struct replication_apply *apply,
 					   struct copy_instance instance, uint16_t port,
 					   const uint8_t *body, size_t size, uint64_t now_ms);
 
-/* Says for the next COPY whether it is one of transport_part_copy.h whose end is in a blank part. 'blank' is
- * as in struct copied_write, or NULL.
+/* Names the unpublished item into which the next COPY's value was decrypted (see
+ * transport_part_copy.h). 'blank' is as in struct copied_write, or NULL for an ordinary COPY.
  */
 void replication_apply_set_blank(struct replication_apply *apply, struct item **blank);
 
-/* Does the writes that are gathered. */
+/* Applies the writes that replication_apply_take() has gathered. */
 void replication_apply_finish(struct replication_apply *apply);
 
-/* The answer, up to the last COPY that was taken. */
+/* Fills in the acknowledgement for a stream. replication_apply_finish() must come first. */
 void replication_apply_answer(struct replication_apply *apply, struct copy_source *source,
 			      struct wire_copied *copied, uint64_t now_ms);
 

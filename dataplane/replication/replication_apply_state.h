@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What replication_apply.c and replication_records.c share. Others take replication_apply.h. */
+/* Declares the receiver's state, which is private to replication_apply.c and replication_records.c.
+ *
+ * Thread safety: only the worker writes it. Any thread may read the naturally atomic fields.
+ */
 #ifndef DATAPLANE_REPLICATION_REPLICATION_APPLY_STATE_H
 #define DATAPLANE_REPLICATION_REPLICATION_APPLY_STATE_H
 
@@ -13,66 +16,93 @@
 #define NOBODY UINT16_MAX
 
 struct instance {
-	struct copy_instance is; /* token 0 = the place is free */
+	/* This names the sender. The entry is free if the token is 0. */
+	struct copy_instance is;
 	bool is_open;
 	bool is_crowding;
 	uint64_t weighed_ms;
-	uint64_t awaited_until_ms; /* batches wait until then for this instance to evict, */
-	uint64_t awaited_bytes;    /* or until its copies have this mean size */
+	/* Batches of new copies wait until this time for the instance to evict. */
+	uint64_t awaited_until_ms;
+	/* That wait ends early when the instance's copies have shrunk to this mean size. */
+	uint64_t awaited_bytes;
 	uint32_t copies;
-	uint64_t clock_ms;    /* its own, as last heard */
-	uint64_t answered_ms; /* naturally atomic */
-	uint64_t ignored_ms;  /* likewise */
+	/* This is the instance's item clock, as last heard. */
+	uint64_t clock_ms;
+	/* A new COPY from it was last applied at this time. It is naturally atomic. */
+	uint64_t answered_ms;
+	/* A COPY from it was last ignored at this time. It is naturally atomic. */
+	uint64_t ignored_ms;
 };
 
 /* The copy that a partition takes. */
 struct taken {
-	uint64_t copy;     /* 0 = none */
-	uint16_t instance; /* naturally atomic */
-	uint16_t source;   /* likewise; NOBODY until a stream has brought something of it */
+	/* This is the copy's number, or 0 if there is none. */
+	uint64_t copy;
+	/* This is the sender's index in 'instances', or NOBODY. It is naturally atomic. */
+	uint16_t instance;
+	/* This is the stream's index in 'sources', or NOBODY before its first record. It is
+	 * naturally atomic.
+	 */
+	uint16_t source;
 	bool is_refused;
 	bool is_whole;
 	bool keeps_reserve;
 	bool is_refill;
-	uint64_t waits_until_ms; /* its next batch, for the owner to evict; 0: it does not wait */
+	/* The next batch waits until then for the owner to evict. With 0 it does not wait. */
+	uint64_t waits_until_ms;
 	struct answer_log answers;
 };
 
 struct refused {
 	struct wire_refusal is;
-	uint64_t number; /* it is told until the owner knows this COPY to be done */
+	/* Each acknowledgement repeats the refusal until the owner knows this COPY to be applied.
+	 */
+	uint64_t number;
 };
 
 struct copy_source {
-	struct instance *instance; /* NULL: the place is free */
+	/* This is the sender, or NULL if the entry is free. */
+	struct instance *instance;
 	uint16_t port;
 	uint32_t stream;
-	uint64_t number;         /* all up to this one is done, or gathered */
-	uint32_t done;           /* records of the next, when it has found no memory */
-	uint64_t stuck_since_ms; /* 0 = it goes on */
-	uint64_t heard_ms;       /* when its last COPY was answered */
-	uint64_t clock_ms;       /* the item clock in that COPY */
+	/* All COPYs up to this one are applied, or their writes are gathered. */
+	uint64_t number;
+	/* So many records of the next COPY were applied before memory ran out. */
+	uint32_t done;
+	/* The stream has waited for memory since then. With 0 it does not wait. */
+	uint64_t stuck_since_ms;
+	/* Its last COPY arrived at this time. */
+	uint64_t heard_ms;
+	/* This is the sender's item clock in the last accepted COPY. */
+	uint64_t clock_ms;
 	bool has_gap;
 	bool has_double;
 	bool is_closed;
 	uint32_t refused_count;
 	struct refused refused[WIRE_REFUSALS_MAX];
-	uint64_t piece_copy;    /* whose value is coming in pieces: of this copy, ... */
-	uint64_t piece_version; /* ... the item of this version, ... */
-	uint32_t piece_size;    /* ... so many bytes up to now */
+	/* The value that is being assembled in 'pieces' belongs to this copy. */
+	uint64_t piece_copy;
+	/* The item in 'pieces' has this version. */
+	uint64_t piece_version;
+	/* So many bytes of 'pieces' are filled. */
+	uint32_t piece_size;
 	uint8_t pieces[ITEM_BODY_SIZE_MAX];
 };
 
-/* What any thread may read of the place of a source. Each field is naturally atomic. */
+/* This is what any thread may read about an incoming stream. Each field is naturally atomic. */
 struct source_status {
-	uint64_t answered_ms; /* is never set back */
-	uint32_t copies;      /* that have this place as their source */
+	/* A new COPY was last applied at this time. It is never set back. */
+	uint64_t answered_ms;
+	/* So many copies arrive by this stream. */
+	uint32_t copies;
 };
 
 /* Where a record stands in its stream. */
 struct record_place {
-	uint64_t number;   /* of its COPY */
-	uint32_t position; /* in it */
+	/* This is the number of the record's COPY. */
+	uint64_t number;
+	/* This is the record's index in that COPY. */
+	uint32_t position;
 };
 
 struct replication_apply {
@@ -82,24 +112,31 @@ struct replication_apply {
 	uint32_t partition_count;
 	uint32_t copy_count;
 	uint32_t new_count;
-	struct taken *taken;           /* by partition */
-	struct logged_answer *answers; /* of all of them; touched as far as they are used */
+	/* This array is indexed by partition. */
+	struct taken *taken;
+	/* This is the memory of all answer logs. Unused pages stay untouched. */
+	struct logged_answer *answers;
 
-	/* The COPYs that are being done. All are of one stream. */
-	struct copy_source *source; /* NULL: there are none */
-	uint64_t number_before;     /* its 'number' before them */
+	/* The COPYs that are being applied all belong to this stream. It is NULL if there are none.
+	 */
+	struct copy_source *source;
+	/* This was source->number before those COPYs. */
+	uint64_t number_before;
 	uint64_t now_ms;
 	/* See replication_apply_set_blank(). */
 	struct item **blank;
-	uint32_t position; /* of the next record */
-	uint32_t count;    /* writes gathered */
+	/* This is the index of the next record in its COPY. */
+	uint32_t position;
+	/* So many writes are gathered in 'writes'. */
+	uint32_t count;
 	struct copied_write writes[SHARD_BATCH_MAX];
 	struct record_place places[SHARD_BATCH_MAX];
 
-	uint32_t instance_count; /* places that were ever taken, the first ones */
+	/* So many entries at the start of 'instances' were ever used. */
+	uint32_t instance_count;
 	uint32_t source_count;
-	uint32_t
-		place_max; /* of each of the next three, which are touched as far as they are used */
+	/* Each of the next three arrays has so many entries. */
+	uint32_t place_max;
 	struct instance *instances;
 	struct copy_source *sources;
 	struct source_status *statuses;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A list of entries in a list of blocks. */
+/* Implements block queues and their pool. Entries never move, and adding one never calls malloc.
+ *
+ * Thread safety: a worker uses them, and the housekeeping thread makes the blocks.
+ */
 #include "dataplane/replication/replication_block_queue.h"
 
 #include <rte_common.h>
@@ -31,7 +34,7 @@ static struct block *take(struct block_stack *stack)
 	return block;
 }
 
-/* As many as there is memory for. */
+/* Allocates and touches 'count' blocks, or fewer if memory runs out. */
 static struct block_stack make_blocks(uint32_t count)
 {
 	struct block_stack stack = { 0 };
@@ -69,7 +72,7 @@ void block_pool_free(struct block_pool *pool)
 	free_blocks(pool->fresh);
 }
 
-/* False: the pool has none now. */
+/* Collects newly made blocks, and asks for more. Returns whether one is free now. */
 static bool has_block(struct block_pool *pool)
 {
 	struct block_stack fresh = { .top = __atomic_load_n(&pool->fresh, __ATOMIC_ACQUIRE) };
@@ -84,13 +87,13 @@ static bool has_block(struct block_pool *pool)
 	return pool->free.top;
 }
 
-/* The oldest block may be nearly empty. */
+/* Returns the bytes that surely fit. The oldest block is left out, as it may be nearly used up. */
 static uint64_t capacity(const struct block_queue *queue)
 {
 	return (uint64_t)(queue->count - 1) * queue->usable;
 }
 
-/* What is free of its own it keeps, however much it holds: its user may count on that room. */
+/* A block is given back only while 'own' blocks are free, because callers count on that room. */
 uint64_t block_queue_fit(struct block_queue *queue, struct block_pool *pool, uint64_t size)
 {
 	while (pool && capacity(queue) < size && has_block(pool)) {

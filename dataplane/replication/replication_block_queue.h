@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Entries of any size in the order in which they came, in blocks of memory that the queues of a worker borrow from one pool. */
+/* A first-in, first-out queue keeps entries of any size in blocks of memory. The queues of a worker
+ * borrow further blocks from one pool.
+ */
 #ifndef DATAPLANE_REPLICATION_REPLICATION_BLOCK_QUEUE_H
 #define DATAPLANE_REPLICATION_REPLICATION_BLOCK_QUEUE_H
 
@@ -7,7 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A queue fills the block that it has emptied last, so a short one stays in the cache. All blocks are resident: no write waits for the kernel.
+/* A queue fills the block that it has emptied last, so a short one stays in the cache. All blocks
+ * are resident: no write waits for the kernel.
  *
  * Thread safety: one thread, but for block_pool_grow().
  */
@@ -18,17 +21,22 @@ struct block_stack {
 	uint32_t count;
 };
 
-/* All zero but 'count_max', it is an empty one. Counts are of blocks. */
+/* A pool begins zeroed, except for 'count_max'. All counts are of blocks. */
 struct block_pool {
 	struct block_stack free;
 	uint32_t count_max;
 	uint32_t lent;
-	uint32_t wanted;     /* naturally atomic */
-	uint32_t made;       /* the growing thread's own */
-	struct block *fresh; /* from that thread; naturally atomic */
+	/* The worker asks for this total of blocks. It is naturally atomic. */
+	uint32_t wanted;
+	/* block_pool_grow() has made so many. Only its thread uses this. */
+	uint32_t made;
+	/* block_pool_grow() hands new blocks to the worker here. It is naturally atomic. */
+	struct block *fresh;
 };
 
-/* For another thread: makes the blocks that the queues may soon want. True: it has made some. */
+/* Makes the blocks that the queues may soon want, on the housekeeping thread. Returns whether it
+ * has made any.
+ */
 bool block_pool_grow(struct block_pool *pool);
 void block_pool_free(struct block_pool *pool);
 
@@ -38,20 +46,30 @@ struct queued {
 };
 
 struct block_queue {
-	struct queued *first, *last;   /* NULL: it is empty */
-	struct block *oldest, *newest; /* never NULL */
-	uint32_t end;                  /* bytes that are taken of the newest */
-	uint32_t usable;               /* bytes of a block that are filled at least */
-	uint32_t own;                  /* blocks that it always has */
-	uint32_t count;                /* and has now */
+	/* Both are NULL if the queue is empty. */
+	struct queued *first, *last;
+	/* These are the ends of the list of blocks in use, and are never NULL. */
+	struct block *oldest, *newest;
+	/* So many bytes of the newest block are taken. */
+	uint32_t end;
+	/* A block takes at least so many bytes before an entry no longer fits. */
+	uint32_t usable;
+	/* The queue always keeps so many blocks. */
+	uint32_t own;
+	/* It has so many blocks now, including borrowed ones. */
+	uint32_t count;
 	struct block_stack free;
 };
 
-/* With about 'size' bytes of its own, for entries that are far smaller than a block. False: no memory; it is to be freed all the same. */
+/* Gives the queue about 'size' bytes of its own. Entries must be far smaller than a block. Returns
+ * false without memory; call block_queue_free() even then.
+ */
 bool block_queue_init(struct block_queue *queue, uint32_t size, uint32_t entry_size_max);
 void block_queue_free(struct block_queue *queue);
 
-/* Borrows blocks or gives some back, so that it holds 'size' bytes. Returns how many it holds. 'pool' may be NULL. */
+/* Borrows blocks or gives some back, so that it holds 'size' bytes. Returns how many it holds.
+ * 'pool' may be NULL.
+ */
 uint64_t block_queue_fit(struct block_queue *queue, struct block_pool *pool, uint64_t size);
 
 /* Bytes of entries, each rounded up to 8, that are sure to find room. */
@@ -61,11 +79,11 @@ static inline uint64_t block_queue_room(const struct block_queue *queue)
 	       (queue->end < queue->usable ? queue->usable - queue->end : 0);
 }
 
-/* A new last entry. NULL: no room. */
+/* Appends an entry of 'size' bytes. Returns NULL if there is no room. */
 void *block_queue_add(struct block_queue *queue, uint32_t size);
-/* The last entry needs only so many bytes. */
+/* Shrinks the last entry to 'size' bytes. */
 void block_queue_trim(struct block_queue *queue, uint32_t size);
-/* Removes the first one. */
+/* Removes the first entry, which must exist. */
 void block_queue_pop(struct block_queue *queue);
 
 #endif

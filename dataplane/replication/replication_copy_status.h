@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How far the copy of a partition is that this node sends to another. */
+/* Declares the settings and the progress of outgoing copies, which workers and the control thread
+ * share.
+ */
 #ifndef DATAPLANE_REPLICATION_REPLICATION_COPY_STATUS_H
 #define DATAPLANE_REPLICATION_REPLICATION_COPY_STATUS_H
 
@@ -9,25 +11,35 @@
 #include "dataplane/wire/wire_copy.h"
 #include "storage/limits.h"
 
-/* Copies of one partition that are sent at once: its backups, and one that is to replace another. Each has a slot. */
+/* Copies of one partition that are sent at once: its backups, and one that is to replace another.
+ * Each has a slot.
+ */
 #define COPY_SLOTS (BACKUP_COUNT_MAX + 1u)
 
 /* How a node treats the copies that it sends. */
 struct copy_settings {
-	uint32_t
-		lease_ms; /* it answers for so long after it sent a datagram that the backups have acknowledged */
-	bool answers_at_once; /* replies wait for the lease only, not for their writes to be copied */
-	/* Bytes in a stream, from which on a full sync leaves new writes to another scan. The
-	 * streams of a worker together borrow twice as much at most.
+	/* The node may answer for so long after it sent a datagram that the backups have
+	 * acknowledged.
+	 */
+	uint32_t lease_ms;
+	/* Replies wait for the lease only, not for their writes to be copied. */
+	bool answers_at_once;
+	/* When a stream's backlog exceeds so many bytes, a full sync leaves new writes to another
+	 * scan. The streams of a worker together borrow twice as much at most.
 	 */
 	uint32_t backlog_max;
 };
 
 enum copy_state {
 	COPY_NONE,
-	COPY_SENDING, /* what was there when it was opened is on its way */
-	COPY_WHOLE,   /* the other node has acknowledged all of it, and gets each write since */
-	COPY_REFUSED, /* the other node does not take it (any more), has no memory for it, or lives anew; until PARTITION_COPY_END */
+	/* The full sync is sending the items that existed when the copy was opened. */
+	COPY_SENDING,
+	/* The other node has acknowledged all items, and gets each new write. */
+	COPY_WHOLE,
+	/* The other node rejects the copy, has no memory for it, or has restarted. This state lasts
+	 * until PARTITION_COPY_END.
+	 */
+	COPY_REFUSED,
 	/* A write found no room in the stream of a needed copy. This node may be the broken one, so
 	 * the copy counts as refused only when the other node has acknowledged all that was in the
 	 * stream.
@@ -46,11 +58,15 @@ static inline bool copy_state_is_broken(enum copy_state state)
  * Thread safety: each field is naturally atomic, and written by the partition's worker.
  */
 struct copy_status {
-	uint64_t copy; /* its number */
+	/* This is the copy's number. */
+	uint64_t copy;
 	enum copy_state state;
-	uint64_t answered_ms;   /* when that worker last acknowledged anything new; 0 = never */
-	uint64_t version_acked; /* the copy has all writes up to this one */
-	enum wire_refusal_reason refusal; /* of COPY_REFUSED; 0 = its stream has overflowed */
+	/* The receiver last acknowledged something new at this time, or never if it is 0. */
+	uint64_t answered_ms;
+	/* The copy has all writes up to this one. */
+	uint64_t version_acked;
+	/* This is the reason for COPY_REFUSED. It is 0 if the stream has overflowed. */
+	enum wire_refusal_reason refusal;
 };
 
 #endif

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Memory for replication, the order of its turn, and each command about copies. */
+/* Creates replication's state, orders the steps of its turn, and executes commands about copies. No
+ * command waits longer than AWAIT_MS for another node.
+ *
+ * Thread safety: the worker runs this, except where the header says otherwise.
+ */
 #include "dataplane/replication/replication_core.h"
 
 #include <errno.h>
@@ -14,7 +18,7 @@
 /* Commands wait so long for copies to acknowledge. */
 #define AWAIT_MS 500u
 
-/* ---- life ---- */
+/* ---- setting up and ending ---- */
 
 static struct replication *create(struct core *core)
 {
@@ -152,8 +156,8 @@ static bool has_caught_up(const struct core *core, const struct copy_out *out,
 		       command->awaited_turn;
 }
 
-/* Replies wait from the first slice on; after a failure, until the copy is ended. A repeated
- * command waits for the same writes as the first one.
+/* Executes PARTITION_COPY_NEED: replies wait for the copy from now on until it is ended, even if
+ * the command fails. It succeeds when the copy has all writes from before the first such command.
  */
 static bool need(struct core *core, struct partition_command *command)
 {
@@ -185,10 +189,11 @@ static void demote(struct core *core, struct partition *partition)
 	partition_become_copy(partition);
 }
 
-/* No request reaches the partition meanwhile. The last check gives the copies its version.
+/* Freezes the partition, waits until its copies have all writes, and then makes it a copy. A last
+ * CHECK record tells them the final version.
  *
- * A migration target may still verify its copy after a failure, by the count that it was told. So
- * that partition stays frozen.
+ * After a failed hand-over the partition stays frozen, because the migration target may still
+ * verify its copy by the count that it was told.
  */
 static bool drain(struct core *core, struct partition *partition, struct partition_command *command)
 {
@@ -221,7 +226,7 @@ static void ship_nothing(struct partition_export *export, const struct record *r
 	(void)export, (void)record;
 }
 
-/* The commands about a copy without a stream. */
+/* Executes the commands of a cold move, whose copy has no stream. */
 static void run_cold(struct partition *partition, struct partition_command *command)
 {
 	static struct partition_export nowhere = { .ship = ship_nothing };
@@ -239,7 +244,9 @@ static void run_cold(struct partition *partition, struct partition_command *comm
 	}
 }
 
-/* A copy that still merges has had no stream, and has all that it will get. */
+/* Waits for the owner's last version, and compares count and digest. A copy that still merges
+ * batches has had no stream, so it has nothing to wait for.
+ */
 static bool verify(struct core *core, struct partition *partition,
 		   struct partition_command *command)
 {
@@ -348,7 +355,9 @@ bool replication_core_may_apply(const struct core *core, const struct partition 
 bool replication_core_awaits_eviction(const struct core *core, const struct partition *partition,
 				      struct partition_command *command)
 {
-	/* Only an owner with backups evicts for another node. A batch that has begun, or waits for memory, goes on. */
+	/* Only an owner with backups evicts for another node. A batch that has begun, or waits for
+	 * memory, goes on.
+	 */
 	return core->has_backups && partition_is_copy(partition) && command->records_applied == 0 &&
 	       command->stuck_since_ms == 0 &&
 	       replication_apply_await_eviction(core->replication->apply, command->partition,

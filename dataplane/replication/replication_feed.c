@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From writes of a partition to records of a stream. */
+/* Turns the writes of a partition into records of a stream. If a record finds no room, the feed is
+ * marked as broken, so no write is lost unnoticed.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #include "dataplane/replication/replication_feed.h"
 
 #include <rte_common.h>
@@ -60,7 +64,7 @@ static void put_item(struct replication_feed *feed, const struct item *item)
 
 /* ---- what the partition tells ---- */
 
-/* The copy has the value of 'old', and 'item' has the same. */
+/* Whether 'item' has the same value as 'old', so that the copy has those bytes already. */
 static bool keeps_value(const struct replication_feed *feed, const struct item *item,
 			const struct item *old)
 {
@@ -153,7 +157,7 @@ static void put_flush(struct replication_feed *feed, const struct record *flush)
 	put(feed, &record);
 }
 
-/* The next one from 'feed' on that takes writes in order. */
+/* Returns the first feed from 'feed' on that is not in its full sync, or NULL. */
 static struct replication_feed *in_order(struct replication_feed *feed)
 {
 	while (feed && feed->is_syncing)
@@ -215,7 +219,9 @@ static bool have_all_room(const struct partition_listener *listener)
 	return !feed;
 }
 
-/* It leaves room for writes. An item that is not migrated yet takes its mark along. */
+/* Tells copies that evict that the item was used. Returns false if a stream is half full, because
+ * the rest is for writes. An item that the scan has yet to send carries its own mark.
+ */
 static bool on_used(struct partition_listener *listener, const struct item *item)
 {
 	const struct wire_copy_record record = { .kind = WIRE_COPY_USE,
@@ -300,7 +306,7 @@ void replication_feed_end_sync(struct replication_feed *feed)
 	feed->is_syncing = false;
 }
 
-/* ---- life ---- */
+/* ---- setting up and ending ---- */
 
 void replication_feed_open(struct replication_feed *feed, struct partition *partition,
 			   struct replication_stream *stream, struct copy_name name,

@@ -27,23 +27,32 @@
  * Thread safety: the partition's worker alone.
  */
 struct replication_feed {
-	struct partition_listener listener; /* first */
-	struct partition *partition;        /* NULL: it is closed */
+	/* This must be the first field, because the listener is cast to the feed. */
+	struct partition_listener listener;
+	/* This is NULL if the feed is closed. */
+	struct partition *partition;
 	struct replication_stream *stream;
-	struct replication_feed *next; /* of the same partition; the first one listens for all */
-	const uint64_t *turn;          /* of the worker's loop */
+	/* This links the feeds of one partition. The first one listens for all. */
+	struct replication_feed *next;
+	/* This points to the number of the worker's present turn. */
+	const uint64_t *turn;
 	struct copy_name name;
-	uint64_t removed; /* version of the newest removal or flush since it was opened */
-	bool is_needed;   /* replies wait for it, and writes wait for room in the stream */
-	bool is_broken;   /* a write found no room in the stream: the copy lacks it */
+	/* No removal or flush in the partition has a later version than this. */
+	uint64_t removed;
+	/* Replies wait for this copy, and writes wait for room in its stream. */
+	bool is_needed;
+	/* A write found no room in the stream: the copy lacks it. */
+	bool is_broken;
 
-	/* The full sync. */
+	/* The remaining fields belong to the full sync. */
 	struct partition_export export;
 	bool is_syncing;
 	uint32_t backlog_max;
 	uint32_t rescans;
-	uint64_t missed;       /* version of the first item that was left out; 0 = none was */
-	uint64_t flushed_turn; /* of the last flush */
+	/* This is the version of the first item that was left out, or 0. */
+	uint64_t missed;
+	/* The last flush was put into the stream in this turn. */
+	uint64_t flushed_turn;
 };
 
 /* From now on the partition's writes are sent, to a copy that has all that is there. '*turn'
@@ -52,26 +61,24 @@ struct replication_feed {
 void replication_feed_open(struct replication_feed *feed, struct partition *partition,
 			   struct replication_stream *stream, struct copy_name name,
 			   const uint64_t *turn);
-/* Accepts a closed one. */
+/* Stops sending the partition's writes. Accepts a closed feed. */
 void replication_feed_close(struct replication_feed *feed);
 
-/* The copy of a feed that was just opened is empty: an export begins. 'backlog_max' as in struct
- * copy_settings.
+/* Begins the full sync for a feed that was just opened to an empty copy. 'backlog_max' is as in
+ * struct copy_settings.
  */
 void replication_feed_begin_sync(struct replication_feed *feed, uint32_t backlog_max);
-/* Whether the stream has drained so far that one of the next two may follow, once the copy has all
- * batches.
- */
+/* Whether the stream has drained far enough to scan again or to end the full sync. */
 bool replication_feed_has_drained(const struct replication_feed *feed);
 /* Begins another export, of the items that were missed. */
 void replication_feed_sync_again(struct replication_feed *feed);
-/* None were missed. */
+/* Ends the full sync. From now on the feed carries every write in order. */
 void replication_feed_end_sync(struct replication_feed *feed);
 
 /* Whether half of the stream is free. */
 bool replication_feed_has_room(const struct replication_feed *feed);
 
-/* A record that changes no item. */
+/* Sends a record that changes no item, such as the answer to a write. */
 void replication_feed_tell(struct replication_feed *feed, const struct wire_copy_record *record);
 
 /* Has the other node compare its copy with the partition as it is now. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Where the request path calls replication: before a write, after each operation, before the reply. */
+/* Where the request path calls replication: before a write, after each operation, before the reply.
+ */
 #ifndef DATAPLANE_REPLICATION_REPLICATION_HOOKS_H
 #define DATAPLANE_REPLICATION_REPLICATION_HOOKS_H
 
@@ -9,20 +10,23 @@
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
 
-/* Replication calls nothing of the request path back. On a node that keeps no backups each of these is one comparison.
+/* Replication calls nothing of the request path back. On a node that keeps no backups each of these
+ * is one comparison.
  *
- * Thread safety: the core's own.
+ * Thread safety: only the core's own thread uses this.
  */
 
 /* ---- before a write ---- */
 
 enum write_admission {
 	WRITE_ADMITTED,
-	WRITE_PUT_OFF, /* a stream is full: it is to be answered RETRY */
-	WRITE_SHED,    /* the worker is overloaded, too: it is to be dropped */
+	/* A stream is full, so the request is answered RETRY. */
+	WRITE_PUT_OFF,
+	/* A stream is full and the worker is overloaded, so the request is dropped. */
+	WRITE_SHED,
 };
 
-/* For a request that writes, before any of it is executed. */
+/* Decides whether a request that writes may run, before any of it is executed. */
 static inline enum write_admission replication_admit(struct core *core,
 						     const struct request *request)
 {
@@ -37,21 +41,25 @@ static inline bool replication_may_forward(const struct core *core, uint32_t par
 	return !core->has_backups || replication_query_may_forward(core, partition);
 }
 
-/* WIRE_OK if the partition and its backups have memory for more items; else the answer to what needs some. */
+/* WIRE_OK if the partition and its backups have memory for more items; else the answer to what
+ * needs some.
+ */
 static inline enum wire_status replication_room(struct core *core, uint32_t partition,
 						bool adds_key)
 {
 	return core->has_backups ? replication_send_room(core, partition, adds_key) : WIRE_OK;
 }
 
-/* Whether the operations of the request are to pass the next two. */
+/* Whether its operations need replication_before_write() and replication_after_operation(). */
 static inline bool replication_covers(const struct core *core, const struct request *request)
 {
 	return unlikely(core->has_backups) && request->has_dedup_slot;
 }
 
-/* Notes whether operation 'i' of the batch has to ask for room, and refuses it if the lease is over. A backup may then have taken the partition, and
- * told a client to send its write again. If this node executed that write twice, its copy would be wrong, and that copy is used when all others die.
+/* Notes whether operation 'i' of the batch has to ask for room, and refuses it if the lease is
+ * over. A backup may then have taken the partition, and told a client to send its write again. If
+ * this node executed that write twice, its copy would be wrong, and that copy is used when all
+ * others die.
  */
 static inline void replication_before_write(struct core *core, uint32_t i)
 {
@@ -66,7 +74,9 @@ static inline void replication_before_write(struct core *core, uint32_t i)
 	core->may_be_full |= replication_send_may_be_full(core, partition);
 }
 
-/* Before a piece of an upload is stored. It may complete parts of 'size' bytes. */
+/* Lets the streams grow before a piece of an upload is stored, which may complete parts of 'size'
+ * bytes.
+ */
 static inline void replication_before_piece(struct core *core, const struct request *request,
 					    uint16_t partition, uint32_t size)
 {
@@ -90,7 +100,7 @@ static inline void replication_after_piece(struct core *core, const struct reque
 		replication_wait_pace(core, request, partition);
 }
 
-/* The shard has put the write into the feeds. Its 'answer' follows it there. */
+/* Sends the backups the 'answer' to a write, behind the write's own records. */
 static inline void replication_after_operation(struct core *core, struct request *request,
 					       uint32_t i, const uint8_t *answer)
 {
@@ -99,7 +109,9 @@ static inline void replication_after_operation(struct core *core, struct request
 
 /* ---- before the reply ---- */
 
-/* For a request of several batches, before the batch is emptied: 'answers' are those of its operations. */
+/* Notes what the batch's 'answers' must wait for. A request that spans several batches calls this
+ * before each is emptied.
+ */
 static inline void replication_note_batch(struct core *core, const struct request *request,
 					  const uint8_t *answers)
 {
@@ -107,7 +119,9 @@ static inline void replication_note_batch(struct core *core, const struct reques
 		replication_wait_note(core, request, 0, core->batch.keys.count, answers);
 }
 
-/* Whether the reply has to wait for backups. Then its frame is for replication_hold(), with '*need'. */
+/* Whether the reply has to wait for backups. Then its frame is for replication_hold(), with
+ * '*need'.
+ */
 static inline bool replication_before_reply(struct core *core, struct request *request,
 					    struct copy_need *need)
 {

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Backups get the answer of each write, so that a client can ask the next owner for it. */
+/* Backups get the answer of each write, so that a client can ask the next owner for it. Each answer
+ * follows its write in the stream.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #include "dataplane/replication/replication_query.h"
 
 #include "dataplane/core/request_reply.h"
@@ -9,7 +13,9 @@
 #include "dataplane/wire/wire_query.h"
 #include "storage/prng.h"
 
-/* By then a worker has seen all that waited in its queues. */
+/* Writes are not forwarded for so long after their partition was lost. By then a worker has seen
+ * all that waited in its queues.
+ */
 #define LOST_MS 1000u
 #define RECALLED_SIZE (WIRE_COPY_SECTION_SIZE + WIRE_COPY_RECORD_SIZE + WIRE_COPY_RECALLED_SIZE)
 
@@ -20,7 +26,7 @@ static uint64_t tag_of(uint64_t token, uint32_t sequence, uint8_t index)
 
 /* ---- at the owner ---- */
 
-/* The answer to operation 'i' of the batch, in a record of its own. */
+/* Sends the answer to operation 'i' of the batch in a record of its own. */
 static __rte_noinline void tell_answer(const struct core *core, uint32_t i, uint64_t tag,
 				       const uint8_t *answer, struct replication_feed *feed)
 {
@@ -57,7 +63,8 @@ static inline void await_write(struct replication *replication, struct copy_out 
 	copy_need_add(&replication->noted, out->stream_slot, out->feed.name.partition);
 }
 
-/* Whether the answer to operation 'i' of the batch is OK with its version, and tells nothing else. */
+/* Whether the answer to operation 'i' of the batch is OK with its version, and tells nothing else.
+ */
 static bool is_plain_answer(const struct core *core, uint32_t i, const uint8_t *answer)
 {
 	return answer[WIRE_AT_REPLY_STATUS] == WIRE_OK &&
@@ -66,7 +73,7 @@ static bool is_plain_answer(const struct core *core, uint32_t i, const uint8_t *
 		replication_wait_version(core, i, answer) == wire_get_u64(answer + 8));
 }
 
-/* Of operation 'i' of the batch. */
+/* Sends the answer to operation 'i' of the batch to each copy that has finished its full sync. */
 static __rte_always_inline void tell_backups(const struct core *core, uint32_t i, uint64_t tag,
 					     const uint8_t *answer, bool is_plain)
 {
@@ -131,7 +138,7 @@ static void reply_not_seen(struct core *core, struct request *request, uint64_t 
 	answer[WIRE_AT_REPLY_FLAGS] = WIRE_REPLY_NOT_SEEN;
 }
 
-/* This node has answered the datagram itself. */
+/* Answers a RECALL from the replay window, because this node has executed the write itself. */
 static void reply_remembered(struct core *core, struct request *request,
 			     struct dedup_slot dedup_slot, uint8_t index, uint64_t reach_ms)
 {
@@ -151,7 +158,9 @@ static void reply_remembered(struct core *core, struct request *request,
 			    op.value_size == sizeof(uint64_t) ? wire_get_u64(op.value) : 0);
 }
 
-/* The client will send the write anew. So its first datagram has to be dropped by this node and by every later owner. */
+/* The client will send the write anew. So its first datagram has to be dropped by this node and by
+ * every later owner.
+ */
 static void rule_out(struct core *core, struct request *request, uint16_t partition,
 		     const struct wire_query *query, uint64_t reach_ms)
 {

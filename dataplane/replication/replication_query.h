@@ -1,11 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Answers that outlive their owner: backups keep them, and RECALL asks the next owner for them. */
+/* Lets a client learn the outcome of a write after a failover. Backups keep the owner's answers,
+ * and RECALL asks the next owner for them. A write that is reported as not executed is barred from
+ * running later.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #ifndef DATAPLANE_REPLICATION_REPLICATION_QUERY_H
 #define DATAPLANE_REPLICATION_REPLICATION_QUERY_H
 
 #include "dataplane/replication/replication_state.h"
 
-/* Sends the backups the 'answer' to operation 'i' of the batch, if that was a write. For each operation of a request that writes, in order. */
+/* Sends the backups the 'answer' to operation 'i' of the batch, if that was a write. For each
+ * operation of a request that writes, in order.
+ */
 void replication_query_note(const struct core *core, struct request *request, uint32_t i,
 			    const uint8_t *answer);
 /* Executes operation 'i' of the batch, a RECALL. */

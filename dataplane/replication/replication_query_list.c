@@ -1,21 +1,28 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One ring for all partitions, in which the writes of each partition are chained. */
+/* Keeps the queried writes in one ring, chained by partition. None is overwritten before it
+ * expires.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #include "dataplane/replication/replication_query_list.h"
 
 #include <stdlib.h>
 
 struct entry {
 	struct queried_write write;
-	uint64_t earlier; /* position of the one before it in its partition */
+	/* This is the position of the partition's previous write. */
+	uint64_t earlier;
 };
 
 /* Positions count from 1 for ever. The ring has those above 'expired', up to 'last'. */
 struct query_list {
 	struct replay_table *replay;
-	struct entry *entries; /* touched as far as they are used */
+	/* Unused pages of this ring stay untouched. */
+	struct entry *entries;
 	uint64_t expired;
 	uint64_t last;
-	uint64_t newest[]; /* by partition */
+	/* This has the position of each partition's newest write. */
+	uint64_t newest[];
 };
 
 uint64_t query_list_bytes_max(void)
@@ -51,7 +58,7 @@ static struct entry *entry_at(const struct query_list *list, uint64_t position)
 	return &list->entries[position % QUERY_LIST_MAX];
 }
 
-/* A write that the window knows already is not executed again either. */
+/* Makes the replay window drop the write. If it knows the write already, nothing is needed. */
 static void block(struct replay_table *replay, const struct queried_write *write, uint64_t now_ms)
 {
 	static const struct replay_binding nobody = { .token = 1 };

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Turns the records of one COPY into writes of the shard, and refuses the copies that cannot go on. */
+/* Turns the records of one COPY into writes of the shard, and refuses the copies that cannot go on.
+ * A repeated COPY resumes at the record that found no memory.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #include "dataplane/replication/replication_records.h"
 
 #include <assert.h>
@@ -18,7 +22,8 @@ static_assert((int)WIRE_COPY_USED == ITEM_USED && (int)WIRE_COPY_VISITED == ITEM
 
 /* ---- refusals ---- */
 
-/* There is a place: see replication_apply_take(). */
+/* Notes a refusal for the next acknowledgement. replication_apply_take() has ensured room for it.
+ */
 static void refuse(struct replication_apply *apply, uint64_t copy, uint16_t partition,
 		   enum wire_refusal_reason reason)
 {
@@ -34,7 +39,7 @@ static void refuse(struct replication_apply *apply, uint64_t copy, uint16_t part
 	source->refused[i].number = source->number + 1;
 }
 
-/* A copy that was taken up to now. */
+/* Refuses the copy that the partition has been receiving. */
 static void give_up(struct replication_apply *apply, uint16_t partition,
 		    enum wire_refusal_reason reason)
 {
@@ -65,7 +70,9 @@ static bool may_wait(struct copy_source *source, uint64_t now_ms, uint32_t patie
 	return now_ms < source->stuck_since_ms + patience_ms;
 }
 
-/* Whether the copy is a backup of a store that has all its items. Its owner stops writing when this node is full, so what still comes is bounded. */
+/* Whether the copy is a backup of a store that has all its items. Its owner stops writing when this
+ * node is full, so what still comes is bounded.
+ */
 static bool must_keep(const struct replication_apply *apply, uint16_t partition)
 {
 	const struct taken *taken = &apply->taken[partition];
@@ -73,7 +80,9 @@ static bool must_keep(const struct replication_apply *apply, uint16_t partition)
 	return taken->is_whole && taken->keeps_reserve && !shard_evicts(apply->shard);
 }
 
-/* Deals with write 'i', which has failed with 'status', and forgets those before it. False: it has to wait for memory. */
+/* Deals with write 'i', which has failed with 'status', and forgets those before it. False: it has
+ * to wait for memory.
+ */
 static bool handle_failure(struct replication_apply *apply, uint32_t i, enum status status)
 {
 	struct copy_source *source = apply->source;
@@ -116,7 +125,9 @@ bool replication_records_write(struct replication_apply *apply)
 	return true;
 }
 
-/* Not with &&: gcc would read both fields in one word, which has to wait until their stores are done. */
+/* Not with &&: gcc would read both fields in one word, which has to wait until their stores are
+ * done.
+ */
 static bool has_xmeta(const struct wire_copy_record *record)
 {
 	if (record->kind != WIRE_COPY_TOUCH)
@@ -157,9 +168,9 @@ static __rte_always_inline struct copied_write *add_write(struct replication_app
 	return write;
 }
 
-/* ---- records ---- */
+/* ---- records: take_*() returns false if the record has to wait for memory ---- */
 
-/* Each returns false when the record has to wait for memory; then nothing of it was done. */
+/* Whether the record continues the value that is being assembled from pieces. */
 
 static bool is_going_on(const struct replication_apply *apply, uint16_t partition,
 			const struct wire_copy_record *record)
@@ -175,8 +186,8 @@ static bool take_piece(struct replication_apply *apply, uint16_t partition,
 {
 	struct copy_source *source = apply->source;
 
-	if (!replication_records_write(
-		    apply)) /* the last value may still stand where this one comes */
+	/* A gathered write may still point into 'pieces', so apply those first. */
+	if (!replication_records_write(apply))
 		return false;
 	if (!is_going_on(apply, partition, record))
 		source->piece_size = 0;
@@ -191,7 +202,7 @@ static bool take_piece(struct replication_apply *apply, uint16_t partition,
 	return true;
 }
 
-/* The end of a value whose beginning came in pieces. */
+/* Completes a value whose beginning came in pieces, and stores it. */
 static bool take_last_piece(struct replication_apply *apply, uint16_t partition,
 			    const struct wire_copy_record *record)
 {
@@ -219,7 +230,7 @@ static __rte_always_inline bool makes_sense(const struct wire_copy_record *recor
 	uint32_t size = record_bare_size(record->value_size, has_xmeta(record));
 	struct large_manifest manifest;
 
-	/* the last piece may have less than the extended metadata */
+	/* The last piece may have less than the extended metadata. */
 	if (record->key_size == 0 || record->key_size > KEY_SIZE_MAX ||
 	    (size > VALUE_SIZE_MAX && !(record->flags & WIRE_COPY_CONTINUED)))
 		return false;
@@ -250,7 +261,7 @@ static __rte_always_inline bool take_put(struct replication_apply *apply, uint16
 	return true;
 }
 
-/* The record is the only one of its COPY, and its value is in a blank part. */
+/* Takes the only record of a COPY whose value was decrypted straight into a new item. */
 static bool take_blank(struct replication_apply *apply, uint16_t partition,
 		       struct wire_copy_record record)
 {
@@ -317,7 +328,9 @@ static bool take_check(struct replication_apply *apply, uint16_t partition,
 	return true;
 }
 
-/* An answer without a version, such as NOT_FOUND, is true only after the writes before it. Returns the last of those that may still fail; 0 = none. */
+/* An answer without a version, such as NOT_FOUND, is true only after the writes before it. Returns
+ * the last of those that may still fail; 0 = none.
+ */
 static uint64_t version_gathered(const struct replication_apply *apply, uint16_t partition)
 {
 	uint64_t version = 0;
@@ -364,7 +377,8 @@ static __rte_always_inline bool take_put_answered(struct replication_apply *appl
 		return true;
 	}
 	record.value_size = (uint16_t)(record.value_size - WIRE_COPY_TAG_SIZE);
-	take_put(apply, partition, &record); /* it waits only for a value in pieces */
+	/* This cannot fail: only a value in pieces waits for memory. */
+	take_put(apply, partition, &record);
 	record.value += record.value_size;
 	record.value_size = WIRE_COPY_TAG_SIZE;
 	return apply->taken[partition].is_refused || take_answer(apply, partition, &record);
@@ -391,7 +405,9 @@ static bool take_queried(struct replication_apply *apply, uint16_t partition,
 	return true;
 }
 
-/* Reads the record again, which has its bytes up to 'end'. So the caller's copy of a PUT_ANSWERED can stay in registers. */
+/* Takes any record but a PUT_ANSWERED. It parses the record again, so that the caller's copy can
+ * stay in registers.
+ */
 static __rte_noinline bool take_other(struct replication_apply *apply, uint16_t partition,
 				      const uint8_t *at, const uint8_t *end)
 {

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Entries one behind the other; those that left are passed when they come to the head. */
+/* Keeps held replies in a block queue. A removed reply is only marked, and its memory is reused
+ * once all older ones have left.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #include "dataplane/replication/replication_reply_hold.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finished replies that wait until other nodes have what they tell, in the order in which they were finished. */
+/* Queues finished replies until the backups have acknowledged the writes that they reveal. */
 #ifndef DATAPLANE_REPLICATION_REPLICATION_REPLY_HOLD_H
 #define DATAPLANE_REPLICATION_REPLICATION_REPLY_HOLD_H
 
@@ -10,16 +10,17 @@
 #include "dataplane/session/replay_window.h"
 #include "dataplane/wire/wire_node_address.h"
 
-/* They are copied, so that the buffers that they came in can receive the answers that they wait for. Any of them may leave first.
+/* Replies are copied into the queue, so that their packet buffers are free to receive
+ * acknowledgements. Replies may be removed in any order.
  *
- * Thread safety: one thread.
+ * Thread safety: only the worker runs this, on its own state.
  */
 struct reply_hold {
 	struct block_queue queue;
 	uint32_t count;
 };
 
-/* A reply tells of several partitions. */
+/* This stands for the partition of a reply that concerns several. */
 #define HELD_SEVERAL UINT16_MAX
 
 /* Stream i has bit i modulo this number. A reply about several partitions waits for all streams
@@ -30,27 +31,37 @@ struct reply_hold {
 
 struct held_reply {
 	struct queued queued;
-	uint64_t turn;    /* it goes when all up to this turn is done ... */
-	uint64_t streams; /* ... in the streams that have these bits */
+	/* The reply leaves when its streams have all records up to this turn acknowledged. */
+	uint64_t turn;
+	/* It waits for the streams that have these bits. */
+	uint64_t streams;
 	uint64_t since_ms;
-	uint64_t token; /* of the session that asked, and its number */
+	/* The token and the id name the session that asked. */
+	uint64_t token;
 	uint32_t session_id;
 	uint16_t partition;
-	uint16_t size;       /* bytes of the frame */
-	uint16_t replies_at; /* where its operations begin */
-	uint16_t local_port; /* see request_local.h */
+	/* The frame has so many bytes. */
+	uint16_t size;
+	/* The replies of the operations begin at this offset in the frame. */
+	uint16_t replies_at;
+	/* This names the sender of a local request: see request_local.h. */
+	uint16_t local_port;
 	struct dedup_slot dedup_slot;
-	bool has_dedup_slot; /* it answers a write, which is remembered when the reply goes */
+	/* The reply answers a write, so the replay window remembers it when it leaves. */
+	bool has_dedup_slot;
 	bool is_local;
-	bool is_offloaded; /* the port fills its checksums */
+	/* The port fills its checksums. */
+	bool is_offloaded;
 	bool has_left;
 	uint8_t queue;
-	uint8_t tail_size;                         /* of a FORWARD_REPLY on IPv6 */
-	uint8_t remote_ipv6[NODE_ADDRESS_IP_SIZE]; /* on IPv6: who is to get the frame */
+	/* On IPv6, so many bytes follow the replies in a FORWARD_REPLY. */
+	uint8_t tail_size;
+	/* On IPv6, this is the frame's destination. */
+	uint8_t remote_ipv6[NODE_ADDRESS_IP_SIZE];
 	uint8_t frame[];
 };
 
-/* With about 'size' bytes of its own. NULL: no memory. */
+/* Creates a queue with about 'size' bytes of its own. Returns NULL without memory. */
 struct reply_hold *reply_hold_create(uint32_t size, uint32_t frame_size_max);
 /* Accepts NULL. */
 void reply_hold_destroy(struct reply_hold *hold);
@@ -70,14 +81,18 @@ static inline bool reply_hold_has_room(const struct reply_hold *hold, uint32_t s
 	return block_queue_room(&hold->queue) >= size;
 }
 
-/* Borrows until an empty list would have room for entries of 'size' bytes, as far as the pool allows. */
+/* Borrows until an empty list would have room for entries of 'size' bytes, as far as the pool
+ * allows.
+ */
 static inline void reply_hold_widen(struct reply_hold *hold, struct block_pool *pool, uint32_t size)
 {
 	if (!reply_hold_has_room(hold, size))
 		block_queue_fit(&hold->queue, pool, size);
 }
 
-/* A new entry, last in the order, to be filled but for 'queued', 'size' and 'has_left'. NULL: no room. */
+/* Appends an entry, which the caller fills except for 'queued', 'size' and 'has_left'. Returns NULL
+ * if there is no room.
+ */
 struct held_reply *reply_hold_add(struct reply_hold *hold, uint32_t frame_size);
 
 /* The oldest; NULL: there is none. */

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A stream at rest needs a turn only to repeat a COPY, or to say that its owner lives. */
+/* Computes when replication needs its next turn, and changes nothing. An idle stream needs one only
+ * to repeat a COPY, or to send a heartbeat.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #include "dataplane/replication/replication_rest.h"
 
 #include "dataplane/replication/replication_send.h"
@@ -10,8 +14,8 @@ static const struct replication *replication_of(const struct core *core)
 	return __atomic_load_n(&core->replication, __ATOMIC_ACQUIRE);
 }
 
-/* An acknowledgement wakes the worker. Nothing wakes it for replies that wait for a buffer, or for
- * room in another stream.
+/* Returns when the stream needs a turn. An acknowledgement wakes the worker. Nothing wakes it for
+ * replies that wait for a buffer, or for room in another stream.
  */
 static uint64_t stream_slot_due_ms(const struct core *core, const struct stream_slot *stream_slot,
 				   uint32_t idle_ms)
@@ -39,7 +43,9 @@ static uint64_t stream_slot_due_ms(const struct core *core, const struct stream_
 	return RTE_MAX(due_ms, core->now_ms + 1);
 }
 
-/* Those with streams fall silent unless all other workers make turns, too. */
+/* Even a worker without streams must wake up regularly: the others stop sending if it seems
+ * stalled.
+ */
 uint64_t replication_rest_due_ms(const struct core *core)
 {
 	const struct replication *replication = replication_of(core);

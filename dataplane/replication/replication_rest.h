@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How long replication can do without a turn: for a worker that wants to sleep. */
+/* Tells a worker how long it may sleep without delaying replication. */
 #ifndef DATAPLANE_REPLICATION_REPLICATION_REST_H
 #define DATAPLANE_REPLICATION_REPLICATION_REST_H
 
@@ -7,12 +7,14 @@
 
 #include "dataplane/core/core_state.h"
 
-/* Thread safety: the worker's. All accept one without replication. */
+/* Thread safety: only the worker calls these. They accept a core without replication. */
 
-/* By the core's clock, unless a packet or a command comes; UINT64_MAX: never. */
+/* Returns when replication needs a turn even if nothing arrives, by the core's clock, or
+ * UINT64_MAX.
+ */
 uint64_t replication_rest_due_ms(const struct core *core);
 
-/* Another number whenever replication_core_housekeeping() may have new work. */
+/* Returns a number that changes whenever replication_core_housekeeping() may have new work. */
 uint64_t replication_rest_mark(const struct core *core);
 
 #endif

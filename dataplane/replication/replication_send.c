@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Streams, leases and acknowledgements. */
+/* Assigns outgoing copies to streams, transmits those, and processes acknowledgements. A lease
+ * counts from the first sending of the acknowledged COPY, so a late answer cannot lengthen it.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #include "dataplane/replication/replication_send.h"
 
 #include <stddef.h>
@@ -13,18 +17,21 @@
 #include "dataplane/transport/transport_peer_send.h"
 #include "storage/shard_copy.h"
 
-/* Queried writes that a new copy is sent in one turn. */
+/* A new copy is sent at most so many writes of the query list at a time. */
 #define PASSED_ON_MAX 32u
-/* A whole copy is compared so often. */
+/* A whole copy is compared with its partition at this interval. */
 #define CHECK_MS 1000u
-/* An idle stream says so often that the owner lives, and is answered: a share of the lease. */
+/* An idle stream sends so many heartbeats during one lease. */
 #define IDLE_SHARE 10u
-/* So much of a stream is left to removals: two full nodes must be able to evict. A new copy breaks
- * sooner (replication_feed.c).
+/* Background removals pause when fewer eighths of a stream are free. The reserve is small, because
+ * two full nodes must be able to evict. It is larger with a new copy, which breaks sooner
+ * (replication_feed.c).
  */
 #define TIGHT_EIGHTHS 1u
 #define TIGHT_EIGHTHS_NEW 3u
-/* The other workers are looked at so often, and no COPY goes while one has made no turn for so long: shares of the lease. */
+/* A worker checks the other workers LOOK_SHARE times in a lease. It sends no COPY while one of them
+ * has made no turn for 1/STALL_SHARE of a lease.
+ */
 #define LOOK_SHARE 20u
 #define STALL_SHARE 2u
 
@@ -40,7 +47,7 @@ static void set_state(struct replication *replication, struct copy_out *out, enu
 	__atomic_store_n(&out->status.state, state, __ATOMIC_RELEASE);
 }
 
-/* The copy gets no more writes. */
+/* Closes the copy's feed, so that it gets no more writes, and gives it the broken 'state'. */
 static void break_off(struct replication *replication, struct copy_out *out, enum copy_state state)
 {
 	if (!is_open(out))
@@ -55,7 +62,9 @@ static void break_off(struct replication *replication, struct copy_out *out, enu
 
 /* ---- stream slots ---- */
 
-/* The worker that has the partition there. False: there is no session with the node. */
+/* Fills in the address of the partition's worker at the receiver. False: there is no session with
+ * that node.
+ */
 static bool find_other(const struct core *core, const struct partition_command *command,
 		       struct stream_slot *stream_slot)
 {
@@ -85,7 +94,8 @@ static bool is_free(const struct stream_slot *stream_slot)
 	return stream_slot->stream && stream_slot->copies == 0 && stream_slot->held->count == 0;
 }
 
-/* A place with memory; NULL: there is none yet. */
+/* Returns a free slot with a stream. Otherwise it asks the housekeeper for one, and returns NULL.
+ */
 static struct stream_slot *find_place(struct replication *replication)
 {
 	uint32_t empty = replication->stream_slot_count;
@@ -97,7 +107,8 @@ static struct stream_slot *find_place(struct replication *replication)
 		if (!replication->stream_slots[i].stream && i < empty)
 			empty = i;
 	}
-	/* If all places are taken, one of them has no copy, and is free when its replies have left. */
+	/* If all places are taken, one of them has no copy, and is free when its replies have left.
+	 */
 	if (empty == replication->stream_slot_max ||
 	    !__atomic_load_n(&replication->spare_stream, __ATOMIC_ACQUIRE)) {
 		__atomic_store_n(&replication->wants_spare, 1, __ATOMIC_RELAXED);
@@ -261,7 +272,8 @@ void replication_send_end(struct core *core, struct copy_out *out)
 	replication_feed_close(&out->feed);
 	stream_slot->refused -= out->is_needed && copy_state_is_broken(out->status.state);
 	stream_slot->needed -= out->is_needed;
-	if (--stream_slot->copies == 0) /* it gives back what it has borrowed */
+	/* Resetting an unused stream gives its borrowed memory back. */
+	if (--stream_slot->copies == 0)
 		replication_stream_begin(stream_slot->stream, stream_slot->stream_id, 0);
 	stream_slot->is_changed = true;
 	stream_slot->ended_ms = core->now_ms;
@@ -287,8 +299,7 @@ static bool is_stream_slot_leased(const struct core *core, const struct stream_s
 	return core->now_ms < lease_end_ms(core->replication, stream_slot);
 }
 
-/* The stream's lease counts for a copy once the other node has accepted its first check as a needed
- * one.
+/* The stream's lease covers a copy only once the CHECK of replication_send_need() is acknowledged.
  */
 bool replication_send_is_leased(const struct core *core, const struct copy_out *out)
 {
@@ -333,8 +344,9 @@ void replication_send_end_leases(struct core *core)
 		__atomic_store_n(&replication->told[p], 0, __ATOMIC_RELEASE);
 }
 
-/* A mark is a version and the turn in which it was the newest: when that turn is done, the copy has all up to it. So nobody has to look through what is
- * acknowledged, and no reply waits much longer than it must.
+/* A mark is a version and the turn in which it was the newest: when that turn is done, the copy has
+ * all up to it. So nobody has to look through what is acknowledged, and no reply waits much longer
+ * than it must.
  */
 static void renew_mark(struct replication *replication, struct copy_out *out)
 {
@@ -414,7 +426,8 @@ enum wire_status replication_send_room(struct core *core, uint32_t partition, bo
 	const struct copy_outs *outs = &replication->out[partition];
 	enum wire_status room = WIRE_OK;
 
-	if (replication->is_full) /* a flush may have come in this turn */
+	/* Ask again, because a flush may have freed memory in this turn. */
+	if (replication->is_full)
 		room = answer_by_flags(replication_apply_fullness(replication->apply), adds_key);
 	for (const struct copy_out *out = outs->slots;
 	     out < copy_outs_end(outs) && room != WIRE_NO_SPACE; out++) {
@@ -439,7 +452,7 @@ enum wire_status replication_send_room(struct core *core, uint32_t partition, bo
 
 /* ---- answers ---- */
 
-/* The stream slot that the answer came back. */
+/* Returns the slot of the stream that a COPIED acknowledges, or NULL. */
 static struct stream_slot *stream_slot_of(struct core *core, const struct packet_view *view)
 {
 	const struct route_peer *peer =
@@ -479,7 +492,7 @@ static void note_refusals(struct core *core, const struct wire_copied *copied)
 	}
 }
 
-/* A stream has a later lease, or other flags. */
+/* Recomputes 'writable_until_ms' after an acknowledgement. */
 static void renew_writable(struct replication *replication)
 {
 	uint64_t until_ms = UINT64_MAX;
@@ -511,7 +524,10 @@ void replication_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
 		return;
 	}
 	if (copied.stream == stream_slot->stream_id) {
-		note_refusals(core, &copied); /* first: they are not acknowledged */
+		/* Refusals come first, so that the writes of a refused copy never count as
+		 * acknowledged.
+		 */
+		note_refusals(core, &copied);
 		replication_stream_acknowledge(stream_slot->stream, copied.number, copied.flags,
 					       core->now_ms);
 		__atomic_store_n(&stream_slot->answered_ms,
@@ -686,7 +702,7 @@ uint32_t replication_send_idle_ms(const struct core *core)
 	return core->replication->settings.lease_ms / IDLE_SHARE;
 }
 
-/* A stream whose time for an answer is over has its path tried. */
+/* Asks for an early trial of the network path if the stream's acknowledgement is overdue. */
 static void note_stall(struct core *core, struct stream_slot *stream_slot)
 {
 	const struct route_peer *peer;
@@ -739,8 +755,8 @@ static void look_at_workers(struct core *core)
 	replication->all_turned_ms = core->now_ms;
 }
 
-/* A stalled worker may have the frames of any partition, and the backups wait out the lease of the last COPY before they take over. So the
- * whole node falls silent soon after one worker does.
+/* A stalled worker may have the frames of any partition, and the backups wait out the lease of the
+ * last COPY before they take over. So the whole node falls silent soon after one worker does.
  */
 static bool waits_for_worker(const struct core *core)
 {
@@ -771,7 +787,9 @@ void replication_send_tick(struct core *core)
 					      : RTE_MIN(answered_ms, stream_slot->answered_ms);
 	}
 	__atomic_store_n(&replication->all_answered_ms, answered_ms, __ATOMIC_RELAXED);
-	/* One partition is looked at for each millisecond, also for those that the worker has rested. */
+	/* One partition is looked at for each millisecond, also for those that the worker has
+	 * rested.
+	 */
 	for (uint64_t i = RTE_MIN(core->now_ms - replication->ticked_ms, own_count); i > 0; i--)
 		look_at_next(core);
 	replication->ticked_ms = core->now_ms;
@@ -779,7 +797,9 @@ void replication_send_tick(struct core *core)
 
 /* ---- datagrams ---- */
 
-/* A stream packet is copied, for the driver frees what it sent. Without a buffer it is lost, and retransmitted. */
+/* A stream packet is copied, for the driver frees what it sent. Without a buffer it is lost, and
+ * retransmitted.
+ */
 static void transmit(struct core *core, struct stream_slot *stream_slot,
 		     const struct route_peer *peer)
 {

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A queue of datagrams under construction, under way, or to be sent again. */
+/* Packs records into COPY datagrams, and keeps each until it is acknowledged. After a loss it sends
+ * again from the oldest one on.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #include "dataplane/replication/replication_stream.h"
 
 #include <rte_bitops.h>
@@ -15,7 +19,9 @@
 /* Without borrowing, a stream holds so many full payloads, up to so many bytes. */
 #define PAYLOADS_MIN 128u
 #define OWN_SIZE_MAX (384u << 10)
-/* A value in pieces may want so many COPYs, but no more bytes than three of the longest ones have. */
+/* A stream reserves room for one value in pieces: PIECES_MAX COPYs, but at most PIECES_SIZE_MAX
+ * bytes.
+ */
 #define PIECES_MAX 12u
 #define PIECES_SIZE_MAX (28u << 10)
 /* For large values a stream grows up to so many times what it has carried in one measurement,
@@ -28,76 +34,108 @@
 /* A stream's blocks go round and leave the cache, so a record fetches the lines of later ones. */
 #define RECORDS_AHEAD_SIZE 256u
 
-/* Without an answer for so long a stream does not move. */
+/* A stream counts as unheard after so long without an acknowledgement. */
 #define UNHEARD_MS 250u
 
-/* What a stream carries is measured for so long, and a round trip: threads that wait for a CPU
+/* Throughput is measured over this time plus a round trip, because threads that wait for a CPU
  * answer in bursts.
  */
 #define MEASURE_MS 16u
 /* The window counts a COPY once for each frame of this size that it needs. */
 #define FRAME_SIZE 1500u
 
-/* A COPY. */
+/* This is a COPY datagram in the stream's queue. */
 struct kept {
 	struct queued queued;
 	/* This borrowed part has the end of the payload. It may be NULL. */
 	struct item *part;
-	uint64_t turn;    /* of its first record */
-	uint64_t sent_ms; /* for the first time */
-	uint64_t item_ms; /* the same moment by the item clock */
-	uint32_t last_ms; /* the last time, in 32 bits */
-	uint32_t backlog; /* bytes that are acknowledged with it */
-	uint16_t size;    /* bytes, once it is closed */
+	/* The COPY was opened in this turn. */
+	uint64_t turn;
+	/* It was first sent at this time. */
+	uint64_t sent_ms;
+	/* This is 'sent_ms' by the item clock. */
+	uint64_t item_ms;
+	/* It was last sent at this time, modulo 2^32. */
+	uint32_t last_ms;
+	/* Its acknowledgement takes so many bytes off the stream's backlog. */
+	uint32_t backlog;
+	/* The payload has so many bytes, once the COPY is closed. */
+	uint16_t size;
 	bool is_repeated;
-	bool is_single; /* it is one frame, and was first sent when no other was on its way */
+	/* It is one frame, and was first sent when no other was on its way. */
+	bool is_single;
 	uint8_t payload[];
 };
 
-/* Numbers: acked < next <= closed + 1, and next <= sent_max + 1. The queue begins with number acked + 1, and the open COPY is its last. */
+/* Numbers: acked < next <= closed + 1, and next <= sent_max + 1. The queue begins with number acked
+ * + 1, and the open COPY is its last.
+ */
 struct replication_stream {
-	struct replication_stream_stats stats; /* first */
+	/* This must be the first field: see replication_stream_stats(). */
+	struct replication_stream_stats stats;
 	struct block_queue queue;
 	struct shard *shard;
 	struct block_pool *pool;
-	uint64_t own_size;     /* bytes */
-	uint32_t own_size_max; /* of payloads, as the queue is made for */
+	/* The queue holds so many bytes without borrowing. */
+	uint64_t own_size;
+	/* The queue was made for payloads of up to so many bytes. */
+	uint32_t own_size_max;
 	uint32_t id;
 	uint32_t payload_size_max;
 
 	uint64_t item_shift_ms;
 	uint64_t acked;
-	uint64_t next; /* to be sent */
+	/* The COPY with this number is sent next. */
+	uint64_t next;
 	uint64_t closed_last;
-	uint64_t sent_max; /* the highest ever sent */
+	/* This is the highest number that was ever sent. */
+	uint64_t sent_max;
 
-	struct kept *sent_last; /* number next - 1, unless that is acknowledged */
+	/* This is COPY number next - 1. It is invalid once that is acknowledged. */
+	struct kept *sent_last;
 
-	/* Bytes. */
-	uint64_t wanted;         /* by the round trip */
-	uint64_t used;           /* by closed COPYs */
-	uint64_t carried;        /* acknowledged since 'measured_ms' */
-	uint64_t carried_before; /* in the last measurement */
-	uint64_t wide;           /* see replication_stream_widen(); 0 = no large value waits */
+	/* Throughput and round trip call for a stream of so many bytes. */
+	uint64_t wanted;
+	/* The closed COPYs take so many bytes. */
+	uint64_t used;
+	/* So many bytes were acknowledged since 'measured_ms'. */
+	uint64_t carried;
+	/* So many bytes were acknowledged in the previous measurement. */
+	uint64_t carried_before;
+	/* replication_stream_widen() asks for so many bytes. It is 0 if no large value waits. */
+	uint64_t wide;
 	uint64_t measured_ms;
 	bool is_awaited;
-	bool is_short; /* of memory for 'wanted' and 'backlog' */
+	/* The pool could not lend enough for 'wanted' and the backlog. */
+	bool is_short;
 
-	uint32_t size;          /* bytes of the open COPY; 0 = none is open */
-	uint32_t section_at;    /* in it; 0 = none yet */
-	uint32_t record_at;     /* the last of that section */
-	uint64_t copy;          /* of the section */
-	uint16_t record_count;  /* likewise */
-	uint32_t section_count; /* of the open COPY */
+	/* The open COPY has so many bytes. It is 0 if none is open. */
+	uint32_t size;
+	/* The open COPY's last section begins at this offset. It is 0 if there is none. */
+	uint32_t section_at;
+	/* The last record of that section begins at this offset. */
+	uint32_t record_at;
+	/* The last section belongs to this copy. */
+	uint64_t copy;
+	/* The last section has so many records. */
+	uint16_t record_count;
+	/* The open COPY has so many sections. */
+	uint32_t section_count;
 
 	struct replication_window window;
-	uint32_t frames;      /* of the COPYs after 'acked' and before 'next' */
-	uint32_t frames_sent; /* likewise up to 'sent_max' */
-	uint32_t frames_max;  /* see replication_stream_limit_flight() */
-	uint64_t gap_at;      /* all from this number on was sent again because of a gap */
-	uint64_t progress_ms; /* since then the same COPY is the next to be acknowledged */
+	/* The COPYs after 'acked' and before 'next' fill so many frames. */
+	uint32_t frames;
+	/* The COPYs after 'acked' and up to 'sent_max' fill so many frames. */
+	uint32_t frames_sent;
+	/* See replication_stream_limit_flight(). */
+	uint32_t frames_max;
+	/* The COPYs from this number on were sent again because of a gap. */
+	uint64_t gap_at;
+	/* The retransmission timer runs from this time. */
+	uint64_t progress_ms;
 	bool is_unheard;
-	uint8_t flags; /* of the last COPIED */
+	/* These are the flags of the last COPIED. */
+	uint8_t flags;
 };
 
 /* Bytes in the queue, of a COPY with a payload of 'size'. */
@@ -167,7 +205,9 @@ static void pop_oldest(struct replication_stream *stream)
 	block_queue_pop(&stream->queue);
 }
 
-/* It may hold more than it wants now: a backlog must not take the last room beside that. */
+/* Borrows or returns blocks, and sets the stream's limit. With a backlog it keeps some room beyond
+ * what is in use, even if that exceeds the wanted size.
+ */
 static void fit(struct replication_stream *stream)
 {
 	uint64_t backlog = stream->stats.backlog;
@@ -202,7 +242,9 @@ void replication_stream_begin(struct replication_stream *stream, uint32_t id,
 
 /* ---- room ---- */
 
-/* Of so many bytes: each COPY has a head, and is half full on average, and a value that goes in pieces wants all its COPYs at once. */
+/* Returns how many bytes of records fit into 'left' bytes. It deducts a reserve for one value in
+ * pieces, and an eighth for the COPYs' overhead.
+ */
 static uint32_t room_of(const struct replication_stream *stream, uint64_t left)
 {
 	uint64_t pieces =
@@ -273,7 +315,9 @@ bool replication_stream_is_cramped(const struct replication_stream *stream, uint
 	       replication_stream_room(stream) < room_of(stream, stream->own_size) / share;
 }
 
-/* A clock of milliseconds shows a round trip as up to one shorter than it is. */
+/* Sizes the stream by throughput and round trip. It adds a millisecond to the round trip, because
+ * the clock rounds down.
+ */
 static void measure(struct replication_stream *stream, uint64_t now_ms)
 {
 	uint64_t round_trip_ms = (stream->acked > 0 ? stream->window.shortest_ms : 0) + UINT64_C(1);
@@ -367,7 +411,7 @@ static __rte_noinline bool open_next(struct replication_stream *stream, uint64_t
 	return open_copy(stream, turn);
 }
 
-/* A record that fits a datagram. */
+/* Adds a record that fits one datagram. Returns false if there is no room. */
 static __rte_always_inline bool put_whole(struct replication_stream *stream, struct copy_name name,
 					  const struct wire_copy_record *restrict record,
 					  uint64_t turn)
@@ -386,7 +430,9 @@ static uint32_t record_size_max(const struct replication_stream *stream)
 	return stream->payload_size_max - FIRST_SECTION - WIRE_COPY_SECTION_SIZE;
 }
 
-/* The end of the value goes with the key, in a full datagram; what is before it in others. */
+/* Splits a record that fits no datagram. PIECE records carry the start of the value, and a last,
+ * full datagram has the key and the rest.
+ */
 static __rte_noinline bool put_in_pieces(struct replication_stream *stream, struct copy_name name,
 					 const struct wire_copy_record *record, uint64_t turn)
 {
@@ -588,7 +634,8 @@ const struct item *replication_stream_sent_part(const struct replication_stream 
 
 /* ---- answers ---- */
 
-/* Removes so many COPYs, and returns the last of them, which stands until the next one is opened. */
+/* Removes so many COPYs, and returns the last of them, which stands until the next one is opened.
+ */
 static const struct kept *forget(struct replication_stream *stream, uint64_t count)
 {
 	const struct kept *copy;
@@ -605,8 +652,9 @@ static const struct kept *forget(struct replication_stream *stream, uint64_t cou
 	return copy;
 }
 
-/* After lost answers, the repetition of the oldest COPY brings one for all. Its round trip counts
- * then. That of the newest would include the wait, and so lengthen each further wait.
+/* Drops the COPYs up to 'number', and tells the window. If acknowledgements were lost, repeating
+ * the oldest COPY brings one for all, so the round trip counts from that repetition. Counted from
+ * the newest COPY it would include the time-out, and lengthen each further one.
  */
 static void advance(struct replication_stream *stream, uint64_t number, uint64_t now_ms)
 {
@@ -649,7 +697,7 @@ void replication_stream_acknowledge(struct replication_stream *stream, uint64_t 
 		advance(stream, number, now_ms);
 	else if (!has_gap && (flags & WIRE_COPIED_DOUBLE))
 		replication_window_note_double(&stream->window, now_ms);
-	/* once for each gap: what was on its way behind it will say so, too */
+	/* Go back only once for each gap, although every COPY behind it will report it. */
 	if (!has_gap || stream->gap_at == number + 1 || stream->next == number + 1)
 		return;
 	stream->gap_at = number + 1;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One worker's writes on their way to one worker of another node: gathered into datagrams, numbered, and kept until they are done there. */
+/* A stream carries one worker's writes to one worker of another node. It gathers them into numbered
+ * datagrams, the COPYs, and keeps each until it is acknowledged.
+ */
 #ifndef DATAPLANE_REPLICATION_REPLICATION_STREAM_H
 #define DATAPLANE_REPLICATION_REPLICATION_STREAM_H
 
@@ -17,10 +19,11 @@
  *
  * The open COPY is closed when it is sent or full. It is sent at once unless COPYs enough are on
  * their way: then it gathers more. What is not acknowledged in time is sent again, with all that
- * follows it, for the other end forgets what comes too early. replication_window.h says how many and when.
+ * follows it, for the other end forgets what comes too early. replication_window.h says how many
+ * and when.
  *
  * The stream's size is twice what it carries in its shortest round trip, and its own size at least.
- * So a long way costs no speed, and overload makes no long queue. Records that no reply waits for
+ * So a long path costs no speed, and overload makes no long queue. Records that no reply waits for
  * are its backlog, which comes on top of that. It borrows the memory for both.
  *
  * A turn is one round of the worker's loop, counted by the caller: "all up to turn t is done"
@@ -34,12 +37,12 @@ struct replication_stream;
 struct replication_stream *replication_stream_create(uint32_t payload_size_max);
 /* Accepts NULL. */
 void replication_stream_destroy(struct replication_stream *stream);
-/* Bytes that one has without borrowing, about. Pure. */
+/* Returns about how many bytes a stream has without borrowing. Pure. */
 uint32_t replication_stream_own_size(uint32_t payload_size_max);
-/* Without one it does not grow. */
+/* Sets the pool from which the stream borrows. Without a pool it does not grow. */
 void replication_stream_set_pool(struct replication_stream *stream, struct block_pool *pool);
 
-/* Without a shard it copies all parts. */
+/* Lets the stream borrow parts of large values from the shard. Otherwise it copies them. */
 struct shard;
 void replication_stream_set_shard(struct replication_stream *stream, struct shard *shard);
 
@@ -56,7 +59,9 @@ struct copy_name {
 	uint16_t partition;
 };
 
-/* Bytes of records, each with WIRE_COPY_RECORD_SIZE and WIRE_COPY_SECTION_SIZE, that are sure to find room. */
+/* Returns how many bytes of records surely fit, counting WIRE_COPY_RECORD_SIZE and
+ * WIRE_COPY_SECTION_SIZE for each.
+ */
 uint32_t replication_stream_room(const struct replication_stream *stream);
 
 /* Bytes of records that an empty stream takes. */
@@ -68,18 +73,20 @@ uint32_t replication_stream_room_max(const struct replication_stream *stream);
  */
 void replication_stream_widen(struct replication_stream *stream, uint32_t size, bool is_paced);
 
-/* From now on it has about 'size' bytes on their way at most, whatever its window allows. */
+/* Limits the bytes in flight to about 'size', whatever the window allows. */
 void replication_stream_limit_flight(struct replication_stream *stream, uint64_t size);
 /* The round trip without queues, as far as that is known; 0 before the first answer. */
 uint32_t replication_stream_round_trip_ms(const struct replication_stream *stream);
 /* Bytes that are not acknowledged. */
 uint64_t replication_stream_used(const struct replication_stream *stream);
 
-/* Adds a record, which is copied. One that fits no datagram goes in pieces. False: no room, and nothing was added. */
+/* Adds a record, which is copied. One that fits no datagram goes in pieces. False: no room, and
+ * nothing was added.
+ */
 bool replication_stream_put(struct replication_stream *stream, struct copy_name name,
 			    const struct wire_copy_record *record, uint64_t turn);
 
-/* The same for its backlog. */
+/* Works like replication_stream_put(), for a record that no reply waits for. */
 bool replication_stream_put_backlog(struct replication_stream *stream, struct copy_name name,
 				    const struct wire_copy_record *record, uint64_t turn);
 /* Whether replies wait for some of its records. These queue behind the backlog, which then should
@@ -90,10 +97,13 @@ void replication_stream_set_awaited(struct replication_stream *stream, bool is_a
  * set, else UINT64_MAX.
  */
 uint64_t replication_stream_backlog_max(const struct replication_stream *stream, bool gives_way);
-/* Whether it could not borrow enough for it, and less than this share of its room is left. */
+/* Whether the pool could not lend enough, and less than 1/'share' of the stream's own room is left.
+ */
 bool replication_stream_is_cramped(const struct replication_stream *stream, uint32_t share);
 
-/* Adds the ANSWER "OK" with 'version' to the last record, if that makes a PUT_ANSWERED. False: it needs a record of its own. */
+/* Adds the ANSWER "OK" with 'version' to the last record, if that makes a PUT_ANSWERED. False: it
+ * needs a record of its own.
+ */
 bool replication_stream_join_answer(struct replication_stream *stream, struct copy_name name,
 				    uint64_t version, uint64_t tag);
 
@@ -111,8 +121,8 @@ bool replication_stream_put_item(struct replication_stream *stream, struct copy_
 bool replication_stream_put_part(struct replication_stream *stream, struct copy_name name,
 				 struct item *part, uint64_t turn);
 
-/* Makes sure that a COPY is sent that was closed in this turn or later, though it may be empty: its acknowledgement tells that the other node still takes
- * what is sent. False: no room.
+/* Makes sure that a COPY is sent that was closed in this turn or later, though it may be empty: its
+ * acknowledgement tells that the other node still takes what is sent. False: no room.
  */
 bool replication_stream_ask(struct replication_stream *stream, uint64_t turn);
 
@@ -125,42 +135,57 @@ bool replication_stream_has_more(const struct replication_stream *stream);
 /* Whether it has repeated a COPY, and heard nothing new for a quarter of a second. */
 bool replication_stream_is_unheard(const struct replication_stream *stream);
 
-/* The next datagram to send, of '*size' bytes, or NULL. It stands in the stream until the next
- * call; its first WIRE_HEADER_SIZE bytes are the caller's.
+/* Returns the next datagram to send, of '*size' bytes, or NULL. It is valid until the next call.
+ * The caller writes its first WIRE_HEADER_SIZE bytes.
  */
 uint8_t *replication_stream_next(struct replication_stream *stream, uint64_t now_ms,
 				 uint32_t *size);
-/* Returns the part that has the last LARGE_PART_SIZE bytes of that datagram, or NULL. */
+/* Returns the borrowed part that has the last LARGE_PART_SIZE bytes of the datagram from
+ * replication_stream_next(), or NULL.
+ */
 const struct item *replication_stream_sent_part(const struct replication_stream *stream);
 
-/* The COPYs that are first sent from now on tell an item clock that is 'shift_ms' ahead of 'now_ms', modulo 2^64. */
+/* The COPYs that are first sent from now on tell an item clock that is 'shift_ms' ahead of
+ * 'now_ms', modulo 2^64.
+ */
 void replication_stream_set_item_shift(struct replication_stream *stream, uint64_t shift_ms);
 
-/* COPIED says so, with these enum wire_copied_flag. Numbers that were not sent are ignored. */
+/* Notes that all COPYs up to 'number' are acknowledged. 'flags' are of enum wire_copied_flag.
+ * Numbers that were not sent are ignored.
+ */
 void replication_stream_acknowledge(struct replication_stream *stream, uint64_t number,
 				    uint8_t flags, uint64_t now_ms);
 
 /* To be called when the clock moves: sends again what waits for too long, and adjusts the size. */
 void replication_stream_tick(struct replication_stream *stream, uint64_t now_ms);
-/* When replication_stream_tick() sends the COPYs that are under way again, unless an answer comes first.
+/* When replication_stream_tick() sends the COPYs that are under way again, unless an answer comes
+ * first.
  */
 uint64_t replication_stream_repeat_ms(const struct replication_stream *stream);
 
 struct replication_stream_stats {
-	uint64_t done;    /* see replication_stream_done() */
-	uint64_t limit;   /* its size in bytes, without the backlog */
-	uint64_t backlog; /* bytes that are not acknowledged */
-	uint64_t
-		acked_sent_ms; /* when the newest COPY was first sent that is acknowledged; 0 = none is */
-	uint64_t acked_item_ms; /* the same moment by the item clock */
-	uint64_t sent_ms;       /* when the last one was sent; 0 = never */
-	uint64_t answered_ms;   /* when the last new acknowledgement came; 0 = never */
-	uint64_t sent;          /* datagrams, repeated ones too */
+	/* See replication_stream_done(). */
+	uint64_t done;
+	/* This is the stream's size in bytes, without the backlog. */
+	uint64_t limit;
+	/* So many unacknowledged bytes are of records that no reply waits for. */
+	uint64_t backlog;
+	/* The newest acknowledged COPY was first sent at this time. It is 0 if there is none. */
+	uint64_t acked_sent_ms;
+	/* This is 'acked_sent_ms' by the item clock. */
+	uint64_t acked_item_ms;
+	/* A COPY was last sent at this time, or never if it is 0. */
+	uint64_t sent_ms;
+	/* The last new acknowledgement came at this time, or never if it is 0. */
+	uint64_t answered_ms;
+	/* So many datagrams were sent, including repetitions. */
+	uint64_t sent;
 	uint64_t repeated;
-	uint32_t underway; /* COPYs sent and not acknowledged */
+	/* So many COPYs are sent and not acknowledged. */
+	uint32_t underway;
 };
 
-/* A stream begins with them: each write asks several times. */
+/* The statistics are the stream's first field, so that each write can read them without a call. */
 static inline const struct replication_stream_stats *
 replication_stream_stats(const struct replication_stream *stream)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The housekeeping thread counts the streams that it has made, and borrows before the worker gets
- * one.
+/* Allocates and frees streams on the housekeeping thread, so that no worker calls malloc. A
+ * stream's memory is accounted for before the worker gets it.
  */
 #include "dataplane/replication/replication_stream_supply.h"
 
@@ -8,12 +8,12 @@
 
 #include "storage/item_memory.h"
 
-/* Bytes of replies that wait for a stream: so many of the largest, and many more of writes. */
+/* A stream's queue of held replies is sized for so many of the largest replies. */
 #define HELD_FRAMES 256u
 /* A stream and its replies have no more bytes of their own, however long the datagrams are. */
 #define BOTH_SIZE_MAX (768u << 10)
 
-/* Of the largest datagram between nodes. */
+/* Returns the size of the largest datagram between nodes. */
 static uint32_t payload_size_max(const struct core *core)
 {
 	return core->shared->datagram_size_max + WIRE_FORWARD_SIZE +
@@ -33,7 +33,9 @@ uint64_t stream_supply_stream_bytes(uint32_t payload_size)
 	       2 * BLOCK_SIZE_BYTES;
 }
 
-/* The kernel gets the pages of freed streams before the items get their slabs back. */
+/* Borrows or repays item memory for the streams beyond the reserve. The kernel gets the pages of
+ * freed streams before the items get their slabs back.
+ */
 static void account(const struct core *core, uint32_t stream_count)
 {
 	struct replication *replication = core->replication;
@@ -53,7 +55,7 @@ static void account(const struct core *core, uint32_t stream_count)
 	replication->stream_count = stream_count;
 }
 
-/* Returns whether there was one. */
+/* Frees the stream that the worker has retired. Returns whether there was one. */
 static bool free_retired(struct replication *replication)
 {
 	struct replication_stream *stream =

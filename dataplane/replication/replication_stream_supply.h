@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Makes and frees the memory of a worker's streams, and keeps it within node.memory_max. */
+/* Makes and frees the memory of a worker's streams, and keeps it within node.memory_max.
+ *
+ * Thread safety: the housekeeping thread runs this.
+ */
 #ifndef DATAPLANE_REPLICATION_REPLICATION_STREAM_SUPPLY_H
 #define DATAPLANE_REPLICATION_REPLICATION_STREAM_SUPPLY_H
 
 #include "dataplane/replication/replication_state.h"
 
-/* Further streams from a worker borrow their memory from that of the items, as the index does. So
- * do streams to it beyond COPY_SOURCES_SPARE.
+/* Memory is reserved for so many streams from a worker. Further streams from a worker borrow their
+ * memory from that of the items, as the index does. So do streams to it beyond COPY_SOURCES_SPARE.
  *
  * No stream is refused, because it may be the one that keeps a backup or relieves a full node. If
  * the items have no free slab at that moment, they give up the next ones that become free.

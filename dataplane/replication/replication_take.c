@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The COPYs of a burst are applied together, and each stream is answered once. */
+/* Applies the COPY datagrams of a turn together, and then acknowledges each stream once.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #include "dataplane/replication/replication_take.h"
 
 #include "dataplane/core/request_reply.h"
@@ -15,7 +18,8 @@ void replication_take_receive(struct core *core, struct rte_mbuf *mbuf,
 		core_drop(core, mbuf, DROP_COPY_FOREIGN);
 		return;
 	}
-	if (view != &core_mail(mbuf)->view) /* from this core's own queue */
+	/* A frame that did not come by mail is from this core's own queue. */
+	if (view != &core_mail(mbuf)->view)
 		core_mail(mbuf)->queue = replication_queue(core);
 	replication->arrivals[replication->arrival_count++] =
 		(struct copy_arrival){ .mbuf = mbuf, .view = view, .blank = blank };
@@ -33,7 +37,7 @@ static struct copy_source *take(struct core *core, struct copy_arrival *arrival)
 				      view->payload_size - WIRE_HEADER_SIZE, core->now_ms);
 }
 
-/* The answer takes the place of the last COPY of its stream. */
+/* Sends the acknowledgement in the buffer of the stream's last COPY. */
 static void answer(struct core *core, const struct copy_arrival *arrival)
 {
 	const struct packet_view *view = arrival->view;
@@ -43,7 +47,8 @@ static void answer(struct core *core, const struct copy_arrival *arrival)
 	struct wire_copied copied;
 	size_t size;
 
-	if (unlikely(!peer)) { /* it is not a node of the cluster now */
+	/* The sender is no longer in the routes. */
+	if (unlikely(!peer)) {
 		core_drop(core, arrival->mbuf, DROP_COPY_FOREIGN);
 		return;
 	}
@@ -64,7 +69,7 @@ static bool is_last(const struct replication *replication, uint32_t i)
 	return true;
 }
 
-/* Those that were done and wait for nothing but room in core->tx are answered by the next call. */
+/* If core->tx is full, applied COPYs stay queued, and the next call acknowledges them. */
 void replication_take_all(struct core *core)
 {
 	struct replication *replication = core->replication;

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Replies that wait for copies: who has to, for which streams, and until when. */
+/* Decides which replies wait for which streams, holds them, and sends them after the
+ * acknowledgement. A reply is dropped if its partition is lost, or after HELD_MS_MAX.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #include "dataplane/replication/replication_wait.h"
 
 #include <rte_cycles.h>
@@ -21,12 +25,16 @@
  */
 #define BEHIND_MS 2u
 #define SHEDDING_MS 100u
-/* Bytes of replies for each byte of records, at most. */
+/* Held replies may borrow up to so many times the size of their stream. */
 #define HELD_PER_RECORD 2u
-/* Records are so much longer than their operation: the heads of a section, a write and its answer, and that answer. */
+/* Records are so much longer than their operation: the heads of a section, a write and its answer,
+ * and that answer.
+ */
 #define RECORD_MORE (WIRE_COPY_SECTION_SIZE + 2 * WIRE_COPY_RECORD_SIZE + 16u)
 
-/* Bytes of a reply's frame before and behind its answers, and of an answer that has no item's value, at most. */
+/* Bytes of a reply's frame before and behind its answers, and of an answer that has no item's
+ * value, at most.
+ */
 #define REPLY_MORE                                                                                 \
 	(PACKET_AT_UDP_PAYLOAD + WIRE_FORWARD_SIZE + WIRE_HEADER_SIZE + WIRE_FORWARD_TAIL_SIZE)
 #define ANSWER_SIZE_MAX (WIRE_REPLY_OP_SIZE + 32u)
@@ -55,7 +63,9 @@ static bool may_answer_long(uint8_t opcode)
 	       opcode == WIRE_GET_PART || opcode == WIRE_KEYS;
 }
 
-/* Bytes that its records take at most. '*answers_size' grows if an answer may be as long as a datagram. */
+/* Returns the most bytes that the request's records take. '*answers_size' grows if an answer may be
+ * as long as a datagram.
+ */
 static uint32_t records_size(const struct core *core, const struct request *request,
 			     uint32_t *answers_size)
 {
@@ -73,8 +83,9 @@ static uint32_t records_size(const struct core *core, const struct request *requ
 			*answers_size = core->shared->datagram_size_max;
 		if (opcode == WIRE_APPEND || opcode == WIRE_PREPEND)
 			size += core->shared->item_value_size_max;
+		/* A write that tells a CAS value also sends that, and extended metadata. */
 		else if (wire_tells_cas(&core->batch.ops[i].wire))
-			size += ITEM_XMETA_SIZE + sizeof(uint64_t); /* and the answer's CAS value */
+			size += ITEM_XMETA_SIZE + sizeof(uint64_t);
 	}
 	return size;
 }
@@ -119,7 +130,9 @@ static bool have_own_streams_room(const struct core *core, const struct request 
 	return true;
 }
 
-/* The nodes' own clients keep a window for each owner, so they send less when their answers wait. */
+/* Whether the request is from a proxy. Those keep a window for each owner, so they send less when
+ * their answers wait.
+ */
 static bool is_paced(const struct request *request)
 {
 	return request->view->source_ipv4 == REQUEST_LOCAL_IPV4;
@@ -169,7 +182,7 @@ bool replication_wait_may_write(struct core *core, const struct request *request
 	const uint32_t promised = core->batch.has_writes ? replication->promised_size : 0;
 	uint32_t size, answers_size = op_count * ANSWER_SIZE_MAX;
 
-	/* A request of several batches is not looked at one by one. */
+	/* A request of several batches needs room in all streams that replies wait for. */
 	if (unlikely(op_count > SHARD_BATCH_MAX)) {
 		replication->promised_size =
 			reply_hold_entry_size(REPLY_MORE + core->shared->datagram_size_max);
@@ -188,7 +201,7 @@ bool replication_wait_may_write(struct core *core, const struct request *request
 	return true;
 }
 
-/* A copy that no reply waits for would be broken off by such a burst. */
+/* The answer is no if there is a copy that no reply waits for, because the burst would break it. */
 bool replication_wait_takes_value(struct core *core, const struct request *request,
 				  uint32_t partition, uint32_t size)
 {
@@ -256,7 +269,9 @@ bool replication_wait_sheds(struct core *core, const struct request *request)
 
 /* ---- who waits ---- */
 
-/* The answer says that there is nothing, because its time is over. Returns when that was, 0 = it is for another reason. */
+/* Returns since when a found item counts as absent: its expiry, or else now. Returns 0 without an
+ * item.
+ */
 static uint64_t absent_since_ms(const struct core *core, const struct item *item)
 {
 	if (!item)
@@ -277,8 +292,9 @@ uint64_t replication_wait_version(const struct core *core, uint32_t i, const uin
 		       : partition_version(shard_partition(core->shard, keys->keys[i].partition));
 }
 
-/* An answer that names no version, such as NOT_A_NUMBER, may tell of the newest. A miss tells of the last removal, or of the write whose
- * item was 'found' and has expired: without that write, the backup would still have the key's earlier value.
+/* An answer that names no version, such as NOT_A_NUMBER, may tell of the newest. A miss tells of
+ * the last removal, or of the write whose item was 'found' and has expired: without that write, the
+ * backup would still have the key's earlier value.
  */
 static uint64_t version_told(const struct copy_out *out, const uint8_t *answer, uint64_t version,
 			     const struct item *found)
@@ -347,7 +363,9 @@ static __rte_noinline void judge(struct core *core, uint32_t i, const uint8_t *a
 	}
 }
 
-/* Most answers are about versions that the copy has: one comparison each. Those without a version, 0, are looked at, too. */
+/* Notes what the answers have to wait for. One comparison settles those whose version the copies
+ * have. A version of 0 wraps around, and so is always judged.
+ */
 static __rte_always_inline void note(struct core *core, uint32_t first, uint32_t end,
 				     const uint8_t *answer, bool tells_cas)
 {
@@ -458,7 +476,7 @@ static bool is_lost(const struct replication *replication, const struct held_rep
 		replication->out[held->partition].lost_turn >= held->turn);
 }
 
-/* Its write stays unknown to the client: retransmissions get no answer. */
+/* The reply is dropped, so the repetitions of its write get no answer either. */
 static void forget_write(struct core *core, const struct held_reply *held)
 {
 	if (held->has_dedup_slot)
@@ -513,7 +531,7 @@ void replication_wait_hold(struct core *core, const struct request *request,
 	rte_pktmbuf_free(request->mbuf);
 }
 
-/* A read whose reply cannot wait: each of its answers becomes RETRY, which is no longer. */
+/* Turns each answer of a read that cannot be held into RETRY, in place. Returns the new size. */
 static size_t put_off(struct core *core, const struct request *request)
 {
 	const uint8_t *from = request->reply;
@@ -545,7 +563,9 @@ struct copy_need replication_wait_need(struct core *core, struct request *reques
 	struct replication *replication = core->replication;
 	struct copy_need need;
 
-	/* A guest receives without reading the clock. Leases count by a time after the request came. */
+	/* The TCP front receives without reading the clock, but a lease must be judged by a time
+	 * after the request came.
+	 */
 	if (request->view->is_local && core->shared->port)
 		core_time_read(core);
 	replication_wait_note(core, request, request->op_first, request->op_end, request->reply);
@@ -605,7 +625,7 @@ static bool send_held(struct core *core, const struct held_reply *held)
 	return true;
 }
 
-/* False: it stays where it is. */
+/* Copies the reply into the queue of another stream. Returns false if that has no room. */
 static bool move_to(struct core *core, const struct held_reply *held, uint16_t stream_slot)
 {
 	struct held_reply *moved =
@@ -617,7 +637,9 @@ static bool move_to(struct core *core, const struct held_reply *held, uint16_t s
 	return moved != NULL;
 }
 
-/* Whether the reply left stream 'from'. */
+/* Sends or drops the reply, or moves it to the next stream that it awaits. Returns false if it
+ * stays with 'from'.
+ */
 static bool let_go(struct core *core, const struct held_reply *held, uint16_t from)
 {
 	uint16_t stream_slot;
@@ -633,7 +655,9 @@ static bool let_go(struct core *core, const struct held_reply *held, uint16_t fr
 					       : move_to(core, held, stream_slot);
 }
 
-/* In order, up to the first that has to wait for what is not acknowledged yet. Those of a refused copy are passed: they wait for its end. */
+/* Releases the replies of stream 'i' in order, up to the first unacknowledged turn. Replies that
+ * wait for a refused copy stay until that copy is ended.
+ */
 static void release(struct core *core, uint16_t i)
 {
 	struct stream_slot *stream_slot = &core->replication->stream_slots[i];

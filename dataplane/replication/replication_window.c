@@ -1,33 +1,40 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From round trips and losses to a window and a wait. */
+/* Computes a stream's window and retransmission time-out from round trips and losses. The window is
+ * never less than one COPY.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #include "dataplane/replication/replication_window.h"
 
 #include <rte_common.h>
 
 #define WINDOW_FIRST 64u
 #define WINDOW_MAX 512u
-/* A gap does not make it smaller while the queues are short. */
+/* A loss does not shrink the window below this size while the queues are short. */
 #define WINDOW_QUICK 8u
-/* Times in queues. */
+/* A queueing delay is short below the first time, and long from the second on. */
 #define QUEUE_SHORT_MS 25u
 #define QUEUE_LONG_MS 200u
 
-/* The wait on a quick link. Clocks have milliseconds: 2 of them are more than one. */
+/* These bound the time-out on a quick link. Two ticks of the clock are at least one millisecond. */
 #define WAIT_MS_MIN 2u
 #define WAIT_MS_QUICK 50u
 #define PATIENCE_MAX 5u
-/* On a slow link it is doubled so often, and only up to this time: a few losses in a row must not cost the lease. */
+/* On a slow link the time-out doubles only so often, and up to this time: a few losses in a row
+ * must not cost the lease.
+ */
 #define SLOW_PATIENCE_MAX 2u
 #define WAIT_MS_DOUBLED 400u
-/* The late answers after a pause of the other node must not make the next loss expensive: a round trip counts as no more than twice the
- * recent one and this, and of answers that come together only the first raises it.
+/* The late answers after a pause of the other node must not make the next loss expensive: a round
+ * trip counts as no more than twice the recent one and this, and of answers that come together only
+ * the first raises it.
  */
 #define RISE_MS 200u
 #define ROUND_TRIP_MS_MAX 1500u
-/* The longest round trip is forgotten by an eighth each time. */
+/* 'longest_ms' falls by an eighth at this interval. */
 #define FORGET_MS 250u
-/* A queue that stays long for this time, though the stream has only one COPY in it, may be a way
- * that has become longer. But only by so much: it may also be the queue of other streams.
+/* If the delay stays long for ALONE_MS with one COPY in flight, the path may have become longer.
+ * 'shortest_ms' then rises, but only to LONGER_WAY_MS_MAX, because other streams may be the cause.
  */
 #define ALONE_MS 3000u
 #define LONGER_WAY_MS_MAX 300u
@@ -104,8 +111,8 @@ void replication_window_advance(struct replication_window *window,
 		resize(window, RTE_MIN(window->size, progress->underway) + 1);
 }
 
-/* So the first sending was not lost, but slow. Without this a stream whose wait is too short would
- * repeat every COPY, and never learn better.
+/* A duplicate shows that the first sending was slow, and not lost. Without this, a stream whose
+ * time-out is too short would repeat every COPY for ever.
  */
 void replication_window_note_double(struct replication_window *window, uint64_t now_ms)
 {

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How many COPYs a stream has on their way, and how long it waits before it sends one again. */
+/* This is a stream's congestion control. It decides how many COPY datagrams may be in flight, and
+ * when one is sent again.
+ */
 #ifndef DATAPLANE_REPLICATION_REPLICATION_WINDOW_H
 #define DATAPLANE_REPLICATION_REPLICATION_WINDOW_H
 
@@ -14,39 +16,61 @@
  *      an answer, short queues            grows by what was acknowledged
  *      an answer, longer queues           grows by one in a round trip
  *      an answer, long queues; a gap      is halved
- *      no answer in time                  is one: the stream sends nothing new, so the other node sees that this one hears nothing
+ *      no answer in time                  is one: the stream sends nothing new, so the other
+ *                                         node sees that this one hears nothing
  *
- * Queues count as short while the stream adds little to what a single COPY meets. So a way that has
- * become longer does not keep it small. A long COPY counts as many times as it would fill frames of
- * 1,500 bytes.
+ * Queues count as short while the stream adds little to what a single COPY meets. So a path that
+ * has become longer does not keep it small. A long COPY counts as many times as it would fill
+ * frames of 1,500 bytes.
  *
  * Thread safety: one thread. Time is the caller's.
  */
 struct replication_window {
-	uint32_t size;     /* COPYs under way at most */
-	uint32_t size_max; /* by the bytes of its stream; counts only if it is large */
-	uint32_t credit;   /* COPYs that were acknowledged since it last changed */
-	uint32_t patience; /* time-outs in a row: each doubles the wait */
-	/* Round trips. */
+	/* At most so many COPYs may be in flight. */
+	uint32_t size;
+	/* The stream's memory allows this size. It counts only above WINDOW_MAX. */
+	uint32_t size_max;
+	/* So many COPYs were acknowledged since the size was last set. */
+	uint32_t credit;
+	/* This counts time-outs in a row. Each doubles the wait. */
+	uint32_t patience;
+	/* This is the shortest round trip, which is taken to have met no queue. */
 	uint32_t shortest_ms;
-	uint32_t recent_ms;  /* rises at once, and falls with each answer */
-	uint32_t longest_ms; /* rises at once, and falls with time */
-	uint32_t single_ms;  /* of the last COPY that was on its way alone */
-	uint32_t way_ms;     /* falls at once, and rises slowly with 'single_ms' */
+	/* This estimate of the round trip rises at once, and falls with each answer. */
+	uint32_t recent_ms;
+	/* This estimate of the round trip rises at once, and falls with time. */
+	uint32_t longest_ms;
+	/* This is the round trip of the last COPY that was on its way alone. */
+	uint32_t single_ms;
+	/* This estimates the round trip without queues. It falls at once, and rises slowly with
+	 * 'single_ms'.
+	 */
+	uint32_t way_ms;
 	uint64_t forgotten_ms;
-	uint64_t risen_ms;    /* when 'recent_ms' last did */
-	uint64_t alone_ms;    /* since then one COPY at a time was answered late; 0 = not so */
-	uint32_t doubtful_ms; /* of the last COPY, if that was repeated without need; 0 = none */
+	/* 'recent_ms' last rose at this time. */
+	uint64_t risen_ms;
+	/* Since then, answers have been late although the window is 1. Otherwise this is 0. */
+	uint64_t alone_ms;
+	/* If the last acknowledged COPY was repeated, this is the round trip from its first
+	 * sending, else 0. It counts if both sendings turn out to have arrived.
+	 */
+	uint32_t doubtful_ms;
 };
 
 /* An answer that acknowledges something new. */
 struct copy_progress {
-	uint32_t count;    /* COPYs */
-	uint32_t underway; /* before it came */
-	uint32_t first_ms; /* since the newest of them was first sent */
-	uint32_t last_ms;  /* and last: the round trip took at least so long */
-	bool is_repeated;  /* that COPY: nobody knows which sending is answered */
-	bool is_single;    /* that COPY: none was on its way before it */
+	/* So many COPYs are newly acknowledged. */
+	uint32_t count;
+	/* So many COPYs were in flight before the answer. */
+	uint32_t underway;
+	/* The newest acknowledged COPY was first sent so long ago. */
+	uint32_t first_ms;
+	/* It was last sent so long ago, so the round trip took at least this time. */
+	uint32_t last_ms;
+	/* That COPY was repeated, so nobody knows which sending is answered. */
+	bool is_repeated;
+	/* No other COPY was in flight when that one was sent. */
+	bool is_single;
 };
 
 void replication_window_begin(struct replication_window *window);

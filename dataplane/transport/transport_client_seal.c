@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The cipher works in the frame. A frame whose text is not authentic is dropped before anything reads that text. */
+/* Grants, decrypts and encrypts the sealed sessions of clients. The cipher works in the frame. A
+ * frame whose text is not authentic is dropped before anything reads that text.
+ */
 #include "dataplane/transport/transport_client_seal.h"
 
 #include <errno.h>
@@ -20,12 +22,16 @@ static_assert(WORKER_COUNT_MAX << SESSION_WORKER_SHIFT <= WIRE_SESSION_SEALED &&
 /* At most so many bytes of a frame's buffer are fetched ahead. */
 #define FRAME_AHEAD_SIZE 1024u
 
-/* Thread safety: any worker reads 'token', 'proof' and 'key' under RCU. The rest belongs to the worker that granted it. */
+/* Thread safety: any worker reads 'token', 'proof' and 'key' under RCU. The rest belongs to the
+ * worker that granted it.
+ */
 struct sealed_session {
 	_Alignas(64) uint64_t token;
 	uint64_t expiry_ms;
-	uint64_t users_serial;   /* of the set that 'user' was looked up in */
-	const struct user *user; /* NULL: it was removed */
+	/* This is the serial of the set that 'user' was looked up in. */
+	uint64_t users_serial;
+	/* This is NULL if the user was removed. */
+	const struct user *user;
 	bool may_do_all;
 	struct user_proof proof;
 	struct sealed_session *next_free;
@@ -34,25 +40,33 @@ struct sealed_session {
 static_assert(sizeof(struct sealed_session) + sizeof(void *) <= CLIENT_SEAL_SESSION_BYTES,
 	      "the plan of memory has room for it");
 
-/* Sessions beyond those of the table: one that is being granted, and replaced ones that wait for a grace period. */
+/* Sessions beyond those of the table: one that is being granted, and replaced ones that wait for a
+ * grace period.
+ */
 #define SESSIONS_SPARE 1024u
 
 struct client_sealer {
 	_Alignas(64) struct seal_cipher *cipher;
-	uint64_t counter; /* of the next datagram; it is never set back */
+	/* This makes the nonce of the next datagram; it is never set back. */
+	uint64_t counter;
 	uint64_t grants_ms;
-	uint32_t grant_count;    /* in that millisecond */
-	struct reclaim *retired; /* sessions that were replaced; later grants free them */
-	/* With thousands of sessions on small pages, each datagram would miss the TLB. So they are in one mapping. */
+	/* So many handshakes were tried in the millisecond 'grants_ms'. */
+	uint32_t grant_count;
+	/* Replaced sessions wait here for a grace period. Later grants free them. */
+	struct reclaim *retired;
+	/* With thousands of sessions on small pages, each datagram would miss the TLB. So they are
+	 * in one mapping.
+	 */
 	struct sealed_session *pool;
-	uint32_t touched; /* sessions from this one on were never used, and are not resident */
+	/* Sessions from this one on were never used, and are not resident. */
+	uint32_t touched;
 	struct sealed_session *free;
 	_Alignas(64) uint32_t slot_count;
-	struct sealed_session *
-		*slots; /* as in the table of sessions, which tells if one has ended */
+	/* These are indexed as in the table of sessions, which tells if one has ended. */
+	struct sealed_session **slots;
 };
 
-/* ---- life ---- */
+/* ---- setting up and ending ---- */
 
 static const struct seal_key *key_of(const struct sealed_session *session)
 {
@@ -140,7 +154,9 @@ static const struct client_access *access_of(const struct core *core)
 	return __atomic_load_n(&core->shared->access, __ATOMIC_ACQUIRE);
 }
 
-/* Returns the last sealed session that had this id at the worker 'owner'; NULL: there was none. The node has users. */
+/* Returns the last sealed session that had this id at the worker 'owner'; NULL: there was none. The
+ * node has users.
+ */
 static struct sealed_session *find(const struct core *owner, uint32_t session_id)
 {
 	const struct client_sealer *sealer = owner->client_sealer;
@@ -200,7 +216,9 @@ static bool is_proved(const struct core *core, const struct sealed_session *sess
 	       memcmp(proof, hello, wire_client_seal_unwrap(proof, sizeof(proof), &stamp)) == 0;
 }
 
-/* Takes 'session'. A token keeps its first key: otherwise another user could take a session over by a HELLO with its nonce. */
+/* Takes 'session'. A token keeps its first key: otherwise another user could take a session over by
+ * a HELLO with its nonce.
+ */
 static void install(struct core *core, struct sealed_session *session,
 		    const struct session_answer *answer)
 {
@@ -276,8 +294,9 @@ static const char *name_of_opcode(uint32_t opcode)
 	return core_counter_table.rows[COUNT_OP_GET + opcode - WIRE_GET].name + strlen("op_");
 }
 
-/* Marks the operations that 'user' may not ask for; NULL may ask for none. The request then goes its usual way, so the replay window
- * remembers a refusal, and a change of rights between two copies of a write cannot make it happen twice. Returns whether one writes.
+/* Marks the operations that 'user' may not ask for; NULL may ask for none. The request then goes
+ * its usual way, so the replay window remembers a refusal, and a change of rights between two
+ * copies of a write cannot make it happen twice. Returns whether one writes.
  */
 static bool judge_operations(struct core *core, const struct user *user, uint8_t *datagram,
 			     const struct packet_view *view)
@@ -308,7 +327,9 @@ static void find_user(struct sealed_session *session, const struct users *users)
 	session->may_do_all = session->user && user_may_use_all_keys(session->user, USER_WRITE);
 }
 
-/* A read is answered at any age, because its reply is how a client that has paused learns the clock. */
+/* A read is answered at any age, because its reply is how a client that has paused learns the
+ * clock.
+ */
 static enum drop_reason judge_request(struct core *core, struct sealed_session *session,
 				      uint8_t *datagram, const struct packet_view *view,
 				      uint32_t stamp)
@@ -399,7 +420,9 @@ void client_seal_decrypt(const struct core *core, struct packet_view *views,
 	}
 }
 
-/* Answers a NEED_HELLO in clear. Its token is the datagram's counter, which only who has seen the datagram knows. */
+/* Answers a NEED_HELLO in clear. Its token is the datagram's counter, which only who has seen the
+ * datagram knows.
+ */
 static __rte_noinline bool refuse_session(struct core *core, struct rte_mbuf *mbuf,
 					  const struct packet_view *view, uint64_t counter)
 {
@@ -418,7 +441,9 @@ static __rte_noinline bool refuse_session(struct core *core, struct rte_mbuf *mb
 	return false;
 }
 
-/* A datagram that the key does not open may be of an earlier session with the same id, so it gets NEED_HELLO, too. */
+/* A datagram that the key does not open may be of an earlier session with the same id, so it gets
+ * NEED_HELLO, too.
+ */
 bool client_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view)
 {
 	uint8_t *datagram = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, PACKET_AT_UDP_PAYLOAD);
@@ -453,7 +478,9 @@ bool client_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_vi
 
 /* ---- sealing ---- */
 
-/* A PONG has any bytes that its PING had, and frames of other protocols have any bytes in the place of the header. */
+/* A PONG has any bytes that its PING had, and frames of other protocols have any bytes in the place
+ * of the header.
+ */
 static bool is_for_sealed_session(const uint8_t *frame)
 {
 	const uint8_t *datagram = frame + PACKET_AT_UDP_PAYLOAD;
@@ -476,7 +503,9 @@ static const struct seal_key *key_for(const struct core *core, const uint8_t *da
 										   : NULL;
 }
 
-/* Returns the frame, with room for the wrapper behind it. The reply of another node stands further back in its buffer, and may fill it. */
+/* Returns the frame, with room for the wrapper behind it. The reply of another node stands further
+ * back in its buffer, and may fill it.
+ */
 static uint8_t *make_room(struct rte_mbuf *mbuf)
 {
 	uint8_t *frame = rte_pktmbuf_mtod(mbuf, uint8_t *);
@@ -521,7 +550,9 @@ static bool encrypt_frame(const struct core *core, struct rte_mbuf *mbuf,
 	return is_sealed;
 }
 
-/* The cipher would have to wait for bytes that were stored just before. So all frames are wrapped first. */
+/* The cipher would have to wait for bytes that were stored just before. So all frames are wrapped
+ * first.
+ */
 void client_seal_each_frame(struct core *core)
 {
 	const uint32_t stamp = wire_seal_stamp_of(core->now_ms);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The node's side of sealed sessions: grants them, opens their datagrams, checks their users' rights, and seals the replies. */
+/* The node's side of sealed sessions: grants them, opens their datagrams, checks their users'
+ * rights, and seals the replies.
+ */
 #ifndef DATAPLANE_TRANSPORT_TRANSPORT_CLIENT_SEAL_H
 #define DATAPLANE_TRANSPORT_TRANSPORT_CLIENT_SEAL_H
 
@@ -9,19 +11,24 @@
 #include "dataplane/crypto/crypto_client_access.h"
 #include "dataplane/wire/wire_client_seal.h"
 
-/* As between nodes, a datagram is clear text from its opening to the sealing of its reply. Only the worker that granted a session opens
- * its datagrams, so all copies of a write take the same way to a replay window. Any worker may seal the reply.
+/* As between nodes, a datagram is clear text from its opening to the sealing of its reply. Only the
+ * worker that granted a session opens its datagrams, so all copies of a write take the same way to
+ * a replay window. Any worker may seal the reply.
  *
  * Thread safety: the core's own, but for client_seal_prepare().
  */
 
-/* Bytes of a sealed session, beside its place in the table of sessions. */
+/* A sealed session takes so many bytes, beside its entry in the table of sessions. */
 #define CLIENT_SEAL_SESSION_BYTES 1664u
 
-/* A handshake derives a key, for which OpenSSL allocates memory, so each worker does only so many in a millisecond. */
+/* A handshake derives a key, for which OpenSSL allocates memory, so each worker does only so many
+ * in a millisecond.
+ */
 #define CLIENT_SEAL_GRANTS_PER_MS 16u
 
-/* The control thread calls this before it publishes shared->access for the first time. 0 or -ENOMEM. */
+/* The control thread calls this before it publishes shared->access for the first time. 0 or
+ * -ENOMEM.
+ */
 int client_seal_prepare(struct core_shared *shared, struct grace_period *period);
 
 /* Frees a worker's 'client_sealer'. Accepts NULL. */
@@ -39,32 +46,39 @@ static inline bool client_seal_has_ticket(const struct packet_view *hello)
 	return hello->payload_size == WIRE_HELLO_SIZE + TICKET_SIZE + WIRE_HELLO_PROOF_SIZE;
 }
 
-/* Grants the session of such a HELLO, whose challenge is right. Returns DROP_NONE, or why the HELLO gets no answer. With DROP_NONE,
- * '*refusal' is NULL and '*answer' has the session, or '*refusal' is a constant that says what is wrong with the ticket.
+/* Grants the session of such a HELLO, whose challenge is right. Returns DROP_NONE, or why the HELLO
+ * gets no answer. With DROP_NONE, '*refusal' is NULL and '*answer' has the session, or '*refusal'
+ * is a constant that says what is wrong with the ticket.
  */
 enum drop_reason client_seal_grant(struct core *core, const struct packet_view *hello,
 				   const struct session_greeting *greeting,
 				   struct session_answer *answer, const char **refusal);
 
-/* Decrypts those of 'count' datagrams that are PACKET_KIND_CLIENT_SEALED and for this worker's port, but none whose reason is not DROP_NONE.
- * The authentic ones become PACKET_KIND_CLIENT_OPENED.
+/* Decrypts those of 'count' datagrams that are PACKET_KIND_CLIENT_SEALED and for this worker's
+ * port, but none whose reason is not DROP_NONE. The authentic ones become
+ * PACKET_KIND_CLIENT_OPENED.
  */
 void client_seal_decrypt(const struct core *core, struct packet_view *views,
 			 const enum drop_reason *reasons, uint32_t count);
 
-/* The next step for each of them, authentic or not. True: the frame and 'view' are those of a clear REQUEST, MAP_REQUEST or GOODBYE of a
- * valid session, and each operation that its user may not ask for has the flag WIRE_IS_DENIED. False: 'mbuf' is taken; core->tx may have
- * one frame more.
+/* Checks a datagram after client_seal_decrypt(), authentic or not. True: the frame and 'view' are
+ * those of a clear REQUEST, MAP_REQUEST or GOODBYE of a valid session, and each operation that its
+ * user may not ask for has the flag WIRE_IS_DENIED. False: 'mbuf' is taken; core->tx may have one
+ * frame more.
  */
 bool client_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view);
 
-/* Returns the user who has sent an opened datagram, to any worker. NULL: its session is in clear or over, or the user was removed. */
+/* Returns the user who has sent an opened datagram, to any worker. NULL: its session is in clear or
+ * over, or the user was removed.
+ */
 const struct user *client_seal_user(const struct core *core, const struct packet_view *view);
 
 /* The part of client_seal_frames() for a node with users. */
 void client_seal_each_frame(struct core *core);
 
-/* Seals the frames in core->tx that are for sealed sessions, and drops those whose session has been replaced. */
+/* Seals the frames in core->tx that are for sealed sessions, and drops those whose session has been
+ * replaced.
+ */
 static inline void client_seal_frames(struct core *core)
 {
 	if (client_seal_is_on(core))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Makes a lazy pool, and compares its growth with that of the port's. */
+/* Creates the pool of long buffers, and charges its growth to the node's memory. */
 #include "dataplane/transport/transport_long_buffers.h"
 
 #include <errno.h>
@@ -9,11 +9,17 @@
 #include "dataplane/transport/transport_long_datagram.h"
 #include "storage/item_class.h"
 
-/* Each parked request may be long. The others are in bursts, mailboxes and the joiner, or are replies that a front has not sent yet. */
+/* Each parked request may be long. The others are in bursts, mailboxes and the joiner, or are
+ * replies that a front has not sent yet.
+ */
 #define BUFFERS_PER_CORE (PARKED_MAX + 1024u)
-/* A node needs this share of them to serve at all, so it makes them also when it is full. */
+/* A node needs this share of the long buffers to serve at all, so it makes them even when it is
+ * full.
+ */
 #define NEEDED_SHARE 4u
-/* A core reuses the buffers that it freed last, which the CPU still has in its cache. The pool itself gives out the oldest. */
+/* A core reuses the buffers that it freed last, which the CPU still has in its cache. The pool
+ * itself gives out the oldest.
+ */
 #define CACHE_SIZE 128u
 
 int long_buffers_init(struct long_buffers *buffers, struct core_shared *shared, const char *name,
@@ -38,7 +44,9 @@ void long_buffers_fini(struct long_buffers *buffers)
 	rte_mempool_free(buffers->pool);
 }
 
-/* The last tenth of the slabs is left to the items. A cache keeps some free, and would evict for each that it lends. */
+/* The last tenth of the slabs is left to the items. A cache keeps some free, and would evict for
+ * each that it lends.
+ */
 static uint64_t unused_bytes(const struct item_memory *memory)
 {
 	const uint32_t free_count = item_memory_slabs_free(memory);

@@ -6,13 +6,15 @@
 #include "dataplane/core/core_state.h"
 #include "storage/item_memory.h"
 
-/* A buffer is made when it is first needed. The node has reserved memory for all buffers of its port, but a port of the kernel seldom
- * makes them all. Long buffers take what it leaves, and borrow the rest from the items for as long as those have room.
+/* A buffer is made when it is first needed. The node has reserved memory for all buffers of its
+ * port, but a port of the kernel seldom makes them all. Long buffers take what it leaves, and
+ * borrow the rest from the items for as long as those have room.
  *
  * Thread safety: any thread uses 'pool'. The rest is the housekeeping thread's while the node runs.
  */
 struct long_buffers {
-	struct rte_mempool *pool; /* NULL: the port's buffers are long enough */
+	/* This is NULL if the port's buffers are long enough. */
+	struct rte_mempool *pool;
 	uint64_t borrowed_bytes;
 };
 
@@ -22,7 +24,8 @@ int long_buffers_init(struct long_buffers *buffers, struct core_shared *shared, 
 /* Nobody may hold a buffer any more. Accepts zeros. */
 void long_buffers_fini(struct long_buffers *buffers);
 
-/* Borrows for the buffers that were made since the last call, and sets how many more may be made. */
+/* Borrows for the buffers that were made since the last call, and sets how many more may be made.
+ */
 void long_buffers_account(struct long_buffers *buffers, const struct core_shared *shared,
 			  struct item_memory *memory);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Computes the sizes, and moves frames between the two pools. */
+/* Computes the size limits of datagrams, and moves frames between short and long buffers. */
 #include "dataplane/transport/transport_long_datagram.h"
 
 #include <sys/param.h>

@@ -2,7 +2,8 @@
 /* Describes the COPY that has one full part of a large value and nothing else.
  *
  * Such a COPY has a fixed size, and ends with the part's bytes. So an owner can encrypt them from
- * its item, and a replica can decrypt them into a new item without reading the COPY first.
+ * its item, and a replica can decrypt them into a new item without reading the COPY first. Any
+ * thread may use this.
  */
 #ifndef DATAPLANE_TRANSPORT_TRANSPORT_PART_COPY_H
 #define DATAPLANE_TRANSPORT_TRANSPORT_PART_COPY_H

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How many bytes a worker may have under way to or from one other node, so that no socket overflows. */
+/* Computes how many bytes a worker may have in flight to or from one other node, so that no socket
+ * overflows. It keeps no state.
+ */
 #ifndef DATAPLANE_TRANSPORT_TRANSPORT_PEER_ROOM_H
 #define DATAPLANE_TRANSPORT_TRANSPORT_PEER_ROOM_H
 
@@ -17,9 +19,9 @@ static inline uint32_t peer_room_of_port(const struct port *port)
 				       : PEER_ROOM_OF_DEVICE;
 }
 
-/* Each peer has two shares of 'room': one for its stream, and one for values of the nodes' own
- * clients. The members of a cluster are taken to have sockets of the same size. Bytes on a long way
- * are in no socket, so each millisecond of the round trip adds a share.
+/* Returns one share of 'room'. Each peer has two: one for its stream, and one for the proxies'
+ * values. All members are taken to have sockets of the same size. Bytes on the wire are in no
+ * socket, so each millisecond of the round trip adds a share.
  */
 static inline uint64_t peer_room_share(uint32_t room, const struct route_table *route,
 				       uint32_t round_trip_ms)

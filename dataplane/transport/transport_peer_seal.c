@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A datagram is sealed where it stands. It is opened into a buffer of the worker, so a frame never holds text that is not authentic. */
+/* Encrypts and decrypts the datagrams between nodes. A datagram is sealed where it stands. It is
+ * opened into a buffer of the worker, so a frame never holds text that is not authentic.
+ */
 #include "dataplane/transport/transport_peer_seal.h"
 
 #include <errno.h>
@@ -15,11 +17,12 @@ static_assert(WORKER_COUNT_MAX <= UINT8_MAX + 1, "each worker has its own nonces
 
 struct peer_sealer {
 	_Alignas(64) struct seal_cipher *cipher;
-	uint64_t counter; /* of the next datagram; it is never set back */
+	/* This makes the nonce of the next datagram; it is never set back. */
+	uint64_t counter;
 	uint8_t plain[DATAGRAM_SIZE_MAX];
 };
 
-/* ---- life ---- */
+/* ---- setting up and ending ---- */
 
 static struct peer_sealer *create_sealer(void)
 {
@@ -42,7 +45,9 @@ void peer_sealer_destroy(struct peer_sealer *sealer)
 	free(sealer);
 }
 
-/* A worker reads its sealer only by a table that seals, and the publication of that table orders these stores. */
+/* A worker reads its sealer only by a table that seals, and the publication of that table orders
+ * these stores.
+ */
 int peer_seal_prepare(struct core_shared *shared, struct route_table *table)
 {
 	if (!route_seals(table))
@@ -58,17 +63,21 @@ int peer_seal_prepare(struct core_shared *shared, struct route_table *table)
 
 /* ---- what is encrypted ---- */
 
-/* The key tells the token, and the wrapper the kind, so the header of the clear datagram is left out. So are other constant bytes:
+/* The key tells the token, and the wrapper the kind, so the header of the clear datagram is left
+ * out. So are other constant bytes:
  *
- *   PING, PONG               sequence u32 | the sender's clock in milliseconds u64 | zeros, in a long PING
+ *   PING, PONG               sequence u32 | the sender's clock in milliseconds u64 |
+ *                            zeros, in a long PING
  *   COPY, COPIED             the body
- *   FORWARD, FORWARD_REPLY   the body without hop_count and reserved | the client's datagram without magic, version and kind
+ *   FORWARD, FORWARD_REPLY   the body without hop_count and reserved |
+ *                            the client's datagram without magic, version and kind
  */
 #define PROBE_SIZE 12u
 #define PROBE_AT_CLOCK 4u
 
-#define FORWARD_CLIENT_SIZE 14u /* client_ipv4 to client_mac, which hop_count follows */
-#define FORWARD_STATE_SIZE 5u   /* flags and ownership */
+/* These are the bytes from client_ipv4 to client_mac, which hop_count follows. */
+#define FORWARD_CLIENT_SIZE 14u
+#define FORWARD_STATE_SIZE 5u /* flags and ownership */
 #define FORWARD_PACKED_SIZE (FORWARD_CLIENT_SIZE + FORWARD_STATE_SIZE)
 #define FORWARD_AT_REST (WIRE_FORWARD_SIZE + WIRE_AT_OP_COUNT)
 
@@ -95,7 +104,9 @@ static bool is_of_nodes(uint8_t kind)
 	return is_forward(kind) || is_copy(kind) || is_probe(kind);
 }
 
-/* Packs the clear datagram in its own place. Returns where the text begins, and turns '*size' into the size of the text. */
+/* Packs the clear datagram in its own place. Returns where the text begins, and turns '*size' into
+ * the size of the text.
+ */
 static uint8_t *pack(uint8_t *datagram, size_t *size, uint64_t now_ms)
 {
 	uint8_t *body = datagram + WIRE_HEADER_SIZE, *text;
@@ -153,8 +164,9 @@ static size_t unpack(uint8_t *datagram, struct wire_header header, const uint8_t
 
 /* ---- sealing ---- */
 
-/* A sealed datagram has a shorter header than a clear one. This closes the gap before its text. Moving the frame's headers up is cheaper
- * than moving a long text down, but the tag then needs room behind the clear datagram.
+/* A sealed datagram has a shorter header than a clear one. This closes the gap before its text.
+ * Moving the frame's headers up is cheaper than moving a long text down, but the tag then needs
+ * room behind the clear datagram.
  */
 static void close_gap(const struct core *core, struct rte_mbuf *mbuf, uint8_t *text, size_t size)
 {
@@ -250,7 +262,9 @@ static __rte_noinline bool make_ready(struct core *core, struct rte_mbuf *mbuf)
 	return true;
 }
 
-/* Most frames are replies to clients, which one byte tells. An ARP frame ends before that byte, and it may leave whatever is there. */
+/* Most frames are replies to clients, which one byte tells. An ARP frame ends before that byte, and
+ * it may leave whatever is there.
+ */
 void peer_seal_each_frame(struct core *core)
 {
 	struct rte_mbuf **at = core->tx, **end = at + core->tx_count;
@@ -291,8 +305,8 @@ static bool try_key(struct peer_sealer *sealer, const struct seal_key *key,
 		false);
 }
 
-/* Returns the peer whose key opens the datagram into the sealer's buffer; NULL: there is none. A node that is suspected and the one that
- * replaces it may have the same address.
+/* Returns the peer whose key opens the datagram into the sealer's buffer; NULL: there is none. A
+ * node that is suspected and the one that replaces it may have the same address.
  */
 static const struct route_peer *decrypt(struct core *core, const struct packet_view *view,
 					struct item *blank)
@@ -310,8 +324,9 @@ static const struct route_peer *decrypt(struct core *core, const struct packet_v
 	return NULL;
 }
 
-/* Judges the age of an authentic datagram, and learns the clock in a probe. A new peer cannot stamp its first PING. So a PING also counts
- * as fresh if it tells a later time than all before it, which a replayed one does not.
+/* Judges the age of an authentic datagram, and learns the clock in a probe. A new peer cannot stamp
+ * its first PING. So a PING also counts as fresh if it tells a later time than all before it, which
+ * a replayed one does not.
  */
 static bool is_fresh(const struct core *core, const struct route_peer *peer, const uint8_t *header)
 {
@@ -325,7 +340,9 @@ static bool is_fresh(const struct core *core, const struct route_peer *peer, con
 	       wire_seal_is_fresh(wire_get_u32(header + WIRE_AT_SEAL_STAMP), core->now_ms);
 }
 
-/* The sender may have a wrong idea of this node's clock, as after a pause of either. A PONG corrects that, and never gets an answer. */
+/* The sender may have a wrong idea of this node's clock, as after a pause of either. A PONG
+ * corrects that, and never gets an answer.
+ */
 static void refuse_stale(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view,
 			 const struct route_peer *peer)
 {
@@ -381,7 +398,8 @@ static bool open_frame(struct core *core, struct rte_mbuf *mbuf, struct packet_v
 	if (view->payload_size < WIRE_SEAL_OVERHEAD ||
 	    !is_well_packed(view->payload[WIRE_AT_KIND], view->payload_size - WIRE_SEAL_OVERHEAD))
 		return refuse(core, mbuf, DROP_SEAL_FORGED);
-	/* Only the datagram's length decides this. Nothing in it is read before its tag is checked. */
+	/* Only the datagram's length decides this. Nothing in it is read before its tag is checked.
+	 */
 	if (view->payload_size == WIRE_SEAL_OVERHEAD + PART_COPY_SIZE &&
 	    view->payload[WIRE_AT_KIND] == WIRE_COPY)
 		*blank = large_part_create_blank(core->shard);

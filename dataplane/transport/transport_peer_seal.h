@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Seals the datagrams for other nodes just before they leave, and opens theirs before anything else reads them. */
+/* Seals the datagrams for other nodes just before they leave, and opens theirs before anything else
+ * reads them.
+ */
 #ifndef DATAPLANE_TRANSPORT_TRANSPORT_PEER_SEAL_H
 #define DATAPLANE_TRANSPORT_TRANSPORT_PEER_SEAL_H
 
@@ -17,11 +19,13 @@
  * Thread safety: the core's own, but for peer_seal_prepare().
  */
 
-/* A sealed COPY or COPIED is longer by so many bytes. A FORWARD and its reply keep their size, so clients' limits do not change. */
+/* A sealed COPY or COPIED is longer by so many bytes. A FORWARD and its reply keep their size, so
+ * clients' limits do not change.
+ */
 #define PEER_SEAL_COPY_GROWTH (WIRE_SEAL_OVERHEAD - WIRE_HEADER_SIZE)
 
-/* The control thread calls this before it publishes 'table'. It gives the table's sealed peers their keys, and the workers their ciphers
- * when they first need them. 0 or -ENOMEM.
+/* The control thread calls this before it publishes 'table'. It gives the table's sealed peers
+ * their keys, and the workers their ciphers when they first need them. 0 or -ENOMEM.
  */
 int peer_seal_prepare(struct core_shared *shared, struct route_table *table);
 
@@ -31,8 +35,9 @@ void peer_sealer_destroy(struct peer_sealer *sealer);
 /* The part of peer_seal_frames() for a node that seals. */
 void peer_seal_each_frame(struct core *core);
 
-/* Seals the frames in core->tx that are for sealed peers. It drops those for a node that has left the routes, so no item leaves in
- * clear. A PONG for such a node cannot be told from one for a client. It leaves in clear, with a token that no sealed peer accepts.
+/* Seals the frames in core->tx that are for sealed peers. It drops those for a node that has left
+ * the routes, so no item leaves in clear. A PONG for such a node cannot be told from one for a
+ * client. It leaves in clear, with a token that no sealed peer accepts.
  */
 static inline void peer_seal_frames(struct core *core)
 {
@@ -40,23 +45,24 @@ static inline void peer_seal_frames(struct core *core)
 		peer_seal_each_frame(core);
 }
 
-/* Seals a COPY of transport_part_copy.h for the peer's UDP 'port' at once. The clear 'datagram' has the head,
- * and 'part' has the rest. False: the cipher has failed.
+/* Seals a COPY of transport_part_copy.h for the peer's UDP 'port' at once. The clear 'datagram' has
+ * the head, and 'part' has the rest. False: the cipher has failed.
  */
 bool peer_seal_part(struct core *core, uint8_t *datagram, uint16_t port,
 		    const struct peer_keys *keys, const struct item *part);
 
-/* Opens a PACKET_KIND_SEALED on the worker of its UDP port. True: the frame and 'view' are those of the clear datagram now. False: it
- * was dropped or needed no more work, and 'mbuf' is taken; core->tx may have one frame more.
+/* Opens a PACKET_KIND_SEALED on the worker of its UDP port. True: the frame and 'view' are those of
+ * the clear datagram now. False: it was dropped or needed no more work, and 'mbuf' is taken;
+ * core->tx may have one frame more.
  *
- * The frame of a COPY of transport_part_copy.h may get only the head. '*blank' then is a blank part with the
- * rest, and belongs to the caller. Otherwise it is NULL.
+ * The frame of a COPY of transport_part_copy.h may get only the head. '*blank' then is a blank part
+ * with the rest, and belongs to the caller. Otherwise it is NULL.
  */
 bool peer_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view,
 		    struct item **blank);
 
-/* Returns whether a datagram that came in clear may be processed. A node that seals takes the kinds of nodes in clear only from members
- * that do not seal.
+/* Returns whether a datagram that came in clear may be processed. A node that seals takes the kinds
+ * of nodes in clear only from members that do not seal.
  */
 bool peer_seal_allows_clear(const struct core *core, const struct packet_view *view);
 

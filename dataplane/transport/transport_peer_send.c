@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The next hop to a peer, and the headers of what goes there. */
+/* Finds the next hop to a peer, and writes the headers of the datagrams for it. */
 #include "dataplane/transport/transport_peer_send.h"
 
 #include "dataplane/core/request_reply.h"

@@ -13,7 +13,8 @@
 #define FLOW_SIZE ((size_t)PACKET_AT_UDP_LENGTH - PACKET_AT_IPV4_SOURCE)
 
 struct segment_cutter {
-	uint32_t cut_count; /* datagrams so far */
+	/* So many datagrams were cut. This numbers the next one. */
+	uint32_t cut_count;
 	/* Some of the frames that are being sent are long. Otherwise no reply need look for one. */
 	bool has_long_buffers;
 	uint32_t waiting_count;
@@ -24,11 +25,13 @@ struct segment_cutter {
 struct series {
 	struct core *core;
 	const struct segment_sink *sink;
-	uint32_t frame_size; /* of each segment but the last */
+	/* This is the size of each segment but the last. */
+	uint32_t frame_size;
 	uint32_t number_base;
 	/* The kernel must not join these frames into one message. */
 	bool is_single;
-	struct rte_mbuf *segment; /* NULL: the next fragment begins one */
+	/* This segment is being filled. With NULL, the next fragment begins one. */
+	struct rte_mbuf *segment;
 	uint8_t *at;
 	uint8_t *end;
 };
@@ -246,7 +249,9 @@ static bool has_long_reply(const struct series *series, struct rte_mbuf **first,
 	return at < end;
 }
 
-/* Returns how many of the flow's first datagrams have left without frames. */
+/* Sends datagrams by transport_segment_gather.h if the port allows it. Returns how many of the
+ * first ones it has sent and freed.
+ */
 static uint32_t send_gathered(const struct series *series, struct rte_mbuf **flow, uint32_t count)
 {
 	struct core *core = series->core;
@@ -263,7 +268,9 @@ static uint32_t send_gathered(const struct series *series, struct rte_mbuf **flo
 	return done;
 }
 
-/* Sends the frame at 'at', and those up to 'end' that may share its segments. Their places become NULL. */
+/* Sends the frame at 'at', and those up to 'end' that may share its segments. Their places become
+ * NULL.
+ */
 static void send_flow(struct core *core, const struct segment_sink *sink, struct rte_mbuf **at,
 		      struct rte_mbuf **end)
 {

@@ -8,12 +8,13 @@
 
 /* On every port, a datagram is cut if it is longer than the frames of this node or of its receiver.
  *
- * On a port of sockets, each message costs microseconds in the kernel. So the datagrams for other nodes wait there until the turn ends,
- * and all for one worker of a peer leave as one series of segments, in their order. A single short datagram leaves as it is.
+ * On a port of sockets, each message costs microseconds in the kernel. So the datagrams for other
+ * nodes wait there until the turn ends, and all for one worker of a peer leave as one series of
+ * segments, in their order. A single short datagram leaves as it is.
  *
  * A peer whose path loses series or full frames gets single or short frames: see core_peer_path.h.
  *
- * Thread safety: the core's own.
+ * Thread safety: only the core's own thread uses this.
  */
 
 /* Takes all frames of core->tx, and leaves it empty. */

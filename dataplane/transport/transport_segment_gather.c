@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Each fragment is two pieces of the message: all that stands before its bytes, and these. */
+/* Builds one message to the kernel for a series of segments. Each fragment has two iovecs: one for
+ * its headers, and one that points into its datagram.
+ */
 #include "dataplane/transport/transport_segment_gather.h"
 
 #include <sys/uio.h>

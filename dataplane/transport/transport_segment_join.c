@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Copies each fragment straight into the buffer of its datagram. */
+/* Reassembles datagrams from segments. It copies each fragment straight into its datagram's buffer.
+ */
 #include "dataplane/transport/transport_segment_join.h"
 
 #include <stdlib.h>
@@ -12,25 +13,32 @@ struct arrival {
 	struct packet_view view;
 	enum drop_reason reason;
 	struct node_address from;
-	bool is_from_member; /* for a segment */
-	struct udp_series
-		rest; /* further segments that have no frames: see port_datagrams_series() */
+	/* The frame is a segment from a member of the cluster. */
+	bool is_from_member;
+	/* These are further segments that have no frames: see port_datagrams_series(). */
+	struct udp_series rest;
 };
 
 /* Datagrams of which some fragments have come. */
 struct unfinished {
 	struct wire_joiner fragments;
-	/* Each place in use has a buffer. One that was given up keeps it until the place is used again. */
+	/* Each place in use has a buffer. One that was given up keeps it until the place is used
+	 * again.
+	 */
 	struct rte_mbuf *datagrams[WIRE_JOINER_PLACES];
 };
 
 struct segment_joiner {
-	uint32_t next; /* in 'backlog' */
+	/* This entry of 'backlog' is read next. */
+	uint32_t next;
 	uint32_t count;
-	const uint8_t *at; /* the next fragment of that segment; NULL: none was read yet */
+	/* This is the next fragment of that entry, or NULL if none was read yet. */
+	const uint8_t *at;
 	struct arrival backlog[PORT_BURST_MAX];
 	struct unfinished of_members;
-	/* A session shows only in the joined datagram, so any host can take these places. */
+	/* These are from senders that are no members. A session shows only in the joined datagram,
+	 * so any host can take these places.
+	 */
 	struct unfinished of_others;
 };
 
@@ -91,7 +99,9 @@ void segment_join_begin(struct core *core, struct rte_mbuf *const *mbufs,
 	core->has_backlog = true;
 }
 
-/* Copies the fragment into '*datagram', which it allocates for the first one. Returns false if there is no buffer. */
+/* Copies the fragment into '*datagram', which it allocates for the first one. Returns false if
+ * there is no buffer.
+ */
 static bool store(struct core *core, struct rte_mbuf **datagram,
 		  const struct wire_fragment *fragment, bool is_first)
 {
@@ -145,7 +155,8 @@ static bool may_send(const struct arrival *segment, uint8_t kind)
 				       : kind == WIRE_REQUEST;
 }
 
-/* Gives the datagram the headers of its last segment, and judges it as if it had come in one frame. */
+/* Gives the datagram the headers of its last segment, and judges it as if it had come in one frame.
+ */
 static enum drop_reason restore(const struct core *core, struct rte_mbuf *datagram, uint16_t size,
 				const struct arrival *segment, struct packet_view *view)
 {
@@ -192,7 +203,9 @@ static struct rte_mbuf *next_datagram(struct core *core, const struct arrival *s
 	return NULL;
 }
 
-/* Puts the next segment of the series in the place of the one that was read. Both have the same headers. */
+/* Puts the next segment of the series in the place of the one that was read. Both have the same
+ * headers.
+ */
 static void advance_series(struct core *core, struct arrival *arrival)
 {
 	const uint32_t size = RTE_MIN(arrival->rest.size, arrival->rest.packet_size);

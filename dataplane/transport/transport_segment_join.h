@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Turns the segments of members and clients back into datagrams, before anything else reads them. */
+/* Turns the segments of members and clients back into datagrams, before anything else reads them.
+ */
 #ifndef DATAPLANE_TRANSPORT_TRANSPORT_SEGMENT_JOIN_H
 #define DATAPLANE_TRANSPORT_TRANSPORT_SEGMENT_JOIN_H
 
@@ -12,7 +13,7 @@
  * overtake them: a stream would take that for a loss. So the whole burst waits in a backlog, and
  * the core receives nothing new while core->has_backlog is set.
  *
- * Thread safety: the core's own.
+ * Thread safety: only the core's own thread uses this.
  */
 
 /* Returns NULL if there is no memory. */
@@ -24,7 +25,9 @@ void segment_joiner_destroy(struct segment_joiner *joiner);
 void segment_join_begin(struct core *core, struct rte_mbuf *const *mbufs,
 			const enum drop_reason *reasons, uint32_t count);
 
-/* Makes a parsed burst of at most PORT_BURST_MAX frames, none of which is a segment. Returns their number. */
+/* Makes a parsed burst of at most PORT_BURST_MAX frames, none of which is a segment. Returns their
+ * number.
+ */
 uint32_t segment_join_burst(struct core *core, struct rte_mbuf **mbufs, enum drop_reason *reasons);
 
 #endif

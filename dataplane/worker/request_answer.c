@@ -18,7 +18,7 @@ uint32_t request_answer_size_max(const struct core *core, const struct request *
 
 	if (!request->view->is_forwarded)
 		return may_be_long ? core->shared->datagram_size_max : core->shared->short_size_max;
-	/* it goes back through a node whose MTU may be smaller */
+	/* The reply goes back through a node whose MTU may be smaller. */
 	size = request_forward_reply_size_max(core, request, may_be_long);
 	if (summary->write_count > 0 && request_is_of_node(request) &&
 	    (request->view->wire.token & WIRE_TOKEN_IS_SHARED))

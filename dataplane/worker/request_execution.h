@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the handlers of operations share: finding the item, publishing a new one, answering. */
+/* Helps the handlers of operations to find the item, publish a new one, and answer.
+ *
+ * Thread safety: only the core's own thread runs this.
+ */
 #ifndef DATAPLANE_WORKER_REQUEST_EXECUTION_H
 #define DATAPLANE_WORKER_REQUEST_EXECUTION_H
 
@@ -15,18 +18,23 @@
 
 /* What META decides about the item that the operation in it makes. */
 struct execution_extra {
-	struct item_xmeta xmeta; /* all 0 = it gets none */
+	/* If this is all zero, the item gets no extended metadata. */
+	struct item_xmeta xmeta;
 	bool sets_expiry;
 	uint64_t expires_at_ms;
 };
 
-/* One operation in execution. A handler reads it first and writes the reply last, for both may be the same bytes. */
+/* One operation in execution. A handler reads it first and writes the reply last, for both may be
+ * the same bytes.
+ */
 struct execution {
 	struct core *core;
 	struct request *request;
 	const struct wire_request_op *op;
-	uint32_t i;                          /* in the batch */
-	const struct execution_extra *extra; /* NULL, but in a META and with KEEP_TTL */
+	/* This is the operation's index in the batch. */
+	uint32_t i;
+	/* This is NULL, except in a META and with KEEP_TTL. */
+	const struct execution_extra *extra;
 };
 
 static inline bool is_live(const struct execution *e, const struct item *item)
@@ -45,13 +53,13 @@ static inline struct item *peek_item(const struct execution *e)
 	struct request_batch *batch = &e->core->batch;
 	struct item *item = batch->keys.items[e->i];
 
-	/* only writes of the batch replace, or evict, what was found in it */
+	/* Only a write in this batch can have replaced or evicted the item since the lookup. */
 	if (batch->has_writes && batch->ops[e->i].worker == e->core->index)
 		item = shard_batch_item(e->core->shard, &batch->keys, e->i);
 	return item && is_live(e, item) ? item : NULL;
 }
 
-/* The same, and it counts as use, for eviction. */
+/* Works like peek_item(), and marks the item as used, which delays its eviction. */
 static inline struct item *live_item(const struct execution *e)
 {
 	const struct core *core = e->core;
@@ -99,13 +107,13 @@ static inline void reply_number(const struct execution *e, uint64_t number, uint
 		     number);
 }
 
-/* Client flags that the operation asks for and the item has; 0: none are told. */
+/* Returns the item's client flags if the operation asks for them, else 0. */
 static inline uint32_t told_client_flags(const struct execution *e, const struct item *item)
 {
 	return unlikely(e->op->flags & WIRE_CLIENT_FLAGS) ? item_client_flags(item) : 0;
 }
 
-/* For an item whose value has 'size' bytes, and is no manifest. */
+/* Whether the reply has room for a value of 'size' bytes, and the item's client flags. */
 static inline bool bytes_fit(const struct execution *e, const struct item *item, uint32_t size)
 {
 	uint32_t flags_size = told_client_flags(e, item) ? WIRE_CLIENT_FLAGS_SIZE : 0;
@@ -113,7 +121,9 @@ static inline bool bytes_fit(const struct execution *e, const struct item *item,
 	return size + flags_size <= request_reply_room(e->request);
 }
 
-/* Adds a reply with the item's client flags, and returns where its value of 'size' bytes is to be written. */
+/* Adds a reply with the item's client flags, and returns where its value of 'size' bytes is to be
+ * written.
+ */
 static inline uint8_t *reply_open_value(const struct execution *e, const struct item *item,
 					uint32_t size, enum wire_status status, uint64_t version)
 {
@@ -209,7 +219,8 @@ static inline struct item *create_like(const struct execution *e, const struct i
 	if (!item)
 		return NULL;
 	rte_memcpy(item_value_unpublished(item), item_value(old), item_value_size(old));
-	item->flags |= item_flags(old) & ITEM_MANIFEST; /* it takes over the parts */
+	/* The copy of a large value's manifest takes over its parts. */
+	item->flags |= item_flags(old) & ITEM_MANIFEST;
 	return item;
 }
 
@@ -244,7 +255,9 @@ static inline void flush_if_due(const struct execution *e)
 		shard_flush_due(e->core->shard, core_item_ms(e->core));
 }
 
-/* Publishes 'item', or gives it back when it cannot be; NULL is no memory. '*version' is set on WIRE_OK. */
+/* Publishes 'item', or gives it back when it cannot be; NULL is no memory. '*version' is set on
+ * WIRE_OK.
+ */
 static inline enum wire_status publish(const struct execution *e, struct item *item,
 				       uint64_t *version)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A page passes few slots, so that other requests wait for microseconds only. */
+/* Executes KEYS. A page passes few slots, so that other requests wait for microseconds only. */
 #include "dataplane/worker/request_keys.h"
 
 #include <sys/param.h>

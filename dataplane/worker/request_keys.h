@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Executes KEYS; see wire_keys.h. */
+/* Executes KEYS, which lists one page of a partition's keys: see wire_keys.h.
+ *
+ * Thread safety: only the core's own thread runs this.
+ */
 #ifndef DATAPLANE_WORKER_REQUEST_KEYS_H
 #define DATAPLANE_WORKER_REQUEST_KEYS_H
 

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Executes META: see wire_meta.h. */
+/* Executes META, which carries memcached's meta commands: see wire_meta.h.
+ *
+ * Thread safety: only the core's own thread runs this.
+ */
 #ifndef DATAPLANE_WORKER_REQUEST_META_H
 #define DATAPLANE_WORKER_REQUEST_META_H
 

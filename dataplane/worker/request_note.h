@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Single requests that workers note for those who look at the node. */
+/* Describes a sampled or slow request. Workers write these notes, and the control thread shows them
+ * to the operator.
+ */
 #ifndef DATAPLANE_WORKER_REQUEST_NOTE_H
 #define DATAPLANE_WORKER_REQUEST_NOTE_H
 
@@ -9,20 +11,31 @@
 #include "storage/limits.h"
 
 enum request_note_kind {
-	REQUEST_NOTE_KEY,    /* any request: a sample of the keys that are asked for */
-	REQUEST_NOTE_WORKER, /* slow: its worker was busy, or had no CPU */
-	REQUEST_NOTE_MOVE,   /* slow: its partition was changing its owner */
+	/* The request is a sample of the keys that are asked for. */
+	REQUEST_NOTE_KEY,
+	/* The request was slow because its worker was busy, or had no CPU. */
+	REQUEST_NOTE_WORKER,
+	/* The request was slow because its partition was changing its owner. */
+	REQUEST_NOTE_MOVE,
 };
 
 struct request_note {
-	uint64_t at_ms; /* unix time */
-	uint32_t us;    /* that it took at most; of REQUEST_NOTE_MOVE, that it waited */
-	/* 0.0.0.0: it came by HTTP if the port is REQUEST_LOCAL_CONTROL, else by memcached's protocol */
+	/* This is Unix time. */
+	uint64_t at_ms;
+	/* The request took at most so long. For REQUEST_NOTE_MOVE it waited so long. */
+	uint32_t us;
+	/* With the address 0.0.0.0, the request came by HTTP if the port is REQUEST_LOCAL_CONTROL,
+	 * and else by the TCP front.
+	 */
 	struct node_address client;
-	uint16_t request_count; /* slow ones of the same burst: this one stands for them */
-	uint8_t kind;           /* enum request_note_kind */
-	uint8_t opcode;         /* enum wire_opcode */
-	uint8_t key_size;       /* 0: what was asked is not known any more */
+	/* The note stands for so many slow requests of one burst. */
+	uint16_t request_count;
+	/* This is an enum request_note_kind. */
+	uint8_t kind;
+	/* This is an enum wire_opcode. */
+	uint8_t opcode;
+	/* This is 0 if the operation and its key are no longer known. */
+	uint8_t key_size;
 	uint8_t key[KEY_SIZE_MAX];
 };
 

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Values that come and go in parts. */
+/* Reads and stores large values, which travel or are stored in parts. */
 #ifndef DATAPLANE_WORKER_REQUEST_PART_H
 #define DATAPLANE_WORKER_REQUEST_PART_H
 
 #include "dataplane/worker/request_execution.h"
 #include "storage/large_upload.h"
 
-/* GET_PART and PUT_PART are executed by the worker that owns the key, like writes, but may be repeated like reads: no replay window knows
- * them. wire_part.h says what is in their values.
+/* GET_PART and PUT_PART are executed by the worker that owns the key, like writes, but may be
+ * repeated like reads: no replay window knows them. wire_part.h says what is in their values.
  *
- * Thread safety: the core's own.
+ * Thread safety: only the core's own thread uses this.
  */
 
 /* Whether a GET comes from the TCP front of a backup, which has the value and needs only its
@@ -22,39 +22,46 @@ void request_reply_too_large(const struct execution *e, const struct item *item)
 void request_get_part(const struct execution *e);
 void request_put_part(const struct execution *e);
 
-/* Stores what an upload has brought, as SET does; an operation with UPLOAD whose conditions hold comes here. */
+/* Stores what an upload has brought, as SET does; an operation with UPLOAD whose conditions hold
+ * comes here.
+ */
 void request_store_upload(const struct execution *e);
 
-/* The upload that an operation with UPLOAD names. It is read before the operation is executed: the reply stands where the operation stood. */
+/* The upload that an operation with UPLOAD names. It is read before the operation is executed: the
+ * reply stands where the operation stood.
+ */
 struct large_upload_name request_upload_name(const struct core *core, const struct request *request,
 					     uint32_t i);
 
-/* To be called when the operation was answered 'status': what need not come again is over. */
+/* Ends the upload after its write was answered 'status', unless that write will be repeated. */
 void request_end_upload(struct core *core, const struct large_upload_name *name,
 			enum wire_status status);
 
 /* ---- values that travel in one datagram, although they may be stored in parts ---- */
 
-/* The size of a value alone decides how it is stored, and not the way by which it came. So it takes the same memory after a restart, a
- * restore or a write through another port, and a full store can keep it.
+/* The size of a value alone decides how it is stored, and not the way by which it came. So it takes
+ * the same memory after a restart, a restore or a write through another port, and a full store can
+ * keep it.
  */
 
 /* The bytes stay readable until the turn ends, even if the item is replaced. */
 struct request_value {
 	const struct item *item;
 	uint32_t size;
-	struct item *parts[LARGE_PARTS_AT_ONCE_MAX]; /* if the item is a manifest */
+	/* These are set only if the item is a manifest. */
+	struct item *parts[LARGE_PARTS_AT_ONCE_MAX];
 };
 
-/* Finds the bytes of 'item', which may be another worker's. Returns false if they do not fit the reply beside 'beside_size' other bytes,
- * or if a part is gone. The asker then reads the value with GET_PART.
+/* Finds the bytes of 'item', which may be another worker's. Returns false if they do not fit the
+ * reply beside 'beside_size' other bytes, or if a part is gone. The caller then reads the value
+ * with GET_PART.
  */
 bool request_value_find(const struct execution *e, const struct item *item, uint32_t beside_size,
 			struct request_value *value);
 
 void request_value_copy(const struct request_value *value, uint8_t *to);
 
-/* As request_value_find(), for request_value_reply(). */
+/* Calls request_value_find() with the room that request_value_reply() needs. */
 static inline bool request_value_fits(const struct execution *e, const struct item *item,
 				      struct request_value *value)
 {
@@ -68,7 +75,9 @@ static inline void request_value_reply(const struct execution *e, const struct r
 	request_value_copy(value, reply_open_value(e, value->item, value->size, status, version));
 }
 
-/* Stores the first 'size' bytes of the operation's value, which are too many for one item, and replies. */
+/* Stores the first 'size' bytes of the operation's value, which are too many for one item, and
+ * replies.
+ */
 void request_value_store_parts(struct execution e, uint32_t size, uint32_t client_flags);
 
 #endif

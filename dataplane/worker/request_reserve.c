@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keys are told apart by 32 bits of their digest. A write of another key with the same bits only waits without need. */
+/* Keeps a worker's reservations of keys. Keys are told apart by 32 bits of their digest. A write of
+ * another key with the same bits only waits without need.
+ */
 #include "dataplane/worker/request_reserve.h"
 
 #include "dataplane/wire/wire_opcode.h"
@@ -93,7 +95,7 @@ uint32_t request_refuse_reserved(struct core *core, const struct request *reques
 			continue;
 		if (awaited == RESERVATION_NONE && is_write)
 			awaited = slot;
-		/* A client's read stays behind its write. A node marks such a read as a follower. */
+		/* A client's read must not overtake its write. A proxy marks such a read itself. */
 		if (is_write || (awaited != RESERVATION_NONE &&
 				 request->view->source_ipv4 != REQUEST_LOCAL_IPV4))
 			op->refusal = REFUSAL_RESERVED;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A large value is judged by its whole size, with each piece. */
+/* Allocates the items of writes, or refuses them when a store is full. A large value is judged by
+ * its whole size, with each piece.
+ */
 #include "dataplane/worker/request_room.h"
 
 #include "dataplane/replication/replication_hooks.h"

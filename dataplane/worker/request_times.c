@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Limits of the buckets, and what is read from histograms. */
+/* Finds the buckets of request times, merges histograms, and estimates percentiles. */
 #include "dataplane/worker/request_times.h"
 
 #include <assert.h>
@@ -16,7 +16,7 @@ const uint64_t request_time_limits_ns[] = {
 	DECADE(1000000), DECADE(10000000), DECADE(100000000), DECADE(1000000000),
 };
 
-/* Limits below 'ns', by halving what is left, without branches that could be mispredicted. */
+/* Counts the limits below 'ns' by a binary search, without branches that could be mispredicted. */
 uint32_t request_time_bucket(uint64_t ns)
 {
 	const uint64_t *limits = request_time_limits_ns;

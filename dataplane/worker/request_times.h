@@ -8,13 +8,14 @@
 #include "dataplane/wire/wire_format.h"
 #include "storage/counter.h"
 
-/* A bucket holds what took longer than the limit before its own, and no longer than that. Ten limits in each decade, from 100 ns to 8 s:
- * 1, 1.2, 1.5, 2, 2.5, 3, 4, 5, 6 and 8. The last bucket has no limit.
+/* A bucket holds what took longer than the limit before its own, and no longer than that. Ten
+ * limits in each decade, from 100 ns to 8 s: 1, 1.2, 1.5, 2, 2.5, 3, 4, 5, 6 and 8. The last bucket
+ * has no limit.
  */
 #define REQUEST_TIME_LIMITS 80u
 #define REQUEST_TIME_BUCKETS (REQUEST_TIME_LIMITS + 1u)
 
-/* Of each bucket but the last, in ascending order. */
+/* These are the upper limits of all buckets but the last, in ascending order. */
 extern const uint64_t request_time_limits_ns[REQUEST_TIME_LIMITS];
 
 /* The bucket of 'ns'. */
@@ -22,7 +23,8 @@ uint32_t request_time_bucket(uint64_t ns);
 
 /* All zero is an empty histogram.
  *
- * Thread safety: one thread records. Any other one may merge from it meanwhile, and finds each number as it was before or after.
+ * Thread safety: one thread records. Any other one may merge from it meanwhile, and finds each
+ * number as it was before or after.
  */
 struct request_histogram {
 	uint64_t sum_ns;
@@ -46,20 +48,25 @@ void request_histogram_subtract(struct request_histogram *histogram,
 
 uint64_t request_histogram_count(const struct request_histogram *histogram);
 
-/* The time that 'percent' (0..100) of the requests did not exceed, estimated between the limits of its bucket as Prometheus' histogram_quantile()
- * does; 0 when there were none.
+/* The time that 'percent' (0..100) of the requests did not exceed, estimated between the limits of
+ * its bucket as Prometheus' histogram_quantile() does; 0 when there were none.
  */
 uint64_t request_histogram_percentile_ns(const struct request_histogram *histogram, double percent);
 
 /* One histogram for each operation, and for what requests wait for. */
 enum request_time {
-	/* enum wire_opcode - WIRE_GET: from the arrival of its request to the reply */
+	/* The first so many histograms, at opcode - WIRE_GET, have the times from arrival to reply.
+	 */
 	REQUEST_TIME_OPERATIONS = WIRE_OPCODE_COUNT - WIRE_GET,
-	/* requests that had to wait while their partition changed its owner: so long, whoever answered them then */
+	/* This has the times for which requests waited while their partition changed its owner. */
 	REQUEST_TIME_PARKED = REQUEST_TIME_OPERATIONS,
-	/* times of over a millisecond in which a worker did not look for requests: it had no CPU, or was busy */
+	/* This has the times of over a millisecond in which a worker did not look for requests: it
+	 * had no CPU, or was busy.
+	 */
 	REQUEST_TIME_PAUSE,
-	/* slices of a move's work in a worker: a request that comes meanwhile waits for the end of one */
+	/* This has the times of slices of a move's work in a worker: a request that comes meanwhile
+	 * waits for the end of one.
+	 */
 	REQUEST_TIME_SLICE,
 	REQUEST_TIME_COUNT
 };
@@ -74,7 +81,7 @@ const char *request_time_name(uint32_t time);
 void request_times_merge(struct request_times *into, const struct request_times *from);
 void request_times_subtract(struct request_times *times, const struct request_times *earlier);
 
-/* All operations together. */
+/* Adds up the histograms of all operations. */
 void request_times_sum(const struct request_times *times, struct request_histogram *sum);
 
 /* Which of the histograms has the times of 'opcode'. */

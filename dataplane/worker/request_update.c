@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Items are immutable: each of these publishes a copy with the change. */
+/* Executes increments, appends and touches. Items are immutable, so each publishes a changed copy.
+ */
 #include "dataplane/worker/request_update.h"
 
 #include "dataplane/core/request_local.h"
@@ -42,7 +43,7 @@ static void store_unsigned(const struct execution *e, uint64_t number,
 	store_number(e, text, decimal_write_unsigned(text, number), number, attributes);
 }
 
-/* Of an item that was not there. */
+/* Returns the attributes for a counter whose key did not exist. */
 static struct item_attributes new_attributes(const struct execution *e)
 {
 	return (struct item_attributes){ .expires_at_ms = expiry_of(e) };
@@ -171,7 +172,7 @@ enum wire_status request_publish_touched(const struct execution *e, const struct
 	return status;
 }
 
-/* It has a new version in any case. With BY_CAS the CAS value stays. */
+/* Gives the item its new expiry, and so a new version. With BY_CAS the CAS value stays. */
 static enum wire_status touch(const struct execution *e, const struct item *old, uint64_t *version)
 {
 	const struct item *item = old;
@@ -201,8 +202,8 @@ void request_touch(const struct execution *e)
 		reply_undone(e, status);
 }
 
-/* Either both, or, when the value finds no room in the reply, neither. A node that has no memory for a first expiry gives the
- * value alone.
+/* If the value does not fit the reply, the item is not touched either. A node that has no memory
+ * for a first expiry gives the value alone.
  */
 void request_get_and_touch(const struct execution *e)
 {
@@ -216,7 +217,9 @@ void request_get_and_touch(const struct execution *e)
 		reply(e, WIRE_NOT_FOUND, 0);
 		return;
 	}
-	/* Redis' GETEX must not touch a hash. After TOO_LARGE, a node's client reads the item apart, and learns its type. */
+	/* Redis' GETEX must not touch a hash. After TOO_LARGE, the proxy reads the item separately,
+	 * and learns its type.
+	 */
 	if (!request_value_fits(e, old, &value) ||
 	    (item_is_hash(old) && e->request->view->source_ipv4 == REQUEST_LOCAL_IPV4)) {
 		reply(e, WIRE_TOO_LARGE, version_for(e, old));
@@ -224,7 +227,7 @@ void request_get_and_touch(const struct execution *e)
 	}
 	status = touch(e, old, &version);
 	if (status == WIRE_OK)
-		/* 'old' is retired, and ours to read until the turn's end */
+		/* 'old' is retired, but stays readable until the turn ends. */
 		request_value_reply(e, &value, WIRE_OK, version);
 	else if (status == WIRE_NO_SPACE)
 		request_value_reply(e, &value, WIRE_NO_SPACE, version_for(e, old));

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Operations that make a new item out of the old one: numbers, longer values, another expiry. */
+/* Executes increments, appends and changes of expiry, which make a new item out of the old one.
+ *
+ * Thread safety: only the worker runs this, on its own state.
+ */
 #ifndef DATAPLANE_WORKER_REQUEST_UPDATE_H
 #define DATAPLANE_WORKER_REQUEST_UPDATE_H
 
@@ -11,7 +14,9 @@
 struct execution;
 struct item;
 
-/* Each executes the operation of its name (wire_format.h) and answers it. What it does not change, the new item has from the old one. */
+/* Each executes the operation of its name (wire_format.h) and answers it. What it does not change,
+ * the new item has from the old one.
+ */
 void request_increment(const struct execution *e);
 void request_count(const struct execution *e);
 void request_append(const struct execution *e);
@@ -19,8 +24,8 @@ void request_prepend(const struct execution *e);
 void request_touch(const struct execution *e);
 void request_get_and_touch(const struct execution *e);
 
-/* Publishes 'old' with another expiry. Extended metadata that is there stays. Else 'keeps_cas'
- * makes one, if there is memory for it: a touch does not fail for that. '*item' is set on WIRE_OK.
+/* Publishes 'old' with another expiry, and with its extended metadata. If it has none, 'keeps_cas'
+ * adds some to keep the CAS value, as far as memory allows. '*item' is set on WIRE_OK.
  */
 enum wire_status request_publish_touched(const struct execution *e, const struct item *old,
 					 uint64_t expires_at_ms, bool keeps_cas,

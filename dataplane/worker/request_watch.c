@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Arrivals, times and notes. */
+/* Estimates when requests arrived, records their times, and notes sampled and slow ones. */
 #include "dataplane/worker/request_watch.h"
 
 #include <errno.h>
@@ -37,7 +37,9 @@ static uint64_t to_ns(const struct core *core, uint64_t ticks)
 			  CORE_CLOCK_SHIFT);
 }
 
-/* An even choice of 0..range-1. Those in a row are far apart, so that few are enough to cover the range. */
+/* Returns an evenly spread number below 'range'. Successive ones are far apart, so that few are
+ * enough to cover the range.
+ */
 static uint64_t draw(struct request_watch *watch, uint64_t range)
 {
 	watch->dither += 0x9e3779b9u; /* 2^32 / the golden ratio */

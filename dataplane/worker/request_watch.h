@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a worker notes of its requests for those who look at the node: how long they take, some of their keys, and slow ones. */
+/* What a worker notes of its requests for those who look at the node: how long they take, some of
+ * their keys, and slow ones.
+ */
 #ifndef DATAPLANE_WORKER_REQUEST_WATCH_H
 #define DATAPLANE_WORKER_REQUEST_WATCH_H
 
@@ -11,27 +13,29 @@
 #include "dataplane/worker/request_note.h"
 #include "dataplane/worker/request_times.h"
 
-/* A datagram does not say when it came. It was not there when the worker last looked, and it is now; so its arrival is drawn evenly from the time
- * between. That is right on average, and in a histogram as a whole, also for what waited while the worker slept, served others or had no
- * CPU. Requests that come in one burst are answered together: they count with the time of one of them.
+/* A datagram does not say when it came. It was not there when the worker last looked, and it is
+ * now; so its arrival is drawn evenly from the time between. That is right on average, and in a
+ * histogram as a whole, also for what waited while the worker slept, served others or had no CPU.
+ * Requests that come in one burst are answered together: they count with the time of one of them.
  *
  *      look                 look           replies sent
  *      |--------- x --------|--------------|
  *                 arrival   `--- worker ---'
  *
- * Whether a request was slow is judged by the longest time that it may have taken: a pause is never missed because of the draw.
+ * Whether a request was slow is judged by the longest time that it may have taken: a pause is never
+ * missed because of the draw.
  *
- * A request that another worker or the control thread passed on counts from its arrival there. One that another node forwarded counts from its
- * arrival here.
+ * A request that another worker or the control thread passed on counts from its arrival there. One
+ * that another node forwarded counts from its arrival here.
  */
 
-/* Times without a look at the port that are longer count as REQUEST_TIME_PAUSE. A nap is shorter, and a rest does not count. */
+/* A longer time without polling the port counts as REQUEST_TIME_PAUSE. Intended sleep does not. */
 #define REQUEST_PAUSE_US 1000u
 
 /* Samples leave a quarter of the room to slow requests. */
 #define REQUEST_SAMPLES_MAX (REQUEST_NOTES_MAX / 4u * 3u)
 
-/* All operations of a burst are samples, then none for so long for each of them. */
+/* All operations of a burst are sampled. Sampling then pauses so long for each of them. */
 #define REQUEST_SAMPLE_MS 3u
 
 /* What core->watching asks of request_watch_note(). */
@@ -40,27 +44,38 @@ enum request_watching {
 	REQUEST_WATCH_SLOW = 0x02,
 };
 
-/* Thread safety: the core's own, but 'times' and 'busy_*', which any thread may read, 'slow_ticks', which any thread may set (naturally atomic), and
- * 'taken', which belongs to who takes the notes.
+/* Thread safety: the core's own, but 'times' and 'busy_*', which any thread may read, 'slow_ticks',
+ * which any thread may set (naturally atomic), and 'taken', which belongs to who takes the notes.
  */
 struct request_watch {
-	uint64_t turn_tsc;     /* when the present turn began */
-	uint64_t looked_tsc;   /* nothing that is found in this turn was there then */
-	uint64_t behind_tsc;   /* the next turn takes over this 'looked_tsc'; 0 = its own */
-	uint64_t earliest_tsc; /* what is processed came no earlier */
+	/* This is when the present turn began. */
+	uint64_t turn_tsc;
+	/* All that this turn finds has arrived after this time. */
+	uint64_t looked_tsc;
+	/* Unless this is 0, it is the next turn's 'looked_tsc', because the port still has old
+	 * frames.
+	 */
+	uint64_t behind_tsc;
+	/* The present requests arrived no earlier than this. */
+	uint64_t earliest_tsc;
 	uint64_t pause_ticks;
-	uint64_t slow_ticks;    /* from then on a request is slow; UINT64_MAX = none is */
-	uint64_t sample_due_ms; /* by the core's clock */
+	/* A request that takes so long is slow. With UINT64_MAX none is. */
+	uint64_t slow_ticks;
+	/* The next sample is due at this time, by the core's clock. */
+	uint64_t sample_due_ms;
 	/* These sum up the time of the turns that did work, and the packets that they found. */
 	uint64_t busy_ticks, busy_packets;
 	uint32_t dither;
 	uint32_t bursts_behind;
-	uint64_t
-		seen[REQUEST_TIME_OPERATIONS]; /* counters of operations whose times are recorded */
-	struct request_note slow; /* of this burst; request_count 0 = there is none yet */
+	/* So many operations of each kind have had their times recorded. */
+	uint64_t seen[REQUEST_TIME_OPERATIONS];
+	/* This is the slow request of the present burst, unless its request_count is 0. */
+	struct request_note slow;
 	struct request_times times;
-	_Alignas(64) uint32_t noted; /* notes made; the core writes it, who takes them reads it */
-	_Alignas(64) uint32_t taken; /* the other way round */
+	/* So many notes were made. Only the core writes this. */
+	_Alignas(64) uint32_t noted;
+	/* So many notes were taken. Only their reader writes this. */
+	_Alignas(64) uint32_t taken;
 	struct request_note notes[REQUEST_NOTES_MAX];
 };
 
@@ -71,7 +86,7 @@ void request_watch_destroy(struct request_watch *watch);
 
 /* ---- what the loop tells; 'tsc' is the time stamp counter now ---- */
 
-/* For request_watch_turn(). */
+/* Records a long gap between two turns. Only request_watch_turn() calls it. */
 void request_watch_pause(struct core *core, uint64_t tsc);
 
 /* A turn begins. */
@@ -104,8 +119,8 @@ static inline void request_watch_worked(struct core *core, uint64_t tsc)
 				 __ATOMIC_RELAXED);
 }
 
-/* The worker slept between two turns, 'ns' at most: something that came has ended a shorter sleep. Longer than a pause it sleeps only where all
- * that comes wakes it, so then only what it overslept counts.
+/* Notes a sleep of at most 'ns'. A sleep that ended early was ended by an arrival, so no request
+ * has waited. Any arrival would have ended a long sleep, so only the time beyond 'ns' counts then.
  */
 static inline void request_watch_wake(struct core *core, uint64_t tsc, uint32_t ns)
 {
@@ -121,16 +136,17 @@ static inline void request_watch_wake(struct core *core, uint64_t tsc, uint32_t 
 /* The port had 'count' frames, which are processed next. */
 void request_watch_burst(struct core *core, uint64_t tsc, uint32_t count);
 
-/* Likewise the mailboxes of other workers. */
+/* Notes that these packets from other workers are processed next. */
 void request_watch_mail(struct core *core, struct rte_mbuf *const *mbufs, uint32_t count);
 
-/* Requests of the control thread or of the guest's clients, if there are any, are processed next. */
+/* Requests of the control thread or of the guest's clients, if there are any, are processed next.
+ */
 void request_watch_local(struct core *core);
 
 /* 'mbuf' has waited for a move, as the 'nth' of a burst (from 1 on), and is dispatched next. */
 void request_watch_unparked(struct core *core, struct rte_mbuf *mbuf, uint32_t nth);
 
-/* Replies to all that one of the four above has begun are on their way. */
+/* Records the times of the requests that were just processed, once their replies are sent. */
 void request_watch_end(struct core *core, uint64_t tsc);
 
 /* ---- what others tell ---- */
@@ -138,11 +154,13 @@ void request_watch_end(struct core *core, uint64_t tsc);
 /* A slice of a move's work took 'ticks'. */
 void request_watch_slice(struct core *core, uint64_t ticks);
 
-/* Operations first..end-1 of the batch, all of 'request', are executed next. To be called when core->watching is not 0. */
+/* Operations first..end-1 of the batch, all of 'request', are executed next. To be called when
+ * core->watching is not 0.
+ */
 void request_watch_note(struct core *core, const struct request *request, uint32_t first,
 			uint32_t end);
 
-/* Does the same for keys of worker_direct_read.h. */
+/* Works like request_watch_note(), for the keys of worker_direct_read.h. */
 void request_watch_note_direct(struct core *core, const struct key_ref *keys, uint32_t count);
 
 /* ---- for the control thread ---- */
@@ -150,7 +168,9 @@ void request_watch_note_direct(struct core *core, const struct key_ref *keys, ui
 /* From now on a request that takes 'us' or longer is slow; 0 = none is. Any thread. */
 void request_watch_set_slow(struct request_watch *watch, uint32_t us);
 
-/* Copies the oldest notes, 'count_max' at most, and forgets them; returns how many. One thread at a time. */
+/* Copies the oldest notes, 'count_max' at most, and forgets them; returns how many. One thread at a
+ * time.
+ */
 uint32_t request_watch_take(struct request_watch *watch, struct request_note *notes,
 			    uint32_t count_max);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Reads items for a TCP client without building a request and its reply.
  *
- * It reads only what a GET would be answered at once, by worker_read_rule.h. It never waits and never
- * refuses: the caller makes a request of every key that it has not read.
+ * It reads only what a GET would be answered at once, by worker_read_rule.h. It never waits and
+ * never refuses: the caller makes a request of every key that it has not read.
  *
  * Thread safety: any core. The items are valid until the end of its turn.
  */
@@ -33,11 +33,11 @@ static inline bool direct_read_add(const struct route_table *route, const struct
 }
 
 /* Looks the keys up, and returns how many of the first ones may be answered. The item of each of
- * those is NULL, or is a string of at most DIRECT_READ_SIZE_MAX bytes without a stamp.
+ * those is NULL, or a string of at most DIRECT_READ_SIZE_MAX bytes without extended metadata.
  */
 uint32_t direct_read(struct core *core, struct shard_batch *batch);
 
-/* Copies the value of such an item that is a manifest. False: it has just been replaced. */
+/* Copies the large value of key 'i' from its parts. False: it has just been replaced. */
 bool direct_read_parts(const struct core *core, const struct shard_batch *batch, uint32_t i,
 		       uint8_t *to);
 

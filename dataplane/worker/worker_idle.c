@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Idling of a core, for each value of data.idle. */
+/* Chooses between polling, yielding and sleeping, for each value of data.idle. */
 #include "dataplane/worker/worker_idle.h"
 
 #include <rte_cycles.h>
@@ -13,39 +13,52 @@
 #include "dataplane/worker/worker_sleep.h"
 #include "dataplane/worker/worker_thread_slice.h"
 
-/* Adaptive idling: after so many turns without a packet nap, longer each time. Where the port cannot wake the core, a nap bounds the latency
- * of the first packet after a pause.
+/* Adaptive idling: after so many turns without a packet nap, longer each time. Where the port
+ * cannot wake the core, a nap bounds the latency of the first packet after a pause.
  */
 #define IDLE_TURNS_BEFORE_SLEEP 1000u
-#define IDLE_TURNS_BEFORE_SLEEP_WOKEN 1u /* by whatever comes */
-/* A worker that spins answers mail within these; it needs a system call to wake a core that sleeps. */
+/* This applies to a core that any arrival wakes. */
+#define IDLE_TURNS_BEFORE_SLEEP_WOKEN 1u
+/* A TCP thread polls so many turns beside spinning workers. They answer its mail within that time,
+ * and would need a system call to wake it.
+ */
 #define IDLE_TURNS_BEFORE_SLEEP_BESIDE_SPINNING 16u
 #define IDLE_SLEEP_NS_MIN 50000u
 /* A sleep may take so much longer than asked; the kernel takes 50 microseconds otherwise. */
 #define TIMER_SLACK_NS 1000u
-/* A worker that shares its CPU has a little to do each time packets come, and whoever asked waits for it. */
+/* A worker asks the scheduler for such short slices, so that it gets a shared CPU soon after
+ * packets come.
+ */
 #define SLICE_NS 100000u
 
-/* While partitions move, the threads that copy need the CPU: a worker that may sleep does not poll first. That goes on for so long
- * after a partition, for its drop and for the next one.
+/* While partitions move, the threads that copy need the CPU: a worker that may sleep does not poll
+ * first. That goes on for so long after a partition, for its drop and for the next one.
  */
 #define MOVING_AFTER_MS 200u
 
-/* A wait for work is short below this time. A core that can be woken polls so long before it sleeps, but only after so many short waits. */
+/* A wait for work is short below this time. A core that can be woken polls so long before it
+ * sleeps, but only after so many short waits.
+ */
 #define POLL_US 50u
 #define SPELL_WAITS 8u
 
-/* What the kernel has brought may take so many further turns: one for the replies that the first has released, and one that finds nothing. */
+/* A busy core asks the kernel for events after so many further turns: one for the replies that the
+ * first has released, and one that finds nothing.
+ */
 #define UNLOOKED_TURNS_MAX 2u
 
-/* A rest after a request takes so long at least. Each rest that ends by its timer costs as much CPU time as a request. */
+/* A rest after a request takes so long at least. Each rest that ends by its timer costs as much CPU
+ * time as a request.
+ */
 #define REST_MS_MIN 20u
-/* A calm worker serves reads without a whole turn, so its timer would be a far larger share. */
+/* A worker that sleeps in its TCP front rests at least so long. Its direct reads are cheap, so
+ * timers would be a far larger share of its CPU time.
+ */
 #define CALM_REST_MS_MIN 150u
 #define NS_PER_MS 1000000u
 
-/* A core lets requests gather after it has served so many without a pause. If that kept it from its CPU for longer than GATHER_US_MAX, it does
- * without for GATHER_PAUSE_FACTOR times as long.
+/* A core lets requests gather after it has served so many without a pause. If that kept it from its
+ * CPU for longer than GATHER_US_MAX, it does without for GATHER_PAUSE_FACTOR times as long.
  */
 #define GATHER_REQUESTS_MIN 3u
 #define GATHER_US_MAX 1000u
@@ -95,7 +108,9 @@ static bool may_rest(const struct worker_idle *idle, const struct core *core)
 	       core->parking.count == 0 && !has_unsent(core);
 }
 
-/* Requests that wait for a core without a CPU are noticed only if it oversleeps. So a rest is no longer than the time since the last request. */
+/* Requests that wait for a core without a CPU are noticed only if it oversleeps. So a rest is no
+ * longer than the time since the last request.
+ */
 static uint64_t rest_ms_max(struct worker_idle *idle, const struct core *core)
 {
 	const uint32_t ms_min = core_is_worker(core) && worker_sleep_is_in_guest(core)
@@ -109,7 +124,7 @@ static uint64_t rest_ms_max(struct worker_idle *idle, const struct core *core)
 	return RTE_MIN(core->now_ms - idle->asked_ms + ms_min, (uint64_t)CORE_REST_MS_MAX);
 }
 
-/* Returns when the core needs a turn though nothing wakes it. It is calm until then. */
+/* Returns when the core needs a full turn even if nothing wakes it. */
 static uint64_t due_ms_of(struct worker_idle *idle, struct core *core)
 {
 	uint64_t due_ms;
@@ -149,7 +164,7 @@ static uint32_t turns_before_sleep(const struct worker_idle *idle, const struct 
 		return IDLE_TURNS_BEFORE_SLEEP_WOKEN;
 	if (!worker_sleep_is_woken(core))
 		return IDLE_TURNS_BEFORE_SLEEP;
-	/* memcached's threads need the CPU, and their mail wakes the worker */
+	/* The TCP threads need the CPU, and their mail wakes the worker. */
 	if (core->shared->has_guest_cores && core->shared->port->datagrams)
 		return IDLE_TURNS_BEFORE_SLEEP_WOKEN;
 	return idle->spell >= SPELL_WAITS && core->watch->turn_tsc < idle->poll_until_tsc
@@ -157,8 +172,9 @@ static uint32_t turns_before_sleep(const struct worker_idle *idle, const struct 
 		       : IDLE_TURNS_BEFORE_SLEEP_WOKEN;
 }
 
-/* A sleeping core interrupts the other threads of its CPU for each single request. So under load it first lets them finish their turns, and
- * then finds several requests at once. On a CPU of its own this returns immediately.
+/* A sleeping core interrupts the other threads of its CPU for each single request. So under load it
+ * first lets them finish their turns, and then finds several requests at once. On a CPU of its own
+ * this returns immediately.
  */
 static void let_requests_gather(struct worker_idle *idle, const struct core *core)
 {
@@ -175,7 +191,7 @@ static void let_requests_gather(struct worker_idle *idle, const struct core *cor
 		idle->gather_at_tsc = left + away * GATHER_PAUSE_FACTOR;
 }
 
-/* After a turn without anything to do. Returns whether it has called worker_sleep(). */
+/* May sleep after a turn without work. Returns whether it has called worker_sleep(). */
 static bool be_idle(struct worker_idle *idle, struct core *core)
 {
 	uint32_t turns = turns_before_sleep(idle, core);
@@ -197,7 +213,9 @@ static bool be_idle(struct worker_idle *idle, struct core *core)
 	return true;
 }
 
-/* After a turn without packets. Returns whether it has called worker_sleep(). */
+/* May yield the CPU or sleep after a turn without packets. Returns whether it has called
+ * worker_sleep().
+ */
 static bool give_way(struct worker_idle *idle, struct core *core, bool has_worked)
 {
 	if (!core_is_worker(core))
@@ -240,7 +258,7 @@ static bool sleep_at_once(struct worker_idle *idle, struct core *core)
 		idle->unlooked = 0;
 		return true;
 	}
-	/* Only a sleep looks at the bell, so a core that stays awake must not stay calm. */
+	/* Only a sleep looks at the bell, so a core that stays awake must make full turns again. */
 	core->calm_until_ms = 0;
 	idle->turns = 0;
 	return false;

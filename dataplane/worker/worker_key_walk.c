@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* From slots to items. */
+/* Scans a partition's slots, and skips parts, scripts, and expired or flushed items. */
 #include "dataplane/worker/worker_key_walk.h"
 
 #include "storage/database.h"
 #include "storage/large_value.h"
 
-/* A walk that began at this epoch goes on, over no more slots than there are now; another one begins anew. */
+/* A walk that began at this epoch goes on, over no more slots than there are now; another one
+ * begins anew.
+ */
 void key_walk_open(struct key_walk *walk, const struct partition *partition, uint32_t epoch,
 		   struct key_cursor *cursor, uint32_t slot_max, uint64_t now_ms)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The items that a list of keys shows, in short walks over the slots of a partition: for memcached's clients and for the admin address. */
+/* Lists the readable items of a partition, in short walks over its slots. */
 #ifndef DATAPLANE_WORKER_WORKER_KEY_WALK_H
 #define DATAPLANE_WORKER_WORKER_KEY_WALK_H
 
@@ -10,19 +10,28 @@
 struct key_cursor {
 	uint32_t partition;
 	uint32_t slot;
-	uint32_t end;   /* slots of the partition at the first walk over it; 0 = there was none */
-	uint32_t epoch; /* of the partition then: at another one its keys are in other slots */
+	/* The partition had so many slots at the first walk. It is 0 before that. */
+	uint32_t end;
+	/* This was the partition's epoch at the first walk. At another one its keys are in other
+	 * slots.
+	 */
+	uint32_t epoch;
 };
 
-/* Thread safety: any reader that is online from key_walk_open() to key_walk_close(). Items live as long. */
+/* Thread safety: any reader that is online from key_walk_open() to key_walk_close(). Items live as
+ * long.
+ */
 struct key_walk {
 	const struct partition *partition;
 	struct partition_scan scan;
-	uint32_t end; /* the slot at which this walk stops */
+	/* This is the slot at which this walk stops. */
+	uint32_t end;
 	uint64_t now_ms;
 };
 
-/* Of the cursor's partition, which this node owns at 'epoch', over 'slot_max' slots at most. 'now_ms' is by the item clock. */
+/* Begins a walk over at most 'slot_max' slots of the cursor's partition, which this node owns at
+ * 'epoch'. 'now_ms' is by the item clock.
+ */
 void key_walk_open(struct key_walk *walk, const struct partition *partition, uint32_t epoch,
 		   struct key_cursor *cursor, uint32_t slot_max, uint64_t now_ms);
 

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The rule for whether a value may be read. Requests and worker_direct_read.h both go by these parts:
+/* The rule for whether a value may be read. Requests and worker_direct_read.h both go by these
+ * parts:
  *
  *   1. This node serves the key's partition, and its lease holds: read_rule_serves().
  *   2. An item that has expired or was flushed counts as absent: read_rule_is_live().
  *   3. No failover could undo the answer: replication_wait.h.
  *
- * The core's clock must have been read after the question has arrived.
+ * The core's clock must have been read after the request has arrived.
  */
 #ifndef DATAPLANE_WORKER_WORKER_READ_RULE_H
 #define DATAPLANE_WORKER_WORKER_READ_RULE_H

@@ -59,9 +59,9 @@ static bool wait_for_all(struct core *core, uint32_t ns, bool watches_port)
 	return watched[PORT].revents != 0;
 }
 
-/* A core that sleeps executes nothing by old routes, so barriers do not wait for it. Going online has a full fence, as
- * dataplane_barrier_passed() has: who saw the core asleep has published routes that its next turn finds. Parked requests are
- * to meet each set of routes, so a core that has some is waited for.
+/* A sleeping core uses no routes, so barriers do not wait for it. Going online has a full fence, as
+ * dataplane_barrier_passed() has, so the next turn finds the routes of any thread that saw the core
+ * asleep. Barriers do wait for a core with parked requests, which must see each set of routes.
  */
 static bool wait_offline(struct core *core, uint32_t ns, bool watches_port)
 {

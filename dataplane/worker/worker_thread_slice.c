@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* sched_setattr(2), which glibc 2.36 has no function for. */
+/* Sets a thread's time slice by sched_setattr(2), which glibc 2.36 has no function for. */
 #include "dataplane/worker/worker_thread_slice.h"
 
 #include <sched.h>

@@ -5,9 +5,10 @@
 
 #include <stdint.h>
 
-/* Asks for turns of 'ns' on the CPU for the calling thread. Its share of the CPU stays the same, but when it wakes up it interrupts threads
- * with longer turns instead of waiting for the end of theirs. Linux before 6.12 ignores it, and a sandbox may refuse it: the thread then
- * waits as others do.
+/* Asks for turns of 'ns' on the CPU for the calling thread. Its share of the CPU stays the same,
+ * but when it wakes up it interrupts threads with longer turns instead of waiting for the end of
+ * theirs. Linux before 6.12 ignores it, and a sandbox may refuse it: the thread then waits as
+ * others do.
  */
 void thread_slice_set(uint64_t ns);
 
