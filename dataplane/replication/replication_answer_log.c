@@ -6,10 +6,12 @@
  */
 #include "dataplane/replication/replication_answer_log.h"
 
+#include <assert.h>
 #include <stddef.h>
 
 void answer_log_init(struct answer_log *log, struct logged_answer *answers, uint32_t count)
 {
+	assert(count > 0 && (count & (count - 1)) == 0);
 	*log = (struct answer_log){ .answers = answers, .mask = count - 1 };
 }
 

@@ -108,6 +108,7 @@ static struct instance *find_instance(struct replication_apply *apply,
 
 static void forget_instance(struct replication_apply *apply, struct instance *instance)
 {
+	assert(instance->copies == 0);
 	for (uint32_t i = 0; i < apply->source_count; i++) {
 		if (apply->sources[i].instance == instance)
 			apply->sources[i].instance = NULL;
@@ -138,6 +139,7 @@ bool replication_apply_begin(struct replication_apply *apply, uint32_t partition
 {
 	struct instance *instance;
 
+	assert(partition < apply->partition_count);
 	replication_apply_end(apply, partition);
 	instance = meet_instance(apply, is);
 	if (!instance) {
@@ -165,6 +167,7 @@ bool replication_apply_takes(const struct replication_apply *apply, uint32_t par
 
 void replication_apply_refill(struct replication_apply *apply, uint32_t partition)
 {
+	assert(replication_apply_takes(apply, partition) && !apply->taken[partition].is_whole);
 	apply->taken[partition].is_refill = true;
 }
 
@@ -212,6 +215,7 @@ uint64_t replication_apply_end(struct replication_apply *apply, uint32_t partiti
 	if (taken->instance == NOBODY)
 		return 0;
 	instance = &apply->instances[taken->instance];
+	assert(instance->copies > 0 && apply->copy_count > 0);
 	instance->copies--;
 	set_source(apply, taken, NOBODY);
 	apply->copy_count--;

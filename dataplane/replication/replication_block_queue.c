@@ -5,6 +5,7 @@
  */
 #include "dataplane/replication/replication_block_queue.h"
 
+#include <assert.h>
 #include <rte_common.h>
 #include <stdlib.h>
 #include <string.h>
@@ -113,6 +114,7 @@ bool block_queue_init(struct block_queue *queue, uint32_t size, uint32_t entry_s
 {
 	uint32_t count = size / BLOCK_SIZE_BYTES + 1;
 
+	assert(entry_size_max < BLOCK_SIZE_BYTES);
 	*queue = (struct block_queue){ .usable = BLOCK_SIZE_BYTES - RTE_ALIGN(entry_size_max, 8),
 				       .own = count,
 				       .count = count,

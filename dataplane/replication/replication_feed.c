@@ -6,6 +6,7 @@
  */
 #include "dataplane/replication/replication_feed.h"
 
+#include <assert.h>
 #include <rte_common.h>
 #include <stddef.h>
 #include <string.h>
@@ -274,6 +275,7 @@ static void ship(struct partition_export *export, const struct record *record)
 
 void replication_feed_begin_sync(struct replication_feed *feed, uint32_t backlog_max)
 {
+	assert(feed->partition && !feed->is_syncing);
 	feed->export.ship = ship;
 	feed->is_syncing = true;
 	feed->backlog_max = backlog_max;

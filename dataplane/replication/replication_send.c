@@ -6,6 +6,7 @@
  */
 #include "dataplane/replication/replication_send.h"
 
+#include <assert.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -50,6 +51,7 @@ static void set_state(struct replication *replication, struct copy_out *out, enu
 /* Closes the copy's feed, so that it gets no more writes, and gives it the broken 'state'. */
 static void break_off(struct replication *replication, struct copy_out *out, enum copy_state state)
 {
+	assert(copy_state_is_broken(state));
 	if (!is_open(out))
 		return;
 	replication_feed_close(&out->feed);
@@ -116,6 +118,7 @@ static struct stream_slot *find_place(struct replication *replication)
 	}
 	__atomic_store_n(&replication->wants_spare, 0, __ATOMIC_RELAXED);
 	stream_slot = &replication->stream_slots[empty];
+	assert(!stream_slot->stream && replication->spare_held);
 	replication->stream_slot_count = RTE_MAX(replication->stream_slot_count, empty + 1);
 	stream_slot->stream = replication->spare_stream;
 	stream_slot->held = replication->spare_held;
@@ -128,6 +131,7 @@ static struct stream_slot *find_place(struct replication *replication)
 /* Hands the memory of a free place to the housekeeping thread, which takes one at a time. */
 static void retire(struct replication *replication, struct stream_slot *stream_slot)
 {
+	assert(is_free(stream_slot));
 	if (__atomic_load_n(&replication->retired_stream, __ATOMIC_ACQUIRE))
 		return;
 	reply_hold_fit(stream_slot->held, &replication->pool, 0);
@@ -196,6 +200,7 @@ void replication_send_need(struct core *core, struct copy_out *out)
 {
 	struct replication *replication = core->replication;
 
+	assert(is_open(out) && !out->is_needed);
 	replication->stream_slots[out->stream_slot].needed++;
 	__atomic_store_n(&replication->writable_until_ms, 0, __ATOMIC_RELEASE);
 	__atomic_store_n(&replication->told[out->feed.name.partition], 0, __ATOMIC_RELEASE);
@@ -269,6 +274,7 @@ void replication_send_end(struct core *core, struct copy_out *out)
 	if (!is_open(out))
 		return;
 	stream_slot = &replication->stream_slots[out->stream_slot];
+	assert(stream_slot->copies > 0 && replication->open_count > 0);
 	replication_feed_close(&out->feed);
 	stream_slot->refused -= out->is_needed && copy_state_is_broken(out->status.state);
 	stream_slot->needed -= out->is_needed;

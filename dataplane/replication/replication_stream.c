@@ -6,6 +6,7 @@
  */
 #include "dataplane/replication/replication_stream.h"
 
+#include <assert.h>
 #include <rte_bitops.h>
 #include <rte_common.h>
 #include <stdlib.h>
@@ -168,6 +169,7 @@ struct replication_stream *replication_stream_create(uint32_t payload_size_max)
 {
 	struct replication_stream *stream = calloc(1, sizeof(*stream));
 
+	assert(payload_size_max <= BLOCK_SIZE_BYTES / 2);
 	if (!stream)
 		return NULL;
 	if (!block_queue_init(&stream->queue, replication_stream_own_size(payload_size_max),

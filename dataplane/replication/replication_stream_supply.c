@@ -4,6 +4,7 @@
  */
 #include "dataplane/replication/replication_stream_supply.h"
 
+#include <assert.h>
 #include <malloc.h>
 
 #include "storage/item_memory.h"
@@ -63,6 +64,7 @@ static bool free_retired(struct replication *replication)
 
 	if (!stream)
 		return false;
+	assert(replication->retired_held && replication->retired_held->count == 0);
 	replication_stream_destroy(stream);
 	reply_hold_destroy(replication->retired_held);
 	replication->retired_held = NULL;

@@ -2,6 +2,7 @@
 /* Executes KEYS. A page passes few slots, so that other requests wait for microseconds only. */
 #include "dataplane/worker/request_keys.h"
 
+#include <assert.h>
 #include <sys/param.h>
 
 #include "dataplane/wire/wire_keys.h"
@@ -66,6 +67,7 @@ void request_keys(const struct execution *e)
 	key_walk_open(&walk, shard_partition(core->shared->cores[op->worker]->shard, op->partition),
 		      page.epoch, &cursor, SLOTS_MAX, core_item_ms(core));
 	fill(&walk, &wanted, &page, keys, (uint32_t)MIN(room, WIRE_KEYS_PAGE_SIZE_MAX));
+	assert(page.size <= sizeof(keys));
 	key_walk_close(&walk, &cursor);
 	page.next_slot = cursor.slot;
 	wire_keys_page_write(request_reply_open(e->core, e->request, WIRE_KEYS, WIRE_OK, 0,

@@ -71,6 +71,7 @@ uint64_t request_histogram_percentile_ns(const struct request_histogram *histogr
 	uint32_t last = 0;
 	double seen = 0;
 
+	assert(percent >= 0 && percent <= 100);
 	for (uint32_t i = 0; i < REQUEST_TIME_BUCKETS; i++) {
 		double count = (double)histogram->buckets[i];
 

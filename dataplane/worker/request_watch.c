@@ -2,6 +2,7 @@
 /* Estimates when requests arrived, records their times, and notes sampled and slow ones. */
 #include "dataplane/worker/request_watch.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <rte_cycles.h>
 #include <stdlib.h>
@@ -128,6 +129,7 @@ uint32_t request_watch_take(struct request_watch *watch, struct request_note *no
 {
 	uint32_t count = __atomic_load_n(&watch->noted, __ATOMIC_ACQUIRE) - watch->taken;
 
+	assert(count <= REQUEST_NOTES_MAX);
 	if (count > count_max)
 		count = count_max;
 	for (uint32_t i = 0; i < count; i++)

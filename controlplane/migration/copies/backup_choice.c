@@ -2,6 +2,7 @@
 /* Weighted rendezvous hashing over the first candidates of the best zones. */
 #include "controlplane/migration/copies/backup_choice.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stddef.h>
 
@@ -59,6 +60,7 @@ const struct backup_candidate *backup_choose(const struct backup_question *quest
 
 	if (!best)
 		return NULL;
+	assert(cost_of(question, best) != HOLDS);
 	at = ((size_t)(best - question->candidates) + question->turn) % question->candidate_count;
 	while (cost_of(question, &question->candidates[at]) == HOLDS)
 		at = (at + 1) % question->candidate_count;

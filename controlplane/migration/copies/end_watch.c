@@ -2,6 +2,7 @@
 /* One channel for each instance that is watched. */
 #include "controlplane/migration/copies/end_watch.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -73,6 +74,7 @@ static void open_channel(struct watched *watched)
 	static const struct bus_channel_handlers handlers = { .opened = on_opened,
 							      .closed = on_closed };
 
+	assert(!watched->channel);
 	watched->channel = bus_transport_open(watched->watch->bus, &watched->address, SERVICE,
 					      &handlers, watched);
 }

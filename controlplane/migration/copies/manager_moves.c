@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* How a move is asked for: its target says WANT again and again, and the owner answers how things stand. */
+#include <assert.h>
+
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/copies/manager_state.h"
 
@@ -19,6 +21,7 @@ static bool is_undecided(const struct replica *replica)
 
 static void end_giving(struct replica *replica, enum migration_reason reason)
 {
+	assert(is_undecided(replica));
 	replica->giving.target = 0;
 	replica->giving.obstacle = reason;
 	if (reason == MIGRATION_CANCELLED)

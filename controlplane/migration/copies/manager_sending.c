@@ -2,6 +2,8 @@
 /* One copy at its owner: invited, synced, checked, needed, and ended. */
 #include "controlplane/migration/copies/manager_state.h"
 
+#include <assert.h>
+
 /* After a failure until the next invitation; doubled each time. */
 #define RETRY_MS 100u
 #define RETRY_MS_MAX 25600u
@@ -52,6 +54,7 @@ static void invite(struct replica_manager *manager, struct replica *replica, str
 {
 	struct partition_stats stats;
 
+	assert(copy->state == SENT_INVITED && !copy->is_given_up);
 	if (!manager_is_due(manager, &copy->tell_at_ms, MANAGER_REPEAT_MS))
 		return;
 	partition_stats(dataplane_partition(manager->options.dataplane, replica->partition),
@@ -270,6 +273,7 @@ static bool give(struct replica_manager *manager, struct replica *replica,
 static bool open_copy(struct replica_manager *manager, struct replica *replica,
 		      struct sent_copy *copy)
 {
+	assert(copy->state == SENT_READY && !copy->is_given_up);
 	if (copy->is_named)
 		return give(manager, replica, copy, PARTITION_COPY_ON);
 	if (full_sync_find(manager->options.syncs, replica->partition))
@@ -308,6 +312,7 @@ static void begin_sync(struct replica_manager *manager, struct replica *replica,
 	const struct full_sync_name name = { replica->partition, copy->number,
 					     copy->peer.instance.id };
 
+	assert(replica->command.kind == PARTITION_COPY_TO && replica->command.is_ok);
 	manager->counters.begun += copy->kind != COPY_MOVE_TARGET;
 	set_state(manager, copy, SENT_SYNCING);
 	if (!full_sync_send(manager->options.syncs, name, copy->is_cold))
@@ -319,6 +324,7 @@ static void begin_sync(struct replica_manager *manager, struct replica *replica,
 static void end_scan(struct replica_manager *manager, struct replica *replica,
 		     struct sent_copy *copy)
 {
+	assert(replica->command.kind == PARTITION_COPY_SYNCED && replica->command.is_ok);
 	if (replica->command.is_done) {
 		full_sync_end(manager->options.syncs, replica->partition);
 		set_state(manager, copy, SENT_CHECKING);

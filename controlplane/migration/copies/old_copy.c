@@ -2,6 +2,8 @@
 /* Decides which copies are kept after they were left out, and for how long. */
 #include "controlplane/migration/copies/old_copy.h"
 
+#include <assert.h>
+
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/recovery/contract.h"
 #include "dataplane/inspect/inspect_memory.h"
@@ -63,6 +65,7 @@ static void claim_with_old_copy(struct replica_manager *manager, struct replica 
 	const struct partition_entry *entry =
 		cluster_entry(manager->options.cluster, replica->partition);
 
+	assert(replica->has_old_copy && replica->shelved.version == 0);
 	held_begin(&replica->held, FORMER_DEPOSED);
 	replica->held.first = *entry;
 	replica->held.is_verified = true;
@@ -74,6 +77,7 @@ static void claim_with_old_copy(struct replica_manager *manager, struct replica 
 
 static void clear_shelf(struct replica_manager *manager, struct replica *replica)
 {
+	assert(replica->shelved.version != 0);
 	replica->shelved = (struct shelved_copy){ 0 };
 	manager_command(manager, replica, PARTITION_CLEAR_SHELF);
 }

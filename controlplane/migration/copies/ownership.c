@@ -2,6 +2,7 @@
 /* A proposal is a command for the table. Its outcome is read from the partition's entry. */
 #include "controlplane/migration/copies/ownership.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "controlplane/cluster/cluster_moves.h"
@@ -111,6 +112,7 @@ void ownership_follow_role(struct replica *replica)
 static void conclude(const struct replica_manager *manager, struct proposal *proposal,
 		     const struct partition_entry *entry)
 {
+	assert(node_instance_equals(&entry->owner, &manager->self));
 	if (memcmp(entry->backups, proposal->next.backups, sizeof(entry->backups)) != 0) {
 		build_change_on(manager, proposal, *entry);
 		return;
@@ -125,6 +127,7 @@ static void follow_entry(const struct replica_manager *manager, struct replica *
 	struct proposal *proposal = &replica->proposal;
 	bool is_own = node_instance_equals(&entry->owner, &manager->self);
 
+	assert(partition_entry_compare(entry, &proposal->expected) > 0);
 	if (is_own && entry->epoch == proposal->next.epoch) {
 		conclude(manager, proposal, entry);
 	} else if (replica_is(replica, MANAGER_CLAIMING) &&
