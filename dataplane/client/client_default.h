@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Where programs look for a node when nobody tells them. */
+/* Chooses the address at which programs look for a node when the user names none. Any thread may
+ * call it.
+ */
 #ifndef DATAPLANE_CLIENT_CLIENT_DEFAULT_H
 #define DATAPLANE_CLIENT_CLIENT_DEFAULT_H
 
@@ -15,8 +17,8 @@
 #define CLIENT_SERVER_ON_SOCKETS "127.0.0.1:7700"
 #define CLIENT_SERVER_ON_IPV6 "[::1]:7700"
 
-/* The default address of a node with an interface of its own, unless this host's own UDP port is taken: then a node of an ordinary user
- * has it. Sends nothing.
+/* Returns the loopback address if its default UDP port is taken, as by a node on UDP sockets.
+ * Otherwise returns the default address of a node with its own interface. It sends nothing.
  */
 static inline const char *client_default_server(void)
 {
@@ -26,7 +28,9 @@ static inline const char *client_default_server(void)
 
 	if (fd < 0)
 		return CLIENT_SERVER_ON_INTERFACE;
-	/* Two programs of a pipeline try at the same moment, and must not take each other for a node. Nodes do not set this. */
+	/* Two programs of a pipeline try at the same moment, and must not take each other for a
+	 * node. Nodes do not set this.
+	 */
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int));
 	is_taken = node_address_bind(fd, &address) < 0 && errno == EADDRINUSE;
 	close(fd);

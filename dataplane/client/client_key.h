@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The client's side of one sealed session: its key, and what is sealed and opened with it. For libgodwit and godwit-bench. */
+/* Encrypts and decrypts the datagrams of one sealed session, for libgodwit and godwit-bench. No
+ * nonce is used twice. One thread at a time uses it.
+ */
 #ifndef DATAPLANE_CLIENT_CLIENT_KEY_H
 #define DATAPLANE_CLIENT_CLIENT_KEY_H
 
@@ -9,17 +11,22 @@
 #define CLIENT_KEY_HELLO_SIZE_MAX                                                                  \
 	(WIRE_HELLO_SIZE + sizeof(((struct godwit_ticket *)NULL)->bytes) + WIRE_HELLO_PROOF_SIZE)
 
-/* All zeros: there is no key yet. A handshake may come back to a key that it had before, if somebody repeats an earlier challenge. So the
- * counter is never set back.
+/* All zeros mean that there is no key yet. A replayed challenge makes a handshake derive an earlier
+ * key again, so the counter is never reset.
  */
 struct client_key {
 	void *key;
-	uint64_t counter;       /* of the next datagram */
-	uint64_t counter_first; /* with this key */
-	uint32_t stamp;         /* the latest that the node has sent */
+	/* The next datagram gets this counter in its nonce. */
+	uint64_t counter;
+	/* The counter had this value when the present key was derived. */
+	uint64_t counter_first;
+	/* This is the latest time stamp that the node has sent, in seconds. */
+	uint32_t stamp;
 };
 
-/* The counter starts anywhere in the lower half of its range, so that it cannot be guessed and cannot run out. */
+/* The counter starts anywhere in the lower half of its range, so that it cannot be guessed and
+ * cannot run out.
+ */
 static inline void client_key_init(struct client_key *key, uint64_t random)
 {
 	*key = (struct client_key){ .counter = random >> (64 - WIRE_CLIENT_SEAL_COUNTER_BITS + 1) };
@@ -32,7 +39,9 @@ static inline void client_key_fini(struct client_key *key, struct godwit_securit
 	key->key = NULL;
 }
 
-/* Seals a datagram in place; WIRE_CLIENT_SEAL_GROWTH bytes behind it are free. Returns its new size; 0: it must not be sent. */
+/* Seals a datagram in place; WIRE_CLIENT_SEAL_GROWTH bytes behind it are free. Returns its new
+ * size, or 0 if it must not be sent.
+ */
 static inline size_t client_key_seal(struct client_key *key, struct godwit_security *security,
 				     uint8_t *datagram, size_t size, uint32_t stamp)
 {
@@ -40,7 +49,7 @@ static inline size_t client_key_seal(struct client_key *key, struct godwit_secur
 	return key->key && security->seal(security, key->key, datagram, size) ? size : 0;
 }
 
-/* Opens a datagram of the node in place. Returns its new size; 0: it is not authentic. */
+/* Opens a datagram of the node in place. Returns its new size, or 0 if it is not authentic. */
 static inline size_t client_key_open(struct client_key *key, struct godwit_security *security,
 				     uint8_t *datagram, size_t size)
 {
@@ -55,8 +64,9 @@ static inline size_t client_key_open(struct client_key *key, struct godwit_secur
 	return size;
 }
 
-/* Makes the session's key from a clear HELLO with a challenge, and adds the ticket and the proof. 'hello' has room for
- * CLIENT_KEY_HELLO_SIZE_MAX bytes. Returns its new size; 0: it must not be sent.
+/* Makes the session's key from a clear HELLO with a challenge, and adds the ticket and the proof.
+ * 'hello' has room for CLIENT_KEY_HELLO_SIZE_MAX bytes. Returns its new size, or 0 if it must not
+ * be sent.
  */
 static inline size_t client_key_prove(struct client_key *key, struct godwit_security *security,
 				      const struct godwit_ticket *ticket, uint8_t *hello)
@@ -75,7 +85,9 @@ static inline size_t client_key_prove(struct client_key *key, struct godwit_secu
 		       : 0;
 }
 
-/* Whether a datagram in clear is a NEED_HELLO for one that this key has sealed. Anybody who has seen that one can forge this. */
+/* Returns whether an unencrypted reply is a NEED_HELLO for a datagram that this key has sealed.
+ * Anybody who has seen that datagram can forge such a reply.
+ */
 static inline bool client_key_is_refused(const struct client_key *key,
 					 const struct wire_header *header)
 {

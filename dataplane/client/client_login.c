@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A failed fetch keeps the ticket, which has two thirds of its life left at the first try. */
+/* Schedules the fetches of a handle's ticket. If a renewal fails, the old ticket stays in use. */
 #include "dataplane/client/client_login.h"
 
 #include <string.h>
@@ -7,7 +7,7 @@
 
 #define POLL_US 1000u
 #define WAIT_US_MAX 50000u
-/* Between two fetches: after a failure, and when nodes refuse a ticket that is new. */
+/* The next fetch waits this long after a failure, or when a node refuses a new ticket. */
 #define PAUSE_US 200000u
 #define DENIED_PAUSE_US 1000000u
 
@@ -42,7 +42,7 @@ bool client_login_tick(struct client_login *login, uint64_t now_us)
 
 void client_login_doubt(struct client_login *login)
 {
-	/* Otherwise a fetch is under way, or has failed and is waiting. */
+	/* With any other status, a fetch is already running or scheduled. */
 	if (login->status == GODWIT_OK)
 		login->fetch_us = MIN(login->fetch_us, login->fetched_us + PAUSE_US);
 }

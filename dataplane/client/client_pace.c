@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Round-trip estimate and congestion window, after TCP's. */
+/* Estimates a session's round trip and adjusts its congestion window, much as TCP does. */
 #include "dataplane/client/client_pace.h"
 
 #include <sys/param.h>
 
-/* The patience doubles with each loss, up to 2^3 retry intervals. */
+/* The retransmission time-out doubles with each loss, up to 2^3 retry intervals. */
 #define DOUBLINGS_MAX 3u
-/* An operation has time for so many transmissions, whatever was measured. */
+/* The measured wait is capped so that this many transmissions fit an operation's time-out. */
 #define TRANSMISSIONS_MIN 3u
 
 void client_pace_init(struct client_pace *pace, uint64_t retry_interval_us, uint64_t timeout_us,
@@ -27,7 +27,9 @@ void client_pace_assume(struct client_pace *pace, uint64_t round_trip_us)
 	pace->late_in_row = 0;
 }
 
-/* One pause of the caller or the node must not make the next loss expensive: a sample is cut off. */
+/* Adds a sample to the round-trip estimate. The sample is capped, so that one pause of the caller
+ * or the node does not delay later retransmissions much.
+ */
 static void measure(struct client_pace *pace, uint64_t elapsed_us)
 {
 	uint64_t sample_us = MIN(elapsed_us, 2 * client_pace_patience_us(pace, 0));
@@ -50,7 +52,8 @@ void client_pace_on_reply(struct client_pace *pace, uint64_t elapsed_us)
 
 void client_pace_on_late_reply(struct client_pace *pace, uint64_t elapsed_us)
 {
-	if (elapsed_us > pace->round_trip_us) /* the round trip took at least so long */
+	/* The time since the last transmission is only a lower bound of the round trip. */
+	if (elapsed_us > pace->round_trip_us)
 		measure(pace, elapsed_us);
 	pace->late_in_row++;
 }
@@ -64,8 +67,9 @@ void client_pace_on_loss(struct client_pace *pace, uint64_t sent_us, uint64_t no
 	pace->shrunk_us = now_us;
 }
 
-/* One late reply is a loss. Several in a row may be a round trip that has grown, so the first wait grows until it can be
- * measured. Later waits do not: if it was loss after all, they leave as many attempts as ever.
+/* One reply after a time-out suggests a loss, but several in a row may mean that the round trip has
+ * grown. The first wait of a request then grows until the round trip can be measured again. Later
+ * waits do not grow with it, to leave time for retransmissions.
  */
 uint64_t client_pace_patience_us(const struct client_pace *pace, uint32_t losses)
 {

@@ -1,24 +1,34 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Pacing of one session: the measured round trip, and the window that loss shrinks. Pure. */
+/* Computes a session's congestion window and its retransmission time-out, here called patience. It
+ * reads no clock and does no I/O. It runs in the thread that uses the handle.
+ */
 #ifndef DATAPLANE_CLIENT_CLIENT_PACE_H
 #define DATAPLANE_CLIENT_CLIENT_PACE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Loss leaves so many datagrams in flight: enough that a later reply usually reveals the next loss. */
+/* Losses shrink the window no further than this, so that a later reply usually reveals the next
+ * loss.
+ */
 #define CLIENT_WINDOW_MIN 4u
 
 struct client_pace {
-	uint64_t patience_us_min; /* retry_interval_ms */
-	uint64_t patience_us_max; /* however long the round trip is */
-	uint64_t round_trip_us;   /* smoothed */
+	/* The shortest wait for a reply is the handle's retry_interval_ms. */
+	uint64_t patience_us_min;
+	/* This caps the wait that is derived from the round trip. */
+	uint64_t patience_us_max;
+	/* This is a moving average of the samples. */
+	uint64_t round_trip_us;
 	uint64_t deviation_us;
-	uint32_t late_in_row; /* replies that came only after a time-out, and so measured nothing */
+	/* This many replies in a row came only after a time-out, and gave no exact sample. */
+	uint32_t late_in_row;
 
-	uint32_t window; /* datagrams that may be in flight */
+	/* This many datagrams may be in flight. */
+	uint32_t window;
 	uint32_t window_max;
-	uint32_t replies; /* since the window changed */
+	/* This many replies have come since the window changed. */
+	uint32_t replies;
 	uint64_t shrunk_us;
 };
 
@@ -31,13 +41,15 @@ void client_pace_assume(struct client_pace *pace, uint64_t round_trip_us);
 /* A reply came 'elapsed_us' after the only transmission of its request. */
 void client_pace_on_reply(struct client_pace *pace, uint64_t elapsed_us);
 
-/* A reply ended a silence, 'elapsed_us' after the last of several transmissions. It may answer any of them. */
+/* Notes a reply that came 'elapsed_us' after the last of several transmissions of its request. It
+ * may answer any of them.
+ */
 void client_pace_on_late_reply(struct client_pace *pace, uint64_t elapsed_us);
 
 /* A request that was sent at 'sent_us' is lost. The losses of one flight halve the window once. */
 void client_pace_on_loss(struct client_pace *pace, uint64_t sent_us, uint64_t now_us);
 
-/* How long to wait for a reply after 'losses' waits in vain. */
+/* Returns how long to wait for a reply after 'losses' time-outs. */
 uint64_t client_pace_patience_us(const struct client_pace *pace, uint32_t losses);
 
 #endif

@@ -1,24 +1,28 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Rounds of PINGs that narrow down the size of a path. */
+/* Searches for the largest datagram that reaches a node and returns, with rounds of PINGs. */
 #include "dataplane/client/client_path.h"
 
 #include <sys/param.h>
 
 #include "dataplane/client/client.h"
 
-/* Each round but the first divides the sizes in question by STEPS, and tries the full size twice. So a path counts as narrow
- * after nine full datagrams were lost while short ones were not.
+/* Each round but the first divides the sizes in question by STEPS, and tries the full size twice.
+ * So a path counts as narrow after nine full datagrams were lost while short ones were not.
  */
 #define ROUNDS 5u
 #define STEPS 4u
-/* A round without a PONG is repeated: briefly while requests wait for it, else for long enough that a round trip that has grown ends. */
+/* A round without a PONG is sent at most this often. The lower limit applies while requests wait
+ * for the search; the higher one allows for a round trip that has grown.
+ */
 #define SILENT_ROUNDS_AWAITED_MAX 3u
 #define SILENT_ROUNDS_MAX 10u
-/* Loss starts no search for so many waits after the last one. */
+/* After a search, losses start no new one for this many retransmission time-outs. */
 #define PAUSE_PATIENCES 4u
-/* A full link loses datagrams, too, and searches fill it more. So each round but the first makes that pause longer, up to WIDEN_AFTER_US. */
+/* A congested link also loses datagrams, and searches add to its load. So each recent round but the
+ * first lengthens the pause between searches by this time, up to WIDEN_AFTER_US.
+ */
 #define PAUSE_US_PER_ROUND UINT64_C(400000)
-/* A narrow path is tried again after this time. */
+/* A path that did not carry the full size is searched again after this time. */
 #define WIDEN_AFTER_US 5000000u
 
 static bool is_searching(const struct client_path *path)
@@ -124,7 +128,7 @@ void client_path_suspect(struct godwit *client, struct client_session *session, 
 	search(client, session, CLIENT_PATH_SEARCHING);
 }
 
-/* The guess holds if the search gets no answer. */
+/* The size shrinks by a quarter as a guess, which remains if the search gets no answer. */
 void client_path_refused(struct godwit *client, struct client_session *session, uint32_t size)
 {
 	struct client_path *path = &session->path;
@@ -139,18 +143,21 @@ bool client_path_on_pong(struct godwit *client, struct client_session *session,
 {
 	struct client_path *path = &session->path;
 
-	size -= client_path_growth(client); /* a shorter one wraps, and is too long */
+	/* The size of a PONG that is too short wraps around, and is refused below as too long. */
+	size -= client_path_growth(client);
 	if (session->state != CLIENT_SESSION_OPEN || header->token != session->nonce ||
 	    size > session->datagram_size_max)
 		return false;
-	if (size == session->datagram_size_max) { /* also one that was only slow */
+	/* A PONG of the full size proves the path, even if it belongs to an earlier round. */
+	if (size == session->datagram_size_max) {
 		settle(client, session, session->datagram_size_max);
 		return true;
 	}
 	if (!is_searching(path))
 		return true;
 	path->passed = MAX(path->passed, (uint32_t)size);
-	if (path->passed >= path->failed) /* it was only slow */
+	/* A size that counted as lost may only have been delayed. */
+	if (path->passed >= path->failed)
 		path->failed = session->datagram_size_max;
 	if (size > WIRE_HEADER_SIZE || header->sequence != path->sequence)
 		return true;
@@ -170,7 +177,9 @@ void client_path_tick(struct godwit *client, struct client_session *session)
 
 	if (path->state == CLIENT_PATH_SETTLED && path->size_max < session->datagram_size_max &&
 	    client->now_us >= path->since_us + WIDEN_AFTER_US) {
-		path->rounds_lately = 0; /* no loss has caused this one */
+		/* No loss has caused this search, so earlier rounds do not lengthen the next pause.
+		 */
+		path->rounds_lately = 0;
 		search(client, session, CLIENT_PATH_SEARCHING);
 	}
 	if (client->now_us < client_path_due_us(session))

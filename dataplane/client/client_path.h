@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Path MTU discovery: the largest datagram that gets to a server port and back. */
+/* Discovers the path MTU: the largest datagram that gets to a server port and back. It runs in the
+ * thread that uses the handle.
+ */
 #ifndef DATAPLANE_CLIENT_CLIENT_PATH_H
 #define DATAPLANE_CLIENT_CLIENT_PATH_H
 
@@ -9,64 +11,80 @@
 
 #include "dataplane/wire/wire_codec.h"
 
-/* A PONG is as long as its PING, so it proves both directions, and needs no ICMP. A search has rounds. Each sends long PINGs
- * and then a short one, whose PONG ends the round: the long ones that have not come back by then did not pass. One PONG of the
- * node's full size ends the search, usually in the first round. A search without any PONG changes nothing.
+/* A PONG is as long as its PING, so it proves both directions, and needs no ICMP. A search has
+ * rounds. Each sends long PINGs and then a short one, whose PONG ends the round: the long ones that
+ * have not come back by then did not pass. One PONG of the node's full size ends the search,
+ * usually in the first round. A search without any PONG changes nothing.
  *
- * A search begins with the session, when long datagrams get no reply, when the kernel refuses one, and now and
- * then on a narrow path.
+ * A search begins with the session, when long datagrams get no reply, when the kernel refuses one,
+ * and now and then on a narrow path.
  */
 
-/* Bytes of UDP payload that every path is taken to carry. */
+/* Every path is assumed to carry this many bytes of UDP payload. */
 #define CLIENT_PATH_SIZE_MIN 512u
 
 enum client_path_state {
 	CLIENT_PATH_SETTLED,
-	CLIENT_PATH_AWAITED, /* a search runs, and no request is made meanwhile */
+	/* A search runs, and no request is made meanwhile. */
+	CLIENT_PATH_AWAITED,
 	CLIENT_PATH_SEARCHING,
 };
 
 struct client_path {
 	enum client_path_state state;
-	bool is_tried;     /* a search has ended */
-	uint32_t size_max; /* bytes of requests and replies; at most what the node granted */
-	uint32_t passed;   /* the largest size that came back in this search */
-	uint32_t failed;   /* the smallest one above it that did not */
-	uint32_t step;     /* between the sizes of this round */
+	/* At least one search has ended, or none was needed. */
+	bool is_tried;
+	/* Requests and replies may have this many bytes, at most what the node has granted. */
+	uint32_t size_max;
+	/* This is the largest size that came back in this search. */
+	uint32_t passed;
+	/* This is the smallest size above 'passed' that did not come back. */
+	uint32_t failed;
+	/* The PINGs of this round differ in size by this many bytes. */
+	uint32_t step;
 	uint32_t round;
-	uint32_t silent_rounds; /* in a row */
-	uint32_t sequence;      /* of this round's PINGs, also when it is repeated */
-	uint32_t rounds_lately; /* sent, also by the searches just before this one */
-	uint64_t since_us;      /* when the round began, or the search ended */
+	/* This many rounds in a row have timed out. */
+	uint32_t silent_rounds;
+	/* This round's PINGs have this sequence number, also when they are repeated. */
+	uint32_t sequence;
+	/* This counts the rounds of this search and of those shortly before it. */
+	uint32_t rounds_lately;
+	/* At this time the round began, or the search ended. */
+	uint64_t since_us;
 };
 
 struct client_session;
 struct godwit;
 
-/* 'session' has just been opened. */
+/* Starts the search for a session that was just opened, unless its path is known. */
 void client_path_init(struct godwit *client, struct client_session *session);
 
-/* Whether 'size' bytes may be risked for a write, which is in doubt if it or its reply does not pass. If not, the session makes
- * no request until its first search has ended.
+/* Returns whether a write or its reply may have 'size' bytes now. A path that dropped it would
+ * leave the outcome unknown. After false, the session makes no request until its first search has
+ * ended.
  */
 bool client_path_may_risk(struct client_path *path, uint32_t size);
 
-/* A datagram of 'size' bytes, or a reply that may have as many, was lost repeatedly. */
+/* Reports that a request or reply of up to 'size' bytes was lost repeatedly. This may start a
+ * search.
+ */
 void client_path_suspect(struct godwit *client, struct client_session *session, uint32_t size);
 
 /* The kernel refused a datagram of 'size' bytes, more than CLIENT_PATH_SIZE_MIN, as too long. */
 void client_path_refused(struct godwit *client, struct client_session *session, uint32_t size);
 
-/* Takes in a PONG of 'size' bytes; false when it belongs to no search. */
+/* Takes in a PONG of 'size' bytes. Returns false if it belongs to no search. */
 bool client_path_on_pong(struct godwit *client, struct client_session *session,
 			 const struct wire_header *header, size_t size);
 
 void client_path_tick(struct godwit *client, struct client_session *session);
 
-/* When the present round is over; CLIENT_FOREVER without a search. */
+/* Returns when the present round times out, or CLIENT_FOREVER without a search. */
 uint64_t client_path_due_us(const struct client_session *session);
 
-/* Sizes are those of clear datagrams. On the wire each is longer by so many bytes, and so is each PING of a search. */
+/* Returns the bytes that encryption adds to each datagram. A path's sizes exclude them, so the
+ * PINGs of a search are longer by as much.
+ */
 uint32_t client_path_growth(const struct godwit *client);
 
 #endif

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How programs talk to a running `godwitctl playground`.
+/* Lets programs talk to a running `godwitctl playground` of the same user. Any thread may call it.
  *
- * Playground number N listens on an abstract Unix socket, which the kernel frees when the process ends. A connection carries one
- * message of text each way. The answer begins with a digit, which is an exit code of godwitctl.
+ * Playground number N listens on an abstract Unix socket, which the kernel frees when the process
+ * ends. A connection carries one message of text each way. The answer begins with a digit, which is
+ * an exit code of godwitctl.
  */
 #ifndef DATAPLANE_CLIENT_CLIENT_PLAYGROUND_H
 #define DATAPLANE_CLIENT_CLIENT_PLAYGROUND_H
@@ -62,7 +63,9 @@ static inline int client_playground_exchange(int fd, uint32_t number, const char
 	return 0;
 }
 
-/* 0; -ECONNREFUSED: no such playground; -EPERM: it is another user's; -ETIMEDOUT: sent, and no answer. */
+/* Sends a request and waits for the answer. Returns 0, -ECONNREFUSED if there is no such
+ * playground, -EPERM if it is another user's, or -ETIMEDOUT if it does not answer.
+ */
 static inline int client_playground_ask(uint32_t number, const char *request, uint32_t wait_s,
 					char answer[CLIENT_PLAYGROUND_MESSAGE_SIZE])
 {
@@ -84,7 +87,9 @@ struct client_playground_node {
 	char admin[CLIENT_PLAYGROUND_ADDRESS_SIZE];
 };
 
-/* A running node of this user's playground 0, which has the usual addresses of the host. False: there is none. */
+/* Finds a running node of this user's playground 0, which has the host's default addresses. Returns
+ * false if there is none.
+ */
 static inline bool client_playground_find(struct client_playground_node *node)
 {
 	char answer[CLIENT_PLAYGROUND_MESSAGE_SIZE];

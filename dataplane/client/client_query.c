@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The operation gets other bytes, and later its own again. */
+/* Turns a write into an outcome query (RECALL) and back, by exchanging its encoded bytes. */
 #include "dataplane/client/client_query.h"
 
 #include <stdlib.h>
@@ -8,12 +8,14 @@
 
 struct client_query {
 	uint64_t first_sent_us;
-	uint8_t *wire; /* these are the write's */
+	/* This and the next four fields save those of the write. */
+	uint8_t *wire;
 	uint32_t wire_size;
 	uint32_t value_size;
 	uint16_t key_offset;
 	uint8_t opcode;
-	uint8_t bytes[]; /* of the RECALL */
+	/* These bytes are the encoded RECALL. */
+	uint8_t bytes[];
 };
 
 bool client_query_begin(struct client_operation *operation, const struct client_request *request)

@@ -1,15 +1,22 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A write whose node has died becomes a RECALL for a while: it asks the next owner what became of it. */
+/* Asks a partition's next owner whether a write was executed before its node died. The write
+ * becomes a RECALL meanwhile, and is restored unchanged. It runs in the thread that uses the
+ * handle.
+ */
 #ifndef DATAPLANE_CLIENT_CLIENT_QUERY_H
 #define DATAPLANE_CLIENT_CLIENT_QUERY_H
 
 #include "dataplane/client/client_operation.h"
 #include "dataplane/client/client_request.h"
 
-/* The write, just taken out of 'request', is routed and repeated like a read from now on. False: no memory, and nothing has changed. */
+/* Turns a write that was just taken out of 'request' into a RECALL, which is routed and repeated
+ * like a read. Returns false and changes nothing if there is no memory.
+ */
 bool client_query_begin(struct client_operation *operation, const struct client_request *request);
 
-/* It is the write again. Returns when that was first sent. The operation is in no queue and no request. */
+/* Turns the RECALL back into the write, and returns when the write was first sent. The operation
+ * must be in no queue and no request.
+ */
 uint64_t client_query_end(struct client_operation *operation);
 
 #endif

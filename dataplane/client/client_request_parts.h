@@ -1,19 +1,23 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What the files that build, send and judge requests share. */
+/* Declares what client_request.c, client_request_build.c and client_request_reply.c share. It runs
+ * in the thread that uses the handle.
+ */
 #ifndef DATAPLANE_CLIENT_CLIENT_REQUEST_PARTS_H
 #define DATAPLANE_CLIENT_CLIENT_REQUEST_PARTS_H
 
 #include "dataplane/client/client.h"
 #include "dataplane/client/client_request.h"
 
-/* A node fills a reply up to its own size. On a narrower path, or one that loses segments, only GET_PART, which names a size, may ask for a value. */
+/* Returns whether GETs must be sent as GET_PART, which limits the size of the reply. A node's
+ * longest replies would not pass a path that has a smaller MTU or loses segments.
+ */
 static inline bool must_limit_replies(const struct client_session *session)
 {
 	return client_segment_reply_size(session) < session->long_size_max &&
 	       session->large_value_size_max > 0;
 }
 
-/* Whether operation 'i', which is live, is a GET that is sent as GET_PART. */
+/* Returns whether operation 'i', which is live, is a GET that is sent as GET_PART. */
 static inline bool is_limited(const struct client_request *request, uint32_t i)
 {
 	return request->opcodes[i] == WIRE_GET_PART && request->operations[i]->opcode == WIRE_GET;
@@ -27,33 +31,36 @@ static inline uint32_t sent_size_of(const struct client_request *request, uint32
 
 /* ---- client_request.c ---- */
 
-/* Its reply is here, or it is in the node's socket. That is taken to be like this one, unless the
- * node has said that it has room.
+/* Counts the request against the budget of socket buffers, which it or its reply will occupy. The
+ * node's buffer is assumed to be as large as the handle's, unless the node has said that it has
+ * room.
  */
 void client_request_charge(struct godwit *client, struct client_request *request);
 
-/* For a request that is in no list. */
+/* Queues a request for transmission. It must be in no list. */
 void client_request_put_in_outbox(struct godwit *client, struct client_request *request);
 
-/* Takes the request out of the list of its place. */
+/* Removes the request from the list that request->place names. */
 void client_request_take_out(struct godwit *client, struct client_request *request);
 
-/* Takes back its charge: it is in no socket. */
+/* Undoes client_request_charge(), once neither the request nor its reply occupies a socket. */
 void client_request_discharge(struct godwit *client, struct client_request *request);
 
-/* Into WAITING or ORPHAN, sorted by when it is due. */
+/* Inserts the request into a list of waiting or orphaned requests, which is sorted by due time. */
 void client_request_put_due(struct client_request_list *list, struct client_request *request);
 
 /* Ends a request that holds no operation any more, and is in no list. */
 void client_request_destroy(struct godwit *client, struct client_request *request);
 
-/* Takes operation 'i' out of the request; NULL: it is resolved already. */
+/* Takes operation 'i' out of the request. Returns NULL if it is resolved already. */
 struct client_operation *client_request_take_operation(struct client_request *request, uint32_t i);
 
-/* Routes its operations anew, and destroys the request. */
+/* Routes the request's operations anew, and destroys the request. */
 void client_request_dissolve(struct godwit *client, struct client_request *request);
 
-/* The same, but its writes ask the next owner whether they were executed. */
+/* Works like client_request_dissolve(), but its writes ask the next owner whether they were
+ * executed.
+ */
 void client_request_query_all(struct godwit *client, struct client_request *request);
 
 /* ---- client_request_build.c ---- */

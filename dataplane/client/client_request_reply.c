@@ -11,20 +11,21 @@
 
 /* After this many redirections in a row an operation waits a moment: the nodes do not agree yet. */
 #define REDIRECT_COUNT_MAX 3u
-/* An operation that no node here may execute waits so many intervals for word from another node. */
+/* After UNAVAILABLE, an operation waits this many retry intervals for another node's map. */
 #define ELSEWHERE_INTERVALS 5u
-/* An operation that is put off for so long asks other nodes whether its partition has a new owner. */
+/* If an operation of this age still gets RETRY, other nodes are asked for a newer map. */
 #define RETRY_DOUBT_US 500000u
-/* An operation that is put off pauses for at least this share of its age, up to one retry interval. */
+/* After RETRY, an operation pauses for at least its age divided by this, up to one retry interval.
+ */
 #define RETRY_AGE_SHARE 16u
-/* A part pauses so many times as long, because it asks with all its bytes. */
+/* A refused PUT_PART pauses this many times as long, because each attempt sends all its bytes. */
 #define PART_PAUSE_FACTOR 4u
 
 /* ---- judging ---- */
 
-/* Whether the request must be sent again as it is, because a refused write of it could otherwise be
- * executed twice: the node remembers nothing of it. See "What the replay window remembers" in
- * wire_format.h.
+/* Returns whether the request must be sent again as it is, because a refused write of it could
+ * otherwise be executed twice: the node remembers nothing of it. See "What the replay window
+ * remembers" in wire_format.h.
  */
 static bool must_stay(const struct client_request *request, const struct wire_reply_op *replies,
 		      uint8_t op_count)
@@ -65,7 +66,7 @@ static bool read_replies(const struct client_request *request, uint8_t op_count,
 	return body == end;
 }
 
-/* One reply operation with opcode 0: the server could not parse the datagram. */
+/* Returns whether the node could not parse the datagram. It then sends one reply with opcode 0. */
 static bool is_refused_whole(uint8_t op_count, const uint8_t *body, size_t body_size)
 {
 	struct wire_reply_op reply;
@@ -80,7 +81,7 @@ static uint64_t age_us_of(const struct godwit *client, const struct client_opera
 	return client->now_us + client->timeout_us - operation->deadline_us;
 }
 
-/* 'operation' is NULL if it is resolved already. */
+/* Returns the pause before the next attempt. 'operation' is NULL if it is resolved already. */
 static uint64_t wait_us_of(const struct godwit *client, const struct client_operation *operation,
 			   const struct wire_reply_op *reply)
 {
@@ -109,8 +110,8 @@ static void redirect(struct godwit *client, struct client_operation *operation,
 	client_route(client, operation);
 }
 
-/* A value did not fit beside the others: guess better, and when there is nothing better, or it was guessed before, do not
- * guess.
+/* Repeats a read whose value did not fit into a shared reply. It gets a datagram of its own if this
+ * has happened before, or if the reply had no value to improve the size estimate.
  */
 static void ask_with_more_room(struct godwit *client, const struct client_request *request,
 			       struct client_operation *operation)
@@ -120,7 +121,9 @@ static void ask_with_more_room(struct godwit *client, const struct client_reques
 	client_route(client, operation);
 }
 
-/* A full node gives the value to GET_AND_TOUCH, though it cannot change the expiry. */
+/* A node without free memory still returns the value for GET_AND_TOUCH, though it cannot change the
+ * expiry.
+ */
 static bool has_value(const struct client_operation *operation, const struct wire_reply_op *reply)
 {
 	return wire_opcode_rule(operation->opcode)->returns_value &&
@@ -158,7 +161,7 @@ static void deliver(struct godwit *client, struct client_operation *operation,
 	client_complete(client, operation, &result);
 }
 
-/* Whether it would be sent to another node than that of 'session' now: a newer map has come since. */
+/* Returns whether the present map sends the operation to another node than that of 'session'. */
 static bool is_routed_elsewhere(struct godwit *client, const struct client_session *session,
 				const struct client_operation *operation)
 {
@@ -167,8 +170,8 @@ static bool is_routed_elsewhere(struct godwit *client, const struct client_sessi
 	return route && client_session_carrier(client, route)->boot_id != session->boot_id;
 }
 
-/* The node that refused may be cut off from the others, or about to stop: they know better who serves. False: there is nobody to ask, or
- * that was done.
+/* Tries another node, or asks one for its map, because the node that answered UNAVAILABLE may be
+ * cut off or stopping. Returns false if there is no other node, or this was tried already.
  */
 static bool look_elsewhere(struct godwit *client, struct client_session *session,
 			   struct client_operation *operation)
@@ -188,7 +191,9 @@ static bool look_elsewhere(struct godwit *client, struct client_session *session
 	return true;
 }
 
-/* An owner that was replaced may not know it, and answer RETRY for ever. A fetch that is forced must not be turned to that one. */
+/* Asks another node for the map, because a replaced owner may answer RETRY for ever. A forced fetch
+ * of the map is left alone, since it might be diverted to that very owner.
+ */
 static void doubt_retry(struct godwit *client, struct client_session *session,
 			const struct client_operation *operation)
 {
@@ -197,7 +202,9 @@ static void doubt_retry(struct godwit *client, struct client_session *session,
 		client_map_want_elsewhere(client, session);
 }
 
-/* A refused part has cost the node nearly as much as a stored one, so it counts as a loss. */
+/* Schedules the next attempt after RETRY. A refused part has cost the node nearly as much as a
+ * stored one, so it counts as a loss.
+ */
 static void retry(struct godwit *client, const struct client_request *request,
 		  struct client_operation *operation, const struct wire_reply_op *reply)
 {
@@ -243,7 +250,9 @@ static void take_reply(struct godwit *client, const struct client_request *reque
 	}
 }
 
-/* 'operation' was taken out of 'request'. */
+/* Handles the reply to an operation that was taken out of 'request'. The reply to a RECALL is first
+ * turned into that of its write.
+ */
 static void conclude(struct godwit *client, const struct client_request *request,
 		     struct client_operation *operation, const struct wire_reply_op *reply)
 {
@@ -268,7 +277,7 @@ static void conclude(struct godwit *client, const struct client_request *request
 	take_reply(client, request, operation, &queried);
 }
 
-/* Refused writes stay and are sent again; the others get what they were answered. */
+/* Keeps the refused writes in the request, to send it again. Its reads get their replies now. */
 static void stay(struct godwit *client, struct client_request *request,
 		 const struct wire_reply_op *replies, uint8_t op_count)
 {
@@ -294,8 +303,10 @@ static void stay(struct godwit *client, struct client_request *request,
 		client_request_put_due(&request->session->orphans, request);
 		client_request_abandon(client, request);
 	} else {
-		client_request_discharge(
-			client, request); /* it is in no socket, and other nodes need the room */
+		/* A waiting request occupies no socket, so requests to other nodes may use its
+		 * budget.
+		 */
+		client_request_discharge(client, request);
 		request->place = CLIENT_REQUEST_WAITING;
 		request->due_us = client->now_us + wait_us;
 		client_request_put_due(&request->session->waiting, request);
@@ -329,7 +340,9 @@ static void end_all(struct godwit *client, struct client_request *request,
 	client_request_destroy(client, request);
 }
 
-/* Measures the round trip. What was sent before the request is lost, or held by the node. */
+/* Measures the round trip, and marks earlier unanswered requests as overtaken. Those are lost, or
+ * the node holds their replies back.
+ */
 static void note_answered(struct godwit *client, struct client_request *request)
 {
 	struct client_session *session = request->session;
@@ -350,8 +363,9 @@ static void note_answered(struct godwit *client, struct client_request *request)
 	}
 }
 
-/* Whether the node has executed the fence or refused it for good, and so never executes the write, which was too long to be one
- * DELETE.
+/* A fence is a DELETE without effect that takes the sequence number of a write too long for the
+ * path. Returns whether the node has executed or finally refused it, and so will never execute the
+ * write.
  */
 static bool is_fence_reply(uint8_t op_count, const uint8_t *body, size_t body_size)
 {
@@ -365,7 +379,9 @@ static bool is_fence_reply(uint8_t op_count, const uint8_t *body, size_t body_si
 		reply.status == WIRE_TOO_FEW_COPIES);
 }
 
-/* Turns the reply to a limited GET into that to a GET: the whole value, or TOO_LARGE. */
+/* Turns the reply to a GET that was sent as GET_PART into a GET's reply: the whole value, or
+ * TOO_LARGE.
+ */
 static void unwrap_limited(struct godwit *client, const struct client_session *session,
 			   struct wire_reply_op *reply)
 {
@@ -430,7 +446,9 @@ bool client_request_resolve(struct godwit *client, struct client_request *reques
 
 void client_request_orphan(struct godwit *client, struct client_request *request, bool is_refused)
 {
-	/* A sealed handle expects that somebody forges NEED_HELLO, or has sent the node a copy of the request before. */
+	/* For a sealed handle a refusal proves nothing: an attacker may have forged the NEED_HELLO,
+	 * or delivered a copy of the request earlier.
+	 */
 	bool surely_not_executed =
 		request->transmissions == 0 ||
 		(is_refused && request->transmissions == 1 && !client->login.security);

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lists of names, and their addresses. */
+/* Parses the application's list of servers, and resolves their names. */
 #include "dataplane/client/client_seeds.h"
 
 #include <ctype.h>
 #include <string.h>
 
-/* Between two looks at the names: at least so long, and so many times as long as the last one took. */
+/* The next DNS look-up waits for PAUSE_US plus PAUSE_FACTOR times the duration of the last one. */
 #define PAUSE_US 500000u
 #define PAUSE_FACTOR 3u
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Cuts long writes into segments, joins those of long replies, and gives up such replies on a path that loses them. */
+/* Cuts long writes into segments, joins those of long replies, and gives up such replies on a path
+ * that loses them. It runs in the thread that uses the handle.
+ */
 #ifndef DATAPLANE_CLIENT_CLIENT_SEGMENT_H
 #define DATAPLANE_CLIENT_CLIENT_SEGMENT_H
 
@@ -7,11 +9,14 @@
 #include "dataplane/client/client_socket.h"
 #include "dataplane/wire/wire_segment.h"
 
-/* The segments of a long request. Each transmission sends the same ones, so the node can join those of several. */
+/* These are the segments of a long request. Each transmission sends the same ones, so the node can
+ * join those of several.
+ */
 struct client_segments {
-	uint32_t path_size; /* for which they were cut; 0 = they were not yet */
+	/* The segments were cut for this path size. It is 0 until they are cut. */
+	uint32_t path_size;
 	uint32_t count;
-	/* The kernel has taken so many of them in the present transmission. */
+	/* The kernel has taken this many of them in the present transmission. */
 	uint32_t sent;
 	struct client_datagram segments[WIRE_JOINER_FRAGMENTS_MAX];
 	uint8_t bytes[WIRE_JOINED_SIZE_MAX +
@@ -20,33 +25,42 @@ struct client_segments {
 		      WIRE_FRAGMENT_HEADER_SIZE];
 };
 
-/* Whether the operation fits no frame of the node, but may be sent to it in segments. */
+/* Returns whether the operation fits no frame of the node, but may be sent to it in segments. */
 bool client_segment_suits(const struct client_session *session,
 			  const struct client_operation *operation);
 
 /* Cuts a datagram, sealed if the handle is, for a path that takes 'path_size' bytes. The segments
- * get one size where padding allows it, so that those of equal datagrams form one series.
+ * get one size where padding allows it, so that those of equal datagrams can go to the kernel as
+ * one message.
  */
 void client_segment_cut(struct godwit *client, struct client_segments *cut,
 			struct client_datagram datagram, uint32_t path_size);
 
-/* Changes their order for a repetition, because a full queue on the way drops the end of every burst. */
+/* Changes the order of the segments for a repetition, because a full queue on the way drops the end
+ * of every burst.
+ */
 void client_segment_shuffle(struct godwit *client, struct client_segments *cut);
 
-/* It is allocated for the first segment, and free() ends it. */
+/* A joiner reassembles long replies. It is allocated when the first segment arrives, and is
+ * released with free().
+ */
 struct client_joiner;
 
 /* Returns whether the datagram was of use. It may change the bytes. */
 typedef bool client_datagram_handler(struct godwit *client, struct client_datagram *datagram);
 
-/* Hands each datagram that the segment completes to 'handle'. Returns false if the segment, or one of those, was of no use. */
+/* Hands each datagram that the segment completes to 'handle'. Returns false if the segment, or one
+ * of those, was of no use.
+ */
 bool client_segment_take(struct godwit *client, const struct client_datagram *segment,
 			 client_datagram_handler *handle);
 
-/* The request got no reply twice. If it is long, or if segments of a reply are missing, its session uses short datagrams for a while. */
+/* The request got no reply twice. If it is long, or if segments of a reply are missing, its session
+ * uses short datagrams for a while.
+ */
 void client_segment_suspect(struct godwit *client, const struct client_request *request);
 
-/* Allows long datagrams again when that time has passed. */
+/* Allows long datagrams again when the pause that client_segment_suspect() began has passed. */
 void client_segment_tick(const struct godwit *client, struct client_session *session);
 
 /* Returns the bytes of the longest reply that a read may ask for now. */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The two PINGs of a probe have the inverted nonce of their session, and the sequences 0 and 1. */
+/* Probes whether a series of packets (UDP_SEGMENT) reaches a node. The two PINGs of a probe have
+ * the inverted nonce of their session, and the sequences 0 and 1.
+ */
 #include "dataplane/client/client_series.h"
 
 #include "dataplane/client/client.h"

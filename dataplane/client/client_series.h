@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds out whether a port may be sent many packets as one message (UDP_SEGMENT).
+/* Finds out whether a port may be sent many packets as one message (UDP_SEGMENT). It runs in the
+ * thread that uses the handle.
  *
  * Such a series passes the kernel once, and is cut by the card or at the receiving socket. But a
  * veth hands it uncut to a node on af_packet, and some kernels and devices refuse it. So a session

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Large values in libgodwit: turns the parts that wire_transfer names into operations. */
+/* Reads and writes large values in libgodwit, by turning the parts that wire_transfer.h chooses
+ * into operations. It runs in the thread that uses the handle.
+ */
 #ifndef DATAPLANE_CLIENT_CLIENT_TRANSFER_H
 #define DATAPLANE_CLIENT_CLIENT_TRANSFER_H
 
@@ -11,29 +13,39 @@
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_transfer.h"
 
-/* A transfer begins when a GET is answered TOO_LARGE or is expected to be, or a write fits no datagram. The caller's operation has it, and ends with
- * it. Parts are operations that no caller sees: they are routed, repeated and redirected like others, each in a datagram of its
- * own. The write that publishes them is the caller's operation itself, with other bytes. GET_AND_TOUCH is a TOUCH first, then the
- * same as GET.
+/* A transfer begins when a GET is answered TOO_LARGE or is expected to be, or a write fits no
+ * datagram. The caller's operation has it, and ends with it. Parts are operations that no caller
+ * sees: they are routed, repeated and redirected like others, each in a datagram of its own. The
+ * write that publishes them is the caller's operation itself, with other bytes. GET_AND_TOUCH is a
+ * TOUCH first, then the same as GET.
  */
 
-/* So many parts of one value are under way at most, and so many values. Others wait for their turn. */
+/* These limit the parts in flight for one value, and the values in transfer. Others wait. */
 #define CLIENT_PARTS_MAX WIRE_TRANSFER_WINDOW_MAX
 #define CLIENT_TRANSFERS_MAX 32u
-/* More values than these share the parts that these may have. With client_transfer_follow_progress() no more begin. */
+/* Up to this many transfers get a full window each; more transfers share that total. After
+ * client_transfer_follow_progress(), at most this many run at once.
+ */
 #define CLIENT_TRANSFERS_FEW 4u
 
 struct client_transfer {
 	TAILQ_ENTRY(client_transfer) link;
-	struct client_operation *operation; /* the caller's ... */
-	struct wire_request_op whole;       /* ... as it was submitted */
-	struct client_operation_list parts; /* under way */
-	struct client_session *uploads_to;  /* when it began; NULL for a read */
-	bool is_active;                     /* its turn has come */
-	struct client_value *value;         /* that is read */
+	/* This is the caller's operation. */
+	struct client_operation *operation;
+	/* This is the caller's operation as it was submitted, with the whole value. */
+	struct wire_request_op whole;
+	/* These parts are queued or in flight. */
+	struct client_operation_list parts;
+	/* The upload began on this session, and counts against its limit. It is NULL for a read. */
+	struct client_session *uploads_to;
+	/* The transfer has started, and no longer waits for others to end. */
+	bool is_active;
+	/* A read collects its bytes here. */
+	struct client_value *value;
 	uint8_t publication[WIRE_REQUEST_OP_SIZE + 12 + WIRE_KEY_SIZE_MAX + WIRE_UPLOAD_SIZE +
 			    WIRE_TRAILER_SIZE_MAX];
-	/* So many parts may be open. A refusal leaves one, and each part that arrives adds one. */
+	/* This many parts may be open. A refusal leaves one, and each part that arrives adds one.
+	 */
 	uint32_t window;
 	/* New parts wait until this time, as the last refusal has asked. */
 	uint64_t not_before_us;
@@ -42,11 +54,13 @@ struct client_transfer {
 
 TAILQ_HEAD(client_transfer_list, client_transfer);
 
-/* A handle whose GETs keep finding values of one number of parts asks for those with each GET. */
+/* If a handle's GETs keep finding values with the same number of parts, it requests that many parts
+ * along with each GET. This saves a round trip.
+ */
 struct client_guess {
-	/* The last GET found so many parts; 0 if its value fitted a reply or was missing. */
+	/* The last GET found this many parts; 0 if its value fitted a reply or was missing. */
 	uint32_t part_count;
-	/* So many more GETs must find the same before the handle guesses. */
+	/* This many more GETs must find the same before the handle guesses. */
 	uint32_t doubt;
 };
 
@@ -58,18 +72,18 @@ struct godwit;
  */
 void client_transfer_guess(struct godwit *client, struct client_operation *operation);
 
-/* A GET has ended with a value of 'size' bytes, or with none. */
+/* Updates the guess after a GET that found a value of 'size' bytes, or none. */
 void client_transfer_learn(struct client_guess *guess, size_t size);
 
-/* From now on the time-out of a large value counts from the last part that has arrived, of it or of another value that it shares
- * the way with, and no more parts are under way than arrive in an eighth of it. For programs that would rather wait for a slow network
- * than end within timeout_ms.
+/* Makes the handle wait for a slow network rather than end within timeout_ms. From now on, each
+ * part that arrives restarts the time-outs of its large values. The window is limited to the parts
+ * that arrive in an eighth of the time-out.
  */
 void client_transfer_follow_progress(struct godwit *client);
 
-/* Takes 'operation', which fits no datagram of 'session', out of its queue. It goes on in parts, or in smaller parts, or ends
- * with GODWIT_TOO_LARGE. Other parts of its value may leave the queue too. With 'may_be_long',
- * the parts of a new upload may travel in segments.
+/* Takes 'operation', which fits no datagram of 'session', out of its queue. It goes on in parts, or
+ * in smaller parts, or ends with GODWIT_TOO_LARGE. Other parts of its value may leave the queue
+ * too. With 'may_be_long', the parts of a new upload may travel in segments.
  */
 void client_transfer_split(struct godwit *client, const struct client_session *session,
 			   struct client_operation *operation, bool may_be_long);
@@ -77,11 +91,13 @@ void client_transfer_split(struct godwit *client, const struct client_session *s
 /* Makes a GET_AND_TOUCH that is in no request a TOUCH, after which the value is read in parts. */
 void client_transfer_touch_first(struct client_operation *operation);
 
-/* Whether the answer of 'session' to 'operation', which is in no queue now, leads to more: then it goes on by itself. */
+/* Starts or continues a transfer if the reply calls for one, as TOO_LARGE to a GET does. Returns
+ * false if the caller must deliver the reply instead. 'operation' is in no queue.
+ */
 bool client_transfer_go_on(struct godwit *client, const struct client_session *session,
 			   struct client_operation *operation, const struct wire_reply_op *reply);
 
-/* The answer to a part; it is gone afterwards. */
+/* Handles the reply to a part, and frees the part. */
 void client_transfer_take(struct godwit *client, struct client_operation *part,
 			  const struct wire_reply_op *reply);
 
@@ -95,7 +111,7 @@ void client_transfer_slow_down(struct godwit *client, struct client_transfer *tr
 void client_transfer_fail(struct godwit *client, struct client_operation *part,
 			  enum godwit_status status);
 
-/* 'operation', which has a transfer, is over. */
+/* Frees the transfer of an operation that has ended, and starts transfers that wait. */
 void client_transfer_end(struct godwit *client, struct client_operation *operation);
 
 #endif

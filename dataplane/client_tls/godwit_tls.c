@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One HTTP request that never waits. OpenSSL works on memory and this file on the socket, because OpenSSL's writes can raise SIGPIPE. */
+/* Implements libgodwit-tls, which fetches tickets by HTTPS on a non-blocking socket and supplies
+ * the cipher. OpenSSL works on memory and this file on the socket, because OpenSSL's writes can
+ * raise SIGPIPE.
+ */
 #include "dataplane/client_tls/godwit_tls.h"
 
 #include <errno.h>
@@ -17,8 +20,11 @@
 
 #define ADMINS_MAX 16u
 #define HOST_SIZE 256u
-#define TEXT_SIZE 8192u /* of the request, and of the reply */
-/* A node that has not answered at all is given up early, so that the next one is asked before the handle's time-out. */
+/* The HTTP request and its reply must each fit this many bytes. */
+#define TEXT_SIZE 8192u
+/* A node that has not answered at all is given up early, so that the next one is asked before the
+ * handle's time-out.
+ */
 #define SILENCE_MS_MAX 1000u
 #define EXCHANGE_MS_MAX 10000u
 #define PAUSE_MS_COUNTED 100u
@@ -29,24 +35,30 @@ struct admin {
 };
 
 struct tls_login {
-	struct godwit_security security; /* the first member */
+	/* This must be the first member, because login_of() casts its address. */
+	struct godwit_security security;
 	struct seal_cipher *cipher;
 	struct admin admins[ADMINS_MAX];
 	uint32_t admin_count;
-	uint32_t admin_at; /* who is asked, or has answered last */
-	uint32_t failures; /* in this fetch */
-	uint32_t rounds;   /* fetches that have failed */
-	bool is_denied;    /* one failure of this fetch was a refusal */
+	/* This is the index of the node that is being asked, or has answered last. */
+	uint32_t admin_at;
+	/* This many nodes have failed in the present fetch. */
+	uint32_t failures;
+	/* This many fetches have failed at all nodes. */
+	uint32_t rounds;
+	/* One failure of this fetch was a refusal. */
+	bool is_denied;
 	char *secret, *ca_file, *cert_file, *key_file;
 	uint32_t lifetime_s;
 	char error[512];
 
-	/* The exchange that is under way. */
-	SSL *ssl; /* NULL: there is none */
+	/* The remaining fields belong to the running exchange. 'ssl' is NULL if there is none. */
+	SSL *ssl;
 	int fd;
 	pid_t process;
 	uint64_t stepped_ms;
-	uint64_t waited_ms; /* without the pauses in which the program did not call */
+	/* The exchange has taken this long. A pause between calls adds at most PAUSE_MS_COUNTED. */
+	uint64_t waited_ms;
 	bool is_heard;
 	bool has_asked;
 	size_t size;
@@ -93,7 +105,7 @@ static bool open_text(struct godwit_security *security, const void *key, uint8_t
 
 /* ---- the connection ---- */
 
-/* Returns 'status'. */
+/* Records the reason, unless that would hide an earlier refusal. Returns 'status'. */
 static enum godwit_status fail(struct tls_login *login, enum godwit_status status,
 			       const char *reason)
 {
@@ -115,7 +127,9 @@ static const char *reason_of_openssl(void)
 	return reason ? reason : "the connection was closed";
 }
 
-/* NULL: 'error' says why not. The empty passphrase keeps OpenSSL from asking at the terminal. */
+/* Returns NULL on failure, with the reason in login->error. The empty passphrase keeps OpenSSL from
+ * asking at the terminal.
+ */
 static SSL_CTX *create_context(struct tls_login *login)
 {
 	const char *key_file = login->key_file ? login->key_file : login->cert_file;
@@ -145,7 +159,9 @@ static SSL_CTX *create_context(struct tls_login *login)
 	return NULL;
 }
 
-/* Of several addresses of a name, each fetch after a failed one takes the next. One that this host has no route to is passed at once. */
+/* Begins to connect. If the name has several addresses, each failed fetch moves on to the next. An
+ * address that fails at once is skipped.
+ */
 static enum godwit_status connect_to(struct tls_login *login, const struct admin *admin)
 {
 	struct node_address all[ADMINS_MAX];
@@ -195,7 +211,7 @@ static enum godwit_status begin(struct tls_login *login)
 	return connect_to(login, admin);
 }
 
-/* Sends nothing, so a child process may end an exchange of its parent. */
+/* Frees the exchange. It sends nothing, so a child process may end an exchange of its parent. */
 static void end(struct tls_login *login)
 {
 	SSL_free(login->ssl);
@@ -208,7 +224,9 @@ static void end(struct tls_login *login)
 	login->size = 0;
 }
 
-/* Both return 0, or the errno that has ended the connection. */
+/* take_in() and give_out() move bytes between the socket and OpenSSL. They return 0, or the errno
+ * that has ended the connection.
+ */
 static int take_in(struct tls_login *login)
 {
 	char bytes[4 * TEXT_SIZE];
@@ -256,7 +274,9 @@ static int ask(struct tls_login *login)
 	return size;
 }
 
-/* Returns where the value of a member of the JSON begins; "" if there is none. 'name' has its quotation marks. */
+/* Returns where the value of a member of the JSON begins; "" if there is none. 'name' has its
+ * quotation marks.
+ */
 static const char *value_of(const char *body, const char *name)
 {
 	const char *at = strstr(body, name);
@@ -266,7 +286,7 @@ static const char *value_of(const char *body, const char *name)
 	return at ? at + strlen(name) + strspn(at + strlen(name), ": \"") : "";
 }
 
-/* Returns the number of bytes; 0: there are none, or too many. */
+/* Returns the number of bytes, or 0 if there are none, or too many. */
 static uint32_t read_hex(const char *text, uint8_t *bytes, size_t room)
 {
 	const size_t size = strspn(text, "0123456789abcdef") / 2;
@@ -372,7 +392,7 @@ static enum godwit_status fetch(struct godwit_security *security, struct godwit_
 	return status;
 }
 
-/* ---- life ---- */
+/* ---- creating and destroying ---- */
 
 static bool read_admins(struct tls_login *login, const char *at)
 {
@@ -395,7 +415,7 @@ static bool copy(char **to, const char *from)
 	return !from || (*to = strdup(from)) != NULL;
 }
 
-/* Returns what is wrong with it, or NULL. */
+/* Returns what is wrong with the given login, or NULL. */
 static const char *check(struct tls_login *login, const struct godwit_login *given)
 {
 	if (!read_admins(login, given->admin))

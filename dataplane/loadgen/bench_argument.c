@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Numbers, times and addresses of a command line. */
+/* Parses the numbers, times and MAC addresses of godwit-bench's command line. */
 #include "dataplane/loadgen/bench_argument.h"
 
 #include <math.h>
@@ -45,7 +45,7 @@ bool bench_argument_number(const struct bench_argument *argument, const char *te
 	return true;
 }
 
-/* Seconds of a unit of time; 0 = 'name' is none. */
+/* Returns the seconds in the unit of time 'name', or 0 if there is no such unit. */
 static double unit_seconds(const char *name)
 {
 	static const struct {

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What stands behind an option of godwit-bench, read as what it has to be. */
+/* Parses the arguments of godwit-bench's options. Every refusal names its option. Any thread may
+ * call it.
+ */
 #ifndef LOADGEN_BENCH_ARGUMENT_H
 #define LOADGEN_BENCH_ARGUMENT_H
 
@@ -7,19 +9,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The option at hand, and where a complaint about its argument goes. */
+/* This names the option that is being parsed, and the buffer for an error message. */
 struct bench_argument {
 	const char *option;
 	char *error;
 	size_t error_size;
 };
 
-/* Complains; returns false, for the caller to return. */
+/* Writes the error message. Always returns false, for the caller to return. */
 bool bench_argument_refuse(const struct bench_argument *argument, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
-/* Each reads all of 'text', and refuses what is none or out of range. Numbers may have k, M or G behind them for thousands, millions,
- * billions.
+/* Each reads all of 'text', and refuses what is malformed or out of range. Numbers may have k, M or
+ * G behind them for thousands, millions, billions.
  */
 bool bench_argument_number(const struct bench_argument *argument, const char *text, double min,
 			   double max, double *number);
@@ -29,7 +31,9 @@ bool bench_argument_u32(const struct bench_argument *argument, const char *text,
 			uint32_t max, uint32_t *whole);
 bool bench_argument_mac(const struct bench_argument *argument, const char *text, uint8_t mac[6]);
 
-/* A time with a unit behind it, or a plain number of 'unit'. '*time', 'min' and 'max' count in 'unit'. */
+/* Parses a time with a unit behind it, or a plain number of 'unit'. '*time', 'min' and 'max' count
+ * in 'unit'.
+ */
 bool bench_argument_time(const struct bench_argument *argument, const char *text, const char *unit,
 			 double min, double max, double *time);
 

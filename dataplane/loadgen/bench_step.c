@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A line in, a line out. */
+/* Parses the commands of --steps, and writes each step's figures as a line of JSON. */
 #include "dataplane/loadgen/bench_step.h"
 
 #include <poll.h>
@@ -33,7 +33,7 @@ struct step step_read(struct step_reader *reader, char *error, size_t error_size
 	const struct bench_argument argument = { "steps", error, error_size };
 	struct pollfd input = { .fd = reader->fd, .events = POLLIN };
 
-	/* Byte by byte, so that later lines stay where poll() sees them. */
+	/* This reads byte by byte, so that later lines stay where poll() sees them. */
 	while (poll(&input, 1, 0) > 0) {
 		char *next = &reader->line[reader->size];
 		bool has_ended = read(reader->fd, next, 1) != 1;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Learn the sender, find the receiver, wait in its line. */
+/* Switches frames between nodes: learns each port's MAC address, and queues frames for their
+ * receiver until the delay has passed.
+ */
 #include "dataplane/loadgen/load_frame_switch.h"
 
 #include <stdlib.h>
@@ -30,7 +32,7 @@ void frame_switch_destroy(struct frame_switch *network)
 	free(network);
 }
 
-/* Takes 'mbuf'; NULL is a copy for which there was no buffer. */
+/* Queues 'mbuf' for port 'to', or drops and frees it. NULL stands for a copy that got no buffer. */
 static void pass(struct frame_switch *network, uint16_t to, struct rte_mbuf *mbuf, uint64_t now)
 {
 	struct frame_switch_line *line = &network->lines[to];
@@ -50,8 +52,8 @@ static void pass(struct frame_switch *network, uint16_t to, struct rte_mbuf *mbu
 	}
 }
 
-/* Whether the frame has gone to another node. A broadcast, or a frame for an unknown address, goes
- * to all other nodes as a copy.
+/* Returns whether the frame has gone to another node. A broadcast, or a frame for an unknown
+ * address, goes to all other nodes as a copy.
  */
 static bool route(struct frame_switch *network, uint16_t from, struct rte_mbuf *mbuf, uint64_t now)
 {

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A worker's large values: a few are under way, the others wait in line. Each counts as one outstanding request. */
+/* Transfers the large values of one load worker in parts. Each running transfer has a channel, and
+ * the others wait in a queue. Each value counts as one outstanding request.
+ */
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -9,33 +11,45 @@
 
 #define CHANNELS WIRE_UPLOADS_MAX
 
-/* Parts of all values on their way. A socket's buffer takes so many bytes by default. */
+/* These limit the parts in flight for all values together, so that they fit a socket's default
+ * buffer.
+ */
 #define PARTS_MAX 32u
 #define PARTS_SIZE_MAX 131072u
 
 #define LINE_COUNT_MAX 4096u
 
 struct channel {
-	struct flow *flow; /* NULL = free; an upload belongs to one session */
+	/* All parts use this flow, because an upload belongs to one session. NULL marks a free
+	 * channel.
+	 */
+	struct flow *flow;
 	struct operation operation;
 	struct wire_transfer transfer;
-	uint8_t *bytes;   /* gets a value that is read; NULL = it is not kept */
-	uint64_t planned; /* ticks, as the next two */
+	/* A read collects its value here, or discards it if this is NULL. */
+	uint8_t *bytes;
+	/* This and the next two times are in ticks. */
+	uint64_t planned;
 	uint64_t begun;
 	uint64_t paused_until;
-	bool is_lost;      /* a request got no reply */
-	bool is_too_large; /* the value is larger than any of this workload */
+	/* A request got no reply. */
+	bool is_lost;
+	/* The value is larger than any of this workload. */
+	bool is_too_large;
 };
 
 struct load_large {
 	uint32_t datagram_size;
-	uint32_t uploads; /* begun so far */
+	/* This counts the uploads so far, and gives each its number. */
+	uint32_t uploads;
 	uint32_t parts_free;
-	uint32_t turn; /* channels send a part each in turn */
+	/* This chooses the channel that sends next, round robin. */
+	uint32_t turn;
 	struct channel channels[CHANNELS];
 	struct put_off_queue line;
 	struct put_off_operation in_line[LINE_COUNT_MAX];
-	uint8_t bytes[]; /* with a ledger: the largest value, for each channel */
+	/* If the run verifies values, each channel has room here for the largest one. */
+	uint8_t bytes[];
 };
 
 static uint32_t datagram_size(const struct load_worker *worker)
@@ -66,7 +80,7 @@ struct load_large *load_large_create(const struct load_worker *worker)
 	return large;
 }
 
-/* ---- the line ---- */
+/* ---- the queue of waiting values ---- */
 
 bool load_large_has_room(const struct load_worker *worker)
 {
@@ -100,7 +114,7 @@ uint32_t load_large_take_writes(struct load_worker *worker, struct operation *op
 	return kept;
 }
 
-/* Gives a free channel to the first in line. */
+/* Gives a free channel to the oldest waiting operation. */
 static void begin(struct load_worker *worker, uint32_t index, uint64_t now)
 {
 	const struct load_settings *settings = worker->settings;
@@ -108,11 +122,14 @@ static void begin(struct load_worker *worker, uint32_t index, uint64_t now)
 	struct load_large *large = worker->large;
 	const struct put_off_operation *first = put_off_due(&large->line, 0, now);
 	struct flow *flow = first ? load_send_flow_for(worker, &first->operation) : NULL;
-	/* Whole words, as value_pattern_write_part() needs them. Replies to reads have room for as many. */
+	/* The part size is a multiple of 8, as value_pattern_write_part() needs. Such a part also
+	 * fits the reply to a read.
+	 */
 	const struct wire_transfer_limits limits = {
 		.part_size = wire_put_part_room(large->datagram_size, format->key_size) & ~7u,
 		.window = PARTS_MAX,
-		.deadline = UINT64_MAX, /* see pause_channel() */
+		/* The time-out is enforced by pause_channel() instead. */
+		.deadline = UINT64_MAX,
 	};
 	struct channel *channel = &large->channels[index];
 	size_t room;
@@ -137,7 +154,7 @@ static void begin(struct load_worker *worker, uint32_t index, uint64_t now)
 
 /* ---- requests ---- */
 
-/* A request remembers its part in the place of its only operation. */
+/* A request stores its wire_transfer_part in the memory of its first struct operation. */
 static_assert(sizeof(struct wire_transfer_part) <= sizeof(struct operation), "it fits there");
 
 static struct wire_transfer_part part_of(const struct channel *channel,
@@ -164,7 +181,8 @@ uint8_t *load_large_write(const struct load_worker *worker, const struct request
 			     operation_write_head(&worker->settings->workload.format,
 						  &channel->operation, 0, 0, head),
 			     &whole);
-	whole.value = NULL; /* a part's bytes are made where they are sent */
+	/* The part's bytes are generated below, directly in the datagram. */
+	whole.value = NULL;
 	op = wire_transfer_request(&channel->transfer, &part, &whole, value);
 	if (op.opcode != WIRE_PUT_PART)
 		return wire_request_op_write(at, &op);
@@ -177,7 +195,7 @@ uint8_t *load_large_write(const struct load_worker *worker, const struct request
 	return bytes + part.size;
 }
 
-/* Whether the channel may have a step to take. */
+/* Returns whether the channel may send a part now. */
 static bool may_step(const struct load_large *large, const struct channel *channel, uint64_t now)
 {
 	return channel->flow && large->parts_free > 0 && now >= channel->paused_until &&
@@ -224,7 +242,9 @@ struct request *load_large_next(struct load_worker *worker, uint64_t now, struct
 
 /* ---- replies ---- */
 
-/* A run tries until its time-out, the load phases longer. */
+/* Pauses a transfer after a refusal or a restart. Only the measured run gives it up after the
+ * time-out; the other phases keep trying.
+ */
 static void pause_channel(const struct load_worker *worker, struct channel *channel, uint64_t now)
 {
 	const struct load_settings *settings = worker->settings;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Pages in, places out. */
+/* Reads the pages of the partition map, and notes which worker gets each partition's requests. */
 #include "dataplane/loadgen/load_map.h"
 
 #include <assert.h>
@@ -21,7 +21,9 @@ void load_map_init(struct load_map *map, const struct wire_hello_reply *server, 
 		map->owners[p] = p % server->worker_count;
 }
 
-/* The number of a place, added if it is new. */
+/* Returns the index of a worker's address, which is added if it is new, or 'otherwise' if the list
+ * is full.
+ */
 static uint16_t place_at(struct load_map *map, struct node_address place, uint16_t otherwise)
 {
 	for (uint32_t i = map->server_workers; i < map->place_count; i++) {
@@ -34,7 +36,10 @@ static uint16_t place_at(struct load_map *map, struct node_address place, uint16
 	return (uint16_t)map->place_count++;
 }
 
-/* Where requests for 'partition' go. A node that is about to serve a partition names no owner for it, so that node is asked, as by libgodwit. */
+/* Returns the index of the worker that gets the requests for entry 'index' of the page. Without an
+ * owner they go to the node that sent the page, as in libgodwit, because it may be about to serve
+ * the partition.
+ */
 static uint16_t place_of(struct load_map *map, const struct wire_map_reply *page, uint16_t index,
 			 uint16_t asked_place)
 {

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Who owns which partition, for a generator that asks the owners as a client does (--follow-map). */
+/* Tracks who owns which partition, for a generator that asks the owners as a client does
+ * (--follow-map).
+ */
 #ifndef LOADGEN_LOAD_MAP_H
 #define LOADGEN_LOAD_MAP_H
 
@@ -12,48 +14,65 @@
 #include "dataplane/wire/wire_map.h"
 #include "storage/limits.h"
 
-/* A place is one worker of one node. Each needs a flow, so a full list ends the run. */
+/* A place is one worker of one node. Each needs a flow (a session with its own UDP port), so a full
+ * list ends the run.
+ */
 #define LOAD_PLACE_COUNT_MAX (TRANSPORT_FLOW_COUNT_MAX + 1)
 
-/* Pages of a map are asked for one after the other; 'owners' changes when the last one has come. Places are only added, so their numbers
- * stay.
+/* Pages of a map are asked for one after the other; 'owners' changes when the last one has come.
+ * Places are only added, so their numbers stay.
  *
  * Thread safety: one thread at a time.
  */
 struct load_map {
 	bool is_followed;
-	uint32_t version; /* 0 = the server has not told it yet */
+	/* The version is 0 until the first map has come. */
+	uint32_t version;
 	uint16_t partition_count;
 	uint32_t place_count;
-	uint16_t
-		server_workers; /* places 0 up to this one are those of the server that was given */
-	uint32_t server_ipv4;   /* the alias of its address in the map */
+	/* The first this many places are the workers of the server on the command line. */
+	uint16_t server_workers;
+	/* The map knows that server by this alias. */
+	uint32_t server_ipv4;
 	uint16_t server_base_port;
-	struct node_address places[LOAD_PLACE_COUNT_MAX]; /* a wildcard: the given server's host */
-	uint16_t owners[PARTITION_COUNT_MAX];             /* by partition: a place */
+	/* A wildcard address stands for the host of the server on the command line. */
+	struct node_address places[LOAD_PLACE_COUNT_MAX];
+	/* Each partition has its owner's index in 'places' here. */
+	uint16_t owners[PARTITION_COUNT_MAX];
 
-	/* The map that is being fetched. */
+	/* A map is being fetched. The remaining fields belong to that fetch. */
 	bool is_asked;
-	uint64_t asked_at; /* ticks */
-	uint32_t flow;     /* that asked */
-	uint32_t sequence; /* of the question */
-	uint32_t turn; /* chooses the place that is asked again: any node may be dead or cut off */
+	/* The last page was requested at this tick. */
+	uint64_t asked_at;
+	/* The flow with this index has sent the request. */
+	uint32_t flow;
+	/* The request had this sequence number. */
+	uint32_t sequence;
+	/* This rotates repeated requests among the places, because any node may be dead or cut off.
+	 */
+	uint32_t turn;
 	uint32_t next_version;
-	uint16_t next;    /* partitions known so far */
-	bool lacks_owner; /* of one of those */
+	/* The next page begins at this partition. */
+	uint16_t next;
+	/* A partition in the pages so far has no owner. */
+	bool lacks_owner;
 	uint16_t next_owners[PARTITION_COUNT_MAX];
 };
 
 /* Until a map has come the server is asked for everything. */
 void load_map_init(struct load_map *map, const struct wire_hello_reply *server, uint16_t port);
 
-/* Whether 'version', which came with a reply, is newer than the map and nothing is asked yet. */
+/* Returns whether 'version', which came with a reply, is newer than the map and nothing is asked
+ * yet.
+ */
 static inline bool load_map_is_old(const struct load_map *map, uint32_t version)
 {
 	return map->is_followed && !map->is_asked && (int32_t)(version - map->version) > 0;
 }
 
-/* A request got no answer or UNAVAILABLE, so its owner may have been replaced. The next node in turn will be asked for the map. */
+/* A request got no answer or UNAVAILABLE, so its owner may have been replaced. The next node in
+ * turn will be asked for the map.
+ */
 static inline void load_map_doubt(struct load_map *map)
 {
 	map->is_asked = map->is_followed;
@@ -62,9 +81,10 @@ static inline void load_map_doubt(struct load_map *map)
 /* A NOT_OWNER named 'owner' for 'partition': it gets the requests until the next map has come. */
 void load_map_redirect(struct load_map *map, uint32_t partition, struct node_address owner);
 
-/* Takes a page that came from 'asked_place'. True: another one is to be asked for, from 'next' on. After a page that cannot be used the
- * map stays asked for: ask again from the beginning, later. A map that is older than the present one is ignored. One that lacks an owner
- * stays asked for too, because a new owner begins to serve without a new version.
+/* Takes a page that came from 'asked_place'. Returns true if the caller must request the page at
+ * 'next'. A map older than the present one is ignored. After an unusable page 'is_asked' stays set,
+ * so that the fetch restarts later. It also does if a partition lacks an owner, because a new owner
+ * begins to serve without a new version.
  */
 bool load_map_take(struct load_map *map, const struct wire_header *header, const uint8_t *body,
 		   size_t body_size, uint16_t asked_place);

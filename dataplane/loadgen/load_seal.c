@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Sealed sessions of the load generator. It sends an unanswered request again in a new session, so it makes no promise that a write is
- * executed once, and stamps each transmission anew.
+/* Encrypts the sessions of the load generator. The generator sends an unanswered request again in a
+ * new session, so it makes no promise that a write is executed once, and stamps each transmission
+ * anew.
  */
 #include "dataplane/loadgen/load_steps.h"
 
@@ -20,7 +21,8 @@ bool load_seal_look_after(struct load_worker *worker, uint64_t now)
 		login->status = godwit_tls_create(&login->security, worker->settings->login);
 	if (login->status == GODWIT_INVALID_ARGUMENT || login->status == GODWIT_NO_MEMORY)
 		login->fetch_us = UINT64_MAX;
-	/* A node keeps the key of the first HELLO with a nonce, so a new ticket needs a new nonce. */
+	/* A node keeps the key of the first HELLO with a nonce, so a new ticket needs a new nonce.
+	 */
 	if (client_login_tick(login, us_of(worker, now))) {
 		for (uint32_t i = 0; i < worker->flow_count; i++)
 			if (worker->flows[i]->state == FLOW_CHALLENGED)
@@ -62,7 +64,9 @@ bool load_seal_open(struct load_worker *worker, struct transport_datagram *datag
 	if (!wire_header_read(datagram->payload, datagram->size, &header)) {
 		datagram->size = (uint32_t)client_key_open(&flow->key, worker->login.security,
 							   datagram->payload, datagram->size);
-		/* 'now_s' may be a second old, and a stamp must not be ahead. */
+		/* One second is subtracted because 'now_s' may be that old, and a time stamp must
+		 * not be ahead of the node's clock.
+		 */
 		if (datagram->size > 0)
 			flow->clock_ahead_s = flow->key.stamp - worker->now_s - 1;
 		return true;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One socket asks them all. */
+/* Finds a server that answers, by sending HELLO to all candidates from one socket. */
 #include "dataplane/loadgen/load_server_choice.h"
 
 #include <poll.h>
@@ -28,7 +28,7 @@ static void ask(int fd, int family, const struct node_address *addresses, uint32
 	}
 }
 
-/* Whether one of them has answered. */
+/* Waits up to WAIT_MS for a datagram. Returns whether it came from one of the addresses. */
 static bool wait_for_answer(int fd, const struct node_address *addresses, uint32_t count,
 			    struct node_address *chosen)
 {

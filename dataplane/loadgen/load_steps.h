@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a worker of the load does in its turns: for load_worker.c and the files that implement it, and for the runner. */
+/* Declares the steps of a load worker's loop. The worker's thread calls them unless a comment says
+ * otherwise. A flow is one session, and a place is one worker of one node.
+ */
 #ifndef LOADGEN_LOAD_STEPS_H
 #define LOADGEN_LOAD_STEPS_H
 
@@ -7,27 +9,29 @@
 
 /* --- load_connect.c: flows and sessions --- */
 
-/* Takes LOAD_CONNECT further: the first flow learns how many workers the server has, then the others
- * are opened; the phase is exhausted when all are. Call it again and again.
+/* Takes LOAD_CONNECT further: the first flow learns how many workers the server has, then the
+ * others are opened; the phase is exhausted when all are. Call it again and again.
  */
 void load_connect_step(struct load_worker *worker);
 
-/* Gives some flows to each place of the map that has less than its share. Call it often. */
+/* Assigns flows to each server worker in the map that has less than its share. Call it often. */
 void load_connect_share(struct load_worker *worker, uint64_t now);
 
-/* Returns how many flows each place is to have: as many as were asked for, if they fit. */
+/* Returns how many flows each server worker is to have: as many as were asked for, if they fit. */
 uint32_t load_connect_flows_per_place(const struct load_worker *worker);
 
-/* Renews each place's list of open flows. */
+/* Rebuilds the list of open flows for each server worker. */
 void load_connect_list(struct load_worker *worker);
 
-/* Greets where a session is missing; renews one whose sequences run out. 'now' in ticks. */
+/* Sends HELLO on flows without a session, and renews sessions whose sequence numbers run out. 'now'
+ * is in ticks.
+ */
 void load_connect_greet(struct load_worker *worker, uint64_t now);
 
 /* Asks for the partition map by 'flow', from the page that is missing. */
 void load_connect_ask_map(struct load_worker *worker, struct flow *flow, uint64_t now);
 
-/* Asks again when no answer has come. */
+/* Asks for the map again when no answer has come. */
 void load_connect_repeat_map(struct load_worker *worker, uint64_t now);
 
 /* Takes a MAP_REPLY. */
@@ -35,7 +39,9 @@ void load_connect_take_map(struct load_worker *worker, struct flow *flow,
 			   const struct wire_header *header,
 			   const struct transport_datagram *datagram, uint64_t now);
 
-/* Takes the owner that a NOT_OWNER names; false when it names none, or the map is not followed. */
+/* Takes the owner that a NOT_OWNER names. Returns false if it names none, or the map is not
+ * followed.
+ */
 bool load_connect_redirect(struct load_worker *worker, const struct operation *operation,
 			   const struct wire_reply_op *reply);
 
@@ -44,22 +50,26 @@ void load_connect_leave(struct load_worker *worker);
 
 /* --- load_seal.c: sealed sessions, for a run with a login --- */
 
-/* Fetches a ticket when that is due. Returns whether sessions can be opened. Call it several times a second. */
+/* Fetches a ticket when that is due. Returns whether sessions can be opened. Call it several times
+ * a second.
+ */
 bool load_seal_look_after(struct load_worker *worker, uint64_t now);
 
 /* Seals the datagrams if the run has a login, and sends them. */
 void load_seal_send(struct load_worker *worker, struct transport_datagram *datagrams,
 		    uint32_t count);
 
-/* Opens a received datagram; one that is not authentic becomes empty. False: it came in clear, and must not be believed. */
+/* Opens a received datagram; one that is not authentic becomes empty. Returns false if it came in
+ * clear, and must not be believed.
+ */
 bool load_seal_open(struct load_worker *worker, struct transport_datagram *datagram, uint64_t now);
 
 void load_seal_fini(struct load_worker *worker);
 
 /* --- load_send.c: datagrams by plan, or as replies come in --- */
 
-/* Closed loop: keeps settings->outstanding_max datagrams outstanding. Sends up to a burst of them and
- * returns how many. 'now' in ticks, as below.
+/* Closed loop: keeps settings->outstanding_max datagrams outstanding. Sends up to a burst of them
+ * and returns how many. 'now' in ticks, as below.
  */
 uint32_t load_send_closed(struct load_worker *worker, uint64_t now);
 
@@ -68,11 +78,13 @@ uint32_t load_send_closed(struct load_worker *worker, uint64_t now);
  */
 uint32_t load_send_open(struct load_worker *worker, uint64_t now);
 
-/* Sends operations that were put off and are due again; up to a burst of datagrams. Returns how many. */
+/* Sends operations that were put off and are due again; up to a burst of datagrams. Returns how
+ * many.
+ */
 uint32_t load_send_put_off(struct load_worker *worker, uint64_t now);
 
-/* The tick at which LOAD_RUN sends no more: what was planned before the end of an open loop may still
- * leave unless it is late by then.
+/* Returns the tick at which LOAD_RUN stops sending. An open loop may still send what was planned
+ * before its end, until that counts as late.
  */
 uint64_t load_send_end(const struct load_worker *worker);
 
@@ -86,7 +98,7 @@ void load_send_again(struct load_worker *worker, struct flow *flow, struct reque
 /* Sends parts of large values, a few at a time. Returns how many. */
 uint32_t load_send_parts(struct load_worker *worker, uint64_t now);
 
-/* A flow with room to the owner of the operation's key, or NULL. */
+/* Returns a flow with room to the owner of the operation's key, or NULL. */
 struct flow *load_send_flow_for(struct load_worker *worker, const struct operation *operation);
 
 /* --- load_reply.c: datagrams that came in --- */
@@ -100,40 +112,47 @@ void load_reply_take(struct load_worker *worker, const struct transport_datagram
 /* Gives a request up: no reply will be waited for. */
 void load_reply_give_up(struct load_worker *worker, struct flow *flow, struct request *request);
 
-/* Checks and counts an operation whose value went in parts. 'reply' NULL: its outcome is unknown. */
+/* Checks and counts an operation whose value went in parts. 'reply' NULL: its outcome is unknown.
+ */
 void load_reply_take_large(struct load_worker *worker, struct operation *operation,
 			   uint64_t planned, const struct wire_reply_op *reply, uint64_t now);
 
 /* --- load_large.c: values in parts --- */
 
-/* Whether a value of 'size' bytes is too large for one request of this kind. The server has been met. */
+/* Returns whether a value of 'size' bytes is too large for one request of this kind. The server
+ * must have answered HELLO.
+ */
 bool load_large_is_needed(const struct load_worker *worker, unsigned kind, uint32_t size);
 
-/* For worker->large, which the functions below need. NULL when there is no memory. Free with free(). */
+/* Creates worker->large, which the functions below need. Returns NULL if there is no memory. The
+ * caller releases it with free().
+ */
 struct load_large *load_large_create(const struct load_worker *worker);
 
-/* Puts an operation in line; false when too many wait. */
+/* Queues an operation on a large value. Returns false if the queue is full. */
 bool load_large_add(struct load_worker *worker, const struct operation *operation,
 		    uint64_t planned);
 
-/* Whether the operations of one more datagram may be put in line. */
+/* Returns whether the queue of large values has room for the operations of one more datagram. */
 bool load_large_has_room(const struct load_worker *worker);
 
-/* Moves the large writes among these operations into the line, which has room; returns how many operations stay. */
+/* Moves the large writes among these operations into the queue of large values, which must have
+ * room; returns how many operations stay.
+ */
 uint32_t load_large_take_writes(struct load_worker *worker, struct operation *operations,
 				uint32_t count, uint64_t planned);
 
-/* Begins values that wait. Returns whether load_large_next() may have a request. */
+/* Starts queued transfers. Returns whether load_large_next() may have a request. */
 bool load_large_prepare(struct load_worker *worker, uint64_t now);
 
 /* Begins the next request of a value in '*flow'; NULL when none is due. */
 struct request *load_large_next(struct load_worker *worker, uint64_t now, struct flow **flow);
 
-/* Writes the operation of such a request; returns the byte behind it. */
+/* Writes the operation of a request from load_large_next(); returns the byte behind it. */
 uint8_t *load_large_write(const struct load_worker *worker, const struct request *request,
 			  uint8_t *at);
 
-/* Ends such a request with its reply; NULL: none will come. */
+/* Ends a request from load_large_next(). 'reply' is NULL if none will come. */
 void load_large_take(struct load_worker *worker, struct request *request,
 		     const struct wire_reply_op *reply, uint64_t now);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Points from the difference of two histograms. */
+/* Computes each point of a timeline from the growth of the run's latency histogram. */
 #include "dataplane/loadgen/load_timeline.h"
 
 #include <stdlib.h>

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Where DPDK keeps the files of a process. */
+/* Prepares the environment variables from which DPDK chooses its runtime folder. The thread that
+ * starts DPDK calls it.
+ */
 #ifndef DATAPLANE_NET_NET_EAL_FOLDER_H
 #define DATAPLANE_NET_NET_EAL_FOLDER_H
 
 #include <stddef.h>
 #include <stdlib.h>
 
-/* Before rte_eal_init(): an empty variable counts as not set. DPDK would make its folder in the root of the file system. */
+/* Unsets these variables if they are empty, or DPDK would make its folder in the root of the file
+ * system. Call it before rte_eal_init().
+ */
 static inline void eal_folder_prepare(void)
 {
 	static const char *const names[] = { "RUNTIME_DIRECTORY", "XDG_RUNTIME_DIR" };

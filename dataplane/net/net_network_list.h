@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Networks of IPv4 and IPv6 hosts, such as those that may be clients. */
+/* Matches hosts against lists of IPv4 and IPv6 networks, such as those that may be clients. The
+ * functions touch only their arguments, so any thread may call them.
+ */
 #ifndef DATAPLANE_NET_NET_NETWORK_LIST_H
 #define DATAPLANE_NET_NET_NETWORK_LIST_H
 
@@ -8,11 +10,14 @@
 
 #include "dataplane/wire/wire_node_address.h"
 
-#define NETWORK_LIST_MAX 19u /* what an option holds, and three for this host itself */
+/* A list holds the networks of an option, and three for this host itself. */
+#define NETWORK_LIST_MAX 19u
 
 struct network {
-	struct node_address address; /* any host of it; the port is not used */
-	uint32_t prefix;             /* bits: up to 32 for IPv4, up to 128 for IPv6 */
+	/* This is any address in the network. Its port is not used. */
+	struct node_address address;
+	/* The prefix has up to 32 bits for IPv4, and up to 128 for IPv6. */
+	uint32_t prefix;
 };
 
 struct network_list {
@@ -20,13 +25,13 @@ struct network_list {
 	struct network items[NETWORK_LIST_MAX];
 };
 
-/* The prefix of a network that has only this host. */
+/* Returns the prefix of a network that has only this host. */
 static inline uint32_t network_host_prefix(const struct node_address *address)
 {
 	return node_address_is_ipv4(address) ? 32 : 128;
 }
 
-/* The network's address with all bits behind the prefix cleared. */
+/* Returns the network's address with all bits behind the prefix cleared. */
 static inline struct node_address network_start(const struct network *network)
 {
 	struct node_address start = node_address_of_ip(network->address.ip, 0);
@@ -51,7 +56,7 @@ static inline bool network_has(const struct network *network, const struct node_
 	       (bits % 8 == 0 || (ip[bits / 8] ^ host->ip[bits / 8]) >> (8 - bits % 8) == 0);
 }
 
-/* The list is not full. */
+/* The list must not be full. */
 static inline void network_list_add(struct network_list *list, struct node_address address,
 				    uint32_t prefix)
 {

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Assembles the program with the node's addresses as constants, so the build needs no compiler for BPF. */
+/* Assembles the XDP program with the node's addresses as constants, so the build needs no compiler
+ * for BPF.
+ */
 #include "dataplane/net/net_xdp_filter.h"
 
 #include <bpf/bpf.h>
@@ -15,7 +17,9 @@
 
 #define INSTRUCTIONS_MAX 64
 
-/* These are the roles of the registers. The kernel passes the context in register 1 and takes the verdict from register 0. */
+/* These are the roles of the registers. The kernel passes the context in register 1 and takes the
+ * verdict from register 0.
+ */
 enum { VERDICT = BPF_REG_0, CONTEXT = BPF_REG_1, FRAME, FRAME_END, VALUE };
 
 struct program {
@@ -96,7 +100,9 @@ static void require_other_host(struct program *p, uint32_t own_ipv4)
 	pass_if(p, BPF_JGE, 224);
 }
 
-/* In C this is: return bpf_redirect_map(sockets, context->rx_queue_index, XDP_PASS). Loading the map takes two instructions. */
+/* In C this is: return bpf_redirect_map(sockets, context->rx_queue_index, XDP_PASS). Loading the
+ * map takes two instructions.
+ */
 static void return_redirect(struct program *p, int sockets_fd)
 {
 	load_context(p, BPF_REG_2, offsetof(struct xdp_md, rx_queue_index));

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The XDP program that takes a node's datagrams from an interface and leaves all else to the kernel. */
+/* Provides the XDP program that takes a node's datagrams from an interface and leaves all else to
+ * the kernel.
+ */
 #ifndef DATAPLANE_NET_NET_XDP_FILTER_H
 #define DATAPLANE_NET_NET_XDP_FILTER_H
 
@@ -10,32 +12,43 @@
 
 /* The program takes a frame only if all of this is true:
  *
- *  - It is an unfragmented UDP datagram without IP options, for the node's MAC address, IPv4 address and ports.
- *  - Its source is an address that another host can have. The node trusts this host's own addresses, so the kernel must judge those.
- *  - It arrived on a queue of this interface that has a socket. A bond also runs the program on its members, whose queues have none.
+ *  - It is an unfragmented UDP datagram without IP options, for the node's MAC address, IPv4
+ *    address and ports.
+ *  - Its source is an address that another host can have. The node trusts this host's own
+ *    addresses, so the kernel must judge those.
+ *  - It arrived on a queue of this interface that has a socket. A bond also runs the program on its
+ *    members, whose queues have none.
  *
- * Only descriptors hold the program, so the kernel removes it when the process ends, however that happens.
+ * Only descriptors hold the program, so the kernel removes it when the process ends, however that
+ * happens.
  *
  * Thread safety: one thread opens and closes a filter.
  */
 struct xdp_filter {
-	int sockets_fd; /* the map from queues to sockets */
+	/* This is the map from queues to sockets. */
+	int sockets_fd;
 	int link_fd;
-	bool is_generic; /* the program runs in the kernel's stack, not in the driver */
+	/* The program runs in the kernel's stack, not in the driver. */
+	bool is_generic;
 };
 
 struct xdp_filter_options {
 	const char *device;
-	uint32_t interface; /* the kernel's number of it */
+	/* This is the kernel's index of the interface. */
+	uint32_t interface;
 	uint32_t queues;
-	bool wants_generic; /* also if the driver has XDP */
+	/* This asks for generic XDP even if the driver has native XDP. */
+	bool wants_generic;
 	uint8_t mac[6];
-	uint32_t ipv4; /* host byte order */
+	/* The address is in host byte order. */
+	uint32_t ipv4;
 	uint16_t udp_port_base;
 	uint16_t udp_port_count;
 };
 
-/* Loads and attaches the program. Returns 0, or -errno with one line in 'failure'. The caller closes the filter in both cases. */
+/* Loads and attaches the program. Returns 0, or -errno with one line in 'failure'. The caller
+ * closes the filter in both cases.
+ */
 int xdp_filter_open(struct xdp_filter *filter, const struct xdp_filter_options *options,
 		    const struct failure *failure);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Copies frames between packet buffers and the four rings of an AF_XDP socket, which libxdp maps. */
+/* Copies frames between packet buffers and the four rings of an AF_XDP socket, which libxdp maps.
+ */
 #include "dataplane/net/net_xdp_socket.h"
 
 #include <assert.h>
@@ -12,9 +13,12 @@
 
 #include "storage/mapping.h"
 
-/* The memory is divided into chunks, one for each frame. The first 'ring_size' chunks receive, and the others transmit. */
+/* The memory is divided into chunks, one for each frame. The first 'ring_size' chunks receive, and
+ * the others transmit.
+ */
 struct xdp_socket {
-	struct xsk_ring_prod fill; /* gives the kernel empty chunks */
+	/* This ring gives the kernel empty chunks to receive into. */
+	struct xsk_ring_prod fill;
 	struct xsk_ring_cons received;
 	struct xsk_ring_prod to_send;
 	struct xsk_ring_cons sent;
@@ -23,9 +27,11 @@ struct xdp_socket {
 	struct mapping memory;
 	struct rte_mempool *pool;
 	uint32_t chunk_size;
-	uint32_t unsent; /* frames in 'to_send' */
+	/* This many frames wait in 'to_send'. */
+	uint32_t unsent;
 	uint32_t free_count;
-	uint32_t free_chunks[]; /* offsets of the chunks that can take a frame to transmit */
+	/* These are the offsets of the chunks that can take a frame to transmit. */
+	uint32_t free_chunks[];
 };
 
 static uint32_t chunk_size_for(uint32_t mtu)
@@ -60,7 +66,9 @@ static int bind_queue(struct xdp_socket *s, const struct xdp_socket_options *o)
 	return result;
 }
 
-/* The kernel counts a frame against the socket until the card has sent it. Its default limit is less than one ring. */
+/* The kernel counts a frame against the socket until the card has sent it. Its default limit is
+ * less than one ring.
+ */
 static void allow_full_ring(const struct xdp_socket *s)
 {
 	const uint32_t bytes = s->to_send.size * s->chunk_size;
@@ -123,7 +131,8 @@ uint16_t xdp_socket_receive(struct xdp_socket *s, struct rte_mbuf **mbufs, uint1
 	count = (uint16_t)xsk_ring_cons__peek(&s->received, count, &from);
 	if (count == 0)
 		return 0;
-	/* The kernel publishes a frame a moment before it frees the frame's place in the fill ring. */
+	/* The kernel publishes a frame a moment before it frees the frame's place in the fill ring.
+	 */
 	if (xsk_prod_nb_free(&s->fill, count) < count ||
 	    rte_pktmbuf_alloc_bulk(s->pool, mbufs, count) != 0) {
 		xsk_ring_cons__cancel(&s->received, count);
@@ -132,7 +141,9 @@ uint16_t xdp_socket_receive(struct xdp_socket *s, struct rte_mbuf **mbufs, uint1
 	xsk_ring_prod__reserve(&s->fill, count, &to);
 	for (uint32_t i = 0; i < count; i++) {
 		const struct xdp_desc *frame = xsk_ring_cons__rx_desc(&s->received, from + i);
-		/* A frame that is cut here is still larger than the MTU, so the worker drops and counts it. */
+		/* A frame that is cut here is still larger than the MTU, so the worker drops and
+		 * counts it.
+		 */
 		uint16_t size = (uint16_t)RTE_MIN(frame->len, rte_pktmbuf_tailroom(mbufs[i]));
 
 		memcpy(rte_pktmbuf_mtod(mbufs[i], void *), s->memory.start + frame->addr, size);
@@ -176,7 +187,9 @@ uint16_t xdp_socket_transmit(struct xdp_socket *s, struct rte_mbuf **mbufs, uint
 	return count;
 }
 
-/* One call sends at most 32 frames, and stops at a frame that the interface drops. So it is repeated while it makes progress. */
+/* One call sends at most 32 frames, and stops at a frame that the interface drops. So it is
+ * repeated while it makes progress.
+ */
 void xdp_socket_flush(struct xdp_socket *s)
 {
 	uint32_t before = UINT32_MAX;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* An AF_XDP socket on one queue of an interface, with frame memory of its own. */
+/* Provides an AF_XDP socket on one queue of an interface, with frame memory of its own. */
 #ifndef DATAPLANE_NET_NET_XDP_SOCKET_H
 #define DATAPLANE_NET_NET_XDP_SOCKET_H
 
@@ -7,20 +7,24 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A frame must fit a page of 4,096 bytes, behind the kernel's headroom of 256 bytes and the Ethernet header. */
+/* A frame must fit a page of 4,096 bytes, behind the kernel's headroom of 256 bytes and the
+ * Ethernet header.
+ */
 #define XDP_SOCKET_MTU_MAX 3826u
 
-/* The kernel copies frames to and from the socket's memory. The card never receives into it, so a node that stalls takes no buffers
- * from the host's own traffic.
+/* The kernel copies frames to and from the socket's memory. The card never receives into it, so a
+ * node that stalls takes no buffers from the host's own traffic.
  *
- * Thread safety: one thread receives and transmits. Any thread may call xdp_socket_is_bound() and xdp_socket_missed().
+ * Thread safety: one thread receives and transmits. Any thread may call xdp_socket_is_bound() and
+ * xdp_socket_missed().
  */
 struct xdp_socket;
 
 struct xdp_socket_options {
 	const char *device;
 	uint32_t queue;
-	uint32_t ring_size; /* frames each way, a power of two */
+	/* Each ring holds this many frames, a power of two. */
+	uint32_t ring_size;
 	uint32_t mtu;
 	bool transmits;
 	struct rte_mempool *pool;
@@ -47,7 +51,9 @@ uint16_t xdp_socket_receive(struct xdp_socket *socket, struct rte_mbuf **mbufs, 
 /* Works like port_transmit(), but the frames leave only with xdp_socket_flush(). */
 uint16_t xdp_socket_transmit(struct xdp_socket *socket, struct rte_mbuf **mbufs, uint16_t count);
 
-/* Makes a system call if frames wait to be sent. Those that the interface has no room for wait for the next call. */
+/* Makes a system call if frames wait to be sent. Those that the interface has no room for wait for
+ * the next call.
+ */
 void xdp_socket_flush(struct xdp_socket *socket);
 
 /* Tells whether frames wait for the next xdp_socket_flush(). */
@@ -56,7 +62,8 @@ bool xdp_socket_has_unsent(const struct xdp_socket *socket);
 /* Returns false once the interface was removed, or has left the network namespace. */
 bool xdp_socket_is_bound(const struct xdp_socket *socket);
 
-/* Returns how many frames the kernel has dropped because the ring was full or they were too large. */
+/* Returns how many frames the kernel has dropped because the ring was full or they were too large.
+ */
 uint64_t xdp_socket_missed(const struct xdp_socket *socket);
 
 #endif

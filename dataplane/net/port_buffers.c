@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A driver for DPDK's pools: a ring of buffers that were used, and a mapping for new ones. */
+/* Implements a DPDK mempool driver that reuses freed buffers from a ring, and makes new ones from a
+ * mapping only when the ring is empty.
+ */
 #include "dataplane/net/port_buffers.h"
 
 #include <errno.h>
@@ -15,8 +17,10 @@ struct lazy_pool {
 	struct rte_ring *used;
 	struct mapping mapping;
 	size_t stride;
-	uint32_t made;     /* the first so many are buffers; naturally atomic */
-	uint32_t made_max; /* likewise */
+	/* This many buffers at the start of the mapping are initialized. Access is atomic. */
+	uint32_t made;
+	/* The pool may grow to this many buffers. Access is atomic. */
+	uint32_t made_max;
 };
 
 static void pool_free(struct rte_mempool *pool)
@@ -30,7 +34,8 @@ static void pool_free(struct rte_mempool *pool)
 	free(lazy);
 }
 
-/* An odd number of cache lines apart, so that the heads of buffers do not meet in the same cache sets. */
+/* Buffers lie an odd number of cache lines apart, so that their headers spread over the cache sets.
+ */
 static int pool_alloc(struct rte_mempool *pool)
 {
 	struct lazy_pool *lazy = calloc(1, sizeof(*lazy));
@@ -62,7 +67,7 @@ static void *make_buffer(struct rte_mempool *pool, uint32_t number)
 	return buffer;
 }
 
-/* All of them, or none. */
+/* Makes 'count' new buffers. Returns false and makes none if that would exceed the limit. */
 static bool make_buffers(struct rte_mempool *pool, void **buffers, uint32_t count)
 {
 	struct lazy_pool *lazy = pool->pool_data;

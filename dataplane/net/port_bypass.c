@@ -17,10 +17,14 @@
 #include "dataplane/net/port_xdp.h"
 #include "storage/counter.h"
 
-/* Reading a UDP socket is a system call. After so many reads in vain, a worker reads it only once in KERNEL_PAUSE_US. */
+/* Reading a UDP socket is a system call. After this many reads in vain, a worker reads it only once
+ * in KERNEL_PAUSE_US.
+ */
 #define KERNEL_EMPTY_READS 64u
 #define KERNEL_PAUSE_US 100u
-/* The kernel frees the queues of a process some time after its end, so a node that restarts waits for them. */
+/* The kernel frees the queues of a process some time after its end, so a node that restarts waits
+ * for them.
+ */
 #define BUSY_WAIT_S 10u
 #define BUSY_PAUSE_US 20000u
 
@@ -250,7 +254,7 @@ uint16_t port_bypass_transmit(struct port_bypass *bypass, uint16_t worker, struc
 	return done;
 }
 
-/* ---- questions ---- */
+/* ---- state and counters ---- */
 
 bool port_bypass_has_unsent(const struct port_bypass *bypass, uint16_t worker)
 {

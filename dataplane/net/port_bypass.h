@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lets the datagrams of a socket port bypass the kernel's stack. This is af_xdp beside the host. */
+/* Lets the datagrams of a socket port bypass the kernel's stack. This is how af_xdp shares an
+ * interface and an address with the host.
+ */
 #ifndef DATAPLANE_NET_PORT_BYPASS_H
 #define DATAPLANE_NET_PORT_BYPASS_H
 
@@ -10,14 +12,15 @@
 /* An interface may have more queues. Their datagrams reach the node through its UDP sockets. */
 #define PORT_BYPASS_QUEUES_MAX 256u
 
-/*	interface -> XDP program -+- the node's datagrams -> AF_XDP socket of queue q -> worker q % workers
- *	                          +- all else -> kernel -+-> the host's programs
- *	this host's clients -------------------> kernel -+-> UDP socket of worker w --> worker w
+/* interface -> XDP program -+- node's datagrams -> AF_XDP socket of queue q -> worker q % workers
+ *                           +- all else -> kernel -+-> the host's programs
+ * this host's clients -------------------> kernel -+-> UDP socket of worker w --> worker w
  *
- * A frame that is addressed to port_datagram_kernel_mac leaves by a UDP socket, and any other frame by an AF_XDP socket. So a reply
- * goes back the way that its request came.
+ * A frame that is addressed to port_datagram_kernel_mac leaves by a UDP socket, and any other frame
+ * by an AF_XDP socket. So a reply goes back the way that its request came.
  *
- * Thread safety: each worker receives and transmits with its own number. Any thread may read the counts.
+ * Thread safety: each worker receives and transmits with its own number. Any thread may read the
+ * counts.
  */
 struct port_bypass;
 struct port_opening;
@@ -30,19 +33,25 @@ struct port_bypass_counts {
 	uint64_t kernel_sent;
 };
 
-/* Adds the bypass to a port whose UDP sockets are open. Returns 0, or -errno with one line in o->failure. */
+/* Adds the bypass to a port whose UDP sockets are open. Returns 0, or -errno with one line in
+ * o->failure.
+ */
 int port_bypass_open(struct port_opening *o);
 
-/* Accepts NULL and half-built. */
+/* Accepts NULL, and a bypass whose opening has failed. */
 void port_bypass_close(struct port_bypass *bypass);
 
-/* These work like port_receive() and port_transmit(). Only the first port->transmit_queues workers transmit. */
+/* These work like port_receive() and port_transmit(). Only the first port->transmit_queues workers
+ * transmit.
+ */
 uint16_t port_bypass_receive(struct port_bypass *bypass, uint16_t worker, struct rte_mbuf **mbufs,
 			     uint16_t count);
 uint16_t port_bypass_transmit(struct port_bypass *bypass, uint16_t worker, struct rte_mbuf **mbufs,
 			      uint16_t count);
 
-/* Tells whether the worker has frames that the interface had no room for. Its next call of either function above tries them again. */
+/* Tells whether the worker has frames that the interface had no room for. Its next call of either
+ * function above tries them again.
+ */
 bool port_bypass_has_unsent(const struct port_bypass *bypass, uint16_t worker);
 
 /* The descriptor is readable while any socket of the worker has frames. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One check for each kind of port. */
+/* Checks what each kind of port needs of the machine, and tells the operator what to change. */
 #include "dataplane/net/port_check.h"
 
 #include <errno.h>
@@ -19,7 +19,9 @@
 
 /* ---- tap ---- */
 
-/* /dev/net/tun cannot be opened. A container has the host's kernel, but only the device files it is given. */
+/* Explains why /dev/net/tun cannot be opened. A container has the host's kernel, but only the
+ * device files it is given.
+ */
 static int no_tun_device(const struct failure *failure, int result)
 {
 	if (result == -ENOENT && port_kernel_has_tun())
@@ -119,7 +121,8 @@ static int check_xdp_socket(const struct port_options *options, const struct fai
 
 /* ---- the host's own traffic ---- */
 
-/* DPDK would take all that arrives at the device. */
+/* Refuses a device that carries the host's default route, because DPDK would take all its traffic.
+ */
 static int check_host_route(const char *device, const struct failure *failure)
 {
 	char interface[IF_NAMESIZE];
@@ -141,7 +144,9 @@ static int check_host_route(const char *device, const struct failure *failure)
 	return 0;
 }
 
-/* An interface without a card behind it is a container's, which may be there for the node alone. */
+/* Only a physical card is checked. A virtual interface is taken for a container's, which the node
+ * may have to itself.
+ */
 static int check_xdp_host(const struct port_options *options, const struct failure *failure)
 {
 	char path[PATH_MAX];
@@ -291,10 +296,12 @@ int port_check(const struct port_options *options, const struct failure *failure
 		[PORT_TAP] = check_tap,
 		[PORT_AF_PACKET] = check_packet_socket,
 		[PORT_AF_XDP] = check_xdp,
-		/* its socket is tried when it is created: the file of a killed server has to be removed first */
+		/* A memif socket is checked when it is created, because a killed server's file must
+		 * be removed first.
+		 */
 		[PORT_MEMIF] = NULL,
 		[PORT_PCI] = check_pci,
-		/* the kernel says what is wrong when they are bound */
+		/* UDP sockets need no check, because bind() reports what is wrong. */
 		[PORT_SOCKET] = NULL,
 	};
 

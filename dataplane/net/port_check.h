@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a port needs of this machine: interfaces, device files, privileges. */
+/* Checks that this machine has the interfaces, device files and privileges that a port needs. */
 #ifndef DATAPLANE_NET_PORT_CHECK_H
 #define DATAPLANE_NET_PORT_CHECK_H
 
@@ -8,8 +8,9 @@
 #include "dataplane/net/failure.h"
 #include "dataplane/net/port_options.h"
 
-/* Looks for what port_open() would miss. 0, or -errno with one line in 'failure' that says what is missing and what to do. Works
- * without DPDK, so it may be called before rte_eal_init, and leaves the machine as it is. Any thread.
+/* Looks for what port_open() would miss. Returns 0, or -errno with one line in 'failure' that says
+ * what is missing and what to do. Works without DPDK, so it may be called before rte_eal_init, and
+ * leaves the machine as it is. Any thread may call it.
  */
 int port_check(const struct port_options *options, const struct failure *failure);
 

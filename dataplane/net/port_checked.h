@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tells the parser which checksums of a received frame its port has verified. */
+/* Tells the parser which checksums of a received frame its port has verified. The thread that polls
+ * the port calls it.
+ */
 #ifndef DATAPLANE_NET_PORT_CHECKED_H
 #define DATAPLANE_NET_PORT_CHECKED_H
 

@@ -56,8 +56,9 @@ static void read_card(uint16_t id, struct port_counters *counters)
 	free(values);
 }
 
-/* The kernel writes as many counters as the driver has at that moment, whatever room the caller has. A mapping ends at an
- * inaccessible page, so too many give an error instead of overwriting other memory.
+/* The kernel writes as many counters as the driver has at that moment, whatever room the caller
+ * has. A mapping ends at an inaccessible page, so too many give an error instead of overwriting
+ * other memory.
  */
 static const void *ask_interface(const char *device, struct mapping *answer, const void *question,
 				 size_t size)

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The extended counters of a port's driver. Some cards show their dropped packets nowhere else. */
+/* Reads the extended counters of a port's driver. Some cards show their dropped packets nowhere
+ * else. The port's thread calls it.
+ */
 #ifndef DATAPLANE_NET_PORT_COUNTERS_H
 #define DATAPLANE_NET_PORT_COUNTERS_H
 
@@ -19,8 +21,8 @@ struct port_counters {
 	} items[PORT_COUNTERS_MAX];
 };
 
-/* Reads the first PORT_COUNTERS_MAX counters: DPDK's for a pci port, and those of 'ethtool -S' for an interface. This calls the driver,
- * which may take seconds.
+/* Reads the first PORT_COUNTERS_MAX counters: DPDK's for a pci port, and those of 'ethtool -S' for
+ * an interface. This calls the driver, which may take seconds.
  */
 void port_counters_read(const struct port *port, struct port_counters *counters);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Frames to datagrams and back. */
+/* Turns the datagrams of UDP sockets into Ethernet frames for the workers, and back. */
 #include "dataplane/net/port_datagram.h"
 
 #include <arpa/inet.h>
@@ -18,9 +18,11 @@
 #include "storage/counter.h"
 #include "storage/limits.h"
 
-/* One system call sends so many datagrams. */
+/* One system call sends this many datagrams. */
 #define BURST 96u
-/* Frames that the port answers itself and that the queue has not received yet. More are lost, and asked for again. */
+/* A queue holds this many ARP replies that the port has made itself. Further requests are dropped,
+ * and the node repeats them.
+ */
 #define ANSWERS_MAX 8u
 
 static_assert(RTE_PKTMBUF_HEADROOM >= WIRE_FORWARD_SIZE + PACKET_BEFORE_CLIENT_IPV6,
@@ -30,7 +32,8 @@ struct datagram_queue {
 	_Alignas(64) int fd;
 	uint16_t answer_count;
 	struct port_refused refused;
-	uint64_t unsegmented; /* a counter */
+	/* This is the queue's share of port_datagrams_unsegmented(). */
+	uint64_t unsegmented;
 	struct udp_inbox inbox;
 	uint32_t series_count;
 	struct {
@@ -42,7 +45,8 @@ struct datagram_queue {
 
 struct port_datagrams {
 	struct port_datagram_options options;
-	uint32_t alias; /* of its address */
+	/* This is the alias of options.address. */
+	uint32_t alias;
 	bool is_ipv6;
 	struct datagram_queue queues[WORKER_COUNT_MAX];
 };
@@ -81,7 +85,9 @@ static int bind_queue(struct port_datagrams *datagrams, uint16_t queue,
 			   strerror(errno));
 }
 
-/* Beyond the system's limit where this process may; what it gets is enough to work. */
+/* The forced option exceeds the system's limit for socket buffers, but needs privileges. Without
+ * them, a smaller buffer still works.
+ */
 static void make_room(int fd, uint32_t bytes)
 {
 	if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof(bytes)) < 0)
@@ -147,7 +153,9 @@ void port_datagrams_close(struct port_datagrams *datagrams)
 
 /* ---- receiving ---- */
 
-/* An answer to a link-local address could leave by any link, and a mapped address of IPv4 would choose its own alias. Such a sender gets the alias 0, for which the frame is dropped. */
+/* An answer to a link-local address could leave by any link, and a mapped address of IPv4 would
+ * choose its own alias. Such a sender gets the alias 0, for which the frame is dropped.
+ */
 static void write_ipv6_sender(const struct sockaddr_in6 *from, uint8_t *frame)
 {
 	const struct node_address sender = node_address_of_ip(from->sin6_addr.s6_addr, 0);
@@ -159,7 +167,9 @@ static void write_ipv6_sender(const struct sockaddr_in6 *from, uint8_t *frame)
 	memcpy(frame + PACKET_AT_UDP_SOURCE, &from->sin6_port, sizeof(from->sin6_port));
 }
 
-/* The headers that the datagram had, or would have had. */
+/* Writes Ethernet, IPv4 and UDP headers for a received datagram, because the kernel has removed the
+ * real ones.
+ */
 static void write_headers(const struct port_datagrams *datagrams, uint16_t queue,
 			  const union socket_name *from, uint8_t *frame, uint16_t payload_size)
 {
@@ -212,7 +222,9 @@ static void take_series(struct datagram_queue *queue, const struct rte_mbuf *fir
 	queue->series[queue->series_count++].rest = rest;
 }
 
-/* A packet that is too long for the buffer is cut. It is still longer than the MTU allows, and is dropped for that reason. */
+/* A packet that is too long for the buffer is cut. It is still longer than the MTU allows, and is
+ * dropped for that reason.
+ */
 static void take_packet(struct port_datagrams *datagrams, uint16_t index, struct rte_mbuf *mbuf)
 {
 	const struct udp_packet packet = udp_inbox_take(&datagrams->queues[index].inbox);
@@ -284,7 +296,9 @@ bool port_datagrams_has_answers(const struct port_datagrams *datagrams, uint16_t
 
 /* ---- transmitting ---- */
 
-/* An ARP request becomes its own answer. Questions about this node's address get none: the kernel sees to it. */
+/* Turns an ARP request into its reply, for the queue to receive. A request for this node's own
+ * address is dropped, because the kernel owns that address.
+ */
 static void answer_arp(struct port_datagrams *datagrams, struct datagram_queue *queue,
 		       struct rte_mbuf *mbuf)
 {
@@ -300,23 +314,27 @@ static void answer_arp(struct port_datagrams *datagrams, struct datagram_queue *
 	queue->answers[queue->answer_count++] = mbuf;
 }
 
-/* Datagrams that leave by one message: to one address, all of one size but for the last, which may be smaller. */
+/* A message gives the kernel several datagrams for one address. All have the same size, except that
+ * the last may be smaller.
+ */
 struct message {
 	struct node_address to;
 	uint16_t source_port;
 	uint16_t segment_size;
 	uint16_t frames;
 	uint32_t size;
-	bool is_closed; /* No further datagram may join it. */
+	/* No further datagram may join it. */
+	bool is_closed;
 };
 
-/* Messages on their way to the kernel. */
+/* This collects the messages of one burst for sendmmsg(). */
 struct sending {
 	struct datagram_queue *queue;
 	uint32_t messages;
 	uint32_t frames;
 	struct message headers[BURST];
-	struct iovec parts[BURST]; /* of each frame */
+	/* Each of these points to one frame's payload. */
+	struct iovec parts[BURST];
 };
 
 static const uint8_t *frame_of(const struct rte_mbuf *mbuf)
@@ -378,7 +396,7 @@ static void add_frame(struct sending *sending, struct rte_mbuf *mbuf,
 	sending->headers[sending->messages++] = next;
 }
 
-/* The socket of a frame's source port. */
+/* Returns the socket of a frame's source port. */
 static int socket_of(const struct port_datagrams *datagrams, const struct message *message)
 {
 	uint16_t queue = (uint16_t)(message->source_port - datagrams->options.address.port);
@@ -386,7 +404,8 @@ static int socket_of(const struct port_datagrams *datagrams, const struct messag
 	return queue < datagrams->options.queues ? datagrams->queues[queue].fd : -1;
 }
 
-/* Sends messages from 'first' on that leave by the same socket. Returns how many, or -1 and errno. */
+/* Sends messages from 'first' on that leave by the same socket. Returns how many, or -1 and errno.
+ */
 static int send_messages(const struct port_datagrams *datagrams, struct sending *sending,
 			 uint32_t first, uint32_t first_frame)
 {
@@ -421,8 +440,8 @@ static void refuse(struct sending *sending, const struct message *message)
 	sending->queue->refused.bytes += message->size + message->frames * PACKET_HEADERS_SIZE;
 }
 
-/* Makes a message of each frame of one that was refused. Its route may be unable to cut messages, which says
- * nothing about other routes or later times.
+/* Splits a refused message into one message for each frame. Its route may not support UDP_SEGMENT.
+ * That is not remembered, because routes differ and change.
  */
 static void split(struct sending *sending, uint32_t at, uint32_t first_frame)
 {
@@ -439,12 +458,13 @@ static void split(struct sending *sending, uint32_t at, uint32_t first_frame)
 	}
 }
 
-/* Returns how many frames are done with: sent or refused. Fewer than all: there is no room now. */
+/* Returns how many frames were sent or refused. The socket has no room for the others now. */
 static uint32_t send_all(const struct port_datagrams *datagrams, struct sending *sending)
 {
 	uint32_t frames = 0;
 	uint32_t done = 0;
-	uint32_t split_end = 0; /* in frames */
+	/* This is the index of the first frame behind the message that was split last. */
+	uint32_t split_end = 0;
 
 	while (done < sending->messages) {
 		int sent = send_messages(datagrams, sending, done, frames);
@@ -461,7 +481,8 @@ static uint32_t send_all(const struct port_datagrams *datagrams, struct sending 
 			refuse(sending, &sending->headers[done]);
 			sent = 1;
 		} else if (unlikely(frames < split_end)) {
-			/* the route takes single frames, so it was the segmentation that it refused */
+			/* the route takes single frames, so it was the segmentation that it refused
+			 */
 			counter_add(&sending->queue->unsegmented, 1);
 			split_end = 0;
 		}
@@ -471,11 +492,14 @@ static uint32_t send_all(const struct port_datagrams *datagrams, struct sending 
 	return frames;
 }
 
-/* Frames that follow each other, up to the next ARP packet. */
+/* Sends up to BURST frames, and stops before an ARP packet. Returns how many it has freed. */
 static uint16_t transmit_run(struct port_datagrams *datagrams, struct datagram_queue *queue,
 			     struct rte_mbuf **mbufs, uint16_t count)
 {
-	struct sending sending; /* clearing its arrays would take longer than filling them */
+	/* This stays uninitialized, because clearing its arrays would take longer than filling
+	 * them.
+	 */
+	struct sending sending;
 	uint32_t done;
 
 	sending.queue = queue;
@@ -536,7 +560,8 @@ struct port_refused port_datagrams_take_refused(struct port_datagrams *datagrams
 struct port_room port_datagrams_room(const struct port_datagrams *datagrams)
 {
 	struct port_room room = { datagrams->options.room, datagrams->options.room };
-	uint32_t doubled; /* the kernel adds as much for its bookkeeping */
+	/* The kernel reports twice the granted size, to cover its bookkeeping. */
+	uint32_t doubled;
 	socklen_t size = sizeof(doubled);
 
 	if (getsockopt(datagrams->queues[0].fd, SOL_SOCKET, SO_RCVBUF, &doubled, &size) == 0)

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A port made of ordinary UDP sockets, which needs no rights and no interface of its own. */
+/* Implements a port made of ordinary UDP sockets, which needs no rights and no interface of its
+ * own.
+ */
 #ifndef DATAPLANE_NET_PORT_DATAGRAM_H
 #define DATAPLANE_NET_PORT_DATAGRAM_H
 
@@ -13,14 +15,16 @@
 #include "dataplane/wire/wire_node_address.h"
 #include "dataplane/wire/wire_udp_inbox.h"
 
-/* The kernel keeps Ethernet, IPv4 and UDP headers to itself, and the data plane works on frames. So this port writes headers before each
- * datagram that it receives, sends the payload of each frame to the address in its headers, and answers ARP requests itself.
- * On IPv6 the headers have aliases, and the real address stands before the frame: see packet_format.h.
+/* The kernel keeps Ethernet, IPv4 and UDP headers to itself, and the data plane works on frames. So
+ * this port writes headers before each datagram that it receives, sends the payload of each frame
+ * to the address in its headers, and answers ARP requests itself. On IPv6 the headers have aliases,
+ * and the real address stands before the frame: see packet_format.h.
  *
- * One socket for each worker's UDP port, all of one address. An answer leaves by the socket of its frame's source port, whichever worker
- * sends it.
+ * One socket for each worker's UDP port, all of one address. An answer leaves by the socket of its
+ * frame's source port, whichever worker sends it.
  *
- * Thread safety: one thread at a time receives and transmits on a queue; any thread may ask for what was missed.
+ * Thread safety: one thread at a time receives and transmits on a queue; any thread may ask for
+ * what was missed.
  */
 struct port_datagrams;
 
@@ -31,57 +35,74 @@ static const uint8_t port_datagram_kernel_mac[6] = { 0x02, 0x47, 0, 0, 0, 1 };
 #define PORT_DATAGRAM_ALONE RTE_MBUF_F_LAST_FREE
 
 struct port_datagram_options {
-	struct node_address address; /* of this host, with the port of the first queue */
+	/* This is an address of this host, with the port of the first queue. */
+	struct node_address address;
 	uint16_t queues;
-	uint8_t mac[6]; /* that frames for this node have */
-	uint32_t room;  /* bytes that the kernel may hold for each queue */
+	/* Received frames get this destination address. */
+	uint8_t mac[6];
+	/* The kernel may buffer this many bytes for each queue. */
+	uint32_t room;
 	struct rte_mempool *pool;
-	bool keeps_series; /* see port_datagrams_series() */
+	/* Segments that arrive as one message make one frame: see port_datagrams_series(). */
+	bool keeps_series;
 	/* Every frame leaves as if it had PORT_DATAGRAM_ALONE. */
 	bool sends_singly;
 };
 
-/* 0, or -errno and what to do in 'failure'. */
+/* Returns 0, or -errno and what to do in 'failure'. */
 int port_datagrams_open(struct port_datagrams **datagrams,
 			const struct port_datagram_options *options, const struct failure *failure);
 
 /* Accepts NULL. */
 void port_datagrams_close(struct port_datagrams *datagrams);
 
-/* As port_receive(), port_transmit() and port_take_refused(). */
+/* These work like port_receive(), port_transmit() and port_take_refused(). */
 uint16_t port_datagrams_receive(struct port_datagrams *datagrams, uint16_t queue,
 				struct rte_mbuf **mbufs, uint16_t count);
 uint16_t port_datagrams_transmit(struct port_datagrams *datagrams, uint16_t queue,
 				 struct rte_mbuf **mbufs, uint16_t count);
 struct port_refused port_datagrams_take_refused(struct port_datagrams *datagrams, uint16_t queue);
 
-/* Sends 'pieces' as such a message, with the addresses of the frame 'like'. False: nothing was sent. */
 struct iovec;
+
+/* Sends 'pieces' as one message, which the kernel cuts into packets of 'segment_size' bytes, with
+ * the addresses of the frame 'like'. Returns false if nothing was sent.
+ */
 bool port_datagrams_send_series(const struct port_datagrams *datagrams, const struct rte_mbuf *like,
 				struct iovec *pieces, uint32_t count, uint16_t segment_size);
 
-/* The kernel delivers a series of segments as one message, and a buffer for each segment would only cost time.
+/* The kernel delivers a series of segments as one message, and a buffer for each segment would only
+ * cost time.
  *
- * With 'keeps_series', a message that has nothing but segments makes one frame, which has the first segment. This function returns the
- * others. 'mbuf' is any frame of the queue's last port_datagrams_receive(), and the result is valid until the next one.
+ * With 'keeps_series', a message that has nothing but segments makes one frame, which has the first
+ * segment. This function returns the others. 'mbuf' is any frame of the queue's last
+ * port_datagrams_receive(), and the result is valid until the next one.
  */
 struct udp_series port_datagrams_series(const struct port_datagrams *datagrams, uint16_t queue,
 					const struct rte_mbuf *mbuf);
-/* Whether the last port_datagrams_receive() has left messages in the socket, in order to keep such series valid. */
+/* Returns whether the last port_datagrams_receive() has left messages in the socket, in order to
+ * keep the results of port_datagrams_series() valid.
+ */
 bool port_datagrams_is_behind(const struct port_datagrams *datagrams, uint16_t queue);
 
-/* Whether frames wait of which the socket does not tell: answers to ARP requests, or the rest of a long message. */
+/* Returns whether frames wait of which the socket does not tell: answers to ARP requests, or the
+ * rest of a long message.
+ */
 bool port_datagrams_has_answers(const struct port_datagrams *datagrams, uint16_t queue);
-/* The queue's socket, for a worker that sleeps. */
+/* Returns the queue's socket, for a worker that sleeps. */
 int port_datagrams_socket(const struct port_datagrams *datagrams, uint16_t queue);
 
-/* The kernel cuts what a process without rights asks for to net.core.rmem_max, and reports no error. */
+/* Returns the wanted and the granted size of a receive buffer. The kernel cuts what a process
+ * without rights asks for to net.core.rmem_max, and reports no error.
+ */
 struct port_room port_datagrams_room(const struct port_datagrams *datagrams);
 
-/* Messages of several datagrams that the kernel refused to cut, and then took one by one. Any thread. */
+/* Counts the messages of several datagrams that the kernel refused to cut, and then took one by
+ * one. Any thread may call it.
+ */
 uint64_t port_datagrams_unsegmented(const struct port_datagrams *datagrams);
 
-/* Datagrams that the kernel dropped because a queue's room was full. */
+/* Counts the datagrams that the kernel dropped because a queue's room was full. */
 uint64_t port_datagrams_missed(const struct port_datagrams *datagrams);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Looks for libraries that are loaded already. */
+/* Finds missing DPDK drivers by checking which shared libraries are loaded. */
 #include "dataplane/net/port_driver.h"
 
 #include <dlfcn.h>
@@ -20,7 +20,9 @@ static bool is_loaded(const char *plugin)
 	return handle != NULL;
 }
 
-/* "net_af_packet" is in librte-net-af-packet23. */
+/* Appends the name of the plugin's Debian package. For example, "net_af_packet" is in
+ * librte-net-af-packet23.
+ */
 static void add_package(const char *plugin, char *packages, size_t size)
 {
 	size_t used = strlen(packages);
@@ -34,13 +36,15 @@ static void add_package(const char *plugin, char *packages, size_t size)
 
 const char *port_driver_missing(enum port_kind kind, char *packages, size_t size)
 {
-	static const char
-		*const drivers[] = {
-			[PORT_TAP] = "net_tap",       [PORT_AF_PACKET] = NULL,
-			[PORT_AF_XDP] = "net_af_xdp", [PORT_MEMIF] = "net_memif",
-			[PORT_PCI] = "bus_pci", /* its driver depends on the NIC */
-			[PORT_SOCKET] = NULL,
-		};
+	static const char *const drivers[] = {
+		[PORT_TAP] = "net_tap",
+		[PORT_AF_PACKET] = NULL,
+		[PORT_AF_XDP] = "net_af_xdp",
+		[PORT_MEMIF] = "net_memif",
+		/* Only the bus is checked, because the driver depends on the card. */
+		[PORT_PCI] = "bus_pci",
+		[PORT_SOCKET] = NULL,
+	};
 	const char *const plugins[] = { "bus_vdev", "mempool_ring", drivers[kind] };
 
 	packages[0] = '\0';

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads neighbours from /proc/net/arp. Netlink would wait for a lock that a driver holds while it resets its card. */
+/* Reads neighbours from /proc/net/arp. Netlink would wait for a lock that a driver holds while it
+ * resets its card.
+ */
 #include "dataplane/net/port_hops.h"
 
 #include <arpa/inet.h>
@@ -13,7 +15,8 @@
 #include "dataplane/net/port_route.h"
 
 struct hop {
-	uint32_t ipv4; /* 0 = the route does not leave by the interface */
+	/* This is 0 if the route does not leave by the port's interface. */
+	uint32_t ipv4;
 	struct ether_addr mac;
 };
 
@@ -27,7 +30,9 @@ static uint32_t next_hop_to(uint32_t ipv4, uint32_t source_ipv4, uint32_t interf
 	return route.gateway ? route.gateway : ipv4;
 }
 
-/* A line has an address, a type, flags, a MAC address, a mask and an interface. Returns false unless it is a resolved entry of 'device'. */
+/* A line has an address, a type, flags, a MAC address, a mask and an interface. Returns false
+ * unless it is a resolved entry of 'device'.
+ */
 static bool parse_entry(const char *line, const char *device, struct hop *entry)
 {
 	char address[16], flags[16], mac[18], name[16];

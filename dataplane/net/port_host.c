@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads all routes by rtnetlink, all addresses, and what interfaces stand on from /sys. */
+/* Finds out whether the host's routes or addresses depend on a card. It reads routes by rtnetlink,
+ * and the stacking of interfaces from /sys.
+ */
 #include "dataplane/net/port_host.h"
 
 #include <dirent.h>
@@ -17,18 +19,23 @@
 #include <unistd.h>
 
 #define ANSWER_SIZE 32768u
-/* A VLAN on a bridge on a bond on a NIC are three. */
+/* Stacked interfaces are followed to this depth. A VLAN on a bridge on a bond on a NIC has depth
+ * three.
+ */
 #define DEPTH_MAX 8u
 
 struct search {
 	const char *device;
-	char *interface; /* result */
+	/* This receives the name of the interface that was found. */
+	char *interface;
 	int result;
 };
 
 /* ---- what an interface stands on ---- */
 
-/* Whether an interface is the kernel's side of a PCI device; that of virtio is a level deeper. */
+/* Returns whether an interface is the kernel's side of a PCI device; that of virtio is a level
+ * deeper.
+ */
 static bool is_of_pci_device(const char *interface, const char *device)
 {
 	char link[PATH_MAX], target[PATH_MAX];
@@ -39,7 +46,7 @@ static bool is_of_pci_device(const char *interface, const char *device)
 	return realpath(link, target) && strstr(target, device);
 }
 
-/* 1, 0 or -errno. */
+/* Returns 1 if 'interface' is 'device' or is stacked on it, 0 if not, or -errno. */
 static int stands_on(const char *interface, const char *device, unsigned depth)
 {
 	char path[PATH_MAX];
@@ -105,7 +112,7 @@ static void look_at_route(struct search *search, const struct nlmsghdr *header)
 	}
 }
 
-/* Reads answers up to the last one. 0 or -errno. */
+/* Reads answers up to the last one. Returns 0 or -errno. */
 static int read_routes(struct search *search, int fd)
 {
 	_Alignas(struct nlmsghdr) char answer[ANSWER_SIZE];
@@ -159,7 +166,7 @@ int port_host_route_by(const char *device, char interface[IF_NAMESIZE])
 
 /* ---- addresses ---- */
 
-/* Each interface has an address of its own link in IPv6. */
+/* Link-local IPv6 addresses do not count, because every interface has one. */
 static bool is_of_host(const struct sockaddr *address)
 {
 	const struct sockaddr_in6 *ipv6 = (const void *)address;

@@ -1,18 +1,23 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Whether this host needs a network card for itself. */
+/* Finds out whether this host needs a network card for itself. It changes nothing. Any thread may
+ * call it.
+ */
 #ifndef DATAPLANE_NET_PORT_HOST_H
 #define DATAPLANE_NET_PORT_HOST_H
 
 #include <net/if.h>
 #include <stdbool.h>
 
-/* Looks for a default route, of IPv4 or IPv6 and in any table, that leaves by 'device': an interface or a PCI address, itself or under a
- * bond, bridge or VLAN. Returns 1, with the route's interface in 'interface'; 0 when there is none; -errno when the kernel does not tell,
- * which is no reason to believe that there is none.
+/* Looks for a default route, of IPv4 or IPv6 and in any table, that leaves by 'device': an
+ * interface or a PCI address, itself or under a bond, bridge or VLAN. Returns 1, with the route's
+ * interface in 'interface'; 0 when there is none; -errno when the kernel does not tell, which is no
+ * reason to believe that there is none.
  */
 int port_host_route_by(const char *device, char interface[IF_NAMESIZE]);
 
-/* Looks for an interface that has an address of this host, IPv4 or a global one of IPv6, and is 'device' or stands on it, as above. */
+/* Looks for an interface that has an address of this host, IPv4 or a global one of IPv6, and is
+ * 'device' or stands on it, as above.
+ */
 bool port_host_address_by(const char *device, char interface[IF_NAMESIZE]);
 
 #endif

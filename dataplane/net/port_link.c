@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The state of a port's link, by kind. */
+/* Reads the state of a port's link from the kernel or the driver, depending on the kind of port. */
 #include "dataplane/net/port_link.h"
 
 #include <poll.h>
@@ -10,7 +10,9 @@
 #include "dataplane/net/port_kernel.h"
 #include "dataplane/net/port_route.h"
 
-/* A tap goes on in another network namespace, where its number means nothing. Its file can be written to while it is up. */
+/* Asks the tap's file, which is writable while the tap is up. This works even after the tap has
+ * moved to another network namespace, where its index cannot be looked up.
+ */
 static enum port_link link_of_tap_file(const struct port *port)
 {
 	struct pollfd tap = { .fd = rte_eth_dev_rx_intr_ctl_q_get_fd(port->device_ids[0], 0),
@@ -21,7 +23,9 @@ static enum port_link link_of_tap_file(const struct port *port)
 	return tap.revents & POLLOUT ? PORT_LINK_UP : PORT_LINK_DOWN;
 }
 
-/* An interface that was in another network namespace keeps its number, but not the sockets that were bound to it. */
+/* An interface that was in another network namespace keeps its number, but not the sockets that
+ * were bound to it.
+ */
 static bool has_lost_sockets(const struct port *port, uint32_t index)
 {
 	if (port->bypass)
@@ -45,7 +49,9 @@ static enum port_link link_of_interface(const struct port *port, uint32_t index,
 	return interface.has_carrier ? PORT_LINK_UP : PORT_LINK_LOST;
 }
 
-/* Returns the number of the port's first interface, or of one that was created under its name after it was removed. */
+/* Returns the number of the port's first interface, or of one that was created under its name after
+ * it was removed.
+ */
 static uint32_t interface_by_name(const struct port *port)
 {
 	struct port_kernel_interface interface;
@@ -64,7 +70,9 @@ static bool has_other_mac(const struct port *port, const char *device)
 	return port_kernel_mac(device, mac) == 0 && memcmp(mac, port->mac, sizeof(mac)) != 0;
 }
 
-/* An interface that is down may have the address too, as those of Kubernetes' services do. The port's own one counts then. */
+/* Finds the interface that has the port's address. If that one is down, as those of Kubernetes'
+ * services are, and the port's own one is up, it returns the port's.
+ */
 static int find_holder(const struct port *port)
 {
 	const int holder = node_address_is_none(&port->host_address)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How a port is connected now. */
+/* Reports the present state of a port's link. */
 #ifndef DATAPLANE_NET_PORT_LINK_H
 #define DATAPLANE_NET_PORT_LINK_H
 
@@ -11,13 +11,19 @@ struct port;
 
 enum port_link {
 	PORT_LINK_UP,
-	PORT_LINK_LOST,       /* no carrier, or nobody at the other end of a memif */
-	PORT_LINK_DOWN,       /* the interface was set down */
-	PORT_LINK_GONE,       /* the interface is no more */
-	PORT_LINK_NO_ADDRESS, /* the host no longer has the address that the port shares with it */
+	/* There is no carrier, or nobody at the other end of a memif. */
+	PORT_LINK_LOST,
+	/* The interface was set down. */
+	PORT_LINK_DOWN,
+	/* The interface was removed, or has lost the port's sockets. */
+	PORT_LINK_GONE,
+	/* The host no longer has the address that the port shares with it. */
+	PORT_LINK_NO_ADDRESS,
 };
 
-/* Bytes that the kernel may hold for a queue of a port of UDP sockets; 0 for other ports. */
+/* These are the bytes that the kernel may hold for a queue of a port of UDP sockets; 0 for other
+ * ports.
+ */
 struct port_room {
 	uint32_t wanted;
 	uint32_t granted;
@@ -25,18 +31,27 @@ struct port_room {
 
 struct dataplane_link {
 	enum port_link state;
-	char device[DATAPLANE_TEXT_SIZE]; /* its present name */
-	uint32_t mtu;                     /* that it takes now ... */
-	uint32_t mtu_used;                /* ... and that the node goes by */
+	/* This is the device's present name. */
+	char device[DATAPLANE_TEXT_SIZE];
+	/* The device has this MTU now. */
+	uint32_t mtu;
+	/* The node uses this MTU. */
+	uint32_t mtu_used;
 	struct port_room room;
-	bool has_lost_bypass; /* the address has moved to another interface or MAC address, so XDP does not see its datagrams */
-	/* Another station that said it has the node's address, and when it last did; 0 = none did. */
+	/* The address has moved to another interface or MAC address, so XDP does not see its
+	 * datagrams.
+	 */
+	bool has_lost_bypass;
+	/* Another station has claimed the node's IP address, last at 'rival_heard_ms'. That time is
+	 * 0 if none has.
+	 */
 	uint8_t rival_mac[6];
 	uint64_t rival_heard_ms;
 };
 
-/* Asks the kernel about its interfaces, and the driver about others: DPDK's drivers of kernel interfaces say "up" whatever happens
- * (af_packet, af_xdp), or lose sight of an interface that gets another name (tap). Fills all of 'link'. Any thread.
+/* Asks the kernel about its interfaces, and the driver about others: DPDK's drivers of kernel
+ * interfaces say "up" whatever happens (af_packet, af_xdp), or lose sight of an interface that gets
+ * another name (tap). Fills all of 'link'. Any thread may call it.
  */
 void port_link_read(const struct port *port, struct dataplane_link *link);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A stream in front of the one that DPDK logs to. */
+/* Intercepts DPDK's log with a stream that keeps the errors and passes all lines on. */
 #include "dataplane/net/port_log.h"
 
 #include <rte_common.h>

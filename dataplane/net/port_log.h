@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps what DPDK logs as errors while a device is opened: its drivers tell the reason of a failure nowhere else. */
+/* Keeps what DPDK logs as errors while a device is opened: its drivers tell the reason of a failure
+ * nowhere else. The thread that opens the port calls these functions.
+ */
 #ifndef DATAPLANE_NET_PORT_LOG_H
 #define DATAPLANE_NET_PORT_LOG_H
 
@@ -7,19 +9,26 @@
 #include <stdio.h>
 
 struct port_log {
-	FILE *stream; /* NULL = there was no memory for it, and nothing is kept */
-	FILE *usual;  /* DPDK's log before, which gets all lines as well */
+	/* This is NULL if there was no memory for the stream. No errors are kept then. */
+	FILE *stream;
+	/* This is DPDK's previous stream, which still gets all lines. */
+	FILE *usual;
 	size_t used;
-	char errors[2048]; /* the first so many bytes, whole lines and a piece */
+	/* This holds the first error lines. The last one may be cut off. */
+	char errors[2048];
 };
 
-/* From here on errors are kept in 'log', which stays where it is until port_log_fini(). One at a time in a process. */
+/* From here on errors are kept in 'log', which stays where it is until port_log_fini(). One at a
+ * time in a process.
+ */
 void port_log_init(struct port_log *log);
 
-/* Gives DPDK's log back; the errors stay. */
+/* Restores DPDK's previous stream. The kept errors stay readable. */
 void port_log_stop(struct port_log *log);
 
-/* Long after port_log_stop(), as another thread may just have been writing. */
+/* Closes the stream. Call it long after port_log_stop(), as another thread may just have been
+ * writing.
+ */
 void port_log_fini(struct port_log *log);
 
 #endif

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Follows the links "lower_NAME" in sysfs, and finds ethtool's features by their names. */
+/* Finds the cards below an interface by the links "lower_NAME" in sysfs, to count their queues and
+ * switch off offloads.
+ */
 #include "dataplane/net/port_lower.h"
 
 #include <glob.h>
@@ -30,7 +32,9 @@ static const char *name_of_lower(const char *path)
 	return strrchr(path, '/') + 1 + strlen(LOWER);
 }
 
-/* A frame keeps the number of its card's queue if the upper interface has so many, as a bond does. */
+/* Returns on how many queues frames can arrive. A frame keeps the number of its card's queue if the
+ * upper interface has so many, as a bond does.
+ */
 static uint32_t count_queues(const char *name)
 {
 	glob_t own = list_entries(name, "queues/rx-"), lower = list_entries(name, LOWER);
@@ -58,7 +62,7 @@ struct port_kernel_queues port_lower_queues(const char *name)
 
 static void switch_off(const char *name, const char *feature, uint32_t bit, uint32_t words)
 {
-	/* The node tries again each second, and says only once that it is in vain. */
+	/* The node tries again each second, but logs only the first failure. */
 	static bool has_warned;
 	union {
 		struct ethtool_sfeatures head;
@@ -103,7 +107,7 @@ static void stop_joining(const char *name)
 	}
 }
 
-/* The kernel allows no loop of interfaces, and stacks at most eight. */
+/* The recursion ends, because the kernel allows no loop of interfaces, and stacks at most eight. */
 void port_lower_keep_frames_apart(const char *name, bool on_itself_too)
 {
 	glob_t lower = list_entries(name, LOWER);

@@ -11,7 +11,8 @@
 struct port_kernel_queues port_lower_queues(const char *name);
 
 /* Switches off the offloads that join UDP datagrams for every receiver, on all interfaces below
- * this one, and logs each change and the first refusal. Neither XDP nor a packet socket could part them again.
+ * this one, and logs each change and the first refusal. Neither XDP nor a packet socket could part
+ * them again.
  */
 void port_lower_keep_frames_apart(const char *name, bool on_itself_too);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A tap's interface counts the frames that its queue had no room for. */
+/* Reads from /proc/net/dev how many frames a tap has dropped because its queue was full. */
 #include "dataplane/net/port_missed.h"
 
 #include <net/if.h>
@@ -30,7 +30,9 @@ void port_missed_destroy(struct port_missed *missed)
 	free(missed);
 }
 
-/* "name: 8 numbers of what it received, then bytes, packets, errors and drops of what it sent": to the node, that is. */
+/* A line has the name, eight receive counters, and then the transmitted bytes, packets, errors and
+ * drops. What a tap transmits goes to the node.
+ */
 static void read_those_of_interface(struct port_missed *missed)
 {
 	char name[IF_NAMESIZE], line[512], found[IF_NAMESIZE];

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What is known of a port while its device is set up, at the start and after a reset: for port.c and port_*.c alone. */
+/* Holds a port's state while its device is set up, at the start and after a reset. Only port.c and
+ * port_*.c use it, in the thread that opens the port.
+ */
 #ifndef DATAPLANE_NET_PORT_OPENING_H
 #define DATAPLANE_NET_PORT_OPENING_H
 
@@ -14,17 +16,23 @@ struct port_opening {
 	struct port_needs needs;
 	const struct failure *failure;
 	struct port_device device;
-	struct rte_eth_dev_info info; /* of the first DPDK device; the others are like it */
+	/* This describes the first DPDK device. The others are like it. */
+	struct rte_eth_dev_info info;
 	uint16_t queues_per_device;
-	uint16_t
-		device_mtu; /* that it is set to: the port's, or more when the kernel's interface had more */
+	/* The device is set to this MTU. It exceeds the port's if the kernel's interface had a
+	 * larger one.
+	 */
+	uint16_t device_mtu;
 	struct port_rings rings;
 	/* The card had this address when it was set up. */
 	struct rte_ether_addr device_mac;
-	uint16_t udp_ports; /* one for each worker: the queues that were wanted at first */
+	/* Each worker has one UDP port, even if the card grants fewer queues. */
+	uint16_t udp_ports;
 };
 
-/* Closes the devices of a card that was removed, and opens it anew. 0, or -errno with one line in o->failure while it is missing. */
+/* Closes the devices of a card that was removed, and opens it anew. Returns 0, or -errno with one
+ * line in o->failure while it is missing.
+ */
 int port_replace_devices(struct port_opening *o);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What a port is made from. */
+/* Defines the options with which a port is opened. They are plain data, for any thread. */
 #ifndef DATAPLANE_NET_PORT_OPTIONS_H
 #define DATAPLANE_NET_PORT_OPTIONS_H
 
@@ -11,49 +11,76 @@
 #define DATAPLANE_TEXT_SIZE 256u
 
 enum port_kind {
-	PORT_TAP, /* creates interface 'device' (net_tap); kernel clients on the host reach the node through it */
-	PORT_AF_PACKET, /* attaches to the existing interface 'device' */
-	PORT_AF_XDP,    /* likewise, over AF_XDP */
-	PORT_MEMIF,     /* shared memory with another process; 'device' is the socket's path */
-	PORT_PCI,       /* the NIC at PCI address 'device', bound to vfio-pci */
-	PORT_SOCKET,    /* UDP sockets of this host's own address; no device */
+	/* The port creates interface 'device' (net_tap); kernel clients on the host reach the node
+	 * through it.
+	 */
+	PORT_TAP,
+	/* The port attaches to the existing interface 'device'. */
+	PORT_AF_PACKET,
+	/* The port attaches to the existing interface 'device' by AF_XDP. */
+	PORT_AF_XDP,
+	/* The port uses shared memory with another process; 'device' is the socket's path. */
+	PORT_MEMIF,
+	/* The port uses the NIC at PCI address 'device', bound to vfio-pci. */
+	PORT_PCI,
+	/* The port uses UDP sockets on an address of this host. */
+	PORT_SOCKET,
 };
 
 /* A socket port may have a bypass on the interface 'device': see port_bypass.h. */
 enum port_bypass_mode {
 	PORT_BYPASS_NONE,
-	PORT_BYPASS_NATIVE,  /* XDP runs in the driver, if the driver has it */
-	PORT_BYPASS_GENERIC, /* XDP runs in the kernel's stack */
+	/* XDP runs in the driver, if the driver has it. */
+	PORT_BYPASS_NATIVE,
+	/* XDP runs in the kernel's stack. */
+	PORT_BYPASS_GENERIC,
 };
 
-/* What brings the datagrams for a worker's UDP port to that worker's queue. */
+/* A steerer is what brings the datagrams for a worker's UDP port to that worker's queue. */
 enum port_steerer {
-	PORT_STEERER_NONE,  /* nothing does: a card with several queues spreads them by a hash */
-	PORT_STEERER_RULES, /* the card's flow rules */
-	PORT_STEERER_KEY,   /* the card's hash, with a key that makes it depend on the port alone */
-	PORT_STEERER_PROGRAM, /* af_packet: the kernel's fanout program */
+	/* Nothing steers, so a card with several queues spreads datagrams by a hash. */
+	PORT_STEERER_NONE,
+	/* The card's flow rules steer. */
+	PORT_STEERER_RULES,
+	/* The card's RSS hash steers, with a key that makes it depend on the UDP port alone. */
+	PORT_STEERER_KEY,
+	/* The kernel's fanout program steers, on af_packet. */
+	PORT_STEERER_PROGRAM,
 };
 
 struct port_options {
 	enum port_kind kind;
 	enum port_bypass_mode bypass;
-	uint32_t
-		interface_queues; /* with a bypass: the receive queues that memory is planned for */
+	/* With a bypass, memory is planned for this many receive queues. */
+	uint32_t interface_queues;
 	char device[DATAPLANE_TEXT_SIZE];
-	char device_args[DATAPLANE_TEXT_SIZE]; /* more arguments of the DPDK device, "" = none */
-	bool memif_server;                     /* memif: whether this side creates the socket */
-	uint8_t mac[6];                        /* all zero: the port's own */
-	uint32_t ipv4;                         /* the node's data address, host byte order */
-	uint8_t ipv6[NODE_ADDRESS_IP_SIZE];    /* socket: unless all zero, 'ipv4' is its alias */
-	uint8_t ipv4_prefix;                   /* bits of the on-link prefix */
-	uint32_t gateway_ipv4; /* 0 = none: off-link peers are answered by their frame's MAC */
-	uint32_t host_ipv4;    /* tap: address godwitd gives the kernel's side, 0 = none */
-	uint16_t vlan;         /* 0 = frames have no tag */
-	uint16_t mtu;          /* bytes of IP packet, 0 = the device's */
-	uint16_t mtu_max;      /* socket: the device's counts up to this; 0 = any */
+	/* These further arguments go to the DPDK device, and may be empty. */
+	char device_args[DATAPLANE_TEXT_SIZE];
+	/* This side of a memif link creates the socket. */
+	bool memif_server;
+	/* If this is all zero, the port chooses its MAC address. */
+	uint8_t mac[6];
+	/* This is the node's data address, in host byte order. */
+	uint32_t ipv4;
+	/* A socket port uses this address unless it is all zero. 'ipv4' is then its alias. */
+	uint8_t ipv6[NODE_ADDRESS_IP_SIZE];
+	/* The local network's prefix has this many bits. */
+	uint8_t ipv4_prefix;
+	/* If this is 0, replies to other networks go to the MAC address that the request came from.
+	 */
+	uint32_t gateway_ipv4;
+	/* The kernel's side of a tap gets this address, unless it is 0. */
+	uint32_t host_ipv4;
+	/* Frames have this VLAN tag, or none if it is 0. */
+	uint16_t vlan;
+	/* An IP packet has at most this many bytes. With 0 the device's MTU applies. */
+	uint16_t mtu;
+	/* A socket port caps the device's MTU at this value, unless it is 0. */
+	uint16_t mtu_max;
 	/* Sockets give the kernel one datagram in each message. */
 	bool sends_singly;
-	uint16_t ring_size; /* descriptors per queue, 0 = default */
+	/* Each queue has this many descriptors; 0 chooses the default. */
+	uint16_t ring_size;
 };
 
 static inline struct node_address port_options_address(const struct port_options *options)

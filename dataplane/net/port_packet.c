@@ -22,7 +22,8 @@
 
 struct packet_queue {
 	_Alignas(64) int fd;
-	uint32_t next; /* the place that is read next */
+	/* This is the index of the ring's next frame to read. */
+	uint32_t next;
 	uint8_t *ring;
 };
 
@@ -59,7 +60,9 @@ static int map_ring(struct packet_queue *queue, const struct port_packet_options
 	return 0;
 }
 
-/* The first queue lets the kernel choose a group number that nobody uses. The others join that group. */
+/* The first queue lets the kernel choose a group number that nobody uses. The others join that
+ * group.
+ */
 static int join_group(const struct port_packets *packets, uint16_t index)
 {
 	const uint32_t mode = FANOUT_FLAGS | (packets->options.udp_port_base ? PACKET_FANOUT_CBPF
@@ -87,7 +90,9 @@ static int open_queue(struct port_packets *packets, uint16_t index)
 	struct packet_queue *queue = &packets->queues[index];
 	int result;
 
-	/* With protocol 0 the socket receives nothing until it is bound, so no frame of another interface gets into the ring. */
+	/* With protocol 0 the socket receives nothing until it is bound, so no frame of another
+	 * interface gets into the ring.
+	 */
 	queue->fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
 	if (queue->fd < 0)
 		return -errno;
@@ -96,13 +101,16 @@ static int open_queue(struct port_packets *packets, uint16_t index)
 		return result;
 	if (bind(queue->fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
 		return -errno;
-	/* Older kernels let no socket join a group while the interface is down. A single queue works without one. */
+	/* Older kernels let no socket join a group while the interface is down. A single queue
+	 * works without one.
+	 */
 	result = join_group(packets, index);
 	return options->queues > 1 ? result : 0;
 }
 
-/* The kernel gives a frame to the socket whose place in the group is the program's result, modulo the number of sockets. Frames that are no
- * datagrams for this node may land on any queue, so the program need not look at their protocol.
+/* The kernel gives a frame to the socket whose place in the group is the program's result, modulo
+ * the number of sockets. Frames that are no datagrams for this node may land on any queue, so the
+ * program need not look at their protocol.
  */
 static int steer_by_udp_port(const struct port_packets *packets)
 {
@@ -172,7 +180,8 @@ void port_packets_close(struct port_packets *packets)
 
 /* The kernel cuts a frame to what fits its place, and every packet buffer holds that much.
  *
- * The kernel also removes a VLAN tag. It is put back here, or the node would answer frames of another VLAN.
+ * The kernel also removes a VLAN tag. It is put back here, or the node would answer frames of
+ * another VLAN.
  */
 static void copy_frame(struct rte_mbuf *mbuf, const struct tpacket2_hdr *header)
 {

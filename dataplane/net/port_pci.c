@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads links and small files of /sys. */
+/* Reads a PCI card's driver, vendor and IOMMU group from /sys. */
 #include "dataplane/net/port_pci.h"
 
 #include <dirent.h>
@@ -15,7 +15,7 @@
 #define VENDOR_AMAZON 0x1d0fu
 #define CLASS_BRIDGE 0x06u
 
-/* Writes "folder/name"; one that does not fit becomes a path that is not there. */
+/* Writes "folder/name", or an empty path if that does not fit. */
 static void join(char path[PATH_MAX], const char *folder, const char *name)
 {
 	if (snprintf(path, PATH_MAX, "%s/%s", folder, name) >= PATH_MAX)
@@ -36,7 +36,7 @@ static void read_link(const char *folder, const char *name, char *text, size_t s
 	snprintf(text, size, "%.*s", (int)size - 1, last ? last + 1 : target);
 }
 
-/* The first word of a file, "" without one. */
+/* Reads the first word of a file, "" without one. */
 static void read_word(const char *folder, const char *name, char text[32])
 {
 	char path[PATH_MAX];
@@ -81,7 +81,9 @@ static bool is_under_netvsc(const char *folder)
 
 /* ---- the group ---- */
 
-/* The kernel may keep bridges, and pci-stub drives nothing. */
+/* Returns whether this device keeps vfio from using its IOMMU group. Bridges and devices bound to
+ * pci-stub do not.
+ */
 static bool is_held_by_kernel(const char *folder, char driver[32])
 {
 	read_link(folder, "driver", driver, 32);
@@ -90,7 +92,7 @@ static bool is_held_by_kernel(const char *folder, char driver[32])
 	       (unsigned long)read_number(folder, "class", 0) >> 16 != CLASS_BRIDGE;
 }
 
-/* Looks through the devices of the group of the one in 'folder'. */
+/* Looks for another device in the card's IOMMU group that a kernel driver holds. */
 static void find_sibling(struct port_pci *pci, const char *folder, const char *address)
 {
 	char group[PATH_MAX], sibling[PATH_MAX];
@@ -109,7 +111,9 @@ static void find_sibling(struct port_pci *pci, const char *folder, const char *a
 		closedir(devices);
 }
 
-/* The kernel shows the frame of a page as 0 to those without the privilege. */
+/* Returns whether this process can learn physical addresses. Without the privilege, pagemap shows
+ * every page frame as 0.
+ */
 static bool sees_physical(void)
 {
 	const uint64_t frame_mask = ((uint64_t)1 << 55) - 1;

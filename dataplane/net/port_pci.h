@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A PCI network card as the kernel shows it: who drives it, and what stands in the way of DPDK. Works without DPDK. */
+/* Finds out which driver has a PCI network card, and what keeps DPDK from using it. It changes
+ * nothing and works without DPDK. Any thread may call it.
+ */
 #ifndef DATAPLANE_NET_PORT_PCI_H
 #define DATAPLANE_NET_PORT_PCI_H
 
@@ -9,35 +11,51 @@
 #include "dataplane/net/port_options.h"
 
 enum port_pci_owner {
-	PORT_PCI_VFIO,   /* handed over by vfio-pci */
-	PORT_PCI_UIO,    /* handed over by uio_pci_generic or igb_uio, without an IOMMU */
-	PORT_PCI_SHARED, /* the kernel's driver and DPDK's work side by side (mlx4, mlx5) */
-	PORT_PCI_KERNEL, /* the kernel's alone, or nobody's */
+	/* The card is handed over by vfio-pci. */
+	PORT_PCI_VFIO,
+	/* The card is handed over by uio_pci_generic or igb_uio, without an IOMMU. */
+	PORT_PCI_UIO,
+	/* The kernel's driver and DPDK's work side by side (mlx4, mlx5). */
+	PORT_PCI_SHARED,
+	/* The card has an ordinary kernel driver, or none. */
+	PORT_PCI_KERNEL,
 };
 
 struct port_pci {
-	char driver[32]; /* of the kernel; "" = none */
+	/* This names the kernel's driver, and is empty without one. */
+	char driver[32];
 	enum port_pci_owner owner;
 	bool is_virtio;
-	bool is_ena;          /* Amazon's */
-	bool is_under_netvsc; /* a virtual function behind the synthetic interface of Azure or Hyper-V */
-	bool has_no_iommu;    /* vfio may run without one: DPDK goes by that for all devices */
-	bool is_group_unsafe; /* and does for this one */
-	bool sees_physical; /* this process can find out physical addresses: it has CAP_SYS_ADMIN */
-	int numa_node;      /* -1 = not told */
-	char group[16];     /* of the IOMMU; "" = none */
-	/* Another device of that group that the kernel holds: DPDK gets none of them then. "" = none. */
+	/* The card is an Amazon ENA. */
+	bool is_ena;
+	/* The card is a virtual function behind the synthetic interface of Azure or Hyper-V. */
+	bool is_under_netvsc;
+	/* vfio's no-IOMMU mode is enabled. DPDK then assumes it for all devices. */
+	bool has_no_iommu;
+	/* This card's group really runs without an IOMMU. */
+	bool is_group_unsafe;
+	/* This process can find out physical addresses: it has CAP_SYS_ADMIN. */
+	bool sees_physical;
+	/* This is -1 if the kernel does not tell. */
+	int numa_node;
+	/* This names the IOMMU group, and is empty without one. */
+	char group[16];
+	/* This names another device of the IOMMU group that the kernel holds, or is empty. DPDK
+	 * cannot use the card while there is one.
+	 */
 	char sibling[16];
 	char sibling_driver[32];
 };
 
-/* Reads /sys below 'root' ("" = the real one). False when there is no such device. */
+/* Reads /sys below 'root' ("" = the real one). Returns false if there is no such device. */
 bool port_pci_read(struct port_pci *pci, const char *root, const char *address);
 
-/* Whether DPDK must give the card physical addresses, which the EAL has to know before it starts.
+/* Returns whether DPDK must give the card physical addresses, which the EAL has to know before it
+ * starts.
  *
- * That is so where no IOMMU translates. A virtio card may also go past the IOMMU that is there (QEMU's without iommu_platform=on): physical
- * addresses are right for it either way, if this process can find them out.
+ * That is so where no IOMMU translates. A virtio card may also go past the IOMMU that is there
+ * (QEMU's without iommu_platform=on): physical addresses are right for it either way, if this
+ * process can find them out.
  */
 bool port_pci_needs_physical(const struct port_pci *pci);
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Rules for all NICs, and a table of what single drivers do not say. */
+/* Chooses a card's queues, buffers and offloads, with a table of limits that some drivers do not
+ * report.
+ */
 #include "dataplane/net/port_plan.h"
 
 #include <rte_bitops.h>
@@ -12,15 +14,15 @@
 #define CHECKSUMS_TX (RTE_ETH_TX_OFFLOAD_IPV4_CKSUM | RTE_ETH_TX_OFFLOAD_UDP_CKSUM)
 #define RSS_TYPES (RTE_ETH_RSS_IPV4 | RTE_ETH_RSS_NONFRAG_IPV4_UDP)
 
-/* Ethernet header and checksum, and two VLAN tags. */
+/* A frame adds the Ethernet header, its checksum and up to two VLAN tags to an IP packet. */
 #define FRAME_OVERHEAD ((uint32_t)(RTE_ETHER_HDR_LEN + RTE_ETHER_CRC_LEN))
 #define FRAME_OVERHEAD_TAGGED (FRAME_OVERHEAD + 2u * RTE_VLAN_HLEN)
 
-/* The size of buffers that every driver takes. */
+/* This is the size of buffers that every driver takes. */
 #define BUFFER_SIZE_MIN 2048u
 
-/* Drivers round the size of a buffer down to what the card can be told, and split frames that do not fit that: ixgbe and igb to 1 KiB,
- * i40e, ice and iavf to 128 bytes.
+/* Drivers round the size of a buffer down to what the card can be told, and split frames that do
+ * not fit that: ixgbe and igb to 1 KiB, i40e, ice and iavf to 128 bytes.
  */
 #define BUFFER_SIZE_UNIT 1024u
 
@@ -29,17 +31,23 @@
 
 struct driver_facts {
 	const char *name;
-	uint16_t queues_max;        /* that work, whatever the driver says; 0 = what it says */
-	bool buffers_by_power_of_2; /* the card can be told only such sizes */
-	bool has_two_receive_rings; /* of the size asked for, both filled */
-	/* It frees sent buffers only when its ring is nearly full, and that ring may have only
-	 * so many places, whatever is asked for.
+	/* Only this many queues work, whatever the driver reports. With 0 the driver is believed.
+	 */
+	uint16_t queues_max;
+	/* The size of the card's buffers must be a power of two. */
+	bool buffers_by_power_of_2;
+	/* Each queue fills two receive rings of the requested size. */
+	bool has_two_receive_rings;
+	/* The driver frees sent buffers only when its ring is nearly full, and that ring may have
+	 * only so many places, whatever is asked for.
 	 */
 	uint32_t lazy_ring_size;
 };
 
 static const struct driver_facts driver_facts[] = {
-	/* announces two queues, sets up RSS for none: packets come by the first, and old cards have no second one */
+	/* This driver announces two queues but sets up no RSS. All packets arrive on the first, and
+	 * old cards have no second one.
+	 */
 	{ .name = "net_e1000_em", .queues_max = 1, .buffers_by_power_of_2 = true },
 	{ .name = "net_vmxnet3", .has_two_receive_rings = true },
 	{ .name = "net_virtio", .lazy_ring_size = 256 }, /* QEMU's default */
@@ -71,7 +79,9 @@ uint16_t port_plan_queues(const struct rte_eth_dev_info *info, uint16_t wanted)
 	return (uint16_t)RTE_MAX(queues, 1u);
 }
 
-/* Some cards take powers of two only (vmxnet3 before version 6), and virtual functions what their host grants. */
+/* Some cards take powers of two only (vmxnet3 before version 6), and virtual functions what their
+ * host grants.
+ */
 uint16_t port_plan_fewer_queues(uint16_t queues)
 {
 	return queues <= 1 ? 0 : (uint16_t)rte_align32prevpow2(queues - 1u);
@@ -88,14 +98,16 @@ uint16_t port_plan_mtu_max(const struct rte_eth_dev_info *info)
 	return (uint16_t)RTE_MIN(mtu, PORT_MTU_MAX);
 }
 
-/* What the driver adds to an MTU, as ethdev reckons it. Virtio's is more than two VLAN tags. */
+/* Returns what the driver adds to an MTU, as ethdev reckons it. Virtio's is more than two VLAN
+ * tags.
+ */
 static uint32_t frame_overhead(const struct rte_eth_dev_info *info)
 {
 	uint32_t overhead = 0;
 
 	if (info->max_mtu != UINT16_MAX && info->max_rx_pktlen > info->max_mtu)
 		overhead = info->max_rx_pktlen - info->max_mtu;
-	/* vmxnet3's is the difference of two limits that have nothing to do with each other */
+	/* An implausible result is ignored, because vmxnet3's two limits are unrelated. */
 	return overhead > 2 * FRAME_OVERHEAD_TAGGED ? FRAME_OVERHEAD_TAGGED
 						    : RTE_MAX(overhead, FRAME_OVERHEAD_TAGGED);
 }
@@ -108,7 +120,9 @@ uint32_t port_plan_buffer_size(const struct rte_eth_dev_info *info, uint16_t mtu
 						     : RTE_ALIGN_CEIL(size, BUFFER_SIZE_UNIT);
 }
 
-/* Not each driver says that it takes powers of two only (ena). */
+/* The size is rounded down to a power of two, because some drivers (ena) need that without saying
+ * so.
+ */
 static uint16_t ring_size(const struct rte_eth_desc_lim *limits, uint16_t wanted)
 {
 	uint32_t size = limits->nb_max && limits->nb_max < wanted ? limits->nb_max : wanted;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What to ask of a NIC, given what its driver says of it. */
+/* Decides what to ask of a NIC, given what its driver says of it. */
 #ifndef DATAPLANE_NET_PORT_PLAN_H
 #define DATAPLANE_NET_PORT_PLAN_H
 
@@ -7,35 +7,46 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* All functions are pure. 'info' is rte_eth_dev_info_get()'s; drivers leave things out of it, see port_plan.c. */
+/* All functions are pure. 'info' is rte_eth_dev_info_get()'s; drivers leave things out of it, see
+ * port_plan.c.
+ */
 
-/* Receive and transmit queues to ask for when 'wanted' would be best, at least 1. */
+/* Returns how many receive and transmit queues to ask for when 'wanted' would be best, at least 1.
+ */
 uint16_t port_plan_queues(const struct rte_eth_dev_info *info, uint16_t wanted);
 
-/* How many to try after the device refused 'queues'; 0 = there is nothing left to try. */
+/* Returns how many queues to try after the device has refused 'queues', or 0 to give up. */
 uint16_t port_plan_fewer_queues(uint16_t queues);
 
-/* Bytes of IP packet that the device can carry, PORT_MTU_MAX at most. */
+/* Returns the bytes of IP packet that the device can carry, PORT_MTU_MAX at most. */
 uint16_t port_plan_mtu_max(const struct rte_eth_dev_info *info);
 
-/* Bytes that a packet buffer needs behind its headroom, so that a frame with an IP packet of 'mtu' bytes is received in one piece. */
+/* Returns the bytes that a packet buffer needs behind its headroom, so that a frame with an IP
+ * packet of 'mtu' bytes is received in one piece.
+ */
 uint32_t port_plan_buffer_size(const struct rte_eth_dev_info *info, uint16_t mtu);
 
-/* Descriptors of one queue each way: as near to 'wanted', a power of two, as the device allows. */
+/* These are the sizes of one queue's rings. They are as near to 'wanted', a power of two, as the
+ * device allows.
+ */
 struct port_rings {
 	uint16_t receive;
 	uint16_t transmit;
 };
 struct port_rings port_plan_rings(const struct rte_eth_dev_info *info, uint16_t wanted);
 
-/* Packet buffers that one queue may hold in its rings. */
+/* Returns the packet buffers that one queue may hold in its rings. */
 uint32_t port_plan_buffers(const struct rte_eth_dev_info *info, const struct port_rings *rings);
 
-/* For rte_eth_dev_configure(): hardware checksums, and packets spread over 'queues'. */
+/* Returns the settings for rte_eth_dev_configure(): hardware checksums, and packets spread over
+ * 'queues'.
+ */
 struct rte_eth_conf port_plan_conf(const struct rte_eth_dev_info *info, uint16_t queues,
 				   uint16_t mtu);
 
-/* For rte_eth_rx_queue_setup(): a worker that stalls must not stop the reception of the others. */
+/* Returns the settings for rte_eth_rx_queue_setup(). A full queue drops frames, so that a stalled
+ * worker does not stop the others' reception.
+ */
 struct rte_eth_rxconf port_plan_rx_conf(const struct rte_eth_dev_info *info, uint16_t queues);
 
 /* For rte_eth_tx_queue_setup(): sent buffers should be used again while they are in the cache. */

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Rounds of probes, and what came back of them. */
+/* Judges from rounds of PINGs whether a card steers each worker's packets to its queue. */
 #include "dataplane/net/port_probe.h"
 
 #include <string.h>
 
-/* So many packets for a worker do not take another queue by accident. */
+/* Steering counts as wrong once this many packets have arrived on another worker's queue. */
 #define PASSED_ON_MIXED 32u
-/* So many requests say that none does. */
+/* Otherwise it counts as right after this many requests. */
 #define REQUESTS_RIGHT 1000u
 
 static void begin_pass(struct port_probe *probe)
@@ -31,7 +31,7 @@ void port_probe_start(struct port_probe *probe, uint16_t ports, uint16_t queues)
 
 /* ---- one round ---- */
 
-/* Whether a probe of this trial came back to the port, perhaps a late one. */
+/* Returns whether a probe of this pass came back to the port, perhaps a late one. */
 static bool came_back(const struct port_probe *probe, uint32_t came)
 {
 	return came >> 1 >= probe->first && came >> 1 <= probe->round;
@@ -54,7 +54,7 @@ static void judge_port(struct port_probe *probe, uint16_t port,
 	}
 }
 
-/* The next pass counts what it sends itself. */
+/* The next pass ignores late replies to the probes of this one. */
 static void end_pass(struct port_probe *probe)
 {
 	probe->first = probe->round + 1;

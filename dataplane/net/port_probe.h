@@ -8,33 +8,46 @@
 
 #include "storage/limits.h"
 
-/* A card does not receive what it sends, so another node has to answer. A probe is a PING from a worker's UDP port: the PONG, which nodes of
- * all releases answer, comes back to that port. Probes of one round go to the same port of the same node, one of them always from port 0:
+/* A card does not receive what it sends, so another node has to answer. A probe is a PING from a
+ * worker's UDP port: the PONG, which nodes of all releases answer, comes back to that port. Probes
+ * of one round go to the same port of the same node, one of them always from port 0:
  *
- *	comes back by the queue of its worker ---> the port is done
- *	comes back by another queue -------------> the port is done, and workers have to pass packets on
- *	does not come back, but port 0's does ---> again; lost after PORT_PROBE_ROUNDS_LOST such rounds
- *	port 0's does not come back, either -----> nobody answers there: the next round goes to somebody else
+ *      comes back by the queue of its worker ---> the port is done
+ *      comes back by another queue -------------> the port is done, and workers have to pass
+ *                                                 packets on
+ *      does not come back, but port 0's does ---> again; lost after PORT_PROBE_ROUNDS_LOST such
+ *                                                 rounds
+ *      port 0's does not come back, either -----> nobody answers there: the next round goes to
+ *                                                 somebody else
  *
- * A card that spreads packets by a hash may find the right queue by chance. So each port is probed PORT_PROBE_PASSES times, from different
- * senders where there are any.
+ * A card that spreads packets by a hash may find the right queue by chance. So each port is probed
+ * PORT_PROBE_PASSES times, from different senders where there are any.
  *
  * Thread safety: one thread, but for port_probe_came().
  */
 struct port_probe {
-	uint16_t ports; /* one for each worker */
-	uint16_t
-		queues; /* of the card; ports behind them have none of their own, and may come by any */
-	uint32_t round;  /* the present one's number; grows from trial to trial */
-	uint32_t first;  /* round of this trial */
-	uint32_t target; /* whom the probes go to: any number, another one is somebody else */
-	uint16_t passes; /* that are over */
-	uint16_t done;   /* ports, in this pass */
+	/* This many UDP ports are probed, one for each worker. */
+	uint16_t ports;
+	/* The card has this many queues. Packets for further ports may arrive on any of them. */
+	uint16_t queues;
+	/* This numbers the present round, and keeps growing across trials. */
+	uint32_t round;
+	/* The present pass began with this round. */
+	uint32_t first;
+	/* This selects the receiver of the probes. It is incremented to choose another one. */
+	uint32_t target;
+	/* This many passes are complete. */
+	uint16_t passes;
+	/* This many ports have got a probe back in this pass. */
+	uint16_t done;
 	bool is_done[WORKER_COUNT_MAX];
-	uint16_t rounds_lost[WORKER_COUNT_MAX]; /* in a row */
-	uint64_t turns[WORKER_COUNT_MAX];       /* of the workers, at the last look */
+	/* Each port has lost its probe in this many rounds of this pass. */
+	uint16_t rounds_lost[WORKER_COUNT_MAX];
+	/* These were the workers' loop counts at the last port_probe_look(). */
+	uint64_t turns[WORKER_COUNT_MAX];
 	bool is_mixed;
-	uint16_t lost_port; /* of the verdict */
+	/* With PORT_PROBE_LOST, this is the index of the port that receives nothing. */
+	uint16_t lost_port;
 	uint8_t verdict;
 };
 
@@ -42,40 +55,53 @@ struct port_probe {
 #define PORT_PROBE_ROUNDS_LOST 20u
 
 enum port_probe_verdict {
-	PORT_PROBE_GOES_ON, /* send the probes that port_probe_wants() names, and look again */
-	PORT_PROBE_RIGHT,   /* each worker that has a queue gets its packets there */
-	PORT_PROBE_MIXED,   /* packets come by other queues than that of their worker */
-	PORT_PROBE_LOST,    /* what is sent to port number 'lost_port' does not arrive */
+	/* The caller must send the probes that port_probe_wants() names, and look again. */
+	PORT_PROBE_GOES_ON,
+	/* Each worker that has a queue gets its packets there. */
+	PORT_PROBE_RIGHT,
+	/* Packets come by other queues than that of their worker. */
+	PORT_PROBE_MIXED,
+	/* What is sent to port number 'lost_port' does not arrive. */
+	PORT_PROBE_LOST,
 };
 
-/* What is known of each worker. */
+/* This is what is known of each worker. */
 struct port_probe_counts {
-	uint32_t came[WORKER_COUNT_MAX];  /* as port_probe_came() left it */
-	uint64_t turns[WORKER_COUNT_MAX]; /* of its loop: one that stands still loses nothing */
+	/* port_probe_came() writes these values. */
+	uint32_t came[WORKER_COUNT_MAX];
+	/* These count each worker's loop turns. A stalled worker's probe does not count as lost. */
+	uint64_t turns[WORKER_COUNT_MAX];
 };
 
 /* Begins a trial, with its first round. */
 void port_probe_start(struct port_probe *probe, uint16_t ports, uint16_t queues);
 
-/* Judges the present round, and begins the next. Pure; after a verdict it says the same again. */
+/* Judges the present round, and begins the next. Once there is a verdict, every call returns it. */
 enum port_probe_verdict port_probe_look(struct port_probe *probe,
 					const struct port_probe_counts *counts);
 
-/* Whether the present round has a probe from that port. */
+/* Returns whether the present round has a probe from that port. */
 bool port_probe_wants(const struct port_probe *probe, uint16_t port);
 
-/* How many queues to go on with after PORT_PROBE_LOST: those before the one that may not work. 0: it is not for the card, as it has one. */
+/* Returns how many queues to keep after PORT_PROBE_LOST: those before the suspect one. Returns 0 if
+ * the card has only one queue, so that fewer cannot help.
+ */
 uint16_t port_probe_fewer_queues(const struct port_probe *probe);
 
-/* From clients' requests alone, for a node that has no other one to ask. 'passed_on' were for another worker than that of their queue. */
+/* Judges the steering from clients' requests, for a node with no peer to probe. 'passed_on' counts
+ * those that arrived on another worker's queue.
+ */
 enum port_probe_verdict port_probe_judge_clients(uint64_t requests, uint64_t passed_on);
 
 /* ---- on the wire ---- */
 
-/* The sequence number of a probe is that of its round with this bit, which no other PING of a node has. */
+/* The sequence number of a probe is that of its round with this bit, which no other PING of a node
+ * has.
+ */
 #define PORT_PROBE_MARK UINT32_C(0x80000000)
 
-/* A probe came back to the port whose 'came' this is. Called by its worker; 'came' is naturally atomic. */
+/* Records atomically in '*came' that a probe has returned. The worker of the probed port calls it.
+ */
 static inline void port_probe_came(uint32_t *came, uint32_t sequence, bool by_another_queue)
 {
 	__atomic_store_n(came, sequence << 1 | by_another_queue, __ATOMIC_RELAXED);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Pieces of log lines of DPDK 22.11, and what they mean. */
+/* Translates known error lines of DPDK 22.11 into advice for the operator. */
 #include "dataplane/net/port_reason.h"
 
 #include <stdbool.h>
@@ -33,7 +33,7 @@ static const struct {
 	  "mlx4_ib), and install ibverbs-providers" },
 };
 
-/* Lines that only say that there were others. */
+/* These lines report a failure without its cause, and are skipped. */
 static const char *const general[] = {
 	"Driver cannot attach the device",
 	"Failed to attach device on primary process",

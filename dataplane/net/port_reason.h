@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Why DPDK did not take a network card: its drivers return -1 and write the reason into their log. */
+/* Explains why DPDK did not take a network card: its drivers return -1 and write the reason into
+ * their log. The functions touch only their arguments, so any thread may call them.
+ */
 #ifndef DATAPLANE_NET_PORT_REASON_H
 #define DATAPLANE_NET_PORT_REASON_H
 
 #include <stddef.h>
 
-/* Finds in error lines of DPDK's log, each ended by a newline, what went wrong, and writes it to 'text' with what to do about it; a line
- * that is not a known one as it is. Returns 'text', "" when the lines say nothing. Pure.
+/* Writes the cause and the remedy of a known error to 'text', or else the last specific error line.
+ * 'lines' are DPDK's error lines, each ended by a newline. Returns 'text', which is empty if they
+ * name no cause.
  */
 const char *port_reason(const char *lines, char *text, size_t size);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Registers for the events of the driver, and finds the timers that raise some of them. */
+/* Handles a driver's reset and removal events, and finds the timers that raise some of them. */
 #include "dataplane/net/port_reset.h"
 
 #include <dlfcn.h>
@@ -15,7 +15,9 @@ bool port_reset_close_queues(struct port *port)
 	return port_guards_wait(port->guards, 2u * port_queues(port));
 }
 
-/* The rings may be invalid once this returns, so it does not wait for the port's thread. */
+/* The rings may be invalid once this callback returns. So it stops the workers' polling itself,
+ * instead of leaving that to the port's thread.
+ */
 static int on_reset(uint16_t id, enum rte_eth_event_type event, void *context, void *result)
 {
 	struct port *port = context;
@@ -29,7 +31,9 @@ static int on_reset(uint16_t id, enum rte_eth_event_type event, void *context, v
 	return 0;
 }
 
-/* The drivers that have timers bring their library along; this program does not link it, as most machines do not need it. */
+/* Looks up librte_timer if a driver has loaded it. This program does not link it, because most
+ * machines do not need it.
+ */
 static void find_timers(struct port *port)
 {
 	char library[32];
@@ -44,7 +48,8 @@ static void find_timers(struct port *port)
 	*(void **)&port->run_timers = dlsym(handle, "rte_timer_manage");
 	if (!init || init() == -ENOMEM)
 		port->run_timers = NULL;
-	dlclose(handle); /* the driver keeps it */
+	/* The library stays loaded, because the driver needs it. */
+	dlclose(handle);
 }
 
 void port_reset_watch(struct port *port)

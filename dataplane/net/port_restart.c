@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps workers off the device while it is set up. */
+/* Restarts a card, and keeps the workers off it meanwhile. */
 #include "dataplane/net/port_restart.h"
 
 #include <errno.h>
@@ -75,7 +75,8 @@ int port_restart(struct port *port, char *error, size_t error_size)
 		return result;
 	__atomic_store_n(&port->transmit_queues, port->queues, __ATOMIC_RELAXED);
 	__atomic_store_n(&port->open_queues, port->queues, __ATOMIC_SEQ_CST);
-	if (__atomic_load_n(&port->needs_restart, __ATOMIC_SEQ_CST)) /* It was reset once more. */
+	/* The card may have been reset again during the restart. */
+	if (__atomic_load_n(&port->needs_restart, __ATOMIC_SEQ_CST))
 		port_reset_close_queues(port);
 	return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A question by rtnetlink, and a look at /proc/net/route. */
+/* Looks up the kernel's routes by rtnetlink and in /proc/net/route. */
 #include "dataplane/net/port_route.h"
 
 #include <arpa/inet.h>
@@ -64,7 +64,7 @@ static int ask(int fd, const struct question *question, struct port_route *route
 	return route->is_local || message->rtm_type == RTN_UNICAST ? 0 : -ENETUNREACH;
 }
 
-/* Returns the bits of the address. */
+/* Appends the address to the netlink request, and returns its length in bits. */
 static uint8_t add_address(struct question *question, uint16_t type,
 			   const struct node_address *address)
 {
@@ -139,7 +139,8 @@ bool port_route_find_default(struct port_route *route)
 
 	*route = (struct port_route){ 0 };
 	while (file && !is_found && fgets(line, sizeof(line), file)) {
-		/* name, destination, gateway, flags, references, use, metric, mask */
+		/* The columns are name, destination, gateway, flags, references, use, metric, mask.
+		 */
 		is_found = sscanf(line, "%15s %*x %x %*x %*u %*u %*u %x", route->interface,
 				  &gateway, &mask) == 3 &&
 			   mask == 0 && gateway != 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Asks DPDK's drivers for what port_plan.h decided. */
+/* Configures and starts DPDK's devices with the settings that port_plan.h chooses. */
 #include "dataplane/net/port_setup.h"
 
 #include <errno.h>
@@ -16,14 +16,14 @@
 #include "dataplane/net/port_wake.h"
 #include "dataplane/net/port_xdp.h"
 
-/* Buffers that a core keeps for itself. A lazy pool has fewer, but not none: a thread that loses its CPU during a visit to the pool's
- * ring makes all others spin until it is back.
+/* Each thread caches this many buffers. A lazy pool has fewer, but not none: a thread that loses
+ * its CPU during a visit to the pool's ring makes all others spin until it is back.
  */
 #define POOL_CACHE_SIZE 256u
 #define LAZY_CACHE_SIZE 64u
-/* Headers of a buffer, its headroom, and rounding. */
+/* A buffer needs at most this many further bytes for its headers, headroom and alignment. */
 #define BUFFER_OVERHEAD_MAX 640u
-/* Ethernet header and checksum, and two VLAN tags. */
+/* A frame adds the Ethernet header, its checksum and up to two VLAN tags to an IP packet. */
 #define FRAME_OVERHEAD_MAX ((uint32_t)(RTE_ETHER_HDR_LEN + RTE_ETHER_CRC_LEN + 2 * RTE_VLAN_HLEN))
 
 int port_setup_check_drivers(const struct port_opening *o)
@@ -57,7 +57,9 @@ static uint16_t ring_size_wanted(const struct port_options *options)
 	return options->ring_size ? options->ring_size : PORT_RING_SIZE_DEFAULT;
 }
 
-/* That the device has by itself: of a NIC that the kernel goes on using (mlx5), its interface's. */
+/* Returns the device's present MTU. For a card that is shared with the kernel (mlx5), that is its
+ * interface's.
+ */
 static uint16_t mtu_of_device(const struct port_opening *o)
 {
 	char name[IF_NAMESIZE];
@@ -89,13 +91,15 @@ int port_setup_mtu(struct port_opening *o)
 				   mtu, PORT_MTU_MIN);
 	o->port->mtu = min_u16(mtu ? mtu : mtu_of_device(o), mtu_max);
 	o->device_mtu = o->port->mtu;
-	/* mlx5 gives its MTU to the interface that the kernel goes on using */
+	/* mlx5 applies its MTU to the kernel's interface too, so the present one is kept. */
 	if (mtu == 0 && o->port->kind == PORT_PCI && o->info.if_index != 0)
 		o->device_mtu = mtu_of_device(o);
 	return 0;
 }
 
-/* Hardware checksums only: the drivers of software devices compute what we would compute, at a higher price. */
+/* Only real cards get checksum offloads. The drivers of software devices compute checksums more
+ * slowly than the node does.
+ */
 static struct rte_eth_conf device_conf(const struct port_opening *o)
 {
 	struct rte_eth_conf conf = { .rxmode.mtu = o->port->mtu };
@@ -103,12 +107,14 @@ static struct rte_eth_conf device_conf(const struct port_opening *o)
 	if (o->port->kind == PORT_PCI)
 		return port_plan_conf(&o->info, o->port->queues, o->device_mtu);
 	conf.txmode.offloads = o->info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_MBUF_FAST_FREE;
-	/* it makes the driver tell its files, see port_link.c and port_wake.c */
+	/* With receive interrupts the tap driver reveals its descriptors, which port_link.c and
+	 * port_wake.c need.
+	 */
 	conf.intr_conf.rxq = o->port->kind == PORT_TAP;
 	return conf;
 }
 
-/* Which queue of which device is queue q of the port. */
+/* Maps each queue of the port to a device and one of its queues. */
 static void lay_out_queues(struct port_opening *o, uint16_t queues)
 {
 	struct port *port = o->port;
@@ -144,7 +150,9 @@ static int configure_devices(const struct port_opening *o)
 	return result;
 }
 
-/* A NIC may refuse a number of queues that it said it has: fewer do, as workers without a queue are handed their packets. */
+/* A card may refuse as many queues as it has announced. Fewer are tried then, because workers
+ * without a queue get their packets from the others.
+ */
 int port_setup_configure(struct port_opening *o)
 {
 	struct port *port = o->port;
@@ -163,7 +171,7 @@ int port_setup_configure(struct port_opening *o)
 	return 0;
 }
 
-/* Of one packet buffer, behind its headroom. */
+/* Returns the bytes of one packet buffer, behind its headroom. */
 static uint32_t buffer_size(const struct port_opening *o)
 {
 	if (o->port->kind == PORT_PCI)
@@ -183,8 +191,8 @@ uint32_t port_mtu_max(const struct port_options *options)
 		       : RTE_ETHER_MTU;
 }
 
-/* A NIC may have two rings to receive, and larger buffers. Rings that are shared with the kernel or another process have frames of
- * their own.
+/* The estimate allows for a card with two receive rings and larger buffers. Rings that are shared
+ * with the kernel or another process need frame memory of their own.
  */
 uint64_t port_bytes_max(const struct port_options *options, uint32_t queues, uint32_t mbufs_held)
 {
@@ -266,15 +274,12 @@ int port_setup_queues(struct port_opening *o)
 		return port_setup_failed(o, result, "set up the queues of");
 	return 0;
 }
-
-/* 'wanted', or else the device's own address, or one made from the IPv4 address where the device has none
- * of its own.
- */
 void port_setup_choose_mac(const struct port_opening *o, const struct rte_ether_addr *own)
 {
 	struct port *port = o->port;
 	uint32_t ipv4 = o->options.ipv4;
-	struct rte_ether_addr wanted; /* aligned, as the option is not */
+	/* The option is copied, because it lacks the alignment of this type. */
+	struct rte_ether_addr wanted;
 
 	memcpy(&wanted, o->options.mac, sizeof(wanted));
 	if (!rte_is_zero_ether_addr(&wanted))
@@ -308,7 +313,9 @@ int port_setup_adopt(struct port_opening *o)
 	return 0;
 }
 
-/* A card that no longer checks checksums is harmless, because workers check each frame that the card has not marked as good. */
+/* A card that no longer checks checksums is harmless, because workers check each frame that the
+ * card has not marked as good.
+ */
 int port_setup_check_adopted(struct port_opening *o)
 {
 	if (!o->port->tx_fills_checksums || fills_checksums(o))
@@ -317,9 +324,9 @@ int port_setup_check_adopted(struct port_opening *o)
 			   "%s no longer fills in checksums: restart the node", o->port->device);
 }
 
-/* A host that refuses an address to a virtual function only pretends to grant it promiscuous mode.
- * So that mode counts only for a driver that cannot set addresses, and only to obey data.mac.
- * Devices of the kernel's interfaces that cannot take another address filter nothing.
+/* Tries to make the device receive frames for the port's MAC address. A host that refuses an
+ * address to a virtual function only pretends to grant promiscuous mode. So a card uses that mode
+ * only if its driver cannot set addresses and data.mac is set. Software devices always succeed.
  */
 static bool accepts_mac(const struct port *port, bool is_configured)
 {
@@ -364,7 +371,7 @@ static int set_mtu(const struct port_opening *o, uint16_t id)
 {
 	const int result = o->options.mtu ? rte_eth_dev_set_mtu(id, o->options.mtu) : 0;
 
-	/* Every card carries usual frames without being told. */
+	/* A failure is harmless up to an MTU of 1500, which every card carries by default. */
 	if (result == 0 || result == -ENOTSUP ||
 	    (o->port->kind == PORT_PCI && o->options.mtu <= RTE_ETHER_MTU))
 		return 0;
@@ -372,7 +379,9 @@ static int set_mtu(const struct port_opening *o, uint16_t id)
 			   o->port->device, o->options.mtu, strerror(-result));
 }
 
-/* ena, gve and mlx4 ignore the MTU of their configuration, and many cards take none while they run. */
+/* A card's MTU is set just before its start: ena, gve and mlx4 ignore the MTU of their
+ * configuration, and many cards take none while they run.
+ */
 static int start_device(struct port_opening *o, uint16_t id)
 {
 	const bool is_card = o->port->kind == PORT_PCI;
@@ -396,8 +405,8 @@ int port_setup_start(struct port_opening *o)
 	return result;
 }
 
-/* A key that the card does not obey may bring all packets to one queue. Clients' packets show that only if each worker has a queue, so other
- * cards get no key.
+/* Tries to steer by an RSS key. A card that hashes differently may then put all packets on one
+ * queue. Clients' packets reveal that only if each worker has a queue, so no key is set otherwise.
  */
 static bool steers_by_key(const struct port_opening *o)
 {
@@ -405,7 +414,7 @@ static bool steers_by_key(const struct port_opening *o)
 	       port_steer_by_key(o->port, &o->info, o->needs.udp_port_base);
 }
 
-/* A card may keep its key through a restart, so the key is always removed by hand. */
+/* A card may keep its RSS key through a restart, so the key is removed explicitly. */
 static void set_steerer(const struct port_opening *o, enum port_steerer steerer)
 {
 	if (port_steerer(o->port) == PORT_STEERER_KEY && steerer != PORT_STEERER_KEY)
@@ -426,7 +435,7 @@ int port_setup_steering(struct port_opening *o)
 	return 0;
 }
 
-/* The rules stay, because the card may obey them for some packets. */
+/* The flow rules stay installed, because the card may obey them for some packets. */
 void port_setup_next_steering(struct port_opening *o)
 {
 	bool has_key = port_steerer(o->port) == PORT_STEERER_RULES && steers_by_key(o);

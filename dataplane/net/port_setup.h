@@ -1,37 +1,51 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Steps that make DPDK devices receive and transmit, in this order. */
+/* Declares the steps that make DPDK devices receive and transmit. The thread that opens or restarts
+ * the port runs them.
+ */
 #ifndef DATAPLANE_NET_PORT_SETUP_H
 #define DATAPLANE_NET_PORT_SETUP_H
 
 #include "dataplane/net/port_opening.h"
 
-/* Each returns 0, or -errno with one line in o->failure. */
+/* Each step returns 0, or -errno with one line in o->failure. */
 
 int port_setup_mtu(struct port_opening *o);
 /* Decides on queues and rings. */
 int port_setup_configure(struct port_opening *o);
 int port_setup_pool(struct port_opening *o);
 int port_setup_queues(struct port_opening *o);
-/* Starts the devices, and lets frames to the port's MAC address in. */
+/* Starts the devices, and sets their MTU if one is configured. */
 int port_setup_start(struct port_opening *o);
-/* The port's MAC address: the one that was asked for, or 'own' of a NIC, or one made from the IPv4 address. */
+/* Chooses the port's MAC address: the one that was asked for, or 'own' of a NIC, or one made from
+ * the IPv4 address.
+ */
 void port_setup_choose_mac(const struct port_opening *o, const struct rte_ether_addr *own);
-/* Sets the first of these that the card accepts: flow rules, a key, its plain hash. Never fails: workers can pass packets on to each other. */
+/* Steers packets to queues by the first method that the card accepts: flow rules, an RSS key, or
+ * its plain hash. It never fails, because workers can pass packets on to each other.
+ */
 int port_setup_steering(struct port_opening *o);
 
-/* Goes on to the next of these, because the card does not obey the present one. The card keeps running. */
+/* Goes on to the next method of steering, because the card does not obey the present one. The card
+ * keeps running.
+ */
 void port_setup_next_steering(struct port_opening *o);
 
-/* A driver has failed with 'result': says what could not be done with the device, and why. Returns 'result'. */
+/* A driver has failed with 'result': says what could not be done with the device, and why. Returns
+ * 'result'.
+ */
 int port_setup_failed(const struct port_opening *o, int result, const char *what);
 
-/* Says so when a driver is missing; otherwise returns 0. */
+/* Fails with the packages to install if a driver is missing. Otherwise returns 0. */
 int port_setup_check_drivers(const struct port_opening *o);
 
-/* Takes the port's MAC address, driver and checksum offloads from the device. Other threads rely on them, so only the opening has this step. */
+/* Takes the port's MAC address, driver and checksum offloads from the device. Other threads rely on
+ * them, so only the opening has this step.
+ */
 int port_setup_adopt(struct port_opening *o);
 
-/* A restart has this step in its place. It fails if the card cannot do what the workers rely on. */
+/* A restart runs this instead of port_setup_adopt(). It fails if the card cannot do what the
+ * workers rely on.
+ */
 int port_setup_check_adopted(struct port_opening *o);
 
 /* Makes a started device accept frames for the port's MAC address. If a card refuses one that was

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Packet sockets that only send. */
+/* Transmits the frames of an af_packet port through packet sockets that receive nothing. */
 #include "dataplane/net/port_socket.h"
 
 #include <errno.h>
@@ -9,11 +9,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Frames per system call. */
+/* One system call sends at most this many frames. */
 #define BURST 32u
 
-/* Past the queueing discipline, as what arrives is taken before it. Frames that go out this way are not shown to other packet
- * sockets, the port's receiving ones among them.
+/* Frames bypass the queueing discipline, as received ones do. They are then not shown to other
+ * packet sockets, including those on which the port receives.
  */
 static int set_up(int fd, uint32_t interface, uint32_t bytes)
 {
@@ -24,7 +24,9 @@ static int set_up(int fd, uint32_t interface, uint32_t bytes)
 	if (setsockopt(fd, SOL_PACKET, PACKET_QDISC_BYPASS, &on, sizeof(on)) < 0 ||
 	    bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
 		return -errno;
-	/* beyond the system's limit where this process may; what it gets is enough to work */
+	/* The forced option exceeds the system's limit for socket buffers, but needs privileges.
+	 * Without them, a smaller buffer still works.
+	 */
 	if (setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &bytes, sizeof(bytes)) < 0)
 		setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes));
 	return 0;
@@ -73,7 +75,9 @@ static int send_burst(int fd, struct rte_mbuf **mbufs, uint32_t count)
 	return sendmmsg(fd, messages, count, MSG_DONTWAIT);
 }
 
-/* The first frame, or all of them when there is no interface to send them. Returns how many. */
+/* Counts the first frame as refused, or all of them if the interface is down or gone. Returns how
+ * many.
+ */
 static int refuse(struct port_socket *port_socket, struct rte_mbuf **mbufs, uint32_t count)
 {
 	if (errno != ENETDOWN && errno != ENXIO)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Transmission of an af_packet port: frame by frame, through a packet socket of each queue. */
+/* Transmits the frames of an af_packet port, through one packet socket for each queue. */
 #ifndef DATAPLANE_NET_PORT_SOCKET_H
 #define DATAPLANE_NET_PORT_SOCKET_H
 
@@ -7,37 +7,41 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* What the kernel did not send. */
+/* This counts what the kernel did not send. */
 struct port_refused {
 	uint32_t frames;
 	uint32_t bytes;
 };
 
-/* A socket tells of each frame whether it went out. A transmit ring does not: the kernel leaves a frame that the interface refuses at the
- * head of the ring, and nothing behind it is sent. That is why the port does not use DPDK's af_packet driver.
+/* A socket tells of each frame whether it went out. A transmit ring does not: the kernel leaves a
+ * frame that the interface refuses at the head of the ring, and nothing behind it is sent. That is
+ * why the port does not use DPDK's af_packet driver.
  *
  * Thread safety: belongs to the thread that transmits on its queue.
  */
 struct port_socket {
 	_Alignas(64) int fd;
-	struct port_refused refused; /* since port_socket_take_refused() */
+	/* This counts the refusals since the last port_socket_take_refused(). */
+	struct port_refused refused;
 };
 
-/* Opens the socket on interface number 'interface', with room for 'bytes' that are on their way. 0 or -errno. */
+/* Opens the socket on interface number 'interface', with room for 'bytes' that are on their way.
+ * Returns 0 or -errno.
+ */
 int port_socket_open(struct port_socket *socket, uint32_t interface, uint32_t bytes);
 void port_socket_close(const struct port_socket *socket);
 
-/* Transmits frames in order. Returns how many were sent or refused, and freed; the caller still owns the others, for which there is
- * no room now.
+/* Transmits frames in order. Returns how many were sent or refused, and freed; the caller still
+ * owns the others, for which there is no room now.
  */
 uint16_t port_socket_transmit(struct port_socket *socket, struct rte_mbuf **mbufs, uint16_t count);
 
-/* Whether it still belongs to its interface: one that was in another network namespace meanwhile has lost all its sockets. May be called
- * by any thread.
+/* Returns whether the socket is still bound to the interface. An interface loses its sockets when
+ * it moves to another network namespace. Any thread may call it.
  */
 bool port_socket_is_bound(const struct port_socket *socket, uint32_t interface);
 
-/* What was refused since the last call. */
+/* Returns what was refused since the last call. */
 static inline struct port_refused port_socket_take_refused(struct port_socket *socket)
 {
 	struct port_refused refused = socket->refused;

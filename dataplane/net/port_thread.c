@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Calls the driver without a lock, and holds the lock only to copy what it has found. */
+/* Runs the port's thread. It calls the driver without a lock, and holds the lock only to copy what
+ * it has found.
+ */
 #include "dataplane/net/port_thread.h"
 
 #include <errno.h>
@@ -15,10 +17,11 @@
 #include "storage/thread_start.h"
 
 #define ROUND_NS 200000000
-/* Extended counters are read, and a failed restart is repeated, once in so many rounds. */
+/* Extended counters are read, and a failed restart is repeated, once in this many rounds. */
 #define SLOW_ROUNDS 5u
 
-/* These are the arguments and the result of port_open(). They are valid until 'opened' is posted. */
+/* These are the arguments and the result of port_open(). They are valid until 'opened' is posted.
+ */
 struct open_call {
 	const struct port_options *options;
 	const struct port_needs *needs;
@@ -31,19 +34,28 @@ struct port_thread {
 	struct open_call call;
 	struct port *port;
 	sem_t opened;
-	sem_t wake; /* is posted to begin the rounds, and to end them */
+	/* This semaphore is posted to begin the rounds, and to end them. */
+	sem_t wake;
 	port_count_fn *count_given;
 	const void *context;
-	bool must_stop;         /* naturally atomic */
-	uint16_t queues_wanted; /* naturally atomic; 0 = no restart is asked for */
-	uint8_t failed_steerer; /* naturally atomic; PORT_STEERER_NONE = none has failed */
+	/* The control thread sets this atomically. */
+	bool must_stop;
+	/* The control thread sets this atomically to request a restart; 0 requests none. */
+	uint16_t queues_wanted;
+	/* The control thread atomically stores a steerer to give up here. It is PORT_STEERER_NONE
+	 * otherwise.
+	 */
+	uint8_t failed_steerer;
 
-	struct port_reading own_reading; /* only the thread uses these two */
+	/* Only the port's thread uses these two. */
+	struct port_reading own_reading;
 	struct port_counters own_counters;
-	pthread_mutex_t lock; /* guards the next two */
+	/* The lock guards 'reading' and 'counters'. */
+	pthread_mutex_t lock;
 	struct port_reading reading;
 	struct port_counters counters;
-	struct port_counters shown_counters; /* only the control thread uses these */
+	/* Only the control thread uses these. */
+	struct port_counters shown_counters;
 };
 
 static void copy_locked(struct port_thread *t, void *to, const void *from, size_t size)
@@ -124,7 +136,10 @@ static void run_round(struct port_thread *t, bool is_slow_round)
 	read_frames(t);
 	if (!is_slow_round || must_stop(t))
 		return;
-	if (t->port->kind != PORT_PCI) /* A card may have joined the bond, or was set up anew. */
+	/* Offloads are switched off repeatedly, because a card may have joined the bond or been
+	 * reset.
+	 */
+	if (t->port->kind != PORT_PCI)
 		port_lower_keep_frames_apart(t->port->device, false);
 	port_counters_read(t->port, &t->own_counters);
 	copy_locked(t, &t->counters, &t->own_counters, sizeof(t->counters));
@@ -185,7 +200,9 @@ static void destroy(struct port_thread *t)
 	free(t);
 }
 
-/* The deadlines of the node's start and stop end the process if the driver hangs in this function or in port_thread_stop(). */
+/* The deadlines of the node's start and stop end the process if the driver hangs in this function
+ * or in port_thread_stop().
+ */
 int port_thread_start(struct port_thread **thread, struct port **port,
 		      const struct port_options *options, const struct port_needs *needs,
 		      const struct failure *failure)

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Compares what queues were given with what the card has sent. */
+/* Finds dead transmit queues by comparing the frames that they were given with the card's count of
+ * sent frames.
+ */
 #include "dataplane/net/port_trial.h"
 
 void port_trial_start(struct port_trial *trial, uint16_t queues,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Moves the MAC addresses of a frame within its buffer's headroom. */
+/* Inserts and strips VLAN tags in place, by moving a frame's MAC addresses within its buffer. */
 #include "dataplane/net/port_vlan.h"
 
 #include <rte_ether.h>

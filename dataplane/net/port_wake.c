@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Where each driver has its descriptors. */
+/* Finds the file descriptors on which workers can sleep, for each kind of port. */
 #include "dataplane/net/port_wake.h"
 
 #include <sys/socket.h>
@@ -23,7 +23,7 @@ static bool has_domain(int fd, uint32_t wanted)
 	return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == wanted;
 }
 
-/* It is the one AF_XDP socket of the process that no earlier queue has. */
+/* The queue's descriptor is the one AF_XDP socket of the process that no earlier queue has. */
 void port_wake_note_queue(struct port *port, uint16_t queue)
 {
 	int sockets[WORKER_COUNT_MAX];

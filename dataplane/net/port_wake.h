@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Descriptors that are readable while a queue has frames, so that its receiver can sleep. */
+/* Provides file descriptors that are readable while a queue has frames, so that its receiver can
+ * sleep. The thread that opens the port finds them, and each receiver uses its own.
+ */
 #ifndef DATAPLANE_NET_PORT_WAKE_H
 #define DATAPLANE_NET_PORT_WAKE_H
 
@@ -8,41 +10,49 @@
 
 #include "dataplane/net/port.h"
 
-/* Whether such a port has them: the kernel brings its frames. Pure. */
+/* Returns whether this kind of port has such descriptors, which it does if the kernel delivers its
+ * frames.
+ */
 static inline bool port_wake_is_possible(enum port_kind kind)
 {
 	return kind != PORT_PCI && kind != PORT_MEMIF;
 }
 
-/* Notes the descriptor of an af_xdp queue that was set up just now. The drivers do not tell theirs. */
+/* Notes the descriptor of an af_xdp queue that was set up just now. The drivers do not tell theirs.
+ */
 void port_wake_note_queue(struct port *port, uint16_t queue);
 
-/* Finds those of the other kinds once the port has started, and sets port->wakes if each queue has one. */
+/* Finds the descriptors of all queues once the port has started, and sets port->wakes if each queue
+ * has one.
+ */
 void port_wake_find(struct port *port);
 
-/* -1: the port does not wake, or has no such queue. It may also be readable in vain: when the interface has an error, or before the driver
- * knows of a frame.
+/* Returns the queue's descriptor, or -1 if it has none. It may be readable without a frame: when
+ * the interface has an error, or before the driver knows of the frame.
  */
 static inline int port_wake_fd(const struct port *port, uint32_t queue)
 {
 	return port->wakes && queue < port_queues(port) ? port->wake_fds[queue] : -1;
 }
 
-/* Whether port_receive() has frames that the descriptor does not tell of (the queue's receiver). */
+/* Returns whether port_receive() has frames that the descriptor does not tell of (only the queue's
+ * receiver may ask).
+ */
 static inline bool port_wake_has_frames(const struct port *port, uint32_t queue)
 {
 	return port->datagrams && port_datagrams_has_answers(port->datagrams, (uint16_t)queue);
 }
 
-/* Tells whether transmitted frames wait for the queue's next port_receive(). No descriptor tells when the interface can take them, and
- * that may be never. So the queue's receiver naps between its attempts.
+/* Tells whether transmitted frames wait for the queue's next port_receive(). No descriptor tells
+ * when the interface can take them, and that may be never. So the queue's receiver naps between its
+ * attempts.
  */
 static inline bool port_wake_has_unsent(const struct port *port, uint32_t queue)
 {
 	return port->bypass && port_bypass_has_unsent(port->bypass, (uint16_t)queue);
 }
 
-/* After poll() has reported an error. A socket repeats that until it is asked. */
+/* Clears a socket's pending error, which poll() would otherwise report again and again. */
 void port_wake_clear_error(int fd);
 
 #endif

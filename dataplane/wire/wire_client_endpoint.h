@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Where Redis' cluster clients reach a member. Each member announces that to the others. */
+/* Describes where Redis' cluster clients reach a member. Each member announces that to the others.
+ * The functions touch only their arguments, so any thread may call them.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_CLIENT_ENDPOINT_H
 #define DATAPLANE_WIRE_WIRE_CLIENT_ENDPOINT_H
 
@@ -7,7 +9,7 @@
 #include <stdint.h>
 #include <string.h>
 
-/* Two hosts of this size, with their NULs, fit into a member's record beside all that it needs. */
+/* Two hosts of this size, with their NULs, fit into a member's record beside its other fields. */
 #define CLIENT_HOST_SIZE 202u
 
 /* A member has one endpoint for each of these. */
@@ -20,7 +22,9 @@ enum client_transport {
 struct client_endpoint {
 	/* The port is 0 if the member does not listen. */
 	uint16_t port;
-	/* This is a name, or an address without brackets. Only a node by itself leaves it empty. */
+	/* This is a name, or an address without brackets. Only a node outside a cluster leaves it
+	 * empty.
+	 */
 	char host[CLIENT_HOST_SIZE];
 };
 

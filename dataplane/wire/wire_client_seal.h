@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The wrapper of the datagrams of a sealed session between a client and a node, and the HELLO that opens one. */
+/* Defines the wrapper of the datagrams of a sealed session between a client and a node, and the
+ * HELLO that opens one. The functions touch only their arguments, so any thread may call them.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_CLIENT_SEAL_H
 #define DATAPLANE_WIRE_WIRE_CLIENT_SEAL_H
 
 #include "dataplane/wire/wire_seal.h"
 
-/* A sealed datagram keeps the layout of the clear one, so it is encrypted with AES-256-GCM where it stands. Only the token moves:
+/* A sealed datagram keeps the layout of the clear one, so it is encrypted with AES-256-GCM where it
+ * stands. Only the token moves:
  *
  *      0       1         2      3          4            8        9             16
  *      +-------+---------+------+----------+------------+--------+-------------+------+-------+-------+---------+
@@ -14,16 +17,20 @@
  *                                          |<------------- nonce ------------->|<---- encrypted ----->|
  *      |<-------------------------- associated data -------------------------->|
  *
- * sealer   the node's worker, or WIRE_CLIENT_SEALER. Both directions have one key, and this byte keeps their nonces apart.
+ * sealer   the node's worker, or WIRE_CLIENT_SEALER. Both directions have one key, and this byte
+ *          keeps their nonces apart.
  * counter  grows with each datagram of that sealer
- * stamp    from a node: its clock in seconds. From a client: the latest stamp that it had got when it made the request.
+ * stamp    from a node: its clock in seconds. From a client: the latest stamp that it had got when
+ *          it made the request.
  *
- * The UDP ports are not authenticated, because a relay may change them. Instead only the worker that granted a session accepts it.
+ * The UDP ports are not authenticated, because a relay may change them. Instead only the worker
+ * that granted a session accepts it.
  */
 #define WIRE_CLIENT_SEAL_VERSION (0xc0u | WIRE_VERSION)
 #define WIRE_CLIENT_SEALER 0xffu
 #define WIRE_CLIENT_SEAL_COUNTER_BITS 56u
-#define WIRE_CLIENT_SEAL_TAIL_SIZE 12u /* token and stamp */
+/* The tail consists of the token and the stamp. */
+#define WIRE_CLIENT_SEAL_TAIL_SIZE 12u
 #define WIRE_CLIENT_SEAL_GROWTH (WIRE_CLIENT_SEAL_TAIL_SIZE + WIRE_SEAL_TAG_SIZE)
 #define WIRE_CLIENT_SEAL_SIZE_MIN (WIRE_HEADER_SIZE + WIRE_CLIENT_SEAL_GROWTH)
 
@@ -38,10 +45,14 @@ static_assert(WIRE_AT_CLIENT_NONCE + WIRE_SEAL_NONCE_SIZE == WIRE_AT_CLIENT_TEXT
 static_assert(WIRE_CLIENT_SEAL_GROWTH <= WIRE_FORWARD_SIZE,
 	      "the largest datagram still fits a frame, in the room that is left for forwarding");
 
-/* The id of a sealed session has this bit. So a node never sends its replies in clear, even if the session has ended meanwhile. */
+/* The id of a sealed session has this bit. So a node never sends its replies in clear, even if the
+ * session has ended meanwhile.
+ */
 #define WIRE_SESSION_SEALED 0x80000000u
 
-/* Turns a clear datagram of 'size' bytes into one that only has to be encrypted. Returns its size with the tag. */
+/* Turns a clear datagram of 'size' bytes into one that only has to be encrypted. Returns its size
+ * with the tag.
+ */
 static inline size_t wire_client_seal_wrap(uint8_t *datagram, size_t size, uint8_t sealer,
 					   uint32_t stamp, uint64_t counter)
 {
@@ -53,7 +64,9 @@ static inline size_t wire_client_seal_wrap(uint8_t *datagram, size_t size, uint8
 	return size + WIRE_CLIENT_SEAL_GROWTH;
 }
 
-/* In the next functions 'size' is that of a sealed datagram, and at least WIRE_CLIENT_SEAL_SIZE_MIN. */
+/* In the next functions 'size' is that of a sealed datagram, and at least
+ * WIRE_CLIENT_SEAL_SIZE_MIN.
+ */
 
 static inline size_t wire_client_seal_text_size(size_t size)
 {
@@ -76,19 +89,23 @@ static inline size_t wire_client_seal_unwrap(uint8_t *datagram, size_t size, uin
 	return size;
 }
 
-/* A write keeps its stamp when it is sent again. So no copy of it is fresh for longer than a client may repeat it, and replay windows
- * and RECALL remember for longer than that. The workers of a node may be a moment apart, so a stamp may be one second ahead.
+/* Returns whether a request's time stamp is recent enough. A retransmitted write keeps its stamp,
+ * so every copy goes stale before replay windows and RECALL forget the write. A stamp may be one
+ * second ahead, because the workers' clocks differ slightly.
  */
 static inline bool wire_client_seal_is_fresh(uint32_t stamp, uint64_t now_ms)
 {
 	return wire_seal_stamp_of(now_ms) + 1 - stamp <= WIRE_RETRANSMIT_MS_MAX / 1000;
 }
 
-/* The second HELLO of a sealed session: the clear HELLO, the ticket, and the same HELLO sealed with the session's key. */
+/* The second HELLO of a sealed session consists of the clear HELLO, the ticket, and the same HELLO
+ * sealed with the session's key.
+ */
 #define WIRE_HELLO_SIZE (WIRE_HEADER_SIZE + WIRE_HELLO_BODY_SIZE)
 #define WIRE_HELLO_PROOF_SIZE (WIRE_HELLO_SIZE + WIRE_CLIENT_SEAL_GROWTH)
 
-/* The session's key is HKDF-SHA256(the ticket's secret, info = the label, client_nonce, challenge). */
+/* The session's key is HKDF-SHA256(the ticket's secret, info = the label, client_nonce, challenge).
+ */
 #define WIRE_CLIENT_SEAL_LABEL "godwit client seal 1"
 struct wire_client_seal_info {
 	uint8_t label[sizeof(WIRE_CLIENT_SEAL_LABEL) - 1];

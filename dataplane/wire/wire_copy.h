@@ -1,19 +1,24 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What one node's worker tells another's about the partitions that the other keeps copies of, and its answer: between bytes and structs. */
+/* Encodes and decodes the datagrams of replication: COPY carries an owner's writes to a replica,
+ * and COPIED acknowledges them. The functions touch only their arguments, so any thread may call
+ * them.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_COPY_H
 #define DATAPLANE_WIRE_WIRE_COPY_H
 
 #include "dataplane/wire/wire_codec.h"
 
-/* Both have the token of the two nodes' session in their header, as FORWARD has. A stream leads
- * from one worker of an owner to one worker of another node.
+/* COPY and COPIED have the token of the two nodes' session in their header, as FORWARD has. A
+ * stream leads from one worker of an owner to one worker of another node.
  *
- * COPY:     0 number u64 | 8 answered u64 | 16 clock_ms u64 | 24 stream u32 | 28 zero u32 | 32 sections, to the end of the datagram
+ * COPY:     0 number u64 | 8 answered u64 | 16 clock_ms u64 | 24 stream u32 | 28 zero u32
+ *           | 32 sections, to the end of the datagram
  * section:  0 copy u64 | 8 partition u16 | 10 record_count u16 | 12 records
- * record:   0 kind u8 | 1 flags u8 | 2 value_size u16 | 4 client_flags u32 | 8 version u64 | 16 key_size u8 | 17 marks u8 | 18 expires_at_ms u48 |
- *           24 key | value
+ * record:   0 kind u8 | 1 flags u8 | 2 value_size u16 | 4 client_flags u32 | 8 version u64
+ *           | 16 key_size u8 | 17 marks u8 | 18 expires_at_ms u48 | 24 key | value
  *
- * COPIED:   0 number u64 | 8 stream u32 | 12 flags u8 | 13 refusal_count u8 | 14 zero u16 | 16 refusals
+ * COPIED:   0 number u64 | 8 stream u32 | 12 flags u8 | 13 refusal_count u8 | 14 zero u16
+ *           | 16 refusals
  * refusal:  0 copy u64 | 8 partition u16 | 10 reason u16
  *
  * COPYs of a stream are numbered 1, 2, 3, ... and done in this order; one that comes too early is
@@ -24,7 +29,8 @@
 #define WIRE_COPY_HEAD_SIZE 32u
 #define WIRE_COPY_SECTION_SIZE 12u
 #define WIRE_COPY_RECORD_SIZE 24u
-#define WIRE_COPY_SECTIONS_MAX 32u /* in a COPY */
+/* One COPY has at most this many sections. */
+#define WIRE_COPY_SECTIONS_MAX 32u
 #define WIRE_COPIED_HEAD_SIZE 16u
 #define WIRE_REFUSAL_SIZE 12u
 #define WIRE_REFUSALS_MAX 64u
@@ -32,49 +38,74 @@
 #define WIRE_COPY_EXPIRY_MAX ((UINT64_C(1) << 48) - 1)
 
 enum wire_copy_kind {
-	WIRE_COPY_PUT = 1, /* the key has this value */
-	WIRE_COPY_TOUCH =
-		2, /* the key's value has this version, expiry and these client flags; value: its extended metadata, if it has one */
-	WIRE_COPY_REMOVE = 3, /* the key has no value any more */
-	WIRE_COPY_FLUSH =
-		4, /* all values are flushed: now, or at 'expires_at_ms' when that is not 0; no key */
-	WIRE_COPY_PARTS = 5, /* parts of an upload are gone; value: id u64, count u32; no key */
-	WIRE_COPY_PIECE = 6, /* the next bytes of the value of the next PUT; no key */
-	WIRE_COPY_CHECK =
-		7, /* the partition has all up to 'version', and is the same; value: items u64, digest u64; no key */
-	WIRE_COPY_ANSWER =
-		8, /* of a client's write: 'flags' is its status; value: tag u64, and its number u64 if it has one; no key */
-	/* A write that must be dropped for so long; value: token u64, session_id u32, sequence u32, ms u32; no key. */
+	/* The key has this value. */
+	WIRE_COPY_PUT = 1,
+	/* The item gets this version, expiry and client flags. The record's value is the item's
+	 * extended metadata, if it has any.
+	 */
+	WIRE_COPY_TOUCH = 2,
+	/* The key has no value any more. */
+	WIRE_COPY_REMOVE = 3,
+	/* All items are flushed at 'expires_at_ms', or now if that is 0. The record has no key. */
+	WIRE_COPY_FLUSH = 4,
+	/* The parts of an upload are removed. The value is id u64, count u32; there is no key. */
+	WIRE_COPY_PARTS = 5,
+	/* The record carries the next bytes of the following PUT's value, and no key. */
+	WIRE_COPY_PIECE = 6,
+	/* The replica has all writes up to 'version', and compares its copy with the owner's. The
+	 * value is items u64, digest u64; there is no key.
+	 */
+	WIRE_COPY_CHECK = 7,
+	/* The record holds the outcome of a client's write, with the status in 'flags'. The value
+	 * is tag u64, and the reply's number u64 if it has one; there is no key.
+	 */
+	WIRE_COPY_ANSWER = 8,
+	/* A write whose outcome was queried must be dropped if it arrives within 'ms'. The value is
+	 * token u64, session_id u32, sequence u32, ms u32; there is no key.
+	 */
 	WIRE_COPY_RECALLED = 9,
-	WIRE_COPY_USE = 10, /* the key was used for the first time; only after WIRE_COPIED_EVICTS */
-	/* PUT of an item with extended metadata, which follows the value. An older release would
-	 * not see a flag, and take it for a part of the value.
+	/* The key was used for the first time. This is sent only after WIRE_COPIED_EVICTS. */
+	WIRE_COPY_USE = 10,
+	/* This is a PUT whose value is followed by extended metadata. It needs a kind of its own,
+	 * because an older release would ignore a flag and store the metadata as value.
 	 */
 	WIRE_COPY_PUT_XMETA = 11,
-	/* PUT, and the ANSWER "OK" with its version, whose tag u64 follows the value; only after WIRE_COPIED_JOINS. */
+	/* This combines a PUT with its ANSWER of OK, whose tag u64 follows the value. It is sent
+	 * only after WIRE_COPIED_JOINS.
+	 */
 	WIRE_COPY_PUT_ANSWERED = 12,
-	/* The older items of a database count as absent; value: its number u8; no key. An older release refuses the copy. */
+	/* The older items of a database count as absent; value: its number u8; no key. An older
+	 * release refuses the copy.
+	 */
 	WIRE_COPY_DATABASE_FLUSH = 13,
 };
 
 enum wire_copy_flag {
-	WIRE_COPY_CONTINUED = 0x01, /* PUT: the bytes of PIECEs come before the value */
-	WIRE_COPY_PART = 0x10,      /* PUT, REMOVE: a part of a large value, */
-	WIRE_COPY_MANIFEST = 0x20,  /* or what names its parts */
+	/* The PUT's value begins with the bytes of the preceding PIECE records. */
+	WIRE_COPY_CONTINUED = 0x01,
+	/* The PUT or REMOVE is for one part of a large value. */
+	WIRE_COPY_PART = 0x10,
+	/* The PUT or REMOVE is for the item that names a large value's parts. */
+	WIRE_COPY_MANIFEST = 0x20,
 };
 
-/* Of PUT and TOUCH. A node ignores those that it does not know. */
+/* These marks go with PUT, TOUCH and CHECK. A node ignores those that it does not know. */
 enum wire_copy_mark {
-	WIRE_COPY_USED = 0x01,    /* since the key was inserted */
-	WIRE_COPY_VISITED = 0x02, /* lately */
-	WIRE_COPY_SWEPT = 0x04,   /* of CHECK alone: no DATABASE_FLUSH hides an item any more */
+	/* The item has been used since the key was inserted. */
+	WIRE_COPY_USED = 0x01,
+	/* The item has been used recently. */
+	WIRE_COPY_VISITED = 0x02,
+	/* In a CHECK, this says that no DATABASE_FLUSH hides an item any more. */
+	WIRE_COPY_SWEPT = 0x04,
 };
 
 #define WIRE_COPY_TAG_SIZE 8u
 #define WIRE_COPY_PARTS_SIZE 12u
 #define WIRE_COPY_CHECK_SIZE 16u
 #define WIRE_COPY_RECALLED_SIZE 20u
-/* An ANSWER whose reply told a CAS value that is not 'version': tag u64, number u64 or 0, that value u64. Only with WIRE_FEATURE_META. */
+/* An ANSWER's value has this size if the reply's CAS value differs from 'version': tag u64, number
+ * u64 or 0, CAS value u64. It needs WIRE_FEATURE_META.
+ */
 #define WIRE_COPY_ANSWER_CAS_SIZE 24u
 
 enum wire_copied_flag {
@@ -82,7 +113,8 @@ enum wire_copied_flag {
 	WIRE_COPIED_GAP = 0x01,
 	/* The backup is full, and the owner's partitions are larger than its own: evict some. */
 	WIRE_COPIED_CROWDED = 0x02,
-	/* The backup may not evict, and has room only for what is on its way: store nothing more. */
+	/* The backup may not evict, and has room only for what is on its way: store nothing more.
+	 */
 	WIRE_COPIED_FULL = 0x04,
 	/* With FULL: memory is on its way back, as after a flush. Writes are to be repeated. */
 	WIRE_COPIED_FREEING = 0x08,
@@ -97,17 +129,23 @@ enum wire_copied_flag {
 };
 
 enum wire_refusal_reason {
-	WIRE_REFUSED_UNKNOWN = 1,   /* the node does not take this copy (any more) */
-	WIRE_REFUSED_NO_SPACE = 2,  /* it has no memory for it */
-	WIRE_REFUSED_DIFFERS = 3,   /* it is not what the owner has */
-	WIRE_REFUSED_MALFORMED = 4, /* a record makes no sense, or is of a newer release */
+	/* The node does not take this copy (any more). */
+	WIRE_REFUSED_UNKNOWN = 1,
+	/* The replica has no memory for the copy. */
+	WIRE_REFUSED_NO_SPACE = 2,
+	/* The copy differs from the owner's partition. */
+	WIRE_REFUSED_DIFFERS = 3,
+	/* A record makes no sense, or is of a newer release. */
+	WIRE_REFUSED_MALFORMED = 4,
 };
 
 struct wire_copy_head {
 	uint64_t number;
 	uint64_t answered;
-	uint64_t clock_ms; /* the owner's, by which items expire */
-	uint32_t stream;   /* a new one of the same two workers has a higher number */
+	/* This is the owner's item clock. */
+	uint64_t clock_ms;
+	/* A newer stream between the same two workers has a higher number. */
+	uint32_t stream;
 };
 
 /* Writes WIRE_COPY_HEAD_SIZE bytes. */
@@ -160,14 +198,20 @@ static inline const uint8_t *wire_copy_section_read(const uint8_t *at, const uin
 
 /* Key and value are borrowed. */
 struct wire_copy_record {
-	uint8_t kind;     /* enum wire_copy_kind, or what a newer release has */
-	uint8_t flags;    /* enum wire_copy_flag */
-	uint8_t marks;    /* enum wire_copy_mark */
-	uint8_t key_size; /* bytes */
+	/* This is an enum wire_copy_kind, or a kind of a newer release. */
+	uint8_t kind;
+	/* These are bits of enum wire_copy_flag. */
+	uint8_t flags;
+	/* These are bits of enum wire_copy_mark. */
+	uint8_t marks;
+	uint8_t key_size;
 	uint16_t value_size;
 	uint32_t client_flags;
 	uint64_t version;
-	uint64_t expires_at_ms; /* by the item clock, at most WIRE_COPY_EXPIRY_MAX; 0 = never */
+	/* The item expires at this time of the item clock, or never if it is 0. The limit is
+	 * WIRE_COPY_EXPIRY_MAX.
+	 */
+	uint64_t expires_at_ms;
 	const uint8_t *key;
 	const uint8_t *value;
 };
@@ -201,7 +245,8 @@ static inline uint8_t *wire_copy_record_write(uint8_t *at, const struct wire_cop
 	return at + record->value_size;
 }
 
-/* Returns the byte behind the record, or NULL when it would overrun 'end'. Nothing else is judged. */
+/* Returns the byte behind the record, or NULL when it would overrun 'end'. Nothing else is judged.
+ */
 static inline const uint8_t *wire_copy_record_read(const uint8_t *at, const uint8_t *end,
 						   struct wire_copy_record *record)
 {
@@ -229,14 +274,17 @@ static inline const uint8_t *wire_copy_record_read(const uint8_t *at, const uint
 struct wire_refusal {
 	uint64_t copy;
 	uint16_t partition;
-	uint16_t reason; /* enum wire_refusal_reason */
+	/* This is an enum wire_refusal_reason. */
+	uint16_t reason;
 };
 
 struct wire_copied {
 	uint64_t number;
 	uint32_t stream;
-	uint8_t flags;         /* enum wire_copied_flag */
-	uint8_t refusal_count; /* at most WIRE_REFUSALS_MAX */
+	/* These are bits of enum wire_copied_flag. */
+	uint8_t flags;
+	/* This is at most WIRE_REFUSALS_MAX. */
+	uint8_t refusal_count;
 	struct wire_refusal refusals[WIRE_REFUSALS_MAX];
 };
 
@@ -260,7 +308,7 @@ static inline size_t wire_copied_write(uint8_t *at, const struct wire_copied *co
 	return (size_t)(to - at);
 }
 
-/* False when the refusals would overrun 'size', or are too many. */
+/* Returns false when the refusals would overrun 'size', or are too many. */
 static inline bool wire_copied_read(const uint8_t *at, size_t size, struct wire_copied *copied)
 {
 	const uint8_t *from = at + WIRE_COPIED_HEAD_SIZE;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lets a request say when an item ends, instead of how long it lives.
+/* Lets a request say when an item ends, instead of how long it lives. The functions touch only
+ * their arguments, so any thread may call them.
  *
  * A time to live counts from the write's execution, so every wait before that would move a client's
  * date. A date is a time of the item clock, which all members share, and never ages.
@@ -14,12 +15,14 @@
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_ttl.h"
 
-/* A TTL with this flag is answered with the item's date too, which is 0 if it never expires. The
- * answer is TOO_LARGE if the reply has no room for both numbers.
+/* A TTL operation with this flag is answered with the item's date too, which is 0 if it never
+ * expires. The answer is TOO_LARGE if the reply has no room for both numbers.
  */
 #define WIRE_WANTS_DATE WIRE_KEEP_TTL
 #define WIRE_TTL_AND_DATE_SIZE 16u
-/* A TTL with this flag is answered with the time of the item clock, if all members take dates. */
+/* A TTL operation with this flag is answered with the time of the item clock, if all members take
+ * dates.
+ */
 #define WIRE_WANTS_CLOCK WIRE_TTL_SECONDS
 
 /* Gives the operation a time to live, in place of any that it has. */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The value of an item that is a hash. Only a mark beside the value makes an item a hash, never its bytes. Pure. */
+/* Parses the value of an item that is a hash. Only a mark beside the value makes an item a hash,
+ * never its bytes. The functions touch only their arguments, so any thread may call them.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_HASH_H
 #define DATAPLANE_WIRE_WIRE_HASH_H
 
@@ -7,14 +9,18 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Names and values alternate, each written as a string of Redis' protocol:   $4 CRLF user CRLF $1 CRLF 7 CRLF
+/* Names and values alternate, each written as a string of Redis' protocol:
+ *   $4 CRLF user CRLF $1 CRLF 7 CRLF
  *
- * So the value never reads as a number, and a program at another port can decode it. Snapshots and exports hold these bytes.
+ * So the value never reads as a number, and a program at another port can decode it. Snapshots and
+ * exports hold these bytes.
  */
 #define WIRE_HASH_FIELDS_MAX 1000u
 #define WIRE_HASH_DIGITS_MAX 8
 
-/* Reads the string at '*at', and moves '*at' behind it. Returns its bytes, or NULL if no whole string is there. */
+/* Reads the string at '*at', and moves '*at' behind it. Returns its bytes, or NULL if no whole
+ * string is there.
+ */
 static inline const uint8_t *wire_hash_read(const uint8_t **at, const uint8_t *end, uint32_t *size)
 {
 	const uint8_t *next = *at, *digits;

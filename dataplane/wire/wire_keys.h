@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* KEYS: a page of the keys in the partition of the operation's key. Only nodes may ask for it. */
+/* Encodes and decodes KEYS, which lists a page of the keys in the partition of the operation's key.
+ * Only nodes may ask for it. The functions touch only their arguments, so any thread may call them.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_KEYS_H
 #define DATAPLANE_WIRE_WIRE_KEYS_H
 
@@ -10,7 +12,7 @@
  */
 #define WIRE_KEYS_SIZE 8u
 #define WIRE_KEYS_HEAD_SIZE 12u
-/* Bytes of the keys of a page, with their sizes. */
+/* The keys of a page take at most this many bytes, including their size bytes. */
 #define WIRE_KEYS_PAGE_SIZE_MAX 2048u
 
 #define WIRE_KEYS_COUNT_MASK 0x3fffu
@@ -22,17 +24,23 @@ enum wire_keys_type {
 };
 
 struct wire_keys {
-	uint32_t slot;      /* at which the page begins */
-	uint16_t count_max; /* 0: the keys are only counted */
-	uint16_t head_max;  /* keys whose first two bytes are a higher number are left out */
+	/* The page begins at this slot of the partition. */
+	uint32_t slot;
+	/* The page lists at most this many keys. With 0 they are only counted. */
+	uint16_t count_max;
+	/* A key is left out if its first two bytes, read as a number, exceed this. */
+	uint16_t head_max;
 	uint32_t prefix_size;
 	const uint8_t *prefix;
-	uint16_t left_out; /* of enum wire_keys_type */
+	/* Items of these types (enum wire_keys_type) are left out. */
+	uint16_t left_out;
 };
 
 struct wire_keys_page {
-	uint32_t next_slot; /* 0: this is the last page */
-	uint32_t epoch;     /* of the partition; at another one its keys are in other slots */
+	/* The next page begins at this slot. It is 0 on the last page. */
+	uint32_t next_slot;
+	/* This is the partition's epoch. In another epoch its keys may be in other slots. */
+	uint32_t epoch;
 	uint32_t count;
 	uint32_t size;
 	const uint8_t *keys;
@@ -69,7 +77,7 @@ static inline void wire_keys_page_write(uint8_t *value, const struct wire_keys_p
 	memcpy(value + WIRE_KEYS_HEAD_SIZE, page->keys, page->size);
 }
 
-/* False: the reply is no page of whole keys. */
+/* Returns false if the reply is malformed. */
 static inline bool wire_keys_page_read(const struct wire_reply_op *reply,
 				       struct wire_keys_page *page)
 {

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* META: an operation with what memcached's meta commands add to it, carried out by the owner in one step. */
+/* Encodes and decodes META, which wraps an operation with the options of memcached's meta commands.
+ * The owner executes it atomically. The functions touch only their arguments, so any thread may
+ * call them.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_META_H
 #define DATAPLANE_WIRE_WIRE_META_H
 
@@ -12,38 +15,53 @@
  * META has the flags, key and value of the operation in it: GET, DELETE, SET, ADD, REPLACE, CAS or
  * COUNT. Behind that value:
  *
- *      0 opcode u8 | 1 mode u8 | 2 zero u16 | 4 initial_ttl_s u32 | 8 renew_s u32 | 12 client_flags u32 | 16 cas u64
+ *      0 opcode u8 | 1 mode u8 | 2 zero u16 | 4 initial_ttl_s u32 | 8 renew_s u32
+ *      | 12 client_flags u32 | 16 cas u64
  *
  * If bit 0x8000 is set in the place of the zero, the 47 bits after it are a date for an item that
  * the operation creates: see wire_date.h.
  *
- * Its reply is that of the operation. But GET's OK has:  0 ttl_s u32 | 4 size u32 | 8 client_flags u32 | 12 the value, if it is wanted and fits
+ * Its reply is that of the operation. But GET's OK has:
+ *   0 ttl_s u32 | 4 size u32 | 8 client_flags u32 | 12 the value, if it is wanted and fits
  */
 #define WIRE_META_SIZE 24u
 #define WIRE_META_FOUND_SIZE 12u
 
 #define WIRE_META_IS_DATE (UINT64_C(1) << 47)
-#define WIRE_META_NEVER UINT32_MAX /* as the ttl_s that was found */
-#define WIRE_META_OVER UINT32_MAX  /* as initial_ttl_s: it expires at once */
+/* As the ttl_s of a reply, this means that the item never expires. */
+#define WIRE_META_NEVER UINT32_MAX
+/* As initial_ttl_s, this means that the new item expires at once. */
+#define WIRE_META_OVER UINT32_MAX
 
 enum wire_meta_mode {
-	WIRE_META_VALUE = 0x01,  /* GET: tell the value */
-	WIRE_META_PEEK = 0x02,   /* GET: this is no use of the item */
-	WIRE_META_CREATE = 0x04, /* GET, COUNT: an absent key gets an item, for initial_ttl_s */
-	WIRE_META_EXPIRE = 0x08, /* instead of a ttl: the item expires at once */
-	WIRE_META_RENEW_LATER = 0x10, /* GET: renew_s is compared with the new ttl */
-	WIRE_META_INVALIDATE =
-		0x20, /* DELETE keeps the item, as stale. CAS stores a stale one if its CAS value is lower */
-	WIRE_META_EMPTY = 0x40, /* DELETE keeps the key, with an empty value and client_flags */
-	WIRE_META_HASH = 0x80,  /* SET, ADD, REPLACE and CAS store a hash: see wire_hash.h */
+	/* GET returns the value. */
+	WIRE_META_VALUE = 0x01,
+	/* GET does not mark the item as used. */
+	WIRE_META_PEEK = 0x02,
+	/* GET and COUNT create a missing item, which lives for initial_ttl_s. */
+	WIRE_META_CREATE = 0x04,
+	/* The item expires at once, instead of getting a time to live. */
+	WIRE_META_EXPIRE = 0x08,
+	/* GET compares renew_s with the new time to live instead of the old one. */
+	WIRE_META_RENEW_LATER = 0x10,
+	/* DELETE keeps the item, as stale. CAS stores a stale one if its CAS value is lower. */
+	WIRE_META_INVALIDATE = 0x20,
+	/* DELETE keeps the key, with an empty value and client_flags. */
+	WIRE_META_EMPTY = 0x40,
+	/* SET, ADD, REPLACE and CAS store a hash: see wire_hash.h. */
+	WIRE_META_HASH = 0x80,
 };
 
 struct wire_meta {
-	uint8_t mode;           /* enum wire_meta_mode */
-	uint32_t initial_ttl_s; /* 0 = never expires */
-	uint32_t renew_s;       /* GET: an item with less time left is to be renewed */
+	/* These are bits of enum wire_meta_mode. */
+	uint8_t mode;
+	/* An item that the operation creates lives this long, or for ever with 0. */
+	uint32_t initial_ttl_s;
+	/* GET tells the client to renew an item that has less time left than this. */
+	uint32_t renew_s;
 	uint32_t client_flags;
-	uint64_t cas; /* of an item that is new or changed; 0 = its version */
+	/* A new or changed item gets this CAS value. With 0, its version serves as that. */
+	uint64_t cas;
 	/* Unless this is 0, it replaces 'initial_ttl_s'. */
 	uint64_t initial_date_ms;
 };
@@ -65,7 +83,9 @@ static inline void wire_meta_wrap(struct wire_request_op *op, uint8_t *value,
 	op->value_size += WIRE_META_SIZE;
 }
 
-/* Makes a META, whose value has WIRE_META_SIZE bytes at least, the operation in it. */
+/* Turns a META into the operation that it wraps, and returns its options. Its value must have at
+ * least WIRE_META_SIZE bytes.
+ */
 static inline struct wire_meta wire_meta_unwrap(struct wire_request_op *op)
 {
 	const uint8_t *at = op->value + op->value_size - WIRE_META_SIZE;
@@ -83,13 +103,15 @@ static inline struct wire_meta wire_meta_unwrap(struct wire_request_op *op)
 							      : 0 };
 }
 
-/* That of the operation in a META; else the operation's own. */
+/* Returns the wrapped opcode for a META, and the operation's own otherwise. */
 static inline uint8_t wire_meta_opcode(const struct wire_request_op *op)
 {
 	return op->opcode == WIRE_META ? op->value[op->value_size - WIRE_META_SIZE] : op->opcode;
 }
 
-/* Whether the version field of its reply may be a CAS value, which says nothing about the order of writes. */
+/* Returns whether the version field of its reply may be a CAS value, which says nothing about the
+ * order of writes.
+ */
 static inline bool wire_tells_cas(const struct wire_request_op *op)
 {
 	return op->opcode == WIRE_META || (op->flags & WIRE_BY_CAS);
@@ -97,7 +119,7 @@ static inline bool wire_tells_cas(const struct wire_request_op *op)
 
 #define WIRE_TRAILER_SIZE_MAX (WIRE_CLIENT_FLAGS_SIZE + WIRE_META_SIZE)
 
-/* Bytes of a store's value that are not the item's: client flags, and what META adds. */
+/* Returns how many bytes follow the item's value in a write: client flags, and META's options. */
 static inline uint32_t wire_trailer_size(const struct wire_request_op *op)
 {
 	return (op->flags & WIRE_CLIENT_FLAGS ? WIRE_CLIENT_FLAGS_SIZE : 0) +
@@ -105,8 +127,10 @@ static inline uint32_t wire_trailer_size(const struct wire_request_op *op)
 }
 
 struct wire_meta_found {
-	uint32_t ttl_s; /* before the operation, rounded up */
-	uint32_t size;  /* of the value */
+	/* This was the time to live before the operation, rounded up. */
+	uint32_t ttl_s;
+	/* The item's value has this many bytes. */
+	uint32_t size;
 	uint32_t client_flags;
 };
 

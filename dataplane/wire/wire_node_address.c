@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Addresses between bytes, text and sockets. */
+/* Converts IP addresses between bytes, text and the socket API. */
 #include "dataplane/wire/wire_node_address.h"
 
 #include <arpa/inet.h>
@@ -210,7 +210,9 @@ int node_address_connect(int fd, const struct node_address *address)
 	return connect(fd, &name.any, size);
 }
 
-/* Connecting a UDP socket sends nothing. Unlike bind(), it fails for 127.0.0.1 on a machine that never had an IPv4 address. */
+/* Connecting a UDP socket sends nothing. Unlike bind(), it fails for 127.0.0.1 on a machine that
+ * never had an IPv4 address.
+ */
 static bool can_reach(struct node_address address)
 {
 	const int fd = node_address_socket(&address, SOCK_DGRAM);

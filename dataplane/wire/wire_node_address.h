@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* IP addresses of both families: the one type, parser and formatter for nodes, clients and tools. */
+/* Defines the one type, parser and formatter of IPv4 and IPv6 addresses for nodes, clients and
+ * tools.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_NODE_ADDRESS_H
 #define DATAPLANE_WIRE_WIRE_NODE_ADDRESS_H
 
@@ -10,16 +12,18 @@
 #include <string.h>
 
 #define NODE_ADDRESS_IP_SIZE 16U
-/* "[" IPv6 "]:" port, NUL included. */
+/* This many bytes hold "[IPV6]:PORT" and a NUL. */
 #define NODE_ADDRESS_TEXT_SIZE 56U
 
-/* An IP address and a UDP or TCP port; IPv4 as IPv4-mapped IPv6. All zero: none. It has no zone, so it cannot name a link-local peer.
+/* An IP address and a UDP or TCP port; IPv4 as IPv4-mapped IPv6. All zero: none. It has no zone, so
+ * it cannot name a link-local peer.
  *
  * Thread safety: any thread may call all functions.
  */
 struct node_address {
 	uint8_t ip[NODE_ADDRESS_IP_SIZE];
-	uint16_t port; /* host byte order */
+	/* The port is in host byte order. */
+	uint16_t port;
 };
 
 #define NODE_ADDRESS_NONE ((struct node_address){ .port = 0 })
@@ -52,13 +56,13 @@ static inline bool node_address_is_ipv4(const struct node_address *address)
 	return memcmp(address->ip, prefix, sizeof(prefix)) == 0;
 }
 
-/* AF_INET or AF_INET6. */
+/* Returns AF_INET or AF_INET6. */
 static inline int node_address_family(const struct node_address *address)
 {
 	return node_address_is_ipv4(address) ? AF_INET : AF_INET6;
 }
 
-/* The IPv4 address in host byte order, 0 when it is none. */
+/* Returns the IPv4 address in host byte order, 0 when it is none. */
 static inline uint32_t node_address_to_ipv4(const struct node_address *address)
 {
 	uint32_t bits;
@@ -83,21 +87,27 @@ static inline bool node_address_is_none(const struct node_address *address)
 	return node_address_equals(address, &NODE_ADDRESS_NONE);
 }
 
-/* These ignore the port. The wildcards are 0.0.0.0 and ::, and the link-local addresses are those of IPv6. */
+/* These ignore the port. The wildcards are 0.0.0.0 and ::, and the link-local addresses are those
+ * of IPv6.
+ */
 bool node_address_is_wildcard(const struct node_address *address);
 bool node_address_is_loopback(const struct node_address *address);
 bool node_address_is_link_local(const struct node_address *address);
 
 /* ---- aliases ---- */
 
-/* The 32 bits that stand for a host where there is only room for an IPv4 address: see docs/decisions/0050-ipv6.md.
+/* Returns the 32 bits that stand for a host where there is only room for an IPv4 address: see
+ * docs/decisions/0050-ipv6.md.
  *
- * The alias of an IPv4 address is that address, and that of :: is 0. Every other one has a hash in 128.0.0.0/2. Anybody can find two
- * addresses with the same alias, so an alias may choose where to look, and must never decide who gets an answer.
+ * The alias of an IPv4 address is that address, and that of :: is 0. Every other one has a hash in
+ * 128.0.0.0/2. Anybody can find two addresses with the same alias, so an alias may choose where to
+ * look, and must never decide who gets an answer.
  */
 uint32_t node_address_alias(const struct node_address *address);
 
-/* The address of a host that is kept as its alias and its IPv6 address. 'ipv6' is all zero for a host of IPv4. */
+/* Returns the address of a host that is kept as its alias and its IPv6 address. 'ipv6' is all zero
+ * for a host of IPv4.
+ */
 static inline struct node_address node_address_of_alias(uint32_t alias, const uint8_t *ipv6,
 							uint16_t port)
 {
@@ -109,28 +119,33 @@ static inline struct node_address node_address_of_alias(uint32_t alias, const ui
 
 /* ---- text ---- */
 
-/* "10.0.0.1:7800" or "[::1]:7800". Returns 'text', which holds NODE_ADDRESS_TEXT_SIZE bytes. */
+/* Writes "10.0.0.1:7800" or "[::1]:7800". Returns 'text', which holds NODE_ADDRESS_TEXT_SIZE bytes.
+ */
 const char *node_address_format(const struct node_address *address, char *text);
-/* The same without the port: "10.0.0.1" or "::1". */
+/* Writes the address without the port: "10.0.0.1" or "::1". */
 const char *node_address_format_host(const struct node_address *address, char *text);
-/* "HOST:PORT", with brackets if 'host' is an IPv6 address. Returns 'text'. */
+/* Writes "HOST:PORT", with brackets if 'host' is an IPv6 address. Returns 'text'. */
 const char *node_address_join(const char *host, uint16_t port, char *text, size_t text_size);
 
-/* Splits "HOST", "HOST:PORT", "IPV6", "[IPV6]" or "[IPV6]:PORT", which ends at 'end'. '*port' is left alone if there is none.
- * Returns false for any other text, for a link-local address, and if the host does not fit.
+/* Splits "HOST", "HOST:PORT", "IPV6", "[IPV6]" or "[IPV6]:PORT", which ends at 'end'. '*port' is
+ * left alone if there is none. Returns false for any other text, for a link-local address, and if
+ * the host does not fit.
  */
 bool node_address_split(const char *text, const char *end, char *host, size_t host_size,
 			uint16_t *port);
-/* Reads an IP address without brackets and port, which ends at 'end'. The port of '*address' is left alone. */
+/* Reads an IP address without brackets and port, which ends at 'end'. The port of '*address' is
+ * left alone.
+ */
 bool node_address_parse_host(struct node_address *address, const char *text, const char *end);
-/* 0, or -EINVAL when 'text' is not an address with a port. Names are not resolved. */
+/* Returns 0, or -EINVAL when 'text' is not an address with a port. Names are not resolved. */
 int node_address_parse(struct node_address *address, const char *text);
 
-/* What messages say about the addresses that the parsers refuse although they are valid. */
+/* Error messages use this text for valid addresses that the parsers refuse. */
 #define NODE_ADDRESS_TEXT_LINK_LOCAL "link-local IPv6 addresses and zones are not supported"
 
-/* Finds up to 'room' addresses of a name or a number, those of IPv4 first, each with port 0. It blocks as long as the system's
- * resolver does. Returns how many, or an error of getaddrinfo(), which is negative.
+/* Finds up to 'room' addresses of a name or a number, those of IPv4 first, each with port 0. It
+ * blocks as long as the system's resolver does. Returns how many, or an error of getaddrinfo(),
+ * which is negative.
  */
 int node_address_look_up(const char *host, struct node_address *addresses, size_t room);
 
@@ -142,21 +157,26 @@ union socket_name {
 	struct sockaddr_in6 ipv6;
 };
 
-/* Fills the name that a socket of 'family' needs for the address, and returns its size. A socket of IPv4 refuses the name of an IPv6 address. */
+/* Fills the name that a socket of 'family' needs for the address, and returns its size. A socket of
+ * IPv4 refuses the name of an IPv6 address.
+ */
 socklen_t node_address_to_socket(const struct node_address *address, int family,
 				 union socket_name *name);
-/* None for a name of another family than the two. */
+/* Returns NODE_ADDRESS_NONE unless the family is AF_INET or AF_INET6. */
 struct node_address node_address_of_socket(const struct sockaddr *name);
 
-/* socket() for the family of the address, with SOCK_CLOEXEC. A socket of IPv6 also takes IPv4, whatever net.ipv6.bindv6only says. */
+/* Calls socket() for the family of the address, with SOCK_CLOEXEC. A socket of IPv6 also takes
+ * IPv4, whatever net.ipv6.bindv6only says.
+ */
 int node_address_socket(const struct node_address *address, int type);
-/* bind() and connect() of such a socket. */
+/* These call bind() and connect() on a socket from node_address_socket(). */
 int node_address_bind(int fd, const struct node_address *address);
 int node_address_connect(int fd, const struct node_address *address);
 
-/* [::], which covers both families, or 0.0.0.0 if this process cannot have sockets of IPv6. */
+/* Returns [::], which covers both families, or 0.0.0.0 if this process cannot have sockets of IPv6.
+ */
 struct node_address node_address_everywhere(uint16_t port);
-/* 127.0.0.1, or [::1] on a machine that has only that one. */
+/* Returns 127.0.0.1, or [::1] on a machine that has only that one. */
 struct node_address node_address_localhost(uint16_t port);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The table of operations. */
+/* Lists the flags and value sizes that each operation accepts, and whether it writes. */
 #include "dataplane/wire/wire_opcode.h"
 
 #include "dataplane/wire/wire_date.h"

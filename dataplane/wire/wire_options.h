@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The options of a request that a node has made itself: the order of its operations, or the reservation of its key. */
+/* Defines the options of a request that a node has made itself: the order of its operations, or the
+ * reservation of its key. The functions touch only their arguments, so any thread may call them.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_OPTIONS_H
 #define DATAPLANE_WIRE_WIRE_OPTIONS_H
 
@@ -33,8 +35,9 @@
 /* An owner lets a request wait so long for a reserved key, and then answers it. */
 #define WIRE_RESERVATION_WAIT_MS 30u
 
-/* A node sets this bit in a token that many of its requests use at a time. An owner remembers few bytes of replies for each token,
- * so it answers such a request with at most so many bytes if it writes.
+/* A node sets this bit in a token that many of its requests use at a time. An owner remembers few
+ * bytes of replies for each token, so it answers such a request with at most this many bytes if it
+ * writes.
  */
 #define WIRE_TOKEN_IS_SHARED (UINT64_C(1) << 63)
 #define WIRE_SHARED_REPLY_SIZE_MAX 2048u

@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Values that no datagram can carry, in parts: what GET_PART, PUT_PART and UPLOAD have for values. */
+/* Encodes and decodes GET_PART, PUT_PART and UPLOAD, which move a value that fits no datagram in
+ * parts. The functions touch only their arguments, so any thread may call them.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_PART_H
 #define DATAPLANE_WIRE_WIRE_PART_H
 
 #include "dataplane/wire/wire_codec.h"
 
 /* GET_PART, request:  0 offset u32 | 4 size u32: bytes wanted; 0 = as many as the reply takes
- * GET_PART, OK:       0 total u32: bytes of the whole value | 4 bytes from 'offset' on, perhaps fewer than wanted
+ * GET_PART, OK:       0 total u32: bytes of the whole value
+ *                     | 4 bytes from 'offset' on, perhaps fewer than wanted
  *
- * PUT_PART, request:  0 upload u32 | 4 total u32 | 8 offset u32 | 12 part_size u16 | 14 zero u16 | 16 bytes
+ * PUT_PART, request:  0 upload u32 | 4 total u32 | 8 offset u32 | 12 part_size u16 | 14 zero u16
+ *                     | 16 bytes
  * A write with UPLOAD: 0 upload u32 | 4 total u32
  * NO_UPLOAD:          0 offset u32: of the first part that is missing, 0 if that is not known
  */
@@ -18,11 +22,11 @@
 #define WIRE_UPLOAD_SIZE 8u
 #define WIRE_MISSING_SIZE 4u
 
-/* Bytes of a part, unless it is the last one. */
+/* Every part but the last has at least this many bytes. */
 #define WIRE_PART_SIZE_MIN 256u
 /* A node stores values in parts of this size, so requests for the same ones cost it least. */
 #define WIRE_PART_SIZE_BEST 8164u
-/* Uploads that one session may have open at a worker. */
+/* One session may have this many uploads open at a worker. */
 #define WIRE_UPLOADS_MAX 4u
 
 struct wire_get_part {
@@ -41,12 +45,16 @@ static inline struct wire_get_part wire_get_part_read(const uint8_t *value)
 	return (struct wire_get_part){ wire_get_u32(value), wire_get_u32(value + 4) };
 }
 
-/* The bytes follow. */
+/* This begins the value of a PUT_PART. The part's bytes follow it. */
 struct wire_put_part {
-	uint32_t upload;    /* the client's number for it: another one for each value */
-	uint32_t total;     /* bytes of the whole value */
-	uint32_t offset;    /* a multiple of part_size */
-	uint16_t part_size; /* of each part but the last */
+	/* The client gives each upload a new number. */
+	uint32_t upload;
+	/* The whole value has this many bytes. */
+	uint32_t total;
+	/* This is a multiple of part_size. */
+	uint32_t offset;
+	/* Every part but the last has this many bytes. */
+	uint16_t part_size;
 };
 
 static inline void wire_put_part_write(uint8_t *value, const struct wire_put_part *part)
@@ -92,10 +100,12 @@ static inline struct wire_upload wire_upload_read(const uint8_t *value)
 #define WIRE_DESCRIPTOR_SIZE 16u
 
 struct wire_descriptor {
-	uint64_t version; /* 0 = there is no descriptor */
+	/* A version of 0 means that there is no descriptor. */
+	uint64_t version;
 	uint32_t size;
 	uint32_t client_flags;
-	bool is_hash; /* travels in the reply's flags */
+	/* This travels in the reply's flags. */
+	bool is_hash;
 };
 
 static inline void wire_descriptor_write(uint8_t *value, const struct wire_descriptor *descriptor)
@@ -105,10 +115,10 @@ static inline void wire_descriptor_write(uint8_t *value, const struct wire_descr
 	wire_put_u32(value + 12, descriptor->client_flags);
 }
 
-/* The largest value of any node, whatever its settings are today. */
+/* No node has a larger value than this, whatever its settings are. */
 #define WIRE_TRANSFER_SIZE_MAX (16u << 20)
 
-/* All zero unless the reply has a valid one. */
+/* Returns the reply's descriptor, or all zeros if it has no valid one. */
 static inline struct wire_descriptor wire_descriptor_of(const struct wire_reply_op *reply)
 {
 	const uint8_t *value = reply->value;
@@ -120,14 +130,16 @@ static inline struct wire_descriptor wire_descriptor_of(const struct wire_reply_
 					 wire_get_u32(value + 12), reply->flags & WIRE_REPLY_HASH };
 }
 
-/* Bytes of the value that a PUT_PART of a key of 'key_size' bytes can bring in a datagram of 'datagram_size'. */
+/* Returns the bytes of the value that a PUT_PART of a key of 'key_size' bytes can bring in a
+ * datagram of 'datagram_size'.
+ */
 static inline uint32_t wire_put_part_room(uint32_t datagram_size, uint32_t key_size)
 {
 	return datagram_size - WIRE_HEADER_SIZE - WIRE_REQUEST_OP_SIZE - key_size -
 	       WIRE_PUT_PART_SIZE;
 }
 
-/* The same for the reply to a GET_PART. */
+/* Returns the bytes of the value that fit a reply to GET_PART in a datagram of 'datagram_size'. */
 static inline uint32_t wire_get_part_room(uint32_t datagram_size)
 {
 	return datagram_size - WIRE_HEADER_SIZE - WIRE_REPLY_OP_SIZE - WIRE_PART_TOTAL_SIZE;

@@ -1,22 +1,29 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* RECALL asks a partition's present owner what became of a write that was sent to an earlier one. */
+/* Encodes and decodes the outcome query, RECALL. It asks a partition's present owner what became of
+ * a write that was sent to an earlier one. The functions touch only their arguments, so any thread
+ * may call them.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_QUERY_H
 #define DATAPLANE_WIRE_WIRE_QUERY_H
 
 #include "dataplane/wire/wire_opcode.h"
 
-/* The key is the write's. The value: 0 token u64 | 8 session_id u32 | 12 sequence u32 | 16 index u8 | 17 opcode u8 | 18 zeros
+/* The key is the write's. The value:
+ *   0 token u64 | 8 session_id u32 | 12 sequence u32 | 16 index u8 | 17 opcode u8 | 18 zeros
  *
- * The reply is that of the write, and its value always a u64. Or it is OK with WIRE_REPLY_NOT_SEEN: the node will not execute that datagram
- * any more, and the u64 says for how many milliseconds back it knows every write of the partition.
+ * The reply is that of the write, and its value always a u64. Or it is OK with WIRE_REPLY_NOT_SEEN:
+ * the node will not execute that datagram any more, and the u64 says for how many milliseconds back
+ * it knows every write of the partition.
  */
 #define WIRE_QUERY_SIZE 24u
 
 struct wire_query {
-	uint64_t token; /* these three are from the header of the write's datagram */
+	/* These three are from the header of the write's datagram. */
+	uint64_t token;
 	uint32_t session_id;
 	uint32_t sequence;
-	uint8_t index; /* among its operations */
+	/* The write had this position among the operations of its datagram. */
+	uint8_t index;
 	uint8_t opcode;
 };
 
@@ -34,7 +41,7 @@ static inline struct wire_query wire_query_read(const uint8_t at[WIRE_QUERY_SIZE
 				    at[16], at[17] };
 }
 
-/* The RECALL of 'write'. It points into 'value', and to the write's key. */
+/* Returns the RECALL of 'write'. It points into 'value', and to the write's key. */
 static inline struct wire_request_op wire_query_operation(const struct wire_request_op *write,
 							  const struct wire_query *query,
 							  uint8_t value[WIRE_QUERY_SIZE])
@@ -53,13 +60,15 @@ static inline bool wire_status_is_refusal(uint8_t status)
 	return status == WIRE_RETRY || status == WIRE_NOT_OWNER || status == WIRE_UNAVAILABLE;
 }
 
-/* Turns the reply of a RECALL, which is no refusal, into that of its write: RETRY if that was not executed. The write was first sent 'age_ms'
- * ago. False: its outcome stays unknown.
+/* Turns the reply to a RECALL, which must be no refusal, into the reply to its write, or into RETRY
+ * if the write was not executed. The write was first sent 'age_ms' ago. Returns false if its
+ * outcome stays unknown.
  */
 static inline bool wire_query_conclude(struct wire_reply_op *reply, uint8_t opcode, uint64_t age_ms)
 {
 	const struct wire_opcode_rule *rule = wire_opcode_rule(opcode);
-	uint64_t doubt_ms = 3 + age_ms / 512; /* clocks round, and differ in speed */
+	/* This margin allows for clocks that round and differ in speed. */
+	uint64_t doubt_ms = 3 + age_ms / 512;
 
 	if (reply->value_size != sizeof(uint64_t))
 		return false;
@@ -72,13 +81,15 @@ static inline bool wire_query_conclude(struct wire_reply_op *reply, uint8_t opco
 	reply->value_size = reply->status == WIRE_OK ? rule->number_size : 0;
 	if (opcode != WIRE_GET_AND_TOUCH)
 		return !rule->returns_value || reply->status == WIRE_NOT_FOUND;
-	/* TOO_LARGE has touched nothing. */
+	/* A GET_AND_TOUCH that got TOO_LARGE has changed nothing, so it may be repeated. */
 	if (reply->status == WIRE_TOO_LARGE)
 		reply->status = WIRE_RETRY;
 	return reply->status != WIRE_NO_SPACE;
 }
 
-/* Whether a concluded reply is that of an executed GET_AND_TOUCH. Replicas remember no values, so the asker has to read the item. */
+/* Returns whether a concluded reply is that of an executed GET_AND_TOUCH. Replicas remember no
+ * values, so the caller has to read the item.
+ */
 static inline bool wire_query_lacks_value(const struct wire_reply_op *reply)
 {
 	return reply->opcode == WIRE_GET_AND_TOUCH && reply->status == WIRE_OK;

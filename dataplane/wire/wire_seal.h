@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The wrapper of a sealed datagram, and the rule that tells a fresh one from one that was held back. */
+/* Defines the wrapper of a sealed datagram, and the rule that tells a fresh one from one that was
+ * held back. The functions touch only their arguments, so any thread may call them.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_SEAL_H
 #define DATAPLANE_WIRE_WIRE_SEAL_H
 
@@ -18,8 +20,9 @@
  * stamp    the receiver's clock in seconds, as the sender estimates it; 0 = not known
  * counter  grows with each datagram of that thread, whatever its key
  *
- * The nonce is three zeros, sealer and counter. The associated data are this header and the two UDP ports. The wrapper does not say
- * where a key comes from or what is encrypted; for nodes that is in crypto_peer_keys.h and transport_peer_seal.c. Clients have another wrapper: wire_client_seal.h.
+ * The nonce is three zeros, sealer and counter. The associated data are this header and the two UDP
+ * ports. The wrapper does not say where a key comes from or what is encrypted; for nodes that is in
+ * crypto_peer_keys.h and transport_peer_seal.c. Clients have another wrapper: wire_client_seal.h.
  */
 #define WIRE_SEAL_VERSION (0x80u | WIRE_VERSION)
 #define WIRE_SEAL_HEADER_SIZE 16u
@@ -53,13 +56,15 @@ static inline void wire_seal_header_write(uint8_t *bytes, const struct wire_seal
 	wire_put_u64(bytes + WIRE_AT_SEAL_COUNTER, header->counter);
 }
 
-/* What the cipher takes beside the key and the text. */
+/* This is what the cipher takes beside the key and the text. */
 struct wire_seal_context {
 	uint8_t nonce[WIRE_SEAL_NONCE_SIZE];
 	uint8_t associated[WIRE_SEAL_ASSOCIATED_SIZE];
 };
 
-/* The ports are authenticated because each worker has its own replay windows: another worker would not recognize a repeated write. */
+/* The ports are authenticated because each worker has its own replay windows: another worker would
+ * not recognize a repeated write.
+ */
 static inline struct wire_seal_context
 wire_seal_context_of(const uint8_t *header, uint16_t source_port, uint16_t destination_port)
 {
@@ -72,7 +77,7 @@ wire_seal_context_of(const uint8_t *header, uint16_t source_port, uint16_t desti
 	return context;
 }
 
-/* The stamp of a fresh datagram differs from the receiver's clock by at most so many seconds. */
+/* The stamp of a fresh datagram differs from the receiver's clock by at most this many seconds. */
 #define WIRE_SEAL_STAMP_AGE_S_MAX 3u
 /* Stamps are rounded down, so a fresh datagram was sealed less than this long ago. */
 #define WIRE_SEAL_FRESH_MS ((WIRE_SEAL_STAMP_AGE_S_MAX + 1u) * 1000u)

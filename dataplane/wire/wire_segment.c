@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Writes and reads fragments, and notes which have come. */
+/* Encodes and decodes the fragments in segments, and tracks which fragments of a datagram have
+ * arrived.
+ */
 #include "dataplane/wire/wire_segment.h"
 
 #include <sys/param.h>
@@ -67,7 +69,9 @@ static bool is_overdue(const struct wire_joiner_place *place, uint64_t now_ms)
 	return now_ms - place->begun_ms >= WIRE_JOINER_WAIT_MS;
 }
 
-/* Returns -1 if no fragment of the datagram has come. It gives up the overdue datagrams that it passes. */
+/* Returns -1 if no fragment of the datagram has come. It gives up the overdue datagrams that it
+ * passes.
+ */
 static int find_place(struct wire_joiner *joiner, const struct node_address *from, uint8_t sender,
 		      uint32_t number, uint64_t now_ms)
 {
@@ -103,7 +107,9 @@ static int take_place(struct wire_joiner *joiner)
 	return chosen;
 }
 
-/* Ranges never overlap, so a datagram that misses no bytes has no gap in which older bytes of its buffer would show. */
+/* Ranges never overlap, so a datagram that misses no bytes has no gap in which older bytes of its
+ * buffer would show.
+ */
 static bool add_range(struct wire_joiner_place *place, const struct wire_fragment *fragment)
 {
 	const uint16_t begin = fragment->offset, end = (uint16_t)(begin + fragment->size);

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Segments carry datagrams that are longer than a frame, or several short ones together. */
+/* Segments carry datagrams that are longer than a frame, or several short ones together. The
+ * functions touch only their arguments, so any thread may call them.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_SEGMENT_H
 #define DATAPLANE_WIRE_WIRE_SEGMENT_H
 
 #include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_node_address.h"
 
-/* A segment is the payload of one UDP packet. It has a header and one or more fragments of datagrams:
+/* A segment is the payload of one UDP packet. It has a header and one or more fragments of
+ * datagrams:
  *
  *      0       1         2        3      4
  *      +-------+---------+--------+------+----------+----------+-----
@@ -21,27 +24,35 @@
  * sender  the thread that has cut the datagram
  * number  tells the datagram from that thread's others
  * total   the size of the datagram
- * offset  the place of 'bytes' in it. They go on to the end of the datagram, or to the end of the segment if that comes first.
+ * offset  the place of 'bytes' in it. They go on to the end of the datagram, or to the end of the
+ *         segment if that comes first.
  *
- * A rest that is too short for a fragment is padding. So all segments of a series but the last have one size, and Linux can send and
- * receive the series as one message. A datagram is sealed before it is cut. Nobody asks for a lost segment: the sender repeats the datagram.
+ * A rest that is too short for a fragment is padding. So all segments of a series but the last have
+ * one size, and Linux can send and receive the series as one message. A datagram is sealed before
+ * it is cut. Nobody asks for a lost segment: the sender repeats the datagram.
  */
 #define WIRE_SEGMENT_VERSION (0x40u | WIRE_VERSION)
 #define WIRE_SEGMENT_HEADER_SIZE 4u
 #define WIRE_AT_SEGMENT_SENDER 2u
 #define WIRE_FRAGMENT_HEADER_SIZE 8u
 
-/* The longest REQUEST or REPLY that may travel in segments. With its FORWARD it fills a jumbo frame of IPv6. */
+/* The longest REQUEST or REPLY that may travel in segments. With its FORWARD it fills a jumbo frame
+ * of IPv6.
+ */
 #define WIRE_LONG_SIZE 8888u
-/* The largest value in such a request, with its client flags. */
+/* A request in segments may have a value of this many bytes, including its client flags. */
 #define WIRE_LONG_VALUE_SIZE 8192u
 /* The largest 'total' is the payload of a jumbo frame of IPv4. */
 #define WIRE_JOINED_SIZE_MAX 8972u
 
-/* A node sets this bit in the token of a client that takes segments, and clears it in all others. So the owner of a key sees it, too. */
+/* A node sets this bit in the token of a client that takes segments, and clears it in all others.
+ * So the owner of a key sees it, too.
+ */
 #define WIRE_TOKEN_TAKES_SEGMENTS UINT64_C(1)
 
-/* Members gather only these kinds into segments. A PING is cut only if it tries a series. */
+/* Members gather only these kinds into segments. A PING is cut only if it probes whether a series
+ * of segments passes the path.
+ */
 static inline bool wire_kind_is_of_members(uint8_t kind)
 {
 	return kind == WIRE_FORWARD || kind == WIRE_FORWARD_REPLY || kind == WIRE_COPY ||
@@ -65,7 +76,7 @@ struct wire_fragment {
 /* Returns the place of the first fragment. */
 uint8_t *wire_segment_begin(uint8_t *segment, uint8_t sender);
 
-/* Whether a fragment can begin at 'at' in a segment that ends at 'end'. */
+/* Returns whether a fragment can begin at 'at' in a segment that ends at 'end'. */
 static inline bool wire_segment_goes_on(const uint8_t *at, const uint8_t *end)
 {
 	return end - at > (ptrdiff_t)WIRE_FRAGMENT_HEADER_SIZE;
@@ -74,33 +85,44 @@ static inline bool wire_segment_goes_on(const uint8_t *at, const uint8_t *end)
 /* Writes the fragment's header, and returns the place of its bytes. */
 uint8_t *wire_fragment_write_head(uint8_t *at, const struct wire_fragment *fragment);
 
-/* Writes as much of '*rest' as fits, and takes that away from it. Returns the byte behind the fragment. The segment must go on. */
+/* Writes as much of '*rest' as fits, and takes that away from it. Returns the byte behind the
+ * fragment. wire_segment_goes_on(at, end) must be true.
+ */
 uint8_t *wire_fragment_write(uint8_t *at, const uint8_t *end, struct wire_fragment *rest);
 
-/* Returns the byte behind the fragment, or NULL if its sizes are impossible. The segment must go on. */
+/* Returns the byte behind the fragment, or NULL if its sizes are impossible.
+ * wire_segment_goes_on(at, end) must be true.
+ */
 const uint8_t *wire_fragment_read(const uint8_t *at, const uint8_t *end,
 				  struct wire_fragment *fragment);
 
-/* A joiner notes which fragments have come, in any order and any number of times. Its user keeps the bytes, in one buffer for each
- * place. A new datagram takes the place of the oldest if all are in use. All zeros are an empty joiner. One thread uses it.
+/* A joiner notes which fragments have come, in any order and any number of times. Its user keeps
+ * the bytes, in one buffer for each place. A new datagram takes the place of the oldest if all are
+ * in use. All zeros are an empty joiner. One thread uses it.
  */
 #define WIRE_JOINER_PLACES 64u
 /* A datagram has 20 fragments at the smallest MTU. */
 #define WIRE_JOINER_FRAGMENTS_MAX 24u
-/* Fragments that come further apart are not joined, because a number returns after 2^32 datagrams. */
+/* Fragments that come further apart are not joined, because a number returns after 2^32 datagrams.
+ */
 #define WIRE_JOINER_WAIT_MS 1000u
 
 struct wire_joiner {
-	uint64_t used;  /* has a bit for each place */
-	uint64_t begun; /* counts datagrams */
-	uint64_t lost;  /* counts those that were given up */
+	/* Bit i is set while places[i] holds an incomplete datagram. */
+	uint64_t used;
+	/* This counts the datagrams that have got a place. */
+	uint64_t begun;
+	/* This counts the datagrams that were given up incomplete. */
+	uint64_t lost;
 	struct wire_joiner_place {
 		struct node_address from;
 		uint32_t number;
 		uint16_t total;
-		uint16_t missing; /* bytes */
+		/* This many bytes have not arrived yet. */
+		uint16_t missing;
 		uint8_t sender;
-		uint8_t count; /* of 'ranges' */
+		/* This many entries of 'ranges' are in use. */
+		uint8_t count;
 		uint64_t serial;
 		uint64_t begun_ms;
 		struct {
@@ -109,8 +131,8 @@ struct wire_joiner {
 	} places[WIRE_JOINER_PLACES];
 };
 
-/* Returns the place of the fragment's datagram, or -1 for a fragment that overlaps or contradicts an earlier one. If the place is not
- * in use afterwards, this fragment completes the datagram.
+/* Returns the place of the fragment's datagram, or -1 for a fragment that overlaps or contradicts
+ * an earlier one. If the place is not in use afterwards, this fragment completes the datagram.
  */
 int wire_joiner_add(struct wire_joiner *joiner, const struct node_address *from, uint8_t sender,
 		    const struct wire_fragment *fragment, uint64_t now_ms);
@@ -125,7 +147,7 @@ static inline void wire_joiner_free(struct wire_joiner *joiner, int place)
 	joiner->used &= ~(UINT64_C(1) << place);
 }
 
-/* Whether a recent datagram from this address lacks fragments. */
+/* Returns whether a recent datagram from this address lacks fragments. */
 bool wire_joiner_waits_for(const struct wire_joiner *joiner, const struct node_address *from,
 			   uint64_t now_ms);
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Computes the CRC by carry-less multiplication or by shifts, so that no table burdens the cache. */
+/* Computes the CRC of Redis' hash slots by carry-less multiplication or by shifts, so that no table
+ * burdens the cache.
+ */
 #include "dataplane/wire/wire_slot.h"
 
 #ifdef __x86_64__

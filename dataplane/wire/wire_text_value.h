@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Numbers, ports, addresses and CPU lists as people write them: the one reader for clients, nodes and tools. */
+/* Parses numbers, ports, addresses and CPU lists for clients, nodes and tools. Each function
+ * returns false for malformed text. Any thread may call it.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_TEXT_VALUE_H
 #define DATAPLANE_WIRE_WIRE_TEXT_VALUE_H
 
@@ -11,7 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The decimal number at 'text', which must start with a digit; '*end' = the character behind it. */
+/* Parses the decimal number at 'text', which must start with a digit, and points '*end' behind it.
+ */
 static inline bool text_number(const char *text, uint64_t *number, const char **end)
 {
 	char *rest;
@@ -24,7 +27,7 @@ static inline bool text_number(const char *text, uint64_t *number, const char **
 	return errno == 0;
 }
 
-/* A port, 1 to 65535, that ends at 'end'. */
+/* Parses a port, 1 to 65535, that ends at 'end'. */
 static inline bool text_port(const char *text, const char *end, uint16_t *port)
 {
 	const char *rest;
@@ -36,7 +39,7 @@ static inline bool text_port(const char *text, const char *end, uint16_t *port)
 	return true;
 }
 
-/* An IPv4 address that ends at 'end'; '*ipv4' in host byte order. */
+/* Parses an IPv4 address that ends at 'end'; '*ipv4' in host byte order. */
 static inline bool text_ipv4(const char *text, const char *end, uint32_t *ipv4)
 {
 	char address[INET_ADDRSTRLEN];
@@ -52,7 +55,9 @@ static inline bool text_ipv4(const char *text, const char *end, uint32_t *ipv4)
 	return true;
 }
 
-/* The next CPUs of a list such as "1,2, 8-11": 'first' to 'last'. '*at' moves on; it is at the end of the text after the last ones. */
+/* Parses the next CPUs of a list such as "1,2, 8-11": 'first' to 'last'. '*at' moves on; it is at
+ * the end of the text after the last ones.
+ */
 static inline bool text_cpus(const char **at, uint64_t *first, uint64_t *last)
 {
 	const char *end = *at + strspn(*at, " ");
@@ -63,7 +68,7 @@ static inline bool text_cpus(const char **at, uint64_t *first, uint64_t *last)
 	if (*end == '-' && !text_number(end + 1, last, &end))
 		return false;
 	end += strspn(end, " ");
-	/* A comma at the end promises more. */
+	/* A list must not end with a comma. */
 	if (*last < *first || (*end != '\0' && (*end != ',' || end[1] == '\0')))
 		return false;
 	*at = end + (*end == ',');

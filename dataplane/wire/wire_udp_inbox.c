@@ -8,7 +8,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* No message has more than 64 KiB. The rest keeps the beginnings of the buffers in different sets of the CPU's cache. */
+/* No message has more than 64 KiB. The rest keeps the beginnings of the buffers in different sets
+ * of the CPU's cache.
+ */
 #define BUFFER_SIZE ((size_t)65536 + 512)
 
 union control {
@@ -44,7 +46,8 @@ static uint32_t packet_size_of(const struct mmsghdr *message)
 	return size > 0 ? (uint32_t)size : message->msg_len;
 }
 
-/* Long messages come two at a time, so that they are still in the CPU's cache when they are read. */
+/* Long messages come two at a time, so that they are still in the CPU's cache when they are read.
+ */
 static uint32_t count_to_fetch(const struct udp_inbox *inbox)
 {
 	for (uint32_t i = 0; i < inbox->count; i++) {

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads a UDP socket on which Linux may deliver many packets of one sender as one message (UDP_GRO). */
+/* Reads a UDP socket on which Linux may deliver many packets of one sender as one message
+ * (UDP_GRO).
+ */
 #ifndef DATAPLANE_WIRE_WIRE_UDP_INBOX_H
 #define DATAPLANE_WIRE_WIRE_UDP_INBOX_H
 
@@ -7,7 +9,9 @@
 
 #include "dataplane/wire/wire_node_address.h"
 
-/* One system call fetches so many messages. Each has a buffer of 64 KiB, which is resident only as far as it was used. */
+/* One system call fetches this many messages. Each has a buffer of 64 KiB, which is resident only
+ * as far as it was used.
+ */
 #define UDP_INBOX_MESSAGES 8u
 
 /* Thread safety: one thread at a time uses an inbox. */
@@ -15,13 +19,17 @@ struct udp_inbox {
 	uint8_t *buffers;
 	/* The last fetch has got all messages that it asked for. */
 	bool was_filled;
-	uint32_t count;  /* of the messages that were fetched */
-	uint32_t next;   /* the message that is being read ... */
-	uint32_t offset; /* ... and its bytes that were read */
+	/* The last fetch got this many messages. */
+	uint32_t count;
+	/* This is the index of the message that is being read. */
+	uint32_t next;
+	/* This many bytes of that message were read. */
+	uint32_t offset;
 	struct udp_message {
 		union socket_name from;
 		uint32_t size;
-		uint32_t packet_size; /* of all its packets but the last */
+		/* Every packet but the last has this size. */
+		uint32_t packet_size;
 	} messages[UDP_INBOX_MESSAGES];
 };
 
@@ -32,11 +40,14 @@ struct udp_packet {
 	uint32_t size;
 };
 
-/* Packets of one message, which follow each other in memory. They are valid until the next udp_inbox_fetch(). */
+/* Packets of one message, which follow each other in memory. They are valid until the next
+ * udp_inbox_fetch().
+ */
 struct udp_series {
 	const uint8_t *bytes;
 	uint32_t size;
-	uint32_t packet_size; /* of all but the last */
+	/* Every packet but the last has this size. */
+	uint32_t packet_size;
 };
 
 /* Returns false if there is no memory. */
@@ -44,16 +55,18 @@ bool udp_inbox_init(struct udp_inbox *inbox);
 /* Accepts an inbox of zeros. */
 void udp_inbox_fini(struct udp_inbox *inbox);
 
-/* Asks the kernel for such messages, and forgets what was fetched before. A kernel that refuses delivers single packets. */
+/* Enables UDP_GRO on the socket, and forgets what was fetched before. A kernel that refuses
+ * delivers single packets.
+ */
 void udp_inbox_attach(struct udp_inbox *inbox, int fd);
 
-/* The socket does not tell poll() of these packets any more. */
+/* Returns whether fetched packets wait in the inbox. poll() on the socket does not report them. */
 static inline bool udp_inbox_has_packets(const struct udp_inbox *inbox)
 {
 	return inbox->next < inbox->count;
 }
 
-/* Whether the last fetch may have left messages in the socket. */
+/* Returns whether the last fetch may have left messages in the socket. */
 static inline bool udp_inbox_was_filled(const struct udp_inbox *inbox)
 {
 	return inbox->was_filled;
@@ -67,7 +80,7 @@ struct udp_packet udp_inbox_take(struct udp_inbox *inbox);
 
 /* Returns the packets behind the one that was taken last, as far as they are in its message. */
 struct udp_series udp_inbox_rest(const struct udp_inbox *inbox);
-/* Takes those packets. There must be some. */
+/* Takes the packets that udp_inbox_rest() returns. There must be some. */
 void udp_inbox_skip_rest(struct udp_inbox *inbox);
 
 #endif

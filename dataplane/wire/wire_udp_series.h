@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lets Linux cut one message of a UDP socket into a series of packets (UDP_SEGMENT). */
+/* Lets Linux cut one message of a UDP socket into a series of packets (UDP_SEGMENT). The functions
+ * touch only their arguments, so any thread may call them.
+ */
 #ifndef DATAPLANE_WIRE_WIRE_UDP_SERIES_H
 #define DATAPLANE_WIRE_WIRE_UDP_SERIES_H
 
@@ -8,7 +10,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* Every kernel with UDP_SEGMENT takes a message of so many packets and bytes. */
+/* Every kernel with UDP_SEGMENT takes a message of this many packets and bytes. */
 #define UDP_SERIES_PACKETS_MAX 64u
 #define UDP_SERIES_SIZE_MAX 65000u
 
