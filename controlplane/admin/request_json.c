@@ -149,10 +149,13 @@ static json_t *client_json(const struct request_note *note)
 static json_t *slow_request_json(const struct request_note *note)
 {
 	bool is_known = note->key_size > 0;
+	/* A refused request is noted too, so the opcode is any byte that a client has sent. */
+	const uint32_t time = note->opcode - (uint32_t)WIRE_GET;
 	json_t *object = json_pack(
 		"{sI sI ss ss? so si}", "at_unix_ms", (json_int_t)note->at_ms, "us",
 		(json_int_t)note->us, "cause", note->kind == REQUEST_NOTE_MOVE ? "move" : "worker",
-		"operation", is_known ? request_time_name(note->opcode - (uint32_t)WIRE_GET) : NULL,
+		"operation",
+		is_known && time < REQUEST_TIME_OPERATIONS ? request_time_name(time) : NULL,
 		"client", client_json(note), "requests", note->request_count);
 
 	if (is_known)

@@ -229,6 +229,25 @@ static void slow_requests_say_who_asked_for_what(void)
 	fixture_destroy(f);
 }
 
+static void a_slow_request_with_an_unknown_opcode_has_no_name(void)
+{
+	static const uint8_t opcodes[] = { 0, WIRE_OPCODE_COUNT, UINT8_MAX };
+	struct fixture *f = fixture_create();
+	json_t *json;
+
+	for (size_t i = 0; i < sizeof(opcodes); i++)
+		note(f, 0, REQUEST_NOTE_WORKER, "key")->opcode = opcodes[i];
+	pass(f, 1);
+	json = slow_requests_json(f->log);
+	for (size_t i = 0; i < sizeof(opcodes); i++) {
+		const json_t *request = json_array_get(json_object_get(json, "requests"), i);
+
+		CU_ASSERT_TRUE(json_is_null(json_object_get(request, "operation")));
+	}
+	json_decref(json);
+	fixture_destroy(f);
+}
+
 /* ---- hot keys ---- */
 
 /* Worker 0 executes 1,000 operations a second and 3 of 4 for one key, worker 1 executes 100 for another one. */
@@ -389,6 +408,7 @@ int main(void)
 		UNIT_TEST(times_are_told_in_microseconds),
 		UNIT_TEST(slow_requests_are_kept_and_forgotten),
 		UNIT_TEST(slow_requests_say_who_asked_for_what),
+		UNIT_TEST(a_slow_request_with_an_unknown_opcode_has_no_name),
 		UNIT_TEST(a_sample_stands_for_as_many_requests_as_its_worker_had),
 		UNIT_TEST(what_was_hot_is_forgotten),
 		UNIT_TEST(a_key_that_becomes_hot_leads_within_seconds),
