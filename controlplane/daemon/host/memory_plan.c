@@ -26,6 +26,8 @@
 /* The index of the smallest items, with a table that is being replaced, takes less than twice the memory of these items. */
 #define INDEX_PER_ITEMS_MAX 2u
 #define SMALL_RING_SIZE MIB
+/* The reserve for a connection is larger by so many bytes than that of release 0.4.0. */
+#define CONNECTION_GROWTH 48u
 /* A new node gets a partition for so much memory. */
 #define PARTITION_SIZE (128 * MIB)
 /* Any node can join a cluster with so many partitions. Only a founder's workers ask for more. */
@@ -100,6 +102,17 @@ uint64_t memory_plan_reserve(const struct options *options)
 	return RTE_MIN(all, room);
 }
 
+/* A limit that sufficed for release 0.4.0 still does, because the items yield the difference. */
+static uint64_t needed_size(const struct options *options)
+{
+	const uint64_t shared = shared_size_min(options);
+	const uint64_t connections =
+		options_listener_count(options) > 0 ? options->memcached_connections : 0;
+	const uint64_t growth = RTE_ALIGN(connections * CONNECTION_GROWTH, MIB);
+
+	return memory_plan_reserve(options) + shared - RTE_MIN(growth, shared / 2);
+}
+
 /* Some buffers grow with the limit. */
 static uint64_t limit_min(const struct options *given)
 {
@@ -108,7 +121,7 @@ static uint64_t limit_min(const struct options *given)
 
 	do {
 		options.node_memory_max = needed ? needed : MIB;
-		needed = memory_plan_reserve(&options) + shared_size_min(&options);
+		needed = needed_size(&options);
 	} while (needed > options.node_memory_max);
 	return (options.node_memory_max + MIB - 1) / MIB * MIB;
 }
@@ -213,7 +226,7 @@ static void fit_partitions(struct options *options)
 
 static bool fits_limit(const struct options *options)
 {
-	return options->node_memory_max >= memory_plan_reserve(options) + shared_size_min(options);
+	return options->node_memory_max >= needed_size(options);
 }
 
 uint32_t memory_plan_apply(struct options *options, FILE *errors)
@@ -233,7 +246,8 @@ uint32_t memory_plan_apply(struct options *options, FILE *errors)
 	}
 	reserve = memory_plan_reserve(options);
 	if (is_left_out(options, "storage.memory") && !is_left_out(options, "node.memory_max"))
-		options->storage_memory = (options->node_memory_max - reserve) / MIB * MIB;
+		options->storage_memory =
+			RTE_MAX((options->node_memory_max - reserve) / MIB * MIB, ITEMS_SIZE_MIN);
 	return 0;
 }
 
