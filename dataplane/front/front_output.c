@@ -12,7 +12,7 @@
 /* Bytes of the output that stay free for a line behind a value. */
 #define LINE_SIZE 16u
 
-/* Removes the first 'size' bytes of the pieces. Returns how many are left. */
+/* Removes the first 'size' bytes of the pieces. Returns how many bytes are left. */
 static size_t skip(struct iovec *pieces, uint32_t count, size_t size)
 {
 	size_t left = 0;

@@ -86,8 +86,8 @@ bool resp_share_publish(struct resp_session *session, const struct resp_command 
 	return true;
 }
 
-/* Clients of other ports can write the item, so only a source with the digest that was asked for
- * counts.
+/* Keeps the script that the slot has fetched from the cluster. Clients of other ports can overwrite
+ * a script's item, so its text must have the SHA-1 that was asked for.
  */
 void resp_share_take(const struct resp_slot *slot)
 {
