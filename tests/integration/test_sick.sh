@@ -174,7 +174,7 @@ test_a_full_store_gets_its_share_back_after_a_pause() {
 		--load 75k --value-size 1000 --duration 0 >"$WORK/bench.log" 2>&1
 	fault c pause on
 	wait_until 30 owns a c 0
-	wait_until 30 logged a 'node=c .*to=dead'
+	wait_until 30 logged a 'declared dead.* node=c'
 	fault c pause off
 	wait_until 60 has_a_share_again
 }

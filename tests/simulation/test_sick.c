@@ -4,6 +4,7 @@
 #include "controlplane/cluster/cluster_reports.h"
 #include "controlplane/cluster/cluster_state.h"
 #include "controlplane/health/contract.h"
+#include "controlplane/join/join_state.h"
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/migration/migrator_state.h"
 #include "controlplane/recovery/contract.h"
@@ -101,16 +102,24 @@ static void a_sick_node_stops_in_time(void)
 	run_sick_nodes(SIM_SICKNESS_COUNT, SICK_NODE_COUNT - 1);
 }
 
-SCENE(a_lost_series_holds_no_stream_up, .copies = 2, .layout = &pair)
+/* Gives a stream of node 0 one datagram of several frames, and returns its partition. */
+static uint32_t add_long_datagram(struct sim *sim)
 {
 	const struct sim_node *node = sim->servers[0].node;
 	const uint32_t partition = partition_set_next(node->held, 0);
 	struct copy_outs *outs = &sim_node_core_of(node, partition)->replication->out[partition];
 
-	sim_make_sick(sim, 1, SIM_LOSES_SERIES);
-	/* These records make one datagram of several frames. */
 	for (uint32_t i = 0; i < 100; i++)
 		replication_feed_check(&outs->slots[outs->slot_end - 1].feed);
+	return partition;
+}
+
+SCENE(a_lost_series_holds_no_stream_up, .copies = 2, .layout = &pair)
+{
+	const struct sim_node *node = sim->servers[0].node;
+	const uint32_t partition = add_long_datagram(sim);
+
+	sim_make_sick(sim, 1, SIM_LOSES_SERIES);
 	sick_node_expect_calm(sim, 5 * SECOND_US);
 	CU_ASSERT_EQUAL(manager_find_awaited(migrator_manager(node->migrator), partition), 0);
 	CU_ASSERT_EQUAL(
@@ -151,19 +160,37 @@ SCENE(an_hour_of_full_links_changes_nothing, .copies = 2)
 	}
 }
 
-SCENE(a_few_losses_in_a_row_begin_no_new_copy, .copies = 2)
+static void expect_no_new_copy(struct sim *sim, struct sim_sickness sickness, uint32_t seconds)
 {
 	uint64_t begun[3];
 
 	for (uint32_t i = 0; i < RTE_DIM(begun); i++) {
 		begun[i] = manager_counters(sim->servers[i].node->migrator->manager)->begun;
-		sim->servers[i].sickness =
-			(struct sim_sickness){ .inbound_percent = 15, .queued_us = 100000 };
+		sim->servers[i].sickness = sickness;
 	}
-	sick_node_expect_calm(sim, 120 * SECOND_US);
+	sick_node_expect_calm(sim, seconds * SECOND_US);
 	for (uint32_t i = 0; i < RTE_DIM(begun); i++)
 		CU_ASSERT_EQUAL(manager_counters(sim->servers[i].node->migrator->manager)->begun,
 				begun[i]);
+}
+
+SCENE(a_few_losses_in_a_row_begin_no_new_copy, .copies = 2)
+{
+	expect_no_new_copy(sim, (struct sim_sickness){ .inbound_percent = 15, .queued_us = 100000 },
+			   120);
+}
+
+/* A full queue of bytes still has room for small probes, but for no long datagram. */
+SCENE(a_starved_stream_begins_no_new_copy, .copies = 2)
+{
+	add_long_datagram(sim);
+	expect_no_new_copy(sim, (struct sim_sickness){ .size_max = 800, .queued_us = 50000 }, 10);
+}
+
+SCENE(a_short_stall_begins_no_new_copy, .copies = 2)
+{
+	add_long_datagram(sim);
+	expect_no_new_copy(sim, (struct sim_sickness){ .size_max = 800 }, 2);
 }
 
 SCENE(losses_behind_a_queue_leave_no_node_out, .copies = 2)
@@ -526,15 +553,21 @@ SCENE(a_stop_saves_an_old_copy_from_its_shelf, .copies = 2, .layout = &pair,
 	const uint32_t alone = begin_new_copies(sim);
 	const struct cluster *cluster = cluster_at(sim, 1 - alone);
 
-	sim->servers[2].paused_us = sim->now_us + 30 * SECOND_US;
-	sim_stall_worker(sim, 1 - alone, 0, 12 * SECOND_US);
+	sim_stall_worker(sim, 1 - alone, 0, 40 * SECOND_US);
 	sim_prove_death(sim, alone);
 	sim_crash_node(sim, alone);
 	sim_wipe(sim, alone);
-	sim_run_for(sim, 10 * SECOND_US, NULL);
+	sim_run_for(sim, 20 * SECOND_US, NULL);
 	CU_ASSERT(recovery_awaits_old_copy(cluster));
-	CU_ASSERT(sim_tell_to_stop(sim, 1 - alone, 10000));
-	sim_run_for(sim, 30 * SECOND_US, NULL);
+	CU_ASSERT(sim_tell_to_stop(sim, 1 - alone, 40000));
+	/* A node that loses its majority only now has no other reason to wait. */
+	join_of(cluster)->leaving.saw_majority = true;
+	sim->servers[2].paused_us = sim->now_us + 30 * SECOND_US;
+	sim_run_for(sim, 19 * SECOND_US, NULL);
+	CU_ASSERT(sim->servers[1 - alone].node && count_shelved(sim, 1 - alone) > 0);
+	sim_run_for(sim, 5 * SECOND_US, NULL);
+	CU_ASSERT(!sim->servers[1 - alone].node ||
+		  !cluster_intent(cluster_at(sim, 1 - alone))->is_stopping);
 }
 
 SCENE(a_new_copy_in_step_clears_the_shelf, .copies = 2, .layout = &pair)
@@ -673,6 +706,8 @@ int main(void)
 		UNIT_TEST(an_hour_of_slight_loss_changes_nothing),
 		UNIT_TEST(an_hour_of_full_links_changes_nothing),
 		UNIT_TEST(a_few_losses_in_a_row_begin_no_new_copy),
+		UNIT_TEST(a_starved_stream_begins_no_new_copy),
+		UNIT_TEST(a_short_stall_begins_no_new_copy),
 		UNIT_TEST(losses_behind_a_queue_leave_no_node_out),
 		UNIT_TEST(nobody_is_left_out_if_all_are_sick),
 		UNIT_TEST(a_node_that_writes_need_is_not_left_out),

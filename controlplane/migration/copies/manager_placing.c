@@ -10,6 +10,8 @@
 #define FORGET_MS 60000u
 /* A backup whose node answers PINGs may be silent for so many leases before it is replaced. */
 #define STALLED_LEASES 3u
+/* A path is full while its recent trials have waited in queues for longer than this. */
+#define FULL_PATH_MS 20u
 
 /* Who has the partition. */
 struct holders {
@@ -93,8 +95,17 @@ static bool is_usable(const struct sent_copy *copy)
 	return !copy->is_given_up && (copy->state == SENT_NEEDED || copy->is_named);
 }
 
+static bool is_path_full(const struct replica_manager *manager, const struct manager_peer *peer)
+{
+	const struct peer_path *path =
+		dataplane_peer_path(manager->options.dataplane, peer->ipv4, peer->token_out);
+
+	return path && path->slowest_ms > path->quick_ms + FULL_PATH_MS;
+}
+
 /* On a full link, a few losses in a row silence a stream for a lease. A new copy would only add to
- * the load. So a stream gets more time while its node is fit and answers.
+ * the load. So a stream gets more time while its node is fit and answers, and all the time that it
+ * needs while its path is full.
  */
 static bool is_overdue(const struct replica_manager *manager, const struct sent_copy *copy)
 {
@@ -103,8 +114,11 @@ static bool is_overdue(const struct replica_manager *manager, const struct sent_
 	if (!copy->is_silent)
 		return false;
 	member = manager_find(manager, &copy->peer.instance);
-	return !member || node_is_unfit(&member->node) ||
-	       manager_data_reach(manager, &copy->peer) != PEER_ANSWERS ||
+	if (!member || node_is_unfit(&member->node))
+		return true;
+	if (is_path_full(manager, &copy->peer))
+		return false;
+	return manager_data_reach(manager, &copy->peer) != PEER_ANSWERS ||
 	       manager->now_ms >=
 		       copy->heard_ms + (uint64_t)STALLED_LEASES *
 						manager_times_of(manager, &copy->peer.instance)

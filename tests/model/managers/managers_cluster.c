@@ -314,6 +314,17 @@ bool recovery_has_last_old_copy(const struct cluster *cluster __rte_unused,
 	return false;
 }
 
+void recovery_note_replacement(struct cluster *cluster __rte_unused,
+			       uint32_t partition __rte_unused, bool is_under_way __rte_unused)
+{
+}
+
+/* The model has no snapshots, for which alone this matters. */
+bool partition_is_copy(const struct partition *partition __rte_unused)
+{
+	return false;
+}
+
 bool partition_is_merging(const struct partition *partition __rte_unused)
 {
 	abort();

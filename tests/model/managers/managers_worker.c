@@ -309,6 +309,17 @@ struct room_need dataplane_room_needed(const struct dataplane *dataplane __rte_u
 	return (struct room_need){ 0 };
 }
 
+bool dataplane_sweeps_shelves(const struct dataplane *dataplane __rte_unused)
+{
+	return false;
+}
+
+struct peer_path *dataplane_peer_path(const struct dataplane *dataplane __rte_unused,
+				      uint32_t ipv4 __rte_unused, uint64_t token __rte_unused)
+{
+	return NULL;
+}
+
 void dataplane_room(const struct dataplane *dataplane __rte_unused, uint32_t partition __rte_unused,
 		    struct room *room)
 {
