@@ -6,7 +6,7 @@
 #include "dataplane/replication/replication_core.h"
 #include "storage/shard_copy.h"
 
-/* NULL: the partition's worker has nothing to do with copies yet. */
+/* Returns the replication state of the partition's worker, or NULL if it has none yet. */
 static struct replication *copies_of(const struct dataplane *dp, uint32_t partition)
 {
 	const struct core *core = dp->workers[dp->shared->worker_of[partition]].core;

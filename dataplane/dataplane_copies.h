@@ -22,8 +22,8 @@
 void dataplane_copy_status(const struct dataplane *dataplane, uint32_t partition, uint32_t slot,
 			   struct copy_status *status);
 
-/* When this node last acknowledged anything new on the stream by which it takes a copy of the
- * partition; 0 = never.
+/* Returns when this node last acknowledged anything new on the stream by which it receives a copy
+ * of the partition, or 0 if it never has.
  */
 uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane, uint32_t partition);
 /* Returns when the partition's owner last sent on a stream that this node has closed or forgotten,
@@ -31,50 +31,52 @@ uint64_t dataplane_copy_answered_ms(const struct dataplane *dataplane, uint32_t 
  */
 uint64_t dataplane_copy_ignored_ms(const struct dataplane *dataplane, uint32_t partition);
 
-/* Whether a stream to or from a backup has had nothing new acknowledged after 'since_ms', or a
- * backup has refused its copy. Its cost does not depend on the number of partitions.
+/* Returns whether a stream to or from a backup has had nothing new acknowledged after 'since_ms',
+ * or a backup has refused its copy. Its cost does not depend on the number of partitions.
  */
 bool dataplane_has_troubled_stream(const struct dataplane *dataplane, uint64_t since_ms);
 
-/* The worker of a full backup for which 'worker' has refused a write since the last call; all zero:
- * there is none.
+/* Returns the address of a backup whose lack of memory has made 'worker' refuse a write since the
+ * last call. The result is all zero if there is none.
  */
 struct dataplane_peer dataplane_take_full_backup(struct dataplane *dataplane, uint32_t worker);
 
-/* Asks the node with that address and outgoing token more often than dataplane_ping_peers() does,
- * for as long as it is called every few milliseconds.
+/* Sends extra PINGs to the node with address 'ipv4' and outgoing 'token', to learn quickly whether
+ * it answers. Call it every few milliseconds for as long as that is wanted.
  */
 void dataplane_probe_peer(struct dataplane *dataplane, uint32_t ipv4, uint64_t token,
 			  uint64_t now_ms);
 enum peer_reach dataplane_peer_reach(const struct dataplane *dataplane, uint32_t ipv4,
 				     uint64_t token);
 
-/* Sends and judges the trials of core_peer_path.h. It is to be called several times a second.
- * Returns the time after which it wants an earlier call, or 0.
+/* Tests the network paths to other nodes with PINGs of several sizes. Call it several times a
+ * second. Returns in how many milliseconds it wants an earlier call, or 0.
  */
 uint32_t dataplane_try_paths(struct dataplane *dataplane, uint64_t now_ms);
-/* Returns the path to that node, which lives until the routes change, or NULL. */
+/* Returns the state of the network path to the node with 'ipv4' and outgoing 'token', or NULL if
+ * there is none. It is valid until the routes change.
+ */
 struct peer_path *dataplane_peer_path(const struct dataplane *dataplane, uint32_t ipv4,
 				      uint64_t token);
 
-/* So many backups of the partition are in step: 0 until this is called. Workers know it before they
- * get a later command.
+/* Tells the workers that 'count' backups of the partition are up to date; the default is 0. Workers
+ * see the count before any later command.
  */
 void dataplane_set_backups(struct dataplane *dataplane, uint32_t partition, uint32_t count);
 
-/* The most that a worker takes for copies and moves, beside what its streams borrow from its pool
- * and from the items' memory. Pure.
+/* Returns the most bytes that a worker needs for copies and moves, without what its streams borrow
+ * from its pool and from the items' memory. Pure.
  */
 uint64_t dataplane_copies_bytes_max(uint32_t mtu);
 
-/* Prepares all workers for copies. Commands about them may follow once the workers go by routes
- * that are set after this call.  Only with 'has_backups' requests pay for that, and replies may
- * wait; it stays so. 0 or -ENOMEM.
+/* Prepares all workers for copies. Commands about copies may follow once the workers use routes
+ * that were set after this call. 'has_backups' permanently turns on the checks that make replies
+ * wait for backups. Returns 0 or -ENOMEM.
  */
 int dataplane_keep_copies(struct dataplane *dataplane, const struct copy_settings *settings,
 			  bool has_backups);
 
-/* Calls shard_open_reserve() for each worker. */
+/* Opens or closes the memory reserve of every worker's shard: see shard_open_reserve(). */
 void dataplane_open_reserves(struct dataplane *dataplane, bool is_open);
 
 #endif

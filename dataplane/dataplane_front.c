@@ -11,7 +11,8 @@
 #include "dataplane/resp/resp_session.h"
 #include "dataplane/proxy/proxy.h"
 
-/* Output that waits for slow clients may take this share of the items' limit, on top of it. */
+/* Output for slow clients may take 1/HELD_SHARE of the items' memory limit, on top of that limit.
+ */
 #define HELD_SHARE 16u
 
 /* These are the bytes of a connection without its session, and of a proxy's datagram without its
@@ -47,8 +48,8 @@ uint32_t dataplane_front_descriptors(uint32_t worker_count, uint32_t guest_core_
 	return of_tls + (FRONT_DESCRIPTORS + 1) * guest_core_count;
 }
 
-/* 'buffer_bytes_max' counts twice: for output to slow clients, and for large values. Each front may
- * hold one value more.
+/* Adds up the fronts' largest use of memory, in bytes. 'buffer_bytes_max' counts twice: for output
+ * to slow clients, and for large values. Each front may hold one value more.
  */
 uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
 				   const struct front_limits *limits, bool serves_resp,

@@ -12,44 +12,44 @@
 #include "dataplane/memcached/memcached_counters.h"
 
 struct dataplane_front_options {
-	/* 'held_size_max' and 'spares_kernel' are ignored here, because the data plane computes
-	 * them.
+	/* These limits apply to TCP clients. The data plane computes 'held_size_max' and
+	 * 'spares_kernel' itself, and ignores their values here.
 	 */
 	struct front_limits limits;
 	struct network_list networks;
 	struct front_settings settings;
 	bool serves_resp;
 	struct resp_settings resp;
-	/* This is NULL if no listener will have TLS. */
+	/* TLS handshakes use this context. It is NULL if no listener will have TLS. */
 	SSL_CTX *tls;
 };
 
-/* Descriptors that dataplane_front_create() opens at most. */
+/* Returns how many file descriptors dataplane_front_create() opens at most. */
 uint32_t dataplane_front_descriptors(uint32_t worker_count, uint32_t guest_core_count,
 				     bool has_tls);
 
-/* The most memory that the fronts and their connections take, where options->buffer_bytes_max is
- * set. Pure.
+/* Returns the most bytes that the fronts and their connections take. The bound holds only if
+ * options->buffer_bytes_max is set. Pure.
  */
 uint64_t dataplane_front_bytes_max(const struct dataplane_options *options,
 				   const struct front_limits *limits, bool serves_resp,
 				   bool has_tls);
 
-/* Gives each guest core a front; each worker if there are none. Before the workers start. 0 or
- * -errno.
+/* Creates a front for each TCP thread, or for each worker if there are no TCP threads. Call it
+ * before the workers start. Returns 0 or -errno.
  */
 int dataplane_front_create(struct front_node **node, struct dataplane *dataplane,
 			   const struct dataplane_front_options *options);
 /* Frees the fronts, after the workers have stopped. Accepts NULL. */
 void dataplane_front_destroy(struct front_node *node);
 
-/* Lets the workers accept what connects to the listening socket 'fd', which does not block and
- * outlives 'node'. 0 or -errno.
+/* Makes the fronts accept connections on the listening socket 'fd', which must be non-blocking and
+ * outlive 'node'. Returns 0 or -errno.
  */
 int dataplane_front_listen(struct front_node *node, int fd, uint32_t dialect, bool is_tls);
 
-/* Clients that connect from now on are judged by 'context', of which a reference is taken. Does
- * nothing for fronts without TLS.
+/* Makes later TLS handshakes use 'context', and takes a reference to it. Does nothing for fronts
+ * without TLS.
  */
 void dataplane_front_set_tls(struct front_node *node, SSL_CTX *context);
 
@@ -62,12 +62,12 @@ int dataplane_front_set_users(struct front_node *node, const struct users *users
 void dataplane_front_counters(const struct front_node *node, uint32_t dialect,
 			      struct front_counters *sums);
 
-/* Fills 'clients' with those of the last second. Some of its rows stay free. */
+/* Fills 'clients' with statistics of the TCP clients of the last second. Unused rows are zero. */
 void dataplane_front_clients(const struct front_node *node,
 			     struct front_client clients[FRONT_CENSUS_CLIENTS]);
 
-/* What the fronts have refused of one kind since 'seen', which has a count for each front, is zero
- * at first, and is moved on.
+/* Returns the fronts' refusals of one 'kind' since the last call. 'seen' has each front's count of
+ * refusals already reported: the caller zeroes it once, and each call updates it.
  */
 struct client_refusal dataplane_front_refusals(const struct front_node *node, uint32_t dialect,
 					       enum front_refusal_kind kind,

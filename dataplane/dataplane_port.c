@@ -45,8 +45,8 @@ void dataplane_send_arp(struct dataplane *dp, enum dataplane_arp what)
 		dataplane_send_arp_by(dp, what, 0);
 }
 
-/* Workers read the address meanwhile. One that sees half of the change loses a frame, as all did
- * during the reset.
+/* Switches to the card's new MAC address after a restart, and announces it. A worker that reads a
+ * half-written address only loses a frame.
  */
 static void adopt_mac(struct dataplane *dp, const uint8_t mac[PACKET_MAC_SIZE])
 {

@@ -21,9 +21,8 @@ enum dataplane_arp {
 /* Has a worker send the ARP packet, unless there is no buffer. The control thread calls it. */
 void dataplane_send_arp(struct dataplane *dataplane, enum dataplane_arp what);
 
-/* Whether the port's queues do what its driver says: found out each time its link comes up, by
- * probes that other nodes of the cluster answer (port_probe.h) and ARP packets (port_trial.h), and
- * from what clients send.
+/* These are the results of testing the port's queues. Each time the link comes up they are tested
+ * by PINGs to other nodes (port_probe.h), ARP packets (port_trial.h) and clients' traffic.
  */
 enum dataplane_queues {
 	/* No fault is known. */
@@ -32,7 +31,7 @@ enum dataplane_queues {
 	DATAPLANE_QUEUES_DEAD,
 	/* Packets come by other queues than that of their worker, and are passed on. */
 	DATAPLANE_QUEUES_MIXED,
-	/* The card has another way of steering now, or none. */
+	/* The card has changed or given up its method of steering packets to queues. */
 	DATAPLANE_QUEUES_STEERED_ANEW,
 	/* Some queues lose what they receive. The port needs a restart, and will have fewer. */
 	DATAPLANE_QUEUES_LOST,
@@ -40,8 +39,8 @@ enum dataplane_queues {
 	DATAPLANE_QUEUES_CUT,
 };
 
-/* The control thread calls it a few times a second, with what dataplane_link() found. Tells of each
- * trouble once for each time it appears.
+/* Continues the test of the port's queues, and returns a fault once each time it appears. The
+ * control thread calls it a few times a second, with the result of dataplane_link().
  */
 enum dataplane_queues dataplane_try_queues(struct dataplane *dataplane,
 					   const struct dataplane_link *link);

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tries the port's queues, and acts on what was found. */
+/* Tests whether the port's queues transmit and receive. If they fail, it uses fewer queues or
+ * another method of steering.
+ */
 #include "dataplane/dataplane_port.h"
 #include "dataplane/dataplane_state.h"
 
 /* ---- transmit queues ---- */
 
-/* Goes on with the trial; true when it has just found dead queues. */
+/* Continues the test of the transmit queues. Returns true if it has just found a dead one. */
 static bool finds_dead_queues(struct dataplane *dp)
 {
 	uint16_t working = __atomic_load_n(&dp->port->transmit_queues, __ATOMIC_RELAXED);
@@ -35,7 +37,9 @@ static uint64_t turns_of(const struct dataplane *dp, uint32_t worker)
 	return core_counter_read(&dp->workers[worker].core->counters, COUNT_HEARTBEATS);
 }
 
-/* Goes on with the probes. */
+/* Checks which test PINGs were answered on the receive queues, sends more if needed, and returns
+ * the verdict so far.
+ */
 static enum port_probe_verdict probe(struct dataplane *dp)
 {
 	struct port_probe_counts counts = { 0 };
@@ -63,8 +67,8 @@ static void count_requests(const struct dataplane *dp, uint64_t *requests, uint6
 	*passed_on = sums.values[COUNT_HANDED_TO_PORT];
 }
 
-/* Judges the steering by clients' requests. They prove nothing if some workers have no queue, and
- * so always get their packets from others.
+/* Returns whether clients' requests arrive by the queue of their worker. There is no verdict if
+ * some workers have no queue, because those always get their packets from others.
  */
 static enum port_probe_verdict judge_clients(const struct dataplane *dp)
 {
@@ -77,8 +81,8 @@ static enum port_probe_verdict judge_clients(const struct dataplane *dp)
 	return port_probe_judge_clients(requests, passed_on - dp->passed_on);
 }
 
-/* The card gets fewer queues. When one alone did not help, the card was not the cause, and gets all
- * of them back.
+/* Restarts a card that loses packets with fewer queues, and returns the fault to report. If even a
+ * single queue loses packets, the network is to blame, and the card gets all queues back.
  */
 static enum dataplane_queues give_up_queues(struct dataplane *dp)
 {
@@ -94,8 +98,8 @@ static enum dataplane_queues give_up_queues(struct dataplane *dp)
 	return dp->is_network_to_blame ? DATAPLANE_QUEUES_CUT : DATAPLANE_QUEUES_LOST;
 }
 
-/* A card that does not obey its rules or its key gets the next way of steering. Only a card that
- * has none left is reported as mixed.
+/* Records whether packets reach the right queues, and returns the fault to report. A card that
+ * steers wrongly gets the next method of steering, and is reported only if none is left.
  */
 static enum dataplane_queues settle(struct dataplane *dp, enum port_probe_verdict verdict)
 {
@@ -121,8 +125,8 @@ static void begin_probes(struct dataplane *dp)
 	count_requests(dp, &dp->requests, &dp->passed_on);
 }
 
-/* Frames that a card received before it had its steerer must not count against that steerer. Each
- * turn of a worker takes a burst of them.
+/* Begins to test the card's present method of steering. The test waits until the workers have made
+ * enough turns to empty the rings of frames from before that method was set.
  */
 static void begin_steering_trial(struct dataplane *dp)
 {
@@ -173,7 +177,8 @@ static void begin_trials(struct dataplane *dp)
 	begin_steering_trial(dp);
 }
 
-/* Each queue of a memif is a client's, and the kernel brings packets to the socket of their port.
+/* Returns whether packets can arrive by the queue of a wrong worker. That is not tested for a
+ * memif, whose client chooses the queue, or for the kernel's sockets.
  */
 static bool may_mix_queues(const struct dataplane *dp)
 {

@@ -33,7 +33,9 @@ void client_refusal_note_by(struct client_refusal *refusal, struct node_address 
 	__atomic_store_n(&refusal->count, refusal->count + 1, __ATOMIC_RELEASE);
 }
 
-/* False: the core has written meanwhile. */
+/* Copies a core's record of refusals. Returns false if the core wrote meanwhile, which spoils the
+ * copy.
+ */
 static bool read_note(const struct client_refusal *refusal, struct client_refusal *copy)
 {
 	copy->count = __atomic_load_n(&refusal->count, __ATOMIC_ACQUIRE);

@@ -41,7 +41,9 @@ static inline void address_cell_write(struct address_cell *cell, struct node_add
 			 __ATOMIC_RELAXED);
 }
 
-/* Returns NODE_ADDRESS_NONE if the writer has stopped in the middle of a write. */
+/* Returns the cell's address, or NODE_ADDRESS_NONE if the writer has stopped in the middle of a
+ * write.
+ */
 static inline struct node_address address_cell_read(const struct address_cell *cell)
 {
 	for (uint32_t i = 0; i < ADDRESS_CELL_TRIES; i++) {
@@ -65,18 +67,22 @@ static inline struct node_address address_cell_read(const struct address_cell *c
 struct client_refusal {
 	uint64_t count;
 	uint64_t begun;
-	/* So many of the last refusals in a row were of 'command'. */
+	/* This counts how often in a row the last refused command was refused. */
 	uint64_t command_count;
 	struct address_cell client;
-	/* This is a string constant, which may end with a line break. */
+	/* This string constant is the answer to the last refused client. It may end with a line
+	 * break.
+	 */
 	const char *answer;
-	/* This is a string constant, or NULL if the command is not known. */
+	/* This string constant names the last refused command. It is NULL if that is not known. */
 	const char *command;
-	/* The name ends with a zero unless it fills the array. It is empty without a user. */
+	/* This names the last refused user, or is empty. It ends with a zero unless it fills the
+	 * array.
+	 */
 	char user[USER_NAME_SIZE_MAX];
 };
 
-/* 'user' and 'command' may be NULL. */
+/* Counts a refusal, and records its details for the log. 'user' and 'command' may be NULL. */
 void client_refusal_note_by(struct client_refusal *refusal, struct node_address client,
 			    const char *answer, const struct user *user, const char *command);
 
@@ -86,8 +92,8 @@ static inline void client_refusal_note(struct client_refusal *refusal, struct no
 	client_refusal_note_by(refusal, client, answer, NULL, NULL);
 }
 
-/* Adds to 'news' what one core has noted since its count was '*seen', which is moved on. If the
- * core is writing all the time, that is left to the next call.
+/* Adds to 'news' the refusals that one core has noted since its count was '*seen', and updates
+ * '*seen'. If the core keeps writing meanwhile, they are left for the next call.
  */
 void client_refusal_gather(struct client_refusal *news, const struct client_refusal *refusal,
 			   uint64_t *seen);
@@ -102,18 +108,19 @@ struct client_flushes {
 	/* This indexes the newest note. Only the core uses it and 'last_ms'. */
 	uint32_t last;
 	uint64_t last_ms;
-	/* The reader keeps here the count of each note that it has taken. */
+	/* For each note of a flush, this is the note's count when the control thread last read it.
+	 */
 	uint64_t seen[CLIENT_FLUSHES_MAX];
 };
 
-/* The same request of the same client is noted once a second, because the data port gets one for
- * each partition.
+/* Records for the log that a client has asked for a flush. Repetitions within a second are skipped,
+ * because the data port gets one request for each partition.
  */
 void client_flushes_note(struct client_flushes *flushes, struct node_address client,
 			 const char *port, const struct user *user, const char *command,
 			 uint64_t now_ms);
-/* Takes a note that was not taken yet, whose count includes those that it has replaced. False:
- * there is none.
+/* Copies an unread note of a flush to '*flush', or returns false if there is none. flush->count
+ * includes the unread flushes that the note has overwritten.
  */
 bool client_flushes_take(struct client_flushes *flushes, struct client_refusal *flush);
 

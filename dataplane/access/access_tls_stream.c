@@ -16,7 +16,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/* One read calls recv() at most so often. Each call takes up to a record's size. */
+/* One tls_stream_read() calls recv() at most this often, each time for up to one TLS record's size.
+ */
 #define RECEIVES_MAX 4u
 /* Bytes of a stream without its buffers, and what a client's certificate adds. */
 #define STATE_SIZE (16u << 10)
@@ -42,8 +43,8 @@ struct tls_stream {
 
 /* ---- the socket ---- */
 
-/* The end of the input is kept from OpenSSL, which would refuse to send the replies that a client
- * still waits for.
+/* Reads from the socket for OpenSSL. It reports the end of the input as "try again", or OpenSSL
+ * would refuse to send the replies that the client still waits for.
  */
 static int receive_bytes(BIO *bio, char *bytes, int size)
 {
@@ -82,7 +83,9 @@ static long control(BIO *bio, int command, long number, void *pointer)
 	return command == BIO_CTRL_FLUSH;
 }
 
-/* It is made once, and never changes. NULL without memory. */
+/* This table gives OpenSSL the socket functions of this file. It is made once, or NULL without
+ * memory.
+ */
 static BIO_METHOD *socket_method;
 
 static void make_socket_method(void)
@@ -132,7 +135,9 @@ void tls_stream_destroy(struct tls_stream *stream)
 	free(stream);
 }
 
-/* After the handshake, only a change of keys brings OpenSSL back into its state machine. */
+/* Counts the client's changes of TLS keys, and stops reading after too many. OpenSSL calls it from
+ * its state machine, which after the handshake runs only for such a change.
+ */
 static void count_key_update(const SSL *ssl, int where, int result)
 {
 	struct tls_stream *stream = BIO_get_data(SSL_get_rbio(ssl));
@@ -148,12 +153,13 @@ int tls_stream_shake(struct tls_stream *stream, const char **failure)
 
 	ERR_clear_error();
 	error = SSL_get_error(stream->ssl, SSL_do_handshake(stream->ssl));
-	/* No ticket follows the client's last message. A client with Nagle's algorithm would hold
-	 * its first command until the delayed ACK.
+	/* Acknowledge at once, because no data answers the client's last handshake message. With
+	 * Nagle's algorithm the client would hold its first command until the delayed ACK.
 	 */
 	setsockopt(stream->fd, IPPROTO_TCP, TCP_QUICKACK, &(int){ 1 }, sizeof(int));
 	if (error == SSL_ERROR_NONE) {
-		/* Nothing was read ahead so far, so the socket tells of the client's first command.
+		/* Reading ahead begins only now, so the first command is still in the socket, where
+		 * epoll sees it.
 		 */
 		SSL_set_read_ahead(stream->ssl, 1);
 		SSL_set_info_callback(stream->ssl, count_key_update);
@@ -178,9 +184,7 @@ static ssize_t fail_with(int error)
 	return -1;
 }
 
-/* SSL_get_error() needs an empty queue of errors. Looking at the queue is much cheaper than
- * clearing it.
- */
+/* Empties OpenSSL's queue of errors, as SSL_get_error() requires. Looking first is much cheaper. */
 static void forget_errors(void)
 {
 	if (ERR_peek_error() != 0)
@@ -254,7 +258,9 @@ bool tls_stream_has_more(const struct tls_stream *stream)
 	return stream->has_more;
 }
 
-/* OpenSSL before 3.0.14 would also free the buffer of a record of which only the header has come.
+/* Frees idle buffers, and returns the bytes that the stream still takes. It checks the read state,
+ * because OpenSSL before 3.0.14 would free the buffer of a record of which only the header has
+ * come.
  */
 size_t tls_stream_shrink(struct tls_stream *stream)
 {

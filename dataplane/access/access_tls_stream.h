@@ -15,17 +15,19 @@
 /* Bytes that a stream may take: OpenSSL's state, and one record for each direction. */
 #define TLS_STREAM_SIZE_MAX (64u << 10)
 
-/* A client that changes its keys more often in one read is taken for broken, because each change
- * costs far more than a command.
+/* A connection fails if its client changes the TLS keys more than this often in one read, because
+ * each change costs far more than a command.
  */
 #define TLS_STREAM_KEY_UPDATES_MAX 4u
 
-/* Thread safety: one thread at a time. */
+/* Holds the server's side of one TLS connection. One thread at a time may use it. */
 struct tls_stream;
 
-/* 'fd' stays the caller's, and outlives the stream. NULL without memory. */
+/* Returns a TLS stream on the socket 'fd', or NULL without memory. The caller closes 'fd' after
+ * destroying the stream.
+ */
 struct tls_stream *tls_stream_create(SSL_CTX *context, int fd);
-/* Tells the client that nothing more comes, if the socket has room for that. Accepts NULL. */
+/* Frees the stream, after sending TLS's closing alert if the socket has room. Accepts NULL. */
 void tls_stream_destroy(struct tls_stream *stream);
 
 /* Goes on with the handshake, which may take milliseconds. Returns 0 when it is complete, -EAGAIN

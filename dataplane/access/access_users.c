@@ -58,7 +58,9 @@ struct user_proof user_proof_of(enum user_proof_kind kind, const void *bytes, si
 	return proof;
 }
 
-/* A common name is UTF-8, which never has the byte 0xff. */
+/* Returns the proof for a certificate's URI or DNS name. The byte 0xff keeps it apart from all
+ * common names, which are UTF-8 and never have that byte.
+ */
 struct user_proof user_proof_of_alternative_name(const void *bytes, size_t size)
 {
 	uint8_t marked[1 + USER_DIGEST_SIZE] = { 0xff };
@@ -67,7 +69,9 @@ struct user_proof user_proof_of_alternative_name(const void *bytes, size_t size)
 	return user_proof_of(USER_BY_CERTIFICATE, marked, sizeof(marked));
 }
 
-/* Members of different releases compare the sum, so these bytes must stay as they are. */
+/* Adds a hash of the user, its right and one key prefix to 'sum'. Members of different releases
+ * compare the sum, so the hashed bytes must not change.
+ */
 static void add_grant(uint8_t sum[USER_DIGEST_SIZE], const struct user *user, const uint8_t *prefix,
 		      size_t prefix_size)
 {
@@ -143,7 +147,9 @@ const struct user *users_find_by_login(const struct users *users, const uint8_t 
 	return user ? user : users_find(users, &proof);
 }
 
-/* Prefixes are short, so a call of memcmp() for each key would cost more than the comparison. */
+/* Returns whether the key begins with 'prefix'. Prefixes are short, so inline loops beat a library
+ * call.
+ */
 static bool has_prefix(const uint8_t *key, size_t key_size, const struct user_prefix *prefix)
 {
 	size_t at = 0;

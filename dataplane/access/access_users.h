@@ -10,15 +10,17 @@
 #include <stdint.h>
 
 #define USERS_MAX 256u
-/* This is also the limit of a certificate's common name. */
+/* A user's name has at most this many bytes, which is also the limit of a certificate's common
+ * name.
+ */
 #define USER_NAME_SIZE_MAX 64u
 #define USER_PREFIXES_MAX 16u
 #define USER_PREFIX_SIZE_MAX 64u
 #define USER_DIGEST_SIZE 32u
-/* Bytes of "name secret". */
+/* The text of a login, "name secret", has at most this many bytes. */
 #define USER_LOGIN_SIZE_MAX 255u
 
-/* Each includes those before it. */
+/* Says what a user may do. Each right includes those before it. */
 enum user_right {
 	USER_READ,
 	USER_WRITE,
@@ -26,31 +28,35 @@ enum user_right {
 };
 
 enum user_proof_kind {
-	/* This is the user of all who have not logged in; the digest is zeros. */
+	/* The client has not logged in. The proof's digest is all zeros. */
 	USER_BY_NOTHING,
-	/* The digest is the SHA-256 of the secret. */
+	/* The client has shown a secret, whose SHA-256 is the proof's digest. */
 	USER_BY_SECRET,
-	/* The digest is that of the common name, or of an alternative name. */
+	/* The client has shown a certificate. The proof is a hash of its common or alternative
+	 * name.
+	 */
 	USER_BY_CERTIFICATE,
-	/* The digest is that of "name password", from memcached.password_file. */
+	/* The client has shown a "name password" of memcached.password_file. The proof is its hash.
+	 */
 	USER_BY_PASSWORD,
 };
 
-/* What a client has shown. A session keeps it, and finds its user by it in each new set of users.
+/* Holds the hash of a client's credential. A session keeps it to find its user again when the users
+ * change.
  */
 struct user_proof {
-	/* This is an enum user_proof_kind. */
+	/* This says how the client has logged in, as an enum user_proof_kind. */
 	uint8_t kind;
 	uint8_t digest[USER_DIGEST_SIZE];
 };
 
 struct user {
 	struct user_proof proof;
-	/* This is an enum user_right. */
+	/* This says what the user may do, as an enum user_right. */
 	uint8_t right;
 	bool has_all_keys;
 	uint8_t prefix_count;
-	/* The name is empty for USER_BY_PASSWORD. */
+	/* This is the user's name. It is empty for a user from memcached.password_file. */
 	char name[USER_NAME_SIZE_MAX + 1];
 	struct user_prefix {
 		uint8_t size;
@@ -58,8 +64,8 @@ struct user {
 	} prefixes[USER_PREFIXES_MAX];
 };
 
-/* Thread safety: a set does not change once it is in use, so any thread may read it. Nothing here
- * takes more than microseconds.
+/* Holds a set of users. It does not change once it is in use, so any thread may read it. No
+ * function on it takes more than microseconds.
  */
 struct users {
 	/* Whoever publishes the set gives it a serial that differs from 0 and from all earlier
@@ -73,40 +79,41 @@ struct users {
 
 /* Makes an empty set with room for USERS_MAX. NULL without memory. */
 struct users *users_create(void);
-/* Makes a copy that has no room for more. NULL without memory. */
+/* Returns a copy of the set, to which no user can be added, or NULL without memory. */
 struct users *users_copy(const struct users *users);
-/* Accepts NULL. */
+/* Wipes and frees the set of users. Accepts NULL. */
 void users_destroy(struct users *users);
 
-/* Copies the user. False: the set is full. */
+/* Adds a copy of 'user' to the set. Returns false if the set is full. */
 bool users_add(struct users *users, const struct user *user);
 
-/* Makes the proof of a secret, a common name or a "name password". */
+/* Hashes a secret, a certificate's common name or a "name password" into a proof for users_find().
+ */
 struct user_proof user_proof_of(enum user_proof_kind kind, const void *bytes, size_t size);
 /* Makes the proof of a certificate's URI or DNS name. It differs from that of every common name. */
 struct user_proof user_proof_of_alternative_name(const void *bytes, size_t size);
 
-/* Sets have the same digest if they give the same rights to the same users of users.file, in any
- * order of lines and prefixes.
+/* Computes a digest of the set. Sets have the same digest if they give the same rights to the same
+ * users of users.file, in any order of lines and prefixes.
  */
 void users_digest(const struct users *users, uint8_t digest[USER_DIGEST_SIZE]);
 
-/* These return NULL if there is no such user. Their time does not depend on how nearly a secret is
+/* Returns the user who has this proof, or NULL. Its time does not depend on how nearly a secret is
  * right.
  */
 const struct user *users_find(const struct users *users, const struct user_proof *proof);
-/* 'text' is a name, the byte 'separator' and a secret. The name "default" fits every secret,
- * because Redis' clients send it for none.
+/* Returns the user whom 'text' logs in, or NULL. 'text' is a name, the byte 'separator' and a
+ * secret. The name "default" fits every secret, because Redis' clients send it for none.
  */
 const struct user *users_find_by_secret(const struct users *users, const uint8_t *text, size_t size,
 					uint8_t separator);
-/* 'text' is "name secret" or "name password". */
+/* Returns the user whom 'text' logs in, or NULL. 'text' is "name secret" or "name password". */
 const struct user *users_find_by_login(const struct users *users, const uint8_t *text, size_t size);
 
 bool user_may_use_key(const struct user *user, enum user_right right, const uint8_t *key,
 		      size_t key_size);
 
-/* For what reaches or reveals keys without naming them: flushes, listings and hot keys. */
+/* Returns whether the user has 'right' on every key, as flushes, listings and hot keys require. */
 static inline bool user_may_use_all_keys(const struct user *user, enum user_right right)
 {
 	return user->right >= right && user->has_all_keys;

@@ -28,8 +28,8 @@ static inline const char *client_default_server(void)
 
 	if (fd < 0)
 		return CLIENT_SERVER_ON_INTERFACE;
-	/* Two programs of a pipeline try at the same moment, and must not take each other for a
-	 * node. Nodes do not set this.
+	/* SO_REUSEADDR keeps two programs that test the port at the same moment from taking each
+	 * other for a node. Nodes do not set it.
 	 */
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int));
 	is_taken = node_address_bind(fd, &address) < 0 && errno == EADDRINUSE;

@@ -11,21 +11,21 @@
 #define CLIENT_KEY_HELLO_SIZE_MAX                                                                  \
 	(WIRE_HELLO_SIZE + sizeof(((struct godwit_ticket *)NULL)->bytes) + WIRE_HELLO_PROOF_SIZE)
 
-/* All zeros mean that there is no key yet. A replayed challenge makes a handshake derive an earlier
- * key again, so the counter is never reset.
+/* This holds the encryption key of one session, or all zeros before there is one. A replayed
+ * challenge makes a handshake derive an earlier key again, so the nonce counter is never reset.
  */
 struct client_key {
 	void *key;
 	/* The next datagram gets this counter in its nonce. */
 	uint64_t counter;
-	/* The counter had this value when the present key was derived. */
+	/* This is the nonce counter of the first datagram that the present key has encrypted. */
 	uint64_t counter_first;
 	/* This is the latest time stamp that the node has sent, in seconds. */
 	uint32_t stamp;
 };
 
-/* The counter starts anywhere in the lower half of its range, so that it cannot be guessed and
- * cannot run out.
+/* Initializes 'key'. Its nonce counter starts at random in the lower half of its range, so that it
+ * cannot be guessed and cannot run out.
  */
 static inline void client_key_init(struct client_key *key, uint64_t random)
 {
@@ -39,8 +39,8 @@ static inline void client_key_fini(struct client_key *key, struct godwit_securit
 	key->key = NULL;
 }
 
-/* Seals a datagram in place; WIRE_CLIENT_SEAL_GROWTH bytes behind it are free. Returns its new
- * size, or 0 if it must not be sent.
+/* Encrypts a datagram in place, which needs WIRE_CLIENT_SEAL_GROWTH free bytes behind it. Returns
+ * its new size, or 0 if encryption fails.
  */
 static inline size_t client_key_seal(struct client_key *key, struct godwit_security *security,
 				     uint8_t *datagram, size_t size, uint32_t stamp)
@@ -49,7 +49,7 @@ static inline size_t client_key_seal(struct client_key *key, struct godwit_secur
 	return key->key && security->seal(security, key->key, datagram, size) ? size : 0;
 }
 
-/* Opens a datagram of the node in place. Returns its new size, or 0 if it is not authentic. */
+/* Decrypts a node's datagram in place. Returns its new size, or 0 if it is not authentic. */
 static inline size_t client_key_open(struct client_key *key, struct godwit_security *security,
 				     uint8_t *datagram, size_t size)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Schedules the fetches of a handle's ticket. If a renewal fails, the old ticket stays in use. */
+/* Schedules the fetches of a client's login ticket. If a renewal fails, the old one stays in use.
+ */
 #include "dataplane/client/client_login.h"
 
 #include <string.h>
@@ -7,7 +8,8 @@
 
 #define POLL_US 1000u
 #define WAIT_US_MAX 50000u
-/* The next fetch waits this long after a failure, or when a node refuses a new ticket. */
+/* The next fetch of a ticket waits this long after a failure, or after a node refused a new ticket.
+ */
 #define PAUSE_US 200000u
 #define DENIED_PAUSE_US 1000000u
 

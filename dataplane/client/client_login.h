@@ -7,15 +7,15 @@
 
 #include "dataplane/client/godwit.h"
 
-/* A ticket is renewed after a third of its life, and its sessions are opened anew once there is a
- * new one.
+/* This holds a client's login ticket. It is renewed after a third of its lifetime, and sessions are
+ * then reopened with the new one.
  */
 struct client_login {
-	/* This is NULL if the handle does not encrypt. */
+	/* This supplies tickets and the cipher. It is NULL if the client does not encrypt. */
 	struct godwit_security *security;
 	/* The ticket's size is 0 until a fetch succeeds. */
 	struct godwit_ticket ticket;
-	/* The last fetch began at this time. */
+	/* The last fetch of a ticket began at this time. */
 	uint64_t begun_us;
 	uint64_t fetched_us;
 	/* The next call of security->fetch() is due at this time. */
@@ -24,7 +24,7 @@ struct client_login {
 	uint64_t worn_before_us;
 	/* The last call of fetch() returned this. GODWIT_BUSY means that the fetch goes on. */
 	enum godwit_status status;
-	/* The last completed fetch had this result. */
+	/* The last completed fetch of a ticket had this result. */
 	enum godwit_status result;
 	/* This buffer has room for the sealed copies of CLIENT_SOCKET_BURST requests. */
 	uint8_t *burst;
@@ -33,13 +33,13 @@ struct client_login {
 /* Starts or continues a fetch if one is due. Returns whether there is a new ticket. */
 bool client_login_tick(struct client_login *login, uint64_t now_us);
 
-/* A node has refused the ticket, perhaps because the cluster's key has changed: fetches another
- * soon.
+/* Schedules an early fetch of a new ticket after a node has refused the present one, perhaps
+ * because the cluster's key has changed.
  */
 void client_login_doubt(struct client_login *login);
 
-/* Returns whether a blocking call should wait for the fetch before it returns. Otherwise a program
- * that calls seldom would leave each one half done.
+/* Returns whether a blocking call should wait for the running fetch of a ticket before it returns.
+ * A program that calls seldom would otherwise never finish a fetch.
  */
 bool client_login_is_worth_waiting(const struct client_login *login, uint64_t now_us);
 

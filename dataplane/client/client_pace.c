@@ -6,7 +6,7 @@
 
 /* The retransmission time-out doubles with each loss, up to 2^3 retry intervals. */
 #define DOUBLINGS_MAX 3u
-/* The measured wait is capped so that this many transmissions fit an operation's time-out. */
+/* The wait for a reply is capped so that this many transmissions fit an operation's time-out. */
 #define TRANSMISSIONS_MIN 3u
 
 void client_pace_init(struct client_pace *pace, uint64_t retry_interval_us, uint64_t timeout_us,
@@ -67,9 +67,10 @@ void client_pace_on_loss(struct client_pace *pace, uint64_t sent_us, uint64_t no
 	pace->shrunk_us = now_us;
 }
 
-/* One reply after a time-out suggests a loss, but several in a row may mean that the round trip has
- * grown. The first wait of a request then grows until the round trip can be measured again. Later
- * waits do not grow with it, to leave time for retransmissions.
+/* Returns the retransmission time-out. One reply after a time-out suggests a loss, but several in a
+ * row may mean that the round trip has grown. The first wait of a request then grows until the
+ * round trip can be measured again. Later waits do not grow with it, to leave time for
+ * retransmissions.
  */
 uint64_t client_pace_patience_us(const struct client_pace *pace, uint32_t losses)
 {

@@ -6,23 +6,26 @@
 
 #include "dataplane/client/client.h"
 
-/* Each round but the first divides the sizes in question by STEPS, and tries the full size twice.
- * So a path counts as narrow after nine full datagrams were lost while short ones were not.
+/* A search for the path MTU has up to ROUNDS rounds of PINGs. Each but the first divides the range
+ * of possible sizes by STEPS, and tries the full size twice. So the MTU is lowered only after nine
+ * full datagrams were lost while short ones were not.
  */
 #define ROUNDS 5u
 #define STEPS 4u
-/* A round without a PONG is sent at most this often. The lower limit applies while requests wait
- * for the search; the higher one allows for a round trip that has grown.
+/* A search for the path MTU ends after this many rounds of PINGs in a row have timed out. The lower
+ * limit applies while requests wait for the search; the higher one allows for a longer round trip.
  */
 #define SILENT_ROUNDS_AWAITED_MAX 3u
 #define SILENT_ROUNDS_MAX 10u
-/* After a search, losses start no new one for this many retransmission time-outs. */
+/* After a search for the path MTU, losses start no new one for this many retransmission time-outs.
+ */
 #define PAUSE_PATIENCES 4u
-/* A congested link also loses datagrams, and searches add to its load. So each recent round but the
- * first lengthens the pause between searches by this time, up to WIDEN_AFTER_US.
+/* Each recent round of PINGs but the first lengthens the pause between searches for the path MTU by
+ * this time, up to WIDEN_AFTER_US. Searches would otherwise add to the load of a congested link.
  */
 #define PAUSE_US_PER_ROUND UINT64_C(400000)
-/* A path that did not carry the full size is searched again after this time. */
+/* A path MTU that was found to be below the node's datagram size is probed again after this time.
+ */
 #define WIDEN_AFTER_US 5000000u
 
 static bool is_searching(const struct client_path *path)
@@ -89,7 +92,9 @@ static void settle(struct godwit *client, struct client_session *session, uint32
 		client_request_review_all(client, session);
 }
 
-/* All ports of a node have the same path. */
+/* Starts a new session's search for the path MTU, or reuses the result from another port of its
+ * node.
+ */
 void client_path_init(struct godwit *client, struct client_session *session)
 {
 	const struct client_session *home = client->map.home;
@@ -128,7 +133,9 @@ void client_path_suspect(struct godwit *client, struct client_session *session, 
 	search(client, session, CLIENT_PATH_SEARCHING);
 }
 
-/* The size shrinks by a quarter as a guess, which remains if the search gets no answer. */
+/* Starts a search for the path MTU after the kernel refused 'size' bytes. The limit drops to three
+ * quarters of 'size' as a guess, which remains if the search gets no answer.
+ */
 void client_path_refused(struct godwit *client, struct client_session *session, uint32_t size)
 {
 	struct client_path *path = &session->path;
@@ -148,7 +155,7 @@ bool client_path_on_pong(struct godwit *client, struct client_session *session,
 	if (session->state != CLIENT_SESSION_OPEN || header->token != session->nonce ||
 	    size > session->datagram_size_max)
 		return false;
-	/* A PONG of the full size proves the path, even if it belongs to an earlier round. */
+	/* A PONG of the largest size ends the search for the path MTU, even if it comes late. */
 	if (size == session->datagram_size_max) {
 		settle(client, session, session->datagram_size_max);
 		return true;
@@ -177,7 +184,8 @@ void client_path_tick(struct godwit *client, struct client_session *session)
 
 	if (path->state == CLIENT_PATH_SETTLED && path->size_max < session->datagram_size_max &&
 	    client->now_us >= path->since_us + WIDEN_AFTER_US) {
-		/* No loss has caused this search, so earlier rounds do not lengthen the next pause.
+		/* No loss has caused this search for the path MTU, so the pause between searches is
+		 * reset.
 		 */
 		path->rounds_lately = 0;
 		search(client, session, CLIENT_PATH_SEARCHING);

@@ -23,7 +23,7 @@
 #define CLIENT_PLAYGROUND_ADDRESS_SIZE 24u
 #define CLIENT_PLAYGROUND_FIND_S 1u
 
-/* Returns the size of '*address'. */
+/* Writes the socket address of playground 'number' to '*address', and returns its size in bytes. */
 static inline socklen_t client_playground_address(uint32_t number, struct sockaddr_un *address)
 {
 	int size;
@@ -34,7 +34,9 @@ static inline socklen_t client_playground_address(uint32_t number, struct sockad
 	return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)size);
 }
 
-/* Anybody can take or call such a socket, so both ends check who the other is. */
+/* Returns whether the socket's peer runs as this user. Both ends check that, because anybody can
+ * bind or call an abstract Unix socket.
+ */
 static inline bool client_playground_is_own(int fd)
 {
 	struct ucred peer;

@@ -8,13 +8,15 @@
 
 struct client_query {
 	uint64_t first_sent_us;
-	/* This and the next four fields save those of the write. */
+	/* The fields from 'wire' to 'opcode' save the original write, for client_query_end() to
+	 * restore.
+	 */
 	uint8_t *wire;
 	uint32_t wire_size;
 	uint32_t value_size;
 	uint16_t key_offset;
 	uint8_t opcode;
-	/* These bytes are the encoded RECALL. */
+	/* These bytes are the encoded RECALL, which asks whether the write was executed. */
 	uint8_t bytes[];
 };
 

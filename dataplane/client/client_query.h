@@ -9,13 +9,13 @@
 #include "dataplane/client/client_operation.h"
 #include "dataplane/client/client_request.h"
 
-/* Turns a write that was just taken out of 'request' into a RECALL, which is routed and repeated
- * like a read. Returns false and changes nothing if there is no memory.
+/* Turns a write that was just taken out of 'request' into a RECALL, which asks whether it was
+ * executed and is repeated like a read. Returns false and changes nothing without memory.
  */
 bool client_query_begin(struct client_operation *operation, const struct client_request *request);
 
-/* Turns the RECALL back into the write, and returns when the write was first sent. The operation
- * must be in no queue and no request.
+/* Turns an outcome query (RECALL) back into its write, and returns when that was first sent, in
+ * microseconds. The operation must be in no queue and no request.
  */
 uint64_t client_query_end(struct client_operation *operation);
 

@@ -17,7 +17,7 @@ static inline bool must_limit_replies(const struct client_session *session)
 	       session->large_value_size_max > 0;
 }
 
-/* Returns whether operation 'i', which is live, is a GET that is sent as GET_PART. */
+/* Returns whether operation 'i', which must still be in the request, is a GET sent as GET_PART. */
 static inline bool is_limited(const struct client_request *request, uint32_t i)
 {
 	return request->opcodes[i] == WIRE_GET_PART && request->operations[i]->opcode == WIRE_GET;
@@ -43,7 +43,9 @@ void client_request_put_in_outbox(struct godwit *client, struct client_request *
 /* Removes the request from the list that request->place names. */
 void client_request_take_out(struct godwit *client, struct client_request *request);
 
-/* Undoes client_request_charge(), once neither the request nor its reply occupies a socket. */
+/* Releases the request's share of the budget of socket buffers, once neither it nor its reply
+ * occupies a socket.
+ */
 void client_request_discharge(struct godwit *client, struct client_request *request);
 
 /* Inserts the request into a list of waiting or orphaned requests, which is sorted by due time. */
@@ -58,14 +60,14 @@ struct client_operation *client_request_take_operation(struct client_request *re
 /* Routes the request's operations anew, and destroys the request. */
 void client_request_dissolve(struct godwit *client, struct client_request *request);
 
-/* Works like client_request_dissolve(), but its writes ask the next owner whether they were
- * executed.
+/* Destroys the request and routes its operations anew. Its writes become queries that ask the next
+ * owner whether they were executed.
  */
 void client_request_query_all(struct godwit *client, struct client_request *request);
 
 /* ---- client_request_build.c ---- */
 
-/* Improves the guess of how many values fit one reply. */
+/* Adds a value of 'size' bytes to the average from which the size of replies is estimated. */
 void client_request_note_value_size(struct godwit *client, uint32_t size, bool is_read);
 
 #endif

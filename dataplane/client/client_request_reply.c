@@ -18,7 +18,9 @@
 /* After RETRY, an operation pauses for at least its age divided by this, up to one retry interval.
  */
 #define RETRY_AGE_SHARE 16u
-/* A refused PUT_PART pauses this many times as long, because each attempt sends all its bytes. */
+/* After RETRY, a PUT_PART pauses this many times as long as other operations, because each attempt
+ * sends all its bytes.
+ */
 #define PART_PAUSE_FACTOR 4u
 
 /* ---- judging ---- */
@@ -121,8 +123,8 @@ static void ask_with_more_room(struct godwit *client, const struct client_reques
 	client_route(client, operation);
 }
 
-/* A node without free memory still returns the value for GET_AND_TOUCH, though it cannot change the
- * expiry.
+/* Returns whether the reply carries a value. NO_SPACE may: a full node still returns the value for
+ * GET_AND_TOUCH, though it cannot change the expiry.
  */
 static bool has_value(const struct client_operation *operation, const struct wire_reply_op *reply)
 {
@@ -326,7 +328,7 @@ static void end(struct godwit *client, struct client_request *request,
 	client_request_destroy(client, request);
 }
 
-/* Every operation ends with 'status'. */
+/* Completes all remaining operations of the request with 'status', and destroys the request. */
 static void end_all(struct godwit *client, struct client_request *request,
 		    enum godwit_status status)
 {

@@ -12,7 +12,7 @@
 #include "dataplane/client/client_world.h"
 
 #define CLIENT_SEED_COUNT_MAX 16u
-/* All seeds together have at most this many addresses. Further ones are ignored. */
+/* The configured servers together have at most this many addresses. Further ones are ignored. */
 #define CLIENT_SEED_ADDRESS_COUNT_MAX 64u
 
 struct client_seed {
@@ -23,16 +23,16 @@ struct client_seed {
 struct client_seeds {
 	struct client_seed named[CLIENT_SEED_COUNT_MAX];
 	uint32_t named_count;
-	/* At least one seed is a host name, so the addresses may change. */
+	/* At least one configured server is a host name, so the addresses may change. */
 	bool has_names;
 	struct node_address addresses[CLIENT_SEED_ADDRESS_COUNT_MAX];
 	uint32_t address_count;
-	/* The names are not resolved again before this time. */
+	/* The servers' host names are not resolved again before this time. */
 	uint64_t look_up_after_us;
 };
 
-/* Reads "ADDRESS[:PORT]", or several, separated by commas. Returns false if it cannot be read;
- * whether a name has an address is not asked.
+/* Parses a list of "ADDRESS[:PORT]", separated by commas, into 'seeds'. Returns false if it is
+ * malformed. It resolves no names.
  */
 bool client_seeds_read(struct client_seeds *seeds, const char *text, uint16_t port_default);
 
@@ -42,7 +42,7 @@ bool client_seeds_read(struct client_seeds *seeds, const char *text, uint16_t po
 void client_seeds_look_up(struct client_seeds *seeds, const struct client_world *world,
 			  bool is_brief);
 
-/* Returns whether a seed has an IPv6 address, or is a name that may get one. Call
+/* Returns whether a configured server has an IPv6 address, or a name that may get one. Call
  * client_seeds_look_up() first.
  */
 bool client_seeds_may_be_ipv6(const struct client_seeds *seeds);

@@ -13,10 +13,12 @@
  * join those of several.
  */
 struct client_segments {
-	/* The segments were cut for this path size. It is 0 until they are cut. */
+	/* The segments were cut for a path that carries this many bytes. It is 0 until they are
+	 * cut.
+	 */
 	uint32_t path_size;
 	uint32_t count;
-	/* The kernel has taken this many of them in the present transmission. */
+	/* The kernel has accepted this many segments in the present transmission. */
 	uint32_t sent;
 	struct client_datagram segments[WIRE_JOINER_FRAGMENTS_MAX];
 	uint8_t bytes[WIRE_JOINED_SIZE_MAX +
@@ -46,7 +48,7 @@ void client_segment_shuffle(struct godwit *client, struct client_segments *cut);
  */
 struct client_joiner;
 
-/* Returns whether the datagram was of use. It may change the bytes. */
+/* Handles a reassembled datagram, whose bytes it may change. Returns false if it was ignored. */
 typedef bool client_datagram_handler(struct godwit *client, struct client_datagram *datagram);
 
 /* Hands each datagram that the segment completes to 'handle'. Returns false if the segment, or one
@@ -55,12 +57,12 @@ typedef bool client_datagram_handler(struct godwit *client, struct client_datagr
 bool client_segment_take(struct godwit *client, const struct client_datagram *segment,
 			 client_datagram_handler *handle);
 
-/* The request got no reply twice. If it is long, or if segments of a reply are missing, its session
- * uses short datagrams for a while.
+/* Reports that the request got no reply twice. If it was sent in segments, or segments of a reply
+ * are missing, its session avoids segments for a while.
  */
 void client_segment_suspect(struct godwit *client, const struct client_request *request);
 
-/* Allows long datagrams again when the pause that client_segment_suspect() began has passed. */
+/* Lets the session use segments again once the pause that followed their loss has passed. */
 void client_segment_tick(const struct godwit *client, struct client_session *session);
 
 /* Returns the bytes of the longest reply that a read may ask for now. */

@@ -11,7 +11,9 @@
 
 #include "dataplane/wire/wire_codec.h"
 
-/* All zeros mean that nothing is known. */
+/* This records whether several packets sent as one message (UDP_SEGMENT) reach a node. All zeros
+ * mean that nothing is known.
+ */
 struct client_series {
 	bool passes;
 	uint64_t probe_after_us;
@@ -20,10 +22,13 @@ struct client_series {
 struct client_session;
 struct godwit;
 
-/* Sends the PINGs, unless series are known to pass or they were sent lately. */
+/* Tests with two PINGs whether UDP_SEGMENT messages reach the session's node, unless they are known
+ * to, or were tested within the last second.
+ */
 void client_series_probe(struct godwit *client, struct client_session *session);
 
-/* Returns false if the PONG answers no probe. */
+/* Notes a PONG for the test of whether UDP_SEGMENT works. Returns false if it answers another PING.
+ */
 bool client_series_on_pong(struct client_session *session, const struct wire_header *header);
 
 #endif

@@ -40,11 +40,12 @@ struct client_transfer {
 	struct client_session *uploads_to;
 	/* The transfer has started, and no longer waits for others to end. */
 	bool is_active;
-	/* A read collects its bytes here. */
+	/* A read collects the parts of its value in this buffer. */
 	struct client_value *value;
 	uint8_t publication[WIRE_REQUEST_OP_SIZE + 12 + WIRE_KEY_SIZE_MAX + WIRE_UPLOAD_SIZE +
 			    WIRE_TRAILER_SIZE_MAX];
-	/* This many parts may be open. A refusal leaves one, and each part that arrives adds one.
+	/* This many parts may be queued or in flight. A refusal sets it to 1, and each reply adds
+	 * 1.
 	 */
 	uint32_t window;
 	/* New parts wait until this time, as the last refusal has asked. */
@@ -60,7 +61,9 @@ TAILQ_HEAD(client_transfer_list, client_transfer);
 struct client_guess {
 	/* The last GET found this many parts; 0 if its value fitted a reply or was missing. */
 	uint32_t part_count;
-	/* This many more GETs must find the same before the handle guesses. */
+	/* This many more GETs must find an unchanged number of parts before parts are requested in
+	 * advance.
+	 */
 	uint32_t doubt;
 };
 
@@ -72,7 +75,7 @@ struct godwit;
  */
 void client_transfer_guess(struct godwit *client, struct client_operation *operation);
 
-/* Updates the guess after a GET that found a value of 'size' bytes, or none. */
+/* Updates the predicted number of parts after a GET found 'size' bytes, or no value. */
 void client_transfer_learn(struct client_guess *guess, size_t size);
 
 /* Makes the handle wait for a slow network rather than end within timeout_ms. From now on, each
@@ -101,13 +104,15 @@ bool client_transfer_go_on(struct godwit *client, const struct client_session *s
 void client_transfer_take(struct godwit *client, struct client_operation *part,
 			  const struct wire_reply_op *reply);
 
-/* The node had no room for a part of this upload. All its parts that are in no request are freed,
- * and it goes on with a single one at 'not_before_us'.
+/* Pauses an upload after the node had no room for a part. The parts that are in no request are
+ * freed, and the upload goes on with a single one at 'not_before_us'.
  */
 void client_transfer_slow_down(struct godwit *client, struct client_transfer *transfer,
 			       uint64_t not_before_us);
 
-/* A part ended with 'status', without an answer, and is about to be freed. */
+/* Handles a part that ended with 'status' and without an answer. Its transfer fails, unless it no
+ * longer depends on the part. The caller frees the part.
+ */
 void client_transfer_fail(struct godwit *client, struct client_operation *part,
 			  enum godwit_status status);
 

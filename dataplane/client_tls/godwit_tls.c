@@ -22,8 +22,8 @@
 #define HOST_SIZE 256u
 /* The HTTP request and its reply must each fit this many bytes. */
 #define TEXT_SIZE 8192u
-/* A node that has not answered at all is given up early, so that the next one is asked before the
- * handle's time-out.
+/* A node that sends nothing for this long is given up, so that the next one is asked before the
+ * client's time-out.
  */
 #define SILENCE_MS_MAX 1000u
 #define EXCHANGE_MS_MAX 10000u
@@ -42,22 +42,28 @@ struct tls_login {
 	uint32_t admin_count;
 	/* This is the index of the node that is being asked, or has answered last. */
 	uint32_t admin_at;
-	/* This many nodes have failed in the present fetch. */
+	/* This many nodes have failed in the present attempt to fetch a ticket. */
 	uint32_t failures;
-	/* This many fetches have failed at all nodes. */
+	/* This many attempts to fetch a ticket have failed at all nodes. */
 	uint32_t rounds;
-	/* One failure of this fetch was a refusal. */
+	/* The login at one of the nodes has failed with GODWIT_DENIED in the present fetch of a
+	 * ticket.
+	 */
 	bool is_denied;
 	char *secret, *ca_file, *cert_file, *key_file;
 	uint32_t lifetime_s;
 	char error[512];
 
-	/* The remaining fields belong to the running exchange. 'ssl' is NULL if there is none. */
+	/* This is the TLS connection of the running request for a ticket, or NULL. The fields below
+	 * belong to that request.
+	 */
 	SSL *ssl;
 	int fd;
 	pid_t process;
 	uint64_t stepped_ms;
-	/* The exchange has taken this long. A pause between calls adds at most PAUSE_MS_COUNTED. */
+	/* The request for a ticket has taken this long. A pause between calls of fetch() adds at
+	 * most PAUSE_MS_COUNTED.
+	 */
 	uint64_t waited_ms;
 	bool is_heard;
 	bool has_asked;
@@ -105,7 +111,7 @@ static bool open_text(struct godwit_security *security, const void *key, uint8_t
 
 /* ---- the connection ---- */
 
-/* Records the reason, unless that would hide an earlier refusal. Returns 'status'. */
+/* Writes 'reason' to login->error, unless that would hide an earlier denial. Returns 'status'. */
 static enum godwit_status fail(struct tls_login *login, enum godwit_status status,
 			       const char *reason)
 {
@@ -127,8 +133,8 @@ static const char *reason_of_openssl(void)
 	return reason ? reason : "the connection was closed";
 }
 
-/* Returns NULL on failure, with the reason in login->error. The empty passphrase keeps OpenSSL from
- * asking at the terminal.
+/* Creates a TLS context with the login's certificates. Returns NULL on failure, with the reason in
+ * login->error. The empty passphrase keeps OpenSSL from asking at the terminal.
  */
 static SSL_CTX *create_context(struct tls_login *login)
 {
@@ -148,7 +154,7 @@ static SSL_CTX *create_context(struct tls_login *login)
 	else if (key_file && !SSL_CTX_use_PrivateKey_file(context, key_file, SSL_FILETYPE_PEM))
 		culprit = key_file;
 	if (!culprit) {
-		/* An issuing authority is trusted without its root. */
+		/* An intermediate certificate authority is trusted without its root certificate. */
 		X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
 		SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
 		return context;
@@ -211,7 +217,7 @@ static enum godwit_status begin(struct tls_login *login)
 	return connect_to(login, admin);
 }
 
-/* Frees the exchange. It sends nothing, so a child process may end an exchange of its parent. */
+/* Closes the HTTPS connection. It sends nothing, so a child process may close its parent's. */
 static void end(struct tls_login *login)
 {
 	SSL_free(login->ssl);
@@ -286,7 +292,7 @@ static const char *value_of(const char *body, const char *name)
 	return at ? at + strlen(name) + strspn(at + strlen(name), ": \"") : "";
 }
 
-/* Returns the number of bytes, or 0 if there are none, or too many. */
+/* Decodes hexadecimal text into 'bytes'. Returns their number, or 0 if they exceed 'room'. */
 static uint32_t read_hex(const char *text, uint8_t *bytes, size_t room)
 {
 	const size_t size = strspn(text, "0123456789abcdef") / 2;
@@ -318,7 +324,7 @@ static enum godwit_status read_reply(struct tls_login *login, const char *body,
 		    reason);
 }
 
-/* The reply is a JSON object, so it is complete when its braces are closed. */
+/* Returns whether the JSON object in 'body' is complete, which it is when its braces are closed. */
 static bool is_complete(const char *body)
 {
 	int depth = 0;
@@ -360,7 +366,9 @@ static enum godwit_status step(struct tls_login *login, struct godwit_ticket *ti
 	return broken ? fail(login, GODWIT_NO_SERVER, strerror(broken)) : GODWIT_BUSY;
 }
 
-/* A fetch fails when each node has failed once. */
+/* Advances the fetch of a ticket. Returns GODWIT_BUSY while it runs, GODWIT_OK with '*ticket', or
+ * an error once each node has failed.
+ */
 static enum godwit_status fetch(struct godwit_security *security, struct godwit_ticket *ticket)
 {
 	struct tls_login *login = login_of(security);

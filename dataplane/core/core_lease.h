@@ -5,7 +5,9 @@
 
 #include <stdint.h>
 
-/* A core serves beyond a lease whose end has this bit, unless its clock has leapt there. */
+/* This bit is set in a lease's end time if the node has no fencing. A core then serves past that
+ * time, unless its clock got there by a leap (CORE_LEASE_LEAP_MS).
+ */
 #define CORE_LEASE_UNFENCED (UINT64_C(1) << 63)
 /* A longer time between two readings of a core's clock is a leap. */
 #define CORE_LEASE_LEAP_MS 2000u

@@ -7,14 +7,13 @@
 #include <stdint.h>
 #include <sys/param.h>
 
-/* A slice is a row of small steps. It ends before a step that would take it beyond this time.
- * Slices are longer where requests wait longer than that anyway: in the kernel, or for a worker
- * that sleeps or shares its CPU.
+/* A worker works on a move in slices of at most this many nanoseconds. The long limit applies where
+ * requests wait longer anyway: in the kernel, or for a worker that sleeps or shares its CPU.
  */
 #define MOVE_SLICE_NS 3000u
 #define MOVE_SLICE_LONG_NS 15000u
-/* A step handles one record or slot for each so many nanoseconds of a slice. Its cache misses
- * overlap, so a step is as large as a short slice allows.
+/* A slice's length divided by this gives the number of records or slots in one step of a move. A
+ * step's cache misses overlap, so a step is as large as a short slice allows.
  */
 #define MOVE_SLICE_NS_PER_WORK 93u
 #define MOVE_STEP_WORK_MAX 64u
@@ -22,17 +21,19 @@
 #define MOVE_FLOOR_PERCENT 3u
 /* Where threads share a CPU, each should get it once in this time. */
 #define MOVE_ROUND_NS 500000u
-/* Of a worker's time without a CPU, at most so many rounds earn it time for a move. A longer
- * absence means that the machine has stalled.
+/* A worker earns time for a move while other threads have its CPU, but for at most this many times
+ * MOVE_ROUND_NS. A longer absence means that the machine has stalled.
  */
 #define MOVE_ABSENCE_ROUNDS_MAX 20u
 
-/* Times are ticks of any one clock. Thread safety: none. */
+/* Limits the time that one worker spends on moves. Times are ticks of any one clock. Only that
+ * worker uses the struct.
+ */
 struct move_share {
 	/* One step handles so many records or slots. */
 	uint32_t step_work;
 	uint64_t slice_ticks;
-	/* From then on a slice runs although requests wait. */
+	/* From this time on, in ticks, the next slice of a move runs even if requests wait. */
 	uint64_t due_at;
 };
 
@@ -45,14 +46,14 @@ static inline void move_share_init(struct move_share *share, uint64_t ticks_per_
 	};
 }
 
-/* Whether a slice runs now. 'is_idle': the last poll found no request. */
+/* Returns whether a slice of a move runs now. 'is_idle' says that the last poll found no request.
+ */
 static inline bool move_share_is_due(const struct move_share *share, uint64_t now, bool is_idle)
 {
 	return is_idle || now >= share->due_at;
 }
 
-/* Whether a slice that has taken 'spent' so far, 'step' of it for its last step, has room for
- * another one.
+/* Returns whether a slice that has run for 'spent' ticks has time for another step of 'step' ticks.
  */
 static inline bool move_share_has_room(const struct move_share *share, uint64_t spent,
 				       uint64_t step)
@@ -60,8 +61,8 @@ static inline bool move_share_has_room(const struct move_share *share, uint64_t 
 	return spent + step <= share->slice_ticks;
 }
 
-/* A slice ran from 'start' to 'end'. One that took far too long has lost its CPU: that time was not
- * the move's.
+/* Schedules a busy worker's next slice of a move, after one that ran from 'start' to 'end'. At most
+ * twice a slice's limit is charged, because a longer slice has lost its CPU.
  */
 static inline void move_share_charge(struct move_share *share, uint64_t start, uint64_t end)
 {
@@ -71,9 +72,8 @@ static inline void move_share_charge(struct move_share *share, uint64_t start, u
 	share->due_at = end + spent * (100 - MOVE_FLOOR_PERCENT) / MOVE_FLOOR_PERCENT;
 }
 
-/* How long a worker keeps a shared CPU for a move, after other threads have had it for 'away'. It
- * takes what they have left of a round. So it gets all the time that they do not need, and only its
- * floor when they need all. The others include workers that move items, too.
+/* Returns for how many ticks a worker keeps a shared CPU for a move, after other threads have had
+ * it for 'away' ticks: the rest of 'round', but at least MOVE_FLOOR_PERCENT of the time.
  */
 static inline uint64_t move_share_turn(uint64_t round, uint64_t away)
 {

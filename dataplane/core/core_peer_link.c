@@ -2,7 +2,7 @@
 /* Schedules the PINGs to a node, and marks it as silent when too many get no answer. */
 #include "dataplane/core/core_peer_link.h"
 
-/* Whether one of the PINGs to the present port was answered. */
+/* Returns whether the peer has answered a PING to the UDP port that is being tested. */
 static bool is_answered(const struct peer_link *link)
 {
 	uint32_t answered = __atomic_load_n(&link->answered, __ATOMIC_RELAXED);
@@ -33,7 +33,9 @@ static void judge(struct peer_link *link, uint16_t worker_count, uint64_t now_ms
 	}
 }
 
-/* A node in doubt has all its ports asked within one interval, as long as they answer. */
+/* Returns the time between two PINGs. With 'is_urgent', all ports of the peer are tested within
+ * PEER_LINK_URGENT_ASK_MS, as long as they answer.
+ */
 static uint32_t interval_ms(const struct peer_link *link, uint16_t worker_count, bool is_urgent)
 {
 	if (!is_urgent)

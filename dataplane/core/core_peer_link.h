@@ -12,7 +12,9 @@
 #define PEER_LINK_ASK_MS 1000u
 /* So many PINGs in a row without an answer make a node silent. */
 #define PEER_LINK_MISSED_MAX 3u
-/* This interval and this limit apply while the node is in doubt. */
+/* While a peer is in doubt, it gets PINGs at this interval, and counts as silent after this many
+ * without an answer.
+ */
 #define PEER_LINK_URGENT_ASK_MS 100u
 #define PEER_LINK_URGENT_MISSED_MAX 20u
 
@@ -33,28 +35,30 @@ struct peer_link {
 	uint32_t ipv4;
 	/* This is the UDP port of the node's first worker. */
 	uint16_t port;
-	/* The PINGs go to this worker's port now. */
+	/* This is the index of the peer's worker whose UDP port gets the PINGs now. */
 	uint16_t worker;
 	/* So many route tables name this link. */
 	uint32_t references;
 	/* This is the number of the last PING, or 0 before the first. */
 	uint32_t asked;
-	/* This is the number of the first PING to the present port. */
+	/* This is the number of the first PING to the peer's UDP port that is being tested. */
 	uint32_t first;
 	uint64_t asked_ms;
 	uint64_t first_ms;
-	/* The sending worker had counted so many heartbeats at the last PING. */
+	/* The worker that sends the PINGs had made this many turns at the last PING. */
 	uint64_t beats;
 	/* This is the number of the last PING that was answered. */
 	uint32_t answered;
 	bool is_silent;
-	/* An answer to the open trial also answers the PING of this number. */
+	/* The PING of this number counts as answered if the running test of the path gets an
+	 * answer.
+	 */
 	uint32_t tried;
 	struct peer_path path;
 };
 
-/* Judges what became of the PINGs so far. Returns true when another one is due: number 'asked', to
- * 'port' + 'worker' of the node's 'worker_count' ports; it is noted as sent.
+/* Returns whether another PING to the peer is due. If so, it updates 'is_silent', and the caller
+ * must send PING number link->asked to the UDP port link->port + link->worker.
  */
 bool peer_link_ask(struct peer_link *link, uint16_t worker_count, bool is_urgent, uint64_t now_ms);
 

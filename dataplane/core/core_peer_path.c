@@ -5,39 +5,48 @@
 #include <sys/param.h>
 
 #define BIT(shape) (1u << (shape))
-/* A sequence has the shape above so many bits of the time at which the PING was sent. */
+/* The sequence number of a test PING has the sending time, in milliseconds, in this many low bits.
+ * Its enum peer_shape stands above them.
+ */
 #define TIME_BITS 24u
 #define TIME_MASK ((1u << TIME_BITS) - 1)
 
-/* A sound path is tried at the first interval, and at the second while a stream repeats itself. */
+/* A healthy path is tested every ROUTINE_MS, or every STALLED_MS while a stream retransmits. */
 #define ROUTINE_MS 1000u
 #define STALLED_MS 150u
-/* Each trial without any answer makes the next one wait so much longer. */
+/* Each unanswered test of a path makes the next test wait this much longer for its answers. */
 #define UNANSWERED_MS 5u
-/* Clocks of milliseconds and sleeping workers add so much to a round trip without a queue. */
+/* A round trip may take this much longer without counting as delayed by a queue, because clocks are
+ * coarse and workers sleep.
+ */
 #define JITTER_MS 3u
-/* After so many slow trials in a row that lose nothing, the path counts as longer, and not as full.
- * A full link that loses LOSS_HIGH passes them once in a billion times. Series are judged earlier,
- * because a mistake about them costs little.
+/* After this many slow tests in a row without a loss, a path's delay is put down to a longer route,
+ * and not to congestion. A congested link that loses LOSS_HIGH passes them once in a billion times.
+ * PEER_SHAPE_SERIES is judged after the lower number, because a mistake there costs little.
  */
 #define LONGER_WAY_TRIALS 128u
 #define LONGER_WAY_SERIES_TRIALS 32u
 
-/* A shape is given up after so many failures in a row, and used again after as many passes. */
+/* A way of sending (enum peer_shape) is given up after this many failed tests in a row, and used
+ * again after as many passed ones.
+ */
 #define STREAK 8
 
-/* The last trial counts for this share of 'loss'. A trial has two frames in each direction, so a
- * path that loses 1 % of all frames fails 4 % of its trials.
+/* The newest test has a weight of 1 / LOSS_WEIGHT in a path's average loss. A test has two frames
+ * in each direction, so a path that loses 1 % of all frames fails 4 % of its tests.
  */
 #define LOSS_WEIGHT 32u
 #define PERCENT 10000u
 #define LOSS_DOUBTED (2 * PERCENT)
-/* A path becomes lossy when its loss stays above the first level, and sound below the second. */
+/* A path becomes lossy when its share of failed tests stays above LOSS_HIGH for LOSS_HIGH_MS, and
+ * healthy again when the share stays below LOSS_LOW for LOSS_LOW_MS.
+ */
 #define LOSS_HIGH (15 * PERCENT)
 #define LOSS_HIGH_MS 1500u
 #define LOSS_LOW (8 * PERCENT)
 #define LOSS_LOW_MS 5000u
-/* Another path works if it loses less by this factor. */
+/* A peer is blamed for a lossy path only if it loses this many times more than another peer's path.
+ */
 #define LOSS_FACTOR 4u
 
 /* ---- sending ---- */
@@ -102,8 +111,9 @@ void peer_path_answered(struct peer_path *path, uint32_t sequence, uint64_t now_
 			 (uint64_t)sequence << 32 | round_trip_ms, __ATOMIC_RELAXED);
 }
 
-/* Returns the shapes of the open trial that have passed, and lowers '*fastest_ms' to their least
- * round trip. Late answers to earlier trials only make the next wait longer.
+/* Returns a bit for each enum peer_shape whose PING was answered in the running test, and lowers
+ * '*fastest_ms' to their least round trip. Late answers to earlier tests only prolong the next
+ * wait.
  */
 static uint32_t take_answers(struct peer_path *path, uint32_t *fastest_ms)
 {
@@ -123,7 +133,9 @@ static uint32_t take_answers(struct peer_path *path, uint32_t *fastest_ms)
 	return passed;
 }
 
-/* Learns the round trip of the empty path. Returns whether this trial has waited in a queue. */
+/* Returns whether a test's round trip of 'fastest_ms' shows a queue in the network. It also updates
+ * the estimate of the round trip without queues.
+ */
 static bool has_met_queue(struct peer_path *path, uint32_t fastest_ms, bool has_loss)
 {
 	const uint32_t quick_ms = fastest_ms + fastest_ms / 8 + JITTER_MS;
@@ -144,7 +156,7 @@ static bool is_shape_lost(const struct peer_path *path, enum peer_shape shape, b
 
 static void judge_shapes(struct peer_path *path, uint32_t shapes, uint32_t passed)
 {
-	/* A series that is lost together with a single frame says nothing about series. */
+	/* If even a single full frame was lost, a lost series of frames is not counted. */
 	if (!(passed & BIT(PEER_SHAPE_FULL)))
 		shapes &= ~BIT(PEER_SHAPE_SERIES);
 	for (enum peer_shape shape = 0; shape < PEER_SHAPE_COUNT; shape++) {
@@ -197,7 +209,9 @@ bool peer_path_conclude(struct peer_path *path, uint64_t now_ms)
 	}
 	has_loss = shapes & ~passed & (BIT(PEER_SHAPE_TINY) | BIT(frame_in_use(path)));
 	if (has_met_queue(path, fastest_ms, has_loss)) {
-		/* The delay may be a tunnel with a smaller MTU. A short queue drops any series. */
+		/* Frame sizes are judged despite the delay, which may come from a tunnel with a
+		 * smaller MTU. Series of frames are spared at first, as any short queue drops them.
+		 */
 		judge_shapes(path,
 			     path->slow_count < LONGER_WAY_SERIES_TRIALS
 				     ? shapes & ~BIT(PEER_SHAPE_SERIES)

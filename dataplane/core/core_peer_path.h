@@ -18,10 +18,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The PINGs of a trial leave in this order. */
+/* A shape is a way to put a datagram into frames. A trial, which is one test of a path, sends PINGs
+ * of several shapes in this order.
+ */
 enum peer_shape {
 	PEER_SHAPE_TINY,
-	/* This is one frame of at most PEER_SHORT_FRAME_SIZE. */
+	/* The datagram is one frame of at most PEER_SHORT_FRAME_SIZE bytes. */
 	PEER_SHAPE_SHORT,
 	/* This is one frame of the largest size that both nodes take. */
 	PEER_SHAPE_FULL,
@@ -30,25 +32,29 @@ enum peer_shape {
 	PEER_SHAPE_COUNT,
 };
 
-/* Such a frame fits the least MTU of IPv6, also inside a tunnel. */
+/* A frame of this many bytes fits the least MTU of IPv6, also inside a tunnel. */
 #define PEER_SHORT_FRAME_SIZE 1100u
-/* A PING of this size leaves as a series, even if it fits one frame. */
+/* A PING of exactly this many bytes is cut into several segments, even if it fits one frame. */
 #define PEER_SERIES_PING_SIZE 8887u
-/* The sequence of a trial's PING has this bit. */
+/* This bit in a PING's sequence number says that the PING tests a path. */
 #define PEER_TRIAL_MARK UINT32_C(0x40000000)
-/* Two trials are at least so far apart. */
+/* Two tests of one path are at least this many milliseconds apart. */
 #define PEER_TRIAL_MS 25u
 
-/* A higher one is worse. The numbers are on the wire: never change one. */
+/* Says what is wrong with the path to a peer. A higher number is worse. The numbers are on the
+ * wire: never change one.
+ */
 enum peer_symptom {
 	PEER_SOUND = 0,
 	PEER_LOSES_SERIES = 1,
 	PEER_LOSES_FULL_FRAMES = 2,
-	/* Full syncs stand still on the bus. The control plane finds that out: see sync_trials.h.
+	/* Copying partitions to the peer over the bus makes no progress. The control plane finds
+	 * that out: see sync_trials.h.
 	 */
 	PEER_STALLS = 3,
 	PEER_LOSSY = 4,
-	/* These two blame the peer, because another path of this node works. */
+	/* The path stalls or is lossy while another path of this node works, so the peer is blamed.
+	 */
 	PEER_STALLS_ALONE = 5,
 	PEER_LOSSY_ALONE = 6,
 	PEER_SYMPTOM_COUNT,
@@ -61,75 +67,93 @@ static inline enum peer_symptom peer_symptom_without_blame(enum peer_symptom sym
 	return symptom == PEER_LOSSY_ALONE ? PEER_LOSSY : symptom;
 }
 
-/* All zeros are a sound path. */
+/* Holds the results of testing the network path to one peer. All zeros mean a healthy path. */
 struct peer_path {
-	/* Workers write these two, which are naturally atomic. An answer has the sequence of its
-	 * PING in the upper half, and the round trip in the lower one.
+	/* Each entry is the last answer to a test PING: its sequence number in the upper half, and
+	 * the round trip in milliseconds in the lower one. Workers write it atomically.
 	 */
 	uint64_t answers[PEER_SHAPE_COUNT];
+	/* A stream has retransmitted since the last test began. Workers set this atomically. */
 	bool has_stalled;
-	/* Workers read these two, which are naturally atomic. */
+	/* The path loses frames that are sent as a series. Workers read this atomically. */
 	bool loses_series;
+	/* The path loses frames of full size. Workers read this atomically. */
 	bool loses_full_frames;
 
 	bool is_lossy;
 	bool is_lossy_alone;
-	/* It has been lossy at some time. */
+	/* The path has been lossy at some time. */
 	bool was_lossy;
-	/* The open trial has these shapes, as bits. It is 0 between two trials. */
+	/* This has a bit for each enum peer_shape in the running test, and is 0 between tests. */
 	uint32_t shapes;
 	uint64_t tried_ms;
 	uint64_t series_tried_ms;
-	/* Each shape has passed so many trials in a row. A negative number counts failures. */
+	/* Each entry counts the tests in a row that a shape of PING has passed, or failed if
+	 * negative.
+	 */
 	int8_t streaks[PEER_SHAPE_COUNT];
-	/* So many trials in a row had no answer, and so many were slow but lost nothing. */
+	/* This many tests of the path in a row had no answer. */
 	uint32_t unanswered_count;
+	/* This many tests of the path in a row were slow but lost nothing. */
 	uint32_t slow_count;
-	/* A round trip below this has met no queue. It is 0 before the first answer. */
+	/* A round trip below this limit has waited in no queue. The limit is 0 before the first
+	 * answer.
+	 */
 	uint32_t quick_ms;
 	uint32_t slowest_ms;
-	/* This is the moving average of the trials with a loss, in millionths. */
+	/* This is the share of the path's tests that lost a PING, as a moving average in
+	 * millionths.
+	 */
 	uint32_t loss;
-	/* For so long the trials have spoken against 'is_lossy'. */
+	/* The measured loss has contradicted 'is_lossy' for this long. If that lasts, the flag
+	 * flips.
+	 */
 	uint32_t contrary_ms;
 };
 
-/* Whether the path needs trials at a short interval. */
+/* Returns whether the path has lost PINGs lately, and so needs tests at a short interval. */
 bool peer_path_is_doubted(const struct peer_path *path);
 
-/* Returns the shapes of the trial that is due, as bits, or 0. 'is_urgent' asks for the pace of a
- * doubted path.
+/* Returns a bit for each enum peer_shape of PING to send now, or 0 if no test is due. With
+ * 'is_urgent', a test is due as soon as the previous one has ended.
  */
 uint32_t peer_path_plan(const struct peer_path *path, bool is_urgent, uint64_t now_ms);
 /* Notes that PINGs of these shapes were sent, each with its peer_path_sequence(). */
 void peer_path_begin(struct peer_path *path, uint32_t shapes, uint64_t now_ms);
 uint32_t peer_path_sequence(enum peer_shape shape, uint64_t now_ms);
 
-/* Notes the answer to a PING with PEER_TRIAL_MARK (worker). */
+/* Records the round trip of an answered PING that has PEER_TRIAL_MARK (worker). */
 void peer_path_answered(struct peer_path *path, uint32_t sequence, uint64_t now_ms);
 
-/* Notes that a stream had to repeat a datagram, which brings the next trial forward (worker). */
+/* Notes that a stream had to repeat a datagram, so that the path is tested sooner (worker). */
 static inline void peer_path_note_stall(struct peer_path *path)
 {
 	__atomic_store_n(&path->has_stalled, true, __ATOMIC_RELAXED);
 }
 
-/* Judges the open trial if its time is over. Returns true if it has done so, and found an answer.
+/* Evaluates the running test of the path if its time is over. Returns true if it has done so and at
+ * least one PING was answered.
  */
 bool peer_path_conclude(struct peer_path *path, uint64_t now_ms);
 
-/* Compares the path with one that is not lossy. 'other' is NULL if this node has no such path. */
+/* Blames the peer for a lossy 'path' if 'other', a path that is not lossy, loses far less. 'other'
+ * is NULL if this node has no such path.
+ */
 void peer_path_compare(struct peer_path *path, const struct peer_path *other);
 
-/* Has the path tried at a short interval for a while, because the peer reports losses on it. */
+/* Makes the path's tests frequent for a while. Call it when the peer reports losses. */
 void peer_path_doubt(struct peer_path *path);
 
-/* Gives a new path the blame of an earlier one to the same member, until its own trials pass. */
+/* Marks a new path as lossy by its peer's fault, until its tests pass. Call it if an earlier path
+ * to that member was blamed. A path that has ever been lossy stays as it is.
+ */
 void peer_path_inherit_blame(struct peer_path *path);
 
 enum peer_symptom peer_path_symptom(const struct peer_path *path);
 
-/* Returns the most demanding shape in which datagrams may leave (worker). */
+/* Returns the best way of sending that works on the path: series of frames, single full frames, or
+ * short frames (worker).
+ */
 static inline enum peer_shape peer_path_shape(const struct peer_path *path)
 {
 	if (__atomic_load_n(&path->loses_full_frames, __ATOMIC_RELAXED))

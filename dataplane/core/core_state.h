@@ -71,7 +71,7 @@ struct core_shared {
 	bool idle_yields;
 	bool has_guest_cores;
 	bool skips_samples; /* of keys */
-	bool refuses_clear; /* no client gets a session without a deduplication slot */
+	bool refuses_clear; /* no client gets a session without a ticket */
 	struct port *port; /* NULL where a test moves the packets */
 	struct rte_mempool *pool;        /* of packets that a core sends unasked */
 	struct rte_mempool *long_pool;   /* of long datagrams; it is 'pool' if they fit a frame */

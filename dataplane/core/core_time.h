@@ -15,9 +15,9 @@
 #include "dataplane/core/core_lease.h"
 #include "dataplane/core/core_state.h"
 
-/* Returns the item time by 'told_shift_ms' under a lease that ends at 'until_ms'. A shorter jump
- * than the lease was seen by clients. After its correction the time waits instead of going back,
- * because expired items would return.
+/* Returns the item clock's time, which stands still once the lease has ended at 'until_ms'. After a
+ * small backward correction it also stands still instead of going back, or expired items would
+ * return.
  */
 static inline uint64_t core_time_under_lease(struct core *core, uint64_t until_ms)
 {
@@ -32,8 +32,8 @@ static inline uint64_t core_time_under_lease(struct core *core, uint64_t until_m
 	return core->leased_item_ms;
 }
 
-/* A new shift may make up for a jump that the core has not seen yet, so it reads the kernel's
- * clock. Without a port, a test sets the time.
+/* Adopts a new offset of the item clock from the core's clock. The offset may correct a jump that
+ * the core has not seen yet, so this rereads the kernel's clock, except in tests without a port.
  */
 static inline void core_time_take_shift(struct core *core, uint64_t shift_ms)
 {
@@ -47,7 +47,9 @@ static inline void core_time_take_shift(struct core *core, uint64_t shift_ms)
 			 __ATOMIC_RELAXED);
 }
 
-/* Call this whenever 'now_ms' has changed. The lease is read first, as it is published last. */
+/* Updates the core's item clock. Call this whenever core->now_ms has changed. The lease is read
+ * before the clock's offset, because it is published after it.
+ */
 static inline void core_time_update(struct core *core)
 {
 	const uint64_t until_ms = __atomic_load_n(&core->shared->serves_until_ms, __ATOMIC_ACQUIRE);
@@ -72,7 +74,7 @@ static inline uint64_t core_time_calendar_ms(const struct core *core)
 	return core_unix_ms(core) + core->item_shift_ms - core->told_shift_ms;
 }
 
-/* Reads the clock, and returns the time stamp counter. */
+/* Updates core->now_ms and the core's item clock, and returns the CPU's time stamp counter. */
 static inline uint64_t core_time_read(struct core *core)
 {
 	const uint64_t tsc = rte_rdtsc();

@@ -14,13 +14,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A worker's table has so many places. An upload's name chooses its place. */
+/* A worker's table has this many entries for values that the proxy offers it to copy. An upload's
+ * token and number choose its entry.
+ */
 #define VALUE_OFFERS 256u
 
 enum value_offer_state {
 	OFFER_FREE,
 	OFFER_OPEN,
-	/* Its maker is filling it in, or the worker is reading it. */
+	/* The proxy is filling the offer in, or the worker is copying its value. */
 	OFFER_IN_USE,
 };
 
@@ -38,13 +40,15 @@ static inline bool value_offer_change(struct value_offer *offer, uint32_t from, 
 					   __ATOMIC_RELAXED);
 }
 
-/* Ends the use that value_offer_find() has begun. */
+/* Unlocks an offer that value_offer_find() has returned, so that it can be withdrawn. */
 static inline void value_offer_release(struct value_offer *offer)
 {
 	__atomic_store_n(&offer->state, OFFER_OPEN, __ATOMIC_RELEASE);
 }
 
-/* The bytes must stay until the offer is withdrawn. NULL: the place of this name is taken. */
+/* Offers a value for the worker of 'table' to copy. 'bytes' must stay valid until the offer is
+ * withdrawn. Returns the offer, or NULL if its entry in the table is taken.
+ */
 static inline struct value_offer *value_offer_make(struct value_offer *table, uint64_t token,
 						   uint32_t upload, const uint8_t *bytes,
 						   uint32_t size)
@@ -61,13 +65,15 @@ static inline struct value_offer *value_offer_make(struct value_offer *table, ui
 	return offer;
 }
 
-/* False: the worker is reading it, so the caller has to try again. */
+/* Withdraws an offered value. Returns false while the worker reads it: the caller must try again.
+ */
 static inline bool value_offer_withdraw(struct value_offer *offer)
 {
 	return value_offer_change(offer, OFFER_OPEN, OFFER_FREE);
 }
 
-/* Returns the offer of that name, or NULL. */
+/* Returns the value offered for this token and upload, locked until value_offer_release(), or NULL.
+ */
 static inline struct value_offer *value_offer_find(struct value_offer *table, uint64_t token,
 						   uint32_t upload)
 {

@@ -21,13 +21,13 @@
 #define KEY_HOT_SIZE 384u
 
 struct seal_cipher {
-	/* This is NULL if intel-ipsec-mb does the work. */
+	/* This is OpenSSL's cipher context, or NULL if intel-ipsec-mb is used instead. */
 	EVP_CIPHER_CTX *openssl;
 #ifdef GODWIT_HAS_IPSEC_MB
 	aes_gcm_pre_t expand;
 	aes_gcm_enc_dec_t encrypt;
 	aes_gcm_enc_dec_t decrypt;
-	/* These take a message in steps. Index 1 encrypts, and index 0 decrypts. */
+	/* These functions process a message in pieces. Index 1 encrypts, and index 0 decrypts. */
 	aes_gcm_init_t begin;
 	aes_gcm_enc_dec_update_t update[2];
 	aes_gcm_enc_dec_finalize_t finalize[2];
@@ -45,8 +45,8 @@ struct seal_key {
 
 /* ---- ciphers ---- */
 
-/* The library's manager chooses the functions for this CPU. They do not use it, and it is large, so
- * it is freed at once.
+/* Takes intel-ipsec-mb's functions for this CPU, and returns false if it has none. The library's
+ * manager is large and only needed for the choice, so it is freed at once.
  */
 static bool choose_ipsec_mb(struct seal_cipher *cipher)
 {
@@ -180,7 +180,8 @@ struct message {
 	size_t size;
 };
 
-/* The first of the 'count' pieces has the nonce and the associated bytes, and the last one the tag.
+/* Encrypts or decrypts a message of 'count' pieces. Returns false if OpenSSL fails or the tag is
+ * wrong. The first piece has the nonce and the associated bytes, and the tag follows the last.
  */
 static bool run_openssl(EVP_CIPHER_CTX *openssl, const struct seal_key *key,
 			const struct message *pieces, size_t count, bool encrypts)

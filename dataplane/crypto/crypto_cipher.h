@@ -7,21 +7,21 @@
 
 #include "dataplane/wire/wire_client_seal.h"
 
-/* Both libraries give the same bytes. */
+/* Chooses the library that implements AES-256-GCM. All choices give the same bytes. */
 enum seal_library {
 	/* This is intel-ipsec-mb if the build has it and the CPU has AES-NI, otherwise OpenSSL. */
 	SEAL_FASTEST,
 	SEAL_OPENSSL,
 };
 
-/* Thread safety: one thread seals and opens with a cipher; any thread may pass it to
- * seal_key_create() meanwhile.
+/* Holds one thread's state for encrypting and decrypting. Other threads may only pass it to the
+ * functions that make keys.
  */
 struct seal_cipher;
 
-/* NULL without memory, or if OpenSSL offers no AES-256-GCM. */
+/* Returns a new cipher, or NULL without memory or if OpenSSL offers no AES-256-GCM. */
 struct seal_cipher *seal_cipher_create(enum seal_library library);
-/* Accepts NULL. */
+/* Frees the cipher. Accepts NULL. */
 void seal_cipher_destroy(struct seal_cipher *cipher);
 
 /* A key, prepared for all ciphers that were created with the same 'library'. Thread safety: it is
@@ -29,7 +29,7 @@ void seal_cipher_destroy(struct seal_cipher *cipher);
  */
 struct seal_key;
 
-/* NULL without memory. */
+/* Returns a key made of 'bytes' and prepared for the cipher's library, or NULL without memory. */
 struct seal_key *seal_key_create(const struct seal_cipher *cipher,
 				 const uint8_t bytes[WIRE_SEAL_KEY_SIZE]);
 /* seal_key_init() makes a key in so many bytes of the caller, who aligns them to 64 and wipes them.
@@ -47,16 +47,16 @@ void seal_key_destroy(struct seal_key *key);
 bool seal_derive(uint8_t bytes[WIRE_SEAL_KEY_SIZE], const uint8_t secret[WIRE_SEAL_KEY_SIZE],
 		 const uint8_t *info, size_t info_size);
 
-/* Calls seal_derive() and seal_key_create(). Returns NULL if either fails. */
+/* Returns a new key, derived from 'secret' and 'info' by HKDF-SHA256, or NULL on failure. */
 struct seal_key *seal_key_derive(const struct seal_cipher *cipher,
 				 const uint8_t secret[WIRE_SEAL_KEY_SIZE], const void *info,
 				 size_t info_size);
 
-/* Fetches what the following functions read of the key for a short datagram. */
+/* Prefetches the part of the key that the cipher reads for a short datagram. */
 void seal_key_prefetch(const struct seal_key *key);
 
-/* The next two functions neither allocate nor call the kernel. Their 'plain' and 'sealed' are the
- * same, or do not overlap.
+/* seal_encrypt() and seal_decrypt() neither allocate nor call the kernel. Their buffers 'plain' and
+ * 'sealed' must be the same, or not overlap.
  */
 
 /* Writes 'size' encrypted bytes and the tag to 'sealed'. If it returns false, the library has
@@ -66,8 +66,8 @@ bool seal_encrypt(struct seal_cipher *cipher, const struct seal_key *key,
 		  const struct wire_seal_context *context, const uint8_t *plain, size_t size,
 		  uint8_t *sealed);
 
-/* 'sealed' has 'size' bytes and the tag. Returns whether they are authentic; otherwise 'plain' must
- * not be read.
+/* Decrypts 'size' bytes at 'sealed', which the tag follows, into 'plain'. Returns whether they are
+ * authentic; otherwise 'plain' must not be read.
  */
 bool seal_decrypt(struct seal_cipher *cipher, const struct seal_key *key,
 		  const struct wire_seal_context *context, const uint8_t *sealed, size_t size,
@@ -86,7 +86,9 @@ struct seal_halves {
 	uint8_t *sealed;
 };
 
-/* Works as seal_encrypt() or seal_decrypt() does. */
+/* Encrypts from, or decrypts into, the two clear buffers of 'text'. Returns false if the library
+ * fails or the text is not authentic.
+ */
 bool seal_run_halves(struct seal_cipher *cipher, const struct seal_key *key,
 		     const struct wire_seal_context *context, const struct seal_halves *text,
 		     bool encrypts);

@@ -8,46 +8,50 @@
 
 #define TICKET_LIFETIME_S_MAX 3600u
 
-/* What a ticket holds. Nodes store none: the client shows it in each handshake, and cannot read it.
+/* A ticket proves that a client has logged in. Nodes store none: the client shows it, encrypted, in
+ * each handshake, and cannot read it.
  */
 struct ticket {
-	/* This is Unix time, big-endian. */
+	/* The ticket expires at this Unix time, which is big-endian. */
 	uint8_t expiry_ms[8];
 	struct user_proof proof;
 	uint8_t secret[WIRE_SEAL_KEY_SIZE];
 };
 
-/* A random nonce, the encrypted struct ticket, and the tag. The key is HKDF-SHA256(the cluster's
- * key, info = "godwit ticket 1").
+/* An encrypted ticket has this many bytes: a random nonce, the struct ticket, and the tag. Its key
+ * is HKDF-SHA256(the cluster's key, info = "godwit ticket 1").
  */
 #define TICKET_SIZE (WIRE_SEAL_NONCE_SIZE + sizeof(struct ticket) + WIRE_SEAL_TAG_SIZE)
 
-/* Thread safety: it does not change once it is published, so any thread may use it, each with a
- * cipher of its own.
+/* Holds the users and the keys for their tickets. It does not change once it is published, so any
+ * thread may use it, each with a cipher of its own.
  */
 struct client_access {
-	/* The serial of this set also identifies the whole struct. */
+	/* These users may open sessions. users->serial also identifies this struct client_access.
+	 */
 	struct users *users;
 	/* The first key seals tickets, and both open them. The second may be NULL. */
 	struct seal_key *keys[PEER_KEY_COUNT_MAX];
 };
 
-/* Copies 'users'. 'keys' are the cluster's, one behind the other: 1 to PEER_KEY_COUNT_MAX. NULL
- * without memory.
+/* Returns a copy of 'users' together with keys for tickets, or NULL without memory. 'keys' holds
+ * the cluster's 1 to PEER_KEY_COUNT_MAX keys, one behind the other.
  */
 struct client_access *client_access_create(const struct seal_cipher *cipher,
 					   const struct users *users, const uint8_t *keys,
 					   uint32_t key_count);
-/* Accepts NULL. */
+/* Frees 'access' with its users and keys. Accepts NULL. */
 void client_access_destroy(struct client_access *access);
 
-/* Draws the secret of '*ticket', whose other fields are set, and seals it. False: the kernel or the
- * cipher has failed.
+/* Gives '*ticket', whose other fields are set, a random secret, and encrypts it into 'sealed'.
+ * Returns false if the kernel or the cipher fails.
  */
 bool client_access_issue(const struct client_access *access, struct seal_cipher *cipher,
 			 struct ticket *ticket, uint8_t sealed[TICKET_SIZE]);
 
-/* Opens a ticket. Returns NULL, or a constant that says why it is refused. */
+/* Decrypts 'sealed' into '*ticket'. Returns NULL if it is valid, or else a constant that says why
+ * not.
+ */
 const char *client_access_check(const struct client_access *access, struct seal_cipher *cipher,
 				const uint8_t sealed[TICKET_SIZE], uint64_t now_ms,
 				struct ticket *ticket);

@@ -65,8 +65,9 @@ void peer_keys_release(struct peer_keys *keys)
 	free(keys);
 }
 
-/* Two workers may store at once. Either one's 'ahead_ms' is a valid estimate, and it is stored
- * before 'heard_ms' says that there is one.
+/* Records the peer's clock, and returns true, if 'clock_ms' is its latest reading. Two workers may
+ * store at once: either 'ahead_ms' is valid, and is stored before 'heard_ms' says that there is
+ * one.
  */
 bool peer_keys_hear_clock(struct peer_keys *keys, uint64_t clock_ms, uint64_t now_ms)
 {

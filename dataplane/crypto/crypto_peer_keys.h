@@ -45,32 +45,36 @@ struct peer_secrets {
  */
 struct peer_keys {
 	struct seal_key *out;
-	/* These open the peer's datagrams. The second may be NULL. */
+	/* These keys decrypt the peer's datagrams, one for each key of the cluster. The second may
+	 * be NULL.
+	 */
 	struct seal_key *in[PEER_KEY_COUNT_MAX];
 	/* So many route tables name these keys. */
 	uint32_t references;
 	/* This is the latest reading of its clock that the peer has told, or 0. */
 	uint64_t heard_ms;
-	/* This is 'heard_ms' minus this node's clock when it came, modulo 2^64. */
+	/* The peer's clock is this far ahead of this node's, modulo 2^64. */
 	uint64_t ahead_ms;
-	/* From then on the peer may be asked for its clock again. */
+	/* From this time on, by this node's clock, the peer may be asked for its clock again. */
 	uint64_t ask_ms;
 };
 
-/* Returns keys with one reference, or NULL without memory. They take over the clock of 'earlier',
- * which is NULL or of the same peer.
+/* Derives the keys for 'peer', with one reference. Returns NULL without memory. The estimate of the
+ * peer's clock is copied from its 'earlier' keys, unless that is NULL.
  */
 struct peer_keys *peer_keys_create(const struct seal_cipher *cipher,
 				   const struct peer_secrets *secrets,
 				   const struct peer_instance *peer,
 				   const struct peer_keys *earlier);
 
-/* Both accept NULL. The last release wipes and frees the keys. */
+/* These add and drop a reference to 'keys', which may be NULL. The last release wipes and frees
+ * them.
+ */
 struct peer_keys *peer_keys_acquire(struct peer_keys *keys);
 void peer_keys_release(struct peer_keys *keys);
 
-/* An authentic datagram says that the peer's clock showed 'clock_ms'. Returns whether that is later
- * than all it has told before.
+/* Records that the peer's clock showed 'clock_ms' in an authentic datagram. Returns false, and
+ * ignores the reading, unless it is later than all before.
  */
 bool peer_keys_hear_clock(struct peer_keys *keys, uint64_t clock_ms, uint64_t now_ms);
 

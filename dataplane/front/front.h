@@ -19,14 +19,16 @@
 #include "dataplane/wire/wire_node_address.h"
 #include "storage/limits.h"
 
-/* A node serves so many protocols, which are called dialects. Each has an index below this. */
+/* This is the number of protocols, or dialects. Each dialect has an index below it. */
 #define FRONT_DIALECTS 2u
-/* A variant of a dialect has a further index and listeners of its own, and shares all else. */
+/* This is the number of dialects and their variants. A variant has its own listeners, but shares
+ * the counters and state of its dialect.
+ */
 #define FRONT_VARIANTS 3u
 
 /* ---- counters ---- */
 
-/* X(CONSTANT, name, help). The counters of every dialect begin with these. */
+/* These counters come first in every dialect. Each row is X(CONSTANT, name, help). */
 #define FRONT_COUNTERS(X)                                                                          \
 	X(TOTAL_CONNECTIONS, total_connections, "connections of clients")                          \
 	X(CLOSED_CONNECTIONS, closed_connections, "of those, closed")                              \
@@ -54,7 +56,9 @@ enum front_counter {
 
 #define FRONT_COUNTERS_MAX 40u
 
-/* Thread safety: one core adds; any thread reads single counters, which are naturally atomic. */
+/* These are the counters of one dialect in one front. Only the front's thread adds to them. Any
+ * thread may read a single counter, which is naturally atomic.
+ */
 struct front_counters {
 	_Alignas(64) uint64_t values[FRONT_COUNTERS_MAX];
 };
@@ -127,7 +131,7 @@ static inline bool front_client_is_local(struct node_address client, struct node
  * gone.
  */
 struct node_address front_client_at(int fd);
-/* The address that this client has reached, or at which a socket listens. */
+/* Returns the socket's local address, at which it listens or its client has reached it. */
 struct node_address front_server_at(int fd);
 
 /* Writes "10.0.0.1:40000", "[fd00::1]:40000", "unix" or "unknown", and returns 'text'. */
@@ -135,21 +139,19 @@ const char *front_client_text(struct node_address client, char text[FRONT_CLIENT
 
 /* ---- TLS handshakes ---- */
 
-/* A connection goes from silent to waiting when its first byte comes, and to shaking when it gets
- * one of a limited number of seats. Then it returns to a front.
- *
- * So it uses OpenSSL's memory only once its client has sent something. In every state it fails at
- * its deadline. Seats are given by age, and never to a client that has left.
+/* These limits bound the time and memory of TLS handshakes. A handshake needs one of 'count_max'
+ * seats to begin. Connections get seats by age, and only once their client has sent something, so a
+ * silent one uses none of OpenSSL's memory.
  */
 struct front_handshake_limits {
-	/* There are so many seats: handshakes that run at the same time. */
+	/* This is the number of seats. A TLS handshake needs a free seat to begin. */
 	uint32_t count_max;
 	/* A handshake must end within this time after its connection was accepted. */
 	uint32_t ms_max;
-	/* While others wait, a handshake keeps its seat only for this time. */
+	/* A TLS handshake that has run for this time makes way for a waiting one. */
 	uint32_t crowded_ms_max;
-	/* Memory is planned for so many connections, which may be 0. The memory of each unused one
-	 * lets one slow handshake continue.
+	/* Memory is planned for this many connections, which may be 0. For each one that is not
+	 * open, one slow TLS handshake may continue beyond 'count_max'.
 	 */
 	uint32_t connections_max;
 };
@@ -171,7 +173,7 @@ struct front_incoming {
 	uint64_t event;
 	/* The connection goes ahead of those that wait for their handshake. */
 	bool is_urgent;
-	/* This is NULL if the handshake has failed. */
+	/* This is the TLS stream after the handshake, or NULL if the handshake has failed. */
 	struct tls_stream *tls;
 	/* This constant says why the handshake failed. It is NULL if the client left without
 	 * sending anything.
@@ -189,15 +191,17 @@ struct front_incoming {
 /* Frees the connection, and closes its socket. */
 void front_incoming_destroy(struct front_incoming *incoming);
 
-/* Thread safety: any thread may call front_handshakes_begin() and front_handshakes_set_context().
+/* This is the state of the thread that does TLS handshakes. Any thread may call
+ * front_handshakes_begin() and front_handshakes_set_context().
  */
 struct front_handshakes;
 
 /* The handshake thread opens so many file descriptors for itself. */
 #define FRONT_HANDSHAKES_DESCRIPTORS 2u
 
-/* Starts the thread, which takes a reference of 'context'. It lowers '*connection_count' atomically
- * for each connection that it cannot hand back. Returns 0 or -errno.
+/* Starts the handshake thread, which takes a reference of 'context'. The thread lowers
+ * '*connection_count' atomically for each connection that it cannot hand back to a front. Returns 0
+ * or -errno.
  */
 int front_handshakes_create(struct front_handshakes **handshakes, SSL_CTX *context,
 			    const struct front_handshake_limits *limits,
@@ -208,8 +212,8 @@ void front_handshakes_destroy(struct front_handshakes *handshakes);
 /* Handshakes that begin from now on use 'context', of which a reference is taken. */
 void front_handshakes_set_context(struct front_handshakes *handshakes, SSL_CTX *context);
 
-/* Hands a connection to the thread. It comes from calloc(), and its fields above 'tls' are set.
- * After false, the caller still owns it.
+/* Hands a connection to the handshake thread. 'incoming' comes from calloc(), and its fields above
+ * 'tls' are set. Returns false on failure, and the caller then still owns it.
  */
 bool front_handshakes_begin(struct front_handshakes *handshakes, struct front_incoming *incoming);
 
@@ -220,7 +224,9 @@ struct front_limits {
 	uint32_t connections_max;
 	/* A connection is closed after it has been idle for so long. 0 means never. */
 	uint32_t idle_ms;
-	/* This is the option tcp.wait_ms: see proxy_limit_wait(). */
+	/* A request waits this long for another node (tcp.wait_ms). With 0, the proxy's default
+	 * deadlines apply.
+	 */
 	uint32_t wait_ms;
 	uint32_t line_size_max;
 	/* So many bytes of replies may wait for one client to read them. */
@@ -231,8 +237,8 @@ struct front_limits {
 	bool spares_kernel;
 };
 
-/* Bytes beyond 'output_size_max', for the replies to commands that were begun when their client
- * stopped reading.
+/* A connection's output may exceed 'output_size_max' by this many bytes, for the replies to
+ * commands that had begun when its client stopped reading.
  */
 #define FRONT_SETTLED_SIZE (512u << 10)
 
@@ -254,26 +260,26 @@ struct front_settings {
 	char address[NODE_ADDRESS_TEXT_SIZE];
 	/* This is the path of the first Unix socket. */
 	char path[108];
-	/* Auto discovery reports this list, as "NAME|ADDRESS|PORT ...". If it is empty, the node
-	 * reports itself.
+	/* memcached's auto discovery reports these servers, as "NAME|ADDRESS|PORT ...". If the list
+	 * is empty, the node reports itself.
 	 */
 	char servers[FRONT_SERVERS_SIZE];
 };
 
-/* These sums of the storage follow a dialect's counters in struct front_totals. */
+/* These index the counts of expired and evicted items in 'sums' of struct front_totals. */
 enum front_sum {
 	FRONT_SUM_EXPIRED = FRONT_COUNTERS_MAX,
 	FRONT_SUM_EVICTED,
 	FRONT_SUM_COUNT,
 };
 
-/* Connections with a descriptor below this are listed in statistics. The front that serves one
- * writes its row, and any thread reads it.
+/* Statistics list only the connections whose file descriptor is below this number. A connection's
+ * front writes its struct front_peer, and any thread reads it.
  */
 #define FRONT_PEERS_MAX 4096u
 struct front_peer {
 	struct address_cell client;
-	/* The client has connected to this address. A listener has only this field. */
+	/* This is the socket's local address. For a listener, no other field is set. */
 	struct address_cell server;
 	/* The connection was last active at this time, to within a second. */
 	uint64_t active_ms;
@@ -295,15 +301,15 @@ struct front_node {
 	struct front_settings settings;
 	/* Items may use so much memory. */
 	uint64_t memory_limit_bytes;
-	/* The users are read under RCU. NULL means that nobody has to log in. */
+	/* These users may log in, and are read under RCU. With NULL, nobody has to log in. */
 	const struct users *users;
 	/* The control thread frees replaced sets of users through this. */
 	struct reclaim *old_users;
-	/* A dialect that the node does not serve is NULL. */
+	/* These are the dialects, by their 'variant'. One that the node does not serve is NULL. */
 	const struct front_dialect *dialects[FRONT_VARIANTS];
 	/* Each dialect may keep state here that all threads share. */
 	void *states[FRONT_DIALECTS];
-	/* This is NULL if no listener has TLS. */
+	/* This thread does the TLS handshakes. It is NULL if no listener has TLS. */
 	struct front_handshakes *handshakes;
 	uint32_t front_count;
 	/* This chooses the front for the next connection. Only the accepting thread uses it. */
@@ -313,13 +319,15 @@ struct front_node {
 	struct front *fronts[WORKER_COUNT_MAX];
 	/* Other threads read each front's counters and refusals through these. */
 	const struct front_host *hosts[WORKER_COUNT_MAX];
-	/* The sums had these values when a client last reset the statistics. Access is atomic. */
+	/* These were the sums of struct front_totals when a client last reset the statistics.
+	 * Access is atomic.
+	 */
 	uint64_t sums_at_reset[FRONT_SUM_COUNT];
-	/* The index is the socket's descriptor. */
+	/* Statistics show these addresses and times of sockets, indexed by file descriptor. */
 	struct front_peer peers[FRONT_PEERS_MAX];
 };
 
-/* All fronts and workers of a node together, since its start. */
+/* These statistics are summed over all fronts and workers of a node, since its start. */
 struct front_totals {
 	/* The counters of one dialect come first, and then those of enum front_sum. */
 	uint64_t sums[FRONT_SUM_COUNT];
@@ -327,8 +335,7 @@ struct front_totals {
 	uint64_t item_bytes;
 };
 
-/* Adds up a dialect's counters over all fronts. Any thread may call this and the next five
- * functions.
+/* Adds up a dialect's counters over all fronts. Any thread may call the functions front_node_*().
  */
 void front_node_add_up(const struct front_node *node, uint32_t dialect,
 		       struct front_totals *totals);
@@ -340,7 +347,9 @@ uint64_t front_node_started_ms(const struct front_node *node);
 uint64_t front_node_unix_ms(const struct front_node *node);
 /* Returns the size of the largest value that the node stores. */
 uint32_t front_node_value_size_max(const struct front_node *node);
-/* Saves the present sums in 'sums_at_reset'. The counters themselves go on, for /metrics. */
+/* Resets the statistics that clients see, by saving the present totals in 'sums_at_reset'. The
+ * counters themselves go on, for /metrics.
+ */
 void front_node_reset_sums(struct front_node *node, uint32_t dialect);
 
 /* ---- the front of one thread ---- */
@@ -349,21 +358,27 @@ struct core;
 
 #define FRONT_CENSUS_MS 1000u
 
-/* A census keeps so many clients. Beyond that, busier ones displace the others. */
+/* The census, which lists the busiest clients, has this many rows. When it is full, busier clients
+ * displace the others.
+ */
 #define FRONT_CENSUS_CLIENTS 256u
 
 /* This sums up all connections that one machine has to one protocol as one user. */
 struct front_client {
-	/* The port is that of the client's busiest connection. */
+	/* This is the client's IP address, with the port of its busiest connection. */
 	struct node_address address;
-	/* This is a constant string, or NULL in an unused row. */
+	/* This constant string names the client's protocol. It is NULL in an unused row. */
 	const char *protocol;
 	char user[USER_NAME_SIZE_MAX + 1];
 	uint32_t connection_count;
-	/* In a published census, these are the requests per second. */
+	/* This counts the client's requests. front_census_publish() turns it into requests per
+	 * second.
+	 */
 	uint64_t requests;
 	uint64_t held_size;
-	/* This is the load of the busiest connection, from its requests and its memory. */
+	/* This is the weight of the client's busiest connection: the bytes that it holds, plus
+	 * REQUEST_WEIGHT bytes for each of its requests.
+	 */
 	uint64_t heaviest;
 };
 

@@ -32,8 +32,8 @@ static void refuse(struct front *front, const struct front_dialect *dialect, int
 	close(fd);
 }
 
-/* The connection reaches the front 'to' when its handshake has ended. Returns false if there is no
- * memory.
+/* Hands the socket to the TLS thread, which passes it to the front 'to' after the handshake.
+ * Returns false if there is no memory.
  */
 static bool begin_handshake(const struct front *to, const struct front_dialect *dialect, int fd)
 {
@@ -42,7 +42,7 @@ static bool begin_handshake(const struct front *to, const struct front_dialect *
 
 	if (!incoming)
 		return false;
-	/* This fails harmlessly for a Unix socket. */
+	/* TCP_NODELAY fails harmlessly for a Unix socket. */
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 	incoming->fd = fd;
 	incoming->dialect = dialect->variant;
@@ -73,13 +73,15 @@ void front_accept_incoming(struct front *front, struct front_incoming *incoming)
 	__atomic_sub_fetch(&front->node->connection_count, 1, __ATOMIC_RELAXED);
 }
 
-/* A client of TLS would not understand a line in clear. */
+/* Returns the error text for too many connections, or NULL for a TLS client, which would not
+ * understand plain text.
+ */
 static const char *too_many(const struct front_dialect *dialect, bool is_tls)
 {
 	return is_tls ? NULL : dialect->too_many;
 }
 
-/* Gives the connection to the workers in turn. */
+/* Gives a new connection to the next front in turn, or refuses it if the node has too many. */
 static void deal(struct front *front, const struct front_dialect *dialect, int fd, bool is_tls)
 {
 	struct front_node *node = front->node;
@@ -99,8 +101,8 @@ static void deal(struct front *front, const struct front_dialect *dialect, int f
 	}
 }
 
-/* Refuses a client when descriptors have run out. It would otherwise stay in the backlog, and wake
- * the thread for ever.
+/* Accepts and refuses a client when file descriptors have run out, by closing a spare one. The
+ * client would otherwise stay in the backlog, and wake the thread for ever.
  */
 static void refuse_by_spare(struct front *front, const struct front_dialect *dialect, int listener,
 			    bool is_tls)
@@ -122,7 +124,9 @@ static void refuse_by_spare(struct front *front, const struct front_dialect *dia
 void front_accept_some(struct front *front, const struct front_dialect *dialect, int listener,
 		       bool is_tls)
 {
-	/* Another thread may have taken the descriptor while it was closed. */
+	/* The spare file descriptor, which allows refusing clients when all others are in use, is
+	 * opened again if another thread had taken its place.
+	 */
 	if (front->spare < 0)
 		front->spare = epoll_create1(EPOLL_CLOEXEC);
 	for (uint32_t i = 0; i < ACCEPTS_MAX; i++) {

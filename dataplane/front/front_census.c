@@ -16,7 +16,7 @@
 #define REQUEST_WEIGHT 1024u
 
 struct front_census {
-	/* This protects 'shown', and the table that it selects. */
+	/* This lock protects 'shown', and tables[shown], which other threads read. */
 	pthread_mutex_t lock;
 	bool shown;
 	struct front_client tables[2][FRONT_CENSUS_CLIENTS];

@@ -11,18 +11,18 @@
 
 struct front_census;
 
-/* Returns NULL without memory. */
+/* Creates an empty census of clients. Returns NULL if there is no memory. */
 struct front_census *front_census_create(void);
-/* Accepts NULL. */
+/* Frees the census. Accepts NULL. */
 void front_census_destroy(struct front_census *census);
 
 void front_census_add(struct front_census *census, struct front_client connection);
-/* Publishes the count of the last 'ms' milliseconds, and begins the next one. If another thread is
- * reading just now, the count is dropped.
+/* Publishes the clients that were counted in the last 'ms' milliseconds, and begins a new count. If
+ * another thread is reading just now, the count is dropped.
  */
 void front_census_publish(struct front_census *census, uint64_t ms);
-/* Adds the last published count to the hash table 'clients', which is zeroed at first. Unused rows
- * remain between the others.
+/* Adds the last published clients to the hash table 'clients', which the caller zeroes before the
+ * first call. Unused rows remain between the others.
  */
 void front_census_read(struct front_census *census,
 		       struct front_client clients[FRONT_CENSUS_CLIENTS]);

@@ -39,37 +39,43 @@ struct front_session;
 struct front_waiter;
 
 enum front_kind {
-	/* A command can do without this memory, so it never waits for it. */
+	/* This kind of memory is taken only if it is free, so no command queues for it. */
 	FRONT_SPARE,
-	/* This is for a short command of a session that has nothing else under way. It never waits.
-	 */
+	/* This memory is for a short command of an otherwise idle session. It has no queue. */
 	FRONT_SMALL,
-	/* This is for the one unfinished command that may exceed the share of such commands. */
+	/* This memory is for the leader: the one session whose partly received command or
+	 * transaction may exceed the common limit of those, so that it can finish.
+	 */
 	FRONT_LEADER,
-	/* This is for a command or a transaction that will ask for more before it begins. */
+	/* This memory is for a command or transaction that will need more before it can run. */
 	FRONT_GROWTH,
-	/* These three are for a whole command: up to 16 KiB, up to 128 KiB, and larger. */
+	/* These three kinds of memory are for a whole command: up to 16 KiB, up to 128 KiB, and
+	 * larger.
+	 */
 	FRONT_SHORT_COMMAND,
 	FRONT_COMMAND,
 	FRONT_LONG_COMMAND,
-	/* This is for a command that visits all partitions, and so keeps its memory for long. */
+	/* This memory is for a command that visits all partitions, and so keeps it for long. */
 	FRONT_SCAN,
-	/* These three are for the value that a session's first slot reads: up to 16 KiB, up to 128
-	 * KiB, and larger.
+	/* These three kinds of memory are for the value of a session's next reply: up to 16 KiB, up
+	 * to 128 KiB, and larger.
 	 */
 	FRONT_SHORT_VALUE,
 	FRONT_VALUE,
 	FRONT_LONG_VALUE,
-	/* This is for a command or a value whose owner does not answer at present. */
+	/* This memory is for a command or value whose key's owner does not answer at present. */
 	FRONT_STUCK,
-	/* This is time for a session that has lately used little of it, in short runs. */
+	/* Sessions queue here for CPU time if their costly commands were few and short lately. */
 	FRONT_BRIEF_TIME,
-	/* This is time for a session that has used little, but has no history of short runs. */
+	/* Sessions queue here for CPU time if they have used little, but their costly commands are
+	 * not yet known to be short.
+	 */
 	FRONT_TRIAL_TIME,
-	/* This is time for listings, and for sessions that have lately used much of it. */
+	/* Listings of keys queue here for CPU time, and so do sessions that have used much lately.
+	 */
 	FRONT_TIME,
-	/* This is time for a session whose script has exceeded a limit, until enough short runs
-	 * have followed.
+	/* A session queues here for CPU time after its script has exceeded a limit, until enough of
+	 * its costly commands have been short.
 	 */
 	FRONT_OVERTIME,
 	FRONT_KINDS,
@@ -92,59 +98,72 @@ enum front_stage {
 	FRONT_STAGE_REPLY,
 };
 
-/* Each stage may exceed the previous one's limit by this and the size of the largest value. */
+/* The memory limit of each enum front_stage exceeds the previous one by this many bytes plus the
+ * size of the largest value.
+ */
 #define FRONT_STAGE_SIZE (1u << 20)
 
 TAILQ_HEAD(front_waiters, front_waiter);
 
 struct front_queue {
 	struct front_waiters waiters;
-	/* The kind holds so many bytes, or has run for so many nanoseconds in this turn. */
+	/* For a queue of memory, these are the bytes in use under its enum front_kind. For a queue
+	 * of CPU time, they are the nanoseconds used in this turn.
+	 */
 	uint64_t used;
-	/* So many bytes are set aside for waiters that were woken. */
+	/* This many bytes are set aside for commands that were woken from this queue. */
 	uint64_t promised;
 	/* So many bytes of 'used' belong to values whose owner does not answer. */
 	uint64_t stuck;
 };
 
-/* front_memory.c owns this state. */
+/* This is the state of a front's memory budget. Only front_memory.c decides by it. */
 struct front_memory_pool {
 	/* A dialect builds replies in memory, so each enum front_stage has a limit of its own. */
 	bool has_stages;
-	/* FRONT_SMALL may borrow so many bytes that a dialect has planned and seldom uses. */
+	/* Small commands may borrow this many bytes beyond the budget, from memory that is planned
+	 * for a dialect and seldom used.
+	 */
 	uint64_t borrowed_size_max;
-	/* So many bytes were denied without queueing, since front_stall.c last checked. */
+	/* Allocations of this many bytes have failed since front_stall.c last looked for shortages.
+	 */
 	uint64_t refused;
 	/* Commands and transactions that will ask for more memory hold so many bytes. */
 	uint64_t unfinished_size;
-	/* Of those bytes, 'leader' holds so many. */
+	/* The session 'leader' holds this many of the bytes in 'unfinished_size'. */
 	uint64_t led_size;
-	/* This session may exceed the share of unfinished commands, so that one can finish. */
+	/* Partly received commands and transactions share half of the memory budget. Only this
+	 * session may exceed that half, so that one of them can finish. It may be NULL.
+	 */
 	const struct front_session *leader;
 	/* Each node that does not answer has its proxy_window_bit() set here. */
 	uint64_t silent_nodes;
-	/* 'silent_nodes' was last computed at this time. */
+	/* The front last checked at this time which nodes do not answer. */
 	uint64_t surveyed_ms;
 };
 
-/* front_time.c owns this state. */
+/* With this state, front_time.c shares the thread's time among costly commands. */
 struct front_time_pool {
-	/* The last run was admitted under this enum front_kind. */
+	/* The latest costly command, such as a script, ran under this enum front_kind. */
 	uint8_t running;
-	/* No run of FRONT_OVERTIME begins before this time. */
+	/* Sessions whose scripts have exceeded a limit run no costly command before this time. */
 	uint64_t rests_until_ms;
 };
 
-/* These are the two pools, and the queues in which front_waiter.c keeps their waiters. */
+/* These are a front's budgets of memory and CPU time, and the queues of commands that wait for
+ * them.
+ */
 struct front_pools {
-	/* Somebody waits, or time was used in this turn. */
+	/* The pools need a check in each turn, because a command waits, a costly one has run, or a
+	 * node does not answer.
+	 */
 	bool is_busy;
 	uint32_t waiter_count;
-	/* This counts all waiters so far, and so numbers them by age. */
+	/* This counts the commands that have ever queued, and so numbers them by age. */
 	uint64_t tickets;
-	/* So many bytes are set aside for waiters that were woken. */
+	/* This many bytes are set aside for commands that were woken and have yet to take them. */
 	uint64_t promised;
-	/* The waiters in the queues ask for so many bytes. */
+	/* The queued commands wait for this many bytes of memory in all. */
 	uint64_t wanted;
 	struct front_waiters woken;
 	struct front_queue queues[FRONT_KINDS];
@@ -152,11 +171,11 @@ struct front_pools {
 	struct front_time_pool time;
 };
 
-/* Says where a caller keeps its waiter, and which function wakes it. If 'waiter' is NULL, the
- * caller does not queue.
+/* Says how to wake a caller that queues for memory or time, and where it keeps its queue entry. If
+ * 'waiter' is NULL, the caller does not queue.
  */
 struct front_waker {
-	/* This points to NULL while the caller does not wait. */
+	/* The caller keeps its queue entry in '*waiter', which is NULL while it does not wait. */
 	struct front_waiter **waiter;
 	void (*wake)(void *context);
 	void *context;
@@ -164,8 +183,8 @@ struct front_waker {
 
 #define FRONT_NO_WAKER ((struct front_waker){ 0 })
 
-/* A session has at most one waiter. It is for its first slot, or for its next command if it has no
- * slot.
+/* These return the waker with which a session queues for memory or time: for its first reply slot,
+ * or for its next command. A command queues only if the session has no slot.
  */
 struct front_waker front_waker_of_slot(struct front_session *session);
 struct front_waker front_waker_of_command(struct front_session *session);
@@ -184,8 +203,8 @@ struct front_allocation {
 	/* The command will ask for more memory before it begins. */
 	bool is_unfinished;
 	bool is_scan;
-	/* With FRONT_GO, the caller takes the bytes at once, and counts them under this enum
-	 * front_kind.
+	/* When the memory is granted, this is set to the enum front_kind under which the caller
+	 * must count it. The caller allocates at once.
 	 */
 	uint8_t kind;
 };
@@ -198,7 +217,9 @@ struct front_allocation {
  */
 enum front_verdict front_memory_ask_for_command(struct front_session *session,
 						struct front_allocation *allocation);
-/* The session's unfinished command or transaction had 'before' bytes, and now has 'size'. */
+/* Records that the memory of the session's partly received command or transaction has changed from
+ * 'before' to 'size' bytes.
+ */
 void front_memory_note_unfinished(const struct front_session *session, uint64_t before,
 				  uint64_t size);
 
@@ -220,7 +241,7 @@ uint64_t front_memory_limit(const struct front_host *host, enum front_stage stag
  * when it may ask again.
  */
 bool front_time_ask(const struct front_session *session, struct front_waker waker);
-/* Charges the session for the run that front_time_ask() has allowed. */
+/* Charges the session 'ns' for a costly command that front_time_ask() has allowed. */
 void front_time_count(struct front_session *session, uint64_t ns);
 /* Notes that a script was stopped at a limit after 'ns'. If its session has done that before, all
  * such sessions pause for a multiple of that time.
@@ -238,10 +259,10 @@ void front_time_rest(struct front_session *session, uint64_t ns);
  * Replies leave in the order of the commands.
  */
 
-/* A thread has so many reply slots, and one session may use so many of them. */
+/* These are the most reply slots of one thread, and of one session. */
 #define FRONT_SLOTS_MAX 16384u
 #define FRONT_SESSION_SLOTS_MAX 512u
-/* The last so many free slots are only for sessions that have none. */
+/* When fewer reply slots than this are free, only sessions that have none get one. */
 #define FRONT_SLOTS_RESERVE (FRONT_SLOTS_MAX / 2)
 /* One command may need so many reply slots at once. */
 #define FRONT_COMMAND_SLOTS_MAX 4u
@@ -250,10 +271,10 @@ void front_time_rest(struct front_session *session, uint64_t ns);
  * changes.
  */
 #define FRONT_TRANSFER_MS_MAX 30000u
-/* A large value fills the output only up to this size. Its rest waits until that is sent. */
+/* A large value fills the output buffer only up to this many bytes at a time. */
 #define FRONT_TRANSFER_OUTPUT_SIZE 65536u
-/* These are the largest page of statistics, and the most bytes that a reply has beside its value or
- * page.
+/* These are the most bytes of a reply with statistics, and the most bytes that any reply needs
+ * beside its value or statistics.
  */
 #define FRONT_PAGE_SIZE_MAX 16384u
 #define FRONT_REPLY_SIZE_MAX 640u
@@ -270,11 +291,11 @@ struct front_output {
 	struct front_session *session;
 };
 
-/* Whatever makes requests through the host's proxy begins with this. A request's 'caller' points to
- * it.
+/* This is the first field of each struct that makes requests through the host's proxy. A request's
+ * 'caller' points to it.
  */
 struct front_caller {
-	/* This gets each outcome, with the caller as its context. */
+	/* This is called with the outcome of each request. Its context is this struct. */
 	proxy_request_done *answered;
 };
 
@@ -286,11 +307,13 @@ enum front_use {
 	FRONT_USE_NONE,
 	FRONT_USE_READ,
 	FRONT_USE_WRITE,
-	/* The slot writes a further key of the previous slot's command. Only order by connection
-	 * uses this.
+	/* The slot writes a further key of the previous slot's command. This occurs only if all
+	 * keys of a connection share one key queue.
 	 */
 	FRONT_USE_WRITE_MORE,
-	/* The dialect carries the slot out itself, and keeps the order among such slots. */
+	/* The dialect's begin() runs the slot's command, and the dialect itself orders neighbouring
+	 * slots of this kind.
+	 */
 	FRONT_USE_QUEUED,
 };
 
@@ -303,17 +326,19 @@ struct front_slot {
 	 */
 	struct proxy_request request;
 	struct front_slot *next;
-	/* The session's unfinished reply slots form key queues. The youngest one of each is in the
-	 * host's 'key_queues'.
+	/* These link the slot to its neighbours in its key queue. 'next_key_queue' chains the
+	 * queues in a bucket of the host's 'key_queues'.
 	 */
 	struct front_slot *older;
 	struct front_slot *younger;
 	struct front_slot *next_key_queue;
-	/* The slot's value counts as so many bytes that are transferred ahead of their turn. */
+	/* This many bytes are counted for transferring the slot's value while earlier replies are
+	 * still unsent.
+	 */
 	uint32_t ahead_size;
 	/* This is the hash of the key. */
 	uint32_t hash;
-	/* This is an enum front_use. */
+	/* This enum front_use says whether the slot reads or writes its key. */
 	uint8_t use;
 	/* The slot waits for an older one in its key queue. */
 	bool is_waiting;
@@ -327,20 +352,24 @@ struct front_slot {
 
 /* A dialect returns what it waits for, and the front decides when to run it again. */
 enum front_awaits {
-	/* It waits for input, an answer, memory or time. Each of these wakes it by itself. */
+	/* The dialect waits for input, an answer, memory or time, each of which wakes it. */
 	FRONT_AWAITS_EVENT,
-	/* It has more replies than the output can hold. */
+	/* The dialect has more replies than the output buffer can hold. */
 	FRONT_AWAITS_OUTPUT,
-	/* It waits for something that other sessions use. Nothing wakes it, so the front polls. */
+	/* The dialect waits for something that other sessions use, such as datagrams. Nothing wakes
+	 * it, so the front polls.
+	 */
 	FRONT_AWAITS_OTHERS,
-	/* It can go on in the next turn, so the thread must not sleep. */
+	/* The dialect can go on in the next turn, so the thread must not sleep. */
 	FRONT_AWAITS_TURN,
 };
 
 struct front_parsed {
 	/* The dialect has consumed so many bytes of input. */
 	size_t size;
-	/* It can go on when the rest of the input has so many bytes. With 0 it needs no input. */
+	/* The dialect can go on when this many bytes of unconsumed input are there. With 0 it needs
+	 * no input.
+	 */
 	size_t need;
 };
 
@@ -349,7 +378,9 @@ struct front_dialect {
 	/* Options and the log call the dialect by this name. */
 	const char *name;
 	uint32_t index;
-	/* A listener names the dialect by this. It differs from 'index' only in a variant. */
+	/* This is the dialect's position in the node's 'dialects'. It differs from 'index' only for
+	 * a second form of a protocol, which has listeners of its own.
+	 */
 	uint32_t variant;
 	/* This error is sent to a connection beyond the node's limit. */
 	const char *too_many;
@@ -372,14 +403,14 @@ struct front_dialect {
 				struct front_output *output);
 	/* Takes the answer to a reply slot's operation; its context is the session. */
 	proxy_request_done *answered;
-	/* Begins a slot of FRONT_USE_QUEUED when the older ones allow that. It is NULL if the
-	 * dialect uses only empty key queues.
+	/* Begins the command of a slot from front_slot_queue(), once the older slots of its key
+	 * queue allow that. It may be NULL if the dialect never queues behind another slot.
 	 */
 	void (*begin)(struct front_slot *slot);
 	/* Adds the replies that are ready to 'output', in their order. */
 	enum front_awaits (*send)(struct front_session *session, struct front_output *output);
-	/* Does the same for a client that does not read, up to the first large value, so that reply
-	 * slots and datagrams serve other sessions.
+	/* Adds the ready replies of a client that does not read to 'output', up to the first large
+	 * value. That frees their reply slots and datagrams for other sessions.
 	 */
 	enum front_awaits (*settle)(struct front_session *session, struct front_output *output);
 	/* Whether the session holds memory for an incomplete command, and waits only for its
@@ -396,15 +427,17 @@ struct front_dialect {
 	 * dialect keeps no pointer to that value.
 	 */
 	void (*moved)(struct front_slot *slot);
-	/* Frees what it can of a session with 'has_left' that still has open operations. It is
-	 * called after each answer.
+	/* Frees what it can of a session whose connection is closed, but whose operations are still
+	 * under way. It is called after each answer.
 	 */
 	void (*leave)(struct front_session *session);
 	/* The host's 'states' gets a zeroed block of so many bytes for the dialect. */
 	size_t state_size;
 	/* The dialect builds replies in memory, and so needs the limits of enum front_stage. */
 	bool builds_replies;
-	/* Small commands may borrow so many bytes that the dialect has planned and seldom uses. */
+	/* Small commands may borrow this many bytes of memory that is planned for the dialect and
+	 * seldom used.
+	 */
 	uint64_t borrowed_size_max;
 	/* Prepares the dialect's state on a new host. It may be NULL. */
 	void (*start)(struct front_host *host);
@@ -418,7 +451,7 @@ struct front_dialect {
 
 /* A host is what the sessions of one thread share. */
 struct front_host {
-	/* Only the front knows this type. Dialects use the functions under "the thread". */
+	/* This is the thread's state. Dialects reach it only through functions of the front. */
 	struct core *core;
 	struct front_node *node;
 	/* This points to the current users, which are NULL if nobody has to log in. Another thread
@@ -431,9 +464,13 @@ struct front_host {
 	bool forbids_listing;
 	bool has_tls;
 	uint32_t line_size_max;
-	/* This is passed to proxy_limit_wait(), unless it is 0. */
+	/* A request waits this long for another node (tcp.wait_ms). With 0, the proxy's default
+	 * deadlines apply.
+	 */
 	uint32_t wait_ms;
-	/* This is the memory budget, which limits 'large_size'. The reserves come on top. */
+	/* This is the budget, in bytes, for commands, values and replies. The reserves of each enum
+	 * front_kind come on top.
+	 */
 	uint64_t large_size_max;
 
 	struct proxy *proxy;
@@ -449,11 +486,12 @@ struct front_host {
 	uint32_t value_size_max;
 	/* A value of more bytes than this is stored in parts. */
 	uint32_t item_value_size_max;
-	/* A value that travels in parts may have so many bytes. With 0, none may travel so. */
+	/* This is the largest size, in bytes, of a value that is sent in parts. 0 forbids parts. */
 	uint32_t large_value_size_max;
 	/* Any reply fits so many bytes of output, except a large value, which leaves in pieces. */
 	uint32_t output_size_min;
-	/* This is turn() of the dialect that has one, or NULL. */
+	/* This does a dialect's work that belongs to no session, once in each turn. It may be NULL.
+	 */
 	enum front_awaits (*turn)(struct front_host *host);
 	/* This lists the free slots that have been used before. */
 	struct front_slot *free;
@@ -478,7 +516,9 @@ struct front_host {
 	bool needs_turn;
 	void *states[FRONT_DIALECTS];
 	struct front_pools pools;
-	/* This is the sum of 'ahead_size' over all slots. */
+	/* This many bytes are counted for values that are transferred while earlier replies of
+	 * their sessions are still unsent.
+	 */
 	uint64_t ahead_size;
 	struct proxy_transfers transfers;
 	struct front_counters counters[FRONT_DIALECTS];
@@ -486,7 +526,7 @@ struct front_host {
 	/* This hash table finds the youngest slot of a key queue, by session and key. */
 	struct front_slot *key_queues[1u << FRONT_KEY_QUEUE_BITS];
 
-	/* So many bytes of 'large_size' wait to be appended or prepended to a value. */
+	/* This many bytes of the memory in use wait to be appended or prepended to values. */
 	uint64_t added_size;
 };
 
@@ -503,50 +543,61 @@ struct front_session {
 	uint32_t open_count;
 	/* So many operations wait in key queues. */
 	uint16_t waiting_count;
-	/* So many slots have 'is_large'. */
+	/* This many of the session's reply slots need several requests, usually for a large value.
+	 */
 	uint16_t large_count;
-	/* This is the sum of 'ahead_size' over the session's slots. */
+	/* This many bytes are counted for values that the session transfers while earlier replies
+	 * are still unsent.
+	 */
 	uint32_t ahead_size;
 	/* The client has quit or was refused, so no further command is read. */
 	bool is_over;
 	/* The user has logged in. */
 	bool is_known;
-	/* The dialect has returned FRONT_AWAITS_OTHERS, so the session runs in each turn. */
+	/* The session waits for something that other sessions use, so it is polled in each turn. */
 	bool is_starved;
 	/* The connection is closed. */
 	bool has_left;
 	/* The client has connected with TLS. */
 	bool is_tls;
-	/* One of its scripts has exceeded a limit, so it queues under FRONT_OVERTIME. */
+	/* A script of the session has exceeded a limit, so its costly commands wait in the slowest
+	 * queue, FRONT_OVERTIME.
+	 */
 	bool has_overrun;
 	/* The last command lists or counts keys, and changes nothing. */
 	bool is_listing;
-	/* This grows with each short run of a costly command, and shrinks with each long one. */
+	/* This score grows with each costly command, such as a script, that ends quickly, and
+	 * shrinks with each slow one. It helps to choose the session's queue for CPU time.
+	 */
 	uint8_t credit;
-	/* A slot with 'holds' keeps later commands from beginning. */
+	/* No further command begins until the reply slot of front_slot_hold() is removed. */
 	bool is_held;
 	/* The dialect can go on when so many bytes of input are there. */
 	size_t need;
-	/* The last so many bytes of output are an incomplete reply, and are held back. */
+	/* This many bytes at the end of the output are an incomplete reply, and are not sent yet.
+	 */
 	size_t gathered;
-	/* The session waits for memory or time, unless this is NULL. */
+	/* This is the session's entry in a queue for memory or time, or NULL if it does not wait.
+	 */
 	struct front_waiter *waiter;
-	/* So many commands have come since the clients were last counted. */
+	/* The session has sent this many commands since the busiest clients were last listed. */
 	uint64_t request_count;
 	/* This is the client's address, or FRONT_CLIENT_UNIX. */
 	struct node_address client;
 	/* The client has connected to this address. */
 	struct node_address server;
-	/* These bits of a key's hash choose its queue: all with order by key, none with order by
-	 * connection.
+	/* These bits of a key's hash choose its key queue. The mask is 0 if all commands of the
+	 * connection must run in order, and otherwise all ones.
 	 */
 	uint32_t key_queue_mask;
-	/* 'user' belongs to the set of users with this serial. With 0 it has to be looked up. */
+	/* 'user' was looked up in the set of users that has this serial number. 0 forces a new
+	 * lookup.
+	 */
 	uint64_t users_serial;
 	const struct user *user;
 	struct user_proof proof;
-	/* Each costly command moves this time further ahead. Far ahead, it marks a heavy user of
-	 * the thread.
+	/* Each costly command, such as a script, moves this time ahead by a multiple of its
+	 * duration. If it is far ahead of the clock, the session queues with the heavy users.
 	 */
 	uint32_t busy_until_us;
 };
@@ -591,7 +642,7 @@ static inline bool front_read_add(const struct front_host *host, struct shard_ba
 	return direct_read_add(front_route(host), host->key_secret, batch, key, size, partition);
 }
 
-/* Returns the time by which items expire. All members have the same. */
+/* Returns the time of the item clock, by which items expire on all members. */
 uint64_t front_item_ms(const struct front_host *host);
 /* Returns the Unix time, which may jump. */
 uint64_t front_unix_ms(const struct front_host *host);
@@ -599,7 +650,7 @@ uint64_t front_unix_ms(const struct front_host *host);
 uint64_t front_calendar_ms(const struct front_host *host);
 /* Whether the thread is about to end, and must send nothing more. */
 bool front_is_stopping(const struct front_host *host);
-/* Whether requests can be forwarded to that node of the routes. */
+/* Whether requests can be forwarded to the node that has the index 'node' in the routes. */
 bool front_reaches_node(const struct front_host *host, uint16_t node);
 /* Returns this node's items of a partition, which may be read during this turn. */
 const struct partition *front_partition(const struct front_host *host, uint32_t partition);
@@ -614,7 +665,9 @@ uint32_t front_hash_bucket(uint32_t hash, uint32_t count);
  */
 bool front_find_local(const struct front_host *host, const uint8_t *key, uint32_t key_size,
 		      const struct wire_descriptor *descriptor, struct proxy_local_value *value);
-/* Looks the keys up in this node, and returns how many of the first ones may be answered. */
+/* Looks the batch's keys up in this node's shards. Returns how many keys, counted from the first,
+ * may be answered from the result.
+ */
 uint32_t front_read(const struct front_host *host, struct shard_batch *batch);
 /* Copies the value of key 'i', which is stored in parts. Returns false if it has just been
  * replaced.
@@ -651,7 +704,9 @@ static inline void front_session_hold_back(struct front_session *session, size_t
 	session->gathered = size;
 }
 
-/* Notes work that is under way. The session is not freed before front_session_answered(). */
+/* Counts one more operation under way, which keeps the session allocated until the matching
+ * front_session_answered().
+ */
 static inline void front_session_await(struct front_session *session)
 {
 	session->open_count++;
@@ -698,8 +753,8 @@ bool front_session_log_in(struct front_session *session, const struct users *use
 			  const uint8_t *text, uint32_t size);
 void front_session_log_out(struct front_session *session);
 
-/* Counts a command as refused, and notes it for the log. 'answer' is a constant, and so is the name
- * 'command', which may be NULL.
+/* Counts a command as refused, and notes it for the log. The error text 'answer' and the name
+ * 'command' must be constant strings. 'command' may be NULL.
  */
 void front_count_refusal(struct front_session *session, enum front_refusal_kind kind,
 			 const char *answer, const char *command);
@@ -757,13 +812,14 @@ static inline struct front_slot *front_slot_add(struct front_session *session)
 
 /* What a dialect allows for an operation that has an older slot in its key queue. */
 enum front_permit {
-	/* The dialect could also carry the operation out itself, after front_slot_queue(). */
+	/* front_slot_ask() may return FRONT_TO_QUEUE, because the dialect can also run the
+	 * operation itself.
+	 */
 	FRONT_MAY_QUEUE = 0x01,
-	FRONT_SAME_COMMAND =
-		/* The operation belongs to the same command as the previous slot, so only an equal
-		 * key orders the two.
-		 */
-	0x02,
+	/* The operation belongs to the same command as the previous slot, so only an equal
+	 * key orders the two.
+	 */
+	FRONT_SAME_COMMAND = 0x02,
 };
 
 enum front_asked {
@@ -791,10 +847,10 @@ bool front_slot_is_key_queue_empty(const struct front_session *session, const ui
  */
 void front_slot_queue(struct front_session *session, const uint8_t *key, uint32_t key_size);
 
-/* The reply slot has finished with its key, so younger reply slots of its key queue go on. */
+/* Removes the slot from its key queue, and starts the younger slots that waited for it. */
 void front_slot_leave_key_queue(struct front_slot *slot);
 
-/* No later command begins until the reply slot is removed. */
+/* Keeps the session's later commands from beginning until 'slot' is removed. */
 static inline void front_slot_hold(struct front_session *session, struct front_slot *slot)
 {
 	slot->holds = true;
@@ -846,13 +902,13 @@ static inline void front_slot_mark_large(struct front_slot *slot)
 
 /* Works as realloc() does, but also fails if the memory budget is used up. */
 void *front_block_resize(struct front_host *host, void *block, size_t size);
-/* Returns zeroed memory, or NULL. */
+/* Allocates zeroed memory from the host's budget. Returns NULL if there is none. */
 void *front_block_calloc(struct front_host *host, size_t size);
-/* Accepts NULL. */
+/* Frees the block, and returns its bytes to the memory budget. Accepts NULL. */
 void front_block_free(struct front_host *host, const void *block);
 
-/* From now on the block counts under that enum front_kind. A new block counts as FRONT_SPARE.
- * Accepts NULL.
+/* Counts the block's bytes under 'kind', an enum front_kind, from now on. A new block counts as
+ * FRONT_SPARE. Accepts NULL.
  */
 void front_block_assign(struct front_host *host, const void *block, uint8_t kind);
 /* Returns the bytes that the block counts in the budget, or 0 for NULL. */
@@ -860,7 +916,8 @@ uint32_t front_block_size(const void *block);
 /* Returns the enum front_kind under which the block counts. Accepts NULL. */
 uint8_t front_block_kind(const void *block);
 
-/* Allocates what the pool has granted, and 'more' further bytes. Returns NULL on failure. */
+/* Allocates a block for a granted 'allocation', with 'more' extra bytes. Returns NULL on failure.
+ */
 void *front_block_of_allocation(struct front_host *host, const struct front_allocation *allocation,
 				uint32_t more);
 
@@ -875,10 +932,13 @@ static inline void front_memory_count_added(struct front_host *host, int64_t siz
 /* A reply for front_large_send() has at most so many pieces. */
 #define FRONT_PIECES_MAX 256u
 
-/* Whether a slot behind the session's first one could have a value of 'size' bytes in memory now.
+/* Whether the memory budget allows transferring a value of 'size' bytes while earlier replies of
+ * the session are still unsent.
  */
 bool front_large_fits_budget(const struct front_session *session, uint32_t size);
-/* Counts the slot's value against that budget, without checking the limit. */
+/* Counts 'size' bytes for the slot against the budget of values that are transferred before their
+ * reply is next. It does not check the limit.
+ */
 void front_large_count(struct front_slot *slot, uint32_t size);
 
 /* Sends a reply that consists of 'pieces', from its byte '*sent' on. It advances '*sent', and
@@ -898,7 +958,9 @@ bool front_large_send(struct front_output *output, struct iovec *pieces, uint32_
 #define FRONT_VALUE_ALL ((struct wire_transfer_range){ 0, UINT32_MAX })
 #define FRONT_VALUE_NO_BYTES ((struct wire_transfer_range){ 0, 0 })
 
-/* Says for whom a value is moved. Only a value that a client waits for may queue for memory. */
+/* Says on whose behalf a large value is transferred. Only a value that a client needs next may
+ * queue for memory.
+ */
 struct front_value_user {
 	struct front_host *host;
 	/* The value belongs to this slot, which may be NULL. The client waits for it while the slot
@@ -931,17 +993,24 @@ struct front_value {
 	/* A read allocates so many further bytes, for an append. */
 	uint32_t added_size;
 	bool wants_bytes;
-	/* This transfer has the outcome. Its 'machine' has the status, the size and the version. */
+	/* This transfer moves the value in parts. At its end it has the outcome, and
+	 * 'parts.machine' has the status, the size and the version.
+	 */
 	struct proxy_transfer parts;
 	uint8_t key[WIRE_KEY_SIZE_MAX];
 };
 
-/* Makes '*block' hold a value of 'size' bytes. A smaller block is freed first. */
+/* Makes '*block' large enough for a value of 'size' bytes, and frees a smaller block first. Returns
+ * FRONT_GO on success, FRONT_WAIT if the caller must ask again later, and FRONT_REFUSED if it must
+ * give up.
+ */
 enum front_verdict front_value_find_memory(const struct front_value_user *user,
 					   struct front_waker waker, uint32_t size,
 					   uint8_t **block);
 
-/* Prepares a value that is all zero, and copies the key. 'done' is as in struct proxy_transfer. */
+/* Initializes a zeroed 'value', and copies the key. done() is called when a transfer ends, unless
+ * it ends within the call that began it.
+ */
 void front_value_init(struct front_value *value, struct front_value_user user,
 		      struct proxy_transfers *all, void (*done)(void *context), void *context);
 
@@ -955,7 +1024,7 @@ enum front_value_result front_value_result(const struct front_value *value);
 
 void front_value_drop_bytes(struct front_value *value);
 
-/* Ends what is under way without a call of done(), and frees the block. */
+/* Ends the value's transfer without a call of done(), and frees its bytes. */
 void front_value_fini(struct front_value *value);
 
 /* Begins to fetch the values behind the session's first slot, as far as the budget allows. It calls
@@ -967,20 +1036,24 @@ void front_values_go_ahead(const struct front_session *session,
 
 /* ---- refused writes ---- */
 
-/* What a command would have done to its key. Of several commands, the highest one counts. */
+/* Says what a refused command would have done to its key. Of several commands, the highest value
+ * counts.
+ */
 enum front_write {
 	/* The command only reads, or what it writes depends on what the key has. */
 	FRONT_WRITE_DEPENDS,
-	/* It replaces or deletes the value, whatever that was. */
+	/* The command replaces or deletes the value, whatever that was. */
 	FRONT_WRITE_REPLACES,
-	/* It replaces the value, and its protocol promises a miss after a refusal, even in a store.
+	/* The command replaces the value, and its protocol promises that the key is gone after a
+	 * refusal, even if the cluster is no cache.
 	 */
 	FRONT_WRITE_PROMISES_MISS,
 	FRONT_WRITE_KINDS,
 };
 
-/* Whether the caller has to delete the key before it tells the refusal. A write that has waited too
- * long for its turn has the reason FRONT_REFUSAL_SLOW. FRONT_REFUSAL_KINDS is no refusal.
+/* Whether the key of a write that was refused for 'reason' must be deleted before the client gets
+ * the error. FRONT_REFUSAL_SLOW stands for a write that has waited too long, and
+ * FRONT_REFUSAL_KINDS for one that was not refused.
  */
 bool front_removes_key(const struct front_host *host, enum front_write write,
 		       enum front_refusal_kind reason);

@@ -25,8 +25,8 @@
 #define EVENTS (EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET)
 /* Deadlines are checked so often while there are handshakes. */
 #define LOOK_MS 50
-/* While most handshakes turn out to be slow, the time that each may keep its seat is divided by
- * this.
+/* While most handshakes are slow, the time after which one must make way for a waiting one is
+ * divided by this number.
  */
 #define HASTE 5u
 /* Connections count as scarce when at most a 16th of the allowed number is unused. */
@@ -39,7 +39,7 @@ enum state {
 	STATE_SILENT,
 	STATE_WAITING,
 	STATE_SHAKING,
-	/* The handshake has lost its seat, but may still finish. */
+	/* The handshake was slow and has made way for a waiting one, but may still finish. */
 	STATE_SLOW,
 };
 
@@ -49,12 +49,12 @@ struct front_handshakes {
 	struct front_handshake_limits limits;
 	uint32_t *connection_count;
 	int epoll;
-	/* This eventfd ends the thread. Its event has no pointer. */
+	/* A write to this eventfd ends the thread. Its epoll event has the data 0. */
 	int stop;
 	pthread_t thread;
 	bool has_thread;
 	pthread_mutex_t lock;
-	/* 'lock' protects this. */
+	/* New handshakes use this TLS context. 'lock' protects the pointer. */
 	SSL_CTX *context;
 	/* Each list has its oldest connection first. */
 	struct incoming_list all;
@@ -63,7 +63,9 @@ struct front_handshakes {
 	struct incoming_list shaking;
 	uint32_t shaking_count;
 	uint32_t slow_count;
-	/* This grows with each slow handshake. While it is high, seats are taken away sooner. */
+	/* This score grows with each slow handshake. While it is high, running handshakes must make
+	 * way for waiting ones sooner.
+	 */
 	uint32_t haste_credit;
 };
 
@@ -139,7 +141,7 @@ static bool shake(struct front_handshakes *handshakes, struct front_incoming *in
 	return result == -EAGAIN;
 }
 
-/* A client that has closed its sending side can never finish a handshake. */
+/* Whether the client has closed its sending side, and so can never finish a handshake. */
 static bool has_left(const struct front_incoming *incoming)
 {
 	struct pollfd end = { .fd = incoming->fd, .events = POLLRDHUP };
@@ -164,7 +166,9 @@ static void take_seat(struct front_handshakes *handshakes, struct front_incoming
 	shake(handshakes, incoming);
 }
 
-/* A load balancer that only connects and leaves has not failed. */
+/* Queues the connection for its handshake if its first byte has come. A client that leaves without
+ * sending, as a load balancer does, is not counted as a failure.
+ */
 static void hear_first_byte(struct front_handshakes *handshakes, struct front_incoming *incoming)
 {
 	uint8_t byte;
@@ -226,8 +230,8 @@ static void end_late(struct front_handshakes *handshakes)
 		fail(handshakes, oldest, "the client sent nothing while connections were scarce");
 }
 
-/* Some clients begin all handshakes of a pool before they finish one. So a slow one is ended only
- * if there is no memory for it.
+/* Lets a slow handshake make way for a waiting one. The slow one is ended only if there is no
+ * memory for it, because some clients begin all handshakes of a pool before they finish one.
  */
 static void give_up_seat(struct front_handshakes *handshakes, struct front_incoming *incoming)
 {
@@ -241,9 +245,9 @@ static void give_up_seat(struct front_handshakes *handshakes, struct front_incom
 	incoming->state = STATE_SLOW;
 }
 
-/* Returns whether a seat is free, perhaps after taking it from the oldest handshake. That one gets
- * a last try, because it may only have waited for this thread. Each shortened time uses up
- * 'haste_credit', so distant clients get the full time again.
+/* Returns whether another handshake may begin. At the limit, the oldest one makes way when its time
+ * is over, after a last try, because it may only have waited for this thread. Each shortened time
+ * uses up 'haste_credit', so distant clients get the full time again.
  */
 static bool make_room(struct front_handshakes *handshakes)
 {
@@ -336,8 +340,8 @@ void front_handshakes_destroy(struct front_handshakes *handshakes)
 
 	if (!handshakes)
 		return;
-	/* An epoll reports in order, so the thread has listed all connections when it sees this
-	 * event.
+	/* epoll reports events in order, so the thread has put all connections into 'all' when it
+	 * sees 'stop'.
 	 */
 	if (handshakes->has_thread && eventfd_write(handshakes->stop, 1) == 0)
 		pthread_join(handshakes->thread, NULL);

@@ -31,7 +31,7 @@ static inline void front_host_move_values(struct front_host *host)
  */
 void front_host_turn(struct front_host *host);
 
-/* When the host needs its next turn, unless an answer comes first or it has 'needs_turn'. */
+/* Returns when front_host_turn() is due, unless an answer comes first or 'needs_turn' is set. */
 uint64_t front_host_due_ms(const struct front_host *host);
 
 /* Initializes a session in memory of the dialect's 'session_size'. The dialect's close() ends it.
@@ -58,8 +58,8 @@ void front_note_refusal(const struct front_session *session, enum front_refusal_
 /* While a session polls for something that others use, the thread sleeps at most so long. */
 #define FRONT_STARVED_MS 2u
 
-/* A session with so many operations on their way is worth waking other workers early, and polling
- * for their answers.
+/* When a session has this many operations under way, its writes for other workers are sent at once,
+ * so that those wake up early.
  */
 #define FRONT_PIPELINE_MIN 8u
 
@@ -94,7 +94,7 @@ bool front_block_holds(const void *block, size_t size);
 /* When costly commands of one kind have run for so long in a turn, no further one begins. */
 #define FRONT_TURN_NS 1000000u
 
-/* A waiter counts as so many bytes of memory. */
+/* Each entry in a queue for memory or time is counted as this many bytes. */
 #define FRONT_WAITER_SIZE 80u
 
 void front_pools_init(struct front_pools *pools);
@@ -106,7 +106,9 @@ static inline void front_pools_renew_time(struct front_pools *pools)
 		pools->queues[kind].used = 0;
 }
 
-/* Asks for the memory of a value that a session's first slot reads. */
+/* Asks for memory for the value of a session's next reply. Returns FRONT_GO if it is granted,
+ * FRONT_WAIT if the caller must ask again, and FRONT_REFUSED if it must give up.
+ */
 enum front_verdict front_memory_ask_for_value(struct front_host *host, struct front_waker waker,
 					      struct front_allocation *allocation);
 
@@ -116,13 +118,15 @@ bool front_memory_is_value_awaited(const struct front_session *session);
 /* Adds 'size' bytes to the memory in use. A negative size gives them back. */
 void front_memory_count(struct front_host *host, uint8_t kind, int64_t size);
 
-/* Removes the waiters that were woken in the last turn and have not asked again. */
+/* Drops the queue entries of commands that were woken in the last turn, and have not asked for
+ * their memory or time again.
+ */
 void front_waiters_drop_woken(struct front_host *host);
 /* Checks from time to time which nodes do not answer. */
 void front_memory_survey(struct front_host *host);
 /* Wakes the waiters whose memory is free now, or whose deadline has passed. */
 void front_memory_deal(struct front_host *host);
-/* Wakes the waiters that may run in the next turn. */
+/* Wakes the commands that wait for CPU time and may run in the next turn. */
 void front_time_deal(struct front_host *host);
 
 #endif

@@ -21,9 +21,9 @@
 #include "dataplane/worker/core_loop.h"
 #include "dataplane/worker/worker_sleep.h"
 
-/* How often sockets are looked at while no client is connected. */
+/* While no client is connected, the front polls its sockets at this interval. */
 #define LOOK_MS 1u
-/* With 'spares_kernel', replies are written to the socket in chunks of this size. */
+/* If the kernel's memory is limited too, replies are sent in chunks of this many bytes. */
 #define CHUNK_SIZE (FRONT_TRANSFER_OUTPUT_SIZE + FRONT_PAGE_SIZE_MAX)
 /* While scripts make turns long, a turn calls epoll_wait() up to so many times, so that no ready
  * client waits for several turns.
@@ -47,8 +47,8 @@ static bool is_at_rest(const struct connection *connection)
 	       recv(connection->fd, &byte, sizeof(byte), MSG_PEEK | MSG_DONTWAIT) < 0;
 }
 
-/* The node is about to end. This closes connections between two commands, so that a command without
- * an answer was not carried out.
+/* Stops accepting and closes connections if the node is about to end. Each is closed between two
+ * commands, so that a command without a reply was not carried out.
  */
 static void turn_away(struct front *front)
 {
@@ -67,8 +67,8 @@ static void turn_away(struct front *front)
 	}
 }
 
-/* The node cannot serve. Each connection gets the replies to the commands that have begun, and is
- * then closed.
+/* Ends all sessions, because the node is cut off from its cluster. Each connection first gets the
+ * replies to the commands that have begun.
  */
 static void send_away(struct front *front)
 {
@@ -282,8 +282,9 @@ static uint64_t due_ms(void *context)
 	return due;
 }
 
-/* A sleep with its own time-out programs the CPU's timer twice, which is slow in a virtual machine.
- * One alarm serves many sleeps.
+/* Sets the timer that wakes the thread after 'ns', unless it is set to expire sooner. One timer
+ * serves many sleeps, because a time-out for each would program the CPU's timer twice, which is
+ * slow in a virtual machine.
  */
 static void set_alarm(struct front *front, uint32_t ns)
 {
@@ -339,7 +340,9 @@ static bool watch_bell(const struct front *front, int fd)
 	       watch(front->epoll, EPOLL_CTL_ADD, fd, EPOLLIN | EPOLLET, tag(fd, EVENT_BELL));
 }
 
-/* If the thread sleeps in this front's epoll, its mailbox and its data port must wake it too. */
+/* Adds the thread's mailbox and data port to the front's epoll, if the thread sleeps there. Returns
+ * false on failure.
+ */
 static bool watch_core(const struct front *front)
 {
 	const struct core *core = front->core;
@@ -391,7 +394,7 @@ int front_create(struct front_node *node, struct core *core)
 	front->epoll = -1;
 	front->spare = -1;
 	front->alarm = -1;
-	/* However small the node is, one client may have all that its own limits allow. */
+	/* However small the node is, the buffers can hold one client's full input and output. */
 	front->held_size_max =
 		RTE_MAX(node->limits.held_size_max,
 			(uint64_t)INPUT_SIZE + node->limits.output_size_max + FRONT_SETTLED_SIZE);

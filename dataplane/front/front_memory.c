@@ -69,8 +69,8 @@ static bool is_oldest(const struct front_pools *pools, uint64_t ticket)
 	return true;
 }
 
-/* Whether 'size' bytes fit the kind's own reserve. Values whose owner does not answer are not
- * counted against it.
+/* Whether 'size' more bytes fit the memory that is reserved for 'kind', an enum front_kind. Values
+ * whose owner does not answer are not counted.
  */
 static bool fits_reserve(const struct front_host *host, uint8_t kind, uint64_t size)
 {
@@ -82,7 +82,9 @@ static bool fits_reserve(const struct front_host *host, uint8_t kind, uint64_t s
 	       used + size <= (is_long ? front_value_size_max(host) + MARGIN_SIZE : RESERVE_SIZE);
 }
 
-/* Returns the bytes of all unfinished commands except the leader's. */
+/* Returns the bytes of all partly received commands and transactions, except those of the one
+ * session that may exceed their limit.
+ */
 static uint64_t unled_size(const struct front_pools *pools)
 {
 	return pools->memory.unfinished_size - pools->memory.led_size +
@@ -107,8 +109,8 @@ static bool may_grow(const struct front_host *host, uint64_t size, uint64_t tick
 	       is_oldest(pools, ticket);
 }
 
-/* Returns the bytes that a long allocation must leave free for shorter ones. That is needed without
- * stages, where all reserves share the size of one value.
+/* Returns the bytes that an allocation of 'size' must leave free for shorter ones. Only a long one
+ * must, and only without 'has_stages', where all reserves together have the size of one value.
  */
 static uint64_t left_by(const struct front_host *host, uint64_t size)
 {
@@ -117,7 +119,8 @@ static uint64_t left_by(const struct front_host *host, uint64_t size)
 	return RTE_MIN(host->large_size_max / 8, (uint64_t)RESERVE_SIZE);
 }
 
-/* Whether the oldest waiter of a kind can have 'size' bytes now. */
+/* Whether 'size' bytes can be granted now under 'kind', to a command whose rank by age is 'ticket'.
+ */
 static bool fits(const struct front_host *host, uint8_t kind, uint64_t size, uint64_t ticket)
 {
 	const bool is_value = is_for_value(kind);

@@ -29,7 +29,9 @@ void front_node_add_up(const struct front_node *node, uint32_t dialect, struct f
 	}
 }
 
-/* Reads the kernel's clock, because the cached time of a sleeping thread stands still. */
+/* Returns the node's monotonic time. It reads the kernel's clock, because the cached time of a
+ * sleeping thread stands still.
+ */
 uint64_t front_node_now_ms(const struct front_node *node)
 {
 	return (node->shared->clock_epoch_ns + core_clock_read_ns(CLOCK_MONOTONIC)) / 1000000u;
@@ -42,8 +44,8 @@ static struct node_address client_of_name(const union socket_name *name)
 	return node_address_is_none(&address) ? FRONT_CLIENT_UNIX : address;
 }
 
-/* SO_PEERNAME fails for a buffer that is larger than the address, so the size of IPv6 is tried
- * first, and then that of IPv4.
+/* Returns the address of the socket's client. SO_PEERNAME fails for a buffer that is larger than
+ * the address, so the size of IPv6 is tried first, and then that of IPv4.
  */
 struct node_address front_client_at(int fd)
 {

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* Bytes of the output that stay free for a line behind a value. */
+/* This many bytes of the output stay free for the protocol's line after a value. */
 #define LINE_SIZE 16u
 
 /* Removes the first 'size' bytes of the pieces. Returns how many bytes are left. */

@@ -37,7 +37,9 @@ void front_ring_destroy(struct front_ring *ring)
 	free(ring);
 }
 
-/* Returns how many of the first calls the kernel has carried out. */
+/* Submits the calls to io_uring, and stores their results. Returns how many, counted from the
+ * first, the kernel has carried out.
+ */
 static uint32_t submit(struct io_uring *ring, struct front_ring_call *calls, uint32_t count,
 		       bool sends)
 {

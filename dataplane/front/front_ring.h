@@ -23,12 +23,16 @@ struct front_ring_call {
 	int result;
 };
 
-/* Returns NULL if the kernel forbids io_uring or is older than 5.18, or if memory is short. */
+/* Creates an io_uring. Returns NULL if the kernel forbids io_uring or is older than 5.18, or if
+ * memory is short.
+ */
 struct front_ring *front_ring_create(void);
-/* Accepts NULL. */
+/* Closes and frees the ring. Accepts NULL. */
 void front_ring_destroy(struct front_ring *ring);
 
-/* Carries out each call once. If the ring fails, plain system calls take its place for good. */
+/* Does one send() for each of 'calls' if 'sends' is set, and otherwise one recv(). If io_uring
+ * fails, plain system calls take its place for good.
+ */
 void front_ring_run(struct front_ring *ring, struct front_ring_call *calls, uint32_t count,
 		    bool sends);
 

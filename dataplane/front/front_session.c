@@ -187,7 +187,9 @@ bool front_session_run(struct front_session *session, const uint8_t *bytes, size
 	}
 }
 
-/* A password of tcp.password_file counts only at the login, so a connection outlives its change. */
+/* Returns the user whom 'proof' identifies, or NULL. A password of tcp.password_file is checked
+ * only at the login, so a connection outlives a change of it.
+ */
 static const struct user *find_by_proof(const struct users *users, const struct user_proof *proof)
 {
 	static const struct user of_passwords = { .right = USER_WRITE, .has_all_keys = true };
@@ -197,8 +199,8 @@ static const struct user *find_by_proof(const struct users *users, const struct 
 	return proof->kind == USER_BY_NOTHING ? NULL : users_find(users, proof);
 }
 
-/* A client whose secret was removed is disconnected, because clients log in again only on a new
- * connection.
+/* Looks the session's user up in 'users'. A client whose secret was removed is disconnected,
+ * because clients log in again only on a new connection.
  */
 void front_session_find_user(struct front_session *session, const struct users *users)
 {

@@ -44,8 +44,8 @@ static inline bool may_go(const struct front_slot *older, uint8_t use, uint32_t 
 	       !is_following(older);
 }
 
-/* Adds the slot's request to the unsent datagram that has all older requests of its key queue, if
- * there is one. 'op' is as for proxy_follow().
+/* Adds the slot's request to the unsent datagram that has all older requests of its key queue.
+ * Returns false if that is not possible. 'op' is NULL if proxy_keep() has copied it.
  */
 static bool follow(const struct front_slot *older, struct front_slot *slot, uint32_t hash,
 		   const struct wire_request_op *op)
@@ -87,7 +87,7 @@ static inline void join_key_queue(struct front_slot **link, struct front_slot *s
 	*link = slot;
 }
 
-/* Removes the last slot, which was never asked. Returns 'result'. */
+/* Removes the session's last reply slot, for which no request was made. Returns 'result'. */
 static enum front_asked take_back(struct front_session *session, enum front_asked result)
 {
 	struct front_slot *slot = session->last;

@@ -9,9 +9,9 @@
 
 #define SCAN_MS 50u
 #define STALLED_MS 1000u
-/* When stalled connections hold half of a pool, the shorter limit applies for HASTE_MS. Only a
- * connection that has stalled for the full STALLED_MS starts that period, so it cannot renew itself
- * at the cost of distant clients.
+/* When stalled connections hold half of a scarce resource, connections count as stalled after only
+ * HASTY_STALLED_MS, for a period of HASTE_MS. Only a stall of the full STALLED_MS starts that
+ * period, so it cannot renew itself at the cost of distant clients.
  */
 #define HASTY_STALLED_MS 200u
 #define HASTE_MS 3000u
@@ -32,9 +32,13 @@ struct shortage {
 	uint64_t missing;
 	/* The log gives this reason for closing a connection. */
 	const char *name;
-	/* This connection is the only one that waits, so closing it would help nobody. */
+	/* If only one connection waits for the resource, this is it. It is not closed, because that
+	 * would help nobody.
+	 */
 	const struct connection *spared;
-	/* This session blocks others however little it holds. */
+	/* Other sessions wait for this one to complete its command, so its stall counts however
+	 * little memory it holds. It may be NULL.
+	 */
 	const struct front_session *leader;
 };
 
@@ -63,8 +67,8 @@ static bool waits_for_client(const struct connection *connection)
 		connection->input.size < session->need);
 }
 
-/* Progress is tracked only during a shortage. When one begins ('is_new'), a connection's last
- * activity counts as progress.
+/* Updates 'progress_ms' if the client has sent or read enough, or is not being waited for. When a
+ * shortage begins ('is_new'), its last activity counts as progress.
  */
 static void note_progress(const struct front *front, struct connection *connection, bool is_new)
 {
@@ -79,7 +83,9 @@ static void note_progress(const struct front *front, struct connection *connecti
 	connection->moved_size = 0;
 }
 
-/* What a stalled connection holds, times how long it has done so. 0: it has not stalled. */
+/* Returns how much of the scarce resource the connection holds, times the milliseconds for which it
+ * has stalled. Returns 0 if it has not stalled.
+ */
 static uint64_t weight_of(const struct front *front, const struct connection *connection,
 			  const struct shortage *shortage)
 {
@@ -92,7 +98,9 @@ static uint64_t weight_of(const struct front *front, const struct connection *co
 	return shortage->held_by(connection) * ms;
 }
 
-/* Closes the heaviest connection, and those of at least half its weight until enough is free. */
+/* Closes stalled connections to free a scarce resource: the worst one by weight_of(), and those of
+ * more than half its weight until enough is free.
+ */
 static void relieve(struct front *front, struct shortage shortage)
 {
 	struct connection *heaviest = NULL, *connection, *younger;
@@ -127,7 +135,9 @@ static void relieve(struct front *front, struct shortage shortage)
 		freed += shortage.held_by(connection);
 		front_connection_kick(front, connection, shortage.name);
 	}
-	/* The heaviest is closed last, because the log names only the last one. */
+	/* The worst of the stalled connections is closed last, because the log names only the last
+	 * one.
+	 */
 	front_connection_kick(front, heaviest, shortage.name);
 }
 

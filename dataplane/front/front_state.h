@@ -20,10 +20,12 @@
 /* One call of epoll_wait() fetches at most so many events. */
 #define EVENTS_MAX 64u
 #define INPUT_SIZE 65536u
-/* How often connections are searched for idle ones, and how often the pools are looked at. */
+/* At these intervals the front looks for idle connections, and for shortages that stalled ones
+ * cause.
+ */
 #define IDLE_LOOK_MS 100u
 #define STALL_LOOK_MS 5u
-/* Each variant has up to eight listeners without TLS, and eight with it. */
+/* Each dialect, or variant of one, has up to eight listeners without TLS and eight with it. */
 #define LISTENERS_MAX (2 * 8u * FRONT_VARIANTS)
 
 /* This keeps a connection's unparsed input or unsent output between two turns. */
@@ -38,7 +40,7 @@ struct held {
 struct spool {
 	struct spool_piece *first;
 	struct spool_piece *last;
-	/* The pieces take so many bytes, including their headers. */
+	/* The buffered input takes this many bytes, including the headers of its pieces. */
 	size_t size;
 };
 
@@ -61,11 +63,13 @@ struct connection {
 	 * replies.
 	 */
 	bool has_one_batch;
-	/* Its last read would not have fitted BATCH_READ_SIZE. */
+	/* The last input had at least BATCH_READ_SIZE bytes, so the next read is not batched with
+	 * those of other connections.
+	 */
 	bool sends_much;
 	/* The client has sent or read so many bytes since 'progress_ms'. */
 	uint32_t moved_size;
-	/* This is NULL without TLS. */
+	/* This is the connection's TLS stream, or NULL without TLS. */
 	struct tls_stream *tls;
 	/* This is the connection's unprocessed result of a batched read, or NULL. */
 	const struct front_ring_call *read;
@@ -74,9 +78,11 @@ struct connection {
 	struct spool spool;
 	/* The client last sent or read something at this time. */
 	uint64_t active_ms;
-	/* The client last made real progress at this time. It is updated only during a shortage. */
+	/* At this time the client had last sent or read enough not to count as stalled. It is
+	 * updated only while memory or reply slots are short.
+	 */
 	uint64_t progress_ms;
-	/* This links the list 'to_serve'. */
+	/* This is the next connection in the front's list of those that are to be served. */
 	struct connection *next;
 	LIST_ENTRY(connection) collecting;
 	struct connection *older;
@@ -93,7 +99,9 @@ struct ages {
 	struct connection *youngest;
 };
 
-/* Longer reads and writes gain little from sharing a system call, and would be copied once more. */
+/* Reads and writes of up to this many bytes share a system call with those of other sockets. Longer
+ * ones would gain little, and be copied once more.
+ */
 #define BATCH_READ_SIZE 1024u
 #define BATCH_WRITE_SIZE 4096u
 
@@ -117,7 +125,7 @@ struct front {
 	/* This timerfd wakes the thread from epoll_wait(). */
 	int alarm;
 	bool is_alarm_set;
-	/* The timer expires at this time, rounded down. */
+	/* The timer that wakes the thread expires at this time, rounded down. */
 	uint64_t alarm_ms;
 	bool has_served_since_alarm;
 	/* When descriptors run out, this one is closed, so that a client can be accepted and
@@ -131,19 +139,23 @@ struct front {
 	uint64_t stalled_looked_ms;
 	uint64_t scanned_ms;
 	uint64_t hasty_until_ms;
-	/* So many bytes of 'held_size' are waiters and answers on the heap, and not buffers. */
+	/* This many bytes of 'held_size' are no socket data, but entries of waiting commands and
+	 * answers that were copied out of datagrams.
+	 */
 	uint64_t aside_size;
 	uint64_t turned_away_ms;
 	struct front_census *census;
 	uint64_t counted_ms;
-	/* A client last did something at this time, as far as the census has seen. */
+	/* A client was last seen to be active or to leave at this time. It tells whether the list
+	 * of the busiest clients needs an update.
+	 */
 	uint64_t changed_ms;
-	/* The published census began at this time. */
+	/* The published list of the busiest clients covers a period that began at this time. */
 	uint64_t shown_since_ms;
 	uint32_t listener_count;
 	int listeners[LISTENERS_MAX];
 	uint32_t connection_count;
-	/* A connection waits for room to read ahead. */
+	/* A client sends commands without reading replies, and no memory is free to buffer them. */
 	bool has_unread_pipelines;
 	/* A connection in 'to_serve' can make progress, so the thread must not sleep. */
 	bool has_work;
@@ -151,7 +163,7 @@ struct front {
 	struct connection *to_serve_last;
 	/* These connections hold short replies back, to send them together with later ones. */
 	struct connections collecting;
-	/* They all send at this time. */
+	/* At this time the connections in 'collecting' send the replies that they hold back. */
 	uint64_t collects_until_ms;
 	struct ages open;
 	/* These connections are closed, but still have requests under way. */
@@ -163,12 +175,14 @@ struct front {
 	/* So many events were fetched and not yet handled. */
 	int event_count;
 	struct epoll_event events[EVENTS_MAX];
-	/* This is NULL without io_uring, and 'batch' is then unused. */
+	/* This io_uring batches reads and writes of sockets. If it is NULL, 'batch' is unused. */
 	struct front_ring *ring;
 	struct socket_batch batch;
 };
 
-/* What an event is about: one of these, together with a descriptor or with an address. */
+/* The low bits of an epoll event's data say what it is about. The other bits hold a file descriptor
+ * or a pointer.
+ */
 enum event_tag {
 	/* The event has a pointer to a connection. */
 	EVENT_CONNECTION = 0,
@@ -178,9 +192,9 @@ enum event_tag {
 	/* The event only wakes the thread, for mail, a datagram or the timer. */
 	EVENT_BELL = 3,
 	EVENT_TLS_LISTENER = 4,
-	/* The event has a pointer to a struct front_incoming. */
+	/* A TLS handshake has ended, and the event points to its struct front_incoming. */
 	EVENT_TLS_INCOMING = 5,
-	/* This masks the tag. */
+	/* This mask selects the enum event_tag in an epoll event's data. */
 	EVENT_TAGS = 7,
 };
 #define EVENT_FD_SHIFT 3
@@ -198,7 +212,7 @@ static inline uint64_t tag(int fd, enum event_tag tag)
 	return (uint64_t)fd << EVENT_FD_SHIFT | tag;
 }
 
-/* The event of a listener or a new connection has its dialect above the descriptor. */
+/* The epoll data of a listener or a new connection has the dialect's number from this bit on. */
 #define EVENT_DIALECT_SHIFT 40
 static inline uint64_t tag_with(int fd, enum event_tag kind, uint32_t dialect)
 {
@@ -210,7 +224,7 @@ static inline struct front_incoming *incoming_of(const struct epoll_event *event
 	return (void *)(uintptr_t)(event->data.u64 & ~(uint64_t)EVENT_TAGS);
 }
 
-/* The connection is served in the next turn, but the core may sleep before that. */
+/* Schedules the connection for the next turn, without keeping the thread from sleeping first. */
 static inline void serve_some_time(struct front *front, struct connection *connection)
 {
 	if (connection->is_listed)
@@ -267,7 +281,7 @@ void front_count_rejected(struct front *front, const struct front_dialect *diale
 void front_connection_open(struct front *front, const struct front_dialect *dialect, int fd,
 			   struct tls_stream *tls, int operation);
 
-/* Adds the connection to the census. */
+/* Adds the connection's requests and memory to the count of the busiest clients. */
 void front_connection_count(struct front *front, struct connection *connection);
 
 /* Closes the socket at once. The connection is freed when its requests have ended. */
@@ -290,7 +304,9 @@ void front_connections_close(struct front *front);
 void front_accept_some(struct front *front, const struct front_dialect *dialect, int listener,
 		       bool is_tls);
 
-/* Takes a connection whose handshake has ended. */
+/* Begins to serve a connection after its TLS handshake, or closes it if that has failed. Frees
+ * 'incoming'.
+ */
 void front_accept_incoming(struct front *front, struct front_incoming *incoming);
 
 /* Shuts the listeners down, so that new clients try another node. */

@@ -12,8 +12,9 @@
  */
 #define BRIEF_SHARE 16u
 #define BRIEF_BURST_US 500u
-/* A short run earns one credit, and a longer one costs several. So one run that the kernel has
- * interrupted does not spoil a record.
+/* A costly command that ends within SHORT_RUN_NS earns its session one credit, and a longer one
+ * costs LONG_RUN_CREDITS. A session needs CREDIT_MIN for the queue of short commands, so one with
+ * many credits survives an interruption by the kernel.
  */
 #define SHORT_RUN_NS 200000u
 #define LONG_RUN_CREDITS 4u
@@ -22,8 +23,8 @@
 #define DEBT_US_MAX 1000000u
 #define REST_FACTOR 3u
 
-/* Returns how far 'busy_until_us' lies ahead. It has only 32 bits, so a time in the past looks
- * huge, and counts as 0.
+/* Returns how far 'busy_until_us' is ahead of the clock, which measures the session's recent use of
+ * CPU time. A time in the past wraps to a huge difference, and counts as 0.
  */
 static uint32_t debt_us_of(const struct front_session *session)
 {
@@ -53,8 +54,8 @@ bool front_time_ask(const struct front_session *session, struct front_waker wake
 	const struct front_waiter *waiter = waker.waiter ? *waker.waiter : NULL;
 	uint8_t kind = time_kind_of(session);
 
-	/* A heavy user looks lighter the longer it waits, but must not move to the queues of light
-	 * users.
+	/* A session's recorded use of CPU time fades while it waits, but that must not move it from
+	 * the queue of heavy users to those of light ones.
 	 */
 	if (waiter && waiter->kind == FRONT_TIME && kind < FRONT_TIME)
 		kind = FRONT_TIME;
@@ -88,7 +89,9 @@ void front_time_count(struct front_session *session, uint64_t ns)
 					    RTE_MIN(debt_us, (uint64_t)DEBT_US_MAX));
 }
 
-/* 'now_ms' is still the time before the run, so the run's own length is added to the pause. */
+/* Marks a session whose script was stopped after 'ns'. If it was marked already, all marked
+ * sessions pause. 'now_ms' is still the time before the script, so 'ns' is added to the pause.
+ */
 void front_time_rest(struct front_session *session, uint64_t ns)
 {
 	struct front_host *host = session->host;

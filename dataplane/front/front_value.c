@@ -38,7 +38,9 @@ enum front_verdict front_value_find_memory(const struct front_value_user *user,
 	return verdict == FRONT_GO && !*block ? FRONT_REFUSED : verdict;
 }
 
-/* Allocates the buffer of a read. A read that is under way cannot wait for memory. */
+/* Returns the buffer for a value of 'size' bytes, or NULL if no bytes are wanted or no memory is
+ * free. A read that is under way cannot wait for memory.
+ */
 static uint8_t *allocate_for_read(struct proxy_transfer *parts, uint32_t size)
 {
 	struct front_value *value = container_of(parts, struct front_value, parts);
@@ -47,7 +49,8 @@ static uint8_t *allocate_for_read(struct proxy_transfer *parts, uint32_t size)
 		wire_transfer_stop(&parts->machine, WIRE_OK);
 		return NULL;
 	}
-	/* If the first part was the whole value, the status is OK already, and must be overwritten.
+	/* Without memory the read ends with WIRE_RETRY. The status is set directly, because it is
+	 * OK already if the first part was the whole value.
 	 */
 	if (front_value_find_memory(&value->user, FRONT_NO_WAKER, size + value->added_size,
 				    &value->bytes) != FRONT_GO)
@@ -147,7 +150,9 @@ bool front_large_fits_budget(const struct front_session *session, uint32_t size)
 	return fits_budget(session, cost_of(size));
 }
 
-/* Returns by how much the slot's 'ahead_size' must grow for a value of 'size' bytes. */
+/* Returns how many more bytes must be counted for the slot to transfer a value of 'size' bytes
+ * early. That is 0 for a session's first slot.
+ */
 static uint32_t growth_of(const struct front_slot *slot, uint32_t size)
 {
 	const struct front_session *session = slot->request.caller;

@@ -109,7 +109,9 @@ struct front_waker front_waker_of_slot(struct front_session *session)
 	return (struct front_waker){ &session->waiter, wake_session, session };
 }
 
-/* A session that has slots needs no waiter, because their answers will wake it. */
+/* Returns the waker with which the session's next command queues for memory or time. A session that
+ * has reply slots does not queue, because their answers will wake it.
+ */
 struct front_waker front_waker_of_command(struct front_session *session)
 {
 	return session->first ? FRONT_NO_WAKER : front_waker_of_slot(session);

@@ -11,7 +11,7 @@
 enum waiter_state {
 	WAITER_QUEUED,
 	WAITER_WOKEN,
-	/* The waiter was woken, and will succeed when it asks again. */
+	/* The waiter was woken, and gets its memory or time when it asks again. */
 	WAITER_GRANTED,
 };
 

@@ -8,11 +8,15 @@
 
 #include "dataplane/dataplane.h"
 
-/* A core is busy if it had a request every CPU_LOOK_BUSY_GAP_MS on average since the last look. */
+/* The cores' request counts are sampled at most every CPU_LOOK_MS. A core is busy if it had a
+ * request every CPU_LOOK_BUSY_GAP_MS on average since the last sample.
+ */
 #define CPU_LOOK_MS 10u
 #define CPU_LOOK_BUSY_GAP_MS 4u
 
-/* Each thread has its own. It begins zeroed, and all cores count as busy until the second look. */
+/* This is a thread's last sample of the cores' request counts, for dataplane_has_free_cpus(). It
+ * begins zeroed, and all cores count as busy until the second sample.
+ */
 struct cpu_look {
 	uint64_t at_ms;
 	uint32_t busy_cores;

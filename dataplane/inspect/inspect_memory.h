@@ -10,21 +10,23 @@
 
 struct dataplane;
 
-/* All fields are bytes. The first three add up to the memory for items. */
+/* This is a node's use of memory, in bytes. 'data', 'overhead' and 'free' add up to the memory for
+ * items.
+ */
 struct dataplane_memory {
-	/* Keys and values take so much. */
+	/* Keys and values take so many bytes. */
 	uint64_t data;
-	/* Headers, rounding and blocks that await reuse take so much. */
+	/* Item headers, rounding and blocks that await reuse take so many bytes. */
 	uint64_t overhead;
-	/* So much is left of the limit. */
+	/* So many bytes of the memory for items are in free slabs. */
 	uint64_t free;
-	/* So much of 'free' is resident. */
+	/* So many bytes of the free slabs are resident in RAM. */
 	uint64_t ready;
-	/* So much of the tables and slots is resident. */
+	/* So many bytes of the index's tables and slots are resident in RAM. */
 	uint64_t index;
-	/* So much of the packet buffers is resident. */
+	/* So many bytes of packet buffers are resident in RAM. */
 	uint64_t packets;
-	/* So much of 'packets' is in DPDK's memory. */
+	/* So many bytes of the resident packet buffers are in DPDK's memory. */
 	uint64_t packets_in_dpdk;
 };
 
@@ -32,19 +34,22 @@ struct dataplane_memory {
  */
 void dataplane_memory(const struct dataplane *dataplane, struct dataplane_memory *memory);
 
-/* Whether a worker is still freeing the items of an old copy. Any thread may ask. */
+/* Returns whether a worker is still freeing the items of an old copy. Any thread may ask. */
 bool dataplane_sweeps_shelves(const struct dataplane *dataplane);
 
-/* For dataplane_room(): no partition in particular. */
+/* Pass this to dataplane_room() to ask about the whole node instead of one partition. */
 #define DATAPLANE_ANY_PARTITION UINT32_MAX
 
-/* The room of the node. For a partition, the numbers of the index are those of its worker. Any
- * thread.
+/* Fills 'room' with the node's remaining capacity for items. If a partition is named, the numbers
+ * about the index are those of its worker. Any thread may ask.
  */
 void dataplane_room(const struct dataplane *dataplane, uint32_t partition, struct room *room);
-/* What a copy of this node's items of the partition would take. Any thread. */
+/* Returns the memory and index space that a copy of the partition would need. Any thread may ask.
+ */
 struct room_need dataplane_room_needed(const struct dataplane *dataplane, uint32_t partition);
-/* The limit for which a worker refuses writes now, or soon will. Any thread. */
+/* Returns the capacity limit that makes a worker refuse writes now or soon, or ROOM_NO_LIMIT. Any
+ * thread may ask.
+ */
 enum room_limit dataplane_find_limit(const struct dataplane *dataplane);
 
 #endif

@@ -5,7 +5,9 @@
 
 #include "dataplane/dataplane.h"
 
-/* The shard that has 'partition'. For a thread with a reader (dataplane_reader_register). */
+/* Returns the shard that stores 'partition'. The caller must be an RCU reader: see
+ * dataplane_reader_register().
+ */
 const struct shard *dataplane_shard(const struct dataplane *dataplane, uint32_t partition);
 
 /* Bytes of item memory that all shards use now. Any thread. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What workers note of their requests, for the control plane. */
+/* Gives the control plane the workers' request times, slow requests and traffic. */
 #ifndef DATAPLANE_INSPECT_INSPECT_WATCH_H
 #define DATAPLANE_INSPECT_INSPECT_WATCH_H
 
@@ -14,13 +14,13 @@ struct dataplane;
 /* How long requests took since the start, all workers together. Any thread. */
 void dataplane_request_times(const struct dataplane *dataplane, struct request_times *sums);
 
-/* From now on a request that takes 'us' or longer is slow: it is counted and noted; 0 = none is.
- * Any thread.
+/* Makes the cores count and record requests that take 'us' microseconds or longer. 0 turns that
+ * off. Any thread may call it.
  */
 void dataplane_set_slow(struct dataplane *dataplane, uint32_t us);
 
-/* Copies what 'worker' has noted since the last time, REQUEST_NOTES_MAX notes at most; returns how
- * many. The control thread.
+/* Moves the worker's new notes about single requests, such as slow ones, into 'notes'. Returns
+ * their number, at most REQUEST_NOTES_MAX. The control thread calls it.
  */
 uint32_t dataplane_take_notes(struct dataplane *dataplane, uint32_t worker,
 			      struct request_note *notes);
@@ -28,7 +28,7 @@ uint32_t dataplane_take_notes(struct dataplane *dataplane, uint32_t worker,
 /* Operations that 'worker' has executed since the start. Any thread. */
 uint64_t dataplane_executed(const struct dataplane *dataplane, uint32_t worker);
 
-/* What all cores have executed on the partition since the start. Any thread. */
+/* Returns the partition's operations and bytes on all cores since the start. Any thread may ask. */
 struct partition_traffic dataplane_traffic(const struct dataplane *dataplane, uint32_t partition);
 
 #endif

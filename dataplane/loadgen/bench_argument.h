@@ -20,8 +20,8 @@ struct bench_argument {
 bool bench_argument_refuse(const struct bench_argument *argument, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
-/* Each reads all of 'text', and refuses what is malformed or out of range. Numbers may have k, M or
- * G behind them for thousands, millions, billions.
+/* These functions parse all of 'text', and return false with an error message if it is malformed or
+ * out of range. Numbers may end in k, M or G for thousands, millions or billions.
  */
 bool bench_argument_number(const struct bench_argument *argument, const char *text, double min,
 			   double max, double *number);

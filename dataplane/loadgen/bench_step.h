@@ -22,7 +22,7 @@ enum step_kind {
 	STEP_PEAK,
 	/* The generator sends at a given rate (open loop). */
 	STEP_RATE,
-	/* A new step begins with the same load. */
+	/* A new measuring interval begins, and the load stays unchanged. */
 	STEP_MARK,
 	/* The input has ended. */
 	STEP_END,
@@ -31,18 +31,21 @@ enum step_kind {
 
 struct step {
 	enum step_kind kind;
-	/* Only STEP_RATE sets this. */
+	/* This is the rate at which to send. Only STEP_RATE sets it. */
 	double ops_per_second;
 };
 
-/* The caller sets 'fd', and zeroes the other fields. */
+/* This collects one line of the commands of --steps. The caller sets 'fd', and zeroes the other
+ * fields.
+ */
 struct step_reader {
 	int fd;
 	size_t size;
 	char line[STEP_LINE_SIZE];
 };
 
-/* Reads what has come of the next line, without waiting. STEP_WRONG comes with one line in 'error'.
+/* Returns the next command of --steps, or STEP_NONE if its line is incomplete; it never waits. A
+ * malformed line gives STEP_WRONG and a message in 'error'.
  */
 struct step step_read(struct step_reader *reader, char *error, size_t error_size);
 

@@ -18,14 +18,15 @@
 
 struct frame_switch_options {
 	uint16_t port_count;
-	/* The generator has this address on every port. */
+	/* The load generator has this MAC address on every port of the switch. */
 	uint8_t own_mac[6];
 	/* Each frame is delayed by this time. */
 	uint64_t delay_ticks;
 	/* This share of the frames, from 0 to 1, is lost at random. */
 	double loss_share;
 	uint64_t seed;
-	/* Takes the frame, or returns false when the link has no room for it now. */
+	/* Sends the frame on 'port' and takes it over. Returns false if the link has no room now.
+	 */
 	bool (*transmit)(void *context, uint16_t port, struct rte_mbuf *mbuf);
 	void *context;
 };
@@ -41,9 +42,11 @@ struct frame_switch_counters {
 
 /* This ring holds the frames for one port, oldest first. */
 struct frame_switch_line {
-	/* This counts all frames ever added. Modulo FRAME_SWITCH_FRAMES_MAX it is an index. */
+	/* This counts all frames ever added to the ring. Modulo its size, it is the next index to
+	 * write.
+	 */
 	uint32_t head;
-	/* This counts all frames ever removed. */
+	/* This counts all frames ever removed from the ring. */
 	uint32_t tail;
 	struct {
 		struct rte_mbuf *mbuf;
@@ -52,10 +55,7 @@ struct frame_switch_line {
 	} frames[FRAME_SWITCH_FRAMES_MAX];
 };
 
-/* Each port leads to one node.
- *
- * Thread safety: one thread at a time.
- */
+/* This is a simulated Ethernet switch with one node on each port. One thread at a time uses it. */
 struct frame_switch {
 	struct frame_switch_options options;
 	struct frame_switch_counters counters;
@@ -64,14 +64,14 @@ struct frame_switch {
 	uint32_t waiting;
 	/* Each port's last frame came from this address, which is zero before the first. */
 	uint8_t macs[FRAME_SWITCH_PORTS_MAX][6];
-	/* Each port has one queue. */
+	/* Each port has one queue of frames that wait to leave by it. */
 	struct frame_switch_line lines[];
 };
 
-/* Returns NULL when there is no memory. */
+/* Creates a switch, or returns NULL if there is no memory. */
 struct frame_switch *frame_switch_create(const struct frame_switch_options *options);
 
-/* Frees the frames that are on their way. Accepts NULL. */
+/* Frees the switch and its queued frames. Accepts NULL. */
 void frame_switch_destroy(struct frame_switch *network);
 
 /* Takes 'count' frames that came in by 'port' at 'now' (ticks). Those for the generator, broadcasts
@@ -81,7 +81,7 @@ void frame_switch_destroy(struct frame_switch *network);
 uint16_t frame_switch_take(struct frame_switch *network, uint16_t port, struct rte_mbuf **mbufs,
 			   uint16_t count, uint64_t now);
 
-/* Transmits the frames whose time has come. A full link holds up only its own. */
+/* Transmits the frames that are due at tick 'now'. A full link delays no other link's frames. */
 void frame_switch_deliver(struct frame_switch *network, uint64_t now);
 
 #endif

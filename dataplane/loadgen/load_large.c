@@ -20,19 +20,20 @@
 #define LINE_COUNT_MAX 4096u
 
 struct channel {
-	/* All parts use this flow, because an upload belongs to one session. NULL marks a free
-	 * channel.
+	/* All parts of the value use this session, as an upload must. NULL means that no transfer
+	 * runs here.
 	 */
 	struct flow *flow;
 	struct operation operation;
 	struct wire_transfer transfer;
 	/* A read collects its value here, or discards it if this is NULL. */
 	uint8_t *bytes;
-	/* This and the next two times are in ticks. */
+	/* At these ticks the operation was due, its transfer began, and the transfer's pause ends.
+	 */
 	uint64_t planned;
 	uint64_t begun;
 	uint64_t paused_until;
-	/* A request got no reply. */
+	/* A request of this transfer got no reply, so its outcome is unknown. */
 	bool is_lost;
 	/* The value is larger than any of this workload. */
 	bool is_too_large;
@@ -43,12 +44,12 @@ struct load_large {
 	/* This counts the uploads so far, and gives each its number. */
 	uint32_t uploads;
 	uint32_t parts_free;
-	/* This chooses the channel that sends next, round robin. */
+	/* This counter chooses the running transfer that sends next, round robin. */
 	uint32_t turn;
 	struct channel channels[CHANNELS];
 	struct put_off_queue line;
 	struct put_off_operation in_line[LINE_COUNT_MAX];
-	/* If the run verifies values, each channel has room here for the largest one. */
+	/* If the run verifies values, each running transfer has room here for the largest value. */
 	uint8_t bytes[];
 };
 
@@ -114,7 +115,7 @@ uint32_t load_large_take_writes(struct load_worker *worker, struct operation *op
 	return kept;
 }
 
-/* Gives a free channel to the oldest waiting operation. */
+/* Starts the transfer of the oldest waiting value, in the free entry 'index' of large->channels. */
 static void begin(struct load_worker *worker, uint32_t index, uint64_t now)
 {
 	const struct load_settings *settings = worker->settings;
@@ -128,7 +129,7 @@ static void begin(struct load_worker *worker, uint32_t index, uint64_t now)
 	const struct wire_transfer_limits limits = {
 		.part_size = wire_put_part_room(large->datagram_size, format->key_size) & ~7u,
 		.window = PARTS_MAX,
-		/* The time-out is enforced by pause_channel() instead. */
+		/* The transfer has no deadline, because pause_channel() enforces the time-out. */
 		.deadline = UINT64_MAX,
 	};
 	struct channel *channel = &large->channels[index];
@@ -195,7 +196,7 @@ uint8_t *load_large_write(const struct load_worker *worker, const struct request
 	return bytes + part.size;
 }
 
-/* Returns whether the channel may send a part now. */
+/* Returns whether the transfer in 'channel' may send a part now. */
 static bool may_step(const struct load_large *large, const struct channel *channel, uint64_t now)
 {
 	return channel->flow && large->parts_free > 0 && now >= channel->paused_until &&

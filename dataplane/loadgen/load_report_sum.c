@@ -13,7 +13,7 @@
 struct sum {
 	struct tally tally;
 	double ops_per_s;
-	/* These two are those of the first run. */
+	/* These are the first run's start as Unix time, and its duration, both in seconds. */
 	double started;
 	double seconds;
 	json_t *seeds;

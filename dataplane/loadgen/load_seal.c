@@ -33,7 +33,9 @@ bool load_seal_look_after(struct load_worker *worker, uint64_t now)
 	return login->ticket.size > 0;
 }
 
-/* Returns the new size. The first HELLO stays in clear. */
+/* Encrypts a datagram in place, and returns its new size. A HELLO stays clear, and gets the ticket
+ * and its proof once the node has sent a challenge.
+ */
 static size_t seal(struct load_worker *worker, const struct transport_datagram *datagram)
 {
 	struct flow *flow = worker->flows[datagram->flow];

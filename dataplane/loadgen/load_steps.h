@@ -9,38 +9,39 @@
 
 /* --- load_connect.c: flows and sessions --- */
 
-/* Takes LOAD_CONNECT further: the first flow learns how many workers the server has, then the
- * others are opened; the phase is exhausted when all are. Call it again and again.
+/* Advances the phase LOAD_CONNECT: the first session learns how many workers the server has, and
+ * then the others are opened. Call it repeatedly until all are open.
  */
 void load_connect_step(struct load_worker *worker);
 
-/* Assigns flows to each server worker in the map that has less than its share. Call it often. */
+/* Assigns sessions to each server worker in the map that has less than its share. Call it often. */
 void load_connect_share(struct load_worker *worker, uint64_t now);
 
-/* Returns how many flows each server worker is to have: as many as were asked for, if they fit. */
+/* Returns how many sessions each server worker is to have: as many as were asked for, if they fit.
+ */
 uint32_t load_connect_flows_per_place(const struct load_worker *worker);
 
-/* Rebuilds the list of open flows for each server worker. */
+/* Rebuilds the list of open sessions for each server worker. */
 void load_connect_list(struct load_worker *worker);
 
-/* Sends HELLO on flows without a session, and renews sessions whose sequence numbers run out. 'now'
- * is in ticks.
+/* Sends HELLO for sessions that are not open, and renews those whose sequence numbers run out.
+ * 'now' is in ticks.
  */
 void load_connect_greet(struct load_worker *worker, uint64_t now);
 
-/* Asks for the partition map by 'flow', from the page that is missing. */
+/* Requests the next missing page of the partition map on the session 'flow'. */
 void load_connect_ask_map(struct load_worker *worker, struct flow *flow, uint64_t now);
 
 /* Asks for the map again when no answer has come. */
 void load_connect_repeat_map(struct load_worker *worker, uint64_t now);
 
-/* Takes a MAP_REPLY. */
+/* Handles a MAP_REPLY, which carries one page of the partition map. */
 void load_connect_take_map(struct load_worker *worker, struct flow *flow,
 			   const struct wire_header *header,
 			   const struct transport_datagram *datagram, uint64_t now);
 
-/* Takes the owner that a NOT_OWNER names. Returns false if it names none, or the map is not
- * followed.
+/* Routes the operation's partition to the owner that a NOT_OWNER reply names. Returns false if it
+ * names none, or without --follow-map.
  */
 bool load_connect_redirect(struct load_worker *worker, const struct operation *operation,
 			   const struct wire_reply_op *reply);
@@ -59,8 +60,8 @@ bool load_seal_look_after(struct load_worker *worker, uint64_t now);
 void load_seal_send(struct load_worker *worker, struct transport_datagram *datagrams,
 		    uint32_t count);
 
-/* Opens a received datagram; one that is not authentic becomes empty. Returns false if it came in
- * clear, and must not be believed.
+/* Decrypts a received datagram; one that is not authentic becomes empty. Returns false for an
+ * unencrypted datagram that the caller must ignore.
  */
 bool load_seal_open(struct load_worker *worker, struct transport_datagram *datagram, uint64_t now);
 
@@ -68,18 +69,17 @@ void load_seal_fini(struct load_worker *worker);
 
 /* --- load_send.c: datagrams by plan, or as replies come in --- */
 
-/* Closed loop: keeps settings->outstanding_max datagrams outstanding. Sends up to a burst of them
- * and returns how many. 'now' in ticks, as below.
+/* Sends up to a burst of datagrams to keep settings->outstanding_max in flight (closed loop), and
+ * returns how many. 'now' is in ticks.
  */
 uint32_t load_send_closed(struct load_worker *worker, uint64_t now);
 
-/* Open loop: sends what is due, operations that follow others first; up to a burst of datagrams.
- * Returns how many.
+/* Sends up to a burst of the datagrams that are due at the planned rate (open loop), and returns
+ * how many. Operations that follow up on a reply go first.
  */
 uint32_t load_send_open(struct load_worker *worker, uint64_t now);
 
-/* Sends operations that were put off and are due again; up to a burst of datagrams. Returns how
- * many.
+/* Sends up to a burst of datagrams with postponed operations that are due again. Returns how many.
  */
 uint32_t load_send_put_off(struct load_worker *worker, uint64_t now);
 
@@ -88,7 +88,8 @@ uint32_t load_send_put_off(struct load_worker *worker, uint64_t now);
  */
 uint64_t load_send_end(const struct load_worker *worker);
 
-/* At the end of an open loop: what was planned but never sent counts as late. */
+/* Counts as late what a run at a fixed rate has planned but never sent. Call it at the run's end.
+ */
 void load_send_count_unsent(struct load_worker *worker);
 
 /* Sends a request again, byte by byte the same but for a new session's id and token. */
@@ -98,7 +99,7 @@ void load_send_again(struct load_worker *worker, struct flow *flow, struct reque
 /* Sends parts of large values, a few at a time. Returns how many. */
 uint32_t load_send_parts(struct load_worker *worker, uint64_t now);
 
-/* Returns a flow with room to the owner of the operation's key, or NULL. */
+/* Returns a session to the owner of the operation's key that can take another request, or NULL. */
 struct flow *load_send_flow_for(struct load_worker *worker, const struct operation *operation);
 
 /* --- load_reply.c: datagrams that came in --- */
@@ -112,7 +113,8 @@ void load_reply_take(struct load_worker *worker, const struct transport_datagram
 /* Gives a request up: no reply will be waited for. */
 void load_reply_give_up(struct load_worker *worker, struct flow *flow, struct request *request);
 
-/* Checks and counts an operation whose value went in parts. 'reply' NULL: its outcome is unknown.
+/* Checks and counts an operation whose value went in parts. 'reply' is NULL if its outcome is
+ * unknown.
  */
 void load_reply_take_large(struct load_worker *worker, struct operation *operation,
 			   uint64_t planned, const struct wire_reply_op *reply, uint64_t now);
@@ -124,8 +126,8 @@ void load_reply_take_large(struct load_worker *worker, struct operation *operati
  */
 bool load_large_is_needed(const struct load_worker *worker, unsigned kind, uint32_t size);
 
-/* Creates worker->large, which the functions below need. Returns NULL if there is no memory. The
- * caller releases it with free().
+/* Creates the state of a worker's transfers of large values. Returns NULL if there is no memory.
+ * The caller releases it with free().
  */
 struct load_large *load_large_create(const struct load_worker *worker);
 
@@ -145,21 +147,26 @@ uint32_t load_large_take_writes(struct load_worker *worker, struct operation *op
 /* Starts queued transfers. Returns whether load_large_next() may have a request. */
 bool load_large_prepare(struct load_worker *worker, uint64_t now);
 
-/* Begins the next request of a value in '*flow'; NULL when none is due. */
+/* Returns the next request for a large value, and its session in '*flow', or NULL if none is due.
+ */
 struct request *load_large_next(struct load_worker *worker, uint64_t now, struct flow **flow);
 
 /* Writes the operation of a request from load_large_next(); returns the byte behind it. */
 uint8_t *load_large_write(const struct load_worker *worker, const struct request *request,
 			  uint8_t *at);
 
-/* Ends a request from load_large_next(). 'reply' is NULL if none will come. */
+/* Handles the reply to a request for a large value, and ends the request. 'reply' is NULL if none
+ * will come.
+ */
 void load_large_take(struct load_worker *worker, struct request *request,
 		     const struct wire_reply_op *reply, uint64_t now);
 
 /* A load phase fails when nothing has been executed for so long. A failover takes less. */
 #define LOAD_REFUSED_SECONDS 30u
 
-/* An operation or a part of a load phase was refused with 'status', and will be asked again. */
+/* Notes that an operation or a part was refused with 'status' outside the measured run, and will be
+ * sent again.
+ */
 void load_reply_note_refusal(struct load_worker *worker, unsigned status, uint64_t now);
 
 #endif

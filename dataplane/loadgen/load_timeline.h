@@ -20,12 +20,12 @@ struct timeline_point {
 	uint64_t max_ns;
 };
 
-/* Thread safety: one thread. */
+/* This holds a run's throughput and latency for each interval. One thread uses it. */
 struct timeline {
-	/* This is the run's histogram as it was at the last point. */
+	/* This is the run's latency histogram as it was at the end of the last interval. */
 	struct histogram seen;
 	struct histogram interval;
-	/* The points so far cover this time. */
+	/* The intervals that were recorded so far cover this many seconds. */
 	double seconds;
 	uint32_t count;
 	uint32_t capacity;
@@ -37,8 +37,8 @@ struct timeline {
  */
 struct timeline *timeline_create(uint32_t capacity);
 
-/* Adds what came since the last point. 'all' has the latencies of the whole run, 'now_seconds'
- * after the start of the measured time. Does nothing when there is no room.
+/* Records the interval since the last call, unless the timeline is full. 'all' has the latencies of
+ * the whole run, 'now_seconds' after the start of the measured time.
  */
 void timeline_add(struct timeline *timeline, const struct histogram *all, double now_seconds);
 

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Bytes that 'size' bytes take as text. */
+/* Gives the number of characters that 'size' bytes take in base64. */
 #define MEMCACHED_BASE64_SIZE(size) (((size) + 2) / 3 * 4)
 
 /* Decodes 'size' characters, with their padding, into 'bytes', which has room for three quarters of
@@ -18,7 +18,8 @@
  */
 size_t memcached_base64_read(const uint8_t *text, size_t size, uint8_t *bytes);
 
-/* Writes MEMCACHED_BASE64_SIZE(size) characters and a NUL. Returns the address of the NUL. */
+/* Encodes 'bytes' as MEMCACHED_BASE64_SIZE(size) characters and a NUL. Returns the NUL's address.
+ */
 uint8_t *memcached_base64_write(uint8_t *text, const uint8_t *bytes, size_t size);
 
 #endif

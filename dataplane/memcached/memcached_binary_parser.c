@@ -10,14 +10,14 @@
 
 #include "dataplane/wire/wire_codec.h"
 
-/* Each kind of extras is known by its size. */
+/* Extras are the fixed fields before a request's key. Each constant is their size in bytes. */
 enum extras {
 	EXTRAS_NONE = 0,
 	/* These extras are an expiry or the delay of a flush, as u32. */
 	EXTRAS_TIME = 4,
-	/* These are the client flags and the expiry, each as u32. */
+	/* A store's extras are the client flags and the expiry, each as u32. */
 	EXTRAS_STORE = 8,
-	/* These are the delta and the initial value as u64, and the expiry as u32. */
+	/* A counter's extras are the delta and the initial value as u64, and the expiry as u32. */
 	EXTRAS_COUNT = 20,
 };
 
@@ -31,7 +31,7 @@ enum trait {
 	VALUE = 1 << 1,
 	/* The request may lack its key or its extras. */
 	OPTIONAL = 1 << 2,
-	/* A CAS value other than 0 is a condition. */
+	/* The item must have the request's CAS value, unless that is 0. */
 	CAS = 1 << 3,
 	QUIET = 1 << 4,
 	RETURNS_KEY = 1 << 5,
@@ -40,7 +40,7 @@ enum trait {
 
 /* clang-format off */
 static const struct rule {
-	/* An unknown opcode has MEMCACHED_NOTHING. */
+	/* This is the opcode's enum memcached_verb, or MEMCACHED_NOTHING if it is unknown. */
 	uint8_t verb;
 	uint8_t extras;
 	uint8_t traits;
@@ -101,8 +101,7 @@ static bool fits(const struct rule *rule, const struct sizes *sizes)
 	return sizes->value == 0 || (rule->traits & VALUE);
 }
 
-/* Makes the command an error with that status. Returns the size of the header, which is consumed.
- */
+/* Makes the command an error with 'status'. Returns the bytes consumed, which are the header's. */
 static size_t refuse(struct memcached_command *command, enum memcached_verb verb,
 		     enum binary_status status)
 {
@@ -134,7 +133,7 @@ static void read_extras(struct memcached_command *command, const uint8_t *extras
 	}
 }
 
-/* With a CAS value, set and add do what replace does. */
+/* Reads the header's CAS value. With a CAS value, set and add do what replace does. */
 static void read_cas(struct memcached_command *command, const uint8_t *header)
 {
 	command->cas = wire_get_u64(header + BINARY_AT_CAS);
@@ -143,7 +142,7 @@ static void read_cas(struct memcached_command *command, const uint8_t *header)
 		command->verb = MEMCACHED_REPLACE;
 }
 
-/* The key of a binary stat request is the argument of "stats". */
+/* Copies the key of a binary stat request to 'command->text', as the argument of "stats". */
 static void read_argument(struct memcached_parser *parser, struct memcached_command *command)
 {
 	size_t size = MIN(command->key_size, sizeof(parser->argument) - 1);
@@ -153,8 +152,8 @@ static void read_argument(struct memcached_parser *parser, struct memcached_comm
 	command->text = parser->argument;
 }
 
-/* Reads the body behind a valid header. It does not wait for a value that is too large for the
- * parser.
+/* Parses the body behind a valid header. Returns the bytes consumed, or 0 if more must arrive
+ * first. It does not wait for a value that is too large for the parser.
  */
 static size_t read_request(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
 			   const struct sizes *sizes, struct memcached_command *command)
@@ -207,7 +206,7 @@ size_t memcached_binary_parse(struct memcached_parser *parser, const uint8_t *by
 		.opcode = bytes[BINARY_AT_OPCODE],
 	};
 	if (bytes[BINARY_AT_MAGIC] != BINARY_REQUEST) {
-		/* This is no request, so it gets no response. */
+		/* A packet with a wrong magic byte closes the connection without a response. */
 		command->is_quiet = true;
 		return refuse(command, MEMCACHED_QUIT, BINARY_INVALID);
 	}

@@ -8,10 +8,9 @@
 
 #include "dataplane/memcached/memcached_parser.h"
 
-/* Does the work of memcached_parse() for the binary protocol. The caller has zeroed 'command'.
- *
- * All lengths are checked in the header, before the body is awaited. A malformed request becomes a
- * MEMCACHED_QUIT with an error status, because the next one could not be found.
+/* Parses one binary request into the zeroed 'command'. Returns the bytes consumed, or 0 if more
+ * must arrive first. All lengths are checked before the body is awaited. A malformed request
+ * becomes a MEMCACHED_QUIT with an error status, because the next one could not be found.
  */
 size_t memcached_binary_parse(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
 			      struct memcached_command *command);

@@ -8,8 +8,8 @@
 
 #include "dataplane/wire/wire_codec.h"
 
-/* Clients take a CAS value of 0 for a failure. An item that expired as it was stored has no
- * version, and is told one that no item has.
+/* A store reports this CAS value if its item has expired at once, and so has none. Clients would
+ * take 0 for a failure.
  */
 #define CAS_OF_NO_ITEM UINT64_MAX
 
@@ -53,9 +53,7 @@ static uint8_t *write_message(uint8_t *at, const struct memcached_binary *reques
 
 /* ---- what went wrong ---- */
 
-/* The bytes that memcached sends with a status; NULL: it never sends that status, or nothing with
- * it.
- */
+/* Returns the text that memcached sends with an enum binary_status, or NULL if it has none. */
 static const char *message_of(uint8_t status)
 {
 	static const char *const messages[UINT8_MAX + 1] = {
@@ -90,8 +88,8 @@ static const uint8_t statuses[MEMCACHED_RESULT_COUNT] = {
 	[MEMCACHED_BAD_DATA] = BINARY_INVALID,
 };
 
-/* An error that memcached lacks gets the message of the text protocol, without its first word and
- * its CRLF.
+/* Writes the error response for 'result', and returns its end. An error that memcached lacks gets
+ * the message of the text protocol, without its first word and its CRLF.
  */
 static uint8_t *write_failure(uint8_t *at, const struct memcached_form *form, uint8_t result)
 {

@@ -20,11 +20,12 @@
 enum memcached_verb {
 	/* The parser needs more bytes. */
 	MEMCACHED_NOTHING,
-	/* The command needs no operation, and is answered with 'text'. */
+	/* The command touches no item, and is answered with the fixed string in its field 'text'.
+	 */
 	MEMCACHED_SAY,
 	/* This is mg, or one key of get, gets, gat or gats. */
 	MEMCACHED_GET,
-	/* A line of keys has ended, and its last key did not have 'ends_line'. */
+	/* The line of a get or gat has ended without a further key, so only END is left to send. */
 	MEMCACHED_GET_END,
 	MEMCACHED_SET,
 	MEMCACHED_ADD,
@@ -43,7 +44,7 @@ enum memcached_verb {
 	MEMCACHED_QUIT,
 	/* This is a request of SASL. 'key' has the mechanism, and 'value' its message. */
 	MEMCACHED_SASL,
-	/* This lists at most 'delta' keys, in 'list_form'. */
+	/* The command lists this node's keys: metadump, mgdump or cachedump. */
 	MEMCACHED_LIST,
 	/* This is "config get cluster". */
 	MEMCACHED_SERVERS,
@@ -60,7 +61,8 @@ enum memcached_list_form {
 	MEMCACHED_LIST_CACHEDUMP,
 };
 
-/* A meta command may ask for so many return flags, and its opaque token may have so many bytes. */
+/* These limit the number of flags that a meta reply returns, and the bytes of the flag O's token.
+ */
 #define MEMCACHED_RETURNS_MAX 12u
 #define MEMCACHED_OPAQUE_MAX 31u
 
@@ -75,7 +77,8 @@ struct memcached_meta {
 	bool wants_size;
 	/* With the flag b, the key comes and returns in base64. */
 	bool has_binary_key;
-	/* The reply has these flags, in the order of the request. */
+	/* These are the letters of the flags that the reply returns, in the order of the request.
+	 */
 	char returns[MEMCACHED_RETURNS_MAX];
 	uint8_t opaque[MEMCACHED_OPAQUE_MAX];
 };
@@ -90,21 +93,24 @@ struct memcached_meta_flags {
 	bool invalidates;
 	/* The flag x removes the value, and keeps the item. */
 	bool empties;
-	/* The flag R follows T, so it is compared with the new time to live. */
+	/* The flag R (renew early) stands after T (set the time to live), so its threshold is
+	 * compared with the new time to live.
+	 */
 	bool renews_later;
-	/* The flag t follows T, so it returns the new time to live. */
+	/* The flag t (return the time to live) stands after T (set it), so it returns the new one.
+	 */
 	bool returns_touch;
-	/* With the flag R, a client wins the right to renew an item that has less time left than
+	/* With the flag R, one client is told to recompute an item that has fewer seconds left than
 	 * this.
 	 */
 	int64_t renewal;
-	/* The flag t returns this time for an item that the command creates. */
+	/* The flag t reports this expiry, in seconds, for an item that the command creates. */
 	int64_t reported_initial_expiry;
 	/* The flag E gives the item this CAS value, unless it is 0. */
 	uint64_t new_cas;
 };
 
-/* Keys, values and texts are borrowed: from the bytes that were parsed, and from the parser. */
+/* This is one parsed command. Its pointers lead into the input, the parser or constant text. */
 struct memcached_command {
 	/* This is an enum memcached_verb. */
 	uint8_t verb;
@@ -116,11 +122,13 @@ struct memcached_command {
 	bool is_quiet;
 	/* The reply includes the CAS value, as for gets and gats. */
 	bool wants_cas;
-	/* This is the last key of its line. */
+	/* The key is the last one of a get or gat, which is parsed as one command for each key. */
 	bool ends_line;
-	/* This error replaces the replies to the earlier keys of its line. */
+	/* The command is an error within a get of many keys, and replaces the earlier keys'
+	 * replies.
+	 */
 	bool breaks_reply;
-	/* The client has given 'expiry'. */
+	/* The client has given an expiry time, which is in the field 'expiry'. */
 	bool has_expiry;
 	/* The command applies only if the item has the CAS value 'cas'. */
 	bool has_cas;
@@ -128,24 +136,26 @@ struct memcached_command {
 	bool is_down;
 	/* A missing item is created, with 'initial' and 'initial_expiry'. */
 	bool creates;
-	/* The value is too long for the parser, which skips it unless a transfer takes it. */
+	/* The value exceeds the parser's limit. It is skipped, unless memcached_transfer.c receives
+	 * it.
+	 */
 	bool is_too_large;
-	/* This is an enum memcached_list_form. */
+	/* For a listing of keys, this enum memcached_list_form is the format of its lines. */
 	uint8_t list_form;
 	/* If the reply is an error, it is logged under this enum front_refusal_kind. */
 	uint8_t refusal_kind;
-	/* A refused command had this verb. Otherwise it is MEMCACHED_NOTHING. */
+	/* If a refusal has replaced 'verb', this keeps the original verb for the log. */
 	uint8_t refused_verb;
 	uint8_t key_size;
 	uint32_t value_size;
 	uint32_t client_flags;
 	const uint8_t *key;
 	const uint8_t *value;
-	/* This is the reply's whole line, or the value of a binary response. For stats it is the
-	 * argument.
+	/* A command with a fixed reply has that reply's text here. "stats" has its argument here.
 	 */
 	const char *text;
-	/* This time is as the client wrote it: see memcached_expiry.h. For a flush it is the delay.
+	/* This is the item's expiry, or the delay of a flush, as the client wrote it: seconds from
+	 * now, or a Unix time.
 	 */
 	int64_t expiry;
 	uint64_t cas;

@@ -10,7 +10,8 @@
 
 #include "dataplane/front/front.h"
 
-/* X(CONSTANT, name, help): `stats` says "name", the node's counters and metrics "memcached_name".
+/* Lists each counter as X(CONSTANT, name, help). `stats` shows it as "name", and the node's
+ * counters and metrics as "memcached_name".
  */
 #define MEMCACHED_COUNTERS(X)                                                                      \
 	FRONT_COUNTERS(X)                                                                          \

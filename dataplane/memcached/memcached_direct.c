@@ -11,12 +11,14 @@
 
 #define END "END\r\n"
 
-/* The keys of a group are looked up together. */
+/* A group holds consecutive reads of one connection, whose keys are looked up in one batch. */
 struct group {
-	/* The user is NULL if nobody has to log in. */
+	/* The reads need the rights of this user, which is NULL if nobody has to log in. */
 	const struct user *user;
 	struct read {
-		/* These say where the input and the parser stand behind the key. */
+		/* Parsing resumes at this byte offset of the input, with 'position', once the key
+		 * is answered.
+		 */
 		size_t input_end;
 		struct memcached_position position;
 		bool ends_line;
@@ -25,7 +27,9 @@ struct group {
 	struct shard_batch batch;
 };
 
-/* Looks at the first two bytes, so that other commands are not parsed twice. */
+/* Returns whether the next command may be a get, by its first two bytes. This saves parsing other
+ * commands twice.
+ */
 static bool may_be_read(const struct memcached_parser *parser, const uint8_t *at, size_t size)
 {
 	if (size < 2)
@@ -77,7 +81,8 @@ static void gather(struct memcached_session *session, struct group *group, const
 	parser->position = before;
 }
 
-/* Joins a value that is stored in parts in the host's scratch. Returns false if it needs a request.
+/* Copies the value of item 'i' to the host's scratch buffer if it is stored in parts. Returns false
+ * if that fails, so that the proxy must fetch it.
  */
 static bool join_parts(const struct front_host *host, const struct shard_batch *batch, uint32_t i)
 {
@@ -112,7 +117,7 @@ static void write_reply(struct front_session *front, const struct read *read,
 	output->used += (size_t)(end - begin);
 }
 
-/* Returns how many of the group's keys it has answered. */
+/* Looks the group's keys up, and writes their replies. Returns how many it has answered. */
 static uint32_t answer_group(struct front_session *front, struct group *group,
 			     struct front_output *output)
 {

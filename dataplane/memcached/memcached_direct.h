@@ -9,7 +9,9 @@
 
 #include "dataplane/memcached/memcached_state.h"
 
-/* This is read_directly() of struct front_dialect. */
+/* Answers the plain reads at the start of the input from this node's items. Returns the bytes
+ * consumed.
+ */
 size_t memcached_direct_read(struct front_session *front, const uint8_t *bytes, size_t size,
 			     struct front_output *output);
 

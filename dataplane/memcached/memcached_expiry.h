@@ -12,8 +12,8 @@
 
 #include "dataplane/wire/wire_format.h"
 
-/* An expiry of 0 means never. Up to 30 days it is seconds from now, and beyond that a Unix time. A
- * past or negative one expires at once.
+/* This is the largest expiry that means seconds from now. A larger one is a Unix time, 0 means
+ * never, and a past or negative one expires at once.
  */
 #define MEMCACHED_RELATIVE_S_MAX (60 * 60 * 24 * 30)
 
@@ -22,9 +22,12 @@ struct memcached_expiry {
 	bool is_over;
 	/* The operation gets these bits of enum wire_request_flag. */
 	uint8_t flags;
-	/* This is in milliseconds, or with WIRE_TTL_SECONDS in seconds. 0 means never. */
+	/* The time to live is in milliseconds, or with WIRE_TTL_SECONDS in seconds. 0 means never.
+	 */
 	uint32_t ttl;
-	/* If the client gave a date, this is the exact time until then. Otherwise it is 0. */
+	/* If the client gave a date, these are the milliseconds until that date. Otherwise this is
+	 * 0.
+	 */
 	uint64_t until_date_ms;
 };
 
@@ -40,7 +43,9 @@ static inline struct memcached_expiry memcached_expiry_after_ms(int64_t ms)
 					  .ttl = ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX };
 }
 
-/* 'now_ms' is Unix time. The binary protocol has 32 bits without a sign for 'seconds'. */
+/* Converts a client's expiry, which is seconds from now or a Unix time, to a time to live. 'now_ms'
+ * is Unix time.
+ */
 static inline struct memcached_expiry memcached_expiry_of_seconds(int64_t seconds, uint64_t now_ms)
 {
 	struct memcached_expiry expiry;
@@ -57,8 +62,8 @@ static inline struct memcached_expiry memcached_expiry_of_seconds(int64_t second
 	return expiry;
 }
 
-/* In text only 32 bits of 'said' count, with a sign, as with memcached: clients send -1 as
- * 4294967295.
+/* Converts the expiry of a text command to a time to live. As in memcached, 'said' is cut to 32
+ * bits with a sign, because clients send -1 as 4294967295.
  */
 static inline struct memcached_expiry memcached_expiry_read(int64_t said, uint64_t now_ms)
 {

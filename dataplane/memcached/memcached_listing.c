@@ -14,7 +14,7 @@
 #include "dataplane/memcached/memcached_command.h"
 #include "dataplane/memcached/memcached_number.h"
 
-/* So many items are fetched at once. In a line, each byte of a key may become three. */
+/* A listing fetches GROUP items at once. Percent-encoding may triple a key's size in its line. */
 #define GROUP 16u
 #define LINE_SIZE_MAX (3u * UINT8_MAX + 128u)
 #define GROUP_SIZE_MAX (GROUP * LINE_SIZE_MAX + sizeof("END\r\n"))
@@ -58,7 +58,9 @@ static uint64_t expiry_s(const struct front_host *host, const struct item *item)
 	       1000;
 }
 
-/* 'la' is always 0, because items do not record when they were last read. */
+/* Writes an item's line of metadump, and returns its end. 'la' is always 0, because items do not
+ * record when they were last read.
+ */
 static uint8_t *write_metadump(uint8_t *at, const struct item *item, uint64_t expiry)
 {
 	at = write_encoded(memcached_write_text(at, "key="), item_key(item), item->key_size);
@@ -80,7 +82,9 @@ static uint8_t *write_mgdump(uint8_t *at, const struct item *item, uint64_t expi
 				    " b\r\n");
 }
 
-/* cachedump cannot encode a key, so it leaves out those with spaces or control characters. */
+/* Writes an item's line of cachedump, and returns its end. A key with spaces or control characters
+ * is left out, because this format cannot encode it.
+ */
 static uint8_t *write_cachedump(uint8_t *at, const struct item *item, uint64_t expiry)
 {
 	if (!is_word(item))

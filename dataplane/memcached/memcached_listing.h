@@ -10,23 +10,23 @@
 #include "dataplane/front/front_dialect.h"
 #include "dataplane/worker/worker_key_walk.h"
 
-/* One piece of a listing examines at most so many cells of the index, and needs so many bytes of
- * output.
+/* One call of memcached_listing_write() examines at most SLOTS_MAX slots of a partition, and needs
+ * ROOM_MIN free bytes of output.
  */
 #define MEMCACHED_LISTING_SLOTS_MAX 256u
 #define MEMCACHED_LISTING_ROOM_MIN 15000u
 
 struct memcached_listing {
 	struct key_cursor cursor;
-	/* So many more keys may be listed. */
+	/* This is the number of keys that the client's limit still allows the listing to send. */
 	uint64_t left;
 	/* This is an enum memcached_list_form. */
 	uint8_t form;
 	bool is_open;
 };
 
-/* Writes the next piece between 'at' and 'end', and returns its end. The last piece clears
- * 'is_open'.
+/* Writes the next lines of a listing of keys between 'at' and 'end', and returns their end. After
+ * the last line it clears 'listing->is_open'.
  */
 uint8_t *memcached_listing_write(struct memcached_listing *listing, const struct front_host *host,
 				 uint8_t *at, const uint8_t *end);

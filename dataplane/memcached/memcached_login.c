@@ -143,8 +143,8 @@ void memcached_judge(struct memcached_session *session, const struct users *user
 
 /* ---- SASL ---- */
 
-/* PLAIN's message is: whom the client acts for, NUL, its name, NUL, its password. Nobody may act
- * for another. Writes "name password" and returns its size; 0: the message is wrong.
+/* Converts a message of SASL PLAIN (role, NUL, name, NUL, password) to "name password" in 'text'.
+ * Returns its size, or 0 if the message is malformed or the role names another user.
  */
 static uint32_t read_plain(const struct memcached_command *command,
 			   uint8_t text[USER_LOGIN_SIZE_MAX])

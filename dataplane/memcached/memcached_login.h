@@ -8,17 +8,16 @@
 
 #include "dataplane/memcached/memcached_state.h"
 
-/* Judges a command by the session's user; 'command' becomes the answer, unless it is allowed.
- *
- * Without a user, in text a 'set' of any key with "name password" for its value logs in, and all
- * else but quit is refused. In binary all but SASL and version is refused, and ends the connection.
- * A client that has rights without a password can log in by its first 'set', too.
+/* Checks the client's right to run 'command', and turns a denied one into its error reply. Before a
+ * login, the text protocol allows only quit, and a set of the value "name password", which logs in.
+ * The binary protocol allows only SASL and version, and otherwise closes the connection. A client
+ * that has rights without a password can log in by its first set, too.
  */
 void memcached_judge(struct memcached_session *session, const struct users *users,
 		     struct memcached_command *command);
 
-/* Carries out a MEMCACHED_SASL, which becomes its answer. The one mechanism is PLAIN. 'users' NULL:
- * nobody has to log in, and clients are told so.
+/* Carries out a SASL request, and turns 'command' into its reply. The only mechanism is PLAIN. If
+ * 'users' is NULL, nobody has to log in, and the reply is "Unknown command".
  */
 void memcached_sasl(struct memcached_session *session, const struct users *users,
 		    struct memcached_command *command);

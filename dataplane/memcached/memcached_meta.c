@@ -16,9 +16,11 @@
 struct reading {
 	struct memcached_command *command;
 	uint8_t *key;
-	/* Each letter that has appeared has its bit set. */
+	/* Bit c is set once the flag with the ASCII code c has appeared in the command. */
 	uint64_t seen[2];
-	/* This is the token of the flag M, or 0. */
+	/* This letter follows the flag M, and chooses a mode such as append. It is 0 without that
+	 * flag.
+	 */
 	char mode;
 };
 
@@ -27,7 +29,7 @@ static bool has_seen(const struct reading *reading, char letter)
 	return reading->seen[letter >> 6] >> (letter & 63) & 1;
 }
 
-/* Returns the flags that the command can return. It ignores the others, as memcached does. */
+/* Returns the letters of the flags whose values a reply to 'verb' can include. */
 static const char *returns_of(uint8_t verb)
 {
 	switch (verb) {
@@ -83,7 +85,9 @@ static const char *decode_key(const struct reading *reading)
 	return NULL;
 }
 
-/* Client flags are truncated to 32 bits, as in memcached. */
+/* Parses the client flags, which it cuts to 32 bits like memcached. Returns an error line, or NULL
+ * on success.
+ */
 static const char *read_client_flags(struct memcached_command *command, struct memcached_word token)
 {
 	uint64_t flags;
@@ -94,8 +98,8 @@ static const char *read_client_flags(struct memcached_command *command, struct m
 	return NULL;
 }
 
-/* Reads a flag that has a number. Flags apply in their order, so the later one of T and N gives a
- * new item its expiry.
+/* Parses a flag that has a number. Returns an error line, or NULL on success. Except in ms, the
+ * later one of the flags T and N gives a new item its expiry.
  */
 static const char *read_numbers(struct memcached_command *command, char letter,
 				struct memcached_word token)

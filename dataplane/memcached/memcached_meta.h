@@ -9,9 +9,8 @@
 #include "dataplane/memcached/memcached_command.h"
 #include "dataplane/memcached/memcached_number.h"
 
-/* Fills what the flags say into 'command', whose verb and key are set: GET (mg), SET (ms), DELETE
- * (md), COUNT (ma) or DEBUG (me). A key in base64 is decoded into 'key', which has room for it.
- * NULL, or the line that refuses them.
+/* Parses the flags of a meta command into 'command', whose verb and key are set. A key in base64 is
+ * decoded into 'key', which has room for it. Returns an error line, or NULL on success.
  */
 const char *memcached_meta_read(struct memcached_command *command,
 				const struct memcached_word *flags, uint32_t count, uint8_t *key);

@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <string.h>
 
-/* A word of a line. */
+/* A word points to one space-separated token of a command's line, without a final NUL. */
 struct memcached_word {
 	const uint8_t *at;
 	uint32_t size;
@@ -59,7 +59,7 @@ static inline bool memcached_read_u64(struct memcached_word word, uint64_t *numb
 	return true;
 }
 
-/* Does the same for a number that may be negative. */
+/* Parses a decimal number that may be negative. Returns false if it is malformed or too large. */
 static inline bool memcached_read_i64(struct memcached_word word, int64_t *number)
 {
 	bool is_negative = word.size > 0 && word.at[0] == '-';

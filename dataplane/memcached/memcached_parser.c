@@ -19,16 +19,16 @@ const char memcached_no_tls[] = "Error TLS not enabled\r\n";
 #define BAD_FORMAT "CLIENT_ERROR bad command line format\r\n"
 #define BAD_EXPIRY "CLIENT_ERROR invalid exptime argument\r\n"
 
-/* Words of a line that are looked at; more are too many for every command. */
+/* The parser keeps at most this many words of a command's line, because no command needs more. */
 #define WORDS_MAX 24u
 #define META_WORDS_MAX 19u
 
 struct line {
 	uint32_t count;
 	struct memcached_word words[WORDS_MAX];
-	/* The size includes the line's end. */
+	/* The line has this many bytes, including its CRLF or LF. */
 	size_t size;
-	/* The input goes on here, for 'left' bytes. */
+	/* This points to the input after the line, of which 'left' bytes have arrived. */
 	const uint8_t *behind;
 	size_t left;
 };
@@ -49,7 +49,7 @@ static void say(struct memcached_command *command, const char *text)
 
 /* ---- keys ---- */
 
-/* The end of the word at 'at': a space or a line feed; 'end' when neither has come. */
+/* Returns the first space or line feed from 'at' on, or 'end' if there is none. */
 static const uint8_t *find_end(const uint8_t *at, const uint8_t *end)
 {
 	while (at < end && *at != ' ' && *at != '\n')
@@ -77,7 +77,7 @@ static void refuse_key(struct memcached_parser *parser, struct memcached_command
 	say(command, BAD_FORMAT);
 }
 
-/* Finds the next key of the line, which begins at 'bytes'. */
+/* Parses the next key of a get or gat into 'command'. Returns the bytes consumed. */
 static size_t parse_key(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
 			struct memcached_command *command)
 {
@@ -184,7 +184,9 @@ static void split(struct line *line, const uint8_t *at, const uint8_t *end)
 	}
 }
 
-/* A final noreply suppresses the reply. Errors that are found before this call are still sent. */
+/* Makes the command quiet if its last word is "noreply". Errors found before this call are still
+ * sent.
+ */
 static void read_noreply(struct memcached_command *command, const struct line *line)
 {
 	command->is_quiet = memcached_word_is(line->words[line->count - 1], "noreply");
@@ -267,7 +269,7 @@ static size_t parse_cas(struct memcached_parser *parser, const struct line *line
 	return parse_storage(parser, line, command);
 }
 
-/* Old clients send a time behind the key. Only 0 is accepted. */
+/* Parses "delete KEY [0] [noreply]", and returns the bytes consumed. Old clients send the 0. */
 static size_t parse_delete(struct memcached_parser *parser, const struct line *line,
 			   struct memcached_command *command)
 {
@@ -391,7 +393,9 @@ static bool read_classes(struct memcached_word word, bool *has_items)
 	return true;
 }
 
-/* Expired items are removed all the time, so "lru_crawler crawl" does nothing. */
+/* Parses lru_crawler's metadump, mgdump and crawl, and returns the bytes consumed. crawl does
+ * nothing, because expired items are removed all the time.
+ */
 static size_t parse_crawler(struct memcached_parser *parser, const struct line *line,
 			    struct memcached_command *command)
 {
@@ -481,8 +485,8 @@ static size_t parse_meta(struct memcached_parser *parser, const struct line *lin
 	return line->size;
 }
 
-/* If ms is refused after its size was read, its value is skipped, so that it is not parsed as
- * commands.
+/* Parses the meta command ms, and returns the bytes consumed. If ms is refused after its size was
+ * read, its value is skipped, so that it is not parsed as commands.
  */
 static size_t parse_meta_set(struct memcached_parser *parser, const struct line *line,
 			     struct memcached_command *command)
@@ -505,7 +509,8 @@ static size_t parse_meta_set(struct memcached_parser *parser, const struct line 
 	return line->size;
 }
 
-/* The command me ignores all flags but b. */
+/* Parses the meta command me, and returns the bytes consumed. It ignores all flags but b (base64).
+ */
 static size_t parse_debug(struct memcached_parser *parser, const struct line *line,
 			  struct memcached_command *command)
 {
@@ -526,12 +531,13 @@ static const struct name {
 	const char *name;
 	uint8_t size;
 	uint8_t verb;
-	/* The command has so many words, including its name. Fewer or more are an ERROR. */
+	/* These bound the number of the command's words, including its name. Others get an ERROR.
+	 */
 	uint8_t words_min;
 	uint8_t words_max;
 	size_t (*parse)(struct memcached_parser *parser, const struct line *line,
 			struct memcached_command *command);
-	/* This is the reply, if it is always the same. */
+	/* This is the command's reply if that never varies. For HTTP it is a text for the log. */
 	const char *text;
 } names[] = {
 	{ NAME("set"), MEMCACHED_SET, 5, 6, parse_storage, NULL },
@@ -592,7 +598,7 @@ static size_t parse_words(struct memcached_parser *parser, const struct line *li
 	return name->parse ? name->parse(parser, line, command) : line->size;
 }
 
-/* Parses any command but a line of keys. It waits until the line is whole. */
+/* Parses any command but get and gat. Returns the bytes consumed, or 0 if it is incomplete. */
 static size_t parse_line(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
 			 struct memcached_command *command)
 {
@@ -618,7 +624,7 @@ static size_t parse_line(struct memcached_parser *parser, const uint8_t *bytes, 
 
 /* ---- all ---- */
 
-/* Discards input as 'skip' and 'skips_line' demand. Returns how many bytes. */
+/* Discards the rest of a refused value or line. Returns the bytes consumed. */
 static size_t skip(struct memcached_position *position, const uint8_t *bytes, size_t size)
 {
 	size_t skipped = size < position->skip ? size : (size_t)position->skip;

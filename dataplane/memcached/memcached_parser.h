@@ -24,30 +24,31 @@ enum memcached_dialect {
 
 /* This is the parser's state between two calls. Restoring a copy of it rewinds the parser. */
 struct memcached_position {
-	/* So many further bytes are to be discarded. */
+	/* This many further bytes of input belong to a refused command, and are to be discarded. */
 	uint64_t skip;
-	/* The current gat sets this expiry. */
+	/* The gat that is being parsed gives its keys this expiry, in seconds or as Unix time. */
 	int64_t expiry;
-	/* After 'skip', the rest of the line is discarded too. */
+	/* Input is discarded up to the next line feed, because the line was refused. */
 	bool skips_line;
-	/* The parser is within a line of keys, which the next three fields describe. */
+	/* The parser is within the list of keys of a get or gat. */
 	bool has_keys;
 	bool has_key;
 	bool wants_cas;
 	bool touches;
 };
 
-/* The parser allocates nothing. It returns a line of keys key by key, so such a line may have any
- * length. Any other line must be whole, together with its value.
+/* This parses one connection's input, and allocates nothing. It returns a get or gat key by key, so
+ * their lines may have any length. Any other line must be whole, together with its value.
  */
 struct memcached_parser {
 	struct memcached_position position;
 	/* This is an enum memcached_dialect. */
 	uint8_t dialect;
 	uint32_t line_size_max;
-	/* A larger value is skipped, and its command gets 'is_too_large'. */
+	/* A value of more bytes than this is skipped, and its command gets 'is_too_large'. */
 	uint32_t value_size_max;
-	/* After MEMCACHED_NOTHING, the next call needs so many bytes to make progress. */
+	/* After finding a command incomplete, the parser needs this many bytes of input to go on.
+	 */
 	size_t need;
 	/* A key in base64 is decoded into this. */
 	uint8_t key[MEMCACHED_KEY_SIZE_MAX];
@@ -57,8 +58,8 @@ struct memcached_parser {
 void memcached_parser_init(struct memcached_parser *parser, uint32_t line_size_max,
 			   uint32_t value_size_max);
 
-/* Reads the next command from the first bytes of 'bytes'; returns how many it took, which may be
- * some for MEMCACHED_NOTHING, too. The rest is to be given again, with what came meanwhile.
+/* Parses the next command, and returns the bytes consumed. An incomplete command gets the verb
+ * MEMCACHED_NOTHING, and may consume bytes too. The next call must begin with the unconsumed rest.
  */
 size_t memcached_parse(struct memcached_parser *parser, const uint8_t *bytes, size_t size,
 		       struct memcached_command *command);

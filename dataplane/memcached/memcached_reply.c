@@ -162,7 +162,7 @@ static uint8_t *write_return(uint8_t *at, char letter, const struct memcached_fo
 		return memcached_write_u64(at, answer->client_flags);
 	case 'h':
 		return memcached_write_text(at, answer->marks & WIRE_REPLY_USED ? "1" : "0");
-	/* Items do not know when they were read last. */
+	/* The flag l, the seconds since the last read, is always 0: items do not record that. */
 	case 'l':
 		return memcached_write_text(at, "0");
 	case 's':

@@ -9,14 +9,14 @@
 
 #include "dataplane/memcached/memcached_command.h"
 
-/* What became of a command. */
+/* A result is the outcome of a command, from which each protocol makes its reply. */
 enum memcached_result {
 	MEMCACHED_DONE,
 	/* There is no such item. */
 	MEMCACHED_ABSENT,
 	/* The item exists, so add has stored nothing. */
 	MEMCACHED_PRESENT,
-	/* The item has another CAS value. */
+	/* The item's CAS value differs from the one that the command requires. */
 	MEMCACHED_CHANGED,
 	/* A cache has dropped the write, because the key's owner does not answer. */
 	MEMCACHED_NOT_STORED,
@@ -38,7 +38,7 @@ enum memcached_result {
 	MEMCACHED_RESULT_COUNT,
 };
 
-/* What is kept of a command until its answer is there. */
+/* A form keeps the fields of a command that are needed later to format its reply. */
 struct memcached_form {
 	/* This is an enum memcached_verb. */
 	uint8_t verb;
@@ -78,7 +78,9 @@ struct memcached_answer {
 	uint8_t result;
 	/* Only the reply's head is written. The caller sends the value afterwards. */
 	bool is_value_apart;
-	/* mg reports these bits of enum wire_reply_flag as W, X, Z and h. */
+	/* These bits of enum wire_reply_flag tell mg whether the item is stale or was read before,
+	 * and which client is to recompute it.
+	 */
 	uint8_t marks;
 	uint32_t key_size;
 	uint32_t value_size;
@@ -88,18 +90,18 @@ struct memcached_answer {
 	uint64_t cas;
 	/* This is a counter's new value. */
 	uint64_t number;
-	/* This is -1 if the item never expires. */
+	/* The item has this many seconds left, or -1 if it never expires. */
 	int64_t ttl_s;
 };
 
-/* Bytes that an answer takes beside its value. */
+/* A reply takes at most this many bytes in addition to the item's value. */
 #define MEMCACHED_REPLY_SIZE_MAX 640u
 
 /* Writes the answer to a text or meta command, which may be nothing; returns the byte behind it. */
 uint8_t *memcached_reply_write(uint8_t *at, const struct memcached_form *form,
 			       const struct memcached_answer *answer);
 
-/* The line for a result that is an error, whatever the command; NULL: it is none. */
+/* Returns the error line for an enum memcached_result, or NULL if the result is no error. */
 const char *memcached_reply_error(uint8_t result);
 
 #endif

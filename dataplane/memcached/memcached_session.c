@@ -30,14 +30,16 @@ struct plan {
 	bool is_over;
 };
 
-/* Adds a slot, and makes its request. Returns false if the command has to wait. */
+/* Adds a reply slot, and gives the plan's operation to the proxy. Returns false if the command has
+ * to wait.
+ */
 static bool ask(struct memcached_session *session, const struct plan *plan)
 {
 	struct memcached_slot *slot = memcached_slot_add(session, plan->kind, plan->command);
 
 	slot->is_over = plan->is_over;
-	/* Only flush_all has silent slots. They need no order, because it begins when all earlier
-	 * commands are finished.
+	/* The per-partition requests of flush_all (SLOT_SILENT) need no ordering, because it begins
+	 * when all earlier commands are finished.
 	 */
 	return front_slot_ask(&session->front, &plan->op,
 			      plan->kind == SLOT_SILENT ? FRONT_SAME_COMMAND : 0) == FRONT_ASKED;
@@ -71,7 +73,7 @@ static void set_expiry(const struct memcached_session *session, struct wire_requ
 
 static struct memcached_expiry expiry_of(const struct memcached_session *session, int64_t said)
 {
-	/* Only a date needs the calendar. */
+	/* The calendar is read only if the expiry is not a number of seconds from now. */
 	const uint64_t now_ms = (uint64_t)said <= MEMCACHED_RELATIVE_S_MAX
 					? 0
 					: front_calendar_ms(session->front.host);
@@ -89,7 +91,7 @@ static void set_cas(struct wire_request_op *op, const struct memcached_command *
 	op->version = command->cas;
 }
 
-/* Seconds that an item has from now on; -1 = it never expires. */
+/* Returns the time to live in seconds, rounded up, or -1 if the item never expires. */
 static int64_t seconds_of(const struct memcached_expiry *expiry)
 {
 	if (expiry->ttl == 0)
@@ -147,7 +149,9 @@ static struct wire_meta meta_of(const struct memcached_session *session,
 	return meta;
 }
 
-/* Wraps the plan's operation in a WIRE_META, and requests it. */
+/* Wraps the plan's operation in a WIRE_META, and gives it to the proxy. Returns false if the
+ * command has to wait.
+ */
 static bool ask_in_meta(struct memcached_session *session, struct plan *plan,
 			const struct wire_meta *meta)
 {
@@ -159,8 +163,8 @@ static bool ask_in_meta(struct memcached_session *session, struct plan *plan,
 	return ask(session, plan);
 }
 
-/* Notes in the last slot which time the flag t returns. That depends on whether T or N came before
- * it.
+/* Records in the newest reply slot which time to live the meta flag t is to report. That is the new
+ * one if a flag that sets it (T or N) stands before t.
  */
 static void note_times(struct memcached_session *session, const struct memcached_command *command)
 {
@@ -237,8 +241,8 @@ static bool ask_value(struct memcached_session *session, struct plan *plan)
 	return ask(session, plan);
 }
 
-/* Begins a read. If it sets an expiry in the past, the owner also removes the item, or a transfer
- * does if the value is large.
+/* Begins a read, or returns false if it has to wait. A read that sets a past expiry also removes
+ * the item.
  */
 static bool act_get(struct memcached_session *session, const struct memcached_command *command)
 {
@@ -266,7 +270,9 @@ static bool act_debug(struct memcached_session *session, const struct memcached_
 
 /* ---- writes ---- */
 
-/* Client flags stand behind the value. */
+/* Gives 'op' the command's value. Client flags other than 0 are appended, in the host's scratch
+ * buffer.
+ */
 static void set_value(const struct memcached_session *session, struct wire_request_op *op,
 		      const struct memcached_command *command)
 {
@@ -281,7 +287,8 @@ static void set_value(const struct memcached_session *session, struct wire_reque
 	wire_put_u32(session->front.host->scratch + command->value_size, command->client_flags);
 }
 
-/* Whether the item needs extended metadata: the command has the flag E, or is an ms with I and C.
+/* Returns whether the item needs extended metadata: the command chooses its CAS value (flag E), or
+ * may store it as stale (ms with the flags I and C).
  */
 static bool stores_xmeta(const struct memcached_command *command)
 {
@@ -327,8 +334,8 @@ static uint8_t opcode_of(const struct memcached_command *command)
 	}
 }
 
-/* An item that expires at once is not stored. Its key is deleted instead, and add only checks
- * whether the key exists.
+/* Begins a store whose expiry is past by deleting the key, or for add by checking that it is
+ * absent. Returns false if the command has to wait.
  */
 static bool act_store_expired(struct memcached_session *session,
 			      const struct memcached_command *command)
@@ -366,8 +373,8 @@ static bool may_store_ahead(const struct memcached_session *session,
 	       front_large_fits_budget(&session->front, command->value_size);
 }
 
-/* Begins a store that needs a transfer. If the value is still to come, the transfer receives it,
- * and the parser must not skip it.
+/* Begins a store that takes several requests, or returns false if it has to wait. If the value is
+ * still to come, memcached_transfer.c receives it instead of the parser.
  */
 static bool act_store_large(struct memcached_session *session, const struct plan *plan)
 {
@@ -401,8 +408,8 @@ static bool act_extend(struct memcached_session *session, struct plan *plan)
 	return ask(session, plan);
 }
 
-/* Whether the owner's own APPEND or PREPEND will do. It checks no CAS value, creates no item, and
- * returns no size.
+/* Returns whether one APPEND or PREPEND operation can carry out the command. These check no CAS
+ * value, create no item, and return no size.
  */
 static bool is_plain_extension(const struct memcached_command *command)
 {
@@ -421,7 +428,7 @@ static bool act_store(struct memcached_session *session, const struct memcached_
 
 	if (is_large && !is_divisible(session, command))
 		return act_refuse_value(session, command, MEMCACHED_TOO_LARGE);
-	/* A transfer reads the item, and stores the result by CAS. */
+	/* An append or prepend with further options reads the item, and writes it back by CAS. */
 	if (extends && !is_plain_extension(command))
 		return act_store_large(session, &plan);
 	if (extends)
@@ -648,7 +655,7 @@ static bool act(struct memcached_session *session, struct memcached_command *com
 {
 	const struct users *users = front_users_of(session->front.host);
 
-	/* A command that continues after its first request has had its rights checked already. */
+	/* Rights are checked only once, and not again when a half-begun command resumes. */
 	if (unlikely(users) && session->step == 0)
 		memcached_judge(session, users, command);
 	if (unlikely(command->verb == MEMCACHED_FLUSH || command->verb == MEMCACHED_LIST))
@@ -660,7 +667,7 @@ static bool act(struct memcached_session *session, struct memcached_command *com
 	return true;
 }
 
-/* A session that is over still finishes the line of keys that it has begun. */
+/* Returns whether to stop parsing. A closing session still finishes the keys of a begun get. */
 static bool has_ended(const struct memcached_session *session)
 {
 	return unlikely(session->front.is_over) && !session->parser.position.has_keys;

@@ -83,15 +83,15 @@ static enum memcached_result result_of_expired(const struct memcached_form *form
 	return needs_none && result == MEMCACHED_ABSENT ? MEMCACHED_DONE : result;
 }
 
-/* The binary protocol's touch is a gat that leaves the value out. */
+/* Returns whether the slot's command reads its item. A binary touch does, for the client flags. */
 static bool is_read(const struct memcached_slot *slot)
 {
 	return slot->form.verb == MEMCACHED_GET || slot->form.verb == MEMCACHED_DEBUG ||
 	       (slot->form.verb == MEMCACHED_TOUCH && slot->form.is_binary);
 }
 
-/* A read that was repeated alone because its value was large has found its item, so its failure
- * must not become a miss.
+/* Returns the result of an unanswered request. A read that has already found a large value gets
+ * MEMCACHED_BUSY, which a cache never turns into a miss.
  */
 static enum memcached_result result_of_failure(const struct proxy_request *request)
 {
@@ -122,8 +122,8 @@ static enum memcached_result result_of(const struct memcached_slot *slot)
 	return unlikely(slot->is_over) ? result_of_expired(&slot->form, result) : result;
 }
 
-/* What a cache says when the key's owner does not answer. A delete keeps its error: if the owner is
- * only cut off, the item may come back.
+/* Returns the result that a cache reports if the key's owner does not answer: mostly a miss or "not
+ * stored". A delete keeps its error, because the item may come back with the owner.
  */
 static enum memcached_result result_in_cache(const struct memcached_slot *slot,
 					     enum memcached_result result)
@@ -185,8 +185,8 @@ static bool lacks_value(const struct memcached_slot *slot)
 	       reply->value_size - WIRE_META_FOUND_SIZE != wire_meta_found_read(reply->value).size;
 }
 
-/* Marks the slot as large if its read needs a transfer. A gat of a large value first touches the
- * item, and reads it even if a full node refuses that. Returns the opcode to request next, or 0.
+/* Marks the slot as large if its read needs further requests by memcached_transfer.c. Returns
+ * WIRE_TOUCH if a gat of a large value must first set the expiry, and otherwise 0.
  */
 static uint8_t find_large(struct memcached_slot *slot)
 {
@@ -211,8 +211,8 @@ static uint8_t find_large(struct memcached_slot *slot)
 	return 0;
 }
 
-/* An owner appends and prepends only as far as the result fits a datagram. Beyond that a transfer
- * does it.
+/* Marks the slot of an append or prepend as large if the result fits no datagram. The owner refuses
+ * that, so memcached_transfer.c reads and rewrites the value.
  */
 static void find_large_result(struct memcached_slot *slot)
 {
@@ -296,7 +296,7 @@ static void read_answer(const struct memcached_session *session, const struct me
 
 /* ---- counters ---- */
 
-/* The log calls meta commands and binary ones by the names of their classic forms. */
+/* These are the commands' names in the log. Meta and binary commands share those of text ones. */
 static const char *const verb_names[MEMCACHED_SERVERS + 1] = {
 	[MEMCACHED_GET] = "get",        [MEMCACHED_SET] = "set",
 	[MEMCACHED_ADD] = "add",        [MEMCACHED_REPLACE] = "replace",
@@ -390,9 +390,7 @@ static void write_text(struct front_output *output, const char *text)
 	output->used += size;
 }
 
-/* Replaces the held-back part of a reply by an error. Bytes that have been sent already stay before
- * it.
- */
+/* Replaces the unsent part of the reply to a get of many keys by 'error'. */
 static void break_reply(struct memcached_session *session, struct front_output *output,
 			const char *error)
 {
@@ -432,17 +430,16 @@ static void send_key(struct memcached_session *session, const struct memcached_s
 		end_keys(session, output);
 }
 
-/* An append whose result would be too large gets NOT_STORED. "Too large" is only for a command's
- * own value.
- */
+/* Turns "too large" into NOT_STORED for an append or prepend whose combined value is too large. */
 static void hide_sum(const struct memcached_slot *slot, struct memcached_answer *answer)
 {
 	if (unlikely(answer->result == MEMCACHED_TOO_LARGE) && memcached_slot_extends(slot))
 		answer->result = MEMCACHED_NOT_STORED;
 }
 
-/* An mg with the flag C leaves out a value that the client has already. With N, every client is
- * told to compute the value while the owner does not answer, because otherwise none would.
+/* Adjusts the answer to mg. It leaves the value out if the client has its CAS value already (flag
+ * C). If the owner is silent and the command creates missing items (flag N), it tells every client
+ * to compute the value, because otherwise none would.
  */
 static void adjust_mg(struct memcached_slot *slot, struct memcached_answer *answer)
 {
@@ -472,9 +469,9 @@ static void send_reply(struct memcached_session *session, struct memcached_slot 
 	output->used += (size_t)(memcached_reply_write(at, &slot->form, &answer) - at);
 }
 
-/* A binary multi-get is a row of getkq that a noop or a get ends. memcached never fails one of the
- * row, and clients that meet an error there stop reading, and then take the rest for the answers to
- * their next requests. So the request that ends the row tells the error.
+/* Writes the response to a binary command. The error of a getkq is postponed to the noop or get
+ * that ends its multi-get. Clients would stop reading at an earlier error, and take the remaining
+ * responses for those of their next requests.
  */
 static void send_binary_reply(struct memcached_session *session, struct memcached_slot *slot,
 			      struct front_output *output)
@@ -523,7 +520,9 @@ static void send_result(struct memcached_session *session, const struct memcache
 	output->used = (size_t)(at - output->bytes);
 }
 
-/* Keeps the answer of a SLOT_SILENT or SLOT_TTL for the reply of a later slot. */
+/* Saves the result of one partition's flush, or an item's time to live, in the session. A later
+ * slot's reply reports it.
+ */
 static void put_aside(struct memcached_session *session, const struct memcached_slot *slot)
 {
 	const struct wire_reply_op *reply = &slot->front.request.reply;
@@ -587,8 +586,7 @@ static void send_binary_text(struct memcached_session *session, const struct mem
 	output->used = (size_t)(at - output->bytes);
 }
 
-/* Counts a page of statistics that is an ERROR or a CLIENT_ERROR. Even the shortest page has three
- * bytes.
+/* Counts a refusal if 'page', the reply to stats or config, is an error. It has at least 3 bytes.
  */
 static void count_refused_page(struct memcached_session *session, const uint8_t *page)
 {
@@ -597,7 +595,9 @@ static void count_refused_page(struct memcached_session *session, const uint8_t 
 				    "an error to stats or config", NULL);
 }
 
-/* This is not inlined, because its large buffer would then be on the stack for every reply. */
+/* Writes the responses to a binary stat, and returns their end. This is not inlined, because its
+ * large buffer would then be on the stack for every reply.
+ */
 static __attribute__((noinline)) uint8_t *write_binary_stats(struct memcached_session *session,
 							     const struct memcached_form *form,
 							     uint8_t *at)
@@ -630,7 +630,9 @@ static void send_page(struct memcached_session *session, const struct memcached_
 	output->used += (size_t)(end - at);
 }
 
-/* Adds one piece of a listing of keys, if the session gets time for it. */
+/* Writes the next lines of a listing of keys, unless the session must wait for its share of the
+ * thread's time.
+ */
 static void send_list(struct memcached_session *session, struct front_output *output)
 {
 	struct front_session *front = &session->front;
@@ -703,7 +705,8 @@ static bool send_large(struct memcached_session *session, struct memcached_slot 
 	return true;
 }
 
-/* Whether the first slot can be sent. */
+/* Returns whether the session's oldest reply is ready. It first advances a large value's transfer.
+ */
 static bool is_due(struct memcached_session *session)
 {
 	struct memcached_slot *slot = memcached_slot_of(session->front.first);
@@ -713,7 +716,9 @@ static bool is_due(struct memcached_session *session)
 	return !has_operation(slot) || slot->front.request.outcome != PROXY_OPEN;
 }
 
-/* Returns what the transfers that have just run are waiting for. */
+/* Returns whether the session waits for a resource that other sessions hold, or for an event of its
+ * own. It clears 'is_starved'.
+ */
 static enum front_awaits awaited_by(struct memcached_session *session)
 {
 	if (likely(!session->is_starved))

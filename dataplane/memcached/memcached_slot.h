@@ -14,7 +14,9 @@ struct memcached_slot *memcached_slot_add(struct memcached_session *session,
 					  enum memcached_slot_kind kind,
 					  const struct memcached_command *command);
 
-/* These are answered(), send(), settle() and close() of struct front_dialect. */
+/* The front calls these four when a request has its outcome, to write the replies that are ready,
+ * to write only the short ones, and to drop all slots. See struct front_dialect.
+ */
 uint8_t memcached_slot_done(void *context, struct proxy_request *request);
 enum front_awaits memcached_slots_send(struct front_session *front, struct front_output *output);
 enum front_awaits memcached_slots_settle(struct front_session *front, struct front_output *output);

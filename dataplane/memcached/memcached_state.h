@@ -14,7 +14,9 @@
 #include "dataplane/memcached/memcached_reply.h"
 
 struct memcached_host {
-	/* These appends and prepends rewrite a value, or wait to do so. The youngest is first. */
+	/* This lists the thread's appends and prepends that read and rewrite a whole value, or wait
+	 * to do so. The youngest is first.
+	 */
 	LIST_HEAD(memcached_extensions, memcached_transfer) extensions;
 };
 
@@ -27,30 +29,33 @@ struct memcached_session {
 	struct front_session front;
 	/* Writes the answer to "stats ARGUMENT", as memcached_stats_write() does. */
 	uint8_t *(*stats)(struct front_node *node, const char *argument, uint8_t *at);
-	/* A transfer has stopped for something that other sessions use. */
+	/* A command waits for a resource that other sessions hold, so the session must be polled.
+	 */
 	bool is_starved;
 	/* SASL has asked the client for its name and password. */
 	bool awaits_step;
-	/* The first set has come. Only that one may be a login of a client that needs none. */
-	bool has_tried_set;
-	/* An error has replaced the reply to the current line of keys, so its other keys get none.
+	/* The client has sent a set or logged in, so later sets are not checked for being a login.
 	 */
+	bool has_tried_set;
+	/* An error has replaced the reply to a get of many keys, so its remaining keys get none. */
 	bool is_broken;
-	/* A large value that the client sends. No later command begins before all its bytes are
-	 * here.
+	/* This receives the large value that the client is sending, or is NULL. No later command
+	 * begins before all its bytes are here.
 	 */
 	struct memcached_transfer *store;
 	/* This enum memcached_result keeps the last error among the requests of a flush. */
 	uint8_t aside_result;
-	/* At least one partition may have been flushed. */
+	/* The current flush_all may have emptied at least one partition. */
 	bool may_have_flushed;
 	/* This enum memcached_result keeps the error of a binary multi-get until its last request.
 	 */
 	uint8_t keys_result;
-	/* The current command had made so many requests when it had to wait. */
+	/* This counts the requests that the current command has made, so that it can resume after a
+	 * wait.
+	 */
 	uint32_t step;
 	int64_t aside_ttl_s;
-	/* No later command begins while this listing is open. */
+	/* This is the progress of a listing of keys. No later command begins while it is open. */
 	struct memcached_listing listing;
 	struct memcached_parser parser;
 };
@@ -64,9 +69,13 @@ enum memcached_slot_kind {
 	SLOT_KEY,
 	/* The answer is a time to live, which the next slot's reply includes. */
 	SLOT_TTL,
-	/* The answer causes no reply. The next SLOT_RESULT reports it if it is an error. */
+	/* The slot flushes one partition, and has no reply. The last slot of flush_all reports
+	 * errors.
+	 */
 	SLOT_SILENT,
-	/* The reply follows from 'refusal'. This kind and the later ones have no request. */
+	/* The slot reports a refusal or the end of a flush. This kind and the later ones make no
+	 * request.
+	 */
 	SLOT_RESULT,
 	SLOT_TEXT,
 	SLOT_KEYS_END,
@@ -85,9 +94,10 @@ struct memcached_slot {
 	 * result.
 	 */
 	uint8_t refusal;
-	/* An error of SLOT_TEXT is logged under this enum front_refusal_kind. */
+	/* If the slot's fixed reply is an error, it is logged under this enum front_refusal_kind.
+	 */
 	uint8_t refusal_kind;
-	/* The log names this verb with it. */
+	/* This is the enum memcached_verb of a refused command, for the log. */
 	uint8_t refused_verb;
 	bool is_over;
 	/* The command has the flag N, which creates a missing item. */
@@ -96,16 +106,20 @@ struct memcached_slot {
 	bool removes_after;
 	bool ends_line;
 	bool breaks_reply;
-	/* The reply reports 'ttl_s', and not the time that the item had left. */
+	/* The reply reports the time to live that the command sets, and not the item's previous
+	 * one.
+	 */
 	bool knows_ttl;
-	/* The command's value has this size. */
+	/* The value that the client has sent with the command has this many bytes. */
 	uint32_t value_size;
 	/* The command has given this CAS value. */
 	uint64_t cas;
 	int64_t ttl_s;
-	/* The reply reports this time for an item that the command creates. */
+	/* The reply reports this time to live, in seconds, for an item that the command creates. */
 	int64_t initial_ttl_s;
-	/* This is NULL until a slot with 'is_large' begins its transfer. */
+	/* This runs a command that needs several requests, as for a large value. Otherwise it is
+	 * NULL.
+	 */
 	struct memcached_transfer *transfer;
 	struct memcached_form form;
 };
@@ -129,7 +143,8 @@ static inline bool memcached_slot_extends(const struct memcached_slot *slot)
 	return memcached_verb_extends(slot->form.verb);
 }
 
-/* Returns the value of the flag t for an item that had 'left_s' seconds left, or WIRE_META_NEVER.
+/* Returns the seconds to live that a meta reply reports, or -1 for no expiry. 'left_s' is what the
+ * item had left before the command, or WIRE_META_NEVER.
  */
 static inline int64_t memcached_slot_ttl_s(const struct memcached_slot *slot, uint32_t left_s)
 {
@@ -158,7 +173,9 @@ static inline bool memcached_slot_has_to_claim(const struct memcached_slot *slot
 /* Maps an operation's enum wire_status to the command's result. */
 enum memcached_result memcached_result_of_status(uint8_t status);
 
-/* Whether a command with this enum memcached_verb removes its key after that result. */
+/* Returns whether a write that was refused with 'result' must delete its key, so that the old value
+ * is not served. 'verb' is an enum memcached_verb.
+ */
 bool memcached_removes_key(const struct memcached_session *session, uint8_t verb, bool has_cas,
 			   enum memcached_result result);
 

@@ -53,8 +53,8 @@ static void say_number(struct page *page, const char *name, uint64_t number)
 	say(page, name, "%" PRIu64, number);
 }
 
-/* Returns the sums since "stats reset". Another thread may reset them meanwhile, so they are
- * clamped at 0.
+/* Fills 'totals' with the node's counters since "stats reset". Another thread may reset them
+ * meanwhile, so they are clamped at 0.
  */
 static void add_up(const struct front_node *node, struct front_totals *totals)
 {
@@ -85,7 +85,7 @@ static void say_process(struct page *page, const struct front_node *node)
 	say_number(page, "threads", node->front_count);
 }
 
-/* Names that tools look for, of things that this node does not have. */
+/* Adds constant statistics that memcached's tools expect, for features that Godwit lacks. */
 static void say_zeros(struct page *page)
 {
 	static const char *const names[] = {
@@ -284,8 +284,8 @@ uint8_t *memcached_stats_write(struct front_node *node, const char *argument, ui
 	return memcached_write_text(at, "ERROR\r\n");
 }
 
-/* The form of ElastiCache's auto discovery. Clients take a list whose version is higher, and ours
- * can change only at a start.
+/* Writes the list of servers in the format of ElastiCache's auto discovery. Its version is the
+ * node's start time, because the list changes only at a start.
  */
 uint8_t *memcached_servers_write(const struct front_node *node, struct node_address asked,
 				 uint8_t *at)

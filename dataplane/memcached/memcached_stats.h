@@ -13,7 +13,9 @@
  */
 uint8_t *memcached_stats_write(struct front_node *node, const char *argument, uint8_t *at);
 
-/* Does the same for "config get cluster". The client has connected to the address 'asked'. */
+/* Writes the reply to "config get cluster", and returns its end. The client has connected to the
+ * address 'asked'.
+ */
 uint8_t *memcached_servers_write(const struct front_node *node, struct node_address asked,
 				 uint8_t *at);
 

@@ -8,8 +8,8 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-/* Unsets these variables if they are empty, or DPDK would make its folder in the root of the file
- * system. Call it before rte_eal_init().
+/* Unsets RUNTIME_DIRECTORY and XDG_RUNTIME_DIR if they are empty, or DPDK would make its folder in
+ * the root of the file system. Call it before rte_eal_init().
  */
 static inline void eal_folder_prepare(void)
 {

@@ -10,7 +10,7 @@
 
 #include "dataplane/wire/wire_node_address.h"
 
-/* A list holds the networks of an option, and three for this host itself. */
+/* A list has room for 16 configured networks, and three for this host itself. */
 #define NETWORK_LIST_MAX 19u
 
 struct network {
@@ -45,7 +45,9 @@ static inline struct node_address network_start(const struct network *network)
 	return start;
 }
 
-/* A network has only hosts of its own family, so ::/0 has none of IPv4. */
+/* Returns whether 'host' is in the network. A network has only hosts of its own family, so ::/0 has
+ * none of IPv4.
+ */
 static inline bool network_has(const struct network *network, const struct node_address *host)
 {
 	const uint32_t bits = 128 - network_host_prefix(host) + network->prefix;
@@ -56,7 +58,7 @@ static inline bool network_has(const struct network *network, const struct node_
 	       (bits % 8 == 0 || (ip[bits / 8] ^ host->ip[bits / 8]) >> (8 - bits % 8) == 0);
 }
 
-/* The list must not be full. */
+/* Appends a network to the list, which must not be full. */
 static inline void network_list_add(struct network_list *list, struct node_address address,
 				    uint32_t prefix)
 {

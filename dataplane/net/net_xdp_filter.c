@@ -100,8 +100,8 @@ static void require_other_host(struct program *p, uint32_t own_ipv4)
 	pass_if(p, BPF_JGE, 224);
 }
 
-/* In C this is: return bpf_redirect_map(sockets, context->rx_queue_index, XDP_PASS). Loading the
- * map takes two instructions.
+/* Emits the BPF code for "return bpf_redirect_map(sockets, context->rx_queue_index, XDP_PASS)".
+ * Loading the map takes two instructions.
  */
 static void return_redirect(struct program *p, int sockets_fd)
 {
@@ -123,7 +123,8 @@ static void return_pass(struct program *p)
 	emit(p, BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
 }
 
-/* Returns the program's descriptor, or -errno. */
+/* Assembles the XDP program and loads it into the kernel. Returns its file descriptor, or -errno.
+ */
 static int load_program(const struct xdp_filter_options *options, int sockets_fd)
 {
 	struct program program = { 0 };

@@ -25,10 +25,10 @@
  * Thread safety: one thread opens and closes a filter.
  */
 struct xdp_filter {
-	/* This is the map from queues to sockets. */
+	/* This is the file descriptor of the BPF map from receive queues to AF_XDP sockets. */
 	int sockets_fd;
 	int link_fd;
-	/* The program runs in the kernel's stack, not in the driver. */
+	/* The XDP program runs in the kernel's stack, not in the driver. */
 	bool is_generic;
 };
 
@@ -40,7 +40,7 @@ struct xdp_filter_options {
 	/* This asks for generic XDP even if the driver has native XDP. */
 	bool wants_generic;
 	uint8_t mac[6];
-	/* The address is in host byte order. */
+	/* This is the node's IPv4 address, in host byte order. */
 	uint32_t ipv4;
 	uint16_t udp_port_base;
 	uint16_t udp_port_count;

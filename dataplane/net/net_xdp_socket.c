@@ -13,8 +13,8 @@
 
 #include "storage/mapping.h"
 
-/* The memory is divided into chunks, one for each frame. The first 'ring_size' chunks receive, and
- * the others transmit.
+/* This is an AF_XDP socket. Its memory is divided into chunks, one for each frame. One ring's worth
+ * of chunks receives, and any others transmit.
  */
 struct xdp_socket {
 	/* This ring gives the kernel empty chunks to receive into. */
@@ -27,7 +27,7 @@ struct xdp_socket {
 	struct mapping memory;
 	struct rte_mempool *pool;
 	uint32_t chunk_size;
-	/* This many frames wait in 'to_send'. */
+	/* This many frames wait in the transmit ring for the kernel to send them. */
 	uint32_t unsent;
 	uint32_t free_count;
 	/* These are the offsets of the chunks that can take a frame to transmit. */
@@ -66,8 +66,8 @@ static int bind_queue(struct xdp_socket *s, const struct xdp_socket_options *o)
 	return result;
 }
 
-/* The kernel counts a frame against the socket until the card has sent it. Its default limit is
- * less than one ring.
+/* Enlarges the send buffer to hold a full ring. The kernel counts a frame against the socket until
+ * the card has sent it. Its default limit is less than one ring.
  */
 static void allow_full_ring(const struct xdp_socket *s)
 {
@@ -187,8 +187,8 @@ uint16_t xdp_socket_transmit(struct xdp_socket *s, struct rte_mbuf **mbufs, uint
 	return count;
 }
 
-/* One call sends at most 32 frames, and stops at a frame that the interface drops. So it is
- * repeated while it makes progress.
+/* Makes the kernel send the waiting frames. One send() takes at most 32, and stops at a frame that
+ * the interface drops, so it is repeated while it makes progress.
  */
 void xdp_socket_flush(struct xdp_socket *s)
 {
@@ -206,7 +206,7 @@ bool xdp_socket_has_unsent(const struct xdp_socket *s)
 	return s->unsent > 0;
 }
 
-/* This call takes no frame from an AF_XDP socket. */
+/* Returns whether the socket still has its interface. The recv() that tests this takes no frame. */
 bool xdp_socket_is_bound(const struct xdp_socket *s)
 {
 	char nothing;

@@ -33,22 +33,28 @@ struct xdp_socket_options {
 /* Returns the bytes that the kernel locks for one direction of a socket. Pure. */
 uint64_t xdp_socket_ring_bytes(uint32_t ring_size, uint32_t mtu);
 
-/* Returns 0 or -errno. -EBUSY means that the queue has another socket. */
+/* Opens an AF_XDP socket on one queue. Returns 0 or -errno. -EBUSY means that the queue has another
+ * socket.
+ */
 int xdp_socket_open(struct xdp_socket **socket, const struct xdp_socket_options *options);
 
-/* Accepts NULL. */
+/* Closes and frees the socket. Accepts NULL. */
 void xdp_socket_close(struct xdp_socket *socket);
 
 /* Returns the size of the socket's frame memory, all of which is resident. */
 uint64_t xdp_socket_bytes(const struct xdp_socket *socket);
 
-/* The descriptor is readable while frames wait. */
+/* Returns the socket's file descriptor, which is readable while received frames wait. */
 int xdp_socket_fd(const struct xdp_socket *socket);
 
-/* Works like port_receive(). Frames stay in the ring while the pool has no buffers. */
+/* Receives up to 'count' frames, and returns how many. Frames stay in the ring while the pool has
+ * no buffers.
+ */
 uint16_t xdp_socket_receive(struct xdp_socket *socket, struct rte_mbuf **mbufs, uint16_t count);
 
-/* Works like port_transmit(), but the frames leave only with xdp_socket_flush(). */
+/* Queues up to 'count' frames for xdp_socket_flush(), frees their buffers, and returns how many.
+ * The caller keeps the others.
+ */
 uint16_t xdp_socket_transmit(struct xdp_socket *socket, struct rte_mbuf **mbufs, uint16_t count);
 
 /* Makes a system call if frames wait to be sent. Those that the interface has no room for wait for

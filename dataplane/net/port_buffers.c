@@ -34,7 +34,8 @@ static void pool_free(struct rte_mempool *pool)
 	free(lazy);
 }
 
-/* Buffers lie an odd number of cache lines apart, so that their headers spread over the cache sets.
+/* Sets up the pool's ring and memory, and returns 0 or -errno. Buffers lie an odd number of cache
+ * lines apart, so that their headers spread over the cache sets.
  */
 static int pool_alloc(struct rte_mempool *pool)
 {

@@ -190,7 +190,7 @@ static uint16_t receive_from_kernel(struct port_bypass *bypass, uint16_t index,
 	return received;
 }
 
-/* Each call begins behind the queue that filled the last burst. */
+/* Receives up to 'count' frames from the worker's AF_XDP sockets in turn, and returns how many. */
 static uint16_t receive_from_queues(struct port_bypass *bypass, uint16_t index,
 				    struct rte_mbuf **mbufs, uint16_t count)
 {
@@ -209,7 +209,9 @@ static uint16_t receive_from_queues(struct port_bypass *bypass, uint16_t index,
 	return received;
 }
 
-/* The UDP socket gets at most half of a burst, so that it cannot starve the queues. */
+/* Receives up to 'count' frames, and returns how many. The UDP socket supplies at most half, so
+ * that it cannot starve the AF_XDP sockets.
+ */
 uint16_t port_bypass_receive(struct port_bypass *bypass, uint16_t worker, struct rte_mbuf **mbufs,
 			     uint16_t count)
 {
@@ -221,7 +223,9 @@ uint16_t port_bypass_receive(struct port_bypass *bypass, uint16_t worker, struct
 	return received + receive_from_queues(bypass, worker, mbufs + received, count - received);
 }
 
-/* The node's only broadcasts are ARP requests, which the socket port answers by itself. */
+/* Returns whether the frame must leave by the UDP socket instead of AF_XDP. The node's only
+ * broadcasts are ARP requests, which the socket port answers by itself.
+ */
 static bool is_for_kernel(const struct rte_mbuf *mbuf)
 {
 	const uint8_t *mac = rte_pktmbuf_mtod(mbuf, const uint8_t *);

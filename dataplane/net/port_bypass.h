@@ -9,7 +9,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* An interface may have more queues. Their datagrams reach the node through its UDP sockets. */
+/* At most this many queues of an interface get an AF_XDP socket. Datagrams on further queues reach
+ * the node through its UDP sockets.
+ */
 #define PORT_BYPASS_QUEUES_MAX 256u
 
 /* interface -> XDP program -+- node's datagrams -> AF_XDP socket of queue q -> worker q % workers
@@ -25,7 +27,8 @@
 struct port_bypass;
 struct port_opening;
 
-/* These count the frames that took each way. */
+/* These count the frames that passed through AF_XDP sockets, and through the kernel's UDP sockets.
+ */
 struct port_bypass_counts {
 	uint64_t xdp_received;
 	uint64_t xdp_sent;
@@ -33,31 +36,35 @@ struct port_bypass_counts {
 	uint64_t kernel_sent;
 };
 
-/* Adds the bypass to a port whose UDP sockets are open. Returns 0, or -errno with one line in
- * o->failure.
+/* Adds the XDP program and AF_XDP sockets to a port whose UDP sockets are open. Returns 0, or
+ * -errno with one line in o->failure.
  */
 int port_bypass_open(struct port_opening *o);
 
-/* Accepts NULL, and a bypass whose opening has failed. */
+/* Removes the XDP program and closes the AF_XDP sockets. Accepts NULL, and a bypass whose opening
+ * has failed.
+ */
 void port_bypass_close(struct port_bypass *bypass);
 
-/* These work like port_receive() and port_transmit(). Only the first port->transmit_queues workers
- * transmit.
+/* These receive or transmit up to 'count' frames for a worker, and return how many. Only the first
+ * port->transmit_queues workers transmit.
  */
 uint16_t port_bypass_receive(struct port_bypass *bypass, uint16_t worker, struct rte_mbuf **mbufs,
 			     uint16_t count);
 uint16_t port_bypass_transmit(struct port_bypass *bypass, uint16_t worker, struct rte_mbuf **mbufs,
 			      uint16_t count);
 
-/* Tells whether the worker has frames that the interface had no room for. Its next call of either
- * function above tries them again.
+/* Returns whether the worker has frames that the interface had no room for. They are tried again
+ * when it next receives or transmits.
  */
 bool port_bypass_has_unsent(const struct port_bypass *bypass, uint16_t worker);
 
-/* The descriptor is readable while any socket of the worker has frames. */
+/* Returns a file descriptor that is readable while any socket of the worker has frames. */
 int port_bypass_wake_fd(const struct port_bypass *bypass, uint16_t worker);
 
-/* Works like xdp_socket_is_bound(). */
+/* Returns false once the interface of the AF_XDP sockets was removed, or has left the network
+ * namespace.
+ */
 bool port_bypass_is_bound(const struct port_bypass *bypass);
 
 /* Returns how many frames the AF_XDP sockets had no room for. Accepts NULL. */

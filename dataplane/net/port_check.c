@@ -144,8 +144,8 @@ static int check_host_route(const char *device, const struct failure *failure)
 	return 0;
 }
 
-/* Only a physical card is checked. A virtual interface is taken for a container's, which the node
- * may have to itself.
+/* Refuses a physical card that carries the host's default route. A virtual interface is taken for a
+ * container's, which the node may have to itself.
  */
 static int check_xdp_host(const struct port_options *options, const struct failure *failure)
 {
@@ -194,7 +194,9 @@ static int check_bypass(const struct port_options *options, const struct failure
 
 /* ---- pci ---- */
 
-/* vfio-pci hands a device over through the file of its IOMMU group, to one process at a time. */
+/* Returns 0 if the file of the device's IOMMU group can be opened, or else -errno. vfio-pci gives
+ * that file to one process at a time.
+ */
 static int check_group(const char *address, const struct port_pci *pci,
 		       const struct failure *failure)
 {
@@ -240,7 +242,9 @@ static int check_vfio(const char *address, const struct port_pci *pci,
 	return check_group(address, pci, failure);
 }
 
-/* uio_pci_generic gives ENA no interrupts, and its driver needs them unless it is told to poll. */
+/* Refuses an Amazon ENA card on uio_pci_generic, which gives it no interrupts, unless its driver is
+ * told to poll.
+ */
 static int check_uio(const struct port_options *options, const struct port_pci *pci,
 		     const struct failure *failure)
 {

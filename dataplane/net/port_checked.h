@@ -13,7 +13,9 @@
  */
 static_assert(RTE_MBUF_F_RX_L4_CKSUM_NONE & RTE_MBUF_F_RX_L4_CKSUM_GOOD, "both mean intact");
 
-/* Returns the argument 'checked' of packet_parse(). 'port' may be NULL. */
+/* Returns flags for packet_parse() that say which of the frame's checksums the port has verified.
+ * 'port' may be NULL.
+ */
 static inline unsigned port_checked(const struct port *port, const struct rte_mbuf *mbuf)
 {
 	unsigned checked = PACKET_CHECKED_NOTHING;

@@ -14,7 +14,9 @@
 /* An interface with more counters than this exports none. */
 #define INTERFACE_COUNTERS_MAX 65536u
 
-/* A name that fills its 'size' bytes has no terminating zero. */
+/* Adds a counter unless the list is full or has its name. A name of 'size' bytes needs no final
+ * zero.
+ */
 static void add_sized(struct port_counters *counters, const char *name, size_t size, uint64_t value)
 {
 	struct port_counter counter = { .value = value };
@@ -56,9 +58,9 @@ static void read_card(uint16_t id, struct port_counters *counters)
 	free(values);
 }
 
-/* The kernel writes as many counters as the driver has at that moment, whatever room the caller
- * has. A mapping ends at an inaccessible page, so too many give an error instead of overwriting
- * other memory.
+/* Runs an ethtool request, and returns its result in 'answer', or NULL on failure. The kernel
+ * writes all counters whatever room there is. The mapping ends at an inaccessible page, so too many
+ * give an error instead of overwriting other memory.
  */
 static const void *ask_interface(const char *device, struct mapping *answer, const void *question,
 				 size_t size)

@@ -12,7 +12,9 @@
 
 struct port;
 
-/* Names are unique, and consist of letters, digits and the characters "_-.". */
+/* This lists a driver's counters. Names are unique, and consist of letters, digits and the
+ * characters "_-.".
+ */
 struct port_counters {
 	uint32_t count;
 	struct port_counter {

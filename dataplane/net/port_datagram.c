@@ -18,7 +18,7 @@
 #include "storage/counter.h"
 #include "storage/limits.h"
 
-/* One system call sends this many datagrams. */
+/* One system call sends at most this many datagrams. */
 #define BURST 96u
 /* A queue holds this many ARP replies that the port has made itself. Further requests are dropped,
  * and the node repeats them.
@@ -32,7 +32,9 @@ struct datagram_queue {
 	_Alignas(64) int fd;
 	uint16_t answer_count;
 	struct port_refused refused;
-	/* This is the queue's share of port_datagrams_unsegmented(). */
+	/* This counts the UDP_SEGMENT messages that the kernel refused, and then took as single
+	 * datagrams.
+	 */
 	uint64_t unsegmented;
 	struct udp_inbox inbox;
 	uint32_t series_count;
@@ -45,7 +47,9 @@ struct datagram_queue {
 
 struct port_datagrams {
 	struct port_datagram_options options;
-	/* This is the alias of options.address. */
+	/* This is the port's IPv4 address, or the 32 bits that stand for its IPv6 address in
+	 * frames.
+	 */
 	uint32_t alias;
 	bool is_ipv6;
 	struct datagram_queue queues[WORKER_COUNT_MAX];
@@ -85,8 +89,8 @@ static int bind_queue(struct port_datagrams *datagrams, uint16_t queue,
 			   strerror(errno));
 }
 
-/* The forced option exceeds the system's limit for socket buffers, but needs privileges. Without
- * them, a smaller buffer still works.
+/* Sets both buffers of the socket to 'bytes'. The forced option exceeds the system's limit for
+ * socket buffers, but needs privileges. Without them, a smaller buffer still works.
  */
 static void make_room(int fd, uint32_t bytes)
 {
@@ -153,8 +157,9 @@ void port_datagrams_close(struct port_datagrams *datagrams)
 
 /* ---- receiving ---- */
 
-/* An answer to a link-local address could leave by any link, and a mapped address of IPv4 would
- * choose its own alias. Such a sender gets the alias 0, for which the frame is dropped.
+/* Writes an IPv6 sender into the frame, with a 32-bit alias as the IPv4 source. Two kinds get the
+ * alias 0, which drops the frame: a link-local address, whose answer could leave by any link, and a
+ * mapped IPv4 address, which would choose its own alias.
  */
 static void write_ipv6_sender(const struct sockaddr_in6 *from, uint8_t *frame)
 {
@@ -222,8 +227,8 @@ static void take_series(struct datagram_queue *queue, const struct rte_mbuf *fir
 	queue->series[queue->series_count++].rest = rest;
 }
 
-/* A packet that is too long for the buffer is cut. It is still longer than the MTU allows, and is
- * dropped for that reason.
+/* Makes a frame in 'mbuf' of the queue's next datagram. A packet that is too long for the buffer is
+ * cut. It is still longer than the MTU allows, and is dropped for that reason.
  */
 static void take_packet(struct port_datagrams *datagrams, uint16_t index, struct rte_mbuf *mbuf)
 {
@@ -323,7 +328,7 @@ struct message {
 	uint16_t segment_size;
 	uint16_t frames;
 	uint32_t size;
-	/* No further datagram may join it. */
+	/* No further datagram may be added to this message. */
 	bool is_closed;
 };
 
@@ -458,7 +463,9 @@ static void split(struct sending *sending, uint32_t at, uint32_t first_frame)
 	}
 }
 
-/* Returns how many frames were sent or refused. The socket has no room for the others now. */
+/* Sends the collected messages. Returns how many frames were sent or refused. The socket has no
+ * room for the others now.
+ */
 static uint32_t send_all(const struct port_datagrams *datagrams, struct sending *sending)
 {
 	uint32_t frames = 0;
@@ -481,8 +488,7 @@ static uint32_t send_all(const struct port_datagrams *datagrams, struct sending 
 			refuse(sending, &sending->headers[done]);
 			sent = 1;
 		} else if (unlikely(frames < split_end)) {
-			/* the route takes single frames, so it was the segmentation that it refused
-			 */
+			/* The route takes single frames, so it has refused only UDP_SEGMENT. */
 			counter_add(&sending->queue->unsegmented, 1);
 			split_end = 0;
 		}
@@ -496,7 +502,7 @@ static uint32_t send_all(const struct port_datagrams *datagrams, struct sending 
 static uint16_t transmit_run(struct port_datagrams *datagrams, struct datagram_queue *queue,
 			     struct rte_mbuf **mbufs, uint16_t count)
 {
-	/* This stays uninitialized, because clearing its arrays would take longer than filling
+	/* 'sending' stays uninitialized, because clearing its arrays would take longer than filling
 	 * them.
 	 */
 	struct sending sending;

@@ -31,7 +31,7 @@ struct port_datagrams;
 /* Every station that is reached through the kernel has this address in the port's frames. */
 static const uint8_t port_datagram_kernel_mac[6] = { 0x02, 0x47, 0, 0, 0, 1 };
 
-/* A frame with this bit in its 'ol_flags' leaves in a message of its own. */
+/* A frame with this bit in its 'ol_flags' is never combined with others by UDP_SEGMENT. */
 #define PORT_DATAGRAM_ALONE RTE_MBUF_F_LAST_FREE
 
 struct port_datagram_options {
@@ -45,18 +45,20 @@ struct port_datagram_options {
 	struct rte_mempool *pool;
 	/* Segments that arrive as one message make one frame: see port_datagrams_series(). */
 	bool keeps_series;
-	/* Every frame leaves as if it had PORT_DATAGRAM_ALONE. */
+	/* Each datagram goes to the kernel as a message of its own, without UDP_SEGMENT. */
 	bool sends_singly;
 };
 
-/* Returns 0, or -errno and what to do in 'failure'. */
+/* Opens one UDP socket for each queue. Returns 0, or -errno with advice in 'failure'. */
 int port_datagrams_open(struct port_datagrams **datagrams,
 			const struct port_datagram_options *options, const struct failure *failure);
 
-/* Accepts NULL. */
+/* Closes the UDP sockets and frees their state. Accepts NULL. */
 void port_datagrams_close(struct port_datagrams *datagrams);
 
-/* These work like port_receive(), port_transmit() and port_take_refused(). */
+/* The first two functions receive or transmit up to 'count' frames, and return how many. The third
+ * returns and resets the count of what the kernel refused to send.
+ */
 uint16_t port_datagrams_receive(struct port_datagrams *datagrams, uint16_t queue,
 				struct rte_mbuf **mbufs, uint16_t count);
 uint16_t port_datagrams_transmit(struct port_datagrams *datagrams, uint16_t queue,

@@ -41,7 +41,9 @@ const char *port_driver_missing(enum port_kind kind, char *packages, size_t size
 		[PORT_AF_PACKET] = NULL,
 		[PORT_AF_XDP] = "net_af_xdp",
 		[PORT_MEMIF] = "net_memif",
-		/* Only the bus is checked, because the driver depends on the card. */
+		/* For a PCI card only the bus plugin is checked, because the driver depends on the
+		 * card.
+		 */
 		[PORT_PCI] = "bus_pci",
 		[PORT_SOCKET] = NULL,
 	};

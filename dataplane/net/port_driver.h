@@ -15,9 +15,9 @@
  */
 #define PORT_DRIVER_ABI (RTE_VER_YEAR + (RTE_VER_MONTH >= 11))
 
-/* Names the Debian packages of the plugins that a port of 'kind' needs and that rte_eal_init did
- * not find, with a space before each; "" = all are there. Returns 'packages'. To explain a failure:
- * a DPDK that is linked statically has no plugins.
+/* Writes to 'packages', and returns, the Debian packages of the plugins that a port of 'kind' needs
+ * and that are not loaded, with a space before each. Use it only to explain a failure, because a
+ * statically linked DPDK has no plugins.
  */
 const char *port_driver_missing(enum port_kind kind, char *packages, size_t size);
 

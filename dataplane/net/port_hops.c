@@ -15,7 +15,8 @@
 #include "dataplane/net/port_route.h"
 
 struct hop {
-	/* This is 0 if the route does not leave by the port's interface. */
+	/* This is the next hop's address, or 0 if the route does not leave by the port's interface.
+	 */
 	uint32_t ipv4;
 	struct ether_addr mac;
 };
@@ -30,8 +31,8 @@ static uint32_t next_hop_to(uint32_t ipv4, uint32_t source_ipv4, uint32_t interf
 	return route.gateway ? route.gateway : ipv4;
 }
 
-/* A line has an address, a type, flags, a MAC address, a mask and an interface. Returns false
- * unless it is a resolved entry of 'device'.
+/* Parses a line of /proc/net/arp: address, type, flags, MAC address, mask and interface. Returns
+ * false unless it is a resolved entry of 'device'.
  */
 static bool parse_entry(const char *line, const char *device, struct hop *entry)
 {

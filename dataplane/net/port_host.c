@@ -83,7 +83,7 @@ static void look_at_interface(struct search *search, uint32_t index)
 	search->result = result;
 }
 
-/* A route may leave by several interfaces in turn. */
+/* Checks for each interface of a multipath route whether it depends on search->device. */
 static void look_at_hops(struct search *search, const struct rtattr *attribute)
 {
 	const struct rtnexthop *hop = RTA_DATA(attribute);
@@ -112,7 +112,9 @@ static void look_at_route(struct search *search, const struct nlmsghdr *header)
 	}
 }
 
-/* Reads answers up to the last one. Returns 0 or -errno. */
+/* Reads a netlink dump of routes, and looks for a default route by search->device. Returns 0 or
+ * -errno.
+ */
 static int read_routes(struct search *search, int fd)
 {
 	_Alignas(struct nlmsghdr) char answer[ANSWER_SIZE];
@@ -166,7 +168,9 @@ int port_host_route_by(const char *device, char interface[IF_NAMESIZE])
 
 /* ---- addresses ---- */
 
-/* Link-local IPv6 addresses do not count, because every interface has one. */
+/* Returns whether this is an IP address that the host may depend on. Link-local IPv6 addresses do
+ * not count, because every interface has one.
+ */
 static bool is_of_host(const struct sockaddr *address)
 {
 	const struct sockaddr_in6 *ipv6 = (const void *)address;

@@ -15,8 +15,8 @@
  */
 int port_host_route_by(const char *device, char interface[IF_NAMESIZE]);
 
-/* Looks for an interface that has an address of this host, IPv4 or a global one of IPv6, and is
- * 'device' or stands on it, as above.
+/* Returns whether 'device', or a bond, bridge or VLAN on it, has an IP address other than a
+ * link-local one of IPv6. If so, 'interface' gets that interface's name.
  */
 bool port_host_address_by(const char *device, char interface[IF_NAMESIZE]);
 

@@ -10,8 +10,8 @@
 #include "dataplane/net/port_kernel.h"
 #include "dataplane/net/port_route.h"
 
-/* Asks the tap's file, which is writable while the tap is up. This works even after the tap has
- * moved to another network namespace, where its index cannot be looked up.
+/* Returns a tap's link state from its file, which is writable while the tap is up. This works even
+ * after the tap has moved to another network namespace.
  */
 static enum port_link link_of_tap_file(const struct port *port)
 {
@@ -23,8 +23,8 @@ static enum port_link link_of_tap_file(const struct port *port)
 	return tap.revents & POLLOUT ? PORT_LINK_UP : PORT_LINK_DOWN;
 }
 
-/* An interface that was in another network namespace keeps its number, but not the sockets that
- * were bound to it.
+/* Returns whether the port's sockets are no longer bound to interface 'index'. An interface that
+ * was in another network namespace keeps its number, but not the sockets that were bound to it.
  */
 static bool has_lost_sockets(const struct port *port, uint32_t index)
 {
@@ -87,7 +87,9 @@ static int find_holder(const struct port *port)
 		       : holder;
 }
 
-/* UDP sockets are bound to an address, so they work on whichever interface has it now. */
+/* Returns the link state of the interface that has the port's address now. UDP sockets are bound to
+ * the address, so they follow it.
+ */
 static enum port_link link_of_address(const struct port *port, struct dataplane_link *link)
 {
 	const int holder = find_holder(port);

@@ -38,8 +38,8 @@ struct dataplane_link {
 	/* The node uses this MTU. */
 	uint32_t mtu_used;
 	struct port_room room;
-	/* The address has moved to another interface or MAC address, so XDP does not see its
-	 * datagrams.
+	/* The node's IP address has moved to another interface or MAC address, so XDP does not see
+	 * its datagrams.
 	 */
 	bool has_lost_bypass;
 	/* Another station has claimed the node's IP address, last at 'rival_heard_ms'. That time is
@@ -49,9 +49,9 @@ struct dataplane_link {
 	uint64_t rival_heard_ms;
 };
 
-/* Asks the kernel about its interfaces, and the driver about others: DPDK's drivers of kernel
- * interfaces say "up" whatever happens (af_packet, af_xdp), or lose sight of an interface that gets
- * another name (tap). Fills all of 'link'. Any thread may call it.
+/* Fills 'link' with the port's present state. For a kernel interface it asks the kernel, because
+ * DPDK's drivers always say "up" (af_packet, af_xdp) or lose a renamed interface (tap). Any thread
+ * may call it.
  */
 void port_link_read(const struct port *port, struct dataplane_link *link);
 

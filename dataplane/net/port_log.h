@@ -9,7 +9,8 @@
 #include <stdio.h>
 
 struct port_log {
-	/* This is NULL if there was no memory for the stream. No errors are kept then. */
+	/* DPDK logs to this stream. It is NULL if there was no memory, and no errors are kept then.
+	 */
 	FILE *stream;
 	/* This is DPDK's previous stream, which still gets all lines. */
 	FILE *usual;
@@ -18,8 +19,8 @@ struct port_log {
 	char errors[2048];
 };
 
-/* From here on errors are kept in 'log', which stays where it is until port_log_fini(). One at a
- * time in a process.
+/* Begins to copy the errors that DPDK logs into 'log', which must not move until port_log_fini(). A
+ * process may have only one at a time.
  */
 void port_log_init(struct port_log *log);
 

@@ -12,7 +12,8 @@
 #include <sys/param.h>
 
 #define LOWER "lower_"
-/* Linux has 64 features, in words of 32. */
+/* There is room for this many ethtool features. Linux has 64, and reports them in words of 32 bits.
+ */
 #define FEATURES_MAX 256u
 #define WORDS_MAX (FEATURES_MAX / 32)
 
@@ -62,7 +63,7 @@ struct port_kernel_queues port_lower_queues(const char *name)
 
 static void switch_off(const char *name, const char *feature, uint32_t bit, uint32_t words)
 {
-	/* The node tries again each second, but logs only the first failure. */
+	/* Switching the offload off is tried each second, but only the first failure is logged. */
 	static bool has_warned;
 	union {
 		struct ethtool_sfeatures head;
@@ -107,7 +108,9 @@ static void stop_joining(const char *name)
 	}
 }
 
-/* The recursion ends, because the kernel allows no loop of interfaces, and stacks at most eight. */
+/* Switches off the offloads that join UDP datagrams on all interfaces below 'name'. The recursion
+ * ends, because the kernel allows no loop of interfaces, and stacks at most eight.
+ */
 void port_lower_keep_frames_apart(const char *name, bool on_itself_too)
 {
 	glob_t lower = list_entries(name, LOWER);

@@ -7,7 +7,9 @@
 
 #include "dataplane/net/port_kernel.h"
 
-/* Works like port_kernel_queues(), but an interface that reports none has those of its cards. */
+/* Returns the numbers of an interface's queues. One that reports none has those of the cards below
+ * it.
+ */
 struct port_kernel_queues port_lower_queues(const char *name);
 
 /* Switches off the offloads that join UDP datagrams for every receiver, on all interfaces below

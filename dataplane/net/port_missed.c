@@ -30,8 +30,9 @@ void port_missed_destroy(struct port_missed *missed)
 	free(missed);
 }
 
-/* A line has the name, eight receive counters, and then the transmitted bytes, packets, errors and
- * drops. What a tap transmits goes to the node.
+/* Updates the tap's count of dropped frames from /proc/net/dev. A line has the name, eight receive
+ * counters, and then the transmitted bytes, packets, errors and drops. What a tap transmits goes to
+ * the node.
  */
 static void read_those_of_interface(struct port_missed *missed)
 {

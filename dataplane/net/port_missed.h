@@ -9,14 +9,14 @@
 
 #include "dataplane/net/port_options.h"
 
-/* Thread safety: one thread, the control plane's. */
+/* This counts the frames that the kernel drops for a tap. Only the control thread uses it. */
 struct port_missed;
 
 /* Creates the counter for a started port on interface number 'interface'. Returns NULL if the port
  * is no tap, or there is no memory.
  */
 struct port_missed *port_missed_create(enum port_kind kind, uint32_t interface);
-/* Accepts NULL. */
+/* Frees the counter. Accepts NULL. */
 void port_missed_destroy(struct port_missed *missed);
 
 /* Returns how many frames were dropped so far. Accepts NULL. */

@@ -26,7 +26,9 @@ struct port_opening {
 	struct port_rings rings;
 	/* The card had this address when it was set up. */
 	struct rte_ether_addr device_mac;
-	/* Each worker has one UDP port, even if the card grants fewer queues. */
+	/* The node listens on this many UDP ports: one for each worker, even if the card has fewer
+	 * queues.
+	 */
 	uint16_t udp_ports;
 };
 

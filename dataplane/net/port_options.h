@@ -27,7 +27,7 @@ enum port_kind {
 	PORT_SOCKET,
 };
 
-/* A socket port may have a bypass on the interface 'device': see port_bypass.h. */
+/* This says whether and how the datagrams of a socket port bypass the kernel's stack by AF_XDP. */
 enum port_bypass_mode {
 	PORT_BYPASS_NONE,
 	/* XDP runs in the driver, if the driver has it. */
@@ -40,33 +40,38 @@ enum port_bypass_mode {
 enum port_steerer {
 	/* Nothing steers, so a card with several queues spreads datagrams by a hash. */
 	PORT_STEERER_NONE,
-	/* The card's flow rules steer. */
+	/* The card's flow rules bring each datagram to its worker's queue. */
 	PORT_STEERER_RULES,
-	/* The card's RSS hash steers, with a key that makes it depend on the UDP port alone. */
+	/* The card's RSS hash chooses the queue, with a key that makes it depend on the UDP port
+	 * alone.
+	 */
 	PORT_STEERER_KEY,
-	/* The kernel's fanout program steers, on af_packet. */
+	/* A fanout program in the kernel brings each datagram to its worker's af_packet socket. */
 	PORT_STEERER_PROGRAM,
 };
 
 struct port_options {
 	enum port_kind kind;
 	enum port_bypass_mode bypass;
-	/* With a bypass, memory is planned for this many receive queues. */
+	/* If a socket port also uses AF_XDP, memory is planned for this many receive queues. */
 	uint32_t interface_queues;
 	char device[DATAPLANE_TEXT_SIZE];
 	/* These further arguments go to the DPDK device, and may be empty. */
 	char device_args[DATAPLANE_TEXT_SIZE];
 	/* This side of a memif link creates the socket. */
 	bool memif_server;
-	/* If this is all zero, the port chooses its MAC address. */
+	/* This is the port's MAC address. If it is all zero, the port chooses one. */
 	uint8_t mac[6];
 	/* This is the node's data address, in host byte order. */
 	uint32_t ipv4;
-	/* A socket port uses this address unless it is all zero. 'ipv4' is then its alias. */
+	/* A socket port uses this IPv6 address unless it is all zero. 'ipv4' then stands for it in
+	 * frames.
+	 */
 	uint8_t ipv6[NODE_ADDRESS_IP_SIZE];
 	/* The local network's prefix has this many bits. */
 	uint8_t ipv4_prefix;
-	/* If this is 0, replies to other networks go to the MAC address that the request came from.
+	/* This is the gateway to other networks. If it is 0, replies go to the MAC address that the
+	 * request came from.
 	 */
 	uint32_t gateway_ipv4;
 	/* The kernel's side of a tap gets this address, unless it is 0. */

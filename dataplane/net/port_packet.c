@@ -60,8 +60,8 @@ static int map_ring(struct packet_queue *queue, const struct port_packet_options
 	return 0;
 }
 
-/* The first queue lets the kernel choose a group number that nobody uses. The others join that
- * group.
+/* Adds a queue's socket to the port's fanout group, and returns 0 or -errno. The first queue lets
+ * the kernel choose an unused group number.
  */
 static int join_group(const struct port_packets *packets, uint16_t index)
 {
@@ -101,16 +101,17 @@ static int open_queue(struct port_packets *packets, uint16_t index)
 		return result;
 	if (bind(queue->fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
 		return -errno;
-	/* Older kernels let no socket join a group while the interface is down. A single queue
-	 * works without one.
+	/* Older kernels let no socket join a fanout group while the interface is down. A single
+	 * queue needs no group.
 	 */
 	result = join_group(packets, index);
 	return options->queues > 1 ? result : 0;
 }
 
-/* The kernel gives a frame to the socket whose place in the group is the program's result, modulo
- * the number of sockets. Frames that are no datagrams for this node may land on any queue, so the
- * program need not look at their protocol.
+/* Installs a fanout program that chooses the queue by the UDP port. The kernel gives a frame to the
+ * socket whose place in the group is the program's result, modulo the number of sockets. Frames
+ * that are no datagrams for this node may land on any queue, so the program need not look at their
+ * protocol.
  */
 static int steer_by_udp_port(const struct port_packets *packets)
 {
@@ -128,7 +129,9 @@ static int steer_by_udp_port(const struct port_packets *packets)
 	return 0;
 }
 
-/* The kernel ends the promiscuous mode when the socket is closed, also after a crash. */
+/* Makes the interface promiscuous, and returns 0 or -errno. The kernel ends the promiscuous mode
+ * when the socket is closed, also after a crash.
+ */
 static int accept_all_addresses(const struct port_packets *packets)
 {
 	const struct packet_mreq request = { .mr_ifindex = (int)packets->options.interface,
@@ -178,10 +181,8 @@ void port_packets_close(struct port_packets *packets)
 	rte_free(packets);
 }
 
-/* The kernel cuts a frame to what fits its place, and every packet buffer holds that much.
- *
- * The kernel also removes a VLAN tag. It is put back here, or the node would answer frames of
- * another VLAN.
+/* Copies a frame from the ring into 'mbuf', which always has room for it. It restores a VLAN tag
+ * that the kernel has removed, or the node would answer frames of another VLAN.
  */
 static void copy_frame(struct rte_mbuf *mbuf, const struct tpacket2_hdr *header)
 {
@@ -222,7 +223,8 @@ int port_packets_socket(const struct port_packets *packets, uint16_t queue)
 	return packets->queues[queue].fd;
 }
 
-/* The kernel sets its counters to 0 each time they are read. */
+/* Returns the total of dropped frames. The kernel sets its counters to 0 each time they are read.
+ */
 uint64_t port_packets_missed(struct port_packets *packets)
 {
 	for (uint16_t q = 0; q < packets->options.queues; q++) {

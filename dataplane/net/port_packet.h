@@ -35,14 +35,14 @@ struct port_packet_options {
 	struct rte_mempool *pool;
 };
 
-/* Returns 0 or -errno. */
+/* Opens a packet socket and a receive ring for each queue. Returns 0 or -errno. */
 int port_packets_open(struct port_packets **packets, const struct port_packet_options *options);
 
-/* Accepts NULL. */
+/* Closes the packet sockets and frees their rings. Accepts NULL. */
 void port_packets_close(struct port_packets *packets);
 
-/* Works like port_receive(). It makes no system call. Frames stay in the ring while the pool has no
- * buffers.
+/* Receives up to 'count' frames without a system call, and returns how many. Frames stay in the
+ * ring while the pool has no buffers.
  */
 uint16_t port_packets_receive(struct port_packets *packets, uint16_t queue, struct rte_mbuf **mbufs,
 			      uint16_t count);

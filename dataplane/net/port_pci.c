@@ -22,7 +22,7 @@ static void join(char path[PATH_MAX], const char *folder, const char *name)
 		path[0] = '\0';
 }
 
-/* 'text' becomes the last part of what the link points to, "" without one. */
+/* Writes the last component of a symbolic link's target to 'text', or "" if there is no link. */
 static void read_link(const char *folder, const char *name, char *text, size_t size)
 {
 	char path[PATH_MAX], target[PATH_MAX];

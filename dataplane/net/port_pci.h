@@ -32,11 +32,11 @@ struct port_pci {
 	bool is_under_netvsc;
 	/* vfio's no-IOMMU mode is enabled. DPDK then assumes it for all devices. */
 	bool has_no_iommu;
-	/* This card's group really runs without an IOMMU. */
+	/* This card's vfio group runs without an IOMMU. */
 	bool is_group_unsafe;
 	/* This process can find out physical addresses: it has CAP_SYS_ADMIN. */
 	bool sees_physical;
-	/* This is -1 if the kernel does not tell. */
+	/* This is the card's NUMA node, or -1 if the kernel does not tell. */
 	int numa_node;
 	/* This names the IOMMU group, and is empty without one. */
 	char group[16];
@@ -47,7 +47,9 @@ struct port_pci {
 	char sibling_driver[32];
 };
 
-/* Reads /sys below 'root' ("" = the real one). Returns false if there is no such device. */
+/* Fills 'pci' with what /sys says of the device at 'address'. 'root' is a prefix for that path,
+ * usually "". Returns false if there is no such device.
+ */
 bool port_pci_read(struct port_pci *pci, const char *root, const char *address);
 
 /* Returns whether DPDK must give the card physical addresses, which the EAL has to know before it
@@ -59,8 +61,8 @@ bool port_pci_read(struct port_pci *pci, const char *root, const char *address);
  */
 bool port_pci_needs_physical(const struct port_pci *pci);
 
-/* A pci port whose device is a path has no card, and is for tests and benchmarks. It is one end of
- * a vhost-user socket. DPDK's virtio driver serves the server's end, and the other end is its host.
+/* Returns whether a pci port is one end of a vhost-user socket instead of a card, as in tests and
+ * benchmarks. Its device is then a path, and the server's end uses DPDK's virtio driver.
  */
 static inline bool port_pci_is_vhost(const struct port_options *options)
 {

@@ -18,7 +18,7 @@
 #define FRAME_OVERHEAD ((uint32_t)(RTE_ETHER_HDR_LEN + RTE_ETHER_CRC_LEN))
 #define FRAME_OVERHEAD_TAGGED (FRAME_OVERHEAD + 2u * RTE_VLAN_HLEN)
 
-/* This is the size of buffers that every driver takes. */
+/* Every driver accepts packet buffers of this many bytes. */
 #define BUFFER_SIZE_MIN 2048u
 
 /* Drivers round the size of a buffer down to what the card can be told, and split frames that do
@@ -26,7 +26,7 @@
  */
 #define BUFFER_SIZE_UNIT 1024u
 
-/* A driver is asked to free its sent buffers when it has so many. */
+/* A driver is asked to free the buffers of sent frames once it holds this many. */
 #define SENT_BUFFERS_MAX 32u
 
 struct driver_facts {
@@ -38,8 +38,8 @@ struct driver_facts {
 	bool buffers_by_power_of_2;
 	/* Each queue fills two receive rings of the requested size. */
 	bool has_two_receive_rings;
-	/* The driver frees sent buffers only when its ring is nearly full, and that ring may have
-	 * only so many places, whatever is asked for.
+	/* Unless this is 0, the driver frees sent buffers only when its transmit ring is nearly
+	 * full, and that ring may have only this many entries, whatever is asked for.
 	 */
 	uint32_t lazy_ring_size;
 };
@@ -50,7 +50,7 @@ static const struct driver_facts driver_facts[] = {
 	 */
 	{ .name = "net_e1000_em", .queues_max = 1, .buffers_by_power_of_2 = true },
 	{ .name = "net_vmxnet3", .has_two_receive_rings = true },
-	{ .name = "net_virtio", .lazy_ring_size = 256 }, /* QEMU's default */
+	{ .name = "net_virtio", .lazy_ring_size = 256 }, /* This is QEMU's default size. */
 	{ .name = "net_virtio_user", .lazy_ring_size = UINT16_MAX },
 	{ .name = "" },
 };
@@ -79,8 +79,8 @@ uint16_t port_plan_queues(const struct rte_eth_dev_info *info, uint16_t wanted)
 	return (uint16_t)RTE_MAX(queues, 1u);
 }
 
-/* Some cards take powers of two only (vmxnet3 before version 6), and virtual functions what their
- * host grants.
+/* Returns the largest power of two below 'queues', or 0. Some cards take powers of two only
+ * (vmxnet3 before version 6), and virtual functions what their host grants.
  */
 uint16_t port_plan_fewer_queues(uint16_t queues)
 {
@@ -107,7 +107,9 @@ static uint32_t frame_overhead(const struct rte_eth_dev_info *info)
 
 	if (info->max_mtu != UINT16_MAX && info->max_rx_pktlen > info->max_mtu)
 		overhead = info->max_rx_pktlen - info->max_mtu;
-	/* An implausible result is ignored, because vmxnet3's two limits are unrelated. */
+	/* An implausible overhead is ignored, because vmxnet3's largest MTU and largest frame are
+	 * unrelated.
+	 */
 	return overhead > 2 * FRAME_OVERHEAD_TAGGED ? FRAME_OVERHEAD_TAGGED
 						    : RTE_MAX(overhead, FRAME_OVERHEAD_TAGGED);
 }
@@ -120,8 +122,8 @@ uint32_t port_plan_buffer_size(const struct rte_eth_dev_info *info, uint16_t mtu
 						     : RTE_ALIGN_CEIL(size, BUFFER_SIZE_UNIT);
 }
 
-/* The size is rounded down to a power of two, because some drivers (ena) need that without saying
- * so.
+/* Returns the entries of a ring: 'wanted', within the driver's limits. It rounds down to a power of
+ * two, because some drivers (ena) need that without saying so.
  */
 static uint16_t ring_size(const struct rte_eth_desc_lim *limits, uint16_t wanted)
 {

@@ -26,7 +26,7 @@ uint16_t port_plan_mtu_max(const struct rte_eth_dev_info *info);
  */
 uint32_t port_plan_buffer_size(const struct rte_eth_dev_info *info, uint16_t mtu);
 
-/* These are the sizes of one queue's rings. They are as near to 'wanted', a power of two, as the
+/* These are the numbers of entries in one queue's rings, as near to the wanted power of two as the
  * device allows.
  */
 struct port_rings {
@@ -49,7 +49,9 @@ struct rte_eth_conf port_plan_conf(const struct rte_eth_dev_info *info, uint16_t
  */
 struct rte_eth_rxconf port_plan_rx_conf(const struct rte_eth_dev_info *info, uint16_t queues);
 
-/* For rte_eth_tx_queue_setup(): sent buffers should be used again while they are in the cache. */
+/* Returns the settings for a transmit ring of 'places' entries. They free sent buffers early, so
+ * that those are reused while they are in the CPU's cache.
+ */
 struct rte_eth_txconf port_plan_tx_conf(const struct rte_eth_dev_info *info, uint32_t places);
 
 #endif

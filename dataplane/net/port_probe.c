@@ -6,7 +6,9 @@
 
 /* Steering counts as wrong once this many packets have arrived on another worker's queue. */
 #define PASSED_ON_MIXED 32u
-/* Otherwise it counts as right after this many requests. */
+/* Steering counts as right after this many requests, if too few arrived on a wrong queue to refute
+ * it.
+ */
 #define REQUESTS_RIGHT 1000u
 
 static void begin_pass(struct port_probe *probe)
@@ -31,7 +33,9 @@ void port_probe_start(struct port_probe *probe, uint16_t ports, uint16_t queues)
 
 /* ---- one round ---- */
 
-/* Returns whether a probe of this pass came back to the port, perhaps a late one. */
+/* Returns whether 'came', which port_probe_came() wrote, records a reply to a PING of the present
+ * pass over the UDP ports.
+ */
 static bool came_back(const struct port_probe *probe, uint32_t came)
 {
 	return came >> 1 >= probe->first && came >> 1 <= probe->round;
@@ -54,7 +58,9 @@ static void judge_port(struct port_probe *probe, uint16_t port,
 	}
 }
 
-/* The next pass ignores late replies to the probes of this one. */
+/* Ends a pass over all UDP ports, and gives the verdict or begins the next pass, which ignores late
+ * replies to this one.
+ */
 static void end_pass(struct port_probe *probe)
 {
 	probe->first = probe->round + 1;

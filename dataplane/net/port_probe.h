@@ -30,18 +30,19 @@ struct port_probe {
 	uint16_t ports;
 	/* The card has this many queues. Packets for further ports may arrive on any of them. */
 	uint16_t queues;
-	/* This numbers the present round, and keeps growing across trials. */
+	/* This numbers the present round of PINGs. It keeps growing when the probing starts again.
+	 */
 	uint32_t round;
-	/* The present pass began with this round. */
+	/* The present pass over all UDP ports began with this round of PINGs. */
 	uint32_t first;
 	/* This selects the receiver of the probes. It is incremented to choose another one. */
 	uint32_t target;
-	/* This many passes are complete. */
+	/* All UDP ports have been probed this many times. */
 	uint16_t passes;
-	/* This many ports have got a probe back in this pass. */
+	/* This many UDP ports have got a reply to their PING in the present pass over all ports. */
 	uint16_t done;
 	bool is_done[WORKER_COUNT_MAX];
-	/* Each port has lost its probe in this many rounds of this pass. */
+	/* Each UDP port has lost this many PINGs in the present pass over all ports. */
 	uint16_t rounds_lost[WORKER_COUNT_MAX];
 	/* These were the workers' loop counts at the last port_probe_look(). */
 	uint64_t turns[WORKER_COUNT_MAX];
@@ -65,22 +66,26 @@ enum port_probe_verdict {
 	PORT_PROBE_LOST,
 };
 
-/* This is what is known of each worker. */
+/* This holds each worker's last answered probe, and the count of its loop's turns. */
 struct port_probe_counts {
-	/* port_probe_came() writes these values. */
+	/* Each entry is twice the round number of the worker's last answered PING, plus 1 if the
+	 * reply came by another worker's queue.
+	 */
 	uint32_t came[WORKER_COUNT_MAX];
 	/* These count each worker's loop turns. A stalled worker's probe does not count as lost. */
 	uint64_t turns[WORKER_COUNT_MAX];
 };
 
-/* Begins a trial, with its first round. */
+/* Begins to test whether packets for each of 'ports' UDP ports arrive on the right queue. */
 void port_probe_start(struct port_probe *probe, uint16_t ports, uint16_t queues);
 
-/* Judges the present round, and begins the next. Once there is a verdict, every call returns it. */
+/* Judges the replies to the present round of PINGs, and begins the next. Returns PORT_PROBE_GOES_ON
+ * until there is a verdict, and that verdict from then on.
+ */
 enum port_probe_verdict port_probe_look(struct port_probe *probe,
 					const struct port_probe_counts *counts);
 
-/* Returns whether the present round has a probe from that port. */
+/* Returns whether the UDP port with index 'port' must send a PING in the present round. */
 bool port_probe_wants(const struct port_probe *probe, uint16_t port);
 
 /* Returns how many queues to keep after PORT_PROBE_LOST: those before the suspect one. Returns 0 if

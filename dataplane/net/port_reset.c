@@ -15,8 +15,8 @@ bool port_reset_close_queues(struct port *port)
 	return port_guards_wait(port->guards, 2u * port_queues(port));
 }
 
-/* The rings may be invalid once this callback returns. So it stops the workers' polling itself,
- * instead of leaving that to the port's thread.
+/* Handles a card's reset or removal by requesting a restart. It stops the workers' polling itself,
+ * because the rings may be invalid once it returns.
  */
 static int on_reset(uint16_t id, enum rte_eth_event_type event, void *context, void *result)
 {

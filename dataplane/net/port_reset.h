@@ -7,9 +7,8 @@
 
 #include "dataplane/net/port.h"
 
-/* From here on port->needs_restart is set when the driver tells of a reset: of a virtual function
- * whose host was reset, or of ena after an error. It is also set when the card is removed; restarts
- * then fail until the card is back. In both cases the workers stop polling at once.
+/* Registers callbacks that set port->needs_restart and stop the workers' polling when the card is
+ * removed or reset, as a virtual function is by its host, or ena after an error.
  */
 void port_reset_watch(struct port *port);
 void port_reset_unwatch(struct port *port);

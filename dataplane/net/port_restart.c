@@ -8,7 +8,9 @@
 #include "dataplane/net/port_reset.h"
 #include "dataplane/net/port_setup.h"
 
-/* A driver that resets its card by itself tells nobody, but the card may have a new address. */
+/* Returns whether the card's queues are closed or its MAC address has changed. A driver that resets
+ * its card by itself may give no other sign.
+ */
 static bool is_deaf(const struct port *port)
 {
 	struct rte_ether_addr mac;

@@ -39,7 +39,9 @@ static void read_attributes(const struct nlmsghdr *header, struct port_route *ro
 	}
 }
 
-/* Returns 0, or -errno. -ENETUNREACH means that the kernel has no route. */
+/* Sends a netlink request and reads the answer into 'route'. Returns 0, or -errno. -ENETUNREACH
+ * means that the kernel has no route.
+ */
 static int ask(int fd, const struct question *question, struct port_route *route)
 {
 	_Alignas(struct nlmsghdr) char answer[ANSWER_SIZE];
@@ -78,7 +80,9 @@ static uint8_t add_address(struct question *question, uint16_t type,
 	return (uint8_t)(8 * size);
 }
 
-/* 'source' may be NULL. The gateway means nothing in a route of IPv6. */
+/* Asks the kernel for the route to 'to', and returns 0 or -errno. 'source' may be NULL. For IPv6,
+ * route->gateway means nothing.
+ */
 static int look_up(const struct node_address *source, const struct node_address *to,
 		   struct port_route *route)
 {

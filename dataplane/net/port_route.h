@@ -12,11 +12,11 @@
 #include "dataplane/wire/wire_node_address.h"
 
 struct port_route {
-	/* The address is one of this host's. */
+	/* The route's destination is an address of this host. */
 	bool is_local;
 	/* Packets leave by this interface. The name is empty if it is not known. */
 	char interface[IF_NAMESIZE];
-	/* This is the kernel's number of that interface. */
+	/* This is the kernel's index of the interface by which packets leave. */
 	uint32_t index;
 	/* The route's network prefix has this many bits; the default route has 0. */
 	uint8_t prefix;
@@ -27,8 +27,8 @@ struct port_route {
 /* Finds the route to 'ipv4' (host byte order). Returns false if there is none. */
 bool port_route_find(uint32_t ipv4, struct port_route *route);
 
-/* Works like port_route_find() for packets from the address 'source', for which the host may have
- * rules of its own.
+/* Finds the route to 'ipv4' for packets from 'source', for which the host may have rules of its
+ * own. Returns false if there is none.
  */
 bool port_route_find_from(uint32_t source, uint32_t ipv4, struct port_route *route);
 

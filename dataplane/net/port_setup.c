@@ -16,8 +16,8 @@
 #include "dataplane/net/port_wake.h"
 #include "dataplane/net/port_xdp.h"
 
-/* Each thread caches this many buffers. A lazy pool has fewer, but not none: a thread that loses
- * its CPU during a visit to the pool's ring makes all others spin until it is back.
+/* Each thread caches this many packet buffers. A pool that grows on demand caches fewer, but some:
+ * a thread that is preempted while it uses the pool's ring makes all others spin.
  */
 #define POOL_CACHE_SIZE 256u
 #define LAZY_CACHE_SIZE 64u
@@ -97,8 +97,8 @@ int port_setup_mtu(struct port_opening *o)
 	return 0;
 }
 
-/* Only real cards get checksum offloads. The drivers of software devices compute checksums more
- * slowly than the node does.
+/* Returns the settings for rte_eth_dev_configure(). Only real cards get checksum offloads. The
+ * drivers of software devices compute checksums more slowly than the node does.
  */
 static struct rte_eth_conf device_conf(const struct port_opening *o)
 {
@@ -150,8 +150,8 @@ static int configure_devices(const struct port_opening *o)
 	return result;
 }
 
-/* A card may refuse as many queues as it has announced. Fewer are tried then, because workers
- * without a queue get their packets from the others.
+/* Configures the devices. A card may refuse as many queues as it has announced. Fewer are tried
+ * then, because workers without a queue get their packets from the others.
  */
 int port_setup_configure(struct port_opening *o)
 {
@@ -191,8 +191,9 @@ uint32_t port_mtu_max(const struct port_options *options)
 		       : RTE_ETHER_MTU;
 }
 
-/* The estimate allows for a card with two receive rings and larger buffers. Rings that are shared
- * with the kernel or another process need frame memory of their own.
+/* Returns an upper estimate of a port's memory in bytes. The estimate allows for a card with two
+ * receive rings and larger buffers. Rings that are shared with the kernel or another process need
+ * frame memory of their own.
  */
 uint64_t port_bytes_max(const struct port_options *options, uint32_t queues, uint32_t mbufs_held)
 {
@@ -249,7 +250,9 @@ static int set_up_queue(const struct port_opening *o, const struct port_place *p
 
 	if (result < 0)
 		return result;
-	/* A host with a smaller ring than was guessed makes the driver refuse the threshold. */
+	/* The driver refuses tx_free_thresh if its ring is smaller than was assumed. The defaults
+	 * are used then.
+	 */
 	if (tx_conf.tx_free_thresh != o->info.default_txconf.tx_free_thresh &&
 	    rte_eth_tx_queue_setup(place->id, place->queue, o->rings.transmit, socket, &tx_conf) ==
 		    0)
@@ -278,7 +281,7 @@ void port_setup_choose_mac(const struct port_opening *o, const struct rte_ether_
 {
 	struct port *port = o->port;
 	uint32_t ipv4 = o->options.ipv4;
-	/* The option is copied, because it lacks the alignment of this type. */
+	/* The configured MAC address is copied, because it lacks the alignment of this type. */
 	struct rte_ether_addr wanted;
 
 	memcpy(&wanted, o->options.mac, sizeof(wanted));
@@ -313,8 +316,8 @@ int port_setup_adopt(struct port_opening *o)
 	return 0;
 }
 
-/* A card that no longer checks checksums is harmless, because workers check each frame that the
- * card has not marked as good.
+/* Fails if a restarted card no longer fills in checksums. A card that no longer checks checksums is
+ * harmless, because workers check each frame that the card has not marked as good.
  */
 int port_setup_check_adopted(struct port_opening *o)
 {
@@ -371,7 +374,9 @@ static int set_mtu(const struct port_opening *o, uint16_t id)
 {
 	const int result = o->options.mtu ? rte_eth_dev_set_mtu(id, o->options.mtu) : 0;
 
-	/* A failure is harmless up to an MTU of 1500, which every card carries by default. */
+	/* A failure to set the MTU is harmless up to 1500 bytes, which every card carries by
+	 * default.
+	 */
 	if (result == 0 || result == -ENOTSUP ||
 	    (o->port->kind == PORT_PCI && o->options.mtu <= RTE_ETHER_MTU))
 		return 0;
@@ -379,8 +384,8 @@ static int set_mtu(const struct port_opening *o, uint16_t id)
 			   o->port->device, o->options.mtu, strerror(-result));
 }
 
-/* A card's MTU is set just before its start: ena, gve and mlx4 ignore the MTU of their
- * configuration, and many cards take none while they run.
+/* Starts a device, and returns 0 or -errno. A card's MTU is set just before its start: ena, gve and
+ * mlx4 ignore the MTU of their configuration, and many cards take none while they run.
  */
 static int start_device(struct port_opening *o, uint16_t id)
 {
@@ -414,7 +419,9 @@ static bool steers_by_key(const struct port_opening *o)
 	       port_steer_by_key(o->port, &o->info, o->needs.udp_port_base);
 }
 
-/* A card may keep its RSS key through a restart, so the key is removed explicitly. */
+/* Records how packets are steered to queues. A card may keep its RSS key through a restart, so the
+ * key is removed explicitly.
+ */
 static void set_steerer(const struct port_opening *o, enum port_steerer steerer)
 {
 	if (port_steerer(o->port) == PORT_STEERER_KEY && steerer != PORT_STEERER_KEY)
@@ -435,7 +442,9 @@ int port_setup_steering(struct port_opening *o)
 	return 0;
 }
 
-/* The flow rules stay installed, because the card may obey them for some packets. */
+/* Falls back from flow rules to an RSS key, or else to no steering. The flow rules stay installed,
+ * because the card may obey them for some packets.
+ */
 void port_setup_next_steering(struct port_opening *o)
 {
 	bool has_key = port_steerer(o->port) == PORT_STEERER_RULES && steers_by_key(o);

@@ -7,10 +7,12 @@
 
 #include "dataplane/net/port_opening.h"
 
-/* Each step returns 0, or -errno with one line in o->failure. */
+/* Chooses the port's MTU. Like each step of the setup, it returns 0, or -errno with one line in
+ * o->failure.
+ */
 
 int port_setup_mtu(struct port_opening *o);
-/* Decides on queues and rings. */
+/* Configures the devices, and chooses the number of queues and the size of their rings. */
 int port_setup_configure(struct port_opening *o);
 int port_setup_pool(struct port_opening *o);
 int port_setup_queues(struct port_opening *o);
@@ -30,9 +32,7 @@ int port_setup_steering(struct port_opening *o);
  */
 void port_setup_next_steering(struct port_opening *o);
 
-/* A driver has failed with 'result': says what could not be done with the device, and why. Returns
- * 'result'.
- */
+/* Writes "cannot <what> <device>" and the driver's reason to o->failure. Returns 'result'. */
 int port_setup_failed(const struct port_opening *o, int result, const char *what);
 
 /* Fails with the packages to install if a driver is missing. Otherwise returns 0. */
@@ -43,9 +43,7 @@ int port_setup_check_drivers(const struct port_opening *o);
  */
 int port_setup_adopt(struct port_opening *o);
 
-/* A restart runs this instead of port_setup_adopt(). It fails if the card cannot do what the
- * workers rely on.
- */
+/* Fails if a restarted card no longer fills in the checksums that the workers leave to it. */
 int port_setup_check_adopted(struct port_opening *o);
 
 /* Makes a started device accept frames for the port's MAC address. If a card refuses one that was

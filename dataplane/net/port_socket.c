@@ -12,8 +12,9 @@
 /* One system call sends at most this many frames. */
 #define BURST 32u
 
-/* Frames bypass the queueing discipline, as received ones do. They are then not shown to other
- * packet sockets, including those on which the port receives.
+/* Binds the socket and sizes its send buffer. Frames bypass the queueing discipline, as received
+ * ones do. They are then not shown to other packet sockets, including those on which the port
+ * receives.
  */
 static int set_up(int fd, uint32_t interface, uint32_t bytes)
 {

@@ -13,15 +13,15 @@ struct port_refused {
 	uint32_t bytes;
 };
 
-/* A socket tells of each frame whether it went out. A transmit ring does not: the kernel leaves a
- * frame that the interface refuses at the head of the ring, and nothing behind it is sent. That is
- * why the port does not use DPDK's af_packet driver.
- *
- * Thread safety: belongs to the thread that transmits on its queue.
+/* This is the packet socket by which one thread transmits on a queue. It reports each frame that
+ * the interface refuses. DPDK's af_packet driver uses a transmit ring instead, in which a refused
+ * frame blocks all later ones.
  */
 struct port_socket {
 	_Alignas(64) int fd;
-	/* This counts the refusals since the last port_socket_take_refused(). */
+	/* This counts what the kernel has refused to send since the last
+	 * port_socket_take_refused().
+	 */
 	struct port_refused refused;
 };
 
@@ -41,7 +41,7 @@ uint16_t port_socket_transmit(struct port_socket *socket, struct rte_mbuf **mbuf
  */
 bool port_socket_is_bound(const struct port_socket *socket, uint32_t interface);
 
-/* Returns what was refused since the last call. */
+/* Returns the frames and bytes that the kernel has refused to send since the last call. */
 static inline struct port_refused port_socket_take_refused(struct port_socket *socket)
 {
 	struct port_refused refused = socket->refused;

@@ -17,7 +17,9 @@
 #include "storage/thread_start.h"
 
 #define ROUND_NS 200000000
-/* Extended counters are read, and a failed restart is repeated, once in this many rounds. */
+/* Extended counters are read, and a failed restart is repeated, once in this many checks of the
+ * card.
+ */
 #define SLOW_ROUNDS 5u
 
 /* These are the arguments and the result of port_open(). They are valid until 'opened' is posted.
@@ -34,27 +36,32 @@ struct port_thread {
 	struct open_call call;
 	struct port *port;
 	sem_t opened;
-	/* This semaphore is posted to begin the rounds, and to end them. */
+	/* This semaphore is posted to begin the thread's periodic checks of the card, and to end
+	 * them.
+	 */
 	sem_t wake;
 	port_count_fn *count_given;
 	const void *context;
-	/* The control thread sets this atomically. */
+	/* The control thread sets this atomically to make the port's thread end. */
 	bool must_stop;
-	/* The control thread sets this atomically to request a restart; 0 requests none. */
+	/* The control thread sets this atomically to restart the card with this many queues; 0 asks
+	 * nothing.
+	 */
 	uint16_t queues_wanted;
-	/* The control thread atomically stores a steerer to give up here. It is PORT_STEERER_NONE
-	 * otherwise.
+	/* The control thread atomically stores here a method of steering packets to queues that has
+	 * failed and must be replaced. PORT_STEERER_NONE asks nothing.
 	 */
 	uint8_t failed_steerer;
 
-	/* Only the port's thread uses these two. */
+	/* The port's thread collects the card's state and counters here, before it publishes them.
+	 */
 	struct port_reading own_reading;
 	struct port_counters own_counters;
 	/* The lock guards 'reading' and 'counters'. */
 	pthread_mutex_t lock;
 	struct port_reading reading;
 	struct port_counters counters;
-	/* Only the control thread uses these. */
+	/* This is the control thread's copy of the driver's counters. */
 	struct port_counters shown_counters;
 };
 
@@ -160,7 +167,8 @@ static int open_port(struct port_thread *t)
 	const struct open_call *call = &t->call;
 	sigset_t bus_error;
 
-	/* DPDK catches this signal to learn that a control group has refused a huge page. */
+	/* SIGBUS is unblocked, because it tells DPDK that a control group has refused a huge page.
+	 */
 	sigemptyset(&bus_error);
 	sigaddset(&bus_error, SIGBUS);
 	pthread_sigmask(SIG_UNBLOCK, &bus_error, NULL);
@@ -200,8 +208,8 @@ static void destroy(struct port_thread *t)
 	free(t);
 }
 
-/* The deadlines of the node's start and stop end the process if the driver hangs in this function
- * or in port_thread_stop().
+/* Starts the thread, and waits until it has opened the port. The deadlines of the node's start and
+ * stop end the process if the driver hangs in this function or in port_thread_stop().
  */
 int port_thread_start(struct port_thread **thread, struct port **port,
 		      const struct port_options *options, const struct port_needs *needs,

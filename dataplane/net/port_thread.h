@@ -21,16 +21,16 @@
  */
 struct port_thread;
 
-/* This is what the thread has found out last. */
+/* This is the card's state as the port's thread has last read it. */
 struct port_reading {
-	/* This is false while the card is set up again. */
+	/* The card's link is up. This is false while the card restarts. */
 	bool is_link_up;
-	/* This counts dropped frames, as port_rx_missed() does. */
+	/* This counts the incoming frames that were dropped before a worker could receive them. */
 	uint64_t missed;
-	/* This grows each time that 'frames' is read. */
+	/* This counts how often the port's thread has read the card's counts of frames. */
 	uint64_t serial;
 	struct port_trial_counts frames;
-	/* This counts the successful restarts. */
+	/* This counts the successful restarts of the card. */
 	uint32_t restarts;
 	/* The last restart returned this: 0, or -errno with one line in 'error'. */
 	int restart_result;
@@ -39,19 +39,19 @@ struct port_reading {
 	uint8_t mac[6];
 };
 
-/* Fills counts->given. The thread calls it right after it has read counts->sent, so both are of the
- * same moment.
+/* Writes to counts->given how many frames each transmit queue was given. The port's thread calls it
+ * right after it has read the card's count of sent frames, so that both match.
  */
 typedef void port_count_fn(const void *context, struct port_trial_counts *counts);
 
-/* The other kinds of port never wait for hardware, so they need no thread. */
+/* Returns whether the port needs a thread for calls of its driver, which may wait for hardware. */
 static inline bool port_thread_is_needed(const struct port_options *options)
 {
 	return options->kind == PORT_PCI || options->kind == PORT_AF_XDP || options->bypass;
 }
 
-/* Works like port_open(). The caller stops '*thread' in the end, also after a failure, and closes
- * '*port' after that.
+/* Starts a thread that opens the port, and returns 0 or -errno. The caller stops '*thread' in the
+ * end, also after a failure, and closes '*port' after that.
  */
 int port_thread_start(struct port_thread **thread, struct port **port,
 		      const struct port_options *options, const struct port_needs *needs,
@@ -62,15 +62,15 @@ int port_thread_start(struct port_thread **thread, struct port **port,
  */
 void port_thread_watch(struct port_thread *thread, port_count_fn *count_given, const void *context);
 
-/* Accepts NULL. */
+/* Stops the port's thread, waits for it and frees it. Accepts NULL. */
 void port_thread_stop(struct port_thread *thread);
 
 struct port_reading port_thread_reading(struct port_thread *thread);
 
-/* The counters are about a second old. The next call overwrites them. */
+/* Returns the driver's counters, which are about a second old. The next call overwrites them. */
 const struct port_counters *port_thread_counters(struct port_thread *thread);
 
-/* Asks the thread to set the card up again, as port_restart_with() describes. */
+/* Asks the port's thread to restart the card with at most 'queues' queues. */
 void port_thread_restart_with(struct port_thread *thread, uint16_t queues);
 
 /* Asks the thread to try the next way of steering, if the card still has 'steerer'. port_steerer()

@@ -20,7 +20,7 @@
  */
 #define PORT_TRIAL_QUEUES_MAX 16u
 
-/* These are running totals of frames. */
+/* These are running totals of the frames that a card was given to send, and has sent. */
 struct port_trial_counts {
 	/* Each transmit queue was given this many frames. */
 	uint64_t given[WORKER_COUNT_MAX];
@@ -28,16 +28,9 @@ struct port_trial_counts {
 	uint64_t sent;
 };
 
-/* One queue after the other:
- *
- *      give it a frame -> look: the card has sent more than the other queues were given
- *                                 -> it works: the next one
- *                               it has sent nothing, and no other queue was given any
- *                                 -> it is silent: again, or dead
- *                               others were given as many as were sent
- *                                 -> nobody can tell: again
- *
- * Frames of clients count as well. Thread safety: one thread.
+/* This tests a card's transmit queues one by one, by giving each frames. A queue works if the card
+ * sends more than the other queues were given. It is dead if the card repeatedly sends nothing
+ * while only this queue gets frames. Frames for clients count as well. One thread uses it.
  */
 struct port_trial {
 	uint16_t queues;
@@ -49,18 +42,19 @@ struct port_trial {
 };
 
 enum port_trial_verdict {
-	/* The caller must give queue 'queue' a frame, and look again. */
+	/* The caller must send a frame on trial->queue, and call port_trial_look() again. */
 	PORT_TRIAL_GOES_ON,
 	PORT_TRIAL_PASSED,
-	/* Queue 'queue' is dead, and so are those behind it. */
+	/* The transmit queue trial->queue sends nothing, and later queues count as dead too. */
 	PORT_TRIAL_FAILED,
 };
 
-/* Begins with the present counts. */
+/* Begins a test of 'queues' transmit queues, with the present counts of frames as its baseline. */
 void port_trial_start(struct port_trial *trial, uint16_t queues,
 		      const struct port_trial_counts *counts);
 
-/* Judges the tested queue by the new counts. After PASSED or FAILED, every call returns the same.
+/* Judges the transmit queue under test by the new counts of frames. Returns GOES_ON until all
+ * queues have PASSED or one has FAILED, and that verdict from then on.
  */
 enum port_trial_verdict port_trial_look(struct port_trial *trial,
 					const struct port_trial_counts *counts);

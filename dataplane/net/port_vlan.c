@@ -7,7 +7,7 @@
 #include "dataplane/net/packet_format.h"
 #include "dataplane/wire/wire_codec.h"
 
-/* The other bits of a tag give the frame's priority. */
+/* These bits of a tag are the VLAN's number. The others give the frame's priority. */
 #define VLAN_ID_MASK 0xfffu
 
 static bool has_tag(const struct rte_mbuf *mbuf, uint16_t vlan)
@@ -29,7 +29,9 @@ void port_vlan_strip(uint16_t vlan, struct rte_mbuf **mbufs, uint16_t count)
 	}
 }
 
-/* A card that fills in checksums finds the IP header by l2_len. */
+/* Adds the tag of 'vlan' to each frame. A card that fills in checksums finds the IP header by
+ * l2_len.
+ */
 void port_vlan_insert(uint16_t vlan, struct rte_mbuf **mbufs, uint16_t count)
 {
 	for (uint16_t i = 0; i < count; i++) {

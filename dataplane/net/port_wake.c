@@ -23,7 +23,9 @@ static bool has_domain(int fd, uint32_t wanted)
 	return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == wanted;
 }
 
-/* The queue's descriptor is the one AF_XDP socket of the process that no earlier queue has. */
+/* Records a new queue's file descriptor: the one AF_XDP socket of the process that no earlier queue
+ * has.
+ */
 void port_wake_note_queue(struct port *port, uint16_t queue)
 {
 	int sockets[WORKER_COUNT_MAX];

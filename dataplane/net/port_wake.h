@@ -10,33 +10,34 @@
 
 #include "dataplane/net/port.h"
 
-/* Returns whether this kind of port has such descriptors, which it does if the kernel delivers its
- * frames.
+/* Returns whether this kind of port has file descriptors on which a worker can sleep, as it does if
+ * the kernel delivers its frames.
  */
 static inline bool port_wake_is_possible(enum port_kind kind)
 {
 	return kind != PORT_PCI && kind != PORT_MEMIF;
 }
 
-/* Notes the descriptor of an af_xdp queue that was set up just now. The drivers do not tell theirs.
+/* Finds and records the file descriptor of an af_xdp queue that was just set up, because the driver
+ * does not reveal it.
  */
 void port_wake_note_queue(struct port *port, uint16_t queue);
 
-/* Finds the descriptors of all queues once the port has started, and sets port->wakes if each queue
- * has one.
+/* Finds the file descriptors on which workers can sleep, once the port has started. Sets
+ * port->wakes if each queue has one.
  */
 void port_wake_find(struct port *port);
 
-/* Returns the queue's descriptor, or -1 if it has none. It may be readable without a frame: when
- * the interface has an error, or before the driver knows of the frame.
+/* Returns the file descriptor on which the queue's receiver can sleep, or -1. It may be readable
+ * without a frame: when the interface has an error, or before the driver knows of the frame.
  */
 static inline int port_wake_fd(const struct port *port, uint32_t queue)
 {
 	return port->wakes && queue < port_queues(port) ? port->wake_fds[queue] : -1;
 }
 
-/* Returns whether port_receive() has frames that the descriptor does not tell of (only the queue's
- * receiver may ask).
+/* Returns whether frames wait that do not make the queue's file descriptor readable. Only the
+ * queue's receiver may call it.
  */
 static inline bool port_wake_has_frames(const struct port *port, uint32_t queue)
 {

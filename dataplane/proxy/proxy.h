@@ -40,7 +40,7 @@ struct proxy;
  * this time.
  */
 #define PROXY_DEADLINE_MS 10000u
-/* A request is given up earlier when its owner has been silent for so long. With replicas,
+/* A request is given up when its key's owner has been silent for this time. With replicas,
  * REQUEST_LOCAL_FAILOVER_MS applies instead.
  */
 #define PROXY_SILENCE_MS 2000u
@@ -68,7 +68,9 @@ struct proxy_world {
 	void *context;
 };
 
-/* Returns the world for a proxy on that core. The core must pass replies to proxy_answer(). */
+/* Returns the clock, routes and sending functions for a proxy that runs on 'core'. The core must
+ * pass replies to proxy_answer().
+ */
 struct proxy_world proxy_world_of(struct core *core);
 
 enum proxy_outcome {
@@ -93,7 +95,7 @@ enum proxy_status {
 
 /* These bits record what has happened to a request. */
 enum proxy_mark {
-	/* The owner executes the request only if the previous one has finished. */
+	/* The owner executes the request only if the previous one in its datagram has finished. */
 	PROXY_MARK_FOLLOWS = 0x01,
 	/* The request was put off because another caller had reserved its key. */
 	PROXY_MARK_MET_RESERVATION = 0x02,
@@ -105,18 +107,18 @@ enum proxy_mark {
 
 /* An operation and its answer, in the caller's memory. */
 struct proxy_request {
-	/* This is an enum proxy_outcome. */
+	/* This enum proxy_outcome says how the request has ended, or that it is still open. */
 	uint8_t outcome;
 	bool is_write;
 	/* The request or its answer needs a datagram of its own. */
 	bool is_alone;
 	/* The request belongs to a struct proxy_part of a transfer. */
 	bool is_part;
-	/* This enum wire_opcode is requested next on the same key. With 0 the operation stays the
-	 * same.
+	/* When the request is sent again, it gets this enum wire_opcode. With 0 it keeps its
+	 * opcode.
 	 */
 	uint8_t becomes;
-	/* These are bits of enum proxy_mark. */
+	/* These bits of enum proxy_mark record what has happened to the request. */
 	uint8_t marks;
 	/* The operation begins at this offset of its datagram. */
 	uint16_t at;
@@ -130,9 +132,11 @@ struct proxy_request {
 	struct proxy_datagram *unanswered;
 	uint16_t unanswered_at;
 	uint8_t unanswered_index;
-	/* This keeps the number that the new owner has reported for that write. */
+	/* After a failover, this holds the numeric result that the new owner has reported for an
+	 * unanswered write, or the version that a GET_AND_TOUCH has touched.
+	 */
 	uint8_t number[sizeof(uint64_t)];
-	/* The owner has answered RETRY so many times. */
+	/* This counts the owner's RETRYs for a large value, which lengthen the next delay. */
 	uint8_t refusal_count;
 	/* The transfer handles a RETRY for this part itself, so the proxy does not repeat it. */
 	bool takes_retry;
@@ -151,7 +155,7 @@ struct proxy_request {
 	 */
 	uint64_t token;
 	uint64_t due_ms;
-	/* No sign from the owner moves 'deadline_ms' beyond this time. */
+	/* This is the latest time to which replies of the key's owner can extend 'deadline_ms'. */
 	uint64_t end_ms;
 	/* The request is given up at this time, unless its owner shows that it is alive. */
 	uint64_t deadline_ms;
@@ -164,7 +168,9 @@ struct proxy_request {
  */
 typedef uint8_t proxy_request_done(void *context, struct proxy_request *request);
 
-/* Returns 0 or -ENOMEM. 'seed' must be random. */
+/* Creates a proxy, which calls done() with the outcome of each request. 'seed' must be random.
+ * Returns 0 or -ENOMEM.
+ */
 int proxy_create(struct proxy **proxy, const struct proxy_world *world, uint64_t seed,
 		 proxy_request_done *done, void *context);
 /* Frees the proxy. Open requests get no outcome. Accepts NULL. */
@@ -176,14 +182,14 @@ void proxy_destroy(struct proxy *proxy);
  */
 int proxy_limit_wait(struct proxy *proxy, uint32_t wait_ms);
 
-/* Bytes of the largest datagram that every member takes. */
+/* Returns the size, in bytes, of the largest datagram that every member accepts. */
 uint32_t proxy_datagram_size(const struct proxy *proxy);
 
 /* Whether the operation fits one datagram, so that its value needs no transfer in parts. */
 bool proxy_fits(const struct proxy *proxy, const struct wire_request_op *op);
 
-/* Copies the operation as proxy_ask() does, but sends nothing. proxy_ask_kept() or
- * proxy_request_end() follows.
+/* Copies the operation for a request that is to start later. proxy_ask_kept() or
+ * proxy_request_end() must follow. Returns false if no datagram is free.
  */
 bool proxy_keep(struct proxy *proxy, struct proxy_request *request,
 		const struct wire_request_op *op);
@@ -199,18 +205,19 @@ void proxy_ask_kept(struct proxy *proxy, struct proxy_request *request);
 bool proxy_ask(struct proxy *proxy, uint32_t hash, struct proxy_request *request,
 	       const struct wire_request_op *op);
 
-/* Does the same in a datagram of its own. A 'token' other than 0 replaces the proxy's, because an
- * owner finds an upload by its token. Returns false if no datagram is free.
+/* Makes a request by copying the operation into a datagram of its own. A 'token' other than 0
+ * replaces the proxy's as the sender's identity, by which an owner finds an upload. Returns false
+ * if no datagram is free.
  */
 bool proxy_ask_alone(struct proxy *proxy, struct proxy_request *request,
 		     const struct wire_request_op *op, uint64_t token);
 
-/* A token identifies a sender to the owners. Under this one, each write is answered before the next
- * is sent.
+/* A token identifies a sender to the owners of keys. This struct holds one that is lent to a single
+ * transfer or datagram at a time.
  */
 struct proxy_token {
 	uint64_t token;
-	/* The last upload under this token had this number. */
+	/* This is the number of the last large value that was uploaded under 'token'. */
 	uint32_t upload;
 };
 
@@ -225,13 +232,18 @@ enum proxy_whom {
 /* Sends the filled datagrams. It must not be called within proxy_request_done. */
 void proxy_send(struct proxy *proxy, enum proxy_whom whom);
 
-/* Takes a packet with an answer. */
+/* Matches the reply in 'mbuf' with its requests, and finishes or repeats them. The proxy then owns
+ * 'mbuf'.
+ */
 void proxy_answer(struct proxy *proxy, struct rte_mbuf *mbuf);
 
-/* Repeats and gives up what is due. To be called once each turn. */
+/* Repeats the requests that are due, and gives up those past their deadline. Call it once in each
+ * turn.
+ */
 void proxy_poll(struct proxy *proxy);
 
-/* When proxy_poll() is needed next, unless an answer comes first. UINT64_MAX: no request is open.
+/* Returns when proxy_poll() is due, unless an answer comes first, or UINT64_MAX if no request is
+ * open.
  */
 uint64_t proxy_due_ms(const struct proxy *proxy);
 
@@ -244,24 +256,24 @@ bool proxy_is_full(const struct proxy *proxy);
 /* Whether more than half of the datagrams are in use. */
 bool proxy_is_crowded(const struct proxy *proxy);
 
-/* The operation's key, until proxy_request_end(). */
+/* Returns the request's key, which is valid until proxy_request_end(). */
 const uint8_t *proxy_request_key(const struct proxy_request *request, uint32_t *size);
 
 /* Returns the size and version that came with PROXY_STATUS_IN_PARTS, or all zero. */
 struct wire_descriptor proxy_request_descriptor(const struct proxy_request *request);
 
-/* The operation's value, until proxy_request_end(). */
+/* Returns the value of the request's operation, which is valid until proxy_request_end(). */
 const uint8_t *proxy_request_value(const struct proxy_request *request, uint32_t *size);
 
 /* Whether the request has its outcome, and still keeps one of the proxy's datagrams in use. */
 bool proxy_request_ties_datagram(const struct proxy_request *request);
 
-/* Moves up to PROXY_DATAGRAM_OPERATIONS_MAX such requests, with their operations and replies, from
- * their datagrams into a block of the heap. 'reply.value' changes. Requests for which there is no
- * room stay where they are.
+/* Frees datagrams by moving the operations and replies of up to PROXY_DATAGRAM_OPERATIONS_MAX
+ * finished requests to the heap. Each must pass proxy_request_ties_datagram(). 'reply.value'
+ * changes. Requests for which there is no room stay where they are.
  */
 void proxy_set_aside(struct proxy *proxy, struct proxy_request *const *requests, uint32_t count);
-/* Returns the bytes that proxy_set_aside() holds on the heap. */
+/* Returns the bytes of the operations and replies that were moved from datagrams to the heap. */
 uint64_t proxy_aside_size(const struct proxy *proxy);
 
 /* Releases the request's datagram. Its key, value and reply are invalid afterwards. */
@@ -269,13 +281,16 @@ void proxy_request_end(struct proxy *proxy, struct proxy_request *request);
 
 /* ---- followers ---- */
 
-/* A follower is a request that the owner executes only if the previous one in its datagram has
- * finished. The proxy does not repeat a skipped follower, because it could overtake an older
- * request. It hands it to 'put_back', in the same state as after proxy_keep().
+/* Sets the function that gets skipped followers. A follower is a request that the owner executes
+ * only if the previous one in its datagram has finished. The proxy does not repeat a skipped
+ * follower, because it could overtake an older request. It hands it to 'put_back', in the same
+ * state as after proxy_keep().
  */
 void proxy_allow_followers(struct proxy *proxy, void (*put_back)(struct proxy_request *request));
 
-/* An open request, and the hashes of its key and of the key that is to follow it. */
+/* This names an open request behind which proxy_follow() is to add another one, and has the hashes
+ * of both their keys.
+ */
 struct proxy_lead {
 	const struct proxy_request *request;
 	uint32_t hash;
@@ -300,16 +315,20 @@ struct proxy_reservation {
 	uint8_t level;
 };
 
-/* Begins an attempt that reserves its key. */
+/* Begins a reservation, by which a key's owner delays other writes between the caller's read and
+ * write. This only chooses its identifier, and sends nothing.
+ */
 void proxy_reservation_begin(struct proxy *proxy, struct proxy_reservation *reservation);
 
-/* As proxy_ask_alone(). In such an attempt, a read reserves the key, and a write ends the
- * reservation.
+/* Makes a request in a datagram of its own. After proxy_reservation_begin(), a read reserves the
+ * key, and a write releases it. Returns false if no datagram is free.
  */
 bool proxy_reservation_ask(struct proxy *proxy, const struct proxy_reservation *reservation,
 			   struct proxy_request *request, const struct wire_request_op *op);
 
-/* Returns what the attempt's write must carry to end the reservation, or 0. */
+/* Returns the request options with which a write releases the reserved key, or 0 if none is
+ * reserved.
+ */
 static inline uint32_t proxy_reservation_last_options(const struct proxy_reservation *reservation)
 {
 	return reservation->options ? reservation->options | WIRE_OPTIONS_ENDS : 0;
@@ -330,13 +349,15 @@ static inline void proxy_reservation_note_conflict(struct proxy_reservation *res
 void proxy_reservation_end(struct proxy *proxy, struct proxy_reservation *reservation,
 			   const uint8_t *key, uint16_t key_size);
 
-/* Ends the attempt without telling the owner, as after its write. */
+/* Forgets the reservation without telling the key's owner, as when a write has released it. */
 static inline void proxy_reservation_forget(struct proxy_reservation *reservation)
 {
 	reservation->options = 0;
 }
 
-/* Attaches a reservation, or 0, to a request that proxy_ask_alone() has just made. */
+/* Sets the options that reserve or release a key, or 0, on a request that proxy_ask_alone() has
+ * just made.
+ */
 void proxy_request_set_options(struct proxy_request *request, uint32_t options);
 
 /* ---- large values ---- */
@@ -345,17 +366,19 @@ void proxy_request_set_options(struct proxy_request *request, uint32_t options);
  * uses these fields.
  */
 struct proxy_claim {
-	/* This is called when a claim that had to wait is granted. */
+	/* This is called when the congestion window has space for a sender that had to wait. */
 	void (*granted)(struct proxy_claim *claim, void *context);
-	/* The claim wants so many bytes. Once it is granted, it has so many. */
+	/* The sender waits for this many bytes of the congestion window, or holds them once they
+	 * are granted.
+	 */
 	uint32_t size;
-	/* A granted claim gets at least so many bytes, which is one datagram. */
+	/* The congestion window grants at least this many bytes, which suffice for one datagram. */
 	uint32_t size_min;
-	/* This is an enum proxy_claim_kind. */
+	/* This enum proxy_claim_kind says whether a datagram or a value in parts is to be sent. */
 	uint8_t kind;
-	/* This is an enum proxy_claim_state. */
+	/* This enum proxy_claim_state says whether bytes of the window are awaited or held. */
 	uint8_t state;
-	/* The claim last made progress at this time. */
+	/* The bytes of the congestion window were granted or last renewed at this time. */
 	uint64_t since_ms;
 	TAILQ_ENTRY(proxy_claim) link;
 };
@@ -373,15 +396,15 @@ TAILQ_HEAD(proxy_transfer_list, proxy_transfer);
 /* This holds all transfers of one proxy. */
 struct proxy_transfers {
 	struct proxy *proxy;
-	/* This is NULL if the thread may not read this node's items. */
+	/* Transfers read this node's items through this core. It is NULL if the thread may not. */
 	const struct core *core;
 	/* These transfers have answers to process. */
 	struct proxy_transfer_list ready;
-	/* These wait for space in a window, or for a free datagram. */
+	/* These transfers wait for space in a congestion window, or for a free datagram. */
 	struct proxy_transfer_list idle;
-	/* These wait for answers. */
+	/* These transfers wait for the answers to their parts. */
 	struct proxy_transfer_list busy;
-	/* Datagrams could have this size at the last run. */
+	/* This was the largest size of a datagram, in bytes, at the last proxy_transfers_run(). */
 	uint32_t datagram_size;
 	/* So many transfers are under way. */
 	uint32_t count;
@@ -403,7 +426,9 @@ struct proxy_part {
 typedef uint8_t *proxy_transfer_allocate(struct proxy_transfer *transfer, uint32_t total);
 
 struct proxy_transfer {
-	/* The caller sets the first five fields, and zeroes the rest. */
+	/* The transfer belongs to this set. The caller sets the fields from here to 'last_options',
+	 * and zeroes the rest.
+	 */
 	struct proxy_transfers *all;
 	proxy_transfer_allocate *allocate;
 	/* This is called at the end, unless the transfer ended within the call that began it. It
@@ -411,31 +436,37 @@ struct proxy_transfer {
 	 */
 	void (*done)(void *context);
 	void *context;
-	/* If the caller has reserved the key, this is proxy_reservation_last_options(). */
+	/* The final write carries these request options to release a reserved key. They are 0 if
+	 * the key is not reserved.
+	 */
 	uint32_t last_options;
 
-	/* This chooses the parts, and ends with the status, the size and the version. */
+	/* This state machine chooses the parts, and ends with the value's status, size and version.
+	 */
 	struct wire_transfer machine;
-	/* This is an enum proxy_outcome. Unless it is PROXY_ANSWERED, the status is the owner's
-	 * last refusal.
+	/* This enum proxy_outcome says how the transfer has ended. Unless it is PROXY_ANSWERED,
+	 * 'machine.status' is the owner's last refusal.
 	 */
 	uint8_t outcome;
 	struct wire_request_op whole;
 	bool is_moving;
 	/* The owner has put a part off, so only one is sent at a time until one is accepted. */
 	bool is_refused;
-	/* 'claim' holds or awaits bytes of this window. */
+	/* This is the congestion window of the key's owner, in which 'claim' holds or awaits bytes.
+	 */
 	struct proxy_window *window;
 	struct proxy_claim claim;
-	/* The transfer is in this list of 'all', or in none. */
+	/* The transfer is in this list of struct proxy_transfers: ready, idle or busy. It may be
+	 * NULL.
+	 */
 	struct proxy_transfer_list *list;
 	TAILQ_ENTRY(proxy_transfer) link;
-	/* A write uploads its parts under this token. */
+	/* This token identifies the sender of a write's parts to the key's owner. */
 	struct proxy_token token;
 	/* A read stores the value here. */
 	uint8_t *bytes;
-	/* Through this, a worker of the same node can copy the whole value at once, without parts.
-	 * Otherwise it is NULL.
+	/* This offer lets a worker of the same node copy the whole value at once. It is NULL if
+	 * none was made.
 	 */
 	struct value_offer *offer;
 	/* Bit i says that parts[i] is in use. */
@@ -445,10 +476,12 @@ struct proxy_transfer {
 
 void proxy_transfers_init(struct proxy_transfers *all, struct proxy *proxy,
 			  const struct core *core);
-/* The caller's proxy_request_done must pass each request with 'is_part' to this. */
+/* Schedules the transfer of a part that has its outcome. The caller's proxy_request_done must call
+ * this for each request with 'is_part'.
+ */
 void proxy_transfers_note_answer(struct proxy_request *request);
-/* Takes answers and asks for further parts. While 'count' is not 0, each turn calls this, and later
- * sends all datagrams.
+/* Processes the answers of all transfers, and requests further parts. While 'all->count' is not 0,
+ * each turn must call this, and later proxy_send().
  */
 void proxy_transfers_run(struct proxy_transfers *all);
 /* Returns when proxy_transfers_run() is needed next, unless an answer comes first. 0 means at once.
@@ -471,7 +504,7 @@ void proxy_transfer_write(struct proxy_transfer *transfer, const struct wire_req
 
 /* Gives the transfer up. It ends after the next proxy_poll() and proxy_transfers_run(). */
 void proxy_transfer_cancel(struct proxy_transfer *transfer);
-/* Ends it at once, without a call of done(). Its open parts will not be answered any more. */
+/* Ends the transfer at once, without a call of done(). Its open parts get no answer. */
 void proxy_transfer_fini(struct proxy_transfer *transfer);
 
 static inline bool proxy_transfer_is_over(const struct proxy_transfer *transfer)
@@ -490,15 +523,16 @@ static inline void proxy_request_set_result(struct proxy_request *request, uint8
 	request->reply = reply;
 }
 
-/* Returns one bit that stands for the key's owner. In a large cluster, owners share bits. */
+/* Returns a mask with one bit, which stands for the key's owner. In a large cluster, owners share
+ * bits.
+ */
 uint64_t proxy_window_bit(const struct proxy *proxy, const uint8_t *key, uint32_t key_size);
 
 /* ---- values in this node's memory ---- */
 
-/* Only the owner decides which version a read gets. The bytes of a version never change, so any
- * copy may then supply them.
- *
- * Thread safety: any core. What it finds is valid until the end of its turn.
+/* This refers to a value in this node's memory, in the version that the key's owner has named. The
+ * bytes of a version never change, so a replica may supply them. Any core may find such a value,
+ * and use it until the end of its turn.
  */
 struct proxy_local_value {
 	uint32_t count;
@@ -541,11 +575,13 @@ struct proxy_control;
 #define PROXY_CONTROL_REQUESTS_MAX 256u
 
 #define PROXY_CONTROL_LARGE_MS_MAX 8000u
-/* A read of a large value that takes longer ends if its caller has gone. */
+/* After this time, a read of a large value begins to check whether its caller has gone, and then
+ * ends.
+ */
 #define PROXY_CONTROL_GONE_MS 1000u
 
 struct proxy_control_answer {
-	/* This is never PROXY_OPEN. */
+	/* This says how the request has ended. It is never PROXY_OPEN. */
 	enum proxy_outcome outcome;
 	/* This is an enum wire_status. With PROXY_NOT_APPLIED it is the owner's last refusal. */
 	uint8_t status;
@@ -553,20 +589,22 @@ struct proxy_control_answer {
 	/* The value is valid only during done(). */
 	const uint8_t *value;
 	uint32_t value_size;
-	/* These are set only if the request asked for them. */
+	/* These are the flags that a client has stored with the item, if the request asked for
+	 * them.
+	 */
 	uint32_t client_flags;
 };
 
 struct proxy_control_caller {
-	/* Called once, by proxy_control_poll() or proxy_control_destroy(). It may make new requests
-	 * in the former.
+	/* This gets the answer, once, from proxy_control_poll() or proxy_control_destroy(). It may
+	 * make new requests only in the former.
 	 */
 	void (*done)(void *context, const struct proxy_control_answer *answer);
 	/* Returns whether nobody waits for the answer any more. It may be NULL. */
 	bool (*has_gone)(void *context);
 	void *context;
-	/* This is called at each poll before a large value is read, and may be NULL. It returns 0
-	 * to go on, or -errno to end the read.
+	/* Lets the caller reserve memory for a large value of 'size' bytes, at each poll until the
+	 * read begins. Returns 0 to go on, or -errno to end the read. It may be NULL.
 	 */
 	int (*reserve)(void *context, uint32_t size);
 	/* The caller of a GET needs only the size, so the answer for a large value has no bytes. */
@@ -576,13 +614,13 @@ struct proxy_control_caller {
 /* Creates the control thread's proxy. 'shared' must outlive it. Returns 0 or -errno. */
 int proxy_control_create(struct proxy_control **control, const struct core_shared *shared);
 
-/* Ends what is open as if its time were over. Accepts NULL. */
+/* Ends all open requests as if they had timed out, and frees the proxy. Accepts NULL. */
 void proxy_control_destroy(struct proxy_control *control);
 
-/* Makes a request of one operation, which is copied. 0; -EMSGSIZE: the value has more than
- * proxy_control_value_size_max() bytes, without its client flags; -EAGAIN: too many requests are
- * open; -ENOMEM. On failure 'done' is not called. 'now_ms' is monotonic. A GET that asks for client
- * flags is also answered in a cluster in which not all nodes know them.
+/* Makes a request of one operation, which is copied. 'now_ms' is monotonic. Returns 0, -EAGAIN if
+ * too many requests are open, -ENOMEM, or -EMSGSIZE if the value without its client flags exceeds
+ * proxy_control_value_size_max(). On failure done() is not called. A GET that asks for client flags
+ * is answered even if not all nodes know them.
  */
 int proxy_control_send(struct proxy_control *control, const struct wire_request_op *op,
 		       uint64_t now_ms, const struct proxy_control_caller *caller);
@@ -592,7 +630,7 @@ int proxy_control_send(struct proxy_control *control, const struct wire_request_
  */
 bool proxy_control_poll(struct proxy_control *control, uint64_t now_ms);
 
-/* Bytes of the largest value that may be stored under a key of 'key_size' bytes. */
+/* Returns the size, in bytes, of the largest value for a key of 'key_size' bytes. */
 uint32_t proxy_control_value_size_max(const struct proxy_control *control, uint32_t key_size);
 
 uint32_t proxy_control_partition_count(const struct proxy_control *control);

@@ -285,7 +285,7 @@ static void settle(struct proxy *proxy, struct proxy_datagram *datagram)
 {
 	proxy->by_sequence[datagram->sequence % SEQUENCE_BUCKETS] = NULL;
 	proxy_leave_window(datagram);
-	/* This keeps the datagram while callers end their requests. */
+	/* An extra reference keeps the datagram allocated while callers end their requests. */
 	datagram->held++;
 	for (uint32_t i = 0; i < datagram->count; i++)
 		take_reply(proxy, datagram->requests[i]);

@@ -19,8 +19,9 @@
 
 /* ---- whom to ask ---- */
 
-/* With replicas, only the partition's own worker knows whether a read must wait for an unconfirmed
- * write.
+/* Returns the enum destination of a read in a partition of this node's 'worker'. Without replicas
+ * this thread reads by itself. With them only 'worker' may, because it knows whether the read must
+ * wait for an unconfirmed write.
  */
 static uint32_t destination_of_read(const struct proxy *proxy, uint32_t worker)
 {
@@ -84,7 +85,9 @@ static void renew_token(struct proxy *proxy)
 	proxy->sequence_first = proxy->sequence;
 }
 
-/* Returns a sequence number whose bucket is free. Under one token, the numbers only grow. */
+/* Returns the next sequence number whose entry in 'by_sequence' is free. The proxy takes a new
+ * token, its identity as a sender, before numbers would repeat.
+ */
 static uint32_t next_sequence(struct proxy *proxy)
 {
 	do {
@@ -248,7 +251,9 @@ bool proxy_keep(struct proxy *proxy, struct proxy_request *request,
 	return true;
 }
 
-/* The request joins an unsent datagram at once, so that proxy_follow() can add later ones to it. */
+/* Starts a request that proxy_keep() has copied. The request joins an unsent datagram at once, so
+ * that proxy_follow() can add later ones to it.
+ */
 void proxy_ask_kept(struct proxy *proxy, struct proxy_request *request)
 {
 	const struct wire_request_op op = proxy_operation_of(request);
@@ -291,8 +296,8 @@ __attribute__((flatten)) bool proxy_ask_in(struct proxy *proxy, struct proxy_dat
 	return true;
 }
 
-/* The request is for a silent partition. It ends at the next proxy_send(), without having been
- * sent.
+/* Makes a request for a partition that is known not to answer. The request fails at the next
+ * proxy_send(), without being sent. Returns false if no datagram is free.
  */
 static __attribute__((noinline)) bool
 ask_in_vain(struct proxy *proxy, struct proxy_request *request, const struct wire_request_op *op)

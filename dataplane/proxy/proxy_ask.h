@@ -24,19 +24,21 @@ void proxy_put_into(struct proxy *proxy, struct proxy_datagram *datagram,
 struct proxy_datagram *proxy_datagram_for(struct proxy *proxy, uint32_t destination,
 					  const struct wire_request_op *op);
 
-/* Asks the operation in this datagram. Returns false if the datagram has no room, or does not go to
- * the worker that writes the partition.
+/* Makes a request for 'op' in 'datagram'. Returns false if the datagram has no room or does not go
+ * to the partition's writer, or if the partition is known not to answer.
  */
 bool proxy_ask_in(struct proxy *proxy, struct proxy_datagram *datagram, uint32_t partition,
 		  struct proxy_request *request, const struct wire_request_op *op);
 
-/* Asks the request again after 'delay_ms'. */
+/* Schedules the request to be sent in a new datagram after 'delay_ms'. */
 void proxy_ask_again(struct proxy *proxy, struct proxy_request *request, uint64_t delay_ms);
 
 /* Returns the operation's enum destination, by the current routes. */
 uint32_t proxy_destination(struct proxy *proxy, const struct wire_request_op *op);
 
-/* A datagram for this operation alone, or NULL. */
+/* Returns an empty datagram for 'op' alone, or NULL if none is free. A 'token' other than 0
+ * replaces the proxy's as the sender's identity.
+ */
 struct proxy_datagram *proxy_open_alone(struct proxy *proxy, uint64_t token,
 					const struct wire_request_op *op);
 

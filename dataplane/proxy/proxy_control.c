@@ -19,7 +19,7 @@
 #include "dataplane/core/request_local.h"
 #include "dataplane/wire/wire_meta.h"
 
-/* So many large values are transferred at once, each with so many parts under way. */
+/* At most TRANSFERS_MAX large values move at once, each with up to WINDOW_MAX parts under way. */
 #define TRANSFERS_MAX 8u
 #define WINDOW_MAX 16u
 #define GONE_LOOK_MS 100u
@@ -87,7 +87,9 @@ static void post(void *context, struct rte_mbuf *mbuf, uint32_t worker)
 	core_post(control->shared, mbuf, worker);
 }
 
-/* Implements proxy_request_done. proxy_control_poll() finds the outcome later. */
+/* Passes the outcome of a part to its transfer, and returns 0 to finish the request.
+ * proxy_control_poll() finds the outcomes of other requests later.
+ */
 static uint8_t on_answer(void *context, struct proxy_request *request)
 {
 	(void)context;
@@ -252,7 +254,9 @@ static bool has_room(const struct control_job *job)
 	       job->caller.reserve(job->caller.context, job->descriptor.size) == 0;
 }
 
-/* Gives a read the buffer for its value. WIRE_RETRY tells the caller that there was no memory. */
+/* Returns the buffer for a value of 'size' bytes. Returns NULL if only the size is wanted, or with
+ * the status WIRE_RETRY if there is no memory.
+ */
 static uint8_t *allocate_value(struct proxy_transfer *parts, uint32_t size)
 {
 	struct control_job *job = container_of(parts, struct control_job, parts);

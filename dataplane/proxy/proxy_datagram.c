@@ -45,7 +45,9 @@ static void send_by_core(void *context, struct rte_mbuf *mbuf, uint32_t dispatch
 	struct core *core = context;
 
 	core->calm_until_ms = 0;
-	/* Each packet causes at most one frame and one request for a neighbour's address. */
+	/* The transmit queue needs room for two frames: the packet, and a request for a neighbour's
+	 * address.
+	 */
 	if (unlikely(core->tx_count + 2 > CORE_TX_MAX || segment_series_is_full(core)))
 		core_transmit(core);
 	if (dispatcher != core->index)

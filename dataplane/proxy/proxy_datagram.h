@@ -13,17 +13,18 @@
 #include "dataplane/wire/wire_partition.h"
 #include "storage/prng.h"
 
-/* So many datagrams may be in use, and so many of them may be open for further requests. */
+/* At most DATAGRAMS_MAX datagrams are in use, and FILLING_MAX of them accept further requests. */
 #define DATAGRAMS_MAX PROXY_DATAGRAMS_MAX
 #define FILLING_MAX 32u
 
 /* The table that finds a datagram by its sequence number has this size. */
 #define SEQUENCE_BUCKETS (2 * DATAGRAMS_MAX)
 
-/* In a larger cluster, several nodes share a window. */
+/* A proxy has this many congestion windows. In a cluster with more nodes, several share one. */
 #define WINDOWS_MAX 64u
 
-/* A request gets one of these policies when it is made, and keeps it. */
+/* A policy decides how long a request may wait. A request gets one when it is made, and keeps it.
+ */
 enum proxy_policy {
 	/* The request waits through a failover, for PROXY_DEADLINE_MS at most. */
 	PROXY_POLICY_PATIENT,
@@ -37,39 +38,48 @@ enum proxy_policy {
 enum destination {
 	/* This thread executes the operations itself. */
 	TO_SELF = 0,
-	/* They are writes for another worker of this node, whose index is in the low bits. */
+	/* The datagram has writes for another worker of this node, whose index is in the low bits.
+	 */
 	TO_WORKER = 1 << 24,
-	/* They are reads that such a worker must answer, because they may wait for a replica. */
+	/* The datagram has reads that may have to wait for a replica, so their partition's worker
+	 * on this node must answer. Its index is in the low bits.
+	 */
 	TO_READ_AT_OWNER = 6 << 24,
-	/* They are reads for another node. The low bits name it, and with replicas also its worker.
+	/* The datagram has reads for another node. The low bits name that node, and with replicas
+	 * also its worker.
 	 */
 	TO_NODE = 2 << 24,
-	/* They are writes for another node. The low bits name it, its worker, and the local worker
-	 * that forwards them.
+	/* The datagram has writes for another node. The low bits name that node, its worker, and
+	 * the local worker that forwards them.
 	 */
 	TO_NODE_WORKER = 3 << 24,
-	/* Their partition, which is in the low bits, is changing its owner. */
+	/* The datagram is for a partition that is changing its owner, whose number is in the low
+	 * bits.
+	 */
 	TO_NOBODY_YET = 4 << 24,
 };
 
 struct proxy_datagram {
-	/* This links the list 'free' or 'closed'. */
+	/* This is the next datagram in the proxy's list of free ones, or of those ready to be sent.
+	 */
 	struct proxy_datagram *next;
 	uint64_t token;
 	uint32_t sequence;
 	uint32_t destination;
 	uint32_t interval_ms;
-	/* The map had this version when the datagram got its first request. */
+	/* The partition map had this version when the datagram got its first request. */
 	uint32_t map_version;
 	uint64_t opened_ms;
 	/* The datagram was last transmitted at this time. */
 	uint64_t sent_ms;
 	uint64_t due_ms;
-	/* So many of 'bytes' are filled. */
+	/* The datagram's header and operations take this many bytes. */
 	uint16_t size;
 	/* The reply is expected to have so many bytes. */
 	uint16_t reply_size;
-	/* So many bytes behind the operations hold values that proxy_fill_local() has copied. */
+	/* This many bytes behind the operations hold values that were copied from this node's
+	 * replica.
+	 */
 	uint16_t local_size;
 	uint8_t count;
 	/* So many requests still refer to the datagram. */
@@ -84,18 +94,25 @@ struct proxy_datagram {
 	bool is_unanswered;
 	/* Two transmissions were under way at once, so a reply may belong to either. */
 	bool is_ambiguous;
-	/* The token is from 'borrowed', and must be returned. */
+	/* The datagram's token is from proxy_borrow_token(), and is returned when it is freed. */
 	bool has_borrowed;
-	/* This is no real datagram, but a block of proxy_set_aside() with 'claim.size' bytes. */
+	/* This is no real datagram, but a heap block of 'claim.size' bytes, into which
+	 * proxy_set_aside() has moved finished requests.
+	 */
 	bool is_aside;
-	/* These bits ask the owner for an order or a reservation: see wire_options.h. */
+	/* These bits ask the owner to skip operations after an unfinished one, or to reserve a key:
+	 * see wire_options.h.
+	 */
 	uint32_t options;
 	struct rte_mbuf *reply;
-	/* This is NULL unless the datagram carries large values. */
+	/* This is the owner's congestion window if the datagram carries large values, or else NULL.
+	 */
 	struct proxy_window *window;
 	struct proxy_request *requests[PROXY_DATAGRAM_OPERATIONS_MAX];
 	uint8_t *bytes;
-	/* Only a datagram with a window has these. */
+	/* This is the datagram's share of the congestion window. It is valid only if 'window' is
+	 * set.
+	 */
 	struct proxy_claim claim;
 	struct proxy_token borrowed;
 	uint64_t first_sent_ms;
@@ -103,7 +120,9 @@ struct proxy_datagram {
 
 /* Asks a silent partition again and again, until its owner answers. */
 struct proxy_probe {
-	/* The partition counts as silent while this request has a datagram. */
+	/* This request tests whether the partition answers again. The partition counts as silent
+	 * while 'request.datagram' is set.
+	 */
 	struct proxy_request request;
 	/* The partition had this epoch when it fell silent. */
 	uint32_t epoch;
@@ -118,34 +137,40 @@ struct proxy {
 	uint64_t token;
 	/* The newest datagram has this sequence number. */
 	uint32_t sequence;
-	/* 'sequence' has wrapped so often. This is mixed into tokens, so that no number repeats
-	 * under one token.
+	/* This counts how often 'sequence' has wrapped. It is mixed into the tokens that identify
+	 * the sender, so that no sequence number repeats under one token.
 	 */
 	uint32_t wraps;
-	/* No datagram of the current token with an earlier number is unanswered. */
+	/* No datagram under the current 'token' with a lower sequence number than this is
+	 * unanswered.
+	 */
 	uint32_t sequence_first;
 	/* So many requests have no outcome yet. */
 	uint32_t open_count;
-	/* This is a moving average of the sizes of values in replies. */
+	/* This is a moving average of the sizes of values in replies, in bytes. */
 	uint32_t value_size;
-	/* Each read is planned with so many bytes for its value. */
+	/* When a datagram is filled, this many bytes of its reply are planned for each read's
+	 * value.
+	 */
 	uint32_t value_room;
 	uint32_t filling_count;
 	struct proxy_datagram *filling[FILLING_MAX];
 	/* These datagrams are complete, and wait to be sent. */
 	struct proxy_datagram *closed;
 	struct proxy_datagram *free;
-	/* This holds the operations of proxy_keep(), and is never sent. */
+	/* This datagram stores the operations of requests that start later. It is never sent. */
 	struct proxy_datagram *keeping;
 	/* So many datagrams are in use. */
 	uint32_t used_count;
 	/* New requests get this enum proxy_policy. */
 	uint8_t policy;
-	/* This is tcp.wait_ms. Only the functions of proxy_deadline.h read it. */
+	/* A request waits this long for another node, if the option tcp.wait_ms is set. Only the
+	 * functions of proxy_deadline.h read it.
+	 */
 	uint32_t wait_ms;
-	/* So many partitions are being probed. */
+	/* This many partitions have stopped answering, and are being probed. */
 	uint32_t probe_count;
-	/* The index is the partition. */
+	/* Each partition has a probe here, which tests whether it answers again after a silence. */
 	struct proxy_probe *probes;
 	uint8_t (*probe_keys)[WIRE_PARTITION_KEY_SIZE];
 	size_t datagram_size;
@@ -156,13 +181,13 @@ struct proxy {
 	/* Some request is to be sent at once, so proxy_send() makes another pass. */
 	bool has_more;
 	uint64_t looked_ms;
-	/* Bit i says that claims may be waiting in window i. */
+	/* Bit i says that datagrams or transfers may be waiting for space in windows[i]. */
 	uint64_t awaited_windows;
 	/* This node's port can buffer so many bytes: see transport_peer_room.h. */
 	uint32_t port_room;
 	uint32_t spare_count;
 	struct proxy_token spare_tokens[DATAGRAMS_MAX];
-	/* The index is the node, modulo WINDOWS_MAX. */
+	/* These are the congestion windows for large values, indexed by node modulo WINDOWS_MAX. */
 	struct proxy_window windows[WINDOWS_MAX];
 	/* This finds the datagrams that have no final reply, by their sequence number. */
 	struct proxy_datagram *by_sequence[SEQUENCE_BUCKETS];
@@ -189,7 +214,7 @@ static inline bool is_put_off_by_reservation(const struct proxy_request *request
 	return request->reply.status == WIRE_RETRY && (request->reply.flags & WIRE_REPLY_RESERVED);
 }
 
-/* A random number that is not 0, and lacks WIRE_TOKEN_IS_SHARED. */
+/* Returns a random number that is not 0, and lacks the bit WIRE_TOKEN_IS_SHARED. */
 uint64_t proxy_draw(struct proxy *proxy);
 
 /* Lends a token that nothing else uses until it is returned. Tokens are reused, because owners keep
@@ -203,7 +228,7 @@ void proxy_add_datagram(struct proxy *proxy);
 /* Drops one reference to the datagram. The last one frees it. */
 void proxy_release(struct proxy *proxy, struct proxy_datagram *datagram);
 
-/* The operation as it stands in its datagram. */
+/* Returns the request's operation, whose key and value point into its datagram. */
 struct wire_request_op proxy_operation_of(const struct proxy_request *request);
 
 uint32_t proxy_partition_of(const struct proxy *proxy, const struct proxy_request *request);
@@ -215,7 +240,7 @@ void proxy_transmit(struct proxy *proxy, struct proxy_datagram *datagram);
 
 uint64_t proxy_now_ms(const struct proxy *proxy);
 
-/* The request, which was asked alone, is given up at 'end_ms' at the latest. */
+/* Shortens the request's deadlines to 'end_ms' at most. With 0 it is given up at the next check. */
 void proxy_request_limit(struct proxy_request *request, uint64_t end_ms);
 
 #endif

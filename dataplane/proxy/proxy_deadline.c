@@ -8,9 +8,7 @@
 
 #include <sys/param.h>
 
-/* Deadlines and owners are checked at least so often, and at least so many times within
- * tcp.wait_ms.
- */
+/* Deadlines are checked at least every LOOK_MS, and LOOKS_PER_WAIT times within tcp.wait_ms. */
 #define LOOK_MS 20u
 #define LOOKS_PER_WAIT 16u
 
@@ -46,8 +44,9 @@ void proxy_extend_deadline(const struct proxy *proxy, struct proxy_request *requ
 		    request->end_ms);
 }
 
-/* tcp.wait_ms is meant for a silent owner. If the owner answers other large requests, this one was
- * only lost or delayed among them, and gets more time.
+/* Returns the request's deadline, which under tcp.wait_ms is extended if the owner has lately
+ * answered large requests. That option is meant for a silent owner, and not for a request that was
+ * lost or delayed among others.
  */
 static uint64_t extended_deadline_ms(const struct proxy *proxy, const struct proxy_request *request)
 {
@@ -62,7 +61,9 @@ static uint64_t extended_deadline_ms(const struct proxy *proxy, const struct pro
 	       GRACE_ROUND_TRIPS * proxy_window_longest_ms(window, proxy_now_ms(proxy));
 }
 
-/* The deadline 0 says that the caller has given up. */
+/* Whether the request's deadline has passed at 'at_ms'. The deadline 0 says that the caller has
+ * given up, and is never extended.
+ */
 bool proxy_is_late(const struct proxy *proxy, const struct proxy_request *request, uint64_t at_ms)
 {
 	const uint64_t deadline_ms = request->deadline_ms;

@@ -48,7 +48,7 @@ static inline void proxy_begin_time(const struct proxy *proxy, struct proxy_requ
 	request->end_ms = is_brief ? request->deadline_ms : now_ms + PROXY_DEADLINE_MS;
 }
 
-/* Gives all later requests PROXY_POLICY_LIMITED. */
+/* Limits to 'wait_ms' how long all later requests wait for other nodes. */
 void proxy_set_wait(struct proxy *proxy, uint32_t wait_ms);
 
 /* Returns the longest time that may pass between two checks of the deadlines. */

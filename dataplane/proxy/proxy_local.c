@@ -9,8 +9,8 @@
 #include "dataplane/core/core_state.h"
 #include "dataplane/proxy/proxy.h"
 
-/* An offer tries so many upload numbers, because a number's cell in the worker's table may be in
- * use.
+/* Offering a value to a local worker tries this many upload numbers, because a number's cell in the
+ * worker's table may be in use.
  */
 #define OFFER_TRIES_MAX 4u
 
@@ -19,8 +19,8 @@ static const struct shard *shard_of(const struct core_shared *shared, uint32_t p
 	return shared->cores[shared->worker_of[partition]]->shard;
 }
 
-/* Looks only in partitions that this node serves or replicates. Other items, such as those of an
- * old snapshot, may have other bytes under the same version.
+/* Returns the key's item, or NULL. It looks only in partitions that this node serves or replicates.
+ * Other items, such as those of an old snapshot, may have other bytes under the same version.
  */
 static struct item *find_item(const struct core *core, uint32_t partition, const uint8_t *key,
 			      uint32_t key_size)

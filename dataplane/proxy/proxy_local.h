@@ -14,11 +14,14 @@
  * ordinary OK.
  */
 
-/* Tries that for a request that was answered TOO_LARGE. Returns whether its reply is now an OK. */
+/* Completes a GET that got only a descriptor, by copying the value from this node's replica.
+ * Returns whether the request's reply is now an OK.
+ */
 bool proxy_fill_local(const struct proxy *proxy, struct proxy_request *request);
 
-/* Offers the first 'size' bytes of the write's value as the token's next upload: see core_value_offer.h.
- * NULL: they have to go in parts, for example because another node owns the key.
+/* Offers the first 'size' bytes of the write's value to the local worker that owns the key, to be
+ * copied whole. Returns the offer, or NULL if the value must go in parts, for example because
+ * another node owns the key.
  */
 struct value_offer *proxy_offer(const struct proxy *proxy, struct proxy_token *token,
 				const struct wire_request_op *write, uint32_t size);

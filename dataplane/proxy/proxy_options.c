@@ -24,10 +24,11 @@ void proxy_allow_followers(struct proxy *proxy, void (*put_back)(struct proxy_re
 	proxy->put_back = put_back;
 }
 
-/* A backup gets the writes of one partition in order, so after a failover the first ones of a
- * datagram are applied and the others are not. That does not hold across partitions, and a read
- * that is repeated then would see later writes. Without copies, reads stay out of datagrams that
- * may be repeated, because an owner remembers only so many bytes of replies.
+/* Whether an operation keeps its order if it joins the datagram of the request in 'lead'. A backup
+ * gets the writes of one partition in order, so after a failover the first ones of a datagram are
+ * applied and the others are not. That does not hold across partitions, and a read that is repeated
+ * then would see later writes. Without copies, reads stay out of datagrams that may be repeated,
+ * because an owner remembers only so many bytes of replies.
  */
 static bool keeps_order(const struct proxy *proxy, struct proxy_lead lead, bool is_write)
 {
@@ -119,7 +120,9 @@ bool proxy_reservation_ask(struct proxy *proxy, const struct proxy_reservation *
 	return true;
 }
 
-/* A request for a silent partition has no datagram of its own, and is never sent. */
+/* Sets the options of the request's own datagram. A request for a partition that does not answer
+ * has no such datagram, and is never sent.
+ */
 void proxy_request_set_options(struct proxy_request *request, uint32_t options)
 {
 	if (request->is_alone)

@@ -12,7 +12,7 @@
 #include "dataplane/transport/transport_peer_room.h"
 #include "dataplane/wire/wire_options.h"
 
-/* Operations of a smaller mean size never wait for a window. */
+/* A datagram whose operations average fewer bytes than this bypasses the congestion window. */
 #define LARGE_OPERATION_SIZE 512u
 /* A window has at most so many bytes for each millisecond of its round trip. The owner's
  * replication can buffer that much.
@@ -25,8 +25,9 @@
 
 /* ---- tokens ---- */
 
-/* An owner remembers a long reply to a write only under a token that is not shared, so such a
- * datagram borrows one. It gets a new sequence number, because those of a token must grow.
+/* Gives a datagram a sender's token of its own if it has writes for another node and expects a long
+ * reply. An owner does not remember long replies under a shared token. The datagram also gets a new
+ * sequence number, because those of a token must grow.
  */
 static void choose_token(struct proxy *proxy, struct proxy_datagram *datagram)
 {
@@ -131,7 +132,9 @@ void proxy_pace(struct proxy *proxy, struct proxy_datagram *datagram)
 						.size = weight,
 						.size_min = weight,
 						.kind = PROXY_CLAIM_DATAGRAM };
-	/* A part needs no claim of its own, because its transfer has one. */
+	/* A part of a large value is sent at once, because its transfer already holds space in the
+	 * congestion window.
+	 */
 	if (first->is_part || claim_in(proxy, datagram->window, &datagram->claim))
 		send_first(&datagram->claim, proxy);
 }

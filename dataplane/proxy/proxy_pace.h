@@ -13,14 +13,16 @@
  */
 #define PACE_LIGHT_SIZE 1024u
 
-/* Returns the window of the key's owner, in which 'claim' is now granted or waits. */
+/* Asks for space in the congestion window of the key's owner, and returns that window. 'claim' is
+ * then granted or waits.
+ */
 struct proxy_window *proxy_claim(struct proxy *proxy, const struct wire_request_op *op,
 				 struct proxy_claim *claim);
 /* Sends a datagram of more than PACE_LIGHT_SIZE bytes for the first time, as soon as its window has
  * room.
  */
 void proxy_pace(struct proxy *proxy, struct proxy_datagram *datagram);
-/* Lets the claims go on that have waited and now find room. */
+/* Starts the waiting datagrams and transfers whose congestion windows have space now. */
 void proxy_grant(struct proxy *proxy);
 /* Adjusts the datagram's window by the reply that has come. */
 void proxy_note_reply(const struct proxy *proxy, struct proxy_datagram *datagram);

@@ -14,8 +14,8 @@
 #include "dataplane/proxy/proxy_ask.h"
 #include "dataplane/proxy/proxy_deadline.h"
 
-/* So many probes have a datagram each. Further ones share datagrams, and are answered when all
- * partitions in their datagram are.
+/* Up to this many probes of silent partitions get a datagram each. Further ones share datagrams,
+ * whose reply needs all their partitions to answer.
  */
 #define ALONE_MAX 64u
 
@@ -77,7 +77,9 @@ void proxy_note_silence(struct proxy *proxy, const struct proxy_request *request
 	}
 }
 
-/* A lost partition needs no probe, because its requests end at once anyway. */
+/* Returns WIRE_EXISTS to repeat an unanswered probe, or ends the probe and returns 0. A lost
+ * partition needs no probe, because its requests end at once anyway.
+ */
 uint8_t proxy_take_probe(struct proxy *proxy, struct proxy_request *request)
 {
 	if (request->outcome != PROXY_ANSWERED &&

@@ -9,8 +9,8 @@
 
 #include "dataplane/proxy/proxy_datagram.h"
 
-/* The request has ended without an answer. If it has waited for all of 'wait_ms', its partition
- * counts as silent from now on.
+/* Notes that the request has ended without an answer. If tcp.wait_ms has ended it, its partition is
+ * probed, and further requests for that fail at once.
  */
 void proxy_note_silence(struct proxy *proxy, const struct proxy_request *request);
 
@@ -19,7 +19,9 @@ static inline bool proxy_is_probe(const struct proxy *proxy, const struct proxy_
 	return proxy->probe_count > 0 && request->caller == proxy;
 }
 
-/* Takes the outcome of a probe, as a proxy_request_done does. */
+/* Processes the outcome of a probe. Returns WIRE_EXISTS to repeat it, or 0 if the partition has
+ * answered or is lost.
+ */
 uint8_t proxy_take_probe(struct proxy *proxy, struct proxy_request *request);
 
 #endif

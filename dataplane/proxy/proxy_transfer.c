@@ -14,7 +14,9 @@
 #include "dataplane/proxy/proxy_pace.h"
 #include "dataplane/wire/wire_meta.h"
 
-/* A transfer without open parts is looked at so often, for its deadline and for a free datagram. */
+/* A transfer with no part under way checks its deadline, and looks for a free datagram, at this
+ * interval.
+ */
 #define IDLE_LOOK_MS 4u
 
 static_assert(PROXY_TRANSFER_PARTS_MAX == 32, "a bit for each");
@@ -222,14 +224,14 @@ static void prepare_upload(struct proxy_transfer *transfer)
 					      &transfer->whole, machine->total);
 		machine->upload =
 			transfer->offer ? transfer->token.upload : ++transfer->token.upload;
-		/* An offered value needs no parts. If the worker answers NO_UPLOAD, they are sent
-		 * after all.
+		/* A value that a local worker can copy whole needs no parts. If the worker answers
+		 * NO_UPLOAD, parts are sent after all.
 		 */
 		if (transfer->offer)
 			wire_transfer_narrow(machine, (struct wire_transfer_range){ 0 });
 	}
-	/* The worker has not taken the offer. The parts get a new upload number, so that their
-	 * write does not find it.
+	/* If the local worker has not copied the offered value, the parts get a new upload number,
+	 * so that the final write does not find the offer.
 	 */
 	if (transfer->offer && machine->round > 0 && machine->upload == transfer->offer->upload) {
 		machine->upload = ++transfer->token.upload;
@@ -345,7 +347,9 @@ void proxy_transfer_write(struct proxy_transfer *transfer, const struct wire_req
 {
 	transfer->whole = *write;
 	transfer->outcome = PROXY_ANSWERED;
-	/* The upload gets its number together with its token, when the window admits it. */
+	/* The upload's number is 0 for now. prepare_upload() sets it when the congestion window
+	 * admits the transfer.
+	 */
 	wire_transfer_init_write(&transfer->machine,
 				 limits_of(transfer, put_part_size(transfer), deadline_ms),
 				 write->value_size - wire_trailer_size(write), 0);
@@ -403,7 +407,9 @@ void proxy_transfers_run(struct proxy_transfers *all)
 	if (now_ms != all->looked_ms)
 		look_at_idle(all);
 	all->looked_ms = now_ms;
-	/* Parts that have become too long for their owner will get no answer. */
+	/* When the largest datagram size changes, transfers stop waiting for answers, because parts
+	 * that are now too long will get none.
+	 */
 	while (datagram_size != all->datagram_size && (transfer = TAILQ_FIRST(&all->busy)))
 		move_to(transfer, &all->ready);
 	all->datagram_size = datagram_size;

@@ -177,7 +177,9 @@ static void look_at_requests(struct proxy *proxy)
 
 /* ---- turns ---- */
 
-/* The parts of a value leave in their order, by which its owner knows when a read has ended. */
+/* Sends the complete datagrams, oldest first. So the parts of a value leave in their order, by
+ * which its owner knows when a read has ended.
+ */
 static void send_closed(struct proxy *proxy)
 {
 	struct proxy_datagram *oldest = NULL, *datagram;
@@ -243,8 +245,8 @@ uint64_t proxy_due_ms(const struct proxy *proxy)
 		return UINT64_MAX;
 	if (proxy->has_more || proxy->closed || proxy->filling_count > 0)
 		return now_ms;
-	/* Windows with waiting claims are checked every millisecond, because a stalled claim may
-	 * free its bytes.
+	/* While senders wait for a congestion window, the proxy polls every millisecond, because a
+	 * stalled sender may lose its share.
 	 */
 	if (proxy->awaited_windows)
 		return now_ms + 1;

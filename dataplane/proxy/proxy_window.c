@@ -12,9 +12,10 @@
 #include "dataplane/core/request_local.h"
 
 #define SHORTEST_KEPT_MS 1000u
-/* The remembered longest round trip shrinks by one millisecond in each such period. */
+/* The remembered longest round trip shrinks by one millisecond every LONGEST_FADE_MS. */
 #define LONGEST_FADE_MS 16u
-/* The clock counts whole milliseconds, so a difference of two means that at least one has passed.
+/* A stalled sender keeps its share of the window for at least this time. The clock counts whole
+ * milliseconds, so a difference of two means that at least one has passed.
  */
 #define HASTY_MS_MIN 2u
 
@@ -32,7 +33,9 @@ void proxy_window_limit(struct proxy_window *window, uint32_t size_max)
 	window->size = MIN(window->size, window->size_max);
 }
 
-/* The timeout is three average round trips, because a write also waits for the owner's replica. */
+/* Returns how long to wait for an answer: three average round trips, within fixed bounds, because a
+ * write also waits for the owner's replica.
+ */
 uint32_t proxy_window_wait_ms(const struct proxy_window *window)
 {
 	uint32_t wait_ms = MAX(3 * window->round_trip_us / 1000, REQUEST_LOCAL_REPEAT_MS);
@@ -52,7 +55,9 @@ void proxy_window_note_answer(struct proxy_window *window, uint32_t size, uint64
 
 	window->round_trip_us = (7 * window->round_trip_us + 1000 * ms) / 8;
 	if (ms <= window->shortest_ms || now_ms >= window->shortest_until_ms) {
-		/* One late answer after a pause says little about the network. */
+		/* The average caps the new shortest round trip, because one late answer after a
+		 * pause says little about the network.
+		 */
 		window->shortest_ms = MIN(ms, window->round_trip_us / 1000);
 		window->shortest_until_ms = now_ms + SHORTEST_KEPT_MS;
 	}
@@ -60,7 +65,9 @@ void proxy_window_note_answer(struct proxy_window *window, uint32_t size, uint64
 	window->is_doubtful = false;
 	window->answered_ms = now_ms;
 	window->slow_until_ms = MAX(window->slow_until_ms, now_ms + (uint64_t)ms * LONGEST_FADE_MS);
-	/* An answer this late shows that the owner was only slow. */
+	/* A late answer shows that the owner was only slow, so stalled senders keep their share of
+	 * the window for the full timeout again.
+	 */
 	if (ms >= REQUEST_LOCAL_REPEAT_MS)
 		window->hasty_until_ms = 0;
 }
@@ -91,8 +98,8 @@ static uint32_t room_for(const struct proxy_window *window, uint8_t kind)
 	return window->size - MIN(taken, window->size);
 }
 
-/* A transfer to a node that may be silent begins with one part, so that it ties up only one
- * datagram.
+/* Returns how many bytes of the window must be free to admit 'claim'. A transfer to a node that may
+ * be silent begins with one part, so that it ties up only one datagram.
  */
 static uint32_t first_size_of(const struct proxy_window *window, const struct proxy_claim *claim)
 {
@@ -154,8 +161,8 @@ bool proxy_window_claim(struct proxy_window *window, struct proxy_claim *claim, 
 	return false;
 }
 
-/* Takes their bytes from claims without progress. While datagrams are scarce, transfers get the
- * full time, because each new one would use another datagram.
+/* Takes the window's bytes back from senders that make no progress. While datagrams are scarce,
+ * transfers keep theirs for the full timeout, because each new transfer would use another datagram.
  */
 static void release_stalled(struct proxy_window *window, uint64_t now_ms)
 {
@@ -169,8 +176,8 @@ static void release_stalled(struct proxy_window *window, uint64_t now_ms)
 		const bool is_overdue = now_ms >= claim->since_ms + wait_ms;
 
 		next = TAILQ_NEXT(claim, link);
-		/* An overdue claim counts as a missing answer. An upload's final write bypasses the
-		 * window, so nothing else would show that.
+		/* A sender without progress for the full timeout counts as a missing answer. An
+		 * upload's final write bypasses the window, so nothing else would show that.
 		 */
 		if (is_overdue)
 			window->hasty_until_ms = now_ms + REQUEST_LOCAL_REPEAT_MS_MAX;

@@ -47,27 +47,31 @@ enum proxy_claim_state {
 TAILQ_HEAD(proxy_claims, proxy_claim);
 
 struct proxy_window {
-	/* So many bytes may be under way now. */
+	/* This many bytes of large values may be under way between the proxy and the node. */
 	uint32_t size;
 	uint32_t size_max;
 	uint32_t used[PROXY_CLAIM_KINDS];
 	uint32_t transfer_count;
-	/* This is a moving average. */
+	/* This is a moving average of the time that the node takes to answer a datagram. */
 	uint32_t round_trip_us;
 	/* This is the shortest of the recent round trips. */
 	uint32_t shortest_ms;
-	/* Nothing has succeeded since the last refusal or loss. */
+	/* The node has answered no datagram successfully since the last refusal or loss. */
 	bool is_doubtful;
-	/* Datagrams are scarce, so stalled transfers keep their bytes for the full time. The caller
-	 * sets it.
+	/* The proxy sets this while datagrams are scarce. Stalled transfers then keep their share
+	 * of the window for the full timeout.
 	 */
 	bool spares_datagrams;
 	/* The last answer came at this time. */
 	uint64_t answered_ms;
-	/* The longest recent round trip fades until this time. */
+	/* This encodes the longest recent round trip, which is the time left until then divided by
+	 * LONGEST_FADE_MS.
+	 */
 	uint64_t slow_until_ms;
 	uint64_t shortest_until_ms;
-	/* Until this time, a stalled claim loses its bytes sooner. */
+	/* Until this time, a sender without progress loses its share of the window sooner, because
+	 * an answer was missed.
+	 */
 	uint64_t hasty_until_ms;
 	/* The window is not halved again before this time. */
 	uint64_t calm_until_ms;
@@ -78,30 +82,36 @@ struct proxy_window {
 /* Sets the window's largest size. The first call initializes a zeroed window to that size. */
 void proxy_window_limit(struct proxy_window *window, uint32_t size_max);
 
-/* Returns whether the claim is granted at once. Otherwise it waits. */
+/* Asks for 'claim->size' bytes of the window. Returns true if bytes are granted at once. Otherwise
+ * the claim waits for a call of its granted().
+ */
 bool proxy_window_claim(struct proxy_window *window, struct proxy_claim *claim, uint64_t now_ms);
-/* A claim that was granted has made progress, and now wants 'size' bytes. It gets what there is
- * room for, ahead of those that wait.
+/* Gives a sender that has made progress a new share of the window: 'size' bytes as far as there is
+ * room, ahead of the senders that wait.
  */
 void proxy_window_renew(struct proxy_window *window, struct proxy_claim *claim, uint32_t size,
 			uint64_t now_ms);
-/* Ends a claim in any state. */
+/* Returns the bytes of 'claim' to the window, or removes it from the queue if it still waits. */
 void proxy_window_release(struct proxy_window *window, struct proxy_claim *claim);
-/* Grants the waiting claims that have room, and calls them with 'context'. Returns whether some
- * still wait.
+/* Gives the window's free bytes to waiting senders, and calls their granted() with 'context'.
+ * Returns whether some still wait.
  */
 bool proxy_window_grant(struct proxy_window *window, uint64_t now_ms, void *context);
 
-/* A datagram that was first sent at 'sent_ms' has moved 'size' bytes. */
+/* Grows the window and updates its round trips, after the answer to a datagram that was first sent
+ * at 'sent_ms' and has moved 'size' bytes.
+ */
 void proxy_window_note_answer(struct proxy_window *window, uint32_t size, uint64_t sent_ms,
 			      uint64_t now_ms);
-/* A datagram got no answer in time. */
+/* Shrinks the window because a datagram got no answer in time. For a while, stalled senders then
+ * lose their share sooner.
+ */
 void proxy_window_note_silence(struct proxy_window *window, uint64_t now_ms);
-/* A datagram was refused. */
+/* Halves the window because a datagram was refused, but at most once within an answer's timeout. */
 void proxy_window_note_trouble(struct proxy_window *window, uint64_t now_ms);
-/* The longest of the recent round trips. It fades with time. */
+/* Returns the longest of the recent round trips. The result shrinks as time passes. */
 uint32_t proxy_window_longest_ms(const struct proxy_window *window, uint64_t now_ms);
-/* How long an answer may take. */
+/* Returns how long to wait for the answer to a datagram before repeating it. */
 uint32_t proxy_window_wait_ms(const struct proxy_window *window);
 
 #endif

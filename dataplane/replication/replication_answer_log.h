@@ -11,29 +11,31 @@
 struct logged_answer {
 	/* This hash of the request identifies the write. It is 0 in a discarded answer. */
 	uint64_t tag;
-	/* The answer is true only if the copy has this version. */
+	/* The logged answer is valid only if this node's copy has all writes up to this version. */
 	uint64_t version;
-	/* The reply's version field had this: that version, or a CAS value. */
+	/* This is the version field of the client's reply: the item's version, or a CAS value. */
 	uint64_t told;
 	uint64_t number;
-	/* The answer arrived at this time. */
+	/* The owner's answer arrived at this backup at this time. */
 	uint64_t at_ms : 56;
 	uint64_t status : 8;
 };
 
-/* A ring that is only written, and searched after a failover. An answer follows the records of its
- * write, so the last records may lack theirs.
+/* This ring keeps the owner's latest answers to writes, and is searched only after a failover. An
+ * answer arrives after its write, so the last writes may lack theirs.
  *
- * Thread safety: the partition's worker alone.
+ * Thread safety: only the partition's worker uses it.
  */
 struct answer_log {
 	struct logged_answer *answers;
 	uint32_t mask;
 	/* So many answers were added, including overwritten ones. */
 	uint64_t count;
-	/* Every write after this time is here or in the replay window. With 0, nothing is known. */
+	/* The answer to every write after this time was put into this log or the replay window.
+	 * With 0, the log is not known to be complete for any time.
+	 */
 	uint64_t since_ms;
-	/* This replaces 'since_ms' for DELETE and META, if it is later. */
+	/* Answers to DELETE and META from before this time may be missing from the log. */
 	uint64_t removals_since_ms;
 	/* A write has arrived since the last answer, so its own answer may be missing. */
 	bool has_open_write;
@@ -41,7 +43,9 @@ struct answer_log {
 	bool has_open_removal;
 };
 
-/* 'answers' has 'count' places, a power of two, and outlives the log. */
+/* Makes an empty log in the array 'answers', which must outlive it. 'count' is the array's length,
+ * a power of two.
+ */
 void answer_log_init(struct answer_log *log, struct logged_answer *answers, uint32_t count);
 /* Forgets all answers, when the partition's items are dropped or replaced. */
 void answer_log_clear(struct answer_log *log);

@@ -21,7 +21,9 @@
  */
 #define WEIGH_MS 4u
 #define CROWDING_SHARE 4u
-/* The batches of a new copy wait until an owner that was asked to evict has freed this share. */
+/* At a full cache, a new copy pauses until its sender has evicted 1/AWAITED_SHARE of the bytes of
+ * its copies here.
+ */
 #define AWAITED_SHARE 32u
 
 static_assert(WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX, "all copies of a COPY may be refused");
@@ -186,8 +188,8 @@ void replication_apply_stop(struct replication_apply *apply, uint32_t partition)
 	apply->taken[partition].is_refused = true;
 }
 
-/* A later copy opens the instance again, but not these streams: the owner may not know yet that it
- * has lost the partition.
+/* Closes all present streams from the partition's owner. They stay closed even if that node sends a
+ * new copy, because it may not know yet that it has lost the partition.
  */
 void replication_apply_close(struct replication_apply *apply, uint32_t partition)
 {
@@ -282,9 +284,9 @@ uint8_t replication_apply_fullness(const struct replication_apply *apply)
 
 /* ---- sources ---- */
 
-/* A stream whose copies have all ended, while its instance still sends others; NULL: there is none.
- * If that stream does go on, it is ignored as any forgotten one is, and its owner begins another. A
- * closed stream keeps its place, because it must never be answered again.
+/* Returns an idle incoming stream without copies, whose entry may be reused, or NULL. If its sender
+ * does go on, it is ignored and begins another stream. A closed stream keeps its entry, because it
+ * must never be answered again.
  */
 static struct copy_source *find_abandoned(struct replication_apply *apply, uint64_t now_ms)
 {
@@ -358,8 +360,8 @@ static struct copy_source *ignore(struct instance *instance, uint64_t now_ms)
 	return NULL;
 }
 
-/* Whether the stream's refusals have a place for each copy of one more COPY, and for that of each
- * gathered write.
+/* Returns whether the stream's list of refusals has room even if all gathered writes and all
+ * sections of one more COPY datagram are refused.
  */
 static bool has_room_to_refuse(const struct replication_apply *apply,
 			       const struct copy_source *source)
@@ -367,8 +369,8 @@ static bool has_room_to_refuse(const struct replication_apply *apply,
 	return source->refused_count + apply->count + WIRE_COPY_SECTIONS_MAX <= WIRE_REFUSALS_MAX;
 }
 
-/* A full list of refusals stops the stream. This dates them back to the last applied COPY, so that
- * the owner can confirm them all. A later COPY is refused anew when it is repeated.
+/* Dates the stream's refusals back to the last applied COPY datagram, so that the owner can confirm
+ * them all. Otherwise a full list of refusals would stop the stream for ever.
  */
 static void let_refusals_end(struct copy_source *source)
 {
@@ -393,7 +395,9 @@ void replication_apply_finish(struct replication_apply *apply)
 	__atomic_store_n(&source->instance->answered_ms, apply->now_ms, __ATOMIC_RELAXED);
 }
 
-/* Whether the COPY may join those that are gathered: it is the next of their stream. */
+/* Returns whether 'head' is of the next datagram of the stream whose writes are being gathered, so
+ * that its writes may join that batch.
+ */
 static bool follows(const struct replication_apply *apply, const struct instance *instance,
 		    uint16_t port, const struct wire_copy_head *head)
 {
@@ -474,7 +478,7 @@ static uint64_t mean_copy_bytes(const struct replication_apply *apply,
 	return count > 0 ? bytes / count : largest;
 }
 
-/* Whether the copies of the instance take more than their share of a full shard. */
+/* Returns whether the copies of the instance take more than their share of a full shard. */
 static bool is_crowding(const struct replication_apply *apply, struct instance *instance,
 			uint64_t now_ms)
 {

@@ -27,24 +27,23 @@
  */
 struct replication_apply;
 
-/* A worker can receive one stream for each of its partitions, and so many more whose copies have
- * ended.
+/* A worker can receive one stream for each of its partitions, plus so many streams that no longer
+ * carry a copy.
  */
 #define COPY_SOURCES_SPARE 64u
-/* The place of a stream that carries no copy may go to another stream when it has been silent for
- * so long.
- */
+/* The entry of an incoming stream without copies may be reused after so long a silence. */
 #define COPY_SOURCE_IDLE_MS 5000u
-/* A batch of a new copy waits so long at most for its owner to evict. */
+/* At a full cache, a batch of a new copy waits at most so long for the partition's owner to evict.
+ */
 #define COPY_EVICTION_PATIENCE_MS 1000u
 
-/* Returns NULL without memory. The shard, the list and the counters must outlive the result. The
- * partitions are spread evenly over 'worker_count' workers.
+/* Creates a worker's state for receiving copies, or returns NULL without memory. 'shard', 'queried'
+ * and 'counters' must outlive it. The partitions are spread evenly over the workers.
  */
 struct replication_apply *replication_apply_create(struct shard *shard, struct query_list *queried,
 						   struct core_counters *counters,
 						   uint32_t partition_count, uint32_t worker_count);
-/* Accepts NULL. */
+/* Frees a worker's state for receiving copies. Accepts NULL. */
 void replication_apply_destroy(struct replication_apply *apply);
 /* Returns the memory needed with full answer logs and COPY_SOURCES_SPARE incoming streams. Pure. */
 uint64_t replication_apply_bytes_max(void);
@@ -57,11 +56,11 @@ uint64_t replication_apply_bytes_beyond(const struct replication_apply *apply);
  */
 bool replication_apply_begin(struct replication_apply *apply, uint32_t partition, uint64_t copy,
 			     struct copy_instance instance, bool keeps_reserve);
-/* Whether the partition receives a copy that has not been refused. */
+/* Returns whether the partition receives a copy that has not been refused. */
 bool replication_apply_takes(const struct replication_apply *apply, uint32_t partition);
-/* The copy that has just begun may use the reserves: see ROOM_FOR_REFILL. */
+/* Lets the partition's new incoming copy use the shard's reserved memory: see ROOM_FOR_REFILL. */
 void replication_apply_refill(struct replication_apply *apply, uint32_t partition);
-/* Whether a copy that is not whole yet may grow. */
+/* Returns whether the shard has room for more items of the partition's unfinished incoming copy. */
 bool replication_apply_has_room(const struct replication_apply *apply, uint32_t partition);
 /* Returns whether the next batch of this copy should wait, because the shard is full and asks the
  * copy's owner to evict.
@@ -79,7 +78,7 @@ void replication_apply_close(struct replication_apply *apply, uint32_t partition
 /* Refuses the partition's copy from now on. Its stream goes on for other copies. */
 void replication_apply_stop(struct replication_apply *apply, uint32_t partition);
 
-/* Whether the copy has once been found equal to its owner's partition. */
+/* Returns whether the copy has once been found equal to its owner's partition. */
 bool replication_apply_is_whole(const struct replication_apply *apply, uint32_t partition);
 
 /* Ends the partition's incoming copy. Returns the owner's item clock as last heard, or 0 if there
@@ -98,29 +97,29 @@ uint64_t replication_apply_answered_ms(const struct replication_apply *apply, ui
  */
 uint64_t replication_apply_ignored_ms(const struct replication_apply *apply, uint32_t partition);
 
-/* The oldest replication_apply_answered_ms() of all copies whose stream is known; UINT64_MAX: there
- * is none. Any thread.
+/* Returns the time since which the quietest incoming stream with copies has applied nothing new, or
+ * UINT64_MAX if there is no such stream. Any thread may ask.
  */
 uint64_t replication_apply_all_answered_ms(const struct replication_apply *apply);
 
 /* Returns the log of the owners' answers for the partition. It outlasts the copy. */
 struct answer_log *replication_apply_answers(struct replication_apply *apply, uint32_t partition);
 
-/* WIRE_COPIED_FULL, perhaps with the flags that go with it, if the room that is left is needed for
- * the writes that owners have on their way; else 0.
+/* Returns 0 if the shard can take more writes from owners. Otherwise it returns the flags that tell
+ * them to stop: WIRE_COPIED_FULL, perhaps with FREEING or NO_NEW_KEYS.
  */
 uint8_t replication_apply_fullness(const struct replication_apply *apply);
 
 /* This is the receiver's state of one stream. */
 struct copy_source;
 
-/* Takes a COPY that has come from UDP port 'port' of an instance: 'size' bytes behind the wire
- * header, at least WIRE_COPY_HEAD_SIZE. Returns whom to answer, once for all COPYs of a burst;
- * NULL: nobody.
+/* Processes a COPY datagram from UDP 'port' of 'instance'. 'body' has the 'size' bytes behind the
+ * wire header, at least WIRE_COPY_HEAD_SIZE. Returns the stream to acknowledge after the burst, or
+ * NULL if the datagram is ignored.
  *
- * The writes of successive COPYs of a stream are gathered, because a larger batch waits less for
- * memory. So 'body' is borrowed until replication_apply_finish(), and the worker calls nothing else
- * of this module or of the shard before that.
+ * The writes of successive COPYs are gathered into one batch, which is faster. So 'body' is
+ * borrowed until replication_apply_finish(), and the worker calls nothing else of this module or of
+ * the shard before that.
  */
 struct copy_source *replication_apply_take(struct replication_apply *apply,
 					   struct copy_instance instance, uint16_t port,

@@ -21,22 +21,22 @@ struct instance {
 	bool is_open;
 	bool is_crowding;
 	uint64_t weighed_ms;
-	/* Batches of new copies wait until this time for the instance to evict. */
+	/* Batches of new copies from this sender wait until this time for it to evict items. */
 	uint64_t awaited_until_ms;
-	/* That wait ends early when the instance's copies have shrunk to this mean size. */
+	/* The wait for the sender to evict ends once its copies have shrunk to this mean size. */
 	uint64_t awaited_bytes;
 	uint32_t copies;
 	/* This is the instance's item clock, as last heard. */
 	uint64_t clock_ms;
-	/* A new COPY from it was last applied at this time. It is naturally atomic. */
+	/* A new datagram of this sender was last applied at this time. It is naturally atomic. */
 	uint64_t answered_ms;
-	/* A COPY from it was last ignored at this time. It is naturally atomic. */
+	/* A datagram of this sender was last ignored at this time. It is naturally atomic. */
 	uint64_t ignored_ms;
 };
 
-/* The copy that a partition takes. */
+/* This is the state of the copy that one partition receives from its owner. */
 struct taken {
-	/* This is the copy's number, or 0 if there is none. */
+	/* This number identifies the partition's incoming copy. It is 0 if there is none. */
 	uint64_t copy;
 	/* This is the sender's index in 'instances', or NOBODY. It is naturally atomic. */
 	uint16_t instance;
@@ -48,14 +48,16 @@ struct taken {
 	bool is_whole;
 	bool keeps_reserve;
 	bool is_refill;
-	/* The next batch waits until then for the owner to evict. With 0 it does not wait. */
+	/* The copy's next batch waits until this time for the owner to evict, or not at all if 0.
+	 */
 	uint64_t waits_until_ms;
 	struct answer_log answers;
 };
 
 struct refused {
 	struct wire_refusal is;
-	/* Each acknowledgement repeats the refusal until the owner knows this COPY to be applied.
+	/* This is the number of the last datagram with records of the refused copy. The refusal is
+	 * repeated until the owner has seen that datagram acknowledged.
 	 */
 	uint64_t number;
 };
@@ -65,13 +67,14 @@ struct copy_source {
 	struct instance *instance;
 	uint16_t port;
 	uint32_t stream;
-	/* All COPYs up to this one are applied, or their writes are gathered. */
+	/* The stream's datagrams up to this number are applied, or their writes are in the batch.
+	 */
 	uint64_t number;
 	/* So many records of the next COPY were applied before memory ran out. */
 	uint32_t done;
-	/* The stream has waited for memory since then. With 0 it does not wait. */
+	/* The stream has waited for item memory since this time. It is 0 if it does not wait. */
 	uint64_t stuck_since_ms;
-	/* Its last COPY arrived at this time. */
+	/* The stream's last datagram arrived at this time. */
 	uint64_t heard_ms;
 	/* This is the sender's item clock in the last accepted COPY. */
 	uint64_t clock_ms;
@@ -80,18 +83,18 @@ struct copy_source {
 	bool is_closed;
 	uint32_t refused_count;
 	struct refused refused[WIRE_REFUSALS_MAX];
-	/* The value that is being assembled in 'pieces' belongs to this copy. */
+	/* This is the number of the copy whose value is being assembled from several datagrams. */
 	uint64_t piece_copy;
-	/* The item in 'pieces' has this version. */
+	/* This is the version of the item whose value is being assembled from several datagrams. */
 	uint64_t piece_version;
-	/* So many bytes of 'pieces' are filled. */
+	/* So many bytes have arrived of the value that is being assembled in 'pieces'. */
 	uint32_t piece_size;
 	uint8_t pieces[ITEM_BODY_SIZE_MAX];
 };
 
 /* This is what any thread may read about an incoming stream. Each field is naturally atomic. */
 struct source_status {
-	/* A new COPY was last applied at this time. It is never set back. */
+	/* A new datagram of the stream was last applied at this time, which is never set back. */
 	uint64_t answered_ms;
 	/* So many copies arrive by this stream. */
 	uint32_t copies;
@@ -99,9 +102,9 @@ struct source_status {
 
 /* Where a record stands in its stream. */
 struct record_place {
-	/* This is the number of the record's COPY. */
+	/* This is the sequence number of the datagram that has the record. */
 	uint64_t number;
-	/* This is the record's index in that COPY. */
+	/* This is the record's index within its datagram. */
 	uint32_t position;
 };
 
@@ -112,20 +115,21 @@ struct replication_apply {
 	uint32_t partition_count;
 	uint32_t copy_count;
 	uint32_t new_count;
-	/* This array is indexed by partition. */
+	/* This array has the state of each partition's incoming copy. */
 	struct taken *taken;
 	/* This is the memory of all answer logs. Unused pages stay untouched. */
 	struct logged_answer *answers;
 
-	/* The COPYs that are being applied all belong to this stream. It is NULL if there are none.
-	 */
+	/* This is the stream whose datagrams are being applied, or NULL between batches. */
 	struct copy_source *source;
-	/* This was source->number before those COPYs. */
+	/* This is the number of the stream's last applied datagram before the present batch. */
 	uint64_t number_before;
 	uint64_t now_ms;
-	/* See replication_apply_set_blank(). */
+	/* This points to the new item into which the present datagram's value was decrypted. It is
+	 * NULL if the value is in the datagram.
+	 */
 	struct item **blank;
-	/* This is the index of the next record in its COPY. */
+	/* This is the index of the next record in the datagram that is being applied. */
 	uint32_t position;
 	/* So many writes are gathered in 'writes'. */
 	uint32_t count;
@@ -135,7 +139,7 @@ struct replication_apply {
 	/* So many entries at the start of 'instances' were ever used. */
 	uint32_t instance_count;
 	uint32_t source_count;
-	/* Each of the next three arrays has so many entries. */
+	/* The arrays 'instances', 'sources' and 'statuses' each have so many entries. */
 	uint32_t place_max;
 	struct instance *instances;
 	struct copy_source *sources;

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A pool is to have twice what is borrowed, and so many blocks more. */
+/* A pool grows to twice the number of blocks that it has lent, plus so many. */
 #define POOL_AHEAD 32u
 
 struct block {
@@ -94,7 +94,9 @@ static uint64_t capacity(const struct block_queue *queue)
 	return (uint64_t)(queue->count - 1) * queue->usable;
 }
 
-/* A block is given back only while 'own' blocks are free, because callers count on that room. */
+/* Resizes the queue, and returns its capacity in bytes. It gives a block back only while at least
+ * queue->own blocks are free, because callers count on that room.
+ */
 uint64_t block_queue_fit(struct block_queue *queue, struct block_pool *pool, uint64_t size)
 {
 	while (pool && capacity(queue) < size && has_block(pool)) {

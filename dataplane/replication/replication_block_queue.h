@@ -21,14 +21,17 @@ struct block_stack {
 	uint32_t count;
 };
 
-/* A pool begins zeroed, except for 'count_max'. All counts are of blocks. */
+/* A pool lends blocks of memory to a worker's queues. It begins zeroed, except for 'count_max'. All
+ * counts are of blocks.
+ */
 struct block_pool {
 	struct block_stack free;
 	uint32_t count_max;
 	uint32_t lent;
 	/* The worker asks for this total of blocks. It is naturally atomic. */
 	uint32_t wanted;
-	/* block_pool_grow() has made so many. Only its thread uses this. */
+	/* block_pool_grow() has allocated so many blocks. Only the housekeeping thread uses this.
+	 */
 	uint32_t made;
 	/* block_pool_grow() hands new blocks to the worker here. It is naturally atomic. */
 	struct block *fresh;
@@ -40,13 +43,13 @@ struct block_pool {
 bool block_pool_grow(struct block_pool *pool);
 void block_pool_free(struct block_pool *pool);
 
-/* What each entry begins with. */
+/* Each entry of a block queue begins with this link to the next entry. */
 struct queued {
 	struct queued *next;
 };
 
 struct block_queue {
-	/* Both are NULL if the queue is empty. */
+	/* These are the oldest and the newest entry. Both are NULL if the queue is empty. */
 	struct queued *first, *last;
 	/* These are the ends of the list of blocks in use, and are never NULL. */
 	struct block *oldest, *newest;
@@ -56,7 +59,7 @@ struct block_queue {
 	uint32_t usable;
 	/* The queue always keeps so many blocks. */
 	uint32_t own;
-	/* It has so many blocks now, including borrowed ones. */
+	/* The queue has so many blocks now, including borrowed ones. */
 	uint32_t count;
 	struct block_stack free;
 };
@@ -67,12 +70,12 @@ struct block_queue {
 bool block_queue_init(struct block_queue *queue, uint32_t size, uint32_t entry_size_max);
 void block_queue_free(struct block_queue *queue);
 
-/* Borrows blocks or gives some back, so that it holds 'size' bytes. Returns how many it holds.
- * 'pool' may be NULL.
+/* Borrows blocks from 'pool' or gives some back, so that the queue can hold 'size' bytes. Returns
+ * its new capacity in bytes, which may be less. 'pool' may be NULL.
  */
 uint64_t block_queue_fit(struct block_queue *queue, struct block_pool *pool, uint64_t size);
 
-/* Bytes of entries, each rounded up to 8, that are sure to find room. */
+/* Returns how many more bytes of entries surely fit, if each is rounded up to a multiple of 8. */
 static inline uint64_t block_queue_room(const struct block_queue *queue)
 {
 	return (uint64_t)queue->free.count * queue->usable +

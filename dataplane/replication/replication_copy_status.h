@@ -11,21 +11,19 @@
 #include "dataplane/wire/wire_copy.h"
 #include "storage/limits.h"
 
-/* Copies of one partition that are sent at once: its backups, and one that is to replace another.
- * Each has a slot.
+/* An owner sends at most so many copies of one partition at once: its backups, and one that is to
+ * replace another.
  */
 #define COPY_SLOTS (BACKUP_COUNT_MAX + 1u)
 
 /* How a node treats the copies that it sends. */
 struct copy_settings {
-	/* The node may answer for so long after it sent a datagram that the backups have
-	 * acknowledged.
-	 */
+	/* An owner may serve for so long after it sent a datagram that its backups acknowledged. */
 	uint32_t lease_ms;
-	/* Replies wait for the lease only, not for their writes to be copied. */
+	/* If this is set, an owner with a valid lease replies before its backups have the write. */
 	bool answers_at_once;
-	/* When a stream's backlog exceeds so many bytes, a full sync leaves new writes to another
-	 * scan. The streams of a worker together borrow twice as much at most.
+	/* When a stream holds more than so many bytes that no reply waits for, a full sync leaves
+	 * new writes to a later scan. A worker's streams together borrow at most twice as much.
 	 */
 	uint32_t backlog_max;
 };
@@ -40,30 +38,29 @@ enum copy_state {
 	 * until PARTITION_COPY_END.
 	 */
 	COPY_REFUSED,
-	/* A write found no room in the stream of a needed copy. This node may be the broken one, so
-	 * the copy counts as refused only when the other node has acknowledged all that was in the
-	 * stream.
+	/* A write found no room in the stream to a backup. The fault may be this node's, so the
+	 * state becomes COPY_REFUSED only when the backup has acknowledged all that was sent.
 	 */
 	COPY_OVERFLOWED,
 };
 
-/* Whether the copy lacks writes, and gets no more. */
+/* Returns whether the copy lacks writes, and gets no more. */
 static inline bool copy_state_is_broken(enum copy_state state)
 {
 	return state >= COPY_REFUSED;
 }
 
-/* Times are of the monotonic clock, in milliseconds, as dataplane_serve_until() has them.
+/* This is the progress of one outgoing copy. Times are milliseconds of the monotonic clock.
  *
  * Thread safety: each field is naturally atomic, and written by the partition's worker.
  */
 struct copy_status {
-	/* This is the copy's number. */
+	/* This number identifies the copy to its sender and its receiver. */
 	uint64_t copy;
 	enum copy_state state;
 	/* The receiver last acknowledged something new at this time, or never if it is 0. */
 	uint64_t answered_ms;
-	/* The copy has all writes up to this one. */
+	/* The receiver has acknowledged all writes of the partition up to this version. */
 	uint64_t version_acked;
 	/* This is the reason for COPY_REFUSED. It is 0 if the stream has overflowed. */
 	enum wire_refusal_reason refusal;

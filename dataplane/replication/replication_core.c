@@ -15,7 +15,7 @@
 #include "dataplane/replication/replication_wait.h"
 #include "dataplane/transport/transport_peer_room.h"
 
-/* Commands wait so long for copies to acknowledge. */
+/* A command of the control plane waits at most so long for a copy to catch up. */
 #define AWAIT_MS 500u
 
 /* ---- setting up and ending ---- */
@@ -147,7 +147,7 @@ static bool is_late(const struct core *core, const struct partition_command *com
 	return core->now_ms >= command->stuck_since_ms + AWAIT_MS;
 }
 
-/* Whether the copy has all that was written before the command began. */
+/* Returns whether the copy has all that was written before the command began. */
 static bool has_caught_up(const struct core *core, const struct copy_out *out,
 			  const struct partition_command *command)
 {
@@ -355,8 +355,8 @@ bool replication_core_may_apply(const struct core *core, const struct partition 
 bool replication_core_awaits_eviction(const struct core *core, const struct partition *partition,
 				      struct partition_command *command)
 {
-	/* Only an owner with backups evicts for another node. A batch that has begun, or waits for
-	 * memory, goes on.
+	/* A batch waits for eviction only if the cluster keeps backups, and only if the batch has
+	 * neither begun nor waited for memory.
 	 */
 	return core->has_backups && partition_is_copy(partition) && command->records_applied == 0 &&
 	       command->stuck_since_ms == 0 &&

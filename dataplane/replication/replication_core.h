@@ -9,8 +9,8 @@
 
 #include "dataplane/replication/replication_state.h"
 
-/* Gives a core what it needs for copies, unless it has it: before the first command about them (the
- * control thread). 0 or -ENOMEM.
+/* Creates the worker's replication state, unless it exists. The control thread calls this before
+ * the first command about copies. Returns 0 or -ENOMEM.
  */
 int replication_core_prepare(struct core *core, const struct copy_settings *settings,
 			     bool has_backups);
@@ -20,7 +20,9 @@ void replication_core_destroy(struct replication *replication);
  * what replication_stream_supply.h borrows. Pure.
  */
 uint64_t replication_core_bytes_max(uint32_t payload_size);
-/* Makes memory that the worker waits for. Returns whether it did anything (housekeeper). */
+/* Allocates streams and blocks that the worker has asked for, on the housekeeping thread. Returns
+ * whether it has made any.
+ */
 bool replication_core_housekeeping(struct core *core);
 
 /* Ends a turn: applies incoming COPYs, and puts outgoing ones and released replies into core->tx.
@@ -32,15 +34,16 @@ bool replication_core_turn(struct core *core);
 bool replication_core_command(struct core *core, struct partition *partition,
 			      struct partition_command *command);
 
-/* Whether the import may take a batch: a new backup does not get the reserve of shard_copy.h. */
+/* Returns whether a batch of imported items may be stored in the partition. A new backup is refused
+ * if it would use the memory reserve of shard_copy.h.
+ */
 bool replication_core_may_apply(const struct core *core, const struct partition *partition);
-/* Whether a PARTITION_APPLY has to wait. A full cache can evict only from the partitions that it
- * owns. If a new copy arrived faster than its owner evicts, those partitions would pay for all of
- * it, also with items that are in use.
+/* Returns whether a batch of an incoming copy must wait for its owner to evict. A full cache evicts
+ * only from partitions that it owns, so a fast copy would otherwise push out their items.
  */
 bool replication_core_awaits_eviction(const struct core *core, const struct partition *partition,
 				      struct partition_command *command);
-/* Whether the worker sends or takes a copy that is not whole yet. */
+/* Returns whether the worker sends or takes a copy that is not whole yet. */
 bool replication_core_is_syncing(const struct core *core);
 
 /* Ends the incoming copy when this node becomes the partition's owner. Returns the last owner's

@@ -13,7 +13,8 @@
 
 #include "storage/partition_databases.h"
 
-/* A copy that no reply waits for leaves this share of a stream to the others. */
+/* A copy that no reply waits for must leave 1/NEEDED_SHARE of a stream's room to the other copies.
+ */
 #define NEEDED_SHARE 4u
 
 static struct replication_feed *feed_of(struct partition_listener *listener)
@@ -65,7 +66,7 @@ static void put_item(struct replication_feed *feed, const struct item *item)
 
 /* ---- what the partition tells ---- */
 
-/* Whether 'item' has the same value as 'old', so that the copy has those bytes already. */
+/* Returns whether 'item' has the same value as 'old', so that the copy has those bytes already. */
 static bool keeps_value(const struct replication_feed *feed, const struct item *item,
 			const struct item *old)
 {
@@ -107,8 +108,8 @@ static void put_parts(struct replication_feed *feed, uint64_t id, uint32_t count
 	put(feed, &record);
 }
 
-/* Whether the item is small, has no extended metadata, and has another value than 'old'. That is so
- * for most writes.
+/* Returns whether the item is small, has no extended metadata, and has another value than 'old'.
+ * That is so for most writes.
  */
 static bool is_plain_and_new(const struct item *item, const struct item *old)
 {
@@ -124,7 +125,9 @@ static bool is_plain_and_new(const struct item *item, const struct item *old)
 static __rte_noinline void put_write(struct replication_feed *feed, const struct item *item,
 				     const struct item *old)
 {
-	/* This is the owner's thread, so it may mark the part as lent. */
+	/* The cast drops const so that the part can be marked as lent to the stream. That is safe,
+	 * because this thread is the partition's only writer.
+	 */
 	if ((item_flags(item) & ITEM_PART) && feed->is_needed && !feed->is_broken &&
 	    replication_stream_put_part(feed->stream, feed->name, (struct item *)item, *feed->turn))
 		return;
@@ -152,7 +155,7 @@ static void put_flush(struct replication_feed *feed, const struct record *flush)
 		.value_size = flush->value_size,
 	};
 
-	/* An export begins with earlier flushes. */
+	/* Keep the highest version, because a full sync begins by sending old flushes. */
 	if (flush->version > feed->removed)
 		feed->removed = flush->version;
 	put(feed, &record);
@@ -282,8 +285,9 @@ void replication_feed_begin_sync(struct replication_feed *feed, uint32_t backlog
 	partition_begin_export(feed->partition, &feed->export, 0);
 }
 
-/* No item of the next scan may overtake a flush. A feed that has left nothing out goes on sending
- * every write, so it must not wait for a backlog that only leaving items out would remove.
+/* Returns whether the backlog is small enough for the full sync to go on. If another scan is
+ * needed, the last flush must be acknowledged too, so that no item overtakes it. Otherwise the
+ * limit is looser, because a feed that leaves nothing out cannot shrink its backlog.
  */
 bool replication_feed_has_drained(const struct replication_feed *feed)
 {

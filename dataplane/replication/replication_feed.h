@@ -10,9 +10,8 @@
 #include "storage/partition_export.h"
 #include "storage/partition_listener.h"
 
-/* A queue in the stream shows that a worker is overloaded, and the writes that are sent twice are a
- * part of its load. So during this many scans the feed leaves items out as soon as its backlog
- * exceeds the stream's size. Each scan is shorter than the one before, and so is the overload.
+/* During so many first scans of a full sync, the feed leaves new writes to the next scan as soon as
+ * its backlog exceeds the stream's size. That relieves an overloaded worker.
  */
 #define REPLICATION_FEED_YIELDING_SCANS 4u
 
@@ -29,10 +28,10 @@
 struct replication_feed {
 	/* This must be the first field, because the listener is cast to the feed. */
 	struct partition_listener listener;
-	/* This is NULL if the feed is closed. */
+	/* The feed sends the writes of this partition. It is NULL if the feed is closed. */
 	struct partition *partition;
 	struct replication_stream *stream;
-	/* This links the feeds of one partition. The first one listens for all. */
+	/* This is the partition's next feed. The first feed gets the writes and passes them on. */
 	struct replication_feed *next;
 	/* This points to the number of the worker's present turn. */
 	const uint64_t *turn;
@@ -44,19 +43,22 @@ struct replication_feed {
 	/* A write found no room in the stream: the copy lacks it. */
 	bool is_broken;
 
-	/* The remaining fields belong to the full sync. */
+	/* During the full sync, this receives the writes that the partition's scan will not find.
+	 */
 	struct partition_export export;
 	bool is_syncing;
 	uint32_t backlog_max;
 	uint32_t rescans;
-	/* This is the version of the first item that was left out, or 0. */
+	/* This is the version of the first write that was left to the next scan because the stream
+	 * was backed up, or 0 if there is none.
+	 */
 	uint64_t missed;
-	/* The last flush was put into the stream in this turn. */
+	/* The full sync last put a flush into the stream in this turn of the worker. */
 	uint64_t flushed_turn;
 };
 
-/* From now on the partition's writes are sent, to a copy that has all that is there. '*turn'
- * outlives the feed.
+/* Begins to send the partition's new writes through 'stream' to the copy 'name'. '*turn' is the
+ * worker's count of turns, and must outlive the feed.
  */
 void replication_feed_open(struct replication_feed *feed, struct partition *partition,
 			   struct replication_stream *stream, struct copy_name name,
@@ -68,14 +70,14 @@ void replication_feed_close(struct replication_feed *feed);
  * struct copy_settings.
  */
 void replication_feed_begin_sync(struct replication_feed *feed, uint32_t backlog_max);
-/* Whether the stream has drained far enough to scan again or to end the full sync. */
+/* Returns whether the stream has drained far enough to scan again or to end the full sync. */
 bool replication_feed_has_drained(const struct replication_feed *feed);
-/* Begins another export, of the items that were missed. */
+/* Begins another scan of the full sync, for the writes that were left out of a backed-up stream. */
 void replication_feed_sync_again(struct replication_feed *feed);
 /* Ends the full sync. From now on the feed carries every write in order. */
 void replication_feed_end_sync(struct replication_feed *feed);
 
-/* Whether half of the stream is free. */
+/* Returns whether half of the stream is free. */
 bool replication_feed_has_room(const struct replication_feed *feed);
 
 /* Sends a record that changes no item, such as the answer to a write. */

@@ -10,10 +10,10 @@
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
 
-/* Replication calls nothing of the request path back. On a node that keeps no backups each of these
- * is one comparison.
+/* These hooks never call back into the request path. On a node without backups each costs one
+ * comparison.
  *
- * Thread safety: only the core's own thread uses this.
+ * Thread safety: only the core's own thread uses them.
  */
 
 /* ---- before a write ---- */
@@ -35,14 +35,14 @@ static inline enum write_admission replication_admit(struct core *core,
 	return replication_wait_sheds(core, request) ? WRITE_SHED : WRITE_PUT_OFF;
 }
 
-/* Whether a write to another node's partition may be forwarded there. */
+/* Returns whether a write to another node's partition may be forwarded there. */
 static inline bool replication_may_forward(const struct core *core, uint32_t partition)
 {
 	return !core->has_backups || replication_query_may_forward(core, partition);
 }
 
-/* WIRE_OK if the partition and its backups have memory for more items; else the answer to what
- * needs some.
+/* Returns WIRE_OK if this node and the partition's backups have memory for a write. Otherwise it
+ * returns the status with which to refuse the write.
  */
 static inline enum wire_status replication_room(struct core *core, uint32_t partition,
 						bool adds_key)
@@ -50,16 +50,17 @@ static inline enum wire_status replication_room(struct core *core, uint32_t part
 	return core->has_backups ? replication_send_room(core, partition, adds_key) : WIRE_OK;
 }
 
-/* Whether its operations need replication_before_write() and replication_after_operation(). */
+/* Returns whether the request writes on a node with backups, so that its operations need
+ * replication_before_write() and replication_after_operation().
+ */
 static inline bool replication_covers(const struct core *core, const struct request *request)
 {
 	return unlikely(core->has_backups) && request->has_dedup_slot;
 }
 
-/* Notes whether operation 'i' of the batch has to ask for room, and refuses it if the lease is
- * over. A backup may then have taken the partition, and told a client to send its write again. If
- * this node executed that write twice, its copy would be wrong, and that copy is used when all
- * others die.
+/* Refuses operation 'i' of the batch if a backup's lease is over, and notes whether memory may be
+ * short. After the lease a backup may own the partition and have a client send its write anew,
+ * which this node must not execute twice.
  */
 static inline void replication_before_write(struct core *core, uint32_t i)
 {
@@ -84,7 +85,7 @@ static inline void replication_before_piece(struct core *core, const struct requ
 		replication_wait_widen(core, request, partition, size);
 }
 
-/* Whether all parts of a value of 'size' bytes may be stored by one operation. */
+/* Returns whether all parts of a value of 'size' bytes may be stored by one operation. */
 static inline bool replication_takes_value(struct core *core, const struct request *request,
 					   uint16_t partition, uint32_t size)
 {
@@ -109,8 +110,8 @@ static inline void replication_after_operation(struct core *core, struct request
 
 /* ---- before the reply ---- */
 
-/* Notes what the batch's 'answers' must wait for. A request that spans several batches calls this
- * before each is emptied.
+/* Notes which streams the batch's 'answers' must wait for. A request that spans several batches
+ * calls this before each is emptied.
  */
 static inline void replication_note_batch(struct core *core, const struct request *request,
 					  const uint8_t *answers)
@@ -119,8 +120,8 @@ static inline void replication_note_batch(struct core *core, const struct reques
 		replication_wait_note(core, request, 0, core->batch.keys.count, answers);
 }
 
-/* Whether the reply has to wait for backups. Then its frame is for replication_hold(), with
- * '*need'.
+/* Returns whether the reply must wait for backups. If so, '*need' names the streams, and the caller
+ * passes it to replication_hold() instead of sending the reply.
  */
 static inline bool replication_before_reply(struct core *core, struct request *request,
 					    struct copy_need *need)

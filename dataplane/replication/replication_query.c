@@ -52,8 +52,8 @@ static __rte_noinline void tell_answer(const struct core *core, uint32_t i, uint
 	replication_feed_tell(feed, &record);
 }
 
-/* The write 'version' is in the open COPY of the stream, so its reply has to wait for that stream.
- * Noting this here spares replication_wait_note() its judgement.
+/* Makes the present reply wait for the stream of 'out', into which the write with 'version' has
+ * just been put. replication_wait_note() can then skip that operation.
  */
 static inline void await_write(struct replication *replication, struct copy_out *out,
 			       uint64_t version)
@@ -63,7 +63,8 @@ static inline void await_write(struct replication *replication, struct copy_out 
 	copy_need_add(&replication->noted, out->stream_slot, out->feed.name.partition);
 }
 
-/* Whether the answer to operation 'i' of the batch is OK with its version, and tells nothing else.
+/* Returns whether the answer to operation 'i' of the batch is OK with its version, and tells
+ * nothing else.
  */
 static bool is_plain_answer(const struct core *core, uint32_t i, const uint8_t *answer)
 {
@@ -158,8 +159,8 @@ static void reply_remembered(struct core *core, struct request *request,
 			    op.value_size == sizeof(uint64_t) ? wire_get_u64(op.value) : 0);
 }
 
-/* The client will send the write anew. So its first datagram has to be dropped by this node and by
- * every later owner.
+/* Answers a RECALL with "not executed", and bars the queried write here and at the backups. The
+ * client will send the write anew, so no later owner may run the original.
  */
 static void rule_out(struct core *core, struct request *request, uint16_t partition,
 		     const struct wire_query *query, uint64_t reach_ms)

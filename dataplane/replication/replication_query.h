@@ -17,8 +17,8 @@ void replication_query_note(const struct core *core, struct request *request, ui
 			    const uint8_t *answer);
 /* Executes operation 'i' of the batch, a RECALL. */
 void replication_query_answer(struct core *core, struct request *request, uint32_t i);
-/* False right after this node has lost the partition: a write that has waited here may have been
- * queried and sent anew meanwhile.
+/* Returns whether a write may be forwarded to the partition's owner. It may not just after this
+ * node has lost the partition, because its client may already have sent it anew.
  */
 bool replication_query_may_forward(const struct core *core, uint32_t partition);
 

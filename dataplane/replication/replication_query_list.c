@@ -14,10 +14,12 @@ struct entry {
 	uint64_t earlier;
 };
 
-/* Positions count from 1 for ever. The ring has those above 'expired', up to 'last'. */
+/* This is a ring of writes that must not run. Positions count up from 1 and never wrap; the ring
+ * has those above 'expired', up to 'last'.
+ */
 struct query_list {
 	struct replay_table *replay;
-	/* Unused pages of this ring stay untouched. */
+	/* This array of QUERY_LIST_MAX entries is the ring. Its unused pages stay untouched. */
 	struct entry *entries;
 	uint64_t expired;
 	uint64_t last;

@@ -7,11 +7,10 @@
 
 #include "dataplane/session/replay_window.h"
 
-/* The first datagram of such a write may still wait somewhere, and reach any later owner of the
- * partition. The replay window drops it. This list names the entries of the window that each new
- * copy of a partition has to get.
+/* A query list has the writes that were reported as not executed. Their delayed datagrams may reach
+ * any later owner, so each new copy of a partition gets the list, and drops them.
  *
- * Thread safety: one worker.
+ * Thread safety: one worker uses it.
  */
 struct query_list;
 
@@ -28,14 +27,16 @@ struct queried_write {
 	uint16_t partition;
 };
 
-/* NULL: no memory. 'replay' outlives the list. */
+/* Creates an empty list, or returns NULL without memory. 'replay' must outlive the list. */
 struct query_list *query_list_create(struct replay_table *replay, uint32_t partition_count);
-/* Accepts NULL. */
+/* Frees the list. Accepts NULL. */
 void query_list_destroy(struct query_list *list);
 /* Returns the memory of a full list. Pure. */
 uint64_t query_list_bytes_max(void);
 
-/* This worker drops the write from now on. False: the list has no room. */
+/* Makes this worker drop 'write' if it still arrives, and lists it for new copies. Returns false if
+ * the list is full.
+ */
 bool query_list_add(struct query_list *list, const struct queried_write *write, uint64_t now_ms);
 
 /* Forgets the writes of a partition that this node has dropped. A later copy brings them again. */

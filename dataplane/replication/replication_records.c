@@ -70,8 +70,8 @@ static bool may_wait(struct copy_source *source, uint64_t now_ms, uint32_t patie
 	return now_ms < source->stuck_since_ms + patience_ms;
 }
 
-/* Whether the copy is a backup of a store that has all its items. Its owner stops writing when this
- * node is full, so what still comes is bounded.
+/* Returns whether the copy is a verified backup on a node that does not evict, and so may overdraw
+ * memory. The excess is bounded, because the owner stops writing when this node is full.
  */
 static bool must_keep(const struct replication_apply *apply, uint16_t partition)
 {
@@ -80,8 +80,8 @@ static bool must_keep(const struct replication_apply *apply, uint16_t partition)
 	return taken->is_whole && taken->keeps_reserve && !shard_evicts(apply->shard);
 }
 
-/* Deals with write 'i', which has failed with 'status', and forgets those before it. False: it has
- * to wait for memory.
+/* Handles the failure of gathered write 'i': stores it by overdrawing memory, lets it wait, or
+ * refuses its copy. Returns false if it waits for memory.
  */
 static bool handle_failure(struct replication_apply *apply, uint32_t i, enum status status)
 {
@@ -125,8 +125,8 @@ bool replication_records_write(struct replication_apply *apply)
 	return true;
 }
 
-/* Not with &&: gcc would read both fields in one word, which has to wait until their stores are
- * done.
+/* Returns whether the record carries extended metadata. It avoids &&, with which gcc would load
+ * both fields as one word and stall on their pending stores.
  */
 static bool has_xmeta(const struct wire_copy_record *record)
 {
@@ -170,7 +170,7 @@ static __rte_always_inline struct copied_write *add_write(struct replication_app
 
 /* ---- records: take_*() returns false if the record has to wait for memory ---- */
 
-/* Whether the record continues the value that is being assembled from pieces. */
+/* Returns whether the record continues the value that is being assembled from pieces. */
 
 static bool is_going_on(const struct replication_apply *apply, uint16_t partition,
 			const struct wire_copy_record *record)
@@ -230,7 +230,9 @@ static __rte_always_inline bool makes_sense(const struct wire_copy_record *recor
 	uint32_t size = record_bare_size(record->value_size, has_xmeta(record));
 	struct large_manifest manifest;
 
-	/* The last piece may have less than the extended metadata. */
+	/* The last piece of a split value may be shorter than the extended metadata, so its 'size'
+	 * is not checked here.
+	 */
 	if (record->key_size == 0 || record->key_size > KEY_SIZE_MAX ||
 	    (size > VALUE_SIZE_MAX && !(record->flags & WIRE_COPY_CONTINUED)))
 		return false;
@@ -328,8 +330,8 @@ static bool take_check(struct replication_apply *apply, uint16_t partition,
 	return true;
 }
 
-/* An answer without a version, such as NOT_FOUND, is true only after the writes before it. Returns
- * the last of those that may still fail; 0 = none.
+/* Returns the highest version among the partition's writes that are batched but not stored yet, or
+ * 0. An answer without a version, such as NOT_FOUND, is valid only if those succeed.
  */
 static uint64_t version_gathered(const struct replication_apply *apply, uint16_t partition)
 {
@@ -367,7 +369,7 @@ static __rte_always_inline bool take_answer(struct replication_apply *apply, uin
 	return true;
 }
 
-/* Makes the write of the record, and then its answer. */
+/* Applies a PUT_ANSWERED record: batches its write, and logs the owner's answer to that write. */
 static __rte_always_inline bool take_put_answered(struct replication_apply *apply,
 						  uint16_t partition,
 						  struct wire_copy_record record)
@@ -452,7 +454,9 @@ static __rte_noinline bool take_other(struct replication_apply *apply, uint16_t 
 	return true;
 }
 
-/* Returns the byte behind the record; NULL: it makes no sense, or has to wait. */
+/* Parses the record at 'at', and applies it if 'is_wanted'. Returns the byte behind it, or NULL if
+ * it is malformed or must wait for memory.
+ */
 static __rte_always_inline const uint8_t *take_record(struct replication_apply *apply,
 						      uint16_t partition, const uint8_t *at,
 						      const uint8_t *end, bool is_wanted)
@@ -483,7 +487,9 @@ static bool is_taken(const struct replication_apply *apply, const struct wire_co
 	       &apply->instances[taken->instance] == apply->source->instance;
 }
 
-/* Returns the byte behind the section; NULL: it makes no sense, or has to wait. */
+/* Applies the section at 'at', which has the records of one copy. Returns the byte behind it, or
+ * NULL if it is malformed or must wait for memory.
+ */
 static const uint8_t *take_section(struct replication_apply *apply, const uint8_t *at,
 				   const uint8_t *end)
 {

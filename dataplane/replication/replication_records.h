@@ -12,18 +12,19 @@ struct replication_apply;
 
 /* A record that finds no memory waits so long for what is being freed; then its copy is refused. */
 #define COPY_PATIENCE_MS 250u
-/* A store's whole backup waits so long for memory, and only while a larger index is built. */
+/* On a node that does not evict, a write to a verified backup waits at most so long for a larger
+ * index to be built. Then the copy is refused.
+ */
 #define COPY_KEPT_PATIENCE_MS 30000u
 
-/* Takes the sections of the next COPY of apply->source, or the rest of them. Their writes may only
- * be gathered. False: it is not done yet, and has to come again. One that makes no sense is never
- * done.
+/* Applies or batches the records from 'at' to 'end', which are the next datagram of apply->source.
+ * Returns false if the datagram is malformed, or must be repeated because memory is short.
  */
 bool replication_records_take(struct replication_apply *apply, const uint8_t *at,
 			      const uint8_t *end);
 
-/* Does the writes that were gathered. False: one has to wait for memory, and the stream is set back
- * to the COPY before that write's. replication_records_take() may call this too.
+/* Stores the batch of gathered writes in the shard. Returns false if one must wait for memory; the
+ * stream then expects the datagram of that write again.
  */
 bool replication_records_write(struct replication_apply *apply);
 

@@ -14,8 +14,8 @@ static const struct replication *replication_of(const struct core *core)
 	return __atomic_load_n(&core->replication, __ATOMIC_ACQUIRE);
 }
 
-/* Returns when the stream needs a turn. An acknowledgement wakes the worker. Nothing wakes it for
- * replies that wait for a buffer, or for room in another stream.
+/* Returns when the worker must next run a turn for this stream. That is now if replies wait for a
+ * buffer or for room in another stream, because no packet would wake the worker for those.
  */
 static uint64_t stream_slot_due_ms(const struct core *core, const struct stream_slot *stream_slot,
 				   uint32_t idle_ms)
@@ -43,8 +43,8 @@ static uint64_t stream_slot_due_ms(const struct core *core, const struct stream_
 	return RTE_MAX(due_ms, core->now_ms + 1);
 }
 
-/* Even a worker without streams must wake up regularly: the others stop sending if it seems
- * stalled.
+/* Returns when replication needs its next turn. Even a worker without streams must wake up
+ * regularly, because the other workers stop sending if it seems stalled.
  */
 uint64_t replication_rest_due_ms(const struct core *core)
 {

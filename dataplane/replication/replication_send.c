@@ -18,15 +18,15 @@
 #include "dataplane/transport/transport_peer_send.h"
 #include "storage/shard_copy.h"
 
-/* A new copy is sent at most so many writes of the query list at a time. */
+/* One call sends a new copy at most so many of the writes that outcome queries have barred. */
 #define PASSED_ON_MAX 32u
 /* A whole copy is compared with its partition at this interval. */
 #define CHECK_MS 1000u
 /* An idle stream sends so many heartbeats during one lease. */
 #define IDLE_SHARE 10u
-/* Background removals pause when fewer eighths of a stream are free. The reserve is small, because
- * two full nodes must be able to evict. It is larger with a new copy, which breaks sooner
- * (replication_feed.c).
+/* Expiry and background eviction pause when fewer than so many eighths of a stream are free. The
+ * reserve is small, because two full nodes must be able to evict. TIGHT_EIGHTHS_NEW applies while
+ * the stream carries a new copy, which overflows sooner.
  */
 #define TIGHT_EIGHTHS 1u
 #define TIGHT_EIGHTHS_NEW 3u
@@ -109,7 +109,8 @@ static struct stream_slot *find_place(struct replication *replication)
 		if (!replication->stream_slots[i].stream && i < empty)
 			empty = i;
 	}
-	/* If all places are taken, one of them has no copy, and is free when its replies have left.
+	/* Wait if there is no spare stream or no empty slot. If all slots are taken, one of them
+	 * has no copy, and becomes free when its held replies have left.
 	 */
 	if (empty == replication->stream_slot_max ||
 	    !__atomic_load_n(&replication->spare_stream, __ATOMIC_ACQUIRE)) {
@@ -128,7 +129,9 @@ static struct stream_slot *find_place(struct replication *replication)
 	return stream_slot;
 }
 
-/* Hands the memory of a free place to the housekeeping thread, which takes one at a time. */
+/* Hands an unused slot's stream to the housekeeping thread to be freed. Does nothing while that
+ * thread has not freed the previous one.
+ */
 static void retire(struct replication *replication, struct stream_slot *stream_slot)
 {
 	assert(is_free(stream_slot));
@@ -181,7 +184,7 @@ static struct stream_slot *find_stream_slot(const struct core *core,
 	return stream_slot;
 }
 
-/* A node that is missing in the routes may be back soon: until then nothing is sent. */
+/* Returns the routes' entry for the stream's receiver, or NULL while the routes lack that node. */
 static const struct route_peer *peer_of(struct core *core, struct stream_slot *stream_slot)
 {
 	const struct route_table *route = core->route;
@@ -252,7 +255,9 @@ bool replication_send_open(struct core *core, struct partition *partition,
 	return true;
 }
 
-/* While a stream is nearly full nothing expires or is evicted by itself in its partitions. */
+/* Pauses expiry and background eviction in the partition if one of its streams is nearly full, and
+ * resumes them otherwise.
+ */
 static void update_rest(struct core *core, uint32_t partition)
 {
 	const struct replication *replication = core->replication;
@@ -305,7 +310,8 @@ static bool is_stream_slot_leased(const struct core *core, const struct stream_s
 	return core->now_ms < lease_end_ms(core->replication, stream_slot);
 }
 
-/* The stream's lease covers a copy only once the CHECK of replication_send_need() is acknowledged.
+/* Returns whether this node has a lease from the backup 'out'. The stream's lease counts only once
+ * the turn in which the copy became a backup is acknowledged.
  */
 bool replication_send_is_leased(const struct core *core, const struct copy_out *out)
 {
@@ -350,9 +356,8 @@ void replication_send_end_leases(struct core *core)
 		__atomic_store_n(&replication->told[p], 0, __ATOMIC_RELEASE);
 }
 
-/* A mark is a version and the turn in which it was the newest: when that turn is done, the copy has
- * all up to it. So nobody has to look through what is acknowledged, and no reply waits much longer
- * than it must.
+/* Updates the copy's acknowledged version, and its state if it has overflowed. The copy remembers
+ * one turn with its newest version: when that turn is acknowledged, so is the version.
  */
 static void renew_mark(struct replication *replication, struct copy_out *out)
 {
@@ -432,7 +437,7 @@ enum wire_status replication_send_room(struct core *core, uint32_t partition, bo
 	const struct copy_outs *outs = &replication->out[partition];
 	enum wire_status room = WIRE_OK;
 
-	/* Ask again, because a flush may have freed memory in this turn. */
+	/* Check this node's memory again, because a flush may have freed some in this turn. */
 	if (replication->is_full)
 		room = answer_by_flags(replication_apply_fullness(replication->apply), adds_key);
 	for (const struct copy_out *out = outs->slots;
@@ -567,8 +572,8 @@ void replication_send_queried(const struct core *core, struct copy_out *out,
 							  .value_size = sizeof(value) });
 }
 
-/* Sends a new backup some of the writes that were queried before it was opened. True: it has been
- * sent all.
+/* Sends a new copy some of the writes that outcome queries had barred before it was opened. Returns
+ * true when all have been sent.
  */
 static bool pass_on_queried(const struct core *core, struct copy_out *out)
 {
@@ -607,7 +612,9 @@ void replication_send_synced(struct core *core, struct copy_out *out,
 	}
 }
 
-/* The copy is whole when the other node has acknowledged its first check. */
+/* Advances the state of a copy that no reply waits for yet. It becomes whole when the receiver has
+ * acknowledged the CHECK record that ends the full sync.
+ */
 static void look_at_new(struct core *core, struct copy_out *out)
 {
 	struct replication *replication = core->replication;
@@ -624,7 +631,7 @@ static void look_at_new(struct core *core, struct copy_out *out)
 		set_state(replication, out, COPY_WHOLE);
 }
 
-/* The next of this worker's partitions. */
+/* Returns this worker's next partition after 'partition', wrapping around at the end. */
 static uint32_t step(const struct core *core, uint32_t partition)
 {
 	uint32_t next = partition + core->shared->worker_count;
@@ -632,7 +639,7 @@ static uint32_t step(const struct core *core, uint32_t partition)
 	return next < core->shared->partition_count ? next : core->index;
 }
 
-/* Whether there is a copy that no reply waits for. */
+/* Returns whether there is a copy that no reply waits for. */
 static bool has_new(const struct replication *replication)
 {
 	uint32_t needed = 0;
@@ -642,7 +649,9 @@ static bool has_new(const struct replication *replication)
 	return replication->open_count > needed;
 }
 
-/* The next partition in 'has_new', in a circle; PARTITION_COUNT_MAX: there is none. */
+/* Returns the next partition, in rotation, that may have a copy for which no reply waits yet, or
+ * PARTITION_COUNT_MAX if there is none.
+ */
 static uint32_t find_new(const struct replication *replication)
 {
 	uint32_t from = replication->new_next;
@@ -761,8 +770,8 @@ static void look_at_workers(struct core *core)
 	replication->all_turned_ms = core->now_ms;
 }
 
-/* A stalled worker may have the frames of any partition, and the backups wait out the lease of the
- * last COPY before they take over. So the whole node falls silent soon after one worker does.
+/* Returns whether another worker has stalled, so that this one must stop sending to backups. The
+ * stalled one may hold frames of any partition, and backups take over only after a silence.
  */
 static bool waits_for_worker(const struct core *core)
 {
@@ -793,9 +802,7 @@ void replication_send_tick(struct core *core)
 					      : RTE_MIN(answered_ms, stream_slot->answered_ms);
 	}
 	__atomic_store_n(&replication->all_answered_ms, answered_ms, __ATOMIC_RELAXED);
-	/* One partition is looked at for each millisecond, also for those that the worker has
-	 * rested.
-	 */
+	/* Check the copies of one partition for each elapsed millisecond, including time asleep. */
 	for (uint64_t i = RTE_MIN(core->now_ms - replication->ticked_ms, own_count); i > 0; i--)
 		look_at_next(core);
 	replication->ticked_ms = core->now_ms;
@@ -803,8 +810,8 @@ void replication_send_tick(struct core *core)
 
 /* ---- datagrams ---- */
 
-/* A stream packet is copied, for the driver frees what it sent. Without a buffer it is lost, and
- * retransmitted.
+/* Sends the stream's pending datagrams to 'peer'. Each is copied, because the driver frees what it
+ * has sent. One that finds no buffer counts as lost, and is repeated later.
  */
 static void transmit(struct core *core, struct stream_slot *stream_slot,
 		     const struct route_peer *peer)

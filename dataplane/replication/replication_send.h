@@ -16,35 +16,38 @@ bool replication_send_open(struct core *core, struct partition *partition,
 			   struct partition_command *command);
 /* Ends an outgoing copy. Accepts a copy that is not open. */
 void replication_send_end(struct core *core, struct copy_out *out);
-/* Does PARTITION_COPY_SYNCED. */
+/* Ends the copy's full sync after a scan, or begins another scan if writes were left out.
+ * command->is_ok says whether either was possible, and command->is_done that none was left out.
+ */
 void replication_send_synced(struct core *core, struct copy_out *out,
 			     struct partition_command *command);
-/* Replies wait for the copy from now on. */
+/* Makes replies wait for the acknowledgements of the copy 'out' from now on. */
 void replication_send_need(struct core *core, struct copy_out *out);
 /* Recomputes which versions the partition's copies have, in their status and in replication->told.
  */
 void replication_send_renew(struct core *core, uint32_t partition);
-/* Whether this node may answer for the copy's partition without asking. */
+/* Returns whether the backup 'out' has acknowledged recently enough that it cannot have taken over
+ * the partition.
+ */
 bool replication_send_is_leased(const struct core *core, const struct copy_out *out);
-/* The answer to a write: WIRE_OK if each backup has acknowledged a datagram that was sent within
- * the last lease. Else WIRE_RETRY, because a stream that is new will soon answer, and a silent
- * backup will soon be given up. After two leases a backup may be the owner, and WIRE_UNAVAILABLE
- * sends clients there.
+/* Returns WIRE_OK if the leases from all backups of the partition allow a write. If one has run out
+ * it returns WIRE_RETRY, and after twice the lease's time WIRE_UNAVAILABLE, because that backup may
+ * be the owner by then.
  */
 enum wire_status replication_send_judge_lease(const struct core *core, uint32_t partition);
 /* Is called when the clock has moved. If a stream's lease is over, this clears replication->told,
  * so that no reply skips the check for backups.
  */
 void replication_send_end_leases(struct core *core);
-/* Whether this node or a backup of the partition has said that it is full. Only then is the next
- * function needed.
+/* Returns whether this node or a backup of the partition has reported that it is full. Only then
+ * does a write need replication_send_room().
  */
 bool replication_send_may_be_full(const struct core *core, uint32_t partition);
-/* Whether the node at 'ipv4' has a backup of the partition that replies wait for. */
+/* Returns whether the node at 'ipv4' has a backup of the partition that replies wait for. */
 bool replication_send_is_backup(const struct core *core, uint32_t partition, uint32_t ipv4);
-/* The answer to a write that needs memory, and perhaps a new entry in the index. WIRE_OK if this
- * node and the partition's backups have room for it. Else WIRE_RETRY if all that have none are
- * freeing some, or WIRE_NO_SPACE. It counts a NO_SPACE whose cause is a backup.
+/* Returns WIRE_OK if this node and the partition's backups have memory for a write, and with
+ * 'adds_key' an index entry. Otherwise it returns WIRE_RETRY if all full ones are freeing memory,
+ * or else WIRE_NO_SPACE, which it counts if a backup is the cause.
  */
 enum wire_status replication_send_room(struct core *core, uint32_t partition, bool adds_key);
 /* Processes a COPIED, which acknowledges a stream's datagrams. Takes 'mbuf'. */
@@ -65,9 +68,11 @@ static inline uint64_t replication_send_beat_after(uint64_t ms, uint32_t idle_ms
 {
 	return ms - ms % idle_ms + idle_ms;
 }
-/* When the clock has moved: checks backups, keeps streams alive. */
+/* Runs the timers of outgoing streams: retransmissions, heartbeats and periodic comparisons of
+ * copies. The worker calls it whenever its clock has advanced.
+ */
 void replication_send_tick(struct core *core);
-/* Puts datagrams into core->tx as long as there is room. */
+/* Puts the streams' pending datagrams into the transmit buffer core->tx, while that has room. */
 void replication_send_transmit(struct core *core);
 
 #endif

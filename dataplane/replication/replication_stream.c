@@ -17,7 +17,7 @@
 #include "storage/bytes.h"
 #include "storage/item.h"
 
-/* Without borrowing, a stream holds so many full payloads, up to so many bytes. */
+/* Without borrowing, a stream holds PAYLOADS_MIN full datagrams, but at most OWN_SIZE_MAX bytes. */
 #define PAYLOADS_MIN 128u
 #define OWN_SIZE_MAX (384u << 10)
 /* A stream reserves room for one value in pieces: PIECES_MAX COPYs, but at most PIECES_SIZE_MAX
@@ -25,14 +25,15 @@
  */
 #define PIECES_MAX 12u
 #define PIECES_SIZE_MAX (28u << 10)
-/* For large values a stream grows up to so many times what it has carried in one measurement,
- * within these sizes.
+/* For large values a stream grows to WIDE_MEASURES times the bytes acknowledged in one measuring
+ * interval, but at most to WIDE_SIZE_MAX. A sender that waits for it is allowed WIDE_SIZE_FIRST.
  */
 #define WIDE_MEASURES 16u
 #define WIDE_SIZE_FIRST (2u << 20)
 #define WIDE_SIZE_MAX (4u << 20)
 #define FIRST_SECTION (WIRE_HEADER_SIZE + WIRE_COPY_HEAD_SIZE)
-/* A stream's blocks go round and leave the cache, so a record fetches the lines of later ones. */
+/* Adding a record prefetches memory so many bytes ahead, because reused blocks have left the cache.
+ */
 #define RECORDS_AHEAD_SIZE 256u
 
 /* A stream counts as unheard after so long without an acknowledgement. */
@@ -48,28 +49,30 @@
 /* This is a COPY datagram in the stream's queue. */
 struct kept {
 	struct queued queued;
-	/* This borrowed part has the end of the payload. It may be NULL. */
+	/* This part of a large value is borrowed from the shard, and supplies the datagram's last
+	 * bytes. It is NULL if 'payload' has them all.
+	 */
 	struct item *part;
-	/* The COPY was opened in this turn. */
+	/* The datagram was begun in this turn of the worker. */
 	uint64_t turn;
-	/* It was first sent at this time. */
+	/* The datagram was first sent at this time. */
 	uint64_t sent_ms;
-	/* This is 'sent_ms' by the item clock. */
+	/* The datagram was first sent at this time of the item clock. */
 	uint64_t item_ms;
-	/* It was last sent at this time, modulo 2^32. */
+	/* The datagram was last sent at this time, modulo 2^32. */
 	uint32_t last_ms;
-	/* Its acknowledgement takes so many bytes off the stream's backlog. */
+	/* The datagram accounts for so many bytes of records that no reply waits for. */
 	uint32_t backlog;
-	/* The payload has so many bytes, once the COPY is closed. */
+	/* The datagram has so many bytes. This is set when it takes no more records. */
 	uint16_t size;
 	bool is_repeated;
-	/* It is one frame, and was first sent when no other was on its way. */
+	/* The datagram fits one frame, and was first sent when no other was in flight. */
 	bool is_single;
 	uint8_t payload[];
 };
 
-/* Numbers: acked < next <= closed + 1, and next <= sent_max + 1. The queue begins with number acked
- * + 1, and the open COPY is its last.
+/* This is the sender's state of a stream. Its queue runs from datagram acked + 1 to the one being
+ * filled. Always acked < next <= closed_last + 1, and next <= sent_max + 1.
  */
 struct replication_stream {
 	/* This must be the first field: see replication_stream_stats(). */
@@ -89,57 +92,62 @@ struct replication_stream {
 	/* The COPY with this number is sent next. */
 	uint64_t next;
 	uint64_t closed_last;
-	/* This is the highest number that was ever sent. */
+	/* This is the highest number of a datagram that was ever sent. */
 	uint64_t sent_max;
 
-	/* This is COPY number next - 1. It is invalid once that is acknowledged. */
+	/* This is the datagram that was sent last. The pointer is invalid once it is acknowledged.
+	 */
 	struct kept *sent_last;
 
 	/* Throughput and round trip call for a stream of so many bytes. */
 	uint64_t wanted;
-	/* The closed COPYs take so many bytes. */
+	/* The finished, unacknowledged datagrams take so many bytes. */
 	uint64_t used;
-	/* So many bytes were acknowledged since 'measured_ms'. */
+	/* So many bytes were acknowledged in the present interval of measuring throughput. */
 	uint64_t carried;
-	/* So many bytes were acknowledged in the previous measurement. */
+	/* So many bytes were acknowledged in the previous interval of measuring throughput. */
 	uint64_t carried_before;
-	/* replication_stream_widen() asks for so many bytes. It is 0 if no large value waits. */
+	/* A burst of large values calls for a stream of so many bytes. It is 0 without a burst. */
 	uint64_t wide;
 	uint64_t measured_ms;
 	bool is_awaited;
-	/* The pool could not lend enough for 'wanted' and the backlog. */
+	/* The pool could not lend the stream as much memory as it needs. */
 	bool is_short;
 
-	/* The open COPY has so many bytes. It is 0 if none is open. */
+	/* The datagram that is being filled has so many bytes. It is 0 if there is none. */
 	uint32_t size;
-	/* The open COPY's last section begins at this offset. It is 0 if there is none. */
+	/* The last section, a run of one copy's records, begins at this byte of the datagram that
+	 * is being filled. It is 0 if there is none.
+	 */
 	uint32_t section_at;
-	/* The last record of that section begins at this offset. */
+	/* The last record begins at this byte of the datagram that is being filled. */
 	uint32_t record_at;
-	/* The last section belongs to this copy. */
+	/* This is the number of the copy for which the last record was added. */
 	uint64_t copy;
-	/* The last section has so many records. */
+	/* The datagram that is being filled has so many records in its last section. */
 	uint16_t record_count;
-	/* The open COPY has so many sections. */
+	/* The datagram that is being filled has so many sections, each with one copy's records. */
 	uint32_t section_count;
 
 	struct replication_window window;
-	/* The COPYs after 'acked' and before 'next' fill so many frames. */
+	/* The datagrams in flight fill so many frames, not counting those due to be repeated. */
 	uint32_t frames;
-	/* The COPYs after 'acked' and up to 'sent_max' fill so many frames. */
+	/* All datagrams that were sent and are not acknowledged fill so many frames. */
 	uint32_t frames_sent;
-	/* See replication_stream_limit_flight(). */
+	/* The stream stops sending at so many frames in flight, whatever its window allows. */
 	uint32_t frames_max;
-	/* The COPYs from this number on were sent again because of a gap. */
+	/* The receiver last reported the datagram with this number as missing, and the stream went
+	 * back to it.
+	 */
 	uint64_t gap_at;
 	/* The retransmission timer runs from this time. */
 	uint64_t progress_ms;
 	bool is_unheard;
-	/* These are the flags of the last COPIED. */
+	/* These are the WIRE_COPIED_* flags of the receiver's last acknowledgement. */
 	uint8_t flags;
 };
 
-/* Bytes in the queue, of a COPY with a payload of 'size'. */
+/* Returns how many bytes a datagram of 'size' bytes takes in the stream's queue. */
 static uint32_t kept_size(uint32_t size)
 {
 	return RTE_ALIGN((uint32_t)offsetof(struct kept, payload) + size, 8);
@@ -270,7 +278,8 @@ uint32_t replication_stream_room_max(const struct replication_stream *stream)
 	return room_of(stream, stream->stats.limit);
 }
 
-/* Parts may fill only half of a stream. Half of the pool is left to backlogs and to held replies.
+/* Grows the stream to twice what it must hold, because parts of large values may fill only half of
+ * it. It does not grow once half of the pool is lent: backlogs and held replies need the rest.
  */
 void replication_stream_widen(struct replication_stream *stream, uint32_t size, bool is_paced)
 {
@@ -367,7 +376,9 @@ static void close_copy(struct replication_stream *stream)
 	stream->size = 0;
 }
 
-/* Whether the record belongs to the last section of the open COPY. */
+/* Returns whether a record for the copy 'name' can join the last section of the unfinished
+ * datagram.
+ */
 static bool goes_on(const struct replication_stream *stream, struct copy_name name)
 {
 	return stream->copy == name.copy && stream->size > 0 && stream->section_at > 0 &&
@@ -382,7 +393,9 @@ static bool fits(const struct replication_stream *stream, struct copy_name name,
 	       stream->size + WIRE_COPY_SECTION_SIZE + size <= stream->payload_size_max;
 }
 
-/* Counts a record of 'size' bytes, which fits the open COPY, and returns its place. */
+/* Reserves 'size' bytes for a record in the unfinished datagram, which must have room, and returns
+ * where to write it.
+ */
 static __rte_always_inline uint8_t *add_record(struct replication_stream *stream,
 					       struct copy_name name, uint32_t size)
 {
@@ -426,7 +439,7 @@ static __rte_always_inline bool put_whole(struct replication_stream *stream, str
 	return true;
 }
 
-/* Bytes of the largest record. */
+/* Returns the size in bytes of the largest record that fits one datagram. */
 static uint32_t record_size_max(const struct replication_stream *stream)
 {
 	return stream->payload_size_max - FIRST_SECTION - WIRE_COPY_SECTION_SIZE;
@@ -636,7 +649,8 @@ const struct item *replication_stream_sent_part(const struct replication_stream 
 
 /* ---- answers ---- */
 
-/* Removes so many COPYs, and returns the last of them, which stands until the next one is opened.
+/* Removes the 'count' oldest datagrams, and returns the last of them. That stays readable until the
+ * next datagram is begun.
  */
 static const struct kept *forget(struct replication_stream *stream, uint64_t count)
 {

@@ -33,9 +33,11 @@
  */
 struct replication_stream;
 
-/* Datagrams have 'payload_size_max' bytes at most, up to half a block. NULL: no memory. */
+/* Creates a stream for datagrams of up to 'payload_size_max' bytes, which must not exceed half of
+ * BLOCK_SIZE_BYTES. Returns NULL without memory.
+ */
 struct replication_stream *replication_stream_create(uint32_t payload_size_max);
-/* Accepts NULL. */
+/* Frees the stream. Accepts NULL. */
 void replication_stream_destroy(struct replication_stream *stream);
 /* Returns about how many bytes a stream has without borrowing. Pure. */
 uint32_t replication_stream_own_size(uint32_t payload_size_max);
@@ -46,9 +48,9 @@ void replication_stream_set_pool(struct replication_stream *stream, struct block
 struct shard;
 void replication_stream_set_shard(struct replication_stream *stream, struct shard *shard);
 
-/* Begins with number 1, and forgets what it had. 'id' is higher than those of all streams between
- * the same two workers before. Its datagrams are no larger than the other end takes:
- * 'other_size_max' bytes, or 0 when that is not known.
+/* Empties the stream, and numbers its datagrams from 1 again. 'id' must exceed that of every
+ * earlier stream between the same two workers. 'other_size_max' is the receiver's largest datagram
+ * in bytes, or 0 if unknown.
  */
 void replication_stream_begin(struct replication_stream *stream, uint32_t id,
 			      uint32_t other_size_max);
@@ -67,42 +69,45 @@ uint32_t replication_stream_room(const struct replication_stream *stream);
 /* Bytes of records that an empty stream takes. */
 uint32_t replication_stream_room_max(const struct replication_stream *stream);
 
-/* Large values come in bursts, so the stream borrows room for 'size' more bytes of them, unless its
- * link is slow. 'is_paced' says that their sender waits for this stream, which then need not have
- * proved its speed.
+/* Grows the stream for a burst of 'size' more bytes of large values, unless its link is slow. With
+ * 'is_paced', their sender waits for the stream, which may then grow before its speed is measured.
  */
 void replication_stream_widen(struct replication_stream *stream, uint32_t size, bool is_paced);
 
 /* Limits the bytes in flight to about 'size', whatever the window allows. */
 void replication_stream_limit_flight(struct replication_stream *stream, uint64_t size);
-/* The round trip without queues, as far as that is known; 0 before the first answer. */
+/* Returns the estimated round trip without queueing delay, or 0 before the first acknowledgement.
+ */
 uint32_t replication_stream_round_trip_ms(const struct replication_stream *stream);
-/* Bytes that are not acknowledged. */
+/* Returns how many bytes in the stream are not acknowledged yet. */
 uint64_t replication_stream_used(const struct replication_stream *stream);
 
-/* Adds a record, which is copied. One that fits no datagram goes in pieces. False: no room, and
- * nothing was added.
+/* Copies a record into the stream, in pieces if it fits no datagram. Returns false, and adds
+ * nothing, if there is no room.
  */
 bool replication_stream_put(struct replication_stream *stream, struct copy_name name,
 			    const struct wire_copy_record *record, uint64_t turn);
 
-/* Works like replication_stream_put(), for a record that no reply waits for. */
+/* Adds a record that no reply waits for, and counts it as backlog, for which the stream borrows
+ * extra memory. Returns false if there is no room.
+ */
 bool replication_stream_put_backlog(struct replication_stream *stream, struct copy_name name,
 				    const struct wire_copy_record *record, uint64_t turn);
-/* Whether replies wait for some of its records. These queue behind the backlog, which then should
- * be no larger than the stream.
+/* Tells the stream whether replies wait for some of its records. If so, it tolerates fewer other
+ * records, because those delay the replies.
  */
 void replication_stream_set_awaited(struct replication_stream *stream, bool is_awaited);
-/* Bytes of backlog that the stream tolerates: its size if replies wait for it or 'gives_way' is
- * set, else UINT64_MAX.
+/* Returns how many bytes of records that no reply waits for may queue up: the stream's size if it
+ * also has awaited records or 'gives_way' is set, and otherwise UINT64_MAX.
  */
 uint64_t replication_stream_backlog_max(const struct replication_stream *stream, bool gives_way);
-/* Whether the pool could not lend enough, and less than 1/'share' of the stream's own room is left.
+/* Returns whether the pool could not lend enough, and less than 1/'share' of the stream's own room
+ * is left.
  */
 bool replication_stream_is_cramped(const struct replication_stream *stream, uint32_t share);
 
-/* Adds the ANSWER "OK" with 'version' to the last record, if that makes a PUT_ANSWERED. False: it
- * needs a record of its own.
+/* Attaches the answer OK for the write 'tag' to the stream's last record, if that is the PUT of
+ * 'version'. Returns false if the answer needs a record of its own.
  */
 bool replication_stream_join_answer(struct replication_stream *stream, struct copy_name name,
 				    uint64_t version, uint64_t tag);
@@ -121,18 +126,19 @@ bool replication_stream_put_item(struct replication_stream *stream, struct copy_
 bool replication_stream_put_part(struct replication_stream *stream, struct copy_name name,
 				 struct item *part, uint64_t turn);
 
-/* Makes sure that a COPY is sent that was closed in this turn or later, though it may be empty: its
- * acknowledgement tells that the other node still takes what is sent. False: no room.
+/* Makes sure that a new datagram will be sent, even an empty one, whose acknowledgement shows that
+ * the receiver still accepts the stream. Returns false if there is no room.
  */
 bool replication_stream_ask(struct replication_stream *stream, uint64_t turn);
 
-/* Whether the other end has said that it takes WIRE_COPY_USE. */
+/* Returns whether the receiver evicts, and so wants to be told which items are used. */
 bool replication_stream_wants_use(const struct replication_stream *stream);
 
-/* Whether there may be something to send. */
+/* Returns whether the stream has a datagram to send and its window allows that. */
 bool replication_stream_has_more(const struct replication_stream *stream);
 
-/* Whether it has repeated a COPY, and heard nothing new for a quarter of a second. */
+/* Returns whether the stream has timed out with no new acknowledgement for a quarter of a second.
+ */
 bool replication_stream_is_unheard(const struct replication_stream *stream);
 
 /* Returns the next datagram to send, of '*size' bytes, or NULL. It is valid until the next call.
@@ -145,8 +151,8 @@ uint8_t *replication_stream_next(struct replication_stream *stream, uint64_t now
  */
 const struct item *replication_stream_sent_part(const struct replication_stream *stream);
 
-/* The COPYs that are first sent from now on tell an item clock that is 'shift_ms' ahead of
- * 'now_ms', modulo 2^64.
+/* Sets how far the item clock is ahead of the worker's clock, modulo 2^64. Each new datagram tells
+ * the receiver the item clock.
  */
 void replication_stream_set_item_shift(struct replication_stream *stream, uint64_t shift_ms);
 
@@ -156,23 +162,25 @@ void replication_stream_set_item_shift(struct replication_stream *stream, uint64
 void replication_stream_acknowledge(struct replication_stream *stream, uint64_t number,
 				    uint8_t flags, uint64_t now_ms);
 
-/* To be called when the clock moves: sends again what waits for too long, and adjusts the size. */
-void replication_stream_tick(struct replication_stream *stream, uint64_t now_ms);
-/* When replication_stream_tick() sends the COPYs that are under way again, unless an answer comes
- * first.
+/* Schedules overdue datagrams to be sent again, and adjusts the stream's size. Call it whenever the
+ * clock has advanced.
  */
+void replication_stream_tick(struct replication_stream *stream, uint64_t now_ms);
+/* Returns the time at which the datagrams in flight are repeated, unless acknowledged before. */
 uint64_t replication_stream_repeat_ms(const struct replication_stream *stream);
 
 struct replication_stream_stats {
-	/* See replication_stream_done(). */
+	/* All records up to this turn of the worker are acknowledged. UINT64_MAX means every
+	 * record.
+	 */
 	uint64_t done;
-	/* This is the stream's size in bytes, without the backlog. */
+	/* The stream may hold so many bytes, not counting records that no reply waits for. */
 	uint64_t limit;
 	/* So many unacknowledged bytes are of records that no reply waits for. */
 	uint64_t backlog;
 	/* The newest acknowledged COPY was first sent at this time. It is 0 if there is none. */
 	uint64_t acked_sent_ms;
-	/* This is 'acked_sent_ms' by the item clock. */
+	/* The newest acknowledged datagram was first sent at this time of the item clock. */
 	uint64_t acked_item_ms;
 	/* A COPY was last sent at this time, or never if it is 0. */
 	uint64_t sent_ms;
@@ -185,14 +193,16 @@ struct replication_stream_stats {
 	uint32_t underway;
 };
 
-/* The statistics are the stream's first field, so that each write can read them without a call. */
+/* Returns the stream's statistics. They are its first field, so that reading them needs no call. */
 static inline const struct replication_stream_stats *
 replication_stream_stats(const struct replication_stream *stream)
 {
 	return (const struct replication_stream_stats *)(const void *)stream;
 }
 
-/* All records up to this turn are acknowledged; UINT64_MAX: all there are. */
+/* Returns the worker's turn up to which all records are acknowledged, or UINT64_MAX if every one
+ * is.
+ */
 static inline uint64_t replication_stream_done(const struct replication_stream *stream)
 {
 	return replication_stream_stats(stream)->done;

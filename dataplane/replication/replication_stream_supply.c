@@ -11,7 +11,7 @@
 
 /* A stream's queue of held replies is sized for so many of the largest replies. */
 #define HELD_FRAMES 256u
-/* A stream and its replies have no more bytes of their own, however long the datagrams are. */
+/* A stream and its queue of held replies together ask for at most so many bytes of their own. */
 #define BOTH_SIZE_MAX (768u << 10)
 
 /* Returns the size of the largest datagram between nodes. */
@@ -27,7 +27,7 @@ static uint32_t held_size(uint32_t payload_size)
 		       BOTH_SIZE_MAX - replication_stream_own_size(payload_size));
 }
 
-/* Each of the two queues has one block more than it asks for. */
+/* Returns the bytes of a stream and its queue of held replies. Each has one extra block. */
 uint64_t stream_supply_stream_bytes(uint32_t payload_size)
 {
 	return replication_stream_own_size(payload_size) + held_size(payload_size) +
@@ -72,7 +72,9 @@ static bool free_retired(struct replication *replication)
 	return true;
 }
 
-/* NULL: the host has no memory, so it is tried again. */
+/* Allocates a spare stream and its queue of held replies. Returns the stream, or NULL without
+ * memory.
+ */
 static struct replication_stream *make_spare(const struct core *core)
 {
 	struct replication *replication = core->replication;

@@ -16,9 +16,7 @@
  */
 #define STREAM_SUPPLY_RESERVED 9u
 
-/* Bytes of one stream and of the replies that wait for it, without what they borrow from the
- * worker's pool. Pure.
- */
+/* Returns the bytes of one stream and its queue of held replies, without borrowed blocks. Pure. */
 uint64_t stream_supply_stream_bytes(uint32_t payload_size);
 
 /* Frees a retired stream, makes a wanted one, and borrows or repays their memory. Returns whether

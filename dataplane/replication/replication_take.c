@@ -69,7 +69,9 @@ static bool is_last(const struct replication *replication, uint32_t i)
 	return true;
 }
 
-/* If core->tx is full, applied COPYs stay queued, and the next call acknowledges them. */
+/* Applies the queued datagrams and acknowledges them. If the transmit buffer is full, the next call
+ * sends the remaining acknowledgements.
+ */
 void replication_take_all(struct core *core)
 {
 	struct replication *replication = core->replication;

@@ -9,7 +9,9 @@
 
 #include "dataplane/replication/replication_state.h"
 
-/* Queues a COPY for replication_take_all(). Takes 'mbuf', and the 'blank' of peer_seal_open(). */
+/* Queues a COPY datagram for replication_take_all(). Takes ownership of 'mbuf' and of 'blank', the
+ * item into which its value was decrypted, which may be NULL.
+ */
 void replication_take_receive(struct core *core, struct rte_mbuf *mbuf,
 			      const struct packet_view *view, struct item *blank);
 /* Applies the queued COPYs, and acknowledges each stream once. */

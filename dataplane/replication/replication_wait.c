@@ -18,35 +18,36 @@
 #include "dataplane/wire/wire_part.h"
 #include "storage/large_value.h"
 
-/* After so long a reply is of no use: its client has given up, or soon will. */
+/* A held reply is dropped after so long, because its client has given up or soon will. */
 #define HELD_MS_MAX 20000u
-/* A worker that has not caught up with its port for so long is overloaded, and stays so until its
- * streams have had room for so long.
+/* A worker is overloaded once it has lagged behind its port for BEHIND_MS. It then drops writes
+ * that find no room, until its streams have had room for SHEDDING_MS.
  */
 #define BEHIND_MS 2u
 #define SHEDDING_MS 100u
 /* Held replies may borrow up to so many times the size of their stream. */
 #define HELD_PER_RECORD 2u
-/* Records are so much longer than their operation: the heads of a section, a write and its answer,
- * and that answer.
+/* A write takes up to so many bytes more in a stream than in its request, for headers and its
+ * answer.
  */
 #define RECORD_MORE (WIRE_COPY_SECTION_SIZE + 2 * WIRE_COPY_RECORD_SIZE + 16u)
 
-/* Bytes of a reply's frame before and behind its answers, and of an answer that has no item's
- * value, at most.
+/* A reply's frame has at most REPLY_MORE bytes around its answers. An answer without an item's
+ * value has at most ANSWER_SIZE_MAX bytes.
  */
 #define REPLY_MORE                                                                                 \
 	(PACKET_AT_UDP_PAYLOAD + WIRE_FORWARD_SIZE + WIRE_HEADER_SIZE + WIRE_FORWARD_TAIL_SIZE)
 #define ANSWER_SIZE_MAX (WIRE_REPLY_OP_SIZE + 32u)
-/* Operations of this mean size make a stream borrow room for a burst. */
+/* A stream grows for a request whose operations average at least so many bytes. */
 #define LARGE_OPERATION_SIZE 1024u
-/* The answers to parts wait for a stream that holds more bytes. */
+/* Replies to parts of large values are held if a stream has more than so many bytes unacknowledged.
+ */
 #define PACED_SIZE (128u << 10)
 
 /* ---- room ---- */
 
-/* Whether the stream takes so many bytes more than were let in since the last turn, and its list
- * the replies of a whole batch. An empty stream takes any request: it could never have more room.
+/* Returns whether the stream has room for 'size' bytes beyond those admitted in this turn, and for
+ * holding the batch's replies. An empty stream takes any size: it could never have more room.
  */
 static bool has_room(const struct core *core, const struct stream_slot *stream_slot, uint32_t size)
 {
@@ -83,7 +84,9 @@ static uint32_t records_size(const struct core *core, const struct request *requ
 			*answers_size = core->shared->datagram_size_max;
 		if (opcode == WIRE_APPEND || opcode == WIRE_PREPEND)
 			size += core->shared->item_value_size_max;
-		/* A write that tells a CAS value also sends that, and extended metadata. */
+		/* If the answer has a CAS value, the stream also carries that and extended
+		 * metadata.
+		 */
 		else if (wire_tells_cas(&core->batch.ops[i].wire))
 			size += ITEM_XMETA_SIZE + sizeof(uint64_t);
 	}
@@ -130,16 +133,16 @@ static bool have_own_streams_room(const struct core *core, const struct request 
 	return true;
 }
 
-/* Whether the request is from a proxy. Those keep a window for each owner, so they send less when
- * their answers wait.
+/* Returns whether the request is from a proxy. Those keep a window for each owner, so they send
+ * less when their answers wait.
  */
 static bool is_paced(const struct request *request)
 {
 	return request->view->source_ipv4 == REQUEST_LOCAL_IPV4;
 }
 
-/* libgodwit sends long parts a window at a time, and the write behind them waits for the stream.
- * Their answers are not held, because it would take a part that was overtaken for lost.
+/* Returns whether the request uploads a long part of a large value, as libgodwit does a window at a
+ * time. Replies to those are not held, because libgodwit would take an overtaken part for lost.
  */
 static bool is_long_part(const struct request *request)
 {
@@ -201,7 +204,9 @@ bool replication_wait_may_write(struct core *core, const struct request *request
 	return true;
 }
 
-/* The answer is no if there is a copy that no reply waits for, because the burst would break it. */
+/* Returns whether the partition's streams can take a value of 'size' bytes at once. It returns
+ * false if there is a copy that no reply waits for, because the burst would overflow it.
+ */
 bool replication_wait_takes_value(struct core *core, const struct request *request,
 				  uint32_t partition, uint32_t size)
 {
@@ -238,7 +243,9 @@ void replication_wait_pace(struct core *core, const struct request *request, uin
 	}
 }
 
-/* A stream that is full because its backup is silent is no overload. */
+/* Returns whether all backups still acknowledge their streams. If not, a full stream is no sign
+ * that this worker is overloaded.
+ */
 static bool are_streams_moving(const struct core *core)
 {
 	const struct replication *replication = core->replication;
@@ -292,9 +299,9 @@ uint64_t replication_wait_version(const struct core *core, uint32_t i, const uin
 		       : partition_version(shard_partition(core->shard, keys->keys[i].partition));
 }
 
-/* An answer that names no version, such as NOT_A_NUMBER, may tell of the newest. A miss tells of
- * the last removal, or of the write whose item was 'found' and has expired: without that write, the
- * backup would still have the key's earlier value.
+/* Returns the version that the backup must have before 'answer' may be sent. For a miss, that is
+ * the last removal or the expired item 'found', without which the backup would have an older value.
+ * For another answer without a version, it is the partition's newest.
  */
 static uint64_t version_told(const struct copy_out *out, const uint8_t *answer, uint64_t version,
 			     const struct item *found)
@@ -304,8 +311,8 @@ static uint64_t version_told(const struct copy_out *out, const uint8_t *answer, 
 	return version ? version : partition_version(out->feed.partition);
 }
 
-/* Whether an answer is only as good as the time of the last COPY that was acknowledged: the lease
- * is over, or it tells that an item has expired, or that a write is queried.
+/* Returns whether the answer must wait for a new acknowledgement from the backup: if the lease is
+ * over, an item has expired since the last one, or a write is reported as not executed.
  */
 static bool needs_fresh_ack(const struct core *core, const struct item *found,
 			    const struct copy_out *out, const uint8_t *answer)
@@ -363,8 +370,8 @@ static __rte_noinline void judge(struct core *core, uint32_t i, const uint8_t *a
 	}
 }
 
-/* Notes what the answers have to wait for. One comparison settles those whose version the copies
- * have. A version of 0 wraps around, and so is always judged.
+/* Notes which streams the answers to operations first..end-1 must wait for. One comparison skips
+ * versions that the backups have. Version 0 wraps around in it, and so gets the full check.
  */
 static __rte_always_inline void note(struct core *core, uint32_t first, uint32_t end,
 				     const uint8_t *answer, bool tells_cas)
@@ -400,8 +407,8 @@ void replication_wait_note(struct core *core, const struct request *request, uin
 	core->replication->noted_ops = 0;
 }
 
-/* Another core cannot renew the owner's marks, so it goes by those that the owner has published. It
- * reads them after the item, so they cover every replica that the item's write had to wait for.
+/* Returns whether the partition's worker has published that replies about 'version' need not wait.
+ * Any core may call it, after reading the item, so that it covers every replica of that write.
  */
 static bool is_published(const struct core *core, const struct replication *replication,
 			 uint32_t partition, uint64_t version)
@@ -454,7 +461,7 @@ static bool waits_for(const struct replication *replication, const struct held_r
 	return false;
 }
 
-/* The first stream that the reply still waits for; STREAM_SLOT_NONE: it may go. */
+/* Returns the slot of the first stream that the reply still awaits, or STREAM_SLOT_NONE if none. */
 static uint16_t next_stream_slot(const struct replication *replication,
 				 const struct held_reply *held)
 {
@@ -476,7 +483,8 @@ static bool is_lost(const struct replication *replication, const struct held_rep
 		replication->out[held->partition].lost_turn >= held->turn);
 }
 
-/* The reply is dropped, so the repetitions of its write get no answer either. */
+/* Marks the outcome of a dropped reply's write as unknown, so its repetitions get no answer either.
+ */
 static void forget_write(struct core *core, const struct held_reply *held)
 {
 	if (held->has_dedup_slot)
@@ -525,7 +533,7 @@ void replication_wait_hold(struct core *core, const struct request *request,
 	if (likely(held)) {
 		fill(core, held, request, need);
 		core_count(&core->counters, COUNT_REPLIES_HELD);
-	} else if (request->has_dedup_slot) { /* not after replication_wait_may_write() */
+	} else if (request->has_dedup_slot) { /* Admitted writes always find room. */
 		replay_commit_unknown(core->replay, request->dedup_slot);
 	}
 	rte_pktmbuf_free(request->mbuf);
@@ -547,7 +555,9 @@ static size_t put_off(struct core *core, const struct request *request)
 	return (size_t)(to - request->reply);
 }
 
-/* The reply to a read leaves the room that writes were promised, and a block for further ones. */
+/* Returns whether a read's reply can be held, leaving the room promised to writes and one block
+ * more.
+ */
 static bool may_hold_read(const struct core *core, const struct request *request,
 			  uint16_t stream_slot)
 {
@@ -601,7 +611,9 @@ static void send_local(struct core *core, const struct held_reply *held, struct 
 	request_local_answer(core, mbuf, (size_t)held->size - PACKET_AT_UDP_PAYLOAD);
 }
 
-/* False: there is no buffer now. */
+/* Sends a held reply, and remembers it for repetitions of its write. Returns false if there is no
+ * packet buffer.
+ */
 static bool send_held(struct core *core, const struct held_reply *held)
 {
 	struct rte_mbuf *mbuf = core_allocate_datagram(core->shared, held->size);

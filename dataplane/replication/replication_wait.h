@@ -9,12 +9,13 @@
 
 #include "dataplane/replication/replication_state.h"
 
-/* Whether the request's writes and its reply find room in all their streams. If not, it is answered
- * RETRY or dropped.
+/* Returns whether the request's writes and its reply find room in all their streams. If not, it is
+ * answered RETRY or dropped.
  */
 bool replication_wait_may_write(struct core *core, const struct request *request);
-/* Whether a request without room is dropped, because the worker is overloaded. Acknowledgements
- * wait in the port's queue behind such requests, and a RETRY costs nearly as much as a write.
+/* Returns whether a request without room is dropped, because the worker is overloaded.
+ * Acknowledgements wait in the port's queue behind such requests, and a RETRY costs nearly as much
+ * as a write.
  */
 bool replication_wait_sheds(struct core *core, const struct request *request);
 /* Lets the partition's streams borrow for 'size' bytes of the request's records, if its values are
@@ -22,46 +23,47 @@ bool replication_wait_sheds(struct core *core, const struct request *request);
  */
 void replication_wait_widen(struct core *core, const struct request *request, uint32_t partition,
 			    uint32_t size);
-/* Whether all streams of the partition take a value of 'size' bytes at once, and keep room for
- * others.
+/* Returns whether all streams of the partition take a value of 'size' bytes at once, and keep room
+ * for others.
  */
 bool replication_wait_takes_value(struct core *core, const struct request *request,
 				  uint32_t partition, uint32_t size);
 
-/* A part was stored. If a stream is behind, the answer to a node's proxy waits for it, so that the
- * client sends no faster than the stream.
+/* Makes the reply to a stored part of a large value wait if a stream of the partition is behind and
+ * the sender is a proxy. The proxy then sends no faster than the stream.
  */
 void replication_wait_pace(struct core *core, const struct request *request, uint16_t partition);
-/* Whether each copy of the partition has room for so many bytes of records. */
+/* Returns whether the stream to each backup of the partition has room for 'size' bytes of records.
+ */
 bool replication_wait_may_tell(const struct core *core, uint32_t partition, uint32_t size);
-/* The version that 'answer', to operation 'i' of the batch, tells of; 0 = none. Behind a CAS value
- * that is the version of the item which the operation has found or made, or the partition's newest
- * if it has removed the item.
+/* Returns the version that 'answer', to operation 'i' of the batch, reveals, or 0 for none. If the
+ * answer has a CAS value instead, it returns the item's version, or after a removal the
+ * partition's.
  */
 uint64_t replication_wait_version(const struct core *core, uint32_t i, const uint8_t *answer);
-/* Notes what the answers to operations first..end-1 of the batch, from 'answer' on, have to wait
- * for: for requests of several batches.
+/* Notes which streams the answers to operations first..end-1 of the batch must wait for. 'answer'
+ * points to the first of them.
  */
 void replication_wait_note(struct core *core, const struct request *request, uint32_t first,
 			   uint32_t end, const uint8_t *answer);
-/* What the reply to a request that was executed has to wait for; no streams: it may go. A read that
- * cannot wait gets the answers RETRY.
+/* Returns the streams that an executed request's reply must wait for; with none it may be sent. If
+ * a read finds no room to wait, its answers are changed to RETRY.
  */
 struct copy_need replication_wait_need(struct core *core, struct request *request);
-/* Takes the request's mbuf, with the finished frame of a reply that has to wait. Its deduplication
- * slot is committed when the reply goes.
+/* Holds the request's finished reply until the streams in 'need' are acknowledged, and frees its
+ * mbuf. The deduplication slot is committed when the reply is sent.
  */
 void replication_wait_hold(struct core *core, const struct request *request,
 			   const struct copy_need *need);
-/* Lets replies go as long as core->tx has room. */
+/* Sends the held replies whose writes are acknowledged, while the transmit buffer has room. */
 void replication_wait_release(struct core *core);
 /* Keeps the held replies of a session that has ended out of the replay window. */
 void replication_wait_forget(struct core *core, uint32_t session_id, uint64_t token);
 /* Drops replies that have waited for too long, and fits their memory to the streams. */
 void replication_wait_expire(struct core *core);
 
-/* Whether any core may answer at once with a live item of the worker 'owner', or for NULL with a
- * miss.
+/* Returns whether 'core' may answer a read of 'item' without waiting for backups. 'owner' is the
+ * partition's worker, and a NULL item means a miss. Any core may ask.
  */
 bool replication_wait_may_answer(struct core *core, const struct core *owner, uint32_t partition,
 				 const struct item *item);

@@ -10,28 +10,29 @@
 
 #define WINDOW_FIRST 64u
 #define WINDOW_MAX 512u
-/* A loss does not shrink the window below this size while the queues are short. */
+/* A loss does not shrink the window below so many frames while queueing delays are short. */
 #define WINDOW_QUICK 8u
-/* A queueing delay is short below the first time, and long from the second on. */
+/* A queueing delay is short below QUEUE_SHORT_MS, and long from QUEUE_LONG_MS on. */
 #define QUEUE_SHORT_MS 25u
 #define QUEUE_LONG_MS 200u
 
-/* These bound the time-out on a quick link. Two ticks of the clock are at least one millisecond. */
+/* These bound the retransmission time-out on a quick link. The minimum is 2, because a single tick
+ * of the millisecond clock may pass at once.
+ */
 #define WAIT_MS_MIN 2u
 #define WAIT_MS_QUICK 50u
 #define PATIENCE_MAX 5u
-/* On a slow link the time-out doubles only so often, and up to this time: a few losses in a row
- * must not cost the lease.
+/* On a slow link the time-out doubles at most SLOW_PATIENCE_MAX times, and up to WAIT_MS_DOUBLED,
+ * because a few losses in a row must not cost the lease.
  */
 #define SLOW_PATIENCE_MAX 2u
 #define WAIT_MS_DOUBLED 400u
-/* The late answers after a pause of the other node must not make the next loss expensive: a round
- * trip counts as no more than twice the recent one and this, and of answers that come together only
- * the first raises it.
+/* A measured round trip counts as at most twice the recent estimate plus RISE_MS. Otherwise one
+ * pause of the receiver would make the next retransmission very late.
  */
 #define RISE_MS 200u
 #define ROUND_TRIP_MS_MAX 1500u
-/* 'longest_ms' falls by an eighth at this interval. */
+/* The estimate of the longest round trip falls by an eighth at this interval. */
 #define FORGET_MS 250u
 /* If the delay stays long for ALONE_MS with one COPY in flight, the path may have become longer.
  * 'shortest_ms' then rises, but only to LONGER_WAY_MS_MAX, because other streams may be the cause.
@@ -111,8 +112,8 @@ void replication_window_advance(struct replication_window *window,
 		resize(window, RTE_MIN(window->size, progress->underway) + 1);
 }
 
-/* A duplicate shows that the first sending was slow, and not lost. Without this, a stream whose
- * time-out is too short would repeat every COPY for ever.
+/* Counts the round trip from a repeated datagram's first sending, which the duplicate shows to have
+ * arrived. Otherwise a stream whose time-out is too short would repeat every datagram for ever.
  */
 void replication_window_note_double(struct replication_window *window, uint64_t now_ms)
 {

@@ -26,13 +26,13 @@
  * Thread safety: one thread. Time is the caller's.
  */
 struct replication_window {
-	/* At most so many COPYs may be in flight. */
+	/* The stream stops sending when its datagrams in flight fill so many frames. */
 	uint32_t size;
-	/* The stream's memory allows this size. It counts only above WINDOW_MAX. */
+	/* The window may grow to so many frames, or to WINDOW_MAX if that is more. */
 	uint32_t size_max;
-	/* So many COPYs were acknowledged since the size was last set. */
+	/* So many frames were acknowledged since the window's size was last set. */
 	uint32_t credit;
-	/* This counts time-outs in a row. Each doubles the wait. */
+	/* This counts retransmission time-outs in a row. Each doubles the next, up to a limit. */
 	uint32_t patience;
 	/* This is the shortest round trip, which is taken to have met no queue. */
 	uint32_t shortest_ms;
@@ -43,13 +43,15 @@ struct replication_window {
 	/* This is the round trip of the last COPY that was on its way alone. */
 	uint32_t single_ms;
 	/* This estimates the round trip without queues. It falls at once, and rises slowly with
-	 * 'single_ms'.
+	 * datagrams that travel alone.
 	 */
 	uint32_t way_ms;
 	uint64_t forgotten_ms;
-	/* 'recent_ms' last rose at this time. */
+	/* The estimate of the recent round trip last rose at this time. */
 	uint64_t risen_ms;
-	/* Since then, answers have been late although the window is 1. Otherwise this is 0. */
+	/* This is the time since which round trips have been long even with a window of one frame.
+	 * It is 0 if they are short or the window is larger.
+	 */
 	uint64_t alone_ms;
 	/* If the last acknowledged COPY was repeated, this is the round trip from its first
 	 * sending, else 0. It counts if both sendings turn out to have arrived.
@@ -57,19 +59,20 @@ struct replication_window {
 	uint32_t doubtful_ms;
 };
 
-/* An answer that acknowledges something new. */
+/* This describes an acknowledgement that covers new datagrams of a stream. */
 struct copy_progress {
-	/* So many COPYs are newly acknowledged. */
+	/* The newly acknowledged datagrams fill so many frames. */
 	uint32_t count;
-	/* So many COPYs were in flight before the answer. */
+	/* So many frames were in flight before the acknowledgement. */
 	uint32_t underway;
 	/* The newest acknowledged COPY was first sent so long ago. */
 	uint32_t first_ms;
-	/* It was last sent so long ago, so the round trip took at least this time. */
+	/* The acknowledged datagram was last sent so long ago, a lower bound of the round trip. */
 	uint32_t last_ms;
-	/* That COPY was repeated, so nobody knows which sending is answered. */
+	/* The newest acknowledged datagram was sent more than once, so its round trip is uncertain.
+	 */
 	bool is_repeated;
-	/* No other COPY was in flight when that one was sent. */
+	/* The newest acknowledged datagram fits one frame, and was sent with no other in flight. */
 	bool is_single;
 };
 
@@ -77,15 +80,16 @@ void replication_window_begin(struct replication_window *window);
 
 void replication_window_advance(struct replication_window *window,
 				const struct copy_progress *progress, uint64_t now_ms);
-/* A COPY has arrived twice. */
+/* Notes that the receiver got a datagram twice, so that its first sending counts as slow, not lost.
+ */
 void replication_window_note_double(struct replication_window *window, uint64_t now_ms);
 void replication_window_note_gap(struct replication_window *window, uint32_t underway);
 void replication_window_time_out(struct replication_window *window);
 
-/* Whether COPYs wait in long queues on their way. */
+/* Returns whether COPYs wait in long queues on their way. */
 bool replication_window_is_jammed(const struct replication_window *window);
 
-/* After so long without an answer a COPY is sent again. */
+/* Returns how long the stream waits for an acknowledgement before it repeats a datagram. */
 uint32_t replication_window_wait_ms(const struct replication_window *window);
 
 #endif

@@ -8,11 +8,11 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/* Returns RESP_NOTHING, or the error. 'user' NULL: the client has not logged in. Only keys among
- * the first 'word_count' words are judged.
+/* Returns RESP_NOTHING if 'user' may send the command, and otherwise NOAUTH or NOPERM. 'user' is
+ * NULL before a login. Only keys among the first 'word_count' words are checked.
  *
- * Prefixes apply to keys as clients name them, in every database. A script reaches only KEYS[1], so
- * it is judged as a write of that key.
+ * A user's key prefixes apply to keys as clients name them, in every database. A script reaches
+ * only KEYS[1], so it counts as a write of that key.
  */
 struct resp_reply resp_access_judge(const struct user *user, const struct resp_command *command,
 				    uint32_t word_count);

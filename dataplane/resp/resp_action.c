@@ -13,7 +13,7 @@
 
 static_assert((int64_t)WIRE_TTL_NEVER == RESP_TTL_NONE, "an answer's number is a ttl as it is");
 
-/* ---- on a working copy ---- */
+/* ---- running an action on a working copy ---- */
 
 static int64_t time_of(const struct resp_action *action)
 {
@@ -62,8 +62,8 @@ static struct resp_reply apply_incr(const struct resp_action *action,
 	return resp_integer(number);
 }
 
-/* Stores the first 'kept_size' bytes of the value, and 'more' behind them. Returns the new size, or
- * the error.
+/* Sets the value to its first 'kept_size' bytes followed by 'more'. Returns the new size, or an
+ * error if that is too large or memory is lacking.
  */
 static struct resp_reply extend(struct resp_working_copy *working, uint32_t kept_size,
 				struct resp_word more)
@@ -98,7 +98,9 @@ static struct resp_reply apply_float(const struct resp_action *action,
 	return reply.kind == RESP_ERROR ? reply : resp_string_or_null(working->value);
 }
 
-/* Negative offsets count from the end. */
+/* Returns the reply of GETRANGE: the value's bytes 'first' to 'last'. Negative offsets count from
+ * the end.
+ */
 static struct resp_reply range_of(struct resp_working_copy *working, int64_t first, int64_t last)
 {
 	const struct resp_word value = working->value;
@@ -296,7 +298,7 @@ struct resp_reply resp_action_apply(const struct resp_action *action,
 	return reply;
 }
 
-/* ---- as one operation ---- */
+/* ---- running an action as one operation of the UDP protocol ---- */
 
 bool resp_action_shortcut(const struct resp_action *action, struct wire_request_op *op,
 			  uint8_t numbers[16])

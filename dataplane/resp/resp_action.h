@@ -10,8 +10,8 @@
 #include "dataplane/resp/resp_verb.h"
 #include "dataplane/resp/resp_working_copy.h"
 
-/* Carries out any action but EVAL. A string that the reply does not own is borrowed until the next
- * action.
+/* Applies any action but EVAL to the working copy, and returns its reply. A string that the reply
+ * does not own is valid only until the next action.
  */
 struct resp_reply resp_action_apply(const struct resp_action *action,
 				    struct resp_working_copy *working);
@@ -22,8 +22,9 @@ struct resp_reply resp_action_apply(const struct resp_action *action,
 bool resp_action_shortcut(const struct resp_action *action, struct wire_request_op *op,
 			  uint8_t numbers[16]);
 
-/* Turns the answer to that operation into the reply. RESP_NOTHING means that nothing was changed,
- * because the value is large or no number, or the node is full.
+/* Returns the client's reply for the answer to an operation of resp_action_shortcut(). Returns
+ * RESP_NOTHING if the operation did nothing because the value is large or no number, or the node is
+ * full.
  */
 struct resp_reply resp_action_conclude(const struct resp_action *action,
 				       const struct wire_reply_op *answer);

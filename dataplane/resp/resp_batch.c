@@ -88,8 +88,8 @@ static bool link_tasks(struct front_host *host, struct resp_batch *batch)
 	return true;
 }
 
-/* The watched key is checked by a last task, whose reply is not sent. So a transaction that names
- * no key is checked, too. Returns false if the transaction names another key.
+/* Appends a task that checks the watched key, even if the transaction names no key. Its reply is
+ * not sent. Returns false if the transaction names another key.
  */
 static bool add_watch(struct resp_batch *batch)
 {
@@ -317,8 +317,8 @@ void resp_batch_join(struct front_host *host, struct resp_batch *batch)
 	batch->is_joined = true;
 	if (takes_verdict(batch) && batch->verdict.kind != RESP_NOTHING) {
 		drop_replies(host, batch->tasks, batch->count);
-		/* After WATCH the error gets no prefix, because php-redis would take that for a
-		 * conflict, and repeat a transaction that may be done.
+		/* After WATCH, an error of EXEC gets no "-1 " before it. php-redis would take that
+		 * for a conflict, and repeat a transaction that may be done.
 		 */
 		batch->tasks[0].reply = batch->is_stepwise && !batch->is_watching
 						? resp_exec_error(host, batch->verdict)

@@ -15,8 +15,9 @@
 bool resp_batch_create(struct resp_session *session, struct resp_command *commands,
 		       const struct resp_watch *watch);
 
-/* Makes the tasks of the session's new batch, as far as it has time for their scripts. Returns
- * RESP_NOTHING, or the error that is sent instead; the caller then destroys the batch.
+/* Makes the tasks of the session's batch, and sets 'is_split' unless a script has to wait. Returns
+ * an error if the batch cannot run, and the caller then destroys it. Otherwise returns
+ * RESP_NOTHING.
  */
 struct resp_reply resp_batch_split(struct resp_session *session);
 
@@ -37,7 +38,7 @@ static inline struct resp_task *resp_batch_next_task(struct resp_batch *batch)
 /* Bytes of the batch, with its commands and replies. Accepts NULL. */
 uint64_t resp_batch_size(const struct resp_batch *batch);
 
-/* Accepts NULL. */
+/* Frees the batch with its commands and replies. Accepts NULL. */
 void resp_batch_destroy(struct front_host *host, struct resp_batch *batch);
 
 /* Combines the replies when all tasks are done. Sent one after the other, they then form the
@@ -53,7 +54,7 @@ void resp_batch_join(struct front_host *host, struct resp_batch *batch);
 void resp_batch_join_early(struct front_host *host, struct resp_batch *batch,
 			   const struct resp_task *last);
 
-/* Returns RESP_NOTHING if a transaction, or MSET, may use a second key. */
+/* Returns RESP_NOTHING if a transaction or MSET may use a second key, and otherwise CROSSSLOT. */
 struct resp_reply resp_batch_check_second_key(const struct front_host *host, bool is_watching);
 
 #endif

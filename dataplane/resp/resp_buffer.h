@@ -23,9 +23,7 @@ bool resp_buffer_reserve(struct front_host *host, struct resp_buffer *buffer, si
 void resp_buffer_add(struct front_host *host, struct resp_buffer *buffer, const void *bytes,
 		     size_t size);
 
-/* Puts the bytes of 'head' before those of the buffer, without a second copy of these, and clears
- * 'head'.
- */
+/* Inserts the bytes of 'head' at the start of 'buffer', and clears 'head'. */
 void resp_buffer_prepend(struct front_host *host, struct resp_buffer *buffer,
 			 struct resp_buffer *head);
 void resp_buffer_clear(struct front_host *host, struct resp_buffer *buffer);
@@ -34,7 +32,7 @@ void resp_buffer_clear(struct front_host *host, struct resp_buffer *buffer);
 struct resp_page {
 	struct front_host *host;
 	struct resp_buffer buffer;
-	/* While this is set, text is dropped. */
+	/* While this is set, resp_page_print() adds nothing. */
 	bool is_muted;
 };
 

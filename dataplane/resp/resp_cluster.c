@@ -31,7 +31,7 @@ static void add(struct page *page, struct resp_reply reply)
 			  page->session->is_resp3);
 }
 
-/* Turns the lines that the page has into one string. */
+/* Encodes the text gathered in 'page' as one string reply, which replaces that text. */
 static void close_text(struct page *page)
 {
 	struct resp_buffer text = page->out.buffer;
@@ -59,11 +59,14 @@ static void find_ranges(struct page *page)
 	}
 }
 
-/* Tools abbreviate an id to its first digits, so the padding follows them. */
+/* This pads a node's id to Redis' 40 digits. The zeros come last, because tools show only the first
+ * digits.
+ */
 #define ID_FORMAT "%016" PRIx64 "000000000000000000000000"
 
-/* php-redis 5 crashes at a MOVED to a new node unless the former owner has a replica, so each node
- * is also named as its own replica. That client speaks only version 2 of the protocol.
+/* Writes the reply of CLUSTER SLOTS. php-redis 5 crashes at a MOVED to a new node unless the former
+ * owner has a replica, so each node is also named as its own replica. That client speaks only
+ * version 2 of the protocol.
  */
 static void say_slots(struct page *page)
 {
@@ -107,7 +110,8 @@ static void say_nodes(struct page *page)
 	close_text(page);
 }
 
-/* The state is always ok, because clients refuse to use any hash slot of a cluster that has failed.
+/* Writes the reply of CLUSTER INFO. The state is always ok, because clients refuse to use any hash
+ * slot of a cluster that has failed.
  */
 static void say_info(struct page *page)
 {
@@ -158,8 +162,9 @@ static struct resp_reply answer_cluster(struct page *page, const struct resp_com
 
 /* ---- COMMAND ---- */
 
-/* Older releases of go-redis read no map unless a command has six elements, as in Redis 5. Clients
- * of version 3 of the protocol expect four more, from the categories of rights to the subcommands.
+/* Writes one command's entry in the reply of COMMAND. Older releases of go-redis read no map unless
+ * a command has six elements, as in Redis 5. Clients of version 3 of the protocol expect four more,
+ * from the categories of rights to the subcommands.
  */
 static void say_rule(struct page *page, const struct resp_rule *rule)
 {

@@ -16,7 +16,7 @@
 #define SECONDS (RESP_HAS_TIME | RESP_IN_SECONDS)
 #define TIME_OPTIONS (SECONDS | RESP_IS_ABSOLUTE | RESP_KEEPS_TTL | RESP_ENDS_TTL)
 
-/* The table is searched from its beginning, so frequent commands come first. */
+/* This table of commands is searched from its beginning, so frequent commands come first. */
 static const struct resp_rule rules[] = {
 	{ "get", 2, RESP_GET, RESP_FOLD_NONE, 0 },
 	{ "set", -3, RESP_SET, RESP_FOLD_NONE, 0 },
@@ -95,7 +95,7 @@ static const struct resp_rule rules[] = {
 	{ "host:", -1, RESP_QUIT, RESP_FOLD_NONE, 0 },
 };
 
-/* The last two rules only catch HTTP, so they are not listed. */
+/* Returns the table of commands without its last two entries, which only detect HTTP requests. */
 const struct resp_rule *resp_rules(uint32_t *count)
 {
 	*count = RTE_DIM(rules) - 2;
@@ -143,7 +143,9 @@ struct resp_key_words resp_command_key_words(const struct resp_command *command)
 	return keys;
 }
 
-/* An error that is no constant may hold the client's bytes, which the log must not show. */
+/* Counts an error, and notes it for the log. A text that is no constant is logged as "ERR", because
+ * it may hold the client's data.
+ */
 void resp_count_error(struct front_session *session, const struct resp_reply *error,
 		      const struct resp_rule *rule)
 {
@@ -426,7 +428,9 @@ static struct resp_reply read_hash(struct front_host *host, const struct resp_co
 	return isinf(delta) ? resp_error("ERR value is NaN or Infinity") : resp_nothing();
 }
 
-/* Locks rely on MSETNX storing all keys or none, so no option lets it go key by key. */
+/* Returns the error for an MSETNX with several keys. Locks rely on MSETNX storing all keys or none,
+ * so no option lets it go key by key.
+ */
 static struct resp_reply refuse_msetnx(struct front_host *host, const struct resp_command *command)
 {
 	if (command->count % 2 == 0)

@@ -23,11 +23,11 @@ struct resp_rule {
 	char name[13];
 	/* The command has so many words, including its name. -n means at least n. */
 	int8_t arity;
-	/* This is an enum resp_verb. */
+	/* This enum resp_verb says what the command does. */
 	uint8_t verb;
-	/* This is an enum resp_fold. */
+	/* This enum resp_fold says how the replies for the command's keys are combined. */
 	uint8_t fold;
-	/* The name implies these bits of enum resp_option. */
+	/* The command's name implies these bits of enum resp_option, as SETNX implies RESP_NX. */
 	uint16_t options;
 };
 
@@ -35,8 +35,8 @@ struct resp_command {
 	const struct resp_rule *rule;
 	const struct resp_word *words;
 	uint32_t count;
-	/* A command that was copied out of the input has these fields. It and its text are blocks
-	 * of the memory budget.
+	/* A command that was copied out of the input owns its encoded form, which is 'text_size'
+	 * bytes at 'text'. Both count in the memory budget.
 	 */
 	uint32_t text_size;
 	const uint8_t *text;
@@ -50,11 +50,13 @@ struct resp_key_words {
 	int32_t step;
 };
 
-/* The result is as COMMAND tells it: a 'last' of -1 is the last word, and a script has no keys. */
+/* Returns which words of a command are keys, as Redis' COMMAND reports it: a 'last' of -1 is the
+ * last word, and a script has no keys.
+ */
 struct resp_key_words resp_rule_key_words(const struct resp_rule *rule);
 struct resp_key_words resp_command_key_words(const struct resp_command *command);
 
-/* Returns the rules that COMMAND lists. */
+/* Returns the table of commands that COMMAND lists, and sets '*count' to its length. */
 const struct resp_rule *resp_rules(uint32_t *count);
 
 /* Returns the rule of a command that only the port for cluster clients has, or NULL. */
@@ -71,16 +73,16 @@ const struct resp_rule *resp_rule_of_missing_write(struct resp_word name);
 /* Returns the index of the word that names the first key which the command overwrites. */
 uint32_t resp_rule_written_word(const struct resp_rule *rule);
 
-/* Sets the command's rule by its first word, and checks the number of words. Returns RESP_NOTHING,
- * or the error.
+/* Looks the command's name up, and sets its 'rule'. Returns an error if the name is unknown or the
+ * number of words is wrong, and otherwise RESP_NOTHING.
  */
 struct resp_reply resp_command_identify(struct front_host *host, struct resp_command *command);
 
 /* Counts an error, and notes it for the log. 'rule' is NULL if the command is not known. */
 void resp_count_error(struct front_session *session, const struct resp_reply *error,
 		      const struct resp_rule *rule);
-/* Does the same for an error of resp_command_identify(). The result is not counted again when it is
- * sent.
+/* Counts an error of resp_command_identify(), and notes it for the log. Returns the error, marked
+ * so that sending it does not count it again.
  */
 struct resp_reply resp_count_unidentified(struct front_session *session,
 					  const struct resp_command *command,
@@ -95,12 +97,12 @@ static inline bool resp_rule_takes(const struct resp_rule *rule, int64_t word_co
 	return rule->arity > 0 ? word_count == rule->arity : word_count >= -rule->arity;
 }
 
-/* Reads one option of SET or GETEX: a kind of time, or one of 'allowed'. It returns 0 for any other
- * word, and for one that contradicts the 'earlier' options.
+/* Returns the bits of enum resp_option for one option of SET or GETEX. Returns 0 if the word is
+ * neither an expiry option nor in 'allowed', or contradicts the 'earlier' options.
  */
 uint16_t resp_option_read(struct resp_word word, uint16_t allowed, uint16_t earlier);
 
-/* This function and the next accept only verbs below RESP_EVAL, which work on keys. */
+/* Returns how many keys the command names. Its verb must be below RESP_EVAL. */
 static inline uint32_t resp_command_key_count(const struct resp_command *command)
 {
 	if (command->rule->fold == RESP_FOLD_NONE)
@@ -108,8 +110,9 @@ static inline uint32_t resp_command_key_count(const struct resp_command *command
 	return command->rule->fold == RESP_FOLD_OK ? command->count / 2 : command->count - 1;
 }
 
-/* Reads what the command does to its key number 'index'. The results borrow from its words. Returns
- * RESP_NOTHING, or the error.
+/* Sets '*key' to the command's key number 'index', and '*action' to what is done to it. Both point
+ * into the command, whose verb must be below RESP_EVAL. Returns an error if an argument is invalid,
+ * and otherwise RESP_NOTHING.
  */
 struct resp_reply resp_command_read(struct front_host *host, const struct resp_command *command,
 				    uint32_t index, struct resp_word *key,

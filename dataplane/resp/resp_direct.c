@@ -8,13 +8,14 @@
 
 #include "dataplane/resp/resp_redirect.h"
 
-/* The keys of a group's commands are looked up together. */
+/* A group holds consecutive GETs and MGETs, whose keys are looked up together. */
 struct group {
-	/* The user is NULL if nobody has to log in. */
+	/* This is the client's user, or NULL if the node needs no login. */
 	const struct user *user;
 	uint32_t count;
 	struct read {
-		/* The command ends at this offset of the input, and before this key of the batch.
+		/* The command ends at byte 'input_end' of the input. Its keys end before index
+		 * 'key_end' of the keys that are looked up together.
 		 */
 		uint32_t input_end;
 		uint8_t key_end;
@@ -23,8 +24,8 @@ struct group {
 	struct shard_batch batch;
 };
 
-/* Looks at the first letters of the name, so that other commands are not parsed twice. A count of
- * one or two digits comes before them, as in "*2 CRLF $3 CRLF GET".
+/* Returns whether the input may begin with GET or MGET, so that other commands are not parsed
+ * twice. It expects a count of one or two digits, as in "*2 CRLF $3 CRLF GET".
  */
 static bool may_be_read(const uint8_t *at, size_t size)
 {
@@ -57,7 +58,7 @@ static bool add_keys(const struct front_session *front, struct group *group,
 	return true;
 }
 
-/* Fills the group with the commands that begin at offset 'at' of the input. */
+/* Fills 'group' with the consecutive GETs and MGETs from offset 'at' of the input on. */
 static void gather(const struct front_session *front, struct group *group, const uint8_t *bytes,
 		   size_t size, size_t at)
 {
@@ -83,7 +84,9 @@ static void gather(const struct front_session *front, struct group *group, const
 	}
 }
 
-/* Returns the end of the reply for key 'i', or NULL if its value has just been replaced. */
+/* Writes the reply for the batch's key 'i' to 'at', and returns its end. Returns NULL if a large
+ * value was replaced meanwhile.
+ */
 static uint8_t *put_value(const struct resp_session *session, const struct shard_batch *batch,
 			  uint32_t i, uint8_t *at)
 {
@@ -100,8 +103,8 @@ static uint8_t *put_value(const struct resp_session *session, const struct shard
 	return mempcpy(at + key_walk_value_size(item), "\r\n", 2);
 }
 
-/* Writes the reply of the command that begins with key 'first'. Returns false if it needs a
- * request.
+/* Writes the reply of the GET or MGET whose keys begin at index 'first' of the batch. Returns false
+ * if it does not fit the output, or a value was replaced meanwhile.
  */
 static bool write_reply(const struct resp_session *session, const struct shard_batch *batch,
 			uint32_t first, const struct read *read, struct front_output *output)
@@ -123,7 +126,9 @@ static bool write_reply(const struct resp_session *session, const struct shard_b
 	return at != NULL;
 }
 
-/* Returns how many of the group's commands it has answered. */
+/* Answers the group's GETs and MGETs in order from this node's items. Returns how many it could
+ * answer.
+ */
 static uint32_t answer(struct resp_session *session, struct group *group,
 		       struct front_output *output)
 {

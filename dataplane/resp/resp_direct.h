@@ -8,7 +8,9 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/* This is read_directly() of struct front_dialect. */
+/* Answers the GETs and MGETs at the start of the input from this node's items. Returns the bytes
+ * consumed. This is read_directly() of struct front_dialect.
+ */
 size_t resp_direct_read(struct front_session *front, const uint8_t *bytes, size_t size,
 			struct front_output *output);
 

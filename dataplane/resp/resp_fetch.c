@@ -14,7 +14,8 @@
 struct resp_fetch {
 	/* This slot owns the fetch. Those that share it are linked by 'next_in_update'. */
 	struct resp_slot *slot;
-	/* The GETs have found this version. With 0, no further slot may share the fetch. */
+	/* This version of the value is being fetched. With 0, no further GET may share the fetch.
+	 */
 	uint64_t version;
 	struct front_value value;
 };
@@ -64,7 +65,7 @@ static void finish(struct resp_slot *slot)
 	front_slot_leave_key_queue(&slot->front);
 }
 
-/* The reply takes the block 'value'. */
+/* Finishes the slot's GET with 'value' as its reply, which takes over that memory. */
 static void finish_with(struct resp_slot *slot, const uint8_t *value, uint32_t size)
 {
 	slot->tasks->reply = resp_string(value, size);
@@ -74,7 +75,7 @@ static void finish_with(struct resp_slot *slot, const uint8_t *value, uint32_t s
 
 /* ---- from this node ---- */
 
-/* Returns whether the whole reply is sent. */
+/* Sends a large value straight from this node's items. Returns whether the whole reply is sent. */
 static bool send_local(const struct resp_slot *slot, const struct proxy_local_value *local,
 		       struct front_output *output)
 {
@@ -86,8 +87,8 @@ static bool send_local(const struct resp_slot *slot, const struct proxy_local_va
 				       &resp_session_of(slot)->sent, output);
 }
 
-/* Answers from this node's items, if it has that version. They may be gone after this turn, so what
- * the socket does not accept is copied to 'value'.
+/* Answers a GET from this node's items, or returns false if they lack the descriptor's version.
+ * Items may be gone after this turn, so what the socket does not accept is copied to 'value'.
  */
 static bool read_local(struct resp_slot *slot, const struct wire_descriptor *descriptor,
 		       uint8_t *value, struct front_output *output)
@@ -193,8 +194,8 @@ static void await(struct resp_slot *slot, struct resp_slot *next)
 	front_session_await(&resp_session_of(slot)->front);
 }
 
-/* Joins a running fetch of the same key and version. It ends with that version or a later one, and
- * either is a valid reply.
+/* Lets the slot share a running fetch of its key and 'version', and returns whether it could. The
+ * fetch yields that version or a later one, and either is a valid reply.
  */
 static bool share(struct resp_slot *slot, uint64_t version)
 {
@@ -239,7 +240,9 @@ static void begin_fetch(struct resp_slot *slot, uint8_t *room)
 
 /* ---- reply slots ---- */
 
-/* Returns false if the reply slot waits for memory. */
+/* Begins to get the large value of a session's first reply slot. Returns false if it waits for
+ * memory.
+ */
 static bool begin_first(struct resp_slot *slot, struct front_output *output)
 {
 	const struct wire_descriptor descriptor = proxy_request_descriptor(&slot->front.request);

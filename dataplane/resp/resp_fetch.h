@@ -9,8 +9,9 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/* Reply slots that want the same version of a key share one transfer. Only a session's first slot
- * waits for memory. If its value has outgrown that memory meanwhile, it goes to an update.
+/* Reply slots that want the same version of a large value share one transfer. Only a session's
+ * first slot waits for memory. If the value has meanwhile outgrown that memory, an update reads it
+ * instead.
  */
 
 /* Whether the slot is a GET that still needs its large value. */
@@ -23,16 +24,18 @@ static inline bool resp_fetch_is_wanted(const struct resp_slot *slot)
  * from this node's items.
  */
 void resp_fetch_first(struct resp_slot *slot, struct front_output *output);
-/* Begins to fetch the values behind the session's first slot, as far as front_large_admit() allows.
+/* Begins to fetch the large values of the session's later GETs, as far as front_large_admit()
+ * allows.
  */
 void resp_fetch_ahead(const struct front_session *front);
-/* Returns the memory that the slot's fetch holds. This and the next two need a slot with
- * 'is_large'.
+/* Returns the bytes allocated for the value that the slot fetches. The slot must have 'is_large'.
  */
 uint32_t resp_fetch_size(const struct resp_slot *slot);
-/* The reply slot's client has left, so its transfer ends unless others share it. */
+/* Cancels the fetch of a slot whose client has left, unless other slots share it. The slot must
+ * have 'is_large'.
+ */
 void resp_fetch_give_up(struct resp_slot *slot);
-/* Frees the slot's fetch, if it has one. */
+/* Frees the slot's fetch of a large value, if it has one. The slot must have 'is_large'. */
 void resp_fetch_forget(struct resp_slot *slot);
 
 #endif

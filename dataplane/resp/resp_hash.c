@@ -22,11 +22,11 @@ struct fields {
 	uint32_t digests[FIELDS_MAX];
 	/* Names and values alternate. */
 	struct resp_word words[2 * FIELDS_MAX];
-	/* An increment writes its result here. */
+	/* HINCRBY and HINCRBYFLOAT write their result here as text. */
 	char sum[RESP_FLOAT_SIZE_MAX];
 };
 
-/* ---- the list ---- */
+/* ---- the list of a hash's fields ---- */
 
 static struct resp_word *pair_at(struct fields *fields, size_t index)
 {
@@ -39,7 +39,7 @@ static void clear(struct fields *fields)
 	memset(fields->buckets, 0, sizeof(fields->buckets));
 }
 
-/* Returns false if the list is full. */
+/* Appends a field to the hash's list. Returns false if the list is full. */
 static bool add_field(struct fields *fields, struct resp_word name, struct resp_word value)
 {
 	uint32_t at = wire_key_hash(name.at, name.size);
@@ -55,7 +55,7 @@ static bool add_field(struct fields *fields, struct resp_word name, struct resp_
 	return true;
 }
 
-/* Returns the place of the field's value, or NULL. */
+/* Returns a pointer to the value of the field 'name', or NULL if the hash lacks it. */
 static struct resp_word *find_value(struct fields *fields, struct resp_word name)
 {
 	const uint32_t digest = wire_key_hash(name.at, name.size);
@@ -77,7 +77,9 @@ static struct resp_word value_of(struct fields *fields, struct resp_word name)
 	return value ? *value : (struct resp_word){ 0 };
 }
 
-/* A client of the data port can store any bytes as a hash, so nothing is taken for granted. */
+/* Parses a stored hash into 'fields'. Returns false if it is malformed, since a UDP client can
+ * store any bytes as a hash.
+ */
 static bool unpack(struct fields *fields, struct resp_word packed)
 {
 	const uint8_t *at = packed.at, *end = at ? at + packed.size : NULL;
@@ -115,7 +117,9 @@ static uint8_t *encode(uint8_t *at, const struct resp_word *words, uint32_t coun
 	return at;
 }
 
-/* Makes the list the key's value. Returns 'reply', or the error. */
+/* Encodes 'fields' as the key's value, or deletes the key if there are none. Returns 'reply', or an
+ * error if the hash is too large or memory is lacking.
+ */
 static struct resp_reply pack(const struct fields *fields, struct resp_working_copy *working,
 			      struct resp_reply reply)
 {
@@ -189,7 +193,7 @@ static struct resp_reply too_many_fields(void)
 			    "outgrows them: spread them over several keys");
 }
 
-/* Returns false if the list is full. */
+/* Replaces or adds a field. Returns false if the hash would have too many fields. */
 static bool set_field(struct fields *fields, struct resp_word name, struct resp_word value)
 {
 	struct resp_word *place = find_value(fields, name);

@@ -10,8 +10,8 @@
 #include "dataplane/resp/resp_verb.h"
 #include "dataplane/resp/resp_working_copy.h"
 
-/* Is resp_action_apply() for one of RESP_HASH_VERBS and a key that is a hash or absent. After an
- * error the working copy is unchanged.
+/* Applies a hash command to a working copy that is a hash or absent, and returns the reply. After
+ * an error the working copy is unchanged.
  */
 struct resp_reply resp_hash_apply(const struct resp_action *action,
 				  struct resp_working_copy *working);

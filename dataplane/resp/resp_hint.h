@@ -10,19 +10,21 @@
 #include "dataplane/front/front_dialect.h"
 #include "dataplane/resp/resp_parser.h"
 
-/* Lock libraries use tokens of 16 to 44 bytes. */
+/* A remembered value has at most so many bytes. Lock libraries use tokens of 16 to 44 bytes. */
 #define RESP_GUESS_SIZE_MAX 47u
 #define RESP_GUESSES 280u
 #define RESP_BUSY_KEYS 128u
-/* Updates reserve a key at once for so long after a conflict. */
+/* For so long after a write conflict on a key, updates reserve the key at its owner when they first
+ * read it.
+ */
 #define RESP_BUSY_MS 500u
 
-/* This remembers an item that the thread has added. It is probably a lock, and unchanged when a
- * script releases it. The key's secret digest identifies it, because anybody can make a key with
- * the same hash. Its version is unique while the map stays the same.
+/* A guess is a copy of an item that this thread has added, probably a lock, so that the script
+ * which releases it can skip its read. The key's secret digest identifies it, because anybody can
+ * make a key with the same hash. Its version is unique while the map stays the same.
  */
 struct resp_guess {
-	/* This is 0 if there is no guess. */
+	/* This is the remembered item's version, or 0 if the entry is empty. */
 	uint64_t version;
 	struct key_digest digest;
 	uint32_t map_version;
@@ -30,7 +32,9 @@ struct resp_guess {
 	uint8_t value[RESP_GUESS_SIZE_MAX];
 };
 
-/* A key's hash chooses one cell in each table, and a newer key overwrites it. */
+/* These tables remember recently added items, and keys with recent write conflicts. A key's hash
+ * chooses one cell in each table, and a newer key overwrites it.
+ */
 struct resp_hints {
 	struct resp_guess guesses[RESP_GUESSES];
 	struct resp_busy_key {
@@ -43,7 +47,9 @@ struct resp_hints {
 void resp_hint_item(struct resp_hints *hints, const struct front_host *host, uint32_t hash,
 		    struct resp_word key, struct resp_word value, uint64_t version);
 
-/* Moves the key's guess to 'taken', so that it is tried once. Returns false if there is none. */
+/* Moves the item that is remembered for 'key' to '*taken', so that it is used only once. Returns
+ * false if there is none.
+ */
 bool resp_hint_take(struct resp_hints *hints, const struct front_host *host, uint32_t hash,
 		    struct resp_word key, struct resp_guess *taken);
 

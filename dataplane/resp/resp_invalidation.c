@@ -15,7 +15,7 @@
  */
 #define WORD_SIZE_MAX (RESP_LINE_SIZE_MAX - RESP_HEAD_SIZE_MAX)
 
-/* Whether such a write removes its key when Godwit declines it. */
+/* Returns whether a declined write of the kind 'write' must delete its key. */
 static bool removes(const struct resp_session *session, enum front_write write)
 {
 	return front_removes_key(session->front.host, write, FRONT_REFUSAL_MISSING);
@@ -38,8 +38,8 @@ void resp_invalidation_begin(struct resp_session *session, struct resp_command *
 	struct front_host *host = session->front.host;
 
 	assert(!session->invalidation);
-	/* These few bytes are outside the memory budget, because they are needed when it is used
-	 * up.
+	/* The invalidation's state is allocated outside the memory budget, because it is needed
+	 * when that budget is used up.
 	 */
 	if (removes(session, at_most) || may_be_delete)
 		session->invalidation = calloc(1, sizeof(*session->invalidation));
@@ -73,7 +73,7 @@ void resp_invalidation_destroy(struct resp_session *session)
 	session->invalidation = NULL;
 }
 
-/* ---- words. One that was too long to keep has 'at' NULL. ---- */
+/* ---- reading a declined command's words. A word that was too long has 'at' NULL. ---- */
 
 static void read_name(struct resp_session *session, struct resp_word name)
 {
@@ -82,7 +82,8 @@ static void read_name(struct resp_session *session, struct resp_word name)
 
 	if (rule && resp_write_of(rule->verb, rule->options) == FRONT_WRITE_DEPENDS)
 		return;
-	/* Redis would refuse a wrong number of words, too. */
+	/* A command with a wrong number of words deletes no key, because Redis would refuse it too.
+	 */
 	if (rule && (!resp_rule_takes(rule, invalidation->parser.count) ||
 		     (rule->fold == RESP_FOLD_OK && invalidation->parser.count % 2 == 0)))
 		return;
@@ -115,8 +116,8 @@ static void read_key(struct resp_session *session, struct resp_word key)
 	invalidation->is_due = invalidation->rule->fold != RESP_FOLD_NONE;
 }
 
-/* Whether a time or an option lets a SET replace any value. A malformed one does not, and neither
- * do NX and the comparisons of newer releases of Redis, such as IFEQ.
+/* Reads one option or expiry time of a declined SET. Returns whether the SET would still overwrite
+ * any value. It would not after a malformed word, NX, or a condition such as IFEQ.
  */
 static bool read_set_option(struct resp_invalidation *invalidation, struct resp_word word)
 {
@@ -152,8 +153,8 @@ static void read_argument(struct resp_session *session, struct resp_word word, u
 	}
 }
 
-/* Reads the head of the command, or one word, or a piece of a long word. Returns 0 if it needs more
- * bytes.
+/* Reads a declined command's count of words, or one word, or a piece of a long word. Returns the
+ * bytes consumed, or 0 if it needs more.
  */
 static size_t read_piece(struct resp_session *session, const uint8_t *bytes, size_t size)
 {
@@ -189,7 +190,9 @@ static size_t read_piece(struct resp_session *session, const uint8_t *bytes, siz
 
 /* ---- deletes ---- */
 
-/* Deletes the remembered key, once no later word can spare it. Returns false if it has to wait. */
+/* Deletes the key last read from a declined command, once no option such as NX can follow. Returns
+ * false if it has to wait.
+ */
 static bool delete_due(struct resp_session *session)
 {
 	struct resp_invalidation *invalidation = session->invalidation;
@@ -222,7 +225,9 @@ static void drop_first_command(struct front_host *host, struct resp_invalidation
 	invalidation->done_size = 0;
 }
 
-/* Reads the commands that are in memory. Returns false if it has to wait. */
+/* Deletes the keys of the declined commands that were copied out of the input. Returns false if it
+ * has to wait.
+ */
 static bool read_kept(struct resp_session *session)
 {
 	struct resp_invalidation *invalidation = session->invalidation;
@@ -237,7 +242,9 @@ static bool read_kept(struct resp_session *session)
 			const size_t taken = read_piece(session, bytes + invalidation->done_size,
 							size - invalidation->done_size);
 
-			/* These bytes have been parsed before. */
+			/* A copied command was parsed when it arrived, so reading it again cannot
+			 * stall.
+			 */
 			assert(taken > 0);
 			invalidation->done_size += taken;
 		} else if (invalidation->commands) {

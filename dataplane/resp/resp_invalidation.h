@@ -14,25 +14,25 @@
  * carried out like this too, even in a store.
  */
 
-/* Takes a list of declined commands, and the session's 'text', which is empty or has one more
- * command up to the end of a word. If there may be keys to remove, the session has 'invalidation'
- * afterwards.
+/* Begins to delete the keys of declined commands. It takes over 'commands' and the session's
+ * 'text', which is empty or has one more command up to the end of a word. It sets the session's
+ * 'invalidation' only if there may be keys to delete.
  */
 void resp_invalidation_begin(struct resp_session *session, struct resp_command *commands,
 			     const struct resp_reply *error, bool is_transaction);
 
-/* The other functions need a session with 'invalidation'. */
-
-/* Reads the rest of the last command from the input. Returns how many bytes it has consumed; 0 if
- * it has to wait. It sets 'is_whole' and 'error' of the session's parser.
+/* Reads more of a declined command from the input, to delete its keys. Returns the bytes consumed,
+ * or 0 if it has to wait. It sets 'is_whole' and 'error' of the session's parser. The session must
+ * have an 'invalidation'.
  */
 size_t resp_invalidation_parse(struct resp_session *session, const uint8_t *bytes, size_t size);
-/* Continues after the last command was read. Returns true when all keys are deleted, and
- * 'invalidation' is freed. 'pending_reply' may then have become the reply of a DEL.
+/* Deletes the remaining keys of the session's 'invalidation', which must exist, and then frees it.
+ * Returns false if it has to wait. If it has carried out a DEL, it puts that reply into
+ * 'pending_reply'.
  */
 bool resp_invalidation_finish(struct resp_session *session);
 
-/* These two accept any session. */
+/* Returns the bytes that the session holds for declined commands, or 0 if it has none. */
 uint64_t resp_invalidation_size(const struct resp_session *session);
 void resp_invalidation_destroy(struct resp_session *session);
 

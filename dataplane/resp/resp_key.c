@@ -50,7 +50,9 @@ void resp_key_select(struct wire_keys *request, uint8_t database, struct resp_wo
 		database > 0 || literal.size > 0 ? resp_key_build(database, literal, room).size : 0;
 }
 
-/* '*at' is behind a '['. It is moved behind the ']', or to the end of the pattern. */
+/* Returns whether 'byte' matches a class such as [a-c]. The offset '*at' is behind the '[', and is
+ * moved behind the ']' or to the pattern's end.
+ */
 static bool is_in_class(struct resp_word pattern, uint32_t *at, uint8_t byte)
 {
 	bool is_negated = *at < pattern.size && pattern.at[*at] == '^';
@@ -72,7 +74,8 @@ static bool is_in_class(struct resp_word pattern, uint32_t *at, uint8_t byte)
 	return is_found != is_negated;
 }
 
-/* Whether the pattern's element at '*at', which is no star, takes the byte. Moves '*at' behind it.
+/* Returns whether the pattern's element at '*at', which is no star, matches 'byte'. Moves '*at'
+ * behind the element.
  */
 static bool takes(struct resp_word pattern, uint32_t *at, uint8_t byte)
 {
@@ -85,7 +88,8 @@ static bool takes(struct resp_word pattern, uint32_t *at, uint8_t byte)
 	return first == '?' || first == byte;
 }
 
-/* After a mismatch, only the last star takes one more byte. Earlier stars never need to take more.
+/* Returns whether the key matches the glob pattern. After a mismatch, only the last star takes one
+ * more byte. Earlier stars never need to take more.
  */
 bool resp_key_matches(struct resp_word key, struct resp_word pattern)
 {

@@ -47,8 +47,8 @@ struct resp_word resp_key_listed(struct resp_word stored);
 void resp_key_select(struct wire_keys *request, uint8_t database, struct resp_word pattern,
 		     uint8_t room[WIRE_KEY_SIZE_MAX]);
 
-/* Patterns have *, ?, [a-c], [^a] and \ before a byte that stands for itself. The time is at most
- * the product of both sizes.
+/* Returns whether the key matches the glob pattern. Patterns have *, ?, [a-c], [^a] and \ before a
+ * byte that stands for itself. The time is at most the product of both sizes.
  */
 bool resp_key_matches(struct resp_word key, struct resp_word pattern);
 

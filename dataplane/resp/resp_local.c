@@ -15,7 +15,7 @@
 #include "dataplane/resp/resp_redirect.h"
 #include "dataplane/resp/resp_script.h"
 
-/* Clients choose their commands by this number. Godwit's own release is in INFO, too. */
+/* HELLO and INFO report this version of Redis, by which clients choose their commands. */
 #define REDIS_VERSION "7.2.4"
 
 /* ---- the connection ---- */

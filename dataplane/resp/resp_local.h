@@ -8,7 +8,9 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/* Carries out a command with a verb from RESP_PING to RESP_SELECT. The reply borrows nothing. */
+/* Runs a command without keys, from RESP_PING to RESP_CLUSTER, and returns its reply. The reply
+ * does not point into the command.
+ */
 struct resp_reply resp_local_answer(struct resp_session *session,
 				    const struct resp_command *command);
 

@@ -12,7 +12,7 @@
 #include "dataplane/front/front.h"
 #include "dataplane/resp/resp_parser.h"
 
-/* X(CONSTANT, name, help): the node's counters and metrics say "resp_name". */
+/* This lists the counters as X(CONSTANT, name, help). Each is published with the prefix "resp_". */
 #define RESP_COUNTERS(X)                                                                           \
 	FRONT_COUNTERS(X)                                                                          \
 	X(COMMANDS, commands, "commands received")                                                 \
@@ -58,8 +58,8 @@ struct resp_digest {
 	char text[41];
 };
 
-/* Thread safety: any thread may call the functions but the first two. They hold 'lock' for a search
- * and one copy.
+/* This holds the settings and scripts that a node's threads share. Any thread may use it between
+ * its creation and its destruction. 'lock' is held for a search and one copy.
  */
 struct resp_node {
 	struct resp_settings settings;
@@ -83,20 +83,22 @@ struct resp_node {
 	} scripts[RESP_SCRIPTS_MAX];
 };
 
-/* Returns NULL without memory. */
+/* Creates the state that a node's Redis clients share. Returns NULL without memory. */
 struct resp_node *resp_node_create(const struct resp_settings *settings);
-/* Accepts NULL. */
+/* Frees the shared state with its scripts. Accepts NULL. */
 void resp_node_destroy(struct resp_node *node);
 
 struct resp_digest resp_digest_of(struct resp_word source);
-/* Reads a digest as a client names it. A word of another size gives one that no script has. */
+/* Returns the SHA-1 of a script that 'word' names. A word without exactly 40 bytes gives a digest
+ * that no script has.
+ */
 struct resp_digest resp_digest_read(struct resp_word word);
 
 /* Remembers a source of at most RESP_SOURCE_SIZE_MAX bytes. Returns false if there is no memory. */
 bool resp_node_add_script(struct resp_node *node, const struct resp_digest *digest,
 			  struct resp_word source);
-/* Returns the size of the source, or -1 if it is unknown. Copies it to 'source' unless that is
- * NULL.
+/* Returns the size in bytes of the script with 'digest', or -1 if it is unknown. Copies the script
+ * to 'source' unless that is NULL.
  */
 int32_t resp_node_find_script(struct resp_node *node, const struct resp_digest *digest,
 			      uint8_t *source);

@@ -13,15 +13,15 @@
 
 #define PROTOCOL "ERR Protocol error: "
 #define DIGITS_MAX 10
-/* When an inline command becomes an array, each length gets this fixed size, with leading zeros. So
- * it can be written after its word.
+/* When an inline command becomes an array, each head such as "$00003" CRLF has so many bytes. The
+ * fixed size lets it be filled in after its word is copied.
  */
 #define HEAD_SIZE 8u
 
 /* ---- arrays ---- */
 
-/* Redis ignores an array with a negative length. 'at' is behind the minus sign. Returns as
- * read_head() does.
+/* Skips an array's negative length, as Redis does. 'at' is behind the minus sign. Returns the byte
+ * behind the CRLF, or NULL if the line is incomplete or it has set the parser's error.
  */
 static __attribute__((noinline, cold)) const uint8_t *
 skip_negative(struct resp_parser *parser, const uint8_t *at, const uint8_t *end)

@@ -34,16 +34,16 @@ struct resp_parser {
 	uint32_t begun;
 	/* The current word still lacks so many bytes, including its CRLF. */
 	uint32_t missing;
-	/* The longest word so far has this size. */
+	/* The command's longest word so far has so many bytes. */
 	uint32_t size_max;
 	bool is_whole;
-	/* The client has broken the protocol, so the next command cannot be found. */
+	/* This is the error's text if the client has broken the protocol, and otherwise NULL. */
 	const char *error;
 };
 
-/* Goes on until the command is whole, is wrong, or needs more bytes. Returns how many it took; the
- * rest is to be given again. The first 'words_max' words are noted in 'words'. They are valid if
- * this one call took the whole command.
+/* Parses input until one command is whole, is malformed, or needs more bytes. Returns the bytes
+ * consumed; the caller passes the rest again. The first 'words_max' words are noted in 'words',
+ * which is valid only if this one call has parsed the whole command.
  */
 size_t resp_parse(struct resp_parser *parser, const uint8_t *bytes, size_t size,
 		  struct resp_word *words, uint32_t words_max);

@@ -8,8 +8,8 @@
 
 #include "dataplane/front/front_dialect.h"
 
-/* A client cannot follow redirections if it comes back for one hash slot for CIRCLE_MS, with no
- * pause over CIRCLE_PAUSE_MS.
+/* A client counts as unable to follow MOVED if it keeps asking for one hash slot for CIRCLE_MS,
+ * with no pause over CIRCLE_PAUSE_MS.
  */
 #define CIRCLE_MS 5000u
 #define CIRCLE_PAUSE_MS 500u
@@ -19,7 +19,9 @@ static const struct client_endpoint *endpoint_of(const struct front_session *ses
 	return &front_route(session->host)->contacts[node].endpoints[session->is_tls];
 }
 
-/* A client that is sent to this node's own address would come back for ever. */
+/* Returns whether the client can be sent to 'node'. Another node with this node's address is ruled
+ * out, because the client would come back for ever.
+ */
 bool resp_redirect_may_name(const struct front_session *session, uint16_t node)
 {
 	const struct route_table *route = front_route(session->host);
@@ -30,8 +32,9 @@ bool resp_redirect_may_name(const struct front_session *session, uint16_t node)
 		!client_endpoint_equals(endpoint, endpoint_of(session, route->self)));
 }
 
-/* The member with the lowest id stands in for owners that lack the port. All members must choose
- * the same one, or a client that scans every node would list those keys several times.
+/* Returns the member that stands in for owners without a port for cluster clients: the usable one
+ * with the lowest id. All members must choose the same, or a client that scans every node would
+ * list keys several times.
  */
 static uint16_t find_stand_in(const struct front_session *session)
 {
@@ -67,7 +70,8 @@ struct client_endpoint resp_redirect_endpoint(const struct front_session *sessio
 	return endpoint;
 }
 
-/* A transaction stays at the node that has taken its first key.
+/* Returns whether the session's WATCH or transaction forbids a MOVED. A transaction stays at the
+ * node that has taken its first key.
  *
  * php-redis and node-redis cannot repeat a transaction elsewhere, so a move must not cause a MOVED
  * within theirs. php-redis sends it command by command. node-redis connects when it reads the map,
@@ -87,11 +91,12 @@ static bool is_bound_to_node(const struct resp_session *session, uint32_t hash_s
 		 (session->opened_ms < settled_ms && !may_overtake)));
 }
 
-/* Notes a redirection. Returns true, for the rest of the connection, once they have proved useless.
+/* Notes a redirection. Returns true, for the rest of the connection, once the client has been
+ * redirected for one hash slot for CIRCLE_MS.
  *
  * php-redis 5 gives a node up when it is down. If that node returns, the client asks another one,
- * is redirected, and repeats this without end. A client with a time-out under CIRCLE_MS leaves the
- * circle by itself, which is better, because it then connects again.
+ * is redirected, and repeats this without end. A client with a time-out under CIRCLE_MS stops by
+ * itself, which is better, because it then connects again.
  */
 static bool goes_in_circles(struct resp_circle *circle, uint32_t hash_slot, uint64_t now_ms)
 {

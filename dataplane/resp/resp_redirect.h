@@ -20,18 +20,21 @@ static inline bool resp_is_cluster_client(const struct front_session *session)
 	return session->dialect->variant == DIALECT_RESP_CLUSTER;
 }
 
-/* Whether the session's client can be sent to that node of the routes. */
+/* Returns whether the session's client can be redirected to 'node', an index in the routes. */
 bool resp_redirect_may_name(const struct front_session *session, uint16_t node);
 
-/* Returns the node that the map names for the partition, which normally is its owner. While no
- * owner answers it is this node, where commands wait for the failover.
+/* Returns the node at which a cluster client should ask for the partition, normally its owner.
+ * While no owner answers it returns this node, where commands wait for the failover.
  */
 uint16_t resp_redirect_node_of(const struct front_session *session, uint32_t partition);
 
-/* Returns where the session's client reaches a node that may be named. */
+/* Returns the host and port at which the session's client reaches 'node'. resp_redirect_may_name()
+ * must hold for that node.
+ */
 struct client_endpoint resp_redirect_endpoint(const struct front_session *session, uint16_t node);
 
-/* Returns MOVED or CROSSSLOT, or RESP_NOTHING if this node takes the command. All words are known.
+/* Returns CROSSSLOT if the command's keys are in different hash slots, MOVED if the client should
+ * ask another node, and otherwise RESP_NOTHING. 'command' must have all its words.
  */
 struct resp_reply resp_redirect_judge(struct resp_session *session,
 				      const struct resp_command *command);

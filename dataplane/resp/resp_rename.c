@@ -7,8 +7,8 @@
  */
 #include "dataplane/resp/resp_rename.h"
 
-/* RENAME begins with longer reservations, which must last for five round trips and two transfers of
- * the value.
+/* RENAME first reserves its keys at this level; higher levels last longer. A reservation must last
+ * for five round trips and two transfers of the value.
  */
 #define FIRST_LEVEL 2u
 
@@ -18,7 +18,8 @@ enum { OLD_KEY = 1, NEW_KEY = 2 };
 enum phase {
 	PHASE_RESERVE_OLD,
 	PHASE_RESERVE_NEW,
-	/* This read also reserves the old key, if that sorts after the new one. */
+	/* This phase reads the old key. It also reserves that key, if it sorts after the new one.
+	 */
 	PHASE_READ,
 	PHASE_COPY,
 	PHASE_DELETE,
@@ -39,7 +40,9 @@ static struct resp_reply no_such_key(void)
 	return resp_refusal(FRONT_REFUSAL_KINDS, "ERR no such key");
 }
 
-/* Returns RESP_NOTHING, as all functions here do if another task follows. */
+/* Sets up the task for one phase of RENAME. Returns RESP_NOTHING, which in this file means that
+ * RENAME goes on.
+ */
 static struct resp_reply begin_phase(struct resp_batch *batch, enum phase phase, uint64_t version)
 {
 	static const struct {
@@ -162,7 +165,7 @@ static struct resp_reply end_phase(const struct front_host *host, struct resp_ba
 	case PHASE_DELETE:
 		if (is_null)
 			return try_again(host, batch);
-		/* The two writes have ended the reservations. */
+		/* Storing the new key and deleting the old one have ended both reservations. */
 		proxy_reservation_forget(&batch->rename.reservation);
 		return resp_status("OK");
 	case PHASE_UNDO:

@@ -28,9 +28,7 @@
  * The batch has one task, which is used for each phase in turn.
  */
 
-/* Makes the first task of a new batch. If the command is refused, the task has its reply and no
- * key.
- */
+/* Makes the first task of a RENAME. If RENAME is refused, the task gets the error and no key. */
 void resp_rename_prepare(const struct resp_session *session, struct resp_batch *batch);
 
 /* Handles the reply of the batch's task. It sets up the next phase, or stores the final reply of

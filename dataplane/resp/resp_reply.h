@@ -16,13 +16,13 @@ enum resp_kind {
 	RESP_NOTHING,
 	RESP_NULL,
 	RESP_NULL_ARRAY,
-	/* These have a number. The elements of an array, and the pairs of a map, are the replies
-	 * that follow.
+	/* Integers, arrays and maps use the reply's 'number'. The elements of an array, and the
+	 * pairs of a map, are the replies that follow.
 	 */
 	RESP_INTEGER,
 	RESP_ARRAY,
 	RESP_MAP,
-	/* These have bytes. */
+	/* Statuses, errors and strings have their text in the reply's 'bytes'. */
 	RESP_STATUS,
 	RESP_ERROR,
 	RESP_STRING,
@@ -31,7 +31,7 @@ enum resp_kind {
 };
 
 struct resp_reply {
-	/* This is an enum resp_kind. */
+	/* This is the reply's type, an enum resp_kind. */
 	uint8_t kind;
 	/* An error is logged under this enum front_refusal_kind. With FRONT_REFUSAL_KINDS it is not
 	 * logged.
@@ -46,7 +46,7 @@ struct resp_reply {
 	};
 };
 
-/* The type and the length before a reply's bytes take at most so much. */
+/* The encoded type and length at the start of a reply take at most so many bytes. */
 #define RESP_HEAD_SIZE_MAX 24u
 
 #define RESP_SYNTAX "ERR syntax error"
@@ -83,7 +83,9 @@ static inline struct resp_reply resp_string_or_null(struct resp_word word)
 	return word.at ? resp_string(word.at, word.size) : resp_null();
 }
 
-/* The next three functions do not copy 'text', so it must be a constant. */
+/* Returns a status reply. 'text' is not copied and must be a constant, as for resp_refusal() and
+ * resp_error().
+ */
 static inline struct resp_reply resp_status(const char *text)
 {
 	return (struct resp_reply){ .kind = RESP_STATUS,
@@ -105,8 +107,8 @@ static inline struct resp_reply resp_error(const char *text)
 	return resp_refusal(FRONT_REFUSAL_COMMAND, text);
 }
 
-/* Whether it is an error for a command that Redis would have carried out, and that would fail
- * again.
+/* Returns whether the reply is an error for a size limit or a missing feature of Godwit. Redis
+ * would have run the command, and a repetition would fail again.
  */
 static inline bool resp_reply_is_limit(const struct resp_reply *reply)
 {
@@ -114,13 +116,15 @@ static inline bool resp_reply_is_limit(const struct resp_reply *reply)
 					     reply->refusal == FRONT_REFUSAL_MISSING);
 }
 
-/* An owned status or error of at most 255 bytes, in which control characters have become blanks. */
+/* Returns a reply that owns the formatted text. The text is cut to 255 bytes, and control
+ * characters become blanks.
+ */
 __attribute__((format(printf, 3, 4))) struct resp_reply
 resp_line(struct front_host *host, enum resp_kind kind, const char *format, ...);
 
-/* Returns a constant reply of EXEC in the form for a client that waits for each reply of its
- * transaction. php-redis 5 is one. It takes any reply for an array and waits for the elements,
- * unless the reply begins with a negative count. So an error gets "-1 " before it.
+/* Returns an error of EXEC with "-1 " before its text, and any other reply unchanged. 'reply' must
+ * own no memory. php-redis 5 takes any reply of EXEC for an array and waits for the elements,
+ * unless it begins with a negative count.
  */
 struct resp_reply resp_exec_error(struct front_host *host, struct resp_reply reply);
 
@@ -132,8 +136,8 @@ struct resp_reply resp_no_memory(void);
  */
 struct resp_reply resp_failure(uint8_t outcome, uint8_t status);
 
-/* Copies the bytes that a string has borrowed. Returns false if there is no memory, and the reply
- * has become that error.
+/* Makes a string reply own a copy of its bytes. Without memory it turns the reply into an OOM
+ * error, and returns false.
  */
 bool resp_reply_keep(struct front_host *host, struct resp_reply *reply);
 
@@ -149,23 +153,25 @@ static inline void resp_reply_replace(struct front_host *host, struct resp_reply
 /* Writes the reply's bytes, and returns their end. */
 uint8_t *resp_reply_put(uint8_t *at, struct resp_reply reply, bool is_resp3);
 
-/* Writes only what comes before the bytes of a string. */
+/* Writes the head of a string, "$size" and CRLF, and returns its end. */
 uint8_t *resp_reply_put_length(uint8_t *at, uint32_t size);
 
 /* Adds the reply's bytes to a buffer, and frees what it owns. */
 void resp_reply_encode(struct front_host *host, struct resp_buffer *buffer, struct resp_reply reply,
 		       bool is_resp3);
 
-/* Takes the replies that were encoded into the buffer, which is empty afterwards. */
+/* Returns one reply that takes over all encoded replies in 'buffer', and leaves the buffer empty.
+ */
 struct resp_reply resp_reply_of_buffer(struct front_host *host, struct resp_buffer *buffer);
 
-/* Adds the reply to an output that has 'output_size_min' left. '*sent' is 0 at first. Returns false
- * if a large reply needs another call.
+/* Encodes the reply into 'output', which must have the host's 'output_size_min' bytes free. Returns
+ * false if a large reply needs another call. '*sent' counts its bytes, and is 0 at first.
  */
 bool resp_reply_write(const struct resp_reply *reply, bool is_resp3, uint32_t *sent,
 		      struct front_output *output);
-/* Does the same for a large reply whose bytes are in 'pieces'. The first and the last piece are
- * left free for this function.
+/* Sends a large reply whose bytes are in 'pieces', and returns false if it needs another call. The
+ * caller leaves the first and the last piece free for the head and CRLF. '*sent' counts the bytes
+ * sent, and is 0 at first.
  */
 bool resp_reply_write_pieces(const struct resp_reply *reply, struct iovec *pieces, uint32_t count,
 			     uint32_t *sent, struct front_output *output);

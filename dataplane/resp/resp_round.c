@@ -67,7 +67,7 @@ static bool is_awaited(const struct resp_update *update)
 	return slot != NULL;
 }
 
-/* ---- what states share ---- */
+/* ---- helpers for all states of an update ---- */
 
 static void enlist(struct resp_update *update)
 {

@@ -24,7 +24,7 @@ enum update_state {
 struct resp_update {
 	struct front_caller caller;
 	struct front_host *host;
-	/* This links the updates of one bucket. */
+	/* This is the next update in the same bucket of the thread's hash table. */
 	struct resp_update *next;
 	struct resp_update *next_ready;
 	bool is_ready;
@@ -36,7 +36,9 @@ struct resp_update {
 	/* The update serves one task of a RENAME, which manages the reservation itself. */
 	bool is_renaming;
 	enum update_state state;
-	/* The first so many slots get a round each, because their common write was refused. */
+	/* So many reply slots at the head of the update's queue each get a round of their own,
+	 * because their combined write was refused.
+	 */
 	uint32_t single_count;
 	struct resp_slot *first;
 	struct resp_slot *last;
@@ -47,24 +49,30 @@ struct resp_update {
 	struct front_waiter *waiter;
 	struct proxy_reservation reservation;
 	struct round {
-		/* The first so many slots take part in the round. */
+		/* So many reply slots at the head of the update's queue take part in the round. */
 		uint32_t count;
 		/* The key is written without having been read. */
 		bool is_blind;
-		/* The working copy is from a hint, and only the write can confirm it. */
+		/* The working copy is a remembered item that was not read, so only a successful
+		 * write confirms it.
+		 */
 		bool is_guessed;
 		bool needs_ttl;
-		/* The round's write was refused with this error. A cache removes the key before it
-		 * sends it.
+		/* The round's write was refused with this error. A cache deletes the key before the
+		 * client gets the error.
 		 */
 		struct resp_reply refusal;
-		/* This block has the value that was read, and space for a trailer. */
+		/* This buffer holds the value that was read, with space to append its flags for the
+		 * write.
+		 */
 		uint8_t *value;
-		/* The first slot has stopped for these bytes of the value, which the working copy
-		 * lacks.
+		/* This byte range of the value must be read before the update's first reply slot
+		 * can go on.
 		 */
 		struct wire_transfer_range wanted;
-		/* The first slot continues with this task when it gets time again. */
+		/* The update's first reply slot has used up its share of the thread's time, and
+		 * resumes at this task. Otherwise this is NULL.
+		 */
 		struct resp_task *task;
 		struct front_value *large;
 		/* This request reads the value, and later writes it. */
@@ -117,7 +125,7 @@ static inline bool is_late(const struct resp_update *update)
 	return front_now_ms(update->host) >= update->first->end_ms;
 }
 
-/* ---- what the states share ---- */
+/* ---- helpers for all states of an update ---- */
 
 /* Removes the first slot from the update, and lets its session send the reply. */
 void resp_round_finish_first(struct resp_update *update);
@@ -135,7 +143,8 @@ void resp_round_make_ready(struct resp_update *update);
 
 struct front_waker resp_round_waker(struct resp_update *update);
 
-/* Frees what the round holds. No request may be open. Unfinished slots take part in the next round.
+/* Ends the round and frees its memory. No request may be open. Unfinished reply slots take part in
+ * the next round. Always returns true.
  */
 bool resp_round_end(struct resp_update *update);
 
@@ -152,8 +161,8 @@ bool resp_round_evict(struct resp_update *update, struct resp_reply refusal);
 /* Ends a round whose key another client has changed. */
 bool resp_round_meet_conflict(struct resp_update *update);
 
-/* Waits for something that others use, so that no answer will wake the update. It runs in each
- * turn, but lets the core sleep.
+/* Makes an update that lacks memory or a datagram retry in each turn, without keeping the thread
+ * awake, and returns false. Past the deadline it ends the round, and returns true.
  */
 bool resp_round_starve(struct resp_update *update);
 
@@ -162,11 +171,15 @@ bool resp_round_starve(struct resp_update *update);
  */
 bool resp_round_lack_memory(struct resp_update *update, size_t size);
 
-/* Makes the request, unless that was done already. Returns false if no datagram is free. */
+/* Hands 'op' to the proxy as 'request', unless that request has begun already. Returns false if no
+ * datagram is free.
+ */
 bool resp_round_ask(struct resp_update *update, struct proxy_request *request,
 		    struct wire_request_op op);
 
-/* Queues for the memory of the value that has found none. Returns whether the round has it. */
+/* Asks the memory budget for the update's 'wanted_size' bytes, to read a large value. Returns
+ * whether the round has got them.
+ */
 bool resp_round_await_memory(struct resp_update *update);
 
 /* Copies a short value into the working copy. Returns false without memory. */

@@ -15,12 +15,12 @@
 
 #define HOOK_INSTRUCTIONS 100
 #define HEAVY_SIZE 4096u
-/* The compiler gets a source in such pieces, and the clock is read between them. */
+/* Lua's compiler gets a script in pieces of so many bytes, and the clock is read between them. */
 #define SOURCE_PIECE_SIZE 256u
 #define UNPACK_MAX 1000
 #define LIST_LENGTH_MAX 10000
-/* Reading the CPU clock is a system call, so only a run that is heavy or has lasted this long
- * begins to look at it.
+/* A script's CPU time is measured only after it has run this long or allocated a large block,
+ * because reading that clock is a system call.
  */
 #define UNTIMED_NS 100000u
 #define ENVIRONMENT "environment"
@@ -40,8 +40,8 @@ void *resp_sandbox_context(lua_State *lua)
 
 /* ---- limits ---- */
 
-/* The limit is on CPU time, so that a script does not fail because its thread had to wait for a
- * CPU.
+/* Returns whether the script has used 'ns_max' of CPU time. Time in which its thread waited for a
+ * CPU does not count.
  */
 static bool is_late(struct resp_sandbox *sandbox, uint64_t ns_max)
 {
@@ -107,8 +107,8 @@ static void *allocate(void *context, void *block, size_t old_size, size_t size)
 
 	if (size > sandbox->size_max - others)
 		return NULL;
-	/* Lua allows lua_sethook() at any moment, even in a signal handler. It comes first because
-	 * the block may be the stack.
+	/* After a large allocation, the limits are checked at every instruction. Lua allows
+	 * lua_sethook() at any moment. It precedes realloc(), because the block may be Lua's stack.
 	 */
 	if (size >= HEAVY_SIZE && !sandbox->is_heavy && sandbox->lua) {
 		sandbox->is_heavy = true;
@@ -171,8 +171,9 @@ static int unpack(lua_State *lua)
 	return count;
 }
 
-/* Lua 5.4's math.min and math.max compare strings as texts. Scripts that were written for Redis
- * give them ARGV, and mean numbers.
+/* Calls the wrapped Lua function with its arguments converted to numbers. Lua 5.4's math.min and
+ * math.max compare strings as texts. Scripts that were written for Redis give them ARGV, and mean
+ * numbers.
  */
 static int call_with_numbers(lua_State *lua)
 {
@@ -190,7 +191,7 @@ static int call_with_numbers(lua_State *lua)
 	return 1;
 }
 
-/* Wraps that function of the table on top of the stack. */
+/* Makes the function 'name' of the table on top of the stack convert its arguments to numbers. */
 static void give_numbers_to(lua_State *lua, const char *name)
 {
 	lua_getfield(lua, -1, name);
@@ -198,8 +199,8 @@ static void give_numbers_to(lua_State *lua, const char *name)
 	lua_setfield(lua, -2, name);
 }
 
-/* All scripts share one generator, so none may seed it. Lua's own seed is the same for states that
- * follow each other within a second.
+/* Pushes Lua's math library, newly seeded and without randomseed(), because all scripts share one
+ * generator. Lua's own seed would repeat within a second.
  */
 static void push_math(lua_State *lua)
 {
@@ -212,8 +213,8 @@ static void push_math(lua_State *lua)
 	lua_setfield(lua, -2, "randomseed");
 }
 
-/* A table with a few far-apart keys can have a huge length, and table.insert() would move that many
- * elements without a pause.
+/* Calls the wrapped table function, unless its list is too long. A table with a few far-apart keys
+ * can have a huge length, and table.insert() would move that many elements without a pause.
  */
 static int call_with_list(lua_State *lua)
 {
@@ -228,7 +229,8 @@ static int call_with_list(lua_State *lua)
 	return lua_gettop(lua);
 }
 
-/* Replaces the library on top of the stack by one with only these functions. 'wrapper' may be NULL.
+/* Replaces the library on top of the stack by one with only the functions in 'names'. Each is
+ * called through 'wrapper', unless that is NULL.
  */
 static void keep_only(lua_State *lua, const char *const *names, lua_CFunction wrapper)
 {
@@ -323,7 +325,9 @@ static const char *read_source(lua_State *lua, void *context, size_t *size)
 	return source->at - *size;
 }
 
-/* Lua does not check bytecode, so only text is accepted. */
+/* Compiles a script, and returns whether that succeeded. Lua does not check bytecode, so only text
+ * is accepted.
+ */
 bool resp_sandbox_compile(lua_State *lua, const char *source, size_t size, bool is_patient)
 {
 	struct source rest = { source, size, is_patient };
@@ -336,7 +340,9 @@ void resp_sandbox_call(lua_State *lua)
 {
 	struct resp_sandbox *sandbox = sandbox_of(lua);
 
-	/* An earlier run may have assigned to _ENV. */
+	/* The script gets the read-only globals again, because an earlier run may have assigned to
+	 * _ENV.
+	 */
 	lua_getfield(lua, LUA_REGISTRYINDEX, ENVIRONMENT);
 	lua_setupvalue(lua, -2, 1);
 	sandbox->instructions = 0;

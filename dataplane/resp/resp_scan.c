@@ -17,10 +17,10 @@
 #define RESTARTS_MAX 100u
 #define SCAN_COUNT_DEFAULT 10
 #define SCAN_COUNT_MAX 10000
-/* A SCAN that finds few keys ends after so many pages. */
+/* A SCAN that finds few keys replies after so many requests for a page of keys. */
 #define SCAN_PAGES_MAX 256u
-/* Each page is charged as so much time. That stands for its owner's work, and limits the requests
- * of scans in one turn.
+/* Each request for a page of keys is charged to the session as so much time. That stands for the
+ * work of the partition's owner, and limits the requests in one turn.
  */
 #define PAGE_NS 10000u
 
@@ -45,8 +45,9 @@ struct visit {
 	/* The matching keys gather here, encoded as replies. */
 	struct resp_buffer found;
 	struct proxy_request request;
-	/* The keys of a page are matched before the next page is asked for. */
-	/* So many bytes of 'keys' have been matched. */
+	/* So many bytes of 'keys' have been compared with the pattern. The next page of keys is
+	 * requested only after all have been.
+	 */
 	uint32_t done_size;
 	uint32_t keys_size;
 	uint8_t keys[WIRE_KEYS_PAGE_SIZE_MAX];
@@ -55,17 +56,19 @@ struct visit {
 struct resp_scan {
 	struct front_caller caller;
 	struct front_session *front;
-	/* This is an enum resp_verb. */
+	/* This enum resp_verb is the command, from RESP_SCAN to RESP_FLUSHALL. */
 	uint8_t verb;
 	uint8_t database;
 	bool may_have_written;
-	/* The scan has found no free datagram since this time. Otherwise it is 0. */
+	/* This is the time since which the proxy has had no free datagram for the scan, or 0 if the
+	 * scan could send.
+	 */
 	uint64_t starved_ms;
 	uint32_t next_partition;
 	uint32_t page_count;
 	/* SCAN examines about so many more keys before it replies. */
 	int64_t keys_left;
-	/* The finished visits have found so many keys. */
+	/* The scan has found so many keys in the partitions that it has finished. */
 	uint64_t found_count;
 	struct resp_buffer found;
 	struct resp_reply error;
@@ -88,7 +91,7 @@ static uint8_t take_answer(void *context, struct proxy_request *request)
 	return 0;
 }
 
-/* Returns false if no key has that type. */
+/* Applies SCAN's option TYPE. Returns false if 'type' is neither "string" nor "hash". */
 static bool select_type(struct resp_scan *scan, struct resp_word type)
 {
 	const bool is_string = resp_word_is(type, "string");
@@ -268,8 +271,8 @@ static void match_key(const struct resp_scan *scan, struct visit *visit)
 	visit->found_count++;
 }
 
-/* Returns false if the scan waits for time. Only a long pattern makes it worth while to ask again
- * after each key.
+/* Collects the received keys that match the pattern. Returns false if the scan must wait for its
+ * share of the thread's time. With a long pattern, that share is checked for each key.
  */
 static bool match_keys(const struct resp_scan *scan, struct visit *visit)
 {
@@ -338,7 +341,9 @@ static void take_answers(struct resp_scan *scan, struct visit *visit)
 	}
 }
 
-/* Moves the visit to the next partition when it has finished its own. */
+/* Once 'visit' has read its whole partition, this adds its keys to the scan's result and assigns it
+ * the next partition.
+ */
 static void move_on(struct resp_scan *scan, struct visit *visit)
 {
 	const struct front_host *host = scan->front->host;
@@ -410,7 +415,9 @@ static struct resp_reply conclude(struct resp_scan *scan)
 	return resp_reply_of_buffer(host, &scan->found);
 }
 
-/* The visits go in lockstep: when all their answers are there, each asks once more. */
+/* Advances the scan, and returns its reply, or RESP_NOTHING while it goes on. It requests further
+ * pages of keys only when all open requests are answered.
+ */
 struct resp_reply resp_scan_run(struct resp_scan *scan)
 {
 	struct front_session *front = scan->front;

@@ -15,7 +15,9 @@ size_t resp_scan_size(const struct resp_command *command);
 /* Bytes that the scan holds now. Accepts NULL. */
 uint64_t resp_scan_held_size(const struct resp_scan *scan);
 
-/* Makes the session's 'scan'. Returns RESP_NOTHING, or the reply that is sent instead. */
+/* Creates the session's 'scan' for the command, and returns RESP_NOTHING. Returns an error if the
+ * command is invalid or forbidden, or memory is lacking.
+ */
 struct resp_reply resp_scan_create(struct resp_session *session,
 				   const struct resp_command *command);
 

@@ -13,13 +13,15 @@
 #include "dataplane/wire/wire_hash.h"
 
 #define CALL_WORDS_MAX 1024
-/* On a busy machine a script blocks its thread for longer than its CPU time. At most this multiple
- * counts for the pause that follows.
+/* Scripts pause after one has exceeded its time. The pause depends on that script's elapsed time,
+ * of which at most this multiple of its CPU time counts.
  */
 #define SLOWDOWN_MAX 4u
 #define DEPTH_MAX 8u
 #define ELEMENTS_MAX 10000u
-/* Under this name the registry keeps the string that the working copy borrows. */
+/* Under this name Lua's registry keeps the string that a script has stored as the key's value, so
+ * that it is not collected.
+ */
 #define ANCHOR "value"
 
 static const char put_off[] = "TRYAGAIN the script waits to be compiled";
@@ -28,7 +30,7 @@ struct run {
 	struct front_session *front;
 	struct front_host *host;
 	struct resp_digest digest;
-	/* If 'at' is NULL, the source is looked up by its digest. */
+	/* This is the script's text. If 'at' is NULL, the text is looked up by its digest. */
 	struct resp_word source;
 	/* The script is compiled only to check it, and is not kept. */
 	bool is_trial;
@@ -103,7 +105,9 @@ static void push_reply(lua_State *lua, const struct resp_reply *reply)
 		wrap(lua, reply->kind == RESP_STATUS ? "ok" : "err");
 }
 
-/* Lua 5.4 would write 10 / 2 as "5.0", which no command takes for a number. */
+/* Returns the Lua value at 'index' as a command's word. It formats floats itself, because Lua 5.4
+ * would write 10 / 2 as "5.0", which is no integer.
+ */
 static struct resp_word word_at(lua_State *lua, int index)
 {
 	const char *text;
@@ -223,7 +227,9 @@ static int redis_call(lua_State *lua)
 	return run->fails_with_last ? lua_error(lua) : 1;
 }
 
-/* An error must begin with a code, so a message of a single word gets "ERR " before it. */
+/* Implements redis.error_reply(). An error must begin with a code, so a message of a single word
+ * gets "ERR " before it.
+ */
 static int redis_error_reply(lua_State *lua)
 {
 	const char *text = luaL_checkstring(lua, 1);
@@ -238,7 +244,9 @@ static int redis_status_reply(lua_State *lua)
 	return wrap(lua, "ok");
 }
 
-/* Only the result of a script is copied to other nodes, which is what this call asks of Redis. */
+/* Implements redis.replicate_commands(), which only returns true: Godwit always replicates a
+ * script's effects, and not the script.
+ */
 static int redis_replicate_commands(lua_State *lua)
 {
 	lua_pushboolean(lua, true);
@@ -271,7 +279,8 @@ void resp_script_init(struct front_host *host)
 
 /* ---- results ---- */
 
-/* Returns that field of the table on top of the stack, if it is a string. The table keeps it alive.
+/* Returns 'field' of the table on top of the stack, or NULL if it is no string. The table keeps the
+ * string alive.
  */
 static const char *text_field(lua_State *lua, const char *field)
 {
@@ -319,8 +328,8 @@ static struct resp_reply reply_of(lua_State *lua, const struct run *run)
 	}
 }
 
-/* Pops a value into the result. A table may hold itself, or one large string many times, so each
- * dimension has a limit.
+/* Pops a Lua value, and encodes it into the script's reply. A table may hold itself, or one large
+ * string many times, so depth, elements and bytes are limited.
  */
 static void encode(lua_State *lua, struct run *run, uint32_t depth)
 {
@@ -426,7 +435,9 @@ static struct resp_reply too_long(void)
 	return resp_refusal(FRONT_REFUSAL_MISSING, "ERR a script may have at most 16384 bytes");
 }
 
-/* Returns RESP_NOTHING, or the error. */
+/* Calls 'function' in the Lua sandbox, and charges its time to the session. Returns RESP_NOTHING if
+ * it succeeds, and otherwise its error.
+ */
 static struct resp_reply enter(struct run *run, lua_CFunction function)
 {
 	struct resp_host *state = resp_host_of(run->host);
@@ -489,8 +500,8 @@ struct resp_reply resp_script_run(struct front_session *front, const struct resp
 	return error;
 }
 
-/* Compiles a source, and makes it known to the whole node unless this is a trial. Returns
- * RESP_NOTHING, or the error.
+/* Compiles a script and sets '*digest'. Unless 'is_trial', it stores the script for the whole node.
+ * Returns RESP_NOTHING on success, and otherwise the error.
  */
 static struct resp_reply load(struct front_session *front, struct resp_word source,
 			      struct resp_digest *digest, bool is_trial)
@@ -533,7 +544,9 @@ bool resp_script_is_allowed(const struct front_session *front)
 	return check_access(front).kind == RESP_NOTHING;
 }
 
-/* Returns RESP_NOTHING, or the error for a script that Redis would run and Godwit cannot. */
+/* Returns an error if an EVAL exceeds Godwit's limits on arguments, keys or size, and otherwise
+ * RESP_NOTHING.
+ */
 static struct resp_reply check_limits(const struct resp_command *command, int64_t key_count)
 {
 	if (command->count - 3 > RESP_ARGUMENTS_MAX)
@@ -551,7 +564,9 @@ static struct resp_reply check_limits(const struct resp_command *command, int64_
 	return resp_nothing();
 }
 
-/* Returns RESP_NOTHING, or the error that an EVAL or EVALSHA gets before its source is compiled. */
+/* Checks the permission, arguments and limits of an EVAL or EVALSHA, and sets '*key_count'. Returns
+ * RESP_NOTHING if all pass, and otherwise the error.
+ */
 static struct resp_reply check_eval(struct front_session *front, const struct resp_command *command,
 				    int64_t *key_count)
 {

@@ -8,7 +8,7 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/* One run may allocate so many bytes, plus four times the size of the largest value. */
+/* One run of a script may allocate so many bytes, plus four times the largest value's size. */
 #define RESP_SCRIPT_SPARE_SIZE (1u << 20)
 
 #define RESP_ARGUMENTS_MAX 1000u
@@ -29,25 +29,26 @@ bool resp_script_is_allowed(const struct front_session *front);
 bool resp_script_find_key(struct front_session *front, const struct resp_command *command,
 			  const struct resp_word **key);
 
-/* Whether one of the functions below has done nothing, because its script takes long to compile.
- * The caller asks for time again and repeats the call. That turn is one of FRONT_OVERTIME, in which
- * the compilation has no limit.
+/* Returns whether 'reply' means that a script was not run because it takes long to compile. The
+ * caller then calls front_time_ask() and tries again, and that compilation has no time limit.
  */
 bool resp_script_is_put_off(const struct resp_reply *reply);
 
-/* The next three need time from front_time_ask(), and count what they use. This one answers SCRIPT.
+/* Runs SCRIPT LOAD, EXISTS or FLUSH, and returns the reply. front_time_ask() must have granted
+ * time, and the time used is charged to the session.
  */
 struct resp_reply resp_script_manage(struct resp_session *session,
 				     const struct resp_command *command);
 
 /* Fills a zeroed task for EVAL or EVALSHA. If the command is refused, or names no key and so runs
- * at once, the task gets its reply and no key.
+ * at once, the task gets its reply and no key. front_time_ask() must have granted time.
  */
 void resp_script_prepare(struct resp_session *session, const struct resp_command *command,
 			 struct resp_task *task);
 
-/* Runs the task's script, and returns its reply. A script that fails leaves the working copy as it
- * was, except for 'missing_size' and an invalidation.
+/* Runs the task's script, and returns its reply. front_time_ask() must have granted time. A failed
+ * script's changes are undone, but it may set the working copy's 'missing_size', and a cache may
+ * delete the key.
  */
 struct resp_reply resp_script_run(struct front_session *front, const struct resp_task *task,
 				  bool is_resp3, struct resp_working_copy *working);

@@ -13,7 +13,9 @@ extern const struct front_dialect resp_dialect;
 /* This variant sends its clients to the owners of their keys: see resp_redirect.h. */
 extern const struct front_dialect resp_cluster_dialect;
 
-/* The most memory that the dialect adds to so many fronts, beside their connections. Pure. */
+/* Returns the most bytes that Redis' protocol needs on 'front_count' threads, beside their
+ * connections. It uses no state.
+ */
 uint64_t resp_bytes_max(uint64_t front_count, uint64_t value_size_max);
 
 #endif

@@ -32,7 +32,9 @@ static bool is_alone(const struct resp_session *session)
 	return front_route(session->front.host)->node_count == 1;
 }
 
-/* Returns the command's digest number 'index', or NULL. */
+/* Returns the script digest number 'index' of an EVALSHA or SCRIPT EXISTS, or NULL if there is
+ * none.
+ */
 static const struct resp_word *digest_at(const struct resp_command *command, uint32_t index)
 {
 	if (command->rule->options & RESP_BY_DIGEST)

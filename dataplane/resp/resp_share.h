@@ -9,20 +9,18 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/* A node that is asked for a script which it lacks reads that item. If the item is gone, the client
- * gets NOSCRIPT and loads it again.
+/* SCRIPT LOAD stores its script for so long as an item, which nodes that lack the script read. If
+ * the item is gone, the client gets NOSCRIPT and loads the script again.
  */
 #define RESP_SHARE_TTL_MS (24 * 3600 * 1000)
 
-/* The next two functions return true if they have added a slot, for which the session's batch must
- * wait.
- */
-
-/* Looks for the next script that the command names and this node lacks. It is called until it
- * returns false.
+/* Begins to fetch the next script that the command names and this node lacks. Returns true if it
+ * has added a reply slot for that; the caller waits for the slot, and calls again.
  */
 bool resp_share_fetch(struct resp_session *session, const struct resp_command *command);
-/* Stores the script, if the command is a SCRIPT LOAD that has got 'reply'. */
+/* Stores the script for other nodes, if 'reply' is that of a successful SCRIPT LOAD. Returns true
+ * if it has added a reply slot, for which the caller must wait.
+ */
 bool resp_share_publish(struct resp_session *session, const struct resp_command *command,
 			const struct resp_reply *reply);
 

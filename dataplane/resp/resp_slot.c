@@ -139,8 +139,8 @@ static __rte_noinline void remember_added(const struct resp_slot *slot)
 		       request->reply.version);
 }
 
-/* Handles an answer that has given the task no reply. Returns false if the task needs a fetch or an
- * update.
+/* Handles an answer which says that the value is large or no number, or the node is full. Returns
+ * true if the task has got an error as its reply, and false if it needs a fetch or an update.
  */
 static __rte_noinline bool conclude_refused(const struct resp_session *session,
 					    struct resp_task *task, uint8_t status)
@@ -188,7 +188,9 @@ uint8_t resp_slot_answered(void *context, struct proxy_request *request)
 	return 0;
 }
 
-/* Goes on with a first slot that is not done. Returns whether it is done now. */
+/* Advances the fetch, update or scan of the session's first reply slot. Returns whether the slot is
+ * done.
+ */
 static __rte_noinline bool go_on(struct resp_session *session, struct resp_slot *slot,
 				 struct front_output *output)
 {
@@ -276,7 +278,9 @@ static void note_removal(struct resp_session *session, const struct resp_reply *
 	session->invalidation->is_incomplete |= reply->kind != RESP_INTEGER;
 }
 
-/* Returns false if the output has no room for the rest. */
+/* Sends the replies of a finished slot, or keeps its result for later. Returns false if the output
+ * has no room for the rest.
+ */
 static inline bool send_slot(struct resp_session *session, const struct resp_slot *slot,
 			     struct front_output *output)
 {
@@ -295,8 +299,8 @@ static inline bool send_slot(struct resp_session *session, const struct resp_slo
 			count_hit(&session->front, task);
 			resp_reply_keep(session->front.host, &task->reply);
 			batch->reply_size += task->reply.size;
-			/* The value stops counting against its reserve of memory, which the batch's
-			 * next value may need.
+			/* The kept reply now counts as spare memory of the budget, because the
+			 * command's next value may need the reserve that it came from.
 			 */
 			if (task->reply.is_owned && !is_last_part(slot) && !batch->is_renaming)
 				front_block_assign(session->front.host, task->reply.bytes,

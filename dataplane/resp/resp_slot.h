@@ -9,8 +9,8 @@
 
 #include "dataplane/resp/resp_state.h"
 
-/* Adds a slot that only sends 'reply', and takes over its memory. RESP_NOTHING adds none. It
- * returns true, for callers that report a finished command so.
+/* Adds a reply slot that only sends 'reply', and takes over its memory. RESP_NOTHING adds none.
+ * Always returns true.
  */
 bool resp_slot_say(struct resp_session *session, struct resp_reply reply);
 
@@ -20,8 +20,8 @@ bool resp_slot_say(struct resp_session *session, struct resp_reply reply);
 enum front_asked resp_slot_ask(struct resp_session *session, struct resp_word key,
 			       const struct resp_action *action, uint32_t permits);
 
-/* Adds the next reply slot of the session's 'batch', which is NULL after the last one. Returns
- * false if it has to wait.
+/* Adds the next reply slot for the tasks of 'session->batch', and clears that pointer after the
+ * last slot. Returns false if it has to wait.
  */
 bool resp_slot_add_next(struct resp_session *session);
 
@@ -49,8 +49,8 @@ void resp_slots_leave(struct front_session *front);
 /* Removes all reply slots of a session that ends. */
 void resp_slots_forget(struct front_session *front);
 
-/* Counts an error while its command and its user are still known. The result is not counted again
- * when it is sent.
+/* Counts 'reply' if it is an error, while its command and user are still known. Returns the reply,
+ * marked so that sending it does not count it again.
  */
 struct resp_reply resp_counted(struct resp_session *session, const struct resp_rule *rule,
 			       struct resp_reply reply);

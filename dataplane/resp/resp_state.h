@@ -29,18 +29,22 @@ struct resp_host {
 	/* This hash table finds the running update of a key. */
 	struct resp_update *updates[RESP_UPDATE_BUCKETS];
 	struct resp_hints hints;
-	/* Each bucket has the newest fetch of its keys, which other GETs may share, or NULL. */
+	/* This hash table by key holds the newest fetch of a large value in each bucket, or NULL.
+	 * Other GETs may share that fetch.
+	 */
 	struct resp_fetch *fetches[RESP_UPDATE_BUCKETS];
-	/* These updates can go on. The oldest is first. */
+	/* This list holds the updates that are ready to run, oldest first. */
 	struct resp_update *ready;
 	struct resp_update *ready_last;
-	/* Each update counts here with RESP_UPDATE_SIZE bytes. */
+	/* The thread's updates take so many bytes, at RESP_UPDATE_SIZE each. */
 	uint64_t updates_size;
 	/* So many sessions were opened since the start. */
 	uint64_t session_count;
-	/* The sandbox was last used at this count of SCRIPT FLUSH. */
+	/* This is the node's count of SCRIPT FLUSH when this thread last used Lua. If the count has
+	 * changed, the thread drops its compiled scripts.
+	 */
 	uint32_t flushes;
-	/* An update in 'ready' was woken, and does not merely poll. */
+	/* An event has made an update ready, so the thread must run it before it sleeps. */
 	bool has_woken;
 	struct resp_sandbox sandbox;
 	uint8_t line_array[RESP_LINE_ARRAY_SIZE];
@@ -54,30 +58,34 @@ struct resp_task {
 	struct resp_reply reply;
 	/* This is the transaction's next task on the same key. */
 	struct resp_task *next;
-	/* The task is the 'next' of another one, and needs no slot of its own. */
+	/* The task follows an earlier one on the same key, and shares that task's reply slot. */
 	bool follows;
 	/* This enum resp_fold says how the replies of the following tasks make up this one's. */
 	uint8_t fold;
-	/* So many following tasks belong to the same command. */
+	/* In the first task of a command such as MGET, this counts the tasks that follow, one for
+	 * each key.
+	 */
 	uint32_t part_count;
 };
 
 /* This is how far a RENAME has come; see resp_rename.h. */
 struct resp_rename {
 	uint8_t phase;
-	/* An attempt has stored the new key. */
+	/* An attempt of this RENAME has stored the value under the new key. */
 	bool has_copied;
-	/* It has thereby replaced a value that was not its own copy. */
+	/* RENAME has overwritten a value of the new key that it had not stored itself. */
 	bool has_replaced;
-	/* Both keys are reserved under these request options, since 'reserved_ms'. */
+	/* This reservation holds off other writes of RENAME's two keys, since 'reserved_ms'. */
 	struct proxy_reservation reservation;
 	uint64_t reserved_ms;
-	/* No further attempt begins after this time. */
+	/* RENAME begins no further attempt after this time of front_now_ms(). */
 	uint64_t end_ms;
-	/* This attempt has found the keys in these versions. An absent key has 0. */
+	/* RENAME's current attempt has read these versions of the old and the new key. An absent
+	 * key has 0.
+	 */
 	uint64_t old_version;
 	uint64_t new_version;
-	/* The last copy that was stored has this version. */
+	/* RENAME's last write of the new key has got this version. */
 	uint64_t copy_version;
 };
 
@@ -85,28 +93,32 @@ struct resp_rename {
  * their replies.
  */
 struct resp_batch {
-	/* The batch owns this list. */
+	/* The tasks are made from this list of commands, which the batch owns. */
 	struct resp_command *commands;
 	/* This is the first command that has no tasks yet. */
 	const struct resp_command *unsplit;
-	/* resp_batch_split() has finished. */
+	/* All commands of the batch have been split into tasks. */
 	bool is_split;
-	/* The watched key has this size, and is stored behind 'tasks'. */
+	/* The key of WATCH has so many bytes, or 0 if there is none. It is stored behind 'tasks'.
+	 */
 	uint8_t watched_size;
 	uint8_t database;
 	bool is_transaction;
 	bool has_several_keys;
 	/* The client waits for each reply of its transaction, so errors need resp_exec_error(). */
 	bool is_stepwise;
-	/* The tasks run only if their key has 'watched_version'. */
+	/* The transaction follows a WATCH, so it runs only if its key still has 'watched_version'.
+	 */
 	bool is_watching;
-	/* resp_batch_join() was called. */
+	/* All tasks are done, and resp_batch_join() has combined their replies. */
 	bool is_joined;
 	/* No reply may be sent before all tasks are done. */
 	bool stays_whole;
 	/* The batch is a RENAME that may need a further task. */
 	bool is_renaming;
-	/* resp_share_fetch() has looked for so many scripts of the command 'unsplit'. */
+	/* resp_share_fetch() has looked up so many script digests of the command that is being
+	 * split into tasks.
+	 */
 	uint32_t sought_count;
 	/* This owned block has the item that RENAME or SCRIPT LOAD stores, or is NULL. */
 	const void *carried;
@@ -116,8 +128,8 @@ struct resp_batch {
 	 * or could not be reached.
 	 */
 	struct resp_reply verdict;
-	/* The unsent replies hold so many bytes. It is RESP_BATCH_FULL after one has found no
-	 * memory.
+	/* The batch's unsent replies hold so many bytes. This is RESP_BATCH_FULL after a reply has
+	 * found no memory.
 	 */
 	uint64_t reply_size;
 	/* So many tasks have been given to reply slots. */
@@ -134,11 +146,12 @@ struct resp_batch {
 #define RESP_BATCH_FULL (UINT64_MAX / 2)
 
 enum resp_slot_kind {
-	/* The slot sends the reply of its task 'own'. */
+	/* The slot sends one reply, which is in its field 'own'. */
 	RESP_SLOT_SINGLE,
 	/* The slot carries out a batch's tasks on one key. */
 	RESP_SLOT_PART,
-	/* The slot follows the parts of a batch, owns the batch, and sends its remaining replies.
+	/* The slot comes last among those of a transaction or command. It owns their struct
+	 * resp_batch, and sends the remaining replies.
 	 */
 	RESP_SLOT_BATCH,
 	/* The slot runs the session's scan, and then becomes RESP_SLOT_SINGLE. */
@@ -151,31 +164,35 @@ enum resp_slot_kind {
 
 struct resp_slot {
 	struct front_slot front;
-	/* This is an enum resp_slot_kind. */
+	/* This enum resp_slot_kind says what the reply slot does. */
 	uint8_t kind;
 	bool is_resp3;
-	/* Its tasks have their replies. */
+	/* All tasks of the reply slot have their replies. */
 	bool is_done;
-	/* The slot waits for its own fetch or a shared one. This and the next two are valid only
-	 * with 'is_large'.
+	/* The slot waits for the transfer of a large value. This is valid only with
+	 * 'front.is_large'.
 	 */
 	bool is_fetching;
-	/* This node had the value at the last check, so it is not fetched ahead. */
+	/* This node had a copy of the large value at the last check, so it is not fetched ahead.
+	 * This is valid only with 'front.is_large'.
+	 */
 	bool is_local;
-	/* The slot owns this fetch, which may be NULL. */
+	/* The slot owns this transfer of a large value, which may be NULL. This is valid only with
+	 * 'front.is_large'.
+	 */
 	struct resp_fetch *fetch;
 	struct resp_task *tasks;
 	/* The tasks belong to this batch, which may be NULL. */
 	struct resp_batch *batch;
 	struct resp_task own;
 	struct resp_slot *next_in_update;
-	/* An update gives the slot up at this time. */
+	/* If the slot still waits in an update at this time of front_now_ms(), it fails. */
 	uint64_t end_ms;
 };
 
 static_assert(sizeof(struct resp_slot) <= FRONT_SLOT_SIZE, "it fits its place");
 
-/* resp_transaction.h shows the transitions. */
+/* These are the states of a session's MULTI. resp_transaction.h shows the transitions. */
 enum resp_transaction_state {
 	RESP_TRANSACTION_NONE,
 	/* MULTI has come, and commands are kept until EXEC. */
@@ -191,29 +208,36 @@ enum resp_transaction_state {
 
 /* This is the progress of deleting the keys of declined commands: see resp_invalidation.h. */
 struct resp_invalidation {
-	/* These commands are read first, then 'text', and then the input. */
+	/* These declined commands are searched for keys to delete, before 'text' and the
+	 * connection's input.
+	 */
 	struct resp_command *commands;
 	struct resp_buffer text;
 	/* So many bytes of the current command have been read. */
 	size_t done_size;
 	struct resp_parser parser;
-	/* This is NULL if no further word of the command matters. */
+	/* This is the declined command's entry in the table of commands, or NULL if its remaining
+	 * words can be skipped.
+	 */
 	const struct resp_rule *rule;
-	/* A single command has found no memory. If it is a DEL, it can still succeed here. */
+	/* The command was declined for lack of memory, outside a transaction. If it is a DEL,
+	 * deleting its keys makes it succeed.
+	 */
 	bool may_be_delete;
 	bool is_delete;
-	/* A key was left out, or its delete has failed. */
+	/* A key of a declined command was skipped, or could not be deleted. */
 	bool is_incomplete;
 	int64_t removed_count;
-	/* These are the command's enum resp_option, as far as its words have come. */
+	/* These bits of enum resp_option are the declined command's options that were read so far.
+	 */
 	uint16_t options;
 	/* 'key' can be deleted now, because no later option, such as NX, can spare it. */
 	bool is_due;
-	/* This is 0 if there is no key. */
+	/* The key that is to be deleted has so many bytes, or 0 if there is none. */
 	uint8_t key_size;
-	/* The key is in its stored form. */
+	/* This is the key to delete, as resp_key_stored() encodes it with its database. */
 	uint8_t key[WIRE_KEY_SIZE_MAX];
-	/* The next word after the key is a time. */
+	/* The declined command's next argument, apart from its key, is an expiry time. */
 	bool awaits_time;
 };
 
@@ -228,9 +252,13 @@ struct resp_session {
 	/* So many bytes of the current large reply have been sent. */
 	uint32_t sent;
 	uint64_t id;
-	/* The front has counted so many bytes for 'text' and 'transaction'. */
+	/* The memory budget counts so many bytes for the session's partly received command and open
+	 * transaction.
+	 */
 	uint64_t unfinished_size;
-	/* A long command gathers in 'text', unless it was declined and is skipped. */
+	/* This parses a command that is too long for the input buffer. Its bytes gather in 'text',
+	 * unless it was declined.
+	 */
 	struct resp_parser parser;
 	struct resp_buffer text;
 	/* This reply is sent next. It is the error of a declined command, or the QUEUED of a
@@ -239,11 +267,13 @@ struct resp_session {
 	struct resp_reply pending_reply;
 	/* Unless this is NULL, keys must be deleted before 'pending_reply' is sent. */
 	struct resp_invalidation *invalidation;
-	/* The slots of this batch are being added. No later command begins meanwhile. */
+	/* This is the command or transaction whose tasks are getting reply slots, or NULL. No later
+	 * command begins meanwhile.
+	 */
 	struct resp_batch *batch;
 	struct resp_scan *scan;
 	struct resp_transaction {
-		/* This is an enum resp_transaction_state. */
+		/* This enum resp_transaction_state says how far the session's MULTI has come. */
 		uint8_t state;
 		uint8_t script_count;
 		uint32_t count;
@@ -251,9 +281,10 @@ struct resp_session {
 		 * queued. Otherwise it is NULL.
 		 */
 		const char *exec_error;
-		/* This is the first key that the commands name, or NULL. */
+		/* This is the first key that the transaction's queued commands name, or NULL. */
 		const struct resp_word *key;
-		/* The commands take so many bytes, including those of their future batch. */
+		/* The queued commands take so many bytes, including the tasks that EXEC will make.
+		 */
 		uint64_t size;
 		struct resp_command *first;
 		struct resp_command *last;
@@ -263,28 +294,30 @@ struct resp_session {
 		bool has_failed;
 		/* WATCH has got no answer, so EXEC fails unless WATCH is repeated. */
 		bool is_unanswered;
-		/* This is 0 if no key is watched. */
+		/* The watched key has so many bytes, or 0 if no key is watched. */
 		uint8_t key_size;
-		/* The key is in its stored form. */
+		/* This is the watched key, as resp_key_stored() encodes it with its database. */
 		uint8_t key[WIRE_KEY_SIZE_MAX];
 		/* WATCH has found this version. 0 means that the key was absent. */
 		uint64_t version;
 	} watch;
 	char name[RESP_NAME_SIZE_MAX + 1];
-	/* The last MULTI came alone, so the client probably waits for each reply. The plain port
-	 * notes that only with resp.mark_exec_errors.
+	/* No command arrived together with the last MULTI, so the client probably waits for each
+	 * reply. This is set only for cluster clients, or with resp.mark_exec_errors.
 	 */
 	bool is_stepwise;
 	/* The parser can go on when the input has so many bytes. */
 	uint32_t need;
 	uint64_t opened_ms;
-	/* These are the latest redirections in a row that have named one hash slot. */
+	/* This tracks consecutive MOVED replies for one hash slot, to detect a client that cannot
+	 * follow them.
+	 */
 	struct resp_circle {
 		uint64_t began_ms;
 		uint64_t last_ms;
 		uint32_t hash_slot;
-		/* Each redirection since the last pause has set the bit of its hash slot, modulo
-		 * 64.
+		/* Bit n is set if a hash slot that is n modulo 64 has got MOVED. A pause of
+		 * CIRCLE_PAUSE_MS between redirections clears the bits.
 		 */
 		uint64_t slot_bits;
 	} circle;

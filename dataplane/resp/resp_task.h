@@ -11,7 +11,8 @@
 
 bool resp_tasks_only_read(const struct resp_slot *slot);
 
-/* Returns what a reply slot that has not run would have done to its key. */
+/* Returns whether the slot's tasks, had they run, would have replaced their key whatever its value.
+ */
 enum front_write resp_tasks_intent(const struct resp_slot *slot);
 
 /* Gives all tasks of the slot the same reply, which must own no memory. */
@@ -22,8 +23,8 @@ void resp_tasks_set_replies(struct resp_slot *slot, struct resp_reply reply);
  */
 void resp_tasks_go_unanswered(struct resp_slot *slot, uint8_t outcome);
 
-/* Gives them the error for a lack of memory. The rest of their batch will not wait for memory
- * again.
+/* Gives all tasks of the slot the OOM error. The rest of their command or transaction will not wait
+ * for memory again.
  */
 void resp_tasks_lack_memory(struct resp_slot *slot);
 

@@ -98,8 +98,8 @@ void resp_transaction_defer_error(struct resp_session *session)
 
 /* ---- queuing ---- */
 
-/* Sets '*key' to NULL if the command has no key, or is wrong or forbidden and so will use none.
- * Returns false if it has to wait.
+/* Sets '*key' to the command's first key, or to NULL if it has none or is invalid or forbidden.
+ * Returns false if it must wait to compile a script.
  */
 static bool find_first_key(struct front_session *front, const struct resp_command *command,
 			   const struct resp_word **key)
@@ -229,8 +229,8 @@ bool resp_transaction_is_empty(const struct resp_session *session)
 
 /* ---- MULTI, EXEC, DISCARD and WATCH ---- */
 
-/* Returns RESP_NOTHING, or the reply of EXEC. The user may have lost rights since the commands were
- * queued.
+/* Returns RESP_NOTHING if EXEC may run the queued commands. Returns an error if WATCH has failed, a
+ * command was declined, or the user has since lost a needed right.
  */
 static struct resp_reply check_queued(struct resp_session *session)
 {

@@ -17,7 +17,9 @@
 
 #define RESP_QUEUED_MAX 100000u
 
-/* The scripts of a transaction run without a pause, so they are fewer. INFO counts as one. */
+/* A transaction may queue at most so many scripts, because they run without a pause. INFO counts as
+ * one.
+ */
 #define RESP_QUEUED_SCRIPTS_MAX 100u
 
 /* Drops the commands of an open transaction, so that its EXEC fails. */
@@ -31,7 +33,9 @@ struct resp_reply resp_transaction_control(struct resp_session *session, uint8_t
  */
 bool resp_transaction_watch(struct resp_session *session, const struct resp_command *command);
 
-/* Returns RESP_NOTHING if the transaction can hold one more such command. */
+/* Returns RESP_NOTHING if a command with 'rule' may be queued. Returns an error if the transaction
+ * is full, or the command cannot run in one.
+ */
 struct resp_reply resp_transaction_check_limits(struct resp_session *session,
 						const struct resp_rule *rule);
 
@@ -41,8 +45,8 @@ struct resp_reply resp_transaction_check_limits(struct resp_session *session,
 bool resp_transaction_queue(struct resp_session *session, struct resp_command *command,
 			    size_t size);
 
-/* Declines the transaction if its last command names a key too many. Returns false if it has to
- * wait.
+/* Declines the transaction if its last command names a second key where only one is allowed.
+ * Returns false if it has to wait.
  */
 bool resp_transaction_check_last(struct resp_session *session);
 

@@ -11,7 +11,8 @@
 
 #include "dataplane/resp/resp_round.h"
 
-/* An update on this core's own key needs three passes: to read, to write, and to take the answer.
+/* Ready updates run at most so many times in a turn. An update of this worker's own key needs three
+ * passes: to read, to write, and to take the answer.
  */
 #define PASSES_MAX 3u
 
@@ -53,8 +54,8 @@ static struct resp_update **bucket_of(const struct front_host *host, uint32_t ha
 	return &resp_host_of(host)->updates[front_hash_bucket(hash, RESP_UPDATE_BUCKETS)];
 }
 
-/* Returns the link to the update that a reply slot can share, or the empty link at the bucket's
- * end.
+/* Searches a hash bucket for the update of 'key', and returns the link to it, or the empty link at
+ * the bucket's end. The updates of RENAME are never shared.
  */
 static struct resp_update **find(struct resp_update **link, struct resp_word key, bool is_renaming)
 {
@@ -81,8 +82,8 @@ static uint8_t take_answer(void *context, struct proxy_request *request)
 	return 0;
 }
 
-/* Memory that small commands have borrowed is not available for updates, except for a connection's
- * only command.
+/* Allocates an update, or returns NULL without memory. Memory that small commands have borrowed is
+ * not available for updates, except for a connection's only command.
  */
 static struct resp_update *allocate_update(const struct front_session *session)
 {

@@ -33,8 +33,8 @@
  */
 #define RESP_UPDATES_BORROWED_SIZE (RESP_UPDATES_SIZE / 2)
 
-/* Lets the update of the stored key carry out the reply slot's tasks. The reply slot counts as open
- * in its session until it is done.
+/* Queues the reply slot in the update of 'key', which runs its tasks and is created if need be.
+ * 'key' is from resp_key_stored(). The session waits until the slot is done.
  */
 void resp_update_join(struct resp_slot *slot, struct resp_word key);
 

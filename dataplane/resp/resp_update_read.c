@@ -25,8 +25,8 @@ bool resp_update_begin_parts(struct resp_update *update, struct wire_transfer_ra
 	return go_to(update, UPDATE_READ_PARTS);
 }
 
-/* Takes the working copy from a hint, for a single task. Its time to live is unknown, and a write
- * keeps it.
+/* Fills the working copy from a remembered item instead of reading the key, if the round has a
+ * single task. Returns whether it did. The item's expiry is unknown, and a write keeps it.
  */
 static bool guess(struct resp_update *update)
 {
@@ -65,8 +65,8 @@ static bool give_up_first(struct resp_update *update)
 		resp_tasks_lack_memory(update->first);
 	else
 		resp_tasks_set_replies(update->first, resp_failure(PROXY_NOT_APPLIED, 0));
-	/* A RENAME that is this late has lost its reservations, and a rival may have stored the
-	 * key.
+	/* A cache deletes the key of a write that has timed out, except for RENAME: its
+	 * reservations are over, and another client may have stored the key.
 	 */
 	if (!update->is_renaming &&
 	    front_removes_key(update->host, resp_tasks_intent(update->first), FRONT_REFUSAL_SLOW)) {
@@ -117,7 +117,9 @@ bool resp_update_begin(struct resp_update *update)
 	return go_to(update, UPDATE_READ);
 }
 
-/* The value and its time to live are two answers, which must be about the same version. */
+/* Ends the round's read, and goes on to run its tasks if the read succeeded. If the answers for the
+ * value and for its expiry have different versions, the round starts again.
+ */
 static bool end_reading(struct resp_update *update, uint8_t outcome, uint8_t status,
 			uint64_t version)
 {
@@ -133,7 +135,9 @@ static bool end_reading(struct resp_update *update, uint8_t outcome, uint8_t sta
 	return go_to(update, UPDATE_RUN);
 }
 
-/* A member without WIRE_FEATURE_DATES tells only how long the item has left. */
+/* Copies the expiry from the owner's answer to the working copy. A member without
+ * WIRE_FEATURE_DATES tells only how long the item has left.
+ */
 static void take_time(struct resp_update *update)
 {
 	const struct wire_reply_op *reply = &update->round.ttl.reply;

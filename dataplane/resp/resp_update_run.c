@@ -15,7 +15,9 @@
 
 #define OUT_OF_TIME SIZE_MAX
 
-/* Runs one task, and stores its reply. Returns false if it has to wait for time. */
+/* Runs one task, and stores its reply. Returns false if it must wait for its share of the thread's
+ * time.
+ */
 static bool run_task(struct resp_update *update, const struct resp_slot *slot,
 		     struct resp_task *task)
 {
@@ -108,8 +110,8 @@ static bool has_memory_for_reply(const struct resp_update *update, const struct 
 	       front_memory_has(update->host, size + 2 * sizeof(struct front_value));
 }
 
-/* The first of the round's 'count' reply slots needs bytes that the working copy lacks. It runs
- * again when they have come. A reply slot that asks for a second range gets the whole value.
+/* Begins to read the bytes of a large value that the first of the round's 'count' reply slots
+ * needs. If the slot 'has_asked' for a range before, the whole value is read.
  */
 static bool fetch_wanted(struct resp_update *update, uint32_t count, bool has_asked)
 {

@@ -9,7 +9,7 @@
 
 #include "dataplane/wire/wire_date.h"
 
-/* Whether the round has changed nothing but the time of a value that is stored in parts. */
+/* Returns whether the round has changed only the expiry of a large value. */
 static bool only_touches(const struct resp_update *update)
 {
 	const struct resp_working_copy *working = &update->round.working;
@@ -122,7 +122,9 @@ bool resp_update_end_writing(struct resp_update *update, uint8_t outcome, uint8_
 	front_count(&update->host->counters[DIALECT_RESP], RESP_COUNT_STEP_WRITES);
 	if (outcome != PROXY_ANSWERED)
 		return resp_round_finish(update, outcome, status);
-	/* An owner of release 0.4.0 knows no TOUCH with a version. */
+	/* An owner of release 0.4.0 refuses TOUCH with a version, so the next round writes the
+	 * whole value.
+	 */
 	if (status == WIRE_BAD_REQUEST && only_touches(update)) {
 		update->moves_all = true;
 		return resp_round_end(update);

@@ -13,7 +13,7 @@
 #include "dataplane/resp/resp_parser.h"
 
 enum resp_verb {
-	/* These only read a key. */
+	/* The verbs from here to RESP_WATCH only read a key. */
 	RESP_GET,
 	RESP_EXISTS,
 	RESP_TYPE,
@@ -29,12 +29,15 @@ enum resp_verb {
 	RESP_HKEYS,
 	RESP_HVALS,
 	RESP_HGETALL,
-	/* RENAME reads the key's version by this, which is 0 if the key is absent. */
+	/* This step of RENAME reserves a key and reads its version, which is 0 if the key is
+	 * absent.
+	 */
 	RESP_HOLD,
-	/* RENAME reads the item by this. The reply is a struct resp_dump as a string, or null. */
+	/* This step of RENAME reads the item. The reply is a struct resp_dump as a string, or null.
+	 */
 	RESP_DUMP,
 	RESP_WATCH,
-	/* These may write it. */
+	/* The verbs from here to RESP_EVAL may write a key. */
 	RESP_SET,
 	RESP_DEL,
 	RESP_INCR,
@@ -44,19 +47,21 @@ enum resp_verb {
 	RESP_HDEL,
 	RESP_HINCR,
 	RESP_HINCR_FLOAT,
-	/* By these RENAME stores a dump and deletes a key, if the key's version is the action's
-	 * number. The reply is the version of the write, or null if the key has changed.
+	/* RENAME stores the new key by RESP_RESTORE and deletes a key by RESP_TAKE, if the key's
+	 * version is the action's 'number'. The reply is the version of the write, or null if the
+	 * key has changed.
 	 */
 	RESP_RESTORE,
 	RESP_TAKE,
-	/* This deletes the key of a write that was refused with the action's number as its status.
+	/* This verb deletes the key of a refused write, and replies with the error for the enum
+	 * wire_status in the action's 'number'.
 	 */
 	RESP_EVICT,
 	RESP_EXPIRE,
 	RESP_PERSIST,
 	RESP_GETEX,
 	RESP_EVAL,
-	/* The front answers these by itself. */
+	/* The verbs from here to RESP_CLUSTER name no key, and this node answers them itself. */
 	RESP_PING,
 	RESP_ECHO,
 	RESP_TIME,
@@ -65,9 +70,7 @@ enum resp_verb {
 	RESP_SCRIPT,
 	RESP_READONLY,
 	RESP_UNWATCH,
-	/* The front answers these by itself too. They and all later verbs cannot be queued in a
-	 * transaction.
-	 */
+	/* RESP_HELLO and all later verbs cannot be queued in a transaction. */
 	RESP_HELLO,
 	RESP_AUTH,
 	RESP_SELECT,
@@ -75,25 +78,27 @@ enum resp_verb {
 	RESP_CLUSTER,
 	/* RENAME runs as a series of tasks. */
 	RESP_RENAME,
-	/* These visit all partitions. */
+	/* The verbs from here to RESP_FLUSHALL visit all partitions. */
 	RESP_SCAN,
 	RESP_KEYS,
 	RESP_DBSIZE,
 	RESP_FLUSHDB,
 	RESP_FLUSHALL,
-	/* These act at once, also in a transaction. */
+	/* The verbs from here on run at once, even after MULTI. */
 	RESP_MULTI,
 	RESP_EXEC,
 	RESP_DISCARD,
 	RESP_QUIT,
 };
 
-/* These are sets of verbs. */
+/* These macros make bit masks with one bit for each enum resp_verb. */
 #define RESP_VERB(verb) (UINT64_C(1) << (verb))
 #define RESP_VERBS(first, last) (2 * RESP_VERB(last) - RESP_VERB(first))
 #define RESP_HASH_VERBS                                                                            \
 	(RESP_VERBS(RESP_HGET, RESP_HGETALL) | RESP_VERBS(RESP_HSET, RESP_HINCR_FLOAT))
-/* These work through the whole value even for a short reply, so they take turns as scripts do. */
+/* These verbs process the whole value even for a short reply, so their time is rationed like that
+ * of scripts.
+ */
 #define RESP_COSTLY_VERBS (RESP_HASH_VERBS | RESP_VERBS(RESP_INCR_FLOAT, RESP_APPEND))
 static_assert(RESP_QUIT < 64, "a set has a bit for each verb");
 
@@ -104,7 +109,7 @@ enum resp_option {
 	RESP_LT = 0x08,
 	/* The reply is the value that the key had. */
 	RESP_RETURNS_OLD = 0x10,
-	/* The reply is 1 or 0. */
+	/* The reply is the number of keys or fields that were added, instead of OK. */
 	RESP_RETURNS_COUNT = 0x20,
 	RESP_KEEPS_TTL = 0x40,
 	RESP_ENDS_TTL = 0x80,
@@ -113,7 +118,7 @@ enum resp_option {
 	RESP_IS_ABSOLUTE = 0x400,
 	RESP_IS_DOWN = 0x800,
 	RESP_BY_DIGEST = 0x1000,
-	/* A hash counts as absent. */
+	/* A key that holds a hash gives null instead of WRONGTYPE, as in MGET. */
 	RESP_SKIPS_HASH = 0x2000,
 	/* An array in the reply is encoded for version 3 of the protocol. */
 	RESP_IN_RESP3 = 0x4000,
@@ -122,7 +127,7 @@ enum resp_option {
 /* This holds the item that RENAME copies. */
 struct resp_dump {
 	uint64_t version;
-	/* This is 0 if it never expires. */
+	/* The item expires at this time of the item clock, or never if this is 0. */
 	uint64_t date_ms;
 	uint32_t client_flags;
 	uint32_t size;
@@ -131,12 +136,13 @@ struct resp_dump {
 };
 
 struct resp_action {
-	/* This is an enum resp_verb, up to RESP_EVAL. */
+	/* This enum resp_verb, at most RESP_EVAL, says what is done to the key. */
 	uint8_t verb;
-	/* These are bits of enum resp_option. */
+	/* These are the command's options, as bits of enum resp_option. */
 	uint16_t options;
-	/* INCR adds this. With RESP_HAS_TIME it is a time to live in milliseconds, or with
-	 * RESP_IS_ABSOLUTE a date by the item clock. A time of 0 is past.
+	/* This is the numeric argument, such as the amount of INCR. With RESP_HAS_TIME it is a time
+	 * to live in milliseconds, or with RESP_IS_ABSOLUTE a date by the item clock. A time of 0
+	 * deletes the key.
 	 */
 	int64_t number;
 	union {
@@ -155,7 +161,9 @@ struct resp_action {
 	};
 };
 
-/* Classifies a command for front_removes_key(). A script counts by the commands that it calls. */
+/* Returns whether a command replaces its key whatever its value, which front_removes_key() needs to
+ * know. A script counts by the commands that it calls.
+ */
 static inline enum front_write resp_write_of(uint8_t verb, uint16_t options)
 {
 	const uint64_t verbs = RESP_VERB(RESP_SET) | RESP_VERB(RESP_DEL) | RESP_VERB(RESP_RESTORE);
@@ -169,7 +177,7 @@ static inline bool resp_action_is_read(const struct resp_action *action)
 	return action->verb < RESP_WATCH;
 }
 
-/* Whether neither its effect nor its reply depends on what the key has. */
+/* Returns whether the action can run without reading its key, as a plain SET can. */
 static inline bool resp_action_is_blind(const struct resp_action *action)
 {
 	if (action->verb == RESP_EVICT)

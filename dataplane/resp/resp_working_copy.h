@@ -13,29 +13,32 @@
 
 #define RESP_TTL_NONE (-1)
 
-/* If the value is a hash or has client flags, its buffer has wire_trailer_size() spare bytes at the
- * end.
+/* A working copy is a key's value and expiry while an update changes them. If the value is a hash
+ * or has client flags, its buffer has wire_trailer_size() spare bytes at the end.
  */
 struct resp_working_copy {
 	struct front_host *host;
-	/* The bytes are borrowed, or are in 'digits' or 'made'. 'at' is NULL if the key is absent.
+	/* This is the key's current value. The bytes are borrowed, or are in 'digits' or 'made'.
+	 * 'at' is NULL if the key is absent.
 	 */
 	struct resp_word value;
 	/* This owned block holds a value that a command has built, or is NULL. */
 	uint8_t *made;
-	/* This is RESP_TTL_NONE if the key never expires. */
+	/* This is the key's time to live, or RESP_TTL_NONE if it never expires. */
 	int64_t ttl_ms;
 	/* The key ends at this time of the item clock. With 0, 'ttl_ms' counts from the write. */
 	uint64_t date_ms;
 	/* The key was read in this version. 0 means that it was absent. */
 	uint64_t version;
-	/* Unless this is NULL, only the bytes 'known' of the value were read. A command that needs
-	 * others names them here, and sets 'missing_size'.
+	/* A command stores here which unread bytes of a large value it needs, and sets
+	 * 'missing_size'. Only the range 'known' was read. This is NULL if the value came whole.
 	 */
 	struct wire_transfer_range *wanted;
 	struct wire_transfer_range known;
 	uint32_t client_flags;
-	/* A command has stopped because it lacked so many bytes, and may be run again. */
+	/* A command has stopped because it lacked so many bytes of memory or of the value, and may
+	 * be run again.
+	 */
 	uint32_t missing_size;
 	bool is_hash;
 	/* A cache has removed the key after a refused write. Later writes of the same transaction
@@ -43,13 +46,13 @@ struct resp_working_copy {
 	 */
 	bool is_invalidated;
 	/* This is the highest enum front_write among the commands that the transaction or script
-	 * has run so far.
+	 * has run so far. It decides whether a cache deletes the key if the write is refused.
 	 */
 	uint8_t reached;
 	bool is_changed;
 	bool has_new_value;
 	bool has_new_ttl;
-	/* A reply or a change depends on 'ttl_ms'. */
+	/* A command's reply or effect has depended on the key's time to live. */
 	bool has_used_ttl;
 	uint8_t digits[DECIMAL_SIZE_MAX + WIRE_CLIENT_FLAGS_SIZE];
 };
@@ -59,16 +62,18 @@ void resp_working_copy_descriptor(struct resp_working_copy *working,
 				  struct wire_descriptor descriptor,
 				  struct wire_transfer_range *wanted);
 
-/* Whether the working copy has these bytes of its value. If not, the command will be run again. */
+/* Returns whether 'range' of the value has been read. If not, it notes the range, so that the
+ * update reads it and runs the command again.
+ */
 bool resp_working_copy_has(struct resp_working_copy *working, struct wire_transfer_range range);
 
-/* A time of 0 removes the key. */
+/* Sets the key's time to live. 0 removes the key, and RESP_TTL_NONE keeps it for ever. */
 void resp_working_copy_set_ttl(struct resp_working_copy *working, int64_t ttl_ms);
-/* A date that is past removes it too. */
+/* Sets when the key expires, by the item clock. A past date removes the key. */
 void resp_working_copy_set_date(struct resp_working_copy *working, uint64_t date_ms);
-/* Returns when a key that is there ends, by the item clock, or 0 if it never does. */
+/* Returns when an existing key expires, by the item clock, or 0 if it never does. */
 uint64_t resp_working_copy_date(const struct resp_working_copy *working);
-/* A key that is there keeps its time to live and its client flags. */
+/* Sets the value without copying its bytes. An existing key keeps its expiry and client flags. */
 void resp_working_copy_set_value(struct resp_working_copy *working, struct resp_word value,
 				 bool is_hash);
 
@@ -76,7 +81,9 @@ void resp_working_copy_set_value(struct resp_working_copy *working, struct resp_
  * 'missing_size', and returns NULL.
  */
 uint8_t *resp_working_copy_allocate(struct resp_working_copy *working, size_t size);
-/* Makes such a block the value. What has borrowed the earlier value is invalid afterwards. */
+/* Takes over a block of resp_working_copy_allocate() as the key's value. Pointers into the earlier
+ * value become invalid.
+ */
 void resp_working_copy_adopt(struct resp_working_copy *working, uint8_t *block, size_t size,
 			     bool is_hash);
 
@@ -91,8 +98,8 @@ static inline void resp_working_copy_reach(struct resp_working_copy *working,
 void resp_working_copy_refuse(struct resp_working_copy *working, enum front_write write,
 			      enum front_refusal_kind reason);
 
-/* Returns a state that the working copy can go back to. Exactly one of the two other functions must
- * follow. Such pairs may be nested.
+/* Returns a saved state of the working copy. The caller must pass it to either
+ * resp_working_copy_commit() or resp_working_copy_undo(). Saves may be nested.
  */
 struct resp_working_copy resp_working_copy_save(struct resp_working_copy *working);
 void resp_working_copy_commit(struct resp_working_copy *working,

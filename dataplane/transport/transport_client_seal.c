@@ -17,20 +17,22 @@ static_assert(WORKER_COUNT_MAX << SESSION_WORKER_SHIFT <= WIRE_SESSION_SEALED &&
 		      WORKER_COUNT_MAX <= WIRE_CLIENT_SEALER,
 	      "the number of a worker leaves the marks of sealed sessions and of clients alone");
 
-/* How many datagrams ahead of the cipher their keys are fetched. */
+/* A session's key is prefetched this many datagrams before its datagram is decrypted. */
 #define KEYS_AHEAD 2u
 /* At most so many bytes of a frame's buffer are fetched ahead. */
 #define FRAME_AHEAD_SIZE 1024u
 
-/* Thread safety: any worker reads 'token', 'proof' and 'key' under RCU. The rest belongs to the
- * worker that granted it.
+/* Holds the key and the user of a client's encrypted session. Any worker reads 'token', 'proof' and
+ * 'key' under RCU. The rest belongs to the worker that granted the session.
  */
 struct sealed_session {
 	_Alignas(64) uint64_t token;
 	uint64_t expiry_ms;
-	/* This is the serial of the set that 'user' was looked up in. */
+	/* This is the serial number of the set of users in which the session's user was last looked
+	 * up.
+	 */
 	uint64_t users_serial;
-	/* This is NULL if the user was removed. */
+	/* This is the session's user, or NULL if that user was removed. */
 	const struct user *user;
 	bool may_do_all;
 	struct user_proof proof;
@@ -40,8 +42,8 @@ struct sealed_session {
 static_assert(sizeof(struct sealed_session) + sizeof(void *) <= CLIENT_SEAL_SESSION_BYTES,
 	      "the plan of memory has room for it");
 
-/* Sessions beyond those of the table: one that is being granted, and replaced ones that wait for a
- * grace period.
+/* A worker's pool has this many more sessions than its table: for one that is being granted, and
+ * for replaced ones that wait for a grace period.
  */
 #define SESSIONS_SPARE 1024u
 
@@ -54,15 +56,17 @@ struct client_sealer {
 	uint32_t grant_count;
 	/* Replaced sessions wait here for a grace period. Later grants free them. */
 	struct reclaim *retired;
-	/* With thousands of sessions on small pages, each datagram would miss the TLB. So they are
-	 * in one mapping.
+	/* This array holds all encrypted sessions of the worker. It is one mapping, so that huge
+	 * pages can spare each datagram a TLB miss.
 	 */
 	struct sealed_session *pool;
-	/* Sessions from this one on were never used, and are not resident. */
+	/* The pool's sessions from this index on were never used, and take no physical memory. */
 	uint32_t touched;
 	struct sealed_session *free;
 	_Alignas(64) uint32_t slot_count;
-	/* These are indexed as in the table of sessions, which tells if one has ended. */
+	/* This has the last encrypted session of each slot in the worker's session table. Only that
+	 * table tells whether a session has ended.
+	 */
 	struct sealed_session **slots;
 };
 
@@ -78,7 +82,7 @@ static size_t pool_size_of(const struct client_sealer *sealer)
 	return ((size_t)sealer->slot_count + SESSIONS_SPARE) * sizeof(struct sealed_session);
 }
 
-/* NULL: all are in use. */
+/* Returns a free session from the worker's pool, or NULL if all are in use. */
 static struct sealed_session *take_session(struct client_sealer *sealer)
 {
 	struct sealed_session *session;
@@ -154,8 +158,8 @@ static const struct client_access *access_of(const struct core *core)
 	return __atomic_load_n(&core->shared->access, __ATOMIC_ACQUIRE);
 }
 
-/* Returns the last sealed session that had this id at the worker 'owner'; NULL: there was none. The
- * node has users.
+/* Returns the last encrypted session that had this id at the worker 'owner', or NULL. Call it only
+ * if the node has users.
  */
 static struct sealed_session *find(const struct core *owner, uint32_t session_id)
 {
@@ -167,7 +171,9 @@ static struct sealed_session *find(const struct core *owner, uint32_t session_id
 					 : NULL;
 }
 
-/* The sealer's byte tells a client's datagram from one of this node that is sent back to it. */
+/* Decrypts a datagram in place. Returns whether it is authentic and marked as a client's, so that
+ * this node's own replies cannot be sent back to it.
+ */
 static bool decrypt(const struct core *core, const struct seal_key *key, uint8_t *datagram,
 		    size_t size)
 {
@@ -185,7 +191,9 @@ static bool may_grant(struct client_sealer *sealer, uint64_t now_ms)
 	return sealer->grant_count++ < CLIENT_SEAL_GRANTS_PER_MS;
 }
 
-/* NULL: there is no room, or OpenSSL has no memory. */
+/* Returns a new session whose key is derived from the ticket and the HELLO. Returns NULL if the
+ * pool is empty or OpenSSL has no memory.
+ */
 static struct sealed_session *create_session(struct client_sealer *sealer,
 					     const struct ticket *ticket, const uint8_t *hello)
 {
@@ -216,8 +224,8 @@ static bool is_proved(const struct core *core, const struct sealed_session *sess
 	       memcmp(proof, hello, wire_client_seal_unwrap(proof, sizeof(proof), &stamp)) == 0;
 }
 
-/* Takes 'session'. A token keeps its first key: otherwise another user could take a session over by
- * a HELLO with its nonce.
+/* Publishes 'session' in its slot, or frees it if the slot has a session with the same token.
+ * Otherwise another user could take a session over by a HELLO with its nonce.
  */
 static void install(struct core *core, struct sealed_session *session,
 		    const struct session_answer *answer)
@@ -286,7 +294,7 @@ static bool may_ask(const struct user *user, const struct wire_request_op *op)
 	return user_may_use_key(user, right, op->key, op->key_size);
 }
 
-/* NULL: there is no such operation. */
+/* Returns the operation's name, such as "get", or NULL for an unknown opcode. */
 static const char *name_of_opcode(uint32_t opcode)
 {
 	if (opcode < WIRE_GET || opcode >= WIRE_OPCODE_COUNT)
@@ -294,9 +302,9 @@ static const char *name_of_opcode(uint32_t opcode)
 	return core_counter_table.rows[COUNT_OP_GET + opcode - WIRE_GET].name + strlen("op_");
 }
 
-/* Marks the operations that 'user' may not ask for; NULL may ask for none. The request then goes
- * its usual way, so the replay window remembers a refusal, and a change of rights between two
- * copies of a write cannot make it happen twice. Returns whether one writes.
+/* Sets WIRE_IS_DENIED on the operations that 'user' may not run, or on all if 'user' is NULL.
+ * Returns whether any operation writes. Denied writes are deduplicated like others, so a change of
+ * rights between two copies of a write cannot make it happen twice.
  */
 static bool judge_operations(struct core *core, const struct user *user, uint8_t *datagram,
 			     const struct packet_view *view)
@@ -327,8 +335,9 @@ static void find_user(struct sealed_session *session, const struct users *users)
 	session->may_do_all = session->user && user_may_use_all_keys(session->user, USER_WRITE);
 }
 
-/* A read is answered at any age, because its reply is how a client that has paused learns the
- * clock.
+/* Marks the operations that the session's user may not run. Returns DROP_SEAL_STALE for a write
+ * whose time stamp is not fresh, else DROP_NONE. Old reads pass, because their replies tell a
+ * client the clock.
  */
 static enum drop_reason judge_request(struct core *core, struct sealed_session *session,
 				      uint8_t *datagram, const struct packet_view *view,
@@ -365,9 +374,9 @@ static struct sealed_session *session_of(const struct core *core, const struct p
 	return find(core, wire_get_u32(view->payload + WIRE_AT_SESSION_ID));
 }
 
-/* The cipher writes where the card has just written, and the reply is longer than the request. So
- * these lines are fetched for writing. Without -mprfchw the compiler would fetch them for reading.
- * The line before the frame is among them, because virtio writes its own header there.
+/* Prefetches the session, its key and the frame. The frame is fetched for writing, with room for a
+ * longer reply and for virtio's header before it. That takes assembly, because without -mprfchw the
+ * compiler would fetch for reading.
  */
 static void prefetch(const struct sealed_session *session, const struct packet_view *view)
 {
@@ -385,7 +394,9 @@ static void prefetch(const struct sealed_session *session, const struct packet_v
 	}
 }
 
-/* Each key and frame is fetched while the datagrams before it are decrypted. */
+/* Decrypts the clients' datagrams of a burst in place. Each key and frame is fetched while the
+ * datagrams before it are decrypted.
+ */
 void client_seal_decrypt(const struct core *core, struct packet_view *views,
 			 const enum drop_reason *reasons, uint32_t count)
 {
@@ -420,8 +431,9 @@ void client_seal_decrypt(const struct core *core, struct packet_view *views,
 	}
 }
 
-/* Answers a NEED_HELLO in clear. Its token is the datagram's counter, which only who has seen the
- * datagram knows.
+/* Tells a client in clear that it needs a new session (NEED_HELLO), or drops its datagram. Always
+ * returns false. The reply's token is 'counter', which proves that its sender has seen the
+ * datagram.
  */
 static __rte_noinline bool refuse_session(struct core *core, struct rte_mbuf *mbuf,
 					  const struct packet_view *view, uint64_t counter)
@@ -441,8 +453,8 @@ static __rte_noinline bool refuse_session(struct core *core, struct rte_mbuf *mb
 	return false;
 }
 
-/* A datagram that the key does not open may be of an earlier session with the same id, so it gets
- * NEED_HELLO, too.
+/* Returns whether a client's datagram was decrypted and may be processed. One that failed to
+ * decrypt may be of an earlier session with the same id, so it is answered NEED_HELLO.
  */
 bool client_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view)
 {
@@ -478,8 +490,8 @@ bool client_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_vi
 
 /* ---- sealing ---- */
 
-/* A PONG has any bytes that its PING had, and frames of other protocols have any bytes in the place
- * of the header.
+/* Returns whether the frame is a reply that must be encrypted for a client. The session id alone
+ * does not tell, because a PONG or a frame that is not UDP may have any bytes there.
  */
 static bool is_for_sealed_session(const uint8_t *frame)
 {
@@ -503,8 +515,8 @@ static const struct seal_key *key_for(const struct core *core, const uint8_t *da
 										   : NULL;
 }
 
-/* Returns the frame, with room for the wrapper behind it. The reply of another node stands further
- * back in its buffer, and may fill it.
+/* Returns the frame, after moving it forward in its buffer if encryption needs more room behind it.
+ * Only a reply that came from another node can lack that room.
  */
 static uint8_t *make_room(struct rte_mbuf *mbuf)
 {
@@ -523,7 +535,9 @@ static enum udp_checksum checksum_of(const struct core *core, const uint8_t *fra
 	return core_checksum(core, wire_get_u16(frame + PACKET_AT_UDP_CHECKSUM) == 0);
 }
 
-/* Does all but the encryption, and a checksum over its result. */
+/* Puts a reply into the format of an encrypted datagram. encrypt_frame() must follow, which runs
+ * the cipher and computes any software checksum.
+ */
 static void wrap(const struct core *core, struct rte_mbuf *mbuf, uint32_t stamp)
 {
 	uint8_t *frame = make_room(mbuf);
@@ -536,7 +550,9 @@ static void wrap(const struct core *core, struct rte_mbuf *mbuf, uint32_t stamp)
 		packet_build_resized(frame, size, checksum_of(core, frame));
 }
 
-/* Returns whether the frame may leave. */
+/* Encrypts a reply in place, after wrap(). Returns false if the cipher fails: the frame must not
+ * leave.
+ */
 static bool encrypt_frame(const struct core *core, struct rte_mbuf *mbuf,
 			  const struct seal_key *key)
 {
@@ -550,8 +566,8 @@ static bool encrypt_frame(const struct core *core, struct rte_mbuf *mbuf,
 	return is_sealed;
 }
 
-/* The cipher would have to wait for bytes that were stored just before. So all frames are wrapped
- * first.
+/* Encrypts the replies in core->tx that are for encrypted sessions. It formats all of them first,
+ * because the cipher would stall on bytes that were stored just before.
  */
 void client_seal_each_frame(struct core *core)
 {

@@ -26,15 +26,15 @@
  */
 #define CLIENT_SEAL_GRANTS_PER_MS 16u
 
-/* The control thread calls this before it publishes shared->access for the first time. 0 or
- * -ENOMEM.
+/* Gives each worker its state for encrypted sessions. The control thread calls this before it first
+ * publishes shared->access. Returns 0 or -ENOMEM.
  */
 int client_seal_prepare(struct core_shared *shared, struct grace_period *period);
 
 /* Frees a worker's 'client_sealer'. Accepts NULL. */
 void client_sealer_destroy(struct client_sealer *sealer);
 
-/* Whether the node has users. */
+/* Returns whether clients can open encrypted sessions, which they can once the node has users. */
 static inline bool client_seal_is_on(const struct core *core)
 {
 	return unlikely(__atomic_load_n(&core->shared->access, __ATOMIC_ACQUIRE) != NULL);
@@ -46,9 +46,9 @@ static inline bool client_seal_has_ticket(const struct packet_view *hello)
 	return hello->payload_size == WIRE_HELLO_SIZE + TICKET_SIZE + WIRE_HELLO_PROOF_SIZE;
 }
 
-/* Grants the session of such a HELLO, whose challenge is right. Returns DROP_NONE, or why the HELLO
- * gets no answer. With DROP_NONE, '*refusal' is NULL and '*answer' has the session, or '*refusal'
- * is a constant that says what is wrong with the ticket.
+/* Grants an encrypted session to a HELLO that has a ticket and the right challenge. Returns why the
+ * HELLO is dropped, or DROP_NONE. In that case either '*refusal' is NULL and '*answer' has the
+ * session, or '*refusal' is a constant that says what is wrong with the ticket.
  */
 enum drop_reason client_seal_grant(struct core *core, const struct packet_view *hello,
 				   const struct session_greeting *greeting,
@@ -68,12 +68,12 @@ void client_seal_decrypt(const struct core *core, struct packet_view *views,
  */
 bool client_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view);
 
-/* Returns the user who has sent an opened datagram, to any worker. NULL: its session is in clear or
- * over, or the user was removed.
+/* Returns the user who sent a decrypted datagram, or NULL if the session is in clear or was
+ * replaced, or if the user was removed. Any worker may call it.
  */
 const struct user *client_seal_user(const struct core *core, const struct packet_view *view);
 
-/* The part of client_seal_frames() for a node with users. */
+/* Encrypts the frames in core->tx that are for encrypted sessions. The node must have users. */
 void client_seal_each_frame(struct core *core);
 
 /* Seals the frames in core->tx that are for sealed sessions, and drops those whose session has been

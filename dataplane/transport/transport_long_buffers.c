@@ -9,16 +9,16 @@
 #include "dataplane/transport/transport_long_datagram.h"
 #include "storage/item_class.h"
 
-/* Each parked request may be long. The others are in bursts, mailboxes and the joiner, or are
- * replies that a front has not sent yet.
+/* The pool has this many long buffers for each core: one for each parked request, and the rest for
+ * bursts, mailboxes, reassembly and replies that a front has not sent yet.
  */
 #define BUFFERS_PER_CORE (PARKED_MAX + 1024u)
-/* A node needs this share of the long buffers to serve at all, so it makes them even when it is
- * full.
+/* One in this many long buffers may be allocated even when memory is full, or the node could not
+ * serve.
  */
 #define NEEDED_SHARE 4u
-/* A core reuses the buffers that it freed last, which the CPU still has in its cache. The pool
- * itself gives out the oldest.
+/* Each core keeps this many freed buffers for reuse, because the CPU still has them in its cache.
+ * The pool itself gives out the oldest.
  */
 #define CACHE_SIZE 128u
 
@@ -44,8 +44,8 @@ void long_buffers_fini(struct long_buffers *buffers)
 	rte_mempool_free(buffers->pool);
 }
 
-/* The last tenth of the slabs is left to the items. A cache keeps some free, and would evict for
- * each that it lends.
+/* Returns how many bytes of item memory the buffers may still borrow. A tenth of the slabs is left
+ * to the items, because a cache keeps some free, and would evict for each that it lends.
  */
 static uint64_t unused_bytes(const struct item_memory *memory)
 {

@@ -13,18 +13,21 @@
  * Thread safety: any thread uses 'pool'. The rest is the housekeeping thread's while the node runs.
  */
 struct long_buffers {
-	/* This is NULL if the port's buffers are long enough. */
+	/* This pool has the buffers for long datagrams. It is NULL if the port's are long enough.
+	 */
 	struct rte_mempool *pool;
 	uint64_t borrowed_bytes;
 };
 
-/* Sets the long pool of 'shared', which has its port. Returns 0 or -ENOMEM. */
+/* Sets up shared->long_pool, for datagrams longer than a frame. shared->port must be set. Returns 0
+ * or -ENOMEM.
+ */
 int long_buffers_init(struct long_buffers *buffers, struct core_shared *shared, const char *name,
 		      uint32_t core_count);
-/* Nobody may hold a buffer any more. Accepts zeros. */
+/* Frees the pool, none of whose buffers may be in use. '*buffers' may be all zeros. */
 void long_buffers_fini(struct long_buffers *buffers);
 
-/* Borrows for the buffers that were made since the last call, and sets how many more may be made.
+/* Charges newly allocated buffers to the items' memory, and limits how many more may be allocated.
  */
 void long_buffers_account(struct long_buffers *buffers, const struct core_shared *shared,
 			  struct item_memory *memory);

@@ -33,8 +33,8 @@ static inline uint32_t long_datagram_frame_size(const struct core_shared *shared
 void long_datagram_copy(const struct core_shared *shared, struct rte_mbuf *to,
 			const struct rte_mbuf *from, size_t size);
 
-/* Gives the request a long buffer for its reply, and keeps 'kept_size' bytes of its datagram.
- * False: there is none, and the request was dropped.
+/* Moves the first 'kept_size' bytes of a request to a buffer that can hold a reply longer than a
+ * frame. Returns false, and drops the request, if none is free.
  */
 bool long_datagram_make_room(struct core *core, struct request *request, size_t kept_size);
 

@@ -11,12 +11,16 @@
 #include "dataplane/wire/wire_copy.h"
 #include "storage/large_value.h"
 
-/* So many bytes of the COPY's body come before those of the part. */
+/* In a replication datagram (COPY) with one part of a large value, this many bytes of the body come
+ * before the part's data.
+ */
 #define PART_COPY_HEAD_SIZE                                                                        \
 	(WIRE_COPY_HEAD_SIZE + WIRE_COPY_SECTION_SIZE + WIRE_COPY_RECORD_SIZE + LARGE_PART_KEY_SIZE)
 #define PART_COPY_SIZE (PART_COPY_HEAD_SIZE + LARGE_PART_SIZE)
 
-/* Whether a body of PART_COPY_SIZE bytes is such a COPY. Only its head is read. */
+/* Returns whether a replication datagram's body of PART_COPY_SIZE bytes holds one full part of a
+ * large value and nothing else. It reads only the headers.
+ */
 static inline bool part_copy_is(const uint8_t *body)
 {
 	const uint8_t *end = body + PART_COPY_SIZE;

@@ -9,19 +9,20 @@
 #include "dataplane/net/port_datagram.h"
 
 #define PEER_ROOM_MIN (64u << 10)
-/* A port without sockets counts as having so many bytes. */
+/* A port without sockets counts as having a receive buffer of this many bytes. */
 #define PEER_ROOM_OF_DEVICE (64u << 20)
 
-/* Bytes that a worker's socket holds. This is a system call, so callers keep the result. */
+/* Returns the bytes that a worker's socket can buffer. It makes a system call, so keep the result.
+ */
 static inline uint32_t peer_room_of_port(const struct port *port)
 {
 	return port && port->datagrams ? port_datagrams_room(port->datagrams).granted
 				       : PEER_ROOM_OF_DEVICE;
 }
 
-/* Returns one share of 'room'. Each peer has two: one for its stream, and one for the proxies'
- * values. All members are taken to have sockets of the same size. Bytes on the wire are in no
- * socket, so each millisecond of the round trip adds a share.
+/* Returns how many bytes one stream, or the proxies' values, may have in flight with one peer.
+ * 'room', the size of every member's socket buffer, is split into two shares for each peer. Bytes
+ * on the wire are in no socket, so each millisecond of the round trip adds a share.
  */
 static inline uint64_t peer_room_share(uint32_t room, const struct route_table *route,
 				       uint32_t round_trip_ms)

@@ -45,8 +45,8 @@ void peer_sealer_destroy(struct peer_sealer *sealer)
 	free(sealer);
 }
 
-/* A worker reads its sealer only by a table that seals, and the publication of that table orders
- * these stores.
+/* Creates the workers' ciphers and the peers' keys. Workers use them only once 'table' is
+ * published, which orders these stores.
  */
 int peer_seal_prepare(struct core_shared *shared, struct route_table *table)
 {
@@ -75,7 +75,9 @@ int peer_seal_prepare(struct core_shared *shared, struct route_table *table)
 #define PROBE_SIZE 12u
 #define PROBE_AT_CLOCK 4u
 
-/* These are the bytes from client_ipv4 to client_mac, which hop_count follows. */
+/* A FORWARD's body begins with this many bytes that name the client, from client_ipv4 to
+ * client_mac.
+ */
 #define FORWARD_CLIENT_SIZE 14u
 #define FORWARD_STATE_SIZE 5u /* flags and ownership */
 #define FORWARD_PACKED_SIZE (FORWARD_CLIENT_SIZE + FORWARD_STATE_SIZE)
@@ -104,8 +106,8 @@ static bool is_of_nodes(uint8_t kind)
 	return is_forward(kind) || is_copy(kind) || is_probe(kind);
 }
 
-/* Packs the clear datagram in its own place. Returns where the text begins, and turns '*size' into
- * the size of the text.
+/* Compacts a clear datagram in place to the bytes that get encrypted. Returns where they begin, and
+ * sets '*size' to their number.
  */
 static uint8_t *pack(uint8_t *datagram, size_t *size, uint64_t now_ms)
 {
@@ -115,7 +117,8 @@ static uint8_t *pack(uint8_t *datagram, size_t *size, uint64_t now_ms)
 		text = datagram + WIRE_SEAL_HEADER_SIZE;
 		wire_put_u32(text, wire_get_u32(datagram + WIRE_AT_SEQUENCE));
 		wire_put_u64(text + PROBE_AT_CLOCK, now_ms);
-		/* A long PING keeps its size, because that is what it tries. */
+		/* A long PING keeps its size, because it tests whether the path carries that size.
+		 */
 		*size = RTE_MAX(*size, (size_t)WIRE_SEAL_OVERHEAD + PROBE_SIZE) -
 			WIRE_SEAL_OVERHEAD;
 		return text;
@@ -137,7 +140,9 @@ static bool is_well_packed(uint8_t kind, size_t size)
 	       (is_forward(kind) && size >= FORWARD_PACKED_SIZE);
 }
 
-/* Returns the size of the clear datagram, which is at most that of the sealed one. */
+/* Rebuilds the clear datagram from 'header' and the 'size' decrypted bytes at 'plain'. Returns its
+ * size, which is at most that of the encrypted one.
+ */
 static size_t unpack(uint8_t *datagram, struct wire_header header, const uint8_t *plain,
 		     size_t size)
 {
@@ -209,7 +214,7 @@ bool peer_seal_part(struct core *core, uint8_t *datagram, uint16_t port,
 	return seal_run_halves(core->sealer->cipher, keys->out, &context, &text, true);
 }
 
-/* Returns false if the cipher has failed. */
+/* Encrypts the frame for a peer in place. Returns false if the cipher has failed. */
 static bool seal(struct core *core, struct rte_mbuf *mbuf, const struct peer_keys *keys)
 {
 	struct peer_sealer *sealer = core->sealer;
@@ -238,7 +243,9 @@ static bool seal(struct core *core, struct rte_mbuf *mbuf, const struct peer_key
 	return true;
 }
 
-/* Seals the frame if it is for a sealed peer. Returns whether it may leave. */
+/* Encrypts the frame if it is for a peer with keys. Returns false if it must be dropped, because
+ * the peer is unknown or the cipher has failed.
+ */
 static __rte_noinline bool make_ready(struct core *core, struct rte_mbuf *mbuf)
 {
 	const uint8_t *frame = rte_pktmbuf_mtod(mbuf, const uint8_t *);
@@ -262,8 +269,8 @@ static __rte_noinline bool make_ready(struct core *core, struct rte_mbuf *mbuf)
 	return true;
 }
 
-/* Most frames are replies to clients, which one byte tells. An ARP frame ends before that byte, and
- * it may leave whatever is there.
+/* Encrypts the frames in core->tx that are for peers. One byte identifies replies to clients, which
+ * are skipped. An ARP frame ends before that byte, but is sent unchanged whatever is read there.
  */
 void peer_seal_each_frame(struct core *core)
 {
@@ -286,7 +293,9 @@ void peer_seal_each_frame(struct core *core)
 
 /* ---- opening ---- */
 
-/* With a blank part, only the head goes into the sealer's buffer. */
+/* Decrypts the datagram with 'key' into sealer->plain, and returns whether it is authentic. If
+ * 'blank' is not NULL, the data of a large value's part goes into that item instead.
+ */
 static bool try_key(struct peer_sealer *sealer, const struct seal_key *key,
 		    const struct packet_view *view, struct item *blank)
 {
@@ -324,9 +333,9 @@ static const struct route_peer *decrypt(struct core *core, const struct packet_v
 	return NULL;
 }
 
-/* Judges the age of an authentic datagram, and learns the clock in a probe. A new peer cannot stamp
- * its first PING. So a PING also counts as fresh if it tells a later time than all before it, which
- * a replayed one does not.
+/* Returns whether a decrypted datagram is recent, and learns the peer's clock from a PING or PONG.
+ * A new peer cannot stamp its first PING, so a PING also passes if it tells a later time than all
+ * before it, which a replayed one does not.
  */
 static bool is_fresh(const struct core *core, const struct route_peer *peer, const uint8_t *header)
 {
@@ -340,8 +349,8 @@ static bool is_fresh(const struct core *core, const struct route_peer *peer, con
 	       wire_seal_is_fresh(wire_get_u32(header + WIRE_AT_SEAL_STAMP), core->now_ms);
 }
 
-/* The sender may have a wrong idea of this node's clock, as after a pause of either. A PONG
- * corrects that, and never gets an answer.
+/* Rejects a datagram whose time stamp is not fresh. Unless it is a PONG itself, the sender gets a
+ * PONG with this node's clock, which it may have lost track of in a pause.
  */
 static void refuse_stale(struct core *core, struct rte_mbuf *mbuf, const struct packet_view *view,
 			 const struct route_peer *peer)
@@ -358,8 +367,8 @@ static void refuse_stale(struct core *core, struct rte_mbuf *mbuf, const struct 
 	core_send_reply(core, mbuf, view, WIRE_PONG, WIRE_HEADER_SIZE);
 }
 
-/* Puts the clear datagram in the place of the sealed one, and checks it as if it had come so.
- * Its last 'apart_size' bytes are in a blank part, and are left out.
+/* Replaces the encrypted datagram in 'mbuf' by the decrypted one, and parses it. Returns DROP_NONE
+ * or its fault. The last 'apart_size' bytes were decrypted into an item, and are not copied.
  */
 static enum drop_reason restore(const struct core *core, struct rte_mbuf *mbuf,
 				struct packet_view *view, const struct route_peer *peer,
@@ -398,7 +407,8 @@ static bool open_frame(struct core *core, struct rte_mbuf *mbuf, struct packet_v
 	if (view->payload_size < WIRE_SEAL_OVERHEAD ||
 	    !is_well_packed(view->payload[WIRE_AT_KIND], view->payload_size - WIRE_SEAL_OVERHEAD))
 		return refuse(core, mbuf, DROP_SEAL_FORGED);
-	/* Only the datagram's length decides this. Nothing in it is read before its tag is checked.
+	/* A large value's part is decrypted straight into a new item. Only the datagram's length
+	 * and kind decide that, because its content is not authenticated yet.
 	 */
 	if (view->payload_size == WIRE_SEAL_OVERHEAD + PART_COPY_SIZE &&
 	    view->payload[WIRE_AT_KIND] == WIRE_COPY)

@@ -32,7 +32,7 @@ int peer_seal_prepare(struct core_shared *shared, struct route_table *table);
 /* Frees a worker's 'sealer'. Accepts NULL. */
 void peer_sealer_destroy(struct peer_sealer *sealer);
 
-/* The part of peer_seal_frames() for a node that seals. */
+/* Encrypts the frames in core->tx that are for peers with keys. route_seals() must be true. */
 void peer_seal_each_frame(struct core *core);
 
 /* Seals the frames in core->tx that are for sealed peers. It drops those for a node that has left
@@ -45,24 +45,23 @@ static inline void peer_seal_frames(struct core *core)
 		peer_seal_each_frame(core);
 }
 
-/* Seals a COPY of transport_part_copy.h for the peer's UDP 'port' at once. The clear 'datagram' has
- * the head, and 'part' has the rest. False: the cipher has failed.
+/* Encrypts a replication datagram for the peer's UDP 'port' into 'datagram', which has the clear
+ * headers. The data comes from 'part', a part of a large value. Returns false if the cipher fails.
  */
 bool peer_seal_part(struct core *core, uint8_t *datagram, uint16_t port,
 		    const struct peer_keys *keys, const struct item *part);
 
-/* Opens a PACKET_KIND_SEALED on the worker of its UDP port. True: the frame and 'view' are those of
- * the clear datagram now. False: it was dropped or needed no more work, and 'mbuf' is taken;
- * core->tx may have one frame more.
+/* Decrypts a peer's datagram, on the worker of its UDP port. Returns true if the frame and 'view'
+ * are now the clear datagram. Otherwise it takes 'mbuf', and may add a frame to core->tx.
  *
- * The frame of a COPY of transport_part_copy.h may get only the head. '*blank' then is a blank part
- * with the rest, and belongs to the caller. Otherwise it is NULL.
+ * A full part of a large value may be decrypted into a new item instead of the frame. '*blank' then
+ * is that item, which the caller owns. Otherwise it is NULL.
  */
 bool peer_seal_open(struct core *core, struct rte_mbuf *mbuf, struct packet_view *view,
 		    struct item **blank);
 
-/* Returns whether a datagram that came in clear may be processed. A node that seals takes the kinds
- * of nodes in clear only from members that do not seal.
+/* Returns whether a datagram that came in clear may be processed. A node that encrypts takes clear
+ * node-to-node traffic only from members that do not encrypt.
  */
 bool peer_seal_allows_clear(const struct core *core, const struct packet_view *view);
 

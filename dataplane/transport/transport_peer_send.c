@@ -12,7 +12,7 @@ static void send_arp_request(struct core *core, uint32_t ipv4, uint8_t queue)
 	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(core->shared->pool);
 
 	if (!mbuf)
-		return; /* it is asked again */
+		return; /* a later call repeats the ARP request */
 	core_count(&core->counters, COUNT_ARP_QUESTIONS);
 	core_mail(mbuf)->queue = queue;
 	core_send(core, mbuf,
@@ -26,7 +26,7 @@ static void ask_for_clock(struct core *core, const struct peer_address *address,
 
 	static_assert(PEER_CLOCK_SEQUENCE == 0, "peer_send() writes that sequence");
 	if (!mbuf)
-		return; /* it is asked again */
+		return; /* a later call repeats the PING */
 	core_mail(mbuf)->queue = queue;
 	peer_send(core, mbuf, address, WIRE_PING, WIRE_HEADER_SIZE);
 }
@@ -44,7 +44,9 @@ enum next_hop peer_resolve(struct core *core, const struct route_peer *peer, uin
 	is_known = neighbor_find(peer->neighbor, core->now_ms, address->next_hop, &ask);
 	if (unlikely(ask))
 		send_arp_request(core, peer->neighbor->ipv4, queue);
-	/* A sealed peer would drop a datagram without a stamp. */
+	/* An encrypted datagram needs a time stamp by the peer's clock, so ask for that clock
+	 * first.
+	 */
 	if (is_known && peer->keys && unlikely(peer_keys_stamp(peer->keys, core->now_ms) == 0)) {
 		if (!ask && peer_keys_ask_clock(peer->keys, core->now_ms))
 			ask_for_clock(core, address, queue);

@@ -7,14 +7,15 @@
 
 /* Thread safety: only the core's own thread uses this. */
 
-/* A worker of a peer. */
+/* Holds the addresses and the token for sending to one worker of another node. */
 struct peer_address {
 	uint32_t ipv4;
 	uint16_t port;
 	uint8_t next_hop[PACKET_MAC_SIZE];
 	/* This is the token of the session with the peer. */
 	uint64_t token;
-	/* This points into the route table, so it is valid until the core's next quiescent state.
+	/* This is the peer's address in the route table. It is valid until the next quiescent
+	 * state.
 	 */
 	const uint8_t *ipv6;
 };
@@ -23,12 +24,12 @@ enum next_hop {
 	NEXT_HOP_KNOWN,
 	/* The answer to ARP, or the peer's clock, is still awaited. Try again later. */
 	NEXT_HOP_ASKED,
-	/* The node is not known well enough, or lost. */
+	/* Nothing can be sent to the peer: it has no route or session, or does not answer. */
 	NEXT_HOP_NONE,
 };
 
-/* Fills in the next hop, the token and the IPv6 address of 'address'. May put an ARP request or a
- * PING for the port's 'queue' into core->tx.
+/* Returns whether datagrams can be sent to 'peer' now. Fills in the next hop, the token and the
+ * IPv6 address of 'address'. May put an ARP request or a PING for the port's 'queue' into core->tx.
  */
 enum next_hop peer_resolve(struct core *core, const struct route_peer *peer, uint8_t queue,
 			   struct peer_address *address);
@@ -39,8 +40,8 @@ enum next_hop peer_resolve(struct core *core, const struct route_peer *peer, uin
 void peer_send(struct core *core, struct rte_mbuf *mbuf, const struct peer_address *address,
 	       enum wire_kind kind, size_t payload_size);
 
-/* Sends a COPY of transport_part_copy.h, whose head is in place. 'keys' is NULL for a peer in
- * clear.
+/* Sends 'part', a full part of a large value, to a replica. 'mbuf' already has the headers of
+ * transport_part_copy.h. 'keys' is NULL for a peer without encryption.
  */
 void peer_send_part(struct core *core, struct rte_mbuf *mbuf, const struct peer_address *address,
 		    const struct peer_keys *keys, const struct item *part);

@@ -9,26 +9,30 @@
 #include "dataplane/transport/transport_segment_gather.h"
 #include "dataplane/wire/wire_client_seal.h"
 
-/* Both addresses and both ports follow each other in a frame. */
+/* A flow is identified by this many adjacent bytes of a frame: both IP addresses and both UDP
+ * ports.
+ */
 #define FLOW_SIZE ((size_t)PACKET_AT_UDP_LENGTH - PACKET_AT_IPV4_SOURCE)
 
 struct segment_cutter {
-	/* So many datagrams were cut. This numbers the next one. */
+	/* This counts the datagrams that were cut into segments, and so numbers the next one. */
 	uint32_t cut_count;
-	/* Some of the frames that are being sent are long. Otherwise no reply need look for one. */
+	/* Some frame being sent is in a long buffer. If not, the search for long replies is
+	 * skipped.
+	 */
 	bool has_long_buffers;
 	uint32_t waiting_count;
 	struct rte_mbuf *waiting[2 * CORE_TX_MAX];
 };
 
-/* The segments of one flow, while they are written. */
+/* Holds the state of cutting the datagrams for one address and port into segments. */
 struct series {
 	struct core *core;
 	const struct segment_sink *sink;
-	/* This is the size of each segment but the last. */
+	/* The frame of each segment but the last has this many bytes. */
 	uint32_t frame_size;
 	uint32_t number_base;
-	/* The kernel must not join these frames into one message. */
+	/* Each segment must go to the kernel as a message of its own. */
 	bool is_single;
 	/* This segment is being filled. With NULL, the next fragment begins one. */
 	struct rte_mbuf *segment;
@@ -55,7 +59,7 @@ static uint8_t *frame_of(const struct rte_mbuf *mbuf)
 	return rte_pktmbuf_mtod(mbuf, uint8_t *);
 }
 
-/* Returns 0 for ARP and ICMP. Sealed datagrams show their kind in the same place as clear ones. */
+/* Returns the frame's enum wire_kind, even if it is encrypted, or 0 for ARP and ICMP. */
 static uint8_t kind_of(const struct rte_mbuf *mbuf)
 {
 	const uint8_t *frame = frame_of(mbuf);
@@ -63,7 +67,7 @@ static uint8_t kind_of(const struct rte_mbuf *mbuf)
 	return packet_is_udp(frame) ? frame[PACKET_AT_UDP_PAYLOAD + WIRE_AT_KIND] : 0;
 }
 
-/* A client has tried its path with datagrams of this size. */
+/* Returns the bytes of the largest frame for a client, which has tested its path with that size. */
 static uint32_t frame_size_for_client(const struct core *core, const uint8_t *frame)
 {
 	const bool is_sealed =
@@ -73,7 +77,10 @@ static uint32_t frame_size_for_client(const struct core *core, const uint8_t *fr
 	       (is_sealed ? WIRE_CLIENT_SEAL_GROWTH : 0);
 }
 
-/* An old and a new instance of a node may have the same address. The result suits both. */
+/* Returns the bytes of the largest frame for the peer that 'frame' goes to. It sets
+ * '*takes_segments', and lowers '*shape' to what the path carries. If two instances share the
+ * address, the results suit both.
+ */
 static uint32_t frame_size_for_peer(const struct core *core, const uint8_t *frame,
 				    bool *takes_segments, enum peer_shape *shape)
 {
@@ -93,7 +100,9 @@ static uint32_t frame_size_for_peer(const struct core *core, const uint8_t *fram
 	return long_datagram_frame_size(core->shared, size);
 }
 
-/* Sets the shape of the frames for a datagram. Returns whether others may share its segments. */
+/* Sets the size of the datagram's frames in 'series', and whether they are sent singly. Returns
+ * whether other datagrams may share its segments.
+ */
 static bool choose_shape(struct series *series, const struct rte_mbuf *mbuf)
 {
 	const struct core_shared *shared = series->core->shared;
@@ -109,7 +118,7 @@ static bool choose_shape(struct series *series, const struct rte_mbuf *mbuf)
 			frame_size_for_peer(series->core, frame_of(mbuf), &takes_segments, &shape);
 	if (!takes_segments)
 		return false;
-	/* A probe keeps its own shape, so that it finds out when a path is repaired. */
+	/* A PING ignores the path's fallback to simpler frames, so that it can detect a repair. */
 	if (is_probe && mbuf->data_len == PACKET_HEADERS_SIZE + PEER_SERIES_PING_SIZE) {
 		series->frame_size = RTE_MIN(series->frame_size, PEER_SERIES_PING_SIZE / 2);
 		return false;
@@ -144,7 +153,9 @@ static struct rte_mbuf *copy_for_port(struct core *core, const struct rte_mbuf *
 	return copy;
 }
 
-/* The short answer to a long datagram stands in a long buffer. */
+/* Queues a datagram that fits one frame. If it is in a long buffer, as the short answer to a long
+ * request is, it is first copied to a buffer of the port.
+ */
 static void emit_uncut(const struct series *series, struct rte_mbuf *mbuf)
 {
 	struct rte_mbuf *copy;
@@ -213,9 +224,9 @@ static void cut(struct series *series, struct rte_mbuf *datagram)
 	rte_pktmbuf_free(datagram);
 }
 
-/* Only the first fragment has the datagram's token. So the numbers of a flow must be hard to guess
- * for whoever does not see that flow, or they could forge the other fragments. The numbers also
- * differ from those of the node's last instance.
+/* Returns the secret offset for the numbers of datagrams with this frame's addresses and ports.
+ * Only a first fragment has the token, so whoever guessed a number could forge the others. Each
+ * instance of the node has other offsets.
  */
 static uint32_t number_base_of(const struct core *core, const uint8_t *frame)
 {
@@ -226,7 +237,7 @@ static uint32_t number_base_of(const struct core *core, const uint8_t *frame)
 
 /* ---- flows ---- */
 
-/* Returns the next frame from 'at' on that has the flow of 'mbuf', or 'end'. */
+/* Returns the first frame from 'at' on with the addresses and ports of 'mbuf', or else 'end'. */
 static struct rte_mbuf **next_of_flow(const struct rte_mbuf *mbuf, struct rte_mbuf **at,
 				      struct rte_mbuf **end)
 {
@@ -236,7 +247,9 @@ static struct rte_mbuf **next_of_flow(const struct rte_mbuf *mbuf, struct rte_mb
 	return at;
 }
 
-/* Only a client that takes segments gets a long reply. Its short replies then share that series. */
+/* Returns whether the client of '*first' gets a reply longer than a frame. That shows that it takes
+ * segments, so its short replies may share them.
+ */
 static bool has_long_reply(const struct series *series, struct rte_mbuf **first,
 			   struct rte_mbuf **end)
 {

@@ -17,18 +17,19 @@
  * Thread safety: only the core's own thread uses this.
  */
 
-/* Takes all frames of core->tx, and leaves it empty. */
+/* Receives the finished frames: 'transmit' must take all frames of core->tx, and leave it empty. */
 struct segment_sink {
 	void (*transmit)(struct core *core, void *context);
 	void *context;
 };
 
-/* Returns NULL if there is no memory. */
+/* Creates a core's state for cutting datagrams into segments. Returns NULL without memory. */
 struct segment_cutter *segment_cutter_create(void);
-/* Frees the frames that wait, too. Accepts NULL. */
+/* Frees the cutter and its unsent frames. Accepts NULL. */
 void segment_cutter_destroy(struct segment_cutter *cutter);
 
-/* False: the frames of core->tx may go to the port as they are. */
+/* Returns whether the frames of core->tx must pass segment_cut_frames() on their way to the port.
+ */
 static inline bool segment_cut_is_needed(const struct core *core)
 {
 	const struct core_shared *shared = core->shared;
@@ -43,17 +44,19 @@ static inline bool segment_cut_is_needed(const struct core *core)
 	return false;
 }
 
-/* Takes the frames of core->tx, and transmits those that need not wait. */
+/* Empties core->tx into 'sink', cutting long datagrams into segments. Datagrams for other nodes may
+ * be held until segment_cut_finish().
+ */
 void segment_cut_frames(struct core *core, const struct segment_sink *sink);
 
-/* Transmits those that wait, if core->has_uncut says that there are any. core->tx must be empty. */
+/* Transmits the datagrams that segment_cut_frames() has held back. core->tx must be empty. */
 void segment_cut_finish(struct core *core, const struct segment_sink *sink);
 
 /* So many of the longest datagrams fill one message to the kernel. */
 #define SEGMENT_SERIES_DATAGRAMS 7u
 
-/* Whether core->tx ends with enough long datagrams for such a message. They should leave now,
- * while the CPU's cache has them, so that the next ones can use the same buffers.
+/* Returns whether core->tx ends with enough long datagrams to fill one message to the kernel. They
+ * should leave now, so that the next ones reuse their buffers while those are in the CPU's cache.
  */
 static inline bool segment_series_is_full(const struct core *core)
 {

@@ -11,9 +11,12 @@
 #include "dataplane/wire/wire_udp_series.h"
 
 #define FRAGMENTS_MAX (2 * UDP_SERIES_PACKETS_MAX)
-/* Before a fragment may stand the padding of one segment and the header of the next. */
+/* At most this many bytes precede a fragment's data: padding, a segment's header, and its own
+ * header.
+ */
 #define HEAD_SIZE_MAX (2 * WIRE_FRAGMENT_HEADER_SIZE + WIRE_SEGMENT_HEADER_SIZE)
-/* Shorter flows leave by one system call together with those for other addresses. */
+/* A message needs this many bytes to be worth its own system call. Less is sent with other frames.
+ */
 #define SIZE_MIN 8000u
 
 struct message {

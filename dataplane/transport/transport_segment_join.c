@@ -15,15 +15,15 @@ struct arrival {
 	struct node_address from;
 	/* The frame is a segment from a member of the cluster. */
 	bool is_from_member;
-	/* These are further segments that have no frames: see port_datagrams_series(). */
+	/* These further segments came in the same message from the kernel, and have no mbufs. */
 	struct udp_series rest;
 };
 
 /* Datagrams of which some fragments have come. */
 struct unfinished {
 	struct wire_joiner fragments;
-	/* Each place in use has a buffer. One that was given up keeps it until the place is used
-	 * again.
+	/* Each incomplete datagram has its buffer here. An abandoned one stays until its entry is
+	 * reused.
 	 */
 	struct rte_mbuf *datagrams[WIRE_JOINER_PLACES];
 };
@@ -32,12 +32,13 @@ struct segment_joiner {
 	/* This entry of 'backlog' is read next. */
 	uint32_t next;
 	uint32_t count;
-	/* This is the next fragment of that entry, or NULL if none was read yet. */
+	/* This points to the next fragment in the segment being read, or is NULL before its first.
+	 */
 	const uint8_t *at;
 	struct arrival backlog[PORT_BURST_MAX];
 	struct unfinished of_members;
-	/* These are from senders that are no members. A session shows only in the joined datagram,
-	 * so any host can take these places.
+	/* These incomplete datagrams are from senders that are no members. They are kept apart
+	 * because any host can fill this table: a session shows only in the joined datagram.
 	 */
 	struct unfinished of_others;
 };
@@ -203,9 +204,7 @@ static struct rte_mbuf *next_datagram(struct core *core, const struct arrival *s
 	return NULL;
 }
 
-/* Puts the next segment of the series in the place of the one that was read. Both have the same
- * headers.
- */
+/* Points arrival->view at the next segment that came in the same message from the kernel. */
 static void advance_series(struct core *core, struct arrival *arrival)
 {
 	const uint32_t size = RTE_MIN(arrival->rest.size, arrival->rest.packet_size);

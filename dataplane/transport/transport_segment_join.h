@@ -16,17 +16,19 @@
  * Thread safety: only the core's own thread uses this.
  */
 
-/* Returns NULL if there is no memory. */
+/* Creates a core's state for joining segments into datagrams. Returns NULL without memory. */
 struct segment_joiner *segment_joiner_create(void);
-/* Frees the frames that it holds, too. Accepts NULL. */
+/* Frees the joiner and the frames that it holds. Accepts NULL. */
 void segment_joiner_destroy(struct segment_joiner *joiner);
 
-/* Takes a parsed burst, whose views are in core->views, into the empty backlog. */
+/* Queues a parsed burst, whose views are in core->views, for segment_join_burst().
+ * core->has_backlog must be false.
+ */
 void segment_join_begin(struct core *core, struct rte_mbuf *const *mbufs,
 			const enum drop_reason *reasons, uint32_t count);
 
-/* Makes a parsed burst of at most PORT_BURST_MAX frames, none of which is a segment. Returns their
- * number.
+/* Fills 'mbufs', 'reasons' and core->views with the next queued frames, joining segments into whole
+ * datagrams. Returns their number, at most PORT_BURST_MAX.
  */
 uint32_t segment_join_burst(struct core *core, struct rte_mbuf **mbufs, enum drop_reason *reasons);
 

@@ -9,10 +9,10 @@
 #include <stdint.h>
 #include <string.h>
 
-/* Two hosts of this size, with their NULs, fit into a member's record beside its other fields. */
+/* A host name takes at most this many bytes with its NUL, so that two fit a member's record. */
 #define CLIENT_HOST_SIZE 202u
 
-/* A member has one endpoint for each of these. */
+/* Clients connect with or without TLS, and a member has one endpoint for each way. */
 enum client_transport {
 	CLIENT_IN_CLEAR,
 	CLIENT_WITH_TLS,
@@ -28,7 +28,7 @@ struct client_endpoint {
 	char host[CLIENT_HOST_SIZE];
 };
 
-/* A valid host has no byte that separates the fields of MOVED or CLUSTER NODES. */
+/* Returns whether the host name fits, and has no byte that would break MOVED or CLUSTER NODES. */
 static inline bool client_host_is_valid(const char *host)
 {
 	const size_t size = strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"

@@ -29,7 +29,7 @@
 #define WIRE_CLIENT_SEAL_VERSION (0xc0u | WIRE_VERSION)
 #define WIRE_CLIENT_SEALER 0xffu
 #define WIRE_CLIENT_SEAL_COUNTER_BITS 56u
-/* The tail consists of the token and the stamp. */
+/* Sealing appends this many bytes before the tag: the session's token and a time stamp. */
 #define WIRE_CLIENT_SEAL_TAIL_SIZE 12u
 #define WIRE_CLIENT_SEAL_GROWTH (WIRE_CLIENT_SEAL_TAIL_SIZE + WIRE_SEAL_TAG_SIZE)
 #define WIRE_CLIENT_SEAL_SIZE_MIN (WIRE_HEADER_SIZE + WIRE_CLIENT_SEAL_GROWTH)
@@ -64,8 +64,8 @@ static inline size_t wire_client_seal_wrap(uint8_t *datagram, size_t size, uint8
 	return size + WIRE_CLIENT_SEAL_GROWTH;
 }
 
-/* In the next functions 'size' is that of a sealed datagram, and at least
- * WIRE_CLIENT_SEAL_SIZE_MIN.
+/* Returns how many bytes of a sealed datagram are encrypted. 'size' is that of the datagram, and at
+ * least WIRE_CLIENT_SEAL_SIZE_MIN.
  */
 
 static inline size_t wire_client_seal_text_size(size_t size)

@@ -29,7 +29,7 @@
 #define WIRE_COPY_HEAD_SIZE 32u
 #define WIRE_COPY_SECTION_SIZE 12u
 #define WIRE_COPY_RECORD_SIZE 24u
-/* One COPY has at most this many sections. */
+/* A COPY datagram has at most this many sections, each with the records of one partition. */
 #define WIRE_COPY_SECTIONS_MAX 32u
 #define WIRE_COPIED_HEAD_SIZE 16u
 #define WIRE_REFUSAL_SIZE 12u
@@ -38,13 +38,13 @@
 #define WIRE_COPY_EXPIRY_MAX ((UINT64_C(1) << 48) - 1)
 
 enum wire_copy_kind {
-	/* The key has this value. */
+	/* The replica stores the record's value under its key. */
 	WIRE_COPY_PUT = 1,
 	/* The item gets this version, expiry and client flags. The record's value is the item's
 	 * extended metadata, if it has any.
 	 */
 	WIRE_COPY_TOUCH = 2,
-	/* The key has no value any more. */
+	/* The replica deletes the record's key. */
 	WIRE_COPY_REMOVE = 3,
 	/* All items are flushed at 'expires_at_ms', or now if that is 0. The record has no key. */
 	WIRE_COPY_FLUSH = 4,
@@ -64,17 +64,20 @@ enum wire_copy_kind {
 	 * token u64, session_id u32, sequence u32, ms u32; there is no key.
 	 */
 	WIRE_COPY_RECALLED = 9,
-	/* The key was used for the first time. This is sent only after WIRE_COPIED_EVICTS. */
+	/* The item was used for the first time. Only replicas that report WIRE_COPIED_EVICTS are
+	 * told.
+	 */
 	WIRE_COPY_USE = 10,
 	/* This is a PUT whose value is followed by extended metadata. It needs a kind of its own,
 	 * because an older release would ignore a flag and store the metadata as value.
 	 */
 	WIRE_COPY_PUT_XMETA = 11,
-	/* This combines a PUT with its ANSWER of OK, whose tag u64 follows the value. It is sent
-	 * only after WIRE_COPIED_JOINS.
+	/* The record stores a value, and also says that the client's write got OK. A u64 that
+	 * identifies the write follows the value. Only replicas that report WIRE_COPIED_JOINS get
+	 * it.
 	 */
 	WIRE_COPY_PUT_ANSWERED = 12,
-	/* The older items of a database count as absent; value: its number u8; no key. An older
+	/* The record flushes the database whose number is its value (u8), and has no key. An older
 	 * release refuses the copy.
 	 */
 	WIRE_COPY_DATABASE_FLUSH = 13,
@@ -95,7 +98,8 @@ enum wire_copy_mark {
 	WIRE_COPY_USED = 0x01,
 	/* The item has been used recently. */
 	WIRE_COPY_VISITED = 0x02,
-	/* In a CHECK, this says that no DATABASE_FLUSH hides an item any more. */
+	/* In a CHECK record, this says that the owner has removed all items of flushed databases.
+	 */
 	WIRE_COPY_SWEPT = 0x04,
 };
 
@@ -109,27 +113,34 @@ enum wire_copy_mark {
 #define WIRE_COPY_ANSWER_CAS_SIZE 24u
 
 enum wire_copied_flag {
-	/* A later COPY has come, and is forgotten: send again from the next number on. */
+	/* The replica has dropped a COPY that came out of order. The owner must resend all
+	 * unacknowledged ones.
+	 */
 	WIRE_COPIED_GAP = 0x01,
-	/* The backup is full, and the owner's partitions are larger than its own: evict some. */
+	/* The replica is full, and asks the owner to evict, whose partitions are larger than its
+	 * own.
+	 */
 	WIRE_COPIED_CROWDED = 0x02,
-	/* The backup may not evict, and has room only for what is on its way: store nothing more.
+	/* The replica may not evict, and has room only for writes under way. The owner must store
+	 * no more.
 	 */
 	WIRE_COPIED_FULL = 0x04,
-	/* With FULL: memory is on its way back, as after a flush. Writes are to be repeated. */
+	/* The replica is full but is freeing memory, as after a flush, so writes are to be
+	 * repeated.
+	 */
 	WIRE_COPIED_FREEING = 0x08,
-	/* A COPY has come again that was done already. */
+	/* The replica has received a duplicate of a COPY that it had applied already. */
 	WIRE_COPIED_DOUBLE = 0x10,
-	/* The backup evicts when it is an owner: tell it which items are used. */
+	/* The replica would evict as an owner, so it asks to be told which items are used. */
 	WIRE_COPIED_EVICTS = 0x20,
 	/* The backup knows WIRE_COPY_PUT_ANSWERED. */
 	WIRE_COPIED_JOINS = 0x40,
-	/* With FULL: only the backup's index is full, so writes to keys that exist may go on. */
+	/* Only the index of a full replica lacks room, so writes to existing keys may go on. */
 	WIRE_COPIED_NO_NEW_KEYS = 0x80,
 };
 
 enum wire_refusal_reason {
-	/* The node does not take this copy (any more). */
+	/* The node does not, or no longer, keep the replica that the owner writes to. */
 	WIRE_REFUSED_UNKNOWN = 1,
 	/* The replica has no memory for the copy. */
 	WIRE_REFUSED_NO_SPACE = 2,
@@ -144,11 +155,12 @@ struct wire_copy_head {
 	uint64_t answered;
 	/* This is the owner's item clock. */
 	uint64_t clock_ms;
-	/* A newer stream between the same two workers has a higher number. */
+	/* This identifies the stream. A newer one between the same two workers has a higher number.
+	 */
 	uint32_t stream;
 };
 
-/* Writes WIRE_COPY_HEAD_SIZE bytes. */
+/* Encodes the head of a COPY datagram into WIRE_COPY_HEAD_SIZE bytes. */
 static inline void wire_copy_head_write(uint8_t *at, const struct wire_copy_head *head)
 {
 	wire_put_u64(at, head->number);
@@ -158,7 +170,7 @@ static inline void wire_copy_head_write(uint8_t *at, const struct wire_copy_head
 	wire_put_u32(at + 28, 0);
 }
 
-/* Reads WIRE_COPY_HEAD_SIZE bytes. */
+/* Decodes the head of a COPY datagram from WIRE_COPY_HEAD_SIZE bytes. */
 static inline struct wire_copy_head wire_copy_head_read(const uint8_t *at)
 {
 	return (struct wire_copy_head){
@@ -175,7 +187,7 @@ struct wire_copy_section {
 	uint16_t record_count;
 };
 
-/* Returns the byte behind the WIRE_COPY_SECTION_SIZE bytes written. */
+/* Encodes the header that precedes one partition's records in a COPY. Returns its end. */
 static inline uint8_t *wire_copy_section_write(uint8_t *at, const struct wire_copy_section *section)
 {
 	wire_put_u64(at, section->copy);
@@ -184,7 +196,8 @@ static inline uint8_t *wire_copy_section_write(uint8_t *at, const struct wire_co
 	return at + WIRE_COPY_SECTION_SIZE;
 }
 
-/* Returns its first record, or NULL when the section would overrun 'end'. */
+/* Decodes the header before one partition's records. Returns its end, or NULL if it overruns 'end'.
+ */
 static inline const uint8_t *wire_copy_section_read(const uint8_t *at, const uint8_t *end,
 						    struct wire_copy_section *section)
 {
@@ -196,7 +209,9 @@ static inline const uint8_t *wire_copy_section_read(const uint8_t *at, const uin
 	return at + WIRE_COPY_SECTION_SIZE;
 }
 
-/* Key and value are borrowed. */
+/* A record is one change or message that an owner sends to a replica. It does not own the memory of
+ * its key and value.
+ */
 struct wire_copy_record {
 	/* This is an enum wire_copy_kind, or a kind of a newer release. */
 	uint8_t kind;
@@ -233,7 +248,7 @@ static inline uint8_t *wire_copy_record_write_head(uint8_t *at,
 	return at + WIRE_COPY_RECORD_SIZE;
 }
 
-/* Writes wire_copy_record_size() bytes; returns the byte behind them. */
+/* Encodes a record with its key and value into wire_copy_record_size() bytes. Returns their end. */
 static inline uint8_t *wire_copy_record_write(uint8_t *at, const struct wire_copy_record *record)
 {
 	at = wire_copy_record_write_head(at, record);
@@ -245,8 +260,7 @@ static inline uint8_t *wire_copy_record_write(uint8_t *at, const struct wire_cop
 	return at + record->value_size;
 }
 
-/* Returns the byte behind the record, or NULL when it would overrun 'end'. Nothing else is judged.
- */
+/* Decodes a record without checking its fields. Returns its end, or NULL if it overruns 'end'. */
 static inline const uint8_t *wire_copy_record_read(const uint8_t *at, const uint8_t *end,
 						   struct wire_copy_record *record)
 {
@@ -283,14 +297,16 @@ struct wire_copied {
 	uint32_t stream;
 	/* These are bits of enum wire_copied_flag. */
 	uint8_t flags;
-	/* This is at most WIRE_REFUSALS_MAX. */
+	/* This many entries of 'refusals' are filled, each for a partition that the replica
+	 * refuses.
+	 */
 	uint8_t refusal_count;
 	struct wire_refusal refusals[WIRE_REFUSALS_MAX];
 };
 
 #define WIRE_COPIED_SIZE_MAX (WIRE_COPIED_HEAD_SIZE + WIRE_REFUSALS_MAX * WIRE_REFUSAL_SIZE)
 
-/* Returns the bytes written, WIRE_COPIED_SIZE_MAX at most. */
+/* Encodes a replica's acknowledgement. Returns its size, at most WIRE_COPIED_SIZE_MAX bytes. */
 static inline size_t wire_copied_write(uint8_t *at, const struct wire_copied *copied)
 {
 	uint8_t *to = at + WIRE_COPIED_HEAD_SIZE;
@@ -308,7 +324,8 @@ static inline size_t wire_copied_write(uint8_t *at, const struct wire_copied *co
 	return (size_t)(to - at);
 }
 
-/* Returns false when the refusals would overrun 'size', or are too many. */
+/* Decodes a replica's acknowledgement. Returns false if it is cut short or has too many refusals.
+ */
 static inline bool wire_copied_read(const uint8_t *at, size_t size, struct wire_copied *copied)
 {
 	const uint8_t *from = at + WIRE_COPIED_HEAD_SIZE;

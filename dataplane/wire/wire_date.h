@@ -42,7 +42,9 @@ static inline void wire_set_date(struct wire_request_op *op, uint64_t date_ms)
 	op->ttl_ms = date_ms;
 }
 
-/* A date that is past leaves 1 ms, because a time to live of 0 never ends. */
+/* Returns the milliseconds from the item clock's time 'item_ms' until 'date_ms'. A date that is
+ * past leaves 1 ms, because a time to live of 0 never ends.
+ */
 static inline uint64_t wire_ttl_until(uint64_t date_ms, uint64_t item_ms)
 {
 	if (date_ms <= item_ms)
@@ -65,7 +67,9 @@ static inline void wire_meta_date_to_ttl(struct wire_request_op op, uint8_t *val
 	wire_meta_wrap(&op, value, &meta);
 }
 
-/* Rewrites the operations from 'at' to 'end' for a member without WIRE_FEATURE_DATES. */
+/* Turns the expiry dates of the operations from 'at' to 'end' into times to live, for a member
+ * without WIRE_FEATURE_DATES.
+ */
 static inline void wire_dates_to_ttls(uint8_t *at, const uint8_t *end, uint64_t item_ms)
 {
 	struct wire_request_op op;

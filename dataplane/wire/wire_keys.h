@@ -17,7 +17,7 @@
 
 #define WIRE_KEYS_COUNT_MASK 0x3fffu
 
-/* A selection can leave out the items of these types. */
+/* A KEYS request can leave out the items of these types. */
 enum wire_keys_type {
 	WIRE_KEYS_STRINGS = 0x4000,
 	WIRE_KEYS_HASHES = 0x8000,
@@ -46,7 +46,7 @@ struct wire_keys_page {
 	const uint8_t *keys;
 };
 
-/* Returns the size of the value. */
+/* Encodes the arguments of a KEYS request into 'value'. Returns the bytes written. */
 static inline uint32_t wire_keys_write(uint8_t *value, const struct wire_keys *keys)
 {
 	wire_put_u32(value, keys->slot);
@@ -56,7 +56,7 @@ static inline uint32_t wire_keys_write(uint8_t *value, const struct wire_keys *k
 	return WIRE_KEYS_SIZE + keys->prefix_size;
 }
 
-/* 'size' is at least WIRE_KEYS_SIZE. */
+/* Decodes the arguments of a KEYS request from its value, of at least WIRE_KEYS_SIZE bytes. */
 static inline struct wire_keys wire_keys_read(const uint8_t *value, uint32_t size)
 {
 	return (struct wire_keys){
@@ -77,7 +77,7 @@ static inline void wire_keys_page_write(uint8_t *value, const struct wire_keys_p
 	memcpy(value + WIRE_KEYS_HEAD_SIZE, page->keys, page->size);
 }
 
-/* Returns false if the reply is malformed. */
+/* Decodes the reply to KEYS into 'page', which points into it. Returns false if it is malformed. */
 static inline bool wire_keys_page_read(const struct wire_reply_op *reply,
 				       struct wire_keys_page *page)
 {

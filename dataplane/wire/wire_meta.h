@@ -42,9 +42,13 @@ enum wire_meta_mode {
 	WIRE_META_CREATE = 0x04,
 	/* The item expires at once, instead of getting a time to live. */
 	WIRE_META_EXPIRE = 0x08,
-	/* GET compares renew_s with the new time to live instead of the old one. */
+	/* GET decides by the new time to live, not the old one, whether the client is to renew the
+	 * item.
+	 */
 	WIRE_META_RENEW_LATER = 0x10,
-	/* DELETE keeps the item, as stale. CAS stores a stale one if its CAS value is lower. */
+	/* DELETE marks the item as stale instead of removing it. A CAS with a lower CAS value than
+	 * the item's stores its value as stale.
+	 */
 	WIRE_META_INVALIDATE = 0x20,
 	/* DELETE keeps the key, with an empty value and client_flags. */
 	WIRE_META_EMPTY = 0x40,
@@ -55,18 +59,22 @@ enum wire_meta_mode {
 struct wire_meta {
 	/* These are bits of enum wire_meta_mode. */
 	uint8_t mode;
-	/* An item that the operation creates lives this long, or for ever with 0. */
+	/* An item that the operation creates lives for this many seconds, or for ever with 0. */
 	uint32_t initial_ttl_s;
-	/* GET tells the client to renew an item that has less time left than this. */
+	/* GET tells the client to recompute an item that has fewer seconds left than this. */
 	uint32_t renew_s;
 	uint32_t client_flags;
 	/* A new or changed item gets this CAS value. With 0, its version serves as that. */
 	uint64_t cas;
-	/* Unless this is 0, it replaces 'initial_ttl_s'. */
+	/* Unless this is 0, an item that the operation creates expires at this time of the item
+	 * clock.
+	 */
 	uint64_t initial_date_ms;
 };
 
-/* Makes 'op' a META. Its value is at 'value', with room for WIRE_META_SIZE more bytes. */
+/* Wraps 'op' in a META operation by appending 'meta' to its value. That value is at 'value', with
+ * room for WIRE_META_SIZE more bytes.
+ */
 static inline void wire_meta_wrap(struct wire_request_op *op, uint8_t *value,
 				  const struct wire_meta *meta)
 {
@@ -127,7 +135,8 @@ static inline uint32_t wire_trailer_size(const struct wire_request_op *op)
 }
 
 struct wire_meta_found {
-	/* This was the time to live before the operation, rounded up. */
+	/* The item had this many seconds left before the operation, rounded up, or WIRE_META_NEVER.
+	 */
 	uint32_t ttl_s;
 	/* The item's value has this many bytes. */
 	uint32_t size;

@@ -210,8 +210,8 @@ int node_address_connect(int fd, const struct node_address *address)
 	return connect(fd, &name.any, size);
 }
 
-/* Connecting a UDP socket sends nothing. Unlike bind(), it fails for 127.0.0.1 on a machine that
- * never had an IPv4 address.
+/* Returns whether this machine has a route to the address. Connecting a UDP socket sends nothing.
+ * Unlike bind(), it fails for 127.0.0.1 on a machine that never had an IPv4 address.
  */
 static bool can_reach(struct node_address address)
 {

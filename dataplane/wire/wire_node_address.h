@@ -15,10 +15,9 @@
 /* This many bytes hold "[IPV6]:PORT" and a NUL. */
 #define NODE_ADDRESS_TEXT_SIZE 56U
 
-/* An IP address and a UDP or TCP port; IPv4 as IPv4-mapped IPv6. All zero: none. It has no zone, so
- * it cannot name a link-local peer.
- *
- * Thread safety: any thread may call all functions.
+/* This holds an IP address and a UDP or TCP port. IPv4 is kept as IPv4-mapped IPv6, and all zeros
+ * mean no address. It has no zone, so it cannot name a link-local peer. Any thread may call all
+ * functions.
  */
 struct node_address {
 	uint8_t ip[NODE_ADDRESS_IP_SIZE];
@@ -30,7 +29,7 @@ struct node_address {
 
 /* ---- making and comparing ---- */
 
-/* 'ipv4' is in host byte order. */
+/* Makes an address from a port and an IPv4 address, both in host byte order. */
 static inline struct node_address node_address_ipv4(uint32_t ipv4, uint16_t port)
 {
 	struct node_address address = { .ip = { [10] = 0xff, [11] = 0xff }, .port = port };
@@ -40,7 +39,7 @@ static inline struct node_address node_address_ipv4(uint32_t ipv4, uint16_t port
 	return address;
 }
 
-/* 'ip' has NODE_ADDRESS_IP_SIZE bytes. */
+/* Makes an address from a port and the 16 bytes of an IPv6 or IPv4-mapped address. */
 static inline struct node_address node_address_of_ip(const uint8_t *ip, uint16_t port)
 {
 	struct node_address address = { .port = port };
@@ -87,9 +86,7 @@ static inline bool node_address_is_none(const struct node_address *address)
 	return node_address_equals(address, &NODE_ADDRESS_NONE);
 }
 
-/* These ignore the port. The wildcards are 0.0.0.0 and ::, and the link-local addresses are those
- * of IPv6.
- */
+/* These return whether the host is 0.0.0.0 or ::, a loopback address, or link-local in IPv6. */
 bool node_address_is_wildcard(const struct node_address *address);
 bool node_address_is_loopback(const struct node_address *address);
 bool node_address_is_link_local(const struct node_address *address);
@@ -137,7 +134,7 @@ bool node_address_split(const char *text, const char *end, char *host, size_t ho
  * left alone.
  */
 bool node_address_parse_host(struct node_address *address, const char *text, const char *end);
-/* Returns 0, or -EINVAL when 'text' is not an address with a port. Names are not resolved. */
+/* Parses "IPV4:PORT" or "[IPV6]:PORT". Returns 0, or -EINVAL for other text, including names. */
 int node_address_parse(struct node_address *address, const char *text);
 
 /* Error messages use this text for valid addresses that the parsers refuse. */
@@ -162,7 +159,7 @@ union socket_name {
  */
 socklen_t node_address_to_socket(const struct node_address *address, int family,
 				 union socket_name *name);
-/* Returns NODE_ADDRESS_NONE unless the family is AF_INET or AF_INET6. */
+/* Converts a socket's address. Returns NODE_ADDRESS_NONE unless it is of IPv4 or IPv6. */
 struct node_address node_address_of_socket(const struct sockaddr *name);
 
 /* Calls socket() for the family of the address, with SOCK_CLOEXEC. A socket of IPv6 also takes

@@ -29,15 +29,18 @@
 #define WIRE_OPTIONS_LEVEL_SHIFT 2u
 #define WIRE_OPTIONS_HOLDER_SHIFT 5u
 
-/* A reservation of level 0 ends by itself after so long. Each further level doubles the time. */
+/* A key's reservation, which holds off other writers, ends by itself after this many milliseconds
+ * at level 0. Each further level doubles the time.
+ */
 #define WIRE_RESERVATION_MS 125u
 #define WIRE_RESERVATION_LEVEL_MAX 4u
-/* An owner lets a request wait so long for a reserved key, and then answers it. */
+/* An owner lets a request wait at most this many milliseconds for a key that another has reserved.
+ */
 #define WIRE_RESERVATION_WAIT_MS 30u
 
-/* A node sets this bit in a token that many of its requests use at a time. An owner remembers few
- * bytes of replies for each token, so it answers such a request with at most this many bytes if it
- * writes.
+/* A node sets WIRE_TOKEN_IS_SHARED in a session token that many of its requests use at once. The
+ * reply to a write with that token has at most WIRE_SHARED_REPLY_SIZE_MAX bytes, because the owner
+ * remembers few bytes of replies for each token.
  */
 #define WIRE_TOKEN_IS_SHARED (UINT64_C(1) << 63)
 #define WIRE_SHARED_REPLY_SIZE_MAX 2048u

@@ -24,7 +24,8 @@
 
 /* Every part but the last has at least this many bytes. */
 #define WIRE_PART_SIZE_MIN 256u
-/* A node stores values in parts of this size, so requests for the same ones cost it least. */
+/* A node stores large values in parts of this many bytes, so requests of that size cost it least.
+ */
 #define WIRE_PART_SIZE_BEST 8164u
 /* One session may have this many uploads open at a worker. */
 #define WIRE_UPLOADS_MAX 4u
@@ -51,7 +52,7 @@ struct wire_put_part {
 	uint32_t upload;
 	/* The whole value has this many bytes. */
 	uint32_t total;
-	/* This is a multiple of part_size. */
+	/* The part begins at this byte of the whole value. It is a multiple of 'part_size'. */
 	uint32_t offset;
 	/* Every part but the last has this many bytes. */
 	uint16_t part_size;
@@ -100,11 +101,11 @@ static inline struct wire_upload wire_upload_read(const uint8_t *value)
 #define WIRE_DESCRIPTOR_SIZE 16u
 
 struct wire_descriptor {
-	/* A version of 0 means that there is no descriptor. */
+	/* This is the item's version, or 0 if there is no descriptor. */
 	uint64_t version;
 	uint32_t size;
 	uint32_t client_flags;
-	/* This travels in the reply's flags. */
+	/* The value is a hash of Redis. On the wire this is a flag of the reply. */
 	bool is_hash;
 };
 

@@ -18,7 +18,9 @@
 #define WIRE_QUERY_SIZE 24u
 
 struct wire_query {
-	/* These three are from the header of the write's datagram. */
+	/* The token, session and sequence identify the datagram of the write whose outcome is
+	 * queried.
+	 */
 	uint64_t token;
 	uint32_t session_id;
 	uint32_t sequence;
@@ -54,7 +56,7 @@ static inline struct wire_request_op wire_query_operation(const struct wire_requ
 					 .value_size = WIRE_QUERY_SIZE };
 }
 
-/* The operation was not executed, and may be asked again. */
+/* Returns whether the status says that the operation was not executed, and may be sent again. */
 static inline bool wire_status_is_refusal(uint8_t status)
 {
 	return status == WIRE_RETRY || status == WIRE_NOT_OWNER || status == WIRE_UNAVAILABLE;
@@ -87,8 +89,8 @@ static inline bool wire_query_conclude(struct wire_reply_op *reply, uint8_t opco
 	return reply->status != WIRE_NO_SPACE;
 }
 
-/* Returns whether a concluded reply is that of an executed GET_AND_TOUCH. Replicas remember no
- * values, so the caller has to read the item.
+/* Returns whether an outcome query has found that a GET_AND_TOUCH was executed. Replicas do not
+ * remember the value that it returned, so the caller has to read the item.
  */
 static inline bool wire_query_lacks_value(const struct wire_reply_op *reply)
 {

@@ -45,7 +45,7 @@ struct wire_seal_header {
 	uint64_t counter;
 };
 
-/* Writes WIRE_SEAL_HEADER_SIZE bytes. */
+/* Encodes the clear header of an encrypted datagram into WIRE_SEAL_HEADER_SIZE bytes. */
 static inline void wire_seal_header_write(uint8_t *bytes, const struct wire_seal_header *header)
 {
 	bytes[WIRE_AT_MAGIC] = WIRE_MAGIC;
@@ -56,14 +56,15 @@ static inline void wire_seal_header_write(uint8_t *bytes, const struct wire_seal
 	wire_put_u64(bytes + WIRE_AT_SEAL_COUNTER, header->counter);
 }
 
-/* This is what the cipher takes beside the key and the text. */
+/* This holds the nonce and the associated data with which AES-GCM seals one datagram. */
 struct wire_seal_context {
 	uint8_t nonce[WIRE_SEAL_NONCE_SIZE];
 	uint8_t associated[WIRE_SEAL_ASSOCIATED_SIZE];
 };
 
-/* The ports are authenticated because each worker has its own replay windows: another worker would
- * not recognize a repeated write.
+/* Returns the nonce and the associated data for a sealed datagram. The ports are authenticated
+ * because each worker has its own replay windows: another worker would not recognize a repeated
+ * write.
  */
 static inline struct wire_seal_context
 wire_seal_context_of(const uint8_t *header, uint16_t source_port, uint16_t destination_port)
@@ -79,7 +80,9 @@ wire_seal_context_of(const uint8_t *header, uint16_t source_port, uint16_t desti
 
 /* The stamp of a fresh datagram differs from the receiver's clock by at most this many seconds. */
 #define WIRE_SEAL_STAMP_AGE_S_MAX 3u
-/* Stamps are rounded down, so a fresh datagram was sealed less than this long ago. */
+/* A datagram whose time stamp is accepted was sealed less than this many milliseconds ago. The
+ * extra second allows for stamps being rounded down.
+ */
 #define WIRE_SEAL_FRESH_MS ((WIRE_SEAL_STAMP_AGE_S_MAX + 1u) * 1000u)
 
 static inline uint32_t wire_seal_stamp_of(uint64_t clock_ms)

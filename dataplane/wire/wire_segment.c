@@ -69,8 +69,8 @@ static bool is_overdue(const struct wire_joiner_place *place, uint64_t now_ms)
 	return now_ms - place->begun_ms >= WIRE_JOINER_WAIT_MS;
 }
 
-/* Returns -1 if no fragment of the datagram has come. It gives up the overdue datagrams that it
- * passes.
+/* Returns the datagram's index in 'joiner->places', or -1 if none of its fragments has come. It
+ * gives up the overdue datagrams that it passes.
  */
 static int find_place(struct wire_joiner *joiner, const struct node_address *from, uint8_t sender,
 		      uint32_t number, uint64_t now_ms)
@@ -107,8 +107,8 @@ static int take_place(struct wire_joiner *joiner)
 	return chosen;
 }
 
-/* Ranges never overlap, so a datagram that misses no bytes has no gap in which older bytes of its
- * buffer would show.
+/* Records which bytes a fragment brings. Returns false if it overlaps or contradicts earlier ones,
+ * or is one too many. So a complete datagram has no gap in which old bytes would show.
  */
 static bool add_range(struct wire_joiner_place *place, const struct wire_fragment *fragment)
 {

@@ -36,13 +36,14 @@
 #define WIRE_AT_SEGMENT_SENDER 2u
 #define WIRE_FRAGMENT_HEADER_SIZE 8u
 
-/* The longest REQUEST or REPLY that may travel in segments. With its FORWARD it fills a jumbo frame
- * of IPv6.
+/* A REQUEST or REPLY in segments has at most this many bytes. Forwarded, it fills a jumbo frame of
+ * IPv6.
  */
 #define WIRE_LONG_SIZE 8888u
 /* A request in segments may have a value of this many bytes, including its client flags. */
 #define WIRE_LONG_VALUE_SIZE 8192u
-/* The largest 'total' is the payload of a jumbo frame of IPv4. */
+/* A datagram joined from segments has at most this many bytes: the payload of an IPv4 jumbo frame.
+ */
 #define WIRE_JOINED_SIZE_MAX 8972u
 
 /* A node sets this bit in the token of a client that takes segments, and clears it in all others.
@@ -50,8 +51,8 @@
  */
 #define WIRE_TOKEN_TAKES_SEGMENTS UINT64_C(1)
 
-/* Members gather only these kinds into segments. A PING is cut only if it probes whether a series
- * of segments passes the path.
+/* Returns whether members pack datagrams of this kind into segments. Beyond these, they cut only a
+ * PING that probes whether segments pass the path.
  */
 static inline bool wire_kind_is_of_members(uint8_t kind)
 {
@@ -73,7 +74,7 @@ struct wire_fragment {
 	const uint8_t *bytes;
 };
 
-/* Returns the place of the first fragment. */
+/* Writes a segment's header, and returns the address for its first fragment. */
 uint8_t *wire_segment_begin(uint8_t *segment, uint8_t sender);
 
 /* Returns whether a fragment can begin at 'at' in a segment that ends at 'end'. */
@@ -85,32 +86,33 @@ static inline bool wire_segment_goes_on(const uint8_t *at, const uint8_t *end)
 /* Writes the fragment's header, and returns the place of its bytes. */
 uint8_t *wire_fragment_write_head(uint8_t *at, const struct wire_fragment *fragment);
 
-/* Writes as much of '*rest' as fits, and takes that away from it. Returns the byte behind the
- * fragment. wire_segment_goes_on(at, end) must be true.
+/* Writes as much of '*rest', the unsent end of a datagram, as fits the segment, and shortens
+ * '*rest' by that. Returns the fragment's end. wire_segment_goes_on(at, end) must be true.
  */
 uint8_t *wire_fragment_write(uint8_t *at, const uint8_t *end, struct wire_fragment *rest);
 
-/* Returns the byte behind the fragment, or NULL if its sizes are impossible.
- * wire_segment_goes_on(at, end) must be true.
+/* Decodes the fragment of a datagram at 'at'. Returns the byte behind the fragment, or NULL if its
+ * sizes are impossible. wire_segment_goes_on(at, end) must be true.
  */
 const uint8_t *wire_fragment_read(const uint8_t *at, const uint8_t *end,
 				  struct wire_fragment *fragment);
 
-/* A joiner notes which fragments have come, in any order and any number of times. Its user keeps
- * the bytes, in one buffer for each place. A new datagram takes the place of the oldest if all are
- * in use. All zeros are an empty joiner. One thread uses it.
+/* A joiner tracks the fragments of up to this many incomplete datagrams, each in a "place", and
+ * drops the oldest to make room. Fragments may come in any order and repeatedly. The caller keeps
+ * the bytes, in one buffer for each place. All zeros are an empty joiner. One thread uses it.
  */
 #define WIRE_JOINER_PLACES 64u
-/* A datagram has 20 fragments at the smallest MTU. */
+/* A datagram is joined from at most this many fragments. It needs 20 at the smallest MTU. */
 #define WIRE_JOINER_FRAGMENTS_MAX 24u
-/* Fragments that come further apart are not joined, because a number returns after 2^32 datagrams.
+/* An incomplete datagram is given up after this many milliseconds, because its sender reuses its
+ * number after 2^32 datagrams.
  */
 #define WIRE_JOINER_WAIT_MS 1000u
 
 struct wire_joiner {
 	/* Bit i is set while places[i] holds an incomplete datagram. */
 	uint64_t used;
-	/* This counts the datagrams that have got a place. */
+	/* This counts the datagrams whose joining has begun. */
 	uint64_t begun;
 	/* This counts the datagrams that were given up incomplete. */
 	uint64_t lost;
@@ -118,10 +120,10 @@ struct wire_joiner {
 		struct node_address from;
 		uint32_t number;
 		uint16_t total;
-		/* This many bytes have not arrived yet. */
+		/* This many bytes of the datagram have not arrived yet. */
 		uint16_t missing;
 		uint8_t sender;
-		/* This many entries of 'ranges' are in use. */
+		/* This many fragments of the datagram have arrived. */
 		uint8_t count;
 		uint64_t serial;
 		uint64_t begun_ms;
@@ -131,8 +133,8 @@ struct wire_joiner {
 	} places[WIRE_JOINER_PLACES];
 };
 
-/* Returns the place of the fragment's datagram, or -1 for a fragment that overlaps or contradicts
- * an earlier one. If the place is not in use afterwards, this fragment completes the datagram.
+/* Records a fragment, and returns its datagram's index in 'joiner->places', or -1 if it overlaps or
+ * contradicts an earlier one. If wire_joiner_uses() is then false, the datagram is complete.
  */
 int wire_joiner_add(struct wire_joiner *joiner, const struct node_address *from, uint8_t sender,
 		    const struct wire_fragment *fragment, uint64_t now_ms);

@@ -29,7 +29,9 @@ static inline uint64_t crc_of_word(uint64_t word)
 	return word ^ word << 5 ^ word << 12;
 }
 
-/* Leading zeros do not change this CRC, so the first word is the short one. */
+/* Returns the hash slot of the bytes, computed in words of 8 bytes. Leading zeros do not change
+ * this CRC, so the first word is the short one.
+ */
 static uint32_t hash_by_shifts(const uint8_t *at, size_t size)
 {
 	const uint8_t *end = at + size;

@@ -16,14 +16,14 @@ const uint8_t *wire_slot_tag(const uint8_t *key, size_t *size);
 /* Returns the CRC-16/XMODEM of what wire_slot_tag() returns, modulo WIRE_SLOT_COUNT. */
 uint32_t wire_slot_of(const uint8_t *key, size_t size);
 
-/* The partitions are equally long ranges of slots, in ascending order. */
+/* Returns a hash slot's partition. Partitions are equally long, ascending ranges of slots. */
 static inline uint32_t wire_slot_partition(uint32_t slot, uint32_t partition_count)
 {
 	return slot * partition_count / WIRE_SLOT_COUNT;
 }
 
-/* Takes the place of wire_partition_of() in a cluster with slots. A stored key that begins with
- * 0xff names its database in its first two bytes. Clients do not hash those, so they are skipped.
+/* Returns a stored key's partition in a cluster with hash slots. A key that begins with 0xff names
+ * its database in its first two bytes. Clients do not hash those, so they are skipped.
  */
 uint32_t wire_slot_partition_of(const void *key, size_t size, uint32_t partition_count);
 

@@ -36,9 +36,11 @@ enum wire_transfer_state {
 	WIRE_TRANSFER_SIZING,
 	WIRE_TRANSFER_READING,
 	WIRE_TRANSFER_WRITING,
-	/* The caller has got the final write, which may have been executed. */
+	/* The write that publishes the parts was handed out for sending, and may have been
+	 * executed.
+	 */
 	WIRE_TRANSFER_PUBLISHING,
-	/* 'status' and 'version' are the result. */
+	/* The transfer has ended, and its fields 'status' and 'version' hold the result. */
 	WIRE_TRANSFER_OVER,
 	/* The deadline has passed; nothing was written. */
 	WIRE_TRANSFER_LATE,
@@ -47,9 +49,10 @@ enum wire_transfer_state {
 /* A part describes one request of a transfer. */
 struct wire_transfer_part {
 	uint32_t offset;
-	/* A size of 0 stands for the write that publishes the parts. */
+	/* The part has this many bytes. 0 stands for the write that publishes the parts. */
 	uint32_t size;
-	/* Parts of an earlier round are ignored. */
+	/* The part belongs to this attempt at the whole value. Replies to earlier ones are ignored.
+	 */
 	uint32_t round;
 };
 
@@ -63,7 +66,8 @@ struct wire_transfer_limits {
 	uint32_t part_size;
 	/* This many parts may be unanswered, but never more than WIRE_TRANSFER_WINDOW_MAX. */
 	uint32_t window;
-	/* The deadline is in the unit of the caller's 'now'. */
+	/* The transfer gives up at this time, on the clock that wire_transfer_next() gets as 'now'.
+	 */
 	uint64_t deadline;
 };
 
@@ -72,18 +76,18 @@ struct wire_transfer {
 	 * wire_transfer_resize().
 	 */
 	struct wire_transfer_limits limits;
-	/* The caller may set this after wire_transfer_init_write(). The write then follows its last
-	 * part at once, which saves a round trip. If a part is late or refused, the write gets
-	 * NO_UPLOAD, and is named again when all parts are answered.
+	/* If the caller sets this after wire_transfer_init_write(), the publishing write follows
+	 * the last part at once, which saves a round trip. If a part is late or refused, that write
+	 * gets NO_UPLOAD, and is repeated when all parts are answered.
 	 */
 	bool is_eager;
-	/* The caller may set this after wire_transfer_init_read(). The read then asks for this many
-	 * bytes at once, and the first reply tells size and version. If another reply disagrees
-	 * with that one, a new round begins without a guess.
+	/* This is the value's expected size in bytes, or 0. If the caller sets it after
+	 * wire_transfer_init_read(), the read asks for that much without awaiting the first reply.
+	 * If replies disagree, it restarts without a guess.
 	 */
 	uint32_t guess;
 
-	/* The caller may read these. */
+	/* The transfer reads a value. The caller may read this field and the following ones. */
 	bool is_read;
 	/* The value that is read is a hash. */
 	bool is_hash;
@@ -93,11 +97,12 @@ struct wire_transfer {
 	/* This is the version of the value that is read, or of the reply that ended the transfer.
 	 */
 	uint64_t version;
-	/* These are the flags of the value that is read, if they were asked for. */
+	/* These are the client flags of the value that is read, if they were asked for. */
 	uint32_t client_flags;
-	/* The value has this many bytes. That is not known while SIZING. */
+	/* The value has this many bytes. A read learns that from its first reply or a descriptor.
+	 */
 	uint32_t total;
-	/* This many bytes have arrived in this round. */
+	/* This many bytes of the value have been transferred since the last restart. */
 	uint32_t done;
 	/* This many parts, of any round, are still unanswered. */
 	uint32_t open;
@@ -105,10 +110,13 @@ struct wire_transfer {
 	uint32_t round;
 	uint32_t upload;
 
-	/* No part of this round has covered the bytes from this offset on. */
+	/* The value's bytes from this offset on have not been requested or sent since the last
+	 * restart.
+	 */
 	uint32_t next;
 	uint32_t gap_count;
-	/* These ranges before 'next' must be requested again. */
+	/* These byte ranges of the value were refused or cut short, and must be transferred again.
+	 */
 	struct wire_transfer_range gaps[WIRE_TRANSFER_GAPS_MAX];
 };
 
@@ -118,7 +126,8 @@ struct wire_transfer {
 enum wire_transfer_verdict {
 	/* Nothing is left to do with this reply. */
 	WIRE_TRANSFER_TAKEN,
-	/* 'total' is new. The caller makes room for the value, and goes on as for BYTES. */
+	/* The reply has told the value's size. The caller makes room, and copies the reply's bytes.
+	 */
 	WIRE_TRANSFER_SIZED,
 	/* The caller copies the bytes to their place in the value. */
 	WIRE_TRANSFER_BYTES,
@@ -126,7 +135,7 @@ enum wire_transfer_verdict {
 	 * wire_transfer_next() returns it again.
 	 */
 	WIRE_TRANSFER_AGAIN,
-	/* A new round has begun: open parts are useless, and may be put back at once. */
+	/* The transfer has restarted, so the caller need not await replies to its earlier parts. */
 	WIRE_TRANSFER_ANEW,
 };
 
@@ -137,8 +146,8 @@ struct wire_transfer_bytes {
 	uint32_t size;
 };
 
-/* Reads the value that the key has when the first part is answered. One of more than
- * WIRE_TRANSFER_SIZE_MAX bytes is TOO_LARGE, and a reply that makes no sense BAD_REQUEST.
+/* Begins a read of the value that the key has when the first part is answered. It ends with
+ * TOO_LARGE above WIRE_TRANSFER_SIZE_MAX bytes, and with BAD_REQUEST after a malformed reply.
  */
 void wire_transfer_init_read(struct wire_transfer *transfer, struct wire_transfer_limits limits);
 
@@ -147,18 +156,20 @@ void wire_transfer_init_read(struct wire_transfer *transfer, struct wire_transfe
  */
 void wire_transfer_skip_sizing(struct wire_transfer *transfer,
 			       const struct wire_descriptor *descriptor);
-/* Writes 'total' bytes, 1 or more, without the client flags. 'upload' is a number that the session
- * has not used.
+/* Begins a write of 'total' bytes, at least 1, not counting client flags. 'upload' is a number that
+ * the session has not used.
  */
 void wire_transfer_init_write(struct wire_transfer *transfer, struct wire_transfer_limits limits,
 			      uint32_t total, uint32_t upload);
 
-/* A transfer that knows its size, and has named no part yet, moves only 'range' in this round. */
+/* Limits the transfer to 'range' of the value, until it restarts. It must know the value's size,
+ * and have requested no part yet.
+ */
 void wire_transfer_narrow(struct wire_transfer *transfer, struct wire_transfer_range range);
 
-/* Names the next request. Returns false if there is none before more parts come back, or the
- * transfer is over. It becomes LATE here, but not while PUBLISHING: only the caller knows what
- * became of a write without a reply.
+/* Fills 'part' with the next request to send. Returns false if replies must come first, or the
+ * transfer is over. It ends a transfer at its deadline, unless the publishing write is under way,
+ * whose outcome only the caller can know.
  */
 bool wire_transfer_next(struct wire_transfer *transfer, uint64_t now,
 			struct wire_transfer_part *part);
@@ -176,22 +187,21 @@ uint32_t wire_transfer_value_size(const struct wire_transfer *transfer,
 				  const struct wire_transfer_part *part,
 				  const struct wire_request_op *whole);
 
-/* Takes the reply to 'part'. '*bytes' is set for SIZED and BYTES. The rest of a short part is named
- * again, and later parts are as short.
+/* Handles the reply to 'part', and returns what the caller has to do. '*bytes' is set for SIZED and
+ * BYTES. After a short reply, the rest is requested again, and later parts are as short.
  */
 enum wire_transfer_verdict wire_transfer_take(struct wire_transfer *transfer,
 					      const struct wire_transfer_part *part,
 					      const struct wire_reply_op *reply,
 					      struct wire_transfer_bytes *bytes);
 
-/* 'part' was not sent, or its reply is no longer awaited: next() names its bytes again. Not for a
- * write that may have been executed.
+/* Takes back a part that was not sent or is no longer awaited, so that wire_transfer_next() returns
+ * it again. It must not be a publishing write that may have been executed.
  */
 void wire_transfer_put_back(struct wire_transfer *transfer, const struct wire_transfer_part *part);
 
-/* Later parts have 'part_size' bytes. A read goes on. A write begins a new round as 'upload',
- * another unused number, since all parts of an upload have one size. Nothing happens while
- * PUBLISHING, or later.
+/* Changes the size of later parts to 'part_size' bytes, unless the transfer is publishing or over.
+ * A write restarts under the unused number 'upload', since all parts of an upload have one size.
  */
 void wire_transfer_resize(struct wire_transfer *transfer, uint32_t part_size, uint32_t upload);
 

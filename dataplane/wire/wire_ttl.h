@@ -13,12 +13,13 @@
 
 struct wire_ttl {
 	uint32_t count;
-	/* The request needs WIRE_TTL_SECONDS. */
+	/* The time to live is in seconds, not milliseconds, so the request needs WIRE_TTL_SECONDS.
+	 */
 	bool is_seconds;
 };
 
-/* Returns milliseconds as long as they fit, which every release knows; else the nearest second.
- * 'ttl_ms' is at most WIRE_TTL_MS_MAX.
+/* Fits 'ttl_ms', at most WIRE_TTL_MS_MAX, into 32 bits: as milliseconds if possible, which every
+ * release knows, and otherwise as the nearest second.
  */
 static inline struct wire_ttl wire_ttl_of(uint64_t ttl_ms)
 {

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* No message has more than 64 KiB. The rest keeps the beginnings of the buffers in different sets
- * of the CPU's cache.
+/* A buffer holds one message of up to 64 KiB. The 512 extra bytes keep the beginnings of the
+ * buffers in different sets of the CPU's cache.
  */
 #define BUFFER_SIZE ((size_t)65536 + 512)
 
@@ -46,7 +46,8 @@ static uint32_t packet_size_of(const struct mmsghdr *message)
 	return size > 0 ? (uint32_t)size : message->msg_len;
 }
 
-/* Long messages come two at a time, so that they are still in the CPU's cache when they are read.
+/* Returns how many messages to receive next. After a long one that is only two, so that they are
+ * still in the CPU's cache when they are read.
  */
 static uint32_t count_to_fetch(const struct udp_inbox *inbox)
 {

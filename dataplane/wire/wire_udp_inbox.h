@@ -14,45 +14,47 @@
  */
 #define UDP_INBOX_MESSAGES 8u
 
-/* Thread safety: one thread at a time uses an inbox. */
+/* An inbox holds the messages of one recvmmsg(), and hands them out packet by packet. One thread at
+ * a time uses it.
+ */
 struct udp_inbox {
 	uint8_t *buffers;
-	/* The last fetch has got all messages that it asked for. */
+	/* The last recvmmsg() got all messages that it asked for, so the socket may have more. */
 	bool was_filled;
-	/* The last fetch got this many messages. */
+	/* The last recvmmsg() got this many messages. */
 	uint32_t count;
 	/* This is the index of the message that is being read. */
 	uint32_t next;
-	/* This many bytes of that message were read. */
+	/* This many bytes of the current message have been handed out as packets. */
 	uint32_t offset;
 	struct udp_message {
 		union socket_name from;
 		uint32_t size;
-		/* Every packet but the last has this size. */
+		/* Every packet of the message but the last has this many bytes. */
 		uint32_t packet_size;
 	} messages[UDP_INBOX_MESSAGES];
 };
 
-/* The sender and the bytes are valid until the next udp_inbox_fetch(). */
+/* This is one received UDP packet. Its pointers are valid until the next udp_inbox_fetch(). */
 struct udp_packet {
 	const union socket_name *from;
 	uint8_t *bytes;
 	uint32_t size;
 };
 
-/* Packets of one message, which follow each other in memory. They are valid until the next
- * udp_inbox_fetch().
+/* A series is a run of packets of one message, which follow each other in memory. They are valid
+ * until the next udp_inbox_fetch().
  */
 struct udp_series {
 	const uint8_t *bytes;
 	uint32_t size;
-	/* Every packet but the last has this size. */
+	/* Every packet of the series but the last has this many bytes. */
 	uint32_t packet_size;
 };
 
-/* Returns false if there is no memory. */
+/* Allocates the inbox's buffers. Returns false if there is no memory. */
 bool udp_inbox_init(struct udp_inbox *inbox);
-/* Accepts an inbox of zeros. */
+/* Frees the inbox's buffers. The inbox may be all zeros. */
 void udp_inbox_fini(struct udp_inbox *inbox);
 
 /* Enables UDP_GRO on the socket, and forgets what was fetched before. A kernel that refuses
@@ -80,7 +82,7 @@ struct udp_packet udp_inbox_take(struct udp_inbox *inbox);
 
 /* Returns the packets behind the one that was taken last, as far as they are in its message. */
 struct udp_series udp_inbox_rest(const struct udp_inbox *inbox);
-/* Takes the packets that udp_inbox_rest() returns. There must be some. */
+/* Discards the remaining packets of the partly read message. There must be some. */
 void udp_inbox_skip_rest(struct udp_inbox *inbox);
 
 #endif

@@ -18,7 +18,9 @@ struct udp_series_control {
 	_Alignas(struct cmsghdr) uint8_t bytes[CMSG_SPACE(sizeof(uint16_t))];
 };
 
-/* All packets of 'message' but the last will have 'size' bytes. 'control' must outlive it. */
+/* Tells Linux to cut 'message' into packets of 'size' bytes, of which the last may be shorter.
+ * 'control' must outlive the message.
+ */
 static inline void udp_series_cut(struct msghdr *message, struct udp_series_control *control,
 				  uint16_t size)
 {

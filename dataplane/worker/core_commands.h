@@ -5,13 +5,15 @@
 
 #include "dataplane/core/core_state.h"
 
-/* Runs one slice of the commands if it is due. The worker calls it once in each turn. Applying and
- * dropping wait for a turn that 'is_idle', or for their least share of time (core_move_share.h).
- * Other commands get a slice in every turn, and go first. Returns whether a command made progress.
+/* Runs the control plane's commands for one time slice, and returns whether one made progress. The
+ * worker calls it in each turn. Applying and dropping items wait for a turn that 'is_idle', or for
+ * their least share of time (core_move_share.h). Other commands run in every turn, and go first.
  */
 bool partition_command_turn(struct core *core, bool is_idle);
 
-/* Runs one step of about 'work_max' records or slots. It reads no clock, for virtual time. */
+/* Runs the next command for about 'work_max' records or slots. Returns false if no command can go
+ * on. It reads no clock, so simulations can use it.
+ */
 bool partition_command_run(struct core *core, uint32_t work_max);
 
 #endif

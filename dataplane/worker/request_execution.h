@@ -16,7 +16,7 @@
 #include "storage/bytes.h"
 #include "storage/large_value.h"
 
-/* What META decides about the item that the operation in it makes. */
+/* Overrides the extended metadata and the expiry of the item that a write creates. */
 struct execution_extra {
 	/* If this is all zero, the item gets no extended metadata. */
 	struct item_xmeta xmeta;
@@ -24,8 +24,8 @@ struct execution_extra {
 	uint64_t expires_at_ms;
 };
 
-/* One operation in execution. A handler reads it first and writes the reply last, for both may be
- * the same bytes.
+/* Describes the operation that is being executed. A handler must read the operation before it
+ * writes the reply, which may overwrite it.
  */
 struct execution {
 	struct core *core;
@@ -33,7 +33,8 @@ struct execution {
 	const struct wire_request_op *op;
 	/* This is the operation's index in the batch. */
 	uint32_t i;
-	/* This is NULL, except in a META and with KEEP_TTL. */
+	/* This overrides the new item's metadata or expiry, for META and KEEP_TTL. Else it is NULL.
+	 */
 	const struct execution_extra *extra;
 };
 
@@ -47,7 +48,7 @@ static inline bool is_live(const struct execution *e, const struct item *item)
 	return read_rule_is_live(core, shard, core->batch.keys.keys[e->i].partition, item);
 }
 
-/* What the key maps to; an expired or flushed item is none. */
+/* Returns the item of the operation's key, or NULL if it is absent, expired or flushed. */
 static inline struct item *peek_item(const struct execution *e)
 {
 	struct request_batch *batch = &e->core->batch;
@@ -59,7 +60,9 @@ static inline struct item *peek_item(const struct execution *e)
 	return item && is_live(e, item) ? item : NULL;
 }
 
-/* Works like peek_item(), and marks the item as used, which delays its eviction. */
+/* Returns the item of the operation's key and marks it as used, which delays its eviction. Returns
+ * NULL if it is absent, expired or flushed.
+ */
 static inline struct item *live_item(const struct execution *e)
 {
 	const struct core *core = e->core;
@@ -74,7 +77,7 @@ static inline struct item *live_item(const struct execution *e)
 	return item;
 }
 
-/* The item's version, as the operation compares and tells it. */
+/* Returns the item's CAS value if the operation has WIRE_BY_CAS, and else its version. */
 static inline uint64_t version_for(const struct execution *e, const struct item *item)
 {
 	return e->op->flags & WIRE_BY_CAS ? item_xmeta(item).cas : item->version;
@@ -144,7 +147,7 @@ static inline void reply_bytes(const struct execution *e, const struct item *ite
 	bytes_copy(reply_open_value(e, item, size, status, version), item_value(item), size);
 }
 
-/* The reply to a write that was not done. */
+/* Answers a write that was not executed with 'status'. A RETRY also tells how long to wait. */
 static inline void reply_undone(const struct execution *e, enum wire_status status)
 {
 	if (status != WIRE_RETRY) {
@@ -157,7 +160,8 @@ static inline void reply_undone(const struct execution *e, enum wire_status stat
 
 /* ---- new items ---- */
 
-/* When the operation's ttl is over; 0 = never. */
+/* Returns the expiry that the operation asks for, in milliseconds of the item clock, or 0 for none.
+ */
 static inline uint64_t expiry_of(const struct execution *e)
 {
 	uint64_t ttl_ms = e->op->ttl_ms;
@@ -169,7 +173,7 @@ static inline uint64_t expiry_of(const struct execution *e)
 	return core_item_ms(e->core) + ttl_ms;
 }
 
-/* Whether a short reply has room for such a value, with the client flags behind it. */
+/* Returns whether a value of 'value_size' bytes and its client flags fit a reply of one frame. */
 static inline bool is_readable(const struct execution *e, uint32_t value_size,
 			       uint32_t client_flags)
 {
@@ -177,7 +181,9 @@ static inline bool is_readable(const struct execution *e, uint32_t value_size,
 	       e->core->shared->item_value_size_max;
 }
 
-/* Every item that a request makes comes from here. */
+/* Allocates an item for the operation's key. 'body_size' is the bytes of value and extended
+ * metadata. Returns NULL without memory, and core->shortage then has the status for the reply.
+ */
 static inline struct item *allocate_item(const struct execution *e, uint32_t value_size,
 					 uint32_t body_size, struct item_attributes attributes)
 {
@@ -193,7 +199,9 @@ static inline struct item *allocate_item(const struct execution *e, uint32_t val
 				   (struct item_shape){ value_size, body_size, attributes });
 }
 
-/* As create_item(), with extended metadata unless that is all 0. */
+/* Returns an unpublished item for the operation's key, with 'xmeta' unless that is all zero.
+ * Returns NULL without memory.
+ */
 static inline struct item *create_with_xmeta(const struct execution *e, uint32_t value_size,
 					     struct item_attributes attributes,
 					     struct item_xmeta xmeta)
@@ -207,7 +215,9 @@ static inline struct item *create_with_xmeta(const struct execution *e, uint32_t
 	return item;
 }
 
-/* A new item with the value, type and client flags of 'old'. */
+/* Returns an unpublished item with the value, type and client flags of 'old', or NULL without
+ * memory.
+ */
 static inline struct item *create_like(const struct execution *e, const struct item *old,
 				       uint64_t expires_at_ms, struct item_xmeta xmeta)
 {
@@ -219,12 +229,13 @@ static inline struct item *create_like(const struct execution *e, const struct i
 	if (!item)
 		return NULL;
 	rte_memcpy(item_value_unpublished(item), item_value(old), item_value_size(old));
-	/* The copy of a large value's manifest takes over its parts. */
+	/* If 'old' is a manifest, which names the parts of a large value, the copy takes them over.
+	 */
 	item->flags |= item_flags(old) & ITEM_MANIFEST;
 	return item;
 }
 
-/* A new item for the key, not yet published; NULL without memory. */
+/* Returns an unpublished item for the operation's key, or NULL without memory. */
 static inline struct item *create_item(const struct execution *e, uint32_t value_size,
 				       struct item_attributes attributes)
 {
@@ -255,8 +266,8 @@ static inline void flush_if_due(const struct execution *e)
 		shard_flush_due(e->core->shard, core_item_ms(e->core));
 }
 
-/* Publishes 'item', or gives it back when it cannot be; NULL is no memory. '*version' is set on
- * WIRE_OK.
+/* Stores 'item' under the operation's key, or frees it on failure, and returns the status for the
+ * reply. 'item' is NULL if its allocation has failed. '*version' is set on WIRE_OK.
  */
 static inline enum wire_status publish(const struct execution *e, struct item *item,
 				       uint64_t *version)

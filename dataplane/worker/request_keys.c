@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Executes KEYS. A page passes few slots, so that other requests wait for microseconds only. */
+/* Executes KEYS. One request scans few slots, so that other requests wait for microseconds only. */
 #include "dataplane/worker/request_keys.h"
 
 #include <assert.h>
@@ -22,7 +22,9 @@ static bool is_selected(const struct wire_keys *wanted, const struct item *item)
 	       memcmp(key, wanted->prefix, wanted->prefix_size) == 0;
 }
 
-/* A walk cannot go back, so it fetches only as many items as are certain to fit. */
+/* Lists the wanted keys in the 'room' bytes at 'keys', or only counts them if wanted->count_max is
+ * 0. The scan cannot go back, so it fetches only as many items as are certain to fit.
+ */
 static void fill(struct key_walk *walk, const struct wire_keys *wanted, struct wire_keys_page *page,
 		 uint8_t *keys, uint32_t room)
 {

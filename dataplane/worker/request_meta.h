@@ -11,7 +11,9 @@
 struct execution;
 typedef void request_handler(const struct execution *e);
 
-/* 'handlers' execute the writes that a META may hold, by opcode; NULL for all others. */
+/* Executes and answers a META, which wraps another operation with memcached's meta flags.
+ * 'handlers' execute the writes that a META may hold, by opcode; NULL for all others.
+ */
 void request_meta(const struct execution *e, request_handler *const handlers[WIRE_OPCODE_COUNT]);
 
 #endif

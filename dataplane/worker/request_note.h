@@ -20,26 +20,30 @@ enum request_note_kind {
 };
 
 struct request_note {
-	/* This is Unix time. */
+	/* The note was made at this Unix time. */
 	uint64_t at_ms;
-	/* The request took at most so long. For REQUEST_NOTE_MOVE it waited so long. */
+	/* The request took at most this many microseconds. For REQUEST_NOTE_MOVE it waited that
+	 * long.
+	 */
 	uint32_t us;
-	/* With the address 0.0.0.0, the request came by HTTP if the port is REQUEST_LOCAL_CONTROL,
-	 * and else by the TCP front.
+	/* This is the request's sender. With the address 0.0.0.0, the request came by HTTP if the
+	 * port is REQUEST_LOCAL_CONTROL, and else by the TCP front.
 	 */
 	struct node_address client;
 	/* The note stands for so many slow requests of one burst. */
 	uint16_t request_count;
-	/* This is an enum request_note_kind. */
+	/* This says why the request was noted, as an enum request_note_kind. */
 	uint8_t kind;
-	/* This is an enum wire_opcode. */
+	/* This is the request's operation, as an enum wire_opcode. */
 	uint8_t opcode;
-	/* This is 0 if the operation and its key are no longer known. */
+	/* The key has this many bytes, or 0 if the operation and its key are no longer known. */
 	uint8_t key_size;
 	uint8_t key[KEY_SIZE_MAX];
 };
 
-/* Notes of one worker that wait for the control thread, which takes them once a second. */
+/* A worker keeps at most this many notes of sampled or slow requests. The control thread takes them
+ * once a second.
+ */
 #define REQUEST_NOTES_MAX 512u
 
 #endif

@@ -16,19 +16,21 @@
  * descriptor.
  */
 bool request_needs_no_bytes(const struct execution *e, const struct item *item);
-/* Answers a GET whose item does not fit the reply. Any core that may read the item. */
+/* Answers TOO_LARGE to a GET whose value does not fit the reply, with a descriptor if the sender
+ * takes one. Any core that may read the item may call it.
+ */
 void request_reply_too_large(const struct execution *e, const struct item *item);
 
 void request_get_part(const struct execution *e);
 void request_put_part(const struct execution *e);
 
-/* Stores what an upload has brought, as SET does; an operation with UPLOAD whose conditions hold
- * comes here.
+/* Publishes the uploaded parts as the key's value, and replies. The caller has checked the
+ * conditions of the write, which has WIRE_UPLOAD.
  */
 void request_store_upload(const struct execution *e);
 
-/* The upload that an operation with UPLOAD names. It is read before the operation is executed: the
- * reply stands where the operation stood.
+/* Returns the name of the upload that operation 'i' of the batch publishes. Call it before
+ * executing the operation, because the reply overwrites it.
  */
 struct large_upload_name request_upload_name(const struct core *core, const struct request *request,
 					     uint32_t i);
@@ -44,11 +46,15 @@ void request_end_upload(struct core *core, const struct large_upload_name *name,
  * keep it.
  */
 
-/* The bytes stay readable until the turn ends, even if the item is replaced. */
+/* Points to a value that is to be copied into a reply. The bytes stay readable until the turn ends,
+ * even if the item is replaced.
+ */
 struct request_value {
 	const struct item *item;
 	uint32_t size;
-	/* These are set only if the item is a manifest. */
+	/* These items hold the bytes of a value that is stored in parts. Otherwise they are not
+	 * set.
+	 */
 	struct item *parts[LARGE_PARTS_AT_ONCE_MAX];
 };
 
@@ -61,7 +67,9 @@ bool request_value_find(const struct execution *e, const struct item *item, uint
 
 void request_value_copy(const struct request_value *value, uint8_t *to);
 
-/* Calls request_value_find() with the room that request_value_reply() needs. */
+/* Finds the item's bytes for '*value'. Returns false if they and the client flags do not fit the
+ * reply, or if a part is gone.
+ */
 static inline bool request_value_fits(const struct execution *e, const struct item *item,
 				      struct request_value *value)
 {

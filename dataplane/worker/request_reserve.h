@@ -27,7 +27,7 @@ static inline uint32_t request_options(const struct packet_view *view)
 	return view->source_ipv4 == REQUEST_LOCAL_IPV4 ? view->wire.map_version : 0;
 }
 
-/* False: no key of this core is held. */
+/* Returns whether any key of this worker may be reserved now. */
 static inline bool request_may_meet_reservation(const struct core *core)
 {
 	return core->now_ms < core->reservations.until_ms;
@@ -48,7 +48,8 @@ void request_end_reservation(struct core *core, const struct request *request);
 uint32_t request_refuse_reserved(struct core *core, const struct request *request, uint32_t first,
 				 uint32_t end);
 
-/* Whether a request that was parked for the slot has to wait longer. */
+/* Returns whether a request that was parked for the key reservation in 'slot' has to wait longer.
+ */
 bool request_awaits_reservation(const struct core *core, const struct packet_view *view,
 				uint32_t slot);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Allocates the items of writes, or refuses them when a store is full. A large value is judged by
- * its whole size, with each piece.
+/* Allocates the items of writes, or refuses them when a store is full. Each piece of a large value
+ * is judged by the size of the whole value.
  */
 #include "dataplane/worker/request_room.h"
 
@@ -14,7 +14,9 @@ static bool is_longer(const struct item *old, uint32_t value_size)
 	return !old || value_size > key_walk_value_size(old);
 }
 
-/* A value that grows within its block, as a counter does, takes no more memory. */
+/* Classifies a write by whether it needs more memory than the item 'old', which may be NULL. A
+ * value that grows within its block, as a counter does, needs no more.
+ */
 static enum item_change change_of(const struct item *old, uint32_t value_size, uint32_t block_size)
 {
 	if (old && block_size <= item_pool_block_size(item_size(old)))
@@ -69,7 +71,9 @@ struct item *request_room_create(struct core *core, const struct key_ref *key,
 	return item;
 }
 
-/* Begins a write of 'size' bytes of a value in parts. After STATUS_OK, end_write() must follow. */
+/* Checks that there is memory for 'size' bytes of a large value of 'total' bytes. After STATUS_OK
+ * the caller stores them, and must call end_write().
+ */
 static enum status begin_parts(struct core *core, const struct key_ref *key, const struct item *old,
 			       uint32_t total, uint32_t size)
 {

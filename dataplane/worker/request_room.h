@@ -17,20 +17,24 @@
 
 struct item_shape {
 	uint32_t value_size;
-	/* This is the value's size with the extended metadata. */
+	/* The value and the extended metadata have this many bytes together. */
 	uint32_t body_size;
 	struct item_attributes attributes;
 };
 
-/* As shard_item_create(). If it returns NULL, core->shortage is the answer to the write. */
+/* Allocates the item for a write that replaces 'old', which may be NULL. Returns NULL if there is
+ * no room, and core->shortage then has the status for the reply.
+ */
 struct item *request_room_create(struct core *core, const struct key_ref *key,
 				 const struct item *old, struct item_shape shape);
-/* Calls large_upload_put() if this node and the backups have room. */
+/* Stores one piece of an uploaded large value, if this node and the backups have room. */
 enum status request_room_put_piece(struct core *core, const struct key_ref *key,
 				   const struct item *old, const struct large_upload_name *name,
 				   const struct large_piece *piece);
 
-/* Calls large_parts_put() if this node and the backups have room. */
+/* Stores a whole large value as parts and fills '*manifest', if this node and the backups have
+ * room.
+ */
 enum status request_room_put_parts(struct core *core, const struct key_ref *key,
 				   const struct item *old, const uint8_t *bytes, uint32_t size,
 				   struct large_manifest *manifest);

@@ -55,7 +55,8 @@ uint64_t request_histogram_count(const struct request_histogram *histogram)
 	return count;
 }
 
-/* The time below which 'share' (0..1) of the bucket's requests stay if they are spread evenly. */
+/* Returns the nanoseconds below which 'share' (0..1) of a bucket's requests stay, if spread evenly.
+ */
 static uint64_t between_limits(uint32_t bucket, double share)
 {
 	uint64_t low = bucket ? request_time_limits_ns[bucket - 1] : 0;

@@ -8,9 +8,9 @@
 #include "dataplane/wire/wire_format.h"
 #include "storage/counter.h"
 
-/* A bucket holds what took longer than the limit before its own, and no longer than that. Ten
- * limits in each decade, from 100 ns to 8 s: 1, 1.2, 1.5, 2, 2.5, 3, 4, 5, 6 and 8. The last bucket
- * has no limit.
+/* A histogram of request times has this many upper limits of buckets, from 100 ns to 8 s. Each
+ * decade has 1, 1.2, 1.5, 2, 2.5, 3, 4, 5, 6 and 8. A limit belongs to its bucket. One more bucket
+ * takes all longer times.
  */
 #define REQUEST_TIME_LIMITS 80u
 #define REQUEST_TIME_BUCKETS (REQUEST_TIME_LIMITS + 1u)
@@ -18,10 +18,10 @@
 /* These are the upper limits of all buckets but the last, in ascending order. */
 extern const uint64_t request_time_limits_ns[REQUEST_TIME_LIMITS];
 
-/* The bucket of 'ns'. */
+/* Returns the index of the histogram's bucket for a duration of 'ns'. */
 uint32_t request_time_bucket(uint64_t ns);
 
-/* All zero is an empty histogram.
+/* Counts requests by their duration. All zero is an empty histogram.
  *
  * Thread safety: one thread records. Any other one may merge from it meanwhile, and finds each
  * number as it was before or after.
@@ -39,7 +39,7 @@ static inline void request_histogram_record(struct request_histogram *histogram,
 	counter_add(&histogram->sum_ns, ns * count);
 }
 
-/* Adds all of 'from', which another thread may be writing. */
+/* Adds the counts of 'from' to 'into'. Another thread may be writing 'from'. */
 void request_histogram_merge(struct request_histogram *into, const struct request_histogram *from);
 
 /* Leaves what was recorded since 'earlier', an older copy of the same histogram. */
@@ -55,7 +55,8 @@ uint64_t request_histogram_percentile_ns(const struct request_histogram *histogr
 
 /* One histogram for each operation, and for what requests wait for. */
 enum request_time {
-	/* The first so many histograms, at opcode - WIRE_GET, have the times from arrival to reply.
+	/* The histograms below this index, one at each opcode - WIRE_GET, time requests from
+	 * arrival to reply.
 	 */
 	REQUEST_TIME_OPERATIONS = WIRE_OPCODE_COUNT - WIRE_GET,
 	/* This has the times for which requests waited while their partition changed its owner. */
@@ -64,9 +65,7 @@ enum request_time {
 	 * had no CPU, or was busy.
 	 */
 	REQUEST_TIME_PAUSE,
-	/* This has the times of slices of a move's work in a worker: a request that comes meanwhile
-	 * waits for the end of one.
-	 */
+	/* This histogram times a worker's slices of work on moves, during which requests wait. */
 	REQUEST_TIME_SLICE,
 	REQUEST_TIME_COUNT
 };
@@ -75,7 +74,7 @@ struct request_times {
 	struct request_histogram of[REQUEST_TIME_COUNT];
 };
 
-/* "get", "set", ..., "parked", "pause", "slice". */
+/* Returns the name of a histogram of enum request_time, such as "get" or "parked". */
 const char *request_time_name(uint32_t time);
 
 void request_times_merge(struct request_times *into, const struct request_times *from);

@@ -69,7 +69,8 @@ void request_increment(const struct execution *e)
 	}
 }
 
-/* Upwards it wraps, downwards it ends at 0. */
+/* Returns 'number' plus or minus the operation's delta. A sum wraps, and a difference stops at 0.
+ */
 static uint64_t count_on(const struct execution *e, uint64_t number)
 {
 	uint64_t delta = wire_get_u64(e->op->value);
@@ -202,8 +203,8 @@ void request_touch(const struct execution *e)
 		reply_undone(e, status);
 }
 
-/* If the value does not fit the reply, the item is not touched either. A node that has no memory
- * for a first expiry gives the value alone.
+/* Answers with the item's value, and sets its expiry. If the value does not fit the reply, nothing
+ * changes. Without memory for the change, the reply has the value and the status NO_SPACE.
  */
 void request_get_and_touch(const struct execution *e)
 {

@@ -14,8 +14,8 @@
 struct execution;
 struct item;
 
-/* Each executes the operation of its name (wire_format.h) and answers it. What it does not change,
- * the new item has from the old one.
+/* Each of these functions executes and answers the operation of its name (wire_format.h). The new
+ * item inherits whatever the operation does not change.
  */
 void request_increment(const struct execution *e);
 void request_count(const struct execution *e);

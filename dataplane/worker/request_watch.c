@@ -10,7 +10,8 @@
 
 #include "dataplane/wire/wire_opcode.h"
 
-/* What comes in a pause may fill the port's queue, and is found in so many bursts. */
+/* After a worker's pause, at most this many full bursts count as having arrived during the pause.
+ */
 #define BURSTS_BEHIND_MAX 32u
 
 int request_watch_create(struct request_watch **result, const struct core_clock *clock)
@@ -54,7 +55,7 @@ static uint64_t slow_ticks(const struct request_watch *watch)
 
 /* ---- notes ---- */
 
-/* Copies 'note' for the control thread, unless 'room' others wait for it. */
+/* Queues a copy of 'note' for the control thread, unless 'room' notes are queued already. */
 static void publish(struct request_watch *watch, const struct request_note *note, uint32_t room)
 {
 	if (watch->noted - __atomic_load_n(&watch->taken, __ATOMIC_ACQUIRE) >= room)
@@ -160,7 +161,9 @@ void request_watch_slice(struct core *core, uint64_t ticks)
 				 request_time_bucket(ns), ns, 1);
 }
 
-/* What is processed next came 'ticks' before 'tsc', or 'ticks_max' at most. */
+/* Starts timing the next requests, and decides whether to note their keys. They arrived an
+ * estimated 'ticks' before 'tsc', and at most 'ticks_max' before it.
+ */
 static void begin(struct core *core, uint64_t tsc, uint64_t ticks, uint64_t ticks_max)
 {
 	struct request_watch *watch = core->watch;
@@ -222,7 +225,7 @@ void request_watch_local(struct core *core)
 	begin(core, watch->turn_tsc, draw(watch, gap), gap);
 }
 
-/* The first operation of the datagram that 'view' is about. */
+/* Reads the datagram's first operation into '*op'. Returns false if there is none. */
 static bool read_first(const struct packet_view *view, struct wire_request_op *op)
 {
 	const uint8_t *payload = view->frame + PACKET_AT_UDP_PAYLOAD;
@@ -232,7 +235,9 @@ static bool read_first(const struct packet_view *view, struct wire_request_op *o
 	return wire_request_op_read(payload + WIRE_HEADER_SIZE, payload + view->payload_size, op);
 }
 
-/* The first of a burst has waited longest, and stands for the others. */
+/* Notes a request as slow that has waited 'ns' for a move. Only the first of a burst, which has
+ * waited longest, is described. The others are counted.
+ */
 static void note_unparked(struct core *core, const struct packet_view *view, uint64_t ns)
 {
 	struct request_note *slow = &core->watch->slow;
@@ -262,7 +267,8 @@ void request_watch_unparked(struct core *core, struct rte_mbuf *mbuf, uint32_t n
 
 /* ---- replies ---- */
 
-/* Records 'ns' for what was executed since the last time; returns how many operations that were. */
+/* Records a duration of 'ns' for each operation executed since the last call. Returns their number.
+ */
 static uint64_t record(struct core *core, uint64_t ns)
 {
 	const uint64_t *executed = &core->counters.values[COUNT_OP_GET];

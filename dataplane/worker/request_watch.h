@@ -32,28 +32,33 @@
 /* A longer time without polling the port counts as REQUEST_TIME_PAUSE. Intended sleep does not. */
 #define REQUEST_PAUSE_US 1000u
 
-/* Samples leave a quarter of the room to slow requests. */
+/* Sampled keys may fill this many of a worker's notes. The rest is kept for slow requests. */
 #define REQUEST_SAMPLES_MAX (REQUEST_NOTES_MAX / 4u * 3u)
 
-/* All operations of a burst are sampled. Sampling then pauses so long for each of them. */
+/* After the keys of a burst were sampled, sampling pauses this long for each sampled key. */
 #define REQUEST_SAMPLE_MS 3u
 
-/* What core->watching asks of request_watch_note(). */
+/* These bits of core->watching say whether the present requests are noted as samples, or as slow.
+ */
 enum request_watching {
 	REQUEST_WATCH_KEYS = 0x01,
 	REQUEST_WATCH_SLOW = 0x02,
 };
 
-/* Thread safety: the core's own, but 'times' and 'busy_*', which any thread may read, 'slow_ticks',
- * which any thread may set (naturally atomic), and 'taken', which belongs to who takes the notes.
+/* Holds one core's request times, and its notes of sampled and slow requests.
+ *
+ * Thread safety: any thread may read 'times' and 'busy_*', and set 'slow_ticks', atomically. The
+ * reader of the notes owns 'taken'. The core owns the rest.
  */
 struct request_watch {
 	/* This is when the present turn began. */
 	uint64_t turn_tsc;
-	/* All that this turn finds has arrived after this time. */
+	/* All requests that this turn finds have arrived after this reading of the time stamp
+	 * counter.
+	 */
 	uint64_t looked_tsc;
-	/* Unless this is 0, it is the next turn's 'looked_tsc', because the port still has old
-	 * frames.
+	/* While the port has frames left from a pause, this is their earliest arrival. Else it is
+	 * 0.
 	 */
 	uint64_t behind_tsc;
 	/* The present requests arrived no earlier than this. */
@@ -67,21 +72,23 @@ struct request_watch {
 	uint64_t busy_ticks, busy_packets;
 	uint32_t dither;
 	uint32_t bursts_behind;
-	/* So many operations of each kind have had their times recorded. */
+	/* Each entry counts the operations of one opcode whose times are in the histograms already.
+	 */
 	uint64_t seen[REQUEST_TIME_OPERATIONS];
 	/* This is the slow request of the present burst, unless its request_count is 0. */
 	struct request_note slow;
 	struct request_times times;
-	/* So many notes were made. Only the core writes this. */
+	/* This counts the notes that were queued for the control thread. Only the core writes it.
+	 */
 	_Alignas(64) uint32_t noted;
-	/* So many notes were taken. Only their reader writes this. */
+	/* This counts the notes that the control thread has read. Only that thread writes it. */
 	_Alignas(64) uint32_t taken;
 	struct request_note notes[REQUEST_NOTES_MAX];
 };
 
-/* 0, or -ENOMEM. */
+/* Allocates a core's record of request times in '*watch'. Returns 0 or -ENOMEM. */
 int request_watch_create(struct request_watch **watch, const struct core_clock *clock);
-/* Accepts NULL. */
+/* Frees 'watch', which may be NULL. */
 void request_watch_destroy(struct request_watch *watch);
 
 /* ---- what the loop tells; 'tsc' is the time stamp counter now ---- */
@@ -89,7 +96,7 @@ void request_watch_destroy(struct request_watch *watch);
 /* Records a long gap between two turns. Only request_watch_turn() calls it. */
 void request_watch_pause(struct core *core, uint64_t tsc);
 
-/* A turn begins. */
+/* Notes that a turn begins at 'tsc', and records a pause if the previous turn began long ago. */
 static inline void request_watch_turn(struct core *core, uint64_t tsc)
 {
 	struct request_watch *watch = core->watch;
@@ -101,7 +108,7 @@ static inline void request_watch_turn(struct core *core, uint64_t tsc)
 	watch->turn_tsc = tsc;
 }
 
-/* The turn has found 'count' frames, mails and events of TCP connections. */
+/* Adds the 'count' frames, mails and TCP events of this turn to the core's measure of load. */
 static inline void request_watch_found(struct core *core, uint32_t count)
 {
 	struct request_watch *watch = core->watch;
@@ -109,7 +116,7 @@ static inline void request_watch_found(struct core *core, uint32_t count)
 	__atomic_store_n(&watch->busy_packets, watch->busy_packets + count, __ATOMIC_RELAXED);
 }
 
-/* A turn that did work ends. */
+/* Adds the turn that ends at 'tsc' to the core's busy time. */
 static inline void request_watch_worked(struct core *core, uint64_t tsc)
 {
 	struct request_watch *watch = core->watch;
@@ -119,8 +126,8 @@ static inline void request_watch_worked(struct core *core, uint64_t tsc)
 				 __ATOMIC_RELAXED);
 }
 
-/* Notes a sleep of at most 'ns'. A sleep that ended early was ended by an arrival, so no request
- * has waited. Any arrival would have ended a long sleep, so only the time beyond 'ns' counts then.
+/* Keeps an intended sleep of at most 'ns' out of the request times. If it ended early, an arrival
+ * ended it, so no request has waited. Of a long sleep only the time beyond 'ns' counts as waiting.
  */
 static inline void request_watch_wake(struct core *core, uint64_t tsc, uint32_t ns)
 {
@@ -133,17 +140,18 @@ static inline void request_watch_wake(struct core *core, uint64_t tsc, uint32_t 
 		watch->turn_tsc += ticks;
 }
 
-/* The port had 'count' frames, which are processed next. */
+/* Starts timing a burst of 'count' frames, which the port has delivered at 'tsc'. */
 void request_watch_burst(struct core *core, uint64_t tsc, uint32_t count);
 
-/* Notes that these packets from other workers are processed next. */
+/* Starts timing 'count' packets that other workers have passed on. */
 void request_watch_mail(struct core *core, struct rte_mbuf *const *mbufs, uint32_t count);
 
-/* Requests of the control thread or of the guest's clients, if there are any, are processed next.
- */
+/* Starts timing the requests of the control thread or of this core's TCP clients. */
 void request_watch_local(struct core *core);
 
-/* 'mbuf' has waited for a move, as the 'nth' of a burst (from 1 on), and is dispatched next. */
+/* Records how long the request in 'mbuf' was parked for a move. It is the 'nth' of its burst, from
+ * 1.
+ */
 void request_watch_unparked(struct core *core, struct rte_mbuf *mbuf, uint32_t nth);
 
 /* Records the times of the requests that were just processed, once their replies are sent. */
@@ -151,16 +159,16 @@ void request_watch_end(struct core *core, uint64_t tsc);
 
 /* ---- what others tell ---- */
 
-/* A slice of a move's work took 'ticks'. */
+/* Records that a slice of work on a move took 'ticks' of the time stamp counter. */
 void request_watch_slice(struct core *core, uint64_t ticks);
 
-/* Operations first..end-1 of the batch, all of 'request', are executed next. To be called when
+/* Notes operations first..end-1 of the batch as sampled or slow. Call it before executing them, if
  * core->watching is not 0.
  */
 void request_watch_note(struct core *core, const struct request *request, uint32_t first,
 			uint32_t end);
 
-/* Works like request_watch_note(), for the keys of worker_direct_read.h. */
+/* Notes keys as sampled or slow that a front has read directly, by worker_direct_read.h. */
 void request_watch_note_direct(struct core *core, const struct key_ref *keys, uint32_t count);
 
 /* ---- for the control thread ---- */

@@ -12,10 +12,11 @@ static const struct core *owner_of(const struct core *core, const struct key_ref
 	return core->shared->cores[core->shared->worker_of[key->partition]];
 }
 
-/* Looks up each run of keys that one worker owns. Returns how many keys have their items.
+/* Looks the batch's keys up in their workers' shards, and returns how many of the first keys it
+ * did.
  *
- * It stops at a worker that sweeps a flush. That sweep could end right after the lookup, and a
- * flushed item would then pass for a live one.
+ * It stops at a worker that is deleting flushed items. That work could end right after the lookup,
+ * and a flushed item would then pass for a live one.
  */
 static uint32_t look_up_at_owners(struct core *core, struct shard_batch *batch)
 {

@@ -15,10 +15,14 @@
 
 struct core;
 
-/* A longer value is sent from its parts, which is cheaper than a copy. */
+/* A direct read copies values of up to this many bytes. Longer ones are cheaper to send from their
+ * parts.
+ */
 #define DIRECT_READ_SIZE_MAX 65536u
 
-/* Adds a key, which is borrowed. False: the batch is full, or this node does not own the key. */
+/* Adds a key to 'batch' without copying it. Returns false if the batch is full, or if this node
+ * does not own the key.
+ */
 static inline bool direct_read_add(const struct route_table *route, const struct key_secret *secret,
 				   struct shard_batch *batch, const uint8_t *key, uint32_t size,
 				   uint32_t partition)
@@ -37,7 +41,9 @@ static inline bool direct_read_add(const struct route_table *route, const struct
  */
 uint32_t direct_read(struct core *core, struct shard_batch *batch);
 
-/* Copies the large value of key 'i' from its parts. False: it has just been replaced. */
+/* Copies the large value of the batch's key 'i' to 'to'. Returns false if it has just been
+ * replaced.
+ */
 bool direct_read_parts(const struct core *core, const struct shard_batch *batch, uint32_t i,
 		       uint8_t *to);
 

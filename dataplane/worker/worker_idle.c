@@ -13,52 +13,53 @@
 #include "dataplane/worker/worker_sleep.h"
 #include "dataplane/worker/worker_thread_slice.h"
 
-/* Adaptive idling: after so many turns without a packet nap, longer each time. Where the port
- * cannot wake the core, a nap bounds the latency of the first packet after a pause.
+/* A worker polls for at most this many empty turns before it sleeps. If its port cannot wake it,
+ * the sleeps are short, because they delay the next packet.
  */
 #define IDLE_TURNS_BEFORE_SLEEP 1000u
-/* This applies to a core that any arrival wakes. */
+/* A core that every arrival wakes sleeps after this many empty turns. */
 #define IDLE_TURNS_BEFORE_SLEEP_WOKEN 1u
-/* A TCP thread polls so many turns beside spinning workers. They answer its mail within that time,
- * and would need a system call to wake it.
+/* If workers never sleep, a TCP thread polls for this many empty turns before it does. They answer
+ * its mail within that time, and would need a system call to wake it.
  */
 #define IDLE_TURNS_BEFORE_SLEEP_BESIDE_SPINNING 16u
 #define IDLE_SLEEP_NS_MIN 50000u
 /* A sleep may take so much longer than asked; the kernel takes 50 microseconds otherwise. */
 #define TIMER_SLACK_NS 1000u
-/* A worker asks the scheduler for such short slices, so that it gets a shared CPU soon after
- * packets come.
+/* A worker asks the kernel's scheduler for time slices of this length, so that it gets a shared CPU
+ * soon after packets come.
  */
 #define SLICE_NS 100000u
 
-/* While partitions move, the threads that copy need the CPU: a worker that may sleep does not poll
- * first. That goes on for so long after a partition, for its drop and for the next one.
+/* During a move and for this long after it, an idle worker sleeps without polling first, because
+ * the threads that copy need the CPU. The time covers the gap until the next move.
  */
 #define MOVING_AFTER_MS 200u
 
-/* A wait for work is short below this time. A core that can be woken polls so long before it
- * sleeps, but only after so many short waits.
+/* An idle core polls for POLL_US before it sleeps, but only if work has lately come within that
+ * time about SPELL_WAITS times.
  */
 #define POLL_US 50u
 #define SPELL_WAITS 8u
 
-/* A busy core asks the kernel for events after so many further turns: one for the replies that the
- * first has released, and one that finds nothing.
+/* A busy core makes at most this many extra turns before it asks the kernel for socket events: one
+ * for replies that were just released, and one that finds nothing.
  */
 #define UNLOOKED_TURNS_MAX 2u
 
-/* A rest after a request takes so long at least. Each rest that ends by its timer costs as much CPU
- * time as a request.
+/* Right after a request, an idle core sleeps up to this long, and longer later. A lower value is
+ * costly: each wake-up by the timer takes as much CPU time as a request.
  */
 #define REST_MS_MIN 20u
-/* A worker that sleeps in its TCP front rests at least so long. Its direct reads are cheap, so
- * timers would be a far larger share of its CPU time.
+/* Right after a request, a worker that waits in its TCP front sleeps up to this long. Its direct
+ * reads are cheap, so frequent timers would take a large share of its CPU time.
  */
 #define CALM_REST_MS_MIN 150u
 #define NS_PER_MS 1000000u
 
-/* A core lets requests gather after it has served so many without a pause. If that kept it from its
- * CPU for longer than GATHER_US_MAX, it does without for GATHER_PAUSE_FACTOR times as long.
+/* A core that has served GATHER_REQUESTS_MIN requests in a row yields its CPU before it sleeps, so
+ * that new ones pile up. After a yield of over GATHER_US_MAX, it stops yielding for
+ * GATHER_PAUSE_FACTOR times as long as the yield took.
  */
 #define GATHER_REQUESTS_MIN 3u
 #define GATHER_US_MAX 1000u
@@ -108,8 +109,8 @@ static bool may_rest(const struct worker_idle *idle, const struct core *core)
 	       core->parking.count == 0 && !has_unsent(core);
 }
 
-/* Requests that wait for a core without a CPU are noticed only if it oversleeps. So a rest is no
- * longer than the time since the last request.
+/* Returns how long the core may sleep: a minimum plus the time since the last request. Sleeps begin
+ * short, because a core notices that it lacked a CPU only when it oversleeps.
  */
 static uint64_t rest_ms_max(struct worker_idle *idle, const struct core *core)
 {
@@ -147,7 +148,9 @@ static void rest(struct worker_idle *idle, struct core *core, uint32_t ms)
 	idle->is_woken_by_port = worker_sleep(core, ms * NS_PER_MS, true);
 }
 
-/* A port that has woken the core in vain may go on like that, so every other nap is without it. */
+/* Sleeps briefly, and longer the more 'naps' came before. If the port ended the last sleep without
+ * a frame, this one ignores the port, which might do so again.
+ */
 static void nap(struct worker_idle *idle, struct core *core, uint32_t naps)
 {
 	uint32_t ns = IDLE_SLEEP_NS_MIN + naps * (IDLE_SLEEP_NS_MIN / 10);
@@ -172,9 +175,8 @@ static uint32_t turns_before_sleep(const struct worker_idle *idle, const struct 
 		       : IDLE_TURNS_BEFORE_SLEEP_WOKEN;
 }
 
-/* A sleeping core interrupts the other threads of its CPU for each single request. So under load it
- * first lets them finish their turns, and then finds several requests at once. On a CPU of its own
- * this returns immediately.
+/* Yields the CPU once if the core is under load, so that it finds several requests afterwards. A
+ * sleeping core would interrupt the other threads of its CPU for each single request.
  */
 static void let_requests_gather(struct worker_idle *idle, const struct core *core)
 {
@@ -231,7 +233,7 @@ static bool give_way(struct worker_idle *idle, struct core *core, bool has_worke
 	return false;
 }
 
-/* Whether the turn has left no frame in the port, and the guest will report the next one. */
+/* Returns whether the port has no frame left, and the core's TCP front will report the next one. */
 static bool has_emptied_port(const struct core *core)
 {
 	const struct port *port = core->shared->port;
@@ -250,7 +252,9 @@ static bool has_finished(const struct worker_idle *idle, const struct core *core
 	       !shard_rest_is_behind(core->shard);
 }
 
-/* Sleeps without the empty turn that usually comes first. False: the guest has more to do. */
+/* Sleeps without the empty turn that usually comes first. Returns false, without sleeping, if the
+ * TCP front or the port has more work.
+ */
 static bool sleep_at_once(struct worker_idle *idle, struct core *core)
 {
 	idle->turns = IDLE_TURNS_BEFORE_SLEEP_WOKEN;
@@ -258,7 +262,9 @@ static bool sleep_at_once(struct worker_idle *idle, struct core *core)
 		idle->unlooked = 0;
 		return true;
 	}
-	/* Only a sleep looks at the bell, so a core that stays awake must make full turns again. */
+	/* Only a sleep notices other threads' wake-up calls, so a core that stays awake must stop
+	 * skipping commands and background work.
+	 */
 	core->calm_until_ms = 0;
 	idle->turns = 0;
 	return false;
@@ -300,7 +306,9 @@ void worker_idle_after_turn(struct worker_idle *idle, struct core *core, bool ha
 		idle->is_woken_by_port = false;
 		if (has_finished(idle, core) && sleep_at_once(idle, core))
 			return;
-		/* A turn with a slice of a move is too long to let requests wait for several. */
+		/* A busy core skips a few checks for socket events, except during moves, when turns
+		 * are long.
+		 */
 		if (core->now_ms >= idle->moving_until_ms && ++idle->unlooked <= UNLOOKED_TURNS_MAX)
 			return;
 	}

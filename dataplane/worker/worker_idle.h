@@ -24,46 +24,53 @@
  * packet, mail, the bell, new routes, a request of the guest and an item's first use end the calm.
  */
 
-/* The longest rest. The control thread looks for a heartbeat once a second. */
+/* A core sleeps at most this long, because the control thread checks once a second that it turns.
+ */
 #define CORE_REST_MS_MAX 500u
 
-/* Thread safety: only the core's own thread uses this. */
+/* Holds what a core needs to choose between polling and sleeping. Only its own thread uses this. */
 struct worker_idle {
 	/* So many turns in a row had nothing to do. */
 	uint32_t turns;
-	/* This score grows with each short wait for work, and halves with a long one. */
+	/* This score grows by 1 when work comes within POLL_US, and halves otherwise. With a high
+	 * score the core polls before it sleeps.
+	 */
 	uint32_t spell;
-	/* This counts the turns since the last sleep or worker_sleep_look(). */
+	/* This counts the turns since the core last slept or asked the kernel for socket events. */
 	uint32_t unlooked;
 	/* The port has ended the last sleep, and no frame has come since. */
 	bool is_woken_by_port;
-	/* This was COUNT_BUSY_TURNS after the previous turn. */
+	/* This is the core's count of turns that found packets, as of the previous turn. */
 	uint64_t busy_turns;
-	/* This is MOVE_ROUND_NS in ticks. */
+	/* Threads that share a CPU should each get it once in this many ticks (MOVE_ROUND_NS). */
 	uint64_t round_ticks;
-	/* This is when it next offers its CPU to other threads, although it has work. */
+	/* At this time the worker next yields its CPU, even if it has background work. */
 	uint64_t offer_at_tsc;
 	uint64_t poll_ticks;
-	/* The present wait for work is short until then. */
+	/* An idle core that expects work soon polls until this time, instead of sleeping. */
 	uint64_t poll_until_tsc;
-	/* 'asked' last changed at this time, by the core's clock. */
+	/* At this time, by its own clock, the core last noticed that new requests had come. */
 	uint64_t asked_ms;
 	uint64_t moving_until_ms;
-	/* This was the count of requests before the last rest. */
+	/* The core had counted this many requests when it last planned a long sleep. */
 	uint64_t asked;
 	/* This was the count of requests when the core last ran out of work. */
 	uint64_t asked_at_pause;
-	/* From then on the core may yield its CPU to let requests gather. */
+	/* Before this time the core does not yield its CPU to let requests pile up. */
 	uint64_t gather_at_tsc;
-	/* This was replication_rest_mark() when the housekeeper was last told. */
+	/* This is the last result of replication_rest_mark(). A change wakes the housekeeping
+	 * thread.
+	 */
 	uint64_t copies_told;
 	struct shard_rest shard;
 };
 
-/* Called by the core's thread, whose scheduling it sets up. */
+/* Initializes 'idle', and sets the timer slack and time slice of the caller, the core's thread. */
 void worker_idle_init(struct worker_idle *idle, const struct core *core);
 
-/* Is called after each turn, and may sleep. The core must hold nothing that it found under RCU. */
+/* Polls on, yields the CPU or sleeps after a turn. The core must hold nothing that it found under
+ * RCU.
+ */
 void worker_idle_after_turn(struct worker_idle *idle, struct core *core, bool has_worked);
 
 #endif

@@ -5,8 +5,8 @@
 #include "storage/database.h"
 #include "storage/large_value.h"
 
-/* A walk that began at this epoch goes on, over no more slots than there are now; another one
- * begins anew.
+/* Resumes the scan at the cursor, or at slot 0 if the cursor is new or the partition's epoch has
+ * changed.
  */
 void key_walk_open(struct key_walk *walk, const struct partition *partition, uint32_t epoch,
 		   struct key_cursor *cursor, uint32_t slot_max, uint64_t now_ms)

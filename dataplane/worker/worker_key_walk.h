@@ -6,20 +6,21 @@
 #include "storage/large_value.h"
 #include "storage/partition.h"
 
-/* Where the next walk begins. */
+/* Holds the position at which a listing of keys continues. */
 struct key_cursor {
 	uint32_t partition;
 	uint32_t slot;
-	/* The partition had so many slots at the first walk. It is 0 before that. */
+	/* The listing ends at this slot, the partition's size when it began. It is 0 before that.
+	 */
 	uint32_t end;
-	/* This was the partition's epoch at the first walk. At another one its keys are in other
+	/* The partition had this epoch when the listing began. At another, its keys are in other
 	 * slots.
 	 */
 	uint32_t epoch;
 };
 
-/* Thread safety: any reader that is online from key_walk_open() to key_walk_close(). Items live as
- * long.
+/* Holds one short scan over a partition's slots. Any RCU reader may use it that stays online from
+ * key_walk_open() to key_walk_close(). The items that it finds are valid for that time.
  */
 struct key_walk {
 	const struct partition *partition;
@@ -40,13 +41,14 @@ static inline bool key_walk_is_over(const struct key_walk *walk)
 	return walk->scan.next >= walk->end || partition_scan_is_done(&walk->scan);
 }
 
-/* Stores up to 'item_max' items that a client could read, perhaps none; returns how many. */
+/* Puts the scan's next readable items into 'items'. Returns their number, from 0 to 'item_max'. */
 uint32_t key_walk_next(struct key_walk *walk, const struct item **items, uint32_t item_max);
 
-/* Moves the cursor, to the next partition at the end of this one. */
+/* Saves the scan's position in 'cursor'. After the last slot, that is the next partition's start.
+ */
 void key_walk_close(const struct key_walk *walk, struct key_cursor *cursor);
 
-/* Bytes of the whole value, also of a large one. */
+/* Returns the size of the item's whole value in bytes, even if it is stored in parts. */
 static inline uint32_t key_walk_value_size(const struct item *item)
 {
 	return item_is_manifest(item) ? large_manifest_of(item).size : item_value_size(item);

@@ -18,7 +18,9 @@ static inline bool read_rule_serves(const struct core *core, uint32_t partition)
 	return core->route->access[partition] == ROUTE_SERVED && core_may_serve(core);
 }
 
-/* 'shard' has the item, and may be another worker's. */
+/* Returns whether the item has neither expired nor been flushed. 'shard' has the item, and may be
+ * another worker's.
+ */
 static inline bool read_rule_is_live(const struct core *core, const struct shard *shard,
 				     uint32_t partition, const struct item *item)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Waits for the bell, the port and the guest's clients. */
+/* Lets a core sleep until another thread, a frame or a TCP client wakes it. */
 #include "dataplane/worker/worker_sleep.h"
 
 #include <poll.h>
@@ -59,9 +59,11 @@ static bool wait_for_all(struct core *core, uint32_t ns, bool watches_port)
 	return watched[PORT].revents != 0;
 }
 
-/* A sleeping core uses no routes, so barriers do not wait for it. Going online has a full fence, as
- * dataplane_barrier_passed() has, so the next turn finds the routes of any thread that saw the core
- * asleep. Barriers do wait for a core with parked requests, which must see each set of routes.
+/* Sleeps for at most 'ns', offline for RCU. Returns whether ppoll() has reported the port.
+ *
+ * A thread that publishes routes waits for a sleeping core only if that has parked requests, which
+ * must see each set of routes. Going online has a full fence, as dataplane_barrier_passed() has, so
+ * the next turn finds the routes of any thread that saw the core asleep.
  */
 static bool wait_offline(struct core *core, uint32_t ns, bool watches_port)
 {

@@ -12,30 +12,30 @@
 
 #include "dataplane/core/core_state.h"
 
-/* The longest nap: a sleep while there is work to come back to, or while frames may come
- * unannounced.
- */
+/* A core sleeps at most this long while it has pending work, or if frames cannot wake it. */
 #define CORE_NAP_NS_MAX 500000u
 
-/* Whether frames, clients and the bell all end a sleep at once. */
+/* Returns whether all new work wakes the core. That is false for a worker whose port cannot wake
+ * it.
+ */
 bool worker_sleep_is_woken(const struct core *core);
 
-/* Whether guest.wait() does all the waiting, and so has to watch the core's bell and
- * worker_sleep_port_fd() too.
+/* Returns whether the core sleeps in its TCP front's guest.wait(), which then must also watch
+ * core->bell and worker_sleep_port_fd().
  */
 bool worker_sleep_is_in_guest(const struct core *core);
 
 /* Returns a descriptor that is readable when the core's queue has frames, or -1. */
 int worker_sleep_port_fd(const struct core *core);
 
-/* Notes the clients and frames that have come, without a sleep. A core that sleeps in its guest
- * learns of them only by this and by worker_sleep(), and makes a turn after each call of either.
+/* Collects socket events without sleeping, if the core waits in its TCP front. Such a core learns
+ * of events only here and in worker_sleep(), and makes a turn after each call of either.
  */
 void worker_sleep_look(struct core *core);
 
-/* Sleeps 'ns' at most (less than a second), offline for RCU, and not at all if the bell was rung.
- * By the core's thread, between two turns. Returns whether the port has ended it, which it can only
- * with 'watches_port'.
+/* Sleeps between two turns for at most 'ns' (below a second), offline for RCU, unless another
+ * thread has already sent a wake-up. Returns whether the port ended the sleep, which needs
+ * 'watches_port'.
  */
 bool worker_sleep(struct core *core, uint32_t ns, bool watches_port);
 
