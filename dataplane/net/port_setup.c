@@ -410,8 +410,8 @@ int port_setup_start(struct port_opening *o)
 	return result;
 }
 
-/* Tries to steer by an RSS key. A card that hashes differently may then put all packets on one
- * queue. Clients' packets reveal that only if each worker has a queue, so no key is set otherwise.
+/* Sets an RSS key that sends each worker's UDP port to its own queue. With fewer queues than ports
+ * it sets none, because the node could then not check that the card hashes as the key expects.
  */
 static bool steers_by_key(const struct port_opening *o)
 {

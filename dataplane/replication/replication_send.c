@@ -356,8 +356,8 @@ void replication_send_end_leases(struct core *core)
 		__atomic_store_n(&replication->told[p], 0, __ATOMIC_RELEASE);
 }
 
-/* Updates the copy's acknowledged version, and its state if it has overflowed. The copy remembers
- * one turn with its newest version: when that turn is acknowledged, so is the version.
+/* Advances the version that the replica is known to have, or ends a copy whose stream overflowed.
+ * The mark is a version, and the worker's turn up to which the replica must acknowledge for it.
  */
 static void renew_mark(struct replication *replication, struct copy_out *out)
 {

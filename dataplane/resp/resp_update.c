@@ -181,7 +181,7 @@ void resp_updates_destroy(struct front_host *host)
 		for (struct resp_update *update = resp_host_of(host)->updates[i], *next; update;
 		     update = next) {
 			next = update->next;
-			/* The sessions are closed already, and their slots are gone. */
+			/* The listed reply slots were freed when their sessions were closed. */
 			update->first = NULL;
 			proxy_reservation_forget(&update->reservation);
 			resp_round_end(update);
