@@ -34,7 +34,7 @@ objects_of = $(or $(MODEL_OBJ_$(1)),$(call obj,$(patsubst simulate,tests/simulat
 # The changed files come first, so the linker does not take their originals from the libraries.
 define mutant_rule
 $(BUILD)/controls/$(1)/$(2): $(filter $(BUILD)/controls/$(1)/%,$(MUTANT_OBJ)) $(call objects_of,$(2)) \
-		$(LIB_CTL) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE) $(LIB_CLIENT)
+		$(LIB_LOADGEN) $(LIB_CTL) $(LIB_CONTROLPLANE) $(LIB_DATAPLANE) $(LIB_STORAGE) $(LIB_CLIENT)
 	@mkdir -p $$(@D)
 	$(Q)$$(LINK_TEST) $(UNIT_LDFLAGS) -o $$@ $$^ -lcunit $$(LIBS_CONTROL)
 endef
