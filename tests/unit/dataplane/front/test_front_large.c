@@ -448,7 +448,8 @@ static void a_step_that_begins_again_frees_its_replies(void)
 						  strlen(command), &done[i], &output))
 				output.used = 0;
 		}
-		if (story->host.large_size > 3000000 && expected.size == 0) {
+		/* The other write comes while the first round reads the value. */
+		if (trip == 2) {
 			add(&input, "expire %s 50\r\n", key_of(1, 0));
 			add(&expected, ":1\r\n");
 		}
