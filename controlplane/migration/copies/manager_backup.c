@@ -143,7 +143,9 @@ static struct room_need expect_arrivals(struct replica_manager *manager,
 		const struct room_need need =
 			is_planned_here(manager, replica) ? usual : find_rest(replica);
 
-		sum.entries += need.entries;
+		/* The entries of an old copy are free before the new one needs them. */
+		sum.entries += need.entries -
+			       RTE_MIN(need.entries, old_copy_room(manager, replica).entries);
 		sum.bytes += need.bytes;
 	}
 	return sum;
