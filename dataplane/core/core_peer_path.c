@@ -227,7 +227,10 @@ bool peer_path_conclude(struct peer_path *path, uint64_t now_ms)
 
 void peer_path_compare(struct peer_path *path, const struct peer_path *other)
 {
-	if (!path->is_lossy || !other)
+	/* If all paths lose alike, one of them looks sound now and then by chance. So the blame ends
+	 * as soon as the other path loses half as much.
+	 */
+	if (!path->is_lossy || !other || other->loss > MAX(LOSS_LOW, path->loss / 2))
 		path->is_lossy_alone = false;
 	else if (path->loss > MAX(LOSS_HIGH, LOSS_FACTOR * other->loss) &&
 		 other->unanswered_count == 0)

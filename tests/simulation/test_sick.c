@@ -202,7 +202,7 @@ SCENE(losses_behind_a_queue_leave_no_node_out, .copies = 2)
 
 SCENE(nobody_is_left_out_if_all_are_sick, .copies = 2)
 {
-	for (uint32_t percent = 4; percent <= 16; percent *= 2) {
+	for (uint32_t percent = 3; percent <= 16; percent += percent < 6 ? 1 : 5) {
 		for (uint32_t i = 0; i < sim->node_count; i++)
 			sim->servers[i].sickness.inbound_percent = percent;
 		sick_node_expect_calm(sim, 60 * SECOND_US);
