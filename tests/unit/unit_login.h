@@ -45,7 +45,9 @@ static inline void unit_set_users(struct core_shared *shared, struct grace_perio
 	struct users *users = calloc(1, sizeof(*users) + count * sizeof(*list));
 	uint8_t keys[2][WIRE_SEAL_KEY_SIZE];
 
-	require(users && client_seal_prepare(shared, period) == 0, "no memory");
+	if (!users)
+		abort();
+	require(client_seal_prepare(shared, period) == 0, "no memory");
 	memset(keys[0], first_key, sizeof(keys[0]));
 	memset(keys[1], second_key, sizeof(keys[1]));
 	users->count = count;
