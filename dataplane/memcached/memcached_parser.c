@@ -194,12 +194,13 @@ static void read_noreply(struct memcached_command *command, const struct line *l
 
 static bool read_key(struct memcached_command *command, struct memcached_word word)
 {
+	if (word.size > MEMCACHED_KEY_SIZE_MAX) {
+		say(command, BAD_FORMAT);
+		return false;
+	}
 	command->key = word.at;
 	command->key_size = (uint8_t)word.size;
-	if (word.size <= MEMCACHED_KEY_SIZE_MAX)
-		return true;
-	say(command, BAD_FORMAT);
-	return false;
+	return true;
 }
 
 /* Reads the value behind the line. Returns the size of both, or 0 if the value is incomplete. */
