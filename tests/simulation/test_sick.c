@@ -259,9 +259,10 @@ SCENE(a_lossy_rack_stays_left_out, .copies = 2, .node_count = 12)
 		sim_crash_node(sim, i);
 	sim_make_sick(sim, 2, SIM_LOSES_FULL_FRAMES);
 	sim_run_for(sim, 30 * SECOND_US, NULL);
-	CU_ASSERT_EQUAL(
-		nodes_symptom(cluster_self(cluster_at(sim, 0)), cluster_self(cluster_at(sim, 2))),
-		PEER_LOSES_FULL_FRAMES);
+	for (uint32_t i = 0; i < 7; i++)
+		CU_ASSERT_EQUAL(node_symptom_towards(cluster_self(cluster_at(sim, i)),
+						     cluster_self(cluster_at(sim, 2))),
+				i == 2 ? PEER_SOUND : PEER_LOSES_FULL_FRAMES);
 }
 
 SCENE(a_sick_node_hands_its_only_copies_over, .copies = 1)
