@@ -122,6 +122,8 @@ struct server {
 	struct sim_sickness sickness;
 	uint64_t looked_us; /* at what is parked */
 	uint64_t parked_since_us[SIM_PARTITION_MAX];
+	/* Each whole copy is next compared with its partition at this time. */
+	uint64_t compare_at_us[SIM_PARTITION_MAX];
 	bool was_moving; /* a migration, after the turn before */
 	struct log watch_log;
 	struct node_watch *watch; /* whether workers stand still */
@@ -593,6 +595,11 @@ void sim_check_last_save(struct sim *sim, uint32_t index);
 void sim_accept_losses(struct sim *sim, uint32_t index);
 /* All is settled (invariant 17). */
 void sim_check_losses_told(struct sim *sim);
+
+/* ---- sim_checks_items.c ---- */
+
+/* Compares the whole copies of a node that is up with their partitions (invariant 24). */
+void sim_check_items(struct sim *sim, uint32_t index);
 
 /* ---- sim_checks_moves.c ---- */
 
