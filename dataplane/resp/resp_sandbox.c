@@ -10,8 +10,12 @@
 #include <lualib.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
 
 #include "dataplane/core/core_clock.h"
+#include "dataplane/resp/resp_lua_number.h"
+#include "dataplane/resp/resp_lua_operand.h"
 
 #define HOOK_INSTRUCTIONS 100
 #define HEAVY_SIZE 4096u
@@ -24,6 +28,11 @@
  */
 #define UNTIMED_NS 100000u
 #define ENVIRONMENT "environment"
+/* Lua's '..' would write 10 / 2 as "5.0", and has no hook for numbers. So the compiler gets this
+ * text behind each operand, which calls convert_operand() in so many instructions.
+ */
+#define CONVERSION " +_ENV "
+#define CONVERSION_INSTRUCTIONS 3u
 
 static struct resp_sandbox *sandbox_of(lua_State *lua)
 {
@@ -130,20 +139,51 @@ static int refuse_change(lua_State *lua)
 	return luaL_error(lua, "Attempt to modify a readonly table: declare variables as local");
 }
 
+/* An absent function is nil, so that a script can test for it. The error for its call is prepared. */
 static int look_up(lua_State *lua)
 {
+	struct resp_sandbox *sandbox = sandbox_of(lua);
+
 	lua_pushvalue(lua, 2);
-	sandbox_of(lua)->has_missed_name = lua_rawget(lua, lua_upvalueindex(1)) == LUA_TNIL;
-	if (sandbox_of(lua)->has_missed_name)
-		return luaL_error(lua, "Godwit's scripts have no '%s'",
-				  luaL_tolstring(lua, 2, NULL));
+	if (lua_rawget(lua, lua_upvalueindex(1)) == LUA_TNIL)
+		snprintf(sandbox->error, sizeof(sandbox->error), "Godwit's scripts have no '%.64s'",
+			 lua_tostring(lua, 2) ?: "?");
 	return 1;
 }
 
-/* Replaces the table on top of the stack by an empty one through which it can only be read. */
-static void make_read_only(lua_State *lua)
+/* As in Valkey, even reading an absent global is an error. */
+static int look_up_global(lua_State *lua)
 {
-	lua_pushcclosure(lua, look_up, 1);
+	struct resp_sandbox *sandbox = sandbox_of(lua);
+
+	look_up(lua);
+	sandbox->has_missed_name = lua_isnil(lua, -1);
+	return sandbox->has_missed_name ? luaL_error(lua, "%s", sandbox->error) : 1;
+}
+
+/* The script has not written these instructions, so they do not count against its limit. */
+static int convert_operand(lua_State *lua)
+{
+	struct resp_sandbox *sandbox = sandbox_of(lua);
+
+	sandbox->instructions -= MIN(sandbox->instructions, CONVERSION_INSTRUCTIONS);
+	lua_settop(lua, 1);
+	resp_lua_number_to_text(lua, 1);
+	return 1;
+}
+
+/* Wraps the addition of strings, which would read a whole operand to see whether it is a number. */
+static int add_to_string(lua_State *lua)
+{
+	if (lua_istable(lua, 2) && luaL_getmetafield(lua, 2, "__add") != LUA_TNIL)
+		return convert_operand(lua);
+	return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+}
+
+/* Replaces the table on top of the stack by an empty one through which it can only be read. */
+static void make_read_only(lua_State *lua, lua_CFunction read)
+{
+	lua_pushcclosure(lua, read, 1);
 	lua_newtable(lua);
 	lua_newtable(lua);
 	lua_rotate(lua, -3, -1);
@@ -169,34 +209,6 @@ static int unpack(lua_State *lua)
 	for (int i = 0; i < count; i++)
 		lua_rawgeti(lua, 1, first + i);
 	return count;
-}
-
-/* Calls the wrapped Lua function with its arguments converted to numbers. Lua 5.4's math.min and
- * math.max compare strings as texts. Scripts that were written for Redis give them ARGV, and mean
- * numbers.
- */
-static int call_with_numbers(lua_State *lua)
-{
-	int count = lua_gettop(lua);
-
-	for (int i = 1; i <= count; i++) {
-		luaL_checknumber(lua, i);
-		if (lua_type(lua, i) == LUA_TSTRING &&
-		    lua_stringtonumber(lua, lua_tostring(lua, i)) > 0)
-			lua_replace(lua, i);
-	}
-	lua_pushvalue(lua, lua_upvalueindex(1));
-	lua_insert(lua, 1);
-	lua_call(lua, count, 1);
-	return 1;
-}
-
-/* Makes the function 'name' of the table on top of the stack convert its arguments to numbers. */
-static void give_numbers_to(lua_State *lua, const char *name)
-{
-	lua_getfield(lua, -1, name);
-	lua_pushcclosure(lua, call_with_numbers, 1);
-	lua_setfield(lua, -2, name);
 }
 
 /* Pushes Lua's math library, newly seeded and without randomseed(), because all scripts share one
@@ -247,13 +259,16 @@ static void keep_only(lua_State *lua, const char *const *names, lua_CFunction wr
 static void offer_strings_and_tables(lua_State *lua)
 {
 	luaL_requiref(lua, LUA_TABLIBNAME, luaopen_table, 0);
+	resp_lua_number_adapt(lua, "concat", "lti");
 	keep_only(lua, (const char *const[]){ "insert", "concat", NULL }, call_with_list);
-	make_read_only(lua);
+	make_read_only(lua, look_up);
 	lua_setglobal(lua, "table");
 	luaL_requiref(lua, LUA_STRLIBNAME, luaopen_string, 0);
+	resp_lua_number_adapt(lua, "sub", "ti");
+	resp_lua_number_adapt(lua, "len", "t");
 	keep_only(lua, (const char *const[]){ "sub", "len", NULL }, NULL);
 	lua_pushvalue(lua, -1);
-	make_read_only(lua);
+	make_read_only(lua, look_up);
 	lua_setglobal(lua, "string");
 	/* Methods of strings would still reach the whole library, so they are restricted too. An
 	 * unknown name must give nil, because scripts test replies for 'err'.
@@ -262,6 +277,9 @@ static void offer_strings_and_tables(lua_State *lua)
 	lua_getmetatable(lua, -1);
 	lua_pushvalue(lua, -3);
 	lua_setfield(lua, -2, "__index");
+	lua_getfield(lua, -1, "__add");
+	lua_pushcclosure(lua, add_to_string, 1);
+	lua_setfield(lua, -2, "__add");
 }
 
 static void offer_redis(lua_State *lua)
@@ -275,14 +293,16 @@ static void offer_redis(lua_State *lua)
 		lua_pushinteger(lua, (lua_Integer)i);
 		lua_setfield(lua, -2, levels[i]);
 	}
-	make_read_only(lua);
+	make_read_only(lua, look_up);
+	lua_pushvalue(lua, -1);
+	lua_setglobal(lua, "server");
 	lua_setglobal(lua, "redis");
 }
 
 static int furnish(lua_State *lua)
 {
-	static const char *const offered[] = { "tonumber", "tostring", "type",   "pairs", "ipairs",
-					       "next",     "select",   "assert", "error" };
+	static const char *const offered[] = { "tostring", "type",   "pairs",  "ipairs",
+					       "next",     "select", "assert", "error" };
 
 	luaL_requiref(lua, LUA_GNAME, luaopen_base, 0);
 	lua_newtable(lua);
@@ -292,13 +312,25 @@ static int furnish(lua_State *lua)
 	}
 	lua_pushvalue(lua, -1);
 	lua_rawseti(lua, LUA_REGISTRYINDEX, LUA_RIDX_GLOBALS);
-	make_read_only(lua);
-	lua_setfield(lua, LUA_REGISTRYINDEX, ENVIRONMENT);
 	lua_register(lua, "unpack", unpack);
+	lua_register(lua, "tonumber", resp_lua_number_parse);
+	resp_lua_number_adapt(lua, "tostring", "t");
+	resp_lua_number_adapt(lua, "select", "i-");
+	resp_lua_number_adapt(lua, "unpack", "-i");
+	make_read_only(lua, look_up_global);
+	lua_getmetatable(lua, -1);
+	lua_pushcfunction(lua, convert_operand);
+	lua_setfield(lua, -2, "__add");
+	lua_pop(lua, 1);
+	lua_setfield(lua, LUA_REGISTRYINDEX, ENVIRONMENT);
 	push_math(lua);
-	give_numbers_to(lua, "min");
-	give_numbers_to(lua, "max");
-	make_read_only(lua);
+	/* Lua 5.4 would compare the strings of ARGV as texts. */
+	resp_lua_number_adapt(lua, "min", "n");
+	resp_lua_number_adapt(lua, "max", "n");
+	resp_lua_number_adapt(lua, "random", "i");
+	lua_getfield(lua, -1, "fmod");
+	lua_setfield(lua, -2, "mod");
+	make_read_only(lua, look_up);
 	lua_setglobal(lua, "math");
 	offer_redis(lua);
 	offer_strings_and_tables(lua);
@@ -309,7 +341,9 @@ static int furnish(lua_State *lua)
 
 struct source {
 	const char *at;
-	size_t size;
+	/* CONVERSION is due at this place, unless it is NULL. */
+	const char *operand_end;
+	struct resp_lua_operands operands;
 	bool is_patient;
 };
 
@@ -319,9 +353,14 @@ static const char *read_source(lua_State *lua, void *context, size_t *size)
 
 	if (is_late(sandbox_of(lua), RESP_COMPILE_NS_MAX) && !source->is_patient)
 		luaL_error(lua, "the compilation was broken off");
-	*size = source->size < SOURCE_PIECE_SIZE ? source->size : SOURCE_PIECE_SIZE;
+	if (source->at == source->operand_end) {
+		source->operand_end = resp_lua_operand_next(&source->operands);
+		*size = strlen(CONVERSION);
+		return CONVERSION;
+	}
+	*size = MIN((size_t)((source->operand_end ?: source->operands.end) - source->at),
+		    SOURCE_PIECE_SIZE);
 	source->at += *size;
-	source->size -= *size;
 	return source->at - *size;
 }
 
@@ -330,9 +369,12 @@ static const char *read_source(lua_State *lua, void *context, size_t *size)
  */
 bool resp_sandbox_compile(lua_State *lua, const char *source, size_t size, bool is_patient)
 {
-	struct source rest = { source, size, is_patient };
+	struct source rest = { .at = source,
+			       .operands = { .at = source, .end = source + size },
+			       .is_patient = is_patient };
 
 	start_clock(sandbox_of(lua));
+	rest.operand_end = resp_lua_operand_next(&rest.operands);
 	return lua_load(lua, read_source, &rest, "@user_script", "t") == LUA_OK;
 }
 
@@ -360,11 +402,32 @@ void resp_sandbox_reset(struct resp_sandbox *sandbox)
 		lua_close(lua);
 }
 
+/* Turns what a script has raised into the text of an error reply. A table brings its own code. */
+static int explain_error(lua_State *lua)
+{
+	struct resp_sandbox *sandbox = sandbox_of(lua);
+	const char *text;
+
+	lua_pushliteral(lua, "err");
+	if (lua_istable(lua, 1) && lua_rawget(lua, 1) == LUA_TSTRING)
+		return 1;
+	resp_lua_number_to_text(lua, 1);
+	text = lua_tostring(lua, 1) ?: "the script raised an error";
+	if (sandbox->error[0] && strstr(text, "attempt to call a nil value")) {
+		sandbox->has_missed_name = true;
+		lua_pushfstring(lua, "ERR %s: %s", text, sandbox->error);
+	} else {
+		lua_pushfstring(lua, "ERR %s", text);
+	}
+	return 1;
+}
+
 static int protect(lua_State *lua, lua_CFunction function)
 {
 	lua_settop(lua, 0);
+	lua_pushcfunction(lua, explain_error);
 	lua_pushcfunction(lua, function);
-	return lua_pcall(lua, 0, 0, 0);
+	return lua_pcall(lua, 0, 0, 1);
 }
 
 bool resp_sandbox_run(struct resp_sandbox *sandbox, lua_CFunction function, void *context)
@@ -376,6 +439,7 @@ bool resp_sandbox_run(struct resp_sandbox *sandbox, lua_CFunction function, void
 	sandbox->size_max = sandbox->size + sandbox->run_size_max;
 	sandbox->has_met_limit = false;
 	sandbox->has_missed_name = false;
+	sandbox->error[0] = '\0';
 	sandbox->overrun_ns = 0;
 	sandbox->is_heavy = false;
 	if (!sandbox->lua) {
@@ -387,11 +451,11 @@ bool resp_sandbox_run(struct resp_sandbox *sandbox, lua_CFunction function, void
 	if (status == LUA_ERRMEM) {
 		sandbox->has_met_limit = true;
 		snprintf(sandbox->error, sizeof(sandbox->error),
-			 "the script took more than %zu bytes of memory", sandbox->run_size_max);
+			 "ERR the script took more than %zu bytes of memory",
+			 sandbox->run_size_max);
 	} else if (status != LUA_OK) {
 		snprintf(sandbox->error, sizeof(sandbox->error), "%s",
-			 lua_type(sandbox->lua, -1) == LUA_TSTRING ? lua_tostring(sandbox->lua, -1)
-								   : "the script raised an error");
+			 lua_tostring(sandbox->lua, -1));
 	}
 	if (sandbox->size > RESP_SANDBOX_KEPT_SIZE)
 		resp_sandbox_reset(sandbox);

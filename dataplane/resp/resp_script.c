@@ -10,6 +10,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "dataplane/resp/resp_lua_number.h"
 #include "dataplane/wire/wire_hash.h"
 
 #define CALL_WORDS_MAX 1024
@@ -105,20 +106,13 @@ static void push_reply(lua_State *lua, const struct resp_reply *reply)
 		wrap(lua, reply->kind == RESP_STATUS ? "ok" : "err");
 }
 
-/* Returns the Lua value at 'index' as a command's word. It formats floats itself, because Lua 5.4
- * would write 10 / 2 as "5.0", which is no integer.
- */
+/* Returns the Lua value at 'index' as a command's word. */
 static struct resp_word word_at(lua_State *lua, int index)
 {
 	const char *text;
-	char digits[32];
 	size_t size;
 
-	if (lua_type(lua, index) == LUA_TNUMBER && !lua_isinteger(lua, index)) {
-		snprintf(digits, sizeof(digits), "%.17g", lua_tonumber(lua, index));
-		lua_pushstring(lua, digits);
-		lua_replace(lua, index);
-	}
+	resp_lua_number_to_word(lua, index);
 	text = luaL_checklstring(lua, index, &size);
 	return (struct resp_word){ (const uint8_t *)text, (uint32_t)size };
 }
@@ -449,9 +443,8 @@ static struct resp_reply enter(struct run *run, lua_CFunction function)
 	if (resp_sandbox_run(&state->sandbox, function, run))
 		resp_reply_replace(run->host, &run->last, resp_nothing());
 	else if (!run->fails_with_last)
-		resp_reply_replace(
-			run->host, &run->last,
-			resp_line(run->host, RESP_ERROR, "ERR %s", state->sandbox.error));
+		resp_reply_replace(run->host, &run->last,
+				   resp_line(run->host, RESP_ERROR, "%s", state->sandbox.error));
 	if (state->sandbox.has_missed_name || state->sandbox.has_met_limit)
 		run->last.refusal = FRONT_REFUSAL_MISSING;
 	front_time_count(run->front, state->sandbox.spent_ns);

@@ -179,7 +179,7 @@ static void a_script_reaches_nothing_and_leaves_nothing(void)
 	};
 
 	for (size_t i = 0; i < RTE_DIM(names); i++)
-		check(story, text("EVAL 'return %s' 0\n", names[i]), "-ERR ~scripts have no ~");
+		check(story, text("EVAL 'return %s()' 0\n", names[i]), "-ERR ~scripts have no ~");
 	check_stopped(story, "return ('a'):rep(3)", "-ERR ~attempt to call a nil value~");
 	check_stopped(story, "math.randomseed(1)", "-ERR ~scripts have no 'randomseed' ");
 	check_stopped(story, "x = 1", "-ERR ~readonly~");
@@ -290,6 +290,62 @@ static void large_replies_leave_one_by_one_beside_a_refused_script(void)
 	end(story);
 }
 
+static void numbers_are_written_and_read_as_by_valkey(void)
+{
+	static const char *const rows[][2] = {
+		{ "word(19.99)", "19.99" },
+		{ "word(0.1 + 0.2)", "0.30000000000000004" },
+		{ "word(1e18)", "1000000000000000000" },
+		{ "word(2^64)", "18446744073709552000" },
+		{ "word(-1e-7)", "-1e-7" },
+		{ "word(0.00005)", "0.00005" },
+		{ "word(1.5e300)", "1.5e+300" },
+		{ "word(1e6 / 3)", "3.333333333333333e+5" },
+		{ "word(1 / 0)", "inf" },
+		{ "tostring(10 * 1.5)", "15" },
+		{ "tostring(1 / 3)", "0.33333333333333" },
+		{ "tostring(tonumber(false, 10))", "nil" },
+		{ "tostring(tonumber('1.5', 10))", "1.5" },
+		{ "tostring(tonumber(10, 16))", "16" },
+		{ "tostring(tonumber('-inf'))", "-inf" },
+		{ "tostring(tonumber('1x'))", "nil" },
+		{ "table.concat({4 / 2, 0.5, '1.0'}, ':')", "2:0.5:1.0" },
+		{ "string.sub(246 / 2, 1, 5 / 2)", "12" },
+		{ "10 / 2 .. ':' .. 1 + 2^3 -- a .. b", "5:9" },
+		{ "'007'..[=[a]]..b]=]..'..'--[[']]..1e+2", "007a]]..b..100" },
+		{ "2. .. ({'x' .. 6 / 2})[1]:sub(2) .. -#'ab' / 1", "23-2" },
+		{ "'' .. 2 / 1 == '2' and 'same' .. 1.0 or 'other'", "same1" },
+		{ "(function(...) local a = 1.0 .. ... return a end)(2.0)", "12" },
+	};
+	struct story *story = begin(1, 1);
+	char expected[64];
+
+	for (size_t i = 0; i < RTE_DIM(rows); i++) {
+		snprintf(expected, sizeof(expected), "$%zu %s ", strlen(rows[i][1]), rows[i][1]);
+		check(story,
+		      text("EVAL \"local function word(n) redis.call('set', KEYS[1], n) "
+			   "return redis.call('getdel', KEYS[1]) end return %s\" 1 k\n",
+			   rows[i][0]),
+		      expected);
+	}
+	check_stopped(story, "return 'a' .. false", "-ERR ~attempt to concatenate a boolean~");
+	check_stopped(story, "return 'a' .. [[", "-ERR Error compiling~");
+	end(story);
+}
+
+static void a_script_can_test_for_a_function_and_raise_its_own_code(void)
+{
+	struct story *story = begin(1, 1);
+
+	check(story, "EVAL 'return {(table.unpack or unpack)({1, server.absent or 2})}' 0\n",
+	      "*2 :1 :2 ");
+	check_stopped(story, "if not redis.absent then error(redis.error_reply('LIMIT met')) end",
+		      "-LIMIT met ");
+	check_stopped(story, "error(math)", "-ERR the script raised an error ");
+	CU_ASSERT_EQUAL(story->host.refusals[DIALECT_RESP][FRONT_REFUSAL_MISSING].count, 0);
+	end(story);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -311,6 +367,8 @@ int main(void)
 		UNIT_TEST(a_loaded_script_is_found_in_the_cluster),
 		UNIT_TEST(without_sha1_the_key_of_a_queued_script_does_not_count),
 		UNIT_TEST(large_replies_leave_one_by_one_beside_a_refused_script),
+		UNIT_TEST(numbers_are_written_and_read_as_by_valkey),
+		UNIT_TEST(a_script_can_test_for_a_function_and_raise_its_own_code),
 		{ NULL, NULL },
 	};
 
