@@ -97,6 +97,25 @@ def with_asyncio(case, address):
     globals()[case](address)
 
 
+def coroutines_and_futures(address):
+    """Each kind of call works wherever asyncio takes a coroutine, and wherever it takes a future."""
+    async def use(begin, expected):
+        async with asyncio.TaskGroup() as group:
+            task = group.create_task(begin())
+        future, loop = begin(), asyncio.get_running_loop()
+        equal("what wait() returns", await asyncio.wait([future]), ({future}, set()))
+        from_thread = await asyncio.to_thread(lambda: asyncio.run_coroutine_threadsafe(begin(), loop).result())
+        equal("results", [task.result(), future.result(), await future, from_thread, await asyncio.wait_for(begin(), 20)], [expected] * 5)
+
+    client = godwit.AsyncClient(address, timeout=20)
+    version = asyncio.run(client.set("k", b"v"))
+    for begin, expected in ((lambda: client.get_item("k"), godwit.Item(b"v", version)), (lambda: client.get_many(["k"]), {"k": b"v"}),
+                            (lambda: client.cas("k", b"", version + 1, keep_ttl=True), None), (client.remove_all, None)):
+        equal("result of run()", asyncio.run(begin()), expected)
+        asyncio.run(use(begin, expected))
+    client.close()
+
+
 def versions_and_expiry(address):
     """get_item_and_touch() returns the new version, and cas() renews only its holder's lock and can keep the time to live."""
     with godwit.Client(address) as client:

@@ -55,6 +55,13 @@ test_every_call_gives_the_same_with_asyncio() {
 	expect_every_call with_asyncio
 }
 
+test_calls_for_asyncio_are_coroutines_and_futures() {
+	skip_when_sanitized
+	net_create a
+	lone_node
+	python_client coroutines_and_futures 127.0.0.1 >"$WORK/output" 2>&1 || fail "a call was refused"
+}
+
 test_nothing_fails_while_partitions_move() {
 	local client
 	skip_when_sanitized

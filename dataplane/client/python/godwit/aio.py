@@ -4,9 +4,10 @@ import asyncio
 import ctypes
 import itertools
 from asyncio import Future
-from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, Union
+from typing import Any, AnyStr, Callable, Iterable, Mapping, Optional, TypeVar, Union, cast
 
 from godwit import native, operation
+from godwit.call import Call, call_of
 from godwit.errors import GodwitError, error_of, failure_of
 from godwit.handle import Handle, Login, Settings
 from godwit.native import LIBRARY, Status
@@ -23,14 +24,15 @@ def without_port(address: str) -> str:
 
 
 class AsyncClient:
-    """A client of one cluster for one event loop: that of its first call.
+    """A client of one cluster for one event loop: that of its first call, until that loop is closed.
 
         async with godwit.AsyncClient("10.77.0.2") as client:
             await client.set("user:7", b"Ada", ttl=3600)
             names = await asyncio.gather(*[client.get(f"user:{number}") for number in range(100)])
 
-    The methods are those of Client, and return futures. Calls that are made before the event loop goes on share datagrams. Opening
-    a client does not wait for a node; the first calls do. ping() and remove_all() run in the event loop's default executor.
+    The methods are those of Client, and return coroutines. In the event loop a call begins at once, and is a future too.
+    Calls that are made before the event loop goes on share datagrams.
+    Opening a client does not wait for a node; the first calls do. ping() and remove_all() run in the event loop's default executor.
 
     A cancelled call may have been executed. Host names are looked up in the event loop's thread, which can block it for some seconds:
     give addresses, or names in /etc/hosts. After a fork the client is the parent's alone.
@@ -64,29 +66,29 @@ class AsyncClient:
 
     # ---- operations: see Client ----
 
-    def get(self, key: Key) -> Future[Optional[bytes]]:
+    def get(self, key: Key) -> Call[Optional[bytes]]:
         return self._run(operation.get(key))
 
-    def get_item(self, key: Key, with_flags: bool = False) -> Future[Optional[Item]]:
+    def get_item(self, key: Key, with_flags: bool = False) -> Call[Optional[Item]]:
         return self._run(operation.get_item(key, with_flags))
 
-    def get_and_touch(self, key: Key, ttl: Optional[float]) -> Future[Optional[bytes]]:
+    def get_and_touch(self, key: Key, ttl: Optional[float]) -> Call[Optional[bytes]]:
         return self._run(operation.get_and_touch(key, ttl))
 
-    def get_item_and_touch(self, key: Key, ttl: Optional[float]) -> Future[Optional[Item]]:
+    def get_item_and_touch(self, key: Key, ttl: Optional[float]) -> Call[Optional[Item]]:
         return self._run(operation.get_item_and_touch(key, ttl))
 
-    def set(self, key: Key, value: Value, ttl: Optional[float] = None, flags: Optional[int] = None) -> Future[int]:
+    def set(self, key: Key, value: Value, ttl: Optional[float] = None, flags: Optional[int] = None) -> Call[int]:
         return self._run(operation.set(key, value, ttl, flags))
 
-    def add(self, key: Key, value: Value, ttl: Optional[float] = None, flags: Optional[int] = None) -> Future[Optional[int]]:
+    def add(self, key: Key, value: Value, ttl: Optional[float] = None, flags: Optional[int] = None) -> Call[Optional[int]]:
         return self._run(operation.add(key, value, ttl, flags))
 
-    def replace(self, key: Key, value: Value, ttl: Optional[float] = None, flags: Optional[int] = None) -> Future[Optional[int]]:
+    def replace(self, key: Key, value: Value, ttl: Optional[float] = None, flags: Optional[int] = None) -> Call[Optional[int]]:
         return self._run(operation.replace(key, value, ttl, flags))
 
     def cas(self, key: Key, value: Value, version: int, ttl: Optional[float] = None,
-            flags: Optional[int] = None, *, keep_ttl: bool = False) -> Future[Optional[int]]:
+            flags: Optional[int] = None, *, keep_ttl: bool = False) -> Call[Optional[int]]:
         if keep_ttl:
             for_old_node = operation.cas_keeping_ttl(key, value, version, ttl, flags)
             wanted = operation.CasKeepingExpiry(key, value, version, flags)
@@ -95,56 +97,56 @@ class AsyncClient:
                 stored = await self._run(wanted)
                 return await self._run(for_old_node(await self.ttl(key))) if stored == 0 else stored
 
-            return self._attach().create_task(store())
+            return self._begin(lambda loop: call_of(loop.create_task(store())))
         return self._run(operation.cas(key, value, version, ttl, flags))
 
-    def append(self, key: Key, value: Value) -> Future[Optional[int]]:
+    def append(self, key: Key, value: Value) -> Call[Optional[int]]:
         return self._run(operation.append(key, value))
 
-    def prepend(self, key: Key, value: Value) -> Future[Optional[int]]:
+    def prepend(self, key: Key, value: Value) -> Call[Optional[int]]:
         return self._run(operation.prepend(key, value))
 
-    def delete(self, key: Key, version: Optional[int] = None) -> Future[bool]:
+    def delete(self, key: Key, version: Optional[int] = None) -> Call[bool]:
         return self._run(operation.delete(key, version))
 
-    def increment(self, key: Key, delta: int = 1, initial: Optional[int] = None, ttl: Optional[float] = None) -> Future[Optional[int]]:
+    def increment(self, key: Key, delta: int = 1, initial: Optional[int] = None, ttl: Optional[float] = None) -> Call[Optional[int]]:
         return self._run(operation.increment(key, delta, initial, ttl))
 
-    def count(self, key: Key, delta: int = 1, initial: Optional[int] = None, ttl: Optional[float] = None) -> Future[Optional[int]]:
+    def count(self, key: Key, delta: int = 1, initial: Optional[int] = None, ttl: Optional[float] = None) -> Call[Optional[int]]:
         return self._run(operation.count(key, delta, initial, ttl))
 
-    def touch(self, key: Key, ttl: Optional[float]) -> Future[bool]:
+    def touch(self, key: Key, ttl: Optional[float]) -> Call[bool]:
         return self._run(operation.touch(key, ttl))
 
-    def exists(self, key: Key) -> Future[bool]:
+    def exists(self, key: Key) -> Call[bool]:
         return self._run(operation.exists(key))
 
-    def ttl(self, key: Key) -> Future[Optional[float]]:
+    def ttl(self, key: Key) -> Call[Optional[float]]:
         return self._run(operation.ttl(key))
 
-    def get_many(self, keys: Iterable[AnyStr]) -> Future[dict[AnyStr, bytes]]:
-        wanted = list(keys)
+    def get_many(self, keys: Iterable[AnyStr]) -> Call[dict[AnyStr, bytes]]:
+        wanted = operation.list_keys(keys)
         return self._run_all([operation.get(key) for key in wanted],
                              lambda values: {key: value for key, value in zip(wanted, values) if value is not None})
 
-    def set_many(self, items: Mapping[AnyStr, Value], ttl: Optional[float] = None) -> Future[None]:
-        return self._run_all([operation.set(key, value, ttl) for key, value in items.items()], lambda _: None)
+    def set_many(self, items: Mapping[AnyStr, Value], ttl: Optional[float] = None) -> Call[None]:
+        return self._run_all([operation.set(key, value, ttl) for key, value in operation.pairs_of(items)], lambda _: None)
 
-    def delete_many(self, keys: Iterable[Key]) -> Future[int]:
-        return self._run_all([operation.delete(key) for key in keys], sum)
+    def delete_many(self, keys: Iterable[Key]) -> Call[int]:
+        return self._run_all([operation.delete(key) for key in operation.list_keys(keys)], sum)
 
-    def execute(self, operations: Iterable[Operation[Any]]) -> Future[list[Any]]:
-        return self._run_all(list(operations), list)
+    def execute(self, operations: Iterable[Operation[Any]]) -> Call[list[Any]]:
+        return self._run_all(operation.list_operations(operations), list)
 
-    def remove_all(self, delay: float = 0) -> Future[None]:
+    def remove_all(self, delay: float = 0) -> Call[None]:
         return self._run_in_thread(lambda handle: handle.remove_all(delay))
 
-    def ping(self, server: Optional[str] = None) -> Future[float]:
+    def ping(self, server: Optional[str] = None) -> Call[float]:
         return self._run_in_thread(lambda handle: handle.ping(server))
 
     # ---- the library and the event loop ----
 
-    def _run_all(self, operations: list[Operation[Any]], combine: Callable[[list[Any]], T]) -> Future[T]:
+    def _run_all(self, operations: list[Operation[Any]], combine: Callable[[list[Any]], T]) -> Call[T]:
         """Executes all operations, also if some fail. 'combine' makes the call's result from their outcomes."""
         async def run() -> T:
             outcomes: list[Any] = []
@@ -158,14 +160,13 @@ class AsyncClient:
             try:
                 return self._run(wanted)
             except GodwitError as error:
-                refused = loop.create_future()
+                refused = asyncio.get_running_loop().create_future()
                 refused.set_exception(error)
                 return refused
 
-        loop = self._attach()
-        return loop.create_task(run())
+        return self._begin(lambda loop: call_of(loop.create_task(run())))
 
-    def _run_in_thread(self, call: Callable[[Handle], T]) -> Future[T]:
+    def _run_in_thread(self, call: Callable[[Handle], T]) -> Call[T]:
         """Makes a call that the library offers only in a blocking form. It gets a handle of its own, with another UDP port."""
         def run() -> T:
             handle = Handle(self._settings._replace(local_address=without_port(self._settings.local_address or "")))
@@ -174,15 +175,29 @@ class AsyncClient:
             finally:
                 handle.close()
 
-        return self._attach().run_in_executor(None, run)
+        return self._begin(lambda loop: call_of(loop.run_in_executor(None, run)))
 
-    def _run(self, wanted: Operation[T]) -> Future[T]:
-        loop = self._attach()
+    def _run(self, wanted: Operation[T]) -> Call[T]:
+        return self._begin(lambda loop: self._submit(loop, wanted))
+
+    def _begin(self, start: Callable[[asyncio.AbstractEventLoop], Call[T]]) -> Call[T]:
+        """Starts a call. If this thread has no event loop for it, as before asyncio.run(), returns a coroutine that will start it."""
+        async def later() -> T:
+            return await start(self._attach())
+
+        try:
+            asyncio.get_running_loop()
+        except RuntimeError:
+            if self._loop is None or self._loop.is_closed() or self._loop.is_running():
+                return cast(Call[T], later())
+        return start(self._attach())
+
+    def _submit(self, loop: asyncio.AbstractEventLoop, wanted: Operation[T]) -> Call[T]:
         number = next(self._numbers)
         status = LIBRARY.godwit_submit(self._handle.pointer, ctypes.byref(wanted.native), self._callback, number)
         if status != Status.OK:
             raise error_of(status, wanted.name())
-        future: Future[T] = loop.create_future()
+        future: Call[T] = Call(loop=loop)
         self._calls[number] = (wanted, future)
         if not self._is_due:
             self._is_due = True
@@ -192,7 +207,8 @@ class AsyncClient:
     def _attach(self) -> asyncio.AbstractEventLoop:
         if self._handle.pointer is None:
             raise GodwitError("the client is closed")
-        if self._loop is None:
+        if self._loop is None or self._loop.is_closed():
+            self._is_due = False
             self._loop = asyncio.get_running_loop()
             self._loop.add_reader(LIBRARY.godwit_fd(self._handle.pointer), self._process)
         return self._loop

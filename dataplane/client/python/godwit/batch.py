@@ -65,13 +65,14 @@ def get_many(handle: Handle, keys: list[AnyStr]) -> dict[AnyStr, bytes]:
 
 def set_many(handle: Handle, items: Mapping[AnyStr, Value], ttl: Optional[float]) -> None:
     """Stores a value for each key."""
+    pairs = operation.pairs_of(items)
     if ttl is not None and operation.is_long(ttl):
-        execute(handle, [operation.set(key, value, ttl) for key, value in items.items()])
+        execute(handle, [operation.set(key, value, ttl) for key, value in pairs])
         return
     results = _results(len(items))
-    pieces = [piece for key, value in items.items() for piece in (operation.encode_key(key), operation.encode_value(value))]
+    pieces = [piece for key, value in pairs for piece in (operation.encode_key(key), operation.encode_value(value))]
     spans, _joined = _spans(pieces)
     stored = LIBRARY.godwit_set_many(handle.pointer, spans.buffer_info()[0], len(items), 0 if ttl is None else operation.encode_ttl(ttl),
                                      results.buffer_info()[0])
     if stored < len(items):
-        _outcomes([operation.set(key, value) for key, value in items.items()], results)
+        _outcomes([operation.set(key, value) for key, value in pairs], results)

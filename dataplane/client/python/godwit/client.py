@@ -142,7 +142,7 @@ class Client:
 
     def get_many(self, keys: Iterable[AnyStr]) -> dict[AnyStr, bytes]:
         """The values of those keys that there are."""
-        wanted = list(keys)
+        wanted = operation.list_keys(keys)
         return self._use(lambda handle: batch.get_many(handle, wanted))
 
     def set_many(self, items: Mapping[AnyStr, Value], ttl: Optional[float] = None) -> None:
@@ -151,7 +151,7 @@ class Client:
 
     def delete_many(self, keys: Iterable[Key]) -> int:
         """Deletes keys. Returns how many there were."""
-        return sum(self.execute([operation.delete(key) for key in keys]))
+        return sum(self.execute([operation.delete(key) for key in operation.list_keys(keys)]))
 
     def execute(self, operations: Iterable[Operation[Any]]) -> list[Any]:
         """Executes operations of any kind, and returns what each of them gives. The functions of godwit.operation make them, with
@@ -160,7 +160,7 @@ class Client:
             from godwit import operation
             visits, name = client.execute([operation.increment("visits", initial=1), operation.get("user:7")])
         """
-        wanted = list(operations)
+        wanted = operation.list_operations(operations)
         return self._use(lambda handle: batch.execute(handle, wanted))
 
     # ---- the cluster ----

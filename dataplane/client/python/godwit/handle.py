@@ -8,7 +8,7 @@ from typing import NamedTuple, Optional, TypeVar, Union
 from godwit import native
 from godwit.errors import error_of, login_error_of
 from godwit.native import LIBRARY, Status
-from godwit.operation import Operation, encode_ttl, exists
+from godwit.operation import Operation, check_seconds, check_type, encode_ttl, exists
 
 T = TypeVar("T")
 Path = Union[str, "os.PathLike[str]"]
@@ -50,9 +50,15 @@ class Settings(NamedTuple):
 
 def milliseconds(name: str, seconds: float) -> int:
     """A time-out for the library."""
+    check_seconds(name, seconds)
     if not 0.001 <= seconds <= TIMEOUT_S_MAX:
         raise ValueError(f"{name} is 0.001 to {TIMEOUT_S_MAX} seconds, not {seconds}")
     return round(seconds * 1000)
+
+
+def encode_address(name: str, address: str) -> bytes:
+    check_type(isinstance(address, str), f"{name} is a str such as '10.0.0.1:7700'", address)
+    return address.encode()
 
 
 class Handle:
@@ -65,7 +71,7 @@ class Handle:
         self.result = native.Result()
         options = native.Options(struct_size=ctypes.sizeof(native.Options), timeout_ms=milliseconds("timeout", settings.timeout))
         if settings.local_address:
-            options.local_address = settings.local_address.encode()
+            options.local_address = encode_address("local_address", settings.local_address)
         if connect_timeout:
             options.connect_timeout_ms = milliseconds("connect_timeout", connect_timeout)
         else:
@@ -73,6 +79,7 @@ class Handle:
         pointer = ctypes.c_void_p()
         arguments = (ctypes.byref(pointer), settings.servers.encode(), ctypes.byref(options))
         if settings.login:
+            check_type(isinstance(settings.login, Login), "login is a godwit.Login", settings.login)
             self.tls = native.load_tls()
             if self.tls.godwit_tls_create(ctypes.byref(self.security), ctypes.byref(settings.login.encode())) != Status.OK:
                 raise ValueError(f"login: {self.login_error()}")
@@ -116,7 +123,7 @@ class Handle:
     def ping(self, server: Optional[str]) -> float:
         """Seconds of a round trip."""
         microseconds = ctypes.c_uint64()
-        status = LIBRARY.godwit_ping(self.pointer, server.encode() if server else None, ctypes.byref(microseconds))
+        status = LIBRARY.godwit_ping(self.pointer, encode_address("server", server) if server else None, ctypes.byref(microseconds))
         if status != Status.OK:
             raise error_of(status, f"ping {server or 'a node'}")
         return microseconds.value / 1e6

@@ -2,7 +2,7 @@
 """Operations as values: what they take, and what their results mean. Client and AsyncClient have a method for each."""
 import ctypes
 import math
-from typing import Callable, Generic, NamedTuple, Optional, TypeVar, Union
+from typing import Any, AnyStr, Callable, Generic, Iterable, Mapping, NamedTuple, Optional, TypeVar, Union
 
 from godwit import native
 from godwit.errors import error_of
@@ -15,6 +15,7 @@ VERSIONS = (1, 2**64 - 1)
 NUMBERS = (-2**63, 2**63 - 1)
 COUNTS = (0, 2**64 - 1)
 FLAGS = (0, 2**32 - 1)
+TAKE_A_VALUE = frozenset((Opcode.SET, Opcode.ADD, Opcode.REPLACE, Opcode.CAS, Opcode.APPEND, Opcode.PREPEND))
 
 
 class Item(NamedTuple):
@@ -22,6 +23,34 @@ class Item(NamedTuple):
     value: bytes
     version: int
     flags: Optional[int] = None
+
+
+def check_type(is_right: bool, rule: str, argument: object) -> None:
+    """Raises a TypeError that states the rule, unless the argument is right."""
+    if not is_right:
+        raise TypeError(f"{rule}, not {type(argument).__name__}")
+
+
+def check_seconds(name: str, seconds: object) -> None:
+    check_type(hasattr(seconds, "__float__"), f"{name} is a number of seconds", seconds)
+
+
+def list_keys(keys: Iterable[T]) -> list[T]:
+    """A single key is iterable too, but its letters are not meant."""
+    check_type(not (isinstance(keys, (str, bytes)) and keys), "several keys are a list or another iterable of keys", keys)
+    return list(keys)
+
+
+def pairs_of(items: Mapping[AnyStr, Value]) -> list[tuple[AnyStr, Value]]:
+    check_type(hasattr(items, "items"), "items are a mapping from keys to values", items)
+    return list(items.items())
+
+
+def list_operations(operations: Iterable["Operation[Any]"]) -> list["Operation[Any]"]:
+    listed = list(operations)
+    for one in listed:
+        check_type(isinstance(one, Operation), "an operation is what a function of godwit.operation returns", one)
+    return listed
 
 
 def encode_key(key: Key) -> bytes:
@@ -34,7 +63,7 @@ def encode_key(key: Key) -> bytes:
     return data
 
 
-def encode_value(value: Value) -> bytes:
+def encode_value(value: Optional[Value]) -> bytes:
     """The value's bytes; there is no guess at how other types should be stored."""
     if isinstance(value, bytes):
         return value
@@ -51,16 +80,19 @@ def encode_ttl(seconds: float) -> int:
 
 def is_long(ttl: float) -> bool:
     """Whether a time to live has to be sent in seconds."""
+    check_seconds("a time to live", ttl)
     return ttl > native.TTL_MS_MAX / 1000
 
 
 def _check_ttl(seconds: float, most: float) -> None:
+    check_seconds("a time to live", seconds)
     if not 0 < seconds <= most:
         raise ValueError(f"a time to live is above 0 and at most {int(most)} seconds, or None for ever; not {seconds}")
 
 
 def _checked(name: str, number: int, least: int, most: int) -> int:
     """The number; ctypes would cut off what does not fit."""
+    check_type(hasattr(number, "__index__"), f"{name} is an integer", number)
     if not least <= number <= most:
         raise ValueError(f"{name} is {least} to {most}, not {number}")
     return number
@@ -80,7 +112,7 @@ class Operation(Generic[T]):
         self.read = read
         self.refusal = refusal
         self.native = native.Operation(opcode, data, len(data))
-        if value is not None:
+        if value is not None or opcode in TAKE_A_VALUE:
             self.native.value = data = encode_value(value)
             self.native.value_size = len(data)
         if version:

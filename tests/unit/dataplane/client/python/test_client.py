@@ -58,6 +58,17 @@ class Clients(unittest.TestCase):
             with self.subTest(arguments), self.assertRaisesRegex(ValueError, "timeout is 0.001 to 25 seconds"):
                 godwit.Client(self.address, **arguments)
 
+    def test_an_argument_of_a_wrong_type_is_a_type_error_that_states_the_rule(self):
+        for client in godwit.Client(self.address, connect_timeout=0), godwit.AsyncClient(self.address):
+            for name, *arguments in (("set", "k", None), ("append", "k", None), ("set", "k", b"", "60"), ("cas", "k", b"", None),
+                                     ("increment", "k", 1.5), ("get_many", "key"), ("delete_many", "key"), ("execute", ["get"]),
+                                     ("set_many", [("k", b"")]), ("set_many", {"k": None}), ("set_many", {"k": b""}, "60")):
+                with self.subTest(name), self.assertRaisesRegex(TypeError, " (is|are) .*, not "):
+                    getattr(client, name)(*arguments)
+        for options in {"timeout": None}, {"local_address": ("127.0.0.1", 0)}, {"login": "secret"}:
+            with self.subTest(options), self.assertRaisesRegex(TypeError, " is .*, not "):
+                godwit.Client(self.address, **options)
+
     def test_a_closed_client_says_so(self):
         client = godwit.Client(self.address, connect_timeout=0)
         client.close()
@@ -84,6 +95,17 @@ class AsyncClients(unittest.TestCase):
             async with godwit.AsyncClient(self.address, timeout=0.05) as client:
                 return await asyncio.gather(client.get("k"), client.set("k", b"v"), return_exceptions=True)
         self.assertEqual([type(result) for result in asyncio.run(call())], [godwit.UnavailableError] * 2)
+
+    def test_a_task_passes_on_the_error_and_the_cancellation_of_its_call(self):
+        async def run():
+            async with godwit.AsyncClient(self.address, timeout=0.05) as client:
+                for begin in lambda: client.get("k"), lambda: client.get_many(["k"]):
+                    call = begin()
+                    asyncio.create_task(call).cancel()
+                    with self.assertRaises(godwit.UnavailableError):
+                        await asyncio.create_task(begin())
+                    self.assertTrue(call.cancelled())
+        asyncio.run(run())
 
     def test_closing_ends_the_calls_that_wait(self):
         async def call():
