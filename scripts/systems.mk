@@ -21,7 +21,7 @@ ARM_MAKE = PKG_CONFIG_SYSROOT_DIR=$(ARM_ROOT) PKG_CONFIG_LIBDIR=$(ARM_LIBDIR)/pk
 $(ARM_ROOT)/unpacked: scripts/debian/control
 	rm -rf $(@D)
 	tests/deb/make-root "$$(. /etc/os-release && echo "$$VERSION_CODENAME")" $(@D) --variant=extract --architectures=arm64 \
-		--include="libc6-dev $$(sed -n '/^Build-Depends/,/^[A-Z]/p' $< | grep -vF '[amd64]' | grep -o 'lib[a-z0-9.-]*-dev' | xargs)"
+		--include="libc6-dev $$(sed -n '/^Build-Depends/,/^[A-Z]/p' $< | grep -vF '[amd64]' | sed 's/[^ ]* | //' | grep -o 'lib[a-z0-9.-]*-dev' | xargs)"
 	rm -rf $(addprefix $(@D)/,dev tmp var)
 	find $(ARM_LIBDIR) -maxdepth 1 -lname '/*' -exec sh -c 'ln -sf "$(@D)$$(readlink "$$0")" "$$0"' {} \;
 	find $(ARM_LIBDIR)/dpdk/pmds-*/ -name 'librte_*' | grep -vE '_(bus_(pci|vdev)|mempool_ring|net_(memif|null|ring|tap))\.' | xargs rm

@@ -44,3 +44,27 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make demo
       - run: make CC=clang BUILD=build/clang
+
+  # These systems build and run the unit tests. Their newer compilers may warn of more, which is no error here.
+  other-systems:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - image: ubuntu:24.04
+            prepare: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make
+          - image: fedora:43
+            prepare: dnf install -y git-core make
+          - image: almalinux:10 # a rebuild of RHEL that needs no subscription
+            prepare: dnf install -y dnf-plugins-core epel-release git-core make && dnf config-manager --set-enabled crb
+    container:
+      image: ${{ matrix.image }}
+      options: --privileged
+    steps:
+      - run: ${{ matrix.prepare }}
+      - uses: actions/checkout@v5
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make deps
+      - run: make WERROR= install unit

@@ -12,11 +12,14 @@
 #define ITEMS "/v1/items/"
 
 /* Returns what follows the scheme; NULL if the header has another one. */
-static const char *behind(const char *authorization, const char *scheme)
+const char *admin_access_credentials(const char *authorization, const char *scheme)
 {
-	size_t size = strlen(scheme);
+	const size_t size = strlen(scheme);
 
-	return strncasecmp(authorization, scheme, size) == 0 ? authorization + size : NULL;
+	if (!authorization || strncasecmp(authorization, scheme, size) != 0 ||
+	    authorization[size] != ' ')
+		return NULL;
+	return authorization + size + strspn(authorization + size, " ");
 }
 
 static const struct user *find_by_basic(const struct users *users, const char *encoded)
@@ -39,9 +42,9 @@ const struct user *admin_access_user(const struct users *users, const struct adm
 
 	if (!call->authorization && call->tls)
 		proof = tls_stream_proof(call->tls);
-	else if (call->authorization && (given = behind(call->authorization, "Bearer ")))
+	else if ((given = admin_access_credentials(call->authorization, "Bearer")))
 		proof = user_proof_of(USER_BY_SECRET, given, strlen(given));
-	else if (call->authorization && (given = behind(call->authorization, "Basic ")))
+	else if ((given = admin_access_credentials(call->authorization, "Basic")))
 		return find_by_basic(users, given);
 	return proof.kind != USER_BY_NOTHING ? users_find(users, &proof) : NULL;
 }

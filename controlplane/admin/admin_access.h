@@ -6,6 +6,11 @@
 #include "controlplane/admin/admin_http.h"
 #include "dataplane/access/access_users.h"
 
+/* Returns what follows 'scheme', in any case, in an Authorization header. Returns NULL if the header
+ * is NULL or has another scheme.
+ */
+const char *admin_access_credentials(const char *authorization, const char *scheme);
+
 /* Finds the user by "Bearer SECRET" or by Basic authentication; without that header, by the client's certificate. NULL: there is none.
  * Lines with the proof 'none', and passwords of memcached.password_file, do not count for HTTP.
  */

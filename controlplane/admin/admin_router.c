@@ -158,14 +158,11 @@ static bool is_local_host(const char *host)
 
 static bool is_token_right(const struct admin_router *router, const char *authorization)
 {
-	static const char scheme[] = "Bearer ";
+	const char *token = admin_access_credentials(authorization, "Bearer");
 	struct secret_token given;
 	bool is_right;
 
-	if (!authorization || strncmp(authorization, scheme, sizeof(scheme) - 1) != 0)
-		return false;
-	authorization += sizeof(scheme) - 1;
-	is_right = secret_token_set(&given, authorization, strlen(authorization)) &&
+	is_right = token && secret_token_set(&given, token, strlen(token)) &&
 		   sodium_memcmp(given.text, router->token.text, sizeof(given.text)) == 0;
 	sodium_memzero(&given, sizeof(given));
 	return is_right;
@@ -279,12 +276,15 @@ static bool find_destination(const struct admin_router *router, const struct adm
 		return false;
 	if (is_page || to->route)
 		return true;
-	if (to->pattern)
+	if (to->pattern) {
 		admin_reply_error(reply, 405, "this path takes %s", to->allowed);
-	else
-		admin_reply_error(reply, 404,
-				  "no such path; there are /v1/status, /v1/counters, "
-				  "/metrics, ...");
+		admin_reply_header(reply, "Allow", "%s%s", to->allowed,
+				   strstr(to->allowed, "GET") ? ", HEAD" : "");
+	} else {
+		admin_reply_error(
+			reply, 404,
+			"no such path; there are /v1/status, /v1/counters, /metrics, ...");
+	}
 	return false;
 }
 

@@ -33,6 +33,43 @@ static bool turn_json_into_text(struct admin_reply *reply)
 	return is_done;
 }
 
+/* HTTP allows an empty reason, which a status without a row gets. */
+static const char *reason_of(int status)
+{
+	static const struct {
+		int status;
+		const char *reason;
+	} rows[] = { { 200, "OK" },
+		     { 201, "Created" },
+		     { 202, "Accepted" },
+		     { 204, "No Content" },
+		     { 304, "Not Modified" },
+		     { 400, "Bad Request" },
+		     { 401, "Unauthorized" },
+		     { 403, "Forbidden" },
+		     { 404, "Not Found" },
+		     { 405, "Method Not Allowed" },
+		     { 409, "Conflict" },
+		     { 411, "Length Required" },
+		     { 412, "Precondition Failed" },
+		     { 413, "Payload Too Large" },
+		     { 415, "Unsupported Media Type" },
+		     { 422, "Unprocessable Entity" },
+		     { 429, "Too Many Requests" },
+		     { 500, "Internal Server Error" },
+		     { 501, "Not Implemented" },
+		     { 502, "Bad Gateway" },
+		     { 503, "Service Unavailable" },
+		     { 504, "Gateway Timeout" },
+		     { 507, "Insufficient Storage" } };
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		if (rows[i].status == status)
+			return rows[i].reason;
+	}
+	return "";
+}
+
 static bool write_head(const struct admin_reply *reply, const struct http_request *request,
 		       bool is_last, struct evbuffer *output)
 {
@@ -42,13 +79,12 @@ static bool write_head(const struct admin_reply *reply, const struct http_reques
 	bool is_done;
 
 	evutil_date_rfc1123(date, sizeof(date), NULL);
-	is_done =
-		evbuffer_add_printf(
-			output, "HTTP/1.%d %d %s\r\n" HEADERS_OF_ALL "Content-Type: %s\r\n%s%s",
-			!request->is_version_1_0, status, http_status_str((enum http_status)status),
-			reply->content_type ? reply->content_type : "text/plain",
-			is_last ? "Connection: close\r\n" : staying,
-			status == 401 ? "WWW-Authenticate: Bearer\r\n" : "") > 0;
+	is_done = evbuffer_add_printf(
+			  output, "HTTP/1.%d %d %s\r\n" HEADERS_OF_ALL "Content-Type: %s\r\n%s%s",
+			  !request->is_version_1_0, status, reason_of(status),
+			  reply->content_type ? reply->content_type : "text/plain",
+			  is_last ? "Connection: close\r\n" : staying,
+			  status == 401 ? "WWW-Authenticate: Bearer\r\n" : "") > 0;
 	for (uint32_t i = 0; i < reply->header_count; i++) {
 		const struct admin_reply_header *header = &reply->headers[i];
 

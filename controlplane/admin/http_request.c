@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* This file splits a head into its lines. The library http-parser gets the version and the headers that say where the body and the connection
+/* This file splits a head into its lines. The parser library gets the version and the headers that say where the body and the connection
  * end, and then reads the body. It does not see the target and the other headers, because it refuses some that clients send, such as a key
  * with blanks. It is never given more bytes than there is room for, so its callbacks only copy.
  */
@@ -16,6 +16,8 @@
 
 /* The room for a head grows in such steps. */
 #define HEAD_PIECE_SIZE 512u
+/* This limits a chunk's extensions, and the trailers. llhttp has no limit of its own. */
+#define CHUNK_GAP_SIZE_MAX (80u << 10)
 #define NO_MEMORY "out of memory"
 
 /* ---- the parser's callbacks ---- */
@@ -39,30 +41,22 @@ static int on_chunk_size(http_parser *parser)
 	return 0;
 }
 
-static int on_end_of_part(http_parser *parser)
+static int on_end(http_parser *parser)
 {
 	struct http_request *request = parser->data;
 
-	request->step = request->path ? HTTP_STEP_END : HTTP_STEP_HEAD;
-	http_parser_pause(parser, 1);
-	return 0;
+	request->step = HTTP_STEP_END;
+	return http_library_stop(parser);
 }
 
 /* Trailers have no callback, so that none can stand in for a header that was judged. */
+static const http_parser_settings callbacks = { .on_body = on_body,
+						.on_chunk_header = on_chunk_size,
+						.on_message_complete = on_end };
+
 static size_t parse(struct http_request *request, const char *bytes, size_t size)
 {
-	static const http_parser_settings callbacks = { .on_headers_complete = on_end_of_part,
-							.on_body = on_body,
-							.on_chunk_header = on_chunk_size,
-							.on_message_complete = on_end_of_part };
-	http_parser *parser = &request->parser;
-	const size_t taken = http_parser_execute(parser, &callbacks, bytes, size);
-
-	if (HTTP_PARSER_ERRNO(parser) == HPE_PAUSED)
-		http_parser_pause(parser, 0);
-	if (HTTP_PARSER_ERRNO(parser) != HPE_OK)
-		request->problem = http_errno_description(HTTP_PARSER_ERRNO(parser));
-	return taken;
+	return http_library_parse(&request->parser, &callbacks, bytes, size, &request->problem);
 }
 
 /* Gives the parser one line of the head, unless 'rest' is absent or empty. */
@@ -121,22 +115,43 @@ static const char *list_fields(struct http_request *request)
 	return NULL;
 }
 
-/* Finds the value of a header, or NULL. Returns false if a proxy could read another value, because the header is repeated with a different one,
- * or its name is followed by a blank or a control character.
+/* Refuses a blank or a control character in the name of a header that can change what a request
+ * does. The node would overlook that header, while its sender or a proxy relies on it.
+ */
+static const char *check_names(const struct http_request *request)
+{
+	static const char *const starts[] = {
+		"Host",     "Authorization", "Connection", "Expect", "Transfer-Encoding",
+		"Content-", "If-",           "Godwit-"
+	};
+	const struct evkeyval *field;
+
+	TAILQ_FOREACH (field, &request->headers, next) {
+		const char *odd = field->key;
+
+		while (isgraph((unsigned char)*odd))
+			odd++;
+		for (size_t i = 0; *odd && i < sizeof(starts) / sizeof(starts[0]); i++) {
+			if (strncasecmp(field->key, starts[i], strlen(starts[i])) == 0)
+				return "expected the colon directly behind the name of a header";
+		}
+	}
+	return NULL;
+}
+
+/* Finds the value of a header, or NULL. Returns false if a proxy could read another value, because
+ * the header is repeated with a different one.
  */
 static bool find_sure_value(const struct http_request *request, const char *name,
 			    const char **value)
 {
-	const size_t size = strlen(name);
 	const struct evkeyval *field;
 
 	*value = NULL;
 	TAILQ_FOREACH (field, &request->headers, next) {
-		if (strncasecmp(field->key, name, size) != 0 ||
-		    isgraph((unsigned char)field->key[size]))
+		if (strcasecmp(field->key, name) != 0)
 			continue;
-		if (field->key[size] != '\0' || !field->value[0] ||
-		    (*value && strcasecmp(*value, field->value) != 0))
+		if (*value && strcasecmp(*value, field->value) != 0)
 			return false;
 		*value = field->value;
 	}
@@ -149,18 +164,20 @@ static const char *read_framing(struct http_request *request)
 	const char *length, *encoding;
 
 	if (!find_sure_value(request, "Content-Length", &length) ||
-	    !find_sure_value(request, "Transfer-Encoding", &encoding) || (length && encoding))
+	    !find_sure_value(request, "Transfer-Encoding", &encoding) ||
+	    (length && (encoding || !length[0])))
 		return "the length of the body is unclear: send one Content-Length, or chunks";
 	if (encoding && strcasecmp(encoding, "chunked") != 0)
 		return "the only Transfer-Encoding is chunked";
 	parse_line(request, "Transfer-Encoding: ", encoding);
 	parse_line(request, "Content-Length: ", length);
 	parse_line(request, "Connection: ", evhttp_find_header(&request->headers, "Connection"));
-	parse(request, "\r\n", 2);
+	parse(request, "\r", 1);
+	request->step = HTTP_STEP_HEAD;
 	request->is_chunked = encoding != NULL;
 	request->expected = '\n'; /* The body begins with the newline that ends the head. */
 	request->announced_size = length ? parser->content_length : 0;
-	request->keeps_alive = http_should_keep_alive(parser);
+	request->keeps_alive = http_library_keeps_alive(parser);
 	return request->problem;
 }
 
@@ -196,15 +213,16 @@ static const char *read_target(struct http_request *request)
 static const char *read_head(struct http_request *request)
 {
 	const struct evkeyvalq *headers = &request->headers;
-	const char *problem = list_fields(request) ?: read_framing(request) ?: check_range(request);
+	const char *problem = list_fields(request) ?: check_names(request) ?: read_framing(request) ?: check_range(request);
 	const char *expectation = evhttp_find_header(headers, "Expect");
 
 	if (problem)
 		return problem;
+	if (!find_sure_value(request, "Host", &request->call.host))
+		return "the request names two hosts: send one Host header";
 	request->awaits_continue = !request->is_version_1_0 && expectation &&
 				   strcasecmp(expectation, "100-continue") == 0;
 	request->call.headers = headers;
-	request->call.host = evhttp_find_header(headers, "Host");
 	request->call.authorization = evhttp_find_header(headers, "Authorization");
 	request->call.content_type = evhttp_find_header(headers, "Content-Type");
 	return read_target(request);
@@ -289,14 +307,14 @@ static const char *take_line(struct http_request *request, const char *bytes, si
 	request->text_size += *taken;
 	request->head_size += *taken;
 	problem = end ? end_line(request) : NULL;
-	/* The parser has paused before the newline that ends the head, and gets it with the body. */
+	/* The parser gets the newline that ends the head with the body. */
 	*taken -= request->step == HTTP_STEP_HEAD;
 	return problem;
 }
 
 /* ---- chunks ---- */
 
-/* The library takes any two bytes for the end of a chunk, and reads past a line feed behind a
+/* http-parser takes any two bytes for the end of a chunk, and reads past a line feed behind a
  * chunk's size. A proxy could find another end of such a body, so the line ends are checked here.
  */
 static size_t parse_chunks(struct http_request *request, const char *bytes, size_t size)
@@ -305,7 +323,12 @@ static size_t parse_chunks(struct http_request *request, const char *bytes, size
 		size = parse(request, bytes, MIN(size, request->chunk_left));
 		request->chunk_left -= size;
 		request->expected = '\r';
+		request->chunk_gap_size = 0;
 		return size;
+	}
+	if (++request->chunk_gap_size > CHUNK_GAP_SIZE_MAX) {
+		request->problem = "a chunk's extensions and the trailers may have at most 80 KiB";
+		return 0;
 	}
 	if (request->expected ? bytes[0] != request->expected
 			      : bytes[0] == '\n' && !request->is_in_trailer) {
@@ -347,15 +370,16 @@ bool http_request_lacks_length(const struct http_request *request, const char *b
 {
 	static const http_parser_settings no_callbacks;
 	const char *blank = memchr(bytes, ' ', size);
+	const char *problem = NULL;
 	http_parser next;
 
 	if (request->call.method == ADMIN_GET || request->is_chunked ||
 	    evhttp_find_header(&request->headers, "Content-Length"))
 		return false;
-	http_parser_init(&next, HTTP_REQUEST);
-	http_parser_execute(&next, &no_callbacks, bytes,
-			    blank ? (size_t)(blank + 1 - bytes) : size);
-	return HTTP_PARSER_ERRNO(&next) != HPE_OK;
+	http_library_init(&next, &no_callbacks);
+	http_library_parse(&next, &no_callbacks, bytes, blank ? (size_t)(blank + 1 - bytes) : size,
+			   &problem);
+	return problem != NULL;
 }
 
 bool http_request_allow_body(struct http_request *request, size_t size)
@@ -388,7 +412,7 @@ size_t http_request_head_memory(const struct http_request *request)
 void http_request_init(struct http_request *request)
 {
 	*request = (struct http_request){ .method_name = "-" };
-	http_parser_init(&request->parser, HTTP_REQUEST);
+	http_library_init(&request->parser, &callbacks);
 	request->parser.data = request;
 	TAILQ_INIT(&request->headers);
 }

@@ -3,9 +3,8 @@
 #ifndef CONTROLPLANE_ADMIN_HTTP_REQUEST_H
 #define CONTROLPLANE_ADMIN_HTTP_REQUEST_H
 
-#include <http_parser.h>
-
 #include "controlplane/admin/admin_http.h"
+#include "controlplane/admin/http_library.h"
 
 /* The ends of the lines do not count, and may have as many bytes again. */
 #define HTTP_HEAD_SIZE_MAX (16u << 10)
@@ -45,6 +44,8 @@ struct http_request {
 	char *body;
 	/* So many bytes of the current chunk's data have yet to come. */
 	uint64_t chunk_left;
+	/* So many bytes have come since the last data of a chunk. */
+	uint32_t chunk_gap_size;
 	/* The next byte outside a chunk's data must be this one, unless it is 0. */
 	char expected;
 	bool is_in_trailer;

@@ -93,6 +93,8 @@ test_an_ordinary_user_installs_into_a_folder_of_their_own() {
 	expect_equal "exit code" "$(code_of as_user "${make[@]}" install PREFIX=/usr)" 2
 	# shellcheck disable=SC2016 # the message has it
 	expect_match "hint" "$(cat "$WORK/output")" 'make install PREFIX=\$HOME/opt'
+	env -i -C "$WORK/clone" PATH="$PATH" "${make[@]}" install DESTDIR="$WORK/by-root"
+	expect_equal "what root has left in the clone" "$(find "$WORK/clone" -user 0)" ""
 	expect_equal "exit code" "$(code_of as_user "${make[@]}" install PREFIX="$prefix")" 0
 	expect_equal "complaints" "$(cat "$WORK/output")" ""
 	expect_equal "the unit's program" "$(sed -n 's/^ExecStart=//p' "$prefix/lib/systemd/system/godwitd.service")" \
@@ -126,6 +128,21 @@ test_sudo_is_used_for_missing_packages_alone() {
 	fake sudo 'exit 1'
 	expect_equal "exit code" "$(code_of as_user scripts/install-deps test)" 1
 	expect_match "hint" "$(cat "$WORK/output")" 'missing packages: ruby.*Let root run this.*: /.*/clone/scripts/install-deps test$'
+}
+
+test_a_system_with_dnf_gets_its_own_names() {
+	make_clone
+	fake sudo 'exec "$@"'
+	fake dpkg-query 'exit 127'
+	fake rpm '[ "$4" != lua-devel ]'
+	fake dnf 'echo "$*" >>calls'
+	as_user scripts/install-deps >"$WORK/output"
+	expect_equal "calls" "$(cat "$WORK/clone/calls")" "-q install -y lua-devel"
+	fake dnf 'exit 1'
+	expect_equal "exit code" "$(code_of as_user scripts/install-deps)" 1
+	expect_match "hint" "$(cat "$WORK/output")" 'CRB and EPEL'
+	printf 'Name: Lua\nDescription: Lua\nVersion: 5.4.6\n' >"$WORK/fakes/lua.pc"
+	expect_equal "Lua's name" "$(as_user env PKG_CONFIG_LIBDIR="$WORK/fakes" make -s --eval 'name:; @echo $(PKG_LUA)' name)" lua
 }
 
 test_without_root_cases_are_counted_as_skipped() {

@@ -278,7 +278,7 @@ static void a_token_is_asked_for(void)
 			401);
 	CU_ASSERT_EQUAL(status_of(&f, CALL(ADMIN_GET, "/none", .authorization = "Bearer x")), 401);
 	CU_ASSERT_EQUAL(status_of(&f, CALL(ADMIN_GET, "/v1/thing", .host = "node.example",
-					   .authorization = "Bearer 0123456789abcdef")),
+					   .authorization = "bearer  0123456789abcdef")),
 			0);
 	CU_ASSERT_EQUAL(f.seen.calls, 1);
 	fixture_fini(&f);

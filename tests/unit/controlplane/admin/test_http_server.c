@@ -196,6 +196,7 @@ static void chunks_and_heads_have_limits(void)
 	say(client, PUT_CHUNKS "3;x=y\r\n\n\r\r\r\n0\r\nNote: 1\n\n");
 	CU_ASSERT(hears(client, "got 3."));
 	CU_ASSERT(hears(client_with(PUT_CHUNKS "ffffff\r\n", VALUE_SIZE + 1), " 413 "));
+	CU_ASSERT(hears(client_with(PUT_CHUNKS "0\r\nLong: ", 83000), " 400 "));
 	CU_ASSERT(hears(client_with(PUT "Long: ", 17000), "at most 16384 bytes"));
 	end();
 }
@@ -500,6 +501,23 @@ static void a_connection_between_small_requests_is_spared(void)
 	end();
 }
 
+static void a_header_that_could_be_read_in_two_ways_is_refused(void)
+{
+	begin();
+	CU_ASSERT(hears(client_with(PUT "Host: a\r\nhost: b\r\n\r\n", 0), "two hosts"));
+	CU_ASSERT(hears(client_with(PUT "Host : a\r\n\r\n", 0), " 400 "));
+	CU_ASSERT(hears(client_with(PUT "If-None-Match\t: *\r\n\r\n", 0), " 400 "));
+	CU_ASSERT_EQUAL(stage.calls, 0);
+	end();
+}
+
+static void a_wrong_method_learns_the_right_ones(void)
+{
+	begin();
+	CU_ASSERT(hears(client_with("PUT /order" LOGIN "\r\n", 0), "\r\nAllow: POST\r\n"));
+	end();
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -523,6 +541,8 @@ int main(void)
 		UNIT_TEST(a_connection_between_small_requests_is_spared),
 		UNIT_TEST(a_path_may_have_blanks_and_a_head_many_lines),
 		UNIT_TEST(large_json_waits_for_the_memory_to_parse_it),
+		UNIT_TEST(a_header_that_could_be_read_in_two_ways_is_refused),
+		UNIT_TEST(a_wrong_method_learns_the_right_ones),
 		{ NULL, NULL },
 	};
 
