@@ -49,7 +49,7 @@ static struct item_list list_items(const struct partition *partition)
 	while (!partition_scan_is_done(&scan)) {
 		if (partition_scan_next(partition, &scan, 1, &item, 1) == 1 &&
 		    !(item_flags(item) & ITEM_TOMBSTONE) &&
-		    !partition_is_flushed(partition, item, 0))
+		    item->version > partition_flushed(partition))
 			list.items[list.count++] = item;
 	}
 	qsort(list.items, list.count, sizeof(const struct item *), compare_items);
