@@ -86,7 +86,7 @@ static const struct {
 	const char *help;
 	double (*value)(const struct report_worker *worker);
 } gauges[] = {
-	{ "godwit_items", "gauge", "Items stored.", items },
+	{ "godwit_items", "gauge", "Items stored, including replicas.", items },
 	{ "godwit_item_bytes", "gauge", "Bytes of keys and values stored.", item_bytes },
 	{ "godwit_item_allocated_bytes", "gauge", "Bytes of memory that items use.",
 	  allocated_bytes },

@@ -11,6 +11,7 @@
 #include "controlplane/admin/metrics_text.h"
 #include "controlplane/admin/security_routes.h"
 #include "controlplane/cluster/contract.h"
+#include "storage/partition.h"
 
 /* Too large for the stack. */
 struct measured {
@@ -94,6 +95,24 @@ static void metrics_load_write(const struct inspection *inspection, struct metri
 	metrics_print(text, "godwit_balance_moves{kind=\"limit\"} %u\n", view.moves_per_hour);
 }
 
+static void write_owned_items(const struct inspection *inspection, struct metrics_text *text)
+{
+	const struct partition_set *held = cluster_held(inspection->cluster);
+	uint64_t items = 0;
+
+	for (uint32_t p = partition_set_next(held, 0); p < PARTITION_COUNT_MAX;
+	     p = partition_set_next(held, p + 1)) {
+		struct partition_stats stats;
+
+		partition_stats(dataplane_partition(inspection->dataplane, p), &stats);
+		items += stats.client_items;
+	}
+	metrics_begin(
+		text, "godwit_owned_items", "gauge",
+		"Items of the partitions that this node owns. Their sum counts each key once.");
+	metrics_print(text, "godwit_owned_items %" PRIu64 "\n", items);
+}
+
 void inspect_metrics(void *context, const struct admin_request *request, struct admin_reply *reply)
 {
 	const struct inspection *inspection = context;
@@ -106,6 +125,7 @@ void inspect_metrics(void *context, const struct admin_request *request, struct 
 	measure(inspection, measured);
 	metrics_page_write(&measured->report, &text);
 	metrics_details_write(&measured->details, &text);
+	write_owned_items(inspection, &text);
 	if (inspection->balancer)
 		metrics_load_write(inspection, &text);
 	metrics_health_write(inspection->cluster, inspection->snapshots, &text);

@@ -87,7 +87,7 @@ test_metrics_are_as_prometheus_wants_them() {
 test_dashboard_alerts_and_runbook_use_names_that_exist() {
 	local name files=("$TOP"/scripts/monitoring/{dashboard.json,alerts.yaml} "$TOP/docs/reference/monitoring.md")
 	net_create a
-	socket_node 1 --set storage.snapshot="$WORK/snapshot"
+	socket_node 1 --set storage.snapshot="$WORK/snapshot" --set resp.listen=6379 --set memcached.listen=11211
 	expect_equal "its problem" "$(metric 'godwit_problem{kind="no_cluster"}')" 1
 	in_net a curl -s -f http://127.0.0.1:7780/metrics >"$WORK/metrics"
 	python3 "$TOP/tests/integration/exposition.py" <"$WORK/metrics" || fail "the page is wrong"
@@ -97,6 +97,10 @@ test_dashboard_alerts_and_runbook_use_names_that_exist() {
 	while read -r name; do
 		grep -qF "\"$name\"" "$WORK/metrics" "$TOP"/controlplane/{cluster,health}/*.c || fail "no label has the value $name"
 	done < <(grep -ohP '(kind|reason|result|role|status)[=!]~?\\?"\K[a-z_|]+' "${files[@]}" | tr '|' '\n' | sort -u)
+	while read -r name; do
+		grep -qw "$name" "${files[0]}" || fail "an alert uses $name, and no panel shows it"
+	done < <(grep -o 'godwit_[a-z_]*' "${files[1]}")
+	expect_equal "panels with a description" "$(grep -c '"description"' "${files[0]}")" "$(grep -c '"gridPos"' "${files[0]}")"
 	expect_equal "sections of the runbook" "$(sed -n '/^## Alerts/,/^## /s/^### //p' "$TOP/docs/operations.md")" "$(sed -n 's/.*- alert: //p' "${files[1]}")"
 }
 
@@ -122,6 +126,20 @@ test_one_node_tells_of_all() {
 	ctl a slow --limit 3s >/dev/null
 	expect_match "the limit at the other node" "$(ctl a --admin 127.0.0.2 -o json slow)" '"limit_us": 3000000'
 	expect_match "moves" "$(metric godwit_migrations_out_done_total)" '^[1-9]'
+}
+
+# sum_is METRIC NUMBER: over the three nodes of a playground.
+sum_is() {
+	[ "$(in_net a curl -s http://127.0.0.{1,2,3}:7780/metrics | awk "/^$1[ {]/"' { sum += $2 } END { print sum }')" = "$2" ]
+}
+
+test_the_dashboard_counts_each_key_and_each_write_once() {
+	net_create a
+	start_playground --set storage.memory=32M
+	seq -f 'set key:%g value' 100 | in_net a redis-cli >"$WORK/output"
+	wait_until 20 sum_is godwit_items 200
+	wait_until 20 sum_is "$(grep -oP '"Items", "expr": "sum\(\K\w+' "$TOP/scripts/monitoring/dashboard.json")" 100
+	wait_until 20 sum_is godwit_operations_total 100
 }
 
 run_tests

@@ -27,7 +27,9 @@ for panel in json.load(sys.stdin)["panels"]:
 test_each_panel_has_data_and_a_lost_link_raises_its_alert() {
 	local query
 	net_create a
-	node_start a --set storage.snapshot="$WORK/snapshot"
+	"$GODWITCTL" secure init "$WORK/secrets" 127.0.0.1 >"$WORK/output"
+	node_start a --set storage.snapshot="$WORK/snapshot" --set resp.listen=6379 --set memcached.tls_listen=11212 \
+		--set tls.certificate_file="$WORK/secrets/node.pem" --set tls.key_file="$WORK/secrets/node.key"
 	cat >"$WORK/prometheus.yaml" <<-END
 		global: {scrape_interval: 1s, evaluation_interval: 1s}
 		rule_files: ["$TOP/scripts/monitoring/alerts.yaml"]
