@@ -28,18 +28,33 @@ static void print_key(struct ctl *ctl, const json_t *key, bool is_exact)
 	free(bytes);
 }
 
+/* Explains an empty result to somebody who has given a pattern, as Redis takes them. */
+static void explain_no_keys(struct ctl *ctl, int argc, char **argv)
+{
+	const char *wildcard = argc == 2 ? strpbrk(argv[1], "*?[") : NULL;
+
+	if (wildcard)
+		command_fail(ctl, CTL_OK,
+			     "no key begins with '%s'. This command takes a prefix and no pattern: "
+			     "try '%.*s'",
+			     argv[1], (int)(wildcard - argv[1]), argv[1]);
+}
+
 static enum ctl_exit run_keys(struct ctl *ctl, int argc, char **argv)
 {
 	struct key_listing listing;
 	enum ctl_exit code = key_listing_open(&listing, ctl, argc, argv, KEY_LISTING_KEYS);
 	const json_t *key;
-	size_t i;
+	size_t i, count = 0;
 
 	while (key_listing_next(&listing, &code)) {
+		count += json_array_size(json_object_get(listing.page, "keys"));
 		json_array_foreach(json_object_get(listing.page, "keys"), i, key)
 			print_key(ctl, key, ctl->is_redirected);
 	}
 	key_listing_close(&listing);
+	if (code == CTL_OK && count == 0)
+		explain_no_keys(ctl, argc, argv);
 	return code;
 }
 
@@ -54,6 +69,8 @@ static enum ctl_exit run_count(struct ctl *ctl, int argc, char **argv)
 	key_listing_close(&listing);
 	if (code != CTL_OK)
 		return code;
+	if (count == 0)
+		explain_no_keys(ctl, argc, argv);
 	fprintf(ctl->out,
 		ctl->output == CTL_OUTPUT_JSON ? "{\"count\": %" PRIu64 "}\n" : "%" PRIu64 "\n",
 		count);
@@ -112,6 +129,8 @@ static enum ctl_exit run_largest(struct ctl *ctl, int argc, char **argv)
 			note_size(&largest, key);
 	}
 	key_listing_close(&listing);
+	if (code == CTL_OK && largest.count == 0)
+		explain_no_keys(ctl, argc, argv);
 	if (code == CTL_OK)
 		print_largest(ctl, &largest);
 	for (i = 0; i < largest.count; i++)

@@ -15,6 +15,7 @@
 #include "controlplane/ctl/request_view.h"
 #include "controlplane/ctl/snapshot_spool.h"
 #include "controlplane/membership/partition_set.h"
+#include "controlplane/membership/state_sender.h"
 #include "storage/snapshot_salvage.h"
 
 #define PATH "/v1/snapshot"
@@ -163,8 +164,24 @@ static enum ctl_exit run_save(struct ctl *ctl, int argc, char **argv)
 
 /* ---- files ---- */
 
-/* CTL_NO: it is damaged, and the rest was read. */
-static enum ctl_exit read_file(struct ctl *ctl, struct snapshot_salvage *salvage, const char *path)
+static void read_member(const char *path, char member[NODE_NAME_SIZE])
+{
+	struct snapshot_info info = { 0 };
+	struct snapshot_reader reader;
+
+	if (snapshot_reader_open(&reader, path) == SNAPSHOT_GOOD)
+		snapshot_reader_info(&reader, &info);
+	if (!info.cluster || !state_sender_name(info.cluster, info.cluster_size, member))
+		member[0] = '\0';
+	snapshot_info_free(&info);
+	snapshot_reader_close(&reader);
+}
+
+/* CTL_NO: it is damaged, and the rest was read. Unless 'member' is NULL, it gets the name of the
+ * member that has saved a whole file.
+ */
+static enum ctl_exit read_file(struct ctl *ctl, struct snapshot_salvage *salvage, const char *path,
+			       char *member)
 {
 	struct snapshot_spool spool;
 	enum ctl_exit code = snapshot_spool_open(&spool, ctl, path);
@@ -172,6 +189,8 @@ static enum ctl_exit read_file(struct ctl *ctl, struct snapshot_salvage *salvage
 
 	if (code == CTL_OK)
 		outcome = snapshot_salvage(salvage, spool.path);
+	if (member && outcome == SNAPSHOT_GOOD)
+		read_member(spool.path, member);
 	snapshot_spool_close(&spool);
 	if (code != CTL_OK)
 		return code;
@@ -231,8 +250,13 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 	if (argc < 2)
 		return command_usage(ctl, "expected one file, or several");
 	for (int i = 1; i < argc; i++) {
-		enum ctl_exit code = read_file(ctl, &salvage, argv[i]);
+		char member[NODE_NAME_SIZE] = "";
+		enum ctl_exit code = read_file(ctl, &salvage, argv[i], member);
 
+		if (member[0] && ctl->output == CTL_OUTPUT_TABLE &&
+		    (ctl->is_wide || !ctl->is_redirected))
+			printable_line(ctl->out, "%s was saved under node.name %s.", argv[i],
+				       member);
 		if (code == CTL_ERROR)
 			return code;
 		if (code != CTL_OK)
@@ -287,7 +311,7 @@ static enum ctl_exit run_export(struct ctl *ctl, int argc, char **argv)
 	if (argc != 2)
 		return command_usage(ctl, "expected one file");
 	progress_init(&printer.progress, ctl, "exported", true);
-	code = read_file(ctl, &salvage, argv[1]);
+	code = read_file(ctl, &salvage, argv[1], NULL);
 	if (fflush(ctl->out) != 0)
 		printer.error = errno;
 	if (printer.error != 0)
@@ -314,6 +338,7 @@ const struct command commands_snapshots[] = {
 	{ "snapshot check", "FILE...", "verify snapshot files and count their items",
 	  "Needs no node. The exit code is 1 if a file is damaged, or if several files are given "
 	  "and none of them has some partition.\n"
+	  "On a terminal or with --wide, it names the member that has saved each file.\n"
 	  "A whole file is not a complete backup: it has only what its node owned at that moment. "
 	  "Use godwitctl backup for that.\n" PIPE_DETAILS,
 	  run_check, COMMAND_LOOKS },

@@ -12,6 +12,10 @@
 #include "controlplane/util/printable.h"
 
 #define LEFT_OUT " (More of this kind are left out.)"
+/* Every finding that offers --is-off says what it costs, because it may be shown alone. */
+#define IS_OFF_WARNING                                                                             \
+	". Warning: --is-off gives up the data that only that node has, and splits the cluster "   \
+	"if the node still runs"
 
 static uint32_t count_kind(const struct findings *findings, const char *kind)
 {
@@ -62,6 +66,9 @@ __attribute__((format(printf, 4, 0))) static void add_finding(struct findings *f
 	problem->cause = NULL;
 	problem->is_notice = is_notice;
 	vsnprintf(problem->text, sizeof(problem->text), format, arguments);
+	if (strstr(problem->text, "--is-off"))
+		snprintf(problem->text + strlen(problem->text),
+			 sizeof(problem->text) - strlen(problem->text), IS_OFF_WARNING);
 	printable_mend_utf8(problem->text);
 }
 

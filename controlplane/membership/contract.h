@@ -23,5 +23,6 @@
 #include "controlplane/membership/partition_loss.h"
 #include "controlplane/membership/partition_map.h"
 #include "controlplane/membership/partition_set.h"
+#include "controlplane/membership/state_sender.h"
 
 #endif

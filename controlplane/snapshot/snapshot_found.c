@@ -10,6 +10,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/membership/gossip_message.h"
+#include "controlplane/membership/state_sender.h"
 #include "controlplane/snapshot/snapshot_advice.h"
 
 enum snapshot_outcome snapshot_found_verify(struct snapshot_found *found, const char *path,
@@ -80,6 +81,7 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 {
 	const struct snapshot_info *info = &found->info;
 	struct gossip_state state;
+	char name[NODE_NAME_SIZE];
 	bool is_own;
 
 	found->kept.head = &found->reader.head;
@@ -106,7 +108,9 @@ static enum snapshot_outcome read_cluster(struct snapshot_found *found,
 	if (is_own)
 		return SNAPSHOT_GOOD;
 	snprintf(found->reader.problem, SNAPSHOT_PROBLEM_SIZE,
-		 "a member with another node.name has saved it: give this node that name");
+		 "a member with another node.name has saved it: set node.name to %s",
+		 state_sender_name(found->kept.latest, found->kept.latest_size, name)
+			 ?: "that name");
 	return SNAPSHOT_FOREIGN;
 }
 

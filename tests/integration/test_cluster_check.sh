@@ -130,7 +130,7 @@ test_two_of_three_are_gone_for_good() {
 	wait_until 30 sees_states a "a=alive b=dead c=dead "
 	wait_until 20 cluster_value_is a node.serving False
 	for name in b c; do
-		wait_until 10 finds a 'this node cannot reach a majority .*cluster remove [bc] --is-off'
+		wait_until 10 finds a 'this node cannot reach a majority .*cluster remove [bc] --is-off. Warning: .* gives up the data'
 		follow a "$(hint a 'cluster remove [^ ]+ --is-off')"
 	done
 	# One of three cannot know what the other two had decided, so all partitions are in doubt.

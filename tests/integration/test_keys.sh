@@ -126,4 +126,15 @@ test_a_list_is_whole_while_partitions_move() {
 	expect_equal "exported from both" "$(cat "$WORK/lines")" $KEYS
 }
 
+test_a_pattern_in_place_of_a_prefix_gets_a_hint() {
+	local command
+	net_create a
+	node_start a
+	ctl a set 'star*' value >/dev/null
+	for command in keys count largest; do
+		expect_match "hint of $command" "$(ctl a $command 'user:*' 2>&1 >/dev/null)" "no pattern: try 'user:'"
+		expect_equal "hint for a key with a star" "$(ctl a $command 'star*' 2>&1 >/dev/null)" ""
+	done
+}
+
 run_tests

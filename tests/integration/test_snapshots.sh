@@ -367,7 +367,8 @@ test_an_old_file_does_not_bring_back_what_others_own() {
 	# without an order, because a partition has come
 	wait_until 10 logged a/2 'saved items=[1-9]'
 	cp "$WORK/backup" "$WORK/snapshot"
-	is_refused 'another node.name' --set storage.partitions=16 --set cluster.listen=127.0.0.3:7800 --set cluster.insecure_bus=on
+	expect_match "its check" "$(ctl a snapshot check --wide - <"$WORK/snapshot")" 'saved under node.name n2'
+	is_refused 'another node.name.*set node.name to n2' --set storage.partitions=16 --set cluster.listen=127.0.0.3:7800 --set cluster.insecure_bus=on
 }
 
 test_a_member_that_is_started_by_itself_spares_its_file() {

@@ -72,7 +72,7 @@ def backups(browser):
     browser.wait(f"{detail}.includes('2 of 2 copies, replicated to b.')", 30)
     browser.wait("document.querySelector('#partition-rows').rows[5]?.cells[2].textContent === 'b'")
     browser.wait("/^Survives 0 more failures; a takeover needs a majority/.test(document.querySelector('#margin').textContent)")
-    browser.wait("/^Voters: (a, b|b, a); [ab] leads[.]$/.test(document.querySelector('#voters').innerText)")
+    browser.wait("/^Voters: (a, b|b, a)[.] Leader: [ab][.]$/.test(document.querySelector('#voters').innerText)")
     look_is_sound(browser)
 
 
@@ -202,7 +202,7 @@ def own_death(browser, godwitctl):
     browser.resize(375, 900, "dark")
     browser.picture(PICTURES / "status-page-own-death.png")
     browser.open(browser.run(LINKS)[0])
-    wait_for_text(browser, "#viewpoint", "as b sees it")
+    wait_for_text(browser, "#viewpoint", "seen from node b")
 
 
 def whole_cluster(browser):

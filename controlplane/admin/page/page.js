@@ -22,7 +22,7 @@ function drawVoters()
 	at("voters").hidden = !table;
 	if (table)
 		write(at("voters"),
-		      `Voters: ${table.voters.join(", ")}; ${table.leader ?? "none"} leads.`);
+		      `Voters: ${table.voters.join(", ")}. Leader: ${table.leader ?? "none"}.`);
 }
 
 const workerText = ({ state, busy_share, operations_per_s, mean_burst }) =>
@@ -54,7 +54,7 @@ function draw() {
 		const isSilent = drawSilence(drawLinks());
 		if (shown.cluster) {
 			write(at("cluster"), shown.cluster.cluster.name);
-			write(at("viewpoint"), `${plural(shown.cluster.cluster.alive, "node")} alive, as ${shown.cluster.node.name} sees it · set to keep ${copiesText(grid.copies)}`);
+			write(at("viewpoint"), `${plural(shown.cluster.cluster.alive, "node")} alive, seen from node ${shown.cluster.node.name} · set to keep ${copiesText(grid.copies)}`);
 			drawMargin();
 			drawVoters();
 			drawProblems(isSilent);
