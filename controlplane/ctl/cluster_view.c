@@ -140,8 +140,9 @@ void cluster_view_room(const json_t *reply, FILE *out)
 		return;
 	paragraph_print_field(
 		out, "memory", LABEL_WIDTH,
-		"%s fills first: it is %" PRIu64 " %% full if its reserves are left aside, and is "
-		"full when the cluster is at %" PRIu64 " %%. %s%s",
+		"node %s has used %" PRIu64
+		" %% of its room for items. It will be the first to fill up, when %" PRIu64
+		" %% of the cluster's room is used. %s%s",
 		json_text_at(reply, "room.fills_first"),
 		json_integer_at(reply, "room.fill_percent"),
 		json_integer_at(reply, "room.usable_percent"),

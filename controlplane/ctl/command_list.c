@@ -28,7 +28,7 @@ static const struct {
 	{ commands_cluster, "the cluster" },
 	{ commands_migrations, "moving partitions" },
 	{ commands_snapshots, "snapshots" },
-	{ commands_secure, "certificates and users" },
+	{ commands_secure, "a new cluster, certificates and users" },
 };
 
 /* How many leading words of argv spell 'name', 0 when they do not. */

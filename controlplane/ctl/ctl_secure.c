@@ -34,10 +34,8 @@ static enum ctl_exit check_name(struct ctl *ctl, const char *name)
 			     name, USER_NAME_SIZE_MAX);
 }
 
-static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit check_folder_and_hosts(struct ctl *ctl, int argc, char **argv)
 {
-	enum ctl_exit code;
-
 	if (argc < 3 || argv[1][0] == '-')
 		return command_usage(ctl,
 				     "expected a folder, and the names or addresses of the nodes");
@@ -47,7 +45,60 @@ static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
 				ctl, "'%s': expected a host's name or address, without a port",
 				argv[i]);
 	}
-	code = secure_files_init(ctl, argv[1], (const char *const *)argv + 2, (uint32_t)argc - 2);
+	return CTL_OK;
+}
+
+/* The cluster waits for as many nodes as there are hosts, so each host must be one node. */
+static enum ctl_exit check_members(struct ctl *ctl, const struct first_config *config)
+{
+	if (config->host_count < 2 || config->host_count > FIRST_CONFIG_HOSTS_MAX)
+		return command_usage(ctl,
+				     "two copies need 2 to %u hosts at first, and a failover needs "
+				     "3; more can join later",
+				     FIRST_CONFIG_HOSTS_MAX);
+	for (uint32_t i = 0; i < config->host_count; i++) {
+		bool is_one_node = config->hosts[i][0] != '*';
+
+		for (uint32_t k = 0; k < i; k++)
+			is_one_node &= strcasecmp(config->hosts[i], config->hosts[k]) != 0;
+		if (!is_one_node)
+			return command_usage(ctl, "'%s': name each node once, and without a *",
+					     config->hosts[i]);
+	}
+	if (config->host_count == 2)
+		command_fail(ctl, CTL_OK, "warning: two nodes cannot fail over, so add a third");
+	return CTL_OK;
+}
+
+static enum ctl_exit run_init_cluster(struct ctl *ctl, int argc, char **argv)
+{
+	const bool is_store = command_take_word(&argc, argv, "--store");
+	struct first_config config = { .is_cache = command_take_word(&argc, argv, "--cache") };
+	enum ctl_exit code = check_folder_and_hosts(ctl, argc, argv);
+
+	if (code != CTL_OK)
+		return code;
+	if (is_store == config.is_cache)
+		return command_usage(ctl, "choose --store, which refuses new items when it is "
+					  "full, or --cache, which evicts unused ones");
+	config.folder = argv[1];
+	config.hosts = (const char *const *)argv + 2;
+	config.host_count = (uint32_t)argc - 2;
+	code = check_members(ctl, &config);
+	if (code == CTL_OK)
+		code = secure_files_init_cluster(ctl, &config);
+	if (code == CTL_OK)
+		first_config_print_steps(&config, ctl->out);
+	return code;
+}
+
+static enum ctl_exit run_init(struct ctl *ctl, int argc, char **argv)
+{
+	enum ctl_exit code = check_folder_and_hosts(ctl, argc, argv);
+
+	if (code == CTL_OK)
+		code = secure_files_init(ctl, argv[1], (const char *const *)argv + 2,
+					 (uint32_t)argc - 2);
 	if (code != CTL_OK)
 		return code;
 	printable_line(ctl->out, "The files are in %s. The nodes' certificate lasts %d days.",
@@ -169,6 +220,14 @@ static enum ctl_exit run_remove(struct ctl *ctl, int argc, char **argv)
 }
 
 const struct command commands_secure[] = {
+	{ "init", "FOLDER --store|--cache HOST...",
+	  "write the secrets and the configuration of a new cluster",
+	  "The cluster has TLS, users and two copies. Each HOST is the address or the name of one "
+	  "node. The command says what to copy where.\n"
+	  "A store keeps its items and saves snapshots. A cache evicts when it is full, and also "
+	  "opens memcached's port.\n"
+	  "Secrets that the folder has are kept, and a godwitd.yaml is never replaced.\n",
+	  run_init_cluster, COMMAND_CHANGES },
 	{ "secure init", "FOLDER HOST...", "make certificates, a cluster key and a first user",
 	  "Each HOST is a name or an address at which clients reach a node. The command says "
 	  "which options to set.\n"

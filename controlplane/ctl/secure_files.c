@@ -302,17 +302,19 @@ static enum ctl_exit make_cluster_key(struct ctl *ctl, const char *folder)
 	return code == CTL_OK ? put_secret(ctl, folder, "cluster.key", &key) : code;
 }
 
-static enum ctl_exit make_admin(struct ctl *ctl, const char *folder)
+/* Adds a user with all keys, and saves its secret as NAME.secret. 'comment' follows its line. */
+static enum ctl_exit make_user(struct ctl *ctl, const char *folder, const char *name,
+			       const char *right, const char *comment)
 {
 	struct secure_secret secret;
 	char path[PATH_MAX], line[sizeof(secret.proof) + sizeof(USERS_FILE_GUESTS) + 16];
 	enum ctl_exit code = secure_secret_make(ctl, &secret);
 
 	if (code == CTL_OK)
-		code = put_secret(ctl, folder, "admin.secret", &secret);
+		code = put_secret(ctl, folder, join(path, name, ".", "secret"), &secret);
 	if (code != CTL_OK)
 		return code;
-	snprintf(line, sizeof(line), "admin admin %s *\n" USERS_FILE_GUESTS, secret.proof);
+	snprintf(line, sizeof(line), "%s %s %s *%s", name, right, secret.proof, comment);
 	return secure_files_add_user(ctl, join(path, folder, "/", "users"), line);
 }
 
@@ -338,6 +340,42 @@ enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char 
 	if (code == CTL_OK && !has_file(folder, "cluster.key"))
 		code = make_cluster_key(ctl, folder);
 	if (code == CTL_OK && !has_file(folder, "users"))
-		code = make_admin(ctl, folder);
+		code = make_user(ctl, folder, "admin", "admin", "\n" USERS_FILE_GUESTS);
 	return code;
+}
+
+static enum ctl_exit put_config(struct ctl *ctl, const struct first_config *config)
+{
+	char path[PATH_MAX], *text = NULL;
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
+	enum ctl_exit code;
+
+	if (out)
+		first_config_write(config, out);
+	if (out && fclose(out) == 0)
+		code = put_file(ctl, join(path, config->folder, "/", "godwitd.yaml"), text, size,
+				MODE_PUBLIC);
+	else
+		code = command_fail(ctl, CTL_ERROR, "out of memory");
+	free(text);
+	return code;
+}
+
+/* The configuration is written last, so a run that has failed can be repeated. */
+enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_config *config)
+{
+	char path[PATH_MAX];
+	enum ctl_exit code;
+
+	if (access(join(path, config->folder, "/", "godwitd.yaml"), F_OK) == 0)
+		return command_fail(
+			ctl, CTL_NO,
+			"nothing was changed, because %s exists: choose another folder, or move "
+			"that file away. For a new certificate, run godwitctl secure init",
+			path);
+	code = secure_files_init(ctl, config->folder, config->hosts, config->host_count);
+	if (code == CTL_OK && !has_file(config->folder, "app.secret"))
+		code = make_user(ctl, config->folder, "app", "write", "");
+	return code == CTL_OK ? put_config(ctl, config) : code;
 }

@@ -4,6 +4,7 @@
 #define CONTROLPLANE_CTL_SECURE_FILES_H
 
 #include "controlplane/ctl/command.h"
+#include "controlplane/ctl/first_config.h"
 
 #define SECURE_AUTHORITY_DAYS 3650
 #define SECURE_CERTIFICATE_DAYS 365
@@ -15,6 +16,9 @@
 /* Makes what the folder lacks of ca.pem and ca.key, cluster.key, and users with admin.secret. Always makes node.pem and node.key for 'hosts'. */
 enum ctl_exit secure_files_init(struct ctl *ctl, const char *folder, const char *const *hosts,
 				uint32_t host_count);
+
+/* The same, and also the user app and godwitd.yaml. Returns CTL_NO if that file exists. */
+enum ctl_exit secure_files_init_cluster(struct ctl *ctl, const struct first_config *config);
 
 /* Makes client-NAME.pem in such a folder, with a certificate and its key. */
 enum ctl_exit secure_files_certify(struct ctl *ctl, const char *folder, const char *name);

@@ -55,7 +55,7 @@ test_the_cluster_is_that_of_the_manual() {
 	has_copies a 2 || fail "some partitions lack their second copy"
 	# The node derives cluster.advertise from its address.
 	expect_equal "changed options" "$(changed_options a)" "admin.listen admin.tls_listen cluster.advertise cluster.copies cluster.expect \
-cluster.handover_ms cluster.join cluster.key_file cluster.listen data.clear node.memory_max node.name resp.cluster_tls_listen \
+cluster.handover_ms cluster.join cluster.key_file cluster.listen data.clear node.memory_max node.name resp.cluster_tls_listen resp.several_keys \
 resp.tls_listen storage.memory storage.snapshot tls.certificate_file tls.key_file users.file"
 	for node in a b c; do
 		expect_usual_network $node

@@ -140,10 +140,10 @@ test_a_node_takes_no_more_of_its_share_than_fits() {
 	wait_until 30 logged a/4 'rebalance: is done'
 	wait_until 20 ctl a cluster check >/dev/null
 	! logged a/4 'too little memory for a partition' || fail "n4 was given more than fits"
-	wait_until 20 says 'n4 fills first.*There is room to lose a node' --wide cluster check
-	wait_until 20 says 'n4 fills first' --wide rebalance --dry-run
+	wait_until 20 says 'node n4 has used.*There is room to lose a node' --wide cluster check
+	wait_until 20 says 'node n4 has used' --wide rebalance --dry-run
 	ctl a flush >/dev/null
-	wait_until 30 says 'fills first: it is 0 % full' --wide cluster check
+	wait_until 30 says 'has used 0 % of its room' --wide cluster check
 	ctl a rebalance >/dev/null
 	wait_until 20 says 'n4 will be full when only 4. % of the cluster' cluster check
 }

@@ -33,11 +33,9 @@ switch_off() {
 	node_kill "$1"
 }
 
-# configure MACHINE '>'|'>>' PAGE NUMBER: writes or appends that block of YAML to the machine's configuration.
-configure() {
-	local text
-	text=$(awk -v number="$4" '/^```$/ { is_in = 0 } is_in; /^```yaml$/ { is_in = ++count == number }' "$TOP/docs/$3")
-	"$AT" "$1" "cat $2/etc/godwit/godwitd.yaml <<'END'"$'\n'"$text"$'\nEND'
+# open_the_ports_of_a: appends the block of YAML in "One server" to its configuration.
+open_the_ports_of_a() {
+	awk '/^```$/ { is_in = 0 } is_in; /^```yaml$/ { is_in = 1 }' "$TOP/docs/start.md" >>"$WORK/a/etc/godwit/godwitd.yaml"
 }
 
 # follow PAGE HEADING: runs the commands of the sections whose heading begins so.
@@ -52,14 +50,21 @@ expect_all_followed() {
 		"$(sed '/^## Switch to cluster clients/,/^## /d' "$TOP/docs/$1" | grep -cE '^    [a-z]+\$ ')"
 }
 
-# has_shares MACHINE "21 21 22": and all is well.
+# has_shares "21 21 22" COMMAND...: and all is well. The command runs godwitctl.
 has_shares() {
-	[ "$(ctl "$1" nodes | awk 'NR > 1 { print $4 }' | sort -n | paste -sd ' ')" = "$2" ] && ctl "$1" cluster check >/dev/null
+	[ "$("${@:2}" nodes | awk 'NR > 1 { print $4 }' | sort -n | paste -sd ' ')" = "$1" ] && "${@:2}" cluster check >/dev/null
 }
 
-# owns_nothing MACHINE ASKED_MACHINE
+as_admin() {
+	"$AT" admin "godwitctl $*"
+}
+
 owns_nothing() {
-	[ "$(ctl "$2" nodes | awk -v name="$1" '$1 == name { print $4 }')" = 0 ]
+	[ "$(as_admin nodes | awk -v name="$1" '$1 == name { print $4 }')" = 0 ]
+}
+
+run_an_application() {
+	in_net admin python3 "$TOP/tests/integration/first_application.py" "$WORK/admin/secrets" 10.0.0.2 >"$WORK/output" 2>&1 || fail "the application"
 }
 
 create_the_machines() {
@@ -78,39 +83,70 @@ create_the_machines() {
 
 form_the_first_cluster() {
 	create_the_machines
-	configure a '>>' start.md 1
+	open_the_ports_of_a
 	follow start.md 'One server'
 	expect_equal "Redis' port" "$(in_net a redis-cli get greeting)" hello
-	configure all '>' start.md 2
 	follow start.md 'Three machines'
 }
 
 test_the_first_page_leads_to_a_cluster_that_survives_a_machine() {
 	form_the_first_cluster
-	expect_equal "without an address" "$(in_net a "$GODWITCTL" --timeout 10s get greeting)" hello
-	wait_until 30 has_shares b "21 21 22"
-	expect_match "memcached's port of c" "$(printf 'get visits\r\nquit\r\n' | in_net b nc 10.0.0.3 11211)" '^VALUE visits'
-	in_net b env GODWIT_SERVER=10.0.0.1,10.0.0.2,10.0.0.3 "$BUILD/godwit-bench" --load 1k --duration 0 --quiet >"$WORK/load.log" 2>&1
+	wait_until 30 has_shares "21 21 22" as_admin
+	run_an_application
+	seq -f '{"key": "key:%g", "value": "v"}' 1000 | as_admin --timeout 10s import 2>"$WORK/load.log"
 
 	switch_off a
 	follow start.md 'Lose a machine'
 	expect_all_followed start.md
 	# The page's request waits only for its own partition, and a count fails while any owner is dead.
-	wait_until 30 owns_nothing a c
-	expect_equal "keys" "$(ctl c --server 10.0.0.3 --timeout 30s count)" 1002
-	ctl c --server 10.0.0.3 --timeout 30s set greeting again >/dev/null
+	wait_until 30 owns_nothing a
+	expect_equal "keys" "$(as_admin --admin 10.0.0.3:7781 --timeout 30s count)" 1002
+	as_admin --admin 10.0.0.3:7781 --timeout 30s set greeting again >/dev/null
 
 	ip -n "$(net_name hub)" link set a0 up
 	"$AT" a 'systemctl start godwitd'
-	wait_until 30 has_shares a "21 21 22"
-	expect_equal "what was written while it was off" "$(ctl a --server 10.0.0.1 get greeting)" again
+	wait_until 30 has_shares "21 21 22" as_admin
+	expect_equal "what was written while it was off" "$(as_admin --server 10.0.0.1 get greeting)" again
+}
+
+test_the_steps_that_init_prints_lead_to_a_cache() {
+	local machine line
+	create_the_machines
+	for machine in $NODES; do
+		ln -s "$machine" "$WORK/10.0.0.${NUMBERS[$machine]}"
+	done
+	ln -s . "$WORK/admin/secrets"
+	as_admin init . --cache 10.0.0.{1,2,3} >"$WORK/steps"
+	while read -r line; do
+		case $line in
+		sudo* | rm*) "$AT" all "$line" ;;
+		*) wait_until 60 "$AT" admin "$line" >"$WORK/output" 2>&1 ;;
+		esac
+	done < <(grep '^    ' "$WORK/steps")
+	run_an_application
+	expect_match "memcached's port" "$(in_net b ss -Hltn)" ':11212 '
+}
+
+test_init_refuses_what_gives_no_cluster_and_replaces_nothing() {
+	local line words before
+	for line in 'a b c' '--store --cache a b c' '--store a' '--store a b A' '--store a b c:7800' '--store a b *.example' "--store $(echo n{1..16})"; do
+		read -ra words <<<"$line"
+		expect_equal "exit code for $line" "$(code_of "$GODWITCTL" init "$WORK/new" "${words[@]}")" 2
+	done
+	[ ! -e "$WORK/new" ] || fail "a refused command has made the folder"
+	expect_match "steps" "$("$GODWITCTL" init "$WORK/new" --store fd00::1 fd00::2 c.example)" 'advertise: c.example.*ADMIN=\[fd00::1\]:7781,'
+	expect_match "seeds" "$("$GODWITD" --print-config --config "$WORK/new/godwitd.yaml" --set data.address=fd00::1)" \
+		'\[fd00::2\]:7800,c.example:7800'
+	before=$(cat "$WORK"/new/*)
+	expect_equal "exit code of a second run" "$(code_of "$GODWITCTL" init "$WORK/new" --cache a b c)" 1
+	expect_equal "files" "$(cat "$WORK"/new/*)" "$before"
 }
 
 # add_node_e: takes the steps to which "Add or remove a node" refers.
 add_node_e() {
 	server_create e
-	"$AT" admin 'godwitctl secure init secrets 10.0.0.{1,3,4,5}; scp a:/etc/godwit/godwitd.yaml secrets/{cluster.key,node.*,users} e:' >/dev/null
-	"$AT" e 'install -o godwit -m 400 godwitd.yaml cluster.key node.* users /etc/godwit/'
+	"$AT" admin 'godwitctl secure init secrets 10.0.0.{1,3,4,5}; scp godwitd.yaml secrets/{cluster.key,node.*,users} e:' >/dev/null
+	"$AT" e 'sed -i s/10.0.0.2:/10.0.0.4:/ godwitd.yaml; install -o godwit -m 400 godwitd.yaml cluster.key node.* users /etc/godwit/'
 	"$AT" e 'systemctl restart godwitd'
 	wait_until 60 "$AT" admin 'godwitctl --admin 10.0.0.5:7781 health --ready' >"$WORK/output" 2>&1
 }
@@ -118,8 +154,7 @@ add_node_e() {
 test_the_same_cluster_goes_through_production_and_operations() {
 	local secrets=$WORK/admin/secrets
 	form_the_first_cluster
-	configure all '>' production.md 1
-	follow production.md 'TLS and users'
+	follow production.md 'Set the size|TLS and users'
 	expect_all_followed production.md
 	expect_equal "ports" "$(in_net b ss -Hltun | awk '{ sub(/.*:/, "", $5); print $1, $5 }' | sort | xargs)" \
 		"tcp 6380 tcp 7380 tcp 7781 tcp 7800 udp 7700 udp 7800"
@@ -144,13 +179,13 @@ test_the_same_cluster_goes_through_production_and_operations() {
 	expect_equal "with both authorities" "$("$AT" admin "godwitctl --ca-file $WORK/both.pem get visits")" 1
 }
 
-# form_a_cluster_without_slots: that of docs/production.md, without the last line of its file.
+# form_a_cluster_without_slots: that of docs/start.md, without the port for cluster clients.
 form_a_cluster_without_slots() {
 	create_the_machines
-	configure all '>' production.md 1
-	"$AT" all 'sed -i /cluster_tls_listen/d /etc/godwit/godwitd.yaml'
+	as_admin init secrets --store 10.0.0.{1,2,3} >"$WORK/output"
+	sed -i /cluster_tls_listen/d "$WORK/admin/secrets/godwitd.yaml"
 	"$AT" admin 'godwitctl secure init secrets 10.0.0.{1,2,3}' >"$WORK/advice"
-	"$AT" all "install -o godwit -m 400 $WORK/admin/secrets/{cluster.key,node.*,users} /etc/godwit/"
+	"$AT" all "install -o godwit -m 400 $WORK/admin/secrets/{godwitd.yaml,cluster.key,node.*,users} /etc/godwit/"
 	"$AT" admin 'export GODWIT_SERVER=10.0.0.1 GODWIT_ADMIN=10.0.0.1:7781 GODWIT_CA_FILE=secrets/ca.pem GODWIT_TOKEN_FILE=secrets/admin.secret'
 	"$AT" all 'systemctl restart godwitd'
 	expect_slots false
@@ -219,7 +254,7 @@ test_a_node_that_hands_over_tells_load_balancers() {
 	ctl a cluster create >/dev/null
 	node_start a/b --set node.name=b --set data.address=127.0.0.2/8 --set admin.listen=127.0.0.2:7780 \
 		--set cluster.listen=127.0.0.2:7800 --set cluster.join=127.0.0.1:7800
-	wait_until 30 has_shares a "32 32"
+	wait_until 30 has_shares "32 32" ctl a
 	! says_it_stops || fail "it says so too early"
 	node_signal a/a STOP
 	node_signal a/b TERM
