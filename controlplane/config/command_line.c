@@ -16,6 +16,8 @@ enum letter {
 	LETTER_CHECK_CONFIG,
 	LETTER_PRINT_CONFIG,
 	LETTER_HELP_CONFIG,
+	LETTER_HELP_FINDINGS,
+	LETTER_HELP_REDIS,
 	LETTER_MEMCACHED,
 	LETTER_MEMCACHED_CONFIG,
 };
@@ -29,6 +31,8 @@ static const struct option long_options[] = {
 	{ "print-config", no_argument, NULL, LETTER_PRINT_CONFIG },
 	{ "help", no_argument, NULL, LETTER_HELP },
 	{ "help-config", no_argument, NULL, LETTER_HELP_CONFIG },
+	{ "help-findings", no_argument, NULL, LETTER_HELP_FINDINGS },
+	{ "help-redis", no_argument, NULL, LETTER_HELP_REDIS },
 	{ "version", no_argument, NULL, LETTER_VERSION },
 	{ NULL, 0, NULL, 0 },
 };
@@ -49,6 +53,8 @@ void command_line_print_help(FILE *out)
 	      "      --check-config           check the options and exit: 0 when all is well\n"
 	      "      --print-config           print all options with their values and exit\n"
 	      "      --help-config            print all options with a description\n"
+	      "      --help-findings          print all findings of godwitctl cluster check\n"
+	      "      --help-redis             print the commands of Redis' port\n"
 	      "  -V, --version                print the version\n"
 	      "  -h, --help                   print this\n"
 	      "\n"
@@ -144,6 +150,12 @@ static int apply(struct command_line *line, int letter, char **argv, FILE *error
 		return 0;
 	case LETTER_HELP_CONFIG:
 		line->action = COMMAND_LINE_HELP_CONFIG;
+		return 0;
+	case LETTER_HELP_FINDINGS:
+		line->action = COMMAND_LINE_HELP_FINDINGS;
+		return 0;
+	case LETTER_HELP_REDIS:
+		line->action = COMMAND_LINE_HELP_REDIS;
 		return 0;
 	case LETTER_VERSION:
 		line->action = COMMAND_LINE_VERSION;

@@ -943,14 +943,36 @@ void options_print(const struct options *options, FILE *out)
 	}
 }
 
-void options_print_reference(FILE *out)
+enum reference_part { PART_USUAL, PART_FURTHER, PART_OLD };
+
+static enum reference_part part_of(const struct option *row)
+{
+	/* Each key stands between two blanks. */
+	static const char usual[] =
+		" node.name node.memory_max data.address data.workers data.clear storage.mode "
+		"storage.memory storage.snapshot admin.listen admin.tls_listen cluster.listen "
+		"cluster.key_file cluster.join cluster.expect cluster.copies cluster.zone "
+		"cluster.handover_ms memcached.listen memcached.tls_listen resp.listen "
+		"resp.tls_listen resp.cluster_listen resp.cluster_tls_listen resp.several_keys "
+		"tcp.allow tls.certificate_file tls.key_file users.file ";
+	char word[VARIABLE_SIZE];
+
+	if (row->new_key || strcmp(row->key, "migration.threads") == 0)
+		return PART_OLD;
+	snprintf(word, sizeof(word), " %s ", row->key);
+	return strstr(usual, word) ? PART_USUAL : PART_FURTHER;
+}
+
+static void print_reference_part(enum reference_part part, const char *heading, FILE *out)
 {
 	char expected[OPTION_EXPECTED_SIZE];
 
-	fputs("| key | value | default | meaning |\n|---|---|---|---|\n", out);
+	fprintf(out, "%s\n\n| key | value | default | meaning |\n|---|---|---|---|\n", heading);
 	for (size_t i = 0; i < TABLE_SIZE; i++) {
 		const struct option *option = option_find(table[i].key);
 
+		if (part_of(&table[i]) != part)
+			continue;
 		fprintf(out, "| `%s` | %s | `%s` | ", table[i].key,
 			option_value_expected(option, expected), option->value_default);
 		if (table[i].new_key)
@@ -958,4 +980,11 @@ void options_print_reference(FILE *out)
 		else
 			fprintf(out, "%s |\n", option->help);
 	}
+}
+
+void options_print_reference(FILE *out)
+{
+	print_reference_part(PART_USUAL, "### Options that most clusters set", out);
+	print_reference_part(PART_FURTHER, "\n### Further options", out);
+	print_reference_part(PART_OLD, "\n### Old names that are still accepted", out);
 }

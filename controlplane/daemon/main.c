@@ -12,10 +12,13 @@
 
 #include "controlplane/daemon/daemon.h"
 #include "controlplane/daemon/host/config_check.h"
+#include "controlplane/daemon/host/service_check.h"
 #include "controlplane/daemon/process/signals.h"
+#include "controlplane/health/finding_kinds.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/pipe_copy.h"
+#include "dataplane/resp/resp_reference.h"
 #include "storage/release.h"
 
 /* What the log's readers have left after that. */
@@ -75,11 +78,12 @@ static enum exit_code run_logged(struct process *process)
 	return code;
 }
 
-static enum exit_code check_config(const struct options *options)
+static enum exit_code check_config(const char *path, const struct options *options)
 {
 	bool has_doubts;
+	const uint32_t mistakes = config_check_machine(options, stderr, &has_doubts);
 
-	if (config_check_machine(options, stderr, &has_doubts) != 0)
+	if (mistakes + service_check(path, options, stderr, &has_doubts) != 0)
 		return EXIT_CANNOT_START;
 	puts("the configuration is good"); /* scripts match this */
 	fflush(stdout);
@@ -123,7 +127,7 @@ static enum exit_code act(struct process *process)
 		return result == -ENODEV ? EXIT_CANNOT_START : EXIT_USAGE;
 	switch (process->line.action) {
 	case COMMAND_LINE_CHECK_CONFIG:
-		return check_config(&process->options);
+		return check_config(process->line.config, &process->options);
 	case COMMAND_LINE_PRINT_CONFIG:
 		return print_config(process);
 	default:
@@ -207,6 +211,10 @@ int main(int argc, char **argv)
 		command_line_print_help(stdout);
 	else if (process->line.action == COMMAND_LINE_HELP_CONFIG)
 		options_print_reference(stdout);
+	else if (process->line.action == COMMAND_LINE_HELP_FINDINGS)
+		finding_kinds_print_reference(stdout);
+	else if (process->line.action == COMMAND_LINE_HELP_REDIS)
+		resp_print_reference(stdout);
 	else if (process->line.action == COMMAND_LINE_VERSION)
 		release_print(stdout, "godwitd", GODWIT_VERSION);
 	else

@@ -32,6 +32,17 @@ test_a_page_that_is_not_true_fails() {
 	judged_as 1 'wait: echo' 'echo no' yes
 }
 
+test_the_generated_reference_is_that_of_the_programs() {
+	net_create a
+	cp -r "$TOP/docs/reference" "$WORK"
+	in_net a "$TOP/scripts/manual" "$BUILD" "$WORK/reference"
+	diff -r "$TOP/docs/reference" "$WORK/reference" >"$WORK/output" || fail "run make reference"
+	env -C "$TOP/tests/surface" python3 -Bc 'import pathlib, sources
+print(*sorted(sources.problems(pathlib.Path("../..")) | {"hot_tag", "large_tag"}), sep="\n")' >"$WORK/reported"
+	"$GODWITD" --help-findings | grep -oP '^\| .\K\w+(?=`)' | diff "$WORK/reported" - >"$WORK/output" ||
+		fail "give each kind of finding a row in finding_kinds.c"
+}
+
 test_the_operators_page() {
 	net_create a
 	run_page reference/node.md
@@ -95,7 +106,7 @@ both_survivors_hold() {
 test_the_page_about_production() {
 	net_create a
 	start_playground --set "$(grep -oP 'playground --set \Kstorage.memory=\w+' "$TOP/docs/production.md")"
-	run_page production.md --skip 'TLS and users' # test_start.sh runs that
+	run_page production.md --skip 'Set the size|TLS and users' # test_start.sh runs those
 	expect_match "the overhead, on which the sizing rests" "$(cat "$WORK/page.log")" 'all +167.8MiB +(9|10)\.[0-9]MiB'
 
 	TMPDIR=$WORK ctl a playground kill b >/dev/null

@@ -260,4 +260,33 @@ test_man_pages_and_completion_come_from_the_programs() {
 	expect_equal "files" "$(offered _godwitd --config '')$(offered _godwit_bench --json '')$(offered _godwitctl --token-file '')" ""
 }
 
+# expect_check EXIT_CODE PATTERN [ARGUMENT...]: root checks the service's file, on a machine whose /etc and /srv are in $WORK.
+expect_check() {
+	expect_equal "exit code" "$(code_of in_net a unshare --mount sh -c 'mount --bind "$0/srv" /srv &&
+		mount -t overlay none -o "lowerdir=$0/etc:/etc" /etc && exec "$@"' "$WORK" \
+		"$GODWITD" --check-config --config /etc/godwit/godwitd.yaml "${@:3}")" "$1"
+	expect_match "output" "$(cat "$WORK/output")" "$2"
+}
+
+test_root_checks_the_configuration_with_the_rights_of_the_service() {
+	local changes=$WORK/etc/systemd/system/godwitd.service.d good='^the configuration is good$'
+	net_create a
+	install -d "$WORK/etc/godwit" "$WORK/srv" "$changes"
+	echo godwit:x:64123:64123::/:/bin/false >"$WORK/etc/passwd"
+	echo '{ data: { address: 127.0.0.1/8 }, admin: { token_file: /etc/godwit/token } }' | install -m 600 /dev/stdin "$WORK/etc/godwit/godwitd.yaml"
+	"$GODWITCTL" cluster key | install -m 600 /dev/stdin "$WORK/etc/godwit/token"
+	expect_check 1 'cannot read this file.*user godwit cannot read /etc/godwit/token'
+	cp "$TOP/scripts/service/godwitd-nic.conf" "$changes"
+	expect_check 0 "$good"
+	rm "$changes"/*
+	chown 64123 "$WORK"/etc/godwit/*
+	expect_check 0 "$good"
+	expect_check 0 'below 1024.*hidden from the service.*may not start' --set admin.listen=127.0.0.1:80 --set resp.listen=/tmp/resp.sock
+	expect_check 1 'cannot write to /srv' --set storage.snapshot=/srv/items
+	chown 64123 "$WORK/srv"
+	expect_check 0 '/srv is read-only.*ReadWritePaths.*may not start' --set storage.snapshot=/srv/items
+	printf '[Service]\nReadWritePaths=/mnt -/srv/\n' >"$changes/override.conf"
+	expect_check 0 "$good" --set storage.snapshot=/srv/items
+}
+
 run_tests

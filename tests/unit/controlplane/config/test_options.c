@@ -368,12 +368,12 @@ static void values_of_the_wrong_type_or_range_are_refused(void)
 	refused("data:\n  idle: lazy\n",
 		"f:2: data.idle: expected auto, spin, adaptive or yield, not 'lazy'\n");
 	refused("storage:\n  memory: 1X\n",
-		"f:2: storage.memory: expected a size such as 512M or 4G, 16M..16T, not '1X'\n");
+		"f:2: storage.memory: expected a size from 16M to 16T, not '1X'\n");
 	refused("storage:\n  memory: 99999999999999999999T\n",
-		"f:2: storage.memory: expected a size such as 512M or 4G, 16M..16T, not "
+		"f:2: storage.memory: expected a size from 16M to 16T, not "
 		"'99999999999999999999T'\n");
 	refused("storage:\n  memory: 1M\n",
-		"f:2: storage.memory: expected a size such as 512M or 4G, 16M..16T, not '1M'\n");
+		"f:2: storage.memory: expected a size from 16M to 16T, not '1M'\n");
 	refused("data:\n  address: 10.0.0.1\n",
 		"f:2: data.address: expected a prefix such as /24 behind an address that this host "
 		"does not have\n");

@@ -7,33 +7,20 @@
 #include <string.h>
 #include <unistd.h>
 
-/* What 'print' prints, or the file 'path' when it is given; the caller frees. */
-static char *text_of(const char *path, void (*print)(FILE *out))
+/* Returns the file's text, which the caller frees. */
+static char *text_of(const char *path)
 {
-	FILE *file = path ? fopen(path, "r") : NULL;
+	FILE *file = fopen(path, "r");
 	char *text = NULL;
 	size_t size;
 	FILE *out = open_memstream(&text, &size);
 
-	if (print)
-		print(out);
 	for (int c; file && (c = fgetc(file)) != EOF;)
 		fputc(c, out);
 	if (file)
 		fclose(file);
 	fclose(out);
 	return text;
-}
-
-static void the_manual_holds_the_reference_table(void)
-{
-	char *manual = text_of("docs/reference/configuration.md", NULL);
-	char *reference = text_of(NULL, options_print_reference);
-
-	CU_ASSERT(strlen(reference) > 0);
-	CU_ASSERT_PTR_NOT_NULL(strstr(manual, reference));
-	free(manual);
-	free(reference);
 }
 
 static void the_example_says_the_defaults(void)
@@ -59,7 +46,7 @@ static void the_example_says_the_defaults(void)
 /* Whatever is in the file, it is read or refused with a line that names it. */
 static void mutations_of_the_example_are_read_or_refused(void)
 {
-	char *good = text_of("docs/godwitd.yaml", NULL);
+	char *good = text_of("docs/godwitd.yaml");
 	size_t size = strlen(good);
 	char path[] = "/tmp/godwit-mutation-XXXXXX";
 	uint32_t refused = 0;
@@ -97,7 +84,6 @@ static void mutations_of_the_example_are_read_or_refused(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
-		UNIT_TEST(the_manual_holds_the_reference_table),
 		UNIT_TEST(the_example_says_the_defaults),
 		UNIT_TEST(mutations_of_the_example_are_read_or_refused),
 		{ NULL, NULL },
