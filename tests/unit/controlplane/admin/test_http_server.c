@@ -518,6 +518,16 @@ static void a_wrong_method_learns_the_right_ones(void)
 	end();
 }
 
+static void the_client_says_whether_its_connection_stays(void)
+{
+	begin();
+	CU_ASSERT(hears(client_with(PUT "Connection: close\r\n\r\n", 0), "Connection: close"));
+	CU_ASSERT(hears(client_with("GET /v1/live HTTP/1.0\r\n\r\n", 0), "Connection: close"));
+	CU_ASSERT(hears(client_with("GET /v1/live HTTP/1.0\r\nConnection: keep-alive\r\n\r\n", 0),
+			"Connection: keep-alive"));
+	end();
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -543,6 +553,7 @@ int main(void)
 		UNIT_TEST(large_json_waits_for_the_memory_to_parse_it),
 		UNIT_TEST(a_header_that_could_be_read_in_two_ways_is_refused),
 		UNIT_TEST(a_wrong_method_learns_the_right_ones),
+		UNIT_TEST(the_client_says_whether_its_connection_stays),
 		{ NULL, NULL },
 	};
 
