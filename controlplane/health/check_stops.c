@@ -64,18 +64,16 @@ static void check_copies(struct findings *f, uint32_t takers)
 
 /* Adds a notice if a member is stopping or leaving already, and the others have no room for its copies. Returns whether it has
  * added one. Only the first such member is tried, because each try makes a whole plan.
- *
- * The text says "seem", because the prediction counts the received part of a copy that is under way twice.
  */
 static bool check_waiting_member(struct findings *f)
 {
 	const struct node *node = resize_find_leaving(cluster_members(f->cluster));
 
-	if (!node || node->health.settings.is_cache ||
+	if (!node || node->health.settings.is_cache || node->id == placement_awaited(f->cluster) ||
 	    !placement_find_lack_without(f->cluster, node->id).node)
 		return false;
 	cluster_check_notice(f, "copies_no_room",
-			     "%s is %s, but the other nodes seem to have no room to replace its "
+			     "%s is %s, but the other nodes have no room to replace its "
 			     "copies: if this message stays, add a node or delete items. A stop "
 			     "waits for room until cluster.handover_ms is over",
 			     node->name, node_is_stopping(node) ? "stopping" : "leaving");

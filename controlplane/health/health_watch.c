@@ -284,6 +284,7 @@ static void look_at_room(struct health_watch *watch, const struct health_source 
 	if (!room_is_close(&watch->room, &room))
 		watch->room = room;
 	health->room = watch->room;
+	placement_collect_unnamed(source->cluster, health);
 }
 
 static void look_at_counters(struct health_watch *watch, const struct health_source *source,

@@ -19,7 +19,6 @@
 #include "controlplane/join/join_state.h"
 #include "controlplane/membership/gossip_message.h"
 #include "controlplane/membership/node_record.h"
-#include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
 
 /* A node that has created a cluster, and is still alone in it, gives way to its former cluster for
@@ -53,7 +52,6 @@ void cluster_became_member(struct cluster *cluster)
 	cluster_change_intent(cluster)->member_ms = cluster_now(cluster);
 	recovery_recall_losses(cluster);
 	recovery_begin_offering(cluster);
-	placement_recall_places(cluster);
 	table_driver_start(cluster);
 	log_info(cluster_log(cluster), "cluster", "member",
 		 "name=%s id=%016" PRIx64 " nodes=%u partitions=%u",

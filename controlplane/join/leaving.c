@@ -237,12 +237,19 @@ static bool would_be_missed(const struct cluster *cluster)
 	return !cluster_sees_majority(cluster) || !cluster_may_another_vote(cluster, true);
 }
 
+/* Where stopped nodes are awaited, their files keep their partitions until they are back. */
+static bool awaits_saves(const struct cluster *cluster)
+{
+	if (cluster_self(cluster)->is_returning && placement_away_ms(cluster) > 0)
+		return false;
+	return recovery_find_unsaved(cluster) != NULL;
+}
+
 static void try_to_leave(struct cluster *cluster)
 {
 	bool is_vote_settled;
 
-	if (!is_drained(cluster) || cluster_intent(cluster)->is_keeping ||
-	    recovery_find_unsaved(cluster)) {
+	if (!is_drained(cluster) || cluster_intent(cluster)->is_keeping || awaits_saves(cluster)) {
 		join_of(cluster)->leaving.drained_ms = 0;
 		return;
 	}
@@ -332,9 +339,10 @@ static void report(struct cluster *cluster)
 			 owned_count(cluster), seconds_left);
 	/* At its first report, the node has not heard yet whether the whole cluster is stopping, which needs no room. */
 	if (!obstacle && now_ms - leaving->told_ms >= REPORT_MS &&
+	    placement_awaited(cluster) != cluster_self_id(cluster) &&
 	    placement_find_lack_without(cluster, cluster_self_id(cluster)).node)
 		log_warning(cluster_log(cluster), "cluster",
-			    "the other members seem to have no room for this node's copies, so it "
+			    "the other members have no room for this node's copies, so it "
 			    "may stop without handing them over: add a node or delete items",
 			    "left=%u seconds_left=%u", owned_count(cluster), seconds_left);
 }

@@ -67,7 +67,7 @@ static struct placement_lack replay(const struct cluster *cluster,
 	struct room rooms[NODE_COUNT_MAX];
 
 	for (uint32_t i = 0; i < facts->member_count; i++)
-		rooms[i] = node_at(cluster, facts, i)->health.room;
+		rooms[i] = placement_room_of(node_at(cluster, facts, i));
 	for (uint32_t i = 0; i < facts->partition_count * COPY_COUNT_MAX; i++) {
 		uint32_t p = i / COPY_COUNT_MAX;
 		uint16_t to = draft->plan.holders[p].members[i % COPY_COUNT_MAX];

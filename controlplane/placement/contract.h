@@ -9,12 +9,12 @@
 #ifndef CONTROLPLANE_PLACEMENT_CONTRACT_H
 #define CONTROLPLANE_PLACEMENT_CONTRACT_H
 
+#include "controlplane/placement/absence.h"
 #include "controlplane/placement/balance/balancer.h"
 #include "controlplane/placement/balance/planner.h"
 #include "controlplane/placement/capacity.h"
 #include "controlplane/placement/copy_count.h"
 #include "controlplane/placement/facts.h"
-#include "controlplane/placement/former_places.h"
 #include "controlplane/placement/goals.h"
 #include "controlplane/placement/load_reports.h"
 #include "controlplane/placement/plan/plan.h"

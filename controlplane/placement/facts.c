@@ -52,6 +52,31 @@ static uint64_t find_capacity(struct room room, uint32_t copies, uint64_t item_s
 	return MAX(room.used_bytes + more, 1);
 }
 
+void placement_collect_unnamed(const struct cluster *cluster, struct node_health *health)
+{
+	health->unnamed = (struct room_need){ 0 };
+	for (uint32_t p = 0;
+	     cluster_uses_table(cluster) && p < cluster_owners(cluster)->partition_count; p++) {
+		const struct room_need size = placement_of(cluster)->sizes[p].own;
+
+		if (cluster_is_mine(cluster, p) || cluster_own_entry(cluster, p)->epoch != 0)
+			continue;
+		health->unnamed.bytes += size.bytes;
+		health->unnamed.entries += size.entries;
+	}
+}
+
+struct room placement_room_of(const struct node *node)
+{
+	struct room room = node->health.room;
+	const uint64_t bytes = MIN(node->health.unnamed.bytes, room.used_bytes);
+
+	room.used_bytes -= bytes;
+	room.free_bytes += bytes;
+	room.entries -= MIN(node->health.unnamed.entries, room.entries);
+	return room;
+}
+
 static int compare_ids(const void *a, const void *b)
 {
 	const struct plan_member *left = a, *right = b;
@@ -78,8 +103,9 @@ static void gather_members(const struct cluster *cluster, struct plan_facts *fac
 			.workers = MAX(node->workers, 1u),
 			.zone = node->zone,
 			.is_leaving = node->state != NODE_ACTIVE,
-			.used = node->health.room.used_bytes,
-			.capacity = find_capacity(node->health.room, facts->copies, item_size),
+			.used = placement_room_of(node).used_bytes,
+			.capacity =
+				find_capacity(placement_room_of(node), facts->copies, item_size),
 		};
 	}
 	qsort(facts->members, facts->member_count, sizeof(facts->members[0]), compare_ids);

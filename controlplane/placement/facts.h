@@ -10,6 +10,14 @@
 /* Notes how many bytes and index entries this node's copy of the partition takes. */
 void placement_note_size(struct cluster *cluster, uint32_t partition, struct room_need size);
 
+/* Notes in 'health', which has this node's room, how much the copies take that no entry names. */
+void placement_collect_unnamed(const struct cluster *cluster, struct node_health *health);
+
+/* Returns the member's room as it would be without those copies. A plan charges a new copy in
+ * full, so the part that is there already must not count a second time.
+ */
+struct room placement_room_of(const struct node *node);
+
 /* Fills 'facts' with the members and the present places of all copies, as the input for a plan with
  * 'copies' copies. No partition is pinned or has a goal, and all flags are false.
  *

@@ -8,6 +8,7 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/placement/placement_state.h"
+#include "controlplane/table/partition_home.h"
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/partition_goal.h"
 #include "controlplane/table/table_node.h"
@@ -33,7 +34,6 @@ void placement_destroy(struct placement *placement)
 	if (!placement)
 		return;
 	free(placement->goals.entering);
-	free(placement->former);
 	free(placement);
 }
 
@@ -52,6 +52,21 @@ const struct partition_goal *placement_goal(const struct cluster *cluster, uint3
 
 	return table && partition_set_has(&table->open_goals, partition) ? &table->goals[partition]
 									 : NULL;
+}
+
+bool placement_is_new_goal(const struct cluster *cluster, uint32_t partition,
+			   const struct partition_goal *goal)
+{
+	const struct cluster_table *table = cluster_table_of(cluster);
+	const struct partition_goal home = partition_home_after_goal(table, partition, goal);
+
+	return !partition_goal_equals(goal, &table->goals[partition]) ||
+	       !partition_goal_equals(&home, &table->homes[partition]);
+}
+
+struct partition_goal placement_home(const struct cluster *cluster, uint32_t partition)
+{
+	return partition_home(cluster_owners(cluster), partition);
 }
 
 uint64_t placement_next_owner(const struct cluster *cluster, uint32_t partition)
@@ -118,7 +133,7 @@ uint32_t placement_enter_plan(struct cluster *cluster, const struct table_plan *
 	for (uint32_t p = 0; p < table->partition_count; p++) {
 		if (goals)
 			entering->goals[p] = goals[p];
-		if (!partition_goal_equals(&entering->goals[p], &table->goals[p]))
+		if (placement_is_new_goal(cluster, p, &entering->goals[p]))
 			partition_set_add(&entering->changed, p);
 	}
 	placement_of(cluster)->goals.entering = entering;

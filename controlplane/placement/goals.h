@@ -24,6 +24,13 @@ const struct table_plan *placement_plan(const struct cluster *cluster);
 /* Returns the partition's open goal, or NULL if it has none. */
 const struct partition_goal *placement_goal(const struct cluster *cluster, uint32_t partition);
 
+/* Whether entering the goal would change the table, which this node must have. */
+bool placement_is_new_goal(const struct cluster *cluster, uint32_t partition,
+			   const struct partition_goal *goal);
+
+/* Returns the partition's home, as table/partition_home.h describes it. */
+struct partition_goal placement_home(const struct cluster *cluster, uint32_t partition);
+
 /* Returns the id of the node that should now ask the owner for the partition, or 0 if no node
  * should.
  */

@@ -707,6 +707,7 @@ static bool spares_file(const struct snapshot_scheduler *scheduler)
 static bool is_awaited(const struct snapshot_scheduler *scheduler)
 {
 	return scheduler->status.error == 0 && !scheduler->save &&
+	       placement_awaited(scheduler->options.cluster) == 0 &&
 	       recovery_is_save_awaited(scheduler->options.cluster);
 }
 
@@ -737,26 +738,44 @@ static bool is_due(const struct snapshot_scheduler *scheduler)
 
 /* ---- all ---- */
 
-/* Each save writes all partitions, so the moves of one plan share a save. That is safe while the former owners keep those partitions in their
- * files, which cannot be assumed of one that has failed or cannot save.
+/* Whether the former owner keeps a partition in its file. That cannot be assumed of one that has
+ * failed or cannot save.
+ */
+static bool is_filed_by(const struct cluster *cluster, const struct member *giver)
+{
+	return giver && (member_is_heard(giver) || giver->node.id == placement_awaited(cluster)) &&
+	       (giver->node.health.troubles & NODE_TROUBLE_OFFERS) &&
+	       !(giver->node.health.troubles & NODE_TROUBLE_SNAPSHOT);
+}
+
+/* Whether a partition that has come here is in the file of its home's owner. That is the giver
+ * during a restart, and this node after its own.
+ */
+static bool is_filed_at_home(const struct cluster *cluster, uint32_t partition, uint64_t giver)
+{
+	return placement_home(cluster, partition).nodes[0] == giver ||
+	       recovery_offers_items(cluster, partition);
+}
+
+/* Each save writes all partitions, so the moves of one plan share a save, and so do the restarts of
+ * awaited nodes. That is safe while some file keeps each partition that has come.
  */
 static bool may_await_plan(const struct snapshot_scheduler *scheduler)
 {
-	const struct membership *members = cluster_members(scheduler->options.cluster);
+	const struct cluster *cluster = scheduler->options.cluster;
 	const struct snapshot_ledger *ledger = &scheduler->ledger;
+	bool is_restart = placement_away_ms(cluster) > 0;
 
 	for (uint32_t p = 0; p < ledger->partition_count; p++) {
-		const struct member *giver;
+		const uint64_t giver = scheduler->givers[p];
 
 		if (ledger->present[p].epoch_last == 0 || ledger->filed[p].epoch_last != 0)
 			continue;
-		giver = membership_find(members, scheduler->givers[p]);
-		if (!member_is_heard(giver) ||
-		    !(giver->node.health.troubles & NODE_TROUBLE_OFFERS) ||
-		    (giver->node.health.troubles & NODE_TROUBLE_SNAPSHOT))
+		if (!is_filed_by(cluster, membership_find(cluster_members(cluster), giver)))
 			return false;
+		is_restart = is_restart && is_filed_at_home(cluster, p, giver);
 	}
-	return placement_expects_moves(scheduler->options.cluster);
+	return is_restart || placement_expects_moves(cluster);
 }
 
 static void follow_changes(struct snapshot_scheduler *scheduler)

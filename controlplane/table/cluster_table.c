@@ -6,18 +6,20 @@
 #include <sys/param.h>
 
 #include "controlplane/membership/partition_map.h"
+#include "controlplane/table/partition_home.h"
 #include "dataplane/wire/wire_partition.h"
 
 struct cluster_table *cluster_table_create(uint32_t partition_count)
 {
 	struct cluster_table *table =
 		calloc(1, sizeof(*table) + partition_count * (sizeof(table->entries[0]) +
-							      sizeof(table->goals[0])));
+							      2 * sizeof(table->goals[0])));
 
 	if (!table)
 		return NULL;
 	table->partition_count = partition_count;
 	table->goals = (struct partition_goal *)&table->entries[partition_count];
+	table->homes = table->goals + partition_count;
 	return table;
 }
 
@@ -292,8 +294,8 @@ static void change_instance(struct cluster_table *table, uint64_t index,
 		*row = (struct table_member){ 0 };
 }
 
-static void set_entry(struct cluster_table *table, uint32_t partition,
-		      const struct partition_entry *entry)
+static void follow_goal(struct cluster_table *table, uint32_t partition,
+			const struct partition_entry *entry)
 {
 	if (partition_set_has(&table->open_goals, partition)) {
 		partition_goal_follow(&table->goals[partition], entry,
@@ -301,6 +303,13 @@ static void set_entry(struct cluster_table *table, uint32_t partition,
 		if (!partition_goal_is_open(&table->goals[partition]))
 			partition_set_remove(&table->open_goals, partition);
 	}
+}
+
+static void set_entry(struct cluster_table *table, uint32_t partition,
+		      const struct partition_entry *entry)
+{
+	table->homes[partition] = partition_home_after_entry(table, partition, entry);
+	follow_goal(table, partition, entry);
 	table->entries[partition] = *entry;
 }
 
@@ -309,15 +318,19 @@ void cluster_table_set_goal(struct cluster_table *table, uint32_t partition,
 {
 	table->goals[partition] = *goal;
 	partition_set_add(&table->open_goals, partition);
-	set_entry(table, partition, &table->entries[partition]);
+	follow_goal(table, partition, &table->entries[partition]);
 }
 
 static void take_piece(struct cluster_table *table, uint64_t index, const struct table_piece *piece)
 {
 	table->plan = piece->plan;
 	table->plan_version = index;
-	for (uint32_t i = 0; i < piece->count; i++)
-		cluster_table_set_goal(table, piece->partitions[i], &piece->goals[i]);
+	for (uint32_t i = 0; i < piece->count; i++) {
+		const uint32_t p = piece->partitions[i];
+
+		table->homes[p] = partition_home_after_goal(table, p, &piece->goals[i]);
+		cluster_table_set_goal(table, p, &piece->goals[i]);
+	}
 }
 
 static void apply_bundle(struct cluster_table *table, const struct table_command *bundle)

@@ -12,6 +12,7 @@
 #include "controlplane/table/cluster_table.h"
 #include "controlplane/table/failover_times.h"
 #include "controlplane/table/partition_goal.h"
+#include "controlplane/table/partition_home.h"
 #include "controlplane/table/raft.h"
 #include "controlplane/table/table_bundle.h"
 #include "controlplane/table/table_leader.h"

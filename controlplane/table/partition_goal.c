@@ -27,12 +27,16 @@ bool partition_goal_equals(const struct partition_goal *a, const struct partitio
 	return a->nodes[0] == b->nodes[0] && names_all(a, b) && names_all(b, a);
 }
 
-static struct partition_goal holders_of(const struct partition_entry *entry)
+struct partition_goal partition_goal_of_entry(const struct partition_entry *entry)
 {
 	struct partition_goal holders = { 0 };
 
-	for (uint32_t i = 0; i < COPY_COUNT_MAX; i++)
-		holders.nodes[i] = partition_entry_instance(entry, i)->id;
+	for (uint32_t i = 0, count = 0; i < COPY_COUNT_MAX; i++) {
+		const uint64_t id = partition_entry_instance(entry, i)->id;
+
+		if (id != 0 && !partition_goal_names(&holders, id))
+			holders.nodes[count++] = id;
+	}
 	return holders;
 }
 
@@ -48,7 +52,7 @@ uint64_t partition_goal_next_owner(const struct cluster_table *table, uint32_t p
 {
 	const struct partition_goal *goal = &table->goals[partition];
 	const struct partition_entry *entry = &table->entries[partition];
-	const struct partition_goal holders = holders_of(entry);
+	const struct partition_goal holders = partition_goal_of_entry(entry);
 	uint64_t next = goal->nodes[0];
 
 	if (!goal->moves_owner)
@@ -69,7 +73,7 @@ uint64_t partition_goal_next_owner(const struct cluster_table *table, uint32_t p
 void partition_goal_follow(struct partition_goal *goal, const struct partition_entry *entry,
 			   uint64_t owner_before)
 {
-	const struct partition_goal holders = holders_of(entry);
+	const struct partition_goal holders = partition_goal_of_entry(entry);
 	uint64_t owner = entry->owner.id;
 	bool goes_on;
 

@@ -16,12 +16,17 @@ struct partition_goal {
 	uint64_t nodes[COPY_COUNT_MAX]; /* the owner, and then the backups; 0: none */
 	uint32_t load;                  /* in a plan by load, for the log */
 	bool moves_owner;               /* false: only backups are left to move */
+	/* The goal only bridges an absence, so the partition keeps its home (partition_home.h). */
+	bool is_detour;
 };
 
 static inline bool partition_goal_is_open(const struct partition_goal *goal)
 {
 	return goal->nodes[0] != 0;
 }
+
+/* Returns the nodes that the entry names, without gaps. */
+struct partition_goal partition_goal_of_entry(const struct partition_entry *entry);
 
 /* False for id 0. */
 bool partition_goal_names(const struct partition_goal *goal, uint64_t id);

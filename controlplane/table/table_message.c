@@ -201,14 +201,33 @@ static bool partition_decode(struct partition_entry *entry, const Godwit__TableP
 	return true;
 }
 
+static size_t nodes_encode(const struct partition_goal *goal, uint64_t **nodes)
+{
+	size_t count = 0;
+
+	*nodes = (uint64_t *)(uintptr_t)goal->nodes;
+	while (count < COPY_COUNT_MAX && goal->nodes[count] != 0)
+		count++;
+	return count;
+}
+
+static bool nodes_decode(struct partition_goal *goal, const uint64_t *nodes, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		if (i == COPY_COUNT_MAX || nodes[i] == 0 || partition_goal_names(goal, nodes[i]))
+			return false;
+		goal->nodes[i] = nodes[i];
+	}
+	return true;
+}
+
 static Godwit__TableGoal *goal_encode(uint32_t partition, const struct partition_goal *goal,
 				      Godwit__TableGoal *message)
 {
 	godwit__table_goal__init(message);
 	message->partition = partition;
-	message->nodes = (uint64_t *)(uintptr_t)goal->nodes;
-	while (message->n_nodes < COPY_COUNT_MAX && goal->nodes[message->n_nodes] != 0)
-		message->n_nodes++;
+	message->n_nodes = nodes_encode(goal, &message->nodes);
+	message->is_detour = goal->is_detour;
 	message->moves_owner = goal->moves_owner;
 	message->load = goal->load;
 	return message;
@@ -217,14 +236,10 @@ static Godwit__TableGoal *goal_encode(uint32_t partition, const struct partition
 static bool goal_decode(struct partition_goal *goal, const Godwit__TableGoal *message)
 {
 	*goal = (struct partition_goal){ .load = message->load,
-					 .moves_owner = message->moves_owner };
-	for (size_t i = 0; i < message->n_nodes; i++) {
-		if (i == COPY_COUNT_MAX || message->nodes[i] == 0 ||
-		    partition_goal_names(goal, message->nodes[i]))
-			return false;
-		goal->nodes[i] = message->nodes[i];
-	}
-	return message->partition < PARTITION_COUNT_MAX &&
+					 .moves_owner = message->moves_owner,
+					 .is_detour = message->is_detour };
+	return nodes_decode(goal, message->nodes, message->n_nodes) &&
+	       message->partition < PARTITION_COUNT_MAX &&
 	       (message->n_nodes > 0 || !goal->moves_owner);
 }
 
@@ -604,6 +619,8 @@ static void rows_encode(const struct cluster_table *table, struct state_message 
 	for (uint32_t p = 0; p < table->partition_count; p++) {
 		message->partitions[p] =
 			partition_encode(&table->entries[p], &room->partitions[p].entry);
+		message->partitions[p]->n_home =
+			nodes_encode(&table->homes[p], &message->partitions[p]->home);
 		if (partition_set_has(&table->open_goals, p))
 			room->goal_pointers[room->plan.n_goals++] =
 				goal_encode(p, &table->goals[p], &room->partitions[p].goal);
@@ -689,7 +706,10 @@ static bool rows_decode(struct cluster_table *table, const Godwit__TableState *m
 			return false;
 	}
 	for (uint32_t p = 0; p < table->partition_count; p++) {
-		if (!partition_decode(&table->entries[p], message->partitions[p]))
+		const Godwit__TablePartition *row = message->partitions[p];
+
+		if (!partition_decode(&table->entries[p], row) ||
+		    !nodes_decode(&table->homes[p], row->home, row->n_home))
 			return false;
 	}
 	table->plan_version = message->plan_version;

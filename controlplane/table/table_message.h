@@ -12,7 +12,7 @@
 #define TABLE_PACKET_SIZE_MAX 1248u
 /* No state is larger. */
 #define TABLE_STATE_SIZE(partition_count)                                                          \
-	(4096u + 72u * NODE_COUNT_MAX + 108u * (size_t)(partition_count))
+	(4096u + 72u * NODE_COUNT_MAX + 136u * (size_t)(partition_count))
 /* Commands in one entry. So many of the largest ones fit. */
 #define TABLE_BATCH_MAX 10u
 

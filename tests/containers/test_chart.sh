@@ -78,6 +78,16 @@ test_nonsense_is_refused_with_its_reason() {
 	expect_refusal networkPolicy.enabled=false,networkPolicy.egress.enabled=true 'egress has no effect'
 }
 
+test_a_stopped_pod_is_awaited_and_not_forgotten_for_away_seconds() {
+	render >"$WORK/rendered"
+	[[ $(options) != *away_ms* ]] || fail "the default names an option that the image of 0.4.0 refuses"
+	render --set awaySeconds=600 >"$WORK/rendered"
+	expect_match "options" "$(options)" 'cluster.away_ms=600000 .*cluster.forget_ms=600000 '
+	render --set awaySeconds=0 >"$WORK/rendered"
+	expect_match "options" "$(options)" 'cluster.away_ms=0 .*cluster.forget_ms=120000 '
+	expect_refusal awaySeconds=long awaySeconds
+}
+
 test_values_against_the_manual_get_a_warning() {
 	local values warning
 	expect_equal "warnings for sound values" "$(render --set existingSecret=own,options.resp.scripts=on | sed -n /WARNING/p)" ""

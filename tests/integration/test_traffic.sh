@@ -12,10 +12,6 @@ form_limited() {
 	limit_links "$1"
 }
 
-has_replaced_c() {
-	! ctl a partitions | grep -qw c && has_copies a 2 || { sleep 0.3 && false; }
-}
-
 # expect_each_byte_once RATE ITEM-COUNT: all that the links carry counts as sent, with the headers of records and packets.
 expect_each_byte_once() {
 	local missing sent began

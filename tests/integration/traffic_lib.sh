@@ -12,14 +12,14 @@
 # shellcheck source=tests/integration/production_lib.sh
 . "$(dirname "$0")/production_lib.sh"
 
-# meter_bus: from now on the kernel counts the bus's packets, with their headers, as they leave the hosts.
+# meter_bus [SELECTOR-OF-TC...]: from now on the kernel counts the bus's packets, with their headers, as they leave the hosts.
 meter_bus() {
 	local node port
 	for node in "${PRODUCTION_HOSTS[@]}"; do
 		in_net "$node" tc qdisc add dev data root handle 1: htb
 		in_net "$node" tc class add dev data parent 1: classid 1:1 htb rate 100gbit burst 10m cburst 10m quantum 65536
 		for port in sport dport; do
-			in_net "$node" tc filter add dev data parent 1: protocol ip u32 match ip $port 7800 0xffff flowid 1:1
+			in_net "$node" tc filter add dev data parent 1: protocol ip u32 match ip $port 7800 0xffff "$@" flowid 1:1
 		done
 	done
 }
@@ -75,4 +75,8 @@ has_saved_all() {
 await_saves() {
 	sleep 3
 	wait_until "$1" has_saved_all "${@:2}"
+}
+
+has_replaced_c() {
+	! ctl a partitions | grep -qw c && has_copies a 2 || { sleep 0.3 && false; }
 }

@@ -124,6 +124,11 @@ struct server {
 	uint64_t parked_since_us[SIM_PARTITION_MAX];
 	/* Each whole copy is next compared with its partition at this time. */
 	uint64_t compare_at_us[SIM_PARTITION_MAX];
+	/* This node has awaited the process of that generation since this time on its own clock. */
+	uint64_t awaited_generation;
+	uint64_t awaited_ms;
+	/* Its wait has had to end for so many of its turns. */
+	uint32_t overdue_turns;
 	bool was_moving; /* a migration, after the turn before */
 	struct log watch_log;
 	struct node_watch *watch; /* whether workers stand still */
@@ -600,6 +605,13 @@ void sim_check_losses_told(struct sim *sim);
 
 /* Compares the whole copies of a node that is up with their partitions (invariant 24). */
 void sim_check_items(struct sim *sim, uint32_t index);
+
+/* ---- sim_checks_stops.c ---- */
+
+/* Returns cluster.away_ms for the nodes of this run. */
+uint32_t sim_away_ms(const struct sim *sim);
+/* Checks that a node which is up awaits a stopped one only as far as it may (invariant 25). */
+void sim_check_stops(struct sim *sim, uint32_t index);
 
 /* ---- sim_checks_moves.c ---- */
 

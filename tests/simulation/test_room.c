@@ -5,6 +5,8 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/health/cluster_check.h"
 #include "controlplane/placement/contract.h"
+#include "controlplane/recovery/contract.h"
+#include "dataplane/inspect/inspect_memory.h"
 #include "tests/simulation/disk_scenes.h"
 
 /* Three nodes, of which node 0 owns all partitions. */
@@ -173,6 +175,48 @@ static void one_full_member_is_no_reason_to_warn_of_a_stop(void)
 	play(stop_beside_one_full_member, 1);
 }
 
+/* Returns how much free memory node 1 has to announce, so that it could take all of node 0. */
+static uint64_t find_free_bytes_needed(struct sim *sim)
+{
+	struct sim_node *node = sim->servers[1].node;
+	struct node_health health;
+
+	sim_node_tell_health(node, 0);
+	health = cluster_self(node->cluster)->health;
+	health.room.spare_bytes = ROOM_ANY;
+	health.room.free_bytes = 0;
+	do {
+		health.room.free_bytes += 256;
+		recovery_announce_health(node->cluster, &health);
+	} while (placement_find_lack_without(node->cluster, sim_node_id(0)).node &&
+		 health.room.free_bytes < 4u << 20);
+	return health.room.free_bytes;
+}
+
+static void predict_during_a_move(void *context __rte_unused, struct sim *sim)
+{
+	const struct sim_node *target = sim->servers[1].node;
+	uint64_t before, received = 0;
+
+	set_idle(sim, true);
+	sim_begin_bulk(sim, 0);
+	sim_squeeze(sim, 2, 0);
+	sim_run_for(sim, 3 * SECOND_US, NULL);
+	before = find_free_bytes_needed(sim);
+	CU_ASSERT(sim_order(sim, 1, 0));
+	for (uint32_t i = 0; i < 100000 && received < 4096; i++) {
+		sim_run_for(sim, 1, NULL);
+		received = dataplane_room_needed(&target->dataplane.dataplane, 0).bytes;
+	}
+	CU_ASSERT(received >= 4096 && !sim_node_serves(target, 0));
+	CU_ASSERT(find_free_bytes_needed(sim) + received / 2 < before);
+}
+
+static void what_has_arrived_of_a_copy_is_counted_once(void)
+{
+	play(predict_during_a_move, 1);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -182,6 +226,7 @@ int main(void)
 		UNIT_TEST(what_fitted_before_a_restart_fits_afterwards),
 		UNIT_TEST(what_does_not_fit_is_refused_until_there_is_room),
 		UNIT_TEST(one_full_member_is_no_reason_to_warn_of_a_stop),
+		UNIT_TEST(what_has_arrived_of_a_copy_is_counted_once),
 		{ 0 },
 	};
 

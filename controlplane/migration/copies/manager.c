@@ -10,6 +10,7 @@
 #include "controlplane/join/contract.h"
 #include "controlplane/migration/copies/epoch_renewal.h"
 #include "controlplane/migration/copies/manager_state.h"
+#include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "controlplane/util/deadline.h"
 
@@ -384,6 +385,7 @@ static void run_all(struct replica_manager *manager)
 {
 	if (cluster_may_all_be_stale(manager->options.cluster))
 		doubt_all(manager);
+	placement_watch_absence(manager->options.cluster);
 	manager_look_at_members(manager);
 	if (manager->backups_wanted > 0 && !manager_prepare(manager, COPY_BACKUP))
 		return;

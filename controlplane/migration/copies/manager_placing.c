@@ -51,12 +51,14 @@ static bool is_candidate(const struct replica_manager *manager, uint64_t id)
 /* A member that the plan wants to have a copy, and that gets none yet; 0: there is none, or none that can take it now. */
 static uint64_t find_planned(const struct replica_manager *manager, struct replica *replica)
 {
+	const struct partition_goal home =
+		placement_home(manager->options.cluster, replica->partition);
 	const struct partition_goal *goal =
 		placement_goal(manager->options.cluster, replica->partition);
 
 	if (!goal)
-		goal = placement_former_places(manager->options.cluster, replica->partition);
-	for (uint32_t i = 0; goal && i < COPY_COUNT_MAX; i++) {
+		goal = &home;
+	for (uint32_t i = 0; i < COPY_COUNT_MAX; i++) {
 		if (!sending_find(replica, goal->nodes[i]) && is_candidate(manager, goal->nodes[i]))
 			return goal->nodes[i];
 	}
@@ -78,16 +80,6 @@ static bool is_leaving(const struct replica_manager *manager, const struct sent_
 	const struct member *member = manager_find(manager, &copy->peer.instance);
 
 	return !member || member->node.state != NODE_ACTIVE;
-}
-
-/* When all nodes of a cache stop, their snapshots have to tell where the replicas were: see former_places.h. */
-static bool stops_with(const struct replica_manager *manager, const struct sent_copy *copy)
-{
-	const struct cluster_config *config = cluster_config_of(manager->options.cluster);
-
-	return config->self.health.settings.evicts && config->has_snapshots &&
-	       node_is_stopping(gossip_self(manager->gossip)) && manager->candidate_count == 0 &&
-	       copy->is_named && manager_find(manager, &copy->peer.instance);
 }
 
 static bool is_usable(const struct sent_copy *copy)
@@ -125,6 +117,23 @@ static bool is_overdue(const struct replica_manager *manager, const struct sent_
 							.stream_lease_ms;
 }
 
+/* Whether one of the partition's copies is left to a member that the cluster waits for. */
+static bool has_awaited_copy(const struct replica_manager *manager, const struct replica *replica,
+			     const struct holders *holders)
+{
+	const uint64_t awaited = placement_awaited(manager->options.cluster);
+	struct partition_goal home;
+
+	if (awaited == 0 || is_candidate(manager, awaited))
+		return false;
+	for (uint32_t i = 0; i < holders->count; i++) {
+		if (holders->items[i].id == awaited)
+			return false;
+	}
+	home = placement_home(manager->options.cluster, replica->partition);
+	return partition_goal_names(&home, awaited);
+}
+
 /* The member for a copy that is missing or silent; 0: none is, or there is nobody. */
 static uint64_t find_missing(const struct replica_manager *manager, const struct replica *replica)
 {
@@ -140,7 +149,8 @@ static uint64_t find_missing(const struct replica_manager *manager, const struct
 		add_holder(manager, &holders, copy->peer.instance.id);
 		silent += is_overdue(manager, copy);
 	}
-	return holders.count - silent > manager->backups_wanted
+	return holders.count - silent + has_awaited_copy(manager, replica, &holders) >
+			       manager->backups_wanted
 		       ? 0
 		       : choose(manager, replica, &holders, replica->owner.failures / 2);
 }
@@ -165,8 +175,7 @@ static enum rank rank_of(const struct replica_manager *manager, const struct rep
 	if (!is_usable(copy))
 		return RANK_NONE;
 	if (is_leaving(manager, copy))
-		return find_missing(manager, replica) || stops_with(manager, copy) ? RANK_LEAVING
-										   : RANK_NONE;
+		return find_missing(manager, replica) ? RANK_LEAVING : RANK_NONE;
 	if (is_overdue(manager, copy))
 		return RANK_SILENT;
 	if (copy->peer.instance.id == replica->giving.target)
@@ -197,8 +206,23 @@ void placing_select(struct replica_manager *manager, struct replica *replica,
 	}
 }
 
-/* A missing copy does not wait for a plan, and goes elsewhere if the planned member fails. In a cache that has just restarted, it waits
- * for its former holder or for a plan. Other copies move one at a time, once the owner stays.
+/* Whether the planned member may only be starting, so that its refusals do not count. Nodes that
+ * start together from their snapshots get their leases at different moments.
+ */
+static bool may_be_arriving(const struct replica_manager *manager, const struct replica *replica,
+			    uint64_t planned)
+{
+	const struct cluster *cluster = manager->options.cluster;
+
+	if (planned != 0 && planned == placement_awaited(cluster))
+		return true;
+	return cluster_config_of(cluster)->snapshot && !manager->refill.is_known &&
+	       manager->now_ms < replica->since_ms + PLACEMENT_ARRIVAL_MS &&
+	       placement_home(cluster, replica->partition).nodes[manager->backups_wanted] != 0;
+}
+
+/* A missing copy does not wait for a plan, and goes elsewhere if the planned member fails. Other
+ * copies move once the owner stays.
  */
 static uint64_t find_next_backup(const struct replica_manager *manager, struct replica *replica)
 {
@@ -206,12 +230,11 @@ static uint64_t find_next_backup(const struct replica_manager *manager, struct r
 	const struct partition_goal *goal =
 		placement_goal(manager->options.cluster, replica->partition);
 
-	if (drawn != 0 &&
-	    placement_awaits_former_holder(manager->options.cluster, replica->partition))
+	if (drawn != 0 && may_be_arriving(manager, replica, planned))
 		return planned;
 	if (drawn != 0)
 		return planned != 0 && replica->owner.failures < 2 ? planned : drawn;
-	if (planned == 0 || !goal || manager->sending_count > 0 || goal->moves_owner)
+	if (planned == 0 || !goal || goal->moves_owner)
 		return 0;
 	/* With fewer copies than the goal has, the new one would be dropped at once. */
 	return manager->backups_wanted == BACKUP_COUNT_MAX ||

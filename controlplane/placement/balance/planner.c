@@ -9,6 +9,7 @@
 #include "controlplane/cluster/contract.h"
 #include "controlplane/cluster/resize.h"
 #include "controlplane/placement/balance/balance_obstacle.h"
+#include "controlplane/placement/balance/plan_homes.h"
 #include "controlplane/placement/contract.h"
 #include "storage/prng.h"
 
@@ -201,9 +202,6 @@ static void add_goals(const struct planner *planner, const struct traffic *traff
 			partition->aimed = find_aimed(facts, goal);
 		partition->is_pinned =
 			is_moving && (!goal || partition->aimed.members[0] != PLAN_NOBODY);
-		if (!is_moving && partition->aimed.members[0] == PLAN_NOBODY)
-			partition->aimed =
-				find_aimed(facts, placement_former_places(planner->cluster, p));
 	}
 }
 
@@ -279,7 +277,7 @@ static uint32_t count_changes(const struct planner *planner, const struct plan *
 	uint32_t count = 0;
 
 	for (uint32_t p = 0; p < table->partition_count; p++)
-		count += !partition_goal_equals(&plan->goals[p], &table->goals[p]);
+		count += placement_is_new_goal(planner->cluster, p, &plan->goals[p]);
 	return count;
 }
 
@@ -314,12 +312,14 @@ static void plan_shares(const struct planner *planner, const struct traffic *tra
 		last->is_shifted && placement_balances_load(planner->cluster);
 	facts->relieves = facts->relieves_owners = last->requests != last->answered;
 	add_goals(planner, traffic, facts->keeps_shares, facts);
+	plan_homes_aim(planner->cluster, !facts->fixes_owners, facts);
 	if (plan_make(&draft->plan, facts) == -ENOMEM)
 		return;
 	if (!is_asked && !facts->fixes_owners)
 		spare_unwilling(planner, &draft->plan);
 	if (avoid_broken_links(planner, draft))
 		reason = "a link is broken";
+	plan_homes_bridge(planner->cluster, draft);
 	enter(planner, &head, &draft->plan, reason);
 }
 
@@ -371,10 +371,12 @@ static void tend(const struct planner *planner, const struct traffic *traffic, b
 	facts->relieves_owners =
 		rebalances_by_itself(planner) || placement_balances_load(planner->cluster);
 	add_goals(planner, traffic, true, facts);
+	plan_homes_aim(planner->cluster, head.is_asked || rebalances_by_itself(planner), facts);
 	if (plan_make(&draft->plan, facts) == -ENOMEM)
 		return;
 	if (avoid_broken_links(planner, draft))
 		reason = "a link is broken";
+	plan_homes_bridge(planner->cluster, draft);
 	if (count_changes(planner, &draft->plan) > 0)
 		enter(planner, &head, &draft->plan, reason);
 }

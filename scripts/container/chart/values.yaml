@@ -48,6 +48,9 @@ persistence:
 # A pod that stops has so long to hand its items over, and then so long to save the rest.
 handoverSeconds: 60
 saveSeconds: 45
+# A stopped pod is awaited for so long before its copies are replaced, and its partitions have one copy less meanwhile.
+# auto: a cache or a store with three copies waits, for the two minutes until the pod is forgotten. A store with two does not.
+awaySeconds: auto
 
 # A Secret of your own with the keys `cluster.key` and `admin.secret`; with users or metrics also `users`, and with metrics
 # `prometheus.secret`. Without one, the chart generates all that and keeps it over upgrades.

@@ -207,16 +207,19 @@ const struct partition_goal *placement_goal(const struct cluster *cluster __rte_
 	return NULL;
 }
 
-const struct partition_goal *placement_former_places(const struct cluster *cluster __rte_unused,
-						     uint32_t partition __rte_unused)
+struct partition_goal placement_home(const struct cluster *cluster __rte_unused,
+				     uint32_t partition __rte_unused)
 {
-	return NULL;
+	return (struct partition_goal){ 0 };
 }
 
-bool placement_awaits_former_holder(const struct cluster *cluster __rte_unused,
-				    uint32_t partition __rte_unused)
+void placement_watch_absence(struct cluster *cluster __rte_unused)
 {
-	return false;
+}
+
+uint64_t placement_awaited(const struct cluster *cluster __rte_unused)
+{
+	return 0;
 }
 
 enum recovery_file_age recovery_compare_file(const struct cluster *cluster __rte_unused,

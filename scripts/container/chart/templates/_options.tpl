@@ -80,6 +80,11 @@
   "cluster.forget_ms" 120000
   "cluster.handover_ms" (mul $values.handoverSeconds 1000)
 -}}
+{{- /* The value is missing after an upgrade with --reuse-values. A pod that is forgotten is awaited no longer. */ -}}
+{{- if regexMatch "^[0-9]+$" (toString $values.awaySeconds) -}}
+  {{- $_ := set $options "cluster.away_ms" (mul $values.awaySeconds 1000) -}}
+  {{- $_ := set $options "cluster.forget_ms" (max (get $options "cluster.forget_ms") (mul $values.awaySeconds 1000)) -}}
+{{- end -}}
 {{- range $door, $port := dict "admin" 7780 "memcached" 11211 "resp" 6379 -}}
   {{- $_ := set $options (printf "%s.listen" $door) "off" -}}
   {{- $_ := set $options (printf "%s.%s" $door $listen) (printf "[::]:%d" $port) -}}

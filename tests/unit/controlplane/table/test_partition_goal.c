@@ -65,7 +65,7 @@ static struct table_command largest_piece(void)
 	for (uint32_t i = 0; i < TABLE_PIECE_MAX; i++) {
 		command.piece.partitions[i] = (uint16_t)(4000 + i);
 		command.piece.goals[i] =
-			(struct partition_goal){ { 1, 2, 3 + i }, UINT32_MAX, true };
+			(struct partition_goal){ { 1, 2, 3 + i }, UINT32_MAX, true, true };
 	}
 	return command;
 }

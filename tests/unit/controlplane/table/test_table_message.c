@@ -60,8 +60,9 @@ static struct table_piece largest_piece(void)
 	for (; piece.count < TABLE_PIECE_MAX; piece.count++) {
 		piece.partitions[piece.count] =
 			(uint16_t)(PARTITION_COUNT_MAX - TABLE_PIECE_MAX + piece.count);
-		piece.goals[piece.count] =
-			(struct partition_goal){ { ANY, ANY - 1, ANY - 2 }, UINT32_MAX, true };
+		piece.goals[piece.count] = (struct partition_goal){
+			{ ANY, ANY - 1, ANY - 2 }, UINT32_MAX, true, true
+		};
 	}
 	return piece;
 }
@@ -141,6 +142,7 @@ static bool pieces_equal(const struct table_piece *a, const struct table_piece *
 		if (a->partitions[i] != b->partitions[i] ||
 		    !partition_goal_equals(&a->goals[i], &b->goals[i]) ||
 		    a->goals[i].load != b->goals[i].load ||
+		    a->goals[i].is_detour != b->goals[i].is_detour ||
 		    a->goals[i].moves_owner != b->goals[i].moves_owner)
 			return false;
 	}
@@ -336,8 +338,9 @@ static struct cluster_table *largest_table(uint32_t partition_count)
 	for (uint32_t p = 0; p < partition_count; p++) {
 		table->entries[p] = largest_partition;
 		table->entries[p].change -= p;
-		cluster_table_set_goal(table, p,
-				       &(struct partition_goal){ { 1, 2, 3 }, UINT32_MAX, true });
+		cluster_table_set_goal(
+			table, p, &(struct partition_goal){ { 1, 2, 3 }, UINT32_MAX, true, true });
+		table->homes[p] = (struct partition_goal){ .nodes = { 4, 5, 6 + p } };
 	}
 	return table;
 }
@@ -367,6 +370,8 @@ static void check_largest_state(uint32_t partition_count)
 		       read->copies_source == ANY && read->is_settling);
 	CU_ASSERT_TRUE(partition_loss_equals(&read->loss, &table->loss));
 	CU_ASSERT_EQUAL(read->member_end, NODE_COUNT_MAX);
+	for (uint32_t p = 0; p < partition_count; p++)
+		CU_ASSERT_TRUE(partition_goal_equals(&read->homes[p], &table->homes[p]));
 	for (uint32_t row = 0; row < NODE_COUNT_MAX; row++)
 		CU_ASSERT_TRUE(members_equal(&read->members[row], &table->members[row]));
 	CU_ASSERT_EQUAL_FATAL(read->partition_count, partition_count);

@@ -1,0 +1,316 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Nodes stop and return while clients check every answer. The scenes count the copies meanwhile
+ * (invariant 25), and look where they are afterwards (invariant 27).
+ */
+#include "controlplane/cluster/cluster_state.h"
+#include "controlplane/placement/contract.h"
+#include "tests/simulation/quiet_scenes.h"
+
+#define HANDOVER_MS 60000u
+#define AWAY_MS 15000u
+#define REPAIR_MS 3000u
+
+/* Defines a test whose scene begins with a balanced cluster of nodes with disks. */
+#define RESTART_SCENE(name, ...)                                                                   \
+	static void name##_scene(struct sim *sim);                                                 \
+	static void name(void)                                                                     \
+	{                                                                                          \
+		play(name##_scene, (struct sim_options){ WITH_DISKS, __VA_ARGS__ });               \
+	}                                                                                          \
+	static void name##_scene(struct sim *sim)
+
+struct restart_scene {
+	void (*play)(struct sim *sim);
+	struct partition_goal homes[PARTITIONS];
+	/* A node has had items of a partition whose home it is not. */
+	bool has_strayed;
+	/* No partition has had fewer copies. */
+	uint32_t copies_min;
+};
+
+static struct restart_scene *scene_of(const struct sim *sim)
+{
+	return sim->options.script->context;
+}
+
+static uint32_t any_running(const struct sim *sim)
+{
+	uint32_t i = 0;
+
+	while (i < sim->node_count && !node_at(sim, i))
+		i++;
+	return i;
+}
+
+static struct partition_goal holders_of(const struct sim *sim, uint32_t partition)
+{
+	struct partition_entry newest = { 0 };
+
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		if (node_at(sim, i) &&
+		    partition_entry_compare(cluster_entry(cluster_at(sim, i), partition), &newest) >
+			    0)
+			newest = *cluster_entry(cluster_at(sim, i), partition);
+	}
+	return partition_goal_of_entry(&newest);
+}
+
+static uint32_t count_fewest_copies(const struct sim *sim)
+{
+	uint32_t fewest = COPY_COUNT_MAX;
+
+	for (uint32_t p = 0; p < PARTITIONS; p++) {
+		const struct partition_goal holders = holders_of(sim, p);
+		uint32_t count = 0;
+
+		for (uint32_t i = 0; i < sim->node_count; i++)
+			count += node_at(sim, i) && partition_goal_names(&holders, sim_node_id(i));
+		fewest = RTE_MIN(fewest, count);
+	}
+	return fewest;
+}
+
+static bool watch_copies(void *context, struct sim *sim, const struct sim_event *event)
+{
+	struct restart_scene *scene = context;
+
+	if (event->kind != EVENT_TURN || scene->homes[0].nodes[0] == 0 ||
+	    !node_at(sim, event->node))
+		return false;
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		scene->has_strayed |=
+			sim_is_backup(node_at(sim, event->node), p) &&
+			!partition_goal_names(&scene->homes[p], sim_node_id(event->node));
+	scene->copies_min = RTE_MIN(scene->copies_min, count_fewest_copies(sim));
+	return false;
+}
+
+static void begin_scene(void *context, struct sim *sim)
+{
+	struct restart_scene *scene = context;
+
+	sim_set_pauses(sim, 100 * MS);
+	prepare(sim);
+	run_ms(sim, 10000);
+	CU_ASSERT(sim_run_for(sim, 10 * SECOND_US, sim_is_settled));
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		scene->homes[p] = holders_of(sim, p);
+	scene->copies_min = sim->options.copies;
+	scene->play(sim);
+}
+
+static void play(void (*scene)(struct sim *sim), struct sim_options options)
+{
+	options.seed = 1;
+	options.node_count = options.node_count ?: 4;
+	options.is_auto = options.has_trials = true;
+	options.script = &(struct sim_script){ .context = &(struct restart_scene){ .play = scene },
+					       .run = begin_scene,
+					       .watch = watch_copies,
+					       .starts_stopped_nodes = true };
+	run(&options);
+}
+
+static void stop(struct sim *sim, uint32_t index)
+{
+	CU_ASSERT(sim_tell_to_stop(sim, index, HANDOVER_MS));
+	RUN_UNTIL(sim, 10000, !node_at(sim, index));
+}
+
+static void stop_all(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++)
+		CU_ASSERT(sim_tell_to_stop(sim, i, HANDOVER_MS));
+	RUN_UNTIL(sim, 10000, any_running(sim) == sim->node_count);
+}
+
+static bool is_at_home(struct sim *sim)
+{
+	for (uint32_t p = 0; p < PARTITIONS; p++) {
+		const struct partition_goal holders = holders_of(sim, p);
+
+		if (!partition_goal_equals(&holders, &scene_of(sim)->homes[p]))
+			return false;
+	}
+	return sim_is_settled(sim);
+}
+
+static void come_home(struct sim *sim)
+{
+	start_all(sim);
+	CU_ASSERT(sim_run_for(sim, 30 * SECOND_US, is_at_home));
+}
+
+static void restart_in_turn(struct sim *sim)
+{
+	for (uint32_t i = 0; i < sim->node_count; i++) {
+		stop(sim, i);
+		run_ms(sim, 4000);
+		come_home(sim);
+	}
+}
+
+static void expect_wait(struct sim *sim)
+{
+	CU_ASSERT_FALSE(scene_of(sim)->has_strayed);
+	CU_ASSERT_EQUAL(scene_of(sim)->copies_min, sim->options.copies - 1);
+}
+
+static void expect_no_wait(struct sim *sim)
+{
+	CU_ASSERT_EQUAL(scene_of(sim)->copies_min, sim->options.copies);
+}
+
+static void stop_and_be_awaited(struct sim *sim, uint32_t index)
+{
+	stop(sim, index);
+	run_ms(sim, REPAIR_MS);
+	expect_wait(sim);
+	CU_ASSERT(is_told(cluster_at(sim, any_running(sim)), "stopped", "is awaited"));
+}
+
+static void expect_repair(struct sim *sim, uint32_t ms)
+{
+	RUN_UNTIL(sim, ms, count_fewest_copies(sim) == sim->options.copies);
+	CU_ASSERT_FALSE(is_told(cluster_at(sim, any_running(sim)), "stopped", "is awaited"));
+}
+
+/* ---- who is awaited ---- */
+
+/* One of the restarts is the leader's. */
+RESTART_SCENE(a_cache_awaits_each_node_of_a_rolling_restart, .copies = 2, .is_cache = true)
+{
+	restart_in_turn(sim);
+	expect_wait(sim);
+}
+
+RESTART_SCENE(a_store_with_three_copies_awaits_each_node, .copies = 3)
+{
+	restart_in_turn(sim);
+	expect_wait(sim);
+}
+
+RESTART_SCENE(a_store_with_two_copies_replaces_them_and_returns_home, .copies = 2)
+{
+	restart_in_turn(sim);
+	expect_no_wait(sim);
+}
+
+RESTART_SCENE(nobody_is_awaited_below_the_minimum, .copies = 2, .copies_min = 2, .away_ms = AWAY_MS)
+{
+	stop(sim, 1);
+	expect_no_wait(sim);
+}
+
+/* The record of a member of release 0.4.0 has that value, too. */
+RESTART_SCENE(nobody_is_awaited_if_one_member_says_0, .copies = 2, .away_ms = AWAY_MS)
+{
+	node_at(sim, 2)->cluster->config.self.health.settings.away_ms = 0;
+	run_ms(sim, 2000);
+	stop(sim, 1);
+	expect_no_wait(sim);
+}
+
+RESTART_SCENE(a_node_that_leaves_is_not_awaited, .copies = 2, .is_cache = true)
+{
+	char error[CLUSTER_ERROR_SIZE];
+
+	CU_ASSERT_EQUAL(sim_node_leave(node_at(sim, 1), sim->now_us, true, error), 0);
+	RUN_UNTIL(sim, 10000, !node_at(sim, 1));
+	expect_no_wait(sim);
+}
+
+/* ---- the ends of a wait ---- */
+
+RESTART_SCENE(a_wait_ends_with_its_time, .copies = 2, .away_ms = AWAY_MS)
+{
+	const uint64_t end_us = sim->now_us + AWAY_MS * MS;
+
+	stop_and_be_awaited(sim, find_leader(sim));
+	run_ms(sim, (end_us - sim->now_us) / MS - 100);
+	expect_wait(sim);
+	expect_repair(sim, REPAIR_MS);
+	come_home(sim);
+}
+
+RESTART_SCENE(a_wait_ends_with_a_removal, .copies = 2, .is_cache = true)
+{
+	const struct node stopped = *record_at(sim, 1);
+	char error[CLUSTER_ERROR_SIZE];
+
+	stop_and_be_awaited(sim, 1);
+	CU_ASSERT_EQUAL(sim_node_remove(node_at(sim, 0), sim->now_us, stopped.name, false, error),
+			0);
+	expect_repair(sim, REPAIR_MS);
+}
+
+RESTART_SCENE(a_wait_ends_with_a_rebalance, .copies = 2, .is_cache = true)
+{
+	stop_and_be_awaited(sim, 1);
+	sim_node_rebalance(node_at(sim, 0), sim->now_us);
+	expect_repair(sim, REPAIR_MS);
+}
+
+RESTART_SCENE(a_wait_ends_with_a_second_stop, .copies = 2, .is_cache = true)
+{
+	stop_and_be_awaited(sim, 1);
+	stop(sim, 2);
+	expect_repair(sim, REPAIR_MS);
+	CU_ASSERT_EQUAL(scene_of(sim)->copies_min, 1);
+	come_home(sim);
+}
+
+RESTART_SCENE(a_wait_ends_with_the_crash_of_the_leader, .copies = 3, .node_count = 5)
+{
+	stop_and_be_awaited(sim, 1);
+	sim_crash_node(sim, find_leader(sim));
+	expect_repair(sim, 15000);
+	come_home(sim);
+}
+
+/* ---- other absences ---- */
+
+RESTART_SCENE(partitions_return_home_after_a_crash_and_a_cut, .copies = 2)
+{
+	sim_crash_node(sim, 1);
+	run_ms(sim, 15000);
+	come_home(sim);
+	cut_off(sim, 2);
+	run_ms(sim, 15000);
+	CU_ASSERT_FALSE(is_at_home(sim));
+	sim_mend(sim);
+	come_home(sim);
+}
+
+RESTART_SCENE(a_cold_start_sends_no_copy_to_a_third_node, .copies = 2)
+{
+	stop_all(sim);
+	scene_of(sim)->has_strayed = false;
+	come_home(sim);
+	crash_all(sim);
+	come_home(sim);
+	CU_ASSERT_FALSE(scene_of(sim)->has_strayed);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(a_cache_awaits_each_node_of_a_rolling_restart),
+		UNIT_TEST(a_store_with_three_copies_awaits_each_node),
+		UNIT_TEST(a_store_with_two_copies_replaces_them_and_returns_home),
+		UNIT_TEST(nobody_is_awaited_below_the_minimum),
+		UNIT_TEST(nobody_is_awaited_if_one_member_says_0),
+		UNIT_TEST(a_node_that_leaves_is_not_awaited),
+		UNIT_TEST(a_wait_ends_with_its_time),
+		UNIT_TEST(a_wait_ends_with_a_removal),
+		UNIT_TEST(a_wait_ends_with_a_rebalance),
+		UNIT_TEST(a_wait_ends_with_a_second_stop),
+		UNIT_TEST(a_wait_ends_with_the_crash_of_the_leader),
+		UNIT_TEST(partitions_return_home_after_a_crash_and_a_cut),
+		UNIT_TEST(a_cold_start_sends_no_copy_to_a_third_node),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("restarts", tests);
+}
