@@ -195,10 +195,11 @@ int dataplane_submit(struct dataplane *dp, struct partition_command *command)
 	command->records_applied = 0;
 	command->stuck_since_ms = 0;
 	command->table_due_ms = 0;
-	if (rte_ring_sp_enqueue(core->commands, command) != 0)
+	if (rte_ring_mp_enqueue(core->commands, command) != 0)
 		return -EAGAIN;
 	bell_ring(&core->bell);
-	dp->drops[command->partition] += command->kind == PARTITION_DROP;
+	if (command->kind == PARTITION_DROP)
+		dp->drops[command->partition]++;
 	return 0;
 }
 

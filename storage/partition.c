@@ -430,6 +430,27 @@ void partition_tell_parts_removed(struct partition *partition, uint64_t id, uint
 		partition->listener->parts_removed(partition->listener, id, count, version);
 }
 
+static void forget_writes(struct partition *partition)
+{
+	__atomic_store_n(&partition->version_last, 0, __ATOMIC_RELAXED);
+	set_flushed(partition, 0, 0);
+	partition_forget_databases(partition);
+}
+
+void partition_reopen_copy(struct partition *partition)
+{
+	assert(partition->is_copy && !partition->is_flushing);
+	partition->databases.present = partition_present_databases(partition);
+	forget_writes(partition);
+	partition_begin_merging(partition);
+}
+
+void partition_begin_merging(struct partition *partition)
+{
+	__atomic_store_n(&partition->is_merging, true, __ATOMIC_RELAXED);
+	partition_become_copy(partition);
+}
+
 void partition_begin_copy(struct partition *partition, bool is_merging)
 {
 	partition_begin_import(partition);
@@ -500,9 +521,7 @@ void partition_begin_import(struct partition *partition)
 {
 	assert(is_empty(partition) && !partition->export);
 	partition->mode = PARTITION_STAGING;
-	__atomic_store_n(&partition->version_last, 0, __ATOMIC_RELAXED);
-	set_flushed(partition, 0, 0);
-	partition_forget_databases(partition);
+	forget_writes(partition);
 }
 
 bool partition_is_importing(const struct partition *partition)

@@ -101,6 +101,12 @@ void partition_finalize_import(struct partition *partition, uint32_t epoch, uint
  * the owner's writes come in any order: the newer version of a key wins, and removals leave tombstones.
  */
 void partition_begin_copy(struct partition *partition, bool is_merging);
+/* The same for a copy that keeps its items, and forgets its flushes and its version. It must not be
+ * flushing, and each write that the owner ships must be newer than all these items.
+ */
+void partition_reopen_copy(struct partition *partition);
+/* An import or a copy keeps its items, and is a merging copy from now on, so that nobody reads it. */
+void partition_begin_merging(struct partition *partition);
 bool partition_is_merging(const struct partition *partition);
 /* To be called through shard_end_merging(). */
 void partition_end_merging(struct partition *partition);

@@ -40,7 +40,7 @@ uint32_t partition_next_hidden(struct partition *partition, uint32_t slot_max, s
 /* For a copy that is equal to a partition without hidden items. */
 void partition_note_swept(struct partition *partition);
 
-/* For a partition that is empty, and whose versions may begin anew. */
+/* For a partition whose versions may begin anew. */
 void partition_forget_databases(struct partition *partition);
 
 #endif

@@ -165,3 +165,8 @@ bool partition_export_is_done(const struct partition *partition)
 {
 	return partition->scan_cursor >= partition->scan_end || is_flushed(partition);
 }
+
+uint32_t partition_export_slot_count(const struct partition *partition)
+{
+	return partition->scan_end;
+}

@@ -81,6 +81,9 @@ void partition_mark_key_migrated(struct partition *partition, uint32_t slot);
 uint32_t partition_export_take(struct partition *partition, uint32_t slot_max,
 			       const struct item **items);
 
+/* Returns the number of slots that the scan passes in all (scanner). */
+uint32_t partition_export_slot_count(const struct partition *partition);
+
 /* Whether every slot was passed, or a flush has ended the scan (scanner). */
 bool partition_export_is_done(const struct partition *partition);
 

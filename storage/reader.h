@@ -9,8 +9,8 @@
 
 #include "storage/limits.h"
 
-/* Workers, the control plane, and tests. */
-#define READER_COUNT_MAX (WORKER_COUNT_MAX + 16u)
+/* Workers, a mover for each, the control plane, and tests. */
+#define READER_COUNT_MAX (2 * WORKER_COUNT_MAX + 16u)
 
 /* One thread registered with liburcu (QSBR): what it found under RCU stays valid until its next
  * quiescent state. It must pass one in each turn of its loop, or go offline before it sleeps: else

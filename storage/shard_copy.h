@@ -48,6 +48,12 @@ struct copied_write {
 uint32_t shard_copy_writes(struct shard *shard, const struct copied_write *writes, uint32_t count,
 			   enum status *status);
 
+/* Drops the item of each record's key from a merging copy, if it still has the record's version. No
+ * tombstone is left, so an older item can take its place. 'count' is at most SHARD_BATCH_MAX.
+ */
+void shard_forget(struct shard *shard, struct partition *partition, const struct record *records,
+		  uint32_t count);
+
 /* The copy has all batches of the scan, and takes writes in order from now on. Its tombstones are swept in the background. */
 void shard_end_merging(struct shard *shard, struct partition *partition);
 

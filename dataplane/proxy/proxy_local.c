@@ -29,7 +29,8 @@ static struct item *find_item(const struct core *core, uint32_t partition, const
 	struct shard_batch batch;
 
 	if (core->route->access[partition] != ROUTE_SERVED &&
-	    !partition_is_copy(shard_partition(shard, partition)))
+	    (!partition_is_copy(shard_partition(shard, partition)) ||
+	     partition_is_merging(shard_partition(shard, partition))))
 		return NULL;
 	batch.count = 1;
 	batch.keys[0] =

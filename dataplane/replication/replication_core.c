@@ -276,18 +276,27 @@ static bool take_from(struct core *core, const struct partition_command *command
 				       instance, command->keeps_reserve);
 }
 
-static bool begin_copy(struct core *core, struct partition *partition,
-		       const struct partition_command *command)
+static bool is_unused(const struct partition *partition)
 {
 	struct partition_stats stats;
 
 	partition_stats(partition, &stats);
-	if (stats.items + stats.tombstones + stats.parts > 0 || partition_is_importing(partition) ||
-	    partition_export_of(partition) || !take_from(core, command))
+	return stats.items + stats.tombstones + stats.parts == 0 &&
+	       !partition_is_importing(partition) && !partition_export_of(partition);
+}
+
+static bool begin_copy(struct core *core, struct partition *partition,
+		       const struct partition_command *command)
+{
+	if (!(command->keeps_items ? partition_is_copy(partition) : is_unused(partition)) ||
+	    !take_from(core, command))
 		return false;
 	if (command->is_refill)
 		replication_apply_refill(core->replication->apply, command->partition);
-	partition_begin_copy(partition, true);
+	if (command->keeps_items)
+		partition_reopen_copy(partition);
+	else
+		partition_begin_copy(partition, true);
 	return true;
 }
 
@@ -327,6 +336,9 @@ bool replication_core_command(struct core *core, struct partition *partition,
 		demote(core, partition);
 		return true;
 	case PARTITION_BEGIN_COPY:
+		/* The background sweep removes a copy's flushed items without any other node. */
+		if (command->keeps_items && partition_is_flushing(partition))
+			return false;
 		command->is_ok = begin_copy(core, partition, command);
 		return true;
 	case PARTITION_RESUME_COPY:

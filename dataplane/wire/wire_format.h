@@ -140,7 +140,7 @@ enum wire_feature {
 	WIRE_FEATURE_BUNDLES = 0x200000,
 	/* The cluster places keys by wire_slot.h. All its members have this feature, or none. */
 	WIRE_FEATURE_SLOTS = 0x10000000,
-	/* The node answers the long PINGs of core_peer_path.h. Clients are not told. */
+	/* The node answers the long PINGs of core_peer_path.h, and has pipes. Clients are not told. */
 	WIRE_FEATURE_TRIALS = 0x800000,
 };
 

@@ -6,6 +6,7 @@
 
 #include "dataplane/replication/replication_core.h"
 #include "dataplane/worker/request_watch.h"
+#include "storage/shard_copy.h"
 #include "storage/shard_shelf.h"
 
 /* A record that finds no memory waits so long for what is being freed or built. */
@@ -90,6 +91,19 @@ static bool apply(struct core *core, struct partition *partition, struct partiti
 		core->now_ms - command->stuck_since_ms >= APPLY_PATIENCE_MS);
 }
 
+/* Forgets the next records. Returns whether the command is done. */
+static bool forget(struct core *core, struct partition *partition,
+		   struct partition_command *command, uint32_t work_max)
+{
+	const uint32_t left = command->record_count - command->records_applied;
+	const uint32_t count =
+		RTE_MIN(left, work_max < SHARD_BATCH_MAX ? work_max : SHARD_BATCH_MAX);
+
+	shard_forget(core->shard, partition, command->records + command->records_applied, count);
+	command->records_applied += count;
+	return count == left;
+}
+
 /* Drops at most 'slot_max' slots of those that the command allows. True: it is done. */
 static bool drop(struct core *core, struct partition *partition, struct partition_command *command,
 		 uint32_t slot_max)
@@ -129,8 +143,15 @@ static bool run(struct core *core, struct partition *partition, struct partition
 		break;
 	case PARTITION_DROP:
 		replication_core_drop(core, command->partition);
-		/* An old copy only stops taking writes, and keeps all its slots. */
-		return command->slot_max == 0 || drop(core, partition, command, work_max);
+		if (command->slot_max > 0)
+			return drop(core, partition, command, work_max);
+		/* An old or kept copy only stops taking writes, and keeps all its slots. */
+		if (command->keeps_items && partition_is_importing(partition))
+			partition_begin_merging(partition);
+		break;
+	case PARTITION_FORGET:
+		command->is_ok = partition_is_merging(partition);
+		return !command->is_ok || forget(core, partition, command, work_max);
 	case PARTITION_SHELVE:
 		return is_settled_by(command, shard_shelve(core->shard, partition, work_max));
 	case PARTITION_UNSHELVE:
@@ -167,7 +188,7 @@ static void answer(const struct partition *partition, struct partition_command *
 
 static bool is_pressing(const struct partition_command *command)
 {
-	return command->kind == PARTITION_APPLY
+	return command->kind == PARTITION_APPLY || command->kind == PARTITION_FORGET
 		       ? command->is_pressing
 		       : command->kind != PARTITION_DROP && command->kind != PARTITION_SHELVE;
 }
