@@ -147,12 +147,17 @@ static void limit_segments(const struct bus_channel *channel)
 			   sizeof(int));
 }
 
-bool bus_channel_is_short(const struct bus_channel *channel)
+bool bus_socket_is_short(int fd)
 {
 	int size = 0;
 
-	getsockopt(channel->fd, IPPROTO_TCP, TCP_MAXSEG, &size, &(socklen_t){ sizeof(size) });
+	getsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &size, &(socklen_t){ sizeof(size) });
 	return size <= SHORT_SEGMENT_SIZE;
+}
+
+bool bus_channel_is_short(const struct bus_channel *channel)
+{
+	return bus_socket_is_short(channel->fd);
 }
 
 /* ---- the end ---- */
@@ -327,6 +332,22 @@ static bool write_output(struct bus_channel *channel)
 	if (bus_channel_pending(channel) > 0)
 		event_add(channel->writable, NULL);
 	return true;
+}
+
+int bus_channel_detach(struct bus_channel *channel)
+{
+	const int fd = channel->fd;
+
+	assert(channel->is_busy && is_in(channel, CHANNEL_OPEN));
+	move_to(channel, CHANNEL_DEAD);
+	if (!write_output(channel) || bus_channel_pending(channel) > 0 ||
+	    byte_queue_size(&channel->input) > 0)
+		return -1;
+	event_del(channel->readable);
+	event_del(channel->writable);
+	channel->fd = -1;
+	channel->shared->channel_count++;
+	return fd;
 }
 
 /* ---- the handshake ---- */

@@ -65,6 +65,13 @@ void bus_channel_set_handlers(struct bus_channel *channel,
  */
 void bus_channel_close(struct bus_channel *channel);
 
+/* Ends an open channel from one of its handlers, and returns its socket, which still counts as a
+ * channel until bus_transport_close_socket(). Returns -1 if bytes are left in either direction.
+ */
+int bus_channel_detach(struct bus_channel *channel);
+/* As bus_channel_is_short(), for such a socket. */
+bool bus_socket_is_short(int fd);
+
 /* ---- for the transport ---- */
 
 struct bus_channel_counters {

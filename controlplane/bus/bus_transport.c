@@ -189,6 +189,18 @@ struct bus_channel *bus_transport_open(struct bus_transport *transport,
 				   handlers, context);
 }
 
+void bus_transport_count_bytes(struct bus_transport *transport, uint64_t in, uint64_t out)
+{
+	transport->shared.counters.bytes_in += in;
+	transport->shared.counters.bytes_out += out;
+}
+
+void bus_transport_close_socket(struct bus_transport *transport, int fd)
+{
+	transport->shared.channel_count--;
+	close(fd);
+}
+
 void bus_transport_shorten(struct bus_transport *transport, const struct node_address *to)
 {
 	bus_channel_shorten(&transport->shared, to);

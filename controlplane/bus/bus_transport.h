@@ -98,6 +98,10 @@ struct bus_channel *bus_transport_open(struct bus_transport *transport,
 				       const struct node_address *to, const char *service,
 				       const struct bus_channel_handlers *handlers, void *context);
 
+/* These count the bytes of a socket from bus_channel_detach(), and close it. */
+void bus_transport_count_bytes(struct bus_transport *transport, uint64_t in, uint64_t out);
+void bus_transport_close_socket(struct bus_transport *transport, int fd);
+
 /* Says that the path to that host may lose full-size frames. For ten minutes, channels that this
  * node opens to it have short segments. An open channel that times out has the same effect.
  */

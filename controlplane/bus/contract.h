@@ -9,6 +9,7 @@
 #define CONTROLPLANE_BUS_CONTRACT_H
 
 #include "controlplane/bus/bus_channel.h"
+#include "controlplane/bus/bus_cipher.h"
 #include "controlplane/bus/bus_close.h"
 #include "controlplane/bus/bus_crypto.h"
 #include "controlplane/bus/bus_greeting.h"
