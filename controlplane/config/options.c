@@ -287,7 +287,7 @@ static const struct option table[] = {
 
 	{ .key = "migration.jobs", FIELD(OPTION_NUMBER, migration_jobs),
 	  BOUNDS(1, OPTION_MIGRATION_JOBS_MAX), .value_default = "4",
-	  .help = "Most partitions that move to the node at once, and most new replicas that it sends at once. Twice as many may move away from it, up to 64." },
+	  .help = "Most partitions that move to the node at once, and most new replicas that it sends at once. Twice as many may move away from it, up to 64. If it is left out, a node with more workers and no migration.rate has one for each, up to 32." },
 	{ .key = "migration.rate", FIELD(OPTION_SIZE, migration_rate),
 	  BOUNDS(64ull << 10, TOKEN_BUCKET_RATE_MAX), .value_default = "none",
 	  .words = { { "none", OPTION_NONE } },
@@ -299,7 +299,7 @@ static const struct option table[] = {
 	{ .key = "migration.threads", FIELD(OPTION_NUMBER, migration_threads),
 	  BOUNDS(0, OPTION_MIGRATION_THREADS_MAX), .value_default = "auto",
 	  .words = { { "auto", OPTION_THREADS_AUTO } },
-	  .help = "Has no effect, and is accepted so that existing configurations work. The control thread sends and receives the batches of moves." },
+	  .help = "Has no effect, and is accepted so that existing configurations work. A node has up to one thread for moves for each worker." },
 	{ .key = "migration.ring", FIELD(OPTION_SIZE, migration_ring),
 	  BOUNDS(64ull << 10, 1ull << 30), .value_default = "8M",
 	  .help = "A power of two. Most memory that each worker adds to its lanes for writes on their way to other nodes. While a partition is copied, at most half as many bytes of new writes wait in a lane; another scan sends the rest." },

@@ -8,7 +8,7 @@
 /* Numbers are on the wire: never change one. */
 enum copy_note_kind {
 	COPY_NOTE_INVITE = 1, /* owner: take this copy; kind_of_copy, epoch, change, items, bytes */
-	COPY_NOTE_READY = 2,  /* backup: send it */
+	COPY_NOTE_READY = 2,  /* backup: send it; 'kind_of_copy' is an enum sync_way */
 	COPY_NOTE_DECLINE = 3, /* backup: does not take it; reason */
 	COPY_NOTE_DISMISS = 4, /* owner: no entry counts on it any more, drop it */
 	COPY_NOTE_HOLDING =

@@ -3,7 +3,8 @@
  *
  * The files of this folder decide which move begins when, and at what pace. copies/ has the replica
  * manager, the machine that takes each partition through a move or a failover. sync/ scans a
- * partition, and sends its items in batches. New writes travel by dataplane/replication/.
+ * partition, and sends its items in batches, on the threads of movers.h. window/ does that for
+ * members of release 0.4.0. New writes travel by dataplane/replication/.
  *
  * Other folders may include this header, or those that it includes. Only the control thread calls
  * them, unless a header says otherwise.
@@ -18,10 +19,12 @@
 #include "controlplane/migration/migrator.h"
 #include "controlplane/migration/migrator_host.h"
 #include "controlplane/migration/migrator_phases.h"
+#include "controlplane/migration/movers.h"
 #include "controlplane/migration/partition_claim.h"
+#include "controlplane/migration/pipe_sockets.h"
 #include "controlplane/migration/rebalance_driver.h"
 #include "controlplane/migration/sync/migration.h"
-#include "controlplane/migration/sync/sync_links.h"
+#include "controlplane/migration/window/sync_links.h"
 #include "controlplane/migration/sync/sync_sizes.h"
 #include "controlplane/migration/sync_trials.h"
 

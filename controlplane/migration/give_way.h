@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* How the control thread copies in idle time: after each batch it offers its CPU to whoever else wants it. */
+/* How a thread copies in idle time: after each batch it offers its CPU to whoever else wants it. */
 #ifndef CONTROLPLANE_MIGRATION_GIVE_WAY_H
 #define CONTROLPLANE_MIGRATION_GIVE_WAY_H
 
@@ -45,5 +45,8 @@ static inline void give_way_note(struct give_way *way, uint64_t left_us, uint64_
 		away_us = GIVE_WAY_ABSENCE_US_MAX;
 	way->due_us = back_us + away_us * GIVE_WAY_FLOOR_PERCENT / (100 - GIVE_WAY_FLOOR_PERCENT);
 }
+
+/* Offers the calling thread's CPU to others, if that is due. */
+void give_way_offer(struct give_way *way);
 
 #endif

@@ -6,6 +6,8 @@
 #include "controlplane/cluster/cluster_moves.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator_state.h"
+#include "controlplane/migration/sync/pipe_sync.h"
+#include "controlplane/migration/window/window_sync.h"
 
 /* ---- this node and the others ---- */
 
@@ -33,6 +35,11 @@ static void wake(void *context)
 	host->wake(host->context);
 }
 
+static enum trial_result try_pipe(void *context, uint64_t node)
+{
+	return sync_trials_ask(&((struct migrator *)context)->trials, node);
+}
+
 static void on_life_ended(void *context, uint64_t id)
 {
 	struct migrator *migrator = context;
@@ -43,38 +50,25 @@ static void on_life_ended(void *context, uint64_t id)
 
 /* ---- frames ---- */
 
-/* False: it makes no sense. */
-static bool take(struct migrator *migrator, uint64_t sender, const struct sync_frame *frame)
+struct pipe *migrator_accept_pipe(struct migrator *migrator, uint64_t sender, const uint8_t *ticket,
+				  size_t size)
 {
-	struct sync_batch batch;
-	struct sync_ack ack;
+	struct pipe_ticket read;
 
-	if (sync_trials_take(&migrator->trials, sender, frame))
-		return true;
-	if (sync_ack_decode(&ack, frame) == 0)
-		full_syncs_take_ack(&migrator->syncs, sender, &ack);
-	else if (sync_batch_decode(&batch, frame) == 0 && batch.attempt == FULL_SYNC_ATTEMPT)
-		full_syncs_take_batch(&migrator->syncs, sender, &batch);
-	else
-		return false;
-	return true;
+	if (!pipe_ticket_decode(&read, ticket, size)) {
+		migrator->syncs.counters.malformed++;
+		return NULL;
+	}
+	return read.copy == SYNC_TRIAL_COPY ? sync_trials_accept(&migrator->trials, sender, &read)
+					    : pipe_sync_accept(&migrator->syncs, sender, &read);
 }
 
 void migrator_take_frame(struct migrator *migrator, uint64_t sender, const uint8_t *bytes,
 			 size_t size)
 {
-	struct sync_frame frame;
-	int result = sync_frame_decode(&frame, bytes, size);
-
 	/* The end of the channel tells the sender that a frame is lost. */
-	if (result == -EBADMSG)
+	if (!full_syncs_take_frame(&migrator->syncs, sender, bytes, size))
 		migrator->options.host.reset(migrator->options.host.context, sender);
-	if (result != 0) {
-		migrator->counters.malformed++;
-		return;
-	}
-	migrator->counters.bytes_received += size;
-	migrator->counters.malformed += !take(migrator, sender, &frame);
 	wake(migrator);
 }
 
@@ -99,7 +93,7 @@ static struct replica_manager *create_manager(struct migrator *migrator)
 		.sending_max = options->target_max,
 		.giving_max = options->source_max,
 		.backlog_max = options->backlog_max,
-		.host = { migrator, wake },
+		.host = { migrator, wake, try_pipe },
 	});
 }
 
@@ -117,6 +111,7 @@ int migrator_create(struct migrator **migrator, const struct migrator_options *o
 					  .dataplane = options->dataplane,
 					  .reader = options->reader,
 					  .world = options->world,
+					  .pipes = &new->options.pipes,
 					  .send = options->host.send,
 					  .is_backlogged = options->host.is_backlogged,
 					  .context = options->host.context };
@@ -144,6 +139,7 @@ void migrator_destroy(struct migrator *migrator)
 		free(job);
 	}
 	manager_destroy(migrator->manager);
+	sync_trials_fini(&migrator->trials);
 	full_syncs_fini(&migrator->syncs);
 	free(migrator);
 }
@@ -152,6 +148,11 @@ void migrator_start(struct migrator *migrator)
 {
 	cluster_observe(migrator->options.cluster,
 			(struct cluster_observer){ migrator, on_life_ended });
+}
+
+bool migrator_keep_copy(struct migrator *migrator, uint32_t partition)
+{
+	return manager_keep_copy(migrator->manager, partition);
 }
 
 uint32_t migrator_ended(const struct migrator *migrator)

@@ -11,6 +11,7 @@
 #include "controlplane/migration/copies/manager.h"
 #include "controlplane/migration/copy_budget.h"
 #include "controlplane/migration/migrator.h"
+#include "controlplane/migration/sync/pipe.h"
 #include "controlplane/util/log.h"
 #include "controlplane/util/world.h"
 #include "dataplane/dataplane.h"
@@ -42,6 +43,8 @@ struct migrator_options {
 	uint32_t backlog_max; /* see struct copy_settings */
 	struct migration_options migration;
 	struct migrator_host host;
+	/* This host detaches all pipes before the migrator is destroyed. */
+	struct pipe_host pipes;
 };
 
 /* 0 or -ENOMEM. */
@@ -53,7 +56,16 @@ void migrator_destroy(struct migrator *migrator);
 /* Hears of the cluster from now on; when the workers run. */
 void migrator_start(struct migrator *migrator);
 
-/* A frame (sync_frame.h) of 'sender'; 'bytes' live as long as the call. */
+/* Keeps the items of an idle partition that is importing, for a catch-up: see copies/kept_copy.h.
+ * Returns false without memory.
+ */
+bool migrator_keep_copy(struct migrator *migrator, uint32_t partition);
+
+/* Returns the pipe for a connection that has brought this ticket, or NULL. The caller is its host. */
+struct pipe *migrator_accept_pipe(struct migrator *migrator, uint64_t sender, const uint8_t *ticket,
+				  size_t size);
+
+/* A frame (sync_frame.h) of 'sender', which is of release 0.4.0; 'bytes' live as long as the call. */
 void migrator_take_frame(struct migrator *migrator, uint64_t sender, const uint8_t *bytes,
 			 size_t size);
 /* Frames to 'node' travel (again); those sent before may be lost. */

@@ -50,42 +50,50 @@ bool migrator_gives_way(const struct migrator *migrator)
 	return has_time(migrator) && !manager_is_handing_over(migrator->manager);
 }
 
-/* The job whose batch the control thread scans in this run: one, so that messages wait for no more, and each job in turn. None while requests wait
- * for a hand-over; a node that stops has no time for that.
- */
-static const struct full_sync *choose_scan(struct migrator *migrator)
+/* Nothing is scanned while requests wait for a hand-over. A node that stops has no time for that. */
+static bool are_scans_paused(const struct migrator *migrator)
+{
+	return manager_is_handing_over(migrator->manager) && has_time(migrator);
+}
+
+/* Of the jobs that need leave for each batch, one gets it in a run, and each of them in turn. */
+static const struct full_sync *choose_scan(struct migrator *migrator, bool is_paused)
 {
 	const struct full_sync *chosen = NULL;
 
-	if (manager_is_handing_over(migrator->manager) && has_time(migrator))
-		return NULL;
 	for (const struct full_sync *sync = migrator->syncs.first; sync; sync = sync->next) {
-		if (full_sync_wants_scan(sync) &&
+		if (full_sync_wants_turn(sync) && !(is_paused && sync->is_source) &&
 		    (!chosen || sync->scanned_at <= chosen->scanned_at))
 			chosen = sync;
 	}
-	return chosen && has_budget(migrator, migrator->self) ? chosen : NULL;
+	return chosen && has_budget(migrator, source_of(migrator, chosen)) ? chosen : NULL;
 }
 
 static void run_syncs(struct migrator *migrator)
 {
-	const struct full_sync *chosen = choose_scan(migrator);
+	const bool is_paused = are_scans_paused(migrator), gives_way = has_time(migrator);
+	const struct full_sync *chosen = choose_scan(migrator, is_paused);
 
 	for (struct full_sync *sync = migrator->syncs.first; sync; sync = sync->next) {
-		uint64_t source = source_of(migrator, sync);
+		const uint64_t source = source_of(migrator, sync);
+		const struct sync_turn turn = {
+			.is_metered = (is_paused && sync->is_source) ||
+				      migrator_is_held_back(migrator, source),
+			.may_copy = full_sync_wants_turn(sync) ? sync == chosen
+							       : has_budget(migrator, source),
+			.is_pressing = is_stopping(migrator, source),
+			.gives_way = gives_way,
+		};
 
-		full_sync_poll(sync,
-			       full_sync_wants_scan(sync) ? sync == chosen
-							  : has_budget(migrator, source),
-			       is_stopping(migrator, source));
+		full_sync_poll(sync, turn);
 		/* one that was passed over has its turn next */
-		if (chosen && full_sync_wants_scan(sync))
+		if (chosen && full_sync_wants_turn(sync))
 			sync->pace = MIGRATION_HURRIES;
 	}
 	full_syncs_reap(&migrator->syncs);
 }
 
-/* All that the control thread does while partitions are copied counts: it does little else, and cannot tell the kernel's part in sending and
+/* All that the movers and the control thread do while partitions are copied counts: they do little else, and cannot tell the kernel's part in sending and
  * receiving from the rest.
  */
 static void charge(struct migrator *migrator)

@@ -7,6 +7,7 @@
 
 #include "controlplane/cluster/contract.h"
 #include "controlplane/migration/migrator_state.h"
+#include "controlplane/migration/window/window_sync.h"
 #include "controlplane/util/refusal.h"
 
 /* ---- import ---- */

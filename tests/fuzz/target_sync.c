@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controlplane/migration/sync/sync_record.h"
+#include "controlplane/migration/window/sync_batch.h"
 #include "storage/record.h"
 #include "tests/fuzz/fuzz.h"
 

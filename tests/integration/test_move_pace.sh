@@ -65,7 +65,7 @@ test_partitions_move_while_clients_write() {
 	clients_end
 	expect_equal "items at b" "$(items_at b)" 20000
 	expect_equal "moves that failed" "$(counter a migrations_out_failed)" 0
-	expect_equal "bytes by threads" "$(counter a migration_bytes_by_threads)" 0
+	expect_equal "bytes by threads" "$(counter a migration_bytes_by_threads)" "$(counter a migration_bytes_sent)"
 	node_stop a
 	node_stop b
 }

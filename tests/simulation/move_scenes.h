@@ -6,11 +6,11 @@
 #define TESTS_SIMULATION_MOVE_SCENES_H
 
 #include "controlplane/migration/migrator_state.h"
-#include "controlplane/migration/sync/sync_record.h"
+#include "controlplane/migration/window/sync_batch.h"
 #include "tests/simulation/quiet_scenes.h"
 
 #define NODES 3u
-#define THREE_NODES .node_count = NODES, .worker_count = 2
+#define THREE_NODES .node_count = NODES, .worker_count = 2, .has_trials = true
 #define P 2u
 #define KEYS 3000u
 #define VALUE_SIZE 200u
@@ -129,8 +129,8 @@ static inline struct migration_view view_at(struct sim *sim, uint32_t index)
 	return views[0];
 }
 
-/* Writes all keys at node 0. The scene may then set items.writes_per_ms. */
-static inline void fill(struct sim *sim)
+/* Writes the first keys at node 0. The scene may then set items.writes_per_ms. */
+static inline void fill_keys(struct sim *sim, uint32_t count)
 {
 	for (uint32_t i = 0; i < NODES; i++) {
 		migrator_at(sim, i)->options.migration.batch_size = 2 * SYNC_BATCH_FRAME_SIZE_MIN;
@@ -139,13 +139,19 @@ static inline void fill(struct sim *sim)
 	items.writes_per_ms = 0;
 	items.written_us = sim->now_us;
 	set_watch(sim, write_some);
-	for (uint64_t number = 0; number < KEYS; number++) {
+	memset(items.keys, 0, sizeof(items.keys));
+	for (uint64_t number = 0; number < count; number++) {
 		CU_ASSERT_TRUE_FATAL(unit_dataplane_put(data_at(sim, 0), P, number, ++items.writes,
 							VALUE_SIZE, 0));
 		items.keys[number] = (struct key_model){ true, items.writes };
 		if (number % 64 == 0)
 			unit_dataplane_turn(data_at(sim, 0));
 	}
+}
+
+static inline void fill(struct sim *sim)
+{
+	fill_keys(sim, KEYS);
 }
 
 static inline uint32_t import(struct sim *sim, uint32_t index, uint32_t partition)

@@ -83,9 +83,11 @@ uint32_t sim_count_copies(const struct sim *sim, uint32_t partition)
 	for (uint32_t i = 0; i < sim->node_count; i++) {
 		const struct sim_node *node = sim->servers[i].node;
 
-		count += node &&
-			 (sim_node_serves(node, partition) ||
-			  partition_is_copy(unit_dataplane_partition(&node->dataplane, partition)));
+		count += node && (sim_node_serves(node, partition) ||
+				  (partition_is_copy(
+					   unit_dataplane_partition(&node->dataplane, partition)) &&
+				   !partition_is_merging(
+					   unit_dataplane_partition(&node->dataplane, partition))));
 	}
 	return count;
 }

@@ -40,7 +40,7 @@ static bool has_defect(const struct sim *sim, uint32_t index, uint32_t defects)
 }
 
 /* A connection needs both directions of both cables. */
-static bool is_channel_cut(struct sim *sim, uint32_t from, uint32_t to)
+bool sim_is_channel_cut(struct sim *sim, uint32_t from, uint32_t to)
 {
 	return sim_link_of(sim, from, to)->is_cut || has_defect(sim, from, SIM_DEFECT_BUS) ||
 	       has_defect(sim, to, SIM_DEFECT_BUS);
@@ -251,6 +251,13 @@ void sim_reconnect_later(struct sim *sim, uint32_t from, uint32_t to)
 		 50000 + sim_below(sim, RECONNECT_US_MAX), NULL, 0);
 }
 
+uint64_t sim_channel_arrival(struct sim *sim, uint32_t from, uint32_t to, size_t size)
+{
+	const uint64_t arrives_us = sim->now_us + delay(sim) + queue(sim, from, to, size);
+
+	return RTE_MAX(arrives_us, sim_link_of(sim, from, to)->free_us);
+}
+
 static void send_sync(void *context, uint32_t from, uint32_t to, const uint8_t *bytes, size_t size)
 {
 	struct sim *sim = context;
@@ -266,7 +273,7 @@ static void send_sync(void *context, uint32_t from, uint32_t to, const uint8_t *
 
 	if (link->is_broken)
 		return;
-	if (is_channel_cut(sim, from, to) || sim_is_too_long(sim, from, to, size)) {
+	if (sim_is_channel_cut(sim, from, to) || sim_is_too_long(sim, from, to, size)) {
 		link->is_broken = true;
 		sim_reconnect_later(sim, from, to);
 		return;
@@ -431,8 +438,8 @@ void sim_reconnect(struct sim *sim, const struct sim_event *event)
 
 	if (!there->is_broken)
 		return;
-	if (is_channel_cut(sim, event->from, event->node) ||
-	    is_channel_cut(sim, event->node, event->from) || !is_awake(sim, event->node) ||
+	if (sim_is_channel_cut(sim, event->from, event->node) ||
+	    sim_is_channel_cut(sim, event->node, event->from) || !is_awake(sim, event->node) ||
 	    !is_awake(sim, event->from)) {
 		sim_reconnect_later(sim, event->from, event->node);
 		return;
@@ -451,7 +458,7 @@ void sim_take_answer(struct sim *sim, const struct sim_event *event)
 	uint32_t address = sim_node_address(event->from, event->home);
 	uint64_t malformed = gossip_counters(node->gossip)->refused_malformed;
 
-	if (event->kind == EVENT_UNANSWERED || is_channel_cut(sim, event->from, event->node))
+	if (event->kind == EVENT_UNANSWERED || sim_is_channel_cut(sim, event->from, event->node))
 		sim_node_unanswered(node, sim->now_us, address, (enum sim_purpose)event->partition,
 				    (uint32_t)event->number);
 	else
@@ -466,7 +473,7 @@ void sim_take_sync(struct sim *sim, const struct sim_event *event)
 
 	if (event->number != link->connection)
 		return;
-	if (is_channel_cut(sim, event->from, event->node)) {
+	if (sim_is_channel_cut(sim, event->from, event->node)) {
 		link->connection++;
 		link->is_broken = true;
 		sim_reconnect_later(sim, event->from, event->node);

@@ -32,6 +32,7 @@ enum sim_event_kind {
 	EVENT_ORDER, /* an operator does something at 'node' while nodes are cut off */
 	EVENT_FLAP,  /* 'node' stands still now, and 'number' more times */
 	EVENT_BULK,  /* a datagram of new keys is sent for 'partition' */
+	EVENT_PIPE,  /* a pipe of 'node' is due, or gets 'number' bytes */
 };
 
 #define SIM_OWNER_UNKNOWN UINT64_MAX
@@ -94,6 +95,7 @@ struct sim_sickness {
 
 struct server {
 	struct sim_node *node; /* NULL while it is down */
+	struct sim_pipe_end *pipe_ends;
 	struct sim_clock clock;
 	uint64_t instance;
 	bool is_back;       /* in this life it has joined, and asked the others what it missed */
@@ -319,6 +321,17 @@ void sim_ask(struct sim *sim, const struct sim_event *event);
 void sim_take_answer(struct sim *sim, const struct sim_event *event);
 void sim_take_sync(struct sim *sim, const struct sim_event *event);
 void sim_reconnect(struct sim *sim, const struct sim_event *event);
+
+bool sim_is_channel_cut(struct sim *sim, uint32_t from, uint32_t to);
+/* Puts so many bytes of a pipe on the link, and returns the time of their arrival. */
+uint64_t sim_channel_arrival(struct sim *sim, uint32_t from, uint32_t to, size_t size);
+
+/* ---- sim_pipes.c ---- */
+
+struct pipe_host sim_pipe_host(struct server *server);
+/* The node has had its turn, or is about to end. */
+void sim_step_pipes(struct server *server);
+void sim_close_pipes(struct server *server);
 
 /* ---- sim_damage.c ---- */
 
@@ -612,6 +625,11 @@ void sim_check_items(struct sim *sim, uint32_t index);
 uint32_t sim_away_ms(const struct sim *sim);
 /* Checks that a node which is up awaits a stopped one only as far as it may (invariant 25). */
 void sim_check_stops(struct sim *sim, uint32_t index);
+
+/* ---- sim_checks_kept.c ---- */
+
+/* The node has had its turn (invariant 28). */
+void sim_check_kept(struct sim *sim, uint32_t index);
 
 /* ---- sim_checks_moves.c ---- */
 

@@ -616,7 +616,7 @@ static const struct replica *invite(struct sim *sim, uint32_t percent)
 			.bytes = find_misfit(&room, refill_covers(manager, replica->partition)
 							    ? ROOM_FOR_REFILL
 							    : ROOM_FOR_COPY) +
-				 old_copy_total_bytes(manager) * percent / 100 });
+				 manager->spare.old * percent / 100 });
 	sim_run_for(sim, SECOND_US, NULL);
 	return replica;
 }

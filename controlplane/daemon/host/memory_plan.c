@@ -33,6 +33,19 @@
 /* Any node can join a cluster with so many partitions. Only a founder's workers ask for more. */
 #define PARTITIONS_FOR_ALL_MAX 1024u
 
+static bool is_left_out(const struct options *options, const char *key)
+{
+	return !options_origin(options, key).source;
+}
+
+/* Jobs that follow the workers take no more memory than the usual ones: see sync_sizes.h. */
+static uint32_t count_reserved_jobs(const struct options *options)
+{
+	return is_left_out(options, "migration.jobs")
+		       ? RTE_MIN(options->migration_jobs, SYNC_JOBS_USUAL)
+		       : options->migration_jobs;
+}
+
 static uint64_t cluster_size(const struct options *options,
 			     const struct dataplane_options *dataplane)
 {
@@ -41,7 +54,7 @@ static uint64_t cluster_size(const struct options *options,
 
 	if (options->cluster_listen.port == 0)
 		return 0;
-	return sync_batch_bytes(options->migration_jobs, options->cluster_copies > 1) +
+	return sync_batch_bytes(count_reserved_jobs(options), options->cluster_copies > 1) +
 	       options->data_workers * worker;
 }
 
@@ -145,11 +158,6 @@ static void refuse(const struct options *options, FILE *errors)
 			is_for_items ? "lower storage.memory, or leave it out" : advice);
 }
 
-static bool is_left_out(const struct options *options, const char *key)
-{
-	return !options_origin(options, key).source;
-}
-
 static bool reserves_too_much(const struct options *options)
 {
 	uint64_t reserve = memory_plan_reserve(options);
@@ -224,6 +232,16 @@ static void fit_partitions(struct options *options)
 			RTE_MIN(options->storage_partitions, PARTITIONS_FOR_ALL_MAX);
 }
 
+/* One job feeds one worker. A node whose memory is too small for the usual jobs gets no more.
+ * Nor does one with migration.rate, because that limits each job, and their sum must not grow.
+ */
+static void fit_jobs(struct options *options)
+{
+	if (is_left_out(options, "migration.jobs") && options->migration_jobs == SYNC_JOBS_USUAL &&
+	    options->migration_rate == 0 && options->data_workers > SYNC_JOBS_USUAL)
+		options->migration_jobs = RTE_MIN(options->data_workers, SYNC_JOBS_BY_WORKERS_MAX);
+}
+
 static bool fits_limit(const struct options *options)
 {
 	return options->node_memory_max >= needed_size(options);
@@ -233,6 +251,7 @@ uint32_t memory_plan_apply(struct options *options, FILE *errors)
 {
 	uint64_t reserve;
 
+	fit_jobs(options);
 	if (options->partitions_origin == PARTITIONS_BY_WORKERS)
 		fit_partitions(options);
 	if (options->node_memory_max == 0)

@@ -158,7 +158,7 @@ static void forget(struct replica_manager *manager, struct replica *replica)
 
 static void step_idle(struct replica_manager *manager, struct replica *replica)
 {
-	if (old_copy_step(manager, replica))
+	if (old_copy_step(manager, replica) || kept_copy_step(manager, replica))
 		return;
 	if (is_orphan(manager, replica->partition) &&
 	    !must_take_again(manager, replica->partition)) {
@@ -272,6 +272,7 @@ static void run_one(struct replica_manager *manager, struct replica *replica)
 		command_submit(manager->options.dataplane, &replica->command);
 	ownership_run(manager, replica);
 	old_copy_offer(manager, replica);
+	old_copy_count(manager, replica);
 	plan_run(manager, replica);
 }
 
@@ -387,6 +388,8 @@ static void run_all(struct replica_manager *manager)
 		doubt_all(manager);
 	placement_watch_absence(manager->options.cluster);
 	manager_look_at_members(manager);
+	if (!manager->is_able && manager->role_count > 0)
+		manager->unable_ms = manager->now_ms;
 	if (manager->backups_wanted > 0 && !manager_prepare(manager, COPY_BACKUP))
 		return;
 	refill_look(manager);
@@ -601,6 +604,15 @@ bool manager_want(struct replica_manager *manager, uint32_t partition, uint64_t 
 	replica->taking = (struct taking_side){ .job = job };
 	if (job != 0)
 		replica->progress = (struct sync_progress){ 0 };
+	manager_wake(manager, partition);
+	return true;
+}
+
+bool manager_keep_copy(struct replica_manager *manager, uint32_t partition)
+{
+	if (!make_roles(manager))
+		return false;
+	kept_copy_adopt(manager, &manager->replica[partition]);
 	manager_wake(manager, partition);
 	return true;
 }

@@ -66,6 +66,8 @@ struct manager_host {
 	void *context;
 	/* manager_wait_us() is less than it was. */
 	void (*wake)(void *context);
+	/* See sync_trials_ask(). */
+	enum trial_result (*try_pipe)(void *context, uint64_t node);
 };
 
 struct manager_options {
@@ -129,6 +131,9 @@ void manager_give_up(struct replica_manager *manager, uint32_t partition,
 void manager_refuse(struct replica_manager *manager, uint32_t partition);
 /* The other end of a move is dead, and the operator accepts the loss of what only that has: this node takes the partition with its own items. */
 void manager_insist(struct replica_manager *manager, uint32_t partition);
+
+/* See migrator_keep_copy(). */
+bool manager_keep_copy(struct replica_manager *manager, uint32_t partition);
 
 struct manager_view {
 	enum manager_role role;

@@ -34,6 +34,7 @@ void backup_drop(struct replica_manager *manager, struct replica *replica)
 	full_sync_end(manager->options.syncs, replica->partition);
 	replica->entry = (struct partition_entry){ 0 };
 	replica->has_old_copy = false;
+	replica->kept = (struct kept_copy){ 0 };
 	manager_move(manager, replica, MANAGER_DROPPING);
 	manager_command(manager, replica, PARTITION_DROP)->slot_max = UINT32_MAX;
 }
@@ -75,14 +76,26 @@ static void follow(struct replica_manager *manager, struct replica *replica,
 	manager_move(manager, replica, MANAGER_FOLLOWING);
 }
 
+static struct room_need subtract_need(struct room_need need, struct room_need there)
+{
+	need.bytes -= RTE_MIN(need.bytes, there.bytes);
+	need.entries -= RTE_MIN(need.entries, there.entries);
+	return need;
+}
+
 /* What is still to come of a copy that this node has begun to take. */
-static struct room_need find_rest(const struct replica *replica)
+static struct room_need find_rest(const struct replica_manager *manager,
+				  const struct replica *replica)
 {
 	const struct sync_progress *progress = &replica->progress;
 
 	if (!replica_is(replica, MANAGER_FOLLOWING) || replica->entry.epoch != 0 ||
 	    progress->items >= progress->items_expected)
 		return (struct room_need){ 0 };
+	if (replica->held.way == SYNC_BY_CATCH_UP)
+		return subtract_need(
+			room_need_of(progress->items_expected, progress->bytes_expected),
+			dataplane_room_needed(manager->options.dataplane, replica->partition));
 	return room_need_of(progress->items_expected - progress->items,
 			    progress->bytes_expected -
 				    RTE_MIN(progress->bytes, progress->bytes_expected));
@@ -98,7 +111,7 @@ static bool has_room_for(const struct replica_manager *manager, uint32_t partiti
 
 	for (uint32_t p = partition_set_next(due, 0); p < PARTITION_COUNT_MAX;
 	     p = partition_set_next(due, p + 1)) {
-		const struct room_need rest = find_rest(&manager->replica[p]);
+		const struct room_need rest = find_rest(manager, &manager->replica[p]);
 
 		need.bytes += rest.bytes;
 		if (p % worker_count == partition % worker_count)
@@ -130,7 +143,7 @@ static struct room_need expect_arrivals(struct replica_manager *manager,
 					const struct replica *invited)
 {
 	const uint32_t worker_count = dataplane_worker_count(manager->options.dataplane);
-	const struct room_need own = find_rest(invited);
+	const struct room_need own = find_rest(manager, invited);
 	struct room_need usual = { 0 }, sum = { 0 };
 
 	if (manager->invited_partition != invited->partition)
@@ -141,7 +154,7 @@ static struct room_need expect_arrivals(struct replica_manager *manager,
 	     p < cluster_owners(manager->options.cluster)->partition_count; p += worker_count) {
 		const struct replica *replica = &manager->replica[p];
 		const struct room_need need =
-			is_planned_here(manager, replica) ? usual : find_rest(replica);
+			is_planned_here(manager, replica) ? usual : find_rest(manager, replica);
 
 		/* The entries of an old copy are free before the new one needs them. */
 		sum.entries += need.entries -
@@ -166,11 +179,10 @@ static bool has_any_old_copy(const struct replica *replica)
 static bool fits_offer(const struct replica_manager *manager, const struct replica *replica,
 		       enum room_use use, struct room_need freed)
 {
-	struct room_need need = room_need_of(replica->held.offer.items, replica->held.offer.bytes);
+	const struct room_need need =
+		room_need_of(replica->held.offer.items, replica->held.offer.bytes);
 
-	need.bytes -= RTE_MIN(need.bytes, freed.bytes);
-	need.entries -= RTE_MIN(need.entries, freed.entries);
-	return has_room_for(manager, replica->partition, use, need);
+	return has_room_for(manager, replica->partition, use, subtract_need(need, freed));
 }
 
 /* A shelf frees the old copy's entries of the index. It must not make this node refuse writes. */
@@ -183,16 +195,31 @@ static bool fits_beside_old_copy(const struct replica_manager *manager,
 			  (struct room_need){ .entries = old_copy_room(manager, replica).entries });
 }
 
+static bool fits_in_place(const struct replica_manager *manager, const struct replica *replica)
+{
+	return fits_offer(manager, replica, find_use(manager, replica),
+			  old_copy_room(manager, replica));
+}
+
+/* Whether the kept copies of other partitions take room that the offered one lacks. */
+static bool awaits_kept_room(const struct replica_manager *manager, const struct replica *replica)
+{
+	const struct room_need freed = { manager->spare.kept + replica->counted.old, UINT64_MAX };
+
+	return manager->spare.kept > replica->counted.kept && !fits_in_place(manager, replica) &&
+	       fits_offer(manager, replica, find_use(manager, replica), freed);
+}
+
 /* A node that is full of old copies may have to drop several before the first new one fits. */
 static bool may_come_to_fit(const struct replica_manager *manager, const struct replica *replica)
 {
 	struct room_need freed = old_copy_room(manager, replica);
 
-	if (fits_offer(manager, replica, find_use(manager, replica), freed))
+	if (fits_in_place(manager, replica) || awaits_kept_room(manager, replica))
 		return true;
 	if (!has_any_old_copy(replica))
 		return false;
-	freed.bytes = old_copy_total_bytes(manager);
+	freed.bytes = manager->spare.old;
 	return fits_offer(manager, replica, find_use(manager, replica), freed);
 }
 
@@ -215,17 +242,54 @@ static enum copy_reason judge_invitation(struct replica_manager *manager, struct
 		       : COPY_REASON_NONE;
 }
 
+/* Readies the partition for the offered copy, and chooses its way. Returns false if the offer has to
+ * be judged again later.
+ */
+static bool make_way(struct replica_manager *manager, struct replica *replica, enum sync_way *way)
+{
+	const struct manager_host *host = &manager->options.host;
+
+	*way = kept_copy_find_way(manager, replica);
+	if (awaits_kept_room(manager, replica)) {
+		kept_copy_want_room(manager);
+		return false;
+	}
+	if (*way == SYNC_BY_CATCH_UP && fits_in_place(manager, replica)) {
+		const enum trial_result trial =
+			replica->has_old_copy
+				? host->try_pipe(host->context, replica->held.offerer.instance.id)
+				: TRIAL_HAS_PASSED;
+
+		if (trial != TRIAL_IS_LATE)
+			return trial == TRIAL_HAS_PASSED;
+	}
+	if (replica->kept.version != 0) {
+		backup_drop(manager, replica);
+		return false;
+	}
+	return !has_any_old_copy(replica) ||
+	       old_copy_make_way(manager, replica, fits_beside_old_copy(manager, replica));
+}
+
+/* The partition's old or kept copy becomes the beginning of the new one. */
+static void begin_catch_up(const struct replica_manager *manager, struct replica *replica)
+{
+	replica->held.kept =
+		(struct kept_copy){ kept_copy_version(manager, replica), replica->kept.failures };
+	replica->kept = (struct kept_copy){ 0 };
+	replica->has_old_copy = false;
+	replica->command.keeps_items = true;
+}
+
 void backup_take_offer(struct replica_manager *manager, struct replica *replica)
 {
 	struct held_copy *held = &replica->held;
 	enum copy_reason reason;
+	enum sync_way way;
 
 	if (full_sync_find(manager->options.syncs, replica->partition))
 		return; /* an earlier one is ending */
 	reason = judge_invitation(manager, replica);
-	if (reason == COPY_REASON_NONE && has_any_old_copy(replica) &&
-	    !old_copy_make_way(manager, replica, fits_beside_old_copy(manager, replica)))
-		return;
 	if (reason != COPY_REASON_NONE) {
 		if (reason == COPY_REASON_NO_MEMORY)
 			replica->taking.obstacle = MIGRATION_OUT_OF_MEMORY;
@@ -233,13 +297,28 @@ void backup_take_offer(struct replica_manager *manager, struct replica *replica)
 		held->offer.kind = 0;
 		return;
 	}
+	if (!make_way(manager, replica, &way))
+		return;
+	manager->invited_ms = manager->now_ms;
 	replica->entry = (struct partition_entry){ 0 };
 	replica->progress = (struct sync_progress){ .items_expected = held->offer.items,
 						    .bytes_expected = held->offer.bytes };
 	replica->taking.attempt++;
 	turn_to_offer(manager, held);
 	follow(manager, replica, PARTITION_BEGIN_COPY);
+	held->way = way;
+	if (way == SYNC_BY_CATCH_UP)
+		begin_catch_up(manager, replica);
 	replica->command.expected = expect_arrivals(manager, replica);
+}
+
+static void tell_ready(struct replica_manager *manager, const struct replica *replica)
+{
+	manager_tell(manager, replica->held.peer.instance.id,
+		     &(struct copy_note){ .kind = COPY_NOTE_READY,
+					  .partition = replica->partition,
+					  .copy = replica->held.number,
+					  .kind_of_copy = replica->held.way });
 }
 
 /* The worker is ready for the copy. */
@@ -250,13 +329,13 @@ static void begin_taking(struct replica_manager *manager, struct replica *replic
 					     held->peer.instance.id };
 
 	if (replica->command.kind == PARTITION_BEGIN_COPY &&
-	    !full_sync_receive(manager->options.syncs, name))
+	    !full_sync_receive(manager->options.syncs, name, held->way, held->kept.version))
 		backup_drop(manager, replica);
 	else
-		manager_say(manager, name.peer, COPY_NOTE_READY, replica, name.copy);
+		tell_ready(manager, replica);
 }
 
-/* Notes how far it has come, and ends it when the owner has gone on. False: it has failed. */
+/* Notes how far it has come, and ends it when the owner has gone on. False: it has run out of memory. */
 static bool watch_sync(struct replica_manager *manager, struct replica *replica)
 {
 	const struct full_sync *sync = full_sync_find(manager->options.syncs, replica->partition);
@@ -475,7 +554,7 @@ static bool may_be_named(const struct replica_manager *manager, const struct rep
 static void step_closed(struct replica_manager *manager, struct replica *replica)
 {
 	if (!replica->held.is_verified)
-		backup_drop(manager, replica);
+		kept_copy_retire(manager, replica);
 	else if (replica->entry.epoch == 0 && !may_be_named(manager, replica))
 		old_copy_retire(manager, replica);
 	else if (replica->entry.epoch == 0)
@@ -593,9 +672,12 @@ void backup_step(struct replica_manager *manager, struct replica *replica)
 		replica->entry = *own;
 	if (old_copy_watch_shelf(manager, replica))
 		return;
-	if (replica->held.is_dismissed || is_left_out(manager, replica) ||
-	    !watch_sync(manager, replica)) {
+	if (replica->held.is_dismissed || is_left_out(manager, replica)) {
 		old_copy_retire(manager, replica);
+		return;
+	}
+	if (!watch_sync(manager, replica)) {
+		backup_drop(manager, replica);
 		return;
 	}
 	remind_peer(manager, replica);
@@ -640,6 +722,8 @@ void backup_done(struct replica_manager *manager, struct replica *replica)
 	default:
 		if (command->is_ok)
 			begin_taking(manager, replica);
+		else if (command->keeps_items)
+			backup_drop(manager, replica);
 		else
 			manager_move(manager, replica,
 				     command->kind == PARTITION_RESUME_COPY ? MANAGER_CLOSED
@@ -680,6 +764,6 @@ void backup_hear(struct replica_manager *manager, struct replica *replica, uint6
 		if (!is_about_to_claim(replica))
 			decline(manager, from, note, COPY_REASON_BUSY);
 	} else if (!replica->has_command) {
-		manager_say(manager, from, COPY_NOTE_READY, replica, held->number);
+		tell_ready(manager, replica);
 	}
 }

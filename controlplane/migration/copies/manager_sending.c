@@ -196,15 +196,15 @@ static void watch_sync(struct replica_manager *manager, struct replica *replica,
 	replica->progress.bytes = sync->bytes;
 	replica->progress.deltas = shipped;
 	if (copy->is_cold)
-		copy->heard_ms = sync->batch_acked < sync->batch_last ? sync->source.waiting_ms
-								      : manager->now_ms;
+		copy->heard_ms =
+			sync->batch_acked < sync->batch_last ? sync->waiting_ms : manager->now_ms;
 	if (sync->state == FULL_SYNC_FAILED)
 		sending_fail(manager, replica, copy, sync->reason,
 			     migration_reason_text(sync->reason));
 	else if (copy->is_cold && !needs_cold(manager, replica, &copy->peer))
 		sending_fail(manager, replica, copy, MIGRATION_CANNOT_PAUSE, "");
 	else if (sync->state == FULL_SYNC_APPLIED && !copy->is_silent &&
-		 manager->now_ms >= RTE_MAX(sync->source.waiting_ms, manager->awake_ms) +
+		 manager->now_ms >= RTE_MAX(sync->waiting_ms, manager->awake_ms) +
 					    manager->options.syncs->options->silence_ms_max)
 		sending_fail(manager, replica, copy, MIGRATION_DELTAS_LOST,
 			     "its lane does not drain");
@@ -315,7 +315,7 @@ static void begin_sync(struct replica_manager *manager, struct replica *replica,
 	assert(replica->command.kind == PARTITION_COPY_TO && replica->command.is_ok);
 	manager->counters.begun += copy->kind != COPY_MOVE_TARGET;
 	set_state(manager, copy, SENT_SYNCING);
-	if (!full_sync_send(manager->options.syncs, name, copy->is_cold))
+	if (!full_sync_send(manager->options.syncs, name, copy->way, copy->is_cold))
 		sending_fail(manager, replica, copy, MIGRATION_AT_CAPACITY,
 			     "this node is out of memory");
 }
@@ -369,6 +369,15 @@ void sending_done(struct replica_manager *manager, struct replica *replica)
 	}
 }
 
+static void note_ready(const struct replica_manager *manager, struct sent_copy *copy,
+		       const struct copy_note *note)
+{
+	if (note->kind_of_copy > SYNC_BY_CATCH_UP)
+		return;
+	copy->way = (enum sync_way)note->kind_of_copy;
+	set_state(manager, copy, SENT_READY);
+}
+
 void sending_hear(struct replica_manager *manager, struct replica *replica, uint64_t from,
 		  const struct copy_note *note)
 {
@@ -382,7 +391,7 @@ void sending_hear(struct replica_manager *manager, struct replica *replica, uint
 	else if (note->kind == COPY_NOTE_PROMISED && copy->promised_ms == 0)
 		copy->promised_ms = manager->now_ms;
 	else if (note->kind == COPY_NOTE_READY && copy->state == SENT_INVITED)
-		set_state(manager, copy, SENT_READY);
+		note_ready(manager, copy, note);
 	if (note->kind != COPY_NOTE_DECLINE ||
 	    (copy->state != SENT_INVITED && copy->kind != COPY_MOVE_TARGET))
 		return;

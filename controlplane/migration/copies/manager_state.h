@@ -45,6 +45,7 @@ struct sync_progress {
 struct sent_copy {
 	enum sent_state state;
 	enum copy_kind kind;
+	enum sync_way way;
 	struct manager_peer peer;
 	uint64_t number;
 	uint64_t since_ms; /* of the state */
@@ -118,6 +119,9 @@ struct replica {
 	/* The items here are those of a copy that was left out: see old_copy.h. */
 	bool has_old_copy;
 	struct shelved_copy shelved;
+	struct kept_copy kept;
+	/* The replica manager's sums have these bytes of the partition. */
+	struct spare_bytes counted;
 	struct sync_progress progress;
 	struct giving_side giving;
 	struct taking_side taking;
@@ -186,9 +190,15 @@ struct replica_manager {
 	uint64_t deposals;
 	uint64_t repair_at_ms; /* No missing copy is begun before. */
 	struct refill refill;
-	/* Until then a shelved copy is expected to give its memory back. */
+	/* Until then a shelved or kept copy is expected to give its memory back. */
 	uint64_t room_due_ms;
+	struct spare_bytes spare;
+	/* The next kept copy that gets a step is dropped. */
+	bool wants_room;
+	/* This node last had copies without being able at this time. */
+	uint64_t unable_ms;
 	/* The last invitation that this node has taken. */
+	uint64_t invited_ms;
 	uint32_t invited_partition;
 	struct room_need invited_need;
 

@@ -84,6 +84,11 @@ void vacancy_step(struct replica_manager *manager, struct replica *replica)
 	if (!manager_is_due(manager, &vacancy->ask_at_ms, SEARCH_MS) ||
 	    !search(manager, replica, reason))
 		return;
+	/* The recovery would serve the items that it finds here. */
+	if (replica->kept.version != 0) {
+		backup_drop(manager, replica);
+		return;
+	}
 	replica->entry = (struct partition_entry){ 0 };
 	recovery_begin(cluster, replica->partition);
 }

@@ -15,8 +15,7 @@
 /* The memory of a cleared shelf is awaited for this long after its last item was retired. */
 #define FREEING_MS 100u
 
-/* Whether the other members that run have fewer copies of the partition than the cluster keeps. */
-static bool lacks_successor(const struct replica_manager *manager, uint32_t partition)
+bool old_copy_lacks_successor(const struct replica_manager *manager, uint32_t partition)
 {
 	const struct cluster *cluster = manager->options.cluster;
 	uint32_t count = 0;
@@ -37,7 +36,7 @@ static bool is_worth_keeping(const struct replica_manager *manager, const struct
 
 	return was_in_step && !held_has_move_target(&replica->held) &&
 	       !cluster_is_cache(manager->options.cluster) &&
-	       lacks_successor(manager, replica->partition);
+	       old_copy_lacks_successor(manager, replica->partition);
 }
 
 static uint64_t find_version(const struct replica_manager *manager, uint32_t partition)
@@ -50,13 +49,13 @@ static uint64_t find_version(const struct replica_manager *manager, uint32_t par
 
 void old_copy_retire(struct replica_manager *manager, struct replica *replica)
 {
-	const bool keeps_items = is_worth_keeping(manager, replica) &&
-				 find_version(manager, replica->partition) != 0;
-
+	if (!is_worth_keeping(manager, replica) || find_version(manager, replica->partition) == 0) {
+		kept_copy_retire(manager, replica);
+		return;
+	}
 	backup_drop(manager, replica);
-	replica->has_old_copy = keeps_items;
-	if (keeps_items)
-		replica->command.slot_max = 0;
+	replica->has_old_copy = true;
+	replica->command.slot_max = 0;
 }
 
 /* owner_promote() notes the loss. If the claim fails, the copy is retired again. */
@@ -103,18 +102,26 @@ static void give_up_for_room(struct replica_manager *manager, struct replica *re
 
 struct room_need old_copy_room(const struct replica_manager *manager, const struct replica *replica)
 {
-	return replica->has_old_copy
+	return replica->has_old_copy || replica->kept.version != 0
 		       ? dataplane_room_needed(manager->options.dataplane, replica->partition)
 		       : (struct room_need){ .bytes = replica->shelved.bytes };
 }
 
-uint64_t old_copy_total_bytes(const struct replica_manager *manager)
+void old_copy_count(struct replica_manager *manager, struct replica *replica)
 {
-	uint64_t bytes = 0;
+	const uint64_t bytes = old_copy_room(manager, replica).bytes;
+	const struct spare_bytes now = replica->kept.version != 0
+					       ? (struct spare_bytes){ .kept = bytes }
+					       : (struct spare_bytes){ .old = bytes };
 
-	for (uint32_t p = 0; p < cluster_owners(manager->options.cluster)->partition_count; p++)
-		bytes += old_copy_room(manager, &manager->replica[p]).bytes;
-	return bytes;
+	/* A kept copy counts until it is gone, so that an invitation waits for its memory. */
+	if (replica->counted.kept > 0 && replica_is(replica, MANAGER_DROPPING) && now.kept == 0) {
+		manager->room_due_ms = manager->now_ms + FREEING_MS;
+		return;
+	}
+	manager->spare.old += now.old - replica->counted.old;
+	manager->spare.kept += now.kept - replica->counted.kept;
+	replica->counted = now;
 }
 
 bool old_copy_is_being_replaced(const struct replica_manager *manager,
@@ -201,7 +208,7 @@ static bool is_due_back(const struct replica_manager *manager, const struct repl
 
 static bool step_shelved(struct replica_manager *manager, struct replica *replica)
 {
-	if (!lacks_successor(manager, replica->partition))
+	if (!old_copy_lacks_successor(manager, replica->partition))
 		clear_shelf(manager, replica);
 	else if (is_due_back(manager, replica))
 		move_items(manager, replica, PARTITION_UNSHELVE);
@@ -222,8 +229,8 @@ bool old_copy_step(struct replica_manager *manager, struct replica *replica)
 	if (fate == RECOVERY_OLD_COPY_IS_LAST)
 		claim_with_old_copy(manager, replica);
 	else if (fate == RECOVERY_OLD_COPY_IS_IN_THE_WAY ||
-		 !lacks_successor(manager, replica->partition))
-		backup_drop(manager, replica);
+		 !old_copy_lacks_successor(manager, replica->partition))
+		kept_copy_retire(manager, replica);
 	return !replica_is(replica, MANAGER_IDLE);
 }
 

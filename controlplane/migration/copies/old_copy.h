@@ -6,8 +6,10 @@
  * every write up to the cut. b offers that old copy as it offers its snapshot (offers.h), and takes
  * the partition with it if no member has anything newer. The loss of later writes is reported.
  *
- * The partition's role is MANAGER_IDLE meanwhile, and nothing changes its items. While a new copy
- * arrives here, the old one lies on the partition's shelf (shard_shelf.h), and is still on offer:
+ * The partition's role is MANAGER_IDLE meanwhile, and nothing changes its items. An invitation makes
+ * it the kept copy of a catch-up (kept_copy.h), and then it is no last resort any more. So that needs
+ * a pipe to the owner that has just passed a trial. Otherwise the old copy lies on the partition's
+ * shelf (shard_shelf.h) while a new one arrives, and is still on offer:
  *
  *                    an invitation                  the new copy is in step
  *   in the partition -------------> on the shelf --------------------------> freed
@@ -36,7 +38,16 @@ struct shelved_copy {
 	bool is_in_the_way;
 };
 
-/* Ends a copy that the table does without. Its items stay if they may be the last resort. */
+/* Old copies and kept copies take so many bytes. */
+struct spare_bytes {
+	uint64_t old;
+	uint64_t kept;
+};
+
+/* Whether the other members that run have fewer copies of the partition than the cluster keeps. */
+bool old_copy_lacks_successor(const struct replica_manager *manager, uint32_t partition);
+
+/* Ends a copy that the table does without. Its items may stay, as an old copy or a kept one. */
 void old_copy_retire(struct replica_manager *manager, struct replica *replica);
 
 /* Drops, unshelves or claims with the old copy of an idle partition, if that is due.
@@ -47,12 +58,12 @@ bool old_copy_step(struct replica_manager *manager, struct replica *replica);
 /* Looks after the shelf of a partition that takes a new copy. Returns true if it gave a command. */
 bool old_copy_watch_shelf(struct replica_manager *manager, struct replica *replica);
 
-/* Returns the room that the partition's old copy takes. */
+/* Returns the room that the partition's old or kept copy takes. */
 struct room_need old_copy_room(const struct replica_manager *manager,
 			       const struct replica *replica);
 
-/* Returns the bytes of all old copies of this node. */
-uint64_t old_copy_total_bytes(const struct replica_manager *manager);
+/* Brings the replica manager's sums of those bytes up to date, after the partition's steps. */
+void old_copy_count(struct replica_manager *manager, struct replica *replica);
 
 /* Whether the partition holds neither its old copy nor a whole new one. */
 bool old_copy_is_being_replaced(const struct replica_manager *manager,

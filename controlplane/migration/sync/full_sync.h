@@ -3,24 +3,17 @@
 #ifndef CONTROLPLANE_MIGRATION_SYNC_FULL_SYNC_H
 #define CONTROLPLANE_MIGRATION_SYNC_FULL_SYNC_H
 
-#include "controlplane/migration/sync/batch_buffer.h"
-#include "controlplane/migration/sync/batch_scan.h"
 #include "controlplane/migration/sync/command_submit.h"
-#include "controlplane/util/token_bucket.h"
-#include "controlplane/util/world.h"
+#include "controlplane/migration/sync/pipe.h"
 
-/*      source                                      target
- *      scans the next slots    BATCH n ----------> a worker applies it; the newer version of a key wins
- *      a window is under way   <---------- ACK n   all up to n is applied
- *
- * Batches are taken in order. They travel over a reliable stream, so they are sent again only when
- * that may have lost frames, and never because an ACK is late: a repetition would lengthen the
- * queue that delays it. The replica manager begins a full sync at both ends and ends it. New writes
- * go beside it, from worker to worker (replication_feed.h).
+/* The replica manager begins a full sync at both ends, and ends it. The migrator paces it. A carrier
+ * moves its batches: see pipe_sync.h. New writes go beside it, from worker to worker
+ * (replication_feed.h).
  *
  * Thread safety: none; the control thread owns all of it. It knows no socket. Members are for
  * reading.
  */
+
 enum full_sync_state {
 	FULL_SYNC_RUNNING,
 	FULL_SYNC_SCANNED, /* source: the last batches are under way */
@@ -29,9 +22,6 @@ enum full_sync_state {
 	FULL_SYNC_ENDING, /* until no worker has anything of it */
 };
 
-/* The 'attempt' of its frames, whose 'job' is the number of the copy. */
-#define FULL_SYNC_ATTEMPT UINT32_MAX
-
 /* Which one it is. A node has at most one for each partition. */
 struct full_sync_name {
 	uint32_t partition;
@@ -39,41 +29,61 @@ struct full_sync_name {
 	uint64_t peer; /* node id */
 };
 
+/* This says how much a full sync may do until its next poll. */
+struct sync_turn {
+	/* It copies only one batch for each poll that says 'may_copy'. */
+	bool is_metered;
+	bool may_copy;
+	/* Its batches do not wait for a worker's idle time. */
+	bool is_pressing;
+	/* Its thread offers the CPU to others after each batch. */
+	bool gives_way;
+};
+
+struct full_sync;
+
+/* A carrier's state has 'size' bytes, and begins with the full sync. */
+struct sync_carrier {
+	size_t size;
+	/* Returns false without memory. */
+	bool (*begin)(struct full_sync *sync);
+	/* An ending full sync returns MIGRATION_RESTS when it can be freed. */
+	enum migration_pace (*poll)(struct full_sync *sync, struct sync_turn turn);
+	bool (*wants_turn)(const struct full_sync *sync);
+	void (*end)(struct full_sync *sync);
+	void (*fini)(struct full_sync *sync);
+};
+
 struct full_sync {
 	struct full_sync *next;
 	struct full_syncs *all;
 	struct full_sync_name name;
 	bool is_source;
+	enum sync_way way;
+	/* A source without a stream sends the flushes that are not over, too. */
+	bool adds_flush;
+	/* The kept copy of a target that catches up has no newer item. */
+	uint64_t kept_version;
 	enum full_sync_state state;
 	enum migration_reason reason; /* why it has failed */
-	uint64_t items;
+	uint64_t items;               /* with those that the target has kept */
 	uint64_t bytes;
 	uint64_t batch_last;  /* made, or taken */
 	uint64_t batch_acked; /* applied at the target */
 	uint64_t scanned_at;  /* full_syncs.scan_count after its last step */
 	enum migration_pace pace;
 
-	union {
-		struct {
-			struct batch_scan scan;
-			bool is_batch_due; /* the window and the rate allow the next one */
-			struct token_bucket rate;
-			uint64_t waiting_ms; /* for the same ACK, or since it is APPLIED */
-		} source;
-		struct {
-			/* by the batch's number, in turn */
-			struct batch_buffer buffers[MIGRATION_WINDOW_MAX];
-			struct partition_command commands[MIGRATION_WINDOW_MAX];
-			uint64_t submitted; /* the last batch that the worker has got, */
-			uint64_t finished;  /* and is done with */
-			bool is_pressing;
-		} target;
-	};
+	/* A source has waited for its target since then, or has been APPLIED. */
+	uint64_t waiting_ms;
 };
 
 struct full_sync_counters {
 	uint64_t bytes_sent;
+	uint64_t bytes_by_pipes;
+	uint64_t bytes_received;
+	uint64_t malformed;
 	uint64_t items_sent;
+	uint64_t items_kept;
 	uint64_t batches_acked;
 	uint64_t records_received;
 	uint64_t unknown; /* frames of a full sync that is not here */
@@ -83,8 +93,10 @@ struct full_sync_counters {
 struct full_syncs {
 	const struct migration_options *options;
 	struct dataplane *dataplane;
-	struct reader *reader;
 	const struct world *world;
+	const struct pipe_host *pipes;
+	/* The next four fields are for window/window_sync.h. */
+	struct reader *reader;
 	void (*send)(void *context, uint64_t node, const uint8_t *bytes, size_t size);
 	/* As in struct migrator_host. */
 	bool (*is_backlogged)(void *context, uint64_t node);
@@ -104,9 +116,11 @@ void full_syncs_fini(struct full_syncs *all);
 /* NULL: the partition has none. */
 struct full_sync *full_sync_find(const struct full_syncs *all, uint32_t partition);
 
-/* Its worker has begun an export, or a copy that merges. 'adds_flush' as in batch_scan.h. False: no memory, or the partition has a full sync. */
-bool full_sync_send(struct full_syncs *all, struct full_sync_name name, bool adds_flush);
-bool full_sync_receive(struct full_syncs *all, struct full_sync_name name);
+/* Its worker has begun an export, or a copy that merges. False: no memory, or the partition has a full sync. */
+bool full_sync_send(struct full_syncs *all, struct full_sync_name name, enum sync_way way,
+		    bool adds_flush);
+bool full_sync_receive(struct full_syncs *all, struct full_sync_name name, enum sync_way way,
+		       uint64_t kept_version);
 
 /* All is applied, and the worker has begun another export: its batches follow. */
 void full_sync_scan_again(struct full_sync *sync);
@@ -114,22 +128,22 @@ void full_sync_scan_again(struct full_sync *sync);
 /* Batches that a worker does not have yet are not applied any more. Does nothing if the partition has none. */
 void full_sync_end(struct full_syncs *all, uint32_t partition);
 
-/* --- For whoever gives them frames and time --- */
+/* --- For whoever gives them time --- */
 
-/* A batch with FULL_SYNC_ATTEMPT. */
-void full_syncs_take_batch(struct full_syncs *all, uint64_t sender, const struct sync_batch *batch);
-void full_syncs_take_ack(struct full_syncs *all, uint64_t sender, const struct sync_ack *ack);
-
-/* What was sent to the node may be lost. Sources repeat their open batches, and targets their last ACK. */
-void full_syncs_connected(struct full_syncs *all, uint64_t node);
-/* options->bytes_per_s has changed. */
-void full_syncs_follow_rate(struct full_syncs *all);
-
-/* Whether the next poll would scan, if it may. */
-bool full_sync_wants_scan(const struct full_sync *sync);
-/* Goes on: a source scans one batch if it 'may_copy', and a target acknowledges. What 'is_pressing' does not wait for a worker's idle time. */
-void full_sync_poll(struct full_sync *sync, bool may_copy, bool is_pressing);
+/* Whether the next poll would copy a batch, if it may. */
+bool full_sync_wants_turn(const struct full_sync *sync);
+void full_sync_poll(struct full_sync *sync, struct sync_turn turn);
 /* Frees those that have ended. */
 void full_syncs_reap(struct full_syncs *all);
+
+/* --- For carriers --- */
+
+void full_sync_set_state(struct full_sync *sync, enum full_sync_state state);
+void full_sync_fail(struct full_sync *sync, enum migration_reason reason);
+/* Returns the end that a message of a pipe, or of a window, is for. If that is not here or is
+ * ending, it counts the message, and returns NULL.
+ */
+struct full_sync *full_sync_find_end(struct full_syncs *all, struct full_sync_name name,
+				     bool is_source, bool is_piped);
 
 #endif

@@ -9,6 +9,10 @@
 /* Jobs of a node at once, on each side. */
 #define MIGRATION_JOBS_MAX 64u
 
+/* A batch has about so many bytes at most. */
+#define MIGRATION_BATCH_SIZE (256u * 1024u)
+/* The balance of a rate may save up for so long. */
+#define MIGRATION_BURST_MS 20u
 /* Batches on their way without an acknowledgement. */
 #define MIGRATION_WINDOW_MAX 16u
 
@@ -40,12 +44,24 @@ const char *migration_reason_text(enum migration_reason reason);
 /* Whether a new attempt may do better. */
 bool migration_reason_is_transient(enum migration_reason reason);
 
+/* The target chooses the way, and names it in READY. The numbers are on the wire. */
+enum sync_way {
+	/* One of the two nodes is of release 0.4.0: see window/window_sync.h. */
+	SYNC_BY_WINDOW = 0,
+	SYNC_BY_PIPE = 1,
+	SYNC_BY_CATCH_UP = 2,
+};
+
+enum trial_result { TRIAL_IS_OPEN, TRIAL_HAS_PASSED, TRIAL_IS_LATE };
+
 /* Limits and times of all jobs of a node; milliseconds end in _ms. */
 struct migration_options {
 	uint64_t bytes_per_s; /* of one job's scan; writes meanwhile come on top; 0 = no limit */
 	uint32_t cpu_permille; /* of one CPU, for all copying while there are requests; 0 = no limit */
 	uint32_t batch_size;  /* bytes of records in a batch */
 	uint32_t window;      /* batches; 1..MIGRATION_WINDOW_MAX */
+	/* The tables of all catch-ups take so many bytes at most. */
+	uint64_t table_size_max;
 	uint32_t silence_ms_max; /* silence after which an undecided attempt is given up */
 	uint32_t attempts_max;
 	uint32_t prepare_ms_max;   /* how long a target waits while its move makes no progress */

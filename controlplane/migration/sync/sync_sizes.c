@@ -35,3 +35,12 @@ uint64_t sync_batch_bytes(uint32_t jobs, bool has_backups)
 	return (sources * 2 * window + jobs * (window + 2 * (uint64_t)MIGRATION_WINDOW_MAX)) *
 	       options.batch_size;
 }
+
+/* A job has up to three sources with one batch each, and a target with four and their records. */
+uint64_t sync_table_bytes(uint32_t jobs)
+{
+	const uint64_t pipes =
+		(uint64_t)MIN(jobs, SYNC_JOBS_BY_WORKERS_MAX) * 10 * MIGRATION_BATCH_SIZE;
+
+	return sync_batch_bytes(MIN(jobs, SYNC_JOBS_USUAL), false) - pipes;
+}

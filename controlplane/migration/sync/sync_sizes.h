@@ -6,6 +6,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* This is the default of migration.jobs. The memory that windows need for so many jobs holds the
+ * pipes of SYNC_JOBS_BY_WORKERS_MAX jobs, and the tables of their catch-ups.
+ */
+#define SYNC_JOBS_USUAL 4u
+#define SYNC_JOBS_BY_WORKERS_MAX 32u
+
+/* Returns the part of sync_batch_bytes() that the tables of catch-ups may take. */
+uint64_t sync_table_bytes(uint32_t jobs);
+
 /* Partitions that may move away at the same time. */
 uint32_t sync_sources_max(uint32_t jobs);
 

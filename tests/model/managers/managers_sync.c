@@ -32,7 +32,7 @@ struct full_sync *full_sync_find(const struct full_syncs *all, uint32_t partitio
 	sync->state = end->is_applied ? FULL_SYNC_APPLIED : FULL_SYNC_RUNNING;
 	sync->batch_last = 1;
 	sync->batch_acked = end->is_applied;
-	sync->source.waiting_ms = end->begun_ms;
+	sync->waiting_ms = end->begun_ms;
 	return sync;
 }
 
@@ -49,12 +49,13 @@ static bool begin(const struct host *host, struct full_sync_name name, bool is_s
 }
 
 bool full_sync_send(struct full_syncs *all, struct full_sync_name name,
-		    bool adds_flush __rte_unused)
+		    enum sync_way way __rte_unused, bool adds_flush __rte_unused)
 {
 	return begin(all->context, name, true);
 }
 
-bool full_sync_receive(struct full_syncs *all, struct full_sync_name name)
+bool full_sync_receive(struct full_syncs *all, struct full_sync_name name,
+		       enum sync_way way __rte_unused, uint64_t kept_version __rte_unused)
 {
 	return begin(all->context, name, false);
 }

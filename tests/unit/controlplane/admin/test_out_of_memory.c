@@ -27,7 +27,7 @@
 #include "controlplane/membership/membership.h"
 #include "controlplane/membership/node_record.h"
 #include "controlplane/migration/rebalance_driver.h"
-#include "controlplane/migration/sync/sync_links.h"
+#include "controlplane/migration/window/sync_links.h"
 #include "tests/unit/unit.h"
 
 #define LOOPBACK 0x7f000001u

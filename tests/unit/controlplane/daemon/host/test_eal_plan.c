@@ -519,6 +519,18 @@ static void a_cache_that_could_outgrow_its_group_is_limited_unasked(void)
 		IN_GROUP(256, MEMBER, "storage.mode=cache", "storage.memory=128M").node_memory_max, 0);
 }
 
+static void jobs_follow_the_workers_in_the_same_memory(void)
+{
+	const struct options wide = IN_GROUP(8192, AUTO, MEMBER, "data.workers=16");
+	const struct options set =
+		IN_GROUP(8192, AUTO, MEMBER, "data.workers=16", "migration.jobs=4");
+
+	CU_ASSERT(wide.migration_jobs == 16 && set.migration_jobs == 4);
+	CU_ASSERT_EQUAL(wide.storage_memory, set.storage_memory);
+	CU_ASSERT_EQUAL(IN_GROUP(0, MEMBER, "data.workers=16", "migration.rate=1M").migration_jobs,
+			4);
+}
+
 static uint64_t member_reserve_mib(const char *pair)
 {
 	struct fixture f;
@@ -595,6 +607,7 @@ int main(void)
 		UNIT_TEST(the_longest_lists_fit_their_buffers),
 		UNIT_TEST(packet_buffers_decide_the_memory_of_dpdk),
 		UNIT_TEST(a_limit_of_the_process_must_fit_the_machine),
+		UNIT_TEST(jobs_follow_the_workers_in_the_same_memory),
 		UNIT_TEST(a_member_keeps_room_for_batches_and_streams),
 		UNIT_TEST(meminfo_is_understood),
 		UNIT_TEST(memcached_threads_grow_with_the_free_cpus),

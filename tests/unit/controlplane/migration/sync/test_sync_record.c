@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Batches of records and their acknowledgements: round trips, truncation, corruption. */
-#include "controlplane/migration/sync/sync_record.h"
+#include "controlplane/migration/window/sync_batch.h"
 #include "storage/record.h"
 #include "tests/unit/unit.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The frames of a sync connection: where one ends, of what kind it is, whether it is intact. */
-#ifndef CONTROLPLANE_MIGRATION_SYNC_SYNC_FRAME_H
-#define CONTROLPLANE_MIGRATION_SYNC_SYNC_FRAME_H
+#ifndef CONTROLPLANE_MIGRATION_WINDOW_SYNC_FRAME_H
+#define CONTROLPLANE_MIGRATION_WINDOW_SYNC_FRAME_H
 
 #include <stddef.h>
 #include <stdint.h>

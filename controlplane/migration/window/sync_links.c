@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* One link per node that was ever spoken to; up to two channels in it. */
-#include "controlplane/migration/sync/sync_links.h"
+#include "controlplane/migration/window/sync_links.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* A batch that has come, kept while a worker applies its records. */
-#ifndef CONTROLPLANE_MIGRATION_SYNC_BATCH_BUFFER_H
-#define CONTROLPLANE_MIGRATION_SYNC_BATCH_BUFFER_H
+#ifndef CONTROLPLANE_MIGRATION_WINDOW_BATCH_BUFFER_H
+#define CONTROLPLANE_MIGRATION_WINDOW_BATCH_BUFFER_H
 
-#include "controlplane/migration/sync/sync_record.h"
+#include "controlplane/migration/window/sync_batch.h"
 
 /* All zero at first. It is used again, and grows to the largest batch that came. */
 struct batch_buffer {

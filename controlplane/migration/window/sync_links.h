@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Channels between nodes for their migrations: opened by who has something to say, opened again when they break. */
-#ifndef CONTROLPLANE_MIGRATION_SYNC_SYNC_LINKS_H
-#define CONTROLPLANE_MIGRATION_SYNC_SYNC_LINKS_H
+#ifndef CONTROLPLANE_MIGRATION_WINDOW_SYNC_LINKS_H
+#define CONTROLPLANE_MIGRATION_WINDOW_SYNC_LINKS_H
 
 #include <stdbool.h>
 #include <stddef.h>

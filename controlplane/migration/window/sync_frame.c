@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The frames of a sync connection: header and checksum. */
-#include "controlplane/migration/sync/sync_frame.h"
+#include "controlplane/migration/window/sync_frame.h"
 
 #include <assert.h>
 #include <errno.h>

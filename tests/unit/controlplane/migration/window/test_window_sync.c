@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Both ends of a full sync, stepped by hand. Each batch has one item. */
-#include "controlplane/migration/sync/full_sync.h"
+/* Both ends of a full sync with release 0.4.0, stepped by hand. Each batch has one item. */
+#include "controlplane/migration/window/window_sync.h"
 
 #include "controlplane/membership/node.h"
 #include "dataplane/dataplane_copies.h"
@@ -122,8 +122,8 @@ static void begin_with(uint32_t items, uint32_t value_size, size_t target_bytes)
 	shipped = unit_shipped_create();
 	partition_begin_export(partition_of(&source), &shipped->export, 0);
 	begin_copy();
-	CU_ASSERT_FATAL(full_sync_receive(&target.syncs, name_with(&source)));
-	CU_ASSERT_FATAL(full_sync_send(&source.syncs, name_with(&target), false));
+	CU_ASSERT_FATAL(full_sync_receive(&target.syncs, name_with(&source), SYNC_BY_WINDOW, 0));
+	CU_ASSERT_FATAL(full_sync_send(&source.syncs, name_with(&target), SYNC_BY_WINDOW, false));
 }
 
 static void begin(uint32_t items)
@@ -202,7 +202,7 @@ static void step(struct end *end, uint32_t turns)
 	for (uint32_t i = 0; i < turns; i++) {
 		unit_dataplane_turn(&end->data);
 		if (end->syncs.first)
-			full_sync_poll(end->syncs.first, true, false);
+			full_sync_poll(end->syncs.first, (struct sync_turn){ .may_copy = true });
 		full_syncs_reap(&end->syncs);
 	}
 }
@@ -259,7 +259,7 @@ static void an_empty_partition_needs_no_frame(void)
 static void the_window_bounds_what_is_under_way(void)
 {
 	begin(50);
-	full_sync_poll(sync_of(&source), false, false);
+	full_sync_poll(sync_of(&source), (struct sync_turn){ 0 });
 	CU_ASSERT_EQUAL(source.sent, 0);
 	CU_ASSERT_EQUAL(sent_at(1000), WINDOW);
 	deliver_batch(0);
@@ -463,7 +463,7 @@ static void batches_that_wait_at_the_end_are_not_applied(void)
 		deliver_batch(i);
 	full_sync_end(&target.syncs, P);
 	full_sync_end(&source.syncs, P);
-	CU_ASSERT_FALSE(full_sync_receive(&target.syncs, name_with(&source)));
+	CU_ASSERT_FALSE(full_sync_receive(&target.syncs, name_with(&source), SYNC_BY_WINDOW, 0));
 	step(&target, 10);
 	CU_ASSERT_EQUAL(sent_at(2000), WINDOW);
 	CU_ASSERT_EQUAL(target.sent, 0);
@@ -520,7 +520,7 @@ static void a_source_without_memory_says_so_and_keeps_nothing(void)
 
 		memory_count();
 		memory_fail_after(count, false);
-		is_begun = full_sync_send(&source.syncs, name_with(&target), false);
+		is_begun = full_sync_send(&source.syncs, name_with(&target), SYNC_BY_WINDOW, false);
 		failed = memory_fail_no_more();
 		step(&source, 2);
 		CU_ASSERT_EQUAL(memory_left_over(), 0);
@@ -528,7 +528,7 @@ static void a_source_without_memory_says_so_and_keeps_nothing(void)
 		CU_ASSERT_FALSE(is_begun);
 		CU_ASSERT_PTR_NULL(source.syncs.first);
 	}
-	CU_ASSERT_TRUE(full_sync_send(&source.syncs, name_with(&target), false));
+	CU_ASSERT_TRUE(full_sync_send(&source.syncs, name_with(&target), SYNC_BY_WINDOW, false));
 	finish();
 }
 
@@ -557,5 +557,5 @@ int main(void)
 	};
 
 	unit_eal_init();
-	return unit_run("full_sync", tests);
+	return unit_run("window_sync", tests);
 }

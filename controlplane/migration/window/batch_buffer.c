@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Records and their bytes in one allocation. */
-#include "controlplane/migration/sync/batch_buffer.h"
+#include "controlplane/migration/window/batch_buffer.h"
 
 #include <stdlib.h>
 #include <string.h>

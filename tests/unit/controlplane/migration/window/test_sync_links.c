@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Links between two nodes over real sockets of the loopback interface: opened, shared, broken, opened again. */
-#include "controlplane/migration/sync/sync_links.h"
+#include "controlplane/migration/window/sync_links.h"
 
 #include <stdio.h>
 #include <stdlib.h>

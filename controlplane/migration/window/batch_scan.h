@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The scan of a partition that is being exported: its items as batches, which are kept until they are acknowledged. */
-#ifndef CONTROLPLANE_MIGRATION_SYNC_BATCH_SCAN_H
-#define CONTROLPLANE_MIGRATION_SYNC_BATCH_SCAN_H
+#ifndef CONTROLPLANE_MIGRATION_WINDOW_BATCH_SCAN_H
+#define CONTROLPLANE_MIGRATION_WINDOW_BATCH_SCAN_H
 
-#include "controlplane/migration/sync/sync_record.h"
+#include "controlplane/migration/window/sync_batch.h"
 #include "dataplane/dataplane.h"
 
 struct batch_scan_options {

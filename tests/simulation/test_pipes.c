@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Pipes break and their nodes die at each frame, and kept copies catch up or give way. */
+#include "controlplane/migration/copies/manager_state.h"
+#include "storage/version.h"
+#include "tests/simulation/move_scenes.h"
+
+enum pipe_fault { KILL_SOURCE, KILL_TARGET, BREAK_PIPE, PIPE_FAULT_COUNT };
+
+static const struct replica *replica_at(const struct sim *sim, uint32_t index, uint32_t p)
+{
+	return &migrator_at(sim, index)->manager->replica[p];
+}
+
+/* Gives the node a kept copy of partition p, with the first keys of P, as a file would. Each is so
+ * many versions newer than the owner's item.
+ */
+static void load_copy(struct sim *sim, uint32_t index, uint32_t p, uint32_t count, uint64_t ahead)
+{
+	unit_node_command(
+		&data_at(sim, index)->node,
+		&(struct partition_command){ .kind = PARTITION_BEGIN_IMPORT, .partition = p });
+	for (uint32_t number = 0; number < count; number++) {
+		struct record record =
+			record_of_item(unit_dataplane_get(data_at(sim, 0), P, number));
+		uint8_t key[UNIT_KEY_SIZE];
+		enum status status;
+
+		unit_dataplane_key(key, p, number);
+		record.key = key;
+		record.version += ahead;
+		do {
+			unit_dataplane_turn(data_at(sim, index));
+			shard_apply(sim_node_core_of(node_at(sim, index), p)->shard,
+				    unit_dataplane_partition(data_at(sim, index), p), &record, 1,
+				    &status);
+		} while (status == STATUS_RETRY);
+	}
+	CU_ASSERT(migrator_keep_copy(migrator_at(sim, index), p));
+	run_ms(sim, 200);
+}
+
+/* Fills P in a cluster with two copies. Returns the node that has none of P. */
+static uint32_t fill_two_copies(struct sim *sim)
+{
+	RUN_UNTIL(sim, WAIT_MS_MAX, are_all_copied(sim));
+	fill_keys(sim, 500);
+	run_ms(sim, 200);
+	return sim_is_backup(node_at(sim, 1), P) ? 2 : 1;
+}
+
+/* Runs until so many frames have arrived in pipes. Returns false if the move has ended before. */
+static bool run_to_frame(struct sim *sim, uint32_t target, uint32_t count)
+{
+	while (count > 0 && !migrator_is_idle(migrator_at(sim, target))) {
+		count -= sim->heap.events[0].kind == EVENT_PIPE && sim->heap.events[0].number > 0;
+		sim_run_for(sim, 1, NULL);
+		CU_ASSERT_EQUAL_FATAL(sim->history.violation.invariant, 0);
+	}
+	return count == 0;
+}
+
+static struct {
+	uint32_t frame;
+	bool has_struck;
+} strike;
+
+static void strike_at_frame(struct sim *sim, uint32_t variant)
+{
+	const enum pipe_fault fault = variant % PIPE_FAULT_COUNT;
+	const uint32_t target = fill_two_copies(sim), victim = fault == KILL_SOURCE ? 0 : target;
+
+	migrator_at(sim, 0)->options.migration.batch_size *= 2;
+	if (variant >= PIPE_FAULT_COUNT)
+		load_copy(sim, target, P, 300, 0);
+	for (uint32_t i = 0; i < 100; i++)
+		write_one(sim, 0);
+	run_ms(sim, 100);
+	CU_ASSERT_EQUAL(import(sim, target, P), 0);
+	strike.has_struck = run_to_frame(sim, target, strike.frame);
+	if (fault == BREAK_PIPE) {
+		sim_break(sim, 0, target);
+		RUN_UNTIL(sim, WAIT_MS_MAX, serves(sim, target, P));
+	} else {
+		sim_prove_death(sim, victim);
+		sim_crash_node(sim, victim);
+	}
+	RUN_UNTIL(sim, WAIT_MS_MAX,
+		  find_server(sim) < NODES && sim_count_copies(sim, P) == 2 &&
+			  migrator_is_idle(migrator_at(sim, find_server(sim))) &&
+			  migrator_is_idle(migrator_at(sim, 3 - target)) &&
+			  !replica_is(replica_at(sim, 3 - target, P), MANAGER_DROPPING));
+	for (uint32_t i = 0; i < NODES; i++) {
+		if (fault == BREAK_PIPE ? i == target : i != victim)
+			expect_values(sim, i);
+	}
+}
+
+static void return_after_cut(struct sim *sim)
+{
+	const uint32_t backup = 3 - fill_two_copies(sim);
+
+	cut_off(sim, backup);
+	run_ms(sim, 15000);
+	for (uint32_t i = 0; i < 20; i++)
+		write_one(sim, 0);
+	sim_mend(sim);
+	run_ms(sim, 5000);
+	import(sim, backup, P);
+	RUN_UNTIL(sim, WAIT_MS_MAX, serves(sim, backup, P));
+	expect_values(sim, backup);
+	CU_ASSERT(counter_at(sim, backup, "migration_items_kept") >= 480);
+	CU_ASSERT(counter_at(sim, backup, "migration_records_received") <= 20);
+}
+
+/* ---- tests ---- */
+
+static void either_end_dies_or_the_pipe_breaks_at_each_frame(void)
+{
+	for (uint32_t variant = 0; variant < 2 * PIPE_FAULT_COUNT; variant++) {
+		strike.has_struck = true;
+		for (strike.frame = 1; strike.has_struck; strike.frame++)
+			play_quietly(&(struct quiet_scene){ strike_at_frame, variant, NULL },
+				     (struct sim_options){ THREE_NODES, .copies = 2 });
+		CU_ASSERT(strike.frame > 10);
+	}
+}
+
+QUIET_SCENES(a_second_attempt_sends_only_the_rest, 2, THREE_NODES)
+{
+	fill(sim);
+	/* The second variant is a cold move. */
+	if (variant == 1) {
+		cut_data_network(sim);
+		run_ms(sim, 10000);
+	}
+	CU_ASSERT_EQUAL(import(sim, 1, P), 0);
+	RUN_UNTIL(sim, WAIT_MS_MAX, counter_at(sim, 1, "migration_records_received") > KEYS / 2);
+	sim_break(sim, 0, 1);
+	run_to_rest(sim);
+	expect_owner(sim, 1, 2);
+	CU_ASSERT(counter_at(sim, 1, "migration_items_kept") > KEYS / 2);
+	CU_ASSERT_EQUAL(counter_at(sim, 1, "migration_records_received"), KEYS);
+}
+
+QUIET_SCENE(a_store_catches_up_after_a_cut, THREE_NODES, .copies = 2)
+{
+	return_after_cut(sim);
+}
+
+QUIET_SCENE(a_cache_catches_up_after_a_cut, THREE_NODES, .copies = 2, .is_cache = true)
+{
+	return_after_cut(sim);
+}
+
+QUIET_SCENE(an_old_copy_catches_up, THREE_NODES, .copies = 2,
+	    .layout = &(struct sim_layout){ .witnesses = 4 })
+{
+	return_after_cut(sim);
+}
+
+/* The copy is from an era that the voters have forgotten, and had reached a later epoch. */
+QUIET_SCENE(a_kept_copy_that_is_newer_than_the_owner_is_dropped, THREE_NODES)
+{
+	fill(sim);
+	load_copy(sim, 1, P, KEYS, version_make(5, 0));
+	items.writes_per_ms = 5;
+	CU_ASSERT_EQUAL(import(sim, 1, P), 0);
+	run_to_rest(sim);
+	expect_owner(sim, 1, 2);
+	CU_ASSERT_EQUAL(counter_at(sim, 0, "migrations_out_failed"), 0);
+}
+
+QUIET_SCENE(a_recovery_serves_no_kept_copy, THREE_NODES)
+{
+	struct partition_claims claims;
+
+	fill(sim);
+	move_to(sim, 2, 0);
+	sim_crash_node(sim, 2);
+	run_to_death(sim, 2);
+	run_ms(sim, 15000);
+	load_copy(sim, 1, 0, KEYS, 0);
+	CU_ASSERT_NOT_EQUAL(replica_at(sim, 1, 0)->kept.version, 0);
+	sim_node_claim(node_at(sim, 1), sim->now_us, 0, &claims);
+	RUN_UNTIL(sim, 8000, serves(sim, 1, 0));
+	CU_ASSERT_PTR_NULL(unit_dataplane_get(data_at(sim, 1), 0, KEYS - 1));
+}
+
+QUIET_SCENE(a_kept_copy_goes_when_nobody_asks_for_it, THREE_NODES)
+{
+	fill(sim);
+	load_copy(sim, 1, P, KEYS, 0);
+	CU_ASSERT(migrator_at(sim, 1)->manager->spare.kept > (uint64_t)KEYS * VALUE_SIZE);
+	RUN_UNTIL(sim, WAIT_MS_MAX, migrator_at(sim, 1)->manager->spare.kept == 0);
+	expect_empty(sim, 1);
+}
+
+QUIET_SCENE(a_kept_copy_gives_its_room_to_another_partition, THREE_NODES, .is_filling = true)
+{
+	fill(sim);
+	load_copy(sim, 1, 0, KEYS, 0);
+	sim_squeeze(sim, 1, 6);
+	CU_ASSERT_EQUAL(import(sim, 1, P), 0);
+	RUN_UNTIL(sim, 8000, serves(sim, 1, P));
+	CU_ASSERT_EQUAL(replica_at(sim, 1, 0)->kept.version, 0);
+	expect_values(sim, 1);
+}
+
+int main(void)
+{
+	static const struct unit_test tests[] = {
+		UNIT_TEST(either_end_dies_or_the_pipe_breaks_at_each_frame),
+		UNIT_TEST(a_second_attempt_sends_only_the_rest),
+		UNIT_TEST(a_store_catches_up_after_a_cut),
+		UNIT_TEST(a_cache_catches_up_after_a_cut),
+		UNIT_TEST(an_old_copy_catches_up),
+		UNIT_TEST(a_kept_copy_that_is_newer_than_the_owner_is_dropped),
+		UNIT_TEST(a_recovery_serves_no_kept_copy),
+		UNIT_TEST(a_kept_copy_goes_when_nobody_asks_for_it),
+		UNIT_TEST(a_kept_copy_gives_its_room_to_another_partition),
+		{ NULL, NULL },
+	};
+
+	unit_eal_init();
+	return unit_run("pipes", tests);
+}
