@@ -2,8 +2,8 @@
 /* Decides whether a refused write removes its key. Most cache libraries ignore the error of a
  * write, and would go on reading the old value. So a cache removes the key of a write that would
  * have replaced the value whatever it was. Any other write might have left the value alone, and
- * that value may be another client's lock. docs/reference/resp.md shows the table under "A refused
- * write".
+ * that value may be another client's lock. docs/internals/tcp-ports.md has the table "Refused
+ * writes".
  *
  * It runs on the thread that serves the connection.
  */

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Redis' cluster clients with their defaults, while nodes join, stop and die. Each case prints the failed rounds of each client and event.
-# One case runs them against Debian's Redis, or against the program REDIS_SERVER, for the table in docs/reference/resp.md.
+# One case runs them against Debian's Redis, or against the program REDIS_SERVER, for the table in docs/internals/tcp-ports.md.
 . "$(dirname "$0")/../integration/lib.sh"
 # shellcheck source=tests/integration/resp_lib.sh
 . "$TOP/tests/integration/resp_lib.sh"

@@ -3,7 +3,8 @@
 
     resp_same.py REDIS NODE SEED PIPELINES     each server is HOST:PORT; both may be nodes for cluster clients
 
-It leaves out what docs/reference/resp.md lists under "What differs". Times to live are compared to 1,000 s, and KEYS in any order.
+It leaves out the differences in docs/reference/resp.md and docs/internals/tcp-ports.md.
+Times to live are compared to 1,000 s, and KEYS in any order.
 """
 import hashlib
 import random
