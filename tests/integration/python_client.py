@@ -7,6 +7,7 @@ import random
 import sys
 import threading
 import time
+import warnings
 
 import godwit
 from godwit import operation
@@ -113,7 +114,26 @@ def coroutines_and_futures(address):
                             (lambda: client.cas("k", b"", version + 1, keep_ttl=True), None), (client.remove_all, None)):
         equal("result of run()", asyncio.run(begin()), expected)
         asyncio.run(use(begin, expected))
+
+    async def never_await():
+        client.set("a", b"1")
+        client.set_many({"b": b"2"})
+        await asyncio.to_thread(lambda: client.set("c", b"3").done())
+        while len(await client.get_many(["a", "b", "c"])) < 3:
+            pass
+
+    asyncio.run(asyncio.wait_for(never_await(), 20))
     client.close()
+
+
+def doubtful_arguments(address):
+    """None as a value and a str as several keys have their effect, with a warning that names the caller."""
+    with godwit.Client(address, timeout=20) as client, warnings.catch_warnings(record=True) as warned:
+        warnings.simplefilter("always")
+        client.add("x", None, ttl=60)
+        equal("values", client.get_many("xy"), {"x": b""})
+        equal("deleted", client.delete_many("x"), 1)
+        equal("warnings", [(one.category, one.filename) for one in warned], [(DeprecationWarning, __file__)] * 3)
 
 
 def versions_and_expiry(address):

@@ -62,6 +62,13 @@ test_calls_for_asyncio_are_coroutines_and_futures() {
 	python_client coroutines_and_futures 127.0.0.1 >"$WORK/output" 2>&1 || fail "a call was refused"
 }
 
+test_doubtful_arguments_work_with_a_warning() {
+	skip_when_sanitized
+	net_create a
+	lone_node
+	python_client doubtful_arguments 127.0.0.1 >"$WORK/output" 2>&1 || fail "a call was refused"
+}
+
 test_nothing_fails_while_partitions_move() {
 	local client
 	skip_when_sanitized

@@ -181,15 +181,19 @@ class AsyncClient:
         return self._begin(lambda loop: self._submit(loop, wanted))
 
     def _begin(self, start: Callable[[asyncio.AbstractEventLoop], Call[T]]) -> Call[T]:
-        """Starts a call. If this thread has no event loop for it, as before asyncio.run(), returns a coroutine that will start it."""
+        """Starts a call. If there is no event loop for it, as before asyncio.run(), returns a coroutine that will start it."""
         async def later() -> T:
             return await start(self._attach())
 
         try:
             asyncio.get_running_loop()
         except RuntimeError:
-            if self._loop is None or self._loop.is_closed() or self._loop.is_running():
+            if self._loop is None or self._loop.is_closed():
                 return cast(Call[T], later())
+            if self._loop.is_running():  # It runs in another thread, and only that one may use the handle.
+                call: Call[T] = Call(loop=self._loop)
+                self._loop.call_soon_threadsafe(lambda: call_of(asyncio.create_task(later()), call))
+                return call
         return start(self._attach())
 
     def _submit(self, loop: asyncio.AbstractEventLoop, wanted: Operation[T]) -> Call[T]:
@@ -228,7 +232,7 @@ class AsyncClient:
 
     def _on_result(self, number: int, result: Any) -> None:
         wanted, future = self._calls.pop(number)
-        if future.done():  # cancelled
+        if future.done() or future.get_loop().is_closed():  # Nobody waits any more.
             return
         try:
             future.set_result(self._handle.outcome(wanted, result.contents))

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What the methods of AsyncClient return: a future that asyncio also accepts as a coroutine."""
 from asyncio import Future
-from typing import Any, Coroutine, TypeVar
+from typing import Any, Coroutine, Optional, TypeVar
 
 T = TypeVar("T")
 
@@ -30,8 +30,8 @@ class Call(_DrivenFuture[T], Coroutine[Any, Any, T]):
         return hash(self)
 
 
-def call_of(work: Future[T]) -> Call[T]:
-    """Returns a call that ends as 'work' does. Cancelling one cancels the other."""
+def call_of(work: Future[T], given: Optional[Call[T]] = None) -> Call[T]:
+    """Returns a new call, or the given one, which ends as 'work' does. Cancelling one cancels the other."""
     def finish(_: object) -> None:
         if work.cancelled() or call.done():
             call.cancel()
@@ -40,7 +40,7 @@ def call_of(work: Future[T]) -> Call[T]:
         else:
             call.set_result(work.result())
 
-    call: Call[T] = Call(loop=work.get_loop())
+    call: Call[T] = given or Call(loop=work.get_loop())
     work.add_done_callback(finish)
     call.add_done_callback(lambda _: work.cancel())
     return call

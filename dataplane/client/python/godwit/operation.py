@@ -2,6 +2,8 @@
 """Operations as values: what they take, and what their results mean. Client and AsyncClient have a method for each."""
 import ctypes
 import math
+import sys
+import warnings
 from typing import Any, AnyStr, Callable, Generic, Iterable, Mapping, NamedTuple, Optional, TypeVar, Union
 
 from godwit import native
@@ -35,9 +37,17 @@ def check_seconds(name: str, seconds: object) -> None:
     check_type(hasattr(seconds, "__float__"), f"{name} is a number of seconds", seconds)
 
 
+def _warn(text: str) -> None:
+    """Tells the package's caller of an argument that is likely a mistake. It is no error, because programs rely on its effect."""
+    frame, level = sys._getframe(), 1
+    while frame.f_back and frame.f_globals.get("__package__") == __package__:
+        frame, level = frame.f_back, level + 1
+    warnings.warn(text, DeprecationWarning, level)
+
+
 def list_keys(keys: Iterable[T]) -> list[T]:
-    """A single key is iterable too, but its letters are not meant."""
-    check_type(not (isinstance(keys, (str, bytes)) and keys), "several keys are a list or another iterable of keys", keys)
+    if isinstance(keys, str):
+        _warn("each letter of a str is taken as a key; pass a list of keys")
     return list(keys)
 
 
@@ -63,7 +73,7 @@ def encode_key(key: Key) -> bytes:
     return data
 
 
-def encode_value(value: Optional[Value]) -> bytes:
+def encode_value(value: Value) -> bytes:
     """The value's bytes; there is no guess at how other types should be stored."""
     if isinstance(value, bytes):
         return value
@@ -112,9 +122,11 @@ class Operation(Generic[T]):
         self.read = read
         self.refusal = refusal
         self.native = native.Operation(opcode, data, len(data))
-        if value is not None or opcode in TAKE_A_VALUE:
+        if value is not None:
             self.native.value = data = encode_value(value)
             self.native.value_size = len(data)
+        elif opcode in TAKE_A_VALUE:
+            _warn('None is stored as an empty value; pass b""')
         if version:
             self.native.version = version
         if flags is not None:

@@ -60,9 +60,9 @@ class Clients(unittest.TestCase):
 
     def test_an_argument_of_a_wrong_type_is_a_type_error_that_states_the_rule(self):
         for client in godwit.Client(self.address, connect_timeout=0), godwit.AsyncClient(self.address):
-            for name, *arguments in (("set", "k", None), ("append", "k", None), ("set", "k", b"", "60"), ("cas", "k", b"", None),
-                                     ("increment", "k", 1.5), ("get_many", "key"), ("delete_many", "key"), ("execute", ["get"]),
-                                     ("set_many", [("k", b"")]), ("set_many", {"k": None}), ("set_many", {"k": b""}, "60")):
+            for name, *arguments in (("set", "k", 1), ("append", "k", "v"), ("set", "k", b"", "60"), ("cas", "k", b"", None),
+                                     ("increment", "k", 1.5), ("get_many", b"key"), ("delete_many", [1]), ("execute", ["get"]),
+                                     ("set_many", [("k", b"")]), ("set_many", {"k": 1}), ("set_many", {"k": b""}, "60")):
                 with self.subTest(name), self.assertRaisesRegex(TypeError, " (is|are) .*, not "):
                     getattr(client, name)(*arguments)
         for options in {"timeout": None}, {"local_address": ("127.0.0.1", 0)}, {"login": "secret"}:

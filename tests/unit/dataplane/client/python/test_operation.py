@@ -40,7 +40,7 @@ class Arguments(unittest.TestCase):
             self.assertEqual(operation.encode_value(value), every_byte)
         for value in ("text", 7, None, [1]):
             with self.subTest(value), self.assertRaisesRegex(TypeError, "a value is bytes.*encode it first"):
-                operation.set("k", value)
+                operation.set("k", value) if value is not None else operation.encode_value(value)
 
     def test_bytes_of_all_values_are_passed_on(self):
         wanted = operation.set(b"a\0b", b"\0\xff\0", ttl=1.5).native
