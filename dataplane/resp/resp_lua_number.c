@@ -148,17 +148,16 @@ int resp_lua_number_parse(lua_State *lua)
 	char *end;
 
 	luaL_checkany(lua, 1);
-	luaL_argcheck(lua, base >= 2 && base <= 36, 2, "base out of range");
-	lua_settop(lua, 1);
-	if (base == 10 && lua_type(lua, 1) != LUA_TSTRING) {
-		if (lua_type(lua, 1) != LUA_TNUMBER)
-			lua_pushnil(lua);
-		return 1;
+	if (base == 10) {
+		lua_settop(lua, 1);
+	} else {
+		resp_lua_number_to_text(lua, 1);
+		luaL_checkstring(lua, 1);
 	}
-	resp_lua_number_to_text(lua, 1);
-	text = luaL_checklstring(lua, 1, &size);
-	if (base == 10 && lua_stringtonumber(lua, text) == size + 1)
+	lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+	if (!lua_isnil(lua, -1) || lua_type(lua, 1) != LUA_TSTRING)
 		return 1;
+	text = lua_tolstring(lua, 1, &size);
 	/* Unlike Lua 5.4, the C library also reads "inf", and "0x" before the digits of base 16. */
 	if (base == 10)
 		lua_pushnumber(lua, strtod(text, &end));

@@ -21,7 +21,7 @@ void resp_lua_number_to_word(struct lua_State *lua, int index);
  */
 void resp_lua_number_adapt(struct lua_State *lua, const char *name, const char *kinds);
 
-/* Implements tonumber(). */
+/* Implements tonumber(). Its upvalue is Lua's own, which is asked first. */
 int resp_lua_number_parse(struct lua_State *lua);
 
 #endif

@@ -90,6 +90,8 @@ static const char *skip_value(const char *at, const char *end)
 static void take_token(struct resp_lua_operands *scan, const char *token)
 {
 	scan->at = skip_value(token, scan->end);
+	scan->is_literal =
+		scan->at > token && !scan->has_value && is_among(*token, "'\"[.0123456789");
 	if (scan->at > token) {
 		scan->has_value = scan->at - token != 3 || !begins_with(token, scan->end, "not");
 		return;
@@ -112,7 +114,7 @@ static bool ends_operand(const struct resp_lua_operands *scan, const char *token
 		return !begins_with(token, scan->end, "...");
 	return scan->is_open[scan->depth] &&
 	       (token == scan->end || !is_among(*token, "+-*/%^.:([{'\"") ||
-		begins_with(token, scan->end, "::"));
+		begins_with(token, scan->end, "::") || (*token == '(' && scan->is_literal));
 }
 
 const char *resp_lua_operand_next(struct resp_lua_operands *scan)

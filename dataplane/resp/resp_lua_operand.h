@@ -16,6 +16,8 @@ struct resp_lua_operands {
 	const char *end;
 	/* The last token can be the end of an expression. */
 	bool has_value;
+	/* It is a literal, which cannot be called, so a '(' behind it begins the next statement. */
+	bool is_literal;
 	/* So many brackets are open. Lua refuses a script long before this wraps. */
 	uint8_t depth;
 	/* At each depth, this says whether an operand behind a '..' has begun and not ended. */

@@ -29,9 +29,11 @@
 #define UNTIMED_NS 100000u
 #define ENVIRONMENT "environment"
 /* Lua's '..' would write 10 / 2 as "5.0", and has no hook for numbers. So the compiler gets this
- * text behind each operand, which calls convert_operand() in so many instructions.
+ * text behind each operand, which calls add_or_convert() in so many instructions. The mark is a
+ * string, because a script can give any name another meaning.
  */
-#define CONVERSION " +_ENV "
+#define CONVERSION_MARK "\1operand\1"
+#define CONVERSION " +'" CONVERSION_MARK "' "
 #define CONVERSION_INSTRUCTIONS 3u
 
 static struct resp_sandbox *sandbox_of(lua_State *lua)
@@ -161,23 +163,18 @@ static int look_up_global(lua_State *lua)
 	return sandbox->has_missed_name ? luaL_error(lua, "%s", sandbox->error) : 1;
 }
 
-/* The script has not written these instructions, so they do not count against its limit. */
-static int convert_operand(lua_State *lua)
+/* Implements the addition of strings. Its upvalues are Lua's own, and CONVERSION_MARK. */
+static int add_or_convert(lua_State *lua)
 {
 	struct resp_sandbox *sandbox = sandbox_of(lua);
 
+	if (!lua_rawequal(lua, 2, lua_upvalueindex(2)))
+		return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+	/* The script has not written these instructions, so they do not count against its limit. */
 	sandbox->instructions -= MIN(sandbox->instructions, CONVERSION_INSTRUCTIONS);
 	lua_settop(lua, 1);
 	resp_lua_number_to_text(lua, 1);
 	return 1;
-}
-
-/* Wraps the addition of strings, which would read a whole operand to see whether it is a number. */
-static int add_to_string(lua_State *lua)
-{
-	if (lua_istable(lua, 2) && luaL_getmetafield(lua, 2, "__add") != LUA_TNIL)
-		return convert_operand(lua);
-	return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
 
 /* Replaces the table on top of the stack by an empty one through which it can only be read. */
@@ -278,7 +275,8 @@ static void offer_strings_and_tables(lua_State *lua)
 	lua_pushvalue(lua, -3);
 	lua_setfield(lua, -2, "__index");
 	lua_getfield(lua, -1, "__add");
-	lua_pushcclosure(lua, add_to_string, 1);
+	lua_pushliteral(lua, CONVERSION_MARK);
+	lua_pushcclosure(lua, add_or_convert, 2);
 	lua_setfield(lua, -2, "__add");
 }
 
@@ -301,8 +299,8 @@ static void offer_redis(lua_State *lua)
 
 static int furnish(lua_State *lua)
 {
-	static const char *const offered[] = { "tostring", "type",   "pairs",  "ipairs",
-					       "next",     "select", "assert", "error" };
+	static const char *const offered[] = { "tonumber", "tostring", "type",   "pairs", "ipairs",
+					       "next",     "select",   "assert", "error" };
 
 	luaL_requiref(lua, LUA_GNAME, luaopen_base, 0);
 	lua_newtable(lua);
@@ -313,15 +311,13 @@ static int furnish(lua_State *lua)
 	lua_pushvalue(lua, -1);
 	lua_rawseti(lua, LUA_REGISTRYINDEX, LUA_RIDX_GLOBALS);
 	lua_register(lua, "unpack", unpack);
-	lua_register(lua, "tonumber", resp_lua_number_parse);
+	lua_getglobal(lua, "tonumber");
+	lua_pushcclosure(lua, resp_lua_number_parse, 1);
+	lua_setglobal(lua, "tonumber");
 	resp_lua_number_adapt(lua, "tostring", "t");
 	resp_lua_number_adapt(lua, "select", "i-");
 	resp_lua_number_adapt(lua, "unpack", "-i");
 	make_read_only(lua, look_up_global);
-	lua_getmetatable(lua, -1);
-	lua_pushcfunction(lua, convert_operand);
-	lua_setfield(lua, -2, "__add");
-	lua_pop(lua, 1);
 	lua_setfield(lua, LUA_REGISTRYINDEX, ENVIRONMENT);
 	push_math(lua);
 	/* Lua 5.4 would compare the strings of ARGV as texts. */

@@ -316,6 +316,12 @@ static void numbers_are_written_and_read_as_by_valkey(void)
 		{ "2. .. ({'x' .. 6 / 2})[1]:sub(2) .. -#'ab' / 1", "23-2" },
 		{ "'' .. 2 / 1 == '2' and 'same' .. 1.0 or 'other'", "same1" },
 		{ "(function(...) local a = 1.0 .. ... return a end)(2.0)", "12" },
+		{ "(function(_ENV) return a .. 2.0 end)({a = 'x'})", "x2" },
+		{ "(function() local a = 1.0 .. 'x' (type)(a) return a end)()", "1x" },
+		{ "'x' .. (function() return tonumber end)'a'('2.0')", "x2" },
+		{ "tostring(tonumber('abcdef0000000000000010', 16))", "16" },
+		{ "tostring(tonumber('0x1f', 16))", "31" },
+		{ "math.mod(-7, 3) .. ':' .. math.mod('5.5', 2)", "-1:1.5" },
 	};
 	struct story *story = begin(1, 1);
 	char expected[64];
