@@ -121,8 +121,7 @@ static const char *list_fields(struct http_request *request)
 static const char *check_names(const struct http_request *request)
 {
 	static const char *const starts[] = {
-		"Host",     "Authorization", "Connection", "Expect", "Transfer-Encoding",
-		"Content-", "If-",           "Godwit-"
+		"Host", "Transfer-Encoding", "Content-Length", "Content-Range", "If-", "Godwit-"
 	};
 	const struct evkeyval *field;
 

@@ -508,6 +508,9 @@ static void a_header_that_could_be_read_in_two_ways_is_refused(void)
 	CU_ASSERT(hears(client_with(PUT "Host : a\r\n\r\n", 0), " 400 "));
 	CU_ASSERT(hears(client_with(PUT "If-None-Match\t: *\r\n\r\n", 0), " 400 "));
 	CU_ASSERT_EQUAL(stage.calls, 0);
+	CU_ASSERT(
+		hears(client_with(PUT "Content-Type : text/plain\r\nConnection : close\r\n\r\n", 0),
+		      "got 0."));
 	end();
 }
 
