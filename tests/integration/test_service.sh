@@ -130,6 +130,19 @@ test_sudo_is_used_for_missing_packages_alone() {
 	expect_match "hint" "$(cat "$WORK/output")" 'missing packages: ruby.*Let root run this.*: /.*/clone/scripts/install-deps test$'
 }
 
+test_llhttp_is_installed_where_apt_has_it() {
+	make_clone
+	fake sudo 'exec "$@"'
+	fake dpkg-query 'case $4 in *http*) ;; *) echo install ok installed ;; esac'
+	fake apt-get 'echo "$*" >>calls'
+	fake apt-cache 'grep -qs update calls && echo "Package: $2"'
+	as_user scripts/install-deps >"$WORK/output"
+	expect_match "last call" "$(tail -n 1 "$WORK/clone/calls")" 'recommends libllhttp-dev$'
+	fake apt-cache 'exit 100'
+	as_user scripts/install-deps >"$WORK/output"
+	expect_match "last call" "$(tail -n 1 "$WORK/clone/calls")" 'recommends libhttp-parser-dev$'
+}
+
 test_a_system_with_dnf_gets_its_own_names() {
 	make_clone
 	fake sudo 'exec "$@"'
