@@ -273,9 +273,9 @@ test_man_pages_and_completion_come_from_the_programs() {
 	expect_equal "files" "$(offered _godwitd --config '')$(offered _godwit_bench --json '')$(offered _godwitctl --token-file '')" ""
 }
 
-# expect_check EXIT_CODE PATTERN [ARGUMENT...]: root checks the service's file, on a machine whose /etc and /srv are in $WORK.
+# expect_check EXIT_CODE PATTERN [ARGUMENT...]: root checks the service's file, on a machine whose /etc, /run and /srv are in $WORK.
 expect_check() {
-	expect_equal "exit code" "$(code_of in_net a unshare --mount sh -c 'mount --bind "$0/srv" /srv &&
+	expect_equal "exit code" "$(code_of in_net a unshare --mount sh -c 'mount --bind "$0/srv" /srv && mount --bind "$0/run" /run &&
 		mount -t overlay none -o "lowerdir=$0/etc:/etc" /etc && exec "$@"' "$WORK" \
 		"$GODWITD" --check-config --config /etc/godwit/godwitd.yaml "${@:3}")" "$1"
 	expect_match "output" "$(cat "$WORK/output")" "$2"
@@ -283,17 +283,32 @@ expect_check() {
 
 test_root_checks_the_configuration_with_the_rights_of_the_service() {
 	local changes=$WORK/etc/systemd/system/godwitd.service.d good='^the configuration is good$'
+	local enabled=$WORK/etc/systemd/system/multi-user.target.wants/godwitd.service warned='cannot read /etc/godwit/token.*may not start'
 	net_create a
-	install -d "$WORK/etc/godwit" "$WORK/srv" "$changes"
+	install -d "$WORK/etc/godwit" "$WORK/srv" "$changes" "$WORK"/run/{godwit,systemd} "${enabled%/*}"
 	echo godwit:x:64123:64123::/:/bin/false >"$WORK/etc/passwd"
 	echo '{ data: { address: 127.0.0.1/8 }, admin: { token_file: /etc/godwit/token } }' | install -m 600 /dev/stdin "$WORK/etc/godwit/godwitd.yaml"
 	"$GODWITCTL" cluster key | install -m 600 /dev/stdin "$WORK/etc/godwit/token"
+	touch "$enabled"
+	expect_check 0 "$warned" # A container has the package, but no systemd.
+	mkdir "$WORK/run/systemd/system"
+	rm "$enabled"
+	expect_check 0 "$warned"
+	touch "$enabled"
 	expect_check 1 'cannot read this file.*user godwit cannot read /etc/godwit/token'
+	printf '[Service]\nExecStart=/opt/start-node\n' >"$changes/override.conf"
+	expect_check 0 "$warned"
+	printf '[Service]\nUser=\n' >"$changes/override.conf"
+	expect_check 0 "$good"
+	printf '[Service]\nUser=absent\n' >"$changes/override.conf"
+	expect_check 0 "$good"
+	rm "$changes"/*
 	cp "$TOP/scripts/service/godwitd-nic.conf" "$changes"
 	expect_check 0 "$good"
 	rm "$changes"/*
 	chown 64123 "$WORK"/etc/godwit/*
 	expect_check 0 "$good"
+	expect_check 0 "$good" --set resp.listen=/run/godwit/resp.sock # systemd takes that folder from root.
 	expect_check 0 'below 1024.*hidden from the service.*may not start' --set admin.listen=127.0.0.1:80 --set resp.listen=/tmp/resp.sock
 	expect_check 1 'cannot write to /srv' --set storage.snapshot=/srv/items
 	chown 64123 "$WORK/srv"

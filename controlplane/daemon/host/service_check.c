@@ -4,6 +4,7 @@
  */
 #include "controlplane/daemon/host/service_check.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -17,17 +18,23 @@
 #include <unistd.h>
 
 #define UNIT_CHANGES "/{etc,run}/systemd/system/godwitd.service{,.d/*.conf}"
+#define UNIT_ENABLED "/etc/systemd/system/multi-user.target.wants/godwitd.service"
+#define UNIT_CONFIG "/etc/godwit/godwitd.yaml"
+/* systemd gives these folders to the user, with their files, if they have another owner. */
+#define MANAGED "/var/lib/godwit /run/godwit"
 /* ProtectHome and PrivateTmp hide these folders. */
 #define HIDDEN "/home /root /run/user /tmp /var/tmp"
 #define WORDS_SIZE 2048u
 #define GROUPS_MAX 256
 
-/* Each of these settings of the unit is a list of words with blanks between them. */
+/* Each text is a setting of the unit: a list of words with blanks between them. */
 struct service {
 	char user[WORDS_SIZE];
 	char groups[WORDS_SIZE];
 	char capabilities[WORDS_SIZE];
 	char writable[WORDS_SIZE];
+	/* The operator has replaced the command, so the service may read another file. */
+	bool has_own_command;
 };
 
 struct check {
@@ -47,12 +54,14 @@ static void add_words(char list[WORDS_SIZE], const char *words)
 
 static void apply_line(struct service *service, const char *line)
 {
-	char name[32], words[1024];
+	char name[32], words[1024] = "";
 
-	if (sscanf(line, " %31[A-Za-z] = %1023[^\n]", name, words) != 2)
+	if (sscanf(line, " %31[A-Za-z] = %1023[^\n]", name, words) < 1)
 		return;
 	if (strcmp(name, "User") == 0)
-		sscanf(words, "%255s", service->user);
+		sscanf(words[0] ? words : "root", "%255s", service->user);
+	else if (strcmp(name, "ExecStart") == 0)
+		service->has_own_command = true;
 	else if (strcmp(name, "Group") == 0 || strcmp(name, "SupplementaryGroups") == 0)
 		add_words(service->groups, words);
 	else if (strcmp(name, "AmbientCapabilities") == 0)
@@ -113,6 +122,13 @@ static bool is_of_service(const char *path, const struct passwd *user)
 	       (user->pw_gid != 0 && stat(folder, &about) == 0 && about.st_gid == user->pw_gid);
 }
 
+/* Otherwise root may start the node in another way, as in a container, and with its own rights. */
+static bool will_systemd_start(const struct service *service, const char *path)
+{
+	return access("/run/systemd/system", F_OK) == 0 && access(UNIT_ENABLED, F_OK) == 0 &&
+	       !service->has_own_command && is_within(path, UNIT_CONFIG);
+}
+
 static bool become(const struct passwd *user, const char *more_groups)
 {
 	gid_t groups[GROUPS_MAX];
@@ -122,7 +138,9 @@ static bool become(const struct passwd *user, const char *more_groups)
 	if (getgrouplist(user->pw_name, user->pw_gid, groups, &count) < 0)
 		return false;
 	for (; sscanf(more_groups, " %255s%n", name, &size) == 1; more_groups += size) {
-		const struct group *group = getgrnam(name);
+		const struct group *group = isdigit((unsigned char)name[0])
+						    ? getgrgid((gid_t)strtoul(name, NULL, 10))
+						    : getgrnam(name);
 
 		if (group && count < GROUPS_MAX)
 			groups[count++] = group->gr_gid;
@@ -139,6 +157,19 @@ static void doubt(struct check *check, const char *key, const char *subject, con
 	check->has_doubts = true;
 }
 
+static bool will_be_given(const char *path)
+{
+	char folder[sizeof(MANAGED)];
+	struct stat about;
+	int size;
+
+	for (const char *at = MANAGED; sscanf(at, " %20s%n", folder, &size) == 1; at += size) {
+		if (strncmp(path, folder, strlen(folder)) == 0 && strchr("/", path[strlen(folder)]))
+			return stat(folder, &about) == 0 && about.st_uid != geteuid();
+	}
+	return false;
+}
+
 /* A file that is missing is left to config_check_machine(). */
 static bool is_denied(const char *path, int mode)
 {
@@ -149,7 +180,7 @@ static void check_path(struct check *check, const char *key, const char *path, i
 {
 	if (!path[0])
 		return;
-	if (is_denied(path, mode)) {
+	if (is_denied(path, mode) && !will_be_given(path)) {
 		options_mistake(check->options, check->errors, key,
 				"the service's user %s cannot %s %s: give it to that user with "
 				"chown, and let the user enter the folders above it",
@@ -228,8 +259,7 @@ static void check_ports(struct check *check)
 uint32_t service_check(const char *path, const struct options *options, FILE *errors,
 		       bool *has_doubts)
 {
-	struct check check = { .service = { .user = "godwit",
-					    .writable = "/var/lib/godwit /run/godwit /dev/shm" },
+	struct check check = { .service = { .user = "godwit", .writable = MANAGED " /dev/shm" },
 			       .options = options,
 			       .errors = errors };
 	const struct passwd *user;
@@ -255,6 +285,6 @@ uint32_t service_check(const char *path, const struct options *options, FILE *er
 	}
 	check_files(&check);
 	check_ports(&check);
-	*has_doubts |= seteuid(0) != 0 || check.has_doubts;
-	return check.mistakes;
+	*has_doubts |= seteuid(0) != 0 || check.has_doubts || check.mistakes > 0;
+	return will_systemd_start(&check.service, path) ? check.mistakes : 0;
 }

@@ -12,8 +12,9 @@
 /* Does nothing unless root checks a file of the service: one in /etc/godwit, or in a folder of the
  * service's group. 'path' is that file, or NULL.
  *
- * Returns how many files and folders the service's user cannot use, after a line on 'errors' for
- * each. What the unit forbids gets a line too, but only sets '*has_doubts'.
+ * Whatever the service's user cannot use, or the unit forbids, gets a line on 'errors' and sets
+ * '*has_doubts'. Returns how many files and folders that user cannot use if systemd is going to
+ * start the node with this file, and otherwise 0.
  * The process keeps that user's groups, so it should exit afterwards.
  */
 uint32_t service_check(const char *path, const struct options *options, FILE *errors,
