@@ -62,6 +62,16 @@ uint64_t dataplane_copy_ignored_ms(const struct dataplane *dp, uint32_t partitio
 			   : 0;
 }
 
+bool dataplane_has_stream_leases(const struct dataplane *dp, uint32_t partition, uint64_t now_ms)
+{
+	const struct core *core = dp->workers[dp->shared->worker_of[partition]].core;
+	const struct replication *replication = copies_of(dp, partition);
+
+	return !replication || !__atomic_load_n(&core->has_backups, __ATOMIC_ACQUIRE) ||
+	       now_ms < monotonic_ms(dp, __atomic_load_n(&replication->writable_until_ms,
+							 __ATOMIC_ACQUIRE));
+}
+
 bool dataplane_has_troubled_stream(const struct dataplane *dp, uint64_t since_ms)
 {
 	for (uint32_t i = 0; i < dp->options.worker_count; i++) {

@@ -36,6 +36,12 @@ uint64_t dataplane_copy_ignored_ms(const struct dataplane *dataplane, uint32_t p
  */
 bool dataplane_has_troubled_stream(const struct dataplane *dataplane, uint64_t since_ms);
 
+/* Returns whether the partition's worker has a lease from each of its backups. Only then is it
+ * certain that none of them has taken over, and has newer values.
+ */
+bool dataplane_has_stream_leases(const struct dataplane *dataplane, uint32_t partition,
+				 uint64_t now_ms);
+
 /* Returns the address of a backup whose lack of memory has made 'worker' refuse a write since the
  * last call. The result is all zero if there is none.
  */

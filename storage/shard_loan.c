@@ -43,9 +43,18 @@ static uint64_t bytes_allowed(const struct shard *shard)
 	return shard->loan.bytes_before + shard->retired_bytes + shard->held_bytes;
 }
 
+static bool is_restoring(const struct shard *shard)
+{
+	return shard->policy != EVICTION_ON &&
+	       __atomic_load_n(&shard->is_reserve_open, __ATOMIC_RELAXED);
+}
+
 enum status shard_loan_room(const struct shard *shard, uint32_t size)
 {
 	if (!shard->loan.is_open || bytes_requested(shard) + size <= bytes_allowed(shard))
+		return STATUS_OK;
+	if (is_restoring(shard) &&
+	    bytes_requested(shard) + size <= bytes_allowed(shard) + SHARD_LOAN_RESTORE_BYTES)
 		return STATUS_OK;
 	return shard_is_sweeping(shard) ? STATUS_RETRY : STATUS_NO_SPACE;
 }
@@ -74,6 +83,8 @@ static uint64_t slabs_max(const struct shard *shard)
 	const uint64_t growth = bytes - MIN(bytes, bytes_allowed(shard));
 	struct large_upload_stats uploads;
 
+	if (shard->loan.change == ITEM_GROWS)
+		return SHARD_LOAN_RESTORE_BYTES / ITEM_SLAB_SIZE;
 	if (shard->loan.change == ITEM_IS_LABELED)
 		return LABEL_SLABS;
 	if (shard->loan.change == ITEM_IS_SCRIPT)
@@ -96,7 +107,8 @@ struct item *shard_loan_allocate(struct shard *shard, uint32_t size)
 	struct item *item;
 
 	loan->awaits_compaction = false;
-	if (loan->change == ITEM_GROWS || shard->retired_bytes >= RETIRED_BYTES_MAX)
+	if ((loan->change == ITEM_GROWS && !is_restoring(shard)) ||
+	    shard->retired_bytes >= RETIRED_BYTES_MAX)
 		return NULL;
 	if (loan->change != ITEM_FITS && !would_label_load(shard))
 		return NULL;

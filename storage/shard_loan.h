@@ -53,4 +53,9 @@ struct item *shard_loan_allocate(struct shard *shard, uint32_t size);
 /* Has slabs emptied while the node is beyond its limit, and ends the loan when it no longer is. */
 void shard_loan_repay(struct shard *shard);
 
+/* While the reserve is open for a restore, new items may borrow so much. A store with one copy has
+ * no reserve, and the same items need a few slabs more or less when they lie differently.
+ */
+#define SHARD_LOAN_RESTORE_BYTES (512u << 10)
+
 #endif

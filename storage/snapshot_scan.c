@@ -53,7 +53,7 @@ static struct snapshot_record record_of(const struct item *item)
 	};
 }
 
-static size_t write_small(uint8_t *bytes, const struct item *item)
+size_t snapshot_scan_write_small(uint8_t *bytes, const struct item *item)
 {
 	const struct snapshot_record record = record_of(item);
 
@@ -100,7 +100,7 @@ static size_t scan_group(struct snapshot_scan *scan, uint64_t now_ms, uint8_t *b
 			note_large(scan, items[i]);
 			continue;
 		}
-		size += write_small(bytes + size, items[i]);
+		size += snapshot_scan_write_small(bytes + size, items[i]);
 		++*written;
 	}
 	return size;

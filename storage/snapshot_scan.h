@@ -48,6 +48,9 @@ void snapshot_scan_open(struct snapshot_scan *scan, const struct shard *shard,
 size_t snapshot_scan_next(struct snapshot_scan *scan, uint64_t now_ms, uint8_t *bytes, size_t room,
 			  uint32_t *count);
 
+/* Writes the record of an item that is not stored in parts, and returns the record's size. */
+size_t snapshot_scan_write_small(uint8_t *bytes, const struct item *item);
+
 static inline bool snapshot_scan_is_done(const struct snapshot_scan *scan)
 {
 	return partition_scan_is_done(&scan->slots) && scan->large_count == 0;

@@ -9,9 +9,11 @@
 
 #include "controlplane/util/json_bytes.h"
 #include "controlplane/util/key_pack.h"
+#include "storage/snapshot_scan.h"
 
 /* Items that are fetched from memory at once. */
 #define GROUP 32u
+#define RECORDS_ROOM (KEY_PAGE_RECORDS_SIZE + GROUP * SNAPSHOT_SMALL_SIZE_MAX)
 
 bool key_cursor_read(struct key_cursor *cursor, const char *text)
 {
@@ -52,6 +54,9 @@ struct sink {
 	json_t *keys;
 	uint8_t *packed; /* KEY_PAGE_PACKED_SIZE_MAX bytes */
 	size_t packed_size;
+	/* The allocation begins here. If values are wanted, it has RECORDS_ROOM before 'packed'. */
+	uint8_t *records;
+	size_t records_size;
 };
 
 /* For another group, after 'count' keys. */
@@ -59,7 +64,7 @@ static bool has_room(const struct sink *sink, int64_t count)
 {
 	if (!sink->packed)
 		return !sink->keys || count + GROUP <= KEY_PAGE_KEYS_MAX;
-	return count + GROUP <= KEY_PACK_COUNT_MAX &&
+	return count + GROUP <= KEY_PACK_COUNT_MAX && sink->records_size < KEY_PAGE_RECORDS_SIZE &&
 	       sink->packed_size + GROUP * KEY_PACK_ENTRY_SIZE_MAX <= KEY_PAGE_PACKED_SIZE_MAX;
 }
 
@@ -78,6 +83,15 @@ static int add(struct sink *sink, const struct item *item, uint64_t now_ms)
 	return 0;
 }
 
+/* Returns whether the item is a record of the page. Large values would keep the control thread too
+ * long, and only a worker knows how to answer for memcached's stale and vacant items.
+ */
+static bool is_sent_whole(const struct item *item, const struct key_query *query)
+{
+	return query->has_values && !item_is_manifest(item) &&
+	       !(item_xmeta(item).marks & (XMETA_STALE | XMETA_VACANT));
+}
+
 /* Walks until the page is full. Negative: out of memory. */
 static int64_t fill(struct key_walk *walk, const struct key_query *query, struct sink *sink)
 {
@@ -92,7 +106,10 @@ static int64_t fill(struct key_walk *walk, const struct key_query *query, struct
 			if (!is_wanted(items[i], query))
 				continue;
 			found++;
-			if (!query->is_count)
+			if (sink->records && is_sent_whole(items[i], query))
+				sink->records_size += snapshot_scan_write_small(
+					sink->records + sink->records_size, items[i]);
+			else if (!query->is_count)
 				result |= add(sink, items[i], walk->now_ms);
 		}
 	}
@@ -109,6 +126,24 @@ static json_t *count_whole(const struct partition *partition, struct key_cursor 
 	return json_pack("{sI}", "count", (json_int_t)stats.client_items);
 }
 
+static void allocate_packed(struct sink *sink, const struct key_query *query)
+{
+	const size_t room = query->has_values ? RECORDS_ROOM : 0;
+
+	sink->records = malloc(room + KEY_PAGE_PACKED_SIZE_MAX);
+	sink->packed = sink->records ? sink->records + room : NULL;
+}
+
+static json_t *pack_page(const struct sink *sink, uint64_t now_ms)
+{
+	memmove(sink->records + sink->records_size, sink->packed, sink->packed_size);
+	return json_pack("{so sI sI}", "packed",
+			 json_stringn_nocheck((const char *)sink->records,
+					      sink->records_size + sink->packed_size),
+			 "records_size", (json_int_t)sink->records_size, "now_ms",
+			 (json_int_t)now_ms);
+}
+
 json_t *key_page_make(const struct partition *partition, struct reader *reader, uint32_t epoch,
 		      uint64_t now_ms, struct key_query *query)
 {
@@ -120,7 +155,7 @@ json_t *key_page_make(const struct partition *partition, struct reader *reader, 
 	if (query->is_count && query->prefix_size == 0)
 		return count_whole(partition, &query->cursor);
 	if (!query->is_count && query->is_packed)
-		sink.packed = malloc(KEY_PAGE_PACKED_SIZE_MAX);
+		allocate_packed(&sink, query);
 	else if (!query->is_count)
 		sink.keys = json_array();
 	if (!query->is_count && !sink.keys && !sink.packed)
@@ -133,12 +168,10 @@ json_t *key_page_make(const struct partition *partition, struct reader *reader, 
 	if (query->is_count)
 		page = json_pack("{sI}", "count", (json_int_t)found);
 	else if (sink.packed)
-		page = json_pack("{so sI}", "packed",
-				 json_stringn_nocheck((const char *)sink.packed, sink.packed_size),
-				 "now_ms", (json_int_t)now_ms);
+		page = pack_page(&sink, now_ms);
 	else if (found >= 0)
 		page = json_pack("{sO}", "keys", sink.keys);
 	json_decref(sink.keys);
-	free(sink.packed);
+	free(sink.records);
 	return page;
 }

@@ -15,6 +15,8 @@
 #define KEY_PAGE_SLOTS_MAX 8192u
 #define KEY_PAGE_KEYS_MAX 1000u
 #define KEY_PAGE_PACKED_SIZE_MAX (160u << 10)
+/* A page ends with the group of items that brings its records to this size. */
+#define KEY_PAGE_RECORDS_SIZE (256u << 10)
 
 /* Four numbers with points between them. */
 #define KEY_CURSOR_TEXT_SIZE 48u
@@ -27,10 +29,12 @@ struct key_query {
 	size_t prefix_size;
 	bool is_count;  /* tell how many there are, not which */
 	bool is_packed; /* tell them as key_pack.h has it */
+	/* A packed page has whole records for the items that are not stored in parts. */
+	bool has_values;
 };
 
 /* A page of the partition that the cursor names, which this node owns at 'epoch': {"keys": [...]}, {"count": N} or
- * {"packed": BYTES, "now_ms": N}, whose string is no text and cannot be dumped. Moves the cursor, to the next partition at the end of this one. A key that is there all the
+ * {"packed": BYTES, "records_size": N, "now_ms": N}, whose string is no text and cannot be dumped. Moves the cursor, to the next partition at the end of this one. A key that is there all the
  * time is in exactly one page, unless its partition moves to another node meanwhile: then it may be in two. 'now_ms' is the item clock's
  * time. NULL: out of memory.
  *

@@ -8,8 +8,10 @@
 
 #include "controlplane/admin/key_page.h"
 #include "controlplane/admin/migration_routes_parts.h"
+#include "controlplane/admin/number_json.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/util/json_bytes.h"
+#include "dataplane/dataplane_copies.h"
 
 /* A partition that is changing its owner is asked for again after so long. */
 #define MOVING_WAIT_MS 100
@@ -41,6 +43,9 @@ static void answer(const struct migration_routes *routes, struct key_query *quer
 	const struct cluster_table *owners = routes_owners(routes);
 	uint32_t partition = query->cursor.partition;
 
+	query->has_values =
+		query->has_values && dataplane_has_stream_leases(routes->dataplane, partition,
+								 world_now_ms(routes->world));
 	if (cluster_table_owner(owners, partition) != routes_self(routes)->id ||
 	    cluster_service_of(routes->cluster, partition) != CLUSTER_SERVED)
 		reply->json = empty_page(query);
@@ -76,7 +81,7 @@ static void append_packed(struct admin_reply *reply)
 	json_decref(reply->json);
 	reply->json = NULL;
 	if (head && evbuffer_add(reply->text, head, strlen(head)) == 0 &&
-	    evbuffer_add(reply->text, json_string_value(packed), json_string_length(packed)) == 0)
+	    admin_reply_add_bytes(reply, json_string_value(packed), json_string_length(packed)))
 		reply->content_type = "application/octet-stream";
 	free(head);
 	json_decref(packed);
@@ -95,6 +100,8 @@ static bool read_parameter(const struct evkeyval *parameter, struct key_query *q
 		query->is_count = true;
 	else if (strcmp(parameter->key, "packed") == 0)
 		query->is_packed = true;
+	else if (strcmp(parameter->key, "values") == 0)
+		query->has_values = query->is_packed = true;
 	else
 		return false;
 	return strcmp(parameter->value, "1") == 0;
@@ -156,6 +163,10 @@ static void find_page(const struct migration_routes *routes, struct key_query *q
 	owner = membership_find(routes_members(routes), id);
 	if (id == routes_self(routes)->id) {
 		answer(routes, query, reply);
+		if (query->is_packed)
+			json_object_set_new(
+				reply->json, "cluster_id",
+				hex_json(gossip_cluster_id(cluster_gossip(routes->cluster))));
 		append_packed(reply);
 		return;
 	}

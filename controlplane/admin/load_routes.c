@@ -7,18 +7,6 @@
 #include "controlplane/join/contract.h"
 #include "controlplane/placement/contract.h"
 
-/* True: another member plans, and makes the reply. */
-static bool ask_planner(const struct migration_routes *routes, enum admin_method method,
-			const struct admin_request *request, struct admin_reply *reply)
-{
-	const struct node *planner = placement_planner(routes->cluster);
-
-	if (planner->id == routes_self(routes)->id)
-		return false;
-	routes_relay(routes, planner, method, PATH_LOAD, request->body, reply);
-	return true;
-}
-
 /* ---- the load ---- */
 
 static void add_to(json_t *object, const char *key, uint64_t value)
@@ -97,7 +85,7 @@ void routes_load_here(void *context, const struct admin_request *request, struct
 
 void routes_load(void *context, const struct admin_request *request, struct admin_reply *reply)
 {
-	if (!ask_planner(context, ADMIN_GET, request, reply))
+	if (!routes_ask_planner(context, ADMIN_GET, PATH_LOAD, request, reply))
 		routes_load_here(context, request, reply);
 }
 
@@ -166,6 +154,6 @@ void routes_level_here(void *context, const struct admin_request *request,
 void routes_level(struct migration_routes *routes, const struct admin_request *request,
 		  struct admin_reply *reply)
 {
-	if (!ask_planner(routes, ADMIN_POST, request, reply))
+	if (!routes_ask_planner(routes, ADMIN_POST, PATH_LOAD, request, reply))
 		routes_level_here(routes, request, reply);
 }

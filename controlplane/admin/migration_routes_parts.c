@@ -2,6 +2,8 @@
 /* Passes requests on to other nodes, and finds the names for replies. */
 #include "controlplane/admin/migration_routes_parts.h"
 
+#include "controlplane/placement/contract.h"
+
 #include "controlplane/cluster/contract.h"
 
 bool routes_need_cluster(const struct migration_routes *routes, struct admin_reply *reply)
@@ -42,4 +44,16 @@ struct migration_names routes_names(struct migration_routes *routes)
 {
 	return (struct migration_names){ name_of, routes,
 					 membership_self(routes_members(routes))->id };
+}
+
+bool routes_ask_planner(const struct migration_routes *routes, enum admin_method method,
+			const char *path, const struct admin_request *request,
+			struct admin_reply *reply)
+{
+	const struct node *planner = placement_planner(routes->cluster);
+
+	if (planner->id == routes_self(routes)->id)
+		return false;
+	routes_relay(routes, planner, method, path, request->body, reply);
+	return true;
 }

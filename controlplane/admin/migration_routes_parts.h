@@ -16,6 +16,7 @@
 #define PATH_CLAIM "/v1/partitions/claim"
 #define PATH_LOAD "/v1/load"
 #define PATH_KEYS "/v1/keys"
+#define PATH_ROOM "/v1/cluster/restore-room"
 
 static inline const struct cluster_table *routes_owners(const struct migration_routes *routes)
 {
@@ -36,6 +37,11 @@ static inline const struct node *routes_self(const struct migration_routes *rout
 void routes_relay(const struct migration_routes *routes, const struct node *to,
 		  enum admin_method method, const char *path, const json_t *body,
 		  struct admin_reply *reply);
+
+/* Returns true if another member plans. That one is asked then, and makes the reply. */
+bool routes_ask_planner(const struct migration_routes *routes, enum admin_method method,
+			const char *path, const struct admin_request *request,
+			struct admin_reply *reply);
 
 /* False after making the reply: this node is in no cluster, or has no bus. */
 bool routes_need_cluster(const struct migration_routes *routes, struct admin_reply *reply);
@@ -62,6 +68,12 @@ void routes_level(struct migration_routes *routes, const struct admin_request *r
 		  struct admin_reply *reply);
 void routes_level_here(void *context, const struct admin_request *request,
 		       struct admin_reply *reply);
+
+/* --- room_routes.c --- */
+
+void routes_room(void *context, const struct admin_request *request, struct admin_reply *reply);
+void routes_room_here(void *context, const struct admin_request *request,
+		      struct admin_reply *reply);
 
 /* --- key_routes.c --- */
 

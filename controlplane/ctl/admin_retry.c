@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Another member is asked through a copy of the global options that has its address. */
+/* Keeps a connection to each member that has been asked. */
 #include "controlplane/ctl/admin_retry.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "controlplane/ctl/admin_client.h"
 #include "controlplane/ctl/json_path.h"
@@ -25,11 +26,11 @@ static void add_other(struct admin_retry *retry, const json_t *member, const jso
 {
 	bool is_secure = admin_is_secure(retry->ctl);
 	const char *listener = json_text_at(told, is_secure ? "admin_tls_listen" : "admin_listen");
+	struct admin_member *other = &retry->members[retry->member_count];
 	struct node_address address, bus;
 	char text[NODE_ADDRESS_TEXT_SIZE];
 
-	if (retry->other_count == ADMIN_RETRY_OTHERS_MAX ||
-	    node_address_parse(&address, listener) != 0 ||
+	if (retry->member_count == NODE_COUNT_MAX || node_address_parse(&address, listener) != 0 ||
 	    node_address_parse(&bus, json_text_at(member, "control")) != 0)
 		return;
 	bus.port = address.port;
@@ -38,8 +39,10 @@ static void add_other(struct admin_retry *retry, const json_t *member, const jso
 	if (node_address_is_loopback(&address) &&
 	    !(node_address_is_loopback(&bus) && is_asked_on_loopback(retry->ctl)))
 		return;
-	snprintf(retry->others[retry->other_count++], sizeof(retry->others[0]), "%s://%s",
-		 is_secure ? "https" : "http", node_address_format(&address, text));
+	retry->member_count++;
+	other->name = json_text_at(member, "name");
+	snprintf(other->address, sizeof(other->address), "%s://%s", is_secure ? "https" : "http",
+		 node_address_format(&address, text));
 }
 
 void admin_retry_init(struct admin_retry *retry, struct ctl *ctl, const json_t *cluster,
@@ -47,7 +50,8 @@ void admin_retry_init(struct admin_retry *retry, struct ctl *ctl, const json_t *
 {
 	const json_t *members = json_value_at(nodes, "nodes");
 
-	*retry = (struct admin_retry){ .ctl = ctl };
+	*retry = (struct admin_retry){ .ctl = ctl, .member_count = 1 };
+	retry->members[0].name = json_text_at(nodes, "self");
 	snprintf(retry->cluster_id, sizeof(retry->cluster_id), "%s",
 		 json_text_at(cluster, "cluster.id"));
 	/* The first member is the one that was asked. */
@@ -59,20 +63,24 @@ void admin_retry_init(struct admin_retry *retry, struct ctl *ctl, const json_t *
 	}
 }
 
-static enum ctl_exit get_quietly(const struct admin_retry *retry, const char *path, json_t **reply)
+void admin_retry_fini(struct admin_retry *retry)
 {
-	struct ctl there = *retry->ctl;
-
-	if (retry->turn > 0)
-		there.admin = retry->others[retry->turn - 1];
-	return admin_get_quietly(&there, path, reply);
+	for (uint32_t i = 0; i < retry->member_count; i++)
+		admin_link_destroy(retry->members[i].link);
 }
 
-static bool is_serving_member(const struct admin_retry *retry)
+json_t *admin_retry_ask(struct admin_retry *retry, uint32_t index, const char *path)
 {
-	json_t *cluster = NULL;
-	bool is_good = get_quietly(retry, "/v1/cluster", &cluster) == CTL_OK &&
-		       strcmp(json_text_at(cluster, "cluster.id"), retry->cluster_id) == 0 &&
+	struct admin_member *member = &retry->members[index];
+
+	return admin_link_get(&member->link, retry->ctl,
+			      index > 0 ? member->address : retry->ctl->admin, path);
+}
+
+static bool is_serving_member(struct admin_retry *retry)
+{
+	json_t *cluster = admin_retry_ask(retry, retry->turn, "/v1/cluster");
+	bool is_good = strcmp(json_text_at(cluster, "cluster.id"), retry->cluster_id) == 0 &&
 		       json_is_true_at(cluster, "node.serving");
 
 	json_decref(cluster);
@@ -82,7 +90,8 @@ static bool is_serving_member(const struct admin_retry *retry)
 void admin_retry_turn(struct admin_retry *retry)
 {
 	do
-		retry->turn = (retry->turn + 1) % (retry->other_count + 1);
+		retry->turn =
+			(retry->turn + 1) % MIN(retry->member_count, ADMIN_RETRY_OTHERS_MAX + 1);
 	while (retry->turn > 0 && !is_serving_member(retry));
 }
 
@@ -90,7 +99,7 @@ enum ctl_exit admin_retry_get(struct admin_retry *retry, const char *path, json_
 {
 	uint64_t end_ms = command_steady_ms() + ADMIN_RETRY_MS;
 
-	while (get_quietly(retry, path, reply) != CTL_OK) {
+	while (!(*reply = admin_retry_ask(retry, retry->turn, path))) {
 		if (transfer_is_interrupted())
 			return command_fail(retry->ctl, CTL_ERROR, "interrupted by a signal");
 		if (command_steady_ms() >= end_ms)

@@ -4,22 +4,37 @@
 #define CONTROLPLANE_CTL_ADMIN_RETRY_H
 
 #include "controlplane/ctl/command.h"
+#include "controlplane/membership/node.h"
 
 /* The slowest takeover, that of a cache whose leader's host has died, takes half of this time. */
 #define ADMIN_RETRY_MS 30000u
+/* A question is repeated at so many other members. */
 #define ADMIN_RETRY_OTHERS_MAX 8u
+
+struct admin_member {
+	/* The name is borrowed from the 'nodes' of admin_retry_init(). */
+	const char *name;
+	char address[NODE_ADDRESS_TEXT_SIZE + sizeof("https://")];
+	struct admin_link *link;
+};
 
 struct admin_retry {
 	struct ctl *ctl;
 	char cluster_id[32];
-	uint32_t turn; /* 0 = ctl->admin is asked; otherwise others[turn - 1] */
-	uint32_t other_count;
-	char others[ADMIN_RETRY_OTHERS_MAX][NODE_ADDRESS_TEXT_SIZE + sizeof("https://")];
+	/* Questions go to the member with this index. */
+	uint32_t turn;
+	uint32_t member_count;
+	/* The first member is asked at ctl->admin. */
+	struct admin_member members[NODE_COUNT_MAX];
 };
 
 /* 'cluster', 'nodes' and 'overview' are what ctl->admin has answered to the routes of these names. Only addresses with its scheme are used. */
 void admin_retry_init(struct admin_retry *retry, struct ctl *ctl, const json_t *cluster,
 		      const json_t *nodes, const json_t *overview);
+void admin_retry_fini(struct admin_retry *retry);
+
+/* Asks one of the members once, as admin_link_get() does. */
+json_t *admin_retry_ask(struct admin_retry *retry, uint32_t index, const char *path);
 
 /* Like admin_get(), but it fails only after ADMIN_RETRY_MS, or when a transfer is interrupted. */
 enum ctl_exit admin_retry_get(struct admin_retry *retry, const char *path, json_t **reply);

@@ -43,7 +43,8 @@ static uint32_t add_item(struct backup *backup, const struct item_line *item)
 
 static void end_line(uint32_t check, FILE *out)
 {
-	fprintf(out, ",\"backup_check\":%" PRIu32 "}\n", check);
+	item_line_write_number(",\"backup_check\":", check, out);
+	fputs_unlocked("}\n", out);
 }
 
 void backup_write_begin(struct backup *backup, uint64_t now_ms, FILE *out)

@@ -7,37 +7,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "controlplane/ctl/cluster_link.h"
 #include "controlplane/ctl/ctl_export.h"
 #include "controlplane/ctl/ctl_import.h"
 #include "controlplane/ctl/json_path.h"
-#include "controlplane/ctl/loss_watch.h"
 #include "controlplane/ctl/output_file.h"
 #include "controlplane/util/utc_text.h"
 
-/* Both addresses of one cluster. */
-struct link {
-	struct loss_watch watch;
-	struct transfer *transfer;
-};
-
-/* Close it whatever the outcome is. */
-static enum ctl_exit link_open(struct link *link, struct ctl *ctl)
-{
-	enum ctl_exit code = loss_watch_open(&link->watch, ctl);
-
-	link->transfer = code == CTL_OK ? transfer_open(ctl, &code) : NULL;
-	if (!link->transfer)
-		return code;
-	link->transfer->patience_ms = ADMIN_RETRY_MS;
-	return key_listing_check_client(ctl, link->transfer->client, link->watch.nodes);
-}
-
-/* This ends the process if a signal has interrupted it. */
-static void link_close(struct link *link)
-{
-	loss_watch_close(&link->watch);
-	transfer_close(link->transfer);
-}
+#define WRITE_SIZE (256u << 10)
 
 static enum ctl_exit expect_file(struct ctl *ctl, int argc, char **argv)
 {
@@ -64,13 +41,15 @@ static void print_complete(const struct ctl *ctl, const struct backup *backup, F
 
 /* ---- backup ---- */
 
-static enum ctl_exit write_backup(struct ctl *ctl, struct link *link, struct backup *backup,
+static enum ctl_exit write_backup(struct ctl *ctl, struct cluster_link *link, struct backup *backup,
 				  FILE *out)
 {
 	struct export_job job = { .out = out, .backup = backup };
+	struct owner_pages owners = { .retry = &link->watch.retry };
 	struct key_listing listing;
 	enum ctl_exit code = key_listing_open_all(&listing, &link->watch.retry);
 
+	listing.owners = &owners;
 	if (loss_watch_has_earlier_loss(&link->watch))
 		command_fail(ctl, CTL_OK,
 			     "warning: godwitctl cluster check reports an earlier loss of items, "
@@ -81,6 +60,7 @@ static enum ctl_exit write_backup(struct ctl *ctl, struct link *link, struct bac
 	if (code == CTL_OK)
 		code = export_run(link->transfer, &listing, &job);
 	key_listing_close(&listing);
+	owner_pages_fini(&owners);
 	progress_clear(&job.progress);
 	if (code == CTL_OK)
 		code = loss_watch_check(&link->watch);
@@ -89,15 +69,19 @@ static enum ctl_exit write_backup(struct ctl *ctl, struct link *link, struct bac
 	return code;
 }
 
-static enum ctl_exit back_up_to(struct ctl *ctl, struct link *link, const char *name)
+static enum ctl_exit back_up_to(struct ctl *ctl, struct cluster_link *link, const char *name)
 {
+	/* Standard output keeps its buffer until the program ends. */
+	static char buffer[WRITE_SIZE];
 	struct backup backup = { 0 };
 	struct output_file file;
 	enum ctl_exit code = CTL_OK;
 	int result = output_file_open(&file, name, ctl->out);
 
-	if (result == 0)
+	if (result == 0) {
+		setvbuf(file.stream, buffer, _IOFBF, sizeof(buffer));
 		code = write_backup(ctl, link, &backup, file.stream);
+	}
 	if (result == 0 && code == CTL_OK)
 		result = output_file_finish(&file);
 	if (result != 0)
@@ -115,7 +99,7 @@ static enum ctl_exit back_up_to(struct ctl *ctl, struct link *link, const char *
 static enum ctl_exit run_backup(struct ctl *ctl, int argc, char **argv)
 {
 	enum ctl_exit code = expect_file(ctl, argc, argv);
-	struct link link;
+	struct cluster_link link;
 
 	if (code != CTL_OK)
 		return code;
@@ -126,10 +110,10 @@ static enum ctl_exit run_backup(struct ctl *ctl, int argc, char **argv)
 	/* With these ignored, a write that fails is reported. */
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGXFSZ, SIG_IGN);
-	code = link_open(&link, ctl);
+	code = cluster_link_open(&link, ctl);
 	if (code == CTL_OK)
 		code = back_up_to(ctl, &link, argv[1]);
-	link_close(&link);
+	cluster_link_close(&link);
 	return code;
 }
 
@@ -148,8 +132,8 @@ static enum ctl_exit open_input(struct ctl *ctl, int argc, char **argv, int *fd)
 	return CTL_OK;
 }
 
-/* CTL_NO: the input is not a complete backup. */
-static enum ctl_exit verify(struct ctl *ctl, int fd, struct backup *backup)
+/* CTL_NO: the input is not a complete backup. The items are added to 'room' unless it is NULL. */
+static enum ctl_exit verify(struct ctl *ctl, int fd, struct backup *backup, struct room_check *room)
 {
 	struct item_reader *reader = item_reader_create(fd, command_unix_ms());
 	enum item_reader_outcome outcome;
@@ -160,12 +144,16 @@ static enum ctl_exit verify(struct ctl *ctl, int fd, struct backup *backup)
 	if (!reader)
 		return command_fail(ctl, CTL_ERROR, "out of memory");
 	progress_init_logged(&progress, ctl, "checked", 0);
-	while ((outcome = backup_read(backup, reader, &item)) == ITEM_READER_ITEM) {
-		progress.count++;
-		progress_show(&progress);
+	while ((outcome = backup_read(backup, reader, &item)) == ITEM_READER_ITEM &&
+	       !transfer_is_interrupted()) {
+		if (room)
+			room_check_add(room, &item, 1);
+		progress_add(&progress, 1, item.value_size);
 	}
 	progress_clear(&progress);
-	if (outcome == ITEM_READER_UNREADABLE)
+	if (transfer_is_interrupted())
+		code = command_fail(ctl, CTL_ERROR, "interrupted by a signal");
+	else if (outcome == ITEM_READER_UNREADABLE)
 		code = command_fail(ctl, CTL_ERROR, "cannot read the backup: %s",
 				    strerror(reader->scan.input.error));
 	else if (outcome != ITEM_READER_END)
@@ -182,7 +170,7 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 
 	if (code != CTL_OK)
 		return code;
-	code = verify(ctl, fd, &backup);
+	code = verify(ctl, fd, &backup, NULL);
 	close(fd);
 	if (code == CTL_OK)
 		print_complete(ctl, &backup, ctl->out);
@@ -193,76 +181,149 @@ static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 
 /* ---- restore ---- */
 
-static void print_restored(struct ctl *ctl, const struct import_job *job)
+static void print_restored(struct ctl *ctl, const struct write_job *job)
 {
 	fprintf(ctl->out,
 		ctl->output == CTL_OUTPUT_JSON
 			? "{\"state\": \"complete\", \"stored\": %" PRIu64 ", \"kept\": %" PRIu64
 			  ", \"expired\": %" PRIu64 "}\n"
 			: "the restore is complete: %" PRIu64 " items stored, %" PRIu64
-			  " kept as the cluster has them, %" PRIu64 " expired\n",
+			  " kept because their keys exist, %" PRIu64 " expired\n",
 		job->progress.count - job->kept - job->expired, job->kept, job->expired);
 }
 
-/* 'item_count' is 0 if it is not known. */
-static enum ctl_exit store_backup(struct ctl *ctl, struct link *link, int fd, uint64_t item_count,
-				  bool overwrites)
+struct restore {
+	struct ctl *ctl;
+	struct cluster_link link;
+	int fd;
+	/* The backup begins at this offset, which is negative for a pipe. */
+	off_t start;
+	bool overwrites;
+	/* This is 0 while it is not known. */
+	uint64_t item_count;
+	struct room_check room;
+};
+
+/* Reads the whole backup, and gives its items to a writer. */
+static enum ctl_exit run_pass(struct restore *restore, struct import_job *job, const char *verb)
 {
-	struct backup backup = { 0 };
-	struct import_job job = { .reader = item_reader_create(fd, command_unix_ms()),
-				  .backup = &backup,
-				  .keeps_present = !overwrites };
+	struct ctl *ctl = restore->ctl;
 	enum ctl_exit code;
 
-	if (!job.reader)
+	if (restore->start >= 0 && lseek(restore->fd, restore->start, SEEK_SET) < 0)
+		return command_fail(ctl, CTL_ERROR, "cannot read the backup: %s", strerror(errno));
+	job->reader = item_reader_create(restore->fd, command_unix_ms());
+	if (!job->reader)
 		return command_fail(ctl, CTL_ERROR, "out of memory");
-	progress_init_logged(&job.progress, ctl, "restored", item_count);
-	link->transfer->is_restore = true;
-	code = import_run(link->transfer, &job);
-	item_reader_destroy(job.reader);
-	progress_clear(&job.progress);
+	job->writes.keeps_present = !restore->overwrites;
+	progress_init_logged(&job->writes.progress, ctl, verb, restore->item_count);
+	code = import_run(restore->link.transfer, job);
+	item_reader_destroy(job->reader);
+	progress_clear(&job->writes.progress);
+	return code;
+}
+
+static enum ctl_exit store_backup(struct restore *restore)
+{
+	struct backup backup = { 0 };
+	struct import_job job = { .backup = &backup };
+	struct ctl *ctl = restore->ctl;
+	enum ctl_exit code;
+
+	if (restore->overwrites)
+		command_fail(ctl, CTL_OK, "overwriting items of the cluster at %s", ctl->server);
+	restore->link.transfer->is_restore = true;
+	code = run_pass(restore, &job, "restored");
 	if (code == CTL_OK)
-		code = loss_watch_check(&link->watch);
+		code = loss_watch_check(&restore->link.watch);
 	if (code == CTL_OK)
-		code = loss_watch_check_evictions(&link->watch);
+		code = loss_watch_check_evictions(&restore->link.watch);
 	if (code != CTL_OK)
 		return command_fail(ctl, CTL_ERROR,
 				    "the restore has failed after %" PRIu64
 				    " items; remove the cause, and run it again",
-				    job.progress.count);
-	print_restored(ctl, &job);
+				    job.writes.progress.count);
+	print_restored(ctl, &job.writes);
 	return CTL_OK;
 }
 
-/* A pipe cannot be read twice, so it is verified only while it is stored. */
-static enum ctl_exit restore_from(struct ctl *ctl, int fd, bool overwrites)
+/* Counts the room anew, without what the cluster has already. That takes a request for each key. */
+static enum ctl_exit measure_growth(struct restore *restore)
 {
-	off_t start = lseek(fd, 0, SEEK_CUR);
-	struct backup whole = { 0 };
-	enum ctl_exit code;
-	struct link link;
+	struct backup backup = { 0 };
+	struct import_job job = { .backup = &backup, .writes.room = &restore->room };
 
-	if (start >= 0 && (verify(ctl, fd, &whole) != CTL_OK || lseek(fd, start, SEEK_SET) < 0))
+	room_check_init(&restore->room, restore->link.watch.cluster);
+	return run_pass(restore, &job, "compared");
+}
+
+static bool has_items(const struct restore *restore)
+{
+	const json_t *nodes = json_value_at(restore->link.watch.overview, "nodes");
+
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		if (json_integer_at(json_array_get(nodes, i), "items") > 0)
+			return true;
+	}
+	return false;
+}
+
+/* Verifies the backup, and makes sure that it fits. It writes no item. */
+static enum ctl_exit prepare(struct restore *restore, enum room_verdict *verdict)
+{
+	struct backup whole = { 0 };
+	struct ctl *ctl = restore->ctl;
+
+	if (restore->start >= 0) {
+		room_check_init(&restore->room, restore->link.watch.cluster);
+		if (verify(ctl, restore->fd, &whole, &restore->room) != CTL_OK)
+			return CTL_ERROR;
+		restore->item_count = whole.items;
+		*verdict = room_check_glance(&restore->room, ctl);
+		if (*verdict != ROOM_LACKS)
+			return CTL_OK;
+	}
+	if ((restore->start < 0 || has_items(restore)) && measure_growth(restore) != CTL_OK)
+		return CTL_ERROR;
+	*verdict = room_check_judge(&restore->room, ctl, true);
+	return *verdict == ROOM_LACKS ? CTL_ERROR : CTL_OK;
+}
+
+/* A pipe cannot be read twice, so it is either prepared or stored. */
+static enum ctl_exit restore_from(struct restore *restore, bool only_prepares)
+{
+	enum room_verdict verdict = ROOM_SUFFICES;
+	struct ctl *ctl = restore->ctl;
+
+	restore->start = lseek(restore->fd, 0, SEEK_CUR);
+	if ((restore->start >= 0 || only_prepares) && prepare(restore, &verdict) != CTL_OK)
 		return command_fail(ctl, CTL_ERROR, "nothing was restored");
-	code = link_open(&link, ctl);
-	if (code == CTL_OK && overwrites)
-		command_fail(ctl, code, "overwriting items of the cluster at %s", ctl->server);
-	if (code == CTL_OK)
-		code = store_backup(ctl, &link, fd, whole.items, overwrites);
-	link_close(&link);
-	return code;
+	if (verdict == ROOM_UNCHECKED)
+		command_fail(ctl, CTL_OK, "warning: " ROOM_TEXT_UNCHECKED);
+	if (!only_prepares)
+		return store_backup(restore);
+	if (verdict != ROOM_SUFFICES)
+		return CTL_ERROR;
+	fputs(ctl->output == CTL_OUTPUT_JSON ? "{\"state\": \"prepared\"}\n"
+					     : "the cluster has room for the backup\n",
+	      ctl->out);
+	return CTL_OK;
 }
 
 static enum ctl_exit run_restore(struct ctl *ctl, int argc, char **argv)
 {
-	bool overwrites = command_take_word(&argc, argv, "--overwrite");
-	int fd = -1;
-	enum ctl_exit code = open_input(ctl, argc, argv, &fd);
+	const bool only_prepares = command_take_word(&argc, argv, "--prepare");
+	struct restore restore = { .ctl = ctl,
+				   .overwrites = command_take_word(&argc, argv, "--overwrite") };
+	enum ctl_exit code = open_input(ctl, argc, argv, &restore.fd);
 
 	if (code != CTL_OK)
 		return code;
-	code = restore_from(ctl, fd, overwrites);
-	close(fd);
+	code = cluster_link_open(&restore.link, ctl);
+	if (code == CTL_OK)
+		code = restore_from(&restore, only_prepares);
+	close(restore.fd);
+	cluster_link_close(&restore.link);
 	return code;
 }
 
@@ -278,11 +339,15 @@ const struct command commands_backup[] = {
 	  "Needs no node. FILE may be - for standard input. The exit code is 1 if it is cut off, "
 	  "damaged, or no backup.\n",
 	  run_check, COMMAND_LOOKS },
-	{ "restore", "FILE [--overwrite]", "store the items of a backup in any running cluster",
+	{ "restore", "FILE [--overwrite] [--prepare]",
+	  "store the items of a backup in any running cluster",
 	  "FILE may be - for standard input. The command needs --server, --admin, and the right to "
 	  "write all keys.\n"
 	  "A key that the cluster has stays as it is, unless --overwrite is given. Keys that were "
 	  "deleted since the backup return.\n"
+	  "First the file is verified, and the room is checked. Partitions move if they would not "
+	  "fit otherwise. --prepare does only that, and stores nothing. A pipe can be read only "
+	  "once, so give it to --prepare first.\n"
 	  "The exit code is 0 only if the restore is complete. After a failure, run it again.\n",
 	  run_restore, COMMAND_CHANGES },
 	{ 0 },

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* godwitctl export: keys and times of expiry come from the admin address, page by page, and values from the data port. */
+/* godwitctl export: keys and times of expiry come from the admin address, page by page. The values
+ * that a page lacks come from the data port.
+ */
 #include "controlplane/ctl/ctl_export.h"
 
 #include <assert.h>
@@ -10,9 +12,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "controlplane/ctl/item_page.h"
 #include "controlplane/ctl/json_path.h"
-#include "controlplane/util/json_bytes.h"
-#include "controlplane/util/key_pack.h"
 
 static_assert(KEY_PACK_COUNT_MAX <= TRANSFER_COUNT_MAX, "a page is one job");
 
@@ -39,40 +40,12 @@ struct export
 	enum godwit_opcode get; /* without client flags where the cluster does not know them */
 	int write_error;
 
-	uint8_t *packed; /* the keys of the page */
+	struct item_page page;
 	size_t count;
 	struct entry entries[TRANSFER_COUNT_MAX];
 };
 
 /* ---- from a page to entries ---- */
-
-/* The page of an older release. */
-static uint8_t *pack_keys(const json_t *keys, size_t *size)
-{
-	uint8_t *packed = malloc(json_array_size(keys) * KEY_PACK_ENTRY_SIZE_MAX + 1), *at = packed;
-	uint64_t now_ms = command_unix_ms();
-
-	for (size_t i = 0; at && i < json_array_size(keys); i++) {
-		const json_t *key = json_array_get(keys, i);
-		uint64_t ttl_ms = json_integer_at(key, "ttl_ms");
-		size_t key_size = 0;
-		uint8_t *bytes = json_bytes_get(key, "key", &key_size);
-		const struct key_entry entry = { .expires_at_ms = ttl_ms ? now_ms + ttl_ms : 0,
-						 .value_size =
-							 (uint32_t)json_integer_at(key, "size"),
-						 .key_size = (uint8_t)key_size,
-						 .key = bytes };
-
-		at = bytes && key_size <= GODWIT_KEY_SIZE_MAX ? key_pack_write(at, &entry) : NULL;
-		free(bytes);
-	}
-	if (!at) {
-		free(packed);
-		return NULL;
-	}
-	*size = (size_t)(at - packed);
-	return packed;
-}
 
 /* What makes a time of the page's node one of this host, as the import will read it. */
 static uint64_t clock_shift_ms(const json_t *page, uint64_t asked_ms)
@@ -85,26 +58,55 @@ static uint64_t clock_shift_ms(const json_t *page, uint64_t asked_ms)
 	return (asked_ms + now_ms) / 2 - there_ms; /* wraps if the node is ahead */
 }
 
-static bool read_page(struct export *export, const json_t *page, uint64_t asked_ms)
+/* Both times are by this host's clock. */
+static void print_item(struct export *export, const struct snapshot_record *record, uint64_t now_ms)
 {
-	const json_t *keys = json_object_get(page, "keys");
-	uint64_t shift_ms = clock_shift_ms(page, asked_ms);
-	const uint8_t *at;
-	size_t size = 0;
+	uint64_t ttl_ms = MIN(MAX(record->expires_at_ms, now_ms + 1) - now_ms, GODWIT_TTL_MS_MAX);
+	const struct item_line item = {
+		.key = record->key,
+		.key_size = record->key_size,
+		.value = record->value,
+		.value_size = record->value_size,
+		.flags = record->client_flags,
+		.is_hash = record->is_hash,
+		.expires_at_ms = record->expires_at_ms,
+		.ttl_ms = record->expires_at_ms ? ttl_ms : 0,
+	};
 
-	free(export->packed);
-	at = export->packed = keys ? pack_keys(keys, &size) : json_bytes_get(page, "packed", &size);
-	for (export->count = 0; at && at < export->packed + size; export->count++) {
-		struct entry *entry = &export->entries[export->count];
+	if (export->write_error != 0)
+		return;
+	if (export->job->backup)
+		backup_write_item(export->job->backup, &item, export->job->out);
+	else
+		item_line_write(&item, export->job->out);
+	if (ferror_unlocked(export->job->out))
+		export->write_error = errno;
+	export->job->progress.count++;
+}
 
-		if (export->count == TRANSFER_COUNT_MAX)
-			return false;
-		entry->state = ENTRY_LISTED;
-		at = key_pack_read(at, export->packed + size, &entry->listed);
-		if (entry->listed.expires_at_ms != 0)
-			entry->listed.expires_at_ms += shift_ms;
+/* Prints the items that have come whole, and makes entries of the other keys. */
+static bool read_page(struct export *export, const json_t *json, uint64_t asked_ms)
+{
+	const int64_t shift_ms = (int64_t)clock_shift_ms(json, asked_ms);
+	const uint64_t now_ms = command_unix_ms();
+	struct item_page *page = &export->page;
+	struct snapshot_record record;
+	struct key_entry listed;
+
+	export->count = 0;
+	item_page_close(page);
+	if (!item_page_open(page, json))
+		return false;
+	while (item_page_next_record(page, &record)) {
+		record.expires_at_ms = snapshot_shift_time(record.expires_at_ms, shift_ms);
+		print_item(export, &record, now_ms);
 	}
-	return at != NULL;
+	progress_show(&export->job->progress);
+	while (export->count < TRANSFER_COUNT_MAX && item_page_next_key(page, &listed)) {
+		listed.expires_at_ms = snapshot_shift_time(listed.expires_at_ms, shift_ms);
+		export->entries[export->count++] = (struct entry){ listed, ENTRY_LISTED };
+	}
+	return item_page_is_over(page);
 }
 
 /* ---- from entries to lines ---- */
@@ -135,31 +137,20 @@ static bool describe_ttl(void *context, size_t i, struct godwit_operation *opera
 	return entry->state == ENTRY_CHANGED;
 }
 
-static void print_item(struct export *export, const struct key_entry *listed,
-		       const struct godwit_result *result)
+static void print_result(struct export *export, const struct key_entry *listed,
+			 const struct godwit_result *result)
 {
-	uint64_t now_ms = export->transfer->now_ms;
-	uint64_t ttl_ms = MIN(MAX(listed->expires_at_ms, now_ms + 1) - now_ms, GODWIT_TTL_MS_MAX);
-	const struct item_line item = {
+	const struct snapshot_record record = {
 		.key = listed->key,
 		.key_size = listed->key_size,
 		.value = result->value,
-		.value_size = result->value_size,
-		.flags = (uint32_t)result->number,
+		.value_size = (uint32_t)result->value_size,
+		.client_flags = (uint32_t)result->number,
 		.is_hash = result->number & GODWIT_ITEM_HASH,
 		.expires_at_ms = listed->expires_at_ms,
-		.ttl_ms = listed->expires_at_ms ? ttl_ms : 0,
 	};
 
-	if (export->write_error != 0)
-		return;
-	if (export->job->backup)
-		backup_write_item(export->job->backup, &item, export->job->out);
-	else
-		item_line_write(&item, export->job->out);
-	if (ferror_unlocked(export->job->out))
-		export->write_error = errno;
-	export->job->progress.count++;
+	print_item(export, &record, export->transfer->now_ms);
 	progress_show(&export->job->progress);
 }
 
@@ -180,7 +171,7 @@ static void take_value(void *context, size_t i, const struct godwit_result *resu
 	}
 	entry->state = ENTRY_DONE;
 	if (result->status == GODWIT_OK)
-		print_item(export, listed, result);
+		print_result(export, listed, result);
 }
 
 static void take_ttl(void *context, size_t i, const struct godwit_result *result)
@@ -275,7 +266,7 @@ enum ctl_exit export_run(struct transfer *transfer, struct key_listing *listing,
 	export->get = GODWIT_OP_GET_ITEM;
 	code = export_pages(export, listing);
 	job->failed = count_failed(export);
-	free(export->packed);
+	item_page_close(&export->page);
 	free(export);
 	return code;
 }

@@ -4,20 +4,12 @@
 #define CONTROLPLANE_CTL_CTL_IMPORT_H
 
 #include "controlplane/ctl/backup_format.h"
-#include "controlplane/ctl/progress.h"
-#include "controlplane/ctl/transfer.h"
+#include "controlplane/ctl/item_writer.h"
 
 struct import_job {
 	struct item_reader *reader;
 	struct backup *backup;    /* the input has to be a backup; NULL = any lines */
-	bool keeps_present;       /* a key that the cluster has is not changed in any way */
-	struct progress progress; /* its steps are items; it counts the expired and the kept too */
-
-	/* The outcome: */
-	uint64_t expired;
-	uint64_t kept;
-	uint64_t failed;    /* lines of the last batch that were not stored */
-	uint64_t stop_line; /* after a failure: all before it is stored */
+	struct write_job writes;
 };
 
 /* Stores all items of the reader. Anything but CTL_OK comes after a line to ctl->err. */

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "controlplane/ctl/json_scan.h"
 #include "controlplane/util/printable.h"
 
 /* Bytes that are encoded at once; a multiple of 3, so that only the last piece is padded. */
@@ -26,16 +27,18 @@ static void write_escape(uint8_t byte, FILE *out)
 
 static void write_text(const uint8_t *text, size_t size, FILE *out)
 {
-	size_t written = 0;
+	const uint8_t *end = text + size;
+	uint64_t bits = 0;
 
-	for (size_t i = 0; i < size; i++) {
-		if (text[i] >= ' ' && text[i] != '"' && text[i] != '\\')
-			continue;
-		fwrite_unlocked(text + written, 1, i - written, out);
-		write_escape(text[i], out);
-		written = i + 1;
+	while (text < end) {
+		const uint8_t *special = json_scan_end_of_run(text, end, &bits);
+
+		fwrite_unlocked(text, 1, (size_t)(special - text), out);
+		if (special == end)
+			break;
+		write_escape(*special, out);
+		text = special + 1;
 	}
-	fwrite_unlocked(text + written, 1, size - written, out);
 }
 
 static void write_base64(const uint8_t *bytes, size_t size, FILE *out)
@@ -65,18 +68,23 @@ static void write_bytes(const char *start, const uint8_t *bytes, size_t size, FI
 	putc_unlocked('"', out);
 }
 
-/* Nothing for 0. */
-static void write_number(const char *start, uint64_t number, FILE *out)
+void item_line_write_number(const char *start, uint64_t number, FILE *out)
 {
 	char digits[20];
 	size_t at = sizeof(digits);
 
-	if (number == 0)
-		return;
-	for (; number > 0; number /= 10)
+	do
 		digits[--at] = (char)('0' + number % 10);
+	while ((number /= 10) > 0);
 	fputs_unlocked(start, out);
 	fwrite_unlocked(digits + at, 1, sizeof(digits) - at, out);
+}
+
+/* Nothing for 0. */
+static void write_number(const char *start, uint64_t number, FILE *out)
+{
+	if (number != 0)
+		item_line_write_number(start, number, out);
 }
 
 void item_line_write_open(const struct item_line *item, FILE *out)

@@ -30,4 +30,7 @@ void item_line_write(const struct item_line *item, FILE *out);
 /* The same without the closing brace and the end of the line, so that more members can follow. */
 void item_line_write_open(const struct item_line *item, FILE *out);
 
+/* Writes 'start' and the digits of the number, several times as fast as fprintf() does. */
+void item_line_write_number(const char *start, uint64_t number, FILE *out);
+
 #endif

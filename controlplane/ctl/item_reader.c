@@ -5,12 +5,12 @@
 #include <ctype.h>
 #include <float.h>
 #include <inttypes.h>
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "controlplane/util/spelling.h"
 #include "dataplane/client/godwit.h"
+#include "dataplane/wire/wire_codec.h"
 #include "dataplane/wire/wire_hash.h"
 #include "dataplane/wire/wire_transfer.h"
 
@@ -30,6 +30,19 @@ struct member {
 	enum item_backup_member backup;
 };
 
+/* Base64 comes in lines, without padding, and with the alphabet for URLs. */
+static void init_base64(int8_t values[UINT8_MAX + 1])
+{
+	static const char digits[] =
+		"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz" DIGITS "+/";
+
+	memset(values, -1, UINT8_MAX + 1);
+	for (int8_t i = 0; digits[i]; i++)
+		values[(uint8_t)digits[i]] = i;
+	values['-'] = values['+'];
+	values['_'] = values['/'];
+}
+
 struct item_reader *item_reader_create(int fd, uint64_t now_ms)
 {
 	struct item_reader *reader = calloc(1, sizeof(*reader));
@@ -38,6 +51,7 @@ struct item_reader *item_reader_create(int fd, uint64_t now_ms)
 		return NULL;
 	reader->now_ms = now_ms;
 	reader->start_line = 1;
+	init_base64(reader->base64_values);
 	json_scan_init(&reader->scan, fd);
 	return reader;
 }
@@ -79,53 +93,54 @@ static bool is_whole_number(const char *word)
 	return *word && word[strspn(word, DIGITS)] == '\0';
 }
 
-/* Leaves the digits alone, in the usual alphabet: base64 comes in lines, without padding, and with the alphabet for URLs. */
-static bool tidy_base64(struct json_scan *scan, struct json_scan_text *text)
+/* Decodes groups of four digits in place, up to the first other byte. Returns their number. */
+static size_t decode_groups(const int8_t *values, uint8_t *bytes, size_t size)
 {
+	size_t count = 0;
+
+	for (; count < size / 4; count++) {
+		const uint8_t *at = bytes + 4 * count;
+		const uint32_t bits = (uint32_t)values[at[0]] << 18 |
+				      (uint32_t)values[at[1]] << 12 | (uint32_t)values[at[2]] << 6 |
+				      (uint32_t)values[at[3]];
+
+		if (bits >> 24)
+			break;
+		wire_put_u32(bytes + 3 * count, bits << 8);
+	}
+	return count;
+}
+
+/* Decodes in place, since no byte is written behind the digits that it is made of. Bits that are
+ * left over are 0 unless digits are missing.
+ */
+static bool decode_base64(struct item_reader *reader, struct json_scan_text *text)
+{
+	const size_t groups = decode_groups(reader->base64_values, text->bytes, text->size);
+	uint32_t bits = 0, bit_count = 0;
+	size_t size = 3 * groups;
 	bool is_padded = false;
-	size_t kept = 0;
 
-	for (size_t i = 0; i < text->size; i++) {
-		uint8_t c = text->bytes[i];
+	for (size_t i = 4 * groups; i < text->size; i++) {
+		const uint8_t c = text->bytes[i];
 
-		if (isalnum(c) && !is_padded) {
-			text->bytes[kept++] = c;
-			continue;
-		}
 		is_padded |= c == '=';
 		if (c == '=' || isspace(c))
 			continue;
-		c = c == '-' ? '+' : c == '_' ? '/' : c;
-		if (is_padded || (c != '+' && c != '/'))
-			return json_scan_fail(scan, "it is not base64: byte %zu (0x%02x) %s", i + 1,
-					      c,
+		if (is_padded || reader->base64_values[c] < 0)
+			return json_scan_fail(&reader->scan,
+					      "it is not base64: byte %zu (0x%02x) %s", i + 1, c,
 					      is_padded ? "is behind a '='" : "is no digit of it");
-		text->bytes[kept++] = c;
+		bits = bits << 6 | (uint8_t)reader->base64_values[c];
+		bit_count += 6;
+		if (bit_count >= 8) {
+			bit_count -= 8;
+			text->bytes[size++] = (uint8_t)(bits >> bit_count);
+		}
 	}
-	text->size = kept;
-	return true;
-}
-
-/* In place: each byte is written before the digits that it is made of. Bits that are left over are 0 unless digits are missing. */
-static bool decode_base64(struct json_scan *scan, struct json_scan_text *text)
-{
-	uint8_t last[4] = { 'A', 'A', 'A', 'A' }, bytes[3];
-	size_t rest, whole;
-
-	if (!tidy_base64(scan, text))
-		return false;
-	rest = text->size % 4;
-	whole = text->size - rest;
-	memcpy(last, text->bytes + whole, rest);
-	EVP_DecodeBlock(text->bytes, text->bytes, (int)whole);
-	text->size = whole / 4 * 3;
-	if (rest == 0)
-		return true;
-	if (rest == 1 || EVP_DecodeBlock(bytes, last, 4) != 3 || bytes[rest - 1] != 0)
-		return json_scan_fail(scan, "it is not base64: its end is missing");
-	memcpy(text->bytes + text->size, bytes, rest - 1);
-	text->size += rest - 1;
-	return true;
+	text->size = size;
+	return (bit_count < 6 && bits % (1u << bit_count) == 0) ||
+	       json_scan_fail(&reader->scan, "it is not base64: its end is missing");
 }
 
 /* Digits stand for themselves. Of 1.50 or true nobody knows which bytes they were. '*is_given' is false for null. */
@@ -154,15 +169,16 @@ static bool read_bare_bytes(struct json_scan *scan, const struct member *member,
 	return text->bytes || json_scan_fail(scan, "there is no memory to read it");
 }
 
-static bool read_quoted_bytes(struct json_scan *scan, const struct member *member,
+static bool read_quoted_bytes(struct item_reader *reader, const struct member *member,
 			      struct json_scan_text *text)
 {
 	size_t size_max = member->is_key ? GODWIT_KEY_SIZE_MAX : WIRE_TRANSFER_SIZE_MAX;
 	size_t text_size_max = member->is_base64 ? size_max / 2 * 3 : size_max; /* with line ends */
+	struct json_scan *scan = &reader->scan;
 
 	if (!json_scan_text(scan, text, text_size_max))
 		return false;
-	if (member->is_base64 && text->size <= text_size_max && !decode_base64(scan, text))
+	if (member->is_base64 && text->size <= text_size_max && !decode_base64(reader, text))
 		return false;
 	return text->size <= size_max ||
 	       json_scan_fail(scan, "it has more than %zu bytes, the most that a %s can have",
@@ -181,7 +197,7 @@ static bool read_bytes(struct item_reader *reader, const struct member *member,
 
 	if (*size > 0)
 		text = &reader->other;
-	if (json_scan_peek(scan) == '"' ? !read_quoted_bytes(scan, member, text)
+	if (json_scan_peek(scan) == '"' ? !read_quoted_bytes(reader, member, text)
 					: !read_bare_bytes(scan, member, text, &is_given))
 		return false;
 	if (!is_given)
@@ -520,21 +536,50 @@ static bool skip_unknown(struct item_reader *reader, struct seen *seen)
 	return skip_remark(reader, NULL, NULL);
 }
 
-static bool read_member(struct item_reader *reader, struct item_line *item, struct seen *seen)
+/* Takes a name that stands whole in the input as an export spells it, which needs no copy. */
+static const struct member *take_usual_name(struct text_input *input)
 {
-	struct json_scan_text *name = &reader->name;
-	struct json_scan *scan = &reader->scan;
-	const struct member *member;
+	const uint8_t *name = input->at + 1;
 
-	reader->member = NULL;
+	if (input->end - name < ITEM_READER_NAME_SIZE)
+		return NULL;
+#pragma GCC unroll 32
+	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+		const size_t size = strlen(members[i].name);
+
+		if (name[size] == '"' && memcmp(name, members[i].name, size) == 0) {
+			input->at = name + size + 1;
+			return &members[i];
+		}
+	}
+	return NULL;
+}
+
+/* '*member' becomes NULL for an unknown name, which is then in 'reader->name'. */
+static bool read_name(struct item_reader *reader, const struct member **member)
+{
+	struct json_scan *scan = &reader->scan;
+
 	if (json_scan_peek(scan) != '"')
 		return json_scan_expected(scan, "the name of a member in quotation marks");
-	if (!json_scan_text(scan, name, NAME_SIZE_MAX))
+	*member = take_usual_name(&scan->input);
+	if (*member)
+		return true;
+	if (!json_scan_text(scan, &reader->name, NAME_SIZE_MAX))
 		return false;
-	if (name->size > NAME_SIZE_MAX)
-		return json_scan_fail(scan, "the name of a member has more than %u bytes",
-				      NAME_SIZE_MAX);
-	member = find_member(name);
+	*member = find_member(&reader->name);
+	return reader->name.size <= NAME_SIZE_MAX ||
+	       json_scan_fail(scan, "the name of a member has more than %u bytes", NAME_SIZE_MAX);
+}
+
+static bool read_member(struct item_reader *reader, struct item_line *item, struct seen *seen)
+{
+	struct json_scan *scan = &reader->scan;
+	const struct member *member = NULL;
+
+	reader->member = NULL;
+	if (!read_name(reader, &member))
+		return false;
 	reader->member = member ? member->name : NULL;
 	if (json_scan_peek(scan) != ':')
 		return json_scan_expected(scan, "':'");

@@ -48,6 +48,8 @@ struct item_reader {
 	uint64_t end_line;         /* of the item before */
 	bool is_in_array;
 	bool may_be_in_array; /* whose beginning was skipped */
+	/* Each byte has its value as a digit of base64 here, or -1. */
+	int8_t base64_values[UINT8_MAX + 1];
 	struct json_scan_text name, key, value, other;
 	struct json_scan scan;
 };

@@ -230,10 +230,26 @@ static bool fail_for_control(struct json_scan *scan, int c)
 	return json_scan_fail(scan, "the text has a control character: write it as \\u%04x", c);
 }
 
-/* The first quotation mark, backslash or control character, or 'end'. Looks at eight bytes at once; '*all' gathers their bits. */
-static const uint8_t *end_of_run(const uint8_t *at, const uint8_t *end, uint64_t *all)
+/* Skips blocks of 16 bytes in which all are ASCII and none ends a run. */
+static const uint8_t *skip_plain_blocks(const uint8_t *at, const uint8_t *end)
 {
-	for (; end - at >= 8; at += 8) {
+	for (; end - at >= 16; at += 16) {
+		int8_t bytes __attribute__((vector_size(16)));
+		uint64_t found[2];
+
+		memcpy(&bytes, at, sizeof(bytes));
+		bytes = (bytes < ' ') | (bytes == '"') | (bytes == '\\');
+		memcpy(found, &bytes, sizeof(found));
+		if (found[0] | found[1])
+			break;
+	}
+	return at;
+}
+
+/* Behind the plain blocks, it looks at eight bytes at once. */
+const uint8_t *json_scan_end_of_run(const uint8_t *at, const uint8_t *end, uint64_t *all)
+{
+	for (at = skip_plain_blocks(at, end); end - at >= 8; at += 8) {
 		uint64_t bytes = __builtin_bswap64(wire_get_u64(at)); /* the first is the lowest */
 		/* a byte that is too low borrows; what that does to later ones does not matter */
 		uint64_t found =
@@ -257,7 +273,7 @@ bool json_scan_text(struct json_scan *scan, struct json_scan_text *text, size_t 
 
 	json_scan_take(scan);
 	for (text->size = 0; text->size <= size_max;) {
-		const uint8_t *run = input->at, *at = end_of_run(run, input->end, &all);
+		const uint8_t *run = input->at, *at = json_scan_end_of_run(run, input->end, &all);
 		int c;
 
 		input->at = at;

@@ -46,6 +46,11 @@ static inline void json_scan_take(struct json_scan *scan)
 /* Skips all before the line with this number. False: the input has fewer lines. */
 bool json_scan_skip_to(struct json_scan *scan, uint64_t line);
 
+/* Returns the first quotation mark, backslash or control character, or 'end'. If a byte before that
+ * is not ASCII, it sets the high bit in one of the bytes of '*all'.
+ */
+const uint8_t *json_scan_end_of_run(const uint8_t *at, const uint8_t *end, uint64_t *all);
+
 /* Reads the text whose quotation mark is next. One of more than 'size_max' bytes is not read to its end, and 'text->size' is above that. */
 bool json_scan_text(struct json_scan *scan, struct json_scan_text *text, size_t size_max);
 

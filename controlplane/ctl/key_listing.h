@@ -3,7 +3,7 @@
 #ifndef CONTROLPLANE_CTL_KEY_LISTING_H
 #define CONTROLPLANE_CTL_KEY_LISTING_H
 
-#include "controlplane/ctl/admin_retry.h"
+#include "controlplane/ctl/owner_pages.h"
 
 #define KEY_LISTING_DETAILS                                                                        \
 	"The list is made while the cluster serves. Keys that are written or deleted meanwhile "   \
@@ -21,6 +21,8 @@ struct key_listing {
 	uint32_t partition; /* that it is about, or that could not be listed */
 
 	struct admin_retry *retry; /* NULL = the first failure ends the list */
+	/* The caller may set this for a list of all keys. Pages then have values where possible. */
+	struct owner_pages *owners;
 	struct ctl *ctl;
 	enum key_listing_form form;
 	char *prefix;   /* as it is in an address */

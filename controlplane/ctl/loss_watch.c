@@ -51,6 +51,7 @@ enum ctl_exit loss_watch_open(struct loss_watch *watch, struct ctl *ctl)
 
 void loss_watch_close(struct loss_watch *watch)
 {
+	admin_retry_fini(&watch->retry);
 	json_decref(watch->cluster);
 	json_decref(watch->nodes);
 	json_decref(watch->overview);

@@ -3,10 +3,14 @@
 #include "controlplane/ctl/progress.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define INTERVAL_MS 200u
 #define LOGGED_INTERVAL_MS 2000u
+/* Showing reads the clock, so progress_add() does it only after so many items, or such a value. */
+#define SHOWN_ITEMS 64u
+#define SHOWN_VALUE_SIZE 1024u
 
 void progress_init(struct progress *progress, const struct ctl *ctl, const char *verb,
 		   bool prints_items)
@@ -42,11 +46,18 @@ void progress_show(struct progress *progress)
 		return;
 	if (progress->step_count > 0)
 		snprintf(share, sizeof(share), ", %" PRIu64 " %%",
-			 100 * progress->step / progress->step_count);
+			 MIN(100 * progress->step / progress->step_count, 100));
 	fprintf(progress->err, "%" PRIu64 " items %s%s%s", progress->count, progress->verb, share,
 		progress->is_logged ? "\n" : "\033[K\r");
 	progress->due_ms =
 		command_steady_ms() + (progress->is_logged ? LOGGED_INTERVAL_MS : INTERVAL_MS);
+}
+
+void progress_add(struct progress *progress, uint64_t count, size_t value_size)
+{
+	progress->step = progress->count += count;
+	if (progress->count % SHOWN_ITEMS == 1 || value_size > SHOWN_VALUE_SIZE)
+		progress_show(progress);
 }
 
 void progress_end(const struct progress *progress, uint64_t failed)

@@ -30,6 +30,9 @@ void progress_clear(const struct progress *progress);
 /* Shows the count, a few times a second at most. The cursor stays before it, so a message overwrites it. */
 void progress_show(struct progress *progress);
 
+/* Counts items where they are the steps too, and shows the count now and then. */
+void progress_add(struct progress *progress, uint64_t count, size_t value_size);
+
 /* Prints the summary, which scripts read: "7 items imported", and ", 2 not" if some have failed. */
 void progress_end(const struct progress *progress, uint64_t failed);
 

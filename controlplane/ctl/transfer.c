@@ -26,7 +26,7 @@
 
 /* ---- signals ---- */
 
-static volatile sig_atomic_t caught_signal;
+static _Atomic int caught_signal;
 
 static void on_signal(int number)
 {

@@ -19,5 +19,6 @@
 #include "controlplane/placement/load_reports.h"
 #include "controlplane/placement/plan/plan.h"
 #include "controlplane/placement/restore_notice.h"
+#include "controlplane/placement/restore_room.h"
 
 #endif

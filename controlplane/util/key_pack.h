@@ -8,6 +8,9 @@
 /* The node that owns a page sends it as application/octet-stream: JSON with 'next' and 'now_ms', and the entries right behind it. A page
  * that is relayed is JSON with 'packed_base64'.
  *
+ * If the owner itself is asked for values, 'records_size' bytes of a snapshot's records stand
+ * before the entries, with times by the same clock. Only the other items then have an entry.
+ *
  * One entry follows the other. Numbers are big-endian.
  *
  *      0         8               16           20         21

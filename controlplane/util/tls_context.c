@@ -240,3 +240,10 @@ int64_t tls_context_authority_expiry_s(const SSL_CTX *context)
 	sk_X509_pop_free(all, X509_free);
 	return first_s;
 }
+
+bool tls_certificate_names(X509 *certificate, const char *host)
+{
+	return certificate &&
+	       (X509_check_ip_asc(certificate, host, 0) == 1 ||
+		(host[0] != '.' && X509_check_host(certificate, host, 0, 0, NULL) == 1));
+}

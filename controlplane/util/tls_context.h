@@ -30,6 +30,9 @@ struct tls_files {
 int tls_context_create(SSL_CTX **context, const struct tls_files *files, uint32_t ms_max,
 		       char *error, size_t error_size);
 
+/* Returns whether the certificate, which may be NULL, is for this name or IP address. */
+bool tls_certificate_names(X509 *certificate, const char *host);
+
 /* In Unix time. */
 struct tls_validity {
 	int64_t begin_s;

@@ -1,6 +1,22 @@
 # shellcheck shell=bash
 # SPDX-License-Identifier: BSD-3-Clause
-# These functions hold a backup or a restore halfway by its pipe, so that a case can break something meanwhile. They need cluster_lib.sh.
+# These functions start single nodes, and hold a backup or a restore halfway by its pipe, so that a case can break something meanwhile. They need cluster_lib.sh.
+
+# single NUMBER [ARGUMENT...]: starts a node without a cluster at 127.0.0.NUMBER.
+single() {
+	node_start "a/$1" --set data.address="127.0.0.$1/8" --set admin.listen="127.0.0.$1:7780" "${@:2}"
+}
+
+# at NUMBER ARGUMENT...
+at() {
+	ctl a --server "127.0.0.$1" --admin "http://127.0.0.$1:7780" "${@:2}"
+}
+
+# expect_outcome CODE REGEX COMMAND...
+expect_outcome() {
+	expect_equal "exit code of ${*:3}" "$(code_of "${@:3}")" "$1"
+	expect_match "output of ${*:3}" "$(cat "$WORK/output")" "$2"
+}
 
 # numbered_items COUNT: prints lines for an import. Each value has 1,000 bytes.
 numbered_items() {

@@ -9,24 +9,10 @@
 . "$(dirname "$0")/copies_lib.sh"
 # shellcheck source=tests/integration/production_lib.sh
 . "$(dirname "$0")/production_lib.sh"
+# shellcheck source=tests/integration/release_lib.sh
+. "$(dirname "$0")/release_lib.sh"
 # shellcheck source=tests/integration/backup_lib.sh
 . "$(dirname "$0")/backup_lib.sh"
-
-# single NUMBER [ARGUMENT...]: starts a node without a cluster at 127.0.0.NUMBER.
-single() {
-	node_start "a/$1" --set data.address="127.0.0.$1/8" --set admin.listen="127.0.0.$1:7780" "${@:2}"
-}
-
-# at NUMBER ARGUMENT...
-at() {
-	ctl a --server "127.0.0.$1" --admin "http://127.0.0.$1:7780" "${@:2}"
-}
-
-# expect_outcome CODE REGEX COMMAND...
-expect_outcome() {
-	expect_equal "exit code of ${*:3}" "$(code_of "${@:3}")" "$1"
-	expect_match "output of ${*:3}" "$(cat "$WORK/output")" "$2"
-}
 
 # backed_up_single COUNT: node 1 has so many items, and so has $WORK/backup.
 backed_up_single() {
@@ -104,9 +90,112 @@ test_a_backup_that_fails_leaves_the_older_file() {
 test_a_full_target_is_an_error() {
 	backed_up_single 20000
 	single 2 --set storage.memory=16M
-	expect_outcome 5 'names the full node.*restore has failed' at 2 restore "$WORK/backup"
+	expect_outcome 5 'do not fit.*raise storage.memory.*nothing was restored' at 2 restore "$WORK/backup"
+	expect_outcome 5 'do not fit' at 2 restore --prepare <(cat "$WORK/backup")
+	expect_equal "keys" "$(at 2 keys)" ""
+	expect_outcome 5 'names the full node.*restore has failed' at 2 restore <(cat "$WORK/backup")
 	single 3 --set storage.memory=16M --set storage.mode=cache
-	expect_outcome 5 'has evicted.*restore has failed' at 3 restore "$WORK/backup"
+	expect_outcome 5 'will evict.*has evicted.*restore has failed' at 3 restore "$WORK/backup"
+}
+
+test_only_what_a_restore_adds_needs_room() {
+	backed_up_single 12000
+	single 2 --set storage.memory=16M
+	expect_outcome 0 'has room' at 2 restore --prepare "$WORK/backup"
+	expect_outcome 0 '12000 items stored' at 2 restore "$WORK/backup"
+	wait_until 10 has_announced_items 2
+	expect_outcome 0 '12000 kept' at 2 restore "$WORK/backup"
+	expect_outcome 0 '12000 items stored' at 2 restore --overwrite "$WORK/backup"
+	at 1 flush
+	numbered_items 12000 | sed s/kept:/other:/ | at 1 import 2>"$WORK/output"
+	at 1 backup "$WORK/backup" >"$WORK/output"
+	expect_outcome 5 'do not fit.*nothing was restored' at 2 restore "$WORK/backup"
+	at 2 flush
+	expect_outcome 0 '12000 items stored' at 2 restore "$WORK/backup"
+}
+
+has_announced_items() {
+	[ "$(at "$1" -o json nodes | fields free_bytes)" -lt 5000000 ] 2>/dev/null
+}
+
+# crowded_items COUNT: prints items whose hash tags put them all into partitions that a has a copy of.
+crowded_items() {
+	ctl a -o json partitions | python3 -c '
+import binascii, json, sys
+held = [row["partition"] for row in json.load(sys.stdin)["partitions"] if "a" in [row["owner"], *row["backups"]]]
+tags = {binascii.crc_hqx(b"%d" % tag, 0) % 16384 // 256: tag for tag in range(2000)}
+for i in range(int(sys.argv[1])):
+    print(json.dumps({"key": "{%d}%d" % (tags[held[i % len(held)]], i), "value": "v" * 4000}))' "$1"
+}
+
+# restore_crowded COPIES COUNT: no reserve would let a take its share, as in a large cluster.
+restore_crowded() {
+	production_form --set storage.memory=32M --set cluster.copies="$1"
+	single 9 --set storage.memory=128M
+	crowded_items "$2" | at 9 import 2>"$WORK/output"
+	at 9 backup "$WORK/backup" >"$WORK/output"
+	expect_outcome 0 "partitions to move.*is complete: $2 items stored" item b restore "$WORK/backup"
+	cmp <(at 9 export 2>/dev/null | sort) <(item a export 2>/dev/null | sort)
+}
+
+test_copies_move_to_where_a_backup_fits() {
+	restore_crowded 2 11400
+	has_copies a 2
+}
+
+test_only_copies_move_to_where_a_backup_fits() {
+	restore_crowded 1 22000
+}
+
+# Each write that can succeed is made, so all three nodes are full.
+test_a_full_store_of_one_copy_fits_into_other_partitions() {
+	local node options=(--set storage.memory=16M --set cluster.copies=1 --set storage.snapshot=none)
+	PRODUCTION_PLAIN=1 production_form "${options[@]}"
+	seq 20000 | awk '{ printf "set k%d 0 0 4000\r\n%04000d\r\n", $1, $1 }' | in_net hub nc -N 10.77.0.1 11211 >"$WORK/replies"
+	expect_equal "late writes" "$(tail -n 100 "$WORK/replies" | grep -c ^STORED)" 0
+	ctl a --server 10.77.0.1 backup "$WORK/backup" >"$WORK/output" 2>&1
+	for node in a b c; do
+		node_kill $node
+	done
+	PRODUCTION_OPTIONS+=(--set storage.partitions=32)
+	production_start a b c
+	wait_until 60 are_well a b c
+	expect_outcome 0 "complete: $(grep -c ^STORED "$WORK/replies") items stored" ctl a --server 10.77.0.1 restore "$WORK/backup"
+}
+
+count_gets() {
+	echo $(($(counter a op_get) + $(counter b op_get) + $(counter c op_get)))
+}
+
+test_owners_send_their_items_unless_they_cannot_be_reached() {
+	production_form
+	numbered_items 3000 | item a import 2>"$WORK/output"
+	expect_outcome 0 'complete: 3000 items' item a backup "$WORK/backup"
+	expect_numbered_items 3000 "$WORK/backup"
+	[ "$(count_gets)" -lt 1000 ] || fail "the backup has read $(count_gets) items one by one"
+	in_net b nft 'add table inet wall; add chain inet wall in { type filter hook input priority 0; }; add rule inet wall in iif data tcp dport 7781 drop'
+	expect_outcome 0 'complete: 3000 items' item a backup "$WORK/backup"
+	expect_numbered_items 3000 "$WORK/backup"
+}
+
+# A replica may take over while the owner still has its lease from the leader.
+test_an_owner_that_is_cut_off_sends_no_values() {
+	local page partition
+	production_form
+	numbered_items 3000 | item a import 2>"$WORK/output"
+	partition=$(ctl a -o json partitions | fields partition owner | awk '$2 == "a" { last = $1 } END { print last }')
+	page=(in_net a curl -sS --cacert "$GODWIT_CA_FILE" -H "Authorization: Bearer $LOGIN_SECRET" -o "$WORK/page" "https://127.0.0.1:7781/v1/keys?values=1&after=$partition.0.0.0")
+	wait_until 10 eval '"${page[@]}" && grep -aq "records_size.:[1-9]" "$WORK/page"'
+	fault a data-both on
+	wait_until 10 eval '"${page[@]}" && grep -aq "records_size.:0" "$WORK/page"'
+}
+
+test_nodes_without_pages_of_values_are_backed_up_and_restored() {
+	use_release 73f9f0b0
+	GODWITD=$OLD_GODWITD backed_up_single 1000
+	expect_numbered_items 1000 "$WORK/backup"
+	at 1 flush
+	expect_outcome 0 'not confirmed that the items fit.*1000 items stored' at 1 restore "$WORK/backup"
 }
 
 refuses_new_keys() {

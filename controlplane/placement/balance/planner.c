@@ -356,6 +356,14 @@ static bool is_fill_steady(struct planner *planner, const struct plan_facts *fac
 	return !is_filling && !is_emptying && !restore_notice_holds(planner->cluster);
 }
 
+/* A restore may have had the copies placed by the sizes that they will have: see restore_room.h. */
+static void pin_complete_partitions(struct plan_facts *facts)
+{
+	for (uint32_t p = 0; p < facts->partition_count; p++)
+		facts->partitions[p].is_pinned |=
+			facts->partitions[p].now.members[facts->copies - 1] != PLAN_NOBODY;
+}
+
 /* The table is calm, or the number of copies has changed. */
 static void tend(const struct planner *planner, const struct traffic *traffic, bool is_calm,
 		 struct placement_draft *draft)
@@ -372,6 +380,8 @@ static void tend(const struct planner *planner, const struct traffic *traffic, b
 		rebalances_by_itself(planner) || placement_balances_load(planner->cluster);
 	add_goals(planner, traffic, true, facts);
 	plan_homes_aim(planner->cluster, head.is_asked || rebalances_by_itself(planner), facts);
+	if (restore_notice_holds(planner->cluster) && !resize_find_leaving(members_of(planner)))
+		pin_complete_partitions(facts);
 	if (plan_make(&draft->plan, facts) == -ENOMEM)
 		return;
 	if (avoid_broken_links(planner, draft))

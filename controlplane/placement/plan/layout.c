@@ -113,14 +113,19 @@ bool layout_fits(const struct layout_partition *partition, const struct layout_h
 	       member->used + host->arriving + partition->facts->size <= member->capacity;
 }
 
+bool layout_may_hold(const struct layout_copy *copy, const struct layout_host *to)
+{
+	return to->member->weight > 0 && !layout_find_copy(copy->partition, to) &&
+	       layout_count_neighbours(copy, to) <=
+		       layout_count_neighbours(copy, copy->worker->host);
+}
+
 bool layout_may_move(const struct layout_copy *copy, const struct layout_host *to)
 {
 	const struct layout_host *from = copy->worker->host;
 	double fill;
 
-	if (to->member->weight == 0 || layout_find_copy(copy->partition, to) ||
-	    layout_count_neighbours(copy, to) > layout_count_neighbours(copy, from) ||
-	    !layout_fits(copy->partition, to))
+	if (!layout_may_hold(copy, to) || !layout_fits(copy->partition, to))
 		return false;
 	fill = layout_fill(to, (double)copy->partition->facts->size);
 	return fill <= PLAN_FILL_LOW || fill + FILL_MARGIN <= layout_fill(from, 0);

@@ -93,6 +93,9 @@ double layout_fill(const struct layout_host *host, double more);
 /* What a host gives away makes no room for this, because moves run at the same time. */
 bool layout_fits(const struct layout_partition *partition, const struct layout_host *host);
 
+/* Whether weights and zones let the copy, which has a place, go to 'to'. */
+bool layout_may_hold(const struct layout_copy *copy, const struct layout_host *to);
+
 /* Whether the copy, which has a place, may go to 'to' by the two rules of plan.h. */
 bool layout_may_move(const struct layout_copy *copy, const struct layout_host *to);
 

@@ -82,6 +82,13 @@ int plan_make(struct plan *plan, const struct plan_facts *facts);
 /* Makes step 1 alone. It gives a place also to a copy that fits nowhere. Where plan_make() would fail, it moves nothing, and returns the same error. */
 int plan_place(struct plan *plan, const struct plan_facts *facts);
 
+/* Moves and exchanges copies until each member has 'spare_bytes' of its capacity left, or until the
+ * fullest one cannot be helped. It ignores shares of copies, and the rule on how full a target may
+ * get, so it is for items that are yet to come. Members without a capacity take no part.
+ * It fails like plan_make().
+ */
+int plan_fit(struct plan *plan, const struct plan_facts *facts, uint64_t spare_bytes);
+
 /* PLAN_NOBODY: the node takes no part. */
 uint16_t plan_find_member(const struct plan_facts *facts, uint64_t id);
 

@@ -15,6 +15,7 @@
 #include "controlplane/join/contract.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
+#include "controlplane/placement/restore_room.h"
 #include "tests/unit/controlplane/membership/unit_member.h"
 #include "controlplane/admin/cluster_json.h"
 #include "tests/unit/controlplane/table/owners_of.h"
@@ -447,7 +448,45 @@ static bool says(const char *text)
 	return strstr(message(), text) != NULL;
 }
 
+/* ---- the room for a restore ---- */
+
+struct restore_room restore_room_find(struct cluster *cluster, const struct room_need *needs,
+				      bool may_move)
+{
+	(void)cluster;
+	return (struct restore_room){ .is_tight = may_move,
+				      .moves_left = (uint32_t)needs[63].bytes };
+}
+
+static int ask_for_room(json_int_t unit, json_int_t size, uint32_t count)
+{
+	json_t *sizes = json_pack("[I]", unit);
+
+	while (count-- > 0)
+		json_array_append_new(sizes, json_integer(size));
+	return call(migration_relay_routes, ADMIN_POST, "/v1/cluster/restore-room",
+		    json_pack("{sO so}", "bytes", sizes, "entries", sizes));
+}
+
+static void only_sizes_that_can_be_added_up_are_taken(void)
+{
+	stage_init();
+	CU_ASSERT_EQUAL(ask_for_room(3, 7, 64), 200);
+	CU_ASSERT_EQUAL(json_integer_value(json_object_get(stage.reply.json, "moves_left")), 21);
+	CU_ASSERT_EQUAL(ask_for_room(3, 7, 63), 400);
+	CU_ASSERT_EQUAL(ask_for_room(0, 7, 64), 400);
+	CU_ASSERT_EQUAL(ask_for_room(3, -7, 64), 400);
+	CU_ASSERT_EQUAL(ask_for_room(INT64_MAX, 2, 64), 400);
+	stage_fini();
+}
+
 /* ---- keys ---- */
+
+uint64_t gossip_cluster_id(const struct gossip *gossip)
+{
+	(void)gossip;
+	return 1;
+}
 
 static int list_keys(const char *query)
 {
@@ -945,6 +984,7 @@ static void the_planner_answers_about_load(void)
 int main(void)
 {
 	static const struct unit_test tests[] = {
+		UNIT_TEST(only_sizes_that_can_be_added_up_are_taken),
 		UNIT_TEST(keys_are_asked_of_the_node_that_owns_their_partition),
 		UNIT_TEST(a_partition_that_is_not_served_is_asked_for_again),
 		UNIT_TEST(a_list_that_is_asked_for_wrongly_says_what_is_expected),

@@ -157,6 +157,7 @@ static void http_keeps_to_the_rights(void)
 		{ ADMIN_GET, "/v1/cluster", "--yyy" },
 		{ ADMIN_POST, "/v1/flush", "---yy" },
 		{ ADMIN_POST, "/v1/cluster/restore-notice", "---yy" },
+		{ ADMIN_POST, "/v1/cluster/restore-room", "---yy" },
 		{ ADMIN_POST, "/v1/cluster/leave", "----y" },
 	};
 

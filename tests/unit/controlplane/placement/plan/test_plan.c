@@ -435,6 +435,41 @@ static void the_largest_clusters_are_levelled(void)
 	}
 }
 
+/* Fills members of 28 GiB to their last 48 MiB on average. The partitions differ by up to a half. */
+static void fit_full_store(uint32_t members, uint32_t partitions, uint32_t copies, uint64_t seed)
+{
+	const uint64_t mean = (UINT64_C(28) << 30) * members / partitions / copies;
+	uint64_t total = 0;
+
+	begin(partitions, copies);
+	grow(members, 4);
+	for (uint32_t p = 0; p < partitions; p++)
+		total += facts.partitions[p].size =
+			mean / 4 * 3 + prng_digest(seed, p) % (mean / 2);
+	sum_sizes();
+	for (uint32_t i = 0; i < members; i++)
+		facts.members[i].capacity = total * copies / members + (48 << 20);
+	CU_ASSERT_EQUAL(plan_fit(&plan, &facts, 0), 0);
+	for (uint32_t p = 0; p < partitions; p++)
+		facts.partitions[p].now = plan.holders[p];
+	sum_sizes();
+	for (uint32_t i = 0; i < members; i++)
+		CU_ASSERT(facts.members[i].used <= facts.members[i].capacity);
+	CU_ASSERT_EQUAL(plan_fit(&plan, &facts, 0), 0);
+	CU_ASSERT_EQUAL(plan.copy_count + plan.owners.move_count, 0);
+}
+
+static void a_full_store_of_large_nodes_fits_again(void)
+{
+	for (uint64_t seed = 1; seed <= 20; seed++) {
+		fit_full_store(3, 64, 2, seed);
+		fit_full_store(5, 64, 3, seed);
+		fit_full_store(12, 256, 2, seed);
+	}
+	fit_full_store(3, 4096, 2, 1);
+	fit_full_store(40, 4096, 2, 1);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -452,6 +487,7 @@ int main(void)
 		UNIT_TEST(a_full_member_is_given_neither_backups_nor_their_partitions),
 		UNIT_TEST(plans_keep_the_rules_and_come_to_rest),
 		UNIT_TEST(the_largest_clusters_are_levelled),
+		UNIT_TEST(a_full_store_of_large_nodes_fits_again),
 		{ 0 },
 	};
 
