@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "controlplane/ctl/item_arguments.h"
+#include "controlplane/ctl/source/source_command.h"
 
 static enum ctl_exit fail_to_read(struct ctl *ctl, const struct import_job *job)
 {
@@ -109,7 +110,7 @@ static enum ctl_exit import_from(struct transfer *transfer, struct import_job *j
 	return code;
 }
 
-static enum ctl_exit run_import(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit import_input(struct ctl *ctl, int argc, char **argv)
 {
 	const char *from = command_take_option(&argc, argv, "--from-line");
 	struct import_job job = { 0 };
@@ -133,10 +134,17 @@ static enum ctl_exit run_import(struct ctl *ctl, int argc, char **argv)
 	return code;
 }
 
+static enum ctl_exit run_import(struct ctl *ctl, int argc, char **argv)
+{
+	const char *url = command_take_option(&argc, argv, "--from");
+
+	return url ? source_command_run(ctl, url, argc, argv) : import_input(ctl, argc, argv);
+}
+
 const struct command commands_import[] = {
-	{ "import", "[--from-line N]",
-	  "store the items that export has printed, from standard input",
-	  "Each item is an object of JSON with these members:\n"
+	{ "import", "[--from-line N] [--from URL]",
+	  "store the lines of an export, or copy from Valkey or memcached",
+	  "Each item on standard input is an object of JSON with these members:\n"
 	  "  key, or key_base64      1 to 250 bytes\n"
 	  "  value, or value_base64  up to storage.value_size_max bytes\n"
 	  "  packed_hash, or packed_hash_base64   a hash of Redis' port, instead of a value\n"
@@ -147,7 +155,19 @@ const struct command commands_import[] = {
 	  "  flags                   optional: client flags, 0 to 4294967295\n"
 	  "Of lines with the same key the last one counts. One that has expired deletes its key.\n"
 	  "The exit code is 0 only if every line was read and stored. After a failure the command\n"
-	  "stops, and names the line to continue with.\n",
+	  "stops, and names the line to continue with.\n"
+	  "With --from it copies a running Valkey, Redis, a cluster of them, or memcached. That "
+	  "needs --server, --admin, and the right to write all keys.\n"
+	  "  --from URL        redis://[USER@]HOST[:PORT][/DATABASE], valkey:// or\n"
+	  "                    memcached://, with a final s for TLS; may be repeated\n"
+	  "  --check           copy nothing; name the keys and commands that would fail\n"
+	  "  --keep            do not replace items that the cluster has\n"
+	  "  --delete-missing  delete the cluster's items that the source does not give\n"
+	  "  --from-password-file FILE   the source's password\n"
+	  "  --from-ca-file FILE         who may sign its certificate\n"
+	  "  --from-cert-file FILE, --from-key-file FILE   a client certificate for it\n"
+	  "Run it again to bring what has changed. Each key that is left out is named, and makes "
+	  "the exit code 1.\n",
 	  run_import, COMMAND_CHANGES },
 	{ 0 },
 };

@@ -3,10 +3,12 @@
 """Copies the strings and hashes of one database from Redis to Godwit, with their times to live.
 
 Keys that Godwit has already are skipped and counted. No run removes a key that Redis has lost since an earlier run.
-Each key that cannot be copied, such as a list, is named, and makes the exit code 1.
+Each key that cannot be copied, such as a list, is named, and makes the exit code 1. So does a cluster whose slots move meanwhile.
+Other databases with keys are named too. It also copies back from Godwit. For the way in, godwitctl import --from does more.
 """
 import argparse
 import collections
+import functools
 import itertools
 import sys
 from collections.abc import Iterator
@@ -18,21 +20,51 @@ BATCH = 100
 FIELDS_MAX = 1000
 
 
+@functools.cache
+def knows_field_times(source: Any) -> bool:
+    try:
+        source.execute_command("HPTTL", "", "FIELDS", 1, "")
+    except redis.ResponseError as error:
+        return "unknown command" not in str(error)
+    return True
+
+
+def judge_hash(source: Any, key: bytes, fields: dict[bytes, bytes]) -> Exception | None:
+    """Returns an error if a field expires. A field that has just gone counts too."""
+    try:
+        if knows_field_times(source) and source.execute_command("HPTTL", key, "FIELDS", len(fields), *fields) != [-1] * len(fields):
+            return ValueError("Godwit cannot hold a field with its own time to live")
+    except redis.ResponseError as error:
+        return ValueError(str(error))
+    return None
+
+
 def read(source: Any, keys: list[bytes]) -> Iterator[tuple[bytes, Any, int]]:
     """Yields each key with its value or an error, and its time to live. A hash that is too large is not fetched."""
-    sizes, reads = source.pipeline(), source.pipeline()
+    sizes, reads = source.pipeline(transaction=False), source.pipeline(transaction=False)
     for key in keys:
         sizes.type(key).hlen(key)
     replies, wanted = sizes.execute(raise_on_error=False), []
     for key, kind, fields in zip(keys, replies[::2], replies[1::2]):
-        if kind == b"string" or (kind == b"hash" and fields <= FIELDS_MAX):
+        if isinstance(kind, Exception):
+            yield key, kind, -1
+        elif kind == b"string" or (kind == b"hash" and (isinstance(fields, Exception) or fields <= FIELDS_MAX)):
+            reads.pttl(key)  # A cluster has no transaction for several keys, so the time is read before and after the value.
             (reads.get if kind == b"string" else reads.hgetall)(key).pttl(key)
             wanted.append(key)
         elif kind != b"none":
             what = f"hash of over {FIELDS_MAX} fields" if kind == b"hash" else kind.decode()
             yield key, ValueError(f"Godwit cannot hold a {what}"), -1
     replies = reads.execute(raise_on_error=False)
-    yield from (item for item in zip(wanted, replies[::2], replies[1::2]) if item[2] not in (0, -2))
+    for key, before, value, after in zip(wanted, replies[::3], replies[1::3], replies[2::3]):
+        if errors := [reply for reply in (before, value, after) if isinstance(reply, Exception)]:
+            yield key, errors[0], -1
+        elif value in (None, {}) or {before, after} & {0, -2}:
+            continue
+        elif isinstance(value, dict) and (obstacle := judge_hash(source, key, value)):
+            yield key, obstacle, -1
+        else:
+            yield key, value, min({before, after} - {-1}, default=-1)
 
 
 def store_hash(target: Any, key: bytes, fields: dict[bytes, bytes], date_ms: int | None, replaces: bool) -> bool | Exception:
@@ -63,6 +95,40 @@ def copy(source: Any, target: Any, keys: list[bytes], replaces: bool) -> Iterato
     yield from zip(strings, writes.execute(raise_on_error=False))
 
 
+def ask(server: Any, section: str) -> dict[str, Any]:
+    """Returns a section of INFO. A user who may not ask for it can still copy."""
+    try:
+        return dict(server.info(section))
+    except redis.ResponseError as error:
+        print(f"INFO {section} is refused, so other databases, other primaries or evictions may go unnoticed: {error}", file=sys.stderr)
+        return {}
+
+
+def find_primaries(source: Any) -> list[Any]:
+    """Returns a client for each primary of the cluster, with the source's login and TLS."""
+    pool = source.connection_pool
+    addresses = {(row[2][0].decode() if row[2][0] else pool.connection_kwargs["host"], row[2][1]) for row in source.execute_command("CLUSTER", "SLOTS")}
+    return [redis.Redis(connection_pool=redis.ConnectionPool(connection_class=pool.connection_class, **{**pool.connection_kwargs, "host": host, "port": port}))
+            for host, port in sorted(addresses)]
+
+
+def read_slots(primaries: list[Any]) -> list[bytes]:
+    """Returns the epoch and the slots of each primary. A moving slot stands in brackets."""
+    return [line.split(maxsplit=6)[6] for server in primaries for line in server.execute_command("CLUSTER", "NODES").splitlines() if b"myself" in line]
+
+
+def copy_server(source: Any, target: Any, replaces: bool, counts: collections.Counter[str]) -> None:
+    for name, database in ask(source, "keyspace").items():
+        if name != f"db{source.connection_pool.connection_kwargs.get('db', 0)}" and "godwit_version" not in ask(source, "server"):
+            print(f"database {name[2:]} has {database['keys']} keys, which this run does not copy", file=sys.stderr)
+    all_keys = source.scan_iter(count=BATCH)
+    while keys := list(itertools.islice(all_keys, BATCH)):
+        for key, result in copy(source, target, keys, replaces):
+            counts["failed" if isinstance(result, Exception) else "copied" if result else "skipped"] += 1
+            if isinstance(result, Exception):
+                print(f"{key!r}: {result}", file=sys.stderr)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("source", help="such as redis://OLD:6379/0")
@@ -70,16 +136,18 @@ def main() -> int:
     parser.add_argument("--replace", action="store_true", help="also copy the keys that Godwit has already")
     arguments = parser.parse_args()
     source, target = redis.Redis.from_url(arguments.source), redis.Redis.from_url(arguments.target)
-    all_keys = source.scan_iter(count=BATCH)
+    primaries = find_primaries(source) if ask(source, "cluster").get("cluster_enabled") else []
+    slots, evicted = read_slots(primaries), ask(target, "stats").get("evicted_keys")
     counts: collections.Counter[str] = collections.Counter()
-    while keys := list(itertools.islice(all_keys, BATCH)):
-        for key, result in copy(source, target, keys, arguments.replace):
-            counts["failed" if isinstance(result, Exception) else "copied" if result else "skipped"] += 1
-            if isinstance(result, Exception):
-                print(f"{key!r}: {result}", file=sys.stderr)
+    for server in primaries or [source]:
+        copy_server(server, target, arguments.replace, counts)
     print(f"{counts['copied']} keys copied, {counts['failed']} failed")
     if counts["skipped"]:
         print(f"{counts['skipped']} keys skipped, because Godwit has them, perhaps with older values: --replace copies them too")
+    if slots != read_slots(primaries) or any(b"[" in line for line in slots):
+        raise ValueError("slots have moved meanwhile, so keys may be missing: use godwitctl import --from")
+    if ask(target, "stats").get("evicted_keys") != evicted:
+        raise ValueError("the target is full, and has evicted keys meanwhile")
     return 1 if counts["failed"] else 0
 
 

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* What a reader of Valkey or memcached and the command that stores its items know of each other.
+ *
+ * A reader that succeeds has offered every key that the source had from its beginning to its end.
+ * It sends only commands that read.
+ */
+#ifndef CONTROLPLANE_CTL_SOURCE_SOURCE_H
+#define CONTROLPLANE_CTL_SOURCE_SOURCE_H
+
+#include <jansson.h>
+
+#include "controlplane/ctl/item_line.h"
+#include "controlplane/ctl/source/source_stream.h"
+
+/* A reader gives up when the source has let it make no progress for so long. */
+#define SOURCE_PATIENCE_MS 30000u
+#define SOURCE_PAUSE_MS 100u
+#define SOURCE_TEXT_TOO_LARGE "the value is larger than storage.value_size_max"
+
+struct source_item {
+	uint32_t database;
+	/* The key is as the source has it. The item expires no later than it does there. */
+	struct item_line item;
+	/* Unless it is NULL, this says why the item cannot be copied. Only its key is set then. */
+	const char *obstacle;
+};
+
+struct source {
+	struct source_access access;
+	size_t value_size_max;
+
+	void *context;
+	/* Returns whether this source has not offered the key yet. Lists may repeat keys. */
+	bool (*is_new)(struct source *source, const struct source_item *key);
+	/* Takes a borrowed item. It may set 'is_stopped'. */
+	void (*offer)(struct source *source, const struct source_item *item);
+	bool is_stopped;
+
+	/* A reader adds the source's keys to this number when it only surveys. */
+	uint64_t key_count;
+	/* It also adds up the keys of each database that the URL leaves out, by its number. */
+	json_t *other_databases;
+	/* Unless this is NULL, it adds up the calls of each command too, by its name. */
+	json_t *commands;
+};
+
+/* Each function connects anew. After false, 'access.problem' says why, unless it was stopped. */
+struct source_reader {
+	bool (*survey)(struct source *source);
+	bool (*read)(struct source *source);
+};
+
+extern const struct source_reader source_of_redis;
+extern const struct source_reader source_of_memcached;
+
+/* Adds to the number that has this name in 'counts'. */
+static inline void source_count(json_t *counts, const char *name, uint64_t count)
+{
+	count += (uint64_t)json_integer_value(json_object_get(counts, name));
+	json_object_set_new(counts, name, json_integer((json_int_t)count));
+}
+
+#endif

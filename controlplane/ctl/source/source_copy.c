@@ -1,0 +1,400 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* A copy notes the cluster's keys first, and then stores what the sources offer. A key that the
+ * cluster had and no source has given is surplus: the source may have deleted it since an earlier
+ * copy. Such keys are named or deleted, but only after all sources were read to their end.
+ */
+#include "controlplane/ctl/source/source_copy.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "controlplane/ctl/admin_client.h"
+#include "controlplane/ctl/cluster_link.h"
+#include "controlplane/ctl/item_page.h"
+#include "controlplane/ctl/item_writer.h"
+#include "controlplane/ctl/key_listing.h"
+#include "controlplane/ctl/source/copy_report.h"
+#include "controlplane/ctl/source/key_set.h"
+#include "controlplane/util/printable.h"
+#include "dataplane/resp/resp_key.h"
+
+/* A check without a cluster assumes the default of storage.value_size_max. */
+#define VALUE_SIZE_DEFAULT (1u << 20)
+#define SURPLUS_NAMES_MAX 100u
+
+struct copy {
+	struct ctl *ctl;
+	const struct copy_order *order;
+	/* Its transfer is NULL in a check without a cluster. */
+	struct cluster_link link;
+	struct write_job writes;
+	/* This is NULL in a check. */
+	struct item_writer *writer;
+	struct room_check room;
+	struct key_set keys;
+	/* The cluster had so many keys at the beginning. */
+	uint64_t present_count;
+	struct copy_report report;
+};
+
+static void name_key(const struct copy *copy, const struct source_item *found, const char *what,
+		     const char *why)
+{
+	FILE *err = copy->ctl->err;
+	char *key = NULL;
+	size_t size;
+	FILE *text = open_memstream(&key, &size);
+
+	if (text) {
+		printable_write(found->item.key, found->item.key_size, "", text);
+		if (found->database > 0)
+			fprintf(text, " (database %" PRIu32 ")", found->database);
+		fclose(text);
+	}
+	progress_clear(&copy->writes.progress);
+	fprintf(err, "godwitctl: %s: %s%s\n", key ?: "a key", what, why);
+	free(key);
+}
+
+/* ---- the keys of the sources ---- */
+
+static uint16_t number_of(const struct copy *copy, const struct source *source)
+{
+	return (uint16_t)(source - copy->order->sources + 1);
+}
+
+/* Gives 'item' the key under which Godwit's port of the same protocol finds it. Returns its note. */
+static struct key_note *find_note(const struct source *source, uint32_t database,
+				  struct item_line *item, uint8_t room[WIRE_KEY_SIZE_MAX])
+{
+	struct resp_word key = { item->key, (uint32_t)item->key_size };
+	struct copy *copy = source->context;
+
+	if (database >= DATABASE_COUNT)
+		return key_set_note(&copy->keys, database, key.at, key.size);
+	if (!source->access.url.is_memcached)
+		key = resp_key_stored((uint8_t)database, key, room);
+	item->key = key.at;
+	item->key_size = key.size;
+	return key_set_note(&copy->keys, 0, key.at, key.size);
+}
+
+static bool is_new(struct source *source, const struct source_item *found)
+{
+	struct item_line item = found->item;
+	uint8_t room[WIRE_KEY_SIZE_MAX];
+	const struct key_note *note = find_note(source, found->database, &item, room);
+
+	return !note || note->source != number_of(source->context, source);
+}
+
+static void note_changes(struct copy *copy, const struct source_item *found,
+			 const struct item_line *item)
+{
+	const struct resp_word stored = { item->key, (uint32_t)item->key_size };
+
+	if (item->key != found->item.key && resp_key_listed(stored).size < found->item.key_size)
+		source_count(copy->report.changes,
+			     "the long name works as before, but SCAN shows it shortened", 1);
+	if (item->expires_at_ms > copy->room.now_ms + GODWIT_TTL_MS_MAX)
+		source_count(copy->report.changes, "the time to live is cut to 136 years", 1);
+}
+
+static enum ctl_exit take_item(struct source *source, const struct source_item *found)
+{
+	const char *obstacle = found->obstacle;
+	struct copy *copy = source->context;
+	struct item_line item = found->item;
+	uint8_t room[WIRE_KEY_SIZE_MAX];
+	struct key_note *note = find_note(source, found->database, &item, room);
+
+	if (!note)
+		return command_fail(copy->ctl, CTL_ERROR,
+				    "this host has no memory to note more keys");
+	if (note->source == number_of(copy, source))
+		return CTL_OK;
+	note->source = number_of(copy, source);
+	if (note->is_copied)
+		obstacle = "an earlier --from has the same key";
+	if (found->database >= DATABASE_COUNT)
+		obstacle = "Godwit has only the databases 0 to 15";
+	if (obstacle) {
+		copy->report.left_out++;
+		source_count(copy->report.obstacles, obstacle, 1);
+		name_key(copy, found, "left out: ", obstacle);
+		return CTL_OK;
+	}
+	note->is_copied = true;
+	copy->report.copied++;
+	copy->report.replaced += note->was_in_cluster;
+	note_changes(copy, found, &item);
+	if (copy->writer)
+		return item_writer_add(copy->writer, &item, 0, 0);
+	if (!note->was_in_cluster)
+		room_check_add(&copy->room, &item, 1);
+	progress_add(&copy->writes.progress, 1, item.value_size);
+	return CTL_OK;
+}
+
+static void offer(struct source *source, const struct source_item *found)
+{
+	source->is_stopped |= take_item(source, found) != CTL_OK;
+}
+
+static const struct source_reader *reader_of(const struct source *source)
+{
+	return source->access.url.is_memcached ? &source_of_memcached : &source_of_redis;
+}
+
+static enum ctl_exit fail_to_read(const struct copy *copy, const struct source *source,
+				  enum ctl_exit code)
+{
+	if (source->is_stopped)
+		return CTL_ERROR;
+	if (transfer_is_interrupted())
+		return command_fail(copy->ctl, CTL_ERROR, "interrupted by a signal");
+	return command_fail(copy->ctl, code, "cannot read the source %s", source->access.problem);
+}
+
+/* Makes sure that all sources answer, before anything is written. */
+static enum ctl_exit survey_sources(struct copy *copy)
+{
+	uint64_t key_count = 0;
+
+	for (uint32_t i = 0; i < copy->order->source_count; i++) {
+		struct source *source = &copy->order->sources[i];
+
+		source->other_databases = copy->report.other_databases;
+		source->commands = copy->order->is_check ? copy->report.commands : NULL;
+		if (!reader_of(source)->survey(source))
+			return fail_to_read(copy, source, CTL_UNREACHABLE);
+		key_count += source->key_count;
+	}
+	progress_init_logged(&copy->writes.progress, copy->ctl,
+			     copy->order->is_check ? "checked" : "copied", key_count);
+	return CTL_OK;
+}
+
+static enum ctl_exit read_sources(struct copy *copy)
+{
+	struct godwit_info info = { .value_size_max = VALUE_SIZE_DEFAULT };
+
+	if (copy->link.transfer)
+		godwit_info(copy->link.transfer->client, &info);
+	for (uint32_t i = 0; i < copy->order->source_count; i++) {
+		struct source *source = &copy->order->sources[i];
+
+		source->value_size_max = info.value_size_max;
+		source->context = copy;
+		source->is_new = is_new;
+		source->offer = offer;
+		if (!reader_of(source)->read(source))
+			return fail_to_read(copy, source, CTL_ERROR);
+	}
+	return copy->writer ? item_writer_flush(copy->writer) : CTL_OK;
+}
+
+/* ---- the keys of the cluster ---- */
+
+/* Returns the key as a client of Redis' port sees it. */
+static struct source_item unpack_key(const struct key_entry *entry)
+{
+	const struct resp_word key =
+		resp_key_listed((struct resp_word){ entry->key, entry->key_size });
+
+	return (struct source_item){ .database = key.at != entry->key ? entry->key[1] : 0,
+				     .item = { .key = key.at, .key_size = key.size } };
+}
+
+static bool is_in_copied_database(const struct copy *copy, const struct key_entry *entry)
+{
+	const int32_t database = (int32_t)unpack_key(entry).database;
+
+	for (uint32_t i = 0; i < copy->order->source_count; i++) {
+		const struct source_url *url = &copy->order->sources[i].access.url;
+		const int32_t wanted = url->is_memcached ? 0 : url->database;
+
+		if (wanted == SOURCE_ALL_DATABASES || wanted == database)
+			return true;
+	}
+	return false;
+}
+
+typedef enum ctl_exit visit_fn(struct copy *copy, const struct key_entry *entry,
+			       struct key_note *note);
+
+static enum ctl_exit note_present(struct copy *copy, const struct key_entry *entry,
+				  struct key_note *note)
+{
+	(void)entry;
+	copy->present_count += !note->was_in_cluster;
+	note->was_in_cluster = true;
+	return CTL_OK;
+}
+
+static enum ctl_exit settle_surplus(struct copy *copy, const struct key_entry *entry,
+				    struct key_note *note)
+{
+	const struct item_line expired = { .key = entry->key,
+					   .key_size = entry->key_size,
+					   .value = entry->key,
+					   .expires_at_ms = 1 };
+	const struct source_item found = unpack_key(entry);
+
+	if (!note->was_in_cluster || note->is_copied || !is_in_copied_database(copy, entry))
+		return CTL_OK;
+	/* A list may repeat the key. */
+	note->was_in_cluster = false;
+	if (copy->report.surplus++ < SURPLUS_NAMES_MAX)
+		name_key(copy, &found, copy->report.deletes ? "deleting it: " : "",
+			 "only the cluster has this item");
+	return copy->report.deletes ? item_writer_add(copy->writer, &expired, 0, 0) : CTL_OK;
+}
+
+static enum ctl_exit visit_page(struct copy *copy, const json_t *json, visit_fn *visit)
+{
+	struct item_page page;
+	bool is_good = item_page_open(&page, json);
+	enum ctl_exit code = CTL_OK;
+	struct key_entry entry;
+
+	while (is_good && code == CTL_OK && item_page_next_key(&page, &entry)) {
+		struct key_note *note = key_set_note(&copy->keys, 0, entry.key, entry.key_size);
+
+		is_good = note;
+		code = note ? visit(copy, &entry, note) : CTL_OK;
+	}
+	if (code == CTL_OK && !(is_good && item_page_is_over(&page)))
+		code = command_fail(copy->ctl, CTL_ERROR,
+				    "the cluster's list of keys makes no sense, or this host has "
+				    "no memory for it");
+	item_page_close(&page);
+	return code;
+}
+
+static enum ctl_exit visit_cluster(struct copy *copy, visit_fn *visit)
+{
+	struct key_listing listing;
+	enum ctl_exit code = key_listing_open_all(&listing, &copy->link.watch.retry);
+
+	while (key_listing_next(&listing, &code))
+		code = transfer_is_interrupted()
+			       ? command_fail(copy->ctl, CTL_ERROR, "interrupted by a signal")
+			       : visit_page(copy, listing.page, visit);
+	key_listing_close(&listing);
+	return code;
+}
+
+static enum ctl_exit find_surplus(struct copy *copy)
+{
+	enum ctl_exit code;
+
+	if (copy->present_count == copy->report.replaced)
+		return CTL_OK;
+	if (copy->report.deletes && copy->report.copied == 0)
+		return command_fail(copy->ctl, CTL_ERROR,
+				    "nothing was deleted, because the source has given no item: "
+				    "check the URL, or use godwitctl flush");
+	progress_init_logged(&copy->writes.progress, copy->ctl, "deleted", 0);
+	code = visit_cluster(copy, settle_surplus);
+	return code == CTL_OK && copy->writer ? item_writer_flush(copy->writer) : code;
+}
+
+/* ---- the whole ---- */
+
+/* A team may want to check before it has installed a node. */
+static enum ctl_exit open_cluster(struct copy *copy)
+{
+	struct ctl *ctl = copy->ctl;
+	enum ctl_exit code = CTL_OK;
+	json_t *cluster = NULL;
+
+	if (copy->order->is_check && ctl->admin_origin == CTL_BY_DEFAULT &&
+	    ctl->server_origin == CTL_BY_DEFAULT)
+		code = admin_get_quietly(ctl, "/v1/cluster", &cluster);
+	json_decref(cluster);
+	if (code == CTL_UNREACHABLE)
+		return command_fail(ctl, CTL_OK,
+				    "no cluster is named, so the check assumes default options and "
+				    "enough memory");
+	code = cluster_link_open(&copy->link, ctl);
+	return code == CTL_OK ? visit_cluster(copy, note_present) : code;
+}
+
+static enum ctl_exit check_items(struct copy *copy)
+{
+	enum ctl_exit code = read_sources(copy);
+	enum room_verdict verdict;
+
+	if (code != CTL_OK || !copy->link.transfer)
+		return code;
+	verdict = room_check_judge(&copy->room, copy->ctl, false);
+	if (verdict == ROOM_UNCHECKED)
+		command_fail(copy->ctl, CTL_OK, "warning: " ROOM_TEXT_UNCHECKED);
+	copy->report.lacks_room = verdict == ROOM_LACKS || verdict == ROOM_NEEDS_EVICTIONS;
+	copy->report.kept = copy->order->keeps_present ? copy->report.replaced : 0;
+	return find_surplus(copy);
+}
+
+static enum ctl_exit copy_items(struct copy *copy)
+{
+	enum ctl_exit code;
+
+	copy->writes.keeps_present = copy->order->keeps_present;
+	copy->report.deletes = copy->order->deletes_missing;
+	copy->writer = item_writer_create(copy->link.transfer, &copy->writes);
+	code = copy->writer ? read_sources(copy)
+			    : command_fail(copy->ctl, CTL_ERROR, "out of memory");
+	if (code == CTL_OK) {
+		copy->report.kept = copy->writes.kept;
+		copy->report.expired = copy->writes.expired;
+		code = find_surplus(copy);
+	}
+	item_writer_destroy(copy->writer);
+	if (code == CTL_OK)
+		code = loss_watch_check(&copy->link.watch);
+	if (code == CTL_OK)
+		code = loss_watch_check_evictions(&copy->link.watch);
+	if (code != CTL_OK)
+		return command_fail(copy->ctl, CTL_ERROR,
+				    "the import has failed, and may have stored some items; remove "
+				    "the cause, and run it again");
+	return CTL_OK;
+}
+
+static enum ctl_exit run_copy(struct copy *copy)
+{
+	struct copy_report *report = &copy->report;
+	enum ctl_exit code = survey_sources(copy);
+
+	if (code == CTL_OK)
+		code = open_cluster(copy);
+	if (code != CTL_OK)
+		return code;
+	room_check_init(&copy->room, copy->link.watch.cluster);
+	code = report->is_check ? check_items(copy) : copy_items(copy);
+	progress_clear(&copy->writes.progress);
+	report->copied -= report->kept + report->expired;
+	report->replaced = copy->order->keeps_present ? 0 : MIN(report->replaced, report->copied);
+	return code == CTL_OK ? copy_report_print(report, copy->ctl) : code;
+}
+
+enum ctl_exit source_copy(struct ctl *ctl, const struct copy_order *order)
+{
+	json_t *counts = json_pack("[{} {} {} {}]");
+	struct copy copy = { .ctl = ctl,
+			     .order = order,
+			     .report = { .is_check = order->is_check,
+					 .obstacles = json_array_get(counts, 0),
+					 .changes = json_array_get(counts, 1),
+					 .other_databases = json_array_get(counts, 2),
+					 .commands = json_array_get(counts, 3) } };
+	const enum ctl_exit code =
+		counts ? run_copy(&copy) : command_fail(ctl, CTL_ERROR, "out of memory");
+
+	json_decref(counts);
+	free(copy.keys.notes);
+	cluster_link_close(&copy.link);
+	return code;
+}

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* The socket's own time-outs end every wait. OpenSSL's BIO hides whether there is TLS. */
+#include "controlplane/ctl/source/source_stream.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/tcp.h>
+#include <openssl/err.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "controlplane/util/tls_context.h"
+#include "dataplane/wire/wire_node_address.h"
+
+#define PIECE_SIZE 16384
+
+void source_stream_close(struct source_stream *stream)
+{
+	BIO_free_all(stream->bio);
+	if (stream->input)
+		evbuffer_free(stream->input);
+	if (stream->output)
+		evbuffer_free(stream->output);
+	stream->bio = NULL;
+	stream->input = stream->output = NULL;
+	ERR_clear_error();
+}
+
+bool source_stream_fail(struct source_stream *stream, const char *format, ...)
+{
+	char address[SOURCE_HOST_SIZE + 8], *problem = stream->access->problem;
+	const int size = snprintf(
+		problem, SOURCE_PROBLEM_SIZE,
+		"%s: ", node_address_join(stream->host, stream->port, address, sizeof(address)));
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(problem + size, SOURCE_PROBLEM_SIZE - (size_t)size, format, arguments);
+	va_end(arguments);
+	source_stream_close(stream);
+	return false;
+}
+
+static const char *find_reason(void)
+{
+	const char *of_tls = ERR_reason_error_string(ERR_peek_error());
+
+	if (errno == EAGAIN || errno == EINPROGRESS)
+		return "no answer within --timeout";
+	return of_tls ?: errno ? strerror(errno) : "it has closed the connection";
+}
+
+static bool fail_to_talk(struct source_stream *stream)
+{
+	return source_stream_fail(
+		stream, "%s; %s", find_reason(),
+		stream->access->tls
+			? "check that this port has TLS, and whether it demands --from-cert-file"
+			: "check the URL's scheme, which ends in s for a port with TLS");
+}
+
+static BIO *connect_to(const struct addrinfo *to, uint32_t timeout_ms)
+{
+	const struct timeval timeout = { timeout_ms / 1000, timeout_ms % 1000 * 1000L };
+	const int fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1;
+	BIO *bio = NULL;
+
+	if (fd < 0)
+		return NULL;
+	if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) == 0 &&
+	    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
+	    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) == 0 &&
+	    connect(fd, to->ai_addr, to->ai_addrlen) == 0)
+		bio = BIO_new_socket(fd, BIO_CLOSE);
+	if (!bio)
+		close(fd);
+	return bio;
+}
+
+static bool shake_hands(struct source_stream *stream)
+{
+	const char *name = stream->name[0] ? stream->name : stream->host;
+	BIO *filter = BIO_new_ssl(stream->access->tls, 1);
+	struct node_address address;
+	X509 *certificate;
+	SSL *ssl = NULL;
+	bool is_done;
+
+	if (!filter)
+		return source_stream_fail(stream, "out of memory");
+	stream->bio = BIO_push(filter, stream->bio);
+	BIO_get_ssl(filter, &ssl);
+	if (!node_address_parse_host(&address, name, name + strlen(name)))
+		SSL_set_tlsext_host_name(ssl, name);
+	errno = 0;
+	is_done = BIO_do_handshake(filter) == 1;
+	if (SSL_get_verify_result(ssl) != X509_V_OK)
+		return source_stream_fail(
+			stream, "its certificate is not trusted: %s; check --from-ca-file",
+			X509_verify_cert_error_string(SSL_get_verify_result(ssl)));
+	if (!is_done)
+		return fail_to_talk(stream);
+	certificate = SSL_get0_peer_certificate(ssl);
+	return tls_certificate_names(certificate, name) ||
+	       tls_certificate_names(certificate, stream->host) ||
+	       tls_certificate_names(certificate, stream->access->url.host) ||
+	       source_stream_fail(
+		       stream,
+		       "its certificate is for another host: give the URL a name that it has");
+}
+
+bool source_stream_open(struct source_stream *stream)
+{
+	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
+	struct addrinfo *found;
+	char service[8];
+	int error;
+
+	snprintf(service, sizeof(service), "%u", stream->port);
+	error = getaddrinfo(stream->host, service, &hints, &found);
+	if (error != 0)
+		return source_stream_fail(stream, "cannot resolve the name: %s",
+					  gai_strerror(error));
+	for (const struct addrinfo *to = found; to && !stream->bio; to = to->ai_next)
+		stream->bio = connect_to(to, stream->access->timeout_ms);
+	freeaddrinfo(found);
+	if (!stream->bio)
+		return source_stream_fail(stream, "cannot connect: %s", find_reason());
+	stream->input = evbuffer_new();
+	stream->output = evbuffer_new();
+	if (!stream->input || !stream->output)
+		return source_stream_fail(stream, "out of memory");
+	return !stream->access->tls || shake_hands(stream);
+}
+
+bool source_stream_exchange(struct source_stream *stream)
+{
+	char bytes[PIECE_SIZE];
+	int size;
+
+	errno = 0;
+	while ((size = (int)evbuffer_copyout(stream->output, bytes, sizeof(bytes))) > 0) {
+		size = BIO_write(stream->bio, bytes, size);
+		if (size <= 0)
+			return fail_to_talk(stream);
+		evbuffer_drain(stream->output, (size_t)size);
+	}
+	size = BIO_read(stream->bio, bytes, sizeof(bytes));
+	if (size <= 0)
+		return fail_to_talk(stream);
+	return evbuffer_add(stream->input, bytes, (size_t)size) == 0 ||
+	       source_stream_fail(stream, "out of memory");
+}
