@@ -57,7 +57,8 @@ static void close_snapshot(struct daemon *daemon)
 static int start_snapshot(struct daemon *daemon, char *error)
 {
 	return snapshot_daemon_start(daemon->snapshots, daemon->dataplane, daemon->membership,
-				     daemon_manager(daemon), error, ERROR_SIZE);
+				     migrator_daemon_migrator(daemon->migrations), error,
+				     ERROR_SIZE);
 }
 
 /* Without a file the workers serve at once, and a signal may end the start right after their first write. */

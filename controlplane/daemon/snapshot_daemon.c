@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "controlplane/cluster/contract.h"
+#include "controlplane/daemon/kept_daemon.h"
 #include "controlplane/join/contract.h"
 #include "controlplane/recovery/contract.h"
 #include "controlplane/snapshot/snapshot_advice.h"
@@ -25,12 +26,17 @@
 /* Between two lines of the log about a load. */
 #define TELL_MS 2000u
 #define PAUSE_NS 200000
+/* A stop writes its copies for as long as cluster.handover_ms says, but may always take this long. */
+#define KEPT_MS_MIN 10000u
 
 struct snapshot_daemon {
 	struct snapshot_daemon_options options;
 	struct snapshot_file *file;
 	struct snapshot_found found;
 	bool is_loaded_in_part;
+	struct kept_file_options kept_options;
+	/* These partitions were loaded from FILE.kept. */
+	struct partition_set kept;
 	struct snapshot_restore *restore;
 	struct snapshot_scheduler *scheduler;
 	struct cluster *cluster;
@@ -302,18 +308,19 @@ static int start_ticks(struct snapshot_daemon *daemon)
 }
 
 static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dataplane,
-			   struct cluster *cluster, const struct replica_manager *copies)
+			   struct cluster *cluster, struct migrator *migrator)
 {
 	const struct snapshot_load_options loading = load_options(daemon, dataplane);
 	const struct snapshot_scheduler_options options = {
 		.file = daemon->file,
-		.restore = snapshot_restore_create(&loading, cluster, daemon->options.log),
+		.restore = snapshot_restore_create(&loading, &daemon->kept, cluster, migrator,
+						   daemon->options.log),
 		.head = daemon->found.reader.head,
 		.is_without_cluster = daemon->found.kept.cluster_id == 0,
 		.is_of_member = daemon->found.is_of_member,
 		.is_loaded_in_part = daemon->is_loaded_in_part || daemon->found.is_left_out,
 		.cluster = cluster,
-		.copies = copies,
+		.copies = migrator_manager(migrator),
 		.dataplane = dataplane,
 		.world = daemon->options.world,
 		.log = daemon->options.log,
@@ -332,9 +339,18 @@ static int start_scheduler(struct snapshot_daemon *daemon, struct dataplane *dat
 	return start_ticks(daemon) == 0 ? 0 : -1;
 }
 
+static bool goes_on_loading(void *context, uint64_t bytes)
+{
+	struct snapshot_daemon *daemon = context;
+
+	__atomic_store_n(&daemon->options.guard->progress, bytes, __ATOMIC_RELAXED);
+	ask_for_time(daemon, bytes);
+	return !is_signalled(daemon);
+}
+
 int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,
-			  struct cluster_daemon *cluster, const struct replica_manager *copies,
-			  char *error, size_t error_size)
+			  struct cluster_daemon *cluster, struct migrator *migrator, char *error,
+			  size_t error_size)
 {
 	if (!daemon)
 		return 0;
@@ -345,10 +361,19 @@ int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *data
 			return refuse_file(daemon, outcome, error, error_size);
 		if (is_signalled(daemon))
 			return 0; /* without a scheduler, so that half a load is never saved */
-		cluster_daemon_start(cluster);
 	}
+	daemon->kept_options =
+		(struct kept_file_options){ .cluster = cluster_daemon_cluster(cluster),
+					    .copies = migrator_manager(migrator),
+					    .dataplane = dataplane,
+					    .goes_on = goes_on_loading,
+					    .wait = wait_for_workers,
+					    .context = daemon };
+	kept_daemon_load(&daemon->kept_options, snapshot_file_path(daemon->file), &daemon->kept);
+	if (daemon->found.exists)
+		cluster_daemon_start(cluster);
 	snprintf(error, error_size, "out of memory");
-	return start_scheduler(daemon, dataplane, cluster_daemon_cluster(cluster), copies);
+	return start_scheduler(daemon, dataplane, cluster_daemon_cluster(cluster), migrator);
 }
 
 /* ---- the end ---- */
@@ -401,6 +426,13 @@ static bool save_last(struct snapshot_daemon *daemon)
 	return error == 0;
 }
 
+static bool goes_on_saving(void *context, uint64_t bytes)
+{
+	if (ask_for_time(context, bytes))
+		control_loop_guard_stop(STALL_S_MAX);
+	return true;
+}
+
 bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves)
 {
 	bool is_ok;
@@ -410,6 +442,10 @@ bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves)
 	control_loop_guard_stop(STALL_S_MAX);
 	snapshot_scheduler_stop(daemon->scheduler);
 	is_ok = !saves || save_last(daemon);
+	daemon->kept_options.goes_on = goes_on_saving;
+	if (saves && !snapshot_daemon_is_failing(daemon))
+		kept_daemon_save(&daemon->kept_options, snapshot_file_path(daemon->file),
+				 MAX(daemon->options.options->cluster_handover_ms, KEPT_MS_MIN));
 	snapshot_scheduler_destroy(daemon->scheduler);
 	daemon->scheduler = NULL;
 	return is_ok;

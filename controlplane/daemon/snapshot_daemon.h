@@ -44,8 +44,8 @@ void snapshot_daemon_plan(struct snapshot_daemon *daemon, struct dataplane_optio
  * Without one it is called before the workers start.
  */
 int snapshot_daemon_start(struct snapshot_daemon *daemon, struct dataplane *dataplane,
-			  struct cluster_daemon *cluster, const struct replica_manager *copies,
-			  char *error, size_t error_size);
+			  struct cluster_daemon *cluster, struct migrator *migrator, char *error,
+			  size_t error_size);
 /* When the workers have stopped: saves for the last time if 'saves'. False: that failed, and is logged. Changes the time of control_loop_guard_stop(). */
 bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves);
 

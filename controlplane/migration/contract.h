@@ -13,6 +13,7 @@
 #define CONTROLPLANE_MIGRATION_CONTRACT_H
 
 #include "controlplane/migration/copies/end_watch.h"
+#include "controlplane/migration/copies/kept_copy.h"
 #include "controlplane/migration/copies/last_copy.h"
 #include "controlplane/migration/copies/manager.h"
 #include "controlplane/migration/give_way.h"
@@ -24,6 +25,7 @@
 #include "controlplane/migration/pipe_sockets.h"
 #include "controlplane/migration/rebalance_driver.h"
 #include "controlplane/migration/sync/migration.h"
+#include "controlplane/migration/sync/sync_record.h"
 #include "controlplane/migration/window/sync_links.h"
 #include "controlplane/migration/sync/sync_sizes.h"
 #include "controlplane/migration/sync_trials.h"

@@ -8,6 +8,7 @@
 #ifndef CONTROLPLANE_SNAPSHOT_CONTRACT_H
 #define CONTROLPLANE_SNAPSHOT_CONTRACT_H
 
+#include "controlplane/snapshot/kept_file.h"
 #include "controlplane/snapshot/snapshot_advice.h"
 #include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot/snapshot_load.h"

@@ -7,6 +7,7 @@
 #define CONTROLPLANE_SNAPSHOT_SNAPSHOT_RESTORE_H
 
 #include "controlplane/cluster/contract.h"
+#include "controlplane/migration/contract.h"
 #include "controlplane/snapshot/snapshot_load.h"
 #include "dataplane/dataplane.h"
 #include "storage/snapshot_reader.h"
@@ -15,10 +16,12 @@
 struct snapshot_restore;
 
 /* snapshot_load() has loaded the partitions of 'load->info', and the cluster was started. Later loads use the same options, which are copied.
- * NULL: no memory.
+ * kept_file_load() has loaded those of 'kept'. NULL: no memory.
  */
 struct snapshot_restore *snapshot_restore_create(const struct snapshot_load_options *load,
-						 struct cluster *cluster, const struct log *log);
+						 const struct partition_set *kept,
+						 struct cluster *cluster, struct migrator *migrator,
+						 const struct log *log);
 /* When it is done, or the workers have stopped. Accepts NULL. */
 void snapshot_restore_destroy(struct snapshot_restore *restore);
 
@@ -45,7 +48,7 @@ bool snapshot_restore_is_taking(const struct snapshot_restore *restore);
 const struct snapshot_partition *snapshot_restore_row(const struct snapshot_restore *restore,
 						      uint32_t partition);
 
-/* Whether the partition was loaded, and is about to be dropped. */
+/* Whether the partition was loaded, and is about to be dropped or to become a kept copy. */
 bool snapshot_restore_is_old(const struct snapshot_restore *restore, uint32_t partition);
 
 /* Partitions that were dropped and that no other node is sure to have: the file may have the only copy of their items. */

@@ -53,6 +53,8 @@ void sim_disk_wipe(struct sim_disk *disk)
 {
 	snapshot_file_abort(&disk->file);
 	set_file(&disk->file, -1);
+	free(disk->kept_bytes);
+	disk->kept_bytes = NULL;
 	free(disk->votes.bytes);
 	disk->votes = (struct sim_state_file){ 0 };
 }

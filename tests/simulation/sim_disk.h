@@ -37,6 +37,11 @@ struct sim_state_file {
 struct sim_disk {
 	struct snapshot_file file;
 	struct sim_state_file votes;
+	/* This is FILE.kept, or NULL. */
+	char *kept_bytes;
+	size_t kept_size;
+	/* A start may find that file cut or damaged, and may leave it for a later start. */
+	bool spoils_kept;
 	enum cluster_save next_save; /* of the votes; a script sets it */
 	bool is_hanging;             /* no save of the votes ends; a script sets it */
 	struct prng prng;

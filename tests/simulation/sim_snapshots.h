@@ -6,6 +6,7 @@
 #define TESTS_SIMULATION_SIM_SNAPSHOTS_H
 
 #include "controlplane/cluster/contract.h"
+#include "controlplane/snapshot/kept_file.h"
 #include "controlplane/snapshot/snapshot_found.h"
 #include "controlplane/snapshot/snapshot_scheduler.h"
 #include "tests/simulation/sim_disk.h"
@@ -17,6 +18,7 @@ struct sim_snapshots {
 	struct sim_node *node;
 	struct snapshot_found found;
 	bool is_loaded_in_part;
+	struct partition_set kept;
 	struct snapshot_restore *restore;
 	struct snapshot_scheduler *scheduler; /* NULL before the start */
 	uint32_t load_turns;

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Nodes stop and return while clients check every answer. The scenes count the copies meanwhile
- * (invariant 25), and look where they are afterwards (invariant 27).
+ * (invariant 25), and look where they are afterwards (invariant 27). The last ones follow the
+ * copies that a node keeps (invariant 26).
  */
 #include "controlplane/cluster/cluster_state.h"
+#include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/placement/contract.h"
+#include "dataplane/inspect/inspect_memory.h"
 #include "tests/simulation/quiet_scenes.h"
 
 #define HANDOVER_MS 60000u
@@ -26,6 +29,8 @@ struct restart_scene {
 	bool has_strayed;
 	/* No partition has had fewer copies. */
 	uint32_t copies_min;
+	/* These partitions (bits) have caught up at each node. */
+	uint32_t caught_up[SIM_NODE_MAX];
 };
 
 static struct restart_scene *scene_of(const struct sim *sim)
@@ -70,6 +75,11 @@ static uint32_t count_fewest_copies(const struct sim *sim)
 	return fewest;
 }
 
+static const struct replica *replica_at(const struct sim *sim, uint32_t index, uint32_t partition)
+{
+	return &migrator_manager(node_at(sim, index)->migrator)->replica[partition];
+}
+
 static bool watch_copies(void *context, struct sim *sim, const struct sim_event *event)
 {
 	struct restart_scene *scene = context;
@@ -77,10 +87,14 @@ static bool watch_copies(void *context, struct sim *sim, const struct sim_event 
 	if (event->kind != EVENT_TURN || scene->homes[0].nodes[0] == 0 ||
 	    !node_at(sim, event->node))
 		return false;
-	for (uint32_t p = 0; p < PARTITIONS; p++)
+	for (uint32_t p = 0; p < PARTITIONS; p++) {
+		if (!sim_is_backup(node_at(sim, event->node), p))
+			continue;
 		scene->has_strayed |=
-			sim_is_backup(node_at(sim, event->node), p) &&
 			!partition_goal_names(&scene->homes[p], sim_node_id(event->node));
+		if (replica_at(sim, event->node, p)->held.way == SYNC_BY_CATCH_UP)
+			scene->caught_up[event->node] |= 1u << p;
+	}
 	scene->copies_min = RTE_MIN(scene->copies_min, count_fewest_copies(sim));
 	return false;
 }
@@ -292,6 +306,120 @@ RESTART_SCENE(a_cold_start_sends_no_copy_to_a_third_node, .copies = 2)
 	CU_ASSERT_FALSE(scene_of(sim)->has_strayed);
 }
 
+/* ---- kept copies ---- */
+
+/* Returns the partitions (bits) of which the node has items. */
+static uint32_t find_filled(const struct sim *sim, uint32_t index)
+{
+	uint32_t filled = 0;
+
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		filled |= (uint32_t)(dataplane_room_needed(
+					     &node_at(sim, index)->dataplane.dataplane, p)
+					     .entries > 0)
+			  << p;
+	return filled;
+}
+
+/* Starts node 1, and returns the partitions that it has loaded. All of them have to catch up. */
+static uint32_t return_and_catch_up(struct sim *sim)
+{
+	uint32_t loaded;
+
+	scene_of(sim)->caught_up[1] = 0;
+	sim_restart_node(sim, 1);
+	loaded = find_filled(sim, 1);
+	come_home(sim);
+	CU_ASSERT_EQUAL(scene_of(sim)->caught_up[1], loaded);
+	return loaded;
+}
+
+RESTART_SCENE(a_node_that_was_not_awaited_catches_up_from_its_file, .copies = 2)
+{
+	uint32_t filled;
+
+	let_clients_rest(sim);
+	filled = find_filled(sim, 1);
+	stop(sim, 1);
+	set_idle(sim, false);
+	run_ms(sim, 3000);
+	CU_ASSERT(filled != 0 && return_and_catch_up(sim) == filled);
+}
+
+RESTART_SCENE(a_node_that_has_crashed_catches_up_from_its_snapshot, .copies = 2)
+{
+	save_at(sim, 1);
+	sim_crash_node(sim, 1);
+	run_ms(sim, 10000);
+	CU_ASSERT(return_and_catch_up(sim) != 0);
+}
+
+RESTART_SCENE(a_cut_or_old_file_counts_as_far_as_it_goes, .copies = 2, .is_cache = true)
+{
+	struct sim_disk *disk = sim->servers[1].disk;
+	size_t size;
+	char *old;
+
+	stop(sim, 1);
+	size = disk->kept_size;
+	old = malloc(size);
+	CU_ASSERT_FATAL(old && disk->kept_bytes);
+	memcpy(old, disk->kept_bytes, size);
+	disk->kept_size--;
+	CU_ASSERT(return_and_catch_up(sim) != 0);
+	run_ms(sim, 10000);
+	stop(sim, 1);
+	free(disk->kept_bytes);
+	disk->kept_bytes = old;
+	disk->kept_size = size;
+	CU_ASSERT(return_and_catch_up(sim) != 0);
+}
+
+RESTART_SCENE(the_file_of_another_cluster_is_left_out, .copies = 2, .is_cache = true)
+{
+	struct sim_disk *disk = sim->servers[1].disk;
+	struct snapshot_section section = { 0 };
+
+	stop(sim, 1);
+	for (size_t at = KEPT_MAGIC_SIZE; at < disk->kept_size;
+	     at += SNAPSHOT_SECTION_HEAD_SIZE + section.size) {
+		uint8_t *head = (uint8_t *)disk->kept_bytes + at;
+
+		CU_ASSERT_FATAL(snapshot_section_read(&section, head));
+		section.file++;
+		snapshot_section_seal(head, &section, head + SNAPSHOT_SECTION_HEAD_SIZE);
+	}
+	CU_ASSERT(section.size > 0 && return_and_catch_up(sim) == 0);
+}
+
+/* Node 1 gets no invitation without its data network, so it keeps what it has loaded. */
+RESTART_SCENE(kept_copies_give_way_when_room_is_short, .copies = 2, .is_filling = true)
+{
+	stop(sim, 1);
+	sim->servers[1].defects = SIM_DEFECT_DATA | SIM_DEFECT_LINK;
+	sim_restart_node(sim, 1);
+	run_ms(sim, 15000);
+	CU_ASSERT(find_filled(sim, 1) != 0);
+	sim_squeeze(sim, 1, 0);
+	RUN_UNTIL(sim, 1000, find_filled(sim, 1) == 0);
+	sim_relieve(sim, 1);
+	sim_repair(sim);
+	come_home(sim);
+}
+
+/* The other holder loses its disk, so the partitions come from the snapshot of the awaited node. */
+RESTART_SCENE(kept_copies_give_way_to_a_recovery, .copies = 2, .away_ms = AWAY_MS, .node_count = 3)
+{
+	save_at(sim, 1);
+	stop_and_be_awaited(sim, 1);
+	sim_crash_node(sim, 2);
+	sim_wipe(sim, 2);
+	start_all(sim);
+	CU_ASSERT(find_filled(sim, 1) != 0);
+	CU_ASSERT(sim_run_for(sim, 60 * SECOND_US, sim_is_settled));
+	CU_ASSERT(has_finding(cluster_at(sim, 0), "items_lost"));
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -308,6 +436,12 @@ int main(void)
 		UNIT_TEST(a_wait_ends_with_the_crash_of_the_leader),
 		UNIT_TEST(partitions_return_home_after_a_crash_and_a_cut),
 		UNIT_TEST(a_cold_start_sends_no_copy_to_a_third_node),
+		UNIT_TEST(a_node_that_was_not_awaited_catches_up_from_its_file),
+		UNIT_TEST(a_node_that_has_crashed_catches_up_from_its_snapshot),
+		UNIT_TEST(a_cut_or_old_file_counts_as_far_as_it_goes),
+		UNIT_TEST(the_file_of_another_cluster_is_left_out),
+		UNIT_TEST(kept_copies_give_way_when_room_is_short),
+		UNIT_TEST(kept_copies_give_way_to_a_recovery),
 		{ NULL, NULL },
 	};
 

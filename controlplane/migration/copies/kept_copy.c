@@ -5,6 +5,7 @@
 #include "controlplane/migration/copies/manager_state.h"
 #include "controlplane/placement/contract.h"
 #include "controlplane/recovery/contract.h"
+#include "dataplane/inspect/inspect_memory.h"
 #include "dataplane/wire/wire_format.h"
 #include "storage/version.h"
 
@@ -14,6 +15,8 @@
 #define INVITATION_MS 60000u
 /* After so many failures the next attempt begins empty, in case the kept items are the cause. */
 #define FAILURES_MAX 3u
+/* Eviction keeps up to this share of the memory free while partitions arrive. */
+#define EVICTION_SHARE 16u
 
 static const struct partition *partition_of(const struct replica_manager *manager,
 					    const struct replica *replica)
@@ -26,13 +29,16 @@ static bool has_pipes(const struct node *node)
 	return node->features & WIRE_FEATURE_TRIALS;
 }
 
-/* Whether a move, a repair or the plan is about to bring the partition here. */
+/* Whether a move, a repair, the plan or its home is about to bring the partition here. */
 static bool is_expected(const struct replica_manager *manager, const struct replica *replica)
 {
 	const struct partition_goal *goal =
 		placement_goal(manager->options.cluster, replica->partition);
+	const struct partition_goal home =
+		placement_home(manager->options.cluster, replica->partition);
 
-	return replica->taking.job != 0 || (goal && partition_goal_names(goal, manager->self.id)) ||
+	return replica->taking.job != 0 || partition_goal_names(&home, manager->self.id) ||
+	       (goal && partition_goal_names(goal, manager->self.id)) ||
 	       (manager->backups_wanted > 0 &&
 		old_copy_lacks_successor(manager, replica->partition));
 }
@@ -93,6 +99,41 @@ void kept_copy_adopt(struct replica_manager *manager, struct replica *replica)
 void kept_copy_want_room(struct replica_manager *manager)
 {
 	manager->wants_room = manager->now_ms >= manager->room_due_ms;
+}
+
+/* A store is judged one reserve early, because dropping and compacting take time. */
+bool kept_copy_is_room_short(const struct dataplane *dataplane)
+{
+	const struct room_need nothing = { 0 };
+	struct room room;
+
+	dataplane_room(dataplane, DATAPLANE_ANY_PARTITION, &room);
+	if (room.evicts)
+		return room.free_bytes < (room.used_bytes + room.free_bytes) / EVICTION_SHARE;
+	if (room_take(&room, nothing, ROOM_FOR_WRITES) != ROOM_NO_LIMIT)
+		return true;
+	room.loose_bytes = 0;
+	return room_take(&room, nothing, ROOM_FOR_COPY) != ROOM_NO_LIMIT;
+}
+
+/* Owners invite to their lowest partitions first, so the highest one goes. Otherwise each copy that
+ * arrives whole would push out the next one that could have caught up.
+ */
+void kept_copy_watch_room(struct replica_manager *manager)
+{
+	if (manager->spare.kept == 0 || manager->now_ms < manager->room_due_ms ||
+	    !kept_copy_is_room_short(manager->options.dataplane))
+		return;
+	for (uint32_t p = cluster_owners(manager->options.cluster)->partition_count; p-- > 0;) {
+		struct replica *replica = &manager->replica[p];
+
+		if (replica->counted.kept > 0 && replica_is(replica, MANAGER_IDLE) &&
+		    !replica->has_command) {
+			backup_drop(manager, replica);
+			manager_wake(manager, p);
+			return;
+		}
+	}
 }
 
 bool kept_copy_step(struct replica_manager *manager, struct replica *replica)

@@ -20,6 +20,7 @@
 
 #include "controlplane/migration/sync/migration.h"
 
+struct dataplane;
 struct replica_manager;
 struct replica;
 
@@ -42,6 +43,12 @@ bool kept_copy_step(struct replica_manager *manager, struct replica *replica);
 
 /* Asks one kept copy to go, unless the memory of the last one is still being freed. */
 void kept_copy_want_room(struct replica_manager *manager);
+
+/* Whether the node is so full that it may soon refuse a write, or evict. */
+bool kept_copy_is_room_short(const struct dataplane *dataplane);
+
+/* Drops one kept copy if the node's other copies may need its room. Call it once in each run. */
+void kept_copy_watch_room(struct replica_manager *manager);
 
 /* Returns a version that no item of the idle partition exceeds. */
 uint64_t kept_copy_version(const struct replica_manager *manager, const struct replica *replica);

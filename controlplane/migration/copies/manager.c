@@ -393,6 +393,7 @@ static void run_all(struct replica_manager *manager)
 	if (manager->backups_wanted > 0 && !manager_prepare(manager, COPY_BACKUP))
 		return;
 	refill_look(manager);
+	kept_copy_watch_room(manager);
 	run_due(manager);
 	if (manager->candidate_count > 0)
 		manager->counters.deposals = manager->deposals;

@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Writes one partition after the other, and reads ahead while the workers apply what was read. */
+#include "controlplane/snapshot/kept_file.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "dataplane/inspect/inspect_memory.h"
+#include "storage/prng.h"
+
+/* So many items are fetched from memory together. */
+#define GROUP_SIZE 16u
+#define SECTIONS_AHEAD 8u
+
+/* A cluster never changes the way in which it places keys, so its id stands for that too. */
+static uint64_t make_file_id(uint64_t cluster_id)
+{
+	return prng_digest(cluster_id, KEPT_VERSION);
+}
+
+static uint32_t count_partitions(const struct kept_file_options *options)
+{
+	return cluster_config_of(options->cluster)->partition_count;
+}
+
+static bool may_go_on(const struct kept_file_options *options, FILE *file)
+{
+	return !options->goes_on || options->goes_on(options->context, (uint64_t)ftello(file));
+}
+
+/* ---- saving ---- */
+
+static bool is_for_file(const struct kept_file_options *options, uint32_t partition)
+{
+	return partition_is_copy(dataplane_partition(options->dataplane, partition)) &&
+	       !last_copy_is_here(options->copies, options->cluster, partition, true);
+}
+
+static uint64_t count_records(const struct kept_file_options *options)
+{
+	uint64_t count = 0;
+
+	for (uint32_t p = 0; p < count_partitions(options); p++) {
+		if (is_for_file(options, p))
+			count += dataplane_room_needed(options->dataplane, p).entries;
+	}
+	return count;
+}
+
+bool kept_file_is_due(const struct kept_file_options *options)
+{
+	return cluster_self(options->cluster)->is_returning &&
+	       cluster_backups_wanted(options->cluster) > 0 && count_records(options) > 0;
+}
+
+/* Fills the section with the next items. The scan stays at the first one that does not fit. */
+static void fill_section(struct kept_section *section, const struct partition *partition,
+			 struct partition_scan *scan)
+{
+	struct sync_batch_writer writer = { .bytes = section->contents,
+					    .size_max = KEPT_CONTENTS_SIZE_MAX };
+	bool is_full = false;
+
+	while (!is_full && !partition_scan_is_done(scan)) {
+		const struct item *items[GROUP_SIZE];
+		const uint32_t count =
+			partition_scan_next(partition, scan, GROUP_SIZE, items, GROUP_SIZE);
+
+		for (uint32_t i = 0; i < count; i++)
+			item_prefetch(items[i]);
+		for (uint32_t i = 0; i < count && !is_full; i++) {
+			const struct record record = record_of_item(items[i]);
+
+			if ((item_flags(items[i]) & ITEM_TOMBSTONE) ||
+			    partition_is_flushed(partition, items[i], 0))
+				continue;
+			is_full = writer.count == KEPT_RECORD_COUNT_MAX ||
+				  !sync_batch_writer_add(&writer, &record);
+			if (is_full)
+				scan->next = items[i]->slot;
+		}
+	}
+	section->head.kind = SNAPSHOT_ITEMS;
+	section->head.partition = partition_number(partition);
+	section->head.count = writer.count;
+	section->head.size = (uint32_t)writer.size;
+}
+
+static bool write_sections(const struct kept_file_options *options, FILE *file,
+			   struct kept_section *section)
+{
+	section->head = (struct snapshot_section){
+		.kind = SNAPSHOT_PARTITIONS,
+		.count = (uint32_t)MIN(count_records(options), UINT32_MAX),
+		.file = make_file_id(gossip_cluster_id(cluster_gossip(options->cluster))),
+	};
+	if (fputs(KEPT_MAGIC, file) == EOF || !kept_section_write(file, section))
+		return false;
+	for (uint32_t p = 0; p < count_partitions(options); p++) {
+		const struct partition *partition = dataplane_partition(options->dataplane, p);
+		struct partition_scan scan = { 0 };
+
+		if (is_for_file(options, p))
+			partition_scan_open(partition, &scan);
+		while (!partition_scan_is_done(&scan) && may_go_on(options, file)) {
+			fill_section(section, partition, &scan);
+			if (section->head.count > 0 && !kept_section_write(file, section))
+				return false;
+		}
+	}
+	return fflush(file) == 0;
+}
+
+int kept_file_save(const struct kept_file_options *options, FILE *file)
+{
+	struct kept_section *section = malloc(sizeof(*section));
+	const int result = section && write_sections(options, file, section) ? 0 : -errno;
+
+	free(section);
+	return result;
+}
+
+/* ---- loading ---- */
+
+struct kept_load {
+	const struct kept_file_options *options;
+	struct partition_set *loaded;
+	uint64_t records_expected;
+	uint64_t records_applied;
+	/* The worker was told how many records it will get. */
+	bool is_told[WORKER_COUNT_MAX];
+	struct kept_section sections[SECTIONS_AHEAD];
+	struct partition_command commands[SECTIONS_AHEAD];
+};
+
+static void submit_command(const struct kept_load *load, struct partition_command *command)
+{
+	command->is_submitted = true;
+	while (dataplane_submit(load->options->dataplane, command) == -EAGAIN)
+		load->options->wait(load->options->context);
+}
+
+/* Returns false if the command has failed. */
+static bool await_command(struct kept_load *load, struct partition_command *command)
+{
+	if (!command->is_submitted)
+		return true;
+	while (!partition_command_is_done(command))
+		load->options->wait(load->options->context);
+	command->is_submitted = false;
+	load->records_applied += command->records_applied;
+	return command->is_ok;
+}
+
+/* Returns false for a partition that the snapshot has. */
+static bool open_import(struct kept_load *load, const struct snapshot_section *head)
+{
+	const uint32_t worker_count = dataplane_worker_count(load->options->dataplane);
+	const uint64_t share = load->records_expected / worker_count;
+	struct partition_command command = { .kind = PARTITION_BEGIN_IMPORT,
+					     .partition = head->partition };
+	bool *is_told = &load->is_told[head->partition % worker_count];
+
+	if (partition_set_has(load->loaded, head->partition))
+		return true;
+	if (!*is_told)
+		command.expected =
+			(struct room_need){ share * head->size / MAX(head->count, 1), share };
+	*is_told = true;
+	submit_command(load, &command);
+	if (await_command(load, &command))
+		partition_set_add(load->loaded, head->partition);
+	return command.is_ok;
+}
+
+static void load_sections(struct kept_load *load, FILE *file, uint64_t id)
+{
+	const struct kept_file_options *options = load->options;
+
+	for (uint32_t i = 0; await_command(load, &load->commands[i]);
+	     i = (i + 1) % SECTIONS_AHEAD) {
+		const struct snapshot_section *head = &load->sections[i].head;
+
+		if (!may_go_on(options, file) || kept_copy_is_room_short(options->dataplane) ||
+		    !kept_section_read(file, id, &load->sections[i]) ||
+		    head->partition >= count_partitions(options))
+			return;
+		if (head->kind != SNAPSHOT_ITEMS) {
+			load->records_expected = head->count;
+		} else if (open_import(load, head)) {
+			load->commands[i] =
+				(struct partition_command){ .kind = PARTITION_APPLY,
+							    .partition = head->partition,
+							    .records = load->sections[i].records,
+							    .record_count = head->count };
+			submit_command(load, &load->commands[i]);
+		}
+	}
+}
+
+uint64_t kept_file_load(const struct kept_file_options *options, FILE *file,
+			struct partition_set *loaded)
+{
+	const struct cluster_config *config = cluster_config_of(options->cluster);
+	struct kept_load *load =
+		config->has_bus && config->snapshot ? calloc(1, sizeof(*load)) : NULL;
+	uint64_t count;
+
+	if (!load)
+		return 0;
+	load->options = options;
+	load->loaded = loaded;
+	load_sections(load, file, make_file_id(config->snapshot->cluster_id));
+	for (uint32_t i = 0; i < SECTIONS_AHEAD; i++)
+		await_command(load, &load->commands[i]);
+	count = load->records_applied;
+	free(load);
+	return count;
+}

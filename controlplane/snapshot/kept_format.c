@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Checks all of a section before any of its records is used. */
+#include "controlplane/snapshot/kept_format.h"
+
+bool kept_magic_read(FILE *file)
+{
+	char magic[KEPT_MAGIC_SIZE];
+	const size_t size = fread(magic, 1, sizeof(magic), file);
+
+	return !ferror(file) && memcmp(magic, KEPT_MAGIC, size) == 0;
+}
+
+static bool read_records(struct kept_section *section)
+{
+	const struct snapshot_section *head = &section->head;
+
+	if (head->count > KEPT_RECORD_COUNT_MAX ||
+	    !sync_records_read(section->contents, head->size, section->records, head->count))
+		return false;
+	for (uint32_t i = 0; i < head->count; i++) {
+		if (section->records[i].is_flush || section->records[i].is_tombstone)
+			return false;
+	}
+	return true;
+}
+
+bool kept_section_read(FILE *file, uint64_t id, struct kept_section *section)
+{
+	struct snapshot_section *head = &section->head;
+	uint8_t bytes[SNAPSHOT_SECTION_HEAD_SIZE];
+
+	if (fread(bytes, sizeof(bytes), 1, file) != 1 || !snapshot_section_read(head, bytes) ||
+	    head->file != id || head->size > KEPT_CONTENTS_SIZE_MAX ||
+	    fread(section->contents, 1, head->size, file) != head->size ||
+	    !snapshot_section_is_whole(bytes, section->contents, head->size))
+		return false;
+	return head->kind == SNAPSHOT_ITEMS ? read_records(section) : head->size == 0;
+}
+
+bool kept_section_write(FILE *file, const struct kept_section *section)
+{
+	uint8_t bytes[SNAPSHOT_SECTION_HEAD_SIZE];
+
+	snapshot_section_seal(bytes, &section->head, section->contents);
+	return fwrite(bytes, sizeof(bytes), 1, file) == 1 &&
+	       fwrite(section->contents, 1, section->head.size, file) == section->head.size;
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/* Describes the bytes of FILE.kept (kept_file.h), and reads its sections.
+ *
+ * The file is KEPT_MAGIC, and then sections as in a snapshot, but without padding. The first one is
+ * empty, and its count says how many records follow. Each other one has records of one partition,
+ * as a full sync sends them. No release has to read the file of another one: a release that changes
+ * the format raises KEPT_VERSION.
+ */
+#ifndef CONTROLPLANE_SNAPSHOT_KEPT_FORMAT_H
+#define CONTROLPLANE_SNAPSHOT_KEPT_FORMAT_H
+
+#include <stdio.h>
+
+#include "controlplane/migration/sync/sync_record.h"
+#include "storage/record.h"
+#include "storage/snapshot_format.h"
+
+#define KEPT_MAGIC "gdwtkept"
+#define KEPT_MAGIC_SIZE (sizeof(KEPT_MAGIC) - 1)
+#define KEPT_VERSION 1u
+#define KEPT_CONTENTS_SIZE_MAX (64u << 10)
+#define KEPT_RECORD_COUNT_MAX 1024u
+
+static_assert(SYNC_RECORD_SIZE_MAX <= KEPT_CONTENTS_SIZE_MAX, "a section holds any record");
+
+struct kept_section {
+	struct snapshot_section head;
+	uint8_t contents[KEPT_CONTENTS_SIZE_MAX];
+	/* After a read, these point into 'contents'. */
+	struct record records[KEPT_RECORD_COUNT_MAX];
+};
+
+/* Reads the magic. Returns true also for a file that ends within it. */
+bool kept_magic_read(FILE *file);
+
+/* Reads the next section, which must have 'id' as its file. Returns false at the end, and for a
+ * section that is cut, damaged or foreign, or has anything but items.
+ */
+bool kept_section_read(FILE *file, uint64_t id, struct kept_section *section);
+
+/* Returns false, with errno, if the section could not be written. */
+bool kept_section_write(FILE *file, const struct kept_section *section);
+
+#endif

@@ -1,0 +1,169 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Measures what it costs when nodes of the cluster of docs/production.md go away and return. The store has RETURN_ITEMS items of 116 bytes,
+# and a hundredth of them is overwritten during each absence. A client checks every answer meanwhile.
+#
+# Each figure is printed with its limit. The limits for bytes are those of two million items, scaled to the number at hand.
+# shellcheck source=tests/integration/traffic_lib.sh
+. "$(dirname "$0")/traffic_lib.sh"
+
+ITEMS=${RETURN_ITEMS:-200000}
+READY_S_MAX=300
+END_S_MAX=300
+
+# store_items COUNT [ARGUMENT...]
+store_items() {
+	generate --load "$1" --value-size 100 --ops 8 --outstanding 64 --repeat-after 20ms --timeout 10s --duration 0 "${@:2}" >"$WORK/output" 2>&1
+}
+
+form_store() {
+	production_form --set storage.memory=$((ITEMS * 180 / 2 ** 20 + 192))M --set node.memory_max=$((ITEMS * 280 / 2 ** 20 + 1472))M "$@"
+	store_items "$ITEMS"
+	begin_counting
+}
+
+# Gossip's datagrams follow the time and not the items, so only TCP counts.
+begin_counting() {
+	LOAD_RATE=150 checked_load_start 100
+	ctl a snapshot save >"$WORK/output" 2>&1
+	await_saves 60 a b c
+	meter_bus match ip protocol 6 0xff
+	WRITTEN=$(written_bytes) PLACES=$(places)
+}
+
+written_bytes() {
+	find "$WORK" -maxdepth 1 -name '[a-c].log*' -exec sed -n 's/.*snapshot: \(saved\|wrote\) .*bytes=\([0-9]*\).*/Sent \2/p' {} + | sum_sent
+}
+
+places() {
+	ctl a -o json partitions | python3 -c 'import json, sys; print([(it["owner"], it["backups"]) for it in json.load(sys.stdin)["partitions"]])'
+}
+
+is_at_home() {
+	[ "$(places 2>/dev/null)" = "$PLACES" ] || { sleep 0.5 && false; }
+}
+
+await_return() {
+	wait_until 300 is_at_home
+	await_check 300 a b c
+}
+
+# expect_at_most WHAT VALUE LIMIT: both are expressions for awk.
+expect_at_most() {
+	awk "BEGIN { printf \"# %s: %.2f, at most %.2f\n\", \"$1\", $2, $3; exit (($2) > ($3)) }" || fail "$1 is over its limit"
+}
+
+# expect_mib WHAT BYTES LIMIT: the limit is in MiB for two million items.
+expect_mib() {
+	expect_at_most "$1" "$2 / 2^20" "$3 * $ITEMS / 2000000"
+}
+
+expect_no_failed_request() {
+	checked_load_end
+	expect_match "outcome" "$OUTCOME" ' 0 failed, 0 unknown'
+}
+
+# The checked load has up to 3,000 keys of its own, which begin with "key".
+expect_all_items() {
+	expect_equal "items" "$(($(item a count) - $(item a count key)))" "$ITEMS"
+}
+
+restart_in_turn() {
+	local node
+	for node in a:b b:c c:a; do
+		node_stop "${node%:*}"
+		store_items $((ITEMS / 100)) --server "$(data_address "${node#*:}")"
+		production_start "${node%:*}"
+		await_return
+	done
+	expect_no_failed_request
+	expect_all_items
+}
+
+test_a_rolling_restart_of_awaited_nodes() {
+	form_store --set cluster.away_ms=5m
+	restart_in_turn
+	expect_mib "rolling restart, MiB sent" "$(bus_bytes)" 30
+	expect_mib "rolling restart, MiB written" $(($(written_bytes) - WRITTEN)) 900
+}
+
+test_a_rolling_restart_with_the_defaults() {
+	form_store
+	restart_in_turn
+	expect_mib "rolling restart with defaults, MiB sent" "$(bus_bytes)" 600
+}
+
+# No request can be answered meanwhile, so the client rests.
+test_a_stop_and_start_of_all_nodes() {
+	local node
+	form_store
+	kill -STOP "$LOAD"
+	kill -TERM "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
+	for node in a b c; do
+		node_end "$node"
+	done
+	production_start a b c
+	await_return
+	kill -CONT "$LOAD"
+	checked_load_end
+	expect_all_items
+	expect_mib "stop and start of all nodes, MiB sent" "$(bus_bytes)" 15
+}
+
+test_a_return_after_a_cut() {
+	local held before
+	form_store
+	held=$(data_bytes c)
+	fault c data-both on
+	wait_until 300 has_replaced_c
+	store_items $((ITEMS / 100))
+	before=$(bus_bytes)
+	fault c data-both off
+	await_return
+	expect_no_failed_request
+	expect_all_items
+	expect_at_most "return after a cut, sent / held" "($(bus_bytes) - $before) / $held" 0.2
+}
+
+# The cache is offered twice as many items as its memory is meant for.
+test_a_restart_of_a_full_cache() {
+	local before
+	production_form --set storage.mode=cache --set storage.memory=$((ITEMS * 96 / 2 ** 20 + 12))M
+	store_items $((2 * ITEMS)) --allow-missing
+	begin_counting
+	before=$(item a count)
+	[ "$before" -lt $((2 * ITEMS)) ] || fail "the cache is not full"
+	node_stop c
+	expect_match "the check" "$(ctl a cluster check 2>&1 || true)" 'c was stopped.* is awaited for [0-9]+ more seconds'
+	production_start c
+	await_return
+	expect_no_failed_request
+	expect_at_most "a full cache, percent lost in a restart" "100 - 100 * $(item a count) / $before" 5
+}
+
+return_with_all_items() {
+	production_start c
+	await_return
+	check_sizes c
+}
+
+test_a_cut_file_is_used_and_a_foreign_one_stays() {
+	local file
+	production_form --set cluster.away_ms=5m
+	store_items 5000
+	store_sizes a
+	PLACES=$(places)
+	node_stop c
+	file=$(echo "$WORK"/c/*.kept)
+	expect_equal "the file's mode" "$(stat -c %a "$file")" 600
+	truncate -s $(($(stat -c %s "$file") / 2)) "$file"
+	return_with_all_items
+	logged c 'read the copies of its last stop partitions=[1-9]' && [ ! -e "$file" ] || fail "the file was not used up"
+	echo "the operator's" >"$file"
+	node_stop c
+	logged c 'cannot write its copies.*File exists' || fail "the node does not say what is in its way"
+	return_with_all_items
+	expect_equal "the foreign file" "$(cat "$file")" "the operator's"
+}
+
+run_tests
