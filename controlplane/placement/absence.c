@@ -51,9 +51,10 @@ static bool is_stopped(const struct member *member)
 	       !member_is_removed(member);
 }
 
-static bool is_well(const struct cluster *cluster, const struct member *member)
+/* A suspicion does not count, because a probe of its earlier process often causes one. */
+static bool is_back(const struct cluster *cluster, const struct member *member)
 {
-	return member_may_get_copy(cluster, member) && !member_is_troubled(member);
+	return member_may_get_copy(cluster, member) && !node_is_unfit(&member->node);
 }
 
 /* Returns a digest of what must stay the same while 'id' is awaited, or 0 if there is trouble. */
@@ -66,7 +67,8 @@ static uint64_t stamp_others(const struct cluster *cluster, uint64_t id)
 
 		if (!member || member->node.id == id)
 			continue;
-		if (!is_well(cluster, member) || !member_is_active(cluster, member))
+		if (!member_may_get_copy(cluster, member) || member_is_troubled(member) ||
+		    !member_is_active(cluster, member))
 			return 0;
 		stamp += prng_digest(member->node.id, member->node.generation);
 	}
@@ -80,7 +82,7 @@ static const char *find_end(const struct cluster *cluster, const struct member *
 
 	if (cluster_now(cluster) >= absence->until_ms)
 		return "cluster.away_ms is over";
-	if (!is_stopped(member) && !is_well(cluster, member))
+	if (!is_stopped(member) && !is_back(cluster, member))
 		return "it was removed, leaves, or has failed";
 	if (stamp_others(cluster, absence->awaited) != absence->others)
 		return "another member has changed, or a rebalance was asked for";
@@ -93,7 +95,7 @@ static void follow_wait(struct cluster *cluster, struct placement_absence *absen
 	const char *end = find_end(cluster, member);
 	char name[NODE_NAME_SIZE];
 
-	if (is_well(cluster, member))
+	if (is_back(cluster, member))
 		absence->until_ms =
 			MIN(absence->until_ms, cluster_now(cluster) + PLACEMENT_ARRIVAL_MS);
 	else if (end)

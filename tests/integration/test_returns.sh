@@ -48,14 +48,14 @@ await_return() {
 	await_check 300 a b c
 }
 
-# expect_at_most WHAT VALUE LIMIT: both are expressions for awk.
-expect_at_most() {
+# expect_figure WHAT VALUE LIMIT: both are expressions for awk.
+expect_figure() {
 	awk "BEGIN { printf \"# %s: %.2f, at most %.2f\n\", \"$1\", $2, $3; exit (($2) > ($3)) }" || fail "$1 is over its limit"
 }
 
 # expect_mib WHAT BYTES LIMIT: the limit is in MiB for two million items.
 expect_mib() {
-	expect_at_most "$1" "$2 / 2^20" "$3 * $ITEMS / 2000000"
+	expect_figure "$1" "$2 / 2^20" "$3 * $ITEMS / 2000000"
 }
 
 expect_no_failed_request() {
@@ -122,7 +122,7 @@ test_a_return_after_a_cut() {
 	await_return
 	expect_no_failed_request
 	expect_all_items
-	expect_at_most "return after a cut, sent / held" "($(bus_bytes) - $before) / $held" 0.2
+	expect_figure "return after a cut, sent / held" "($(bus_bytes) - $before) / $held" 0.2
 }
 
 # The cache is offered twice as many items as its memory is meant for.
@@ -138,7 +138,7 @@ test_a_restart_of_a_full_cache() {
 	production_start c
 	await_return
 	expect_no_failed_request
-	expect_at_most "a full cache, percent lost in a restart" "100 - 100 * $(item a count) / $before" 5
+	expect_figure "a full cache, percent lost in a restart" "100 - 100 * $(item a count) / $before" 5
 }
 
 return_with_all_items() {

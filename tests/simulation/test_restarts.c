@@ -306,6 +306,30 @@ RESTART_SCENE(a_cold_start_sends_no_copy_to_a_third_node, .copies = 2)
 	CU_ASSERT_FALSE(scene_of(sim)->has_strayed);
 }
 
+static void start_with_one_node_late(struct sim *sim, uint32_t late_ms)
+{
+	stop_all(sim);
+	scene_of(sim)->has_strayed = false;
+	for (uint32_t i = 1; i < sim->node_count; i++)
+		sim_restart_node(sim, i);
+	run_ms(sim, late_ms);
+	come_home(sim);
+	CU_ASSERT_FALSE(scene_of(sim)->has_strayed);
+}
+
+RESTART_SCENE(a_cache_that_starts_waits_for_a_late_node, .copies = 2, .is_cache = true,
+	      .node_count = 3)
+{
+	for (uint32_t late_ms = 4000; late_ms <= 10000; late_ms += 2000)
+		start_with_one_node_late(sim, late_ms);
+}
+
+RESTART_SCENE(a_store_that_starts_waits_for_a_late_node, .copies = 2, .node_count = 3)
+{
+	start_with_one_node_late(sim, 6000);
+	start_with_one_node_late(sim, 40000);
+}
+
 /* ---- kept copies ---- */
 
 /* Returns the partitions (bits) of which the node has items. */
@@ -436,6 +460,8 @@ int main(void)
 		UNIT_TEST(a_wait_ends_with_the_crash_of_the_leader),
 		UNIT_TEST(partitions_return_home_after_a_crash_and_a_cut),
 		UNIT_TEST(a_cold_start_sends_no_copy_to_a_third_node),
+		UNIT_TEST(a_cache_that_starts_waits_for_a_late_node),
+		UNIT_TEST(a_store_that_starts_waits_for_a_late_node),
 		UNIT_TEST(a_node_that_was_not_awaited_catches_up_from_its_file),
 		UNIT_TEST(a_node_that_has_crashed_catches_up_from_its_snapshot),
 		UNIT_TEST(a_cut_or_old_file_counts_as_far_as_it_goes),

@@ -2,6 +2,7 @@
 /* Judges each home by the state of its holders. */
 #include "controlplane/placement/balance/plan_homes.h"
 
+#include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/contract.h"
 #include "controlplane/placement/absence.h"
 #include "controlplane/placement/goals.h"
@@ -118,6 +119,25 @@ static struct partition_goal find_waiting_goal(const struct cluster *cluster,
 	return goal;
 }
 
+/* Whether the partition may lack replicas only because the nodes are starting together. Its owner
+ * then waits for the home by itself, and a detour would end that wait.
+ */
+static bool is_starting(const struct cluster *cluster, const struct plan_facts *facts,
+			uint32_t partition)
+{
+	const struct node_instance *instance = &cluster_entry(cluster, partition)->owner;
+	const struct member *owner = membership_find(cluster_members(cluster), instance->id);
+
+	if (!cluster_config_of(cluster)->snapshot || placement_goal(cluster, partition) ||
+	    facts->partitions[partition].now.members[facts->copies - 1] != PLAN_NOBODY)
+		return false;
+	if (!member_is_heard(owner) || owner->node.generation != instance->generation)
+		return true;
+	return member_stays(owner) &&
+	       cluster_now(cluster) <
+		       cluster_intent(cluster)->member_ms + 2 * (uint64_t)PLACEMENT_ARRIVAL_MS;
+}
+
 void plan_homes_bridge(const struct cluster *cluster, struct placement_draft *draft)
 {
 	const struct plan_facts *facts = &draft->facts;
@@ -140,6 +160,8 @@ void plan_homes_bridge(const struct cluster *cluster, struct placement_draft *dr
 
 		if (is_waiting)
 			draft->plan.goals[p] = find_waiting_goal(cluster, draft, p);
+		else if (presence == IS_AWAY && is_starting(cluster, facts, p))
+			draft->plan.goals[p] = (struct partition_goal){ 0 };
 		draft->plan.goals[p].is_detour =
 			presence == IS_AWAY || (presence == IS_HERE && is_held_up);
 	}

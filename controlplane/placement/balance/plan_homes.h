@@ -13,7 +13,8 @@
 void plan_homes_aim(const struct cluster *cluster, bool moves_owners, struct plan_facts *facts);
 
 /* Marks the goals of a finished plan that only bridge an absence. While a member is awaited, it
- * also takes back every new goal that the stop can do without.
+ * also takes back every new goal that the stop can do without. While the nodes are starting,
+ * it takes back the detours around those that are late.
  */
 void plan_homes_bridge(const struct cluster *cluster, struct placement_draft *draft);
 
