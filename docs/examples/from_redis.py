@@ -107,14 +107,16 @@ def ask(server: Any, section: str) -> dict[str, Any]:
 def find_primaries(source: Any) -> list[Any]:
     """Returns a client for each primary of the cluster, with the source's login and TLS."""
     pool = source.connection_pool
-    addresses = {(row[2][0].decode() if row[2][0] else pool.connection_kwargs["host"], row[2][1]) for row in source.execute_command("CLUSTER", "SLOTS")}
-    return [redis.Redis(connection_pool=redis.ConnectionPool(connection_class=pool.connection_class, **{**pool.connection_kwargs, "host": host, "port": port}))
-            for host, port in sorted(addresses)]
+    owners = {(row[2][0] or b"", row[2][1]) for row in source.execute_command("CLUSTER", "SLOTS")}
+    options = {**pool.connection_kwargs, "connection_class": pool.connection_class}
+    return [redis.Redis(connection_pool=redis.ConnectionPool(**{**options, "host": host.decode() or options["host"], "port": port}))
+            for host, port in sorted(owners)]
 
 
 def read_slots(primaries: list[Any]) -> list[bytes]:
     """Returns the epoch and the slots of each primary. A moving slot stands in brackets."""
-    return [line.split(maxsplit=6)[6] for server in primaries for line in server.execute_command("CLUSTER", "NODES").splitlines() if b"myself" in line]
+    lines = [line for server in primaries for line in server.execute_command("CLUSTER", "NODES").splitlines()]
+    return [line.split(maxsplit=6)[6] for line in lines if b"myself" in line]
 
 
 def copy_server(source: Any, target: Any, replaces: bool, counts: collections.Counter[str]) -> None:

@@ -178,16 +178,21 @@ test_owners_send_their_items_unless_they_cannot_be_reached() {
 	expect_numbered_items 3000 "$WORK/backup"
 }
 
+# has_records_size PARTITION REGEX
+has_records_size() {
+	in_net a curl -sS --cacert "$GODWIT_CA_FILE" -H "Authorization: Bearer $LOGIN_SECRET" -o "$WORK/page" \
+		"https://127.0.0.1:7781/v1/keys?values=1&after=$1.0.0.0" && grep -aq "records_size.:$2" "$WORK/page"
+}
+
 # A replica may take over while the owner still has its lease from the leader.
 test_an_owner_that_is_cut_off_sends_no_values() {
-	local page partition
+	local partition
 	production_form
 	numbered_items 3000 | item a import 2>"$WORK/output"
 	partition=$(ctl a -o json partitions | fields partition owner | awk '$2 == "a" { last = $1 } END { print last }')
-	page=(in_net a curl -sS --cacert "$GODWIT_CA_FILE" -H "Authorization: Bearer $LOGIN_SECRET" -o "$WORK/page" "https://127.0.0.1:7781/v1/keys?values=1&after=$partition.0.0.0")
-	wait_until 10 eval '"${page[@]}" && grep -aq "records_size.:[1-9]" "$WORK/page"'
+	wait_until 10 has_records_size "$partition" '[1-9]'
 	fault a data-both on
-	wait_until 10 eval '"${page[@]}" && grep -aq "records_size.:0" "$WORK/page"'
+	wait_until 10 has_records_size "$partition" 0
 }
 
 test_nodes_without_pages_of_values_are_backed_up_and_restored() {

@@ -113,10 +113,11 @@ static bool ask_node(struct redis_nodes *nodes, struct redis_link *link, struct 
 bool redis_nodes_look(struct redis_nodes *nodes, struct redis_slot slots[WIRE_SLOT_COUNT])
 {
 	const struct redis_slot of_single = { .owner = nodes->links, .is_assigned = true };
+	const struct redis_slot unknown = { 0 };
 	bool has_answer = !nodes->is_cluster;
 
 	for (uint32_t i = 0; i < WIRE_SLOT_COUNT; i++)
-		slots[i] = nodes->is_cluster ? (struct redis_slot){ 0 } : of_single;
+		slots[i] = nodes->is_cluster ? unknown : of_single;
 	for (uint32_t i = 0; nodes->is_cluster && i < nodes->count; i++)
 		has_answer |= ask_node(nodes, &nodes->links[i], slots);
 	return has_answer;
