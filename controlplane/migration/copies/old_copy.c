@@ -114,10 +114,13 @@ void old_copy_count(struct replica_manager *manager, struct replica *replica)
 					       ? (struct spare_bytes){ .kept = bytes }
 					       : (struct spare_bytes){ .old = bytes };
 
-	/* A kept copy counts until it is gone, so that an invitation waits for its memory. */
-	if (replica->counted.kept > 0 && replica_is(replica, MANAGER_DROPPING) && now.kept == 0) {
-		manager->room_due_ms = manager->now_ms + FREEING_MS;
-		return;
+	/* A dropped kept copy counts until its memory is free, so that an invitation waits for it. */
+	if (replica->counted.kept > 0 && now.kept == 0) {
+		if (replica_is(replica, MANAGER_DROPPING))
+			manager->room_due_ms = manager->now_ms + FREEING_MS;
+		if (!replica_is(replica, MANAGER_FOLLOWING) &&
+		    manager->now_ms < manager->room_due_ms)
+			return;
 	}
 	manager->spare.old += now.old - replica->counted.old;
 	manager->spare.kept += now.kept - replica->counted.kept;
