@@ -70,9 +70,9 @@ sees_partitions_of() {
 	[[ $(partitions_at "$1") =~ ^8\ $1\ [0-9]+\ owned$ ]]
 }
 
-# control_ticks NODE: hundredths of a second of CPU that its control thread has used.
+# control_ticks NODE: hundredths of a second of CPU that its control thread and its movers have used.
 control_ticks() {
-	sed 's/.*) //' "/proc/$(node_pid "$1")/task/$(node_pid "$1")/stat" | awk '{ print $12 + $13 }'
+	awk -v pid="$(node_pid "$1")" '$1 == pid || $2 == "(mover)" { sum += $14 + $15 } END { print sum }' "/proc/$(node_pid "$1")"/task/*/stat
 }
 
 # All 8 partitions are on their way from a to b, and give way to requests.
@@ -105,7 +105,7 @@ test_all_moves_of_a_node_share_a_budget_while_it_serves_requests() {
 	ticks=$(($(control_ticks a) - ticks))
 	are_held_back || fail "the moves went on at full speed: $(jobs_at a)"
 	# 1 % for the copies, the rest for gossip and for looking
-	[ $ticks -lt 40 ] || fail "the control thread used $ticks of 200 hundredths of a second"
+	[ $ticks -lt 40 ] || fail "the control thread and the movers used $ticks of 200 hundredths of a second"
 	kill $client
 	wait $client || code=$?
 	sed -i "/^$client\$/d" "$WORK/pids"
