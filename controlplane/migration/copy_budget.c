@@ -75,6 +75,15 @@ bool copy_budget_is_open(struct copy_budget *budget, uint64_t now_ms)
 	return is_open;
 }
 
+bool copy_budget_take_batch(struct copy_budget *budget, uint64_t now_ms)
+{
+	if (!copy_budget_is_open(budget, now_ms) ||
+	    (copy_budget_is_limited(budget) && budget->is_saving && budget->taken_ms == now_ms))
+		return false;
+	budget->taken_ms = now_ms;
+	return true;
+}
+
 uint64_t copy_budget_closed_ms(const struct copy_budget *budget, uint64_t now_ms)
 {
 	uint64_t open_at_ms = token_bucket_full_at_ms(&budget->cpu_us);

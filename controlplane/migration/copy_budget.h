@@ -24,6 +24,7 @@ struct copy_budget {
 	bool is_saving;           /* until the bucket is full */
 	struct copy_load charged; /* up to the latest charge */
 	uint64_t opened_ms;       /* when a batch could last be copied */
+	uint64_t taken_ms;        /* when one was last taken */
 	uint64_t asked_ms;        /* when a request was last known to have come */
 	bool is_serving;
 };
@@ -39,6 +40,11 @@ void copy_budget_charge(struct copy_budget *budget, const struct copy_load *load
 
 /* Whether a batch may be copied now; for all that ask in the same millisecond. */
 bool copy_budget_is_open(struct copy_budget *budget, uint64_t now_ms);
+
+/* The same for a batch that is charged only later, as a mover's is. While the share is used up, only
+ * the first one that asks in a millisecond may be copied.
+ */
+bool copy_budget_take_batch(struct copy_budget *budget, uint64_t now_ms);
 
 /* Milliseconds until a batch may be copied again, if nothing else is charged; 0 = it may now. */
 uint64_t copy_budget_closed_ms(const struct copy_budget *budget, uint64_t now_ms);

@@ -66,7 +66,10 @@ static const struct full_sync *choose_scan(struct migrator *migrator, bool is_pa
 		    (!chosen || sync->scanned_at <= chosen->scanned_at))
 			chosen = sync;
 	}
-	return chosen && has_budget(migrator, source_of(migrator, chosen)) ? chosen : NULL;
+	return chosen && (is_stopping(migrator, source_of(migrator, chosen)) ||
+			  copy_budget_take_batch(&migrator->budget, migrator_now(migrator)))
+		       ? chosen
+		       : NULL;
 }
 
 static void run_syncs(struct migrator *migrator)
