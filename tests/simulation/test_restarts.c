@@ -186,7 +186,7 @@ static void stop_and_be_awaited(struct sim *sim, uint32_t index)
 static void expect_repair(struct sim *sim, uint32_t ms)
 {
 	RUN_UNTIL(sim, ms, count_fewest_copies(sim) == sim->options.copies);
-	CU_ASSERT_FALSE(is_told(cluster_at(sim, any_running(sim)), "stopped", "is awaited"));
+	CU_ASSERT_EQUAL(placement_awaited(cluster_at(sim, any_running(sim))), 0);
 }
 
 /* ---- who is awaited ---- */

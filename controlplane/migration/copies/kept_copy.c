@@ -101,7 +101,9 @@ void kept_copy_want_room(struct replica_manager *manager)
 	manager->wants_room = manager->now_ms >= manager->room_due_ms;
 }
 
-/* A store is judged one reserve early, because dropping and compacting take time. */
+/* A store is judged one reserve early, because dropping and compacting take time. A cache without
+ * a free slab evicts for an item of a new size, however many free blocks it has.
+ */
 bool kept_copy_is_room_short(const struct dataplane *dataplane)
 {
 	const struct room_need nothing = { 0 };
@@ -109,7 +111,8 @@ bool kept_copy_is_room_short(const struct dataplane *dataplane)
 
 	dataplane_room(dataplane, DATAPLANE_ANY_PARTITION, &room);
 	if (room.evicts)
-		return room.free_bytes < (room.used_bytes + room.free_bytes) / EVICTION_SHARE;
+		return room.free_bytes <= room.loose_bytes ||
+		       room.free_bytes < (room.used_bytes + room.free_bytes) / EVICTION_SHARE;
 	if (room_take(&room, nothing, ROOM_FOR_WRITES) != ROOM_NO_LIMIT)
 		return true;
 	room.loose_bytes = 0;
@@ -121,7 +124,10 @@ bool kept_copy_is_room_short(const struct dataplane *dataplane)
  */
 void kept_copy_watch_room(struct replica_manager *manager)
 {
-	if (manager->spare.kept == 0 || manager->now_ms < manager->room_due_ms ||
+	const bool is_drained =
+		manager->role_count == 0 && node_is_stopping(gossip_self(manager->gossip));
+
+	if (manager->spare.kept == 0 || is_drained || manager->now_ms < manager->room_due_ms ||
 	    !kept_copy_is_room_short(manager->options.dataplane))
 		return;
 	for (uint32_t p = cluster_owners(manager->options.cluster)->partition_count; p-- > 0;) {
