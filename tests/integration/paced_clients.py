@@ -20,7 +20,8 @@ CLIENTS, KEYS, PAUSE_S = 8, 61, 0.02
 SIZES = (100, 400, 2000, 4000)
 
 
-def run_client(number: int, answers: list[int], is_over: threading.Event) -> None:
+def run_client(number: int, answers: list[int], is_over: threading.Event) -> list[bytes]:
+    """Returns the errors that the last reads got before their answers."""
     secrets, addresses = Path(sys.argv[1]), sys.argv[2:]
     link = Link(addresses[number % len(addresses)], ssl.create_default_context(cafile=secrets / "ca.pem"))
     assert link.ask("AUTH", "web", (secrets / "web.secret").read_text().strip()) == b"+OK\r\n"
@@ -38,10 +39,13 @@ def run_client(number: int, answers: list[int], is_over: threading.Event) -> Non
             reply = link.ask("GET", key)
             assert reply.startswith(b"-") or reply in possible[key], f"{key} is wrong"
         answers[number] += not reply.startswith(b"-")
+    errors, deadline = [], time.monotonic() + 60
     for key, values in possible.items():
-        reply = link.ask("GET", key)
-        assert not reply.startswith(b"-"), f"{key} cannot be read: {reply!r}"
+        while (reply := link.ask("GET", key)).startswith(b"-"):
+            assert time.monotonic() < deadline, f"{key} cannot be read: {reply!r}"
+            errors.append(reply)
         assert reply in values, f"{key} is lost"
+    return errors
 
 
 def main() -> None:
@@ -54,8 +58,8 @@ def main() -> None:
             print(total - printed, flush=True)
             printed = total
         is_over.set()
-        for client in clients:
-            client.result()
+        errors = [error for client in clients for error in client.result()]
+        assert not errors, f"no write is missing, but {len(errors)} of the last reads had to be repeated: {errors[0]!r}"
 
 
 if __name__ == "__main__":

@@ -65,7 +65,7 @@ expect_progress() {
 	measure 15
 	echo "# $RATE_BEFORE answers a second before, $RATE from 15 s after the fault; each second: $(xargs <"$WORK/rates")"
 	kill "$CLIENTS"
-	wait "$CLIENTS" || fail "the clients have missed a write: $(tail -n 1 "$WORK/clients.log")"
+	wait "$CLIENTS" || fail "the clients have failed: $(tail -n 1 "$WORK/clients.log")"
 	sed -i "/^$CLIENTS\$/d" "$WORK/pids"
 	[ $((100 * RATE)) -ge $((80 * RATE_BEFORE)) ] || fail "the rate has fallen from $RATE_BEFORE to $RATE"
 	check_sizes a
