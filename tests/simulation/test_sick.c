@@ -10,6 +10,7 @@
 #include "controlplane/recovery/contract.h"
 #include "dataplane/inspect/inspect_memory.h"
 #include "dataplane/replication/replication_state.h"
+#include "storage/shard_state.h"
 #include "tests/simulation/scenes.h"
 #include "tests/simulation/sick_node.h"
 
@@ -522,15 +523,29 @@ static uint32_t count_shelved(const struct sim *sim, uint32_t index)
 }
 
 /* Repairs the link, but holds all batches up. Returns the node that has gone on. */
-static uint32_t begin_new_copies(struct sim *sim)
+static uint32_t hold_new_copies_up(struct sim *sim)
 {
 	const uint32_t alone = break_link(sim);
 
 	sim_mend(sim);
 	sim_link_of(sim, alone, 1 - alone)->free_us = sim->now_us + 9 * SECOND_US;
 	sim_run_for(sim, 8 * SECOND_US, NULL);
+	return alone;
+}
+
+static uint32_t begin_new_copies(struct sim *sim)
+{
+	const uint32_t alone = hold_new_copies_up(sim);
+
 	CU_ASSERT(count_shelved(sim, 1 - alone) > 0);
 	return alone;
+}
+
+SCENE(a_node_that_evicts_shelves_nothing, .copies = 2, .layout = &pair)
+{
+	for (uint32_t i = 0; i < 2; i++)
+		sim->servers[i].node->dataplane.node.cores[0]->shard->policy = EVICTION_ON;
+	CU_ASSERT_EQUAL(count_shelved(sim, 1 - hold_new_copies_up(sim)), 0);
 }
 
 SCENE(an_old_copy_outlives_an_unfinished_new_one, .copies = 2, .layout = &pair)
@@ -731,6 +746,7 @@ int main(void)
 		UNIT_TEST(an_old_copy_outlives_the_end_that_went_on),
 		UNIT_TEST(an_old_copy_behind_a_broken_link_is_awaited),
 		UNIT_TEST(a_stop_saves_the_last_old_copy),
+		UNIT_TEST(a_node_that_evicts_shelves_nothing),
 		UNIT_TEST(an_old_copy_outlives_an_unfinished_new_one),
 		UNIT_TEST(an_old_copy_comes_back_without_a_majority),
 		UNIT_TEST(a_stop_saves_an_old_copy_from_its_shelf),

@@ -185,13 +185,18 @@ static bool fits_offer(const struct replica_manager *manager, const struct repli
 	return has_room_for(manager, replica->partition, use, subtract_need(need, freed));
 }
 
-/* A shelf frees the old copy's entries of the index. It must not make this node refuse writes. */
+/* A shelf frees the old copy's entries of the index. It must not make this node refuse writes. A
+ * node that evicts has no shelves, because their items would keep it from emptying their slabs.
+ */
 static bool fits_beside_old_copy(const struct replica_manager *manager,
 				 const struct replica *replica)
 {
 	const enum room_use use = find_use(manager, replica);
+	struct room room;
 
-	return fits_offer(manager, replica, use > ROOM_FOR_WRITES ? use : ROOM_FOR_WRITES,
+	dataplane_room(manager->options.dataplane, replica->partition, &room);
+	return !room.evicts &&
+	       fits_offer(manager, replica, use > ROOM_FOR_WRITES ? use : ROOM_FOR_WRITES,
 			  (struct room_need){ .entries = old_copy_room(manager, replica).entries });
 }
 
