@@ -275,7 +275,7 @@ static struct resp_reply add_float(const struct resp_word *words, struct resp_wo
 						 : too_many_fields();
 	if (error.kind != RESP_NOTHING)
 		return error;
-	/* The reply borrows the sum from the new value. */
+	/* The reply points to the field in the new hash, which outlives this call. */
 	unpack(fields, working->value);
 	return resp_string_or_null(value_of(fields, words[2]));
 }

@@ -297,7 +297,7 @@ static bool may_ask(const struct user *user, const struct wire_request_op *op)
 /* Returns the operation's name, such as "get", or NULL for an unknown opcode. */
 static const char *name_of_opcode(uint32_t opcode)
 {
-	if (opcode < WIRE_GET || opcode >= WIRE_OPCODE_COUNT)
+	if (!wire_opcode_is_known(opcode))
 		return NULL;
 	return core_counter_table.rows[COUNT_OP_GET + opcode - WIRE_GET].name + strlen("op_");
 }
