@@ -291,6 +291,30 @@ static void count_part(const struct shard *shard, struct large_read *read, struc
 	read->asked_ms = shard->now_ms;
 }
 
+static void note_part(struct shard *shard, const struct key_ref *key,
+		      const struct large_source *source, struct large_range range)
+{
+	struct large_read *read = range.size < source->size ? note(shard, key, source->item) : NULL;
+
+	if (read)
+		count_part(shard, read, range);
+}
+
+const uint8_t *large_read_lend(struct shard *shard, const struct key_ref *key,
+			       const struct large_source *source, struct large_range range)
+{
+	struct large_manifest manifest;
+	const uint8_t *bytes;
+
+	if (!source->item || !item_is_manifest(source->item))
+		return NULL;
+	manifest = large_manifest_of(source->item);
+	bytes = large_value_at(shard, shard_partition(shard, key->partition), &manifest, range);
+	if (bytes)
+		note_part(shard, key, source, range);
+	return bytes;
+}
+
 bool large_read_copy(struct shard *shard, const struct key_ref *key,
 		     const struct large_source *source, struct large_range range, uint8_t *bytes)
 {
@@ -309,9 +333,7 @@ bool large_read_copy(struct shard *shard, const struct key_ref *key,
 		memcpy(bytes, read->contents->bytes + range.offset, range.size);
 		return true;
 	}
-	read = range.size < source->size ? note(shard, key, item) : NULL;
-	if (read)
-		count_part(shard, read, range);
+	note_part(shard, key, source, range);
 	if (!item_is_manifest(item)) {
 		memcpy(bytes, item_value(item) + range.offset, range.size);
 		return true;

@@ -59,6 +59,12 @@ void large_read_offer(struct shard *shard, const struct key_ref *key, const stru
 bool large_read_copy(struct shard *shard, const struct key_ref *key,
 		     const struct large_source *source, struct large_range range, uint8_t *bytes);
 
+/* As large_read_copy(), but returns the bytes where they are stored, until the worker's next
+ * quiescent state. NULL: they are not within one part of the key's present value.
+ */
+const uint8_t *large_read_lend(struct shard *shard, const struct key_ref *key,
+			       const struct large_source *source, struct large_range range);
+
 /* --- For the shard --- */
 
 /* The value has been replaced or removed. Returns where its parts are to be put instead of being retired, all NULL so far; NULL: nobody

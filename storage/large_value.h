@@ -212,6 +212,10 @@ bool large_value_read(const struct shard *shard, const struct partition *partiti
 bool large_parts_find(const struct shard *shard, const struct partition *partition,
 		      const struct large_manifest *manifest, struct item **all);
 
+/* Returns where the bytes of 'range' are stored, or NULL if no single part has them all. */
+const uint8_t *large_value_at(const struct shard *shard, const struct partition *partition,
+			      const struct large_manifest *manifest, struct large_range range);
+
 /* As large_value_read(), from all the value's 'parts'; NULL is one that is missing. Any thread. */
 bool large_parts_copy(const struct large_manifest *manifest, struct item *const *parts,
 		      struct large_range range, uint8_t *bytes);

@@ -150,6 +150,12 @@ void partition_slot_prefetch(const struct partition *partition, uint32_t slot)
 	rte_prefetch0(partition_slot_at(partition, slot));
 }
 
+void partition_slot_prefetch_free(const struct partition *partition)
+{
+	if (partition->free_first != SLOT_NONE)
+		partition_slot_prefetch(partition, partition->free_first);
+}
+
 void partition_slot_link(struct partition *partition, const struct item *item, uint32_t locator)
 {
 	__atomic_store_n(partition_slot_at(partition, item->slot), locator << 1 | SLOT_USED,

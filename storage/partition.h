@@ -163,6 +163,8 @@ uint32_t partition_remove_spare_chunk(struct partition *partition);
 
 /* Fetches the word of 'slot' from memory, for a partition_slot_release() soon. */
 void partition_slot_prefetch(const struct partition *partition, uint32_t slot);
+/* Fetches the word of the slot that partition_slot_take() reuses next, if there is one. */
+void partition_slot_prefetch_free(const struct partition *partition);
 
 /* Lets the item's slot name its entry of the index: a new one, or one that has moved. */
 void partition_slot_link(struct partition *partition, const struct item *item, uint32_t locator);

@@ -13,8 +13,8 @@
 
 /* Datagrams per system call. */
 #define CLIENT_SOCKET_BURST 32u
-/* One call sends so many if they are segments. */
-#define CLIENT_SOCKET_SEND_MAX 128u
+/* One call sends so many if they are segments. At an MTU of 1,500 they fill three series. */
+#define CLIENT_SOCKET_SEND_MAX 160u
 /* Bytes of the largest UDP payload the client sends or takes in: a jumbo frame's, and some more. */
 #define CLIENT_DATAGRAM_SIZE_MAX 16384u
 

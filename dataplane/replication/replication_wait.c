@@ -13,6 +13,7 @@
 #include "dataplane/core/request_reply.h"
 #include "dataplane/replication/replication_send.h"
 #include "dataplane/transport/transport_long_datagram.h"
+#include "dataplane/transport/transport_lent_part.h"
 #include "dataplane/wire/wire_meta.h"
 #include "dataplane/wire/wire_opcode.h"
 #include "dataplane/wire/wire_part.h"
@@ -311,8 +312,9 @@ static uint64_t version_told(const struct copy_out *out, const uint8_t *answer, 
 	return version ? version : partition_version(out->feed.partition);
 }
 
-/* Returns whether the answer must wait for a new acknowledgement from the backup: if the lease is
- * over, an item has expired since the last one, or a write is reported as not executed.
+/* Returns whether the answer must wait until the backup acknowledges once more. That is so if the
+ * lease is over, if the item has expired since the last acknowledgement, or if the answer says that
+ * an earlier write was never executed.
  */
 static bool needs_fresh_ack(const struct core *core, const struct item *found,
 			    const struct copy_out *out, const uint8_t *answer)
@@ -583,8 +585,10 @@ struct copy_need replication_wait_need(struct core *core, struct request *reques
 	if (likely(need.streams == 0))
 		return need;
 	replication->noted = (struct copy_need){ 0 };
-	if (!request->has_dedup_slot &&
-	    (need.has_no_room || !may_hold_read(core, request, need.stream_slot))) {
+	if (request->has_dedup_slot)
+		return need;
+	lent_part_fill(core, request->mbuf);
+	if (need.has_no_room || !may_hold_read(core, request, need.stream_slot)) {
 		request->at = request->reply + put_off(core, request);
 		return (struct copy_need){ 0 };
 	}

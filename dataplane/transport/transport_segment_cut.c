@@ -6,6 +6,7 @@
 
 #include "dataplane/core/request_reply.h"
 #include "dataplane/crypto/siphash.h"
+#include "dataplane/transport/transport_lent_part.h"
 #include "dataplane/transport/transport_segment_gather.h"
 #include "dataplane/wire/wire_client_seal.h"
 
@@ -23,6 +24,9 @@ struct segment_cutter {
 	bool has_long_buffers;
 	uint32_t waiting_count;
 	struct rte_mbuf *waiting[2 * CORE_TX_MAX];
+	/* These answers to long requests wait for the end of the turn, to share a message. */
+	uint32_t receipt_count;
+	struct rte_mbuf *receipts[CORE_TX_MAX];
 };
 
 /* Holds the state of cutting the datagrams for one address and port into segments. */
@@ -47,8 +51,10 @@ struct segment_cutter *segment_cutter_create(void)
 
 void segment_cutter_destroy(struct segment_cutter *cutter)
 {
-	if (cutter)
-		rte_pktmbuf_free_bulk(cutter->waiting, cutter->waiting_count);
+	if (!cutter)
+		return;
+	rte_pktmbuf_free_bulk(cutter->waiting, cutter->waiting_count);
+	rte_pktmbuf_free_bulk(cutter->receipts, cutter->receipt_count);
 	free(cutter);
 }
 
@@ -153,25 +159,30 @@ static struct rte_mbuf *copy_for_port(struct core *core, const struct rte_mbuf *
 	return copy;
 }
 
-/* Queues a datagram that fits one frame. If it is in a long buffer, as the short answer to a long
- * request is, it is first copied to a buffer of the port.
+/* Returns a datagram that fits one frame in a buffer of the port, or NULL if there is none. The
+ * short answer to a long request is in a long buffer at first, which this frees.
  */
-static void emit_uncut(const struct series *series, struct rte_mbuf *mbuf)
+static struct rte_mbuf *move_to_port(struct core *core, struct rte_mbuf *mbuf)
 {
 	struct rte_mbuf *copy;
 
-	if (mbuf->pool == series->core->shared->pool) {
-		emit(series, mbuf);
-		return;
-	}
-	copy = copy_for_port(series->core, mbuf, mbuf->data_len);
+	if (mbuf->pool == core->shared->pool)
+		return mbuf;
+	copy = copy_for_port(core, mbuf, mbuf->data_len);
 	if (likely(copy)) {
 		core_set_frame(copy, mbuf->data_len);
 		copy->ol_flags = mbuf->ol_flags;
 		copy->tx_offload = mbuf->tx_offload;
-		emit(series, copy);
 	}
 	rte_pktmbuf_free(mbuf);
+	return copy;
+}
+
+static void emit_uncut(const struct series *series, struct rte_mbuf *mbuf)
+{
+	mbuf = move_to_port(series->core, mbuf);
+	if (likely(mbuf))
+		emit(series, mbuf);
 }
 
 static void close_segment(struct series *series)
@@ -219,6 +230,7 @@ static void cut(struct series *series, struct rte_mbuf *datagram)
 				      .size = size,
 				      .bytes = frame_of(datagram) + PACKET_HEADERS_SIZE };
 
+	lent_part_fill(series->core, datagram);
 	while (rest.size > 0 && open_segment(series, datagram))
 		series->at = wire_fragment_write(series->at, series->end, &rest);
 	rte_pktmbuf_free(datagram);
@@ -323,10 +335,36 @@ static void send_all(struct core *core, const struct segment_sink *sink, struct 
 		sink->transmit(core, sink->context);
 }
 
-void segment_cut_finish(struct core *core, const struct segment_sink *sink)
+static void send_waiting(struct core *core, const struct segment_sink *sink)
 {
 	send_all(core, sink, core->cutter->waiting, core->cutter->waiting_count);
 	core->cutter->waiting_count = 0;
+}
+
+/* Holds the frames back if all are short answers to long requests, such as the parts of an upload.
+ * Each message to a client would wake it.
+ */
+static bool hold_receipts(struct core *core, struct rte_mbuf **mbufs, uint32_t count)
+{
+	struct segment_cutter *cutter = core->cutter;
+
+	if (!cutter->has_long_buffers || cutter->receipt_count + count > RTE_DIM(cutter->receipts))
+		return false;
+	for (uint32_t i = 0; i < count; i++) {
+		if (mbufs[i]->pool == core->shared->pool || kind_of(mbufs[i]) != WIRE_REPLY ||
+		    mbufs[i]->data_len > core->shared->short_size_max)
+			return false;
+	}
+	for (uint32_t i = 0; i < count; i++)
+		cutter->receipts[cutter->receipt_count++] = move_to_port(core, mbufs[i]);
+	return true;
+}
+
+void segment_cut_finish(struct core *core, const struct segment_sink *sink)
+{
+	send_waiting(core, sink);
+	send_all(core, sink, core->cutter->receipts, core->cutter->receipt_count);
+	core->cutter->receipt_count = 0;
 	core->has_uncut = false;
 }
 
@@ -347,8 +385,9 @@ void segment_cut_frames(struct core *core, const struct segment_sink *sink)
 			others[count++] = core->tx[i];
 	}
 	core->tx_count = 0;
-	core->has_uncut = cutter->waiting_count > 0;
-	send_all(core, sink, others, count);
+	if (!hold_receipts(core, others, count))
+		send_all(core, sink, others, count);
+	core->has_uncut = cutter->waiting_count + cutter->receipt_count > 0;
 	if (is_full || cutter->waiting_count > RTE_DIM(cutter->waiting) - CORE_TX_MAX)
-		segment_cut_finish(core, sink);
+		send_waiting(core, sink);
 }

@@ -44,8 +44,8 @@ static inline bool segment_cut_is_needed(const struct core *core)
 	return false;
 }
 
-/* Empties core->tx into 'sink', cutting long datagrams into segments. Datagrams for other nodes may
- * be held until segment_cut_finish().
+/* Empties core->tx into 'sink', cutting long datagrams into segments. Datagrams for other nodes,
+ * and short answers to long requests, may be held until segment_cut_finish().
  */
 void segment_cut_frames(struct core *core, const struct segment_sink *sink);
 

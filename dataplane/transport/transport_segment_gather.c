@@ -7,6 +7,7 @@
 #include <sys/uio.h>
 
 #include "dataplane/net/port_datagram.h"
+#include "dataplane/transport/transport_lent_part.h"
 #include "dataplane/wire/wire_segment.h"
 #include "dataplane/wire/wire_udp_series.h"
 
@@ -26,7 +27,7 @@ struct message {
 	uint32_t left;
 	uint32_t count;
 	struct iovec pieces[FRAGMENTS_MAX][2];
-	uint8_t heads[FRAGMENTS_MAX][HEAD_SIZE_MAX];
+	uint8_t heads[FRAGMENTS_MAX][HEAD_SIZE_MAX + LENT_PART_AT];
 };
 
 static bool has_room(const struct message *message, uint32_t size)
@@ -38,7 +39,23 @@ static bool has_room(const struct message *message, uint32_t size)
 		       RTE_MIN(UDP_SERIES_SIZE_MAX, UDP_SERIES_PACKETS_MAX * message->segment_size);
 }
 
-static void add(struct message *message, struct wire_fragment rest, uint8_t sender)
+/* Lets the fragment's second piece point to the 'lent' bytes. What precedes those in the datagram
+ * is appended to the first piece.
+ */
+static void point_to_lent(struct iovec pieces[2], const struct wire_fragment *fragment,
+			  const uint8_t *lent)
+{
+	const uint32_t begin = RTE_MAX(fragment->offset, LENT_PART_AT);
+	const uint32_t own_size = RTE_MIN(begin - fragment->offset, fragment->size);
+
+	memcpy((uint8_t *)pieces[0].iov_base + pieces[0].iov_len, pieces[1].iov_base, own_size);
+	pieces[0].iov_len += own_size;
+	pieces[1] = (struct iovec){ (uint8_t *)lent + (begin - LENT_PART_AT),
+				    fragment->size - own_size };
+}
+
+static void add(struct message *message, struct wire_fragment rest, const uint8_t *lent,
+		uint8_t sender)
 {
 	for (; rest.offset < rest.total; rest.offset += rest.size, message->count++) {
 		uint8_t *head = message->heads[message->count], *at = head;
@@ -55,6 +72,8 @@ static void add(struct message *message, struct wire_fragment rest, uint8_t send
 		message->left -= rest.size;
 		pieces[0] = (struct iovec){ head, (size_t)(at - head) };
 		pieces[1] = (struct iovec){ (uint8_t *)rest.bytes + rest.offset, rest.size };
+		if (lent)
+			point_to_lent(pieces, &rest, lent);
 		message->size += (uint32_t)(at - head) + rest.size;
 	}
 }
@@ -77,7 +96,7 @@ uint32_t segment_gather_send(struct core *core, struct rte_mbuf *const *datagram
 
 		if (!has_room(&message, whole.total))
 			break;
-		add(&message, whole, (uint8_t)core->index);
+		add(&message, whole, lent_part_of(core, datagrams[taken]), (uint8_t)core->index);
 	}
 	if (message.size < SIZE_MIN ||
 	    !port_datagrams_send_series(core->shared->port->datagrams, datagrams[0],
