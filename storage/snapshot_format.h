@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The bytes of a snapshot. docs/reference/snapshots.md has them for readers of other programs, and the promise: later releases open what this one wrote. */
+/* The bytes of a snapshot. docs/internals/snapshots.md has them for readers of other programs, and the promise: later releases open what this one wrote. */
 #ifndef STORAGE_SNAPSHOT_FORMAT_H
 #define STORAGE_SNAPSHOT_FORMAT_H
 

@@ -6,7 +6,7 @@
  *     {"backup_items":1,"backup_check":402499125}
  *
  * So a reader of a pipe knows that an item is good before it stores it. The checksum covers what a line means, not how it is spelled.
- * docs/reference/snapshots.md defines it.
+ * docs/internals/snapshots.md defines it.
  */
 #ifndef CONTROLPLANE_CTL_BACKUP_FORMAT_H
 #define CONTROLPLANE_CTL_BACKUP_FORMAT_H
