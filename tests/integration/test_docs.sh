@@ -165,7 +165,8 @@ test_the_readme() {
 	wait_until 10 grep -qs 'eady to accept' "$WORK/redis.log"
 	start_playground
 	ln -s "$GODWITCTL" "$WORK/godwitctl"
-	run_page ../README.md
+	wait_until 10 grep -q redis:// "$WORK/playground.log"
+	PORT=$(sed -n 's,.*redis://.*:,,p' "$WORK/playground.log") run_page ../README.md
 	expect_equal "keys in the Redis that ran before" "$(in_net a redis-cli dbsize)" 0
 }
 
