@@ -68,7 +68,7 @@ bool dataplane_has_stream_leases(const struct dataplane *dp, uint32_t partition,
 	const struct replication *replication = copies_of(dp, partition);
 
 	return !replication || !__atomic_load_n(&core->has_backups, __ATOMIC_ACQUIRE) ||
-	       now_ms < monotonic_ms(dp, __atomic_load_n(&replication->writable_until_ms,
+	       now_ms < monotonic_ms(dp, __atomic_load_n(&replication->leased_until_ms,
 							 __ATOMIC_ACQUIRE));
 }
 

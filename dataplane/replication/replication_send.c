@@ -206,6 +206,7 @@ void replication_send_need(struct core *core, struct copy_out *out)
 	assert(is_open(out) && !out->is_needed);
 	replication->stream_slots[out->stream_slot].needed++;
 	__atomic_store_n(&replication->writable_until_ms, 0, __ATOMIC_RELEASE);
+	__atomic_store_n(&replication->leased_until_ms, 0, __ATOMIC_RELEASE);
 	__atomic_store_n(&replication->told[out->feed.name.partition], 0, __ATOMIC_RELEASE);
 	out->is_needed = out->feed.is_needed = true;
 	out->needed_turn = replication->turn;
@@ -503,20 +504,22 @@ static void note_refusals(struct core *core, const struct wire_copied *copied)
 	}
 }
 
-/* Recomputes 'writable_until_ms' after an acknowledgement. */
+/* Recomputes 'writable_until_ms' and 'leased_until_ms' after an acknowledgement. */
 static void renew_writable(struct replication *replication)
 {
 	uint64_t until_ms = UINT64_MAX;
+	bool is_full = false;
 
 	for (uint32_t i = 0; i < replication->stream_slot_count; i++) {
 		const struct stream_slot *stream_slot = &replication->stream_slots[i];
 
-		if (stream_slot->needed > 0 && (stream_slot->flags & WIRE_COPIED_FULL))
-			until_ms = 0;
-		else if (stream_slot->needed > 0)
-			until_ms = RTE_MIN(until_ms, lease_end_ms(replication, stream_slot));
+		if (stream_slot->needed == 0)
+			continue;
+		is_full |= stream_slot->flags & WIRE_COPIED_FULL;
+		until_ms = RTE_MIN(until_ms, lease_end_ms(replication, stream_slot));
 	}
-	__atomic_store_n(&replication->writable_until_ms, until_ms, __ATOMIC_RELEASE);
+	__atomic_store_n(&replication->writable_until_ms, is_full ? 0 : until_ms, __ATOMIC_RELEASE);
+	__atomic_store_n(&replication->leased_until_ms, until_ms, __ATOMIC_RELEASE);
 }
 
 void replication_send_acknowledge(struct core *core, struct rte_mbuf *mbuf,
