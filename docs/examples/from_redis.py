@@ -17,6 +17,7 @@ from typing import Any
 import redis  # type: ignore[import]
 
 BATCH = 100
+DATABASES = 16
 FIELDS_MAX = 1000
 
 
@@ -104,13 +105,17 @@ def ask(server: Any, section: str) -> dict[str, Any]:
         return {}
 
 
-def find_primaries(source: Any) -> list[Any]:
-    """Returns a client for each primary of the cluster, with the source's login and TLS."""
+def client_like(source: Any, **changes: Any) -> Any:
+    """Returns another client with the source's login and TLS."""
     pool = source.connection_pool
+    return redis.Redis(connection_pool=redis.ConnectionPool(connection_class=pool.connection_class, **{**pool.connection_kwargs, **changes}))
+
+
+def find_primaries(source: Any) -> list[Any]:
+    """Returns a client for each primary of the cluster."""
     owners = {(row[2][0] or b"", row[2][1]) for row in source.execute_command("CLUSTER", "SLOTS")}
-    options = {**pool.connection_kwargs, "connection_class": pool.connection_class}
-    return [redis.Redis(connection_pool=redis.ConnectionPool(**{**options, "host": host.decode() or options["host"], "port": port}))
-            for host, port in sorted(owners)]
+    first_host = source.connection_pool.connection_kwargs.get("host")
+    return [client_like(source, host=host.decode() or first_host, port=port) for host, port in sorted(owners)]
 
 
 def read_slots(primaries: list[Any]) -> list[bytes]:
@@ -119,10 +124,21 @@ def read_slots(primaries: list[Any]) -> list[bytes]:
     return [line.split(maxsplit=6)[6] for line in lines if b"myself" in line]
 
 
+def count_keys(source: Any) -> dict[int, int]:
+    """Returns the number of keys in each database. Godwit's INFO would count them all as database 0."""
+    if "godwit_version" not in ask(source, "server"):
+        return {int(name[2:]): row["keys"] for name, row in ask(source, "keyspace").items() if name[2:].isdigit()}
+    try:
+        return {number: client_like(source, db=number).dbsize() for number in range(DATABASES)}
+    except redis.ResponseError as error:
+        print(f"other databases may go unnoticed: {error}", file=sys.stderr)
+        return {}
+
+
 def copy_server(source: Any, target: Any, replaces: bool, counts: collections.Counter[str]) -> None:
-    for name, database in ask(source, "keyspace").items():
-        if name != f"db{source.connection_pool.connection_kwargs.get('db', 0)}" and "godwit_version" not in ask(source, "server"):
-            print(f"database {name[2:]} has {database['keys']} keys, which this run does not copy", file=sys.stderr)
+    for number, count in count_keys(source).items():
+        if count and number != int(source.connection_pool.connection_kwargs.get("db", 0)):
+            print(f"database {number} has {count} keys, which this run does not copy", file=sys.stderr)
     all_keys = source.scan_iter(count=BATCH)
     while keys := list(itertools.islice(all_keys, BATCH)):
         for key, result in copy(source, target, keys, replaces):

@@ -48,12 +48,12 @@ old.mset({key: os.urandom(9) for key in (b"", b"\xff\x01a", b"a\0 \r\n")} | {siz
 old.hset("hash", mapping={os.urandom(8): os.urandom(size) for size in range(999)} | {"": ""})
 old.expire("hash", 10 ** 8), old.set("brief", 1, px=600500)'
 	old -n 15 set "$(printf %0400d 1)" long >"$WORK/output"
-	expect_outcome 0 '1 keys changed: the long name.*is complete: 11 items copied' copy $OLD
+	expect_outcome 0 '01 .database 15.: changed.*1 keys changed: the long name.*is complete: 11 items copied' copy $OLD
 	with_python "$compare"
 	expect_equal "a long key" "$(cli -n 15 get "$(printf %0400d 1)")" long
 	expect_outcome 3 'this is Godwit' copy redis://127.0.0.1
 	old flushall >"$WORK/output"
-	expect_outcome 0 '^10 keys copied, 0 failed$' from_redis redis://127.0.0.1 $OLD
+	expect_outcome 0 '^database 15 has 1 keys, which this run does not copy.10 keys copied, 0 failed$' from_redis redis://127.0.0.1 $OLD
 	with_python "old, new = new, old$compare"
 }
 
@@ -154,6 +154,20 @@ test_a_secure_cluster_is_copied_into_a_secure_cluster() {
 	expect_outcome 0 'check has passed: 30 items' ctl a import --check --from $url "${LOGIN[@]}"
 	expect_outcome 0 'is complete: 30 items' ctl a import --from $url "${LOGIN[@]}"
 	expect_equal "items" "$(item b count)" 30
+}
+
+# As in a private network, the address of 7002 serves only the cluster's bus.
+test_a_cluster_is_reached_by_the_names_that_it_announces() {
+	net_create a
+	lone_node
+	start_redis_cluster 0 7001 7002 7003
+	printf 'set key%s v\n' {1..30} | cli -c -p 7001 >"$WORK/output"
+	cli -p 7002 config set bind '127.0.0.1 127.0.0.2' >"$WORK/output"
+	cli -p 7002 config set cluster-announce-hostname 127.0.0.2 >"$WORK/output"
+	wait_until 20 replies_with ,127.0.0.2 -p 7001 cluster nodes
+	in_net a nft 'add table ip wall; add chain ip wall in { type filter hook input priority 0; }'
+	in_net a nft 'add rule ip wall in ip daddr 127.0.0.1 tcp dport 7002 drop'
+	expect_outcome 0 'is complete: 30 items' copy redis://127.0.0.1:7001 --timeout 2s
 }
 
 # hold_cluster_copy REPLICAS PORT...: the copy has scanned 7001, and waits at 7002 until its messages about lists are read.

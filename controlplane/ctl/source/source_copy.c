@@ -89,16 +89,22 @@ static bool is_new(struct source *source, const struct source_item *found)
 	return !note || note->source != number_of(source->context, source);
 }
 
+static void note_change(struct copy *copy, const struct source_item *found, const char *change)
+{
+	source_count(copy->report.changes, change, 1);
+	name_key(copy, found, "changed: ", change);
+}
+
 static void note_changes(struct copy *copy, const struct source_item *found,
 			 const struct item_line *item)
 {
 	const struct resp_word stored = { item->key, (uint32_t)item->key_size };
 
 	if (item->key != found->item.key && resp_key_listed(stored).size < found->item.key_size)
-		source_count(copy->report.changes,
-			     "the long name works as before, but SCAN shows it shortened", 1);
+		note_change(copy, found,
+			    "the long name works as before, but SCAN shows it shortened");
 	if (item->expires_at_ms > copy->room.now_ms + GODWIT_TTL_MS_MAX)
-		source_count(copy->report.changes, "the time to live is cut to 136 years", 1);
+		note_change(copy, found, "the time to live is cut to 136 years");
 }
 
 static enum ctl_exit take_item(struct source *source, const struct source_item *found)

@@ -110,7 +110,7 @@ static bool shake_hands(struct source_stream *stream)
 		       "its certificate is for another host: give the URL a name that it has");
 }
 
-bool source_stream_open(struct source_stream *stream)
+static bool connect_to_host(struct source_stream *stream, const char *host)
 {
 	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
 	struct addrinfo *found;
@@ -118,15 +118,22 @@ bool source_stream_open(struct source_stream *stream)
 	int error;
 
 	snprintf(service, sizeof(service), "%u", stream->port);
-	error = getaddrinfo(stream->host, service, &hints, &found);
+	error = getaddrinfo(host, service, &hints, &found);
 	if (error != 0)
-		return source_stream_fail(stream, "cannot resolve the name: %s",
+		return source_stream_fail(stream, "cannot resolve %s: %s", host,
 					  gai_strerror(error));
 	for (const struct addrinfo *to = found; to && !stream->bio; to = to->ai_next)
 		stream->bio = connect_to(to, stream->access->timeout_ms);
 	freeaddrinfo(found);
-	if (!stream->bio)
-		return source_stream_fail(stream, "cannot connect: %s", find_reason());
+	return stream->bio || source_stream_fail(stream, "cannot connect: %s", find_reason());
+}
+
+/* A cluster in a private network announces names, because clients cannot reach its addresses. */
+bool source_stream_open(struct source_stream *stream)
+{
+	if (!connect_to_host(stream, stream->host) &&
+	    !(stream->name[0] && connect_to_host(stream, stream->name)))
+		return false;
 	stream->input = evbuffer_new();
 	stream->output = evbuffer_new();
 	if (!stream->input || !stream->output)
