@@ -14,9 +14,11 @@
 
 static void print_line(struct ctl *ctl, const char *format, va_list arguments)
 {
+	flockfile(ctl->err);
 	fputs("godwitctl: ", ctl->err);
 	printable_vprint(ctl->err, format, arguments);
 	fputc('\n', ctl->err);
+	funlockfile(ctl->err);
 }
 
 enum ctl_exit command_usage(struct ctl *ctl, const char *format, ...)

@@ -9,9 +9,9 @@
 
 #include "controlplane/ctl/cluster_link.h"
 #include "controlplane/ctl/ctl_export.h"
-#include "controlplane/ctl/ctl_import.h"
 #include "controlplane/ctl/json_path.h"
 #include "controlplane/ctl/output_file.h"
+#include "controlplane/ctl/restore_sections.h"
 #include "controlplane/util/utc_text.h"
 
 #define WRITE_SIZE (256u << 10)
@@ -133,9 +133,10 @@ static enum ctl_exit open_input(struct ctl *ctl, int argc, char **argv, int *fd)
 }
 
 /* CTL_NO: the input is not a complete backup. The items are added to 'room' unless it is NULL. */
-static enum ctl_exit verify(struct ctl *ctl, int fd, struct backup *backup, struct room_check *room)
+static enum ctl_exit verify(struct ctl *ctl, struct restore_sections *sections,
+			    struct backup *backup, struct room_check *room)
 {
-	struct item_reader *reader = item_reader_create(fd, command_unix_ms());
+	struct item_reader *reader = restore_sections_read(sections, 0);
 	enum item_reader_outcome outcome;
 	enum ctl_exit code = CTL_OK;
 	struct progress progress;
@@ -148,6 +149,7 @@ static enum ctl_exit verify(struct ctl *ctl, int fd, struct backup *backup, stru
 	       !transfer_is_interrupted()) {
 		if (room)
 			room_check_add(room, &item, 1);
+		restore_sections_note(sections, reader, backup);
 		progress_add(&progress, 1, item.value_size);
 	}
 	progress_clear(&progress);
@@ -164,13 +166,15 @@ static enum ctl_exit verify(struct ctl *ctl, int fd, struct backup *backup, stru
 
 static enum ctl_exit run_check(struct ctl *ctl, int argc, char **argv)
 {
+	struct restore_sections sections;
 	struct backup backup = { 0 };
 	int fd = -1;
 	enum ctl_exit code = open_input(ctl, argc, argv, &fd);
 
 	if (code != CTL_OK)
 		return code;
-	code = verify(ctl, fd, &backup, NULL);
+	restore_sections_init(&sections, fd, 1);
+	code = verify(ctl, &sections, &backup, NULL);
 	close(fd);
 	if (code == CTL_OK)
 		print_complete(ctl, &backup, ctl->out);
@@ -196,37 +200,28 @@ struct restore {
 	struct ctl *ctl;
 	struct cluster_link link;
 	int fd;
-	/* The backup begins at this offset, which is negative for a pipe. */
-	off_t start;
+	struct restore_sections sections;
 	bool overwrites;
 	/* This is 0 while it is not known. */
 	uint64_t item_count;
 	struct room_check room;
 };
 
-/* Reads the whole backup, and gives its items to a writer. */
-static enum ctl_exit run_pass(struct restore *restore, struct import_job *job, const char *verb)
+/* Reads the whole backup, and gives its items to writers. */
+static enum ctl_exit run_pass(struct restore *restore, struct write_job *job, const char *verb)
 {
-	struct ctl *ctl = restore->ctl;
 	enum ctl_exit code;
 
-	if (restore->start >= 0 && lseek(restore->fd, restore->start, SEEK_SET) < 0)
-		return command_fail(ctl, CTL_ERROR, "cannot read the backup: %s", strerror(errno));
-	job->reader = item_reader_create(restore->fd, command_unix_ms());
-	if (!job->reader)
-		return command_fail(ctl, CTL_ERROR, "out of memory");
-	job->writes.keeps_present = !restore->overwrites;
-	progress_init_logged(&job->writes.progress, ctl, verb, restore->item_count);
-	code = import_run(restore->link.transfer, job);
-	item_reader_destroy(job->reader);
-	progress_clear(&job->writes.progress);
+	job->keeps_present = !restore->overwrites;
+	progress_init_logged(&job->progress, restore->ctl, verb, restore->item_count);
+	code = restore_sections_run(&restore->sections, restore->link.transfer, job);
+	progress_clear(&job->progress);
 	return code;
 }
 
 static enum ctl_exit store_backup(struct restore *restore)
 {
-	struct backup backup = { 0 };
-	struct import_job job = { .backup = &backup };
+	struct write_job job = { 0 };
 	struct ctl *ctl = restore->ctl;
 	enum ctl_exit code;
 
@@ -242,16 +237,15 @@ static enum ctl_exit store_backup(struct restore *restore)
 		return command_fail(ctl, CTL_ERROR,
 				    "the restore has failed after %" PRIu64
 				    " items; remove the cause, and run it again",
-				    job.writes.progress.count);
-	print_restored(ctl, &job.writes);
+				    job.progress.count);
+	print_restored(ctl, &job);
 	return CTL_OK;
 }
 
 /* Counts the room anew, without what the cluster has already. That takes a request for each key. */
 static enum ctl_exit measure_growth(struct restore *restore)
 {
-	struct backup backup = { 0 };
-	struct import_job job = { .backup = &backup, .writes.room = &restore->room };
+	struct write_job job = { .room = &restore->room };
 
 	room_check_init(&restore->room, restore->link.watch.cluster);
 	return run_pass(restore, &job, "compared");
@@ -271,22 +265,36 @@ static bool has_items(const struct restore *restore)
 /* Verifies the backup, and makes sure that it fits. It writes no item. */
 static enum ctl_exit prepare(struct restore *restore, enum room_verdict *verdict)
 {
+	const bool is_pipe = restore_sections_is_pipe(&restore->sections);
 	struct backup whole = { 0 };
 	struct ctl *ctl = restore->ctl;
 
-	if (restore->start >= 0) {
+	if (!is_pipe) {
 		room_check_init(&restore->room, restore->link.watch.cluster);
-		if (verify(ctl, restore->fd, &whole, &restore->room) != CTL_OK)
+		if (verify(ctl, &restore->sections, &whole, &restore->room) != CTL_OK)
 			return CTL_ERROR;
 		restore->item_count = whole.items;
 		*verdict = room_check_glance(&restore->room, ctl);
 		if (*verdict != ROOM_LACKS)
 			return CTL_OK;
 	}
-	if ((restore->start < 0 || has_items(restore)) && measure_growth(restore) != CTL_OK)
+	if ((is_pipe || has_items(restore)) && measure_growth(restore) != CTL_OK)
 		return CTL_ERROR;
 	*verdict = room_check_judge(&restore->room, ctl, true);
 	return *verdict == ROOM_LACKS ? CTL_ERROR : CTL_OK;
+}
+
+/* A section keeps two workers busy: an owner and its replica. If a key stands twice in the file,
+ * --overwrite has to store the later line last.
+ */
+static uint32_t count_sections(const struct restore *restore)
+{
+	const json_t *nodes = json_value_at(restore->link.watch.nodes, "nodes");
+	uint32_t workers = 0;
+
+	for (size_t i = 0; i < json_array_size(nodes); i++)
+		workers += (uint32_t)json_integer_at(json_array_get(nodes, i), "workers");
+	return restore->overwrites ? 1 : (workers + 1) / 2;
 }
 
 /* A pipe cannot be read twice, so it is either prepared or stored. */
@@ -295,8 +303,9 @@ static enum ctl_exit restore_from(struct restore *restore, bool only_prepares)
 	enum room_verdict verdict = ROOM_SUFFICES;
 	struct ctl *ctl = restore->ctl;
 
-	restore->start = lseek(restore->fd, 0, SEEK_CUR);
-	if ((restore->start >= 0 || only_prepares) && prepare(restore, &verdict) != CTL_OK)
+	restore_sections_init(&restore->sections, restore->fd, count_sections(restore));
+	if ((!restore_sections_is_pipe(&restore->sections) || only_prepares) &&
+	    prepare(restore, &verdict) != CTL_OK)
 		return command_fail(ctl, CTL_ERROR, "nothing was restored");
 	if (verdict == ROOM_UNCHECKED)
 		command_fail(ctl, CTL_OK, "warning: " ROOM_TEXT_UNCHECKED);

@@ -32,8 +32,11 @@ static enum ctl_exit fail_to_read(struct ctl *ctl, const struct import_job *job)
 
 static enum item_reader_outcome read_item(struct import_job *job, struct item_line *item)
 {
-	return job->backup ? backup_read(job->backup, job->reader, item)
-			   : item_reader_next(job->reader, item);
+	if (!job->backup)
+		return item_reader_next(job->reader, item);
+	if (*job->has_failed || (job->last_item > 0 && job->backup->items == job->last_item))
+		return ITEM_READER_END;
+	return backup_read(job->backup, job->reader, item);
 }
 
 static enum ctl_exit import_lines(struct ctl *ctl, struct import_job *job,

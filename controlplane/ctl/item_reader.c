@@ -284,18 +284,22 @@ static bool says_none(const char *word)
 	       strcasecmp(word, "false") == 0 || strcasecmp(word, "never") == 0;
 }
 
-/* What an export has written needs no strtod(), which would take a fifth of the time of an import. */
-static bool take_digits(struct number *number)
+/* Takes digits that stand whole in the input, and end their member. So what an export has written
+ * needs no strtod(), which would take a fifth of the time of an import.
+ */
+static bool take_usual_number(struct text_input *input, uint64_t *value)
 {
-	uint64_t value = 0;
-	size_t size = 0;
+	const uint8_t *at = input->at;
+	uint64_t sum = 0;
 
-	for (; size < DBL_DIG && isdigit((uint8_t)number->word[size]); size++)
-		value = value * 10 + (uint64_t)(number->word[size] - '0');
-	if (size == 0 || number->word[size] != '\0')
+	if (input->end - at <= DBL_DIG)
 		return false;
-	number->value = (double)value;
-	number->is_given = true;
+	for (; at < input->at + DBL_DIG && *at >= '0' && *at <= '9'; at++)
+		sum = sum * 10 + (uint64_t)(*at - '0');
+	if (at == input->at || (*at != ',' && *at != '}'))
+		return false;
+	input->at = at;
+	*value = sum;
 	return true;
 }
 
@@ -303,12 +307,21 @@ static bool take_digits(struct number *number)
 static bool read_number(struct item_reader *reader, struct number *number)
 {
 	const char *word = number->word;
+	const uint8_t *start;
+	uint64_t value;
 	char *end;
 
+	json_scan_peek(&reader->scan);
+	start = reader->scan.input.at;
+	if (take_usual_number(&reader->scan.input, &value)) {
+		memcpy(number->word, start, DBL_DIG);
+		number->word[reader->scan.input.at - start] = '\0';
+		number->value = (double)value;
+		number->is_given = true;
+		return true;
+	}
 	if (!read_word(reader, number))
 		return false;
-	if (take_digits(number))
-		return true;
 	number->is_given = !says_none(word);
 	if (!number->is_given)
 		return true;
@@ -432,13 +445,15 @@ static bool skip_remark(struct item_reader *reader, const struct member *member,
 static bool read_backup(struct item_reader *reader, const struct member *member,
 			struct item_line *item)
 {
-	struct number number = { 0 };
+	char word[JSON_SCAN_WORD_SIZE];
 
+	if (take_usual_number(&reader->scan.input, &reader->backup[member->backup]))
+		return true;
 	if (!isdigit(json_scan_peek(&reader->scan)))
 		return skip_remark(reader, member, item);
-	json_scan_word(&reader->scan, number.word);
-	if (take_digits(&number))
-		reader->backup[member->backup] = (uint64_t)number.value;
+	json_scan_word(&reader->scan, word);
+	if (strlen(word) <= DBL_DIG && is_whole_number(word))
+		reader->backup[member->backup] = strtoull(word, NULL, 10);
 	return true;
 }
 
@@ -447,6 +462,7 @@ static bool read_backup(struct item_reader *reader, const struct member *member,
 static const struct member members[] = {
 	{ .name = "key", .read = read_bytes, .is_key = true },
 	{ .name = "value", .read = read_bytes },
+	{ .name = "backup_check", .read = read_backup, .backup = ITEM_BACKUP_CHECK },
 	{ .name = "expires_at_ms", .read = read_expiry },
 	{ .name = "ttl_ms", .read = read_ttl },
 	{ .name = "ttl_at_export_ms", .read = read_ttl_at_export },
@@ -458,7 +474,6 @@ static const struct member members[] = {
 	{ .name = "size", .read = skip_remark },
 	{ .name = "version", .read = skip_remark },
 	{ .name = "status", .read = skip_remark },
-	{ .name = "backup_check", .read = read_backup, .backup = ITEM_BACKUP_CHECK },
 	{ .name = "godwit_backup", .read = read_backup, .backup = ITEM_BACKUP_FORMAT },
 	{ .name = "backup_begun_ms", .read = read_backup, .backup = ITEM_BACKUP_BEGUN_MS },
 	{ .name = "backup_items", .read = read_backup, .backup = ITEM_BACKUP_ITEMS },
@@ -631,8 +646,11 @@ static bool is_mark(const struct item_reader *reader, const struct item_line *it
 static bool read_object(struct item_reader *reader, struct item_line *item)
 {
 	struct json_scan *scan = &reader->scan;
-	struct seen seen = { 0 };
+	struct seen seen;
 
+	/* Clearing the whole names would take a twentieth of the time for an item. */
+	memset(&seen, 0, offsetof(struct seen, like_time));
+	seen.like_time[0] = seen.like_flags[0] = '\0';
 	*item = (struct item_line){ 0 };
 	reader->ttl_at_export_ms = 0;
 	for (size_t i = 0; i < ITEM_BACKUP_MEMBERS; i++)

@@ -3,6 +3,7 @@
 #include "controlplane/ctl/progress.h"
 
 #include <inttypes.h>
+#include <pthread.h>
 #include <sys/param.h>
 #include <unistd.h>
 
@@ -37,7 +38,7 @@ void progress_clear(const struct progress *progress)
 		fputs("\033[K", progress->err);
 }
 
-void progress_show(struct progress *progress)
+static void print_count(struct progress *progress)
 {
 	char share[32] = "";
 
@@ -51,6 +52,22 @@ void progress_show(struct progress *progress)
 		progress->is_logged ? "\n" : "\033[K\r");
 	progress->due_ms =
 		command_steady_ms() + (progress->is_logged ? LOGGED_INTERVAL_MS : INTERVAL_MS);
+}
+
+void progress_show(struct progress *progress)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+	struct progress *whole = progress->whole;
+
+	if (!whole) {
+		print_count(progress);
+		return;
+	}
+	pthread_mutex_lock(&lock);
+	whole->step = whole->count += progress->count - progress->passed;
+	print_count(whole);
+	pthread_mutex_unlock(&lock);
+	progress->passed = progress->count;
 }
 
 void progress_add(struct progress *progress, uint64_t count, size_t value_size)

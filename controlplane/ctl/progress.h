@@ -14,6 +14,10 @@ struct progress {
 	bool is_watched;
 	bool is_logged;
 	uint64_t due_ms;
+	/* Unless this is NULL, showing adds the count there. Several threads may share a whole. */
+	struct progress *whole;
+	/* So much of the count has been added to the whole. */
+	uint64_t passed;
 };
 
 /* 'verb' is "exported" or "imported". Nothing is shown between items that are printed to a terminal. */

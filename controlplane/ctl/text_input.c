@@ -15,6 +15,7 @@ void text_input_init(struct text_input *input, int fd)
 	input->at = input->end = input->raw;
 	input->error = 0;
 	input->fd = fd;
+	input->offset = -1;
 	input->is_over = false;
 	input->encoding = TEXT_UNDECIDED;
 	input->raw_size = 0;
@@ -76,16 +77,20 @@ static void convert(struct text_input *input)
 static void read_more(struct text_input *input)
 {
 	struct pollfd ready = { .fd = input->fd, .events = POLLIN };
+	const size_t room = sizeof(input->raw) - input->raw_size;
+	uint8_t *to = input->raw + input->raw_size;
 	ssize_t got;
 
 	do {
-		got = read(input->fd, input->raw + input->raw_size,
-			   sizeof(input->raw) - input->raw_size);
+		got = input->offset < 0 ? read(input->fd, to, room)
+					: pread(input->fd, to, room, input->offset);
 	} while (got < 0 && errno == EAGAIN && poll(&ready, 1, -1) > 0);
 	input->error = got < 0 ? errno : 0;
 	input->is_over = got <= 0;
 	if (got > 0)
 		input->raw_size += (size_t)got;
+	if (got > 0 && input->offset >= 0)
+		input->offset += got;
 }
 
 bool text_input_fill(struct text_input *input)

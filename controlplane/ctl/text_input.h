@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #define TEXT_INPUT_READ_SIZE 65536u
 #define TEXT_INPUT_END (-1)
@@ -24,6 +25,8 @@ struct text_input {
 	int error; /* why the text has ended: an errno, or 0 at its real end */
 
 	int fd;
+	/* The next read is at this offset. It is negative at first, which means the descriptor's. */
+	off_t offset;
 	bool is_over;
 	enum text_encoding encoding;
 	size_t raw_size; /* read, and not ready yet */

@@ -73,12 +73,16 @@ struct transfer *transfer_open(struct ctl *ctl, enum ctl_exit *code)
 	return transfer;
 }
 
+void transfer_destroy(struct transfer *transfer)
+{
+	if (transfer)
+		godwit_close(transfer->client);
+	free(transfer);
+}
+
 void transfer_close(struct transfer *transfer)
 {
-	if (!transfer)
-		return;
-	godwit_close(transfer->client);
-	free(transfer);
+	transfer_destroy(transfer);
 	if (caught_signal)
 		raise(caught_signal);
 }
@@ -249,9 +253,11 @@ enum ctl_exit transfer_complain(const struct transfer *transfer, const char *whe
 
 	if (transfer->status == GODWIT_OK)
 		return command_fail(transfer->ctl, CTL_ERROR, "interrupted by a signal");
+	flockfile(err);
 	fprintf(err, "godwitctl: %s", where);
 	printable_write(key, key_size, "", err);
 	fprintf(err, ": %s%s\n", godwit_status_text(transfer->status),
 		advice_for(transfer->status, key_size));
+	funlockfile(err);
 	return CTL_ERROR;
 }

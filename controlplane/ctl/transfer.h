@@ -59,6 +59,9 @@ struct transfer {
 struct transfer *transfer_open(struct ctl *ctl, enum ctl_exit *code);
 void transfer_close(struct transfer *transfer);
 
+/* Closes one of several transfers. A signal then ends the process only when the last is closed. */
+void transfer_destroy(struct transfer *transfer);
+
 bool transfer_is_interrupted(void);
 
 /* Runs all operations, and repeats those that get no answer a few times. False: it has stopped at a failure, and some were not taken. */

@@ -163,6 +163,22 @@ test_a_full_store_of_one_copy_fits_into_other_partitions() {
 	expect_outcome 0 "complete: $(grep -c ^STORED "$WORK/replies") items stored" ctl a --server 10.77.0.1 restore "$WORK/backup"
 }
 
+# The file has two sections, unless it is an array. The last item is too large for the cluster.
+test_sections_of_a_file_are_stored_together() {
+	production_form
+	single 9 --set storage.value_size_max=2M
+	numbered_items 9000 | at 9 import 2>"$WORK/output"
+	at 9 backup "$WORK/backup" >"$WORK/output"
+	numbered_items 1000 | item a import 2>"$WORK/output"
+	expect_outcome 0 '8000 items stored, 1000 kept' item a restore - <"$WORK/backup"
+	cmp <(at 9 export 2>/dev/null | sort) <(item a export 2>/dev/null | sort)
+	sed '1s/^/[/; $!s/$/,/; $s/$/]/' "$WORK/backup" >"$WORK/array"
+	expect_outcome 0 ' 0 items stored, 9000 kept' item a restore "$WORK/array"
+	head -c 1100000 /dev/zero | at 9 set "$(tail -n 2 "$WORK/backup" | grep -o 'kept:[0-9]*')" - >"$WORK/output"
+	at 9 backup "$WORK/backup" >"$WORK/output"
+	expect_outcome 5 "line $(grep -n value_base64 "$WORK/backup" | cut -d: -f1): .*value_size_max.*restore has failed" item a restore "$WORK/backup"
+}
+
 count_gets() {
 	echo $(($(counter a op_get) + $(counter b op_get) + $(counter c op_get)))
 }
@@ -195,6 +211,38 @@ test_an_owner_that_is_cut_off_sends_no_values() {
 	wait_until 10 has_records_size "$partition" 0
 }
 
+test_owners_send_their_items_if_their_certificate_has_only_a_name() {
+	local node
+	production_form
+	numbered_items 3000 | item a import 2>"$WORK/output"
+	"$GODWITCTL" secure init "$WORK/secrets" localhost >"$WORK/output"
+	export GODWIT_ADMIN=localhost:7781
+	kill -HUP "$(node_pid a)" "$(node_pid b)" "$(node_pid c)"
+	for node in a b c; do
+		wait_until 10 ctl $node status >"$WORK/output" 2>&1
+	done
+	expect_outcome 0 'complete: 3000 items' ctl a --server 10.77.0.1 backup "$WORK/backup"
+	[ "$(count_gets)" -lt 1000 ] || fail "the backup has read $(count_gets) items one by one"
+}
+
+test_a_cluster_of_two_releases_is_backed_up_and_restored() {
+	local node
+	use_release 73f9f0b0
+	production_prepare
+	GODWITD=$OLD_GODWITD production_start a b c
+	wait_until 60 are_well a b c
+	numbered_items 9000 | item a import 2>"$WORK/output"
+	node_stop c
+	production_start c
+	wait_until 60 has_copies c 2
+	for node in a c; do
+		expect_outcome 0 'is complete' item $node backup "$WORK/backup"
+		expect_numbered_items 9000 "$WORK/backup"
+		item a flush >"$WORK/output" 2>&1
+		expect_outcome 0 'complete: 9000 items stored' item $node restore "$WORK/backup"
+	done
+}
+
 test_nodes_without_pages_of_values_are_backed_up_and_restored() {
 	use_release 73f9f0b0
 	GODWITD=$OLD_GODWITD backed_up_single 1000
@@ -214,6 +262,7 @@ test_a_full_store_takes_its_own_backup_again() {
 	expect_outcome 5 'memory is full' item a import <"$WORK/items"
 	item a backup "$WORK/backup" >"$WORK/output" 2>&1
 	count=$(grep -c '^{"key"' "$WORK/backup")
+	[ "$(count_gets)" -lt $((count / 3)) ] || fail "the backup has read $(count_gets) items one by one"
 	item a flush >"$WORK/output"
 	expect_outcome 0 "is complete: $count items stored" item a restore "$WORK/backup"
 	sleep 17 # the notice ends, and the reserves close
