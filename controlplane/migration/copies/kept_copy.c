@@ -17,6 +17,8 @@
 #define FAILURES_MAX 3u
 /* Eviction keeps up to this share of the memory free while partitions arrive. */
 #define EVICTION_SHARE 16u
+/* Kept copies give up this share of the memory at a time, however small the partitions are. */
+#define DROPPED_SHARE 64u
 
 static const struct partition *partition_of(const struct replica_manager *manager,
 					    const struct replica *replica)
@@ -119,26 +121,30 @@ bool kept_copy_is_room_short(const struct dataplane *dataplane)
 	return room_take(&room, nothing, ROOM_FOR_COPY) != ROOM_NO_LIMIT;
 }
 
-/* Owners invite to their lowest partitions first, so the highest one goes. Otherwise each copy that
+/* Owners invite to their lowest partitions first, so the highest ones go. Otherwise each copy that
  * arrives whole would push out the next one that could have caught up.
  */
 void kept_copy_watch_room(struct replica_manager *manager)
 {
 	const bool is_drained =
 		manager->role_count == 0 && node_is_stopping(gossip_self(manager->gossip));
+	uint32_t p = cluster_owners(manager->options.cluster)->partition_count;
+	uint64_t freed = 0;
+	struct room room;
 
 	if (manager->spare.kept == 0 || is_drained || manager->now_ms < manager->room_due_ms ||
 	    !kept_copy_is_room_short(manager->options.dataplane))
 		return;
-	for (uint32_t p = cluster_owners(manager->options.cluster)->partition_count; p-- > 0;) {
+	dataplane_room(manager->options.dataplane, DATAPLANE_ANY_PARTITION, &room);
+	while (p-- > 0 && freed <= (room.used_bytes + room.free_bytes) / DROPPED_SHARE) {
 		struct replica *replica = &manager->replica[p];
 
-		if (replica->counted.kept > 0 && replica_is(replica, MANAGER_IDLE) &&
-		    !replica->has_command) {
-			backup_drop(manager, replica);
-			manager_wake(manager, p);
-			return;
-		}
+		if (replica->kept.version == 0 || !replica_is(replica, MANAGER_IDLE) ||
+		    replica->has_command)
+			continue;
+		freed += replica->counted.kept;
+		backup_drop(manager, replica);
+		manager_wake(manager, p);
 	}
 }
 
