@@ -131,8 +131,9 @@ uint32_t placement_enter_plan(struct cluster *cluster, const struct table_plan *
 	entering->plan.number = (uint32_t)world_random_u64(cluster_world(cluster)) | 1;
 	entering->term = cluster_raft(cluster)->saved.term;
 	for (uint32_t p = 0; p < table->partition_count; p++) {
-		if (goals)
-			entering->goals[p] = goals[p];
+		/* A plan that is given up chooses no places, so the homes stay. */
+		entering->goals[p] =
+			goals ? goals[p] : (struct partition_goal){ .is_detour = true };
 		if (placement_is_new_goal(cluster, p, &entering->goals[p]))
 			partition_set_add(&entering->changed, p);
 	}

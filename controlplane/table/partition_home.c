@@ -34,7 +34,8 @@ struct partition_goal partition_home_after_entry(const struct cluster_table *tab
 	const bool has_goal = partition_goal_is_open(&table->goals[partition]);
 	const struct partition_goal *meant = has_goal ? &table->goals[partition] : &before;
 	const struct partition_goal *home = &table->homes[partition];
-	const bool is_moved_by_hand = !has_goal && after.nodes[0] != before.nodes[0] &&
+	const bool is_planned = meant->moves_owner && partition_goal_names(meant, after.nodes[0]);
+	const bool is_moved_by_hand = !is_planned && after.nodes[0] != before.nodes[0] &&
 				      partition_goal_names(&after, before.nodes[0]);
 
 	if (is_moved_by_hand || partition_goal_equals(home, &after))

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "controlplane/table/partition_home.h"
 #include "controlplane/table/table_message.h"
 #include "tests/unit/unit.h"
 
@@ -50,6 +51,23 @@ static void a_goal_never_takes_back_what_others_have_moved(void)
 	CU_ASSERT(partition_goal_is_open(&goal) && !goal.moves_owner);
 	partition_goal_follow(&goal, ENTRY(2, 3), 3);
 	CU_ASSERT_FALSE(partition_goal_is_open(&goal));
+}
+
+/* Node 3 becomes the replica for a move by hand, while the plan wants other places. */
+static void a_home_never_takes_back_what_others_have_moved(void)
+{
+	struct cluster_table *table = cluster_table_create(1);
+
+	table->entries[0] = *ENTRY(1, 3);
+	table->homes[0] = table->goals[0] = move_to(4, 2);
+	CU_ASSERT_EQUAL(partition_home_after_entry(table, 0, ENTRY(3, 1)).nodes[0], 0);
+	table->goals[0] = (struct partition_goal){ .nodes = { 1, 2 } };
+	CU_ASSERT_EQUAL(partition_home_after_entry(table, 0, ENTRY(3, 1)).nodes[0], 0);
+	/* A failover and a detour leave the home as it is. */
+	CU_ASSERT_EQUAL(partition_home_after_entry(table, 0, ENTRY(3, 0)).nodes[0], 4);
+	table->goals[0] = move_to(2, 3);
+	CU_ASSERT_EQUAL(partition_home_after_entry(table, 0, ENTRY(3, 1)).nodes[0], 4);
+	free(table);
 }
 
 static struct table_command largest_piece(void)
@@ -116,6 +134,7 @@ int main(void)
 	static const struct unit_test tests[] = {
 		UNIT_TEST(a_backup_that_stays_takes_over_first),
 		UNIT_TEST(a_goal_never_takes_back_what_others_have_moved),
+		UNIT_TEST(a_home_never_takes_back_what_others_have_moved),
 		UNIT_TEST(the_largest_piece_gets_through_an_entry_and_a_state),
 		UNIT_TEST(a_piece_that_makes_no_sense_is_refused),
 		{ 0 },
