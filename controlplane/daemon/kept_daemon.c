@@ -64,8 +64,9 @@ static int save_within(const struct kept_file_options *options, FILE *file, uint
 	result = kept_file_save(&limited, file);
 	if (result == 0)
 		log_info(cluster_log(options->cluster), "snapshot",
-			 "wrote its copies for the next start", "bytes=%" PRIu64 " ms=%" PRIu64,
-			 (uint64_t)ftello(file), cluster_now(options->cluster) - begun_ms);
+			 "wrote its copies for the next start",
+			 "bytes=%" PRIu64 " ms=%" PRIu64 " ms_max=%u", (uint64_t)ftello(file),
+			 cluster_now(options->cluster) - begun_ms, time_ms);
 	return result;
 }
 

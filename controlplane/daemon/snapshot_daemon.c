@@ -26,7 +26,7 @@
 /* Between two lines of the log about a load. */
 #define TELL_MS 2000u
 #define PAUSE_NS 200000
-/* A stop writes its copies for as long as cluster.handover_ms says, but may always take this long. */
+/* A stop writes its copies in what is left of cluster.handover_ms, but may always take this long. */
 #define KEPT_MS_MIN 10000u
 
 struct snapshot_daemon {
@@ -37,6 +37,8 @@ struct snapshot_daemon {
 	struct kept_file_options kept_options;
 	/* These partitions were loaded from FILE.kept. */
 	struct partition_set kept;
+	/* At this time the node had not been told to stop yet. */
+	uint64_t running_ms;
 	struct snapshot_restore *restore;
 	struct snapshot_scheduler *scheduler;
 	struct cluster *cluster;
@@ -281,6 +283,8 @@ static void tick(void *context)
 
 	if (!daemon->scheduler)
 		return;
+	if (!cluster_intent(daemon->cluster)->is_stopping)
+		daemon->running_ms = now_of(daemon);
 	report_left_out(daemon);
 	snapshot_scheduler_tick(daemon->scheduler);
 	tell_health(daemon);
@@ -433,6 +437,15 @@ static bool goes_on_saving(void *context, uint64_t bytes)
 	return true;
 }
 
+/* Whatever stops the node allows for one hand-over, and kills the process after that. */
+static uint32_t find_kept_ms(const struct snapshot_daemon *daemon)
+{
+	const uint64_t end_ms = daemon->running_ms + daemon->options.options->cluster_handover_ms;
+	const uint64_t now_ms = now_of(daemon);
+
+	return (uint32_t)(MAX(end_ms, now_ms + KEPT_MS_MIN) - now_ms);
+}
+
 bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves)
 {
 	bool is_ok;
@@ -445,7 +458,7 @@ bool snapshot_daemon_stop(struct snapshot_daemon *daemon, bool saves)
 	daemon->kept_options.goes_on = goes_on_saving;
 	if (saves && !snapshot_daemon_is_failing(daemon))
 		kept_daemon_save(&daemon->kept_options, snapshot_file_path(daemon->file),
-				 MAX(daemon->options.options->cluster_handover_ms, KEPT_MS_MIN));
+				 find_kept_ms(daemon));
 	snapshot_scheduler_destroy(daemon->scheduler);
 	daemon->scheduler = NULL;
 	return is_ok;

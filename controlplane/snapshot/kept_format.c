@@ -2,12 +2,15 @@
 /* Checks all of a section before any of its records is used. */
 #include "controlplane/snapshot/kept_format.h"
 
+/* The file is never synced, so a power cut can leave zeros in it. Such a file has to go as well. */
 bool kept_magic_read(FILE *file)
 {
+	static const char zeros[KEPT_MAGIC_SIZE];
 	char magic[KEPT_MAGIC_SIZE];
 	const size_t size = fread(magic, 1, sizeof(magic), file);
 
-	return !ferror(file) && memcmp(magic, KEPT_MAGIC, size) == 0;
+	return !ferror(file) &&
+	       (memcmp(magic, KEPT_MAGIC, size) == 0 || memcmp(magic, zeros, size) == 0);
 }
 
 static bool read_records(struct kept_section *section)

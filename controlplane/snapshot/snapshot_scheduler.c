@@ -145,6 +145,13 @@ static uint64_t now_of(const struct snapshot_scheduler *scheduler)
 	return world_now_ms(scheduler->options.world);
 }
 
+/* Returns the present time as the files are dated. */
+static uint64_t date_of(const struct snapshot_scheduler *scheduler)
+{
+	return world_unix_ms(scheduler->options.world) -
+	       (uint64_t)cluster_clock_offset_ms(scheduler->options.cluster);
+}
+
 /* ---- what the node has ---- */
 
 static uint64_t version_of(const struct snapshot_scheduler *scheduler, uint32_t partition)
@@ -749,12 +756,18 @@ static bool is_filed_by(const struct cluster *cluster, const struct member *give
 }
 
 /* Whether a partition that has come here is in the file of its home's owner. That is the giver
- * during a restart, and this node after its own.
+ * during a restart, and this node after its own. Its own file counts only until those items are due
+ * for a save. Otherwise each restart would begin the interval anew.
  */
-static bool is_filed_at_home(const struct cluster *cluster, uint32_t partition, uint64_t giver)
+static bool is_filed_at_home(const struct snapshot_scheduler *scheduler, uint32_t partition)
 {
-	return placement_home(cluster, partition).nodes[0] == giver ||
-	       recovery_offers_items(cluster, partition);
+	const struct snapshot_scheduler_options *options = &scheduler->options;
+	const uint64_t due_ms =
+		snapshot_restore_oldest_ms(options->restore) + (options->interval_ms ?: PLAN_MS);
+
+	return placement_home(options->cluster, partition).nodes[0] ==
+		       scheduler->givers[partition] ||
+	       (recovery_offers_items(options->cluster, partition) && date_of(scheduler) < due_ms);
 }
 
 /* Each save writes all partitions, so the moves of one plan share a save, and so do the restarts of
@@ -773,7 +786,7 @@ static bool may_await_plan(const struct snapshot_scheduler *scheduler)
 			continue;
 		if (!is_filed_by(cluster, membership_find(cluster_members(cluster), giver)))
 			return false;
-		is_restart = is_restart && is_filed_at_home(cluster, p, giver);
+		is_restart = is_restart && is_filed_at_home(scheduler, p);
 	}
 	return is_restart || placement_expects_moves(cluster);
 }
@@ -851,8 +864,7 @@ void snapshot_scheduler_stop(struct snapshot_scheduler *scheduler)
 void snapshot_scheduler_status(const struct snapshot_scheduler *scheduler,
 			       struct snapshot_status *status)
 {
-	uint64_t now_ms = world_unix_ms(scheduler->options.world) -
-			  (uint64_t)cluster_clock_offset_ms(scheduler->options.cluster);
+	uint64_t now_ms = date_of(scheduler);
 
 	*status = scheduler->status;
 	status->failure = status->error != 0 ? strerror(-status->error) : scheduler->watch.trouble;

@@ -154,11 +154,16 @@ test_a_cut_file_is_used_and_a_foreign_one_stays() {
 	store_sizes a
 	PLACES=$(places)
 	node_stop c
+	logged c 'wrote its copies.* ms_max=5[0-9][0-9][0-9][0-9][0-9]$' || fail "the file gets more time than the hand-over has left"
 	file=$(echo "$WORK"/c/*.kept)
 	expect_equal "the file's mode" "$(stat -c %a "$file")" 600
 	truncate -s $(($(stat -c %s "$file") / 2)) "$file"
 	return_with_all_items
 	logged c 'read the copies of its last stop partitions=[1-9]' && [ ! -e "$file" ] || fail "the file was not used up"
+	node_stop c
+	head -c 4096 /dev/zero >"$file"
+	return_with_all_items
+	[ ! -e "$file" ] || fail "what a power cut leaves of the file stays in the way"
 	echo "the operator's" >"$file"
 	node_stop c
 	logged c 'cannot write its copies.*File exists' || fail "the node does not say what is in its way"

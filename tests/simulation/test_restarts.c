@@ -258,6 +258,20 @@ RESTART_SCENE(a_wait_ends_with_a_removal, .copies = 2, .is_cache = true)
 	expect_repair(sim, REPAIR_MS);
 }
 
+/* The leader ends a plan by load in that way as soon as a member stops. */
+RESTART_SCENE(a_plan_that_is_given_up_leaves_the_homes, .copies = 2, .is_cache = true)
+{
+	struct cluster *leader;
+
+	stop_and_be_awaited(sim, 1);
+	leader = node_at(sim, find_leader(sim))->cluster;
+	RUN_UNTIL(sim, 1000, placement_may_plan(leader));
+	placement_enter_plan(leader, placement_plan(leader), NULL);
+	run_ms(sim, REPAIR_MS);
+	expect_wait(sim);
+	come_home(sim);
+}
+
 RESTART_SCENE(a_wait_ends_with_a_rebalance, .copies = 2, .is_cache = true)
 {
 	stop_and_be_awaited(sim, 1);
@@ -328,6 +342,31 @@ RESTART_SCENE(a_store_that_starts_waits_for_a_late_node, .copies = 2, .node_coun
 {
 	start_with_one_node_late(sim, 6000);
 	start_with_one_node_late(sim, 40000);
+}
+
+static uint64_t count_saves(const struct sim *sim, uint32_t index)
+{
+	struct snapshot_status status;
+
+	snapshot_scheduler_status(node_at(sim, index)->snapshots->scheduler, &status);
+	return status.saves;
+}
+
+/* The last save of an awaited node only carries its former partitions over, with their old items. */
+RESTART_SCENE(a_restart_does_not_put_off_the_next_save, .copies = 3)
+{
+	const uint32_t interval_ms = 40000;
+	const uint64_t due_us = sim->now_us + interval_ms * MS;
+
+	save_at(sim, 1);
+	sim->servers[1].disk->interval_ms = interval_ms;
+	stop(sim, 1);
+	run_ms(sim, interval_ms / 2);
+	come_home(sim);
+	run_ms(sim, REPAIR_MS);
+	CU_ASSERT_EQUAL(count_saves(sim, 1), 0);
+	run_ms(sim, (due_us - sim->now_us) / MS + 2 * (uint64_t)REPAIR_MS);
+	CU_ASSERT_EQUAL(count_saves(sim, 1), 1);
 }
 
 /* ---- kept copies ---- */
@@ -416,16 +455,32 @@ RESTART_SCENE(the_file_of_another_cluster_is_left_out, .copies = 2, .is_cache = 
 	CU_ASSERT(section.size > 0 && return_and_catch_up(sim) == 0);
 }
 
+static uint32_t count_drops(const struct sim *sim, uint32_t index)
+{
+	uint32_t count = 0;
+
+	for (uint32_t p = 0; p < PARTITIONS; p++)
+		count += dataplane_drops(&node_at(sim, index)->dataplane.dataplane, p);
+	return count;
+}
+
 /* Node 1 gets no invitation without its data network, so it keeps what it has loaded. */
 RESTART_SCENE(kept_copies_give_way_when_room_is_short, .copies = 2, .is_filling = true)
 {
+	uint32_t drops;
+
 	stop(sim, 1);
 	sim->servers[1].defects = SIM_DEFECT_DATA | SIM_DEFECT_LINK;
 	sim_restart_node(sim, 1);
 	run_ms(sim, 15000);
 	CU_ASSERT(find_filled(sim, 1) != 0);
 	sim_squeeze(sim, 1, 0);
-	RUN_UNTIL(sim, 1000, find_filled(sim, 1) == 0);
+	RUN_UNTIL(sim, 100, find_filled(sim, 1) == 0);
+	/* A recovery may fill such a partition next, so it must not be dropped a second time. */
+	run_ms(sim, 50);
+	drops = count_drops(sim, 1);
+	run_ms(sim, 1000);
+	CU_ASSERT_EQUAL(count_drops(sim, 1), drops);
 	sim_relieve(sim, 1);
 	sim_repair(sim);
 	come_home(sim);
@@ -455,6 +510,7 @@ int main(void)
 		UNIT_TEST(a_node_that_leaves_is_not_awaited),
 		UNIT_TEST(a_wait_ends_with_its_time),
 		UNIT_TEST(a_wait_ends_with_a_removal),
+		UNIT_TEST(a_plan_that_is_given_up_leaves_the_homes),
 		UNIT_TEST(a_wait_ends_with_a_rebalance),
 		UNIT_TEST(a_wait_ends_with_a_second_stop),
 		UNIT_TEST(a_wait_ends_with_the_crash_of_the_leader),
@@ -462,6 +518,7 @@ int main(void)
 		UNIT_TEST(a_cold_start_sends_no_copy_to_a_third_node),
 		UNIT_TEST(a_cache_that_starts_waits_for_a_late_node),
 		UNIT_TEST(a_store_that_starts_waits_for_a_late_node),
+		UNIT_TEST(a_restart_does_not_put_off_the_next_save),
 		UNIT_TEST(a_node_that_was_not_awaited_catches_up_from_its_file),
 		UNIT_TEST(a_node_that_has_crashed_catches_up_from_its_snapshot),
 		UNIT_TEST(a_cut_or_old_file_counts_as_far_as_it_goes),
