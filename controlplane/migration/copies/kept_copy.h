@@ -47,7 +47,7 @@ void kept_copy_want_room(struct replica_manager *manager);
 /* Whether the node is so full that it may soon refuse a write, or evict. */
 bool kept_copy_is_room_short(const struct dataplane *dataplane);
 
-/* Drops one kept copy if the node's other copies may need its room. Call it once in each run. */
+/* Drops kept copies if the node's other copies may need their room. Call it once in each run. */
 void kept_copy_watch_room(struct replica_manager *manager);
 
 /* Returns a version that no item of the idle partition exceeds. */
