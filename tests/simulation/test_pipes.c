@@ -206,6 +206,20 @@ QUIET_SCENE(a_kept_copy_gives_its_room_to_another_partition, THREE_NODES, .is_fi
 	expect_values(sim, 1);
 }
 
+QUIET_SCENE(a_long_list_is_no_standstill, THREE_NODES)
+{
+	const uint64_t begun_us = sim->now_us;
+
+	fill(sim);
+	load_copy(sim, 1, P, KEYS, 0);
+	migrator_at(sim, 0)->options.migration.bytes_per_s = KEYS / 45;
+	CU_ASSERT_EQUAL(import(sim, 1, P), 0);
+	run_to_rest(sim);
+	expect_owner(sim, 1, 2);
+	CU_ASSERT((sim->now_us - begun_us) / MS >
+		  migrator_at(sim, 1)->options.migration.prepare_ms_max);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -218,6 +232,7 @@ int main(void)
 		UNIT_TEST(a_recovery_serves_no_kept_copy),
 		UNIT_TEST(a_kept_copy_goes_when_nobody_asks_for_it),
 		UNIT_TEST(a_kept_copy_gives_its_room_to_another_partition),
+		UNIT_TEST(a_long_list_is_no_standstill),
 		{ NULL, NULL },
 	};
 

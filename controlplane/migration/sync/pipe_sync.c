@@ -77,6 +77,15 @@ struct pipe *pipe_sync_accept(struct full_syncs *all, uint64_t sender,
 	return end->pipe;
 }
 
+/* A target answers whenever it has advanced, also if it gets no items, as in a catch-up's lists. */
+static void watch_target(struct full_sync *sync, const struct pipe_report *report)
+{
+	if (report->bytes_out != end_of(sync)->seen.bytes_out)
+		sync->waiting_ms = world_now_ms(sync->all->world);
+	if (report->reason == MIGRATION_OUT_OF_MEMORY)
+		full_sync_fail(sync, report->reason);
+}
+
 /* ---- the source ---- */
 
 static void note_applied(struct full_sync *sync)
@@ -187,8 +196,8 @@ static enum migration_pace poll_piped(struct full_sync *sync, struct sync_turn t
 	report = pipe_read_report(end->pipe);
 	if (sync->state == FULL_SYNC_RUNNING && sync->is_source)
 		watch_source(sync, &report);
-	else if (sync->state == FULL_SYNC_RUNNING && report.reason == MIGRATION_OUT_OF_MEMORY)
-		full_sync_fail(sync, report.reason);
+	else if (sync->state == FULL_SYNC_RUNNING)
+		watch_target(sync, &report);
 	count_report(sync, &report);
 	if (sync->state == FULL_SYNC_ENDING)
 		return pipe_end(end->pipe) ? MIGRATION_RESTS : MIGRATION_WAITS;
