@@ -261,6 +261,9 @@ static bool verify(struct core *core, struct partition *partition,
 	    replication_apply_takes(core->replication->apply, command->partition))
 		return false;
 	replication_apply_stop(core->replication->apply, command->partition);
+	/* The items that a catch-up has kept are not in the copy's version yet. */
+	if (partition_is_merging(partition))
+		partition_note_version(partition, command->version);
 	shard_end_merging(core->shard, partition);
 	command->is_ok = command->is_done && stats->items == command->items &&
 			 stats->digest == command->digest;

@@ -428,6 +428,20 @@ static void a_second_scan_brings_the_writes_that_a_list_has_missed(void)
 	}
 }
 
+/* A cold move has no stream, whose check would bring the version. */
+static void a_verified_copy_has_the_version_of_its_kept_items(void)
+{
+	struct partition_command command = { .kind = PARTITION_VERIFY, .partition = P };
+
+	set_up_equal_sides();
+	begin_sync(P);
+	run_to_end();
+	command.version = partition_version(partition_at(&source, P));
+	unit_node_command(&target.data.node, &command);
+	CU_ASSERT_EQUAL(partition_version(partition_at(&target, P)), command.version);
+	finish();
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -451,6 +465,7 @@ int main(void)
 		UNIT_TEST(writes_and_a_flush_may_come_at_any_step_of_a_catch_up),
 		UNIT_TEST(no_lacking_item_overtakes_a_flush),
 		UNIT_TEST(a_second_scan_brings_the_writes_that_a_list_has_missed),
+		UNIT_TEST(a_verified_copy_has_the_version_of_its_kept_items),
 		{ NULL, NULL },
 	};
 
