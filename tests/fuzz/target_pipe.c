@@ -57,13 +57,16 @@ static struct pipe *create_end(uint8_t flags)
 						  .catches_up = flags & END_CATCHES_UP,
 						  .kept_version = partition_version(partition),
 						  .table_size = catch_up_table_size(partition) };
+	struct pipe *target;
 
 	if (flags & END_IS_SOURCE) {
 		partition_begin_export(partition, &export, 0);
 		return pipe_source_create(&options);
 	}
 	partition_begin_merging(partition);
-	return pipe_target_create(&options);
+	target = pipe_target_create(&options);
+	FUZZ_CHECK(target && pipe_target_equip(target));
+	return target;
 }
 
 static void send_piece(struct pipe_wire *peer, struct fuzz_reader *reader)
@@ -87,7 +90,7 @@ static void feed(struct pipe *pipe, struct fuzz_reader *reader)
 				  .is_opener = true };
 
 	pipe->report.frames_sent = 1;
-	pipe_give_orders(pipe, &(struct pipe_orders){ .slice_max = UINT64_MAX });
+	pipe_give_orders(pipe, &(struct pipe_orders){ .slice_max = UINT64_MAX, .scan_count = 1 });
 	for (uint32_t i = 0; i < PIECE_COUNT_MAX && fuzz_left(reader) > 0; i++) {
 		send_piece(&peer, reader);
 		for (uint32_t step = 0; step < STEPS_PER_PIECE; step++) {

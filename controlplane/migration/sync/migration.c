@@ -66,7 +66,7 @@ void migration_options_default(struct migration_options *options)
 		.bytes_per_s = 0,
 		.cpu_permille = 0,
 		.batch_size = MIGRATION_BATCH_SIZE,
-		.table_size_max = UINT64_MAX,
+		.targets_size_max = UINT64_MAX,
 		.window = 8,
 		.silence_ms_max = 10000,
 		.attempts_max = 5,

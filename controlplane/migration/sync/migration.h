@@ -60,8 +60,8 @@ struct migration_options {
 	uint32_t cpu_permille; /* of one CPU, for all copying while there are requests; 0 = no limit */
 	uint32_t batch_size;  /* bytes of records in a batch */
 	uint32_t window;      /* batches; 1..MIGRATION_WINDOW_MAX */
-	/* The tables of all catch-ups take so many bytes at most. */
-	uint64_t table_size_max;
+	/* The buffers and tables of all pipes to this node take so many bytes at most. */
+	uint64_t targets_size_max;
 	uint32_t silence_ms_max; /* silence after which an undecided attempt is given up */
 	uint32_t attempts_max;
 	uint32_t prepare_ms_max;   /* how long a target waits while its move makes no progress */

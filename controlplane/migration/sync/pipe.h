@@ -40,7 +40,7 @@ struct pipe_orders {
 	/* The pipe may copy so many batches, or do as much other work, since its beginning. */
 	uint64_t slice_max;
 	uint64_t bytes_per_s;
-	/* The source's worker has begun so many exports. */
+	/* The source's worker has begun so many exports. A target waits while it is 0. */
 	uint32_t scan_count;
 	/* Batches do not wait for the idle time of the target's worker. */
 	bool is_pressing;

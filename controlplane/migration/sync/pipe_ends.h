@@ -13,6 +13,10 @@
  * An ACK says how many frames the target has dealt with, and a HAVE counts as that of its LIST. TCP
  * orders and repeats, so the window only bounds what waits in the kernels. A target that advances
  * repeats its ACK, so that neither a slow link nor a long comparison looks like silence.
+ *
+ * The ticket counts as the first frame. A target has dealt with it when it has got its memory, and
+ * has indexed its kept copy. Until then the source sends nothing, because the kernel ends a
+ * connection whose bytes are not read.
  */
 #ifndef CONTROLPLANE_MIGRATION_SYNC_PIPE_ENDS_H
 #define CONTROLPLANE_MIGRATION_SYNC_PIPE_ENDS_H
@@ -27,6 +31,8 @@
 /* A batch has room for a group of the largest records beyond its size. */
 #define PIPE_BATCH_SIZE_MAX (MIGRATION_BATCH_SIZE + SYNC_SCAN_GROUP * SYNC_RECORD_SIZE_MAX)
 #define PIPE_RECORD_COUNT_MAX (SYNC_SCAN_SLOTS + 4 * SYNC_SCAN_GROUP)
+/* A target uses about so many bytes of its buffers. Items of under 80 bytes take more. */
+#define PIPE_TARGET_SIZE (UINT64_C(6) * MIGRATION_BATCH_SIZE)
 
 static_assert(CATCH_UP_LIST_SIZE_MAX <= PIPE_BATCH_SIZE_MAX, "a list fits the buffer of a batch");
 
@@ -47,6 +53,10 @@ struct pipe_end_options {
 /* Both return NULL without memory. The worker has begun an export, or a copy that merges. */
 struct pipe *pipe_source_create(const struct pipe_end_options *options);
 struct pipe *pipe_target_create(const struct pipe_end_options *options);
+/* Gives a target its buffers and its table, before its orders let it begin. Returns false without
+ * memory.
+ */
+bool pipe_target_equip(struct pipe *pipe);
 
 /* Returns a writer for the records of the BATCH in that frame. */
 static inline struct sync_batch_writer pipe_batch_writer(uint8_t *frame)

@@ -41,14 +41,16 @@ static struct pipe_end_options options_of(const struct full_sync *sync)
 
 /* ---- the target ---- */
 
-static uint64_t find_table_size(const struct full_sync *sync)
+/* Whether the target fits the memory beside all earlier ones. So they begin in their order. */
+static bool has_room(const struct full_sync *sync)
 {
-	const uint64_t wanted = catch_up_table_size(partition_of(sync));
-	uint64_t left = sync->all->options->table_size_max;
+	uint64_t size = 0;
 
-	for (const struct full_sync *other = sync->all->first; other; other = other->next)
-		left -= other->way == SYNC_BY_CATCH_UP ? end_of(other)->table_size : 0;
-	return MIN(wanted, left);
+	for (const struct full_sync *at = sync; at; at = at->next) {
+		if (!at->is_source && at->way != SYNC_BY_WINDOW && at->state != FULL_SYNC_ENDING)
+			size += PIPE_TARGET_SIZE + end_of(at)->table_size;
+	}
+	return size <= sync->all->options->targets_size_max;
 }
 
 static bool begin_piped(struct full_sync *sync)
@@ -58,7 +60,9 @@ static bool begin_piped(struct full_sync *sync)
 	if (sync->is_source)
 		return true;
 	if (sync->way == SYNC_BY_CATCH_UP)
-		end_of(sync)->table_size = find_table_size(sync);
+		end_of(sync)->table_size =
+			MIN(catch_up_table_size(partition_of(sync)),
+			    sync->all->options->targets_size_max - PIPE_TARGET_SIZE);
 	options = options_of(sync);
 	end_of(sync)->pipe = pipe_target_create(&options);
 	return end_of(sync)->pipe != NULL;
@@ -80,7 +84,15 @@ struct pipe *pipe_sync_accept(struct full_syncs *all, uint64_t sender,
 /* A target answers whenever it has advanced, also if it gets no items, as in a catch-up's lists. */
 static void watch_target(struct full_sync *sync, const struct pipe_report *report)
 {
-	if (report->bytes_out != end_of(sync)->seen.bytes_out)
+	struct pipe_sync *end = end_of(sync);
+
+	if (end->orders.scan_count == 0 && has_room(sync)) {
+		if (pipe_target_equip(end->pipe))
+			end->orders.scan_count = 1;
+		else
+			full_sync_fail(sync, MIGRATION_AT_CAPACITY);
+	}
+	if (report->bytes_out != end->seen.bytes_out)
 		sync->waiting_ms = world_now_ms(sync->all->world);
 	if (report->reason == MIGRATION_OUT_OF_MEMORY)
 		full_sync_fail(sync, report->reason);

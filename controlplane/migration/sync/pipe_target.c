@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The target of a pipe opens each batch where it has arrived, and gives its records to the worker. */
+#include <stdlib.h>
+
 #include "controlplane/migration/sync/command_submit.h"
 #include "controlplane/migration/sync/pipe_ends.h"
 #include "dataplane/wire/wire_codec.h"
@@ -9,7 +11,13 @@
 /* A target that advances says so after this time at the latest. */
 #define PROGRESS_MS 250u
 
-enum target_phase { PHASE_INDEXING, PHASE_COMPARING, PHASE_FORGETTING, PHASE_MERGING };
+enum target_phase {
+	PHASE_WAITING,
+	PHASE_INDEXING,
+	PHASE_COMPARING,
+	PHASE_FORGETTING,
+	PHASE_MERGING,
+};
 
 struct target_buffer {
 	struct partition_command command;
@@ -22,6 +30,7 @@ struct pipe_target {
 	struct pipe_end_options options;
 	enum target_phase phase;
 	struct catch_up_copy catch_up;
+	struct target_buffer *buffers;
 	/* So many commands were made, given to the worker, and finished by it. */
 	uint64_t made;
 	uint64_t submitted;
@@ -36,7 +45,6 @@ struct pipe_target {
 	uint64_t told_progress;
 
 	uint8_t answer[PIPE_OVERHEAD + CATCH_UP_ANSWER_SIZE_MAX];
-	struct target_buffer buffers[BUFFER_COUNT];
 };
 
 static struct target_buffer *buffer_of(struct pipe_target *target, uint64_t command)
@@ -93,8 +101,11 @@ static bool collect_commands(struct pipe *pipe)
 
 /* ---- answers ---- */
 
+/* A target waits only for earlier ones, which advance or are ended. */
 static uint64_t measure_progress(const struct pipe_target *target)
 {
+	if (target->phase == PHASE_WAITING)
+		return target->pipe.now_ms;
 	return target->pipe.wire.bytes_in + target->pipe.report.slice_count + target->finished;
 }
 
@@ -174,6 +185,15 @@ static bool take_frame(struct pipe_target *target, const struct pipe_frame *fram
 
 /* ---- phases: each function returns whether it has advanced ---- */
 
+static bool end_waiting(struct pipe_target *target)
+{
+	if (target->pipe.orders.scan_count == 0)
+		return false;
+	target->phase = target->options.catches_up ? PHASE_INDEXING : PHASE_MERGING;
+	target->frames_done = !target->options.catches_up;
+	return true;
+}
+
 static bool index_copy(struct pipe_target *target)
 {
 	if (!pipe_take_slice(&target->pipe))
@@ -181,8 +201,10 @@ static bool index_copy(struct pipe_target *target)
 	reader_online(target->pipe.reader);
 	catch_up_index(&target->catch_up);
 	reader_offline(target->pipe.reader);
-	if (partition_scan_is_done(&target->catch_up.indexing))
+	if (partition_scan_is_done(&target->catch_up.indexing)) {
 		target->phase = PHASE_COMPARING;
+		target->frames_done = 1;
+	}
 	return true;
 }
 
@@ -231,6 +253,8 @@ static bool advance_target(struct pipe_target *target)
 {
 	if (target->is_out_of_memory || target->made - target->finished == BUFFER_COUNT)
 		return false;
+	if (target->phase == PHASE_WAITING)
+		return end_waiting(target);
 	if (target->phase == PHASE_INDEXING)
 		return index_copy(target);
 	return target->phase == PHASE_FORGETTING ? forget_unlisted(target) : receive_frame(target);
@@ -247,12 +271,17 @@ static uint32_t step_target(struct pipe *pipe)
 	acknowledge(target);
 	if (has_advanced)
 		return 0;
+	if (target->phase == PHASE_WAITING)
+		return PROGRESS_MS * 1000;
 	return target->finished < target->made ? COMMAND_WAIT_US : MOVER_NO_WAIT_LIMIT;
 }
 
 static void fini_target(struct pipe *pipe)
 {
-	catch_up_copy_fini(&((struct pipe_target *)pipe)->catch_up);
+	struct pipe_target *target = (struct pipe_target *)pipe;
+
+	catch_up_copy_fini(&target->catch_up);
+	free(target->buffers);
 }
 
 struct pipe *pipe_target_create(const struct pipe_end_options *options)
@@ -265,14 +294,18 @@ struct pipe *pipe_target_create(const struct pipe_end_options *options)
 	if (!target)
 		return NULL;
 	target->options = *options;
-	target->phase = options->catches_up ? PHASE_INDEXING : PHASE_MERGING;
-	/* The ticket counts as the first frame. */
-	target->frames_done = 1;
-	if (!options->catches_up ||
-	    catch_up_copy_init(&target->catch_up,
-			       dataplane_partition(options->dataplane, options->partition),
-			       options->kept_version, options->table_size))
-		return &target->pipe;
-	pipe_destroy(&target->pipe);
-	return NULL;
+	return &target->pipe;
+}
+
+bool pipe_target_equip(struct pipe *pipe)
+{
+	struct pipe_target *target = (struct pipe_target *)pipe;
+	const struct pipe_end_options *options = &target->options;
+
+	target->buffers = malloc(BUFFER_COUNT * sizeof(*target->buffers));
+	return target->buffers &&
+	       (!options->catches_up ||
+		catch_up_copy_init(&target->catch_up,
+				   dataplane_partition(options->dataplane, options->partition),
+				   options->kept_version, options->table_size));
 }

@@ -36,11 +36,9 @@ uint64_t sync_batch_bytes(uint32_t jobs, bool has_backups)
 	       options.batch_size;
 }
 
-/* A job has up to three sources with one batch each, and a target with four and their records. */
-uint64_t sync_table_bytes(uint32_t jobs)
+/* A source has one batch, and the lists of a catch-up take as much as three. */
+uint64_t sync_target_bytes(uint32_t jobs, bool has_backups)
 {
-	const uint64_t pipes =
-		(uint64_t)MIN(jobs, SYNC_JOBS_BY_WORKERS_MAX) * 10 * MIGRATION_BATCH_SIZE;
-
-	return sync_batch_bytes(MIN(jobs, SYNC_JOBS_USUAL), false) - pipes;
+	return sync_batch_bytes(MIN(jobs, SYNC_JOBS_USUAL), has_backups) -
+	       (uint64_t)sync_sources_max(jobs) * 4 * MIGRATION_BATCH_SIZE;
 }

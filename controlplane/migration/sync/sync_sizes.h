@@ -7,13 +7,13 @@
 #include <stdint.h>
 
 /* This is the default of migration.jobs. The memory that windows need for so many jobs holds the
- * pipes of SYNC_JOBS_BY_WORKERS_MAX jobs, and the tables of their catch-ups.
+ * pipes of SYNC_JOBS_BY_WORKERS_MAX jobs.
  */
 #define SYNC_JOBS_USUAL 4u
 #define SYNC_JOBS_BY_WORKERS_MAX 32u
 
-/* Returns the part of sync_batch_bytes() that the tables of catch-ups may take. */
-uint64_t sync_table_bytes(uint32_t jobs);
+/* Returns the part of sync_batch_bytes() that the targets of pipes may take. */
+uint64_t sync_target_bytes(uint32_t jobs, bool has_backups);
 
 /* Partitions that may move away at the same time. */
 uint32_t sync_sources_max(uint32_t jobs);

@@ -360,7 +360,7 @@ static void a_small_table_costs_only_bytes(void)
 {
 	for (uint32_t quarters = 0; quarters <= 100; quarters += 100) {
 		set_up_equal_sides();
-		sync_options.table_size_max = sizeof(uint32_t) * 4 * quarters;
+		sync_options.targets_size_max = PIPE_TARGET_SIZE + sizeof(uint32_t) * 4 * quarters;
 		begin_sync(P);
 		CU_ASSERT_EQUAL(complete(), KEYS - 3 * quarters);
 	}
@@ -442,6 +442,21 @@ static void a_verified_copy_has_the_version_of_its_kept_items(void)
 	finish();
 }
 
+static void a_target_waits_for_the_memory_of_earlier_ones(void)
+{
+	set_up_equal_sides();
+	put_keys(&target, 0, 0, KEYS, 1);
+	sync_options.targets_size_max =
+		2 * PIPE_TARGET_SIZE + catch_up_table_size(partition_at(&target, 0));
+	CU_ASSERT(full_sync_receive(&target.syncs, (struct full_sync_name){ 0, COPY, SOURCE_ID },
+				    SYNC_BY_CATCH_UP, 1));
+	begin_sync(P);
+	pass(2 * sync_options.silence_ms_max);
+	CU_ASSERT_EQUAL(source.syncs.counters.bytes_sent, 0);
+	full_sync_end(&target.syncs, 0);
+	CU_ASSERT_EQUAL(complete(), 0);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -466,6 +481,7 @@ int main(void)
 		UNIT_TEST(no_lacking_item_overtakes_a_flush),
 		UNIT_TEST(a_second_scan_brings_the_writes_that_a_list_has_missed),
 		UNIT_TEST(a_verified_copy_has_the_version_of_its_kept_items),
+		UNIT_TEST(a_target_waits_for_the_memory_of_earlier_ones),
 		{ NULL, NULL },
 	};
 
