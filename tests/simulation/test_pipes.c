@@ -220,6 +220,40 @@ QUIET_SCENE(a_long_list_is_no_standstill, THREE_NODES)
 		  migrator_at(sim, 1)->options.migration.prepare_ms_max);
 }
 
+static bool watch_sending(void *context, struct sim *sim,
+			  const struct sim_event *event __rte_unused)
+{
+	struct replica_manager *manager = node_at(sim, 0) ? migrator_at(sim, 0)->manager : NULL;
+	uint32_t *most = context;
+
+	if (!manager)
+		return false;
+	manager->options.sending_max = manager->candidate_count == 4 ? MIGRATION_JOBS_MAX : 0;
+	*most = RTE_MAX(*most, manager->sending_count);
+	return false;
+}
+
+static void make_all_copies(void *context __rte_unused, struct sim *sim)
+{
+	RUN_UNTIL(sim, WAIT_MS_MAX, are_all_copied(sim));
+}
+
+static void an_owner_sends_only_its_share_of_a_nodes_pipes(void)
+{
+	uint32_t most = 0;
+	const struct sim_script script = {
+		.context = &most, .run = make_all_copies, .watch = watch_sending, .is_quiet = true
+	};
+
+	run(&(struct sim_options){ .seed = 1,
+				   .copies = 2,
+				   .node_count = 5,
+				   .partition_count = 64,
+				   .has_trials = true,
+				   .script = &script });
+	CU_ASSERT_EQUAL(most, 32);
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -233,6 +267,7 @@ int main(void)
 		UNIT_TEST(a_kept_copy_goes_when_nobody_asks_for_it),
 		UNIT_TEST(a_kept_copy_gives_its_room_to_another_partition),
 		UNIT_TEST(a_long_list_is_no_standstill),
+		UNIT_TEST(an_owner_sends_only_its_share_of_a_nodes_pipes),
 		{ NULL, NULL },
 	};
 

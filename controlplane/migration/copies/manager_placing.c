@@ -8,6 +8,8 @@
 
 /* Failures are forgotten so long after the last pause that they caused. */
 #define FORGET_MS 60000u
+/* About so many new replicas arrive at a node at once, which is half of its pipes. */
+#define ARRIVING_COUNT_MAX 128u
 /* A backup whose node answers PINGs may be silent for so many leases before it is replaced. */
 #define STALLED_LEASES 3u
 /* A path is full while its recent trials have waited in queues for longer than this. */
@@ -259,6 +261,13 @@ static bool awaits_takeover(const struct replica_manager *manager, const struct 
 	return false;
 }
 
+/* All members may send to one node at once. Each takes its share of that node's pipes. */
+static bool may_send_another(const struct replica_manager *manager)
+{
+	return manager->sending_count < manager->options.sending_max &&
+	       manager->sending_count * manager->candidate_count < ARRIVING_COUNT_MAX;
+}
+
 void placing_invite(struct replica_manager *manager, struct replica *replica)
 {
 	struct owner_side *owner = &replica->owner;
@@ -270,8 +279,7 @@ void placing_invite(struct replica_manager *manager, struct replica *replica)
 		return;
 	if (manager->now_ms > owner->invite_at_ms + FORGET_MS)
 		owner->failures = 0;
-	if (id == 0 && manager->sending_count < manager->options.sending_max &&
-	    manager->now_ms >= manager->repair_at_ms)
+	if (id == 0 && may_send_another(manager) && manager->now_ms >= manager->repair_at_ms)
 		id = find_next_backup(manager, replica);
 	if (id == 0 || sending_find(replica, id) ||
 	    (manager->backups_wanted == 0 && !membership_find(manager->members, id)) ||
