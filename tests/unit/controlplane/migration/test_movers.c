@@ -3,6 +3,7 @@
  * nodes, and their workers. The movers come from pthread_create(), so TSan runs this test.
  */
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "controlplane/migration/pipe_sockets.h"
 #include "tests/unit/controlplane/bus/bus_end.h"
@@ -182,6 +183,25 @@ static void a_node_ends_while_its_pipes_connect_or_copy(void)
 	CU_ASSERT(sockets[0].count + sockets[1].count == 0);
 }
 
+/* The limit just suffices for the target's four sockets, and the bells of four movers. */
+static void a_pipe_takes_none_of_the_last_files(void)
+{
+	struct rlimit files;
+	int next;
+
+	set_up();
+	poll_side(&source, (struct sync_turn){ 0 });
+	next = dup(STDOUT_FILENO);
+	close(next);
+	getrlimit(RLIMIT_NOFILE, &files);
+	setrlimit(RLIMIT_NOFILE,
+		  &(struct rlimit){ (rlim_t)next + 2 * SIDE_PARTITIONS, files.rlim_max });
+	TURN_UNTIL(count_in(FULL_SYNC_RUNNING) == 0);
+	setrlimit(RLIMIT_NOFILE, &files);
+	CU_ASSERT(count_in(FULL_SYNC_FAILED) > 0);
+	finish();
+}
+
 int main(void)
 {
 	static const struct unit_test tests[] = {
@@ -190,6 +210,7 @@ int main(void)
 		UNIT_TEST(only_pipes_with_long_segments_break_for_short_ones),
 		UNIT_TEST(without_a_file_descriptor_the_attempt_fails),
 		UNIT_TEST(a_node_ends_while_its_pipes_connect_or_copy),
+		UNIT_TEST(a_pipe_takes_none_of_the_last_files),
 		{ NULL, NULL },
 	};
 
