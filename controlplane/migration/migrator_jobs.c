@@ -312,7 +312,6 @@ static void follow_taking(struct migrator *migrator, struct migrator_job *move)
 {
 	uint32_t partition = move->seen.partition;
 	struct migration_view view;
-	const struct full_sync *sync = full_sync_find(&migrator->syncs, partition);
 	uint64_t served_ms = manager_view_taking(migrator->manager, partition, &view);
 	enum migration_reason reason;
 
@@ -326,8 +325,6 @@ static void follow_taking(struct migrator *migrator, struct migrator_job *move)
 	update(migrator, move, &view);
 	follow_owner(migrator, move);
 	move->advanced_ms = RTE_MAX(move->advanced_ms, served_ms);
-	if (sync)
-		move->advanced_ms = RTE_MAX(move->advanced_ms, sync->waiting_ms);
 	reason = migrator_is_move_decided(&view) ? MIGRATION_NO_REASON
 						 : find_obstacle(migrator, move);
 	if (reason != MIGRATION_NO_REASON)

@@ -73,7 +73,7 @@ struct full_sync {
 	uint64_t scanned_at;  /* full_syncs.scan_count after its last step */
 	enum migration_pace pace;
 
-	/* This end has waited for the other one since then, or a source has been APPLIED. */
+	/* A source has waited for its target since then, or has been APPLIED. */
 	uint64_t waiting_ms;
 };
 

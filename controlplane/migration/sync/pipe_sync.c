@@ -81,7 +81,6 @@ struct pipe *pipe_sync_accept(struct full_syncs *all, uint64_t sender,
 	return end->pipe;
 }
 
-/* A target answers whenever it has advanced, also if it gets no items, as in a catch-up's lists. */
 static void watch_target(struct full_sync *sync, const struct pipe_report *report)
 {
 	struct pipe_sync *end = end_of(sync);
@@ -92,8 +91,6 @@ static void watch_target(struct full_sync *sync, const struct pipe_report *repor
 		else
 			full_sync_fail(sync, MIGRATION_AT_CAPACITY);
 	}
-	if (report->bytes_out != end->seen.bytes_out)
-		sync->waiting_ms = world_now_ms(sync->all->world);
 	if (report->reason == MIGRATION_OUT_OF_MEMORY)
 		full_sync_fail(sync, report->reason);
 }
