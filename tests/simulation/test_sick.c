@@ -548,6 +548,13 @@ SCENE(a_node_that_evicts_shelves_nothing, .copies = 2, .layout = &pair)
 	CU_ASSERT_EQUAL(count_shelved(sim, 1 - hold_new_copies_up(sim)), 0);
 }
 
+/* The nodes of this seed evict, and have only four slabs. */
+static void old_copies_give_way_to_eviction(void)
+{
+	run(&(struct sim_options){
+		.seed = 884002551, .copies = 3, .faults = SIM_FAULT_ALL, .has_trials = true });
+}
+
 SCENE(an_old_copy_outlives_an_unfinished_new_one, .copies = 2, .layout = &pair)
 {
 	sim_crash_node(sim, begin_new_copies(sim));
@@ -747,6 +754,7 @@ int main(void)
 		UNIT_TEST(an_old_copy_behind_a_broken_link_is_awaited),
 		UNIT_TEST(a_stop_saves_the_last_old_copy),
 		UNIT_TEST(a_node_that_evicts_shelves_nothing),
+		UNIT_TEST(old_copies_give_way_to_eviction),
 		UNIT_TEST(an_old_copy_outlives_an_unfinished_new_one),
 		UNIT_TEST(an_old_copy_comes_back_without_a_majority),
 		UNIT_TEST(a_stop_saves_an_old_copy_from_its_shelf),

@@ -218,6 +218,15 @@ static bool step_shelved(struct replica_manager *manager, struct replica *replic
 	return replica->has_command;
 }
 
+/* Only an owner evicts a partition's items, so those of an old copy would stay for good. */
+static bool hinders_eviction(const struct replica_manager *manager)
+{
+	struct room room;
+
+	dataplane_room(manager->options.dataplane, DATAPLANE_ANY_PARTITION, &room);
+	return room.evicts && kept_copy_is_room_short(manager->options.dataplane);
+}
+
 /* ---- steps ---- */
 
 bool old_copy_step(struct replica_manager *manager, struct replica *replica)
@@ -234,6 +243,9 @@ bool old_copy_step(struct replica_manager *manager, struct replica *replica)
 	else if (fate == RECOVERY_OLD_COPY_IS_IN_THE_WAY ||
 		 !old_copy_lacks_successor(manager, replica->partition))
 		kept_copy_retire(manager, replica);
+	else if (hinders_eviction(manager) &&
+		 !recovery_has_last_old_copy(manager->options.cluster, replica->partition))
+		give_up_for_room(manager, replica);
 	return !replica_is(replica, MANAGER_IDLE);
 }
 
