@@ -84,7 +84,8 @@ bool sim_act_jump(struct sim *sim)
 
 		if (clock && clock->standing == CLOCK_LEAPT)
 			return false;
-		steady_count += clock && clock->standing == CLOCK_STEADY;
+		steady_count += clock && clock->standing == CLOCK_STEADY &&
+				cluster_phase(other->cluster) == CLUSTER_MEMBER;
 	}
 	if (!node || !cluster_is_serving(node->cluster) || steady_count < 2 ||
 	    sim->servers[index].paused_us > sim->now_us)
