@@ -8,7 +8,7 @@
 
 struct import_job {
 	struct item_reader *reader;
-	struct backup *backup;    /* the input has to be a backup; NULL = any lines */
+	struct backup *backup; /* the input has to be a backup; NULL = any lines */
 	/* Unless it is 0, the job ends with this item of the backup. */
 	uint64_t last_item;
 	/* The jobs of one backup share this. They end early, and without an error, once it is set. */

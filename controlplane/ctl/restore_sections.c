@@ -112,7 +112,7 @@ enum ctl_exit restore_sections_run(const struct restore_sections *sections,
 	struct section all[RESTORE_SECTIONS_MAX] = { { .transfer = transfer } };
 	_Atomic bool has_failed = false;
 
-	for (uint32_t i = 0; i < count && !has_failed; i++) {
+	for (uint32_t i = 0; i < count; i++) {
 		all[i].backup = sections->starts[i].backup;
 		all[i].job = (struct import_job){
 			.reader = restore_sections_read(sections, i),
@@ -123,7 +123,8 @@ enum ctl_exit restore_sections_run(const struct restore_sections *sections,
 				    .room = job->room,
 				    .progress.whole = &job->progress },
 		};
-		has_failed = i > 0 && !open_client(&all[i], transfer);
+		if (i > 0 && !has_failed)
+			has_failed = !open_client(&all[i], transfer);
 	}
 	if (!has_failed)
 		run_all(all, count);

@@ -104,7 +104,7 @@ struct cluster_table {
 	struct partition_goal *goals; /* by partition; they are part of the table's memory */
 	/* These are laid out like the goals, and are all zero for a partition that is at home. */
 	struct partition_goal *homes;
-	uint32_t member_end;          /* all rows from here on are free */
+	uint32_t member_end; /* all rows from here on are free */
 	struct table_member members[NODE_COUNT_MAX];
 	/* By partition. An owner of generation 0 was passed the partition, and has yet to load it. */
 	struct partition_entry entries[];

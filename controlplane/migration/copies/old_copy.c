@@ -110,9 +110,8 @@ struct room_need old_copy_room(const struct replica_manager *manager, const stru
 void old_copy_count(struct replica_manager *manager, struct replica *replica)
 {
 	const uint64_t bytes = old_copy_room(manager, replica).bytes;
-	const struct spare_bytes now = replica->kept.version != 0
-					       ? (struct spare_bytes){ .kept = bytes }
-					       : (struct spare_bytes){ .old = bytes };
+	const uint64_t kept_bytes = replica->kept.version != 0 ? bytes : 0;
+	const struct spare_bytes now = { .kept = kept_bytes, .old = bytes - kept_bytes };
 
 	/* A dropped kept copy counts until its memory is free, so that an invitation waits for it. */
 	if (replica->counted.kept > 0 && now.kept == 0) {
