@@ -108,7 +108,8 @@ def ask(server: Any, section: str) -> dict[str, Any]:
 def client_like(source: Any, **changes: Any) -> Any:
     """Returns another client with the source's login and TLS."""
     pool = source.connection_pool
-    return redis.Redis(connection_pool=redis.ConnectionPool(connection_class=pool.connection_class, **{**pool.connection_kwargs, **changes}))
+    options = {**pool.connection_kwargs, **changes}
+    return redis.Redis(connection_pool=redis.ConnectionPool(connection_class=pool.connection_class, **options))
 
 
 def find_primaries(source: Any) -> list[Any]:

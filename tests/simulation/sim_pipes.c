@@ -50,7 +50,7 @@ static struct piece *post(const struct sim_pipe_end *end, const uint8_t *bytes, 
 {
 	struct piece *piece = malloc(sizeof(*piece) + size), **link = &end->other->inbox;
 
-	require(piece, "no memory");
+	require(piece != NULL, "no memory");
 	*piece = (struct piece){ .arrives_us =
 					 sim_channel_arrival(end->sim, end->index, end->peer, size),
 				 .size = size };
@@ -126,7 +126,7 @@ static struct sim_pipe_end *add_end(struct sim *sim, uint32_t index, uint32_t pe
 {
 	struct sim_pipe_end *end = malloc(sizeof(*end));
 
-	require(end, "no memory");
+	require(end != NULL, "no memory");
 	*end = (struct sim_pipe_end){ .next = sim->servers[index].pipe_ends,
 				      .sim = sim,
 				      .index = index,

@@ -256,7 +256,7 @@ static void a_slow_link_is_no_silence(void)
 static void a_frame_that_is_altered_or_repeated_ends_the_pipe(void)
 {
 	for (uint32_t is_repeated = 0; is_repeated < 2; is_repeated++) {
-		uint8_t frame[PIPE_OVERHEAD + PIPE_COUNT_SIZE + RECORD_SIZE];
+		uint8_t frame[PIPE_OVERHEAD + PIPE_COUNT_SIZE + RECORD_SIZE] = { 0 };
 
 		begin(1);
 		ends[1].read_max = 0;
