@@ -95,7 +95,7 @@ static const struct counter_row rows[] = {
 	{ "migration_bytes_sent", offsetof(struct migrator_counters, syncs.bytes_sent),
 	  "Bytes of migrations sent to other nodes, before encryption." },
 	{ "migration_bytes_by_threads", offsetof(struct migrator_counters, syncs.bytes_by_pipes),
-	  "Bytes of migrations that mover threads sent: all but those for members of release 0.4.0." },
+	  "Bytes of migrations that mover threads sent: all but those for older members." },
 	{ "migration_bytes_received", offsetof(struct migrator_counters, syncs.bytes_received),
 	  "Bytes of migrations received from other nodes, after decryption." },
 	{ "migration_items_sent", offsetof(struct migrator_counters, syncs.items_sent),
