@@ -412,7 +412,7 @@ static int socket_of(const struct port_datagrams *datagrams, const struct messag
 /* Sends messages from 'first' on that leave by the same socket. Returns how many, or -1 and errno.
  */
 static int send_messages(const struct port_datagrams *datagrams, struct sending *sending,
-			 uint32_t first, uint32_t first_frame)
+			 uint32_t first, struct iovec *parts)
 {
 	struct mmsghdr messages[BURST];
 	struct udp_series_control controls[BURST];
@@ -425,7 +425,7 @@ static int send_messages(const struct port_datagrams *datagrams, struct sending 
 			&message->to, datagrams->is_ipv6 ? AF_INET6 : AF_INET, &names[count]);
 		struct msghdr header = { .msg_name = &names[count],
 					 .msg_namelen = name_size,
-					 .msg_iov = &sending->parts[first_frame],
+					 .msg_iov = parts,
 					 .msg_iovlen = message->frames };
 
 		if (message->source_port != sending->headers[first].source_port)
@@ -433,7 +433,7 @@ static int send_messages(const struct port_datagrams *datagrams, struct sending 
 		if (message->frames > 1)
 			udp_series_cut(&header, &controls[count], message->segment_size);
 		messages[count] = (struct mmsghdr){ .msg_hdr = header };
-		first_frame += message->frames;
+		parts += message->frames;
 	}
 	return sendmmsg(socket_of(datagrams, &sending->headers[first]), messages, count,
 			MSG_DONTWAIT);
@@ -474,7 +474,7 @@ static uint32_t send_all(const struct port_datagrams *datagrams, struct sending 
 	uint32_t split_end = 0;
 
 	while (done < sending->messages) {
-		int sent = send_messages(datagrams, sending, done, frames);
+		int sent = send_messages(datagrams, sending, done, &sending->parts[frames]);
 
 		if (unlikely(sent < 0)) {
 			if (errno == EAGAIN || errno == EINTR || errno == ENOBUFS ||
@@ -538,21 +538,33 @@ uint16_t port_datagrams_transmit(struct port_datagrams *datagrams, uint16_t inde
 	return done;
 }
 
-bool port_datagrams_send_series(const struct port_datagrams *datagrams, const struct rte_mbuf *like,
-				struct iovec *pieces, uint32_t count, uint16_t segment_size)
+uint32_t port_datagrams_send_series(const struct port_datagrams *datagrams,
+				    const struct port_series *series, uint32_t count)
 {
-	const struct message message = { .to = destination_of(frame_of(like), datagrams->is_ipv6),
-					 .source_port = wire_get_u16(frame_of(like) +
-								     PACKET_AT_UDP_SOURCE) };
-	union socket_name name;
-	struct udp_series_control control;
-	struct msghdr header = { .msg_name = &name, .msg_iov = pieces, .msg_iovlen = count };
+	struct sending sending;
+	uint32_t done = 0;
 
-	header.msg_namelen =
-		node_address_to_socket(&message.to, datagrams->is_ipv6 ? AF_INET6 : AF_INET, &name);
-	udp_series_cut(&header, &control, segment_size);
-	return !datagrams->options.sends_singly &&
-	       sendmsg(socket_of(datagrams, &message), &header, MSG_DONTWAIT) > 0;
+	if (datagrams->options.sends_singly)
+		return 0;
+	sending.messages = count;
+	for (uint32_t i = 0; i < count; i++) {
+		const uint8_t *frame = frame_of(series[i].datagrams[0]);
+
+		sending.headers[i] = (struct message){
+			.to = destination_of(frame, datagrams->is_ipv6),
+			.source_port = wire_get_u16(frame + PACKET_AT_UDP_SOURCE),
+			.segment_size = series[i].segment_size,
+			.frames = (uint16_t)series[i].piece_count,
+		};
+	}
+	while (done < count) {
+		const int sent = send_messages(datagrams, &sending, done, series[done].pieces);
+
+		if (sent <= 0)
+			break;
+		done += (uint32_t)sent;
+	}
+	return done;
 }
 
 struct port_refused port_datagrams_take_refused(struct port_datagrams *datagrams, uint16_t index)

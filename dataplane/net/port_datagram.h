@@ -67,11 +67,23 @@ struct port_refused port_datagrams_take_refused(struct port_datagrams *datagrams
 
 struct iovec;
 
-/* Sends 'pieces' as one message, which the kernel cuts into packets of 'segment_size' bytes, with
- * the addresses of the frame 'like'. Returns false if nothing was sent.
+/* The kernel cuts the 'size' bytes of these pieces into packets of 'segment_size' bytes. */
+struct port_series {
+	/* The packets get the addresses of the first of these frames. */
+	struct rte_mbuf *const *datagrams;
+	struct iovec *pieces;
+	uint32_t piece_count;
+	uint32_t size;
+	uint16_t segment_size;
+};
+
+#define PORT_SERIES_MAX 8u
+
+/* Sends up to PORT_SERIES_MAX series, each as one message. Their pieces must follow each other in
+ * one array. Returns how many of the first ones the kernel has taken.
  */
-bool port_datagrams_send_series(const struct port_datagrams *datagrams, const struct rte_mbuf *like,
-				struct iovec *pieces, uint32_t count, uint16_t segment_size);
+uint32_t port_datagrams_send_series(const struct port_datagrams *datagrams,
+				    const struct port_series *series, uint32_t count);
 
 /* The kernel delivers a series of segments as one message, and a buffer for each segment would only
  * cost time.

@@ -27,6 +27,7 @@ struct segment_cutter {
 	/* These answers to long requests wait for the end of the turn, to share a message. */
 	uint32_t receipt_count;
 	struct rte_mbuf *receipts[CORE_TX_MAX];
+	struct segment_batch batch;
 };
 
 /* Holds the state of cutting the datagrams for one address and port into segments. */
@@ -274,22 +275,40 @@ static bool has_long_reply(const struct series *series, struct rte_mbuf **first,
 	return at < end;
 }
 
-/* Sends datagrams by transport_segment_gather.h if the port allows it. Returns how many of the
- * first ones it has sent and freed.
- */
-static uint32_t send_gathered(const struct series *series, struct rte_mbuf **flow, uint32_t count)
+/* Sends the batch. What the kernel does not take is cut into frames. */
+static void send_batch(struct core *core, const struct segment_sink *sink)
+{
+	struct segment_batch *batch = &core->cutter->batch;
+	const uint32_t left = batch->message_count > 0 ? segment_gather_send(core, batch) : 0;
+
+	for (uint32_t i = 0; i < left; i++) {
+		struct series series = { .core = core, .sink = sink };
+
+		choose_shape(&series, batch->datagrams[i]);
+		series.number_base = number_base_of(core, frame_of(batch->datagrams[i]));
+		cut(&series, batch->datagrams[i]);
+		close_segment(&series);
+	}
+}
+
+/* Adds datagrams to the batch if the port allows it. Returns how many of the first ones it took. */
+static uint32_t gather(const struct series *series, struct rte_mbuf **flow, uint32_t count)
 {
 	struct core *core = series->core;
-	uint32_t done = 0, sent = 1;
+	struct segment_cutter *cutter = core->cutter;
+	uint32_t done = 0, taken = 1;
 
 	if (series->is_single || !core->shared->gathers || !core->shared->port)
 		return 0;
-	for (; done < count && sent > 0; done += sent) {
-		sent = segment_gather_send(core, flow + done, count - done, series->frame_size,
-					   series->number_base + core->cutter->cut_count);
-		core->cutter->cut_count += sent;
+	for (; done < count && taken > 0; done += taken) {
+		taken = segment_gather_add(core, &cutter->batch, flow + done, count - done,
+					   series->frame_size,
+					   series->number_base + cutter->cut_count);
+		cutter->cut_count += taken;
+		/* The rest of a flow must not overtake its beginning. */
+		if (segment_gather_is_full(&cutter->batch) || (taken == 0 && done > 0))
+			send_batch(core, series->sink);
 	}
-	rte_pktmbuf_free_bulk(flow, done);
 	return done;
 }
 
@@ -318,7 +337,7 @@ static void send_flow(struct core *core, const struct segment_sink *sink, struct
 		flow[count++] = *at;
 		*at = NULL;
 	}
-	for (uint32_t i = has_long ? send_gathered(&series, flow, count) : 0; i < count; i++)
+	for (uint32_t i = has_long ? gather(&series, flow, count) : 0; i < count; i++)
 		cut(&series, flow[i]);
 	close_segment(&series);
 }
@@ -331,6 +350,7 @@ static void send_all(struct core *core, const struct segment_sink *sink, struct 
 		if (mbufs[i])
 			send_flow(core, sink, mbufs + i, mbufs + count);
 	}
+	send_batch(core, sink);
 	if (core->tx_count > 0)
 		sink->transmit(core, sink->context);
 }

@@ -1,41 +1,29 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Builds one message to the kernel for a series of segments. Each fragment has two iovecs: one for
+/* Builds a message to the kernel for each series of segments. Each fragment has two iovecs: one for
  * its headers, and one that points into its datagram.
  */
 #include "dataplane/transport/transport_segment_gather.h"
 
-#include <sys/uio.h>
-
-#include "dataplane/net/port_datagram.h"
-#include "dataplane/transport/transport_lent_part.h"
-#include "dataplane/wire/wire_segment.h"
-#include "dataplane/wire/wire_udp_series.h"
-
-#define FRAGMENTS_MAX (2 * UDP_SERIES_PACKETS_MAX)
-/* At most this many bytes precede a fragment's data: padding, a segment's header, and its own
- * header.
- */
-#define HEAD_SIZE_MAX (2 * WIRE_FRAGMENT_HEADER_SIZE + WIRE_SEGMENT_HEADER_SIZE)
-/* A message needs this many bytes to be worth its own system call. Less is sent with other frames.
- */
+/* A message needs this many bytes to be worth a system call. Less is sent with other frames. */
 #define SIZE_MIN 8000u
 
+/* This message is being added to a batch. */
 struct message {
 	uint32_t segment_size;
 	uint32_t size;
 	/* So many bytes of the last segment are free. */
 	uint32_t left;
-	uint32_t count;
-	struct iovec pieces[FRAGMENTS_MAX][2];
-	uint8_t heads[FRAGMENTS_MAX][HEAD_SIZE_MAX + LENT_PART_AT];
+	/* The next fragment gets this index in the batch. */
+	uint32_t next;
 };
 
 static bool has_room(const struct message *message, uint32_t size)
 {
-	const uint32_t fragments = size / (message->segment_size - HEAD_SIZE_MAX) + 2;
+	const uint32_t fragments =
+		size / (message->segment_size - SEGMENT_GATHER_HEAD_SIZE_MAX) + 2;
 
-	return message->count + fragments <= FRAGMENTS_MAX &&
-	       message->size + size + fragments * HEAD_SIZE_MAX <=
+	return message->next + fragments <= SEGMENT_GATHER_FRAGMENTS_MAX &&
+	       message->size + size + fragments * SEGMENT_GATHER_HEAD_SIZE_MAX <=
 		       RTE_MIN(UDP_SERIES_SIZE_MAX, UDP_SERIES_PACKETS_MAX * message->segment_size);
 }
 
@@ -54,12 +42,12 @@ static void point_to_lent(struct iovec pieces[2], const struct wire_fragment *fr
 				    fragment->size - own_size };
 }
 
-static void add(struct message *message, struct wire_fragment rest, const uint8_t *lent,
-		uint8_t sender)
+static void add(struct segment_batch *batch, struct message *message, struct wire_fragment rest,
+		const uint8_t *lent, uint8_t sender)
 {
-	for (; rest.offset < rest.total; rest.offset += rest.size, message->count++) {
-		uint8_t *head = message->heads[message->count], *at = head;
-		struct iovec *pieces = message->pieces[message->count];
+	for (; rest.offset < rest.total; rest.offset += rest.size, message->next++) {
+		uint8_t *head = batch->heads[message->next], *at = head;
+		struct iovec *pieces = batch->pieces[message->next];
 
 		if (message->left <= WIRE_FRAGMENT_HEADER_SIZE) {
 			memset(head, 0, WIRE_FRAGMENT_HEADER_SIZE);
@@ -78,14 +66,15 @@ static void add(struct message *message, struct wire_fragment rest, const uint8_
 	}
 }
 
-uint32_t segment_gather_send(struct core *core, struct rte_mbuf *const *datagrams, uint32_t count,
-			     uint32_t frame_size, uint32_t number)
+uint32_t segment_gather_add(const struct core *core, struct segment_batch *batch,
+			    struct rte_mbuf *const *datagrams, uint32_t count, uint32_t frame_size,
+			    uint32_t number)
 {
-	struct message message;
-	uint32_t taken = 0, segments;
+	struct message message = { .segment_size = frame_size - PACKET_HEADERS_SIZE,
+				   .next = batch->fragment_count };
+	uint32_t taken = 0;
 
-	message.segment_size = frame_size - PACKET_HEADERS_SIZE;
-	message.size = message.left = message.count = 0;
+	assert(!segment_gather_is_full(batch));
 	for (; taken < count; taken++) {
 		const struct wire_fragment whole = {
 			.number = number + taken,
@@ -96,17 +85,49 @@ uint32_t segment_gather_send(struct core *core, struct rte_mbuf *const *datagram
 
 		if (!has_room(&message, whole.total))
 			break;
-		add(&message, whole, lent_part_of(core, datagrams[taken]), (uint8_t)core->index);
+		add(batch, &message, whole, lent_part_of(core, datagrams[taken]),
+		    (uint8_t)core->index);
+		batch->datagrams[batch->datagram_count + taken] = datagrams[taken];
 	}
-	if (message.size < SIZE_MIN ||
-	    !port_datagrams_send_series(core->shared->port->datagrams, datagrams[0],
-					message.pieces[0], 2 * message.count,
-					(uint16_t)message.segment_size))
+	if (message.size < SIZE_MIN)
 		return 0;
-	segments = (message.size + message.segment_size - 1) / message.segment_size;
+	batch->messages[batch->message_count++] = (struct port_series){
+		.datagrams = &batch->datagrams[batch->datagram_count],
+		.pieces = batch->pieces[batch->fragment_count],
+		.piece_count = 2 * (message.next - batch->fragment_count),
+		.size = message.size,
+		.segment_size = (uint16_t)message.segment_size,
+	};
+	batch->datagram_count += taken;
+	batch->fragment_count = message.next;
+	return taken;
+}
+
+static void count_sent(struct core *core, const struct port_series *message)
+{
+	const uint32_t segments =
+		(message->size + message->segment_size - 1) / message->segment_size;
+
 	core_count_add(&core->counters, COUNT_SEGMENTS_SENT, segments);
 	core_count_add(&core->counters, COUNT_FRAMES_TRANSMITTED, segments);
 	core_count_add(&core->counters, COUNT_BYTES_TRANSMITTED,
-		       message.size + segments * PACKET_HEADERS_SIZE);
-	return taken;
+		       message->size + segments * PACKET_HEADERS_SIZE);
+}
+
+uint32_t segment_gather_send(struct core *core, struct segment_batch *batch)
+{
+	const uint32_t sent = port_datagrams_send_series(core->shared->port->datagrams,
+							 batch->messages, batch->message_count);
+	const uint32_t done =
+		sent < batch->message_count
+			? (uint32_t)(batch->messages[sent].datagrams - batch->datagrams)
+			: batch->datagram_count;
+	const uint32_t left = batch->datagram_count - done;
+
+	for (uint32_t i = 0; i < sent; i++)
+		count_sent(core, &batch->messages[i]);
+	rte_pktmbuf_free_bulk(batch->datagrams, done);
+	memmove(batch->datagrams, batch->datagrams + done, left * sizeof(struct rte_mbuf *));
+	batch->message_count = batch->fragment_count = batch->datagram_count = 0;
+	return left;
 }
